@@ -14,9 +14,9 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
-	"clusterctl/internal/text"
 )
 
 // AddSpec is everything that add, or join, was asked for.
@@ -103,8 +103,8 @@ func (a *adding) beginPlan(s AddSpec, notes problem.Problems, rollouts int) {
 
 	for _, link := range view.MonitoredLinks(a.v.EffectiveConfig()) {
 		if len(a.roll.members) > 1 && !slices.Contains(a.roll.linksAfter, link) {
-			a.plan.Notes.Warn(problem.CodeLinkDown, "", problem.ToolCommand("status")+" shows where it is down",
-				"link %d does not connect all members now, and is not waited for", link)
+			a.plan.Notes.Warn(problem.CodeLinkDown, "", howto.Step("Check where the link is down", problem.ToolCommand("status")),
+				"link %d is down between some members, so clusterctl will not wait for it to come up", link)
 		}
 	}
 }
@@ -239,7 +239,7 @@ func (a *adding) planBatch(nodes []corosyncconf.Node, equalVotes bool) error {
 // planListing lists nodes, gives them the files, starts them, and waits until they are members.
 // With equalVotes they have their votes from the start, otherwise none.
 func (a *adding) planListing(nodes []corosyncconf.Node, equalVotes bool) error {
-	what := "add " + problem.AndList(view.LabelsOf(nodes)) + " to the nodelist"
+	what := fmt.Sprintf("add %s to the nodelist", problem.AndList(view.LabelsOf(nodes)))
 	c, err := a.roll.beginEdit(what, func(f *corosyncconf.File) error { return a.addEntries(f, nodes, equalVotes) })
 	if err != nil {
 		return err
@@ -257,7 +257,7 @@ func (a *adding) planListing(nodes []corosyncconf.Node, equalVotes bool) error {
 	a.roll.addSteps(a.roll.stageStep(c), files)
 	a.roll.addSteps(handover...)
 	a.roll.addSteps(swap)
-	a.roll.addSteps(a.roll.reloadSteps(c, "reload: "+what)...)
+	a.roll.addSteps(a.roll.reloadSteps(c, reloadTitle(what))...)
 
 	votesFollow := !equalVotes && hasVotes(nodes)
 	a.planStart(nodes, undoStart, votesFollow)
@@ -310,14 +310,14 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 
 	// The next change can do the waiting, unless a companion needs the membership first.
 	joined := a.roll.wantAfter(a.roll.conf)
-	joinedText := "see " + text.SingularOrPlural(len(names), "it as a member", "them as members")
+	joinedText := fmt.Sprintf("wait for %s to join", problem.AndList(names))
 	if votesFollow && len(companions) == 0 {
 		a.deferredWant = joined
 		a.deferredText = joinedText
 		a.deferredPhase = start.Phase
 	} else {
 		start.Do.Want = joined
-		start.What += " and " + joinedText
+		start.What = fmt.Sprintf("start corosync and wait for %s to join", problem.AndList(names))
 	}
 
 	a.roll.addSteps(start)
@@ -357,10 +357,10 @@ func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 		[]node.Op{op.RestoreFile(node.KeyPath), op.RestoreFile(node.ConfPath), op.ResetUnit("corosync")},
 	)
 	step := node.Step{ID: a.roll.stepID("prepare"),
-		What: "give " + problem.AndList(names) + " the cluster's files and test them", Class: node.ClassPrepare,
+		What: "copy the cluster configuration to " + problem.AndList(names) + " and validate it", Class: node.ClassPrepare,
 		Do:    node.Act{Nodes: names},
 		Undo:  append([]node.Act{node.ActOn(names, undo...)}, pve.RestartActs(a.join, withoutDatabase)...),
-		Phase: "copy the cluster's files to " + problem.AndList(names),
+		Phase: "copy the cluster configuration to " + problem.AndList(names),
 	}
 	if a.key != nil {
 		step.Do.Ops = append(step.Do.Ops, a.plan.KeyFile(a.key).Put())

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -43,10 +44,12 @@ func warnOfDisabledDevice(notes *problem.Problems, nodes []string) {
 	if len(nodes) == 0 {
 		return
 	}
-	remedy := "start both with " + problem.ToolCommand(append([]string{"start"}, nodes...)...) +
-		"; or start them at boot: " + problem.ToolCommand(append([]string{"enable"}, nodes...)...)
+	remedy := howto.Join(
+		howto.Step("After a reboot, start both services", problem.ToolCommand(append([]string{"start"}, nodes...)...)),
+		howto.Step("Alternatively, enable both services at boot", problem.ToolCommand(append([]string{"enable"}, nodes...)...)),
+	)
 	notes.Warn(problem.CodeDevice, "", remedy,
-		"corosync-qdevice is not enabled on %s, because corosync is not: after a reboot, the quorum device votes there only if both are started",
+		"corosync and corosync-qdevice are not enabled on %s: after a reboot, start both to get the quorum device's vote",
 		problem.AndList(nodes))
 }
 
@@ -68,12 +71,12 @@ func unitsOffAtBoot(members []*node.Facts) []string {
 func (a *adding) planIdlePacemaker() {
 	members := a.v.ReachedFacts()
 	bootOp := op.EnableUnit("pacemaker")
-	what := "start pacemaker at boot, as on the members"
+	what := "enable Pacemaker at boot to match the existing members"
 
 	switch {
 	case stayOutAtBoot(members) || isOffAtBoot(members, "pacemaker"): // it would also start corosync
 		bootOp = op.DisableUnit("pacemaker")
-		what = "do not " + what
+		what = "disable Pacemaker at boot to match the existing members"
 	case !slices.ContainsFunc(members, func(f *node.Facts) bool { return f.Units["pacemaker"].Enabled }):
 		return
 	}

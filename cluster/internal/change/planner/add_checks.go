@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
@@ -12,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -126,22 +128,31 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 	name := v.Conf.Config().Totem.ClusterName
 	switch {
 	case !v.HasOwnFile(f):
-		ps.Add(problem.CodeExists, f.Node, "give this machine a name of its own: hostnamectl set-hostname NAME",
-			"its name is that of a running member of cluster %s, with node id %d, which is another machine", name, n.ID)
+		ps.Add(problem.CodeExists, f.Node,
+			howto.Step("Set a unique host name by running this command on the new machine", "hostnamectl set-hostname NAME"),
+			"the name is already used by another machine, a running member of cluster %s with node id %d", name, n.ID)
 	case f.PVE != nil && !f.PVE.Mounted:
 		ps.Add(problem.CodePmxcfs, f.Node,
-			"if its join was interrupted, stop HA and run pmxcfs -l there, and try again; otherwise: "+problem.ToolCommand("doctor"),
-			"it is in the nodelist of cluster %s already, and pmxcfs does not run there", name)
+			howto.Join(
+				"If an earlier join was interrupted, stop HA on the node, run pmxcfs -l on it, and try again.",
+				howto.Step("Otherwise, diagnose the problem", problem.ToolCommand("doctor")),
+			),
+			"already in the nodelist of cluster %s, but pmxcfs is not running", name)
 	case v.CountsMember(n.ID) || f.Runtime != nil:
 		ps.Add(problem.CodeExists, f.Node,
-			problem.ToolCommand("status")+
-				" shows it; --if-missing accepts a node that is there as asked; to join another machine to this one's cluster, run on that machine: "+
-				problem.ToolCommand("join", f.Node),
-			"it is a member of cluster %s already, with node id %d", name, n.ID)
+			howto.Join(
+				howToSeeStatus(),
+				"Use --if-missing to accept an existing member that matches the request.",
+				howto.Step("To add another machine to this node's cluster, run this command on that machine", problem.ToolCommand("join", f.Node)),
+			),
+			"already a member of cluster %s (node id %d)", name, n.ID)
 	default:
 		ps.Add(problem.CodeExists, f.Node,
-			"if its files are out of date: "+problem.ToolCommand("conf", "sync")+"; then: "+problem.ToolCommand("start", f.Node),
-			"it is already in cluster %s, with node id %d, and corosync does not run there", name, n.ID)
+			howto.Join(
+				howto.Step("If the node's configuration is out of date, synchronize it", problem.ToolCommand("conf", "sync")),
+				howto.Step("Start the node", problem.ToolCommand("start", f.Node)),
+			),
+			"already part of cluster %s (node id %d), but corosync is not running", name, n.ID)
 	}
 }
 
@@ -172,7 +183,7 @@ func PlaceAdded(
 		nodes[i] = corosyncconf.Node{Name: n.Name, ID: entry.ID, Votes: entry.Votes, Addrs: addrs}
 		if !pve.IsFormerMember(v, facts[i]) {
 			ps.Warn(problem.CodeReinstalled, n.Name, "",
-				"it was reinstalled, and comes back under its node id, %d, with %s",
+				"the node was reinstalled and will rejoin with its previous node id (%d) and %s",
 				entry.ID, problem.CountOf(entry.Votes, "vote"))
 		}
 	}
@@ -209,15 +220,16 @@ func newIDPool(v *view.View, requested []machine.NodeSpec) *idPool {
 func (pool *idPool) assign(ps *problem.Problems, n machine.NodeSpec) uint32 {
 	if n.ID != 0 {
 		if owner := pool.owners[n.ID]; owner != "" {
-			ps.Add(problem.CodeDuplicate, n.Name, "choose another id, or none", "node id %d is that of %s", n.ID, owner)
+			ps.Add(problem.CodeDuplicate, n.Name, "Choose a different id, or omit the id to have one assigned automatically.",
+				"node id %d is already used by %s", n.ID, owner)
 		}
 		return n.ID
 	}
 
 	pool.highest++
 	if pool.highest > math.MaxUint16 {
-		ps.Add(problem.CodeBadID, n.Name, "give it one that is free: "+n.Name+",id=N",
-			"the next node id, %d, is more than corosync takes", pool.highest)
+		ps.Add(problem.CodeBadID, n.Name, fmt.Sprintf("Specify an unused node id, as in %s,id=N.", n.Name),
+			"the next node id (%d) exceeds the maximum that corosync supports", pool.highest)
 	}
 	return pool.highest
 }

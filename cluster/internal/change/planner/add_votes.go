@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -38,7 +39,7 @@ func (a *adding) countAffordable(nodes []corosyncconf.Node) (int, error) {
 
 	var ps problem.Problems
 	ps.Add(problem.CodeQuorum, nodes[0].Name, a.howToAfford(nodes[0]),
-		"to give it %s now would cost the cluster its quorum for a moment", problem.CountOf(nodes[0].Votes, "vote"))
+		"giving this node %s now would make the cluster lose quorum briefly", problem.CountOf(nodes[0].Votes, "vote"))
 	return 0, ps
 }
 
@@ -46,19 +47,20 @@ func (a *adding) countAffordable(nodes []corosyncconf.Node) (int, error) {
 func (a *adding) howToAfford(n corosyncconf.Node) string {
 	away := a.v.NodesWithout(a.roll.members)
 	if len(away) == 0 {
-		return "give it fewer votes"
+		return "Give the node fewer votes."
 	}
 
 	names := problem.AndList(away)
-	remedy := "bring " + names + " back first"
+	remedy := fmt.Sprintf("Bring %s back online first.", names)
 
 	canJoinWithoutVote := !view.NeedsEqualVotes(a.v.Conf.Config()) && !a.join.IsUnparking && !a.isReturning(n)
 	if canJoinWithoutVote {
 		giveVotes := problem.ToolCommand("conf", "set", "nodelist.node["+n.Name+"].quorum_votes", strconv.Itoa(n.Votes))
-		remedy += fmt.Sprintf("; or add %[1]s without a vote for now (join --votes 0, or add %[1]s,votes=0), and run after the return of %s: %s",
-			n.Name, names, giveVotes)
+		remedy = howto.Join(remedy,
+			fmt.Sprintf("Alternatively, add %[1]s without a vote for now, using join --votes 0 or add %[1]s,votes=0.", n.Name),
+			howto.Step("In that case, set its votes once the offline nodes are back", giveVotes))
 	}
-	return remedy + "; or, if dead for good: " + problem.ToolCommand(append([]string{"delnode", "--offline"}, away...)...)
+	return howto.Join(remedy, howToRemoveDead(away...))
 }
 
 // planVotes plans the reload that gives new members their votes.
@@ -67,18 +69,18 @@ func (a *adding) planVotes(nodes []corosyncconf.Node) error {
 		return nil
 	}
 
-	what := "give " + problem.AndList(view.LabelsOf(nodes)) + " " + text.SingularOrPlural(len(nodes), "its vote", "their votes")
+	what := fmt.Sprintf(text.SingularOrPlural(len(nodes), "give %s its vote", "give %s their votes"), problem.AndList(view.LabelsOf(nodes)))
 	f := cmp.Or(a.withoutPings, a.roll.conf).Clone()
 	a.withoutPings = nil
 	before := f.Config()
 	for _, n := range nodes {
 		if err := setVotes(f, n, a.v.IsPVE()); err != nil {
-			return fmt.Errorf("edit corosync.conf: %w", err)
+			return fmt.Errorf("failed to edit corosync.conf: %w", err)
 		}
 	}
 
 	if err := a.settleVotes(f, nodes, before); err != nil {
-		return fmt.Errorf("edit corosync.conf: %w", err)
+		return fmt.Errorf("failed to edit corosync.conf: %w", err)
 	}
 
 	c, err := a.roll.beginChange(what, f)

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/secret"
 	"clusterctl/internal/text"
@@ -135,8 +137,8 @@ func (s ConfSpec) checkEdit(v *view.View, rebuild bool) (checkedEdit, error) {
 	checkParkedKeepName(v, &ps, wanted.Config())
 	v.CheckSameKey(&ps, wanted)
 	if keyFile := wanted.Config().Totem.KeyFile; keyFile != v.Conf.Config().Totem.KeyFile {
-		ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload",
-			"totem.keyfile: whether %s is the same on all nodes is not known", keyFile)
+		ps.Add(problem.CodeKeyElsewhere, "", "Change totem.keyfile manually on all nodes, then reload corosync.",
+			"cannot change totem.keyfile: unable to verify that %s is identical on all nodes", keyFile)
 	}
 
 	checkNoWorse(v, &ps, wanted)
@@ -219,8 +221,9 @@ func (r *rollout) prepareLinks(changes []corosyncconf.Change, wanted *corosyncco
 	if len(lost) > 0 && len(connecting) == 0 && len(r.members) > 1 {
 		var ps problem.Problems
 		ps.Add(problem.CodeLinkDown, "",
-			"fix the other links first, or add one: "+problem.ToolCommand("link", "add", "N", "CIDR"),
-			"no other link connects all members now, so %s cannot be removed", andLinks(lost))
+			howto.Join("Repair the other links first.",
+				howto.Step("Alternatively, add a new link", problem.ToolCommand("link", "add", "N", "CIDR"))),
+			"cannot remove %s: no other link currently connects all members", andLinks(lost))
 		return ps
 	}
 
@@ -238,7 +241,7 @@ func (r *rollout) prepareLinks(changes []corosyncconf.Change, wanted *corosyncco
 		}
 	}
 
-	if err := r.planReplacement("remove "+andLinks(replaced)+" temporarily", without); err != nil {
+	if err := r.planReplacement("temporarily remove "+andLinks(replaced), without); err != nil {
 		return err
 	}
 
@@ -327,7 +330,7 @@ func warnOfSettings(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 		pacemaker.WarnOfNewClusterName(ps, v, is.ClusterName)
 	}
 	if is.RRPMode == "active" && was.RRPMode != "active" && node.OldestRelease(v.ReachedFacts()) == corosyncconf.V24 {
-		ps.Warn(problem.CodeVersion, "", "use passive", "rrp_mode active is not supported by corosync's authors")
+		ps.Warn(problem.CodeVersion, "", "Use rrp_mode passive instead.", "rrp_mode active is not supported by the corosync project")
 	}
 }
 
@@ -349,12 +352,12 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 		checkDeviceChange(ps, c)
 		switch e := c.Effect; {
 		case c.Node:
-			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("add")+" or "+problem.ToolCommand("delnode"),
-				"%s: nodes do not come and go by an edit", c.Words)
+			ps.Add(problem.CodeDifferent, "", fmt.Sprintf("Use %s or %s instead.", problem.ToolCommand("add"), problem.ToolCommand("delnode")),
+				"%s: nodes cannot be added or removed by editing corosync.conf", c.Words)
 		case c.Ignored && !s.Force && s.Edit != nil:
-			remedy := "leave it out, or add --force"
+			remedy := "Omit this setting, or use --force to apply it anyway."
 			if c.Path == "totem.rrp_mode" {
-				remedy = "totem.link_mode is what corosync 3 has in its place"
+				remedy = "With corosync 3, use totem.link_mode instead."
 			}
 			ps.Add(problem.CodeVersion, "", remedy, "%s", text)
 		case e <= corosyncconf.Reload:
@@ -363,14 +366,14 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 			}
 		case e == corosyncconf.LinkReplace && !stopsAll:
 			ps.Warn(problem.CodeNeedsRestart, "", "",
-				"%s: corosync does not change a link in place; it is removed and added again", text)
+				"%s: corosync cannot change an active link, so the link will be removed and added again", text)
 		case stopsAll:
 		case !s.Restart && e == corosyncconf.RollingRestart:
-			ps.Add(problem.CodeNeedsRestart, "", "--restart restarts one node after the other",
-				"%s: a reload is not enough: corosync must be restarted on one node after the other", text)
+			ps.Add(problem.CodeNeedsRestart, "", "Use --restart to restart the nodes one at a time.",
+				"%s: this change requires a rolling restart of corosync", text)
 		case !s.Restart && e == corosyncconf.FullRestart:
-			ps.Add(problem.CodeNeedsRestart, "", "--restart stops corosync on all nodes, and starts it on all",
-				"%s: a reload is not enough: all nodes must be stopped before any is started", text)
+			ps.Add(problem.CodeNeedsRestart, "", howToAllowFullRestart,
+				"%s: this change requires stopping corosync on all nodes at the same time", text)
 		}
 	}
 	return effect

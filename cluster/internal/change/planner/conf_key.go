@@ -21,7 +21,7 @@ func needsFirstKey(v *view.View, wanted corosyncconf.Config) bool {
 // planFirstKey plans that all nodes get a key.
 func planFirstKey(p *node.Plan, key []byte) {
 	p.Steps = append(p.Steps, node.Step{
-		ID: "key", What: "give all nodes a new authkey", Class: node.ClassSwitch,
+		ID: "key", What: "install a new authkey on all nodes", Class: node.ClassSwitch,
 		Do:   node.ActOn(p.NodeNames(), p.KeyFile(key).Put()),
 		Undo: []node.Act{node.ActOn(p.NodeNames(), op.RestoreFile(node.KeyPath))},
 	})

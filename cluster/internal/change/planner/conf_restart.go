@@ -102,7 +102,7 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 
 	stage := r.stageStep(c)
 	swap := r.swapStep(c)
-	p.Steps = append(p.Steps, view.InPhase("test the new corosync.conf", stage)...)
+	p.Steps = append(p.Steps, view.InPhase("validate the new corosync.conf", stage)...)
 	if name := c.conf.Config().Totem.ClusterName; name != c.old.Config().Totem.ClusterName {
 		p.Steps = append(p.Steps, companion.RecertifyDevice(v, r.nodes, name)...)
 	}
@@ -137,12 +137,12 @@ func checkAllTakePart(ps *problem.Problems, v *view.View) []*view.Node {
 			continue
 		case n.Facts == nil:
 			p := view.NodeProblem(n.Name, n.Err)
-			p.Message = "it must take part, since it could not join the others afterwards: " + p.Message
+			p.Message = "the node must be reachable, or it will be unable to rejoin after this change: " + p.Message
 			*ps = append(*ps, p)
 			continue
 		case !view.IsActive(n):
-			ps.Add(problem.CodeNoRunning, n.Name, "start it first, or remove it from the cluster",
-				"corosync does not run there, and every node must take part")
+			ps.Add(problem.CodeNoRunning, n.Name, "Start the node first, or remove it from the cluster.",
+				"corosync is not running, but this change requires it to be running on all nodes")
 		}
 		nodes = append(nodes, n)
 	}

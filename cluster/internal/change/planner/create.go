@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/change/outofservice"
@@ -155,7 +156,7 @@ func planDefaultStop(nodes []string) []node.Step {
 	var none *view.View // that configuration has no quorum device
 	return []node.Step{{
 		ID:    "quiet",
-		What:  "stop corosync on " + problem.AndList(nodes) + " (it runs another configuration)",
+		What:  fmt.Sprintf("stop corosync on %s (running with a different configuration)", problem.AndList(nodes)),
 		Class: node.ClassStop,
 		Do:    node.ActOn(nodes, outofservice.StopUnitsOps(none)...),
 		Undo:  []node.Act{node.ActOn(nodes, append([]node.Op{op.ResetUnit("corosync")}, companion.OnUnits(none, op.ResetUnit)...)...)},
@@ -165,11 +166,11 @@ func planDefaultStop(nodes []string) []node.Step {
 // writeFiles gives the nodes corosync.conf, and the key if the cluster encrypts.
 func (f founding) writeFiles(key []byte) []node.Step {
 	phase := "write corosync.conf"
-	what := "write corosync.conf.new and test it with corosync"
+	what := "write and validate corosync.conf.new"
 	var putKey, restoreKey []node.Op
 	if f.spec.isEncrypted() {
-		phase = phase + " and a new authkey"
-		what = "install a new authkey, " + what
+		phase = "write corosync.conf and a new authkey"
+		what = "install a new authkey, then write and validate corosync.conf.new"
 		putKey = []node.Op{f.plan.KeyFile(key).Put()}
 		restoreKey = []node.Op{op.RestoreFile(node.KeyPath)}
 	}
@@ -181,7 +182,7 @@ func (f founding) writeFiles(key []byte) []node.Step {
 		Do:   node.ActOn(f.names, append(putKey, file.Stage(""))...),
 		Undo: []node.Act{node.ActOn(f.names, append(restoreKey, op.RestoreFile(node.ConfPath))...)},
 	}, node.Step{
-		ID: "swap", What: "put corosync.conf in place", Class: node.ClassSwitch,
+		ID: "swap", What: "install corosync.conf", Class: node.ClassSwitch,
 		Do: node.ActOn(f.names, file.Swap(""), used),
 		// Proxmox VE starts corosync at boot if there is a configuration
 		Undo: []node.Act{node.ActOn(f.names, op.StopUnit("corosync"), op.RestoreFile(node.ConfPath))},
@@ -191,7 +192,7 @@ func (f founding) writeFiles(key []byte) []node.Step {
 // startCorosync starts corosync and enables it at boot, unless the request says otherwise.
 func (f founding) startCorosync() []node.Step {
 	boot := node.Step{
-		ID: "enable", What: "start corosync at boot", Class: node.ClassPrepare,
+		ID: "enable", What: "enable corosync at boot", Class: node.ClassPrepare,
 		Do:   node.ActOn(f.names, op.EnableUnit("corosync")),
 		Undo: []node.Act{node.ActOn(f.names, op.ResetBoot("corosync"), op.StopUnit("corosync"))}, // a reboot may have started it
 	}
@@ -204,7 +205,7 @@ func (f founding) startCorosync() []node.Step {
 	}
 	start := node.Step{
 		ID:    "start",
-		What:  "start corosync and wait until the nodes form one cluster",
+		What:  "start corosync and wait for the cluster to form",
 		Class: node.ClassStart,
 		Phase: "start corosync",
 		Do:    node.Act{Nodes: f.names, Ops: []node.Op{op.StartUnit("corosync")}, Want: formed},
@@ -216,8 +217,8 @@ func (f founding) startCorosync() []node.Step {
 	case f.spec.NoStart:
 		return []node.Step{boot}
 	case !f.spec.NoEnable: // the nodes already find each other while systemd enables the unit
-		start.Phase += ", now and at boot"
-		start.What = "start corosync, also at boot, and wait until the nodes form one cluster"
+		start.Phase = "start and enable corosync"
+		start.What = "start and enable corosync, then wait for the cluster to form"
 		start.Do.Ops = append(start.Do.Ops, boot.Do.Ops...)
 		start.Undo = boot.Undo
 	}

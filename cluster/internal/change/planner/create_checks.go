@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -41,11 +42,11 @@ func (s CreateSpec) Names() []string {
 func (s CreateSpec) Check() problem.Problems {
 	var ps problem.Problems
 	if !machine.IsClusterName(s.Name) {
-		remedy := "use letters, digits, '-', '_' and '.', at most 63, starting with a letter or digit"
+		remedy := "Use up to 63 letters, digits, '-', '_' and '.', starting with a letter or digit."
 		if machine.IsAddress(s.Name) {
-			remedy = "put the cluster's name before the nodes; " + remedy
+			remedy = howto.Join("Specify the cluster name before the nodes.", remedy)
 		}
-		ps.Add(problem.CodeBadName, "", remedy, "%q is not a cluster name", s.Name)
+		ps.Add(problem.CodeBadName, "", remedy, "invalid cluster name %q", s.Name)
 	}
 
 	s.checkChoices(&ps)
@@ -57,8 +58,8 @@ func (s CreateSpec) Check() problem.Problems {
 	}
 
 	if len(s.Nodes) > 0 && votes == 0 {
-		ps.Add(problem.CodeBadVotes, "", "leave at least one node its vote",
-			"no node has a vote: the cluster could never be quorate")
+		ps.Add(problem.CodeBadVotes, "", "Give at least one node a vote.",
+			"no node has a vote, so the cluster could never be quorate")
 	}
 	return ps
 }
@@ -67,7 +68,7 @@ func (s CreateSpec) Check() problem.Problems {
 func (s CreateSpec) checkChoices(ps *problem.Problems) {
 	oneOf := func(option, value string, allowed ...string) {
 		if !slices.Contains(allowed, value) {
-			ps.Add(problem.CodeBadOption, "", "use "+problem.OrList(allowed), "--%s %s: no such value", option, value)
+			ps.Add(problem.CodeBadOption, "", "Use "+problem.OrList(allowed)+".", "invalid value %q for --%s", value, option)
 		}
 	}
 
@@ -87,30 +88,31 @@ func (s CreateSpec) checkChoices(ps *problem.Problems) {
 // checkOptions checks the ranges of numbers, and options that exclude each other.
 func (s CreateSpec) checkOptions(ps *problem.Problems) {
 	if s.CryptoCipher != "none" && s.CryptoHash == "none" {
-		ps.Add(problem.CodeBadOption, "", "choose a hash, for example sha256, or --crypto-cipher none",
-			"--crypto-hash none: encryption needs a hash")
+		ps.Add(problem.CodeBadOption, "", "Choose a hash such as sha256, or use --crypto-cipher none to disable encryption.",
+			"--crypto-hash none cannot be used with encryption")
 	}
 	if s.Token != 0 && s.Token < 30 {
-		ps.Add(problem.CodeBadOption, "", "corosync takes 30 ms and more; 3000 is its default",
-			"--token %d: too short", s.Token)
+		ps.Add(problem.CodeBadOption, "",
+			"Use at least 30 ms (the default is 3000 ms since corosync 3.1, and 1000 ms in earlier versions).",
+			"--token %d is too short", s.Token)
 	}
 	if c := s.TokenCoefficient; c != nil && (*c < 0 || *c > math.MaxInt32) {
-		ps.Add(problem.CodeBadOption, "", "give milliseconds, as in 125", "--token-coefficient %d: out of range", *c)
+		ps.Add(problem.CodeBadOption, "", "Specify a value in milliseconds, for example 125.", "--token-coefficient %d is out of range", *c)
 	}
 	if s.Pacemaker && s.NoStart {
-		ps.Add(problem.CodeBadOption, "", "leave one of them out",
-			"--pacemaker starts Pacemaker, and --no-start starts nothing")
+		ps.Add(problem.CodeBadOption, "", "Omit one of the two options.",
+			"--pacemaker and --no-start cannot be used together")
 	}
 	if s.TwoNode == "yes" && len(s.Nodes) != 2 {
-		ps.Add(problem.CodeBadOption, "", "leave it to --two-node auto",
-			"--two-node yes: the cluster has %s, not 2", problem.CountOf(len(s.Nodes), "node"))
+		ps.Add(problem.CodeBadOption, "", "Use --two-node auto instead.",
+			"--two-node yes requires exactly 2 nodes, but the cluster would have %s", problem.CountOf(len(s.Nodes), "node"))
 	}
 
 	for _, link := range slices.Sorted(maps.Keys(s.Priorities)) {
 		prio := s.Priorities[link]
 		if prio < 0 || prio > 255 {
-			ps.Add(problem.CodeBadLink, "", "use 0 to 255; a higher number is preferred",
-				"link %d: priority %d is not within 0..255", link, prio)
+			ps.Add(problem.CodeBadLink, "", "Use a priority from 0 to 255 (the link with the highest priority is preferred).",
+				"link %d: priority %d is out of range", link, prio)
 		}
 	}
 }
@@ -175,8 +177,8 @@ func (s CreateSpec) forCorosyncOf(ps *problem.Problems, facts []*node.Facts) Cre
 func (s CreateSpec) forCorosync3(ps *problem.Problems) CreateSpec {
 	s.Transport = cmp.Or(s.Transport, "knet")
 	if s.RRPMode != "" {
-		ps.Add(problem.CodeVersion, "", "with corosync 3 several links are used as --link-mode says",
-			"--rrp-mode is for corosync 2")
+		ps.Add(problem.CodeVersion, "", "With corosync 3, use --link-mode to control how multiple links are used.",
+			"--rrp-mode is only supported by corosync 2")
 	}
 	if s.Transport == "knet" {
 		return s
@@ -186,8 +188,8 @@ func (s CreateSpec) forCorosync3(ps *problem.Problems) CreateSpec {
 	s.CryptoHash = "none"
 	for _, link := range s.linkNumbers() {
 		if link != 0 {
-			ps.Add(problem.CodeVersion, "", "use --transport knet for several links",
-				"link %d: corosync 3 has one link, number 0, with transport %s", link, s.Transport)
+			ps.Add(problem.CodeVersion, "", "Use --transport knet if you need multiple links.",
+				"cannot use link %d: corosync 3 supports only link 0 with transport %s", link, s.Transport)
 		}
 	}
 	return s
@@ -198,16 +200,16 @@ func (s CreateSpec) forCorosync2(ps *problem.Problems) CreateSpec {
 
 	s.Transport = cmp.Or(s.Transport, "udpu")
 	if s.Transport == "knet" {
-		refuse("leave out --transport, or use udpu or udp", "--transport knet: corosync 2 does not have it")
+		refuse("Omit --transport to use the default, or choose udpu or udp.", "--transport knet is not supported by corosync 2")
 	}
 	if s.LinkMode != "passive" || len(s.Priorities) > 0 {
-		refuse("use --rrp-mode", "--link-mode and link priorities are for corosync 3")
+		refuse("Use --rrp-mode instead.", "--link-mode and link priorities require corosync 3")
 	}
 
 	links := s.linkNumbers()
 	for _, link := range links {
 		if link > 1 {
-			refuse("use links 0 and 1", "link %d: corosync 2 has two links, its rings 0 and 1", link)
+			refuse("Use link 0 or 1.", "cannot use link %d: corosync 2 supports only rings 0 and 1", link)
 		}
 	}
 
@@ -215,10 +217,10 @@ func (s CreateSpec) forCorosync2(ps *problem.Problems) CreateSpec {
 	case len(links) < 2:
 		s.RRPMode = cmp.Or(s.RRPMode, "none")
 	case s.RRPMode == "none":
-		refuse("use --rrp-mode passive", "--rrp-mode none: two rings need passive or active")
+		refuse("Use --rrp-mode passive instead.", "--rrp-mode none cannot be used with two rings, which require passive or active mode")
 	case s.RRPMode == "active":
-		ps.Warn(problem.CodeVersion, "", "use --rrp-mode passive",
-			"--rrp-mode active is not supported by corosync's authors")
+		ps.Warn(problem.CodeVersion, "", "Use --rrp-mode passive instead.",
+			"--rrp-mode active is not supported by the corosync project")
 	}
 
 	s.RRPMode = cmp.Or(s.RRPMode, "passive")
@@ -246,14 +248,14 @@ func (s *CreateSpec) adaptToPVE(ps *problem.Problems, facts []*node.Facts) {
 	// With corosync's default, the token timeout of more than 30 nodes is so long that HA's watchdogs may fire.
 	s.TokenCoefficient = cmp.Or(s.TokenCoefficient, new(pve.TokenCoefficient))
 	if s.NoStart {
-		ps.Add(problem.CodeBadOption, "", "leave it out",
-			"--no-start: pmxcfs takes the configuration over only when corosync runs")
+		ps.Add(problem.CodeBadOption, "", "Omit --no-start.",
+			"--no-start is not supported on Proxmox VE: pmxcfs needs corosync running to import the configuration")
 	}
 }
 
 func warnOfMulticast(ps *problem.Problems, name string) {
-	ps.Warn(problem.CodeMulticastName, "", "make sure that no cluster in its networks has that name",
-		"with multicast the name %s stands for the address at which the nodes hear each other: another cluster of that name would be heard, too",
+	ps.Warn(problem.CodeMulticastName, "", "Make sure that no other cluster on the same networks has this name.",
+		"the multicast address is derived from the cluster name, so another cluster named %s would interfere with this one",
 		name)
 }
 
@@ -263,8 +265,12 @@ func (s CreateSpec) checkFree(ps *problem.Problems, f *node.Facts) {
 	hasSameName := own != "" && own == s.Name
 	if hasSameName && (live > 0 || !s.Force) {
 		ps.Add(problem.CodeExists, f.Node,
-			"choose another name; --if-missing accepts a cluster that is as asked; --force sets the files of one that does not run aside",
-			"cluster %s exists already: %s", own, node.ConfPath)
+			howto.Join(
+				"Choose a different name.",
+				"Use --if-missing to accept an existing cluster that matches the request.",
+				"Use --force to replace a stopped cluster (its files are renamed to .bak).",
+			),
+			"cluster %s already exists (configured in %s)", own, node.ConfPath)
 		return
 	}
 	checkUnused(ps, f, "", s.Force, s.isEncrypted())
@@ -294,20 +300,21 @@ func checkUnused(ps *problem.Problems, f *node.Facts, ours string, force, keyed 
 	own, live := ClusterOf(f)
 	switch {
 	case f.Conf.Exists && f.Conf.IsDefault():
-		ps.Warn(problem.CodeOtherCluster, f.Node, "", "the default corosync.conf is set aside as corosync.conf.bak")
+		ps.Warn(problem.CodeOtherCluster, f.Node, "", "the default corosync.conf will be renamed to corosync.conf.bak")
 	case !f.Conf.Exists:
 	case live > 0:
-		ps.Add(problem.CodeLiveMember, f.Node, "remove it from that cluster first",
-			"it is running as a member of cluster %s with %s", own, problem.CountOf(live, "other node"))
+		ps.Add(problem.CodeLiveMember, f.Node, "Remove the node from that cluster first.",
+			"already running as a member of cluster %s with %s", own, problem.CountOf(live, "other node"))
 	case force:
 		ps.Warn(problem.CodeOtherCluster, f.Node, "",
-			"the configuration of cluster %s is set aside as %s.bak", own, node.ConfPath)
+			"the existing configuration for cluster %s will be renamed to %s.bak", own, node.ConfPath)
 	case own == ours:
-		ps.Add(problem.CodeOtherCluster, f.Node, "--force sets its old files aside",
-			"it has a %s of cluster %s already, whose list it is not on", node.ConfPath, own)
+		ps.Add(problem.CodeOtherCluster, f.Node, "Use --force to replace the old files (they are renamed to .bak).",
+			"the node already has %s for cluster %s, but is not in the cluster's nodelist", node.ConfPath, own)
 	default:
-		ps.Add(problem.CodeOtherCluster, f.Node, "remove it from that cluster first; --force sets its old files aside",
-			"%s is that of another cluster, %s", node.ConfPath, own)
+		ps.Add(problem.CodeOtherCluster, f.Node,
+			howto.Join("Remove the node from that cluster first.", "Alternatively, use --force to replace its files (they are renamed to .bak)."),
+			"%s belongs to another cluster (%s)", node.ConfPath, own)
 	}
 
 	if !f.Key.Exists || !keyed {
@@ -316,10 +323,10 @@ func checkUnused(ps *problem.Problems, f *node.Facts, ours string, force, keyed 
 
 	switch {
 	case force:
-		ps.Warn(problem.CodeKeyExists, f.Node, "", "the old key is set aside as %s.bak", node.KeyPath)
+		ps.Warn(problem.CodeKeyExists, f.Node, "", "the existing authkey will be renamed to %s.bak", node.KeyPath)
 	case own == "":
-		ps.Add(problem.CodeKeyExists, f.Node, "--force sets it aside",
-			"there is a cluster key already: %s", node.KeyPath)
+		ps.Add(problem.CodeKeyExists, f.Node, "Use --force to rename the existing authkey to .bak and continue.",
+			"an authkey already exists at %s", node.KeyPath)
 	}
 }
 

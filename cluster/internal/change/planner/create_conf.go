@@ -19,7 +19,7 @@ func (s CreateSpec) writeConf(nodes []corosyncconf.Node, facts []*node.Facts) (*
 
 	f, err := corosyncconf.Parse(node.ConfPath, []byte(head))
 	if err != nil {
-		return nil, fmt.Errorf("write corosync.conf: %w", err)
+		return nil, fmt.Errorf("failed to generate corosync.conf: %w", err)
 	}
 
 	w := confWriter{}
@@ -32,7 +32,7 @@ func (s CreateSpec) writeConf(nodes []corosyncconf.Node, facts []*node.Facts) (*
 			err = f.SetNodeVotes(n.ID, n.Votes)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("write corosync.conf: %w", err)
+			return nil, fmt.Errorf("failed to generate corosync.conf: %w", err)
 		}
 	}
 
@@ -48,12 +48,12 @@ func (s CreateSpec) writeConf(nodes []corosyncconf.Node, facts []*node.Facts) (*
 	logging := f.Root().AddSection("logging")
 	w.set(logging, "to_syslog", "yes")
 	if w.err != nil {
-		return nil, fmt.Errorf("write corosync.conf: %w", w.err)
+		return nil, fmt.Errorf("failed to generate corosync.conf: %w", w.err)
 	}
 
 	f, err = corosyncconf.Parse(node.ConfPath, f.Bytes())
 	if err != nil {
-		return nil, fmt.Errorf("write corosync.conf: %w", err)
+		return nil, fmt.Errorf("failed to generate corosync.conf: %w", err)
 	}
 	return f, nil
 }

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -8,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/csync2"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -55,7 +57,7 @@ func planCsync2Removal(v *view.View, p *node.Plan, gone []view.Node) (steps []no
 	}
 
 	undo.Nodes = do.Nodes
-	what := "remove " + problem.AndList(goneNames) + " from the host list of csync2"
+	what := fmt.Sprintf("remove %s from the csync2 host list", problem.AndList(goneNames))
 	return []node.Step{{ID: "csync2", What: what, Class: node.ClassSwitch, Do: do, Undo: []node.Act{undo}}}, blockers
 }
 
@@ -66,8 +68,8 @@ func csync2HostsToRemove(
 ) (remove []csync2.Host, ps problem.Problems) {
 	hosts, err := v.Csync2Hosts(n.Facts)
 	if err != nil {
-		ps.Add(problem.CodeCsync2, n.Name, "fix its configuration",
-			"cannot tell whether csync2 lists a removed node: %v", err)
+		ps.Add(problem.CodeCsync2, n.Name, "Fix the csync2 configuration on the node.",
+			"cannot check whether csync2 still lists a removed node: %v", err)
 	}
 
 	// A node that cannot be asked for its host name may be listed under any name, unless one of the
@@ -78,7 +80,7 @@ func csync2HostsToRemove(
 	}
 
 	for _, h := range hosts {
-		remedy := "remove it from " + h.Path
+		remedy := fmt.Sprintf("Remove the host from %s.", h.Path)
 		isGone := view.IsCsync2Host(h, gone...)
 		isStaying := view.IsCsync2Host(h, staying...)
 		mayBeGone := isGone || !isStaying && slices.ContainsFunc(gone, mayHaveAnyName)
@@ -89,8 +91,8 @@ func csync2HostsToRemove(
 		switch {
 		case !isGone || isStaying:
 			ps.Add(problem.CodeCsync2, n.Name,
-				remedy+"; if it is another machine, add it back after the key has changed",
-				"csync2 shares the cluster's files with %q, which may be a removed node", h.Name)
+				howto.Join(remedy, "If it is a different machine, add it back after the authkey has been rotated."),
+				"csync2 synchronizes cluster files with %q, which may be a removed node", h.Name)
 		case !n.Facts.Csync2.CanRemove(h):
 			ps.Add(problem.CodeCsync2, n.Name, remedy,
 				"csync2 lists the removed node %q in a file that clusterctl cannot edit", h.Name)
@@ -123,8 +125,8 @@ func (d *deleting) leaveCsync2() error {
 	if d.key.changesNow {
 		d.key.changesNow = false
 		d.plan.Notes.Warn(problem.CodeKeyOwed, "",
-			"fix the host list of csync2, then: "+problem.ToolCommand("key", "rotate"),
-			"the key is not changed, because csync2 could send the new one to a removed node")
+			howto.Step("Fix the csync2 host list, then rotate the authkey", problem.ToolCommand("key", "rotate")),
+			"the authkey will not be rotated, because csync2 could copy the new key to a removed node")
 	}
 	return nil
 }

@@ -112,9 +112,8 @@ func planPurge(left []string, s DeleteSpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	CheckReadyForChange(v, &ps, false)
 	if len(left) < len(s.Nodes) {
-		ps.Add(problem.CodeBadOption, "", "name them in two commands",
-			"%s %s left already, and not all of the others",
-			problem.AndList(left), text.SingularOrPlural(len(left), "has", "have"))
+		ps.Add(problem.CodeBadOption, "", "Run delnode separately for current nodes and for nodes that were already removed.",
+			"cannot purge former nodes (%s) and remove other nodes in the same command", problem.AndList(left))
 	}
 
 	remains := pve.FindLeftovers(v, left)
@@ -274,11 +273,11 @@ func (d *deleting) changeKey() error {
 // commitText describes the commit point that is reached once the nodes have left.
 func (d *deleting) commitText() string {
 	leaving := view.NamesOf(d.leaving())
-	state := " out of the cluster"
+	format := text.SingularOrPlural(len(leaving), "%s is no longer in the cluster", "%s are no longer in the cluster")
 	if d.parking != nil {
-		state = " parked"
+		format = text.SingularOrPlural(len(leaving), "%s is parked", "%s are parked")
 	}
-	return problem.AndList(leaving) + " " + text.SingularOrPlural(len(leaving), "is", "are") + state
+	return fmt.Sprintf(format, problem.AndList(leaving))
 }
 
 // finalConf returns the configuration as it will be once all nodes have left.
@@ -370,14 +369,15 @@ func (d *deleting) beginUnlisting(nodes []*view.Node) (confChange, error) {
 	if d.parking == nil {
 		return d.roll.beginUnlisting(nodes)
 	}
-	return d.roll.beginEdit("list "+problem.AndList(view.NamesOf(nodes))+" as parked", func(f *corosyncconf.File) error {
+	what := fmt.Sprintf("mark %s as parked", problem.AndList(view.NamesOf(nodes)))
+	return d.roll.beginEdit(what, func(f *corosyncconf.File) error {
 		return errors.Join(d.roll.unlist(f, nodes), d.parking.record(f, nodes))
 	})
 }
 
 // beginUnlisting begins the change that unlists nodes.
 func (r *rollout) beginUnlisting(nodes []*view.Node) (confChange, error) {
-	what := "remove " + problem.AndList(view.NamesOf(nodes)) + " from the nodelist"
+	what := fmt.Sprintf("remove %s from the nodelist", problem.AndList(view.NamesOf(nodes)))
 	return r.beginEdit(what, func(f *corosyncconf.File) error { return r.unlist(f, nodes) })
 }
 
@@ -455,10 +455,10 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 		return
 	}
 
-	what := "configuration and key"
+	format := "rename corosync.conf and the authkey to .bak on %s"
 	var moveState, restoreState []node.Op
 	if d.separates {
-		what = "configuration, key and state"
+		format = "rename corosync.conf, the authkey and the cluster state files to .bak on %s"
 		for _, path := range statePaths(nodes[0]) {
 			moveState = append(moveState, op.MoveAside(path))
 			restoreState = append(restoreState, op.RestoreFile(path))
@@ -468,12 +468,12 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 	names := view.NamesOf(nodes)
 	step := node.Step{
 		ID:    d.roll.stepID("aside"),
-		What:  "set " + what + " of " + problem.AndList(names) + " aside",
+		What:  fmt.Sprintf(format, problem.AndList(names)),
 		Class: node.ClassSwitch,
 		Do:    node.ActOn(names, append(lockOutOps(d.v), moveState...)...),
 	}
 	if d.v.IsPVE() {
-		step.What += ", and disable HA there"
+		step.What += ", and disable HA"
 	}
 
 	for _, n := range nodes {

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -19,8 +20,8 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 	var leaving []*view.Node
 	for _, name := range s.Nodes {
 		if len(pve.FormerNodes(v, []string{name})) > 0 {
-			remedy := "it has left; what the cluster still has of it goes with: " + problem.ToolCommand("delnode", "--purge", name)
-			ps.Add(problem.CodeNoSuchNode, name, remedy, "no such node")
+			remedy := howto.Step("To delete its leftover data from the cluster, run", problem.ToolCommand("delnode", "--purge", name))
+			ps.Add(problem.CodeNoSuchNode, name, remedy, "no such node (already removed from the cluster)")
 			continue
 		}
 
@@ -32,7 +33,7 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 
 		n := &v.Nodes[i]
 		if slices.Contains(leaving, n) {
-			ps.Add(problem.CodeDuplicate, name, "name each node once", "given twice")
+			ps.Add(problem.CodeDuplicate, name, "Specify each node only once.", "node specified more than once")
 			continue
 		}
 
@@ -53,24 +54,24 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, offline 
 	switch {
 	case n.Facts == nil && !offline:
 		p := view.NodeProblem(n.Name, n.Err)
-		removeOffline := problem.ToolCommand("delnode", "--offline", n.Name)
 		switch {
 		case isMember:
-			p.Message += " (the other nodes count it as a member)"
+			p.Message += " (the other nodes still see it as a member)"
 		case view.IsUnreadable(n):
-			p.SetRemedy(p.Advice() + "; or switch it off, and run: " + removeOffline)
+			p.SetRemedy(howto.Join(p.Advice(),
+				howto.Step("Alternatively, power off the node and then remove it", problem.ToolCommand("delnode", "--offline", n.Name))))
 		default:
-			p.SetRemedy("bring it back, or, if it is dead: " + removeOffline)
+			p.SetRemedy(howToBringBack(n.Name))
 		}
 		*ps = append(*ps, p)
 	case n.Facts == nil && isMember:
-		ps.Add(problem.CodeLiveMember, n.Name, "stop it, or cut it off, first",
-			"it cannot be reached, but the other nodes count it as a member: it is not dead")
+		ps.Add(problem.CodeLiveMember, n.Name, "Stop corosync on the node or disconnect it from the network first.",
+			"the node is unreachable but still running: the other nodes see it as a member")
 	case view.IsUnreadable(n):
-		ps.Warn(problem.CodeOnline, n.Name, "switch it off", "it is up, and corosync may still be running there")
+		ps.Warn(problem.CodeOnline, n.Name, "Power off the node.", "the node is up, and corosync may still be running on it")
 	case n.Facts != nil && offline:
-		ps.Add(problem.CodeOnline, n.Name, "leave out --offline",
-			"it answers: it can be stopped and locked out properly")
+		ps.Add(problem.CodeOnline, n.Name, "Omit --offline.",
+			"the node is reachable, so it can be stopped and removed cleanly")
 	}
 }
 
@@ -81,10 +82,10 @@ func checkSomeNodeStays(v *view.View, ps *problem.Problems, leaving []*view.Node
 	switch {
 	case len(leaving) == len(v.Names()):
 		destroy := problem.ToolCommand("destroy", v.Conf.Config().Totem.ClusterName)
-		ps.Add(problem.CodeLast, "", "to end the whole cluster: "+destroy, "a cluster cannot lose its last node")
+		ps.Add(problem.CodeLast, "", howto.Step("To destroy the whole cluster, run", destroy), "cannot remove the last node of a cluster")
 	case !slices.ContainsFunc(v.Nodes, staysAndAnswers):
-		ps.Add(problem.CodeLast, "", "bring one of those that stay back first",
-			"no node that stays can be reached, and would hear of it")
+		ps.Add(problem.CodeLast, "", "Bring at least one of the remaining nodes back online first.",
+			"none of the remaining nodes is reachable")
 	}
 }
 
@@ -119,10 +120,13 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 		case p.Code == problem.CodePmxcfs && view.IsAmong(leaving, p.Node) && canLeaveWithoutPmxcfs(v.Node(p.Node).Facts):
 			continue
 		case p.Code == problem.CodeNotQuorate && len(parts) > 0 && purpose != risk.Park: // the --force of park does not override quorum
-			p.SetRemedy(p.Advice() + "; --force continues without quorum")
+			p.SetRemedy(howto.Join(p.Advice(), "Use --force to continue without quorum."))
 		case p.Code == problem.CodePartition && areAllLeaving(parts[1:], leaving):
-			p.SetRemedy("fix the network between them, or stop corosync on the nodes that leave: " +
-				problem.ToolCommand(append([]string{"stop"}, view.NamesOf(leaving)...)...))
+			p.SetRemedy(howto.Join(
+				"Restore the network connection between the partitions.",
+				howto.Step("Alternatively, stop corosync on the nodes that are leaving",
+					problem.ToolCommand(append([]string{"stop"}, view.NamesOf(leaving)...)...)),
+			))
 		}
 		*ps = append(*ps, p)
 	}
@@ -157,13 +161,15 @@ func canLeaveWithoutPmxcfs(f *node.Facts) bool {
 func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 	for _, n := range leaving {
 		if n.Facts == nil {
-			remedy := fmt.Sprintf("remove %s and %s on it before it is connected to this network again", node.ConfPath, node.KeyPath)
+			remedy := fmt.Sprintf("Delete %s and %s on the node before reconnecting it to this network.", node.ConfPath, node.KeyPath)
 			if commands := pve.HowToLeaveByHand(v); commands != "" {
-				remedy = "before it is connected to this network again, on it: " + commands +
-					"; before its next boot, remove the guests that the cluster has on other nodes from its /etc/pve/local"
+				remedy = howto.Join(
+					howto.Step("Before reconnecting the node to this network, run these commands on it", commands),
+					"Before the node boots again, clear its /etc/pve/local of all guests that now belong to other nodes.",
+				)
 			}
 			ps.Warn(problem.CodeOffline, n.Name, remedy,
-				"it is removed from the nodelist without being stopped; it must not come back with its old files")
+				"the node will be removed from the nodelist without being stopped, and must not come back online with its old configuration")
 			pacemaker.WarnOfUncleanRemoval(ps, v, n)
 		}
 	}
@@ -173,8 +179,8 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 func checkRemoval(s DeleteSpec, v *view.View) ([]*view.Node, problem.Problems, error) {
 	var ps problem.Problems
 	if s.Purge && !v.IsPVE() {
-		ps.Add(problem.CodeBadOption, "", "leave it out",
-			"--purge has nothing to remove: no service of this cluster remembers nodes that have left")
+		ps.Add(problem.CodeBadOption, "", "Omit --purge.",
+			"--purge only applies to Proxmox VE clusters")
 	}
 
 	leaving := findLeaving(v, &ps, s)

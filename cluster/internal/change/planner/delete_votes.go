@@ -1,10 +1,13 @@
 package planner
 
 import (
+	"fmt"
+
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 	"clusterctl/quorum"
@@ -69,7 +72,7 @@ func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
 		count := d.maxVoteless(rest)
 		if count == 0 && d.isVotingPair() {
 			setTwoNode := func(f *corosyncconf.File) error { return f.SetTwoNode(true) }
-			if err := d.roll.planEdit("let one of two nodes continue alone", setTwoNode); err != nil {
+			if err := d.roll.planEdit("enable two_node so that one node can keep quorum alone", setTwoNode); err != nil {
 				return err
 			}
 			continue
@@ -99,7 +102,8 @@ func (d *deleting) reliesOnTieBreakerWithout(n *view.Node) bool {
 
 // planVoteRemoval plans the reload that takes the votes of nodes.
 func (d *deleting) planVoteRemoval(nodes []*view.Node) error {
-	what := "remove the " + text.SingularOrPlural(len(nodes), "vote", "votes") + " of " + problem.AndList(view.NamesOf(nodes))
+	format := text.SingularOrPlural(len(nodes), "remove the vote from %s", "remove the votes from %s")
+	what := fmt.Sprintf(format, problem.AndList(view.NamesOf(nodes)))
 
 	return d.roll.planEdit(what, func(f *corosyncconf.File) error {
 		for _, n := range nodes {
@@ -123,14 +127,14 @@ func (d *deleting) refuseFirstToLeave(n *view.Node) error {
 // refuseBesideTieBreaker returns the error that one of two nodes cannot lose its vote while it
 // runs. corosync ignores two_node there, and suspends auto_tie_breaker when one vote is left.
 func (d *deleting) refuseBesideTieBreaker(name string) error {
-	remedy := "stop it first: " + problem.ToolCommand("stop", name)
+	remedy := howToStopFirst(name)
 	if d.canForceQuorum() {
-		remedy += "; --force accepts a moment without quorum"
+		remedy = howto.Join(remedy, "Alternatively, use --force to accept a brief loss of quorum.")
 	}
 
 	var ps problem.Problems
 	ps.Add(problem.CodeQuorum, name, remedy,
-		"with auto_tie_breaker, the last node would lose quorum while this one gives up its vote")
+		"with auto_tie_breaker enabled, removing this node's vote would make the remaining node lose quorum briefly")
 	return ps
 }
 
@@ -154,22 +158,21 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 	members := newRollout(d.v, &node.Plan{}, 0).members
 	away := lists.Without(d.v.NodesWithout(members), leaving)
 
-	remedy := "remove fewer nodes at once"
+	remedy := "Remove fewer nodes at a time."
 	if len(leaving) == 1 {
-		remedy = "move votes to other nodes first"
+		remedy = "Move some of this node's votes to the other nodes first."
 	}
 	if len(away) > 0 {
-		remedy = "bring " + problem.AndList(away) + " back first, or, if dead: " +
-			problem.ToolCommand(append([]string{"delnode", "--offline"}, away...)...)
+		remedy = howToBringBack(away...)
 	}
 	if d.canForceQuorum() {
-		remedy += "; --force does it all the same, and the rest may be without quorum until more nodes are there"
+		remedy = howto.Join(remedy, "Use --force to continue anyway; the cluster may then have no quorum until more nodes are online.")
 	}
 
 	var ps problem.Problems
 	ps.Add(problem.CodeQuorum, "", remedy,
-		"without %s the rest would lose quorum: %s of %d left, %d needed",
-		problem.AndList(leaving), problem.CountOf(votes, "vote"), expected, needed)
+		"the cluster would lose quorum without %s (%d of %d votes left, %d required)",
+		problem.AndList(leaving), votes, expected, needed)
 	return ps
 }
 

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
@@ -59,16 +60,16 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 
 	for _, n := range view.ParkedIn(v.Conf) {
 		ps.Warn(problem.CodeParked, n.Label(),
-			"to set them aside, first run "+problem.ToolCommand("separate", n.Label()),
-			"it is parked, and keeps the cluster's files")
+			howto.Step("To remove the node's cluster configuration too, separate it first", problem.ToolCommand("separate", n.Label())),
+			"the node is parked and will keep its cluster configuration")
 	}
 
 	stop := risk.Stop{Purpose: risk.Leave, Nodes: names, IsWholeCluster: true}
 	verdict.Check(&ps, v, stop)
 	pve.CheckDestroy(v, &ps)
 	if len(names) == 0 {
-		ps.Add(problem.CodeNoCluster, "", "name one of its nodes with -H",
-			"no node that answers has the cluster's files")
+		ps.Add(problem.CodeNoCluster, "", "Use -H to specify a node of the cluster.",
+			"no reachable node has the cluster configuration")
 	}
 	if err := ps.Err(); err != nil {
 		return nil, err
@@ -95,11 +96,11 @@ func checkClusterName(v *view.View, ps *problem.Problems, name string) bool {
 	case name:
 		return true
 	case "":
-		ps.Add(problem.CodeBadName, "", "if you mean this cluster, give '' as its name",
-			"the cluster of %s has no name", nodes)
+		ps.Add(problem.CodeBadName, "", "To destroy this cluster, pass an empty string ('') as the name.",
+			"the cluster on %s has no name", nodes)
 	default:
-		ps.Add(problem.CodeBadName, "", "correct the name, or name a node of the cluster that you mean with -H",
-			"the cluster of %s is called %q, not %q", nodes, own, name)
+		ps.Add(problem.CodeBadName, "", "Check the name, or use -H to specify a node of the cluster you want to destroy.",
+			"the cluster on %s is named %q, not %q", nodes, own, name)
 	}
 	return false
 }
@@ -111,7 +112,7 @@ func withoutFormerNodes(v *view.View, ps *problem.Problems) *view.View {
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts != nil && v.CanReturn(*n.Conf, n.Facts) {
 			ps.Warn(problem.CodeReinstalled, n.Name, "",
-				"it has neither the cluster's corosync.conf nor its key, and is left as it is")
+				"skipping this node: it has neither the cluster's corosync.conf nor its authkey")
 			former = append(former, n.Facts)
 		}
 	}
@@ -122,22 +123,26 @@ func withoutFormerNodes(v *view.View, ps *problem.Problems) *view.View {
 func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroySpec) {
 	switch {
 	case v.CountsMember(n.Conf.ID):
-		ps.Add(problem.CodeLiveMember, n.Name, "make it reachable, or switch it off",
-			"it cannot be reached, but the other nodes count it as a member: it is not dead")
+		ps.Add(problem.CodeLiveMember, n.Name, "Restore access to the node, or power it off.",
+			"the node is unreachable but still running: the other nodes see it as a member")
 	case s.Offline:
-		ps.Warn(problem.CodeOffline, n.Name, "make sure that it is switched off; "+howToDestroyLater(n.Name, s.Name),
-			"it is skipped: it keeps the cluster's files, and may still run resources")
+		ps.Warn(problem.CodeOffline, n.Name, howto.Join("Make sure that the node is powered off.", howToDestroyLater(n.Name, s.Name)),
+			"skipping this node: it will keep its cluster configuration and may still be running resources")
 	default:
 		p := view.NodeProblem(n.Name, n.Err)
 		if p.Code == problem.CodeUnreachable || p.Code == problem.CodeNotTheNode || p.Advice() == "" {
-			p.SetRemedy("bring it back, or, if it is dead: " + problem.ToolCommand("destroy", s.Name, "--offline"))
+			p.SetRemedy(howto.Join(
+				"Bring the node back online.",
+				howto.Step("If the node has failed permanently, skip it", problem.ToolCommand("destroy", s.Name, "--offline")),
+			))
 		}
 		*ps = append(*ps, p)
 	}
 }
 
 func howToDestroyLater(name, cluster string) string {
-	return "if it comes back: " + problem.ToolCommand("-H", name, "destroy", cluster, "--offline")
+	return howto.Step(fmt.Sprintf("If %s comes back online, remove its cluster configuration", name),
+		problem.ToolCommand("-H", name, "destroy", cluster, "--offline"))
 }
 
 // planLastStop returns the steps that stop the nodes on which corosync runs. Its start at boot is disabled in the same
@@ -175,12 +180,12 @@ func setAllAside(v *view.View, p *node.Plan, names []string) node.Step {
 
 	step := node.Step{
 		ID:    destroyStepID,
-		What:  "set configuration, keys and state of " + problem.NamesOrCount(names) + " aside",
+		What:  "rename the cluster configuration, keys and state files to .bak on " + problem.NamesOrCount(names),
 		Class: node.ClassSwitch,
 		Do:    node.ActOn(names, do...), Undo: []node.Act{node.ActOn(names, undo...)},
 	}
 	if v.IsPVE() {
-		step.What += ", disable HA, and give each its own /etc/pve"
+		step.What += ", disable HA, and make /etc/pve standalone"
 	}
 	return step
 }
@@ -190,11 +195,11 @@ func LeftAfterDestroy(p *node.Plan, v *view.View, complete problem.CompleteComma
 	var left []string
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil {
-			left = append(left, n.Name+" still has the cluster's files; "+howToDestroyLater(n.Name, p.Cluster))
+			left = append(left, howToDestroyLater(n.Name, p.Cluster))
 		}
 	}
 	left = append(left, companion.LeftAfterDestroy(v, p.NodeNames())...)
-	left = append(left, fmt.Sprintf("on each node, delete %s.bak and %s.bak when they are not needed any more", node.ConfPath, node.KeyPath))
+	left = append(left, fmt.Sprintf("On each node, delete %s.bak and %s.bak when you no longer need them.", node.ConfPath, node.KeyPath))
 	for i := range left {
 		left[i] = problem.CompleteCommands(left[i], complete)
 	}

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -31,13 +32,13 @@ type DeviceSpec struct {
 func (s DeviceSpec) Check() error {
 	var ps problem.Problems
 	if !slices.Contains([]string{"ffsplit", "lms"}, s.Algorithm) {
-		ps.Add(problem.CodeBadOption, "", "use ffsplit or lms", "--algorithm %s", s.Algorithm)
+		ps.Add(problem.CodeBadOption, "", "Use ffsplit or lms.", "invalid value %q for --algorithm", s.Algorithm)
 	}
 	if !slices.Contains([]string{"required", "on", "off"}, s.TLS) {
-		ps.Add(problem.CodeBadOption, "", "use required, on or off", "--tls %s", s.TLS)
+		ps.Add(problem.CodeBadOption, "", "Use required, on or off.", "invalid value %q for --tls", s.TLS)
 	}
 	if strings.ContainsAny(s.Address, "@/ \t\n") {
-		ps.Add(problem.CodeBadOption, "", "give an IP address or a host name", "--address %q", s.Address)
+		ps.Add(problem.CodeBadOption, "", "Specify an IP address or a host name.", "invalid value %q for --address", s.Address)
 	}
 	return ps.Err()
 }
@@ -158,8 +159,11 @@ func (s DeviceSpec) checkSameDevice(ps *problem.Problems, v *view.View) {
 	compare := func(setting, have, want string) {
 		if have != want {
 			ps.Add(problem.CodeDifferent, "",
-				"ask for what it has, or first: "+problem.ToolCommand("qdevice", "remove"),
-				"the %s of its quorum device is %s, not %s", setting, have, want)
+				howto.Join(
+					"Specify the settings of the existing quorum device.",
+					howto.Step("Alternatively, remove the existing device first", problem.ToolCommand("qdevice", "remove")),
+				),
+				"the existing quorum device uses %s %s, but %s was requested", setting, have, want)
 		}
 	}
 
@@ -200,7 +204,7 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	start := append([]node.Op{op.StartUnit(companion.QdeviceUnit)}, enableDevice(r.view, &p.Notes, members)...)
 	p.Steps = append(p.Steps, node.Step{
 		ID:    "device",
-		What:  "start corosync-qdevice on " + problem.AndList(members) + " and see the quorum device vote",
+		What:  fmt.Sprintf("start corosync-qdevice on %s and wait for the quorum device to vote", problem.AndList(members)),
 		Class: node.ClassStart,
 		Do:    node.Act{Nodes: members, Ops: start, Want: r.wantDevice(r.members)},
 		Phase: "start corosync-qdevice on " + problem.AndList(members),
@@ -211,8 +215,8 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	}
 
 	// without the votes of the device, those of the nodes may be too few
-	r.commitPoint = "the cluster has its quorum device"
-	return r.planEdit("give the quorum device its votes", func(f *corosyncconf.File) error {
+	r.commitPoint = "the quorum device is configured"
+	return r.planEdit("enable the quorum device's votes", func(f *corosyncconf.File) error {
 		f.Root().Section("quorum").Section("device").Unset("votes")
 		return nil
 	})
@@ -274,7 +278,7 @@ func (s DeviceSpec) writeDevice(f *corosyncconf.File) error {
 	q.Unset("expected_votes") // corosync counts the nodes of the nodelist
 	device := q.AddSection("device")
 	if device == nil {
-		return fmt.Errorf("the quorum section takes no device section")
+		return fmt.Errorf("cannot add a device section to the quorum section")
 	}
 
 	settings := [][2]string{{"model", "net"}}
@@ -290,7 +294,7 @@ func (s DeviceSpec) writeDevice(f *corosyncconf.File) error {
 
 	net := device.AddSection("net")
 	if net == nil {
-		return fmt.Errorf("the device section takes no net section")
+		return fmt.Errorf("cannot add a net section to the device section")
 	}
 
 	for _, kv := range [][2]string{{"host", s.Address}, {"algorithm", s.Algorithm}, {"tls", s.TLS}} {
@@ -308,6 +312,6 @@ func (r *rollout) noteDeviceUse() {
 	without := view.CountSurvivable(view.VotesAfter(conf, r.members))
 	if without == 0 {
 		r.plan.Notes.Warn(problem.CodeDevice, "", "",
-			"with the quorum device %s may fail; while its host is down, none may", problem.CountOf(with, "node"))
+			"with the quorum device, the cluster can tolerate the loss of %s, but only while the arbiter is up", problem.CountOf(with, "node"))
 	}
 }

@@ -12,39 +12,40 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // checkForDevice checks that the cluster can have a quorum device.
 func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 	conf := v.Conf.Config()
 	if d := conf.Quorum.Device; d != nil {
-		ps.Add(problem.CodeExists, "", "to replace it, first: "+problem.ToolCommand("qdevice", "remove"),
-			"the cluster has a quorum device already, at %s", cmp.Or(d.Host, "no host"))
+		ps.Add(problem.CodeExists, "", howto.Step("To replace the device, remove it first", problem.ToolCommand("qdevice", "remove")),
+			"the cluster already has a quorum device (%s)", cmp.Or(d.Host, "no host configured"))
 		return
 	}
 
 	switch name := conf.Totem.ClusterName; {
 	case name == "":
 		ps.Add(problem.CodeConfigInvalid, "",
-			"give it one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"),
-			"the cluster has no name, by which corosync-qnetd could know it")
+			howto.Step("Set a cluster name", problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart")),
+			"the cluster has no name, but corosync-qnetd requires one")
 	case strings.ContainsAny(name, `,+="/`):
 		ps.Add(problem.CodeConfigInvalid, "",
-			"give it another one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"),
-			"the name %q cannot be in a certificate", name)
+			howto.Step("Rename the cluster", problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart")),
+			"the cluster name %q contains characters that are not allowed in a certificate", name)
 	}
 
 	for _, n := range conf.Nodes {
 		if n.Votes != 1 {
 			ps.Add(problem.CodeDevice, n.Label(),
-				problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%s].quorum_votes", n.Label()), "1"),
-				"it has %s: with a quorum device each node must have one", problem.CountOf(n.Votes, "vote"))
+				howto.Step("Give the node one vote", problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%s].quorum_votes", n.Label()), "1")),
+				"the node has %s, but a quorum device requires exactly one vote per node", problem.CountOf(n.Votes, "vote"))
 		}
 	}
 
 	if len(conf.Nodes) < 2 {
-		ps.Add(problem.CodeDevice, "", "add a node first: "+problem.ToolCommand("add", "NODE"),
-			"a cluster of one node gains nothing by a quorum device: it would need both")
+		ps.Add(problem.CodeDevice, "", howto.Step("Add a second node first", problem.ToolCommand("add", "NODE")),
+			"a single-node cluster does not benefit from a quorum device: quorum would require both the node and the device")
 	}
 
 	for _, flag := range []struct{ name, key string }{
@@ -54,8 +55,9 @@ func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 			return view.IsActive(&n) && slices.Contains(n.Facts.Runtime.Quorum.Flags, flag.name)
 		}
 		if slices.ContainsFunc(v.Nodes, runsWithFlag) {
-			ps.Add(problem.CodeDevice, "", problem.ToolCommand("conf", "unset", "quorum."+flag.key, "--restart"),
-				"corosync runs with %s, which excludes a quorum device until it is restarted without", flag.key)
+			ps.Add(problem.CodeDevice, "",
+				howto.Step("Remove the option and restart corosync", problem.ToolCommand("conf", "unset", "quorum."+flag.key, "--restart")),
+				"corosync is running with %s, which is incompatible with a quorum device", flag.key)
 		}
 	}
 
@@ -64,8 +66,9 @@ func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 		if !s.Force {
 			severity = ps.Add
 		}
-		severity(problem.CodeDevice, "", "use --algorithm lms, or add a node; --force adds it all the same",
-			"ffsplit gains nothing with %d nodes, and without its host one node less may fail", len(conf.Nodes))
+		severity(problem.CodeDevice, "", howto.Join("Use --algorithm lms or add another node.", "Use --force to add the quorum device anyway."),
+			"ffsplit does not improve fault tolerance with %d nodes, and the cluster tolerates one failure fewer while the arbiter is down",
+			len(conf.Nodes))
 	}
 }
 
@@ -74,8 +77,8 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 	host := s.Host.Name
 	for _, f := range v.ReachedFacts() {
 		if view.IsSameMachine(f, q.Facts) {
-			ps.Add(problem.CodeDevice, host, "use a machine outside of the cluster",
-				"it is node %s: the arbiter would fail together with it", f.Node)
+			ps.Add(problem.CodeDevice, host, "Use a machine outside the cluster.",
+				"this machine is cluster node %s, so the arbiter would fail together with that node", f.Node)
 			return
 		}
 	}
@@ -84,8 +87,9 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 		*ps = append(*ps, view.NodeProblem(host, q.Facts.Unread()))
 	}
 	if !q.Installed {
-		ps.Add(problem.CodeNotInstalled, host, "install it: "+machine.InstallHint(q.Facts.OS, "corosync-qnetd"),
-			"corosync-qnetd is not installed there")
+		ps.Add(problem.CodeNotInstalled, host,
+			howto.Step("Install the package on the arbiter", machine.InstallHint(q.Facts.OS, "corosync-qnetd")),
+			"corosync-qnetd is not installed")
 		return
 	}
 
@@ -93,11 +97,14 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 	switch {
 	case q.TLS == "Unsupported" && s.TLS == "required":
 		ps.Add(problem.CodeDevice, host,
-			"set -s on in COROSYNC_QNETD_OPTIONS there and restart corosync-qnetd, or give --tls off",
-			"corosync-qnetd runs there without TLS")
+			howto.Join(
+				"On the arbiter, add '-s on' to COROSYNC_QNETD_OPTIONS and restart corosync-qnetd.",
+				"Alternatively, use --tls off to connect without TLS.",
+			),
+			"corosync-qnetd is running with TLS disabled")
 	case q.TLS == "Required" && s.TLS == "off":
-		ps.Add(problem.CodeDevice, host, "leave out --tls off",
-			"corosync-qnetd accepts only connections with TLS there")
+		ps.Add(problem.CodeDevice, host, "Omit --tls off.",
+			"corosync-qnetd accepts only TLS connections")
 	}
 	s.checkNamesake(ps, v, q)
 }
@@ -109,19 +116,25 @@ func (s DeviceSpec) checkQnetdStart(ps *problem.Problems, q *node.Arbiter) {
 	hasLostDatabase := q.Active && q.Authority == "" && q.TLS != "Unsupported"
 	switch {
 	case q.NoUnit && !q.Active:
-		remedy := "start corosync-qnetd there, or its container; if its unit is masked: systemctl unmask corosync-qnetd"
+		remedy := howto.Join(
+			"Start corosync-qnetd, or its container, on the arbiter.",
+			howto.Step("If the unit is masked, unmask it on the arbiter", "systemctl unmask corosync-qnetd"),
+		)
 		if q.Authority == "" {
-			remedy = "make its database there with corosync-qnetd-certutil -i, then " + remedy
+			remedy = howto.Join(howto.Step("First create the certificate database on the arbiter", "corosync-qnetd-certutil -i"), remedy)
 		}
-		ps.Add(problem.CodeDevice, host, remedy, "corosync-qnetd does not answer there, and systemd cannot start it")
+		ps.Add(problem.CodeDevice, host, remedy, "corosync-qnetd is not responding and cannot be started through systemd")
 	case hasLostDatabase && (q.NoUnit || len(q.Clusters) > 0):
 		ps.Add(problem.CodeDevice, host,
-			"restore /etc/corosync/qnetd/nssdb there, or stop corosync-qnetd: then all its clusters need new certificates",
-			"corosync-qnetd runs there with a certificate authority that is not in its database")
+			howto.Join(
+				"Restore /etc/corosync/qnetd/nssdb on the arbiter.",
+				"Alternatively, stop corosync-qnetd; all clusters that use it will then need new certificates.",
+			),
+			"corosync-qnetd is running with a certificate authority that is missing from its database")
 	case q.Authority == "":
-		ps.Warn(problem.CodeDevice, host, "", "corosync-qnetd has no certificates there yet, and gets them now")
+		ps.Warn(problem.CodeDevice, host, "", "corosync-qnetd has no certificates yet; they will be created")
 	case !q.Active:
-		ps.Warn(problem.CodeDevice, host, "", "corosync-qnetd does not run there, and is started and enabled now")
+		ps.Warn(problem.CodeDevice, host, "", "corosync-qnetd is not running; it will be started and enabled")
 	}
 }
 
@@ -140,8 +153,11 @@ func (s DeviceSpec) checkNamesake(ps *problem.Problems, v *view.View, q *node.Ar
 	if len(strangers) > 0 {
 		slices.Sort(strangers)
 		ps.Add(problem.CodeNameTaken, s.Host.Name,
-			"rename one of them: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart")+"; or use another host",
-			"it already serves a cluster %s, with nodes at %s", name, problem.AndList(strangers))
+			howto.Join(
+				howto.Step("Rename one of the two clusters", problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart")),
+				"Alternatively, use a different arbiter.",
+			),
+			"the arbiter already serves another cluster named %s (nodes: %s)", name, problem.AndList(strangers))
 	}
 }
 
@@ -162,15 +178,18 @@ func (s DeviceSpec) checkMembers(
 		}
 		if !m.Reached && arbiter.Active {
 			ps.Add(problem.CodeDevice, n.Name,
-				fmt.Sprintf("open TCP port %d on %s, or give the address by which the nodes reach it: --address ADDR", node.QnetdPort, s.Host.Name),
-				"it does not reach corosync-qnetd at %s, port %d", s.Address, node.QnetdPort)
+				howto.Join(
+					fmt.Sprintf("Open TCP port %d on %s.", node.QnetdPort, s.Host.Name),
+					"If the nodes reach the arbiter at a different address, specify it with --address ADDR.",
+				),
+				"cannot connect to corosync-qnetd at %s port %d", s.Address, node.QnetdPort)
 		}
 
 		isWatchdogTooShort := m.Watchdog > 0 && m.Watchdog < 30
 		if n.Facts.Units["sbd"].Running() && isWatchdogTooShort {
 			ps.Add(problem.CodeFence, n.Name,
-				"set SBD_WATCHDOG_TIMEOUT to 35 there, and pacemaker's "+pacemaker.WatchdogProperty(n.Facts)+" to 70",
-				"sbd has no disk there, and would reset the node: its watchdog waits %d s, and a quorum device may take 30 s",
+				fmt.Sprintf("Set SBD_WATCHDOG_TIMEOUT to 35 on the node, and the Pacemaker property %s to 70.", pacemaker.WatchdogProperty(n.Facts)),
+				"diskless sbd would reset the node: the watchdog timeout is %d s, but a quorum device can take 30 s to respond",
 				m.Watchdog)
 		}
 	}

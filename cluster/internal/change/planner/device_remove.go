@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -25,8 +26,7 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 	CheckReadyForChange(v, &ps, hostGone)
 	for i := range ps {
 		if ps[i].Code == problem.CodeNotQuorate {
-			ps[i].SetRemedy(ps[i].Advice() + "; if the host of the quorum device is dead for good: " +
-				problem.ToolCommand("qdevice", "remove", "--host-gone"))
+			ps[i].SetRemedy(howto.Join(ps[i].Advice(), howToRemoveDeadDevice()))
 		}
 	}
 	if err := ps.Err(); err != nil {
@@ -40,14 +40,14 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 
 	host := cmp.Or(v.Conf.Config().Quorum.Device.Host, "the arbiter")
 	if hostGone {
-		ps.Warn(problem.CodeDevice, "", "make sure that it is dead for good",
-			"if other nodes still reach %s, they keep quorum too (split brain)", host)
+		ps.Warn(problem.CodeDevice, "", "Make sure that the arbiter is permanently down.",
+			"if other nodes can still reach %s, they will also keep quorum (split brain)", host)
 	}
 
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil && !hostGone {
 			ps.Warn(problem.CodeDevice, n.Name, "",
-				"if it starts with its old corosync.conf while it reaches %s but no other node, it has quorum alone", host)
+				"if this node starts with its old corosync.conf and can reach %s but no other node, it will have quorum on its own", host)
 		}
 	}
 
@@ -90,7 +90,7 @@ func (r *rollout) planNoDevice() error {
 		want.Quorate = true
 		r.addSteps(node.Step{
 			ID:    "expect",
-			What:  "let " + problem.AndList(names) + " have quorum without the others",
+			What:  fmt.Sprintf("restore quorum on %s without waiting for the other nodes", problem.AndList(names)),
 			Class: node.ClassReload,
 			// this ends wait_for_all
 			Do: node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(expected)}, Want: want},
@@ -99,7 +99,7 @@ func (r *rollout) planNoDevice() error {
 
 	r.addCommitPoint(removed)
 	r.addSteps(node.Step{
-		ID: "undevice", What: "stop corosync-qdevice, and set its keys and certificates aside", Class: node.ClassSwitch,
+		ID: "undevice", What: "stop corosync-qdevice and rename its keys and certificates to .bak", Class: node.ClassSwitch,
 		Do: off, Undo: []node.Act{off}, // what is begun is finished, since the device is gone
 	})
 	return nil
@@ -141,7 +141,7 @@ func (r *rollout) planFewerDeviceVotes() error {
 			return nil
 		}
 
-		what := fmt.Sprintf("leave the quorum device %s", problem.CountOf(fewer, "vote"))
+		what := fmt.Sprintf("lower the quorum device's vote count to %d", fewer)
 		err := r.planEdit(what, func(f *corosyncconf.File) error {
 			return f.Root().Section("quorum").Section("device").Set("votes", fmt.Sprint(fewer))
 		})
@@ -162,7 +162,7 @@ func (r *rollout) planExpected(votes int) {
 	names := node.MemberNames(r.members)
 	r.addSteps(node.Step{
 		ID:   fmt.Sprintf("expect-%d", r.count),
-		What: fmt.Sprintf("let the members expect %s", problem.CountOf(votes, "vote")), Class: node.ClassReload,
+		What: fmt.Sprintf("set expected votes to %d", votes), Class: node.ClassReload,
 		Do: node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(votes)}, Want: want},
 	})
 }

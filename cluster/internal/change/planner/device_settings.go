@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -25,8 +26,11 @@ var deviceIdentityPaths = []string{
 // certificates, votes that change in steps, or daemons that start or stop.
 func checkDeviceChange(ps *problem.Problems, c corosyncconf.Change) {
 	if slices.Contains(deviceIdentityPaths, c.Path) {
-		remedy := problem.ToolCommand("qdevice", "remove") + ", and " + problem.ToolCommand("qdevice", "add", "HOST")
-		ps.Add(problem.CodeDevice, "", remedy, "%s: a quorum device does not come, go or move by an edit", c.Words)
+		remedy := howto.Join(
+			howto.Step("To remove the current quorum device, run", problem.ToolCommand("qdevice", "remove")),
+			howto.Step("To add a new quorum device, run", problem.ToolCommand("qdevice", "add", "HOST")),
+		)
+		ps.Add(problem.CodeDevice, "", remedy, "%s: a quorum device cannot be added, removed or replaced by editing corosync.conf", c.Words)
 	}
 }
 
@@ -49,9 +53,9 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 	now := view.VotesAfter(r.conf.Config(), r.members).Tally()
 	if r.quorate && !now.Quorate {
 		var ps problem.Problems
-		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first",
-			"to restart corosync-qdevice would cost quorum: without the quorum device there are %s of %d, %d needed",
-			problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
+		ps.Add(problem.CodeQuorum, "", howToRegainVotes,
+			"cannot restart corosync-qdevice without losing quorum (%d of %d votes without the quorum device, %d required)",
+			now.Votes, now.Expected, now.Quorum)
 		return ps
 	}
 

@@ -66,15 +66,15 @@ func beginDrain(
 	for _, n := range chosen {
 		isUsable := view.CheckUsable(n, ps)
 		if isUsable && !view.IsActive(n) {
-			ps.Add(problem.CodeInactive, n.Name, problem.ToolCommand("start", n.Name), "corosync does not run there")
+			ps.Add(problem.CodeInactive, n.Name, howToStartFirst(n.Name), "corosync is not running")
 		}
 	}
 
 	if ps.Err() == nil {
 		isWhole := view.CheckOnePartition(ps, view.Partitions(v))
 		if isWhole && !v.IsQuorate() {
-			ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("status"),
-				"the cluster has no quorum, so nothing can move")
+			ps.Add(problem.CodeNotQuorate, "", howToSeeStatus(),
+				"cannot move resources or guests: the cluster is not quorate")
 		}
 	}
 

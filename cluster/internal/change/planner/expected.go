@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -51,16 +52,17 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	}
 
 	p.Notes.Warn(problem.CodeExpected, "", "",
-		"this lasts until the next reload or restart of corosync, which takes the number from corosync.conf again")
+		"this change is temporary: the next reload or restart of corosync resets the expected votes from corosync.conf")
 	if len(members) < len(conf.Nodes) && votes < conf.ExpectedVotes() {
-		remedy := "make sure that " + problem.AndList(v.NodesWithout(members)) + " cannot be running as a second cluster"
-		p.Notes.Warn(problem.CodeExpected, "", remedy, "votes of nodes that are offline are no longer waited for")
+		remedy := fmt.Sprintf("Make sure that %s cannot be running as a separate cluster (split brain).",
+			problem.AndList(v.NodesWithout(members)))
+		p.Notes.Warn(problem.CodeExpected, "", remedy, "quorum will no longer require the votes of the offline nodes")
 	}
 
 	names := node.MemberNames(members)
 	p.Steps = []node.Step{{
 		ID:    "expect",
-		What:  fmt.Sprintf("let the partition of %s expect %s", problem.AndList(names), problem.CountOf(votes, "vote")),
+		What:  fmt.Sprintf("set expected votes to %d on %s", votes, problem.AndList(names)),
 		Class: node.ClassReload,
 		Do:    setExpectedAct(members, votes, after.Quorate),
 		Undo:  []node.Act{setExpectedAct(members, status.Expected, status.Quorate)},
@@ -124,16 +126,16 @@ func checkExpectedVotes(
 
 	switch {
 	case deviceVotes > 0 && votes < least:
-		removeDevice := problem.ToolCommand("qdevice", "remove", "--host-gone")
-		ps.Add(problem.CodeDevice, "", "bring nodes back; if the host of the device is dead for good: "+removeDevice,
-			"expected votes %d: corosync always expects the votes of the quorum device too, so %d at least", votes, least)
+		ps.Add(problem.CodeDevice, "", howto.Join("Bring the offline nodes back online.", howToRemoveDeadDevice()),
+			"cannot set expected votes to %d: the minimum is %d, because corosync always includes the quorum device's votes", votes, least)
 	case votes < status.Total:
-		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("use %d or more", status.Total),
-			"expected votes %d: the partition of %s has %d votes, and corosync does not expect fewer than there are",
+		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("Use a value of %d or higher.", status.Total),
+			"cannot set expected votes to %d: the partition with %s already has %d votes",
 			votes, names, status.Total)
 	case status.Quorate && votes > most:
-		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("use %d to %d", status.Total, most),
-			"expected votes %d: the partition of %s has %d votes, and would lose its quorum", votes, names, status.Total)
+		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("Use a value from %d to %d.", status.Total, most),
+			"cannot set expected votes to %d: the partition with %s has only %s and would lose quorum",
+			votes, names, problem.CountOf(status.Total, "vote"))
 	}
 }
 
@@ -154,17 +156,17 @@ func checkHiddenPartition(ps *problem.Problems, v *view.View) (warnings problem.
 		cause := view.WhyUnknown(n)[0].Message
 		if n.Asked && !v.IsQuorate() {
 			ps.Add(problem.CodePartition, "",
-				"make sure that corosync is stopped on "+n.Name+", then name a node of your partition with -H",
+				fmt.Sprintf("Make sure that corosync is stopped on %s, then use -H to select a node in the partition you want to change.", n.Name),
 				"%s is up and may be in another partition: %s", n.Name, cause)
 		}
 		warnings.Warn(problem.CodePartition, "",
-			"make sure that corosync is stopped on "+n.Name+", or you risk a split brain",
+			fmt.Sprintf("Make sure that corosync is stopped on %s, or you risk a split brain.", n.Name),
 			"%s is up and may be in another partition: %s", n.Name, cause)
 	}
 
 	for _, n := range v.RefusingLogin() {
 		warnings.Warn(problem.CodePartition, "",
-			"make sure that corosync is stopped on "+n.Name+", or you risk a split brain",
+			fmt.Sprintf("Make sure that corosync is stopped on %s, or you risk a split brain.", n.Name),
 			"%s is up and may be in another partition: %s", n.Name, view.NodeProblem(n.Name, n.Err).Message)
 	}
 	return warnings
@@ -175,8 +177,8 @@ func checkHiddenPartition(ps *problem.Problems, v *view.View) (warnings problem.
 func choosePartition(ps *problem.Problems, parts []*view.Partition) *view.Partition {
 	switch len(parts) {
 	case 0:
-		ps.Add(problem.CodeNoRunning, "", problem.ToolCommand("start", "--all"),
-			"corosync runs on no node that answers")
+		ps.Add(problem.CodeNoRunning, "", howto.Step("Start the cluster", problem.ToolCommand("start", "--all")),
+			"corosync is not running on any reachable node")
 		return nil
 	case 1:
 		return parts[0]
@@ -186,7 +188,7 @@ func choosePartition(ps *problem.Problems, parts []*view.Partition) *view.Partit
 		return slices.ContainsFunc(p.Seen, func(n *view.Node) bool { return n.Asked })
 	})
 	if len(asked) != 1 {
-		ps.Add(problem.CodePartition, "", "name a node of the one you mean with -H",
+		ps.Add(problem.CodePartition, "", "Use -H to select a node in the partition you want to change.",
 			"the cluster is split into %d partitions", len(parts))
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // ConfVersion is a corosync.conf that a cluster has or had.
@@ -147,15 +148,15 @@ func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
 	case 1:
 		return &all[found[0]], nil
 	case 0:
-		ps.Add(problem.CodeNoSuchVersion, "", problem.ToolCommand("conf", "history")+" lists those that there are",
-			"no version %q of corosync.conf is kept on the nodes", label)
+		ps.Add(problem.CodeNoSuchVersion, "", howto.Step("List the available versions", problem.ToolCommand("conf", "history")),
+			"version %q of corosync.conf was not found on any node", label)
 	default:
 		var labels []string
 		for _, i := range found {
 			labels = append(labels, all[i].Label(all))
 		}
-		ps.Add(problem.CodeNoSuchVersion, "", "name one of "+problem.AndList(labels),
-			"there are %d files with config_version %s", len(found), label)
+		ps.Add(problem.CodeNoSuchVersion, "", "Specify "+problem.OrList(labels)+".",
+			"version %s is ambiguous: %d different files have this config_version", label, len(found))
 	}
 	return nil, ps
 }
@@ -167,29 +168,29 @@ func Restore(was *ConfVersion, s ConfSpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	old, err := corosyncconf.Parse(node.ConfPath, was.Text)
 	if err != nil {
-		ps.Add(problem.CodeConfigInvalid, "", "restore another version", "%v", err)
+		ps.Add(problem.CodeConfigInvalid, "", "Restore a different version.", "%v", err)
 		return nil, ps
 	}
 
 	then, now := describeNodes(old), describeNodes(v.Conf)
 	for _, n := range then {
 		if !slices.Contains(now, n) {
-			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("add")+" it first",
-				"that version has the node %s, which the cluster does not have now", n)
+			ps.Add(problem.CodeDifferent, "", fmt.Sprintf("Add the node with %s first.", problem.ToolCommand("add")),
+				"the selected version includes %s, which is not in the current configuration", n)
 		}
 	}
 
 	for _, n := range now {
 		if !slices.Contains(then, n) {
-			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("delnode")+" it first",
-				"that version does not have the node %s, which the cluster has now", n)
+			ps.Add(problem.CodeDifferent, "", fmt.Sprintf("Remove the node with %s first.", problem.ToolCommand("delnode")),
+				"the selected version does not include %s, which is in the current configuration", n)
 		}
 	}
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
 
-	s.What = fmt.Sprintf("go back to version %d", was.Version)
+	s.What = fmt.Sprintf("restore version %d", was.Version)
 	s.Text = was.Text
 	s.Edit = nil
 	return Conf(s, v)
@@ -197,7 +198,7 @@ func Restore(was *ConfVersion, s ConfSpec, v *view.View) (*node.Plan, error) {
 
 // describeNodes returns the name and id of each listed or parked node.
 func describeNodes(f *corosyncconf.File) []string {
-	describe := func(n corosyncconf.Node) string { return fmt.Sprintf("%s (id %d)", n.Label(), n.ID) }
+	describe := func(n corosyncconf.Node) string { return fmt.Sprintf("node %s (id %d)", n.Label(), n.ID) }
 
 	var nodes []string
 	for _, n := range f.Config().Nodes {

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/text"
 )
@@ -81,8 +82,8 @@ func checkRotation(v *view.View) problem.Problems {
 			}
 			continue
 		}
-		p.Message = "a new key would lock it out, and it cannot be reached: " + p.Message
-		p.SetRemedy("bring it back first, or, if it is dead: " + problem.ToolCommand("delnode", "--offline", n.Name))
+		p.Message = "the node is unreachable and would be locked out by a new authkey: " + p.Message
+		p.SetRemedy(howToBringBack(n.Name))
 		ps = append(ps, p)
 	}
 	return ps
@@ -121,17 +122,17 @@ func (r *rollout) planRekey(key []byte) error {
 
 	// The key comes last, so a node that starts in between joins with the old one.
 	swap := r.swapStep(c)
-	swap.What = "put the new key and corosync.conf in place"
+	swap.What = "install the new authkey and corosync.conf"
 	swap.Do.Ops = append(swap.Do.Ops, file.Swap(old), node.PlannedFile{Path: node.ConfPath}.Test())
 	swap.Undo = r.undoSwap(c, op.RestoreFile(node.KeyPath))
-	reload := r.reloadSteps(c, "reload: make all members use the new key")
+	reload := r.reloadSteps(c, "reload corosync to switch all members to the new authkey")
 	if !hasPeers {
 		r.addSteps(swap)
 		r.addSteps(reload...)
 		return nil
 	}
 
-	reset, err := r.beginChange("set miss_count_const back", before.Clone())
+	reset, err := r.beginChange("restore miss_count_const", before.Clone())
 	if err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (r *rollout) planRekey(key []byte) error {
 	// The second swap has no undo. If the members do not hear each other with the new key, a reload
 	// that waits for them would never end. The undo of the first swap brings back the file, too.
 	r.addSteps(r.swapStep(reset))
-	r.addSteps(r.reloadSteps(reset, "reload: "+reset.what+", and see that all members hear each other with the new key")...)
+	r.addSteps(r.reloadSteps(reset, "reload corosync to restore miss_count_const, and verify that the new authkey works on all members")...)
 	return nil
 }
 
@@ -166,7 +167,7 @@ func (r *rollout) stageKeyStep(c confChange, key node.PlannedFile, old string) n
 	}
 
 	stage := r.stageStep(c)
-	stage.What = "write a new key beside the old one, and test that it can be used"
+	stage.What = "stage and validate the new authkey"
 	stage.Do.Ops = slices.Concat(first, []node.Op{key.Write(old)}, stage.Do.Ops)
 	return stage
 }
@@ -195,13 +196,12 @@ type keyAfterRemoval struct {
 // checkRekey decides whether the key changes after nodes have left. If it cannot, that is only a
 // warning: the nodes leave anyway.
 func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) keyAfterRemoval {
-	stays := fmt.Sprintf("the key stays the one that %s %s",
-		problem.AndList(view.NamesOf(leaving)), text.SingularOrPlural(len(leaving), "has", "have"))
+	holders := problem.AndList(view.NamesOf(leaving))
 	var ps problem.Problems
 	away := view.NamesOf(v.CheckRekeyable(&ps, leaving))
 	for _, p := range ps {
 		if p.Code != problem.CodeKeyUnused {
-			notes.Warn(problem.CodeKeyOwed, p.Node, p.Advice(), "%s: %s", stays, p.Message)
+			notes.Warn(problem.CodeKeyOwed, p.Node, p.Advice(), "the authkey known to %s will not be rotated: %s", holders, p.Message)
 		}
 	}
 
@@ -209,9 +209,10 @@ func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) key
 		return keyAfterRemoval{isPending: !ps.HasCode(problem.CodeKeyUnused, "")}
 	}
 	if len(away) > 0 {
-		theyAre := problem.AndList(away) + " " + text.SingularOrPlural(len(away), "is", "are")
-		notes.Warn(problem.CodeKeyOwed, "", problem.ToolCommand("key", "rotate")+", when "+theyAre+" back",
-			"%s, since %s offline", stays, theyAre)
+		notes.Warn(problem.CodeKeyOwed, "",
+			howto.Step("Rotate the authkey once all nodes are back online", problem.ToolCommand("key", "rotate")),
+			"the authkey known to %s will not be rotated, because %s %s offline",
+			holders, problem.AndList(away), text.SingularOrPlural(len(away), "is", "are"))
 	}
 	return keyAfterRemoval{isPending: true, isRekeyable: true, changesNow: len(away) == 0}
 }
@@ -225,8 +226,8 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 	}
 	if totem.KeyFile != node.KeyPath {
 		var ps problem.Problems
-		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first",
-			"totem.keyfile says that the key is %s", totem.KeyFile)
+		ps.Add(problem.CodeKeyElsewhere, "", fmt.Sprintf("Move the authkey to %s on every node first.", node.KeyPath),
+			"totem.keyfile points to a non-default location (%s)", totem.KeyFile)
 		return nil, ps
 	}
 
@@ -245,8 +246,8 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 	if last == nil {
 		var ps problem.Problems
 		ps.Add(problem.CodeKeyDrift, "",
-			problem.ToolCommand("start", "--all")+", if the cluster is to run; else "+v.SyncFromMost(),
-			"the cluster is encrypted, but no running member shows its %s", node.KeyPath)
+			howto.Join(howto.Step("If the cluster should be running, start it", problem.ToolCommand("start", "--all")), v.SyncFromMost()),
+			"the cluster uses encryption, but %s could not be read from any running member", node.KeyPath)
 		return nil, ps
 	}
 	return nil, last

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -49,8 +50,11 @@ func planLinkAdd(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 		l := newLinkPlan(v, &ps, s, rollouts)
 		if slices.Contains(l.conf.Links(), s.Number) {
 			ps.Add(problem.CodeBadLink, "",
-				problem.ToolCommand("link", "set", fmt.Sprint(s.Number))+" changes it; link list shows what there is",
-				"link %d exists already", s.Number)
+				howto.Join(
+					howto.Step("To change the existing link, use", problem.ToolCommand("link", "set", fmt.Sprint(s.Number))),
+					howToListLinks(),
+				),
+				"link %d already exists", s.Number)
 			return nil, ps
 		}
 
@@ -91,12 +95,14 @@ func RemoveLink(s LinkChange, v *view.View) (*node.Plan, error) {
 		l := newLinkPlan(v, &ps, s, rollouts)
 		l.checkExists(&ps)
 		if !l.hasOtherLink() && ps.Err() == nil {
-			ps.Add(problem.CodeLinkDown, "", "add another link first: "+problem.ToolCommand("link", "add", "N", "CIDR"),
-				"no other link connects all members now, so link %d cannot be removed", l.Number)
+			ps.Add(problem.CodeLinkDown, "", howto.Step("Add another link first", problem.ToolCommand("link", "add", "N", "CIDR")),
+				"cannot remove link %d: no other link currently connects all members", l.Number)
 		}
 		if l.release == corosyncconf.V24 && s.Number == 0 {
-			ps.Add(problem.CodeBadLink, "", "give ring 0 the network of ring 1, and ring 1 none: "+problem.ToolCommand("link", "remove", "1")+
-				", then "+problem.ToolCommand("link", "set", "0", "--network", "CIDR"), "corosync 2.4 does without ring 1, but not without ring 0")
+			ps.Add(problem.CodeBadLink, "",
+				howto.Step("Remove ring 1 instead, then move ring 0 to the network that ring 1 used",
+					problem.ToolCommand("link", "remove", "1"), problem.ToolCommand("link", "set", "0", "--network", "CIDR")),
+				"cannot remove ring 0: corosync 2.4 requires it")
 		}
 
 		l.checkRestartAllowed(&ps, "remove "+l.linkName())
@@ -165,7 +171,7 @@ func planLinkSet(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 				return l.r, nil
 			}
 
-			what := fmt.Sprintf("give link %d the priority %d", s.Number, *s.Priority)
+			what := fmt.Sprintf("set the priority of link %d to %d", s.Number, *s.Priority)
 			return l.r, l.r.planEdit(what, func(f *corosyncconf.File) error {
 				if err := l.writeSettings(f); err != nil {
 					return err
@@ -181,8 +187,8 @@ func planLinkSet(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 // checkTemporaryNumber refuses a move that needs a temporary link, if there is no number for one.
 func (l *linkPlan) checkTemporaryNumber(ps *problem.Problems) {
 	if l.hot && !l.hasOtherLink() && l.temporaryNumber() < 0 {
-		ps.Add(problem.CodeLinkDown, "", "fix the others first, or remove one of them",
-			"no other link connects all members now, and there is no number for one more")
+		ps.Add(problem.CodeLinkDown, "", "Repair the other links first, or remove one of them.",
+			"cannot add a temporary link: no link number is free, and no other link currently connects all members")
 	}
 }
 
@@ -233,19 +239,19 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 	l.r.keepsResources = s.KeepResources
 	l.r.stopOptions.NoOutage = s.NoOutage
 	if err := machine.CheckLinkNumber(s.Number); err != nil {
-		ps.Add(problem.CodeBadLink, "", "use a number from 0 to 7", "%s", err)
+		ps.Add(problem.CodeBadLink, "", "Use a link number from 0 to 7.", "%s", err)
 	}
 
 	knet := l.conf.Totem.Transport == "knet"
 	l.hot = knet && l.release != corosyncconf.V24
 	switch {
 	case l.release == corosyncconf.V24 && s.Number > 1:
-		ps.Add(problem.CodeBadLink, "", "use 0 or 1",
-			"link %d: corosync 2.4 has two links, its rings 0 and 1", s.Number)
+		ps.Add(problem.CodeBadLink, "", "Use link 0 or 1.",
+			"cannot use link %d: corosync 2.4 supports only rings 0 and 1", s.Number)
 	case l.release != corosyncconf.V24 && !knet && s.Number > 0:
 		ps.Add(problem.CodeBadLink, "",
-			"change totem.transport to knet first: "+problem.ToolCommand("conf", "set", "totem.transport", "knet", "--restart"),
-			"link %d: transport %s has one link, number 0, and only knet has several", s.Number, l.conf.Totem.Transport)
+			howto.Step("Switch to the knet transport first", problem.ToolCommand("conf", "set", "totem.transport", "knet", "--restart")),
+			"cannot use link %d: transport %s supports only link 0 (multiple links require knet)", s.Number, l.conf.Totem.Transport)
 	}
 
 	l.checkSettings(ps)
@@ -257,7 +263,7 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 	if len(l.names) > 0 {
 		used, err := withUsedAddresses(v, l.names)
 		if err != nil {
-			ps.Add(problem.CodeConfigInvalid, "", "correct the ring addresses by hand, on all nodes", "%v", err)
+			ps.Add(problem.CodeConfigInvalid, "", "Correct the ring addresses manually on all nodes.", "%v", err)
 			return l
 		}
 		l.base = used.Conf
@@ -293,14 +299,16 @@ func (l *linkPlan) checkCluster(ps *problem.Problems) {
 // checkSettings refuses a priority or a port that the link cannot have.
 func (l *linkPlan) checkSettings(ps *problem.Problems) {
 	if l.Priority != nil && !l.hot {
-		ps.Add(problem.CodeBadOption, "", "leave --priority out",
-			"only the links of knet have priorities, and the transport is %s", l.conf.Totem.Transport)
+		ps.Add(problem.CodeBadOption, "", "Omit --priority.",
+			"link priorities require knet, but the cluster uses transport %s", l.conf.Totem.Transport)
 	}
 	if l.Priority != nil && (*l.Priority < 0 || *l.Priority > 255) {
-		ps.Add(problem.CodeBadOption, "", "use 0 to 255; the highest comes first", "priority %d", *l.Priority)
+		ps.Add(problem.CodeBadOption, "", "Use a priority from 0 to 255 (the link with the highest priority is preferred).",
+			"priority %d is out of range", *l.Priority)
 	}
 	if l.Port != nil && (*l.Port < 1 || *l.Port > 65535) {
-		ps.Add(problem.CodeBadOption, "", "use 1 to 65535; corosync's own choice is 5405 and up", "port %d", *l.Port)
+		ps.Add(problem.CodeBadOption, "", "Use a port from 1 to 65535 (by default, corosync uses 5405 and up).",
+			"port %d is out of range", *l.Port)
 	}
 }
 
@@ -321,15 +329,14 @@ func (l *linkPlan) planBefore(notes problem.Problems, first []node.Step) error {
 func (l *linkPlan) checkRestartAllowed(ps *problem.Problems, what string) {
 	isAllowed := l.hot || l.Restart || l.rebuild
 	if !isAllowed && ps.Err() == nil {
-		ps.Add(problem.CodeNeedsRestart, "", "--restart stops corosync on all nodes, and starts it on all",
-			"%s: only knet changes its links while it runs; all nodes must be stopped before any is started", what)
+		ps.Add(problem.CodeNeedsRestart, "", howToAllowFullRestart,
+			"cannot %s without stopping corosync on all nodes: only knet supports changing links at runtime", what)
 	}
 }
 
 func (l *linkPlan) checkExists(ps *problem.Problems) {
 	if links := l.conf.Links(); !slices.Contains(links, l.Number) {
-		ps.Add(problem.CodeBadLink, "", problem.ToolCommand("link", "list")+" shows what there is",
-			"there is no link %d", l.Number)
+		ps.Add(problem.CodeBadLink, "", howToListLinks(), "link %d does not exist", l.Number)
 	}
 }
 
@@ -426,10 +433,10 @@ func (l *linkPlan) planSwap(number int, addrs map[node.ID]string, wanted *corosy
 		number int
 		conf   *corosyncconf.File
 	}{
-		{l.planAdding, fmt.Sprintf("add link %d temporarily", number), number, before},
+		{l.planAdding, fmt.Sprintf("add temporary link %d", number), number, before},
 		{l.planRemoving, fmt.Sprintf("remove link %d", l.Number), l.Number, between},
 		{l.planAdding, fmt.Sprintf("add link %d", l.Number), l.Number, after},
-		{l.planRemoving, fmt.Sprintf("remove link %d again", number), number, wanted},
+		{l.planRemoving, fmt.Sprintf("remove temporary link %d", number), number, wanted},
 	} {
 		if err := step.plan(step.what, step.number, step.conf); err != nil {
 			return err
@@ -473,7 +480,7 @@ func (r *rollout) planReachTest(link int, conf corosyncconf.Config) {
 
 	r.plan.Steps = append(r.plan.Steps, node.Step{
 		ID:    fmt.Sprintf("reach-%d", link),
-		What:  "check that each node reaches every other at its address on " + linkWord(node.OldestRelease(r.view.ReachedFacts()), link),
+		What:  "check connectivity between all nodes on " + linkWord(node.OldestRelease(r.view.ReachedFacts()), link),
 		Class: node.ClassPrepare,
 		Do:    node.ActOn(r.nodes, op.ReachAddresses(list)),
 	})

@@ -1,17 +1,18 @@
 package planner
 
 import (
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -53,13 +54,13 @@ func (l *linkPlan) checkGivenAddresses(ps *problem.Problems, s LinkChange) map[s
 
 		name := l.v.Nodes[i].Name
 		if _, isRepeated := given[name]; isRepeated {
-			ps.Add(problem.CodeDuplicate, name, "give one --address for each node", "given twice")
+			ps.Add(problem.CodeDuplicate, name, "Specify only one --address per node.", "more than one address specified for this node")
 		}
 
 		given[name] = addr
 		if _, err := netip.ParseAddr(addr); err != nil {
-			ps.Add(problem.CodeAddress, name, "give the address that it stands for",
-				"link %d: %s is no IP address", l.Number, addr)
+			ps.Add(problem.CodeAddress, name, "Specify an IP address, not a host name.",
+				"link %d: invalid IP address %q", l.Number, addr)
 			given[name] = ""
 		}
 	}
@@ -85,15 +86,15 @@ func (l *linkPlan) pickAddress(
 		return present, true
 	case n.Facts == nil:
 		p := view.NodeProblem(n.Name, n.Err)
-		p.Message = "it cannot be asked for its address: " + p.Message
-		p.SetRemedy(strings.TrimPrefix(p.Advice()+"; or give "+addressFlag(n.Name), "; or "))
+		p.Message = "cannot determine the node's address: " + p.Message
+		p.SetRemedy(howto.Join(p.Advice(), fmt.Sprintf("To set the address manually, add %s to the command.", addressFlag(n.Name))))
 		*ps = append(*ps, p)
 		return "", false
 	case s.picksAddresses():
 		return l.inNetwork(ps, n)
 	default:
-		ps.Add(problem.CodeUnevenLinks, n.Name, "give "+addressFlag(n.Name)+", or a network for all",
-			"it has no address for link %d", s.Number)
+		ps.Add(problem.CodeUnevenLinks, n.Name, fmt.Sprintf("Add %s to the command, or specify a network for all nodes.", addressFlag(n.Name)),
+			"no address specified for link %d", s.Number)
 		return "", false
 	}
 }
@@ -121,13 +122,14 @@ func (l *linkPlan) warnOfOtherNetworks(ps *problem.Problems, addrs map[node.ID]s
 			isShared = isShared || err != nil || network.Contains(a)
 			allCanMove = allCanMove && other.Facts != nil && len(machine.InNetwork(other.Facts, network)) == 1
 		}
-		remedy := "check that there is a route between them"
+		remedy := "Make sure that there is a route between the networks."
 		if allCanMove {
-			remedy += ", or move all nodes there: " + problem.ToolCommand("link", "set", strconv.Itoa(l.Number), "--network", network.String())
+			remedy = howto.Join(remedy, howto.Step("Alternatively, move all nodes to this network",
+				problem.ToolCommand("link", "set", strconv.Itoa(l.Number), "--network", network.String())))
 		}
 		if !isShared && len(addrs) > 1 {
 			ps.Warn(problem.CodeAddress, n.Name, remedy,
-				"link %d: no other node's address is in its network %s", l.Number, network)
+				"link %d: no other node uses an address in this node's network (%s)", l.Number, network)
 		}
 	}
 }
@@ -166,13 +168,13 @@ func lostAddresses(v *view.View) problem.Problems {
 			if !HasLost(&n, link) {
 				continue
 			}
-			remedy := FollowCommand(v, link)
+			remedy := howto.Step("Update the link to use the new addresses", FollowCommand(v, link))
 			if _, known := NewAddress(v, &n, link); !known {
-				remedy = problem.ToolCommand("link", "set", strconv.Itoa(link), "--address",
-					n.Name+"=ADDR") + "; it has " + machine.UsableAddresses(n.Facts)
+				remedy = howto.Step(fmt.Sprintf("Update the link to use a current address (the node has %s)", machine.UsableAddresses(n.Facts)),
+					problem.ToolCommand("link", "set", strconv.Itoa(link), "--address", n.Name+"=ADDR"))
 			}
 			ps.Add(problem.CodeAddress, n.Name, remedy,
-				"link %d: it does not have the address %s any more", link, n.Conf.Addrs[link])
+				"link %d: address %s is no longer assigned to this node", link, n.Conf.Addrs[link])
 		}
 	}
 	return ps

@@ -62,8 +62,8 @@ func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, erro
 // mode would be set on only one side of the split.
 func (s LinkChange) checkKeepableApart(ps *problem.Problems, v *view.View, restarted []string) {
 	if s.KeepResources && len(pacemaker.RunningOn(v, restarted)) > 0 {
-		ps.Add(problem.CodeResource, "", "leave out --keep-resources",
-			"Pacemaker's resources cannot keep running, since nodes are cut off")
+		ps.Add(problem.CodeResource, "", "Omit --keep-resources.",
+			"cannot keep Pacemaker resources running while the cluster is partitioned")
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // How a link is written into corosync.conf, and removed from it.
@@ -22,8 +23,12 @@ func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) err
 			if node.Facts == nil {
 				var ps problem.Problems
 				ps.Add(problem.CodeConfigInvalid, n.Label(),
-					"bring it back, or give it one: "+problem.ToolCommand("conf", "set",
-						fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME"), "it has no name, which several links need, and cannot be asked for it")
+					howto.Join(
+						"Bring the node back online.",
+						howto.Step("Alternatively, set the name manually",
+							problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME")),
+					),
+					"multiple links require node names, but this node has no name in corosync.conf and is unreachable")
 				return ps
 			}
 			if err := setPath(f, node.Facts.Hostname, "nodelist.node[%d].name", n.ID); err != nil {

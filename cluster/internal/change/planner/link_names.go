@@ -14,13 +14,13 @@ import (
 func (r *rollout) planUsedAddresses(conf *corosyncconf.File, moved []view.MovedName) error {
 	var names []string
 	for _, m := range moved {
-		names = append(names, fmt.Sprintf("%s by %s", m.Name, m.Used))
+		names = append(names, fmt.Sprintf("%s with %s", m.Name, m.Used))
 	}
 	slices.Sort(names)
-	if err := r.planReplacement("replace "+strings.Join(names, ", ")+", which corosync uses", conf); err != nil {
+	if err := r.planReplacement("replace host names with the addresses in use ("+strings.Join(names, ", ")+")", conf); err != nil {
 		return err
 	}
-	r.addCommitPoint("corosync.conf has the addresses that corosync uses")
+	r.addCommitPoint("corosync.conf contains the addresses that corosync is using")
 	return nil
 }
 

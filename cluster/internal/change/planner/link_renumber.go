@@ -46,9 +46,9 @@ func RenumberLinks(v *view.View, moves map[netip.Addr]netip.Addr) (*node.Plan, e
 			return l.r, nil
 		}
 
-		l.r.plan.Notes.Warn(problem.CodeNeedsRestart, "", "do it when nobody needs the cluster",
-			"only knet changes its links while it runs, so corosync and all that depends on it stop on all nodes")
-		return l.r, l.planFullRestart("use the new addresses", wanted, nil)
+		l.r.plan.Notes.Warn(problem.CodeNeedsRestart, "", "Run this command during a maintenance window.",
+			"corosync and all services that depend on it will be stopped on all nodes: only knet supports changing links at runtime")
+		return l.r, l.planFullRestart("switch to the new addresses", wanted, nil)
 	})
 }
 

@@ -40,7 +40,7 @@ func FindManagedComment(f *corosyncconf.File) string {
 func WarnOfManagedConf(p *node.Plan, f *corosyncconf.File) {
 	comment := FindManagedComment(f)
 	if comment != "" && p.Diff != "" {
-		p.Notes.Warn(problem.CodeManaged, "", "make the same change in its template, including the new config_version",
-			"another tool manages corosync.conf, and its next run may revert this change: the file says %.120q", comment)
+		p.Notes.Warn(problem.CodeManaged, "", "Make the same change in that tool's template, including the new config_version.",
+			"corosync.conf is managed by another tool, which may revert this change on its next run (the file says %.120q)", comment)
 	}
 }

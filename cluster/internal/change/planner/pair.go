@@ -30,8 +30,8 @@ func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*
 	pair.FindSpareVotes(ps, problem.Error)
 	isArmed := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog })
 	if isArmed {
-		ps.Warn(problem.CodeQuorum, "", "do not change corosync.conf during this run",
-			"a reload of corosync would end the spare vote, and HA resets a node that is without quorum for a minute")
+		ps.Warn(problem.CodeQuorum, "", "Do not change corosync.conf while this operation is running.",
+			"reloading corosync would remove the spare vote, and HA resets any node that has no quorum for a minute")
 	}
 
 	m := Majority{Shifts: true}
@@ -51,12 +51,12 @@ func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*
 		*ps = append(*ps, problem.ProblemsOf(err)...)
 	}
 
-	risk := "until this run has ended, it can lose quorum if " + light.Name + " fails"
+	format := "until this operation finishes, the node can lose quorum if %s fails"
 	if isArmed {
-		risk += ", and HA would then reset it"
+		format = "until this operation finishes, the node can lose quorum and be reset by HA if %s fails"
 	}
 
-	ps.Warn(problem.CodeQuorum, pair.Other(light.Name).Name, "", "%s", risk)
+	ps.Warn(problem.CodeQuorum, pair.Other(light.Name).Name, "", format, light.Name)
 	return m
 }
 
@@ -68,7 +68,7 @@ func (m *Majority) planEqualVotes(v *view.View, p *node.Plan, light *view.Node, 
 
 	r := newRollout(v, p, 2)
 	p.Steps = nil
-	what := fmt.Sprintf("give %s %s, like the other node", light.Name, problem.CountOf(votes, "vote"))
+	what := fmt.Sprintf("give %s %s to match the other node", light.Name, problem.CountOf(votes, "vote"))
 	err := r.planEdit(what, func(f *corosyncconf.File) error {
 		if err := f.SetNodeVotes(light.Conf.ID, votes); err != nil {
 			return err
@@ -81,7 +81,7 @@ func (m *Majority) planEqualVotes(v *view.View, p *node.Plan, light *view.Node, 
 
 	m.Before = p.Steps
 	p.Steps = nil
-	err = r.planReplacement(fmt.Sprintf("give %s %s again", light.Name, problem.CountOf(light.Conf.Votes, "vote")), v.Conf.Clone())
+	err = r.planReplacement(fmt.Sprintf("reset the vote count of %s to %d", light.Name, light.Conf.Votes), v.Conf.Clone())
 	m.After = p.Steps
 	return err
 }

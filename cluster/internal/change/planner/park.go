@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 )
@@ -93,8 +94,8 @@ func checkGuestsCanLeave(ps *problem.Problems, v *view.View, n *view.Node, guest
 	}
 	runsThere := func(g risk.Guest) bool { return g.From == n.Name && !g.IsHA }
 	if !view.IsActive(n) && slices.ContainsFunc(guests, runsThere) {
-		ps.Add(problem.CodeGuests, n.Name, "first run "+problem.ToolCommand("start", n.Name),
-			"corosync does not run there, so its guests can neither migrate nor be shut down")
+		ps.Add(problem.CodeGuests, n.Name, howToStartFirst(n.Name),
+			"corosync is not running, so the node's guests cannot be migrated or shut down")
 	}
 }
 
@@ -115,14 +116,14 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 	for _, name := range s.Nodes {
 		switch i := v.FindNode(name); {
 		case v.FindParked(name) != nil && s.PowerOff:
-			ps.Warn(problem.CodeParked, name, "if it is still on, run systemctl poweroff there",
-				"it is parked already, and is left alone")
+			ps.Warn(problem.CodeParked, name, howto.Step("If the node is still powered on, run this command on it", "systemctl poweroff"),
+				"already parked; the node will not be powered off")
 		case v.FindParked(name) != nil:
 		case i < 0:
 			v.RefuseUnknownNode(ps, name)
 		case v.Nodes[i].Facts == nil:
 			p := view.NodeProblem(v.Nodes[i].Name, v.Nodes[i].Err)
-			p.SetRemedy("switch it on first, so that corosync can be kept from starting there; " + p.Advice())
+			p.SetRemedy(howto.Join("Power on the node first, so that clusterctl can prevent corosync from starting on it.", p.Advice()))
 			*ps = append(*ps, p)
 		case v.IsNewMachine(&v.Nodes[i]):
 			ps.Report(false, v.NewMachine(&v.Nodes[i]))
@@ -132,12 +133,12 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 	}
 
 	if len(*ps) == 0 && len(s.Nodes) == 0 {
-		ps.Add(problem.CodeBadOption, "", problem.ToolCommand("park", "NODE..."), "no node named")
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify the nodes to park", problem.ToolCommand("park", "NODE...")), "no node specified")
 	}
 	if len(nodes) > 0 && len(v.RunningMembers(view.NamesOf(nodes))) == 0 {
 		ps.Add(problem.CodeLast, "",
-			"start another node first; to stop the whole cluster: "+problem.ToolCommand("stop", "--all"),
-			"no node would be left that runs corosync")
+			howto.Join("Start another node first.", howto.Step("To stop the whole cluster, run", problem.ToolCommand("stop", "--all"))),
+			"cannot park the last node that is running corosync")
 	}
 	return nodes
 }
@@ -175,7 +176,7 @@ func (p *parking) drain() error {
 	p.roll.addSteps(slices.Concat(drain, all.StopHA, all.StopPacemaker)...)
 	if len(p.down) > 0 {
 		hold := outofservice.For(p.v, p.request("down", p.down)).StopCorosync
-		p.roll.addSteps(view.InPhase("keep corosync from starting on "+problem.AndList(view.NamesOf(p.down)), hold...)...)
+		p.roll.addSteps(view.InPhase("prevent corosync from starting on "+problem.AndList(view.NamesOf(p.down)), hold...)...)
 	}
 	return nil
 }
@@ -195,17 +196,17 @@ func (p *parking) record(f *corosyncconf.File, nodes []*view.Node) error {
 func (p *parking) finish() error {
 	names := problem.AndList(p.stop.Nodes)
 	p.roll.addSteps(node.Step{
-		ID: "parked", What: "give " + names + " the new corosync.conf", Class: node.ClassSwitch,
+		ID: "parked", What: "copy the new corosync.conf to " + names, Class: node.ClassSwitch,
 		Do:   node.ActOn(p.stop.Nodes, p.plan.ConfFile(p.roll.conf).Put()),
 		Undo: []node.Act{node.ActOn(p.stop.Nodes, op.RestoreFile(node.ConfPath))},
 	})
 	if spare := pacemaker.SetTypeAct(p.v, op.RemoteNode, idsOfNodes(p.leaving()), p.stop.Nodes); len(spare.Nodes) > 0 {
-		p.roll.addSteps(node.Step{ID: "spare", What: "tell pacemaker not to fence " + names, Class: node.ClassPrepare, Do: spare})
+		p.roll.addSteps(node.Step{ID: "spare", What: "tell Pacemaker not to fence " + names, Class: node.ClassPrepare, Do: spare})
 	}
 	if p.powersOff {
 		p.roll.addCommitPoint(p.commitText())
 		off := outofservice.MachineStep(p.v, p.request("", p.leaving()), "power off %s", op.PowerOff())
-		p.roll.addSteps(view.ThenCommit("the machines power off", off)...)
+		p.roll.addSteps(view.ThenCommit("the machines are being powered off", off)...)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // CheckReadyForChange makes the checks of CheckReadyIgnoringAddresses, and checks that the ring
@@ -35,7 +36,7 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 	parts := view.Partitions(v)
 	isWhole := view.CheckOnePartition(ps, parts)
 	if isWhole && !parts[0].IsQuorate() && !force {
-		ps.Add(problem.CodeNotQuorate, "", "bring nodes back first", "the cluster is not quorate")
+		ps.Add(problem.CodeNotQuorate, "", howToRegainVotes, "the cluster is not quorate")
 	}
 
 	if !v.CheckNodelist(ps) {
@@ -85,8 +86,8 @@ func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.Fi
 
 	isInTransition := !view.IsActive(n) && (n.Facts.Units["corosync"].Running() || v.CountsMember(n.Conf.ID))
 	if isInTransition {
-		ps.Add(problem.CodeCorosync, n.Name, "wait until it has started, or stop it",
-			"corosync is neither up nor down there")
+		ps.Add(problem.CodeCorosync, n.Name, "Wait for corosync to finish starting, or stop it.",
+			"corosync is neither fully started nor fully stopped")
 	}
 	if p := n.Facts.NoAnswer(); p != nil {
 		*ps = append(*ps, *p)
@@ -104,8 +105,9 @@ func checkNewNode(ps *problem.Problems, f *node.Facts, name string) {
 	machine.CheckMachine(ps, f, name)
 	if f.IsParked {
 		ps.Add(problem.CodeParked, name,
-			"if its cluster has removed it or is gone, run there: rm /etc/systemd/system/*.d/clusterctl-parked.conf",
-			"it was parked, so corosync cannot start there")
+			howto.Step("If the node was removed from its old cluster, or that cluster no longer exists, run this command on the node",
+				"rm /etc/systemd/system/*.d/clusterctl-parked.conf"),
+			"the node is parked, which prevents corosync from starting")
 	}
 	companion.CheckDefaultStop(ps, f, name)
 	view.CheckIdle(ps, f, name)

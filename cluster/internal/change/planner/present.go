@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // Present reports whether the cluster exists already and is as asked. If it
@@ -45,11 +46,12 @@ func (s CreateSpec) checkSameCluster(ps *problem.Problems, facts []*node.Facts, 
 	for _, f := range facts {
 		switch files.Verdict(f) {
 		case view.FileMissing, view.FileDefault, view.FileForeign:
-			differs(f.Node, problem.ToolCommand("-H", first.Node, "add", f.Node), "it is not in cluster %s, which exists", s.Name)
+			differs(f.Node, howto.Step("Add the node to the cluster", problem.ToolCommand("-H", first.Node, "add", f.Node)),
+				"cluster %s already exists, but does not include this node", s.Name)
 		case view.FileInvalid:
-			differs(f.Node, "fix the file", "%v", f.Conf.Err)
+			differs(f.Node, "Fix the error in corosync.conf.", "%v", f.Conf.Err)
 		case view.FileDiffers:
-			differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "its corosync.conf is not that of %s", first.Node)
+			differs(f.Node, howToSeeStatus(), "corosync.conf differs from the copy on %s", first.Node)
 		default: // it has the same file
 			noAnswer := f.NoAnswer()
 			isQuorate := f.Runtime != nil && f.Runtime.Quorum.Quorate
@@ -57,9 +59,9 @@ func (s CreateSpec) checkSameCluster(ps *problem.Problems, facts []*node.Facts, 
 			case !s.NoStart && noAnswer != nil:
 				*ps = append(*ps, *noAnswer)
 			case !s.NoStart && !isQuorate:
-				differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "it is not up and quorate")
+				differs(f.Node, howToSeeStatus(), "corosync is not running or has no quorum")
 			case s.Pacemaker && !f.Units["pacemaker"].Running():
-				differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "pacemaker does not run there")
+				differs(f.Node, howToSeeStatus(), "Pacemaker is not running")
 			}
 		}
 	}
@@ -77,7 +79,8 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 	for i, n := range s.Nodes {
 		j := slices.IndexFunc(have.Nodes, func(h corosyncconf.Node) bool { return node.SameHost(h.Name, n.Name) })
 		if j < 0 {
-			differs(n.Name, problem.ToolCommand("-H", first.Node, "add", n.Name), "it is not in the nodelist")
+			differs(n.Name, howto.Step("Add the node to the cluster", problem.ToolCommand("-H", first.Node, "add", n.Name)),
+				"not in the nodelist of the existing cluster")
 			continue
 		}
 		checkSameEntry(n, ps, have.Nodes[j])
@@ -85,13 +88,13 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 		addrs := have.Nodes[j].Addrs
 		asksForLinks := len(n.Links)+len(s.Links) > 0
 		if asksForLinks && !maps.Equal(want[i].Addrs, addrs) {
-			differs(n.Name, "", "its links are %s, not %s", addrList(addrs), addrList(want[i].Addrs))
+			differs(n.Name, "", "the node is configured with %s, but %s was requested", addrList(addrs), addrList(want[i].Addrs))
 		}
 	}
 
 	for _, h := range have.Nodes {
 		if !slices.ContainsFunc(s.Nodes, func(n machine.NodeSpec) bool { return node.SameHost(h.Name, n.Name) }) {
-			differs(h.Label(), "", "it is in the cluster, and was not named")
+			differs(h.Label(), "", "the node is in the existing cluster, but was not listed in the request")
 		}
 	}
 
@@ -107,10 +110,10 @@ func (s CreateSpec) checkSameChoices(ps *problem.Problems, have corosyncconf.Con
 	wantedMode := cmp.Or(s.LinkMode, "passive")
 	isModeChosen := s.IsLinkModeSet || wantedMode != "passive"
 	if isModeChosen && mode != wantedMode {
-		differs("the link mode is %s, not %s", mode, wantedMode)
+		differs("the existing cluster uses link mode %s, but %s was requested", mode, wantedMode)
 	}
 	if s.TwoNode == "yes" && !have.Quorum.TwoNode || s.TwoNode == "no" && have.Quorum.TwoNode {
-		differs("two_node is not as --two-node %s asks", s.TwoNode)
+		differs("the two_node setting of the existing cluster does not match --two-node %s", s.TwoNode)
 	}
 
 	priorities := map[int]int{}
@@ -120,7 +123,7 @@ func (s CreateSpec) checkSameChoices(ps *problem.Problems, have corosyncconf.Con
 
 	for _, link := range slices.Sorted(maps.Keys(s.Priorities)) {
 		if is, want := max(priorities[link], 1), max(s.Priorities[link], 1); is != want {
-			differs("the priority of link %d is %d, not %d", link, is, want)
+			differs("link %d has priority %d in the existing cluster, but %d was requested", link, is, want)
 		}
 	}
 }
@@ -129,21 +132,21 @@ func (s CreateSpec) checkSameChoices(ps *problem.Problems, have corosyncconf.Con
 func (s CreateSpec) checkSameTotem(ps *problem.Problems, have corosyncconf.Totem) {
 	differs := func(format string, args ...any) { ps.Add(problem.CodeDifferent, "", "", format, args...) }
 	if have.Transport != s.Transport {
-		differs("the transport is %s, not %s", have.Transport, s.Transport)
+		differs("the existing cluster uses transport %s, but %s was requested", have.Transport, s.Transport)
 	}
 	if have.RRPMode != s.RRPMode {
-		differs("rrp_mode is %q, not %q", have.RRPMode, s.RRPMode)
+		differs("the existing cluster uses rrp_mode %q, but %q was requested", have.RRPMode, s.RRPMode)
 	}
 
 	cipher, hash := have.Crypto()
 	if cipher != s.CryptoCipher || hash != s.CryptoHash {
-		differs("the encryption is %s/%s, not %s/%s", cipher, hash, s.CryptoCipher, s.CryptoHash)
+		differs("the existing cluster uses %s/%s for encryption, but %s/%s was requested", cipher, hash, s.CryptoCipher, s.CryptoHash)
 	}
 	if s.Token != 0 && have.Token != s.Token {
-		differs("the token timeout is %d ms, not %d ms", have.Token, s.Token)
+		differs("the existing cluster has a token timeout of %d ms, but %d ms was requested", have.Token, s.Token)
 	}
 	if s.TokenCoefficient != nil && have.TokenCoefficient != *s.TokenCoefficient {
-		differs("the token coefficient is %d ms, not %d ms", have.TokenCoefficient, *s.TokenCoefficient)
+		differs("the existing cluster has a token coefficient of %d ms, but %d ms was requested", have.TokenCoefficient, *s.TokenCoefficient)
 	}
 }
 
@@ -185,13 +188,13 @@ func isLocalNamesake(asked machine.NodeSpec, listed *view.Node) bool {
 // node's entry has.
 func checkSameEntry(n machine.NodeSpec, ps *problem.Problems, entry corosyncconf.Node) {
 	differs := func(format string, args ...any) {
-		ps.Add(problem.CodeDifferent, n.Name, "ask for what it has, or leave it out", format, args...)
+		ps.Add(problem.CodeDifferent, n.Name, "Specify the node's current value, or omit the option.", format, args...)
 	}
 	if n.ID != 0 && n.ID != entry.ID {
-		differs("its node id is %d, not %d", entry.ID, n.ID)
+		differs("the node already has id %d, but %d was requested", entry.ID, n.ID)
 	}
 	if n.Votes != nil && *n.Votes != entry.Votes {
-		differs("it has %s, not %d", problem.CountOf(entry.Votes, "vote"), *n.Votes)
+		differs("the node already has %s, but the request specifies %d", problem.CountOf(entry.Votes, "vote"), *n.Votes)
 	}
 }
 
@@ -199,12 +202,12 @@ func checkSameEntry(n machine.NodeSpec, ps *problem.Problems, entry corosyncconf
 // networks that were asked for.
 func checkSameLinks(n machine.NodeSpec, ps *problem.Problems, links []machine.LinkSpec, listed *view.Node) {
 	differs := func(format string, args ...any) {
-		ps.Add(problem.CodeDifferent, n.Name, "ask for what it has, or leave it out", format, args...)
+		ps.Add(problem.CodeDifferent, n.Name, "Specify the node's current value, or omit the option.", format, args...)
 	}
 	have := listed.Conf.Addrs
 	for _, link := range slices.Sorted(maps.Keys(n.Links)) {
 		if node.AddressKey(n.Links[link]) != node.AddressKey(have[link]) {
-			differs("its link %d is %s, not %s", link, have[link], n.Links[link])
+			differs("link %d already uses address %s, but %s was requested", link, have[link], n.Links[link])
 		}
 	}
 
@@ -214,10 +217,10 @@ func checkSameLinks(n machine.NodeSpec, ps *problem.Problems, links []machine.Li
 			isRing := func(a netip.Addr) bool { return listed.Facts.IsRingAddress(have[l.Number], a) }
 			_, isOverridden := n.Links[l.Number]
 			if !isOverridden && listed.Facts != nil && !slices.ContainsFunc(machine.OnLink(listed.Facts, l), isRing) {
-				differs("its link %d is %s, which is not on %s", l.Number, have[l.Number], l.Interface)
+				differs("link %d already uses address %s, which is not on interface %s", l.Number, have[l.Number], l.Interface)
 			}
 		case !isInNetwork(listed, have[l.Number], l.Network):
-			differs("its link %d is %s, not in %s", l.Number, have[l.Number], l.Network)
+			differs("link %d already uses address %s, which is not in network %s", l.Number, have[l.Number], l.Network)
 		}
 	}
 }
@@ -263,13 +266,13 @@ func checkMembership(n *view.Node, ps *problem.Problems, v *view.View, asked mac
 	})
 	switch {
 	case !view.IsActive(n):
-		ps.Add(problem.CodeDifferent, n.Name, problem.ToolCommand("start", n.Name),
-			"it is in the cluster, but corosync does not run there")
+		ps.Add(problem.CodeDifferent, n.Name, howto.Step("Start the node", problem.ToolCommand("start", n.Name)),
+			"already in the cluster, but corosync is not running")
 	case !isMember:
-		ps.Add(problem.CodeDifferent, n.Name, problem.ToolCommand("status")+" shows what is wrong",
-			"it is in the cluster, but not a member of what is quorate")
+		ps.Add(problem.CodeDifferent, n.Name, howToSeeStatus(),
+			"already in the cluster, but not in the quorate partition")
 	case n.Conf.Votes == 0 && asked.Votes == nil:
-		ps.Add(problem.CodeDifferent, n.Name, "if that is meant, ask for votes=0",
-			"it is in the cluster, but has no vote")
+		ps.Add(problem.CodeDifferent, n.Name, "If this is intended, specify votes=0 for the node.",
+			"already in the cluster, but has no vote")
 	}
 }

@@ -76,7 +76,7 @@ func checkQuorumForReturn(v *view.View, ps *problem.Problems) {
 	if needsQuorum && !parts[0].IsQuorate() {
 		q := parts[0].QuorumStatus()
 		ps.Add(problem.CodeNotQuorate, "", operation.HowToReachQuorum(parts[0].Seen[0].Name, q.Total),
-			"the cluster is not quorate: %d of %d votes are present, %d are needed", q.Total, q.Expected, q.Quorum)
+			"the cluster is not quorate (%d of %d votes present, %d required)", q.Total, q.Expected, q.Quorum)
 	}
 }
 
@@ -132,8 +132,8 @@ func (a *adding) isVoting(n corosyncconf.Node) bool { return slices.Contains(a.v
 // checkEntriesStay refuses members whose entries would have to be taken off the nodelist and added again.
 func checkEntriesStay(ps *problem.Problems, members []string, unchanged []corosyncconf.Node) {
 	for _, name := range lists.Without(members, view.LabelsOf(unchanged)) {
-		ps.Add(problem.CodeLiveMember, name, "stop it first: "+problem.ToolCommand("stop", name),
-			"corosync runs there, and its entry in the nodelist has names or other addresses, so it has to be written again")
+		ps.Add(problem.CodeLiveMember, name, howToStopFirst(name),
+			"corosync is running, but the node's nodelist entry must be recreated because it uses host names or different addresses")
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/hosts"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 )
@@ -93,20 +94,22 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (
 	}
 
 	steps, dropName = r.withProofOfResources(append(addName, steps...), dropName)
-	p.Steps = view.ThenCommit(n.Name+" is called "+r.to+"; the same command removes what is left of its old name", steps...)
+	reached := fmt.Sprintf("%s is renamed to %s (rerun the command to clean up any remaining uses of the old name)", n.Name, r.to)
+	p.Steps = view.ThenCommit(reached, steps...)
 	isKnownToPCS := slices.ContainsFunc(v.Names(), func(name string) bool { return survey.text(name, "pcs") != "" })
 	if len(p.Steps)+len(dropName) == 0 && (!isKnownToPCS || from == r.to) {
 		if s.isFormerName(v) {
 			r.problems.Warn(problem.CodeNoSuchNode, "", "",
-				"neither a node nor anything that rename changes has the name %s", s.Node)
+				"no node is named %s, and no references to that name need to be changed", s.Node)
 		}
 	} else {
 		p.Steps = slices.Concat(p.Steps, r.planDrop(dropName), r.cleanup)
 		p.Retires = r.formerNames()
 	}
 	if len(p.Steps) > 0 && s.isFormerName(v) {
-		r.problems.Warn(problem.CodeLeftover, "", "if that was another machine, do not continue",
-			"%s is taken for the former name of %s, which gets all that the cluster has under it", from, r.to)
+		r.problems.Warn(problem.CodeLeftover, "", "If the old name belonged to a different machine, do not continue.",
+			"assuming that %[1]s is the former name of %[2]s: everything the cluster has stored under %[1]s will be transferred to %[2]s",
+			from, r.to)
 	}
 
 	p.Notes = slices.Concat(p.Notes, r.problems)
@@ -143,21 +146,21 @@ func (r *renaming) check() {
 	ps := &r.problems
 	CheckReadyForChange(v, ps, false)
 	if !view.IsActive(n) {
-		ps.Add(problem.CodeNoRunning, n.Name, problem.ToolCommand("start", n.Name), "corosync does not run there")
+		ps.Add(problem.CodeNoRunning, n.Name, howToStartFirst(n.Name), "corosync is not running")
 	}
 
 	for i, other := range v.Nodes {
 		isTaken := node.SameLabel(other.Name, r.to) || other.Facts != nil && node.SameLabel(other.Facts.Hostname, r.to)
 		if isTaken && &v.Nodes[i] != n {
-			ps.Add(problem.CodeBadName, "", "choose another name", "%s is the name of node %s", r.to, other.Name)
+			ps.Add(problem.CodeBadName, "", "Choose a different name.", "the name %s is already used by node %s", r.to, other.Name)
 		}
 	}
 
 	for _, parked := range view.ParkedIn(v.Conf) {
 		if r.from != r.to {
 			ps.Warn(problem.CodeLeftToDo, parked.Label(),
-				"when it is back: "+problem.ToolCommand("rename", r.from, r.to),
-				"it is parked, so its /etc/hosts is not changed, and its files are not searched")
+				howToRenameLater(r.from, r.to),
+				"the node is parked, so its /etc/hosts will not be updated and its files will not be checked for the old name")
 		}
 	}
 
@@ -166,16 +169,19 @@ func (r *renaming) check() {
 	contact := pacemaker.Contact(v)
 	if needsPacemaker && (contact == nil || !pacemaker.HasJoined(contact)) {
 		ps.Add(problem.CodePacemaker, "",
-			problem.ToolCommand("start", "--all", "--wait")+"; if it is no longer used, move "+node.CIBPath+" away",
-			"pacemaker has a configuration, which only a running pacemaker can change")
+			howto.Join(
+				howToStartPacemaker(),
+				fmt.Sprintf("If you no longer use Pacemaker, move %s out of the way instead.", node.CIBPath),
+			),
+			"Pacemaker must be running so that its configuration can be updated")
 	}
 
 	own := n.Facts.Hostname
 	hasOldOrNewName := node.IsHostname(own, r.from) || node.IsHostname(own, r.to)
 	if v.IsPVE() && !hasOldOrNewName {
 		ps.Add(problem.CodeHostname, n.Name,
-			"finish that rename first: "+problem.ToolCommand("rename", n.Name, firstLabel(own)),
-			"the machine calls itself %s", own)
+			howto.Step("Finish the earlier rename first", problem.ToolCommand("rename", n.Name, firstLabel(own))),
+			"the host name is %s, which matches neither the old nor the new node name", own)
 	}
 	if v.IsPVE() && ps.Err() == nil {
 		pve.CheckRename(ps, v, n, strings.TrimSpace(r.survey.sharedText("busy")), r.to)
@@ -207,7 +213,7 @@ func (r *renaming) planConf(rollouts int) (*rollout, error) {
 		used, _ := r.n.Facts.OldAddress(id, link, ring)
 		isFormer := slices.ContainsFunc(r.formerNames(), func(name string) bool { return node.SameLabel(ring, name) })
 		if isFormer && !used.IsValid() {
-			return nil, fmt.Errorf("%s: link %d has the old name as its address, and corosync does not say what that stands for",
+			return nil, fmt.Errorf("%s: link %d uses the old name as its address, and corosync does not report which IP address it resolved to",
 				r.n.Name, link)
 		}
 		if isFormer && err == nil {
@@ -220,7 +226,7 @@ func (r *renaming) planConf(rollouts int) (*rollout, error) {
 	if err != nil || bytes.Equal(conf.Bytes(), r.v.Conf.Bytes()) {
 		return roll, err
 	}
-	return roll, roll.planReplacement("call the node "+r.to+" in corosync.conf", conf)
+	return roll, roll.planReplacement(fmt.Sprintf("rename the node to %s in corosync.conf", r.to), conf)
 }
 
 // planHosts returns the steps that add the new name to /etc/hosts, and that remove the old one. In between
@@ -260,7 +266,7 @@ func (r *renaming) planHosts() (add, drop []node.Step) {
 	}
 
 	if len(unresolved) > 0 {
-		r.problems.Warn(problem.CodeNames, "", "if anything there needs it, add it to DNS or /etc/hosts",
+		r.problems.Warn(problem.CodeNames, "", "If any service needs to resolve the name, add it to DNS or /etc/hosts.",
 			"the name %s does not resolve on %s", r.to, problem.NamesOrCount(unresolved))
 	}
 
@@ -299,7 +305,7 @@ func (r *renaming) checkHostsFile(on string, old, edited []byte) {
 		isOwn := e.Address.IsLoopback() || node.HasAddress(r.n.Facts, e.Address)
 		if e.HasName(r.to) && !isOwn && !before[i].HasName(r.to) && !before[i].HasName(firstLabel(r.n.Name)) {
 			r.problems.Add(problem.CodeNames, on,
-				"remove that line", "%s gives %s the address %s, which %s does not have",
+				"Remove the outdated line from the file.", "%s maps %s to %s, which is not an address of %s",
 				hosts.Path, before[i].Names[0], e.Address, r.n.Name)
 		}
 	}
@@ -356,7 +362,7 @@ func (r *renaming) hostnameStep(first ...node.Op) node.Step {
 	files := r.sbdFiles()
 	what := "set the host name of " + r.n.Name + " to " + name
 	if len(files) > 0 {
-		what += ", and give sbd the new name"
+		what += ", and update the sbd configuration"
 	}
 
 	files[hostnamePath] = []byte(name + "\n")
@@ -396,13 +402,13 @@ func (r *renaming) planPVE() []node.Step {
 	}
 
 	restart := r.hostnameStep(pve.ReleaseWatchdogOps(v)...)
-	restart.What += ", and restart pmxcfs there"
+	restart.What += ", and restart pmxcfs"
 	if r.n.Facts.Hostname == r.hostname() {
 		restart.What = "make Proxmox VE use the new host name on " + r.n.Name
 	}
 
 	certify := node.Step{
-		ID: "certificate", What: "make a certificate for " + r.to, Class: node.ClassPrepare,
+		ID: "certificate", What: "generate a certificate for " + r.to, Class: node.ClassPrepare,
 		Do: node.ActOn(on, op.AwaitWritable(), op.RenewNodeCertificate()),
 	}
 	stopHA, startHA := outofservice.HAAround(v, node.MemberNames(v.RunningMembers(nil)))
@@ -429,7 +435,7 @@ func (r *renaming) withProofOfResources(steps, dropName []node.Step) (before, af
 	}
 	dropName[0].Undo = append(dropName[0].Undo, proof.RetryActs()...)
 	checks := append([]node.Step{proof.MonitorStep("monitor"), proof.WatchStep()}, r.planProof("compare-last")...)
-	checks = view.InPhase("check that the resources run without the old name", checks...)
+	checks = view.InPhase("check that the resources still work without the old name", checks...)
 	return slices.Concat(steps, view.InPhase(dropName[0].What, proof.NoteStep(), dropName[0]), checks), nil
 }
 
@@ -447,11 +453,11 @@ func (r *renaming) planPacemaker() []node.Step {
 	p.Diff += corosyncconf.UnifiedDiff("CIB", "CIB", before, after)
 	editors := r.editors()
 	if len(editors) == 0 || !pacemaker.HasJoined(n) {
-		remedy := problem.ToolCommand("start", "--all", "--wait")
+		remedy := howToStartPacemaker()
 		if len(v.Nodes) == 1 {
-			remedy = "add a second node first"
+			remedy = "Add a second node first."
 		}
-		ps.Add(problem.CodePacemaker, n.Name, remedy, "pacemaker must run there, and on another member")
+		ps.Add(problem.CodePacemaker, n.Name, remedy, "Pacemaker must be running on this node and on at least one other member")
 		return nil
 	}
 
@@ -467,7 +473,7 @@ func (r *renaming) planPacemaker() []node.Step {
 	back := node.ActOn(editors, op.StartUnitIfItRan("corosync"), op.StartUnitIfItRan(pacemaker.Unit), op.AwaitPacemaker(), undo)
 	back.One = len(editors) > 1
 	edit := node.Step{
-		ID: "cib", What: "call the node " + r.to + " in pacemaker's configuration", Class: node.ClassSwitch,
+		ID: "cib", What: fmt.Sprintf("rename the node to %s in the Pacemaker configuration", r.to), Class: node.ClassSwitch,
 		Do: node.Act{Nodes: editors, One: true, Ops: []node.Op{do}},
 	}
 	if stale == "" && len(r.reload)+len(r.planHostname()) == 0 {
@@ -477,8 +483,8 @@ func (r *renaming) planPacemaker() []node.Step {
 
 		edit.Undo = []node.Act{back}
 		ps.Warn(problem.CodeResource, "", "",
-			"what the CIB says about %s applies to %s from now on, so resources may move", r.from, r.to)
-		return append([]node.Step{edit}, pacemaker.IdleSteps(v, "idle", "wait until pacemaker is idle", nil)...)
+			"CIB entries for %s will now apply to %s, so resources may move", r.from, r.to)
+		return append([]node.Step{edit}, pacemaker.IdleSteps(v, "idle", "wait for Pacemaker to become idle", nil)...)
 	}
 	return r.planEditWhileStopped(edit, back)
 }
@@ -513,7 +519,7 @@ func (r *renaming) planEditWhileStopped(edit node.Step, undoEdit node.Act) []nod
 	// The node gets its work back before the commit point. It must run nothing while a rollback changes its name again.
 	s.Undrain[0].Undo = []node.Act{{Nodes: request.Nodes, Ops: s.Drain[0].Do.Ops, Soft: true}}
 
-	restarted := view.InPhase("restart corosync and pacemaker on "+n.Name,
+	restarted := view.InPhase("restart corosync and Pacemaker on "+n.Name,
 		slices.Concat(s.StopCorosync, s.StartCorosync, s.StartServices, []node.Step{joined})...)
 	return slices.Concat(
 		s.Drain,
@@ -565,7 +571,7 @@ func (r *renaming) planTurn() outofservice.Request {
 func (r *renaming) planDrop(fromHosts []node.Step) []node.Step {
 	changesHostname := r.from != r.to && node.IsHostname(r.n.Facts.Hostname, r.from)
 	drop := node.Step{
-		ID: "drop", What: "rename the node in the files of pcs and Proxmox VE", Class: node.ClassSwitch,
+		ID: "drop", What: "update the node name in the pcs and Proxmox VE files", Class: node.ClassSwitch,
 		Do: node.ActOn(r.plan.NodeNames(), op.DropOldName(r.from, r.to, changesHostname)),
 	}
 	return view.InPhase("remove the old name from all nodes", append([]node.Step{drop}, fromHosts...)...)
@@ -573,9 +579,9 @@ func (r *renaming) planDrop(fromHosts []node.Step) []node.Step {
 
 // warnOfNewNames warns of an edit that renames a node in corosync.conf alone, where others keep the name too.
 func warnOfNewNames(v *view.View, ps *problem.Problems, wanted corosyncconf.Config) {
-	lost := "pacemaker's constraints and fence devices keep the old name"
+	lost := "Pacemaker constraints and fence devices will keep the old name"
 	if v.IsPVE() {
-		lost = "Proxmox VE keeps its guests under the host name"
+		lost = "Proxmox VE will keep the node's guests under its host name"
 	} else if !slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB || pacemaker.Runs(f) }) {
 		return
 	}
@@ -585,7 +591,8 @@ func warnOfNewNames(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 		hasBothNames := n != nil && n.Conf.Name != "" && is.Name != ""
 		if hasBothNames && is.Name != n.Conf.Name {
 			ps.Warn(problem.CodeHostname, n.Name,
-				problem.ToolCommand("rename", n.Name, is.Name)+" changes the name everywhere, also afterwards",
+				howto.Step("To change the name everywhere, use rename (this also works after the edit)",
+					problem.ToolCommand("rename", n.Name, is.Name)),
 				"this renames the node only in corosync.conf: %s", lost)
 		}
 	}

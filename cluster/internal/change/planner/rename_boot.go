@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/model/search"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 )
 
 // This file finds what would go wrong at the first boot after a rename.
@@ -33,8 +34,8 @@ func (r *renaming) checkBoot() {
 
 	if strings.Contains(string(r.survey.Hosts[r.n.Name]), "# --- BEGIN PVE ---") && r.changesHostname() {
 		r.accepted.Refuse(&r.problems, problem.CodeNameAtBoot, "container", r.n.Name,
-			"on its host, run pct set ID --hostname "+r.hostname()+", and then accept this",
-			"it is a container of Proxmox VE, which sets its host name at each start")
+			howto.Step("First set the new host name on the container's host", "pct set ID --hostname "+r.hostname()),
+			"the node is a Proxmox VE container, so its host name is reset every time it starts")
 	}
 	r.checkVolumeGroups()
 }
@@ -55,7 +56,7 @@ func (r *renaming) checkVolumeGroups() {
 
 	text, err := answer.Text()
 	if err != nil {
-		search.RefuseFailure(&r.problems, r.accepted, r.n.Name, fmt.Errorf("run vgs: %w", err))
+		search.RefuseFailure(&r.problems, r.accepted, r.n.Name, fmt.Errorf("failed to run vgs: %w", err))
 	}
 
 	cib := r.survey.Found.CIB
@@ -66,8 +67,8 @@ func (r *renaming) checkVolumeGroups() {
 		}
 		if len(words) == 2 && words[1] == old && !slices.ContainsFunc(cib.Definitions, takesOver) {
 			r.accepted.Refuse(&r.problems, problem.CodeNameInUse, words[0], r.n.Name,
-				fmt.Sprintf("add extra_system_ids = [%q] to the section local of /etc/lvm/lvmlocal.conf", old),
-				"the volume group %s has the system ID %s, so LVM would ignore it under another host name", words[0], old)
+				fmt.Sprintf("Add extra_system_ids = [%q] to the local section of /etc/lvm/lvmlocal.conf.", old),
+				"volume group %s has the system ID %s, so LVM would ignore it after the host name changes", words[0], old)
 		}
 	}
 }

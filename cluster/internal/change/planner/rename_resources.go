@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -49,16 +50,17 @@ func (r *renaming) checkResources(cib crm.Renaming) {
 	for _, element := range cib.Unsure {
 		id, isLevel := strings.CutPrefix(element, "fencing-level ")
 		if isLevel && isRenamed {
-			r.accepted.Refuse(&r.problems, problem.CodeNameInUse, id, "", "first make its target-pattern match both names, or neither",
-				"the fencing level %s applies to only one of %s and %s", id, r.from, r.to)
+			r.accepted.Refuse(&r.problems, problem.CodeNameInUse, id, "",
+				"Change the level's target-pattern first, so that it matches both names or neither.",
+				"fencing level %s matches only one of the names %s and %s", id, r.from, r.to)
 			drop(element)
 		}
 	}
 
 	if len(uncertain) > 0 {
 		r.problems.Warn(problem.CodeLeftToDo, "",
-			"if they mean the node, put it into standby first, and change them before you end that",
-			"these entries of the CIB may mean %s, and are not changed: %s", r.from, problem.AndList(uncertain))
+			"If they refer to the node, put it in standby first, and update them before taking it out of standby.",
+			"the following CIB entries may refer to %s and will not be changed: %s", r.from, problem.AndList(uncertain))
 	}
 }
 
@@ -84,34 +86,39 @@ func (s NameSurvey) isIgnoredByAgent(p crm.Setting) bool {
 }
 
 func (r *renaming) refuseParameters(d crm.Definition, settings []search.Setting, lost []string) {
-	const restarts = " (the change restarts the resource on all nodes)"
+	const restarts = "Note that changing the parameter restarts the resource on all nodes."
 	var names []string
 	for _, s := range settings {
 		names = append(names, s.Name)
 	}
 
-	effect := "it may fail after the rename"
-	remedy := r.generalRemedy() + restarts
+	format := "resource %s uses the name %s in %s and may fail after the rename"
+	remedy := howto.Join(r.generalRemedy(), restarts)
 	isOther := func(name string) bool { return name != "wsrep_cluster_address" && name != "cluster_host_map" }
 	switch {
 	case d.Class == "stonith":
-		effect = "it may no longer fence the node"
-		remedy = "write an IP address there instead; if it has to be the name, write " + r.to + " there, and rename the node right afterwards"
+		format = "fence device %s uses the name %s in %s and may be unable to fence the node after the rename"
+		remedy = howto.Join(
+			"Replace the name with an IP address.",
+			fmt.Sprintf("If a name is required, change it to %s and rename the node immediately afterwards.", r.to),
+		)
 	case slices.Contains(names, "node_list"): // it has Pacemaker's names of nodes
-		remedy = r.resolveFirst() + r.whileDrained("write "+r.to+" there") + restarts
+		remedy = howto.Join(r.resolveFirst(), r.whileDrained(fmt.Sprintf("Replace the old name with %s in the parameter.", r.to)), restarts)
 	case d.Type == "galera" && !slices.ContainsFunc(names, isOther):
-		effect = "the database would stop on all nodes"
+		format = "resource %s uses the name %s in %s, so the rename would stop the database on all nodes"
 		remedy = r.galeraSteps(d, settings, lost)
 	}
 
 	r.accepted.Refuse(&r.problems, problem.CodeNameInUse, d.ID, "", remedy,
-		"the resource %s has the name %s in %s, so %s", d.ID, settings[0].Words()[0], problem.AndList(names), effect)
+		format, d.ID, settings[0].Words()[0], problem.AndList(names))
 }
 
 // galeraSteps changes the list of members while the other nodes keep serving. Pacemaker restarts all instances when a
 // parameter changes, unless it has probed them with the new value before it manages them again.
 func (r *renaming) galeraSteps(d crm.Definition, settings []search.Setting, lost []string) string {
-	steps := []string{r.onPeer("crm_resource", "-r", d.Top, "--meta", "-p", "maintenance", "-v", "true")}
+	steps := []string{
+		howto.Step("Put the resource in maintenance mode", r.onPeer("crm_resource", "-r", d.Top, "--meta", "-p", "maintenance", "-v", "true")),
+	}
 	for _, s := range settings {
 		value := s.Value
 		for _, m := range slices.Backward(s.Matches) {
@@ -120,15 +127,17 @@ func (r *renaming) galeraSteps(d crm.Definition, settings []search.Setting, lost
 			}
 		}
 		if members, _, hasOptions := strings.Cut(value, "?"); hasOptions { // they may have a password
-			steps = append(steps, "set "+s.Name+" to "+members+", with the options that it has now")
+			steps = append(steps, fmt.Sprintf("Set %s to %s, keeping its current options.", s.Name, members))
 			continue
 		}
-		steps = append(steps, r.onPeer("crm_resource", "-r", d.ID, "-p", s.Name, "-v", value))
+		steps = append(steps, howto.Step("Update "+s.Name, r.onPeer("crm_resource", "-r", d.ID, "-p", s.Name, "-v", value)))
 	}
 
-	steps = append(steps, r.onPeer("crm_resource", "-r", d.Top, "--refresh"), r.onPeer("crm_resource", "--wait"),
-		r.onPeer("crm_resource", "-r", d.Top, "--meta", "-d", "maintenance"))
-	return stepList(r.stepsAround(steps, nil))
+	steps = append(steps, howto.Step("Refresh the resource, wait for Pacemaker, and end maintenance mode",
+		r.onPeer("crm_resource", "-r", d.Top, "--refresh"),
+		r.onPeer("crm_resource", "--wait"),
+		r.onPeer("crm_resource", "-r", d.Top, "--meta", "-d", "maintenance")))
+	return stepList(r.stepsAround(howto.Join(steps...), ""))
 }
 
 // newNameFor returns what becomes of one of the node's names, which keeps its domain.
@@ -156,21 +165,24 @@ func (r *renaming) checkPAF(d crm.Definition) {
 	runsThere := slices.ContainsFunc(pacemaker.Contact(r.v).Facts.Pacemaker.Resources, func(res crm.Resource) bool {
 		return res.ID == d.ID && slices.Contains(res.Nodes, r.from)
 	})
-	edit := "on " + r.n.Name + ", set application_name=" + r.to + " in PostgreSQL's primary_conninfo"
+	edit := fmt.Sprintf("On %s, set application_name=%s in PostgreSQL's primary_conninfo.", r.n.Name, r.to)
 	switch {
 	case len(files) > 0:
-		edit = view.CommandOnNode(r.n, "sed -i -E "+doubleQuoted("s/"+pattern+`/\1`+r.to+"/")+" "+ssh.Quote(slices.Compact(files)...))
+		sed := "sed -i -E " + doubleQuoted("s/"+pattern+`/\1`+r.to+"/") + " " + ssh.Quote(slices.Compact(files)...)
+		edit = howto.Step("Update application_name in the PostgreSQL configuration", view.CommandOnNode(r.n, sed))
 	case !runsThere:
 		return
 	}
 
 	constraint := fmt.Sprintf(`<rsc_location id="rename-%s"`, d.ID)
 	ban := fmt.Sprintf(`%s rsc="%s" node="%s" score="-INFINITY" resource-discovery="never"/>`, constraint, d.Top, r.from)
-	steps := r.stepsAround(
-		[]string{view.CommandOnNode(r.peer(), "cibadmin --create -o constraints -X "+doubleQuoted(ban)), edit},
-		[]string{view.CommandOnNode(r.peer(), "cibadmin --delete -X "+doubleQuoted(constraint+"/>"))})
+	addBan := howto.Step("Add a temporary constraint to keep the resource off the node",
+		view.CommandOnNode(r.peer(), "cibadmin --create -o constraints -X "+doubleQuoted(ban)))
+	dropBan := howto.Step("Remove the temporary constraint",
+		view.CommandOnNode(r.peer(), "cibadmin --delete -X "+doubleQuoted(constraint+"/>")))
+	steps := r.stepsAround(howto.Join(addBan, edit), dropBan)
 	r.accepted.Refuse(&r.problems, problem.CodeNameInUse, d.ID, r.n.Name, stepList(steps),
-		"the resource %s needs the node's name as PostgreSQL's application_name, so it would fail to stop, and the node would be fenced",
+		"resource %s would fail to stop and the node would be fenced: PostgreSQL's application_name must match the node name",
 		d.ID)
 }
 
@@ -189,7 +201,7 @@ func (r *renaming) onPeer(words ...string) string {
 	return view.CommandOnNode(r.peer(), ssh.Quote(words...))
 }
 
-// stepList returns a remedy with one step on each line.
-func stepList(steps []string) string {
-	return "take these steps one at a time, and stop if one fails:\n  " + strings.Join(steps, "\n  ") + "\n"
+// stepList introduces a remedy whose steps depend on each other.
+func stepList(steps string) string {
+	return howto.Join("Perform the following steps one at a time, and stop if any of them fails.", steps)
 }

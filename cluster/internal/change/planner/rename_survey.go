@@ -49,8 +49,8 @@ func (s RenameSpec) subject(v *view.View) (n *view.Node, from string, err error)
 	isOnlyDigits := strings.Trim(s.Name, "0123456789.") == ""
 	isWellFormed := machine.IsNodeName(s.Name) && len(s.Name) <= 64 && !isOnlyDigits
 	if !isWellFormed || node.SameLabel(s.Name, "localhost") {
-		ps.Add(problem.CodeBadName, "", "use at most 64 letters, digits, '-' and '.', with at least one letter",
-			"%q is not a host name", s.Name)
+		ps.Add(problem.CodeBadName, "", "Use up to 64 letters, digits, '-' and '.', including at least one letter.",
+			"invalid host name %q", s.Name)
 		return nil, "", ps
 	}
 
@@ -111,7 +111,7 @@ func SurveyNames(ctx context.Context, s RenameSpec, v *view.View, nodes map[stri
 	read := func(name string, args ...string) (map[string]node.Section, error) {
 		sections, err := runNameScript(ctx, nodes[name], args)
 		if err != nil {
-			return nil, node.WrapError(name, fmt.Errorf("look for the name %s: %w", from, err))
+			return nil, node.WrapError(name, fmt.Errorf("failed to search for the name %s: %w", from, err))
 		}
 		return sections, nil
 	}
@@ -236,8 +236,8 @@ func (s NameSurvey) resolved(on, name string) []netip.Addr {
 func (s NameSurvey) check(ps *problem.Problems, v *view.View, n *view.Node, from, to string) {
 	daemons := ceph.ParseHost(s.Nodes[n.Name]).Daemons
 	if len(daemons) > 0 || s.text(n.Name, "ceph-managers") != "" {
-		ps.Add(problem.CodeCeph, n.Name, "remove them from the node first, and create them again afterwards",
-			"it has daemons of Ceph (%s), which Ceph knows by the host name", cmp.Or(problem.AndList(daemons), "a manager"))
+		ps.Add(problem.CodeCeph, n.Name, "Remove the Ceph daemons from the node first, and recreate them after the rename.",
+			"the node has Ceph daemons (%s), which are tied to its host name", cmp.Or(problem.AndList(daemons), "a manager"))
 	}
 
 	var strangers []string
@@ -248,13 +248,13 @@ func (s NameSurvey) check(ps *problem.Problems, v *view.View, n *view.Node, from
 			strangers = append(strangers, name)
 		}
 		if v.Node(name).Facts == nil {
-			ps.Warn(problem.CodeLeftToDo, name, "when it is back: "+problem.ToolCommand("rename", from, to),
-				"its /etc/hosts is not changed, and its files are not searched")
+			ps.Warn(problem.CodeLeftToDo, name, howToRenameLater(from, to),
+				"the node is unreachable, so its /etc/hosts will not be updated and its files will not be checked for the old name")
 		}
 	}
 
 	if len(strangers) > 0 { // Proxmox VE takes that address for the node's own
-		ps.Report(!v.IsPVE(), problem.New(problem.Error, problem.CodeNames, "", "correct /etc/hosts or DNS, or choose another name",
-			"on %s the name %s resolves to an address that %s does not have", problem.NamesOrCount(strangers), to, n.Name))
+		ps.Report(!v.IsPVE(), problem.New(problem.Error, problem.CodeNames, "", "Correct /etc/hosts or DNS, or choose a different name.",
+			"on %s, the name %s resolves to an address that does not belong to %s", problem.NamesOrCount(strangers), to, n.Name))
 	}
 }

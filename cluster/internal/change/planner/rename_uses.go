@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/hosts"
+	"clusterctl/internal/howto"
 )
 
 // This file judges the files in which the search has found the old name. rename_resources.go judges the CIB.
@@ -40,7 +42,7 @@ func (r *renaming) checkFiles() {
 
 	for _, f := range search.ByFile(breaking) {
 		r.accepted.Refuse(&r.problems, problem.CodeNameInUse, f[0].Path, "", r.remedyForFile(f[0]),
-			"%s has the name %s, and %s depends on that file", f, problem.AndList(f.Words()), f.Dependent())
+			"%s contains the name %s, and %s depends on this file", f, problem.AndList(f.Words()), f.Dependent())
 	}
 
 	var paths []string
@@ -49,8 +51,8 @@ func (r *renaming) checkFiles() {
 	}
 
 	if len(paths) > 0 {
-		r.problems.Warn(problem.CodeLeftToDo, "", "if they mean the node, edit them",
-			"these files have the word %s, and are not changed: %s", problem.AndList(r.query()), problem.AndList(paths))
+		r.problems.Warn(problem.CodeLeftToDo, "", "If these files refer to the node, edit them manually.",
+			"the following files mention %s and will not be changed: %s", problem.AndList(r.query()), problem.AndList(paths))
 	}
 }
 
@@ -118,22 +120,28 @@ func (r *renaming) noteLostHostnames(old, edited []byte) {
 func (r *renaming) remedyForFile(l search.Line) string {
 	switch {
 	case grantsAccess(l):
-		return r.resolveFirst() + "add " + r.to + " beside the old name, on the same line, and reload what reads the file"
+		return howto.Join(r.resolveFirst(),
+			fmt.Sprintf("Add %s next to the old name on the same line, and reload the service that reads the file.", r.to))
 	case ownNameFile.MatchString(l.Path):
-		return r.whileDrained("write " + r.hostname() + " there, on all nodes")
+		return r.whileDrained(fmt.Sprintf("Replace the old name with %s in this file on all nodes.", r.hostname()))
 	}
 	return r.generalRemedy()
 }
 
 // generalRemedy is for a place that may need the name either to reach the node or to identify it.
 func (r *renaming) generalRemedy() string {
-	return "write the node's IP address there instead; if it has to be the name: " + r.resolveFirst() + r.whileDrained("write "+r.to+" there")
+	return howto.Join(
+		"Replace the name with the node's IP address.",
+		"If a name is required, follow these steps instead.",
+		r.resolveFirst(),
+		r.whileDrained(fmt.Sprintf("Replace the old name with %s.", r.to)),
+	)
 }
 
 // resolveFirst returns the first step of a remedy that uses the new name before the rename.
 func (r *renaming) resolveFirst() string {
 	if slices.ContainsFunc(r.plan.NodeNames(), func(name string) bool { return len(r.survey.resolved(name, r.to)) == 0 }) {
-		return "give " + r.to + " the node's address in DNS or in /etc/hosts of all nodes; then "
+		return fmt.Sprintf("First map %s to the node's address in DNS, or in /etc/hosts on all nodes.", r.to)
 	}
 	return ""
 }
@@ -141,15 +149,18 @@ func (r *renaming) resolveFirst() string {
 // whileDrained returns the steps for an edit after which the node must run no resources until it has its new name.
 func (r *renaming) whileDrained(edit string) string {
 	if pacemaker.Contact(r.v) == nil {
-		return edit + ", and rename the node right afterwards"
+		return howto.Join(edit, "Rename the node immediately afterwards.")
 	}
-	return strings.Join(r.stepsAround([]string{edit}, nil), "; then ")
+	return r.stepsAround(edit, "")
 }
 
-// stepsAround returns the commands that rename a drained node, with the admin's own steps before and after the rename.
-func (r *renaming) stepsAround(before, after []string) []string {
-	return slices.Concat(
-		[]string{problem.ToolCommand("drain", r.n.Name)}, before,
-		[]string{problem.ToolCommand("rename", r.n.Name, r.to)}, after,
-		[]string{problem.ToolCommand("undrain", r.to)})
+// stepsAround returns the remedy that renames a drained node, with the admin's own steps before and after the rename.
+func (r *renaming) stepsAround(before, after string) string {
+	return howto.Join(
+		howto.Step("Drain the node", problem.ToolCommand("drain", r.n.Name)),
+		before,
+		howto.Step("Rename the node", problem.ToolCommand("rename", r.n.Name, r.to)),
+		after,
+		howto.Step("Return the node to service", problem.ToolCommand("undrain", r.to)),
+	)
 }

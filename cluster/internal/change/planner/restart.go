@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 )
@@ -30,8 +31,8 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		if view.IsActive(n) {
 			chosen = append(chosen, n)
 		} else {
-			stopped.Warn(problem.CodeNoRunning, n.Name, problem.ToolCommand("start", n.Name),
-				"not restarted, because corosync is not running")
+			stopped.Warn(problem.CodeNoRunning, n.Name, howto.Step("To start the node, run", problem.ToolCommand("start", n.Name)),
+				"skipping this node: corosync is not running")
 		}
 	}
 
@@ -117,7 +118,7 @@ func planRollingRestart(
 		away := verdict.Add(ps, v, p, turn.Stop)
 		view.NoteLowest(p, away)
 		if len(nodes) > 1 {
-			pacemaker.CheckKnown(ps, n, "restart one node at a time")
+			pacemaker.CheckKnown(ps, n, "Alternatively, run a separate restart command for each node.")
 		}
 		turn.Gone = &node.Want{
 			Members:  v.RunningMembers(turn.Nodes),
@@ -136,7 +137,7 @@ func planRollingRestart(
 
 func restartPhase(n *view.Node) string {
 	if n.Facts.Units["pacemaker"].Running() {
-		return "restart corosync and pacemaker on " + n.Name
+		return "restart corosync and Pacemaker on " + n.Name
 	}
 	return "restart corosync on " + n.Name
 }

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"net"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/backupfile"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -49,14 +51,14 @@ func NewRestoring(a *backupfile.Archive, asked []machine.NodeSpec) (*Restoring, 
 		})
 		switch {
 		case i < 0:
-			ps.Add(problem.CodeNoSuchNode, n.Name, "give the machine the name of an old node: "+problem.OrList(names),
-				"the backup has no such node")
+			ps.Add(problem.CodeNoSuchNode, n.Name, fmt.Sprintf("Name the machine after a node in the backup (%s).", problem.OrList(names)),
+				"no such node in the backup")
 		case n.ID != 0 && n.ID != a.Nodes[i].ID:
-			ps.Add(problem.CodeBadID, n.Name, "leave id out",
-				"its node id is %d in the backup, and cannot change", a.Nodes[i].ID)
+			ps.Add(problem.CodeBadID, n.Name, "Omit the id option.",
+				"the node has id %d in the backup, and the id cannot be changed", a.Nodes[i].ID)
 		case r.hasNode(a.Nodes[i].ID):
-			ps.Add(problem.CodeDuplicate, n.Name, "name each node once",
-				"it is node %s, which is given twice", a.Nodes[i].Name)
+			ps.Add(problem.CodeDuplicate, n.Name, "Specify each node only once.",
+				"node %s is specified more than once", a.Nodes[i].Name)
 		default:
 			name := machineName(a.Nodes[i])
 			if name != n.Name { // it is still reached by the name that was typed
@@ -103,9 +105,12 @@ func (r *Restoring) CheckNotOld(ps *problem.Problems, f *node.Facts) bool {
 		isOld = isOld || f.Conf.IsOfCluster() && key != nil && node.Hash(key) == f.Key.Hash
 	}
 	if isOld {
-		ps.Add(problem.CodeExists, f.Node, "if the cluster still works, bring reinstalled nodes back with "+
-			problem.ToolCommand("-H", f.Node, "add", "NODE")+"; if not, switch this machine off, or reinstall it",
-			"it answers, and is still a node of cluster %s", f.Conf.ClusterName())
+		ps.Add(problem.CodeExists, f.Node,
+			howto.Join(
+				howto.Step("If the cluster is still working, add the reinstalled nodes back instead", problem.ToolCommand("-H", f.Node, "add", "NODE")),
+				"Otherwise, power off or reinstall this machine.",
+			),
+			"this machine is up and still belongs to cluster %s", f.Conf.ClusterName())
 	}
 	return !isOld
 }
@@ -120,8 +125,8 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 	for _, f := range facts {
 		isNew := r.CheckNotOld(&ps, f)
 		if isNew && f.Conf.IsOfCluster() {
-			ps.Add(problem.CodeOtherCluster, f.Node, "remove it from that cluster first",
-				"it is a node of cluster %s", f.Conf.ClusterName())
+			ps.Add(problem.CodeOtherCluster, f.Node, "Remove the node from that cluster first.",
+				"this machine already belongs to cluster %s", f.Conf.ClusterName())
 		}
 	}
 
@@ -145,12 +150,12 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 	}
 
 	if err := r.editConf(&ps, v); err != nil {
-		ps.Add(problem.CodeConfEdit, "", "", "adapt corosync.conf: %v", err)
+		ps.Add(problem.CodeConfEdit, "", "", "failed to adapt the corosync.conf from the backup: %v", err)
 		return nil, ps.Err()
 	}
 	if !spec.isEncrypted() {
-		ps.Warn(problem.CodeKeyUnused, "", "keep the old nodes switched off",
-			"the cluster uses no authkey, so old nodes could join it")
+		ps.Warn(problem.CodeKeyUnused, "", "Keep the old nodes powered off.",
+			"the cluster does not use an authkey, so the old nodes could join it")
 	}
 
 	old := r.Backup.Conf.Bytes()
@@ -170,7 +175,7 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 		f.clearMachines(),
 		certify,
 		f.writeFiles(r.Key),
-		view.InPhase("restore the files of Pacemaker, sbd and uidgid.d", handover.Steps(p, "handover", f.names)...),
+		view.InPhase("restore the Pacemaker, sbd and uidgid.d files", handover.Steps(p, "handover", f.names)...),
 		f.disableCorosync(),
 		f.startCorosync(),
 		startDevice,
@@ -214,7 +219,7 @@ func (f founding) disableCorosync() []node.Step {
 		return nil
 	}
 	return []node.Step{{
-		ID: "disable", What: "do not start corosync at boot, as in the old cluster", Class: node.ClassPrepare,
+		ID: "disable", What: "disable corosync at boot to match the original cluster", Class: node.ClassPrepare,
 		Do:   node.ActOn(f.names, op.DisableUnit("corosync")),
 		Undo: []node.Act{node.ActOn(f.names, op.ResetBoot("corosync"))},
 	}}

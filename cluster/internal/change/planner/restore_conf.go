@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // editConf adapts v.Conf, a copy of the backup's corosync.conf, to the nodes of v.
@@ -38,8 +39,9 @@ func (r *Restoring) editConf(ps *problem.Problems, v *view.View) error {
 func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 	// it may have survived, and its CIB or /etc/pve must not replace the restored one
 	for _, old := range view.ParkedIn(r.Backup.Conf) {
-		ps.Warn(problem.CodeAfterRestore, old.Label(), "reinstall it; then: "+problem.ToolCommand("add", old.Label()),
-			"it is left out, because it was parked")
+		ps.Warn(problem.CodeAfterRestore, old.Label(),
+			howto.Step("Reinstall the node, then add it again", problem.ToolCommand("add", old.Label())),
+			"the node will not be restored, because it was parked")
 		view.DropParked(v.Conf, old.Label())
 	}
 
@@ -47,8 +49,8 @@ func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 		n := v.ByID(old.ID)
 		if n == nil {
 			ps.Warn(problem.CodeAfterRestore, old.Label(),
-				"when there is a machine for it: "+problem.ToolCommand("add", old.Label()),
-				"it is left out, because it was not named")
+				howto.Step("Add the node once a replacement machine is available", problem.ToolCommand("add", old.Label())),
+				"the node will not be restored, because it was not specified")
 			err = errors.Join(err, v.Conf.RemoveNode(old.ID))
 			continue
 		}
@@ -71,7 +73,7 @@ func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 	old := v.Conf.Config()
 	if slices.ContainsFunc(old.Nodes, func(n corosyncconf.Node) bool { return n.Name == "" }) {
-		return errors.New("a node has no name")
+		return errors.New("the nodelist contains a node without a name")
 	}
 
 	for link := range view.MaxLink + 1 {
@@ -87,8 +89,8 @@ func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 			err = errors.Join(err, l.writeLink(v.Conf, addrs))
 		case slices.Contains(old.Links(), link):
 			ps.Warn(problem.CodeAfterRestore, "",
-				"to add it later: "+problem.ToolCommand("link", "add", strconv.Itoa(link), "CIDR"),
-				"link %d is left out: each machine has either no address in its network or several, and none was given",
+				howto.Step("To add the link later, run", problem.ToolCommand("link", "add", strconv.Itoa(link), "CIDR")),
+				"link %d will not be restored: no addresses were specified, and no machine has exactly one address in the link's network",
 				link)
 			err = errors.Join(err, dropLink(v.Conf, link))
 		}
@@ -107,8 +109,9 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 	device := old.Quorum.Device
 	if device != nil && !r.HasArbiter() {
 		ps.Warn(problem.CodeAfterRestore, "",
-			"to add one later: "+problem.ToolCommand("qdevice", "add", "HOST", "--prepare"),
-			"the quorum device is left out: it needs two nodes, and %s must answer and have corosync-qnetd", device.Host)
+			howto.Step("To add a quorum device later, run", problem.ToolCommand("qdevice", "add", "HOST", "--prepare")),
+			"the quorum device will not be restored: it requires at least two nodes, and %s must be reachable with corosync-qnetd installed",
+			device.Host)
 		err = unsetPath(f, "quorum.device")
 	}
 
@@ -119,8 +122,8 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 		return err
 	}
 	if view.CountVoters(conf) == 0 {
-		ps.Add(problem.CodeBadVotes, "", "give a node a vote: NAME,votes=1",
-			"no node has a vote: the cluster could never be quorate")
+		ps.Add(problem.CodeBadVotes, "", "Give at least one node a vote, as in NAME,votes=1.",
+			"no node has a vote, so the cluster could never be quorate")
 	}
 
 	err = errors.Join(err, unsetPath(f, "quorum.expected_votes")) // corosync counts the votes of the nodelist

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
@@ -156,19 +158,22 @@ func (r *rollout) checkQuorumAfter(what string, now quorum.Tally) error {
 	}
 
 	var ps problem.Problems
+	what = cmp.Or(what, "change corosync.conf")
 	version, waits := findWaitForAll(r.view)
 	switch {
 	case !now.Quorate:
-		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first",
-			"to %s would cost quorum: %s of %d, %d needed",
-			what, problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
+		ps.Add(problem.CodeQuorum, "", howToRegainVotes,
+			"cannot %s: the cluster would lose quorum (%d of %d votes, %d required)", what, now.Votes, now.Expected, now.Quorum)
 	case waits && now.Votes < now.Expected:
-		remedy := "bring nodes that are offline back first, or take them out, or update corosync"
+		remedy := "Bring the offline nodes back online, remove them from the cluster, or upgrade corosync."
 		if len(r.members) == len(r.conf.Config().Nodes) { // it is the quorum device that does not vote yet
-			remedy = "update corosync, or first: " + problem.ToolCommand("conf", "set", "quorum.wait_for_all", "0", "--restart")
+			remedy = howto.Join(
+				"Upgrade corosync.",
+				howto.Step("Alternatively, disable wait_for_all first", problem.ToolCommand("conf", "set", "quorum.wait_for_all", "0", "--restart")),
+			)
 		}
 		ps.Add(problem.CodeQuorum, "", remedy,
-			"to %s would cost quorum: with wait_for_all a reload of corosync %s needs all votes, and there are %d of %d",
+			"cannot %s without losing quorum: with wait_for_all, corosync %s requires all votes after a reload (%d of %d present)",
 			what, version, now.Votes, now.Expected)
 	}
 	return ps.Err()
@@ -195,7 +200,7 @@ func addExpectedVotes(f *corosyncconf.File, votes int) error {
 	}
 	expected, err := strconv.Atoi(text)
 	if err != nil {
-		return fmt.Errorf("quorum.expected_votes: %w", err)
+		return fmt.Errorf("invalid quorum.expected_votes: %w", err)
 	}
 	return q.Set("expected_votes", strconv.Itoa(max(1, expected+votes)))
 }

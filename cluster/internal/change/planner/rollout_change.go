@@ -61,7 +61,7 @@ func (r *rollout) planReplacement(what string, conf *corosyncconf.File) error {
 func (r *rollout) beginEdit(what string, edit func(*corosyncconf.File) error) (confChange, error) {
 	conf := r.conf.Clone()
 	if err := edit(conf); err != nil {
-		return confChange{}, fmt.Errorf("edit corosync.conf: %w", err)
+		return confChange{}, fmt.Errorf("failed to edit corosync.conf: %w", err)
 	}
 	return r.beginChange(what, conf)
 }
@@ -128,7 +128,15 @@ func (r *rollout) planChange(c confChange) {
 	swap := r.swapStep(c)
 	swap.Undo = r.undoSwap(c)
 	r.addSteps(swap)
-	r.addSteps(r.reloadSteps(c, "reload: "+c.what)...)
+	r.addSteps(r.reloadSteps(c, reloadTitle(c.what))...)
+}
+
+// reloadTitle returns the title of the reload that activates a change.
+func reloadTitle(what string) string {
+	if what == "" {
+		return "reload corosync"
+	}
+	return "reload corosync to " + what
 }
 
 // stageStep returns the step that writes the new file beside the old one and tests it.
@@ -140,9 +148,9 @@ func (r *rollout) stageStep(c confChange) node.Step {
 	}
 
 	ops = append(ops, c.is.Stage(c.was.Hash))
-	what := "test the new corosync.conf: " + c.what
+	what := "validate the new corosync.conf: " + c.what
 	if c.stageWant != nil {
-		what = c.stageWantText + ", and " + what
+		what = c.stageWantText + ", then " + what
 	}
 
 	return node.Step{
@@ -160,7 +168,7 @@ func (r *rollout) stageStep(c confChange) node.Step {
 // runs by then.
 func (r *rollout) swapStep(c confChange) node.Step {
 	return node.Step{
-		ID: r.stepID("swap"), What: "put the new corosync.conf in place", Class: node.ClassSwitch, Phase: c.phase,
+		ID: r.stepID("swap"), What: "install the new corosync.conf", Class: node.ClassSwitch, Phase: c.phase,
 		Do: node.ActOn(r.nodes, c.is.Swap(c.was.Hash), r.view.RememberIDs(c.conf, r.top)),
 	}
 }
@@ -217,7 +225,7 @@ func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, 
 		// still a member. Meanwhile two_node keeps the first one quorate.
 		// Undoing the rollout before this one removes two_node again.
 		if err := c.undo.SetTwoNode(true); err != nil {
-			return c, fmt.Errorf("edit corosync.conf: %w", err)
+			return c, fmt.Errorf("failed to edit corosync.conf: %w", err)
 		}
 	}
 
@@ -233,11 +241,11 @@ func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, 
 func (r *rollout) withNextVersion(conf *corosyncconf.File) (*corosyncconf.File, error) {
 	r.version++
 	if err := conf.SetConfigVersion(r.version); err != nil {
-		return nil, fmt.Errorf("edit corosync.conf: %w", err)
+		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
 	}
 	conf, err := corosyncconf.Parse(node.ConfPath, conf.Bytes())
 	if err != nil {
-		return nil, fmt.Errorf("edit corosync.conf: %w", err)
+		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
 	}
 	return conf, nil
 }
@@ -246,7 +254,7 @@ func (r *rollout) withNextVersion(conf *corosyncconf.File) (*corosyncconf.File, 
 func (r *rollout) withRollbackVersion(conf *corosyncconf.File) (*corosyncconf.File, error) {
 	conf = conf.Clone()
 	if err := conf.SetConfigVersion(r.back); err != nil {
-		return nil, fmt.Errorf("edit corosync.conf: %w", err)
+		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
 	}
 	return conf, nil
 }

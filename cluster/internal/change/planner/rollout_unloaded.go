@@ -29,10 +29,10 @@ func (r *rollout) noteUnloaded() error {
 		case len(u.Changes) == 0:
 		case u.IsReloadable() || p.StopsAll():
 			ps.Warn(problem.CodeConfigPending, "", "",
-				"this also activates an earlier edit that corosync has not loaded (%s)", u.Describe())
+				"this will also apply an earlier edit that corosync has not loaded yet (%s)", u.Describe())
 		default:
 			isHarmless := !u.SplitsCluster() || u.IsOnlyKey() && !p.Starts() // only a node that starts reads the key
-			ps.Report(r.force || isHarmless, u.AsProblem(v, "; the reload of this change is not enough for it"))
+			ps.Report(r.force || isHarmless, u.AsProblem(v, "; the reload in this operation cannot apply the edit"))
 		}
 	}
 

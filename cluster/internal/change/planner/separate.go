@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // SeparateSpec is what separate was asked for. The options are those of DeleteSpec.
@@ -57,17 +58,19 @@ func LeftToDo(node string, v *view.View) []string {
 func LeftToDoBy(name string, v *view.View, isPurged bool, complete problem.CompleteCommand) []string {
 	n := &v.Nodes[v.FindNode(name)]
 	left := []string{
-		"storage that it shares with the cluster must not be used by both: give it storage of its own, and unmount and disable the rest there",
+		"The node must stop using the cluster's shared storage: unmount and disable it on the node, and give the node its own storage.",
 	}
-	left[0] += pve.HowToDisableShared(n)
+	left[0] = howto.Join(left[0], pve.HowToDisableShared(n))
 	left = slices.Concat(left, pacemaker.LeftAfterSeparation(n), pve.LeftAfterSeparation(n, v, isPurged))
 	left = append(left,
-		"addresses and names that moved with the cluster's services, and what clients know of them",
-		"logins between it and the nodes: /root/.ssh/authorized_keys, and /etc/hosts, on both sides",
-		fmt.Sprintf("%s.bak and %s.bak on it, when they are not needed any more", node.ConfPath, node.KeyPath),
+		"Review the IP addresses and host names that moved with the cluster's services, and update any clients that use them.",
+		"Remove SSH access between the node and the cluster: check /root/.ssh/authorized_keys and /etc/hosts on both sides.",
+		fmt.Sprintf("Delete %s.bak and %s.bak on the node when you no longer need them.", node.ConfPath, node.KeyPath),
 	)
-	left = append(left,
-		"to make a cluster of it: "+problem.ToolCommand("create", "NAME", n.Name)+"; to take it back: "+problem.ToolCommand("add", n.Name))
+	left = append(left, howto.Join(
+		howto.Step("To create a new cluster from the node, run", problem.ToolCommand("create", "NAME", n.Name)),
+		howto.Step("To add the node back to the cluster, run", problem.ToolCommand("add", n.Name)),
+	))
 	for i := range left {
 		left[i] = problem.CompleteCommands(left[i], complete)
 	}

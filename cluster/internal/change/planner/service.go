@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -59,8 +60,8 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 		return nil
 	}
 	if s.All && len(s.Nodes) > 0 {
-		ps.Add(problem.CodeBadOption, "", "give one or the other",
-			"--all and %s exclude each other", problem.AndList(s.Nodes))
+		ps.Add(problem.CodeBadOption, "", "Specify either --all or a list of nodes.",
+			"--all cannot be combined with node names (%s)", problem.AndList(s.Nodes))
 		return nil
 	}
 
@@ -84,8 +85,11 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 
 	if len(chosen) == 0 && len(*ps) == 0 {
 		ps.Add(problem.CodeBadOption, "",
-			problem.ToolCommand(verb, "NODE...")+", or "+problem.ToolCommand(verb, "--all"),
-			"no node named, and this machine is not one of the cluster's")
+			howto.Join(
+				howto.Step("Specify one or more nodes", problem.ToolCommand(verb, "NODE...")),
+				howto.Step("Alternatively, select all nodes", problem.ToolCommand(verb, "--all")),
+			),
+			"no node specified, and this machine is not part of the cluster")
 	}
 	return chosen
 }
@@ -139,11 +143,11 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	switch {
 	case len(stopped) > 0 && !after.Quorate:
 		p.Notes.Warn(problem.CodeQuorum, "", operation.HowToReachQuorum(stopped[0].Name, after.Votes),
-			"the cluster will not be quorate: %d of %d votes, %d needed; missing: %s",
+			"the cluster will not be quorate (%d of %d votes, %d required); missing nodes: %s",
 			after.Votes, after.Expected, after.Quorum, problem.AndList(v.NodesWithout(members)))
 	case len(stopped) == 0 && len(running) > 0 && !v.IsQuorate():
 		p.Notes.Warn(problem.CodeNotQuorate, "", operation.HowToReachQuorum(running[0].Name, before.Votes),
-			"corosync runs, but the cluster is not quorate: %d of %d votes are present; missing: %s",
+			"corosync is running, but the cluster is not quorate (%d of %d votes present); missing nodes: %s",
 			before.Votes, before.Expected, problem.AndList(v.NodesWithout(running)))
 	}
 
@@ -226,17 +230,17 @@ func startSteps(s ServiceSpec, v *view.View, nodes []string, members []node.Memb
 
 	wait := pacemaker.AwaitStarted(v, nodes)
 	if s.Wait && len(wait) > 0 {
-		steps = append(view.ThenCommit("the nodes are started", steps...), wait...)
+		steps = append(view.ThenCommit("the nodes are running", steps...), wait...)
 	}
 	if len(up.Undrain) > 0 {
-		steps = append(view.ThenCommit("what was started runs", steps...), up.Undrain...)
+		steps = append(view.ThenCommit("the started services keep running", steps...), up.Undrain...)
 	}
 	return steps
 }
 
 // StartCommitPoint is the commit point after each start of a whole cluster, as after a power cut. A node that does not
 // start must not keep the others down, so nothing is undone.
-const StartCommitPoint = "what could be started runs"
+const StartCommitPoint = "any services that started successfully keep running"
 
 // Stop plans the stop of nodes. A plan without steps means that none of them runs.
 func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {

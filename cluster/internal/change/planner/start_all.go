@@ -4,6 +4,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // NotStarted returns an error for each node that a start of all nodes leaves out. The plan cannot fail for these nodes,
@@ -21,19 +22,19 @@ func NotStarted(v *view.View) problem.Problems {
 		}
 	}
 
-	kept := "corosync runs on no node that answers"
+	kept := "corosync is not running on any reachable node"
 	if len(running) > 0 {
-		kept = "corosync keeps running on " + problem.NamesOrCount(running)
+		kept = "corosync remains running on " + problem.NamesOrCount(running)
 	}
 
 	var ps problem.Problems
 	for _, n := range left {
 		if n.Facts == nil {
-			ps.Add(problem.CodeAbsent, n.Name, "when it answers again: "+problem.ToolCommand("start", "--all"),
-				"it was not started, because it does not answer; %s", kept)
+			ps.Add(problem.CodeAbsent, n.Name, howto.Step("Once the node is reachable, start it", problem.ToolCommand("start", "--all")),
+				"not started because the node is unreachable; %s", kept)
 		} else {
 			ps.Add(problem.CodeReinstalled, n.Name, v.NewMachine(n).Advice(),
-				"it was not started, because it lacks the cluster's files; %s", kept)
+				"not started because the node has no cluster configuration; %s", kept)
 		}
 	}
 	return ps
@@ -47,7 +48,7 @@ func awaitQuorum(s ServiceSpec, v *view.View) []node.Step {
 		return nil
 	}
 	return []node.Step{{
-		ID: "quorum", What: "wait until the cluster has quorum", Class: node.ClassStart,
+		ID: "quorum", What: "wait for the cluster to become quorate", Class: node.ClassStart,
 		Do: node.Act{
 			Nodes: node.MemberNames(members),
 			Want:  &node.Want{Members: members, Quorate: true, Deadline: view.FormTime(len(members))},

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -112,17 +113,19 @@ func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf
 		return fileOf(sy.view, ps, from)
 	}
 
-	remedy := "look with " + problem.ToolCommand("status") + ", and name the node whose file is right: " +
-		problem.ToolCommand("conf", "sync", "--from", "NODE")
+	remedy := howto.Join(
+		howto.Step("Find out which node has the correct corosync.conf", problem.ToolCommand("status")),
+		howto.Step("Then synchronize from that node", problem.ToolCommand("conf", "sync", "--from", "NODE")),
+	)
 	if sy.mainPartition() == nil || !sy.mainPartition().IsQuorate() {
 		ps.Add(problem.CodeNotQuorate, "", remedy,
-			"no partition is quorate, so nothing says whose corosync.conf is right")
+			"cannot determine which corosync.conf is correct: no partition is quorate")
 		return nil
 	}
 	if rivals := sy.rivalsWithQuorum(); len(rivals) > 0 {
 		ps.Add(problem.CodeConfigDrift, "",
-			"end the split first, or stop corosync on the side whose file is wrong; then "+remedy,
-			"%s and %s have different files under the same config_version, and each has quorum",
+			howto.Join("First reconnect the partitions, or stop corosync on the side that has the wrong file.", remedy),
+			"%s and %s are both quorate, but have different corosync.conf files with the same config_version",
 			sy.runs[0].Name, rivals[0].Name)
 		return nil
 	}
@@ -132,10 +135,10 @@ func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf
 		return sy.runs[0].Facts.Conf.File
 	case 0:
 		ps.Add(problem.CodeConfigPending, "", remedy,
-			"no member has the corosync.conf that it runs: every file was changed since")
+			"corosync.conf has been modified on every member since corosync loaded it")
 	default:
 		ps.Add(problem.CodeConfigDrift, "", remedy,
-			"%s and %s have different files under the config_version that they run", sy.runs[0].Name, sy.runs[1].Name)
+			"%s and %s have different corosync.conf files, although both match the running config_version", sy.runs[0].Name, sy.runs[1].Name)
 	}
 	return nil
 }
@@ -179,7 +182,7 @@ func fileOf(v *view.View, ps *problem.Problems, name string) *corosyncconf.File 
 	switch files.Verdict(n.Facts) {
 	case view.FileMissing, view.FileDefault, view.FileInvalid:
 		p := files.Problem(n)
-		p.SetRemedy("name another node, or fix the file")
+		p.SetRemedy("Choose a different source node, or fix corosync.conf on this one.")
 		*ps = append(*ps, *p)
 		return nil
 	}
@@ -254,13 +257,17 @@ func (sy *syncing) checkGetsFiles(ps *problem.Problems, n *view.Node, isListed b
 // checkUnlisted refuses to continue without a member that the configuration does not list.
 func checkUnlisted(n *view.Node, ps *problem.Problems) {
 	if view.IsActive(n) && n.Conf != nil {
-		ps.Add(problem.CodeUnknownMember, n.Name, problem.ToolCommand("delnode", n.Name)+" first, or name another node",
-			"it is a member, and this configuration does not list it")
+		ps.Add(problem.CodeUnknownMember, n.Name,
+			howto.Join(
+				howto.Step("Remove the node from the cluster first", problem.ToolCommand("delnode", n.Name)),
+				"Alternatively, choose a different source node.",
+			),
+			"the node is a cluster member, but is not listed in the source corosync.conf")
 		return
 	}
 	ps.Warn(problem.CodeEditedConfig, n.Name,
-		problem.ToolCommand("add")+", or "+problem.ToolCommand("delnode")+", makes it a node or none",
-		"it is no node of this configuration and gets nothing")
+		fmt.Sprintf("Use %s to add the node, or %s to remove it.", problem.ToolCommand("add"), problem.ToolCommand("delnode")),
+		"skipping this node: it is not listed in the source corosync.conf")
 }
 
 // checkReload refuses a reload that would cut off members, or that would not activate
@@ -271,19 +278,22 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 	switch {
 	case len(sy.parts) > 1:
 		ps.Add(problem.CodePartition, "", view.HowToEndSplit(sy.parts),
-			"the cluster is split into %d partitions that run different configurations", len(sy.parts))
+			"the cluster is split into %d partitions with different configurations", len(sy.parts))
 	case len(separatedNodes) > 0:
-		ps.Add(problem.CodeKeyDrift, "", "stop "+problem.AndList(separatedNodes)+" first, then run this again",
-			"a reload would cut off %s, whose authkey is another", problem.AndList(separatedNodes))
+		ps.Add(problem.CodeKeyDrift, "", fmt.Sprintf("Stop corosync on %s first, then run this command again.", problem.AndList(separatedNodes)),
+			"a reload would disconnect %s because of an authkey mismatch", problem.AndList(separatedNodes))
 	}
 
 	if len(sy.runs) == 1 { // it is known which file runs
 		for _, c := range corosyncconf.Compare(sy.runs[0].Facts.Conf.File, source, node.OldestRelease(sy.view.ReachedFacts())) {
 			if c.Effect > corosyncconf.Reload || c.Node {
 				ps.Add(problem.CodeNeedsRestart, "",
-					problem.ToolCommand("conf", "sync")+" without --from takes the file back; "+problem.ToolCommand("conf",
-						"set", "--restart")+", link, add and delnode make such changes",
-					"%s: a reload is not enough, it takes: %s", c.Words, c.Effect)
+					howto.Join(
+						howto.Step("To revert the file, synchronize without --from", problem.ToolCommand("conf", "sync")),
+						fmt.Sprintf("To make this kind of change, use %s or the link, add and delnode commands.",
+							problem.ToolCommand("conf", "set", "--restart")),
+					),
+					"%s: conf sync cannot apply this change with a reload (requires: %s)", c.Words, c.Effect)
 			}
 		}
 	}
@@ -298,7 +308,7 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 		}
 		if n.Facts == nil && isInAnyPartition(sy.parts, &n) {
 			p := view.NodeProblem(n.Name, n.Err)
-			p.Message = "a member, but it cannot be reached, and would reload its old file: " + p.Message
+			p.Message = "this member is unreachable and would reload its old corosync.conf: " + p.Message
 			*ps = append(*ps, p)
 		}
 	}
@@ -319,7 +329,7 @@ func (sy *syncing) checkEdits(ps *problem.Problems) {
 		return
 	}
 
-	p := u.AsProblem(sy.view, "; a reload is not enough for it")
+	p := u.AsProblem(sy.view, "; a reload cannot apply the edit")
 	p.Code = problem.CodeNeedsRestart
 	// restart refuses while the files differ, or have a version that does not run. Then the
 	// reload has to come first.
@@ -356,11 +366,11 @@ func (sy *syncing) withOwnVersion(source *corosyncconf.File) (*corosyncconf.File
 	}
 	above := source.Clone()
 	if err := above.SetConfigVersion(sy.view.HighestVersion() + 1); err != nil {
-		return nil, fmt.Errorf("edit corosync.conf: %w", err)
+		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
 	}
 	above, err := corosyncconf.Parse(node.ConfPath, above.Bytes())
 	if err != nil {
-		return nil, fmt.Errorf("edit corosync.conf: %w", err)
+		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
 	}
 	return above, nil
 }
@@ -369,7 +379,7 @@ func (sy *syncing) withOwnVersion(source *corosyncconf.File) (*corosyncconf.File
 func (sy *syncing) planKey(p *node.Plan, key []byte) {
 	if len(sy.keys) > 0 {
 		p.Steps = append(p.Steps, node.Step{
-			ID: "key", What: "put the cluster's key on " + problem.AndList(sy.keys), Class: node.ClassSwitch,
+			ID: "key", What: "copy the cluster's authkey to " + problem.AndList(sy.keys), Class: node.ClassSwitch,
 			Do:   node.ActOn(sy.keys, p.KeyFile(key).Put()),
 			Undo: []node.Act{node.ActOn(sy.keys, op.RestoreUnlessUsed(node.KeyPath, "corosync"))},
 		})
@@ -390,7 +400,7 @@ func (sy *syncing) planFiles(p *node.Plan, source *corosyncconf.File) {
 		file := p.ConfFile(source)
 		p.Steps = append(p.Steps, node.Step{
 			ID:    "conf",
-			What:  fmt.Sprintf("put corosync.conf, version %d, on %s", source.ConfigVersion(), problem.AndList(sy.confs)),
+			What:  fmt.Sprintf("copy corosync.conf (version %d) to %s", source.ConfigVersion(), problem.AndList(sy.confs)),
 			Class: node.ClassSwitch,
 			Do:    node.ActOn(sy.confs, file.Test(), file.Put(), sy.view.RememberIDs(source, 0)),
 			Undo:  []node.Act{node.ActOn(sy.confs, op.RestoreUnlessUsed(node.ConfPath, "corosync"))},
@@ -408,7 +418,7 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 	is, again := source.Clone(), source.Clone()
 	for i, f := range []*corosyncconf.File{is, again} {
 		if err := f.SetConfigVersion(max(v.HighestVersion(), source.ConfigVersion()) + 1 + uint64(i)); err != nil {
-			return fmt.Errorf("edit corosync.conf: %w", err)
+			return fmt.Errorf("failed to edit corosync.conf: %w", err)
 		}
 	}
 
@@ -427,26 +437,26 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 	after := r.votesAfter(is.Config(), r.members).Tally()
 	p.Quorum.After = view.QuorumPoint(after)
 	view.NoteLowest(r.plan, after)
-	if err := r.checkQuorumAfter("make every member use this configuration", after); err != nil {
+	if err := r.checkQuorumAfter("load this configuration on all members", after); err != nil {
 		return err
 	}
 
 	file, back := p.ConfFile(is), p.ConfFile(again)
 	do.Conf = file.Hash
-	phase := fmt.Sprintf("load the same corosync.conf everywhere, as version %d", is.ConfigVersion())
+	phase := fmt.Sprintf("load the same corosync.conf on all nodes as version %d", is.ConfigVersion())
 	p.Steps = append(p.Steps,
 		node.Step{
-			ID: "stage-1", What: "test corosync.conf", Class: node.ClassPrepare, Phase: phase,
+			ID: "stage-1", What: "validate corosync.conf", Class: node.ClassPrepare, Phase: phase,
 			Do: node.ActOn(sy.nodes, v.RememberIDs(is, again.ConfigVersion()), back.Test(), file.Test()),
 		},
 		node.Step{
-			ID: "swap-1", What: "put the new corosync.conf in place", Class: node.ClassSwitch, Phase: phase,
+			ID: "swap-1", What: "install the new corosync.conf", Class: node.ClassSwitch, Phase: phase,
 			Do:   node.ActOn(sy.nodes, file.Put()),
 			Undo: []node.Act{node.ActOn(sy.nodes, file.TakeBack(""))},
 		},
 	)
 	reload := node.Step{
-		ID: "reload-1", What: "reload: every member runs the same corosync.conf", Class: node.ClassReload,
+		ID: "reload-1", What: "reload corosync on all members", Class: node.ClassReload,
 		Do: do,
 		Undo: append([]node.Act{
 			node.ActOn(sy.nodes, back.Put()),
@@ -507,8 +517,8 @@ func checkMembersShareKey(v *view.View) error {
 
 	var ps problem.Problems
 	ps.Add(problem.CodeKeyDrift, "",
-		"name the node whose files are right: "+problem.ToolCommand("conf", "sync", "--from", "NODE"),
-		"the members do not have the same authkey, so nothing says which is right")
+		howto.Step("Synchronize from the node that has the correct files", problem.ToolCommand("conf", "sync", "--from", "NODE")),
+		"cannot determine which authkey is correct: the members have different keys")
 	return ps
 }
 
@@ -529,7 +539,9 @@ func checkKeyOfOutsider(v *view.View, n *view.Node) error {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeKeyDrift, n.Name, problem.ToolCommand("conf", "sync")+" gives it the cluster's key, and then: "+
-		problem.ToolCommand("conf", "sync", "--from", n.Name), "its authkey is not that which the members run with")
+	ps.Add(problem.CodeKeyDrift, n.Name,
+		howto.Step("Copy the cluster's authkey to the node first, then synchronize from the node",
+			problem.ToolCommand("conf", "sync"), problem.ToolCommand("conf", "sync", "--from", n.Name)),
+		"the node's authkey differs from the one that the members are using")
 	return ps
 }

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // This file decides for all commands what two voting nodes, or two equal halves, get.
@@ -131,31 +132,30 @@ func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
 // Warning describes the risk. Its remedy is for a cluster that has the risk already.
 func (r VoteRisk) Warning() problem.Problem {
 	code := problem.CodeTwoNode
-	remedy := pacemaker.AddDevice + "; or " + pacemaker.SetTieBreaker
+	remedy := howto.Join(pacemaker.AddDevice, howToSetTieBreakerInstead())
 	message := ""
 	switch r {
 	case NoVoteRisk:
 	case RiskSplitBrain:
-		message = "with two_node and without fencing, both nodes continue if they lose each other (split brain)"
-		remedy = "make sure that fencing (STONITH) is set up, or " + pacemaker.AddDevice
+		message = "with two_node and no fencing, both nodes keep running if they lose contact with each other (split brain)"
+		remedy = howto.Join("Make sure that fencing (STONITH) is configured.", howToAddDeviceInstead())
 	case RiskGuestsTwice:
-		message = "with two_node, both nodes keep quorum if they lose each other (split brain), " +
-			"and Proxmox VE's HA starts the same guests on both"
-		remedy = pacemaker.AddDevice + "; or let quorum need both nodes: " + pacemaker.UnsetTwoNode
+		message = "with two_node, both nodes keep quorum if they lose contact (split brain), and Proxmox VE HA starts the same guests on both"
+		remedy = howto.Join(pacemaker.AddDevice,
+			howto.Step("Alternatively, disable two_node so that quorum requires both nodes", pacemaker.UnsetTwoNode))
 	case RiskBothNeeded:
 		code = problem.CodeQuorum
-		message = "with two nodes neither is quorate while the other is offline"
-		remedy = "add a third node, or " + pacemaker.AddDevice
+		message = "with only two nodes, the cluster loses quorum whenever either node is offline"
+		remedy = howto.Join("Add a third node.", howToAddDeviceInstead())
 	case RiskTwoNodeReset:
-		message = "with two_node and sbd without a disk, the watchdog resets the surviving node when the other one fails"
+		message = "with two_node and diskless sbd, the watchdog resets the surviving node when the other node fails"
 	case RiskLastReset:
-		message = "with two voting nodes and sbd without a disk, one failure costs quorum, and the watchdog resets the surviving node"
+		message = "with two voting nodes and diskless sbd, a single node failure causes loss of quorum and the watchdog resets the surviving node"
 	case RiskWinnerNeeded:
-		message = "auto_tie_breaker lets only one of the two nodes continue alone, by default that with the lowest id: " +
-			"if it fails, sbd without a disk resets the other one"
-		remedy = "add a third node, or give sbd a shared disk"
+		message = "with auto_tie_breaker, only one node (by default the lowest id) can run alone; if it fails, diskless sbd resets the other"
+		remedy = "Add a third node, or configure a shared disk for sbd."
 	case RiskHalvesReset:
-		message = "if the cluster splits into equal halves, neither has quorum, and sbd without a disk resets all nodes"
+		message = "if the cluster splits into equal halves, neither half has quorum and diskless sbd resets all nodes"
 	}
 	return problem.New(problem.Warning, code, "", remedy, "%s", message)
 }
@@ -167,7 +167,7 @@ func checkFoundingVotes(ps *problem.Problems, facts []*node.Facts, conf corosync
 	switch risk := setup.RiskOf(conf); risk {
 	case NoVoteRisk:
 	case RiskTwoNodeReset:
-		ps.Add(problem.CodeTwoNode, "", "leave out --two-node yes: the cluster then gets auto_tie_breaker",
+		ps.Add(problem.CodeTwoNode, "", "Omit --two-node yes so that the cluster uses auto_tie_breaker instead.",
 			"%s", risk.Warning().Message)
 	default:
 		*ps = append(*ps, risk.Warning())
@@ -218,13 +218,13 @@ func (c newVotes) check(ps *problem.Problems) {
 
 	addsSecondVoter := votersBefore == 1 && votersAfter > 1 && len(c.joining) > 0
 	if setup.disklessSBD && addsSecondVoter {
-		ps.Warn(problem.CodeTwoNode, "", "", "two_node is set while the second node gets its vote: "+
-			"if that node fails then, or the add is rolled back, sbd without a disk can reset the first one")
+		ps.Warn(problem.CodeTwoNode, "", "",
+			"diskless sbd may reset the first node if the new node fails or the add is rolled back while two_node is temporarily enabled")
 	}
 	if len(before.Nodes) != len(c.after.Nodes) && refusesOddVotes(c.after) {
 		ps.Add(problem.CodeQuorum, "",
-			"first: "+problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart"),
-			"with an odd number of votes, auto_tie_breaker and last_man_standing, corosync does not start without wait_for_all")
+			howto.Step("Enable wait_for_all first", problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart")),
+			"corosync would not start: with an odd number of votes, auto_tie_breaker and last_man_standing require wait_for_all")
 	}
 
 	if !c.restarts && IgnoresTieBreaker(c.view) {
@@ -253,31 +253,37 @@ func (c newVotes) check(ps *problem.Problems) {
 func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, isRemoval bool) problem.Problem {
 	p := risk.Warning()
 	survivor, missing := LoneSurvivor(c.view, c.after)
-	beforeRemoval := "add another node, or a quorum device: " + problem.ToolCommand("qdevice", "add", "HOST", "--force") +
-		"; or " + pacemaker.SetTieBreaker
+	disableTwoNode := howto.Step("First disable two_node", pacemaker.UnsetTwoNode)
+	beforeRemoval := howto.Join(
+		howto.Step("Add another node or a quorum device before you continue", problem.ToolCommand("qdevice", "add", "HOST", "--force")),
+		howToSetTieBreakerInstead(),
+	)
 	if !c.parks {
-		beforeRemoval += "; delnode --force continues without any of these"
+		beforeRemoval = howto.Join(beforeRemoval, "Use delnode --force to continue without any of these safeguards.")
 	}
 
 	switch {
 	case risk == RiskLastReset && isRemoval && !c.force:
 		p.Severity = problem.Error
-		p.SetRemedy("first " + beforeRemoval)
+		p.SetRemedy(beforeRemoval)
 	case risk == RiskTwoNodeReset && survivor == nil && isRemoval:
 		p.Severity = problem.Error
-		p.SetRemedy(pacemaker.UnsetTwoNode + "; then " + beforeRemoval)
+		p.SetRemedy(howto.Join(disableTwoNode, beforeRemoval))
 	case risk == RiskTwoNodeReset && survivor == nil && c.view.Conf.Config().Quorum.TwoNode:
 		p.Severity = problem.Error
-		p.SetRemedy(pacemaker.UnsetTwoNode + "; then " + p.Advice())
+		p.SetRemedy(howto.Join(disableTwoNode, p.Advice()))
 	case risk == RiskTwoNodeReset && survivor == nil:
 		p.Severity = problem.Error
-		p.SetRemedy("leave two_node off, and " + p.Advice())
+		p.SetRemedy(howto.Join("Leave two_node disabled.", p.Advice()))
 	case risk == RiskTwoNodeReset && hasSeenMember(survivor.Facts.Runtime, missing.ID):
 		p.Severity = problem.Error
-		p.Message = fmt.Sprintf("%s needs two_node to have quorum alone, but sbd has no disk and would reset it at once", survivor.Name)
-		p.SetRemedy(fmt.Sprintf("bring %s back; if it is dead, restart sbd, which stops all resources: "+
-			"run systemctl stop pacemaker corosync on %s, then %s, and this command again",
-			missing.Label(), survivor.Name, problem.ToolCommand("start", survivor.Name)))
+		p.Message = fmt.Sprintf("%s needs two_node to be quorate on its own, but diskless sbd would then reset it immediately", survivor.Name)
+		p.SetRemedy(howto.Join(
+			fmt.Sprintf("Bring %s back online.", missing.Label()),
+			fmt.Sprintf("If %s has failed permanently, restart sbd as follows (this stops all resources).", missing.Label()),
+			howto.Step("First stop the cluster services on "+survivor.Name, "systemctl stop pacemaker corosync"),
+			howto.Step("Then start them again, and retry the original command", problem.ToolCommand("start", survivor.Name)),
+		))
 	case survivor != nil && setup.avoidsTwoNode() && c.after.Quorum.TwoNode:
 		p.SetRemedy(WhileAlone(survivor, missing))
 	}
@@ -286,8 +292,11 @@ func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, isRemoval bool) prob
 
 // WhileAlone is the remedy for a two_node that one node needs for quorum.
 func WhileAlone(survivor *view.Node, missing corosyncconf.Node) string {
-	return fmt.Sprintf("%s needs two_node while it is alone; if %s is dead: %s; if it comes back: %s",
-		survivor.Name, missing.Label(), problem.ToolCommand("delnode", "--offline", missing.Label()), pacemaker.UnsetTwoNode)
+	return howto.Join(
+		fmt.Sprintf("Keep two_node enabled while %s is the only node online.", survivor.Name),
+		howToRemoveDead(missing.Label()),
+		howto.Step(fmt.Sprintf("If %s comes back online, disable two_node", missing.Label()), pacemaker.UnsetTwoNode),
+	)
 }
 
 // LoneSurvivor returns the only node that runs corosync, and the other of two voters. It
@@ -352,5 +361,5 @@ func (r *rollout) dropsTwoNode(conf corosyncconf.Config) bool {
 
 // beginTwoNodeDrop begins the change that removes such a two_node.
 func (r *rollout) beginTwoNodeDrop() (confChange, error) {
-	return r.beginEdit("remove two_node again", func(f *corosyncconf.File) error { return f.SetTwoNode(false) })
+	return r.beginEdit("disable two_node again", func(f *corosyncconf.File) error { return f.SetTwoNode(false) })
 }

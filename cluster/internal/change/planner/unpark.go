@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/text"
@@ -96,8 +97,8 @@ func checkOthersRun(ps *problem.Problems, v *view.View, s ServiceSpec, parked []
 		case i < 0:
 			v.RefuseUnknownNode(ps, name)
 		case !view.IsActive(&v.Nodes[i]):
-			ps.Add(problem.CodeBadOption, name, "first run "+problem.ToolCommand("start", name),
-				"it cannot be started together with %s, which is parked", parked[0].Name)
+			ps.Add(problem.CodeBadOption, name, howto.Step("Start this node separately first", problem.ToolCommand("start", name)),
+				"cannot be started in the same command as the parked node %s", parked[0].Name)
 		}
 	}
 }
@@ -107,7 +108,7 @@ func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 	if n.Facts == nil {
 		p := view.NodeProblem(n.Name, n.Err)
 		if p.Code != problem.CodeHostKey && p.Code != problem.CodeAuth { // it has answered then
-			p.SetRemedy("switch it on; if its address has changed, correct it " + howToEditRecord())
+			p.SetRemedy(howto.Join("Power on the node.", howToEditRecord("If its address has changed, correct it in the %s section")))
 		}
 		*ps = append(*ps, p)
 		return false
@@ -118,23 +119,24 @@ func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 	switch other := v.ByID(n.Conf.ID); {
 	case !n.Facts.Conf.IsOfCluster():
 		ps.Add(problem.CodeReinstalled, n.Name,
-			problem.ToolCommand("delnode", n.Name)+"; then: "+problem.ToolCommand("add", n.Name),
-			"it was reinstalled while it was parked, or has lost its files")
+			howto.Step("Remove the node, then add it again", problem.ToolCommand("delnode", n.Name), problem.ToolCommand("add", n.Name)),
+			"the node was reinstalled or lost its cluster configuration while it was parked")
 	case n.Facts.MayRunCorosync():
-		ps.Add(problem.CodeCorosync, n.Name, "stop it first: "+view.CommandOnNode(n, "systemctl stop corosync"),
-			"corosync runs there, although the node is parked")
+		ps.Add(problem.CodeCorosync, n.Name, howto.Step("Stop corosync first", view.CommandOnNode(n, "systemctl stop corosync")),
+			"corosync is running even though the node is parked")
 	case other != nil:
-		ps.Add(problem.CodeDuplicate, n.Name, "give it a free one "+howToEditRecord(),
-			"its node id, %d, has been given to %s", n.Conf.ID, other.Name)
+		ps.Add(problem.CodeDuplicate, n.Name, howToEditRecord("Assign the parked node an unused id in the %s section"),
+			"node id %d is now used by %s", n.Conf.ID, other.Name)
 	case v.FindParked(n.Name).IsRemoteInCIB && !pacemaker.CanChangeCIB(v, nil):
-		ps.Add(problem.CodePacemaker, n.Name, "first run "+problem.ToolCommand("start", "--all", "--wait"),
-			"pacemaker has to be told that it returns, but runs on no member")
+		ps.Add(problem.CodePacemaker, n.Name, howToStartPacemaker(),
+			"cannot unpark the node: Pacemaker is not running on any member")
 	}
 	return true
 }
 
-func howToEditRecord() string {
-	return "in the section " + view.ParkedSection + ": " + problem.ToolCommand("conf", "edit")
+// howToEditRecord returns the remedy that edits the entry of a parked node. format has a %s for the section's name.
+func howToEditRecord(format string) string {
+	return howto.Step(fmt.Sprintf(format, view.ParkedSection), problem.ToolCommand("conf", "edit"))
 }
 
 // placeParked returns the entries under which parked nodes return. Links may have come, gone or moved meanwhile.
@@ -157,7 +159,10 @@ func placeParked(ps *problem.Problems, v *view.View, parked []*view.Node, facts 
 		var found problem.Problems
 		maps.Copy(entry.Addrs, machine.AddressesBeside(machine.NodeSpec{Name: n.Name}, &found, moved, networks, n.Facts, all))
 		for _, p := range found {
-			p.SetRemedy("give it one there, or name the right one " + howToEditRecord())
+			p.SetRemedy(howto.Join(
+				"Give the node an address in the link's network.",
+				howToEditRecord("Alternatively, set the correct address in the %s section"),
+			))
 			*ps = append(*ps, p)
 		}
 		if view.NeedsEqualVotes(conf) {
@@ -185,7 +190,7 @@ func (a *adding) expectInPacemaker(nodes []corosyncconf.Node) []node.Step {
 	}
 	return []node.Step{{
 		ID: a.roll.stepID("member"), Class: node.ClassPrepare,
-		What: "tell pacemaker to expect " + problem.AndList(view.LabelsOf(nodes)) + " again",
+		What: fmt.Sprintf("mark %s as active again in Pacemaker", problem.AndList(view.LabelsOf(nodes))),
 		Do:   pacemaker.SetTypeAct(a.v, op.MemberNode, idsOf(nodes), nil),
 		Undo: []node.Act{pacemaker.RestoreTypeAct(a.v, op.RemoteNode, idsOf(nodes), nil)},
 	}}
@@ -194,7 +199,8 @@ func (a *adding) expectInPacemaker(nodes []corosyncconf.Node) []node.Step {
 // putBackIntoService plans what Start does after corosync runs.
 func (a *adding) putBackIntoService(s ServiceSpec) error {
 	names := view.LabelsOf(a.nodes)
-	a.roll.addCommitPoint(problem.AndList(names) + text.SingularOrPlural(len(names), " is a member", " are members") + " again")
+	format := text.SingularOrPlural(len(names), "%s is back in the cluster", "%s are back in the cluster")
+	a.roll.addCommitPoint(fmt.Sprintf(format, problem.AndList(names)))
 	a.roll.addSteps(outofservice.ReleaseStep(names, a.roll.nodes)) // so all journals show that the commit point is passed
 	v := &view.View{Conf: a.roll.conf, Nodes: slices.Clone(a.v.Nodes)}
 	for i, f := range a.facts {
@@ -217,11 +223,11 @@ func (a *adding) putBackIntoService(s ServiceSpec) error {
 
 	wait := pacemaker.AwaitStarted(v, names)
 	if s.Wait && len(wait) > 0 {
-		a.roll.addCommitPoint("the nodes are started")
+		a.roll.addCommitPoint("the nodes are running")
 		a.roll.addSteps(wait...)
 	}
 	if len(up.Undrain) > 0 {
-		a.roll.addCommitPoint("what was started runs")
+		a.roll.addCommitPoint("the started services keep running")
 		a.roll.addSteps(up.Undrain...)
 	}
 	return nil
