@@ -1,12 +1,14 @@
 package companion
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -14,20 +16,22 @@ import (
 func LeftAfterDestroy(v *view.View, names []string) []string {
 	var left []string
 	if len(v.Names()) > 1 {
-		left = append(left, "storage that the nodes shared must be used by one of them only: unmount and disable it on the others")
+		var disable []string
 		for _, id := range pve.AllSharedStorage(v) {
-			left = append(left, "on all nodes but one: "+ssh.Quote("pvesm", "set", id, "--disable", "1"))
+			disable = append(disable, ssh.Quote("pvesm", "set", id, "--disable", "1"))
 		}
+		left = append(left,
+			howto.Step("On all nodes but one, unmount and disable any shared storage; only one node may use it now", disable...))
 	}
 	if v.IsPVE() {
 		left = append(left, pve.LeftAfterDestroy(v, names)...)
 	}
 	if slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB }) {
-		left = append(left, "Pacemaker runs no services any more: enable with systemctl what a node is to run by itself; "+
-			"Pacemaker's configuration is in "+node.CIBPath+".bak")
+		left = append(left, "Pacemaker no longer runs any services. Use systemctl to enable the services that each node still needs.",
+			"The old Pacemaker configuration is saved in "+node.CIBPath+".bak.")
 	}
 	if v.HasDevice() {
-		left = append(left, "corosync-qnetd on "+v.Conf.Config().Quorum.Device.Host+" was left alone: stop it if no other cluster uses it")
+		left = append(left, fmt.Sprintf("Stop corosync-qnetd on %s, unless another cluster uses it.", v.Conf.Config().Quorum.Device.Host))
 	}
 	return left
 }

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -76,8 +77,8 @@ func checkDeviceJoin(ps *problem.Problems, j *view.Joining) {
 func CheckDeviceVotes(ps *problem.Problems, v *view.View, nodes []machine.NodeSpec) {
 	for _, n := range nodes {
 		if v.HasDevice() && n.Votes != nil && *n.Votes != 1 {
-			ps.Add(problem.CodeDevice, n.Name, "leave votes out",
-				"it is to have %s: with a quorum device each node must have one", problem.CountOf(*n.Votes, "vote"))
+			ps.Add(problem.CodeDevice, n.Name, "Omit the votes option.",
+				"cannot assign %s: with a quorum device, every node must have exactly one vote", problem.CountOf(*n.Votes, "vote"))
 		}
 	}
 }
@@ -90,18 +91,20 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 	}
 	for _, n := range leaving {
 		if device.TieBreaker == fmt.Sprint(n.Conf.ID) {
-			ps.Add(problem.CodeDevice, n.Name, problem.ToolCommand("conf", "unset", "quorum.device.net.tie_breaker", "--restart"),
-				"the quorum device decides a tie by this node (quorum.device.net.tie_breaker)")
+			ps.Add(problem.CodeDevice, n.Name,
+				howto.Step("Unset the tie breaker first", problem.ToolCommand("conf", "unset", "quorum.device.net.tie_breaker", "--restart")),
+				"the node is the quorum device's tie breaker (quorum.device.net.tie_breaker)")
 		}
 		if n.Facts == nil {
 			ps.Warn(problem.CodeDevice, n.Name, "",
-				"if it starts with its old files while it reaches %s, it can block the quorum device: its certificate cannot be revoked", device.Host)
+				"the node's certificate cannot be revoked; if the node starts with its old files and can reach %s, it may block the quorum device",
+				device.Host)
 		}
 	}
 	left := len(v.Names()) - len(leaving)
 	if left == 1 {
-		ps.Add(problem.CodeDevice, "", "first: "+problem.ToolCommand("qdevice", "remove"),
-			"one node would be left, which would depend on the quorum device")
+		ps.Add(problem.CodeDevice, "", howto.Step("Remove the quorum device first", problem.ToolCommand("qdevice", "remove")),
+			"only one node would remain, and it would depend on the quorum device")
 		return
 	}
 	warnOfOddNodes(ps, device, left)
@@ -110,8 +113,8 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 // warnOfOddNodes warns that ffsplit gains nothing with an odd number of nodes.
 func warnOfOddNodes(ps *problem.Problems, device *corosyncconf.Device, nodes int) {
 	if device.Algorithm == "ffsplit" && nodes%2 == 1 {
-		ps.Warn(problem.CodeDevice, "", "add one more node, or remove the device: "+problem.ToolCommand("qdevice", "remove"),
-			"the quorum device gains nothing with %d nodes, and while its host is down one node less may fail", nodes)
+		ps.Warn(problem.CodeDevice, "", howto.Step("Add another node, or remove the quorum device", problem.ToolCommand("qdevice", "remove")),
+			"a quorum device has no benefit with %d nodes, and the cluster tolerates one fewer node failure while the device is down", nodes)
 	}
 }
 
@@ -127,7 +130,7 @@ func RecertifyDevice(v *view.View, nodes []string, name string) []node.Step {
 // quorum device of a cluster. The Executor gets the certificates before it begins.
 func CertifyStep(nodes []string, clusterName string) node.Step {
 	return node.Step{
-		ID: "certify", What: "install keys and certificates for the quorum device on " + problem.AndList(nodes), Class: node.ClassPrepare,
+		ID: "certify", What: "install the quorum device keys and certificates on " + problem.AndList(nodes), Class: node.ClassPrepare,
 		Do:   node.ActOn(nodes, op.InstallCertificate(node.CertificatePath, clusterName)),
 		Undo: []node.Act{node.ActOn(nodes, op.RestoreFile(node.CertificatePath))},
 	}
@@ -144,7 +147,8 @@ func UnregisterDevice() node.Op { return op.UnregisterDevice(QdeviceUnit) }
 // CheckDevicePackage refuses a node without the daemon of a quorum device.
 func CheckDevicePackage(ps *problem.Problems, f *node.Facts) {
 	if !f.Units[QdeviceUnit].Loaded {
-		ps.Add(problem.CodeNotInstalled, f.Node, "install it: "+machine.InstallHint(f.OS, "corosync-qdevice"),
-			"corosync-qdevice is not installed there")
+		ps.Add(problem.CodeNotInstalled, f.Node,
+			howto.Step("On the node, install corosync-qdevice", machine.InstallHint(f.OS, "corosync-qdevice")),
+			"corosync-qdevice is not installed")
 	}
 }
