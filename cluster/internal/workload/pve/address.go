@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/hosts"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -28,16 +29,17 @@ func PlanAddresses(
 		running, _ := netip.ParseAddr(n.Facts.PVE.Addresses[name])
 		switch moved, isMoved := moves[listed]; {
 		case !isMoved && moves[running].IsValid():
-			ps.Add(problem.CodePmxcfs, n.Name, fmt.Sprintf("make %q the first line for that name there", running.String()+" "+name),
-				"Proxmox VE uses the address %s, but %s does not give it to %s", running, hosts.Path, name)
+			ps.Add(problem.CodePmxcfs, n.Name,
+				fmt.Sprintf("In the node's %s, make %q the first entry for that name.", hosts.Path, running.String()+" "+name),
+				"Proxmox VE uses address %s, but %s does not map %s to that address", running, hosts.Path, name)
 		case isMoved && !view.IsActive(&n):
-			ps.Add(problem.CodeNoRunning, n.Name, problem.ToolCommand("start", n.Name),
-				"corosync does not run there, and Proxmox VE needs quorum for a new certificate")
+			ps.Add(problem.CodeNoRunning, n.Name, howto.Step("Start the node first", problem.ToolCommand("start", n.Name)),
+				"corosync is not running, and Proxmox VE requires quorum to issue a new certificate")
 		case isMoved:
 			CheckHAStop(v, ps, &n)
 			steps = append(steps, node.Step{
 				ID: fmt.Sprintf("readdress-%d", n.Conf.ID), Class: node.ClassSwitch, Do: readdressAct(v, n.Name, moved),
-				What: fmt.Sprintf("restart pmxcfs on %s, and renew its certificate for %s", n.Name, moved),
+				What: fmt.Sprintf("restart pmxcfs on %s and renew its certificate for address %s", n.Name, moved),
 			})
 			back = append(back, readdressAct(v, n.Name, listed))
 		}

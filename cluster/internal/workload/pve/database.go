@@ -18,7 +18,7 @@ import (
 type Database map[string]string
 
 // ErrNoShell is the error of ReadDatabase for a simulated node.
-var ErrNoShell = errors.New("it has no shell")
+var ErrNoShell = errors.New("the node does not provide a shell")
 
 // ReadDatabase reads a node's config.db, whether or not pmxcfs runs. Its errors quote nothing of the content.
 func ReadDatabase(ctx context.Context, n node.Node) (Database, error) {
@@ -36,7 +36,7 @@ func ReadDatabase(ctx context.Context, n node.Node) (Database, error) {
 // parseDatabase reads the answer of print_pve.
 func parseDatabase(answer string) (Database, error) {
 	if answer == "" {
-		return nil, errors.New("the database of pmxcfs is empty")
+		return nil, errors.New("the pmxcfs database is empty")
 	}
 	db := Database{}
 	for line := range strings.Lines(answer) {
@@ -44,7 +44,7 @@ func parseDatabase(answer string) (Database, error) {
 		name, nameErr := hex.DecodeString(hexName)
 		content, contentErr := hex.DecodeString(hexContent)
 		if !isRow || nameErr != nil || contentErr != nil {
-			return nil, errors.New("the answer of sqlite3 is damaged")
+			return nil, errors.New("invalid output from sqlite3")
 		}
 		db[string(name)] = string(content)
 	}

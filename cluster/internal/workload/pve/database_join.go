@@ -38,7 +38,7 @@ func ReadForJoin(ctx context.Context, members *view.View, machines []*node.Facts
 		return d
 	}
 
-	err := errors.New("no member has a working /etc/pve")
+	err := errors.New("/etc/pve is not available on any cluster member")
 	if source != nil {
 		d.cluster, err = ReadDatabase(ctx, nodes[source.Node])
 		err = node.WrapError(source.Node, err)
@@ -81,14 +81,14 @@ func readOwnDatabases(ctx context.Context, machines []*node.Facts, nodes map[str
 	return d
 }
 
-const howToRecreate = "recreate what you need from the copy that it keeps for root in " + CopyDir
+const howToRecreate = "Recreate any settings you need from the copy in " + CopyDir + " on the node (readable by root)."
 
 // WarnOfLosses lists for each machine what only its own database has.
 func (d Databases) WarnOfLosses(ps *problem.Problems, machines []*node.Facts) {
 	for _, f := range machines {
 		if err := d.unread[f.Node]; err != nil {
 			ps.Warn(problem.CodeOwnSettings, f.Node, howToRecreate,
-				"the cluster's /etc/pve replaces its own, and the two could not be compared (%v)", err)
+				"the node's /etc/pve will be replaced with the cluster's; cannot determine which settings will be lost: %v", err)
 		} else if own, wasRead := d.own[f.Node]; wasRead {
 			warnOfLost(ps, f, own.MissingFrom(d.cluster, f.Hostname))
 		}
@@ -97,6 +97,7 @@ func (d Databases) WarnOfLosses(ps *problem.Problems, machines []*node.Facts) {
 
 func warnOfLost(ps *problem.Problems, f *node.Facts, lost Settings) {
 	if len(lost) > 0 {
-		ps.Warn(problem.CodeOwnSettings, f.Node, howToRecreate, "the cluster's /etc/pve replaces its own, so it loses: %s", lost)
+		ps.Warn(problem.CodeOwnSettings, f.Node, howToRecreate,
+			"the node's /etc/pve will be replaced with the cluster's, so these settings will be lost: %s", lost)
 	}
 }

@@ -1,10 +1,12 @@
 package pve
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -22,16 +24,17 @@ func CheckDestroy(v *view.View, ps *problem.Problems) {
 		}
 		guests = append(guests, requestedOn(n.Facts.PVE, n.Name)...)
 		if ha.ignoresGuestsOf(n.Name) && n.Facts.Units[LrmUnit].Running() {
-			ps.Add(problem.CodeHADisarmed, n.Name, "arm HA first: "+view.CommandOnNode(&n, "ha-manager crm-command arm-ha"),
-				"HA is disarmed and has not frozen its guests, so pve-ha-lrm cannot stop there")
+			ps.Add(problem.CodeHADisarmed, n.Name, howto.Step("Arm HA first", view.CommandOnNode(&n, "ha-manager crm-command arm-ha")),
+				"pve-ha-lrm cannot be stopped because HA is disarmed and has not frozen the guests on this node")
 		}
 	}
 	if len(guests) > 0 {
-		ps.Warn(problem.CodeUnmanaged, "", "", "HA ends, and its guests stay where they are without it: %s", problem.AndList(guests))
+		ps.Warn(problem.CodeUnmanaged, "", "", "HA will be disabled; these guests will stay on their nodes without HA protection: %s",
+			problem.AndList(guests))
 	}
 	if shared := AllSharedStorage(v); len(shared) > 0 {
-		ps.Warn(problem.CodeSharedStore, "", "first give each node storage of its own, and move the disks of its guests there",
-			"the nodes would use %s without a common lock: the same guest ids on two nodes, and so the same names of disks, destroy data",
+		ps.Warn(problem.CodeSharedStore, "", "First set up separate storage for each node, and move its guests' disks to that storage.",
+			"the nodes would share %s without cluster-wide locking; guests with the same ID would use the same disk names and destroy data",
 			problem.AndList(shared))
 	}
 }
@@ -50,8 +53,8 @@ func AllSharedStorage(v *view.View) []string {
 
 // LeftAfterDestroy is LeftAfterSeparation for all nodes at once. Each has its own copy of the cluster's /etc/pve.
 func LeftAfterDestroy(v *view.View, names []string) []string {
-	left := []string{"HA is off; on each node, empty /etc/pve/ha/resources.cfg before pve-ha-lrm and pve-ha-crm " +
-		"are started again, or it starts guests of the other nodes"}
+	left := []string{"HA is now disabled. On each node, empty /etc/pve/ha/resources.cfg before you start pve-ha-lrm and pve-ha-crm again. " +
+		"Otherwise, HA will start guests that belong to other nodes."}
 	if len(v.Names()) == 1 {
 		return left
 	}
@@ -62,10 +65,11 @@ func LeftAfterDestroy(v *view.View, names []string) []string {
 				remove = append(remove, "/etc/pve/nodes/"+other)
 			}
 		}
-		left = append(left, name+" has the configuration of the other nodes' guests, and must not start them; "+
-			"on it, after a look at what is in there: "+ssh.Quote(remove...))
+		left = append(left, howto.Step(
+			fmt.Sprintf("On %s, never start the other nodes' guests. Review the leftover node directories, then delete them", name),
+			ssh.Quote(remove...)))
 	}
 	return append(left,
-		"replication and backup jobs of the cluster continue on each node: remove them from /etc/pve/replication.cfg and /etc/pve/jobs.cfg",
-		"the nodes can still log in to each other: remove their keys from /etc/pve/priv/authorized_keys on each node")
+		"On each node, remove the cluster's jobs from /etc/pve/replication.cfg and /etc/pve/jobs.cfg, or they will keep running.",
+		"On each node, remove the other nodes' keys from /etc/pve/priv/authorized_keys to revoke their SSH access.")
 }

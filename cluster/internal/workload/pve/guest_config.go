@@ -164,7 +164,7 @@ func (c *GuestConfig) set(key, value string) {
 	case key == "vga":
 		c.HasClipboard = option(value, "clipboard") == "vnc"
 		if mainOption(value, "type") == "virtio-gl" {
-			c.Devices = append(c.Devices, Device{Key: "the GPU (vga: virtio-gl)"})
+			c.Devices = append(c.Devices, Device{Key: "vga (virtio-gl GPU)"})
 		}
 	case strings.HasPrefix(key, "ipconfig"):
 		c.addAddrs(value)

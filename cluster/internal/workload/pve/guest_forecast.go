@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -101,7 +102,7 @@ func (p *placement) placeHAGuests(name string) {
 		case isRunning && (managed.IsFrozen() || managed.State == "error"):
 			fate := p.moving(g, name)
 			fate.IsHA = true
-			p.Guests = append(p.Guests, staying(fate, risk.Stuck, "it runs, and HA has it in the state "+managed.State))
+			p.Guests = append(p.Guests, staying(fate, risk.Stuck, "the guest is running, but its HA state is "+managed.State))
 		}
 	}
 }
@@ -114,7 +115,7 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) r
 		fate.To = choices[0]
 	}
 	if rule != "" {
-		return staying(fate, risk.Stuck, rule+" allows no other node")
+		return staying(fate, risk.Stuck, rule+" does not allow any other node")
 	}
 	if !g.IsKnown {
 		return fate
@@ -129,20 +130,20 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) r
 	_, onTheWay := p.fitting(g, from, p.stopoversOfHA(g.ID, from, p.stop.Nodes), true)
 	if reasons = append(reasons, onTheWay...); len(reasons) > 0 {
 		p.Risks = append(p.Risks, risk.Risk{
-			Code: problem.CodeNotKnown, Subject: g.ID, IsUnknown: true, Remedy: "an HA rule can keep it from there",
-			Message: fmt.Sprintf("HA may choose a node to which %s cannot migrate: %s", g.ID, strings.Join(reasons, "; ")),
+			Code: problem.CodeNotKnown, Subject: g.ID, IsUnknown: true, Remedy: "Use an HA rule to keep the guest off unsuitable nodes.",
+			Message: fmt.Sprintf("HA may select a node that %s cannot migrate to: %s", g.ID, strings.Join(reasons, "; ")),
 		})
 	}
 	if i := slices.IndexFunc(g.Devices, Device.isLeftBehindByHA); i >= 0 {
 		p.Risks = append(p.Risks, risk.Risk{
 			Code: problem.CodeGuests, Subject: g.ID, Remedy: howToFreeOfDevice,
-			Message: fmt.Sprintf("HA moves %s without its device %s", g.ID, g.Devices[i].Key),
+			Message: fmt.Sprintf("HA will migrate %s without its device %s", g.ID, g.Devices[i].Key),
 		})
 	}
 	likely := p.roomiest(fit)
 	if p.free[likely] -= g.Needs; p.free[likely] < 0 {
-		p.Uncertainties.Add(problem.CodeHAGuest, from, "make room first: HA does not check memory",
-			"HA moves %s, although no other node has %d MiB left for it", g.ID, g.Needs)
+		p.Uncertainties.Add(problem.CodeHAGuest, from, "Free up memory on the other nodes first; HA does not check available memory.",
+			"HA will migrate %s even though no other node has the required %d MiB of free memory", g.ID, g.Needs)
 	}
 	return fate
 }
@@ -178,9 +179,9 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 	if was, isPlanned := p.planned[g.ID]; p.planned != nil {
 		switch {
 		case !isPlanned:
-			return "", "it was not running there when the plan was made"
+			return "", "the guest was not running on this node when the operation was planned"
 		case !was.IsMigrated():
-			return "", cmp.Or(was.Reason, "it was under HA when the plan was made")
+			return "", cmp.Or(was.Reason, "the guest was managed by HA when the operation was planned")
 		case !slices.Contains(targets, was.To):
 			return "", was.To + " is out of service"
 		}
@@ -192,7 +193,7 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 	case !slices.Contains(p.v.WritableMembers(), from):
 		return "", from + " has no quorum"
 	case slices.Contains(p.offNetwork, from):
-		return "", from + " does not have one address in the migration network, so it could not return"
+		return "", from + " does not have exactly one address in the migration network, so the guest could not migrate back"
 	}
 	if p.hasLocalDisks(g.GuestConfig) && !p.stop.WithLocalDisks {
 		return "", needsLocalDisks
@@ -201,13 +202,13 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 	roomy := lists.Filter(fit, func(name string) bool { return p.free[name] >= g.Needs })
 	switch {
 	case len(targets) == 0 && len(p.stop.To) > 0:
-		return "", "--to names no other node that is in service"
+		return "", "none of the nodes specified with --to is available as a target"
 	case len(targets) == 0:
 		return "", "no other node is in service"
 	case len(fit) == 0:
 		return "", strings.Join(reasons, "; ")
 	case len(roomy) == 0:
-		return "", fmt.Sprintf("no node that could run it has %d MiB of memory left", g.Needs)
+		return "", fmt.Sprintf("no suitable node has %d MiB of free memory", g.Needs)
 	}
 	if best := lists.Without(roomy, lists.Without(roomy, p.preferred)); len(best) > 0 {
 		roomy = best
@@ -218,7 +219,7 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 }
 
 // needsLocalDisks is the reason for a guest that only --with-local-disks would move.
-const needsLocalDisks = "it has local disks, which are copied only with --with-local-disks"
+const needsLocalDisks = "the guest has local disks; use --with-local-disks to copy them"
 
 // fitting returns the nodes to which a guest can migrate, and the reasons against the first few others.
 func (p *placement) fitting(g RunningGuest, from string, nodes []string, isHA bool) (fit, reasons []string) {
@@ -264,13 +265,15 @@ func (s *Site) CheckTasks(nodes []string) (tasks, locks problem.Problems) {
 		}
 		for _, t := range h.Tasks {
 			if goesDown || slices.Contains(nodes, t.Target) || t.Target == "" && strings.Contains(t.Kind, "migrate") {
-				tasks.Add(problem.CodeGuests, name, "wait until it has ended", "the task %s is running", strings.TrimSpace(t.Kind+" "+t.Number))
+				tasks.Add(problem.CodeGuests, name, "Wait for the task to finish.",
+					"task %s is still running", strings.TrimSpace(t.Kind+" "+t.Number))
 			}
 		}
 		for _, g := range h.Guests {
 			if goesDown && g.Lock != "" && len(h.Tasks) == 0 && !s.isArriving(g) {
-				locks.Add(problem.CodeGuests, name, "if nothing works on it any more: "+view.CommandOnNode(s.v.Node(name), howToUnlock(g)),
-					"%s is locked (%s), so it can neither migrate nor be shut down", g.ID, g.Lock)
+				locks.Add(problem.CodeGuests, name,
+					howto.Step("If no task is using the guest, unlock it", view.CommandOnNode(s.v.Node(name), howToUnlock(g))),
+					"%s is locked (%s) and cannot be migrated or shut down", g.ID, g.Lock)
 			}
 		}
 	}

@@ -122,7 +122,7 @@ func readInventory(ctx context.Context, v *view.View, nodes map[string]node.Node
 			host, err = parseHost(sec, name, homesOf(f.PVE))
 		}
 		if err != nil {
-			return node.WrapError(name, fmt.Errorf("look at its guests: %w", err))
+			return node.WrapError(name, fmt.Errorf("failed to list guests: %w", err))
 		}
 		host.ssh = parseSSHState(sec, targets)
 		mu.Lock()
@@ -187,7 +187,7 @@ func decodeByGuest[T interface{ guest() string }](text string) (map[string]T, er
 			return all, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("decode the state of a VM: %w", err)
+			return nil, fmt.Errorf("failed to parse VM status: %w", err)
 		}
 		all[one.guest()] = one
 	}
@@ -210,7 +210,7 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 		TotalMemory: memoryOf(text("memory"), "MemTotal:"), FreeMemory: memoryOf(text("memory"), "MemAvailable:"),
 		QEMU: parseQEMUVersion(qemu), cpu: parseProcessor(text("cpu")), Interfaces: strings.Fields(text("interfaces")),
 	}
-	h.cpu.threads, h.cpu.lacksKVM = parseCount(r.Optional("threads", "count its CPUs")), r.Has("no-kvm")
+	h.cpu.threads, h.cpu.lacksKVM = parseCount(r.Optional("threads", "count CPUs")), r.Has("no-kvm")
 	h.readEquipment(sec, name)
 	mapped, _ := decodeByGuest[mappedDevices](sec["mapped"].Unchecked()) // without an answer, no device can migrate
 	used := parseContainerMemory(sec["container-memory"].Unchecked())    // without an answer, a container needs its limit

@@ -84,7 +84,7 @@ func (s *Site) hasLocalDisks(c GuestConfig) bool {
 // leaves USB devices and ports behind.
 func (s *Site) whatTies(g RunningGuest, isHA bool) string {
 	if !g.IsKnown {
-		return "its configuration cannot be read"
+		return "the guest's configuration cannot be read"
 	}
 	for _, v := range s.LocalVolumes(g.GuestConfig) {
 		if reason := s.whatTiesVolume(g, v); reason != "" {
@@ -93,11 +93,11 @@ func (s *Site) whatTies(g RunningGuest, isHA bool) string {
 	}
 	for _, d := range g.Devices {
 		if !d.isLive && (!isHA || !d.isLeftBehindByHA() && !d.isContainerDevice()) {
-			return "it uses " + d.Key + " of its node"
+			return "the guest uses local device " + d.Key
 		}
 	}
 	if g.HasClipboard && g.Machine.isBefore(qemuVersion{10, 1}) {
-		return "it has the clipboard of VNC, which migrates only from machine version 10.1 on"
+		return "live migration with the VNC clipboard requires machine version 10.1 or later"
 	}
 	return ""
 }
@@ -124,19 +124,19 @@ func (s *Site) whatTiesVolume(g RunningGuest, v Volume) string {
 	}
 	switch owner := volumeOwner.FindStringSubmatch(v.Name); {
 	case v.Name == "cdrom":
-		return "it uses the CD drive of its node"
+		return "the guest uses the host's physical CD/DVD drive"
 	case v.Storage == "":
-		return "it uses " + v.Name + " of its node"
+		return "the guest uses local path " + v.Name
 	case v.IsCD:
-		return "it has the local ISO " + v.Name
+		return "the guest uses local ISO image " + v.Name
 	case v.InSnapshot && !keepsSnapshots && !cloudInitDrive.MatchString(v.Name):
-		return "its local disk " + v.Name + " has a snapshot"
+		return "local disk " + v.Name + " has a snapshot"
 	case linkedClone.MatchString(v.Name) && !g.IsTemplate:
-		return "its local disk " + v.Name + " is a linked clone"
+		return "local disk " + v.Name + " is a linked clone"
 	case owner != nil && !strings.HasSuffix(g.ID, ":"+owner[1]):
-		return "its local disk " + v.Name + " belongs to guest " + owner[1]
+		return "local disk " + v.Name + " belongs to guest " + owner[1]
 	case kind != "" && !slices.Contains(copyableKinds, kind):
-		return "its disk " + v.Name + " is not shared, and Proxmox VE cannot copy from storage of the type " + kind
+		return fmt.Sprintf("disk %s is not on shared storage, and Proxmox VE cannot migrate disks from storage of type %s", v.Name, kind)
 	}
 	return ""
 }
@@ -145,12 +145,12 @@ func (s *Site) whatTiesVolume(g RunningGuest, v Volume) string {
 func (s *Site) WhatIsMissing(c GuestConfig, name string) string {
 	for _, v := range c.Volumes {
 		if st := s.storages[v.Storage]; st.isDisabled || len(st.nodes) > 0 && !slices.Contains(st.nodes, name) {
-			return name + " lacks the storage " + v.Storage
+			return fmt.Sprintf("storage %s is not available on %s", v.Storage, name)
 		}
 	}
 	for _, d := range c.Devices {
 		if slices.Contains(d.missingOn, name) {
-			return name + " lacks a mapping for its device " + d.Key
+			return fmt.Sprintf("device %s has no resource mapping on %s", d.Key, name)
 		}
 	}
 	to := s.Inventory[name]
@@ -159,12 +159,12 @@ func (s *Site) WhatIsMissing(c GuestConfig, name string) string {
 	}
 	for _, bridge := range c.Bridges {
 		if !slices.Contains(to.Interfaces, bridge) {
-			return name + " lacks the bridge " + bridge
+			return fmt.Sprintf("bridge %s does not exist on %s", bridge, name)
 		}
 	}
 	for _, nic := range c.mtus {
 		if mtu := to.mtus[nic.bridge]; mtu > 0 && mtu < nic.bytes {
-			return fmt.Sprintf("the bridge %s of %s has the MTU %d, and it needs %d", nic.bridge, name, mtu, nic.bytes)
+			return fmt.Sprintf("bridge %s on %s has MTU %d, but the guest requires %d", nic.bridge, name, mtu, nic.bytes)
 		}
 	}
 	if c.IsContainer() {
@@ -179,18 +179,18 @@ func (s *Site) whatHinders(g RunningGuest, from *Host, name string, isHA bool) s
 	noLogin := s.Inventory.whyNoLogin(from.name, name)
 	switch missing := s.WhatIsMissing(g.GuestConfig, name); {
 	case to == nil:
-		return name + " does not answer"
+		return name + " is unreachable"
 	case missing != "":
 		return missing
 	case slices.Contains(s.offNetwork, name):
-		return name + " does not have one address in the migration network"
+		return name + " does not have exactly one address in the migration network"
 	case noLogin != "":
 		return noLogin
 	case forbidden != "":
 		return forbidden
 	case g.IsContainer():
 	case to.QEMU.isBefore(g.Machine):
-		return fmt.Sprintf("%s has QEMU %s, and it needs %s", name, to.QEMU, g.Machine)
+		return fmt.Sprintf("%s has QEMU %s, but the guest requires %s", name, to.QEMU, g.Machine)
 	}
 	return g.cpu.whatPreventsMigration(name, from.cpu, to.cpu)
 }

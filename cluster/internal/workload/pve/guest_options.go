@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -37,7 +38,7 @@ func (s *Site) CheckGuestOptions(stop risk.Stop) (refusals problem.Problems) {
 		return nil
 	}
 	if s == nil {
-		refusals.Add(problem.CodeBadOption, "", "leave them out", "--to and --shutdown are only for the guests of Proxmox VE")
+		refusals.Add(problem.CodeBadOption, "", "Omit --to and --shutdown.", "--to and --shutdown are only supported on Proxmox VE")
 		return refusals
 	}
 	for _, name := range stop.To {
@@ -47,14 +48,15 @@ func (s *Site) CheckGuestOptions(stop risk.Stop) (refusals problem.Problems) {
 	}
 	for _, word := range stop.Shutdown {
 		if !s.hasGuestNamed(word) {
-			refusals.Add(problem.CodeBadOption, "", "give the id of a guest, or tag:NAME", "--shutdown %q matches no guest", word)
+			refusals.Add(problem.CodeBadOption, "", "Specify a guest ID or tag:NAME.", "--shutdown %q does not match any guest", word)
 		}
 	}
 	for _, name := range stop.Nodes {
 		for _, g := range s.Inventory[name].runningConfigs() {
 			if s.HA.findGuest(g.ID) >= 0 && slices.ContainsFunc(stop.Shutdown, g.isNamedBy) {
-				refusals.Add(problem.CodeHAGuest, name, "shut it down first: ha-manager set "+g.ID+" --state stopped",
-					"--shutdown matches %s, which HA manages and would move", g.ID)
+				refusals.Add(problem.CodeHAGuest, name,
+					howto.Step("On the node, stop the guest through HA first", "ha-manager set "+g.ID+" --state stopped"),
+					"--shutdown matches %s, but the guest is managed by HA and would be migrated instead", g.ID)
 			}
 		}
 	}
@@ -64,8 +66,8 @@ func (s *Site) CheckGuestOptions(stop risk.Stop) (refusals problem.Problems) {
 // checkTargetsOfHA refuses to let HA choose a node that --to leaves out.
 func (s *Site) checkTargetsOfHA(ps *problem.Problems, g risk.Guest, choices, to []string, accepted *risk.Accepted) {
 	if others := lists.Without(choices, s.v.Named(to)); len(to) > 0 && len(others) > 0 {
-		accepted.Refuse(ps, problem.CodeHAGuest, g.ID, g.From, "move it first with ha-manager migrate",
-			"HA does not follow --to, and may move %s to %s", g.ID, problem.OrList(others))
+		accepted.Refuse(ps, problem.CodeHAGuest, g.ID, g.From, "Migrate the guest with ha-manager migrate first.",
+			"HA ignores --to and may migrate %s to %s", g.ID, problem.OrList(others))
 	}
 }
 

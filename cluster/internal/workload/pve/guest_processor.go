@@ -165,12 +165,12 @@ func (c virtualCPU) whatPreventsStart(name string, p processor) string {
 	needed := max(c.cores, 1) * cmp.Or(c.sockets, c.smp, 1)
 	switch missing := c.withoutRemoved(p.missingFlags(genericTypes[c.kind])); {
 	case p.threads > 0 && needed > p.threads:
-		return fmt.Sprintf("it has %d vCPUs, and %s allows only %d", needed, name, p.threads)
+		return fmt.Sprintf("the guest has %d vCPUs, but %s allows only %d", needed, name, p.threads)
 	case p.threads > 0 && c.firstPinned >= p.threads:
-		return name + " has none of the CPUs in its affinity"
+		return "the guest's CPU affinity does not match any core on " + name
 	case c.isEmulated:
 	case p.lacksKVM:
-		return name + " has no KVM"
+		return "KVM is not available on " + name
 	case len(missing) > 0:
 		return c.describeMissing(name, missing)
 	}
@@ -183,7 +183,7 @@ func (c virtualCPU) whatPreventsMigration(name string, from, to processor) strin
 		return ""
 	}
 	if !to.isSameModel(from) {
-		return name + " has another processor, and it has cpu: host"
+		return fmt.Sprintf("the guest uses CPU type host, and %s has a different CPU model", name)
 	}
 	if missing := c.withoutRemoved(to.flagsLostFrom(from)); len(missing) > 0 {
 		return c.describeMissing(name, missing)
@@ -192,7 +192,7 @@ func (c virtualCPU) whatPreventsMigration(name string, from, to processor) strin
 }
 
 func (c virtualCPU) describeMissing(name string, flags []string) string {
-	return fmt.Sprintf("the processor of %s lacks %s, and it has cpu: %s", name, text.ShortList(flags), c.kind)
+	return fmt.Sprintf("the guest uses CPU type %s, but the CPU of %s does not support %s", c.kind, name, text.ShortList(flags))
 }
 
 // mayNotStart reports whether a VM may need a flag that only its present processor has.

@@ -41,7 +41,7 @@ type haAnswer struct {
 
 func parseHAAnswer(sec map[string]node.Section) haAnswer {
 	r := script.NewReader(sec)
-	text := r.Optional("ha-rules", "ask pve-ha-manager")
+	text := r.Optional("ha-rules", "query pve-ha-manager")
 	answer := haAnswer{err: r.Err(), countsAllGuests: sec["ha-counts-all"].Unchecked() != ""} // grep fails with older versions
 	if text != "" {
 		answer.rules, answer.err = decodeHARules(text)
@@ -73,7 +73,7 @@ func decodeHARules(text string) (*haRules, error) {
 		Compiled  map[string]struct{ Nodes ruleNodes } // by guest
 	}
 	if err := json.Unmarshal([]byte(text), &raw); err != nil {
-		return nil, fmt.Errorf("decode the answer of pve-ha-manager: %w", err)
+		return nil, fmt.Errorf("failed to parse the output of pve-ha-manager: %w", err)
 	}
 	rules := &haRules{map[string]nodeAffinity{}, map[string][]string{}, map[string][]string{}, map[string]string{}}
 	for name, byOption := range raw.Conflicts {
@@ -94,7 +94,7 @@ func decodeHARules(text string) (*haRules, error) {
 			case raw.Compiled[id].Nodes != nil:
 				rules.affinity[id] = nodeAffinity{raw.Compiled[id].Nodes.priorities(), true}
 			case isNegative:
-				return nil, fmt.Errorf("pve-ha-manager does not say which nodes the rule %s leaves", name)
+				return nil, fmt.Errorf("pve-ha-manager did not report which nodes are allowed by rule %s", name)
 			default:
 				rules.affinity[id] = nodeAffinity{rule.Nodes.priorities(), isTrue(fmt.Sprint(rule.Strict))}
 			}
@@ -152,7 +152,7 @@ func (s *Site) readHAConfig(p *node.PVE) haConfig {
 	case answer.err != nil:
 		c.err = answer.err
 	default:
-		c.err = errors.New("no node with quorum has reported them")
+		c.err = errors.New("no quorate node reported the HA rules")
 	}
 	return c
 }
@@ -209,9 +209,9 @@ func ruleName(e entry) string {
 
 func describeRule(e entry) string {
 	if e.kind == "group" {
-		return "the HA group " + e.id
+		return "HA group " + e.id
 	}
-	return "the HA rule " + e.id
+	return "HA rule " + e.id
 }
 
 // describeRules names the rules for a guest, as a noun in the singular.
@@ -226,6 +226,6 @@ func (c haConfig) describeRules(id string) string {
 		for _, e := range rules {
 			names = append(names, e.id)
 		}
-		return "the combination of the HA rules " + problem.AndList(names)
+		return "the combination of HA rules " + problem.AndList(names)
 	}
 }

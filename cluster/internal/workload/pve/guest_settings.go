@@ -14,11 +14,11 @@ import (
 
 // The most common reasons why a setting is harmless.
 const (
-	isEmulated   = "QEMU emulates it in the same way on every node"
-	isInsideOnly = "it has an effect only inside the guest"
-	isLimit      = "it is a limit, and reserves nothing"
-	isNotAtStart = "neither a start nor a migration depends on it"
-	isOfDevice   = "the device counts as a whole"
+	isEmulated   = "QEMU emulates this identically on every node"
+	isInsideOnly = "this setting only takes effect inside the guest"
+	isLimit      = "this setting is a limit and does not reserve any resources"
+	isNotAtStart = "this setting does not affect starting or migrating the guest"
+	isOfDevice   = "the device is checked as a whole"
 )
 
 // harmless has, for each reason, names that are separated by spaces.
@@ -59,7 +59,7 @@ var diskOptions = newSettings("file volume media replicate shared snapshot", har
 })
 
 var nicOptions = harmless{
-	"Proxmox VE sets it up on the bridge of the new node": "firewall link_down rate tag trunks",
+	"Proxmox VE applies this setting to the target node's bridge": "firewall link_down rate tag trunks",
 }
 
 var falseValue = regexp.MustCompile(`(?i)^(0|no|off|false)$`)
@@ -114,7 +114,7 @@ var containerSchema = schema{
 		isLimit:      "cores swap lxc.prlimit.* lxc.pty.max lxc.tty.max lxc.cgroup2.memory.* lxc.cgroup2.pids.max",
 		isNotAtStart: "debug lxc.group lxc.hook.clone lxc.hook.destroy lxc.hook.version lxc.log.level lxc.start.*",
 
-		"it is a permission, which every node can give": "lxc.apparmor.allow_* lxc.apparmor.raw lxc.cap.* lxc.cgroup*.devices.*",
+		"every node can grant this permission": "lxc.apparmor.allow_* lxc.apparmor.raw lxc.cap.* lxc.cgroup*.devices.*",
 	}),
 	options: map[string]risk.Settings{
 		"mpN": mountOptions, "rootfs": mountOptions, "unusedN": mountOptions,
@@ -135,7 +135,7 @@ var datacenterSchema = schema{
 		isNotAtStart: `consent-text console description email_from http_proxy keyboard language location mac_prefix next-id notify
 			registered-tags tag-style u2f user-tag-access webauthn`,
 
-		"the state of the jobs shows whether it works": "replication",
+		"the job status shows whether replication is working": "replication",
 	}),
 	options: map[string]risk.Settings{"migration": newSettings("network type")},
 	values:  map[string]*regexp.Regexp{"fencing": regexp.MustCompile(`^watchdog$`)},

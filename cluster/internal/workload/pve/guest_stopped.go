@@ -34,7 +34,7 @@ func (p *placement) placeStopped(from string, targets []string) {
 		g := RunningGuest{GuestConfig: c, IsKnown: true}
 		target, reason := p.chooseOfflineTarget(g, from, targets)
 		if target == "" {
-			p.Uncertainties.Warn(problem.CodeGuests, from, "", "%s is stopped, and stays there: %s", c.ID, reason)
+			p.Uncertainties.Warn(problem.CodeGuests, from, "", "stopped guest %s will stay on the node: %s", c.ID, reason)
 			continue
 		}
 		fate := p.moving(g, from)
@@ -42,21 +42,21 @@ func (p *placement) placeStopped(from string, targets []string) {
 		p.Guests = append(p.Guests, fate)
 	}
 	if len(left) > 0 {
-		p.Uncertainties.Warn(problem.CodeGuests, from, "to move them too, give --stopped",
-			"stopped guests and templates stay there, and are out of reach while the node is off: %s", problem.AndList(left))
+		p.Uncertainties.Warn(problem.CodeGuests, from, "Use --stopped to migrate these guests as well.",
+			"these stopped guests and templates will stay on the node and be unavailable while it is down: %s", problem.AndList(left))
 	}
 }
 
 func (p *placement) chooseOfflineTarget(g RunningGuest, from string, targets []string) (target, reason string) {
 	switch {
 	case p.HA.findGuest(g.ID) >= 0:
-		return "", "HA manages it, so it moves only with ha-manager migrate"
+		return "", "the guest is managed by HA and can only be moved with ha-manager migrate"
 	case slices.ContainsFunc(p.stop.Shutdown, g.isNamedBy):
-		return "", "--shutdown matches it"
+		return "", "the guest matches --shutdown"
 	case g.Lock != "":
-		return "", "it is locked (" + g.Lock + ")"
+		return "", "the guest is locked (" + g.Lock + ")"
 	case g.IsTemplate && p.hasLinkedClones(g.GuestConfig, p.hostOf(from)):
-		return "", "linked clones need its local disks"
+		return "", "linked clones depend on the template's local disks"
 	}
 	offline := *p // it takes no memory, and the plan lists it only if it moves
 	offline.planned, offline.free = nil, map[string]int{}

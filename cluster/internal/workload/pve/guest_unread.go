@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/text"
 )
@@ -48,12 +49,12 @@ func (s *Site) MigrationRisks(fates []risk.Guest, stopping []string) (risks []ri
 		risks = appendNewRisks(risks, d.risks)
 		if reason := s.Inventory.whyNoLogin(fate.To, fate.From); reason != "" && !slices.Contains(noWayBack, reason) {
 			noWayBack = append(noWayBack, reason)
-			warnings.Warn(problem.CodeLogin, fate.From, "", "its guests may be unable to return: %s", reason)
+			warnings.Warn(problem.CodeLogin, fate.From, "", "guests may not be able to migrate back to this node: %s", reason)
 		}
 	}
 	if len(changingVendor) > 0 {
-		warnings.Warn(problem.CodeGuests, "", "try it with a guest that may crash",
-			"%s may migrate to a processor of another vendor, which Proxmox VE does not guarantee to work", text.ShortList(changingVendor))
+		warnings.Warn(problem.CodeGuests, "", "Test the migration with a non-critical guest first.",
+			"%s may be migrated to a CPU from a different vendor, which Proxmox VE does not guarantee to work", text.ShortList(changingVendor))
 	}
 	return risks, warnings
 }
@@ -81,7 +82,7 @@ func (s *Site) findUnknowns(g RunningGuest, targets []string) *guestUnknowns {
 	d := &guestUnknowns{site: s, guest: g, from: cmp.Or(s.Inventory[g.node], &Host{}), targets: targets}
 	d.risks = unreadSettings.Unread("datacenter.cfg", s.datacenter.findUnread()...)
 	if !g.IsKnown {
-		d.add("check that /etc/pve answers on "+g.node, "the configuration of %s cannot be read", g.ID)
+		d.add("Check that /etc/pve is accessible on "+g.node+".", "cannot read the configuration of %s", g.ID)
 	}
 	d.checkSettings(g.GuestConfig)
 	for _, v := range g.Volumes {
@@ -110,11 +111,11 @@ func (d *guestUnknowns) targetsWhere(isMatch func(*Host) bool) (names []string) 
 func (d *guestUnknowns) checkSettings(c GuestConfig) {
 	unread := unreadSettings.Unread(c.ID, c.unread...)
 	for i, r := range unread {
-		unread[i].Remedy = "check that the other nodes have all that " + r.Subject + " needs"
+		unread[i].Remedy = fmt.Sprintf("Check that the other nodes provide everything that %s requires.", r.Subject)
 	}
 	d.risks = appendNewRisks(d.risks, unread)
 	if names := d.targetsWhere(func(h *Host) bool { return c.cpu.mayNotStart(d.from.cpu, h.cpu) }); len(names) > 0 {
-		d.add("choose a CPU type and flags that all nodes support", "the setting cpu of %s may need flags that are missing on %s",
+		d.add("Choose a CPU type and flags that all nodes support.", "the CPU settings of %s may require flags that are missing on %s",
 			c.ID, text.ShortList(names))
 	}
 }
@@ -123,19 +124,22 @@ func (d *guestUnknowns) checkStorage(v Volume) {
 	id := d.guest.ID
 	st, isDefined := d.site.storages[v.Storage]
 	if !isDefined {
-		d.add("add the storage again, or remove the volume", "%s has the volume %s, whose storage is not in storage.cfg", id, v.Name)
+		d.add("Add the storage again, or remove the volume from the guest.",
+			"%s uses volume %s, but its storage is not defined in storage.cfg", id, v.Name)
 		return
 	}
 	d.risks = appendNewRisks(d.risks, storageKinds.Unread(v.Storage, st.kind))
 	if len(st.content) > 0 && !slices.Contains(st.content, v.content) {
-		d.add("allow it under Datacenter, Storage", "%s needs the content type %s, which the storage %s does not allow", id, v.content, v.Storage)
+		d.add("Enable the content type under Datacenter > Storage.",
+			"%s requires content type %s, which is not enabled on storage %s", id, v.content, v.Storage)
 	}
 	if names := d.targetsWhere(func(h *Host) bool { return h.storageReports.isInactive(v.Storage) }); len(names) > 0 {
-		d.add("see pvesm status there", "%s needs the storage %s, which is not active on %s", id, v.Storage, text.ShortList(names))
+		d.add(howto.Step("On each affected node, check the storage status", "pvesm status"),
+			"%s requires storage %s, which is not active on %s", id, v.Storage, text.ShortList(names))
 	}
 	if names := d.targetsWhere(func(h *Host) bool { return h.storageReports.areOld(h.now) }); len(names) > 0 && st.isShared {
-		d.add("see systemctl status pvestatd and pvesm status there",
-			"%s needs the storage %s, whose state pvestatd does not report on %s", id, v.Storage, text.ShortList(names))
+		d.add(howto.Step("On each affected node, check pvestatd and the storage status", "systemctl status pvestatd", "pvesm status"),
+			"%s requires storage %s, but pvestatd is not reporting its status on %s", id, v.Storage, text.ShortList(names))
 	}
 }
 
@@ -150,7 +154,7 @@ func (d *guestUnknowns) checkInheritedMTUs() {
 		names := d.targetsWhere(func(h *Host) bool { return h.mtus[nic.bridge] > 0 && h.mtus[nic.bridge] < d.from.mtus[nic.bridge] })
 		inherits := nic.bytes == 1 || nic.bytes == 0 && inheritsByDefault
 		if inherits && len(names) > 0 {
-			d.add("give the bridge the same MTU on all nodes", "%s may use the MTU of %s, which is smaller on %s",
+			d.add("Set the same MTU for the bridge on all nodes.", "%s may have inherited its MTU from bridge %s, which has a smaller MTU on %s",
 				d.guest.ID, nic.bridge, text.ShortList(names))
 		}
 	}
@@ -166,20 +170,21 @@ func (d *guestUnknowns) checkColdStart() {
 		}
 	}
 	if i := slices.IndexFunc(g.Devices, Device.isContainerDevice); i >= 0 {
-		d.add("check that the other nodes have it", "%s starts only on a node that has its device %s", g.ID, g.Devices[i].Key)
+		d.add("Check that the device exists on the other nodes.",
+			"%s can only start on a node that provides its device %s", g.ID, g.Devices[i].Key)
 	}
 	if g.pending == nil {
 		return
 	}
-	const remedy = "revert the change, or restart the guest to apply it"
+	const remedy = "Revert the pending change, or restart the guest to apply it."
 	d.checkSettings(*g.pending)
 	for _, device := range g.pending.Devices {
-		d.add(remedy, "a pending change gives %s the device %s at its next start", g.ID, device.Key)
+		d.add(remedy, "a pending change will add device %s to %s at the next start", device.Key, g.ID)
 	}
 	for _, name := range d.targets {
 		missing := d.site.WhatIsMissing(*g.pending, name)
 		if missing != "" && d.site.WhatIsMissing(g.GuestConfig, name) == "" {
-			d.add(remedy, "a pending change may keep %s from starting: %s", g.ID, missing)
+			d.add(remedy, "a pending change may prevent %s from starting: %s", g.ID, missing)
 		}
 	}
 }

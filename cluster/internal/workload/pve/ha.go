@@ -1,6 +1,7 @@
 package pve
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
@@ -175,7 +176,7 @@ func enableHALikeMembers(j *view.Joining) []node.Step {
 		op.StartUnit(CrmUnit), op.StartUnit(LrmUnit))
 	start.Soft = true
 	return []node.Step{{
-		ID: "ha", What: "start HA on " + problem.AndList(nodes) + ", and at boot", Class: node.ClassStart, Do: start,
+		ID: "ha", What: "enable and start HA on " + problem.AndList(nodes), Class: node.ClassStart, Do: start,
 		Undo: []node.Act{node.ActOn(nodes,
 			slices.Concat(stillVacantOps(j, nodes), stopHAOps(), []node.Op{op.ResetUnit(CrmUnit), op.ResetUnit(LrmUnit)})...)},
 	}}
@@ -222,14 +223,15 @@ func StopHA(v *view.View, nodes, stayOff []string) []node.Step {
 	}
 	var steps []node.Step
 	settle := op.AwaitHASettled()
-	phase := "stop HA on " + problem.AndList(nodesRunning(v, nodes, LrmUnit, CrmUnit)) + ": guests keep running, and nobody is fenced"
+	phase := fmt.Sprintf("stop HA on %s (guests keep running, and no node is fenced)",
+		problem.AndList(nodesRunning(v, nodes, LrmUnit, CrmUnit)))
 	if len(lrms) > 0 {
 		if what := describeHAWait(haOf(v.Node(lrms[0]).Facts.PVE), lrms); what != "" {
 			steps = append(steps, node.Step{ID: "ha-wait", What: what, Class: node.ClassPrepare, Do: node.ActOn(lrms, settle)})
 		}
 		steps = append(steps, node.Step{
-			ID: "ha-lrm", What: "stop pve-ha-lrm on " + problem.AndList(lrms) +
-				": HA freezes its guests, which keep running, and fences nobody",
+			ID:    "ha-lrm",
+			What:  fmt.Sprintf("stop pve-ha-lrm on %s (HA guests are frozen but keep running, and no node is fenced)", problem.AndList(lrms)),
 			Class: node.ClassPrepare, Phase: phase,
 			// A migration may have been asked for since the plan was made, or while pve-ha-lrm stopped.
 			Do:   node.ActOn(lrms, settle, op.StopHAService(LrmUnit), settle),
@@ -275,9 +277,9 @@ func describeHAWait(ha HAState, nodes []string) string {
 	}
 	switch {
 	case len(moves) > 0:
-		return "wait until HA has moved " + problem.AndList(moves)
+		return "wait for HA to move " + problem.AndList(moves)
 	case ha.IsChanging:
-		return "wait until HA has carried out its queued commands"
+		return "wait for HA to process its queued commands"
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -24,12 +25,13 @@ func isStopping(u node.Unit) bool { return u.Active == "deactivating" }
 
 // CheckHAWatchdog refuses an action that would make HA's watchdog reset the node.
 func CheckHAWatchdog(ps *problem.Problems, f *node.Facts, name string) {
-	const remedy = "take its HA resources away (ha-manager status), or stop pve-ha-lrm there first, " +
-		"and start it again afterwards"
+	remedy := howto.Join(
+		"Move all HA resources off the node (see ha-manager status).",
+		"Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards.")
 	lrm := f.Units[LrmUnit]
 	isReleased := f.PVE != nil && (f.PVE.LRM == lrmIdle || f.PVE.LRM == lrmMaintenance && !f.PVE.Watchdog)
 	if (lrm.Running() || isStopping(lrm)) && !isReleased {
-		ps.Add(problem.CodeFence, name, remedy, "pve-ha-lrm runs there, whose watchdog resets the node")
+		ps.Add(problem.CodeFence, name, remedy, "pve-ha-lrm is running, so the HA watchdog would reset the node")
 	}
 }
 
@@ -52,13 +54,13 @@ func CheckHAStop(v *view.View, ps *problem.Problems, n *view.Node) {
 	switch {
 	case !needsMaster:
 	case !p.Writable && view.IsActive(n) && f.SeenState().Quorate && hasMaster:
-		ps.Add(problem.CodeFence, n.Name, "wait some seconds, and try again; if it stays so: systemctl restart pve-cluster",
-			"corosync is quorate there, and pmxcfs is not yet: /etc/pve cannot be written, "+
-				"and pve-ha-lrm does not let its watchdog go")
+		ps.Add(problem.CodeFence, n.Name, howto.Join(
+			"Wait a few seconds and try again.",
+			howto.Step("On the node, restart pmxcfs if the problem persists", "systemctl restart pve-cluster")),
+			"pve-ha-lrm cannot release the watchdog because /etc/pve is read-only: corosync has quorum, but pmxcfs does not have it yet")
 	case !p.Writable || !v.IsQuorate() || !hasMaster:
-		ps.Add(problem.CodeFence, n.Name, "bring quorum back, and start pve-ha-crm on some node",
-			"pve-ha-lrm holds its watchdog there, and lets it go only with quorum, "+
-				"and while pve-ha-crm runs somewhere to freeze its guests")
+		ps.Add(problem.CodeFence, n.Name, "Restore quorum, and make sure that pve-ha-crm is running on at least one node.",
+			"pve-ha-lrm cannot release the watchdog unless the cluster has quorum and pve-ha-crm is running to freeze the guests")
 	}
 }
 
@@ -71,29 +73,28 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha HAState) bool {
 		ps.Report(false, stuckLRM(problem.Error, problem.CodeFence, n, ha))
 	case !f.Units[LrmUnit].Running():
 		if crm := f.Units[CrmUnit]; p.Watchdog && !crm.Running() && !isStopping(crm) {
-			ps.Add(problem.CodeFence, n.Name, "see who: journalctl -u watchdog-mux",
-				"its watchdog is held (/run/watchdog-mux.active), and not by HA: it would reset the node")
+			ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, find out which process holds the watchdog", "journalctl -u watchdog-mux"),
+				"a process other than HA holds the watchdog (/run/watchdog-mux.active), so the node would be reset")
 		}
 	case ha.Err != nil:
-		ps.Add(problem.CodeFence, n.Name, "ha-manager status",
-			"pve-ha-lrm runs there, and the state of HA is not known: %v", ha.Err)
+		ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", "ha-manager status"),
+			"pve-ha-lrm is running, but the HA status is unknown: %v", ha.Err)
 	case p.LRM == "" && p.Writable && !p.Watchdog && len(ha.activeOn(n.Name)) == 0:
 		return true // the node has just joined, and the idle pve-ha-lrm has not written its lrm_status yet
 	case p.LRM == "":
-		ps.Add(problem.CodeFence, n.Name, "ha-manager status",
-			"pve-ha-lrm runs there, and its state is not known: its watchdog may reset the node")
+		ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", "ha-manager status"),
+			"pve-ha-lrm is running in an unknown state; the watchdog may reset the node")
 	case p.LRM == lrmLost:
-		ps.Add(problem.CodeFence, n.Name, "wait until it has its lock again, or was reset: ha-manager status",
-			"pve-ha-lrm there has lost its lock: its watchdog is about to reset the node")
+		ps.Add(problem.CodeFence, n.Name, "Wait until pve-ha-lrm regains its lock or the node has been reset (see ha-manager status).",
+			"pve-ha-lrm has lost its lock; the watchdog is about to reset the node")
 	case ha.ignoresGuestsOf(n.Name) && !ha.IsChanging:
 	case len(pinned) > 0:
 		ps.Add(problem.CodeFence, n.Name, howToUnpin(n, pinned[0]),
-			"it is in maintenance mode, and HA has found no other node for %s: "+
-				"pve-ha-lrm does not exit before all its guests have moved",
+			"pve-ha-lrm cannot stop until all guests have moved: the node is in maintenance mode, but HA found no target for %s",
 			problem.AndList(GuestIDs(pinned)))
 	case p.LRM != lrmIdle && !isOnCourse(p):
-		ps.Add(problem.CodeFence, n.Name, "wait until that is over: ha-manager status",
-			"pve-ha-lrm there is on its way to another state (%s, %s)", p.LRM, p.LRMMode)
+		ps.Add(problem.CodeFence, n.Name, "Wait for the state change to finish (see ha-manager status).",
+			"pve-ha-lrm is in transition (state: %s, mode: %s)", p.LRM, p.LRMMode)
 	default:
 		return true
 	}
@@ -107,9 +108,10 @@ func isOnCourse(p *node.PVE) bool {
 }
 
 func howToUnpin(n *view.Node, g Guest) string {
-	return "let its HA rules allow another node; or stop the guest: " +
-		view.CommandOnNode(n, "ha-manager set "+g.ID+" --state stopped") +
-		"; or end maintenance mode: " + howToEndMaintenance(n, n.Name)
+	return howto.Join(
+		"Change the guest's HA rules to allow another node.",
+		howto.Step("Alternatively, stop the guest", view.CommandOnNode(n, "ha-manager set "+g.ID+" --state stopped")),
+		howto.Step("Alternatively, disable maintenance mode", howToEndMaintenance(n, n.Name)))
 }
 
 // howToEndMaintenance returns the command that ends maintenance mode of a node. It runs on the node on.
@@ -122,8 +124,8 @@ func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
 	for _, name := range nodesWithHA(j) {
 		n := j.All.Node(name)
 		if checkLRMCanStop(ps, n, haOf(n.Facts.PVE)) && n.Facts.PVE.LRM == lrmActive && !n.Facts.Units[CrmUnit].Running() {
-			ps.Add(problem.CodeFence, name, "start it there: systemctl start pve-ha-crm",
-				"pve-ha-lrm holds its watchdog there, and releases it only while pve-ha-crm runs to freeze its guests")
+			ps.Add(problem.CodeFence, name, howto.Step("On the node, start pve-ha-crm", "systemctl start pve-ha-crm"),
+				"pve-ha-lrm cannot release the watchdog unless pve-ha-crm is running to freeze the guests")
 		}
 	}
 	if j.Members != nil {
@@ -132,13 +134,24 @@ func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
 	for _, f := range j.Facts {
 		if lrm := f.Units[LrmUnit]; f.PVE != nil && lrm.Loaded && !lrm.Enabled && !lrm.Masked {
 			ps.Warn(problem.CodeHAOff, f.Node,
-				"when /etc/pve/ha/resources.cfg has no guests of an earlier cluster, run there: "+enableHA,
-				"HA is disabled there, as on a node that has left a cluster, and stays disabled")
+				howto.Step("On the node, enable HA once /etc/pve/ha/resources.cfg no longer lists guests from a previous cluster", enableHA),
+				"HA is disabled (usually because the node has left a cluster) and will remain disabled")
 		}
 	}
 }
 
-const enableHA = "systemctl enable --now pve-ha-crm pve-ha-lrm"
+const (
+	enableHA    = "systemctl enable --now pve-ha-crm pve-ha-lrm"
+	seeHAStatus = "See ha-manager status for details."
+)
+
+func howToArmFirst() string {
+	return howto.Step("On any cluster node, arm HA first", "ha-manager crm-command arm-ha")
+}
+
+func howToCheckHA(on *view.Node) string {
+	return howto.Step("Check the HA status", view.CommandOnNode(on, "ha-manager status"))
+}
 
 // CheckNoHAGuests refuses to remove a node that has guests of HA, or is about to get one. No other
 // node would take them over, and on the removed node they would continue to run, even if pve-ha-lrm
@@ -155,29 +168,34 @@ func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 		}
 	}
 	if p.Homes == nil {
-		ps.Add(problem.CodeFence, n.Name, "bring pmxcfs back first: systemctl status pve-cluster",
-			"whether HA has guests there is not known: /etc/pve cannot be read")
+		ps.Add(problem.CodeFence, n.Name,
+			howto.Step("On the node, find out why pmxcfs is unavailable, and fix that first", "systemctl status pve-cluster"),
+			"cannot read /etc/pve to check whether the node has HA guests")
 		return
 	}
 	ha := haOf(p)
 	for _, g := range ha.Moving(n.Name) {
 		if g.Target == n.Name {
-			ps.Add(problem.CodeFence, n.Name, "when it has arrived, move it away: ha-manager migrate "+g.ID+" NODE",
-				"HA is moving its guest %s there", g.ID)
+			ps.Add(problem.CodeFence, n.Name,
+				howto.Step("On any cluster node, move the guest elsewhere once the migration has finished", "ha-manager migrate "+g.ID+" NODE"),
+				"HA is migrating %s to this node", g.ID)
 		}
 	}
 	for _, id := range requestedOn(p, n.Name) {
-		remedy := "move it first: ha-manager migrate " + id + " NODE; or take it out of HA: ha-manager remove " + id
+		remedy := howto.Join(
+			howto.Step("On any cluster node, migrate the guest to another node", "ha-manager migrate "+id+" NODE"),
+			howto.Step("Alternatively, remove the guest from HA", "ha-manager remove "+id))
 		switch i := ha.findGuest(id); {
 		case ha.Disarm != "":
-			remedy = "arm HA: ha-manager crm-command arm-ha; then " + remedy
+			remedy = howto.Join(howToArmFirst(), remedy)
 		case i < 0:
 		case ha.Guests[i].IsFrozen():
-			remedy = "it is frozen, and HA moves it only after " + problem.ToolCommand("start", n.Name) + "; then " + remedy
+			remedy = howto.Join(howto.Step("First start the node, because HA cannot move a frozen guest", problem.ToolCommand("start", n.Name)),
+				remedy)
 		case ha.isLeaving(ha.Guests[i]) && n.Facts.Units[LrmUnit].Running() && view.IsActive(n):
 			continue
 		}
-		ps.Add(problem.CodeFence, n.Name, remedy, "HA runs its guest %s there", id)
+		ps.Add(problem.CodeFence, n.Name, remedy, "HA guest %s is still on this node", id)
 	}
 }
 
@@ -208,8 +226,8 @@ func requestedState(p *node.PVE, id string) string {
 func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 	start := problem.ToolCommand(append([]string{"start"}, nodes...)...)
 	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) > 0 {
-		ps.Warn(problem.CodeUnmanaged, "", start+" starts HA again, too",
-			"HA does not watch over the guests on %s until it is started again", problem.AndList(nodes))
+		ps.Warn(problem.CodeUnmanaged, "", howto.Step("To resume HA later, run", start),
+			"guests on %s will not be protected by HA until it is started again", problem.AndList(nodes))
 	}
 	on := haContact(v)
 	if on == nil || ReadHA(v).Disarm != "ignore" {
@@ -220,9 +238,8 @@ func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 	for _, name := range nodes {
 		// manager_status keeps the old node of a guest that was migrated by hand, until HA is armed.
 		if ids := slices.DeleteFunc(requestedOn(p, name), isOff); len(ids) > 0 {
-			ps.Warn(problem.CodeHADisarmed, name, "run "+start+" before you arm HA",
-				"HA is disarmed, and has not frozen %s: if it is armed while corosync is stopped there, "+
-					"it starts a second copy on another node",
+			ps.Warn(problem.CodeHADisarmed, name, howto.Step("Before you arm HA again, run", start),
+				"HA is disarmed and has not frozen %s; arming HA while corosync is stopped on this node will start a second copy on another node",
 				problem.AndList(ids))
 		}
 	}
@@ -236,16 +253,16 @@ func CheckDrain(ps *problem.Problems, ha HAState, name string, stopped []string)
 	isAlone := ha.Nodes[name].State != "" && !slices.ContainsFunc(slices.Collect(maps.Keys(ha.Nodes)), canTakeOver)
 	switch pinned, active := GuestIDs(ha.Pinned(name)), GuestIDs(ha.activeOn(name)); {
 	case ha.Err != nil:
-		ps.Add(problem.CodeHAGuest, name, "see ha-manager status", "the state of HA is unknown: %v", ha.Err)
+		ps.Add(problem.CodeHAGuest, name, seeHAStatus, "cannot determine the HA status: %v", ha.Err)
 	case ha.Disarm != "" && len(ha.Guests) > 0:
-		ps.Add(problem.CodeHADisarmed, name, "arm it first: ha-manager crm-command arm-ha",
-			"HA is disarmed, so it moves no guests")
+		ps.Add(problem.CodeHADisarmed, name, howToArmFirst(),
+			"HA is disarmed and will not migrate any guests")
 	case len(pinned) > 0:
-		ps.Add(problem.CodeHAGuest, name, "shut them down, or change their HA rules", "HA cannot move %s away",
+		ps.Add(problem.CodeHAGuest, name, "Shut down the affected guests, or change their HA rules.", "HA cannot move %s to another node",
 			problem.AndList(pinned))
 	case isAlone && len(active) > 0:
-		ps.Add(problem.CodeHAGuest, name, "bring another node back first; ha-manager status shows them",
-			"HA cannot move %s away: all other nodes are offline or in maintenance mode", problem.AndList(active))
+		ps.Add(problem.CodeHAGuest, name, "First bring another node back into service (see ha-manager status).",
+			"HA cannot move %s: all other nodes are offline or in maintenance mode", problem.AndList(active))
 	}
 }
 
@@ -261,9 +278,9 @@ func CheckRunsAsBefore(ps *problem.Problems, v *view.View, guests []string) {
 	})
 	switch {
 	case ha.Err != nil:
-		ps.Add(problem.CodeHAGuest, "", view.CommandOnNode(on, "ha-manager status"), "the state of HA is unknown: %v", ha.Err)
+		ps.Add(problem.CodeHAGuest, "", howToCheckHA(on), "cannot determine the HA status: %v", ha.Err)
 	case len(down) > 0:
-		ps.Add(problem.CodeHAGuest, "", problem.ToolCommand("doctor")+" looks for the cause",
-			"not everything runs as before: %s", problem.AndList(GuestIDs(down)))
+		ps.Add(problem.CodeHAGuest, "", howto.Step("To find the cause, run", problem.ToolCommand("doctor")),
+			"some HA guests are no longer running: %s", problem.AndList(GuestIDs(down)))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // HAResets warns that HA's watchdog is about to reset a node that is without quorum.
@@ -16,9 +17,10 @@ func HAResets(ps *problem.Problems, f *node.Facts, name string) {
 	if p := f.PVE; p == nil || !p.Watchdog || f.SeenState().Quorate || !runs(LrmUnit) && !runs(CrmUnit) {
 		return
 	}
-	ps.Warn(problem.CodeWatchdog, name,
-		"bring quorum back before; where the others have quorum, they start its HA guests then, else nobody does",
-		"HA holds its watchdog, which resets the node when it has been without quorum for a minute, and with it all its guests")
+	ps.Warn(problem.CodeWatchdog, name, howto.Join(
+		"Restore quorum before the watchdog expires.",
+		"After a reset, the node's HA guests are restarted elsewhere only if the other nodes have quorum."),
+		"the HA watchdog is armed and will reset the node and all its guests after one minute without quorum")
 }
 
 // IsHAOff reports whether HA is stopped on a node, although it starts at boot on
@@ -40,12 +42,12 @@ func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
 		return
 	}
 	if ha.Err != nil {
-		ps.Warn(problem.CodeHAGuest, "", view.CommandOnNode(on, "ha-manager status"), "the state of HA is not known: %v", ha.Err)
+		ps.Warn(problem.CodeHAGuest, "", howToCheckHA(on), "cannot determine the HA status: %v", ha.Err)
 	}
 	if ha.Disarm != "" {
 		ps.Warn(problem.CodeHADisarmed, "",
-			"when all nodes are members again: "+view.CommandOnNode(on, "ha-manager crm-command arm-ha"),
-			"HA is disarmed (%s): it fences no node, and recovers no guest", ha.Disarm)
+			howto.Step("Once all nodes have rejoined the cluster, arm HA", view.CommandOnNode(on, "ha-manager crm-command arm-ha")),
+			"HA is disarmed (%s) and will not fence nodes or recover guests", ha.Disarm)
 	}
 	if on.Facts.Holder != nil {
 		return
@@ -58,11 +60,12 @@ func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
 	for _, g := range ha.Guests {
 		switch {
 		case g.State == "error":
-			ps.Warn(problem.CodeHAGuest, g.Node, "fix the cause; then: "+view.CommandOnNode(on, howToReset(on.Facts.PVE, g.ID, "disabled")),
-				"HA has given up on its guest %s, which is in the state error", g.ID)
+			ps.Warn(problem.CodeHAGuest, g.Node,
+				howto.Step("Fix the cause, then clear the error state", view.CommandOnNode(on, howToReset(on.Facts.PVE, g.ID, "disabled"))),
+				"HA guest %s is in the error state, and HA has stopped trying to recover it", g.ID)
 		case g.IsFrozen() && v.FindByName(g.Node) < 0 && v.FindParked(g.Node) == nil:
 			ps.Warn(problem.CodeHAGuest, "", howToAdopt(g, on),
-				"the HA guest %s is frozen on %s, which has left the cluster: HA never recovers it", g.ID, g.Node)
+				"HA guest %s is frozen on %s, which has left the cluster; HA will never recover the guest", g.ID, g.Node)
 		}
 	}
 }
@@ -89,8 +92,8 @@ func diagnoseLRM(ps *problem.Problems, v *view.View, n *view.Node, ha HAState) {
 		*ps = append(*ps, stuckLRM(problem.Warning, problem.CodeHAGuest, n, ha))
 	case lrm.Loaded && !lrm.Running() && !startsAtBoot(v, LrmUnit):
 		if ids := requestedOn(n.Facts.PVE, n.Name); len(ids) > 0 {
-			ps.Warn(problem.CodeHAOff, n.Name, view.CommandOnNode(n, enableHA),
-				"HA is disabled there, and does not watch over %s", problem.AndList(ids))
+			ps.Warn(problem.CodeHAOff, n.Name, howto.Step("Enable HA on the node", view.CommandOnNode(n, enableHA)),
+				"HA is disabled and is not protecting %s", problem.AndList(ids))
 		}
 	}
 }
@@ -98,17 +101,17 @@ func diagnoseLRM(ps *problem.Problems, v *view.View, n *view.Node, ha HAState) {
 // stuckLRM says why pve-ha-lrm of a node has not exited yet. It begins no migration while it stops,
 // and the master freezes no guest that is to migrate.
 func stuckLRM(severity problem.Severity, code problem.Code, n *view.Node, ha HAState) problem.Problem {
-	message := "pve-ha-lrm there is still stopping"
-	remedy := "wait until that is over: " + view.CommandOnNode(n, "ha-manager status")
+	message := "pve-ha-lrm is still stopping"
+	remedy := howto.Step("Wait for pve-ha-lrm to stop. To check its progress, run", view.CommandOnNode(n, "ha-manager status"))
 	if active := ha.activeOn(n.Name); len(active) > 0 {
-		message += ", and holds the watchdog until HA has frozen " + problem.AndList(GuestIDs(active))
+		message = "pve-ha-lrm is still stopping and will hold the watchdog until HA has frozen " + problem.AndList(GuestIDs(active))
 	}
 	switch moving := ha.Moving(n.Name); {
 	case ha.ignoresGuestsOf(n.Name):
-		remedy = "a disarmed HA freezes nothing: " + view.CommandOnNode(n, "ha-manager crm-command arm-ha")
+		remedy = howto.Step("Arm HA so that it can freeze the guests", view.CommandOnNode(n, "ha-manager crm-command arm-ha"))
 	case len(moving) > 0:
-		remedy = fmt.Sprintf("if the migration of %s does not begin, cancel it; the guest keeps running: %s",
-			moving[0].ID, view.CommandOnNode(n, howToReset(n.Facts.PVE, moving[0].ID, "ignored")))
+		remedy = howto.Step(fmt.Sprintf("If the migration of %s does not start, cancel it (the guest keeps running)", moving[0].ID),
+			view.CommandOnNode(n, howToReset(n.Facts.PVE, moving[0].ID, "ignored")))
 	}
 	return problem.New(severity, code, n.Name, remedy, "%s", message)
 }
@@ -127,7 +130,7 @@ func howToAdopt(g Guest, on *view.Node) string {
 			commands = moveGuestCommand(file, g.Node, on.Name) + " && " + commands
 		}
 	}
-	return "when it no longer runs there for certain: " + view.CommandOnNode(on, commands)
+	return howto.Step("Once you are certain that the guest is no longer running on "+g.Node+", recover it", view.CommandOnNode(on, commands))
 }
 
 // FindHAPauses returns where an admin has paused HA: nodes in maintenance mode, and guests that stay frozen.
@@ -143,14 +146,15 @@ func FindHAPauses(v *view.View) problem.Problems {
 			continue
 		}
 		if f := v.Node(name).Facts; ha.Nodes[name].WantsMaintenance && (f == nil || !f.IsDrainedByHand) {
-			ps.Warn(problem.CodeHAMaintenance, name, "when the work there is done: "+howToEndMaintenance(on, name),
-				"%s is in HA maintenance mode (%s), and takes over no guest", name, ha.DescribeDrain(name))
+			ps.Warn(problem.CodeHAMaintenance, name,
+				howto.Step("When you have finished, disable maintenance mode", howToEndMaintenance(on, name)),
+				"the node is in HA maintenance mode (%s) and will not take over any guests", ha.DescribeDrain(name))
 		}
 		f := v.Node(name).Facts
 		frozen := guestsWhere(ha.GuestsOn(name), Guest.IsFrozen)
 		if isThawing := f != nil && f.Units[LrmUnit].Running(); len(frozen) > 0 && ha.Disarm == "" && !isThawing {
-			ps.Warn(problem.CodeHAGuest, name, problem.ToolCommand("start", name),
-				"HA has frozen %s: no other node takes over until HA runs there again", problem.AndList(GuestIDs(frozen)))
+			ps.Warn(problem.CodeHAGuest, name, howto.Step("Start HA on the node", problem.ToolCommand("start", name)),
+				"HA has frozen %s; failover is not possible until HA is running on this node again", problem.AndList(GuestIDs(frozen)))
 		}
 	}
 	return ps

@@ -1,11 +1,13 @@
 package pve
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -46,8 +48,9 @@ func (s *Site) checkReplicasOfHA(ps *problem.Problems, g risk.Guest, choices []s
 		return
 	}
 	holders := problem.AndList(append([]string{g.From}, s.ReplicasOf(g.ID)...))
-	accepted.Refuse(ps, problem.CodeNoReplica, g.ID, g.From, "replicate it there too, or keep it on "+holders+" with a strict HA rule or group",
-		"HA may move %s to %s, where it has no replica; that can break its replication", g.ID, problem.OrList(without))
+	accepted.Refuse(ps, problem.CodeNoReplica, g.ID, g.From,
+		fmt.Sprintf("Replicate the guest to every possible target, or restrict it to %s with a strict HA rule or group.", holders),
+		"HA may move %s to %s, where the guest has no replica; this can break replication", g.ID, problem.OrList(without))
 }
 
 // CheckReturnsOfHA refuses to end the maintenance mode of nodes to which HA would return a guest without its replica. That happens
@@ -89,12 +92,16 @@ func (s *Site) returnsOfHA(nodes []string) (returns []haReturn) {
 
 func (s *Site) checkReturn(ps *problem.Problems, g Guest, name string, inventory Inventory) {
 	if reason := s.whatEndsReplication(g.ID, name); reason != "" && slices.ContainsFunc(s.jobsOf(g.ID), replicationJob.isActive) {
-		ps.Add(problem.CodeNoReplica, name, "add a replication job to "+name+", or disable its jobs for now: pvesr disable ID",
-			"HA may move %s there, which can break its replication: %s", g.ID, reason)
+		ps.Add(problem.CodeNoReplica, name, howto.Join(
+			"Add a replication job with target "+name+".",
+			howto.Step("On any cluster node, you can instead disable the guest's replication jobs for now", "pvesr disable ID")),
+			"HA may move %s to this node, which can break replication: %s", g.ID, reason)
 	}
 	if reason := inventory.WhyNotBack(g.ID, g.Node, name); reason != "" {
-		ps.Add(problem.CodeHAGuest, name, "keep it away with an HA rule, or shut it down for now: ha-manager set "+g.ID+" --state stopped",
-			"HA may migrate %s there, where it can crash: %s", g.ID, reason)
+		ps.Add(problem.CodeHAGuest, name, howto.Join(
+			"Use an HA rule to keep the guest off this node.",
+			howto.Step("On any cluster node, you can instead stop the guest for now", "ha-manager set "+g.ID+" --state stopped")),
+			"HA may migrate %s to this node, where it could crash: %s", g.ID, reason)
 	}
 }
 
@@ -113,6 +120,8 @@ func (s *Site) crowdedOut(id string) risk.Risk {
 	rule := s.rules.describeRules(id)
 	return risk.Risk{
 		Code: problem.CodeNotKnown, Subject: id, IsUnknown: true,
-		Message: rule + " may leave no node for " + id + " once the other guests have moved", Remedy: "let " + rule + " allow another node",
+		Message: fmt.Sprintf("%s may leave no eligible node for %s once the other guests have moved", rule, id), Remedy: howToRelax(rule),
 	}
 }
+
+func howToRelax(rule string) string { return fmt.Sprintf("Change %s to allow another node.", rule) }

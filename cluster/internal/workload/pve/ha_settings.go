@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -17,7 +18,7 @@ type fileSettings struct {
 	values map[string][]string // for the keys that have a choice of values; the kind of an entry is its key "type"
 }
 
-const onlyAComment = "it is only shown"
+const onlyAComment = "comments are for display only"
 
 // The settings of HA and replication. A test compares them with the schemas of Proxmox VE.
 var (
@@ -29,8 +30,9 @@ var (
 	haResourceSettings = fileSettings{risk.Settings{
 		Kind: "HA setting", Modelled: []string{"type", "state", "group", "failback"},
 		Harmless: map[string]string{
-			"comment": onlyAComment, "max_restart": "a yes needs no second attempt", "max_relocate": "a yes needs no second node",
-			"auto-rebalance": "it moves guests only between nodes in service",
+			"comment": onlyAComment, "max_restart": "the forecast does not rely on restart attempts",
+			"max_relocate":   "the forecast does not rely on relocation attempts",
+			"auto-rebalance": "rebalancing only moves guests between online nodes",
 		},
 	}, map[string][]string{"type": {"vm", "ct"}, "state": {"started", "enabled", "stopped", "disabled", "ignored"}}}
 
@@ -42,7 +44,8 @@ var (
 	schedulerOptions = fileSettings{risk.Settings{
 		Kind: "crs option", Modelled: []string{"ha"},
 		Harmless: map[string]string{
-			"ha-rebalance-on-start": "a recovery is no such start", "ha-auto-rebalance": "it moves guests only between nodes in service",
+			"ha-rebalance-on-start":       "this option does not apply to recovery",
+			"ha-auto-rebalance":           "rebalancing only moves guests between online nodes",
 			"ha-auto-rebalance-threshold": tunesRebalancing, "ha-auto-rebalance-method": tunesRebalancing,
 			"ha-auto-rebalance-hold-duration": tunesRebalancing, "ha-auto-rebalance-margin": tunesRebalancing,
 		},
@@ -51,13 +54,13 @@ var (
 	replicationSettings = fileSettings{risk.Settings{
 		Kind: "setting", Modelled: []string{"type", "target", "schedule", "disable", "remove_job"},
 		Harmless: map[string]string{
-			"comment": onlyAComment, "source": "it follows the guest",
-			"rate": "it shows in the age of the replica",
+			"comment": onlyAComment, "source": "the source is updated when the guest moves",
+			"rate": "the rate limit is reflected in the replica's age",
 		},
 	}, map[string][]string{"type": {"local"}, "remove_job": {"local", "full"}}}
 )
 
-const tunesRebalancing = "it tunes ha-auto-rebalance"
+const tunesRebalancing = "this option only tunes ha-auto-rebalance"
 
 // unread returns a risk for each key that is not known, and for each such value, as KEY=VALUE.
 func (f fileSettings) unread(owner string, options map[string]string) []risk.Risk {
@@ -116,7 +119,8 @@ func (s *Site) findUnread(ids []string) []risk.Risk {
 	if s.rules.err != nil {
 		risks = append(risks, risk.Risk{
 			Code: problem.CodeNotKnown, Subject: "ha-rules", IsUnknown: true,
-			Message: fmt.Sprintf("the effect of HA's rules is not known: %v", s.rules.err), Remedy: "see ha-manager rules config",
+			Message: fmt.Sprintf("cannot determine the effect of the HA rules: %v", s.rules.err),
+			Remedy:  howto.Step("On any cluster node, review the HA rules", "ha-manager rules config"),
 		})
 	}
 	isRead := map[string]bool{}
@@ -139,7 +143,7 @@ func (s *Site) findDroppedRules(ids []string) (flaws []risk.Risk) {
 			if reason != "" && !slices.ContainsFunc(flaws, func(r risk.Risk) bool { return r.Subject == e.id }) {
 				flaws = append(flaws, risk.Risk{
 					Code: problem.CodeHARule, Subject: e.id, Message: "HA ignores " + describeRule(e) + ": " + reason,
-					Remedy: "change or remove it; see ha-manager rules config",
+					Remedy: "Change or remove the rule (see ha-manager rules config).",
 				})
 			}
 		}

@@ -109,12 +109,12 @@ var guestID = regexp.MustCompile(`^[a-z]+:[0-9]+$`)
 // parseHA reads manager_status and crm_commands. Either may be empty.
 func parseHA(status, commands string) (HAState, error) {
 	if max(len(status), len(commands)) > maxHAFile {
-		return HAState{}, fmt.Errorf("read /etc/pve/ha: a file has more than %d bytes", maxHAFile)
+		return HAState{}, fmt.Errorf("cannot read /etc/pve/ha: a file is larger than %d bytes", maxHAFile)
 	}
 	var raw pveha.ManagerStatus
 	if strings.TrimSpace(status) != "" {
 		if err := json.Unmarshal([]byte(status), &raw); err != nil {
-			return HAState{}, fmt.Errorf("read /etc/pve/%s: %w", managerStatusFile, err)
+			return HAState{}, fmt.Errorf("failed to parse /etc/pve/%s: %w", managerStatusFile, err)
 		}
 	}
 	ha := HAState{Master: raw.Master, Disarm: raw.Disarm.Mode, Nodes: map[string]HANode{}}
@@ -124,7 +124,7 @@ func parseHA(status, commands string) (HAState, error) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(raw.Services)) {
 		if !guestID.MatchString(id) {
-			return HAState{}, fmt.Errorf("read /etc/pve/%s: %q is not the ID of a guest", managerStatusFile, id)
+			return HAState{}, fmt.Errorf("failed to parse /etc/pve/%s: invalid guest ID %q", managerStatusFile, id)
 		}
 		s := raw.Services[id]
 		ha.Guests = append(ha.Guests, Guest{

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -154,9 +155,9 @@ func compareDatabase(own, cluster Database, hostname string, running []string) c
 func (all Comparisons) WhatARestartRisks(name string) string {
 	switch c := all[name]; {
 	case c.err != nil && !errors.Is(c.err, ErrNoShell):
-		return "its database could not be compared with the cluster's: " + c.err.Error()
+		return "failed to compare the node's pmxcfs database with the cluster's: " + c.err.Error()
 	case len(c.settings) > 0:
-		return "the cluster's /etc/pve lacks: " + c.settings.String()
+		return "missing from the cluster's /etc/pve: " + c.settings.String()
 	}
 	return ""
 }
@@ -205,9 +206,9 @@ func (j halfDoneJudge) judge() HalfDone {
 	case j.n.Conf == nil:
 		return j.judgeUnlisted()
 	case j.hasNeverJoined && slices.Contains(j.cluster.Peers, node.PVEPeer{Name: j.n.Name, Online: true}):
-		return HalfDone{Procedure: Join, State: "it is a member, but has no certificate in /etc/pve", LacksOnlyCertificate: true}
+		return HalfDone{Procedure: Join, State: "the node is a cluster member but has no certificate in /etc/pve", LacksOnlyCertificate: true}
 	case f == nil && j.hasNeverJoined:
-		return HalfDone{Procedure: Join, State: "it is in the nodelist, but has no certificate in /etc/pve, and cannot be reached"}
+		return HalfDone{Procedure: Join, State: "the node is in the nodelist, but it is unreachable and has no certificate in /etc/pve"}
 	case f == nil:
 		return HalfDone{}
 	case view.IsDetached(f):
@@ -223,7 +224,7 @@ func (j halfDoneJudge) judgeUnlisted() HalfDone {
 	if f == nil || !f.PVE.Conf.Exists && !f.Conf.IsOfCluster() || !j.wasMember() {
 		return HalfDone{}
 	}
-	const state = "it is no longer in the nodelist, but still has the cluster's corosync.conf"
+	const state = "the node is no longer in the nodelist but still has the cluster's corosync.conf"
 	return HalfDone{Procedure: Removal, State: state, StaleGuests: j.staleGuests()}
 }
 
@@ -254,21 +255,21 @@ func (j halfDoneJudge) judgeDetached() HalfDone {
 	if isKnownPast := j.hasNeverJoined || wasMember && j.cluster.CA != ""; j.v.IsNewMachine(j.n) && !isKnownPast {
 		return HalfDone{} // it was reinstalled
 	}
-	state := "pmxcfs runs on its own, without a corosync.conf"
+	state := "pmxcfs is running standalone without a corosync.conf"
 	if f.PVE.Conf.Exists {
-		state = "pmxcfs runs in local mode there"
+		state = "pmxcfs is running in local mode"
 	}
-	return HalfDone{Procedure: j.procedure(), State: "it is in the nodelist, " + j.describeCorosync() + ", and " + state}
+	return HalfDone{Procedure: j.procedure(), State: j.describeListed(state)}
 }
 
 // judgeDiverged is for a database that pmxcfs does not serve on its own yet. Started with a corosync.conf in it, pmxcfs
 // would join the others, and either its database or theirs would be replaced.
 func (j halfDoneJudge) judgeDiverged() HalfDone {
-	h := HalfDone{Procedure: j.procedure(), FirstWhat: "start pmxcfs on its own"}
-	h.State = "it is in the nodelist, " + j.describeCorosync() + ", and pmxcfs is stopped with a database that has no corosync.conf"
+	h := HalfDone{Procedure: j.procedure(), FirstWhat: "start pmxcfs in standalone mode"}
+	h.State = j.describeListed("pmxcfs is stopped and has no corosync.conf in its database")
 	h.FirstScript = "systemctl restart --job-mode=ignore-dependencies pve-cluster"
 	if j.database.hasConf {
-		h.State = "it is in the nodelist, " + j.describeCorosync() + ", and its /etc/pve was changed outside the cluster"
+		h.State = j.describeListed("/etc/pve was modified outside the cluster")
 		h.FirstScript = "systemctl stop pve-cluster && pmxcfs -l"
 	}
 	return h
@@ -289,14 +290,18 @@ func (j halfDoneJudge) procedure() Procedure {
 	return Join
 }
 
+func (j halfDoneJudge) describeListed(pmxcfsState string) string {
+	return fmt.Sprintf("the node is in the nodelist, but %s (%s)", pmxcfsState, j.describeCorosync())
+}
+
 func (j halfDoneJudge) describeCorosync() string {
 	switch {
 	case view.IsActive(j.n):
-		return "corosync runs"
+		return "corosync is running"
 	case j.n.Facts.Conf.IsOfCluster():
 		return "corosync is stopped"
 	}
-	return "corosync has no configuration"
+	return "corosync is not configured"
 }
 
 // ownGuests goes by the facts if the database could not be read.
@@ -329,7 +334,7 @@ func (j halfDoneJudge) addHAStop(h *HalfDone) {
 		return
 	}
 	what, command := h.FirstWhat, h.FirstScript // pmxcfs on its own has quorum, so HA must be off by then
-	h.FirstWhat, h.FirstScript = "stop HA there before it starts the guests of other nodes", "systemctl stop "+LrmUnit+" "+CrmUnit
+	h.FirstWhat, h.FirstScript = "stop HA on the node before it starts other nodes' guests", "systemctl stop "+LrmUnit+" "+CrmUnit
 	if command != "" {
 		h.addFirst(what, command)
 	}
@@ -340,7 +345,7 @@ func (j halfDoneJudge) addHAStop(h *HalfDone) {
 func (j halfDoneJudge) addProtection(h *HalfDone) {
 	hasConf := j.n.Facts != nil && j.n.Facts.PVE.Conf.Exists || j.database != nil && j.database.hasConf
 	if h.Procedure != Removal && len(h.OwnGuests) > 0 && hasConf && !h.LacksOnlyCertificate {
-		h.addFirst("keep pmxcfs from rejoining at its next start", removeOwnConf)
+		h.addFirst("prevent pmxcfs from rejoining the cluster at its next start", removeOwnConf)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // For a migration, a replication or a console, root of one node logs in to another over SSH. It uses the management
@@ -107,8 +108,8 @@ type Fault struct {
 
 const (
 	updateCerts        = "pvecm updatecerts"
-	howToAllowRoot     = "set PermitRootLogin to prohibit-password and PubkeyAuthentication to yes, and reload sshd"
-	rootRefusedMessage = "its sshd does not let root log in with a key"
+	howToAllowRoot     = "In sshd_config, set PermitRootLogin to prohibit-password and PubkeyAuthentication to yes, then reload sshd."
+	rootRefusedMessage = "sshd does not allow root to log in with a key"
 )
 
 // explainLogin finds out why a login from a node has failed. The target's state is empty if it was not reached.
@@ -119,43 +120,49 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 	isDenied := strings.Contains(login.message, "Permission denied")
 	switch {
 	case login.isNoisy:
-		f.Message, f.Remedy = "root's shell prints text when it runs a command", "make /root/.bashrc print only in interactive shells"
+		f.Message = "root's shell prints extra output in non-interactive sessions"
+		f.Remedy = "Change /root/.bashrc so that it prints output only in interactive shells."
 	case isHostKey && target.has(noRSAHostKey):
-		f.Message, f.Remedy = "it has no RSA host key, the only kind that Proxmox VE records", "create one, and record it in /etc/pve"
+		f.Message = "the node has no RSA host key (the only type that Proxmox VE uses)"
+		f.Remedy = "Generate an RSA host key and store it in /etc/pve."
 		f.Script = "ssh-keygen -A && systemctl restart ssh && " + updateCerts
 	case isHostKey && !target.isKnown:
-		f.Message = "its SSH host key in /etc/pve is outdated, or another machine has its address"
+		f.Message = "the node's SSH host key in /etc/pve is outdated, or another machine is using its address"
 		f.Script = updateCerts
 	case isHostKey && target.has(hostKeyUnlisted):
-		f.Message, f.Remedy = "its SSH host key in /etc/pve is outdated or missing", "record its present host key"
+		f.Message, f.Remedy = "the node's SSH host key in /etc/pve is outdated or missing", "Store the current host key in /etc/pve."
 		f.Script = updateCerts
 	case isHostKey:
-		f.Message = "the SSH host key at " + login.address + " is not the one in /etc/pve"
-		f.Remedy = "check that sshd offers /etc/ssh/ssh_host_rsa_key, and that no other machine has this address"
+		f.Message = fmt.Sprintf("the SSH host key at %s does not match the key in /etc/pve", login.address)
+		f.Remedy = "Check that sshd uses /etc/ssh/ssh_host_rsa_key and that no other machine has this address."
 	case isDenied && target.has(rootRefused):
 		f.Message, f.Remedy = rootRefusedMessage, howToAllowRoot
 	case isDenied && source.has(rootKeyUnlisted):
-		f.Node, f.Message, f.Remedy = from, "root's SSH key is not in /etc/pve/priv/authorized_keys", "add the key"
+		f.Node, f.Message, f.Remedy = from, "root's SSH key is not in /etc/pve/priv/authorized_keys", "Add the key to that file."
 		f.Script = updateCerts
 	case isDenied && target.has(keysUnlinked):
 		f.Message, f.Remedy, f.Script = keysUnlinkedMessage, howToLinkKeys, linkKeys
 	case isDenied:
-		f.Message, f.Remedy = "its sshd rejects root's key", "journalctl -u ssh says why"
+		f.Message, f.Remedy = "sshd rejects root's SSH key", howToCheckSSHLog()
 	case strings.HasPrefix(login.message, "Connection reset"), strings.HasPrefix(login.message, "Connection closed"):
-		f.Message = "its sshd closes connections from " + from
-		f.Remedy = "journalctl -u ssh says why; after failed logins, OpenSSH 9.8 and later do so for up to ten minutes"
+		f.Message = "sshd closes connections from " + from
+		f.Remedy = howto.Join(howToCheckSSHLog(), "After failed logins, OpenSSH 9.8 and later may refuse connections for up to ten minutes.")
 	case strings.Contains(login.message, "connect to host"):
-		f.Message, f.Remedy = "its sshd cannot be reached at "+login.address, "check sshd, and the firewalls on TCP port 22"
+		f.Message, f.Remedy = "sshd is unreachable at "+login.address, "Check that sshd is running and that no firewall blocks TCP port 22."
 	default:
-		f.Message, f.Remedy = "the login at "+login.address+" has not succeeded", "try it by hand, with ssh -v"
+		f.Message, f.Remedy = "SSH login to "+login.address+" failed", "Try logging in manually with ssh -v to find the cause."
 	}
 	return f
 }
 
+func howToCheckSSHLog() string {
+	return howto.Step("On the node, check the sshd log for the cause", "journalctl -u ssh")
+}
+
 // pvecm updatecerts replaces a regular file by the link, and keeps its keys. It leaves a link to another file alone.
 const (
-	keysUnlinkedMessage = "root's authorized_keys is not a link to /etc/pve/priv/authorized_keys"
-	howToLinkKeys       = "restore the link; the keys in the present file then work on all nodes"
+	keysUnlinkedMessage = "root's authorized_keys is not a symlink to /etc/pve/priv/authorized_keys"
+	howToLinkKeys       = "Restore the symlink; the keys in the current file will then grant access to all nodes."
 	linkKeys            = "cd /root/.ssh && if [ -L authorized_keys ]; then cat authorized_keys >>authorized_keys.org; rm authorized_keys; fi; " +
 		updateCerts
 )
@@ -170,16 +177,16 @@ func (inventory Inventory) whyNoLogin(from, to string) string {
 	f := explainLogin(from, source.failed[i], source, target)
 	remedy := f.Remedy
 	if f.Script != "" {
-		remedy = "run there: " + f.Script
+		remedy = howto.Step("On "+f.Node+", run", f.Script)
 	}
-	return fmt.Sprintf("the SSH login from %s to %s fails (%s: %s; %s)", from, to, f.Node, f.Message, remedy)
+	return fmt.Sprintf("SSH login from %s to %s failed (%s: %s. %s)", from, to, f.Node, f.Message, howto.OneLine(remedy))
 }
 
 // WarnOfRootLogin warns of new nodes to which the others will not be able to log in. pvecm changes sshd_config instead.
 func WarnOfRootLogin(ps *problem.Problems, j *view.Joining) {
 	for _, f := range j.Facts {
 		if f.PVE != nil && f.PVE.RefusesRoot {
-			ps.Warn(problem.CodeLogin, f.Node, howToAllowRoot, "%s, so migration and replication to it will fail", rootRefusedMessage)
+			ps.Warn(problem.CodeLogin, f.Node, howToAllowRoot, "%s, so migration and replication to this node will fail", rootRefusedMessage)
 		}
 	}
 }

@@ -15,7 +15,9 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/script"
+	"clusterctl/internal/text"
 	"clusterctl/ssh"
 )
 
@@ -70,13 +72,13 @@ func parseMember(out []byte, targets []string) *member {
 	}
 	r := script.NewReader(sec)
 	m := &member{ssh: parseSSHState(sec, targets), unconfigured: map[string]string{}, servesOldCertificate: r.Has("old-certificate")}
-	m.missing = strings.Fields(r.Text("missing", "look for its files"))
+	m.missing = strings.Fields(r.Text("missing", "check for missing files"))
 	m.stopped = strings.Fields(r.Text("stopped", "systemctl"))
-	for line := range strings.Lines(r.Text("unconfigured", "list its guests")) {
+	for line := range strings.Lines(r.Text("unconfigured", "list guests")) {
 		id, file, _ := strings.Cut(strings.TrimSpace(line), " ")
 		m.unconfigured[id] = file
 	}
-	for file := range strings.FieldsSeq(r.Text("certified", "list the certificates", 1)) {
+	for file := range strings.FieldsSeq(r.Text("certified", "list certificates", 1)) {
 		m.certified = append(m.certified, path.Base(path.Dir(file)))
 	}
 	m.err = r.Err()
@@ -101,7 +103,7 @@ func findOpenSSLFailure(sec map[string]node.Section) error {
 func parseCertificate(sec map[string]node.Section) string {
 	// Unchecked: openssl prints nothing for a file that it cannot read, and that is a fault too.
 	if sec["certificate-key"].Unchecked() != sec["own-key"].Unchecked() {
-		return "pve-ssl.key is not the key of pve-ssl.pem"
+		return "pve-ssl.key does not match pve-ssl.pem"
 	}
 	verify, wasChecked := sec["verify"]
 	if output, err := verify.Text(); wasChecked && err != nil {
@@ -142,7 +144,7 @@ func (members Members) FindFaults(v *view.View) []Fault {
 		m, f := members[name], v.Node(name).Facts
 		if err := cmp.Or(m.err, m.opensslErr); err != nil {
 			faults = append(faults, Fault{
-				Code: problem.CodeNotKnown, Node: name, Message: "it is not known whether Proxmox VE can use it",
+				Code: problem.CodeNotKnown, Node: name, Message: "cannot determine whether Proxmox VE can use this node",
 				Evidence: []string{err.Error()}, IsWarning: true,
 			})
 		}
@@ -163,7 +165,8 @@ func (m *member) findUnusable(name string) (faults []Fault) {
 		faults = append(faults, Fault{Code: problem.CodeUnusable, Node: name, Message: message, Evidence: evidence, Remedy: remedy, Script: command})
 	}
 	if len(m.stopped) > 0 {
-		add("the web interface and the API cannot use it without "+problem.AndList(m.stopped), "start what is stopped",
+		add("the web interface and API cannot manage this node without "+problem.AndList(m.stopped),
+			text.SingularOrPlural(len(m.stopped), "Start the stopped service.", "Start the stopped services."),
 			ssh.Quote(append([]string{"systemctl", "start"}, m.stopped...)...))
 	}
 	switch {
@@ -172,15 +175,17 @@ func (m *member) findUnusable(name string) (faults []Fault) {
 		if slices.ContainsFunc(m.missing, isCertificateFile.MatchString) {
 			command = FinishJoin
 		}
-		add("it lacks files that pvecm add creates", "create them", command, "missing: "+strings.Join(m.missing, ", "))
+		add("some files that pvecm add normally creates are missing", "Create the missing files.", command,
+			"missing: "+strings.Join(m.missing, ", "))
 	case m.hasForeignIssuer():
-		add("its certificate is not from the cluster's CA", "unless you have installed it yourself, keep a copy and issue a new one",
+		add("the node's certificate was not issued by the cluster's CA",
+			"Unless you installed this certificate yourself, back it up and issue a new one.",
 			renewCertificate, m.certificateErr)
 		faults[len(faults)-1].IsWarning = true // nodes know each other by fingerprint
 	case m.certificateErr != "":
-		add("its certificate is not valid", "keep a copy, and issue a new one", renewCertificate, m.certificateErr)
+		add("the node's certificate is invalid", "Back up the certificate and issue a new one.", renewCertificate, m.certificateErr)
 	case m.servesOldCertificate:
-		add("pveproxy still uses an old certificate, which the other nodes reject", "restart it",
+		add("pveproxy is still using an old certificate, which the other nodes reject", "Restart pvedaemon and pveproxy.",
 			"systemctl reload-or-restart pvedaemon pveproxy")
 	}
 	return faults
@@ -191,13 +196,14 @@ func (m *member) findUnconfigured(name string) (faults []Fault) {
 		f := Fault{Code: problem.CodeGuests, Node: name}
 		if file := m.unconfigured[id]; file != "" {
 			home := path.Base(path.Dir(path.Dir(file)))
-			f.Message = fmt.Sprintf("%s runs there, but its configuration belongs to %s, which could start it a second time", id, home)
-			f.Remedy = fmt.Sprintf("if it is the same guest, and does not run on %s, move the file back: %s",
-				home, ssh.Quote("mv", file, "/etc/pve/nodes/"+name+"/"+path.Base(path.Dir(file))+"/"))
+			f.Message = fmt.Sprintf("%s is running on this node, but its configuration belongs to %s, which could start a second copy", id, home)
+			f.Remedy = howto.Step("On the node, move the configuration back, but only if this is the same guest and it is not running on "+home,
+				ssh.Quote("mv", file, "/etc/pve/nodes/"+name+"/"+path.Base(path.Dir(file))+"/"))
 		} else {
-			f.Message = id + " runs there without a configuration, so it cannot be backed up, migrated or started again"
-			f.Remedy = "keep it running, and restore its file in /etc/pve/nodes/" + name + " from a backup; " +
-				"if the node has joined or rejoined since the guest started, its earlier /etc/pve is below /var/lib/pve-cluster"
+			f.Message = id + " is running without a configuration file, so it cannot be backed up, migrated or restarted"
+			f.Remedy = howto.Join(
+				fmt.Sprintf("Keep the guest running, and restore its configuration file to /etc/pve/nodes/%s from a backup.", name),
+				"If the node joined or rejoined the cluster after the guest started, its previous /etc/pve is saved under /var/lib/pve-cluster.")
 		}
 		faults = append(faults, f)
 	}
@@ -214,7 +220,7 @@ func (members Members) addLoginFaults(faults []Fault) []Fault {
 				target = m.ssh
 			}
 			f := explainLogin(name, login, source, target)
-			f.Message += ", so migration and replication fail"
+			f.Message = fmt.Sprintf("%s, so migration and replication will fail", f.Message)
 			i := slices.IndexFunc(faults, func(other Fault) bool {
 				return other.Node == f.Node && (other.Message == f.Message || strings.HasSuffix(other.Script, FinishJoin) && f.Script == updateCerts)
 			})

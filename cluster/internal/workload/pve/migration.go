@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/text"
 )
@@ -29,7 +30,7 @@ type Migration struct {
 
 // String describes the migration for the admin.
 func (m Migration) String() string {
-	over := "the cluster's own network"
+	over := "the cluster network"
 	if m.Network != "" {
 		over = m.Network
 	}
@@ -45,14 +46,14 @@ type MigrationSpec struct{ Type, Network string }
 func (s MigrationSpec) Check() error {
 	var ps problem.Problems
 	if s.Type == "" && s.Network == "" {
-		ps.Add(problem.CodeBadOption, "", "", "nothing to set: give --type, --network, or both")
+		ps.Add(problem.CodeBadOption, "", "", "nothing to set: specify --type, --network or both")
 	}
 	if s.Type != "" && !slices.Contains(migrationTypes, s.Type) {
-		ps.Add(problem.CodeBadOption, "", "", "--type %s: use secure or insecure", s.Type)
+		ps.Add(problem.CodeBadOption, "", "", "invalid --type %s: must be secure or insecure", s.Type)
 	}
 	if s.Network != "" && !isMigrationNetwork(s.Network) {
-		ps.Add(problem.CodeBadLink, "", machine.NetworkRemedy(s.Network, "write it with its prefix length, as in 10.0.0.0/24"),
-			"--network %q is not a network", s.Network)
+		ps.Add(problem.CodeBadLink, "", machine.NetworkRemedy(s.Network, "Specify the network in CIDR notation, for example 10.0.0.0/24."),
+			"invalid network %q for --network", s.Network)
 	}
 	return ps.Err()
 }
@@ -119,20 +120,20 @@ func parseMigration(text string) (typ, network string, err error) {
 			key, value = "type", part
 		}
 		if _, twice := given[key]; twice {
-			return "", "", fmt.Errorf("it has %s twice", key)
+			return "", "", fmt.Errorf("duplicate option %s", key)
 		}
 		switch {
 		case key != "type" && key != "network":
-			return "", "", fmt.Errorf("it has an option %q", key)
+			return "", "", fmt.Errorf("unknown option %q", key)
 		case key == "type" && !slices.Contains(migrationTypes, value):
-			return "", "", fmt.Errorf("its type is %q", value)
+			return "", "", fmt.Errorf("invalid migration type %q", value)
 		case key == "network" && !isMigrationNetwork(value):
-			return "", "", fmt.Errorf("its network is %q", value)
+			return "", "", fmt.Errorf("invalid network %q", value)
 		}
 		given[key] = value
 	}
 	if given["type"] == "" {
-		return "", "", errors.New("it has no type")
+		return "", "", errors.New("the migration type is missing")
 	}
 	return given["type"], given["network"], nil
 }
@@ -219,7 +220,7 @@ var password = regexp.MustCompile(`(?m)^(\s*http_proxy:).*`)
 // adds a problem if no node can read it, or, with write, if no node can write it.
 func pveWriter(v *view.View, ps *problem.Problems, write bool) *node.Facts {
 	if !v.IsPVE() {
-		ps.Add(problem.CodeLayout, "", "", "the cluster is not one of Proxmox VE, which alone has %s", node.PVEDatacenterPath)
+		ps.Add(problem.CodeLayout, "", "", "this is not a Proxmox VE cluster; %s only exists on Proxmox VE", node.PVEDatacenterPath)
 		return nil
 	}
 	var reads *node.Facts
@@ -236,11 +237,13 @@ func pveWriter(v *view.View, ps *problem.Problems, write bool) *node.Facts {
 	case len(unknown) > 0 && (write || reads == nil):
 		*ps = append(*ps, unknown...)
 	case write:
-		ps.Add(problem.CodePmxcfs, "", "systemctl status pve-cluster, and quorum: "+problem.ToolCommand("status"),
-			"%s cannot be written on any node", node.PVEDatacenterPath)
+		ps.Add(problem.CodePmxcfs, "", howto.Join(
+			howToCheckPmxcfs(),
+			howto.Step("Check that the cluster has quorum", problem.ToolCommand("status"))),
+			"%s is not writable on any node", node.PVEDatacenterPath)
 	case reads == nil:
-		ps.Add(problem.CodePmxcfs, "", "log in as root, and see: systemctl status pve-cluster",
-			"%s cannot be read on any node", node.PVEDatacenterPath)
+		ps.Add(problem.CodePmxcfs, "", howto.Join("Make sure that you are logged in as root.", howToCheckPmxcfs()),
+			"cannot read %s on any node", node.PVEDatacenterPath)
 	}
 	return reads
 }
@@ -262,7 +265,7 @@ func MigrationAddrs(v *view.View, network string) (map[string][]netip.Addr, prob
 			continue
 		}
 		if n.Facts == nil {
-			ps.Warn(problem.CodeUnreachable, n.Name, "", "it was not reached, so that its address in %s is not known", network)
+			ps.Warn(problem.CodeUnreachable, n.Name, "", "the node is unreachable, so its address in %s is unknown", network)
 			continue
 		}
 		switch found := machine.InNetwork(n.Facts, p); len(found) {
@@ -270,12 +273,13 @@ func MigrationAddrs(v *view.View, network string) (map[string][]netip.Addr, prob
 			addrs[n.Name] = found
 		case 0:
 			addrs[n.Name] = nil
-			ps.Add(problem.CodeAddress, n.Name, "give it one, or name another network; it has "+machine.UsableAddresses(n.Facts),
-				"it has no address in %s, where guests are to reach it", network)
+			ps.Add(problem.CodeAddress, n.Name,
+				fmt.Sprintf("Add an address in that network, or choose a different network (the node has %s).", machine.UsableAddresses(n.Facts)),
+				"the node has no address in migration network %s", network)
 		default:
 			addrs[n.Name] = found
-			ps.Add(problem.CodeAddress, n.Name, "name a network in which it has one",
-				"it has several addresses in %s, of which Proxmox VE takes none: %s", network, machine.JoinAddrs(found))
+			ps.Add(problem.CodeAddress, n.Name, "Choose a network in which the node has exactly one address.",
+				"the node has multiple addresses in %s (%s), but Proxmox VE requires exactly one", network, machine.JoinAddrs(found))
 		}
 	}
 	return addrs, ps
@@ -311,16 +315,18 @@ func (m Migration) warnOfOddities(ps *problem.Problems) {
 		if network := m.networkGiven(); network != "" {
 			set = append(set, "--network", network)
 		}
-		ps.Warn(problem.CodeMigration, "", problem.ToolCommand(set...),
-			"%s: Proxmox VE leaves out %q: %v", node.PVEDatacenterPath, "migration: "+m.Text, m.Err)
+		ps.Warn(problem.CodeMigration, "", howto.Step("Replace the invalid setting", problem.ToolCommand(set...)),
+			"%s: Proxmox VE ignores %q: %v", node.PVEDatacenterPath, "migration: "+m.Text, m.Err)
 	}
 	switch {
 	case m.Legacy == "":
 	case m.Text != "" && m.Err == nil:
-		ps.Warn(problem.CodeMigration, "", "remove it", "%s: migration_unsecure does nothing beside migration", node.PVEDatacenterPath)
+		ps.Warn(problem.CodeMigration, "", "Remove the migration_unsecure line.",
+			"%s: migration_unsecure is ignored because migration is also set", node.PVEDatacenterPath)
 	default:
-		ps.Warn(problem.CodeMigration, "", problem.ToolCommand("pve", "migration", "set", "--type", m.Type),
-			"%s: migration_unsecure is of Proxmox VE 4, and may go", node.PVEDatacenterPath)
+		ps.Warn(problem.CodeMigration, "",
+			howto.Step("Switch to the current setting", problem.ToolCommand("pve", "migration", "set", "--type", m.Type)),
+			"%s: migration_unsecure is a deprecated setting from Proxmox VE 4", node.PVEDatacenterPath)
 	}
 }
 
@@ -336,7 +342,8 @@ func (m Migration) warnOfDropped(ps *problem.Problems, was Migration) {
 	}
 	if was.Err != nil && len(gone) > 0 {
 		ps.Warn(problem.CodeMigration, "", "",
-			"%s: %s of migration goes: Proxmox VE leaves out a line with it", node.PVEDatacenterPath, problem.AndList(gone))
+			"%s: %s will be removed from the migration setting, because Proxmox VE would otherwise ignore the whole line", node.PVEDatacenterPath,
+			problem.AndList(gone))
 	}
 }
 
@@ -350,7 +357,7 @@ func checkMigrationNetwork(v *view.View, ps *problem.Problems, network string) {
 	}
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil {
-			ps.Warn(problem.CodeUnreachable, n.Name, "", "it was not reached, and is not waited for")
+			ps.Warn(problem.CodeUnreachable, n.Name, "", "the node is unreachable; continuing without it")
 		}
 	}
 }

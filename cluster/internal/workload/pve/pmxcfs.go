@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/text"
@@ -21,7 +22,7 @@ import (
 // nothing.
 func PublishStep(id, blob, base string, nodes []string) node.Step {
 	return node.Step{
-		ID: id, What: "put corosync.conf into /etc/pve", Class: node.ClassSwitch,
+		ID: id, What: "write corosync.conf to /etc/pve", Class: node.ClassSwitch,
 		Do: node.Act{Nodes: nodes, One: true, Ops: []node.Op{op.PublishConf(blob, base)}},
 	}
 }
@@ -42,8 +43,12 @@ func CheckWritable(ps *problem.Problems, v *view.View) {
 		}
 	}
 	if !writable && ps.Err() == nil {
-		ps.Add(problem.CodePmxcfs, "", "systemctl status pve-cluster", "%s cannot be written on any node", node.PVEConfPath)
+		ps.Add(problem.CodePmxcfs, "", howToCheckPmxcfs(), "%s is not writable on any node", node.PVEConfPath)
 	}
+}
+
+func howToCheckPmxcfs() string {
+	return howto.Step("On each node, check the status of pmxcfs", "systemctl status pve-cluster")
 }
 
 // CheckConf checks that /etc/pve on a node is that of the cluster, and has the cluster's
@@ -54,8 +59,8 @@ func CheckConf(v *view.View, ps *problem.Problems, n *view.Node) bool {
 		return false
 	}
 	if n.Facts.Knows(node.PartPmxcfs) && p.Conf.Hash != node.Hash(v.Conf.Bytes()) {
-		ps.Add(problem.CodeConfigDrift, n.Name, problem.ToolCommand("conf", "sync"),
-			"%s (version %d) is not that of the cluster (version %d)", node.PVEConfPath, p.Version, v.Conf.ConfigVersion())
+		ps.Add(problem.CodeConfigDrift, n.Name, howto.Step("Synchronize the configuration", problem.ToolCommand("conf", "sync")),
+			"%s (version %d) differs from the cluster's configuration (version %d)", node.PVEConfPath, p.Version, v.Conf.ConfigVersion())
 		return false
 	}
 	return true
@@ -68,15 +73,16 @@ func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 	}
 	for _, n := range v.Nodes {
 		if n.Facts != nil && n.Facts.HasLonePmxcfs() {
-			p.Notes.Warn(problem.CodePmxcfs, n.Name, problem.ToolCommand("doctor"),
-				"pmxcfs is by itself there, and does not get what the others have in /etc/pve")
+			p.Notes.Warn(problem.CodePmxcfs, n.Name, howto.Step("To diagnose the problem, run", problem.ToolCommand("doctor")),
+				"pmxcfs is not connected to the cluster, so the node does not receive changes to /etc/pve")
 		}
 	}
 	switch {
 	case !slices.ContainsFunc(v.ReachedFacts(), differs):
 	case !v.IsQuorate():
-		p.Notes.Warn(problem.CodePmxcfs, "", "when there is quorum again: "+problem.ToolCommand("conf", "sync"),
-			"/etc/pve has another corosync.conf, and cannot be written without quorum")
+		p.Notes.Warn(problem.CodePmxcfs, "",
+			howto.Step("Once quorum is restored, synchronize the configuration", problem.ToolCommand("conf", "sync")),
+			"/etc/pve contains a different corosync.conf, which cannot be updated without quorum")
 	default:
 		p.Steps = append(p.Steps, PublishStep("publish", p.AddBlob(conf.Bytes()), "", v.WritableMembers()))
 	}
@@ -132,20 +138,21 @@ func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
 	if !f.PVE.CheckPmxcfs(ps, f.Node) || !f.PVE.Conf.Exists || slices.Contains(j.Rejoining, f.Node) {
 		return
 	}
-	remedy := "remove it from that cluster first"
+	remedy := "Remove the node from that cluster first."
 	if j.Members != nil {
-		remedy += "; if it has left: --force sets what it has in /etc/pve aside"
+		remedy = howto.Join(remedy, "If the node has already left, use --force to back up and replace its /etc/pve.")
 	}
 	switch {
 	case !j.Force:
-		ps.Add(problem.CodeOtherCluster, f.Node, remedy, "it has a %s, so it is in a cluster of Proxmox VE already", node.PVEConfPath)
+		ps.Add(problem.CodeOtherCluster, f.Node, remedy, "the node already belongs to a Proxmox VE cluster (%s exists)", node.PVEConfPath)
 	case machine.LiveWith(f) > 0: // that is reported already
 	case f.Runtime != nil && f.Runtime.Quorum.Quorate:
-		ps.Add(problem.CodeLiveMember, f.Node, "if that is to end: systemctl stop corosync there",
-			"it runs a cluster of Proxmox VE by itself, with quorum")
+		ps.Add(problem.CodeLiveMember, f.Node,
+			howto.Step("On the node, stop corosync if that cluster is no longer needed", "systemctl stop corosync"),
+			"the node is running its own Proxmox VE cluster, which has quorum")
 	default:
 		ps.Warn(problem.CodeOtherCluster, f.Node, "",
-			"what it has in /etc/pve gives way to that of the cluster; its database is kept in /var/lib/pve-cluster/backup there")
+			"the node's /etc/pve will be replaced with the cluster's; the old database will be saved in /var/lib/pve-cluster/backup")
 	}
 }
 
@@ -157,16 +164,19 @@ func ExplainRefusedLogin(p *problem.Problem, plan *node.Plan) {
 		return (s.Do.HasOp(op.KindSwitchPmxcfs) || s.Do.HasOp(op.KindBeginPmxcfsStop)) && slices.Contains(s.Do.Nodes, p.Node)
 	}
 	if p.Code == problem.CodeAuth && slices.ContainsFunc(plan.Steps, stopsPmxcfs) {
-		p.Remedy = "the operation may have left pmxcfs off there, and root's authorized_keys is in /etc/pve: " +
-			"run pmxcfs -l at its console, and try again"
+		p.Remedy = howto.Join(
+			"The operation may have left pmxcfs stopped, which makes root's authorized_keys in /etc/pve unavailable.",
+			howto.Step("At the node's console, start pmxcfs in local mode", "pmxcfs -l"),
+			"Then try again.")
 	}
 }
 
 // WarnOfDisable warns that corosync starts at boot on a node of Proxmox VE, even if it is disabled.
 func WarnOfDisable(ps *problem.Problems, n *view.Node) {
 	if n.Facts.PVE != nil {
-		ps.Warn(problem.CodeDisabled, n.Name, "to take it out of the cluster until it boots: "+problem.ToolCommand("stop", n.Name),
-			"corosync starts at boot all the same: pve-cluster.service of Proxmox VE starts it")
+		ps.Warn(problem.CodeDisabled, n.Name,
+			howto.Step("To take the node out of the cluster until its next boot, run", problem.ToolCommand("stop", n.Name)),
+			"corosync will still start at boot, because pve-cluster.service starts it on Proxmox VE")
 	}
 }
 
@@ -181,19 +191,23 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 		}
 	}
 	if len(with) > 0 && len(without) > 0 {
-		ps.Add(problem.CodeLayout, "", "make a cluster of one kind", "%s %s Proxmox VE, %s %s not", problem.AndList(with),
-			text.SingularOrPlural(len(with), "is", "are"), problem.AndList(without), text.SingularOrPlural(len(without), "is", "are"))
+		ps.Add(problem.CodeLayout, "", "Use Proxmox VE on all nodes or on none of them.",
+			"cannot mix node types in one cluster: Proxmox VE is installed on %s but not on %s", problem.AndList(with), problem.AndList(without))
 	}
 }
 
 // checkNoGuests refuses nodes that have guests. The cluster's /etc/pve replaces
 // that of a node that joins.
 func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts) {
-	remedy := "create, add and join bring them along with --keep-guests; or move them by backup and restore, or make this node the first one"
+	remedy := howto.Join(
+		"To keep the guests, use --keep-guests with create, add or join.",
+		"Alternatively, move the guests with backup and restore, or make this node the first node of the cluster.")
 	if moved := guestsMovedFrom(f, source); len(moved) > 0 {
-		remedy = "the cluster has " + problem.AndList(moved) + " on other nodes by now, perhaps the same guests: do not start them here; " +
-			"if they are the same, run doctor on that node, which prints how to set them aside; otherwise " +
-			"back up all guests, reinstall the node, and restore only those that the cluster lacks, under free ids"
+		remedy = howto.Join(
+			fmt.Sprintf("Do not start %s %s on this node: the cluster now uses the same IDs on other nodes, possibly for the same guests.",
+				text.SingularOrPlural(len(moved), "guest", "guests"), problem.AndList(moved)),
+			"If they are the same guests, run clusterctl doctor on this node to see how to move the stale configurations away.",
+			"Otherwise, back up all guests, reinstall the node, and restore only the guests that the cluster does not have, using free IDs.")
 	}
 	guests := f.PVE.Guests
 	if j.Members != nil {
@@ -201,7 +215,7 @@ func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts)
 	}
 	if len(guests) > 0 {
 		ps.Add(problem.CodeGuests, f.Node, remedy,
-			"it has %s (%s), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster",
+			"the configuration of %s (%s) would be lost, because joining replaces the node's /etc/pve with the cluster's",
 			problem.CountOf(len(guests), "guest"), problem.AndList(guests))
 	}
 }
@@ -238,12 +252,12 @@ func warnOfLostKeys(ps *problem.Problems, f, member *node.Facts) {
 		}
 	}
 	if n := len(lost); n > 0 {
+		noun := text.SingularOrPlural(n, "the SSH key", "the SSH keys")
 		ps.Warn(problem.CodeLogin, f.Node,
-			fmt.Sprintf("put %s into /etc/pve/%s on %s before, or, for this node alone, into /root/.ssh/authorized_keys2 there",
-				text.SingularOrPlural(n, "its line", "their lines"), node.PVEAuthorizedKeys, member.Node),
-			"the %s of %s %s in its authorized_keys alone, which gives way to the cluster's: nobody logs in there with %s then",
-			text.SingularOrPlural(n, "key", "keys"), problem.AndList(lost),
-			text.SingularOrPlural(n, "is", "are"), text.SingularOrPlural(n, "it", "them"))
+			howto.Join(
+				fmt.Sprintf("Before the node joins, add %s to /etc/pve/%s on %s.", noun, node.PVEAuthorizedKeys, member.Node),
+				fmt.Sprintf("To grant access to this node only, add %s to its /root/.ssh/authorized_keys2 instead.", noun)),
+			"%s of %s will stop working, because the node's authorized_keys will be replaced with the cluster's", noun, problem.AndList(lost))
 	}
 }
 
@@ -267,7 +281,7 @@ func StopOldDatabases(j *view.Joining) []node.Step {
 		return nil
 	}
 	return []node.Step{{
-		ID: "database", What: "stop pmxcfs on " + problem.AndList(nodes) + ", and keep its database", Class: node.ClassStop,
+		ID: "database", What: fmt.Sprintf("stop pmxcfs on %s and back up the database", problem.AndList(nodes)), Class: node.ClassStop,
 		Do:   node.ActOn(nodes, op.SwitchPmxcfs(op.PmxcfsStopped)),
 		Undo: append([]node.Act{node.ActOn(nodes, restorePmxcfsOps()...)}, RestartActs(j, nodes)...),
 	}}
@@ -318,9 +332,9 @@ func HowToLeaveByHand(v *view.View, stale ...StaleGuest) string {
 // its database becomes the cluster's. The databases of the others are set
 // aside, as pvecm does, and restored by an undo.
 func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) node.Step {
-	what, how := "replace /etc/pve of "+problem.AndList(nodes)+" with the cluster's", op.JoinWithoutDatabase
+	what, how := fmt.Sprintf("replace /etc/pve on %s with the cluster's", problem.AndList(nodes)), op.JoinWithoutDatabase
 	if keeps {
-		what, how = "share /etc/pve of "+problem.AndList(nodes)+" with the cluster", op.JoinWithDatabase
+		what, how = fmt.Sprintf("use /etc/pve from %s for the whole cluster", problem.AndList(nodes)), op.JoinWithDatabase
 	}
 	var undo []node.Act
 	leave := func(nodes []string, ops ...node.Op) {
@@ -354,7 +368,7 @@ func AwaitWritable(v *view.View, id string, names []string) []node.Step {
 		return nil
 	}
 	return []node.Step{{
-		ID: id, What: "check that /etc/pve can be written on " + problem.AndList(names), Class: node.ClassStart,
+		ID: id, What: "check that /etc/pve is writable on " + problem.AndList(names), Class: node.ClassStart,
 		Do: node.Act{Nodes: names, Ops: []node.Op{op.AwaitWritable()}, Soft: true},
 	}}
 }

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
@@ -14,8 +15,8 @@ import (
 // WarnOfSharedStorage warns of the storage that a node would share with the cluster once it is on its own.
 func WarnOfSharedStorage(ps *problem.Problems, n *view.Node) {
 	if shared := sharedStorage(n); len(shared) > 0 {
-		ps.Warn(problem.CodeSharedStore, n.Name, "first give it storage of its own, and move the disks of its guests there",
-			"it and the cluster would both use %s: the same guest ids on both sides, and so the same names of disks, destroy data",
+		ps.Warn(problem.CodeSharedStore, n.Name, "First set up separate storage for the node, and move its guests' disks to that storage.",
+			"the node and the cluster would both use %s; guests with the same ID would use the same disk names and destroy data",
 			problem.AndList(shared))
 	}
 }
@@ -44,14 +45,16 @@ func sharedStorage(n *view.Node) []string {
 	return shared
 }
 
-// HowToDisableShared returns the commands that disable the shared storages on the
-// node, as the end of a sentence.
+// HowToDisableShared returns the remedy that disables the shared storages on the node, or "" if it has none.
 func HowToDisableShared(n *view.Node) string {
-	text := ""
+	var commands []string
 	for _, id := range sharedStorage(n) {
-		text += "; on it: " + ssh.Quote("pvesm", "set", id, "--disable", "1")
+		commands = append(commands, ssh.Quote("pvesm", "set", id, "--disable", "1"))
 	}
-	return text
+	if len(commands) == 0 {
+		return ""
+	}
+	return howto.Step("On "+n.Name+", disable the shared storage", commands...)
 }
 
 // LeftAfterSeparation lists what is left to do on Proxmox VE. The node's /etc/pve is a
@@ -69,20 +72,22 @@ func LeftAfterSeparation(n *view.Node, v *view.View, isPurged bool) []string {
 	var left []string
 	if guests := n.Facts.PVE.Guests; len(guests) > 0 {
 		left = append(left,
-			fmt.Sprintf("its guests (%s) are known on both sides, and may run on one only: "+
-				"what stays on it, remove in the cluster from /etc/pve/nodes/%s, and never give both the same disks",
-				problem.AndList(guests), n.Name))
+			fmt.Sprintf("Both %s and the cluster now have the configuration of these guests: %s. "+
+				"Run each guest on one side only, and never let both sides use the same disks.", n.Name, problem.AndList(guests)),
+			fmt.Sprintf("In the cluster, remove the guests that stay on %s from /etc/pve/nodes/%[1]s.", n.Name))
 	}
-	keys := "keys by which each side logs in to the other: /etc/pve/priv/authorized_keys and /etc/pve/priv/known_hosts on it"
-	if !isPurged {
-		keys += "; in the cluster: " + problem.ToolCommand("delnode", "--purge", n.Name)
-	}
-	return append(left,
-		"on it, after a look at what is in there: "+ssh.Quote(append([]string{"rm", "-r"}, dirs...)...),
-		"on it: replication and backup jobs of the cluster (/etc/pve/replication.cfg, /etc/pve/jobs.cfg) go on there: remove them",
-		"on it: HA is off; empty /etc/pve/ha/resources.cfg before pve-ha-lrm and pve-ha-crm are started again, or it starts guests of the other nodes",
-		keys,
+	left = append(left,
+		howto.Step(fmt.Sprintf("On %s, review the other nodes' directories and then delete them", n.Name),
+			ssh.Quote(append([]string{"rm", "-r"}, dirs...)...)),
+		fmt.Sprintf("On %s, remove the cluster's jobs from /etc/pve/replication.cfg and /etc/pve/jobs.cfg, or they will keep running.", n.Name),
+		fmt.Sprintf("On %s, HA is now disabled. Empty /etc/pve/ha/resources.cfg before you start pve-ha-lrm and pve-ha-crm again. "+
+			"Otherwise, HA will start guests that belong to other nodes.", n.Name),
+		fmt.Sprintf("On %s, remove the cluster's SSH keys from /etc/pve/priv/authorized_keys and /etc/pve/priv/known_hosts.", n.Name),
 	)
+	if !isPurged {
+		left = append(left, howto.Step("Remove the SSH keys of "+n.Name+" from the cluster", problem.ToolCommand("delnode", "--purge", n.Name)))
+	}
+	return left
 }
 
 // LockOutOps returns the operations that take a node out of Proxmox VE's cluster, and their undo. They follow the

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/text"
 	"clusterctl/ssh"
@@ -53,8 +54,8 @@ func FindLeftovers(v *view.View, names []string) *Leftovers {
 	}
 	if l.pve == nil {
 		for _, name := range names {
-			l.noteRemaining(name, "when /etc/pve can be read again: "+problem.ToolCommand("delnode", "--purge", name),
-				"what /etc/pve has of it stays, and could not be read")
+			l.noteRemaining(name, howto.Step("Once /etc/pve is readable again, purge the node", problem.ToolCommand("delnode", "--purge", name)),
+				"cannot read /etc/pve, so the node's entries will remain there")
 		}
 		return l
 	}
@@ -137,47 +138,53 @@ func (l *Leftovers) checkHome(name string) {
 	}
 	dir := "/etc/pve/nodes/" + name
 	if len(guests) == 0 {
-		l.noteRemoval(name, dir, problem.ToolCommand("delnode", "--purge", name), "%s stays, so that Proxmox VE goes on showing the node", dir)
+		l.noteRemoval(name, dir, howto.Step("Purge the node from /etc/pve", problem.ToolCommand("delnode", "--purge", name)),
+			"%s will remain, so Proxmox VE will keep showing the node", dir)
 		return
 	}
 	for _, file := range guests {
 		if !guestConf.MatchString(path.Base(file)) {
-			l.noteRemaining(name, "see what it is, then remove it: "+ssh.Quote("rm", dir+"/"+file),
-				"%s stays in %s, where guests have their configuration, and is none", file, dir)
+			l.noteRemaining(name, howto.Step("On "+l.on+", review the file and then delete it", ssh.Quote("rm", dir+"/"+file)),
+				"%s is not a guest configuration file and will remain in %s", file, dir)
 			continue
 		}
 		l.noteGuest(name, file)
 	}
-	l.noteRemaining(name, "then: "+problem.ToolCommand("delnode", "--purge", name),
-		"%s stays as long as %s in it",
-		dir, map[bool]string{true: "guests are",
-			false: "such files are"}[slices.ContainsFunc(guests, func(file string) bool { return guestConf.MatchString(path.Base(file)) })])
+	remedy := howto.Step("Once those files are gone, purge the node", problem.ToolCommand("delnode", "--purge", name))
+	if len(guestFiles(l.pve, name)) > 0 {
+		l.noteRemaining(name, remedy, "%s cannot be removed while it contains guest configuration files", dir)
+	} else {
+		l.noteRemaining(name, remedy, "%s cannot be removed while it contains unknown files", dir)
+	}
 }
 
 // noteGuest notes the configuration of a guest.
 func (l *Leftovers) noteGuest(name, file string) {
 	remedy, inHA := l.howToRecover(name, file)
-	l.noteRemaining(name, remedy, "the configuration of its guest %s stays in /etc/pve/nodes/%s%s", guestNumber(file), name, inHA)
+	l.noteRemaining(name, remedy, "the configuration of guest %s will remain in /etc/pve/nodes/%s%s",
+		guestNumber(file), name, text.OrNothing("; ", inHA))
 }
 
 // howToRecover says how a guest in the directory of a former node gets to a member. That depends on HA, and inHA is
-// the end of a sentence about it.
+// a clause about it, or "".
 func (l *Leftovers) howToRecover(name, file string) (remedy, inHA string) {
-	const when = "when it runs there for certain no more, and its disks can be reached elsewhere: "
 	id, ha := guestIDOf(file), l.ha
-	remedy = when + moveGuestCommand(file, name, l.on)
+	takeOver := fmt.Sprintf("On %s, recover the guest once you are certain that it is no longer running on %s and its disks are accessible",
+		l.on, name)
+	command := moveGuestCommand(file, name, l.on)
+	remedy = howto.Step(takeOver, command)
 	if slices.ContainsFunc(parseEntries(l.files[haResourcesFile]), func(e entry) bool { return e.kind+":"+e.id == id }) {
-		inHA = ", and HA has it as " + id
+		inHA = "the guest is managed by HA as " + id
 	}
 	switch i := ha.findGuest(id); {
 	case i < 0:
 	case ha.Guests[i].IsFrozen():
-		remedy += " && " + howToReset(l.pve, id, "ignored")
-		inHA += ", but never recovers it, because it is frozen"
+		remedy = howto.Step(takeOver, command+" && "+howToReset(l.pve, id, "ignored"))
+		inHA = fmt.Sprintf("HA will never recover %s because it is frozen", id)
 	case ha.Guests[i].Target != "":
-		remedy = "wait until HA has moved it to " + ha.Guests[i].Target + ": ha-manager status"
+		remedy = fmt.Sprintf("Wait for HA to move the guest to %s (see ha-manager status).", ha.Guests[i].Target)
 	case ha.Guests[i].isActive() && ha.Disarm == "":
-		remedy = "wait until HA has given it to another node, which takes up to three minutes: ha-manager status"
+		remedy = "Wait up to three minutes for HA to recover the guest on another node (see ha-manager status)."
 	}
 	return remedy, inHA
 }
@@ -196,9 +203,9 @@ var guestConf = regexp.MustCompile(`^\d+\.conf$`)
 // nodeLists are the files whose entries may have a list of nodes. set and
 // remove are the commands that change such a list and delete such an entry.
 var nodeLists = map[string]struct{ noun, set, remove string }{
-	"storage.cfg":   {"storage", "pvesm set %[2]s --nodes %[3]s", "pvesm remove %[2]s, if nothing needs it"},
-	"ha/groups.cfg": {"HA group", "ha-manager groupset %[2]s --nodes %[3]s", "ha-manager groupremove %[2]s, if nothing needs it"},
-	"ha/rules.cfg":  {"HA rule", "ha-manager rules set %[1]s %[2]s --nodes %[3]s", "ha-manager rules remove %[2]s, if nothing needs it"},
+	"storage.cfg":   {"storage", "pvesm set %[2]s --nodes %[3]s", "pvesm remove %[2]s"},
+	"ha/groups.cfg": {"HA group", "ha-manager groupset %[2]s --nodes %[3]s", "ha-manager groupremove %[2]s"},
+	"ha/rules.cfg":  {"HA rule", "ha-manager rules set %[1]s %[2]s --nodes %[3]s", "ha-manager rules remove %[2]s"},
 }
 
 // removeFromEntries removes a node from the entries of a file. An entry stays
@@ -216,23 +223,31 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 			rest := slices.DeleteFunc(strings.Split(value, ","), func(item string) bool { return itemNode(item) == node })
 			switch others := strings.Join(rest, ","); {
 			case len(rest) == 0:
-				l.noteRemaining(node, fmt.Sprintf(list.remove, ssh.Quote(e.kind), ssh.Quote(e.id)), "the %s %s is for it alone", list.noun, e.id)
+				l.noteRemaining(node,
+					howto.Step(fmt.Sprintf("On %s, remove the %s if it is no longer needed", l.on, list.noun),
+						fmt.Sprintf(list.remove, ssh.Quote(e.kind), ssh.Quote(e.id))),
+					"%s %s is restricted to this node", list.noun, e.id)
 			case len(splitNodeList(others)) != len(rest):
-				l.noteRemaining(node, "edit /etc/pve/"+file, "the %s %s names it (nodes %s)", list.noun, e.id, value)
+				l.noteRemaining(node, "Remove the node from /etc/pve/"+file+" manually.",
+					"%s %s still lists this node (nodes %s)", list.noun, e.id, value)
 			default:
-				l.noteRemoval(node, "the name in "+list.noun+" "+e.id,
-					fmt.Sprintf(list.set, ssh.Quote(e.kind), ssh.Quote(e.id), ssh.Quote(others)), "the %s %s names it", list.noun, e.id)
+				l.noteRemoval(node, "the node entry in "+list.noun+" "+e.id,
+					howto.Step(fmt.Sprintf("On %s, remove the node from the %s", l.on, list.noun),
+						fmt.Sprintf(list.set, ssh.Quote(e.kind), ssh.Quote(e.id), ssh.Quote(others))),
+					"%s %s still lists this node", list.noun, e.id)
 				e.lines[at] = strings.Replace(e.lines[at], value, others, 1)
 			}
 		case file == "replication.cfg":
 			if _, target := e.value("target"); target == node {
-				l.noteRemoval(node, "the replication job "+e.id, ssh.Quote("pvesr", "delete", e.id, "--force"),
-					"the replication job %s sends to it", e.id)
+				l.noteRemoval(node, "replication job "+e.id,
+					howto.Step("On "+l.on+", delete the replication job", ssh.Quote("pvesr", "delete", e.id, "--force")),
+					"replication job %s still has this node as its target", e.id)
 				continue
 			}
 		case file == "jobs.cfg":
 			if _, of := e.value("node"); of == node {
-				l.noteRemaining(node, "give it another node in Datacenter, Backup, or remove it there", "the job %s is for it alone", e.id)
+				l.noteRemaining(node, "Under Datacenter > Backup, assign the job to another node or remove it.",
+					"job %s is restricted to this node", e.id)
 			}
 		}
 		text.WriteString(strings.Join(e.lines, ""))
@@ -269,10 +284,13 @@ func (l *Leftovers) knownHosts(file, node string) {
 		}
 	}
 	if hashed > 0 {
-		l.noteRemaining(node, "take out what is its: "+ssh.Quote("ssh-keygen", "-f", "/etc/pve/"+file, "-R",
-			node)+", and -R with each of its addresses", "/etc/pve/%s has %s with its key and a hashed name", file, problem.CountOf(hashed, "line"))
+		l.noteRemaining(node,
+			howto.Join(
+				howto.Step("On "+l.on+", remove the node's host key entries", ssh.Quote("ssh-keygen", "-f", "/etc/pve/"+file, "-R", node)),
+				"Repeat the command with each of the node's addresses after -R."),
+			"/etc/pve/%s contains the node's host key under a hashed name (%s)", file, problem.CountOf(hashed, "line"))
 	}
-	l.removeLines(file, node, "its keys in known_hosts", func(line string) bool {
+	l.removeLines(file, node, "the host keys in known_hosts", func(line string) bool {
 		k := read(line)
 		return k.host == strings.ToLower(node) || addr(k.host) && own[k.key] && !others[k.key]
 	})
@@ -290,10 +308,10 @@ func (l *Leftovers) authorizedKeys(file, node string) {
 		}
 	}
 	if options > 0 {
-		l.noteRemaining(node, "see what it is for, and edit /etc/pve/"+file,
-			"/etc/pve/%s has %s with options that may be its", file, problem.CountOf(options, "line"))
+		l.noteRemaining(node, fmt.Sprintf("Review the entries with options in /etc/pve/%s, and remove any that are no longer needed.", file),
+			"/etc/pve/%s contains %s with key options; the key may belong to this node", file, problem.CountOf(options, "line"))
 	}
-	l.removeLines(file, node, "its key in authorized_keys", func(line string) bool {
+	l.removeLines(file, node, "root's key in authorized_keys", func(line string) bool {
 		f := strings.Fields(line)
 		if len(f) < 2 || !isKeyType(f[0]) {
 			return false // the line has options
@@ -323,8 +341,9 @@ func (l *Leftovers) removeLines(file, node, what string, out func(string) bool) 
 		}
 	}
 	if n > 0 {
-		l.noteRemoval(node, what, fmt.Sprintf("take %s of %s out of /etc/pve/%s", text.SingularOrPlural(n, "the line", "the lines"), node, file),
-			"/etc/pve/%s has %s of it", file, problem.CountOf(n, "line"))
+		l.noteRemoval(node, what,
+			fmt.Sprintf("Remove %s for %s from /etc/pve/%s.", text.SingularOrPlural(n, "the line", "the lines"), node, file),
+			"/etc/pve/%s still contains %s for this node", file, problem.CountOf(n, "line"))
 	}
 	l.files[file] = kept.String()
 }
@@ -343,7 +362,7 @@ func (l *Leftovers) WarnOfRemains(ps *problem.Problems, purge bool) {
 		}
 		if guests, hasHome := l.pve.Homes[name]; hasHome && len(guests) == 0 {
 			ps.Warn(problem.CodeLeftover, name, "",
-				"HA forgets the node after an hour; until then its master logs that it cannot read the node's lrm_status, which does no harm")
+				"HA will forget the node after an hour; until then, the HA master logs harmless errors about the node's lrm_status")
 		}
 	}
 }
@@ -358,7 +377,7 @@ func (l *Leftovers) PlanPurgeStep(p *node.Plan) []node.Step {
 	}
 	return []node.Step{{
 		ID: "purge", Class: node.ClassPrepare,
-		What: fmt.Sprintf("remove what /etc/pve has of %s: %s (cannot be undone; files are kept beside as .bak, directories on %s in %s)",
+		What: fmt.Sprintf("purge %s from /etc/pve: %s (cannot be undone; files are backed up as .bak, and directories are saved on %s in %s)",
 			problem.AndList(l.names), problem.AndList(append(l.purgeWords(true), l.purgeWords(false)...)), l.on, PurgedDir),
 		Do: node.Act{Nodes: []string{l.on}, Ops: append(files, dirs...), Soft: true},
 	}}
@@ -405,16 +424,17 @@ func (l *Leftovers) PlanLatePurge(p *node.Plan) []node.Step {
 			back.Ops = append(back.Ops, op.UndoShareFile(o.Path, p.AddBlob([]byte(l.pve.Files[strings.TrimPrefix(o.Path, "/etc/pve/")])), o.Blob))
 		}
 		steps = append(steps, node.Step{
-			ID: "purge", What: fmt.Sprintf("take %s out of /etc/pve: %s (each file is kept beside as .bak)",
+			ID: "purge", What: fmt.Sprintf("purge %s from /etc/pve: %s (each file is backed up as .bak)",
 				problem.AndList(l.names), problem.AndList(l.purgeWords(false))), Class: node.ClassPrepare,
-			Do: node.Act{Nodes: on, Ops: files}, Undo: []node.Act{back}, Stands: "files in /etc/pve no longer name " + problem.AndList(l.names),
+			Do: node.Act{Nodes: on, Ops: files}, Undo: []node.Act{back},
+			Stands: "the files in /etc/pve no longer refer to " + problem.AndList(l.names),
 		})
 	}
 	for i, o := range dirs {
 		dir := "/etc/pve/nodes/" + op.NodeNameOf(o)
 		steps = append(steps, node.Step{
 			ID:   fmt.Sprintf("purge-%d", i+1),
-			What: fmt.Sprintf("remove %s (cannot be undone; it is kept on %s in %s)", dir, l.on, PurgedDir), Class: node.ClassPrepare,
+			What: fmt.Sprintf("remove %s (cannot be undone; a copy is saved on %s in %s)", dir, l.on, PurgedDir), Class: node.ClassPrepare,
 			Do: node.ActOn(on, o), Stands: dir + " is removed",
 		})
 	}

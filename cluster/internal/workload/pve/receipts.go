@@ -33,7 +33,7 @@ func ForgetReceipts(v *view.View, gone []*view.Node, member string) []node.Step 
 	}
 	return []node.Step{{
 		ID: "forget-guests", Class: node.ClassPrepare,
-		What: "forget any guests that were to return to " + problem.AndList(view.NamesOf(gone)),
+		What: "cancel any pending guest migrations back to " + problem.AndList(view.NamesOf(gone)),
 		Do:   node.Act{Nodes: []string{member}, Ops: []node.Op{op.ForgetHomes(ids, stillListed)}, Soft: true},
 	}}
 }

@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -55,8 +56,8 @@ func (s *Site) AddRecovery(e *risk.Effects, members []string, sides []risk.Side)
 			r.online, r.free[name] = append(r.online, name), h.FreeMemory
 		}
 	}
-	e.AddChecked("HA's rules and the guests' settings")
-	e.AddUntested("the watchdog and a real start of the guests")
+	e.AddChecked("HA rules and guest settings")
+	e.AddUntested("the watchdog and actual guest startup")
 	r.addUnknowns()
 	r.lost = lists.Without(members, running)
 	r.targets = s.recoveryNodes(r.lost, r.online)
@@ -92,7 +93,7 @@ func (r *recovery) addGuestUnknown(id, remedy, format string, args ...any) {
 
 func (r *recovery) addUnknowns() {
 	if r.HA.Err != nil {
-		r.AddUnknown("see ha-manager status", "the state of HA is unknown: %v", r.HA.Err)
+		r.AddUnknown(seeHAStatus, "cannot determine the HA status: %v", r.HA.Err)
 	}
 	var ps problem.Problems
 	DiagnoseToken(&ps, r.v)
@@ -116,15 +117,16 @@ func (r *recovery) recoverAll(quorate []string) {
 		case i < 0:
 			r.addUnmanagedGuest(guests[id], homes[id], quorate)
 		case len(quorate) == 0:
-			r.AddConsequence(id, "HA recovers nothing without quorum")
+			r.AddConsequence(id, "HA cannot recover guests without quorum")
 		case !hasMaster:
-			r.addStoppedGuest(id, "pve-ha-crm runs on no other node", "start it there: systemctl enable --now pve-ha-crm")
+			r.addStoppedGuest(id, "pve-ha-crm is not running on any other node",
+				howto.Step("On the other nodes, enable and start pve-ha-crm", "systemctl enable --now pve-ha-crm"))
 		case r.HA.Disarm != "":
-			r.addStoppedGuest(id, "HA is disarmed", "arm it: ha-manager crm-command arm-ha")
+			r.addStoppedGuest(id, "HA is disarmed", howto.Step("On any cluster node, arm HA", "ha-manager crm-command arm-ha"))
 		case r.HA.Guests[i].State != "started":
-			r.addStoppedGuest(id, "HA has it in the state "+r.HA.Guests[i].State, "see ha-manager status")
+			r.addStoppedGuest(id, "the guest's HA state is "+r.HA.Guests[i].State, seeHAStatus)
 		case !guests[id].IsKnown:
-			r.AddUnknown("see ha-manager status", "the configuration of %s cannot be read", id)
+			r.AddUnknown(seeHAStatus, "cannot read the configuration of %s", id)
 		default:
 			recovered = append(recovered, id)
 			r.recoverGuest(guests[id], r.HA.Guests[i].Node)
@@ -142,24 +144,25 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 	to := r.targets[g.ID]
 	switch {
 	case len(r.online) == 0:
-		r.addStoppedGuest(g.ID, "all other nodes are offline or in maintenance mode", "bring one back into service; ha-manager status shows them")
+		r.addStoppedGuest(g.ID, "all other nodes are offline or in maintenance mode",
+			"Bring another node back into service (see ha-manager status).")
 		return
 	case !slices.Contains(r.lost, from):
-		r.addGuestUnknown(g.ID, "see ha-manager status", "HA expects %s on %s, but it runs elsewhere", g.ID, from)
+		r.addGuestUnknown(g.ID, seeHAStatus, "HA expects %s on %s, but the guest is running on another node", g.ID, from)
 		return
 	case to == "":
 		rule := r.rules.describeRules(g.ID)
-		r.addStoppedGuest(g.ID, rule+" allows no other node", "let "+rule+" allow another node")
+		r.addStoppedGuest(g.ID, rule+" does not allow any other node", howToRelax(rule))
 		return
 	case r.mayBeCrowdedOut(g.ID, r.lost, r.online): // lost nodes are fenced in any order
 		r.AddRisk(r.crowdedOut(g.ID))
 	case slices.ContainsFunc(r.rules.together[g.ID], func(id string) bool { return cmp.Or(r.targets[id], to) != to }):
-		r.addGuestUnknown(g.ID, "list the guests that belong together in one rule", // HA does not merge all chains of rules
-			"HA starts %s apart from guests that it has to stay with, and may move them again", g.ID)
+		r.addGuestUnknown(g.ID, "List all guests that must stay together in a single HA rule.", // HA does not merge all chains of rules
+			"HA will start %s on a different node than the guests it must stay with, and may then migrate them again", g.ID)
 	}
 	move := risk.Move{ID: g.ID, From: from, To: to, ReplicaSeconds: r.oldestReplica(g, from, []string{to})}
 	if !r.hasBasicScheduler() && len(choices) > 1 {
-		r.AddUntested("the node that HA's scheduler chooses")
+		r.AddUntested("the HA scheduler's choice of node")
 		move.To, move.ReplicaSeconds = "", r.oldestReplica(g, from, choices)
 		to = r.guessByMemory(g, choices)
 	}
@@ -170,24 +173,26 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 	}
 	for _, other := range choices {
 		if reason, remedy := r.whatKeepsDown(g, other); reason != "" {
-			r.addGuestUnknown(g.ID, remedy, "HA may also choose %s for %s, where it cannot start: %s", other, g.ID, reason)
+			r.addGuestUnknown(g.ID, remedy, "HA may also select %s for %s, but the guest cannot start on that node: %s", other, g.ID, reason)
 		}
 	}
 	for _, risk := range r.StartRisks(g, choices) {
 		r.AddRisk(risk)
 	}
 	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping != "" }); i >= 0 {
-		r.addGuestUnknown(g.ID, "see Datacenter, Resource Mappings", "%s needs a free device of the mapping %s on %s", g.ID, g.Devices[i].Mapping, to)
+		r.addGuestUnknown(g.ID, "Check the mapping under Datacenter > Resource Mappings.",
+			"%s requires a free device from resource mapping %s on %s", g.ID, g.Devices[i].Mapping, to)
 	}
 	if i := slices.IndexFunc(g.Devices, Device.isLeftBehindByHA); i >= 0 {
 		r.AddRisk(risk.Risk{
-			Code: problem.CodeGuests, Subject: g.ID, Message: g.ID + " loses " + g.Devices[i].Key + " of its node", Remedy: howToFreeOfDevice,
+			Code: problem.CodeGuests, Subject: g.ID, Remedy: howToFreeOfDevice,
+			Message: fmt.Sprintf("%s will lose its local device %s", g.ID, g.Devices[i].Key),
 		})
 	}
 	if r.free[to] -= g.Needs; r.free[to] < 0 {
 		r.AddRisk(risk.Risk{
-			Code: problem.CodeGuests, Subject: to, Message: to + " has too little memory for the guests that it gets",
-			Remedy: "add memory, or run fewer guests: HA does not check that",
+			Code: problem.CodeGuests, Subject: to, Message: to + " does not have enough memory for the recovered guests",
+			Remedy: "Add memory or run fewer guests; HA does not check available memory.",
 		})
 	}
 	r.Moves, r.Delay = append(r.Moves, move), recoveryTime
@@ -211,22 +216,23 @@ func (r *recovery) guessByMemory(g RunningGuest, choices []string) string {
 	return guess
 }
 
-const howToFreeOfDevice = "use a resource mapping, or remove the device"
+const howToFreeOfDevice = "Use a resource mapping for the device, or remove the device from the guest."
 
 // whatKeepsDown returns why a guest cannot start on a node while its own is lost, or "".
 func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason, remedy string) {
 	if missing := s.WhatIsMissing(g.GuestConfig, name); missing != "" {
-		return missing, "give all nodes the storage, bridges and processor that it needs, or keep the guest off that node with an HA rule"
+		return missing, "Provide the required storage, bridges and CPU on all nodes, or use an HA rule to keep the guest off that node."
 	}
 	if s.isStoppedOn(name, LrmUnit) { // HA chooses such a node too, and freezes the guest there
-		return "pve-ha-lrm does not run on " + name, "start it there: systemctl enable --now pve-ha-lrm"
+		return "pve-ha-lrm is not running on " + name,
+			howto.Step("On "+name+", enable and start pve-ha-lrm", "systemctl enable --now pve-ha-lrm")
 	}
 	for _, v := range s.LocalVolumes(g.GuestConfig) {
 		switch {
 		case v.InSnapshot || v.IsUnused:
 		case cloudInitDrive.MatchString(v.Name): // that drive is made anew at each start
 		case v.IsCD:
-			return "it has the local CD " + v.Name, "eject it"
+			return "the guest uses local CD/DVD " + v.Name, "Eject the CD/DVD from the guest."
 		default:
 			if reason, remedy := s.whyNoReplica(g.ID, v, name); reason != "" {
 				return reason, remedy
@@ -234,7 +240,7 @@ func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason, remedy string
 		}
 	}
 	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping == "" && !d.isLeftBehindByHA() }); i >= 0 {
-		return "it uses " + g.Devices[i].Key + " of its node", howToFreeOfDevice
+		return "the guest uses local device " + g.Devices[i].Key, howToFreeOfDevice
 	}
 	return "", ""
 }
@@ -266,7 +272,7 @@ func FindCaveat(v *view.View) string {
 	case ha.Disarm != "":
 		return "HA is disarmed"
 	case !ha.MayHaveGuests() && HasGuests(v):
-		return "HA manages no guest"
+		return "no guests are managed by HA"
 	}
 	return ""
 }

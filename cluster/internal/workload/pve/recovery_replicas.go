@@ -3,6 +3,7 @@ package pve
 import (
 	"slices"
 
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -18,7 +19,8 @@ func (r *recovery) checkReplicas(g RunningGuest, from string, choices []string) 
 			r.AddRisk(fault)
 		}
 		if err := r.replicationOn(job.target).datasetsErr; err != nil {
-			r.addGuestUnknown(g.ID, "see zpool status there", "it is not known which replicas %s has: %v", job.target, err)
+			r.addGuestUnknown(g.ID, howto.Step("On "+job.target+", check the ZFS pools", "zpool status"),
+				"cannot list the replicas on %s: %v", job.target, err)
 		}
 	}
 }

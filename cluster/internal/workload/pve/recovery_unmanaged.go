@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -14,8 +15,8 @@ func (r *recovery) addUnmanagedGuest(g RunningGuest, from string, quorate []stri
 	var reasons, remedies []string
 	isSafe := canAffordHA(r.v)
 	if !isSafe {
-		reasons = append(reasons, "it is not safe with these votes")
-		remedies = append(remedies, "add a node or a quorum device")
+		reasons = append(reasons, "HA cannot be used safely with the current quorum configuration")
+		remedies = append(remedies, "Add a node or a quorum device.")
 	}
 	targets := quorate
 	if len(targets) == 0 {
@@ -24,15 +25,15 @@ func (r *recovery) addUnmanagedGuest(g RunningGuest, from string, quorate []stri
 	if reason, remedy := r.whatKeepsDownOnAll(g, targets); reason != "" {
 		reasons, remedies = append(reasons, reason), append(remedies, remedy)
 	}
-	const unmanaged = "not managed by HA"
 	switch {
 	case len(reasons) > 0:
-		r.addUnprotectedGuest(g.ID, unmanaged+", and HA would not help: "+strings.Join(reasons, "; "),
-			"before you use HA, "+strings.Join(remedies, ", and "))
+		r.addUnprotectedGuest(g.ID, "not managed by HA, and enabling HA would not help: "+strings.Join(reasons, "; "),
+			howto.Join(append(remedies, "Do not add the guest to HA until this is fixed.")...))
 	case len(quorate) == 0:
-		r.addUnprotectedGuest(g.ID, unmanaged+", which recovers nothing without quorum", "")
+		r.addUnprotectedGuest(g.ID, "not managed by HA, and HA cannot recover guests without quorum anyway", "")
 	default:
-		r.addUnprotectedGuest(g.ID, unmanaged, "let HA manage the guests that must survive: ha-manager add ID")
+		r.addUnprotectedGuest(g.ID, "not managed by HA",
+			howto.Step("On any cluster node, add each guest that must survive a node failure to HA", "ha-manager add ID"))
 	}
 }
 

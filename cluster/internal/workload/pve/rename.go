@@ -1,6 +1,7 @@
 package pve
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -75,15 +77,16 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 		staying := guestFiles(v.PVEMember().PVE, to)
 		back := onOne(op.MoveNodeDirectory(to, from, staying))
 		move := node.Step{
-			ID: "home", What: "move the guests' configuration to /etc/pve/nodes/" + to + "; they keep running", Class: node.ClassSwitch,
-			Do: onOne(op.MoveNodeDirectory(from, to, nil)), Undo: []node.Act{back},
+			ID: "home", Class: node.ClassSwitch,
+			What: fmt.Sprintf("move the guest configuration files to /etc/pve/nodes/%s (guests keep running)", to),
+			Do:   onOne(op.MoveNodeDirectory(from, to, nil)), Undo: []node.Act{back},
 		}
 		if stop := StopAgainOps(v, members); len(stop) > 0 { // HA runs again on a node that has rebooted
 			move.Undo = []node.Act{node.ActOn(members, stop...), back}
 		}
 		purge := node.Act{Nodes: members, One: true, Soft: true, Ops: []node.Op{op.PurgeNodeDirectory(from)}}
 		r.Move, r.Purge = []node.Step{move}, []node.Step{{
-			ID: "purge", What: "remove /etc/pve/nodes/" + from + " (a copy stays in " + PurgedDir + ")", Class: node.ClassPrepare,
+			ID: "purge", What: "remove /etc/pve/nodes/" + from + " (a copy is saved in " + PurgedDir + ")", Class: node.ClassPrepare,
 			Do: purge,
 		}}
 		if _, existed := homes[to]; !existed {
@@ -106,13 +109,13 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 	}
 	if len(edited) > 0 {
 		r.Move = append(r.Move, node.Step{
-			ID: "files", What: "write the new name into " + problem.AndList(edited) + " in /etc/pve", Class: node.ClassSwitch,
+			ID: "files", What: "update the node name in " + problem.AndList(edited) + " under /etc/pve", Class: node.ClassSwitch,
 			Do: onOne(do...), Undo: []node.Act{onOne(undo...)},
 		})
 	}
 	if slices.Contains(edited, "replication.cfg") {
-		p.Notes.Warn(problem.CodeLeftToDo, "", "check the jobs afterwards: pvesr status",
-			"the state of replication is kept by node name, so the jobs to %s may begin with a full copy", to)
+		p.Notes.Warn(problem.CodeLeftToDo, "", howto.Step("On each node, check the replication jobs afterwards", "pvesr status"),
+			"replication state is stored by node name, so jobs that replicate to %s may start with a full sync", to)
 	}
 	return r
 }
@@ -120,18 +123,18 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 // CheckRename refuses what keeps Proxmox VE from taking another name for a node. busy is the output of list_busy_guests.
 func CheckRename(ps *problem.Problems, v *view.View, n *view.Node, busy, to string) {
 	if strings.Contains(to, ".") {
-		ps.Add(problem.CodeBadName, "", "leave out the domain; the host name keeps the one that it has",
-			"a node of Proxmox VE has no dot in its name")
+		ps.Add(problem.CodeBadName, "", "Omit the domain; the host name will keep its current domain.",
+			"Proxmox VE node names cannot contain dots")
 	}
 	if v.PVEMember() == nil {
-		ps.Add(problem.CodePmxcfs, "", "systemctl status pve-cluster", "the files in /etc/pve cannot be read on any node")
+		ps.Add(problem.CodePmxcfs, "", howToCheckPmxcfs(), "cannot read /etc/pve on any node")
 	}
 	if busy != "" {
-		ps.Add(problem.CodeGuests, n.Name, "wait until the tasks have ended; qm unlock or pct unlock removes a lock that was left behind",
-			"a backup, a migration or another task has locked these guests: %s", busy)
+		ps.Add(problem.CodeGuests, n.Name, howto.Join("Wait for the tasks to finish.", "To remove a stale lock, use qm unlock or pct unlock."),
+			"these guests are locked by a backup, migration or other task: %s", busy)
 	}
 	if ReadHA(v).Disarm != "" {
-		ps.Add(problem.CodeHADisarmed, "", "ha-manager crm-command arm-ha", "HA is disarmed, so it cannot be stopped for the rename")
+		ps.Add(problem.CodeHADisarmed, "", howToArmFirst(), "cannot stop HA for the rename while it is disarmed")
 	}
 	for _, m := range v.RunningMembers(nil) {
 		CheckHAStop(v, ps, v.Node(m.Name))
@@ -146,12 +149,12 @@ func WarnOfNewHome(ps *problem.Problems, v *view.View, n *view.Node, from, to st
 	shared := v.PVEMember().PVE
 	if _, exists := shared.Homes[to]; exists {
 		ps.Warn(problem.CodeLeftover, n.Name,
-			"if it is left from another machine, first run "+problem.ToolCommand("delnode", "--purge", to),
-			"/etc/pve/nodes/%s exists: the node takes over the guests in it, and its keys, settings and firewall rules", to)
+			howto.Step("If the directory is left over from another machine, purge it first", problem.ToolCommand("delnode", "--purge", to)),
+			"/etc/pve/nodes/%s already exists; the node will take over the guests, keys, settings and firewall rules in that directory", to)
 	}
 	if hasFirewall && len(guestFiles(shared, from)) > 0 { // read_local_vm_config in Firewall.pm
-		ps.Warn(problem.CodeGuests, n.Name, "to avoid that, first run "+problem.ToolCommand("drain", n.Name),
-			"its guests may be without their firewall rules from the move of their configuration until it has the new host name")
+		ps.Warn(problem.CodeGuests, n.Name, howto.Step("To avoid this, drain the node first", problem.ToolCommand("drain", n.Name)),
+			"guest firewall rules may be inactive during the rename, until the node has its new host name")
 	}
 }
 
@@ -164,8 +167,8 @@ func CheckUnfrozen(ps *problem.Problems, v *view.View, guests []string) {
 		return g.IsFrozen() && slices.Contains(guests, g.ID) && !isLRMOff
 	})
 	if len(frozen) > 0 {
-		ps.Add(problem.CodeHAGuest, "", "ha-manager status shows which node it waits for",
-			"HA still has %s frozen", problem.AndList(GuestIDs(frozen)))
+		ps.Add(problem.CodeHAGuest, "", "Use ha-manager status to see which node HA is waiting for.",
+			"some HA guests are still frozen: %s", problem.AndList(GuestIDs(frozen)))
 	}
 }
 
@@ -195,16 +198,16 @@ func FindFormerNames(v *view.View) problem.Problems {
 		if slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return ownsName(n, name) }) || v.FindParked(name) != nil {
 			continue
 		}
-		removal := "remove it there" // a purge does not edit mappings
+		removal := "If the node has left the cluster, remove its name from the listed files." // a purge does not edit mappings
 		if len(FormerNodes(v, []string{name})) > 0 {
-			removal = problem.ToolCommand("delnode", "--purge", name)
+			removal = howto.Step("If the node has left the cluster, purge it", problem.ToolCommand("delnode", "--purge", name))
 		}
-		remedy := "if a node was renamed: " + problem.ToolCommand("rename", name, "NAME") + "; if it has left: " + removal
+		remedy := howto.Join(howto.Step("If the node was renamed, update the references", problem.ToolCommand("rename", name, "NAME")), removal)
 		if now := nodeOnceCalled(v, member.PVE, name); now != "" {
-			remedy = "finish its rename: " + problem.ToolCommand("rename", name, now)
+			remedy = howto.Step("Finish renaming the node", problem.ToolCommand("rename", name, now))
 		}
 		ps.Warn(problem.CodeLeftover, "", remedy,
-			"/etc/pve has %s, which is no node of the cluster, in %s", name, problem.AndList(places[name]))
+			"%s is not a cluster node, but /etc/pve still refers to it in %s", name, problem.AndList(places[name]))
 	}
 	return ps
 }

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/script"
 )
@@ -43,7 +44,7 @@ func parseReplication(p *node.PVE) replication {
 		if m := jobID.FindStringSubmatch(e.id); m != nil {
 			r.jobs[m[1]] = append(r.jobs[m[1]], replicationJob{
 				id: e.id, guestNumber: m[1], target: e.text("target"), isDisabled: isTrue(e.text("disable")),
-				isBeingRemoved: e.text("remove_job") != "", unread: replicationSettings.unread("the replication job "+e.id, e.options()),
+				isBeingRemoved: e.text("remove_job") != "", unread: replicationSettings.unread("replication job "+e.id, e.options()),
 				longestPause: longestPause(e.text("schedule")),
 			})
 		}
@@ -167,7 +168,7 @@ func (s *Site) ReplicasOf(id string) (nodes []string) {
 // whatEndsReplication returns why a move to a node would leave the replicas of a guest behind, or "".
 func (s *Site) whatEndsReplication(id, name string) string {
 	if replicas := s.ReplicasOf(id); len(replicas) > 0 && !slices.Contains(replicas, name) {
-		return "it is replicated to " + problem.AndList(replicas) + ", not to " + name
+		return fmt.Sprintf("the guest is replicated to %s, but not to %s", problem.AndList(replicas), name)
 	}
 	return ""
 }
@@ -178,11 +179,11 @@ func (s *Site) whatReplicationForbids(g RunningGuest, name string, isHA bool) st
 	job, _ := s.findJob(g.ID, name)
 	switch {
 	case job.isBeingRemoved:
-		return "its replication to " + name + " is being removed"
+		return fmt.Sprintf("the guest's replication job to %s is being removed", name)
 	case isHA:
 		return ""
 	case !g.IsContainer() && len(s.jobsOf(g.ID)) > 0 && len(s.ReplicasOf(g.ID)) == 0:
-		return "its replication is being removed"
+		return "the guest's replication jobs are being removed"
 	}
 	return s.whatEndsReplication(g.ID, name)
 }
@@ -197,11 +198,12 @@ func (s *Site) isReplicable(v Volume) bool {
 func (s *Site) whyNoReplica(id string, v Volume, name string) (reason, remedy string) {
 	job, exists := s.findJob(id, name)
 	if !exists || !job.isActive() || !s.isReplicable(v) {
-		return fmt.Sprintf("its local disk %s is not replicated to %s", v.Name, name), "move its disks to shared storage, or replicate them"
+		return fmt.Sprintf("local disk %s is not replicated to %s", v.Name, name),
+			"Move the guest's disks to shared storage, or set up replication for them."
 	}
 	dataset := s.replication.pools[v.Storage] + "/" + path.Base(strings.TrimPrefix(v.Name, v.Storage+":"))
 	if there := s.replicationOn(name); there.datasetsErr == nil && !there.datasets[dataset] {
-		return name + " lacks the replica of " + v.Name, s.howToRunJob(job, s.HA.guest(id).Node)
+		return fmt.Sprintf("the replica of %s is missing on %s", v.Name, name), s.howToRunJob(job, s.HA.guest(id).Node)
 	}
 	return "", ""
 }
@@ -211,14 +213,14 @@ func (s *Site) howToRunJob(job replicationJob, source string) string {
 	if n := s.v.Node(source); n != nil {
 		command = view.CommandOnNode(n, command)
 	}
-	return "run the job, and fix what it reports: " + command
+	return howto.Step("Run the replication job, and fix any errors that it reports", command)
 }
 
 // findJobFault returns why an active job does not keep its replica up to date, or the zero value. A fault has no code,
 // because --accept never covers lost data.
 func (s *Site) findJobFault(job replicationJob, source string) risk.Risk {
-	state, name := s.replicationOn(source), "the replication job "+job.id+" to "+job.target
-	replica := "it has never succeeded"
+	state, name := s.replicationOn(source), "replication job "+job.id+" to "+job.target
+	replica := "the job has never succeeded"
 	if age := state.age(job); age > 0 {
 		replica = "the replica is " + risk.DescribeAge(age) + " old"
 	}
@@ -227,19 +229,19 @@ func (s *Site) findJobFault(job replicationJob, source string) risk.Risk {
 	case !job.isActive():
 		return risk.Risk{}
 	case state.err != nil:
-		fault.Message, fault.IsUnknown, fault.IsFault = fmt.Sprintf("the state of %s is not known: %v", name, state.err), true, false
+		fault.Message, fault.IsUnknown, fault.IsFault = fmt.Sprintf("cannot determine the status of %s: %v", name, state.err), true, false
 	case cmp.Or(last.Failures, "0") != "0":
-		fault.Message = fmt.Sprintf("%s fails, and %s: %s", name, replica, shortenJobError(last.Error))
+		fault.Message = fmt.Sprintf("%s is failing (%s): %s", name, replica, shortenJobError(last.Error))
 	case !state.isScheduled:
-		fault.Message = fmt.Sprintf("%s does not run without pvescheduler, and %s", name, replica)
-		fault.Remedy = "start it: " + view.CommandOnNode(s.v.Node(source), "systemctl start pvescheduler")
+		fault.Message = fmt.Sprintf("%s cannot run because pvescheduler is not running (%s)", name, replica)
+		fault.Remedy = howto.Step("Start pvescheduler", view.CommandOnNode(s.v.Node(source), "systemctl start pvescheduler"))
 	case state.isOverdue(job) && job.longestPause == 0:
-		fault.Message = fmt.Sprintf("%s may be overdue: clusterctl does not understand its schedule, and %s", name, replica)
+		fault.Message = fmt.Sprintf("%s may be overdue (%s); clusterctl cannot parse its schedule", name, replica)
 		fault.Code, fault.Subject, fault.IsUnknown, fault.IsFault = problem.CodeNotKnown, job.id, true, false
-		fault.Remedy = "look at the time of its next run: " + view.CommandOnNode(s.v.Node(source), "pvesr status")
+		fault.Remedy = howto.Step("Check when the job is due to run next", view.CommandOnNode(s.v.Node(source), "pvesr status"))
 	case state.isOverdue(job):
-		fault.Message = fmt.Sprintf("%s is overdue, and %s", name, replica)
-		fault.Remedy = "look for a job that hangs: " + view.CommandOnNode(s.v.Node(source), "pvesr status")
+		fault.Message = fmt.Sprintf("%s is overdue (%s)", name, replica)
+		fault.Remedy = howto.Step("Check whether a replication job is stuck", view.CommandOnNode(s.v.Node(source), "pvesr status"))
 	case state.age(job) == 0:
 		fault.Message, fault.IsFault = name+" has not finished its first run", false
 	default:

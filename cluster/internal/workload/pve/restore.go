@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/backupfile"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -32,12 +33,14 @@ func CheckRestore(ps *problem.Problems, a *backupfile.Archive, machines []*node.
 	for _, f := range machines {
 		switch {
 		case isPVE && f.PVE == nil:
-			ps.Add(problem.CodeLayout, f.Node, "install Proxmox VE there", "the backup is of a Proxmox VE cluster, and this machine has none")
+			ps.Add(problem.CodeLayout, f.Node, "Install Proxmox VE on the node.",
+				"the backup is from a Proxmox VE cluster, but Proxmox VE is not installed on this node")
 		case !isPVE && f.PVE != nil:
-			ps.Add(problem.CodeLayout, f.Node, "use a machine without it", "it has Proxmox VE, and the cluster of the backup had not")
+			ps.Add(problem.CodeLayout, f.Node, "Use a machine without Proxmox VE.",
+				"Proxmox VE is installed, but the backup is not from a Proxmox VE cluster")
 		case isPVE && slices.ContainsFunc(slices.Collect(maps.Keys(f.PVE.Homes)), func(h string) bool { return len(guestFiles(f.PVE, h)) > 0 }):
-			ps.Add(problem.CodeGuests, f.Node, "back them up with vzdump and remove them, or use another machine",
-				"it has guests, whose configuration would be lost: the backup replaces its /etc/pve")
+			ps.Add(problem.CodeGuests, f.Node, "Back up the guests with vzdump and remove them, or use another machine.",
+				"the configuration of the node's guests would be lost, because the backup replaces /etc/pve")
 		}
 	}
 }
@@ -47,14 +50,18 @@ func RestoreStep(p *node.Plan, a *backupfile.Archive, machines []*node.Facts) no
 	files := a.Below(backupfile.PVEDir)
 	maps.DeleteFunc(files, func(name string, _ []byte) bool { return staleFile.MatchString(name) })
 	files[node.PVEAuthorizedKeys] = mergeLoginKeys(a, machines)
-	p.Notes.Warn(problem.CodeLogin, "", "", "the nodes get new certificates and SSH host keys in /etc/pve; "+
-		"authorized_keys loses the old nodes' keys, and keeps those of the new machines; locks and HA's status are left out")
+	p.Notes.Warn(problem.CodeLogin, "", "", "the nodes will get new certificates and SSH host keys in /etc/pve; "+
+		"authorized_keys will list the new machines' keys instead of the old nodes' keys; locks and the HA status will not be restored")
 	if _, hasCeph := files["ceph.conf"]; hasCeph {
-		p.Notes.Warn(problem.CodeAfterRestore, "", "recover them with Ceph's own tools", "Ceph's monitors and OSDs are not in the backup")
+		p.Notes.Warn(problem.CodeAfterRestore, "", "Recover the monitors and OSDs with Ceph's own tools.",
+			"the backup does not include Ceph monitors or OSDs")
 	}
 	if firewallOn.Match(files["firewall/cluster.fw"]) {
-		p.Notes.Warn(problem.CodeAfterRestore, "", "if they lock you out, run pve-firewall stop on the console, and edit /etc/pve/firewall",
-			"the backup turns the firewall of Proxmox VE on, with the rules for the old addresses")
+		p.Notes.Warn(problem.CodeAfterRestore, "",
+			howto.Join(
+				howto.Step("At the node's console, stop the firewall if it locks you out", "pve-firewall stop"),
+				"Then correct the rules in /etc/pve/firewall."),
+			"restoring the backup will enable the Proxmox VE firewall with rules for the old addresses")
 	}
 	holdGuests(&p.Notes, files, machines)
 	holdHA(&p.Notes, files)
@@ -120,13 +127,15 @@ func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.
 		}
 		switch {
 		case !slices.ContainsFunc(machines, func(f *node.Facts) bool { return node.IsHostname(f.Hostname, home) }):
-			ps.Warn(problem.CodeAfterRestore, "", problem.ToolCommand("doctor")+" shows how to move them",
-				"the guests in /etc/pve/nodes/%s have no node, and do not start at boot", home)
+			ps.Warn(problem.CodeAfterRestore, "", howto.Step("To see how to move the guests to another node, run", problem.ToolCommand("doctor")),
+				"the guests in /etc/pve/nodes/%s do not belong to any node and will not start at boot", home)
 		case commands != "":
-			ps.Warn(problem.CodeAfterRestore, home, "restore their disks; then there: "+commands+"pvenode startall",
-				"its guests stay stopped, and get onboot: 0")
+			ps.Warn(problem.CodeAfterRestore, home,
+				howto.Step("On the node, restore the guests' disks, then re-enable onboot and start the guests", commands+"pvenode startall"),
+				"the node's guests will remain stopped, and onboot will be set to 0")
 		default:
-			ps.Warn(problem.CodeAfterRestore, home, "restore their disks; then there: qm start ID, or pct start ID", "its guests stay stopped")
+			ps.Warn(problem.CodeAfterRestore, home, "On the node, restore the guests' disks, then start each guest with qm start or pct start.",
+				"the node's guests will remain stopped")
 		}
 	}
 }
@@ -139,6 +148,7 @@ func holdHA(ps *problem.Problems, files map[string][]byte) {
 	}
 	files[held] = files[haResourcesFile]
 	delete(files, haResourcesFile)
-	ps.Warn(problem.CodeAfterRestore, "", "restore their disks; then on a node: mv /etc/pve/"+held+" /etc/pve/"+haResourcesFile,
-		"HA starts no guests, because their list is renamed to %s", held)
+	ps.Warn(problem.CodeAfterRestore, "",
+		howto.Step("On any cluster node, re-enable HA once the guests' disks are restored", "mv /etc/pve/"+held+" /etc/pve/"+haResourcesFile),
+		"HA will not start any guests, because its resource list is restored as %s", held)
 }

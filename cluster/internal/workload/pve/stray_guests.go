@@ -9,7 +9,9 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
 	"clusterctl/ssh"
 )
 
@@ -36,10 +38,10 @@ func checkNoStrayGuests(ps *problem.Problems, f, source *node.Facts) {
 		}
 		if len(ids) > 0 {
 			ps.Add(problem.CodeGuests, f.Node,
-				"if that was its name, move the files into its own directory, and use create, add or join with --keep-guests; "+
-					"if they belong to another machine, move the directory out of /etc/pve",
-				"it has %s (%s) in /etc/pve/nodes/%s, whose configuration would be lost: "+
-					"/etc/pve of a node that joins is replaced by that of the cluster",
+				howto.Join(
+					"If that is the node's former name, move the files to its current directory, and use --keep-guests with create, add or join.",
+					"If the guests belong to another machine, move the directory out of /etc/pve."),
+				"the configuration of %s (%s) in /etc/pve/nodes/%s would be lost, because joining replaces the node's /etc/pve with the cluster's",
 				problem.CountOf(len(ids), "guest"), problem.AndList(ids), name)
 		}
 	}
@@ -86,11 +88,12 @@ func FindStrayGuests(v *view.View) problem.Problems {
 			remedy, inHA := l.howToRecover(name, file)
 			if inHA == "" {
 				aside := ssh.Quote("mv", "--backup=numbered", "/etc/pve/nodes/"+name+"/"+file, "/root/")
-				remedy += "; or, if it stays on a machine that has left, set this copy aside: " + view.CommandOnNode(v.Node(l.on), aside)
+				remedy = howto.Join(remedy, howto.Step("If the guest stays on a machine that has left the cluster, move this copy away instead",
+					view.CommandOnNode(v.Node(l.on), aside)))
 			}
-			remedy += "; or, to take that machine back, run on " + name + ": " + JoinCommand(v)
-			ps.Warn(problem.CodeLeftover, "", remedy, "guest %s is configured in /etc/pve/nodes/%s, which belongs to no node of the cluster%s",
-				guestNumber(file), name, inHA)
+			remedy = howto.Join(remedy, howto.Step("On "+name+", you can instead rejoin that machine to the cluster", JoinCommand(v)))
+			ps.Warn(problem.CodeLeftover, "", remedy, "guest %s is configured in /etc/pve/nodes/%s, which does not belong to any cluster node%s",
+				guestNumber(file), name, text.OrNothing("; ", inHA))
 		}
 	}
 	return ps
@@ -112,8 +115,9 @@ func (l *Leftovers) WarnOfStranded(ps *problem.Problems, v *view.View) {
 		}
 		if len(ids) > 0 {
 			slices.SortFunc(ids, compareGuestIDs)
-			ps.Warn(problem.CodeGuests, name, "to keep them in the cluster, first run "+problem.ToolCommand("drain", name, "--stopped"),
-				"this strands %s: the cluster can no longer start, stop or migrate the guests there", problem.AndList(ids))
+			ps.Warn(problem.CodeGuests, name,
+				howto.Step("To keep the guests in the cluster, drain the node first", problem.ToolCommand("drain", name, "--stopped")),
+				"the cluster will no longer be able to start, stop or migrate the guests left on this node: %s", problem.AndList(ids))
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // While corosync forms a membership, pmxcfs blocks, and HA cannot renew its locks. After 60 s without them the watchdog
@@ -34,7 +35,7 @@ func CheckTokenChange(ps *problem.Problems, v *view.View, conf *corosyncconf.Fil
 	}
 	remedy := shorten(t).inWords()
 	if t.Nodes > len(v.Conf.Config().Nodes) && len(joining) > 0 {
-		remedy = "first: " + shorten(t).asCommands()
+		remedy = howto.Step("Shorten the timeouts first", shorten(t).asCommands()...)
 	}
 	refuseTimeouts(ps, t, slices.Concat(v.ReachedFacts(), joining), remedy)
 }
@@ -50,7 +51,9 @@ func CheckFirstToken(ps *problem.Problems, conf *corosyncconf.File, facts []*nod
 // DiagnoseToken finds a cluster in which the loss of one node could make HA reset the others.
 func DiagnoseToken(ps *problem.Problems, v *view.View) {
 	if t := view.TimeoutsOf(v.Conf, v.Release()); outlastsWatchdog(t) && slices.ContainsFunc(v.ReachedFacts(), usesHA) {
-		ps.Warn(problem.CodeHATimeout, "", shorten(t).asCommands(), "corosync's token timeout and consensus add up to %s", describeRisk(t))
+		ps.Warn(problem.CodeHATimeout, "", howto.Step("Shorten the timeouts", shorten(t).asCommands()...),
+			"corosync's token and consensus timeouts add up to %s; if one node fails, the watchdogs may reset all other nodes",
+			describeTimeouts(t))
 	}
 }
 
@@ -64,16 +67,19 @@ func usesHA(f *node.Facts) bool {
 }
 
 func refuseTimeouts(ps *problem.Problems, t view.Timeouts, facts []*node.Facts, remedy string) {
-	const message = "corosync's token timeout and consensus would add up to %s"
 	if slices.ContainsFunc(facts, usesHA) {
-		ps.Add(problem.CodeHATimeout, "", remedy, message, describeRisk(t))
+		ps.Add(problem.CodeHATimeout, "", remedy,
+			"corosync's token and consensus timeouts would add up to %s; if one node fails, the watchdogs may reset all other nodes",
+			describeTimeouts(t))
 	} else {
-		ps.Warn(problem.CodeHATimeout, "", remedy, message+" once HA has guests", describeRisk(t))
+		ps.Warn(problem.CodeHATimeout, "", remedy,
+			"corosync's token and consensus timeouts would add up to %s; once HA is in use, the watchdogs may reset all nodes if one fails",
+			describeTimeouts(t))
 	}
 }
 
-func describeRisk(t view.Timeouts) string {
-	return fmt.Sprintf("%.1f s with %d nodes, and Proxmox VE's HA allows %g s: when one node fails, the watchdogs may reset all others",
+func describeTimeouts(t view.Timeouts) string {
+	return fmt.Sprintf("%.1f s with %d nodes (the limit for Proxmox VE HA is %g s)",
 		t.Failover().Seconds(), t.Nodes, longestFailover.Seconds())
 }
 
@@ -105,7 +111,7 @@ func shorten(t view.Timeouts) tokenRemedy {
 	return r
 }
 
-func (r tokenRemedy) asCommands() string {
+func (r tokenRemedy) asCommands() []string {
 	var commands []string
 	if len(r.settings) > 0 {
 		commands = append(commands, problem.ToolCommand(append([]string{"conf", "set"}, r.settings...)...))
@@ -113,7 +119,7 @@ func (r tokenRemedy) asCommands() string {
 	if r.dropsConsensus {
 		commands = append(commands, problem.ToolCommand("conf", "unset", "totem.consensus"))
 	}
-	return strings.Join(commands, ", then ")
+	return commands
 }
 
 func (r tokenRemedy) inWords() string {
@@ -122,7 +128,7 @@ func (r tokenRemedy) inWords() string {
 		words = append(words, strings.Join(setting, " "))
 	}
 	if r.dropsConsensus {
-		words = append(words, "no totem.consensus")
+		words = append(words, "the default totem.consensus")
 	}
-	return "choose shorter timeouts, such as " + problem.AndList(words)
+	return fmt.Sprintf("Use shorter timeouts, such as %s.", problem.AndList(words))
 }

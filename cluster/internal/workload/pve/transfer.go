@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -43,7 +44,7 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 		return
 	}
 	if !j.All.IsPVE() {
-		ps.Add(problem.CodeLayout, "", "leave it out", "--keep-guests is only for Proxmox VE")
+		ps.Add(problem.CodeLayout, "", "Omit --keep-guests.", "--keep-guests is only supported on Proxmox VE")
 		return
 	}
 
@@ -67,11 +68,12 @@ func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Fa
 	switch {
 	case f.PVE.Conf.Exists:
 		ps.Add(problem.CodeGuests, f.Node,
-			"if it is that cluster's only node, or was removed from it, make it standalone first; run there: "+HowToLeaveByHand(j.All),
-			"--keep-guests needs a standalone machine, and this one has a %s", node.PVEConfPath)
+			howto.Step("On the node, switch to standalone mode first, but only if it is alone in its cluster or was removed from it",
+				HowToLeaveByHand(j.All)),
+			"--keep-guests requires a standalone node, but %s exists", node.PVEConfPath)
 	case d.unread[f.Node] != nil, d.own[f.Node] == nil, d.cluster == nil:
-		ps.Add(problem.CodeGuests, f.Node, "check that sqlite3 can read /var/lib/pve-cluster/config.db",
-			"cannot compare its guests with the cluster's: %v", cmp.Or(d.unread[f.Node], ErrNoShell))
+		ps.Add(problem.CodeGuests, f.Node, "Check that sqlite3 can read /var/lib/pve-cluster/config.db.",
+			"cannot compare the node's guests with the cluster's: %v", cmp.Or(d.unread[f.Node], ErrNoShell))
 	default:
 		return true
 	}
@@ -105,7 +107,7 @@ func (t *transfer) plan() view.Transfer {
 
 	what := fmt.Sprintf("copy %s from %s to the cluster", problem.AndList(ids), t.machine.Node)
 	if len(t.added) > 0 {
-		what += ", with " + problem.AndList(t.added)
+		what += ", along with " + problem.AndList(t.added)
 	}
 	return view.Transfer{Node: t.machine.Node, Home: t.home, What: what, Content: t.items.Encode()}
 }
@@ -197,24 +199,30 @@ func (g guestFile) firewall() string { return "firewall/" + g.number + ".fw" }
 // addGuest adds the configuration of a guest, which includes its snapshots, and its firewall file.
 func (t *transfer) addGuest(g guestFile) {
 	if lock := t.config(g).Lock; lock != "" && lock != "suspended" {
-		t.refuse(fmt.Sprintf("wait for its task; if none is running, run there: %s unlock %s", g.tool(), g.number), "%s is locked (%s)", g.id, lock)
+		t.refuse(howto.Join(
+			"Wait for the guest's task to finish.",
+			howto.Step("On the node, unlock the guest if no task is running", g.tool()+" unlock "+g.number)),
+			"%s is locked (%s)", g.id, lock)
 	}
 	if _, isManaged := t.own.findEntry(haResourcesFile, g.number); isManaged {
-		t.refuse("run there: ha-manager remove "+g.id+"; the guest keeps running, and you can add it to HA again after the join",
-			"%s is managed by the machine's own HA, whose configuration would be lost", g.id)
+		t.refuse(howto.Join(
+			howto.Step("On the node, remove the guest from HA (the guest keeps running)", "ha-manager remove "+g.id),
+			"You can add the guest to HA again after the node has joined."),
+			"%s is managed by HA on this node, and the node's HA configuration would be lost", g.id)
 	}
 	other, isTaken := t.cluster.guests()[g.number]
 	switch {
 	case !isTaken:
 		t.checkLeftovers(g)
 	case other.home != t.home:
-		t.refuse(t.howToFreeID(g), "guest id %s is already used on %s", g.number, other.home)
+		t.refuse(t.howToFreeID(g), "guest ID %s is already in use on %s", g.number, other.home)
 		return
 	case other.path != g.path || t.cluster[other.path] != t.own[g.path]:
-		t.refuse(t.howToSetAside(other.path), "the cluster has another configuration of guest %s, left from an earlier %s", g.number, t.home)
+		t.refuse(t.howToSetAside(other.path),
+			"the cluster has a different configuration for guest %s, left over from a previous node named %s", g.number, t.home)
 	}
 	if file := g.firewall(); t.cluster.has(file) && t.cluster[file] != t.own[file] {
-		t.refuse(t.howToSetAside(file), "the cluster has other firewall rules for guest id %s", g.number)
+		t.refuse(t.howToSetAside(file), "the cluster has different firewall rules for guest ID %s", g.number)
 	}
 
 	t.addItem(op.OwnGuest, g.path, g.number, "")
@@ -223,7 +231,8 @@ func (t *transfer) addGuest(g guestFile) {
 }
 
 func (t *transfer) howToSetAside(file string) string {
-	return fmt.Sprintf("if that is obsolete, run on %s: mv --backup=numbered /etc/pve/%s /root/%s", t.member, file, path.Base(file))
+	return howto.Step("On "+t.member+", move the cluster's file away if it is obsolete",
+		fmt.Sprintf("mv --backup=numbered /etc/pve/%s /root/%s", file, path.Base(file)))
 }
 
 // howToFreeID says how the admin gives a guest another id. Each guest is offered a different one.
@@ -240,12 +249,20 @@ func (t *transfer) howToFreeID(g guestFile) string {
 	if g.tool() == "pct" {
 		restore = "pct restore " + free + " ARCHIVE"
 	}
-	remedy := fmt.Sprintf("give it a free id there: shut it down, attach its unused disks, and set backup=1 on all disks and mount points, "+
-		"because vzdump skips the others; run vzdump %s, then %s --storage STORAGE; only if the copy has all data, run %s destroy %[1]s --purge; "+
-		"the copy has no snapshots, and must be added to backup jobs again", g.number, restore, g.tool())
+	remedy := howto.Join(
+		"To give the guest a free ID, first shut it down.",
+		"Attach its unused disks and set backup=1 on all disks and mount points; otherwise, vzdump will skip them.",
+		howto.Step("On the node, back up the guest and restore it under the new ID", "vzdump "+g.number, restore+" --storage STORAGE"),
+		howto.Step("On the node, destroy the original, but only after verifying that the copy contains all data",
+			fmt.Sprintf("%s destroy %s --purge", g.tool(), g.number)),
+		"The copy has no snapshots and must be added to your backup jobs again.")
 	if t.own[caFile] != "" && t.own[caFile] == t.cluster[caFile] {
-		return fmt.Sprintf("the machine was in this cluster before; if it is the same guest, make sure that it is stopped there, "+
-			"and run there: mv /etc/pve/%s /root/; otherwise %s", g.path, remedy)
+		return howto.Join(
+			"The node used to be in this cluster, so this may be the same guest.",
+			howto.Step("On the node, move the duplicate configuration away, but only if it is the same guest and is stopped on this node",
+				"mv /etc/pve/"+g.path+" /root/"),
+			"If the guests are different, change the ID as follows.",
+			remedy)
 	}
 	return remedy
 }
@@ -253,8 +270,8 @@ func (t *transfer) howToFreeID(g guestFile) string {
 // checkLeftovers refuses a guest that would inherit what the cluster has kept of a removed guest with its id.
 func (t *transfer) checkLeftovers(g guestFile) {
 	refuse := func(what, file string) {
-		t.refuse(fmt.Sprintf("remove that from /etc/pve/%s on %s", file, t.member),
-			"the cluster still has %s for a removed guest %s, which would apply to %s", what, g.number, g.id)
+		t.refuse(fmt.Sprintf("On %s, remove the stale entry from /etc/pve/%s.", t.member, file),
+			"the cluster still has %s for deleted guest %s, which would apply to %s", what, g.number, g.id)
 	}
 	if _, exists := t.cluster.findEntry(haResourcesFile, g.number); exists {
 		refuse("an HA resource", haResourcesFile)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 const clusterFirewall = "firewall/cluster.fw"
@@ -27,7 +28,7 @@ func (t *transfer) checkFirewall() {
 		}
 		for _, name := range needed {
 			if !theirs.defines(name) || !slices.EqualFunc(own.definition(name), theirs.definition(name), slices.Equal) {
-				t.refuseReference(g, "the firewall "+name, clusterFirewall)
+				t.refuseReference(g, "firewall "+name, clusterFirewall)
 			}
 		}
 	}
@@ -36,17 +37,19 @@ func (t *transfer) checkFirewall() {
 	switch guests := problem.AndList(enabled); {
 	case len(enabled) == 0:
 	case own.isEnabled() && !theirs.isEnabled():
-		t.refuse(fmt.Sprintf("check that the cluster's rules let you in, and run on %s: %s 1; or, to do without the firewall, run on %s: %[2]s 0",
-			t.member, setOption, t.machine.Node),
-			"the firewall protects %s, but is disabled in the cluster", guests)
+		t.refuse(howto.Join(
+			howto.Step("On "+t.member+", check that the cluster's rules do not lock you out, then enable the firewall", setOption+" 1"),
+			howto.Step("On "+t.machine.Node+", you can instead disable the firewall if the guests do not need it", setOption+" 0")),
+			"the firewall protects %s on this node, but it is disabled in the cluster", guests)
 	case own.isEnabled() && t.usesNftables(t.own) != t.usesNftables(t.cluster): // running guests are wired for one of the two
-		t.refuse(fmt.Sprintf("create the directory /etc/pve/nodes/%s on %s, and give it the machine's host.fw, or none if it has none",
-			t.home, t.member),
-			"the option nftables in %s would change, so the firewall might not filter %s until a restart", t.hostFirewall(), guests)
+		t.refuse(howto.Join(
+			fmt.Sprintf("On %s, create the directory /etc/pve/nodes/%s and copy the joining node's host.fw into it.", t.member, t.home),
+			"If the joining node has no host.fw, make sure that the directory does not contain one either."),
+			"the nftables option in %s would change, so the firewall might not protect %s until after a restart", t.hostFirewall(), guests)
 	case own.isEnabled():
-		t.warn("", "the firewall of %s may be off for some seconds while pmxcfs restarts", guests)
+		t.warn("", "the firewall for %s may be inactive for a few seconds while pmxcfs restarts", guests)
 	case theirs.isEnabled():
-		t.warn("check these rules first", "the firewall is enabled in the cluster, so the rules of %s will take effect", guests)
+		t.warn("Review the guest firewall rules first.", "the firewall is enabled in the cluster, so the rules for %s will take effect", guests)
 	}
 }
 

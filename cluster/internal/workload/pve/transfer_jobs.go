@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // addBackupJobs adds the jobs that back up the machine's guests, with their storage. A job is restricted to the machine.
@@ -34,14 +35,15 @@ func (t *transfer) addBackupJobs() {
 		restricted = append(restricted, t.addJob(job))
 	}
 	if len(restricted) > 0 {
-		t.warn("before you migrate a guest, add it to a job that runs on the other node",
-			"its backup jobs (%s) are restricted to %s, and back up a guest only while it is there", problem.AndList(restricted), t.home)
+		t.warn("Before you migrate a guest, add it to a backup job that runs on the target node.",
+			"the node's backup jobs (%s) will be restricted to %s and will not cover guests that move to another node",
+			problem.AndList(restricted), t.home)
 	}
 
 	for _, s := range cronSettings(t.own[cronFile]) {
 		if s.Kind == kindJob {
-			t.refuse("recreate the job there in the web interface, which stores it in "+jobsFile+", and remove the old one",
-				"its backup job %s would be lost", s.Name)
+			t.refuse(fmt.Sprintf("Recreate the job in the node's web interface so that it is stored in %s, then remove the old job.", jobsFile),
+				"backup job %s would be lost", s.Name)
 		}
 	}
 }
@@ -95,7 +97,8 @@ func (t *transfer) warnOfRetention(job entry) {
 	theirs, _ := t.cluster.findEntry(storageFile, id)
 	before, after := cmp.Or(own.text(key), keepAll), cmp.Or(theirs.text(key), keepAll)
 	if job.text(key) == "" && before != after && after != keepAll {
-		t.warn(fmt.Sprintf("to keep the retention, first run there: pvesh set /cluster/backup/%s --%s %s", job.id, key, before),
-			"backup job %s will prune by the cluster's retention for storage %s (%s)", job.id, id, after)
+		t.warn(howto.Step("On the node, first set the retention on the job itself to keep the current behavior",
+			fmt.Sprintf("pvesh set /cluster/backup/%s --%s %s", job.id, key, before)),
+			"backup job %s will prune backups according to the cluster's retention settings for storage %s (%s)", job.id, id, after)
 	}
 }

@@ -65,11 +65,12 @@ func (t *transfer) checkReferences(g guestFile) {
 }
 
 func (t *transfer) refuseReference(g guestFile, what, file string) {
-	remedy := fmt.Sprintf("copy its definition from /etc/pve/%s there into the same file on %s, or remove it from the guest", file, t.member)
+	remedy := fmt.Sprintf("Copy the definition from the node's /etc/pve/%s to the same file on %s, or remove the reference from the guest.",
+		file, t.member)
 	if strings.HasPrefix(file, "sdn/") {
-		remedy = "create the same zone and VNet in the cluster and apply them, or connect the guest to a plain bridge"
+		remedy = "Create and apply the same SDN zone and VNet in the cluster, or connect the guest to a regular bridge."
 	}
-	t.refuse(remedy, "%s uses %s, which the cluster lacks or defines differently", g.id, what)
+	t.refuse(remedy, "%s uses %s, which is missing or defined differently in the cluster", g.id, what)
 }
 
 // hasMapping reports whether a file of resource mappings maps an id on this machine. The head of a section is only its id.

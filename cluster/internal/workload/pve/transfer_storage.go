@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -55,16 +56,17 @@ func (t *transfer) addStorage(id, content string) {
 			allowed = append(allowed, needed)
 		}
 	}
-	t.refuse(fmt.Sprintf("run on %s: pvesm set %s --content %s", t.member, id, strings.Join(allowed, ",")),
-		"its guests need the content type %s on storage %s, which the cluster does not allow", content, id)
+	t.refuse(howto.Step("On "+t.member+", enable the required content types",
+		fmt.Sprintf("pvesm set %s --content %s", id, strings.Join(allowed, ","))),
+		"the node's guests require content type %s on storage %s, but that type is not enabled in the cluster", content, id)
 	t.setClusterStorage(theirs.withValue("content", strings.Join(allowed, ","))) // one refusal is enough
 }
 
 // mergeStorage adds a storage for this machine alone, or lets the machine use the cluster's if that is the same.
 func (t *transfer) mergeStorage(own entry) {
 	if (own.kind == "rbd" || own.kind == "cephfs") && own.text("monhost") == "" && t.own["ceph.conf"] != t.cluster["ceph.conf"] {
-		t.refuse("move the disks to another storage first",
-			"storage %s belongs to the machine's own Ceph cluster, whose configuration would be lost", own.id)
+		t.refuse("Move the disks to another storage first.",
+			"storage %s belongs to the node's own Ceph cluster, and that Ceph configuration would be lost", own.id)
 		return
 	}
 	theirs, exists := t.cluster.findEntry(storageFile, own.id)
@@ -75,12 +77,13 @@ func (t *transfer) mergeStorage(own entry) {
 	}
 
 	if differences := t.storageDifferences(own, theirs); len(differences) > 0 {
-		t.refuse(t.howToRenameStorage(own), "the cluster has another storage named %s (different %s)", own.id, strings.Join(differences, ", "))
+		t.refuse(t.howToRenameStorage(own),
+			"the cluster already has a different storage named %s (differences: %s)", own.id, strings.Join(differences, ", "))
 		return
 	}
 	if isTrue(theirs.text("disable")) && !isTrue(own.text("disable")) {
-		t.refuse(fmt.Sprintf("run on %s: pvesm set %s --disable 0", t.member, own.id),
-			"its guests need storage %s, which is disabled in the cluster", own.id)
+		t.refuse(howto.Step("On "+t.member+", enable the storage", fmt.Sprintf("pvesm set %s --disable 0", own.id)),
+			"the node's guests require storage %s, which is disabled in the cluster", own.id)
 	}
 	if !theirs.isForNode(t.home) {
 		t.addItem(op.ExtendedEntry, storageFile, own.id, "")
@@ -153,7 +156,7 @@ func credentialFiles(e entry) []string {
 func (t *transfer) addCredentials(own entry) {
 	for _, file := range credentialFiles(own) {
 		if t.cluster.has(file) && t.cluster[file] != t.own[file] {
-			t.refuse(t.howToSetAside(file), "storage %s would get other credentials from the cluster's %s", own.id, file)
+			t.refuse(t.howToSetAside(file), "the cluster has different credentials for storage %s in %s", own.id, file)
 		}
 		t.copyFile(op.Credential, file, own.id)
 	}
@@ -162,7 +165,7 @@ func (t *transfer) addCredentials(own entry) {
 // howToRenameStorage says how a storage of the machine gets a free name. Its volumes stay where they are.
 func (t *transfer) howToRenameStorage(own entry) string {
 	if own.id == localStorage {
-		return "local cannot be renamed: give it the same options on both sides with pvesm set local"
+		return "Use pvesm set local to configure the same options on the node and in the cluster; this storage cannot be renamed."
 	}
 	name := own.id + "-" + t.home
 	pattern := regexp.QuoteMeta(own.id)
@@ -179,8 +182,10 @@ func (t *transfer) howToRenameStorage(own entry) string {
 	}
 	rename := fmt.Sprintf(`%ssed -i 's/^%s: %s$/%[2]s: %[4]s/' /etc/pve/storage.cfg && %[5]s %[6]s`, copies, own.kind, pattern, name, inGuests, files)
 	if slices.Contains(shareable, own.kind) && own.text("path") != "" {
-		return fmt.Sprintf("shut its guests down, and rename it there: %s; then set its path in storage.cfg to /mnt/pve/%s, and unmount %s",
-			rename, name, own.text("path"))
+		return howto.Join(
+			"Shut down the guests that use the storage.",
+			howto.Step("On the node, rename the storage", rename),
+			fmt.Sprintf("Then set its path to /mnt/pve/%s in storage.cfg, and unmount %s.", name, own.text("path")))
 	}
-	return "rename it there, also while guests run: " + rename
+	return howto.Step("On the node, rename the storage (guests can keep running)", rename)
 }
