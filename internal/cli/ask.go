@@ -15,7 +15,7 @@ import (
 )
 
 // ErrNotTerminal is the error if there is no terminal to ask a question on.
-var ErrNotTerminal = errors.New("there is no terminal to ask on")
+var ErrNotTerminal = errors.New("no terminal is available")
 
 // Confirm asks a question on the terminal and reports whether the answer is yes. Anything else,
 // and no answer, is no. Without a terminal it returns ErrNotTerminal.
@@ -30,7 +30,7 @@ func (s *Streams) Confirm(ctx context.Context, question string) (bool, error) {
 		return line, err
 	})
 	if err != nil {
-		return false, fmt.Errorf("ask for confirmation: %w", err)
+		return false, fmt.Errorf("cannot prompt for confirmation: %w", err)
 	}
 	answer := strings.ToLower(strings.TrimSpace(string(line)))
 	return answer == "y" || answer == "yes", nil
@@ -43,7 +43,7 @@ func (s *Streams) Password(ctx context.Context, prompt string) ([]byte, error) {
 	defer s.asking.Unlock()
 	secret, err := s.readPassword(ctx, prompt)
 	if err != nil {
-		return nil, fmt.Errorf("ask for password: %w", err)
+		return nil, fmt.Errorf("cannot prompt for a password: %w", err)
 	}
 	return secret, nil
 }
@@ -139,7 +139,7 @@ func (s *Streams) Choose(ctx context.Context, question, letters string) (byte, e
 	for {
 		line, err := s.promptFor(ctx, question+" ", func() ([]byte, error) { return in.ReadBytes('\n') })
 		if err != nil {
-			return 0, fmt.Errorf("ask what to do: %w", err)
+			return 0, fmt.Errorf("cannot prompt for a choice: %w", err)
 		}
 		if answer := strings.ToLower(strings.TrimSpace(string(line))); answer != "" && strings.Contains(letters, answer[:1]) {
 			return answer[0], nil

@@ -28,7 +28,7 @@ func writeJSON(w io.Writer, v any, indent string) error {
 		_, err = w.Write(escapeJSON(doc.Bytes()))
 	}
 	if err != nil {
-		return fmt.Errorf("write JSON: %w", err)
+		return fmt.Errorf("failed to write JSON output: %w", err)
 	}
 	return nil
 }

@@ -23,6 +23,26 @@ func (s *Streams) Paragraph(head, text string) string {
 	return breakLine(head, Clean(text), s.Width) + "\n"
 }
 
+// proseWord matches a word. Text in backquotes counts as one, even if it has spaces.
+var proseWord = regexp.MustCompile("(?:`[^`]*`|\\S)+")
+
+// Prose is Paragraph for help texts, in lines of at most width columns. Without a head, no line is indented. A command
+// in backquotes is never broken, even if it is wider than that.
+func Prose(head, text string, width int) string {
+	text = Clean(text)
+	if width == 0 || twwidth.Width(head+text) <= width {
+		return head + text + "\n"
+	}
+	f := filler{width: width, line: head, indent: strings.Repeat(" ", twwidth.Width(head))}
+	if head != "" && width-len(f.indent) < leastRoom {
+		f.indent = shortIndent
+	}
+	for _, word := range proseWord.FindAllString(text, -1) {
+		f.add(word)
+	}
+	return f.done + f.line + "\n"
+}
+
 // Wrapping returns a writer for messages to w, which is Out or Err. On a terminal it breaks long lines
 // between words, so it is not for commands. Each write must consist of whole lines.
 func (s *Streams) Wrapping(w io.Writer) io.Writer { return wrappingWriter{s, w} }

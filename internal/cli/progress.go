@@ -96,7 +96,7 @@ func (t *Task) Fail() { t.endWith("✗", Bad) }
 func (t *Task) FailAt(part string) {
 	t.Fail()
 	if !t.p.quiet {
-		t.p.Warn("  in this step: " + Clean(part))
+		t.p.Warn("  failed step: " + Clean(part))
 	}
 }
 

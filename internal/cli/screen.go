@@ -39,7 +39,7 @@ func (s *Streams) NewScreen() (*Screen, error) {
 	}
 	before, err := term.MakeRaw(int(in.Fd()))
 	if err != nil {
-		return nil, fmt.Errorf("take the terminal over: %w", err)
+		return nil, fmt.Errorf("cannot switch the terminal to full-screen mode: %w", err)
 	}
 	c := &Screen{out: underlyingWriter(s.Out), color: s.OutColor, quit: make(chan struct{})}
 	c.close = func() error {
@@ -51,7 +51,7 @@ func (s *Streams) NewScreen() (*Screen, error) {
 	}
 	if _, err := io.WriteString(c.out, enterScreen); err != nil {
 		_ = c.close() // there is no more to be done for a terminal that is gone
-		return nil, fmt.Errorf("take the terminal over: %w", err)
+		return nil, fmt.Errorf("cannot switch the terminal to full-screen mode: %w", err)
 	}
 	go c.waitForKey(in) // it still runs after Close, since a read from a terminal cannot be cancelled
 	return c, nil
@@ -88,7 +88,7 @@ func (c *Screen) Show(text string) error {
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	if len(lines) > height {
 		more := len(lines) - height + 1
-		lines = append(lines[:height-1], fmt.Sprintf("... %d lines more", more))
+		lines = append(lines[:height-1], fmt.Sprintf("... %d more lines", more))
 	}
 	var out bytes.Buffer
 	if width != c.width || height != c.height {
@@ -112,7 +112,7 @@ func (c *Screen) Show(text string) error {
 		return nil
 	}
 	if _, err := c.out.Write(out.Bytes()); err != nil {
-		return fmt.Errorf("write to the terminal: %w", err)
+		return fmt.Errorf("failed to write to the terminal: %w", err)
 	}
 	return nil
 }

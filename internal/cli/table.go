@@ -51,7 +51,7 @@ func (t *Table) Render(s *Streams) error {
 		_, err = s.Out.Write(lines)
 	}
 	if err != nil {
-		return fmt.Errorf("write table: %w", err)
+		return fmt.Errorf("failed to print the table: %w", err)
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func (t *Table) Fits(s *Streams) bool {
 func (t *Table) renderText(s *Streams) ([]byte, error) {
 	for i, row := range t.rows {
 		if len(row) != len(t.header) {
-			return nil, fmt.Errorf("row %d has %d cells for %d columns", i+1, len(row), len(t.header))
+			return nil, fmt.Errorf("row %d has %d cells, but the table has %d columns", i+1, len(row), len(t.header))
 		}
 	}
 	widths := t.columnWidths(s.Width)
