@@ -2,7 +2,7 @@
 # shellcheck shell=sh
 
 if [ "$(id -u)" -ne 0 ]; then
-  echo "demo: the nodes are made of namespaces, mounts and control groups: run it as root" >&2
+  echo "demo: must be run as root to create the namespaces, mounts and cgroups for the nodes" >&2
   exit 1
 fi
 
@@ -27,7 +27,7 @@ show() {
   ctl "$@" || code=$?
   [ "$code" -eq 0 ] || echo "(exit code $code)"
   if [ "$code" -ne "$want" ]; then
-    echo "demo: clusterctl $* ended with exit code $code, not $want" >&2
+    echo "demo: clusterctl $* exited with code $code, expected $want" >&2
     exit 1
   fi
 }
@@ -38,7 +38,7 @@ await() {
   shift
   until "$@"; do
     if [ "$(date +%s)" -ge "$end" ]; then
-      echo "demo: waited in vain: $*" >&2
+      echo "demo: timed out waiting for: $*" >&2
       exit 1
     fi
     sleep 1

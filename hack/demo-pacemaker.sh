@@ -4,7 +4,7 @@ set -eu
 cd "$(dirname "$0")/.."
 . hack/demo-lib.sh
 
-heading "Three machines run Pacemaker, with fencing enabled and two resources"
+heading "Start a three-node Pacemaker cluster with fencing and two resources"
 bin/clusterlab up --name "$lab" --nodes 3 --links 1 --with pacemaker,pacemaker-cli-utils >/dev/null
 for node in n1 n2 n3; do
   on "$node" 'systemctl kill -s KILL pacemaker; systemctl stop pacemaker; rm -f /var/lib/pacemaker/cib/*'
@@ -17,7 +17,7 @@ for node in n1 n2 n3; do
 done
 show 0 start --all --wait
 
-heading "Pacemaker's scheduler says beforehand where the resources go; fencing stays on"
+heading "Stop n3: Pacemaker's scheduler predicts where the resources will move, and fencing stays enabled"
 show 0 stop n3
 show 3 status
 show 0 start n3 --wait

@@ -9,43 +9,43 @@ cd "$(dirname "$0")/.."
 votes() { ctl status --connect-timeout 1s -o json | grep -q "\"total_votes\": $1,"; }
 healthy() { ctl status --connect-timeout 1s -o json >/dev/null; }
 
-heading "Five machines: each has its own systemd, sshd, corosync and addresses"
+heading "Start five machines, each with its own systemd, sshd, corosync and addresses"
 bin/clusterlab up --name "$lab" --nodes 5 --links 2 >/dev/null
 bin/clusterlab ps | sed -n "1p; /^$lab /p"
 
-heading "Three of them become a cluster with two links"
+heading "Create a three-node cluster with two links"
 show 0 create prod n1 n2 n3 --link 10.99.10.0/24 --link 10.99.11.0/24
 show 0 status
 
-heading "The other two are added, in one operation: their votes come last"
+heading "Add the other two nodes in one operation; they get their votes only after joining"
 show 0 add n4 n5
 
-heading "Both cluster networks of n5 are cut; the others notice"
+heading "Disconnect n5 from both cluster networks; the other nodes detect the failure"
 fault cut n5 --link 0 --link 1
 await 60 votes 4
 show 3 status
 
-heading "They are mended; corosync needs no help"
+heading "Reconnect n5; corosync recovers automatically"
 fault heal n5 --link 0 --link 1
 await 60 healthy
 show 0 nodes
 
-heading "Two nodes leave: their votes go first"
+heading "Remove two nodes; they give up their votes before they stop"
 show 0 delnode n4 n5
 
-heading "The power of n2 and n3 fails: one of three has no quorum, until it is told"
+heading "Cut the power to n2 and n3; n1 has no quorum until the expected votes are lowered"
 fault kill n2
 fault kill n3
 await 60 votes 1
 show 0 expected 1 --yes --connect-timeout 2s
 
-heading "They are back; corosync expects three votes again"
+heading "Power n2 and n3 back on; corosync expects three votes again"
 fault boot n2
 fault boot n3
 await 60 healthy
 show 0 status
 
-heading "The demo is over, and its lab is removed"
+heading "The demo is complete; the lab will now be removed"
 cat <<'END'
 To try clusterctl yourself, start a lab that keeps running:
 
@@ -54,5 +54,7 @@ To try clusterctl yourself, start a lab that keeps running:
   bin/clusterlab exec bin/clusterctl status
   bin/clusterlab down
 
-make demo-pacemaker shows a cluster with resources and fencing.
+To see a cluster with resources and fencing, run:
+
+  make demo-pacemaker
 END
