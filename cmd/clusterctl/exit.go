@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -15,7 +16,7 @@ import (
 // if no node answered.
 type badNews struct{ code int }
 
-func (e badNews) Error() string { return "the news is bad" }
+func (e badNews) Error() string { return "problems were found" }
 
 // outcomeError wraps an error whose message describes the state of the cluster. It is printed after an interrupt too.
 type outcomeError struct{ error }
@@ -60,8 +61,11 @@ func (a *app) reportError(ctx context.Context, err error) int {
 	}
 
 	problems := a.problemsOfError(err)
-	outcome := a.outcomeOfError(err)
+	outcome, remedy := a.outcomeOfError(err)
 	if a.json() || asksJSON(a.env.Args) {
+		if remedy != "" {
+			outcome += ". " + howto.OneLine(remedy)
+		}
 		a.printErrorJSON(err, code, outcome, problems)
 		return code
 	}
@@ -76,6 +80,7 @@ func (a *app) reportError(ctx context.Context, err error) int {
 	a.printProblems(problems)
 	if outcome != "" {
 		fmt.Fprintln(a.streams.Wrapping(a.streams.Err), a.name()+": "+cli.Lines(outcome))
+		fmt.Fprint(a.streams.Err, a.streams.ErrRemedy(remedy))
 	}
 	return code
 }
@@ -95,49 +100,52 @@ func (a *app) problemsOfError(err error) problem.Problems {
 		problems = append(problems, problem.Problem{
 			Severity: problem.Error,
 			Code:     problem.CodeTimeout,
-			Message:  fmt.Sprintf("the whole operation took longer than --timeout %s", a.timeout),
-			Remedy:   "give it more time",
+			Message:  fmt.Sprintf("the command timed out after %s (--timeout)", a.timeout),
+			Remedy:   "Try again with a longer timeout.",
 		})
 	}
 	return problems
 }
 
-// outcomeOfError says in what state a failed operation has left the cluster. It returns "" if none had begun.
-func (a *app) outcomeOfError(err error) string {
+// outcomeOfError says in what state a failed operation has left the cluster, and how to continue if it is unfinished.
+// Both are "" if no operation had begun.
+func (a *app) outcomeOfError(err error) (outcome, remedy string) {
 	if open, ok := errors.AsType[*operation.UnfinishedOpError](err); ok {
+		outcome, remedy = a.describeUnfinished(open)
 		if open.Stood != "" {
-			return open.Stood + "; " + a.describeUnfinished(open)
+			outcome = open.Stood + "; " + outcome
 		}
-		return a.describeUnfinished(open)
+		return outcome, remedy
 	}
 
 	if undone, ok := errors.AsType[*operation.UndoneError](err); ok {
 		if undone.Stood != "" {
-			return undone.Stood + "; what came after that failed and has been undone"
+			return fmt.Sprintf("%s; a later step failed, and only the changes after that point were rolled back", undone.Stood), ""
 		}
-		return "failed; everything that was done has been undone"
+		return "the operation failed; all changes were rolled back", ""
 	}
-	return ""
+	return "", ""
 }
 
-// describeUnfinished says why an operation is unfinished, and which command continues it.
-func (a *app) describeUnfinished(open *operation.UnfinishedOpError) string {
-	if open.NotRestored {
-		return "the rollback has ended, but the cluster is not as it was before"
+// describeUnfinished says why an operation is unfinished. The remedy has the commands that continue or end it.
+func (a *app) describeUnfinished(open *operation.UnfinishedOpError) (outcome, remedy string) {
+	command := func(words ...string) string {
+		return a.withFlags(proposal(append([]string{"-H", open.Node, "op"}, words...)...))
 	}
 
-	if open.IsPaused {
-		resume := proposal(append([]string{"-H", open.Node, "op", "resume"}, a.resumeFlags...)...)
-		return a.withFlags(fmt.Sprintf("operation %s is paused; to continue: %s", open.ID, resume)) +
-			a.withFlags("; to end it: "+proposal("-H", open.Node, "op", "undo"))
+	switch {
+	case open.NotRestored:
+		return "the rollback finished, but did not fully restore the cluster's previous state", ""
+	case open.IsPaused:
+		return fmt.Sprintf("operation %s is paused", open.ID), howto.Join(
+			howto.Step("To continue the operation, run", command(append([]string{"resume"}, a.resumeFlags...)...)),
+			howto.Step("To end the operation instead, run", command("undo")),
+		)
+	case open.Undo != nil:
+		return fmt.Sprintf("operation %s failed and could not be fully rolled back", open.ID),
+			howto.Step("Fix the cause, then finish the rollback", command("undo"))
 	}
-
-	verb := "resume"
-	if open.Undo != nil {
-		verb = "undo"
-	}
-	command := proposal("-H", open.Node, "op", verb)
-	return a.withFlags(fmt.Sprintf("operation %s stopped midway; when the cause is fixed: %s", open.ID, command))
+	return fmt.Sprintf("operation %s did not finish", open.ID), howto.Step("Fix the cause, then resume the operation", command("resume"))
 }
 
 // printErrorJSON prints the error document of -o json on stderr.
