@@ -24,7 +24,7 @@ func TestNodeBudgets(t *testing.T) {
 		allowed[row[1]], _ = strconv.Atoi(row[2])
 	}
 	s := newSite(t, lab.Options{Nodes: 4, Links: 1})
-	asked := regexp.MustCompile(`msg="asked of a node" node=(\S+) connections=(\d+) sessions=(\d+) round_trips=(\d+) looks=`)
+	asked := regexp.MustCompile(`msg="SSH traffic for node" node=(\S+) connections=(\d+) sessions=(\d+) round_trips=(\d+) looks=`)
 	for _, op := range []struct{ name, args string }{
 		{"create", "create prod n1 n2 n3 --link " + s.Net(0).String() + " --token 1000"},
 		{"status", "status"},

@@ -24,43 +24,57 @@ type addOptions struct {
 	pvecm     pvecmNodeOptions
 }
 
-const keepGuestsUsage = "Proxmox VE: bring guests along, with their storage and backup jobs"
+// Help texts that several of create, add and join share.
+const (
+	keepGuestsUsage = "keep the guests of joining Proxmox VE nodes, with their storage and backup jobs"
+	forceJoinUsage  = "replace an existing corosync.conf, authkey and, on Proxmox VE, the /etc/pve of a previous cluster " +
+		"(copies are kept); active members of a cluster are still refused"
+	waitJoinUsage = "also wait for Pacemaker to come online, if the cluster uses it"
+
+	acceptArrivalHelp = `A node is refused if a Pacemaker resource would move to it but cannot start on
+it. To add the node anyway, use --accept with the code shown in the error.`
+)
 
 func (a *app) addCmd() *cobra.Command {
 	o := &addOptions{}
 	c := &cobra.Command{
 		Use:   "add NODE...",
 		Short: "Add nodes to a running cluster",
-		Long: `Add nodes to a running cluster, several in one operation. They get the cluster's
-files and are started. Their votes count only when they are members; with a
-quorum device or last_man_standing, at once. If one node fails, everything is
-undone. On Proxmox VE, the cluster's /etc/pve always replaces theirs; what only
-they have is listed first, and a copy is kept.
+		Long: `Add one or more nodes to a running cluster in a single operation. The new nodes
+receive the cluster's configuration and are started. Their votes count only once
+they have joined (or immediately, with a quorum device or last_man_standing). If
+any node fails to join, the whole operation is rolled back.
+
+On Proxmox VE, the cluster's /etc/pve always replaces /etc/pve on a new node.
+Settings that exist only on the new node are listed first, and a copy is kept.
 
 ` + nodeHelp + `
-If neither names an address, the node gets its address in the members' network
-on each link, whatever its name resolves to.
 
-The node also gets the members' key for Pacemaker, their settings of sbd and
-their uidgid files. It starts corosync, Pacemaker and sbd at boot if they do.
---prepare installs Pacemaker and sbd if they run them.
+Without --link or linkN=, each link uses the new node's address in the same
+network as the existing members, regardless of what its name resolves to.
 
-If a node was reinstalled and is still on the cluster's list, it gets its old
-node id and votes back.
+A new node also receives the cluster's Pacemaker authkey, sbd settings and
+uidgid files. corosync, Pacemaker and sbd are enabled at boot if they are
+enabled on the existing members. --prepare also installs Pacemaker and sbd if
+the cluster uses them.
 
-pvecm's add HOST is join HOST here. On a machine that knows no cluster, add HOST
-with one of pvecm's options, such as --link0 or --use_ssh, runs join.`,
+` + acceptArrivalHelp + `
+
+A reinstalled node that is still in the nodelist keeps its node id and votes.
+
+The equivalent of "pvecm add HOST" is "join HOST". If this machine has no known
+cluster, "add HOST" with a pvecm option such as --link0 or --use_ssh runs join.`,
 		Example: `  # add two nodes
   clusterctl add n4 n5
-  # by address; the node takes the machine's own name
+  # add a node by address; its hostname becomes the node name
   clusterctl add root@10.0.0.4
-  # a new machine, on which corosync is not installed yet
+  # add a machine that does not have corosync installed yet
   clusterctl add n4 --prepare
-  # a machine of Proxmox VE whose guests keep running
+  # add a Proxmox VE host and keep its guests running
   clusterctl add n4 --keep-guests
-  # name a node of the cluster, and how to reach the new one
+  # select the cluster through n1, and log in to the new node with sudo
   clusterctl -H n1 add n4,ssh=admin@10.0.0.4 --sudo
-  # in a script that may run twice
+  # in a script that must be safe to run again
   clusterctl -H n1 add n4 --if-missing`,
 		Args: args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -88,12 +102,12 @@ with one of pvecm's options, such as --link0 or --use_ssh, runs join.`,
 	f := c.Flags()
 	f.SortFlags = false
 	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
-	f.BoolVar(&o.spec.Force, "force", false, "replace the files of another cluster (a copy is kept)")
-	f.BoolVar(&o.ifMissing, "if-missing", false, "exit 0 if the nodes are in the cluster already, as asked for")
+	f.BoolVar(&o.spec.Force, "force", false, forceJoinUsage)
+	f.BoolVar(&o.ifMissing, "if-missing", false, "succeed without changes if the nodes are already in the cluster as requested")
 	f.BoolVar(&o.spec.KeepGuests, "keep-guests", false, keepGuestsUsage)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
-	f.BoolVar(&o.spec.Wait, "wait", false, "with Pacemaker: return when it has joined too")
+	f.BoolVar(&o.spec.Wait, "wait", false, waitJoinUsage)
 	o.pvecm.addFlags(f)
 	return a.withAcceptFlag(c)
 }
@@ -143,21 +157,21 @@ func (a *app) printAdded(name string, nodes []cluster.NodeSpec, plan *node.Plan)
 		return cli.JSON(a.env.Out, nodesChangeDocument{Cluster: name, Nodes: names, Changed: plan != nil})
 	}
 
-	text := "%s now has %s as well\n"
+	text := "added %s to %s\n"
 	switch {
 	case plan == nil:
-		text = "%s has %s already, as asked for\n"
+		text = "nothing to do: %[2]s already includes %[1]s as requested\n"
 	case areAllReinstalled(plan, names):
-		text = "%s has %s back\n"
+		text = "%s rejoined %s\n"
 	}
-	_, err := fmt.Fprintf(a.messages(), text, theCluster(name), a.nodeList(names, ", "))
+	_, err := fmt.Fprintf(a.messages(), text, a.nodeList(names, ", "), theCluster(name))
 	if err != nil || plan == nil {
 		return err
 	}
 
 	if joining := cluster.StillJoining(plan); len(joining) > 0 {
-		return a.printText(fmt.Sprintf("pacemaker has started on %s, and is online there in a few seconds "+
-			"(crm_mon shows it; --wait waits for it)\n",
+		return a.printText(fmt.Sprintf("Pacemaker was started on %s and will be online in a few seconds "+
+			"(check with crm_mon, or use --wait next time)\n",
 			strings.Join(joining, ", ")))
 	}
 	return nil

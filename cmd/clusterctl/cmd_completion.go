@@ -30,13 +30,13 @@ func (a *app) completionCmd() *cobra.Command {
 	}
 	c := &cobra.Command{
 		Use:   "completion [bash|zsh|fish|powershell]",
-		Short: "Print the script that completes command lines with Tab",
-		Long: `Print the script with which a shell completes commands, flags, clusters and
-nodes when you press Tab. bash also needs the package bash-completion. No node
-is contacted for it.`,
-		Example: `  # bash: for all users, from the next login on
+		Short: "Generate a shell completion script",
+		Long: `Print a shell script that enables Tab completion of commands, flags, clusters
+and nodes. bash also requires the bash-completion package. Completion never
+connects to any node.`,
+		Example: `  # bash: install for all users (takes effect at the next login)
   clusterctl completion bash >/etc/bash_completion.d/` + a.name() + `
-  # bash: only in this shell
+  # bash: enable in the current shell only
   source <(clusterctl completion bash)
   # zsh
   clusterctl completion zsh >"${fpath[1]}/_` + a.name() + `"
@@ -50,17 +50,17 @@ is contacted for it.`,
 			}
 			generate := shells[list[0]]
 			if generate == nil {
-				return usageText("there is no completion for %s: use bash, zsh, fish or powershell", list[0])
+				return usageText("unsupported shell %q: use bash, zsh, fish or powershell", list[0])
 			}
 			return generate(c.Root(), c.OutOrStdout())
 		},
 	}
-	c.Flags().BoolVar(&plain, "no-descriptions", false, "complete without explanations")
+	c.Flags().BoolVar(&plain, "no-descriptions", false, "omit descriptions from the completions")
 	return c
 }
 
 // completeFlags sets up the completion of global flags. Names of files are only offered where a
-// file is expected: after a flag whose value is called file, and where a command says so.
+// file is expected: after --file or a flag whose value is called file, and where a command says so.
 func (a *app) completeFlags(root *cobra.Command) {
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	completeFlag(root, "output", completeOutput)
@@ -74,7 +74,7 @@ func (a *app) completeFlags(root *cobra.Command) {
 	walk = func(c *cobra.Command) {
 		for _, flags := range []*pflag.FlagSet{c.Flags(), c.PersistentFlags()} { // NonInheritedFlags would slow down every start
 			flags.VisitAll(func(f *pflag.Flag) {
-				if value, _ := pflag.UnquoteUsage(f); value == "file" {
+				if value, _ := pflag.UnquoteUsage(f); strings.EqualFold(value, "file") || f.Name == "file" {
 					completeFlag(c, f.Name, completeFile)
 				}
 			})

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 // createOptions are the flags of create.
@@ -31,37 +32,38 @@ func (a *app) createCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create NAME [NODE...]",
 		Short: "Create a cluster and start it",
-		Long: `Create the cluster NAME of some nodes; without any, of this machine alone. When
-this returns, the cluster runs and has quorum.
+		Long: `Create cluster NAME from the given nodes. If none are given, create a
+single-node cluster on this machine. When the command returns, the cluster is
+running and has quorum.
 
-Before you begin, make sure that you can log in to each node as root with ssh,
-or as a user with sudo and the flag --sudo. The nodes need corosync. With
---prepare it is installed first.
+You must be able to log in to each node over SSH, either as root or, with
+--sudo, as a user with sudo rights. corosync must be installed on the nodes;
+use --prepare to install it first.
 
---pacemaker makes it a Pacemaker cluster: Pacemaker is started and enabled on
-all nodes, and --prepare installs it too. Configure fencing and resources
-afterwards, with pcs or crmsh.
+With --pacemaker, Pacemaker is started and enabled on all nodes, and --prepare
+installs it too. Afterwards, configure fencing and resources with pcs or crmsh.
 
 ` + nodeHelp + `
-If neither names an address, link 0 is the IP address given as NODE, or the one
-that its name resolves to.
 
-For a cluster of one node, the options of pvecm create work as well:
+Without --link or link0=, a node's link 0 address is the IP address given as
+NODE, or the address that its name resolves to.
+
+For a single-node cluster, the options of pvecm create are also accepted:
 --linkN ADDR[,priority=P], --ringN_addr ADDR, --bindnetN_addr ADDR, --nodeid N
 and --votes N.`,
 		Example: `  # three nodes on one network
   clusterctl create prod n1 n2 n3 --link 10.0.0.0/24
   # without DNS: log in by address, and use each node's address on eth2
   clusterctl create prod 10.0.0.1 10.0.0.2 10.0.0.3 --link eth2
-  # three new machines, on which corosync is not installed yet
+  # three new machines that do not have corosync installed yet
   clusterctl create prod n1 n2 n3 --link 10.0.0.0/24 --prepare
   # the same with Pacemaker, like pcs cluster setup --start --enable
   clusterctl create prod n1 n2 n3 --link 10.0.0.0/24 --pacemaker --prepare
-  # on two networks, so that one may fail
+  # use two networks for redundancy
   clusterctl create prod n1 n2 n3 --link 10.0.0.0/24 --link 10.0.1.0/24
-  # with addresses given by hand, and another login for n2
+  # specify the addresses explicitly, and a different login for n2
   clusterctl create prod n1,link0=10.0.0.1 n2,link0=10.0.0.2,ssh=root@n2.example
-  # only show what would be done
+  # show the plan without changing anything
   clusterctl create prod n1 n2 n3 --link 10.0.0.0/24 --dry-run`,
 		SuggestFor: []string{"setup", "init", "new"},
 		Args:       args(cobra.MinimumNArgs(1)),
@@ -87,21 +89,25 @@ and --votes N.`,
 	f.SortFlags = false
 	f.SetNormalizeFunc(normalizePvecmFlag)
 	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
-	f.StringVar(&o.spec.Transport, "transport", "", "knet, udpu or udp (default: knet; with corosync 2 udpu)")
-	f.StringVar(&o.spec.LinkMode, "link-mode", "passive", "passive, active or rr")
-	f.StringVar(&o.spec.RRPMode, "rrp-mode", "", "corosync 2 only: passive, active or none (default: passive for two links)")
-	f.StringVar(&o.spec.CryptoCipher, "crypto-cipher", "aes256", "none, aes256, aes192 or aes128")
-	f.StringVar(&o.spec.CryptoHash, "crypto-hash", "sha256", "none, md5, sha1, sha256, sha384 or sha512")
-	f.IntVar(&o.spec.Token, "token", 0, "token timeout in `ms` (default: corosync's own, 3000)")
+	f.StringVar(&o.spec.Transport, "transport", "", "transport `protocol`: knet, udpu or udp (default: knet, or udpu with corosync 2)")
+	f.StringVar(&o.spec.LinkMode, "link-mode", "passive", "knet link `mode`: passive, active or rr")
+	f.StringVar(&o.spec.RRPMode, "rrp-mode", "",
+		"redundant ring `mode` for corosync 2: passive, active or none (default: passive with two links)")
+	f.StringVar(&o.spec.CryptoCipher, "crypto-cipher", "aes256", "encryption `cipher`: aes256, aes192, aes128 or none")
+	f.StringVar(&o.spec.CryptoHash, "crypto-hash", "sha256",
+		"`hash` used to authenticate packets: md5, sha1, sha256, sha384, sha512 or none")
+	f.IntVar(&o.spec.Token, "token", 0, "token timeout in `ms` (default: 3000, or 1000 before corosync 3.1)")
 	f.IntVar(&o.tokenCoefficient, "token-coefficient", 0,
-		"`ms` added to the token timeout for each node after the second (default: 650; on Proxmox VE 125)")
-	f.StringVar(&o.spec.TwoNode, "two-node", "auto", "auto, yes or no; auto sets two_node for two nodes")
+		"time in `ms` added to the token timeout for each node after the second (default: 650, or 125 on Proxmox VE)")
+	f.StringVar(&o.spec.TwoNode, "two-node", "auto",
+		"two_node `mode`: auto, yes or no; auto enables it for two nodes, except on Proxmox VE or with diskless sbd")
 	f.BoolVar(&o.spec.NoStart, "no-start", false, "do not start corosync")
 	f.BoolVar(&o.spec.NoEnable, "no-enable", false, "do not start corosync at boot")
-	f.BoolVar(&o.spec.Pacemaker, "pacemaker", false, "also start and enable Pacemaker, and wait until it has joined")
-	f.BoolVar(&o.spec.Wait, "wait", false, "like --pacemaker, but only on the nodes that have Pacemaker")
-	f.BoolVar(&o.spec.Force, "force", false, "replace the files of an earlier cluster (they are kept as .bak)")
-	f.BoolVar(&o.spec.IfMissing, "if-missing", false, "exit 0 if the cluster exists already, as asked for")
+	f.BoolVar(&o.spec.Pacemaker, "pacemaker", false, "also start and enable Pacemaker, and wait for it to come online")
+	f.BoolVar(&o.spec.Wait, "wait", false, "like --pacemaker, but skip nodes that do not have Pacemaker installed")
+	f.BoolVar(&o.spec.Force, "force", false,
+		"replace an existing corosync.conf and authkey (they are renamed to .bak); active members of a cluster are still refused")
+	f.BoolVar(&o.spec.IfMissing, "if-missing", false, "succeed without changes if the cluster already exists as requested")
 	f.BoolVar(&o.spec.KeepGuests, "keep-guests", false, keepGuestsUsage)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
@@ -121,16 +127,16 @@ func (o *createOptions) addPvecmFlags(c *cobra.Command) {
 	f := c.Flags()
 	for n := range cluster.MaxLink + 1 {
 		num := strconv.Itoa(n)
-		f.StringVar(&o.link[n], "link"+num, "", "as pvecm: ADDR[,priority=P]")
-		f.StringVar(&o.ring[n], "ring"+num+"_addr", "", "as pvecm: ADDR")
-		f.StringVar(&o.bindnet[n], "bindnet"+num+"_addr", "", "as pvecm: ADDR")
+		f.StringVar(&o.link[n], "link"+num, "", "link address, as in pvecm: ADDR[,priority=P]")
+		f.StringVar(&o.ring[n], "ring"+num+"_addr", "", "ring address, as in pvecm")
+		f.StringVar(&o.bindnet[n], "bindnet"+num+"_addr", "", "network address to bind to, as in pvecm")
 		for _, name := range []string{"link" + num, "ring" + num + "_addr", "bindnet" + num + "_addr"} {
 			// This cannot fail, since the flag exists. The long help describes it.
 			_ = f.MarkHidden(name)
 		}
 	}
-	f.StringVar(&o.nodeid, "nodeid", "", "node `id` of the only node")
-	f.StringVar(&o.votes, "votes", "", "`number` of votes of the only node")
+	f.StringVar(&o.nodeid, "nodeid", "", "node `id`, for a single-node cluster")
+	f.StringVar(&o.votes, "votes", "", "`number` of votes, for a single-node cluster")
 }
 
 // readSpec makes the spec from the arguments and flags.
@@ -146,7 +152,7 @@ func (o *createOptions) readSpec(args []string) error {
 	if len(args) == 1 {
 		host, err := os.Hostname()
 		if err != nil {
-			return fmt.Errorf("find this machine's name: %w", err)
+			return fmt.Errorf("cannot determine the local hostname: %w", err)
 		}
 		s.Nodes = []cluster.NodeSpec{{Name: host, Links: map[int]string{}}}
 	}
@@ -170,8 +176,8 @@ func (o *createOptions) readPvecmOptions() problem.Problems {
 	s := &o.spec
 	if len(s.Nodes) != 1 {
 		if o.hasPvecmOptions() {
-			bad(problem.CodeBadOption, "write them into the NODE: NAME,link0=ADDR,id=N,votes=N",
-				"--linkN, --ringN_addr, --bindnetN_addr, --nodeid and --votes are for a cluster of one node")
+			bad(problem.CodeBadOption, "Specify these options for each node, in the form NAME,link0=ADDR,id=N,votes=N.",
+				"--linkN, --ringN_addr, --bindnetN_addr, --nodeid and --votes are only valid for a single-node cluster")
 		}
 		return ps
 	}
@@ -192,21 +198,22 @@ func (o *createOptions) readPvecmOptions() problem.Problems {
 		}
 		// In corosync 2, bindnetN_addr names the node's network. The address is enough to find it.
 		if o.bindnet[n] != "" && only.Links[n] == "" {
-			bad(problem.CodeBadOption, fmt.Sprintf("add --ring%d_addr ADDR", n), "--bindnet%d_addr alone does not name an address", n)
+			bad(problem.CodeBadOption, fmt.Sprintf("Specify the address with --ring%d_addr ADDR.", n),
+				"--bindnet%d_addr requires the node's address on that link", n)
 		}
 	}
 
 	if o.nodeid != "" {
 		id, err := cluster.ParseID(o.nodeid)
 		if err != nil {
-			bad(problem.CodeBadID, "use an id from 1 to 65535", "--nodeid: %v", err)
+			bad(problem.CodeBadID, "Use a node id between 1 and 65535.", "--nodeid: %v", err)
 		}
 		only.ID = id
 	}
 	if o.votes != "" {
 		v, err := cluster.ParseVotes(o.votes)
 		if err != nil {
-			bad(problem.CodeBadVotes, "use 1 or more", "--votes: %v", err)
+			bad(problem.CodeBadVotes, "Give the node at least 1 vote.", "--votes: %v", err)
 		} else {
 			only.Votes = &v
 		}
@@ -263,7 +270,7 @@ func (a *app) createCluster(ctx context.Context, o *createOptions) error {
 		return nil
 	}
 	_, err = fmt.Fprintln(a.messages(),
-		"Pacemaker is running. Next, configure fencing (STONITH) with pcs or crmsh: until then it starts no resource")
+		"Pacemaker is running. Next, configure fencing (STONITH) with pcs or crmsh; Pacemaker will not start any resources until you do.")
 	return err
 }
 
@@ -273,14 +280,15 @@ func (a *app) printCreated(name string, nodes []string, changed bool, plan *node
 		return cli.JSON(a.env.Out, nodesChangeDocument{Cluster: name, Nodes: nodes, Changed: changed})
 	}
 	if !changed {
-		_, err := fmt.Fprintf(a.messages(), "cluster %s exists already, as asked for\n", name)
+		_, err := fmt.Fprintf(a.messages(), "nothing to do: cluster %s already exists as requested\n", name)
 		return err
 	}
 
-	state := "is running and has quorum"
-	if !plan.Starts() {
-		state = "is set up but not started; to start it: " + a.withFlags(proposal("-c", name, "start", "--all"))
+	if plan.Starts() {
+		_, err := fmt.Fprintf(a.messages(), "created cluster %s with %s; the cluster is running and has quorum\n",
+			name, problem.NamesOrCount(nodes))
+		return err
 	}
-	_, err := fmt.Fprintf(a.messages(), "cluster %s of %s %s\n", name, problem.NamesOrCount(nodes), state)
-	return err
+	fmt.Fprintf(a.messages(), "created cluster %s with %s; corosync was not started\n", name, problem.NamesOrCount(nodes))
+	return a.printFollowUp(howto.Step("To start the cluster, run", proposal("-c", name, "start", "--all")))
 }

@@ -22,29 +22,33 @@ func (a *app) delnodeCmd() *cobra.Command {
 		Aliases:    []string{"remove", "rm"},
 		SuggestFor: []string{"delete", "del"},
 		Short:      "Remove nodes from the cluster",
-		Long: `Remove nodes from a running cluster, by name, node id or link address. They lose
-their votes, corosync is stopped on them, and it no longer starts at boot. Their
-corosync.conf and key are kept as .bak. It is refused if the remaining nodes
-would lose quorum, or if two would remain beside an sbd without a disk, whose
-watchdog resets the survivor of the next failure.
+		Long: `Remove nodes from a running cluster. Specify each node by name, node id or link
+address. The nodes lose their votes, corosync is stopped and disabled on them,
+and their corosync.conf and authkey are renamed to .bak.
 
-The remaining nodes then get a new authkey, so that nobody can use the old one
-(see: clusterctl key rotate). If that is not possible now, a warning says why;
-the nodes are removed all the same.
+The removal is refused if the remaining nodes would lose quorum. It is also
+refused if two nodes with diskless sbd would remain, because the watchdog would
+reset the survivor when either node fails. See --force for the other checks.
 
-WARNING: use --offline only for nodes that are dead. A removed node that comes
-back with its old files can form a second cluster.
+The authkey is then rotated on the remaining nodes, so that the old key can no
+longer be used. If that is not possible, the nodes are removed anyway and a
+warning explains why. To rotate the key later, run:
+  clusterctl key rotate
 
-On Proxmox VE, the command prints what /etc/pve still has of the nodes. --purge
-removes it: /etc/pve/nodes/NODE, SSH keys, replication jobs to the node, and its
-name in the lists of HA and storages. A copy is kept. Configurations of guests
-are never removed; the command that moves each one is printed. --purge also
-works after a node has left. On a terminal, it asks before it strands guests.`,
+WARNING: use --offline only for nodes that are permanently down. A removed node
+that comes back with its old configuration can form a second cluster.
+
+On Proxmox VE, the command lists the data that the nodes leave in /etc/pve.
+--purge deletes this data and keeps a copy: /etc/pve/nodes/NODE, SSH keys,
+replication jobs to the node, and its entries in HA and storage node lists.
+--purge also works for a node that was removed earlier. Guest configurations are
+never deleted; a command to move each one is printed instead. On a terminal, you
+are asked to confirm if guests would be stranded on a removed node.`,
 		Example: `  # remove two running nodes
   clusterctl delnode n4 n5
-  # remove a node that is dead
+  # remove a node that has failed permanently
   clusterctl delnode --offline n3
-  # on Proxmox VE, also remove its traces in /etc/pve
+  # on Proxmox VE, also delete the node's leftover data in /etc/pve
   clusterctl delnode --purge pve3`,
 		ValidArgsFunction: a.completeNodes(-1),
 		Args:              args(cobra.MinimumNArgs(1)),
@@ -61,7 +65,7 @@ works after a node has left. On a terminal, it asks before it strands guests.`,
 
 	f := c.Flags()
 	f.SortFlags = false
-	f.BoolVar(&s.Offline, "offline", false, "the nodes are dead: remove them without stopping them")
+	f.BoolVar(&s.Offline, "offline", false, "remove nodes that are permanently down, without stopping them")
 	addRemovalFlags(c, &s.Force, &s.Purge, &s.KeepKey)
 	a.addNoOutageFlag(c, &s.NoOutage)
 	return c
@@ -71,10 +75,11 @@ works after a node has left. On a terminal, it asks before it strands guests.`,
 func addRemovalFlags(c *cobra.Command, force, purge, keepKey *bool) {
 	f := c.Flags()
 	f.BoolVar(force, "force", false,
-		"also without quorum for the remaining nodes or a successor for a promoted resource, with Ceph daemons, "+
-			"if sbd may reset the last two nodes, or if an unmanaged resource may run twice")
-	f.BoolVar(purge, "purge", false, "on Proxmox VE: remove what /etc/pve has of a removed node, except guests")
-	f.BoolVar(keepKey, "keep-key", false, "do not change the authkey of the remaining nodes")
+		"proceed even if the cluster has no quorum or would lose it, no other node can take over a promoted resource, "+
+			"an unmanaged resource could run twice, the node has Ceph daemons, diskless sbd could reset the last two nodes, "+
+			"or a pending corosync.conf edit could split the cluster; a loss of quorum that could get nodes fenced is still refused")
+	f.BoolVar(purge, "purge", false, "delete the node's leftover data from /etc/pve, except guests (Proxmox VE only)")
+	f.BoolVar(keepKey, "keep-key", false, "do not rotate the authkey on the remaining nodes")
 }
 
 func (a *app) delnode(ctx context.Context, s cluster.DeleteSpec) error {
@@ -96,42 +101,42 @@ func (a *app) delnode(ctx context.Context, s cluster.DeleteSpec) error {
 
 	names := strings.Join(r.Nodes, ", ")
 	if !hasChanged(r.Task) { // they left already
-		return a.printText("nothing to change: /etc/pve has nothing left of " + names + " that --purge removes\n")
+		return a.printText(fmt.Sprintf("nothing to do: /etc/pve has no data left to purge for %s\n", names))
 	}
 
-	keyNote := ""
-	if r.KeyChanged {
-		keyNote = ", and with a new key"
+	switch {
+	case s.Purge && len(r.Plan.Stops) == 0: // they left earlier
+		_, err = fmt.Fprintf(a.messages(), "purged the leftover data for %s from /etc/pve\n", names)
+	case r.KeyChanged:
+		_, err = fmt.Fprintf(a.messages(), "removed %s from %s and rotated the authkey\n", names, theCluster(r.Plan.Cluster))
+	default:
+		_, err = fmt.Fprintf(a.messages(), "removed %s from %s\n", names, theCluster(r.Plan.Cluster))
 	}
-	_, err = fmt.Fprintf(a.messages(), "%s continues without %s%s\n", theCluster(r.Plan.Cluster), names, keyNote)
 	return err
 }
 
 // delnodeQuestion returns what is asked before nodes are removed, or "".
 func delnodeQuestion(s cluster.DeleteSpec, t *cluster.Task) string {
-	withoutStopping := "without stopping " + pronounFor(len(s.Nodes))
-
-	var how string
-	switch {
-	case s.Force && s.Offline:
-		how = withoutStopping + ", " + forcedRisks(t.View)
-	case s.Force:
-		how = forcedRisks(t.View)
-	case s.Offline:
-		how = withoutStopping
-	default:
+	if !s.Force && !s.Offline {
 		return ""
 	}
-	return fmt.Sprintf("Remove %s from %s %s?", strings.Join(t.View.Named(s.Nodes), ", "), theCluster(t.Plan.Cluster), how)
+
+	names, from, pronoun := strings.Join(t.View.Named(s.Nodes), ", "), theCluster(t.Plan.Cluster), pronounFor(len(s.Nodes))
+	switch {
+	case s.Force && s.Offline:
+		return fmt.Sprintf("Remove %s from %s without stopping %s, %s?", names, from, pronoun, forcedRisks(t.View))
+	case s.Force:
+		return fmt.Sprintf("Remove %s from %s, %s?", names, from, forcedRisks(t.View))
+	}
+	return fmt.Sprintf("Remove %s from %s without stopping %s?", names, from, pronoun)
 }
 
 // forcedRisks says in a question what a removal with --force accepts.
 func forcedRisks(v *cluster.View) string {
-	risks := "even if the remaining nodes have no quorum"
 	if runsPacemaker(v) {
-		risks += " or an unmanaged resource then runs twice"
+		return "even if this leaves the remaining nodes without quorum or an unmanaged resource runs twice"
 	}
-	return risks
+	return "even if this leaves the remaining nodes without quorum"
 }
 
 func runsPacemaker(v *cluster.View) bool {
@@ -148,7 +153,7 @@ func withStrandedGuests(question string, p *node.Plan) string {
 	if !slices.ContainsFunc(p.Notes, func(note problem.Problem) bool { return note.Code == problem.CodeGuests }) {
 		return question
 	}
-	return "The guests named above are stranded. " + cmp.Or(question, strandedQuestion(p), "Continue?")
+	return "The guests listed above will be stranded. " + cmp.Or(question, strandedQuestion(p), "Continue?")
 }
 
 // removalCall is Delete or Separate of a Client.

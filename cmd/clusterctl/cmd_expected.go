@@ -15,28 +15,30 @@ import (
 func (a *app) expectedCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "expected VOTES",
-		Short: "Let the remaining nodes regain quorum when the others are down",
-		Long: `Set how many votes corosync expects, so that the nodes that are left regain
-quorum while the others are dead or switched off.
+		Short: "Set the expected votes to regain quorum when nodes are down",
+		Long: `Set the number of votes that corosync expects, so that the remaining nodes
+regain quorum while the others have failed or are powered off.
 
 WARNING: make sure that the missing nodes are powered off. If they are running,
-you get a split brain, which can destroy shared data.
+this causes a split brain, which can destroy shared data.
 
-VOTES is the number of votes that are left. It lasts until corosync reloads or
-restarts; to make it last, remove the dead nodes with delnode --offline. A
-cluster that waits for all of its nodes (wait_for_all) stops waiting. If the
-cluster is split into several partitions, choose one with -H.`,
-		Example: `  # three of five nodes are destroyed; let the other two continue
+VOTES is the number of remaining votes. The setting lasts until corosync reloads
+or restarts. To make it permanent, remove the failed nodes with:
+  clusterctl delnode --offline NODE...
+
+A cluster that is waiting for all of its nodes (wait_for_all) stops waiting. If
+the cluster is split into several partitions, select one with -H.`,
+		Example: `  # three of five nodes have failed permanently; let the other two continue
   clusterctl -H n1 expected 2
-  # then remove the three from the cluster
+  # then remove the failed nodes from the cluster
   clusterctl -H n1 delnode --offline n3 n4 n5
-  # one of two nodes is dead, and the other has lost quorum, as on Proxmox VE
+  # one of two nodes is down and the other has lost quorum (as on Proxmox VE)
   clusterctl -H n1 expected 1`,
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
 			votes, err := strconv.Atoi(args[0])
 			if err != nil || votes < 1 {
-				return usageText("expected votes %q: use a number from 1 up", args[0])
+				return usageText("invalid number of votes %q: must be a positive integer", args[0])
 			}
 			if err := a.canAsk("expected"); err != nil {
 				return err
@@ -48,7 +50,7 @@ cluster is split into several partitions, choose one with -H.`,
 
 func (a *app) expected(ctx context.Context, votes int) error {
 	question := func(t *cluster.Task) string {
-		return fmt.Sprintf("Make %s expect %s?", theCluster(t.Plan.Cluster), problem.CountOf(votes, "vote"))
+		return fmt.Sprintf("Set the expected votes of %s to %d?", theCluster(t.Plan.Cluster), votes)
 	}
 	t, err := callCluster(ctx, a, withRequest((*cluster.Client).Expected, votes), a.asking(question))
 	if err != nil || a.dryRun {
@@ -59,7 +61,7 @@ func (a *app) expected(ctx context.Context, votes int) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, expectedDocument{Cluster: t.Plan.Cluster, Changed: t.Done, Quorum: q})
 	}
-	_, err = fmt.Fprintf(a.messages(), "%s expected, %d present, %d needed for quorum\n",
+	_, err = fmt.Fprintf(a.messages(), "the cluster now expects %s (%d present, %d needed for quorum)\n",
 		problem.CountOf(q.Expected, "vote"), q.Votes, q.Quorum)
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -24,14 +25,14 @@ func (a *app) printHelp(c *cobra.Command, _ []string) {
 	w, width := c.OutOrStdout(), a.helpWidth()
 	fmt.Fprintf(w, "Usage:\n  %s\n\n%s", usageLine(c), fitProse(description(c), width))
 	if len(c.Aliases) > 0 {
-		fmt.Fprintf(w, "\nAlso called: %s\n", strings.Join(c.Aliases, ", "))
+		fmt.Fprintf(w, "\nAliases: %s\n", strings.Join(c.Aliases, ", "))
 	}
 	printCommands(w, c, width)
-	if flags := ownFlags(c); c.HasParent() && len(flags) > 0 {
-		fmt.Fprintf(w, "\nFlags:\n%s", flagTable(flags, width))
+	if c.HasParent() {
+		fmt.Fprint(w, groupedFlagTables(ownFlags(c), flagGroupsOf(c), width))
 	}
 	if flags := commonFlags(c); len(flags) > 0 {
-		fmt.Fprintf(w, "\nGlobal flags (all of them: %s help flags):\n%s", a.name(), flagTable(flags, width))
+		fmt.Fprintf(w, "\nGlobal flags (see \"%s help flags\" for the full list):\n%s", a.name(), flagTable(flags, width))
 	}
 	if c.Example != "" {
 		fmt.Fprintf(w, "\nExamples:\n%s\n", c.Example)
@@ -43,11 +44,13 @@ func (a *app) printHelp(c *cobra.Command, _ []string) {
 
 // moreHelp lists the ways to read on.
 func (a *app) moreHelp() []helpRow {
-	rows := []helpRow{{a.name() + " help COMMAND", "a command, with examples"}}
+	rows := []helpRow{{a.name() + " help COMMAND", "usage and examples for a command"}}
 	for _, t := range topics {
 		rows = append(rows, helpRow{a.name() + " help " + t.name, t.about})
 	}
-	return append(rows, helpRow{a.name() + " help CODE", "one problem code or exit code"}, helpRow{"man " + a.name(), "the man pages"})
+	return append(rows,
+		helpRow{a.name() + " help CODE", "the meaning of a problem code or exit code"},
+		helpRow{"man " + a.name(), "the manual page"})
 }
 
 // description returns the long help of c or, if it has none, the short one.
@@ -66,7 +69,7 @@ func usageLine(c *cobra.Command) string {
 func printCommands(w io.Writer, c *cobra.Command, width int) {
 	list := func(title, group string) {
 		fmt.Fprintf(w, "\n%s\n", title)
-		for _, sub := range c.Commands() {
+		for _, sub := range commandsInHelpOrder(c) {
 			if sub.IsAvailableCommand() && sub.GroupID == group {
 				fmt.Fprint(w, wrap(fmt.Sprintf("  %-*s  ", sub.NamePadding()-1, sub.Name()), sub.Short, width))
 			}
@@ -80,17 +83,39 @@ func printCommands(w io.Writer, c *cobra.Command, width int) {
 	}
 }
 
+// positionKey is the annotation with a command's position in its group.
+const positionKey = "position"
+
+// commandsInHelpOrder returns the commands of c by their positions. Those without one stay in alphabetical order.
+func commandsInHelpOrder(c *cobra.Command) []*cobra.Command {
+	position := func(sub *cobra.Command) int {
+		n, _ := strconv.Atoi(sub.Annotations[positionKey])
+		return n
+	}
+	return slices.SortedStableFunc(slices.Values(c.Commands()), func(a, b *cobra.Command) int { return position(a) - position(b) })
+}
+
 // helpRow is a term, such as a flag or a code, and what it means.
 type helpRow struct{ term, text string }
 
 // helpTable prints rows in two columns. A term that would leave too little room gets a line of its own.
 func helpTable(rows []helpRow, width int) string {
+	return alignedRows(rows, termColumn(rows, width), width)
+}
+
+// termColumn returns the width of the column for the terms of rows.
+func termColumn(rows []helpRow, width int) int {
 	column := 0
 	for _, row := range rows {
 		if len(row.term) <= width*3/8 {
 			column = max(column, len(row.term))
 		}
 	}
+	return column
+}
+
+// alignedRows is helpTable with a given width for the terms.
+func alignedRows(rows []helpRow, column, width int) string {
 	var b strings.Builder
 	for _, row := range rows {
 		if len(row.term) > column {
@@ -103,9 +128,8 @@ func helpTable(rows []helpRow, width int) string {
 }
 
 // wrap returns text after head, in lines of at most width columns that begin under the text.
-func wrap(head, text string, width int) string {
-	return (&cli.Streams{Width: width}).Paragraph(head, text)
-}
+// A command in backquotes stays on one line.
+func wrap(head, text string, width int) string { return cli.Prose(head, text, width) }
 
 // fitProse wraps those paragraphs of text again that are wider than width. Indented lines are tables,
 // so a paragraph that has some stays as it is.
@@ -125,13 +149,13 @@ func fitProse(text string, width int) string {
 func (a *app) helpCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "help [COMMAND|TOPIC|CODE]",
-		Short: "Explain a command, a topic or a problem code",
-		Long:  "Explain a command, a problem code, an exit code, or one of the topics: " + strings.Join(topicNames(), ", ") + ".",
-		Example: a.withName(`  # explain a command
+		Short: "Show help for a command, topic or problem code",
+		Long:  "Show help for a command, a problem code, an exit code or one of these topics: " + strings.Join(topicNames(), ", ") + ".",
+		Example: a.withName(`  # show help for a command
   clusterctl help conf set
-  # what the exit codes mean
+  # list the exit codes
   clusterctl help exit-codes
-  # what a problem code means
+  # look up a problem code
   clusterctl help link-down`),
 		ValidArgsFunction: completeHelp,
 		RunE:              func(c *cobra.Command, list []string) error { return a.help(c.Root(), list) },
@@ -164,7 +188,7 @@ func asProblemCode(text string) string {
 	if text == "" {
 		return ""
 	}
-	return "\nAs a problem code:\n" + text
+	return "\nThere is also a problem code with this name:\n" + text
 }
 
 // unknownHelp returns the error if the words name nothing below c that has help.

@@ -17,17 +17,19 @@ func (a *app) joinCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "join HOST",
 		Short: "Add this machine to the cluster of HOST",
-		Long: `Add this machine to the cluster that HOST is a member of. It does the same as
-add, but is started on the new machine. It logs in to HOST, and reaches the
-other members through it. A machine that was reinstalled gets its old node id
-back.
+		Long: `Add this machine to the cluster that HOST belongs to. This is the same as add,
+except that you run it on the new machine. It logs in to HOST and uses HOST as a
+jump host to reach the other members. A reinstalled machine keeps its previous
+node id.
 
-As with pvecm add, --ringN_addr ADDR is another name for --linkN ADDR.`,
-		Example: `  # on the new machine; n1 is a node of the cluster
+` + acceptArrivalHelp + `
+
+As in pvecm add, --ringN_addr ADDR is an alias for --linkN ADDR.`,
+		Example: `  # run on the new machine; n1 is an existing cluster node
   clusterctl join n1
-  # corosync is not installed yet
+  # install corosync first
   clusterctl join n1 --prepare
-  # with the addresses of this machine, in a script that may run twice
+  # with explicit link addresses, in a script that must be safe to run again
   clusterctl join root@10.0.0.1 --link0 10.0.0.4 --link1 10.0.1.4 --if-missing`,
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -39,12 +41,12 @@ As with pvecm add, --ringN_addr ADDR is another name for --linkN ADDR.`,
 	f.SortFlags = false
 	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
 	o.pvecm.addFlags(f, "link0", "link1", "nodeid", "votes")
-	f.BoolVar(&o.spec.Force, "force", false, "replace the files of another cluster (a copy is kept)")
-	f.BoolVar(&o.ifMissing, "if-missing", false, "exit 0 if this machine is in the cluster already, as asked for")
+	f.BoolVar(&o.spec.Force, "force", false, forceJoinUsage)
+	f.BoolVar(&o.ifMissing, "if-missing", false, "succeed without changes if this machine is already in the cluster as requested")
 	f.BoolVar(&o.spec.KeepGuests, "keep-guests", false, keepGuestsUsage)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
-	f.BoolVar(&o.spec.Wait, "wait", false, "with Pacemaker: return when it has joined too")
+	f.BoolVar(&o.spec.Wait, "wait", false, waitJoinUsage)
 	return a.withAcceptFlag(c)
 }
 
@@ -55,7 +57,7 @@ func (a *app) joinCluster(c *cobra.Command, host string, o *addOptions) error {
 		return a.refuseFingerprint(c, host)
 	}
 	if a.host != "" || a.cluster != "" {
-		return usageText("join finds the cluster by HOST: leave out --host and --cluster")
+		return usageText("--host and --cluster cannot be used with join: the HOST argument selects the cluster")
 	}
 	if a.ssh.Login != "" && !strings.Contains(host, "@") {
 		host = a.ssh.Login + "@" + host // HOST is also the jump host, and -l does not apply to that
@@ -63,7 +65,7 @@ func (a *app) joinCluster(c *cobra.Command, host string, o *addOptions) error {
 
 	name, err := os.Hostname()
 	if err != nil {
-		return fmt.Errorf("find this machine's name: %w", err)
+		return fmt.Errorf("cannot determine the local hostname: %w", err)
 	}
 
 	var ps problem.Problems

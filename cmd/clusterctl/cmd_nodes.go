@@ -15,10 +15,10 @@ import (
 func (a *app) nodesCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "nodes",
-		Short: "List the nodes: ids, votes, state and addresses",
-		Example: `  # one line for each node
+		Short: "List the nodes with their ids, votes, state and addresses",
+		Example: `  # list all nodes
   clusterctl nodes
-  # the names only, for a script
+  # print only the node names, for use in a script
   clusterctl nodes -o json | jq -r '.nodes[].name'`,
 		SuggestFor: []string{"list", "ls"},
 		Args:       args(cobra.NoArgs),

@@ -23,24 +23,26 @@ func (a *app) statusCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show quorum, members, links and problems",
-		Long: `Ask every node at once, and show quorum, votes, members, links and problems. The
-cluster works as long as "Quorate" is Yes. With more than 12 nodes, those that
-are alike share a line, such as n[1-8,10-32]; -v prints a line for each.
+		Long: `Query all nodes in parallel, and show quorum, votes, members, links and
+problems. The cluster is operational as long as "Quorate" is Yes. With more than
+12 nodes, nodes in the same state share a line, such as n[1-8,10-32]; use -v to
+list each node separately.
 
---watch keeps showing it on the whole terminal, with the changes of the last
-minute, until you press q. Without a terminal it prints the status again
-whenever it changes.
+--watch shows a full-screen view that refreshes continuously and lists the
+changes in the last minute; press q to quit. If the output is not a terminal,
+the status is printed again whenever it changes.
 
--o prometheus prints metrics for Prometheus, even if no node answers.
+-o prometheus prints Prometheus metrics, even if no node is reachable.
 
-Exit code 0: nothing is wrong. 3: there are problems. 4: no node answers.`,
-		Example: `  # the cluster of this machine, or the only one that is known
+The exit code is 0 if the cluster is healthy, 3 if there are problems, and 4 if
+no node is reachable.`,
+		Example: `  # show this machine's cluster, or the only saved cluster
   clusterctl status
-  # any other: name one of its nodes
+  # show another cluster by specifying one of its nodes
   clusterctl -H n1 status
-  # keep watching it
+  # refresh the status continuously
   clusterctl status --watch
-  # metrics, as for node_exporter's textfile collector
+  # print metrics, for example for node_exporter's textfile collector
   clusterctl status -o prometheus`,
 		SuggestFor: []string{"show", "info"},
 		Args:       args(cobra.NoArgs),
@@ -54,7 +56,7 @@ Exit code 0: nothing is wrong. 3: there are problems. 4: no node answers.`,
 			return a.showStatus(c.Context())
 		},
 	}
-	c.Flags().BoolVar(&watch, "watch", false, "keep showing it, until you press q")
+	c.Flags().BoolVar(&watch, "watch", false, "refresh the status continuously until you press q")
 	return c
 }
 
@@ -114,7 +116,7 @@ func (a *app) printStatus(s *cluster.Status) error {
 
 func printClusterInformation(w io.Writer, s *cluster.Status) {
 	printHeading(w, "Cluster information")
-	printField(w, "Name", cmp.Or(s.Cluster.Name, "(without a name)"))
+	printField(w, "Name", cmp.Or(s.Cluster.Name, "(unnamed)"))
 	printField(w, "Config version", configVersion(s))
 	printField(w, "Transport", fmt.Sprintf("%s, %s", s.Cluster.Transport, problem.CountOf(s.Cluster.Links, "link")))
 	printField(w, "Encryption", encryptionText(s.Cluster))
@@ -153,7 +155,7 @@ func configVersion(s *cluster.Status) string {
 		highest = max(highest, n.ConfigVersionFile)
 	}
 	if s.Quorum.Unknown {
-		return fmt.Sprintf("%d (in the file)", highest)
+		return fmt.Sprintf("%d (from corosync.conf)", highest)
 	}
 	return fmt.Sprintf("%d (not running)", highest)
 }
@@ -167,13 +169,14 @@ func (a *app) quorumVerdict(q cluster.StatusQuorum) string {
 	case !q.Quorate:
 		return a.streams.Style(cli.Bad, "No")
 	case q.Survives == 0:
-		return a.streams.Style(cli.Warn, "Yes") + ", but not if one more node fails"
+		return a.streams.Style(cli.Warn, "Yes") + " (cannot tolerate another node failure)"
 	case q.Caveat != "":
-		return a.streams.Style(cli.Warn, "Yes") + ", also if one more node fails, but " + cli.Clean(q.Caveat) + "; see whatif"
+		return a.streams.Style(cli.Warn, "Yes") +
+			fmt.Sprintf(" (quorum would survive another node failure, but %s; see whatif)", cli.Clean(q.Caveat))
 	case q.Survives == 1:
-		return a.streams.Style(cli.OK, "Yes") + ", also if one more node fails"
+		return a.streams.Style(cli.OK, "Yes") + " (can tolerate 1 more node failure)"
 	}
-	return a.streams.Style(cli.OK, "Yes") + fmt.Sprintf(", also if %d more nodes fail", q.Survives)
+	return a.streams.Style(cli.OK, "Yes") + fmt.Sprintf(" (can tolerate %d more node failures)", q.Survives)
 }
 
 func encryptionText(c cluster.StatusCluster) string {
@@ -249,7 +252,7 @@ func configCell(n cluster.StatusNode) cli.Cell {
 		if n.ConfigVersionRunning > 0 {
 			runs = strconv.FormatUint(n.ConfigVersionRunning, 10)
 		}
-		return cli.Styled(cli.Warn, fmt.Sprintf("%d, runs %s", n.ConfigVersionFile, runs))
+		return cli.Styled(cli.Warn, fmt.Sprintf("%d, running %s", n.ConfigVersionFile, runs))
 	}
 	return cli.Text(strconv.FormatUint(n.ConfigVersionFile, 10))
 }

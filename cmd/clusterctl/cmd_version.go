@@ -19,7 +19,7 @@ func (a *app) versionCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
-		Example: `  # the version, for a report
+		Example: `  # print the version, for example for a bug report
   clusterctl version`,
 		Args: args(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error { return a.printVersion() },

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 // nodeFileJSON is the corosync.conf of one node.
@@ -52,7 +52,7 @@ func whyUnknown(c cluster.NodeConf) string {
 	case !c.Reached:
 		return cluster.NodeProblem(c.Node, c.Err).Message
 	case c.File == nil:
-		return "there is no " + node.ConfPath
+		return node.ConfPath + " does not exist"
 	case c.Err != nil:
 		return c.Err.Error()
 	}
@@ -72,7 +72,8 @@ func (a *app) warnOfNodes(confs []cluster.NodeConf) {
 			ps = append(ps, p)
 		case c.File == nil:
 			ps = append(ps, problem.Problem{
-				Severity: problem.Warning, Code: problem.CodeConfigInvalid, Node: c.Node, Message: whyUnknown(c), Remedy: proposal("conf", "sync"),
+				Severity: problem.Warning, Code: problem.CodeConfigInvalid, Node: c.Node, Message: whyUnknown(c),
+				Remedy: howto.Step("Copy the cluster's configuration to the node", proposal("conf", "sync")),
 			})
 		case !c.Same:
 			others = append(others, c.Node)
@@ -80,8 +81,8 @@ func (a *app) warnOfNodes(confs []cluster.NodeConf) {
 	}
 	if others != nil {
 		ps = append(ps, problem.Problem{Severity: problem.Warning, Code: problem.CodeConfigDrift,
-			Message: fmt.Sprintf("the corosync.conf of %s differs from the cluster's", strings.Join(others, ", ")),
-			Remedy:  proposal("conf", "diff") + " shows what differs"})
+			Message: fmt.Sprintf("corosync.conf on %s differs from the cluster's configuration", strings.Join(others, ", ")),
+			Remedy:  howto.Step("To see the differences, run", proposal("conf", "diff"))})
 	}
 	a.printProblems(ps)
 }
@@ -114,14 +115,14 @@ func (a *app) confShowCluster(ctx context.Context, release string) error {
 			}
 			return cli.Text(strconv.FormatUint(n, 10))
 		}
-		state := cli.Styled(cli.OK, "the cluster's")
+		state := cli.Styled(cli.OK, "in sync")
 		switch {
 		case !c.Reached:
-			state = cli.Styled(cli.Dim, "not known")
+			state = cli.Styled(cli.Dim, "unknown")
 		case c.File == nil:
 			state = cli.Styled(cli.Bad, "missing")
 		case !c.Same:
-			state = cli.Styled(cli.Bad, "another one")
+			state = cli.Styled(cli.Bad, "differs")
 		}
 		t.Row(cli.Text(c.Node), version(f.Version, c.File != nil), version(f.Running, c.Runs != nil), state)
 	}
@@ -165,7 +166,7 @@ func (a *app) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath, re
 	if err != nil {
 		return err
 	}
-	const name = "the corosync.conf of the cluster"
+	const name = "the cluster's corosync.conf"
 	values, err := v.ConfValues(path)
 	if err != nil {
 		return confProblem(problem.CodeConfEdit, "", "%s: %v", name, err)
@@ -187,7 +188,8 @@ func (a *app) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath, re
 	}
 	if path != nil && len(values.Settings) == 0 {
 		if len(slices.Compact(effective)) == 1 { // all nodes agree
-			return confProblem(problem.CodeNotSet, "corosync runs with "+effective[0], "%s is not set in %s", path, name)
+			return confProblem(problem.CodeNotSet, fmt.Sprintf("The value currently in effect is %s.", effective[0]),
+				"%s is not set in %s", path, name)
 		}
 		return notSet(name, *path, r)
 	}
@@ -255,13 +257,13 @@ func (a *app) printFileDiffs(confs []cluster.NodeConf, diff *cluster.ConfDiff) e
 		printHeading(a.env.Out, fmt.Sprintf(format, args...))
 	}
 	for _, d := range diff.Files {
-		part("The file of %s is not the cluster's", a.nodeList(d.Nodes, ", "))
+		part("corosync.conf on %s differs from the cluster's configuration", a.nodeList(d.Nodes, ", "))
 		if err := a.printDiff(a.env.Out, d.Diff, d.Changes); err != nil {
 			return err
 		}
 	}
 	for _, d := range diff.Pending {
-		part("What runs on %s is not what the file says", a.nodeList(d.Nodes, ", "))
+		part("The running configuration on %s differs from corosync.conf", a.nodeList(d.Nodes, ", "))
 		if err := a.printChanges(a.env.Out, d.Changes); err != nil {
 			return err
 		}
@@ -304,7 +306,7 @@ func (a *app) confCheckCluster(ctx context.Context, release string) error {
 			return node.ConfPath
 		})
 		a.warnOfNodes(confs)
-		err = a.printSummary(fmt.Sprintf("%s of %s (corosync %s)",
+		err = a.printSummary(fmt.Sprintf("%s on %s (corosync %s)",
 			node.ConfPath, problem.CountOf(check.Checked, "node"), strings.Join(check.Releases, ", ")), findings)
 	}
 	if _, bad := countFindings(findings); err == nil && (bad > 0 || missing) {
@@ -315,5 +317,5 @@ func (a *app) confCheckCluster(ctx context.Context, release string) error {
 
 // errOnlyFile returns the error for a flag that is for plain files only.
 func errOnlyFile(flag string) error {
-	return errors.New(flag + " is for a plain file: name it with --file PATH")
+	return fmt.Errorf("%s can only be used together with --file PATH", flag)
 }

@@ -14,7 +14,7 @@ import (
 func (a *app) changeConf(ctx context.Context, s cluster.ConfSpec) error {
 	return a.runConfChange(ctx, withRequest((*cluster.Client).ChangeConf, s), func(t *cluster.Task) string {
 		if t.Plan.StopsAll() {
-			return fmt.Sprintf("Stop corosync on every node of cluster %s, %s, and start it again?", t.Plan.Cluster, s.What)
+			return fmt.Sprintf("Stop corosync on all nodes of cluster %s, %s, and then start corosync again?", t.Plan.Cluster, s.What)
 		}
 		return ""
 	})
@@ -37,7 +37,8 @@ func (a *app) runConfChange(ctx context.Context, call clientCall[*cluster.Task],
 		return cli.JSON(a.env.Out, confChangeDocument{Cluster: t.Plan.Cluster, Changed: t.Done, ConfigVersion: version})
 	}
 	if !t.Done {
-		_, err = fmt.Fprintf(a.messages(), "nothing to change: cluster %s is set up like this already (config_version %d)\n", t.Plan.Cluster, version)
+		_, err = fmt.Fprintf(a.messages(), "nothing to change: cluster %s already has this configuration (config_version %d)\n",
+			t.Plan.Cluster, version)
 	} else {
 		_, err = fmt.Fprintln(a.messages(), describeNewConf(t.Plan))
 	}
@@ -46,5 +47,5 @@ func (a *app) runConfChange(ctx context.Context, call clientCall[*cluster.Task],
 
 // describeNewConf says what the cluster runs after a plan, which may have renamed it.
 func describeNewConf(p *node.Plan) string {
-	return fmt.Sprintf("cluster %s runs config_version %d", cmp.Or(p.NewName(), p.Cluster), p.Version())
+	return fmt.Sprintf("cluster %s is now running config_version %d", cmp.Or(p.NewName(), p.Cluster), p.Version())
 }

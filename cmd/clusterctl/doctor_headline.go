@@ -26,21 +26,19 @@ type headline struct {
 }
 
 func headlineOf(d *cluster.Diagnosis) headline {
-	check := func(reason string) headline {
-		return headline{needsChecking, cli.Warn, "the cluster needs checking: " + reason}
-	}
+	check := func(text string) headline { return headline{needsChecking, cli.Warn, text} }
 
 	switch {
 	case slices.ContainsFunc(d.Causes, isFault):
-		return headline{broken, cli.Bad, "something is broken"}
+		return headline{broken, cli.Bad, "the cluster has errors"}
 	case slices.ContainsFunc(d.Causes, isGap):
-		return check("it could not be examined in full")
+		return check("the cluster needs attention: some checks could not be completed")
 	case len(doubtsOf(d)) > 0 && (d.Basis != "" || len(d.Causes) == 0):
-		return check("a failover may not work")
+		return check("the cluster needs attention: failover may not work")
 	case len(d.Causes) > 0:
-		return check("there are warnings")
+		return check("the cluster needs attention: there are warnings")
 	case slices.ContainsFunc(d.Incidents, func(i cluster.Incident) bool { return i.Ongoing }):
-		return check("its logs show trouble")
+		return check("the cluster needs attention: the logs show an ongoing problem")
 	}
 	return headline{healthy, cli.OK, "the cluster is healthy"}
 }

@@ -36,5 +36,5 @@ func checkFileArguments(files, arguments []string, isFile func(string) bool) err
 	for _, path := range slices.Concat(files, stray) {
 		flags = append(flags, "--file "+ssh.Quote(path))
 	}
-	return usageText("each log file or folder needs its own --file: use %s", strings.Join(flags, " "))
+	return usageText("each log file or directory requires its own --file flag: use %s", strings.Join(flags, " "))
 }

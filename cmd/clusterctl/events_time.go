@@ -34,7 +34,8 @@ func parseMoment(flag, text string, now time.Time) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, usageText(`%s %q: use an age such as 90m, 24h or 7d, or a time such as 03:00 or "2026-01-31 03:00"`, flag, text)
+	return time.Time{}, usageText(
+		`invalid value %q for %s: expected an age such as 90m, 24h or 7d, or a time such as 03:00 or "2026-01-31 03:00"`, text, flag)
 }
 
 func parseAgeOfMoment(text string) (time.Duration, bool) {

@@ -9,7 +9,7 @@ import (
 
 // fileFlag adds --file.
 func fileFlag(c *cobra.Command, path *string) {
-	c.Flags().Var(&singleFile{c, path}, "file", "work on this `file`, not on the cluster; - is standard input")
+	c.Flags().Var(&singleFile{c, path}, "file", "local `file` to use instead of the cluster; use - for standard input")
 }
 
 // singleFile is the value of a --file that refuses a second file. A plain string flag would silently drop the first.
@@ -33,7 +33,7 @@ func (f *singleFile) Set(path string) error {
 
 func secondFileError(c *cobra.Command) error {
 	if commandPath(c) == "conf diff" {
-		return errors.New("conf diff takes its two files as arguments; leave out --file")
+		return errors.New("to compare two files, pass both to conf diff as arguments and omit --file")
 	}
-	return fmt.Errorf("%s takes only one file; run it once for each", commandPath(c))
+	return fmt.Errorf("%s accepts only one file at a time", commandPath(c))
 }

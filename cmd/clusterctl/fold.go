@@ -90,7 +90,7 @@ func foldNodeLines(text string) string {
 	cause := func(line string) string { return line[max(0, strings.Index(line, ": ")):] }
 	for _, alike := range lists.GroupBy(lines[1:], cause) {
 		if len(alike) > cli.MostUnfolded {
-			alike = []string{alike[0], fmt.Sprintf("the same on %d more nodes; -v lists them", len(alike)-1)}
+			alike = []string{alike[0], fmt.Sprintf("same error on %d more nodes (use -v to list them)", len(alike)-1)}
 		}
 		folded = append(folded, alike...)
 	}
@@ -107,7 +107,7 @@ func (a *app) foldFindings(ps problem.Problems) problem.Problems {
 	for _, alike := range lists.GroupBy(ps, func(p problem.Problem) string { return fmt.Sprint(p.Code, p.Severity, p.Remedy) }) {
 		nodes := len(lists.GroupBy(alike, func(p problem.Problem) string { return p.Node }))
 		if a.streams.Folds(nodes) && alike[0].Severity == problem.Warning {
-			alike[0].Message += fmt.Sprintf("; %d nodes have such a warning, and -v lists them", nodes)
+			alike[0].Message += fmt.Sprintf(" (%d nodes have similar warnings; use -v to list them)", nodes)
 			alike = alike[:1]
 		}
 		folded = append(folded, alike...)

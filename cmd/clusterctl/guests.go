@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster/node"
@@ -12,28 +14,29 @@ import (
 
 // addMigrateFlags adds --migrate and --with-local-disks.
 func addMigrateFlags(c *cobra.Command, migrate, withLocalDisks *bool) {
-	c.Flags().BoolVar(migrate, "migrate", false, "Proxmox VE's guests outside HA move away, and come back")
+	c.Flags().BoolVar(migrate, "migrate", false, "migrate non-HA Proxmox VE guests to other nodes, and back afterwards")
 	addLocalDisksFlag(c, withLocalDisks)
 }
 
 // addImpliedMigrateFlag adds --migrate to a command that always migrates, so that it takes the flags of ok-to-stop.
 func addImpliedMigrateFlag(c *cobra.Command) {
-	c.Flags().Bool("migrate", false, "implied: Proxmox VE's guests always move away")
+	c.Flags().Bool("migrate", false, "migrate Proxmox VE guests (always enabled for this command)")
 }
 
 func addLocalDisksFlag(c *cobra.Command, withLocalDisks *bool) {
-	c.Flags().BoolVar(withLocalDisks, "with-local-disks", false, "also migrate guests whose disks have to be copied")
+	c.Flags().BoolVar(withLocalDisks, "with-local-disks", false, "also migrate guests with local disks, which must be copied")
 }
 
 func addParallelFlag(c *cobra.Command, parallel *int) {
-	c.Flags().IntVar(parallel, "parallel", 0, "`number` of migrations at a time (default: max_workers of datacenter.cfg, or 1)")
+	c.Flags().IntVar(parallel, "parallel", 0, "`number` of concurrent migrations (default: max_workers in datacenter.cfg, or 1)")
 }
 
 // addPlacementFlags adds --to and --shutdown.
 func (a *app) addPlacementFlags(c *cobra.Command, o *risk.GuestOptions) {
-	c.Flags().StringArrayVar(&o.To, "to", nil, "migrate guests outside HA only to this `node`; repeatable")
+	c.Flags().StringArrayVar(&o.To, "to", nil, "migrate non-HA guests only to this `node`; can be repeated")
 	_ = c.RegisterFlagCompletionFunc("to", a.completeNodes(-1))
-	c.Flags().StringArrayVar(&o.Shutdown, "shutdown", nil, "do not move this `guest` (an id or tag:NAME): shut it down, and start it again; repeatable")
+	c.Flags().StringArrayVar(&o.Shutdown, "shutdown", nil,
+		"shut down and later restart this `guest` (an id or tag:NAME) instead of migrating it; can be repeated")
 }
 
 // addGuestFlags adds these, and --guest-timeout.
@@ -44,7 +47,7 @@ func (a *app) addGuestFlags(c *cobra.Command, o *risk.GuestOptions) {
 
 func addGuestTimeoutFlag(c *cobra.Command, o *risk.GuestOptions) {
 	c.Flags().DurationVar(&o.GuestTimeout, "guest-timeout", risk.DefaultGuestTimeout,
-		"how long a guest may take to shut down; then the run pauses")
+		"maximum `duration` to wait for a guest to shut down before pausing the operation")
 }
 
 func addStoppedFlag(c *cobra.Command, o *risk.GuestOptions) {
@@ -53,15 +56,15 @@ func addStoppedFlag(c *cobra.Command, o *risk.GuestOptions) {
 
 func checkMigrationFlags(c *cobra.Command, migrates bool, parallel int) error {
 	if isOn, _ := c.Flags().GetBool("migrate"); migrates && c.Flags().Changed("migrate") && !isOn {
-		return usageText("%s always migrates guests: --shutdown names those that stay", c.Name())
+		return usageText("%s always migrates guests; use --shutdown for guests that should not be migrated", c.Name())
 	}
 	for _, name := range []string{"with-local-disks", "parallel", "to", "shutdown"} {
 		if c.Flags().Changed(name) && !migrates {
-			return usageText("--%s needs --migrate", name)
+			return usageText("--%s requires --migrate", name)
 		}
 	}
 	if timeout, err := c.Flags().GetDuration("guest-timeout"); err == nil && timeout <= 0 {
-		return usageText("--guest-timeout must be longer than 0s")
+		return usageText("--guest-timeout must be greater than 0")
 	}
 	if c.Flags().Changed("parallel") && (parallel < 1 || parallel > risk.MaxParallel) {
 		return usageText("--parallel must be between 1 and %d", risk.MaxParallel)
@@ -92,7 +95,7 @@ func guestLines(p *node.Plan) []string {
 		guests := noticingGuests(stop)
 		for i, g := range guests {
 			if i == 0 || g.From != guests[i-1].From {
-				lines = append(lines, "Guests of "+cli.Clean(g.From)+":")
+				lines = append(lines, "Guests on "+cli.Clean(g.From)+":")
 			}
 			lines = append(lines, "  "+cli.Clean(g.Describe(stop.ComesBack())))
 		}
@@ -102,7 +105,7 @@ func guestLines(p *node.Plan) []string {
 
 // guestWarning begins a question with the guests that are shut down, if there are any.
 func guestWarning(p *node.Plan) string {
-	count, hint := 0, ""
+	count, migratesAll := 0, true
 	for _, stop := range p.Stops {
 		for _, g := range noticingGuests(stop) {
 			if g.Effect == risk.ShutDown {
@@ -110,11 +113,14 @@ func guestWarning(p *node.Plan) string {
 			}
 		}
 		if !stop.Migrate {
-			hint = "; --migrate moves guests to other nodes"
+			migratesAll = false
 		}
 	}
 	if count == 0 {
 		return ""
 	}
-	return "This shuts down " + problem.CountOf(count, "guest") + hint + ". "
+	if migratesAll {
+		return fmt.Sprintf("This will shut down %s. ", problem.CountOf(count, "guest"))
+	}
+	return fmt.Sprintf("This will shut down %s (use --migrate to move guests to other nodes instead). ", problem.CountOf(count, "guest"))
 }

@@ -42,7 +42,7 @@ func wrapAdvice(section string, width int) string {
 // codeGroup is a list of problem codes that are reported in the same way.
 type codeGroup struct {
 	title string
-	next  string // how to find out more; "" for codes with advice of their own
+	next  string // the command that shows more; "" for codes with advice of their own
 	codes []helpRow
 }
 
@@ -64,12 +64,12 @@ func codeGroups() []codeGroup {
 		network = append(network, helpRow{string(info.Code), info.Meaning})
 	}
 	return []codeGroup{
-		{"A mistake in the command line (exit code 64)", "", ofClass(problem.Usage)},
-		{"A node cannot be reached (exit code 4)", "", ofClass(problem.Unreachable)},
-		{"A refusal or failure (exit code 1), or a warning", "", ofClass(problem.Refused)},
-		{"A finding of status, check or doctor (exit code 3)", "", ofClass(problem.Finding)},
-		{"A finding in corosync.conf", "To see the line and its fix, run: clusterctl conf check", conf},
-		{"A finding in the network configuration", "To see the line and its fix, run: clusterctl net check", network},
+		{"Usage errors (exit code 64)", "", ofClass(problem.Usage)},
+		{"Unreachable nodes (exit code 4)", "", ofClass(problem.Unreachable)},
+		{"Refused or failed operations (exit code 1), and warnings", "", ofClass(problem.Refused)},
+		{"Problems reported by status, check or doctor (exit code 3)", "", ofClass(problem.Finding)},
+		{"Problems in corosync.conf", "clusterctl conf check", conf},
+		{"Problems in the network configuration", "clusterctl net check", network},
 	}
 }
 
@@ -85,7 +85,7 @@ func codeRows() []helpRow {
 // codesTopic lists all codes.
 func codesTopic(width int) string {
 	var b strings.Builder
-	b.WriteString("With -o json, each problem has a code. To look one up: clusterctl help CODE\n")
+	b.WriteString("With -o json, each problem is reported with a code. To look up a code, run:\n  clusterctl help CODE\n")
 	for _, g := range codeGroups() {
 		fmt.Fprintf(&b, "\n%s:\n%s", g.title, helpTable(g.codes, width))
 	}
@@ -103,8 +103,10 @@ func explainCode(code string, width int) string {
 			text := wrap(code+": ", row.text, width)
 			if g.next == "" {
 				text += wrapAdvice(adviceFor(code), width)
+			} else {
+				text += "\n" + wrap("", "To see the affected line and how to fix it, run:", width) + "  " + g.next + "\n"
 			}
-			parts = append(parts, text+"\n"+wrap("", strings.TrimSpace(g.title+". "+g.next), width))
+			parts = append(parts, text+"\n"+wrap("Category: ", g.title, width))
 		}
 	}
 	for _, e := range exitCodes {

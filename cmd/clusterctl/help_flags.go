@@ -2,7 +2,6 @@ package main
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -25,6 +24,8 @@ var (
 		"link add", "link remove", "link set", "op resume", "op undo", "park", "qdevice remove", "reboot", "rename", "renumber",
 		"restart", "restore", "separate", "stop", "upgrade",
 	}
+	// firstLoginCommands log in to machines that are not in a cluster yet, so their help shows the login flags.
+	firstLoginCommands = []string{"add", "check", "create", "join", "prepare"}
 )
 
 // globalFlagApplies reports whether a global flag matters to c, or to a command below it.
@@ -43,6 +44,8 @@ func globalFlagApplies(c *cobra.Command, name string) bool {
 		return !slices.Contains(readOnlyCommands, path)
 	case "yes":
 		return slices.Contains(askingCommands, path)
+	case "login", "identity", "accept-new-host-keys", "sudo":
+		return slices.Contains(firstLoginCommands, path)
 	}
 	return false
 }
@@ -83,12 +86,12 @@ func flagRow(f *pflag.Flag) helpRow {
 		term += " " + value
 	}
 	if preset := flagDefault(f); preset != "" {
-		about += " (default " + preset + ")"
+		about += " (default: " + preset + ")"
 	}
 	return helpRow{term, about}
 }
 
-// flagValueAndUsage returns the word for the value of a flag, if it takes one, and what the flag does.
+// flagValueAndUsage returns the placeholder for the value of a flag, if it takes one, and what the flag does.
 func flagValueAndUsage(f *pflag.Flag) (value, about string) {
 	value, about = pflag.UnquoteUsage(f)
 	switch value { // without a word in backquotes, pflag names the Go type
@@ -97,7 +100,10 @@ func flagValueAndUsage(f *pflag.Flag) (value, about string) {
 	case "int":
 		value = "number"
 	case "duration":
-		value = "time"
+		value = "duration"
+	}
+	if !strings.Contains(value, "|") { // alternatives, as in on|off, are typed literally
+		value = strings.ToUpper(value)
 	}
 	return value, about
 }
@@ -108,7 +114,7 @@ func flagDefault(f *pflag.Flag) string {
 		return ""
 	}
 	if f.Value.Type() == "string" {
-		return strconv.Quote(f.DefValue)
+		return f.DefValue
 	}
 	if hours, ok := strings.CutSuffix(f.DefValue, "h0m0s"); ok {
 		return hours + "h"
@@ -120,10 +126,43 @@ func flagDefault(f *pflag.Flag) string {
 }
 
 // flagTable lists flags in lines of at most width columns.
-func flagTable(flags []*pflag.Flag, width int) string {
+func flagTable(flags []*pflag.Flag, width int) string { return helpTable(flagRows(flags), width) }
+
+func flagRows(flags []*pflag.Flag) []helpRow {
 	var rows []helpRow
 	for _, f := range flags {
 		rows = append(rows, flagRow(f))
 	}
-	return helpTable(rows, width)
+	return rows
+}
+
+// flagGroup is a heading in a long list of flags.
+type flagGroup struct {
+	title string
+	names []string // in the order of the help; those that a command lacks are skipped
+}
+
+// groupedFlagTables lists flags under the headings of their groups, each after an empty line. The flags that are in no
+// group come first, under "Flags".
+func groupedFlagTables(flags []*pflag.Flag, groups []flagGroup, width int) string {
+	column := termColumn(flagRows(flags), width)
+	section := func(title string, members []*pflag.Flag) string {
+		if len(members) == 0 {
+			return ""
+		}
+		return "\n" + title + ":\n" + alignedRows(flagRows(members), column, width)
+	}
+
+	ungrouped, sections := slices.Clone(flags), ""
+	for _, g := range groups {
+		var members []*pflag.Flag
+		for _, name := range g.names {
+			if at := slices.IndexFunc(ungrouped, func(f *pflag.Flag) bool { return f.Name == name }); at >= 0 {
+				members = append(members, ungrouped[at])
+				ungrouped = slices.Delete(ungrouped, at, at+1)
+			}
+		}
+		sections += section(g.title, members)
+	}
+	return section("Flags", ungrouped) + sections
 }

@@ -14,15 +14,15 @@ import (
 type topic struct{ name, about string }
 
 var topics = []topic{
-	{"tasks", "the command for each common task"},
-	{"proxmox", "the commands for Proxmox VE"},
-	{"pacemaker", "the commands for Pacemaker"},
+	{"tasks", "commands for common tasks"},
+	{"proxmox", "commands for Proxmox VE clusters"},
+	{"pacemaker", "commands for Pacemaker clusters"},
 	{"fencing", "how to check and test fencing (STONITH)"},
-	{"flags", "global flags, and which cluster they mean"},
-	{"exit-codes", "what the exit codes mean"},
+	{"flags", "global flags and how to select a cluster"},
+	{"exit-codes", "exit codes and their meanings"},
 	{"codes", "all problem codes"},
-	{"environment", "the variables and files that are read"},
-	{"json", "what -o json prints"},
+	{"environment", "environment variables and files"},
+	{"json", "the JSON output format"},
 }
 
 // topicAliases has other words under which help finds a topic.
@@ -61,54 +61,54 @@ func topicText(root *cobra.Command, name string, width int) string {
 	return jsonTopic
 }
 
-const tasksTopic = `Common tasks. Add -H NODE to name the cluster, and --dry-run to see the plan.
+const tasksTopic = `Common tasks. Add -H NODE to select the cluster, or --dry-run to see the plan.
 
-  look at a cluster                clusterctl -H n1 status
-  find out what is wrong           clusterctl doctor
+  show the cluster status          clusterctl -H n1 status
+  diagnose problems                clusterctl doctor
   create a cluster                 clusterctl create prod n1 n2 n3 --prepare
   add a node                       clusterctl add n4 --prepare
   remove a node                    clusterctl delnode n4
   rename a node                    clusterctl rename n2 db2
   remove a dead node; keep it off  clusterctl delnode --offline n3
-  take a cluster apart             clusterctl destroy prod
+  destroy a cluster                clusterctl destroy prod
   regain quorum after a disaster   clusterctl help expected
-  start after a power cut          clusterctl start --all
+  start after a power outage       clusterctl start --all
   rolling restart of corosync      clusterctl restart --all
   add a second link                clusterctl link add 1 10.0.1.0/24
   set the token timeout, in ms     clusterctl conf set totem.token 5000
   add a quorum device (QDevice)    clusterctl qdevice add q1 --prepare
   finish an interrupted change     clusterctl op resume
-  find out what has happened       clusterctl events --since 7d
+  review recent cluster events     clusterctl events --since 7d
   update and reboot all nodes      clusterctl upgrade
-  the same, with all VMs running   clusterctl upgrade --migrate
-  empty a node; undrain ends that  clusterctl drain n2
-  stop a node; start ends that     clusterctl stop n3
+  update, and migrate the guests   clusterctl upgrade --migrate
+  evacuate a node (until undrain)  clusterctl drain n2
+  stop a node (until start)        clusterctl stop n3
   test the network                 clusterctl check --quick
-  go back to an earlier version    clusterctl conf restore 7
-  change the authkey               clusterctl key rotate
-  keep a cluster in git            clusterctl export
-  make it match that file          clusterctl apply prod.yaml
+  restore an older corosync.conf   clusterctl conf restore 7
+  rotate the authkey               clusterctl key rotate
+  export a cluster to keep in git  clusterctl export
+  apply an exported file           clusterctl apply prod.yaml
   change a node's IP address       clusterctl renumber 10.0.0.12=10.0.0.22
-  keep a node switched off         clusterctl park n3 --poweroff
-  see which failures it survives   clusterctl whatif
-  back it up                       clusterctl backup prod.age
+  keep a node powered off          clusterctl park n3 --poweroff
+  check fault tolerance            clusterctl whatif
+  back up the configuration        clusterctl backup prod.age
 
 ` + whereManualIs
 
-const whereManualIs = "The whole manual is installed in share/doc, under /usr or /usr/local.\n"
+const whereManualIs = "The full manual is installed in /usr/share/doc or /usr/local/share/doc.\n"
 
 func flagsTopic(root *cobra.Command, width int) string {
-	return `All commands take these flags, before or after the name of the command.
+	return "All commands accept these flags, before or after the command name.\n" +
+		groupedFlagTables(visibleFlags(root.PersistentFlags()), flagGroupsOf(root), width) + `
+The cluster is selected by the first of these that applies:
+  -H n1             the cluster that n1 belongs to; n1 is contacted over SSH
+  -c prod           the cluster saved as prod in ~/.config/clusterctl
+  $CLUSTERCTL_HOST  a cluster node, as with -H
+  this machine      its own cluster, if it is a cluster node
+  a saved cluster   the cluster in ~/.config/clusterctl, if there is only one
 
-` + flagTable(visibleFlags(root.PersistentFlags()), width) + `
-Which cluster is meant:
-  -H n1      the cluster that n1 is a node of; n1 is reached by SSH
-  -c prod    the cluster prod, whose nodes are listed in ~/.config/clusterctl
-  neither    the cluster of this machine, if it is a node, else the only one
-             in ~/.config/clusterctl
-
-Commands that create a cluster or change its nodes write that list, apply too.
-destroy sets it aside.
+Commands that create a cluster or change its nodes, including apply, save the
+list of nodes in ~/.config/clusterctl. destroy renames that file to .bak.
 `
 }
 
@@ -120,30 +120,31 @@ type exitCodeMeaning struct {
 
 // exitCodes lists all exit codes. 2 is never used.
 var exitCodes = []exitCodeMeaning{
-	{cli.ExitOK, "done, or healthy"},
+	{cli.ExitOK, "the command succeeded, or the cluster is healthy"},
 	{
 		cli.ExitFailed,
-		"failed; nothing changed, or all of it was undone (config_version aside). " +
-			"Some steps are final, as in start, delnode, separate, park, qdevice remove, doctor --fix and apply: " +
-			"the message then says what stays. conf get: the key is not set",
+		"the command failed; nothing was changed, or all changes were rolled back (except config_version). " +
+			"Some steps of start, delnode, separate, park, qdevice remove, doctor --fix and apply, among others, cannot be rolled back; " +
+			"the message then lists the changes that remain. For conf get: the key is not set",
 	},
 	{
 		cli.ExitBad,
-		"problems found: by status, doctor, check, conf check, net check or qdevice status. " +
-			"conf diff and apply --check: there is a difference. ok-to-stop: no. whatif: a failure is not survived. " +
-			"drill: it went otherwise than forecast",
+		"status, doctor, check, conf check, net check or qdevice status found problems. " +
+			"For conf diff and apply --check: differences were found. For ok-to-stop: the nodes cannot be stopped safely. " +
+			"For whatif: the cluster would not survive a failure. For drill: the result differed from the forecast",
 	},
-	{cli.ExitUnreachable, "a node could not be reached: it is offline, refuses the login, or its host key is not known. Nothing changed"},
+	{cli.ExitUnreachable, "a node is unreachable: it is offline, rejected the login, or has an unknown host key. Nothing was changed"},
 	{
 		cli.ExitPartial,
-		"stopped midway and not undone: see clusterctl op list. Or the cluster is not as it was after a rollback: the message says what differs",
+		"the operation did not finish and was not rolled back (see `clusterctl op list`), " +
+			"or a rollback did not fully restore the cluster (the message lists the differences)",
 	},
-	{cli.ExitUsage, "the command line is wrong. Nothing changed"},
-	{cli.ExitInterrupted, "interrupted, as by Ctrl-C; the message says what was undone"},
+	{cli.ExitUsage, "the command line is invalid. Nothing was changed"},
+	{cli.ExitInterrupted, "the command was interrupted, for example by Ctrl-C; the message says which changes were rolled back"},
 }
 
 // exitCodesRule says which exit code it is if several apply.
-const exitCodesRule = "When several apply: 64, then 4, then 1; 5 beats 130. 2 is never used."
+const exitCodesRule = "If several codes apply, the order of precedence is 64, 5, 130, 4, 1.\nExit code 2 is never used."
 
 func exitCodesTopic(width int) string {
 	var b strings.Builder
@@ -154,42 +155,43 @@ func exitCodesTopic(width int) string {
 	return b.String() + "\n" + exitCodesRule + "\n"
 }
 
-const environmentTopic = "Variables:\n\n" + variablesHelp + "\nFiles on this machine:\n\n" + filesHelp
+const environmentTopic = "Environment variables:\n\n" + variablesHelp + "\nFiles on this machine:\n\n" + filesHelp
 
-const variablesHelp = `  XDG_CONFIG_HOME   is used in place of ~/.config
-  VISUAL, EDITOR    the editor of conf edit
-  SSH_AUTH_SOCK     the SSH agent whose keys are used
-  SSH_ASKPASS       the program that asks for passwords, as for ssh
-  CLUSTERCTL_HOST   a node of the cluster, if neither -H nor -c is given
-  CLUSTERCTL_SSH    the ssh program to connect with, as --ssh
-  CLUSTERCTL_ACCEPT words for --accept, separated by commas
+const variablesHelp = `  XDG_CONFIG_HOME   directory to use instead of ~/.config
+  VISUAL, EDITOR    editor for conf edit
+  SSH_AUTH_SOCK     socket of the SSH agent
+  SSH_ASKPASS       program that prompts for passwords, as in ssh
+  CLUSTERCTL_HOST   cluster node to connect to if neither -H nor -c is given
+  CLUSTERCTL_SSH    default for --ssh: the external ssh command to use
+  CLUSTERCTL_ACCEPT additional values for --accept, separated by commas
   CLUSTERCTL_LOCK_TIMEOUT
-                    how long to wait for another change, as --lock-timeout
-  NO_COLOR          if set to anything: no colours
-  TERM              dumb: no colours, and no progress that moves
+                    default for --lock-timeout
+  NO_COLOR          set to any value to disable colors
+  TERM              set to dumb to disable colors and animated progress
 `
 
-const filesHelp = `  ~/.config/clusterctl/NAME.ssh_config   how to reach the nodes of the cluster
-                                         NAME; also for: ssh -F FILE NODE
-  ~/.ssh/config, /etc/ssh/ssh_config     as for ssh
-  ~/.ssh/known_hosts                     the host keys that are trusted
-  /etc/corosync/corosync.conf            if it exists, this machine is a node
+const filesHelp = `  ~/.config/clusterctl/NAME.ssh_config   SSH settings for the nodes of cluster
+                                         NAME; also usable with ssh -F
+  ~/.ssh/config, /etc/ssh/ssh_config     SSH client configuration
+  ~/.ssh/known_hosts                     trusted host keys
+  /etc/corosync/corosync.conf            marks this machine as a cluster node
 `
 
-const jsonTopic = `With -o json a command prints one JSON document on stdout, and no progress.
-Each has "schema": 1. Fields are only ever added. Most changes print cluster and
-changed; these are the other fields:
+const jsonTopic = `With -o json, a command prints a single JSON document on stdout and does not
+show progress. Every document contains "schema": 1. Later releases may add
+fields, but never remove them. Most commands that make changes print the fields
+cluster and changed. The other fields are:
 
   any change with --dry-run   plan: steps, diff, quorum, warnings, changes,
                               resources
   status                      cluster, quorum, nodes, partitions, problems,
                               pacemaker, ha
   nodes, net list             nodes
-  doctor                      health; causes, most likely first; notes,
+  doctor                      health; causes (most likely first); notes,
                               incidents
   events                      since, until, incidents, gaps; events with --all,
                               assumptions with --file
-  check                       fit, findings; paths, for each link and direction
+  check                       fit, findings; paths (per link and direction)
   whatif, drill               failures, or drill
   ok-to-stop                  ok, nodes, problems
   report                      file, anonymized
@@ -197,10 +199,10 @@ changed; these are the other fields:
   prepare                     nodes, warnings
   invite                      line, invitation; or invitations, revoked
   delnode                     nodes, new_key
-  separate                    node, new_key; left, what remains to do by hand
+  separate                    node, new_key; left (remaining manual steps)
   destroy, restore            nodes, left
   backup                      file, warnings
-  rename                      node, its new name
+  rename                      node (the new name)
   start, stop, restart, enable, disable, drain, undrain, park, key rotate
                               nodes
   upgrade, reboot             nodes, forecast
@@ -214,7 +216,7 @@ changed; these are the other fields:
   conf diff                   equal, diff, effect, changes
   conf history                versions
   link list                   links
-  changes by net              interface
+  net commands (changes)      interface
   key generate                file, size
   qdevice add                 host, address
   qdevice status              host, address, model, algorithm, votes, tls,
@@ -225,26 +227,27 @@ changed; these are the other fields:
   pve migration               type, network; show also has nodes and problems
   version                     version, commit, go, platform
 
-On a cluster, conf show, check, get and diff add files, with one entry for each
-node. After 1000 findings of a kind, one with the code "more" counts the rest.
+On a cluster, conf show, check, get and diff also print the field files, with
+one entry per node. After 1000 findings of the same kind, a final finding with
+the code "more" gives the number omitted.
 
-Some fields of status:
+Important fields in the output of status:
 
-  quorum                      describes the largest partition with quorum, or
-                              else the largest partition
-  quorum.quorate              whether the cluster works
+  quorum                      describes the largest quorate partition, or the
+                              largest partition if none is quorate
+  quorum.quorate              whether the cluster has quorum
   quorum.known                false if nodes that may have quorum could not be
-                              queried; quorate means nothing then
-  quorum.survives             how many more nodes may fail
-  nodes[].member              whether the node is in the running cluster
+                              queried; in that case, ignore quorate
+  quorum.survives             how many more node failures can be tolerated
+  nodes[].member              whether the node is currently a cluster member
   nodes[].corosync            active, inactive, failed or unknown
-  nodes[].incomplete          the node could not be read in full
+  nodes[].incomplete          whether some of the node's state is unavailable
   nodes[].links[].peers       connected, disconnected or unknown
 
-If a command fails, the last line on stderr is JSON as well:
+If a command fails, the last line on stderr is also JSON:
 
   {"schema":1,"error":{"exit":64,"message":"...","problems":[
     {"code":"usage","node":"","message":"...","remedy":"..."}]}}
 
-Use exit and code in scripts, not the texts: these can change.
+In scripts, rely on exit and code. The message texts may change.
 `

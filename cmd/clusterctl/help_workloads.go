@@ -1,53 +1,54 @@
 package main
 
-const proxmoxTopic = `clusterctl recognises nodes of Proxmox VE, and takes care of /etc/pve, HA and
-the guests. A node that joins gets the cluster's /etc/pve in place of its own.
+const proxmoxTopic = `clusterctl detects Proxmox VE nodes and handles /etc/pve, HA and guests. When a
+node joins, its /etc/pve is replaced with the cluster's.
 
   create a cluster                 clusterctl create prod n1 n2 n3
   add a node without guests        clusterctl add n4
-  empty a node; undrain ends that  clusterctl drain n2
+  evacuate a node (until undrain)  clusterctl drain n2
   update, and migrate the guests   clusterctl upgrade --migrate
-  remove a node and its traces     clusterctl delnode --purge n3
-  keep a node for use on its own   clusterctl separate n3
-  see the migration network        clusterctl pve migration show
-  see which guests would return    clusterctl whatif
-  a third vote for two nodes       clusterctl qdevice add q1 --prepare
+  remove a node and its leftovers  clusterctl delnode --purge n3
+  make a node standalone           clusterctl separate n3
+  show the migration network       clusterctl pve migration show
+  see which guests would recover   clusterctl whatif
+  add a third vote to two nodes    clusterctl qdevice add q1 --prepare
 
-Do not set two_node: after a split, HA would start guests on both nodes.
+Do not set two_node: in a split brain, HA would start guests on both nodes.
 
-In the manual: proxmox.md, guests.md and from-pvecm-pcs.md.
+See also proxmox.md, guests.md and from-pvecm-pcs.md in the manual.
 ` + whereManualIs
 
-const pacemakerTopic = `clusterctl starts and stops Pacemaker in the right order with corosync, and
-shows beforehand which resources move. Configure resources with pcs or crm.
+const pacemakerTopic = `clusterctl starts and stops Pacemaker and corosync in the correct order, and
+shows in advance which resources will move. Configure resources with pcs or crm.
 
   create a cluster with Pacemaker  clusterctl create prod n1 n2 n3 --pacemaker
-  see resources and failures       clusterctl status
-  find out what cannot fail over   clusterctl doctor
-  ask whether a node may stop      clusterctl ok-to-stop n2
-  standby; undrain ends that       clusterctl drain n2
-  restart, and move no resource    clusterctl restart --all --keep-resources
-  update, unless a resource stops  clusterctl upgrade --no-outage
+  show resources and failures      clusterctl status
+  check resource failover          clusterctl doctor
+  check if a node can be stopped   clusterctl ok-to-stop n2
+  enter standby (until undrain)    clusterctl drain n2
+  restart, leaving resources up    clusterctl restart --all --keep-resources
+  update only if nothing stops     clusterctl upgrade --no-outage
   read about fencing               clusterctl help fencing
 
-In the manual: pacemaker.md, upgrades.md and from-pvecm-pcs.md.
+See also pacemaker.md, upgrades.md and from-pvecm-pcs.md in the manual.
 ` + whereManualIs
 
-const fencingTopic = `Fencing (STONITH) makes sure that a lost node is off before its work starts
-elsewhere. Pacemaker uses fence devices or sbd; configure them with pcs or crm.
-On Proxmox VE, a watchdog resets a node with HA guests that has lost quorum.
+const fencingTopic = `Fencing (STONITH) ensures that a lost node is powered off before its workload is
+started elsewhere. Pacemaker uses fence devices or sbd, which you configure with
+pcs or crm. On Proxmox VE, a watchdog resets any node with HA guests that loses
+quorum.
 
   check devices, logins, levels    clusterctl doctor
-  see who would be fenced          clusterctl whatif
-  the same, if the BMC dies too    clusterctl whatif power n3
-  have a node fenced for real      clusterctl drill node n3
+  see which nodes would be fenced  clusterctl whatif
+  the same, if the BMC also fails  clusterctl whatif power n3
+  test by really fencing a node    clusterctl drill node n3
   find out why a node was fenced   clusterctl events --since 7d
-  fencing does not work            clusterctl help cannot-fence
-  a change would fence a node      clusterctl help fence
-  the risks of two nodes           clusterctl help two-node
+  if fencing does not work         clusterctl help cannot-fence
+  if a change would fence a node   clusterctl help fence
+  risks of two-node clusters       clusterctl help two-node
 
 --keep-resources and restore put Pacemaker into maintenance mode, in which it
-fences no node. sbd and dlm still do.
+does not fence any node. sbd and dlm can still fence nodes.
 
-In the manual: failures.md, pacemaker.md and two-nodes.md.
+See also failures.md, pacemaker.md and two-nodes.md in the manual.
 ` + whereManualIs

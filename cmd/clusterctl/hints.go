@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
@@ -57,11 +58,11 @@ var sameVerbs = [][]string{
 
 // otherJobs has the commands of other tools for which there is none here, by what to do instead.
 var otherJobs = map[string][]string{
-	"use pcs or crm for Pacemaker's resources and fencing (STONITH)": {
+	"Use pcs or crm to manage Pacemaker resources and fencing (STONITH).": {
 		"resource", "constraint", "property", "stonith", "fence", "cib",
 	},
-	"no pcsd is needed: the nodes are reached by SSH, with your own keys": {"auth", "host", "pcsd"},
-	"run pvecm updatecerts on the node":                                   {"updatecerts"},
+	"You do not need pcsd: the nodes are accessed over SSH with your own keys.": {"auth", "host", "pcsd"},
+	howto.Step("Run this command on the node instead", "pvecm updatecerts"):     {"updatecerts"},
 }
 
 // otherFlags has, for flags of other tools and for guesses, the flags to propose. The first one
@@ -81,7 +82,7 @@ func addFlagSynonyms(root *cobra.Command) {
 		{"status", "watch", "follow"}, {"events", "follow", "watch"}, {"check", "duration", "for"},
 	} {
 		c, _ := findCommand(root, []string{s.command})
-		c.Flag(s.flag).Usage += "; also --" + s.synonym
+		c.Flag(s.flag).Usage += "; alias: --" + s.synonym
 		c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 			if name == s.synonym {
 				name = s.flag
@@ -198,7 +199,10 @@ func unknownCommand(c *cobra.Command, words []string) error {
 		for _, sub := range c.Commands() {
 			names = append(names, sub.Name())
 		}
-		return &usageError{errors.New(text), "it has " + strings.Join(names, ", ") + "; see: " + helpLine(c)}
+		return &usageError{errors.New(text), howto.Join(
+			fmt.Sprintf("Use one of these subcommands: %s.", strings.Join(names, ", ")),
+			howto.Step("For usage information, run", helpLine(c)),
+		)}
 	}
 	return usage(c, errors.New(text))
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -31,14 +32,15 @@ func (a *app) setHostnameRemedies(ps problem.Problems, conn *cluster.Connector, 
 		}
 
 		if v != nil && slices.ContainsFunc(v.Nodes, func(n cluster.ViewNode) bool { return n.Name == p.Node }) {
-			ps[i].SetRemedy("if it is the reinstalled node, run there: hostnamectl set-hostname " + ssh.Quote(p.Node))
+			ps[i].SetRemedy(howto.Step("If this machine is the reinstalled node, log in to it and set its hostname",
+				"hostnamectl set-hostname "+ssh.Quote(p.Node)))
 		} else if replaceNodeName(args, p.Node, a.loginOf(conn, nodes[at])) {
 			corrected = append(corrected, i)
 		}
 	}
 
 	for _, i := range corrected {
-		ps[i].SetRemedy("if it is the right machine, let it keep its name: " + a.commandText(args))
+		ps[i].SetRemedy(howto.Step("If this is the right machine, use its hostname as the node name by running", a.commandText(args)))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // addressBook returns what keeps the files of known clusters right. conn has carried out the task.
@@ -36,11 +37,14 @@ func (a *app) checkNewName(ctx context.Context, conn *cluster.Connector, name st
 	path := a.contacts().Path(name)
 	if !a.yes && (a.dryRun || !a.streams.InTTY || !a.streams.ErrTTY) {
 		return problem.Problems{{Severity: problem.Error, Code: problem.CodeNameTaken,
-			Message: fmt.Sprintf("this account knows another cluster %s, and %s", name, why),
-			Remedy:  fmt.Sprintf("choose another name; or add --yes, and -c %s means the new cluster (%s is kept as .bak)", name, path)}}
+			Message: fmt.Sprintf("another cluster named %s is already saved for this user, and %s", name, why),
+			Remedy: howto.Join("Choose a different name.",
+				fmt.Sprintf("Alternatively, use --yes to make -c %s refer to the new cluster (%s is kept as .bak).", name, path))}}
 	}
-	if err := a.askToContinue(ctx, fmt.Sprintf("This account knows another cluster %s, and %s. From now on -c %s would mean the new one. Create it?",
-		name, why, name)); err != nil {
+	question := fmt.Sprintf(
+		"Another cluster named %s is already saved for this user, and %s. Create the new cluster and make -c %s refer to it?",
+		name, why, name)
+	if err := a.askToContinue(ctx, question); err != nil {
 		return err
 	}
 	if a.dryRun {
@@ -53,8 +57,9 @@ func (a *app) checkNewName(ctx context.Context, conn *cluster.Connector, name st
 func (a *app) checkKnownNodesGone(ctx context.Context, conn *cluster.Connector, name string, t *cluster.Task) error {
 	var ps problem.Problems
 	for _, survivor := range a.addressBook(conn).Survivors(ctx, name, t) {
-		ps.Add(problem.CodeExists, survivor, "switch it off; or, if that is another cluster with this name, move "+
-			a.contacts().Path(name)+" away", "it answers, and is still a node of cluster %s", name)
+		remedy := howto.Join("Power off the node.",
+			fmt.Sprintf("If the node belongs to a different cluster with the same name, rename %s instead.", a.contacts().Path(name)))
+		ps.Add(problem.CodeExists, survivor, remedy, "the node is reachable and still belongs to cluster %s", name)
 	}
 	return ps.Err()
 }

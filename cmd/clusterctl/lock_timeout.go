@@ -18,13 +18,13 @@ func (a *app) chooseLockTimeout(c *cobra.Command) (err error) {
 
 	switch {
 	case a.lockTimeout < 0:
-		return usageText("--lock-timeout %s: use a time such as 5m, or 0", a.lockTimeout)
+		return usageText("invalid --lock-timeout %s: must not be negative", a.lockTimeout)
 	case c.Flags().Changed("lock-timeout"):
 		// The flag has set it.
 	case text != "":
 		a.lockTimeout, err = time.ParseDuration(text)
 		if err != nil || a.lockTimeout < 0 {
-			return usageText("%s=%s: use a time such as 5m, or 0", variable, text)
+			return usageText("invalid value %q for %s: expected 0 or a duration such as 5m", text, variable)
 		}
 	case addsNodes && ifMissing, c.Name() == "answer":
 		a.lockTimeout = onboardingLockTimeout

@@ -57,7 +57,7 @@ func (a *app) runAskProgram(ctx context.Context, program, question string) (stri
 		return "", context.Cause(ctx)
 	}
 	if err != nil { // as when the user closes the window
-		return "", fmt.Errorf("no answer from %s (SSH_ASKPASS): %w", program, err)
+		return "", fmt.Errorf("SSH_ASKPASS program %s failed: %w", program, err)
 	}
 	answer, _, _ := strings.Cut(string(out), "\n")
 	return strings.TrimSuffix(answer, "\r"), nil

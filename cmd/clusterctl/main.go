@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/pvekeys"
 )
 
@@ -41,9 +42,9 @@ func mainExit(path, ownConf string) int {
 			s = <-signals
 		}
 		if pausing.Load() {
-			fmt.Fprintln(os.Stderr, "\ninterrupted: pausing the run; a package manager or a reboot that has begun continues")
+			fmt.Fprintln(os.Stderr, "\ninterrupted: pausing the operation; any package update or reboot in progress will continue")
 		} else if changing.Load() != nil {
-			fmt.Fprintln(os.Stderr, "\ninterrupted: undoing what was done; press Ctrl-C again to stop at once")
+			fmt.Fprintln(os.Stderr, "\ninterrupted: rolling back; press Ctrl-C again to exit immediately")
 		}
 		cancel(errInterrupted)
 		if s != os.Interrupt { // nobody may be there to send a second signal
@@ -51,7 +52,8 @@ func mainExit(path, ownConf string) int {
 		}
 		<-signals
 		if list := changing.Load(); list != nil {
-			fmt.Fprintln(os.Stderr, "stopped midway; to see what is open: "+cli.Clean(*list))
+			fmt.Fprintln(os.Stderr, "aborted before the operation finished")
+			fmt.Fprint(os.Stderr, new(cli.Streams).Remedy("  ", howto.Step("To list unfinished operations, run", *list)))
 			os.Exit(cli.ExitPartial)
 		}
 		os.Exit(cli.ExitInterrupted)

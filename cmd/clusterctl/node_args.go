@@ -14,18 +14,20 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // nodeHelp explains the NODE arguments of create and add.
-const nodeHelp = `A NODE is a machine's name or address, with options after commas:
-  n1                          the name that uname -n prints there
-  10.0.0.1, user@host[:port]  where to log in; the node takes the machine's name
-  n1,ssh=[user@]host[:port]   how to reach it by SSH (default: by its name)
-  n1,link0=10.0.0.1           its address on link 0; there can be link0 to link7
-  n1,id=1,votes=1             its node id and its votes
---link picks each node's address in a network (CIDR) or on an interface.`
+const nodeHelp = `Each NODE is a hostname or address, optionally followed by comma-separated
+settings:
+  n1                          the machine's hostname, as printed by uname -n
+  10.0.0.1, user@host[:port]  SSH destination; its hostname is the node name
+  n1,ssh=[user@]host[:port]   SSH destination for n1 (default: the node name)
+  n1,link0=10.0.0.1           address on link 0 (link0 to link7 are available)
+  n1,id=1,votes=1             node id and number of votes
+--link selects each node's address by network (CIDR) or by interface name.`
 
-const linkFlagUsage = "network of a link, `[N=]CIDR`, or an interface name; repeat it for more links"
+const linkFlagUsage = "network for a link, as `[N=]CIDR` or an interface name; repeat for additional links"
 
 // parseNodes reads NODE arguments as cluster.ParseNodes does. It also recognizes names that are
 // separated by commas, and says how to write them.
@@ -34,7 +36,8 @@ func parseNodes(list []string) ([]cluster.NodeSpec, problem.Problems) {
 		names := strings.Split(arg, ",")
 		if len(names) > 1 && !slices.ContainsFunc(names, func(name string) bool { return !isSimilarName(name, names[:1]) }) {
 			return nil, problem.Problems{{Severity: problem.Error, Code: problem.CodeBadNodeSpec,
-				Message: arg + ": separate nodes with spaces", Remedy: "write " + strings.Join(names, " ")}}
+				Message: fmt.Sprintf("invalid node %q: nodes must be separated by spaces, not commas", arg),
+				Remedy:  fmt.Sprintf("Specify the nodes as %s.", strings.Join(names, " "))}}
 		}
 	}
 	return cluster.ParseNodes(list)
@@ -53,12 +56,13 @@ func checkAddresses(nodes []cluster.NodeSpec) problem.Problems {
 			addr := n.Links[link]
 			if _, err := netip.ParseAddr(addr); err != nil && likeAddress.MatchString(addr) {
 				ps = append(ps, problem.Problem{Severity: problem.Error, Code: problem.CodeBadLink, Node: n.Name,
-					Message: fmt.Sprintf("link%d=%s: not an IP address", link, addr), Remedy: fmt.Sprintf("write it as in link%d=10.0.0.1", link)})
+					Message: fmt.Sprintf("invalid IP address in link%d=%s", link, addr),
+					Remedy:  fmt.Sprintf("Specify a valid address, such as link%d=10.0.0.1.", link)})
 			}
 		}
 		if port := invalidPort(n.SSH); port != "" {
 			ps = append(ps, problem.Problem{Severity: problem.Error, Code: problem.CodeBadNodeSpec, Node: n.Name,
-				Message: fmt.Sprintf("ssh=%s: %q is not a port", n.SSH, port), Remedy: "use a port from 1 to 65535"})
+				Message: fmt.Sprintf("invalid port %q in ssh=%s", port, n.SSH), Remedy: "Use a port between 1 and 65535."})
 		}
 	}
 	return ps
@@ -83,11 +87,11 @@ func invalidPort(dest string) string {
 func (a *app) checkClusterFlags(list []string) error {
 	switch {
 	case a.cluster != "" && a.cluster != list[0]:
-		return &usageError{fmt.Errorf("create takes the cluster's name as its first argument, not from -c"),
-			"with the same flags, write: " + proposal(append([]string{"create", a.cluster}, list...)...)}
+		return &usageError{fmt.Errorf("create takes the cluster name as its first argument, not from -c"),
+			howto.Step("Run this command instead, with your other flags", proposal(append([]string{"create", a.cluster}, list...)...))}
 	case a.host != "" && len(list) == 1:
-		return &usageError{fmt.Errorf("create without nodes makes a cluster of this machine, not of %s", a.host),
-			"name the node: " + proposal("create", list[0], "NODE")}
+		return &usageError{fmt.Errorf("no nodes were given, so create would set up the cluster on this machine instead of %s", a.host),
+			howto.Step("Specify the node as an argument", proposal("create", list[0], "NODE"))}
 	}
 	return nil
 }
@@ -110,15 +114,17 @@ func (a *app) checkNameGiven(ctx context.Context, name string, list []string) er
 		return nil
 	}
 	p := problem.Problem{Severity: problem.Error, Code: problem.CodeNeedsYes,
-		Message: fmt.Sprintf("this would create a cluster called %s of %s: is the cluster's name missing?", name, problem.NamesOrCount(nodes)),
-		Remedy: fmt.Sprintf("put the name first: %s; or add --yes if the name is %s",
-			proposal(append([]string{"create", "NAME", name}, list...)...), name)}
+		Message: fmt.Sprintf("the cluster name may be missing: this would create a cluster named %s with %s",
+			name, problem.NamesOrCount(nodes)),
+		Remedy: howto.Join(
+			howto.Step("Specify the cluster name before the nodes", proposal(append([]string{"create", "NAME", name}, list...)...)),
+			fmt.Sprintf("If %s really is the cluster name, use --yes to confirm it.", name))}
 	if !interactive && !a.dryRun {
 		return problem.Problems{p}
 	}
 	p.Severity = problem.Warning
 	a.printProblems(problem.Problems{p})
-	return a.askToContinue(ctx, fmt.Sprintf("Is %s the name of the cluster?", name))
+	return a.askToContinue(ctx, fmt.Sprintf("Use %s as the cluster name?", name))
 }
 
 var numberPart = regexp.MustCompile(`[0-9]+`)

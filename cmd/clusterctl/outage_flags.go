@@ -12,25 +12,25 @@ import (
 
 // addNoOutageFlag adds --no-outage and --accept to a command that takes nodes out of service.
 func (a *app) addNoOutageFlag(c *cobra.Command, noOutage *bool) {
-	c.Flags().BoolVar(noOutage, "no-outage", false, "refuse if a resource or guest would stay down, as ok-to-stop does")
+	c.Flags().BoolVar(noOutage, "no-outage", false, "refuse to proceed if a resource or guest would stay down (see ok-to-stop)")
 	a.withAcceptFlag(c)
 }
 
 // addOutageFlags adds these, and --force.
 func (a *app) addOutageFlags(c *cobra.Command, noOutage, force *bool) {
 	a.addNoOutageFlag(c, noOutage)
-	c.Flags().BoolVar(force, "force", false, "also if a promoted resource has no successor")
+	c.Flags().BoolVar(force, "force", false, "proceed even if no other node can take over a promoted resource")
 }
 
 // addPromoteTimeoutFlag adds --promote-timeout to a command that takes one node down after the other.
 func addPromoteTimeoutFlag(c *cobra.Command, timeout *time.Duration) {
 	c.Flags().DurationVar(timeout, "promote-timeout", risk.DefaultPromoteTimeout,
-		"how long to wait for a standby to catch up before the next node")
+		"maximum `duration` to wait for a standby instance to catch up before moving on to the next node")
 }
 
 func checkPromoteTimeout(timeout time.Duration) error {
 	if timeout <= 0 {
-		return usageText("--promote-timeout must be longer than 0s")
+		return usageText("--promote-timeout must be greater than 0")
 	}
 	return nil
 }
@@ -40,18 +40,18 @@ type restartOptions struct{ restart, keepResources, noOutage bool }
 
 // addRestartFlags adds --restart, --keep-resources, --no-outage and --accept.
 func (a *app) addRestartFlags(c *cobra.Command, o *restartOptions) {
-	c.Flags().BoolVar(&o.restart, "restart", false, "allow changes that need a restart of corosync")
-	c.Flags().BoolVar(&o.keepResources, "keep-resources", false, "with --restart: Pacemaker's resources keep running where they are")
+	c.Flags().BoolVar(&o.restart, "restart", false, "allow changes that require restarting corosync")
+	c.Flags().BoolVar(&o.keepResources, "keep-resources", false, "keep Pacemaker resources running in place (requires --restart)")
 	a.addNoOutageFlag(c, &o.noOutage)
 	readAcceptVariable := c.PreRun
 	c.PreRunE = func(c *cobra.Command, list []string) error { // cobra calls it in place of PreRun
 		if o.keepResources && !o.restart {
-			return usage(c, errors.New("--keep-resources needs --restart"))
+			return usage(c, errors.New("--keep-resources requires --restart"))
 		}
 		file, _ := c.Flags().GetString("file") // some commands have none
 		for _, name := range []string{"restart", "no-outage", "accept"} {
 			if f := c.Flag(name); file != "" && f.Value.String() != f.DefValue {
-				return usageText("--%s is for the cluster, and --file names a plain file", name)
+				return usageText("--%s only applies to a cluster and cannot be used with --file", name)
 			}
 		}
 		if o.noOutage { // most changes stop nothing, and would only warn that its words cover nothing

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
@@ -28,5 +29,5 @@ func ownSettingsQuestion(p *node.Plan) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "Replace /etc/pve on " + cli.Clean(problem.NamesOrCount(names)) + ", and drop these settings?"
+	return fmt.Sprintf("Replace /etc/pve on %s and discard the settings listed above?", cli.Clean(problem.NamesOrCount(names)))
 }

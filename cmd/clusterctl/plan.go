@@ -47,7 +47,7 @@ func (a *app) printPlan(p *node.Plan) error {
 // printPhases lists the phases of a plan. With -v, each is followed by its steps.
 func (a *app) printPhases(w io.Writer, p *node.Plan) {
 	w = a.streams.Wrapping(w)
-	fmt.Fprintln(w, "This would be done:")
+	fmt.Fprintln(w, "The following steps would be performed:")
 
 	phases := phasesOf(p.Steps)
 	digits := len(fmt.Sprint(len(phases)))
@@ -56,7 +56,7 @@ func (a *app) printPhases(w io.Writer, p *node.Plan) {
 	lastCommitPoint := ""
 	for i := 0; i < len(phases); i++ {
 		if r, ok := repetitions[i]; ok {
-			fmt.Fprintf(w, "  %*d-%d. as for %s, one node after the other: %s\n",
+			fmt.Fprintf(w, "  %*d-%d. repeat the steps for %s on these nodes, one at a time: %s\n",
 				digits, i+1, r.end, cli.Clean(r.model.node), cli.Clean(cli.Ranges(r.nodes)))
 			i = r.end - 1
 			continue
@@ -93,11 +93,11 @@ func printCommitPoints(w io.Writer, indent string, steps []node.Step, isLastPhas
 			continue
 		}
 
-		when := "Once this is under way,"
 		if endsPhase {
-			when = "From here on"
+			fmt.Fprintf(w, "%sCommit point (not rolled back if a later step fails): %s.\n", indent, cli.Lines(s.Stands))
+		} else {
+			fmt.Fprintf(w, "%sCommit point during this step (not rolled back if anything fails later): %s.\n", indent, cli.Lines(s.Stands))
 		}
-		fmt.Fprintf(w, "%s%s %s, whatever fails.\n", indent, when, cli.Lines(s.Stands))
 		last = s.Stands
 	}
 	return last

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 // powerOff is stop --poweroff.
@@ -34,7 +35,7 @@ func (a *app) powerOff(ctx context.Context, s cluster.ServiceSpec) error {
 		defer signal.Stop(unread)
 	}
 	t, err := callCluster(ctx, a, call, a.asking(func(t *cluster.Task) string {
-		return guestWarning(t.Plan) + fmt.Sprintf("Power off %s of cluster %s?", nodesText(machines(t)), t.Plan.Cluster)
+		return guestWarning(t.Plan) + fmt.Sprintf("Power off %s in cluster %s?", nodesText(machines(t)), t.Plan.Cluster)
 	}))
 	if err != nil || a.dryRun {
 		return err
@@ -46,7 +47,6 @@ func (a *app) powerOff(ctx context.Context, s cluster.ServiceSpec) error {
 	if s.All {
 		start = []string{"start", "--all"}
 	}
-	_, err = fmt.Fprintf(a.messages(), "powering off: %s\nwhen the power is back: %s\n",
-		cli.Clean(strings.Join(machines(t), ", ")), cli.Clean(a.withFlags(proposal(start...))))
-	return err
+	fmt.Fprintf(a.messages(), "powering off: %s\n", cli.Clean(strings.Join(machines(t), ", ")))
+	return a.printFollowUp(howto.Step("Once power is restored, run", proposal(start...)))
 }

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 // pvecm's "add HOST" runs on the new machine and names a member. That is join here, while add names the new machine.
@@ -39,15 +40,16 @@ func (a *app) hasCluster() bool {
 func (a *app) addLikePvecm(c *cobra.Command, args []string, flag string, o *addOptions) error {
 	if !isSingleHost(args) {
 		return &usageError{
-			fmt.Errorf("%s is an option of pvecm add, which takes a single host", flag),
-			"write the options into each NODE: NAME,link0=ADDR,id=N,votes=N",
+			fmt.Errorf("%s is a pvecm add option and can only be used with a single host", flag),
+			"Specify these options for each node, in the form NAME,link0=ADDR,id=N,votes=N.",
 		}
 	}
 
 	host := args[0]
 	if !a.hasCluster() {
 		if !a.quiet && !a.json() && !c.Flags().Changed("fingerprint") {
-			fmt.Fprintf(a.streams.Wrapping(a.streams.Err), "pvecm's add is called join here: joining the cluster of %s\n", cli.Clean(host))
+			fmt.Fprintf(a.streams.Wrapping(a.streams.Err),
+				"running join, the equivalent of pvecm add: adding this machine to the cluster that %s belongs to\n", cli.Clean(host))
 		}
 		return a.joinCluster(c, host, o)
 	}
@@ -58,9 +60,11 @@ func (a *app) addLikePvecm(c *cobra.Command, args []string, flag string, o *addO
 		return ps
 	}
 	return &usageError{
-		fmt.Errorf("%s is an option of pvecm add, which is called join here", flag),
-		fmt.Sprintf("to join this machine to the cluster of %s: %s; to add %s as a new node: %s",
-			host, a.joinLine(c, host), host, a.retyped(c, []string{"add", arg}, pvecmNodeFlags()...)),
+		fmt.Errorf("%s is a pvecm add option; the equivalent of pvecm add is the join command", flag),
+		howto.Join(
+			howto.Step(fmt.Sprintf("To add this machine to the cluster that %s belongs to, run", host), a.joinLine(c, host)),
+			howto.Step(fmt.Sprintf("To add %s as a new node, run", host), a.retyped(c, []string{"add", arg}, pvecmNodeFlags()...)),
+		),
 	}
 }
 
@@ -68,7 +72,8 @@ func (a *app) addLikePvecm(c *cobra.Command, args []string, flag string, o *addO
 // a script that has lost its -H must not turn the admin's computer into a node.
 func (a *app) offerJoin(c *cobra.Command, host string, o *addOptions) error {
 	if a.canInteract() && !a.yes {
-		question := fmt.Sprintf("This machine is not in a cluster. Join it to the cluster of %s, as pvecm add does?", cli.Clean(host))
+		question := fmt.Sprintf("This machine is not in a cluster. Join the cluster that %s belongs to, as pvecm add would?",
+			cli.Clean(host))
 		err := a.askToContinue(c.Context(), question)
 		if err == nil {
 			return a.joinCluster(c, host, o)
@@ -78,17 +83,22 @@ func (a *app) offerJoin(c *cobra.Command, host string, o *addOptions) error {
 		}
 	}
 
-	remedy := fmt.Sprintf("pvecm's add is called join here; to join this machine to the cluster of %s: %s; to add %s to a cluster, name a member: %s",
-		host, a.joinLine(c, host), host, a.retyped(c, []string{"-H", "MEMBER", "add", host}))
-	return problem.Problems{problem.New(problem.Error, problem.CodeNoCluster, "", remedy,
-		"which cluster? This machine is not a node, and no cluster is saved in %s", a.contacts().Dir)}
+	remedy := howto.Join(
+		howto.Step(fmt.Sprintf("To add this machine to the cluster that %s belongs to, as pvecm add does, run", host), a.joinLine(c, host)),
+		howto.Step(fmt.Sprintf("To add %s to a cluster, specify an existing member with -H", host),
+			a.retyped(c, []string{"-H", "MEMBER", "add", host})),
+	)
+	return problem.Problems{problem.New(problem.Error, problem.CodeNoCluster, "", remedy, noClusterMessage, a.contacts().Dir)}
 }
 
 // refuseFingerprint refuses pvecm's --fingerprint. Ignoring it would skip a check that the admin has asked for.
 func (a *app) refuseFingerprint(c *cobra.Command, host string) error {
 	return &usageError{
 		errors.New("--fingerprint is not supported: it pins the certificate of the Proxmox VE API, but join connects over SSH"),
-		"put the SSH host key into ~/.ssh/known_hosts or a file for --known-hosts, or confirm it on a terminal: " + a.joinLine(c, host, "fingerprint"),
+		howto.Join(
+			"Add the SSH host key to ~/.ssh/known_hosts or to a --known-hosts file, or confirm the key when prompted on a terminal.",
+			howto.Step("Then run join without the fingerprint", a.joinLine(c, host, "fingerprint")),
+		),
 	}
 }
 

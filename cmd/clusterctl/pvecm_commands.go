@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
@@ -24,10 +25,10 @@ var pvecmSwitches = []string{"force", "silent", "unmerge-known-hosts", "get_migr
 
 // pvecmOnly says why some commands have no equivalent.
 var pvecmOnly = map[string]string{
-	"apiver":      "joins use SSH, not the Proxmox VE API",
+	"apiver":      "nodes are joined over SSH, not through the Proxmox VE API",
 	"ca":          "Proxmox VE manages its own certificates",
 	"updatecerts": "Proxmox VE manages its own certificates",
-	"mtunnel":     "it is internal to Proxmox VE's migrations",
+	"mtunnel":     "Proxmox VE uses it internally for migrations",
 }
 
 // withPvecmEquivalent replaces the remedy for an unknown command by the equivalent command line, if pvecm has that command.
@@ -54,8 +55,8 @@ func (a *app) withPvecmEquivalent(c *cobra.Command, err error) error {
 	if why, isMissing := pvecmOnly[line.words[0]]; isMissing {
 		line.flags = slices.DeleteFunc(line.flags, func(f typedFlag) bool { return own.Lookup(f.Name) == nil })
 		return &usageError{
-			fmt.Errorf("pvecm %s has no equivalent here: %s", line.words[0], why),
-			"run it on the node: pvecm " + ssh.Quote(line.with(line.words)...),
+			fmt.Errorf("there is no equivalent of pvecm %s: %s", line.words[0], why),
+			howto.Step("Run this command on the node instead", "pvecm "+ssh.Quote(line.with(line.words)...)),
 		}
 	}
 
@@ -98,7 +99,7 @@ func (a *app) pvecmRemedy(line typedLine, options *pvecmNodeOptions) string {
 		args = args[1:]
 	}
 	equivalent := func(words []string, dropped ...string) string {
-		return fmt.Sprintf("the equivalent of pvecm %s is: %s", command, a.commandText(line.with(words, dropped...)))
+		return howto.Step(fmt.Sprintf("The equivalent of pvecm %s is", command), a.commandText(line.with(words, dropped...)))
 	}
 
 	switch command + strings.Repeat(" ARG", len(args)) {
@@ -126,7 +127,8 @@ func (a *app) pvecmRemedy(line typedLine, options *pvecmNodeOptions) string {
 		}
 		remedy := equivalent([]string{"qdevice", "add", host}, "network") // pvecm ignores --network
 		if line.value("force") == "true" {
-			remedy += "; with an odd number of nodes: " + a.commandText(line.with([]string{"qdevice", "add", host, "--algorithm", "lms"}, "network"))
+			remedy = howto.Join(remedy, howto.Step("If the cluster has an odd number of nodes, run this instead",
+				a.commandText(line.with([]string{"qdevice", "add", host, "--algorithm", "lms"}, "network"))))
 		}
 		return remedy
 	}

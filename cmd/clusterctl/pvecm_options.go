@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // pvecmOption matches the options that users of pvecm write with one dash.
@@ -114,7 +115,7 @@ func normalizePvecmFlag(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 
 // parsePvecmLink reads the value of --linkN: [address=]ADDR[,priority=P], in any order. It may be empty.
 func parsePvecmLink(ps *problem.Problems, link int, value string) (address string, priority *int) {
-	const remedy = "write ADDR,priority=P"
+	const remedy = "Use the format ADDR or ADDR,priority=P."
 	for part := range strings.SplitSeq(value, ",") {
 		number, isPriority := strings.CutPrefix(part, "priority=")
 		p, err := strconv.Atoi(number)
@@ -126,7 +127,7 @@ func parsePvecmLink(ps *problem.Problems, link int, value string) (address strin
 		case address == "" && !strings.Contains(host, "="):
 			address = host
 		default:
-			ps.Add(problem.CodeBadLink, "", remedy, "--link%d %s: %q cannot be understood", link, value, part)
+			ps.Add(problem.CodeBadLink, "", remedy, "invalid setting %q in --link%d %s", part, link, value)
 		}
 	}
 	return address, priority
@@ -139,7 +140,8 @@ func pvecmAddress(ps *problem.Problems, link int, options ...string) (address st
 			continue
 		}
 		if address != "" && address != given {
-			ps.Add(problem.CodeDuplicate, "", "give it once", "link %d has two addresses: %s and %s", link, address, given)
+			ps.Add(problem.CodeDuplicate, "", "Specify only one address per link.",
+				"conflicting addresses for link %d: %s and %s", link, address, given)
 		}
 		address = given
 	}
@@ -157,12 +159,12 @@ func (o *pvecmNodeOptions) addFlags(to *pflag.FlagSet, shown ...string) {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	for n := range o.link {
 		f.StringVar(&o.link[n], fmt.Sprintf("link%d", n), "", fmt.Sprintf("`address` of this machine on link %d", n))
-		f.StringVar(&o.ring[n], fmt.Sprintf("ring%d_addr", n), "", "as pvecm: ADDR")
+		f.StringVar(&o.ring[n], fmt.Sprintf("ring%d_addr", n), "", "ring address, as in pvecm")
 	}
 	f.StringVar(&o.nodeid, "nodeid", "", "node `id` of this machine")
-	f.StringVar(&o.votes, "votes", "", "`number` of votes of this machine")
-	f.Bool("use_ssh", false, "as pvecm; SSH is always used")
-	f.String("fingerprint", "", "refused: SSH host keys are verified instead")
+	f.StringVar(&o.votes, "votes", "", "`number` of votes for this machine")
+	f.Bool("use_ssh", false, "accepted for compatibility with pvecm; SSH is always used")
+	f.String("fingerprint", "", "not supported; SSH host keys are verified instead")
 
 	f.VisitAll(func(flag *pflag.Flag) { flag.Hidden = !slices.Contains(shown, flag.Name) })
 	to.SetNormalizeFunc(normalizePvecmFlag)
@@ -188,7 +190,7 @@ func (o *pvecmNodeOptions) nodeArgument(ps *problem.Problems, name string) strin
 		if address != "" {
 			arg += fmt.Sprintf(",link%d=%s", n, address)
 		} else if o.link[n] != "" {
-			ps.Add(problem.CodeBadLink, "", "write ADDR,priority=P", "--link%d %s: the address is missing", n, o.link[n])
+			ps.Add(problem.CodeBadLink, "", "Use the format ADDR or ADDR,priority=P.", "missing address in --link%d %s", n, o.link[n])
 		}
 	}
 	if o.nodeid != "" {
@@ -205,8 +207,9 @@ func (o *pvecmNodeOptions) priorityWarnings() problem.Problems {
 	var warnings, reportedElsewhere problem.Problems
 	for n := range o.link {
 		if _, priority := parsePvecmLink(&reportedElsewhere, n, o.link[n]); priority != nil {
-			remedy := "to change it afterwards: " + proposal("link", "set", strconv.Itoa(n), "--priority", strconv.Itoa(*priority))
-			warnings.Warn(problem.CodeBadLink, "", remedy, "ignoring the priority of link %d: it is a setting of the whole cluster", n)
+			remedy := howto.Step("To change the priority after joining, run",
+				proposal("link", "set", strconv.Itoa(n), "--priority", strconv.Itoa(*priority)))
+			warnings.Warn(problem.CodeBadLink, "", remedy, "ignoring the priority of link %d: link priorities are cluster-wide settings", n)
 		}
 	}
 	return warnings

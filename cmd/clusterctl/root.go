@@ -12,6 +12,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,6 +25,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/pvekeys"
 	"clusterctl/ssh"
 )
@@ -131,10 +133,10 @@ func (a *app) logTraffic() {
 		log.Debug(what, append(args, "connections", t.Connections, "sessions", t.Sessions, "round_trips", t.RoundTrips, "looks", t.Looks)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
-		say("asked of a node", nodes[name], "node", name)
+		say("SSH traffic for node", nodes[name], "node", name)
 	}
 	if len(nodes) > 0 {
-		say("asked of all", total, "nodes", len(nodes))
+		say("SSH traffic for all nodes", total, "nodes", len(nodes))
 	}
 }
 
@@ -147,13 +149,9 @@ type commandGroup struct {
 // commandGroups returns all commands, in the order of the help.
 func (a *app) commandGroups() []commandGroup {
 	return []commandGroup{
-		{"Inspect a cluster", []*cobra.Command{a.statusCmd(), a.nodesCmd(), a.doctorCmd(), a.eventsCmd(), a.reportCmd(), a.checkCmd()}},
-		{
-			"Create a cluster, add and remove nodes", []*cobra.Command{
-				a.prepareCmd(), a.createCmd(), a.addCmd(), a.joinCmd(), a.inviteCmd(), a.delnodeCmd(), a.separateCmd(), a.destroyCmd(),
-				a.renameCmd(),
-			},
-		},
+		{"Main commands", []*cobra.Command{a.createCmd(), a.addCmd(), a.delnodeCmd(), a.statusCmd()}},
+		{"Inspect a cluster", []*cobra.Command{a.nodesCmd(), a.doctorCmd(), a.eventsCmd(), a.reportCmd(), a.checkCmd()}},
+		{"Manage nodes", []*cobra.Command{a.prepareCmd(), a.joinCmd(), a.inviteCmd(), a.renameCmd(), a.separateCmd(), a.destroyCmd()}},
 		{"Start and stop corosync", []*cobra.Command{a.startCmd(), a.stopCmd(), a.restartCmd(), a.enableCmd(true), a.enableCmd(false)}},
 		{
 			"Update and reboot nodes",
@@ -165,7 +163,8 @@ func (a *app) commandGroups() []commandGroup {
 				a.confCmd(), a.applyCmd(), a.exportCmd(), a.linkCmd(), a.netCmd(), a.renumberCmd(), a.keyCmd(), a.qdeviceCmd(), a.pveCmd(),
 			},
 		},
-		{"Repair", []*cobra.Command{a.opCmd(), a.expectedCmd(), a.backupCmd(), a.restoreCmd()}},
+		{"Back up and restore", []*cobra.Command{a.backupCmd(), a.restoreCmd()}},
+		{"Repair", []*cobra.Command{a.opCmd(), a.expectedCmd()}},
 		{"Other", []*cobra.Command{a.completionCmd(), a.versionCmd()}},
 	}
 }
@@ -174,8 +173,9 @@ func (a *app) commandGroups() []commandGroup {
 func addGroups(root *cobra.Command, groups []commandGroup) {
 	for _, g := range groups {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title + ":"})
-		for _, c := range g.commands {
+		for i, c := range g.commands {
 			c.GroupID = g.title
+			c.Annotations = map[string]string{positionKey: strconv.Itoa(i)}
 		}
 		root.AddCommand(g.commands...)
 	}
@@ -186,17 +186,18 @@ func (a *app) rootCmd() *cobra.Command {
 	root := &cobra.Command{
 		Use:   a.name(),
 		Short: "Create, change and repair Corosync clusters over SSH",
-		Long: `clusterctl creates, changes and repairs Corosync clusters over SSH: with
-Pacemaker, with Proxmox VE, or with corosync alone.
+		Long: `clusterctl creates, changes and repairs Corosync clusters over SSH. It supports
+Pacemaker, Proxmox VE and plain corosync.
 
-A change that fails is rolled back, and one that would cost quorum is refused.
-If clusterctl is interrupted, anyone can finish or undo the change later: see
-clusterctl op. A node that is offline misses the change; a warning names it.`,
-		Example: `  # create a cluster of three nodes
+A change that fails is rolled back, and a change that would cause a loss of
+quorum is refused. If clusterctl is interrupted, any administrator can finish or
+undo the change later with the op command. Offline nodes do not receive a
+change; a warning lists them.`,
+		Example: `  # create a three-node cluster
   clusterctl create prod n1 n2 n3 --link 10.0.0.0/24
-  # show its status, from any computer that reaches one of its nodes
+  # show the status, from any machine that can reach one of the nodes
   clusterctl -H n1 status
-  # find out what is wrong with it
+  # diagnose problems
   clusterctl -H n1 doctor`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -228,29 +229,30 @@ clusterctl op. A node that is offline misses the change; a warning names it.`,
 func (a *app) addGlobalFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
 	f.SortFlags = false
-	f.StringVarP(&a.host, "host", "H", "", "any node of the cluster, as `host`, user@host or host:port; also CLUSTERCTL_HOST")
-	f.StringVarP(&a.cluster, "cluster", "c", "", "`name` of a known cluster (see ~/.config/clusterctl)")
-	f.StringVarP(&a.output, "output", "o", "table", "`format`: table or json; for status also prometheus")
-	f.BoolVar(&a.dryRun, "dry-run", false, "show what would be done, and change nothing")
-	f.BoolVarP(&a.yes, "yes", "y", false, "answer questions with yes")
-	f.DurationVar(&a.timeout, "timeout", 0, "give up after this `time`, as in 5m (default: never)")
-	f.DurationVar(&a.connect, "connect-timeout", 10*time.Second, "give up on a node that cannot be reached after this `time`")
+	f.StringVarP(&a.host, "host", "H", "", "any `node` in the cluster, as [user@]host[:port] (default: $CLUSTERCTL_HOST)")
+	f.StringVarP(&a.cluster, "cluster", "c", "", "`name` of a cluster saved in ~/.config/clusterctl")
+	f.StringVarP(&a.output, "output", "o", "table", "output `format`: table or json; status also supports prometheus")
+	f.BoolVar(&a.dryRun, "dry-run", false, "show what would be done without changing anything")
+	f.BoolVarP(&a.yes, "yes", "y", false, "answer yes to confirmation prompts")
+	f.DurationVar(&a.timeout, "timeout", 0, "maximum `duration` of the whole command, such as 5m (default: no limit)")
+	f.DurationVar(&a.connect, "connect-timeout", 10*time.Second, "maximum `duration` to wait for a connection to a node")
 	f.DurationVar(&a.toolTimeout, "tool-timeout", node.DefaultToolTimeout,
-		"`time` that corosync's and Pacemaker's tools may take on a node")
-	f.DurationVar(&a.lockTimeout, "lock-timeout", 0,
-		"`time` to wait for another change that is running (default: 0, but 10m for add and join with --if-missing)")
-	f.BoolVarP(&a.quiet, "quiet", "q", false, "show no progress")
+		"maximum `duration` to wait for corosync and Pacemaker tools on a node")
+	f.DurationVar(&a.lockTimeout, "lock-timeout", 0, "maximum `duration` to wait for another operation to finish "+
+		"(default: $CLUSTERCTL_LOCK_TIMEOUT; if unset, 0, or 10m for add and join with --if-missing)")
+	f.BoolVarP(&a.quiet, "quiet", "q", false, "do not show progress")
 	f.BoolVarP(&a.verbose, "verbose", "v", false, "show each step, and log SSH connections and commands")
-	f.StringVar(&a.color, "color", "auto", "`when` to use colours: auto, always or never")
+	f.StringVar(&a.color, "color", "auto", "`when` to use colors: auto, always or never")
 
 	f.StringArrayVarP(&a.ssh.Identities, "identity", "i", nil, "SSH private key `file`")
-	f.StringVarP(&a.sshConfig, "ssh-config", "F", "", "SSH configuration `file` in place of ~/.ssh/config")
-	f.StringVarP(&a.ssh.Jump, "jump", "J", "", "SSH jump `host`, several with commas")
-	f.StringVarP(&a.ssh.Login, "login", "l", "", "SSH `user`")
-	f.StringVar(&a.knownHosts, "known-hosts", "", "known_hosts `file` in place of ~/.ssh/known_hosts")
-	f.BoolVar(&a.ssh.AcceptNew, "accept-new-host-keys", false, "trust the key of a host seen for the first time")
-	f.BoolVar(&a.ssh.Sudo, "sudo", false, "become root with sudo on the nodes; a saved cluster remembers it")
-	f.StringVar(&a.ssh.Program, "ssh", "", "`command` to connect with in place of the built-in client, as in \"ssh -v\"; also CLUSTERCTL_SSH")
+	f.StringVarP(&a.sshConfig, "ssh-config", "F", "", "SSH configuration `file` to use instead of ~/.ssh/config")
+	f.StringVarP(&a.ssh.Jump, "jump", "J", "", "SSH jump `host`; separate multiple hosts with commas")
+	f.StringVarP(&a.ssh.Login, "login", "l", "", "`user` to log in as over SSH")
+	f.StringVar(&a.knownHosts, "known-hosts", "", "known_hosts `file` to use instead of ~/.ssh/known_hosts")
+	f.BoolVar(&a.ssh.AcceptNew, "accept-new-host-keys", false, "automatically trust the host keys of unknown hosts")
+	f.BoolVar(&a.ssh.Sudo, "sudo", false, "use sudo to become root on the nodes (remembered for saved clusters)")
+	f.StringVar(&a.ssh.Program, "ssh", "",
+		"external `command` to use instead of the built-in SSH client, such as \"ssh -v\" (default: $CLUSTERCTL_SSH)")
 }
 
 // beforeCommand runs before every command, once its flags are parsed.
@@ -275,19 +277,19 @@ func (a *app) beforeCommand(c *cobra.Command, list []string) error {
 // applyGlobalFlags checks the global flags and opens the streams that depend on them.
 func (a *app) applyGlobalFlags() error {
 	if !slices.Contains([]string{"auto", "always", "never"}, a.color) {
-		return usageText("--color %s: use auto, always or never", a.color)
+		return usageText("invalid value %q for --color: use auto, always or never", a.color)
 	}
 	if a.host != "" && a.cluster != "" {
-		return usageText("use either --host or --cluster, not both")
+		return usageText("--host and --cluster cannot be used together")
 	}
 	if a.timeout < 0 {
-		return usageText("--timeout %s: use a time above 0", a.timeout)
+		return usageText("invalid --timeout %s: must not be negative", a.timeout)
 	}
 	if a.connect <= 0 {
-		return usageText("--connect-timeout %s: use a time above 0", a.connect)
+		return usageText("invalid --connect-timeout %s: must be greater than 0", a.connect)
 	}
 	if a.toolTimeout < time.Second || a.toolTimeout > time.Hour {
-		return usageText("--tool-timeout %s: use a time from 1s to 1h", a.toolTimeout)
+		return usageText("invalid --tool-timeout %s: must be between 1s and 1h", a.toolTimeout)
 	}
 
 	a.openStreams(a.color)
@@ -314,7 +316,7 @@ func (a *app) context(ctx context.Context) (context.Context, context.CancelFunc)
 	if a.timeout <= 0 {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("the whole operation took longer than --timeout %s", a.timeout))
+	return context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("the command timed out after %s (--timeout)", a.timeout))
 }
 
 // connector returns what connects to nodes, as the flags say. The ssh_config files in extra are
@@ -449,6 +451,9 @@ func (a *app) seeds(ctx context.Context) (*cluster.Connector, []node.PlanNode, e
 	return a.savedSeeds(ctx, name)
 }
 
+// noClusterMessage is the format of the error if there is no cluster to work on. It takes the directory of saved clusters.
+const noClusterMessage = "no cluster specified: this machine is not a cluster node, and no cluster is saved in %s"
+
 // onlySavedCluster returns the name of the saved cluster. It fails if there is none, or more than one.
 func (a *app) onlySavedCluster() (string, error) {
 	contacts := a.contacts()
@@ -460,25 +465,26 @@ func (a *app) onlySavedCluster() (string, error) {
 	switch len(known) {
 	case 0:
 		return "", problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
-			Message: "which cluster? This machine is not a node, and no cluster is saved in " + contacts.Dir,
-			Remedy:  "name any node of it, as in: " + proposal("-H", "n1", "status")}}
+			Message: fmt.Sprintf(noClusterMessage, contacts.Dir),
+			Remedy:  howto.Step("Specify any cluster node with -H, for example", proposal("-H", "n1", "status"))}}
 	case 1:
 		return known[0], nil
 	default:
 		return "", problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
-			Message: "which cluster? Several are known: " + strings.Join(known, ", "),
-			Remedy:  "choose one with -c, as in: " + proposal("-c", known[0], "status")}}
+			Message: "no cluster specified, and several are saved: " + strings.Join(known, ", "),
+			Remedy:  howto.Step("Select a cluster with -c, for example", proposal("-c", known[0], "status"))}}
 	}
 }
 
 // unknownCluster returns the error for a cluster if no file lists its nodes.
 func unknownCluster(contacts cluster.Contacts, name string) error {
-	remedy := "name any node of it with -H"
+	remedy := "Use -H to specify any node in the cluster."
 	if known, _ := contacts.Clusters(); len(known) > 0 {
-		remedy = "known are " + strings.Join(known, ", ") + "; of another one name any node with -H"
+		remedy = howto.Join(fmt.Sprintf("Select one of the saved clusters: %s.", strings.Join(known, ", ")),
+			"For any other cluster, use -H to specify one of its nodes.")
 	}
 	return problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
-		Message: fmt.Sprintf("cluster %s is not known: there is no %s", name, contacts.Path(name)), Remedy: remedy}}
+		Message: fmt.Sprintf("unknown cluster %s: %s does not exist", name, contacts.Path(name)), Remedy: remedy}}
 }
 
 // runChange runs f, which changes nodes. If a second Ctrl-C ends clusterctl meanwhile, the
@@ -504,7 +510,8 @@ func (a *app) canAsk(what string) error {
 		return nil
 	}
 	return problem.Problems{{Severity: problem.Error, Code: problem.CodeNeedsYes,
-		Message: what + " asks for confirmation, and there is no terminal to ask on", Remedy: "add --yes"}}
+		Message: fmt.Sprintf("%s requires confirmation, but no terminal is available", what),
+		Remedy:  "Use --yes to proceed without confirmation."}}
 }
 
 // askToContinue asks for confirmation. If the answer is no, it returns errDeclined. See canAsk.
@@ -526,4 +533,4 @@ func (a *app) askToContinue(ctx context.Context, question string) error {
 	return nil
 }
 
-var errDeclined = errors.New("not done: the answer was no")
+var errDeclined = errors.New("canceled at the confirmation prompt")

@@ -22,7 +22,7 @@ func (a *app) savedSeeds(ctx context.Context, name string) (*cluster.Connector, 
 		return nil, nil, unknownCluster(contacts, name)
 	}
 	if err != nil {
-		ps.Add(problem.CodeNoCluster, "", "fix the file, or name any node of the cluster with -H", "%v", err)
+		ps.Add(problem.CodeNoCluster, "", "Fix the file, or use -H to specify any node in the cluster.", "%v", err)
 		return nil, nil, ps
 	}
 
@@ -32,8 +32,9 @@ func (a *app) savedSeeds(ctx context.Context, name string) (*cluster.Connector, 
 		return nil, nil, err
 	}
 	if len(names) == 0 {
-		ps.Add(problem.CodeNoCluster, "", `add a line such as "Host n1" for each node, or name any node of the cluster with -H`,
-			"no nodes found in %s: it has no Host line with a plain host name (comments, patterns and Include do not count)", contacts.Path(name))
+		ps.Add(problem.CodeNoCluster, "", `Add a line such as "Host n1" for each node, or use -H to specify any node in the cluster.`,
+			"no nodes found in %s: the file has no Host line with a plain hostname (comments, patterns and Include are ignored)",
+			contacts.Path(name))
 		return nil, nil, ps
 	}
 

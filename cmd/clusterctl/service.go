@@ -12,13 +12,13 @@ import (
 )
 
 // forceSkipsTasks continues the help for --force of stop and restart.
-const forceSkipsTasks = "do not wait for Proxmox VE's tasks, which can leave a migrating VM paused"
+const forceSkipsTasks = "also skip waiting for Proxmox VE tasks (this can leave a migrating VM paused)"
 
 // changeServices changes the services of nodes, and prints which nodes that were.
 func (a *app) changeServices(ctx context.Context, verb string, s cluster.ServiceSpec, call changeCall[cluster.ServiceSpec]) error {
 	t, err := callCluster(ctx, a, withRequest(call, s), a.asking(func(t *cluster.Task) string {
 		if verb == "stop" && s.All {
-			return fmt.Sprintf("Stop corosync on every node of cluster %s?", t.Plan.Cluster)
+			return fmt.Sprintf("Stop corosync on all nodes of cluster %s?", t.Plan.Cluster)
 		}
 		return ""
 	}))

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -12,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 // prometheusFormat is the value of --output that only status takes.
@@ -32,9 +34,9 @@ func (a *app) checkOutput(c *cobra.Command) error {
 	case slices.Contains(formats, a.output):
 		return nil
 	case a.output == prometheusFormat:
-		return usageText("--output prometheus: only status prints metrics; use %s", problem.OrList(formats))
+		return usageText("--output prometheus is only supported by status; use %s", problem.OrList(formats))
 	default:
-		return usageText("--output %s: use %s", a.output, problem.OrList(formats))
+		return usageText("invalid value %q for --output: use %s", a.output, problem.OrList(formats))
 	}
 }
 
@@ -45,7 +47,10 @@ func completeOutput(c *cobra.Command, _ []string, _ string) ([]string, cobra.She
 // showMetrics prints the status as metrics. Its exit code is that of status, and it prints metrics with each of them.
 func (a *app) showMetrics(ctx context.Context, watch bool) error {
 	if watch {
-		return usageText("--watch prints no metrics, since it never ends: call status -o prometheus from a timer")
+		return &usageError{
+			errors.New("--watch cannot be used with -o prometheus"),
+			howto.Step("Run this command periodically instead, for example from a timer", proposal("status", "-o", "prometheus")),
+		}
 	}
 
 	a.quiet = true // as with JSON, a program reads the output
@@ -55,7 +60,7 @@ func (a *app) showMetrics(ctx context.Context, watch bool) error {
 	}, nil)
 
 	if _, failed := text.WriteTo(a.env.Out); failed != nil {
-		return fmt.Errorf("write the metrics: %w", failed)
+		return fmt.Errorf("failed to write the metrics: %w", failed)
 	}
 	if err == nil && len(s.Problems) > 0 {
 		err = badNews{cli.ExitBad}

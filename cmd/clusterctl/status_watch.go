@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -42,7 +43,10 @@ type statusWatch struct {
 // and again whenever something has changed.
 func (a *app) watchStatus(ctx context.Context) error {
 	if a.json() {
-		return usageText("--watch has no JSON, since it never ends: call status -o json repeatedly")
+		return &usageError{
+			errors.New("--watch cannot be used with -o json"),
+			howto.Step("Run this command periodically instead", proposal("status", "-o", "json")),
+		}
 	}
 
 	ctx, cancel := a.context(ctx)
@@ -151,7 +155,7 @@ func (w *statusWatch) printUpdates(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return watchEnd(ctx)
 		case err != nil && !wasLost:
-			fmt.Fprintf(w.env.Out, "\n%s: no node answers\n", time.Now().Format(time.RFC3339))
+			fmt.Fprintf(w.env.Out, "\n%s: no node is reachable\n", time.Now().Format(time.RFC3339))
 		case len(w.past) > 0 || isBack:
 			fmt.Fprintf(w.env.Out, "\n%s: %s\n\n", time.Now().Format(time.RFC3339), strings.Join(eventTexts(w.past), "; "))
 			if err := w.printStatus(w.status); err != nil {
@@ -235,7 +239,7 @@ func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []cluster.
 func (w *statusWatch) writeSummary(out io.Writer, now time.Time) {
 	s := w.status
 	q := s.Quorum
-	fmt.Fprintf(out, "%s  %s  every %s, q quits\n", cli.Clean(s.Cluster.Name), now.Format("15:04:05"), watchEvery)
+	fmt.Fprintf(out, "%s  %s  refreshing every %s, press q to quit\n", cli.Clean(s.Cluster.Name), now.Format("15:04:05"), watchEvery)
 	fmt.Fprintf(out, "Quorate: %s\n", w.quorumVerdict(q))
 	fmt.Fprintf(out, "Votes:   %s of %d expected, %d needed   %s\n",
 		totalVotes(s), q.ExpectedVotes, q.Quorum, strings.Join(q.Flags, " "))
@@ -255,9 +259,9 @@ func (w *statusWatch) writeNodes(out io.Writer, nodes []cluster.StatusNode) {
 	_ = t.Render(st) // into memory
 
 	if more := len(s.Nodes) - len(nodes); more > 0 {
-		health := "well"
+		health := "no problems"
 		if bad := len(w.nodesWithProblems(s.Nodes)) - len(w.nodesWithProblems(nodes)); bad > 0 {
-			health = fmt.Sprintf("%d of them not well", bad)
+			health = fmt.Sprintf("%d with problems", bad)
 		}
 		fmt.Fprintf(out, "... and %s, %s\n", problem.CountOf(more, "more node"), health)
 	}
@@ -269,21 +273,21 @@ func (w *statusWatch) writeNodes(out io.Writer, nodes []cluster.StatusNode) {
 		}
 	}
 	if w.err != nil {
-		fmt.Fprintf(out, "\n%s\n", st.Style(cli.Bad, "no node answers: this is the last known state"))
+		fmt.Fprintf(out, "\n%s\n", st.Style(cli.Bad, "no node is reachable; showing the last known state"))
 	}
 }
 
 // writeChanges writes the last changes, the newest first. events is their number.
 func (w *statusWatch) writeChanges(out io.Writer, events int) {
-	fmt.Fprintf(out, "\nIn the last minute:\n")
+	fmt.Fprintf(out, "\nChanges in the last minute:\n")
 	for _, e := range slices.Backward(w.past[len(w.past)-events:]) {
 		fmt.Fprintf(out, "  %s  %s\n", e.at.Format("15:04:05"), cli.Clean(e.text))
 	}
 	if more := len(w.past) - events; more > 0 {
-		fmt.Fprintf(out, "  and %s before\n", problem.CountOf(more, "more change"))
+		fmt.Fprintf(out, "  ... and %s\n", problem.CountOf(more, "earlier change"))
 	}
 	if len(w.past) == 0 {
-		fmt.Fprintln(out, "  nothing has changed")
+		fmt.Fprintln(out, "  no changes")
 	}
 }
 
@@ -291,7 +295,7 @@ func (w *statusWatch) writeProblems(out io.Writer) {
 	s := w.status
 	st := w.streams.To(out)
 	if len(s.Problems) > 0 {
-		fmt.Fprintf(out, "\nProblems (to fix them: %s):\n", cli.Clean(w.withFlags(proposal("doctor"))))
+		fmt.Fprintf(out, "\nProblems (for remedies, run %s):\n", cli.Clean(w.withFlags(proposal("doctor"))))
 	}
 	for _, p := range w.foldProblems(s.Problems) {
 		style := map[problem.Severity]cli.Style{problem.Error: cli.Bad, problem.Warning: cli.Warn}[p.Severity]
@@ -312,7 +316,7 @@ func linksCell(n cluster.StatusNode) cli.Cell {
 		names := l.Peers.In("disconnected")
 		known = known || len(l.Peers.In("unknown")) < l.Peers.Len()
 		if len(names) > 0 {
-			down = append(down, fmt.Sprintf("%d: not %s", l.Number, shortList(names, l.Peers.Len())))
+			down = append(down, fmt.Sprintf("%d: cannot reach %s", l.Number, shortList(names, l.Peers.Len())))
 		}
 	}
 	switch {

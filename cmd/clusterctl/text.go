@@ -16,6 +16,12 @@ const findingIndent = "         "
 // messages returns stdout for sentences, which a terminal gets in lines of its width.
 func (a *app) messages() io.Writer { return a.streams.Wrapping(a.env.Out) }
 
+// printFollowUp prints a remedy below a result, with complete commands.
+func (a *app) printFollowUp(remedy string) error {
+	_, err := fmt.Fprint(a.env.Out, a.streams.Remedy("  ", a.withFlags(remedy)))
+	return err
+}
+
 func printHeading(w io.Writer, text string) {
 	fmt.Fprintf(w, "%s\n%s\n", text, strings.Repeat("-", len(text)))
 }

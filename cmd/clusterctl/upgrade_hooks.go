@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/secret"
 )
 
@@ -25,9 +26,9 @@ type hookFlags struct{ before, after string }
 
 func (h *hookFlags) addTo(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVar(&h.before, cluster.BeforeEach, "",
-		"run this `command` here before each node, with its name in $CLUSTERCTL_NODE")
+		"local `command` to run before each node; the node name is in $CLUSTERCTL_NODE")
 	c.Flags().StringVar(&h.after, cluster.AfterEach, "",
-		"run this `command` here after each node is back; a failure pauses the run")
+		"local `command` to run after each node is back online; if it fails, the operation pauses")
 	return c
 }
 
@@ -85,10 +86,15 @@ func (h *hookFlags) checkAgainst(t *cluster.Task, report operation.Reporter) err
 		isPlanned := slices.ContainsFunc(t.Plan.Steps, func(s node.Step) bool { return s.Hook == moment })
 		switch isGiven := h.command(moment) != ""; {
 		case isPlanned && !isGiven:
-			return usageText("the run has --%[1]s, and commands are never taken from a journal: "+
-				"give --%[1]s again, or --%[1]s true to skip it; the run began as: %[2]s", moment, secret.InLog(t.Operation.Command))
+			return &usageError{
+				fmt.Errorf("the operation was started with --%s, and hook commands are never read back from the journal", moment),
+				howto.Join(
+					fmt.Sprintf("Specify --%[1]s again, or use --%[1]s true to skip the hook.", moment),
+					howto.Step("For reference, the original command was", secret.InLog(t.Operation.Command)),
+				),
+			}
 		case isGiven && !isPlanned:
-			report.Warn(fmt.Sprintf("warning: --%s does not run, because no step that is left has it", moment))
+			report.Warn(fmt.Sprintf("warning: ignoring --%s: none of the remaining steps uses this hook", moment))
 		}
 	}
 	return nil
@@ -115,7 +121,7 @@ func (h *hookFlags) run(ctx context.Context, report operation.Reporter, moment, 
 		err = fmt.Errorf("%w:\n%s", err, text)
 	}
 	return &problem.NodeError{Node: name, Code: problem.CodeStep, Err: err,
-		Remedy: "fix what it has found, and give --" + moment + " again when you resume"}
+		Remedy: fmt.Sprintf("Fix the problem that the hook reported, and specify --%s again when you resume.", moment)}
 }
 
 // outputTail keeps the end of what is written to it.

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // usageError is a command line that cannot be understood.
@@ -25,7 +26,9 @@ func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
 // usage returns an error in the arguments of c, and refers to the help of c.
-func usage(c *cobra.Command, err error) error { return &usageError{err, "see: " + helpLine(c)} }
+func usage(c *cobra.Command, err error) error {
+	return &usageError{err, howto.Step("For usage information, run", helpLine(c))}
+}
 
 // usageText returns an error whose text says what to do.
 func usageText(format string, args ...any) error {
@@ -54,33 +57,33 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 			return noArguments(c, list[0])
 		}
 		most := min(len(strings.Fields(takes)), len(list)-1)
-		return usage(c, fmt.Errorf("%q is too much: %s takes %s", list[most], commandPath(c), takes))
+		return usage(c, fmt.Errorf("unexpected argument %q: %s only takes %s", list[most], commandPath(c), takes))
 	}
 }
 
 // argumentWords describes the arguments that commands take, by how their usage line names them. Where
 // that says too little, the key is the command.
 var argumentWords = map[string]string{
-	"NAME [NODE...]": "the cluster's name and its nodes",
-	"NODE...":        "the name of a node",
-	"NODE":           "the name of a node",
-	"HOST":           "a node of the cluster",
-	"VOTES":          "the number of votes that are left",
-	"N":              "the number of the link",
-	"N [CIDR]":       "the number of the link",
-	"VERSION":        "a version that conf history lists",
+	"NAME [NODE...]": "a cluster name, followed by the nodes",
+	"NODE...":        "at least one node name",
+	"NODE":           "a node name",
+	"HOST":           "the name or address of a cluster node",
+	"VOTES":          "the number of remaining votes",
+	"N":              "a link number",
+	"N [CIDR]":       "a link number",
+	"VERSION":        "a version number from conf history",
 	"PATH...":        "the key to remove",
-	"FILE":           "the name of a file",
-	"NAME [CIDR]":    "the name of an interface",
-	"net remove":     "the name of an interface",
-	"qdevice add":    "the arbiter: a host outside the cluster",
+	"FILE":           "a file name",
+	"NAME [CIDR]":    "an interface name",
+	"net remove":     "an interface name",
+	"qdevice add":    "the arbiter host, which must be outside the cluster",
 	"PATH VALUE":     "a key and its new value",
 }
 
 // missingArguments returns the error for c if it takes arguments and was given none.
 func missingArguments(c *cobra.Command, takes string) error {
 	what := cmp.Or(argumentWords[commandPath(c)], argumentWords[takes], takes)
-	return &usageError{fmt.Errorf("%s needs %s", commandPath(c), what), "write it as in: " + firstExample(c)}
+	return &usageError{fmt.Errorf("%s requires %s", commandPath(c), what), howto.Step("For example", firstExample(c))}
 }
 
 // commandPath returns what is typed after clusterctl to call c.
@@ -92,32 +95,34 @@ func commandPath(c *cobra.Command) string {
 // argument mostly names a cluster, a node or a file, so the error says which flag is for it.
 func noArguments(c *cobra.Command, arg string) error {
 	path := commandPath(c)
-	err := fmt.Errorf("%s takes no arguments", path)
+	err := fmt.Errorf("%s does not take any arguments", path)
 	_, notTime := time.ParseDuration(arg)
 	isNumber := notTime == nil || wholeNumber.MatchString(arg)
 	switch meant := commandForPhrase(path + " " + arg); {
 	case meant != "":
 		return usageText("%w: did you mean %s?", err, meant)
 	case isNumber && c.Flags().Changed("watch"):
-		return usageText("--watch takes no interval: leave out %s", arg)
+		return usageText("unexpected argument %s: --watch does not take an interval", arg)
 	case c.Flags().Changed("file"):
 		return usageText("unexpected argument %s: %w", arg, secondFileError(c))
 	case c.Flags().Lookup("file") != nil:
-		return usageText("%w: name the file with --file %s", err, arg)
+		return usageText("%w: to specify a file, use --file %s", err, arg)
 	case isNumber || slices.Contains(withoutCluster, path):
 		return usage(c, err)
 	}
 	words := func(flag string) []string { return append([]string{flag, arg}, strings.Fields(path)...) }
-	return &usageError{
-		err, fmt.Sprintf("for the cluster %s: %s; for the cluster of the node %s: %s", arg, proposal(words("-c")...), arg, proposal(words("-H")...)),
-	}
+	return &usageError{err, howto.Join(
+		howto.Step(fmt.Sprintf("If %s is a cluster name, use -c", arg), proposal(words("-c")...)),
+		howto.Step(fmt.Sprintf("If %s is a node name, use -H", arg), proposal(words("-H")...)),
+	)}
 }
 
 // checkNodesOrAll refuses names of nodes beside --all, if c takes either the one or the other.
 func checkNodesOrAll(c *cobra.Command, nodes []string) error {
 	var ps problem.Problems
 	if all, _ := c.Flags().GetBool("all"); all && len(nodes) > 0 && strings.Contains(c.Use, "|--all") {
-		ps.Add(problem.CodeBadOption, "", "give one or the other", "--all and %s exclude each other", problem.AndList(nodes))
+		ps.Add(problem.CodeBadOption, "", "Specify either --all or a list of nodes.",
+			"--all cannot be combined with node names (%s)", problem.AndList(nodes))
 	}
 	return ps.Err()
 }
@@ -165,7 +170,7 @@ func (a *app) flagError(c *cobra.Command, err error) error {
 			given = "-" + missing.GetSpecifiedName()
 		}
 		name, about := flagValueAndUsage(missing.GetFlag())
-		return usageText("%s needs a value: %s %s (%s)", given, given, name, about)
+		return usageText("%s requires a value: %s %s (%s)", given, given, name, about)
 	}
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		return invalidFlagValue(invalid)
@@ -187,7 +192,10 @@ func (a *app) checkDashes(root *cobra.Command) error {
 	for i, given := range a.args {
 		if corrected[i] != given {
 			name, _, _ := strings.Cut(given, "=")
-			return &usageError{fmt.Errorf("unknown flag %s: did you mean -%[1]s?", name), "write it with two dashes: " + a.commandText(corrected)}
+			return &usageError{
+				fmt.Errorf("unknown flag %s: did you mean -%[1]s?", name),
+				howto.Step("Use two dashes for long flags", a.commandText(corrected)),
+			}
 		}
 	}
 	return nil
@@ -206,7 +214,7 @@ func (a *app) unknownFlag(c *cobra.Command, err *pflag.NotExistError) error {
 		name, _, _ = strings.Cut(given[1:], "=")
 	}
 	if wholeNumber.MatchString(name) {
-		return usageText("%s: use a number from 1 up", given)
+		return usageText("invalid argument %s: numbers must be positive", given)
 	}
 	if meant := meantFlag(c, name); meant != "" {
 		return usageText("unknown flag %s: did you mean %s?", given, meant)
@@ -214,10 +222,10 @@ func (a *app) unknownFlag(c *cobra.Command, err *pflag.NotExistError) error {
 	options := abbreviableOptions[commandPath(c)]
 	if meant := expandPrefix(name, options); meant != "" {
 		corrected := a.commandText(expandOptions(c, a.args, options...))
-		return &usageError{fmt.Errorf("unknown flag %s: did you mean --%s?", given, meant), "spell it out: " + corrected}
+		return &usageError{fmt.Errorf("unknown flag %s: did you mean --%s?", given, meant), howto.Step("Use the full flag name", corrected)}
 	}
 	if c.Flags().Lookup("no-"+name) != nil {
-		return usageText("unknown flag %s: leave it out, since that is the default", given)
+		return usageText("unknown flag %s: this is already the default, so omit the flag", given)
 	}
 	var names []string
 	c.Flags().VisitAll(func(f *pflag.Flag) {
@@ -238,16 +246,16 @@ func invalidFlagValue(err *pflag.InvalidValueError) error {
 	switch f.Value.Type() {
 	case "duration":
 		if wholeNumber.MatchString(value) {
-			return usageText("--%s %s: add a unit, as in %ss or %sm", f.Name, value, value, value)
+			return usageText("missing unit in --%s %s: use %ss or %sm, for example", f.Name, value, value, value)
 		}
-		return usageText("--%s %s: write a time as in 30s or 5m", f.Name, value)
+		return usageText("invalid value %q for --%s: expected a duration such as 30s or 5m", value, f.Name)
 	case "int":
-		if d, wrong := time.ParseDuration(value); wrong == nil && unit == "ms" {
-			return usageText("--%s %s: give milliseconds, as in %d", f.Name, value, d.Milliseconds())
+		if d, wrong := time.ParseDuration(value); wrong == nil && strings.EqualFold(unit, "ms") {
+			return usageText("invalid value %q for --%s: expected a number of milliseconds, such as %d", value, f.Name, d.Milliseconds())
 		}
-		return usageText("--%s %s: use a whole number", f.Name, value)
+		return usageText("invalid value %q for --%s: expected an integer", value, f.Name)
 	case "bool":
-		return usageText("--%s=%s: leave out the value, or use true or false", f.Name, value)
+		return usageText("invalid value %q for --%s: use true or false, or omit the value", value, f.Name)
 	}
 	return usageText("--%s %s: %w", f.Name, value, err.Unwrap())
 }

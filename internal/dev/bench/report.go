@@ -59,7 +59,7 @@ func (b *bench) addTraffic(nodes map[string]ssh.Traffic) {
 func parseAsked(log string) map[string]ssh.Traffic {
 	nodes := map[string]ssh.Traffic{}
 	for line := range strings.Lines(log) {
-		_, text, ok := strings.Cut(line, `msg="asked of a node" `)
+		_, text, ok := strings.Cut(line, `msg="SSH traffic for node" `)
 		var name string
 		var t ssh.Traffic
 		if _, err := fmt.Sscanf(text, "node=%s connections=%d sessions=%d round_trips=%d looks=%d",
