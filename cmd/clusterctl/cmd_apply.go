@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 func (a *app) applyCmd() *cobra.Command {
@@ -20,10 +21,11 @@ func (a *app) applyCmd() *cobra.Command {
 	var o restartOptions
 	c := &cobra.Command{
 		Use:   "apply FILE",
-		Short: "Make the cluster what a file says",
-		Long: `Make the cluster what FILE says, or create it. FILE is YAML or JSON; - is
-standard input. What the file leaves out stays as it is. export prints such a
-file for a running cluster.
+		Short: "Create or update a cluster from a YAML or JSON file",
+		Long: `Create the cluster that FILE describes, or update an existing cluster to match
+it. FILE is in YAML or JSON format; use - to read standard input. Settings that
+the file omits are left unchanged. To generate such a file from a running
+cluster, use clusterctl export.
 
   cluster: prod
   nodes:
@@ -33,22 +35,26 @@ file for a running cluster.
     0: {network: 10.0.0.0/24, knet_link_priority: 2}
   conf:
     totem.token: 5000        # null removes a key
-  qdevice: {host: q1}        # null: no quorum device
+  qdevice: {host: q1}        # null means no quorum device
 
-The changes are made by the plans of create, add, delnode, link, conf set and
-qdevice, in an order that keeps quorum. All are shown before the first one runs.
-If a plan fails, it is rolled back. The earlier ones stay, and a second apply
-continues. It asks only before it stops the whole cluster, or removes a node
-that does not answer.
+apply makes the same changes as create, add, delnode, link, conf set and
+qdevice, in an order that preserves quorum. Each change has its own plan, and
+all plans are shown before the first one runs. If a plan fails, only that plan
+is rolled back. Run apply again to continue from that point.
 
-Without --host and --cluster, the cluster is found by the nodes in the file.`,
-		Example: `  # see all plans, and the diff of corosync.conf
+Confirmation (--yes in scripts) is required only to stop the whole cluster or to
+remove an unreachable node. On a terminal, you are also asked about other risks,
+such as a resource that no other node can run.
+
+Unless you specify --host or --cluster, apply connects to the nodes that are
+listed in the file.`,
+		Example: `  # preview all plans and the changes to corosync.conf
   clusterctl apply prod.yaml --dry-run
-  # carry them out
+  # apply the file
   clusterctl apply prod.yaml
-  # also remove the nodes and links that the file does not list
+  # also remove nodes and links that are not in the file
   clusterctl apply prod.yaml --prune
-  # detect drift: exits with 3 if the cluster differs from the file
+  # detect drift: exit with 3 if the cluster differs from the file
   clusterctl apply prod.yaml --check --prune`,
 		ValidArgsFunction: completeFile,
 		Args:              args(cobra.ExactArgs(1)),
@@ -67,8 +73,8 @@ Without --host and --cluster, the cluster is found by the nodes in the file.`,
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.BoolVar(&s.CheckOnly, "check", false, "only compare, and exit with 3 if the cluster differs")
-	f.BoolVar(&s.Prune, "prune", false, "remove the nodes and links that the file does not list")
+	f.BoolVar(&s.CheckOnly, "check", false, "compare without making changes; exit with 3 if the cluster differs from the file")
+	f.BoolVar(&s.Prune, "prune", false, "remove nodes and links that are not in the file")
 	a.addRestartFlags(c, &o)
 	addPrepareFlag(f, &prepare)
 	return c
@@ -170,7 +176,8 @@ func (a *app) askToApply(ctx context.Context, conn *cluster.Connector, all *clus
 			questions = append(questions, delnodeQuestion(cluster.DeleteSpec{Nodes: p.Leaving, Offline: true}, p.Task))
 			asking = append(asking, "removing "+problem.AndList(p.Leaving)+" without stopping "+pronounFor(len(p.Leaving)))
 		case p.Plan.StopsAll():
-			questions = append(questions, fmt.Sprintf("Stop corosync on every node of %s, %s, and start it again?", theCluster(p.Plan.Cluster), p.What))
+			questions = append(questions,
+				fmt.Sprintf("Stop corosync on all nodes of %s, %s, and start corosync again?", theCluster(p.Plan.Cluster), p.What))
 			asking = append(asking, "stopping the whole cluster to "+p.What)
 		case strandedQuestion(p.Plan) != "" && a.canAsk("apply") == nil: // scripts are not asked
 			questions = append(questions, strandedQuestion(p.Plan))
@@ -181,8 +188,9 @@ func (a *app) askToApply(ctx context.Context, conn *cluster.Connector, all *clus
 	}
 	if a.canAsk("apply") != nil { // with -o json or --quiet, nothing else says what --yes would allow
 		var ps problem.Problems
-		ps.Add(problem.CodeNeedsYes, "", "add --yes; or run it on a terminal, with FILE not from a pipe",
-			"there is no terminal to ask on, and apply asks for confirmation before %s", problem.AndList(asking))
+		remedy := howto.Join("Use --yes to confirm.", "Alternatively, run apply on a terminal, and do not pipe the file to it.")
+		ps.Add(problem.CodeNeedsYes, "", remedy,
+			"apply requires confirmation before %s, but no terminal is available", problem.AndList(asking))
 		return ps
 	}
 	return a.askToContinue(ctx, strings.Join(questions, " "))
@@ -235,11 +243,11 @@ func (a *app) printApplied(s cluster.ApplySpec, all *cluster.Application) (err e
 	case a.json():
 		err = cli.JSON(a.env.Out, a.applyJSON(s, all))
 	case len(all.Differences) == 0:
-		err = a.printText("nothing to change: " + name + " is as the file says\n")
+		err = a.printText("nothing to change: " + name + " already matches the file\n")
 	case a.dryRun && !s.CheckOnly:
 		a.printApplication(a.streams.Out, all)
 	default:
-		text := name + " is now as the file says; it differed in:\n"
+		text := name + " now matches the file; these differences were resolved:\n"
 		if s.CheckOnly {
 			text = name + " differs from the file:\n"
 		}

@@ -15,28 +15,32 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 func (a *app) confCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "conf",
 		Short: "Show and change corosync.conf",
-		Long: `Show and change the corosync.conf of the cluster. A change that fails is rolled
-back. An offline node is skipped, with a warning.
+		Long: `Show and change the cluster's corosync.conf. A change that fails is rolled back.
+Offline nodes are skipped with a warning.
 
-check, diff, edit, get, set, show and unset also work on a plain file: --file
-FILE. This needs no cluster and no root. --file - reads standard input; set and
-unset then write the result to standard output.
+With --file, the commands check, diff, edit, get, set, show and unset work on a
+local file instead, and require neither a cluster nor root. Use --file - to read
+standard input; set and unset then write the result to standard output.
 
-A PATH is SECTION.KEY, as in totem.token. If there are several such sections,
-name one in brackets: nodelist.node[n2].ring1_addr (node n2),
-totem.interface[1].mcastport (link 1), logging.logger_subsys[QUORUM].debug.
-Without a key, a PATH is the whole section.`,
-		Example: `  # what is set
+Keys are specified by a PATH of the form SECTION.KEY, such as totem.token. A
+PATH without a key refers to the whole section. If a section occurs more than
+once, select one in brackets:
+
+  nodelist.node[n2].ring1_addr          a key of node n2
+  totem.interface[1].mcastport          a key of link 1
+  logging.logger_subsys[QUORUM].debug   a key of the QUORUM logger`,
+		Example: `  # list all settings
   clusterctl conf get
   # change the token timeout
   clusterctl conf set totem.token 5000
-  # is anything wrong with the file?
+  # check the configuration for errors
   clusterctl conf check`,
 		SuggestFor: []string{"config", "configure"},
 		Args:       args(cobra.NoArgs),
@@ -96,8 +100,8 @@ func (a *app) readPlainFile(ctx context.Context, path, kind string) ([]byte, err
 	case err != nil:
 		return nil, confProblem(problem.CodeConfFile, "", "%v", err)
 	case len(data) > maxConf:
-		return nil, confProblem(problem.CodeConfFile, "name a file like "+kind,
-			"%s is longer than %d bytes: no %s is", displayName(path), maxConf, kind)
+		return nil, confProblem(problem.CodeConfFile, "Check that you specified the correct file.",
+			"%s is too large to be a valid %s (the limit is %d bytes)", displayName(path), kind, maxConf)
 	}
 	return data, nil
 }
@@ -144,20 +148,20 @@ var carriageReturn = regexp.MustCompile(`\r[^\n]`)
 func (a *app) warnOfErrors(f *confFile, r corosyncconf.Release) {
 	if f.savedAs != "" {
 		a.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
-			Message: fmt.Sprintf("corosync does not read %s: it is saved as %s", f.displayName(), f.savedAs),
-			Remedy:  "save it as UTF-8 without a byte order mark"}})
+			Message: fmt.Sprintf("%s is encoded as %s, which corosync cannot read", f.displayName(), f.savedAs),
+			Remedy:  "Save the file as UTF-8 without a byte order mark."}})
 	}
 	if carriageReturn.Match(f.data) {
 		a.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
-			Message: f.displayName() + " has a carriage return within a line, and corosync reads what follows as part of that line",
-			Remedy:  "end each line with a line feed"}})
+			Message: f.displayName() + " contains a bare carriage return (CR), which corosync does not treat as a line break",
+			Remedy:  "Convert the file to Unix line endings (LF)."}})
 	}
 
 	findings := f.Check(corosyncconf.Target{Release: r})
-	verb := "refuses"
+	format := "corosync will reject %s: %d:%d: %s"
 	i := slices.IndexFunc(findings, func(x corosyncconf.Finding) bool { return x.RefusedBy == corosyncconf.ByParser })
 	if i < 0 {
-		verb = "ignores part of"
+		format = "corosync will ignore part of %s: %d:%d: %s"
 		ignored := []corosyncconf.Code{corosyncconf.CodeSwallowed, corosyncconf.CodeLostSection, corosyncconf.CodeRingNumber}
 		i = slices.IndexFunc(findings, func(x corosyncconf.Finding) bool { return slices.Contains(ignored, x.Code) })
 	}
@@ -171,15 +175,16 @@ func (a *app) warnOfErrors(f *confFile, r corosyncconf.Release) {
 	}
 	first := findings[i]
 	a.printProblems(problem.Problems{{Severity: problem.Warning,
-		Message: fmt.Sprintf("corosync %s %s: %d:%d: %s", verb, f.displayName(), first.Line, first.Col, first.Message),
-		Remedy:  "see " + proposal(check...)}})
+		Message: fmt.Sprintf(format, f.displayName(), first.Line, first.Col, first.Message),
+		Remedy:  howto.Step("For details, run", proposal(check...))}})
 }
 
 // warnOfCorosync1 warns if a file for corosync 1 is read for release r.
 func (a *app) warnOfCorosync1(f *confFile, r corosyncconf.Release) {
 	if f.IsForCorosync1() {
-		a.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "", "check the result against corosync.conf(5) of corosync 1",
-			"%s seems to be for corosync 1, which is not supported; it is read as for corosync %s", f.displayName(), r)})
+		a.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "",
+			"Verify the result against the corosync.conf(5) man page for corosync 1.",
+			"%s appears to be written for corosync 1, which is not supported; assuming corosync %s", f.displayName(), r)})
 	}
 }
 
@@ -207,7 +212,8 @@ func (a *app) printTextTo(w io.Writer, text string) error {
 
 // releaseFlag adds --for.
 func releaseFlag(c *cobra.Command, release *string) {
-	c.Flags().StringVar(release, "for", "", "the `release` of corosync: 2.4, 3.0 or 3.1 (default: that of the nodes; for a file 3.1, or 2.4 if it seems to be for that)")
+	c.Flags().StringVar(release, "for", "",
+		"corosync `VERSION` to assume: 2.4, 3.0 or 3.1 (default: the version on the nodes; for a file, 3.1 unless 2.4 is detected)")
 	completeValues(c, "for", "2.4", "3.0", "3.1")
 }
 
@@ -221,7 +227,7 @@ func parseRelease(text string) (corosyncconf.Release, error) {
 	}
 	r, err := corosyncconf.ParseRelease(patchLevel.ReplaceAllString(text, "$1"))
 	if err != nil {
-		return r, usageText("--for %w", err)
+		return r, usageText("--for: %w", err)
 	}
 	return r, nil
 }
@@ -246,10 +252,10 @@ func (a *app) warnOfGuess(flag string, f *confFile, r corosyncconf.Release) {
 	if flag != "" || f.IsForCorosync1() || f.GuessRelease() != corosyncconf.V24 {
 		return
 	}
-	assumed := "so that release is assumed"
+	format := "%s appears to be written for corosync 2.4; assuming corosync %s"
 	if r != corosyncconf.V24 {
-		assumed = "but the changes do not fit that release, so " + r.String() + " is assumed"
+		format = "%s appears to be written for corosync 2.4, but the changes require a newer version; assuming corosync %s"
 	}
-	a.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "", "name the release with --for",
-		"%s seems to be for corosync 2.4, %s", f.displayName(), assumed)})
+	a.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "", "Use --for to specify the corosync version.",
+		format, f.displayName(), r)})
 }

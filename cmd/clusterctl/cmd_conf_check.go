@@ -17,31 +17,30 @@ func (a *app) confCheckCmd() *cobra.Command {
 	var here bool
 	c := &cobra.Command{
 		Use:   "check",
-		Short: "Find errors in corosync.conf, on the cluster or in a file",
-		Long: `Find errors in corosync.conf: what corosync refuses, and what it accepts but
-causes trouble later.
+		Short: "Check corosync.conf for errors",
+		Long: `Check corosync.conf for settings that corosync rejects, and for settings that it
+accepts but that cause problems later.
 
-On the cluster, the file of every node is checked as the corosync of that node
-sees it, with its version, its addresses, and the names that it can resolve.
+By default, the file on every node is checked against that node's corosync
+version, addresses and name resolution. On Proxmox VE, the check also reports
+settings that the Proxmox VE tools reject, or drop when they rewrite the file.
 
---here also checks what depends on this machine: whether the names resolve,
-whether it is one of the nodes, and the key, users and directories. Without
---file it checks this machine's /etc/corosync/corosync.conf.
+Use --file to check a local file instead. A file that appears to be written for
+corosync 2.4 is reported as such, but passes only with --for 2.4.
 
-A file that seems to be for corosync 2.4 is named as such, but passes only with
---for 2.4.
+Use --here to also check that corosync can use the file on this machine: that
+host names resolve, that this machine is in the nodelist, and that the key,
+users and directories exist. Without --file, --here checks the local
+/etc/corosync/corosync.conf.
 
-On Proxmox VE it also finds what its own tools refuse, or lose when they write
-the file.
-
-Exit code 0: no errors, perhaps warnings. 3: errors.`,
-		Example: `  # the files of all nodes
+Exits with 0 if there are no errors (even with warnings), and 3 otherwise.`,
+		Example: `  # check the configuration on all nodes
   clusterctl conf check
-  # a plain file
+  # check a local file
   clusterctl conf check --file corosync.conf
-  # standard input, for an older corosync
+  # check standard input for an older corosync version
   clusterctl conf check --for 2.4 --file - <corosync.conf
-  # would corosync start on this machine?
+  # check whether corosync would start on this machine
   clusterctl conf check --here`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -75,8 +74,8 @@ Exit code 0: no errors, perhaps warnings. 3: errors.`,
 	}
 	fileFlag(c, &file)
 	releaseFlag(c, &release)
-	c.Flag("for").Usage = "the `release` of corosync: 2.4, 3.0 or 3.1 (default: that of the nodes; for a file 3.1)"
-	c.Flags().BoolVar(&here, "here", false, "check this machine's file, or that of --file, as corosync here would")
+	c.Flag("for").Usage = "corosync `VERSION` to check against: 2.4, 3.0 or 3.1 (default: the version on the nodes, or 3.1 for a file)"
+	c.Flags().BoolVar(&here, "here", false, "check whether corosync can use the file on this machine")
 	return c
 }
 
@@ -86,11 +85,12 @@ func (a *app) releaseHere(m *corosyncconf.Machine) corosyncconf.Release {
 	if err == nil {
 		return r
 	}
-	text := "corosync is not installed here"
+	text := fmt.Sprintf("corosync is not installed on this machine; checking against corosync %s", corosyncconf.V31)
 	if m.Version[0] > 0 {
-		text = fmt.Sprintf("the corosync here is %d.%d", m.Version[0], m.Version[1])
+		text = fmt.Sprintf("the installed corosync version (%d.%d) is not recognized; checking against corosync %s",
+			m.Version[0], m.Version[1], corosyncconf.V31)
 	}
-	a.printProblems(problem.Problems{{Severity: problem.Warning, Message: text, Remedy: "the file is checked for " + corosyncconf.V31.String()}})
+	a.printProblems(problem.Problems{{Severity: problem.Warning, Message: text}})
 	return corosyncconf.V31
 }
 
@@ -157,7 +157,7 @@ func (a *app) printSummary(name string, findings []corosyncconf.Finding) error {
 	warnings, errors := countFindings(findings)
 	text := fmt.Sprintf("%s, %s", problem.CountOf(errors, "error"), problem.CountOf(warnings, "warning"))
 	if warnings+errors == 0 {
-		text = "nothing is wrong"
+		text = "no problems found"
 	}
 	_, err := fmt.Fprintf(a.env.Out, "%s: %s\n", name, text)
 	return err

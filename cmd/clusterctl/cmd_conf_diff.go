@@ -16,16 +16,17 @@ func (a *app) confDiffCmd() *cobra.Command {
 	var file, release string
 	c := &cobra.Command{
 		Use:   "diff [OLD NEW]",
-		Short: "Compare the corosync.conf of the nodes, or two files",
-		Long: `Compare the corosync.conf of all nodes: which node has another file than the
-cluster, and where the running corosync differs from its file. A node whose file
-cannot be read counts as different.
+		Short: "Compare corosync.conf across nodes, or compare two files",
+		Long: `Compare corosync.conf across all nodes. The output shows which nodes have a file
+that differs from the cluster's, and where the running configuration differs
+from the file on disk. A file that cannot be read counts as different.
 
-With two files it compares these: line by line, what each difference means, and
-whether it takes a reload or a restart. One of them can be - for standard input.
+If OLD and NEW are given, compare those two files instead. The output shows the
+changed lines, what each change means, and whether it requires a reload or a
+restart. Either file can be - for standard input.
 
-Exit code 0: equal. 3: different.`,
-		Example: `  # do all nodes have the same file, and run with it?
+Exits with 0 if there are no differences, and 3 otherwise.`,
+		Example: `  # check that all nodes have the same file and have loaded it
   clusterctl conf diff
   # compare two files
   clusterctl conf diff corosync.conf.bak corosync.conf`,
@@ -37,12 +38,12 @@ Exit code 0: equal. 3: different.`,
 			}
 			if len(list) == 0 {
 				if c.Flags().Changed("for") {
-					return usage(c, errors.New("--for is for plain files: the nodes have a release of their own"))
+					return usage(c, errors.New("--for can only be used when comparing two files"))
 				}
 				return a.confDiffCluster(c.Context())
 			}
 			if len(list) != 2 {
-				return usage(c, errors.New("name two files to compare, or none to compare those of the nodes"))
+				return usage(c, errors.New("expected two files; omit both to compare the files on the nodes"))
 			}
 			if _, err := parseRelease(release); err != nil {
 				return err
@@ -97,7 +98,7 @@ func (a *app) printDiff(w io.Writer, diff string, changes []corosyncconf.Change)
 		return err
 	}
 	if len(changes) == 0 {
-		return a.printTextTo(w, "\nThe meaning is the same.\n")
+		return a.printTextTo(w, "\nThe differences do not affect any settings.\n")
 	}
 	fmt.Fprintln(w)
 	return a.printChanges(w, changes)
@@ -117,7 +118,7 @@ func (a *app) printChanges(w io.Writer, changes []corosyncconf.Change) error {
 			fmt.Fprint(w, a.streams.Paragraph(fmt.Sprintf("%*s  -> ", widest, ""), c.Remark))
 		}
 	}
-	_, err := fmt.Fprintf(w, "\nAll of it takes effect by: %s\n", corosyncconf.EffectOf(changes))
+	_, err := fmt.Fprintf(w, "\nAction required to apply all changes: %s\n", corosyncconf.EffectOf(changes))
 	return err
 }
 

@@ -22,30 +22,31 @@ func (a *app) confEditCmd() *cobra.Command {
 	e := &confEdit{}
 	c := &cobra.Command{
 		Use:   "edit",
-		Short: "Edit corosync.conf in an editor, on the cluster or in a file",
-		Long: `Edit the cluster's corosync.conf in an editor: $VISUAL, else $EDITOR, else one
-that this machine has. When you leave the editor, errors are shown with their
-line, then the differences and whether each takes a reload or a restart. You can
-edit again at any time.
+		Short: "Edit corosync.conf in a text editor",
+		Long: `Open the cluster's corosync.conf in $VISUAL, $EDITOR or a default editor. When
+you exit the editor, clusterctl shows any errors with their line numbers,
+followed by your changes and whether they require a reload or a restart. You can
+then apply the changes, edit the file again, or quit.
 
-The change is then made on the nodes, as with conf set. If it takes
-restarts, you are asked; without a terminal add --restart. config_version is
-raised by clusterctl, whatever you write there. If the text cannot be used, it
-is kept in a file.
+The changes are applied to the nodes in the same way as with conf set. If a
+restart is required, you are asked to confirm it; with --yes or without a
+terminal, add --restart to allow it. config_version is incremented
+automatically, and any change that you make to it is ignored. If your changes
+cannot be applied, the edited text is saved to a file.
 
-Without a terminal, EDITOR must be a program that needs none, and a change with
-warnings needs --yes.`,
-		Example: `  # edit the cluster's file
+Without a terminal, EDITOR must be a non-interactive program, and changes that
+cause warnings require --yes.`,
+		Example: `  # edit the cluster's configuration
   clusterctl conf edit
-  # let a program make the change
+  # make the change with a script
   EDITOR=./change-it clusterctl conf edit --yes
-  # edit a plain file, and have it checked
+  # edit and check a local file
   clusterctl conf edit --file corosync.conf`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {
 			case e.file == stdin:
-				return usage(c, errors.New("standard input cannot be edited: name a file"))
+				return usage(c, errors.New("cannot edit standard input; specify a file name"))
 			case e.file != "":
 				return a.confEditFile(c.Context(), e)
 			case e.release != "":
@@ -59,7 +60,7 @@ warnings needs --yes.`,
 	fileFlag(c, &e.file)
 	releaseFlag(c, &e.release)
 	a.addRestartFlags(c, &e.restartOptions)
-	c.Flags().BoolVar(&e.force, "force", false, "with --file: write the file even if the change causes errors")
+	c.Flags().BoolVar(&e.force, "force", false, "save the file even if the changes introduce errors (requires --file)")
 	return c
 }
 
@@ -107,8 +108,8 @@ func (a *app) reviewDraft(ctx context.Context, r review) (answer byte, isAsked b
 	case a.yes || a.dryRun:
 		return 'y', false, nil
 	case !a.canInteract() && len(r.warnings) > 0:
-		return 0, false, confProblem(problem.CodeNeedsYes, "add --yes",
-			"conf edit asks for confirmation if there are warnings, and there is no terminal to ask on")
+		return 0, false, confProblem(problem.CodeNeedsYes, "Use --yes to accept the warnings.",
+			"the changes require confirmation because of the warnings, but no terminal is available")
 	case a.canInteract() && (r.question != "" || len(r.warnings) > 0):
 		question := cmp.Or(r.question, "Continue?")
 		answer, err = a.streams.Choose(ctx, question+" [y]es, [e]dit again, [q]uit:", "yeq")
@@ -127,7 +128,7 @@ func (a *app) keepDraft(d *editfile.Draft, err error) error {
 		return err
 	}
 	if _, there := os.Stat(d.Path); there == nil {
-		a.printProblems(problem.Problems{{Severity: problem.Warning, Message: "what you wrote is kept in " + d.Path}})
+		a.printProblems(problem.Problems{{Severity: problem.Warning, Message: "your changes were saved to " + d.Path}})
 	}
 	return err
 }
@@ -137,10 +138,10 @@ func (a *app) runEditor(ctx context.Context, d *editfile.Draft) error {
 	editor, named := editfile.FindEditor(a.env.LookupEnv)
 	switch {
 	case editor == "":
-		return confProblem(problem.CodeConfFile, "name one in the variable EDITOR", "there is no editor on this machine")
+		return confProblem(problem.CodeConfFile, "Set the EDITOR environment variable.", "no text editor found")
 	case !named && (!a.streams.InTTY || !a.streams.OutTTY):
-		return confProblem(problem.CodeNeedsYes, "set EDITOR to a program that changes the file it is called with",
-			"there is no terminal for the editor %s", editor)
+		return confProblem(problem.CodeNeedsYes, "Set EDITOR to a non-interactive program that modifies the file passed to it.",
+			"cannot run the editor %s without a terminal", editor)
 	}
 	stdout := a.raw.Out
 	if !a.streams.OutTTY {
@@ -214,7 +215,7 @@ func (a *app) confEditCluster(ctx context.Context, o restartOptions) error {
 	base := seen.Conf.Bytes()
 	spec := func(text []byte) cluster.ConfSpec {
 		s := o.confSpec()
-		s.What, s.Text, s.Restart = "apply the edit of corosync.conf", text, o.restart || a.canInteract() && !a.yes
+		s.What, s.Text, s.Restart = "apply the changes to corosync.conf", text, o.restart || a.canInteract() && !a.yes
 		return s
 	}
 	// What keeps any change from being made is reported before anybody edits.
@@ -231,7 +232,7 @@ func (a *app) confEditCluster(ctx context.Context, o restartOptions) error {
 		}
 		if wanted.ConfigVersion() != seen.Conf.ConfigVersion() {
 			a.printProblems(problem.Problems{{Severity: problem.Warning,
-				Message: "config_version is counted up by clusterctl: what you wrote there does not count"}})
+				Message: "ignoring your change to config_version; clusterctl increments it automatically"}})
 		}
 		changes := corosyncconf.Compare(seen.Conf, wanted, r)
 		v.show = func() error {
@@ -241,12 +242,12 @@ func (a *app) confEditCluster(ctx context.Context, o restartOptions) error {
 			v.problems = problem.ProblemsOf(err)
 			return v
 		}
-		v.question = fmt.Sprintf("Give it to %s, by a reload?", theCluster(seen.Conf.Config().Totem.ClusterName))
+		v.question = fmt.Sprintf("Apply the changes to %s and reload corosync?", theCluster(seen.Conf.Config().Totem.ClusterName))
 		switch corosyncconf.EffectOf(changes) {
 		case corosyncconf.RollingRestart:
-			v.question = "Give it to every node, and restart corosync on one after the other?"
+			v.question = "Apply the changes and restart corosync on all nodes, one at a time?"
 		case corosyncconf.FullRestart:
-			v.question = "Stop corosync on every node, and start it again with that?"
+			v.question = "Stop corosync on all nodes and start it again with the new configuration?"
 		}
 		return v
 	})
@@ -264,7 +265,7 @@ func (a *app) confEditCluster(ctx context.Context, o restartOptions) error {
 		if agreed || !t.Plan.StopsAll() {
 			return ""
 		}
-		return fmt.Sprintf("Stop corosync on every node of cluster %s, and start it again with what was edited?", t.Plan.Cluster)
+		return fmt.Sprintf("Stop corosync on all nodes of cluster %s and start it again with the new configuration?", t.Plan.Cluster)
 	}))
 	if err == nil && d != nil {
 		d.Remove()

@@ -17,18 +17,18 @@ func (a *app) confGetCmd() *cobra.Command {
 	var file, release string
 	c := &cobra.Command{
 		Use:   "get [PATH]",
-		Short: "Print values from corosync.conf, on the cluster or in a file",
-		Long: `Print the value of a key, or every key of a section; without PATH, of the whole
-file.
+		Short: "Print values from corosync.conf",
+		Long: `Print the value of a key, or all keys in a section. If PATH is omitted, all keys
+in the file are printed.
 
-On the cluster it is the value in the cluster's file. If a node has another
-value in its file, or runs with another one, a warning names the node. -o json
-has the values of each node.
+Values are read from the cluster's corosync.conf, or from a local file with
+--file. If a node has a different value in its file or in its running
+configuration, a warning is printed. Use -o json to see the values on each node.
 
-Exit code 1: the key is not set.`,
-		Example: `  # one value
+Exits with 1 if the key is not set.`,
+		Example: `  # print one value
   clusterctl conf get totem.token
-  # all of the node n2, from a plain file
+  # print all settings of node n2 from a local file
   clusterctl conf get 'nodelist.node[n2]' --file corosync.conf`,
 		Args:              args(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: a.completePath(&file, new(string), 1),
@@ -131,9 +131,9 @@ var dependentDefaults = []string{"mcastport", "netmtu", "crypto_cipher", "crypto
 func notSet(name string, path corosyncconf.KeyPath, r corosyncconf.Release) error {
 	remedy := ""
 	if k, known := path.Key(); known && k.DefaultIn(r) != "" && !slices.Contains(dependentDefaults, k.Name) {
-		remedy = strings.TrimSpace(fmt.Sprintf("corosync %s then uses %s %s", r, k.DefaultIn(r), k.Unit))
+		remedy = fmt.Sprintf("The default in corosync %s is %s.", r, strings.TrimSpace(k.DefaultIn(r)+" "+k.Unit))
 	} else if err := path.Check("", r); !known && path.Name() != "" && err != nil {
-		remedy = err.Error()
+		return confProblem(problem.CodeNotSet, "", "%s is not set in %s: %v", path, name, err)
 	}
 	return confProblem(problem.CodeNotSet, remedy, "%s is not set in %s", path, name)
 }

@@ -14,11 +14,14 @@ import (
 func (a *app) confHistoryCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "history",
-		Short: "List earlier versions of corosync.conf",
-		Long: `List the versions of corosync.conf that the nodes have kept: those before each
-of the last 50 changes by clusterctl. A version without a command was written by
-another program, or by a change that is no longer kept.`,
-		Example: `  # which versions there are, who wrote them, and when
+		Short: "List previous versions of corosync.conf",
+		Long: `List the versions of corosync.conf that are saved on the nodes. clusterctl saves
+the previous version whenever it changes the file, and keeps those from the last
+50 changes.
+
+If no command is shown for a version, either another program wrote it, or the
+record of that change is no longer available.`,
+		Example: `  # list the versions, with the author and time of each change
   clusterctl conf history`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return a.confHistory(c.Context()) },

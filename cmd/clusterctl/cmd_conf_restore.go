@@ -14,18 +14,20 @@ func (a *app) confRestoreCmd() *cobra.Command {
 	var o restartOptions
 	c := &cobra.Command{
 		Use:   "restore VERSION",
-		Short: "Restore an earlier version of corosync.conf",
-		Long: `Restore an earlier corosync.conf on all nodes. VERSION is one that conf history
-lists. The content is the same; its config_version is new and higher. It asks
-for confirmation, and needs --yes in a script.
+		Short: "Restore a previous version of corosync.conf",
+		Long: `Restore a previous version of corosync.conf on all nodes. Use clusterctl conf
+history to list the available versions. The restored file has the same content,
+but a new, higher config_version.
 
-If the change needs a restart of corosync, add --restart. A version with other
-nodes is refused: use add and delnode.`,
-		Example: `  # find the version
+If the change requires a corosync restart, add --restart. A version with a
+different set of nodes cannot be restored; use add or delnode instead.
+
+This command asks for confirmation. Use --yes in scripts.`,
+		Example: `  # list the available versions
   clusterctl conf history
-  # see what would change
+  # preview the changes
   clusterctl conf restore 12 --dry-run
-  # restore it
+  # restore version 12
   clusterctl conf restore 12`,
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -36,7 +38,7 @@ nodes is refused: use add and delnode.`,
 				return client.RestoreConfWith(ctx, seeds, args[0], o.confSpec())
 			}
 			return a.runConfChange(c.Context(), restore, func(t *cluster.Task) string {
-				return fmt.Sprintf("Restore version %s of the corosync.conf of cluster %s?", args[0], t.Plan.Cluster)
+				return fmt.Sprintf("Restore corosync.conf version %s on cluster %s?", args[0], t.Plan.Cluster)
 			})
 		},
 	}

@@ -18,6 +18,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/editfile"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/secret"
 	"clusterctl/internal/text"
 	"clusterctl/ssh"
@@ -44,31 +45,40 @@ func (e *confEdit) addFlags(a *app, c *cobra.Command) {
 	fileFlag(c, &e.file)
 	releaseFlag(c, &e.release)
 	a.addRestartFlags(c, &e.restartOptions)
-	c.Flags().BoolVar(&e.force, "force", false, "allow keys and values that corosync does not know; with --file, also errors")
+	c.Flags().BoolVar(&e.force, "force", false,
+		"allow unknown or ignored keys and invalid values; with --file, also allow errors in the file")
 }
 
 func (a *app) confSetCmd() *cobra.Command {
 	e := &confEdit{}
 	c := &cobra.Command{
 		Use:   "set PATH VALUE [PATH VALUE]...",
-		Short: "Change values in corosync.conf, on the cluster or in a file",
-		Long: `Set one or more keys in corosync.conf. Other lines stay as they are, and
-config_version is raised. A change that causes errors is refused (see conf
-check).
+		Short: "Set values in corosync.conf",
+		Long: `Set one or more keys in corosync.conf and increment config_version. All other
+lines are left unchanged. A change that would introduce errors is rejected (see
+conf check).
 
-On the cluster, the change reaches all nodes that are up, or is rolled back. It
-takes effect by a reload, and clusterctl checks that corosync runs with it.
+The new file is copied to all online nodes. clusterctl then reloads corosync and
+verifies that the change has taken effect. If any step fails, the change is
+rolled back.
 
-Some keys need a restart. Allow it with --restart: corosync is then restarted on
-one node after the other. If two nodes cannot run with different values, you are
-asked, and all nodes are stopped first.`,
-		Example: `  # change the token timeout to 5 seconds
+Some keys take effect only after a restart. Use --restart to allow corosync to
+be restarted on one node at a time. If the nodes cannot run with different
+values even briefly, the whole cluster must be stopped and started again, and
+you are asked to confirm this.
+
+--force overrides these checks:
+  - a key is unknown, or its value is invalid
+  - the cluster's corosync version ignores a key
+  - the file already has syntax errors (only with --file)
+  - the change introduces errors (only with --file)`,
+		Example: `  # set the token timeout to 5 seconds
   clusterctl conf set totem.token 5000
-  # a key that needs a restart
+  # set a key that requires a restart
   clusterctl conf set totem.link_mode active --restart
-  # two keys at once, in a plain file
+  # set two keys in a local file
   clusterctl conf set --file corosync.conf totem.token 5000 totem.join 100
-  # from standard input to standard output
+  # read standard input and write the result to standard output
   clusterctl conf set 'nodelist.node[n2].ring1_addr' 10.1.0.2 --file - <old >new`,
 		ValidArgsFunction: a.completeSet(&e.file, &e.release),
 		RunE: func(c *cobra.Command, list []string) error {
@@ -93,7 +103,7 @@ func withoutValue(c *cobra.Command, list []string) error {
 	if len(list) == 0 {
 		return missingArguments(c, "PATH VALUE")
 	}
-	return usage(c, fmt.Errorf("%s has no value: each PATH needs one", list[len(list)-1]))
+	return usage(c, fmt.Errorf("missing value for %s", list[len(list)-1]))
 }
 
 // checkNoEqualSigns proposes the right command for PATH=VALUE..., and for SECTION KEY=VALUE... as in pcs.
@@ -118,20 +128,23 @@ func checkNoEqualSigns(c *cobra.Command, list []string) error {
 	if dryRun, _ := c.Flags().GetBool("dry-run"); dryRun {
 		typed = append(typed, "--dry-run")
 	}
-	return &usageError{fmt.Errorf("%s: write the path and the value with a space between them", list[0]), proposal(typed...)}
+	return &usageError{
+		fmt.Errorf("invalid argument %q: the path and the value must be separate arguments", list[0]),
+		howto.Step("Use a space instead of an equals sign", proposal(typed...)),
+	}
 }
 
 func (a *app) confUnsetCmd() *cobra.Command {
 	e := &confEdit{}
 	c := &cobra.Command{
 		Use:   "unset PATH...",
-		Short: "Remove keys or sections, on the cluster or in a file",
-		Long: `Remove keys or whole sections from corosync.conf, with the comments that belong
-to them. corosync then uses its defaults. The change is carried out as by conf
-set.`,
-		Example: `  # go back to the default
+		Short: "Remove keys or sections from corosync.conf",
+		Long: `Remove keys or whole sections from corosync.conf, along with their comments, so
+that corosync uses its defaults. The change is checked and applied in the same
+way as with conf set.`,
+		Example: `  # reset the token timeout to its default
   clusterctl conf unset totem.token
-  # remove a section from a plain file
+  # remove a section from a local file
   clusterctl conf unset 'totem.interface[1]' --file corosync.conf`,
 		Args:              args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: a.completePath(&e.file, &e.release, -1),
@@ -175,7 +188,7 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 		return err
 	}
 	if e.file == stdin && a.json() && !a.dryRun {
-		return usageText("--file - writes the new corosync.conf to standard output: leave out -o json")
+		return usageText("-o json cannot be used with --file -, which writes the new corosync.conf to standard output")
 	}
 	mayBeFor24 := e.file != "" && e.release == "" && e.checkChanges(corosyncconf.V24) == nil
 	if err := e.checkChanges(r); err != nil && !mayBeFor24 {
@@ -183,10 +196,11 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 	}
 	if e.file == "" {
 		if e.release != "" {
-			return usageText("--for is for a plain file: the nodes have a release of their own")
+			return usageText("--for requires --file; on a cluster, the corosync version is detected automatically")
 		}
 		if slices.ContainsFunc(e.changes, func(c confSetting) bool { return c.path.String() == "totem.config_version" }) {
-			return confProblem(problem.CodeBadPath, "leave it out", "totem.config_version: on the cluster, clusterctl raises it itself")
+			return confProblem(problem.CodeBadPath, "Omit totem.config_version.",
+				"cannot change totem.config_version on a cluster; clusterctl increments it automatically")
 		}
 		s := e.confSpec()
 		s.What, s.Edit, s.Force = e.describeChanges(), e.applyChanges, e.force
@@ -210,9 +224,9 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 	}
 	if was, is := f.ConfigVersion(), after.ConfigVersion(); is < was {
 		a.printProblems(problem.Problems{{Severity: problem.Warning,
-			Message: fmt.Sprintf("%s: config_version falls from %d to %d: corosync exits on a node whose version is lower than that of the others",
+			Message: fmt.Sprintf("%s: config_version decreases from %d to %d; corosync exits if other nodes have a higher version",
 				f.displayName(), was, is),
-			Remedy: "use a higher one, or leave it out: clusterctl conf set then raises it"}})
+			Remedy: "Use a higher value, or omit totem.config_version to increment it automatically."}})
 	}
 	return a.saveConf(f, after, edit.release)
 }
@@ -251,8 +265,9 @@ func (a *app) warnOfUnfinishedConversion(f *confFile, after *corosyncconf.File, 
 	added := corosyncconf.Worse(f.File, after, corosyncconf.Target{Release: corosyncconf.V24})
 	if i := slices.IndexFunc(added, isError); i >= 0 && slices.ContainsFunc(after.Check(corosyncconf.Target{Release: r}), isError) {
 		a.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfErrors, "",
-			"take the change back, or convert the file: "+proposal("conf", "check", "--for", r.String(), "--file", f.path),
-			"%s has errors for corosync %s, and now for 2.4 too: %s", f.displayName(), r, added[i].Message)})
+			howto.Join("Revert the change, or finish converting the file.",
+				howto.Step("To list the remaining errors, run", proposal("conf", "check", "--for", r.String(), "--file", f.path))),
+			"%s is not yet valid for corosync %s, and is no longer valid for 2.4: %s", f.displayName(), r, added[i].Message)})
 	}
 }
 
@@ -260,7 +275,7 @@ func (a *app) warnOfUnfinishedConversion(f *confFile, after *corosyncconf.File, 
 func (a *app) saveConf(f *confFile, after *corosyncconf.File, r corosyncconf.Release) error {
 	if f.savedAs != "" && !bytes.Equal(after.Bytes(), f.Bytes()) {
 		a.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
-			Message: fmt.Sprintf("%s is saved as %s, which corosync does not read: with the change it becomes UTF-8", f.displayName(), f.savedAs)}})
+			Message: fmt.Sprintf("%s will be converted to UTF-8, because corosync cannot read %s", f.displayName(), f.savedAs)}})
 	}
 	a.warnOfUnfinishedConversion(f, after, r)
 	if a.dryRun {
@@ -275,8 +290,10 @@ func (a *app) saveConf(f *confFile, after *corosyncconf.File, r corosyncconf.Rel
 // applyToCopy returns a copy of the file with the changes.
 func (e *confEdit) applyToCopy(f *confFile, r corosyncconf.Release) (*corosyncconf.File, error) {
 	if i := slices.IndexFunc(f.errs, func(e *corosyncconf.Error) bool { return e.Code == corosyncconf.CodeSyntax }); i >= 0 && !e.force {
-		return nil, confProblem(problem.CodeConfErrors, "fix it first (see: "+proposal("conf", "check", "--file", f.path)+"), or add --force",
-			"%v: it is not clear what belongs to which section", f.errs[i])
+		remedy := howto.Join(
+			howto.Step("Fix the syntax errors first. To list them, run", proposal("conf", "check", "--file", f.path)),
+			"Alternatively, use --force to edit the file anyway.")
+		return nil, confProblem(problem.CodeConfErrors, remedy, "%v; cannot determine which section each key belongs to", f.errs[i])
 	}
 	after := f.Clone()
 	after.EditFor(r)
@@ -341,8 +358,8 @@ func (e *confEdit) tryFor(r corosyncconf.Release, f *confFile) fileEdit {
 	target := corosyncconf.Target{Release: r, PVE: cluster.InPVE(f.path)}
 	problems, warnings := newFindings(f.displayName(), false, f.File, after, target, e.force)
 	if problems != nil {
-		problems.Add(problem.CodeConfErrors, "", "correct the change; --force writes the file with its errors",
-			"%s was not changed, since the change causes errors", f.displayName())
+		problems.Add(problem.CodeConfErrors, "", "Correct the change, or use --force to write the file anyway.",
+			"%s was not modified, because the change would introduce errors", f.displayName())
 	}
 	return fileEdit{release: r, after: after, warnings: warnings, err: problems.Err()}
 }
@@ -377,7 +394,7 @@ func (a *app) writeConf(f *confFile, after []byte) error {
 		return nil
 	}
 	if err := editfile.Replace(f.path, f.data, after); err != nil {
-		return confProblem(problem.CodeConfFile, writeRemedy(f.path, err), "write %s: %v", f.path, err)
+		return confProblem(problem.CodeConfFile, writeRemedy(f.path, err), "cannot write %s: %v", f.path, err)
 	}
 	return nil
 }
@@ -386,9 +403,10 @@ func (a *app) writeConf(f *confFile, after []byte) error {
 func writeRemedy(path string, err error) string {
 	switch {
 	case errors.Is(err, editfile.ErrGroup):
-		return fmt.Sprintf("run clusterctl as root, or give the file your own group: chgrp -- %d %s", os.Getegid(), ssh.Quote(path))
+		return howto.Step("Run clusterctl as root, or change the file's group to your own",
+			fmt.Sprintf("chgrp -- %d %s", os.Getegid(), ssh.Quote(path)))
 	case errors.Is(err, fs.ErrPermission):
-		return "run clusterctl as root, or edit a copy of the file in a directory of your own"
+		return "Run clusterctl as root, or edit a copy of the file in a directory that you can write to."
 	}
 	return ""
 }
@@ -413,7 +431,7 @@ func (a *app) printEdit(f *confFile, after *corosyncconf.File, r corosyncconf.Re
 	case f.path == stdin:
 		return nil
 	case bytes.Equal(f.Bytes(), after.Bytes()):
-		return a.printText("nothing to change: " + f.path + " has it already\n")
+		return a.printText("nothing to change: " + f.path + " is already up to date\n")
 	}
 	for _, c := range corosyncconf.Compare(f.File, after, r) {
 		text := fmt.Sprintf("%s (%s)\n", c.Words, c.Effect)
@@ -458,7 +476,7 @@ func remedyForValue(path corosyncconf.KeyPath, value string, r corosyncconf.Rele
 	key, _ := path.Key()
 	isOnlyValueWrong := path.Check(fmt.Sprint(key.Min), r) == nil
 	if d, notDuration := time.ParseDuration(value); notDuration == nil && key.Unit == "ms" && isOnlyValueWrong {
-		return fmt.Sprintf("write %d", d.Milliseconds())
+		return fmt.Sprintf("Specify the value in milliseconds: %d.", d.Milliseconds())
 	}
-	return "correct it; --force skips this check, and corosync may then not start"
+	return howto.Join("Correct the key or its value.", "Use --force to skip this check, but corosync may then fail to start.")
 }

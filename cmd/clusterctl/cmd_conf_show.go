@@ -19,16 +19,16 @@ func (a *app) confShowCmd() *cobra.Command {
 	var file, release string
 	c := &cobra.Command{
 		Use:   "show",
-		Short: "Summarise corosync.conf, of the cluster or a file",
-		Long: `Summarise corosync.conf, defaults included: the cluster, its nodes, links and
-quorum. To see every key, use conf get.
+		Short: "Show a summary of corosync.conf",
+		Long: `Show a summary of corosync.conf, including default values: the cluster's
+settings, nodes, links and quorum options. To list every key, use conf get.
 
-On the cluster it is the file of the nodes that have quorum. A table below it
-shows which version each node has and runs. For a file, the summary names the
-release of corosync that it assumes.`,
-		Example: `  # the cluster's file, and whether all nodes have it
+By default, the summary shows the file used by the quorate nodes, followed by a
+table of the config_version that each node has on disk and is running. With
+--file, it shows a local file and the corosync version assumed for that file.`,
+		Example: `  # show the cluster's configuration, and whether all nodes have it
   clusterctl conf show
-  # a plain file
+  # show a local file
   clusterctl conf show --file /etc/corosync/corosync.conf`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -50,8 +50,8 @@ release of corosync that it assumes.`,
 			a.warnOfErrors(f, r)
 			if !hasSetting.Match(f.data) {
 				a.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
-					Message: f.displayName() + " is empty, so these are only the defaults of corosync",
-					Remedy:  "write a corosync.conf, or copy that of another node"}})
+					Message: f.displayName() + " is empty; showing corosync's default values",
+					Remedy:  "Add a configuration to the file, or copy corosync.conf from another node."}})
 			}
 			if a.json() {
 				return cli.JSON(a.env.Out, newConfJSON(f.path, f.ConfigIn(r), r))
@@ -85,7 +85,7 @@ func (a *app) printConf(c corosyncconf.Config, r corosyncconf.Release) error {
 	a.printFileField("Expected votes", strconv.Itoa(c.ExpectedVotes()))
 	a.printFileField("Flags", orDash(strings.Join(quorumFlags(quorumInEffect(c)), " ")))
 	if d := c.Quorum.Device; d != nil {
-		votes := "votes by its algorithm"
+		votes := "votes determined by the algorithm"
 		if d.Votes >= 0 {
 			votes = problem.CountOf(d.Votes, "vote")
 		}

@@ -14,24 +14,26 @@ func (a *app) confSyncCmd() *cobra.Command {
 	s := cluster.SyncSpec{}
 	c := &cobra.Command{
 		Use:   "sync",
-		Short: "Copy the cluster's corosync.conf and key to every node",
-		Long: `Copy the corosync.conf with which the cluster runs, and its key, to every node
-that answers. Use it before you start a node that was offline during a change,
-or if a file was edited on one node only. Files that are replaced are kept as
-.bak.
+		Short: "Copy the cluster's corosync.conf and authkey to all nodes",
+		Long: `Copy the corosync.conf that the cluster is running, and its authkey, to all
+reachable nodes. Use this command before starting a node that was offline during
+a change, or after the file was edited on only one node. Replaced files are kept
+as .bak.
 
-If no node has quorum, or the right file is on one node, name that node with
---from. Every node then gets its file. The file gets a new config_version if the
-members have to reload it. In a stopped cluster, it gets one if a node that
-answers could start with a different file of the same version.`,
-		Example: `  # n3 was offline during a change: give it the file, then start it
+If no node is quorate, or only one node has the correct file, use --from to copy
+the file from that node to all others.
+
+config_version is incremented if the members have to reload the file. In a
+stopped cluster, it is incremented if a reachable node could otherwise start
+with a different file that has the same version.`,
+		Example: `  # update n3, which was offline during a change, and then start it
   clusterctl conf sync && clusterctl start n3
-  # the file of n1 is the right one
+  # copy the file from n1 to all other nodes
   clusterctl conf sync --from n1`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return a.confSync(c.Context(), s) },
 	}
-	c.Flags().StringVar(&s.From, "from", "", "the `node` whose file is right, by name or id")
+	c.Flags().StringVar(&s.From, "from", "", "name or id of the `NODE` to copy the file from")
 	completeFlag(c, "from", a.completeNodes(-1))
 	return c
 }
@@ -44,9 +46,9 @@ func (a *app) confSync(ctx context.Context, s cluster.SyncSpec) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, changeDocument{Cluster: t.Plan.Cluster, Changed: t.Done})
 	}
-	text := "all nodes that answer have the same corosync.conf already"
+	text := "all reachable nodes already have the same corosync.conf"
 	if t.Done {
-		text = "all nodes that answer have the same corosync.conf now"
+		text = "all reachable nodes now have the same corosync.conf"
 	}
 	_, err = fmt.Fprintln(a.messages(), text)
 	return err

@@ -11,23 +11,26 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 func (a *app) exportCmd() *cobra.Command {
 	var file, release string
 	c := &cobra.Command{
 		Use:   "export",
-		Short: "Print the cluster as a file for apply",
-		Long: `Print the cluster as a YAML file that apply takes: its nodes, links, settings
-and quorum device. The file has only what differs from the defaults, and no
-keys. A warning names whatever is left out, and each heuristics command, since
-it may contain a password. Applied to the same cluster, it changes nothing.
+		Short: "Export the cluster configuration for use with apply",
+		Long: `Print the cluster's nodes, links, settings and quorum device as a YAML file for
+clusterctl apply. Applying this file to the same cluster makes no changes.
 
-With --file, it converts a plain corosync.conf, and needs no cluster. It reads
-the file for the same release of corosync as conf show does.`,
-		Example: `  # keep a cluster in git
+Default values and secret keys are omitted. A warning is printed for anything
+that cannot be exported, and for each heuristics command, because such commands
+may contain passwords.
+
+With --file, a local corosync.conf is converted instead, and no cluster is
+required. The corosync version is detected in the same way as for conf show.`,
+		Example: `  # save the configuration, for example to keep it in git
   clusterctl -H n1 export >prod.yaml
-  # convert a corosync.conf
+  # convert a local corosync.conf
   clusterctl export --file /etc/corosync/corosync.conf`,
 		SuggestFor: []string{"dump"},
 		Args:       args(cobra.NoArgs),
@@ -36,7 +39,7 @@ the file for the same release of corosync as conf show does.`,
 				return a.exportConf(c.Context(), file, release)
 			}
 			if release != "" {
-				return usage(c, errors.New("--for is for plain files: the nodes have a release of their own"))
+				return usage(c, errors.New("--for requires --file; on a cluster, the corosync version is detected automatically"))
 			}
 			return a.exportCluster(c.Context())
 		},
@@ -68,8 +71,8 @@ func (a *app) exportConf(ctx context.Context, path, release string) error {
 		return err
 	}
 	if len(conf.errs) > 0 || conf.Root().Section("totem") == nil {
-		return confProblem(problem.CodeConfErrors, "see "+proposal("conf", "check", "--file", path),
-			"corosync would refuse %s, so it describes no cluster", conf.displayName())
+		return confProblem(problem.CodeConfErrors, howto.Step("To list the errors, run", proposal("conf", "check", "--file", path)),
+			"cannot export %s: not a valid corosync configuration", conf.displayName())
 	}
 	if release == "" {
 		r = conf.GuessRelease()
