@@ -10,22 +10,34 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
+
+// forceSuccessorHelp explains the --force of the commands that take nodes out of service.
+const forceSuccessorHelp = `--force overrides the check that another node is ready to take over each
+promoted Pacemaker resource, such as a primary database. Without such a node,
+the resource's most recent data may be lost.`
 
 func (a *app) drainCmd() *cobra.Command {
 	var s cluster.ServiceSpec
 	c := &cobra.Command{
 		Use:   "drain NODE...",
-		Short: "Move resources and guests away (standby, maintenance)",
-		Long: `Empty nodes for work by hand: Pacemaker's standby, or on Proxmox VE maintenance
-mode and the migration of the running guests. The nodes stay members and keep
-their votes. They stay drained after a reboot, until undrain.
+		Short: "Move resources and guests off nodes for maintenance",
+		Long: `Move all work off the given nodes to prepare them for maintenance. With
+Pacemaker, the nodes are put in standby. On Proxmox VE, they are put in
+maintenance mode and their running guests are migrated: VMs are live-migrated,
+and containers are restarted on the target node.
 
-VMs migrate live, and containers restart. If a resource or guest cannot move and
-would stop, it asks for confirmation, and needs --yes in a script.`,
-		Example: `  # see what would move where
+Drained nodes remain cluster members and keep their votes. They stay drained,
+even after a reboot, until you run clusterctl undrain.
+
+If a resource or guest cannot be moved and would be stopped, the command asks
+for confirmation. Use --yes in scripts.
+
+` + forceSuccessorHelp,
+		Example: `  # preview where resources and guests would move
   clusterctl drain n2 --dry-run
-  # empty a node, and copy the local disks of its guests too
+  # drain a node, including guests with local disks
   clusterctl drain n2 --with-local-disks`,
 		Args:              args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: a.completeNodes(-1),
@@ -53,13 +65,13 @@ func (a *app) changeDrain(c *cobra.Command, verb string, s cluster.ServiceSpec, 
 		if !hasOutages && guestWarning(t.Plan) == "" || a.dryRun {
 			return a.askAboutStranded(ctx, t)
 		}
-		if err := a.canAsk("a drain that stops something"); err != nil {
+		if err := a.canAsk("a drain that stops resources or guests"); err != nil {
 			return err
 		}
 		if !hasOutages {
 			return a.askToContinue(ctx, guestWarning(t.Plan)+"Drain "+cli.Clean(nodesText(s.Nodes))+"?")
 		}
-		return a.askToContinue(ctx, "Not everything can move. Drain "+cli.Clean(nodesText(s.Nodes))+" all the same?")
+		return a.askToContinue(ctx, fmt.Sprintf("Some resources or guests cannot be moved. Drain %s anyway?", cli.Clean(nodesText(s.Nodes))))
 	})
 	if err != nil || a.dryRun {
 		return err
@@ -72,10 +84,16 @@ func (a *app) changeDrain(c *cobra.Command, verb string, s cluster.ServiceSpec, 
 	case !t.Done:
 		_, err = fmt.Fprintln(a.messages(), "nothing to "+verb)
 	case verb == "drain":
-		_, err = fmt.Fprintf(a.messages(), "drained: %s\nwhen the work is done: %s\n",
-			cli.Clean(strings.Join(names, ", ")), cli.Clean(a.withFlags(proposal(append([]string{"undrain"}, names...)...))))
+		fmt.Fprintln(a.messages(), "drained: "+cli.Clean(strings.Join(names, ", ")))
+		err = a.printNextStep("When the maintenance is complete, run", append([]string{"undrain"}, names...)...)
 	default:
 		_, err = fmt.Fprintln(a.messages(), "back in service: "+cli.Clean(strings.Join(names, ", ")))
 	}
+	return err
+}
+
+// printNextStep prints, below a result, the clusterctl command that the admin will need next.
+func (a *app) printNextStep(sentence string, words ...string) error {
+	_, err := fmt.Fprint(a.env.Out, a.streams.Remedy("  ", a.withFlags(howto.Step(sentence, proposal(words...)))))
 	return err
 }

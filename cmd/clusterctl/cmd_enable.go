@@ -8,20 +8,24 @@ import (
 
 func (a *app) enableCmd(enable bool) *cobra.Command {
 	s := cluster.ServiceSpec{}
-	verb, short, also := "enable", "Start corosync at boot", "and pacemaker"
+	verb, short := "enable", "Enable corosync at boot"
+	long := "Configure corosync, and Pacemaker if it is installed, to start at boot."
 	call := (*cluster.Client).Enable
 	if !enable {
 		call = (*cluster.Client).Disable
-		verb, short, also = "disable", "Do not start corosync at boot", "nor pacemaker"
+		verb, short = "disable", "Disable corosync at boot"
+		long = "Prevent corosync, and Pacemaker if it is installed, from starting at boot."
 	}
 	c := &cobra.Command{
 		Use:   verb + " [NODE...|--all]",
 		Short: short,
-		Long: short + ", " + also + ` if it is installed.
-Nothing is started or stopped now. Without NODE and --all it is this machine.`,
+		Long: long + `
+
+This command does not start or stop any services. If neither NODE nor --all is
+given, it applies to this machine.`,
 		Example: `  # on one node
   clusterctl ` + verb + ` n3
-  # on every node
+  # on all nodes
   clusterctl ` + verb + ` --all`,
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -29,6 +33,6 @@ Nothing is started or stopped now. Without NODE and --all it is this machine.`,
 			return a.changeServices(c.Context(), verb, s, call)
 		},
 	}
-	c.Flags().BoolVar(&s.All, "all", false, "every node of the cluster")
+	c.Flags().BoolVar(&s.All, "all", false, "apply to all nodes in the cluster")
 	return c
 }

@@ -26,15 +26,20 @@ func (a *app) okToStopCmd() *cobra.Command {
 	var s cluster.ServiceSpec
 	c := &cobra.Command{
 		Use:   "ok-to-stop NODE...",
-		Short: "Ask whether the cluster can do without these nodes",
-		Long: `Exit with 0 if the nodes may go down together now, and with 3 and the reasons if
-not. The others must keep quorum, nothing may be fenced, every resource and
-guest must have somewhere to go, and Ceph must agree. What cannot be found out
-counts as a no. It changes nothing and takes no lock, so ask for one node at a
-time.`,
-		Example: `  # before you pull the plug of n3
+		Short: "Check whether nodes can be stopped safely",
+		Long: `Check whether the given nodes can all be stopped safely right now. They can be
+stopped if the remaining nodes keep quorum, no node would be fenced, every
+resource and guest can run elsewhere, and Ceph does not object. If any of this
+cannot be determined, the answer is no.
+
+This command makes no changes and does not lock the cluster, so do not run it in
+parallel for different nodes: each answer assumes that the others stay up.
+
+Exits with 0 if the nodes can be stopped. Otherwise it prints the reasons and
+exits with 3.`,
+		Example: `  # check before powering off n3
   clusterctl ok-to-stop n3
-  # for a script
+  # get the result as JSON for a script
   clusterctl ok-to-stop n3 -o json`,
 		Args:              args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: a.completeNodes(-1),

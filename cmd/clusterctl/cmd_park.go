@@ -10,26 +10,34 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/text"
 )
 
 func (a *app) parkCmd() *cobra.Command {
 	s := cluster.ParkSpec{}
 	c := &cobra.Command{
 		Use:   "park NODE...",
-		Short: "Take nodes out of service for a long time",
-		Long: `Drain nodes, take their votes, stop them, and keep corosync from starting there,
-also after a reboot. It asks for confirmation, and needs --yes in a script.
-Proxmox VE's guests migrate or shut down as with drain.
+		Short: "Take nodes out of service for an extended period",
+		Long: `Take nodes out of service for an extended period without removing them from the
+cluster. The nodes are drained, their votes are removed, and corosync is stopped
+and prevented from starting, even after a reboot. Proxmox VE guests are migrated
+or shut down in the same way as with clusterctl drain.
 
-The cluster then behaves as if it had only the other nodes. status shows a
-parked node and exits with 0, --all skips it, and no command waits for it. If
-two voting nodes are left, they get the same settings as after delnode.
+The cluster then behaves as if it consisted of only the other nodes. status
+lists parked nodes but still exits with 0, --all skips them, and no command
+waits for them. If two voting nodes remain, they get the same two-node settings
+as after delnode.
 
-start NODE brings a parked node back, even if the cluster has changed. It gets
-the current corosync.conf and key, joins, and then gets its vote.`,
-		Example: `  # drain a node, and switch it off until it is needed
+To bring a parked node back, run clusterctl start NODE. This works even if the
+cluster has changed in the meantime: the node receives the current corosync.conf
+and authkey, rejoins, and then gets its vote back.
+
+This command asks for confirmation. Use --yes in scripts.
+
+` + forceSuccessorHelp,
+		Example: `  # park a node and power it off until it is needed
   clusterctl park n3 --poweroff
-  # bring it back when it has booted
+  # bring the node back after it has booted
   clusterctl start n3`,
 		Args:              args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: a.completeNodes(-1),
@@ -44,7 +52,7 @@ the current corosync.conf and key, joins, and then gets its vote.`,
 			return a.park(c.Context(), s)
 		},
 	}
-	c.Flags().BoolVar(&s.PowerOff, "poweroff", false, "also switch the machines off")
+	c.Flags().BoolVar(&s.PowerOff, "poweroff", false, "power off the nodes after parking them")
 	a.addOutageFlags(c, &s.NoOutage, &s.Force)
 	addImpliedMigrateFlag(c)
 	addLocalDisksFlag(c, &s.WithLocalDisks)
@@ -64,7 +72,7 @@ func (a *app) park(ctx context.Context, s cluster.ParkSpec) error {
 		verb = "Park and power off"
 	}
 	t, err := callCluster(ctx, a, withRequest((*cluster.Client).Park, s), a.asking(func(t *cluster.Task) string {
-		return guestWarning(t.Plan) + fmt.Sprintf("%s %s of %s?", verb, nodesText(parked(t)), theCluster(t.Plan.Cluster))
+		return guestWarning(t.Plan) + fmt.Sprintf("%s %s in %s?", verb, nodesText(parked(t)), theCluster(t.Plan.Cluster))
 	}))
 	switch {
 	case err != nil || a.dryRun:
@@ -75,7 +83,7 @@ func (a *app) park(ctx context.Context, s cluster.ParkSpec) error {
 		_, err = fmt.Fprintln(a.messages(), "nothing to park")
 		return err
 	}
-	_, err = fmt.Fprintf(a.messages(), "parked: %s\nto bring %s back: %s\n", cli.Clean(strings.Join(parked(t), ", ")),
-		pronounFor(len(parked(t))), cli.Clean(a.withFlags(proposal(append([]string{"start"}, parked(t)...)...))))
-	return err
+	fmt.Fprintln(a.messages(), "parked: "+cli.Clean(strings.Join(parked(t), ", ")))
+	howToReturn := text.SingularOrPlural(len(parked(t)), "To bring the node back, run", "To bring the nodes back, run")
+	return a.printNextStep(howToReturn, append([]string{"start"}, parked(t)...)...)
 }

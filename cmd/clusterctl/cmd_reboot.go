@@ -11,23 +11,27 @@ func (a *app) rebootCmd() *cobra.Command {
 	return f.addTo(a, &cobra.Command{
 		Use:   "reboot NODE...|--all",
 		Short: "Reboot nodes one at a time (rolling reboot)",
-		Long: `Do a rolling reboot. Each node is drained (Pacemaker's standby, Proxmox VE's
-maintenance mode) and rebooted. The next one follows when the cluster is healthy
-again.
+		Long: `Reboot nodes one at a time. Each node is first drained (Pacemaker standby or
+Proxmox VE maintenance mode) and then rebooted. clusterctl waits for the cluster
+to become healthy again before moving on to the next node.
 
-On Proxmox VE, guests outside HA are shut down for a reboot, unless you add
---migrate.
+On Proxmox VE, guests that are not managed by HA are shut down for a reboot. Use
+--migrate to move them to other nodes instead.
 
-A failure pauses the run with exit code 5: op resume continues it, and op undo
-ends it. It asks for confirmation, and needs --yes in a script.`,
+If a step fails, the operation pauses and exits with 5. Use clusterctl op resume
+to continue, or clusterctl op undo to cancel it.
+
+This command asks for confirmation. Use --yes in scripts.
+
+` + forceSuccessorHelp,
 		Example: `  # reboot one node
   clusterctl reboot n3
-  # reboot all nodes, one after the other
+  # reboot all nodes, one at a time
   clusterctl reboot --all`,
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 && !f.spec.All {
-				return usageText("name the nodes to reboot, or give --all")
+				return usageText("specify the nodes to reboot, or use --all")
 			}
 			f.spec.Nodes = args
 			return a.takeTurns(c, "reboot", &f, (*cluster.Client).Reboot)

@@ -10,22 +10,29 @@ func (a *app) restartCmd() *cobra.Command {
 	s := cluster.ServiceSpec{}
 	c := &cobra.Command{
 		Use:   "restart [NODE...|--all]",
-		Short: "Restart corosync, one node after the other",
-		Long: `Restart corosync, with pacemaker if it runs, on one node after the other. Each
-node is a member again, and the cluster has quorum, before the next one is
-stopped. It is refused if the cluster would lose quorum. Without NODE and --all
-it is this machine.
+		Short: "Restart corosync on one node at a time",
+		Long: `Restart corosync, and Pacemaker if it is running, on one node at a time. Each
+node must rejoin, and the cluster must be quorate, before the next node is
+stopped. The command refuses to run if the cluster would lose quorum. If neither
+NODE nor --all is given, it applies to this machine.
 
-Fencing (STONITH, sbd) stays enabled. Pacemaker moves its resources away, and
-has joined again and is idle before the next node stops. The DC and the nodes
-with promoted resources go last. The restart ends if a resource fails, or would
-stay down although the plan did not say so. With --keep-resources no resource
-stops or moves: pacemaker is in maintenance mode meanwhile, and fences no node.`,
+Fencing (STONITH, sbd) stays enabled. Pacemaker moves resources off each node
+before it stops, and must rejoin and become idle before the next node is
+restarted. The DC and nodes with promoted resources are restarted last. The
+restart is aborted if a resource fails, or would unexpectedly remain stopped.
+
+With --keep-resources, no resources are stopped or moved. Instead, Pacemaker is
+put in maintenance mode during the restart, and does not fence any node.
+
+` + forceSuccessorHelp + `
+
+--force also skips waiting for running Proxmox VE tasks, which can leave a
+migrating VM paused.`,
 		Example: `  # restart one node
   clusterctl restart n3
-  # restart all nodes, one after the other
+  # restart all nodes, one at a time
   clusterctl restart --all
-  # the same, while Pacemaker's resources keep running
+  # restart all nodes without stopping or moving Pacemaker resources
   clusterctl restart --all --keep-resources`,
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -36,8 +43,8 @@ stops or moves: pacemaker is in maintenance mode meanwhile, and fences no node.`
 			return a.changeServices(c.Context(), "restart", s, (*cluster.Client).Restart)
 		},
 	}
-	c.Flags().BoolVar(&s.All, "all", false, "every node on which corosync runs")
-	c.Flags().BoolVar(&s.KeepResources, "keep-resources", false, "Pacemaker's resources keep running where they are")
+	c.Flags().BoolVar(&s.All, "all", false, "restart all nodes on which corosync is running")
+	c.Flags().BoolVar(&s.KeepResources, "keep-resources", false, "keep Pacemaker resources running on their current nodes")
 	addPromoteTimeoutFlag(c, &s.PromoteTimeout)
 	a.addOutageFlags(c, &s.NoOutage, &s.Force)
 	c.Flag("force").Usage += "; " + forceSkipsTasks

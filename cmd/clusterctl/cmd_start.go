@@ -14,21 +14,22 @@ func (a *app) startCmd() *cobra.Command {
 	s := cluster.ServiceSpec{}
 	c := &cobra.Command{
 		Use:   "start [NODE...|--all]",
-		Short: "Start corosync on nodes of the cluster",
-		Long: `Start corosync on nodes, with pacemaker if the cluster has it, and wait until
-they are members. A node whose corosync.conf differs from the cluster's is not
-started. Without NODE and --all it is this machine.
+		Short: "Start corosync on cluster nodes",
+		Long: `Start corosync, and Pacemaker if the cluster uses it, and wait until the nodes
+have joined. If neither NODE nor --all is given, the command applies to this
+machine. A node whose corosync.conf differs from the cluster's is not started.
 
-A parked node that is named gets the current corosync.conf and key, joins, and
-then gets its vote back. --all leaves it parked.
+Use --all to start the whole cluster, for example after a power outage. If a
+node fails to start, the other nodes are still started and keep running, and the
+failures are listed at the end. The exit code is 0 only if all nodes are running
+and the cluster is quorate.
 
-With --all, as after a power cut, a node that fails does not keep the others
-from starting. What has started keeps running, and the end of the output names
-what is missing. The exit code is 0 only if all nodes run and the cluster has
-quorum.`,
+To bring back a parked node, specify it by name; --all skips parked nodes. The
+node receives the current corosync.conf and authkey, rejoins, and then gets its
+vote back.`,
 		Example: `  # start one node
   clusterctl start n3
-  # start the whole cluster after a power cut
+  # start the whole cluster after a power outage
   clusterctl start --all`,
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -40,8 +41,8 @@ quorum.`,
 			return a.changeServices(c.Context(), "start", s, start)
 		},
 	}
-	c.Flags().BoolVar(&s.All, "all", false, "every node of the cluster")
-	c.Flags().BoolVar(&s.Wait, "wait", false, "with Pacemaker: return when it has joined and is idle")
+	c.Flags().BoolVar(&s.All, "all", false, "start all nodes in the cluster, except parked ones")
+	c.Flags().BoolVar(&s.Wait, "wait", false, "wait until Pacemaker has joined the cluster and is idle")
 	c.Flags().BoolVar(&skipCheck, "skip-check", false, "skip the connectivity test for a parked node")
 	return c
 }

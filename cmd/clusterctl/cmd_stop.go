@@ -13,44 +13,52 @@ func (a *app) stopCmd() *cobra.Command {
 	s, powerOff := cluster.ServiceSpec{}, false
 	c := &cobra.Command{
 		Use:   "stop [NODE...|--all]",
-		Short: "Stop corosync on nodes of the cluster",
-		Long: `Stop corosync on nodes, with pacemaker if it runs. It is refused if the
-remaining nodes would lose quorum. Without NODE and --all it is this machine.
+		Short: "Stop corosync on cluster nodes",
+		Long: `Stop corosync, and Pacemaker if it is running, on the given nodes. The command
+refuses to run if the remaining nodes would lose quorum. If neither NODE nor
+--all is given, it applies to this machine.
 
-Fencing (STONITH, sbd) stays enabled: pacemaker stops first and moves its
-resources away. Where each one goes is printed before; --dry-run prints only
-that plan. If a resource fails to stop, pacemaker fences its node. A resource
-that no other node can run is named with the reason; --no-outage refuses then.
+Fencing (STONITH, sbd) stays enabled. Pacemaker is stopped first and moves its
+resources to other nodes. If a resource fails to stop, Pacemaker fences the
+node. The planned moves are shown beforehand, and you can preview them with
+--dry-run. Resources that cannot run on any other node are listed with the
+reason; use --no-outage to refuse the stop in that case.
 
---all stops the whole cluster, pacemaker everywhere before corosync. It asks
-for confirmation, and needs --yes in a script.
+--all stops the whole cluster: first Pacemaker on all nodes, then corosync. It
+asks for confirmation. Use --yes in scripts.
 
---all --poweroff is for a UPS hook. Every machine that answers is off after
---within, by force if need be, whatever else is going on in the cluster. Once
-it is confirmed, Ctrl-C does not cancel it.`,
+--all --poweroff is intended for UPS shutdown scripts. Every reachable node is
+powered off by the --within deadline, forcibly if necessary, regardless of any
+other activity in the cluster. Once confirmed, this cannot be canceled with
+Ctrl-C, unless --within is 0.
+
+` + forceSuccessorHelp + `
+
+Without --poweroff, --force also skips waiting for running Proxmox VE tasks,
+which can leave a migrating VM paused.`,
 		Example: `  # stop one node for maintenance
   clusterctl stop n3
   # stop the whole cluster
   clusterctl stop --all
-  # drain a node and switch it off; start ends its standby
+  # drain a node and power it off; start takes it out of standby again
   clusterctl stop n3 --poweroff
-  # in a UPS hook: switch all machines off within three minutes
+  # in a UPS script, power off all nodes within three minutes
   clusterctl stop --all --poweroff --yes --within 3m`,
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, args []string) error {
 			s.Nodes = args
 			if !powerOff || !s.All {
 				if c.Flags().Changed("within") {
-					return &usageError{errors.New("--within needs --all and --poweroff"), "see: " + helpLine(c)}
+					return usage(c, errors.New("--within requires --all and --poweroff"))
 				}
 				s.Within = 0
 			}
 			if s.Migrate && !powerOff {
-				return usageText("--migrate needs --poweroff: guests keep running while corosync is stopped")
+				return usageText("--migrate requires --poweroff; guests keep running when only corosync is stopped")
 			}
 			for _, name := range []string{"guest-timeout", "to", "shutdown"} {
 				if c.Flags().Changed(name) && (!powerOff || s.All) {
-					return usageText("--%s needs --poweroff, and is not for --all", name)
+					return usageText("--%s requires --poweroff and cannot be used with --all", name)
 				}
 			}
 			if err := checkMigrationFlags(c, s.Migrate, s.Parallel); err != nil {
@@ -67,13 +75,14 @@ it is confirmed, Ctrl-C does not cancel it.`,
 			return a.changeServices(c.Context(), "stop", s, (*cluster.Client).Stop)
 		},
 	}
-	c.Flags().BoolVar(&powerOff, "poweroff", false, "move resources and HA guests away, then switch the machines off; asks first")
+	c.Flags().BoolVar(&powerOff, "poweroff", false, "move resources and HA guests away, then power off the nodes (asks for confirmation)")
 	a.addOutageFlags(c, &s.NoOutage, &s.Force)
 	c.Flag("force").Usage += "; without --poweroff, " + forceSkipsTasks
 	addMigrateFlags(c, &s.Migrate, &s.WithLocalDisks)
 	addParallelFlag(c, &s.Parallel)
 	a.addGuestFlags(c, &s.GuestOptions)
-	c.Flags().DurationVar(&s.Within, "within", 5*time.Minute, "with --all --poweroff: the machines are off after this time; 0: no limit")
-	c.Flags().BoolVar(&s.All, "all", false, "every node of the cluster")
+	c.Flags().DurationVar(&s.Within, "within", 5*time.Minute,
+		"maximum `DURATION` until all nodes are powered off with --all --poweroff; 0 means no limit")
+	c.Flags().BoolVar(&s.All, "all", false, "stop all nodes in the cluster")
 	return c
 }

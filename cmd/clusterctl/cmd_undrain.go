@@ -10,12 +10,14 @@ func (a *app) undrainCmd() *cobra.Command {
 	var s cluster.ServiceSpec
 	c := &cobra.Command{
 		Use:   "undrain NODE...",
-		Short: "Give drained nodes their resources and guests back",
-		Long: `End Pacemaker's standby or Proxmox VE's maintenance mode, also if another tool
-has begun it. Guests that drain has moved migrate back, and those that it has
-shut down are started. A guest that someone has stopped, moved or replaced
-meanwhile is named, and left as it is.`,
-		Example: `  # when the work on the node is done
+		Short: "Return drained nodes to service",
+		Long: `Take nodes out of Pacemaker standby or Proxmox VE maintenance mode, even if
+another tool put them into that state.
+
+Guests that clusterctl drain migrated away are migrated back, and guests that it
+shut down are started again. Guests that have since been stopped, moved or
+replaced by someone else are reported and left unchanged.`,
+		Example: `  # return a node to service after maintenance
   clusterctl undrain n2`,
 		Args:              args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: a.completeNodes(-1),

@@ -30,10 +30,11 @@ type rollingFlags struct {
 }
 
 func (f *rollingFlags) addTo(a *app, c *cobra.Command) *cobra.Command {
-	c.Flags().BoolVar(&f.spec.All, "all", false, "every node of the cluster")
+	c.Flags().BoolVar(&f.spec.All, "all", false, "apply to all nodes in the cluster")
 	c.Flags().DurationVar(&f.spec.HealthyFor, "healthy-for", 15*time.Second,
-		"how long the cluster must stay healthy after each node")
-	c.Flags().DurationVar(&f.spec.BootTimeout, "boot-timeout", 30*time.Minute, "how long a reboot may take, and then Ceph's daemons")
+		"`DURATION` for which the cluster must stay healthy before the next node is processed")
+	c.Flags().DurationVar(&f.spec.BootTimeout, "boot-timeout", 30*time.Minute,
+		"maximum `DURATION` to wait for a node to reboot, and then for its Ceph daemons to start")
 	addPromoteTimeoutFlag(c, &f.spec.PromoteTimeout)
 	a.addOutageFlags(c, &f.spec.NoOutage, &f.spec.Force)
 	addMigrateFlags(c, &f.spec.Migrate, &f.spec.WithLocalDisks)
@@ -46,38 +47,44 @@ func (a *app) upgradeCmd() *cobra.Command {
 	var f rollingFlags
 	c := &cobra.Command{
 		Use:   "upgrade [NODE...]",
-		Short: "Update packages and reboot, one node after the other",
-		Long: `Do a rolling upgrade with apt, dnf or zypper; without NODE, of all nodes. Each
-node is drained (Pacemaker's standby, Proxmox VE's maintenance mode), updated,
-and rebooted if it needs that. The next one follows when the cluster is healthy
-again. Nodes without updates are skipped, and changed configuration files are
-kept. A new release of the distribution, of Proxmox VE or of Ceph is refused.
+		Short: "Update packages and reboot, one node at a time",
+		Long: `Perform a rolling upgrade of the given nodes, or of all nodes, using apt, dnf or
+zypper. Each node is drained (Pacemaker standby or Proxmox VE maintenance mode),
+updated, and rebooted if necessary. clusterctl waits for the cluster to become
+healthy again before moving on to the next node.
 
-On Proxmox VE, guests outside HA are shut down for a reboot, unless you add
---migrate.
+Nodes with no updates are skipped, and locally modified configuration files are
+kept. Upgrades to a new release of the distribution, Proxmox VE or Ceph are
+refused. --dry-run refreshes the package lists, but makes no other changes.
 
-A failure pauses the run with exit code 5: op resume continues it, and op undo
-ends it. It asks for confirmation, and needs --yes in a script. --dry-run
-refreshes the package lists, and changes nothing else.`,
-		Example: `  # see the packages, reboots and moves
+On Proxmox VE, guests that are not managed by HA are shut down for a reboot. Use
+--migrate to move them to other nodes instead.
+
+If a step fails, the operation pauses and exits with 5. Use clusterctl op resume
+to continue, or clusterctl op undo to cancel it.
+
+This command asks for confirmation. Use --yes in scripts.
+
+` + forceSuccessorHelp,
+		Example: `  # preview the package updates, reboots and migrations
   clusterctl upgrade --dry-run
-  # update all nodes
+  # upgrade all nodes
   clusterctl upgrade
-  # on Proxmox VE: keep all guests running
+  # on Proxmox VE, migrate guests instead of shutting them down
   clusterctl upgrade --migrate
-  # go on only when your own check passes for $CLUSTERCTL_NODE
+  # continue only if your own check passes for $CLUSTERCTL_NODE
   clusterctl upgrade --yes --after-each ./check-database`,
 		SuggestFor:        []string{"update", "patch"},
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if r := f.spec.Reboot; r != "auto" && r != "always" && r != "never" {
-				return usageText("--reboot cannot be %q: give auto, always or never", r)
+				return usageText("invalid --reboot value %q: expected auto, always or never", r)
 			}
 			f.spec.Nodes, f.spec.All = args, f.spec.All || len(args) == 0
 			return a.takeTurns(c, "upgrade", &f, (*cluster.Client).Upgrade)
 		},
 	}
-	c.Flags().StringVar(&f.spec.Reboot, "reboot", "auto", "`when` to reboot an updated node: auto, always or never")
+	c.Flags().StringVar(&f.spec.Reboot, "reboot", "auto", "reboot `POLICY` for updated nodes: auto (only if needed), always or never")
 	_ = c.RegisterFlagCompletionFunc("reboot",
 		cobra.FixedCompletions([]string{"auto", "always", "never"}, cobra.ShellCompDirectiveNoFileComp))
 	return f.addTo(a, c)
@@ -92,7 +99,7 @@ func (a *app) takeTurns(c *cobra.Command, verb string, f *rollingFlags, call cha
 		return usageText("--healthy-for cannot be negative")
 	}
 	if f.spec.BootTimeout <= 0 {
-		return usageText("--boot-timeout must be longer than 0s")
+		return usageText("--boot-timeout must be greater than 0")
 	}
 	if err := checkPromoteTimeout(f.spec.PromoteTimeout); err != nil {
 		return err
@@ -109,7 +116,7 @@ func (a *app) takeTurns(c *cobra.Command, verb string, f *rollingFlags, call cha
 			printForecasts(a.streams.Wrapping(a.streams.Err), a.foldForecasts(t.Forecasts), false)
 		}
 		title := map[string]string{"upgrade": "Upgrade", "reboot": "Reboot"}[verb]
-		return a.askToContinue(ctx, guestWarning(t.Plan)+fmt.Sprintf("%s %s of cluster %s?", title, nodesText(dueNodes(t)), t.Plan.Cluster))
+		return a.askToContinue(ctx, guestWarning(t.Plan)+fmt.Sprintf("%s %s in cluster %s?", title, nodesText(dueNodes(t)), t.Plan.Cluster))
 	})
 	switch {
 	case err != nil || a.dryRun:
@@ -159,7 +166,7 @@ func printForecasts(w io.Writer, forecasts []cluster.NodeForecast, withPackages 
 		for _, p := range f.Packages {
 			switch {
 			case p.To == "":
-				line("  %s: is removed", p.Name)
+				line("  %s: will be removed", p.Name)
 			case withPackages && p.From != "":
 				line("  %s: %s -> %s", p.Name, p.From, p.To)
 			case withPackages:
@@ -173,7 +180,7 @@ func forecastSummary(f cluster.NodeForecast) string {
 	reboot := map[string]string{"always": "reboot", "auto": "reboot if needed", "never": "no reboot"}[f.Reboot]
 	withheld := ""
 	if len(f.Withheld) > 0 {
-		withheld = "; " + problem.CountOf(len(f.Withheld), "update") + " withheld"
+		withheld = "; " + problem.CountOf(len(f.Withheld), "update") + " held back"
 	}
 	switch {
 	case f.Skipped && withheld != "":
