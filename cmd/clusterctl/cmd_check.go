@@ -25,26 +25,27 @@ func (a *app) checkCmd() *cobra.Command {
 	var links []string
 	c := &cobra.Command{
 		Use:   "check [NODE...]",
-		Short: "Test whether nodes and their network are fit for a cluster",
-		Long: `Test whether nodes, and the network between them, are fit for a cluster. Name
-new nodes as for create; without NODE, the nodes of an existing cluster are
-tested.
+		Short: "Test whether nodes and networks are suitable for a cluster",
+		Long: `Test whether a set of nodes, and the network between them, are suitable for a
+cluster. Specify new nodes in the same way as for clusterctl create. If no nodes
+are given, the nodes of an existing cluster are tested.
 
-It measures round trips, packet loss and the largest packet between all nodes on
-each link, on the UDP port that corosync uses. If the cluster has a quorum
-device, it measures the connection to the arbiter as well. It also looks at
-versions, clocks, names, addresses, interfaces, disk, memory, and what an
-earlier cluster has left.
+check measures latency, packet loss and path MTU between all nodes on each link,
+using corosync's UDP port or a free port next to it. If the cluster has a quorum
+device, the connection to the arbiter is measured too. It also checks software
+versions, clocks, host names, addresses, interfaces, disk space and memory, and
+looks for files left over from a previous cluster.
 
-No settings are changed. To measure, it runs a temporary copy of clusterctl on
-each node, and leaves no file behind.
+No settings are changed. The measurements are taken by a temporary copy of
+clusterctl on each node, which is removed afterwards.
 
-Exit code 0: fit, perhaps with warnings. 3: not fit. 4: no node answers.`,
-		Example: `  # before you create a cluster
+Exits with 0 if the nodes are suitable (even with warnings), 3 if they are not,
+and 4 if no node is reachable.`,
+		Example: `  # test three nodes before creating a cluster
   clusterctl check n1 n2 n3 --link 10.0.0.0/24 --link 10.0.1.0/24
-  # the same in a few seconds
+  # run a shorter test that takes only a few seconds
   clusterctl check n1 n2 n3 --link 10.0.0.0/24 --quick
-  # test a cluster that runs, for ten minutes
+  # test a running cluster for ten minutes
   clusterctl -c prod check --duration 10m`,
 		RunE: func(c *cobra.Command, args []string) error {
 			var ps, lps problem.Problems
@@ -60,9 +61,10 @@ Exit code 0: fit, perhaps with warnings. 3: not fit. 4: no node answers.`,
 	f := c.Flags()
 	f.SortFlags = false
 	f.StringArrayVar(&links, "link", nil, linkFlagUsage)
-	f.StringVar(&spec.Transport, "transport", "", "knet, udpu or udp (default: knet; with corosync 2 udpu)")
-	f.BoolVar(&spec.Quick, "quick", false, "measure for a second or two, not with 10,000 packets for each path")
-	f.DurationVar(&spec.Duration, "duration", 0, "spread the packets over this `time`, as in 10m; shows whether multicast lasts")
+	f.StringVar(&spec.Transport, "transport", "", "`TRANSPORT` to test: knet, udpu or udp (default: knet, or udpu with corosync 2)")
+	f.BoolVar(&spec.Quick, "quick", false, "measure for about two seconds instead of sending 10,000 packets per path")
+	f.DurationVar(&spec.Duration, "duration", 0,
+		"`DURATION` of the test, such as 10m; a long test shows whether multicast keeps working")
 	completeValues(c, "transport", "knet", "udpu", "udp")
 	return c
 }
@@ -71,7 +73,7 @@ Exit code 0: fit, perhaps with warnings. 3: not fit. 4: no node answers.`,
 func (a *app) probeCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:    "probe",
-		Short:  "Measure the network for a clusterctl check that runs elsewhere",
+		Short:  "Run network measurements for clusterctl check (internal use)",
 		Hidden: true,
 		Args:   args(cobra.NoArgs),
 		RunE:   func(c *cobra.Command, _ []string) error { return probe.Serve(c.Context(), a.raw.In, a.raw.Out) },
@@ -124,7 +126,7 @@ func (a *app) printFitness(f *cluster.Fitness) error {
 		links[p.Link] = append(links[p.Link], p)
 	}
 	if len(numbers) > 0 {
-		printHeading(a.env.Out, "Links, and the worst of each")
+		printHeading(a.env.Out, "Links (worst values across all paths)")
 		t := cli.NewTable("LINK", "PATHS", "PORT", "RTT AVG", "P99", "MAX", "JITTER", "LOSS", "MTU", "MULTICAST")
 		for _, n := range numbers {
 			t.Row(a.linkSummary(n, links[n])...)
@@ -135,14 +137,14 @@ func (a *app) printFitness(f *cluster.Fitness) error {
 	}
 	for _, n := range numbers {
 		fmt.Fprintln(a.env.Out)
-		printHeading(a.env.Out, fmt.Sprintf("Link %d: average round trip (ms), loss (%%)", n))
+		printHeading(a.env.Out, fmt.Sprintf("Link %d: average round-trip time (ms) and packet loss (%%)", n))
 		if err := a.printPaths(links[n]); err != nil {
 			return err
 		}
 	}
 	if len(f.Arbiter) > 0 {
 		fmt.Fprintln(a.env.Out)
-		printHeading(a.env.Out, fmt.Sprintf("Quorum device at %s, TCP port %d: round trip (ms)", f.Arbiter[0].To, f.Arbiter[0].Port))
+		printHeading(a.env.Out, fmt.Sprintf("Quorum device at %s, TCP port %d: round-trip time (ms)", f.Arbiter[0].To, f.Arbiter[0].Port))
 		t := cli.NewTable("FROM", "AVG", "MAX")
 		for _, p := range f.Arbiter {
 			t.Row(cli.Text(p.From), arbiterCell(p, p.RTTAvg), arbiterCell(p, p.RTTMax))
@@ -160,9 +162,9 @@ func (a *app) printFitness(f *cluster.Fitness) error {
 			a.printProblem(a.env.Out, p)
 		}
 	}
-	verdict := a.streams.Style(cli.OK, "fit for a cluster")
+	verdict := a.streams.Style(cli.OK, "the nodes are suitable for a cluster")
 	if !f.Fit {
-		verdict = a.streams.Style(cli.Bad, "not fit for a cluster")
+		verdict = a.streams.Style(cli.Bad, "the nodes are not suitable for a cluster")
 	}
 	_, err := fmt.Fprintf(a.env.Out, "\n%s\n", verdict)
 	return err
@@ -266,7 +268,7 @@ func (a *app) printPathSummary(paths []cluster.Path, names []string, cells map[[
 	if len(good) > 0 {
 		slices.SortStableFunc(good, func(p, q cluster.Path) int { return cmp.Compare(*p.RTTAvg, *q.RTTAvg) })
 		slowest := good[len(good)-1]
-		fmt.Fprintf(a.messages(), "%s without loss: median %.2f, slowest %.2f (%s)\n",
+		fmt.Fprintf(a.messages(), "%s without packet loss: median %.2f ms, slowest %.2f ms (%s)\n",
 			problem.CountOf(len(good), "path"), *good[len(good)/2].RTTAvg, *slowest.RTTAvg, cli.Clean(slowest.From+" to "+slowest.To))
 	}
 	var others []pathState

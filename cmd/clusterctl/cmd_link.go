@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/nic"
 )
 
@@ -28,10 +29,10 @@ func (a *app) linkCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "link",
 		Short: "Show and change the cluster's links (rings)",
-		Long: `Show and change the cluster's links (rings): the addresses and UDP ports over
-which corosync talks. The nodes must have the addresses already. To configure
-NICs, bridges, bonds and VLANs, see clusterctl net.`,
-		Example: `  # who reaches whom, on which link
+		Long: `Show and change the cluster's links (rings): the addresses and UDP ports that
+corosync uses to communicate. The addresses must already be configured on the
+nodes. To configure NICs, bridges, bonds and VLANs, use clusterctl net.`,
+		Example: `  # show the connectivity between nodes on each link
   clusterctl link list
   # add a second link
   clusterctl link add 1 10.0.1.0/24`,
@@ -46,17 +47,17 @@ NICs, bridges, bonds and VLANs, see clusterctl net.`,
 func (o *linkOptions) addFlags(a *app, c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringVar(&o.network, "network", "", "the same as the argument `CIDR`: a network in which each node has an address")
-	f.StringArrayVar(&o.addresses, "address", nil, "the address of one node, as `NODE=ADDR`; repeat it for more nodes")
-	f.IntVar(&o.priority, "priority", 0, "0 to 255; in passive mode the link with the highest priority is used")
-	f.IntVar(&o.port, "port", 0, "UDP port of the link")
+	f.StringVar(&o.network, "network", "", "network in which each node has an address; same as the `CIDR` argument")
+	f.StringArrayVar(&o.addresses, "address", nil, "address of a single node, as `NODE=ADDR` (can be repeated)")
+	f.IntVar(&o.priority, "priority", 0, "link `PRIORITY`, from 0 to 255; passive mode uses the link with the highest priority")
+	f.IntVar(&o.port, "port", 0, "UDP `PORT` for the link")
 	o.addRestartFlags(a, c)
 	completeFlag(c, "address", a.completeAddresses)
 }
 
 func (o *linkOptions) addRestartFlags(a *app, c *cobra.Command) {
 	a.addRestartFlags(c, &o.restartOptions)
-	c.Flag("restart").Usage = "allow a change that stops all nodes: with corosync 2, udpu and udp"
+	c.Flag("restart").Usage = "allow stopping and restarting the whole cluster (required with corosync 2, udpu and udp)"
 }
 
 // toLinkChange returns the change that the flags and the arguments N [CIDR] ask for.
@@ -65,18 +66,19 @@ func (o *linkOptions) toLinkChange(c *cobra.Command, list []string) (cluster.Lin
 	var err error
 	isOnlyInterface := c.Name() == "add" && len(list) == 1 && nic.IsName(list[0])
 	if _, err := netip.ParsePrefix(list[0]); err == nil || isOnlyInterface {
-		remedy := proposal("link", "list") + " shows the numbers"
+		remedy := howto.Step("To list the link numbers, run", proposal("link", "list"))
 		if c.Name() == "add" {
-			remedy = "for a second link: " + proposal("link", "add", "1", list[0])
+			remedy = howto.Step("To add a second link, run", proposal("link", "add", "1", list[0]))
 		}
-		return l, &usageError{fmt.Errorf("%s needs the number of the link first", commandPath(c)), remedy}
+		return l, &usageError{fmt.Errorf("%s requires a link number as its first argument", commandPath(c)), remedy}
 	}
 	if l.Number, err = linkNumber(list[0]); err != nil {
 		return l, err
 	}
 	if len(list) == 2 {
 		if o.network != "" {
-			return l, usageText("%s %s: name the network once, as %s or with --network", commandPath(c), list[0], list[1])
+			return l, usageText("%s %s: specify the network either as an argument (%s) or with --network, not both",
+				commandPath(c), list[0], list[1])
 		}
 		o.network = list[1]
 	}
@@ -91,10 +93,10 @@ func (o *linkOptions) toLinkChange(c *cobra.Command, list []string) (cluster.Lin
 	for _, text := range o.addresses {
 		node, addr, ok := strings.Cut(text, "=")
 		if !ok || node == "" || addr == "" {
-			return l, usageText("--address %q: write it as NODE=ADDR, as in n1=10.0.1.1", text)
+			return l, usageText("invalid --address %q: expected NODE=ADDR, such as n1=10.0.1.1", text)
 		}
 		if _, twice := l.Addrs[node]; twice {
-			return l, usageText("--address: node %s is named twice", node)
+			return l, usageText("--address is specified more than once for node %s", node)
 		}
 		l.Addrs[node] = addr
 	}
@@ -115,10 +117,10 @@ func parseNetwork(text string) (netip.Prefix, error) {
 		if addr.Is6() {
 			bits = 64
 		}
-		return network, usageText("%s has no prefix length: did you mean %s/%d?", text, text, bits)
+		return network, usageText("missing prefix length in %s; did you mean %s/%d?", text, text, bits)
 	}
 	if err != nil {
-		return network, usageText("%q is not a network: write it as in 10.0.0.0/24", text)
+		return network, usageText("invalid network %q: expected CIDR notation, such as 10.0.0.0/24", text)
 	}
 	return network, nil
 }
@@ -126,7 +128,7 @@ func parseNetwork(text string) (netip.Prefix, error) {
 func linkNumber(text string) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 0 || n > cluster.MaxLink {
-		return 0, usageText("link %q: use a number from 0 to %d", text, cluster.MaxLink)
+		return 0, usageText("invalid link number %q: must be between 0 and %d", text, cluster.MaxLink)
 	}
 	return n, nil
 }
@@ -136,20 +138,21 @@ func (a *app) linkAddCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add N [CIDR]",
 		Short: "Add a link to the running cluster",
-		Long: `Add link N, 0 to 7, to the running cluster by one reload. If not all members
-connect on it, the change is undone.
+		Long: `Add link N (0 to 7) to the running cluster with a single reload. If any member
+fails to connect on the new link, the change is rolled back.
 
-CIDR is a network in which each node has exactly one address. An interface name
-works in its place. --address names addresses by hand.
+CIDR is a network in which each node has exactly one address. You can also
+specify an interface name instead of a network, or set each node's address
+explicitly with --address.
 
-With corosync 2 there can only be a second link, ring 1, and it takes --restart.
-The connections are tested first, and you are asked. Then corosync is stopped on
-all nodes and started again.`,
-		Example: `  # a second link, on a network in which each node has an address
+corosync 2 supports only one additional link (ring 1), and requires --restart.
+clusterctl tests the connections and asks for confirmation, then stops corosync
+on all nodes and starts it again.`,
+		Example: `  # add a second link, using each node's address in 10.0.1.0/24
   clusterctl link add 1 10.0.1.0/24
-  # with each node's address on eth2
+  # use each node's address on eth2
   clusterctl link add 1 eth2
-  # with addresses given by hand
+  # specify the addresses explicitly
   clusterctl link add 1 --address n1=10.0.1.1 --address n2=10.0.1.2`,
 		Args: args(cobra.RangeArgs(1, 2)),
 		RunE: func(c *cobra.Command, list []string) error {
@@ -158,7 +161,7 @@ all nodes and started again.`,
 				return err
 			}
 			if o.network == "" && len(l.Addrs) == 0 {
-				return usageText("link add %s: name a network, as in 10.0.1.0/24, or each node's address with --address NODE=ADDR", list[0])
+				return usageText("link add %s requires a network, such as 10.0.1.0/24, or --address NODE=ADDR for each node", list[0])
 			}
 			return a.linkChange(c.Context(), (*cluster.Client).AddLink, l)
 		},
@@ -173,8 +176,9 @@ func (a *app) linkRemoveCmd() *cobra.Command {
 		Use:     "remove N",
 		Aliases: []string{"rm"},
 		Short:   "Remove a link from the running cluster",
-		Long: `Remove link N from the running cluster. It is refused unless another link
-connects all members. With corosync 2 it takes --restart; see link add.`,
+		Long: `Remove link N from the running cluster. A link can be removed only if another
+link connects all members. With corosync 2, this requires --restart (see link
+add).`,
 		Example: `  # remove the second link
   clusterctl link remove 1`,
 		Args: args(cobra.ExactArgs(1)),
@@ -194,24 +198,26 @@ func (a *app) linkSetCmd() *cobra.Command {
 	o := &linkOptions{}
 	c := &cobra.Command{
 		Use:   "set N [CIDR]",
-		Short: "Change addresses, port or priority of a link",
-		Long: `Change link N of the running cluster, for example to move it to another network,
-CIDR. An interface name works in its place.
+		Short: "Change the addresses, port or priority of a link",
+		Long: `Change the addresses, port or priority of link N. To move the link to a
+different network, specify that network as CIDR, or specify an interface name.
 
-The cluster keeps running: another link carries its traffic meanwhile, or a
-temporary one on the new network. The old addresses are removed only when all
-members are connected on the new ones.
+The cluster keeps running during the change. Its traffic uses another link, or a
+temporary link on the new network. The old addresses are removed only after all
+members have connected on the new ones.
 
-Nodes that are cut off because their address has changed already are restarted
-with the new file. If the cluster has no quorum for that reason, you are asked,
-and all nodes are stopped and started.
+If a node is cut off because its address has already changed, corosync is
+restarted on that node with the new configuration. If the cluster has lost
+quorum as a result, all nodes must be stopped and started again, and you are
+asked to confirm this.
 
-With corosync 2, udpu and udp it takes --restart; see link add.`,
-		Example: `  # move link 0 to another network, in which each node has an address already
+With corosync 2, or with the udpu or udp transport, changing a link requires
+--restart (see link add).`,
+		Example: `  # move link 0 to a network in which each node already has an address
   clusterctl link set 0 10.0.7.0/24
-  # n2 has a new address on link 1
+  # change n2's address on link 1
   clusterctl link set 1 --address n2=10.0.1.22
-  # prefer link 1 (the mode passive uses the highest priority)
+  # prefer link 1 (passive mode uses the link with the highest priority)
   clusterctl link set 1 --priority 10`,
 		Args: args(cobra.RangeArgs(1, 2)),
 		RunE: func(c *cobra.Command, list []string) error {
@@ -220,7 +226,7 @@ With corosync 2, udpu and udp it takes --restart; see link add.`,
 				return err
 			}
 			if o.network == "" && len(l.Addrs) == 0 && l.Priority == nil && l.Port == nil {
-				return usageText("link set %s: name what to change: a network, as in 10.0.7.0/24, --address, --priority or --port", list[0])
+				return usageText("link set %s requires a network (such as 10.0.7.0/24), --address, --priority or --port", list[0])
 			}
 			return a.linkChange(c.Context(), (*cluster.Client).SetLink, l)
 		},
@@ -232,7 +238,8 @@ With corosync 2, udpu and udp it takes --restart; see link add.`,
 func (a *app) linkChange(ctx context.Context, call changeCall[cluster.LinkChange], l cluster.LinkChange) error {
 	return a.runConfChange(ctx, withRequest(call, l), func(t *cluster.Task) string {
 		if t.Plan.StopsAll() {
-			return fmt.Sprintf("Stop corosync on every node of %s, change link %d, and start it again?", theCluster(t.Plan.Cluster), l.Number)
+			return fmt.Sprintf("Stop corosync on all nodes of %s, change link %d, and start corosync again?",
+				theCluster(t.Plan.Cluster), l.Number)
 		}
 		return ""
 	})
@@ -241,8 +248,8 @@ func (a *app) linkChange(ctx context.Context, call changeCall[cluster.LinkChange
 func (a *app) linkListCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
-		Short: "List the links: addresses, connections and latency",
-		Example: `  # who reaches whom, on which link
+		Short: "List links with their addresses, connectivity and latency",
+		Example: `  # show the connectivity between nodes on each link
   clusterctl link list`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return a.linkList(c.Context()) },
@@ -295,7 +302,7 @@ func printLinks(s *cli.Streams, links []cluster.LinkInfo) error {
 		return nil
 	}
 	fmt.Fprintln(s.Out)
-	printHeading(s.Out, "Links on which a node reaches another")
+	printHeading(s.Out, "Connected links between nodes")
 	return printLinkMatrix(s, links)
 }
 
@@ -378,7 +385,7 @@ func printLinkMatrix(s *cli.Streams, links []cluster.LinkInfo) error {
 		return printPathStates(s, "LINKS", broken, len(names))
 	}
 	if wide {
-		_, err := fmt.Fprintf(s.Out, "every node reaches every other on links %s\n", all)
+		_, err := fmt.Fprintf(s.Out, "all nodes are connected to each other on links %s\n", all)
 		return err
 	}
 	return table.Render(s)

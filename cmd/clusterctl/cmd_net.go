@@ -19,13 +19,13 @@ func (a *app) netCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "net",
 		Short: "Show, check and change the nodes' network interfaces",
-		Long: `Show, check and change the nodes' own network interfaces: NICs, bridges, bonds
-and VLANs. To choose the networks that corosync uses, see clusterctl link.`,
-		Example: `  # the interfaces of all nodes
+		Long: `Show, check and change the network interfaces of the nodes: NICs, bridges, bonds
+and VLANs. To choose which networks corosync uses, see clusterctl link.`,
+		Example: `  # list the interfaces of all nodes
   clusterctl net list
-  # what is wrong with their configuration
+  # check the network configuration for errors
   clusterctl net check
-  # a network for corosync alone, on a free NIC of each node
+  # set up a dedicated corosync network on a spare NIC
   clusterctl net add eno2 10.0.1.0/24`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
@@ -38,22 +38,22 @@ func (a *app) netCheckCmd() *cobra.Command {
 	var file string
 	c := &cobra.Command{
 		Use:   "check",
-		Short: "Find errors in the nodes' network configuration, or in a file",
-		Long: `Find errors in ` + cluster.InterfacesPath + `: lines that are refused, and settings
-with which an interface does not work or disturbs others.
+		Short: "Check the network configuration for errors",
+		Long: `Check ` + cluster.InterfacesPath + ` on all nodes for invalid lines, and for settings
+that would break an interface or interfere with other interfaces. The check also
+reports addresses that are used by more than one node, mismatched MTUs within a
+network, and corosync links that run over a bond or share an interface with
+other traffic.
 
-ifupdown, ifupdown2 and Proxmox VE read this file each by its own rules. What
-they read differently is found, too. On a node, the programs that it has count.
-For a plain file, a finding is an error only if neither ifupdown nor ifupdown2
-can work with it.
+ifupdown, ifupdown2 and Proxmox VE each parse this file differently, so lines on
+which they disagree are reported too. Each node is checked against the tools
+that are installed on it. With --file, a problem counts as an error only if it
+affects both ifupdown and ifupdown2.
 
-On the nodes it also finds addresses that two of them have, MTUs that differ in
-one network, and bonds or other traffic under the links of corosync.
-
-Exit code 0: no errors, perhaps warnings. 3: errors.`,
-		Example: `  # the files of all nodes
+Exits with 0 if there are no errors (even with warnings), and 3 otherwise.`,
+		Example: `  # check all nodes
   clusterctl net check
-  # a plain file; no cluster is needed
+  # check a local file; no cluster is required
   clusterctl net check --file interfaces`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -101,7 +101,7 @@ func (a *app) netCheck(ctx context.Context) error {
 		return err
 	}
 	return a.printNetFindings(cluster.InterfacesPath,
-		fmt.Sprintf("%s of %s", cluster.InterfacesPath, problem.CountOf(len(s.Nodes), "node")), s.Findings())
+		fmt.Sprintf("%s on %s", cluster.InterfacesPath, problem.CountOf(len(s.Nodes), "node")), s.Findings())
 }
 
 // printNetFindings prints what is wrong with the file path, or with those of the nodes.
@@ -142,12 +142,13 @@ func (a *app) printNetFindings(path, title string, found []cluster.NetworkFindin
 func (a *app) netListCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
-		Short: "Show the interfaces of all nodes",
-		Long: `Show the interfaces of all nodes as they are now, with their addresses, ports
-and MTU. Interfaces of guests are left out.
+		Short: "List the network interfaces of all nodes",
+		Long: `List the current network interfaces of all nodes, with their addresses, ports
+and MTU. Guest interfaces are omitted.
 
-CONFIGURED says whether ` + cluster.InterfacesPath + ` has the interface.`,
-		Example: `  # the interfaces of all nodes
+The CONFIGURED column shows whether the interface is defined in
+` + cluster.InterfacesPath + `.`,
+		Example: `  # list the interfaces of all nodes
   clusterctl net list`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return a.netList(c.Context()) },

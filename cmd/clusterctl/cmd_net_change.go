@@ -16,38 +16,42 @@ import (
 	"clusterctl/internal/op"
 )
 
-const howNetworksChange = `
-Each node tries its new network. It returns to the old one unless clusterctl
-confirms the new one within --confirm. clusterctl does that over a new
-connection, when all links of corosync are connected. If an interface is in use,
-one node is changed after the other. If one fails, the others return, too.`
+const howNetworksChange = `Each node activates the new configuration provisionally, and rolls back
+automatically unless clusterctl confirms it within the --confirm timeout.
+clusterctl confirms over a new connection, once all corosync links are up. If
+the interface is in use, nodes are changed one at a time. If the change fails on
+any node, it is rolled back on all nodes.`
 
 func (a *app) netAddCmd() *cobra.Command {
 	s := netSettings{NetworkChange: cluster.NetworkChange{Action: cluster.AddInterface}}
 	c := &cobra.Command{
 		Use:   "add NAME [CIDR]",
-		Short: "Add a bridge, bond, VLAN or NIC to the nodes' networks",
-		Long: `Add an interface to ` + cluster.InterfacesPath + ` of all nodes, and bring it up.
-Its name says what it is: vmbr0 is a bridge, bond0 a bond, eno1.5 a VLAN, and
-any other one a NIC.
-` + cidrHelp + howNetworksChange,
-		Example: `  # a bridge for guests, in place of the NIC that the node uses
+		Short: "Add a bridge, bond, VLAN or NIC on the nodes",
+		Long: `Add an interface to ` + cluster.InterfacesPath + ` on all nodes and bring it up. The
+name determines the type: vmbr0 is a bridge, bond0 is a bond, eno1.5 is a VLAN,
+and anything else is a NIC.
+
+` + cidrHelp + `
+
+` + howNetworksChange,
+		Example: `  # add a bridge for guests that takes over the address of the node's NIC
   clusterctl net add vmbr0 --take eno1
-  # a private network for guests behind each node
+  # add a private guest network with NAT on each node
   clusterctl net add vmbr1 10.10.10.1/24 --nat eno1
-  # a bond under that bridge
+  # put a bond under the bridge
   clusterctl net add bond0 --port eno1 --port eno2 --under vmbr0 --confirm 60s
-  # a network for corosync alone; see what would be done
+  # preview adding a dedicated corosync network
   clusterctl net add eno2 10.0.1.0/24 --dry-run`,
 		Args: args(cobra.RangeArgs(1, 2)),
 		RunE: func(c *cobra.Command, list []string) error { return a.netSettings(c.Context(), s, list) },
 	}
 	s.addressFlags(c)
 	f := c.Flags()
-	f.StringVar(&s.Take, "take", "", "take over the address, gateway and MAC address of this `interface`, which becomes the port if none is named")
-	f.StringVar(&s.Under, "under", "", "become the port of this `bridge`, in place of its ports")
-	f.StringVar(&s.NAT, "nat", "", "let guests out by this `interface`, with the node's own address")
-	f.StringVar(&s.Routed, "routed", "", "route the guests' addresses, for which the node answers on this `interface`")
+	f.StringVar(&s.Take, "take", "",
+		"`INTERFACE` to take the address, gateway and MAC address from; it becomes the port unless --port is given")
+	f.StringVar(&s.Under, "under", "", "`BRIDGE` to attach the new interface to, replacing the bridge's current ports")
+	f.StringVar(&s.NAT, "nat", "", "outgoing `INTERFACE` for guest traffic, which is masqueraded with the node's address")
+	f.StringVar(&s.Routed, "routed", "", "uplink `INTERFACE` through which the guests' addresses are routed")
 	s.optionFlags(c)
 	return c
 }
@@ -56,19 +60,22 @@ func (a *app) netSetCmd() *cobra.Command {
 	s := netSettings{NetworkChange: cluster.NetworkChange{Action: cluster.SetInterface}}
 	c := &cobra.Command{
 		Use:   "set NAME [CIDR]",
-		Short: "Change the address or the options of an interface",
-		Long: `Change an interface in ` + cluster.InterfacesPath + ` of all nodes. What is not
-given stays as it is.
+		Short: "Change the address or options of an interface",
+		Long: `Change an interface in ` + cluster.InterfacesPath + ` on all nodes. Settings that you
+do not specify are left unchanged.
+
 ` + cidrHelp + `
-An address that corosync uses cannot be changed here: move its link to another
-network first, with clusterctl link set. If the address changes at which you
-reach a node, clusterctl follows it there.
+
+This command cannot change an address that corosync uses. Move the link to
+another network first, with clusterctl link set. If you change the address that
+clusterctl uses to reach a node, clusterctl reconnects to the new address.
+
 ` + howNetworksChange,
-		Example: `  # jumbo frames, also on the ports of the bridge
+		Example: `  # enable jumbo frames on a bridge and its ports
   clusterctl net set vmbr0 --mtu 9000
-  # guests with VLANs on the bridge
+  # make a bridge VLAN-aware
   clusterctl net set vmbr0 --vlan-aware
-  # another network for a network card
+  # move a NIC to a different network
   clusterctl net set eno2 10.0.5.0/24`,
 		Args: args(cobra.RangeArgs(1, 2)),
 		RunE: func(c *cobra.Command, list []string) error { return a.netSettings(c.Context(), s, list) },
@@ -78,11 +85,10 @@ reach a node, clusterctl follows it there.
 	return c
 }
 
-const cidrHelp = `
-CIDR is a network. In it, each node gets the host part of its address on link 0:
-10.0.0.12 becomes 10.0.1.12. A bridge without ports can also have one address,
-which is then the same on all nodes.
-`
+const cidrHelp = `CIDR is the network for the interface. Each node gets an address in it with the
+same host part as its link 0 address: in 10.0.1.0/24, the node with 10.0.0.12
+gets 10.0.1.12. For a bridge without ports, you can instead specify a single
+address to use on all nodes.`
 
 // netSettings is the request of net add or net set, as it was typed.
 type netSettings struct {
@@ -94,19 +100,21 @@ type netSettings struct {
 func (s *netSettings) addressFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringArrayVar(&s.addresses, "address", nil, "the address of one node, as `NODE=ADDR/LENGTH`; repeat it for more nodes")
-	f.StringVar(&s.gateway, "gateway", "", "`address` of the default gateway; it is removed from all other interfaces")
-	f.StringArrayVar(&s.Ports, "port", nil, "`interface` (NIC) to put into the bridge or bond, or NODE=INTERFACE for one node; repeat it for more")
+	f.StringArrayVar(&s.addresses, "address", nil, "address of a single node, as `NODE=ADDR/LENGTH` (can be repeated)")
+	f.StringVar(&s.gateway, "gateway", "", "default gateway `ADDRESS`; replaces any gateway set on other interfaces")
+	f.StringArrayVar(&s.Ports, "port", nil,
+		"`INTERFACE` to add to the bridge or bond, or NODE=INTERFACE for a single node (can be repeated)")
 }
 
 func (s *netSettings) optionFlags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&s.Mode, "mode", "", "`mode` of a bond, such as 802.3ad (LACP); default for a new bond: active-backup")
-	f.StringVar(&s.Hash, "hash", "", "`policy` by which a bond chooses the port, as layer2+3")
-	f.IntVar(&s.MTU, "mtu", 0, "MTU in `bytes`, also of the ports: 9000 for jumbo frames; default for a new interface: 1500")
-	f.StringVar(&s.STP, "stp", "", "spanning tree of a bridge: `on|off`; default for a new bridge: off")
-	f.BoolVar(&s.VLANs, "vlan-aware", false, "the bridge carries the VLANs of guests")
-	f.StringArrayVar(&s.Run, "run", nil, "`hook` and its command, as in 'post-up ip route replace ...'; repeat it for more")
+	f.StringVar(&s.Mode, "mode", "", "bonding `MODE`, such as 802.3ad for LACP (default for a new bond: active-backup)")
+	f.StringVar(&s.Hash, "hash", "", "transmit hash `POLICY` for a bond, such as layer2+3")
+	f.IntVar(&s.MTU, "mtu", 0,
+		"MTU of the interface and its ports in `BYTES`, such as 9000 for jumbo frames (default for a new interface: 1500)")
+	f.StringVar(&s.STP, "stp", "", "Spanning Tree Protocol for a bridge: `on|off` (default for a new bridge: off)")
+	f.BoolVar(&s.VLANs, "vlan-aware", false, "make the bridge VLAN-aware, so that guests can use VLANs")
+	f.StringArrayVar(&s.Run, "run", nil, "`HOOK` and command to add, such as 'post-up ip route replace ...' (can be repeated)")
 	netChangeFlags(c, &s.NetworkChange)
 }
 
@@ -122,7 +130,7 @@ func (a *app) netSettings(ctx context.Context, s netSettings, list []string) err
 	}
 	if s.gateway != "" {
 		if s.Gateway, err = netip.ParseAddr(s.gateway); err != nil {
-			return usageText("--gateway %q: write an address, as in 10.0.1.1", s.gateway)
+			return usageText("invalid --gateway %q: expected an IP address, such as 10.0.1.1", s.gateway)
 		}
 	}
 	if s.Addrs, err = parseNodeAddresses(s.addresses); err != nil {
@@ -136,16 +144,17 @@ func (a *app) netRemoveCmd() *cobra.Command {
 	var address string
 	c := &cobra.Command{
 		Use:   "remove NAME",
-		Short: "Remove an interface from the nodes' networks",
-		Long: `Remove an interface from ` + cluster.InterfacesPath + ` of all nodes, and take it
-down. This is refused while something uses it: corosync, guests, storage,
-migrations, another interface, the default gateway, or clusterctl itself.
+		Short: "Remove an interface from the nodes",
+		Long: `Remove an interface from ` + cluster.InterfacesPath + ` on all nodes and bring it down.
+An interface cannot be removed while it is used by corosync, guests, storage,
+migration, another interface, the default route, or clusterctl's own connection.
+
 ` + howNetworksChange,
-		Example: `  # remove a private network for guests
+		Example: `  # remove a private guest network
   clusterctl net remove vmbr1
-  # keep a bridge, but not the nodes' own addresses on it
+  # keep a bridge, but remove the nodes' addresses from it
   clusterctl net remove vmbr2 --address 10.0.5.0/24
-  # a single NIC under the bridge, in place of the bond
+  # replace the bond under a bridge with a single NIC
   clusterctl net remove bond0 --port eno1`,
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, list []string) error {
@@ -160,9 +169,9 @@ migrations, another interface, the default gateway, or clusterctl itself.
 		},
 	}
 	c.Flags().SortFlags = false
-	c.Flags().StringVar(&address, "address", "", "keep the interface, and remove only its address in the network `CIDR`")
+	c.Flags().StringVar(&address, "address", "", "remove only the address in network `CIDR`, and keep the interface")
 	c.Flags().StringArrayVar(&s.Ports, "port", nil,
-		"`interface` that takes its place in its bridge, or NODE=INTERFACE for one node")
+		"`INTERFACE` to use as the bridge port instead of the removed one, or NODE=INTERFACE for a single node")
 	netChangeFlags(c, &s)
 	return c
 }
@@ -170,15 +179,16 @@ migrations, another interface, the default gateway, or clusterctl itself.
 func netChangeFlags(c *cobra.Command, s *cluster.NetworkChange) {
 	trialFlags(c, &s.Nodes, &s.Confirm)
 	c.Flags().BoolVar(&s.Stage, "stage", false,
-		"only write it down, for clusterctl net apply; on Proxmox VE the GUI shows it, and the next boot uses it")
+		"stage the change for clusterctl net apply; Proxmox VE shows it as pending and applies it at the next boot")
 	c.Flags().BoolVar(&s.Force, "force", false, forceHelp)
 }
 
-const forceHelp = "accept errors that net check would find in the new file; the automatic rollback still applies"
+const forceHelp = "proceed even if net check finds new errors in the resulting file; automatic rollback remains active"
 
 func trialFlags(c *cobra.Command, nodes *[]string, confirm *time.Duration) {
-	c.Flags().StringArrayVar(nodes, "node", nil, "only on this `node`; repeat it for more (default: all)")
-	c.Flags().DurationVar(confirm, "confirm", 30*time.Second, "`time` after which a node rolls back an unconfirmed change, 15s to 1h")
+	c.Flags().StringArrayVar(nodes, "node", nil, "`NODE` to change (can be repeated; default: all nodes)")
+	c.Flags().DurationVar(confirm, "confirm", 30*time.Second,
+		"`DURATION` after which a node rolls back an unconfirmed change, from 15s to 1h")
 }
 
 // parseNodeAddresses reads NODE=ADDR/LENGTH.
@@ -188,10 +198,10 @@ func parseNodeAddresses(texts []string) (map[string]netip.Prefix, error) {
 		node, addr, _ := strings.Cut(text, "=")
 		p, err := netip.ParsePrefix(addr)
 		if err != nil || node == "" {
-			return nil, usageText("--address %q: write it as NODE=ADDR/LENGTH, as in n1=10.0.1.1/24", text)
+			return nil, usageText("invalid --address %q: expected NODE=ADDR/LENGTH, such as n1=10.0.1.1/24", text)
 		}
 		if _, twice := all[node]; twice {
-			return nil, usageText("--address: node %s is named twice", node)
+			return nil, usageText("--address is specified more than once for node %s", node)
 		}
 		all[node] = p
 	}
@@ -202,15 +212,14 @@ func (a *app) netChange(ctx context.Context, s cluster.NetworkChange) error {
 	if err := s.Check(); err != nil {
 		return err
 	}
-	what := map[cluster.NetworkAction]string{
-		cluster.AddInterface: "up", cluster.SetInterface: "changed", cluster.RemoveInterface: "removed",
-	}[s.Action]
-	done := fmt.Sprintf("%s is %s", s.Name, what)
+	done := map[cluster.NetworkAction]string{
+		cluster.AddInterface: "added ", cluster.SetInterface: "updated ", cluster.RemoveInterface: "removed ",
+	}[s.Action] + s.Name
 	if s.Action == cluster.RemoveInterface && s.Network.IsValid() {
-		done = "the address of " + done
+		done = "removed the address from " + s.Name
 	}
 	if s.Stage {
-		done = "the change waits"
+		done = "staged the change"
 	}
 	return a.changeNetworks(ctx, s.Name, done, withRequest((*cluster.Client).ChangeNetwork, s))
 }
@@ -228,14 +237,14 @@ func (a *app) changeNetworks(ctx context.Context, name, done string, call client
 	if a.json() {
 		return cli.JSON(a.env.Out, netChangeDocument{Cluster: t.Plan.Cluster, Interface: name, Changed: t.Done})
 	}
-	text := "nothing to change: the networks are as asked for"
+	text := "nothing to change: the network is already configured as requested"
 	if t.Done {
 		text = fmt.Sprintf("%s on %s", done, problem.NamesOrCount(t.Plan.ChangedNodes()))
-		if t.Plan.Steps[0].Do.HasOp(op.KindWriteFile) {
-			text += a.withFlags("; to use it: " + proposal("net", "apply"))
-		}
 	}
 	_, err = fmt.Fprintln(a.messages(), text)
+	if err == nil && t.Done && t.Plan.Steps[0].Do.HasOp(op.KindWriteFile) {
+		return a.printNextStep("To apply the staged changes, run", "net", "apply")
+	}
 	return err
 }
 
@@ -243,18 +252,19 @@ func (a *app) netApplyCmd() *cobra.Command {
 	var s cluster.NetworkFile
 	c := &cobra.Command{
 		Use:   "apply [FILE]",
-		Short: "Use a new network configuration that waits on the nodes, or a file",
-		Long: `Use the configuration in ` + cluster.PendingPath + ` on each node that
-has one. Changes wait there that were made with --stage, or in the GUI of
-Proxmox VE.
+		Short: "Apply staged network changes or an interfaces file",
+		Long: `Apply the changes that are staged in ` + cluster.PendingPath + ` on each node.
+Changes are staged by --stage and by the Proxmox VE web interface.
 
-With FILE, one node gets that file as its ` + cluster.InterfacesPath + `.
+If FILE is given, install it as ` + cluster.InterfacesPath + ` on a single node
+instead.
+
 ` + howNetworksChange,
-		Example: `  # several changes at once: write them down first
+		Example: `  # stage one or more changes
   clusterctl net set vmbr0 --vlan-aware --stage
-  # then use them
+  # apply all staged changes at once
   clusterctl net apply
-  # a file for one node; see first what would be done
+  # preview installing a file on one node
   clusterctl net apply interfaces --node n2 --dry-run`,
 		Args: args(cobra.MaximumNArgs(1)),
 		RunE: func(c *cobra.Command, list []string) error {
@@ -268,7 +278,8 @@ With FILE, one node gets that file as its ` + cluster.InterfacesPath + `.
 			if err := s.Check(); err != nil {
 				return err
 			}
-			return a.changeNetworks(c.Context(), "", "the new network is in use", withRequest((*cluster.Client).ApplyNetwork, s))
+			return a.changeNetworks(c.Context(), "", "applied the new network configuration",
+				withRequest((*cluster.Client).ApplyNetwork, s))
 		},
 	}
 	c.Flags().SortFlags = false
@@ -281,33 +292,36 @@ func (a *app) netIPv6Cmd() *cobra.Command {
 	var s cluster.IPv6Change
 	c := &cobra.Command{
 		Use:   "ipv6 on|off",
-		Short: "Turn IPv6 on or off on the nodes",
-		Long: `Turn IPv6 on or off on all nodes, now and at each start. The setting is in
-` + cluster.IPv6Path + `.
+		Short: "Enable or disable IPv6 on the nodes",
+		Long: `Enable or disable IPv6 on all nodes, both immediately and at boot. The setting
+is stored in ` + cluster.IPv6Path + `.
 
-IPv6 is not turned off while corosync or a connection uses it, or while
-` + cluster.InterfacesPath + ` has an IPv6 address. Each node returns to its old
-setting unless clusterctl reconnects to it within --confirm.`,
-		Example: `  # no IPv6 on any node
+IPv6 cannot be disabled while corosync or an open connection is using it, or
+while ` + cluster.InterfacesPath + ` contains an IPv6 address. --force overrides only
+the last of these checks.
+
+Each node rolls back automatically unless clusterctl reconnects to it within the
+--confirm timeout.`,
+		Example: `  # disable IPv6 on all nodes
   clusterctl net ipv6 off
-  # on again, on one node
+  # enable IPv6 on one node
   clusterctl net ipv6 on --node n2`,
 		ValidArgs: []string{"on", "off"},
 		Args:      args(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, list []string) error {
 			if s.Off = list[0] == "off"; !s.Off && list[0] != "on" {
-				return usageText("net ipv6 %q: use on or off", list[0])
+				return usageText("invalid argument %q: expected on or off", list[0])
 			}
 			if err := s.Check(); err != nil {
 				return err
 			}
-			done := map[bool]string{false: "IPv6 is enabled", true: "IPv6 is disabled"}[s.Off]
+			done := map[bool]string{false: "enabled IPv6", true: "disabled IPv6"}[s.Off]
 			return a.changeNetworks(c.Context(), "", done, withRequest((*cluster.Client).SetIPv6, s))
 		},
 	}
 	c.Flags().SortFlags = false
 	trialFlags(c, &s.Nodes, &s.Confirm)
 	c.Flags().BoolVar(&s.Force, "force", false,
-		"turn IPv6 off although the interfaces file has IPv6 addresses; the automatic rollback still applies")
+		"disable IPv6 even if the interfaces file contains IPv6 addresses; automatic rollback remains active")
 	return c
 }

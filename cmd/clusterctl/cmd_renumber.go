@@ -17,26 +17,31 @@ func (a *app) renumberCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "renumber OLD=NEW...",
 		SuggestFor: []string{"readdress", "change-ip"},
-		Short:      "Give nodes new IP addresses, or move them to another network",
-		Long: `Give a node a new IP address, or move all nodes to another network, also on the
-NIC that carries SSH and the only link. OLD and NEW are two addresses, or two
-networks; then each node keeps the host part of its address.
+		Short:      "Change the IP addresses of nodes",
+		Long: `Change a node's IP address, or move all nodes to a different network. This works
+even on the NIC that carries SSH and the only corosync link. OLD and NEW are
+either two addresses or two networks. With networks, each node keeps the host
+part of its address.
 
-Each node first gets the new address beside the old one. Then corosync's links,
-/etc/hosts and Proxmox VE's address and certificates follow. The old address
-goes last. With knet, resources and guests keep running. A node that is cut off
-rolls back by itself after 30 seconds, and the others follow.
+The new address is first added alongside the old one. The corosync links,
+/etc/hosts, and the Proxmox VE address and certificates are then updated, and
+finally the old address is removed. With the knet transport, resources and
+guests keep running throughout. If a node loses connectivity, it rolls back
+automatically after 30 seconds, and so do the other nodes.
 
-Where clusterctl cannot edit /etc/network/interfaces, as with NetworkManager or
-netplan, it says how to add and remove the addresses, and does the rest.
+If clusterctl cannot edit the network configuration, for example with
+NetworkManager or netplan, it tells you how to add and remove the addresses
+manually, and handles the other steps itself.
 
-It searches /etc, the CIB, the files of resources and the open connections, and
-refuses what would break a resource, a mount, the next boot or your login. If a
-resource fails without the old address, it rolls back. It asks for confirmation,
-and needs --yes in a script.`,
-		Example: `  # give one node another address
+Before making any changes, clusterctl searches /etc, the CIB, files used by
+resources, and open connections for the old addresses. It refuses a change that
+would break a resource, a mount, the next boot or your login. If a resource
+fails once the old address is gone, the change is rolled back.
+
+This command asks for confirmation. Use --yes in scripts.`,
+		Example: `  # change the address of one node
   clusterctl renumber 10.0.0.12=10.0.0.22
-  # see what a move of all nodes to another network would do
+  # preview moving all nodes to a different network
   clusterctl renumber 10.0.0.0/24=10.1.0.0/24 --gateway 10.1.0.1 --dry-run`,
 		Args:              args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -44,7 +49,7 @@ and needs --yes in a script.`,
 			s := cluster.RenumberSpec{Moves: moves}
 			if c.Flags().Changed("gateway") {
 				if s.Gateway, err = netip.ParseAddr(gateway); err != nil {
-					return usageText("--gateway %q: write an address, as in 10.1.0.1", gateway)
+					return usageText("invalid --gateway %q: expected an IP address, such as 10.1.0.1", gateway)
 				}
 			}
 			if err := s.Check(); err != nil {
@@ -56,7 +61,7 @@ and needs --yes in a script.`,
 			return a.renumber(c.Context(), s)
 		},
 	}
-	c.Flags().StringVar(&gateway, "gateway", "", "`address` of the default gateway in the new network")
+	c.Flags().StringVar(&gateway, "gateway", "", "default gateway `ADDRESS` in the new network")
 	return a.withAcceptFlag(c)
 }
 
@@ -73,9 +78,9 @@ func (a *app) renumber(ctx context.Context, s cluster.RenumberSpec) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, changeDocument{Cluster: t.Plan.Cluster, Changed: t.Done})
 	}
-	text := theCluster(t.Plan.Cluster) + " uses the new addresses"
+	text := theCluster(t.Plan.Cluster) + " now uses the new addresses"
 	if !t.Done {
-		text = "nothing to change: " + text + " already"
+		text = "nothing to change: " + theCluster(t.Plan.Cluster) + " already uses the new addresses"
 	}
 	_, err = fmt.Fprintln(a.messages(), text)
 	return err
