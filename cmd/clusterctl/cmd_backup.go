@@ -31,34 +31,39 @@ func (a *app) backupCmd() *cobra.Command {
 	var recipients []string
 	c := &cobra.Command{
 		Use:   "backup FILE",
-		Short: "Save the cluster's configuration and keys, encrypted",
-		Long: `Save all that restore needs to build the cluster again: corosync.conf, the keys,
-the settings of the quorum device and of sbd, and Pacemaker's CIB or /etc/pve.
-Each node's interfaces and hosts files are saved for reference. The data of
-resources and the disks of guests are not saved. Nothing is changed on a node.
+		Short: "Back up the cluster's configuration and keys",
+		Long: `Create an encrypted backup of everything that clusterctl restore needs to
+rebuild the cluster: corosync.conf, the keys, the quorum device and sbd
+settings, and the Pacemaker CIB or /etc/pve. Each node's interfaces and hosts
+files are included for reference. Resource data and guest disks are not
+included.
 
-FILE is a tar archive that is encrypted with age. Without --recipient you are
-asked for a passphrase. FILE is replaced only on success, and kept as FILE.bak.
-A node that does not answer is a warning.`,
-		Example: `  # your SSH key decrypts it; asks nothing, so it suits cron
+The backup is a tar archive encrypted with age. Use --recipient to encrypt it
+with a public key; otherwise you are prompted for a passphrase. An existing FILE
+is replaced only if the backup succeeds, and the previous version is kept as a
+.bak file.
+
+No changes are made on the nodes. Unreachable nodes are skipped with a warning.`,
+		Example: `  # encrypt with your SSH key; there is no prompt, so this works in cron
   clusterctl backup prod.age --recipient /root/.ssh/id_ed25519.pub
-  # with a passphrase
+  # encrypt with a passphrase
   clusterctl backup prod.age`,
 		Args:              args(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeFile,
 		RunE:              func(c *cobra.Command, list []string) error { return a.writeBackup(c.Context(), list[0], recipients) },
 	}
-	c.Flags().StringArrayVar(&recipients, "recipient", nil, "public `key` of SSH or age, or a file of them; can be repeated")
+	c.Flags().StringArrayVar(&recipients, "recipient", nil,
+		"SSH or age public `KEY` to encrypt with, or a file of such keys (can be repeated)")
 	return c
 }
 
 // checkBackupFile refuses a file that cannot be written, or that exists and is not a backup.
 func checkBackupFile(file string) error {
 	if file == "" || file == "-" {
-		return usageText("name a file for the backup")
+		return usageText("backup requires a file name; it cannot write to standard output")
 	}
 	if err := editfile.CheckWritable(file); err != nil {
-		return fmt.Errorf("write %s: %w", file, err)
+		return fmt.Errorf("cannot write %s: %w", file, err)
 	}
 	f, err := os.Open(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -70,7 +75,7 @@ func checkBackupFile(file string) error {
 	defer f.Close()
 	head, err := io.ReadAll(io.LimitReader(f, int64(len(backupfile.Magic))))
 	if err == nil && len(head) > 0 && string(head) != backupfile.Magic {
-		return usageText("%s exists, and is not a backup: name another file", file)
+		return usageText("%s already exists and is not a backup; choose a different file name", file)
 	}
 	return err
 }
@@ -87,16 +92,16 @@ func (a *app) findRecipients(ctx context.Context, keys []string) (all backupfile
 	}
 	ask := a.userAsker(ctx)
 	if ask == nil {
-		return nil, usageText("there is no terminal to ask for a passphrase: give a public key with --recipient")
+		return nil, usageText("cannot prompt for a passphrase without a terminal; use --recipient to specify a public key")
 	}
 	var answers [2]string
-	for i, question := range []string{"Passphrase for the backup: ", "The same again: "} {
+	for i, question := range []string{"Enter a passphrase for the backup: ", "Confirm the passphrase: "} {
 		if answers[i], err = ask(question, true); err != nil {
 			return nil, err
 		}
 	}
 	if answers[0] == "" || answers[0] != answers[1] {
-		return nil, errors.New("the passphrases are empty, or differ")
+		return nil, errors.New("the passphrases are empty or do not match")
 	}
 	return backupfile.ForPassphrase(answers[0])
 }
@@ -130,7 +135,7 @@ func (a *app) writeBackup(ctx context.Context, file string, keys []string) error
 	isPartial := slices.ContainsFunc(warnings, func(w problem.Problem) bool { return w.Code != problem.CodeLeftToDo })
 	kept, err := recipients.Save(file, archive, saved.Tag(saved.Files[backupfile.ConfName], !isPartial))
 	if err != nil {
-		return fmt.Errorf("write %s: %w", file, err)
+		return fmt.Errorf("cannot write %s: %w", file, err)
 	}
 	if a.json() {
 		warnings = append(problem.Problems{}, warnings.WithCommands(a.complete)...)
@@ -138,6 +143,6 @@ func (a *app) writeBackup(ctx context.Context, file string, keys []string) error
 	}
 	a.printProblems(warnings)
 	a.printKept(kept)
-	_, err = fmt.Fprintf(a.messages(), "saved %s in %s\n", theCluster(saved.Cluster), cli.Clean(file))
+	_, err = fmt.Fprintf(a.messages(), "backed up %s to %s\n", theCluster(saved.Cluster), cli.Clean(file))
 	return err
 }

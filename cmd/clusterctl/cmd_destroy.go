@@ -27,23 +27,27 @@ func (a *app) destroyCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "destroy NAME",
 		SuggestFor: []string{"teardown", "dissolve"},
-		Short:      "Take the whole cluster apart",
-		Long: `Take a cluster apart. NAME must be its name. Pacemaker stops on all nodes, with
-all its resources, and then corosync. Every node ends as after separate: nothing
-starts at boot, and corosync.conf, the keys and Pacemaker's configuration are
-kept as .bak. If a step fails, the cluster is started again.
+		Short:      "Stop and dismantle the whole cluster",
+		Long: `Stop and dismantle a cluster. As a safeguard, NAME must match the cluster's
+name.
 
-It asks for confirmation, and needs --yes in a script. What you must do by hand
-is listed at the end.
+Pacemaker and all its resources are stopped on every node, followed by corosync.
+Each node is then cleaned up as with clusterctl separate: the cluster services
+are disabled at boot, and corosync.conf, the keys and the Pacemaker
+configuration are renamed to .bak. If a step fails, the cluster is started
+again. Any remaining manual steps are listed at the end.
 
-WARNING: use --offline only for nodes that are switched off. They keep the
-cluster's files, and are not stopped.
+This command asks for confirmation. Use --yes in scripts.
 
-On Proxmox VE, HA is disabled and the guests keep running. Every node keeps a
-copy of /etc/pve with all guests, and no lock protects shared storage any more.`,
-		Example: `  # only show what would be done
+WARNING: use --offline only if the unreachable nodes are powered off. They are
+not stopped, and they keep their cluster configuration.
+
+On Proxmox VE, HA is disabled and guests keep running. Each node keeps its own
+copy of /etc/pve that lists all guests, and shared storage is no longer
+protected by cluster locks.`,
+		Example: `  # preview the steps without making changes
   clusterctl destroy prod --dry-run
-  # take the cluster of n1 apart, although a node is dead
+  # destroy the cluster that n1 belongs to, even though a node is down
   clusterctl -H n1 destroy prod --offline`,
 		Args:              args(cobra.ExactArgs(1)),
 		ValidArgsFunction: cobra.NoFileCompletions, // typing the name is the safeguard
@@ -55,7 +59,7 @@ copy of /etc/pve with all guests, and no lock protects shared storage any more.`
 			return a.destroy(c.Context(), s)
 		},
 	}
-	c.Flags().BoolVar(&s.Offline, "offline", false, "skip nodes that are dead")
+	c.Flags().BoolVar(&s.Offline, "offline", false, "skip unreachable nodes; they must be powered off")
 	return c
 }
 
@@ -75,18 +79,18 @@ func (a *app) destroy(ctx context.Context, s cluster.DestroySpec) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, destroyDocument{Cluster: r.Plan.Cluster, Nodes: r.Nodes, Changed: true, Left: r.LeftToDo})
 	}
-	text := fmt.Sprintf("%s is destroyed on %s\nLeft to do by hand:\n", theCluster(r.Plan.Cluster), problem.NamesOrCount(r.Nodes))
+	text := fmt.Sprintf("destroyed %s on %s\nRemaining manual steps:\n", theCluster(r.Plan.Cluster), problem.NamesOrCount(r.Nodes))
 	if err := a.printText(text); err != nil {
 		return err
 	}
 	for _, l := range r.LeftToDo {
-		fmt.Fprint(a.env.Out, a.streams.Paragraph("  - ", l))
+		fmt.Fprint(a.env.Out, a.streams.Remedy("  ", l))
 	}
 	return nil
 }
 
 func destroyQuestion(t *cluster.Task) string {
-	return fmt.Sprintf("Destroy %s: stop corosync and all that depends on it on %s, and set the cluster's files aside?",
+	return fmt.Sprintf("Destroy %s? This will stop corosync and all dependent services on %s, and rename the cluster's files to .bak.",
 		theCluster(t.Plan.Cluster), problem.NamesOrCount(t.Plan.NodeNames()))
 }
 

@@ -21,35 +21,40 @@ func (a *app) doctorCmd() *cobra.Command {
 	var fix bool
 	c := &cobra.Command{
 		Use:   "doctor",
-		Short: "Find out what is wrong with the cluster, and how to fix it",
-		Long: `Examine every node and list what is wrong: the likely causes, most likely first,
-each with its evidence and the command that fixes it. It also works if corosync
-runs on no node. If the only fix is dangerous, no command is printed; the text
-explains the risk.
+		Short: "Diagnose cluster problems and suggest fixes",
+		Long: `Examine every node and list the likely causes of any problems, most likely
+first. Each cause is shown with its evidence and a command that fixes it. If the
+only fix is dangerous, the risk is explained instead. doctor works even if
+corosync is not running on any node.
 
-The first line says whether something is broken, the cluster needs checking, or
-it is healthy.
+The first line of the output says whether the cluster is healthy, needs
+attention, or is broken.
 
-It also asks whatif, for which each fence device logs in. A fault that would
-prevent a failover is a cause. What may prevent one is marked "check". Limits
-of the design, such as a single link or a pinned resource, come last. Checks
-and limits do not change the exit code.
+doctor also runs the same analysis as clusterctl whatif, which includes a test
+login to each fence device. A fault that would prevent a failover is listed as a
+cause, and anything that might prevent one is marked "check". Design
+limitations, such as a single link or a pinned resource, are marked "limit" and
+listed last.
 
-It mentions incidents of the last day that are still going on or can come
-back, such as retransmits or a flapping link. They do not change the exit code;
-see clusterctl events.
+Incidents from the last 24 hours, such as retransmits or a flapping link, are
+listed if they are ongoing or may recur. See clusterctl events for details.
 
---fix carries out the safe fixes, one after the other, and asks before each. It
-can start or restart nodes, add reinstalled ones again, give them the cluster's
-corosync.conf, enable corosync at boot, finish or undo an operation, and correct
-the mode of the key and the expected votes. If corosync starts on no node
-because of its file, all nodes get the last good one. What was fixed stays
-fixed, even if a later fix fails.
+With --fix, the safe fixes are applied one at a time, and you are asked to
+confirm each one (use --yes in scripts). If a fix fails, earlier fixes are kept.
+--fix can:
+  - start or restart nodes, and enable corosync at boot
+  - add reinstalled nodes back to the cluster
+  - copy the cluster's corosync.conf to a node
+  - restore the last working corosync.conf on all nodes, if the current file
+    prevents all of them from starting
+  - resume or roll back an unfinished operation
+  - correct the authkey's permissions and the expected votes
 
-Exit code 0: no cause was found. 3: there is one. 4: no node answers.`,
-		Example: `  # what is wrong, and what to do
+Exits with 0 if no cause was found, 3 if one was, and 4 if no node is reachable.
+Incidents and findings marked "check" or "limit" do not affect the exit code.`,
+		Example: `  # diagnose the cluster
   clusterctl doctor
-  # fix what is safe to fix
+  # apply the safe fixes
   clusterctl doctor --fix`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -62,7 +67,7 @@ Exit code 0: no cause was found. 3: there is one. 4: no node answers.`,
 			return a.fixCauses(c.Context())
 		},
 	}
-	c.Flags().BoolVar(&fix, "fix", false, "carry out the safe fixes, and ask before each")
+	c.Flags().BoolVar(&fix, "fix", false, "apply the safe fixes, asking for confirmation before each one")
 	return a.withAcceptFlag(a.withFenceTestFlag(c))
 }
 
@@ -180,7 +185,7 @@ func (a *app) printCause(w io.Writer, c cluster.Cause) {
 		fmt.Fprint(w, a.streams.Paragraph("         | ", line))
 	}
 	if more := len(c.Evidence) - maxEvidence; more > 0 {
-		fmt.Fprintf(w, "         | and %d more lines, with -o json\n", more)
+		fmt.Fprintf(w, "         | ... and %d more (use -o json to see all lines)\n", more)
 	}
 	fmt.Fprint(w, a.streams.Remedy(findingIndent, c.Remedy))
 	for command := range strings.Lines(c.Command) { // never wrapped, so that it can be copied
@@ -229,5 +234,5 @@ func (a *app) askToFix(ctx context.Context, t *cluster.Task) error {
 		a.printProblems(t.Plan.Notes) // shown first, since the answer depends on them
 		t.Plan.Notes = nil
 	}
-	return a.askToContinue(ctx, "Do this?")
+	return a.askToContinue(ctx, "Apply this fix?")
 }

@@ -25,24 +25,27 @@ func (a *app) drillCmd() *cobra.Command {
 	var file string
 	c := &cobra.Command{
 		Use:   "drill FAILURE",
-		Short: "Make a failure happen, and compare with the forecast",
-		Long: `Make one failure happen for a while: a failover test. FAILURE is one of:
+		Short: "Test failover by causing a temporary failure",
+		Long: `Test failover by causing a temporary failure, and compare the outcome with the
+forecast from clusterctl whatif. FAILURE is one of:
 
 ` + failureForms + `
 
-The nodes drop the cluster's packets with nftables; SSH stays open. A node that
-is cut off keeps running until it is fenced; a cluster with fencing does that
-for real.
+The failure is created by dropping cluster traffic with nftables; SSH is not
+affected. An isolated node keeps running until it is fenced. If fencing is
+configured, the node will actually be fenced.
 
-drill shows the forecast, and asks. It refuses a cluster that is not healthy,
-and a failure that it may not survive. The nodes end the fault by themselves,
-even if clusterctl is killed. Then drill waits for the nodes, starts what does
-not start at boot, and prints forecast and observation side by side.
+drill shows the forecast and asks for confirmation (use --yes in scripts). It
+refuses to run if the cluster is unhealthy or might not survive the failure.
 
-Exit code 0: all went as forecast. 3: it did not.`,
-		Example: `  # does the second link carry the cluster?
+The nodes end the failure automatically, even if clusterctl is killed. drill
+then waits for the nodes to return, starts any cluster services that are not
+enabled at boot, and prints the forecast and the observed outcome side by side.
+
+Exits with 0 if the outcome matched the forecast, and 3 otherwise.`,
+		Example: `  # test that the cluster survives the loss of link 0
   clusterctl drill link 0 --for 20s
-  # get n3 fenced, with a page for the auditor
+  # test that n3 is fenced, and write a report for an audit
   clusterctl drill node n3 --report failover.html`,
 		Args:              args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: a.completeFailure,
@@ -51,14 +54,17 @@ Exit code 0: all went as forecast. 3: it did not.`,
 			if err := spec.Check(); err != nil {
 				return usage(c, err)
 			}
-			if spec.For == 0 || c.Flags().Changed("report") && (file == "" || file == "-") {
-				return usageText("--for needs a time above 0, and --report the name of a file")
+			if spec.For == 0 {
+				return usageText("--for must be greater than 0")
+			}
+			if c.Flags().Changed("report") && (file == "" || file == "-") {
+				return usageText("--report requires a file name")
 			}
 			return a.drill(c.Context(), spec, file)
 		},
 	}
-	c.Flags().DurationVar(&spec.For, "for", time.Minute, "how long the fault lasts")
-	c.Flags().StringVar(&file, "report", "", "also write the result to this `file`, as an HTML page")
+	c.Flags().DurationVar(&spec.For, "for", time.Minute, "`DURATION` of the failure")
+	c.Flags().StringVar(&file, "report", "", "write an HTML report of the result to `FILE`")
 	return a.withAcceptFlag(a.withFenceTestFlag(c))
 }
 
@@ -68,7 +74,7 @@ func (a *app) drill(ctx context.Context, spec cluster.DrillSpec, file string) er
 	}
 	if file != "" {
 		if err := editfile.CheckWritable(file); err != nil { // before a node is fenced
-			return fmt.Errorf("write %s: %w", file, err)
+			return fmt.Errorf("cannot write %s: %w", file, err)
 		}
 	}
 	r, err := callCluster(ctx, a, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.DrillResult, error) {
@@ -86,7 +92,7 @@ func (a *app) drill(ctx context.Context, spec cluster.DrillSpec, file string) er
 	if file != "" {
 		kept, err := writePage(file, r.HTML)
 		if err != nil {
-			return fmt.Errorf("write %s: %w", file, err)
+			return fmt.Errorf("cannot write %s: %w", file, err)
 		}
 		a.printKept(kept)
 	}
@@ -113,9 +119,9 @@ func (a *app) printDrill(r *cluster.DrillResult) error {
 		return err
 	}
 	a.printProblemSection(a.env.Out, r.Problems)
-	verdict := "the drill went as forecast"
+	verdict := "the outcome matched the forecast"
 	if !r.AsForecast {
-		verdict = "the drill differs from the forecast: " + strings.Join(differing, ", ")
+		verdict = "the outcome differed from the forecast for: " + strings.Join(differing, ", ")
 	}
 	_, err := fmt.Fprintln(a.messages(), "\n"+verdict)
 	return err

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -25,41 +26,47 @@ func (a *app) eventsCmd() *cobra.Command {
 	var files []string
 	c := &cobra.Command{
 		Use:   "events [NODE...]",
-		Short: "Tell what has happened, and why a node left or was fenced",
-		Long: `Read the logs of all nodes and list the incidents: when each began, how long it
-lasted, the node at fault, the cause, the effect, and what to do. If the logs do
-not decide the cause, it is "unknown". Times are those of this computer. With
-NODE, only what concerns these nodes is shown.
+		Short: "Show past incidents, such as why a node left or was fenced",
+		Long: `Analyze the logs of all nodes and list the incidents found in them. Each
+incident is shown with its start time, duration, the node responsible, the
+cause, the impact and a suggested fix. If the logs are inconclusive, the cause
+is shown as "unknown". If NODE is given, only incidents involving those nodes
+are listed. Times are shown in this machine's local time.
 
-It reads the journal across reboots, and log files for the time before it. It
-also works if corosync runs nowhere. Nodes and periods without logs are named.
+events reads the systemd journal, including previous boots, and uses log files
+for anything older. It works even if corosync is not running on any node. Nodes
+and periods for which logs are missing are reported as gaps.
 
---file reads logs without a cluster: syslog files, the output of journalctl,
-corosync.log and pacemaker.log, also compressed or in folders and archives, such
-as those of crm report and sosreport. By default it tells of all their time. It
-says what it had to assume, such as the year.
+--since and --until accept an age (90m, 24h, 7d), a time of day (03:00),
+"today", "yesterday", a date (2026-01-31), or a date and time ("2026-01-31
+03:00" or RFC 3339).
 
-A time is an age (90m, 24h, 7d), a time of day (03:00), "today", "yesterday", a
-date (2026-01-31), or both ("2026-01-31 03:00", or as in RFC 3339).
+With --follow, the command keeps running until you press Ctrl-C. Each incident
+is shown a few seconds after it starts, and again when it ends. With -o json,
+each update is printed on a single line.
 
---follow continues until Ctrl-C. It shows an incident a few seconds after it
-began, and again when it has ended. With -o json, each update is one line.
+With --file, logs are read from local files instead of from a cluster. Supported
+formats are syslog, journalctl output, corosync.log and pacemaker.log. The files
+may be compressed, or inside directories or archives such as those created by
+crm report and sosreport. By default, the entire period covered by the files is
+analyzed. Any assumptions, such as the year, are noted in the output.
 
-Exit code 0: at least one node's log was read. 4: no node answers.`,
-		Example: `  # what happened in the last 24 hours
+Exits with 0 if the logs of at least one node were read, and 4 if no node is
+reachable.`,
+		Example: `  # show incidents from the last 24 hours
   clusterctl events
-  # why n3 was fenced last week
+  # find out why n3 was fenced last week
   clusterctl events n3 --since 7d
-  # every event of one hour, from all nodes in one list
+  # list every event on all nodes during one hour
   clusterctl events --since 03:00 --until 04:00 --all
-  # watch what happens from now on
+  # watch for new incidents
   clusterctl events --since now --follow
-  # what happened in somebody else's cluster
+  # analyze logs collected from another cluster
   clusterctl events --file sosreport-n1.tar.xz --file n2-messages.txt`,
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, nodes []string) error {
 			if follow && until != "" {
-				return usageText("use either --follow or --until, not both")
+				return usageText("--follow and --until cannot be used together")
 			}
 			if err := checkLogFiles(c, files); err != nil {
 				return err
@@ -83,26 +90,27 @@ Exit code 0: at least one node's log was read. 4: no node answers.`,
 			return err
 		},
 	}
-	c.Flags().StringVar(&since, "since", "24h", "begin at this `time`, or so long ago")
-	c.Flags().StringVar(&until, "until", "", "end at this `time`, or so long ago (default: now)")
-	c.Flags().BoolVar(&all, "all", false, "also print every event")
-	c.Flags().BoolVar(&follow, "follow", false, "continue with what happens from now on")
+	c.Flags().StringVar(&since, "since", "24h", "start `TIME`, such as 03:00, or an age such as 7d")
+	c.Flags().StringVar(&until, "until", "", "end `TIME`, in the same format as --since (default: now)")
+	c.Flags().BoolVar(&all, "all", false, "list individual events as well as incidents")
+	c.Flags().BoolVar(&follow, "follow", false, "keep running and show new incidents as they occur")
 	logFilesFlag(c, &files)
 	return c
 }
 
 func logFilesFlag(c *cobra.Command, files *[]string) {
-	c.Flags().StringArrayVar(files, "file", nil, "read this log `file`, folder or archive, not the cluster; repeatable; - is standard input")
+	c.Flags().StringArrayVar(files, "file", nil,
+		"log `FILE`, directory or archive to read instead of the cluster's logs; - for standard input (can be repeated)")
 }
 
 // checkLogFiles refuses what makes no sense with --file.
 func checkLogFiles(c *cobra.Command, files []string) error {
 	if slices.Contains(files, "") {
-		return usageText("--file is empty: name a log file, a folder or an archive, or - for standard input")
+		return usageText("--file requires a log file, directory or archive, or - for standard input")
 	}
 	for _, flag := range []string{"follow", "host", "cluster"} {
 		if len(files) > 0 && c.Flags().Changed(flag) {
-			return usageText("use either --file or --%s, not both", flag)
+			return usageText("--file and --%s cannot be used together", flag)
 		}
 	}
 	return nil
@@ -134,9 +142,9 @@ func eventsPeriod(since, until string, hasSince bool, now time.Time) (s cluster.
 	case err != nil:
 		return s, err
 	case s.Since.After(now):
-		return s, usageText("--since %s: that is in the future", since)
+		return s, usageText("--since %s is in the future", since)
 	case until != "" && !s.Since.Before(s.Until):
-		return s, usageText("--since %s is not before --until %s", since, until)
+		return s, usageText("--since %s must be earlier than --until %s", since, until)
 	}
 	return s, nil
 }
@@ -238,19 +246,19 @@ func (a *app) printEventHistory(h *cluster.EventHistory, isWhole bool) error {
 
 func (a *app) noIncidentsText(h *cluster.EventHistory) string {
 	if h.Logs != nil && h.Logs.End.Before(h.Since) {
-		return a.streams.Paragraph("", "the logs end at "+h.Logs.End.Local().Format(time.DateTime)+
-			", before the requested period; leave out --since to read them")
+		return a.streams.Paragraph("", fmt.Sprintf("the logs end at %s, before the requested period; omit --since to include them",
+			h.Logs.End.Local().Format(time.DateTime)))
 	}
 	if h.Logs != nil && h.Logs.Start.After(h.Until) {
-		return a.streams.Paragraph("", "the logs begin at "+h.Logs.Start.Local().Format(time.DateTime)+
-			", after the requested period; leave out --until to read them")
+		return a.streams.Paragraph("", fmt.Sprintf("the logs begin at %s, after the requested period; omit --until to include them",
+			h.Logs.Start.Local().Format(time.DateTime)))
 	}
 
-	period := "from " + h.Since.Local().Format(dayAndTime) + " to " + h.Until.Local().Format(dayAndTime)
+	since, until := h.Since.Local().Format(dayAndTime), h.Until.Local().Format(dayAndTime)
 	if len(h.Gaps) > 0 {
-		return a.streams.Paragraph("", "no incidents "+period+" in the logs that could be read; some are missing:")
+		return a.streams.Paragraph("", fmt.Sprintf("no incidents found from %s to %s, but some logs are missing:", since, until))
 	}
-	return "no incidents " + period + "\n"
+	return fmt.Sprintf("no incidents from %s to %s\n", since, until)
 }
 
 // eventLines returns a line for each event. The events of one log line, such as several nodes that left, get one.
@@ -282,7 +290,7 @@ func (a *app) incidentText(i cluster.Incident) string {
 	}
 	switch length := i.End.Sub(i.Start).Round(time.Second); {
 	case i.Ongoing:
-		details = append(details, "(not over)")
+		details = append(details, "(ongoing)")
 	case len(i.Times) > 1:
 		details = append(details, "(until "+i.End.Format(dayAndTime)+")")
 	case length > 0:
@@ -332,9 +340,9 @@ func (a *app) printRecurring(incidents []cluster.Incident) {
 		return
 	}
 	isOngoing := func(i cluster.Incident) bool { return i.Ongoing }
-	a.printLastIncidents("Still going on, as the logs show:", lists.Filter(incidents, isOngoing))
-	a.printLastIncidents("Over now, but it can come back:", lists.Filter(incidents, isOver))
-	fmt.Fprintf(a.env.Out, "  For the evidence and what to do: %s\n", cli.Clean(a.withFlags(proposal("events"))))
+	a.printLastIncidents("Ongoing incidents found in the logs:", lists.Filter(incidents, isOngoing))
+	a.printLastIncidents("Recent incidents that may recur:", lists.Filter(incidents, isOver))
+	fmt.Fprint(a.env.Out, a.streams.Remedy("  ", a.withFlags(howto.Step("For details and suggested fixes, run", proposal("events")))))
 }
 
 func isOver(i cluster.Incident) bool { return !i.Ongoing }

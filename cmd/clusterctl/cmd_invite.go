@@ -25,27 +25,31 @@ func (a *app) inviteCmd() *cobra.Command {
 	list, revoke, prepare := false, false, false
 	c := &cobra.Command{
 		Use:   "invite [NODE]",
-		Short: "Print a line that joins a new machine to the cluster",
-		Long: `Print a line to paste on a new machine, as root. The machine then joins the
-cluster as a voting member, or nothing changes. It needs bash and the ssh
-program, and must reach a member by SSH. It needs neither clusterctl nor a login
-of yours. With --prepare, corosync is installed there first.
+		Short: "Print a one-time command that joins a machine to the cluster",
+		Long: `Create an invitation: a one-line command to run as root on a new machine. The
+command joins that machine to the cluster as a voting member. If the join fails,
+nothing is changed.
 
-The line works once and for a limited time, within which the join must end.
-Treat it like a password: whoever has it can join one machine. It gives no other
-access to the members. With NODE, only a machine of that name may join; its
-addresses are named as for add.
+The new machine needs bash and an SSH client, and must be able to reach a
+cluster member over SSH. It does not need clusterctl or any of your credentials.
+With --prepare, corosync is installed on it first.
 
-Until then, one member keeps a copy of clusterctl and a key with which root
-there can log in to the other members. All of it is removed when the machine has
-joined or the time is over.`,
-		Example: `  # a line for any new machine, for an hour
+An invitation can be used only once, and the join must complete before the
+invitation expires. Treat the command like a password: anyone who has it can
+join one machine to the cluster. It grants no other access to the members. If
+NODE is given, only a machine with that host name can join; you can specify its
+addresses in the same way as for clusterctl add.
+
+While an invitation is active, one member stores a copy of clusterctl and an SSH
+key that allows root on that member to log in to the other members. Both are
+removed when the machine has joined or the invitation expires.`,
+		Example: `  # invite any new machine; the invitation is valid for one hour
   clusterctl invite
-  # corosync is not installed there yet
+  # invite a machine that does not have corosync installed yet
   clusterctl invite --prepare
-  # only for n4, and only for ten minutes
+  # invite only n4, for ten minutes
   clusterctl invite n4 --for 10m
-  # the lines that still work
+  # list active invitations
   clusterctl invite --list
   # revoke all invitations
   clusterctl invite --revoke`,
@@ -58,15 +62,15 @@ joined or the time is over.`,
 			node := strings.Join(nodes, "")
 			switch {
 			case list && revoke:
-				return usageText("use either --list or --revoke, not both")
+				return usageText("--list and --revoke cannot be used together")
 			case list || revoke:
 				return a.listInvitations(c.Context(), node, revoke)
 			case lasts < time.Minute:
-				return usageText("--for %s: use a minute or more", lasts)
+				return usageText("--for %s is too short; the minimum is 1m", lasts)
 			case len(specs) > 0 && specs[0].Address != "":
-				return usageText("%s: invite takes the machine's host name, or no argument for any machine", node)
+				return usageText("%s: specify a host name instead of an address, or omit it to invite any machine", node)
 			case len(specs) > 0 && specs[0].SSH != "":
-				return usageText("%s: leave out ssh=, since the new machine connects by itself", node)
+				return usageText("%s: ssh= cannot be used with invite, because the new machine initiates the connection", node)
 			}
 			return a.inviteMachine(c.Context(), cluster.Invitation{
 				Node: node, Expires: time.Now().Add(lasts).Truncate(time.Second), Prepare: prepare,
@@ -75,10 +79,10 @@ joined or the time is over.`,
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.DurationVar(&lasts, "for", lasts, "how long the line works, as a `time`")
+	f.DurationVar(&lasts, "for", lasts, "`DURATION` for which the invitation is valid")
 	addPrepareFlag(f, &prepare)
-	f.BoolVar(&list, "list", false, "list the lines that still work")
-	f.BoolVar(&revoke, "revoke", false, "end all of them, or those for NODE")
+	f.BoolVar(&list, "list", false, "list active invitations")
+	f.BoolVar(&revoke, "revoke", false, "revoke all invitations, or only those for NODE")
 	return c
 }
 
@@ -108,10 +112,12 @@ func (a *app) inviteMachine(ctx context.Context, i cluster.Invitation) error {
 	case a.json():
 		return cli.JSON(a.env.Out, inviteDocument{Invitation: i, Line: line})
 	case a.dryRun:
-		_, err = fmt.Fprintf(a.env.Out, "%s would let one new machine join %s until %s\n", i.Host, theCluster(i.Cluster), until)
+		_, err = fmt.Fprintf(a.env.Out, "would create an invitation on %s to join %s, valid until %s\n",
+			i.Host, theCluster(i.Cluster), until)
 		return err
 	}
-	fmt.Fprintf(a.streams.Wrapping(a.env.Err), "Paste this line on the new machine, as root. It works once, until %s:\n", until)
+	fmt.Fprintf(a.streams.Wrapping(a.env.Err),
+		"Run this command as root on the new machine. It can be used once, and expires at %s:\n", until)
 	_, err = fmt.Fprintln(a.env.Out, line)
 	return err
 }
@@ -135,7 +141,7 @@ func (a *app) listInvitations(ctx context.Context, node string, revoke bool) err
 		return cli.JSON(a.env.Out, invitationsDocument{Invitations: all, Revoked: revoke && !a.dryRun})
 	}
 	if len(all) == 0 {
-		_, err = fmt.Fprintln(a.env.Out, "no invitation is open")
+		_, err = fmt.Fprintln(a.env.Out, "no active invitations")
 		return err
 	}
 	t := cli.NewTable("FOR", "HOST", "UNTIL")
@@ -158,7 +164,7 @@ func (a *app) listInvitations(ctx context.Context, node string, revoke bool) err
 func (a *app) answerCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:    "answer ID",
-		Short:  "Add the machine at the other end of standard input and output",
+		Short:  "Add an invited machine over standard input and output (internal use)",
 		Hidden: true,
 		Args:   args(cobra.ExactArgs(1)),
 		RunE:   func(c *cobra.Command, list []string) error { return a.answerInvitation(c.Context(), list[0]) },
@@ -168,7 +174,7 @@ func (a *app) answerCmd() *cobra.Command {
 func (a *app) answerInvitation(ctx context.Context, id string) error {
 	out, ok := a.raw.Out.(io.WriteCloser)
 	if !ok {
-		return errors.New("standard output cannot be closed")
+		return errors.New("cannot close standard output")
 	}
 	a.env.Out = a.env.Err // the machine at the other end would carry out what is printed
 	gone := make(chan os.Signal, 1)
@@ -187,7 +193,7 @@ func (a *app) answerInvitation(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(a.env.Out, "this machine is a member of %s now\n", theCluster(t.Plan.Cluster))
+	_, err = fmt.Fprintf(a.env.Out, "this machine has joined %s\n", theCluster(t.Plan.Cluster))
 	return err
 }
 

@@ -15,10 +15,11 @@ import (
 func (a *app) keyCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "key",
-		Short: "Create or change the authkey",
-		Long: `The authkey is the secret with which the nodes of a cluster encrypt their
-traffic. Whoever has it can take part in the cluster.`,
-		Example: `  # give a running cluster a new key
+		Short: "Generate or rotate the authkey",
+		Long: `Generate or rotate the authkey, the shared secret that the nodes use to
+authenticate and encrypt cluster traffic. Anyone who has the authkey can take
+part in the cluster.`,
+		Example: `  # replace the authkey of a running cluster
   clusterctl key rotate`,
 		SuggestFor: []string{"authkey"},
 		Args:       args(cobra.NoArgs),
@@ -35,21 +36,24 @@ func (a *app) keyGenerateCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "generate",
 		Short: "Write a new authkey to a file on this machine",
-		Long: `Write a new random authkey to a file on this machine, with mode 0400, as
-corosync-keygen does. No cluster is changed. An existing file is replaced only
-with --force, and kept as FILE.bak.`,
-		Example: `  # where corosync expects it
+		Long: `Write a new random authkey to a file on this machine, with mode 0400, like
+corosync-keygen. This command does not change any cluster.
+
+An existing file is replaced only with --force, and is kept as FILE.bak. Even
+--force does not replace the authkey that corosync is currently using on this
+machine; use key rotate for that.`,
+		Example: `  # write the key to the default location
   clusterctl key generate
-  # in another file
+  # write a 1024-byte key to a different file
   clusterctl key generate --file ./authkey --size 1024`,
 		Args: args(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error { return a.keyGenerate(file, size, force) },
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringVarP(&file, "file", "k", node.KeyPath, "the `file` to write")
-	f.IntVarP(&size, "size", "s", node.KeySize, fmt.Sprintf("length in `bytes`, %d to %d", node.MinKeySize, node.MaxKeySize))
-	f.BoolVar(&force, "force", false, "replace an existing file; it is kept as FILE.bak")
+	f.StringVarP(&file, "file", "k", node.KeyPath, "`FILE` to write the key to")
+	f.IntVarP(&size, "size", "s", node.KeySize, fmt.Sprintf("key length in `BYTES`, from %d to %d", node.MinKeySize, node.MaxKeySize))
+	f.BoolVar(&force, "force", false, "replace an existing file and keep it as FILE.bak")
 	return c
 }
 
@@ -64,7 +68,7 @@ func (a *app) keyGenerate(file string, size int, force bool) error {
 	if a.dryRun {
 		here, _ := os.Hostname() // without one it is still this machine
 		return a.printPlan(&node.Plan{Steps: []node.Step{{
-			ID: "write", What: fmt.Sprintf("write a key of %d bytes to %s", size, file),
+			ID: "write", What: fmt.Sprintf("write a %d-byte key to %s", size, file),
 			Class: node.ClassPrepare, Do: node.Act{Nodes: []string{here}},
 		}}})
 	}
@@ -74,7 +78,7 @@ func (a *app) keyGenerate(file string, size int, force bool) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, keyFileDocument{File: file, Size: size, Changed: true})
 	}
-	_, err = fmt.Fprintf(a.messages(), "wrote a key of %d bytes to %s\n", size, file)
+	_, err = fmt.Fprintf(a.messages(), "wrote a %d-byte key to %s\n", size, file)
 	return err
 }
 
@@ -82,21 +86,23 @@ func (a *app) keyRotateCmd() *cobra.Command {
 	var size int
 	c := &cobra.Command{
 		Use:   "rotate",
-		Short: "Give a running cluster a new authkey",
-		Long: `Give every node a new authkey by one reload, while the cluster keeps running.
-The old key is then worthless. Every node must answer, even if corosync does not
-run on it: a node without the new key could not come back. The cluster must run
-corosync 3.1 with knet. Each node keeps the old key as
-` + node.KeyPath + `.bak.`,
-		Example: `  # see whether it is possible now
+		Short: "Replace the authkey of a running cluster",
+		Long: `Replace the authkey on all nodes with a single reload, without stopping the
+cluster. The old key is no longer accepted afterwards. Each node keeps a copy of
+it as ` + node.KeyPath + `.bak.
+
+The cluster must be running corosync 3.1 with the knet transport. All nodes must
+be reachable, including those on which corosync is stopped, because a node
+without the new key cannot rejoin.`,
+		Example: `  # check whether the key can be rotated now
   clusterctl key rotate --dry-run
-  # do it
+  # rotate the key
   clusterctl key rotate`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return a.keyRotate(c.Context(), size) },
 	}
 	c.Flags().IntVarP(&size, "size", "s", node.KeySize,
-		fmt.Sprintf("length of the key in `bytes`, %d to %d", node.MinKeySize, node.MaxKeySize))
+		fmt.Sprintf("key length in `BYTES`, from %d to %d", node.MinKeySize, node.MaxKeySize))
 	return c
 }
 
@@ -112,6 +118,6 @@ func (a *app) keyRotate(ctx context.Context, size int) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, nodesChangeDocument{Cluster: t.Plan.Cluster, Nodes: t.Plan.NodeNames(), Changed: true})
 	}
-	_, err = fmt.Fprintf(a.messages(), "cluster %s has a new key\n", t.Plan.Cluster)
+	_, err = fmt.Fprintf(a.messages(), "rotated the authkey of cluster %s\n", t.Plan.Cluster)
 	return err
 }

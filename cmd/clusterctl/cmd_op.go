@@ -19,13 +19,15 @@ import (
 func (a *app) opCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "op",
-		Short: "Finish or undo interrupted operations",
-		Long: `If clusterctl is killed or a node dies midway, the operation stays open. Finish
-it with op resume or undo it with op undo, from any machine that reaches the
-nodes. -H names any node that took part.`,
-		Example: `  # see what is open, and what to do about it
+		Short: "Resume or roll back interrupted operations",
+		Long: `If clusterctl is killed or a node fails during a change, the operation is left
+unfinished. Use op resume to complete it, or op undo to roll it back.
+
+You can run these commands from any machine that can reach the nodes. Use -H to
+connect to any node that was involved in the operation.`,
+		Example: `  # list unfinished operations and the suggested next steps
   clusterctl op list
-  # finish it
+  # complete the operation
   clusterctl op resume`,
 		SuggestFor: []string{"operation", "operations"},
 		Args:       args(cobra.NoArgs),
@@ -36,32 +38,36 @@ nodes. -H names any node that took part.`,
 	withForce := func(c *cobra.Command) *cobra.Command {
 		c.Long += `
 
-What someone else has changed in its files since is kept. If that is not
-possible, the difference is shown, and nothing is done.`
-		c.Flags().BoolVar(&force, "force", false, "overwrite such a change, and keep a copy of the file")
+If someone else has edited the affected files since the interruption, those
+edits are preserved. If they cannot be preserved, the command shows the
+differences and makes no changes. Use --force to overwrite such edits.`
+		c.Flags().BoolVar(&force, "force", false, "overwrite conflicting edits made by others, keeping a copy of each file")
 		return c
 	}
 	c.AddCommand(
-		&cobra.Command{Use: "list", Short: "List the open operations", Args: args(cobra.NoArgs),
-			Example: "  # which operations are open, and what to do\n  clusterctl op list",
+		&cobra.Command{Use: "list", Short: "List unfinished operations", Args: args(cobra.NoArgs),
+			Example: "  # list unfinished operations and the suggested next steps\n  clusterctl op list",
 			RunE:    func(c *cobra.Command, _ []string) error { return a.opList(c.Context()) }},
-		&cobra.Command{Use: "show [ID]", Short: "Show the steps of an open operation, and how far each node is", Args: args(cobra.MaximumNArgs(1)),
-			Example: "  # the only open operation\n  clusterctl op show",
+		&cobra.Command{Use: "show [ID]", Short: "Show the progress of an unfinished operation on each node",
+			Args:    args(cobra.MaximumNArgs(1)),
+			Example: "  # show the operation, if there is only one\n  clusterctl op show",
 			RunE:    func(c *cobra.Command, list []string) error { return a.opShow(c.Context(), list) }},
-		a.withAcceptFlag(hooks.addTo(withForce(&cobra.Command{Use: "resume [ID]", Short: "Finish an open operation",
+		a.withAcceptFlag(hooks.addTo(withForce(&cobra.Command{Use: "resume [ID]", Short: "Complete an unfinished operation",
 			Args: args(cobra.MaximumNArgs(1)),
-			Long: `Finish an open operation: the steps that are left are carried out. On a terminal
-they are shown first, and you are asked. Without ID it is the only open
-operation.`,
-			Example: "  # see what is left to do\n  clusterctl op resume --dry-run\n  # do it\n  clusterctl op resume",
+			Long: `Complete an unfinished operation by running its remaining steps. On a terminal,
+the steps are shown first and you are asked for confirmation. ID can be omitted
+if there is only one unfinished operation.`,
+			Example: "  # preview the remaining steps\n  clusterctl op resume --dry-run\n  # complete the operation\n  clusterctl op resume",
 			RunE: func(c *cobra.Command, list []string) error {
 				return a.resumeOrUndo(c.Context(), list, "resume", &hooks, force)
 			}}))),
-		withForce(&cobra.Command{Use: "undo [ID]", Short: "Undo an open operation", Args: args(cobra.MaximumNArgs(1)),
-			Long: `Undo an open operation: its files and services become what they were before it.
-It asks for confirmation, and needs --yes in a script. Without ID it is the only
-open operation.`,
-			Example: "  # see what would be undone\n  clusterctl op undo --dry-run\n  # undo it\n  clusterctl op undo",
+		withForce(&cobra.Command{Use: "undo [ID]", Short: "Roll back an unfinished operation", Args: args(cobra.MaximumNArgs(1)),
+			Long: `Roll back an unfinished operation, restoring the affected files and services to
+their previous state. ID can be omitted if there is only one unfinished
+operation.
+
+This command asks for confirmation. Use --yes in scripts.`,
+			Example: "  # preview the rollback\n  clusterctl op undo --dry-run\n  # roll back the operation\n  clusterctl op undo",
 			RunE: func(c *cobra.Command, list []string) error {
 				return a.resumeOrUndo(c.Context(), list, "undo", &hooks, force)
 			}}),
@@ -78,7 +84,7 @@ func (a *app) opList(ctx context.Context) error {
 		return cli.JSON(a.streams.Out, operationsDocument{Operations: append([]*operation.Operation{}, ops...)})
 	}
 	if len(ops) == 0 {
-		_, err := fmt.Fprintln(a.streams.Out, "no operation is open")
+		_, err := fmt.Fprintln(a.streams.Out, "no unfinished operations")
 		return err
 	}
 	t := cli.NewTable("ID", "STATE", "STEP", "BY", "NODES")
@@ -105,7 +111,7 @@ func (a *app) opList(ctx context.Context) error {
 // empty argument, which would otherwise stand for that one.
 func operationID(args []string) (string, error) {
 	if slices.Contains(args, "") {
-		return "", errors.New("the ID of the operation is empty")
+		return "", errors.New("the operation ID must not be empty")
 	}
 	return strings.Join(args, ""), nil
 }
@@ -129,7 +135,7 @@ func (a *app) opShow(ctx context.Context, list []string) error {
 		return cli.JSON(a.streams.Out, doc)
 	}
 	if o == nil {
-		_, err := fmt.Fprintln(a.streams.Out, "no operation is open")
+		_, err := fmt.Fprintln(a.streams.Out, "no unfinished operations")
 		return err
 	}
 	user, host, started := o.By()
@@ -208,7 +214,7 @@ func (a *app) resumeOrUndo(ctx context.Context, list []string, verb string, hook
 		if a.json() {
 			return cli.JSON(a.streams.Out, operationEndDocument{})
 		}
-		_, err := fmt.Fprintln(a.streams.Out, "no operation is open: nothing to "+verb)
+		_, err := fmt.Fprintln(a.streams.Out, "nothing to "+verb+": there are no unfinished operations")
 		return err
 	}
 	if a.dryRun {
@@ -222,11 +228,14 @@ func (a *app) resumeOrUndo(ctx context.Context, list []string, verb string, hook
 	if a.json() {
 		return cli.JSON(a.streams.Out, operationEndDocument{Changed: true, ID: o.ID})
 	}
-	past := map[string]string{"resume": "finished", "undo": "undone"}[verb]
-	if stood := o.Stood(); verb == "undo" && stood != "" {
-		past += ", except for this: " + stood
+	switch stood := o.Stood(); {
+	case verb == "resume":
+		_, err = fmt.Fprintf(a.messages(), "completed operation %s\n", o.ID)
+	case stood != "":
+		_, err = fmt.Fprintf(a.messages(), "rolled back operation %s, except that %s\n", o.ID, stood)
+	default:
+		_, err = fmt.Fprintf(a.messages(), "rolled back operation %s\n", o.ID)
 	}
-	_, err = fmt.Fprintf(a.messages(), "operation %s is %s\n", o.ID, past)
 	return err
 }
 
@@ -249,9 +258,9 @@ func (a *app) askToEnd(ctx context.Context, t *cluster.Task) error {
 
 // endQuestion asks whether to finish or undo the operation of a task.
 func endQuestion(t *cluster.Task) string {
-	verb := "Finish"
+	verb := "Resume"
 	if t.Undoes {
-		verb = "Undo"
+		verb = "Roll back"
 	}
 	return fmt.Sprintf("%s %q on %s?", verb, t.Operation.Command, problem.NamesOrCount(t.Operation.Nodes))
 }

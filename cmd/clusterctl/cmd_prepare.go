@@ -16,30 +16,31 @@ func (a *app) prepareCmd() *cobra.Command {
 	var links []string
 	c := &cobra.Command{
 		Use:   "prepare NODE...",
-		Short: "Install corosync on machines and open its ports",
-		Long: `Make machines fit to be nodes of a cluster, all at once. corosync is installed
-with the machine's package manager: apt, dnf or zypper. If a firewall is active,
-it lets corosync's packets from the cluster's networks through. What is there
-already is left as it is.
+		Short: "Install corosync and open its firewall ports",
+		Long: `Prepare machines to become cluster nodes. All machines are prepared in parallel:
+corosync is installed with apt, dnf or zypper, and any active firewall is
+configured to allow corosync traffic from the cluster networks. Anything that is
+already set up is left unchanged.
 
-It also warns of clocks that are not synchronized, and of what an earlier
-cluster has left.
+The command also warns about unsynchronized clocks and files left over from a
+previous cluster.
 
-If a machine cannot download the packages, nothing is installed on any. What was
-installed stays if a later step fails. Ports that were opened are closed again.
+If any machine cannot download the packages, nothing is installed anywhere. If a
+later step fails, the firewall ports are closed again, but installed packages
+are kept.
 
 ` + nodeHelp,
 		Example: `  # install corosync on three new machines
   clusterctl prepare n1 n2 n3 --link 10.0.0.0/24
-  # see what they lack
+  # preview what would be installed
   clusterctl prepare n1 n2 n3 --dry-run
-  # the same as the first step of create
+  # prepare the machines as part of creating a cluster
   clusterctl create prod n1 n2 n3 --link 10.0.0.0/24 --prepare`,
 		SuggestFor: []string{"install", "bootstrap"},
 		Args:       args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
 			if a.host != "" || a.cluster != "" {
-				return usageText("prepare needs no cluster, only machines: leave out --host and --cluster")
+				return usageText("--host and --cluster cannot be used with prepare; specify the machines as arguments")
 			}
 			s := cluster.PrepareSpec{}
 			var ps, lps problem.Problems
@@ -57,7 +58,7 @@ installed stays if a later step fails. Ports that were opened are closed again.
 
 // addPrepareFlag adds the flag by which a command prepares the machines first.
 func addPrepareFlag(f *pflag.FlagSet, prepare *bool) {
-	f.BoolVar(prepare, "prepare", false, "first install what is missing and open the ports: see clusterctl prepare")
+	f.BoolVar(prepare, "prepare", false, "install missing packages and open firewall ports first (see clusterctl prepare)")
 }
 
 func (a *app) prepareMachines(ctx context.Context, s cluster.PrepareSpec) error {
@@ -77,9 +78,9 @@ func (a *app) prepareMachines(ctx context.Context, s cluster.PrepareSpec) error 
 	if a.json() {
 		return cli.JSON(a.env.Out, prepareDocument{Nodes: names, Changed: t.Done, Warnings: t.Plan.Notes.WithCommands(a.complete)})
 	}
-	text := "nothing to change: all that a node needs is there on %s\n"
+	text := "nothing to change: no preparation is needed on %s\n"
 	if t.Done {
-		text = "all that a node needs is there now on %s\n"
+		text = "prepared %s for use in a cluster\n"
 	}
 	_, err = fmt.Fprintf(a.messages(), text, problem.AndList(names))
 	return err

@@ -16,16 +16,16 @@ import (
 func (a *app) pveCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "pve",
-		Short: "Proxmox VE settings",
-		Example: `  # how guests are migrated
+		Short: "Manage Proxmox VE settings",
+		Example: `  # show the guest migration settings
   clusterctl pve migration show`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	m := &cobra.Command{
 		Use:   "migration",
-		Short: "How guests migrate between nodes, and on which network",
-		Example: `  # migrate guests on a network of their own
+		Short: "Show or change the guest migration settings",
+		Example: `  # use a dedicated network for migrations
   clusterctl pve migration set --network 10.1.2.0/24`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
@@ -38,8 +38,8 @@ func (a *app) pveCmd() *cobra.Command {
 func (a *app) migrationShowCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "show",
-		Short: "Show how guests migrate, and each node's address for it",
-		Example: `  # the settings, and the address of each node in that network
+		Short: "Show the migration settings and each node's address",
+		Example: `  # show the settings and each node's address in the migration network
   clusterctl pve migration show`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return a.migrationShow(c.Context()) },
@@ -50,14 +50,15 @@ func (a *app) migrationSetCmd() *cobra.Command {
 	var s cluster.MigrationSpec
 	c := &cobra.Command{
 		Use:   "set",
-		Short: "Set whether guests migrate encrypted, and on which network",
-		Long: `Set migration in ` + node.PVEDatacenterPath + `, and change nothing else there. The old
-file is kept as datacenter.cfg.bak. Flags that you leave out keep their value.
+		Short: "Set the migration type and network",
+		Long: `Set the migration type and network in ` + node.PVEDatacenterPath + `. Settings that you
+do not specify are left unchanged, and the previous file is kept as
+datacenter.cfg.bak.
 
-Each node must have exactly one address in the network.`,
-		Example: `  # migrate guests encrypted, on a network of their own
+Each node must have exactly one address in the migration network.`,
+		Example: `  # use encrypted migration over a dedicated network
   clusterctl pve migration set --type secure --network 10.1.2.0/24
-  # see what would change
+  # preview a change
   clusterctl pve migration set --type insecure --dry-run`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -69,8 +70,9 @@ Each node must have exactly one address in the network.`,
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringVar(&s.Type, "type", "", "`type`: secure is encrypted by SSH; insecure lets others on the network read the memory of guests")
-	f.StringVar(&s.Network, "network", "", "the network for it, as a `CIDR`")
+	f.StringVar(&s.Type, "type", "",
+		"migration `TYPE`: secure (encrypted with SSH) or insecure (guest memory is readable on the network)")
+	f.StringVar(&s.Network, "network", "", "network to use for migrations, in `CIDR` notation")
 	completeValues(c, "type", "secure", "insecure")
 	return c
 }
@@ -112,7 +114,7 @@ func (a *app) migrationShow(ctx context.Context) error {
 		})
 	}
 	a.printProblems(problems)
-	fmt.Fprintln(a.messages(), "Guests are moved "+m.String())
+	fmt.Fprintln(a.messages(), "Migration traffic is "+m.String())
 	if len(rows) == 0 {
 		return nil
 	}
@@ -135,9 +137,9 @@ func (a *app) migrationSet(ctx context.Context, s cluster.MigrationSpec) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, migrationSetDocument{Cluster: t.Plan.Cluster, Type: now.Type, Network: now.Network, Changed: t.Done})
 	}
-	text := "guests are moved " + now.String()
+	text := "migration traffic is now " + now.String()
 	if !t.Done {
-		text = "nothing to change: " + text + " already"
+		text = "nothing to change: migration traffic is already " + now.String()
 	}
 	_, err = fmt.Fprintln(a.messages(), text)
 	return err

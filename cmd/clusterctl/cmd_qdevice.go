@@ -16,13 +16,15 @@ import (
 func (a *app) qdeviceCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "qdevice",
-		Short: "Give a cluster a quorum device, an arbiter for ties",
-		Long: `A quorum device is a vote from a machine outside of the cluster, the arbiter.
-With it, one of two nodes can continue alone. The arbiter runs corosync-qnetd,
-and can serve many clusters.`,
-		Example: `  # two nodes with an arbiter on q1
+		Short: "Manage the quorum device (an external tie-breaker)",
+		Long: `Manage the cluster's quorum device. A quorum device provides an additional vote
+from a machine outside the cluster, called the arbiter. This allows a two-node
+cluster to keep running when one node fails.
+
+The arbiter runs corosync-qnetd and can serve multiple clusters.`,
+		Example: `  # add a quorum device, with q1 as the arbiter
   clusterctl qdevice add q1
-  # does it vote?
+  # check that the device is voting
   clusterctl qdevice status`,
 		SuggestFor: []string{"qnetd", "arbiter"},
 		Args:       args(cobra.NoArgs),
@@ -37,31 +39,36 @@ func (a *app) qdeviceAddCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add HOST",
 		Short: "Add a quorum device",
-		Long: `Add a quorum device to the running cluster. HOST is the arbiter, as
-[user@]host[:port] for SSH. It needs the package corosync-qnetd, the nodes need
-corosync-qdevice, and they must reach TCP port 5403 of HOST. --prepare sees to
-that.
+		Long: `Add a quorum device to the running cluster. HOST is the arbiter's SSH address,
+in the form [user@]host[:port].
 
-Each node makes its own key, which never leaves it. HOST signs the certificates.
-The command returns when the device votes on every member. If that fails,
-everything is undone.
+The arbiter needs the corosync-qnetd package. The nodes need corosync-qdevice,
+and must be able to reach TCP port 5403 on the arbiter. Use --prepare to install
+the packages and open the port.
 
-The algorithm ffsplit has one vote, and is for an even number of nodes. lms has
-one vote less than there are nodes: a single node can then continue alone, but
-only while the arbiter is up.`,
-		Example: `  # two nodes with an arbiter on q1
+Each node generates its own private key, which never leaves the node, and the
+arbiter signs the certificates. The command waits until the device is voting on
+all members. If that fails, all changes are rolled back.
+
+The default algorithm, ffsplit, provides one vote and is intended for an even
+number of nodes. The lms algorithm provides one vote fewer than the number of
+nodes. It allows a single node to keep quorum, but only while the arbiter is up.
+
+--force allows ffsplit with an odd number of nodes. This does not improve fault
+tolerance, and reduces it while the arbiter is down.`,
+		Example: `  # add a quorum device, with q1 as the arbiter
   clusterctl qdevice add q1
-  # install first what the nodes and q1 need for it
+  # install the required packages on the nodes and on q1 first
   clusterctl qdevice add q1 --prepare
-  # the nodes reach it at another address than this computer
+  # specify the address that the nodes use, if it differs from the SSH address
   clusterctl qdevice add root@q1 --address 192.0.2.9
-  # three nodes, of which any one may be the last
+  # let any one of three nodes keep quorum on its own
   clusterctl qdevice add q1 --algorithm lms`,
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, list []string) error {
 			host := node.HostOf(list[0])
 			if host == "" {
-				return usageText("%q names no host: write it as [user@]host[:port]", list[0])
+				return usageText("invalid host %q: expected [user@]host[:port]", list[0])
 			}
 			s.Host = node.PlanNode{Name: host, Addresses: []string{list[0]}}
 			s.Address, s.IsTLSSet = cmp.Or(s.Address, host), c.Flags().Changed("tls")
@@ -73,12 +80,13 @@ only while the arbiter is up.`,
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringVar(&s.Address, "address", "", "the `address` or name by which the nodes reach HOST (default: HOST)")
-	f.StringVar(&s.Algorithm, "algorithm", "ffsplit", "`ffsplit|lms`: vote for the larger half of a split cluster, or even for the last node")
-	f.StringVar(&s.TLS, "tls", "required", "TLS `mode`: required, on (if HOST supports it) or off")
-	f.BoolVar(&s.IfMissing, "if-missing", false, "succeed if the cluster has this device; nodes that lack a certificate get one")
+	f.StringVar(&s.Address, "address", "", "`ADDRESS` or host name that the nodes use to reach the arbiter (default: HOST)")
+	f.StringVar(&s.Algorithm, "algorithm", "ffsplit",
+		"voting `ALGORITHM`: ffsplit (fifty-fifty split) or lms (last man standing)")
+	f.StringVar(&s.TLS, "tls", "required", "TLS `MODE`: required, on (if the arbiter supports it) or off")
+	f.BoolVar(&s.IfMissing, "if-missing", false, "succeed if this device is already configured, and issue any missing certificates")
 	addPrepareFlag(f, &prepare)
-	f.BoolVar(&s.Force, "force", false, "add the device even if the cluster survives no more failures with it")
+	f.BoolVar(&s.Force, "force", false, "allow ffsplit with an odd number of nodes, even though it does not improve fault tolerance")
 	completeValues(c, "algorithm", "ffsplit", "lms")
 	completeValues(c, "tls", "required", "on", "off")
 	return c
@@ -95,9 +103,9 @@ func (a *app) qdeviceAdd(ctx context.Context, s cluster.DeviceSpec, prepare bool
 	if a.json() {
 		return cli.JSON(a.env.Out, deviceAddDocument{Cluster: t.Plan.Cluster, Host: s.Host.Name, Address: s.Address, Changed: t.Done})
 	}
-	text := "nothing to change: %s has this quorum device already, at %s\n"
+	text := "nothing to change: %s already uses the quorum device on %s\n"
 	if t.Done {
-		text = "the quorum device of %s votes on every member; its host is %s\n"
+		text = "%s now uses the quorum device on %s, which is voting on all members\n"
 	}
 	_, err = fmt.Fprintf(a.messages(), text, theCluster(t.Plan.Cluster), s.Host.Name)
 	return err
@@ -109,24 +117,26 @@ func (a *app) qdeviceRemoveCmd() *cobra.Command {
 		Use:     "remove",
 		Aliases: []string{"rm"},
 		Short:   "Remove the quorum device",
-		Long: `Remove the quorum device from the cluster. Its host is not asked, so the command
-works while the host or nodes are down. It is refused if the other votes are not
-enough for quorum. Keys and certificates are kept as .bak on each node.
+		Long: `Remove the quorum device from the cluster. The arbiter is not contacted, so this
+works even if the arbiter or some nodes are down. The device cannot be removed
+if the remaining votes are not enough for quorum. Its keys and certificates are
+kept as .bak on each node.
 
-With --host-gone, the cluster need not have quorum: use it if the arbiter is
-lost, and the remaining nodes have too few votes without it.
+If the arbiter has failed permanently and the cluster has lost quorum as a
+result, use --host-gone to remove the device anyway.
 
-WARNING: use --host-gone only if the host is dead for good. If other nodes still
-reach it, there can be two clusters (split brain). On a terminal, the command
-asks first.`,
-		Example: `  # back to a cluster without an arbiter
+WARNING: use --host-gone only if the arbiter has failed permanently. If other
+nodes can still reach it, the cluster can split into two quorate partitions
+(split brain). On a terminal, you are asked for confirmation.`,
+		Example: `  # remove the quorum device
   clusterctl qdevice remove
-  # the arbiter is lost, and so is quorum
+  # remove the device after losing both the arbiter and quorum
   clusterctl qdevice remove --host-gone`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return a.qdeviceRemove(c.Context(), hostGone) },
 	}
-	c.Flags().BoolVar(&hostGone, "host-gone", false, "the host is dead for good: also if the cluster has no quorum")
+	c.Flags().BoolVar(&hostGone, "host-gone", false,
+		"remove the device even without quorum; use only if the arbiter has failed permanently")
 	return c
 }
 
@@ -141,7 +151,7 @@ func (a *app) qdeviceRemove(ctx context.Context, hostGone bool) error {
 	}
 	text := "nothing to change: %s has no quorum device\n"
 	if t.Done {
-		text = "%s has no quorum device any more\n"
+		text = "removed the quorum device from %s\n"
 	}
 	_, err = fmt.Fprintf(a.messages(), text, theCluster(t.Plan.Cluster))
 	return err
@@ -154,19 +164,21 @@ func (a *app) hostGoneQuestion(hostGone bool, t *cluster.Task) string {
 	if !hostGone || device == nil || !a.streams.InTTY || !a.streams.ErrTTY {
 		return ""
 	}
-	return fmt.Sprintf("If other nodes still reach %s, this causes a split brain. "+
-		"Is it dead for good, and should %s continue without it?",
+	return fmt.Sprintf("If any other node can still reach %s, this will cause a split brain. "+
+		"Has the arbiter failed permanently, and should %s continue without it?",
 		cmp.Or(device.Host, "the arbiter"), theCluster(t.Plan.Cluster))
 }
 
 func (a *app) qdeviceStatusCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Show whether the quorum device votes, and what it is good for",
-		Long: `Ask every node and the arbiter about the quorum device.
+		Short: "Show the status of the quorum device",
+		Long: `Show the status of the quorum device as reported by each node and by the
+arbiter, and how many node failures the cluster can tolerate.
 
-Exit code 0: the device votes on every member. 3: it does not, or there is none.`,
-		Example: `  # does it vote, and how many nodes may fail?
+Exits with 0 if the device is voting on all members, and 3 if it is not or if
+the cluster has no quorum device.`,
+		Example: `  # check that the device is voting, and how many nodes can fail
   clusterctl qdevice status`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return a.qdeviceStatus(c.Context()) },
@@ -199,22 +211,22 @@ func (a *app) printDevice(s *cluster.DeviceStatus) error {
 	printHeading(w, "Quorum device")
 	host := s.Host
 	if s.Address != s.Host {
-		host += ", reached at " + s.Address
+		host += " (" + s.Address + ")"
 	}
 	printField(w, "Host", host)
 	printField(w, "Algorithm", fmt.Sprintf("%s, %s", s.Algorithm, problem.CountOf(s.Votes, "vote")))
 	printField(w, "TLS", s.TLS)
-	arbiter := "not reached by clusterctl"
+	arbiter := "not reachable from this machine"
 	if s.Arbiter.Reachable {
 		arbiter = "corosync-qnetd " + orDash(s.Arbiter.Version)
 	}
 	if s.Arbiter.Clusters > 0 { // 0 may also mean that they could not be listed
-		arbiter += ", serves " + problem.CountOf(s.Arbiter.Clusters, "cluster")
+		arbiter += ", serving " + problem.CountOf(s.Arbiter.Clusters, "cluster")
 	}
 	printField(w, "Arbiter", arbiter)
 	if s.State != cluster.DeviceUnknown {
-		printField(w, "May fail",
-			fmt.Sprintf("%s; while the arbiter is down: %s", problem.CountOf(s.Survives, "node"), problem.CountOf(s.SurvivesWithoutHost, "node")))
+		printField(w, "May fail", fmt.Sprintf("%s (%s while the arbiter is down)",
+			problem.CountOf(s.Survives, "node"), problem.CountOf(s.SurvivesWithoutHost, "node")))
 	}
 	fmt.Fprintln(w)
 	table := cli.NewTable("NODE", "VOTES", "DAEMON", "CERTIFICATE")

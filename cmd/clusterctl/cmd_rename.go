@@ -24,22 +24,28 @@ func (a *app) renameCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "rename NODE NAME",
 		SuggestFor: []string{"hostname"},
-		Short:      "Give a node another name",
-		Long: `Change a node's host name, /etc/hosts on all nodes, and its name in corosync,
-Pacemaker and Proxmox VE. It asks for confirmation, and needs --yes in a script.
+		Short:      "Rename a node",
+		Long: `Rename a node. This changes its host name, its entries in /etc/hosts on all
+nodes, and its name in corosync, Pacemaker and Proxmox VE.
 
-With Pacemaker, the node is drained and restarted. Its attributes, constraints,
-fencing levels and fence devices follow, and each device keeps its plug.
-On Proxmox VE, guests keep running, and HA is stopped on all nodes meanwhile.
-A node with Ceph daemons is refused.
+With Pacemaker, the node is drained and its cluster services are restarted. Node
+attributes, constraints, fencing levels and fence devices are updated to use the
+new name, and each fence device keeps controlling the same plug.
 
-It first searches the nodes for the old name. If a resource, a mount, the next
-boot or the login depends on it, the rename is refused with a remedy; --accept
-overrides that. To finish a rename that was begun by hand, give the old and the
-new name.`,
-		Example: `  # show what would change
+On Proxmox VE, guests keep running, but HA is stopped on all nodes during the
+rename. A node that runs Ceph daemons cannot be renamed.
+
+Before making any changes, clusterctl searches the nodes for the old name. If a
+resource, a mount, the next boot or your login depends on that name, the command
+refuses and explains what to fix. Use --accept to override this.
+
+To complete a rename that was started manually, specify the old and new names as
+usual.
+
+This command asks for confirmation. Use --yes in scripts.`,
+		Example: `  # preview the changes
   clusterctl rename n2 db2 --dry-run
-  # give n2 the name db2
+  # rename n2 to db2
   clusterctl rename n2 db2`,
 		Args:              args(cobra.ExactArgs(2)),
 		ValidArgsFunction: a.completeNodes(1),
@@ -72,7 +78,7 @@ func (a *app) renameNode(ctx context.Context, s cluster.RenameSpec) error {
 	case a.json():
 		return cli.JSON(a.env.Out, renameDocument{Changed: t.Done, Cluster: t.Plan.Cluster, Node: s.Name})
 	case !t.Done:
-		return a.printText(s.Name + " has its name already\n")
+		return a.printText("nothing to change: the node is already named " + s.Name + "\n")
 	}
-	return a.printText(fmt.Sprintf("%s is now called %s\n", t.View.Named([]string{s.Node})[0], s.Name))
+	return a.printText(fmt.Sprintf("renamed %s to %s\n", t.View.Named([]string{s.Node})[0], s.Name))
 }

@@ -34,30 +34,33 @@ func (a *app) reportCmd() *cobra.Command {
 	spec := cluster.ReportSpec{Version: version}
 	c := &cobra.Command{
 		Use:   "report FILE",
-		Short: "Write one HTML page about the cluster, for support",
-		Long: `Write one HTML page for a colleague or for support: the status, what doctor
-finds, the incidents with a timeline and their log lines, resources and fencing
-or HA, the table of whatif, the links, corosync.conf, versions and recent
-operations. The page has no keys and loads nothing from elsewhere. It also works
-if nodes are down, or corosync runs on none of them.
+		Short: "Create an HTML report for troubleshooting or support",
+		Long: `Create a self-contained HTML report to share with a colleague or with support.
+It includes the cluster status, the findings of doctor and whatif, a timeline of
+incidents with their log lines, resources, fencing or HA, links, corosync.conf,
+software versions and recent operations. The report contains no secret keys and
+loads no external content. It can be created even if nodes are down or corosync
+is not running anywhere.
 
-With --file the page is made from log files, folders or archives, as those of
-events --file, and no cluster is asked. By default it covers all of their time.
-FILE must then be new or an earlier report, so that no log is overwritten.
+FILE is readable only by you. If FILE is -, the report is written to standard
+output; add -o json to get the report's data instead of HTML.
 
-Only you can read FILE. If FILE is -, the page goes to stdout; with -o json, the
-data that is embedded in it does.
+--anonymize replaces all names and addresses with pseudonyms, along with every
+word that clusterctl or the cluster software does not use itself. Numbers are
+kept, and comments in corosync.conf are removed.
 
---anonymize keeps only numbers, and the words that clusterctl and the cluster
-software use themselves. All other words, and all known names and addresses,
-become pseudonyms. It removes the comments in corosync.conf.
+With --file, the report is built from log files, directories or archives, as
+with events --file, and no cluster is contacted. By default, it covers the
+entire period in those logs. To avoid overwriting a log by mistake, FILE must
+then be a new file or a previous report.
 
-Exit code 0: the page was written, whatever it says. 4: no node answers.`,
-		Example: `  # the last seven days
+Exits with 0 if the report was written, regardless of its findings, and 4 if no
+node is reachable.`,
+		Example: `  # report on the last seven days
   clusterctl report prod.html
-  # for a public forum: since yesterday, without names and addresses
+  # create an anonymized report of the last 24 hours for a public forum
   clusterctl report --since 24h --anonymize cluster.html
-  # from the logs that somebody has sent
+  # build a report from logs that someone sent you
   clusterctl report --file crm_report.tar.bz2 incident.html`,
 		Args: func(c *cobra.Command, list []string) error {
 			if len(list) > 1 {
@@ -81,9 +84,9 @@ Exit code 0: the page was written, whatever it says. 4: no node answers.`,
 			return a.writeReport(c.Context(), list[0], logs, spec)
 		},
 	}
-	c.Flags().StringVar(&since, "since", "7d", "read the logs since this `time`, as in 24h, 7d or \"2026-01-02 03:00\"")
-	c.Flags().StringVar(&until, "until", "", "read the logs up to this `time`, or so long ago (default: now)")
-	c.Flags().BoolVar(&spec.Anonymize, "anonymize", false, "replace names and addresses by pseudonyms")
+	c.Flags().StringVar(&since, "since", "7d", "start `TIME` for the logs, such as 24h, 7d or \"2026-01-02 03:00\"")
+	c.Flags().StringVar(&until, "until", "", "end `TIME` for the logs, in the same format as --since (default: now)")
+	c.Flags().BoolVar(&spec.Anonymize, "anonymize", false, "replace names and addresses with pseudonyms")
 	logFilesFlag(c, &logs)
 	return a.withFenceTestFlag(c)
 }
@@ -113,7 +116,7 @@ func checkReplaceable(file string) error {
 	}
 	defer func() { _ = f.Close() }() // it was only read
 	if !reportHead.MatchReader(bufio.NewReader(io.LimitReader(f, 4096))) {
-		return usageText("%s exists, and is not a report: name another file for the report", file)
+		return usageText("%s already exists and is not a report; choose a different file name", file)
 	}
 	return nil
 }
@@ -132,17 +135,17 @@ func writePage(file string, page []byte) (kept string, err error) {
 // printKept names the copy of a replaced file, if there is one.
 func (a *app) printKept(kept string) {
 	if kept != "" && !a.json() {
-		fmt.Fprintln(a.messages(), "kept the earlier file as "+cli.Clean(kept))
+		fmt.Fprintln(a.messages(), "saved the previous file as "+cli.Clean(kept))
 	}
 }
 
 func (a *app) writeReport(ctx context.Context, file string, logs []string, spec cluster.ReportSpec) error {
 	if file == "" {
-		return usageText("the name of the file is empty: name one, or - for stdout")
+		return usageText("report requires a file name, or - for standard output")
 	}
 	if file != "-" {
 		if err := editfile.CheckWritable(file); err != nil { // before the nodes read a week of logs
-			return fmt.Errorf("write %s: %w", file, err)
+			return fmt.Errorf("cannot write %s: %w", file, err)
 		}
 	}
 	if file != "-" && len(logs) > 0 {
@@ -168,7 +171,7 @@ func (a *app) writeReport(ctx context.Context, file string, logs []string, spec 
 	}
 	kept, err := writePage(file, page.HTML)
 	if err != nil {
-		return fmt.Errorf("write %s: %w", file, err)
+		return fmt.Errorf("cannot write %s: %w", file, err)
 	}
 	a.printKept(kept)
 	if a.json() {

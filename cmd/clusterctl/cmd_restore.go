@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/backupfile"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 // restoreDocument is the result of restore.
@@ -45,23 +46,29 @@ func (a *app) restoreCmd() *cobra.Command {
 	var o restoreOptions
 	c := &cobra.Command{
 		Use:   "restore FILE [NODE...]",
-		Short: "Build a cluster again from a backup, on fresh machines",
-		Long: `Build the cluster of a backup on fresh machines that have the old host names.
-It is refused while a node of the old cluster answers. The cluster gets a new
-authkey, so that old nodes cannot join. Resources and guests stay stopped,
-because their data may be missing; the output says how to start them.
+		Short: "Rebuild a cluster from a backup on fresh machines",
+		Long: `Rebuild a cluster from a backup, on freshly installed machines that have the
+original host names. The command refuses to run while any node of the old
+cluster is still reachable. The restored cluster gets a new authkey, so the old
+nodes cannot join it. Resources and guests are left stopped because their data
+may be missing; the output explains how to start them.
 
-Without NODE, all nodes are restored; otherwise only those that you name. A NODE
-is written as for create, as in n1,ssh=root@new1,link0=10.1.0.1. On a link for
-which you give no address, it takes its address in the old network.
+By default, all nodes in the backup are restored. To restore only some of them,
+or to change their addresses, specify the nodes in the same way as for
+clusterctl create, for example n1,ssh=root@new1,link0=10.1.0.1. If you omit the
+address for a link, the node's address in the original network is used.
 
-The keys in ~/.ssh and those of -i and --key are tried on FILE. An SSH agent
-cannot decrypt. For an earlier corosync.conf alone, see conf restore.`,
-		Example: `  # on reinstalled machines with the old addresses
+To decrypt FILE, clusterctl tries the keys in ~/.ssh and those specified with -i
+or --key. Keys held only by an SSH agent cannot be used.
+
+This command asks for confirmation. Use --yes in scripts.
+
+To restore only a previous corosync.conf, use clusterctl conf restore.`,
+		Example: `  # restore onto reinstalled machines that have the original addresses
   clusterctl restore prod.age --prepare
-  # in another network
+  # restore into a different network
   clusterctl restore prod.age n1,link0=10.1.0.1 n2,link0=10.1.0.2
-  # check that the backup can be read, and see what is in it
+  # verify that a backup can be decrypted, and list its contents
   clusterctl restore prod.age --list --key key.txt`,
 		Args:              args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: completeFile,
@@ -69,8 +76,8 @@ cannot decrypt. For an earlier corosync.conf alone, see conf restore.`,
 			return a.restoreCluster(c.Context(), list[0], list[1:], o)
 		},
 	}
-	c.Flags().StringArrayVar(&o.keys, "key", nil, "`file` with a private key of age or SSH; can be repeated")
-	c.Flags().BoolVar(&o.list, "list", false, "only show what is in the backup")
+	c.Flags().StringArrayVar(&o.keys, "key", nil, "age or SSH private key `FILE` to decrypt the backup with (can be repeated)")
+	c.Flags().BoolVar(&o.list, "list", false, "list the contents of the backup without restoring it")
 	addPrepareFlag(c.Flags(), &o.prepare)
 	return c
 }
@@ -81,11 +88,11 @@ func (a *app) readBackup(ctx context.Context, file string, keys []string) ([]byt
 		if ask := a.userAsker(ctx); ask != nil {
 			return ask(question, true)
 		}
-		return "", errors.New("it needs a passphrase, and there is no terminal to ask on")
+		return "", errors.New("a passphrase is required, but no terminal is available")
 	}}
 	for _, key := range keys {
 		if strings.Contains(key, "AGE-SECRET-KEY-") {
-			return nil, nil, usageText("--key takes a file, not the key itself")
+			return nil, nil, usageText("--key requires the path to a key file, not the key itself")
 		}
 		if err := keyring.Add(key); err != nil {
 			return nil, nil, usageText("--key: %v", err)
@@ -107,7 +114,7 @@ func (a *app) readBackup(ctx context.Context, file string, keys []string) ([]byt
 	}
 	remedy := ""
 	if errors.Is(err, backupfile.ErrNoKey) {
-		remedy = "name the file of the private key with --key; an SSH agent cannot decrypt"
+		remedy = "Use --key to specify the private key file. An SSH agent cannot decrypt backups."
 	}
 	return nil, nil, problem.Problems{problem.New(problem.Error, problem.CodeBadBackup, "", remedy, "%s: %v", file, err)}
 }
@@ -118,9 +125,12 @@ func (a *app) restoreCluster(ctx context.Context, file string, nodes []string, o
 	case len(ps) > 0:
 		return ps
 	case a.host != "" || a.cluster != "":
-		return usageText("restore takes the cluster from the backup: leave out --host and --cluster; for corosync.conf alone, see conf restore")
+		return &usageError{
+			errors.New("--host and --cluster cannot be used with restore, because the backup defines the cluster"),
+			howto.Join("Omit --host and --cluster.", "To restore only a previous corosync.conf, use conf restore instead."),
+		}
 	case o.list && (len(specs) > 0 || o.prepare):
-		return usageText("--list only reads the file: leave out the nodes and --prepare")
+		return usageText("--list cannot be used with node arguments or --prepare")
 	case !o.list && a.canAsk("restore") != nil:
 		return a.canAsk("restore")
 	}
@@ -139,7 +149,7 @@ func (a *app) restoreCluster(ctx context.Context, file string, nodes []string, o
 	}
 	p := a.progress()
 	client := a.client(conn, p, func(ctx context.Context, t *cluster.Task) error {
-		question := fmt.Sprintf("Build %s on %s, as it was at %s?", theCluster(saved.Cluster),
+		question := fmt.Sprintf("Restore %s on %s from the backup taken at %s?", theCluster(saved.Cluster),
 			problem.NamesOrCount(t.Plan.NodeNames()), saved.Created.Format(time.RFC3339))
 		if err := a.checkKnownNodesGone(ctx, conn, saved.Cluster, t); err != nil {
 			return err
@@ -160,10 +170,10 @@ func (a *app) restoreCluster(ctx context.Context, file string, nodes []string, o
 	if a.json() {
 		return cli.JSON(a.env.Out, restoreDocument{Changed: true, Cluster: saved.Cluster, Nodes: t.Plan.NodeNames(), Left: left})
 	}
-	_, err = fmt.Fprintf(a.messages(), "%s is restored on %s, and has quorum\n",
+	_, err = fmt.Fprintf(a.messages(), "restored %s on %s; the cluster is quorate\n",
 		theCluster(saved.Cluster), problem.NamesOrCount(t.Plan.NodeNames()))
 	for _, p := range left {
-		fmt.Fprint(a.env.Out, a.streams.Paragraph("  - ", p.String()))
+		fmt.Fprint(a.env.Out, a.streams.Paragraph("  - ", withNode(p.Node, p.Message)), a.streams.Remedy("    ", p.Remedy))
 	}
 	return err
 }
@@ -174,7 +184,7 @@ func (a *app) printBackup(saved *backupfile.Archive) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, backupListDocument{Manifest: saved.Manifest, Files: files})
 	}
-	fmt.Fprintf(a.env.Out, "%s, saved at %s\n\n", cli.Clean(theCluster(saved.Cluster)), saved.Created.Format(time.RFC3339))
+	fmt.Fprintf(a.env.Out, "backup of %s, taken at %s\n\n", cli.Clean(theCluster(saved.Cluster)), saved.Created.Format(time.RFC3339))
 	table := cli.NewTable("NODE", "ID", "LINKS", "SYSTEM")
 	for _, n := range saved.Nodes {
 		var links []string

@@ -14,17 +14,29 @@ func (a *app) separateCmd() *cobra.Command {
 	var s cluster.SeparateSpec
 	c := &cobra.Command{
 		Use:   "separate NODE",
-		Short: "Remove a node and clean it up for use on its own",
-		Long: `Remove a node, named by name or node id, from a running cluster, and clean it up
-for use on its own, without reinstalling it. This does what delnode does. What
-corosync and pacemaker remember of the cluster is set aside as well, so that the
-node is as if it had never been in one.
+		Short: "Remove a node and clean it up for standalone use",
+		Long: `Remove a node from a running cluster and turn it into a standalone machine,
+without reinstalling it. NODE is a node name or node id.
 
-What you must do by hand is listed at the end. Above all, storage that the node
-and the cluster share must not be used by both.`,
-		Example: `  # turn n3 into a machine of its own
+This does everything that clusterctl delnode does. It also renames the node's
+corosync and Pacemaker state to .bak, so that the node behaves as if it had
+never been in a cluster.
+
+Any remaining manual steps are listed at the end. Most importantly, the node and
+the cluster must not both keep using the same shared storage.
+
+This command asks for confirmation. Use --yes in scripts.
+
+--force removes the node even if:
+  - the remaining nodes would not have quorum
+  - no other node can take over a promoted resource, so data may be lost
+  - an unmanaged resource may keep running on the node, and so run twice
+  - two nodes would remain with diskless sbd, so that the failure of one would
+    reset the other
+  - the node runs Ceph daemons (Proxmox VE only)`,
+		Example: `  # turn n3 into a standalone machine
   clusterctl separate n3
-  # only show what would be done
+  # preview the steps without making changes
   clusterctl separate n3 --dry-run`,
 		Args:              args(cobra.ExactArgs(1)),
 		ValidArgsFunction: a.completeNodes(1),
@@ -47,7 +59,7 @@ func (a *app) separateNode(ctx context.Context, s cluster.SeparateSpec) error {
 		if s.Force {
 			risk = ", " + forcedRisks(t.View)
 		}
-		return fmt.Sprintf("Stop corosync on %s, remove it from %s, and set aside the cluster's files on it%s?",
+		return fmt.Sprintf("Stop corosync on %s, remove the node from %s, and rename its cluster files to .bak%s?",
 			t.View.Named([]string{s.Node})[0], theCluster(t.Plan.Cluster), risk)
 	})
 	if err != nil || !hasChanged(r.Task) {
@@ -58,9 +70,10 @@ func (a *app) separateNode(ctx context.Context, s cluster.SeparateSpec) error {
 			Cluster: r.Plan.Cluster, Node: r.Nodes[0], Changed: true, NewKey: r.KeyChanged, Left: r.LeftToDo,
 		})
 	}
-	fmt.Fprintf(a.messages(), "%s continues without %s, which is on its own now\nLeft to do by hand:\n", theCluster(r.Plan.Cluster), r.Nodes[0])
+	fmt.Fprintf(a.messages(), "removed %s from %s; it is now a standalone machine\nRemaining manual steps:\n",
+		r.Nodes[0], theCluster(r.Plan.Cluster))
 	for _, l := range r.LeftToDo {
-		fmt.Fprint(a.env.Out, a.streams.Paragraph("  - ", l))
+		fmt.Fprint(a.env.Out, a.streams.Remedy("  ", l))
 	}
 	return nil
 }

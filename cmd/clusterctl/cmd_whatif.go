@@ -20,35 +20,39 @@ type whatifDocument struct {
 	Schema   schemaVersion            `json:"schema"`
 }
 
-const failureForms = `  node NODE...      these nodes crash or hang at the same moment
-  link N            corosync loses this link on all nodes
-  arbiter           the host of the quorum device fails
-  split NODE,NODE   these nodes lose all links to the others`
+const failureForms = `  node NODE...      the nodes crash or hang at the same time
+  link N            corosync link N fails on all nodes
+  arbiter           the quorum device host fails
+  split NODE,NODE   the nodes are cut off from the rest of the cluster`
 
 func (a *app) whatifCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "whatif [FAILURE]",
-		Short: "Show which failures the cluster survives",
-		Long: `Show what a failure would do: who keeps quorum, who is fenced or reset, what
-moves, what stops and why, and about how long that takes. It changes nothing.
+		Short: "Predict which failures the cluster can survive",
+		Long: `Predict the effect of a failure: which nodes would keep quorum, which would be
+fenced or reset, which resources and guests would move or stop and why, and
+roughly how long recovery would take.
 
-Without FAILURE it shows every single failure: each node, each link, each NIC
-that several links share, and the arbiter. FAILURE is one of:
+By default, every single failure is analyzed: each node, each link, each NIC
+shared by several links, and the arbiter. A power loss is listed only if its
+outcome differs from that of a crash. To analyze a specific failure, specify
+FAILURE as one of:
 
 ` + failureForms + `
-  power NODE...     these nodes lose power, and their BMCs with them
+  power NODE...     the nodes and their BMCs lose power
 
-The list shows a loss of power only where it ends otherwise than a crash. Each
-fence device logs in, and switches nothing.
+This command makes no changes. It tests the login to each fence device, but does
+not power anything on or off.
 
-Exit code 0: all are survived or accepted. 3: one is not, or that is unknown.`,
-		Example: `  # every single failure
+Exits with 0 if the cluster would survive every failure that is not covered by
+--accept, and 3 if it would not or if the outcome is unknown.`,
+		Example: `  # analyze every single failure
   clusterctl whatif
-  # a rack loses power
+  # predict the effect of a rack losing power
   clusterctl whatif power n1 n2
-  # for a cron job: app is pinned to its node on purpose
+  # in a cron job, accept that app is deliberately pinned to one node
   clusterctl whatif --accept resource:app
-  # the line between two rooms is cut
+  # predict the effect of losing the connection between two sites
   clusterctl whatif split n1,n2`,
 		Args:              args(cobra.ArbitraryArgs),
 		ValidArgsFunction: a.completeFailure,
