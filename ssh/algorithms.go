@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	gossh "golang.org/x/crypto/ssh"
+
+	"clusterctl/internal/howto"
 )
 
 // chosenAlgorithms are those that a dial offers. What ssh_config says about them counts, as it does for ssh(1): so a host that
@@ -17,7 +19,7 @@ func (e Endpoint) chosenAlgorithms() (gossh.Algorithms, error) {
 		usual, insecure := knownAlgorithms(key)
 		chosen := chooseAlgorithms(e.Algorithms[key], usual, insecure)
 		if len(chosen) == 0 {
-			errs = append(errs, fmt.Errorf("%s in ssh_config has none that clusterctl knows: %s", key, e.Algorithms[key]))
+			errs = append(errs, fmt.Errorf("%s in ssh_config lists no supported algorithm: %s", key, e.Algorithms[key]))
 		}
 		return chosen
 	}
@@ -90,6 +92,8 @@ func negotiationError(err error) error {
 	case strings.Contains(failed.What, "MAC"):
 		setting = "MACs"
 	}
-	return &remedyError{fmt.Errorf("it offers no %s that is still safe, only %s", failed.What, strings.Join(failed.RequestedAlgorithms, ", ")),
-		fmt.Sprintf("update its sshd, or allow one of these for this host in ssh_config: %s +%s", setting, failed.RequestedAlgorithms[0])}
+	offer := strings.Join(failed.RequestedAlgorithms, ", ")
+	return &remedyError{fmt.Errorf("no matching %s algorithm found; the server only offers %s", failed.What, offer), howto.Join(
+		"Update sshd on the host, because these algorithms may no longer be secure.",
+		fmt.Sprintf("Alternatively, add \"%s +%s\" for this host in ssh_config.", setting, failed.RequestedAlgorithms[0]))}
 }

@@ -52,7 +52,7 @@ func loadIdentity(file string) *identity {
 			id.public = missing.PublicKey
 		}
 		if id.public == nil {
-			id.why = file + ": an encrypted key without its .pub file"
+			id.why = file + ": the key is encrypted and its .pub file is missing"
 		}
 		if id.isOnSecurityKey() {
 			id.private = nil // no passphrase is needed for what cannot be used
@@ -68,7 +68,7 @@ func loadIdentity(file string) *identity {
 }
 
 // onSecurityKey says why a key file does not log in.
-const onSecurityKey = "its private key is on a security key, which only ssh and the agent can use: add it with ssh-add"
+const onSecurityKey = "this FIDO security key can only be used through ssh-agent; add it with ssh-add"
 
 // isOnSecurityKey reports whether the file only says how to ask a FIDO device for a signature.
 func (id *identity) isOnSecurityKey() bool {
@@ -121,12 +121,12 @@ func (s askedSigner) decryptOnce() (gossh.Signer, error) {
 
 func (s askedSigner) askPassphrase() (gossh.Signer, error) {
 	for range 3 {
-		passphrase, err := s.d.readPassphrase("Passphrase for key " + s.file + ": ")
+		passphrase, err := s.d.readPassphrase("Enter passphrase for key " + s.file + ": ")
 		if err != nil {
 			return nil, fmt.Errorf("key %s: %w", s.file, err)
 		}
 		if len(passphrase) == 0 { // as with ssh(1), Enter leaves the key out
-			return nil, fmt.Errorf("key %s: no passphrase was given", s.file)
+			return nil, fmt.Errorf("key %s: no passphrase given", s.file)
 		}
 		key, err := gossh.ParseRawPrivateKeyWithPassphrase(s.private, passphrase)
 		clear(passphrase)
@@ -135,7 +135,7 @@ func (s askedSigner) askPassphrase() (gossh.Signer, error) {
 			return gossh.NewSignerFromKey(key)
 		}
 	}
-	return nil, fmt.Errorf("key %s: wrong passphrase", s.file)
+	return nil, fmt.Errorf("key %s: incorrect passphrase", s.file)
 }
 
 // addToAgent gives an opened key to the agent, if ssh_config says so: then the next run does not ask for its passphrase.
@@ -159,7 +159,7 @@ func (s askedSigner) addToAgent(key any) {
 		err = a.Add(added)
 	}
 	if err != nil {
-		s.d.log.Warn("key not added to the agent", "key", s.file, "error", err)
+		s.d.log.Warn("failed to add the key to ssh-agent", "key", s.file, "error", err)
 	}
 }
 
@@ -195,10 +195,10 @@ type keyOffers struct {
 func (d *Dialer) keysToOffer(e Endpoint) (offers []offeredKey, notes []string) {
 	o := &keyOffers{d: d, e: e}
 	if a, err := d.connectAgent(e); err != nil {
-		o.notes = append(o.notes, "agent: "+err.Error())
+		o.notes = append(o.notes, "cannot use ssh-agent: "+err.Error())
 	} else if a != nil {
 		if o.agent, err = a.Signers(); err != nil {
-			o.notes = append(o.notes, "agent: "+err.Error())
+			o.notes = append(o.notes, "cannot use ssh-agent: "+err.Error())
 		}
 	}
 	for _, file := range e.CertificateFiles {
@@ -206,7 +206,7 @@ func (d *Dialer) keysToOffer(e Endpoint) (offers []offeredKey, notes []string) {
 		if cert, ok := public.(*gossh.Certificate); ok {
 			o.certs = append(o.certs, cert)
 		} else {
-			o.notes = append(o.notes, fmt.Sprintf("certificate %s: not usable: %v", file, err))
+			o.notes = append(o.notes, fmt.Sprintf("cannot load certificate %s: %v", file, err))
 		}
 	}
 	for _, file := range e.IdentityFiles {
@@ -252,7 +252,7 @@ func (o *keyOffers) signerOf(id *identity) (signer gossh.Signer, why string) {
 	canAsk := (o.d.opts.Passphrase != nil || o.d.opts.Ask != nil) && !o.e.BatchMode
 	switch {
 	case id.private != nil && !canAsk:
-		return nil, "encrypted, and there is no terminal to ask for its passphrase"
+		return nil, "the key is encrypted, and clusterctl cannot prompt for the passphrase"
 	case id.private != nil:
 		return askedSigner{id, o.d, o.e}, ""
 	case id.signer != nil:
@@ -260,7 +260,7 @@ func (o *keyOffers) signerOf(id *identity) (signer gossh.Signer, why string) {
 	case id.isOnSecurityKey():
 		return nil, onSecurityKey
 	}
-	return nil, "its private key is not in the agent"
+	return nil, "the private key is not loaded in ssh-agent"
 }
 
 // addKey offers a key: first with each certificate for it in e.CertificateFiles, then by itself.
@@ -318,22 +318,33 @@ func (d *Dialer) connectAgent(e Endpoint) (agent.ExtendedAgent, error) {
 	return d.agents[socket], nil
 }
 
-// authError is the hint for an endpoint that took none of the keys.
-func authError(e Endpoint, offers []offeredKey, notes []string, err error) *remedyError {
-	tried := "no key to offer"
-	if len(offers) > 0 {
-		var names []string
-		for _, o := range offers {
-			names = append(names, o.name)
-		}
-		tried = "offered " + strings.Join(names, ", ")
+// authError returns the error for a host that accepted none of the keys. Of the details, it has only those that explain the
+// refusal. The log has the keys that were offered.
+func (l *login) authError(err error) *remedyError {
+	var names []string
+	for _, o := range l.offers {
+		names = append(names, o.name)
 	}
-	for _, note := range notes {
-		tried += "; " + note
+	l.d.log.Debug("authentication failed", "address", l.e.Destination(), "offered", strings.Join(names, ", "), "error", err)
+
+	details := slices.Clone(l.notes)
+	if len(l.offers) == 0 {
+		details = slices.Insert(details, 0, "no usable SSH key found")
 	}
-	remedy := "authorise one of your keys for " + e.User + " there (ssh-copy-id), name the right one with -i, or the right user with -l"
-	if len(offers) > 6 {
-		remedy = "too many keys: servers hear about 6; name the right one with -i, or set IdentitiesOnly in ssh_config"
+	if !strings.Contains(err.Error(), "unable to authenticate") {
+		details = append(details, err.Error())
 	}
-	return &remedyError{fmt.Errorf("%w: %s (%w)", ErrAuth, tried, err), remedy}
+	denied := ErrAuth
+	if len(l.methods) > 0 {
+		denied = fmt.Errorf("%w (%s)", ErrAuth, strings.Join(l.methods, ","))
+	}
+	if len(details) > 0 {
+		denied = fmt.Errorf("%w: %s", denied, strings.Join(details, "; "))
+	}
+
+	remedy := "Install your public key for user " + l.e.User + " with ssh-copy-id, or specify a different key (-i) or user (-l)."
+	if len(l.offers) > 6 {
+		remedy = "Specify the correct key with -i, or set IdentitiesOnly in ssh_config: by default, sshd only allows 6 attempts."
+	}
+	return &remedyError{denied, remedy}
 }

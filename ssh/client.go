@@ -46,6 +46,8 @@ type Client struct {
 	why error // the reason, if we know better than "EOF"
 }
 
+var errClosedByRemote = errors.New("connection closed by remote host")
+
 // connection is one whose handshake is done, with what the other side asks for.
 type connection struct {
 	gossh.Conn
@@ -63,7 +65,7 @@ func (c connection) refuseRequests() {
 				c.channels = nil
 				continue
 			}
-			_ = channel.Reject(gossh.UnknownChannelType, "not wanted here")
+			_ = channel.Reject(gossh.UnknownChannelType, "unsupported channel type")
 		case request, open := <-c.requests:
 			if !open {
 				c.requests = nil
@@ -89,7 +91,7 @@ func newClient(d *Dialer, conn connection) *Client {
 		conn.refuseRequests()
 		err := conn.Wait()
 		if err == nil || errors.Is(err, io.EOF) {
-			err = errors.New("closed by the other side")
+			err = errClosedByRemote
 		}
 		c.giveUp(err)
 		close(c.gone)
@@ -173,7 +175,7 @@ func (c *Client) whileConnected(ctx context.Context) (context.Context, context.C
 // keepAlive closes the connection when the other side does not answer within the time dead. TCP alone would take a
 // quarter of an hour to notice. It returns false when the connection has ended.
 func (c *Client) keepAlive(dead time.Duration) bool {
-	late := time.AfterFunc(dead, func() { c.giveUp(fmt.Errorf("no sign of life for %v", dead)) })
+	late := time.AfterFunc(dead, func() { c.giveUp(fmt.Errorf("server not responding for %v", dead)) })
 	defer late.Stop()
 	if _, _, err := c.ssh.SendRequest("keepalive@openssh.com", true, nil); err != nil { // any answer will do; "no" is the usual one
 		c.giveUp(err)
@@ -225,7 +227,7 @@ func (c *Client) openOnce(ctx context.Context, withPassword bool, start func(con
 	case <-c.gone:
 		return c.shellError(fmt.Errorf("%w: %w", ErrLost, c.lossReason()))
 	case <-ctx.Done():
-		return fmt.Errorf("%s: open shell: %w", c.name, ctx.Err())
+		return fmt.Errorf("%s: cannot start a shell: %w", c.name, ctx.Err())
 	}
 	leave := sync.OnceFunc(func() { <-c.sessions })
 	limited, cancel := c.dialer.withTimeout(ctx, c.startTimeout)
@@ -250,7 +252,7 @@ func (c *Client) openOnce(ctx context.Context, withPassword bool, start func(con
 		}
 	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("%s: open shell: %w", c.name, ctx.Err())
+		return fmt.Errorf("%s: cannot start a shell: %w", c.name, ctx.Err())
 	}
 	return c.shellError(err)
 }
@@ -269,7 +271,8 @@ func (c *Client) startProcess(command string, leave func()) (*process, error) {
 	if err != nil {
 		leave()
 		if refused, ok := errors.AsType[*gossh.OpenChannelError](err); ok {
-			return nil, &remedyError{fmt.Errorf("sshd refused another session: %s", refused.Message), "raise MaxSessions in its sshd_config"}
+			return nil, &remedyError{fmt.Errorf("sshd refused to open another session: %s", refused.Message),
+				"Increase MaxSessions in sshd_config on the host."}
 		}
 		c.giveUp(err)
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)

@@ -301,7 +301,7 @@ func splitConfigLine(line string) (key string, args []string, err error) {
 			}
 		}
 		if quote != 0 {
-			return "", nil, fmt.Errorf("%s: a quote is not closed", key)
+			return "", nil, fmt.Errorf("%s: missing closing quote", key)
 		}
 		args, line = append(args, arg.String()), strings.TrimLeft(line[i:], blanks)
 	}
@@ -323,7 +323,7 @@ func splitDestination(dest string) (user, host string, port int, err error) {
 		if text, ok := strings.CutPrefix(rest, ":"); ok {
 			port, err = parsePort(text)
 		} else if rest != "" {
-			err = fmt.Errorf("address %q: %q after the bracket is not a port", dest, rest)
+			err = fmt.Errorf("invalid address %q: unexpected %q after the closing bracket", dest, rest)
 		}
 	} else if strings.Count(dest, ":") == 1 {
 		var text string
@@ -331,7 +331,7 @@ func splitDestination(dest string) (user, host string, port int, err error) {
 		port, err = parsePort(text)
 	}
 	if err == nil && host == "" {
-		err = fmt.Errorf("address %q has no host", dest)
+		err = fmt.Errorf("invalid address %q: missing host name", dest)
 	}
 	return user, host, port, err
 }
@@ -348,7 +348,7 @@ func parseTime(text string) (t time.Duration, ok bool) {
 func parsePort(text string) (int, error) {
 	port, err := strconv.ParseUint(text, 10, 16)
 	if err != nil || port == 0 {
-		return 0, fmt.Errorf("port %q is not a number from 1 to 65535", text)
+		return 0, fmt.Errorf("invalid port %q: must be a number from 1 to 65535", text)
 	}
 	return int(port), nil
 }

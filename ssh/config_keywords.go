@@ -95,7 +95,7 @@ func checkArguments(keyword string, args []string) error {
 
 	switch {
 	case len(args) == 0:
-		return fmt.Errorf("%s has no value", keyword)
+		return fmt.Errorf("missing argument for %s", keyword)
 	case takesOne && len(args) > 1:
 		return fmt.Errorf("ignoring extra arguments after %s %.40q", keyword, args[0])
 	case allowed != nil && !slices.Contains(allowed, strings.ToLower(args[0])):

@@ -41,7 +41,7 @@ func (r *configReader) readFile(name, dir string, depth int) (configFile, error)
 	}
 	r.size += len(data)
 	if r.size > maxConfigSize {
-		return nil, fmt.Errorf("%s: the files are larger than %d MiB in total; check the Include lines", name, maxConfigSize>>20)
+		return nil, fmt.Errorf("%s: the SSH configuration files exceed %d MiB in total; check the Include lines", name, maxConfigSize>>20)
 	}
 	return r.parse(name, string(data), dir, depth)
 }
@@ -115,7 +115,7 @@ func (r *configReader) checkUnknownKeyword(place, keyword string, args []string)
 		return nil
 	}
 	if followsPrompt := len(args) > 1 && strings.EqualFold(args[0], "host"); followsPrompt || resemblesBlockStart(key) {
-		return fmt.Errorf("unknown keyword %+.40q; correct it, since a mistyped Host or Match line applies its settings to the wrong hosts", keyword)
+		return fmt.Errorf("unknown keyword %+.40q; a mistyped Host or Match line would apply settings to the wrong hosts", keyword)
 	}
 
 	if !r.hasBlock {
@@ -133,10 +133,10 @@ func checkPlainText(line string) error {
 	case strings.Contains(line, "\x00"):
 		return errors.New("the file contains NUL bytes, so it is binary or UTF-16; save it as UTF-8 text")
 	case strings.Contains(strings.Trim(line, configBlanks), "\r"):
-		return errors.New("a line ends with a carriage return (CR) alone; save the file with LF line endings")
+		return errors.New("the file has CR line endings; save the file with LF line endings")
 	case strings.HasPrefix(line, "-----BEGIN "), strings.HasPrefix(line, "PuTTY-User-Key-File-"), strings.HasPrefix(line, "AGE-SECRET-KEY-"):
 		// The warnings would quote parts of the key.
-		return errors.New("this is a key, not an ssh_config; check -F and the Include lines")
+		return errors.New("the file is a key, not an SSH configuration; check -F and the Include lines")
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func checkPlainText(line string) error {
 // readIncluded reads the files that an Include line names.
 func (r *configReader) readIncluded(line configLine, dir string, depth int) ([]configFile, error) {
 	if depth == maxIncludeDepth {
-		return nil, fmt.Errorf("%s: more than %d files include each other", line.place, maxIncludeDepth)
+		return nil, fmt.Errorf("%s: too many nested Include directives (the limit is %d)", line.place, maxIncludeDepth)
 	}
 
 	var files []configFile
@@ -155,7 +155,7 @@ func (r *configReader) readIncluded(line configLine, dir string, depth int) ([]c
 		}
 		names, err := filepath.Glob(pattern)
 		if err != nil {
-			return nil, fmt.Errorf("%s: include %s: %w", line.place, pattern, err)
+			return nil, fmt.Errorf("%s: invalid Include pattern %s: %w", line.place, pattern, err)
 		}
 
 		for _, name := range names {
@@ -188,6 +188,6 @@ func (r *configReader) warn(place, format string, args ...any) {
 	case len(r.warnings) < maxConfigWarnings:
 		r.warnings = append(r.warnings, place+": "+fmt.Sprintf(format, args...))
 	case len(r.warnings) == maxConfigWarnings:
-		r.warnings = append(r.warnings, place+": further mistakes are not shown")
+		r.warnings = append(r.warnings, place+": further warnings are suppressed")
 	}
 }

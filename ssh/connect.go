@@ -9,11 +9,14 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	gossh "golang.org/x/crypto/ssh"
+
+	"clusterctl/internal/howto"
 )
 
 // maxStartups is how many handshakes one address gets at a time. sshd begins to drop connections at random when ten
@@ -102,28 +105,29 @@ func (d *Dialer) dialRoute(ctx context.Context, name string, route []Endpoint) (
 		mayRetry := isDropped(err) && try < maxRetries && ctx.Err() == nil
 		switch {
 		case mayRetry && stage == StageAuth && time.Since(began) > d.timing.loginGrace:
-			d.log.Debug("sshd did not wait for the answer, connecting again", "target", name, "address", e.hostPort())
+			d.log.Debug("sshd closed the connection while waiting for input, reconnecting", "target", name, "address", e.hostPort())
 			login.startAnew()
 			continue
 		case mayRetry && stage == StageHandshake:
-			d.log.Debug("dropped by sshd, trying again", "target", name, "address", e.hostPort(), "error", err)
+			d.log.Debug("connection closed by sshd, retrying", "target", name, "address", e.hostPort(), "error", err)
 			select {
 			case <-time.After(wait):
 			case <-ctx.Done():
 			}
 			continue
 		case isDropped(err) && stage == StageHandshake:
-			err = &remedyError{fmt.Errorf("it closes the connection: %w", err),
-				"its sshd may have too many logins under way (MaxStartups) or not want our address: see its log"}
+			err = &remedyError{alsoMatching(errClosedByRemote, err),
+				"Check the sshd log on the host: sshd may have too many pending logins (MaxStartups), or may be blocking this client."}
 		}
 		address := e.hostPort()
 		if stage == StageAuth {
 			address = e.User + "@" + address
 		}
-		if via != nil && stage == StageTCP && errors.Is(err, ErrTimeout) {
-			err = fmt.Errorf("from jump host %s: %w", via.name, err)
+		failure := &DialError{Target: name, Address: address, Stage: stage, Err: err}
+		if via != nil {
+			failure.via = via.name
 		}
-		return nil, &DialError{Target: name, Address: address, Stage: stage, Err: err}
+		return nil, failure
 	}
 }
 
@@ -148,6 +152,9 @@ func (d *Dialer) dialHops(ctx context.Context, name string, hops []Endpoint) (*C
 		return client, nil
 	})
 	if err != nil {
+		if _, ok := errors.AsType[*DialError](err); !ok { // this dial has ended before the shared one
+			err = &DialError{Target: hop.Host, Address: hop.hostPort(), Stage: StageTCP, Err: err}
+		}
 		return nil, &DialError{Target: name, Address: hop.hostPort(), Stage: StageJump, Err: err}
 	}
 	return via, nil
@@ -291,11 +298,14 @@ func (d *Dialer) openTransport(ctx context.Context, e Endpoint, via *Client, at 
 		if refused, ok := errors.AsType[*gossh.OpenChannelError](err); ok {
 			if refused.Reason == gossh.Prohibited {
 				at.Store(StageJump)
-				return nil, &remedyError{fmt.Errorf("from jump host %s: %w: %s", via.name, errNoForwarding, refused.Message),
-					"set AllowTcpForwarding yes in the sshd_config of " + via.name +
-						", or give an address that this computer reaches as HostName in ~/.ssh/config"}
+				return nil, &remedyError{fmt.Errorf("%w (%s)", errNoForwarding, refused.Message), howto.Join(
+					"Set \"AllowTcpForwarding yes\" in sshd_config on "+via.name+".",
+					"Alternatively, set HostName in ~/.ssh/config to an address that is reachable from this machine.")}
 			}
-			err = fmt.Errorf("from jump host %s: %s", via.name, refused.Message)
+			err = errors.New(strings.ToLower(refused.Message))
+			if strings.EqualFold(refused.Message, "connection refused") {
+				err = alsoMatching(err, syscall.ECONNREFUSED)
+			}
 		}
 		return conn, err
 	}
@@ -326,7 +336,7 @@ func (d *Dialer) openTransport(ctx context.Context, e Endpoint, via *Client, at 
 		err = op.Err // the rest is in the DialError
 	}
 	if slow, ok := errors.AsType[net.Error](err); ok && slow.Timeout() {
-		err = fmt.Errorf("%w: %w", ErrTimeout, err)
+		err = alsoMatching(fmt.Errorf("%w after %v", ErrTimeout, dialer.Timeout), err)
 	}
 	return conn, err
 }

@@ -217,13 +217,13 @@ func (d *Dialer) launchDetour(ctx context.Context, t Target, way Detour, e Endpo
 	case failure == nil:
 		client.jump = host.MovedTo(d.movedTo(host)).Destination()
 	case failure.Stage == StageTCP:
-		failure.Address += " through " + way.Jump
+		failure.via = way.Jump
 	}
 	return client, failure
 }
 
 // errNoForwarding is a jump host that forwards no connections.
-var errNoForwarding = errors.New("its sshd forbids TCP forwarding")
+var errNoForwarding = errors.New("TCP forwarding is disabled on the jump host")
 
 // movedTo returns the address that a host has moved to while the Dialer was in use; the zero Addr if it has not.
 func (d *Dialer) movedTo(e Endpoint) netip.Addr {

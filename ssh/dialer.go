@@ -173,11 +173,11 @@ func NewDialer(opts Options) (*Dialer, error) {
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 
 	if err := d.readConfigs(); err != nil {
-		return nil, fmt.Errorf("read ssh config: %w", err)
+		return nil, fmt.Errorf("cannot read the SSH configuration: %w", err)
 	}
 	for _, file := range opts.Identities {
 		if id := d.answered.identityFrom(expandHome(file, opts.Home)); id.public == nil {
-			return nil, fmt.Errorf("cannot use the SSH key that was named: %s", id.why)
+			return nil, fmt.Errorf("cannot load the specified SSH key: %s", id.why)
 		}
 	}
 	return d, nil
@@ -271,7 +271,7 @@ type Target struct {
 // to the last jump host, has one ConnectTimeout.
 //
 // Host keys are always verified. StrictHostKeyChecking says what becomes of unknown ones, but a changed one is refused
-// whatever it says. An error is a DialError, or the context's.
+// whatever it says. An error is the context's, or the DialError of the attempt that says most about the cause.
 func (d *Dialer) Dial(ctx context.Context, t Target) (*Client, error) {
 	if len(t.Addresses) == 0 {
 		t.Addresses = []string{t.Name}
@@ -279,7 +279,7 @@ func (d *Dialer) Dial(ctx context.Context, t Target) (*Client, error) {
 	key := strings.Join(slices.Concat([]string{"target", t.Name, t.MovedTo.String(), fmt.Sprint(t.OnlyDetours)}, t.Addresses), "\x00")
 	client, err := d.shareDial(ctx, key, d.dialTimeout(t.Addresses...), func(ctx context.Context) (*Client, error) { return d.raceAddresses(ctx, t) })
 	if _, ok := errors.AsType[*DialError](err); err != nil && !ok {
-		return nil, fmt.Errorf("%s: connect: %w", t.Name, cmp.Or(ctx.Err(), err))
+		return nil, fmt.Errorf("%s: cannot connect: %w", t.Name, cmp.Or(ctx.Err(), err))
 	}
 	return client, err
 }
@@ -418,7 +418,7 @@ func (d *Dialer) withTimeout(ctx context.Context, limit time.Duration) (context.
 				return
 			}
 		}
-		cancel(fmt.Errorf("%w: waited %v", ErrTimeout, limit))
+		cancel(fmt.Errorf("%w after %v", ErrTimeout, limit))
 	}()
 	return ctx, func() { cancel(nil) }
 }

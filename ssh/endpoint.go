@@ -138,7 +138,7 @@ func (d *Dialer) endpointOf(dest string, hop bool) (Endpoint, error) {
 	}
 	if text := s.firstValue("port"); e.Port == 0 && text != "" {
 		if e.Port, err = parsePort(text); err != nil {
-			return e, fmt.Errorf("ssh_config of %s: %w", host, err)
+			return e, fmt.Errorf("ssh_config for %s: %w", host, err)
 		}
 	}
 	e.Port = cmp.Or(e.Port, defaultPort)
@@ -201,7 +201,7 @@ func (d *Dialer) setProxy(e *Endpoint, s *settings, hop bool) error {
 	}
 	e.ProxyCommand = emptyIf(strings.Join(s.values["proxycommand"], " "), "none")
 	if e.ProxyCommand != "" && isYes(s.firstValue("proxyusefdpass")) {
-		return fmt.Errorf("ssh_config of %s has ProxyUseFdpass, which is not supported", e.Host)
+		return fmt.Errorf("ssh_config for %s: ProxyUseFdpass is not supported", e.Host)
 	}
 	return nil
 }
@@ -215,7 +215,7 @@ func (d *Dialer) routeTo(e Endpoint) ([]Endpoint, error) {
 		for dest := range strings.SplitSeq(jump, ",") {
 			hop, err := d.endpointOf(strings.TrimSpace(dest), true)
 			if err != nil {
-				return nil, fmt.Errorf("jump host %s: %w", dest, err)
+				return nil, fmt.Errorf("invalid jump host %s: %w", dest, err)
 			}
 			if hop.hostPort() == route[0].hostPort() {
 				return route, nil // `Host *` with ProxyJump covers the jump host too: it is reached directly
@@ -223,7 +223,7 @@ func (d *Dialer) routeTo(e Endpoint) ([]Endpoint, error) {
 			hops = append(hops, hop)
 		}
 		if route = append(hops, route...); len(route) > 8 {
-			return nil, errors.New("more than 7 jump hosts, or jump hosts that lead to each other")
+			return nil, errors.New("ProxyJump contains a loop or more than 7 jump hosts")
 		}
 	}
 	return route, nil

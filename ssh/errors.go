@@ -6,6 +6,8 @@ import (
 	"net"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // Stage is how far a dial got before it failed.
@@ -29,10 +31,10 @@ func (s Stage) stageRank() int {
 
 // Sentinels for errors.Is.
 var (
-	ErrUnknownHostKey = errors.New("host key is not known")
-	ErrHostKeyChanged = errors.New("host key is not the one that is known") // or is revoked
-	ErrAuth           = errors.New("login refused")
-	ErrTimeout        = errors.New("no answer in time")
+	ErrUnknownHostKey = errors.New("unknown host key")
+	ErrHostKeyChanged = errors.New("host key has changed") // or is revoked
+	ErrAuth           = errors.New("permission denied")
+	ErrTimeout        = errors.New("timed out")
 	ErrLost           = errors.New("connection lost") // matches every LostError
 )
 
@@ -42,56 +44,83 @@ type DialError struct {
 	Address string // the address that was dialled: host:port, user@host:port from StageAuth on
 	Stage   Stage
 	Err     error
-	Others  []*DialError // the target's other addresses, which got no further
+	Others  []*DialError // the other attempts to reach the target, which say less about the cause
+
+	via string // the jump host from which Address was dialled, or ""
 }
 
-// Error says what was done, to whom, and why it failed, and the same of the target's other addresses.
-func (e *DialError) Error() string {
-	var groups []DialError // the addresses that fail in the same way are named together, each once
-	for _, failure := range append([]*DialError{e}, e.Others...) {
-		isAlike := func(g DialError) bool {
-			return g.Stage == failure.Stage && fmt.Sprint(g.Err) == fmt.Sprint(failure.Err)
-		}
-		switch i := slices.IndexFunc(groups, isAlike); {
-		case i < 0:
-			groups = append(groups, *failure)
-		case !slices.Contains(strings.Split(groups[i].Address, ", "), failure.Address):
-			groups[i].Address += ", " + failure.Address
-		}
-	}
-	var texts []string
-	for _, g := range groups {
-		if text := g.describeFailure(); !slices.Contains(texts, text) {
-			texts = append(texts, text)
-		}
-	}
-	return e.Target + ": " + strings.Join(texts, "; ")
-}
+// Error returns the target and the cause of this one attempt. Options.Log has a record of each of the Others.
+func (e *DialError) Error() string { return e.Target + ": " + e.describeFailure() }
 
 func (e *DialError) describeFailure() string {
-	verb := map[Stage]string{
-		StageResolve:   "resolve",
-		StageJump:      "jump to",
-		StageTCP:       "connect to",
-		StageHandshake: "ssh handshake with",
-		StageHostKey:   "verify host key of",
-		StageAuth:      "log in to",
-		StageShell:     "start shell on",
-	}[e.Stage]
+	if jump, ok := errors.AsType[*DialError](e.Err); ok && e.Stage == StageJump {
+		return "jump host " + jump.Error()
+	}
 	if lookup, ok := errors.AsType[*net.DNSError](e.Err); ok && e.Stage == StageResolve {
-		return fmt.Sprintf("%s %s: %s", verb, lookup.Name, lookup.Err)
+		return fmt.Sprintf("could not resolve hostname %s: %s", lookup.Name, lookup.Err)
 	}
-	cause := strings.TrimPrefix(fmt.Sprint(e.Err), "connect: ") // the system call is named like the verb
-	if e.Stage == StageTCP {                                    // the message begins with the target, which may be this address
-		target := e.Target[strings.LastIndex(e.Target, "@")+1:]
-		if target == e.Address {
-			return "cannot connect: " + cause
+
+	cause := strings.TrimPrefix(fmt.Sprint(e.Err), "connect: ") // the name of the system call
+	switch e.Stage {
+	case StageResolve:
+		if _, host, _, _ := splitDestination(e.Address); errors.Is(e.Err, ErrTimeout) {
+			return fmt.Sprintf("could not resolve hostname %s: %s", host, cause)
 		}
-		if host, port, err := net.SplitHostPort(e.Address); err == nil && host == target {
-			return fmt.Sprintf("connect to port %s: %s", port, cause)
+	case StageHandshake:
+		return fmt.Sprintf("SSH handshake failed on %s: %s", e.describeAddress(), cause)
+	case StageHostKey:
+		return fmt.Sprintf("host key verification failed on %s: %s", e.describeAddress(), cause)
+	case StageAuth:
+		return fmt.Sprintf("cannot log in as %s: %s", e.describeLogin(), cause)
+	case StageShell:
+		if e.Address == localAddress {
+			return "cannot start a local shell: " + cause
 		}
+		return fmt.Sprintf("cannot start a shell as %s: %s", e.describeLogin(), cause)
 	}
-	return fmt.Sprintf("%s %s: %s", verb, e.Address, cause)
+
+	if e.Stage == StageTCP && strings.HasPrefix(cause, ErrTimeout.Error()) {
+		cause = "connection " + cause
+	}
+	switch _, _, port, err := splitDestination(e.Address); {
+	case err != nil || port == 0:
+		return "cannot connect: " + cause
+	case e.via != "":
+		return fmt.Sprintf("cannot connect to %s from jump host %s: %s", e.describeAddress(), e.via, cause)
+	}
+	return fmt.Sprintf("cannot connect to %s: %s", e.describeAddress(), cause)
+}
+
+// describeAddress returns the address as ssh(1) prints it: "10.0.0.3 port 22". It omits a host that is the target's name,
+// because the message begins with that.
+func (e *DialError) describeAddress() string {
+	_, host, port, err := splitDestination(e.Address)
+	switch {
+	case err != nil || port == 0:
+		return e.Address
+	case e.isTargetHost(host):
+		return fmt.Sprintf("port %d", port)
+	}
+	return fmt.Sprintf("%s port %d", host, port)
+}
+
+// describeLogin returns "root@10.0.0.3", with the port if that is not 22. The user is enough if the host is the target's name.
+func (e *DialError) describeLogin() string {
+	user, host, port, err := splitDestination(e.Address)
+	switch {
+	case err != nil || user == "":
+		return e.Address
+	case port != defaultPort && port != 0:
+		return fmt.Sprintf("%s@%s port %d", user, host, port)
+	case e.isTargetHost(host):
+		return user
+	}
+	return user + "@" + host
+}
+
+func (e *DialError) isTargetHost(host string) bool {
+	_, target, _, _ := splitDestination(e.Target)
+	return host == target
 }
 
 // Unwrap returns the causes for all addresses.
@@ -103,7 +132,8 @@ func (e *DialError) Unwrap() []error {
 	return errs
 }
 
-// Remedy says what to do about it, or "" when there is nothing to say that the message does not.
+// Remedy says what to do about it, in full sentences with their commands on indented lines. It is "" when there is nothing to
+// say that the message does not.
 func (e *DialError) Remedy() string {
 	if r, ok := errors.AsType[interface {
 		error
@@ -113,11 +143,13 @@ func (e *DialError) Remedy() string {
 	}
 	switch e.Stage {
 	case StageResolve:
-		return "check the name, or give an address, as in -H 10.0.0.1; for a new node: n1,ssh=10.0.0.1"
+		return "Check the host name, or specify an IP address instead (-H 10.0.0.1, or n1,ssh=10.0.0.1 for a new node)."
 	case StageTCP, StageHandshake:
-		remedy := "check that the host is up, that sshd runs on it and that no firewall is in between"
+		remedy := "Check that the host is up, that sshd is running, and that no firewall blocks the connection."
 		if i := slices.IndexFunc(e.Others, func(other *DialError) bool { return errors.Is(other, errNoForwarding) }); i >= 0 {
-			remedy += "; if only the jump host reaches it: " + e.Others[i].Remedy()
+			jump := e.Others[i].via
+			remedy = howto.Join(remedy, "If the host is only reachable through "+jump+", TCP forwarding must be enabled on "+jump+".",
+				e.Others[i].Remedy())
 		}
 		return remedy
 	}
@@ -133,6 +165,16 @@ type remedyError struct {
 func (h *remedyError) Remedy() string { return h.remedy }
 func (h *remedyError) Unwrap() error  { return h.error }
 
+// alsoMatching returns an error with the text of err that matches both err and other.
+func alsoMatching(err, other error) error { return &matchingError{err, other} }
+
+type matchingError struct {
+	error
+	other error
+}
+
+func (e *matchingError) Unwrap() []error { return []error{e.error, e.other} }
+
 // LostError says that the connection to a host, or the shell on it, ended before a command's answer came.
 type LostError struct {
 	Host string
@@ -143,7 +185,7 @@ type LostError struct {
 // Error says what was lost, and whether the outcome of a command is unknown.
 func (e *LostError) Error() string {
 	if e.Sent {
-		return fmt.Sprintf("%s: connection lost while a command ran, its outcome is unknown: %v", e.Host, e.Err)
+		return fmt.Sprintf("%s: connection lost while a command was running, so its result is unknown: %v", e.Host, e.Err)
 	}
 	return fmt.Sprintf("%s: connection lost: %v", e.Host, e.Err)
 }

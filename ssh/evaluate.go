@@ -51,8 +51,8 @@ func (d *Dialer) evaluateSettings(s *settings) (map[string][]string, error) {
 func (d *Dialer) printedSettings(s *settings) (string, error) {
 	program, err := exec.LookPath("ssh")
 	if err != nil {
-		return "", &remedyError{fmt.Errorf("%s can only be evaluated by ssh, which is not installed here", s.unsupported),
-			"install the OpenSSH client, or name a file without that setting with -F"}
+		return "", &remedyError{fmt.Errorf("%s requires the OpenSSH client, which is not installed", s.unsupported),
+			"Install the OpenSSH client, or use -F to specify a configuration file without this setting."}
 	}
 	if err := checkShellText(s.original, s.user); err != nil { // a Match exec may have them in its command
 		return "", err
@@ -155,12 +155,12 @@ func checkShellText(host, user string) error {
 	if strings.HasPrefix(host, "-") || strings.ContainsFunc(host, func(r rune) bool {
 		return strings.ContainsRune(special, r) || unicode.IsSpace(r) || unicode.IsControl(r)
 	}) {
-		return fmt.Errorf("host name %q has a character that means something to a shell", host)
+		return fmt.Errorf("host name %q contains invalid characters", host)
 	}
 	if strings.HasPrefix(user, "-") || strings.HasSuffix(user, `\`) || strings.Contains(user, " -") || strings.ContainsFunc(user, func(r rune) bool {
 		return r != '\\' && strings.ContainsRune(special, r) || unicode.IsControl(r)
 	}) {
-		return fmt.Errorf("user name %q has a character that means something to a shell", user)
+		return fmt.Errorf("user name %q contains invalid characters", user)
 	}
 	return nil
 }

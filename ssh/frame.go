@@ -70,10 +70,10 @@ func newRequest(id uint64, c Command, kept keptScripts) (request, error) {
 	size := 0
 	for _, text := range texts {
 		if strings.ContainsRune(text, 0) {
-			return request{}, errors.New("script or argument holds a NUL")
+			return request{}, errors.New("script or argument contains a NUL byte")
 		}
 		if len(text) > maxArgument {
-			return request{}, fmt.Errorf("script or argument of %d bytes: %d is the limit; put it in Stdin", len(text), maxArgument)
+			return request{}, fmt.Errorf("script or argument is too long (%d bytes, limit %d); use Stdin instead", len(text), maxArgument)
 		}
 		lengths = append(lengths, strconv.Itoa(len(text)))
 		size += len(text)
@@ -153,10 +153,10 @@ func readAnswer(r *bufio.Reader, begun func()) (answer, error) {
 		ok = err == nil
 	}
 	if !ok || numbers[1] > 255 {
-		return answer{}, fmt.Errorf("not an answer: %q", line)
+		return answer{}, fmt.Errorf("invalid response from the shell: %q", line)
 	}
 	if numbers[2] > maxOutput || numbers[3] > maxOutput {
-		return answer{}, fmt.Errorf("%d bytes of output: more than %d", max(numbers[2], numbers[3]), maxOutput)
+		return answer{}, fmt.Errorf("command output is too large (%d bytes, limit %d)", max(numbers[2], numbers[3]), maxOutput)
 	}
 	a := answer{id: numbers[0], result: Result{Status: int(numbers[1])}}
 	if a.result.Stdout, err = readBytes(r, int64(numbers[2])); err == nil {

@@ -12,7 +12,7 @@ import (
 // ssh_config cannot express.
 func (e Endpoint) HostBlock(name string) (string, error) {
 	if name == "" || strings.ContainsAny(name, "*?!") {
-		return "", fmt.Errorf("host name %q is empty or a pattern in ssh_config", name)
+		return "", fmt.Errorf("host name %q is empty or contains a wildcard", name)
 	}
 	b := hostBlock{}
 	b.writeLine("Host", name)
@@ -22,7 +22,7 @@ func (e Endpoint) HostBlock(name string) (string, error) {
 		b.writeLine("    Port", strconv.Itoa(e.Port))
 	}
 	if strings.Contains(e.HostKeyAlias, "%") { // this Dialer expands it, and ssh(1) does not
-		b.err = errors.Join(b.err, fmt.Errorf("host key alias %q has a %%", e.HostKeyAlias))
+		b.err = errors.Join(b.err, fmt.Errorf("host key alias %q must not contain %%", e.HostKeyAlias))
 	}
 	b.writeLine("    HostKeyAlias", e.HostKeyAlias)
 	b.writeLine("    AddKeysToAgent", strings.Fields(e.AddKeysToAgent)...)
@@ -88,7 +88,7 @@ func (b *hostBlock) writeJump(hops string) {
 		return
 	}
 	if strings.ContainsAny(hops, `"'\#`) {
-		b.err = errors.Join(b.err, fmt.Errorf("jump host %q has a character that ssh_config does not take there", hops))
+		b.err = errors.Join(b.err, fmt.Errorf("jump host %q contains a character that is not allowed in ProxyJump", hops))
 	}
 	b.checkValue("ProxyJump", hops)
 	b.text.WriteString("    ProxyJump " + hops + "\n")
@@ -107,7 +107,7 @@ func (b *hostBlock) writeProxy(e Endpoint) {
 // literalPath returns a file name in which ssh expands nothing.
 func (b *hostBlock) literalPath(file string) string {
 	if strings.Contains(file, "${") {
-		b.err = errors.Join(b.err, fmt.Errorf("file name %q has a ${, which ssh_config takes for a variable", file))
+		b.err = errors.Join(b.err, fmt.Errorf("file name %q contains ${, which ssh would expand as a variable", file))
 	}
 	return escapeTokens(file)
 }
@@ -115,7 +115,7 @@ func (b *hostBlock) literalPath(file string) string {
 // checkValue refuses control characters. They could end the line, or hide a part of it on a terminal.
 func (b *hostBlock) checkValue(key, value string) {
 	if strings.ContainsFunc(value, unicode.IsControl) {
-		b.err = errors.Join(b.err, fmt.Errorf("%s %q has a control character", strings.TrimSpace(key), value))
+		b.err = errors.Join(b.err, fmt.Errorf("%s %q contains a control character", strings.TrimSpace(key), value))
 	}
 }
 

@@ -31,7 +31,7 @@ func (d *Dialer) verifyHostIP(e Endpoint, address net.Addr, key gossh.PublicKey)
 		return nil
 	}
 	if changed, ok := errors.AsType[*remedyError](err); ok {
-		return &remedyError{fmt.Errorf("CheckHostIP, address %s: %w", tcp.IP, changed.error), changed.remedy}
+		return &remedyError{fmt.Errorf("CheckHostIP failed for %s: %w", tcp.IP, changed.error), changed.remedy}
 	}
 	return err
 }

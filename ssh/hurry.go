@@ -62,8 +62,8 @@ func (d *Dialer) limitConnect(ctx context.Context, giveUp context.CancelCauseFun
 	go func() {
 		if await(ctx, time.After(2*d.timing.briefWait/3)) && await(ctx, h.giveUp) {
 			giveUp(&remedyError{
-				fmt.Errorf("%w: waited %v", ErrTimeout, d.timing.briefWait),
-				"check that it is up, or wait longer with --connect-timeout 10s",
+				fmt.Errorf("%w after %v", ErrTimeout, d.timing.briefWait),
+				"Check that the host is up, or use --connect-timeout 10s to wait longer.",
 			})
 		}
 	}()

@@ -29,15 +29,15 @@ func NewKeyPair() (KeyPair, error) { return NewKeyPairOfType(gossh.KeyAlgoED2551
 func NewKeyPairOfType(keyType string) (KeyPair, error) {
 	private, err := generateKey(keyType)
 	if err != nil {
-		return KeyPair{}, fmt.Errorf("make a key: %w", err)
+		return KeyPair{}, fmt.Errorf("failed to generate an SSH key: %w", err)
 	}
 	block, err := gossh.MarshalPrivateKey(private, "")
 	if err != nil {
-		return KeyPair{}, fmt.Errorf("make a key: %w", err)
+		return KeyPair{}, fmt.Errorf("failed to generate an SSH key: %w", err)
 	}
 	key, err := gossh.NewPublicKey(private.Public())
 	if err != nil {
-		return KeyPair{}, fmt.Errorf("make a key: %w", err)
+		return KeyPair{}, fmt.Errorf("failed to generate an SSH key: %w", err)
 	}
 	return KeyPair{string(pem.EncodeToMemory(block)), strings.TrimSpace(string(gossh.MarshalAuthorizedKey(key)))}, nil
 }

@@ -18,6 +18,8 @@ import (
 
 	gossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"clusterctl/internal/howto"
 )
 
 // knownHost is one line of a known_hosts file (sshd(8), SSH_KNOWN_HOSTS FILE FORMAT).
@@ -159,8 +161,7 @@ func (h knownHosts) verifyKey(e Endpoint, key gossh.PublicKey) error {
 		plain = cert.Key
 	}
 	if k := h.revokedLine(key); k != nil {
-		return &remedyError{fmt.Errorf("%w: %s is revoked in %s", ErrHostKeyChanged, describeKey(plain), k),
-			"do not connect; give the host a new key"}
+		return revokedKeyError(plain, k.String())
 	}
 	lines := h.linesAbout(e.hostNames()...)
 	if isCert && lines.hasKey("cert-authority", cert.SignatureKey) {
@@ -174,7 +175,7 @@ func (h knownHosts) verifyKey(e Endpoint, key gossh.PublicKey) error {
 	if len(known) > 0 {
 		return known.changedKey(name, plain)
 	}
-	return &remedyError{fmt.Errorf("%w: %s", ErrUnknownHostKey, describeKey(plain)), e.learnKey(plain)}
+	return &remedyError{fmt.Errorf("%w %s", ErrUnknownHostKey, describeKey(plain)), e.learnKey(plain)}
 }
 
 // hasKey reports whether one of the lines has the marker and the key.
@@ -201,10 +202,14 @@ func verifyCertificate(e Endpoint, cert *gossh.Certificate) error {
 	checker := gossh.CertChecker{IsHostAuthority: func(gossh.PublicKey, string) bool { return true }}
 	name := cmp.Or(e.HostKeyAlias, e.HostName)
 	if err := checker.CheckHostKey(net.JoinHostPort(name, "22"), nil, cert); err != nil {
-		return &remedyError{fmt.Errorf("%w: its certificate: %w", ErrHostKeyChanged, err), "give the host a new certificate"}
+		return &remedyError{alsoMatching(fmt.Errorf("invalid host certificate: %w", err), ErrHostKeyChanged),
+			"Issue a new certificate for the host."}
 	}
 	return nil
 }
+
+// interceptionWarning begins the remedy for a host key that has changed.
+const interceptionWarning = "Verify the new key first: someone could be eavesdropping on you (man-in-the-middle attack)."
 
 // changedKey returns the error for a host that has shown key, while the lines have others for its name.
 func (h knownHosts) changedKey(name string, key gossh.PublicKey) error {
@@ -215,12 +220,12 @@ func (h knownHosts) changedKey(name string, key gossh.PublicKey) error {
 			remove = append(remove, command)
 		}
 	}
-	remedy := "tell the directory that KnownHostsCommand asks"
+	remedy := "If the change is legitimate, update the key in the database that KnownHostsCommand queries."
 	if len(remove) > 0 {
-		remedy = "forget the old one with: " + strings.Join(remove, "; ")
+		remedy = howto.Step("If the change is legitimate, remove the old key on this machine", remove...)
 	}
-	return &remedyError{fmt.Errorf("%w: it is %s, known is that of %s", ErrHostKeyChanged, describeKey(key), strings.Join(places, ", ")),
-		"someone may be listening in; if the host is known to have a new key, " + remedy}
+	return &remedyError{fmt.Errorf("%w to %s (offending key in %s)", ErrHostKeyChanged, describeKey(key), strings.Join(places, ", ")),
+		howto.Join(interceptionWarning, remedy)}
 }
 
 // learnKey says how to make key known.
@@ -234,8 +239,9 @@ func (e Endpoint) learnKey(key gossh.PublicKey) string {
 		file = e.UserKnownHostsFiles[0]
 	}
 	line := e.hostNames()[0] + " " + strings.TrimSpace(string(gossh.MarshalAuthorizedKey(key)))
-	return fmt.Sprintf("compare the fingerprint with that on the host itself (ssh-keygen -lf /etc/ssh/ssh_host_%s_key.pub); "+
-		"if it is the same, use --accept-new-host-keys or: echo %s >> %s", kind, Quote(line), Quote(file))
+	return howto.Join(
+		howto.Step("Verify the fingerprint by running this on the host", "ssh-keygen -lf /etc/ssh/ssh_host_"+kind+"_key.pub"),
+		howto.Step("If it matches, use --accept-new-host-keys, or add the key on this machine", "echo "+Quote(line)+" >> "+Quote(file)))
 }
 
 func describeKey(key gossh.PublicKey) string {
@@ -275,7 +281,8 @@ func (d *Dialer) verifyHost(ctx context.Context, e Endpoint, key gossh.PublicKey
 		case !answer.isTrusted:
 			return unknown
 		case !sameKey(answer.key, key):
-			return &remedyError{fmt.Errorf("%w: it is %s, and was %s a moment ago", ErrHostKeyChanged, describeKey(key), describeKey(answer.key)), "someone may be listening in"}
+			changed := fmt.Errorf("%w from %s to %s during this session", ErrHostKeyChanged, describeKey(answer.key), describeKey(key))
+			return &remedyError{changed, interceptionWarning}
 		}
 		return nil
 	}
@@ -315,7 +322,7 @@ func (d *Dialer) moreHostKeys(e Endpoint) (hosts knownHosts) {
 func (d *Dialer) rememberKey(e Endpoint, key gossh.PublicKey) {
 	name := e.hostNames()[0]
 	if len(e.UserKnownHostsFiles) == 0 {
-		d.log.Warn("new host key accepted for this time", "host", name, "key", describeKey(key))
+		d.log.Warn("new host key accepted for this session only", "host", name, "key", describeKey(key))
 		return
 	}
 	line := name
@@ -323,7 +330,7 @@ func (d *Dialer) rememberKey(e Endpoint, key gossh.PublicKey) {
 		line = knownhosts.HashHostname(name)
 	}
 	if err := appendKnownHost(e.UserKnownHostsFiles[0], line, key); err != nil {
-		d.log.Warn("new host key accepted for this time", "host", name, "key", describeKey(key), "error", err)
+		d.log.Warn("new host key accepted for this session only", "host", name, "key", describeKey(key), "error", err)
 		return
 	}
 	d.log.Warn("new host key accepted", "host", name, "key", describeKey(key), "file", e.UserKnownHostsFiles[0])

@@ -21,6 +21,9 @@ func (d *Dialer) Local(name string) Host {
 	return &local{name: name, sudo: d.opts.Sudo && os.Geteuid() != 0, timing: d.timing, dialer: d}
 }
 
+// localAddress is the Address of a DialError about this machine.
+const localAddress = "this machine"
+
 type local struct {
 	name   string
 	sudo   bool
@@ -71,9 +74,9 @@ func (l *local) openProcess(ctx context.Context, start func(context.Context, *pr
 		return nil
 	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("%s: open shell: %w", l.name, ctx.Err())
+		return fmt.Errorf("%s: cannot start a shell: %w", l.name, ctx.Err())
 	}
-	return &DialError{Target: l.name, Address: "this machine", Stage: StageShell, Err: err}
+	return &DialError{Target: l.name, Address: localAddress, Stage: StageShell, Err: err}
 }
 
 func (l *local) startProcess(command string) (*process, error) {

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 
 	gossh "golang.org/x/crypto/ssh"
+
+	"clusterctl/internal/howto"
 )
 
 // The ways to log in, as the protocol and ssh_config name them, in ssh's order.
@@ -153,7 +155,7 @@ func (l *login) answerQuestions() gossh.KeyboardInteractiveChallenge {
 // explainFailure returns a better error for a login that failed. The library's error has no type, only a text.
 func (l *login) explainFailure(err error) error {
 	if l.failed != nil {
-		return &remedyError{fmt.Errorf("%w: %w", ErrAuth, l.failed), "check the user and the password on the host itself"}
+		return &remedyError{fmt.Errorf("%w: %w", ErrAuth, l.failed), "Verify the user name and password by logging in to the host directly."}
 	}
 	for _, text := range []string{"unable to authenticate", "ssh: disconnect", "no common public key"} {
 		if strings.Contains(err.Error(), text) {
@@ -166,15 +168,17 @@ func (l *login) explainFailure(err error) error {
 // explainRefusal returns the error for a host that accepted none of the keys and answers.
 func (l *login) explainRefusal(err error) error {
 	if l.methods != nil && !slices.Contains(l.methods, byKey) {
-		return &remedyError{fmt.Errorf("%w: it takes no keys, only %s", ErrAuth, strings.Join(l.methods, ", ")),
-			"run clusterctl on a terminal, where it asks for the password, or allow keys in its sshd (PubkeyAuthentication yes)"}
+		return &remedyError{fmt.Errorf("%w (%s): the server does not accept public keys", ErrAuth, strings.Join(l.methods, ",")),
+			howto.Join("Run clusterctl in a terminal so that it can prompt for the password.",
+				"Alternatively, set \"PubkeyAuthentication yes\" in sshd_config on the host.")}
 	}
-	refused := authError(l.e, l.offers, l.notes, err)
+	refused := l.authError(err)
 	if settings := l.programOnly(); len(settings) > 0 {
-		refused.remedy += "; if ssh itself logs in there, by " + strings.Join(settings, " or ") + ", add --ssh ssh"
+		refused.remedy = howto.Join(refused.remedy,
+			"If OpenSSH can log in using "+strings.Join(settings, " or ")+", add --ssh ssh to connect with the OpenSSH client.")
 	}
 	if l.d.opts.Ask == nil && (slices.Contains(l.methods, byPassword) || slices.Contains(l.methods, byQuestions)) {
-		refused.remedy += "; for a password clusterctl asks on a terminal only"
+		refused.remedy = howto.Join(refused.remedy, "To log in with a password, run clusterctl in a terminal.")
 	}
 	return refused
 }
@@ -187,12 +191,10 @@ func (d *Dialer) suggestRoot(failure *DialError, dest string, e Endpoint) {
 	if strings.Contains(dest, "@") || d.opts.Login != "" || d.settingsFor(e.Host, "").firstValue("user") != "" {
 		return
 	}
-	remedy := fmt.Sprintf("no user was named, so your local name %s was tried: write -H root@%s or add -l root, "+
-		"or name a user who may run sudo and add --sudo", e.User, dest)
-	if other := failure.Remedy(); other != "" {
-		remedy += "; or " + other
-	}
-	failure.Err = &remedyError{failure.Err, remedy}
+	failure.Err = &remedyError{failure.Err, howto.Join(
+		fmt.Sprintf("Log in as root with -H root@%s or -l root (the default is your local user name, %s).", dest, e.User),
+		"Alternatively, specify a user with sudo privileges and add --sudo.",
+		failure.Remedy())}
 }
 
 // The setting for Kerberos, which many systems have for all hosts, and what a host calls it that takes it.
@@ -236,6 +238,6 @@ func (c *watchedConn) penaltyError() error {
 	if !bytes.HasPrefix(c.greeting, []byte("Not allowed at this time")) {
 		return nil
 	}
-	return &remedyError{errors.New("its sshd takes no logins from this address for a while, since several have failed (PerSourcePenalties)"),
-		"wait a minute, and then log in with the right user and key: each further try makes it longer"}
+	return &remedyError{errors.New("sshd is temporarily blocking this client after repeated login failures (PerSourcePenalties)"),
+		"Wait a minute, then try again with the correct user and key. Each failed attempt extends the block."}
 }

@@ -34,7 +34,7 @@ func (d *Dialer) RememberMove(e Endpoint, to netip.Addr) (Endpoint, error) {
 			host = knownhosts.HashHostname(name)
 		}
 		if err := appendKnownHost(e.UserKnownHostsFiles[0], host, k.key); err != nil {
-			return moved, fmt.Errorf("remember the host key of %s: %w", to, err)
+			return moved, fmt.Errorf("failed to add the host key for %s to known_hosts: %w", to, err)
 		}
 	}
 	if _, err := netip.ParseAddr(e.HostName); isKnown && err == nil && e.HostKeyAlias == "" {

@@ -113,11 +113,11 @@ func newHostsQuestion(hosts []*newHost) string {
 		names[key] = append(names[key], host.e.hostNames()[0])
 	}
 	var b strings.Builder
-	b.WriteString("These hosts have not been seen before:\n")
+	b.WriteString("The authenticity of these hosts can't be established:\n")
 	for _, key := range keys {
 		fmt.Fprintf(&b, "  %s: %s\n", strings.Join(names[key], ", "), key)
 	}
-	b.WriteString("Compare the fingerprints with those on the hosts: ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub\n")
+	b.WriteString("To verify a fingerprint, run this on the host:\n  ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub\n")
 	b.WriteString("Trust these keys? [y/N] ")
 	return b.String()
 }

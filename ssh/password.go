@@ -11,8 +11,8 @@ import (
 const maxPasswords = 3
 
 var (
-	errWrongPassword = errors.New("wrong password")
-	errNoPassword    = errors.New("no password was given")
+	errWrongPassword = errors.New("incorrect password")
+	errNoPassword    = errors.New("no password given")
 )
 
 // passwords are those of one user. Most hosts have the same one. So a new one is tried on one host at a time, and the

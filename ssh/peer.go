@@ -27,7 +27,7 @@ func (p *peer) Name() string { return p.name }
 func (p *peer) Close() error { return errors.Join(p.out.Close(), p.in.Close()) }
 
 func (p *peer) Shell(ctx context.Context) (s *Shell, err error) {
-	err = errors.New("the connection to it has ended")
+	err = errors.New("the connection is already closed")
 	p.taken.Do(func() {
 		ctx, cancel := context.WithTimeoutCause(ctx, 10*time.Second, ErrTimeout)
 		defer cancel()
@@ -38,11 +38,11 @@ func (p *peer) Shell(ctx context.Context) (s *Shell, err error) {
 		}
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%s: open shell: %w", p.name, err)
+		return nil, fmt.Errorf("%s: cannot start a shell: %w", p.name, err)
 	}
 	return s, nil
 }
 
 func (p *peer) Program(context.Context, string, ...string) (*Program, error) {
-	return nil, fmt.Errorf("%s: it has one shell and runs no other program", p.name)
+	return nil, fmt.Errorf("%s: this connection only supports a single shell", p.name)
 }

@@ -116,7 +116,8 @@ func (c *proxyConn) explainEnd(err error) error {
 	select {
 	case <-c.ended:
 		if c.failure != nil {
-			return &remedyError{fmt.Errorf("its ProxyCommand failed: %w%s", c.failure, c.printedText()), "correct ProxyCommand in ssh_config, or use a jump host with -J"}
+			return &remedyError{fmt.Errorf("ProxyCommand failed: %w%s", c.failure, c.printedText()),
+				"Check ProxyCommand in ssh_config, or specify a jump host with -J."}
 		}
 	case <-time.After(time.Second): // it has closed its output, and goes on
 	}

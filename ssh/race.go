@@ -1,10 +1,12 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -61,7 +63,7 @@ func (d *Dialer) raceAddresses(ctx context.Context, t Target) (*Client, error) {
 		around.client.Close()
 	}
 	if won == nil {
-		return nil, furthestFailure(t, append(direct.failed, around.failed...))
+		return nil, mostTellingFailure(t, append(direct.failed, around.failed...))
 	}
 	d.noteWay(t, won)
 	return won, nil
@@ -118,6 +120,10 @@ func (d *Dialer) race(ctx context.Context, attempts []attempt) outcome {
 		started, running = started+1, running+1
 		d.dials.Go(func() {
 			client, err := attempts[index](ctx)
+			if err != nil {
+				d.log.Debug("connection attempt failed",
+					"target", err.Target, "address", err.Address, "jump", err.via, "stage", err.Stage, "error", err.Err)
+			}
 			results <- result{client, err, index}
 		})
 	}
@@ -158,12 +164,45 @@ func (d *Dialer) race(ctx context.Context, attempts []attempt) outcome {
 	return outcome{won, slices.DeleteFunc(failed, func(e *DialError) bool { return e == nil })}
 }
 
-// furthestFailure returns the failure that says most, with the rest as its Others.
-func furthestFailure(t Target, failed []*DialError) *DialError {
+// mostTellingFailure returns the failure that says most about the cause, with the rest as its Others. Among equals, the
+// preferred address comes first.
+func mostTellingFailure(t Target, failed []*DialError) *DialError {
 	if len(failed) == 0 {
-		return &DialError{Target: t.Name, Address: t.Addresses[0], Stage: StageTCP, Err: errors.New("no jump host answers")}
+		return &DialError{Target: t.Name, Address: t.Addresses[0], Stage: StageTCP, Err: errors.New("no jump host is reachable")}
 	}
-	slices.SortStableFunc(failed, func(a, b *DialError) int { return b.Stage.stageRank() - a.Stage.stageRank() })
+	slices.SortStableFunc(failed, func(a, b *DialError) int {
+		return cmp.Or(b.causeRank()-a.causeRank(), b.Stage.stageRank()-a.Stage.stageRank(), b.connectRank()-a.connectRank())
+	})
 	failed[0].Others = failed[1:]
 	return failed[0]
+}
+
+// causeRank is higher the more the user needs to see a failure. A rejected host key or login, also that of a jump host, outranks
+// a timeout at any stage.
+func (e *DialError) causeRank() int {
+	switch {
+	case errors.Is(e.Err, ErrHostKeyChanged):
+		return 4
+	case errors.Is(e.Err, errRepeatedLogin): // the first refusal has the details
+		return 2
+	case errors.Is(e.Err, ErrAuth), errors.Is(e.Err, ErrUnknownHostKey):
+		return 3
+	case errors.Is(e.Err, context.Canceled): // another attempt has ended this one
+		return 0
+	case e.Stage.stageRank() >= StageHostKey.stageRank() && !errors.Is(e.Err, ErrTimeout):
+		return 3
+	}
+	return 1
+}
+
+// connectRank orders failed TCP connections. A refusal shows that the host is up. An unreachable network only shows that
+// this machine has no route to one of the addresses.
+func (e *DialError) connectRank() int {
+	switch {
+	case errors.Is(e.Err, syscall.ECONNREFUSED):
+		return 1
+	case errors.Is(e.Err, syscall.ENETUNREACH):
+		return -1
+	}
+	return 0
 }

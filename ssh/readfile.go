@@ -33,7 +33,7 @@ func readLimited(name string, limit int64) ([]byte, error) {
 		size, err = data.ReadFrom(io.LimitReader(f, limit+1))
 	}
 	if size > limit {
-		return nil, fmt.Errorf("%s is larger than %d MiB; check that it is the right file", name, limit>>20)
+		return nil, fmt.Errorf("%s is larger than %d MiB; check that the path is correct", name, limit>>20)
 	}
 	return data.Bytes(), err
 }

@@ -15,6 +15,9 @@ type refusedLogins struct {
 	seen map[string]string // addresses, by host key and what was offered
 }
 
+// errRepeatedLogin matches the error of a login that was not attempted, because it has been refused at another address.
+var errRepeatedLogin = errors.New("login already refused")
+
 // refusedKey is the context's key of the refusedLogins of a dial.
 type refusedKey struct{}
 
@@ -43,7 +46,7 @@ func (r *refusedLogins) checkRepeated(e Endpoint, host gossh.PublicKey) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if address := r.seen[loginKey(e, host)]; address != "" {
-		return fmt.Errorf("%w: it is the same host as %s", ErrAuth, address)
+		return alsoMatching(fmt.Errorf("%w: the same host already rejected this login at %s", ErrAuth, address), errRepeatedLogin)
 	}
 	return nil
 }

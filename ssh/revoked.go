@@ -19,13 +19,18 @@ func (d *Dialer) checkRevoked(e Endpoint, key gossh.PublicKey) error {
 	}
 	isRevoked, err := hasRevoked(e.RevokedHostKeys, key)
 	if err != nil {
-		return &remedyError{fmt.Errorf("whether its host key is revoked is not known: %w", err), "correct RevokedHostKeys in ssh_config"}
+		return &remedyError{fmt.Errorf("cannot check whether the host key is revoked: %w", err), "Check RevokedHostKeys in ssh_config."}
 	}
 	if isRevoked {
-		return &remedyError{fmt.Errorf("%w: %s is revoked in %s", ErrHostKeyChanged, describeKey(key), e.RevokedHostKeys),
-			"do not connect; give the host a new key"}
+		return revokedKeyError(key, e.RevokedHostKeys)
 	}
 	return nil
+}
+
+// revokedKeyError returns the error for a host key that is revoked at place, which is a file or a line of one.
+func revokedKeyError(key gossh.PublicKey, place string) error {
+	return &remedyError{alsoMatching(fmt.Errorf("host key %s is marked as revoked in %s", describeKey(key), place), ErrHostKeyChanged),
+		"Do not connect to this host until its host key has been replaced."}
 }
 
 // hasRevoked reports whether file has key, or the authority that signed it. The file is a list of public keys, or a

@@ -167,7 +167,7 @@ type shellFailure struct{ error }
 func (e shellFailure) Unwrap() []error { return []error{e.error, ErrShellFailed} }
 
 var (
-	errGreeting       = errors.New("its login shell prints too much")
+	errGreeting       = errors.New("the login shell printed too much output at startup")
 	errCommandMissing = errors.New("command not found")
 )
 
@@ -178,21 +178,21 @@ func startError(p *process, sudo bool, said string) error {
 	if i := strings.LastIndexByte(text, '\n'); i >= 0 {
 		text = text[i+1:]
 	}
-	text = cmp.Or(text, said, "no message")
+	text = cmp.Or(text, said, "no error output")
 	program, reason, _ := strings.Cut(text, ": ")
 	switch {
 	case sudo && (program == "sudo" || program == "sudo-rs"): // sudo-rs has its own name there up to 0.2.10
 		return &remedyError{shellFailure{fmt.Errorf("%w: %s", errSudoRefused, reason)},
-			"allow the user sudo without a password (NOPASSWD: ALL) and without a terminal, or log in as root"}
+			"Allow the user to run sudo without a password (NOPASSWD: ALL) or a terminal, or log in as root."}
 	case status == 127:
 		return &remedyError{shellFailure{fmt.Errorf("%w: %s", errCommandMissing, text)},
-			"install bash and coreutils (and sudo, with --sudo) on the host"}
+			"Install bash and coreutils on the host. With --sudo, sudo must be installed too."}
+	case status == 255: // ssh(1) exits with 255 if the connection fails
+		return fmt.Errorf("ssh exited with status 255: %s", text)
+	case status < 0:
+		return fmt.Errorf("the session ended before bash started: %s", text)
 	}
-	err := fmt.Errorf("bash did not start: status %d: %s", status, text)
-	if isFromHost := status >= 0 && status != 255; isFromHost { // ssh(1) exits with 255 if the connection fails
-		return shellFailure{err}
-	}
-	return err
+	return shellFailure{fmt.Errorf("bash failed to start (exit status %d): %s", status, text)}
 }
 
 // Run runs c and returns its Result, also if the script fails. An error means that there is no Result.
@@ -201,7 +201,9 @@ func startError(p *process, sudo bool, said string) error {
 // cannot be used after that. When ctx ends, Run returns the error of ctx at once. The script may still run, and the next Run
 // waits for its end.
 func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
-	fail := func(err error) (Result, error) { return Result{}, fmt.Errorf("%s: run: %w", s.host, err) }
+	fail := func(err error) (Result, error) {
+		return Result{}, fmt.Errorf("%s: failed to run a command: %w", s.host, err)
+	}
 	select {
 	case s.turn <- struct{}{}:
 	case <-ctx.Done():
@@ -247,7 +249,7 @@ func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
 			s.unanswered = false
 			if a.id != s.lastID {
 				s.closing()
-				return lost(fmt.Errorf("answer %d to request %d", a.id, s.lastID))
+				return lost(fmt.Errorf("protocol error: received response %d for request %d", a.id, s.lastID))
 			}
 			return a.result, nil
 		case <-s.stalled:
@@ -257,7 +259,7 @@ func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
 		case <-late.C:
 			if s.busy.Load() { // else the answer is on its way
 				s.closing()
-				return lost(fmt.Errorf("%w: not even after its time limit of %v", ErrTimeout, c.timeLimit()))
+				return lost(fmt.Errorf("%w waiting for a command that exceeded its time limit of %v", ErrTimeout, c.timeLimit()))
 			}
 		case <-ctx.Done():
 			return fail(ctx.Err())
@@ -292,7 +294,7 @@ func (s *Shell) readAnswers(r *bufio.Reader) {
 		select {
 		case s.answers <- a:
 		default:
-			s.why = fmt.Errorf("answer %d that nobody asked for", a.id)
+			s.why = fmt.Errorf("protocol error: unexpected response %d", a.id)
 			s.closing()
 			return
 		}
@@ -302,7 +304,7 @@ func (s *Shell) readAnswers(r *bufio.Reader) {
 // longestAnswer is how long an answer may take from its first line to its end: that of maxOutput on a line of 100 KiB a second.
 const longestAnswer = 11 * time.Minute
 
-var errStalled = fmt.Errorf("%w: it stopped in the middle of an answer", ErrTimeout)
+var errStalled = fmt.Errorf("%w while reading the command's output", ErrTimeout)
 
 // watchAnswer gives up on a host that stops in the middle of an answer, or takes too long for the whole of it. The caller calls
 // arrived when it has the answer.
@@ -352,10 +354,10 @@ func (s *Shell) endReason(err error) error {
 		return lost
 	}
 	if text := s.p.stderr.String(); text != "" {
-		return shellFailure{fmt.Errorf("the shell ended: %s", text)}
+		return shellFailure{fmt.Errorf("the shell exited: %s", text)}
 	}
 	if errors.Is(err, io.EOF) {
-		return errors.New("the shell ended")
+		return errors.New("the shell exited")
 	}
 	return err
 }

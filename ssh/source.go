@@ -23,7 +23,7 @@ func (e Endpoint) sourceAddress() (net.Addr, error) {
 	if e.BindAddress != "" {
 		address, err := net.ResolveTCPAddr(e.networkName(), net.JoinHostPort(e.BindAddress, "0"))
 		if err != nil {
-			return nil, fmt.Errorf("BindAddress of ssh_config: %w", err)
+			return nil, fmt.Errorf("invalid BindAddress in ssh_config: %w", err)
 		}
 		return address, nil
 	}
@@ -32,7 +32,7 @@ func (e Endpoint) sourceAddress() (net.Addr, error) {
 	}
 	link, err := net.InterfaceByName(e.BindInterface)
 	if err != nil {
-		return nil, fmt.Errorf("BindInterface %s of ssh_config: %w", e.BindInterface, err)
+		return nil, fmt.Errorf("invalid BindInterface %s in ssh_config: %w", e.BindInterface, err)
 	}
 	addresses, err := link.Addrs()
 	if err != nil {
@@ -44,5 +44,5 @@ func (e Endpoint) sourceAddress() (net.Addr, error) {
 			return &net.TCPAddr{IP: n.IP}, nil
 		}
 	}
-	return nil, fmt.Errorf("BindInterface of ssh_config: %s has no address of the right kind", e.BindInterface)
+	return nil, fmt.Errorf("BindInterface %s in ssh_config has no address in the required address family", e.BindInterface)
 }

@@ -78,7 +78,7 @@ func (d *Dialer) programArgs(dest, jump string) (args []string, err error) {
 		return nil, err
 	}
 	if strings.HasPrefix(host, "-") {
-		return nil, fmt.Errorf("host name %q begins with a -", host)
+		return nil, fmt.Errorf("host name %q must not start with a hyphen", host)
 	}
 	// A dead connection is noticed as soon as by the client here. Nothing is asked: there is no terminal. Forwardings would fail,
 	// for each shell would try to make the same.
@@ -127,7 +127,8 @@ func programFailure(err error) (Stage, error) {
 		{"Host key verification failed", StageHostKey, ErrUnknownHostKey},
 	} {
 		if strings.Contains(err.Error(), f.text) {
-			return f.stage, &remedyError{fmt.Errorf("%w: %w", f.kind, err), "log in with the same program by hand first: it may ask there, and not here"}
+			return f.stage, &remedyError{alsoMatching(err, f.kind),
+				"Log in manually with the same SSH program first, because it cannot prompt for input when run by clusterctl."}
 		}
 	}
 	isShellComplaint := strings.Contains(err.Error(), "command not found") // the words of bash
@@ -160,7 +161,7 @@ func (s *sshProgram) startRemote(command string, leave func(), lost func(error))
 		s.mu.Unlock()
 		leave()
 		if status == 255 { // ssh's own failure, and not that of the command
-			lost(errors.New(strings.TrimSpace("the connection ended: " + p.stderr.String())))
+			lost(errors.New(strings.TrimSpace("connection closed: " + p.stderr.String())))
 		}
 		return status
 	})

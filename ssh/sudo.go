@@ -15,7 +15,7 @@ const (
 )
 
 // errSudo is a sudo that refused to work without a password, or at all.
-var errSudoRefused = errors.New("sudo does not let us")
+var errSudoRefused = errors.New("sudo failed")
 
 // bootstrapWithPassword is bootstrap for a sudo that reads a password from its standard input. With -k it always does, or
 // the password would be left for bash to read.
@@ -57,7 +57,8 @@ func (d *Dialer) giveSudoPassword(ctx context.Context, p *process, user, host st
 				_, err = io.WriteString(p.stdin, password+"\n")
 			}
 			if err != nil {
-				return &remedyError{fmt.Errorf("%w: %w", errSudoRefused, err), "give the password of " + user + ", allow sudo without one (NOPASSWD: ALL), or log in as root"}
+				return &remedyError{fmt.Errorf("%w: %w", errSudoRefused, err),
+					"Enter the password for " + user + ", allow sudo without a password (NOPASSWD: ALL), or log in as root."}
 			}
 			continue
 		}
