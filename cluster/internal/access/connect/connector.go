@@ -167,14 +167,14 @@ func (c *Connector) isLocal(n node.PlanNode) bool {
 	return named && c.Hostname != "" && node.IsHostname(c.Hostname, n.Name)
 }
 
-const checkTheShell = "check the login shell and the disk of that node"
+const checkTheShell = "Check the login shell and the disk on the node."
 
 // dialErr returns the error for a node that could not be reached, with a code for
 // the cause.
 func dialErr(node string, err error) error {
-	ne := &problem.NodeError{Node: node, Code: problem.CodeUnreachable, Err: err, Remedy: "check that it is up and that SSH reaches it"}
+	ne := &problem.NodeError{Node: node, Code: problem.CodeUnreachable, Err: err, Remedy: "Check that the node is reachable over SSH."}
 	switch {
-	case errors.Is(err, ssh.ErrAuth):
+	case errors.Is(err, ssh.ErrAuth) && !errors.Is(err, ssh.ErrHostKeyChanged): // a changed key is what the message reports
 		ne.Code = problem.CodeAuth
 	case errors.Is(err, ssh.ErrUnknownHostKey), errors.Is(err, ssh.ErrHostKeyChanged):
 		ne.Code = problem.CodeHostKey
@@ -246,7 +246,7 @@ func FactsError(name string, err error) error {
 		failure = &problem.NodeError{Node: name, Code: cause.Code, Err: view.UnreadableError{Err: cause.Err}, Remedy: cause.Remedy}
 	}
 	if lost, ok := errors.AsType[*ssh.LostError](err); ok && errors.Is(lost, ssh.ErrShellFailed) {
-		failure.Err = view.UnreadableError{Err: fmt.Errorf("cannot read its state: %w", lost.Err)}
+		failure.Err = view.UnreadableError{Err: fmt.Errorf("cannot read the node's state: %w", lost.Err)}
 	}
 	return failure
 }

@@ -96,7 +96,7 @@ func (r *nodeReader) findMachine(ctx context.Context, target node.PlanNode, is i
 		case !f.Knows(node.PartAddresses): // it may be the node, but nothing proves that
 			cause := f.Unread(node.PartAddresses)[0]
 			unproven = &problem.NodeError{Node: target.Name, Code: problem.CodeFacts, Remedy: cause.Remedy,
-				Err: fmt.Errorf("cannot identify the machine that answers: %s", cause.Message)}
+				Err: fmt.Errorf("cannot verify the identity of the machine: %s", cause.Message)}
 		}
 		others.AddMachine(n.Address(), f)
 		next.Addresses = r.untriedAddresses(next, n.Address())
@@ -188,7 +188,7 @@ func (r *nodeReader) foundFacts() []*node.Facts { return (&view.View{Nodes: r.fo
 // whyNobodyAnswered returns the error of each seed, if none has answered.
 func (r *nodeReader) whyNobodyAnswered() error {
 	if len(r.found) == 0 {
-		return errors.New("no node to connect to")
+		return errors.New("no nodes to connect to")
 	}
 	return node.Each(r.found, func(v view.Node) error { return v.Err })
 }

@@ -72,7 +72,7 @@ func (c *Connector) FindOperations(
 	for _, v := range r.found {
 		if v.Err != nil && nodes[v.Name] == nil {
 			p := view.NodeProblem(v.Name, v.Err)
-			p.Severity, p.Message = problem.Warning, "not asked: "+p.Message
+			p.Severity, p.Message = problem.Warning, "could not check for open operations: "+p.Message
 			for _, o := range ops {
 				pve.ExplainRefusedLogin(&p, o.Plan())
 			}

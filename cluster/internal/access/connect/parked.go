@@ -13,7 +13,7 @@ import (
 )
 
 // errParked ends the connection to a seed that another seed has in its list of parked nodes.
-var errParked = errors.New("it is parked")
+var errParked = errors.New("the node is parked")
 
 // isTargetOf reports whether a target has the name or an address of a node.
 func isTargetOf(target node.PlanNode, n corosyncconf.Node) bool {

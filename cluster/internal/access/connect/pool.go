@@ -165,7 +165,7 @@ func (n *pooled) Close() error {
 func (n *pooled) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
 	shell, ok := n.Node.(script.Shell)
 	if !ok {
-		return nil, errors.New("it has no shell")
+		return nil, errors.New("the connection does not support running scripts")
 	}
 	out, err := shell.RunScript(ctx, c)
 	n.broken = n.broken || err != nil

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // ReadCluster reads the cluster that the seeds belong to. It connects to the seeds, learns
@@ -143,33 +144,33 @@ func (r *nodeReader) checkCluster(conf *corosyncconf.File) error {
 		return nil
 	}
 	var ps problem.Problems
-	ps.Add(problem.CodeNoCluster, "", "name a node of the cluster that you mean, with -H HOST",
-		"the nodes that are known as cluster %s lead to cluster %s, which does not have %s", r.Cluster, name, others[0])
+	ps.Add(problem.CodeNoCluster, "", "Use -H HOST to specify a node in the intended cluster.",
+		"the nodes saved for cluster %s now belong to cluster %s, which does not include %s", r.Cluster, name, others[0])
 	return ps
 }
 
 func notClustered(facts []*node.Facts) error {
 	var ps problem.Problems
+	create := howto.Step("To create a new cluster, run", problem.ToolCommand("create"))
 	for _, op := range operation.Operations(facts) {
-		ps.Add(problem.CodeUnfinished, "", problem.ToolCommand("op", "list")+" with the same -H",
-			"operation %s is open on it: %s", op.ID, op.Command)
+		remedy := howto.Step("List the open operations, using the same -H option", problem.ToolCommand("op", "list"))
+		ps.Add(problem.CodeUnfinished, "", remedy, "operation %s is still open: %s", op.ID, op.Command)
 	}
 	for _, f := range facts {
 		switch {
 		case !f.Knows(node.PartConf):
 			ps = append(ps, f.Unread()...)
 		case f.Conf.Err != nil:
-			ps.Add(problem.CodeConfigInvalid, f.Node, "fix the file, or ask another member with -H", "%v", f.Conf.Err)
+			ps.Add(problem.CodeConfigInvalid, f.Node, "Fix the file, or use -H to connect to another member.", "%v", f.Conf.Err)
 		case formerPeer(f) != "":
-			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster; if it was being separated from one, "+
-				"ask another node: "+problem.ToolCommand("-H", "NODE", "doctor"),
-				"not in a cluster, but its /etc/pve has a directory of %s", formerPeer(f))
+			diagnose := howto.Step("If the node was being separated from a cluster, diagnose that cluster through another node",
+				problem.ToolCommand("-H", "NODE", "doctor"))
+			ps.Add(problem.CodeNoCluster, f.Node, howto.Join(create, diagnose),
+				"not in a cluster, but /etc/pve contains a directory for node %s", formerPeer(f))
 		case f.Conf.Exists:
-			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster",
-				"not in a cluster: its %s is the default one", node.ConfPath)
+			ps.Add(problem.CodeNoCluster, f.Node, create, "not in a cluster: %s is the distribution's default file", node.ConfPath)
 		default:
-			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster",
-				"not in a cluster: there is no %s", node.ConfPath)
+			ps.Add(problem.CodeNoCluster, f.Node, create, "not in a cluster: %s does not exist", node.ConfPath)
 		}
 	}
 	return ps
@@ -224,7 +225,7 @@ func (r *nodeReader) makeView(conf *corosyncconf.File) (*view.View, map[string]n
 	for i := range config.Nodes {
 		cn := &config.Nodes[i]
 		entry := view.Node{Name: cn.Label(), Conf: cn, Reach: view.MemberTarget(*cn)}
-		entry.Err = errors.New("its name and addresses led to other machines")
+		entry.Err = errors.New("the node's name and addresses point to other machines")
 		for j, f := range r.found {
 			same := own[j] == cn
 			if f.Facts == nil {

@@ -29,7 +29,7 @@ func (c Folder) Path(cluster string) string {
 func (c Folder) Clusters() ([]string, error) {
 	files, err := filepath.Glob(filepath.Join(c.Dir, "*"+suffix))
 	if err != nil {
-		return nil, fmt.Errorf("list known clusters: %w", err)
+		return nil, fmt.Errorf("cannot list the saved clusters: %w", err)
 	}
 	for i, f := range files {
 		files[i] = strings.TrimSuffix(filepath.Base(f), suffix)
@@ -48,26 +48,26 @@ func (c Folder) Write(cluster string, names []string, endpoints []ssh.Endpoint) 
 // Save is Folder.Write with an explicit sudo setting.
 func Save(c Folder, cluster string, names []string, endpoints []ssh.Endpoint, sudo bool) error {
 	if !machine.IsClusterName(cluster) {
-		return fmt.Errorf("remember how the nodes are reached: the cluster's name is %q", cluster)
+		return fmt.Errorf("cannot save the connection settings: cluster name %q is not a valid file name", cluster)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "# How clusterctl reaches the nodes of cluster %s; also for: ssh -F <this file> NODE\n", cluster)
+	fmt.Fprintf(&b, "# SSH settings that clusterctl uses for cluster %s. To log in to a node: ssh -F <this file> NODE\n", cluster)
 	if sudo {
 		b.WriteString(sudoLine + "\n")
 	}
 	for i, name := range names {
 		block, err := endpoints[i].HostBlock(name)
 		if err != nil {
-			return fmt.Errorf("remember how %q is reached: %w", name, err)
+			return fmt.Errorf("cannot save the connection settings for %q: %w", name, err)
 		}
 		b.WriteString("\n" + block)
 	}
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
-		return fmt.Errorf("write %s: %w", c.Path(cluster), err)
+		return fmt.Errorf("cannot write %s: %w", c.Path(cluster), err)
 	}
 	tmp, err := os.CreateTemp(c.Dir, "."+cluster+"-*")
 	if err != nil {
-		return fmt.Errorf("write %s: %w", c.Path(cluster), err)
+		return fmt.Errorf("cannot write %s: %w", c.Path(cluster), err)
 	}
 	defer func() { _ = os.Remove(tmp.Name()) }() // the file is gone already if the rename succeeded
 	if _, err = tmp.WriteString(b.String()); err == nil {
@@ -80,7 +80,7 @@ func Save(c Folder, cluster string, names []string, endpoints []ssh.Endpoint, su
 		err = os.Rename(tmp.Name(), c.Path(cluster))
 	}
 	if err != nil {
-		return fmt.Errorf("write %s: %w", c.Path(cluster), err)
+		return fmt.Errorf("cannot write %s: %w", c.Path(cluster), err)
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (c Folder) Keep(cluster string) error {
 		err = os.WriteFile(c.Path(cluster)+".bak", text, 0o600)
 	}
 	if err != nil {
-		return fmt.Errorf("keep what is known of cluster %s: %w", cluster, err)
+		return fmt.Errorf("cannot back up the saved connection settings for cluster %s: %w", cluster, err)
 	}
 	return nil
 }
@@ -104,10 +104,10 @@ func (c Folder) Rename(old, name string) error {
 		return nil
 	}
 	if _, err := os.Stat(c.Path(name)); err == nil {
-		return fmt.Errorf("cluster %s is still known as %s here: there is a %s of another cluster", name, old, c.Path(name))
+		return fmt.Errorf("cluster %s is still saved under the name %s, because %s belongs to another cluster", name, old, c.Path(name))
 	}
 	if err := os.Rename(c.Path(old), c.Path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remember the new name of cluster %s: %w", old, err)
+		return fmt.Errorf("cannot rename the saved connection settings for cluster %s: %w", old, err)
 	}
 	return nil
 }

@@ -32,14 +32,14 @@ func (k Known) OtherThan(facts []*node.Facts, isNew bool) string {
 	case shared && !isNew:
 		return ""
 	case len(still) > 0:
-		return problem.AndList(still) + " " + text.SingularOrPlural(len(still), "is", "are") + " still in it"
+		return problem.AndList(still) + text.SingularOrPlural(len(still), " still belongs to that cluster", " still belong to that cluster")
 	case shared || len(k.Facts) == len(k.Nodes):
 		return ""
 	}
 	silent := lists.Filter(k.Nodes, func(name string) bool {
 		return !slices.ContainsFunc(k.Facts, func(f *node.Facts) bool { return f.Node == name })
 	})
-	return problem.AndList(silent) + " " + text.SingularOrPlural(len(silent), "does", "do") + " not answer"
+	return problem.AndList(silent) + text.SingularOrPlural(len(silent), " is unreachable", " are unreachable")
 }
 
 // Survivors returns the nodes that answer and are still in the known cluster, apart from the machines in facts.

@@ -18,7 +18,7 @@ const maxFileSize = 16 << 20
 func (c Folder) Names(cluster string) ([]string, error) {
 	text, err := c.read(cluster)
 	if err != nil {
-		return nil, fmt.Errorf("read the known nodes of cluster %s: %w", cluster, err)
+		return nil, fmt.Errorf("cannot read the saved nodes for cluster %s: %w", cluster, err)
 	}
 
 	var names []string

@@ -172,7 +172,7 @@ func lookupName(ctx context.Context, name string, family int) ([]netip.Addr, err
 		}
 	}
 	if found == nil {
-		return nil, errors.New("it is not known here")
+		return nil, errors.New("host not found")
 	}
 	return found, nil
 }

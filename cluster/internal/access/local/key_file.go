@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -18,13 +19,14 @@ import (
 func NewKey(size int) ([]byte, error) {
 	if size < node.MinKeySize || size > node.MaxKeySize {
 		var ps problem.Problems
-		ps.Add(problem.CodeBadOption, "", fmt.Sprintf("use %d to %d, or leave it out for %d", node.MinKeySize, node.MaxKeySize, node.KeySize),
-			"a key of %d bytes: corosync does not take it", size)
+		ps.Add(problem.CodeBadOption, "",
+			fmt.Sprintf("Specify a size from %d to %d bytes. The default is %d.", node.MinKeySize, node.MaxKeySize, node.KeySize),
+			"corosync does not support a key size of %d bytes", size)
 		return nil, ps
 	}
 	key := make([]byte, size)
 	if _, err := rand.Read(key); err != nil {
-		return nil, fmt.Errorf("make a key: %w", err)
+		return nil, fmt.Errorf("failed to generate a key: %w", err)
 	}
 	return key, nil
 }
@@ -34,15 +36,16 @@ func NewKey(size int) ([]byte, error) {
 func CheckKeyFile(path string, force bool) error {
 	var ps problem.Problems
 	if _, err := os.Stat("/run/corosync.pid"); err == nil && filepath.Clean(path) == node.KeyPath && IsMember(node.ConfPath) {
-		ps.Add(problem.CodeKeyExists, "", problem.ToolCommand("key", "rotate")+" gives all nodes a new one",
-			"corosync runs with %s here: the next reload would cut this node off", path)
+		ps.Add(problem.CodeKeyExists, "", howto.Step("Replace the key on all nodes instead", problem.ToolCommand("key", "rotate")),
+			"%s is in use by corosync; replacing it would disconnect this node at the next reload", path)
 		return ps
 	}
 	if _, err := os.Lstat(path); err != nil || force {
 		return nil
 	}
-	ps.Add(problem.CodeKeyExists, "", "--force keeps it as "+path+".bak; for the key of a cluster that runs: "+problem.ToolCommand("key", "rotate"),
-		"%s exists already", path)
+	remedy := howto.Join("Use --force to overwrite it. The old key will be kept as "+path+".bak.",
+		howto.Step("To change the key of a running cluster, run", problem.ToolCommand("key", "rotate")))
+	ps.Add(problem.CodeKeyExists, "", remedy, "%s already exists", path)
 	return ps
 }
 
@@ -51,11 +54,12 @@ func CheckKeyFile(path string, force bool) error {
 func WriteKey(path string, key []byte) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".authkey-*") // mode 0600
 	if errors.Is(err, fs.ErrNotExist) {
-		return problem.Problems{problem.New(problem.Error, problem.CodeFailed, "", "create the directory: "+ssh.Quote("mkdir", "-p", filepath.Dir(path)),
-			"write the key: %s: no such file or directory", filepath.Dir(path))}
+		remedy := howto.Step("Create the directory on this machine", ssh.Quote("mkdir", "-p", filepath.Dir(path)))
+		return problem.Problems{problem.New(problem.Error, problem.CodeFailed, "", remedy,
+			"cannot write the key: directory %s does not exist", filepath.Dir(path))}
 	}
 	if err != nil {
-		return fmt.Errorf("write the key: %w", err)
+		return fmt.Errorf("cannot write the key: %w", err)
 	}
 	defer func() { _ = os.Remove(tmp.Name()) }() // after a success it no longer exists
 	if _, err = tmp.Write(key); err == nil {
@@ -78,7 +82,7 @@ func WriteKey(path string, key []byte) error {
 		_ = dir.Close()
 	}
 	if err != nil {
-		return fmt.Errorf("write the key: %w", err)
+		return fmt.Errorf("cannot write the key: %w", err)
 	}
 	return nil
 }

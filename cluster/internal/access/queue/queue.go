@@ -182,7 +182,7 @@ var queueScript = script.Named("queue.sh")
 // waitOn waits until a node is free, or no longer answers. It closes the node, unless that makes this run the head.
 func (p *Place) waitOn(ctx context.Context, n node.Node, holder *node.Holder, leads bool) {
 	if holder != nil {
-		p.notifyWaiting(holder.String())
+		p.notifyWaiting(waitingForLock(*holder))
 	}
 	for !p.isOver(ctx) {
 		out, err := p.ask(ctx, n, leads)
@@ -202,7 +202,7 @@ func (p *Place) waitOn(ctx context.Context, n node.Node, holder *node.Holder, le
 		var current node.Holder
 		err = json.Unmarshal(out, &current)
 		if err == nil || p.lastNotice == "" {
-			p.notifyWaiting(current.String())
+			p.notifyWaiting(waitingForLock(current))
 		}
 	}
 	_ = n.Close()
@@ -231,10 +231,14 @@ func Unlock(ctx context.Context, n node.Node) {
 	}
 }
 
-func (p *Place) notifyWaiting(whom string) {
-	if whom != p.lastNotice {
-		p.lastNotice = whom
-		p.Notify("waiting for " + whom)
+func waitingForLock(holder node.Holder) string {
+	return "waiting for the lock held by " + holder.String()
+}
+
+func (p *Place) notifyWaiting(notice string) {
+	if notice != p.lastNotice {
+		p.lastNotice = notice
+		p.Notify(notice)
 	}
 }
 
@@ -296,7 +300,7 @@ func (p *Place) PrepareRetry(ctx context.Context, a Attempt, err error) bool {
 		return false
 	}
 
-	p.notifyWaiting(problems[i].Node + ": " + problems[i].Message)
+	p.notifyWaiting("waiting for another operation on " + problems[i].Node + ": " + problems[i].Message)
 	pause(ctx)
 	return true
 }
