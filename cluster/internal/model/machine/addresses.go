@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // addressOption returns the option that gives the command the node's address on
@@ -25,6 +26,18 @@ func (n NodeSpec) addressOption(link int, short bool) string {
 	}
 	return option
 }
+
+// addressRemedy completes a sentence with the addressOption, which may be a whole command.
+func (n NodeSpec) addressRemedy(sentence string, link int, short bool) string {
+	option := n.addressOption(link, short)
+	if isCommand := problem.PlainText(option) != option; isCommand {
+		return howto.Step(sentence, option)
+	}
+	return sentence + " using " + option + "."
+}
+
+// listAddresses returns the sentence of a remedy that lists the addresses to choose from.
+func listAddresses(f *node.Facts) string { return "The node has " + UsableAddresses(f) + "." }
 
 // PickAddresses picks the node's address on each link. f has the facts of the
 // node, and all those of every node. The others resolve the node's name too,
@@ -42,11 +55,11 @@ func PickAddresses(n NodeSpec, ps *problem.Problems, networks []LinkSpec, f *nod
 			n.refuseInterface(ps, f, l)
 		case len(found) == 0:
 			ps.Add(problem.CodeAddress, n.Name,
-				fmt.Sprintf("name the right network, or give %s; it has %s", n.addressOption(l.Number, true), UsableAddresses(f)),
-				"it has no address in %s for link %d", l.Network, l.Number)
+				howto.Join(n.addressRemedy("Correct the network, or specify the address", l.Number, true), listAddresses(f)),
+				"the node has no address in %s for link %d", l.Network, l.Number)
 		default:
-			ps.Add(problem.CodeAddress, n.Name, "choose one with "+n.addressOption(l.Number, true),
-				"it has several addresses in %s for link %d: %s", l.Network, l.Number, JoinAddrs(found))
+			ps.Add(problem.CodeAddress, n.Name, n.addressRemedy("Select one of the addresses", l.Number, true),
+				"the node has multiple addresses in %s for link %d: %s", l.Network, l.Number, JoinAddrs(found))
 		}
 	}
 	for _, link := range slices.Sorted(maps.Keys(n.Links)) {
@@ -55,9 +68,10 @@ func PickAddresses(n NodeSpec, ps *problem.Problems, networks []LinkSpec, f *nod
 			a = a.Unmap()
 			switch {
 			case a.IsLoopback():
-				ps.Add(problem.CodeLoopback, n.Name, "use an address that the other nodes reach", "link %d: %s is a loopback address", link, a)
+				ps.Add(problem.CodeLoopback, n.Name, "Use an address that the other nodes can reach.",
+					"link %d: %s is a loopback address", link, a)
 			case !node.HasAddress(f, a):
-				ps.Add(problem.CodeAddress, n.Name, "use one of "+UsableAddresses(f),
+				ps.Add(problem.CodeAddress, n.Name, howto.Join("Use an address that is configured on the node.", listAddresses(f)),
 					"link %d: the node does not have the address %s%s", link, a, WhoHasAddress(a, f, all))
 			}
 			addrs[link] = a.String()
@@ -80,14 +94,14 @@ func (n NodeSpec) defaultAddress(ps *problem.Problems, f *node.Facts, all []*nod
 		return n.resolveOwn(ps, TypedHost(n), 0, f, all)
 	}
 
-	remedy := fmt.Sprintf("give %s; it has %s", n.addressOption(0, false), UsableAddresses(f))
+	remedy := howto.Join(n.addressRemedy("Specify the link address", 0, false), listAddresses(f))
 	switch {
 	case a.IsLoopback():
 		ps.Add(problem.CodeLoopback, n.Name, remedy, "cannot use the loopback address %s for link 0", a)
 	case a.IsLinkLocalUnicast():
 		ps.Add(problem.CodeAddress, n.Name, remedy, "cannot use the link-local address %s for link 0", a)
 	case !node.HasAddress(f, a):
-		ps.Add(problem.CodeAddress, n.Name, remedy, "cannot use %s for link 0: it is not on any of the node's interfaces", a)
+		ps.Add(problem.CodeAddress, n.Name, remedy, "cannot use %s for link 0: the address is not configured on the node", a)
 	default:
 		return a, true
 	}
@@ -115,19 +129,20 @@ func (n NodeSpec) resolveOwn(ps *problem.Problems, host string, link int, f *nod
 			}
 		}
 	}
-	remedy := fmt.Sprintf("put it into /etc/hosts, or give %s; it has %s", n.addressOption(link, false), UsableAddresses(f))
+	remedy := howto.Join(n.addressRemedy("Map "+host+" to the node's address in /etc/hosts, or specify the address", link, false),
+		listAddresses(f))
 	switch {
 	case len(own) == 1:
 		return own[0], true
 	case len(own) > 1:
-		ps.Add(problem.CodeResolve, n.Name, "choose one with "+n.addressOption(link, false),
-			"%s resolves to several of its addresses: %s", host, JoinAddrs(own))
+		ps.Add(problem.CodeResolve, n.Name, n.addressRemedy("Select one of the addresses", link, false),
+			"%s resolves to more than one of the node's addresses: %s", host, JoinAddrs(own))
 	case len(foreign) > 0:
-		ps.Add(problem.CodeAddress, n.Name, remedy, "%s resolves to %s, which the node does not have", host, foreign[0])
+		ps.Add(problem.CodeAddress, n.Name, remedy, "%s resolves to %s, which is not configured on the node", host, foreign[0])
 	case loopback != "":
-		ps.Add(problem.CodeLoopback, n.Name, remedy, "%s resolves to a loopback address only (%s)", host, loopback)
+		ps.Add(problem.CodeLoopback, n.Name, remedy, "%s only resolves to a loopback address (%s)", host, loopback)
 	default:
-		ps.Add(problem.CodeResolve, n.Name, remedy, "%s does not resolve", host)
+		ps.Add(problem.CodeResolve, n.Name, remedy, "could not resolve hostname %s", host)
 	}
 	return netip.Addr{}, false
 }
@@ -184,6 +199,8 @@ func UsableAddresses(f *node.Facts) string {
 	return JoinAddrs(as)
 }
 
+const uniqueAddressRemedy = "Use a unique address for each node and link."
+
 // CheckEvenLinks checks that all nodes have the same links, that each link uses one
 // address family, and that no address is used twice.
 func CheckEvenLinks(ps *problem.Problems, nodes []corosyncconf.Node) {
@@ -194,8 +211,8 @@ func CheckEvenLinks(ps *problem.Problems, nodes []corosyncconf.Node) {
 			have[link] = append(have[link], n.Name)
 			user := fmt.Sprintf("link %d of %s", link, n.Name)
 			if other, dup := users[n.Addrs[link]]; dup {
-				ps.Add(problem.CodeAddress, n.Name, "give each node and link an address of its own",
-					"address %s would be used for %s and for %s", n.Addrs[link], other, user)
+				ps.Add(problem.CodeAddress, n.Name, uniqueAddressRemedy,
+					"address %s would be used for both %s and %s", n.Addrs[link], other, user)
 			}
 			users[n.Addrs[link]] = user
 		}
@@ -209,8 +226,8 @@ func CheckEvenLinks(ps *problem.Problems, nodes []corosyncconf.Node) {
 				}
 			}
 			if !ps.Mentions(without...) { // their addresses were refused, and that is reported already
-				ps.Add(problem.CodeUnevenLinks, "", "give every node an address on each link",
-					"link %d is given for %s but not for %s", link, problem.AndList(with), problem.AndList(without))
+				ps.Add(problem.CodeUnevenLinks, "", "Specify an address on each link for every node.",
+					"link %d is specified for %s but not for %s", link, problem.AndList(with), problem.AndList(without))
 			}
 			continue
 		}
@@ -225,8 +242,8 @@ func CheckEvenLinks(ps *problem.Problems, nodes []corosyncconf.Node) {
 			}
 		}
 		if len(v4) > 0 && len(v6) > 0 {
-			ps.Add(problem.CodeMixedFamily, "", "use one family on a link",
-				"link %d is IPv4 on %s and IPv6 on %s", link, problem.AndList(v4), problem.AndList(v6))
+			ps.Add(problem.CodeMixedFamily, "", "Use the same address family for all nodes on a link.",
+				"link %d uses IPv4 on %s but IPv6 on %s", link, problem.AndList(v4), problem.AndList(v6))
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 	"clusterctl/ssh"
 )
@@ -39,7 +40,7 @@ func (b Boot) lines(section string) (lines []search.Line, wasRead bool) {
 	const nothingFound = 1
 	text, err := answer.Text(nothingFound)
 	if err != nil {
-		search.RefuseFailure(b.Problems, b.Accepted, b.Node.Name, fmt.Errorf("read what runs at boot: %w", err))
+		search.RefuseFailure(b.Problems, b.Accepted, b.Node.Name, fmt.Errorf("failed to read the boot configuration: %w", err))
 		return nil, false
 	}
 	for line := range strings.SplitSeq(text, "\n") {
@@ -79,7 +80,7 @@ func (b Boot) checkCloudInit(news string) {
 	var effects, commands []string
 	preserves, canOverride := cloudValue(lines, "preserve_hostname")
 	if b.Hostname != "" && !isOn(preserves) {
-		effects, commands = []string{"set the old host name again"}, []string{"echo preserve_hostname: true >>" + cloudDropIn}
+		effects, commands = []string{"restore the old host name"}, []string{"echo preserve_hostname: true >>" + cloudDropIn}
 		if !canOverride {
 			commands = []string{disable}
 		}
@@ -90,7 +91,7 @@ func (b Boot) checkCloudInit(news string) {
 		return !strings.HasPrefix(l.Path, "/etc/") || !listedModule.MatchString(l.Text)
 	}
 	if len(modules) > 0 && (isOn(manages) || manages == "localhost" && b.Hostname != "") {
-		effects = append(effects, "write /etc/hosts without "+news)
+		effects = append(effects, "regenerate /etc/hosts without "+news)
 		switch {
 		case canOverride:
 			commands = append(commands, "echo manage_etc_hosts: false >>"+cloudDropIn)
@@ -102,13 +103,13 @@ func (b Boot) checkCloudInit(news string) {
 			commands = append(commands, disable)
 		}
 	}
-	remedy := "turn that off: "
+	advice := "Prevent cloud-init from reverting the change"
 	if slices.Contains(commands, disable) {
-		remedy, commands = "change its user data and reboot, or turn cloud-init off: ", []string{disable}
+		advice, commands = "Update the instance's user data and reboot, or disable cloud-init", []string{disable}
 	}
 	if len(effects) > 0 {
 		b.Accepted.Refuse(b.Problems, problem.CodeNameAtBoot, "cloud-init", b.Node.Name,
-			remedy+view.CommandOnNode(b.Node, strings.Join(commands, " && ")),
+			howto.Step(advice, view.CommandOnNode(b.Node, strings.Join(commands, " && "))),
 			"at the next boot, cloud-init may %s", problem.AndList(effects))
 	}
 }
@@ -132,25 +133,27 @@ func (b Boot) checkScripts(news string, hasNews func(string) bool) (refused []se
 	lines, _ := b.lines("boot-lines")
 	var reported []string
 	for _, l := range lines {
-		effect, remedy := "overwrites /etc/hosts", "remove that command, or write "+news+" into its source and then accept this"
+		message := "%s overwrites /etc/hosts, so the change would be reverted"
+		remedy := "Remove the command that overwrites /etc/hosts, or add " + news + " to its source file and then use --accept."
 		text := strings.Join(slices.DeleteFunc(commandSeparator.Split(l.Text, -1), hasNews), ";")
 		switch {
 		case slices.Contains(reported, l.Path):
 			continue
 		case b.Hostname != "" && setsHostname.MatchString(text) && !readsHostname.MatchString(text):
-			effect, remedy = "sets the host name", "remove that line, or write "+b.Hostname+" there"
+			message = "%s sets the host name, so the change would be reverted"
+			remedy = "Remove the line that sets the host name, or change the name in it to " + b.Hostname + "."
 		case !writesHosts.MatchString(text):
 			continue
 		}
 		switch l.Path {
 		case "/etc/sysconfig/network/dhcp":
-			remedy = `set DHCLIENT_SET_HOSTNAME and DHCLIENT6_SET_HOSTNAME to "no"`
+			remedy = `Set DHCLIENT_SET_HOSTNAME and DHCLIENT6_SET_HOSTNAME to "no".`
 		case "/proc/cmdline":
-			remedy = "remove systemd.hostname from the boot loader's configuration, and reboot"
+			remedy = "Remove systemd.hostname from the boot loader configuration and reboot."
 		}
 		reported = append(reported, l.Path)
 		refused = append(refused, l)
-		b.Accepted.Refuse(b.Problems, problem.CodeNameAtBoot, l.Path, b.Node.Name, remedy, "%s %s, so the change would not last", l.Path, effect)
+		b.Accepted.Refuse(b.Problems, problem.CodeNameAtBoot, l.Path, b.Node.Name, remedy, message, l.Path)
 	}
 	return refused
 }

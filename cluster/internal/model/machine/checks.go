@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Limits that create and add check.
@@ -19,8 +20,8 @@ const (
 
 // RefuseOtherName reports that the machine's own name is not that of the node.
 func RefuseOtherName(ps *problem.Problems, f *node.Facts, name string) {
-	ps.Add(problem.CodeHostname, name, fmt.Sprintf("name it %s, or check where %s leads", f.Hostname, name),
-		"the machine's own name is %s", f.Hostname)
+	ps.Add(problem.CodeHostname, name, fmt.Sprintf("Use the node name %s, or check that %s points to the right machine.", f.Hostname, name),
+		"the node name does not match the machine's host name %s", f.Hostname)
 }
 
 // CheckMachine checks that a machine can be a cluster node at all.
@@ -40,7 +41,7 @@ func CheckMachine(ps *problem.Problems, f *node.Facts, name string) {
 func CheckLogin(ps *problem.Problems, f *node.Facts, name string) {
 	*ps = append(*ps, f.Unread(node.PartConf, node.PartKey, node.PartJournal)...)
 	if !f.Systemd {
-		ps.Add(problem.CodeNoSystemd, name, "use a machine that is run by systemd", "the machine is not run by systemd")
+		ps.Add(problem.CodeNoSystemd, name, "Use a machine that was booted with systemd.", "the machine is not running systemd")
 	}
 }
 
@@ -48,7 +49,8 @@ func CheckLogin(ps *problem.Problems, f *node.Facts, name string) {
 func CheckRoom(ps *problem.Problems, f *node.Facts, name string, least int64) {
 	for _, path := range slices.Sorted(maps.Keys(f.FreeKB)) {
 		if free := f.FreeKB[path]; free < least {
-			ps.Add(problem.CodeDiskFull, name, fmt.Sprintf("free at least %d MiB there", least/1024), "%s has only %d KiB left", path, free)
+			ps.Add(problem.CodeDiskFull, name, fmt.Sprintf("Make at least %d MiB available in %s.", least/1024, path),
+				"not enough disk space in %s (%d KiB free)", path, free)
 		}
 	}
 }
@@ -60,10 +62,11 @@ func CheckCorosync(ps *problem.Problems, f *node.Facts, name string) {
 	case !f.Knows(node.PartVersion):
 		*ps = append(*ps, f.Unread(node.PartVersion)...)
 	case v.Major == 0:
-		ps.Add(problem.CodeNotInstalled, name, "install it: "+InstallHint(f.OS, "corosync")+"; create, add and join do that with --prepare",
-			"corosync is not installed there")
+		remedy := howto.Join(howto.Step("Install corosync on the node", InstallHint(f.OS, "corosync")),
+			"Alternatively, use --prepare with create, add or join to install it automatically.")
+		ps.Add(problem.CodeNotInstalled, name, remedy, "corosync is not installed")
 	case !v.IsSupported():
-		ps.Add(problem.CodeVersion, name, "use corosync 3, or 2.4", "corosync %s is not known", v)
+		ps.Add(problem.CodeVersion, name, "Install corosync 3 or 2.4.", "corosync %s is not supported", v)
 	}
 }
 
@@ -74,19 +77,20 @@ func CheckBuild(ps *problem.Problems, facts []*node.Facts, transport string, enc
 	for _, f := range facts {
 		switch {
 		case transport != "knet" && slices.Contains(f.Features, "without_udpu"):
-			ps.Add(problem.CodeVersion, f.Node, "use knet", "its corosync was built without the transport %s", transport)
+			ps.Add(problem.CodeVersion, f.Node, "Use the knet transport.",
+				"corosync was built without support for the %s transport", transport)
 		case !encrypted && slices.Contains(f.Features, "enforce_encryption"):
-			ps.Add(problem.CodeVersion, f.Node, "leave encryption on", "its corosync was built to refuse traffic that is not encrypted")
+			ps.Add(problem.CodeVersion, f.Node, "Keep encryption enabled.", "this build of corosync requires encryption")
 		}
 	}
 }
 
-// InstallHint says how to install a package on the distribution with the name os.
+// InstallHint returns the command that installs a package on the distribution with the name os, or "" if that is not known.
 func InstallHint(os, pkg string) string {
 	if manager := node.PackageManagerOf(os); manager != "" {
 		return manager + " install " + pkg
 	}
-	return "package " + pkg
+	return ""
 }
 
 // LiveWith returns the number of other nodes in the node's present membership.
@@ -103,8 +107,8 @@ func CheckSideBySide(ps *problem.Problems, facts []*node.Facts) {
 	var versions []node.Version
 	for i, f := range facts {
 		if j := slices.IndexFunc(facts[:i], func(other *node.Facts) bool { return view.IsSameMachine(f, other) }); j >= 0 {
-			ps.Add(problem.CodeSameMachine, f.Node, "name each machine once, or check where "+f.Node+" leads",
-				"it is the same machine as %s", facts[j].Node)
+			ps.Add(problem.CodeSameMachine, f.Node, "Specify each machine only once, or check that "+f.Node+" points to the right machine.",
+				"this is the same machine as %s", facts[j].Node)
 		}
 		if f.Corosync.Major > 0 && !slices.Contains(versions, f.Corosync) {
 			versions = append(versions, f.Corosync)
@@ -126,10 +130,11 @@ func CheckSideBySide(ps *problem.Problems, facts []*node.Facts) {
 			texts[i] = who(v)
 		}
 		if versions[0].Major != versions[n-1].Major {
-			ps.Add(problem.CodeVersionMix, "", "install the same major version everywhere",
-				"corosync versions cannot work together: %s", problem.AndList(texts))
+			ps.Add(problem.CodeVersionMix, "", "Install the same major version of corosync on all nodes.",
+				"incompatible corosync versions: %s", problem.AndList(texts))
 		} else {
-			ps.Warn(problem.CodeVersionMix, "", "install the same version everywhere", "corosync versions differ: %s", problem.AndList(texts))
+			ps.Warn(problem.CodeVersionMix, "", "Install the same version of corosync on all nodes.",
+				"corosync versions differ: %s", problem.AndList(texts))
 		}
 	}
 	CheckClocks(ps, facts)
@@ -151,7 +156,7 @@ func CheckClocks(ps *problem.Problems, facts []*node.Facts) {
 		}
 	}
 	if d := last.Skew - first.Skew; d > maxSkew+last.SkewErr+first.SkewErr {
-		ps.Add(problem.CodeClock, last.Node, "set both clocks by NTP (timedatectl set-ntp true)",
-			"its clock is %s ahead of that of %s", d.Round(time.Second), first.Node)
+		ps.Add(problem.CodeClock, last.Node, howto.Step("Enable NTP on both nodes", "timedatectl set-ntp true"),
+			"the system clock is %s ahead of %s", d.Round(time.Second), first.Node)
 	}
 }

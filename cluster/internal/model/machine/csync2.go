@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
@@ -32,8 +33,8 @@ func checkCsync2(p *node.Plan, v *view.View, joining []view.Node) problem.Proble
 		isInGroup := slices.ContainsFunc(hosts, func(h csync2.Host) bool { return view.IsCsync2Host(h, n) })
 		for _, h := range hosts {
 			if isInGroup && !view.IsCsync2Host(h, trusted...) {
-				ps.Add(problem.CodeCsync2, n.Name, "remove it from "+h.Path+" on "+n.Name,
-					"csync2 would share the cluster's files with %q, which is not a node", h.Name)
+				ps.Add(problem.CodeCsync2, n.Name, fmt.Sprintf("Remove %q from %s on %s.", h.Name, h.Path, n.Name),
+					"csync2 would share the cluster's files with %q, which is not a cluster node", h.Name)
 			}
 		}
 	}

@@ -30,7 +30,7 @@ func ReadHostsFiles(ctx context.Context, v *view.View, nodes map[string]node.Nod
 		}
 		text, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("read_file.sh"), Args: []string{hosts.Path}})
 		if err != nil {
-			return &problem.NodeError{Node: name, Code: problem.CodeFacts, Err: fmt.Errorf("read %s: %w", hosts.Path, err)}
+			return &problem.NodeError{Node: name, Code: problem.CodeFacts, Err: fmt.Errorf("cannot read %s: %w", hosts.Path, err)}
 		}
 		mu.Lock()
 		defer mu.Unlock()

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // OnLink returns the machine's addresses in the network of a link, or on its interface.
@@ -20,10 +21,10 @@ func OnLink(f *node.Facts, l LinkSpec) []netip.Addr {
 
 // refuseInterface explains why the interface of a link does not identify one address of the node.
 func (n NodeSpec) refuseInterface(ps *problem.Problems, f *node.Facts, l LinkSpec) {
-	alternatives := "name a network instead, or give " + n.addressOption(l.Number, true)
+	remedy := n.addressRemedy("Specify a network instead of an interface, or set the address", l.Number, true)
 	if found := f.Devices[l.Interface]; len(found) > 1 {
-		ps.Add(problem.CodeAddress, n.Name, alternatives,
-			"link %d is ambiguous: interface %s has several addresses: %s", l.Number, l.Interface, JoinAddrs(found))
+		ps.Add(problem.CodeAddress, n.Name, remedy,
+			"link %d is ambiguous: interface %s has multiple addresses: %s", l.Number, l.Interface, JoinAddrs(found))
 		return
 	}
 
@@ -31,9 +32,8 @@ func (n NodeSpec) refuseInterface(ps *problem.Problems, f *node.Facts, l LinkSpe
 	for _, name := range slices.Sorted(maps.Keys(f.Devices)) {
 		usable = append(usable, fmt.Sprintf("%s (%s)", name, JoinAddrs(f.Devices[name])))
 	}
-	remedy := alternatives
 	if len(usable) > 0 {
-		remedy = "use " + problem.OrList(usable) + "; or " + alternatives
+		remedy = howto.Join("Choose an available interface: "+problem.OrList(usable)+".", remedy)
 	}
 	ps.Add(problem.CodeAddress, n.Name, remedy, "link %d: interface %s is missing, down or has no usable address", l.Number, l.Interface)
 }

@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/knet"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
@@ -62,7 +63,7 @@ func CheckPlugins(p *node.Plan, v *view.View, newcomers []*node.Facts) problem.P
 			}
 		}
 		if len(unknown) > 0 && plugin != knet.DefaultCrypto {
-			p.Notes.Warn(problem.CodeKnetPlugin, "", "make sure that it is installed there",
+			p.Notes.Warn(problem.CodeKnetPlugin, "", "Make sure that the plugin is installed on every node.",
 				"could not check for the knet plugin %s on %s", plugin, problem.AndList(unknown))
 		}
 	}
@@ -81,17 +82,17 @@ func startsCorosync(p *node.Plan, n view.Node) bool {
 
 // MissingPlugin describes a plugin that a node lacks, and how to install it.
 func MissingPlugin(n *view.Node, plugin knet.Plugin) problem.Problem {
-	remedy := "install the package that contains it"
+	remedy := "Install the package that provides the plugin."
 	switch manager := node.PackageManagerOf(n.Facts.OS); manager {
 	case op.Apt: // the library's package has all plugins
-		remedy = "reinstall libknet: " + view.CommandOnNode(n, "apt-get install --reinstall libknet1")
+		remedy = howto.Step("Reinstall libknet", view.CommandOnNode(n, "apt-get install --reinstall libknet1"))
 	case op.DNF, op.Zypper:
-		remedy = "install it: " + view.CommandOnNode(n, ssh.Quote(manager, "install", plugin.RPM()))
+		remedy = howto.Step("Install the plugin", view.CommandOnNode(n, ssh.Quote(manager, "install", plugin.RPM())))
 	}
 
-	effect := "corosync cannot start or reload without it"
+	message := "the knet plugin %s is not installed, so corosync cannot start or reload"
 	if plugin.Compresses() {
-		effect = "without it, the node drops compressed packets"
+		message = "the knet plugin %s is not installed, so the node cannot receive compressed packets"
 	}
-	return problem.New(problem.Error, problem.CodeKnetPlugin, n.Name, remedy, "the knet plugin %s is not installed; %s", plugin, effect)
+	return problem.New(problem.Error, problem.CodeKnetPlugin, n.Name, remedy, message, plugin)
 }

@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 
@@ -9,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -142,9 +142,9 @@ func (w LinkNetwork) describe() string {
 		return w.subnets[0].String()
 	}
 	if len(w.rings) == 0 {
-		return "their names do not resolve"
+		return "the members' names do not resolve"
 	}
-	return "they have " + JoinAddrs(w.rings[:min(len(w.rings), 3)])
+	return "the members use " + JoinAddrs(w.rings[:min(len(w.rings), 3)])
 }
 
 // AddressesBeside picks the node's address in the members' network on each of links. f has the
@@ -168,19 +168,23 @@ func AddressesBeside(n NodeSpec, ps *problem.Problems, links []int, networks map
 	addrs := map[int]string{}
 	for _, link := range links {
 		w := networks[link]
-		remedy := fmt.Sprintf("give %s; it has %s", n.addressOption(link, false), UsableAddresses(f))
-		if len(networks) > 1 {
-			remedy += "; if you give one link, give all"
+		remedy := func(sentence string) string {
+			advice := howto.Join(n.addressRemedy(sentence, link, false), listAddresses(f))
+			if len(networks) > 1 {
+				return howto.Join(advice, "If you specify an address for one link, you must specify one for every link.")
+			}
+			return advice
 		}
 		switch found := w.candidates(own, named); len(found) {
 		case 1:
 			addrs[link] = found[0].String()
 			own = addressesThat(own, func(a netip.Addr) bool { return a != found[0] })
 		case 0:
-			ps.Add(problem.CodeAddress, n.Name, "configure an address there, or "+remedy,
-				"it has no address in the members' network for link %d (%s)", link, w.describe())
+			ps.Add(problem.CodeAddress, n.Name, remedy("Configure an address in that network, or specify another address"),
+				"the node has no address in the cluster network for link %d (%s)", link, w.describe())
 		default:
-			ps.Add(problem.CodeAddress, n.Name, remedy, "it has several addresses in the members' network for link %d: %s", link, JoinAddrs(found))
+			ps.Add(problem.CodeAddress, n.Name, remedy("Select one of the addresses"),
+				"the node has multiple addresses in the cluster network for link %d: %s", link, JoinAddrs(found))
 		}
 	}
 	return addrs
@@ -220,8 +224,10 @@ func CheckMTUs(ps *problem.Problems, nodes, listed []corosyncconf.Node, facts []
 		}
 		for _, n := range nodes {
 			if mtu := mtuOf(n); mtu > 0 && usual > 0 && mtu != usual {
-				remedy := "set the same MTU on all interfaces and switches of the link; " + problem.ToolCommand("check") + " measures it"
-				ps.Warn(problem.CodeMTU, n.Label(), remedy, "link %d: its MTU is %d, but %d on %s: large packets can get lost",
+				remedy := howto.Join("Set the same MTU on all interfaces and switches that the link uses.",
+					howto.Step("To measure the path MTU, run", problem.ToolCommand("check")))
+				ps.Warn(problem.CodeMTU, n.Label(), remedy,
+					"link %d: MTU mismatch (%d on this node, %d on %s); large packets may be dropped",
 					link, mtu, usual, problem.NamesOrCount(names[usual]))
 			}
 		}

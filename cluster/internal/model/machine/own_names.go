@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // OwnNames gives nodes the names that the machines have for themselves (uname
@@ -33,7 +34,7 @@ func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node,
 		if other, twice := owners[strings.ToLower(name)]; twice {
 			areBothNamed := specs[i].Address == "" && specs[other].Address == ""
 			if areBothNamed || view.IsSameMachine(f, facts[other]) {
-				ps.Add(problem.CodeDuplicate, from, "name each node once", "it is the same node as %s", typed[other])
+				ps.Add(problem.CodeDuplicate, from, "Specify each node only once.", "this is the same node as %s", typed[other])
 			} else {
 				ps.Add(problem.CodeExists, from, setHostnameRemedy, "host name %s is also used by %s", name, typed[other])
 			}
@@ -57,7 +58,7 @@ func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node,
 	return ps
 }
 
-const setHostnameRemedy = "give the machine a unique name, by running there: hostnamectl set-hostname NAME"
+var setHostnameRemedy = howto.Step("Set a unique host name by running this on the machine", "hostnamectl set-hostname NAME")
 
 // checkMachineAtAddress reports whether a machine may become a node under its host name, which the admin has not confirmed.
 func checkMachineAtAddress(ps *problem.Problems, n NodeSpec, f *node.Facts, v *view.View) bool {
@@ -67,8 +68,8 @@ func checkMachineAtAddress(ps *problem.Problems, n NodeSpec, f *node.Facts, v *v
 	}
 
 	if a, isIP := TypedIP(n); isIP && n.SSH != n.Address && !node.HasAddress(f, a) {
-		ps.Add(problem.CodeAddress, n.Name, "check the address and ssh=; the machine has "+UsableAddresses(f),
-			"reached %s, which does not have this address", f.Hostname)
+		ps.Add(problem.CodeAddress, n.Name, howto.Join("Check the address and the ssh= option.", listAddresses(f)),
+			"connected to %s, but that machine does not have this address", f.Hostname)
 		return false
 	}
 
@@ -81,8 +82,9 @@ func checkMachineAtAddress(ps *problem.Problems, n NodeSpec, f *node.Facts, v *v
 		if n.SSH != "" {
 			arg += ",ssh=" + n.SSH
 		}
-		ps.Add(problem.CodeExists, n.Name, setHostnameRemedy+"; or, to replace that node: "+problem.ToolCommand("add", arg),
-			"it has the host name of node %s, but none of its link addresses", listed.Label())
+		replace := howto.Step("If this machine is meant to replace "+listed.Label()+", add it by name", problem.ToolCommand("add", arg))
+		ps.Add(problem.CodeExists, n.Name, howto.Join(setHostnameRemedy, replace),
+			"the machine has the same host name as node %s, but different link addresses", listed.Label())
 		return false
 	}
 	return true

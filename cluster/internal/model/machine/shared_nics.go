@@ -30,8 +30,8 @@ func CompareLinkNICs(ps *problem.Problems, name string, byLink map[int][]string)
 	for i, first := range links {
 		for _, second := range links[i+1:] {
 			if shared := nic.Common(byLink[first], byLink[second]); len(shared) > 0 {
-				ps.Warn(problem.CodeShared, name, "use another interface for one of them",
-					"links %d and %d both go over %s, and fail together", first, second, problem.AndList(shared))
+				ps.Warn(problem.CodeShared, name, "Move one of the links to a different interface.",
+					"links %d and %d share %s, so a single NIC failure can take down both", first, second, problem.AndList(shared))
 			}
 		}
 	}

@@ -62,22 +62,21 @@ func ParseNode(arg string) (NodeSpec, problem.Problems) {
 	if IsAddress(n.Name) {
 		n.Address = n.Name
 	} else if !IsNodeName(n.Name) {
-		ps.Add(problem.CodeBadName, "", "use the name that `uname -n` prints on the machine",
-			"%q is not a node name", n.Name)
+		ps.Add(problem.CodeBadName, "", "Use the machine's host name, as shown by `uname -n`.", "invalid node name %q", n.Name)
 	}
 	for _, part := range parts[1:] {
 		key, value, ok := strings.Cut(part, "=")
 		if !ok || value == "" {
-			ps.Add(problem.CodeBadNodeSpec, n.Name, "write key=value, as in link0=10.0.0.1", "%q is not of the form key=value", part)
+			ps.Add(problem.CodeBadNodeSpec, n.Name, "Use the form key=value, for example link0=10.0.0.1.", "invalid node option %q", part)
 			continue
 		}
 		switch m := linkKey.FindStringSubmatch(key); {
 		case m != nil:
 			num, _ := strconv.Atoi(m[1] + m[2])
 			if err := CheckLinkNumber(num); err != nil {
-				ps.Add(problem.CodeBadLink, n.Name, "use link0 to link7", "%s", err)
+				ps.Add(problem.CodeBadLink, n.Name, "Use link0 to link7.", "%s", err)
 			} else if _, dup := n.Links[num]; dup {
-				ps.Add(problem.CodeDuplicate, n.Name, "give one address for each link", "link %d is given twice", num)
+				ps.Add(problem.CodeDuplicate, n.Name, "Specify only one address per link.", "link %d is specified more than once", num)
 			} else {
 				n.Links[num] = withoutBrackets(value)
 			}
@@ -86,18 +85,18 @@ func ParseNode(arg string) (NodeSpec, problem.Problems) {
 		case key == "id":
 			id, err := ParseID(value)
 			if err != nil {
-				ps.Add(problem.CodeBadID, n.Name, "use an id from 1 to 65535, or none", "%s", err)
+				ps.Add(problem.CodeBadID, n.Name, "Specify a valid id, or omit it to have one assigned automatically.", "%s", err)
 			}
 			n.ID = id
 		case key == "votes":
 			v, err := ParseVotes(value)
 			if err != nil {
-				ps.Add(problem.CodeBadVotes, n.Name, "use 0 or more; 1 is the default", "%s", err)
+				ps.Add(problem.CodeBadVotes, n.Name, "Specify a valid number of votes, or omit it to use the default of 1.", "%s", err)
 				break
 			}
 			n.Votes = &v
 		default:
-			ps.Add(problem.CodeBadNodeSpec, n.Name, "known are ssh, link0 to link7 (or ring0_addr to ring7_addr), id, votes",
+			ps.Add(problem.CodeBadNodeSpec, n.Name, "Valid keys are ssh, id, votes, and link0 to link7 (or ring0_addr to ring7_addr).",
 				"unknown key %q", key)
 		}
 	}
@@ -117,19 +116,20 @@ func ParseNodes(args []string) ([]NodeSpec, problem.Problems) {
 		n, nps := ParseNode(arg)
 		ps = append(ps, nps...)
 		if names[strings.ToLower(n.Name)] {
-			ps.Add(problem.CodeDuplicate, n.Name, "name each node once", "given twice")
+			ps.Add(problem.CodeDuplicate, n.Name, "Specify each node only once.", "the node is specified more than once")
 			continue
 		}
 		names[strings.ToLower(n.Name)] = true
 		if other, dup := ids[n.ID]; dup && n.ID != 0 {
-			ps.Add(problem.CodeDuplicate, n.Name, "give each node an id of its own, or none", "id %d is also given to %s", n.ID, other)
+			ps.Add(problem.CodeDuplicate, n.Name, "Use a unique id for each node, or omit the ids.",
+				"node id %d is already used by %s", n.ID, other)
 		}
 		ids[n.ID] = n.Name
 		for _, link := range slices.Sorted(maps.Keys(n.Links)) {
 			key := node.AddressKey(n.Links[link])
 			if other, dup := addrs[key]; dup {
-				ps.Add(problem.CodeDuplicate, n.Name, "give each node and link an address of its own",
-					"address %s of link %d is also given to %s", n.Links[link], link, other)
+				ps.Add(problem.CodeDuplicate, n.Name, uniqueAddressRemedy,
+					"address %s on link %d is already used for %s", n.Links[link], link, other)
 			}
 			addrs[key] = fmt.Sprintf("link %d of %s", link, n.Name)
 		}
@@ -164,7 +164,7 @@ func ParseLinks(args []string) ([]LinkSpec, problem.Problems) {
 			num, network = v, rest
 		}
 		if err := CheckLinkNumber(num); err != nil {
-			ps.Add(problem.CodeBadLink, "", "use 0 to 7", "--link %s: %s", arg, err)
+			ps.Add(problem.CodeBadLink, "", "Use the form N=CIDR or N=INTERFACE, for example 1=10.0.1.0/24.", "--link %s: %s", arg, err)
 			continue
 		}
 		link := LinkSpec{Number: num}
@@ -174,15 +174,17 @@ func ParseLinks(args []string) ([]LinkSpec, problem.Problems) {
 		case nic.IsName(network):
 			link.Interface = network
 		case strings.Contains(network, ","):
-			ps.Add(problem.CodeBadLink, "", "repeat --link for each link", "--link %s: a link takes one network or interface", arg)
+			ps.Add(problem.CodeBadLink, "", "Use a separate --link option for each link.",
+				"--link %s: expected a single network or interface", arg)
 			continue
 		default:
-			ps.Add(problem.CodeBadLink, "", NetworkRemedy(network, "write a network as in 10.0.0.0/24, or 1=10.0.1.0/24, or an interface as in eth1"),
-				"--link %s: %q is not a network in CIDR form", arg, network)
+			remedy := NetworkRemedy(network, "Specify a network (10.0.0.0/24 or 1=10.0.1.0/24) or an interface (eth1).")
+			ps.Add(problem.CodeBadLink, "", remedy, "--link %s: %q is not a valid network in CIDR notation", arg, network)
 			continue
 		}
 		if seen[num] {
-			ps.Add(problem.CodeDuplicate, "", "give each link one network", "--link %s: link %d is given twice", arg, num)
+			ps.Add(problem.CodeDuplicate, "", "Specify only one network per link.",
+				"--link %s: link %d is specified more than once", arg, num)
 			continue
 		}
 		seen[num] = true
@@ -196,7 +198,7 @@ func ParseLinks(args []string) ([]LinkSpec, problem.Problems) {
 // NetworkRemedy is what to write in place of text, which is not a network: mostly only its length is missing.
 func NetworkRemedy(text, otherwise string) string {
 	if addr, err := netip.ParseAddr(text); err == nil && addr.Is4() {
-		return "did you mean " + text + "/24?"
+		return "Did you mean " + text + "/24?"
 	}
 	return otherwise
 }
@@ -205,7 +207,7 @@ func NetworkRemedy(text, otherwise string) string {
 func ParseID(s string) (uint32, error) {
 	id, err := strconv.ParseUint(s, 10, 64)
 	if err != nil || id < 1 || id > 65535 {
-		return 0, fmt.Errorf("node id %q is not a number from 1 to 65535", s)
+		return 0, fmt.Errorf("invalid node id %q: must be a number from 1 to 65535", s)
 	}
 	return uint32(id), nil
 }
@@ -214,7 +216,7 @@ func ParseID(s string) (uint32, error) {
 func ParseVotes(s string) (int, error) {
 	v, err := strconv.Atoi(s)
 	if err != nil || v < 0 {
-		return 0, fmt.Errorf("votes %q is not a number from 0 up", s)
+		return 0, fmt.Errorf("invalid number of votes %q: must be a non-negative integer", s)
 	}
 	return v, nil
 }
@@ -222,7 +224,7 @@ func ParseVotes(s string) (int, error) {
 // CheckLinkNumber refuses a number that no link can have.
 func CheckLinkNumber(n int) error {
 	if n < 0 || n > view.MaxLink {
-		return fmt.Errorf("link number is not within 0..%d", view.MaxLink)
+		return fmt.Errorf("the link number must be between 0 and %d", view.MaxLink)
 	}
 	return nil
 }

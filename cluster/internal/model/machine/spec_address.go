@@ -43,32 +43,34 @@ func TypedIP(n NodeSpec) (netip.Addr, bool) {
 // useAddress validates n.Address, and makes it the SSH destination unless ssh= names one.
 func (n *NodeSpec) useAddress(ps *problem.Problems) {
 	if err := checkDestination(n.Address); err != nil {
-		ps.Add(problem.CodeBadName, "", "write it as in 10.0.0.1, root@10.0.0.1:22 or root@[fd00::1]:22", "invalid address %q: %v", n.Address, err)
+		ps.Add(problem.CodeBadName, "", "Use a format such as 10.0.0.1, root@10.0.0.1:22 or root@[fd00::1]:22.",
+			"invalid address %q: %v", n.Address, err)
 		return
 	}
 
 	if n.SSH == "" {
 		n.SSH = n.Address
 	} else if _, err := netip.ParseAddr(n.Address); err != nil {
-		ps.Add(problem.CodeBadNodeSpec, n.Name, "leave out ssh=, or begin with the node's name", "ssh=%s is a second SSH destination", n.SSH)
+		ps.Add(problem.CodeBadNodeSpec, n.Name, "Omit ssh=, or start the argument with the node name.",
+			"ssh=%s conflicts with the SSH destination that is already specified", n.SSH)
 	}
 }
 
 // checkDestination validates [user@]host[:port].
 func checkDestination(dest string) error {
 	if scheme, _, isURL := strings.Cut(dest, "://"); isURL {
-		return fmt.Errorf("leave out %q", scheme+"://")
+		return fmt.Errorf("omit the %q prefix", scheme+"://")
 	}
 
 	if user, rest, hasUser := node.CutLast(dest, "@"); hasUser {
 		if !isUserName(user) {
-			return errors.New("bad user name")
+			return errors.New("invalid user name")
 		}
 		dest = rest
 	}
 
 	if _, err := netip.ParsePrefix(dest); err == nil {
-		return errors.New("a node's address has no prefix length; for a network, use --link")
+		return errors.New("a node address must not include a prefix length; use --link to specify a network")
 	}
 
 	host := node.HostOf(dest)

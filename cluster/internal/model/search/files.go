@@ -17,8 +17,8 @@ const (
 	ForResource Use = "a resource"
 	ForStorage  Use = "a mount or its storage"
 	ForBoot     Use = "the next boot"
-	ForFirewall Use = "access to the node"
-	ForLogin    Use = "the login"
+	ForFirewall Use = "network access to the node"
+	ForLogin    Use = "user login"
 	ForCluster  Use = "a cluster service"
 	Unknown     Use = ""
 )

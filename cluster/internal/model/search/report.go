@@ -48,11 +48,11 @@ func (f File) Words() []string {
 	return wordsOf(matches)
 }
 
-// Dependent returns what depends on the file, for a message: "the resource db", "the next boot". It is "" if that is not known.
+// Dependent returns what depends on the file, for a message: "resource db", "the next boot". It is "" if that is not known.
 func (f File) Dependent() string {
 	for _, l := range f {
 		if len(l.Resources) > 0 {
-			return "the resource " + l.Resources[0].ID
+			return "resource " + l.Resources[0].ID
 		}
 	}
 	return string(f[0].Use())
@@ -63,7 +63,7 @@ func (s Setting) String() string {
 	if s.Resource.ID == "" {
 		return s.Tag + " " + s.ID + " in the CIB"
 	}
-	return "the parameter " + s.Name + " of the resource " + s.Resource.ID
+	return "parameter " + s.Name + " of resource " + s.Resource.ID
 }
 
 // Words returns the names and addresses that the setting has, each once.
@@ -91,16 +91,16 @@ func (r Result) CheckComplete(ps *problem.Problems, accepted *risk.Accepted) {
 
 // RefuseFailure refuses a change because a tool that looks for its consequences has failed on a node.
 func RefuseFailure(ps *problem.Problems, accepted *risk.Accepted, name string, err error) {
-	accepted.Refuse(ps, problem.CodeSearchFailed, name, name, "repair that, or raise --tool-timeout if the node is slow",
-		"cannot tell what the change would break there: %v", err)
+	accepted.Refuse(ps, problem.CodeSearchFailed, name, name, "Fix the error, or increase --tool-timeout if the node is slow.",
+		"cannot check whether the change would break anything on the node: %v", err)
 }
 
 // Leftovers returns warnings for what a search has found after the change.
 func (r Result) Leftovers() problem.Problems {
-	const remedy, most = "check whether it has to change", 20
+	const remedy, most = "Check whether this reference needs to be updated.", 20
 	var ps problem.Problems
 	for _, s := range r.Settings {
-		ps.Warn(problem.CodeLeftToDo, "", remedy, "%s still has %s", s, problem.AndList(s.Words()))
+		ps.Warn(problem.CodeLeftToDo, "", remedy, "%s still refers to %s", s, problem.AndList(s.Words()))
 	}
 	var others []string
 	for _, f := range ByFile(r.Lines) {
@@ -108,13 +108,14 @@ func (r Result) Leftovers() problem.Problems {
 			others = append(others, f[0].Path)
 			continue
 		}
-		ps.Warn(problem.CodeLeftToDo, "", remedy, "%s still has %s", f, problem.AndList(f.Words()))
+		ps.Warn(problem.CodeLeftToDo, "", remedy, "%s still refers to %s", f, problem.AndList(f.Words()))
 	}
 	if len(others) > 0 {
-		ps.Warn(problem.CodeLeftToDo, "", "", "the search also found %s", problem.AndList(others))
+		ps.Warn(problem.CodeLeftToDo, "", "", "more references were found in %s", problem.AndList(others))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Failures)) {
-		ps.Warn(problem.CodeSearchFailed, name, "search it yourself", "cannot tell what is left there: %v", r.Failures[name])
+		ps.Warn(problem.CodeSearchFailed, name, "Search the node's configuration manually.",
+			"cannot search for remaining references: %v", r.Failures[name])
 	}
 	return ps
 }

@@ -100,7 +100,7 @@ func searchNode(ctx context.Context, q Query, name string, shell script.Shell) (
 	}
 	cib, cibErr := sections["cib"].Text()
 	if cibErr != nil {
-		cibErr = fmt.Errorf("read the CIB: %w", cibErr)
+		cibErr = fmt.Errorf("failed to read the CIB: %w", cibErr)
 	} else {
 		a.cib, cibErr = crm.ParseConfiguration([]byte(cib))
 		_, a.isLive = sections["live"]
@@ -121,7 +121,7 @@ func searchNode(ctx context.Context, q Query, name string, shell script.Shell) (
 	text, err := sections["lines"].Text(nothingFound)
 	a.lines = parseLines(q, name, text, sources)
 	if err != nil {
-		return a, fmt.Errorf("search the files: %w%s", err, firstComplaint(text))
+		return a, fmt.Errorf("failed to search the configuration files: %w%s", err, firstComplaint(text))
 	}
 	return a, cibErr
 }

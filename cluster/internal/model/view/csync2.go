@@ -1,6 +1,7 @@
 package view
 
 import (
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/csync2"
+	"clusterctl/internal/howto"
 )
 
 // Csync2Hosts returns the hosts with which a machine's csync2 shares corosync.conf or the key.
@@ -86,7 +88,7 @@ func (v *View) compareCsync2(nodes, gone []Node) problem.Problems {
 	for _, n := range nodes {
 		hosts, err := v.Csync2Hosts(n.Facts)
 		if err != nil {
-			warn(n, "compare its host list with the nodes by hand", "cannot check the configuration of csync2: %v", err)
+			warn(n, "Manually compare the csync2 host list with the cluster nodes.", "cannot check the csync2 configuration: %v", err)
 			continue
 		}
 		isListed := func(n Node) bool {
@@ -98,13 +100,15 @@ func (v *View) compareCsync2(nodes, gone []Node) problem.Problems {
 
 		for _, h := range hosts {
 			if !IsCsync2Host(h, known...) && !slices.ContainsFunc(nodes, IsNameless) {
-				warn(n, "remove it from "+h.Path+" on all nodes; then, if it has received the key: "+problem.ToolCommand("key", "rotate"),
-					"csync2 shares the cluster's files with %q, which is not a node", h.Name)
+				remedy := howto.Join(fmt.Sprintf("Remove %q from %s on all nodes.", h.Name, h.Path),
+					howto.Step("If that host has received the authkey, rotate the key afterwards", problem.ToolCommand("key", "rotate")))
+				warn(n, remedy, "csync2 shares the cluster's files with %q, which is not a cluster node", h.Name)
 			}
 		}
 		for _, other := range nodes {
 			if other.Facts != nil && !isListed(other) {
-				warn(n, csync2JoinRemedy(n, other, hosts[0].Path), "csync2 does not list %s, so crmsh's changes will not reach it", other.Name)
+				warn(n, csync2JoinRemedy(n, other, hosts[0].Path),
+					"%s is missing from the csync2 host list and will not receive changes made with crmsh", other.Name)
 			}
 		}
 	}
@@ -116,7 +120,8 @@ func (v *View) compareCsync2(nodes, gone []Node) problem.Problems {
 }
 
 func csync2JoinRemedy(member, missing Node, path string) string {
-	return `add "host ` + missing.Facts.Hostname + `;" to ` + path + " on " + member.Name +
-		", copy that file and its key file to " + missing.Name + ", enable csync2.socket there, and synchronize: " +
-		CommandOnNode(&member, "csync2 -xv")
+	return howto.Join(
+		fmt.Sprintf(`Add "host %s;" to %s on %s.`, missing.Facts.Hostname, path, member.Name),
+		fmt.Sprintf("Copy that file and the csync2 key file to %s, and enable csync2.socket on %s.", missing.Name, missing.Name),
+		howto.Step("Then synchronize the files", CommandOnNode(&member, "csync2 -xv")))
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // fileVerdict says how a node's corosync.conf compares with the cluster's. Status,
@@ -31,7 +32,7 @@ type FileJudge struct {
 	Cluster string // the cluster's name
 	Hash    string // of the cluster's file
 	version uint64
-	howTo   func() string // the command that gives a node the cluster's file
+	howTo   func() string // the remedy that gives a node the cluster's file
 }
 
 // NewFileJudge returns a FileJudge for the cluster's corosync.conf.
@@ -84,20 +85,21 @@ func (j FileJudge) Problem(n *Node) *problem.Problem {
 	c := n.Facts.Conf
 	switch j.Verdict(n.Facts) {
 	case FileMissing:
-		return newFault(problem.CodeConfigInvalid, j.howTo(), "there is no %s", node.ConfPath)
+		return newFault(problem.CodeConfigInvalid, j.howTo(), "%s does not exist", node.ConfPath)
 	case FileDefault:
-		return newFault(problem.CodeEditedConfig, j.howTo(), "its %s is the default one, of no cluster", node.ConfPath)
+		return newFault(problem.CodeEditedConfig, j.howTo(), "%s is the distribution's default file, not the cluster's", node.ConfPath)
 	case FileInvalid:
 		return newFault(problem.CodeConfigInvalid, j.howTo(), "%v", c.Err)
 	case FileForeign:
-		return newFault(problem.CodeEditedConfig, "if it is a node of this cluster: "+j.howTo(),
-			"its %s is not that of this cluster, but of %s", node.ConfPath, c.ClusterName())
+		return newFault(problem.CodeEditedConfig, howto.Join("First make sure that the node belongs to this cluster.", j.howTo()),
+			"%s belongs to a different cluster (%s)", node.ConfPath, c.ClusterName())
 	case FileDiffers:
-		return newFault(problem.CodeConfigDrift, "put the cluster's in its place: "+j.howTo(),
-			"its corosync.conf (version %d) is not that of the cluster (version %d)", c.File.ConfigVersion(), j.version)
+		return newFault(problem.CodeConfigDrift, j.howTo(),
+			"corosync.conf (version %d) differs from the cluster's file (version %d)", c.File.ConfigVersion(), j.version)
 	case FilePending:
-		return newFault(problem.CodeConfigPending, "to make every member use it: "+problem.ToolCommand("conf", "sync", "--from", n.Name),
-			"its file is version %d, but version %d runs", j.version, n.Facts.SeenState().Version)
+		remedy := howto.Step("Apply this file on all members", problem.ToolCommand("conf", "sync", "--from", n.Name))
+		return newFault(problem.CodeConfigPending, remedy,
+			"corosync.conf is at version %d, but corosync is running with version %d", j.version, n.Facts.SeenState().Version)
 	}
 	return nil
 }
@@ -118,16 +120,16 @@ func (j FileJudge) CheckLoaded(ps *problem.Problems, n *Node) {
 	}
 }
 
-// howToSync returns the command that gives nodes the cluster's corosync.conf. Without
+// howToSync returns the remedy that gives nodes the cluster's corosync.conf. Without
 // quorum, it has to name a node whose file is right.
 func (v *View) howToSync() string {
 	if v.IsQuorate() {
-		return problem.ToolCommand("conf", "sync")
+		return howto.Step("Copy the cluster's corosync.conf to all nodes", problem.ToolCommand("conf", "sync"))
 	}
 	if n := v.nodeWithNewestFile(); n != nil && len(Partitions(v)) == 0 {
-		return problem.ToolCommand("conf", "sync", "--from", n.Name)
+		return howto.Step("Copy corosync.conf from "+n.Name+" to all nodes", problem.ToolCommand("conf", "sync", "--from", n.Name))
 	}
-	return problem.ToolCommand("conf", "sync", "--from", "NODE") + ", with the node whose file is right"
+	return howto.Step("Copy corosync.conf from a node that has the correct file", problem.ToolCommand("conf", "sync", "--from", "NODE"))
 }
 
 // NewestGoodNode returns a node with a corosync.conf that corosync accepts, if no
@@ -165,15 +167,16 @@ func (v *View) nodeWithNewestFile() *Node {
 // WhoseFile returns a remedy for a cluster in which corosync runs nowhere and the
 // files differ: how to decide which node's file counts.
 func (v *View) WhoseFile() string {
-	const unsettled = "nothing runs that says whose file counts: "
+	const choose = "Compare corosync.conf on the nodes and decide which version to keep."
+	start := howto.Step("Then start the cluster", problem.ToolCommand("start", "--all"))
 	newest := v.nodeWithNewestFile()
 	if newest == nil {
-		return unsettled + "compare them, and name the node whose file is right, with " + problem.ToolCommand("conf",
-			"sync", "--from", "NODE") + "; then " + problem.ToolCommand("start", "--all")
+		copyFile := howto.Step("Copy the file from the node that you chose", problem.ToolCommand("conf", "sync", "--from", "NODE"))
+		return howto.Join(choose, copyFile, start)
 	}
-	return fmt.Sprintf("%sthe highest version is the newest, as a rule, and that is version %d on %s: %s; then: "+
-		problem.ToolCommand("start", "--all"),
-		unsettled, newest.Facts.Conf.File.ConfigVersion(), newest.Name, problem.ToolCommand("conf", "sync", "--from", newest.Name))
+	sentence := fmt.Sprintf("The highest version is usually the latest. To keep version %d, copy it from %s",
+		newest.Facts.Conf.File.ConfigVersion(), newest.Name)
+	return howto.Join(choose, howto.Step(sentence, problem.ToolCommand("conf", "sync", "--from", newest.Name)), start)
 }
 
 // HaveOneFile reports whether all nodes that answer have the same corosync.conf.

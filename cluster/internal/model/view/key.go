@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // NamesByKey are the nodes that were reached by the hash of their authkey, but for
@@ -58,14 +59,14 @@ func (v *View) CheckSameKey(ps *problem.Problems, conf *corosyncconf.File) {
 		texts = append(texts, problem.AndList(names))
 	}
 	slices.Sort(texts)
-	remedy := "stop those whose key is wrong, then: " + problem.ToolCommand("conf", "sync")
+	remedy := howto.Step("Stop the nodes that have the wrong key, then copy the cluster's key to them", problem.ToolCommand("conf", "sync"))
 	if !slices.ContainsFunc(v.Nodes, func(n Node) bool { return IsActive(&n) }) {
 		remedy = v.SyncFromMost()
 	}
-	ps.Add(problem.CodeKeyDrift, "", remedy, "not all nodes have the same authkey: %s", strings.Join(texts, " | "))
+	ps.Add(problem.CodeKeyDrift, "", remedy, "the authkey differs between nodes: %s", strings.Join(texts, " | "))
 }
 
-// SyncFromMost is the command that gives all nodes the files of one that has the key
+// SyncFromMost is the remedy that gives all nodes the files of one that has the key
 // which most nodes have. Where corosync runs nowhere, nothing else says which is right.
 func (v *View) SyncFromMost() string {
 	var most []string
@@ -76,9 +77,10 @@ func (v *View) SyncFromMost() string {
 		}
 	}
 	if len(most) == 0 {
-		return problem.ToolCommand("status") + " shows what is wrong"
+		return howto.Step("Check the cluster status for details", problem.ToolCommand("status"))
 	}
-	return problem.ToolCommand("conf", "sync", "--from", most[0]) + " gives all nodes its key"
+	return howto.Step("Copy the authkey and corosync.conf from "+most[0]+" to all nodes",
+		problem.ToolCommand("conf", "sync", "--from", most[0]))
 }
 
 // NodesWithOldKey returns the nodes that left with the key that the cluster still has.
@@ -117,16 +119,17 @@ func (v *View) HasKeyInConf() bool {
 // HowToReplaceKey returns the remedy for a key that a removed node still has.
 func HowToReplaceKey(v *View) string {
 	if file := v.EffectiveConfig().Totem.KeyFile; file != node.KeyPath {
-		return "put a new key into " + file + " on all nodes and reload; then on each: rm " + node.OwedPath
+		return howto.Join("Install a new key as "+file+" on all nodes and reload corosync.",
+			howto.Step("Then clear this warning on each node", "rm "+node.OwedPath))
 	}
 	if v.HasKeyInConf() {
-		return "write a new totem.key into corosync.conf on all nodes, and reload"
+		return "Set a new totem.key in corosync.conf on all nodes and reload corosync."
 	}
 	var ps problem.Problems
 	if v.CheckRekeyable(&ps, nil); ps.HasCode(problem.CodeVersion, "") {
 		return ps[len(ps)-1].Advice()
 	}
-	return "once every node is there: " + problem.ToolCommand("key", "rotate")
+	return howto.Step("When all nodes are online, rotate the key", problem.ToolCommand("key", "rotate"))
 }
 
 // CheckRekeyable checks that the cluster can change its key while it runs. It
@@ -136,16 +139,16 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 	conf := v.EffectiveConfig()
 	switch {
 	case !conf.Totem.Encrypted() || conf.Totem.Transport != "knet" && node.OldestRelease(v.ReachedFacts()) != corosyncconf.V24:
-		ps.Add(problem.CodeKeyUnused, "", "encryption is crypto_cipher and crypto_hash in the totem section, with transport knet",
-			"the cluster does not encrypt, so no key is in use")
+		ps.Add(problem.CodeKeyUnused, "", "To enable encryption, use the knet transport and set totem.crypto_cipher and totem.crypto_hash.",
+			"cluster traffic is not encrypted, so the authkey is not used")
 		return nil
 	case conf.Totem.KeyFile != node.KeyPath:
-		ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload",
-			"totem.keyfile says that the key is %s; only %s is changed", conf.Totem.KeyFile, node.KeyPath)
+		ps.Add(problem.CodeKeyElsewhere, "", "Replace the key manually on all nodes and reload corosync.",
+			"totem.keyfile is set to %s, but clusterctl can only rotate %s", conf.Totem.KeyFile, node.KeyPath)
 		return nil
 	case v.HasKeyInConf():
-		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first",
-			"the key is in corosync.conf itself, as totem.key")
+		ps.Add(problem.CodeKeyElsewhere, "", "Move the key to "+node.KeyPath+" on every node first.",
+			"the key is stored inline in corosync.conf (totem.key)")
 		return nil
 	}
 	var old node.Version // the oldest version that cannot change its key while it runs
@@ -162,13 +165,17 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 				old = n.Facts.Corosync
 			}
 		case !n.Facts.Key.Exists:
-			ps.Add(problem.CodeKeyDrift, n.Name, problem.ToolCommand("conf", "sync"), "it has no %s", node.KeyPath)
+			ps.Add(problem.CodeKeyDrift, n.Name, howto.Step("Copy the cluster's authkey to the node", problem.ToolCommand("conf", "sync")),
+				"%s does not exist", node.KeyPath)
 		}
 	}
 	if old.Major > 0 {
-		ps.Add(problem.CodeVersion, "", problem.ToolCommand("stop", "--all")+"; on "+first+": corosync-keygen; then: "+
-			problem.ToolCommand("conf", "sync", "--from", first)+", and: "+problem.ToolCommand("start", "--all"),
-			"corosync %s takes a new key only when it starts", old)
+		remedy := howto.Join(
+			howto.Step("To replace the key, first stop the whole cluster", problem.ToolCommand("stop", "--all")),
+			howto.Step("Generate a new key on "+first, "corosync-keygen"),
+			howto.Step("Then copy the key to all nodes and start the cluster",
+				problem.ToolCommand("conf", "sync", "--from", first), problem.ToolCommand("start", "--all")))
+		ps.Add(problem.CodeVersion, "", remedy, "corosync %s cannot load a new key without a restart", old)
 	}
 	return away
 }

@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // RefusedByNextCorosync returns the settings of conf with which corosync does not start after 3.1, or "". Its
@@ -32,9 +33,10 @@ func (v *View) RefusedByNextCorosync(conf corosyncconf.Config) (settings, remedy
 	if len(refused) == 0 {
 		return "", ""
 	}
-	remedy = "before you update corosync: "
+	sentence := "Change these settings before you update corosync"
 	if totem.Transport != "knet" || v.Release() < corosyncconf.V31 {
-		remedy, command = "before you update corosync, with a restart of the whole cluster: ", append(command, "--restart")
+		sentence = "Change these settings before you update corosync (this restarts the whole cluster)"
+		command = append(command, "--restart")
 	}
-	return strings.Join(refused, " and "), remedy + problem.ToolCommand(command...)
+	return strings.Join(refused, " and "), howto.Step(sentence, problem.ToolCommand(command...))
 }

@@ -134,10 +134,10 @@ func (v *View) RefuseUnknownNode(ps *problem.Problems, name string) {
 		return
 	}
 	if len(v.nodesWithAddress(name)) > 1 {
-		ps.Add(problem.CodeNoSuchNode, name, "use the node's name or id", "more than one node has this link address")
+		ps.Add(problem.CodeNoSuchNode, name, "Specify the node by name or id.", "more than one node has this link address")
 		return
 	}
-	ps.Add(problem.CodeNoSuchNode, name, "the cluster has "+problem.AndList(v.Names()), "no such node")
+	ps.Add(problem.CodeNoSuchNode, name, "The cluster consists of "+problem.AndList(v.Names())+".", "no such node")
 }
 
 // NamesOf returns the names of nodes.
@@ -278,4 +278,4 @@ func ResolveOn(f *node.Facts, text string) (netip.Addr, bool) {
 const MaxLink = 7
 
 // ErrSlow is the error of a node that is connected, but does not answer in time.
-var ErrSlow = errors.New("it does not answer in time")
+var ErrSlow = errors.New("timed out waiting for the node to respond")

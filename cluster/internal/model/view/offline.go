@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -13,20 +14,23 @@ import (
 // systemd unit of corosync does not start if the kernel was given nocluster. So
 // the node can get the new files before its corosync joins the others.
 func SyncFirst(node string) string {
-	return "boot it with the kernel parameter nocluster, then: " + problem.ToolCommand("conf",
-		"sync") + ", then reboot " + node + " without the parameter"
+	return howto.Join(
+		"Boot "+node+" with the kernel parameter nocluster, which prevents corosync from starting.",
+		howto.Step("Then copy the current configuration to the node", problem.ToolCommand("conf", "sync")),
+		"Finally, reboot "+node+" without that parameter.")
 }
 
 // WarnOffline warns that a node is offline and does not get a change.
 func (v *View) WarnOffline(ps *problem.Problems, node string) {
 	if n := v.Node(node); n != nil && n.Conf != nil && (IsUnreadable(n) || v.CountsMember(n.Conf.ID)) { // it is up
 		cause := NodeProblem(node, n.Err)
-		ps.Warn(problem.CodeOwed, node, cause.Advice()+"; before corosync starts there again, run: "+problem.ToolCommand("conf", "sync"),
-			"skipped, so it keeps its corosync.conf: %s", cause.Message)
+		update := howto.Step("Update the node's configuration before corosync is started on it again", problem.ToolCommand("conf", "sync"))
+		ps.Warn(problem.CodeOwed, node, howto.Join(cause.Advice(), update),
+			"the node is skipped and will keep its old corosync.conf: %s", cause.Message)
 		return
 	}
 	ps.Warn(problem.CodeOwed, node, SyncFirst(node),
-		"it is offline and does not get the new corosync.conf; with its old one corosync ends there as soon as it joins the others, or cannot join them%s",
+		"the node is offline and will not receive the new corosync.conf; with the old file, corosync will exit or fail to rejoin%s",
 		text.OrNothing("; ", v.OldFileDanger()))
 }
 
@@ -83,7 +87,7 @@ func (v *View) OldFileDanger() string {
 	case !v.hasOlderCorosync(node.Version{Major: 3, Minor: 1, Patch: 11}):
 		return ""
 	case v.IsPVE():
-		return "danger for the whole cluster: if corosync starts there with the old file, /etc/pve can block on all nodes, until HA resets them"
+		return "starting corosync with the old file endangers the whole cluster: /etc/pve can hang on all nodes until HA resets them"
 	}
-	return "danger for the whole cluster: if corosync starts there with the old file, programs that use corosync, such as dlm, can block on all nodes"
+	return "starting corosync with the old file endangers the whole cluster: corosync clients such as dlm can hang on all nodes"
 }

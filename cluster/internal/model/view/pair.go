@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // Pair is a cluster of Proxmox VE with two nodes, in which nothing but their own votes decides on quorum. Both are members.
@@ -71,9 +72,9 @@ func (p Pair) FindSpareVotes(ps *problem.Problems, severity problem.Severity) {
 		}
 		for _, m := range n.Facts.Runtime.Quorum.Members {
 			if m.NodeID == n.Conf.ID && m.Votes != n.Conf.Votes {
-				remedy := "return to the votes of the file: " + CommandOnNode(n, "corosync-cfgtool -R")
+				remedy := howto.Step("Reload corosync.conf to restore the configured votes", CommandOnNode(n, "corosync-cfgtool -R"))
 				*ps = append(*ps, problem.New(severity, problem.CodeExpected, n.Name, remedy,
-					"it has %s, and corosync.conf gives it %d", problem.CountOf(m.Votes, "vote"), n.Conf.Votes))
+					"the node currently has %s, but corosync.conf specifies %d", problem.CountOf(m.Votes, "vote"), n.Conf.Votes))
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -182,6 +183,7 @@ func (v *View) ParkedNodes(names []string) []*Node {
 
 // RefuseParked reports that a command is not for a parked node.
 func RefuseParked(ps *problem.Problems, name string) {
-	remedy := "bring it back first: " + problem.ToolCommand("start", name) + "; or remove it for good: " + problem.ToolCommand("delnode", name)
-	ps.Add(problem.CodeParked, name, remedy, "it is parked")
+	remedy := howto.Join(howto.Step("Return the node to service first", problem.ToolCommand("start", name)),
+		howto.Step("Alternatively, remove it permanently", problem.ToolCommand("delnode", name)))
+	ps.Add(problem.CodeParked, name, remedy, "the node is parked")
 }

@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/quorum"
 )
 
@@ -91,9 +92,12 @@ func HowToRejoin(parts []*Partition) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "bring " + problem.AndList(names) + " up to date: " + problem.ToolCommand(append([]string{"stop"}, names...)...) +
-		"; then: " + problem.ToolCommand("conf", "sync") + "; then: " + problem.ToolCommand(append([]string{"start"}, names...)...) +
-		"; if that fails, check the network between them"
+	return howto.Join(
+		howto.Step("Update the configuration on "+problem.AndList(names),
+			problem.ToolCommand(append([]string{"stop"}, names...)...),
+			problem.ToolCommand("conf", "sync"),
+			problem.ToolCommand(append([]string{"start"}, names...)...)),
+		"If the cluster is still split, check the network between the partitions.")
 }
 
 // HowToEndSplit returns the remedy for a command that a split cluster refuses.
@@ -101,5 +105,6 @@ func HowToEndSplit(parts []*Partition) string {
 	if remedy := HowToRejoin(parts); remedy != "" {
 		return remedy
 	}
-	return "fix the network between them first; " + problem.ToolCommand("status") + " shows it"
+	return howto.Join("Fix the network between the partitions first.",
+		howto.Step("To see which nodes are in each partition, run", problem.ToolCommand("status")))
 }

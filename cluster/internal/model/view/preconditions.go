@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -35,10 +36,10 @@ func (v *View) CheckAsked(ps *problem.Problems) bool {
 		return true
 	}
 	member := conf.Nodes[0].Label()
-	ps.Add(problem.CodeNoCluster, left.Name,
-		"to change the cluster of the others, name one of them: -H "+member+"; to take this node back in: "+
-			problem.ToolCommand("-H", member, "add", "--force", left.Facts.Hostname),
-		"it is in no cluster any more: %s, which its %s names, do not list it", problem.AndList(v.Names()), node.ConfPath)
+	remedy := howto.Join("To manage the cluster, connect to one of its members, for example with -H "+member+".",
+		howto.Step("To add this node back to the cluster, run", problem.ToolCommand("-H", member, "add", "--force", left.Facts.Hostname)))
+	ps.Add(problem.CodeNoCluster, left.Name, remedy,
+		"no longer a cluster member: the node is missing from the nodelist on %s", problem.AndList(v.Names()))
 	return false
 }
 
@@ -66,8 +67,8 @@ func (v *View) WarnMixedVersions(p *node.Plan) {
 		texts = append(texts, fmt.Sprintf("%s on %s", version, problem.AndList(names)))
 	}
 	slices.Sort(texts)
-	p.Notes.Warn(problem.CodeVersionMix, "", "update corosync on all nodes first, one after the other",
-		"the nodes have different versions of corosync (%s), and corosync does not support a reload then", strings.Join(texts, ", "))
+	p.Notes.Warn(problem.CodeVersionMix, "", "Update corosync on all nodes first, one at a time.",
+		"corosync does not support reloading while the nodes run different versions (%s)", strings.Join(texts, ", "))
 }
 
 // CheckProvider refuses a cluster that runs without a quorum provider. No node
@@ -76,9 +77,9 @@ func (v *View) WarnMixedVersions(p *node.Plan) {
 func (v *View) CheckProvider(ps *problem.Problems) bool {
 	for _, n := range v.Nodes {
 		if IsActive(&n) && LacksProvider(&n) {
-			ps.Add(problem.CodeConfErrors, n.Name, "have all nodes count votes, which stops and starts corosync on all: "+
-				problem.ToolCommand("conf", "set", "quorum.provider", "corosync_votequorum", "--restart"),
-				"corosync runs without a quorum provider, so no node counts votes")
+			remedy := howto.Step("Enable votequorum (this restarts corosync on all nodes)",
+				problem.ToolCommand("conf", "set", "quorum.provider", "corosync_votequorum", "--restart"))
+			ps.Add(problem.CodeConfErrors, n.Name, remedy, "corosync is running without a quorum provider, so votes are not counted")
 			return false
 		}
 	}
@@ -98,8 +99,8 @@ func (v *View) CheckNodelist(ps *problem.Problems) bool {
 	if len(v.Conf.Config().Nodes) > 0 {
 		return true
 	}
-	ps.Add(problem.CodeConfigInvalid, "", "write one, with a nodeid and a ring0_addr for each node, into the file of every node",
-		"corosync.conf has no nodelist, and so does not say who belongs to the cluster")
+	ps.Add(problem.CodeConfigInvalid, "", "Add a nodelist to corosync.conf on all nodes, with a nodeid and a ring0_addr for each node.",
+		"cannot determine the cluster's nodes: corosync.conf has no nodelist")
 	return false
 }
 
@@ -108,15 +109,17 @@ func (v *View) CheckNodeIDs(ps *problem.Problems) {
 	for _, n := range v.Conf.Config().Nodes {
 		if n.ID == 0 {
 			ps.Add(problem.CodeConfigInvalid, n.Label(),
-				"write the nodeid that "+problem.ToolCommand("status")+" shows into the file of every node, and reload",
-				"it has no nodeid in corosync.conf")
+				howto.Join(howto.Step("Look up the current node id", problem.ToolCommand("status")),
+					"Then add it as nodeid to corosync.conf on all nodes and reload corosync."),
+				"the node has no nodeid in corosync.conf")
 		}
 	}
 	listed := v.EffectiveConfig().Nodes
 	for _, p := range Partitions(v) {
 		for _, id := range p.IDs {
 			if !HasNodeID(listed, id) {
-				ps.Add(problem.CodeUnknownMember, "", "stop corosync there first", "node id %d is a member, but corosync.conf does not list it", id)
+				ps.Add(problem.CodeUnknownMember, "", "Stop corosync on that node first.",
+					"node id %d is a cluster member but is not listed in corosync.conf", id)
 			}
 		}
 	}
@@ -126,7 +129,8 @@ func (v *View) CheckNodeIDs(ps *problem.Problems) {
 func CheckOnePartition(ps *problem.Problems, parts []*Partition) bool {
 	switch len(parts) {
 	case 0:
-		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("start", "--all"), "corosync runs on no node that answers")
+		ps.Add(problem.CodeNotQuorate, "", howto.Step("Start the cluster", problem.ToolCommand("start", "--all")),
+			"corosync is not running on any reachable node")
 	case 1:
 		return true
 	default:
@@ -143,11 +147,12 @@ func (v *View) CheckAway(ps *problem.Problems, n *Node) {
 		*ps = append(*ps, WhyUnknown(n)...)
 	case v.CountsMember(n.Conf.ID):
 		p := NodeProblem(n.Name, n.Err)
-		p.Message = "a member, but it cannot be reached, and would reload its old file: " + p.Message
+		p.Message = "the node is an active member but unreachable, so it would reload its old corosync.conf: " + p.Message
 		*ps = append(*ps, p)
 	case v.Conf.ConfigVersion() == 0:
-		ps.Add(problem.CodeOwed, n.Name, "bring it back first, or write config_version: 1 into the file of every node and reload",
-			"it is offline, and without a config_version in corosync.conf it could come back with its old file unnoticed")
+		ps.Add(problem.CodeOwed, n.Name, howto.Join("Bring the node back online first.",
+			`Alternatively, add "config_version: 1" to corosync.conf on all nodes and reload corosync.`),
+			"the node is offline and could rejoin with an outdated corosync.conf, because config_version is not set")
 	default:
 		v.WarnOffline(ps, n.Name)
 	}
@@ -160,7 +165,7 @@ func (v *View) CheckNothingPending(ps *problem.Problems) {
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; IsActive(n) && n.Conf != nil && files.Verdict(n.Facts) == FilePending {
 			p := files.Problem(n)
-			p.Message += "; a node that is started now would be ahead"
+			p.Message += "; a node started now would have a newer configuration than this member"
 			*ps = append(*ps, *p)
 		}
 	}
@@ -186,13 +191,13 @@ func CheckUsable(n *Node, ps *problem.Problems) bool {
 // was interrupted there.
 func CheckIdle(ps *problem.Problems, f *node.Facts, name string) {
 	if f.Holder != nil {
-		ps.Add(problem.CodeHeld, name, "wait until that has ended", "held by %s", f.Holder)
+		ps.Add(problem.CodeHeld, name, "Wait for the other operation to finish, then try again.", "the node's lock is held by %s", f.Holder)
 		return
 	}
 	for _, e := range f.Ops {
 		if e.Touched() && e.Ended() == "" {
 			ps.Add(problem.CodeUnfinished, name, operation.HowToEndOperation(name, e.ID),
-				"operation %s was interrupted and is neither finished nor undone", e.ID)
+				"operation %s was interrupted and must be resumed or undone", e.ID)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // IsPVE reports whether the cluster is one of Proxmox VE.
@@ -22,14 +23,17 @@ func (v *View) HintAtPmxcfs(p *problem.Problem) {
 	if !v.IsPVE() || p.Code != problem.CodeAuth && (p.Code != problem.CodeUnreachable || !offline) {
 		return
 	}
-	const way = "pmxcfs may not run there, in which Proxmox VE has the keys that root logs in with: " +
-		"at its console, systemctl restart pve-cluster (a key in /root/.ssh/authorized_keys2 works without it)"
-	unlessLocal := "; if you were separating it by hand, stop HA and run pmxcfs -l there instead, and then: " + problem.ToolCommand("doctor")
+	remedy := howto.Join(
+		"Proxmox VE stores root's authorized SSH keys in pmxcfs, which may not be running on the node.",
+		howto.Step("Restart pmxcfs from the node's console", "systemctl restart pve-cluster"),
+		"To allow logins without pmxcfs, add your key to /root/.ssh/authorized_keys2.")
 	if p.Code == problem.CodeAuth && offline {
-		p.SetRemedy(way + unlessLocal)
+		p.SetRemedy(howto.Join(remedy,
+			howto.Step("If you were separating the node manually, do not restart pmxcfs; stop HA and run this on its console", "pmxcfs -l"),
+			howto.Step("Then check the cluster again", problem.ToolCommand("doctor"))))
 		return
 	}
-	p.SetRemedy(p.Advice() + "; or " + way)
+	p.SetRemedy(howto.Join(p.Advice(), remedy))
 }
 
 // WritableMembers returns the members on which /etc/pve can be written. If
@@ -69,7 +73,7 @@ func (v *View) ReadOnly() string {
 	if !v.IsPVE() {
 		return ""
 	}
-	return "until then /etc/pve can only be read, and no guest is started"
+	return "without quorum, /etc/pve is read-only and guests cannot be started"
 }
 
 // AbsentFrom lists the voting nodes that a partition lacks. It adds their votes if they are

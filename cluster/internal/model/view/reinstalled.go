@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -23,8 +24,9 @@ func (v *View) IsNewMachine(n *Node) bool {
 
 // NewMachine is the problem that such a machine is for what is done to the cluster.
 func (v *View) NewMachine(n *Node) problem.Problem {
-	return problem.New(problem.Error, problem.CodeReinstalled, n.Name, "add it again, under its old node id: "+problem.ToolCommand("add", n.Name),
-		"it was reinstalled, or has lost its files: it has neither the cluster's corosync.conf nor its key")
+	remedy := howto.Step("Add the node again (it keeps its node id)", problem.ToolCommand("add", n.Name))
+	return problem.New(problem.Error, problem.CodeReinstalled, n.Name, remedy,
+		"the cluster's corosync.conf and authkey are missing; the node may have been reinstalled")
 }
 
 // HasOwnFile reports whether a machine has the cluster's key or a corosync.conf

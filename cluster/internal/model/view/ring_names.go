@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // A ring address may be a name. corosync resolves it at the start, and again in every
@@ -44,7 +45,8 @@ func (v *View) CheckRingNames(ps *problem.Problems) {
 	for _, m := range v.MovedNames() {
 		n := v.ByID(m.Node)
 		ps.Add(problem.CodeNames, n.Name,
-			problem.ToolCommand("link", "set", fmt.Sprint(m.Link), "--address", n.Name+"="+m.Used.String())+" writes the address into corosync.conf",
-			"link %d: %s stands for another address now than %s, which corosync uses", m.Link, m.Name, m.Used)
+			howto.Step("Replace the name in corosync.conf with the address in use",
+				problem.ToolCommand("link", "set", fmt.Sprint(m.Link), "--address", n.Name+"="+m.Used.String())),
+			"link %d: %s no longer resolves to %s, the address that corosync is using", m.Link, m.Name, m.Used)
 	}
 }

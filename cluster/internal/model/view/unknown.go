@@ -64,7 +64,7 @@ func (v *View) MergeNotRoot(ps problem.Problems) problem.Problems {
 
 	merged := ps[slices.IndexFunc(ps, isNotRoot)]
 	merged.Node = ""
-	merged.Message += " on the nodes"
+	merged.Message += " on all nodes"
 	return slices.Insert(others, 0, merged)
 }
 

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cmap"
+	"clusterctl/internal/howto"
 )
 
 // pcs, crmsh and admins edit corosync.conf without raising config_version. If nobody reloads,
@@ -67,7 +68,7 @@ func findUnloadedKey(v *View, nodes []*Node) []corosyncconf.Change {
 		slices.ContainsFunc(parts[0].Seen, func(n *Node) bool { return !n.Facts.KeyUnloaded }) {
 		return nil
 	}
-	change := corosyncconf.Change{Path: node.KeyPath, Kind: corosyncconf.Changed, Words: "authkey: written after corosync last read it"}
+	change := corosyncconf.Change{Path: node.KeyPath, Kind: corosyncconf.Changed, Words: "authkey: modified since corosync loaded it"}
 	if change.Effect = corosyncconf.Reload; v.Release() < corosyncconf.V31 {
 		change.Effect = corosyncconf.FullRestart
 	}
@@ -117,26 +118,31 @@ func (u Unloaded) SplitsCluster() bool {
 
 // howToActivate returns the remedy: the least disruptive commands that activate all changes.
 func (u Unloaded) howToActivate(v *View) string {
-	undo := "undo the edit on every node; or "
+	undo := "If the change was not intended, revert it on every node."
 	if u.IsOnlyKey() { // is_key_unloaded in script/files.sh compares the times of these files
-		undo = "if it is still the same key, run on every node: touch -r /run/corosync.pid " + node.KeyPath + "; if not, "
+		undo = howto.Step("If the key has not actually changed, reset its timestamp on every node",
+			"touch -r /run/corosync.pid "+node.KeyPath)
 	}
+	const reload = "Otherwise, apply the change with a reload"
+	var activate string
 	switch {
 	case u.IsReloadable() && v.IsQuorate() && v.HaveOneFile():
-		return undo + "activate it with a reload: " + problem.ToolCommand("conf", "sync")
+		activate = howto.Step(reload, problem.ToolCommand("conf", "sync"))
 	case u.IsReloadable():
-		return undo + "activate it with a reload: " + problem.ToolCommand("conf", "sync", "--from", u.Nodes[0])
+		activate = howto.Step(reload, problem.ToolCommand("conf", "sync", "--from", u.Nodes[0]))
 	case !u.SplitsCluster():
-		return undo + "activate it with a rolling restart: " + problem.ToolCommand("restart", "--all")
+		activate = howto.Step("Otherwise, apply the change with a rolling restart", problem.ToolCommand("restart", "--all"))
+	default:
+		activate = howto.Step("Otherwise, apply the change by stopping and restarting the whole cluster",
+			problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all"))
 	}
-	return undo + "activate it, for which the whole cluster has to stop: " +
-		problem.ToolCommand("stop", "--all") + "; then: " + problem.ToolCommand("start", "--all")
+	return howto.Join(undo, activate)
 }
 
 // AsProblem says what the nodes do not run. more continues the message.
 func (u Unloaded) AsProblem(v *View, more string) problem.Problem {
 	return problem.New(problem.Error, problem.CodeConfigPending, "", u.howToActivate(v),
-		"corosync on %s has not loaded an edit of its files (%s)%s", problem.NamesOrCount(u.Nodes), u.Describe(), more)
+		"corosync on %s has not loaded a configuration change (%s)%s", problem.NamesOrCount(u.Nodes), u.Describe(), more)
 }
 
 // DiagnoseUnloaded finds edits that corosync has not loaded. Those that cannot split the
@@ -148,7 +154,7 @@ func DiagnoseUnloaded(ps *problem.Problems, v *View) {
 	for _, u := range FindUnloaded(v, SyncedMembers(v), v.Conf) {
 		more := ""
 		if u.SplitsCluster() && len(v.Nodes) > 1 {
-			more = "; a node that restarts or reboots now may be cut off from the others"
+			more = "; a node that restarts or reboots now may be cut off from the cluster"
 		}
 		ps.Report(!u.SplitsCluster() || u.IsOnlyKey(), u.AsProblem(v, more))
 	}
@@ -164,9 +170,9 @@ func CheckStartBeside(ps *problem.Problems, v *View, starting []string) {
 	members := slices.DeleteFunc(SyncedMembers(v), func(n *Node) bool { return !slices.Contains(parts[0].Seen, n) })
 	for _, u := range FindUnloaded(v, members, v.Conf) {
 		if u.SplitsCluster() && (len(u.Nodes) > 1 || !slices.Equal(u.Nodes, starting)) {
-			*ps = append(*ps, u.AsProblem(v, "; a node that starts with it may be cut off from the others"))
+			*ps = append(*ps, u.AsProblem(v, "; a node started with this change may be cut off from the cluster"))
 		} else {
-			ps.Warn(problem.CodeConfigPending, "", "", "this also activates an earlier edit on %s (%s)",
+			ps.Warn(problem.CodeConfigPending, "", "", "this will also apply a pending configuration change on %s (%s)",
 				problem.NamesOrCount(starting), u.Describe())
 		}
 	}

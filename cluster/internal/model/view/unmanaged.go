@@ -1,18 +1,21 @@
 package view
 
-import "clusterctl/cluster/problem"
+import (
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+)
 
 // Unmanaged returns the problem of a node whose corosync systemd has not started, and so cannot stop or restart.
 func Unmanaged(n *Node) problem.Problem {
 	// Unlike a signal, this request is refused while Pacemaker or dlm depends on corosync.
 	const handOver = `pid=$(cat /run/corosync.pid) && corosync-cfgtool -H && tail --pid=$pid -f /dev/null && systemctl start corosync`
 
-	remedy := "restart it under systemd; the node leaves the cluster for a few seconds: "
+	sentence := "Restart corosync under systemd (the node will leave the cluster for a few seconds)"
 	if isNeededForQuorum(n) {
-		remedy = "restart it under systemd in a maintenance window, because the cluster loses quorum for a few seconds: "
+		sentence = "Restart corosync under systemd during a maintenance window (the cluster will lose quorum for a few seconds)"
 	}
-	return problem.New(problem.Error, problem.CodeOutsideSystemd, n.Name, remedy+CommandOnNode(n, handOver),
-		"corosync is running outside systemd, probably started by hand")
+	return problem.New(problem.Error, problem.CodeOutsideSystemd, n.Name, howto.Step(sentence, CommandOnNode(n, handOver)),
+		"corosync is running outside systemd; it was probably started manually")
 }
 
 // isNeededForQuorum reports whether the partition of a node may lose quorum without it.
