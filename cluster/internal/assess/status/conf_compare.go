@@ -58,10 +58,10 @@ func Values(v *view.View, path *corosyncconf.KeyPath) (*ConfValues, error) {
 			continue
 		}
 		if !slices.Equal(valuesOf(has), valuesOf(settings)) {
-			all.Differences.Warn(problem.CodeConfigDrift, c.Node, "", "its corosync.conf has %s", valuesText(has))
+			all.Differences.Warn(problem.CodeConfigDrift, c.Node, "", "corosync.conf on this node has %s", valuesText(has))
 		}
 		if !slices.Equal(valuesOf(runs), valuesOf(has)) && !hasOtherFormAtRuntime(*path) {
-			all.Differences.Warn(problem.CodeConfigPending, c.Node, "", "corosync runs with %s", valuesText(runs))
+			all.Differences.Warn(problem.CodeConfigPending, c.Node, "", "corosync is running with %s", valuesText(runs))
 		}
 	}
 	return all, nil
@@ -93,7 +93,7 @@ func valuesOf(found []corosyncconf.Setting) []string {
 // valuesText returns settings as they may be printed.
 func valuesText(found []corosyncconf.Setting) string {
 	if len(found) == 0 {
-		return "nothing there"
+		return "no value set"
 	}
 	printed := slices.Clone(found)
 	for i, s := range printed {

@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Device is the state of a quorum device. Its JSON is that of `qdevice status -o json`.
@@ -108,7 +108,8 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 		state := DeviceOnNode(n, seen[n.Name], arbiter)
 		s.Nodes = append(s.Nodes, state)
 		if m := seen[n.Name]; m != nil && m.ToolErr != nil && (state.State == "unknown" || state.Certificate == "unknown") {
-			s.Problems.Warn(problem.CodeNoAnswer, n.Name, "install or repair that tool", "cannot examine the quorum device: %v", m.ToolErr)
+			s.Problems.Warn(problem.CodeNoAnswer, n.Name, "Install or repair the tool that failed.",
+				"cannot query the quorum device: %v", m.ToolErr)
 		}
 		if view.IsActive(n) && !state.Voting {
 			s.Problems = append(s.Problems, DeviceProblem(v, n, seen[n.Name], arbiter, err))
@@ -118,7 +119,7 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 	if arbiter == nil {
 		p := view.NodeProblem(d.Host, err)
 		p.Severity = problem.Warning
-		p.Message = "the arbiter cannot be asked: " + p.Message
+		p.Message = "cannot query the arbiter: " + p.Message
 		s.Problems = append(s.Problems, p)
 		return s
 	}
@@ -204,7 +205,7 @@ func RepairDeviceCommand(v *view.View, arbiter *node.Arbiter) string {
 // RepairDeviceRemedy returns the remedy of a DeviceProblem that RepairDeviceCommand alone solves. doctor recognises such a
 // problem by it.
 func RepairDeviceRemedy(v *view.View, arbiter *node.Arbiter) string {
-	return RepairDeviceCommand(v, arbiter)
+	return howto.Step("Repair the quorum device setup", RepairDeviceCommand(v, arbiter))
 }
 
 // DeviceProblem says why the device does not vote on a node. arbiter is nil if it was not asked
@@ -212,7 +213,7 @@ func RepairDeviceRemedy(v *view.View, arbiter *node.Arbiter) string {
 func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *node.Arbiter, arbiterErr error) problem.Problem {
 	conf, d := v.Conf.Config().Quorum.Device, DeviceOnNode(n, m, arbiter)
 	host, repair := conf.Host, RepairDeviceRemedy(v, arbiter)
-	const silent = "the quorum device does not vote there: "
+	const silent = "the quorum device is not voting: "
 	silently := func(remedy, format string, args ...any) problem.Problem {
 		return problem.New(problem.Error, problem.CodeDeviceSilent, n.Name, remedy, silent+format, args...)
 	}
@@ -223,31 +224,34 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 	failsHandshake := usesTLS && m != nil && m.Reached && d.State != "stopped" && d.State != "connected"
 	switch {
 	case usesTLS && (d.Certificate == "missing" || d.Certificate == "invalid"):
-		return silently(repair, "its certificate is %s", d.Certificate)
+		return silently(repair, "the node's certificate is %s", d.Certificate)
 	case usesTLS && d.Certificate == "foreign" && arbiter.Authority == "":
 		return untrusted(repair,
-			"%s has lost the certificate authority that signed its certificate, as after a reinstallation", host)
+			"%s no longer has the certificate authority that signed the node's certificate; it may have been reinstalled", host)
 	case usesTLS && d.Certificate == "foreign":
 		return untrusted(repair,
-			"%s has a new certificate authority (%s), as after a reinstallation; the node trusts the old one (%s)",
+			"%s has a new certificate authority (%s) and may have been reinstalled, but the node still trusts the old one (%s)",
 			host, describeAuthority(arbiter.Authority), describeAuthority(m.Authority))
 	case failsHandshake && arbiterErr != nil:
 		login := view.NodeProblem(host, arbiterErr)
-		return untrusted("make the login work ("+cmp.Or(login.Advice(), "by SSH")+"), then: "+RepairDeviceCommand(v, arbiter),
-			"corosync-qnetd answers, but the connection fails, as when %s was reinstalled and has a new certificate authority; "+
-				"clusterctl cannot log in there to check: %s", host, login.Message)
+		remedy := howto.Join("Fix the SSH login to "+host+" first.", login.Advice(),
+			howto.Step("Then repair the quorum device setup", RepairDeviceCommand(v, arbiter)))
+		return untrusted(remedy,
+			"corosync-qnetd is reachable but the connection fails, possibly because %s was reinstalled with a new certificate authority; "+
+				"clusterctl cannot log in to check: %s", host, login.Message)
 	case m != nil && !m.Reached && arbiter != nil && !arbiter.Active && !arbiter.NoUnit:
-		return silently(repair, "corosync-qnetd does not run on %s", host)
+		return silently(repair, "corosync-qnetd is not running on %s", host)
 	case m != nil && !m.Reached:
-		return silently(fmt.Sprintf("check that corosync-qnetd runs on %s, and that its TCP port is open there", host),
-			"it does not reach corosync-qnetd at %s", host)
+		return silently(fmt.Sprintf("Check that corosync-qnetd is running on %s and that its TCP port is open.", host),
+			"the node cannot reach corosync-qnetd on %s", host)
 	case d.State == "stopped":
-		return silently(problem.ToolCommand("start", n.Name), "corosync-qdevice is not running")
+		return silently(howto.Step("Start the node's cluster services", problem.ToolCommand("start", n.Name)),
+			"corosync-qdevice is not running")
 	case d.State == "connected":
-		return silently("compare corosync.conf on all nodes: "+problem.ToolCommand("status"),
-			"it waits for the decision of %s, or another partition has the vote", host)
+		return silently(howto.Step("Check that all nodes have the same corosync.conf", problem.ToolCommand("status")),
+			"either %s has not decided yet, or it gave the vote to another partition", host)
 	}
-	return silently("see why: journalctl -u corosync-qdevice", "corosync-qdevice is %s", d.State)
+	return silently(howto.Step("Check the log on the node", "journalctl -u corosync-qdevice"), "the corosync-qdevice state is %q", d.State)
 }
 
 // strangersAt warns of machines that are connected to the arbiter as nodes of the cluster,
@@ -258,8 +262,10 @@ func strangersAt(v *view.View, arbiter *node.Arbiter) problem.Problems {
 	clients := arbiter.Clusters[conf.Totem.ClusterName]
 	for _, id := range slices.Sorted(maps.Keys(clients)) {
 		if !view.HasNodeID(conf.Nodes, id) {
-			ps.Add(problem.CodeDeviceSilent, "", "on that machine: systemctl disable --now corosync-qdevice corosync",
-				"node id %d at %s is connected to the arbiter as a node of this cluster, which does not list it: it can block the quorum device",
+			remedy := howto.Step("Stop and disable the cluster services on that machine",
+				"systemctl disable --now corosync-qdevice corosync")
+			ps.Add(problem.CodeDeviceSilent, "", remedy,
+				"node id %d at %s is connected to the arbiter but is not in the cluster's nodelist; it can block the quorum device",
 				id, clients[id].Address)
 		}
 	}

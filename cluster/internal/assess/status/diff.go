@@ -23,15 +23,15 @@ func Changes(old, now *Status) []string {
 			say("quorum is unknown")
 		}
 	case (was || old.Quorum.Unknown) && !is:
-		say("quorum is lost")
+		say("quorum lost")
 	case !was && is:
-		say("quorum is there")
+		say("quorum gained")
 	}
 	if was, is := splitText(old), splitText(now); was != is && !now.Quorum.Unknown {
 		if is == "" {
-			say("the split is over")
+			say("the cluster is no longer split")
 		} else {
-			say("split: %s", is)
+			say("the cluster is split: %s", is)
 		}
 	}
 	before := map[string]Node{}
@@ -42,7 +42,7 @@ func Changes(old, now *Status) []string {
 		was, known := before[n.Name]
 		delete(before, n.Name)
 		if !known {
-			say("%s is listed", n.Name)
+			say("%s was added to the nodelist", n.Name)
 			was = Node{Reachable: n.Reachable, Corosync: n.Corosync, Votes: n.Votes}
 		}
 		if now.Quorum.Unknown { // it may still be a member
@@ -51,13 +51,13 @@ func Changes(old, now *Status) []string {
 		nodeChanges(say, was, n)
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		say("%s is not listed any more", name)
+		say("%s was removed from the nodelist", name)
 	}
 	if was, is := old.Quorum.ExpectedVotes, now.Quorum.ExpectedVotes; was != is && !old.Quorum.Unknown && !now.Quorum.Unknown {
-		say("expected votes: %d, were %d", is, was)
+		say("expected votes changed from %d to %d", was, is)
 	}
 	if was, is := old.Cluster.ConfigVersion, now.Cluster.ConfigVersion; was != is && is > 0 {
-		say("config_version %d, was %d", is, was)
+		say("config_version changed from %d to %d", was, is)
 	}
 	return out
 }
@@ -65,16 +65,16 @@ func Changes(old, now *Status) []string {
 // nodeChanges reports what has changed on a node.
 func nodeChanges(say func(string, ...any), was, now Node) {
 	if was.Member != now.Member {
-		say("%s", now.Name+map[bool]string{true: " is a member", false: " is no member any more"}[now.Member])
+		say("%s", now.Name+map[bool]string{true: " joined the cluster", false: " left the cluster"}[now.Member])
 	}
 	if was.Reachable != now.Reachable {
-		say("%s", now.Name+map[bool]string{true: " answers", false: " does not answer"}[now.Reachable])
+		say("%s", now.Name+map[bool]string{true: " is reachable", false: " is unreachable"}[now.Reachable])
 	}
 	if now.Reachable && was.Reachable && was.Corosync != now.Corosync {
 		say("%s: corosync is %s", now.Name, now.Corosync)
 	}
 	if was.Votes != now.Votes {
-		say("%s has %s, had %d", now.Name, problem.CountOf(now.Votes, "vote"), was.Votes)
+		say("%s now has %s (previously %d)", now.Name, problem.CountOf(now.Votes, "vote"), was.Votes)
 	}
 	linkChanges(say, was, now)
 }
@@ -108,7 +108,7 @@ func linkChanges(say func(string, ...any), was, now Node) {
 		if i < 0 {
 			continue
 		}
-		for _, state := range []struct{ is, text string }{{"connected", "reaches"}, {"disconnected", "does not reach"}} {
+		for _, state := range []struct{ is, text string }{{"connected", "connected to"}, {"disconnected", "disconnected from"}} {
 			var peers []string
 			for _, p := range l.Peers.In(state.is) {
 				if before := was.Links[i].Peers.State(p); before != state.is && before != "unknown" && before != "" {

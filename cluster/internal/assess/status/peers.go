@@ -65,7 +65,7 @@ func (p Peers) Len() int { return len(p.states) }
 func (p Peers) MarshalJSON() ([]byte, error) {
 	b, err := json.Marshal(maps.Collect(p.All()))
 	if err != nil {
-		return nil, fmt.Errorf("write peers: %w", err)
+		return nil, fmt.Errorf("cannot encode the peers: %w", err)
 	}
 	return b, nil
 }
@@ -74,7 +74,7 @@ func (p Peers) MarshalJSON() ([]byte, error) {
 func (p *Peers) UnmarshalJSON(b []byte) error {
 	var states map[string]string
 	if err := json.Unmarshal(b, &states); err != nil {
-		return fmt.Errorf("read peers: %w", err)
+		return fmt.Errorf("cannot decode the peers: %w", err)
 	}
 	*p = PeersOf(states)
 	return nil

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 	"clusterctl/quorum"
 )
@@ -46,6 +47,9 @@ func findProblems(v *view.View, s *Status, conf corosyncconf.Config, names map[n
 	return v.MergeNotRoot(ps)
 }
 
+// runDoctor returns the remedy for a problem whose cause status does not look for.
+func runDoctor() string { return howto.Step("To find the cause, run", problem.ToolCommand("doctor")) }
+
 // diagnoseQuorum finds that corosync runs nowhere, or that quorum is lost.
 func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
 	runs := slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return view.IsActive(&n) })
@@ -53,30 +57,24 @@ func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view
 	case len(parts) == 0 && hasUnseenLiveNode(v): // diagnoseNode names the nodes that did not answer
 	case len(parts) == 0 && !v.CheckProvider(ps): // CheckProvider has added the problem
 	case len(parts) == 0 && runs:
-		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("doctor")+" says why", "corosync runs, and on no node it says who the members are")
+		ps.Add(problem.CodeNotQuorate, "", runDoctor(), "corosync is running, but no node reports a membership")
 	case len(parts) == 0 && !v.HaveOneFile():
-		ps.Add(problem.CodeNotQuorate, "", v.WhoseFile(), "corosync runs on no node that answers, and they do not have the same corosync.conf")
+		ps.Add(problem.CodeNotQuorate, "", v.WhoseFile(),
+			"corosync is not running on any reachable node, and corosync.conf differs between the nodes")
 	case len(parts) == 0:
-		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("start", "--all"), "corosync runs on no node that answers")
+		ps.Add(problem.CodeNotQuorate, "", howto.Step("Start the cluster", problem.ToolCommand("start", "--all")),
+			"corosync is not running on any reachable node")
 	case s.Quorum.Unknown:
-		ps.Add(problem.CodeNotQuorate, "", "fix the errors on the other nodes first",
-			"the partition of %s has no quorum, and the other nodes could not be queried", problem.AndList(s.Partitions[0]))
+		ps.Add(problem.CodeNotQuorate, "", "Fix the errors on the other nodes first.",
+			"the partition with %s has no quorum, and the other nodes could not be queried", problem.AndList(s.Partitions[0]))
 	case !parts[0].IsQuorate():
 		q := s.Quorum
-		needed := fmt.Sprintf("%d are needed", q.Quorum)
-		switch more := q.Quorum - q.TotalVotes; {
-		case more > 0:
-			needed += fmt.Sprintf(": %d more", more)
-		case slices.Contains(q.Flags, "WaitForAll"):
-			needed = "all are waited for (wait_for_all)"
+		message := fmt.Sprintf("no quorum: %d of %d votes present, %d required", q.TotalVotes, q.ExpectedVotes, q.Quorum)
+		if q.TotalVotes >= q.Quorum && slices.Contains(q.Flags, "WaitForAll") {
+			message = fmt.Sprintf("no quorum: %d of %d votes present, but wait_for_all requires all nodes", q.TotalVotes, q.ExpectedVotes)
 		}
-		if away := view.AbsentFrom(parts[0], v); away != "" {
-			needed += "; missing: " + away
-		}
-		if only := v.ReadOnly(); only != "" {
-			needed += "; " + only
-		}
-		ps.Add(problem.CodeNotQuorate, "", notQuorateRemedy(v, s), "no quorum: %d of %d votes are present, %s", q.TotalVotes, q.ExpectedVotes, needed)
+		ps.Add(problem.CodeNotQuorate, "", notQuorateRemedy(v, s), "%s%s%s",
+			message, text.OrNothing("; missing: ", view.AbsentFrom(parts[0], v)), text.OrNothing("; ", v.ReadOnly()))
 	}
 }
 
@@ -89,8 +87,8 @@ func diagnoseDevice(ps *problem.Problems, v *view.View) {
 		}
 	}
 	if len(silent) > 0 {
-		ps.Warn(problem.CodeDeviceSilent, "", problem.ToolCommand("qdevice", "status")+" says why",
-			"the quorum device does not vote on %s", problem.AndList(silent))
+		ps.Warn(problem.CodeDeviceSilent, "", howto.Step("To find the cause, run", problem.ToolCommand("qdevice", "status")),
+			"the quorum device is not voting on %s", problem.AndList(silent))
 	}
 }
 
@@ -100,13 +98,14 @@ func diagnoseSplit(ps *problem.Problems, s *Status, parts []*view.Partition) {
 	for _, p := range s.Partitions {
 		texts = append(texts, plusList(p))
 	}
-	remedy := cmp.Or(view.HowToRejoin(parts), "check the network between them; "+problem.ToolCommand("doctor")+" looks for the cause")
+	remedy := cmp.Or(view.HowToRejoin(parts), howto.Join("Check the network between the partitions.", runDoctor()))
 	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {
-		remedy = "the others do not have " + problem.AndList(view.NamesOf(gone)) +
-			" in their configuration (any more), and corosync is to be stopped there"
+		var commands []string
 		for _, n := range gone {
-			remedy += ": " + view.CommandOnNode(n, "systemctl disable --now corosync")
+			commands = append(commands, view.CommandOnNode(n, "systemctl disable --now corosync"))
 		}
+		names := problem.AndList(view.NamesOf(gone))
+		remedy = howto.Step("Stop and disable corosync on the nodes that are not in the cluster's nodelist ("+names+")", commands...)
 	}
 	ps.Add(problem.CodePartition, "", remedy, "the cluster is split: %s", strings.Join(texts, " | "))
 }
@@ -115,14 +114,14 @@ func diagnoseSplit(ps *problem.Problems, s *Status, parts []*view.Partition) {
 func diagnoseOperations(ps *problem.Problems, v *view.View) {
 	for _, op := range v.Operations() {
 		user, host, started := op.By()
-		by := fmt.Sprintf("by %s@%s at %s: %s", user, host, started.Format("2006-01-02T15:04:05Z"), op.Command)
+		by := fmt.Sprintf("started by %s@%s at %s: %s", user, host, started.Format("2006-01-02T15:04:05Z"), op.Command)
 		if op.State == operation.StateRunning {
-			ps.Warn(problem.CodeRunning, "", op.Advice(), "operation %s is going on, %s", op.ID, by)
+			ps.Warn(problem.CodeRunning, "", op.Advice(), "operation %s is in progress (%s)", op.ID, by)
 		} else if op.State == operation.StateDone {
 			ps.Warn(problem.CodeUnfinished, "", op.Advice(),
-				"operation %s was carried out, but not every node has noted its end; started %s", op.ID, by)
+				"operation %s completed, but is still marked as open on some nodes (%s)", op.ID, by)
 		} else if op.State != operation.StateBegun {
-			ps.Add(problem.CodeUnfinished, "", op.Advice(), "operation %s stopped midway (%s), started %s", op.ID, op.Step, by)
+			ps.Add(problem.CodeUnfinished, "", op.Advice(), "operation %s was interrupted at step %s (%s)", op.ID, op.Step, by)
 		}
 	}
 }
@@ -147,14 +146,21 @@ func notQuorateRemedy(v *view.View, s *Status) string {
 		}
 	}
 	if len(down) > 0 {
-		return problem.ToolCommand(append([]string{"start"}, down...)...)
+		return howto.Step("Start corosync on "+problem.AndList(down), problem.ToolCommand(append([]string{"start"}, down...)...))
 	}
+	const bringBack = "Bring the missing nodes back online."
 	if v.HasDevice() {
-		return "bring back the nodes that are offline; if the host of the quorum device is dead for good: " +
-			problem.ToolCommand("qdevice", "remove", "--host-gone")
+		return howto.Join(bringBack, howto.Step("If the quorum device host has failed permanently, remove the device",
+			problem.ToolCommand("qdevice", "remove", "--host-gone")))
 	}
-	return "bring back the nodes that are offline"
+	return bringBack
 }
+
+// What the other nodes say about one that could not be queried, as the end of its message.
+const (
+	stillMember = " (the other nodes still see it as a member)"
+	notMember   = " (the reachable nodes do not see it as a member)"
+)
 
 func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 	unread := n.Facts.Unread()
@@ -167,30 +173,35 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 	case f.IsUnmanaged:
 		*ps = append(*ps, view.Unmanaged(n))
 	case n.Conf == nil:
-		ps.Warn(problem.CodeEditedConfig, n.Name, "only if it is to be one of its nodes: "+problem.ToolCommand("add", n.Name),
-			"it answers, but is not in the cluster's nodelist")
+		ps.Warn(problem.CodeEditedConfig, n.Name,
+			howto.Step("If this machine should be part of the cluster, add it", problem.ToolCommand("add", n.Name)),
+			"the machine is reachable, but is not in the cluster's nodelist")
 	case s.Reinstalled:
 		*ps = append(*ps, v.NewMachine(n))
 	case f.Corosync.Major == 0 && f.Knows(node.PartVersion):
-		ps.Add(problem.CodeNotInstalled, n.Name, "install it: "+machine.InstallHint(f.OS, "corosync"), "corosync is not installed")
+		ps.Add(problem.CodeNotInstalled, n.Name, howto.Step("Install corosync on the node", machine.InstallHint(f.OS, "corosync")),
+			"corosync is not installed")
 	case f.NoAnswer() != nil:
 		p := *f.NoAnswer()
 		if s.Member {
-			p.Message += " (the other nodes count it as a member)"
+			p.Message += stillMember
 		} else if len(view.Partitions(v)) > 0 {
-			p.Message += " (the nodes that answer do not count it as a member)"
-			p.SetRemedy("find out why it has left: " + problem.ToolCommand("doctor"))
+			p.Message += notMember
+			p.SetRemedy(howto.Step("To find out why the node left the cluster, run", problem.ToolCommand("doctor")))
 		}
 		*ps = append(*ps, p)
 	case s.Corosync == "inactive" && view.IsDetached(f):
-		ps.Add(problem.CodePmxcfs, n.Name, problem.ToolCommand("doctor"), "corosync is not running, and pmxcfs runs on its own")
+		ps.Add(problem.CodePmxcfs, n.Name, runDoctor(), "corosync is not running, and pmxcfs is running in local mode")
 	case s.Corosync == "failed":
 		ps.Add(problem.CodeCorosync, n.Name,
-			"start it again: "+startAgain(v, n)+"; if that fails, "+problem.ToolCommand("doctor")+" says why", "corosync failed")
+			howto.Join(startAgain(v, n), howto.Step("If corosync fails again, diagnose the failure", problem.ToolCommand("doctor"))),
+			"the corosync service has failed")
 	case s.Corosync == "inactive":
 		ps.Add(problem.CodeInactive, n.Name, startAgain(v, n), "corosync is not running")
 	case f.Runtime == nil:
-		ps.Add(problem.CodeCorosync, n.Name, "wait some seconds; if it stays so, "+problem.ToolCommand("doctor")+" says why", "corosync is starting")
+		ps.Add(problem.CodeCorosync, n.Name,
+			howto.Step("Wait a few seconds. If corosync is still starting, diagnose the problem", problem.ToolCommand("doctor")),
+			"corosync is starting")
 	}
 }
 
@@ -200,28 +211,29 @@ func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
 	switch {
 	case n.Conf == nil || len(view.Partitions(v)) == 0:
 	case v.CountsMember(n.Conf.ID):
-		p.Message += " (the other nodes count it as a member)"
+		p.Message += stillMember
 	case p.Code == problem.CodeUnreachable && !view.IsUnreadable(n):
-		p.Message = "not a member, and unreachable: " + p.Message
-		p.SetRemedy(p.Advice() + "; if it is gone for good, remove it: " + problem.ToolCommand("delnode", "--offline", n.Name))
+		p.Message = "offline and unreachable: " + p.Message
+		p.SetRemedy(howto.Join(p.Advice(),
+			howto.Step("If the node has failed permanently, remove it", problem.ToolCommand("delnode", "--offline", n.Name))))
 	default:
-		p.Message += " (the nodes that answer do not count it as a member)"
+		p.Message += notMember
 	}
 	return p
 }
 
-// startAgain returns the command that starts a node. If the node's file is not the
+// startAgain returns the remedy that starts a node. If the node's file is not the
 // cluster's, it first fetches that.
 func startAgain(v *view.View, n *view.Node) string {
 	start := problem.ToolCommand("start", n.Name)
 	if !v.IsQuorate() || v.HasClusterFile(n.Facts) {
-		return start
+		return howto.Step("Start corosync", start)
 	}
-	syncAndStart := problem.ToolCommand("conf", "sync") + "; then: " + start
+	update := problem.ToolCommand("conf", "sync")
 	if n.Facts.MayRunCorosync() {
-		return problem.ToolCommand("stop", n.Name) + "; then: " + syncAndStart
+		return howto.Step("Stop corosync, update its configuration, and start it again", problem.ToolCommand("stop", n.Name), update, start)
 	}
-	return syncAndStart
+	return howto.Step("Update the node's configuration, then start corosync", update, start)
 }
 
 // diagnoseMembers finds offline nodes that have missed a change, and members that
@@ -232,21 +244,21 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 	}
 	for _, n := range s.Nodes {
 		if last := v.LastVersion(n.ID); n.ID != 0 && !n.Member && !n.Reachable && last > 0 && last < s.Cluster.ConfigVersion {
-			ps.Warn(problem.CodeOwed, n.Name, view.SyncFirst(n.Name), "%s", strings.TrimSuffix(
-				fmt.Sprintf("it last ran version %d of corosync.conf, and the cluster runs version %d by now; %s",
-					last, s.Cluster.ConfigVersion, v.OldFileDanger()), "; "))
+			ps.Warn(problem.CodeOwed, n.Name, view.SyncFirst(n.Name),
+				"the node last ran with corosync.conf version %d, but the cluster is now at version %d%s",
+				last, s.Cluster.ConfigVersion, text.OrNothing("; ", v.OldFileDanger()))
 		}
 	}
 	for _, p := range parts {
 		for _, id := range p.IDs {
 			if names[id] == "" {
-				ps.Add(problem.CodeUnknownMember, "", "stop corosync there, or list the node in corosync.conf",
-					"node id %d is a member, but corosync.conf does not list it", id)
+				ps.Add(problem.CodeUnknownMember, "", "Stop corosync on that node, or add the node to corosync.conf.",
+					"node id %d is a cluster member but is not listed in corosync.conf", id)
 			}
 		}
 	}
 	if q := s.Quorum; q.Quorate && q.HighestExpected > 0 && q.ExpectedVotes < q.HighestExpected {
-		ps.Warn(problem.CodeExpected, "", "", "expected votes are %d here, %d elsewhere", q.ExpectedVotes, q.HighestExpected)
+		ps.Warn(problem.CodeExpected, "", "", "expected votes differ between nodes (%d and %d)", q.ExpectedVotes, q.HighestExpected)
 	}
 }
 
@@ -300,12 +312,13 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 	diagnoseVersions(ps, v, s)
 	if v.NeedsKeyFile(v.Conf) && !v.IsPVE() {
 		for _, name := range NamesWithOddKey(v) {
-			ps.Add(problem.CodeKeyDrift, name, problem.ToolCommand("conf", "sync"), "its authkey is not that of the other nodes")
+			ps.Add(problem.CodeKeyDrift, name, howto.Step("Copy the cluster's authkey to all nodes", problem.ToolCommand("conf", "sync")),
+				"the authkey does not match the key on the other nodes")
 		}
 	}
 	if gone := view.NodesWithOldKey(v); len(gone) > 0 {
 		ps.Warn(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
-			"the key is still the one that %s %s, which left", problem.AndList(gone), text.SingularOrPlural(len(gone), "has", "have"))
+			"the authkey has not been rotated since %s left the cluster", problem.AndList(gone))
 	}
 	if parts := view.Partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {
 		q := parts[0].QuorumStatus()
@@ -314,8 +327,8 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 			most = max(most, conf.ExpectedVotes())
 		}
 		if q.Expected < ExpectedBy(conf, q) || q.Expected > most {
-			ps.Warn(problem.CodeExpected, "", "the next reload takes the file's number again",
-				"expected votes are %d, the file says %d", q.Expected, conf.ExpectedVotes())
+			ps.Warn(problem.CodeExpected, "", "The next reload will restore the value from corosync.conf.",
+				"expected votes is currently %d, but corosync.conf specifies %d", q.Expected, conf.ExpectedVotes())
 		}
 	}
 	isBusy := func(f *node.Facts) bool { return len(f.Ops) > 0 }
@@ -330,14 +343,15 @@ func diagnosePmxcfs(ps *problem.Problems, v *view.View, n *view.Node) {
 	switch {
 	case !pve.CheckConf(v, ps, n):
 	case pve.IsHAOff(v, n.Facts) && n.Facts.Holder == nil:
-		remedy := problem.ToolCommand("start", n.Name)
+		remedy := howto.Step("Start the HA services", problem.ToolCommand("start", n.Name))
 		if !n.Facts.Units[pve.LrmUnit].Enabled || !n.Facts.Units[pve.CrmUnit].Enabled {
-			remedy = view.CommandOnNode(n, "systemctl enable --now pve-ha-crm pve-ha-lrm")
+			remedy = howto.Step("Enable and start the HA services", view.CommandOnNode(n, "systemctl enable --now pve-ha-crm pve-ha-lrm"))
 		}
-		ps.Warn(problem.CodeHAOff, n.Name, remedy, "HA does not run there, and does not watch over its guests")
+		ps.Warn(problem.CodeHAOff, n.Name, remedy, "the HA services are not running, so HA is not monitoring the guests on this node")
 	case !p.Writable && n.Facts.Runtime.Err == nil && n.Facts.Runtime.Quorum.Quorate:
-		ps.Add(problem.CodePmxcfs, n.Name, "wait some seconds; if it stays so: "+view.CommandOnNode(n, "systemctl restart pve-cluster"),
-			"corosync is quorate there, but /etc/pve cannot be written")
+		remedy := howto.Step("Wait a few seconds. If the problem persists, restart pmxcfs",
+			view.CommandOnNode(n, "systemctl restart pve-cluster"))
+		ps.Add(problem.CodePmxcfs, n.Name, remedy, "/etc/pve is read-only even though corosync has quorum")
 	}
 }
 
@@ -356,10 +370,12 @@ func diagnoseVersions(ps *problem.Problems, v *view.View, s *Status) {
 		}
 	}
 	if len(running) > 1 {
-		ps.Add(problem.CodeVersionDrift, "", problem.ToolCommand("conf", "sync"), "different config_versions run: %s", nodesByVersion(running))
+		ps.Add(problem.CodeVersionDrift, "", howto.Step("Apply the same configuration on all nodes", problem.ToolCommand("conf", "sync")),
+			"the nodes are running different configuration versions: %s", nodesByVersion(running))
 	}
 	if len(corosyncs) > 1 {
-		ps.Warn(problem.CodeVersionMix, "", "install the same version everywhere", "corosync versions differ: %s", nodesByVersion(corosyncs))
+		ps.Warn(problem.CodeVersionMix, "", "Install the same version of corosync on all nodes.",
+			"corosync versions differ: %s", nodesByVersion(corosyncs))
 	}
 }
 
@@ -396,8 +412,9 @@ func diagnoseLinks(ps *problem.Problems, v *view.View, s *Status) {
 	for _, link := range conf.Links() {
 		if faulty := faultyOn(v, link); len(faulty) > 0 {
 			ps.Add(problem.CodeLinkDown, "",
-				"check its network and firewall; corosync takes the ring back when it works again, or by: corosync-cfgtool -r",
-				"ring %d is out of use, as it was found faulty on %s", link, problem.AndList(faulty))
+				howto.Join("Check the network and firewall for this ring. Once it works again, corosync re-enables it automatically.",
+					howto.Step("To re-enable the ring manually, run this on a member", "corosync-cfgtool -r")),
+				"ring %d is marked faulty on %s and is not in use", link, problem.AndList(faulty))
 			continue
 		}
 		down := map[string]map[string]bool{} // by node: the nodes that it does not reach, or that do not reach it
@@ -431,12 +448,12 @@ func diagnoseLinks(ps *problem.Problems, v *view.View, s *Status) {
 			if len(peers) == 1 {
 				for _, pair := range [][2]string{{worst, peers[0]}, {peers[0], worst}} {
 					if seen[pair[0]].State(pair[1]) == quorum.Connected.String() {
-						side = ", although " + pair[0] + " sees it connected"
+						side = ", although " + pair[0] + " reports it as connected"
 					}
 				}
 			}
-			ps.Add(problem.CodeLinkDown, worst, fmt.Sprintf("check network and firewall (UDP port %d)", node.LinkPort(conf, link)),
-				"link %d does not connect it with %s%s", link, problem.AndList(peers), side)
+			ps.Add(problem.CodeLinkDown, worst, fmt.Sprintf("Check the network and the firewall (UDP port %d).", node.LinkPort(conf, link)),
+				"link %d to %s is down%s", link, problem.AndList(peers), side)
 			for _, p := range peers {
 				delete(down[p], worst)
 				if len(down[p]) == 0 {
