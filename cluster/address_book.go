@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/access/contacts"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
@@ -50,7 +51,7 @@ func (b AddressBook) NoteMembers(ctx context.Context, v *View, came []node.PlanN
 	if name == "" { // the cluster keeps the name that this account uses
 		name = b.Connector.Cluster
 	} else if why := b.otherCluster(ctx, name, nodes, v.inner().ReachedFacts()); why != "" {
-		return notRemembered(fmt.Errorf("-c %s still means another cluster here, and %s", name, why))
+		return notRemembered(fmt.Errorf("the connection settings were not saved: -c %s refers to another cluster, and %s", name, why))
 	}
 
 	names, ends := b.endpoints(nodes)
@@ -77,9 +78,10 @@ func (b AddressBook) keepJumpHosts(v *View, name string, left, names []string, e
 			}
 		}
 		if len(behind) > 0 {
-			remedy := "before you switch it off, correct HostName and ProxyJump in " + b.Contacts.Path(name) + "; or name a member with -H"
+			remedy := howto.Join("Before you power off this node, update HostName and ProxyJump in "+b.Contacts.Path(name)+".",
+				"Alternatively, use -H to connect to a member.")
 			ps.Warn("", gone.Name, remedy,
-				"it has left the cluster, but -c %s still uses it as the jump host for %s", name, problem.AndList(behind))
+				"the node has left the cluster, but -c %s still uses it as the jump host for %s", name, problem.AndList(behind))
 		}
 	}
 	return ps
@@ -102,7 +104,7 @@ func (b AddressBook) NoteMoves(ctx context.Context, p *node.Plan) problem.Proble
 	rememberKeys := func(c *Connector, n node.PlanNode, e ssh.Endpoint) ssh.Endpoint {
 		e, err := c.Dialer.RememberMove(e, n.MovesTo)
 		if err != nil {
-			ps.Warn(problem.CodeHostKey, n.Name, "accept its host key at the new address", "%v", err)
+			ps.Warn(problem.CodeHostKey, n.Name, "Accept the node's host key when you connect to its new address.", "%v", err)
 		}
 		return e
 	}
@@ -221,5 +223,5 @@ func notRemembered(err error) problem.Problems {
 	if err == nil {
 		return nil
 	}
-	return problem.Problems{{Severity: problem.Warning, Message: err.Error(), Remedy: "use -H in place of -c"}}
+	return problem.Problems{{Severity: problem.Warning, Message: err.Error(), Remedy: "Use -H instead of -c."}}
 }

@@ -189,8 +189,8 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 		deviation := p.forecast.Outline.Deviation(desired.OutlineOf(t.Plan, t.View.inner()))
 		if deviation != "" {
 			var ps problem.Problems
-			ps.Add(problem.CodeChanged, "", "run apply again, to see the plans for the cluster as it is now",
-				"the plan to %s is no longer the one that was shown: %s", p.What, deviation)
+			ps.Add(problem.CodeChanged, "", "Run apply again to review the updated plans.",
+				"the plan to %s has changed since it was shown: %s", p.What, deviation)
 			t.attempt.IsPlanned = false // nobody was asked
 			return false, ps
 		}
@@ -246,7 +246,7 @@ func (a *Application) stoppedAt(i int, err error) error {
 	for _, p := range a.Plans[:i] {
 		done = append(done, p.What)
 	}
-	committed := fmt.Sprintf("apply stopped at plan %d of %d (%s), and continues there when you run it again; done so far: %s%s",
+	committed := fmt.Sprintf("apply stopped at plan %d of %d (%s); run it again to continue; completed so far: %s%s",
 		i+1, len(a.Plans), a.Plans[i].What, strings.Join(done, ", "), text.OrNothing("; ", operation.Stood(err)))
 	return withCommitted(err, committed)
 }

@@ -50,7 +50,7 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 	t := &Task{}
 	a, err := backupfile.Parse(s.Archive)
 	if err != nil {
-		return t, problem.Problems{problem.New(problem.Error, problem.CodeBadBackup, "", "", "read the backup: %v", err)}
+		return t, problem.Problems{problem.New(problem.Error, problem.CodeBadBackup, "", "", "cannot read the backup: %v", err)}
 	}
 
 	if err := c.nameMachines(ctx, s.Nodes); err != nil {
@@ -178,7 +178,7 @@ func (c *Client) checkOldNodesGone(
 		}
 	}
 
-	end := c.start("look for nodes of the old cluster")
+	end := c.start("check that the old cluster's nodes are offline")
 	err := node.Each(old, func(target node.PlanNode) error { return c.checkOldAddress(ctx, r, target) })
 	end(err)
 	return err
@@ -198,8 +198,8 @@ func (c *Client) checkOldAddress(ctx context.Context, r *planner.Restoring, targ
 	case err == nil && !f.IsParked:
 		r.CheckNotOld(&ps, f)
 	case err != nil && !isUnreachable(err):
-		c.warn(problem.New(problem.Warning, problem.CodeExists, target.Name, "make sure that the old node is switched off",
-			"a machine answers at its old address %s, and cannot be asked which one it is", target.Addresses[0]))
+		c.warn(problem.New(problem.Warning, problem.CodeExists, target.Name, "Make sure that the old node is powered off.",
+			"a machine responds at the node's old address %s, but could not be identified", target.Addresses[0]))
 	}
 	return ps.Err()
 }

@@ -30,7 +30,8 @@ func (c *Client) ReplaceConf(ctx context.Context, seeds []node.PlanNode, base []
 	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) {
 		if !bytes.Equal(v.Conf.Bytes(), base) {
 			var ps problem.Problems
-			ps.Add(problem.CodeChanged, "", "edit it once more", "the corosync.conf of the cluster was changed while you edited it")
+			ps.Add(problem.CodeChanged, "", "Make your changes again in the current file.",
+				"the cluster's corosync.conf changed while you were editing it")
 			return nil, ps
 		}
 		return planConfWithKey(s, v)

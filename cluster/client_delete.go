@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Removal is the result of Delete, Separate and Destroy.
@@ -129,7 +130,7 @@ func failedKeyChange(ctx context.Context, p *node.Plan, err error) problem.Probl
 	}
 
 	ps := asWarnings(undone.Cause)
-	ps.Warn(problem.CodeKeyOwed, "", "when the cause is fixed: "+problem.ToolCommand("key", "rotate"),
-		"%s, but the key is still the old one: a later step failed and was undone", undone.Stood)
+	ps.Warn(problem.CodeKeyOwed, "", howto.Step("Fix the error, then rotate the key", problem.ToolCommand("key", "rotate")),
+		"%s, but the authkey was not rotated because a later step failed and was rolled back", undone.Stood)
 	return ps
 }

@@ -18,7 +18,7 @@ func (c *Client) listLeftovers(ctx context.Context, p *node.Plan, nodes map[stri
 		return
 	}
 
-	end := c.start("search for what is left of " + problem.AndList(p.Retires))
+	end := c.start("search for remaining references to " + problem.AndList(p.Retires))
 	reached, dialed, failures := c.reachAllAfterChange(ctx, p, nodes)
 	defer CloseAll(dialed)
 

@@ -114,11 +114,11 @@ func pickOperation(ops []*operation.Operation, id string) (*operation.Operation,
 	}
 
 	if id != "" {
-		return nil, fmt.Errorf("operation %s is not open on the nodes that answer", id)
+		return nil, fmt.Errorf("operation %s is not open on any reachable node", id)
 	}
 	var ps problem.Problems
 	if len(ops) > 1 {
-		ps.Add(problem.CodeUsage, "", "", "several operations are open: name one of %s", strings.Join(ids, ", "))
+		ps.Add(problem.CodeUsage, "", "Specify one of them by its id.", "multiple operations are open: %s", strings.Join(ids, ", "))
 	}
 	return nil, asError(ps)
 }

@@ -20,7 +20,7 @@ func (c *Client) testReach(ctx context.Context, t *Task, nodes map[string]node.N
 		return nil
 	}
 
-	end := c.start("test the connections between the nodes")
+	end := c.start("test connectivity between the nodes")
 	ps := t.Plan.Knock(ctx, t.View.inner(), t.Facts, nodes)
 	err := ps.Err()
 	end(err)

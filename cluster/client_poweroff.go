@@ -28,15 +28,15 @@ func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s ServiceS
 	var ps problem.Problems
 	switch {
 	case s.Within < 0:
-		ps.Add(problem.CodeBadOption, "", "give a time such as 5m, or 0 for no limit", "--within cannot be %s", s.Within)
+		ps.Add(problem.CodeBadOption, "", "Specify a duration such as 5m, or 0 for no limit.", "invalid value %s for --within", s.Within)
 	case s.All && s.NoOutage:
-		ps.Add(problem.CodeBadOption, "", "give one or the other", "--all and --no-outage exclude each other")
+		ps.Add(problem.CodeBadOption, "", "Use only one of these options.", "--all and --no-outage are mutually exclusive")
 	case s.All && s.Migrate:
-		ps.Add(problem.CodeBadOption, "", "give one or the other", "--all and --migrate exclude each other")
+		ps.Add(problem.CodeBadOption, "", "Use only one of these options.", "--all and --migrate are mutually exclusive")
 	case s.All:
 		return c.powerOffAll(ctx, seeds, s)
 	case s.Within > 0:
-		ps.Add(problem.CodeBadOption, "", "", "--within needs --all")
+		ps.Add(problem.CodeBadOption, "", "", "--within requires --all")
 	default:
 		return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 			return planPowerOff(ctx, v.inner(), nodes, s)
@@ -56,7 +56,7 @@ func planPowerOff(ctx context.Context, v *view.View, nodes map[string]node.Node,
 	return upgrade.PowerOff(s, v, chosen, surveys)
 }
 
-var errOutOfTime = errors.New("the planned shutdown has used up its share of --within")
+var errOutOfTime = errors.New("the orderly shutdown did not finish in time to meet the --within deadline")
 
 func (c *Client) powerOffAll(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
 	t := &Task{}
@@ -239,7 +239,7 @@ func (p *powerOffTimers) handOver(ctx context.Context) error {
 		d := upgrade.NewDeadline(p.start, p.within)
 		p.warnOf(err)
 		p.client.warn(problem.New(problem.Warning, problem.CodeUnreachable, "", "",
-			"not all nodes were reached again, so all take over at the time of their first timer, in %s",
+			"could not reconnect to all nodes; each node will begin shutting itself down in %s, as originally scheduled",
 			max(0, time.Until(d.TakeOver)).Round(time.Second)))
 		unarmed := lists.Filter(p.names, func(name string) bool { return !p.isArmed(name) })
 		return p.arm(ctx, d, unarmed)

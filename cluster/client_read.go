@@ -14,7 +14,7 @@ import (
 )
 
 // askNodes is the step of most calls that only read.
-const askNodes = "ask the nodes"
+const askNodes = "query the nodes"
 
 // Look reads the cluster that the seeds belong to. The methods of the View compare and check the
 // nodes' corosync.conf, and say how guests are migrated. What could not be read is reported as a warning.
@@ -73,7 +73,7 @@ func (c *Client) Links(ctx context.Context, seeds []node.PlanNode) (links []Link
 	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
 		c.warnOfUnknown(v)
 		if links, err = status.Links(ctx, v.inner(), nodes); err != nil {
-			c.reporter().Warn("warning: latency and MTU are not known: " + err.Error())
+			c.reporter().Warn("warning: cannot read link latency and MTU: " + err.Error())
 		}
 		return nil
 	})
@@ -83,7 +83,7 @@ func (c *Client) Links(ctx context.Context, seeds []node.PlanNode) (links []Link
 // DeviceStatus asks the nodes and the arbiter about the quorum device. The arbiter is not dialled
 // through a member.
 func (c *Client) DeviceStatus(ctx context.Context, seeds []node.PlanNode) (s *DeviceStatus, err error) {
-	err = c.read(ctx, seeds, "ask the nodes and the arbiter", func(v *View, nodes map[string]node.Node) error {
+	err = c.read(ctx, seeds, "query the nodes and the arbiter", func(v *View, nodes map[string]node.Node) error {
 		s = c.Connector.fresh().DeviceStatus(ctx, v, nodes)
 		s.Problems = c.withCommands(s.Problems)
 		return nil

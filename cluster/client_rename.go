@@ -54,8 +54,8 @@ func (b AddressBook) NoteRenamed(ctx context.Context, p *node.Plan) problem.Prob
 	var ps problem.Problems
 	old := ends[at].HostName
 	if node.SameLabel(old, from) && !node.SameLabel(old, to) {
-		ps.Warn("", "", "when that name no longer resolves here, change HostName in "+b.Contacts.Path(p.Cluster),
-			"-c %s still reaches %s at %s", p.Cluster, to, old)
+		ps.Warn("", "", "When the old name stops resolving on this machine, update HostName in "+b.Contacts.Path(p.Cluster)+".",
+			"-c %s still connects to %s by its old name %s", p.Cluster, to, old)
 	}
 	return append(ps, notRemembered(b.Contacts.Write(p.Cluster, names, ends))...)
 }

@@ -18,7 +18,7 @@ import (
 type phase func(context.Context) error
 
 // errEndOfTask lets a phase end its task without a failure: there is nothing to do, or the plan was not approved.
-var errEndOfTask = errors.New("end of the task")
+var errEndOfTask = errors.New("the task ended early")
 
 // runPhases runs the phases in order, until one fails or ends the task.
 func runPhases(ctx context.Context, phases ...phase) error {

@@ -29,11 +29,11 @@ type DrillSpec struct {
 func (s DrillSpec) Check() error {
 	isInRange := s.For >= 0 && s.For <= op.LongestDrill
 	if !isInRange || s.For%time.Second != 0 {
-		return fmt.Errorf("a drill lasts whole seconds, for an hour at most, and not %s", s.For)
+		return fmt.Errorf("invalid drill duration %s: must be a whole number of seconds, up to one hour", s.For)
 	}
 	f, err := whatif.ParseFailure(s.Failure)
 	if f.Kind == whatif.Power {
-		return errors.New("a drill cannot cut the power of a node: give node NODE..., or pull the plug yourself")
+		return errors.New(`a drill cannot simulate a power failure; use "node NODE..." instead, or cut the power manually`)
 	}
 	return err
 }
@@ -61,8 +61,8 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 	lasts := cmp.Or(s.For, time.Minute)
 	deadline, hasDeadline := ctx.Deadline()
 	if hasDeadline && time.Until(deadline) < lasts+op.DrillLead {
-		return nil, problem.Problems{problem.New(problem.Error, problem.CodeBadOption, "", "give a longer --timeout",
-			"the timeout would end the drill before its %s are over", lasts)}
+		return nil, problem.Problems{problem.New(problem.Error, problem.CodeBadOption, "", "Increase --timeout.",
+			"the timeout is too short for a drill of %s", lasts)}
 	}
 
 	var w *drill.Watch
@@ -108,7 +108,7 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 
 	remaining := c.awaitRecovery(ctx, w)
 	if errors.Is(ctx.Err(), context.Canceled) { // after a timeout, the result says what is missing
-		return nil, fmt.Errorf("the fault is over, but the cluster is not whole yet: %w", context.Cause(ctx))
+		return nil, fmt.Errorf("the simulated failure has ended, but the cluster has not fully recovered yet: %w", context.Cause(ctx))
 	}
 
 	r := w.Result(started, c.withCommands(remaining))
@@ -141,7 +141,7 @@ func (c *Client) pollCluster(
 	defer pool.Close()
 	conn.Connect = func(ctx context.Context, n node.PlanNode) (node.Node, error) {
 		if slices.Contains(skipped, n.Name) {
-			return nil, errors.New("it is being fenced")
+			return nil, errors.New("the node is being fenced")
 		}
 		return pool.Connect(ctx, n)
 	}
@@ -217,9 +217,9 @@ func (c *Client) endDrill(ctx context.Context, d *drill.Drill, cause error) erro
 		err = errors.Join(err, c.runPlan(ctx, d.PlanEnd(nodes), nodes))
 	}
 	if err != nil {
-		return fmt.Errorf("%w; not all nodes could be told, and those end the fault by themselves within %s", cause, d.For)
+		return fmt.Errorf("%w; some nodes could not be notified, and will end the simulated failure automatically within %s", cause, d.For)
 	}
-	return fmt.Errorf("%w; the fault was ended early, and a node that was fenced may have to be started", cause)
+	return fmt.Errorf("%w; the simulated failure was ended early, and you may need to start any node that was fenced", cause)
 }
 
 // awaitRecovery returns what is still wrong with the cluster when the time is over.
@@ -234,14 +234,14 @@ func (c *Client) awaitRecovery(ctx context.Context, w *drill.Watch) (remaining p
 		t.Plan.Command = problem.Command{Args: append([]string{"start", "--wait"}, stopped...)}.String()
 		return true, nil
 	}
-	remaining.Add(problem.CodeUnreachable, "", "", "no node has answered since the drill")
+	remaining.Add(problem.CodeUnreachable, "", "", "no node has responded since the drill")
 
-	what := "wait until the cluster is whole"
+	what := "wait for the cluster to recover"
 	if len(w.Fenced) > 0 {
-		what = "wait until " + problem.AndList(w.Fenced) + " can be started, and the cluster is whole"
+		what = "wait for " + problem.AndList(w.Fenced) + " to boot and the cluster to recover"
 	}
 	if len(w.LeftOff) > 0 {
-		c.reporter().Warn("fencing does not restart nodes here: switch " + problem.AndList(w.LeftOff) + " on now")
+		c.reporter().Warn("fenced nodes are not restarted automatically in this cluster; power on " + problem.AndList(w.LeftOff) + " now")
 	}
 
 	end := c.start(what)

@@ -56,7 +56,7 @@ func (c *Client) Invitations(ctx context.Context, seeds []node.PlanNode, forNode
 	defer CloseAll(nodes)
 	for _, n := range t.View.Nodes {
 		if n.Facts == nil {
-			c.reporter().Warn("warning: " + n.Name + " does not answer, and its invitations stay open until their time is over")
+			c.reporter().Warn("warning: " + n.Name + " is unreachable, so its invitations will remain open until they expire")
 		}
 	}
 	all, err := invite.List(ctx, nodes, forNode)

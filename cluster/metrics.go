@@ -40,7 +40,7 @@ func (c *Client) WriteMetrics(ctx context.Context, seeds []node.PlanNode, w io.W
 		text = metrics.FailureText(r.At, c.Connector.Cluster, problem.ProblemsOf(err))
 	}
 	if _, failed := io.WriteString(w, text); failed != nil {
-		return nil, fmt.Errorf("write the metrics: %w", failed)
+		return nil, fmt.Errorf("cannot write the metrics: %w", failed)
 	}
 	return r.Status, err
 }
@@ -51,7 +51,7 @@ const maxMeasuredNodes = 64
 // measureLinks returns the links between all pairs of nodes. The error says what is missing.
 func measureLinks(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]LinkInfo, error) {
 	if len(v.Nodes) > maxMeasuredNodes {
-		return []LinkInfo{}, fmt.Errorf("the links are left out, since the cluster has more than %d nodes", maxMeasuredNodes)
+		return []LinkInfo{}, fmt.Errorf("link statistics are omitted because the cluster has more than %d nodes", maxMeasuredNodes)
 	}
 
 	answering := maps.Clone(nodes)
@@ -63,7 +63,7 @@ func measureLinks(ctx context.Context, v *view.View, nodes map[string]node.Node)
 
 	links, err := status.Links(ctx, v, answering)
 	if err != nil {
-		err = fmt.Errorf("the latency and the failures of some links are not known: %w", err)
+		err = fmt.Errorf("cannot read the latency and failure counts of some links: %w", err)
 	}
 	return links, err
 }

@@ -113,7 +113,7 @@ func (c *Client) prepareAndAddDevice(ctx context.Context, t *Task, s DeviceSpec,
 
 // readEquipment reads which packages and firewalls the machines have.
 func (c *Client) readEquipment(ctx context.Context, machines prepare.Machines) error {
-	end := c.start("look at packages and firewalls")
+	end := c.start("check packages and firewalls")
 	err := machines.Read(ctx)
 	end(err)
 	return err
@@ -186,7 +186,7 @@ func (r *taskRun) prepareAndExecute(ctx context.Context) error {
 	}
 
 	t.attempt.Cause = err
-	return c.runChange(func() error { return p.RollBack(ctx, *c.executor(), command+" (closing its ports)", err) })
+	return c.runChange(func() error { return p.RollBack(ctx, *c.executor(), command+" (closing the firewall ports)", err) })
 }
 
 func (r *taskRun) replanAndExecute(ctx context.Context, command string) error {

@@ -100,7 +100,7 @@ func (e *examination) findings(ctx context.Context, s ReportSpec, outlook doctor
 	f.WhatIf = outlook.Outcomes
 	if f.WhatIf == nil && v.IsQuorate() {
 		f.WhatIf, err = whatif.Ask(ctx, v, e.nodes, whatif.Options{SkipsFenceTest: true}) // the cluster is in trouble
-		note("there is no forecast of failures: ", err)
+		note("cannot forecast failures: ", err)
 	}
 
 	f.Records, err = report.ReadRecords(ctx, e.nodes)
@@ -112,7 +112,7 @@ func (e *examination) findings(ctx context.Context, s ReportSpec, outlook doctor
 	period := events.Spec{Since: cmp.Or(s.Since, s.Until.AddDate(0, 0, -7)), Until: s.Until, All: true}
 	f.History, err = events.Read(ctx, v, e.nodes, period)
 	if err != nil {
-		note("no log could be read: ", err)
+		note("cannot read any logs: ", err)
 		f.History = &events.History{Since: period.Since, Until: period.Until}
 		for _, n := range v.Nodes {
 			f.History.Gaps = append(f.History.Gaps, events.Gap{Node: n.Name, From: period.Since, To: period.Until, Reason: "not read"})
