@@ -26,4 +26,4 @@ for parent in /tmp /run /var/tmp /root; do
   fi
   rm -rf "$dir"
 done
-echo "cannot run a program in /tmp, /run, /var/tmp or /root, which may be noexec or full${error:+: $error}"
+echo "cannot run a program from /tmp, /run, /var/tmp or /root; they may be full or mounted noexec${error:+: $error}"

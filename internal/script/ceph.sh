@@ -39,8 +39,8 @@ ask_ceph() {
   status=$?
   case $status in
   0) return 0 ;;
-  124) reason='no answer in 20 s' ;;
-  127) reason='the program is not installed' ;;
+  124) reason='timed out after 20s' ;;
+  127) reason='the ceph command is not installed' ;;
   *) reason=$(grep -om1 'Error E.*' <<<"$ceph_answer" || tail -n1 <<<"$ceph_answer") ;;
   esac
   # Keep the command first: package ceph tells by it which daemon was refused.
@@ -80,7 +80,7 @@ list_down_monitors() {
   [[ " $*" == *' mon.'* ]] || return 0
   ask_ceph quorum_status --format json || return
   if [[ $ceph_answer != *'"quorum_names":['* ]]; then # a node of Ceph need not have a parser for JSON
-    echo "ceph quorum_status: unexpected answer"
+    echo "ceph quorum_status: unexpected output"
     return 2
   fi
   quorum=${ceph_answer#*'"quorum_names":['}
@@ -99,7 +99,7 @@ list_degraded_pgs() {
   local line count state
   ask_ceph pg stat || return
   if ! line=$(grep -E '^[0-9]+ pgs:' <<<"$ceph_answer"); then
-    echo "ceph pg stat: unexpected answer: $ceph_answer"
+    echo "ceph pg stat: unexpected output: $ceph_answer"
     return 2
   fi
   line=${line#*:}

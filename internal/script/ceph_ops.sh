@@ -55,7 +55,7 @@ are_ceph_daemons_up() { # DAEMON...
     return 1
   fi
   [ -n "$down" ] || return 0
-  echo "still down: ${down//$'\n'/, }"
+  echo "Ceph daemons are still down: ${down//$'\n'/, }"
   return 1
 }
 
@@ -95,7 +95,7 @@ op_clearnoout() {
   [ -e "$ENTRY/noout" ] || return 0
   mapfile -t osds <"$ENTRY/noout"
   if ! ask_ceph osd unset-group noout "${osds[@]}" >&2; then
-    fail "noout is still set; when Ceph answers, run: ceph osd unset-group noout ${osds[*]}"
+    fail "failed to clear the noout flag; when Ceph responds again, run: ceph osd unset-group noout ${osds[*]}"
     return
   fi
   rm -f "$ENTRY/noout"
@@ -116,7 +116,7 @@ op_cephold() {
   programs=$(find /proc/[0-9]*/exe -maxdepth 0 -lname '/usr/bin/ceph-* (deleted)' -printf '%l\n' 2>/dev/null |
     grep -oE 'ceph-(mon|mgr|osd|mds)' | sort -u)
   if [ -n "$programs" ]; then
-    warn "Ceph's old version keeps running (${programs//$'\n'/, }); restart the monitors of all nodes first, then the" \
-      "managers, OSDs and metadata servers, or reboot the nodes. ceph versions shows what is left"
+    warn "some Ceph daemons are still running the old version (${programs//$'\n'/, }). Restart the monitors on all nodes first, then the" \
+      "managers, OSDs and metadata servers, or reboot the nodes. To see which daemons remain, run: ceph versions"
   fi
 }

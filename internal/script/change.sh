@@ -33,7 +33,7 @@ fail_as_changed() { # MESSAGE
 }
 
 fail_as_ended() { # ID
-  fail "operation $1 was ended by another clusterctl"
+  fail "another clusterctl process has already finished or rolled back operation $1"
   return 78
 }
 
@@ -77,7 +77,7 @@ step() {
     if [ -s "$JOURNAL/done/$id/log" ]; then
       fail_as_ended "$id"
     elif [ "$phase" != undo ]; then # there is nothing to undo: it would have been noted first
-      fail "operation $id is not in the journal"
+      fail "operation $id was not found in the journal"
     fi
     return
   fi

@@ -60,7 +60,7 @@ op_expect() {
   fi
   # With wait_for_all, the partition would continue to wait for nodes that it no longer expects.
   if [ "$(cmap_value -g runtime.votequorum.wait_for_all_status)" = 1 ]; then
-    corosync-cmapctl -s quorum.cancel_wait_for_all u8 1 || fail "corosync goes on waiting for all nodes"
+    corosync-cmapctl -s quorum.cancel_wait_for_all u8 1 || fail "failed to cancel wait_for_all; corosync is still waiting for all nodes"
   fi
 }
 
@@ -76,7 +76,7 @@ op_rekey() {
   pid=$(systemctl show -p MainPID --value corosync)
   [ "${pid:-0}" != 0 ] || return 0
   if ! grep -qa knet_handle_crypto_use_config "/proc/$pid/exe"; then
-    fail "corosync was built without what it takes to change the key while it runs"
+    fail "this build of corosync does not support changing the key at runtime"
   fi
 }
 
@@ -98,7 +98,7 @@ op_reread() { # $n is the node that asks for the reload; $name is the round: fir
   fi
   await_reload || return
   if ! has_digest "$path" "$blob"; then
-    fail_as_changed "$path was changed by someone else meanwhile"
+    fail_as_changed "$path was modified outside this operation"
     return
   fi
   [ "$members_before" != 1 ] || return 0
@@ -119,7 +119,7 @@ await_reload() {
   done </etc/corosync/corosync.conf
   while needs_reload "$file_version" "$has_reloaded"; do
     if [ "$SECONDS" -ge "$deadline" ]; then
-      fail "it runs config_version $running_version, not $file_version"
+      fail "timed out waiting for corosync to load config_version $file_version; it is still running version $running_version"
       return
     fi
     # In a partition of its own, or after a reload that failed, the node asks for a reload itself.
@@ -165,7 +165,7 @@ await_two_tokens() {
   until count=$(count_tokens) && ((count - before >= 2)); do
     ((${count:-before} >= before)) || before=0 # corosync was restarted
     if [ "$SECONDS" -ge "$deadline" ]; then
-      fail "no token has come round since it took the key: some member has another one"
+      fail "timed out waiting for the token after the key change: at least one member is using a different key"
       return
     fi
     sleep 0.1

@@ -17,7 +17,7 @@ note_dependents() {
   fi
   [ ${#dependents[@]} -gt 0 ] || return 0
   write_lines "$file" "${ENTRY##*/}" "${noted[@]:1}" "${dependents[@]}" ||
-    warn "these units stop with $1, and must be started by hand: ${dependents[*]}"
+    warn "these units will stop along with $1 and must be restarted manually: ${dependents[*]}"
 }
 
 # find_dependents UNIT: adds the running units that stop with it, also indirectly, to the array dependents. It leaves out
@@ -77,7 +77,7 @@ start_noted() { # FILE ID: units that would start Pacemaker stay in the file, un
   fi
   for dependent in "${due[@]}"; do
     systemctl -q is-active -- "$dependent" ||
-      warn "$dependent ran before, and has not started again; journalctl -u $dependent there shows why"
+      warn "$dependent was running before but did not start again; see journalctl -u $dependent on the node"
   done
   if [ ${#later[@]} = 0 ]; then
     rm -f "$1"

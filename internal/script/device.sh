@@ -25,7 +25,7 @@ request() {
   local cluster=$1 dir=/var/lib/clusterctl/request output
   umask 077
   if ! command -v certutil >/dev/null; then
-    fail "certutil is not there: install corosync-qdevice"
+    fail "certutil not found; install corosync-qdevice"
     return
   fi
   rm -rf "$dir" || return
@@ -34,7 +34,7 @@ request() {
   : >"$dir/pwdfile.txt" || return
   head -c 64 /dev/urandom >"$dir/noise.txt" || return
   if ! output=$(make_request "$dir" "$cluster" 2>&1 </dev/null) || [ ! -s "$dir/qdevice-net-node.crq" ]; then
-    fail "certutil makes no request: $output"
+    fail "certutil failed to create a certificate request: $output"
     return
   fi
   rm -f "$dir/noise.txt" "$dir/ca.pem" || return
@@ -44,7 +44,7 @@ request() {
 # lock_qnetd: locks the directory of corosync-qnetd until the script exits.
 lock_qnetd() {
   if ! exec 8<"$qnetd_dir" || ! flock -w 60 8; then
-    fail "$qnetd_dir stays locked"
+    fail "failed to lock $qnetd_dir"
   fi
 }
 
@@ -58,7 +58,7 @@ start_qnetd() {
   systemctl reset-failed corosync-qnetd 2>/dev/null # without a database, it may have hit its start limit
   if ! systemctl enable --now corosync-qnetd >/dev/null 2>&1; then
     log=$(journalctl -q -o cat --no-pager -n 5 -u corosync-qnetd)
-    fail "corosync-qnetd does not start; its journal ends: $log"
+    fail "corosync-qnetd failed to start; last log lines: $log"
   fi
 }
 
@@ -111,7 +111,7 @@ sign() {
       ! output=$(corosync-qnetd-certutil -s -c "$dir/request" -n "$cluster" 2>&1 </dev/null) ||
       [ ! -s "$certificate" ]; then
       rm -rf "$dir"
-      fail "corosync-qnetd-certutil signs nothing: $output"
+      fail "corosync-qnetd-certutil failed to sign the certificate: $output"
       return
     fi
     base64 -w 0 "$certificate" && echo

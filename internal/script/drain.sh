@@ -59,7 +59,7 @@ begin_standby() {
 
 # shellcheck disable=SC2154 # read_ha sets the variables
 begin_maintenance() {
-  read_ha || fail "/etc/pve/ha cannot be read (systemctl status pve-cluster)" || return
+  read_ha || fail "cannot read /etc/pve/ha (see systemctl status pve-cluster)" || return
   if ha_shows maintenance "$ha_node" || grep -qxF "enable-node-maintenance $ha_node" <<<"$ha_commands"; then
     while_connected await_ha_state maintenance
     return
@@ -78,7 +78,7 @@ await_ha_state() { # STATE: HA needs two minutes to replace a master that has di
   local deadline=$((SECONDS + 180))
   until read_ha && [ -z "$ha_commands" ] && ha_shows node "$ha_node" "$1"; do
     if [ "$SECONDS" -ge "$deadline" ]; then
-      fail "HA does not show the node as $1 after three minutes (ha-manager status)"
+      fail "timed out after 3m waiting for HA to report the node state '$1' (see ha-manager status)"
       return
     fi
     sleep 1
@@ -90,16 +90,16 @@ check_drained() {
   local guests node
   if is_pve; then
     if ! read_ha; then
-      fail "whether HA has guests there is not known: /etc/pve/ha cannot be read (systemctl status pve-cluster)"
+      fail "cannot check for HA guests on this node: /etc/pve/ha is unreadable (see systemctl status pve-cluster)"
       return
     fi
     guests=$(list_ha_guests "$HA_ACTIVE")
     [ -n "$guests" ] || return 0
-    fail "it is no longer drained: HA has $guests there; before you resume, run this and wait until they have left:" \
+    fail "the node is no longer drained: HA has placed $guests on it. Before resuming, run this and wait for the guests to move away:" \
       "ha-manager crm-command node-maintenance enable $ha_node"
   elif is_unit_up pacemaker && ! op_empty 2>/dev/null; then
     node=$(timeout 20 crm_node --name) || node=$(uname -n)
-    fail "it is no longer drained: pacemaker may have resources there; before you resume, run:" \
+    fail "the node is no longer drained and may be running Pacemaker resources. Before resuming, run:" \
       "crm_standby --node $node --update on && crm_resource --wait"
   fi
 }
@@ -109,6 +109,6 @@ op_empty() {
   node=$(timeout 20 crm_node --name) || return 1
   status=$(timeout 20 crm_mon --output-as=xml 2>/dev/null || timeout 20 crm_mon --as-xml) || return 1
   if ! grep -F "<node name=\"$node\" " <<<"$status" | grep -q ' resources_running="0"'; then
-    fail "resources still run there in spite of standby"
+    fail "resources are still running on the node although it is in standby"
   fi
 }

@@ -7,7 +7,7 @@
 op_block() { # $name has words of the form PROTOCOL,ADDRESS,PORT
   local rules=$ENTRY/drill.nft nft
   [ ! -e "$rules.begun" ] || return 0
-  nft=$(PATH=$PATH:/usr/sbin:/sbin command -v nft) || fail 'a drill needs nft: install the package nftables' || return
+  nft=$(PATH=$PATH:/usr/sbin:/sbin command -v nft) || fail 'drills require nft; install the nftables package' || return
   print_drill_rules >"$rules" || return
   "$nft" --check -f "$rules" || return
   # The journal is put away before the rules apply, so the unit gets them as an argument. It waits for op.DrillLead.

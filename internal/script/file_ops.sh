@@ -55,7 +55,7 @@ test_config() { # FILE
   if [[ $(corosync -v) == *"version '2."* ]]; then # it has no -c
     output=$(COROSYNC_MAIN_CONFIG_FILE=$file corosync -t 2>&1) && return
   fi
-  fail "corosync -t refuses the new configuration: $output"
+  fail "corosync -t rejected the new configuration: $output"
 }
 
 op_unstage() {
@@ -71,7 +71,7 @@ op_swap() {
   fi
   check_unchanged "$path" "$digest" "$base" || return
   if ! has_digest "$path.new" "$blob"; then
-    fail_as_changed "$path.new is not what was staged"
+    fail_as_changed "$path.new has changed since it was staged"
     return
   fi
   # An admin may have changed the permissions since the file was staged, or an older release may have staged it.

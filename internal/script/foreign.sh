@@ -35,7 +35,7 @@ amend() {
   shift
   [ -d "$ENTRY/accepted" ] || mkdir "$ENTRY/accepted" || return
   while [ $# -gt 0 ]; do
-    [[ $2 != *[!0-9a-z]* ]] || fail "$2 is no digest" || return
+    [[ $2 != *[!0-9a-z]* ]] || fail "invalid checksum $2" || return
     case $1 in
     blob) add_blob "$2" "$3" ;;
     accept) : >"$ENTRY/accepted/$2" ;;
@@ -48,7 +48,7 @@ amend() {
 
 add_blob() { # DIGEST LENGTH
   head -c "$2" >"$ENTRY/blob.tmp" || return
-  has_digest "$ENTRY/blob.tmp" "$1" || fail "the content $1 has not arrived in full" || return
+  has_digest "$ENTRY/blob.tmp" "$1" || fail "incomplete transfer of the file with checksum $1" || return
   sync "$ENTRY/blob.tmp" || return
   mv -f "$ENTRY/blob.tmp" "$ENTRY/blobs/$1"
 }

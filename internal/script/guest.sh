@@ -5,7 +5,7 @@
 # The admin pastes this as one line: see oneLine in cluster/internal/change/invite. So put comments on lines of their own,
 # and use neither case, here-documents nor single quotes.
 if [ "$UID" != 0 ]; then
-  echo "run this line as root" >&2
+  echo "this command must be run as root" >&2
   exit 1
 fi
 id=$1
@@ -30,5 +30,5 @@ for address; do
   status=${PIPESTATUS[0]}
   [ "$status" = 255 ] || exit "$status"
 done
-echo "no member lets this machine in: the line works once, and for a limited time" >&2
+echo "cannot log in to any cluster member: the invitation may have expired or already been used" >&2
 exit 4

@@ -7,7 +7,7 @@ op_forgethomes() {
   [ -e "$RECEIPTS" ] || return 0
   op_writable || return 1
   files=$(timeout -s KILL 60 grep -rlE "[ ,]($ids)(,[0-9]+)*\$" "$RECEIPTS")
-  [ "$?" -le 1 ] || fail "$RECEIPTS cannot be read (systemctl status pve-cluster)" || return
+  [ "$?" -le 1 ] || fail "cannot read $RECEIPTS (see systemctl status pve-cluster)" || return
   for guest in $(list_guests_in - <<<"${files//"$RECEIPTS/"/}"); do
     read_guest "$guest" || return 1
     homes=$(tr , '\n' <<<"$receipt_homes" | grep -vxE "$ids" | paste -s -d ,)

@@ -160,23 +160,23 @@ was_disturbed() { # GUEST SINCE
 }
 
 leave_guest() { # GUEST REASON
-  echo "$1 is left as it is: $2" >"$MIGRATIONS/$1.note"
+  echo "$1 was skipped: $2" >"$MIGRATIONS/$1.note"
 }
 
 leave_stopped_guest() { # GUEST
-  local reason='it is stopped now'
-  [ "$(print_setting "$1" onboot)" != 1 ] || reason+='; it has onboot, so Proxmox VE starts it when the node boots'
+  local reason='it is no longer running'
+  [ "$(print_setting "$1" onboot)" != 1 ] || reason+='; onboot is set, so Proxmox VE will start it when the node boots'
   leave_guest "$1" "$reason"
 }
 
 # shellcheck disable=SC2154 # read_ha sets ha_node
 is_ours_to_handle() { # GUEST
   if [ "$guest_node" != "$ha_node" ]; then
-    leave_guest "$1" 'someone else has moved or destroyed it'
+    leave_guest "$1" 'it was moved or destroyed outside this operation'
   elif ha_shows guest "$1"; then
-    leave_guest "$1" 'HA manages it now'
+    leave_guest "$1" 'it is now managed by HA'
   elif ! is_listed back "$name" && is_newer_than_plan "$1"; then
-    leave_guest "$1" 'another guest has its id now'
+    leave_guest "$1" 'its ID now belongs to another guest'
   else
     return 0
   fi
@@ -196,7 +196,7 @@ shut_down_guest() { # GUEST
     leave_stopped_guest "$1"
     return
     ;;
-  paused) fail 'it is paused' || return ;;
+  paused) fail 'the guest is paused' || return ;;
   esac
   claim_guest "$1"
   write_receipt "$1" "$own_id" shutdown "$receipt_homes" || return
@@ -215,7 +215,7 @@ migrate_guest() { # GUEST NODE
   if is_listed back "$name"; then
     is_wanted_by "$(print_node_id "$2")" || return 0
     change=$(print_change "$1")
-    [ -n "$change" ] || change=$(print_missing_replica "$1" "$2") || fail '/etc/pve/replication.cfg cannot be read' || return
+    [ -n "$change" ] || change=$(print_missing_replica "$1" "$2") || fail 'cannot read /etc/pve/replication.cfg' || return
     if [ -n "$change" ]; then
       leave_guest "$1" "$change"
       drop_receipt "$1"
@@ -230,7 +230,7 @@ migrate_guest() { # GUEST NODE
       call_migrate "$1" "$2"
       return
     fi
-    change=$(print_missing_replica "$1" "$2") || fail '/etc/pve/replication.cfg cannot be read' || return
+    change=$(print_missing_replica "$1" "$2") || fail 'cannot read /etc/pve/replication.cfg' || return
     [ -z "$change" ] || fail "$change" || return # the job is newer than the plan
   fi
   migrate_with_receipt "$1" "$2" "$state"
@@ -242,7 +242,7 @@ print_missing_replica() { # GUEST NODE: says so if the guest has replication job
     /^[a-z]+:/ { is_own = $2 ~ job; jobs += is_own }
     is_own && $1 == "remove_job" { jobs-- }
     is_own && ($1 == "target" || $1 == "source") && $2 == node { found = 1 }
-    END { if (jobs && !found) print "it is replicated, but not to " node }' {} +
+    END { if (jobs && !found) print "the guest is replicated, but not to " node }' {} +
 }
 
 migrate_with_receipt() { # GUEST NODE STATE
@@ -266,7 +266,7 @@ migrate_with_receipt() { # GUEST NODE STATE
 settle_failed_migration() { # GUEST NODE STATE: succeeds if the guest has moved all the same. The next step checks that it runs there
   read_guest "$1" || return
   if [ "$guest_node" = "$2" ]; then
-    echo "$1 has moved to $2, with problems:"$'\n'"$(print_reason "$1")" >"$MIGRATIONS/$1.note"
+    echo "$1 was migrated to $2 with errors:"$'\n'"$(print_reason "$1")" >"$MIGRATIONS/$1.note"
     return
   fi
   if [[ $1 == vm:* ]]; then
@@ -302,13 +302,13 @@ can_move_connections() {
 }
 
 describe_jobs() { # prints the latest one that is under way, as long as the unit runs
-  local job action number=0 text='the work on the guests begins'
+  local job action number=0 text='starting'
   is_unit_up "$MIGRATION_UNIT" || return 0
   if [ -e "$MIGRATIONS/begun" ]; then
-    text='the work on the guests ends'
+    text='finishing'
     while read -r job; do
-      number=$((number + 1)) action='shuts down'
-      [[ $job != *=* ]] || action="migrates to ${job#*=}"
+      number=$((number + 1)) action='is shutting down'
+      [[ $job != *=* ]] || action="is migrating to ${job#*=}"
       [ -e "$MIGRATIONS/${job%=*}.ended" ] || text="${job%=*} $action ($number of $(wc -l <"$MIGRATIONS/moves"))"
     done <"$MIGRATIONS/begun"
   fi
@@ -325,14 +325,14 @@ report_jobs() {
     elif [ ! -e "$MIGRATIONS/$guest.log" ]; then
       left+=" $guest"
     elif [[ $job == *=* ]]; then
-      fail "$guest has not migrated to ${job#*=}:"$'\n'"$(print_reason "$guest")" || status=1
+      fail "failed to migrate $guest to ${job#*=}:"$'\n'"$(print_reason "$guest")" || status=1
     else
       add_lines "$ENTRY/slow" "$guest"
-      fail "$guest has not shut down (it had $(print_guest_timeout "$guest")s), and was not forced off:"$'\n'"$(print_reason "$guest")" ||
+      fail "$guest did not shut down (timeout $(print_guest_timeout "$guest")s) and was not forced off:"$'\n'"$(print_reason "$guest")" ||
         status=1
     fi
   done <"$MIGRATIONS/moves"
-  [[ $status != 0 || -z $left ]] || fail "the work was stopped before:$left" || status=1
+  [[ $status != 0 || -z $left ]] || fail "stopped before these guests were processed:$left" || status=1
   return "$status"
 }
 

@@ -21,7 +21,7 @@ describe_guest_task() {
     [[ $n != 1 || $kind == *migrate* ]] || continue
     [ "$kind" != startall ] || is_pve_writable || continue # it waits for quorum
     if "$is_involved" || is_listed "$target" "$name" || [[ $kind == *migrate* && $target == - ]]; then
-      echo "the task $kind ${number#-} is still running" | tr -s ' '
+      echo "task $kind ${number#-} is still running" | tr -s ' '
       return
     fi
   done <<<"$tasks"
@@ -30,7 +30,7 @@ describe_guest_task() {
 list_guests_outside_ha() { # those that run on this node
   local own
   own=$(list_own_guests) || return
-  read_ha || fail "/etc/pve/ha cannot be read (systemctl status pve-cluster)" || return
+  read_ha || fail "cannot read /etc/pve/ha (see systemctl status pve-cluster)" || return
   drop_listed "$(keep_listed "$(list_running_guests)" "$own")" "$(list_ha_guests '[a-z_]+')"
 }
 
@@ -64,7 +64,7 @@ op_onlyguests() {
   running=$(list_running_guests)
   guests=$(list_guests_outside_ha) || return 1
   guests=$(drop_listed "$guests" "$allowed")
-  [ -z "$guests" ] || fail "someone has started this there, or moved it there, since the plan was made: $(on_one_line "$guests")" || return
+  [ -z "$guests" ] || fail "guests were started on this node or moved to it after the plan was made: $(on_one_line "$guests")" || return
   running=$(keep_listed "$running" "$allowed $(list_ha_guests_here)")
   write_lines "$ENTRY/last-guests" "running: $(on_one_line "$running")" || return 1 # for check_guests_unchanged
 }
@@ -73,7 +73,7 @@ op_nonewguests() { # op_vacant looks after the guests of HA
   local guests
   guests=$(list_own_guests) || return 1
   guests=$(drop_listed "$guests" "$name $(list_ha_guests_here)")
-  [ -z "$guests" ] || fail "this would be stranded there, and has arrived since the plan was made: $(on_one_line "$guests")" || return
+  [ -z "$guests" ] || fail "guests added to this node after the plan was made would be stranded: $(on_one_line "$guests")" || return
 }
 
 list_ha_guests_here() {
@@ -98,7 +98,7 @@ op_aliveguests() {
     add_lines "$ENTRY/dead" "$guest" || return 1
     dead+=" $guest"
   done
-  [ -z "$dead" ] || fail "this has crashed since its migration, or was shut down from inside:$dead"
+  [ -z "$dead" ] || fail "these guests crashed or shut themselves down after migration:$dead"
 }
 
 op_reviveguests() {
@@ -120,7 +120,7 @@ op_reviveguests() {
   for guest in $guests; do
     read_guest "$guest" || return 1
     if ! is_wanted_by "$own_id"; then
-      [ -z "$receipt_state" ] || warn "$guest is left as it is: it belongs to another node now"
+      [ -z "$receipt_state" ] || warn "$guest was skipped: it now belongs to another node"
     elif leave_if_changed "$guest"; then
       continue
     elif [ "$guest_node" = "$ha_node" ]; then
@@ -129,7 +129,7 @@ op_reviveguests() {
       left+=" $guest"
     fi
   done
-  [ -z "$left" ] || warn "this has not returned:$left; clusterctl undrain brings it back"
+  [ -z "$left" ] || warn "these guests were not migrated back:$left; use clusterctl undrain to bring them back"
   forget_guests "$(drop_listed "$guests" "$left")"
 }
 
@@ -143,7 +143,7 @@ adopt_latecomers() {
   for guest in $(drop_listed "$own" "$(list_running_guests)"); do
     [[ $(list_tasks_since "$guest" $((looked - 1))) == *'start ok'* && -z $(list_tasks_since "$guest" "$booted") ]] || continue
     add_lines "$ENTRY/taken" "$guest" && read_guest "$guest" && write_receipt "$guest" "$own_id" due "$own_id" || return
-    warn "$guest was started while the node went down, and is started again"
+    warn "$guest was started while the node was shutting down, and will be started again"
   done
 }
 
@@ -151,7 +151,7 @@ leave_if_changed() { # GUEST: follows read_guest, and fails if the guest is as c
   local change
   change=$(print_change "$1")
   [ -n "$change" ] || return 1
-  warn "$1 is left as it is: $change"
+  warn "$1 was skipped: $change"
   drop_receipt "$1"
   return 0
 }
@@ -205,7 +205,7 @@ run_guests() { # GUESTS: unlocks, resumes or starts those of them that are down 
       down+=" $guest"
     fi
   done
-  [ -z "$down" ] || fail "this ran before, and does not run now:$down"$'\n'"$output"
+  [ -z "$down" ] || fail "these guests were running before but are not running now:$down"$'\n'"$output"
 }
 
 start_guests() { # GUESTS: Proxmox VE keeps to their order. Prints the end of its output
@@ -217,7 +217,7 @@ note_running() { # GUEST
   read_guest "$1" || return
   if [[ ($receipt_state == shutdown || $1 == ct:* && $receipt_places == "$own_id",*) &&
     $(list_tasks_since "$1" "$receipt_since") != *start* ]]; then
-    warn "$1 was asked to shut down, and still runs; if it goes down later, start it by hand"
+    warn "$1 is still running after a shutdown request; if it stops later, start it manually"
   fi
   write_receipt "$1" "$own_id" running "$receipt_homes"
 }
@@ -227,14 +227,14 @@ describe_task_of() { # GUESTS: only tasks of those that are down are in the way
   check_tasks_readable || return
   for guest in $(drop_listed "$1" "$(list_running_guests)"); do
     if is_guest_busy "$guest"; then
-      echo "a task is still working on $guest"
+      echo "a task is still running for $guest"
       return
     fi
   done
 }
 
 describe_start_at_boot() {
-  [ "$(systemctl is-active pve-guests)" != activating ] || echo "Proxmox VE is still starting the guests that have onboot"
+  [ "$(systemctl is-active pve-guests)" != activating ] || echo "Proxmox VE is still starting the onboot guests"
 }
 
 # clear_migration_lock GUEST: for the lock that a migration leaves if its node dies. One that is about to end gets a minute.

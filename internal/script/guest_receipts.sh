@@ -17,10 +17,10 @@ DISPLACED=/var/lib/clusterctl/displaced
 
 # shellcheck disable=SC2016,SC2154 # Perl, not shell; read_ha sets ha_node
 read_nodes() { # sets node_ids and own_id, and reads HA. The other functions need that
-  read_ha || fail "/etc/pve/ha cannot be read (systemctl status pve-cluster)" || return
+  read_ha || fail "cannot read /etc/pve/ha (see systemctl status pve-cluster)" || return
   node_ids=$(timeout -s KILL 10 cat /etc/pve/.members | json_rows 'my $nodes = $_->{nodelist}; map { [$_, $nodes->{$_}{id}] } keys %$nodes')
   own_id=$(print_node_id "$ha_node")
-  [ "$own_id" != 0 ] || fail "/etc/pve/.members does not list this node (systemctl status pve-cluster)"
+  [ "$own_id" != 0 ] || fail "this node is not listed in /etc/pve/.members (see systemctl status pve-cluster)"
 }
 
 print_node_id() { # NAME: 0 for a node that is parked or removed
@@ -39,7 +39,7 @@ read_guest() {
       [ ! -e "$file" ] || sed "1F; /^\[/Q; /^#/d" "$file"
     done
     [ -e /etc/pve/local ]' bash "$RECEIPTS/$1" "$(print_guest_file "$1")") ||
-    fail "/etc/pve cannot be read (systemctl status pve-cluster)" || return
+    fail "cannot read /etc/pve (see systemctl status pve-cluster)" || return
   {
     read -r receipt_identity receipt_places receipt_state receipt_since receipt_homes
     IFS=/ read -r guest_node _
@@ -81,12 +81,12 @@ print_change() {
   read -r change state <<<"$(find_change "$1")"
   case $change in
   deleted) echo 'it no longer exists' ;;
-  replaced) echo 'another guest has its id now' ;;
-  managed) echo 'HA manages it now' ;;
-  moved) echo "someone else has moved it to $guest_node" ;;
-  differs) echo "it was $receipt_state, and is $state now" ;;
-  halted) echo "someone else has $state it" ;;
-  started) echo "it was started meanwhile, and is $state now" ;;
+  replaced) echo 'its ID now belongs to another guest' ;;
+  managed) echo 'it is now managed by HA' ;;
+  moved) echo "it was moved to $guest_node outside this operation" ;;
+  differs) echo "its state changed from $receipt_state to $state" ;;
+  halted) echo "it was $state outside this operation" ;;
+  started) echo "it was started in the meantime and is now $state" ;;
   esac
 }
 

@@ -10,7 +10,7 @@ print_guest_file() { # GUEST: its path below the directory of its node
 
 list_own_guests() { # those whose configuration is on this node
   local files
-  files=$(timeout -s KILL 10 find /etc/pve/local/ -name '[0-9]*.conf') || fail "/etc/pve cannot be read (systemctl status pve-cluster)" ||
+  files=$(timeout -s KILL 10 find /etc/pve/local/ -name '[0-9]*.conf') || fail "cannot read /etc/pve (see systemctl status pve-cluster)" ||
     return
   sed -n 's|.*/qemu-server/\([0-9]*\)\.conf$|vm:\1|p; s|.*/lxc/\([0-9]*\)\.conf$|ct:\1|p' <<<"$files"
 }
@@ -91,7 +91,7 @@ wait_while() {
       echo "$now" >&2
       return "$PENDING"
     elif [ "$SECONDS" -ge "$deadline" ]; then
-      fail "$now, after half an hour; undo again later"
+      fail "timed out after 30m waiting for guest tasks: $now; retry the rollback later"
       return
     fi
     sleep 0.5

@@ -42,14 +42,14 @@ is_ha_ignoring() {
 describe_ha_change() { # prints what HA is about to do that may move a guest from or to this node
   local guests
   if [ -n "$ha_commands" ] || ha_shows disarm disarming; then
-    echo "HA has not carried out its queued commands"
+    echo "HA has not processed its queued commands yet"
   elif ha_shows disarm disarmed; then
     return 0
   elif ha_shows maintenance "$ha_node"; then
     guests=$(list_ha_guests "$HA_ACTIVE")
-    [ -z "$guests" ] || echo "the node is in maintenance mode, and HA has not moved $guests away"
+    [ -z "$guests" ] || echo "the node is in maintenance mode, but HA has not moved $guests away yet"
   elif ha_shows node "$ha_node" maintenance; then
-    echo "the node has not left maintenance mode, after which its guests move back"
+    echo "the node is still leaving maintenance mode; its guests will move back afterwards"
   fi
 }
 
@@ -81,7 +81,7 @@ await_ha_at_rest() {
   # Without quorum nothing moves, and an idle HA exits at once. One that holds the watchdog waits for quorum, and
   # would then hang on a migration that it has not begun.
   while is_pve_writable || [ -e /run/watchdog-mux.active ]; do
-    change='/etc/pve/ha cannot be read'
+    change='cannot read /etc/pve/ha'
     if read_ha; then
       change=$(describe_ha_change)
     fi
@@ -94,7 +94,7 @@ await_ha_at_rest() {
     check_migrations || return
     idle_seconds=$((SECONDS - idle_since))
     if [ "$idle_seconds" -ge 150 ]; then
-      fail "$change (ha-manager status)"
+      fail "timed out waiting for HA to become idle: $change (see ha-manager status)"
       return
     elif [ "$SECONDS" -ge "$deadline" ]; then
       echo "$change" >&2
@@ -115,7 +115,7 @@ check_migrations() {
     seen_results+=" $result"
     [ -z "$is_first" ] || continue
     if [[ " ${failed_guests-} " == *" $guest "* ]]; then
-      fail "HA has failed twice to move $guest away; fix the cause, or shut it down" \
+      fail "HA failed twice to migrate $guest off this node; fix the cause or shut the guest down" \
         "(ha-manager set $guest --state stopped):"$'\n'"$(print_migration_error "$guest")"
       return
     fi
@@ -150,13 +150,13 @@ op_vacant() { # the name lists the guests that may stay
   fi
   if ! read_ha; then
     [ "${phase-}" != undo ] || return 0 # the rollback replaces a pmxcfs that hangs
-    fail "whether HA has guests there is not known: /etc/pve/ha cannot be read (systemctl status pve-cluster)"
+    fail "cannot check for HA guests on this node: /etc/pve/ha is unreadable (see systemctl status pve-cluster)"
     return
   fi
   for guest in $(list_ha_guests '[a-z_]+'); do
     if [[ " $name " != *" $guest "* ]]; then
       is_unit_up pve-ha-lrm || start='systemctl start pve-ha-lrm; '
-      fail "HA has its guest $guest there now; move it away first: ${start}ha-manager migrate $guest NODE"
+      fail "HA guest $guest is now on this node; migrate it first: ${start}ha-manager migrate $guest NODE"
       return
     fi
   done
@@ -183,7 +183,7 @@ op_quiet() { # the unit is one of HA. If it is killed, it leaves the watchdog ru
   fi
   begin_ha_stop
   if ! while_connected timeout 300 systemctl stop "$unit"; then
-    fail "$unit has not ended after five minutes; $(describe_stuck_ha)"
+    fail "timed out after 5m waiting for $unit to stop; $(describe_stuck_ha)"
   fi
 }
 
@@ -193,22 +193,22 @@ describe_stuck_ha() { # prints the remedy. A pve-ha-lrm that is stopping begins 
   guest=$(list_ha_guests "$HA_MOVING")
   guest=${guest%% *}
   if [ -z "$guest" ]; then
-    echo 'what it waits for: ha-manager status'
+    echo 'to find out why, run: ha-manager status'
     return
   fi
   state=$(print_ha_file /etc/pve/ha/resources.cfg |
     awk -v id="$guest" '/^[a-z]+:/ { here = ($1 $2 == id) } here && $1 == "state" { print $2 }')
-  echo "if the migration of $guest does not begin, cancel it; the guest keeps running:" \
+  echo "if the migration of $guest does not start, cancel it (the guest will keep running):" \
     "ha-manager set $guest --state ignored && sleep 25 && ha-manager set $guest --state ${state:-started}"
 }
 
 op_rouse() { # if the unit is still stopping, it starts after that
-  local consequence='HA does not watch over the guests there'
+  local consequence='the guests on this node are not protected by HA'
   was_active "$unit" || return 0
   while_connected timeout 60 systemctl start "$unit"
   case $? in
   0) ;;
-  124) fail "$unit has not started after a minute: $consequence (systemctl status $unit)" ;;
+  124) fail "timed out after 60s waiting for $unit to start: $consequence (see systemctl status $unit)" ;;
   *) fail "systemctl start $unit failed: $consequence" ;;
   esac
 }
@@ -217,7 +217,7 @@ op_disarmed() { # the marker disappears a moment after the last client
   local deadline=$((SECONDS + 5))
   while [ -e /run/watchdog-mux.active ]; do
     if [ "$SECONDS" -ge "$deadline" ]; then
-      fail "its watchdog is held, and would reset it (journalctl -u watchdog-mux)"
+      fail "the watchdog is still armed and would reset the node (see journalctl -u watchdog-mux)"
       return
     fi
     sleep 0.2
@@ -237,20 +237,20 @@ HA_SHUTDOWN='
   my ($type, $id) = split /:/, $ARGV[0];
   my $plugin = PVE::HA::Resources->lookup($type);
   $plugin->shutdown($ha, $id) if $plugin->check_running($ha, $id);
-  die "$ARGV[0] still runs\n" if $plugin->check_running($ha, $id);
+  die "$ARGV[0] is still running\n" if $plugin->check_running($ha, $id);
 '
 
 op_stopha() { # shuts down eight guests at a time, as pve-guests.service does at most
   local output deadline=$((SECONDS + 15))
   until read_ha && [ -n "$ha_status" ]; do
     if [ "$SECONDS" -ge "$deadline" ]; then
-      fail "/etc/pve/ha/manager_status cannot be read, so no HA guest was shut down"
+      fail "cannot read /etc/pve/ha/manager_status, so no HA guests were shut down"
       return
     fi
     sleep 0.5
   done
   # The exit status 255 of Perl's die would make xargs skip the other guests.
   if ! output=$(list_ha_guests '[a-z_]+' | xargs -r -n 1 -P 8 sh -c 'perl -e "$@" || exit 1' sh "$HA_SHUTDOWN" 2>&1); then
-    fail "not all HA guests have shut down: $output"
+    fail "some HA guests failed to shut down: $output"
   fi
 }

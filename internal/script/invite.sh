@@ -29,7 +29,7 @@ login() {
   HOME=~root
   settings=$(sshd_settings) || return
   if grep -qE '^(permitrootlogin (no|forced-commands-only)|pubkeyauthentication no)$' <<<"$settings"; then
-    echo "its sshd does not let root log in with a key (PermitRootLogin, PubkeyAuthentication)" >&2
+    echo "sshd does not allow root to log in with a key (see PermitRootLogin and PubkeyAuthentication)" >&2
     return 1
   fi
   sed -n '/^port /{s///p;q}' <<<"$settings" || return

@@ -154,7 +154,7 @@ retire() {
   check_id "$id" || return
   [ -d "$entry" ] || return 0
   if is_unfinished "$entry"; then
-    fail "operation $id is not over"
+    fail "operation $id has not finished"
     return
   fi
   rm -rf "$entry"/{blobs,accepted,reserve,keeper,answer,network,tokens} \
@@ -173,7 +173,7 @@ blobs() {
   local directory=$JOURNAL/op/$1/blobs file
   check_id "$1" || return
   if [ ! -d "$directory" ]; then
-    fail "operation $1 is not in the journal"
+    fail "operation $1 was not found in the journal"
     return
   fi
   for file in "$directory"/*; do

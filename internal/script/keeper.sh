@@ -78,12 +78,12 @@ op_return() { # the node may have returned by itself, or by a restart
   start_keeper return_file || return
   await_trial returned || return
   if has_digest "$path" "$blob"; then
-    fail "the old $path cannot be put back"
+    fail "failed to restore the original $path"
   fi
 }
 
 fail_as_returned() { # REASON
-  fail "the node has returned to its old network: ${1:-it was restarted}"
+  fail "the node reverted to its old network configuration: ${1:-it was rebooted}"
 }
 
 begin_trial() { # FUNCTION
@@ -91,7 +91,7 @@ begin_trial() { # FUNCTION
   read_digest digest "$path" && [ "$digest" = "$blob" ] && return
   check_unchanged "$path" "$digest" "$base" || return
   if has_other_changes; then
-    fail_as_changed "other changes wait in $path.new"
+    fail_as_changed "$path.new contains other pending changes"
     return
   fi
   read_trial
@@ -140,7 +140,7 @@ await_trial() {
       fi
     fi
     if [ "$SECONDS" -ge "$deadline" ]; then
-      fail "the unit that tries the new network does not answer; its state is '$trial_state'"
+      fail "timed out after 280s waiting for the unit that tests the new network configuration (state '$trial_state')"
       return
     fi
     sleep 0.1
@@ -165,14 +165,14 @@ try_after_logout() { # a shell whose address goes away would hold the lock for h
 try_network() {
   local errors
   if ! save_network; then
-    note_trial returned "its state cannot be saved, so nothing was tried"
+    note_trial returned "the current network state could not be saved, so nothing was changed"
     return
   fi
   note_trial trying
   errors=$({ start_network && check_network; } 2>&1)
   case $? in
   0) obey_answer ;;
-  89) note_trial returned "another ifreload runs, so nothing was tried" ;;
+  89) note_trial returned "another ifreload was running, so nothing was changed" ;;
   *) return_network "${errors//$'\n'/ }" ;;
   esac
 }
@@ -185,19 +185,19 @@ obey_answer() {
   read -r -t "$n" -u "$fifo" answer
   case $answer in
   keep) errors=$(keep_network 2>&1) || return_file "${errors//$'\n'/ }" ;;
-  back) return_network "the change was undone" ;;
-  *) return_network "nobody has confirmed the new one within $n s" ;;
+  back) return_network "the change was rolled back" ;;
+  *) return_network "the change was not confirmed within ${n}s" ;;
   esac
 }
 
 keep_network() {
   local lock=${path%/*}/.pve-interfaces.lock digest # Proxmox VE's GUI writes under this lock
   if [ -e "$lock" ] && ! { exec 8<"$lock" && flock -w 10 8; }; then
-    fail "someone holds $lock"
+    fail "timed out after 10s waiting for the lock $lock"
     return
   fi
   if has_other_changes; then
-    fail "someone has written $path.new meanwhile"
+    fail "$path.new was modified outside this operation"
     return
   fi
   read_digest digest "$path" || return
@@ -219,7 +219,7 @@ return_file() {
       restore_files "${files[@]}"
     fi || return
   fi
-  return_network "${1:-the change was undone}"
+  return_network "${1:-the change was rolled back}"
 }
 
 end_trial() { # systemd runs this when the keeper has ended, also if it was killed
@@ -231,7 +231,7 @@ end_trial() { # systemd runs this when the keeper has ended, also if it was kill
   if has_digest "$path" "$blob"; then
     note_trial kept
   else
-    return_network "${trial_reason:-the unit that tried the new one was killed}"
+    return_network "${trial_reason:-the unit testing the new configuration was killed}"
   fi
 }
 
@@ -245,5 +245,5 @@ return_network() {
   # In a renumbering, the saved lists may be those of a later trial.
   is_address_trial || restore_network
   fault=$(await_links $((SECONDS + limit)) 2>&1) # the next node returns as soon as this one has
-  note_trial returned "$reason${fault:+; and with the old network, $fault}"
+  note_trial returned "$reason${fault:+; after reverting, $fault}"
 }

@@ -53,7 +53,7 @@ probe_addresses() {
 probe_address() { # DEVICE ADDRESS
   local owner
   owner=$(find_ipv4_owner "$1" "$2")
-  [ -z "$owner" ] || fail "$2 is in use on the network of $1, by $owner"
+  [ -z "$owner" ] || fail "address $2 on $1 is already in use by $owner"
 }
 
 probe_gateway() { # OLD NEW: silence proves nothing if the old one ignores probes too

@@ -29,7 +29,7 @@ await_carriers() { # DEADLINE
     [ -e "/sys/class/net/$device/bridge" ] && continue
     until grep -qs 1 "/sys/class/net/$device/carrier"; do
       if [ "$SECONDS" -ge "$deadline" ]; then
-        fail "$device has no carrier: check its cable, and the port of the switch"
+        fail "$device has no carrier; check the cable and the switch port"
         return
       fi
       sleep 0.2
@@ -132,7 +132,7 @@ check_duplicate_addresses() { # of those that are new on this node
     *) owner=$(find_ipv4_owner "$device" "$address") ;;
     esac
     if [ -n "$owner" ]; then
-      fail "$address is in use on the network of $device, by $owner"
+      fail "address $address on $device is already in use by $owner"
       return
     fi
   done < <(list_addresses | without "$saved")
@@ -210,7 +210,7 @@ has_planned() { # the words in $name are the conditions of internal/op/network.g
 check_mac() { # DEVICE MAC
   local mac
   read -r mac 2>/dev/null <"/sys/class/net/$1/address"
-  [ "$mac" = "$2" ] || fail "$1 has the MAC address $mac, not $2"
+  [ "$mac" = "$2" ] || fail "$1 has MAC address $mac instead of $2"
 }
 
 # pin_mac DEVICE MAC: ifupdown2 does not set the address of a bridge that has it from its port already. Until the next
@@ -222,7 +222,7 @@ pin_mac() {
 }
 
 check_gateway() { # DEVICE ADDRESS
-  [[ $(list_default_routes "$1") == *" via $2 "* ]] || fail "there is no default route over $2"
+  [[ $(list_default_routes "$1") == *" via $2 "* ]] || fail "the default route via $2 is missing"
 }
 
 # list_default_routes DEVICE: prints those of the main table, and of the device's VRF if it is in one. A route in any
@@ -239,7 +239,7 @@ list_default_routes() {
 } 2>/dev/null
 
 check_address() { # DEVICE ADDRESS/LENGTH: with pointopoint, Linux shows no prefix length
-  list_addresses | grep -qxF -e "$1 $2" -e "$1 ${2%/*}" || fail "$1 has not got the address $2"
+  list_addresses | grep -qxF -e "$1 $2" -e "$1 ${2%/*}" || fail "address $2 is missing from $1"
 }
 
 check_address_gone() { # DEVICE ADDRESS/LENGTH
@@ -251,13 +251,13 @@ check_address_gone() { # DEVICE ADDRESS/LENGTH
 check_port() { # PORT MASTER
   local master
   master=$(readlink "/sys/class/net/$1/master") && [ "${master##*/}" = "$2" ] && return
-  fail "$1 has not become a port of $2"
+  fail "$1 was not added as a port of $2"
 }
 
 check_mtu() { # DEVICE MTU
   local mtu
   read -r mtu 2>/dev/null <"/sys/class/net/$1/mtu" && [ "$mtu" = "$2" ] && return
-  fail "$1 has not got the MTU $2"
+  fail "the MTU of $1 was not set to $2"
 }
 
 await_neighbour() { # DEVICE ADDRESS: a port of a switch may need half a minute
@@ -266,7 +266,7 @@ await_neighbour() { # DEVICE ADDRESS: a port of a switch may need half a minute
     read_trial
     if [ "$trial_state" != waiting ]; then
       # Do not reword: silentNetwork in cluster/operation matches this.
-      fail "the node at $2 does not answer on $1: check cables, switch and VLAN"
+      fail "the node at $2 does not answer on $1; check the cables, the switch and the VLAN"
       return
     fi
   done

@@ -15,10 +15,10 @@ start_network() {
   case $status in
   0) check_commands "$output" ;;
   124 | 137)
-    suspects=$(list_new_commands up | cut -d ' ' -f 2- | sed 's/^/; this command may hang: /')
-    fail "$program has not ended after $limit s$suspects"
+    suspects=$(list_new_commands up | cut -d ' ' -f 2- | sed 's/^/; this command may be hanging: /')
+    fail "timed out after ${limit}s waiting for $program to finish$suspects"
     ;;
-  *) fail "$program fails with the new configuration: $(grep ^error: "$output" || tail -n 3 "$output")" ;;
+  *) fail "$program failed with the new configuration: $(grep ^error: "$output" || tail -n 3 "$output")" ;;
   esac
 }
 

@@ -20,7 +20,7 @@ op_sparevote() {
   read_pair
   [[ -n $holder_votes && -n $other_votes ]] || return 0
   if [ "$other_votes" != "$n" ]; then
-    fail "the other node has $other_votes votes instead of $n, so both could have quorum alone"
+    fail "the other node has $other_votes votes instead of $n, so each node could become quorate on its own (split brain)"
     return
   fi
   run_quietly corosync-quorumtool -n "$name" -v $((n + 1)) || return 1
@@ -32,8 +32,8 @@ op_dropvote() {
   read_pair
   while [[ $holder_votes == $((n + 1)) && -z $other_votes ]]; do
     if [ "$SECONDS" -ge "$deadline" ]; then
-      warn "it keeps its spare vote, and with it quorum, because the other node is not a member;" \
-        "do not reload or restart corosync there until that node is back"
+      warn "this node keeps its extra vote to stay quorate, because the other node is not a member;" \
+        "do not reload or restart corosync on it until the other node is back"
       return 0
     fi
     sleep 0.5

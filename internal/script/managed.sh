@@ -22,19 +22,19 @@ check_managed_path() {
   /etc/pve/sdn/zones.cfg | /etc/pve/sdn/controllers.cfg | /etc/pve/user.cfg | /etc/pve/vzdump.cron) return 0 ;;
   /etc/pve/priv/known_hosts | /etc/pve/priv/authorized_keys) return 0 ;;
   esac
-  fail "clusterctl does not manage the file $1: the plan or its journal is damaged"
+  fail "file $1 is not managed by clusterctl: the plan or its journal is corrupt"
 }
 
 check_managed_unit() {
   case $1 in
   '' | corosync | corosync-qdevice | pacemaker | sbd | dlm | pve-cluster | pve-ha-lrm | pve-ha-crm) ;;
-  *) fail "clusterctl does not manage the unit $1: the plan or its journal is damaged" ;;
+  *) fail "unit $1 is not managed by clusterctl: the plan or its journal is corrupt" ;;
   esac
 }
 
 check_id() {
   case $1 in
-  '' | *[!0-9A-Za-z-]*) fail "no operation is called '$1'" ;;
+  '' | *[!0-9A-Za-z-]*) fail "invalid operation id '$1'" ;;
   esac
 }
 
@@ -42,7 +42,7 @@ check_id() {
 check_name() {
   case $1:$2 in
   purge: | purge:.* | purge:*/* | forget:-* | reach:-* | reach:*' -'*)
-    fail "no node is called '$2': the plan or its journal is damaged"
+    fail "invalid node name '$2': the plan or its journal is corrupt"
     ;;
   esac
 }
@@ -55,7 +55,7 @@ check_ops() { # OP...
     check_managed_unit "$unit" || return
     check_name "$kind" "$name" || return
     if [[ $blob$base == *[!0-9a-z]* || $mode$n$version == *[!0-9]* ]]; then
-      fail "the plan or its journal is damaged: $kind $path $blob $base $mode $n $version"
+      fail "the plan or its journal is corrupt: $kind $path $blob $base $mode $n $version"
       return
     fi
     shift 9

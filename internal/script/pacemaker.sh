@@ -4,7 +4,7 @@ op_forget() {
   local output pause=0 deadline=$((SECONDS + 30))
   until try_to_forget output; do
     if [ "$SECONDS" -ge "$deadline" ]; then
-      fail "pacemaker has not forgotten $name (crm_node --force -R $name): ${output##*$'\n'}"
+      fail "failed to remove $name from Pacemaker (crm_node --force -R $name): ${output##*$'\n'}"
       return
     fi
     sleep "$pause"
@@ -43,7 +43,7 @@ await_pacemaker_joined() {
   until timeout 5 cibadmin -Q --xpath "//node_state[@id='$id'][@join='member']" >/dev/null 2>&1; do
     if [ "$SECONDS" -ge "$deadline" ]; then
       log=$(journalctl -q -o cat --no-pager -n 12 -u pacemaker)
-      fail "pacemaker has not joined the others after a minute; its journal ends:"$'\n'"$log"
+      fail "timed out after 60s waiting for Pacemaker to join the cluster; last log lines:"$'\n'"$log"
       return
     fi
     sleep 0.2

@@ -43,7 +43,7 @@ op_cibtype() {
     until timeout 5 cibadmin --query --xpath "//node_state[@id='$n'][@in_ccm]" >/dev/null 2>&1; do
       if [ "$SECONDS" -ge "$deadline" ]; then
         [ "${phase-}" != undo ] || break
-        fail "pacemaker has not seen node id $n join the cluster (crm_mon -1)"
+        fail "timed out after 30s waiting for Pacemaker to see node id $n join the cluster (see crm_mon -1)"
         return
       fi
       sleep 0.2

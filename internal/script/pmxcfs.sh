@@ -31,7 +31,7 @@ op_publish() { # if the node has the file already, pmxcfs does not copy it, and 
     path=/etc/pve/corosync.conf
     op_share
   elif [ -n "$base" ]; then # pmxcfs would put the file on all nodes, and reload
-    fail "it does not have what is to be put into /etc/pve"
+    fail "cannot copy corosync.conf to /etc/pve: this node does not have the expected version"
   fi
 }
 
@@ -49,7 +49,7 @@ op_share() {
 try_to_share() { # LOCK
   local lock=$1 digest status
   if ! is_pve_mounted; then
-    fail "pmxcfs does not run"
+    fail "pmxcfs is not running"
     return
   fi
   read_digest digest "$path" && [ "$digest" = "$blob" ] && return
@@ -57,7 +57,7 @@ try_to_share() { # LOCK
     return 0 # nothing to undo: this was not written, or others have changed it since
   fi
   if ! is_pve_writable; then
-    fail "$path cannot be written: pmxcfs has no quorum, or does not run"
+    fail "cannot write $path: pmxcfs has no quorum or is not running"
     return
   fi
   take_pve_lock "$lock" || return
@@ -65,7 +65,7 @@ try_to_share() { # LOCK
   status=$?
   rmdir "$lock"
   [ "$status" = 0 ] || return "$status"
-  has_digest "$path" "$blob" || fail "$path is not what was written"
+  has_digest "$path" "$blob" || fail "$path has unexpected content after being written"
 }
 
 take_pve_lock() { # LOCK
@@ -73,7 +73,7 @@ take_pve_lock() { # LOCK
   [ -d "${lock%/*}" ] || mkdir -p "${lock%/*}" || return
   mkdir "$lock" 2>/dev/null && return
   touch -c -d @0 "$lock" 2>/dev/null # this asks pmxcfs to remove the lock if it has expired
-  fail "another change of Proxmox VE's holds $lock"
+  fail "the lock $lock is held by another Proxmox VE task"
 }
 
 replace_pve_file() { # the caller holds the lock
@@ -95,7 +95,7 @@ op_purge() {
   local host_name
   host_name=$(uname -n)
   if [ "${host_name%%.*}" = "$name" ]; then
-    fail "it is $name itself"
+    fail "$name cannot remove its own directory from /etc/pve/nodes"
     return
   fi
   retry_in_pve '' try_to_purge "/etc/pve/nodes/$name" "$JOURNAL/purged/${ENTRY##*/}"
@@ -104,12 +104,12 @@ op_purge() {
 try_to_purge() { # DIRECTORY ARCHIVE: copies the directory of a node into ARCHIVE, and removes it
   local directory=$1 archive=$2 copy=$2/${1##*/}
   if ! is_pve_writable; then
-    fail "$directory cannot be removed: pmxcfs has no quorum, or does not run"
+    fail "cannot remove $directory: pmxcfs has no quorum or is not running"
     return
   fi
   [ -e "$directory" ] || return 0
   if compgen -G "$directory/qemu-server/*" >/dev/null || compgen -G "$directory/lxc/*" >/dev/null; then
-    fail_as_changed "there are guests in $directory: move them first"
+    fail_as_changed "$directory still contains guests; move them first"
     return
   fi
   if [ ! -e "$copy" ]; then
@@ -186,7 +186,7 @@ check_no_own_guests() { # the machine may have been in use while the operation w
   local file
   for file in /etc/pve/local/{qemu-server,lxc}/*.conf; do
     if [ -e "$file" ]; then
-      fail_as_changed "guest $(basename "$file" .conf) was created after the plan was made, and would be lost"
+      fail_as_changed "guest $(basename "$file" .conf) was created after the plan was made and would be lost"
       return
     fi
   done
@@ -224,7 +224,7 @@ warn_of_undone_files() { # BACKUP
     fi
   done
   if [ ${#changed[@]} -gt 0 ]; then
-    warn "the rollback discards the latest changes in /etc/pve (${changed[*]}); a copy is in $copy"
+    warn "the rollback discarded recent changes in /etc/pve (${changed[*]}); a copy was saved in $copy"
   fi
 }
 
@@ -336,7 +336,7 @@ await_pmxcfs_joined() { # pmxcfs looks for corosync every six seconds
   until has_pmxcfs_joined; do
     if [ "$SECONDS" -ge "$deadline" ]; then
       log=$(journalctl -q -o cat --no-pager -n 12 -u pve-cluster)
-      fail "pmxcfs has not joined after a minute; its journal ends:"$'\n'"$log"
+      fail "timed out after 60s waiting for pmxcfs to join the cluster; last log lines:"$'\n'"$log"
       return
     fi
     sleep 0.05
@@ -379,7 +379,7 @@ stop_pmxcfs() {
         kill -KILL "$pid" 2>/dev/null
       fi
       if [ "$SECONDS" -ge "$deadline" ]; then
-        fail "pmxcfs (process $pid) does not end"
+        fail "timed out waiting for pmxcfs (PID $pid) to exit"
         return
       fi
       sleep 0.1
@@ -410,5 +410,5 @@ start_local_pmxcfs() { # pmxcfs may hang; when it is told to exit, it finishes w
   for _ in 1 2 3; do
     timeout -k 5 20 pmxcfs -l && return
   done
-  fail "pmxcfs -l does not start"
+  fail "failed to start pmxcfs in local mode (pmxcfs -l)"
 }

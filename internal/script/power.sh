@@ -15,7 +15,7 @@ op_reboot() { # succeeds only in another boot than the one that it has noted, or
     # What was checked before may be days old. adopt_latecomers takes the time of this look from the file.
     check_drained || return 1
     if ! reason=$(can_ceph_spare_node); then
-      fail "Ceph cannot do without this node now (ceph health detail): $reason"
+      fail "Ceph reports that it is not safe to stop this node now (see ceph health detail): $reason"
       return
     fi
     ! is_unit_up corosync || note_dependents corosync # on Proxmox VE no step has stopped it
@@ -23,7 +23,7 @@ op_reboot() { # succeeds only in another boot than the one that it has noted, or
     write_lines "$ENTRY/boot" "$boot_id" || return 1
     after_disconnect reboot || return 1
   fi
-  echo "it has not gone down (journalctl -u clusterctl-reboot)" >&2
+  echo "the node has not shut down yet (see journalctl -u clusterctl-reboot)" >&2
   return "$PENDING"
 }
 
@@ -36,7 +36,7 @@ await_boot() { # systemd 239, as in RHEL 8, does not wait in is-system-running -
 
 op_staysup() {
   if is_unit_up clusterctl-reboot || [ "$(systemctl is-system-running)" = stopping ]; then
-    fail "it is about to reboot; try again when it is back"
+    fail "the node is about to reboot; try again when it is back online"
   fi
 }
 
@@ -79,7 +79,8 @@ check_guests_unchanged() {
   allowed=$(cat "$ENTRY/last-guests" 2>/dev/null) || return 0
   task=$(list_guest_tasks) || return # first, or a start that ends in between would be missed
   for guest in $(list_running_guests); do
-    [[ "$allowed " == *" $guest "* ]] || fail "$guest runs there now; migrate it or shut it down before you resume" || return
+    [[ "$allowed " == *" $guest "* ]] ||
+      fail "$guest is now running on this node; migrate it or shut it down before resuming" || return
   done
-  [ -z "$task" ] || fail "the task ${task%% *} is running there now; resume when it has ended"
+  [ -z "$task" ] || fail "a ${task%% *} task is running on this node; resume when it has finished"
 }

@@ -100,7 +100,7 @@ has_cluster_workloads() { # on any member
 # force_poweroff: takes at most about ten seconds. All nodes begin it at the same time. Their Pacemakers are frozen
 # first, so that none of them fences a node that is a moment ahead.
 force_poweroff() {
-  echo "the time is up: forcing the power-off"
+  echo "time limit reached; forcing power-off"
   trap '' TERM HUP # the first --force sends these to all processes
   # On SIGTERM sbd disarms its watchdog, which would reset the node once Pacemaker is frozen.
   timeout -s KILL 1 systemctl kill --kill-who=main --signal=TERM sbd 2>/dev/null

@@ -19,7 +19,7 @@ op_writable() { # pmxcfs looks for corosync every six seconds, and then catches 
   local deadline=$((SECONDS + 30))
   until is_pve_writable; do
     if [ "$SECONDS" -ge "$deadline" ]; then
-      fail "/etc/pve cannot be written after half a minute (systemctl status pve-cluster)"
+      fail "timed out after 30s waiting for /etc/pve to become writable (see systemctl status pve-cluster)"
       return
     fi
     sleep 0.2

@@ -11,13 +11,13 @@ op_readdress() { # pmxcfs resolves the node's name only when it starts
   take_login_keys_back
   if ! op_writable 2>/dev/null; then # a rollback goes on without quorum
     has_certificate_address && return
-    fail "without quorum, its certificate cannot get the address $name; later, run there: pvecm updatecerts --force"
+    fail "cannot add address $name to the node certificate without quorum; run this on the node later: pvecm updatecerts --force"
     return
   fi
   deadline=$((SECONDS + 10))
   until has_pmxcfs_address; do
     if [ "$SECONDS" -ge "$deadline" ]; then
-      fail "pmxcfs has not taken the address $name: the node's name resolves to another one"
+      fail "pmxcfs is not using address $name: the node's name resolves to a different address"
       return
     fi
     sleep 0.2

@@ -41,7 +41,7 @@ try_logins() {
     done
   done
   for target; do
-    put "login:$target" 1 'not tried, because other logins have timed out'
+    put "login:$target" 1 'skipped because other logins timed out'
   done
 }
 

@@ -8,11 +8,11 @@ op_certify() { # the blob has a line for each node: the SHA-256 of its request, 
   if ! grep -q "^$digest " "$certificates"; then # else an earlier run has installed it
     read_digest digest "$new_database/$request"
     if ! line=$(grep "^$digest " "$certificates"); then
-      fail_as_changed "its request for a certificate has been replaced meanwhile"
+      fail_as_changed "the node's certificate request was replaced outside this operation"
       return
     fi
     if ! output=$(import_certificate "$new_database" "${line#* }" 2>&1); then
-      fail "its new certificate is not valid: $output"
+      fail "the node's new certificate is invalid: $output"
       return
     fi
     install_certificate_database "$new_database" || return

@@ -4,8 +4,8 @@ op_reach() {
   local silent
   silent=$(list_silent_addresses "$name")
   [ -n "$silent" ] || return 0
-  fail "no answer from ${silent//$'\n'/ } (ping, ARP, TCP port 22):" \
-    "check the network, and what a firewall lets through"
+  fail "no response from ${silent//$'\n'/ } (tried ping, ARP and TCP port 22);" \
+    "check the network and any firewall rules"
 }
 
 list_silent_addresses() { # 'ADDRESS...': tries all at the same time

@@ -20,7 +20,7 @@ replace_failed_start() { # RESOURCE NODE
   "${count[@]}" --update 1000000 || return 1 # not the word INFINITY, which the old count has
   deadline=$((SECONDS + 20))
   until [ "$("${count[@]}" --query --quiet 2>/dev/null)" = 1000000 ]; do
-    [ "$SECONDS" -lt "$deadline" ] || fail "pacemaker has not noted the fail count of $1 on $2" || return
+    [ "$SECONDS" -lt "$deadline" ] || fail "timed out after 20s waiting for Pacemaker to record the fail count of $1 on $2" || return
     sleep 0.2
   done
 }
@@ -52,7 +52,7 @@ fetch_disabled_guest() {
 await_ha_guest() { # STATE [NODE]: local disks may have to be copied
   local deadline=$((SECONDS + 540))
   until read_ha && ha_shows guest "$name" "$@"; do
-    [ "$SECONDS" -lt "$deadline" ] || fail "HA has not brought $name back (ha-manager status)" || return
+    [ "$SECONDS" -lt "$deadline" ] || fail "timed out after 9m waiting for HA to recover $name (see ha-manager status)" || return
     sleep 1
   done
 }

@@ -27,8 +27,8 @@ op_keptname() {
   now=$(uname -n) || return 1
   case ${now,,} in
   "$was") ;;
-  "${was%%.*}" | "${was%%.*}".*) warn "its host name is now $now instead of $name; DRBD and LVM's system ID use the domain too" ;;
-  *) fail "it has come back with the host name $now instead of $name" ;;
+  "${was%%.*}" | "${was%%.*}".*) warn "the host name is now $now instead of $name; DRBD and the LVM system ID use the domain too" ;;
+  *) fail "the node came back up with the host name $now instead of $name" ;;
   esac
 }
 
@@ -75,7 +75,7 @@ edit_cib() {
   0:modify | 0:delete) timeout 20 cibadmin "--$action" --xml-text "$xml" ;;
   "$no_such_object":*)
     [ "${phase-}" = undo ] || timeout 20 cibadmin --query --no-children --xpath "$after" >/dev/null 2>&1 ||
-      fail "the CIB was changed by someone else meanwhile: it no longer has $before"
+      fail "the CIB was modified outside this operation and no longer contains $before"
     ;;
   *) fail "cibadmin cannot read the CIB: $output" ;;
   esac
@@ -88,7 +88,7 @@ purge_cached_name() {
   until timeout 10 crm_node --force -R "$name" >/dev/null 2>&1 && nodes=$(timeout 10 crm_node -l) &&
     [[ $nodes != *[0-9]" $name "* ]]; do
     if [ "$SECONDS" -ge "$deadline" ]; then
-      fail "pacemaker still knows the name $name (crm_node -l)"
+      fail "timed out after 30s waiting for Pacemaker to remove the node name $name (see crm_node -l)"
       return
     fi
     sleep 0.5
@@ -126,7 +126,7 @@ try_to_rehome() { # LOCK FROM TO GUEST...
   local lock=$1 status
   shift
   if ! is_pve_writable; then
-    fail "/etc/pve cannot be written: pmxcfs has no quorum, or does not run"
+    fail "cannot write to /etc/pve: pmxcfs has no quorum or is not running"
     return
   fi
   take_pve_lock "$lock" || return
@@ -144,7 +144,7 @@ move_home() {
   [ -d "$from" ] || return 0
   if [ "${phase-}" = 'do' ]; then
     busy=$(list_busy_guests "$from") || return 1
-    [ -z "$busy" ] || fail_as_changed "a task has locked these guests meanwhile: $busy" || return
+    [ -z "$busy" ] || fail_as_changed "these guests are now locked by a task: $busy" || return
   fi
   mkdir -p "$to"/{qemu-server,lxc,priv} || return
   while read -r file; do

@@ -49,7 +49,7 @@ check_unchanged() {
     [ "$digest" = "$planned" ]
   else
     is_known "$file" "$digest"
-  fi || fail_as_changed "$file was changed by someone else meanwhile"
+  fi || fail_as_changed "$file was modified outside this operation"
 }
 
 check_known() { # FILE

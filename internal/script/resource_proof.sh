@@ -18,7 +18,7 @@ op_monitorresources() {
   local word
   for word in $name; do
     grep -qxF "passes $word" "$ENTRY/resources" || continue
-    run_monitor "$word" || has_left "$word" || fail "the monitor of ${word#fence:} fails after the change" || return
+    run_monitor "$word" || has_left "$word" || fail "the monitor operation for ${word#fence:} failed after the change" || return
   done
 }
 
@@ -30,7 +30,7 @@ op_watchresources() {
   while [ "$SECONDS" -le "$deadline" ]; do
     status=$(read_cib_status) || return
     if read -r node resource action < <(list_new_failures <<<"$status"); then
-      fail "the $action of $resource has failed on $node after the change"
+      fail "the $action operation for $resource failed on $node after the change"
       return
     fi
     sleep 1

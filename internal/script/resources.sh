@@ -211,11 +211,11 @@ op_strays() {
   stopped=$(list_strays stopped) running=$(list_strays running) unknown=$(list_strays unknown)
   rm -f "$ENTRY/update.strays"
   if [ -n "$running" ]; then
-    fail "resources run there outside pacemaker, and could not be stopped: $running"
+    fail "resources are running outside Pacemaker's control and could not be stopped: $running"
   elif [ -n "$stopped" ]; then
-    fail "resources ran there outside pacemaker after the update, and are stopped now: $stopped"
+    fail "resources were running outside Pacemaker's control after the update and have been stopped: $stopped"
   else
-    [ -z "$unknown" ] || warn "whether these resources run there is not known until pacemaker probes them: $unknown"
+    [ -z "$unknown" ] || warn "cannot tell whether these resources are running on the node until Pacemaker probes them: $unknown"
     release_units
     rm -f "$ENTRY/update.resources"
   fi

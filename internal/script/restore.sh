@@ -4,7 +4,7 @@
 op_loadcib() {
   local output
   if [ "$path" != /var/lib/pacemaker/cib ]; then
-    fail "$path is not the directory of the CIB: the plan or its journal is damaged"
+    fail "$path is not the CIB directory: the plan or its journal is corrupt"
     return
   fi
   stop_unit pacemaker || return # a reboot may have started it
@@ -12,7 +12,7 @@ op_loadcib() {
   install -d -m 0750 -o hacluster -g haclient "$path.tmp" || return
   install -m 0600 -o hacluster -g haclient "$ENTRY/blobs/$blob" "$path.tmp/cib.xml" || return
   if command -v cibadmin >/dev/null && ! output=$(CIB_file=$path.tmp/cib.xml cibadmin --query 2>&1 >/dev/null); then
-    fail "pacemaker there cannot read the CIB, and may be older than that of the backup: ${output##*$'\n'}"
+    fail "Pacemaker cannot read the CIB; the backup may be from a newer Pacemaker version: ${output##*$'\n'}"
     return
   fi
   sync_tree "$path.tmp" || return
@@ -38,13 +38,13 @@ op_loadpve() {
 write_pve_files() { # BLOB
   local file content
   if ! is_pve_mounted; then # the keys would be written to the disk below
-    fail "pmxcfs -l has not mounted /etc/pve"
+    fail "pmxcfs -l did not mount /etc/pve"
     return
   fi
   while IFS= read -r -d '' file && IFS= read -r -d '' content; do
     file=/etc/pve/$file
     if [[ $file/ == */../* ]]; then
-      fail "$file is outside of /etc/pve: the plan or its journal is damaged"
+      fail "$file is outside of /etc/pve: the plan or its journal is corrupt"
       return
     fi
     [ -d "${file%/*}" ] || mkdir -p "${file%/*}" || return

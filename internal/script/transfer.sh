@@ -10,7 +10,7 @@ each_item() {
   while read -r item_kind file id text; do
     [ "$item_kind" = "$wanted" ] || continue
     if ! is_transferable "$item_kind" "$file"; then
-      fail "clusterctl does not transfer $file: the plan or its journal is damaged"
+      fail "refusing to transfer $file: the plan or its journal is corrupt"
       return
     fi
     "$@" "$file" "$id" "$text" </dev/null || return
@@ -57,7 +57,7 @@ write_pve_file() {
 
 while_writable() { # COMMAND...
   if ! is_pve_writable; then
-    fail "/etc/pve cannot be written: pmxcfs has no quorum, or does not run"
+    fail "cannot write to /etc/pve: pmxcfs has no quorum or is not running"
     return
   fi
   "$@"
@@ -107,13 +107,13 @@ with_entry() { # FILE ID TEXT
   elif [[ $(<"/etc/pve/$file") == *"$(base64 -d <<<"$text")"* ]]; then
     cat
   else
-    fail_as_changed "someone else has added $id to /etc/pve/$file meanwhile"
+    fail_as_changed "$id was added to /etc/pve/$file outside this operation"
   fi
 }
 
 with_node() { # FILE ID
   if ! has_entry "$1" "$2"; then
-    fail_as_changed "someone else has removed $2 from /etc/pve/$1 meanwhile"
+    fail_as_changed "$2 was removed from /etc/pve/$1 outside this operation"
     return
   fi
   edit_node_list "$2" add
@@ -164,7 +164,7 @@ create_guest_files() {
 create_guest() { # FILE ID TEXT
   local found
   if found=$(find_guest "$2") && [ "$found" != "/etc/pve/$1" ]; then
-    fail_as_changed "guest id $2 was taken meanwhile, by $found"
+    fail_as_changed "guest ID $2 is now in use by $found"
     return
   fi
   create_pve_file "$@"
@@ -175,7 +175,7 @@ create_pve_file() { # FILE ID TEXT
   if [ ! -e "/etc/pve/$file" ]; then
     base64 -d <<<"$text" | write_pve_file "$file"
   elif ! base64 -d <<<"$text" | cmp -s - "/etc/pve/$file"; then
-    fail_as_changed "someone else has created /etc/pve/$file meanwhile"
+    fail_as_changed "/etc/pve/$file was created outside this operation"
   fi
 }
 
@@ -226,7 +226,7 @@ without_key() { # FILE KEY: a filter
 warn_if_in_cluster() { # FILE ID
   local found
   if found=$(find_guest "$2"); then
-    warn "the cluster keeps $found: if that is guest $2 of $name, do not run it on both"
+    warn "$found remains in the cluster; if this is guest $2 from $name, do not run it in both places"
   fi
 }
 
@@ -248,18 +248,18 @@ op_checktransfer() {
 }
 
 check_guest_arrived() { # FILE ID
-  find_guest "$2" >/dev/null || fail_as_changed "guest $2 was removed from the cluster's /etc/pve meanwhile"
+  find_guest "$2" >/dev/null || fail_as_changed "guest $2 was removed from the cluster's /etc/pve outside this operation"
 }
 
 check_entry_arrived() { # FILE ID
-  has_entry "$1" "$2" || fail_as_changed "$2 was removed from the cluster's /etc/pve/$1 meanwhile"
+  has_entry "$1" "$2" || fail_as_changed "$2 was removed from the cluster's /etc/pve/$1 outside this operation"
 }
 
 check_sources() {
   local name=$TRANSFER_HOME blob=$TRANSFER_BLOB id
   while_writable each_item source check_source || return
   if id=$(find_unlisted_guest own); then
-    fail_as_changed "guest $id was created after the plan was made, and would be lost"
+    fail_as_changed "guest $id was created after the plan was made and would be lost"
   fi
 }
 
@@ -274,18 +274,19 @@ op_saveguests() {
   local saved=$backup.guests
   [ -e "$backup" ] || return 0
   if ! is_pve_mounted; then
-    warn "pmxcfs does not run, so the guests get their configuration from before the join: check that none was changed or migrated since"
+    warn "pmxcfs is not running, so the guests will revert to their configuration from before the join;" \
+      "check that no guest has been changed or migrated since then"
     return
   fi
   if [ -e /etc/pve/corosync.conf ]; then
     if is_pve_writable; then
       each_item own check_guest_at_home || return
       if id=$(find_unlisted_guest 'own|resident'); then
-        fail "guest $id belongs to the cluster, and is on $name: migrate it to another node, and undo again"
+        fail "guest $id belongs to the cluster but is on $name; migrate it to another node, then retry the rollback"
         return
       fi
     elif id=$(find_unlisted_guest 'own|resident'); then
-      warn "guest $id belongs to the cluster, and loses its configuration on $name: stop it there before you start it elsewhere"
+      warn "guest $id belongs to the cluster and will lose its configuration on $name; stop it on $name before starting it elsewhere"
     fi
   elif [ ! -e "$saved/returned" ]; then
     return 0 # this is the old database, and what was saved is newer
@@ -300,11 +301,12 @@ check_guest_at_home() { # FILE ID
   local found lock
   found=$(find_guest "$2") || return 0
   if [ "$found" != "/etc/pve/$1" ]; then
-    fail "guest $2 has moved to $found: migrate it back to $name, and undo again"
+    fail "guest $2 has moved to $found; migrate it back to $name, then retry the rollback"
     return
   fi
   lock=$(sed -n '/^\[/q; s/^lock: *//p' "$found")
-  [[ $lock == '' || $lock == suspended ]] || fail "guest $2 is locked ($lock): wait for its task or unlock it, and undo again"
+  [[ $lock == '' || $lock == suspended ]] ||
+    fail "guest $2 is locked ($lock); wait for its task to finish or unlock it, then retry the rollback"
 }
 
 save_guest() { # FILE ID
@@ -316,7 +318,7 @@ save_guest() { # FILE ID
   elif find_guest "$id" >/dev/null; then # without quorum, it cannot be migrated back
     : >"$saved/$id.moved"
   else
-    warn "guest $id is not in /etc/pve, and gets its old configuration back: remove that if you have destroyed the guest"
+    warn "guest $id is missing from /etc/pve, so its old configuration will be restored; delete it if you destroyed the guest"
   fi
 }
 
@@ -331,13 +333,13 @@ op_returnguests() {
 return_guest() { # FILE ID
   local file=$1 id=$2 firewall=firewall/$2.fw
   if [ -e "$saved/$id.moved" ]; then
-    warn "guest $id has moved to another node, and stays in the cluster; its old configuration is in $backup.files"
+    warn "guest $id has moved to another node and will stay in the cluster; its old configuration is in $backup.files"
     rm -f "/etc/pve/$file"
     return
   fi
   [ -e "$saved/$id.conf" ] || return 0
   if ! cmp -s "$saved/$id.conf" "/etc/pve/$file"; then
-    warn "guest $id was changed in the cluster, and keeps these changes; its old configuration is in $backup.files"
+    warn "guest $id was modified in the cluster and will keep those changes; its old configuration is in $backup.files"
     write_pve_file "$file" <"$saved/$id.conf" || return
   fi
   if [ ! -e "$saved/$id.fw" ]; then

@@ -22,7 +22,7 @@ start_unit() { # UNIT OPTION...
   systemctl reset-failed "$unit" 2>/dev/null
   if ! systemctl start "$@" "$unit" 2>/dev/null; then
     log=$(journalctl -q -o cat --no-pager -n 12 _SYSTEMD_UNIT="$unit.service" + UNIT="$unit.service" + _COMM="$unit")
-    fail "systemctl start $unit failed; its journal ends:"$'\n'"$log"
+    fail "systemctl start $unit failed; last log lines:"$'\n'"$log"
     return
   fi
   if [ "$unit" = corosync ]; then

@@ -131,17 +131,17 @@ check_updates() {
     return 1
   fi
   if grep -E "^(Remv|Purg) ($vital)[ :]" <<<"$list"; then
-    echo "nothing was installed: the upgrade would now remove what the cluster needs; check the package sources"
+    echo "nothing was installed: the upgrade would now remove packages that the cluster requires; check the package sources"
     return 1
   fi
   while read -r package new; do
     [ -n "$(release_of "$package" "$new")" ] || continue
     old=$(installed_version "$1" "$package")
     if [[ -n $old && $(release_of "$package" "$old") != "$(release_of "$package" "$new")" ]]; then
-      echo "nothing was installed: the upgrade would now take $package from $old to $new, a new release; check the package sources"
+      echo "nothing was installed: the upgrade would now move $package to a new release ($old to $new); check the package sources"
       return 1
     elif [[ $package:$2 == corosync:1 && $old == 3.[01].* && $new != 3.[01].* ]]; then
-      echo "nothing was installed: the upgrade would now install corosync $new, which would not join the cluster; hold the package back"
+      echo "nothing was installed: the upgrade would now install corosync $new, which cannot join the cluster; hold back the package"
       return 1
     fi
   done < <(print_new_versions <<<"$list")

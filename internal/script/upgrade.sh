@@ -18,14 +18,14 @@ op_update() { # internal/op/packages.go says what $name and $n mean
       fi
       ;;
     '')
-      echo "systemd does not answer" >&2
+      echo "systemd is not responding" >&2
       return "$PENDING"
       ;;
     esac
   fi
   until has_update_ended; do
     if [ "$SECONDS" -ge "$deadline" ]; then
-      echo "the package manager is still at work; its output is in $ENTRY/update.log" >&2
+      echo "the package manager is still running; its output is in $ENTRY/update.log" >&2
       return "$PENDING"
     fi
     sleep 0.3
@@ -33,7 +33,7 @@ op_update() { # internal/op/packages.go says what $name and $n mean
   status=$(cat "$ENTRY/update.status" 2>/dev/null)
   [ "$status" != 0 ] || return 0
   rm -f "$ENTRY/update.status" # the next attempt runs it again
-  fail "the package manager has failed; $ENTRY/update.log ends:"$'\n'"$(grep . "$ENTRY/update.log" | tail -n 12)"
+  fail "the package manager failed; last lines of $ENTRY/update.log:"$'\n'"$(grep . "$ENTRY/update.log" | tail -n 12)"
 }
 
 op_updated() { # in a rollback, which goes on in spite of resources that have run there
