@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // The kinds of Op for Ceph. The daemons that they name may be another node's.
@@ -27,13 +29,15 @@ var cephKinds = table{
 	KindClearNoout:        {file: "ceph_ops.sh"},
 	KindAwaitCephDaemons: {
 		file: "ceph_ops.sh", isPendingForN: true, checkName: checkCephDaemons,
-		remedy: "journalctl -b -u 'ceph*' on their node shows why; to go on without an OSD whose disk is dead: ceph osd out ID",
+		remedy: howto.Join(
+			howto.Step("Check the log on the node that hosts these daemons", "journalctl -b -u 'ceph*'"),
+			howto.Step("To continue without an OSD whose disk has failed, mark it out from any Ceph node", "ceph osd out ID")),
 	},
 	KindAwaitCephClean: {file: "ceph_ops.sh", pendingLimit: cephLimit, remedy: cephRemedy},
 	KindWarnOfOldCeph:  {file: "ceph_ops.sh"},
 }
 
-const cephRemedy = "ceph health detail shows what Ceph is missing"
+var cephRemedy = howto.Step("Check the health of Ceph on any Ceph node", "ceph health detail")
 
 // AwaitCephOKToStop waits until Ceph can do without the daemons.
 func AwaitCephOKToStop(daemons []string) Op {
@@ -71,7 +75,7 @@ func IsCephDaemon(name string) bool { return cephDaemon.MatchString(name) }
 // checkCephDaemons refuses words that would mean something else to the program ceph.
 func checkCephDaemons(names string) error {
 	if slices.ContainsFunc(strings.Split(names, " "), func(name string) bool { return !IsCephDaemon(name) }) {
-		return fmt.Errorf("%q are no daemons of Ceph", names)
+		return fmt.Errorf("invalid list of Ceph daemons %q", names)
 	}
 	return nil
 }

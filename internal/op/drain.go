@@ -1,5 +1,7 @@
 package op
 
+import "clusterctl/internal/howto"
+
 // The kinds of Op for taking the work off a node.
 const (
 	KindDrain              Kind = "drain"
@@ -14,13 +16,16 @@ var drainKinds = table{
 	KindDrain:   {file: "drain.sh", limit: haLimit},
 	KindUndrain: {file: "drain.sh", limit: haLimit},
 	KindCheckNoResources: {
-		file: "drain.sh", remedy: "crm_mon -1 shows them; an unmanaged or blocked resource must be managed again, or stopped by hand",
+		file: "drain.sh",
+		remedy: howto.Join(howto.Step("List the resources on the node", "crm_mon -1"),
+			"If a resource is unmanaged or blocked, let Pacemaker manage it again or stop it manually."),
 	},
 	KindMarkDrained:       {file: "drain.sh"},
 	KindNoteResourceUnits: {file: "resources.sh"},
 	KindStopStrayResources: {
 		file: "resources.sh", limit: moveLimit,
-		remedy: "they may have run on two nodes: check their data, and stop what still runs there",
+		remedy: howto.Join("Check the data of these resources, because they may have been active on two nodes at once.",
+			"Stop any that are still running on this node."),
 	},
 }
 

@@ -74,7 +74,7 @@ func CheckTraffic(words string) error {
 		t := parseTraffic(word)
 		isProtocol := t.Protocol == "udp" || t.Protocol == "tcp"
 		if !isProtocol || !t.Peer.IsValid() || word != t.word() {
-			return fmt.Errorf("%q is no protocol, address and port", word)
+			return fmt.Errorf("invalid traffic rule %q: expected a protocol, an address and a port", word)
 		}
 	}
 	return nil

@@ -68,7 +68,7 @@ func ClosePorts(open Op) Op { return Op{Kind: KindClosePorts, Name: open.Name, N
 func checkFirewallRule(rule string) error {
 	words := strings.Split(rule, " ")
 	if len(words) < 4 || !isSource(words[1]) || !areCorosyncPorts(words[2], words[3]) || !isRulePlace(Firewall(words[0]), words[4:]) {
-		return fmt.Errorf("%q is not a firewall rule for corosync", rule)
+		return fmt.Errorf("invalid firewall rule for corosync: %q", rule)
 	}
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"clusterctl/internal/howto"
 )
 
 // The kinds of Op for Proxmox VE's guests outside HA. Each acts only on the guests that are on its node.
@@ -27,24 +29,25 @@ const (
 var guestKinds = table{
 	KindAwaitTasks: {
 		file: "guest_ops.sh", checkName: checkGuestWords, pendingLimit: migrationLimit,
-		limit: moveLimit, remedy: "pvenode task list --source active shows it",
+		limit: moveLimit, remedy: howto.Step("List the active tasks on the node", "pvenode task list --source active"),
 	},
 	KindMigrateGuests: {
 		file: "guest_jobs.sh", flags: StaysOpen, checkName: checkGuestWords, pendingLimit: migrationLimit,
-		limit: moveLimit, remedy: "fix the cause, or migrate the guest by hand",
+		limit: moveLimit, remedy: "Fix the cause, or migrate the guest manually.",
 	},
 	KindCheckNoOtherGuests: {
-		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords, remedy: "migrate it, or shut it down",
+		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords, remedy: "Migrate the guest or shut it down.",
 	},
 	KindCheckNoNewGuests: {
-		file: "guest_ops.sh", checkName: checkGuestWords, remedy: "migrate it to a node that stays",
+		file: "guest_ops.sh", checkName: checkGuestWords, remedy: "Migrate the guest to a node that will remain in the cluster.",
 	},
 	KindCheckGuestsAlive: {
-		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords, remedy: "start it there, unless its owner wants it off",
+		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords,
+		remedy: "Start the guest on this node, unless it was shut down on purpose.",
 	},
 	KindStopGuests: {
 		file: "guest_jobs.sh", flags: StaysOpen, checkName: checkGuestWords, pendingLimit: migrationLimit,
-		limit: moveLimit, remedy: "give it more time, or stop it by hand",
+		limit: moveLimit, remedy: "Give the guest more time to shut down, or stop it manually.",
 	},
 	KindNoteGuests:     {file: "guest_ops.sh", checkName: checkGuestWords, isRetired: true},
 	KindAdoptGuests:    {file: "guest_ops.sh", checkName: checkGuestWords},
@@ -53,7 +56,7 @@ var guestKinds = table{
 	KindRunNotedGuests: {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: guestRemedy},
 }
 
-const guestRemedy = "start it with qm start or pct start, which show the reason"
+const guestRemedy = "Start the guest with qm start or pct start to see the error."
 
 // AwaitTasks waits for the tasks that involve the nodes, except those that are known to be harmless.
 func AwaitTasks(nodes []string) Op { return Op{Kind: KindAwaitTasks, Name: join(nodes)} }
@@ -206,7 +209,7 @@ var guestWord = regexp.MustCompile(`^((vm|ct):\d+(=\w[\w.-]*)?|timeout:\d+|\w[\w
 // checkGuestWords refuses words that would mean something else to qm, or name other files.
 func checkGuestWords(words string) error {
 	if slices.ContainsFunc(strings.Fields(words), func(word string) bool { return !guestWord.MatchString(word) }) {
-		return fmt.Errorf("%q are no guests and nodes", words)
+		return fmt.Errorf("invalid list of guests and nodes %q", words)
 	}
 	return nil
 }

@@ -104,11 +104,11 @@ func Check(o Op) error {
 	kind, isKnown := kinds[o.Kind]
 	switch {
 	case !isKnown:
-		return fmt.Errorf("there is no operation %q", o.Kind)
+		return fmt.Errorf("unknown action %q", o.Kind)
 	case !contentHash.MatchString(o.Blob), !contentHash.MatchString(o.Base):
-		return fmt.Errorf("%q and %q are not both hashes", o.Blob, o.Base)
+		return fmt.Errorf("invalid file hash %q or %q", o.Blob, o.Base)
 	case !fileMode.MatchString(o.Mode):
-		return fmt.Errorf("%q is no mode of a file", o.Mode)
+		return fmt.Errorf("invalid file mode %q", o.Mode)
 	case kind.checkName != nil:
 		return kind.checkName(o.Name)
 	}

@@ -167,7 +167,7 @@ func checkTrialWords(names string) error {
 		return nil
 	}
 	if slices.ContainsFunc(strings.Fields(names), func(n string) bool { return interfaces.CheckName(n) != nil }) {
-		return fmt.Errorf("%q are no interfaces", names)
+		return fmt.Errorf("invalid list of interfaces %q", names)
 	}
 	return nil
 }
@@ -177,7 +177,7 @@ var interfaceStates = regexp.MustCompile(`^([A-Za-z][0-9A-Za-z._:-]*[=@#>~][0-9A
 // checkInterfaceStates refuses words that would name other files below /sys.
 func checkInterfaceStates(states string) error {
 	if !interfaceStates.MatchString(states) {
-		return fmt.Errorf("%q does not describe interfaces", states)
+		return fmt.Errorf("invalid list of interface checks %q", states)
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ const (
 )
 
 var pacemakerKinds = table{
-	KindForgetNode:     {file: "pacemaker.sh", isIrreversible: true, committed: "the nodes are out of the cluster"},
+	KindForgetNode:     {file: "pacemaker.sh", isIrreversible: true, committed: "the nodes are no longer in the cluster"},
 	KindAwaitPacemaker: {file: "pacemaker.sh", flags: NeedsPacemaker},
 	KindAwaitIdle:      {file: "pacemaker.sh", limit: moveLimit, checkName: checkWait, flags: WaitsForPacemaker},
 	KindSetMaintenance: {file: "pacemaker.sh"},

@@ -29,8 +29,8 @@ var packageKinds = table{
 	KindRelabelFiles:    {file: "prepare.sh", isIrreversible: true, flags: PreparesMachine},
 	KindDownloadUpdates: {file: "upgrade.sh", limit: 3 * packageLimit, flags: RunsPackageManager},
 	KindInstallUpdates: {
-		file: "upgrade.sh", flags: InstallsUpdates, pendingLimit: updateLimit, committed: "packages that were installed stay",
-		remedy: "fix that on the node, which is out of service; resuming runs the package manager again",
+		file: "upgrade.sh", flags: InstallsUpdates, pendingLimit: updateLimit, committed: "updated packages remain installed",
+		remedy: "Fix the error on the node, which is currently out of service. Resuming the operation will run the package manager again.",
 	},
 	KindAwaitUpdates: {file: "upgrade.sh", limit: 3 * packageLimit},
 }
@@ -94,11 +94,11 @@ func IsPacemakerPackage(name string) bool { return pacemakerPackage.MatchString(
 func checkPackages(name string) error {
 	words := strings.Split(name, " ")
 	if len(words) < 2 || !slices.Contains([]string{Apt, DNF, Zypper}, words[0]) {
-		return fmt.Errorf("%q is not a package manager with packages", name)
+		return fmt.Errorf("expected a package manager and a list of packages, got %q", name)
 	}
 	for _, pkg := range words[1:] {
 		if !corosyncPackage.MatchString(pkg) && !IsPacemakerPackage(pkg) {
-			return fmt.Errorf("clusterctl does not install %q", pkg)
+			return fmt.Errorf("package %q is not managed by clusterctl", pkg)
 		}
 	}
 	return nil

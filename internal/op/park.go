@@ -55,7 +55,7 @@ func NodeTypeOf(o Op) NodeType { return NodeType(o.Name) }
 // checkCIBType refuses what is not a type of node in Pacemaker.
 func checkCIBType(name string) error {
 	if name != "remote" && name != "member" {
-		return fmt.Errorf("%q is no type of node", name)
+		return fmt.Errorf("invalid node type %q", name)
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func PVEAddressOf(o Op) netip.Addr {
 // checkNodeDirectory refuses a name that would lead out of /etc/pve/nodes.
 func checkNodeDirectory(name string) error {
 	if name == "" || strings.ContainsAny(name, "/.") {
-		return fmt.Errorf("%q is no node", name)
+		return fmt.Errorf("invalid node name %q", name)
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func checkNodeDirectory(name string) error {
 // checkAddress refuses all but an IP address.
 func checkAddress(text string) error {
 	if a, err := netip.ParseAddr(text); err != nil || a.Zone() != "" {
-		return fmt.Errorf("%q is no IP address", text)
+		return fmt.Errorf("invalid IP address %q", text)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ var resourceOnNode = regexp.MustCompile(`^\w[\w.-]* \w[\w.-]*$`)
 // checkResourceOnNode refuses words that would mean something else in XML.
 func checkResourceOnNode(words string) error {
 	if !resourceOnNode.MatchString(words) {
-		return fmt.Errorf("%q is no resource and node", words)
+		return fmt.Errorf("expected a resource and a node name, got %q", words)
 	}
 	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // The kinds of Op for renaming a node.
@@ -25,7 +27,9 @@ var renameKinds = table{
 	KindDropOldName:          {file: "rename.sh", checkName: checkNamePair},
 }
 
-const nameRemedy = "set the name back with hostnamectl set-hostname, check /etc/hosts, and turn off what changes them at boot, such as cloud-init"
+var nameRemedy = howto.Join(
+	"Restore the host name with hostnamectl set-hostname, and check /etc/hosts.",
+	"Disable anything that changes the host name or /etc/hosts at boot, such as cloud-init.")
 
 // SetHostname gives the running system a host name, and restarts what Proxmox VE runs under another.
 func SetHostname(name string) Op { return Op{Kind: KindSetHostname, Name: name} }
@@ -82,7 +86,7 @@ var (
 func checkNamesBy(pattern string) func(string) error {
 	return func(names string) error {
 		if !regexp.MustCompile(`^` + pattern + `$`).MatchString(names) {
-			return fmt.Errorf("%q does not name nodes", names)
+			return fmt.Errorf("invalid node names %q", names)
 		}
 		return nil
 	}

@@ -23,7 +23,7 @@ var proofKinds = table{
 	KindRetryResources: {file: "resource_proof.sh", checkName: CheckResourceWords, limit: moveLimit},
 }
 
-const proofRemedy = "find out what ties that resource to the old address or name and change it, or stop the resource meanwhile"
+const proofRemedy = "Update any setting that ties the resource to the old address or name, or stop the resource during the change."
 
 // Monitor names a resource whose monitor is run.
 type Monitor string
@@ -53,7 +53,7 @@ var resourceWords = regexp.MustCompile(`^([\pL_][\pL\pN_.:-]*( |$))*$`)
 // CheckResourceWords checks the Name of these Ops.
 func CheckResourceWords(text string) error {
 	if !resourceWords.MatchString(text) {
-		return fmt.Errorf("%q is no list of resources", text)
+		return fmt.Errorf("invalid list of resources %q", text)
 	}
 	return nil
 }

@@ -94,7 +94,7 @@ func DecodeTransfer(content string) (Transfer, error) {
 		words := append(strings.Fields(line), "", "", "", "")
 		text, err := base64.StdEncoding.DecodeString(words[3])
 		if err != nil {
-			return nil, fmt.Errorf("decode %s: %w", words[1], err)
+			return nil, fmt.Errorf("failed to decode %s: %w", words[1], err)
 		}
 		t = append(t, TransferItem{TransferKind(words[0]), words[1], words[2], string(text)})
 	}
