@@ -116,8 +116,8 @@ func (b bond) faults() []BondFault {
 		faults = append(faults, BondFault{b.name, fmt.Sprintf(format, args...), remedy})
 	}
 	if len(b.ports) < len(b.configured) { // the names prove nothing, since the file may use alternative ones
-		add("see what the kernel log says there, and whether the name of a NIC has changed",
-			"the bond %s has %d of the ports that %s gives it (%s)",
+		add("Check the kernel log on the node. A NIC may have been renamed.",
+			"bond %s has only %d of the ports configured in %s (%s)",
 			b.name, len(b.ports), InterfacesPath, problem.AndList(b.configured))
 	}
 	var down, idle []string
@@ -131,16 +131,16 @@ func (b bond) faults() []BondFault {
 	}
 	working := len(b.ports) - len(down)
 	if len(down) > 0 {
-		add("check the cable, the NIC and the switch port", "the bond %s has no link on %s: %d of %d ports are up",
+		add("Check the cable, the NIC and the switch port.", "bond %s has no link on %s (%d of %d ports up)",
 			b.name, problem.AndList(down), working, len(b.ports))
 	}
 	switch {
 	case working > 0 && b.partner == noPartner:
-		add("enable LACP on the switch ports, or use the mode active-backup",
-			"the bond %s is in mode 802.3ad and has no LACP partner, so it uses one port at most", b.name)
+		add("Enable LACP on the switch ports, or use active-backup mode.",
+			"bond %s is in 802.3ad mode but has no LACP partner, so it can use only one port", b.name)
 	case len(idle) > 0:
-		add("put all its switch ports into one LACP group, which needs MLAG across two switches",
-			"the bond %s sends no traffic over %s, outside its active LACP group", b.name, problem.AndList(idle))
+		add("Put all of the bond's switch ports into one LACP group. If they are on two switches, this requires MLAG.",
+			"bond %s is not sending traffic over %s (not in the active LACP group)", b.name, problem.AndList(idle))
 	}
 	return faults
 }

@@ -67,7 +67,7 @@ func (n deviceShell) Sign(ctx context.Context, cluster string, requests []string
 	}
 	certificates := strings.Fields(string(out))
 	if len(certificates) != len(requests) {
-		return nil, fmt.Errorf("%d certificates for %d requests", len(certificates), len(requests))
+		return nil, fmt.Errorf("expected %d signed certificates, got %d", len(requests), len(certificates))
 	}
 	return certificates, nil
 }
@@ -105,7 +105,7 @@ type ArbiterClient struct {
 func (n deviceShell) readDeviceSections(ctx context.Context, args ...string) (map[string]Section, error) {
 	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("device-look"), Args: args})
 	if err != nil {
-		return nil, fmt.Errorf("look at the quorum device: %w", err)
+		return nil, fmt.Errorf("failed to query the quorum device: %w", err)
 	}
 	return ParseSections(out)
 }
@@ -191,7 +191,7 @@ func checkClientsListed(sec map[string]Section) error {
 	_, summaryErr := sec["summary"].Text()
 	_, err := sec["clusters"].Text()
 	if err != nil && (summaryErr == nil || sec["clusters"].hasTimedOut()) {
-		return fmt.Errorf("list the clients of corosync-qnetd: %w", err)
+		return fmt.Errorf("failed to list corosync-qnetd clients: %w", err)
 	}
 	return nil
 }

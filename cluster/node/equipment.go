@@ -57,7 +57,7 @@ func PreparedMachineOf(n Node) PreparedMachine {
 func (n prepareShell) Equipment(ctx context.Context, programs []string) (*Equipment, error) {
 	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("equipment"), Args: programs, Timeout: 3 * time.Minute})
 	if err != nil {
-		return nil, fmt.Errorf("look at its packages and its firewall: %w", err)
+		return nil, fmt.Errorf("failed to check packages and firewall: %w", err)
 	}
 	return ParseEquipment(out)
 }
@@ -77,13 +77,13 @@ func ParseEquipment(out []byte) (*Equipment, error) {
 	// a firewall is overlooked that way, Plan.Knock finds it.
 	sec, err := ParseSections(out)
 	if err != nil {
-		return nil, fmt.Errorf("look at its packages and its firewall: %w", err)
+		return nil, fmt.Errorf("failed to check packages and firewall: %w", err)
 	}
 	text := func(name string) string { return strings.TrimSpace(sec[name].Unchecked()) }
 	for _, name := range strings.Fields("repositories synchronized labels zone zones lasting ufw ufwrules filter") {
 		isFirewalld := name == "zone" || name == "zones" || name == "lasting" // these come without an exit status
 		if s, asked := sec[name]; s.status == 124 || asked && isFirewalld && s.Unchecked() == "" {
-			return nil, fmt.Errorf("look at its packages and its firewall: a tool did not answer in time (%s)", name)
+			return nil, fmt.Errorf("failed to check packages and firewall: the %q query timed out", name)
 		}
 	}
 	release := parseSettings(text("os"))

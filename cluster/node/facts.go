@@ -192,7 +192,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	// Unchecked: most sections are files that need not exist, and Relied asks for only a few. parseUnread notes the tools
 	// that have failed. Without df, a full disk shows when the journal is begun, before any change.
 	if len(out) > maxFacts {
-		return nil, fmt.Errorf("%s: it sends %d bytes, more than %d", node, len(out), maxFacts)
+		return nil, fmt.Errorf("%s: response too large (%d bytes, limit %d)", node, len(out), maxFacts)
 	}
 	sec, err := ParseSections(out)
 	if err != nil {
@@ -234,7 +234,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 		}
 	}
 	if f.Conf.Exists && f.Conf.Hash != Hash(f.Conf.Bytes) { // the script's text ends at a NUL byte, so the hashes differ
-		f.Conf.Err = fmt.Errorf("%s: holds a NUL byte", ConfPath)
+		f.Conf.Err = fmt.Errorf("%s: file contains a NUL byte", ConfPath)
 	}
 	f.Units = parseUnits(text("units"))
 	f.Addrs = ParseAddrs(text("addrs"))

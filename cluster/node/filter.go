@@ -312,7 +312,7 @@ func (f Filter) String() string {
 // RuleText is the rule without its table and chain.
 func (f Filter) RuleText() string {
 	if f.Rule == policyDrop {
-		return "what no rule accepts is dropped"
+		return "default policy is drop"
 	}
 	return handle.ReplaceAllString(f.Rule, "")
 }

@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // Opening says how to let UDP packets to some ports through a packet filter.
 type Opening struct {
 	Commands []string // for the node's shell, in order
-	ByHand   string   // what the admin must do as well, for example to keep the ports open after a boot; "": nothing
+	ByHand   string   // a remedy with what the admin must do as well, for example to keep the ports open after a boot; "": nothing
 }
 
 // OpeningFor returns how to let UDP packets to the ports from..to through the filter.
@@ -25,29 +27,30 @@ func (f Filter) OpeningFor(from, to int, device string) Opening {
 		return Opening{Commands: []string{fmt.Sprintf("ufw allow %s%s to any port %s proto udp",
 			f.ufwDirection(), onDevice(device), portRange(from, ":", to))}}
 	case f.hasChainNamed("PVEFW-"): // pve-firewall writes its chains anew every few seconds
-		return Opening{ByHand: fmt.Sprintf("add the line %q below [RULES] in /etc/pve/firewall/cluster.fw",
-			fmt.Sprintf("%s ACCEPT -p udp -dport %s", strings.ToUpper(f.ufwDirection()), portRange(from, ":", to)))}
+		rule := fmt.Sprintf("%s ACCEPT -p udp -dport %s", strings.ToUpper(f.ufwDirection()), portRange(from, ":", to))
+		return Opening{ByHand: fmt.Sprintf("Add the line %q under [RULES] in /etc/pve/firewall/cluster.fw.", rule)}
 	case f.Family == "":
 		return Opening{
 			Commands: []string{fmt.Sprintf("%s -I %s -p udp --dport %s -j ACCEPT",
 				f.iptablesProgram(), cmp.Or(f.base, f.Chain), portRange(from, ":", to))},
-			ByHand: "keep it for the next boot: netfilter-persistent save on Debian, service iptables save on Red Hat",
+			ByHand: howto.Join(
+				howto.Step("To make the new firewall rule persistent on Debian, run this on the node", "netfilter-persistent save"),
+				howto.Step("On Red Hat, run this instead", "service iptables save")),
 		}
 	}
 	rule := fmt.Sprintf("udp dport %s accept", portRange(from, "-", to))
 	return Opening{
 		Commands: []string{fmt.Sprintf("nft insert rule %s %s %s %s", f.Family, f.Table, cmp.Or(f.base, f.Chain), rule)},
-		ByHand:   fmt.Sprintf("keep it for the next boot: write %q into that chain in /etc/nftables.conf", rule),
+		ByHand:   fmt.Sprintf("To make the new firewall rule persistent, add %q to the same chain in /etc/nftables.conf.", rule),
 	}
 }
 
 // String is the opening as a remedy.
 func (o Opening) String() string {
-	parts := slices.Clone(o.Commands)
-	if o.ByHand != "" {
-		parts = append(parts, o.ByHand)
+	if len(o.Commands) == 0 {
+		return o.ByHand
 	}
-	return strings.Join(parts, "; ")
+	return howto.Join(howto.Step("Open the ports in the firewall on the node", o.Commands...), o.ByHand)
 }
 
 // openFirewalld opens ports at once, and a second time with --permanent. Otherwise

@@ -41,7 +41,7 @@ func (e *Entry) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	if !operationID.MatchString(head.ID) {
-		return fmt.Errorf("operation %q: not an id", head.ID)
+		return fmt.Errorf("invalid operation id %q", head.ID)
 	}
 	if head.Schema > op.JournalSchema {
 		*e = Entry{Schema: head.Schema, ID: head.ID, User: head.User, Host: head.Host}
@@ -114,18 +114,18 @@ func describeTrial(noted, unit string) string {
 	case state == "":
 		return ""
 	case state == "kept":
-		return "it has kept the new network"
+		return "kept the new network configuration"
 	case state == "returned":
-		return "it has returned to its old network: " + reason
+		return "reverted to the old network configuration: " + reason
 	case unit != "active" && unit != "deactivating":
-		return "it was restarted while it tried the new network"
+		return "rebooted while testing the new network configuration"
 	case state == "returning":
-		return "it is returning to its old network: " + reason
+		return "reverting to the old network configuration: " + reason
 	}
 	return trialIsRunning
 }
 
-const trialIsRunning = "it is trying the new network"
+const trialIsRunning = "testing the new network configuration"
 
 // IsTryingNetwork reports whether the node returns to its old network soon, unless the new one is confirmed.
 func (e Entry) IsTryingNetwork() bool { return e.Trial == trialIsRunning }

@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -45,11 +46,11 @@ func (n *shellNode) SendKnocks(ctx context.Context, ks []Knock) (map[string]stri
 	}
 	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("knock"), Args: args})
 	if err != nil {
-		return nil, fmt.Errorf("send packets to the others: %w", err)
+		return nil, fmt.Errorf("failed to send test packets to the other nodes: %w", err)
 	}
 	sec, err := ParseSections(out)
 	if err != nil {
-		return nil, fmt.Errorf("send packets to the others: %w", err)
+		return nil, fmt.Errorf("failed to send test packets to the other nodes: %w", err)
 	}
 	answers := map[string]string{}
 	for key, s := range sec {
@@ -241,21 +242,25 @@ func unheardKnocks(answers map[Knock]string) problem.Problems {
 			}
 			return 0
 		}
-		const skip = "; --skip-check skips this test"
-		say("no neighbour", problem.Error, "check cables, VLANs and the address"+skip,
-			"link %d: nothing gets through %s: nobody there answers for the address")
-		say("no route", problem.Error, "check network and firewall"+skip, "link %d: nothing gets through %s: no route, or a firewall that says so")
-		say("rejected", problem.Error, fmt.Sprintf("allow UDP port %d in every firewall on the path", port("rejected"))+skip,
-			"link %d: nothing gets through %s: a firewall or router rejects the packets")
-		say("untested", problem.Warning, fmt.Sprintf("make sure that UDP port %d is allowed", port("untested")),
-			"link %d: cannot test the path %s: corosync is using its port, and the spare port is blocked")
-		say("no firewall", problem.Error, fmt.Sprintf("let UDP port %d out through its own firewall", port("no firewall"))+skip,
-			"link %d: packets are not let out %s")
-		say("no port", problem.Error, fmt.Sprintf("let UDP port %d through, in every firewall on the way", port("no port"))+skip,
-			"link %d: packets to the UDP port of the link do not get through %s, while those to another port do")
+		refuse := func(kind, remedy, format string) {
+			say(kind, problem.Error, howto.Join(remedy, "Use --skip-check to skip this test."), format)
+		}
+		const allowPort = "Allow UDP port %d in every firewall between the nodes."
+		refuse("no neighbour", "Check the cables, the VLANs and the address.",
+			"link %d: no connectivity %s: host unreachable (no reply to ARP or neighbor discovery)")
+		refuse("no route", "Check the routes and firewalls between the nodes.",
+			"link %d: no connectivity %s: no route to host, or rejected by a firewall")
+		refuse("rejected", fmt.Sprintf(allowPort, port("rejected")),
+			"link %d: no connectivity %s: packets are rejected by a firewall or router")
+		say("untested", problem.Warning, fmt.Sprintf("Make sure that UDP port %d is allowed.", port("untested")),
+			"link %d: cannot test connectivity %s: the port is in use by corosync, and the alternate test port is blocked")
+		refuse("no firewall", fmt.Sprintf("Allow outgoing traffic to UDP port %d in the sender's firewall.", port("no firewall")),
+			"link %d: packets %s are blocked by the sender's firewall")
+		refuse("no port", fmt.Sprintf(allowPort, port("no port")),
+			"link %d: the corosync UDP port is blocked %s, although another port is reachable")
 		say("silent", problem.Warning,
-			problem.ToolCommand("check")+" measures whether it does; a firewall may hold back the packets, or only the answers",
-			"link %d: it is not sure that packets get through %s")
+			howto.Step("A firewall may be dropping the packets, or only the replies. To test the link, run", problem.ToolCommand("check")),
+			"link %d: could not confirm connectivity %s")
 	}
 	return ps
 }

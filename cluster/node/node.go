@@ -79,7 +79,7 @@ type Holder struct {
 // String is "root@admin1 since 2026-01-02T03:04:05Z: clusterctl create ...".
 func (h Holder) String() string {
 	if h.Command == "" { // the holder has taken the lock, but not yet written who it is
-		return "another clusterctl"
+		return "another clusterctl process"
 	}
 	return fmt.Sprintf("%s@%s since %s: %s", h.User, h.Host, h.Since, h.Command)
 }
@@ -87,22 +87,22 @@ func (h Holder) String() string {
 // HeldError reports that another clusterctl holds the lock of a node.
 type HeldError struct{ Holder Holder }
 
-func (e *HeldError) Error() string { return "held by " + e.Holder.String() }
+func (e *HeldError) Error() string { return "locked by " + e.Holder.String() }
 
 // UnfinishedError reports that a node has an interrupted operation.
 type UnfinishedError struct{ ID string }
 
 func (e *UnfinishedError) Error() string {
-	return fmt.Sprintf("operation %s was interrupted here and is neither finished nor undone", e.ID)
+	return fmt.Sprintf("operation %s was interrupted on this node and has not been resumed or rolled back", e.ID)
 }
 
 // ErrOutcomeUnknown reports that the connection was lost after a command was sent.
 // The node may or may not have carried it out.
-var ErrOutcomeUnknown = errors.New("connection lost midway; whether it was carried out is not known")
+var ErrOutcomeUnknown = errors.New("connection lost while a command was running, so its outcome is unknown")
 
 // ErrOver reports that another clusterctl has ended the operation meanwhile. This
 // happens if the machine of this clusterctl has slept, for example.
-var ErrOver = errors.New("the operation was ended by another clusterctl meanwhile")
+var ErrOver = errors.New("another clusterctl process has already finished or rolled back the operation")
 
 // ErrGone reports that the connection was lost, or could not be used, before a
 // command was sent.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
@@ -32,23 +33,25 @@ func (o obstacle) blocks(file string) bool {
 	return o.path == file || o.path == path.Dir(file)+"/" || strings.HasPrefix(o.path, file+".")
 }
 
-// explain returns what is wrong with the path, and the shell command that fixes it.
-func (o obstacle) explain() (what, command string) {
+// explain returns what is wrong as a format for the path, the sentence of the remedy, and its shell command.
+func (o obstacle) explain() (format, advice, command string) {
 	name, copied := ssh.Quote(o.path), ssh.Quote(o.path+".copy")
 	switch o.kind {
 	case "symlink":
-		return "is a symbolic link, which a new file would replace", "cp -Lp " + name + " " + copied + " && mv " + copied + " " + name
+		return "%s is a symbolic link and would be replaced by a regular file", "Unless the link is intentional, replace it with a copy",
+			"cp -Lp " + name + " " + copied + " && mv " + copied + " " + name
 	case "mount":
-		return "is a mount point (a bind mount), so it cannot be replaced",
+		return "%s is a bind mount and cannot be replaced", "Unless the mount is intentional, replace it with a copy",
 			"cp -p " + name + " " + copied + " && umount " + name + " && mv " + copied + " " + name
 	case "immutable":
-		return "is immutable (chattr +i)", "chattr -i " + name
+		return "%s is immutable (chattr +i)", "Unless this is intentional, clear the attribute", "chattr -i " + name
 	case "append-only":
-		return "is append-only (chattr +a)", "chattr -a " + name
+		return "%s is append-only (chattr +a)", "Unless this is intentional, clear the attribute", "chattr -a " + name
 	case "read-only":
-		return "is on a read-only file system", `mount -o remount,rw "$(findmnt -fno TARGET -T ` + name + `)"`
+		return "%s is on a read-only file system", "Unless this is intentional, remount the file system read-write",
+			`mount -o remount,rw "$(findmnt -fno TARGET -T ` + name + `)"`
 	}
-	return "is not a regular file", "mv " + name + " " + ssh.Quote(o.path+".old")
+	return "%s is not a regular file", "Unless this is intentional, rename it", "mv " + name + " " + ssh.Quote(o.path+".old")
 }
 
 // CheckWritable returns a problem for each file that the plan has to replace on a node and
@@ -61,8 +64,8 @@ func (p *Plan) CheckWritable(f *Facts, onNode func(script string) string) proble
 	var ps problem.Problems
 	for _, o := range f.obstacles {
 		if slices.ContainsFunc(files, o.blocks) {
-			what, command := o.explain()
-			ps.Add(problem.CodeNotWritable, f.Node, "unless that is on purpose: "+onNode(command), "%s %s", path.Clean(o.path), what)
+			format, advice, command := o.explain()
+			ps.Add(problem.CodeNotWritable, f.Node, howto.Step(advice, onNode(command)), format, path.Clean(o.path))
 		}
 	}
 	return ps

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrPending reports that an operation is still at work on the node. The step must be sent again.
-var ErrPending = errors.New("it has not finished")
+var ErrPending = errors.New("still in progress")
 
 // pendingError is ErrPending with the node's reason.
 type pendingError struct{ error }

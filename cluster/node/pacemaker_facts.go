@@ -113,7 +113,7 @@ func (n *shellNode) LookAtPacemaker(ctx context.Context, dc string) (PacemakerLo
 	// Unchecked: without output, pacemaker is neither active nor idle.
 	sec, err := n.askPacemaker(ctx, op.TimeLimit(), nil, "watch_pacemaker", dc)
 	if err != nil {
-		return PacemakerLook{}, fmt.Errorf("ask pacemaker: %w", err)
+		return PacemakerLook{}, fmt.Errorf("failed to query Pacemaker: %w", err)
 	}
 	state, _ := crm.Parse(sec["pacemaker"].uncheckedBytes()) // it does not answer while it starts
 	return PacemakerLook{

@@ -91,7 +91,7 @@ func (a Act) NeedsQuorum() bool {
 func (p *Plan) ConfigOf(hash string) (corosyncconf.Config, error) {
 	f, err := corosyncconf.Parse(ConfPath, p.Blobs[hash])
 	if err != nil {
-		return corosyncconf.Config{}, fmt.Errorf("read the planned configuration: %w", err)
+		return corosyncconf.Config{}, fmt.Errorf("failed to parse the planned configuration: %w", err)
 	}
 	return f.Config(), nil
 }
@@ -142,11 +142,11 @@ func (s Seen) WhatChanged(now Seen) string {
 	case s.Key != now.Key:
 		return KeyPath
 	case s.Active != now.Active:
-		return "whether corosync runs"
+		return "the state of the corosync service"
 	case s.Version != now.Version:
-		return "the config_version that runs"
+		return "the running config_version"
 	case s.Quorate != now.Quorate:
-		return "whether it is quorate"
+		return "the quorum state"
 	case !slices.Equal(s.Members, now.Members):
 		return "the membership"
 	}

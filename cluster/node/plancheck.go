@@ -21,7 +21,7 @@ var (
 func (p *Plan) Check() error {
 	names := p.NodeNames()
 	if len(names) == 0 {
-		return errors.New("it names no node")
+		return errors.New("the plan contains no nodes")
 	}
 	for _, was := range p.Seen {
 		if was.Baseline == nil {
@@ -29,17 +29,17 @@ func (p *Plan) Check() error {
 		}
 		for _, unit := range slices.Concat(was.Baseline.Running, was.Baseline.Enabled) { // remedies name them in commands
 			if !slices.Contains(managedUnits(), unit) {
-				return fmt.Errorf("clusterctl does not manage %q", unit)
+				return fmt.Errorf("%q is not managed by clusterctl", unit)
 			}
 		}
 	}
 	for _, s := range p.Steps {
 		if !stepID.MatchString(s.ID) {
-			return fmt.Errorf("it has a step %q", s.ID)
+			return fmt.Errorf("invalid step id %q", s.ID)
 		}
 		for _, act := range append([]Act{s.Do}, s.Undo...) {
 			if i := slices.IndexFunc(act.Nodes, func(n string) bool { return !slices.Contains(names, n) }); i >= 0 {
-				return fmt.Errorf("step %s is for %q, which does not take part", s.ID, act.Nodes[i])
+				return fmt.Errorf("step %s refers to node %q, which is not part of the plan", s.ID, act.Nodes[i])
 			}
 			for _, o := range act.Ops {
 				if err := checkOp(o); err != nil {
@@ -57,11 +57,11 @@ func checkOp(o Op) error {
 		return err
 	}
 	if !isManaged(o) {
-		return fmt.Errorf("clusterctl does not manage %q", o.Path+o.Unit)
+		return fmt.Errorf("%q is not managed by clusterctl", o.Path+o.Unit)
 	}
 	for _, unit := range op.HeldUnitsOf(o) {
 		if !slices.Contains(managedUnits(), unit) {
-			return fmt.Errorf("clusterctl does not manage %q", unit)
+			return fmt.Errorf("%q is not managed by clusterctl", unit)
 		}
 	}
 	return nil

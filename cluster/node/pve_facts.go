@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // PVEDatacenterPath is the file in which Proxmox VE keeps settings for the whole cluster.
@@ -173,7 +174,8 @@ func (f *Facts) HasLonePmxcfs() bool {
 // CheckPmxcfs checks that pmxcfs runs and answers.
 func (p *PVE) CheckPmxcfs(ps *problem.Problems, node string) bool {
 	if !p.Mounted {
-		ps.Add(problem.CodePmxcfs, node, "systemctl restart pve-cluster", "pmxcfs does not run there, or does not answer")
+		ps.Add(problem.CodePmxcfs, node, howto.Step("Restart pmxcfs on the node", "systemctl restart pve-cluster"),
+			"pmxcfs is not running or not responding")
 	}
 	return p.Mounted
 }
@@ -199,11 +201,11 @@ func (f *Facts) CheckJoined(ps *problem.Problems, node string) bool {
 	case !f.HasLonePmxcfs():
 		return true
 	case !f.PVE.Conf.Exists:
-		ps.Add(problem.CodePmxcfs, node, problem.ToolCommand("doctor"),
-			"there is no %s, so that pmxcfs is by itself, although corosync runs in the cluster", PVEConfPath)
+		ps.Add(problem.CodePmxcfs, node, howto.Step("To see how to fix this, run", problem.ToolCommand("doctor")),
+			"corosync is running, but pmxcfs is in local mode because %s is missing", PVEConfPath)
 	default:
-		ps.Add(problem.CodePmxcfs, node, problem.ToolCommand("doctor"),
-			"pmxcfs is by itself there, although corosync runs in the cluster: the other nodes have another /etc/pve")
+		ps.Add(problem.CodePmxcfs, node, howto.Step("To see how to fix this, run", problem.ToolCommand("doctor")),
+			"corosync is running, but pmxcfs is in local mode, so /etc/pve is not shared with the other nodes")
 	}
 	return false
 }

@@ -82,7 +82,7 @@ func parseRuntime(a *AnswerCache, sec map[string]Section) *Runtime {
 	}
 
 	if _, whole := r.Cmap["totem.version"]; !whole { // every cmap has this key, and the script asks for it last
-		r.Err = errors.New("corosync-cmapctl: the answer breaks off")
+		r.Err = errors.New("corosync-cmapctl: output is truncated")
 		return r
 	}
 	stats, err := quorum.ParseCmap(sec["stats"].uncheckedBytes())
@@ -99,7 +99,7 @@ func checkOutput(s Section, tool string, parseErr error) error {
 	// Unchecked: see parseRuntime.
 	switch {
 	case len(s.uncheckedBytes()) == 0:
-		return cmp.Or(s.toolErr(tool), fmt.Errorf("%s printed nothing", tool))
+		return cmp.Or(s.toolErr(tool), fmt.Errorf("%s produced no output", tool))
 	case parseErr != nil:
 		return cmp.Or(s.toolErr(tool), fmt.Errorf("%s: %w", tool, parseErr))
 	}

@@ -57,17 +57,17 @@ func ParseSections(out []byte) (map[string]Section, error) {
 		var s Section
 		var n int
 		if !ok {
-			return nil, fmt.Errorf("cut short after %d answers", len(all))
+			return nil, fmt.Errorf("response from the node is truncated after %d records", len(all))
 		}
 		if _, err := fmt.Sscanf(string(line), "%s %d %d", &name, &s.status, &n); err != nil || n < 0 || n >= len(rest) {
-			return nil, fmt.Errorf("cannot read answer header %.80q", line)
+			return nil, fmt.Errorf("invalid record header in the response from the node: %.80q", line)
 		}
 		s.Out, out = rest[:n], rest[n+1:]
 		all[name] = s
 		attachFailure(all, name)
 	}
 	if _, ok := all["end"]; !ok {
-		return nil, fmt.Errorf("cut short after %d answers", len(all))
+		return nil, fmt.Errorf("response from the node is truncated after %d records", len(all))
 	}
 	return all, nil
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,7 @@ import (
 
 	"clusterctl/internal/op"
 	"clusterctl/internal/script"
+	"clusterctl/internal/text"
 	"clusterctl/ssh"
 )
 
@@ -55,14 +57,14 @@ func (n *shellNode) RunScript(ctx context.Context, c ssh.Command) ([]byte, error
 	if err != nil {
 		if lost, ok := errors.AsType[*ssh.LostError](err); ok {
 			if lost.Sent {
-				return nil, fmt.Errorf("%w (%w)", ErrOutcomeUnknown, err)
+				return nil, lostError{ErrOutcomeUnknown, lost}
 			}
-			return nil, fmt.Errorf("%w (%w)", ErrGone, err)
+			return nil, lostError{ErrGone, lost}
 		}
 		return nil, err
 	}
 	if res.Status != 0 {
-		return res.Stdout, &statusError{res.Status, strings.TrimSpace(string(res.Stderr))}
+		return res.Stdout, &statusError{status: res.Status, stderr: strings.TrimSpace(string(res.Stderr))}
 	}
 	return res.Stdout, nil
 }
@@ -84,18 +86,30 @@ func (n *shellNode) runLong(ctx context.Context, c ssh.Command, read func(out []
 	return read(out, sent, received)
 }
 
+// lostError is ErrGone or ErrOutcomeUnknown with its cause. The message says only once that the connection was lost.
+type lostError struct {
+	kind  error
+	cause *ssh.LostError
+}
+
+func (e lostError) Error() string   { return fmt.Sprintf("%v: %v", e.kind, e.cause.Err) }
+func (e lostError) Unwrap() []error { return []error{e.kind, e.cause} }
+
 // statusError reports that a script ended with a status other than 0.
 type statusError struct {
-	status int
-	stderr string
+	status  int
+	stderr  string
+	timeout string // says what was awaited, if the script has timed out; "": not known
 }
+
+func (e *statusError) hasTimedOut() bool { return e.status == 124 || e.status == killed }
 
 func (e *statusError) Error() string {
 	switch {
 	case strings.Contains(e.stderr, "No space left on device"):
 		return "the disk is full: " + e.stderr
-	case e.status == 124 || e.status == 137:
-		return strings.TrimSpace("it took too long and was ended " + e.stderr)
+	case e.hasTimedOut():
+		return cmp.Or(e.timeout, "timed out waiting for a command on the node") + text.OrNothing(": ", e.stderr)
 	case e.stderr != "":
 		return e.stderr
 	}
@@ -141,7 +155,7 @@ func (n *shellNode) runFactsOnce(ctx context.Context, code string, names []strin
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read facts: %w", err)
+		return nil, fmt.Errorf("failed to read the node's state: %w", err)
 	}
 	return f, nil
 }
@@ -155,7 +169,7 @@ func (n *shellNode) Runtime(ctx context.Context) (rt *Runtime, err error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read runtime state: %w", err)
+		return nil, fmt.Errorf("failed to query corosync: %w", err)
 	}
 	return rt, nil
 }
@@ -163,7 +177,7 @@ func (n *shellNode) Runtime(ctx context.Context) (rt *Runtime, err error) {
 func (n *shellNode) Lock(ctx context.Context, h Holder) error {
 	head, err := json.Marshal(map[string]string{"command": h.Command, "user": h.User, "host": h.Host})
 	if err != nil {
-		return fmt.Errorf("take lock: %w", err)
+		return fmt.Errorf("failed to lock the node: %w", err)
 	}
 	out, err := n.RunScript(ctx, ssh.Command{Script: lockScript, Args: []string{strings.TrimSuffix(string(head), "}")}, InShell: true})
 	if statusOf(err) == statusHeld {
@@ -172,7 +186,7 @@ func (n *shellNode) Lock(ctx context.Context, h Holder) error {
 		return &HeldError{holder}
 	}
 	if err != nil {
-		return fmt.Errorf("take lock: %w", err)
+		return fmt.Errorf("failed to lock the node: %w", err)
 	}
 	return nil
 }
@@ -184,7 +198,7 @@ func (n *shellNode) runChange(ctx context.Context, stdin [][]byte, args ...strin
 
 func (n *shellNode) Begin(ctx context.Context, e Entry, blobs map[string][]byte, paths, units []string, ended map[string]Phase) error {
 	if err := e.Encode(); err != nil {
-		return fmt.Errorf("begin: %w", err)
+		return fmt.Errorf("failed to encode the journal entry: %w", err)
 	}
 	stdin := [][]byte{e.encoded} // in separate pieces, because all nodes share them
 	args := []string{"begin", strconv.Itoa(len(ended))}
@@ -203,7 +217,7 @@ func (n *shellNode) Begin(ctx context.Context, e Entry, blobs map[string][]byte,
 		return &UnfinishedError{se.stderr}
 	}
 	if err != nil {
-		return fmt.Errorf("begin the journal: %w", err)
+		return fmt.Errorf("failed to create the journal entry: %w", err)
 	}
 	return nil
 }
@@ -218,7 +232,12 @@ func (n *shellNode) Do(ctx context.Context, operation string, note Note, ops []O
 		args = append(args, string(o.Kind), o.Path, o.Blob, o.Base, o.Mode, o.Unit,
 			o.Name, strconv.FormatUint(uint64(o.N), 10), strconv.FormatUint(o.Version, 10))
 	}
+	began := time.Now()
 	_, err := n.RunScript(ctx, ssh.Command{Script: op.ScriptFor(ops), Args: args, Timeout: timeout})
+	if se, ok := errors.AsType[*statusError](err); ok && se.hasTimedOut() {
+		awaited := cmp.Or(op.Awaited(ops, ""), op.AwaitedStep)
+		se.timeout = fmt.Sprintf("timed out after %s waiting for %s", op.ShortDuration(time.Since(began)), awaited)
+	}
 	if statusOf(err) == statusOver {
 		return ErrOver
 	}
@@ -233,14 +252,14 @@ func (n *shellNode) Do(ctx context.Context, operation string, note Note, ops []O
 
 func (n *shellNode) End(ctx context.Context, operation string, phase Phase) error {
 	if _, err := n.runChange(ctx, nil, "end", operation, string(phase)); err != nil {
-		return fmt.Errorf("end the journal: %w", err)
+		return fmt.Errorf("failed to close the journal entry: %w", err)
 	}
 	return nil
 }
 
 func (n *shellNode) Retire(ctx context.Context, operation string) error {
 	if _, err := n.runChange(ctx, nil, "retire", operation); err != nil {
-		return fmt.Errorf("put the journal away: %w", err)
+		return fmt.Errorf("failed to archive the journal entry: %w", err)
 	}
 	return nil
 }
@@ -249,18 +268,18 @@ func (n *shellNode) Journal(ctx context.Context, operation string) (*Entry, erro
 	// Unchecked: an entry that cannot be read is no JSON. Its log can be read like the entry, if there is one.
 	out, err := n.RunScript(ctx, ssh.Command{Script: script.Change("journal_look.sh"), Args: []string{"journal", operation}})
 	if err != nil {
-		return nil, fmt.Errorf("read the journal: %w", err)
+		return nil, fmt.Errorf("failed to read the journal: %w", err)
 	}
 	sec, err := ParseSections(out)
 	if err != nil {
-		return nil, fmt.Errorf("read the journal: %w", err)
+		return nil, fmt.Errorf("failed to read the journal: %w", err)
 	}
 	if sec["where"].Unchecked() == "none" {
 		return nil, nil
 	}
 	e := &Entry{ID: operation}
 	if err := json.Unmarshal(sec["op"].uncheckedBytes(), e); err != nil {
-		return nil, fmt.Errorf("read the journal: entry %s: %w", operation, err)
+		return nil, fmt.Errorf("failed to read journal entry %s: %w", operation, err)
 	}
 	e.Log = parseLog(sec["log"].Unchecked())
 	return e, nil
@@ -270,11 +289,11 @@ func (n *shellNode) Blobs(ctx context.Context, operation string) (map[string][]b
 	// Unchecked: the hash shows whether a blob is whole.
 	out, err := n.runChange(ctx, nil, "blobs", operation)
 	if err != nil {
-		return nil, fmt.Errorf("read the journal: %w", err)
+		return nil, fmt.Errorf("failed to read the journal: %w", err)
 	}
 	sec, err := ParseSections(out)
 	if err != nil {
-		return nil, fmt.Errorf("read the journal: %w", err)
+		return nil, fmt.Errorf("failed to read the journal: %w", err)
 	}
 	blobs := map[string][]byte{}
 	for name, s := range sec {
@@ -282,7 +301,7 @@ func (n *shellNode) Blobs(ctx context.Context, operation string) (map[string][]b
 			continue
 		}
 		if Hash(s.uncheckedBytes()) != name {
-			return nil, fmt.Errorf("read the journal: content of %s is damaged", name)
+			return nil, fmt.Errorf("failed to read the journal: stored file %s is corrupt", name)
 		}
 		blobs[name] = s.uncheckedBytes()
 	}
@@ -292,11 +311,11 @@ func (n *shellNode) Blobs(ctx context.Context, operation string) (map[string][]b
 func (n *shellNode) LinkStats(ctx context.Context) ([]LinkStat, error) {
 	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("links")})
 	if err != nil {
-		return nil, fmt.Errorf("read link state: %w", err)
+		return nil, fmt.Errorf("failed to read the link status: %w", err)
 	}
 	sec, err := ParseSections(out)
 	if err != nil {
-		return nil, fmt.Errorf("read link state: %w", err)
+		return nil, fmt.Errorf("failed to read the link status: %w", err)
 	}
 	return parseLinkStats(sec)
 }
@@ -305,11 +324,11 @@ func (n *shellNode) Past(ctx context.Context) ([]Past, error) {
 	// Unchecked: a node may have had no corosync.conf before an operation.
 	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("history")})
 	if err != nil {
-		return nil, fmt.Errorf("read the history: %w", err)
+		return nil, fmt.Errorf("failed to read the operation history: %w", err)
 	}
 	sec, err := ParseSections(out)
 	if err != nil {
-		return nil, fmt.Errorf("read the history: %w", err)
+		return nil, fmt.Errorf("failed to read the operation history: %w", err)
 	}
 	var all []Past
 	for _, e := range parseOps(sec) {
@@ -321,7 +340,7 @@ func (n *shellNode) Past(ctx context.Context) ([]Past, error) {
 func (n *shellNode) Key(ctx context.Context) ([]byte, error) {
 	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("read_file.sh"), Args: []string{KeyPath}})
 	if err != nil {
-		return nil, fmt.Errorf("read the key: %w", err)
+		return nil, fmt.Errorf("failed to read the authkey: %w", err)
 	}
 	return out, nil
 }

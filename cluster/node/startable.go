@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -43,7 +44,7 @@ func (p *Plan) CheckRestart(ctx context.Context, n Node, f *Facts, onNode func(c
 	file, _ := corosyncconf.Parse(ConfPath, r.conf) // checkFile reports the errors
 	if shell, ok := n.(script.Shell); ok {
 		if err := r.askNode(ctx, shell, file); err != nil {
-			return problem.ProblemsOf(WrapError(f.Node, fmt.Errorf("test whether corosync can start: %w", err)))
+			return problem.ProblemsOf(WrapError(f.Node, fmt.Errorf("failed to check whether corosync can start: %w", err)))
 		}
 	}
 	if len(r.faults) == 0 {
@@ -83,7 +84,7 @@ func (p *Plan) restartOf(f *Facts) *restart {
 }
 
 func (r *restart) refuse(remedy, format string, args ...any) {
-	r.faults.Add(problem.CodeCannotStart, r.facts.Node, remedy, "corosync could not start again there: "+format, args...)
+	r.faults.Add(problem.CodeCannotStart, r.facts.Node, remedy, "corosync would fail to restart: "+format, args...)
 }
 
 // askNode runs script/startable.sh.
@@ -104,15 +105,15 @@ func (r *restart) askNode(ctx context.Context, n script.Shell, file *corosynccon
 	_, isLate := sec["late"]
 	if isLate || sec["required"].hasTimedOut() || sec["conditions"].hasTimedOut() || strings.HasSuffix(test, "exit status 124") {
 		r.faults.Add(problem.CodeNoAnswer, r.facts.Node,
-			"the node may be overloaded: run the command again with a longer --tool-timeout",
-			"systemd or corosync -t did not answer in time, so it is unknown whether corosync could start again")
+			"The node may be overloaded. Try again with a longer --tool-timeout value.",
+			"cannot verify that corosync would restart: timed out waiting for systemd or corosync -t")
 		return nil
 	}
 	r.checkUnit(sec)
 	r.checkSpace(sec)
 	if len(r.faults) == 0 && (test == "untested" || sec["required"].status != 0 || sec["conditions"].status != 0) {
-		r.faults.Add(problem.CodeNoAnswer, r.facts.Node, "check that systemctl works there, and that /run is writable",
-			"a check has failed, so it is unknown whether corosync could start again")
+		r.faults.Add(problem.CodeNoAnswer, r.facts.Node, "Check that systemctl works on the node and that /run is writable.",
+			"cannot verify that corosync would restart: one of the checks failed to run")
 	}
 	if test != "untested" && sec["missing"].Unchecked() == "" && (r.facts.Key.Exists || !r.hasNewKey) {
 		r.checkTest(test, file)
@@ -123,29 +124,31 @@ func (r *restart) askNode(ctx context.Context, n script.Shell, file *corosynccon
 // checkUnit finds why systemd would not start corosync.
 func (r *restart) checkUnit(sec map[string]Section) {
 	// Unchecked: askNode refuses if a tool has failed. What systemd cannot test, such as a condition before version 243, is left to the start.
-	show := "see its unit: " + r.onNode("systemctl cat corosync")
+	show := howto.Step("Inspect the unit file", r.onNode("systemctl cat corosync"))
 	unit := parseSettings(sec["unit"].Unchecked())
 	switch state := unit["LoadState"]; {
 	case state == "masked":
-		r.refuse(r.onNode("systemctl unmask corosync"), "its unit is masked")
+		r.refuse(howto.Step("Unmask the unit", r.onNode("systemctl unmask corosync")), "corosync.service is masked")
 	case state != "loaded":
-		r.refuse(r.onNode("systemctl status corosync")+" says why", "systemd cannot load its unit (%s)", state)
+		r.refuse(howto.Step("Check the unit's status", r.onNode("systemctl status corosync")),
+			"systemd cannot load corosync.service (%s)", state)
 	case unit["RefuseManualStart"] == "yes":
-		r.refuse(show, "its unit has RefuseManualStart=yes")
+		r.refuse(show, "corosync.service has RefuseManualStart=yes")
 	}
 	for block := range strings.SplitSeq(sec["required"].Unchecked(), "\n\n") {
 		if needed := parseSettings(block); needed["LoadState"] == "masked" || needed["LoadState"] == "not-found" {
-			r.refuse(show, "its unit requires %s, which is %s", needed["Id"], needed["LoadState"])
+			r.refuse(show, "corosync.service requires %s, which is %s", needed["Id"], strings.ReplaceAll(needed["LoadState"], "-", " "))
 		}
 	}
 	for name := range strings.Lines(sec["missing"].Unchecked()) {
-		r.refuse("install it again, or "+show, "its unit needs %s, which is missing or not executable", strings.TrimSpace(name))
+		r.refuse(howto.Step("Reinstall the file, or inspect the unit", r.onNode("systemctl cat corosync")),
+			"corosync.service requires %s, which is missing or not executable", strings.TrimSpace(name))
 	}
 	for condition := range strings.Lines(sec["conditions"].Unchecked()) {
 		if strings.Contains(condition, "=!nocluster") {
-			r.refuse("reboot the node without that parameter", "the kernel was booted with nocluster")
+			r.refuse("Reboot the node without that parameter.", "the node was booted with the nocluster kernel parameter")
 		} else {
-			r.refuse(show, "%s in its unit does not hold", strings.TrimSpace(condition))
+			r.refuse(show, "the condition %s in corosync.service is not met", strings.TrimSpace(condition))
 		}
 	}
 }
@@ -157,13 +160,15 @@ func (r *restart) checkSpace(sec map[string]Section) {
 		_, row, _ := strings.Cut(sec["free:"+dir].Unchecked(), "\n")
 		if fields := strings.Fields(row); len(fields) >= 4 {
 			if free, err := strconv.ParseInt(fields[3], 10, 64); err == nil && free < neededKB[dir] {
-				r.refuse("make room there; see what takes it: "+r.onNode("du -ak "+dir+" | sort -n | tail"),
-					"%s is full (%d KiB left)", dir, free)
+				list := r.onNode("du -ak " + dir + " | sort -n | tail")
+				r.refuse(howto.Step("Free some space in "+dir+". To list the largest files, run", list),
+					"%s is full (%d KiB free)", dir, free)
 			}
 		}
 	}
 	for name := range strings.Lines(sec["readonly"].Unchecked()) {
-		r.refuse("make it writable: it is immutable, or on a read-only file system", "it cannot write to %s", strings.TrimSpace(name))
+		r.refuse("Make the path writable. It is either immutable or on a read-only file system.",
+			"%s is not writable", strings.TrimSpace(name))
 	}
 }
 
@@ -173,12 +178,12 @@ func (r *restart) checkTest(out string, file *corosyncconf.File) {
 		return
 	}
 	reason := strings.Join(parseTest(out), "; ")
-	remedy := "fix that, and test it: " + r.onNode("corosync -t")
+	remedy := howto.Step("Fix the error, then test the configuration", r.onNode("corosync -t"))
 	logFile, _ := file.Root().Section("logging").Get("logfile")
 	if dir, _, ok := CutLast(logFile, "/"); ok && strings.Contains(reason, logFile) && strings.Contains(reason, "No such file") {
-		remedy = "create the directory of its log file: " + r.onNode(ssh.Quote("mkdir", "-p", "--", dir))
+		remedy = howto.Step("Create the log directory", r.onNode(ssh.Quote("mkdir", "-p", "--", dir)))
 	}
-	r.refuse(remedy, "corosync -t fails: %s", reason)
+	r.refuse(remedy, "corosync -t failed: %s", reason)
 }
 
 // checkFile finds settings that pass corosync -t and fail at the start, and those of logging
@@ -211,6 +216,6 @@ func (r *restart) checkAddresses(conf corosyncconf.Config) {
 			return
 		}
 	}
-	r.refuse("bring the address back; "+problem.ToolCommand("doctor")+" shows how to move the link instead",
-		"no interface that is up has its ring address (%s)", strings.Join(addrs, ", "))
+	r.refuse(howto.Step("Restore the address. To see how to move the link to another address instead, run", problem.ToolCommand("doctor")),
+		"no active interface has the node's ring address (%s)", strings.Join(addrs, ", "))
 }

@@ -69,7 +69,7 @@ func (e toolError) remedy() string {
 	case e.seconds > 0:
 		return longerTimeoutRemedy(e.seconds)
 	case e.isMissing():
-		return "install the package that provides " + e.tool
+		return "Install the package that provides " + e.tool + "."
 	}
-	return "fix that error on the node, then try again"
+	return "Fix the error on the node, then try again."
 }

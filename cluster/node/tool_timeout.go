@@ -46,11 +46,11 @@ type noAnswerError struct {
 }
 
 func (e noAnswerError) Error() string {
-	return fmt.Sprintf("%s did not answer within %d s", e.daemon, e.seconds)
+	return fmt.Sprintf("%s did not respond within %ds", e.daemon, e.seconds)
 }
 
 func longerTimeoutRemedy(seconds int) string {
-	return fmt.Sprintf("the node may be overloaded: run the command again with --tool-timeout %ds", 6*seconds)
+	return fmt.Sprintf("The node may be overloaded. Try again with --tool-timeout %ds.", 6*seconds)
 }
 
 // systemdError returns the error for a node whose services are unknown, or nil. Such a node has no Facts, because

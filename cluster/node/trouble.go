@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -75,14 +76,16 @@ func troublesTowards(node string, ts []Trouble) TroubleGroup {
 		}
 	}
 	switch {
+	case slices.Equal(from, to) && len(to) == 1:
+		g.Where = fmt.Sprintf("between %s and %s in both directions", node, to[0])
 	case slices.Equal(from, to):
-		g.Where = "between it and " + problem.AndList(from) + ", both ways"
+		g.Where = fmt.Sprintf("in both directions between %s and each of %s", node, problem.AndList(to))
 	case len(to) == 0:
-		g.Where = "to it from " + problem.AndList(from)
+		g.Where = fmt.Sprintf("from %s to %s", problem.AndList(from), node)
 	case len(from) == 0:
-		g.Where = "from it to " + problem.AndList(to)
+		g.Where = fmt.Sprintf("from %s to %s", node, problem.AndList(to))
 	default:
-		g.Where = "to it from " + problem.AndList(from) + " and from it to " + problem.AndList(to)
+		g.Where = fmt.Sprintf("from %s to %s and from %s to %s", problem.AndList(from), node, node, problem.AndList(to))
 	}
 	return g
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Part is a part of a node's Facts that may be unreadable while the rest is known.
@@ -161,11 +162,12 @@ func remedyFor(err error) string {
 	if failed, isToolError := errors.AsType[toolError](err); isToolError && !failed.blamesCorosync() {
 		return failed.remedy()
 	}
-	return problem.ToolCommand("doctor") + " looks for the cause; also check the log on the node: journalctl -n 50 _COMM=corosync"
+	return howto.Join(howto.Step("To find the cause, run", problem.ToolCommand("doctor")),
+		howto.Step("Also check the corosync log on the node", "journalctl -n 50 _COMM=corosync"))
 }
 
 // The message and the remedy for a login without root.
 const (
 	needsRoot   = "root privileges are required"
-	howToBeRoot = "use --sudo, or log in as root with -l root"
+	howToBeRoot = "Use --sudo, or log in as root with -l root."
 )

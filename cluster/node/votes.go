@@ -28,7 +28,7 @@ func (n *shellNode) Votes(ctx context.Context) (status quorum.Status, err error)
 		return nil
 	})
 	if err != nil {
-		return status, fmt.Errorf("read runtime state: %w", err)
+		return status, fmt.Errorf("failed to query corosync: %w", err)
 	}
 	return status, nil
 }

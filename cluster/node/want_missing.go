@@ -31,21 +31,21 @@ func (w Want) WhatIsMissing(r *Runtime) string {
 		delete(seen, other.ID)
 	}
 	if len(absent) > 0 {
-		return "it does not see " + problem.AndList(absent)
+		return "the node cannot see " + problem.AndList(absent)
 	}
 	for _, id := range w.Gone {
 		if seen[id] {
-			return fmt.Sprintf("it still sees node id %d", id)
+			return fmt.Sprintf("node id %d is still a member", id)
 		}
 	}
 	if w.Exactly && len(seen) > 0 {
-		return fmt.Sprintf("it sees %s that should not be there", problem.CountOf(len(seen), "member"))
+		return fmt.Sprintf("the membership contains %s", problem.CountOf(len(seen), "unexpected node"))
 	}
 	if w.Quorate && !r.Quorum.Quorate {
-		return fmt.Sprintf("it is not quorate (%d of %d votes, %d needed)", r.Quorum.Total, r.Quorum.Expected, r.Quorum.Quorum)
+		return fmt.Sprintf("the node is not quorate (%d of %d votes, %d required)", r.Quorum.Total, r.Quorum.Expected, r.Quorum.Quorum)
 	}
 	if w.Expected != 0 && r.Quorum.Expected != w.Expected {
-		return fmt.Sprintf("it expects %d votes, not %d", r.Quorum.Expected, w.Expected)
+		return fmt.Sprintf("corosync expects %d votes instead of %d", r.Quorum.Expected, w.Expected)
 	}
 	if missing := w.missingVersion(r); missing != "" {
 		return missing
@@ -53,9 +53,9 @@ func (w Want) WhatIsMissing(r *Runtime) string {
 	for _, c := range w.Cmap {
 		switch got, ok := r.CmapValue(c.Key); {
 		case c.Absent && ok:
-			return fmt.Sprintf("it still runs with %s = %s", c.Key, corosyncconf.HideSecrets(secret.InValue(c.Key, got.Text)))
+			return fmt.Sprintf("%s is still set to %s", c.Key, corosyncconf.HideSecrets(secret.InValue(c.Key, got.Text)))
 		case !c.Absent && got.Text != c.Value:
-			return fmt.Sprintf("it runs with %s = %q, not %q",
+			return fmt.Sprintf("%s is set to %q instead of %q",
 				c.Key, corosyncconf.HideSecrets(secret.InValue(c.Key, got.Text)), corosyncconf.HideSecrets(secret.InValue(c.Key, c.Value)))
 		}
 	}
@@ -72,21 +72,21 @@ func (w Want) missingVersion(r *Runtime) string {
 	}
 	good := func(v uint64) bool { return v == w.Version || w.Later && v > w.Version }
 	if v, _ := r.Cmap.Uint("totem.config_version"); !good(v) {
-		return fmt.Sprintf("it runs config_version %d, not %d", v, w.Version)
+		return fmt.Sprintf("the running config_version is %d instead of %d", v, w.Version)
 	}
 	if busy, _ := r.Cmap.Uint("config.totemconfig_reload_in_progress"); busy != 0 {
-		return "it has not finished the reload, or could not read its file"
+		return "the reload has not finished, or corosync could not read corosync.conf"
 	}
 	if status, ok := r.Cmap.Uint("config.reload_status"); ok && status != 1 {
-		return fmt.Sprintf("its reload ended with error %d", status)
+		return fmt.Sprintf("the reload failed with error %d", status)
 	}
 	if text, ok := r.Cmap.Str("config.reload_error_message"); ok {
-		return "its reload was not clean: " + text
+		return "the reload reported an error: " + text
 	}
 	versions := r.memberVersions()
 	for _, m := range w.Members {
 		if v, ok := versions[m.ID]; ok && !good(v) {
-			return fmt.Sprintf("it has not heard that %s runs config_version %d", m.Name, w.Version)
+			return fmt.Sprintf("%s has not yet reported config_version %d", m.Name, w.Version)
 		}
 	}
 	return ""
@@ -99,7 +99,7 @@ func (w Want) MissingConnection(m Member, r *Runtime) string {
 		return missing
 	}
 	if w.Device && !HasDeviceVote(r.Quorum) {
-		return "the quorum device does not vote there"
+		return "the quorum device is not providing a vote to this node"
 	}
 	return ""
 }
@@ -113,7 +113,7 @@ func (w Want) MissingLinks(m Member, r *Runtime) string {
 	for _, number := range w.Links {
 		i := slices.IndexFunc(r.Links.Links, func(l quorum.Link) bool { return l.Number == number })
 		if i < 0 {
-			return fmt.Sprintf("link %d is not there", number)
+			return fmt.Sprintf("link %d is missing from the running configuration", number)
 		}
 		to := LinkStates(r, number)
 		for _, other := range w.Members {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -12,7 +13,7 @@ import (
 // node.
 type WrongMachines struct {
 	Node   string
-	Places []string // "n2 leads to n2 of cluster east"
+	Places []string // "n2 points to host n2 (in cluster east)"
 	own    string   // name of a machine that is in no cluster and has the node's name: it may be the node, reinstalled
 }
 
@@ -21,13 +22,13 @@ func (s *WrongMachines) AddMachine(address string, f *Facts) {
 	if address == "" {
 		address = "this machine"
 	}
-	where := "in no cluster"
+	where := "not in a cluster"
 	if f.Conf.File != nil && !f.Conf.IsDefault() {
-		where = "of cluster " + f.Conf.ClusterName()
+		where = "in cluster " + f.Conf.ClusterName()
 	} else if SameLabel(f.Hostname, s.Node) {
 		s.own = f.Hostname
 	}
-	s.Places = append(s.Places, fmt.Sprintf("%s leads to %s, %s", address, f.Hostname, where))
+	s.Places = append(s.Places, fmt.Sprintf("%s points to host %s (%s)", address, f.Hostname, where))
 }
 
 // AsError returns an error that says where each address led. last is the reason why
@@ -37,10 +38,13 @@ func (s *WrongMachines) AsError(last error) error {
 	if last != nil {
 		text += "; " + strings.TrimPrefix(last.Error(), s.Node+": ")
 	}
-	e := &problem.NodeError{Node: s.Node, Code: problem.CodeNotTheNode, Err: fmt.Errorf("no address leads to this node: %s", text),
-		Remedy: "give its address as HostName of Host " + s.Node + " in the ssh_config that is read first (with -c, the cluster's own)"}
+	e := &problem.NodeError{
+		Node: s.Node, Code: problem.CodeNotTheNode, Err: fmt.Errorf("none of the known addresses belongs to this node: %s", text),
+		Remedy: fmt.Sprintf("Set the correct HostName for Host %s in your ssh_config (with -c, in the cluster's ssh_config).", s.Node),
+	}
 	if s.own != "" {
-		return e.Advise(problem.ToolCommand("add", s.Node) + " takes it back in, if that machine is the reinstalled node; else " + e.Remedy)
+		addAgain := howto.Step("If the node was reinstalled, add it back to the cluster", problem.ToolCommand("add", s.Node))
+		return e.Advise(howto.Join(e.Remedy, addAgain))
 	}
 	return e
 }
