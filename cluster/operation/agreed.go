@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -26,8 +27,8 @@ func agreedEntry(entries []nodeEntry) (node.Entry, *problem.Problem) {
 	for _, e := range entries {
 		if e.Schema > op.JournalSchema {
 			return e.Entry, journalProblem([]string{e.node},
-				fmt.Sprintf("resume or undo it with the clusterctl of %s@%s, or a newer one than this", e.User, e.Host),
-				"operation %s was begun by a newer clusterctl", id)
+				fmt.Sprintf("Upgrade clusterctl, or resume or undo the operation with the version that %s@%s used.", e.User, e.Host),
+				"operation %s was started by a newer version of clusterctl", id)
 		}
 	}
 
@@ -35,19 +36,21 @@ func agreedEntry(entries []nodeEntry) (node.Entry, *problem.Problem) {
 	if len(plans) == 0 {
 		damaged := nodesWith(entries)
 		return node.Entry{ID: id}, journalProblem(damaged, howToSetAside(id, damaged),
-			"the journal of operation %s is damaged", id)
+			"the journal of operation %s is corrupt", id)
 	}
 
 	entry := plans[0][0].Entry
 	majority := nodesWith(plans[0])
 	if len(plans) > 1 {
 		others := nodesWith(slices.Concat(plans[1:]...))
-		return entry, journalProblem(others, "find out who changed it there; "+howToSetAside(id, others),
-			"the journal has another plan of operation %s than that of %s", id, problem.AndList(majority))
+		remedy := howto.Join("Find out who modified the journal.", howToSetAside(id, others))
+		return entry, journalProblem(others, remedy,
+			"the recorded plan for operation %s differs from the plan on %s", id, problem.AndList(majority))
 	}
 	if err := entry.Plan.Check(); err != nil {
-		return entry, journalProblem(majority, "find out who wrote it; "+howToSetAside(id, majority),
-			"the plan of operation %s is not one of clusterctl: %v", id, err)
+		remedy := howto.Join("Find out who wrote this journal entry.", howToSetAside(id, majority))
+		return entry, journalProblem(majority, remedy,
+			"the plan for operation %s was not created by clusterctl: %v", id, err)
 	}
 	return entry, nil
 }
@@ -93,6 +96,8 @@ func nodesWith(entries []nodeEntry) []string {
 // howToSetAside returns a remedy that moves an entry out of the open operations. The files
 // that the entry has saved stay in it.
 func howToSetAside(id string, nodes []string) string {
-	return fmt.Sprintf("on %s: mv %s/op/%s %s/%s.aside; then %s shows what is left to fix",
-		problem.AndList(nodes), node.JournalDir, id, node.JournalDir, id, problem.ToolCommand("doctor"))
+	move := fmt.Sprintf("mv %s/op/%s %s/%s.aside", node.JournalDir, id, node.JournalDir, id)
+	return howto.Join(
+		howto.Step("To abandon the operation, move its journal out of the way on "+problem.AndList(nodes), move),
+		howto.Step("Then check what still needs to be fixed", problem.ToolCommand("doctor")))
 }

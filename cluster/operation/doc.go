@@ -24,6 +24,7 @@
 //
 //	run_lock.go run_journal.go  locks and journals
 //	run_guard.go want.go        the checks before a step, and the wait for its effect
+//	awaited.go remedies.go      the words for a wait, and shared remedies
 //	run_*.go                    connections, and steps of particular kinds
 //	service_*.go                watch resources and guests, and bring them back after a failure
 //	pacemaker_guard.go          start Pacemaker only on nodes that have joined

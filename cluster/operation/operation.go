@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -37,14 +38,16 @@ type Operation struct {
 	Command string
 	Trials  map[string]string // by node: what has become of the new network that it has tried
 
-	entry   node.Entry
-	logs    map[string][]node.Note
-	refused error
-	remedy  string         // Remedy, with its commands as data
-	missing []string       // nodes that answer, and do not have the operation in their journals
-	damaged []string       // nodes whose entry cannot be read, except for its log
-	members *node.Identity // the cluster of the nodes that have the operation in their journals; nil: not known
-	found   foundState
+	entry    node.Entry
+	logs     map[string][]node.Note
+	refused  error
+	remedy   string         // Remedy, with its commands as data
+	next     string         // the one command that ends the operation, as data; "": there is a choice, or none
+	nextText string         // next, written out
+	missing  []string       // nodes that answer, and do not have the operation in their journals
+	damaged  []string       // nodes whose entry cannot be read, except for its log
+	members  *node.Identity // the cluster of the nodes that have the operation in their journals; nil: not known
+	found    foundState
 }
 
 // Operations combines the journals of the nodes into operations, oldest first.
@@ -73,7 +76,7 @@ func Operations(facts []*node.Facts) []*Operation {
 
 		o.found = foundStateOf(facts)
 		if o.State == StateInterrupted && o.CheckResume() != nil {
-			o.setRemedy(problem.ToolCommand("op", "undo", id))
+			o.setNextCommand("The operation cannot be resumed. Roll it back", problem.ToolCommand("op", "undo", id))
 		}
 		ops = append(ops, o)
 	}
@@ -113,13 +116,15 @@ func operationOf(id string, entries []nodeEntry, running bool) *Operation {
 
 	switch o.State {
 	case StateRunning:
-		o.setRemedy("wait until it has ended")
-	case StateUndoing, StateBegun:
-		o.setRemedy(problem.ToolCommand("op", "undo", id))
+		o.setRemedy("Wait for the operation to finish.")
+	case StateUndoing:
+		o.setNextCommand("Finish the rollback", problem.ToolCommand("op", "undo", id))
+	case StateBegun:
+		o.setNextCommand("Cancel the operation", problem.ToolCommand("op", "undo", id))
 	case StateDone:
-		o.setRemedy(problem.ToolCommand("op", "resume", id))
+		o.setNextCommand("Mark the operation as finished on all nodes", problem.ToolCommand("op", "resume", id))
 	default:
-		o.setRemedy(problem.ToolCommand("op", "resume", id) + ", or " + problem.ToolCommand("op", "undo", id))
+		o.setRemedy(resumeOrUndo(problem.ToolCommand("op", "resume", id), problem.ToolCommand("op", "undo", id)))
 	}
 	return o
 }
@@ -129,12 +134,23 @@ func (o *Operation) setRemedy(text string) {
 	o.remedy = text
 }
 
+// setNextCommand sets a remedy that consists of one command.
+func (o *Operation) setNextCommand(sentence, command string) {
+	o.setRemedy(howto.Step(sentence, command))
+	o.next, o.nextText = command, problem.PlainText(command)
+}
+
+func resumeOrUndo(resume, undo string) string {
+	return howto.Join(howto.Step("Resume the operation", resume), howto.Step("Alternatively, roll it back", undo))
+}
+
 // Advice returns the remedy with its commands as data, for the Remedy of a Problem.
 func (o *Operation) Advice() string { return o.remedy }
 
 // CompleteCommands completes the commands in the remedy.
 func (o *Operation) CompleteCommands(complete problem.CompleteCommand) {
 	o.Remedy = problem.CompleteCommands(o.remedy, complete)
+	o.nextText = problem.CompleteCommands(o.next, complete)
 }
 
 // markRefused marks the operation as refused. It removes the steps from the plan, so that nobody can
@@ -150,7 +166,7 @@ func (o *Operation) markRefused(p problem.Problem, entries []nodeEntry) {
 		plan.Cluster = o.entry.Plan.Cluster
 	}
 	o.entry.Plan = plan
-	o.Command = cmp.Or(plan.Command, "(its journal cannot be read)")
+	o.Command = cmp.Or(plan.Command, "(unreadable journal)")
 
 	for _, e := range entries {
 		o.Nodes = append(o.Nodes, e.node)
@@ -326,7 +342,8 @@ func (o *Operation) Left(undo bool) *node.Plan {
 // Logs returns the journal notes of each node, by the name of the node.
 func (o *Operation) Logs() map[string][]node.Note { return o.logs }
 
-// MarshalJSON returns the form that `op list -o json` prints.
+// MarshalJSON returns the form that `op list -o json` prints. If only one command can end the operation, its
+// remedy is that bare command, because scripts run it.
 func (o *Operation) MarshalJSON() ([]byte, error) {
 	return json.Marshal(struct {
 		ID      string    `json:"id"`
@@ -342,7 +359,7 @@ func (o *Operation) MarshalJSON() ([]byte, error) {
 
 		Trials map[string]string `json:"networks,omitempty"`
 	}{o.ID, o.entry.Plan.Cluster, o.Command, o.entry.User, o.entry.Host, o.entry.Started,
-		o.State, o.Step, o.Nodes, o.Remedy, o.Trials})
+		o.State, o.Step, o.Nodes, cmp.Or(o.nextText, o.Remedy), o.Trials})
 }
 
 // By returns the user who ran the operation, the machine it was run from, and when
@@ -353,8 +370,7 @@ func (o *Operation) By() (user, host string, started time.Time) {
 
 // HowToEndOperation returns a remedy for an operation that was interrupted on a node.
 func HowToEndOperation(node, id string) string {
-	return problem.ToolCommand("-H", node, "op", "resume", id) +
-		", or: " + problem.ToolCommand("-H", node, "op", "undo", id)
+	return resumeOrUndo(problem.ToolCommand("-H", node, "op", "resume", id), problem.ToolCommand("-H", node, "op", "undo", id))
 }
 
 // IsMachineOf reports whether a machine is the one that the operation means by a

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/quorum"
@@ -25,7 +26,7 @@ import (
 type pacemakerGuard struct {
 	*run
 	reachable []string                 // the nodes that may be asked; the others count as silent
-	next      func(name string) string // what the admin does when a node has joined
+	next      func(name string) string // the remedy's last step, for when a node has joined
 	pauses    bool                     // a refusal leaves the operation open
 }
 
@@ -33,9 +34,9 @@ func (f forward) guardFor(node.Act) pacemakerGuard {
 	guard := pacemakerGuard{run: f.run, reachable: f.names(), pauses: f.entry.Plan.Pauses}
 	guard.next = func(string) string {
 		if guard.pauses {
-			return problem.ToolCommand("op", "resume")
+			return thenResume()
 		}
-		return "run the command again"
+		return thenRunAgain
 	}
 	return guard
 }
@@ -112,8 +113,9 @@ func needsGuard(plan *node.Plan, name string, o node.Op) bool {
 // not joined, and the errors of those that do not answer.
 func (g pacemakerGuard) awaitJoined(ctx context.Context, waiting []string) (refusals, lost error) {
 	limit := g.grace() + g.moreTime()
+	names := problem.AndList(waiting)
 	stop := g.explainWait(limit, func() string {
-		return "pacemaker starts only on a node that has joined the others; waiting"
+		return fmt.Sprintf("waiting for %s to join the cluster before starting Pacemaker", names)
 	})
 	defer stop()
 
@@ -188,39 +190,40 @@ func (g pacemakerGuard) refusal(name string, seen snapshot) error {
 		return nil
 	}
 	return (&problem.NodeError{Node: name, Code: problem.CodeNotFormed,
-		Err: fmt.Errorf("pacemaker is not started, because it could fence the other nodes: %s", reason),
+		Err: fmt.Errorf("refusing to start Pacemaker because it could fence the other nodes: %s", reason),
 	}).Advise(remedy)
 }
 
 // whyNotJoined returns why a node has not joined the others and what to do about it, or "".
 func (g pacemakerGuard) whyNotJoined(name string, seen snapshot) (reason, remedy string) {
 	own := seen.quorumStatus(name)
-	then := "; then: " + g.next(name)
+	then := g.next(name)
 	switch {
 	case seen.isStopped(name):
-		return "corosync does not run there", "journalctl -u corosync there shows why" + then
+		return "corosync is not running", howto.Join(howToReadLog("corosync"), then)
 	case len(own.Members) == 0:
-		return "corosync does not answer there", "check the load there, and journalctl -u corosync" + then
+		return "corosync is not responding", howto.Join(howToCheckLoad(), then)
 	case hasMajority(own):
 		return "", ""
 	}
 
-	repair := "repair the cluster network (" + problem.ToolCommand("doctor") + " looks for the cause)" + then
+	repair := howto.Join(howto.Step("Repair the cluster network. To find the cause, run", problem.ToolCommand("doctor")), then)
 	apart, unknown := unseenNodes(g.entry.Plan, name, seen)
 	prevails := own.Quorate && len(own.Members) > 1 && !seen.hasQuorum(apart...)
 	switch {
 	case len(apart) > 0 && !prevails:
-		return "corosync there does not see " + problem.NamesOrCount(apart), repair
+		return "this node cannot see " + problem.NamesOrCount(apart), repair
 	case len(unknown) > 0:
 		names := problem.NamesOrCount(unknown)
-		remedy = "bring " + names + " back, or cut the power there" + then
+		remedy = howto.Join("Bring "+names+" back online, or power off "+names+".", then)
 		if g.pauses { // the journal lists them as running, so op resume would wait for them again
-			remedy = "bring " + names + " back" + then + "; or cut the power there; then: " +
-				problem.ToolCommand("op", "undo") + ", and " + problem.ToolCommand("start", name)
+			remedy = howto.Join("Bring "+names+" back online.", then,
+				howto.Step("Alternatively, power off "+names+", then roll back and start this node",
+					problem.ToolCommand("op", "undo"), problem.ToolCommand("start", name)))
 		}
-		return "corosync there does not see " + names + ", which may still be running", remedy
+		return "this node cannot see " + names + ", which may still be running", remedy
 	case missesUnplannedMembers(g.entry.Plan, name, own):
-		return "corosync there does not see all members from before", repair
+		return "this node cannot see all of the previous members", repair
 	}
 	return "", ""
 }

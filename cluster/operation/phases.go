@@ -46,7 +46,7 @@ func wordedAsUndo(plan *node.Plan, step node.Step, remark string) node.Step {
 	changesConf := step.Do.HasOp(op.KindStageFile) || step.Do.HasOp(op.KindSwapFile)
 	returnsNodeToService := plan.Pauses && !step.Do.HasOp(op.KindSetNoout) && !changesConf
 	if returnsNodeToService {
-		step.What = "make sure that " + problem.AndList(step.Undo[0].Nodes) + " is back in service" + remark
+		step.What = "return " + problem.AndList(step.Undo[0].Nodes) + " to service" + remark
 		step.Phase = ""
 		return step
 	}

@@ -7,12 +7,14 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/op"
 )
 
 // A WaitReporter is a Reporter that also receives what a step waits for, if that takes
-// long: on which nodes, and for how long at most.
+// long: what must happen on which nodes, and the time limit.
 type WaitReporter interface {
 	Reporter
 	// Wait explains the step that was started last.
@@ -49,18 +51,18 @@ func (r *run) explainWait(limit time.Duration, what func() string) (stop func())
 	}
 	timer := time.AfterFunc(longWait, func() {
 		if text := what(); text != "" {
-			report.Wait(fmt.Sprintf("%s, for %s at most", text, limit.Round(time.Second)))
+			report.Wait(fmt.Sprintf("%s (timeout %s)", text, op.ShortDuration(limit)))
 		}
 	})
 	return func() { timer.Stop() }
 }
 
-// explainNodes is explainWait for the nodes that run an act. Call done for each node that has finished.
-func (r *run) explainNodes(limit time.Duration, nodes []string) (done func(name string), stop func()) {
+// explainStep is explainWait for the nodes that run a step. Call done for each node that has finished.
+func (r *run) explainStep(limit time.Duration, step node.Step, nodes []string) (done func(name string), stop func()) {
 	w := &waiting{nodes: slices.Clone(nodes)}
 	return w.done, r.explainWait(limit, func() string {
 		if names := w.names(); len(names) > 0 {
-			return "waiting for " + problem.AndList(names)
+			return "waiting for " + awaitedInStep(step, names)
 		}
 		return ""
 	})

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -66,22 +67,23 @@ func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]no
 func (r *run) checkJournalsAllowResume(o *Operation) error {
 	if o.State == StateUndoing {
 		return problem.Problems{problem.New(problem.Error, problem.CodeUnfinished, "",
-			problem.ToolCommand("op", "undo", o.ID),
-			"operation %s was being undone; it can no longer continue", o.ID)}
+			howto.Step("Finish the rollback", problem.ToolCommand("op", "undo", o.ID)),
+			"cannot resume operation %s because a rollback has already started", o.ID)}
 	}
 
 	if unread := r.unreadNodes(); len(unread) > 0 {
 		name := unread[0]
-		remedy := "bring it back, or: " + problem.ToolCommand("op", "undo", o.ID)
-		err := &problem.NodeError{Node: name, Code: problem.CodeUnreachable, Err: errors.New("its journal cannot be read")}
+		remedy := howto.Join("Bring the node back online and try again.",
+			howto.Step("Alternatively, roll back the operation", problem.ToolCommand("op", "undo", o.ID)))
+		err := &problem.NodeError{Node: name, Code: problem.CodeUnreachable, Err: errors.New("cannot read the node's journal")}
 		return err.Advise(adviceIfHolder(r.entry.Plan, o.lastMaybeBegun(), name, "resume", remedy))
 	}
 
 	if len(o.missing) > 0 { // one node alone must not decide what is done on the others
 		slices.Sort(o.missing)
 		return problem.Problems{problem.New(problem.Error, problem.CodeJournal, "",
-			problem.ToolCommand("op", "undo", o.ID)+", then run the command again",
-			"operation %s is not in the journal of %s: it stopped before it began there, or that journal was lost",
+			howToStartOver(o.ID),
+			"operation %s is missing from the journal on %s: either it was interrupted before being recorded, or the journal was lost",
 			o.ID, problem.AndList(o.missing))}
 	}
 	return nil
@@ -108,8 +110,8 @@ func (r *run) checkNotBegunNodes(ctx context.Context) error {
 		was.Quorate = false
 		was.Members = nil
 		if what := was.WhatChanged(node.Seen{Conf: f.Conf.Hash, Key: f.Key.Hash}); what != "" {
-			ps.Add(problem.CodeChanged, name, problem.ToolCommand("op", "undo", r.entry.ID),
-				"%s changed since the operation was interrupted", what)
+			ps.Add(problem.CodeChanged, name, howto.Step("Roll back the operation", problem.ToolCommand("op", "undo", r.entry.ID)),
+				"%s has changed since the operation was interrupted", what)
 		}
 	}
 	return ps.Err()
@@ -132,7 +134,7 @@ func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node
 			return err
 		}
 		return problem.Problems{problem.New(problem.Error, problem.CodeFinished, "", "",
-			"operation %s had been carried out in full; only its journal was still open, and is closed now", o.ID)}
+			"operation %s had already completed, so it was not rolled back; its journal is now closed", o.ID)}
 	}
 
 	r.recovery = r.newRecovery(ctx)
@@ -174,15 +176,15 @@ func (r *run) checkUnreadNodes(ctx context.Context, o *Operation, last int) erro
 	if o.hasUnrecordedCommitPoint(last) {
 		_, commitPoint := o.entry.Plan.FirstToUndo(last)
 		return &problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
-			Err:    fmt.Errorf("its journal is needed to know whether this step was committed: %s", commitPoint),
-			Remedy: "bring it back, and undo again"}
+			Err:    fmt.Errorf("this node's journal is needed to determine whether the operation passed a commit point (%s)", commitPoint),
+			Remedy: "Bring the node back online, then retry the rollback."}
 	}
 
 	mayBeAhead := last > o.lastBegun() && r.entry.Plan.WasQuorate()
 	if mayBeAhead && r.mayBeMinority(ctx) {
 		lost := r.unreadNodes()[0]
 		err := &problem.NodeError{Node: lost, Code: problem.CodeUnreachable,
-			Err: errors.New("it may be a step ahead, and none of the others has quorum")}
+			Err: errors.New("this node may be further along in the operation, and the other nodes have no quorum")}
 		return err.Advise(adviceIfHolder(r.entry.Plan, last, lost, "undo", lostQuorumRemedy))
 	}
 	return nil

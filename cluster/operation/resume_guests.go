@@ -104,12 +104,11 @@ func (o *Operation) checkFailedDrain() error {
 	if o.entry.Plan.Pauses || o.State != StateInterrupted || o.canceledDrain() < 0 {
 		return nil
 	}
-	return o.refuseResume("a service failed when it was moved, and the drain was canceled")
+	return o.refuseResume("cannot resume: the drain was canceled because a service failed while being moved")
 }
 
 func (o *Operation) refuseResume(reason string) error {
-	remedy := problem.ToolCommand("op", "undo", o.ID) + ", then run the command again"
-	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", remedy, "%s", reason)}
+	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", howToStartOver(o.ID), "%s", reason)}
 }
 
 // checkPartialPowerOff refuses to finish the power-off of a cluster that runs again: the machines that were off would
@@ -132,7 +131,7 @@ func (o *Operation) checkPartialPowerOff() error {
 	if !slices.ContainsFunc(step.Do.Nodes, isDue) || !slices.ContainsFunc(step.Do.Nodes, runs) {
 		return nil
 	}
-	return o.refuseResume("the power-off has not reached all nodes, and corosync has started again since")
+	return o.refuseResume("cannot resume: not all nodes were powered off, and corosync has since been restarted")
 }
 
 func stopsAllGuests(s node.Step) bool {

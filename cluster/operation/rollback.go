@@ -132,7 +132,7 @@ func (rb *rollback) undoStep(ctx context.Context, step node.Step) error {
 func actID(step node.Step, i int) string { return fmt.Sprintf("%s/%d", step.ID, i) }
 
 // errRollbackTimeout reports that a rollback has reached its deadline: see rollbackLimit.
-var errRollbackTimeout = errors.New("the rollback has timed out")
+var errRollbackTimeout = errors.New("timed out waiting for the rollback to finish")
 
 // maxLosses is how often an act may lose connections before these nodes are left out.
 const maxLosses = 3

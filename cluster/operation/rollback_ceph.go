@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
@@ -28,8 +29,9 @@ func (c *comparison) findNoout() {
 		for _, o := range step.Do.Ops {
 			if o.Kind == op.KindSetNoout && slices.Contains(c.failedNooutActs, actID(step, 0)) {
 				osds := op.DaemonsOf(o)
-				c.add("", "unless you have set it yourself, run: ceph osd unset-group noout "+ssh.Quote(osds...),
-					"noout may still be set for %s", problem.AndList(osds))
+				unset := "ceph osd unset-group noout " + ssh.Quote(osds...)
+				c.add("", howto.Step("Unless you set the flag yourself, clear it from any Ceph node", unset),
+					"the Ceph noout flag may still be set on %s", problem.AndList(osds))
 			}
 		}
 	}

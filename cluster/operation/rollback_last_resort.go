@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -57,10 +58,12 @@ func (s snapshot) goneMembers(plan *node.Plan, absent []string) []string {
 // howToGiveUp returns a warning that says how to end an operation by hand.
 func howToGiveUp(id string, gone, present []string) problem.Problems {
 	names := problem.AndList(gone)
-	remedy := "switch off " + names + " for good, because two clusters at once destroy data; save the output of " +
-		problem.ToolCommand("op", "show") + "; " + howToSetAside(id, present)
+	remedy := howto.Join(
+		"Power off "+names+" permanently. Otherwise a split brain can destroy data.",
+		howto.Step("Save the details of the operation", problem.ToolCommand("op", "show")),
+		howToSetAside(id, present))
 	return problem.Problems{problem.New(problem.Warning, problem.CodeUnfinished, "", remedy,
-		"if you can never bring back %s, the last resort is to leave the operation half done; "+
-			"stopped services then stay stopped, and a restarted corosync keeps its settings until the next restart",
+		"if %s cannot be recovered, you can abandon the incomplete operation as a last resort; "+
+			"stopped services will stay stopped, and a restarted corosync will keep its current settings until its next restart",
 		names)}
 }

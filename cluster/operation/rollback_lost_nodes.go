@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/quorum"
@@ -111,17 +112,21 @@ func (rb *rollbackState) checkLostNodes(seen snapshot) error {
 	}
 	names := rb.plan.NodeNames()
 	lost := names[slices.IndexFunc(names, func(name string) bool { return rb.leftOut[name] })]
-	remedy := "bring it back, or stop it, and undo again"
+	remedy := howto.Join("Either bring the node back online or shut it down.", thenUndo())
 	if !seen.seesMember(rb.leftOutIDs()) {
 		remedy = adviceIfHolder(rb.plan, rb.last, lost, "undo", lostQuorumRemedy)
 	}
 	return (&problem.NodeError{Node: lost, Code: problem.CodeUnreachable,
-		Err: errors.New("it does not answer, and may run as a member with what is taken back")}).Advise(remedy)
+		Err: errors.New("the node is unreachable, but may still be running as a member with the changes that are being rolled back"),
+	}).Advise(remedy)
 }
 
 // lostQuorumRemedy is the remedy for a lost node that may have quorum while the others have none.
-var lostQuorumRemedy = "bring it back, and undo again; if it is dead for good, the other nodes need quorum first: run systemctl start corosync on them, and see " +
-	problem.ToolCommand("doctor")
+var lostQuorumRemedy = howto.Join(
+	"Bring the node back online, then retry the rollback.",
+	howto.Step("If the node has failed permanently, the other nodes need quorum first. Start corosync on each of them",
+		"systemctl start corosync"),
+	howto.Step("Then check what else is needed", problem.ToolCommand("doctor")))
 
 // mayLostNodeRun reports whether a node that is left out may still run as a member of the cluster.
 func (rb *rollbackState) mayLostNodeRun(seen snapshot) bool {
@@ -204,15 +209,16 @@ func (rb *rollback) describeLeftOut(step node.Step) string {
 	if len(absent) == 0 || rb.isLate() {
 		return ""
 	}
-	return " (skipped on " + problem.AndList(absent) + ": no answer)"
+	return " (skipped on " + problem.AndList(absent) + ": unreachable)"
 }
 
 func (rb *rollback) howToRollBackLater(name string) string {
-	remedy := "when it is back: " + problem.ToolCommand("op", "undo", rb.run.entry.ID)
+	remedy := howto.Step("When the node is back online, finish the rollback", problem.ToolCommand("op", "undo", rb.run.entry.ID))
 	was := rb.plan.Seen[name]
 	wasMember := was.Version > 0 || was.Baseline != nil && was.Baseline.IsInCluster
 	if wasMember {
-		remedy += "; if it is dead for good: " + problem.ToolCommand("delnode", "--offline", name)
+		remove := problem.ToolCommand("delnode", "--offline", name)
+		remedy = howto.Join(remedy, howto.Step("If the node has failed permanently, remove it from the cluster", remove))
 	}
 	return remedy
 }

@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
@@ -59,8 +60,10 @@ func (rb *rollback) awaitSuccessor(ctx context.Context, act node.Act) error {
 	stop.Purpose = risk.StayOff
 	ps := problem.ProblemsOf(rb.run.recheck(ctx, node.Step{Asks: &stop}))
 	for i := range ps {
-		ps[i].Remedy = "repair the other instances; or, if you accept the loss, run systemctl stop pacemaker on " +
-			problem.AndList(act.Nodes) + "; then: " + problem.ToolCommand("op", "undo")
+		ps[i].SetRemedy(howto.Join(
+			"Repair the other instances of the resource.",
+			howto.Step("Alternatively, if you accept the loss, stop Pacemaker on "+problem.AndList(act.Nodes), "systemctl stop pacemaker"),
+			thenUndo()))
 	}
 	return ps.Err()
 }
@@ -94,7 +97,9 @@ func pacemakerActID(id string) string { return id + "-pacemaker" }
 
 func (b backward) guardFor(act node.Act) pacemakerGuard {
 	b.unjoined = lists.Without(b.unjoined, act.Nodes) // a node that was refused before may have joined since
-	next := func(name string) string { return problem.ToolCommand("start", name) }
+	next := func(name string) string {
+		return howto.Step("Then start the cluster services on the node", problem.ToolCommand("start", name))
+	}
 	return pacemakerGuard{run: b.run, reachable: b.presentNodes(), next: next}
 }
 
@@ -125,7 +130,7 @@ func (rb *rollback) adviseIfUnjoined(name string, err error) error {
 	failed, ok := errors.AsType[*problem.NodeError](err)
 	isPacemakerError := ok && failed.Code == problem.CodePacemaker
 	if isPacemakerError && slices.Contains(rb.unjoined, name) {
-		return failed.Advise("when the node has joined the others: " + problem.ToolCommand("op", "undo"))
+		return failed.Advise(howto.Step("Once the node has joined the cluster, retry the rollback", problem.ToolCommand("op", "undo")))
 	}
 	return err
 }
@@ -166,8 +171,8 @@ func checkSkippedMaintenanceEnd(act node.Act) error {
 	if !slices.Contains(act.Ops, op.SetMaintenance(false)) {
 		return nil
 	}
-	return pacemakerError(act.Nodes[0], "run on all nodes: systemctl start corosync; then undo again",
-		"corosync runs on no node, so pacemaker is still in maintenance mode")
+	remedy := howto.Join(howto.Step("Start corosync on all nodes", "systemctl start corosync"), thenUndo())
+	return pacemakerError(act.Nodes[0], remedy, "cannot take Pacemaker out of maintenance mode: corosync is not running on any node")
 }
 
 // strandsLostMember reports whether an act is part of a stop of the whole cluster that would miss a

@@ -59,7 +59,7 @@ func withoutMemberOnlyOps(ops []node.Op) []node.Op { return withoutOps(ops, op.N
 // skipReturn leaves the guests where they run. The undrain command brings them back later.
 func (b backward) skipReturn(act node.Act, reason error) error {
 	if !act.HasOp(op.KindUndrain) {
-		b.run.warnOf("warning: the guests stay where they are, because they could not be checked: ", reason)
+		b.run.warnOf("warning: not migrating the guests back because they could not be checked: ", reason)
 		return nil
 	}
 	for _, name := range act.Nodes {
@@ -76,16 +76,16 @@ func (c *comparison) findHAMaintenance() {
 		}
 
 		err := c.heldInMaintenance[name]
-		format := "it is still in maintenance mode: %s"
+		format := "the node is still in HA maintenance mode: %s"
 		if _, isRefused := errors.AsType[problem.Problems](err); !isRefused {
-			format = "it is still in maintenance mode, because HA's guests could not be checked before their return: %s"
+			format = "the node is still in HA maintenance mode because its guests could not be checked before moving them back: %s"
 		}
 
 		for _, p := range problem.ProblemsOf(err) {
 			if p.Node != "" && p.Node != name {
 				p.Message = p.Node + ": " + p.Message
 			}
-			c.add(name, problem.ToolCommand("undrain", c.nameNow(name)), format, p.Message)
+			c.add(name, howToUndrain(c.nameNow(name)), format, p.Message)
 		}
 	}
 }

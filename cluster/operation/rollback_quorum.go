@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/quorum"
@@ -140,12 +141,13 @@ func (s snapshot) checkLinkLoss(stay []int, members []node.Member) error {
 		reportsLinks := rt.Err == nil && len(rt.Links.Links) > 0
 		if reportsLinks && !slices.ContainsFunc(rt.Links.Links, stays) {
 			return (&problem.NodeError{Node: m.Name, Code: problem.CodeLinkDown,
-				Err: errors.New("corosync runs there on none of the links that stay")}).Advise(restartByHand)
+				Err: errors.New("corosync is not using any of the links that will remain after the rollback")}).Advise(restartByHand)
 		}
 	}
 	return checkLinkRemoval(stay, members, s)
 }
 
 // restartByHand is the remedy for a node on which a rollback cannot restart corosync itself.
-var restartByHand = "make sure that nothing fences the node, run systemctl restart corosync there, and then: " +
-	problem.ToolCommand("op", "undo")
+var restartByHand = howto.Join(
+	howto.Step("Make sure that the node will not be fenced, then restart corosync on it", "systemctl restart corosync"),
+	thenUndo())

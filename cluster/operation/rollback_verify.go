@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/operation/internal/foreign"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -36,7 +37,7 @@ func (rb *rollback) verifyAndClose(ctx context.Context) error {
 
 	for _, name := range lists.Without(rb.plan.NodeNames(), rb.presentNodes()) {
 		differences.Add(problem.CodeNotRestored, name, rb.howToRollBackLater(name),
-			"it does not answer, so it was not rolled back")
+			"the node is unreachable and was not rolled back")
 	}
 	return differences.Err()
 }
@@ -52,7 +53,7 @@ func (rb *rollback) findDifferences(ctx context.Context) problem.Problems {
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(stepTimeout))
 	defer cancel()
 
-	ended := rb.run.report("check that the cluster is as it was")
+	ended := rb.run.report("verify the rollback")
 	var found []difference
 	for pause := pollLast; ; pause = min(2*pause, 4*time.Second) {
 		states := rb.readStates(ctx)
@@ -249,8 +250,8 @@ func (c *comparison) compareNode(name string) {
 	case c.leftOut[name]:
 		return // verifyAndClose reports it
 	case is.err != nil:
-		c.addTransient(name, "when it answers again: "+problem.ToolCommand("doctor"),
-			"its state is unknown: %s", problem.ProblemsOf(is.err)[0].Message)
+		c.addTransient(name, howto.Step("When the node responds again, check the cluster", problem.ToolCommand("doctor")),
+			"the state of the node is unknown: %s", problem.ProblemsOf(is.err)[0].Message)
 		return
 	}
 	if was.Baseline == nil {
@@ -313,8 +314,7 @@ func (rb *rollback) findServicesDown(ctx context.Context) (ps problem.Problems) 
 	down := w.stillDown()
 	isResponsible := w.hasMoved && !rb.plan.Pauses
 	if len(down) > 0 && isResponsible {
-		ps.Add(problem.CodeNotRestored, "", problem.ToolCommand("doctor")+" looks for the cause",
-			"%s ran before, and no longer %s", problem.AndList(down), runOrRuns(down))
+		ps.Add(problem.CodeNotRestored, "", howToFindCause(), "%s", noLongerRunning(down))
 	}
 	return ps
 }

@@ -9,8 +9,10 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/internal/text"
 )
 
 // staysStopped reports whether the committed steps and the rollback leave a unit stopped on a node.
@@ -70,17 +72,17 @@ func (c *comparison) reinstalls(hash string) bool {
 }
 
 func (c *comparison) compareFiles(name string, was, is node.Seen) {
-	sync := problem.ToolCommand("conf", "sync") + " gives all nodes the same files"
+	sync := howto.Step("Synchronize the files on all nodes", problem.ToolCommand("conf", "sync"))
 
 	hasOtherConf := was.Conf != is.Conf && was.Baseline.Content != is.Baseline.Content
 	if hasOtherConf && !c.hasForeignConfEdit(name, was) {
-		c.add(name, "the old file is kept there, below "+node.JournalDir+"/done/"+c.id+"/before; "+sync,
-			"%s is not the file from before", node.ConfPath)
+		backup := fmt.Sprintf("The original file is saved on the node under %s/done/%s/before.", node.JournalDir, c.id)
+		c.add(name, howto.Join(backup, sync), "%s was not restored to its original content", node.ConfPath)
 	}
 
 	hasForeignKeyEdit := c.states[name].hasForeignKey && c.isSameOnMembers(func(s node.Seen) string { return s.Key })
 	if was.Key != is.Key && !hasForeignKeyEdit {
-		c.add(name, sync, "%s is not the key from before", node.KeyPath)
+		c.add(name, sync, "the original key was not restored in %s", node.KeyPath)
 	}
 }
 
@@ -92,8 +94,8 @@ func (c *comparison) findUnsyncedEdit(name string, was node.Seen) {
 	}
 
 	newest := c.newestConfOn()
-	c.add(name, "to give all nodes that file: "+problem.ToolCommand("conf", "sync", "--from", newest),
-		"%s is not the same on all nodes, because someone else has changed it; the newest file is on %s",
+	c.add(name, howto.Step("Copy the newest file to all nodes", problem.ToolCommand("conf", "sync", "--from", newest)),
+		"%s differs between nodes because it was modified outside this operation; %s has the newest version",
 		node.ConfPath, newest)
 }
 
@@ -135,23 +137,23 @@ func (c *comparison) nameNow(name string) string {
 // compareLoaded checks that corosync and pmxcfs have loaded the node's corosync.conf.
 func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 	was, is := before.Baseline, now.Baseline
-	sync := "when the cluster has quorum: " + problem.ToolCommand("conf", "sync")
+	sync := howto.Step("Once the cluster has quorum, synchronize the configuration", problem.ToolCommand("conf", "sync"))
 
 	switch {
 	case was.IsLoaded && !is.IsLoaded:
-		c.addTransient(name, sync, "corosync runs another config_version than its corosync.conf has")
+		c.addTransient(name, sync, "the running config_version does not match corosync.conf")
 	case c.hasCommitPoint: // the committed steps may have changed the settings
 	case !was.IsLoaded && before.Version != now.Version:
-		c.add(name, sync, "corosync has loaded an edit of corosync.conf that it did not run before")
+		c.add(name, sync, "corosync has loaded changes in corosync.conf that were not active before the operation")
 	case was.IsLoaded && was.Content == is.Content:
 		c.compareUnloaded(name, was, is)
 	}
 
 	switch {
 	case was.IsMounted && !is.IsMounted:
-		c.addTransient(name, "run there: systemctl restart pve-cluster", "pmxcfs does not answer")
+		c.addTransient(name, howto.Step("Restart pmxcfs on the node", "systemctl restart pve-cluster"), "pmxcfs is not responding")
 	case was.IsPublished && !is.IsPublished:
-		c.addTransient(name, sync, "/etc/pve has another corosync.conf than corosync")
+		c.addTransient(name, sync, "/etc/pve/corosync.conf differs from /etc/corosync/corosync.conf")
 	}
 }
 
@@ -160,22 +162,22 @@ func (c *comparison) compareUnloaded(name string, was, is *node.Baseline) {
 	switch was.Unloaded {
 	case is.Unloaded:
 	case "":
-		c.addTransient(name, problem.ToolCommand("status")+" names them",
-			"corosync runs other settings than its corosync.conf has")
+		c.addTransient(name, howto.Step("Check which settings differ", problem.ToolCommand("status")),
+			"the running configuration does not match corosync.conf")
 	default:
-		c.add(name, "if that edit is not wanted, revert it: "+problem.ToolCommand("conf", "edit"),
-			"corosync has loaded an edit of corosync.conf that it did not run before")
+		c.add(name, howto.Step("If you do not want those changes, revert them", problem.ToolCommand("conf", "edit")),
+			"corosync has loaded changes in corosync.conf that were not active before the operation")
 	}
 }
 
 func (c *comparison) compareBoot(name string, was, is *node.Baseline) {
 	if units := lists.Without(was.Enabled, is.Enabled); len(units) > 0 {
-		c.add(name, "run there: systemctl enable "+strings.Join(units, " "),
-			"no longer enabled at boot: %s", problem.AndList(units))
+		c.add(name, howto.Step("To restore the previous setting, run this on the node", "systemctl enable "+strings.Join(units, " ")),
+			"%s will no longer start at boot", problem.AndList(units))
 	}
 	if units := lists.Without(is.Enabled, was.Enabled); len(units) > 0 {
-		c.add(name, "run there: systemctl disable "+strings.Join(units, " "),
-			"enabled at boot, unlike before: %s", problem.AndList(units))
+		c.add(name, howto.Step("To restore the previous setting, run this on the node", "systemctl disable "+strings.Join(units, " ")),
+			"%s will now start at boot, unlike before the operation", problem.AndList(units))
 	}
 }
 
@@ -187,8 +189,7 @@ func (c *comparison) compareAddresses(name string, was, is *node.Baseline) {
 	}
 	for _, addr := range was.Addrs {
 		if !slices.Contains(is.Addrs, addr) {
-			c.addTransient(name, "bring its interface up there with ifup, or reboot the node",
-				"it no longer has the address %s", addr)
+			c.addTransient(name, "Bring the interface up with ifup, or reboot the node.", "the node no longer has the address %s", addr)
 		}
 	}
 }
@@ -201,44 +202,43 @@ func (c *comparison) compareUnits(name string, was *node.Baseline, is nodeState)
 		if areAllStarting := len(lists.Without(down, is.starting)) == 0; areAllStarting {
 			add = c.addTransient
 		}
-		add(name, c.howToStart(name, down, was.IsInCluster),
-			"%s ran before, and no longer %s", problem.AndList(down), runOrRuns(down))
+		add(name, c.howToStart(name, down, was.IsInCluster), "%s", noLongerRunning(down))
 	}
 
 	_, touched := c.plan.TouchedBy(name)
 	started := lists.Without(is.Baseline.Running, was.Running)
 	extra := lists.Filter(started, func(unit string) bool { return slices.Contains(touched, unit) })
 	if len(extra) > 0 && !c.hasCommitPoint {
-		c.add(name, "if that is not wanted, run there: systemctl stop "+strings.Join(extra, " "),
-			"%s did not run before, and %s now", problem.AndList(extra), runOrRuns(extra))
+		c.add(name, howto.Step("If this is not intended, run this on the node", "systemctl stop "+strings.Join(extra, " ")),
+			text.SingularOrPlural(len(extra), "%s is now running, but was stopped before the operation",
+				"%s are now running, but were stopped before the operation"), problem.AndList(extra))
 	}
 }
 
-func runOrRuns(units []string) string {
-	if len(units) == 1 {
-		return "runs"
-	}
-	return "run"
+// noLongerRunning says that units, resources or guests ran before the operation and are down now.
+func noLongerRunning(names []string) string {
+	return fmt.Sprintf(text.SingularOrPlural(len(names), "%s is no longer running", "%s are no longer running"), problem.AndList(names))
 }
 
 // howToStart returns the remedy for units that no longer run on a node. clusterctl starts the
 // corosync and the pacemaker of a member, because it checks first that the node has the cluster's
 // files, and has joined the others. sbd starts only with corosync.
 func (c *comparison) howToStart(name string, units []string, isInCluster bool) string {
-	remedy := "journalctl -u " + strings.Join(units, " -u ") + " there shows why; when that is fixed"
+	remedy := howToReadLog(units...)
 	switch {
 	case c.isLateNode(name): // see lateAct
-		remedy = "nothing is started on a node that is rolled back after the others"
+		remedy = "This node was rolled back later than the others, so its services were not restarted."
 	case slices.Contains(c.unjoined, name) && !slices.Contains(units, "corosync"):
-		remedy = "when the node has joined the others (" + problem.ToolCommand("doctor") + " looks for the cause)"
+		remedy = howto.Step("Find out why the node has not joined the cluster, and fix the cause", problem.ToolCommand("doctor"))
 	}
 	var started []string
 	switch {
 	case isInCluster && slices.Contains(units, "corosync"):
-		remedy += ": " + problem.ToolCommand("start", c.nameNow(name))
+		remedy = howto.Join(remedy, howto.Step("When the node is ready, start it", problem.ToolCommand("start", c.nameNow(name))))
 		started = []string{"corosync", "pacemaker", "sbd"}
 	case isInCluster && slices.Contains(units, "pacemaker"):
-		remedy += ": " + problem.ToolCommand(append([]string{"start"}, c.nodesToStartWith(name)...)...)
+		start := problem.ToolCommand(append([]string{"start"}, c.nodesToStartWith(name)...)...)
+		remedy = howto.Join(remedy, howto.Step("When the node is ready, start Pacemaker", start))
 		started = []string{"pacemaker"}
 	}
 
@@ -246,10 +246,7 @@ func (c *comparison) howToStart(name string, units []string, isInCluster bool) s
 	if len(units) == 0 {
 		return remedy
 	}
-	if len(started) > 0 {
-		remedy += "; after that"
-	}
-	return remedy + ", run there: systemctl start " + strings.Join(units, " ")
+	return howto.Join(remedy, howto.Step("Then start "+problem.AndList(units)+" on the node", "systemctl start "+strings.Join(units, " ")))
 }
 
 // nodesToStartWith returns the arguments for clusterctl start that start Pacemaker on a node. If Pacemaker
@@ -273,10 +270,11 @@ func (c *comparison) nodesToStartWith(name string) []string {
 }
 
 // howToReunite is the remedy for members that all run, but no longer meet.
-var howToReunite = problem.ToolCommand("doctor") + " looks for the cause; " +
-	"if a restart has activated an earlier edit of corosync.conf, " +
-	"either revert the edit and restart that node, or restart all nodes at once: " +
-	problem.ToolCommand("stop", "--all") + ", then " + problem.ToolCommand("start", "--all")
+var howToReunite = howto.Join(
+	howToFindCause(),
+	"If a restart activated an earlier edit of corosync.conf, revert the edit and restart that node.",
+	howto.Step("To keep such an edit instead, restart all nodes at once",
+		problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all")))
 
 // compareMembers checks that a node sees the members from before, on the links from before. A
 // member that is down or unknown is reported once, as a difference of its own.
@@ -304,10 +302,9 @@ func (c *comparison) compareMembers(name string, was *node.Baseline, is node.See
 	hasLostUnplanned := len(isPlanned) < was.Members && len(is.Members) < was.Members
 	switch {
 	case len(unseen) > 0:
-		c.addTransient(name, howToReunite, "corosync no longer sees %s", problem.NamesOrCount(unseen))
+		c.addTransient(name, howToReunite, "corosync can no longer see %s", problem.NamesOrCount(unseen))
 	case hasLostUnplanned && !c.hasCommitPoint:
-		c.addTransient(name, problem.ToolCommand("doctor"),
-			"corosync sees %d of the %d members from before", len(is.Members), was.Members)
+		c.addTransient(name, howToFindCause(), "corosync can see only %d of the previous %d members", len(is.Members), was.Members)
 	}
 	if was.Membership == is.Baseline.Membership {
 		for _, id := range is.Members {
@@ -332,8 +329,8 @@ func (c *comparison) compareLinks(name string, was, is *node.Baseline, members [
 		}
 
 		if len(lost) > 0 {
-			c.addTransient(name, "check its NIC, cable and switch; "+problem.ToolCommand("doctor")+" looks for the cause",
-				"link %d no longer reaches %s", link, problem.NamesOrCount(lost))
+			c.addTransient(name, howto.Join("Check the NIC, cable and switch port of this link.", howToFindCause()),
+				"link %d is no longer connected to %s", link, problem.NamesOrCount(lost))
 		}
 	}
 }
@@ -341,19 +338,20 @@ func (c *comparison) compareLinks(name string, was, is *node.Baseline, members [
 func (c *comparison) compareVotes(name string, was, is node.Seen) {
 	needsQuorum := was.Quorate && (c.committedWant == nil || c.committedWant.Quorate)
 	if needsQuorum && !is.Quorate {
-		c.addTransient(name, "bring the missing members back; "+problem.ToolCommand("status")+" names them",
-			"quorum is lost")
+		c.addTransient(name, howto.Step("Bring the missing members back online. To list them, run", problem.ToolCommand("status")),
+			"quorum was lost")
 	}
 
 	before, now := was.Baseline, is.Baseline
 	hasLostDevice := before.HasDevice && !now.HasDevice
 	if hasLostDevice && slices.Contains(now.Running, "corosync-qdevice") {
-		c.addTransient(name, problem.ToolCommand("qdevice", "status")+" shows why", "the quorum device no longer votes")
+		c.addTransient(name, howto.Step("Check the quorum device", problem.ToolCommand("qdevice", "status")),
+			"the quorum device is no longer providing a vote")
 	}
 
 	expectsOtherVotes := before.Membership == now.Membership && before.Expected != now.Expected
 	if expectsOtherVotes && !c.hasCommitPoint {
 		c.addTransient(name, c.howToExpect(before.Expected),
-			"corosync expects %s, and expected %d before", problem.CountOf(now.Expected, "vote"), before.Expected)
+			"expected votes changed from %d to %d", before.Expected, now.Expected)
 	}
 }

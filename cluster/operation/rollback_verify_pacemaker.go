@@ -2,13 +2,16 @@ package operation
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
+	"clusterctl/internal/text"
 )
 
 // comparesPacemaker reports whether a rollback is responsible for resources and fencing. That of a paused
@@ -57,17 +60,17 @@ func (c *comparison) comparePacemaker() {
 	if isSettled {
 		add = c.add
 	}
-	const cleanup = "fix the cause, then run on a node: crm_resource --cleanup"
 	for _, o := range damage.Outages {
-		add("", cleanup, "%s", describeOutage(o))
+		add("", howToCleanUp(), "%s", describeOutage(o))
 	}
 
 	// A stopped resource may only be waiting for its turn to start, or its stop may be committed.
 	isCaused := isSettled || len(damage.Fencings)+len(damage.Outages) > 0
 	mustRun := isCaused && !c.hasCommitPoint
 	if ids := damage.Stopped; len(ids) > 0 && mustRun {
-		add("", "bring fenced nodes back; after a failed action, "+cleanup,
-			"in pacemaker, %s ran before, and no longer %s", problem.AndList(ids), runOrRuns(ids))
+		remedy := howto.Join("Bring any fenced nodes back online.",
+			howto.Step("If a resource action failed, fix the cause and clear the failure on any node", "crm_resource --cleanup"))
+		add("", remedy, "Pacemaker %s %s", text.SingularOrPlural(len(ids), "resource", "resources"), noLongerRunning(ids))
 	}
 }
 
@@ -82,12 +85,11 @@ func (c *comparison) findUnjoinedPacemakers(isKnown bool) {
 
 		if is.isPacemakerSilent {
 			if !isKnown {
-				c.addTransient(name, problem.ToolCommand("doctor"),
-					"pacemaker does not answer there, so the state of its resources is unknown")
+				c.addTransient(name, howToFindCause(), "Pacemaker is not responding, so the state of the resources is unknown")
 			}
 		} else if is.pacemaker == nil && slices.Contains(is.Baseline.Running, "pacemaker") {
-			c.addTransient(name, "wait for it: "+problem.ToolCommand("start", "--all", "--wait"),
-				"pacemaker runs, but has not joined the cluster")
+			c.addTransient(name, howto.Step("Wait for Pacemaker to join", problem.ToolCommand("start", "--all", "--wait")),
+				"Pacemaker is running but has not joined the cluster")
 		}
 	}
 }
@@ -104,8 +106,8 @@ func (c *comparison) findMaintenanceMode() {
 	isOwn := slices.ContainsFunc(c.plan.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindSetMaintenance) })
 	isOn := func(name string) bool { return c.states[name].isMaintained && !c.states[name].isSuperseded }
 	if isOwn && slices.ContainsFunc(c.plan.NodeNames(), isOn) {
-		c.addTransient("", "unless that is wanted, run on a node: crm_attribute -n maintenance-mode -D",
-			"pacemaker is still in maintenance mode")
+		remedy := howto.Step("If this is not intended, turn off maintenance mode on any node", "crm_attribute -n maintenance-mode -D")
+		c.addTransient("", remedy, "Pacemaker is still in maintenance mode")
 	}
 }
 
@@ -128,7 +130,7 @@ func (c *comparison) findStandby() {
 			return s != nil && s.Member(was.ID).Standby
 		}
 		if slices.ContainsFunc(names, showsStandby) {
-			c.add(name, problem.ToolCommand("undrain", c.nameNow(name)), "it is still in standby")
+			c.add(name, howToUndrain(c.nameNow(name)), "the node is still in standby")
 		}
 	}
 }
@@ -161,15 +163,15 @@ func (c *comparison) wasMember(name string) bool {
 }
 
 func (c *comparison) howToRecoverFenced(f crm.Fencing) string {
-	remedy := "journalctl -u pacemaker on the DC shows why"
+	remedy := howto.Step("To find out why the node was fenced, check the log on the DC", "journalctl -u pacemaker")
 	if !f.IsOver {
-		remedy += ", and " + problem.ToolCommand("status") + " whether the fencing succeeds"
+		remedy = howto.Join(remedy, howto.Step("Check whether fencing succeeds", problem.ToolCommand("status")))
 	}
 
 	isBack := f.IsOver && f.Node.Online
 	isMember := c.wasMember(f.Node.Name) && !c.departed[f.Node.Name]
 	if isMember && !isBack {
-		remedy += "; when the node is back and repaired: " + problem.ToolCommand("start", f.Node.Name)
+		remedy = howto.Join(remedy, howToStartRepaired(f.Node.Name))
 	}
 	return remedy
 }
@@ -179,9 +181,10 @@ func describeOutage(o crm.Outage) string {
 	for _, f := range o.Failures {
 		causes = append(causes, f.String())
 	}
-	text := "the resource " + o.Resource + " ran before, and has not recovered: " + strings.Join(causes, "; ")
+	failures := strings.Join(causes, "; ")
 	if len(o.RunsOn) > 0 {
-		text += "; it still runs on " + problem.NamesOrCount(o.RunsOn)
+		return fmt.Sprintf("resource %s has not fully recovered and is running only on %s: %s",
+			o.Resource, problem.NamesOrCount(o.RunsOn), failures)
 	}
-	return text
+	return fmt.Sprintf("resource %s was running before and has not recovered: %s", o.Resource, failures)
 }

@@ -272,7 +272,7 @@ func (r *run) awaitInterrupted(ctx context.Context, step node.Step) {
 	case step.Class == node.ClassReload:
 		r.awaitLastCommand(ctx, step, 20*time.Second)
 	case actHas(step.Do, op.RunsPackageManager):
-		ended := r.report("wait for the package manager to end")
+		ended := r.report("wait for the package manager to finish")
 		r.awaitLastCommand(ctx, step, op.TimeLimit(step.Do.Ops...))
 		ended(nil)
 	}

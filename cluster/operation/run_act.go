@@ -91,7 +91,7 @@ func (f forward) send(ctx context.Context, step node.Step) error {
 	if actHas(step.Do, op.WaitsForPacemaker) || outlastsCall(step.Do) { // such a wait reports its own progress
 		explained = nil
 	}
-	done, stop := f.explainNodes(limit, explained)
+	done, stop := f.explainStep(limit, step, explained)
 	defer stop()
 
 	return node.Each(step.Do.Nodes, func(name string) error {
@@ -170,7 +170,7 @@ func (b backward) restartInstead(ctx context.Context, name, id string, reloadErr
 	if err == nil {
 		return nil
 	}
-	err = fmt.Errorf("%w; and it cannot be restarted: %w", reloadErr, err)
+	err = fmt.Errorf("%w; restarting corosync also failed: %w", reloadErr, err)
 	return (&problem.NodeError{Node: name, Code: problem.CodeStep, Err: err}).Advise(restartByHand)
 }
 

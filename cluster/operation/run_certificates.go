@@ -25,7 +25,7 @@ func (r *run) getCertificates(ctx context.Context) error {
 	}
 	act := &plan.Steps[i].Do
 	at := slices.IndexFunc(act.Ops, func(o node.Op) bool { return o.Kind == op.KindInstallCertificate })
-	ended := r.report("have " + plan.Arbiter.Name + " sign the nodes' certificates")
+	ended := r.report("sign the node certificates on " + plan.Arbiter.Name)
 	text, err := r.signedRequests(ctx, act.Nodes, op.ClusterOf(act.Ops[at]))
 	ended(err)
 	if err == nil {
@@ -75,7 +75,7 @@ func (r *run) signedRequests(ctx context.Context, nodes []string, clusterName st
 	for i, request := range inOrder {
 		data, err := base64.StdEncoding.DecodeString(request)
 		if err != nil {
-			return "", node.WrapError(nodes[i], fmt.Errorf("its request for a certificate: %w", err))
+			return "", node.WrapError(nodes[i], fmt.Errorf("invalid certificate request: %w", err))
 		}
 		fmt.Fprintf(&lines, "%s %s\n", node.Hash(data), certificates[i])
 	}
@@ -91,20 +91,20 @@ func (r *run) checkArbiterReached(ctx context.Context, nodes []string) error {
 	}
 	host, portText, err := net.SplitHostPort(plan.UntestedArbiter)
 	if err != nil {
-		return fmt.Errorf("address of the arbiter: %w", err)
+		return fmt.Errorf("invalid arbiter address: %w", err)
 	}
 	port, err := strconv.Atoi(portText)
 	if err != nil {
-		return fmt.Errorf("port of the arbiter: %w", err)
+		return fmt.Errorf("invalid arbiter port: %w", err)
 	}
 	return node.Each(nodes, func(name string) error {
 		m, err := node.DeviceMachineOf(r.nodes[name]).LookAtMember(ctx, host, port)
 		if err != nil || m.Reached {
 			return node.WrapError(name, err)
 		}
-		remedy := fmt.Sprintf("open TCP port %d on %s, or give the address by which the nodes reach it: --address ADDR",
+		remedy := fmt.Sprintf("Open TCP port %d on %s, or use --address ADDR to specify an address that the nodes can reach.",
 			port, plan.Arbiter.Name)
 		return problem.Problems{problem.New(problem.Error, problem.CodeDevice, name, remedy,
-			"it does not reach corosync-qnetd at %s, port %d, which runs there now", host, port)}
+			"cannot connect to %s port %d, although corosync-qnetd is now running", host, port)}
 	})
 }

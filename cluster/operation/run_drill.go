@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -31,7 +32,7 @@ func (r *run) endDrill(ctx context.Context) error {
 	if err != nil {
 		return r.unfinishedError(err, nil, "")
 	}
-	r.warn("warning: an interrupted drill is ended, and not repeated; if it has left nodes stopped: " +
-		problem.ToolCommand("start", "--all"))
+	r.warnWithRemedy("warning: the interrupted drill was ended instead of being repeated",
+		howto.Step("If the drill left any nodes stopped, start them", problem.ToolCommand("start", "--all")))
 	return r.endJournal(ctx, node.Done, nil)
 }

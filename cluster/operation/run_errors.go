@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // UnfinishedOpError reports that an operation stopped midway and could not be
@@ -27,11 +28,11 @@ type UnfinishedOpError struct {
 
 func (e *UnfinishedOpError) Error() string {
 	if e.NotRestored {
-		return fmt.Sprintf("%v\nthe rollback has not restored the cluster: %v", e.Cause, e.Undo)
+		return fmt.Sprintf("%v\nthe rollback did not fully restore the cluster: %v", e.Cause, e.Undo)
 	}
-	s := fmt.Sprintf("stopped midway: %v", e.Cause)
+	s := fmt.Sprintf("the operation did not complete: %v", e.Cause)
 	if e.Undo != nil {
-		s += fmt.Sprintf("\nnot undone everywhere: %v", e.Undo)
+		s += fmt.Sprintf("\nthe rollback is incomplete: %v", e.Undo)
 	}
 	return s
 }
@@ -90,6 +91,7 @@ func (r *run) unfinishedError(cause, undo error, commitPoint string) error {
 // endedByOther returns the error of a run whose operation another clusterctl has
 // ended. That clusterctl has already reported the outcome.
 func (r *run) endedByOther() error {
-	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", problem.ToolCommand("status")+" shows what there is now",
-		"operation %s was ended by another clusterctl, while this one was held up", r.entry.ID)}
+	remedy := howto.Step("Check the current state of the cluster", problem.ToolCommand("status"))
+	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", remedy,
+		"another clusterctl process finished or rolled back operation %s while this one was stalled", r.entry.ID)}
 }

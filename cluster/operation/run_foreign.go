@@ -65,7 +65,7 @@ func (r *run) noteStoppedNodes(facts map[string]*node.Facts) {
 
 	if len(stopped) > 0 && r.recovery != nil {
 		r.recovery.lost.Add(problem.CodeInactive, "", "",
-			"the cluster is down on %s, until the rollback can continue", problem.NamesOrCount(stopped))
+			"cluster services will stay down on %s until the rollback can continue", problem.NamesOrCount(stopped))
 	}
 }
 
@@ -96,7 +96,7 @@ func (r *run) resumeWithForeignChanges(ctx context.Context, first, lastBegun int
 		return err
 	}
 	for _, act := range acts {
-		step := node.Step{ID: r.planned.Steps[first].ID + "/merge", What: "give corosync.conf a higher config_version", Do: act}
+		step := node.Step{ID: r.planned.Steps[first].ID + "/merge", What: "increase config_version in corosync.conf", Do: act}
 		if err := r.sendStep(ctx, step); err != nil {
 			return r.unfinishedError(err, nil, "")
 		}

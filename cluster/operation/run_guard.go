@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
@@ -125,9 +126,9 @@ func countReloadVotes(
 }
 
 func (v reloadVotes) asError(node string) error {
-	return &problem.NodeError{Node: node, Code: problem.CodeQuorum, Remedy: "bring back the members that are offline",
-		Err: fmt.Errorf("a reload now would cost quorum: %s present of %d, %d needed",
-			problem.CountOf(v.present, "vote"), v.expected, v.needed)}
+	return &problem.NodeError{Node: node, Code: problem.CodeQuorum, Remedy: bringMembersBack,
+		Err: fmt.Errorf("reloading corosync now would cause a loss of quorum: %d of %d votes present, %d required",
+			v.present, v.expected, v.needed)}
 }
 
 // runtimeOf reads what corosync reports on a node, or nil if it does not run for the
@@ -183,7 +184,7 @@ func (r *run) readWith(
 
 func notRunning(node string) error {
 	return (&problem.NodeError{Node: node, Code: problem.CodeNoRunning,
-		Err: errors.New("corosync does not run there any more")}).Advise(problem.ToolCommand("start", node))
+		Err: errors.New("corosync is no longer running")}).Advise(howto.Step("Start the node", problem.ToolCommand("start", node)))
 }
 
 // guardStop refuses to stop nodes if quorum needs their votes right now. Members
@@ -225,7 +226,8 @@ func checkVotesWithout(a node.Act, seen snapshot) error {
 	var ps problem.Problems
 	areAllStopped := stopped > 0 && stopped == len(a.Want.Members)
 	if len(answers) == 0 && !areAllStopped {
-		ps.Add(problem.CodeQuorum, "", "bring the others back", "to stop it now could cost quorum: no other member answers")
+		ps.Add(problem.CodeQuorum, "", "Bring the other members back online.",
+			"stopping corosync now could cause a loss of quorum: no other member is responding")
 		return ps
 	}
 
@@ -238,8 +240,8 @@ func checkVotesWithout(a node.Act, seen snapshot) error {
 		}
 
 		if left := rt.QuorumWithout(gone...); !left.Quorate {
-			ps.Add(problem.CodeQuorum, "", "bring the members that are offline back",
-				"to stop it now would cost quorum: %s", describeMissingVotes(left))
+			ps.Add(problem.CodeQuorum, "", bringMembersBack,
+				"stopping corosync now would cause a loss of quorum: %s", describeMissingVotes(left))
 			return ps
 		}
 	}
@@ -248,11 +250,10 @@ func checkVotesWithout(a node.Act, seen snapshot) error {
 
 // describeMissingVotes says why the members that would be left have no quorum.
 func describeMissingVotes(left quorum.Tally) string {
-	votes := problem.CountOf(left.Votes, "vote")
 	if left.Votes >= left.Quorum {
-		return fmt.Sprintf("%s of %d would be left, and wait_for_all still requires all of them", votes, left.Expected)
+		return fmt.Sprintf("%d of %d votes would remain, but wait_for_all still requires all of them", left.Votes, left.Expected)
 	}
-	return fmt.Sprintf("%s of %d would be left, %d needed", votes, left.Expected, left.Quorum)
+	return fmt.Sprintf("%d of %d votes would remain, %d required", left.Votes, left.Expected, left.Quorum)
 }
 
 // stopsDeviceAlone reports whether an act takes the vote of the quorum device from nodes that stay members.
@@ -284,9 +285,9 @@ func checkVotesWithoutDevice(plan *node.Plan, a node.Act, seen snapshot) error {
 			return seen.checkAnswered([]string{name})
 		}
 		return &problem.NodeError{Node: name, Code: problem.CodeQuorum,
-			Remedy: "bring the members that are offline back before corosync-qdevice is restarted there",
-			Err: fmt.Errorf("to stop corosync-qdevice now would cost quorum: %s of %d would be left, %d needed",
-				problem.CountOf(votes, "vote"), status.Expected, status.Quorum)}
+			Remedy: "Bring the offline members back online before restarting corosync-qdevice on this node.",
+			Err: fmt.Errorf("stopping corosync-qdevice now would cause a loss of quorum: %d of %d votes would remain, %d required",
+				votes, status.Expected, status.Quorum)}
 	})
 }
 
@@ -312,6 +313,6 @@ func checkLinkRemoval(stay []int, members []node.Member, seen snapshot) error {
 		}
 	}
 	var ps problem.Problems
-	ps.Add(problem.CodeLinkDown, "", "fix the other links first", "no other link connects all members now: %s", missing)
+	ps.Add(problem.CodeLinkDown, "", "Repair the other links first.", "no other link currently connects all members: %s", missing)
 	return ps
 }

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -17,7 +18,7 @@ import (
 // changed anywhere.
 func (r *run) begin(ctx context.Context) error {
 	if err := r.entry.Encode(); err != nil {
-		return fmt.Errorf("begin: %w", err)
+		return fmt.Errorf("failed to encode the journal entry: %w", err)
 	}
 	return node.Each(r.names(), func(name string) error {
 		n, err := r.node(ctx, name)
@@ -141,8 +142,8 @@ func (r *run) endJournal(ctx context.Context, phase node.Phase, without map[stri
 		return node.WrapError(name, err)
 	})
 	for _, p := range problem.ProblemsOf(err) {
-		r.warn(fmt.Sprintf("%s: does not know yet that the operation is over (%s); later: %s",
-			p.Node, p.Message, problem.ToolCommand("-H", p.Node, "op", "resume", r.entry.ID)))
+		r.warnWithRemedy(fmt.Sprintf("%s: could not record the end of the operation: %s", p.Node, p.Message),
+			howto.Step("Update the node's journal later", problem.ToolCommand("-H", p.Node, "op", "resume", r.entry.ID)))
 	}
 	if isNodeMissing {
 		return nil

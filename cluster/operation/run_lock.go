@@ -51,7 +51,7 @@ func (r *run) lockAfter(ctx context.Context, o *Operation) error {
 		}
 
 		if attempt == 0 {
-			ended = r.report("wait for the interrupted run to let go of the nodes")
+			ended = r.report("wait for the interrupted command to release its locks")
 		}
 		if !pauseFor(ctx, 500*time.Millisecond) {
 			ended(ctx.Err())
@@ -64,7 +64,7 @@ func (r *run) lockNode(ctx context.Context, n node.Node) error {
 	err := n.Lock(ctx, node.Holder{Command: r.entry.Plan.Command, User: r.User, Host: r.Host})
 	if held, ok := errors.AsType[*node.HeldError](err); ok {
 		return &problem.NodeError{Node: n.Name(), Code: problem.CodeHeld, Err: held,
-			Remedy: "wait until that has ended, then run this again"}
+			Remedy: "Wait for the other command to finish, then try again."}
 	}
 	return node.WrapError(n.Name(), err)
 }
@@ -109,7 +109,7 @@ func (r *run) checkUnchanged(ctx context.Context) error {
 		all = append(all, facts[name])
 		was := r.entry.Plan.Seen[name]
 		if what := was.WhatChanged(states[name]); what != "" {
-			ps.Add(problem.CodeChanged, name, "run the command again", "%s changed while this began", what)
+			ps.Add(problem.CodeChanged, name, "Run the command again.", "%s changed after the plan was made", what)
 		}
 	}
 

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/quorum"
@@ -65,9 +66,11 @@ func (r *run) renewSpareVote(ctx context.Context, last int) {
 
 // howToContinue is the remedy for the loss of the holder. verb ends the operation when it is back: resume or undo.
 func (s shift) howToContinue(verb string) string {
-	return fmt.Sprintf("bring %[1]s back, then: %[4]s; if it is dead for good, make sure that it stays off, "+
-		"run on %[2]s: systemctl start corosync && pvecm expected %[3]d; then: %[5]s",
-		s.holder, s.other, s.Votes, problem.ToolCommand("op", verb), problem.ToolCommand("op", "undo"))
+	return howto.Join(
+		howto.Step(fmt.Sprintf("Bring %s back online, then run", s.holder), problem.ToolCommand("op", verb)),
+		howto.Step(fmt.Sprintf("If %s has failed permanently, make sure that it stays powered off, then run this on %s", s.holder, s.other),
+			fmt.Sprintf("systemctl start corosync && pvecm expected %d", s.Votes)),
+		howto.Step("After that, roll back the operation", problem.ToolCommand("op", "undo")))
 }
 
 // adviceIfHolder returns howToContinue if the lost node holds the spare vote at the step with index last.
@@ -87,22 +90,24 @@ func (r *run) explainLostMajority(ctx context.Context, failed int, cause error) 
 	}
 	seen := r.askNodes(ctx, r.names())
 	lost := &problem.NodeError{Node: s.holder, Code: problem.CodeNotQuorate}
-	resume := problem.ToolCommand("op", "resume")
 	switch {
 	case seen.hasQuorum(s.holder):
-		r.warn(fmt.Sprintf("warning: %s has a spare vote, and may need it for quorum; do not reload or restart corosync there", s.holder))
+		r.warnWithRemedy(fmt.Sprintf("warning: %s has a temporary extra vote and may need it for quorum", s.holder),
+			fmt.Sprintf("Do not reload or restart corosync on %s.", s.holder))
 		return cause
 	case seen.isAlone(s.holder):
-		lost.Err = errors.New("it has no spare vote, and no quorum while it is alone")
-		lost = lost.Advise(fmt.Sprintf("bring %[1]s back, then: %[3]s; only while %[1]s is switched off, you can run on %[4]s: pvecm expected %[2]d",
-			s.other, s.Votes, resume, s.holder))
+		lost.Err = errors.New("the node has no extra vote, so it cannot reach quorum on its own")
+		lost = lost.Advise(howto.Join(
+			howto.Step(fmt.Sprintf("Bring %s back online, then run", s.other), problem.ToolCommand("op", "resume")),
+			howto.Step(fmt.Sprintf("Alternatively, but only while %s is powered off, run this on %s", s.other, s.holder),
+				fmt.Sprintf("pvecm expected %d", s.Votes))))
 	case seen.isRunning(s.holder) || seen.hasQuorum(s.other):
 		return cause
 	case seen.isStopped(s.holder):
-		lost.Err = fmt.Errorf("it had the majority, but its corosync has stopped; %s cannot have quorum without it", s.other)
-		lost = lost.Advise("run there: systemctl start corosync; then: " + resume)
+		lost.Err = fmt.Errorf("corosync has stopped on this node, which held the majority of votes; %s cannot reach quorum alone", s.other)
+		lost = lost.Advise(howto.Join(howto.Step("Start corosync on the node", "systemctl start corosync"), thenResume()))
 	default:
-		lost.Err = fmt.Errorf("it has the majority and does not answer, and %s cannot have quorum without it", s.other)
+		lost.Err = fmt.Errorf("this node holds the majority of votes but is unreachable; %s cannot reach quorum alone", s.other)
 		lost = lost.Advise(s.howToContinue("resume"))
 	}
 	return node.JoinErrors(cause, lost)
@@ -129,9 +134,9 @@ func (rb *rollbackState) checkShifts(act node.Act, seen snapshot) error {
 		hasFewerVotes := func(n corosyncconf.Node) bool { return n.ID == s.Holder && n.Votes < s.Votes }
 		if slices.ContainsFunc(conf.Nodes, hasFewerVotes) && !rb.mayRestoreVotes(s, seen) {
 			return (&problem.NodeError{Node: s.other, Code: problem.CodeQuorum,
-				Err: fmt.Errorf("cannot restore its majority unless both nodes are members; until then, corosync.conf gives each %s",
+				Err: fmt.Errorf("cannot restore the original votes until both nodes are members; corosync.conf still gives each %s",
 					problem.CountOf(s.Votes, "vote"))}).
-				Advise("bring them together again, then: " + problem.ToolCommand("op", "undo"))
+				Advise(howto.Join("Bring both nodes back into the cluster.", thenUndo()))
 		}
 	}
 	return nil
@@ -174,7 +179,7 @@ func (rb *rollbackState) mayRestoreVotes(s shift, seen snapshot) bool {
 // howToExpect is the remedy for a node that expects other votes after a rollback than it did before.
 func (rb *rollbackState) howToExpect(votes int) string {
 	if len(shiftsUpTo(rb.plan, rb.last)) > 0 {
-		return "when both nodes are members, run there: corosync-cfgtool -R"
+		return howto.Step("Once both nodes are members, reload corosync on this node", "corosync-cfgtool -R")
 	}
-	return problem.ToolCommand("expected", fmt.Sprint(votes))
+	return howto.Step("Restore the expected votes", problem.ToolCommand("expected", fmt.Sprint(votes)))
 }

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
@@ -46,7 +47,7 @@ func (r *run) awaitIdle(
 
 		if time.Since(wait.joinedAt) > joinLimit+r.moreTime() || time.Since(began) > limit {
 			return pacemakerError(name, waitRemedy(w),
-				"timed out after %s, waiting for %s", time.Since(began).Round(time.Second), awaited)
+				"timed out after %s waiting for %s", time.Since(began).Round(time.Second), awaited)
 		}
 		if askedDC == "" && wait.dc != "" { // the nodes have just joined, so ask the DC without a pause
 			continue
@@ -86,10 +87,10 @@ func (w *idleWait) judgePoll(snap node.PacemakerLook) (awaited string, err error
 	case snap.Unit.Active == "", w.wait.IfRunning && !snap.Unit.Running():
 		return "", nil
 	case !snap.Unit.Running():
-		return "", pacemakerError(w.name, problem.ToolCommand("start", w.name),
-			"pacemaker is %s; its log ends:\n%s", snap.Unit.Active, snap.Log)
+		return "", pacemakerError(w.name, howto.Step("Start Pacemaker on the node", problem.ToolCommand("start", w.name)),
+			"Pacemaker is not running (%s); last log lines:\n%s", snap.Unit.Active, snap.Log)
 	case snap.State == nil:
-		return "pacemaker on " + w.name + " to answer", nil
+		return "Pacemaker to respond on " + w.name, nil
 	}
 
 	// 2. Nothing may have failed, and the nodes must have joined.
@@ -117,7 +118,7 @@ func (w *idleWait) judgePoll(snap node.PacemakerLook) (awaited string, err error
 
 	w.dc = state.DC
 	w.joinedAt = time.Now()
-	return cmp.Or(state.Activity(), "pacemaker to become idle"), nil
+	return cmp.Or(state.Activity(), "Pacemaker to become idle"), nil
 }
 
 // judgeIdleState reports whether the wait is over, now that Pacemaker is idle. If services that should move are
@@ -195,16 +196,18 @@ func (r *run) checkOutages(name string, w crm.Wait, s *crm.State) error {
 
 func strandedError(name string, down []string) error {
 	return &problem.NodeError{Node: name, Code: problem.CodeResource,
-		Remedy: "crm_simulate --live-check --show-scores shows where they may run",
-		Err:    fmt.Errorf("pacemaker starts %s on no other node, which the plan did not foresee", problem.AndList(down))}
+		Remedy: howto.Step("Check the placement scores of the resources on any member", "crm_simulate --live-check --show-scores"),
+		Err:    fmt.Errorf("Pacemaker unexpectedly did not start %s on any other node", problem.AndList(down))}
 }
 
 func waitRemedy(w crm.Wait) string {
 	if w.IfMaintenance {
-		return "bring all nodes back into the cluster; for a node that is switched off for good, end maintenance mode by hand " +
-			"(crm_attribute -n maintenance-mode -D); then undo again"
+		return howto.Join("Bring all nodes back into the cluster.",
+			howto.Step("If a node is permanently powered off, turn off maintenance mode manually on another node",
+				"crm_attribute -n maintenance-mode -D"),
+			thenUndo())
 	}
-	return problem.ToolCommand("status") + " shows the state of pacemaker"
+	return howto.Step("Check the state of Pacemaker", problem.ToolCommand("status"))
 }
 
 func pacemakerError(name, remedy, format string, args ...any) error {
@@ -215,7 +218,7 @@ func pacemakerError(name, remedy, format string, args ...any) error {
 func (r *run) incidentError(name string, incidents []crm.Incident) error {
 	var texts []string
 	code := problem.CodeResource
-	remedy := "fix the cause, then run on a node: crm_resource --cleanup"
+	remedy := howToCleanUp()
 
 	for i, incident := range incidents {
 		hasLaterStage := slices.ContainsFunc(incidents[i+1:], func(later crm.Incident) bool {
@@ -236,13 +239,14 @@ func (r *run) incidentError(name string, incidents []crm.Incident) error {
 }
 
 func (r *run) fencingRemedy(name string) string {
-	remedy := "usually a resource has failed to stop there: see journalctl -u pacemaker on the DC; " +
-		"when the node is back and repaired: " + problem.ToolCommand("start", name)
+	remedy := howto.Join(
+		howto.Step("The usual cause is a resource that failed to stop. Check the log on the DC", "journalctl -u pacemaker"),
+		howToStartRepaired(name))
 
 	// The waits of the plan stop at every fencing that is newer than the plan.
 	if mayBeResumed := r.entry.Plan.Pauses || r.op != nil; mayBeResumed {
-		remedy += "; before you resume, clear the fencing history on a member: " +
-			ssh.Quote("stonith_admin", "--cleanup", "--history", name)
+		remedy = howto.Join(remedy, howto.Step("Before resuming, clear the fencing history on any member",
+			ssh.Quote("stonith_admin", "--cleanup", "--history", name)))
 	}
 	return remedy
 }
@@ -350,8 +354,8 @@ func (r *run) findWitness(ctx context.Context, step node.Step) (node.PacemakerRe
 func suspectFencing(err error) error {
 	errs := []error{err}
 	for _, name := range node.LostNodes(err) {
-		errs = append(errs, pacemakerError(name, "the log of the DC tells: journalctl -u pacemaker",
-			"it may have been fenced: with fencing enabled, pacemaker fences a node on which a resource does not stop"))
+		errs = append(errs, pacemakerError(name, howto.Step("Check the log on the DC", "journalctl -u pacemaker"),
+			"the node may have been fenced: if fencing is enabled, Pacemaker fences any node where a resource fails to stop"))
 	}
 	if len(errs) == 1 {
 		return err

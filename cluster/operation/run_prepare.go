@@ -27,7 +27,7 @@ func withPackageRemedy(act node.Act, err error) error {
 		failed.Remedy = packageRemedy(failed.Err.Error())
 		if act.Soft && actHas(act, op.PreparesMachine) {
 			failed.Code = problem.CodeLeftToDo
-			failed.Remedy = "the node joins without them; if the cluster needs them, install them by hand"
+			failed.Remedy = "The node will join without these packages. If the cluster needs them, install them manually."
 		}
 	}
 	return err
@@ -38,12 +38,12 @@ func packageRemedy(output string) string {
 	says := func(pattern string) bool { return regexp.MustCompile("(?i)" + pattern).MatchString(output) }
 	switch {
 	case says(`could not get lock|unable to lock|(is|already) locked by`):
-		return "wait until the other package manager is done there, and run this again"
+		return "Wait for the other package manager on the node to finish, then try again."
 	case says(`no space left|enough free space|more space needed|disk is full`):
-		return "make room there, and run this again"
+		return "Free some disk space on the node, then try again."
 	case says(`unable to locate|no installation candidate|no match for|not found in package|no provider`),
 		says(`failed to fetch|resolv|repositor`):
-		return "check the package sources there, and that the machine reaches them"
+		return "Check that the node's package repositories are configured correctly and reachable."
 	}
-	return "run the same command there to see more"
+	return "Run the package manager on the node manually to see the full output."
 }

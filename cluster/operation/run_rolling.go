@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -93,13 +94,14 @@ func (r *run) repeatWhilePending(
 ) error {
 	began := time.Now()
 	lastAnswer := began
+	awaited := awaitedInStep(step, []string{name})
 	explain := r.explainChanges()
 
 	for time.Since(began) < limit {
 		switch {
 		case errors.Is(err, node.ErrPending):
 			lastAnswer = time.Now()
-			explain("for " + name + ": " + err.Error())
+			explain("for " + awaited + ": " + err.Error())
 		case node.MayWorkLater(err) && time.Since(lastAnswer) < reconnectLimit:
 			r.dropNode(name)
 		default:
@@ -110,6 +112,11 @@ func (r *run) repeatWhilePending(
 			break
 		}
 		err = r.repeatStep(ctx, name, step)
+	}
+
+	if errors.Is(err, node.ErrPending) && ctx.Err() == nil {
+		awaited = cmp.Or(op.Awaited(step.Do.OpsFor(name), ""), op.AwaitedStep)
+		return fmt.Errorf("timed out after %s waiting for %s: %w", op.ShortDuration(limit), awaited, err)
 	}
 	return err
 }
@@ -123,8 +130,8 @@ func (r *run) followReboot(ctx context.Context, name string, step node.Step, err
 
 	isLocal := r.hangUpForReboot(name)
 	if isLocal {
-		return (&problem.NodeError{Node: name, Code: problem.CodeUnfinished, Err: errors.New("this machine reboots now")}).
-			Advise("when it is back, finish the run with: " + problem.ToolCommand("op", "resume"))
+		return (&problem.NodeError{Node: name, Code: problem.CodeUnfinished, Err: errors.New("this machine is about to reboot")}).
+			Advise(howto.Step("After the reboot, resume the operation", problem.ToolCommand("op", "resume")))
 	}
 
 	i := slices.IndexFunc(step.Do.Ops, func(o node.Op) bool { return opHas(o, op.Reboots) })
@@ -146,8 +153,9 @@ func (r *run) followReboot(ctx context.Context, name string, step node.Step, err
 	}
 
 	ended(err)
-	return &problem.NodeError{Node: name, Code: problem.CodeUnreachable, Remedy: "look at its console, and get it to boot",
-		Err: fmt.Errorf("it is not back after %s: %s", limit, problem.ProblemsOf(err)[0].Message)}
+	return &problem.NodeError{Node: name, Code: problem.CodeUnreachable, Remedy: "Check the node's console, and make sure that it boots.",
+		Err: fmt.Errorf("timed out after %s waiting for the node to reboot: %s",
+			op.ShortDuration(limit), problem.ProblemsOf(err)[0].Message)}
 }
 
 // hangUpForReboot closes the connection to a node, and those that pass through it. If the node is
@@ -176,11 +184,11 @@ func (r *run) warnOfKeptFiles(ctx context.Context, name string) {
 	if err == nil {
 		files, err = node.KeptFiles(ctx, n, r.entry.ID)
 	}
-	r.warnOf("warning: cannot list the configuration files that were kept: ", node.WrapError(name, err))
+	r.warnOf("warning: cannot check for modified configuration files after the update: ", node.WrapError(name, err))
 	for _, file := range files {
-		format := "warning: %s: a changed configuration file was kept; compare it with %s"
+		format := "warning: %s: a locally modified configuration file was kept; compare it with the new version in %s"
 		if slices.Contains([]string{".rpmsave", ".rpmorig", ".dpkg-bak"}, path.Ext(file)) {
-			format = "warning: %s: a package has replaced or removed a changed configuration file; your version is now %s"
+			format = "warning: %s: a package replaced or removed a locally modified configuration file; your version was saved as %s"
 		}
 		if r.Report != nil {
 			r.Report.Warn(fmt.Sprintf(format, name, file))
@@ -243,12 +251,12 @@ func (r *run) watchMembers(ctx context.Context, w node.Want) error {
 			ring = cmp.Or(ring, rt.Quorum.RingID)
 			missing := cmp.Or(w.WhatIsMissing(rt), w.MissingConnection(m, rt))
 			if missing == "" && ring != rt.Quorum.RingID {
-				missing = "the membership has changed"
+				missing = "the membership changed"
 			}
 			if missing != "" {
 				return &problem.NodeError{Node: m.Name, Code: problem.CodeNotFormed,
-					Remedy: "journalctl -u corosync there shows why",
-					Err:    fmt.Errorf("the cluster does not stay healthy for %s: %s", w.Steady, missing)}
+					Remedy: howToReadLog("corosync"),
+					Err:    fmt.Errorf("the cluster did not remain stable for %s: %s", w.Steady, missing)}
 			}
 		}
 
@@ -271,11 +279,11 @@ func (r *run) checkOthersUp(others []node.Member, seen snapshot) error {
 		}
 		missing := node.Want{Members: others}.WhatIsMissing(seen[m.Name].rt)
 		if !seen.isRunning(m.Name) && !seen.isStopped(m.Name) {
-			missing = "it does not answer"
+			missing = "this node is unreachable"
 		}
 		if missing != "" {
-			return &problem.NodeError{Node: m.Name, Code: problem.CodeNotFormed, Remedy: "bring all other members back first",
-				Err: fmt.Errorf("%s, and only one node may be down at a time", missing)}
+			return &problem.NodeError{Node: m.Name, Code: problem.CodeNotFormed, Remedy: "Bring all other members back online first.",
+				Err: fmt.Errorf("only one node may be down at a time, but %s", missing)}
 		}
 	}
 	return nil

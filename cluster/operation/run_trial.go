@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/script"
@@ -64,7 +65,7 @@ func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops 
 	n, err := r.connectOverNewNetwork(ctx, name, time.Duration(trial.N)*time.Second)
 	if err != nil {
 		return &problem.NodeError{Node: name, Code: problem.CodeNetwork, Remedy: r.adviseCutOff(name),
-			Err: fmt.Errorf("it cannot be reached with the new network: %s", firstCause(err))}
+			Err: fmt.Errorf("the node is unreachable with the new network configuration: %s", firstCause(err))}
 	}
 
 	wait := op.AwaitNetwork(trial)
@@ -87,19 +88,19 @@ func firstCause(err error) string {
 func (r *run) adviseCutOff(name string) string {
 	var checks []string
 	if address := r.plannedNode(name).MovesTo; address.IsValid() {
-		checks = append(checks, "this machine reaches the new address "+address.String())
+		checks = append(checks, fmt.Sprintf("Check that this machine can reach the new address %s.", address))
 	}
 	if vlans := r.newVLANs(name); len(vlans) > 0 {
-		checks = append(checks, "the switch port of "+name+" carries "+problem.AndList(vlans)+", tagged")
+		checks = append(checks, fmt.Sprintf("Check that the switch port for %s allows tagged traffic on %s.", name, problem.AndList(vlans)))
 	}
 	if len(checks) == 0 {
-		checks = []string{"the cables and switch ports of " + name + " suit the new network"}
+		checks = []string{fmt.Sprintf("Check that the cabling and switch ports for %s match the new configuration.", name)}
 	}
-	advice := "check that " + strings.Join(checks, ", and that ")
+	advice := howto.Join(checks...)
 	if r.renumbers() { // no interface goes down, and the command has no --confirm
 		return advice
 	}
-	return advice + "; if a switch needs more time, raise --confirm"
+	return howto.Join(advice, "If the switch needs more time, increase the --confirm timeout.")
 }
 
 // newVLANs returns the VLANs that a node begins to use, as "VLAN 5 (eno1.5)".

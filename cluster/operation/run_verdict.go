@@ -73,7 +73,7 @@ func (r *run) recheck(ctx context.Context, step node.Step) error {
 		case err == nil || time.Since(graceBegan) >= patience:
 			return withoutWarnings(err)
 		default:
-			explain("for this to pass: " + problem.ProblemsOf(err)[0].Message)
+			explain("for a problem to clear: " + problem.ProblemsOf(err)[0].Message)
 		}
 
 		for _, name := range node.LostNodes(err) {

@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
@@ -79,7 +80,7 @@ func (r *run) awaitArrival(ctx context.Context, i int) error {
 		if node.LostConnection(err) {
 			r.dropNode(name)
 		}
-		r.warnOf("warning: could not check that the resources have moved: ", node.WrapError(name, err))
+		r.warnOf("warning: could not verify that the resources have moved: ", node.WrapError(name, err))
 	}
 	for _, f := range r.services.harmlessFailures {
 		r.warn("warning: " + f.String())
@@ -186,9 +187,10 @@ func (w *serviceWatch) checkArrival(s *crm.State, down []string) error {
 }
 
 func failedMoveError(s *crm.State, f crm.Failure) error {
-	remedy := strings.Join([]string{
-		"find the cause on " + f.Node + " with journalctl -u pacemaker, fix it, and run on a member: crm_resource --cleanup",
-		"or keep " + f.Resource + " off that node, by running on a member: " + ssh.Quote(s.BanCommand(f.Resource, f.Node)...),
-	}, "; ")
+	remedy := howto.Join(
+		howto.Step("Check the log on "+f.Node+" for the cause", "journalctl -u pacemaker"),
+		howToCleanUp(),
+		howto.Step(fmt.Sprintf("Alternatively, to ban %s from %s, run this on any member", f.Resource, f.Node),
+			ssh.Quote(s.BanCommand(f.Resource, f.Node)...)))
 	return &problem.NodeError{Node: f.Node, Code: problem.CodeResource, Remedy: remedy, Err: errors.New(f.String())}
 }

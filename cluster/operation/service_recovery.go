@@ -14,6 +14,7 @@ import (
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
+	"clusterctl/internal/text"
 )
 
 // If a step fails while a service is down, the open drains are canceled before the run pauses or rolls
@@ -139,7 +140,7 @@ func (c *recovery) cancelDrains(ctx context.Context, drains []int, snap serviceS
 		}
 
 		undrain := node.ActOn(step.Do.Nodes, op.Undrain(op.ByThisOperation))
-		isUndrained := c.send(ctx, step.ID, "give "+name+" its work back", undrain)
+		isUndrained := c.send(ctx, step.ID, "cancel the drain of "+name, undrain)
 		if isUndrained {
 			home = name
 		}
@@ -178,7 +179,7 @@ func (c *recovery) awaitServices(ctx context.Context, home string, send func(act
 		return
 	}
 
-	ended := c.report("wait for " + problem.AndList(first.down) + " to run again")
+	ended := c.report("wait for " + problem.AndList(first.down) + " to recover")
 	defer func() { ended(c.downProblems().Err()) }()
 
 	began := time.Now()
@@ -223,12 +224,12 @@ func (c *recovery) repairsFor(first, snap serviceSnapshot, home string) (repairs
 	}
 	if home != "" {
 		for _, id := range snap.inError {
-			add(home, op.ReclaimGuest(id), "bring "+id+" back to "+home)
+			add(home, op.ReclaimGuest(id), "move "+id+" back to "+home)
 		}
 	}
 	for _, f := range c.services.blockingStarts(first, snap) {
 		add(snap.from, op.ConfineFailure(f.Resource, f.Node),
-			fmt.Sprintf("keep %s off %s only, where it does not start", f.Resource, f.Node))
+			fmt.Sprintf("allow %s to start on any node except %s, where it failed", f.Resource, f.Node))
 	}
 	return repairs
 }
@@ -281,13 +282,9 @@ func (c *recovery) downProblems() (ps problem.Problems) {
 			since = began
 		}
 	}
-	verb := "is"
-	if len(down) > 1 {
-		verb = "are"
-	}
-	ps.Add(c.outageCode(), "", problem.ToolCommand("doctor")+" looks for the cause",
-		"%s %s down, for %s so far, and could not be brought back",
-		problem.AndList(down), verb, time.Since(since).Round(time.Second))
+	format := text.SingularOrPlural(len(down),
+		"%s is down and could not be recovered (%s so far)", "%s are down and could not be recovered (%s so far)")
+	ps.Add(c.outageCode(), "", howToFindCause(), format, problem.AndList(down), time.Since(since).Round(time.Second))
 	return ps
 }
 
@@ -305,13 +302,13 @@ func (c *recovery) endedOutages() (ps problem.Problems) {
 	for _, id := range c.affected {
 		wasDown := !slices.Contains(c.services.guests, id) || slices.Contains(c.services.seenDown, id)
 		if o := c.services.outages[id]; wasDown && len(o.runsOn) > 0 {
-			outcome := fmt.Sprintf("again on %s, after an outage of %s",
+			outcome := fmt.Sprintf("recovered on %s after %s of downtime",
 				problem.NamesOrCount(o.runsOn), max(time.Second, o.ended.Sub(o.began).Round(time.Second)))
 			byOutcome[outcome] = append(byOutcome[outcome], id)
 		}
 	}
 	for _, outcome := range slices.Sorted(maps.Keys(byOutcome)) {
-		ps.Warn(c.outageCode(), "", "", "%s %s %s", problem.AndList(byOutcome[outcome]), runOrRuns(byOutcome[outcome]), outcome)
+		ps.Warn(c.outageCode(), "", "", "%s %s", problem.AndList(byOutcome[outcome]), outcome)
 	}
 	return ps
 }

@@ -75,13 +75,13 @@ func (c *recovery) sendGuestsHome(ctx context.Context, drainID, home string, act
 func (c *recovery) noteGuestReturn(home string, areBack bool) {
 	switch {
 	case !areBack:
-		c.lost.Add(problem.CodeGuests, "", "start it with qm start or pct start, or migrate it by hand",
-			"a guest of %s is down, and could not be brought back", home)
+		c.lost.Add(problem.CodeGuests, "", "Start the guest with qm start or pct start, or migrate it manually.",
+			"a guest from %s is down and could not be recovered", home)
 	case len(c.unreturnedGuests) > 0:
-		c.findings.Warn(problem.CodeGuests, "", "", "the guests run on %s again, except for %s",
+		c.findings.Warn(problem.CodeGuests, "", "", "the guests are running on %s again, except for %s",
 			home, problem.AndList(c.unreturnedGuests))
 	default:
-		c.findings.Warn(problem.CodeGuests, "", "", "the guests run again on %s, %s after they began to leave it",
+		c.findings.Warn(problem.CodeGuests, "", "", "the guests are running on %s again, %s after the migration started",
 			home, time.Since(c.migratedAt).Round(time.Second))
 	}
 }

@@ -2,11 +2,13 @@ package operation
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -56,7 +58,7 @@ func (c *recovery) awaitCurrentScores(ctx context.Context, name string, snap ser
 			return nil
 		}
 
-		explain("until the outdated copy of " + stale[0] + " on " + name + " cannot be promoted")
+		explain(fmt.Sprintf("until the outdated instance of %s on %s can no longer be promoted", stale[0], name))
 		hasTimedOut := time.Since(began) > min(promotionLimit, c.limit)
 		if hasTimedOut || !pauseFor(ctx, time.Second) {
 			if len(snap.down) == 0 {
@@ -74,9 +76,10 @@ func (c *recovery) awaitCurrentScores(ctx context.Context, name string, snap ser
 
 func staleCopyRefusal(name string, member crm.Node, stale []string) (ps problem.Problems) {
 	ps.Add(problem.CodeResource, name,
-		"repair the service on the other nodes; if you know that this copy has all data, end the standby by hand: "+
-			ssh.Quote("crm_standby", "--node", member.Name, "--delete"),
-		"it stays in standby: its copy of %s may lack later writes, and its old score could get it promoted",
+		howto.Join("Repair the service on the other nodes.",
+			howto.Step("Only if you are sure that this node has all the data, take it out of standby from any member",
+				ssh.Quote("crm_standby", "--node", member.Name, "--delete"))),
+		"leaving the node in standby: its instance of %s may be missing recent writes, but could still be promoted with its old score",
 		problem.AndList(stale))
 	return ps
 }

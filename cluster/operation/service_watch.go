@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/pveha"
@@ -383,18 +384,18 @@ func (r *run) awaitGuests(ctx context.Context, step node.Step) error {
 		case ok && len(snap.down) == 0:
 			return nil
 		case !ok && time.Since(began) > r.grace():
-			err = errors.New("it is not known whether the HA guests run: no node with quorum shows HA's status")
+			err = errors.New("cannot tell whether the HA guests are running: no quorate node reports the HA status")
 		case len(snap.inError) > 0:
-			err = fmt.Errorf("HA could not start %s after the move", problem.AndList(snap.inError))
+			err = fmt.Errorf("HA failed to start %s on the new node", problem.AndList(snap.inError))
 		case time.Since(began) > startLimit:
-			err = fmt.Errorf("HA has not started %s after %s", problem.AndList(snap.down), startLimit)
+			err = fmt.Errorf("timed out after %s waiting for HA to start %s", op.ShortDuration(startLimit), problem.AndList(snap.down))
 		}
 		if err != nil {
-			return problem.Problems{problem.New(problem.Error, problem.CodeHAGuest, "",
-				"ha-manager status shows the guests, and journalctl -u pve-ha-lrm on the other nodes why a start has failed",
-				"%v", err)}
+			remedy := howto.Join(howto.Step("Check the state of the guests on any node", "ha-manager status"),
+				howto.Step("To see why a guest failed to start, check the log on the other nodes", "journalctl -u pve-ha-lrm"))
+			return problem.Problems{problem.New(problem.Error, problem.CodeHAGuest, "", remedy, "%v", err)}
 		}
-		explain("until the HA guests run")
+		explain("for the HA guests to start")
 		if !pauseFor(ctx, 2*time.Second) {
 			return ctx.Err()
 		}

@@ -75,8 +75,8 @@ func (s snapshot) checkAnswered(nodes []string) error {
 }
 
 func noAnswer(name string, why error) error {
-	return &problem.NodeError{Node: name, Code: problem.CodeNoAnswer, Remedy: "check the load there, and journalctl -u corosync",
-		Err: fmt.Errorf("corosync did not answer, so its quorum is unknown: %w", why)}
+	return &problem.NodeError{Node: name, Code: problem.CodeNoAnswer, Remedy: howToCheckLoad(),
+		Err: fmt.Errorf("cannot determine whether the node has quorum: %w", why)}
 }
 
 func (s snapshot) isRunning(node string) bool { return s[node].rt != nil }
@@ -131,7 +131,7 @@ func (s snapshot) bestPartition(members []node.Member) (name string, best quorum
 func (s snapshot) missingLink(link int, members []node.Member) string {
 	want := node.Want{Members: members, Links: []int{link}}
 	for _, m := range members {
-		missing := "corosync does not answer"
+		missing := "corosync is not responding"
 		if rt := s[m.Name].rt; rt != nil && rt.Err == nil {
 			missing = want.MissingLinks(m, rt)
 		}

@@ -11,7 +11,9 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
 )
 
 // Polling for a Want begins with short pauses, since a membership forms within a second.
@@ -40,7 +42,7 @@ func (r *run) await(ctx context.Context, w node.Want) error {
 // Members that run with longer timeouts get more time: see Runtime.MoreTime.
 func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.Runtime, error) {
 	names := r.names()
-	a := &awaiting{run: r, Want: w, began: time.Now(), answers: map[string]*node.Runtime{}, unseen: map[string]string{}}
+	a := &awaiting{run: r, Want: w, began: time.Now(), answers: map[string]*node.Runtime{}, unseen: map[string]condition{}}
 	left := lists.Filter(w.Members, func(m node.Member) bool {
 		return slices.Contains(names, m.Name) // the others were already offline before the operation
 	})
@@ -62,7 +64,7 @@ func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.R
 		if err != nil {
 			return node.WrapError(m.Name, err)
 		}
-		return r.notFormed(n, waited, a.unseen[m.Name])
+		return r.notFormed(n, waited, cmp.Or(a.unseen[m.Name], unanswered()))
 	})
 }
 
@@ -153,26 +155,23 @@ type awaiting struct {
 	mu      sync.Mutex
 	more    time.Duration            // time beyond the deadline, because the cluster has longer timeouts
 	answers map[string]*node.Runtime // answers of members that see the wanted state, by name
-	unseen  map[string]string        // what each member does not see yet, by name; "": it sees everything
+	unseen  map[string]condition     // what each member does not see yet, by name; zero: it sees everything
 }
 
-// whatIsMissing returns what is waited for, with one reason, or "".
+// whatIsMissing returns the waiting line, or "". It names the condition that most members are waiting for.
 func (a *awaiting) whatIsMissing() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	var names []string
-	for _, m := range a.Members {
-		if a.unseen[m.Name] != "" {
-			names = append(names, m.Name)
-		}
-	}
+	names := lists.Filter(node.MemberNames(a.Members), func(name string) bool { return a.unseen[name].what != "" })
 	if len(names) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("waiting for %s (%s: %s)", problem.AndList(names), names[0], a.unseen[names[0]])
+	groups := lists.GroupBy(names, func(name string) string { return a.unseen[name].what })
+	names = slices.MaxFunc(groups, func(a, b []string) int { return len(a) - len(b) })
+	return "waiting for " + a.unseen[names[0]].on(names)
 }
 
-func (a *awaiting) seesAll(m node.Member) bool { return a.unseen[m.Name] == "" }
+func (a *awaiting) seesAll(m node.Member) bool { return a.unseen[m.Name].what == "" }
 
 // askMember reads what a member sees. The first question may be only about votes. If the
 // member has to be waited for, its timeouts are needed too.
@@ -199,7 +198,7 @@ func (a *awaiting) pollMember(ctx context.Context, m node.Member) error {
 	rt, err := a.askMember(ctx, m, n)
 
 	a.mu.Lock()
-	missing := cmp.Or(a.unseen[m.Name], "corosync has not answered")
+	missing := cmp.Or(a.unseen[m.Name], unanswered())
 	a.mu.Unlock()
 
 	var more time.Duration
@@ -223,30 +222,32 @@ func (a *awaiting) pollMember(ctx context.Context, m node.Member) error {
 	defer a.mu.Unlock()
 	a.more = max(a.more, more)
 	a.unseen[m.Name] = missing
-	seesWantedState := missing == "" && !isWaived
+	seesWantedState := missing.what == "" && !isWaived
 	if seesWantedState && rt != nil {
 		a.answers[m.Name] = rt.QuorumOnly()
 	}
 	return nil
 }
 
-// judgeAnswer returns what a member does not see yet, or "". If an optional link stays down, it warns
+// judgeAnswer returns what a member does not see yet, or the zero condition. If an optional link stays down, it warns
 // and stops waiting for it, and isWaived is true.
-func (a *awaiting) judgeAnswer(m node.Member, rt *node.Runtime) (missing string, isWaived bool) {
-	if missing := a.WhatIsMissing(rt); missing != "" {
-		return missing, false
+func (a *awaiting) judgeAnswer(m node.Member, rt *node.Runtime) (missing condition, isWaived bool) {
+	if a.WhatIsMissing(rt) != "" {
+		return awaitedState(a.entry.Plan, a.Want, rt), false
 	}
 
-	missing = a.MissingConnection(m, rt)
-	isOptional := missing != "" && a.Soft
-	if !isOptional || time.Since(a.began) <= softLinks+rt.LinkTime() {
-		return missing, false
+	fault := a.MissingConnection(m, rt)
+	if fault == "" {
+		return condition{}, false
+	}
+	if !a.Soft || time.Since(a.began) <= softLinks+rt.LinkTime() {
+		return awaitedConnection(a.Want, m, rt), false
 	}
 
 	if a.Report != nil {
-		a.Report.Warn(fmt.Sprintf("warning: %s: %s", m.Name, missing))
+		a.Report.Warn(fmt.Sprintf("warning: %s: %s", m.Name, fault))
 	}
-	return "", true
+	return condition{}, true
 }
 
 // awaitMost is like await, but only for the members that run corosync. If some of these do not find
@@ -285,7 +286,7 @@ func (r *run) awaitMost(ctx context.Context, w node.Want) error {
 	}
 	var ps problem.Problems
 	ps.Add(problem.CodeNotQuorate, "", HowToReachQuorum(name, best.Total),
-		"not quorate: %d of %d votes are present, %d are needed; missing: %s",
+		"the cluster is not quorate: %d of %d votes present, %d required; missing nodes: %s",
 		best.Total, best.Expected, best.Quorum, problem.AndList(missing))
 	return ps
 }
@@ -293,19 +294,20 @@ func (r *run) awaitMost(ctx context.Context, w node.Want) error {
 // HowToReachQuorum returns a remedy for a cluster in which too few votes are
 // present.
 func HowToReachQuorum(host string, votes int) string {
-	return "start the others as well or, only if they are down for sure, continue without them: " +
-		problem.ToolCommand("-H", host, "expected", fmt.Sprint(votes))
+	return howto.Join("Start the other nodes as well.",
+		howto.Step("Alternatively, but only if you are certain that they are down, continue without them",
+			problem.ToolCommand("-H", host, "expected", fmt.Sprint(votes))))
 }
 
 // notFormed returns the error for a Want that was not met in time. It includes the
 // end of corosync's journal on the node.
-func (r *run) notFormed(n node.Node, waited time.Duration, missing string) error {
+func (r *run) notFormed(n node.Node, waited time.Duration, missing condition) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	text := fmt.Sprintf("not as it should be after %s: %s", waited, missing)
+	text := fmt.Sprintf("timed out after %s waiting for %s", op.ShortDuration(waited), missing)
 	if tail, err := n.Tail(ctx, "corosync", 8); err == nil && tail != "" {
-		text += "\n    corosync's journal ends:\n      " + strings.ReplaceAll(tail, "\n", "\n      ")
+		text += "\n    last lines of the corosync log:\n      " + strings.ReplaceAll(tail, "\n", "\n      ")
 	}
 	return &problem.NodeError{Node: n.Name(), Code: problem.CodeNotFormed, Err: fmt.Errorf("%s", text),
-		Remedy: "check that the nodes reach each other on every link (UDP 5405 and up), and that none is short of processor time"}
+		Remedy: "Check that the nodes can reach each other on every link (UDP ports 5405 and up), and that no node is overloaded."}
 }

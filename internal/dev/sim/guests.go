@@ -157,7 +157,7 @@ func (sh *shell) opCheckNoOtherGuests(o cluster.Op) error {
 func (sh *shell) checkOnlyGuests(allowed []string) error {
 	for _, g := range sh.w.ha.plainGuestsOn(sh.m) {
 		if g.isRunning && !slices.Contains(allowed, g.id) {
-			return fmt.Errorf("%s runs there now", g.id)
+			return fmt.Errorf("%s is now running on this node", g.id)
 		}
 	}
 	return nil

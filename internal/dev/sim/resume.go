@@ -68,7 +68,7 @@ func refusals() []refusal {
 		{codes: []problem.Code{problem.CodeResource}, text: "not everything runs as before", isDue: (*player).hasCrashedInMaintenance},
 
 		// The other nodes have rolled the operation back while one was away.
-		{codes: []problem.Code{problem.CodeUnfinished}, text: "was being undone", isDue: (*player).hasRollbackInJournal},
+		{codes: []problem.Code{problem.CodeUnfinished}, text: "a rollback has already started", isDue: (*player).hasRollbackInJournal},
 
 		// A drain was canceled because a service failed, and its rollback could not begin.
 		{codes: []problem.Code{problem.CodeChanged}, text: "the drain was canceled", isDue: (*player).hasCanceledDrain},
@@ -77,23 +77,23 @@ func refusals() []refusal {
 		{codes: []problem.Code{problem.CodeFenced}, isDue: func(p *player) bool { return p.pacemaker.remembersFencing() }},
 
 		// A machine whose journal is needed is off: the operation has switched it off, or it was reset after a fault.
-		{codes: []problem.Code{problem.CodeUnreachable}, text: "its journal cannot be read", isDue: (*player).hasMachineOff},
+		{codes: []problem.Code{problem.CodeUnreachable}, text: "cannot read the node's journal", isDue: (*player).hasMachineOff},
 
 		// The operation's own power-off takes effect while the resume is connected.
 		{codes: []problem.Code{problem.CodeUnreachable}, text: "connection lost", isDue: (*player).hasSwitchedMachineOff},
 
 		// Some machines were switched off and on again. They would lose quorum if the rest went down now.
-		{codes: []problem.Code{problem.CodeChanged}, text: "the power-off has not reached all nodes", isDue: (*player).hasBootedAndRuns},
+		{codes: []problem.Code{problem.CodeChanged}, text: "not all nodes were powered off", isDue: (*player).hasBootedAndRuns},
 
 		// Someone has edited a file in a way that the plan cannot take over, or before the operation began on that node.
-		{codes: []problem.Code{problem.CodeChanged}, text: "someone else has changed", isDue: (*player).hasHandEdits},
+		{codes: []problem.Code{problem.CodeChanged}, text: "modified outside this operation", isDue: (*player).hasHandEdits},
 		{codes: []problem.Code{problem.CodeChanged}, text: "changed since the operation was interrupted", isDue: (*player).hasHandEdits},
 
 		// The reload after such an edit has ended the spare vote of one of two nodes, while the other one was stopped.
 		{codes: []problem.Code{problem.CodeStep}, text: "pmxcfs has no quorum", isDue: (*player).hasEditEndedSpareVote},
 
 		// An owner has started a guest on the node that is to go down.
-		{codes: []problem.Code{problem.CodeStep}, text: "runs there now", isDue: (*player).hasOwnersGuest},
+		{codes: []problem.Code{problem.CodeStep}, text: "is now running on this node", isDue: (*player).hasOwnersGuest},
 	}
 }
 

@@ -162,7 +162,7 @@ func (c *reconciling) mergeConfs(changes []Change, confs map[string][]byte) (mer
 	for _, change := range changes {
 		settings, ok := settingsBetween(change.Base.Text, change.Now.Text)
 		if !ok || !isText(change.Now) {
-			return nil, "it is no longer a corosync.conf that can be read"
+			return nil, "the file is no longer a valid corosync.conf"
 		}
 		if reason := c.whyNotSafe(changes, settings); reason != "" {
 			return nil, reason
@@ -174,7 +174,7 @@ func (c *reconciling) mergeConfs(changes []Change, confs map[string][]byte) (mer
 				return nil, sameLines
 			}
 			if other := merged[hash]; other != nil && !bytes.Equal(other, text) {
-				return nil, "the nodes were changed in different ways"
+				return nil, "the file was edited differently on different nodes"
 			}
 			merged[hash] = text
 		}
@@ -201,7 +201,7 @@ func (c *reconciling) whyNotSafe(changes []Change, settings []corosyncconf.Chang
 	for _, s := range settings {
 		isBelow := func(section string) bool { return strings.HasPrefix(s.Path, section) }
 		if slices.ContainsFunc(sections, isBelow) || s.Effect > corosyncconf.Reload {
-			return "the steps of the operation depend on " + s.Path
+			return "the operation depends on the setting " + s.Path
 		}
 	}
 
@@ -218,7 +218,7 @@ func (c *reconciling) whyNotSafe(changes []Change, settings []corosyncconf.Chang
 func (c *reconciling) whyNotActive(changes []Change) string {
 	members := lists.Filter(c.Plan.NodeNames(), func(name string) bool { return c.isRunning(name) && c.wasMember(name) })
 	if len(members) == 0 {
-		return "no member runs with the change"
+		return "no cluster member has loaded the change"
 	}
 
 	for _, name := range members {
@@ -226,7 +226,7 @@ func (c *reconciling) whyNotActive(changes []Change) string {
 		is := c.facts[name].Baseline()
 		runsItsFile := is.IsLoaded && is.Unloaded == ""
 		if !isChanged || !runsItsFile {
-			return "corosync on " + name + " does not run with the change"
+			return "corosync on " + name + " has not loaded the change"
 		}
 	}
 	return ""

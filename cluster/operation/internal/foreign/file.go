@@ -10,7 +10,7 @@ import (
 
 const (
 	sameLines    = "the operation changes the same lines"
-	lowerVersion = "the operation's file has no higher config_version"
+	lowerVersion = "the operation would not increase config_version"
 )
 
 // reconcileFile handles a file that may differ between nodes.
@@ -93,7 +93,7 @@ func (c Change) resultOf(o node.Op) string {
 func (c *reconciling) mergeFile(change Change, ops []node.Op) (merged map[string]string, reason string) {
 	switch change.Path {
 	case node.InterfacesPath, node.IPv6Path:
-		return nil, "the node would have to set up a network that nobody has tried"
+		return nil, "the merged network configuration would be untested"
 	case node.ConfPath, node.PVEConfPath:
 		isNotNewer := func(o node.Op) bool {
 			return installsConf(o) && versionOf(c.Plan.Blobs[o.Blob]) <= versionOf(change.Now.Text)

@@ -40,7 +40,7 @@ func (j shellJournal) ReadFiles(ctx context.Context, operation string, paths []s
 	args := append([]string{"show_files", operation}, paths...)
 	out, err := j.RunScript(ctx, ssh.Command{Script: script.Change("foreign.sh"), Args: args, Timeout: op.TimeLimit()})
 	if err != nil {
-		return nil, fmt.Errorf("read the files of the operation: %w", err)
+		return nil, fmt.Errorf("failed to read the files affected by the operation: %w", err)
 	}
 	sections, err := node.ParseSections(out)
 	_, isOpen := sections["open"]
@@ -75,7 +75,7 @@ func (j shellJournal) Amend(
 		c.Args = append(c.Args, verb, a.Hash, a.Path)
 	}
 	if _, err := j.RunScript(ctx, c); err != nil {
-		return fmt.Errorf("amend the journal: %w", err)
+		return fmt.Errorf("failed to update the journal: %w", err)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/secret"
 )
@@ -15,22 +16,30 @@ import (
 // to leave the operation half done.
 func (r Rest) Refusals(operation string, conflicts []Conflict, giveUp string) (ps problem.Problems) {
 	for _, c := range conflicts {
-		remedy := problem.ToolCommand("op", "undo", "--force", operation)
-		if !r.Undoes {
-			remedy = problem.ToolCommand("op", "resume", "--force", operation)
-		}
-		remedy += " overwrites the change"
-		if c.Now.Hash != node.Absent {
-			remedy += ", and keeps the file as " + op.OverwrittenPath(operation, c.Path) + "; " + c.howToRepeat()
-		}
-		if c.Reason == lowerVersion {
-			remedy = problem.ToolCommand("op", "undo", operation) + " keeps the file; then run the command again"
-		}
-		ps.Add(problem.CodeChanged, c.Node, remedy, "someone else has changed %s, and that cannot be kept: %s%s",
-			c.Path, c.Reason, c.diff())
+		ps.Add(problem.CodeChanged, c.Node, r.howToResolve(operation, c),
+			"%s was modified outside this operation, and the change cannot be merged: %s%s", c.Path, c.Reason, c.diff())
 	}
-	ps.Warn(problem.CodeUnfinished, "", giveUp, "you can also keep all files as they are, and leave the operation half done")
+	ps.Warn(problem.CodeUnfinished, "", giveUp, "you can also keep all files as they are and leave the operation incomplete")
 	return ps
+}
+
+// howToResolve returns the remedy for one conflict.
+func (r Rest) howToResolve(operation string, c Conflict) string {
+	if c.Reason == lowerVersion {
+		return howto.Join(
+			howto.Step("Roll back the operation, which keeps the modified file", problem.ToolCommand("op", "undo", operation)),
+			"Then run the original command again.")
+	}
+
+	force := problem.ToolCommand("op", "resume", "--force", operation)
+	if r.Undoes {
+		force = problem.ToolCommand("op", "undo", "--force", operation)
+	}
+	if c.Now.Hash == node.Absent {
+		return howto.Step("To continue and overwrite the change, run", force)
+	}
+	backup := op.OverwrittenPath(operation, c.Path)
+	return howto.Join(howto.Step("To overwrite the change and save the modified file as "+backup+", run", force), c.howToRepeat())
 }
 
 // diff returns the lines that follow a message. Files that may have secrets are not shown.
@@ -44,7 +53,7 @@ func (c Change) diff() string {
 		return ""
 	}
 	var shown strings.Builder
-	for line := range strings.Lines(corosyncconf.UnifiedDiff("as the operation left it", "now", c.Base.Text, c.Now.Text)) {
+	for line := range strings.Lines(corosyncconf.UnifiedDiff("expected", "current", c.Base.Text, c.Now.Text)) {
 		shown.WriteString("\n" + secret.InLog(strings.TrimSuffix(line, "\n")))
 	}
 	return shown.String()
@@ -52,15 +61,16 @@ func (c Change) diff() string {
 
 // howToRepeat says how to make a change again after it was overwritten.
 func (c Change) howToRepeat() string {
+	const reapply = "Then reapply the change"
 	if c.Path != node.ConfPath && c.Path != node.PVEConfPath {
-		return "make the change again afterwards"
+		return howto.Step(reapply)
 	}
 	settings, _ := settingsBetween(c.Base.Text, c.Now.Text)
 	needsEditor := func(s corosyncconf.Change) bool {
 		return s.Old+s.New == "" || s.Effect > corosyncconf.Reload || !strings.Contains(c.diff(), s.New)
 	}
 	if len(settings) == 0 || len(settings) > 3 || slices.ContainsFunc(settings, needsEditor) {
-		return "make the change again afterwards: " + problem.ToolCommand("conf", "edit")
+		return howto.Step(reapply, problem.ToolCommand("conf", "edit"))
 	}
 	var commands []string
 	for _, s := range settings {
@@ -70,15 +80,14 @@ func (c Change) howToRepeat() string {
 			commands = append(commands, problem.ToolCommand("conf", "set", s.Path, s.New))
 		}
 	}
-	return "make the change again afterwards: " + problem.AndList(commands)
+	return howto.Step(reapply, commands...)
 }
 
 // Notes says what becomes of each changed file, once for all nodes.
 func (r Result) Notes(operation string) (ps problem.Problems) {
 	var texts []string
 	nodes := map[string][]string{}
-	add := func(c Change, fate string) {
-		text := "someone else has changed " + c.Path + "; " + fate
+	add := func(c Change, text string) {
 		if nodes[text] == nil {
 			texts = append(texts, text)
 		}
@@ -86,14 +95,15 @@ func (r Result) Notes(operation string) (ps problem.Problems) {
 	}
 	for _, c := range r.Preserved {
 		if !c.isOnlyVersion() {
-			add(c, "that change is kept")
+			add(c, c.Path+" was modified outside this operation; the change will be preserved")
 		}
 	}
 	for _, c := range r.Conflicts {
 		if c.Now.Hash == node.Absent {
-			add(c.Change, "it was removed, and is written again")
+			add(c.Change, c.Path+" was deleted outside this operation and will be recreated")
 		} else {
-			add(c.Change, "it is overwritten, and kept as "+op.OverwrittenPath(operation, c.Path))
+			add(c.Change, c.Path+" was modified outside this operation and will be overwritten; a copy is saved as "+
+				op.OverwrittenPath(operation, c.Path))
 		}
 	}
 	for _, text := range texts {

@@ -1,0 +1,112 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+	"clusterctl/quorum"
+)
+
+// This file says what a wait is waiting for, in words that follow "waiting for". They are derived from the
+// Ops and the Want of a step, so the plans in older journals have them too.
+
+// awaitedInStep describes what these nodes have yet to finish in a step.
+func awaitedInStep(step node.Step, names []string) string {
+	ops := lists.Filter(step.Do.Ops, func(o node.Op) bool { return o.Node == "" || slices.Contains(names, o.Node) })
+	where := problem.AndList(names)
+	return cmp.Or(op.Awaited(ops, where), fmt.Sprintf(`%s to finish the step "%s"`, where, step.What))
+}
+
+// condition is the part of a Want that a member does not see yet.
+type condition struct {
+	what   string // "link 1 to n3"
+	where  string // the format that adds the waiting members to what; "": "%s on %s"
+	detail string // what the member reports instead; "" if that is obvious
+}
+
+// unanswered is the condition of a member whose corosync has reported nothing so far.
+func unanswered() condition { return condition{what: "corosync to respond"} }
+
+// String returns the condition for a message that already names the member.
+func (c condition) String() string {
+	if c.detail == "" {
+		return c.what
+	}
+	return c.what + ": " + c.detail
+}
+
+// on returns the condition with the members that are waiting for it.
+func (c condition) on(names []string) string {
+	c.what = fmt.Sprintf(cmp.Or(c.where, "%s on %s"), c.what, problem.AndList(names))
+	return c.String()
+}
+
+// awaitedState returns the condition for which w.WhatIsMissing has given a reason. It has the same order.
+func awaitedState(plan *node.Plan, w node.Want, rt *node.Runtime) condition {
+	reason := w.WhatIsMissing(rt)
+	switch {
+	case rt == nil:
+		return condition{what: "corosync to start"}
+	case rt.Err != nil:
+		return condition{what: "corosync to respond", detail: reason}
+	}
+
+	absent := lists.Filter(w.Members, func(m node.Member) bool { return !hasMember(rt.Quorum, m.ID) })
+	lingering := lists.Filter(w.Gone, func(id node.ID) bool { return hasMember(rt.Quorum, id) })
+	lacks := func(part node.Want) bool {
+		part.Members = w.Members
+		return part.WhatIsMissing(rt) != ""
+	}
+
+	switch status := rt.Quorum; {
+	case len(absent) > 0:
+		return condition{what: problem.AndList(node.MemberNames(absent)) + " to join", where: "%s %s"}
+	case len(lingering) > 0:
+		return condition{what: nameOfID(plan, lingering[0]) + " to leave the membership"}
+	case lacks(node.Want{Exactly: w.Exactly}):
+		return condition{what: "unexpected nodes to leave the membership"}
+	case lacks(node.Want{Quorate: w.Quorate}):
+		votes := fmt.Sprintf("%d of %d votes present, %d required", status.Total, status.Expected, status.Quorum)
+		return condition{what: "quorum", detail: votes}
+	case lacks(node.Want{Expected: w.Expected}):
+		return condition{what: fmt.Sprintf("expected votes to change from %d to %d", status.Expected, w.Expected)}
+	case lacks(node.Want{Version: w.Version, Later: w.Later}):
+		return condition{what: fmt.Sprintf("corosync to load config_version %d", w.Version), detail: reason}
+	}
+	return condition{what: "the new settings to take effect", detail: reason}
+}
+
+// awaitedConnection returns the condition for which w.MissingConnection has given a reason.
+func awaitedConnection(w node.Want, m node.Member, rt *node.Runtime) condition {
+	for _, link := range w.Links {
+		if (node.Want{Members: w.Members, Links: []int{link}}).MissingLinks(m, rt) == "" {
+			continue
+		}
+
+		stateTo := node.LinkStates(rt, link)
+		down := lists.Filter(w.Members, func(other node.Member) bool {
+			return other.ID != m.ID && stateTo(other.ID) != quorum.Connected
+		})
+		c := condition{what: fmt.Sprintf("link %d to %s", link, problem.AndList(node.MemberNames(down))), where: "%s from %s"}
+		if !slices.ContainsFunc(rt.Links.Links, func(l quorum.Link) bool { return l.Number == link }) {
+			c.detail = "corosync has not set up this link"
+		}
+		return c
+	}
+	return condition{what: "the quorum device to provide its vote"}
+}
+
+// nameOfID returns the name of the node with this id, as far as the plan knows it.
+func nameOfID(plan *node.Plan, id node.ID) string {
+	for _, m := range plan.AwaitedMembers() {
+		if m.ID == id {
+			return m.Name
+		}
+	}
+	return fmt.Sprint("node id ", id)
+}
