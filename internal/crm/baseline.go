@@ -142,13 +142,13 @@ func (b *Baseline) DamageIn(s *State) Damage {
 func (b *Baseline) findFencing(s *State, n Node) Fencing {
 	switch isUnclean := n.Unclean && s.Fencing; {
 	case s.countFencings(n.Name, "pending") > 0:
-		return Fencing{Node: n, Text: "pacemaker is fencing " + n.Name}
+		return Fencing{Node: n, Text: "Pacemaker is fencing " + n.Name}
 	case isUnclean && s.countFencings(n.Name, "failed") > 0:
-		return Fencing{Node: n, Text: n.Name + " is unclean, and pacemaker has failed to fence it"}
+		return Fencing{Node: n, Text: n.Name + " is unclean, and Pacemaker failed to fence it"}
 	case isUnclean:
-		return Fencing{Node: n, Text: n.Name + " is unclean, and pacemaker is about to fence it"}
+		return Fencing{Node: n, Text: n.Name + " is unclean, and Pacemaker is about to fence it"}
 	case s.countFencings(n.Name, "success") > b.Fenced[n.Name]:
-		return Fencing{Node: n, Text: "pacemaker has fenced " + n.Name, IsOver: true}
+		return Fencing{Node: n, Text: "Pacemaker has fenced " + n.Name, IsOver: true}
 	}
 	return Fencing{}
 }

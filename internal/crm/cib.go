@@ -38,7 +38,7 @@ func ParseCIB(text []byte) (*CIB, error) {
 			return c, nil
 		}
 		if err != nil || len(open) > 256 { // the limit of libxml2
-			return nil, errors.New("the CIB is not valid XML, or has no crm_config")
+			return nil, errors.New("the CIB is not valid XML or has no crm_config section")
 		}
 		switch t := token.(type) {
 		case xml.StartElement:

@@ -29,11 +29,11 @@ type ManualMove struct{ ID, Resource, Node string }
 func ParseConstraints(text []byte, shutdownLock string) (Constraints, error) {
 	c := Constraints{HasShutdownLock: IsTrue(shutdownLock)}
 	if len(text) > MaxSize {
-		return c, fmt.Errorf("the constraints have %d bytes, more than %d", len(text), MaxSize)
+		return c, fmt.Errorf("the constraints section is too large (%d bytes; the limit is %d)", len(text), MaxSize)
 	}
 	var section cibTree
 	if err := xml.Unmarshal(text, &section); err != nil {
-		return c, fmt.Errorf("read the constraints: %w", err)
+		return c, fmt.Errorf("failed to parse the constraints: %w", err)
 	}
 
 	index := indexOf(&section)

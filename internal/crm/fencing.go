@@ -61,7 +61,7 @@ func (ps Pairs) Get(names ...string) string {
 func ParseFencing(cib []byte) (FenceConfig, error) {
 	var root cibTree
 	if len(cib) > MaxSize || xml.Unmarshal(cib, &root) != nil {
-		return FenceConfig{}, errors.New("the CIB is not valid XML, or too large")
+		return FenceConfig{}, errors.New("the CIB is too large or is not valid XML")
 	}
 	root.Children = slices.DeleteFunc(root.Children, func(e *cibTree) bool { return e.XMLName.Local == "status" })
 	r := fencingReader{FenceConfig{NodeAttributes: map[string]Pairs{}}, settingsReader{byID: map[string]*cibTree{}}}

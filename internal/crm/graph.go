@@ -45,7 +45,7 @@ type graphAction struct {
 func ParseTransition(text []byte) (Transition, error) {
 	var t Transition
 	if len(text) > MaxSize {
-		return t, fmt.Errorf("the transition graph has %d bytes, more than %d", len(text), MaxSize)
+		return t, fmt.Errorf("the transition graph is too large (%d bytes; the limit is %d)", len(text), MaxSize)
 	}
 	var graph struct {
 		Operations   []graphAction `xml:"synapse>action_set>rsc_op"`
@@ -53,7 +53,7 @@ func ParseTransition(text []byte) (Transition, error) {
 		PseudoEvents []graphAction `xml:"synapse>action_set>pseudo_event"` // the fencing of a guest node is one
 	}
 	if err := xml.Unmarshal(text, &graph); err != nil {
-		return t, fmt.Errorf("read the transition graph: %w", err)
+		return t, fmt.Errorf("failed to parse the transition graph: %w", err)
 	}
 	for _, a := range graph.Operations {
 		t.Actions = append(t.Actions, Action{a.Operation, a.Primitive.ID, a.Node})

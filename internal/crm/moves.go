@@ -28,9 +28,9 @@ func (m Move) String() string {
 	}
 	switch {
 	case m.IsLocked:
-		return name + ": stops, shutdown-lock keeps it on " + from
+		return name + ": stops (locked to " + from + " by shutdown-lock)"
 	case m.Stranded:
-		return name + ": stops, no other node can run it"
+		return name + ": stops (no other node can run it)"
 	case len(m.Restarts) > 0:
 		return name + ": restarts on " + strings.Join(m.Restarts, ", ")
 	case from == "":

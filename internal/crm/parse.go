@@ -87,17 +87,17 @@ type element struct {
 // Parse reads what crm_mon prints as XML, with --inactive.
 func Parse(text []byte) (*State, error) {
 	if len(text) > MaxSize {
-		return nil, fmt.Errorf("crm_mon prints %d bytes, more than %d", len(text), MaxSize)
+		return nil, fmt.Errorf("crm_mon output is too large (%d bytes; the limit is %d)", len(text), MaxSize)
 	}
 	if len(text) == 0 {
-		return nil, errors.New("crm_mon prints nothing")
+		return nil, errors.New("crm_mon produced no output")
 	}
 	var d document
 	if err := xml.Unmarshal(text, &d); err != nil {
-		return nil, fmt.Errorf("read the XML of crm_mon: %w", err)
+		return nil, fmt.Errorf("failed to parse crm_mon output: %w", err)
 	}
 	if d.Options == nil {
-		return nil, fmt.Errorf("crm_mon: %s", cmp.Or(d.Status.Message, "its XML has no summary"))
+		return nil, fmt.Errorf("crm_mon: %s", cmp.Or(d.Status.Message, "the XML output has no summary section"))
 	}
 	s := &State{
 		DC: d.DC.Name, Maintenance: d.Options.Maintenance, Fencing: cmp.Or(d.Options.Fencing, d.Options.Stonith) != "false",

@@ -91,7 +91,7 @@ type renamer struct {
 func Rename(configuration []byte, from, to string) (Renaming, error) {
 	var root cibTree
 	if err := xml.Unmarshal(configuration, &root); err != nil {
-		return Renaming{}, fmt.Errorf("read the CIB: %w", err)
+		return Renaming{}, fmt.Errorf("failed to parse the CIB: %w", err)
 	}
 	r, elements := renamer{from: from, to: to}, root.all()
 	for _, e := range elements {
@@ -270,7 +270,7 @@ func RenameMember(id uint32, from, to string) Edits {
 func (edits Edits) check() error {
 	for _, e := range edits {
 		if strings.ContainsAny(e.ID+e.NewMapIn+e.Old+e.New, "'\t\r\n") {
-			return fmt.Errorf("%s %s has a quote, a tab or a line break", e.Tag, e.ID)
+			return fmt.Errorf("cannot edit %s %s because it contains a quote, tab or line break", e.Tag, e.ID)
 		}
 	}
 	return nil

@@ -43,7 +43,7 @@ func (c Configuration) Parameter(resource, name string) string {
 func ParseConfiguration(cib []byte) (Configuration, error) {
 	var root cibTree
 	if err := xml.Unmarshal(cib, &root); err != nil {
-		return Configuration{}, fmt.Errorf("read the CIB: %w", err)
+		return Configuration{}, fmt.Errorf("failed to parse the CIB: %w", err)
 	}
 	root.Children = slices.DeleteFunc(root.Children, func(e *cibTree) bool { return e.XMLName.Local == "status" })
 	r := settingsReader{byID: map[string]*cibTree{}, isListed: map[*cibTree]bool{}}

@@ -171,9 +171,9 @@ func (r Resource) IsFenceDevice() bool { return strings.HasPrefix(r.Agent, "ston
 // IsDLM reports whether the resource is the distributed lock manager, which cannot outlive corosync.
 func (r Resource) IsDLM() bool { return strings.HasSuffix(r.Agent, ":controld") }
 
-// String is "the start of db failed on n2 (not installed)".
+// String is "the start operation for db failed on n2 (not installed)".
 func (f Failure) String() string {
-	text := "the " + f.Action + " of " + f.Resource + " failed on " + f.Node
+	text := fmt.Sprintf("the %s operation for %s failed on %s", f.Action, f.Resource, f.Node)
 	if f.Reason != "" {
 		text += " (" + f.Reason + ")"
 	}

@@ -59,7 +59,7 @@ func ParseWait(text string) (Wait, error) {
 		case name == "node" && err == nil:
 			w.Nodes = append(w.Nodes, uint32(id))
 		default:
-			return Wait{}, fmt.Errorf("%q does not describe a wait for pacemaker", word)
+			return Wait{}, fmt.Errorf("invalid Pacemaker wait condition %q", word)
 		}
 	}
 	return w, nil
@@ -81,15 +81,15 @@ func (s *State) Incidents() []Incident {
 	}
 	for _, n := range s.Nodes {
 		if n.Unclean && n.Online && s.Fencing && s.DC != "" {
-			add(n.Name, "pacemaker is about to fence "+n.Name, n.Name)
+			add(n.Name, "Pacemaker is about to fence "+n.Name, n.Name)
 		}
 	}
-	verbs := map[string]string{"success": "has fenced", "failed": "has failed to fence", "pending": "is fencing"}
+	texts := map[string]string{"success": "Pacemaker has fenced ", "failed": "Pacemaker failed to fence ", "pending": "Pacemaker is fencing "}
 	count := map[string]int{} // events are counted, because each node prints their times in its own way
 	for _, e := range s.FenceEvents {
-		if verb := verbs[e.Status]; verb != "" && e.Action != "on" { // "on" lets a node that starts use the shared disks
+		if text := texts[e.Status]; text != "" && e.Action != "on" { // "on" lets a node that starts use the shared disks
 			count[e.Target]++
-			add(fmt.Sprint(e.Target, " ", count[e.Target]), "pacemaker "+verb+" "+e.Target, e.Target)
+			add(fmt.Sprint(e.Target, " ", count[e.Target]), text+e.Target, e.Target)
 		}
 	}
 	return all
@@ -119,7 +119,7 @@ func (w Wait) NewIncidents(s *State) []Incident {
 // Missing says who has not joined yet, as in "waiting for n3 to join". It returns "" if all have.
 func (w Wait) Missing(s *State) string {
 	if !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Name == s.DC && n.Online }) {
-		return "the election of a DC"
+		return "a DC to be elected"
 	}
 	for _, id := range w.Nodes {
 		if name := s.Member(id).Name; name == "" {
