@@ -2,11 +2,13 @@ package fencing
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -20,14 +22,14 @@ const (
 // tryDevice uses one device. action is reboot or off.
 func (t trial) tryDevice(id, action string) attempt {
 	d := t.device(id)
-	howToCorrect := "correct the fencing levels of " + t.Target + ", with pcs stonith level or crm configure"
+	howToCorrect := "Correct the fencing levels for " + t.Target + " using pcs stonith level or crm configure."
 	switch {
 	case d == nil && id == watchdogID, d != nil && d.kind == watchdog:
 		return t.tryWatchdog()
 	case d == nil:
-		return attempt{finding: found(fails, howToCorrect, "the device %s does not exist", id)}
+		return attempt{finding: found(fails, howToCorrect, "fence device %s does not exist", id)}
 	case !d.isFor(t.Target):
-		return attempt{finding: found(fails, howToCorrect, "the device %s is not for %s", id, t.Target)}
+		return attempt{finding: found(fails, howToCorrect, "fence device %s is not configured to fence %s", id, t.Target)}
 	}
 	a := attempt{
 		cuts:     d.kind != heuristic && !slices.Contains(idleActions, d.actionFor(action)),
@@ -37,13 +39,13 @@ func (t trial) tryDevice(id, action string) attempt {
 	switch {
 	case d.kind == crashDump:
 		takes = cmp.Or(crm.ParseTime(d.get("timeout")), time.Minute)
-		a.finding = found(fails, t.howToAddDevice(), "%s only waits for a crash dump", id)
+		a.finding = found(fails, t.howToAddDevice(), "%s only waits for a crash dump and cannot power off the node", id)
 	case d.kind == unreliable:
-		a.finding = found(fails, t.howToAddDevice(), "%s has the agent %s, which cannot fence a dead node by itself", id, d.Agent)
+		a.finding = found(fails, t.howToAddDevice(), "%s uses the %s agent, which cannot fence an unresponsive node on its own", id, d.Agent)
 	case d.kind == bmc && t.IsUnpowered:
 		takes = silenceTime
-		a.finding = found(fails, "add a second fencing level that does not need the node's power, such as a PDU or sbd",
-			"its BMC loses power with it")
+		a.finding = found(fails, "Add a second fencing level that works when the node has no power, such as a PDU or sbd.",
+			"the node's BMC loses power together with the node")
 	default:
 		a.finding = worst(t.checkSettings(d, action, takes), t.checkAccess(d))
 		if a.outcome != fails {
@@ -51,7 +53,7 @@ func (t trial) tryDevice(id, action string) attempt {
 		}
 	}
 	if d.kind == other {
-		t.basis.AddUntested("fence devices that fail with their node")
+		t.basis.AddUntested("fence devices that depend on the failed node")
 	}
 	least, most := d.Delay(t.Target)
 	a.least, a.most = least+takes, most+takes
@@ -64,12 +66,14 @@ func (t trial) checkSettings(d *device, action string, takes time.Duration) find
 	timeout := cmp.Or(crm.ParseTime(d.get(name)), crm.ParseTime(t.property("timeout")), time.Minute)
 	switch takes += crm.ParseTime(d.get("delay")); {
 	case takes > timeout:
-		return found(fails, "raise stonith-timeout, or "+name+" of "+d.ID,
-			"%s needs %.0f s or more, and times out after %.0f s", d.ID, takes.Seconds(), timeout.Seconds())
+		return found(fails, fmt.Sprintf("Increase stonith-timeout, or increase %s for %s.", name, d.ID),
+			"%s takes at least %.0f s, but times out after %.0f s", d.ID, takes.Seconds(), timeout.Seconds())
 	case containsFold([]string{"user", "callback"}, d.get("privlvl")):
-		return found(fails, "set privlvl=operator in "+d.ID, "%s logs in with privlvl=%s, which may not switch the power", d.ID, d.get("privlvl"))
+		return found(fails, "Set privlvl=operator for "+d.ID+".",
+			"%s logs in with privlvl=%s, which does not permit power control", d.ID, d.get("privlvl"))
 	case d.kind == reservation && !t.config.HasUnfencing:
-		return found(isUnknown, "give "+d.ID+" the meta attribute provides=unfencing", "without unfencing, %s may have no key to remove", d.ID)
+		return found(isUnknown, "Set the meta-attribute provides=unfencing on "+d.ID+".",
+			"unfencing is not configured, so %s may have no SCSI key to remove", d.ID)
 	}
 	return finding{}
 }
@@ -77,13 +81,13 @@ func (t trial) checkSettings(d *device, action string, takes time.Duration) find
 // checkAccess looks for a survivor that can use the device.
 func (t trial) checkAccess(d *device) finding {
 	if t.hasFailed(d) {
-		return found(fails, howToRepair(d)+"; then run on a node: "+ssh.Quote("crm_resource", "--cleanup", "--resource", d.ID),
-			"the fence device %s has failed", d.ID)
+		cleanUp := howto.Step("Then clear the failure from any node", ssh.Quote("crm_resource", "--cleanup", "--resource", d.ID))
+		return found(fails, howto.Join(howToRepair(d), cleanUp), "fence device %s has failed", d.ID)
 	}
 	for _, member := range t.members {
 		if r := t.routeTo(d, member, t.Target); r.isLocal && !slices.Contains(t.Survivors, member) {
-			return found(fails, "give "+d.ID+" the address of a device outside the cluster",
-				"%s connects to %s, which is an address of %s", d.ID, d.addressFor(t.Target), member)
+			return found(fails, "Configure "+d.ID+" with the address of a device outside the cluster.",
+				"%s connects to %s, which belongs to cluster node %s", d.ID, d.addressFor(t.Target), member)
 		}
 	}
 	var able []string
@@ -99,19 +103,22 @@ func (t trial) checkAccess(d *device) finding {
 		}
 	}
 	if len(able) == 0 {
-		return cmp.Or(obstacle, found(fails, "enable "+d.ID+", and let the other nodes run it", "no surviving node may use %s", d.ID))
+		return cmp.Or(obstacle, found(fails, "Enable "+d.ID+" and allow it to run on the other nodes.",
+			"none of the surviving nodes is allowed to use %s", d.ID))
 	}
 	return t.checkLogin(d, able)
 }
 
 func howToRepair(d *device) string {
-	return "correct the address, user and password of " + d.ID + " with pcs stonith update or crm configure, or repair the device"
+	return fmt.Sprintf("Correct the address, user name and password for %s using pcs stonith update or crm configure, or fix the device.",
+		d.ID)
 }
 
 // checkUser checks that a member has what the device needs, and a route to it.
 func (s *Survey) checkUser(d *device, member, target string, cutAddresses []string) finding {
 	if _, err := s.answers[member]["registered"].Text(); err != nil {
-		return found(isUnknown, "make sure that stonith_admin --list-registered works there", "stonith_admin on %s: %v", member, err)
+		return found(isUnknown, howto.Step("Check that stonith_admin works on "+member, "stonith_admin --list-registered"),
+			"stonith_admin failed on %s: %v", member, err)
 	}
 	for _, need := range d.needs() {
 		answer := s.answers[member][need]
@@ -119,39 +126,43 @@ func (s *Survey) checkUser(d *device, member, target string, cutAddresses []stri
 		switch _, err := answer.Text(); {
 		case err == nil:
 		case !exitedWith(answer, 1, 126, 127):
-			return found(isUnknown, "check it there", "the %s %s on %s: %v", what, name, member, err)
+			return found(isUnknown, fmt.Sprintf("Check %s manually on %s.", name, member),
+				"failed to check for %s %s on %s: %v", what, name, member, err)
 		case what == "metadata":
-			return found(fails, "install what "+name+" needs on all nodes", "the agent %s does not run on %s", name, member)
+			return found(fails, "Install the dependencies of "+name+" on all nodes.", "fence agent %s fails to run on %s", name, member)
 		default:
-			return found(fails, "install the "+what+" "+name+" on all nodes", "%s lacks the %s %s, which %s needs", member, what, name, d.ID)
+			return found(fails, fmt.Sprintf("Make sure that %s is present on all nodes.", name),
+				"fence device %s requires the %s %s, which is missing on %s", d.ID, what, name, member)
 		}
 	}
 	failedToStart := func(f crm.Failure) bool { return f.Resource == d.ID && f.Node == member && f.Action == "start" }
 	l := d.logins[target]
 	switch r := s.routeTo(d, member, target); {
 	case r.isMissing:
-		return found(fails, "connect all nodes to the network of "+d.ID+", and let them resolve its name",
-			"%s has no route to %s, the address of %s", member, d.addressFor(target), d.ID)
+		return found(fails, "Make sure that all nodes can resolve and reach the address of "+d.ID+".",
+			"%s has no route to %s (fence device %s)", member, d.addressFor(target), d.ID)
 	case r.source != "" && slices.Contains(cutAddresses, r.source):
-		return found(fails, "put the fence devices on a network that corosync does not depend on", "%s is reached over the failed network", d.ID)
+		return found(fails, "Move the fence devices to a network that corosync does not depend on.",
+			"%s is accessed over the failed network", d.ID)
 	case l != nil && l.member != member && slices.ContainsFunc(s.state.Failures, failedToStart):
-		return found(fails, howToRepair(d), "%s has failed to start on %s", d.ID, member)
+		return found(fails, howToRepair(d), "%s failed to start on %s", d.ID, member)
 	}
 	return s.checkDisks(d, member)
 }
 
 // checkLogin weighs the evidence that one of the members can log in.
 func (t trial) checkLogin(d *device, members []string) finding {
-	const checked = "fence logins"
+	const checked = "fence device logins"
 	l := d.logins[t.Target]
 	monitors := func(member string) bool { return t.isMonitoredOn(d, member) }
 	switch {
 	case d.kind == heuristic:
 		t.basis.AddUntested("fence heuristics")
 	case l != nil && l.result == wasRefused && l.action != "status" && slices.ContainsFunc(members, monitors):
-		return found(isUnknown, howToRepair(d), "the action %s of %s fails on %s, though its last monitor succeeded", l.action, d.ID, l.member)
+		return found(isUnknown, howToRepair(d), "the %s action of %s failed on %s, although its last monitor succeeded",
+			l.action, d.ID, l.member)
 	case l != nil && l.result == wasRefused:
-		return found(fails, howToRepair(d), "the fence device %s cannot log in from %s%s", d.ID, l.member, t.orMissesPlug(d, l))
+		return t.explainRefusal(d, l)
 	case d.kind == reservation:
 		for _, member := range members {
 			if f := t.checkKeys(d, member); f.outcome != works {
@@ -171,14 +182,17 @@ func (t trial) checkLogin(d *device, members []string) finding {
 	case l == nil && slices.ContainsFunc(d.users, monitors):
 		t.basis.AddUntested(checked + " from every node")
 	case l == nil:
-		return found(isUnknown, "give "+d.ID+" a recurring monitor of a minute or so", "clusterctl cannot test the login of %s", d.ID)
+		return found(isUnknown, "Add a recurring monitor operation to "+d.ID+" with an interval of about one minute.",
+			"clusterctl cannot test the login for fence device %s", d.ID)
 	case l.result == wasNotRun:
-		return found(isUnknown, "ask again when no fencing is pending; cibadmin --query must work there", "the login of %s could not be tried on %s", d.ID, l.member)
+		return found(isUnknown, "Make sure that cibadmin --query works on "+l.member+", and try again when no fencing action is pending.",
+			"could not test the login for fence device %s from %s", d.ID, l.member)
 	case l.result == wasSpared:
-		return found(isUnknown, "repair that one first", "%s has not logged in, because another login at its address was refused", d.ID)
+		return found(isUnknown, "Fix the rejected login first.",
+			"skipped the login test for %s because another login to the same address was rejected", d.ID)
 	default:
-		f := found(isUnknown, howToRepair(d)+"; if it is only slow, raise --tool-timeout",
-			"the fence device %s cannot log in from %s: it does not answer", d.ID, l.member)
+		f := found(isUnknown, howto.Join(howToRepair(d), "If the device is just slow, increase --tool-timeout."),
+			"login to fence device %s from %s timed out", d.ID, l.member)
 		if d.isQuick() {
 			f.outcome = fails
 		}
@@ -187,10 +201,11 @@ func (t trial) checkLogin(d *device, members []string) finding {
 	return finding{}
 }
 
-// orMissesPlug names the other cause for which the action status fails.
-func (t trial) orMissesPlug(d *device, l *login) string {
+// explainRefusal is for a login that has failed. The action status also fails if the plug does not exist.
+func (t trial) explainRefusal(d *device, l *login) finding {
 	if l.action != "status" || d.kind == bmc {
-		return ""
+		return found(fails, howToRepair(d), "cannot log in to fence device %s from %s", d.ID, l.member)
 	}
-	return ", or has no plug " + d.plugOf(t.Target)
+	return found(fails, howToRepair(d), "cannot log in to fence device %s from %s, or plug %s does not exist",
+		d.ID, l.member, d.plugOf(t.Target))
 }

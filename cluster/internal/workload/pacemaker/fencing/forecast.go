@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -76,7 +77,7 @@ func (s *Survey) Forecast(e *risk.Effects, loss Loss) Result {
 	if result.IsFenced {
 		s.addUnread(e, loss.Target)
 	}
-	e.AddUntested("real fencing")
+	e.AddUntested("actual fencing")
 	others := lists.Filter(s.members, func(member string) bool { return member != loss.Target })
 	crash := trial{s, Loss{Target: loss.Target, ListedName: loss.ListedName, Survivors: others}, &risk.Effects{}}
 	broken := crash.findBrokenDevices()
@@ -94,11 +95,11 @@ func (s *Survey) Forecast(e *risk.Effects, loss Loss) Result {
 	}
 	risk.Message, risk.Remedy = loss.ListedName+" cannot be fenced: "+a.reason, a.remedy
 	if risk.IsUnknown = a.outcome < fails; risk.IsUnknown {
-		risk.Message = "it is unknown whether " + loss.ListedName + " can be fenced: " + a.reason
+		risk.Message = fmt.Sprintf("cannot tell whether %s can be fenced: %s", loss.ListedName, a.reason)
 	}
 	e.AddRisk(risk)
 	if a.outcome == misfires {
-		e.AddHarm(a.remedy, "split brain: the fencer may report success while %s still runs", loss.ListedName)
+		e.AddHarm(a.remedy, "split brain: fencing may be reported as successful while %s is still running", loss.ListedName)
 	}
 	return result
 }
@@ -112,7 +113,7 @@ func (t trial) findBrokenDevices() []risk.Risk {
 		if f := t.checkAccess(d); f.outcome == fails && !slices.ContainsFunc(devices, isOtherHost) {
 			risks = append(risks, risk.Risk{
 				Code: problem.CodeCannotFence, Subject: t.ListedName, Node: t.ListedName, IsFault: true,
-				Message: "one way to fence " + t.ListedName + " is broken: " + f.reason, Remedy: f.remedy,
+				Message: fmt.Sprintf("one of the fence devices for %s is not working: %s", t.ListedName, f.reason), Remedy: f.remedy,
 			})
 		}
 	}
@@ -158,12 +159,14 @@ func (s *Survey) topologiesOf(target string) (all [][]crm.FenceLevel, err error)
 
 func (t trial) fence() attempt {
 	if t.err != nil {
-		return attempt{finding: found(isUnknown, "make sure that cibadmin --query works there", "read the CIB on %s: %v", t.cluster.Contact, t.err)}
+		return attempt{finding: found(isUnknown, howto.Step("Check that cibadmin works on "+t.cluster.Contact, "cibadmin --query"),
+			"failed to read the CIB on %s: %v", t.cluster.Contact, t.err)}
 	}
 	t.basis.AddChecked("fencing levels")
 	topologies, err := t.topologiesOf(t.Target)
 	if err != nil {
-		return attempt{finding: found(isUnknown, "write it as a POSIX extended regular expression", "the pattern of a fencing level: %v", err)}
+		return attempt{finding: found(isUnknown, "Rewrite the pattern as a POSIX extended regular expression.",
+			"invalid target-pattern in a fencing level: %v", err)}
 	}
 	if len(topologies) == 0 {
 		return t.tryAnyDevice()
@@ -171,8 +174,9 @@ func (t trial) fence() attempt {
 	a := t.tryLevels(topologies[0])
 	for _, levels := range topologies[1:] {
 		if b := t.tryLevels(levels); (a.outcome < fails) != (b.outcome < fails) {
-			a.finding = found(isUnknown, "give "+t.Target+" fencing levels under its name",
-				"the levels of several patterns or attributes match it, and the fencer follows only one: %s", worst(a.finding, b.finding).reason)
+			a.finding = found(isUnknown, "Define fencing levels that target "+t.Target+" by name.",
+				"the node matches several fencing topologies by pattern or attribute, and Pacemaker uses only one of them: %s",
+				worst(a.finding, b.finding).reason)
 		} else {
 			a.finding = worst(a.finding, b.finding)
 		}
@@ -184,7 +188,7 @@ func (t trial) tryLevels(levels []crm.FenceLevel) attempt {
 	var attempts []attempt
 	for _, level := range levels {
 		a := t.tryTogether(level.Devices)
-		a.reason = fmt.Sprintf("in its fencing level %d, %s", level.Index, a.reason)
+		a.reason = fmt.Sprintf("at fencing level %d, %s", level.Index, a.reason)
 		attempts = append(attempts, a)
 	}
 	return inTurn(attempts)
@@ -224,12 +228,12 @@ func (t trial) tryAnyDevice() attempt {
 	case len(attempts) == 0 && t.reliesOnWatchdog():
 		return t.tryWatchdog()
 	case len(attempts) == 0:
-		return attempt{finding: found(fails, t.howToAddDevice(), "no surviving node has a fence device for it")}
+		return attempt{finding: found(fails, t.howToAddDevice(), "none of the surviving nodes has a fence device for this node")}
 	}
 	a := inTurn(attempts)
 	if last := t.tryWatchdog(); a.outcome == fails && last.outcome == works {
-		last.finding = found(isUnknown, "give "+t.Target+" fencing levels, with the device watchdog in the last one",
-			"%s; without levels, the fencer turns to the watchdog only if the devices fail before their timeout", a.reason)
+		last.finding = found(isUnknown, "Define fencing levels for "+t.Target+", with the watchdog device as the last level.",
+			"%s; without fencing levels, Pacemaker falls back to the watchdog only if the devices fail before the timeout expires", a.reason)
 		return last
 	}
 	return a
@@ -238,10 +242,11 @@ func (t trial) tryAnyDevice() attempt {
 func (t trial) howToAddDevice() string {
 	// The fencer of 3.0.0 ignores the devices if its own node was not in the CIB when they last changed.
 	if i := slices.IndexFunc(t.devices, func(d *device) bool { return d.isFor(t.Target) }); i >= 0 && t.state.IsAtLeast(3, 0) {
-		return "enable " + t.devices[i].ID + ", and let the other nodes run it; if stonith_admin --list-registered still lacks it there, " +
-			"restart pacemaker on them"
+		return howto.Join("Enable "+t.devices[i].ID+" and allow it to run on the other nodes.",
+			"If stonith_admin --list-registered still does not show the device on those nodes, restart Pacemaker on them.")
 	}
-	return "set up a fence device for " + t.Target + " that the other nodes may run, or add it to pcmk_host_list or pcmk_host_map of one"
+	return howto.Join("Configure a fence device for "+t.Target+" that the other nodes are allowed to run.",
+		"Alternatively, add "+t.Target+" to the pcmk_host_list or pcmk_host_map of an existing device.")
 }
 
 // tryTogether uses the devices of a level, which must all succeed. For a reboot, several are all switched off, and then on.
@@ -264,8 +269,8 @@ func (t trial) tryTogether(ids []string) (all attempt) {
 		}
 	}
 	if !all.cuts {
-		all.finding = found(misfires, "use a device whose action is reboot or off, in the same fencing level",
-			"%s reports success without cutting it off", strings.Join(ids, " with "))
+		all.finding = found(misfires, "Add a device whose action is reboot or off to the same fencing level.",
+			"%s would report success without actually fencing the node", problem.AndList(ids))
 	}
 	all.finding, all.staysOff = worst(all.finding, t.checkPowerCords(ids)), all.staysOff && !switchesOn
 	return all

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -158,15 +159,17 @@ func (s *Survey) readResult(l *login) {
 
 // checkIdle finds a fencing that is pending. A login might then take the only session of a device.
 func (s *Survey) checkIdle() finding {
-	const remedy = "ask again when it is over; stonith_admin --history '*' --verbose on a node shows it"
+	remedy := howto.Join("Try again after fencing has completed.",
+		howto.Step("To see pending fencing actions, run on any node", "stonith_admin --history '*' --verbose"))
 	answer, wasAsked := s.answers[s.cluster.Contact]["pending"]
 	pending, err := answer.Text()
 	switch {
 	case pending != "", slices.ContainsFunc(s.state.FenceEvents, func(e crm.FenceEvent) bool { return e.Status == "pending" }),
 		slices.ContainsFunc(s.state.Nodes, func(n crm.Node) bool { return n.Unclean }):
-		return found(isUnknown, remedy, "a fencing is pending, so the fence devices were not tested")
+		return found(isUnknown, remedy, "the fence devices were not tested because a fencing action is pending")
 	case wasAsked && err != nil:
-		return found(isUnknown, remedy, "a fencing may be pending: stonith_admin on %s: %v", s.cluster.Contact, err)
+		return found(isUnknown, remedy,
+			"cannot tell whether a fencing action is pending: stonith_admin failed on %s: %v", s.cluster.Contact, err)
 	}
 	return finding{}
 }

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 func (d *device) keysQuestion() question {
@@ -16,20 +18,21 @@ var reservationHolder = regexp.MustCompile(`(?i)\skey\s*=\s*0x`)
 // checkKeys checks that the disks of fence_scsi or fence_mpath are reserved, and have a member's key. The agents' monitors do
 // not look at that. Newer versions of fence_scsi register a lost key again when they fence.
 func (s *Survey) checkKeys(d *device, member string) finding {
-	remedy := "register its key: stonith_admin --unfence " + member
+	remedy := howto.Step("To register the SCSI key for "+member+", run on any node", "stonith_admin --unfence "+member)
 	text, err := s.answers[member][d.keysQuestion()].Text()
 	disks := strings.Split(text, "own-key ")[1:]
 	if err != nil || len(disks) == 0 {
-		return found(isUnknown, "check the disks there, and "+remedy, "the SCSI keys of %s cannot be read on %s", d.ID, member)
+		return found(isUnknown, howto.Join("Check the shared disks on "+member+".", remedy),
+			"cannot read the SCSI keys for %s on %s", d.ID, member)
 	}
 	for _, disk := range disks {
 		words := append(strings.Fields(disk), "", "")
 		isOwn := func(word string) bool { return word == "0x"+strings.TrimLeft(strings.ToLower(words[0]), "0x") }
 		if !reservationHolder.MatchString(disk) {
-			return found(fails, remedy, "the disk %s has no SCSI reservation", words[1])
+			return found(fails, remedy, "disk %s has no SCSI reservation", words[1])
 		}
 		if !slices.ContainsFunc(words[2:], isOwn) {
-			return found(isUnknown, remedy, "the disk %s lacks the SCSI key of %s, which cannot write to it", words[1], member)
+			return found(isUnknown, remedy, "disk %s has no SCSI key registered for %s, so that node cannot write to it", words[1], member)
 		}
 	}
 	return finding{}

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 )
 
 func (s *Survey) runsSBD(member string) bool {
@@ -65,8 +66,8 @@ func (s *Survey) disksOf(d *device, member string) []string {
 func (s *Survey) checkDisks(d *device, member string) finding {
 	disks := s.disksOf(d, member)
 	if readable := len(s.headersOn(member, disks)); d.kind == poisonPill && 2*readable <= len(disks) {
-		return found(fails, "attach the disks of sbd there; sbd -d DISK dump tests one",
-			"%s can read %d of the %d disks of %s", member, readable, len(disks), d.ID)
+		return found(fails, howto.Step("Attach the sbd disks to "+member+", then test each disk from that node", "sbd -d DISK dump"),
+			"%s can read only %d of the %d sbd disks used by %s", member, readable, len(disks), d.ID)
 	}
 	return finding{}
 }
@@ -93,11 +94,12 @@ func (t trial) checkPoisonPill(d *device) finding {
 	if len(written) == 0 {
 		return finding{}
 	}
-	if f := t.checkReset("msgwait of the disk", t.messageWait(d)); f.outcome != works {
+	if f := t.checkReset("the sbd msgwait timeout", t.messageWait(d)); f.outcome != works {
 		return f
 	}
 	if !slices.ContainsFunc(t.headersOn(t.Target, t.sbdOf(t.Target).Disks), func(h header) bool { return slices.Contains(written, h) }) {
-		return found(misfires, "give SBD_DEVICE on all nodes the disks of "+d.ID, "sbd on %s reads none of the disks of %s", t.Target, d.ID)
+		return found(misfires, "Set SBD_DEVICE on all nodes to the disks that "+d.ID+" uses.",
+			"sbd on %s is not watching any of the disks that %s uses", t.Target, d.ID)
 	}
 	return finding{}
 }
@@ -110,14 +112,14 @@ func (t trial) checkReset(setting string, wait time.Duration) finding {
 	}
 	switch {
 	case t.cluster.Members[t.Target] == nil:
-		return found(isUnknown, "", "its sbd could not be checked")
+		return found(isUnknown, "", "could not check sbd on the node")
 	case !t.runsSBD(t.Target):
-		return found(misfires, "enable sbd on "+t.Target+", and restart corosync there", "sbd does not run on %s", t.Target)
+		return found(misfires, "Enable sbd on "+t.Target+", then restart corosync on that node.", "sbd is not running on %s", t.Target)
 	case sbd.Watchdog == "/dev/null":
-		return found(misfires, "set SBD_WATCHDOG_DEV on "+t.Target, "sbd on %s has no watchdog", t.Target)
+		return found(misfires, "Set SBD_WATCHDOG_DEV on "+t.Target+".", "sbd on %s has no watchdog device", t.Target)
 	case wait < sbd.WatchdogTimeout:
-		return found(misfires, "set "+setting+" to twice the watchdog's timeout",
-			"its watchdog takes %.0f s, but %s is %.0f s", sbd.WatchdogTimeout.Seconds(), setting, wait.Seconds())
+		return found(misfires, "Set "+setting+" to twice the watchdog timeout.",
+			"the node's watchdog timeout is %.0f s, but %s is only %.0f s", sbd.WatchdogTimeout.Seconds(), setting, wait.Seconds())
 	}
 	t.basis.AddChecked("sbd")
 	return finding{}
@@ -136,7 +138,7 @@ func (t trial) reliesOnWatchdog() bool {
 func (t trial) tryWatchdog() attempt {
 	const property = "stonith-watchdog-timeout"
 	if !t.reliesOnWatchdog() {
-		return attempt{finding: found(fails, "run sbd on all nodes, and set "+property, "watchdog fencing is not enabled for it")}
+		return attempt{finding: found(fails, "Run sbd on all nodes and set "+property+".", "watchdog fencing is not enabled for the node")}
 	}
 	wait := cmp.Or(crm.ParseTime(t.property("watchdog-timeout")), 2*t.sbdOf(t.Survivors[0]).WatchdogTimeout) // if it is negative
 	return attempt{finding: t.checkReset(cmp.Or(t.state.WatchdogProperty, property), wait), least: wait, most: wait, cuts: true}

@@ -22,10 +22,10 @@ var properties = risk.Settings{
 	Modelled: strings.Fields(`stonith-enabled stonith-action stonith-timeout stonith-watchdog-timeout priority-fencing-delay
 		fencing-enabled fencing-action fencing-timeout fencing-watchdog-timeout`),
 	Harmless: byName(map[string]string{
-		"stonith-max-attempts fencing-max-attempts":                 "a yes needs only the first attempt",
-		"fence-reaction fencing-reaction":                           "it acts on a node that is fenced already",
-		"concurrent-fencing":                                        "it changes only the time",
-		"have-watchdog startup-fencing fence-remote-without-quorum": "crm_simulate applies it",
+		"stonith-max-attempts fencing-max-attempts":                 "the forecast relies only on the first attempt",
+		"fence-reaction fencing-reaction":                           "applies only to a node that has already been fenced",
+		"concurrent-fencing":                                        "affects only timing",
+		"have-watchdog startup-fencing fence-remote-without-quorum": "already taken into account by crm_simulate",
 	}),
 }
 
@@ -36,16 +36,16 @@ var parameters = risk.Settings{
 		action delay power_wait timeout privlvl ip ipaddr ipport target systems?uri plug port port_as_ip plug_separator
 		hostname hostlist devices sbd_device ipmitool_path identity_file key_file serviceaccount passw*d?script provides mode`),
 	Harmless: byName(map[string]string{
-		"pcmk_*_retries": "a yes needs only the first attempt",
-		"pcmk_on_action pcmk_on_timeout retry_on": "a node counts as fenced once it is off",
-		"pcmk_monitor_timeout":                    "a monitor that has failed shows in the state",
-		"stonith-timeout priority":                "the fencer ignores it in a device",
+		"pcmk_*_retries": "the forecast relies only on the first attempt",
+		"pcmk_on_action pcmk_on_timeout retry_on": "a node is considered fenced as soon as it is powered off",
+		"pcmk_monitor_timeout":                    "a failed monitor shows up in the cluster status",
+		"stonith-timeout priority":                "ignored by the fencer when set on a device",
 		"method crashdump":                        "the node is reset either way",
-		"pcmk_action_limit pcmk_list_timeout pcmk_status_timeout stonith_status_sleep random_sleep_range": "it changes only the time",
-		"power_timeout shell_timeout login_timeout ipmitool_timeout disable_timeout timeout_bypass":       "it limits a device that is slow",
-		"quiet " + logParameters: "it changes only the log",
+		"pcmk_action_limit pcmk_list_timeout pcmk_status_timeout stonith_status_sleep random_sleep_range": "affects only timing",
+		"power_timeout shell_timeout login_timeout ipmitool_timeout disable_timeout timeout_bypass":       "matters only if the device is slow",
+		"quiet " + logParameters: "affects only logging",
 		`login username userid passwd password passwd_method auth cipher lanplus hexadecimal_kg interface community sudo use_sudo sudo_path
-		multicast_address ip_family hypervisor_uri tag profile HOSTLIST VI_* RESETPOWERON ilo_*`: "the login depends on it",
+		multicast_address ip_family hypervisor_uri tag profile HOSTLIST VI_* RESETPOWERON ilo_*`: "covered by the login test",
 	}),
 }
 
@@ -92,7 +92,7 @@ func (d *device) unread() []risk.Risk {
 			continue
 		}
 		if p.HasRule || !d.takes(p.Name) || hasUnreadValue(p) {
-			risks = append(risks, unreadPair(parameters, "the fence device "+d.ID, p)...)
+			risks = append(risks, unreadPair(parameters, "fence device "+d.ID, p)...)
 		}
 	}
 	return risks

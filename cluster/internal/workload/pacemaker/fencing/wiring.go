@@ -2,10 +2,13 @@ package fencing
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // route is a member's way to a device. The zero value means that nothing is known.
@@ -53,18 +56,19 @@ func (t trial) checkWiring(d *device) finding {
 	if d.kind != bmc && d.kind != pdu && d.kind != other {
 		return finding{}
 	}
-	remedy := "correct the address, pcmk_host_list or pcmk_host_map of " + d.ID
+	remedy := "Correct the address, pcmk_host_list or pcmk_host_map of " + d.ID + "."
 	if owner := t.findOwner(d); owner == t.Target {
 		return finding{}
 	} else if owner != "" {
-		return found(misfires, remedy, "%s would switch %s instead", d.ID, owner)
+		return found(misfires, remedy, "%s would fence %s instead", d.ID, owner)
 	}
 	endpoint, plugs := t.endpointOf(d, t.Target), d.plugsOf(t.Target)
 	isOwn := func(plug string) bool { return slices.Contains(plugs, plug) }
 	for _, twin := range t.devices {
 		for _, member := range twin.targets {
 			if member != t.Target && slices.ContainsFunc(twin.plugsOf(member), isOwn) && t.endpointOf(twin, member) == endpoint {
-				return found(misfires, remedy, "%s switches the same machine for %s as %s does for %s", d.ID, t.Target, twin.ID, member)
+				return found(misfires, remedy, "fencing %s with %s would power off the same machine as fencing %s with %s",
+					t.Target, d.ID, member, twin.ID)
 			}
 		}
 	}
@@ -96,7 +100,8 @@ func (t trial) checkPowerCords(ids []string) finding {
 	for _, d := range t.devices {
 		isSecond := d.kind == pdu && d.hostCheck() == staticList && d.isFor(t.Target) && len(d.users) > 0
 		if isSecond && !slices.Contains(switched, t.endpointOf(d, t.Target)) {
-			return found(mayMisfire, "put all PDUs of "+t.Target+" into one fencing level", "%s may keep it powered while %s is off", d.ID, ids[0])
+			return found(mayMisfire, "Put all PDUs for "+t.Target+" in the same fencing level.",
+				"the node may still get power from %s while %s is switched off", d.ID, ids[0])
 		}
 	}
 	return finding{}
@@ -165,9 +170,9 @@ func (d *device) needsPlugCheck(target string) bool {
 
 // checkPlugs compares the target's plugs with what the login has shown. The target runs, so they must be on.
 func (t trial) checkPlugs(d *device) finding {
-	const phrase = "fence plugs"
-	l, check, remedy := d.logins[t.Target], d.plugChecks[t.Target], "correct the address or pcmk_host_map of "+d.ID
-	isOff := found(misfires, remedy, "%s says that %s is off, so it is wired to something else", d.ID, t.Target)
+	const phrase = "fence device plugs"
+	l, check, remedy := d.logins[t.Target], d.plugChecks[t.Target], howToCorrectPlug(d)
+	isOff := found(misfires, remedy, "%s reports that %s is powered off, so it must be controlling a different machine", d.ID, t.Target)
 	switch {
 	case l != nil && l.result == foundOff, check != nil && check.result == foundOff:
 		return isOff
@@ -180,7 +185,8 @@ func (t trial) checkPlugs(d *device) finding {
 		t.basis.AddUntested(phrase)
 		return finding{}
 	case strings.TrimSpace(l.list) == "": // a cloud's agent succeeds in the wrong region, and without rights
-		return found(isUnknown, "check the account's rights, and the region or filter of "+d.ID, "%s lists no plugs or machines", d.ID)
+		return found(isUnknown, "Check the account's permissions and the region or filter configured for "+d.ID+".",
+			"%s does not list any plugs or machines", d.ID)
 	}
 	outlets := parseOutlets(l.list)
 	for _, plug := range d.plugsOf(t.Target) {
@@ -196,7 +202,8 @@ func (t trial) checkPlugs(d *device) finding {
 		default:
 			isLabel := func(member string) bool { return containsFold(outlets[i].names, member) }
 			if owner := slices.IndexFunc(t.members, isLabel); owner >= 0 && !isLabel(t.Target) {
-				return found(mayMisfire, remedy+", or the label", "the plug %s of %s is labelled %s", plug, d.ID, t.members[owner])
+				return found(mayMisfire, howto.Join(remedy, "If the label is wrong, correct it on the device."),
+					"plug %s on %s is labeled %s", plug, d.ID, t.members[owner])
 			}
 			t.basis.AddChecked(phrase)
 		}
@@ -204,18 +211,23 @@ func (t trial) checkPlugs(d *device) finding {
 	return finding{}
 }
 
+func howToCorrectPlug(d *device) string {
+	return "Correct the address or pcmk_host_map of " + d.ID + "."
+}
+
 // explainUnlistedPlug is for a plug that neither the device's list nor its status has confirmed.
 func (t trial) explainUnlistedPlug(d *device, plug string, isLabel bool) finding {
 	check := d.plugChecks[t.Target]
 	switch {
 	case check != nil && check.result != wasRefused:
-		return found(isUnknown, "ask again; if the device is slow, raise --tool-timeout",
-			"%s does not list the plug %s, and has not reported its status", d.ID, plug)
+		return found(isUnknown, "Try again. If the device is slow, increase --tool-timeout.",
+			"%s does not list plug %s and did not report its status", d.ID, plug)
 	case !isLabel:
-		return found(fails, "correct the address or pcmk_host_map of "+d.ID, "%s has no plug %s", d.ID, plug)
+		return found(fails, howToCorrectPlug(d), "fence device %s has no plug %s", d.ID, plug)
 	}
 
-	f := found(fails, "map "+t.Target+" to the id in pcmk_host_map of "+d.ID, "%s lists %s only as a label, not as an id", d.ID, plug)
+	f := found(fails, fmt.Sprintf("Map %s to its plug id in the pcmk_host_map of %s.", t.Target, d.ID),
+		"%s lists %s only as a label, not as a plug id", d.ID, plug)
 	if check == nil {
 		f.outcome = isUnknown
 	}
