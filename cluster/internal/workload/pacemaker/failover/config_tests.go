@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/script"
 	"clusterctl/internal/secret"
 )
@@ -150,9 +151,9 @@ func (c *comparison) checkConfig() {
 
 	switch {
 	case there.err != nil:
-		c.add(unchecked, "run "+there.name+" on "+c.there.name, "%s could not be run: %v", there.name, there.err)
+		c.add(unchecked, howToTestConfig(c.there, there), "failed to run %s: %v", there.name, there.err)
 	case needsSharedFiles && here.err != nil:
-		c.add(unchecked, "run "+here.name+" on "+c.here.name, "%s could not be run on %s: %v", here.name, c.here.name, here.err)
+		c.add(unchecked, howToTestConfig(c.here, here), "failed to run %s on %s: %v", here.name, c.here.name, here.err)
 	case there.rejection != "" && !needsSharedFiles:
 		c.addRejection(c.there, there)
 	case here.rejection != "" && (there.rejection != "" || c.namesLaterPath(here.rejection)):
@@ -160,14 +161,18 @@ func (c *comparison) checkConfig() {
 	}
 }
 
+func howToTestConfig(m *machine, result configResult) string {
+	return howto.Step("Test the configuration manually on "+m.name, result.name)
+}
+
 func (c *comparison) addRejection(m *machine, result configResult) {
 	if strings.Contains(result.rejection, "Read-only file system") {
-		c.add(unchecked, "run "+result.name+" on "+m.name, "%s needs to write on %s: %s", result.name, m.name, result.rejection)
+		c.add(unchecked, howToTestConfig(m, result), "cannot run %s on %s without write access: %s", result.name, m.name, result.rejection)
 		return
 	}
 
-	c.add(c.effectOf(need{weight: required}), "correct the configuration of "+c.r.ID+" on "+m.name+", and check it with "+result.name,
-		"%s fails on %s: %s", result.name, m.name, result.rejection)
+	c.add(c.effectOf(need{weight: required}), howto.Step("Fix the "+c.r.ID+" configuration on "+m.name+", then test it", result.name),
+		"%s failed on %s: %s", result.name, m.name, result.rejection)
 }
 
 // hasSharedConfig reports whether a part of the configuration is on storage that another resource mounts.

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -61,8 +62,9 @@ func (c *comparison) checkFirewall(l listener) {
 	switch here, there := c.here.firewall, c.there.firewall; {
 	case l.address.IsLoopback():
 	case there.err != nil:
-		c.add(unchecked, "repair that, and ask again", "read the rules of its firewall: %v", there.err)
+		c.add(unchecked, howToRetry, "failed to read the firewall rules: %v", there.err)
 	case there.mayBlock(l) && !here.mayBlock(l) && !slices.ContainsFunc(c.resources, managesRules):
-		c.add(mayFail, "open that port on "+c.there.name+" as on "+c.here.name, "the firewall there may block its %s port %s", l.protocol, l.port)
+		c.add(mayFail, fmt.Sprintf("Open %s port %s in the firewall on %s to match %s.", l.protocol, l.port, c.there.name, c.here.name),
+			"the firewall may block %s port %s", l.protocol, l.port)
 	}
 }

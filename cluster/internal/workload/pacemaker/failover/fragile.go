@@ -24,7 +24,8 @@ func (s *Site) Fragile(c Change, gone []string) []risk.Risk {
 		case s.survivesCrash(r, c.Before) && !s.survivesCrash(r, c.After):
 			risks = append(risks, risk.Risk{
 				Code: problem.CodeOwnQuorum, Subject: r.ID, Resources: []string{r.ID}, Remedy: howToAddMembers(r), IsUnknown: s.votingOf(r) == ofAll,
-				Message: fmt.Sprintf("%s has a quorum of its own, and would afterwards lose it if one of %s failed", r.ID, problem.AndList(is[r.ID])),
+				Message: fmt.Sprintf("after this change, %s would lose its internal quorum if any one of its nodes (%s) failed",
+					r.ID, problem.AndList(is[r.ID])),
 			})
 		case len(hosts) > 1 && len(left) == 1:
 			alone[left[0]] = append(alone[left[0]], r.ID)
@@ -33,8 +34,8 @@ func (s *Site) Fragile(c Change, gone []string) []risk.Risk {
 	for _, n := range c.Before.Nodes {
 		if ids := alone[n.Name]; len(ids) > 0 {
 			risks = append(risks, risk.Risk{
-				Code: problem.CodeResource, Subject: ids[0], Resources: ids, Remedy: "add a node that can take over, or change the constraints",
-				Message: fmt.Sprintf("afterwards, no other node could run %s if %s failed", problem.AndList(ids), n.Name),
+				Code: problem.CodeResource, Subject: ids[0], Resources: ids, Remedy: "Add a node that can take over, or change the constraints.",
+				Message: fmt.Sprintf("after this change, no other node could run %s if %s failed", problem.AndList(ids), n.Name),
 			})
 		}
 	}

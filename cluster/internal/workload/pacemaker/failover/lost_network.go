@@ -42,8 +42,8 @@ func (s *Site) NetworkRisks(addresses []string) (risks, flaws []risk.Risk) {
 			switch {
 			case m == nil: // a remote node has no link
 			case m.err != nil:
-				l.addUnknown(problem.CodeNotKnown, r.ID, "repair that, and ask again",
-					"it is unknown whether %s needs the failed network: %s: %v", r.ID, name, m.err)
+				l.addUnknown(problem.CodeNotKnown, r.ID, howToRetry,
+					"cannot tell whether %s depends on the failed network: %s: %v", r.ID, name, m.err)
 			default:
 				l.judgeLostServers(r, m)
 				if lost := l.lostAddresses(r, m); len(lost) > 0 {
@@ -57,8 +57,8 @@ func (s *Site) NetworkRisks(addresses []string) (risks, flaws []risk.Risk) {
 		slices.Sort(used)
 		flaws = []risk.Risk{{
 			Code: problem.CodeNotSurvived, Subject: users[0], IsByDesign: true,
-			Remedy: "make that network redundant, for example with a bond over two switches",
-			Message: fmt.Sprintf("%s would keep running, but lose the clients or peers in the network of %s",
+			Remedy: "Make the network redundant, for example by bonding two NICs connected to different switches.",
+			Message: fmt.Sprintf("%s would keep running but lose contact with clients or peers on the same network as %s",
 				problem.AndList(users), problem.NamesOrCount(slices.Compact(used))),
 		}}
 	}
@@ -100,8 +100,8 @@ func (l *networkLoss) judgeRule(location crm.Location, setters map[string]*crm.P
 	}
 
 	if ids = slices.Compact(ids); len(ids) > 0 {
-		l.addUnknown(problem.CodeNotKnown, ids[0], "change the constraint to tolerate the loss of one network, or make that network redundant",
-			"the constraint %s may stop %s: %s", location.ID, problem.AndList(ids), cause)
+		l.addUnknown(problem.CodeNotKnown, ids[0], "Change the constraint to tolerate the loss of one network, or make the network redundant.",
+			"constraint %s may cause %s to stop: %s", location.ID, problem.AndList(ids), cause)
 	}
 }
 
@@ -139,7 +139,7 @@ func (l *networkLoss) attributeAfter(m *machine, name string, setter *crm.Primit
 	}
 
 	if l.isCutDevice(m, device) {
-		return "0", "the attribute " + name + " follows the link of " + device
+		return "0", fmt.Sprintf("node attribute %s tracks the link state of %s", name, device)
 	}
 	return "", ""
 }
@@ -155,8 +155,8 @@ var serverParameter = regexp.MustCompile(`(?i)(device|portal|host|server)$`)
 func (l *networkLoss) judgeLostServers(r *resource, m *machine) {
 	add := func(host, what string) {
 		if l.isCutOff(m, host) {
-			l.addUnknown(problem.CodeNotKnown, r.ID, "make that network redundant, or give corosync another one",
-				"%s may fail: it reaches %s over the failed network", r.ID, what)
+			l.addUnknown(problem.CodeNotKnown, r.ID, "Make the network redundant, or move corosync to a separate network.",
+				"%s may fail because it accesses %s over the failed network", r.ID, what)
 		}
 	}
 
@@ -166,7 +166,7 @@ func (l *networkLoss) judgeLostServers(r *resource, m *machine) {
 		switch {
 		case n.kind == aPath && l.providersOf(m, n.name) == nil:
 			if point, mounted := m.mountOf(n.name); mounted.server != "" {
-				add(mounted.server, "the mount "+point+" from "+mounted.server)
+				add(mounted.server, point+" (mounted from "+mounted.server+")")
 			}
 		case n.kind != aHost:
 		case isStorage, serverParameter.MatchString(n.parameter) && !r.IsCloned, n.parameter == "host_list" && failsWithoutHosts:

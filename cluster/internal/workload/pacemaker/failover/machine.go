@@ -111,7 +111,7 @@ func (f file) isProgram() bool { return f.kind == "f" && f.mode&0o111 != 0 }
 func (m *machine) text(sections map[string]node.Section, name string) string {
 	text, err := sections[name].Text()
 	if err != nil && m.err == nil {
-		m.err = fmt.Errorf("read its %s: %w", name, err)
+		m.err = fmt.Errorf("failed to collect node information (%s): %w", name, err)
 	}
 	return text
 }

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"path"
 	"slices"
@@ -16,14 +17,14 @@ func (c *comparison) checkInterface(n need) {
 	switch isUp, isThere := c.there.isUp[name]; {
 	case !isHere || c.follows(networkAgents):
 	case !isThere:
-		c.addMissing(n, "the interface "+name)
+		c.addMissing(n, "interface "+name)
 	case wasUp && !isUp:
 		c.addLinkDown(name)
 	}
 }
 
 func (c *comparison) addLinkDown(name string) {
-	c.add(mayFail, "bring up "+name+" on "+c.there.name+", and check its cable", "the interface %s has no link there", name)
+	c.add(mayFail, "Bring up "+name+" on "+c.there.name+" and check the cable.", "interface %s has no link", name)
 }
 
 func (c *comparison) checkHost(n need) {
@@ -31,10 +32,10 @@ func (c *comparison) checkHost(n need) {
 	switch {
 	case len(here) == 0 || c.floating[here[0]] != "":
 	case len(there) == 0:
-		c.add(mayFail, "add "+n.name+" to DNS, or to /etc/hosts on "+c.there.name, "the name %s does not resolve there", n.name)
+		c.add(mayFail, "Add "+n.name+" to DNS or to /etc/hosts on "+c.there.name+".", "cannot resolve host name %s", n.name)
 	case slices.ContainsFunc(here, c.here.hasRoute) && !slices.ContainsFunc(there, c.there.hasRoute) && there[0].IsGlobalUnicast():
 		if !c.follows(networkAgents) && !c.bringsNetwork(there[0]) {
-			c.addMissing(need{}, "a route to "+n.name)
+			c.addMissing(need{}, "the route to "+n.name)
 		}
 	}
 }
@@ -70,11 +71,12 @@ func (c *comparison) checkFloatingAddress() {
 		return isUsable && r.isDirect && r.to.Contains(a) && (nic == "" || r.device == nic)
 	})
 	isPolicyRoute := func(r route) bool { return !r.isMain && r.isDirect && r.to.Contains(a) }
-	const noNetwork = "no interface there has an address in the network of %s"
-	remedy := "give " + c.there.name + " an address in that network, or change the parameters ip, nic and cidr_netmask of " + c.r.ID
+	const noNetwork = "no interface has an address in the same subnet as %s"
+	remedy := fmt.Sprintf("Give %s an address in that subnet, or change the ip, nic and cidr_netmask parameters of %s.", c.there.name, c.r.ID)
 	switch {
 	case c.there.addresses[a] != "" && !c.r.IsCloned:
-		c.add(mayFail, "remove it from the network configuration of "+c.there.name, "%s has the address %s already", c.there.addresses[a], a)
+		c.add(mayFail, fmt.Sprintf("Remove %s from the network configuration on %s.", a, c.there.name),
+			"address %s is already assigned to %s", a, c.there.addresses[a])
 	case i >= 0:
 		if device := c.there.routes[i].device; !c.there.isUp[device] && c.here.isUp[c.here.addresses[a]] {
 			c.addLinkDown(device)
@@ -84,15 +86,15 @@ func (c *comparison) checkFloatingAddress() {
 		if nic == "" && c.r.Type == "IPaddr2" {
 			effect = failsAtOnce
 		}
-		c.add(effect, "set the parameters nic and cidr_netmask of "+c.r.ID, "the route to %s is not in the main routing table there", a)
+		c.add(effect, "Set the nic and cidr_netmask parameters of "+c.r.ID+".", "the route to %s is not in the main routing table", a)
 	case nic == "" && c.r.Type == "IPaddr2":
 		c.add(failsAtOnce, remedy, noNetwork, a)
 	case nic == "":
 		c.add(fails, remedy, noNetwork, a)
 	case !isPinned:
-		c.add(fails, remedy, "%s has no address in the network of %s there", nic, a)
+		c.add(fails, remedy, "interface %s has no address in the same subnet as %s", nic, a)
 	case c.hasOwnAddressBeside(a):
-		c.add(mayFail, remedy, "%s has no address in the network of %s there", nic, a)
+		c.add(mayFail, remedy, "interface %s has no address in the same subnet as %s", nic, a)
 	}
 }
 
@@ -148,7 +150,8 @@ func (c *comparison) checkPorts() {
 			if own.protocol == "udp" || l.program == own.program && c.r.Class != "systemd" { // an agent may adopt the daemon
 				e = mayFail
 			}
-			c.add(e, "stop and disable what listens on port "+l.port+" of "+c.there.name, "%s holds its %s port %s there", holder, l.protocol, l.port)
+			c.add(e, fmt.Sprintf("Stop and disable the service that is listening on port %s on %s.", l.port, c.there.name),
+				"%s port %s is already in use by %s", l.protocol, l.port, holder)
 		}
 		c.checkFirewall(own)
 		if own.address.IsGlobalUnicast() && c.there.addresses[own.address] == "" {
@@ -177,9 +180,11 @@ func (c *comparison) checkBinding(a netip.Addr) {
 	switch {
 	case provider == nil && c.here.addresses[a] != "":
 		if names(func(b netip.Addr) bool { return b == a }) && !names(func(b netip.Addr) bool { return c.there.addresses[b] != "" }) {
-			c.add(mayFail, "let it listen on a floating address, or on all", "it listens on %s, which belongs to %s", a, c.here.name)
+			c.add(mayFail, "Configure the service to listen on a floating IP address or on all addresses.",
+				"the service listens on %s, which belongs to %s", a, c.here.name)
 		}
 	case c.here.bindsNonlocal && !c.there.bindsNonlocal && !slices.Contains(c.earlier, provider):
-		c.add(mayFail, "set net.ipv4.ip_nonlocal_bind on "+c.there.name+" as on "+c.here.name, "it listens on %s, and ip_nonlocal_bind is off there", a)
+		c.add(mayFail, fmt.Sprintf("Enable net.ipv4.ip_nonlocal_bind on %s to match %s.", c.there.name, c.here.name),
+			"the service listens on %s, but ip_nonlocal_bind is disabled", a)
 	}
 }

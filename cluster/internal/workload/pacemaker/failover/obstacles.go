@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -15,7 +16,11 @@ import (
 type obstacle struct {
 	effect         effect
 	reason, remedy string
+	followUp       string // the last step, after the remedies of all obstacles on the node
 }
+
+// howToRetry is the remedy for a check that could not be made.
+const howToRetry = "Fix the error and try again."
 
 type effect int
 
@@ -42,7 +47,7 @@ func (s *Site) findObstacles(r *resource, there *machine) []obstacle {
 	c := comparison{Site: s, r: r, here: s.home(r), there: there}
 	for _, m := range []*machine{there, c.here} {
 		if m.err != nil {
-			c.add(unchecked, "repair that, and ask again", "%s: %v", m.name, m.err)
+			c.add(unchecked, howToRetry, "%s: %v", m.name, m.err)
 			return c.found
 		}
 	}
@@ -76,12 +81,12 @@ func (c *comparison) add(e effect, remedy, format string, args ...any) {
 	if i := slices.IndexFunc(c.found, func(o obstacle) bool { return o.reason == reason }); i >= 0 {
 		c.found[i].effect = max(c.found[i].effect, e)
 	} else {
-		c.found = append(c.found, obstacle{e, reason, remedy})
+		c.found = append(c.found, obstacle{effect: e, reason: reason, remedy: remedy})
 	}
 }
 
 func (c *comparison) addMissing(n need, what string) {
-	c.add(c.effectOf(n), "set up "+what+" on "+c.there.name+" as on "+c.here.name, "%s is missing there", what)
+	c.add(c.effectOf(n), fmt.Sprintf("Set up %s on %s to match %s.", what, c.there.name, c.here.name), "%s is missing", what)
 }
 
 func (c *comparison) effectOf(n need) effect {
@@ -131,7 +136,8 @@ func (c *comparison) checkNeed(n need) {
 	case aRunningUnit:
 		isResource := slices.ContainsFunc(c.earlier, func(r *resource) bool { return r.unitName() == n.name })
 		if state := c.there.units[n.name].get("ActiveState"); state != "" && state != "active" && !isResource {
-			c.add(failsAtOnce, c.command("systemctl", "enable", "--now", n.name), "it needs the unit %s, which does not run there", n.name)
+			c.add(failsAtOnce, howto.Step("Enable and start the unit", c.command("systemctl", "enable", "--now", n.name)),
+				"required unit %s is not running", n.name)
 		}
 	case anInterface:
 		c.checkInterface(n)
@@ -167,7 +173,7 @@ func (c *comparison) follows(agents *regexp.Regexp) bool {
 var mountAgents = regexp.MustCompile(`^(Filesystem|ZFS|drbdlinks)$|\.mount$`)
 
 func (c *comparison) checkThing(n need) {
-	what := "the " + strings.ReplaceAll(string(n.kind), "-", " ") + " " + n.name
+	what := strings.ReplaceAll(string(n.kind), "-", " ") + " " + n.name
 	isThere, thereErr := c.there.has(n)
 	isHere, hereErr := c.here.has(c.counterpart(n))
 	if c.here.node == nil {
@@ -176,9 +182,10 @@ func (c *comparison) checkThing(n need) {
 	switch err := cmp.Or(thereErr, hereErr); {
 	case isThere:
 	case err != nil:
-		c.add(unchecked, "repair that, and ask again", "look for %s: %v", what, err)
+		c.add(unchecked, howToRetry, "failed to check for %s: %v", what, err)
 	case n.kind == aCondition && (isHere || !slices.Contains(c.needs[placed{c.r.ID, c.here.name}], n)):
-		c.add(c.effectOf(n), "meet that condition on "+c.there.name+", or remove it from the unit", "%s is not met there", n.name)
+		c.add(c.effectOf(n), "Make sure that the condition is met on "+c.there.name+", or remove it from the unit.",
+			"unit condition %s is not met", n.name)
 	case isHere || n.weight == required:
 		c.addMissing(n, what)
 	}
@@ -189,8 +196,8 @@ func (c *comparison) checkUserID(n need) {
 	here, _, _ := strings.Cut(c.here.identity(n.name), "(")
 	there, _, _ := strings.Cut(c.there.identity(n.name), "(")
 	if here != "" && there != "" && here != there && c.follows(mountAgents) {
-		c.add(mayFail, "give "+n.name+" the same uid on all nodes",
-			"the user %s has %s there and %s on %s, and the storage is shared", n.name, there, here, c.here.name)
+		c.add(mayFail, "Give user "+n.name+" the same uid on all nodes.",
+			"the storage is shared, but user %s has different ids (%s on %s, %s on %s)", n.name, there, c.there.name, here, c.here.name)
 	}
 }
 
@@ -198,26 +205,28 @@ func (c *comparison) checkUnit(n need) {
 	u := c.there.units[n.name]
 	switch state := u.get("LoadState"); state {
 	case "":
-		c.add(unchecked, c.command("systemctl", "status", n.name), "systemd says nothing about %s", n.name)
+		c.add(unchecked, howto.Step("Check the status of the unit", c.command("systemctl", "status", n.name)),
+			"systemd returned no information about %s", n.name)
 	case "not-found":
 		isMounted := strings.HasSuffix(n.name, ".mount") && n.name != c.r.unitName() && c.follows(mountAgents)
 		if !isMounted {
-			c.addMissing(n, "the unit "+n.name)
+			c.addMissing(n, "unit "+n.name)
 		}
 	case "masked":
-		c.add(c.effectOf(n), c.command("systemctl", "unmask", n.name), "the unit %s is masked there", n.name)
+		c.add(c.effectOf(n), howto.Step("Unmask the unit", c.command("systemctl", "unmask", n.name)), "unit %s is masked", n.name)
 	case "loaded":
-		c.checkSums("the unit "+n.name, c.here.units[n.name].words("Sums"), u.words("Sums"))
+		c.checkSums("unit "+n.name, c.here.units[n.name].words("Sums"), u.words("Sums"))
 	default:
-		c.add(c.effectOf(n), "repair it; this shows how: "+c.command("systemctl", "status", n.name),
-			"systemd cannot load %s there (%s)", n.name, state)
+		c.add(c.effectOf(n), howto.Step("Check why the unit failed to load, then fix it", c.command("systemctl", "status", n.name)),
+			"systemd cannot load %s (%s)", n.name, state)
 	}
 }
 
 // checkSums finds a difference that goes beyond comments, and the nodes' own names and addresses.
 func (c *comparison) checkSums(what string, here, there []string) {
 	if len(here) == 2 && len(there) == 2 && here[0] != there[0] && here[1] != there[1] {
-		c.add(differs, "compare "+what+" on "+c.here.name+" and "+c.there.name, "%s differs from that on %s", what, c.here.name)
+		c.add(differs, fmt.Sprintf("Compare %s on %s and %s.", what, c.here.name, c.there.name),
+			"%s differs between %s and %s", what, c.here.name, c.there.name)
 	}
 }
 
@@ -226,23 +235,28 @@ func (c *comparison) checkAgent() {
 	file := c.r.agentPath()
 	switch here, there := c.here.agents[file], c.there.agents[file]; {
 	case here.isLate || there.isLate:
-		c.add(unchecked, "repair that, and ask again", "%s meta-data has timed out", file)
+		c.add(unchecked, howToRetry, "the meta-data action of %s timed out", file)
 	case there.err != nil && here.err == nil && len(c.found) == 0:
-		c.add(mayFail, "install what the agent needs on "+c.there.name, "%s meta-data fails there", file)
+		c.add(mayFail, "Install the resource agent's dependencies on "+c.there.name+".", "the meta-data action of %s failed", file)
 	}
 	if !c.layout.HasFailedProbe(c.r.ID, c.there.name) || c.r.Class == "systemd" || c.follows(mountAgents) || c.follows(storageAgents) {
 		return
 	}
 	if len(c.found) == 0 {
-		c.add(mayFail, "install what it needs on "+c.there.name, "%s", failedProbe)
+		c.add(mayFail, howToInstallNeeds(c.r.ID, c.there.name), "%s", failedProbe)
 	}
 	for i := range c.found {
-		c.found[i].remedy += c.howToProbe(c.r.ID, c.there.name)
+		c.found[i].followUp = c.howToProbe(c.r.ID, c.there.name)
 	}
 }
 
-const failedProbe = "its probe has found it not installed or not set up there"
+const failedProbe = "the last probe found that the resource is not installed or not configured"
+
+func howToInstallNeeds(id, node string) string {
+	return fmt.Sprintf("Install the software that %s requires on %s.", id, node)
+}
 
 func (s *Site) howToProbe(id, node string) string {
-	return ", then: " + view.CommandOnNode(s.on, ssh.Quote("crm_resource", "--refresh", "--resource", id, "--node", node))
+	return howto.Step("Then probe the resource again",
+		view.CommandOnNode(s.on, ssh.Quote("crm_resource", "--refresh", "--resource", id, "--node", node)))
 }

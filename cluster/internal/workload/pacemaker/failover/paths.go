@@ -2,10 +2,13 @@ package failover
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 var (
@@ -74,25 +77,27 @@ func (c *comparison) checkPath(n need) {
 	here, there := c.here.files[ownName], c.there.files[n.name]
 	switch {
 	case c.there.hangsOn(n.name) || c.here.hangsOn(ownName):
-		c.add(unchecked, "repair that mount, and ask again", "the file server of %s does not answer", n.name)
+		c.add(unchecked, "Fix the mount and try again.", "the file server for %s is not responding", n.name)
 	case n.weight == created:
 	case n.weight == forbidden:
 		if there.exists() {
-			c.add(failsAtOnce, "remove "+n.name+" on "+c.there.name, "its unit does not start while %s exists there", n.name)
+			c.add(failsAtOnce, "Remove "+n.name+" on "+c.there.name+".", "the unit will not start while %s exists", n.name)
 		}
 	case isOutput(n, here):
 		c.checkDirectoryOf(n, here)
 	case c.isProvided(n.name):
 	case c.here.automountOf(ownName) != "" && (!there.exists() || there.isEmpty):
-		c.addMissing(need{}, "the automount "+c.here.automountOf(ownName))
+		c.addMissing(need{}, "automount "+c.here.automountOf(ownName))
 	case here.spaced != "" && here.spacedSum != there.spacedSum && ownName == n.name:
-		c.add(mayFail, "compare it on "+c.here.name+" and "+c.there.name, "%q is missing there, or has other files", here.spaced)
+		c.add(mayFail, fmt.Sprintf("Compare %q on %s and %s.", here.spaced, c.here.name, c.there.name),
+			"%q is missing or contains different files", here.spaced)
 	case !there.exists():
 		c.checkMissingPath(n, here)
 	case !there.isProgram() && (n.isProgram || here.isProgram() && n.parameter != "" && !isConfiguration(n.name)):
-		c.add(c.effectOf(n), c.command("chmod", "+x", n.name), "%s is not executable there", n.name)
+		c.add(c.effectOf(n), howto.Step("Make the file executable", c.command("chmod", "+x", n.name)), "%s is not executable", n.name)
 	case c.providersOf(c.here, ownName) != nil:
-		c.add(mayFail, "link it on "+c.there.name+" as on "+c.here.name, "%s does not lead to the shared storage there", n.name)
+		c.add(mayFail, fmt.Sprintf("Link %s to the shared storage on %s to match %s.", n.name, c.there.name, c.here.name),
+			"%s does not point to the shared storage", n.name)
 	case here.exists():
 		c.checkAccess(n.name, here, there)
 		c.checkLabel(n.name, here, there)
@@ -105,11 +110,12 @@ func (c *comparison) checkMissingPath(n need, here file) {
 		return
 	}
 	if n.name == c.r.agentPath() {
-		c.addMissing(n, "the agent "+n.name)
+		c.addMissing(n, "resource agent "+n.name)
 		return
 	}
 	if found := libvirtState.FindStringSubmatch(n.name); found != nil {
-		c.add(mayFail, "start it on "+c.there.name+", and set its autostart", "libvirt's %s %s is not active there", found[1], found[2])
+		c.add(mayFail, fmt.Sprintf("Start %s on %s and enable autostart for it.", found[2], c.there.name),
+			"libvirt %s %s is not active", found[1], found[2])
 		return
 	}
 	// What a unit or a local agent makes cannot be known.
@@ -129,7 +135,7 @@ func (c *comparison) checkDirectoryOf(n need, output file) {
 	case there.exists():
 		c.checkAccess(name, here, there)
 	case n.parameter == "" || c.there.agents[c.r.agentPath()].defaults[n.parameter] != ">"+n.name: // an agent makes its own
-		c.addMissing(need{}, "the directory "+name)
+		c.addMissing(need{}, "directory "+name)
 	}
 }
 
@@ -147,8 +153,8 @@ func (c *comparison) checkAccess(name string, here, there file) {
 			lost &= 0o4 // it is enough to read it
 		}
 		if user != "root" && lost != 0 {
-			c.add(mayFail, "give "+name+" on "+c.there.name+" the owner and mode that it has on "+c.here.name,
-				"the user %s has less access to %s there", user, name)
+			c.add(mayFail, fmt.Sprintf("Change the owner and mode of %s on %s to match %s.", name, c.there.name, c.here.name),
+				"user %s is missing permissions for %s", user, name)
 		}
 	}
 }
@@ -171,20 +177,20 @@ func (c *comparison) checkContent(n need, here, there file) {
 	holdsState := volatilePath.MatchString(n.name) || statePath.MatchString(n.name) && n.parameter == "" && point != n.name
 	switch {
 	case mounted.server != "" && !isMountedThere:
-		c.addMissing(need{}, "the mount "+point)
+		c.addMissing(need{}, "mount "+point)
 	case there.isEmpty && !here.isEmpty && !holdsState:
-		c.add(mayFail, "copy or mount its content on "+c.there.name, "%s is empty there", n.name)
+		c.add(mayFail, fmt.Sprintf("Copy or mount the contents of %s on %s.", n.name, c.there.name), "%s is empty", n.name)
 	case c.counterpart(n) == n:
 		c.checkSums(n.name, here.sums, there.sums)
 	}
 	for _, name := range there.missingLibraries {
 		if !slices.Contains(here.missingLibraries, name) {
-			c.addMissing(need{}, "the library "+name+" of "+n.name)
+			c.addMissing(need{}, "library "+name+" (required by "+n.name+")")
 		}
 	}
 	for _, name := range here.includes {
 		if len(there.includes) < len(here.includes) && !slices.Contains(there.includes, name) && !c.isProvided(name) {
-			c.add(differs, "copy "+name+" to "+c.there.name, "%s, which %s includes on %s, is missing there", name, n.name, c.here.name)
+			c.add(differs, "Copy "+name+" to "+c.there.name+".", "%s is missing (included by %s on %s)", name, n.name, c.here.name)
 		}
 	}
 	for _, word := range here.mentions { // a node does not report a path of which it lacks even the first directory

@@ -16,7 +16,7 @@ import (
 var resourceClasses = risk.Settings{
 	Kind:     "resource class",
 	Modelled: []string{"ocf", "systemd", "lsb", "service"},
-	Harmless: map[string]string{"stonith": "fencing is checked by itself", "nagios": "it only monitors another resource"},
+	Harmless: map[string]string{"stonith": "fencing is checked separately", "nagios": "only monitors another resource"},
 }
 
 // changingAttributes has the attributes that are not in the configuration. Those of attributeAgents are known under any name.
@@ -24,17 +24,17 @@ var changingAttributes = risk.Settings{
 	Kind:     "node attribute",
 	Modelled: []string{"#is_dc"},
 	Harmless: map[string]string{
-		"#health*":     "it measures the node itself",
-		"ethmonitor-*": "it measures the node itself",
-		"fail-count-*": "it counts failures on the node itself",
-		"runs_[eE]*":   "SAP's enqueue server follows it to the replica, which stays until then",
+		"#health*":     "depends only on the state of the local node",
+		"ethmonitor-*": "depends only on the state of the local node",
+		"fail-count-*": "counts only failures on the local node",
+		"runs_[eE]*":   "SAP uses this attribute to fail the enqueue server over to its replica",
 	},
 }
 
 // attributeAgents has the agents that set the attribute in their parameter name, with its default.
 var attributeAgents = map[string]string{"ping": "pingd", "pingd": "pingd", "attribute": "", "ethmonitor": "", "ifspeed": "ifspeed"}
 
-const scoreIsCurrent = "the score of a standby says whether it can take over, and outlasts the primary"
+const scoreIsCurrent = "a standby's promotion score shows whether it can take over, and remains valid after the primary fails"
 
 // trustingAgents may give a score to a standby that does not replicate.
 var trustingAgents = []string{"redis", "mysql", "mariadb"}
@@ -44,7 +44,7 @@ var promotionAgents = risk.Settings{
 	Kind:     "promotable agent",
 	Modelled: append([]string{"galera"}, trustingAgents...),
 	Harmless: map[string]string{
-		"Stateful": "its scores are fixed", "conntrackd": "its scores are fixed",
+		"Stateful": "the promotion scores are constant", "conntrackd": "the promotion scores are constant",
 		"drbd": scoreIsCurrent, "pgsql": scoreIsCurrent, "pgsqlms": scoreIsCurrent,
 		"db2": scoreIsCurrent, "ovndb-servers": scoreIsCurrent, "SAPHana*": scoreIsCurrent, "SAPInstance": scoreIsCurrent,
 	},
@@ -90,7 +90,7 @@ func unreadAttributes(l *crm.Layout, location crm.Location, setters map[string]*
 			names = append(names, name)
 		}
 	}
-	return changingAttributes.Unread("the constraint "+location.ID, names...)
+	return changingAttributes.Unread("constraint "+location.ID, names...)
 }
 
 // judgeAttributes finds the rules that the scheduler has evaluated with values which the change makes obsolete.
@@ -108,12 +108,13 @@ func (j *judge) judgeAttributes() {
 		for _, name := range location.Attributes {
 			switch p := setters[name]; {
 			case name == "#is_dc" && j.mayElectDC():
-				j.addUnknown(problem.CodeNotKnown, id, "do not tie resources to the DC",
-					"it is unknown whether %s may run on %s: the constraint %s depends on which node becomes the DC", id, problem.AndList(j.is[id]), location.ID)
+				j.addUnknown(problem.CodeNotKnown, id, "Avoid location rules that depend on which node is the DC.",
+					"cannot tell whether %s is allowed to run on %s: constraint %s depends on which node is elected DC",
+					id, problem.AndList(j.is[id]), location.ID)
 			case p == nil:
 			case j.isChangedFor(p.ID, id):
-				j.addUnknown(problem.CodeNotKnown, id, "use a colocation constraint in place of the rule",
-					"it is unknown whether %s may run on %s: the constraint %s reads the attribute %s, which changes when %s moves",
+				j.addUnknown(problem.CodeNotKnown, id, "Replace the rule with a colocation constraint.",
+					"cannot tell whether %s is allowed to run on %s: constraint %s uses node attribute %s, which changes when %s moves",
 					id, problem.AndList(j.is[id]), location.ID, name, p.ID)
 			case strings.HasPrefix(p.Type, "ping"):
 				j.judgePing(location, id, name, p)
@@ -140,8 +141,9 @@ func (j *judge) judgePing(location crm.Location, id, attribute string, ping *crm
 		lost := slices.DeleteFunc(strings.Fields(parameters["host_list"]), func(host string) bool { return !j.isSilenced(node, host) })
 		changed := map[string]string{attribute: j.pingScoreWithout(len(lost), node, attribute, parameters)}
 		if len(lost) > 0 && j.layout.Applies(location, node, changed) != j.layout.Applies(location, node, nil) {
-			j.addUnknown(problem.CodeNotKnown, id, "let "+ping.ID+" ping hosts outside the cluster, such as the router",
-				"the constraint %s may keep %s off %s: %s pings %s, which would no longer answer", location.ID, id, node, ping.ID, problem.AndList(lost))
+			j.addUnknown(problem.CodeNotKnown, id, "Configure "+ping.ID+" to ping hosts outside the cluster, such as the router.",
+				"constraint %s may prevent %s from running on %s: %s pings %s, which would no longer respond",
+				location.ID, id, node, ping.ID, problem.AndList(lost))
 		}
 	}
 }
@@ -185,8 +187,8 @@ func (s *Site) ownerOf(from, host string) (node, id string) {
 func (j *judge) judgeServers(r *resource, node string) {
 	add := func(server, what string) {
 		if slices.Contains(j.Off, server) {
-			j.addUnknown(problem.CodeNotKnown, r.ID, "serve that from a floating address, or from outside the cluster",
-				"%s may not work on %s without %s: it uses %s", r.ID, node, server, what)
+			j.addUnknown(problem.CodeNotKnown, r.ID, "Provide this service from a floating IP address or from a server outside the cluster.",
+				"%s may fail on %s while %s is down because it depends on %s", r.ID, node, server, what)
 		}
 	}
 	servers := map[string]string{}
@@ -195,7 +197,7 @@ func (j *judge) judgeServers(r *resource, node string) {
 		case n.kind == aPath && j.providersOf(j.machines[node], n.name) == nil:
 			if point, mounted := j.machines[node].mountOf(n.name); mounted.server != "" {
 				server, _ := j.ownerOf(node, mounted.server)
-				add(server, "the mount "+point+" from "+mounted.server)
+				add(server, point+" (mounted from "+mounted.server+")")
 			}
 		case n.kind != aHost || n.parameter == "clientspec" || n.parameter == "host_list":
 		case !r.IsCloned || n.parameter == "device" || n.parameter == "portal":
@@ -206,7 +208,7 @@ func (j *judge) judgeServers(r *resource, node string) {
 	}
 	for server, host := range servers {
 		if len(servers) == 1 {
-			add(server, "the host "+host)
+			add(server, "host "+host)
 		}
 	}
 }
@@ -224,8 +226,8 @@ func (j *judge) judgePromotions() {
 			}
 		}
 		if slices.Contains(trustingAgents, r.Type) && j.isDetached(r, m.To[0]) {
-			j.addUnknown(problem.CodeNotKnown, r.ID, "repair its replication; the clone needs notify=true",
-				"%s may lack the data on %s: no connection from that standby to the primary was found", r.ID, m.To[0])
+			j.addUnknown(problem.CodeNotKnown, r.ID, "Fix replication, and make sure that the clone has notify=true.",
+				"%s may have out-of-date data on %s: no connection from the standby to the primary was found", r.ID, m.To[0])
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (s *Site) countSpareStandbys(r *resource, state *crm.State) (spare int, isS
 	m := s.machines[state.Resources[primary].Nodes[0]]
 	setting, err := m.things[string(aPostgres)+":"+s.postgresOf(r, m.name).name].Text()
 	if err != nil {
-		return 0, false, fmt.Errorf("psql on %s: %w", m.name, err)
+		return 0, false, fmt.Errorf("psql failed on %s: %w", m.name, err)
 	}
 	const disconnected = "-1000" // PAF's score
 	needed, names := parseStandbyNames(setting)
@@ -66,9 +66,9 @@ func (j *judge) judgeSynchronousStandbys(r *resource) {
 		return
 	}
 	if spare, _, err := j.countSpareStandbys(r, j.After); err != nil {
-		j.addUnknown(problem.CodeNotKnown, r.ID, "repair that, and ask again", "it is unknown whether %s needs a synchronous standby: %v", r.ID, err)
+		j.addUnknown(problem.CodeNotKnown, r.ID, howToRetry, "cannot tell whether %s requires a synchronous standby: %v", r.ID, err)
 	} else if spare < 0 {
-		j.addUnknown(problem.CodeOwnQuorum, r.ID, "add a standby, or change synchronous_standby_names",
-			"%s commits nothing, unless it has a standby outside Pacemaker: too few synchronous standbys are left", r.ID)
+		j.addUnknown(problem.CodeOwnQuorum, r.ID, "Add a standby, or change synchronous_standby_names.",
+			"%s would have too few synchronous standbys to commit transactions, unless it has a standby outside Pacemaker", r.ID)
 	}
 }

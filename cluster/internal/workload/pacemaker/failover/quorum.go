@@ -97,7 +97,7 @@ func (s *Site) bootstrapsAlone(r *resource) bool {
 }
 
 func howToAddMembers(r *resource) string {
-	return "run " + r.ID + " on at least three nodes: bring back those that are out of service, or add one"
+	return "Run " + r.ID + " on at least three nodes. Bring back any nodes that are out of service, or add a node."
 }
 
 func (j *judge) judgeQuorum(r *resource) {
@@ -118,18 +118,18 @@ func (j *judge) judgeQuorum(r *resource) {
 	case kind == ofAll:
 		if all := j.countConfigured(r); 2*len(left) <= all {
 			j.addUnknown(problem.CodeOwnQuorum, r.ID, howToAddMembers(r),
-				"%s has a quorum of its own, and may lose it on %s with %d of its %d members", r.ID, problem.AndList(j.is[r.ID]), len(left), all)
+				"%s on %s may lose its internal quorum: only %d of %d members would remain", r.ID, problem.AndList(j.is[r.ID]), len(left), all)
 		}
 	case !j.IsCrash || j.bootstrapsAlone(r):
 	case j.mentions(r, "weights"):
-		j.addUnknown(problem.CodeOwnQuorum, r.ID, "check pc.weight, pc.ignore_sb and pc.ignore_quorum in wsrep_provider_options",
-			"it is unknown whether %s keeps Galera's quorum on %s: its options change how votes count", r.ID, problem.AndList(j.is[r.ID]))
+		j.addUnknown(problem.CodeOwnQuorum, r.ID, "Check pc.weight, pc.ignore_sb and pc.ignore_quorum in wsrep_provider_options.",
+			"cannot tell whether %s would keep Galera quorum on %s: its options change how votes are counted", r.ID, problem.AndList(j.is[r.ID]))
 	case 2*len(left) == len(before) && len(before) == j.countConfigured(r):
 		j.addUnknown(problem.CodeOwnQuorum, r.ID, howToAddMembers(r),
-			"%s loses Galera's own quorum on %s, unless an arbitrator runs outside Pacemaker", r.ID, problem.AndList(j.is[r.ID]))
+			"%s would lose Galera quorum on %s, unless an arbitrator is running outside Pacemaker", r.ID, problem.AndList(j.is[r.ID]))
 	case 2*len(left) <= len(before):
 		j.add(r.ID, risk.Risk{Code: problem.CodeOwnQuorum, Remedy: howToAddMembers(r), Message: fmt.Sprintf(
-			"%s loses Galera's own quorum on %s: %d of %d members is no majority", r.ID, problem.AndList(j.is[r.ID]), len(left), len(before))})
+			"%s would lose Galera quorum on %s: %d of %d members is not a majority", r.ID, problem.AndList(j.is[r.ID]), len(left), len(before))})
 	}
 }
 

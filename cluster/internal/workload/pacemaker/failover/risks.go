@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -61,8 +62,9 @@ type judge struct {
 func (s *Site) Risks(c Change) (risks, flaws []risk.Risk) {
 	if s.err != nil {
 		return []risk.Risk{{
-			Code: problem.CodeNotKnown, Subject: "cib", IsUnknown: true, Remedy: "make sure that cibadmin --query works on " + s.on.Name,
-			Message: fmt.Sprintf("it is unknown what the resources need: read the CIB on %s: %v", s.on.Name, s.err),
+			Code: problem.CodeNotKnown, Subject: "cib", IsUnknown: true,
+			Remedy:  howto.Step("Check that cibadmin works on "+s.on.Name, "cibadmin --query"),
+			Message: fmt.Sprintf("cannot determine resource requirements: failed to read the CIB on %s: %v", s.on.Name, s.err),
 		}}, nil
 	}
 	j := judge{Site: s, Change: c, moves: crm.Moves(c.Before, c.After), was: placement(c.Before), is: placement(c.After)}
@@ -95,14 +97,14 @@ func StaysDown(risks []risk.Risk, id string) *risk.Risk {
 func (s *Site) AddEvidence(e *risk.Effects) {
 	for _, r := range s.resources {
 		if len(r.nodes) > 1 && !r.IsPromotable && len(s.ports[r.ID]) > 0 && s.votingOf(r) == noVoting {
-			e.AddUntested("quorums of unknown services")
+			e.AddUntested("internal quorum of unrecognized services")
 		}
 	}
 	for _, m := range e.Moves {
 		if s.byID[primitiveID(m.ID)] == nil {
 			continue
 		}
-		e.AddUntested("real starts")
+		e.AddUntested("actual resource starts")
 		isAutomounted := func(n need) bool { return n.kind == aPath && s.machines[m.To].automountOf(n.name) != "" }
 		if slices.ContainsFunc(s.needs[placed{primitiveID(m.ID), m.To}], isAutomounted) {
 			e.AddUntested("automounts")
@@ -111,7 +113,7 @@ func (s *Site) AddEvidence(e *risk.Effects) {
 		if isRemote || s.byID[primitiveID(m.ID)].isImplicit {
 			e.AddUntested("containers and remote nodes")
 		} else if m.Role == "" {
-			e.AddChecked("what resources need")
+			e.AddChecked("resource requirements")
 		}
 		if to := s.machines[m.To]; to != nil && to.configs[primitiveID(m.ID)].hasPassed {
 			e.AddChecked("configuration tests")
@@ -161,16 +163,17 @@ func describe(id, node string, found []obstacle) risk.Risk {
 			reasons, remedies = append(reasons, o.reason), append(remedies, o.remedy)
 		}
 	}
-	r := risk.Risk{Code: problem.CodeCannotFailOver, Node: node, Remedy: strings.Join(slices.Compact(remedies), "; ")}
+	r := risk.Risk{Code: problem.CodeCannotFailOver, Node: node, Remedy: howto.Join(append(remedies, found[0].followUp)...)}
+	var format string
 	switch found[0].effect {
 	case unchecked, differs:
-		r.Code, r.IsUnknown, r.Message = problem.CodeNotKnown, true, "it is unknown whether "+id+" can start on "
+		r.Code, r.IsUnknown, format = problem.CodeNotKnown, true, "cannot tell whether %s can start on %s: %s"
 	case mayFail:
-		r.IsUnknown, r.Message = true, id+" may not work on "
+		r.IsUnknown, format = true, "%s may not work on %s: %s"
 	default:
-		r.IsFault, r.Message = true, id+" cannot start on "
+		r.IsFault, format = true, "%s cannot start on %s: %s"
 	}
-	r.Message += node + ": " + strings.Join(reasons, ", and ")
+	r.Message = fmt.Sprintf(format, id, node, strings.Join(reasons, ", and "))
 	return r
 }
 
@@ -212,13 +215,15 @@ func (j *judge) judgeFailedStart(r *resource, node string, lost []string) {
 	case len(risk.Resources) > 0 || len(j.is[r.ID]) == 0 || slices.Contains(j.is[r.ID], node):
 	case !j.layout.TriesNextNode(r.Primitive):
 		risk.IsUnknown = true
-		risk.Message += "; on-fail, start-failure-is-fatal or migration-threshold may keep it from moving on"
+		risk.Message += "; the on-fail, start-failure-is-fatal or migration-threshold setting may prevent Pacemaker from trying another node"
 	case slices.ContainsFunc(j.nodeNames(), isUpToAgent):
 		risk.IsUnknown = true
-		risk.Message += "; whether it then runs on " + problem.AndList(j.is[r.ID]) + " depends on how the start fails"
+		risk.Message = fmt.Sprintf("%s; whether the resource recovers on %s depends on how the start fails",
+			risk.Message, problem.AndList(j.is[r.ID]))
 	default:
 		risk.Subject, risk.Node = r.ID, j.machines[node].node.Name
-		risk.Message += "; it would fail there before it runs on " + problem.AndList(j.is[r.ID])
+		risk.Message = fmt.Sprintf("%s; Pacemaker would try %s first, then recover the resource on %s",
+			risk.Message, node, problem.AndList(j.is[r.ID]))
 		j.flaws = append(j.flaws, risk)
 		return
 	}
@@ -229,9 +234,12 @@ func (j *judge) judgeFailedStart(r *resource, node string, lost []string) {
 func (j *judge) judgeStart(r *resource, node string) {
 	found := j.obstacles[placed{r.ID, node}]
 	if j.machines[node] == nil && j.layout.HasFailedProbe(r.ID, node) { // nothing else is known of a remote node
-		found = []obstacle{{mayFail, failedProbe, "install what it needs on " + node + j.howToProbe(r.ID, node)}}
+		found = []obstacle{{mayFail, failedProbe, howToInstallNeeds(r.ID, node), j.howToProbe(r.ID, node)}}
 	} else if j.machines[node] == nil && !r.IsCloned {
-		found = []obstacle{{unchecked, "clusterctl does not log in to remote nodes", "move " + r.ID + " there once, as a test"}}
+		found = []obstacle{{
+			effect: unchecked, reason: "clusterctl does not log in to remote nodes",
+			remedy: "Test the failover by moving " + r.ID + " to " + node + ".",
+		}}
 	}
 	if len(found) > 0 {
 		j.add(r.ID, describe(r.ID, node, found))
@@ -243,8 +251,9 @@ func (j *judge) judgeStart(r *resource, node string) {
 		for _, other := range j.resources {
 			meets := other != r && slices.Contains(j.is[other.ID], node) && !slices.Contains(other.nodes, r.nodes[0])
 			if meets && slices.ContainsFunc(j.ports[other.ID], own.clashesWith) {
-				j.addUnknown(problem.CodeCannotFailOver, r.ID, "give them different ports or addresses, or keep them apart with a constraint",
-					"%s may not work on %s: %s holds its %s port %s there", r.ID, node, other.ID, own.protocol, own.port)
+				j.addUnknown(problem.CodeCannotFailOver, r.ID,
+					"Give the two resources different ports or addresses, or add a constraint to keep them on separate nodes.",
+					"%s may not work on %s: %s also uses %s port %s", r.ID, node, other.ID, own.protocol, own.port)
 			}
 		}
 	}
@@ -258,15 +267,15 @@ func (j *judge) judgeProviders(r *resource, node string) {
 		if used < 0 || slices.Contains(providers, r.ID) {
 			return
 		}
-		remedy := "put " + providers[used] + " and " + r.ID + " into a group, or add a colocation and an order constraint"
+		remedy := fmt.Sprintf("Put %s and %s in a group, or add colocation and ordering constraints.", providers[used], r.ID)
 		ran := slices.ContainsFunc(providers, func(id string) bool { return slices.Contains(j.was[id], node) })
 		switch i := slices.IndexFunc(providers, func(id string) bool { return slices.Contains(j.is[id], node) }); {
 		case i < 0 && (ran || j.arrives(r.ID, node)):
 			j.addUnknown(problem.CodeCannotFailOver, r.ID, remedy,
-				"%s may not work on %s: it uses %s, and %s does not run there", r.ID, node, what, providers[used])
+				"%s may not work on %s: it requires %s, but %s would not be running on that node", r.ID, node, what, providers[used])
 		case i >= 0 && !ran && j.arrives(r.ID, node) && !slices.Contains(j.layout.Predecessors(r.ID), providers[i]):
 			j.addUnknown(problem.CodeCannotFailOver, r.ID, remedy,
-				"%s may not work on %s: it uses %s, and may start before %s", r.ID, node, what, providers[i])
+				"%s may not work on %s: it requires %s, but may start before %s", r.ID, node, what, providers[i])
 		}
 	}
 	for _, n := range j.needs[placed{r.ID, here.name}] {

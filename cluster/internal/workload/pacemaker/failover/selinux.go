@@ -1,6 +1,9 @@
 package failover
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 func (m *machine) isEnforcing() bool { return slices.Contains(m.selinux, "enforce 1") }
 
@@ -10,14 +13,14 @@ func (c *comparison) checkSELinux() {
 	if !c.there.isEnforcing() || c.here.node == nil || runsNoDaemon {
 		return
 	}
-	remedy := "set up SELinux on " + c.there.name + " as on " + c.here.name
+	remedy := fmt.Sprintf("Configure SELinux on %s to match %s.", c.there.name, c.here.name)
 	if !c.here.isEnforcing() {
-		c.add(differs, remedy, "SELinux is enforcing there, and not on %s", c.here.name)
+		c.add(differs, remedy, "SELinux is enforcing on %s but not on %s", c.there.name, c.here.name)
 		return
 	}
 	for _, setting := range c.here.selinux {
 		if setting != "" && !slices.Contains(c.there.selinux, setting) {
-			c.add(differs, remedy, "SELinux lacks the %s there", setting)
+			c.add(differs, remedy, "SELinux setting %q is present on %s but not on %s", setting, c.here.name, c.there.name)
 		}
 	}
 }
@@ -25,7 +28,7 @@ func (c *comparison) checkSELinux() {
 // checkLabel leaves out the type that podman and docker set when they start a container.
 func (c *comparison) checkLabel(name string, here, there file) {
 	if c.there.isEnforcing() && here.label != "" && here.label != there.label && here.label != "container_file_t" {
-		c.add(mayFail, "give it the same type on all nodes, with semanage fcontext and restorecon",
-			"%s has the SELinux type %s there, and %s on %s", name, there.label, here.label, c.here.name)
+		c.add(mayFail, "Use semanage fcontext and restorecon to give "+name+" the same SELinux type on all nodes.",
+			"%s has SELinux type %s on %s but %s on %s", name, there.label, c.there.name, here.label, c.here.name)
 	}
 }

@@ -85,7 +85,7 @@ func Read(ctx context.Context, on *view.Node, members []*view.Node, shells map[s
 	return s
 }
 
-var errNoAnswer = errors.New("the node does not answer")
+var errNoAnswer = errors.New("the node is not responding")
 
 func (s *Site) nodeNames() []string { return slices.Sorted(maps.Keys(s.machines)) }
 

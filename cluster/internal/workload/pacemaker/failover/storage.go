@@ -3,6 +3,7 @@ package failover
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -96,7 +97,8 @@ func (c *comparison) checkDisks() {
 		there, _ := c.there.mountOf(name)
 		there = cmp.Or(there, "/")
 		if state := c.there.unwritable[there]; state == "full" || state != "" && c.here.unwritable[cmp.Or(here, "/")] != state {
-			c.add(mayFail, "free some space in "+there+" on "+c.there.name+", or repair it", "the file system %s is %s there", there, state)
+			c.add(mayFail, fmt.Sprintf("Free some space in %s on %s, or repair the file system.", there, c.there.name),
+				"file system %s is %s", there, state)
 		}
 	}
 }
