@@ -62,10 +62,10 @@ func refusals() []refusal {
 		{codes: []problem.Code{problem.CodeQuorum, problem.CodeNotFormed}, isDue: (*player).hasBootedWithoutQuorum},
 
 		// A node has booted after a fault, and PCMK_node_start_state has put it into standby.
-		{codes: []problem.Code{problem.CodeResource}, text: "not everything runs as before", isDue: (*player).hasBootedIntoStandby},
+		{codes: []problem.Code{problem.CodeResource}, text: "have not fully recovered", isDue: (*player).hasBootedIntoStandby},
 
 		// A node has crashed with its resources, and the admin's maintenance mode keeps Pacemaker from starting them.
-		{codes: []problem.Code{problem.CodeResource}, text: "not everything runs as before", isDue: (*player).hasCrashedInMaintenance},
+		{codes: []problem.Code{problem.CodeResource}, text: "have not fully recovered", isDue: (*player).hasCrashedInMaintenance},
 
 		// The other nodes have rolled the operation back while one was away.
 		{codes: []problem.Code{problem.CodeUnfinished}, text: "a rollback has already started", isDue: (*player).hasRollbackInJournal},

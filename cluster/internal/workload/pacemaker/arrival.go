@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/script"
@@ -57,7 +58,7 @@ func ForecastArrival(ctx context.Context, v *view.View, p *node.Plan, machines [
 	a := Arrival{IsKnown: true}
 	for _, m := range crm.Moves(s.states[0], s.states[1]) {
 		if slices.Contains(services, m.Resource) {
-			m.When = "when pacemaker starts on " + problem.NamesOrCount(phase.Nodes)
+			m.When = "when Pacemaker starts on " + problem.NamesOrCount(phase.Nodes)
 			a.Moves = append(a.Moves, m)
 		}
 	}
@@ -165,8 +166,9 @@ func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, cha
 			continue
 		}
 		ban := view.CommandOnNode(x.on, ssh.Quote(change.Before.BanCommand(risk.Subject, risk.Node)...))
-		accepted.Refuse(&ps, risk.AcceptCode(), risk.Subject, "", risk.Remedy+"; or keep "+risk.Subject+" off that node: "+ban,
-			"pacemaker would move %s to %s, but %s", risk.Subject, risk.Node, risk.Message)
+		remedy := howto.Join(risk.Remedy, howto.Step("Alternatively, ban "+risk.Subject+" from "+risk.Node, ban))
+		accepted.Refuse(&ps, risk.AcceptCode(), risk.Subject, "", remedy,
+			"Pacemaker would move %s to %s, but %s", risk.Subject, risk.Node, risk.Message)
 	}
 	return ps
 }

@@ -18,14 +18,14 @@ func FindCaveat(v *view.View) string {
 	f := Contact(v).Facts
 	switch {
 	case runsSBD(f) && HasDisklessSBD(f) && starvesWatchdog(v, len(f.Runtime.Quorum.Members)-1, true):
-		return "sbd would reset the survivor"
+		return "sbd would reset the surviving node"
 	case s.Maintenance:
-		return "maintenance mode recovers no resource"
+		return "resources are not recovered in maintenance mode"
 	case s.Fencing && !hasFenceDevice(s) && (!runsSBD(f) || f.NoWatchdogFencing):
-		return "that node could not be fenced"
+		return "the failed node could not be fenced"
 	}
 	if bound := s.IDsWhere(func(r crm.Resource) bool { return isService(r) && !hasOtherNode(s, r) }); len(bound) > 0 {
-		return "no other node can take " + text.ShortList(bound)
+		return "no other node can run " + text.ShortList(bound)
 	}
 	return ""
 }

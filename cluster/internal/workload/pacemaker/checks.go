@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 )
 
 // resourcesOn returns the ids of the resources on a node for which is returns true. Fence devices
@@ -35,31 +36,34 @@ func resourceList(ids []string) string {
 func howToManage(n *view.Node) (why, remedy string) {
 	switch self := n.Facts.Pacemaker.Member(n.Conf.ID); {
 	case n.Facts.Maintenance:
-		return "pacemaker is in maintenance mode", "end it first: " + view.CommandOnNode(n, "crm_attribute -n maintenance-mode -v false")
+		return "the cluster is in maintenance mode",
+			howto.Step("Turn off maintenance mode first", view.CommandOnNode(n, "crm_attribute -n maintenance-mode -v false"))
 	case self.Maintenance:
-		return "the node is in maintenance mode", "end it first: " + view.CommandOnNode(n, "crm_attribute -N $(crm_node -n) -n maintenance -D")
+		return "the node is in maintenance mode",
+			howto.Step("Take the node out of maintenance mode first", view.CommandOnNode(n, "crm_attribute -N $(crm_node -n) -n maintenance -D"))
 	}
-	return "it has resources that are unmanaged or in maintenance mode",
-		"let pacemaker manage them first: remove their meta attribute is-managed or maintenance (pcs resource manage, crm resource manage)"
+	return "some resources on the node are unmanaged or in maintenance mode",
+		"Remove their is-managed or maintenance meta-attribute first, using pcs resource manage or crm resource manage."
 }
 
 // CheckQuorumLoss refuses to let a node lose quorum while Pacemaker, sbd or dlm could then have it fenced.
 func CheckQuorumLoss(ps *problem.Problems, n *view.Node) {
 	CheckSBDAndDLM(ps, n.Facts, n.Name)
 	if n.Facts.Fencing != node.FencingOff {
-		ps.Add(problem.CodeFence, n.Name, "stop pacemaker there first: "+view.CommandOnNode(n, "systemctl stop pacemaker"),
-			"it would lose quorum while pacemaker runs there, and fencing may be enabled")
+		ps.Add(problem.CodeFence, n.Name, howto.Step("Stop Pacemaker on the node first", view.CommandOnNode(n, "systemctl stop pacemaker")),
+			"the node would lose quorum while Pacemaker is running, and fencing may be enabled")
 	}
 }
 
 // CheckStop accepts an orderly stop of Pacemaker, unless resources cannot stop.
 func CheckStop(ps *problem.Problems, n *view.Node) {
 	if n.Facts.Fencing == node.FencingUnknown && view.IsActive(n) {
-		ps.Warn(problem.CodePacemaker, n.Name, howToAsk, "the state of pacemaker is unknown, and so is what happens to its resources")
+		ps.Warn(problem.CodePacemaker, n.Name, howToAsk,
+			"cannot get Pacemaker status, so the effect on the node's resources is unknown")
 	}
 	if blocked := resourcesOn(n, func(r crm.Resource) bool { return r.Blocked && r.Failed }); len(blocked) > 0 {
-		ps.Add(problem.CodeUnmanaged, n.Name, "fix the cause, then: "+view.CommandOnNode(n, "crm_resource --cleanup"),
-			"pacemaker cannot stop there, because these resources have failed and are blocked: %s", resourceList(blocked))
+		ps.Add(problem.CodeUnmanaged, n.Name, howToCleanUp(n),
+			"Pacemaker cannot shut down because the following resources have failed and are blocked: %s", resourceList(blocked))
 		return
 	}
 	unmanaged := resourcesOn(n, isUnmanaged)
@@ -69,11 +73,12 @@ func CheckStop(ps *problem.Problems, n *view.Node) {
 	why, remedy := howToManage(n)
 	if n.Facts.Units["sbd"].Running() {
 		ps.Add(problem.CodeFence, n.Name, remedy,
-			"%s: sbd may reset the node if pacemaker stops and leaves %s running", why, resourceList(unmanaged))
+			"%s; sbd may reset the node if Pacemaker shuts down with %s still running", why, resourceList(unmanaged))
 		return
 	}
-	ps.Warn(problem.CodeUnmanaged, n.Name, "the node must run again before pacemaker manages them, or it is fenced or they run twice",
-		"%s: pacemaker neither stops nor moves %s, which may keep running there", why, resourceList(unmanaged))
+	ps.Warn(problem.CodeUnmanaged, n.Name, "Bring the node back into the cluster before Pacemaker manages these resources again. "+
+		"Otherwise the node will be fenced, or the resources will run on two nodes at once.",
+		"%s; Pacemaker will not stop or move %s, which may keep running on this node", why, resourceList(unmanaged))
 }
 
 // CheckResourcesLeave refuses to remove a node on which resources would keep running. Pacemaker
@@ -82,17 +87,19 @@ func CheckResourcesLeave(ps *problem.Problems, v *view.View, n *view.Node, force
 	if force {
 		return
 	}
-	CheckKnown(ps, n, "add --force if you are sure that the node runs no resource")
+	CheckKnown(ps, n, "If you are sure that no resources are running on the node, use --force.")
 	if on := Contact(v); n.Facts.Pacemaker == nil && on != nil { // the others remember what it has left running
 		if unmanaged := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, isUnmanaged); len(unmanaged) > 0 {
-			ps.Add(problem.CodeUnmanaged, n.Name, problem.ToolCommand("start", n.Name)+", and let pacemaker manage them first",
-				"pacemaker has left %s running there, which could then run twice", resourceList(unmanaged))
+			ps.Add(problem.CodeUnmanaged, n.Name,
+				howto.Join(howto.Step("Start the cluster services on the node", problem.ToolCommand("start", n.Name)),
+					"Then put the resources back under Pacemaker's control before you remove the node."),
+				"Pacemaker left %s running on this node; after the removal, a second copy could start on another node", resourceList(unmanaged))
 		}
 	}
 	if unmanaged := resourcesOn(n, isUnmanaged); len(unmanaged) > 0 {
 		why, remedy := howToManage(n)
 		ps.Add(problem.CodeUnmanaged, n.Name, remedy,
-			"%s: %s would keep running there, and could then run twice", why, resourceList(unmanaged))
+			"%s; %s would keep running on this node, and a second copy could start on another node", why, resourceList(unmanaged))
 	}
 }
 
@@ -103,8 +110,8 @@ func WarnOfUncleanRemoval(ps *problem.Problems, v *view.View, n *view.Node) {
 		return
 	}
 	if ids := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, func(crm.Resource) bool { return true }); len(ids) > 0 {
-		ps.Warn(problem.CodeFenced, n.Name, "make sure that it is switched off, or they run twice",
-			"it has not been fenced: when it is removed, pacemaker starts %s on other nodes without fencing it", resourceList(ids))
+		ps.Warn(problem.CodeFenced, n.Name, "Make sure that the node is powered off, or its resources will run on two nodes at once.",
+			"the node has not been fenced; once it is removed, Pacemaker will start %s on other nodes without fencing it", resourceList(ids))
 	}
 }
 
@@ -132,7 +139,6 @@ func WarnOfGainedQuorum(ps *problem.Problems, v *view.View, members []node.Membe
 }
 
 func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
-	const fences = "if fencing is enabled, pacemaker fences %s once it has quorum, because it cannot know what runs there (startup-fencing)"
 	var stopped, silent []string
 	for _, name := range missing {
 		if n := v.Node(name); n != nil && n.Facts != nil {
@@ -142,12 +148,14 @@ func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 		}
 	}
 	if len(stopped) > 0 {
-		ps.Warn(problem.CodeFence, "", "to avoid that, start all nodes together: "+problem.ToolCommand("start", "--all"),
-			fences, problem.AndList(stopped))
+		ps.Warn(problem.CodeFence, "", howto.Step("To avoid this, start all nodes together", problem.ToolCommand("start", "--all")),
+			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum (startup-fencing applies to nodes it has not seen)",
+			problem.AndList(stopped))
 	}
 	if len(silent) > 0 {
-		ps.Warn(problem.CodeFence, "", "first make sure that the power is off on "+problem.AndList(silent),
-			fences+"; a node that does not answer may be running, and only cut off", problem.AndList(silent))
+		ps.Warn(problem.CodeFence, "", "Before you continue, make sure that you have powered off "+problem.AndList(silent)+".",
+			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum (startup-fencing); an unreachable node may still be running",
+			problem.AndList(silent))
 	}
 }
 
@@ -157,34 +165,44 @@ func CheckSkippedMember(ps *problem.Problems, v *view.View, n *view.Node) {
 	isCounted := slices.ContainsFunc(view.Partitions(v), func(p *view.Partition) bool { return slices.Contains(p.IDs, n.Conf.ID) })
 	mayFence := func(f *node.Facts) bool { return f.Fencing != node.FencingOff || f.Units["sbd"].Running() }
 	if n.Facts == nil && isCounted && slices.ContainsFunc(v.ReachedFacts(), mayFence) {
-		ps.Add(problem.CodeFence, n.Name, "repair SSH to it; or run on its console first: systemctl stop pacemaker corosync",
-			"it cannot be reached, but is a member: it would lose quorum while it runs resources, and may be fenced or reset")
+		ps.Add(problem.CodeFence, n.Name,
+			howto.Join("Restore SSH access to the node.",
+				howto.Step("Alternatively, stop the cluster services from the node's console first", "systemctl stop pacemaker corosync")),
+			"the node is unreachable but still a cluster member; it would lose quorum with resources running, and could be fenced or reset")
 	}
 }
 
 // howToAsk is the remedy for a pacemaker whose state is unknown.
-const howToAsk = "make sure that crm_mon works there; it is in the package pacemaker-cli-utils or pacemaker-cli"
+const howToAsk = "Make sure that crm_mon works on the node (it is provided by the pacemaker-cli-utils or pacemaker-cli package)."
 
-// CheckKnown refuses what is safe only if the state of pacemaker on the node is known.
+// howToCleanUp is the remedy for resources that have failed.
+func howToCleanUp(on *view.Node) string {
+	return howto.Step("Fix the cause, then clear the failures", view.CommandOnNode(on, "crm_resource --cleanup"))
+}
+
+// CheckKnown refuses what is safe only if the state of pacemaker on the node is known. otherwise is an alternative remedy.
 func CheckKnown(ps *problem.Problems, n *view.Node, otherwise string) {
 	if n.Facts.Fencing == node.FencingUnknown {
-		ps.Add(problem.CodeFence, n.Name, howToAsk+"; or "+otherwise,
-			"pacemaker runs there, but does not say what it runs and whether fencing is enabled")
+		ps.Add(problem.CodeFence, n.Name, howto.Join(howToAsk, otherwise),
+			"Pacemaker is running but not reporting its status; cannot tell which resources are active or whether fencing is enabled")
 	}
 }
 
 // CheckDisconnection refuses to disconnect a node for a moment if it could be fenced although pacemaker stops there first.
 // isAllAtRisk is set if all nodes may lose quorum. It returns false if it has refused.
 func CheckDisconnection(ps *problem.Problems, n *view.Node, isAllAtRisk bool) bool {
-	remedy := "add a second link first; or run " + problem.ToolCommand("stop", n.Name) + " before the change, and start again after it"
+	const addLink = "Add a second corosync link first."
+	remedy := howto.Join(addLink, howto.Step("Alternatively, stop the node before the change, and start it again afterwards",
+		problem.ToolCommand("stop", n.Name)))
 	if isAllAtRisk { // net changes nothing in a cluster that is stopped
-		remedy = "add a second link first; or run " + problem.ToolCommand("stop", "--all") + ", change the network by hand, and start again"
+		remedy = howto.Join(addLink, howto.Step("Alternatively, stop the cluster, change the network manually, and start the cluster again",
+			problem.ToolCommand("stop", "--all")))
 	}
 	switch {
 	case n.Facts.Units["sbd"].Running():
-		ps.Add(problem.CodeFence, n.Name, remedy, "corosync may lose its only link there, and sbd may then reset the node")
+		ps.Add(problem.CodeFence, n.Name, remedy, "corosync may lose its only link, which could cause sbd to reset the node")
 	case isAllAtRisk && n.Facts.Fencing != node.FencingOff:
-		ps.Add(problem.CodeFence, n.Name, remedy, "it may lose quorum while pacemaker runs there, and fencing may be enabled")
+		ps.Add(problem.CodeFence, n.Name, remedy, "the node may lose quorum while Pacemaker is running, and fencing may be enabled")
 	default:
 		return true
 	}
@@ -198,7 +216,8 @@ func CheckDrain(ps *problem.Problems, n *view.Node) {
 	}
 	state := n.Facts.Pacemaker
 	if state == nil {
-		ps.Add(problem.CodePacemaker, n.Name, "crm_mon -1 must work there", "pacemaker does not report what runs there")
+		ps.Add(problem.CodePacemaker, n.Name, howto.Step("Check that crm_mon works on the node", "crm_mon -1"),
+			"cannot get resource status from Pacemaker")
 		return
 	}
 	var unmanaged []string
@@ -209,11 +228,12 @@ func CheckDrain(ps *problem.Problems, n *view.Node) {
 	}
 	switch {
 	case state.Maintenance:
-		ps.Add(problem.CodeUnmanaged, n.Name, "end it first, on a node: crm_attribute -n maintenance-mode -D",
-			"pacemaker is in maintenance mode, so standby moves nothing")
+		ps.Add(problem.CodeUnmanaged, n.Name,
+			howto.Step("To turn off maintenance mode, run on any node", "crm_attribute -n maintenance-mode -D"),
+			"the cluster is in maintenance mode, so putting the node in standby would not move any resources")
 	case len(unmanaged) > 0:
-		ps.Add(problem.CodeUnmanaged, n.Name, "let pacemaker manage them again, or stop them; crm_mon -1 shows them",
-			"standby cannot move what is unmanaged or blocked: %s", problem.AndList(unmanaged))
+		ps.Add(problem.CodeUnmanaged, n.Name, "Put these resources back under Pacemaker's control, or stop them. See crm_mon -1 for details.",
+			"standby mode cannot move unmanaged or blocked resources: %s", problem.AndList(unmanaged))
 	}
 }
 
@@ -225,11 +245,14 @@ func CheckRunsAsBefore(ps *problem.Problems, v *view.View, before *crm.Baseline)
 	}
 	on := Contact(v)
 	if on == nil || !HasJoined(on) {
-		ps.Add(problem.CodePacemaker, "", problem.ToolCommand("doctor"), "pacemaker does not report what runs now")
+		ps.Add(problem.CodePacemaker, "", howToDiagnose(), "cannot get the current resource status from Pacemaker")
 		return
 	}
 	if lost := before.ShortfallIn(on.Facts.Pacemaker); len(lost) > 0 {
-		ps.Add(problem.CodeResource, "", problem.ToolCommand("doctor")+" looks for the cause",
-			"not everything runs as before: %s", resourceList(lost))
+		ps.Add(problem.CodeResource, "", howToDiagnose(), "some resources have not fully recovered: %s", resourceList(lost))
 	}
+}
+
+func howToDiagnose() string {
+	return howto.Step("To find the cause, run", problem.ToolCommand("doctor"))
 }

@@ -1,12 +1,14 @@
 package pacemaker
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -31,29 +33,33 @@ func (e Examination) Diagnose(ps *problem.Problems, v *view.View) {
 }
 
 func (e Examination) reportStandby(ps *problem.Problems, v *view.View, on *view.Node) {
-	message, remedy := "all nodes are in standby, so nothing can run", howToEndStandby(v, on)
+	message, remedy := "all nodes are in standby, so no resources can run", howToEndStandby(v, on)
 	if names := slices.Sorted(maps.Keys(e.standbyBy)); len(names) > 0 {
-		message += "; PCMK_node_start_state=standby puts " + problem.NamesOrCount(names) + " there whenever pacemaker starts"
-		remedy += "; to keep it from coming back, remove that setting from " + e.standbyBy[names[0]]
+		message = fmt.Sprintf("all nodes are in standby, so no resources can run; "+
+			"PCMK_node_start_state=standby puts %s in standby every time Pacemaker starts", problem.NamesOrCount(names))
+		remedy = howto.Join(remedy, "To prevent this from happening again, remove PCMK_node_start_state from "+e.standbyBy[names[0]]+".")
 	}
 	ps.Add(problem.CodeCannotRun, "", remedy, "%s", message)
 }
 
 func (e Examination) diagnoseMoves(ps *problem.Problems, on *view.Node) {
 	if e.constraintsErr != nil {
-		ps.Warn(problem.CodeNoAnswer, on.Name, "see why: "+view.CommandOnNode(on, "cibadmin --query --scope constraints"),
-			"pacemaker's constraints were not checked: cibadmin: %v", e.constraintsErr)
+		ps.Warn(problem.CodeNoAnswer, on.Name,
+			howto.Step("To investigate, run the query manually", view.CommandOnNode(on, "cibadmin --query --scope constraints")),
+			"cannot check the Pacemaker constraints because cibadmin failed: %v", e.constraintsErr)
 	}
 	for _, c := range e.moves {
-		effect, clear := "ties "+c.Resource+" to", []string{"crm_resource", "--clear", "--resource", c.Resource}
+		format := "constraint %s, left over from a manual move, pins %s to %s"
+		clear := []string{"crm_resource", "--clear", "--resource", c.Resource}
 		if strings.HasPrefix(c.ID, "cli-ban-") {
-			effect = "keeps " + c.Resource + " off"
+			format = "constraint %s, left over from a manual move or ban, prevents %s from running on %s"
 		}
 		where := "some nodes"
 		if c.Node != "" {
 			where, clear = c.Node, append(clear, "--node", c.Node)
 		}
-		ps.Warn(problem.CodeLeftMove, "", "if it is no longer wanted, clear it; the resource may then move: "+
-			view.CommandOnNode(on, ssh.Quote(clear...)), "the constraint %s is left from a move or a ban, and %s %s", c.ID, effect, where)
+		remedy := howto.Step("If the constraint is no longer needed, remove it (the resource may move as a result)",
+			view.CommandOnNode(on, ssh.Quote(clear...)))
+		ps.Warn(problem.CodeLeftMove, "", remedy, format, c.ID, c.Resource, where)
 	}
 }

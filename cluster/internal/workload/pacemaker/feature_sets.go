@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // CompareFeatureSets reports whether Pacemaker on a node is too old to join again once the stopped nodes have left.
@@ -60,11 +61,14 @@ func CheckFeatureSet(ps *problem.Problems, members *view.View, f *node.Facts) {
 	switch theirs := oldestFeatureSet(members, nil); {
 	case theirs == "" || own == "" && !f.Units["pacemaker"].Loaded:
 	case own == "":
-		ps.Warn(problem.CodeNotKnown, f.Node, "run pacemakerd --features there, and compare it with the members",
-			"it is not known whether pacemaker can join: pacemakerd --features gives no feature set there, and the members have %s", theirs)
+		ps.Warn(problem.CodeNotKnown, f.Node,
+			howto.Step("Run this on the node and on a cluster member, and compare the feature sets", "pacemakerd --features"),
+			"cannot tell whether Pacemaker can join the cluster: pacemakerd --features did not report a feature set (the cluster uses %s)",
+			theirs)
 	case compareSets(own, theirs) < 0:
-		ps.Report(!members.IsQuorate(), problem.New(problem.Error, problem.CodeVersion, f.Node, "install there the members' version of pacemaker",
-			"pacemaker could not join: it has feature set %s there, and the members have %s", own, theirs))
+		ps.Report(!members.IsQuorate(), problem.New(problem.Error, problem.CodeVersion, f.Node,
+			"Install the same Pacemaker version as on the existing members.",
+			"Pacemaker is too old to join the cluster: this node has feature set %s, but the cluster uses %s", own, theirs))
 	}
 }
 
@@ -103,6 +107,6 @@ func diagnoseFeatureSets(ps *problem.Problems, v *view.View, on *view.Node) {
 		}
 	}
 	upgrade := problem.ToolCommand(append([]string{"upgrade"}, older...)...)
-	ps.Warn(problem.CodeVersionMix, "", "update the older ones before they restart: "+upgrade,
-		"pacemaker's feature sets differ (%s): the last older node cannot join again once it stops", strings.Join(texts, "; "))
+	ps.Warn(problem.CodeVersionMix, "", howto.Step("Upgrade the older nodes before restarting them", upgrade),
+		"Pacemaker feature sets differ (%s); once the last node with the older version stops, it cannot rejoin", strings.Join(texts, "; "))
 }

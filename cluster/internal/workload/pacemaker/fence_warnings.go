@@ -9,20 +9,22 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker/fencing"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
 // FenceRaceWarning is for a plan that leaves two nodes with two_node and fencing.
 func FenceRaceWarning() problem.Problem {
 	return problem.New(problem.Warning, problem.CodeTwoNode, "",
-		"give one of them a head start, with priority-fencing-delay or pcmk_delay_base; or "+AddDevice,
+		howto.Join(AddDevice, "Alternatively, give one node a head start by setting priority-fencing-delay or pcmk_delay_base."),
 		"with two_node, the nodes may fence each other if they lose contact (fence race)")
 }
 
 func fenceDeviceWarning(newNode string) problem.Problem {
 	return problem.New(problem.Warning, problem.CodeLeftToDo, newNode,
-		"make sure that one covers it; on a member, this lists them: "+ssh.Quote("stonith_admin", "--list", newNode),
-		"fencing is enabled, and clusterctl does not set up a fence device (STONITH) for a new node")
+		howto.Join("Make sure that a fence device covers the new node.",
+			howto.Step("To list the devices that can fence the node, run on an existing member", ssh.Quote("stonith_admin", "--list", newNode))),
+		"fencing is enabled, but clusterctl does not configure fence devices (STONITH) for new nodes")
 }
 
 // DropSettledWarnings removes the warnings about fencing that the admin has already dealt with. Planners cannot know that,

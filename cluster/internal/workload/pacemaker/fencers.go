@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
@@ -18,8 +19,9 @@ import (
 func CheckDisklessSBD(ps *problem.Problems, v *view.View, n *view.Node) {
 	if reset := resetByStop(v, n); len(reset) > 0 {
 		ps.Add(problem.CodeFence, n.Name,
-			"bring offline nodes back, or "+AddDevice+"; to stop the whole cluster: "+problem.ToolCommand("stop", "--all"),
-			"if corosync stops there, sbd without a disk resets %s", problem.AndList(reset))
+			howto.Join(AddDevice, "Alternatively, bring any offline nodes back online.",
+				howto.Step("To stop the whole cluster instead, run", problem.ToolCommand("stop", "--all"))),
+			"stopping corosync on this node would cause diskless sbd to reset %s", problem.AndList(reset))
 	}
 }
 
@@ -27,8 +29,8 @@ func CheckDisklessSBD(ps *problem.Problems, v *view.View, n *view.Node) {
 // stops it with corosync. It accepts a lock manager only if pacemaker stops it.
 func CheckCorosyncStop(ps *problem.Problems, n *view.Node) {
 	if sbd := n.Facts.Units["sbd"]; sbd.Running() && !sbd.Enabled {
-		ps.Warn(problem.CodeFence, n.Name, view.CommandOnNode(n, "systemctl enable sbd"),
-			"sbd runs there but is not enabled, so it does not start with corosync again")
+		ps.Warn(problem.CodeFence, n.Name, howto.Step("Enable sbd", view.CommandOnNode(n, "systemctl enable sbd")),
+			"sbd is running but not enabled, so it will not start the next time corosync starts")
 	}
 	controllers := resourcesOn(n, crm.Resource.IsDLM)
 	isManaged := len(resourcesOn(n, func(r crm.Resource) bool { return r.IsDLM() && r.Managed })) > 0
@@ -41,8 +43,9 @@ func usesDLM(f *node.Facts) bool { return f.Units["dlm"].Running() || f.DLM }
 
 func refuseDLM(ps *problem.Problems, name string) {
 	ps.Add(problem.CodeFence, name,
-		"stop there what uses it (shared file systems, clustered LVM), and then it: systemctl stop dlm, or pacemaker if that runs it",
-		"the distributed lock manager is in use there")
+		howto.Join("Stop everything on the node that uses dlm, such as shared file systems and clustered LVM.",
+			howto.Step("Then stop dlm on the node (if Pacemaker manages dlm, stop Pacemaker instead)", "systemctl stop dlm")),
+		"the distributed lock manager (dlm) is in use")
 }
 
 // WarnOfDLMAddresses warns if a plan gives members other links or addresses while dlm keeps running. It
@@ -57,17 +60,18 @@ func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
 	stopsAll := func(s risk.Stop) bool { return s.IsWholeCluster }
 	if len(users) > 0 && slices.ContainsFunc(conf.Nodes, hasMoved) && !slices.ContainsFunc(p.Stops, stopsAll) {
 		p.Notes.Warn(problem.CodeLeftToDo, "",
-			"keep the old networks up, and restart no single node, until all were stopped together: "+
-				problem.ToolCommand("stop", "--all")+", then "+problem.ToolCommand("start", "--all"),
-			"the distributed lock manager (dlm) on %s keeps using the old links and addresses", problem.NamesOrCount(users))
+			howto.Step("Keep the old networks up and do not restart individual nodes until you have stopped and started the whole cluster",
+				problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all")),
+			"the distributed lock manager (dlm) on %s will keep using the old links and addresses", problem.NamesOrCount(users))
 	}
 }
 
 // WarnOfNewClusterName warns that what uses dlm has the name of the cluster on its disks.
 func WarnOfNewClusterName(ps *problem.Problems, v *view.View, name string) {
 	if len(activeMembersWith(v, usesDLM)) > 0 {
-		ps.Warn(problem.CodeResource, "", "stop them first, and write the name "+name+" to their disks; for GFS2, see locktable in man tunegfs2",
-			"dlm runs: GFS2, OCFS2 and shared volume groups have the old cluster name on disk, and do not start under a new one")
+		ps.Warn(problem.CodeResource, "",
+			"Stop these resources first, and change the on-disk cluster name to "+name+". For GFS2, see locktable in tunegfs2(8).",
+			"dlm is running; GFS2, OCFS2 and shared volume groups store the cluster name on disk and will not start under a new name")
 	}
 }
 
@@ -76,8 +80,9 @@ func WarnOfNewClusterName(ps *problem.Problems, v *view.View, name string) {
 func WarnOfIdleSBD(ps *problem.Problems, nodes []*view.Node) {
 	idle := lists.Filter(nodes, func(n *view.Node) bool { return usesSBD(n.Facts) && !runsSBD(n.Facts) })
 	if len(idle) > 0 {
-		ps.Warn(problem.CodeFence, "", "if the cluster is not to use sbd, run there first: systemctl disable sbd",
-			"sbd is enabled on %s but does not run: it will arm the watchdog, or keep corosync from starting again",
+		ps.Warn(problem.CodeFence, "",
+			howto.Step("If you do not intend to use sbd, disable it on each affected node first", "systemctl disable sbd"),
+			"sbd is enabled but not running on %s; on restart, it will either arm the watchdog or prevent corosync from starting",
 			problem.NamesOrCount(view.NamesOf(idle)))
 	}
 }
@@ -114,8 +119,9 @@ func starvesWatchdog(v *view.View, size int, isQuorate bool) bool {
 // CheckSBDAndDLM refuses to stop corosync if sbd or dlm would then fence the node.
 func CheckSBDAndDLM(ps *problem.Problems, f *node.Facts, name string) {
 	if f.Units["sbd"].Running() {
-		ps.Add(problem.CodeFence, name, "stop both there by hand, pacemaker first: systemctl stop pacemaker corosync",
-			"sbd runs there, which ends only with corosync and may reset the node")
+		ps.Add(problem.CodeFence, name,
+			howto.Step("Stop Pacemaker and then corosync manually on the node", "systemctl stop pacemaker corosync"),
+			"sbd is running and may reset the node; it can only be stopped together with corosync")
 	}
 	if usesDLM(f) {
 		refuseDLM(ps, name)
@@ -130,11 +136,11 @@ func HasDisklessSBD(f *node.Facts) bool {
 	return (sbd.Running() || sbd.Enabled) && !f.SBDDisk && f.UID == 0
 }
 
-// Remedies for votes that sbd without a disk makes dangerous.
+// Remedies for votes that sbd without a disk makes dangerous. UnsetTwoNode is a bare command.
 var (
-	AddDevice    = "add a quorum device: " + problem.ToolCommand("qdevice", "add", "HOST")
+	AddDevice    = howto.Step("Add a quorum device", problem.ToolCommand("qdevice", "add", "HOST"))
 	UnsetTwoNode = problem.ToolCommand("conf", "unset", "quorum.two_node")
 
-	SetTieBreaker = "switch auto_tie_breaker on, which takes a stop of the whole cluster: " +
-		problem.ToolCommand("conf", "set", "quorum.two_node", "0", "quorum.auto_tie_breaker", "1", "--restart")
+	SetTieBreaker = howto.Step("Alternatively, enable auto_tie_breaker (this requires stopping the whole cluster)",
+		problem.ToolCommand("conf", "set", "quorum.two_node", "0", "quorum.auto_tie_breaker", "1", "--restart"))
 )

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 )
 
 // Diagnose finds a pacemaker that has failed, has not joined, cannot fence or knows a former node,
@@ -36,20 +37,24 @@ func diagnoseDaemon(ps *problem.Problems, n *view.Node, isUsed bool) {
 	log := view.CommandOnNode(n, "journalctl -u pacemaker -n 50")
 	switch unit := f.Units["pacemaker"]; {
 	case unit.Active == "failed":
-		ps.Add(problem.CodePacemaker, n.Name, "fix the cause, then: "+start, "pacemaker has failed%s", logEnd(f))
+		ps.Add(problem.CodePacemaker, n.Name, howto.Step("Fix the cause, then start Pacemaker", start), "Pacemaker has failed%s", logEnd(f))
 	case f.Holder != nil: // an operation may be restarting it
 	case unit.Active == "activating":
-		ps.Warn(problem.CodePacemaker, n.Name, "if that lasts: "+log, "pacemaker is starting, or fails again and again%s", logEnd(f))
+		ps.Warn(problem.CodePacemaker, n.Name, howto.Step("If this persists, check the log", log),
+			"Pacemaker is still starting or is stuck in a restart loop%s", logEnd(f))
 	case !unit.Running():
 		if unit.Loaded && (isUsed && f.CIB || unit.Enabled) {
-			ps.Warn(problem.CodePacemaker, n.Name, start, "pacemaker does not run, so the node takes no resources")
+			ps.Warn(problem.CodePacemaker, n.Name, howto.Step("Start Pacemaker", start),
+				"Pacemaker is not running, so the node cannot host resources")
 		}
 	case f.PacemakerErr != nil:
-		ps.Warn(problem.CodePacemaker, n.Name, "check that Pacemaker's tools are installed and work: "+view.CommandOnNode(n, "crm_mon -1"),
-			"cannot read the state of Pacemaker: %v", f.PacemakerErr)
+		ps.Warn(problem.CodePacemaker, n.Name,
+			howto.Step("Check that the Pacemaker command-line tools are installed and working", view.CommandOnNode(n, "crm_mon -1")),
+			"cannot get Pacemaker status: %v", f.PacemakerErr)
 	case f.Pacemaker != nil && !HasJoined(n):
-		ps.Warn(problem.CodePacemaker, n.Name, "after a start that takes some 20 s; wait for it: "+problem.ToolCommand("start", "--wait", n.Name),
-			"pacemaker runs, but has not joined the cluster")
+		ps.Warn(problem.CodePacemaker, n.Name,
+			howto.Step("Wait for Pacemaker to join, which takes about 20 seconds after startup", problem.ToolCommand("start", "--wait", n.Name)),
+			"Pacemaker is running but has not joined the cluster")
 	}
 }
 
@@ -57,7 +62,7 @@ func logEnd(f *node.Facts) string {
 	if f.PacemakerLog == "" {
 		return ""
 	}
-	return "; its log ends:\n" + strings.TrimSpace(f.PacemakerLog)
+	return "; last log messages:\n" + strings.TrimSpace(f.PacemakerLog)
 }
 
 // diagnoseFormerNodes finds nodes that were removed from corosync.conf but not from the CIB. A new DC fences them,
@@ -69,15 +74,18 @@ func diagnoseFormerNodes(ps *problem.Problems, v *view.View, on *view.Node) {
 	for _, n := range on.Facts.Pacemaker.Nodes {
 		id, err := strconv.ParseUint(n.ID, 10, 32)
 		if err == nil && n.Type == "member" && !n.Online && !view.HasNodeID(v.Conf.Config().Nodes, node.ID(id)) {
-			ps.Warn(problem.CodePacemaker, "", "if it has left for good and runs no resources, "+howToForget(on, n),
-				"pacemaker still knows node id %d (%s), which corosync.conf does not list, and may fence it", id, n.Name)
+			ps.Warn(problem.CodePacemaker, "", howToForget(on, n),
+				"node id %d (%s) is not in corosync.conf, but Pacemaker still lists it and may fence it", id, n.Name)
 		}
 	}
 }
 
 // howToForget is the remedy for a former node. crm_node reports success even if a busy controller has missed its message.
 func howToForget(on *view.Node, former crm.Node) string {
-	return "repeat this until crm_node -l no longer lists it: " + view.CommandOnNode(on, "crm_node --force -R "+former.ID)
+	return howto.Join(
+		howto.Step("If that node has been permanently removed and is not running any resources, delete it from Pacemaker",
+			view.CommandOnNode(on, "crm_node --force -R "+former.ID)),
+		"Repeat the command until crm_node -l no longer lists the node.")
 }
 
 func diagnoseFencing(ps *problem.Problems, on *view.Node) {
@@ -89,24 +97,28 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 		hasFailed := func(e crm.FenceEvent) bool { return e.Target == n.Name && e.Status == "failed" }
 		if n.Unclean && slices.ContainsFunc(s.FenceEvents, hasFailed) {
 			ps.Add(problem.CodeCannotFence, "",
-				"repair the fence device; or switch the node off, and only then run on a member: stonith_admin --confirm NODE",
-				"pacemaker has failed to fence %s, and recovers none of its resources until it has", n.Name)
+				howto.Join("Fix the fence device.",
+					"Alternatively, power off "+n.Name+" manually.",
+					howto.Step("Only after the node is powered off, confirm the fencing from a cluster member",
+						"stonith_admin --confirm NODE")),
+				"Pacemaker failed to fence %s and will not recover its resources until fencing succeeds", n.Name)
 		} else if n.Unclean {
-			ps.Warn(problem.CodeFenced, "", "", "%s is unclean: pacemaker waits for its fencing before it recovers its resources", n.Name)
+			ps.Warn(problem.CodeFenced, "", "", "%s is unclean; Pacemaker will not recover its resources until it has been fenced", n.Name)
 		}
 	}
 	isService := func(r crm.Resource) bool { return !r.IsFenceDevice() }
 	if !slices.ContainsFunc(s.Resources, isService) || hasFenceDevice(s) {
 		return
 	}
-	remedy := "set up or repair a fence device, with pcs stonith or crm configure"
+	remedy := "Configure a fence device, or fix the existing one, using pcs stonith or crm configure."
 	if on.Facts.NoWatchdogFencing {
-		remedy += "; or let pacemaker rely on sbd: set its property " + WatchdogProperty(on.Facts) + " to twice SBD_WATCHDOG_TIMEOUT"
+		remedy = howto.Join(remedy,
+			"Alternatively, use sbd for fencing by setting the cluster property "+WatchdogProperty(on.Facts)+" to twice SBD_WATCHDOG_TIMEOUT.")
 	} else if runsSBD(on.Facts) {
 		return
 	}
 	ps.Add(problem.CodeCannotFence, "", remedy,
-		"fencing (STONITH) is enabled, but there is no working fence device: after a node failure no resource is recovered")
+		"fencing (STONITH) is enabled, but there is no working fence device; resources will not be recovered if a node fails")
 }
 
 // hasFenceDevice reports whether some device that can fence is neither disabled nor down.
@@ -128,8 +140,7 @@ func diagnoseResources(ps *problem.Problems, on *view.Node) {
 	for _, id := range s.IDsWhere(func(r crm.Resource) bool { return isDown(s, r) }) {
 		i := slices.IndexFunc(s.Failures, func(f crm.Failure) bool { return f.Resource == id })
 		if i >= 0 { // otherwise its node is unclean
-			ps.Add(problem.CodeResource, "", "fix the cause, then: "+view.CommandOnNode(on, "crm_resource --cleanup"),
-				"the resource %s has not recovered: %s", id, s.Failures[i])
+			ps.Add(problem.CodeResource, "", howToCleanUp(on), "resource %s has not recovered: %s", id, s.Failures[i])
 		}
 	}
 }

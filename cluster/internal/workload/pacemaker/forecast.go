@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/text"
 )
@@ -95,7 +96,7 @@ type simulation struct {
 func simulatePhases(ctx context.Context, on *view.Node, n node.Node, phases []crm.Phase) (*simulation, error) {
 	reader, canSimulate := n.(node.PacemakerReader)
 	if !canSimulate {
-		return nil, errors.New("the connection cannot run crm_simulate")
+		return nil, errors.New("cannot run crm_simulate over this connection")
 	}
 	states, err := reader.SimulatePacemaker(ctx, phases)
 	return &simulation{on: on, reader: reader, phases: phases, states: states}, err
@@ -183,7 +184,7 @@ func (s *simulation) forecastDown(stop risk.Stop, at int) Forecast {
 		}
 		why := explainStranded(s.on, s.site, *m, phase, now.Constraints, after)
 		m.Reason, m.IsLocked = strings.Join(why.reasons, "; "), why.isLocked
-		f.Stranded = append(f.Stranded, Stranded{*m, strings.Join(why.remedies, "; or "), m.Role == crm.Promoted, why.lagging, why.isFault})
+		f.Stranded = append(f.Stranded, Stranded{*m, howto.Join(why.remedies...), m.Role == crm.Promoted, why.lagging, why.isFault})
 	}
 	f.Unconfirmed = findUnconfirmed(now, f.Down)
 	checkStopped(&f.Hangs, phase.Nodes, now, after)
@@ -193,7 +194,7 @@ func (s *simulation) forecastDown(stop risk.Stop, at int) Forecast {
 func movesIn(p crm.Phase, before, after *crm.State) []crm.Move {
 	verb := text.SingularOrPlural(len(p.Nodes), "stops", "stop")
 	if p.Starts {
-		verb = text.SingularOrPlural(len(p.Nodes), "is back", "are back")
+		verb = text.SingularOrPlural(len(p.Nodes), "returns", "return")
 	}
 	moves := crm.Moves(before, after)
 	for i := range moves {
@@ -209,8 +210,10 @@ func checkStopped(ps *problem.Problems, nodes []string, now, after *crm.State) {
 		unmanaged := now.IDsWhere(func(r crm.Resource) bool { return !r.Managed && (r.RunsOn(name) || r.Blocked) })
 		stuck := after.IDsWhere(func(r crm.Resource) bool { return r.RunsOn(name) && !slices.Contains(unmanaged, r.ID) })
 		if len(stuck) > 0 {
-			ps.Add(problem.CodeUnmanaged, name, "let pacemaker manage those first, or clean up their failures; crm_mon -1 shows them",
-				"pacemaker would hang there: it cannot stop %s, on which unmanaged or blocked resources depend", resourceList(stuck))
+			ps.Add(problem.CodeUnmanaged, name,
+				"Put the unmanaged resources back under Pacemaker's control, or clear any failures. See crm_mon -1 for details.",
+				"Pacemaker would hang during shutdown because unmanaged or blocked resources prevent %s from stopping",
+				resourceList(stuck))
 		}
 	}
 }

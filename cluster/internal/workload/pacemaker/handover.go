@@ -120,7 +120,7 @@ func takeInventories(
 			all[slices.Index(machines, f)], err = parseInventory(f, out, questions)
 		}
 		if err != nil {
-			return node.WrapError(f.Node, fmt.Errorf("read the files of pacemaker, sbd and uidgid.d: %w", err))
+			return node.WrapError(f.Node, fmt.Errorf("failed to read the Pacemaker, sbd and uidgid.d files: %w", err))
 		}
 		return nil
 	})
@@ -132,11 +132,11 @@ var uidgidName = regexp.MustCompile(`^[\w@+-][\w.@+-]*$`)
 // parseInventory reads what script/handover.sh prints. Its errors quote nothing of that: it may be a key.
 func parseInventory(f *node.Facts, out []byte, questions []question) (inventory, error) {
 	if len(out) > maxInventory {
-		return inventory{}, fmt.Errorf("they take more than %d bytes", maxInventory)
+		return inventory{}, fmt.Errorf("the files exceed the size limit of %d bytes", maxInventory)
 	}
 	sections, err := node.ParseSections(out)
 	if err != nil {
-		return inventory{}, fmt.Errorf("the answer of %d bytes is damaged", len(out))
+		return inventory{}, fmt.Errorf("malformed response (%d bytes)", len(out))
 	}
 	has := func(name string) bool { _, exists := sections[name]; return exists }
 	i := inventory{
@@ -159,7 +159,7 @@ func parseInventory(f *node.Facts, out []byte, questions []question) (inventory,
 			continue
 		}
 		if err != nil {
-			return inventory{}, fmt.Errorf("decode %s: %w", name, err)
+			return inventory{}, fmt.Errorf("failed to decode %s: %w", name, err)
 		}
 	}
 	for position, q := range questions {
@@ -190,7 +190,7 @@ func Packages(
 		packages, err = parsePackages(out)
 	}
 	if err != nil {
-		return nil, nil, node.WrapError(member.Node, fmt.Errorf("list its packages: %w", err))
+		return nil, nil, node.WrapError(member.Node, fmt.Errorf("failed to list installed packages: %w", err))
 	}
 	return member, packages, nil
 }

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
@@ -43,8 +44,9 @@ func (h Handover) Decide(ps *problem.Problems, j *view.Joining) HandoverFiles {
 		if f.Units["pacemaker"].Loaded { // its package brings the owner of the key
 			g.key = key
 		} else if key != nil {
-			ps.Warn(problem.CodeLeftToDo, f.Node, "add --prepare installs it first; or copy the key later, for hacluster:haclient",
-				"pacemaker is not installed there, so it does not get the members' %s", pacemakerKeyPath)
+			ps.Warn(problem.CodeLeftToDo, f.Node,
+				"Use --prepare to install Pacemaker first, or copy the key later and set its owner to hacluster:haclient.",
+				"Pacemaker is not installed, so %s will not be copied to this node", pacemakerKeyPath)
 		}
 		CheckFeatureSet(ps, j.Members, f)
 		h.decideSBD(ps, j.Members, f, g)
@@ -65,8 +67,8 @@ func (h Handover) pacemakerKey(ps *problem.Problems) []byte {
 		}
 	}
 	if len(holders) > 1 {
-		ps.Warn(problem.CodeKeyDrift, "", "copy it to the other members: remote nodes and bundles need the same key on all",
-			"not all members have the same %s; new nodes get that of %s", pacemakerKeyPath, problem.AndList(holders[string(key)]))
+		ps.Warn(problem.CodeKeyDrift, "", "Copy that key to the other members. Remote nodes and bundles require the same key on every node.",
+			"%s is not the same on all members; new nodes will get the key from %s", pacemakerKeyPath, problem.AndList(holders[string(key)]))
 	}
 	return key
 }
@@ -109,11 +111,13 @@ func (h Handover) uidgidFor(ps *problem.Problems, f *node.Facts) map[string][]by
 		switch missing := slices.IndexFunc(accounts, isMissing); {
 		case exists && bytes.Equal(text, files[name]):
 		case exists:
-			ps.Warn(problem.CodeLeftToDo, f.Node, "if it should be the same, copy it from a member, then: "+restart,
-				"it keeps its own %s/%s, which differs from the members'", uidgidDir, name)
+			ps.Warn(problem.CodeLeftToDo, f.Node,
+				howto.Step("If the files should match, copy the file from an existing member, then restart the cluster services", restart),
+				"%s/%s differs from the copy on the existing members and will not be replaced", uidgidDir, name)
 		case missing >= 0:
-			ps.Warn(problem.CodeLeftToDo, f.Node, "create the account there, copy the file from a member, then: "+restart,
-				"it does not get %s/%s: the %s %q is unknown there, so corosync would not start",
+			ps.Warn(problem.CodeLeftToDo, f.Node,
+				howto.Step("Create the user or group, copy the file from an existing member, then restart the cluster services", restart),
+				"%s/%s will not be copied: %s %q does not exist on this node, which would prevent corosync from starting",
 				uidgidDir, name, accounts[missing].kind, accounts[missing].name)
 		default:
 			given[name] = files[name]
@@ -129,20 +133,23 @@ func (h Handover) noteLeftToDo(ps *problem.Problems, f *node.Facts) {
 			ps.Warn(problem.CodeLeftToDo, f.Node, remedy, "%s", message)
 		}
 	}
-	note(func(m inventory) bool { return m.usesPCS }, "the members use pcs, which does not know this node yet",
-		"afterwards, there: passwd hacluster && systemctl enable --now pcsd; then on a member: "+ssh.Quote("pcs", "host", "auth", f.Node))
-	note(func(m inventory) bool { return m.usesBooth }, "it does not get the members' configuration of booth",
-		"afterwards, copy /etc/booth to it; or on a member: pcs booth sync")
+	note(func(m inventory) bool { return m.usesPCS }, "the cluster uses pcs, but pcs is not yet authenticated to this node",
+		howto.Join(
+			howto.Step("Afterwards, set the hacluster password and start pcsd on the new node",
+				"passwd hacluster && systemctl enable --now pcsd"),
+			howto.Step("Then authenticate the node from an existing member", ssh.Quote("pcs", "host", "auth", f.Node))))
+	note(func(m inventory) bool { return m.usesBooth }, "the booth configuration will not be copied to this node",
+		howto.Step("Afterwards, copy /etc/booth to the node, or run on an existing member", "pcs booth sync"))
 	if slices.ContainsFunc(h.members, func(m inventory) bool { return m.facts.Fencing == node.FencingOn && !runsSBD(m.facts) }) {
 		*ps = append(*ps, fenceDeviceWarning(f.Node))
 	}
 	isMissing := func(path string) bool { return !slices.Contains(h.newNodes[f.Node].sbdDropIns, path) }
 	note(func(m inventory) bool { return runsSBD(m.facts) && slices.ContainsFunc(m.sbdDropIns, isMissing) },
-		"it does not get the members' /etc/systemd/system/sbd.service.d, which a long SBD_DELAY_START needs",
-		"copy that directory to it first, and run there: systemctl daemon-reload")
+		"/etc/systemd/system/sbd.service.d will not be copied to this node, but is required if SBD_DELAY_START is long",
+		howto.Step("Copy the directory to the node first, then reload systemd on the node", "systemctl daemon-reload"))
 	note(func(m inventory) bool { return m.unusual != "" },
-		"it does not get the members' files in "+uidgidDir+" that have special characters in their names",
-		"afterwards, copy them to it, then: "+problem.ToolCommand("restart", f.Node))
+		"files in "+uidgidDir+" with special characters in their names will not be copied to this node",
+		howto.Step("Afterwards, copy the files manually and restart the cluster services", problem.ToolCommand("restart", f.Node)))
 }
 
 // Steps returns the step that gives nodes their files, if they get any. It belongs after the step
@@ -169,7 +176,7 @@ func (files HandoverFiles) Steps(p *node.Plan, id string, nodes []string) []node
 		}
 		g := files[name]
 		if g.key != nil {
-			put("copy pacemaker's key", pacemakerKeyPath, "0400", g.key) // as pcs has it; op_put sets the owner
+			put("copy the Pacemaker authkey", pacemakerKeyPath, "0400", g.key) // as pcs has it; op_put sets the owner
 		}
 		for _, file := range slices.Sorted(maps.Keys(g.uidgid)) {
 			put("copy uidgid.d", uidgidDir+"/"+file, "0644", g.uidgid[file])
@@ -178,7 +185,7 @@ func (files HandoverFiles) Steps(p *node.Plan, id string, nodes []string) []node
 			add("copy uidgid.d", op.TestInstalledConf())
 		}
 		if g.sbdPath != "" {
-			put("copy sbd's settings", g.sbdPath, "0644", g.sbd)
+			put("copy the sbd configuration", g.sbdPath, "0644", g.sbd)
 		}
 		switch {
 		case g.hasIdleSBD && g.sbdBoot == op.KindEnableUnit:
@@ -193,7 +200,7 @@ func (files HandoverFiles) Steps(p *node.Plan, id string, nodes []string) []node
 		return nil
 	}
 	undo.Nodes = do.Nodes
-	what := "set up " + problem.AndList(do.Nodes) + " like the members: " + problem.AndList(whats)
+	what := "set up " + problem.AndList(do.Nodes) + " to match the existing members: " + problem.AndList(whats)
 	return []node.Step{{ID: id, What: what, Class: node.ClassPrepare, Do: do, Undo: []node.Act{undo}}}
 }
 

@@ -1,14 +1,15 @@
 package pacemaker
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
-	"clusterctl/internal/text"
 )
 
 // bringsCIB reports whether pacemaker has a configuration on a machine. One that was just installed is about to write its first.
@@ -18,11 +19,15 @@ func bringsCIB(f *node.Facts) bool { return f.CIB || Runs(f) }
 func CheckFounder(ps *problem.Problems, f *node.Facts) {
 	switch {
 	case f.PVE != nil:
-		ps.Add(problem.CodeBadOption, f.Node, "leave out --pacemaker", "it runs Proxmox VE, which has its own HA manager")
+		ps.Add(problem.CodeBadOption, f.Node, "Omit --pacemaker.", "the node is running Proxmox VE, which has its own HA manager")
 	case !f.Units["pacemaker"].Loaded:
-		ps.Add(problem.CodeNotInstalled, f.Node, "add --prepare, or install it: "+machine.InstallHint(f.OS, "pacemaker"),
-			"pacemaker is not installed")
+		ps.Add(problem.CodeNotInstalled, f.Node, howToInstall(f, Unit), "Pacemaker is not installed")
 	}
+}
+
+// howToInstall is the remedy for a package that a new node lacks.
+func howToInstall(f *node.Facts, pkg string) string {
+	return howto.Step("Use --prepare, or install the "+pkg+" package on the node manually", machine.InstallHint(f.OS, pkg))
 }
 
 // SetCIBAside has pacemaker start without a configuration on new nodes. When nodes meet, the
@@ -34,14 +39,14 @@ func SetCIBAside(ps *problem.Problems, j *view.Joining) []node.Step {
 			nodes = append(nodes, f.Node)
 		}
 		if f.CIB {
-			ps.Warn(problem.CodeOtherCluster, f.Node, "", "the configuration of pacemaker there is set aside as %s.bak", node.CIBPath)
+			ps.Warn(problem.CodeOtherCluster, f.Node, "", "the existing Pacemaker configuration will be renamed to %s.bak", node.CIBPath)
 		}
 	}
 	if len(nodes) == 0 {
 		return nil
 	}
 	return []node.Step{{
-		ID: "cib", What: "set pacemaker's configuration on " + problem.AndList(nodes) + " aside", Class: node.ClassSwitch,
+		ID: "cib", What: "back up and remove the existing CIB on " + problem.AndList(nodes), Class: node.ClassSwitch,
 		Do:   node.ActOn(nodes, op.MoveAside(node.CIBPath)),
 		Undo: []node.Act{node.ActOn(nodes, op.RestoreFile(node.CIBPath))},
 	}}
@@ -87,13 +92,14 @@ func StartOnNewNodes(ps *problem.Problems, j *view.Joining) []node.Step {
 		return nil
 	}
 	start := view.StartStep("pacemaker", "pacemaker", nodes)
+	start.What = "start Pacemaker on " + problem.AndList(nodes)
 	start.Undo = []node.Act{node.ActOn(nodes, op.StopUnit("pacemaker"))}
 	if !isNew || j.Wait && j.Enable || slices.Contains(j.OffAtBoot, "pacemaker") { // the packages of RHEL and SUSE leave it disabled
 		start.Do.Ops = slices.Insert(start.Do.Ops, 0, j.BootOp("pacemaker"))
 		start.Undo[0].Ops = append(start.Undo[0].Ops, op.ResetBoot("pacemaker"))
 	}
 	if !isNew {
-		start.Phase = start.What + ": resources may move there"
+		start.Phase = start.What + " (resources may move as a result)"
 	}
 	if !j.Wait {
 		return []node.Step{start}
@@ -102,7 +108,7 @@ func StartOnNewNodes(ps *problem.Problems, j *view.Joining) []node.Step {
 	if isNew {
 		return []node.Step{start, JoinStep(j.All, "joined", nodes)}
 	}
-	start.What += " and see " + text.SingularOrPlural(len(nodes), "it", "them") + " join"
+	start.What = fmt.Sprintf("start Pacemaker on %s and wait for it to join the cluster", problem.AndList(nodes))
 	return []node.Step{start}
 }
 
@@ -111,11 +117,11 @@ func warnOfMissingPacemaker(j *view.Joining, ps *problem.Problems) {
 		if f.Units["pacemaker"].Loaded {
 			continue
 		}
-		others, remedy := "the other nodes", "install it: "+machine.InstallHint(f.OS, "pacemaker")
+		remedy := howto.Step("Install Pacemaker on the node", machine.InstallHint(f.OS, Unit))
 		if j.Members != nil {
-			others, remedy = "the members", remedy+"; or add --prepare"
+			remedy = howToInstall(f, Unit)
 		}
-		ps.Warn(problem.CodeNotInstalled, f.Node, remedy, "%s run pacemaker, which is not installed there", others)
+		ps.Warn(problem.CodeNotInstalled, f.Node, remedy, "Pacemaker is not installed, but the other nodes use it")
 	}
 }
 

@@ -32,13 +32,13 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 	}
 	contact := Contact(v)
 	if contact == nil {
-		ps.Add(problem.CodePacemaker, "", problem.ToolCommand("doctor"), "pacemaker runs on no member, so it cannot keep resources")
+		ps.Add(problem.CodePacemaker, "", howToDiagnose(), "cannot keep resources running: Pacemaker is not running on any cluster member")
 		return KeptResources{}, ps
 	}
 	state := contact.Facts.Pacemaker
 	if ids := state.IDsWhere(func(r crm.Resource) bool { return r.Role == crm.Promoted }); len(ids) > 0 {
-		notes.Warn(problem.CodeResource, "", "", "a restart clears the promotion scores of %s: "+
-			"the promoted role moves afterwards unless the agent sets them again when it is probed", resourceList(ids))
+		notes.Warn(problem.CodeResource, "", "", "restarting clears the promotion scores for %s; "+
+			"the promoted role will move unless the resource agent restores the scores when probed", resourceList(ids))
 	}
 	if state.Maintenance {
 		return KeptResources{}, nil
@@ -50,15 +50,15 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 	// All members note the step, so that a rollback knows of the mode if the node that has set it is lost.
 	set := node.ActOn(members, op.SetMaintenance(true).On(members[0]))
 	on := node.Step{
-		ID: "maintain", What: "put pacemaker into maintenance mode, so that resources keep running", Class: node.ClassPrepare,
+		ID: "maintain", What: "turn on maintenance mode to keep resources running", Class: node.ClassPrepare,
 		Do: set, Undo: []node.Act{maintain(false, rejoined)},
 	}
 	off := node.Step{
-		ID: "manage", What: "end maintenance mode", Class: node.ClassPrepare, Stands: "the nodes are restarted",
+		ID: "manage", What: "turn off maintenance mode", Class: node.ClassPrepare, Stands: "the nodes have been restarted",
 		Do:   maintain(false, rejoined),
 		Undo: []node.Act{maintain(true)}, // a rollback that restarts nodes needs the mode again
 	}
-	const idle = "wait until pacemaker is idle"
+	const idle = "wait until Pacemaker is idle"
 	joined := JoinStep(v, "maintained", members) // a node that is cut off has set the mode only for itself
 	joined.What, joined.Do.One = idle, true
 	return KeptResources{
@@ -69,15 +69,16 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 
 // checkKeepable refuses a node whose resources cannot run on without corosync and pacemaker.
 func checkKeepable(ps *problem.Problems, n *view.Node) {
-	const remedy = "leave out --keep-resources: resources then move to other nodes"
+	const remedy = "Omit --keep-resources to let the resources move to other nodes."
 	switch {
 	case n.Facts.Pacemaker == nil:
-		ps.Add(problem.CodePacemaker, n.Name, "check that crm_mon is installed and works there", "the state of pacemaker is unknown")
+		ps.Add(problem.CodePacemaker, n.Name, "Check that crm_mon is installed and working on the node.", "cannot get Pacemaker status")
 	case n.Facts.DLM || len(resourcesOn(n, crm.Resource.IsDLM)) > 0:
-		ps.Add(problem.CodeFence, n.Name, remedy, "the distributed lock manager (dlm) runs there, and the node is fenced if it loses corosync")
+		ps.Add(problem.CodeFence, n.Name, remedy,
+			"the distributed lock manager (dlm) is running, so the node would be fenced when corosync stops")
 	case usesSBD(n.Facts) && !n.Facts.Pacemaker.IsAtLeast(2, 1):
 		// sbd does not report its version. Every distribution with pacemaker 2.1 has a later one than 1.4.1.
 		ps.Add(problem.CodeFence, n.Name, remedy,
-			"sbd is used there beside a pacemaker before 2.1, and an sbd before 1.4.1 resets the node if pacemaker stops while resources run")
+			"sbd before 1.4.1 resets the node if Pacemaker stops with resources running, and this node may be affected (Pacemaker < 2.1)")
 	}
 }

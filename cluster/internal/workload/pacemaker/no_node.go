@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -37,9 +38,13 @@ func diagnoseNoNode(ps *problem.Problems, on *view.Node) {
 		return
 	}
 	slices.Sort(reasons)
-	ps.Warn(problem.CodeCannotRun, "", "bring back a node that may run it, end a standby, or remove a constraint; to see the scores: "+
-		view.CommandOnNode(on, "crm_simulate --live-check --show-scores"),
+	ps.Warn(problem.CodeCannotRun, "",
+		howto.Join("Bring an eligible node back online, take a node out of standby, or remove a constraint.", howToShowScores(on)),
 		"no node can run %s: %s", resourceList(ids), strings.Join(slices.Compact(reasons), "; "))
+}
+
+func howToShowScores(on *view.Node) string {
+	return howto.Step("To see the placement scores, run", view.CommandOnNode(on, "crm_simulate --live-check --show-scores"))
 }
 
 // isWanted reports whether a resource should run, and no instance of it does.
@@ -58,7 +63,7 @@ func whyNoNode(s *crm.State, r crm.Resource) []string {
 		switch {
 		case !n.Online:
 		case ban >= 0:
-			reasons = append(reasons, "the constraint "+s.Bans[ban].ID+" bans "+n.Name)
+			reasons = append(reasons, "constraint "+s.Bans[ban].ID+" excludes "+n.Name)
 		case n.Standby:
 			reasons = append(reasons, n.Name+" is in standby")
 		default:
@@ -87,8 +92,8 @@ func howToEndStandby(v *view.View, on *view.Node) string {
 		}
 	}
 	if len(drained) > 0 {
-		return "end the standby: " + problem.ToolCommand(append([]string{"undrain"}, drained...)...)
+		return howto.Step("Take the drained nodes out of standby", problem.ToolCommand(append([]string{"undrain"}, drained...)...))
 	}
-	return "end the standby: " + view.CommandOnNode(on,
-		"for n in "+ssh.Quote(names...)+"; do crm_attribute -N $n -n standby -l forever -D; crm_attribute -N $n -n standby -l reboot -D; done")
+	return howto.Step("Take the nodes out of standby", view.CommandOnNode(on,
+		"for n in "+ssh.Quote(names...)+"; do crm_attribute -N $n -n standby -l forever -D; crm_attribute -N $n -n standby -l reboot -D; done"))
 }

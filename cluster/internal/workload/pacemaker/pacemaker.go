@@ -57,7 +57,7 @@ func Forget(v *view.View, gone []corosyncconf.Node) []node.Step {
 		forget.Ops = append(forget.Ops, op.ForgetNode(n.Label(), n.ID))
 	}
 	return []node.Step{{
-		ID: "forget", What: "have pacemaker forget " + problem.AndList(view.LabelsOf(gone)) + " (cannot be undone)",
+		ID: "forget", What: "remove " + problem.AndList(view.LabelsOf(gone)) + " from Pacemaker (cannot be undone)",
 		Class: node.ClassPrepare, Do: forget,
 	}}
 }
@@ -75,6 +75,6 @@ func LeftAfterSeparation(n *view.Node) []string {
 	if n.Facts == nil || !n.Facts.Units["pacemaker"].Loaded {
 		return nil
 	}
-	return []string{"services that pacemaker ran there are stopped: enable with systemctl what it is to run by itself; " +
-		"pacemaker's configuration is " + node.CIBPath + ".bak"}
+	return []string{"The services that Pacemaker managed on the node have been stopped. Use systemctl to enable any that you still need. " +
+		"The old Pacemaker configuration is saved as " + node.CIBPath + ".bak."}
 }

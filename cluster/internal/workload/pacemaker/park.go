@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -28,8 +29,10 @@ func CheckPark(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 	names := view.NamesOf(nodes)
 	if !CanChangeCIB(v, names) {
 		if slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB }) {
-			ps.Warn(problem.CodeFence, "", "to avoid that, first run "+problem.ToolCommand("start", "--all", "--wait"),
-				"pacemaker runs on no other node, so it is not told: when it starts with fencing enabled, it fences %s", problem.AndList(names))
+			ps.Warn(problem.CodeFence, "", howto.Step("To avoid this, start the cluster first", problem.ToolCommand("start", "--all", "--wait")),
+				"cannot update the CIB because Pacemaker is not running on any other node; "+
+					"if fencing is enabled, Pacemaker will fence %s on startup",
+				problem.AndList(names))
 		}
 		return
 	}
@@ -37,8 +40,9 @@ func CheckPark(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 	for _, n := range nodes {
 		left := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, func(crm.Resource) bool { return !Runs(n.Facts) })
 		if on.Facts.Pacemaker.Member(n.Conf.ID).Unclean || len(left) > 0 {
-			ps.Add(problem.CodeFence, n.Name, "first run "+problem.ToolCommand("start", "--wait", n.Name),
-				"pacemaker has not stopped in order there, so resources may still run on it")
+			ps.Add(problem.CodeFence, n.Name,
+				howto.Step("Start the cluster services on the node first", problem.ToolCommand("start", "--wait", n.Name)),
+				"Pacemaker did not shut down cleanly, so resources may still be running on this node")
 		}
 	}
 }

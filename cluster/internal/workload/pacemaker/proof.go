@@ -51,18 +51,18 @@ func (p Proof) HasResources() bool { return len(p.running) > 0 }
 
 // NoteStep returns the step that must come before the change.
 func (p Proof) NoteStep() node.Step {
-	return p.stepOnEach("note-resources", "note which resources pass their monitors", op.NoteResources(p.monitored))
+	return p.stepOnEach("note-resources", "record which resources are currently healthy", op.NoteResources(p.monitored))
 }
 
 // MonitorStep returns a step that fails if a resource no longer passes its monitor. Pacemaker does not learn the result.
 func (p Proof) MonitorStep(id string) node.Step {
-	return p.stepOnEach(id, "run the monitors of the resources", op.MonitorResources(p.monitored))
+	return p.stepOnEach(id, "run the monitor operation for each resource", op.MonitorResources(p.monitored))
 }
 
 // WatchStep returns a step that fails if Pacemaker notes a new failure within the interval of its monitors.
 func (p Proof) WatchStep() node.Step {
 	return node.Step{
-		ID: "watch", What: "wait for pacemaker's own monitors", Class: node.ClassPrepare,
+		ID: "watch", What: "wait for Pacemaker's recurring monitors to run", Class: node.ClassPrepare,
 		Do: node.Act{Nodes: p.nodes, One: true, Ops: []node.Op{op.WatchResources()}},
 	}
 }

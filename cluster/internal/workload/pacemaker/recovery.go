@@ -9,11 +9,12 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker/fencing"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
 
-const howToEnableFencing = "enable fencing (STONITH) for all nodes"
+const howToEnableFencing = "Enable fencing (STONITH) for all nodes."
 
 // takeover is a side that fences the lost nodes and starts their resources.
 type takeover struct {
@@ -59,7 +60,7 @@ func (l *Losses) AddRecovery(e *risk.Effects, sides []risk.Side) {
 		return slices.ContainsFunc(others, func(s risk.Side) bool { return s.Has(m.From) })
 	}
 	if !l.state().Fencing && slices.ContainsFunc(e.Moves, leavesRunningNode) {
-		e.AddHarm(howToEnableFencing, "without fencing, resources may start before the node that is cut off has stopped them")
+		e.AddHarm(howToEnableFencing, "without fencing, resources may start elsewhere before the isolated node has stopped them")
 	}
 }
 
@@ -67,9 +68,10 @@ func (l *Losses) AddRecovery(e *risk.Effects, sides []risk.Side) {
 func (l *Losses) isAnswered(e *risk.Effects) bool {
 	for _, name := range runningMembers(l.v, nil) {
 		if l.x == nil {
-			e.AddUnknown("log in as root; "+howToAsk, "pacemaker runs, but cannot be asked")
+			e.AddUnknown(howto.Join("Log in as root.", howToAsk), "Pacemaker is running but cannot be queried")
 		} else if !view.IsAmong(l.x.members, name) {
-			e.AddUnknown("wait for it: "+problem.ToolCommand("start", "--wait", name), "pacemaker has not joined the cluster on %s", name)
+			e.AddUnknown(howto.Step("Wait for Pacemaker to join", problem.ToolCommand("start", "--wait", name)),
+				"Pacemaker on %s has not joined the cluster", name)
 		}
 	}
 	return l.x != nil
@@ -107,7 +109,7 @@ func (l *Losses) addReset(e *risk.Effects, n *view.Node, s risk.Side) {
 	}
 	e.AddFenced(n.Name)
 	if s.IsQuorate {
-		e.AddHarm(AddDevice, "with two_node, sbd without a disk resets a node that is left alone")
+		e.AddHarm(AddDevice, "with two_node, diskless sbd resets the surviving node when it loses its peer")
 	}
 }
 
@@ -118,8 +120,8 @@ func (l *Losses) planTakeover(e *risk.Effects, s risk.Side) takeover {
 	transition, isKnown := l.transitions[l.lossOf(s)]
 	t := takeover{Side: s, transition: transition}
 	if !isKnown && len(lost) > 0 {
-		e.AddUnknown("make sure that crm_simulate --live-check works on all nodes", "crm_simulate has failed")
-		t.obstacle = "it is unknown whether another node takes it"
+		e.AddUnknown(howto.Step("Check that crm_simulate works on every node", "crm_simulate --live-check"), "crm_simulate failed")
+		t.obstacle = "cannot tell whether another node would take over"
 	}
 	hasWork := slices.ContainsFunc(state.Resources, func(r crm.Resource) bool { return r.IsActive() && r.Managed && !r.IsFenceDevice() })
 	for _, n := range lost {
@@ -166,8 +168,8 @@ func decideRace(e *risk.Effects, all []takeover) (left []takeover, isDecided boo
 	slices.SortFunc(fencers, func(a, b takeover) int { return cmp.Compare(a.most, b.most) })
 	first := fencers[0]
 	if slices.ContainsFunc(fencers[1:], func(t takeover) bool { return t.least < first.most+fencing.AgentTime }) {
-		e.AddUnknown(AddDevice+"; or let one node win: set pcmk_delay_base on the device that fences it",
-			"the partitions fence each other: a race decides which one survives, if any does")
+		e.AddUnknown(howto.Join(AddDevice, "Alternatively, set pcmk_delay_base on the fence device of the node that should survive."),
+			"fence race: the partitions would try to fence each other; there is no guarantee which one survives, and both may be fenced")
 		return nil, false
 	}
 	isFenced := func(t takeover) bool { return len(lists.Without(t.Nodes, first.targets)) == 0 }

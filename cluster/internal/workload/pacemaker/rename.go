@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 )
 
 // NameOf returns the name that Pacemaker has for a node, or "" if it is not known.
@@ -23,40 +24,42 @@ func NameOf(v *view.View, n *view.Node) string {
 func EditsForRename(ps *problem.Problems, v *view.View, n *view.Node, cib []byte, from, to string) crm.Renaming {
 	for _, other := range Contact(v).Facts.Pacemaker.Nodes {
 		if other.Name != NameOf(v, n) && (strings.EqualFold(other.Name, to) || strings.EqualFold(other.Name, from)) {
-			ps.Add(problem.CodeBadName, "", "if that node is gone for good, "+howToForget(Contact(v), other),
-				"pacemaker has another node called %s", other.Name)
+			ps.Add(problem.CodeBadName, "", howToForget(Contact(v), other), "Pacemaker already has another node named %s", other.Name)
 		}
 	}
 	if strings.EqualFold(from, to) {
 		if from != to {
-			ps.Add(problem.CodeBadName, "", "rename it twice, with another name in between",
-				"%s and %s are one name to pacemaker", from, to)
+			ps.Add(problem.CodeBadName, "", "Rename the node in two steps, using a temporary name.",
+				"%s and %s differ only in case, and Pacemaker node names are case-insensitive", from, to)
 		}
 		return crm.Renaming{}
 	}
 	r, err := crm.Rename(cib, from, to)
 	if err != nil {
-		ps.Add(problem.CodePacemaker, "", "cibadmin --query shows it", "%v", err)
+		ps.Add(problem.CodePacemaker, "", howto.Step("To inspect the CIB, run on any node", "cibadmin --query"), "%v", err)
 	}
 	for _, id := range r.Unmapped {
-		ps.Add(problem.CodeCannotFence, "", "give it the plug of each node first: pcs stonith update "+id+" pcmk_host_map='NODE:PLUG;...'",
-			"the fence device %s finds a node's plug by the node's name, and would not find %s", id, to)
+		ps.Add(problem.CodeCannotFence, "",
+			howto.Step("First map each node to its plug by running this on any node", "pcs stonith update "+id+" pcmk_host_map='NODE:PLUG;...'"),
+			"fence device %s looks up plugs by node name and would not find %s", id, to)
 	}
 	if len(r.Claiming) > 0 && NameOf(v, n) != to {
-		ps.Add(problem.CodeCannotFence, "", "if that is a former machine, remove it from pcmk_host_list and pcmk_host_map; if not, write "+
-			from+" there", "these fence devices have the name %s already, and might switch off another machine: %s",
-			to, problem.AndList(r.Claiming))
+		ps.Add(problem.CodeCannotFence, "",
+			howto.Join("If "+to+" refers to a machine that was removed, delete the entry from pcmk_host_list and pcmk_host_map.",
+				"Otherwise, change the entry to "+from+"."),
+			"the following fence devices already list %s and could power off the wrong machine: %s", to, problem.AndList(r.Claiming))
 	}
 	if len(r.Devices) > 0 {
-		ps.Warn(problem.CodeResource, "", "", "pacemaker restarts the fence devices that get the new name: %s", problem.AndList(r.Devices))
+		ps.Warn(problem.CodeResource, "", "", "Pacemaker will restart the following fence devices to apply the new name: %s",
+			problem.AndList(r.Devices))
 	}
 	if len(r.Unfencing) > 0 {
-		ps.Warn(problem.CodeResource, "", "", "after a change of %s pacemaker unfences all nodes, and may restart their resources",
+		ps.Warn(problem.CodeResource, "", "", "updating %s will cause Pacemaker to unfence all nodes, which may restart their resources",
 			problem.AndList(r.Unfencing))
 	}
 	for _, id := range r.Bans {
-		ps.Warn(problem.CodeLeftMove, "", "when it is no longer wanted: pcs constraint delete "+id,
-			"the ban %s keeps its id, so crm_resource --clear --node %s does not find it", id, to)
+		ps.Warn(problem.CodeLeftMove, "", howto.Step("When the ban is no longer needed, delete it from any node", "pcs constraint delete "+id),
+			"constraint %s will keep the old node name in its id, so crm_resource --clear --node %s will not find it", id, to)
 	}
 	if NameOf(v, n) == from {
 		r.Edits = append(r.Edits, crm.RenameMember(n.Conf.ID, from, to)...)
@@ -83,8 +86,10 @@ func warnOfFormerNames(ps *problem.Problems, s *crm.State, where string, names [
 	for _, name := range names {
 		isNode := slices.ContainsFunc(s.Nodes, func(n crm.Node) bool { return strings.EqualFold(n.Name, name) })
 		if !isNode {
-			ps.Warn(problem.CodeLeftover, "", "if a node had that name: "+problem.ToolCommand("rename", name, "NAME")+"; else remove them",
-				"%s name %s, which is no node of the cluster", where, name)
+			ps.Warn(problem.CodeLeftover, "",
+				howto.Join(howto.Step("If "+name+" is a node's former name, update the references", problem.ToolCommand("rename", name, "NAME")),
+					"Otherwise, remove the "+where+" that refer to "+name+"."),
+				"%s refer to %s, which is not a cluster node", where, name)
 		}
 	}
 }

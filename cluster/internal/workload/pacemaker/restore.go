@@ -8,13 +8,13 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/backupfile"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
@@ -80,8 +80,10 @@ func (all SavedHandover) Decide(ps *problem.Problems, machines []*node.Facts) Ha
 		maps.Copy(files, h.Decide(ps, view.NewJoining(before, []*node.Facts{f})))
 		for _, disk := range node.ParseSBDSettings(string(files[f.Node].sbd)).Disks {
 			if header, exists := h.newNodes[f.Node].found[question{"disk", disk}]; exists && !strings.HasPrefix(header, sbdMagic) {
-				ps.Add(problem.CodeFence, f.Node, "if it is the right disk, and empty: "+ssh.Quote("sbd", "-d", disk, "create"),
-					"%s has no header of sbd, so corosync would not start", disk)
+				ps.Add(problem.CodeFence, f.Node,
+					howto.Step("If this is the correct disk and it contains no data, initialize it from the node",
+						ssh.Quote("sbd", "-d", disk, "create")),
+					"%s has no sbd header, so corosync would fail to start", disk)
 			}
 		}
 	}
@@ -102,8 +104,7 @@ func (all SavedHandover) HasDisklessSBD() bool {
 func RestoreSteps(p *node.Plan, a *backupfile.Archive, j *view.Joining, members []node.Member) []node.Step {
 	for _, f := range j.Facts {
 		if !f.Units[Unit].Loaded {
-			p.Notes.Add(problem.CodeNotInstalled, f.Node, "install it ("+machine.InstallHint(f.OS, Unit)+"), or add --prepare",
-				"the cluster had pacemaker, which is not installed there")
+			p.Notes.Add(problem.CodeNotInstalled, f.Node, howToInstall(f, Unit), "Pacemaker is not installed, but the backed-up cluster used it")
 		}
 	}
 	wait := crm.Wait{IgnoresIncidents: true} // probes may fail, because agents and data may be missing
@@ -122,15 +123,15 @@ func RestoreSteps(p *node.Plan, a *backupfile.Archive, j *view.Joining, members 
 	noteAfterRestore(&p.Notes, a, names)
 	stop := op.StopUnit(Unit)
 	return []node.Step{{
-		ID: "load-cib", What: "restore Pacemaker's CIB, with maintenance-mode=true", Class: node.ClassSwitch,
+		ID: "load-cib", What: "restore the CIB with maintenance mode turned on", Class: node.ClassSwitch,
 		Do:   node.ActOn(names, op.LoadCIB(node.CIBPath, p.AddBlob(a.CIB.InMaintenance(leftOut)))),
 		Undo: []node.Act{node.ActOn(names, stop, op.RestoreFile(node.CIBPath))},
 	}, {
-		ID: "pacemaker", What: "start pacemaker", Class: node.ClassStart, Phase: "start pacemaker",
+		ID: "pacemaker", What: "start Pacemaker", Class: node.ClassStart, Phase: "start Pacemaker",
 		Do:   node.ActOn(names, j.BootOp(Unit), op.StartUnit(Unit)),
 		Undo: []node.Act{node.ActOn(names, stop, op.ResetBoot(Unit))},
 	}, {
-		ID: "joined", What: "wait until pacemaker has joined and is idle", Class: node.ClassPrepare, Phase: "start pacemaker",
+		ID: "joined", What: "wait until Pacemaker has joined and is idle", Class: node.ClassPrepare, Phase: "start Pacemaker",
 		Do: node.ActOn(names, op.AwaitIdle(wait)),
 	}}
 }
@@ -139,19 +140,24 @@ func RestoreSteps(p *node.Plan, a *backupfile.Archive, j *view.Joining, members 
 func noteAfterRestore(ps *problem.Problems, a *backupfile.Archive, names []string) {
 	for _, dir := range []string{"/etc/booth/", "/etc/systemd/system/sbd.service.d/", "/var/lib/pacemaker/lrm/secrets/"} {
 		if i := slices.IndexFunc(a.Nodes, func(n backupfile.Node) bool { return len(a.Below(n.Dir()+dir[1:])) > 0 }); i >= 0 {
-			ps.Warn(problem.CodeAfterRestore, "", "unpack "+a.Nodes[i].Dir()+dir[1:]+" with age and tar, and copy it to the nodes",
-				"%s is in the backup, but is not restored", dir)
+			ps.Warn(problem.CodeAfterRestore, "",
+				"Extract "+a.Nodes[i].Dir()+dir[1:]+" from the backup using age and tar, then copy it to the nodes.",
+				"%s is in the backup but is not restored automatically", dir)
 		}
 	}
 	warnOfServiceSettings(ps, a)
 	if slices.Contains(a.Packages, "pcs") {
-		ps.Warn(problem.CodeAfterRestore, "", "on each node: passwd hacluster && systemctl enable --now pcsd; then on one: "+
-			ssh.Quote(append([]string{"pcs", "host", "auth"}, names...)...), "pcs does not know the new machines")
+		ps.Warn(problem.CodeAfterRestore, "",
+			howto.Join(
+				howto.Step("Set the hacluster password and start pcsd on each node", "passwd hacluster && systemctl enable --now pcsd"),
+				howto.Step("Then authenticate all nodes from one of them", ssh.Quote(append([]string{"pcs", "host", "auth"}, names...)...))),
+			"pcs is not yet authenticated to the new nodes")
 	}
 	ps.Warn(problem.CodeAfterRestore, "",
-		"restore their data, and check that the fence devices reach the new machines; then on a node: "+
-			"crm_resource --cleanup && crm_attribute --name maintenance-mode --delete",
-		"resources stay stopped: Pacemaker is in maintenance mode, in which it starts nothing and fences no node")
+		howto.Join("Restore the application data, and check that the fence devices point to the new machines.",
+			howto.Step("Then, on any node, clear the failures and turn off maintenance mode",
+				"crm_resource --cleanup && crm_attribute --name maintenance-mode --delete")),
+		"resources will remain stopped: in maintenance mode, Pacemaker does not start resources or fence nodes")
 }
 
 // variableWithValue matches a line that gives a variable of Pacemaker or corosync a value.
@@ -162,8 +168,9 @@ func warnOfServiceSettings(ps *problem.Problems, a *backupfile.Archive) {
 	for _, path := range []string{"default/pacemaker", "sysconfig/pacemaker", "default/corosync-qdevice", "sysconfig/corosync-qdevice"} {
 		hasSettings := func(n backupfile.Node) bool { return variableWithValue.Match(a.Files[n.Dir()+"etc/"+path]) }
 		if i := slices.IndexFunc(a.Nodes, hasSettings); i >= 0 {
-			ps.Warn(problem.CodeAfterRestore, "", "unpack "+a.Nodes[i].Dir()+"etc/"+path+" with age and tar, and copy the settings that you need",
-				"/etc/%s is in the backup, but is not restored", path)
+			ps.Warn(problem.CodeAfterRestore, "",
+				"Extract "+a.Nodes[i].Dir()+"etc/"+path+" from the backup using age and tar, then copy the settings you need.",
+				"/etc/%s is in the backup but is not restored automatically", path)
 		}
 	}
 }

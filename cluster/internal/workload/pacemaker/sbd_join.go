@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -63,13 +63,13 @@ func (h Handover) decideSBD(ps *problem.Problems, members *view.View, f *node.Fa
 		}
 		if idle := activeMembersWith(members, usesSBD); len(idle) > 0 {
 			ps.Warn(problem.CodeLeftToDo, f.Node,
-				"if the cluster is to use sbd, set it up on this node too; if not, run on those: systemctl disable sbd",
-				"it does not get sbd, which runs on no member; but sbd is enabled on %s, and starts with the next corosync there",
+				howto.Join("If you intend to use sbd, configure it on this node as well.",
+					howto.Step("Otherwise, disable sbd on "+problem.NamesOrCount(idle), "systemctl disable sbd")),
+				"skipping sbd setup because no member is running sbd, although it is enabled on %s and will start when corosync restarts",
 				problem.NamesOrCount(idle))
 		}
 	case !sbd.Loaded:
-		ps.Add(problem.CodeNotInstalled, f.Node, "install it ("+machine.InstallHint(f.OS, "sbd")+"), or add --prepare",
-			"the members run sbd, which is not installed there: %s", withoutSBD)
+		ps.Add(problem.CodeNotInstalled, f.Node, howToInstall(f, "sbd"), "sbd is not installed, but the cluster uses it; %s", withoutSBD)
 	case model != nil:
 		own := h.newNodes[f.Node]
 		g.sbdPath, g.sbdBoot = "/etc/sysconfig/sbd", op.KindEnableUnit
@@ -83,13 +83,14 @@ func (h Handover) decideSBD(ps *problem.Problems, members *view.View, f *node.Fa
 	}
 }
 
-const withoutSBD = "pacemaker would shut down, or could not have the node fenced"
+const withoutSBD = "without sbd, Pacemaker would either shut down or be unable to fence the node"
 
 // CheckHasSBD refuses a node that would join without sbd, if the members run it.
 func CheckHasSBD(ps *problem.Problems, members *view.View, f *node.Facts) {
 	if MembersRunSBD(members) && !f.Units["sbd"].Enabled {
-		ps.Add(problem.CodeFence, f.Node, "set it up as on the members, then: systemctl enable sbd",
-			"the members run sbd, which is not enabled there: %s", withoutSBD)
+		ps.Add(problem.CodeFence, f.Node,
+			howto.Step("Configure sbd on the node to match the existing members, then enable it", "systemctl enable sbd"),
+			"sbd is not enabled, but the cluster uses it; %s", withoutSBD)
 	}
 }
 
@@ -166,18 +167,19 @@ func checkSBDDevices(ps *problem.Problems, model, own inventory, g *nodeFiles) {
 	s, name := node.ParseSBDSettings(string(g.sbd)), own.facts.Node
 	if !own.has(question{"watchdog", s.Watchdog}) {
 		ps.Add(problem.CodeFence, name,
-			"load the driver of its watchdog, also at boot (/etc/modules-load.d); if the device has another name there, "+
-				"set SBD_WATCHDOG_DEV in its "+g.sbdPath,
-			"the members run sbd, and its watchdog %s is missing there: the node could not be fenced", s.Watchdog)
+			howto.Join("Load the watchdog driver on the node, and add it to /etc/modules-load.d so that it loads at boot.",
+				"If the device has a different name on this node, set SBD_WATCHDOG_DEV in "+g.sbdPath+"."),
+			"the cluster uses sbd, but watchdog device %s does not exist, so this node could not be fenced", s.Watchdog)
 	}
 	for _, disk := range s.Disks {
-		fault := "is missing there"
+		format := "the cluster uses sbd, but sbd disk %s does not exist, so this node could not be fenced"
 		if own.has(question{"disk", disk}) {
-			fault = "is another disk there, or cannot be read"
+			format = "the cluster uses sbd, but %s is unreadable or is not the shared sbd disk, so this node could not be fenced"
 		}
 		if !own.hasDiskOf(model, disk) {
-			ps.Add(problem.CodeFence, name, "attach the shared disk; if it has another path there, set SBD_DEVICE in its "+g.sbdPath,
-				"the members run sbd, and its disk %s %s: the node could not be fenced", disk, fault)
+			remedy := howto.Join("Attach the shared disk to the node.",
+				"If the disk has a different path on this node, set SBD_DEVICE in "+g.sbdPath+".")
+			ps.Add(problem.CodeFence, name, remedy, format, disk)
 		}
 	}
 }
@@ -196,7 +198,7 @@ func (files HandoverFiles) FirstSteps() []node.Step {
 		return nil
 	}
 	return []node.Step{{
-		ID: "disable-sbd", What: "disable sbd on " + problem.AndList(nodes) + ", where it does not run", Class: node.ClassPrepare,
+		ID: "disable-sbd", What: "disable the inactive sbd service on " + problem.AndList(nodes), Class: node.ClassPrepare,
 		Do:   node.ActOn(nodes, op.DisableUnit("sbd")),
 		Undo: []node.Act{node.ActOn(nodes, op.ResetBoot("sbd"))},
 	}}

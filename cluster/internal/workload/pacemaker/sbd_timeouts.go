@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // defaultFailover is the failover time of the same nodes, with corosync's default timeouts.
@@ -57,8 +58,8 @@ func CheckSBDTimeouts(ps *problem.Problems, v *view.View, conf *corosyncconf.Fil
 		checkWatchdogTimeout(ps, shortest, longest, conf, v.Release())
 	}
 	if undelayed != nil {
-		ps.Warn(problem.CodeSBDTimeout, "", fmt.Sprintf("raise SBD_DELAY_START to at least %d on all nodes", wholeSeconds(needed)),
-			"SBD_DELAY_START is %g s on %s, too short for corosync's token timeout: a node that was reset may be back before it counts as fenced",
+		ps.Warn(problem.CodeSBDTimeout, "", fmt.Sprintf("Increase SBD_DELAY_START to at least %d on all nodes.", wholeSeconds(needed)),
+			"SBD_DELAY_START (%g s on %s) is too short for the corosync token timeout; a reset node may rejoin before fencing completes",
 			undelayed.SBDSettings.StartDelay.Seconds(), undelayed.Node)
 	}
 }
@@ -74,10 +75,11 @@ func checkWatchdogTimeout(
 	}
 	enough := wholeSeconds(max(failover/2, longest))
 	ps.Warn(problem.CodeSBDTimeout, "",
-		fmt.Sprintf("lower totem.token or totem.token_coefficient; or raise pacemaker's %s to at least %d, "+
-			"then SBD_WATCHDOG_TIMEOUT to %d on all nodes, and restart them", WatchdogProperty(f), 2*enough, enough),
-		"corosync's token timeout and consensus add up to %.1f s, more than twice sbd's watchdog timeout (%g s on %s): "+
-			"a node that is cut off may take longer to notice than watchdog fencing allows for",
+		howto.Join("Reduce totem.token or totem.token_coefficient.",
+			fmt.Sprintf("Alternatively, increase the cluster property %s to at least %d, "+
+				"then set SBD_WATCHDOG_TIMEOUT to %d on all nodes and restart them.", WatchdogProperty(f), 2*enough, enough)),
+		"the corosync token and consensus timeouts add up to %.1f s, more than twice the sbd watchdog timeout (%g s on %s); "+
+			"an isolated node may be detected too late for watchdog fencing",
 		failover.Seconds(), watchdog.Seconds(), f.Node)
 }
 
@@ -87,7 +89,7 @@ func WatchdogProperty(f *node.Facts) string {
 	if f.Pacemaker != nil && f.Pacemaker.WatchdogProperty != "" {
 		return f.Pacemaker.WatchdogProperty
 	}
-	return "stonith-watchdog-timeout (fencing-watchdog-timeout if that is set)"
+	return "stonith-watchdog-timeout (or fencing-watchdog-timeout, if set)"
 }
 
 // wholeSeconds rounds up.

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker/failover"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
@@ -44,27 +45,27 @@ func explainStranded(on *view.Node, site *failover.Site, m crm.Move, p crm.Phase
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(e.banned)) {
-		e.addConfigured("", "the constraint %s keeps it off %s", id, problem.AndList(e.banned[id]))
+		e.addConfigured("", "constraint %s bans the resource from %s", id, problem.AndList(e.banned[id]))
 	}
 	switch needed := slices.IndexFunc(c.Needs, e.lacksOther); {
 	case len(unexplained) == 0:
 	case c.HasShutdownLock && !p.IsStandby && m.Role != crm.Promoted: // Pacemaker never locks that role
 		e.reasons, e.remedies, e.isFault, e.isLocked = nil, nil, false, true
-		e.add("reboot and stop --poweroff move it first, and so does standby",
-			"the property shutdown-lock keeps it on %s", problem.AndList(m.From))
+		e.add("Put the node in standby to move the resource first. The reboot and stop --poweroff commands do this automatically.",
+			"shutdown-lock is enabled, so the resource stays locked to %s", problem.AndList(m.From))
 	case needed >= 0:
 		e.reasons, e.remedies, e.isFault = nil, nil, false
-		e.addConfigured("", "the constraint %s makes it depend on %s, which stops", c.Needs[needed].ID, c.Needs[needed].Other)
+		e.addConfigured("", "constraint %s makes the resource depend on %s, which also stops", c.Needs[needed].ID, c.Needs[needed].Other)
 	case m.Role == crm.Promoted:
 		e.explainScores(unexplained)
 	case after.IsOptIn:
-		e.addConfigured("add one", "symmetric-cluster is off, and no location constraint allows %s", problem.AndList(unexplained))
+		e.addConfigured("Add a location constraint that allows the resource to run on another node.",
+			"symmetric-cluster is false, and no location constraint allows the resource to run on %s", problem.AndList(unexplained))
 	default:
-		e.add("the scores show why: "+view.CommandOnNode(on, "crm_simulate --live-check --show-scores"),
-			"the scheduler finds no place for it on %s", problem.AndList(unexplained))
+		e.add(howToShowScores(on), "the scheduler cannot place the resource on %s", problem.AndList(unexplained))
 	}
 	if len(e.reasons) == 0 {
-		e.addConfigured("", "the cluster has no other node")
+		e.addConfigured("", "there are no other nodes in the cluster")
 	}
 	if more := len(e.reasons) - mostReasons; more > 0 {
 		e.reasons = append(e.reasons[:mostReasons], "and "+problem.CountOf(more, "more reason"))
@@ -101,7 +102,7 @@ func (e *explanation) explainScores(nodes []string) {
 			e.lagging = append(e.lagging, c)
 		}
 	}
-	e.add(HowToCatchUp, "it cannot be promoted on %s", problem.AndList(scores))
+	e.add(HowToCatchUp, "the resource cannot be promoted on %s", problem.AndList(scores))
 }
 
 func (e *explanation) isCandidate(name string) bool {
@@ -119,33 +120,36 @@ func (e *explanation) explainNode(n crm.Node, c crm.Constraints) bool {
 		return slices.Contains(e.names, r.Resource) && e.runsWhere(r.Other, func(other crm.Resource) bool { return other.RunsOn(n.Name) })
 	})
 	exhausted := slices.IndexFunc(e.names, func(id string) bool { return e.site.HasReachedThreshold(id, n.Name) })
-	howToCleanUp := func(id string) string {
-		return "fix the cause, then: " + run("crm_resource", "--cleanup", "--resource", id, "--node", n.Name)
+	howToClearFailure := func(id string) string {
+		return howto.Step("Fix the cause, then clear the failure", run("crm_resource", "--cleanup", "--resource", id, "--node", n.Name))
 	}
 	switch {
 	case ban >= 0 && e.after.Bans[ban].IsFailedStart():
 		e.add("", "%s cannot start on %s", e.after.Bans[ban].Resource, n.Name)
 	case ban >= 0 && strings.HasPrefix(e.after.Bans[ban].ID, "cli-"):
 		b := e.after.Bans[ban]
-		e.add("clear it: "+run("crm_resource", "--clear", "--resource", b.Resource, "--node", n.Name),
-			"the constraint %s, left by an earlier move or ban, keeps it off %s", b.ID, n.Name)
+		e.add(howto.Step("Remove the leftover constraint", run("crm_resource", "--clear", "--resource", b.Resource, "--node", n.Name)),
+			"constraint %s, left over from a manual move or ban, prevents the resource from running on %s", b.ID, n.Name)
 	case ban >= 0:
 		id := e.after.Bans[ban].ID
 		e.banned[id] = append(e.banned[id], n.Name)
 	case !n.Online:
-		e.add(problem.ToolCommand("start", n.Name), "%s is offline", n.Name)
+		e.add(howto.Step("Start the cluster services on "+n.Name, problem.ToolCommand("start", n.Name)), "%s is offline", n.Name)
 	case n.Standby:
-		e.add("end standby: "+run("crm_standby", "--node", n.Name, "--delete"), "%s is in standby", n.Name)
+		e.add(howto.Step("Take "+n.Name+" out of standby", run("crm_standby", "--node", n.Name, "--delete")), "%s is in standby", n.Name)
 	case n.Maintenance:
-		e.add("end that: "+run("crm_attribute", "--node", n.Name, "--name", "maintenance", "--delete"), "%s is in maintenance mode", n.Name)
+		e.add(howto.Step("Take "+n.Name+" out of maintenance mode",
+			run("crm_attribute", "--node", n.Name, "--name", "maintenance", "--delete")),
+			"%s is in maintenance mode", n.Name)
 	case avoided >= 0:
-		e.addConfigured("", "the constraint %s keeps it away from %s on %s", c.Avoids[avoided].ID, c.Avoids[avoided].Other, n.Name)
+		e.addConfigured("", "constraint %s prevents the resource from running alongside %s on %s",
+			c.Avoids[avoided].ID, c.Avoids[avoided].Other, n.Name)
 	case failure >= 0 && !e.isCandidate(n.Name): // an instance that runs has recovered from it
 		e.isFault = true
-		e.add(howToCleanUp(e.after.Failures[failure].Resource), "%s", e.after.Failures[failure])
+		e.add(howToClearFailure(e.after.Failures[failure].Resource), "%s", e.after.Failures[failure])
 	case exhausted >= 0:
 		e.isFault = true
-		e.add(howToCleanUp(e.names[exhausted]), "the fail count of %s on %s has reached migration-threshold", e.names[exhausted], n.Name)
+		e.add(howToClearFailure(e.names[exhausted]), "%s has reached its migration threshold on %s", e.names[exhausted], n.Name)
 	default:
 		return false
 	}

@@ -3,12 +3,14 @@ package pacemaker
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -138,13 +140,14 @@ func FindLagging(v *view.View, before *crm.Baseline, stopping []string) []crm.Ca
 // DescribeWait says what a candidate is waited for, as the end of "waiting until".
 func DescribeWait(c crm.Candidate) string {
 	if c.IsPromotable() {
-		return "the monitor of " + c.Resource + " has confirmed that it can be promoted on " + c.String()
+		return fmt.Sprintf("a monitor operation confirms that %s can be promoted on %s", c.Resource, c)
 	}
 	return c.Resource + " can be promoted on " + c.String()
 }
 
 // HowToCatchUp is the remedy for an instance that cannot be promoted.
-const HowToCatchUp = "wait until it has caught up there, or repair its replication; crm_mon -1 -A shows the promotion scores"
+var HowToCatchUp = howto.Join("Wait for the unpromoted instance to catch up, or fix replication.",
+	howto.Step("To see the promotion scores, run on any node", "crm_mon -1 -A"))
 
 // findLostRoles asks the scheduler about each node that has a promoted resource, and returns the roles that no other node would take.
 func findLostRoles(ctx context.Context, v *view.View, members []*view.Node, nodes map[string]node.Node) []Stranded {

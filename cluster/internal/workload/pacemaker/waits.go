@@ -68,7 +68,7 @@ func IdleOp(v *view.View, nodes []string) node.Op { return op.AwaitIdle(newWait(
 // if a resource has newly failed, or a node was fenced. The operations in then follow the wait.
 func JoinStep(v *view.View, id string, nodes []string, then ...node.Op) node.Step {
 	return node.Step{
-		ID: id, What: "wait until pacemaker has joined on " + problem.NamesOrCount(nodes) + " and is idle", Class: node.ClassPrepare,
+		ID: id, What: "wait until Pacemaker on " + problem.NamesOrCount(nodes) + " has joined and is idle", Class: node.ClassPrepare,
 		Do: node.ActOn(nodes, append([]node.Op{IdleOp(v, nodes)}, then...)...),
 	}
 }
@@ -98,7 +98,7 @@ func BeforeRollingRestart(v *view.View) []node.Step {
 		return nil
 	}
 	step := JoinStep(v, "idle", runningMembers(v, nil))
-	step.What, step.Do.One = "check that pacemaker is idle", true
+	step.What, step.Do.One = "check that Pacemaker is idle", true
 	return []node.Step{step}
 }
 
