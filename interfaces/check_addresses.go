@@ -21,11 +21,12 @@ const (
 )
 
 var addressCodes = []CodeInfo{
-	{CodeAddressTwice, Bad, "two interfaces have the same address, and no route chooses between them"},
-	{CodeOverlap, Bad, "two interfaces are in one network, so packets leave by the wrong one; a warning for nested networks"},
-	{CodeNetworkAddress, Warning, "an address is that of its network, or the broadcast address"},
-	{CodeGatewayTwice, Bad, "there are two default gateways with the same metric for IPv4, or for IPv6"},
-	{CodeGatewayOutside, Warning, "the gateway is not in the network of its interface"},
+	{CodeAddressTwice, Bad, "two interfaces have the same address, and no route determines which one to use"},
+	{CodeOverlap, Bad,
+		"two interfaces are in the same network, so packets are sent through the wrong one (only a warning for nested networks)"},
+	{CodeNetworkAddress, Warning, "an interface is configured with the network or broadcast address"},
+	{CodeGatewayTwice, Bad, "two default gateways of the same address family have the same metric"},
+	{CodeGatewayOutside, Warning, "the gateway is outside the interface's network"},
 }
 
 // isProfile reports whether the interface is one of several alternatives, which are never up
@@ -94,8 +95,8 @@ func (c *checker) checkAddresses() {
 			}
 			address, network := routedPrefix{r.vrf, netip.PrefixFrom(p.Addr(), p.Addr().BitLen())}, routedPrefix{r.vrf, p.Masked()}
 			if other := owners[address]; other != nil {
-				c.report(CodeAddressTwice, line, "give one of them another address",
-					"%s has the address %s, and so has %s", e.Name, p.Addr(), other.Name).
+				c.report(CodeAddressTwice, line, "Assign a different address to one of the interfaces.",
+					"%s: the address %s is also assigned to %s", e.Name, p.Addr(), other.Name).
 					about(e.Name, other.Name).errorIf(isNeeded(other) && other.device != e.device)
 				continue
 			}
@@ -143,8 +144,8 @@ func (c *checker) checkNested(networks []ownedNetwork, owners map[routedPrefix]*
 }
 
 func (c *checker) reportOverlap(n ownedNetwork, theirs netip.Prefix, other *entry) *Finding {
-	return c.report(CodeOverlap, n.line, "use networks that do not overlap, or move the address to the other interface",
-		"%s is in the network %s, which overlaps %s of %s", n.owner.Name, n.prefix, theirs, other.Name).
+	return c.report(CodeOverlap, n.line, "Use networks that do not overlap, or move the address to the other interface.",
+		"%s: network %s overlaps with %s on %s", n.owner.Name, n.prefix, theirs, other.Name).
 		about(n.owner.Name, other.Name)
 }
 
@@ -163,7 +164,7 @@ func (c *checker) checkHostParts() {
 				if host == last {
 					what = "broadcast"
 				}
-				c.report(CodeNetworkAddress, lines[p.Addr()], "use the address of a host in that network, or correct the prefix length",
+				c.report(CodeNetworkAddress, lines[p.Addr()], "Use a host address in that network, or correct the prefix length.",
 					"%s: %s is the %s address of %s", e.Name, p.Addr(), what, p.Masked()).about(e.Name, "")
 			}
 		}
@@ -219,8 +220,8 @@ func (c *checker) checkGateways() {
 			s := slot{routings[e.device].vrf, r.gateway.Is6(), r.metric}
 			if other, isTaken := first[s]; isTaken {
 				c.report(CodeGatewayTwice, r.line,
-					"keep one of them, or give them different metrics; for other networks, add a route with post-up ip route replace",
-					"%s has a gateway, and so has %s", e.Name, other.owner.Name).
+					`Remove one gateway, or give them different metrics. To reach other networks, use "post-up ip route replace".`,
+					"%s and %s both have a default gateway", e.Name, other.owner.Name).
 					about(e.Name, other.owner.Name).errorIf(e.comesUp && r.gateway != other.gateway)
 				continue
 			}
@@ -243,7 +244,7 @@ func (c *checker) checkGatewayIsNear(r defaultRoute) {
 	isPeer := slices.ContainsFunc(e.Options,
 		func(o Option) bool { return o.Name == "pointopoint" && o.Value == r.gateway.String() })
 	if len(sameFamily) > 0 && !isPeer && !r.gateway.IsLinkLocalUnicast() && !slices.ContainsFunc(sameFamily, isNear) {
-		c.report(CodeGatewayOutside, r.line, "correct the gateway or the prefix length, unless your provider gave you these",
-			"%s: the gateway %s is not in %s", e.Name, r.gateway, sameFamily[0].Masked()).about(e.Name, "")
+		c.report(CodeGatewayOutside, r.line, "Correct the gateway or the prefix length, unless your provider requires these values.",
+			"%s: the gateway %s is outside the network %s", e.Name, r.gateway, sameFamily[0].Masked()).about(e.Name, "")
 	}
 }

@@ -13,25 +13,25 @@ import (
 // an error. Nothing else is checked then.
 func (c *checker) checkEncoding() bool {
 	data := c.file.Bytes()
-	const remedy = "save it as plain UTF-8, for example with: iconv -f %s -t UTF-8"
+	const remedy = `Convert the file to UTF-8, for example with "iconv -f %s -t UTF-8".`
 	switch {
 	case bytes.HasPrefix(data, []byte("\xef\xbb\xbf")):
-		c.report(CodeEncoding, 0, "save it as UTF-8 without a byte order mark",
-			"the file begins with a byte order mark, and the first line is refused")
+		c.report(CodeEncoding, 0, "Save the file as UTF-8 without a byte order mark.",
+			"the file starts with a byte order mark, which makes the first line invalid")
 	case bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) ||
 		bytes.Count(data, []byte{0}) > len(data)/4:
-		c.report(CodeEncoding, 0, fmt.Sprintf(remedy, "UTF-16"), "the file is saved as UTF-16, which no program reads")
+		c.report(CodeEncoding, 0, fmt.Sprintf(remedy, "UTF-16"), "the file is encoded as UTF-16, which is not supported")
 	case bytes.IndexByte(data, 0) >= 0:
 		line := bytes.Count(data[:bytes.IndexByte(data, 0)], []byte("\n")) + 1
-		c.report(CodeEncoding, line, "remove the line, which may be left from a crash", "the line contains a NUL byte")
+		c.report(CodeEncoding, line, "Remove the line. It may be left over from a crash.", "the line contains a NUL byte")
 	case strings.Contains(strings.ReplaceAll(string(data), "\r\n", "\n"), "\r"):
-		c.report(CodeEncoding, 0, "end each line with a line feed",
-			"the file has a carriage return inside of a line, which only ifupdown2 takes for a line end")
+		c.report(CodeEncoding, 0, "Convert the file to Unix (LF) line endings.",
+			"the file contains a stray carriage return, which only ifupdown2 treats as a line ending")
 	default:
 		line := slices.IndexFunc(c.file.lines, func(l line) bool { return !utf8.ValidString(l.text) }) + 1
 		if line > 0 && (c.target.isPlainFile() || c.target.has(Ifupdown2)) {
 			c.report(CodeEncoding, line, fmt.Sprintf(remedy, "ISO-8859-1"),
-				"the line is not UTF-8, and ifupdown2 does not read the file").
+				"the line is not valid UTF-8, so ifupdown2 cannot read the file").
 				errorIf(c.target.has(Ifupdown2))
 		}
 		c.checkInvisible()
@@ -61,8 +61,8 @@ func (c *checker) checkInvisible() {
 		if character == '\u00a0' || character == '\u202f' {
 			what = "a no-break space"
 		}
-		c.report(CodeEncoding, l.num, "type it again with ordinary spaces, and so all lines that were copied with it",
-			"the line contains %s (%U), which is not read as a space", what, character).errorIf(isError)
+		c.report(CodeEncoding, l.num, "Retype this line with ordinary spaces, along with any other lines pasted from the same source.",
+			"the line contains %s (%U), which is not treated as whitespace", what, character).errorIf(isError)
 		if isReported = true; isError {
 			return
 		}

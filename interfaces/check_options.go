@@ -1,6 +1,7 @@
 package interfaces
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -15,9 +16,9 @@ const (
 )
 
 var optionCodes = []CodeInfo{
-	{CodeBadValue, Bad, "a value that the option does not take, or a comment after it"},
-	{CodeUnknownOption, Warning, "an option that looks like a misspelling of a known one"},
-	{CodeNoAddress, Warning, "the method is static, and there is no address; an error on a node whose programs fail at that"},
+	{CodeBadValue, Bad, "an option has an invalid value, or a comment after its value"},
+	{CodeUnknownOption, Warning, "an option name appears to be misspelled"},
+	{CodeNoAddress, Warning, "a static interface has no address (an error on nodes where this makes ifupdown or Proxmox VE fail)"},
 }
 
 // bondModes are the modes of a bond, in the order of their numbers.
@@ -43,9 +44,9 @@ var valueRules = map[string]struct {
 	isValid func(string) bool
 	takes   string
 }{
-	"address":     {isAddress, "an address with its length, as in 10.0.0.1/24"},
-	"netmask":     {func(v string) bool { _, ok := maskLength(v); return ok }, "a length or a mask, as in 24 or 255.255.255.0"},
-	"gateway":     {func(v string) bool { _, err := netip.ParseAddr(v); return err == nil }, "an address"},
+	"address":     {isAddress, "an IP address with a prefix length, such as 10.0.0.1/24"},
+	"netmask":     {func(v string) bool { _, ok := maskLength(v); return ok }, "a prefix length or a netmask, such as 24 or 255.255.255.0"},
+	"gateway":     {func(v string) bool { _, err := netip.ParseAddr(v); return err == nil }, "an IP address"},
 	"mtu":         {isBetween(68, 65536), "a number from 68 to 65536"},
 	"vlan-id":     {isBetween(1, 4094), "a number from 1 to 4094"},
 	"bond-mode":   {func(v string) bool { return BondMode(v) != "" }, "one of " + strings.Join(bondModes, ", ")},
@@ -78,10 +79,12 @@ func (c *checker) checkValues() {
 			switch {
 			case c.owners[o.Line] != e || strings.Contains(o.Value, "$"): // it is inherited, or a variable
 			case hasComment && slices.Contains(commonOptions, o.Name) && !IsCommand(o.Name):
-				c.report(CodeBadValue, o.Line, remedyComment, "%s: there are no comments after a value, so %s is read as %s",
+				c.report(CodeBadValue, o.Line, remedyComment,
+					"%s: end-of-line comments are not supported, so the value of %s is read as %s",
 					e.Name, o.Name, quote(o.Value)).about(e.Name, o.Name).errorIf(c.isBrokenByComment(o))
 			case hasRule && !rule.isValid(o.Value):
-				c.report(CodeBadValue, o.Line, "set it to "+rule.takes, "%s: %s cannot be %s", e.Name, o.Name, quote(o.Value)).
+				c.report(CodeBadValue, o.Line, fmt.Sprintf("Set %s to %s.", o.Name, rule.takes),
+					"%s: invalid %s value %s", e.Name, o.Name, quote(o.Value)).
 					about(e.Name, o.Name)
 			}
 		}
@@ -109,8 +112,8 @@ func (c *checker) checkSpelling() {
 	for _, e := range c.entries {
 		for _, o := range e.Options {
 			if meant := meantOption(o.Name); meant != "" && c.owners[o.Line] == e {
-				c.report(CodeUnknownOption, o.Line, "write "+meant+", unless a hook script reads this option",
-					"%s: %s is not a known option, and is ignored; did you mean %s?", e.Name, quote(o.Name), meant).about(e.Name, o.Name)
+				c.report(CodeUnknownOption, o.Line, fmt.Sprintf("Change the option to %s, unless a hook script uses it.", meant),
+					"%s: unknown option %s is ignored; did you mean %s?", e.Name, quote(o.Name), meant).about(e.Name, o.Name)
 			}
 		}
 	}
@@ -118,7 +121,7 @@ func (c *checker) checkSpelling() {
 
 // checkStatic reports stanzas with the method static and no address. ifupdown2 accepts them.
 func (c *checker) checkStatic() {
-	const remedy = "add an address, or change static to manual"
+	const remedy = "Add an address, or change the method from static to manual."
 	isPort := map[string]bool{}
 	for _, e := range c.entries {
 		for _, port := range e.ports {
@@ -132,14 +135,14 @@ func (c *checker) checkStatic() {
 			theirs := ifupdown.byName[e.Name] // with what it inherits
 			if n := slices.IndexFunc(theirs.stanzas, lacksAddress); n >= 0 && theirs.atBoot {
 				c.report(CodeNoAddress, theirs.stanzas[n].Line, remedy,
-					"%s is static and has no address, so ifupdown fails to bring it up", e.Name).
+					"%s uses the static method but has no address, so ifupdown cannot bring it up", e.Name).
 					about(e.Name, "").errorIf(c.target.has(Ifupdown))
 				continue
 			}
 		}
 		if k >= 0 && isPort[e.Name] && c.setupOf(ProxmoxVE) != nil {
-			c.report(CodeNoAddress, e.stanzas[k].Line, "change static to manual",
-				"%s is a port of a bridge and is static, so Proxmox VE's GUI cannot save the network", e.Name).
+			c.report(CodeNoAddress, e.stanzas[k].Line, "Change the method from static to manual.",
+				"bridge port %s uses the static method, so the Proxmox VE GUI cannot save network changes", e.Name).
 				about(e.Name, "").errorIf(c.target.has(ProxmoxVE))
 		}
 	}

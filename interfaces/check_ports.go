@@ -2,6 +2,7 @@ package interfaces
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"net/netip"
 	"regexp"
@@ -26,15 +27,15 @@ const (
 
 var portCodes = []CodeInfo{
 	{CodePortTwice, Bad, "an interface is a port of two bridges or bonds"},
-	{CodePortAddress, Bad, "a port of a bridge or a bond has an address or uses DHCP, which does not work there"},
-	{CodeBondNoWatch, Warning, "a bond does not notice that a port is dead"},
-	{CodeBondPrimary, Bad, "the primary port of a bond is none of its ports"},
-	{CodeSTPDelay, Warning, "a bridge with STP has a forward delay below 2 s"},
-	{CodeNotAuto, Bad, "a bridge, bond or VLAN does not come up at boot; a warning if that can be on purpose"},
-	{CodeVLANPlace, Warning, "a VLAN is on a bridge that does not know VLANs"},
-	{CodeVLANBlocked, Warning, "the node's own VLAN is not in bridge-vids, so it does not reach the ports of the bridge"},
-	{CodeMTU, Bad, "a port or parent has a smaller MTU than what uses it"},
-	{CodeName, Bad, "a name that is too long, or that Proxmox VE does not take for what it is"},
+	{CodePortAddress, Bad, "a bridge or bond port has an address or uses DHCP, neither of which works on a port"},
+	{CodeBondNoWatch, Warning, "a bond has no link monitoring, so it cannot detect a failed port"},
+	{CodeBondPrimary, Bad, "bond-primary is not one of the bond's ports"},
+	{CodeSTPDelay, Warning, "a bridge has STP enabled and a forward delay of less than 2 seconds"},
+	{CodeNotAuto, Bad, "a bridge, bond or VLAN does not come up at boot (only a warning if this may be intentional)"},
+	{CodeVLANPlace, Warning, "a VLAN is on a bridge that is not VLAN-aware"},
+	{CodeVLANBlocked, Warning, "the node's own VLAN is not in bridge-vids, so its traffic does not reach the bridge ports"},
+	{CodeMTU, Bad, "an interface has a larger MTU than one of its ports or its parent interface"},
+	{CodeName, Bad, "an interface name is too long, or Proxmox VE does not recognize it as a bond name"},
 }
 
 // checkPorts reports ports with two masters, or with an address.
@@ -43,8 +44,8 @@ func (c *checker) checkPorts() {
 	for _, e := range c.entriesByBoot() {
 		for _, name := range e.ports {
 			if other := masters[name]; other != nil {
-				c.report(CodePortTwice, e.portLine(), "take it out of one of them",
-					"%s is a port of %s, and of %s", name, e.Name, other.Name).
+				c.report(CodePortTwice, e.portLine(), "Remove the port from one of the two interfaces.",
+					"%s is a port of both %s and %s", name, e.Name, other.Name).
 					about(e.Name, name).errorIf(e.comesUp)
 				continue
 			}
@@ -62,11 +63,13 @@ func (c *checker) checkPortAddress(port, master *entry) {
 	isRouted := func(p netip.Prefix) bool { return !p.Addr().IsLinkLocalUnicast() }
 	switch {
 	case slices.ContainsFunc(port.Addresses, isRouted):
-		c.report(CodePortAddress, port.lineOf("address"), "move the address to "+shorten(master.Name),
-			"%s has an address, and is a port of %s", port.Name, master.Name).about(port.Name, master.Name).errorIf(isInEffect)
+		c.report(CodePortAddress, port.lineOf("address"), "Move the address to "+shorten(master.Name)+".",
+			"%s is a port of %s and should not have its own address", port.Name, master.Name).about(port.Name,
+			master.Name).errorIf(isInEffect)
 	case port.usesDHCP:
-		c.report(CodePortAddress, port.Line, "change dhcp to manual; if DHCP is needed, use it on "+shorten(master.Name),
-			"%s gets an address by DHCP, and is a port of %s", port.Name, master.Name).about(port.Name, master.Name).
+		c.report(CodePortAddress, port.Line,
+			fmt.Sprintf("Change the method from dhcp to manual. If you need DHCP, enable it on %s instead.", shorten(master.Name)),
+			"%s is a port of %s and should not use DHCP", port.Name, master.Name).about(port.Name, master.Name).
 			errorIf(isInEffect && !master.usesDHCP) // if the master asks too, the machine gets its address there
 	}
 }
@@ -86,8 +89,8 @@ func (c *checker) checkPortKeywords() {
 	}
 	for _, e := range c.entries {
 		if k := slices.IndexFunc(e.Ports, func(word string) bool { return slices.Contains(portKeywords, word) }); k >= 0 {
-			f := c.report(CodeRefused, e.portLine(), "name each port",
-				"%s: Proxmox VE takes %s for a port, so its GUI cannot save the network", e.Name, e.Ports[k])
+			f := c.report(CodeRefused, e.portLine(), "List each port by name.",
+				"%s: Proxmox VE treats the keyword %s as a port name, so its GUI cannot save network changes", e.Name, e.Ports[k])
 			f.about(e.Name, "ports").RefusedBy = []Program{ProxmoxVE}
 		}
 	}
@@ -111,8 +114,8 @@ func (c *checker) checkBoot() {
 		isMade := slices.Contains([]Kind{Bridge, Bond, VLAN}, e.Kind) && !e.isOVS()
 		if isMade && !e.comesUp && !e.isUsed && !c.isProfile(e) {
 			isNeeded := !hasNetwork || len(e.Gateways) > 0 && !hasGateway
-			c.report(CodeNotAuto, e.Line, "write auto "+shorten(e.Name)+" above its iface line",
-				"%s does not come up when the machine starts", e.Name).
+			c.report(CodeNotAuto, e.Line, fmt.Sprintf(`Add "auto %s" above the iface line.`, shorten(e.Name)),
+				"%s will not come up at boot", e.Name).
 				about(e.Name, "").errorIf(isMeant[e.Name] || isNeeded)
 		}
 	}
@@ -122,15 +125,15 @@ func (c *checker) checkNames() {
 	for _, e := range c.entries {
 		isNoDevice := c.Program == Ifupdown && !e.comesUp && e.Kind == NIC // a profile, or there for inherits
 		if len(e.Name) > 15 && !isNoDevice && !strings.ContainsAny(e.Name, "$[") {
-			f := c.report(CodeName, e.Line, "use at most 15 characters", "the name %s is too long for Linux", quote(e.Name)).
+			f := c.report(CodeName, e.Line, "Use a name of at most 15 characters.", "the name %s is too long for Linux", quote(e.Name)).
 				about(e.Name, "length")
 			if e.Kind == NIC && c.target.isPlainFile() {
-				f.Severity, f.Message = Warning, f.Message+", unless it is an alternative name of a NIC"
+				f.Severity, f.Message = Warning, f.Message+", unless it is a NIC's alternative name (altname)"
 			}
 		}
 		if e.Kind == Bond && !bondName.MatchString(e.Name) && c.target.has(ProxmoxVE) {
-			c.report(CodeName, e.Line, "call it bond0, bond1 or so",
-				"Proxmox VE does not take %s for a bond, and loses its ports when the GUI changes the network", e.Name).
+			c.report(CodeName, e.Line, "Use a name such as bond0 or bond1.",
+				"Proxmox VE does not recognize %s as a bond and will drop its ports when the network is edited in the GUI", e.Name).
 				about(e.Name, "bond")
 		}
 	}
@@ -151,8 +154,8 @@ func (c *checker) checkBonds() {
 		}
 		hasDefault := slices.Contains(selfWatchingModes, BondMode(e.Value("bond-mode"))) || slices.ContainsFunc(e.ports, setsWatch)
 		if (miimon == "0" || miimon == "" && !hasDefault) && !e.has("bond-arp-interval") {
-			c.report(CodeBondNoWatch, e.Line, "add the line: bond-miimon 100",
-				"%s does not notice that a port has no carrier", e.Name).about(e.Name, "")
+			c.report(CodeBondNoWatch, e.Line, `Add the line "bond-miimon 100" to the bond's stanza.`,
+				"%s has no link monitoring, so it cannot detect a failed port", e.Name).about(e.Name, "")
 		}
 		primary, _ := cutComment(e.Value("bond-primary"))
 		isPrimary := map[string]bool{primary: true}
@@ -163,8 +166,8 @@ func (c *checker) checkBonds() {
 		}
 		knowsPorts := len(e.ports) > 0 && len(e.ports) == len(e.Ports)
 		if primary != "" && knowsPorts && !slices.ContainsFunc(e.ports, func(name string) bool { return isPrimary[name] }) {
-			c.report(CodeBondPrimary, e.lineOf("bond-primary"), "name one of its ports",
-				"%s: the primary port %s is none of its ports", e.Name, quote(primary)).
+			c.report(CodeBondPrimary, e.lineOf("bond-primary"), "Set bond-primary to one of the bond's ports.",
+				"%s: bond-primary %s is not a port of this bond", e.Name, quote(primary)).
 				about(e.Name, "")
 		}
 	}
@@ -174,8 +177,8 @@ func (c *checker) checkBridges() {
 	for _, e := range c.entries {
 		delay, err := strconv.ParseFloat(e.Value("bridge-fd"), 64)
 		if stp := e.Value("bridge-stp"); (stp == "on" || stp == "yes") && err == nil && delay < 2 {
-			c.report(CodeSTPDelay, e.lineOf("bridge-fd"), "set bridge-fd to 2 or more, or bridge-stp to off",
-				"%s has STP on, and Linux refuses a forward delay below 2 s with it", e.Name).about(e.Name, "")
+			c.report(CodeSTPDelay, e.lineOf("bridge-fd"), "Set bridge-fd to 2 or more, or set bridge-stp to off.",
+				"%s: Linux requires a forward delay of at least 2 seconds when STP is enabled", e.Name).about(e.Name, "")
 		}
 	}
 }
@@ -200,8 +203,8 @@ func (c *checker) checkMTU() {
 			}
 			if mtu := c.effectiveMTU(lower, known); mtu < e.mtu {
 				isRaised := c.Program == Ifupdown && lower.mtu == 0 // by the hooks for bridges and VLANs
-				c.report(CodeMTU, e.lineOf("mtu"), "set the MTU of "+shorten(lower.Name)+" first",
-					"%s has an MTU of %d, and %s below it only %d",
+				c.report(CodeMTU, e.lineOf("mtu"), fmt.Sprintf("Increase the MTU of %s first.", shorten(lower.Name)),
+					"%s has MTU %d, but the underlying interface %s only has MTU %d",
 					e.Name, e.mtu, lower.Name, mtu).about(e.Name, lower.Name).errorIf(!isRaised)
 			}
 		}

@@ -19,16 +19,17 @@ const (
 )
 
 var readingCodes = []CodeInfo{
-	{CodeEncoding, Bad, "the file is not plain UTF-8, or has an invisible character such as a no-break space"},
-	{CodeRefused, Bad, "a line that a program refuses; a warning for a plain file that another program accepts"},
-	{CodeDiffers, Warning, "a setting that the programs read differently; an error on a node that has these programs"},
-	{CodeLoose, Warning, "a line that Proxmox VE moves to another place when its GUI changes the network"},
-	{CodeTemplate, Warning, "a line that ifupdown2 takes for a template if Mako is installed"},
-	{CodeEmpty, Warning, "the file has no interface and no source line"},
+	{CodeEncoding, Bad, "the file is not plain UTF-8, or contains an invisible character such as a no-break space"},
+	{CodeRefused, Bad, "a program rejects a line (only a warning for a standalone file that another program accepts)"},
+	{CodeDiffers, Warning,
+		"ifupdown, ifupdown2 or Proxmox VE disagree about a setting (an error on a node that uses the programs involved)"},
+	{CodeLoose, Warning, "Proxmox VE will move a line out of its stanza when the network is edited in the GUI"},
+	{CodeTemplate, Warning, "ifupdown2 treats a line as template code if Mako is installed"},
+	{CodeEmpty, Warning, "the file contains no interfaces and no source lines"},
 	{CodeNoStanza, Warning, "an auto line names an interface that has no iface stanza"},
 }
 
-const remedyComment = "move the comment to a line of its own"
+const remedyComment = "Move the comment to a separate line."
 
 // checkRefused reports the lines that a program refuses. They are errors for the program that
 // configures the interfaces.
@@ -64,25 +65,25 @@ func (c *checker) checkRefused() {
 func (c *checker) reportRefusal(p Program, fault Fault, isByBoth bool) *Finding {
 	text, hasComment := cutComment(strings.TrimLeft(c.file.lines[fault.Line-1].text, blanks))
 	words := append(strings.Fields(text), "", "", "")
-	message, remedy := fault.Message, "correct the line, or remove it"
+	message, remedy := fault.Message, "Correct or remove the line."
 	switch {
 	case words[0] == "iface" && words[3] == "" && hasComment:
-		message, remedy = "there are no comments at the end of an iface line", remedyComment
+		message, remedy = "comments are not allowed at the end of an iface line", remedyComment
 	case isByBoth:
 	case p == Ifupdown:
-		message = "ifupdown refuses the file: " + message
+		message = "ifupdown rejects the file: " + message
 	case words[0] == "source-directory":
-		message, remedy = "ifupdown2 3.0 does not know source-directory",
-			"write: source "+shorten(strings.TrimRight(words[1], "/"))+"/*"
+		message, remedy = "ifupdown2 3.0 does not support source-directory",
+			fmt.Sprintf(`Replace the line with "source %s/*".`, shorten(strings.TrimRight(words[1], "/")))
 	case newerSyntax.MatchString(text):
-		message, remedy = "ifupdown2 3.0 does not know the method auto", "write inet6 manual, and leave SLAAC to the kernel"
+		message, remedy = "ifupdown2 3.0 does not support the auto method", `Use "inet6 manual" and let the kernel handle SLAAC.`
 	case words[0] == "iface":
-		message = "ifupdown2 does not know " + quote(words[2]+" "+words[3])
+		message = "ifupdown2 does not support " + quote(words[2]+" "+words[3])
 	default:
-		message = "ifupdown2 does not know " + quote(words[0]) + " outside of an iface stanza"
+		message = fmt.Sprintf("ifupdown2 does not allow %s outside an iface stanza", quote(words[0]))
 	}
 	if !isByBoth && c.target.isPlainFile() {
-		remedy = "if the machine has " + string(p) + ", " + remedy
+		remedy = fmt.Sprintf("%s This is only necessary if the machine uses %s.", remedy, p)
 	}
 	return c.report(CodeRefused, fault.Line, remedy, "%s", message).about("", strings.Join(strings.Fields(text), " "))
 }
@@ -103,12 +104,12 @@ func (c *checker) checkLoose() {
 		seen[owner] = true
 		text, hasComment := cutComment(strings.TrimLeft(c.file.lines[fault.Line-1].text, blanks))
 		remedy := c.looseRemedy(fault.Line)
-		message := "for Proxmox VE this line does not belong to %s, and moves away when its GUI changes the network"
+		message := "Proxmox VE does not treat this line as part of %s and will move it when the network is edited in the GUI"
 		if word, _ := cutWord(text); word == "iface" && hasComment {
-			remedy, message = remedyComment, "Proxmox VE does not read this stanza of %s, because a comment follows on its iface line"
+			remedy, message = remedyComment, "Proxmox VE ignores this stanza for %s because the iface line ends with a comment"
 		} else if word == "iface" {
-			remedy, message = "write it as in: iface NAME inet manual",
-				"Proxmox VE does not read this stanza of %s, because of its iface line"
+			remedy, message = `Use the form "iface NAME inet manual".`,
+				"Proxmox VE ignores this stanza for %s because it cannot parse the iface line"
 		}
 		c.report(CodeLoose, fault.Line, remedy, message, owner.Name).about(owner.Name, "")
 	}
@@ -119,10 +120,10 @@ func (c *checker) looseRemedy(line int) string {
 	for n := line; n >= max(line-1, 1); n-- {
 		words := strings.Fields(c.file.lines[n-1].text)
 		if len(words) == 1 && !strings.HasPrefix(words[0], "#") && !strings.HasSuffix(words[0], `\`) && !c.continues(n) {
-			return fmt.Sprintf("give %s in line %d a value, or remove it", words[0], n)
+			return fmt.Sprintf("Add a value for %s on line %d, or remove that line.", words[0], n)
 		}
 	}
-	return "remove the blank line or the backslash above it"
+	return "Remove the blank line or the backslash above this line."
 }
 
 // continues reports whether the line before this one ends with a backslash.
@@ -181,7 +182,7 @@ func (c *checker) checkUnreadPorts() {
 		}
 		if slices.ContainsFunc(meant, func(port string) bool { return !isKnown[port] }) {
 			c.report(CodeDiffers, e.Line, remedyPorts,
-				"%s: ifupdown2 does not know %s, and leaves out the ports that it names", e.Name, option).
+				"%s: ifupdown2 does not support %s, so these ports will not be added to the bond", e.Name, option).
 				about(e.Name, "ports").errorIf(!c.target.isPlainFile())
 		}
 	}
@@ -196,8 +197,8 @@ func (c *checker) checkTemplates() {
 		text := strings.TrimLeft(l.text, blanks)
 		isControl := strings.HasPrefix(text, "%") || strings.HasPrefix(text, "##")
 		if isControl || strings.Contains(text, "${") {
-			c.report(CodeTemplate, k+1, "write the line without ${, ## and a % at its beginning",
-				"ifupdown2 changes the line if Mako is installed, because the file contains a %%").about("", text)
+			c.report(CodeTemplate, k+1, `Rewrite the line so that it does not contain "${" or start with "##" or "%".`,
+				"if Mako is installed, ifupdown2 treats this line as template code because the file contains a %% sign").about("", text)
 		}
 	}
 }
@@ -206,8 +207,8 @@ func (c *checker) checkTemplates() {
 func (c *checker) checkEmpty() {
 	hasStanza := slices.ContainsFunc(c.Stanzas, func(s Stanza) bool { return s.Line > 0 })
 	if !hasStanza && !c.outline.hasSources && len(c.Faults) == 0 {
-		c.report(CodeEmpty, 0, "restore the file, unless another program configures the network",
-			"the file has no interface and no source line")
+		c.report(CodeEmpty, 0, "Restore the file, unless another program manages the network.",
+			"the file contains no interfaces and no source lines")
 	}
 }
 
@@ -225,12 +226,12 @@ func (c *checker) checkAutoLines() {
 		text, hasComment := cutComment(l.Value)
 		names := strings.Fields(text)
 		if k := slices.IndexFunc(names, isUnknown); k >= 0 {
-			c.report(CodeNoStanza, l.Line, "correct the name here or in its iface line",
-				"%s is to come up at boot, but has no iface stanza", names[k]).
+			c.report(CodeNoStanza, l.Line, "Correct the name on this line or on the iface line.",
+				"%s is set to come up at boot, but has no iface stanza", names[k]).
 				about(names[k], "")
 		} else if hasComment {
 			c.report(CodeNoStanza, l.Line, remedyComment,
-				"there are no comments at the end of a line: these words are read as names of interfaces")
+				"end-of-line comments are not supported, so these words are treated as interface names")
 		}
 	}
 }

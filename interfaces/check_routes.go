@@ -15,9 +15,9 @@ const (
 )
 
 var routeCodes = []CodeInfo{
-	{CodeRulePiles, Warning, "a firewall rule is added once more at each reload of the network"},
-	{CodeNoForwarding, Warning, "guests are routed, or hidden by NAT, but the machine forwards no packets"},
-	{CodeNATInterface, Warning, "NAT goes out of an interface without a gateway"},
+	{CodeRulePiles, Warning, "a firewall rule is duplicated every time the network is reloaded"},
+	{CodeNoForwarding, Warning, "guests use routing or NAT, but IP forwarding is not enabled"},
+	{CodeNATInterface, Warning, "a NAT rule uses an outgoing interface that has no gateway"},
 }
 
 var (
@@ -39,12 +39,12 @@ func (c *checker) checkCommands() {
 		if len(rules) == 0 {
 			continue
 		}
-		what := "this rule"
+		message := "this firewall rule is duplicated every time the network is reloaded"
 		if len(rules) > 1 {
-			what = fmt.Sprintf("its %d firewall rules", len(rules))
+			message = fmt.Sprintf("%d firewall rules are duplicated every time the network is reloaded", len(rules))
 		}
-		c.report(CodeRulePiles, rules[0].Line, "ask for the rule first: iptables ... -C RULE || iptables ... -A RULE",
-			"%s: each reload of the network adds %s once more", e.Name, what).about(e.Name, "")
+		c.report(CodeRulePiles, rules[0].Line, `Add each rule only if it is missing, as in "iptables ... -C RULE || iptables ... -A RULE".`,
+			"%s: %s", e.Name, message).about(e.Name, "")
 	}
 }
 
@@ -64,13 +64,14 @@ func (c *checker) checkForwarding() {
 				continue
 			}
 			if out := c.byName[m[1]]; out != nil && len(out.Gateways) == 0 && len(out.Addresses) > 0 {
-				c.report(CodeNATInterface, o.Line, "name the interface with the gateway after -o",
-					"%s: packets are to leave by %s, which has no gateway", e.Name, out.Name).about(e.Name, out.Name)
+				c.report(CodeNATInterface, o.Line, "Set -o to the interface that has the gateway.",
+					"%s: the NAT rule uses the outgoing interface %s, which has no gateway", e.Name, out.Name).about(e.Name, out.Name)
 			}
 		}
 	}
 	if routed.Line > 0 && !forwards {
-		c.report(CodeNoForwarding, routed.Line, "add the line: post-up echo 1 > /proc/sys/net/ipv4/ip_forward; not needed if a file in /etc/sysctl.d does it",
-			"guests are behind this machine, but nothing in the file turns forwarding on")
+		c.report(CodeNoForwarding, routed.Line,
+			`Add the line "post-up echo 1 > /proc/sys/net/ipv4/ip_forward", unless forwarding is enabled in /etc/sysctl.d.`,
+			"guest traffic is routed through this machine, but the file does not enable IP forwarding")
 	}
 }

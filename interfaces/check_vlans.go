@@ -2,6 +2,7 @@ package interfaces
 
 import (
 	"cmp"
+	"fmt"
 	"math/big"
 	"regexp"
 	"slices"
@@ -32,15 +33,16 @@ func (c *checker) checkVLANs() {
 	vlans := c.vlansByParent()
 	for _, e := range c.entries {
 		if m := vlanName.FindStringSubmatch(e.Name); m != nil && e.Kind == VLAN && !e.has("vlan-id") && !isBetween(0, 4094)(m[2]) {
-			c.report(CodeBadValue, e.Line, "use a number from 1 to 4094", "%s: there is no VLAN %s", e.Name, m[2]).
+			c.report(CodeBadValue, e.Line, "Use a VLAN ID between 1 and 4094.", "%s: invalid VLAN ID %s", e.Name, m[2]).
 				about(e.Name, "vlan-id")
 		}
 		if e.Kind != Bridge || e.isVLANAware() {
 			continue
 		}
 		for _, vlan := range vlans[e.Name] {
-			c.report(CodeVLANPlace, vlan.Line, "put the VLAN on a port of the bridge, or set bridge-vlan-aware yes",
-				"%s is a VLAN on the bridge %s, which does not know VLANs", vlan.Name, e.Name).about(vlan.Name, "")
+			c.report(CodeVLANPlace, vlan.Line,
+				`Create the VLAN on a port of the bridge instead, or add "bridge-vlan-aware yes" to the bridge.`,
+				"%s is a VLAN on bridge %s, which is not VLAN-aware", vlan.Name, e.Name).about(vlan.Name, "")
 		}
 	}
 }
@@ -76,8 +78,9 @@ func (c *checker) checkBridgeVLANs() {
 			}
 			id, _ := strconv.Atoi(number)
 			if id > 0 && id <= 4094 && carried.Bit(id) == 0 && (len(vlan.Addresses) > 0 || vlan.usesDHCP) {
-				c.report(CodeVLANBlocked, vlan.Line, "add "+strconv.Itoa(id)+" to bridge-vids of "+shorten(bridge.Name),
-					"%s does not reach the ports of %s, because VLAN %d is not in its bridge-vids", vlan.Name, bridge.Name, id).
+				c.report(CodeVLANBlocked, vlan.Line, fmt.Sprintf("Add %d to bridge-vids on %s.", id, shorten(bridge.Name)),
+					"traffic from %s cannot reach the ports of %s because VLAN %d is not listed in bridge-vids", vlan.Name, bridge.Name,
+					id).
 					about(vlan.Name, "")
 			}
 		}

@@ -27,10 +27,10 @@ const (
 )
 
 var machineCodes = []CodeInfo{
-	{CodeUnsupported, Bad, "another program configures the network of the node"},
-	{CodePending, Warning, "changes of Proxmox VE's GUI are not active yet"},
-	{CodePortMissing, Bad, "a port of a bridge or a bond does not exist"},
-	{CodeNotActive, Warning, "an interface does not have an address that the file gives it"},
+	{CodeUnsupported, Bad, "the node's network is managed by an unsupported program"},
+	{CodePending, Warning, "changes made in the Proxmox VE GUI have not been applied yet"},
+	{CodePortMissing, Bad, "a bridge or bond port does not exist"},
+	{CodeNotActive, Warning, "an address is configured in the file but is not active on the interface"},
 }
 
 func (c Code) severity() Severity {

@@ -15,19 +15,19 @@ type setting struct{ name, value, remedy string }
 var comparedOptions = []string{"mtu", "bridge-stp", "bridge-vlan-aware", "bond-mode", "bond-miimon", "bond-xmit-hash-policy",
 	"bond-primary", "hwaddress"}
 
-const remedyPorts = "name the ports once, with bridge-ports or bond-slaves"
+const remedyPorts = "List the ports on a single bridge-ports or bond-slaves line."
 
 // settings returns what a program makes of an interface. What has no order is sorted.
 func (e *entry) settings() []setting {
-	const once = "write the option once, without blank lines and backslashes in the stanza"
-	auto := "no start at boot"
+	const once = "Set the option only once, and remove any blank lines and backslashes from the stanza."
+	auto := "not started at boot"
 	if e.atBoot {
-		auto = "start at boot"
+		auto = "started at boot"
 	}
 	all := []setting{
 		{"", auto, e.autoRemedy()},
-		{"method", asSet(e.Methods, ", "), "write a family and a method, without inherits"},
-		{"address", asSet(texts(e.Addresses), " "), "write one address of each family, with its length, as in 10.0.0.1/24"},
+		{"method", asSet(e.Methods, ", "), "Specify the address family and method explicitly instead of using inherits."},
+		{"address", asSet(texts(e.Addresses), " "), "Specify one address per family, with a prefix length, such as 10.0.0.1/24."},
 		{"gateway", asSet(texts(e.Gateways), " "), once},
 		{"ports", asSet(e.Ports, " "), remedyPorts},
 		{"vlan-raw-device", e.Parent, once},
@@ -42,7 +42,7 @@ func (e *entry) settings() []setting {
 				values = append(values, strings.Join(strings.Fields(o.Value), " "))
 			}
 		}
-		all = append(all, setting{name, strings.Join(values, "; "), "write the command on one line, without a backslash"})
+		all = append(all, setting{name, strings.Join(values, "; "), "Put the command on a single line, without backslashes."})
 	}
 	return all
 }
@@ -51,9 +51,10 @@ func (e *entry) settings() []setting {
 func (e *entry) autoRemedy() string {
 	name, device := shorten(e.Name), shorten(deviceName(e.Name))
 	if deviceName(e.Name) == e.Name {
-		return "write auto " + name + " on a line above its iface line"
+		return fmt.Sprintf(`Add "auto %s" above the iface line.`, name)
 	}
-	return fmt.Sprintf("ifupdown2 needs auto %s before this stanza, which may be in another file; the others need auto %s", device, name)
+	return fmt.Sprintf(`Add "auto %s" before this stanza for ifupdown2 (it may be in another file), and "auto %s" for the other programs.`,
+		device, name)
 }
 
 // asSet joins values in sorted order, each once.
@@ -89,7 +90,7 @@ func differences(ours, theirs *entry) []difference {
 	others := theirs.settings()
 	for k, s := range ours.settings() {
 		if s.value != others[k].value {
-			all = append(all, difference{s, fmt.Sprintf("%s: %s reads %s, and %s reads %s",
+			all = append(all, difference{s, fmt.Sprintf("%s is interpreted differently by %s (%s) and %s (%s)",
 				shorten(ours.Name), ours.program, s.inWords(), theirs.program, others[k].inWords())})
 		}
 	}

@@ -37,7 +37,8 @@ var validName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*(\.[0-9]+)?$`)
 // CheckName returns an error if an interface cannot have the name.
 func CheckName(name string) error {
 	if len(name) > 15 || !validName.MatchString(name) {
-		return fmt.Errorf("no interface can be called %s: use up to 15 letters, digits, - and _, and .N at the end for a VLAN", quote(name))
+		return fmt.Errorf("invalid interface name %s: use up to 15 letters, digits, hyphens and underscores, with a .N suffix for a VLAN",
+			quote(name))
 	}
 	return nil
 }
@@ -75,11 +76,12 @@ func (f *File) ApplyFor(t Target, edits ...Edit) error {
 	}
 	for _, e := range edits {
 		if difference := findDifference(after, e.Name); difference != "" {
-			return fmt.Errorf("%s: correct that first, since a change would not mean the same to both", difference)
+			return fmt.Errorf("%s; fix this first, or the programs would interpret the change differently", difference)
 		}
 	}
 	if changed := findSideEffect(before, after, edits); changed != "" {
-		return fmt.Errorf("the change would also change %s, which inherits from another interface or has lines in a wrong place: correct that first", changed)
+		return fmt.Errorf("the change would also affect %s, which inherits from another interface or has misplaced lines; fix this first",
+			changed)
 	}
 	f.lines = edited.lines
 	return nil
@@ -91,13 +93,13 @@ func (f *File) readForEdit(t Target) ([]*setup, error) {
 	c := &checker{file: f, target: t}
 	if c.checkEncoding() {
 		fault := c.findings[slices.IndexFunc(c.findings, func(f Finding) bool { return f.Severity == Bad })]
-		return nil, errors.New(fault.Message + ": " + fault.Remedy)
+		return nil, errors.New(fault.Message + ". " + fault.Remedy)
 	}
 	c.readSetups()
 	for _, s := range c.setups {
 		for _, fault := range s.refusals {
 			if c.outline.refusedByIfupdown[fault.Line] {
-				return nil, fmt.Errorf("line %d is refused: %s", fault.Line, fault.Message)
+				return nil, fmt.Errorf("syntax error on line %d: %s", fault.Line, fault.Message)
 			}
 		}
 	}
@@ -119,7 +121,8 @@ func (f *File) checkInEffect(p Program, e Edit) error {
 		isSet := func(o Option) bool { return o.Name == name && o.Value == wanted[name] }
 		isInherited := func(o Option) bool { return o.Name == name && o.Line < i.Line }
 		if i == nil || wanted[name] != "" && !slices.ContainsFunc(i.Options, isSet) || slices.ContainsFunc(i.Options, isInherited) {
-			return fmt.Errorf("%s would not read the new %s of %s, because of inherits or a backslash: correct that first", p, name,
+			return fmt.Errorf("%s would ignore the new %s setting for %s because of an inherits clause or a backslash; fix this first", p,
+				name,
 				e.Name)
 		}
 	}
@@ -146,7 +149,7 @@ func findSideEffect(before, after []*setup, edits []Edit) string {
 // findDifference returns how two programs read an interface differently; "" if they do not.
 func findDifference(setups []*setup, name string) string {
 	if slices.ContainsFunc(setups, func(s *setup) bool { return s.byName[name] == nil }) {
-		return fmt.Sprintf("not every program finds %s in the file", name)
+		return fmt.Sprintf("%s is not recognized by all programs that read the file", name)
 	}
 	for _, other := range setups[1:] {
 		if found := differences(setups[0].byName[name], other.byName[name]); len(found) > 0 {
@@ -165,7 +168,7 @@ func (f *File) applyOne(e Edit) error {
 	}
 	for _, o := range slices.Concat(e.Set, e.Add) {
 		if strings.ContainsAny(o.Value, "\\%\n\r\x00") {
-			return fmt.Errorf("%s: %s cannot be written so that every program reads it alike: use no backslash, %% and line end", o.Name, quote(o.Value))
+			return fmt.Errorf("invalid %s value %s: backslashes, %% signs and line breaks are not allowed", o.Name, quote(o.Value))
 		}
 	}
 	b := f.findBlock(e.Name, e.Family)

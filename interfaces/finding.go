@@ -153,7 +153,7 @@ func (c *checker) keepSharedErrors(found []Finding) {
 	}
 	for k, f := range found {
 		if f.Severity == Bad && !isError[fault{f.Code, f.Interface}] {
-			found[k].Severity, found[k].Message = Warning, f.Message+" (with ifupdown2; ifupdown can work with it)"
+			found[k].Severity, found[k].Message = Warning, f.Message+" (this is only an error with ifupdown2, not with ifupdown)"
 		}
 	}
 }

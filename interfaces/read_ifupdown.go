@@ -107,12 +107,12 @@ func (r *ifupdownReader) readLine(l sourceLine) string {
 	case r.inStanza:
 		return r.readOption(Option{word, rest, l.num})
 	case r.inMapping && word == "script" && r.scripted:
-		return "a mapping has only one script"
+		return "a mapping can only have one script"
 	case r.inMapping && (word == "script" || word == "map"):
 		r.scripted = r.scripted || word == "script"
 		return ""
 	default:
-		return fmt.Sprintf("%s stands outside of an iface stanza", quote(word))
+		return fmt.Sprintf("%s is not allowed outside an iface stanza", quote(word))
 	}
 	r.inStanza, r.inMapping = false, false
 	return ""
@@ -120,7 +120,7 @@ func (r *ifupdownReader) readLine(l sourceLine) string {
 
 func (r *ifupdownReader) readOption(o Option) string {
 	if o.Value == "" {
-		return fmt.Sprintf("%s has no value", quote(o.Name))
+		return fmt.Sprintf("option %s requires a value", quote(o.Name))
 	}
 	s := &r.Stanzas[len(r.Stanzas)-1]
 	s.Options = append(s.Options, o)
@@ -140,25 +140,25 @@ func (r *ifupdownReader) addStanza(s Stanza) {
 func (r *ifupdownReader) readIface(s *Stanza, rest string) string {
 	words := strings.Fields(rest)
 	if len(words) == 0 {
-		return "iface has no name"
+		return "iface requires an interface name"
 	}
 	s.Name, words = words[0], words[1:]
 	if len(words) > 0 && words[0] != "inherits" {
 		s.Family, words = words[0], words[1:]
 		if ifupdownMethods[s.Family] == nil {
-			return fmt.Sprintf("%s is no address family; use inet or inet6", quote(s.Family))
+			return fmt.Sprintf("unknown address family %s; use inet or inet6", quote(s.Family))
 		}
 	}
 	if len(words) > 0 && words[0] != "inherits" {
 		s.Method, words = words[0], words[1:]
 		if !slices.Contains(ifupdownMethods[s.Family], s.Method) {
-			return fmt.Sprintf("%s is no method of %s; use static, manual or dhcp", quote(s.Method), s.Family)
+			return fmt.Sprintf("unknown method %s for %s; use static, manual or dhcp", quote(s.Method), s.Family)
 		}
 	}
 	inherits := len(words) > 0 && words[0] == "inherits" // other words at the end are ignored
 	switch {
 	case !inherits && (s.Family == "" || s.Method == ""):
-		return "iface needs an address family and a method, as in: iface NAME inet manual"
+		return `iface requires an address family and a method, as in "iface NAME inet manual"`
 	case inherits:
 		return r.inherit(s, words[1:])
 	}
@@ -168,18 +168,18 @@ func (r *ifupdownReader) readIface(s *Stanza, rest string) string {
 // inherit copies family, method and options of an earlier stanza where s has none.
 func (r *ifupdownReader) inherit(s *Stanza, names []string) string {
 	if len(names) == 0 {
-		return "inherits has no name"
+		return "inherits requires an interface name"
 	}
 	k, known := r.templates[template{names[0], s.Family}]
 	if !known {
-		return fmt.Sprintf("inherits %s: there is no such stanza before it", quote(names[0]))
+		return fmt.Sprintf("cannot inherit from %s: no such stanza is defined earlier in the file", quote(names[0]))
 	}
 	from := r.Stanzas[k]
 	s.Family, s.Method = from.Family, cmp.Or(s.Method, from.Method)
 	for _, o := range from.Options {
 		const perOption = 40 // what an Option takes without its text
 		if r.inherited += perOption + len(o.Name) + len(o.Value); r.inherited > mostInheritedBytes {
-			return fmt.Sprintf("inherits copies more than %d MiB of options, which is too much to check", mostInheritedBytes>>20)
+			return fmt.Sprintf("the inherited options exceed %d MiB, which is too large to check", mostInheritedBytes>>20)
 		}
 	}
 	s.Options = slices.Clone(from.Options)

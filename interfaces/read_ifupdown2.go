@@ -43,9 +43,9 @@ func readIfupdown2(f *File, keepAliases bool) *Reading {
 		case word == "allow" || strings.HasPrefix(word, "allow-"):
 			inStanza = false // ifup -a leaves these classes out, even allow-auto
 		case !inStanza:
-			r.fail(l.num, fmt.Sprintf("%s stands outside of an iface stanza", quote(word)))
+			r.fail(l.num, fmt.Sprintf("%s is not allowed outside an iface stanza", quote(word)))
 		case rest == "":
-			r.fail(l.num, fmt.Sprintf("%s has no value", quote(word)))
+			r.fail(l.num, fmt.Sprintf("option %s requires a value", quote(word)))
 		default:
 			s := &r.Stanzas[len(r.Stanzas)-1]
 			s.Options = append(s.Options, Option{word, rest, l.num})
@@ -61,17 +61,17 @@ func ifupdown2Stanza(num int, rest string) (s Stanza, message string) {
 	s = Stanza{Name: words[0], Line: num, Family: words[1], Method: words[2]}
 	switch {
 	case deviceName(s.Name) == "":
-		return s, "iface has no name"
+		return s, "iface requires an interface name"
 	case s.Family == "":
 		return s, ""
 	case s.Family != "inet" && s.Family != "inet6":
-		message = fmt.Sprintf("%s is no address family; use inet or inet6", quote(s.Family))
+		message = fmt.Sprintf("unknown address family %s; use inet or inet6", quote(s.Family))
 		s.Family, s.Method = "", ""
 		return s, message
 	case s.Method == "":
 		s.Method = "static"
 	case !slices.Contains(ifupdown2Methods, s.Method):
-		return s, fmt.Sprintf("%s is no method of %s; use static, manual or dhcp", quote(s.Method), s.Family)
+		return s, fmt.Sprintf("unknown method %s for %s; use static, manual or dhcp", quote(s.Method), s.Family)
 	}
 	return s, ""
 }

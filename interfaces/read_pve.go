@@ -47,7 +47,7 @@ func readProxmox(f *File) *Reading {
 				r.Sources = append(r.Sources, Option{word, rest, i + 1})
 				continue
 			}
-			r.Faults = append(r.Faults, Fault{i + 1, fmt.Sprintf("%s stands outside of an iface stanza", quote(word)), true})
+			r.Faults = append(r.Faults, Fault{i + 1, fmt.Sprintf("%s is outside any iface stanza", quote(word)), true})
 		}
 	}
 	return r
