@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
@@ -20,10 +21,10 @@ type Change struct {
 	OldGateway, NewGateway netip.Addr // of the default route
 }
 
-var errNoManager = errors.New("neither NetworkManager nor netplan configures it")
+var errNoManager = errors.New("neither NetworkManager nor netplan manages the interface")
 
-// HowTo returns a task, followed by the command that makes its changes, now and for the next boot. Where no command is known
-// to be safe, it gives the reason instead.
+// HowTo returns a remedy: a task, followed by the command that makes its changes, now and for the next boot. Where no command
+// is known to be safe, it gives the reason instead. task is a sentence without final punctuation.
 //
 // The command saves the settings, and changes the running system with ip. It never makes a manager apply its settings to a
 // device in use, because that removes the addresses that it does not know, such as floating ones.
@@ -31,14 +32,16 @@ func (c Config) HowTo(n *view.Node, task string, changes ...Change) string {
 	commands, err := c.commandsFor(changes)
 	switch {
 	case errors.Is(err, errNoManager):
-		return task
+		return howto.Step(task)
 	case err != nil:
-		return task + noCommand(err)
+		return howto.Join(howto.Step(task), noCommand(err))
 	}
+	remedy := howto.Step(task, commandOn(n, commands))
 	if slices.ContainsFunc(changes, c.mayBeUndone) {
-		task += " (and reboot the node soon: until then, its network manager may undo that, for example after a loss of carrier)"
+		return howto.Join(remedy,
+			"Reboot the node soon. Until then, its network manager may undo this change, for example after a loss of carrier.")
 	}
-	return task + ": " + commandOn(n, commands)
+	return remedy
 }
 
 // mayBeUndone reports whether a change differs from the settings that a manager has applied, in a way that it may correct.
@@ -48,13 +51,13 @@ func (c Config) mayBeUndone(change Change) bool {
 }
 
 func noCommand(reason error) string {
-	return fmt.Sprintf(" (no command is offered, because %v)", reason)
+	return howto.Step(fmt.Sprintf("No command can be suggested because %v", reason))
 }
 
 // commandsFor saves all changes first, so that nothing happens to the running system if that fails.
 func (c Config) commandsFor(changes []Change) ([]string, error) {
 	if c.err != nil {
-		return nil, fmt.Errorf("its settings are not known: %w", c.err)
+		return nil, fmt.Errorf("the network settings could not be read: %w", c.err)
 	}
 	var saving, running []string
 	left := len(changes)
@@ -88,7 +91,7 @@ func (c Config) save(d device, changes []Change) (commands []string, start strin
 	case len(setups) == 0:
 		return nil, "", errNoManager
 	case len(setups) > 1:
-		return nil, "", fmt.Errorf("%s all configure %s", sourcesOf(setups, " and "), d.Name)
+		return nil, "", fmt.Errorf("%s is configured in more than one place (%s)", d.Name, sourcesOf(setups, " and "))
 	case d.Master != "":
 		return nil, "", fmt.Errorf("%s is a port of %s", d.Name, d.Master)
 	case setups[0].uncertainty != "":
@@ -107,24 +110,24 @@ func (c Config) checkAddresses(d device, s setup, changes []Change) error {
 	kept := slices.Clone(s.addresses)
 	for _, change := range changes {
 		if _, a := c.find(change.Add.Addr()); a.isLeased { // the server may lease it to another machine
-			return fmt.Errorf("%s is a lease", a.Local)
+			return fmt.Errorf("%s is a dynamically assigned address", a.Local)
 		}
 		kept = slices.DeleteFunc(kept, func(a netip.Addr) bool { return a == change.Add.Addr() || a == change.Remove.Addr() })
 	}
 	if i := slices.IndexFunc(kept, func(a netip.Addr) bool { return !d.has(a) }); i >= 0 {
-		return fmt.Errorf("%s has %s, which is not in use", s.source, kept[i])
+		return fmt.Errorf("%s contains the address %s, which is not currently active", s.source, kept[i])
 	}
 	for _, change := range changes {
 		switch old := change.Remove.Addr(); {
 		case !change.Remove.IsValid():
 		case !slices.Contains(s.addresses, old):
-			return fmt.Errorf("%s is not in %s", old, s.source)
+			return fmt.Errorf("%s is not configured in %s", old, s.source)
 		case c.others[old] != "":
-			return fmt.Errorf("%s has %s too", c.others[old], old)
+			return fmt.Errorf("%s also configures the address %s", c.others[old], old)
 		case !slices.ContainsFunc(kept, func(a netip.Addr) bool { return a.BitLen() == old.BitLen() }):
-			return fmt.Errorf("%s would have no address left", s.source)
+			return fmt.Errorf("%s would be left without an address", s.source)
 		case change.NewGateway.IsValid() && s.leases4 && old.Is4():
-			return fmt.Errorf("%s also uses DHCP, which may bring a gateway", s.source)
+			return fmt.Errorf("%s also uses DHCP, which may provide its own gateway", s.source)
 		}
 	}
 	return nil
@@ -152,7 +155,8 @@ func (c Config) changeRunning(d device, changes []Change) (commands []string, er
 		}
 		switch neighbours := d.neighboursOf(change.Remove); {
 		case len(neighbours) > 1:
-			return nil, fmt.Errorf("%s has further addresses in %s, one of which would become the primary one", d.Name, change.Remove.Masked())
+			return nil, fmt.Errorf("%s has other addresses in %s, one of which would become the primary address", d.Name,
+				change.Remove.Masked())
 		case len(neighbours) == 1: // or Linux removes the secondary address with the primary one
 			commands = append(commands, "sysctl -qw "+quote("net/ipv4/conf/"+d.Name+"/promote_secondaries=1"))
 		}
@@ -172,12 +176,12 @@ func (d device) neighboursOf(p netip.Prefix) []address {
 func (c Config) metricOfGateway(d device, gateway netip.Addr) (int, error) {
 	i := slices.IndexFunc(c.routes, func(r route) bool { return r.Dev == d.Name && r.Gateway == gateway })
 	if i < 0 {
-		return 0, fmt.Errorf("%s has no plain default route via %s", d.Name, gateway)
+		return 0, fmt.Errorf("%s has no simple default route via %s", d.Name, gateway)
 	}
 	for j, other := range c.routes {
 		isOtherFamily := other.Gateway.IsValid() && other.Gateway.BitLen() != gateway.BitLen()
 		if j != i && other.Metric == c.routes[i].Metric && !isOtherFamily {
-			return 0, errors.New("several default routes have the same metric")
+			return 0, errors.New("multiple default routes have the same metric")
 		}
 	}
 	return c.routes[i].Metric, nil

@@ -36,7 +36,7 @@ type Config struct {
 
 // setup is what a device may get at boot: a profile of NetworkManager, or a definition of netplan.
 type setup struct {
-	source           string // such as "netplan's ethernets.eno1"
+	source           string // such as "netplan definition ethernets.eno1"
 	files            []string
 	addresses        []netip.Addr
 	leases4, leases6 bool
@@ -92,7 +92,7 @@ func Parse(sec map[string]node.Section) Config {
 		return Config{}
 	}
 	if r.Text("boot-user", "bash") != "0" {
-		return Config{err: errors.New("only root can read the network settings")}
+		return Config{err: errors.New("reading the network settings requires root")}
 	}
 	const processHasExited = 2
 	c := Config{
@@ -103,7 +103,7 @@ func Parse(sec map[string]node.Section) Config {
 		hasDHCPClient: r.Text("boot-dhcp-clients", "grep", noMatch, processHasExited) != "",
 		cloudInit:     map[string]bool{},
 	}
-	for line := range strings.Lines(r.Optional("boot-cloud-init", "the search for cloud-init's files")) {
+	for line := range strings.Lines(r.Optional("boot-cloud-init", "search for cloud-init files")) {
 		state, path, _ := strings.Cut(strings.TrimSpace(line), " ")
 		c.cloudInit[path] = state == "edited"
 	}
@@ -129,7 +129,7 @@ func decodeJSON(r *reader, section, tool string, into any) {
 
 // noteNotUnderstood leaves the parser's error out, because that might quote a secret.
 func noteNotUnderstood(r *reader, tool string) {
-	r.Failures = append(r.Failures, fmt.Errorf("%s: its output is not understood", tool))
+	r.Failures = append(r.Failures, fmt.Errorf("cannot parse the output of %s", tool))
 }
 
 // parseOthers reads lines of PATH:WORDS.
@@ -168,10 +168,10 @@ func (c Config) savedSetupsOf(d device) []setup {
 		for _, file := range s.files {
 			isEdited, isCloudInits := c.cloudInit[file]
 			if isEdited {
-				all[i].uncertainty = fmt.Sprintf("%s was edited, and cloud-init may write it again", file)
+				all[i].uncertainty = fmt.Sprintf("cloud-init may overwrite the changes made to %s", file)
 			}
 			if isCloudInits {
-				all[i].save = cannotSave("cloud-init may write %s again", file)
+				all[i].save = cannotSave("cloud-init may overwrite %s", file)
 			}
 		}
 	}

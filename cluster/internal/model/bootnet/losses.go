@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -17,7 +18,7 @@ import (
 type Loss struct {
 	IsCertain bool
 	Message   string
-	Advice    string
+	Advice    string // a complete remedy; one sentence if there is a Command
 	Command   string // it changes only the saved settings; "": there is none
 }
 
@@ -25,7 +26,7 @@ func (l Loss) remedy() string {
 	if l.Command == "" {
 		return l.Advice
 	}
-	return l.Advice + ": " + l.Command
+	return howto.Step(strings.TrimSuffix(l.Advice, "."), l.Command)
 }
 
 // RingAddresses returns the addresses of a node that was reached, in the order of its links.
@@ -45,8 +46,8 @@ func RingAddresses(n *view.Node) (all []netip.Addr) {
 func (c Config) Losses(n *view.Node, addresses ...netip.Addr) (losses []Loss) {
 	if c.err != nil && len(addresses) > 0 {
 		return []Loss{{
-			Message: fmt.Sprintf("it is not known which addresses it has after the next boot: %v", c.err),
-			Advice:  "check yourself that its ring addresses are in the saved network settings",
+			Message: fmt.Sprintf("cannot determine which addresses the node will have after a reboot: %v", c.err),
+			Advice:  "Check manually that the node's ring addresses are in its persistent network configuration.",
 		}}
 	}
 	for _, a := range addresses {
@@ -55,17 +56,17 @@ func (c Config) Losses(n *view.Node, addresses ...netip.Addr) (losses []Loss) {
 		if !a.IsGlobalUnicast() || !slices.ContainsFunc(setups, func(s setup) bool { return !s.restores(own) }) {
 			continue
 		}
-		l := Loss{Advice: "make sure that the saved network settings have it"}
+		l := Loss{Advice: "Make sure that the address is in the node's persistent network configuration."}
 		if uncertainty := c.whyLossIsUncertain(d, own, setups); uncertainty != "" {
-			l.Message = fmt.Sprintf("it is not known whether it has the address %s after the next boot: %s", a, uncertainty)
+			l.Message = fmt.Sprintf("%s may be lost at the next boot: %s", a, uncertainty)
 			losses = append(losses, l)
 			continue
 		}
-		l.IsCertain, l.Advice = true, "make it permanent"
-		l.Message = fmt.Sprintf("its address %s will be gone after the next boot: %s", a,
-			cmp.Or(setups[0].obstacle, "it is not in "+sourcesOf(setups, " or ")))
+		l.IsCertain, l.Advice = true, "Make the address persistent."
+		l.Message = fmt.Sprintf("%s will be lost at the next boot: %s", a,
+			cmp.Or(setups[0].obstacle, "the address is not configured in "+sourcesOf(setups, " or ")))
 		if saving, _, err := c.save(d, []Change{{Add: own.prefix()}}); err != nil {
-			l.Advice += noCommand(err)
+			l.Advice = howto.Join(l.Advice, noCommand(err))
 		} else {
 			l.Command = commandOn(n, saving)
 		}
@@ -85,7 +86,7 @@ func (c Config) Warn(ps *problem.Problems, n *view.Node, addresses ...netip.Addr
 func (c Config) Refuse(ps *problem.Problems, accepted *risk.Accepted, n *view.Node, addresses ...netip.Addr) {
 	for _, l := range c.Losses(n, addresses...) {
 		if l.IsCertain {
-			accepted.Refuse(ps, problem.CodeAddressAtBoot, n.Name, n.Name, l.remedy()+"\n", "%s", l.Message)
+			accepted.Refuse(ps, problem.CodeAddressAtBoot, n.Name, n.Name, l.remedy(), "%s", l.Message)
 		} else {
 			ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
 		}
@@ -110,18 +111,19 @@ func (c Config) whyLossIsUncertain(d device, a address, setups []setup) string {
 		case s.uncertainty != "":
 			return s.uncertainty
 		case s.restores(a):
-			return fmt.Sprintf("%s all configure %s, and not all of them have the address", sourcesOf(setups, " and "), d.Name)
+			return fmt.Sprintf("%s is configured in more than one place (%s), and not all of them include the address", d.Name,
+				sourcesOf(setups, " and "))
 		case s.mayBeLease(d, a):
-			return fmt.Sprintf("it is not in %s, but may be a lease that never expires", s.source)
+			return fmt.Sprintf("the address is not configured in %s, but may be a DHCP lease that never expires", s.source)
 		}
 	}
-	switch lacking := "it is not in " + sourcesOf(setups, " or "); {
+	switch sources := sourcesOf(setups, " or "); {
 	case c.others[a.Local] != "":
-		return fmt.Sprintf("%s, but %s may add it", lacking, c.others[a.Local])
+		return fmt.Sprintf("the address is not configured in %s, but may be added by %s", sources, c.others[a.Local])
 	case a.isLeased && (c.hasDHCPClient || a.Local.Is6()):
-		return lacking + ", but another program may get the lease"
+		return fmt.Sprintf("the address is not configured in %s, but another program may obtain the lease", sources)
 	case len(c.cloudInit) > 0:
-		return lacking + ", but cloud-init may write other settings"
+		return fmt.Sprintf("the address is not configured in %s, but cloud-init may generate different settings", sources)
 	}
 	return ""
 }

@@ -42,7 +42,7 @@ func (def definition) key() string { return def.kind + "." + strings.ReplaceAll(
 
 func parseNetplan(r *reader) netplan {
 	m := netplan{filesWith: map[string][]string{}, isRecent: r.Optional("netplan-recent", "bash", noMatch) != ""}
-	for line := range strings.Lines(r.Optional("netplan-keys", "grep in netplan's files")) {
+	for line := range strings.Lines(r.Optional("netplan-keys", "search the netplan files")) {
 		file, key, _ := strings.Cut(line, ":")
 		if key = strings.Trim(key, "\"': \t\r\n"); !slices.Contains(m.filesWith[key], file) {
 			m.filesWith[key] = append(m.filesWith[key], file)
@@ -114,7 +114,7 @@ func (m netplan) setupsOf(d device, link networkdLink) (all []setup) {
 			return []setup{s}
 		}
 		if link.NetworkFile != "" {
-			s.uncertainty = fmt.Sprintf("systemd-networkd configures %s from %s, and not from %s", d.Name, link.NetworkFile, s.source)
+			s.uncertainty = fmt.Sprintf("systemd-networkd configures %s from %s instead of %s", d.Name, link.NetworkFile, s.source)
 		}
 		all = append(all, s)
 	}
@@ -124,7 +124,7 @@ func (m netplan) setupsOf(d device, link networkdLink) (all []setup) {
 	}
 	s := m.blankSetup(d) // the definition was edited or removed, and that was not applied
 	if slices.ContainsFunc(m.definitions, func(def definition) bool { return def.id == id }) {
-		s.uncertainty = fmt.Sprintf("netplan's definition %s no longer seems to match %s", id, d.Name)
+		s.uncertainty = fmt.Sprintf("netplan definition %s no longer seems to match %s", id, d.Name)
 	} else if !d.isNIC() {
 		s.save = cannotSave("netplan no longer defines %s", d.Name)
 	}
@@ -132,27 +132,27 @@ func (m netplan) setupsOf(d device, link networkdLink) (all []setup) {
 }
 
 func (m netplan) setupOf(d device, def definition) setup {
-	s := setup{source: "netplan's " + def.key(), files: m.filesWith[def.id], leases4: def.DHCP4, leases6: true}
+	s := setup{source: "netplan definition " + def.key(), files: m.filesWith[def.id], leases4: def.DHCP4, leases6: true}
 	for _, entry := range def.Addresses {
 		s.addresses = append(s.addresses, addressOfEntry(entry))
 	}
 	if slices.ContainsFunc(s.files, func(file string) bool { return strings.HasPrefix(file, "/run/") }) {
-		s.uncertainty = s.source + " has settings in /run/netplan, which a boot empties"
+		s.uncertainty = s.source + " has settings in /run/netplan, which is cleared at boot"
 	}
 	if def.ActivationMode != "" {
 		s.uncertainty = fmt.Sprintf("%s has activation-mode %s, so only another program can bring it up", s.source, def.ActivationMode)
 	}
 	switch isPattern := def.Match != nil && def.Match.MACAddress == "" && def.Match.Name != d.Name; {
 	case !m.isRecent:
-		s.save = cannotSave("this netplan is older than 0.106, so edit %s", s.source)
+		s.save = cannotSave("netplan is older than 0.106 (edit %s manually)", s.source)
 	case len(s.files) != 1 || path.Dir(s.files[0]) != "/etc/netplan": // netplan set can then leave files that it rejects at boot
-		s.save = cannotSave("%s is not in exactly one file of /etc/netplan", s.source)
+		s.save = cannotSave("%s is not contained in a single file in /etc/netplan", s.source)
 	case m.hasSplitDefinition(s.files[0]):
-		s.save = cannotSave("%s has a device that is in another file too, and netplan set would delete its settings", s.files[0])
+		s.save = cannotSave("netplan set would delete the settings of a device that is defined both in %s and in another file", s.files[0])
 	case isPattern:
-		s.save = cannotSave("%s may match other NICs too", s.source)
+		s.save = cannotSave("%s may also match other NICs", s.source)
 	case def.Renderer == "NetworkManager":
-		s.save = cannotSave("%s is rendered by NetworkManager", s.source)
+		s.save = cannotSave("%s uses the NetworkManager renderer", s.source)
 	default:
 		s.save = netplanEditor{def, strings.TrimSuffix(path.Base(s.files[0]), ".yaml")}.save
 	}
@@ -168,12 +168,12 @@ func (m netplan) hasSplitDefinition(file string) bool {
 
 // blankSetup is that of a NIC without a definition, which gets a file of its own.
 func (m netplan) blankSetup(d device) setup {
-	s := setup{source: "netplan's settings", save: netplanEditor{definition{kind: "ethernets", id: d.Name}, "90-" + d.Name}.save}
+	s := setup{source: "the netplan configuration", save: netplanEditor{definition{kind: "ethernets", id: d.Name}, "90-" + d.Name}.save}
 	switch {
 	case !m.isRecent:
-		s.save = cannotSave("this netplan is older than 0.106, so write a file for %s in /etc/netplan", d.Name)
+		s.save = cannotSave("netplan is older than 0.106 (create a file for %s in /etc/netplan manually)", d.Name)
 	case len(m.filesWith[d.Name]) > 0:
-		s.save = cannotSave("netplan has a definition called %s, which does not match that NIC", d.Name)
+		s.save = cannotSave("a netplan definition named %s already exists, but does not match the NIC", d.Name)
 	}
 	return s
 }
@@ -222,7 +222,7 @@ func (e netplanEditor) save(changes []Change) (commands []string, err error) {
 	return append(commands, "netplan generate"), nil // or a restart of systemd-networkd brings the old settings back
 }
 
-var errGatewayNotSaved = errors.New("its default gateway is not the one in the saved settings")
+var errGatewayNotSaved = errors.New("the current default gateway differs from the saved one")
 
 func (e netplanEditor) replaceGateway(old, next netip.Addr) ([]string, error) {
 	if addressOf(e.Gateway4) == old || addressOf(e.Gateway6) == old {
@@ -234,7 +234,7 @@ func (e netplanEditor) replaceGateway(old, next netip.Addr) ([]string, error) {
 		to := fmt.Sprint(route["to"])
 		if isDefault := to == "default" || strings.HasSuffix(to, "/0"); isDefault && addressOfEntry(route["via"]) == old {
 			if route["table"] != nil || route["from"] != nil {
-				return nil, errors.New("its default route has a table or a source address")
+				return nil, errors.New("the default route specifies a routing table or a source address")
 			}
 			route, err = maps.Clone(route), nil
 			route["via"] = next.String()

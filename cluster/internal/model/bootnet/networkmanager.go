@@ -48,7 +48,7 @@ func parseNetworkManager(r *reader) networkManager {
 			m.loaded = append(m.loaded, loadedProfile{f[0], f[1], f[2], f[3]})
 		}
 	}
-	files := parseProfiles(r.Optional("nm-files", "grep in NetworkManager's profiles"))
+	files := parseProfiles(r.Optional("nm-files", "search the NetworkManager profiles"))
 	for _, p := range files {
 		isCopy := p.isIfcfg() // one that is not loaded has a suffix such as .bak, or belongs to the network scripts
 		for _, l := range m.loaded {
@@ -137,10 +137,10 @@ func (m networkManager) setupsOf(d device) (all []setup) {
 
 // unsavedSetup is that of an active profile without a file.
 func unsavedSetup(d device, active loadedProfile) setup {
-	s := setup{source: "NetworkManager's profile for " + d.Name, leases4: true, leases6: true}
-	s.save = cannotSave("%s has no file", s.source)
+	s := setup{source: "the NetworkManager profile for " + d.Name, leases4: true, leases6: true}
+	s.save = cannotSave("%s is not stored in a file", s.source)
 	if active.priority != defaultPriority {
-		s.uncertainty = s.source + " is not saved" // the initrd or a plug-in may make it again
+		s.uncertainty = s.source + " is not saved to disk" // the initrd or a plug-in may make it again
 	}
 	return s
 }
@@ -156,15 +156,15 @@ func (m networkManager) setupOf(d device, p profile) setup {
 	}
 	switch {
 	case m.isDisabled && p.isIfcfg():
-		s.uncertainty = "NetworkManager does not start at boot" // the network scripts read the same file
+		s.uncertainty = "NetworkManager is not enabled at boot" // the network scripts read the same file
 	case m.isDisabled:
-		s.obstacle = "NetworkManager does not start at boot"
+		s.obstacle = "NetworkManager is not enabled at boot"
 	case !p.autoconnects && d.isStandalone():
-		s.obstacle = p.path + " has autoconnect turned off"
+		s.obstacle = "autoconnect is disabled in " + p.path
 	case !p.autoconnects:
-		s.uncertainty = p.path + " has autoconnect turned off" // a port or a child may start it
+		s.uncertainty = "autoconnect is disabled in " + p.path // a port or a child may start it
 	case len(d.ports) > 0 && !slices.ContainsFunc(d.ports, m.startsAtBoot):
-		s.uncertainty = fmt.Sprintf("no port of %s has a saved profile that connects automatically", d.Name)
+		s.uncertainty = fmt.Sprintf("none of the ports of %s has a saved profile with autoconnect enabled", d.Name)
 	}
 	return s
 }
@@ -179,13 +179,13 @@ func (m networkManager) modify(d device, p profile, changes []Change) ([]string,
 	isConnected := m.activeOn(d.Name).uuid == p.uuid && m.isConnected(d)
 	switch {
 	case !slices.ContainsFunc(m.loaded, func(l loadedProfile) bool { return l.uuid == p.uuid && l.path == p.path }):
-		return nil, fmt.Errorf("NetworkManager has not loaded %s, or has temporary changes to it", p.path)
+		return nil, fmt.Errorf("the profile %s is not loaded, or has unsaved changes in NetworkManager", p.path)
 	case p.isPort:
-		return nil, fmt.Errorf("%s makes %s a port", p.path, d.Name)
+		return nil, fmt.Errorf("%s configures %s as a port", p.path, d.Name)
 	case p.device == "" && !p.isIfcfg() && !isConnected:
-		return nil, fmt.Errorf("%s may be for another NIC", p.path)
+		return nil, fmt.Errorf("%s may belong to a different NIC", p.path)
 	case !isConnected && !d.isUnused():
-		return nil, fmt.Errorf("%s is in use, but not connected with %s", d.Name, p.path)
+		return nil, fmt.Errorf("%s is in use, but the profile %s is not active on it", d.Name, p.path)
 	}
 	settings, err := settingsFor(d, p, changes)
 	if !p.autoconnects {
@@ -204,14 +204,14 @@ func (m networkManager) modify(d device, p profile, changes []Change) ([]string,
 // blankSetup is that of a NIC without a profile that connects automatically. It gets a new one.
 func (m networkManager) blankSetup(d device) setup {
 	name := d.Name + "-static"
-	s := setup{source: "any profile of NetworkManager that connects automatically"}
+	s := setup{source: "any NetworkManager profile with autoconnect enabled"}
 	s.save = func(changes []Change) ([]string, error) {
 		if slices.ContainsFunc(m.loaded, func(l loadedProfile) bool { return strings.Contains(l.path, name) }) {
-			return nil, fmt.Errorf("there is a profile called %s already", name)
+			return nil, fmt.Errorf("a profile named %s already exists", name)
 		}
 		isIdle := !slices.ContainsFunc(m.loaded, func(l loadedProfile) bool { return l.activeOn == d.Name })
 		if isIdle && !d.isUnused() { // NetworkManager would activate the new profile at once
-			return nil, fmt.Errorf("%s is in use, and has no profile", d.Name)
+			return nil, fmt.Errorf("%s is in use but has no NetworkManager profile", d.Name)
 		}
 		settings, err := settingsFor(d, profile{}, changes)
 		return []string{fmt.Sprintf("nmcli connection add type ethernet con-name %s ifname %s%s", quote(name), quote(d.Name), settings)}, err
@@ -231,7 +231,7 @@ func settingsFor(d device, p profile, changes []Change) (settings string, err er
 			case method == "", method == "disabled" && a.Is4(), d.isUnused():
 				settings += fmt.Sprintf(" ipv%s.method manual", familyOf(a))
 			default: // another method could drop addresses, and DHCP without a lease could make the profile fail
-				return "", fmt.Errorf("%s has ipv%s.method %s, and no lease", p.path, familyOf(a), method)
+				return "", fmt.Errorf("%s sets ipv%s.method to %s, but the interface has no lease", p.path, familyOf(a), method)
 			}
 			settings += fmt.Sprintf(" +ipv%s.addresses %s", familyOf(a), c.Add)
 		}
