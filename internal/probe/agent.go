@@ -42,18 +42,18 @@ func (a *Agent) readAnswers(in io.Reader) {
 	lines.Buffer(nil, longestAnswer)
 	for {
 		if !lines.Scan() {
-			a.err = cmp.Or(lines.Err(), errors.New("it has ended"))
+			a.err = cmp.Or(lines.Err(), errors.New("the probe agent exited unexpectedly"))
 			return
 		}
 		var got answer
 		if err := json.Unmarshal(lines.Bytes(), &got); err != nil {
-			a.err = fmt.Errorf("its answer cannot be read: %w", err)
+			a.err = fmt.Errorf("invalid response from the probe agent: %w", err)
 			return
 		}
 		select {
 		case a.answers <- got:
 		case <-a.stop:
-			a.err = errors.New("closed")
+			a.err = errors.New("the connection to the probe agent was closed")
 			return
 		}
 	}
@@ -101,7 +101,7 @@ func (a *Agent) askAgent(ctx context.Context, what string, o order) (answer, err
 
 // Bind makes the agent listen, and echo all packets from then on.
 func (a *Agent) Bind(ctx context.Context, t Task) ([]Bound, error) {
-	got, err := a.askAgent(ctx, "listen", order{Task: &t})
+	got, err := a.askAgent(ctx, "open the test ports", order{Task: &t})
 	return got.Bound, err
 }
 
@@ -114,9 +114,9 @@ func (a *Agent) Run(ctx context.Context, r Run) error {
 
 // Report returns what the agent has counted so far.
 func (a *Agent) Report(ctx context.Context) (Report, error) {
-	got, err := a.askAgent(ctx, "report", order{Report: true})
+	got, err := a.askAgent(ctx, "collect the results", order{Report: true})
 	if err == nil && got.Report == nil {
-		err = errors.New("report: it sent none")
+		err = errors.New("the probe agent did not send a report")
 	}
 	if err == nil {
 		err = got.Report.checkPlausible()

@@ -89,11 +89,11 @@ func (r *Report) checkPlausible() error {
 	}
 	switch {
 	case slices.ContainsFunc(counts, func(n int) bool { return n < 0 || n > most }):
-		return errors.New("report: it counts packets that cannot have been sent")
+		return errors.New("the probe agent reported an invalid packet count")
 	case slices.ContainsFunc(times, func(d time.Duration) bool { return d < 0 || d > 24*time.Hour }):
-		return errors.New("report: it has round trips that cannot be")
+		return errors.New("the probe agent reported an invalid round-trip time")
 	case slices.ContainsFunc(sizes, func(n int) bool { return n < 0 || n >= 1<<16 }):
-		return errors.New("report: it has an MTU that cannot be")
+		return errors.New("the probe agent reported an invalid MTU")
 	}
 	return nil
 }

@@ -62,9 +62,9 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 			if errors.Is(err, io.EOF) {
 				return nil
 			}
-			return fmt.Errorf("read orders: %w", err)
+			return fmt.Errorf("read request: %w", err)
 		case <-quiet.C:
-			return errors.New("nobody has said anything for half a minute")
+			return fmt.Errorf("timed out after %s waiting for a request", silence)
 		case <-sent:
 			err = answers.Encode(answer{Done: true})
 		case o := <-orders:
@@ -84,7 +84,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("answer: %w", err)
+			return fmt.Errorf("send response: %w", err)
 		}
 	}
 }
@@ -177,7 +177,7 @@ func (a *agent) openEnd(e End) (Bound, *end) {
 		}
 		group, err := joinGroup(netip.AddrPortFrom(e.Group, b.Port), device)
 		if err != nil {
-			b.Err = fmt.Sprintf("join %s: %v", e.Group, err)
+			b.Err = fmt.Sprintf("join multicast group %s: %v", e.Group, err)
 		} else {
 			o.conns = append(o.conns, group)
 		}
@@ -201,7 +201,7 @@ func deviceOf(a netip.Addr) (*net.Interface, error) {
 			}
 		}
 	}
-	return nil, fmt.Errorf("%s is on none of the interfaces", a)
+	return nil, fmt.Errorf("no interface has the address %s", a)
 }
 
 // bindSocket opens a socket on the requested port. If the port is in use, it takes one
@@ -242,7 +242,7 @@ func prepareSocket(fd int, v4 bool) error {
 		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, room) // not root: as much as there is
 	}
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1); err != nil {
-		return fmt.Errorf("time packets: %w", err)
+		return fmt.Errorf("enable packet timestamps: %w", err)
 	}
 	var err error
 	if v4 {
@@ -251,7 +251,7 @@ func prepareSocket(fd int, v4 bool) error {
 		err = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_MTU_DISCOVER, unix.IPV6_PMTUDISC_PROBE)
 	}
 	if err != nil {
-		return fmt.Errorf("send packets whole: %w", err)
+		return fmt.Errorf("disable packet fragmentation: %w", err)
 	}
 	return nil
 }

@@ -10,5 +10,5 @@ import (
 
 // Serve returns an error: agents run only on Linux.
 func Serve(context.Context, io.Reader, io.Writer) error {
-	return errors.New("this runs on Linux only")
+	return errors.New("the probe agent is only supported on Linux")
 }

@@ -40,7 +40,7 @@ func (n surveyShell) StartAgent(ctx context.Context, p *Program) (*Agent, error)
 	}
 	limit := measureGrace + time.Duration(len(packed)/slowestCopy)*time.Second
 	ctx, cancel := context.WithTimeoutCause(ctx, limit,
-		fmt.Errorf("copy clusterctl: %d KiB did not get there in %s: the line to it is too slow", len(packed)>>10, limit))
+		fmt.Errorf("timed out after %s copying clusterctl (%d KiB) to the node: the connection is too slow", limit, len(packed)>>10))
 	defer cancel()
 	session, err := n.StartProgram(ctx, agentScript, strconv.Itoa(len(packed)))
 	if err != nil {
@@ -64,7 +64,7 @@ func (n surveyShell) StartAgent(ctx context.Context, p *Program) (*Agent, error)
 		case err == nil:
 			err = errors.New(line)
 		case errors.Is(err, io.EOF):
-			err = fmt.Errorf("copy clusterctl: it ended: %s", session.Stderr())
+			err = fmt.Errorf("the session ended while copying clusterctl to the node: %s", session.Stderr())
 		}
 		if ctx.Err() != nil {
 			err = context.Cause(ctx)

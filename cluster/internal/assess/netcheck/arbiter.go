@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/probe"
 )
 
@@ -61,12 +62,15 @@ func (c *Check) findArbiter(ps *problem.Problems) {
 		}
 	}
 	for _, g := range node.GroupTroubles(closed) {
-		ps.Add(problem.CodePort, g.Node, fmt.Sprintf("check that corosync-qnetd runs on %s, and let TCP port %d through: %s",
-			c.device.Host, c.device.Port, problem.ToolCommand("qdevice", "status")),
-			"quorum device: no connection %s, TCP port %d", g.Where, c.device.Port)
+		remedy := howto.Join(
+			howto.Step(fmt.Sprintf("Make sure that corosync-qnetd is running on %s and that TCP port %d is open", c.device.Host,
+				c.device.Port)),
+			howto.Step("Then check the quorum device", problem.ToolCommand("qdevice", "status")))
+		ps.Add(problem.CodePort, g.Node, remedy, "quorum device: cannot connect %s on TCP port %d", g.Where, c.device.Port)
 	}
 	for _, g := range node.GroupTroubles(slow) {
-		ps.Warn(problem.CodeLatency, g.Node, "use an arbiter that is nearer",
-			"quorum device: a round trip takes %s %s, and the cluster waits for several when members come or go", g.ValueRange("ms"), g.Where)
+		ps.Warn(problem.CodeLatency, g.Node, "Use an arbiter that is closer to the cluster.",
+			"quorum device: round-trip time is %s %s, which delays the cluster whenever a node joins or leaves", g.ValueRange("ms"),
+			g.Where)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/quorum"
 )
 
@@ -96,17 +97,17 @@ type checkLink struct {
 func (s Spec) Check() problem.Problems {
 	var ps problem.Problems
 	if len(s.Nodes) == 0 && (len(s.Links) > 0 || s.Transport != "") {
-		ps.Add(problem.CodeBadOption, "", "name the nodes; without any, the cluster is checked as it is",
-			"--link and --transport are for nodes that are no cluster yet")
+		ps.Add(problem.CodeBadOption, "", "Specify the nodes to check, or omit these flags to check the existing cluster.",
+			"--link and --transport only apply to nodes that are not yet in a cluster")
 	}
 	switch {
 	case s.Quick && s.Duration != 0:
-		ps.Add(problem.CodeBadOption, "", "give one of them", "--quick and --duration exclude each other")
+		ps.Add(problem.CodeBadOption, "", "Use only one of the two flags.", "--quick and --duration are mutually exclusive")
 	case s.Duration != 0 && s.Duration < time.Second:
-		ps.Add(problem.CodeBadOption, "", "use a second or more, as in 10m", "--duration %s: too short", s.Duration)
+		ps.Add(problem.CodeBadOption, "", "Specify at least one second, for example 10m.", "--duration %s is too short", s.Duration)
 	}
 	if !slices.Contains([]string{"", "knet", "udpu", "udp"}, s.Transport) {
-		ps.Add(problem.CodeBadOption, "", "use knet, udpu or udp", "--transport %s: no such value", s.Transport)
+		ps.Add(problem.CodeBadOption, "", "Use knet, udpu or udp.", "--transport %s: unknown transport", s.Transport)
 	}
 	return ps
 }
@@ -222,15 +223,17 @@ func (c *Check) addLinks(conf corosyncconf.Config, name func(corosyncconf.Node) 
 			}
 			if !node.HasAddress(f, a) {
 				if !c.found.Mentions(f.Node) {
-					c.found.Add(problem.CodeAddress, f.Node, fmt.Sprintf("give it that address, or: %s; it has %s",
-						problem.ToolCommand("link", "set", strconv.Itoa(number), "--address", f.Node+"=ADDR"), machine.UsableAddresses(f)),
+					remedy := howto.Join("Configure that address on the node.",
+						howto.Step(fmt.Sprintf("Alternatively, change the link address (the node has %s)", machine.UsableAddresses(f)),
+							problem.ToolCommand("link", "set", strconv.Itoa(number), "--address", f.Node+"=ADDR")))
+					c.found.Add(problem.CodeAddress, f.Node, remedy,
 						"link %d: the node does not have the address %s%s", number, a, machine.WhoHasAddress(a, f, all))
 				}
 				continue
 			}
 			if other := machine.WhoHasAddress(a, f, all); other != "" {
-				c.found.Add(problem.CodeAddress, f.Node, "give each machine an address of its own",
-					"link %d: it has the address %s%s too", number, a, other)
+				c.found.Add(problem.CodeAddress, f.Node, "Assign a unique address to each node.",
+					"link %d: the node uses the duplicate address %s%s", number, a, other)
 			}
 			l.addrs[f.Node] = a
 			if c.transport == "udp" {

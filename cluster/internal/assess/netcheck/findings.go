@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/nic"
 	"clusterctl/internal/text"
 )
@@ -45,8 +46,8 @@ func (c *Check) Result() *Result {
 			ps.Warn(problem.CodeInterfaces, name, f.Remedy, "%s: %s", node.InterfacesPath, f.Message)
 		}
 		if s.availableKB > 0 && s.availableKB < leastMemoryKB {
-			ps.Warn(problem.CodeMemory, name, "give the machine more memory, or run less on it",
-				"%d MiB of memory are available, and corosync may need %d", s.availableKB>>10, leastMemoryKB>>10)
+			ps.Warn(problem.CodeMemory, name, "Add memory to the node, or reduce its workload.",
+				"only %d MiB of memory is available, but corosync may need %d MiB", s.availableKB>>10, leastMemoryKB>>10)
 		}
 	}
 	c.findDevices(&ps)
@@ -92,13 +93,14 @@ func (c *Check) findNames(ps *problem.Problems) {
 					other = append(other, a.String())
 				}
 			}
-			where := "there"
+			where := "locally"
 			if at != name {
 				where = "on " + at
 			}
 			if len(loop) > 0 && !ps.HasCode(problem.CodeLoopback, name) {
-				ps.Warn(problem.CodeLoopback, name, fmt.Sprintf("write one of these addresses for it into /etc/hosts: %s",
-					machine.UsableAddresses(c.facts[name])), "its name is %s %s", loop[0], where)
+				ps.Warn(problem.CodeLoopback, name,
+					fmt.Sprintf("In /etc/hosts, map the name to one of the node's real addresses (it has %s).",
+						machine.UsableAddresses(c.facts[name])), "the node name resolves to the loopback address %s %s", loop[0], where)
 			}
 			slices.Sort(other)
 			if text := strings.Join(other, ", "); text != "" || len(loop) == 0 {
@@ -107,8 +109,10 @@ func (c *Check) findNames(ps *problem.Problems) {
 			for _, text := range other {
 				if a := netip.MustParseAddr(text); !node.HasAddress(c.facts[name], a) &&
 					!a.IsLinkLocalUnicast() && !ps.HasCode(problem.CodeAddress, name) {
-					report(problem.CodeAddress, name, "fix /etc/hosts or DNS; it has "+machine.UsableAddresses(c.facts[name]),
-						"its name is %s %s, an address that it does not have%s", a, where, machine.WhoHasAddress(a, c.facts[name], c.allFacts()))
+					report(problem.CodeAddress, name,
+						fmt.Sprintf("Correct the entry in /etc/hosts or DNS. The node has %s.", machine.UsableAddresses(c.facts[name])),
+						"the node name resolves to %s %s, but the node does not have this address%s", a, where,
+						machine.WhoHasAddress(a, c.facts[name], c.allFacts()))
 				}
 			}
 		}
@@ -117,12 +121,12 @@ func (c *Check) findNames(ps *problem.Problems) {
 			for _, text := range slices.Sorted(maps.Keys(answers)) {
 				who := problem.AndList(answers[text])
 				if text == "" {
-					text = "unknown"
+					text = "not found"
 				}
 				texts = append(texts, text+" on "+who)
 			}
-			report(problem.CodeResolve, name, "make /etc/hosts the same on all nodes",
-				"its name is not the same everywhere: %s", problem.AndList(texts))
+			report(problem.CodeResolve, name, "Use the same /etc/hosts entries on all nodes.",
+				"the node name does not resolve consistently: %s", problem.AndList(texts))
 		}
 	}
 }
@@ -162,13 +166,14 @@ func (c *Check) findLibraries(ps *problem.Problems) {
 			for _, version := range slices.Sorted(maps.Keys(have)) {
 				texts = append(texts, version+" on "+problem.AndList(have[version]))
 			}
-			ps.Warn(problem.CodeVersionMix, "", "install the same version everywhere", "%s versions differ: %s", lib, problem.AndList(texts))
+			ps.Warn(problem.CodeVersionMix, "", "Install the same version on all nodes.",
+				"%s versions differ: %s", lib, problem.AndList(texts))
 		}
 	}
 }
 
 // BondRemedy is the remedy for a bond whose mode does not suit corosync.
-const BondRemedy = "use active-backup, or give corosync two links and no bond"
+const BondRemedy = "Use active-backup mode, or configure two separate corosync links instead of a bond."
 
 // findDevices finds interfaces that corosync would share with other traffic, and bonds that are
 // degraded or in a mode that does not suit corosync.
@@ -179,7 +184,8 @@ func (c *Check) findDevices(ps *problem.Problems) {
 			continue
 		}
 		for _, err := range s.failedTools {
-			ps.Warn(problem.CodeNoAnswer, name, "run that tool there to see why", "it was checked only in part: %v", err)
+			ps.Warn(problem.CodeNoAnswer, name, "Run the failed command on the node to find the cause.",
+				"some checks could not be completed: %v", err)
 		}
 		for _, f := range s.bondFaults {
 			ps.Warn(problem.CodeBondDegraded, name, f.Remedy, "%s", f.Message)
@@ -198,7 +204,8 @@ func (c *Check) findDevices(ps *problem.Problems) {
 						continue
 					}
 				}
-				ps.Warn(problem.CodeBond, name, BondRemedy, "link %d goes over the bond %s in mode %s", l.number, part, mode)
+				ps.Warn(problem.CodeBond, name, BondRemedy,
+					"link %d uses bond %s in %s mode, which is not recommended for corosync", l.number, part, mode)
 			}
 			c.findSharing(ps, name, s, l.number, dev)
 			nics[l.number] = s.stack.NICs(dev)
@@ -213,17 +220,18 @@ func findLoss(ps *problem.Problems, name string, s *Survey, l checkLink, dev str
 	a := l.addrs[name]
 	if s.temporary[a] {
 		ps.Add(problem.CodeAddress, name,
-			"use an address that stays, or have the machine make no temporary ones: sysctl net.ipv6.conf."+dev+".use_tempaddr=0",
-			"link %d: %s is a temporary address, which the machine changes every day", l.number, a)
+			howto.Join("Use a stable address for the link.",
+				howto.Step("Alternatively, disable temporary addresses on the node", "sysctl net.ipv6.conf."+dev+".use_tempaddr=0")),
+			"link %d: %s is a temporary IPv6 address that changes every day", l.number, a)
 	}
 	if boot := s.atBoot[a]; boot != "" && boot != dev {
-		ps.Warn(problem.CodeAddress, name, "use the same name for the interface in /etc/network/interfaces",
-			"link %d: %s is on %s now, and /etc/network/interfaces gives it to %s at the next boot", l.number, a, dev, boot)
+		ps.Warn(problem.CodeAddress, name, "Correct the interface name in /etc/network/interfaces.",
+			"link %d: %s is currently on %s, but /etc/network/interfaces will assign it to %s at the next boot", l.number, a, dev, boot)
 	}
 }
 
 func (c *Check) findSharing(ps *problem.Problems, name string, s *Survey, link int, dev string) {
-	const remedy = "give corosync an interface of its own; traffic that fills this one costs the cluster its token"
+	const remedy = "Use a dedicated interface for corosync. If other traffic saturates this one, the cluster will lose its token."
 	var guests []string
 	for _, part := range s.stack.Parts(dev) {
 		for _, lower := range s.stack[part] {
@@ -233,17 +241,18 @@ func (c *Check) findSharing(ps *problem.Problems, name string, s *Survey, link i
 		}
 	}
 	if len(guests) > 0 {
-		ps.Warn(problem.CodeShared, name, remedy, "link %d: %s also carries guests (%s)", link, dev, text.ShortList(guests))
+		ps.Warn(problem.CodeShared, name, remedy, "link %d: %s also carries guest traffic (%s)", link, dev, text.ShortList(guests))
 	}
 	for _, a := range slices.SortedFunc(maps.Keys(s.on), netip.Addr.Compare) {
 		if other := s.on[a]; !s.sharesHardware(dev, other) {
 			continue
 		}
 		if s.Storage[a] {
-			ps.Warn(problem.CodeShared, name, remedy, "link %d: %s also carries storage (connections from %s)", link, dev, a)
+			ps.Warn(problem.CodeShared, name, remedy, "link %d: %s also carries storage traffic (connections from %s)", link, dev, a)
 		}
 		if s.Migration.IsValid() && s.Migration.Contains(a) {
-			ps.Warn(problem.CodeShared, name, remedy, "link %d: %s also carries migrations (network %s)", link, dev, s.Migration.Masked())
+			ps.Warn(problem.CodeShared, name, remedy,
+				"link %d: %s also carries migration traffic (network %s)", link, dev, s.Migration.Masked())
 		}
 	}
 }
@@ -258,13 +267,13 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 	FindMTUs(ps, wrongMTU, fmt.Sprintf("link %d", l.number), mtus)
 	t := c.troublesOf(l, mtus)
 	for _, g := range node.GroupTroubles(t.blocked) {
-		text := fmt.Sprintf("link %d: nothing gets through %s, sent to the UDP port of the link", l.number, g.Where)
-		fix := fmt.Sprintf("let UDP port %d through, in every firewall on the way, and check the network", l.port)
+		text := fmt.Sprintf("link %d: no UDP packets get through %s", l.number, g.Where)
+		fix := fmt.Sprintf("Allow UDP port %d in all firewalls between the nodes, and check the network connection.", l.port)
 		if s := c.surveys[g.Node]; s != nil {
 			if f := s.findBlocking(l.addrs[g.Node], t.blocked[0].Port); f != nil {
 				from, to := node.PortsToOpen(l.port)
-				text += "; its firewall: " + f.RuleText()
-				fix = "on that node: " + f.OpeningFor(from, to, s.on[l.addrs[g.Node]]).String()
+				text = fmt.Sprintf("%s (the node's firewall: %s)", text, f.RuleText())
+				fix = f.OpeningFor(from, to, s.on[l.addrs[g.Node]]).String()
 			}
 		}
 		ps.Add(problem.CodePort, g.Node, fix, "%s", text)
@@ -274,20 +283,22 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 			*ps = append(*ps, problem.New(severity, code, g.Node, remedy, format, l.number, g.Where, g.ValueRange(unit)))
 		}
 	}
-	say(problem.Error, problem.CodeUnmeasured, "let UDP ports 5405 to 5412 through, or check while corosync does not run",
-		"link %[1]d: corosync is connected, but packets to the port that was measured with do not get through %[2]s", t.hidden, "")
-	say(problem.Error, problem.CodeLoss, "check cables, switch and load of the network",
-		"link %[1]d: %[3]s of the packets are lost %[2]s (limit 1 %%)", t.lossy, "%")
-	say(problem.Warning, problem.CodeLoss, "check cables, switch and load of the network",
-		"link %[1]d: %[3]s of the packets are lost %[2]s", t.leaky, "%")
-	say(problem.Error, problem.CodeLatency, "use a network between nodes that are near each other",
-		"link %[1]d: a round trip takes %[3]s %[2]s (limit 5 ms)", t.slow, "ms")
-	say(problem.Warning, problem.CodeLatency, "use a network without other traffic",
-		"link %[1]d: a round trip takes %[3]s %[2]s (2 ms are good, 5 ms the limit)", t.slowish, "ms")
-	say(wrongMTU, problem.CodeMTU, "set the same MTU on all interfaces and switches of the link",
-		"link %[1]d: packets of more than %[3]s do not get through %[2]s, although the interfaces send them", t.narrow, "bytes")
-	say(problem.Error, problem.CodeMulticast, "make the switch forward it (an IGMP querier where it snoops), or use transport knet or udpu",
-		"link %[1]d: %[3]s of the multicast packets are lost %[2]s", t.deaf, "%")
+	say(problem.Error, problem.CodeUnmeasured, "Allow UDP ports 5405 to 5412, or run the check while corosync is stopped.",
+		"link %[1]d: corosync is connected, but the UDP port used for testing is blocked %[2]s", t.hidden, "")
+	say(problem.Error, problem.CodeLoss, "Check the cables, the switches and the network load.",
+		"link %[1]d: %[3]s packet loss %[2]s (the limit is 1%%)", t.lossy, "%")
+	say(problem.Warning, problem.CodeLoss, "Check the cables, the switches and the network load.",
+		"link %[1]d: %[3]s packet loss %[2]s", t.leaky, "%")
+	say(problem.Error, problem.CodeLatency, "Use a low-latency network, with the nodes located close together.",
+		"link %[1]d: round-trip time is %[3]s %[2]s (the limit is 5 ms)", t.slow, "ms")
+	say(problem.Warning, problem.CodeLatency, "Use a dedicated network for corosync.",
+		"link %[1]d: round-trip time is %[3]s %[2]s (2 ms or less is recommended, and the limit is 5 ms)", t.slowish, "ms")
+	say(wrongMTU, problem.CodeMTU, "Set the same MTU on all interfaces and switches that the link uses.",
+		"link %[1]d: packets larger than %[3]s are dropped %[2]s, although the interfaces have a higher MTU", t.narrow, "bytes")
+	say(problem.Error, problem.CodeMulticast,
+		howto.Join("Configure the switch to forward multicast. If it uses IGMP snooping, enable an IGMP querier.",
+			"Alternatively, use the knet or udpu transport."),
+		"link %[1]d: %[3]s multicast packet loss %[2]s", t.deaf, "%")
 }
 
 // linkTroubles are the paths of a link on which something is wrong.
@@ -386,8 +397,8 @@ func FindMTUs(ps *problem.Problems, severity problem.Severity, network string, m
 	for _, mtu := range sizes {
 		for _, name := range mtus[mtu] {
 			if mtu != usual {
-				*ps = append(*ps, problem.New(severity, problem.CodeMTU, name, "set the same MTU on all interfaces of this network",
-					"%s: the MTU of its interface is %d, and %d on %s", network, mtu, usual, problem.AndList(mtus[usual])))
+				*ps = append(*ps, problem.New(severity, problem.CodeMTU, name, "Set the same MTU on all interfaces in this network.",
+					"%s: the MTU is %d on this node, but %d on %s", network, mtu, usual, problem.AndList(mtus[usual])))
 			}
 		}
 	}

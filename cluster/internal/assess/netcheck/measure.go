@@ -57,8 +57,8 @@ func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Prog
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				c.found.Add(problem.CodeUnmeasured, name, "check the login shell and the disk of that node",
-					"its interfaces, libraries and memory are not known: %v", err)
+				c.found.Add(problem.CodeUnmeasured, name, "Check the login shell and the disk on the node.",
+					"cannot check interfaces, libraries and memory: %v", err)
 				return
 			}
 			AddSurvey(c, name, s)
@@ -189,7 +189,7 @@ func (m *measurement) probeOrders(name string, alive []string) probe.Run {
 func (m *measurement) checkReport(r probe.Report, orders probe.Run) error {
 	for _, p := range orders.Peers {
 		if !slices.ContainsFunc(r.Sent, func(s probe.Sent) bool { return s.Link == p.Link && s.Node == p.Node }) {
-			return fmt.Errorf("report: it says nothing of what was sent to %s on link %d", m.measured[p.Node], p.Link)
+			return fmt.Errorf("the probe agent reported no results for %s on link %d", m.measured[p.Node], p.Link)
 		}
 	}
 	return nil
@@ -198,12 +198,14 @@ func (m *measurement) checkReport(r probe.Report, orders probe.Run) error {
 // judgeReports makes paths of the reports. A missing report becomes a finding.
 func (m *measurement) judgeReports() {
 	for _, name := range slices.Sorted(maps.Keys(m.failed)) {
-		m.found.Add(problem.CodeUnmeasured, name, "fix that, or measure with ping and omping", "its network was not measured: %v", m.failed[name])
+		m.found.Add(problem.CodeUnmeasured, name, "Fix the error, or test the network manually with ping and omping.",
+			"failed to test the network: %v", m.failed[name])
 	}
 	for _, name := range m.measured {
 		for _, l := range m.links {
 			if b := m.bound[name][l.number]; b.Err != "" {
-				m.found.Add(problem.CodeUnmeasured, name, "check the interfaces of that node", "link %d was not measured: %s", l.number, b.Err)
+				m.found.Add(problem.CodeUnmeasured, name, "Check the node's network interfaces.",
+					"failed to test link %d: %s", l.number, b.Err)
 			}
 		}
 	}

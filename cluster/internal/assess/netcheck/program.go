@@ -47,7 +47,7 @@ func NewProgram(path, goos, goarch string) *Program {
 func gzipFile(path string) ([]byte, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("read the program to copy: %w", err)
+		return nil, fmt.Errorf("read the clusterctl binary: %w", err)
 	}
 	var packed bytes.Buffer
 	w, err := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
@@ -74,11 +74,11 @@ func readNodeProgram(path, arch string) ([]byte, error) {
 			return packed, nil
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("read the program to copy: %w", err)
+			return nil, fmt.Errorf("read the clusterctl binary: %w", err)
 		}
 	}
-	return nil, fmt.Errorf("it needs clusterctl for linux/%s, and %s is missing: "+
-		"install a package or a whole archive, or build it with make node-programs NODE_ARCHS=%[1]s", arch, installed)
+	return nil, fmt.Errorf("the node requires a clusterctl binary for linux/%s, but %s is missing; "+
+		"install a package or the full release archive, or build the binary with make node-programs NODE_ARCHS=%[1]s", arch, installed)
 }
 
 // PackProgram returns the gzipped program that runs on a node.
@@ -99,5 +99,5 @@ func PackProgram(ctx context.Context, p *Program, n script.Programs) ([]byte, er
 	if packed, ok := p.packed[platform]; ok {
 		return packed()
 	}
-	return nil, fmt.Errorf("there is no clusterctl for its platform: uname -sm says %q", cmp.Or(platform, session.Stderr()))
+	return nil, fmt.Errorf("clusterctl is not available for the node's platform (uname -sm reports %q)", cmp.Or(platform, session.Stderr()))
 }
