@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 )
 
 // deviceAddress is an address, and the interface that has it.
@@ -50,8 +51,8 @@ func checkNewAddresses(ps *problem.Problems, changes []*nodeChange, networks []H
 	for _, c := range changes {
 		for _, a := range c.gained {
 			if other := owners[a.Addr()]; other != "" && other != c.Node {
-				ps.Add(problem.CodeNetwork, c.Node, "give each node an address of its own, with --address",
-					"%s would get %s, the address of node %s", a.device, a.Addr(), other)
+				ps.Add(problem.CodeNetwork, c.Node, "Use --address to assign a unique address to each node.",
+					"%s would get the address %s, which is already assigned to node %s", a.device, a.Addr(), other)
 			}
 			owners[a.Addr()] = c.Node
 		}
@@ -98,9 +99,11 @@ func (c *nodeChange) checkAddressUnused(a netip.Addr) error {
 	case err != nil || a != c.loginAddress():
 		return err
 	case c.view.Local:
-		return c.refuse("run this on another machine, or log in at another address", "you are logged in at its address %s", a)
+		return c.refuse("Run clusterctl on another machine, or log in through a different address.",
+			"the change would remove the address %s, which your SSH session is using", a)
 	}
-	return c.refuse("reach it at another address, with -H", "clusterctl reaches the node at its address %s", a)
+	return c.refuse("Use -H to connect to the node through a different address.",
+		"the change would remove the address %s, which clusterctl uses to connect to the node", a)
 }
 
 // checkNoService refuses to take an address from the node that corosync, storage or migrations use.
@@ -108,18 +111,19 @@ func (c *nodeChange) checkNoService(a netip.Addr) error {
 	for link := range view.MaxLink + 1 {
 		if c.isLinkAddress(link, a) {
 			number := strconv.Itoa(link)
-			return c.refuse("move the link to another network first: "+problem.ToolCommand("link", "set",
-				number, "--network", "CIDR")+", or remove it: "+problem.ToolCommand("link", "remove", number),
-				"link %d of corosync uses its address %s", link, a)
+			remedy := howto.Join(
+				howto.Step("Move the link to another network first", problem.ToolCommand("link", "set", number, "--network", "CIDR")),
+				howto.Step("Alternatively, remove the link", problem.ToolCommand("link", "remove", number)))
+			return c.refuse(remedy, "the address %s is in use by corosync link %d", a, link)
 		}
 	}
 	if c.survey.Storage[a] {
-		return c.refuse("move the storage to another network first", "connections to storage use its address %s", a)
+		return c.refuse("Move the storage traffic to another network first.", "the address %s is in use by storage connections", a)
 	}
 	if network := c.survey.Migration; network.Contains(a) &&
 		!slices.ContainsFunc(c.gained, func(g deviceAddress) bool { return network.Contains(g.Addr()) }) {
-		return c.refuse("choose another network first: "+problem.ToolCommand("pve", "migration", "set", "--network", "CIDR"),
-			"migrations use its address %s", a)
+		command := problem.ToolCommand("pve", "migration", "set", "--network", "CIDR")
+		return c.refuse(howto.Step("Choose a different migration network first", command), "the address %s is used for migrations", a)
 	}
 	return nil
 }

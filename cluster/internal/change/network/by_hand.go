@@ -10,7 +10,9 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
+	"clusterctl/internal/text"
 )
 
 // checkAddedByHand refuses a node that clusterctl cannot edit, until the admin has added the new addresses for good.
@@ -28,8 +30,8 @@ func (n *renumberedNode) checkAddedByHand(ps *problem.Problems, accepted *risk.A
 	if len(missing) == 0 {
 		return
 	}
-	remedy := n.survey.Boot.HowTo(n.view, "before you run this again, add "+problem.AndList(texts)+
-		" yourself, beside the old address and so that it outlasts a reboot", missing...)
+	task := fmt.Sprintf("Permanently add %s, keeping the old address", problem.AndList(texts))
+	remedy := howto.Join(n.survey.Boot.HowTo(n.view, task, missing...), renumberAgain)
 	ps.Add(problem.CodeNetwork, n.Node, remedy, "clusterctl cannot add the new address: %s", n.asProblem(n.byHand).Message)
 }
 
@@ -37,17 +39,15 @@ func (n *renumberedNode) checkAddedByHand(ps *problem.Problems, accepted *risk.A
 func (n *renumberedNode) warnOfOldAddresses(ps *problem.Problems) {
 	var changes []bootnet.Change
 	var texts []string
-	task := "afterwards, remove it"
-	if len(n.moves) > 1 {
-		task = "afterwards, remove them"
-	}
+	task := text.SingularOrPlural(len(n.moves),
+		"After renumbering, remove the old address", "After renumbering, remove the old addresses")
 	for _, m := range n.moves {
 		change := bootnet.Change{Device: m.device, Remove: m.old}
 		if m.newGateway != m.gateway {
 			change.OldGateway, change.NewGateway = m.gateway, m.newGateway
 		}
-		changes, texts = append(changes, change), append(texts, fmt.Sprintf("%s keeps the old address %s", m.device, m.old))
-		task += m.describeGateway(", and make %s the default gateway")
+		changes, texts = append(changes, change), append(texts, fmt.Sprintf("%s will keep the old address %s", m.device, m.old))
+		task += m.describeGateway(" and change the default gateway to %s")
 	}
 	ps.Warn(problem.CodeLeftToDo, n.Node, n.survey.Boot.HowTo(n.atNewLogin(), task, changes...), "%s", problem.AndList(texts))
 }
@@ -82,7 +82,8 @@ func (c *nodeChange) howToAddByHand(s Change, v *view.View) string {
 		return ""
 	}
 	if c.hasAddress(a.Addr()) {
-		return fmt.Sprintf("it has %s already, so name only the other nodes with --node", a.Addr())
+		return fmt.Sprintf("This node already has the address %s. Use --node to select only the other nodes.", a.Addr())
 	}
-	return c.survey.Boot.HowTo(c.view, fmt.Sprintf("if %s is free, add it yourself", a.Addr()), bootnet.Change{Device: s.Name, Add: a})
+	return c.survey.Boot.HowTo(c.view, fmt.Sprintf("If the address %s is not in use, add it manually", a.Addr()),
+		bootnet.Change{Device: s.Name, Add: a})
 }

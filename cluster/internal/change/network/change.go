@@ -2,7 +2,6 @@ package network
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
 	"net/netip"
 	"regexp"
@@ -15,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 )
 
 // Action is what a Change does with the interface.
@@ -61,7 +61,7 @@ const leastConfirm = 15 * time.Second
 
 func checkConfirm(ps *problem.Problems, confirm time.Duration) {
 	if confirm < leastConfirm || confirm > time.Hour {
-		ps.Add(problem.CodeBadOption, "", "use 15s to 1h", "--confirm %s is out of range", confirm)
+		ps.Add(problem.CodeBadOption, "", "Specify a duration between 15s and 1h.", "--confirm %s is out of range", confirm)
 	}
 }
 
@@ -73,37 +73,38 @@ func (s Change) Check() error {
 		if err := interfaces.CheckName(name); err != nil {
 			remedy := ""
 			if strings.Contains(name, ",") && slices.Contains(s.Ports, name) {
-				remedy = "repeat the flag: --port " + strings.ReplaceAll(name, ",", " --port ")
+				remedy = howto.Step("Repeat the flag for each port, as in --port " + strings.ReplaceAll(name, ",", " --port "))
 			}
 			bad(remedy, "%v", err)
 		}
 	}
 	if s.Network.IsValid() && len(s.Addrs) > 0 {
-		bad("give one of them", "%s and --address exclude each other", s.Network)
+		bad("Specify either a network or --address.", "the argument %s cannot be combined with --address", s.Network)
 	}
 	if s.Take != "" && (s.Network.IsValid() || len(s.Addrs) > 0 || s.Under != "") {
-		bad("leave the address and --under out", "--take %s: the new interface gets the address of that one", s.Take)
+		bad("Omit the address and --under. With --take, the new interface takes over the existing address.",
+			"--take %s cannot be combined with an address or with --under", s.Take)
 	}
 	if s.Action == RemoveInterface && s.Network.IsValid() && len(s.Ports) > 0 {
-		bad("give one of them", "--port and --address exclude each other")
+		bad("Use only one of the two flags.", "--port and --address are mutually exclusive")
 	}
 	if s.Mode != "" && interfaces.BondMode(s.Mode) == "" {
-		remedy := "use active-backup or 802.3ad (LACP), for example"
+		remedy := "Use a Linux bonding mode, such as active-backup or 802.3ad (LACP)."
 		if strings.EqualFold(s.Mode, "lacp") {
-			remedy = "LACP is called 802.3ad: use --mode 802.3ad"
+			remedy = "For LACP, use --mode 802.3ad."
 		}
-		bad(remedy, "--mode %s: there is no such mode", s.Mode)
+		bad(remedy, "--mode %s: unknown bonding mode", s.Mode)
 	}
 	if s.MTU != 0 && (s.MTU < 1280 || s.MTU > 65520) {
-		bad("use 1280 to 65520", "--mtu %d is out of range", s.MTU)
+		bad("Specify an MTU between 1280 and 65520.", "--mtu %d is out of range", s.MTU)
 	}
 	if s.STP != "" && s.STP != "on" && s.STP != "off" {
-		bad("use on or off", "--stp %s: there is no such setting", s.STP)
+		bad("Use --stp on or --stp off.", "--stp %s: invalid value", s.STP)
 	}
 	checkConfirm(&ps, s.Confirm)
 	for _, text := range s.Run {
 		if moment, command, _ := strings.Cut(text, " "); !interfaces.IsCommand(moment) || strings.TrimSpace(command) == "" {
-			bad("begin with the hook, as in 'post-up ip route replace ...'", "--run %q", text)
+			bad("Specify a hook followed by a command, for example 'post-up ip route replace ...'.", "--run %q: invalid value", text)
 		}
 	}
 	if s.Action == AddInterface {
@@ -133,14 +134,16 @@ func splitPort(port string) (nodeName, name string) {
 // checkKind refuses settings that an interface of this kind does not have.
 func (s Change) checkKind(ps *problem.Problems, kind interfaces.Kind) {
 	if kind != interfaces.Bond && (s.Mode != "" || s.Hash != "") {
-		ps.Add(problem.CodeBadOption, "", "leave them out, or use a bond, as bond0", "--mode and --hash are for bonds, and %s is none", s.Name)
+		ps.Add(problem.CodeBadOption, "", "Omit these flags, or specify a bond such as bond0.",
+			"--mode and --hash only apply to bonds, and %s is not a bond", s.Name)
 	}
 	if kind != interfaces.Bridge && (s.STP != "" || s.VLANs) {
-		ps.Add(problem.CodeBadOption, "", "leave them out, or use a bridge, as vmbr0",
-			"--stp and --vlan-aware are for bridges, and %s is none", s.Name)
+		ps.Add(problem.CodeBadOption, "", "Omit these flags, or specify a bridge such as vmbr0.",
+			"--stp and --vlan-aware only apply to bridges, and %s is not a bridge", s.Name)
 	}
 	if kind != interfaces.Bridge && kind != interfaces.Bond && len(s.Ports) > 0 {
-		ps.Add(problem.CodeBadOption, "", "leave it out, or use a bridge, as vmbr0", "--port is for bridges and bonds, and %s is none", s.Name)
+		ps.Add(problem.CodeBadOption, "", "Omit --port, or specify a bridge such as vmbr0.",
+			"cannot use --port: %s is not a bridge or bond", s.Name)
 	}
 }
 
@@ -190,7 +193,7 @@ func PlanChange(s Change, v *view.View, networks []Host) (*node.Plan, error) {
 			own.Ports = ports[""]
 		}
 		if own.Ports == nil && len(ports) > 0 && s.Action == AddInterface {
-			return fmt.Errorf("it has no port: give --port %s=NAME", c.Node)
+			return c.refuse(howto.Step("Add --port "+c.Node+"=NAME"), "no port was specified for this node")
 		}
 		return c.editFile(c.withNamesOfFile(own), v)
 	})
@@ -209,7 +212,7 @@ func (s File) Check() error {
 	var ps problem.Problems
 	checkConfirm(&ps, s.Confirm)
 	if s.File != nil && len(s.Nodes) > 1 {
-		ps.Add(problem.CodeBadOption, "", "name only one with --node", "the file is for one node")
+		ps.Add(problem.CodeBadOption, "", "Specify a single node with --node.", "an interfaces file can only be applied to one node")
 	}
 	return ps.Err()
 }
@@ -221,7 +224,8 @@ func PlanFile(s File, v *view.View, networks []Host) (*node.Plan, error) {
 		here := slices.IndexFunc(v.Nodes, func(n view.Node) bool { return n.Local && n.Conf != nil })
 		if here < 0 {
 			var ps problem.Problems
-			ps.Add(problem.CodeBadOption, "", "name the node with --node", "the file is for one node, and this machine is none")
+			ps.Add(problem.CodeBadOption, "", "Use --node to specify which node the file is for.",
+				"no node was specified, and this machine is not a cluster node")
 			return nil, ps
 		}
 		t.nodes = []string{v.Nodes[here].Name}
@@ -262,8 +266,8 @@ func chooseNetworks(v *view.View, ps *problem.Problems, t task, networks []Host)
 		case n.Facts != nil && i >= 0:
 			chosen = append(chosen, &nodeChange{Host: &networks[i], view: n})
 		case !v.CountsMember(n.Conf.ID): // else CheckReadyIgnoringAddresses has refused
-			ps.Add(problem.CodeUnreachable, n.Name, "bring it back first, or name the other nodes with --node",
-				"it is offline, and its network would not change")
+			ps.Add(problem.CodeUnreachable, n.Name, "Bring the node back online first, or select the other nodes with --node.",
+				"cannot change the network of an offline node")
 		}
 	}
 	return chosen

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 )
 
 // Finding is a fault in the network of a node. Its remedy may have commands as data: see
@@ -29,14 +30,16 @@ func Check(v *view.View, all []Host) []Finding {
 	for k := range all {
 		n := &all[k]
 		if err := n.CheckSupported(); err != nil {
-			found = append(found, n.finding(interfaces.CodeUnsupported, interfaces.Bad, "check its network by hand", "%v", err))
+			found = append(found,
+				n.finding(interfaces.CodeUnsupported, interfaces.Bad, "Check the node's network configuration manually.", "%v", err))
 			continue
 		}
 		found = append(found, n.findSharedAddresses(owners)...)
 		if n.Pending != nil {
 			found = append(found, n.finding(interfaces.CodePending, interfaces.Warning,
-				"use them: "+problem.ToolCommand("net", "apply")+"; or revert them in the GUI, since the next boot activates them",
-				"changes wait in %s", PendingPath))
+				howto.Join(applyPending(),
+					"Alternatively, revert them in the Proxmox VE GUI. Otherwise they will take effect at the next boot."),
+				"there are pending network changes in %s", PendingPath))
 		}
 		if n.File == nil {
 			continue
@@ -142,8 +145,8 @@ func (n *Host) findSharedAddresses(owners map[netip.Addr]string) []Finding {
 	var found []Finding
 	for d, p := range n.outerAddresses() {
 		if other := owners[p.Addr()]; other != "" && other != n.Node {
-			found = append(found, n.finding(interfaces.CodeAddressTwice, interfaces.Bad, "give one of them another address",
-				"%s has the address %s, and so has node %s", d.Name, p.Addr(), other))
+			found = append(found, n.finding(interfaces.CodeAddressTwice, interfaces.Bad, "Assign a different address to one of the nodes.",
+				"%s: the address %s is also in use on node %s", d.Name, p.Addr(), other))
 		}
 		owners[p.Addr()] = n.Node
 	}
@@ -161,20 +164,21 @@ func (n *Host) compareInterface(i interfaces.Interface) []Finding {
 		switch port := n.FindDevice(name); {
 		case port == nil:
 			found = append(found, n.finding(interfaces.CodePortMissing, interfaces.Bad,
-				"correct the name, which may have changed with the hardware or the kernel", "%s: its port %s does not exist",
+				"Correct the port name. It may have changed after a hardware or kernel upgrade.", "%s: port %s does not exist",
 				i.Name, name))
 		case device != nil && device.Kind == "bond" && port.Master != device.Name:
 			found = append(found, n.finding(interfaces.Code(problem.CodeBondDegraded), interfaces.Warning,
-				"see what the kernel log says about it there",
-				"the bond %s runs without its port %s", i.Name, name))
+				"Check the node's kernel log for messages about the port.",
+				"bond %s is running without port %s", i.Name, name))
 		}
 	}
 	isInUse := i.Auto || len(device.Addresses) > 0 // as after allow-hotplug
 	for _, p := range globalAddresses(&i) {
 		isIt := func(has netip.Prefix) bool { return has == p || has.Addr() == p.Addr() && i.Value("pointopoint") != "" }
 		if isInUse && (device == nil || !slices.ContainsFunc(device.Addresses, isIt)) {
-			found = append(found, n.finding(interfaces.CodeNotActive, interfaces.Warning, "see what ifreload -a prints there",
-				"%s does not have the address %s that the file gives it", i.Name, p))
+			found = append(found, n.finding(interfaces.CodeNotActive, interfaces.Warning,
+				howto.Step("On the node, reload the network configuration and check for errors", "ifreload -a"),
+				"%s: the address %s is configured but not active", i.Name, p))
 		}
 	}
 	return found

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -50,7 +51,8 @@ func (c *nodeChange) applyEdits(name string, edits ...interfaces.Edit) error {
 			return e.Name == name && slices.ContainsFunc(e.Set, setsAddress) && (e.Family == "inet6") == p.Addr().Is6()
 		})
 		if !isEdited && (now == nil || !slices.Contains(now.Addresses, p) || gatewayFor(now, p) != gatewayFor(old, p)) {
-			return c.refuseEdit("%s would have IPv4 and IPv6 in one stanza, where clusterctl cannot change only one of them", name)
+			return c.refuseEdit("%s would have IPv4 and IPv6 addresses in the same stanza, and clusterctl cannot edit them separately",
+				name)
 		}
 	}
 	return nil
@@ -68,7 +70,7 @@ func (c *nodeChange) edits(s Change, v *view.View) ([]interfaces.Edit, error) {
 		return nil, err
 	}
 	if old := file.Interface(s.Name); old != nil && len(ofFamily(old.Addresses, address.Addr())) > 1 {
-		return nil, c.refuseEdit("%s has several addresses", s.Name)
+		return nil, c.refuseEdit("cannot edit %s because it has multiple addresses", s.Name)
 	}
 	var edits, second []interfaces.Edit // second is the stanza of the other address family
 	if s.Take != "" {
@@ -92,7 +94,8 @@ func (c *nodeChange) edits(s Change, v *view.View) ([]interfaces.Edit, error) {
 		}
 	}
 	if s.NAT != "" && !address.Addr().Is4() {
-		return nil, fmt.Errorf("guests that go out by %s need an IPv4 network: give an address, as in 10.10.10.1/24", s.NAT)
+		return nil, c.refuse("Specify an IPv4 address, such as 10.10.10.1/24.",
+			"NAT through %s requires an IPv4 network for the guests", s.NAT)
 	}
 	s.Ports = c.portNames(s.Ports)
 	ports, err := c.portEdits(s, file)
@@ -157,7 +160,7 @@ func (c *nodeChange) portEdits(s Change, file *reading) ([]interfaces.Edit, erro
 	for _, name := range append([]string{s.Name, s.NAT, s.Routed}, s.Ports...) {
 		card, _, _ := strings.Cut(name, ".") // a VLAN is made when it is needed
 		if card != "" && card != s.Name && c.FindDevice(card) == nil && file.Interface(card) == nil {
-			return nil, fmt.Errorf("there is no interface %s", card)
+			return nil, fmt.Errorf("interface %s does not exist", card)
 		}
 	}
 	for _, port := range s.Ports {
@@ -170,7 +173,7 @@ func (c *nodeChange) portEdits(s Change, file *reading) ([]interfaces.Edit, erro
 	}
 	bridge := file.Interface(s.Under)
 	if bridge == nil || bridge.Kind != interfaces.Bridge {
-		return nil, fmt.Errorf("there is no bridge %s in %s", s.Under, InterfacesPath)
+		return nil, fmt.Errorf("bridge %s is not defined in %s", s.Under, InterfacesPath)
 	}
 	return append(edits, interfaces.Edit{
 		Name: s.Under, Family: familyOf(bridge), Set: []interfaces.Option{{Name: "bridge-ports", Value: s.Name}},
@@ -185,18 +188,18 @@ var setsRoute = regexp.MustCompile(`\b(route|ip (-[46] )?(r|ro)) (a|add|replace)
 func (c *nodeChange) checkTakeable(name string, taken *interfaces.Interface) error {
 	switch {
 	case taken == nil || len(taken.Addresses) == 0:
-		return fmt.Errorf("%s has no fixed address in %s", name, InterfacesPath)
+		return fmt.Errorf("%s has no static address in %s", name, InterfacesPath)
 	case len(taken.Addresses) > 2 || len(ofFamily(taken.Addresses, taken.Addresses[0].Addr())) > 1 || len(taken.Methods) != len(taken.Addresses):
-		return c.refuseEdit("%s has several addresses of one family, or one that is not fixed", name)
+		return c.refuseEdit("cannot take over from %s: it has a dynamic address, or multiple addresses of the same family", name)
 	case hasAlias(c.read(c.file), name):
-		return c.refuseEdit("%s has an alias, whose address would not work on a port", name)
+		return c.refuseEdit("%s has an alias, which would stop working once the interface becomes a port", name)
 	case taken.Value("vrf") != "":
-		return c.refuseEdit("%s is in the VRF %s", name, taken.Value("vrf"))
+		return c.refuseEdit("cannot take over from %s because it belongs to VRF %s", name, taken.Value("vrf"))
 	case regexp.MustCompile(`( -[io] |/conf/)` + regexp.QuoteMeta(c.deviceName(name)) + `[\s/]`).Match(c.file.Bytes()):
-		return c.refuseEdit("commands for NAT or routing name %s, and would not work without its address", name)
+		return c.refuseEdit("NAT or routing commands refer to %s and would stop working if its address were moved", name)
 	case taken.Value("pointopoint") != "" ||
 		slices.ContainsFunc(taken.Options, func(o interfaces.Option) bool { return setsRoute.MatchString(o.Value) }):
-		return c.refuseEdit("%s sets routes, which would not work without its address", name)
+		return c.refuseEdit("%s has routes that would stop working if its address were moved", name)
 	}
 	return nil
 }
@@ -231,12 +234,12 @@ func (c *nodeChange) beginEdit(s Change, old *interfaces.Interface) (interfaces.
 		return interfaces.Edit{Name: s.Name, Auto: interfaces.AutoBoot}, kind, c.checkFree(s.Name, kind, old)
 	}
 	if old == nil {
-		return interfaces.Edit{}, "", fmt.Errorf("%s is not in %s", s.Name, InterfacesPath)
+		return interfaces.Edit{}, "", fmt.Errorf("%s is not defined in %s", s.Name, InterfacesPath)
 	}
 	var ps problem.Problems
 	s.checkKind(&ps, old.Kind)
 	if s.Gateway.IsValid() && len(old.Addresses) == 0 && !s.Network.IsValid() && len(s.Addrs) == 0 {
-		ps.Add(problem.CodeBadOption, "", "give it an address, too", "%s has no address, and cannot reach a gateway", s.Name)
+		ps.Add(problem.CodeBadOption, "", "Specify an address as well.", "cannot set a gateway because %s has no address", s.Name)
 	}
 	return interfaces.Edit{Name: s.Name, Family: familyOf(old)}, old.Kind, ps.Err()
 }
@@ -265,13 +268,14 @@ func (c *nodeChange) checkFree(name string, kind interfaces.Kind, old *interface
 	device := c.FindDevice(name)
 	switch {
 	case kind != interfaces.NIC && old != nil, kind != interfaces.NIC && device != nil && c.Pending == nil:
-		return fmt.Errorf("%s exists already", name)
+		return fmt.Errorf("%s already exists", name)
 	case kind != interfaces.NIC:
 		return nil
 	case device == nil:
-		return fmt.Errorf("there is no NIC %s; a bridge is called vmbr0, a bond bond0, and a VLAN eno1.5", name)
+		return c.refuse("To create an interface, use a name such as vmbr0 for a bridge, bond0 for a bond, or eno1.5 for a VLAN.",
+			"NIC %s does not exist", name)
 	case len(device.Addresses) > 0 || device.Master != "":
-		return fmt.Errorf("%s is in use already", name)
+		return fmt.Errorf("%s is already in use", name)
 	}
 	return nil
 }
@@ -464,7 +468,7 @@ func (c *nodeChange) pickAddress(s Change, v *view.View, kind interfaces.Kind) (
 	case len(s.Addrs) > 0 && s.Action == SetInterface:
 		return netip.Prefix{}, nil
 	case len(s.Addrs) > 0:
-		return netip.Prefix{}, fmt.Errorf("it has no address: give --address %s=ADDRESS/LENGTH", c.Node)
+		return netip.Prefix{}, c.refuse(howto.Step("Add --address "+c.Node+"=ADDRESS/LENGTH"), "no address was specified for this node")
 	case !s.Network.IsValid():
 		return netip.Prefix{}, nil
 	case s.Network.Addr() != s.Network.Masked().Addr():
@@ -474,25 +478,25 @@ func (c *nodeChange) pickAddress(s Change, v *view.View, kind interfaces.Kind) (
 			isInner = old == nil || len(old.Ports) == 0
 		}
 		if !isInner && len(s.Nodes) != 1 {
-			return netip.Prefix{}, fmt.Errorf("%s is an address, and all nodes would have it: give a network, as in %s",
-				s.Network, s.Network.Masked())
+			return netip.Prefix{}, c.refuse(fmt.Sprintf("Specify a network instead, such as %s.", s.Network.Masked()),
+				"%s is a host address, so all nodes would get the same address", s.Network)
 		}
 		return s.Network, nil
 	}
 	for _, own := range c.outerAddresses() {
 		if c.isLinkAddress(0, own.Addr()) {
-			return hostIn(s.Network, own.Addr().String())
+			return c.hostIn(s.Network, own.Addr().String())
 		}
 	}
-	return hostIn(s.Network, c.view.Conf.Addrs[0])
+	return c.hostIn(s.Network, c.view.Conf.Addrs[0])
 }
 
 // hostIn returns the address in a network that has the host part of another address.
-func hostIn(network netip.Prefix, other string) (netip.Prefix, error) {
+func (c *nodeChange) hostIn(network netip.Prefix, other string) (netip.Prefix, error) {
+	const remedy = "Specify the address of each node with --address."
 	from, err := netip.ParseAddr(other)
 	if err != nil || from.BitLen() != network.Addr().BitLen() {
-		return netip.Prefix{}, fmt.Errorf("its address on link 0 is %q, which says nothing about one in %s: give --address for each node",
-			other, network)
+		return netip.Prefix{}, c.refuse(remedy, "cannot derive an address in %s from the link 0 address %q", network, other)
 	}
 	bytes, host := network.Addr().AsSlice(), from.AsSlice()
 	last := slices.Clone(bytes) // the broadcast address
@@ -502,7 +506,7 @@ func hostIn(network netip.Prefix, other string) (netip.Prefix, error) {
 	}
 	a, _ := netip.AddrFromSlice(bytes)
 	if a == network.Addr() || slices.Equal(bytes, last) {
-		return netip.Prefix{}, fmt.Errorf("its host part on link 0 does not fit into %s: give --address for each node", network)
+		return netip.Prefix{}, c.refuse(remedy, "the host part of the link 0 address does not fit into %s", network)
 	}
 	return netip.PrefixFrom(a, network.Bits()), nil
 }

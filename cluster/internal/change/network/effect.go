@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -54,7 +55,7 @@ func (c *nodeChange) makeFile(change func(*nodeChange) error) error {
 		return err
 	}
 	if c.File == nil {
-		return fmt.Errorf("there is no %s: write one that says how its interfaces are now", InterfacesPath)
+		return fmt.Errorf("%s does not exist; create it with the node's current network configuration", InterfacesPath)
 	}
 	if c.file == nil {
 		c.file = c.File.Clone()
@@ -78,11 +79,17 @@ func (c *nodeChange) asProblem(err error) problem.Problem {
 
 // refuseEdit refuses a change that the admin has to write into the file.
 func (c *nodeChange) refuseEdit(format string, args ...any) error {
-	return c.refuse("write the file yourself, and use it: "+problem.ToolCommand("net", "apply", "FILE", "--node", c.Node), format, args...)
+	command := problem.ToolCommand("net", "apply", "FILE", "--node", c.Node)
+	return c.refuse(howto.Step("Edit a copy of the interfaces file manually, then apply it", command), format, args...)
 }
 
 func (c *nodeChange) refuseForPending() error {
-	return c.refuse("use them: "+problem.ToolCommand("net", "apply")+", or remove that file", "changes wait in %s", PendingPath)
+	remedy := howto.Join(applyPending(), "Alternatively, delete that file to discard them.")
+	return c.refuse(remedy, "there are pending network changes in %s", PendingPath)
+}
+
+func applyPending() string {
+	return howto.Step("Apply the pending changes", problem.ToolCommand("net", "apply"))
 }
 
 // enablesForwarding matches the commands that --routed adds. They interrupt nothing. Any other
@@ -180,8 +187,8 @@ func (c *nodeChange) linksThatStay(links []int) []int {
 // warnOfEffects warns of what the admin has to know about a change that is accepted.
 func (c *nodeChange) warnOfEffects(ps *problem.Problems) {
 	if c.movesTo.IsValid() {
-		ps.Warn(problem.CodeAddress, c.Node, "afterwards, correct DNS, /etc/hosts and your ssh_config",
-			"SSH will reach it at %s, and no longer at %s", c.movesTo, c.loginAddress())
+		ps.Warn(problem.CodeAddress, c.Node, "Afterwards, update DNS, /etc/hosts and your SSH configuration.",
+			"the node's SSH address will change from %s to %s", c.loginAddress(), c.movesTo)
 	}
 	for _, bond := range c.read(c.file).Interfaces() {
 		mode := interfaces.BondMode(bond.Value("bond-mode"))
@@ -190,7 +197,8 @@ func (c *nodeChange) warnOfEffects(ps *problem.Problems) {
 		}
 		for link := range view.MaxLink + 1 {
 			if slices.ContainsFunc(bond.Ports, func(port string) bool { return c.carriesLink(port, link) }) {
-				ps.Warn(problem.CodeBond, c.Node, netcheck.BondRemedy, "link %d will go over the bond %s in mode %s", link, bond.Name, mode)
+				ps.Warn(problem.CodeBond, c.Node, netcheck.BondRemedy,
+					"link %d will use bond %s in %s mode, which is not recommended for corosync", link, bond.Name, mode)
 			}
 		}
 	}

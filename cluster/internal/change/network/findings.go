@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 )
 
 // A change answers only for the findings that it brings into a file. With --force, the admin
@@ -61,7 +62,7 @@ func (c *nodeChange) checkFaults(t task, mayForce bool) problem.Problems {
 		case f.Severity != interfaces.Bad || t.force:
 			ps.Warn(problem.CodeInterfaces, c.Node, f.Remedy, "%s", f.Message)
 		case mayForce:
-			ps.Add(problem.CodeNetwork, c.Node, f.Remedy+forceAdvice, "%s", f.Message)
+			ps.Add(problem.CodeNetwork, c.Node, howto.Join(f.Remedy, forceAdvice), "%s", f.Message)
 		default:
 			ps.Add(problem.CodeNetwork, c.Node, f.Remedy, "%s", f.Message)
 		}
@@ -70,7 +71,7 @@ func (c *nodeChange) checkFaults(t task, mayForce bool) problem.Problems {
 }
 
 // forceAdvice ends the remedy of each refusal that --force overrides.
-const forceAdvice = "; if you know that it works, add --force"
+const forceAdvice = "If you are sure that the configuration works, use --force to apply it anyway."
 
 // checkLinkPorts refuses a new port that a link of corosync needs for something else. The file has
 // a finding for that too, but --force overrides findings.
@@ -87,8 +88,10 @@ func (c *nodeChange) checkLinkPorts() error {
 			}
 			for link := range view.MaxLink + 1 {
 				if c.carriesLink(port, link) && c.hasOtherUse(is, port, name, link) {
-					return c.refuse("use another port, or move the address with --take, or the ports of a bridge with --under",
-						"link %d of corosync goes over %s, and would fail with it as a port of %s", link, port, name)
+					remedy := howto.Join("Use a different port.",
+						"Alternatively, use --take to move the address to the new interface, or --under to replace the ports of a bridge.")
+					return c.refuse(remedy,
+						"corosync link %d uses %s and would fail if that interface became a port of %s", link, port, name)
 				}
 			}
 		}

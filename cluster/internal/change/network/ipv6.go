@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 	"clusterctl/internal/text"
@@ -110,12 +111,13 @@ func (c *nodeChange) editIPv6(off bool) (string, error) {
 	text += "net.ipv6.conf.all.disable_ipv6 = " + value + "\nnet.ipv6.conf.default.disable_ipv6 = " + value + "\n" // start_sysctl reads these
 	switch {
 	case now.IsMissing && !off:
-		return "", c.refuse("remove ipv6.disable=1 from the kernel's command line, and restart the node", "its kernel runs without IPv6")
+		return "", c.refuse("Remove ipv6.disable=1 from the kernel command line and reboot the node.",
+			"IPv6 is not available in the running kernel")
 	case now.IsMissing, !off && !now.IsOff && !now.HasFile:
 		return now.File, nil
 	case text == now.File && now.IsOff != off:
-		return "", c.refuse("find what sets disable_ipv6 there, and then run on it: sysctl -p "+IPv6Path,
-			"%s says so already, but something has changed the setting since", IPv6Path)
+		remedy := howto.Step("Find out what changes disable_ipv6, then reapply the file on the node", "sysctl -p "+IPv6Path)
+		return "", c.refuse(remedy, "%s already contains this setting, but it has been overridden at runtime", IPv6Path)
 	case off && text != now.File:
 		return text, c.checkIPv6Unused()
 	}
@@ -128,9 +130,9 @@ func (c *nodeChange) checkIPv6NotConfigured(ps *problem.Problems, force bool) {
 	if c.survey.WithSources == nil {
 		return
 	}
-	remedy := "remove its IPv6 address first, since it cannot be set at the next boot"
+	remedy := "Remove the IPv6 address first. With IPv6 disabled, it cannot be assigned at the next boot."
 	if !force {
-		remedy += forceAdvice
+		remedy = howto.Join(remedy, forceAdvice)
 	}
 	for _, i := range c.survey.WithSources.Interfaces() {
 		if i.IsDynamic(true) || slices.ContainsFunc(i.Addresses, func(p netip.Prefix) bool { return p.Addr().Is6() }) {
@@ -150,8 +152,8 @@ func (c *nodeChange) checkIPv6Unused() error {
 		}
 	}
 	if len(c.IPv6.Peers) > 0 {
-		return c.refuse("move them to IPv4 first; ss -6 -tp shows them there",
-			"it has connections over IPv6, with %s", text.ShortList(c.IPv6.Peers))
+		return c.refuse(howto.Step("Switch these connections to IPv4 first. To list them, run this on the node", "ss -6 -tp"),
+			"the node has open IPv6 connections to %s", text.ShortList(c.IPv6.Peers))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -62,8 +63,8 @@ func (c *nodeChange) warnOfMTU(ps *problem.Problems, i *interfaces.Interface, ot
 		for _, nodeName := range differing[name] {
 			words = append(words, "--node", nodeName)
 		}
-		ps.Warn(problem.CodeMTU, c.Node, "set it there too: "+problem.ToolCommand(words...),
-			"%s will have the MTU %d, which differs from %s on %s (%d), so large packets between them get lost",
+		ps.Warn(problem.CodeMTU, c.Node, howto.Step("Set the same MTU on the other nodes", problem.ToolCommand(words...)),
+			"%s will have MTU %d, but %s on %s has MTU %d, so large packets between them will be dropped",
 			i.Name, mtu, name, problem.NamesOrCount(differing[name]), theirs[name])
 	}
 }

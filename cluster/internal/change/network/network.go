@@ -98,7 +98,7 @@ func readNetwork(ctx context.Context, name string, f *node.Facts, n script.Shell
 			return found
 		}
 	}
-	return Host{Node: name, Err: fmt.Errorf("read its network: %w", err)}
+	return Host{Node: name, Err: fmt.Errorf("failed to read the network configuration: %w", err)}
 }
 
 // Parse reads the output of script/network.sh.
@@ -144,7 +144,7 @@ func Parse(out []byte) (Host, error) {
 			Gateway, Dev string
 		}
 		if table != "" && json.Unmarshal([]byte(table), &routes) != nil {
-			return n, fmt.Errorf("ip route prints no JSON")
+			return n, fmt.Errorf("the output of ip route is not valid JSON")
 		}
 		for _, r := range routes {
 			if a, err := netip.ParseAddr(r.Gateway); err == nil && n.FindDevice(r.Dev) != nil {
@@ -160,7 +160,7 @@ func Parse(out []byte) (Host, error) {
 }
 
 // errSockets is the error of a Host of which everything but the connections was read.
-var errSockets = errors.New("list its connections")
+var errSockets = errors.New("failed to list network connections")
 
 // parseDevices reads `ip -j -d addr`.
 func parseDevices(out []byte) ([]Device, error) {
@@ -213,9 +213,9 @@ func (n *Host) CheckSupported() error {
 	case n.Err != nil:
 		return n.Err
 	case n.Manager != "":
-		return fmt.Errorf("its network is configured by %s, and clusterctl supports only %s", n.Manager, InterfacesPath)
+		return fmt.Errorf("the network is managed by %s, but clusterctl only supports %s", n.Manager, InterfacesPath)
 	case len(n.Programs) == 0:
-		return fmt.Errorf("neither ifupdown2 nor ifupdown is installed, and clusterctl supports only %s", InterfacesPath)
+		return fmt.Errorf("neither ifupdown2 nor ifupdown is installed, and clusterctl only supports %s", InterfacesPath)
 	}
 	return nil
 }

@@ -50,10 +50,10 @@ func (c *nodeChange) checkLosses() error {
 			had = slices.Concat(had, d.Gateways)
 		}
 		if slices.ContainsFunc(had, func(g netip.Addr) bool { return !hasGateway[table{vrf, g.Is6()}] && !isDynamic(g) }) {
-			return fmt.Errorf("%s has the default gateway, and no other interface gets one", name)
+			return fmt.Errorf("the change would remove the default gateway from %s and leave the node without one", name)
 		}
 		if guests := c.guestsOn(name); len(guests) > 0 && (now == nil || now.Kind != interfaces.Bridge) {
-			return fmt.Errorf("guests use %s: %s", name, problem.NamesOrCount(guests))
+			return fmt.Errorf("%s is in use by guests: %s", name, problem.NamesOrCount(guests))
 		}
 	}
 	return nil
@@ -64,11 +64,11 @@ func (c *nodeChange) checkKnownKinds() error {
 	was := c.read(c.File)
 	for _, name := range slices.Concat(c.changed, c.touched) {
 		if old := was.Interface(name); old != nil && old.Value("ovs-type") != "" { // Linux may have no device for it
-			return c.refuse("change it by hand", "%s belongs to Open vSwitch, which clusterctl does not change", name)
+			return c.refuse("Change the interface manually.", "%s uses Open vSwitch, which clusterctl does not support", name)
 		}
 		for _, d := range c.devicesOn(name) {
 			if kind := map[string]string{"openvswitch": "Open vSwitch", "wireguard": "WireGuard", "ipoib": "InfiniBand"}[d.Kind]; kind != "" {
-				return c.refuse("change it by hand", "%s belongs to %s, which clusterctl does not change", name, kind)
+				return c.refuse("Change the interface manually.", "%s uses %s, which clusterctl does not support", name, kind)
 			}
 		}
 	}
@@ -83,7 +83,8 @@ func (c *nodeChange) checkNotSourced(names []string) error {
 	main := c.File.Read(interfaces.Ifupdown2)
 	for _, name := range names {
 		if all, own := c.survey.WithSources.Interface(name), main.Interface(name); all != nil && (own == nil || len(all.Methods) > len(own.Methods)) {
-			return c.refuse("move its lines into "+InterfacesPath+" first", "%s is configured in a file that is read by a source line", name)
+			return c.refuse("Move the interface's configuration into "+InterfacesPath+" first.",
+				"cannot edit %s because it is configured in a sourced file", name)
 		}
 	}
 	return nil
@@ -103,7 +104,8 @@ func (c *nodeChange) checkNICs() error {
 			missing = append(missing, i.Name)
 		}
 		if len(missing) > 0 {
-			return fmt.Errorf("there is no NIC %s; if it gets this name when the node starts, restart the node instead", missing[0])
+			return c.refuse("If the NIC only gets this name at the next boot, reboot the node instead.",
+				"NIC %s does not exist", missing[0])
 		}
 	}
 	return nil
@@ -132,8 +134,8 @@ func (c *nodeChange) checkRunsAsWritten() error {
 			continue
 		}
 		if difference := c.findDrift(i); difference != "" {
-			return c.refuse("make the file say what runs, since a node returns to that file",
-				"%s is not as %s says: %s", i.Name, InterfacesPath, difference)
+			return c.refuse("Update the file to match the running configuration first, because a rollback reapplies that file.",
+				"the current state of %s does not match %s: %s", i.Name, InterfacesPath, difference)
 		}
 	}
 	return nil
@@ -144,12 +146,12 @@ func (c *nodeChange) findDrift(i interfaces.Interface) string {
 	d := c.FindDevice(i.Name)
 	for _, p := range globalAddresses(&i) {
 		if !slices.ContainsFunc(d.Addresses, func(has netip.Prefix) bool { return has.Addr() == p.Addr() }) {
-			return "it lacks the address " + p.String()
+			return fmt.Sprintf("address %s is missing", p)
 		}
 	}
 	for _, name := range i.Ports {
 		if port := c.FindDevice(name); port != nil && port.Master != d.Name {
-			return "it lacks the port " + name
+			return fmt.Sprintf("port %s is missing", name)
 		}
 	}
 	mtu := i.MTU()
@@ -158,7 +160,7 @@ func (c *nodeChange) findDrift(i interfaces.Interface) string {
 		mtu = cmp.Or(mtu, 1500)
 	}
 	if mtu > 0 && d.MTU > 0 && d.MTU != mtu && !isByCommand {
-		return fmt.Sprintf("its MTU is %d, not %d", d.MTU, mtu)
+		return fmt.Sprintf("the MTU is %d instead of %d", d.MTU, mtu)
 	}
 	return ""
 }
@@ -169,7 +171,8 @@ func (c *nodeChange) checkTrialShowsAll() error {
 	for _, name := range c.changed {
 		i := is.Interface(name)
 		if i != nil && !i.Auto && (len(globalAddresses(i)) > 0 || i.IsDynamic(false) || i.IsDynamic(true)) {
-			return c.refuse("write auto "+name+" above its iface line", "%s has no auto line, so the change cannot be tried", name)
+			return c.refuse(fmt.Sprintf("Add %q above the iface line.", "auto "+name),
+				"cannot test the change because %s has no auto line", name)
 		}
 	}
 	if c.survey.WithSources == nil || len(c.survey.WithSources.Stanzas) <= len(was.Stanzas) {
@@ -177,7 +180,8 @@ func (c *nodeChange) checkTrialShowsAll() error {
 	}
 	for _, source := range was.Sources {
 		if !slices.ContainsFunc(is.Sources, func(o interfaces.Option) bool { return o.Value == source.Value }) {
-			return c.refuse("keep that line", "the new file no longer reads %s, which may have interfaces that are in use", source.Value)
+			return c.refuse("Keep the source line in the new file.",
+				"the new file no longer includes %s, which may define interfaces that are in use", source.Value)
 		}
 	}
 	return nil
@@ -193,8 +197,8 @@ func (c *nodeChange) checkGuestVLANs() error {
 	for _, i := range slices.Concat(was.Interfaces(), is.Interfaces()) { // a return reloads the old file
 		old := was.Interface(i.Name)
 		if old != nil && old.Value("bridge-vlan-aware") == "yes" && i.Value("bridge-ports-condone-regex") == "" && len(c.guestsOn(i.Name)) > 0 {
-			return c.refuse("add this line to the bridge: bridge-ports-condone-regex ^(tap|veth|vnet|fwpr)",
-				"a reload would take the guests on %s out of their VLANs", i.Name)
+			return c.refuse(`Add the line "bridge-ports-condone-regex ^(tap|veth|vnet|fwpr)" to the bridge's stanza.`,
+				"reloading the network would remove the guests on %s from their VLANs", i.Name)
 		}
 	}
 	return nil
@@ -210,8 +214,8 @@ func (c *nodeChange) checkOtherAddresses() error {
 		}
 		for _, a := range c.lostAddresses(d) {
 			if a.Is4() && !givesAddress(was, a) {
-				return c.refuse("move it to another node first, or remove it",
-					"%s would lose %s, which is not in the file; it may belong to a service", name, a)
+				return c.refuse("Move the address to another node first, or remove it.",
+					"%s would lose the address %s, which is not in the interfaces file and may belong to a service", name, a)
 			}
 		}
 	}

@@ -1,12 +1,14 @@
 package network
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 )
 
 // removeInterface takes an interface out of the file. If the request has a network, only the address
@@ -40,7 +42,7 @@ func (c *nodeChange) removeAddress(old *interfaces.Interface, network netip.Pref
 	case !slices.ContainsFunc(addresses, isMeant):
 		return nil
 	case len(addresses) > 1:
-		return c.refuseEdit("%s has several addresses", old.Name)
+		return c.refuseEdit("cannot edit %s because it has multiple addresses", old.Name)
 	}
 	return c.applyEdits(old.Name, withoutAddress(old.Name, addresses[0]))
 }
@@ -68,7 +70,7 @@ func (c *nodeChange) replacePort(file *reading, name string, others []string) er
 		}
 		return c.applyEdits(master.Name, append(edits, edit)...)
 	}
-	return c.refuse("leave --port out", "%s is not a port of a bridge or a bond, so nothing can take its place", name)
+	return c.refuse("Omit --port.", "cannot replace %s because it is not a bridge or bond port", name)
 }
 
 // isBuiltOn reports whether an interface needs another one: as a port, or for a VLAN.
@@ -80,12 +82,14 @@ func isBuiltOn(i interfaces.Interface, name string) bool {
 // adviseFreeing says how to remove an interface that user is built on. old is nil if it has no stanza.
 func (c *nodeChange) adviseFreeing(name string, old *interfaces.Interface, user interfaces.Interface) string {
 	command := func(words ...string) string { return problem.ToolCommand(append(words, "--node", c.Node)...) }
-	removeUser := "remove " + user.Name + " first: " + command("net", "remove", user.Name)
+	removeUser := howto.Step("Remove "+user.Name+" first", command("net", "remove", user.Name))
 	switch {
 	case !slices.Contains(user.Ports, name):
 		return removeUser
 	case old != nil && old.Kind == interfaces.Bond && len(old.Ports) > 0:
-		return "put one of its NICs in its place: " + command("net", "remove", name, "--port", old.Ports[0]) + "; or " + removeUser
+		return howto.Join(
+			howto.Step("Replace the bond with one of its NICs", command("net", "remove", name, "--port", old.Ports[0])),
+			howto.Step("Alternatively, remove "+user.Name+" first", command("net", "remove", user.Name)))
 	case len(user.Ports) == 1:
 		return removeUser
 	}
@@ -95,7 +99,7 @@ func (c *nodeChange) adviseFreeing(name string, old *interfaces.Interface, user 
 			words = append(words, "--port", port)
 		}
 	}
-	return "take it out of " + user.Name + " first: " + command(words...)
+	return howto.Step(fmt.Sprintf("Remove %s from %s first", name, user.Name), command(words...))
 }
 
 // settleUnused takes care of interfaces without an auto line that came up only with one that no
@@ -115,7 +119,7 @@ func (c *nodeChange) settleUnused(before *reading) error {
 			return err
 		}
 		if i := c.read(c.file).Interface(unused.Name); i != nil && !i.Auto {
-			return c.refuseEdit("%s would not come up when the machine starts", unused.Name)
+			return c.refuseEdit("%s would no longer come up at boot", unused.Name)
 		}
 	}
 }

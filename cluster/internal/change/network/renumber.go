@@ -36,9 +36,9 @@ type addressRule struct {
 func (r addressRule) isNetwork() bool { return !r.old.IsSingleIP() }
 
 func (s Renumbering) parse() (rules []addressRule, ps problem.Problems) {
-	const usage = "write OLD=NEW, as in 10.0.0.11=10.0.0.21 or 10.0.0.0/24=10.1.0.0/24"
+	const usage = "Use the form OLD=NEW, for example 10.0.0.11=10.0.0.21 or 10.0.0.0/24=10.1.0.0/24."
 	if len(s.Moves) == 0 {
-		ps.Add(problem.CodeBadOption, "", usage, "no address is given")
+		ps.Add(problem.CodeBadOption, "", usage, "no addresses were specified")
 	}
 	for _, text := range s.Moves {
 		rule, err := parseAddressRule(text)
@@ -46,13 +46,13 @@ func (s Renumbering) parse() (rules []addressRule, ps problem.Problems) {
 		case err != nil:
 			ps.Add(problem.CodeBadOption, "", usage, "%q: %v", text, err)
 		case slices.ContainsFunc(rules, func(earlier addressRule) bool { return earlier.old.Overlaps(rule.old) }):
-			ps.Add(problem.CodeBadOption, "", "name each old address once", "%q overlaps an earlier argument", text)
+			ps.Add(problem.CodeBadOption, "", "Specify each old address only once.", "%q overlaps an earlier argument", text)
 		default:
 			rules = append(rules, rule)
 		}
 	}
 	if s.Gateway.IsValid() && (!s.Gateway.IsGlobalUnicast() && !s.Gateway.IsLinkLocalUnicast() || s.Gateway.Zone() != "") {
-		ps.Add(problem.CodeBadOption, "", "give the address of a router", "--gateway %s cannot be a gateway", s.Gateway)
+		ps.Add(problem.CodeBadOption, "", "Specify the address of a router.", "--gateway %s: invalid gateway address", s.Gateway)
 	}
 	return rules, ps
 }
@@ -71,11 +71,11 @@ func parseAddressRule(text string) (addressRule, error) {
 	case err != nil:
 		return addressRule{}, err
 	case old.Addr().Is4() != next.Addr().Is4():
-		return addressRule{}, errors.New("IPv4 and IPv6 cannot replace each other")
+		return addressRule{}, errors.New("cannot renumber between IPv4 and IPv6")
 	case isNetwork(old) != isNetwork(next):
-		return addressRule{}, errors.New("one side is a network, and the other an address")
+		return addressRule{}, errors.New("cannot mix a network and a single address")
 	case old.Addr() == next.Addr():
-		return addressRule{}, errors.New("the addresses stay the same")
+		return addressRule{}, errors.New("the old and new addresses are identical")
 	case !isNetwork(old):
 		old = netip.PrefixFrom(old.Addr(), old.Addr().BitLen())
 	}
@@ -89,10 +89,10 @@ func parseRuleSide(text string) (p netip.Prefix, length int, err error) {
 	} else if p, err = netip.ParsePrefix(text); err == nil {
 		length = p.Bits()
 	} else {
-		return p, 0, fmt.Errorf("%q is no IP address or network", text)
+		return p, 0, fmt.Errorf("invalid IP address or network %q", text)
 	}
 	if !p.Addr().IsGlobalUnicast() || p.Addr().Is4In6() || p.Bits() == 0 {
-		return p, 0, fmt.Errorf("a node cannot have %s", text)
+		return p, 0, fmt.Errorf("%s cannot be used as a node address", text)
 	}
 	return p, length, nil
 }
@@ -123,7 +123,7 @@ func (r addressRule) replace(old netip.Prefix) (netip.Prefix, error) {
 	}
 	isBroadcast := next.Addr().Is4() && next.Bits() < 31 && !next.Contains(next.Addr().Next())
 	if isNetwork(next) || isBroadcast {
-		return next, fmt.Errorf("%s is the first or last address of its network", next)
+		return next, fmt.Errorf("%s is a network or broadcast address", next)
 	}
 	return next, nil
 }

@@ -147,19 +147,19 @@ func ParseAddressUses(out []byte) AddressUses {
 	for _, m := range serviceGroup.FindAllStringSubmatch(text("groups", "read the control groups"), -1) {
 		services[m[1]] = m[2]
 	}
-	for words := range netcheck.RowsOf(text("listeners", "list the open ports with ss"), 6) { // protocol, state and two queues first
+	for words := range netcheck.RowsOf(text("listeners", "list listening ports with ss"), 6) { // protocol, state and two queues first
 		s := parseSocket(words[4:], services)
 		s.isUDP = words[0] == "udp"
 		uses.listeners = append(uses.listeners, s)
 	}
-	for words := range netcheck.RowsOf(text("connections", "list the connections with ss"), 4) { // two queues first
+	for words := range netcheck.RowsOf(text("connections", "list connections with ss"), 4) { // two queues first
 		uses.connections = append(uses.connections, parseSocket(words[2:], nil))
 	}
 	for words := range netcheck.RowsOf(text("mounts", "read /proc/mounts"), 2) {
 		server, _ := netip.ParseAddr(words[1])
 		uses.mounts = append(uses.mounts, mount{words[0], server})
 	}
-	for words := range netcheck.RowsOf(text("routes", "list the routes with ip"), 3) {
+	for words := range netcheck.RowsOf(text("routes", "list routes with ip"), 3) {
 		uses.routes = append(uses.routes, strings.Join(words, " "))
 	}
 	uses.firewall = pve.ParseFirewall(text("cluster.fw", "read cluster.fw"), text("host.fw", "read host.fw"))

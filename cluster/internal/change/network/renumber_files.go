@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/model/search"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -66,10 +67,11 @@ func (r *renumbering) checkFiles() {
 			}
 		}
 		if len(broken) > 0 {
-			r.refuse(file[0].Path, "", fileRemedy(broken[0], harmful), "%s has %s, and %s depends on it",
+			r.refuse(file[0].Path, "", fileRemedy(broken[0], harmful), "%s refers to %s, and %s depends on this file",
 				broken, shortList(harmful.words), dependentOf(broken[0]))
 		} else if len(mentions) > 0 {
-			r.ps.Warn(problem.CodeLeftToDo, "", "check whether it has to change", "%s has %s", mentions, shortList(all.words))
+			r.ps.Warn(problem.CodeLeftToDo, "", "Check whether the file needs to be updated.",
+				"%s refers to %s", mentions, shortList(all.words))
 		}
 	}
 }
@@ -133,15 +135,18 @@ func dependentOf(l search.Line) string {
 func fileRemedy(l search.Line, f finding) string {
 	switch {
 	case listenAddress.MatchString(l.Text):
-		return sshdRemedy
+		return sshdRemedy()
 	case len(f.changes) == 0:
-		return "first add the same entry for " + shortList(f.missing) + ", and reload what reads the file; remove the old entry afterwards"
+		return howto.Join(
+			howto.Step("First add an equivalent entry for "+shortList(f.missing)+", and reload the service that reads the file"),
+			"After renumbering, remove the old entry.")
 	case len(l.Resources) > 0:
-		return whileStopped(l.Resources[0], "change "+shortList(f.changes)+" in the file")
+		return whileStopped(l.Resources[0], howto.Step("In the file, change "+shortList(f.changes)))
 	case l.Use() == search.ForStorage:
-		return "unmount or disconnect that storage, and change " + shortList(f.changes) + "; connect it again after the renumbering"
+		return howto.Join(howto.Step("First unmount or disconnect the storage, and change "+shortList(f.changes)),
+			"After renumbering, reconnect the storage.")
 	}
-	return "first change " + shortList(f.changes) + " in the file; apply that after the renumbering"
+	return howto.Join(howto.Step("First edit the file and change "+shortList(f.changes)), "After renumbering, apply the edited file.")
 }
 
 // withoutRewritten leaves out the lines that the plan replaces.

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -25,9 +26,10 @@ func (r *renumbering) checkFirewall() {
 	}
 	missing = lists.SortedSet(missing)
 	commands := r.Uses[closed[0]].firewall.AllowCommands(missing)
-	remedy := "first allow that on one node, and check that no rule drops it: " + strings.Join(commands, " && ") + "\n"
+	remedy := howto.Join(howto.Step("First allow these addresses by running this on any one node", strings.Join(commands, " && ")),
+		"Also check that no firewall rule drops their traffic.")
 	r.accepted.Refuse(&r.ps, problem.CodeLockout, "", "", remedy,
-		"Proxmox VE's firewall on %s would lock out %s during or after the change", problem.NamesOrCount(closed), shortList(missing))
+		"the Proxmox VE firewall on %s would lock out %s during or after the change", problem.NamesOrCount(closed), shortList(missing))
 }
 
 // lockedOutOf returns the networks and addresses that a node's firewall has to allow first.

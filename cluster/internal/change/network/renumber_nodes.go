@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -59,8 +60,9 @@ func findRenumberedNodes(v *view.View, ps *problem.Problems, rules []addressRule
 		}
 	}
 	for _, rule := range unmatched {
-		ps.Add(problem.CodeAddress, "", problem.ToolCommand("net", "list")+" shows the addresses; if they have changed already, use "+
-			problem.ToolCommand("link", "set"), "no node that answers has a fixed address that matches %s", rule)
+		remedy := howto.Join(howto.Step("Check the current addresses", problem.ToolCommand("net", "list")),
+			howto.Step("If the addresses have already changed, update the corosync links instead", problem.ToolCommand("link", "set")))
+		ps.Add(problem.CodeAddress, "", remedy, "no reachable node has a static address that matches %s", rule)
 	}
 	return slices.Concat(local, seeds, others)
 }
@@ -74,13 +76,14 @@ func (n *renumberedNode) checkUnread(v *view.View, ps *problem.Problems, rules [
 	for _, ring := range slices.Sorted(maps.Values(n.view.Conf.Addrs)) {
 		a, _ := view.ResolveOn(v.ReachedFacts()[0], ring)
 		if isMatched(rules, a) {
-			remedy := "bring it back first, or remove it: " + problem.ToolCommand("delnode", "--offline", n.Node)
-			ps.Add(problem.CodeUnreachable, n.Node, remedy, "it does not answer, and would keep its address %s", a)
+			remedy := howto.Join("Bring the node back online first.",
+				howto.Step("Alternatively, remove it from the cluster", problem.ToolCommand("delnode", "--offline", n.Node)))
+			ps.Add(problem.CodeUnreachable, n.Node, remedy, "the node is unreachable and would keep its old address %s", a)
 			return
 		}
 	}
-	ps.Warn(problem.CodeLeftToDo, n.Node, "correct it when the node is back",
-		"its /etc/hosts keeps the old addresses, and its files are not searched")
+	ps.Warn(problem.CodeLeftToDo, n.Node, "When the node is back online, update its /etc/hosts and check its other files.",
+		"/etc/hosts will not be updated on this node, and its files were not searched for the old addresses")
 }
 
 func isMatched(rules []addressRule, a netip.Addr) bool {
@@ -100,7 +103,8 @@ func (n *renumberedNode) findMoves(ps *problem.Problems, rule addressRule) (isFo
 			isFound = true
 			next, err := rule.replace(old)
 			if err != nil {
-				ps.Add(problem.CodeAddress, n.Node, "give each node's address by itself: "+old.Addr().String()+"=ADDRESS/LENGTH", "%v", err)
+				ps.Add(problem.CodeAddress, n.Node,
+					fmt.Sprintf("Specify each node's new address separately, as in %s=ADDRESS/LENGTH.", old.Addr()), "%v", err)
 				continue
 			}
 			gateway := gatewayFor(&interfaces.Interface{Gateways: d.Gateways}, old)
@@ -136,14 +140,16 @@ func chooseGateways(ps *problem.Problems, nodes []*renumberedNode, given netip.A
 			case m.gateway.IsValid() && m.gateway.BitLen() == given.BitLen() && (m.new.Contains(given) || !isNeighbour):
 				m.newGateway, isUsed = given, true
 			case isNeighbour && !m.new.Contains(m.gateway):
-				ps.Add(problem.CodeNetwork, n.Node, fmt.Sprintf("name the router of %s with --gateway", m.new.Masked()),
-					"its default gateway %s is not in the new network", m.gateway)
+				ps.Add(problem.CodeNetwork, n.Node, fmt.Sprintf("Use --gateway to specify the router for %s.", m.new.Masked()),
+					"the default gateway %s is not in the new network", m.gateway)
 			}
 		}
 	}
 	if given.IsValid() && !isUsed && ps.Err() == nil {
-		ps.Add(problem.CodeNetwork, "", "leave --gateway out; "+problem.ToolCommand("net", "set")+" gives an interface its first gateway",
-			"--gateway %s: no interface that is renumbered has a default gateway that it could replace", given)
+		remedy := howto.Join("Omit --gateway.",
+			howto.Step("To add a gateway to an interface that has none, use this command instead", problem.ToolCommand("net", "set")))
+		ps.Add(problem.CodeNetwork, "", remedy,
+			"--gateway %s: none of the renumbered interfaces has a matching default gateway to replace", given)
 	}
 }
 
@@ -158,8 +164,8 @@ func checkOwners(ps *problem.Problems, nodes []*renumberedNode, networks []Host)
 				}
 			}
 			if owner := taken[m.new.Addr()]; owner != "" {
-				ps.Add(problem.CodeAddress, n.Node, "choose a free address; to swap two, go by way of a third",
-					"it would get %s, which is an address of %s", m.new.Addr(), owner)
+				ps.Add(problem.CodeAddress, n.Node, "Choose an unused address. To swap two addresses, use a temporary third one.",
+					"the new address %s is already assigned to %s", m.new.Addr(), owner)
 			}
 			taken[m.new.Addr()] = n.Node
 		}
@@ -169,18 +175,19 @@ func checkOwners(ps *problem.Problems, nodes []*renumberedNode, networks []Host)
 // checkParked refuses the addresses of parked nodes, which may be switched off. It warns of those that stay behind.
 func (r *renumbering) checkParked() {
 	for _, parked := range view.ParkedIn(r.v.Conf) {
-		r.ps.Warn(problem.CodeLeftToDo, parked.Label(), "correct it when the node is back",
-			"its /etc/hosts keeps the old addresses, and its files are not searched")
+		r.ps.Warn(problem.CodeLeftToDo, parked.Label(), "When the node is back online, update its /etc/hosts and check its other files.",
+			"/etc/hosts will not be updated on this node, and its files were not searched for the old addresses")
 		for _, ring := range slices.Sorted(maps.Values(parked.Addrs)) {
 			a, _ := view.ResolveOn(r.v.ReachedFacts()[0], ring)
 			if isMatched(r.rules, a) {
-				remedy := "change it by hand before it returns; or first: " + problem.ToolCommand("start", parked.Label())
-				r.ps.Warn(problem.CodeParked, parked.Label(), remedy, "it is parked, and keeps its address %s", a)
+				remedy := howto.Join("Change the address manually before the node rejoins the cluster.",
+					howto.Step("Alternatively, start the node before you renumber", problem.ToolCommand("start", parked.Label())))
+				r.ps.Warn(problem.CodeParked, parked.Label(), remedy, "the node is parked and will keep its old address %s", a)
 			}
 			for _, n := range r.nodes {
 				if slices.ContainsFunc(n.moves, func(m addressMove) bool { return m.new.Addr() == a }) {
-					r.ps.Add(problem.CodeAddress, n.Node, "choose a free address",
-						"it would get %s, which the parked node %s has", a, parked.Label())
+					r.ps.Add(problem.CodeAddress, n.Node, "Choose an unused address.",
+						"the new address %s is already assigned to the parked node %s", a, parked.Label())
 				}
 			}
 		}
@@ -257,13 +264,13 @@ func (n *renumberedNode) findStanza(m addressMove) (string, error) {
 	i := file.Interface(n.nameInFile(file, m.device))
 	switch {
 	case i == nil || !slices.Contains(i.Addresses, m.old) || interfaces.CheckName(m.device) != nil:
-		return "", fmt.Errorf("%s does not give %s the address %s", InterfacesPath, m.device, m.old)
+		return "", fmt.Errorf("the address %s is not configured for %s in %s", m.old, m.device, InterfacesPath)
 	case len(ofFamily(i.Addresses, m.old.Addr())) > 1:
-		return "", fmt.Errorf("%s has several addresses in %s", i.Name, InterfacesPath)
+		return "", fmt.Errorf("%s has multiple addresses in %s", i.Name, InterfacesPath)
 	case i.Value("pointopoint") != "" || i.Value("vrf") != "":
-		return "", fmt.Errorf("%s has a peer or a VRF", i.Name)
+		return "", fmt.Errorf("%s is a point-to-point interface or belongs to a VRF", i.Name)
 	case gatewayFor(i, m.old) != m.gateway && (m.newGateway != m.gateway || gatewayFor(i, m.old).IsValid()):
-		return "", fmt.Errorf("the default route of %s is not as %s says", i.Name, InterfacesPath)
+		return "", fmt.Errorf("the current default route on %s does not match %s", i.Name, InterfacesPath)
 	}
 	return i.Name, n.checkNotSourced([]string{i.Name})
 }
@@ -275,14 +282,16 @@ func (n *renumberedNode) checkMove(m addressMove) error {
 	case n.Pending != nil:
 		return n.refuseForPending()
 	case n.hasAddress(m.new.Addr()):
-		return n.refuse("choose a free address, or remove that one first", "it has the address %s already", m.new.Addr())
+		return n.refuse("Choose an unused address, or remove this address from the node first.",
+			"the node already has the address %s", m.new.Addr())
 	case n.view.Local && old == n.loginAddress():
-		return n.refuse("run this on another machine or at the console", "you are logged in at its address %s", old)
+		return n.refuse("Run clusterctl on another machine or from the console.",
+			"the change would remove the address %s, which your SSH session is using", old)
 	}
 	for _, p := range n.FindDevice(m.device).Addresses {
 		if old.Is4() && p != m.old && p.Masked() == m.old.Masked() && p.Masked() == m.new.Masked() {
-			return n.refuse("move that address to another node first",
-				"%s also has %s, which Linux would make its primary address in place of %s", m.device, p.Addr(), old)
+			return n.refuse("Move the additional address to another node first.",
+				"%s also has the address %s, which would become its primary address once %s is removed", m.device, p.Addr(), old)
 		}
 	}
 	return nil

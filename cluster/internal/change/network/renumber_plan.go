@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/hosts"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 )
@@ -90,8 +91,8 @@ func (r *renumbering) findMoves(gateway netip.Addr) {
 		}
 	}
 	if len(moving) > 0 {
-		r.ps.Warn(problem.CodeLeftToDo, "", "afterwards, correct DNS, and /etc/hosts and your own ssh_config on other machines",
-			"SSH will reach %s at a new address", problem.NamesOrCount(moving))
+		r.ps.Warn(problem.CodeLeftToDo, "", "Afterwards, update DNS. On other machines, also update /etc/hosts and your SSH configuration.",
+			"the SSH address of %s will change", problem.NamesOrCount(moving))
 	}
 }
 
@@ -114,8 +115,9 @@ func (r *renumbering) forecastBoth() *view.View {
 func (r *renumbering) checkLockManager(linksMove bool) {
 	for _, f := range r.v.ReachedFacts() {
 		if linksMove && (f.DLM || f.Units["dlm"].Running()) {
-			r.ps.Add(problem.CodeNetwork, f.Node, "first stop it on all nodes, with the shared file systems and clustered LVM that use it",
-				"the distributed lock manager (dlm) runs there, and would keep using the old addresses")
+			r.ps.Add(problem.CodeNetwork, f.Node,
+				"First stop dlm on all nodes, along with the shared file systems and clustered LVM that depend on it.",
+				"the distributed lock manager (dlm) is running and would keep using the old addresses")
 		}
 	}
 }
@@ -137,12 +139,12 @@ func (r *renumbering) planAdding() (steps []node.Step) {
 				if m.newGateway != m.gateway {
 					gateways = append(gateways, op.SwitchGateway(m.gateway, m.newGateway))
 				}
-				texts = append(texts, fmt.Sprintf("%s beside %s", m.new, m.old.Addr())+m.describeGateway(", with the gateway %s"))
+				texts = append(texts, fmt.Sprintf("%s alongside %s", m.new, m.old.Addr())+m.describeGateway(" (gateway %s)"))
 			}
 			t := r.newAddressTrial(n, n.File.Bytes(), n.both, slices.Concat(added, gateways), n.describeNeighbours(earlier))
 			t.MovesSSH = n.movesTo.IsValid()
 			try, keep := trialSteps(r.v, i+1, []op.Trial{t}, r.confirm)
-			turn = view.InPhase(fmt.Sprintf("give %s %s", n.Node, problem.AndList(texts)), try, keep)
+			turn = view.InPhase(fmt.Sprintf("add %s on %s", problem.AndList(texts), n.Node), try, keep)
 		case n.movesTo.IsValid():
 			turn = []node.Step{{
 				ID: fmt.Sprintf("follow-%d", i+1), What: fmt.Sprintf("reconnect to %s at %s", n.Node, n.movesTo), Class: node.ClassPrepare,
@@ -188,8 +190,8 @@ func (r *renumbering) checkDeviceRestart(n *renumberedNode) {
 		votes.Nodes[i].Device = false
 	}
 	if view.NoteLowest(r.plan, votes.Tally()); !votes.Tally().Quorate {
-		r.ps.Add(problem.CodeQuorum, n.Node, "bring the missing nodes back first",
-			"it has to reconnect to the arbiter, and would lose quorum meanwhile")
+		r.ps.Add(problem.CodeQuorum, n.Node, "Bring the missing nodes back online first.",
+			"the node would lose quorum while it reconnects to the arbiter")
 	}
 }
 
@@ -212,7 +214,7 @@ func (r *renumbering) newAddressTrial(n *renumberedNode, from, to []byte, change
 
 // planNames returns the steps after which the nodes' names stand for the new addresses: in /etc/hosts, and for Proxmox VE.
 func (r *renumbering) planNames() []node.Step {
-	edit := r.HostsFiles.PlanEdit(r.plan, "hosts", "write the new addresses into "+hosts.Path,
+	edit := r.HostsFiles.PlanEdit(r.plan, "hosts", "update the addresses in "+hosts.Path,
 		func(_ string, text []byte) []byte { return hosts.ReplaceAddresses(text, r.moves) })
 	for _, s := range edit {
 		for _, name := range s.Do.Nodes {
@@ -254,8 +256,10 @@ func (r *renumbering) planMigration(withBoth *view.View) []node.Step {
 // planMigrationTo refuses unless all nodes follow the one that leaves the migration network.
 func (r *renumbering) planMigrationTo(withBoth *view.View, leaving string, from, to netip.Prefix) []node.Step {
 	if _, wrong := pve.MigrationAddrs(withBoth, to.String()); wrong.Err() != nil {
-		r.ps.Add(problem.CodeMigration, "", "renumber all nodes together, or choose another network first: "+
-			problem.ToolCommand("pve", "migration", "set", "--network", "CIDR"),
+		remedy := howto.Join("Renumber all nodes at the same time.",
+			howto.Step("Alternatively, choose a different migration network first",
+				problem.ToolCommand("pve", "migration", "set", "--network", "CIDR")))
+		r.ps.Add(problem.CodeMigration, "", remedy,
 			"%s would have no address in the migration network %s", leaving, from)
 		return nil
 	}

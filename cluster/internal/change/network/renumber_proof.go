@@ -12,7 +12,8 @@ import (
 // withProof returns all steps of the plan. The workloads are checked before the old addresses are removed, and again
 // afterwards. If a check fails, the run rolls back.
 func (r *renumbering) withProof(moving, removing []node.Step) []node.Step {
-	const withNew, withoutOld = "check that the workloads run with the new addresses", "check that they run without the old ones"
+	const withNew = "verify that the workloads are running with the new addresses"
+	const withoutOld = "verify that the workloads are running without the old addresses"
 	first, last := outofservice.ProofSteps(r.v, "compare-new", false), outofservice.ProofSteps(r.v, "compare", false)
 	if p := pacemaker.NewProof(r.v); p.HasResources() && len(moving) > 0 {
 		note := p.NoteStep()

@@ -150,5 +150,5 @@ func (r *renumbering) describeChange(name string, ref reference) string {
 		return ref.word + " to " + next.String()
 	}
 	m, _ := r.leaving(name, ref.host)
-	return ref.word + " to an address that is reached from " + m.new.Masked().String()
+	return ref.word + " to an address reachable from " + m.new.Masked().String()
 }

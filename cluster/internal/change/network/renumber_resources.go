@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/model/search"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -25,9 +26,11 @@ func (r *renumbering) checkResources() {
 		}
 		switch f, place := r.judgeSetting(s), (search.Setting{Setting: s}); {
 		case f.breaks() && s.Resource.ID != "" && !r.pingsNewNetwork(s):
-			r.refuse(s.Resource.ID, "", settingRemedy(s, f), "%s has %s, which depends on the old addresses", place, shortList(f.words))
+			r.refuse(s.Resource.ID, "", settingRemedy(s, f),
+				"%s refers to %s and would stop working after renumbering", place, shortList(f.words))
 		case len(f.words) > 0:
-			r.ps.Warn(problem.CodeLeftToDo, "", "check whether it has to change", "%s has %s", place, shortList(f.words))
+			r.ps.Warn(problem.CodeLeftToDo, "", "Check whether the value needs to be updated.",
+				"%s refers to %s", place, shortList(f.words))
 		}
 	}
 }
@@ -71,25 +74,34 @@ func settingRemedy(s crm.Setting, f finding) string {
 	command := setParameter(s.Resource, s.Name, "VALUE")
 	switch {
 	case isPingList(s):
-		return "first add a target in the new network, such as its router, and remove the old one afterwards: " + command
+		return howto.Join(howto.Step("First add a ping target in the new network, such as the router. Run this on any node", command),
+			"After renumbering, remove the old target.")
 	case s.Resource.Class == "stonith":
-		return "first give the device an address that the nodes reach both before and after the change, and set it: " + command
+		return howto.Join("First give the fence device an address that the nodes can reach both before and after renumbering.",
+			howto.Step("Then set that address in the resource, from any node", command))
 	case s.Name == "clientspec":
-		return "first export the directory to " + shortList(f.missing) + " too, with a second resource; remove this one afterwards"
+		return howto.Join(howto.Step("First add a second resource that exports the directory to "+shortList(f.missing)),
+			"After renumbering, remove the old resource.")
 	case len(f.changes) == 0:
-		return whileStopped(s.Resource, "write "+shortList(f.missing)+" instead: "+command)
+		return whileStopped(s.Resource, howto.Step("Change the parameter to use "+shortList(f.missing), command))
 	}
-	return whileStopped(s.Resource, "change "+shortList(f.changes)+": "+command)
+	return whileStopped(s.Resource, howto.Step("In the parameter, change "+shortList(f.changes), command))
 }
 
 func setParameter(d crm.Definition, name, value string) string {
 	return ssh.Quote("crm_resource", "--resource", d.ID, "--set-parameter", name, "--parameter-value", value)
 }
 
+const renumberAgain = "Then run clusterctl renumber again."
+
 // whileStopped returns the remedy for a resource that cannot have the old and the new addresses at once.
 func whileStopped(d crm.Definition, change string) string {
 	role := ssh.Quote("crm_resource", "--resource", d.Top, "--meta", "--set-parameter", "target-role", "--parameter-value")
-	return fmt.Sprintf("1. stop it: %[1]s Stopped && crm_resource --wait\n2. %[2]s\n3. renumber\n4. start it: %[1]s Started\n", role, change)
+	return howto.Join(
+		howto.Step("First stop the resource by running this on any node", role+" Stopped && crm_resource --wait"),
+		change,
+		renumberAgain,
+		howto.Step("Finally, start the resource", role+" Started"))
 }
 
 func isFloatingAddress(s crm.Setting) bool {
@@ -104,7 +116,8 @@ func (r *renumbering) checkFloatingAddress(s crm.Setting) {
 	var move addressMove
 	for _, n := range r.nodes {
 		if slices.ContainsFunc(n.moves, func(m addressMove) bool { return m.new.Addr() == a }) {
-			r.ps.Add(problem.CodeAddress, n.Node, "choose a free address", "it would get %s, which the resource %s has", a, s.Resource.ID)
+			r.ps.Add(problem.CodeAddress, n.Node, "Choose an unused address.",
+				"the new address %s is already used by resource %s", a, s.Resource.ID)
 		}
 		if m, isLeft := n.leaves(a); isLeft {
 			leaving, devices, move = append(leaving, n.Node), append(devices, m.device), m
@@ -119,22 +132,27 @@ func (r *renumbering) checkFloatingAddress(s crm.Setting) {
 			pins = append(pins, setParameter(s.Resource, p[0], p[1]))
 		}
 	}
-	change := "move it and its clients to the new network: " + setParameter(s.Resource, s.Name, r.proposeAddress(a))
+	change := setParameter(s.Resource, s.Name, r.proposeAddress(a))
 	if move.new.Bits() != move.old.Bits() {
 		change += " && " + setParameter(s.Resource, "cidr_netmask", fmt.Sprint(move.new.Bits()))
 	}
-	text := fmt.Sprintf("the resource %s has the floating address %s, and %s would leave its network %s",
-		s.Resource.ID, a, problem.NamesOrCount(leaving), move.old.Masked())
-	remedy := whileStopped(s.Resource, change)
+	nodes := problem.NamesOrCount(leaving)
+	remedy := whileStopped(s.Resource, howto.Step("Move the floating address and its clients to the new network", change))
+	moveLater := howto.Step("After renumbering, move the floating address and its clients to the new network, from any node", change)
 	if s.Resource.Type == "IPaddr2" && a.Is4() && len(slices.Compact(devices)) == 1 {
 		if len(pins) == 0 {
-			r.ps.Warn(problem.CodeLeftToDo, "", "afterwards, "+change, "%s", text)
+			r.ps.Warn(problem.CodeLeftToDo, "", moveLater, "resource %s has the floating address %s, but %s will leave the network %s",
+				s.Resource.ID, a, nodes, move.old.Masked())
 			return
 		}
-		remedy = "1. tie it to its interface, which restarts it: " + strings.Join(pins, " && ") + " && crm_resource --wait\n" +
-			"2. renumber\n3. " + change + "\n"
+		remedy = howto.Join(
+			howto.Step("First pin the address to its interface, which restarts the resource. Run this on any node",
+				strings.Join(pins, " && ")+" && crm_resource --wait"),
+			renumberAgain,
+			moveLater)
 	}
-	r.refuse(s.Resource.ID, "", remedy, "%s: it could no longer start there", text)
+	r.refuse(s.Resource.ID, "", remedy, "resource %s could no longer start on %s because its floating address %s is in the old network %s",
+		s.Resource.ID, nodes, a, move.old.Masked())
 }
 
 // proposeAddress returns the address with the same host part in the new network, or a placeholder.

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/model/search"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 )
 
 // refuse refuses an address that something depends on, unless the admin has accepted that subject.
@@ -57,18 +58,19 @@ func (s socket) storageKind() string {
 
 // checkStorage refuses to cut a node off its storage, or off the clients of its own. DRBD's handlers may even fence the peer.
 func (r *renumbering) checkStorage(name string) {
-	const remedy = "first stop what uses that storage, and unmount or disconnect it; connect it again with the new addresses afterwards"
+	remedy := howto.Join("First stop everything that uses this storage, and unmount or disconnect it.",
+		"After renumbering, reconnect the storage using the new addresses.")
 	isNamed := map[netip.Addr]bool{}
 	for _, s := range r.Uses[name].connections {
 		kind, peer := s.storageKind(), s.peer.Addr()
 		if kind != "" && !isNamed[peer] && (r.moves[s.local.Addr()].IsValid() || r.moves[peer].IsValid()) {
 			isNamed[peer] = true
-			r.refuse(peer.String(), name, remedy, "%s is connected from its address %s to %s, and would hang", kind, s.local.Addr(), s.peer)
+			r.refuse(peer.String(), name, remedy, "%s has a connection from %s to %s, which would hang", kind, s.local.Addr(), s.peer)
 		}
 	}
 	for _, m := range r.Uses[name].mounts { // NFS closes an idle connection
 		if r.isLost(name, m.server) {
-			r.refuse(m.server.String(), name, remedy, "%s is mounted from %s, and would hang", m.point, m.server)
+			r.refuse(m.server.String(), name, remedy, "%s is mounted from %s and would hang", m.point, m.server)
 		}
 	}
 }
@@ -82,14 +84,15 @@ func (r *renumbering) checkConnections(n *renumberedNode, old netip.Addr) {
 		case s.local.Addr() != old, s.storageKind() != "", strings.HasPrefix(s.program, "ssh"):
 		case s.program == "corosync-qdevic", s.program == "clusterctl":
 		case s.program == "pacemaker-contr", s.program == "crmd":
-			r.ps.Add(problem.CodeFence, n.Node, "first disable that connection resource, or move it to a node that keeps its address",
-				"a Pacemaker Remote node is connected to its address %s, and would be fenced: %s", old, s.peer.Addr())
+			r.ps.Add(problem.CodeFence, n.Node,
+				"First disable the remote connection resource, or move it to a node that is not being renumbered.",
+				"the Pacemaker Remote node at %s is connected to the old address %s and would be fenced", s.peer.Addr(), old)
 		default:
-			others = append(others, s.program+" with "+s.peer.Addr().String())
+			others = append(others, s.program+" to "+s.peer.Addr().String())
 		}
 	}
 	if len(others) > 0 {
-		r.ps.Warn(problem.CodeLeftToDo, n.Node, "check afterwards that they have reconnected",
+		r.ps.Warn(problem.CodeLeftToDo, n.Node, "After renumbering, check that these programs have reconnected.",
 			"these connections use the old address %s: %s", old, shortList(others))
 	}
 }
@@ -107,14 +110,18 @@ func (r *renumbering) checkCeph(n *renumberedNode, old netip.Addr) {
 	}
 	switch {
 	case isMonitor:
-		r.ps.Add(problem.CodeNetwork, n.Node, "remove that monitor first, and create it again afterwards",
-			"%s is the address of a Ceph monitor, which cannot change", old)
+		r.ps.Add(problem.CodeNetwork, n.Node, "Remove the monitor first, and recreate it after renumbering.",
+			"cannot change %s because it is the address of a Ceph monitor", old)
 	case listens("ceph-"):
-		r.ps.Add(problem.CodeNetwork, n.Node, "stop them first, or move Ceph to another network", "daemons of Ceph listen at %s", old)
+		r.ps.Add(problem.CodeNetwork, n.Node, "Stop the Ceph daemons first, or move Ceph to another network.",
+			"Ceph daemons are listening on %s", old)
 	}
 }
 
-const sshdRemedy = "first remove ListenAddress from sshd's configuration, and restart sshd; set the new address there afterwards"
+func sshdRemedy() string {
+	return howto.Join("First remove ListenAddress from the sshd configuration and restart sshd.",
+		"After renumbering, set ListenAddress to the new address.")
+}
 
 // checkListeners refuses to take the address from sshd, the kernel or a resource if they are bound to it. It warns of others.
 func (r *renumbering) checkListeners(n *renumberedNode, m addressMove) {
@@ -133,20 +140,22 @@ func (r *renumbering) checkListeners(n *renumberedNode, m addressMove) {
 		switch {
 		case s.program == "corosync", strings.HasPrefix(s.program, "ceph-"):
 		case s.program == "sshd":
-			r.refuse(s.program, n.Node, sshdRemedy, "sshd listens at %s, and would not answer at %s", s.local, m.new.Addr())
+			r.refuse(s.program, n.Node, sshdRemedy(), "sshd is listening on %s and would not be reachable at %s", s.local, m.new.Addr())
 		case s.program == "":
-			r.refuse(s.local.String(), n.Node, "first take that target or DRBD resource down, and give it the new address afterwards",
-				"the kernel listens at %s, as an iSCSI target or DRBD does", s.local)
+			r.refuse(s.local.String(), n.Node,
+				"First take down the iSCSI target or DRBD resource. After renumbering, configure it with the new address.",
+				"a kernel service, such as an iSCSI target or DRBD, is listening on %s", s.local)
 		case r.isManaged(s.service):
-			r.refuse(s.program, n.Node, "first make it listen at all addresses, or stop its resource until the node is renumbered",
-				"%s, which Pacemaker has started, listens at %s, and would not answer at %s", s.program, s.local, m.new.Addr())
+			r.refuse(s.program, n.Node,
+				"First configure the service to listen on all addresses, or stop its resource until the node is renumbered.",
+				"%s (managed by Pacemaker) is listening on %s and would not be reachable at %s", s.program, s.local, m.new.Addr())
 		default:
 			others = append(others, s.program)
 		}
 	}
 	if len(others) > 0 {
-		r.ps.Warn(problem.CodeLeftToDo, n.Node, "check their configuration, and restart them afterwards",
-			"these programs listen at the old address %s: %s", m.old.Addr(), problem.AndList(others))
+		r.ps.Warn(problem.CodeLeftToDo, n.Node, "Check the configuration of these programs, and restart them after renumbering.",
+			"these programs are listening on the old address %s: %s", m.old.Addr(), problem.AndList(others))
 	}
 }
 
@@ -174,7 +183,7 @@ func (r *renumbering) checkRoutes(name string) {
 				continue
 			}
 			r.refuse(destination, name, r.routeRemedy(name, destination, match[1]),
-				"its route to %s depends on the old addresses: %s %s", destination, match[1], a)
+				"the route to %s depends on an old address (%s %s)", destination, match[1], a)
 			break
 		}
 	}
@@ -187,12 +196,12 @@ func (r *renumbering) routeRemedy(name, destination, keyword string) string {
 	}
 	switch {
 	case keyword == "src":
-		return "first set the route without src, with ip route replace; give it the new address afterwards"
+		return "First use ip route replace to remove src from the route. After renumbering, set src to the new address."
 	case slices.ContainsFunc(r.Networks, leadsHere):
-		return "your login may depend on this route, so first log in by a way that does not; " +
-			"then remove it, and add it again with the new addresses afterwards"
+		return howto.Join("Your SSH session may depend on this route, so first log in through a different path.",
+			"Then remove the route, and add it back with the new addresses after renumbering.")
 	}
-	return "first remove it with ip route del; add it again with the new addresses afterwards"
+	return "First remove the route with ip route del. After renumbering, add it back with the new addresses."
 }
 
 func (r *renumbering) replacesGateway(name string, a netip.Addr) bool {

@@ -37,7 +37,7 @@ func planUnstage(emptyPending []*nodeChange) []node.Step {
 	}
 	return []node.Step{{
 		ID: "unstage", Class: node.ClassPrepare,
-		What: fmt.Sprintf("remove %s, which changes nothing, on %s", PendingPath, problem.NamesOrCount(nodes)),
+		What: fmt.Sprintf("remove %s on %s (it contains no changes)", PendingPath, problem.NamesOrCount(nodes)),
 		Do:   node.ActOn(nodes, append(guards, op.UnstageFile(InterfacesPath))...),
 		Undo: []node.Act{node.ActOn(nodes, op.RestoreFile(InterfacesPath))},
 	}}

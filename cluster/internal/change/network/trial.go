@@ -19,6 +19,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 )
@@ -42,7 +43,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 			checks = pve.WatchdogCheckOps(v)
 		}
 		try, keep := trialSteps(v, i+1, trials, confirm, checks...)
-		phase := "change the network of " + problem.NamesOrCount(try.Do.Nodes)
+		phase := "reconfigure the network on " + problem.NamesOrCount(try.Do.Nodes)
 		var stop, start []node.Step
 		if c := group[0]; len(c.touched) > 0 { // then it is the only one
 			try.Do.Carry = c.linksThatStay(links)
@@ -52,11 +53,11 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 				stop, start = slices.Concat(around.LateTasks, around.StopHAAgain, around.StopPacemaker), around.StartServices
 			}
 			if c.movesTo.IsValid() {
-				keep.What = fmt.Sprintf("reconnect to %s at %s, and keep the new network", c.Node, c.movesTo)
-				phase += fmt.Sprintf(", which moves to %s", c.movesTo)
+				keep.What = fmt.Sprintf("reconnect to %s at %s and confirm the new network configuration", c.Node, c.movesTo)
+				phase = fmt.Sprintf("reconfigure the network on %s and reconnect at %s", c.Node, c.movesTo)
 			}
 		}
-		phase += fmt.Sprintf(" (rolls back after %s without contact)", confirm)
+		phase = fmt.Sprintf("%s (rolls back if unreachable for %s)", phase, confirm)
 		turn := slices.Concat(stop, view.InPhase(phase, try, keep), start)
 		if len(group) == 1 {
 			turn = view.InTurn(len(earlier), len(changes), turn...)
@@ -73,8 +74,8 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 // warnOfPendingFile warns that a rollback leaves the changes waiting. Proxmox VE activates them at boot, without a trial.
 func (c *nodeChange) warnOfPendingFile(ps *problem.Problems) {
 	if c.Pending != nil && c.view.Facts.PVE != nil {
-		ps.Warn(problem.CodeLeftToDo, c.Node, "after a rollback, correct or remove that file",
-			"if the change is rolled back, %s stays, and the next boot activates it", PendingPath)
+		ps.Warn(problem.CodeLeftToDo, c.Node, "If the change is rolled back, fix or remove that file before you reboot.",
+			"a rollback leaves %s in place, and Proxmox VE will apply that file at the next boot", PendingPath)
 	}
 }
 
@@ -151,8 +152,10 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 		case !view.IsActive(c.view) || !slices.ContainsFunc(conf.Links(), c.isLinkInterrupted):
 			continue
 		case conf.Totem.Transport != "knet":
-			ps.Add(problem.CodeNetwork, c.Node, problem.ToolCommand("stop", c.Node)+", change it with --node "+c.Node+", and start it again",
-				"corosync uses this interface with transport %s, which does not recover from an interface that goes down", conf.Totem.Transport)
+			remedy := howto.Join(howto.Step("Stop the cluster services on the node first", problem.ToolCommand("stop", c.Node)),
+				howto.Step("Then repeat the change with --node "+c.Node+", and start the services again"))
+			ps.Add(problem.CodeNetwork, c.Node, remedy,
+				"corosync uses this interface, and the %s transport cannot recover if an interface goes down", conf.Totem.Transport)
 			continue
 		case len(c.linksThatStay(links)) > 0:
 			continue
@@ -162,8 +165,8 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 		view.NoteLowest(p, left)
 		if !left.Quorate {
 			isAllAtRisk = true
-			ps.Warn(problem.CodeQuorum, c.Node, "do it when nobody needs the cluster, or add a second link first",
-				"corosync has no other link there, and if the interruption is longer than the token timeout, all nodes lose quorum")
+			ps.Warn(problem.CodeQuorum, c.Node, "Make the change during a maintenance window, or add a second link first.",
+				"corosync has no other link on this node, so all nodes will lose quorum if the interruption exceeds the token timeout")
 		}
 	}
 	for _, name := range atRisk {
@@ -198,12 +201,12 @@ func trialSteps(v *view.View, number int, trials []op.Trial, confirm time.Durati
 	}
 	return node.Step{
 			ID: fmt.Sprintf("try-%d", number), Class: node.ClassSwitch,
-			What: fmt.Sprintf("try the new network on %s; the old one returns unless that is confirmed within %s",
+			What: fmt.Sprintf("apply the new network configuration on %s (rolls back unless confirmed within %s)",
 				problem.NamesOrCount(nodes), confirm),
 			Do: node.Act{Nodes: nodes, Ops: append(checks, try...), Want: want}, Undo: []node.Act{{Nodes: nodes, Ops: back}},
 		}, node.Step{
 			ID: fmt.Sprintf("keep-%d", number), Class: node.ClassSwitch,
-			What: fmt.Sprintf("reconnect to %s, and keep the new network", problem.NamesOrCount(nodes)),
+			What: fmt.Sprintf("reconnect to %s and confirm the new network configuration", problem.NamesOrCount(nodes)),
 			Do:   node.Act{Nodes: nodes, Ops: keep},
 		}
 }
