@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
@@ -48,25 +49,26 @@ func OutlineOf(p *node.Plan, v *view.View) Outline {
 // Deviation says how the real plan goes beyond the approved one, or "" if it does not.
 func (approved Outline) Deviation(actual Outline) string {
 	if change := firstChange(approved.before, actual.before); change != "" {
-		return "corosync.conf was changed meanwhile (" + change + ")"
+		return "corosync.conf has been modified in the meantime (" + change + ")"
 	}
 	if !slices.Equal(approved.nodes, actual.nodes) {
-		return "it would run on " + problem.NamesOrCount(actual.nodes) + ", not on " + problem.NamesOrCount(approved.nodes)
+		return fmt.Sprintf("the new plan would run on %s instead of %s",
+			problem.NamesOrCount(actual.nodes), problem.NamesOrCount(approved.nodes))
 	}
 	if change := firstChange(approved.after, actual.after); change != "" {
-		return "it would write another corosync.conf (" + change + ")"
+		return "the new plan would write a different corosync.conf (" + change + ")"
 	}
 	if actual.stopsAll && !approved.stopsAll {
-		return "it would stop the whole cluster"
+		return "the new plan would stop the whole cluster"
 	}
 	for _, name := range actual.stopped {
 		if !slices.Contains(approved.stopped, name) {
-			return "it would stop corosync on " + name
+			return "the new plan would stop corosync on " + name
 		}
 	}
 	for _, id := range actual.stranded {
 		if !slices.Contains(approved.stranded, id) {
-			return "it would stop the resource " + id + ", which no other node can run"
+			return fmt.Sprintf("the new plan would stop resource %s, which cannot run on any other node", id)
 		}
 	}
 	return ""
@@ -76,7 +78,7 @@ func (approved Outline) Deviation(actual Outline) string {
 func firstChange(shown, actual *corosyncconf.File) string {
 	if shown == nil || actual == nil {
 		if shown != actual {
-			return "only one of the two plans has a new file"
+			return "only one of the two plans writes the file"
 		}
 		return ""
 	}

@@ -13,7 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/text"
+	"clusterctl/internal/howto"
 )
 
 // Options say what may be done to make a cluster what its file says.
@@ -95,7 +95,7 @@ type Comparison struct {
 func Compare(f *File, v *view.View, o Options) (*Comparison, error) {
 	c := &Comparison{file: f, view: v, options: o, listed: map[string]Node{}}
 	if v == nil {
-		what := "create cluster " + f.Cluster + " of " + problem.NamesOrCount(namesOf(f.Nodes))
+		what := "create cluster " + f.Cluster + " with " + problem.NamesOrCount(namesOf(f.Nodes))
 		c.differ("cluster", "", f.Cluster, "cluster %s does not exist", f.Cluster)
 		c.Steps = []Step{{Kind: Create, What: what, Newcomers: f.Nodes}}
 		return c, nil
@@ -168,13 +168,16 @@ func (c *Comparison) compareNewcomers() []Step {
 			continue
 		}
 		if other, isTaken := c.listed[entry.Name]; isTaken {
-			c.refusals.Add(problem.CodeDuplicate, "", "name each node once", "%s: %s is the same node as %s", n.at, n.Name, other.Name)
+			c.refusals.Add(problem.CodeDuplicate, "", "List each node only once.",
+				"%s: %s and %s refer to the same node", n.at, n.Name, other.Name)
 		}
 		c.listed[entry.Name] = n
 		if n.ID != 0 && n.ID != entry.Conf.ID {
-			c.differInValue("nodes."+n.Name+".id", "id of "+n.Name, fmt.Sprint(entry.Conf.ID), fmt.Sprint(n.ID))
-			remedy := "correct the file; or first: " + problem.ToolCommand("delnode", entry.Name)
-			c.refusals.Add(problem.CodeDifferent, "", remedy, "%s: %s has the node id %d, which cannot change", n.at, n.Name, entry.Conf.ID)
+			c.differInValue("nodes."+n.Name+".id", "node id of "+n.Name, fmt.Sprint(entry.Conf.ID), fmt.Sprint(n.ID))
+			remedy := howto.Join("Correct the node id in the file.",
+				howto.Step("Alternatively, remove the node from the cluster first", problem.ToolCommand("delnode", entry.Name)))
+			c.refusals.Add(problem.CodeDifferent, "", remedy,
+				"%s: cannot change the node id of %s (currently %d)", n.at, n.Name, entry.Conf.ID)
 		}
 	}
 	if len(newcomers) == 0 {
@@ -198,7 +201,7 @@ func addSteps(newcomers []Node) []Step {
 			modest[i].Votes = new(1)
 		}
 	}
-	return append(steps, Step{Kind: AddNodes, What: what + ", with fewer votes at first", Newcomers: modest})
+	return append(steps, Step{Kind: AddNodes, What: what + " (initially with fewer votes)", Newcomers: modest})
 }
 
 // compareLeavers returns the steps that remove the nodes which the file does not list.
@@ -209,10 +212,11 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 			continue
 		}
 		if !c.options.Prune {
-			c.Kept.Warn(problem.CodeDifferent, n.Name, "add it to the file, or remove it with --prune", "the file does not list this node")
+			c.Kept.Warn(problem.CodeDifferent, n.Name, "Add the node to the file, or use --prune to remove it from the cluster.",
+				"the node is not listed in the cluster file")
 			continue
 		}
-		c.differ("nodes."+n.Name, n.Name, "", "node %s is not in the file", n.Name)
+		c.differ("nodes."+n.Name, n.Name, "", "node %s is not listed in the cluster file", n.Name)
 		if n.Facts == nil && view.NodeProblem(n.Name, n.Err).Code == problem.CodeUnreachable {
 			silent = append(silent, n.Name)
 		} else { // also a node that refuses the login: it is not dead
@@ -220,11 +224,14 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 		}
 	}
 	if len(c.listed) == 0 && len(silent)+len(answering) > 0 { // two clusters may have the same name
-		c.refusals.Add(problem.CodeOtherCluster, "", "check the file, and -H or -c; to replace all nodes, first apply it without --prune",
-			"the file lists no node of this cluster, so --prune would remove them all: %s", problem.NamesOrCount(c.view.Names()))
+		remedy := howto.Join("Check that this is the right file, and that -H or -c selects the right cluster.",
+			"To replace all nodes, first apply the file without --prune.")
+		c.refusals.Add(problem.CodeOtherCluster, "", remedy,
+			"--prune would remove every node in the cluster (%s), because none of them is listed in the file",
+			problem.NamesOrCount(c.view.Names()))
 	}
 	if len(silent) > 0 {
-		what := "remove " + problem.NamesOrCount(silent) + ", which " + text.SingularOrPlural(len(silent), "does", "do") + " not answer"
+		what := "remove " + problem.NamesOrCount(silent) + " (unreachable)"
 		dead = []Step{{Kind: RemoveNodes, What: what, Delete: planner.DeleteSpec{Nodes: silent, Offline: true, NoOutage: c.options.NoOutage}}}
 	}
 	if len(answering) > 0 {
@@ -266,7 +273,7 @@ func (c *Comparison) compareVotes() []Step {
 		if wanted == nil || n.Conf == nil || *wanted == n.Conf.Votes {
 			continue
 		}
-		c.differInValue("nodes."+n.Name+".votes", "votes of "+n.Name, strconv.Itoa(n.Conf.Votes), strconv.Itoa(*wanted))
+		c.differInValue("nodes."+n.Name+".votes", "votes for "+n.Name, strconv.Itoa(n.Conf.Votes), strconv.Itoa(*wanted))
 		if gain := min(*wanted-n.Conf.Votes, mayGain); gain > 0 {
 			gains[n.Conf.ID], mayGain = n.Conf.Votes+gain, mayGain-gain
 		} else if loss := min(n.Conf.Votes-*wanted, mayLose); loss > 0 {
@@ -283,9 +290,9 @@ func (c *Comparison) votesStep(votes map[node.ID]int) []Step {
 	ids := slices.Sorted(maps.Keys(votes))
 	var words []string
 	for _, id := range ids {
-		words = append(words, c.view.ByID(id).Name+" "+problem.CountOf(votes[id], "vote"))
+		words = append(words, problem.CountOf(votes[id], "vote")+" to "+c.view.ByID(id).Name)
 	}
-	what := "give " + problem.AndList(words)
+	what := "assign " + problem.AndList(words)
 	edit := func(conf *corosyncconf.File) error {
 		for _, id := range ids {
 			if err := planner.ChangeVotes(conf, id, votes[id]); err != nil {
@@ -313,13 +320,13 @@ func (c *Comparison) compareDevice() (remove, add []Step) {
 	}
 	known := len(c.Differences)
 	if !SameAddress(c.view, have.Host, want.address()) {
-		c.differInValue("qdevice.address", "address of the quorum device", have.Host, want.address())
+		c.differInValue("qdevice.address", "quorum device address", have.Host, want.address())
 	}
 	if want.Algorithm != "" && want.Algorithm != have.Algorithm {
-		c.differInValue("qdevice.algorithm", "algorithm of the quorum device", have.Algorithm, want.Algorithm)
+		c.differInValue("qdevice.algorithm", "quorum device algorithm", have.Algorithm, want.Algorithm)
 	}
 	if want.TLS != "" && want.TLS != have.TLS { // the nodes may need certificates for it
-		c.differInValue("qdevice.tls", "tls of the quorum device", have.TLS, want.TLS)
+		c.differInValue("qdevice.tls", "quorum device TLS mode", have.TLS, want.TLS)
 	}
 	if len(c.Differences) == known {
 		return nil, nil

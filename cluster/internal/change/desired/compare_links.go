@@ -24,14 +24,14 @@ func (c *Comparison) compareLinks() []Step {
 	for _, link := range want {
 		path, what := fmt.Sprint("links.", link), fmt.Sprint("link ", link)
 		if !slices.Contains(have, link) {
-			c.differ(path, "", what, "%s is not in the cluster", what)
+			c.differ(path, "", what, "%s is not configured in the cluster", what)
 			add = append(add, Step{Kind: AddLink, What: "add " + what, Link: c.linkChange(link, true)})
 			continue
 		}
 		moving := c.movingNodes(link)
 		for _, n := range moving {
 			wanted := cmp.Or(c.listed[n.Name].Links[link], c.file.network(link).String())
-			c.differInValue("nodes."+n.Name+"."+path, what+" of "+n.Name, n.Conf.Addrs[link], wanted)
+			c.differInValue("nodes."+n.Name+"."+path, what+" address of "+n.Name, n.Conf.Addrs[link], wanted)
 		}
 		if port := c.wantedPort(link); len(moving) > 0 || port != nil && *port != node.LinkPort(c.config, link) {
 			set = append(set, Step{Kind: SetLink, What: "change " + what, Link: c.linkChange(link, len(moving) > 0)})
@@ -42,14 +42,15 @@ func (c *Comparison) compareLinks() []Step {
 		case len(want) == 0 || slices.Contains(want, link):
 		case !c.file.listsAllLinks():
 			if c.options.Prune {
-				c.Kept.Warn(problem.CodeDifferent, "", "to remove it, list the others under links",
-					"%s stays: the file has addresses for some nodes, but no list of links", what)
+				c.Kept.Warn(problem.CodeDifferent, "", "To remove the link, list the remaining links in the top-level links section.",
+					"not removing %s: the file has no links section, and only specifies addresses for some of the nodes", what)
 			}
 		case c.options.Prune:
-			c.differ(fmt.Sprint("links.", link), what, "", "%s is not in the file", what)
+			c.differ(fmt.Sprint("links.", link), what, "", "%s is not listed in the cluster file", what)
 			remove = append(remove, Step{Kind: RemoveLink, What: "remove " + what, Link: c.options.linkRequest(link)})
 		default:
-			c.Kept.Warn(problem.CodeDifferent, "", "add it to the file, or remove it with --prune", "the file does not list %s", what)
+			c.Kept.Warn(problem.CodeDifferent, "", "Add the link to the file, or use --prune to remove it from the cluster.",
+				"%s is not listed in the cluster file", what)
 		}
 	}
 	return slices.Concat(add, set, remove)

@@ -65,7 +65,8 @@ func (c *Comparison) compareSettings() []Step {
 		case !c.file.mustWait(s, c.config):
 			due = append(due, s)
 		case isOfLink && !slices.Contains(c.file.linkNumbers(), link):
-			c.refusals.Add(problem.CodeBadLink, "", "list the link under links, or leave this out", "%s: there is no link %d", s.at, link)
+			c.refusals.Add(problem.CodeBadLink, "", "Add the link to the links section, or remove this setting.",
+				"%s: link %d does not exist", s.at, link)
 		}
 	}
 	if len(due) == 0 {

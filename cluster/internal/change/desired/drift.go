@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // Drift returns what keeps a cluster from being as its file says, although no step can change it:
@@ -75,8 +76,8 @@ func Uncertainties(v *view.View) problem.Problems {
 		}
 	}
 	if len(stopped) > 0 {
-		ps.Add(problem.CodeInactive, "", problem.ToolCommand(append([]string{"start"}, stopped...)...),
-			"corosync does not run on %s", strings.Join(stopped, ", "))
+		ps.Add(problem.CodeInactive, "", howto.Step("Start corosync", problem.ToolCommand(append([]string{"start"}, stopped...)...)),
+			"corosync is not running on %s", strings.Join(stopped, ", "))
 	}
 	view.DiagnoseUnloaded(&ps, v)
 	for _, facts := range v.ReachedFacts() {

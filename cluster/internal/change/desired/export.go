@@ -46,7 +46,7 @@ func Export(s Source) (*File, problem.Problems) {
 }
 
 func (x *exporter) leaveOut(what, why string) {
-	x.warnings.Warn(problem.CodeConfFile, "", "", "%.200q is left out: %s", what, why)
+	x.warnings.Warn(problem.CodeConfFile, "", "", "%.200q was not exported: %s", what, why)
 }
 
 // entriesWithParked returns the nodelist with the parked nodes, so that parking does not change the file.
@@ -75,7 +75,7 @@ func (x *exporter) exportNodes() {
 			n.Name = hostname
 		}
 		if !isHost(n.Name) || names[strings.ToLower(n.Name)] {
-			x.leaveOut("node "+n.Name, "its name is not a host name, or not unique; apply --prune would remove the node")
+			x.leaveOut("node "+n.Name, "the name is not a valid, unique hostname; apply --prune would remove this node")
 			continue
 		}
 		for link, address := range entry.Addrs {
@@ -102,7 +102,7 @@ func (x *exporter) exportDevice() {
 	switch d := x.config.Quorum.Device; {
 	case d == nil:
 	case d.Model != "net" || !isHost(d.Host) || !slices.Contains(deviceChoices("algorithm"), d.Algorithm):
-		x.leaveOut("quorum.device", "qdevice takes only the model net with a host, and the algorithms ffsplit and lms")
+		x.leaveOut("quorum.device", "cluster files only support the net model, with a host and the ffsplit or lms algorithm")
 	default:
 		x.file.Device = &Device{Host: d.Host, Algorithm: d.Algorithm}
 		if d.TLS != "required" && slices.Contains(deviceChoices("tls"), d.TLS) {
@@ -127,17 +127,17 @@ func (x *exporter) exportSettings() {
 		link, isOfLink := setting.link()
 		switch {
 		case s.Path.IsSecret() || corosyncconf.HideSecrets(s.Value) != s.Value:
-			x.leaveOut(text, "it may be a secret")
+			x.leaveOut(text, "the value may contain a secret")
 		case fault != "" || !isPlainText(s.Value) || checkValue(path, s.Value) != nil:
-			x.leaveOut(text, "corosync does not know this key, or does not take its value")
+			x.leaveOut(text, "the key is unknown to corosync, or its value is invalid")
 		case placeholderFor(text).MatchString(s.Value):
-			x.leaveOut(text, "its value looks like a template that was not filled in")
+			x.leaveOut(text, "the value looks like an unexpanded template placeholder")
 		case lines[s.Path] > 1 || setting.differsFrom(x.Conf):
-			x.leaveOut(text, "it has several values")
+			x.leaveOut(text, "the key is set more than once")
 		case isOfLink && !slices.Contains(x.config.Links(), link):
 			x.leaveOut(text, "no node has an address on that link")
 		case text == "quorum.two_node" && x.file.Device != nil && s.Value != "0":
-			x.leaveOut(text, "it excludes a quorum device")
+			x.leaveOut(text, "this setting cannot be used with a quorum device")
 		case !x.isDefault(setting):
 			x.keepSetting(setting)
 		}
@@ -149,8 +149,8 @@ func (x *exporter) exportSettings() {
 func (x *exporter) keepSetting(s Setting) {
 	x.file.Conf = append(x.file.Conf, s)
 	if secret.IsCommandKey(s.Path.Name()) {
-		x.warnings.Warn(problem.CodeConfFile, "", "check it for passwords before you share the file",
-			"%.200q is exported with its whole command line", s.Path.String())
+		x.warnings.Warn(problem.CodeConfFile, "", "Check the command for passwords before sharing the file.",
+			"%.200q was exported with its full command line", s.Path.String())
 	}
 }
 

@@ -19,10 +19,10 @@ import (
 // The tags of its types name and describe the keys.
 type File struct {
 	Cluster string    `key:"cluster" help:"the name of the cluster"`
-	Nodes   []Node    `key:"nodes" help:"the nodes, by the name that uname -n prints there"`
-	Links   []Link    `key:"links" help:"the links, by number"`
-	Conf    []Setting `key:"conf" help:"keys of corosync.conf, by path; null removes a key"` // has the options of the links, too
-	Device  *Device   `key:"qdevice" help:"the quorum device; null: the cluster has none"`
+	Nodes   []Node    `key:"nodes" help:"the cluster nodes, keyed by hostname (as shown by uname -n)"`
+	Links   []Link    `key:"links" help:"the corosync links, keyed by link number"`
+	Conf    []Setting `key:"conf" help:"corosync.conf settings, keyed by path; null removes a setting"` // has the options of the links, too
+	Device  *Device   `key:"qdevice" help:"the quorum device, or null for a cluster without one"`
 
 	NoDevice bool // qdevice is null
 }
@@ -30,10 +30,10 @@ type File struct {
 // Node is an entry of nodes.
 type Node struct {
 	Name  string
-	SSH   string         `key:"ssh" help:"how to reach the node, as [user@]host[:port]; default: by its name"`
-	Links map[int]string `key:"links" help:"its addresses, by the number of the link"`
-	ID    uint32         `key:"id" help:"its node id"`
-	Votes *int           `key:"votes" help:"its votes"`
+	SSH   string         `key:"ssh" help:"the SSH destination, as [user@]host[:port] (default: the node name)"`
+	Links map[int]string `key:"links" help:"the node's addresses, keyed by link number"`
+	ID    uint32         `key:"id" help:"the node id"`
+	Votes *int           `key:"votes" help:"the number of quorum votes that the node has"`
 
 	at place
 }
@@ -41,7 +41,7 @@ type Node struct {
 // Link is an entry of links. Its other keys are those of totem.interface.
 type Link struct {
 	Number  int
-	Network netip.Prefix `key:"network" help:"the network in which each node has its address, as in 10.0.0.0/24"`
+	Network netip.Prefix `key:"network" help:"the network that contains the nodes' addresses for this link, such as 10.0.0.0/24"`
 }
 
 // Setting is a key of corosync.conf with its value.
@@ -54,10 +54,10 @@ type Setting struct {
 
 // Device is the quorum device.
 type Device struct {
-	Host      string `key:"host" help:"the arbiter, which runs corosync-qnetd, as [user@]host[:port]"`
-	Address   string `key:"address" help:"how the nodes reach the arbiter; default: host"`
-	Algorithm string `key:"algorithm" help:"who gets the vote; default: ffsplit" values:"ffsplit lms"`
-	TLS       string `key:"tls" help:"whether connections are encrypted; default: required" values:"required on off"`
+	Host      string `key:"host" help:"the arbiter (the host running corosync-qnetd), as [user@]host[:port]"`
+	Address   string `key:"address" help:"the address that the nodes use to connect to the arbiter (default: same as host)"`
+	Algorithm string `key:"algorithm" help:"how the arbiter chooses the partition to vote for (default: ffsplit)" values:"ffsplit lms"`
+	TLS       string `key:"tls" help:"whether to encrypt connections with TLS (default: required)" values:"required on off"`
 }
 
 // place is where something is written.
@@ -92,7 +92,7 @@ func keysOf[T any]() []string {
 func (n Node) Spec() machine.NodeSpec {
 	return machine.NodeSpec{
 		Name: n.Name, SSH: n.SSH, Links: maps.Clone(n.Links), ID: n.ID, Votes: n.Votes,
-		AddressOption: "its address under links in the file",
+		AddressOption: "the node's links key in the cluster file",
 	}
 }
 

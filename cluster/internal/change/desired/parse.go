@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -59,23 +60,25 @@ func (r *reader) readFile(f *File, root entry) {
 		case "$schema": // for editors
 		case "schema": // every JSON document of clusterctl has it
 			if e.value.Value != "1" && !isLeftOut(e) {
-				r.refuse(e.value, "leave it out, or update clusterctl", "this clusterctl reads only schema 1")
+				r.refuse(e.value, "Remove the schema key, or upgrade clusterctl.",
+					"unsupported schema version: this version of clusterctl only supports schema 1")
 			}
 		default:
-			r.refuseUnknownKey(e, "at the top of the file", keysOf[File]())
+			r.refuseUnknownKey(e, "at the top level", keysOf[File]())
 		}
 	}
 	hasName := slices.ContainsFunc(entries, func(e entry) bool { return text.ClosestWord(e.name, keysOf[File]()) == "cluster" })
 	if !hasName && (len(entries) > 0 || len(r.mistakes) == 0) {
-		r.refuse(root.key, "begin with cluster: NAME", "the file does not name its cluster")
+		r.refuse(root.key, howto.Step("Add the cluster name at the top of the file", "cluster: NAME"), "the cluster name is missing")
 	}
 }
 
 // readClusterName takes an empty text for the name of a cluster that has none.
 func (r *reader) readClusterName(e entry) string {
 	if isNull(e.value) {
-		const remedy = `name the cluster, as in cluster: prod; for a running cluster without a name, write cluster: ""`
-		r.refuse(e.key, remedy, "cluster has no value")
+		remedy := howto.Join(howto.Step("Specify the cluster name, for example", "cluster: prod"),
+			howto.Step("For an existing cluster that has no name, use an empty string", `cluster: ""`))
+		r.refuse(e.key, remedy, "missing value for the cluster key")
 		return ""
 	}
 	if isNameless := e.value.Value == "" && e.value.ShortTag() == "!!str"; isNameless {
@@ -108,31 +111,31 @@ func isDestination(text string) bool {
 	return err == nil && port > 0 && isHost(node.HostOf(text))
 }
 
-// checkedText returns a value if it is valid, and "" if it is not, or null. want describes valid values.
-func (r *reader) checkedText(e entry, isValid func(string) bool, want, example string) string {
+// checkedText returns a value if it is valid, and "" if it is not, or null. what names the kind of value.
+func (r *reader) checkedText(e entry, isValid func(string) bool, what, remedy string) string {
 	if isLeftOut(e) {
 		return ""
 	}
 	text, ok := r.text(e)
 	if ok && !isValid(text) {
-		r.refuse(e.value, "write it as in "+example, "%.80q is not %s", text, want)
+		r.refuse(e.value, remedy, "invalid %s %.80q", what, text)
 		return ""
 	}
 	return text
 }
 
 func (r *reader) readDestination(e entry) string {
-	return r.checkedText(e, isDestination, "of the form [user@]host[:port]", "root@10.0.0.1:22")
+	return r.checkedText(e, isDestination, "SSH destination", "Use the format [user@]host[:port], for example root@10.0.0.1:22.")
 }
 
 func (r *reader) readHost(e entry) string {
-	return r.checkedText(e, isHost, "an IP address or a host name", "10.0.0.1")
+	return r.checkedText(e, isHost, "address", "Specify a hostname or an IP address, such as 10.0.0.1.")
 }
 
 func (r *reader) readNode(named entry) Node {
 	n := Node{Name: named.name, Links: map[int]string{}, at: r.placeOf(named.key)}
 	if !isHost(n.Name) {
-		r.refuse(named.key, "use the name that uname -n prints on the machine, one node to a line", "%.80q is not a node name", n.Name)
+		r.refuse(named.key, "List one node per line, using its hostname as shown by `uname -n`.", "invalid node name %.80q", n.Name)
 	}
 	for _, e := range r.fields(named, "n1: {ssh: root@10.0.0.1, links: {0: 10.0.0.1}}") {
 		switch e.name {
@@ -146,10 +149,10 @@ func (r *reader) readNode(named entry) Node {
 			})
 		case "id":
 			isID := func(text string) bool { _, err := machine.ParseID(text); return err == nil }
-			n.ID, _ = machine.ParseID(r.checkedText(e, isID, "a node id from 1 to 65535", "id: 1"))
+			n.ID, _ = machine.ParseID(r.checkedText(e, isID, "node id", "Use a number from 1 to 65535."))
 		case "votes":
 			isVotes := func(text string) bool { _, err := strconv.ParseUint(text, 10, 31); return err == nil }
-			if votes, err := machine.ParseVotes(r.checkedText(e, isVotes, "a number of votes from 0 up", "votes: 1")); err == nil {
+			if votes, err := machine.ParseVotes(r.checkedText(e, isVotes, "vote count", "Use a non-negative integer.")); err == nil {
 				n.Votes = &votes
 			}
 		default:
@@ -164,7 +167,7 @@ func (r *reader) eachLink(links entry, example string, read func(number int, e e
 	for _, e := range r.mapping(links, example) {
 		number, err := strconv.Atoi(e.name)
 		if err != nil || machine.CheckLinkNumber(number) != nil || e.name != strconv.Itoa(number) {
-			r.refuse(e.key, "write it as in "+example, "%.80q is not the number of a link, 0 to 7", e.name)
+			r.refuse(e.key, formatRemedy(example), "invalid link number %.80q: must be between 0 and 7", e.name)
 			continue
 		}
 		e.name = "link " + e.name
@@ -191,7 +194,8 @@ func (r *reader) readLink(f *File, number int, link entry) {
 			text, ok := r.text(e)
 			network, err := netip.ParsePrefix(text)
 			if ok && err != nil {
-				r.refuse(e.value, machine.NetworkRemedy(text, "write it as in 10.0.0.0/24"), "%.80q is not a network in CIDR form", text)
+				remedy := machine.NetworkRemedy(text, "Include the prefix length, for example 10.0.0.0/24.")
+				r.refuse(e.value, remedy, "invalid network %.80q: expected CIDR notation", text)
 			}
 			l.Network = network.Masked()
 		case slices.Contains(known, e.name):
@@ -205,7 +209,7 @@ func (r *reader) readLink(f *File, number int, link entry) {
 
 func (r *reader) readDevice(device entry) *Device {
 	d := &Device{}
-	entries := r.fields(device, "qdevice: {host: q1}, or null for none")
+	entries := r.fields(device, "qdevice: {host: q1}  # or null for no quorum device")
 	for _, e := range entries {
 		switch e.name {
 		case "host":
@@ -222,7 +226,9 @@ func (r *reader) readDevice(device entry) *Device {
 	}
 	isMapping := len(entries) > 0 || device.value.ShortTag() == "!!map"
 	if isMapping && !slices.ContainsFunc(entries, func(e entry) bool { return e.name == "host" && !isLeftOut(e) }) {
-		r.refuse(device.key, "name the arbiter, as in host: q1; or write qdevice: null", "qdevice has no host")
+		remedy := howto.Join(howto.Step("Specify the arbiter, for example", "qdevice: {host: q1}"),
+			howto.Step("For a cluster without a quorum device, use", "qdevice: null"))
+		r.refuse(device.key, remedy, "qdevice requires a host")
 	}
 	return d
 }
@@ -239,7 +245,7 @@ func (r *reader) readChoice(e entry) string {
 	choices := deviceChoices(e.name)
 	text, ok := r.text(e)
 	if text = switchValue(text, choices); ok && !slices.Contains(choices, text) {
-		r.refuse(e.value, "use "+problem.OrList(choices), "%s cannot be %.80q", e.name, text)
+		r.refuse(e.value, "Use "+problem.OrList(choices)+".", "invalid value %.80q for %s", text, e.name)
 	}
 	return text
 }
@@ -253,22 +259,22 @@ var (
 func ownerOf(path string) string {
 	switch path = brackets.ReplaceAllString(path, ""); path {
 	case "totem.cluster_name":
-		return "the name is the value of cluster"
+		return "Set the cluster name with the top-level cluster key instead."
 	case "totem.config_version":
-		return "leave it out: every change raises it"
+		return "Remove this key; the version is incremented automatically with every change."
 	case "totem", "quorum":
-		return "name the keys in it"
+		return "Specify individual keys instead of the whole section."
 	case "nodelist", "nodelist.node", "nodelist.node.name", "nodelist.node.nodeid", "nodelist.node.quorum_votes":
-		return "names, ids and votes go under nodes"
+		return "Set node names, ids and votes in the nodes section instead."
 	case "totem.interface.linknumber", "totem.interface.ringnumber", "logging.logger_subsys.subsys",
 		"logging.logging_daemon.name", "logging.logging_daemon.subsys":
-		return "leave it out: the brackets say which section is meant"
+		return "Remove this key; the value in brackets already identifies the section."
 	case "quorum.device", "quorum.device.model", "quorum.device.net", "quorum.device.net.host", "quorum.device.net.algorithm",
 		"quorum.device.net.tls":
-		return "the quorum device goes under qdevice"
+		return "Configure the quorum device in the qdevice section instead."
 	}
 	if ringAddress.MatchString(path) {
-		return "addresses go under nodes, as in n1: {links: {0: 10.0.0.1}}"
+		return howto.Step("Set link addresses in the nodes section instead, for example", "n1: {links: {0: 10.0.0.1}}")
 	}
 	return ""
 }
@@ -277,14 +283,14 @@ func ownerOf(path string) string {
 func explainUnknownKey(path corosyncconf.KeyPath) (fault, hint string) {
 	err := path.Check("", corosyncconf.V31)
 	if typo, ok := errors.AsType[*text.MisspellingError](err); ok {
-		return typo.Fault, typo.Hint
+		return typo.Fault, strings.ToUpper(typo.Hint[:1]) + typo.Hint[1:]
 	}
 	return err.Error(), ""
 }
 
 // checkPath returns the path, or what is wrong with it and a remedy.
 func checkPath(text string) (path corosyncconf.KeyPath, fault, remedy string) {
-	const listed = "the keys are listed in corosync.conf(5)"
+	const listed = "See corosync.conf(5) for the valid keys."
 	path, err := corosyncconf.ParsePath(text)
 	if err != nil {
 		return path, fmt.Sprintf("%.300s", err), listed
@@ -294,11 +300,12 @@ func checkPath(text string) (path corosyncconf.KeyPath, fault, remedy string) {
 		return path, fmt.Sprintf("%.300s", fault), cmp.Or(remedy, listed)
 	}
 	if remedy := ownerOf(text); remedy != "" {
-		return path, text + " cannot be under conf", remedy
+		return path, text + " is not allowed in the conf section", remedy
 	}
 	for _, section := range corosyncconf.Several() {
 		if text == section || strings.HasPrefix(text, section+".") {
-			return path, text + " can mean several sections", "say which, as in " + section + "[...]" + text[len(section):]
+			example := section + "[...]" + text[len(section):]
+			return path, text + " is ambiguous: it can match multiple sections", "Select a section in brackets, as in " + example + "."
 		}
 	}
 	return path, "", ""
@@ -328,14 +335,16 @@ func (r *reader) readSetting(f *File, pathText string, e entry) {
 	s := Setting{Path: path, at: r.placeOf(e.key)}
 	switch {
 	case len(e.value.Content) > 0 && e.value.ShortTag() == "!!map":
-		r.refuse(e.key, fmt.Sprintf("write whole paths, as in %.80s.%.80s", e.name, e.value.Content[0].Value), "conf has no nested keys")
+		r.refuse(e.key, fmt.Sprintf("Use the full dotted path, such as %.80s.%.80s.", e.name, e.value.Content[0].Value),
+			"nested keys are not supported in the conf section")
 		return
 	case fault != "":
 		r.refuse(e.key, remedy, "%s", fault)
 		return
 	case r.isRemoval(e):
 	case path.IsSecret():
-		r.refuse(e.key, "leave it out: the key belongs in "+node.KeyPath, "%s is a secret, and a cluster file has none", path)
+		r.refuse(e.key, "Remove this setting, and store the key in "+node.KeyPath+" instead.",
+			"%s is a secret and must not be stored in a cluster file", path)
 		return
 	default:
 		var ok bool
@@ -345,7 +354,7 @@ func (r *reader) readSetting(f *File, pathText string, e entry) {
 		key, _ := path.Key()
 		s.Value = switchValue(s.Value, switchValuesOf(key))
 		if err := checkValue(path, s.Value); err != nil {
-			r.refuse(e.value, "correct the value, or write null to remove it", "%.300s", err)
+			r.refuse(e.value, "Correct the value, or use null to remove the setting.", "%.300s", err)
 		}
 	}
 	f.Conf = append(f.Conf, s)
@@ -355,16 +364,17 @@ func (r *reader) readSetting(f *File, pathText string, e entry) {
 func (r *reader) checkUniqueNodes(nodes []Node) {
 	owners := map[string]Node{}
 	for _, n := range nodes {
-		claims := []string{"the name " + strings.ToLower(n.Name)}
+		claims := []string{"name " + strings.ToLower(n.Name)}
 		if n.ID != 0 {
-			claims = append(claims, fmt.Sprint("the id ", n.ID))
+			claims = append(claims, fmt.Sprint("id ", n.ID))
 		}
 		for _, link := range slices.Sorted(maps.Keys(n.Links)) {
-			claims = append(claims, "the address "+node.AddressKey(n.Links[link]))
+			claims = append(claims, "address "+node.AddressKey(n.Links[link]))
 		}
 		for _, claim := range claims {
 			if other, isTaken := owners[claim]; isTaken && other.Name != n.Name {
-				r.refuseAt(n.at, "give each node its own", "%.80s has %.100s, and so has %.80s on line %d", n.Name, claim, other.Name, other.at.line)
+				r.refuseAt(n.at, "Use a unique name, id and address for each node.",
+					"node %.80s: %.100s is already used by %.80s on line %d", n.Name, claim, other.Name, other.at.line)
 			}
 			owners[claim] = n
 		}
@@ -376,15 +386,15 @@ func (r *reader) checkSettings(f *File) {
 	lines := map[corosyncconf.KeyPath]int{}
 	for _, s := range f.Conf {
 		if line, isRepeated := lines[s.Path]; isRepeated {
-			r.refuseAt(s.at, "keep one of them", "%s is also given on line %d", s.Path, line)
+			r.refuseAt(s.at, "Remove one of the two entries.", "%s is already set on line %d", s.Path, line)
 		}
 		lines[s.Path] = s.at.line
 		switch {
 		case s.Value == "":
 		case f.NoDevice && s.isOfDevice():
-			r.refuseAt(s.at, "leave it out", "%s needs a quorum device, and qdevice is null", s.Path)
+			r.refuseAt(s.at, "Remove this setting.", "%s requires a quorum device, but qdevice is set to null", s.Path)
 		case f.Device != nil && s.Path.String() == "quorum.two_node" && s.Value != "0":
-			r.refuseAt(s.at, "leave it out", "quorum.two_node excludes a quorum device")
+			r.refuseAt(s.at, "Remove this setting.", "quorum.two_node cannot be used with a quorum device")
 		}
 	}
 }

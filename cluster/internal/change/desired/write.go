@@ -23,7 +23,7 @@ func (f *File) YAML() ([]byte, error) {
 		err = dumper.Close()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("write the cluster file: %w", err)
+		return nil, fmt.Errorf("failed to generate the cluster file: %w", err)
 	}
 	return out.Bytes(), nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -69,7 +70,8 @@ func (r *reader) problems() problem.Problems {
 		ps.Add(problem.CodeBadFile, "", m.remedy, "%s: %s", m.at, m.message)
 	}
 	if len(all) > maxMistakes {
-		ps.Add(problem.CodeBadFile, "", "correct those above first", "%s has %d more mistakes at least", r.name, len(all)-maxMistakes)
+		ps.Add(problem.CodeBadFile, "", "Fix the errors above first.",
+			"%s: too many errors (at least %d more not shown)", r.name, len(all)-maxMistakes)
 	}
 	return ps
 }
@@ -86,14 +88,15 @@ var (
 func (r *reader) document(data []byte) *yaml.Node {
 	start := place{r.name, 1, 1}
 	if len(data) > maxSize {
-		r.refuseAt(start, "name a cluster file", "the file is longer than %d bytes", maxSize)
+		r.refuseAt(start, "Check that you specified a cluster file.", "the file is too large (the limit is %d bytes)", maxSize)
 		return nil
 	}
 	text, _ := corosyncconf.Decode(data)
 	// Comments may be in a code page of Windows, and DOS ends a file with Ctrl-Z.
 	text = bytes.TrimRight(bytes.ToValidUTF8(text, []byte(string(unicode.ReplacementChar))), "\x1a")
 	if corosyncSection.Match(text) {
-		r.refuseAt(start, "convert it: "+problem.ToolCommand("export", "--file", "corosync.conf"), "this is a corosync.conf, not a cluster file")
+		remedy := howto.Step("Convert it to a cluster file", problem.ToolCommand("export", "--file", "corosync.conf"))
+		r.refuseAt(start, remedy, "expected a cluster file, but this is a corosync.conf file")
 		return nil
 	}
 	r.source = text
@@ -106,7 +109,8 @@ func (r *reader) document(data []byte) *yaml.Node {
 		var doc yaml.Node
 		switch err := decoder.Decode(&doc); {
 		case errors.Is(err, io.EOF) && root == nil:
-			r.refuseAt(start, problem.ToolCommand("export")+" prints the file of a running cluster", "the file is empty")
+			remedy := howto.Step("To generate a cluster file from a running cluster, run", problem.ToolCommand("export"))
+			r.refuseAt(start, remedy, "the file is empty")
 			return nil
 		case errors.Is(err, io.EOF):
 			return root
@@ -118,7 +122,7 @@ func (r *reader) document(data []byte) *yaml.Node {
 			return nil
 		case len(doc.Content) == 0 || isNull(doc.Content[0]):
 		case root != nil:
-			r.refuse(doc.Content[0], "use one file for each cluster", "a second document begins here")
+			r.refuse(doc.Content[0], "Use a separate file for each cluster.", "the file contains more than one YAML document")
 			return nil
 		default:
 			root = doc.Content[0]
@@ -131,18 +135,19 @@ func (r *reader) refuseSyntax(err error, text []byte) {
 	if syntax, ok := errors.AsType[*yaml.LoadError](err); ok {
 		at.line, at.column, message = max(1, syntax.Mark.Line), max(1, syntax.Mark.Column), syntax.Message
 		if from := syntax.ContextMark.Line; from > 0 && from != at.line {
-			message += fmt.Sprintf(" (%s that begins on line %d)", syntax.ContextMsg, from)
+			message += fmt.Sprintf(" (%s starting on line %d)", syntax.ContextMsg, from)
 		}
 	}
-	remedy := `check the indentation, brackets and quotes; quote a value that has ": ", ends with ":", or begins with [, {, * or @`
+	remedy := howto.Join("Check the indentation, brackets and quotes.",
+		`Values must be quoted if they contain ": ", end with ":", or begin with [, {, * or @.`)
 	switch lines := bytes.Split(text, []byte("\n")); {
 	case at.line > len(lines):
 	case bytes.HasPrefix(bytes.TrimLeft(lines[at.line-1], " "), []byte("\t")):
-		remedy = "indent with spaces, not with tabs"
+		remedy = "Use spaces instead of tabs for indentation."
 	case bytes.HasPrefix(lines[at.line-1], []byte("%YAML")):
-		remedy = "remove the %YAML line; clusterctl reads YAML 1.1 and 1.2"
+		remedy = "Remove the %YAML line. Only YAML 1.1 and 1.2 are supported."
 	}
-	r.refuseAt(at, remedy, "not valid YAML: %s", message)
+	r.refuseAt(at, remedy, "invalid YAML: %s", message)
 }
 
 func resolve(n *yaml.Node) *yaml.Node {
@@ -154,10 +159,13 @@ func resolve(n *yaml.Node) *yaml.Node {
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }
 
+// formatRemedy shows a line of YAML that has the right form.
+func formatRemedy(example string) string { return howto.Step("Use the following format", example) }
+
 // mapping returns the entries of a mapping. null has none. example shows the right form.
 func (r *reader) mapping(e entry, example string) []entry {
 	if e.value.Kind != yaml.MappingNode && !isNull(e.value) {
-		r.refuse(e.value, "write it as in "+example, "%.80s takes keys with values, not %s", e.name, kindOf(e.value))
+		r.refuse(e.value, formatRemedy(example), "%.80s must be a mapping of keys to values, not %s", e.name, kindOf(e.value))
 		return nil
 	}
 	return r.entriesOf(e.value, 0)
@@ -185,7 +193,7 @@ func kindOf(n *yaml.Node) string {
 	case yaml.SequenceNode:
 		return "a list"
 	case yaml.MappingNode:
-		return "keys with values"
+		return "a mapping"
 	}
 	return "a single value"
 }
@@ -201,9 +209,10 @@ func (r *reader) entriesOf(n *yaml.Node, depth int) []entry {
 		}
 		switch line, isRepeated := lines[key.Value]; {
 		case key.Kind != yaml.ScalarNode:
-			r.refuse(key, "write a name before the colon; a template must be filled in first", "a key cannot be %s", kindOf(key))
+			r.refuse(key, "Put a plain name before the colon. If the file is a template, render it first.",
+				"invalid key: expected a name, but found %s", kindOf(key))
 		case isRepeated:
-			r.refuse(key, "keep one of them", "%.80q is given twice, first on line %d", key.Value, line)
+			r.refuse(key, "Remove one of the two entries.", "duplicate key %.80q (first defined on line %d)", key.Value, line)
 		case key.Value == "<<" && key.Style == 0:
 			lines[key.Value], merged = key.Line, r.mergedEntries(value, depth+1)
 		default:
@@ -230,9 +239,10 @@ func (r *reader) mergedEntries(value *yaml.Node, depth int) []entry {
 		case !r.countKey(value, 0):
 			return nil
 		case source.Kind != yaml.MappingNode:
-			r.refuse(value, "write it as in <<: *name", "<< takes keys with values, not %s", kindOf(source))
+			r.refuse(value, formatRemedy("<<: *name"), "the merge key << requires a mapping, not %s", kindOf(source))
 		case depth > maxMergeDepth:
-			r.refuse(value, "write the keys out", "<< is nested more than %d times", maxMergeDepth)
+			r.refuse(value, "List the keys explicitly instead of merging them.",
+				"merge keys (<<) are nested more than %d levels deep", maxMergeDepth)
 		default:
 			all = append(all, r.entriesOf(source, depth)...)
 		}
@@ -248,9 +258,9 @@ func (r *reader) countKey(in *yaml.Node, size int) bool {
 	r.keys, r.bytes = r.keys+1, r.bytes+size
 	switch {
 	case r.keys > maxKeys:
-		r.refuse(in, "use fewer aliases", "the file has more than %d keys when its aliases are expanded", maxKeys)
+		r.refuse(in, "Use fewer aliases.", "the file exceeds the limit of %d keys after expanding aliases", maxKeys)
 	case r.bytes > maxText:
-		r.refuse(in, "use fewer aliases", "the file has more than %d bytes when its aliases are expanded", maxText)
+		r.refuse(in, "Use fewer aliases.", "the file exceeds the limit of %d bytes after expanding aliases", maxText)
 	}
 	return !r.isTooLarge()
 }
@@ -261,16 +271,17 @@ func (r *reader) isTooLarge() bool { return r.keys > maxKeys || r.bytes > maxTex
 func (r *reader) text(e entry) (value string, ok bool) {
 	switch n := e.value; {
 	case n.Kind != yaml.ScalarNode:
-		r.refuse(n, "write one value; put it in quotes if it begins with [ or {", "%.80s takes a single value, not %s", e.name, kindOf(n))
+		r.refuse(n, "Specify a single value, and quote it if it begins with [ or {.",
+			"%.80s must be a single value, not %s", e.name, kindOf(n))
 	case isNull(n) || n.Value == "":
-		r.refuse(e.key, "give it one, or leave the key out", "%.80s has no value", e.name)
+		r.refuse(e.key, "Specify a value, or omit the key.", "missing value for %.80s", e.name)
 	case n.Style&yaml.TaggedStyle != 0 && !slices.Contains([]string{"!!str", "!!int", "!!bool"}, n.ShortTag()):
-		r.refuse(n, "write the value itself", "%.80s has the tag %.40q, which clusterctl does not know", e.name, n.Tag)
+		r.refuse(n, "Specify the value directly, without a tag.", "unsupported YAML tag %.40q for %.80s", n.Tag, e.name)
 	case placeholderFor(e.name).MatchString(n.Value):
 		r.mistakes = append(r.mistakes, unfilledTemplate(r.placeOf(n)))
 	case !isPlainText(n.Value):
-		r.refuse(n, "write it on one line, and save the file as UTF-8",
-			"the value of %.80s has a control character, or a space at its beginning or end", e.name)
+		r.refuse(n, "Put the value on a single line, and save the file as UTF-8.",
+			"the value of %.80s contains a control character, or leading or trailing whitespace", e.name)
 	default:
 		return n.Value, true
 	}
@@ -287,19 +298,19 @@ func isPlainText(text string) bool {
 // forgotten, or commented out, must not remove anything.
 func (r *reader) isRemoval(e entry) bool {
 	if isNull(e.value) && e.value.Value == "" {
-		r.refuse(e.key, "give it one, or write null to remove it from the cluster", "%.80s has no value", e.name)
+		r.refuse(e.key, "Specify a value, or use null to remove the setting from the cluster.", "missing value for %.80s", e.name)
 	}
 	return isNull(e.value)
 }
 
 func (r *reader) refuseUnknownKey(e entry, where string, known []string) {
-	remedy := "known are " + problem.AndList(known)
+	remedy := "Valid keys are " + problem.AndList(known) + "."
 	if name, _, hasColon := strings.Cut(e.name, ":"); hasColon && slices.Contains(known, name) {
-		remedy = "put a space after the colon"
+		remedy = "Add a space after the colon."
 	} else if meant := text.ClosestWord(strings.ToLower(e.name), known); meant != "" {
-		remedy = "did you mean " + meant + "?"
+		remedy = "Did you mean " + meant + "?"
 	} else if strings.Contains(e.name, ".") {
-		remedy = "keys of corosync.conf go under conf; " + remedy
+		remedy = howto.Join("Put corosync.conf settings in the conf section.", remedy)
 	}
 	r.refuse(e.key, remedy, "unknown key %.80q %s", e.name, where)
 }
