@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/internal/change/desired"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // ExplainFlags says of remedies with flags that apply does not have whose flags they are.
@@ -27,8 +28,11 @@ func withFlagsExplained(ps problem.Problems, s desired.Step) problem.Problems {
 		return strings.HasPrefix(word, "--") && !slices.Contains(ownFlags, strings.TrimRight(word, ",.;:"))
 	}
 	for i, p := range ps {
-		if slices.ContainsFunc(strings.Fields(problem.CompleteCommands(p.Advice(), withoutCommands)), isForeign) {
-			ps[i].SetRemedy(fmt.Sprintf("%s (these are flags of the command %s; after it, apply does the rest)", p.Advice(), s.Kind))
+		prose := strings.Join(howto.Sentences(p.Advice()), " ") // flags in a command belong to that command
+		if slices.ContainsFunc(strings.Fields(problem.CompleteCommands(prose, withoutCommands)), isForeign) {
+			ps[i].SetRemedy(howto.Join(p.Advice(),
+				fmt.Sprintf("These flags belong to the `%s` command, not to `apply`.", s.Kind),
+				"Run that command first, then run `apply` again to make the remaining changes."))
 		}
 	}
 	return ps

@@ -28,8 +28,9 @@ func (f *forecaster) findCluster(ctx context.Context, seeds []node.PlanNode) err
 		}
 	}
 	if len(ofFile) == 0 {
-		return problem.Problems{problem.New(problem.Error, problem.CodeNoCluster, "", "list them, or name one with -H",
-			"which cluster? The file lists no nodes")}
+		return problem.Problems{problem.New(problem.Error, problem.CodeNoCluster, "",
+			"List the nodes in the file, or specify a cluster node with -H.",
+			"cannot locate the cluster: the file does not list any nodes")}
 	}
 	if err := f.readClusterFrom(ctx, ofFile); !isNoCluster(err) {
 		return err
@@ -63,8 +64,8 @@ func (f *forecaster) readClusterFrom(ctx context.Context, seeds []node.PlanNode)
 	v.EachReached(f.Reached)
 	var ps problem.Problems
 	if name := v.Conf.Config().Totem.ClusterName; name != f.File.Cluster {
-		ps.Add(problem.CodeOtherCluster, "", "check the file's nodes and its key cluster, and -H or -c",
-			"the file is for cluster %s, but these nodes are in cluster %s: %s", cmp.Or(f.File.Cluster, `""`), cmp.Or(name, `""`),
+		ps.Add(problem.CodeOtherCluster, "", "Check the cluster name and the nodes in the file, as well as any -H or -c option.",
+			"the file describes cluster %s, but the nodes belong to cluster %s (%s)", cmp.Or(f.File.Cluster, `""`), cmp.Or(name, `""`),
 			problem.NamesOrCount(v.Names()))
 		return ps
 	}

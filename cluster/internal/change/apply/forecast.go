@@ -126,8 +126,8 @@ func (f *forecaster) planAll(ctx context.Context) ([]*Plan, error) {
 		}
 		if repeats[p.Step.What]++; repeats[p.Step.What] > maxRepeats || len(p.Plan.Steps) == 0 {
 			var ps problem.Problems
-			ps.Add(problem.CodeDifferent, "", "check whether the file contradicts itself",
-				"the plan to %s does not make the cluster what the file says: %s", p.Step.What, c.Differences[0].Words)
+			ps.Add(problem.CodeDifferent, "", "Check the file for conflicting settings.",
+				"the plan to %s would not bring the cluster in line with the file: %s", p.Step.What, c.Differences[0].Words)
 			return nil, ps
 		}
 		if len(plans) == 0 { // the later ones are checked when their turn has come
