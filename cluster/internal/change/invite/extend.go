@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Extend lets the hosts of the open invitations log in to members that have just joined. Their lines would not work
@@ -35,7 +36,8 @@ func Extend(ctx context.Context, v *view.View, joined []string, nodes map[string
 			err = extendFrom(ctx, host, others, joined, nodes)
 		}
 		if err != nil && (host.Facts.HostsInvitations || !errors.Is(err, errNoShell)) {
-			ps.Add(problem.CodeLogin, host.Name, "make new lines: "+problem.ToolCommand("invite"), "its open invitations may no longer work: %v", err)
+			ps.Add(problem.CodeLogin, host.Name, howto.Step("Create new invitations", problem.ToolCommand("invite")),
+				"pending invitations on this node may no longer work: %v", err)
 		}
 	}
 	return ps.Err()
@@ -44,7 +46,7 @@ func Extend(ctx context.Context, v *view.View, joined []string, nodes map[string
 func extendFrom(ctx context.Context, host view.Node, open []Invitation, joined []string, nodes map[string]node.Node) error {
 	now, err := nodes[host.Name].Facts(ctx, nil) // the addresses come from a member, and not from the new machine
 	if err != nil || now.Conf.File == nil {
-		return cmp.Or(err, errors.New("its corosync.conf cannot be read"))
+		return cmp.Or(err, errors.New("cannot read corosync.conf"))
 	}
 	var errs []error
 	for _, entry := range now.Conf.File.Config().Nodes {

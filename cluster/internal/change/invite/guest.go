@@ -18,6 +18,7 @@ import (
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -62,11 +63,11 @@ func Claim(id string) (_ *Invitation, release func() error, err error) {
 	taken := free + ".taken"
 	if err := os.Rename(free, taken); errors.Is(err, fs.ErrNotExist) {
 		var ps problem.Problems
-		ps.Add(problem.CodeHeld, "", "if that one has not joined, make another line: "+problem.ToolCommand("invite"),
-			"another machine joins with this line")
+		remedy := howto.Step("If the other machine fails to join, create a new invitation", problem.ToolCommand("invite"))
+		ps.Add(problem.CodeHeld, "", remedy, "this invitation is already being used by another machine")
 		return nil, nil, ps
 	} else if err != nil {
-		return nil, nil, fmt.Errorf("take the invitation: %w", err)
+		return nil, nil, fmt.Errorf("failed to claim the invitation: %w", err)
 	}
 	release = func() error { return os.Rename(taken, free) }
 	text, err := os.ReadFile(taken)
@@ -75,7 +76,7 @@ func Claim(id string) (_ *Invitation, release func() error, err error) {
 		err = json.Unmarshal(text, inv)
 	}
 	if err != nil {
-		return nil, nil, node.JoinErrors(fmt.Errorf("read the invitation: %w", err), release())
+		return nil, nil, node.JoinErrors(fmt.Errorf("failed to read the invitation: %w", err), release())
 	}
 	return inv, release, nil
 }
@@ -84,7 +85,8 @@ func Claim(id string) (_ *Invitation, release func() error, err error) {
 func CheckStillOpen(i *Invitation) error {
 	var ps problem.Problems
 	if _, err := os.Stat(i.dir()); err != nil || time.Now().After(i.Expires) {
-		ps.Add(problem.CodeLogin, "", "make another line: "+problem.ToolCommand("invite"), "the invitation has ended meanwhile")
+		ps.Add(problem.CodeLogin, "", howto.Step("Create a new invitation", problem.ToolCommand("invite")),
+			"the invitation has expired or was revoked")
 	}
 	return ps.Err()
 }
@@ -161,10 +163,11 @@ func CheckGuest(i *Invitation, p *node.Plan) error {
 		isListed := slices.ContainsFunc(p.Notes, func(note problem.Problem) bool { return note.Code == problem.CodeReinstalled })
 		switch {
 		case !machine.IsNodeName(n.Name):
-			ps.Add(problem.CodeBadName, "", "give it another name: hostnamectl set-hostname NAME", "%q is not a node name", n.Name)
+			ps.Add(problem.CodeBadName, "", howto.Step("Change the hostname on the new machine", "hostnamectl set-hostname NAME"),
+				"invalid node name %q", n.Name)
 		case i.Node == "" && isListed:
-			ps.Add(problem.CodeExists, n.Name, "invite it by its name: "+problem.ToolCommand("invite", n.Name),
-				"it is in the cluster already, and this line is for a machine that is not")
+			ps.Add(problem.CodeExists, n.Name, howto.Step("Create an invitation for this node", problem.ToolCommand("invite", n.Name)),
+				"the node is already in the cluster, but this invitation is only valid for a new node")
 		}
 	}
 	return ps.Err()
@@ -183,7 +186,7 @@ func (i *Invitation) guestSpec(ctx context.Context, shell *ssh.Shell) (machine.N
 	}
 	spec, ps := machine.ParseNode(arg)
 	if spec.Address != "" { // it would match a machine of any name
-		ps.Add(problem.CodeBadName, "", "use the name that `uname -n` prints on the machine", "%q is not a node name", spec.Name)
+		ps.Add(problem.CodeBadName, "", "Use the machine's hostname, as shown by `uname -n`.", "invalid node name %q", spec.Name)
 	}
 	spec.SSH = guestAddress
 	spec.AddressOption = problem.ToolCommand("invite", spec.Name+",linkN=ADDR")

@@ -22,6 +22,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -50,7 +51,7 @@ func (i Invitation) expiry() string { return strconv.FormatInt(i.Expires.Unix(),
 
 var inviteScript = script.Named("invite.sh")
 
-var errNoShell = errors.New("it has no shell")
+var errNoShell = errors.New("the connection does not support shell commands")
 
 // runInvite calls a function of script/invite.sh on a node.
 func runInvite(ctx context.Context, n node.Node, stdin []byte, args ...string) (string, error) {
@@ -86,10 +87,10 @@ func readLogin(ctx context.Context, member view.Node, n node.Node) (login, error
 	port, _, _ := strings.Cut(out, "\n")
 	l := login{member: member, hostKey: chooseHostKey(out), userKeyTypes: allowedKeyTypes(out, "user")}
 	if l.port, err = strconv.Atoi(port); err != nil {
-		return login{}, fmt.Errorf("sshd -T names no port: %q", port)
+		return login{}, fmt.Errorf("cannot determine the SSH port from the output of sshd -T: %q", port)
 	}
 	if l.hostKey == "" {
-		return login{}, errors.New("sshd offers no readable Ed25519, ECDSA or RSA host key")
+		return login{}, errors.New("no readable Ed25519, ECDSA or RSA host key was found for sshd")
 	}
 	return l, nil
 }
@@ -122,8 +123,8 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 			continue
 		}
 		if n.Facts.PVE != nil {
-			ps.Add(problem.CodeLogin, n.Name, problem.ToolCommand("join")+" on the new machine does the same",
-				"invitations are not for Proxmox VE, where all members share one authorized_keys")
+			ps.Add(problem.CodeLogin, n.Name, howto.Step("Run this command on the new machine instead", problem.ToolCommand("join")),
+				"invitations are not supported on Proxmox VE, because all members share the same authorized_keys file")
 			continue
 		}
 		l, err := readLogin(ctx, n, nodes[n.Name])
@@ -131,7 +132,7 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 		case ctx.Err() != nil:
 			return Logins{}, context.Cause(ctx)
 		case err != nil:
-			ps.Add(problem.CodeLogin, n.Name, "add the machine from your own: "+problem.ToolCommand("add"), "%v", err)
+			ps.Add(problem.CodeLogin, n.Name, addInsteadRemedy(), "%v", err)
 		case n.Asked && host.port == 0:
 			host = l
 		default:
@@ -144,10 +145,15 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 
 	keyType := commonKeyType(append([]login{host}, others...))
 	if len(ps) == 0 && keyType == "" {
-		ps.Add(problem.CodeLogin, "", "add the machine from your own: "+problem.ToolCommand("add"),
-			"no Ed25519, ECDSA or RSA key type is accepted by all members (PubkeyAcceptedAlgorithms)")
+		ps.Add(problem.CodeLogin, "", addInsteadRemedy(),
+			"the members have no SSH key type in common: invitations require Ed25519, ECDSA or RSA (see PubkeyAcceptedAlgorithms)")
 	}
 	return Logins{host, others, keyType}, ps.Err()
+}
+
+// addInsteadRemedy is the remedy if the members cannot host an invitation.
+func addInsteadRemedy() string {
+	return howto.Step("To add the new node without an invitation, run this command from your own machine", problem.ToolCommand("add"))
 }
 
 // Begin installs the invitation on the members, and returns the line to paste. p is the
@@ -234,14 +240,13 @@ func (i *Invitation) checkHost(ctx context.Context, host node.Node) error {
 		err = json.Unmarshal([]byte(out), &s)
 	}
 	if err != nil {
-		return node.WrapError(i.Host, fmt.Errorf("look at the cluster from there: %w", err))
+		return node.WrapError(i.Host, fmt.Errorf("failed to query the cluster status from this node: %w", err))
 	}
 	var ps problem.Problems
 	for _, n := range s.Nodes {
 		if !n.Reachable {
-			ps.Add(problem.CodeLogin, n.Name,
-				"look at what sshd and the firewall there let in, or add the machine from your own: "+problem.ToolCommand("add"),
-				"%s cannot log in there as root", i.Host)
+			ps.Add(problem.CodeLogin, n.Name, howto.Join("Check the sshd and firewall configuration on the node.", addInsteadRemedy()),
+				"cannot log in to this node as root from %s", i.Host)
 		}
 	}
 	return ps.Err()
@@ -263,7 +268,7 @@ func (i *Invitation) copyProgram(ctx context.Context, host netcheck.ProgramRunne
 	answer, _ := io.ReadAll(io.LimitReader(session, 1<<10))
 	_ = session.Close()
 	if text := strings.TrimSpace(string(answer)); text != "kept" {
-		return fmt.Errorf("copy clusterctl: %s", cmp.Or(text, session.Stderr(), "it ended midway"))
+		return fmt.Errorf("failed to copy clusterctl to the node: %s", cmp.Or(text, session.Stderr(), "the transfer was interrupted"))
 	}
 	return nil
 }
@@ -315,7 +320,7 @@ func List(ctx context.Context, nodes map[string]node.Node, forNode string) ([]In
 			}
 		}
 		if err != nil {
-			return nil, node.WrapError(name, fmt.Errorf("read its invitations: %w", err))
+			return nil, node.WrapError(name, fmt.Errorf("failed to list invitations: %w", err))
 		}
 	}
 	slices.SortFunc(all, func(a, b Invitation) int { return a.Expires.Compare(b.Expires) })

@@ -3,8 +3,8 @@
 package prepare
 
 import (
-	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/knet"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
@@ -171,11 +172,12 @@ func (m *bareMachine) checkHasNoCluster(ps *problem.Problems) {
 	switch name := m.facts.Node; {
 	case !m.facts.Conf.IsOfCluster():
 	case m.facts.Runtime != nil:
-		ps.Add(problem.CodeOtherCluster, name, "install pacemaker there yourself, or first remove the node from that cluster",
-			"corosync runs there in a cluster, which pacemaker would join when it is installed")
+		ps.Add(problem.CodeOtherCluster, name, "Install Pacemaker on the node manually, or remove the node from its current cluster first.",
+			"the node is already running corosync in a cluster; Pacemaker would join that cluster as soon as it is installed")
 	default:
-		ps.Add(problem.CodeOtherCluster, name, "rename it there: "+ssh.Quote("mv", node.ConfPath, node.ConfPath+".old"),
-			"it still has the %s of an earlier cluster, with which corosync would start when it is installed", node.ConfPath)
+		ps.Add(problem.CodeOtherCluster, name,
+			howto.Step("Rename the file on the node", ssh.Quote("mv", node.ConfPath, node.ConfPath+".old")),
+			"%s is left over from a previous cluster; corosync would start with this file as soon as it is installed", node.ConfPath)
 	}
 }
 
@@ -195,32 +197,32 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 		}
 		machine.CheckRoom(ps, m.facts, name, room)
 		if e.Distribution == nil {
-			ps.Add(problem.CodeNotInstalled, name, "install "+problem.AndList(lacks)+" by hand",
-				"prepare does not know how packages are installed on %s", m.facts.OS)
+			ps.Add(problem.CodeNotInstalled, name, fmt.Sprintf("Install %s on the node manually.", problem.AndList(lacks)),
+				"automatic package installation is not supported on %s", m.facts.OS)
 		} else if what, command := e.MissingRepository(); what != "" {
-			ps.Add(problem.CodePackages, name, "enable it there: "+command,
-				"%s is in the %s, which is not enabled", problem.AndList(lacks), repositoryName(what))
+			ps.Add(problem.CodePackages, name, howto.Step("Enable the "+repositoryName(what)+" on the node", command),
+				"cannot install %s: the %s is not enabled", problem.AndList(lacks), repositoryName(what))
 		}
 	}
 	if lacks := e.Lacks(m.extras); len(lacks) > 0 && e.Distribution == nil {
-		ps.Warn(problem.CodeLeftToDo, name, "install "+problem.AndList(lacks)+" by hand",
-			"it lacks packages of the members, and prepare does not know how they are installed on %s", m.facts.OS)
+		ps.Warn(problem.CodeLeftToDo, name, fmt.Sprintf("Install %s on the node manually.", problem.AndList(lacks)),
+			"some packages used by the other nodes are missing, and automatic installation is not supported on %s", m.facts.OS)
 	}
 	if !e.Synchronized {
-		remedy := "set it by NTP"
+		remedy := "Set up NTP on the node."
 		if e.Distribution != nil {
-			remedy += ": " + e.Distribution.SynchronizeCommand()
+			remedy = howto.Step("Set up NTP on the node", e.Distribution.SynchronizeCommand())
 		}
-		ps.Warn(problem.CodeClock, name, remedy, "its clock is not synchronized")
+		ps.Warn(problem.CodeClock, name, remedy, "the system clock is not synchronized")
 	}
 	for _, ports := range m.ports {
 		if f := e.BlockedBy(ports); f != nil {
 			remedy := f.OpeningFor(ports.From, ports.To, "").String()
 			if ports.Protocol == "tcp" {
-				remedy = strings.ReplaceAll(remedy, "udp", "tcp")
+				remedy = strings.NewReplacer("udp", "tcp", "UDP", "TCP").Replace(remedy)
 			}
 			ps.Warn(problem.CodeFirewall, name, remedy,
-				"a packet filter blocks %s, and prepare does not know what loads its rules: %s", ports, f)
+				"a firewall is blocking %s, and clusterctl cannot determine which tool manages the rules (%s)", ports, f)
 		}
 	}
 }
@@ -229,18 +231,20 @@ func repositoryName(what string) string {
 	if strings.Contains(what, " ") {
 		return what
 	}
-	return "repository " + what
+	return what + " repository"
 }
 
 // noteLeftovers names what an earlier cluster has left on a machine.
 func noteLeftovers(ps *problem.Problems, f *node.Facts) {
 	own, live := planner.ClusterOf(f)
-	const remedy = "create and add refuse the machine, unless --force tells them to set the files aside"
+	const remedy = "To use this machine in a cluster, run `create` or `add` with --force, which renames the old files to .bak."
 	switch {
 	case live > 0: // it is in use
-	case own != "" || f.Conf.IsOfCluster():
-		ps.Warn(problem.CodeOtherCluster, f.Node, remedy, "it still has the %s of cluster %s", node.ConfPath, cmp.Or(own, "without a name"))
+	case own != "":
+		ps.Warn(problem.CodeOtherCluster, f.Node, remedy, "%s is left over from cluster %s", node.ConfPath, own)
+	case f.Conf.IsOfCluster():
+		ps.Warn(problem.CodeOtherCluster, f.Node, remedy, "%s is left over from an unnamed cluster", node.ConfPath)
 	case f.Key.Exists:
-		ps.Warn(problem.CodeKeyExists, f.Node, remedy, "it still has a cluster's key, %s", node.KeyPath)
+		ps.Warn(problem.CodeKeyExists, f.Node, remedy, "%s is left over from a previous cluster", node.KeyPath)
 	}
 }

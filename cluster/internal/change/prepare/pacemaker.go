@@ -96,8 +96,8 @@ func (m *bareMachine) addPacemaker() {
 func (m *bareMachine) needPacemaker(member *node.Facts, installed []string) {
 	m.addPacemaker()
 	if majorRelease.FindString(member.OS) != majorRelease.FindString(m.facts.OS) {
-		m.notes.Warn(problem.CodeLeftToDo, m.facts.Node, "install there the resource agents and fence agents that the cluster uses",
-			"it has another distribution than %s (%s), so it does not get the same packages", member.Node, member.OS)
+		m.notes.Warn(problem.CodeLeftToDo, m.facts.Node, "Install the cluster's resource agents and fence agents on the node manually.",
+			"the node runs a different distribution from %s (%s), so the same packages will not be installed", member.Node, member.OS)
 		return
 	}
 	for _, family := range extraFamilies {
@@ -134,7 +134,7 @@ func (m *bareMachine) disableSBD() []change {
 	if !m.wouldStartSBD() {
 		return nil
 	}
-	return []change{{what: "disable sbd, so that the packages do not arm the watchdog", ops: []node.Op{op.DisableUnit("sbd")}}}
+	return []change{{what: "disable sbd so that the installation does not arm the watchdog", ops: []node.Op{op.DisableUnit("sbd")}}}
 }
 
 // forecast returns the facts as they will be when the machine is prepared.

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/op"
+	"clusterctl/internal/text"
 )
 
 // Preparation is what has to be done on machines before they can be nodes or arbiters.
@@ -77,9 +78,9 @@ func (m *bareMachine) install() []change {
 		return nil
 	}
 	list := problem.AndList(lacks)
-	commitPoint := list + " stays installed"
+	commitPoint := list + text.SingularOrPlural(len(lacks), " remains installed", " remain installed")
 	if m.wouldStartSBD() {
-		commitPoint += ", and sbd disabled"
+		commitPoint += ", and sbd remains disabled"
 	}
 	return []change{{what: "install " + list, ops: m.packageOps(op.InstallPackages, lacks), commitPoint: commitPoint}}
 }

@@ -40,13 +40,13 @@ func (p *Preparation) RollBack(ctx context.Context, x operation.Executor, comman
 		}
 		step := node.Step{
 			ID: "close", What: "undo: " + last.What, Class: node.ClassPrepare,
-			Do: node.ActOn([]string{n.Name}, ops...), Stands: "ports that were closed stay closed",
+			Do: node.ActOn([]string{n.Name}, ops...), Stands: "ports that were already closed remain closed",
 		}
 		return x.Run(ctx, &node.Plan{Command: command, Nodes: []node.PlanNode{n}, Steps: []node.Step{step}}, p.nodes)
 	})
 	var left problem.Problems
 	for _, failed := range problem.ProblemsOf(err) {
-		left.Add(problem.CodeNotRestored, failed.Node, "remove the firewall rule by hand there", "%s", failed.Message)
+		left.Add(problem.CodeNotRestored, failed.Node, "Remove the firewall rule on the node manually.", "%s", failed.Message)
 	}
 	_, committed := p.plan.FirstToUndo(len(p.plan.Steps) - 1)
 	switch {
