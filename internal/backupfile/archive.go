@@ -36,7 +36,7 @@ const (
 	PVEDir       = "pve/"
 )
 
-var errTooLarge = fmt.Errorf("it is larger than %d MiB, the limit for a backup", MaxSize>>20)
+var errTooLarge = fmt.Errorf("the backup exceeds the size limit of %d MiB", MaxSize>>20)
 
 // Manifest says what a backup is of.
 type Manifest struct {
@@ -138,19 +138,19 @@ func Parse(archive []byte) (*Archive, error) {
 	isManifest := hasManifest && json.Unmarshal(manifest, &a.Manifest) == nil
 	switch {
 	case a.Format > Format:
-		return nil, fmt.Errorf("it has format %d, and needs a newer clusterctl: this one reads format %d", a.Format, Format)
+		return nil, fmt.Errorf("backup format %d requires a newer version of clusterctl (this version supports format %d)", a.Format, Format)
 	case !hasManifest && files["version.txt"] != nil && files[CIBName] != nil:
 		return nil, errOfPCS
 	case !hasManifest && err != nil && len(files) > 0: // the manifest may be in the part that is lost
 	case !hasManifest && folderOfManifest(files) != "":
-		return nil, fmt.Errorf("its files are in the folder %q: pack them without it", folderOfManifest(files))
+		return nil, fmt.Errorf("the files are inside directory %q; repack them at the top level of the archive", folderOfManifest(files))
 	case !isManifest || a.Format != Format:
-		return nil, errors.New("it is not a backup of clusterctl: it has no valid " + manifestName)
+		return nil, fmt.Errorf("not a clusterctl backup: %s is missing or invalid", manifestName)
 	case err == nil:
 		err = a.parseFiles()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("it is damaged: %w", err)
+		return nil, fmt.Errorf("the backup is corrupt: %w", err)
 	}
 	return a, nil
 }
@@ -186,10 +186,10 @@ func readFiles(archive []byte) (_ map[string][]byte, first error) {
 		case name == "":
 			continue
 		case path.Clean("/"+bare) != "/"+bare || bare == "" || isRepeated:
-			first = cmp.Or(first, fmt.Errorf("the name %q is invalid, or there twice", header.Name))
+			first = cmp.Or(first, fmt.Errorf("invalid or duplicate file name %q", header.Name))
 			continue
 		case header.Typeflag != tar.TypeReg && header.Typeflag != tar.TypeDir || isDir != (header.Typeflag == tar.TypeDir):
-			first = cmp.Or(first, fmt.Errorf("%q is neither a plain file nor a directory", name))
+			first = cmp.Or(first, fmt.Errorf("%q is not a regular file or directory", name))
 			continue
 		}
 		if files[name], err = io.ReadAll(r); err != nil {
@@ -220,12 +220,12 @@ var nodeFile = regexp.MustCompile(`^(nodes/[^/]+/)[\w.:@+/-]*[\w.:@+-]$`)
 // compareNode fails if only one of corosync.conf and the manifest has been edited.
 func compareNode(listed corosyncconf.Node, n Node) error {
 	if listed.Name != "" && listed.Name != n.Name {
-		return fmt.Errorf("node %d has one name in corosync.conf, and another in %s", n.ID, manifestName)
+		return fmt.Errorf("the name of node %d differs between corosync.conf and %s", n.ID, manifestName)
 	}
 	for _, link := range slices.Sorted(maps.Keys(n.Links)) {
 		addr, err := netip.ParseAddr(listed.Addrs[link])
 		if err == nil && addr.As16() != n.Links[link].Addr().As16() {
-			return fmt.Errorf("node %d has one address for link %d in corosync.conf, and another in %s", n.ID, link, manifestName)
+			return fmt.Errorf("the link %d address of node %d differs between corosync.conf and %s", link, n.ID, manifestName)
 		}
 	}
 	return nil
@@ -235,14 +235,14 @@ func compareNode(listed corosyncconf.Node, n Node) error {
 func (a *Archive) parseFiles() (err error) {
 	for _, name := range a.FileNames {
 		if _, exists := a.Files[name]; !exists {
-			return fmt.Errorf("a file is missing: %q", name)
+			return fmt.Errorf("file %q is missing", name)
 		}
 	}
 	if count := a.countEntries(a.Files); count < a.Entries {
-		return fmt.Errorf("a file is missing: it has only %d of %d", count, a.Entries)
+		return fmt.Errorf("only %d of %d files are present", count, a.Entries)
 	}
 	if a.Conf, err = corosyncconf.Parse(ConfName, a.Files[ConfName]); err != nil {
-		return errors.New("its corosync.conf is invalid")
+		return errors.New("corosync.conf is invalid")
 	}
 	conf, seen := a.Conf.Config(), map[uint32]bool{0: true}
 	isSame := func(listed corosyncconf.Node, n Node) bool {
@@ -251,7 +251,7 @@ func (a *Archive) parseFiles() (err error) {
 		return isNew && listed.ID == n.ID && n.Name != ""
 	}
 	if len(a.Nodes) == 0 || conf.Totem.ClusterName != a.Cluster || !slices.EqualFunc(conf.Nodes, a.Nodes, isSame) {
-		return errors.New("its corosync.conf does not have the name and the nodes of its manifest")
+		return errors.New("the cluster name or nodelist in corosync.conf does not match the manifest")
 	}
 	for i, n := range a.Nodes {
 		if err := compareNode(conf.Nodes[i], n); err != nil {

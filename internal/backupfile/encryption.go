@@ -27,7 +27,7 @@ const (
 )
 
 // ErrNoKey reports that a backup is encrypted to other keys.
-var ErrNoKey = errors.New("none of your keys decrypts it")
+var ErrNoKey = errors.New("none of your keys can decrypt this backup")
 
 // Recipients are those who can decrypt a backup.
 type Recipients []age.Recipient
@@ -41,7 +41,7 @@ func (rs *Recipients) Add(keyOrFile string) error {
 		return err
 	}
 	if isPrivateKey(text) {
-		return fmt.Errorf("%s is a private key: give the public one", source)
+		return fmt.Errorf("%s is a private key; specify the public key instead", source)
 	}
 	before := len(*rs)
 	for number, line := range strings.Split(string(text), "\n") {
@@ -53,11 +53,11 @@ func (rs *Recipients) Add(keyOrFile string) error {
 		} else if r, err := agessh.ParseRecipient(line); err == nil {
 			*rs = append(*rs, r)
 		} else {
-			return fmt.Errorf("line %d of %s is not a public key of age, ssh-ed25519 or ssh-rsa", number+1, source)
+			return fmt.Errorf("line %d of %s is not a valid age, ssh-ed25519 or ssh-rsa public key", number+1, source)
 		}
 	}
 	if len(*rs) == before {
-		return fmt.Errorf("%s has no key", source)
+		return fmt.Errorf("no public key found in %s", source)
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func readKeyFile(path string) ([]byte, error) {
 	const limit = 4 << 20
 	data, err := io.ReadAll(io.LimitReader(f, limit+1))
 	if len(data) > limit {
-		return nil, fmt.Errorf("%s is larger than %d MiB, too large for a key file", path, limit>>20)
+		return nil, fmt.Errorf("key file %s is too large (the limit is %d MiB)", path, limit>>20)
 	}
 	text, _ := corosyncconf.Decode(data)
 	return text, err
@@ -124,7 +124,7 @@ func (k *Keyring) Add(file string) error {
 		identity, err = k.lockedIdentity(file, text, locked.PublicKey)
 	}
 	if err != nil {
-		return fmt.Errorf("%s is not a private key of age, ssh-ed25519 or ssh-rsa", file)
+		return fmt.Errorf("%s is not a valid age, ssh-ed25519 or ssh-rsa private key", file)
 	}
 	k.identities = append(k.identities, identity)
 	return nil
@@ -171,7 +171,7 @@ func (k *Keyring) unwrap(stanzas []*age.Stanza) ([]byte, error) {
 }
 
 func (k *Keyring) unwrapByPassphrase(stanzas []*age.Stanza) ([]byte, error) {
-	passphrase, err := k.Ask("Passphrase of the backup: ")
+	passphrase, err := k.Ask("Passphrase for the backup: ")
 	if err != nil {
 		return nil, err
 	}
@@ -182,7 +182,7 @@ func (k *Keyring) unwrapByPassphrase(stanzas []*age.Stanza) ([]byte, error) {
 	identity.SetMaxWorkFactor(maxWorkFactor)
 	key, err := identity.Unwrap(stanzas)
 	if errors.Is(err, age.ErrIncorrectIdentity) {
-		err = errors.New("the passphrase is wrong")
+		err = errors.New("incorrect passphrase")
 	}
 	return key, err
 }

@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	errDamaged = errors.New("it is damaged or truncated")
-	errOfPCS   = errors.New("it is a backup of pcs, not of clusterctl: pcs config restore reads it")
+	errDamaged = errors.New("the backup is corrupt or truncated")
+	errOfPCS   = errors.New("this is a pcs backup, not a clusterctl backup; restore it with `pcs config restore`")
 )
 
 // readAtMost reads a decoder to its end.
@@ -52,19 +52,19 @@ func binaryAge(file []byte) ([]byte, error) {
 	text, firstLine := strings.TrimSpace(string(decoded)), strings.TrimSpace(Magic)
 	switch {
 	case text == "":
-		return nil, errors.New("it is empty")
+		return nil, errors.New("the file is empty")
 	case strings.HasPrefix(Magic, text) || strings.HasPrefix(armor.Header, text):
 		return nil, errDamaged
 	case strings.HasPrefix(text, armor.Header):
 		return readAtMost(armor.NewReader(strings.NewReader(text)), maxFileSize)
 	case strings.HasPrefix(text, firstLine):
-		return nil, errors.New("it is damaged: it was copied as text, which has changed its line ends or its encoding")
+		return nil, errors.New("the backup is corrupt: it was transferred in text mode, which changed its line endings or encoding")
 	}
 	switch _, err := Parse(file); {
 	case err == nil:
-		return nil, errors.New("it is a backup that has been decrypted: encrypt it with age again")
+		return nil, errors.New("the backup has already been decrypted; re-encrypt it with age before restoring it")
 	case errors.Is(err, errOfPCS):
 		return nil, err
 	}
-	return nil, errors.New("it is not a backup of clusterctl: it is not encrypted with age")
+	return nil, errors.New("not a clusterctl backup: the file is not encrypted with age")
 }

@@ -65,7 +65,7 @@ func runToEnd(cmd *exec.Cmd) error {
 	case err := <-done:
 		return err
 	case <-time.After(editorEnds):
-		return errors.New("it still runs after SIGTERM")
+		return errors.New("the process did not exit after SIGTERM")
 	}
 }
 

@@ -29,7 +29,7 @@ func KeepCopy(path string) (string, error) {
 		err = WritePrivate(name, content)
 	}
 	if err != nil {
-		return "", fmt.Errorf("keep the old file as %s: %w", name, err)
+		return "", fmt.Errorf("failed to back up the existing file to %s: %w", name, err)
 	}
 	return name, nil
 }

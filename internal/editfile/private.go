@@ -39,7 +39,7 @@ func WritePrivate(path string, content []byte) error {
 // createBeside creates a file with mode 0600 that can be renamed to target, which is path without links.
 func createBeside(path string) (tmp *os.File, target string, err error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return nil, "", errors.New("it is not a plain file")
+		return nil, "", errors.New("not a regular file")
 	}
 	if target, err = filepath.EvalSymlinks(path); err != nil {
 		target = path

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrGroup says that the user owns the file, but cannot give its group to the file that replaces it.
-var ErrGroup = errors.New("cannot keep the file's group")
+var ErrGroup = errors.New("cannot preserve the file's group")
 
 // Replace replaces the content old of a file by new in one step. Whoever reads the file
 // sees one or the other, even after a crash. Links are followed, and mode and owner stay. If
@@ -26,7 +26,7 @@ func Replace(path string, old, new []byte) error {
 		return err
 	}
 	if !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is not a plain file", path)
+		return fmt.Errorf("%s is not a regular file", path)
 	}
 	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
 	if err != nil {
@@ -50,7 +50,7 @@ func Replace(path string, old, new []byte) error {
 		return withoutPath(err)
 	}
 	if !hasContent(path, old) {
-		return errors.New("it has changed meanwhile")
+		return errors.New("the file has been modified since it was read")
 	}
 	if err := os.Rename(tmp.Name(), path); err != nil {
 		return fmt.Errorf("cannot replace the file: %w", withoutPath(err))

@@ -36,13 +36,13 @@ func ownerError(want *syscall.Stat_t, err error) error {
 		if u, err := user.LookupId(owner); err == nil {
 			owner = u.Username
 		}
-		return fmt.Errorf("cannot keep the file's owner %s: %w", owner, withoutPath(err))
+		return fmt.Errorf("cannot preserve the file's owner (%s): %w", owner, withoutPath(err))
 	}
 	group := fmt.Sprint(want.Gid)
 	if g, err := user.LookupGroupId(group); err == nil {
 		group = g.Name
 	}
-	return fmt.Errorf("%w %s: %w", ErrGroup, group, withoutPath(err))
+	return fmt.Errorf("%w (%s): %w", ErrGroup, group, withoutPath(err))
 }
 
 // syncDir makes sure that a rename in dir outlasts a crash.

@@ -22,12 +22,12 @@ type LimitError struct{ reason string }
 func (e *LimitError) Error() string { return e.reason }
 
 func (l Limits) tooLarge() error {
-	return &LimitError{fmt.Sprintf("the files have more than %d MiB when unpacked", l.Bytes>>20)}
+	return &LimitError{fmt.Sprintf("the unpacked files exceed the size limit of %d MiB", l.Bytes>>20)}
 }
 
 func (w *Walker) countFile() error {
 	if w.files++; w.files > w.Limits.Files {
-		return &LimitError{fmt.Sprintf("there are more than %d files", w.Limits.Files)}
+		return &LimitError{fmt.Sprintf("too many files (the limit is %d)", w.Limits.Files)}
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (m *meter) Read(p []byte) (n int, err error) {
 	case m.usage.total > limits.Bytes:
 		m.err = limits.tooLarge()
 	case m.usage.ofFile > max(limits.Allowance, limits.Ratio*m.walker.packed):
-		m.err = &LimitError{fmt.Sprintf("it unpacks to more than %d times its size", limits.Ratio)}
+		m.err = &LimitError{fmt.Sprintf("the file expands to more than %d times its compressed size", limits.Ratio)}
 	}
 	return n, m.err
 }

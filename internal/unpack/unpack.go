@@ -116,7 +116,7 @@ const zipMagic = "PK\x03\x04"
 
 func (w *Walker) read(ctx context.Context, name string, changed time.Time, r io.Reader, depth int) error {
 	if depth > w.Limits.Depth {
-		return &LimitError{fmt.Sprintf("archives and compression are nested more than %d deep", w.Limits.Depth)}
+		return &LimitError{fmt.Sprintf("archives or compressed files are nested more than %d levels deep", w.Limits.Depth)}
 	}
 	source := &meter{ctx: ctx, source: r, walker: w}
 	buffered := w.buffer(depth, source)
@@ -128,7 +128,7 @@ func (w *Walker) read(ctx context.Context, name string, changed time.Time, r io.
 		return w.readTar(ctx, name, buffered, depth)
 	}
 	if bytes.HasPrefix(head, []byte(zipMagic)) {
-		return errors.New("a zip archive can be read only as a file of its own")
+		return errors.New("cannot read a zip archive from a pipe or from inside another archive")
 	}
 	plain, err := Decompress(head, buffered)
 	if err != nil {

@@ -56,7 +56,7 @@ func Take(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]byte
 	if first := sources[0]; first.Facts.PVE != nil {
 		name := cmp.Or(append(v.WritableMembers(), first.Name)...)
 		if err := readPVE(ctx, nodes[name], files); err != nil {
-			return nil, nil, node.WrapError(name, fmt.Errorf("read /etc/pve: %w", err))
+			return nil, nil, node.WrapError(name, fmt.Errorf("failed to read /etc/pve: %w", err))
 		}
 	}
 	manifest := makeManifest(v, sources)
@@ -67,7 +67,7 @@ func Take(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]byte
 	manifest.Packages = slices.DeleteFunc(packages, func(name string) bool { return !node.IsPacemakerPackage(name) })
 	archive, err := backupfile.Marshal(manifest, files)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make the backup: %w", err)
+		return nil, nil, fmt.Errorf("failed to create the backup: %w", err)
 	}
 	return archive, ps, nil
 }
@@ -84,11 +84,11 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 		case n.Conf == nil:
 		case view.IsUnreadable(n):
 			cause := view.NodeProblem(n.Name, n.Err)
-			ps.Warn(problem.CodeOffline, n.Name, cause.Advice(), "its files are not in the backup: %s", cause.Message)
+			ps.Warn(problem.CodeOffline, n.Name, cause.Advice(), "this node's files are not included in the backup: %s", cause.Message)
 		case n.Facts != nil && !n.Facts.Knows(node.PartConf):
 			view.CheckUsable(n, ps)
 		case n.Facts == nil || !n.Facts.Conf.IsOfCluster():
-			ps.Warn(problem.CodeOffline, n.Name, "", "it does not answer, or was reinstalled, so the backup lacks its own files")
+			ps.Warn(problem.CodeOffline, n.Name, "", "the node is unreachable or was reinstalled, so its files were not backed up")
 		default:
 			view.CheckUsable(n, ps)
 			sources = append(sources, &source{Node: n})
@@ -100,9 +100,9 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 		}
 	}
 	if len(sources) == 0 {
-		ps.Add(problem.CodeNoCluster, "", "name a member with -H", "no node that answers has the cluster's files")
+		ps.Add(problem.CodeNoCluster, "", "Specify a cluster member with -H.", "none of the reachable nodes has the cluster configuration")
 	} else if !v.IsQuorate() {
-		ps.Warn(problem.CodeNotQuorate, "", "", "the cluster has no quorum, so the backup may lack its latest changes")
+		ps.Warn(problem.CodeNotQuorate, "", "", "the cluster is not quorate, so the backup may not include the latest changes")
 	}
 	return sources
 }
@@ -110,7 +110,7 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 func runScript(ctx context.Context, n node.Node, args ...string) ([]byte, error) {
 	shell, hasShell := n.(script.Shell)
 	if !hasShell {
-		return nil, errors.New("it has no shell")
+		return nil, errors.New("the connection does not support shell commands")
 	}
 	return shell.RunScript(ctx, ssh.Command{Script: script.Named("backup"), Args: args})
 }
@@ -120,11 +120,11 @@ func (s *source) readFiles(ctx context.Context, n node.Node, keyFile string) err
 	// Unchecked: the script fails if it cannot read a file, and the parser refuses a CIB that is empty or cut short.
 	out, err := runScript(ctx, n, "put_files", keyFile)
 	if err != nil {
-		return fmt.Errorf("read its files: %w", err)
+		return fmt.Errorf("failed to read the files to back up: %w", err)
 	}
 	sections, err := node.ParseSections(out)
 	if err != nil {
-		return fmt.Errorf("read its files: the answer of %d bytes is damaged", len(out))
+		return fmt.Errorf("failed to read the files to back up: malformed response (%d bytes)", len(out))
 	}
 	s.files = map[string][]byte{}
 	for _, name := range slices.Sorted(maps.Keys(sections)) {
@@ -132,12 +132,13 @@ func (s *source) readFiles(ctx context.Context, n node.Node, keyFile string) err
 		case name == "cib" && s.Facts.Units[pacemaker.Unit].Loaded:
 			s.cib, err = crm.ParseCIB([]byte(section.Unchecked()))
 		case strings.HasPrefix(name, "unusual:"):
-			s.notes.Warn(problem.CodeLeftToDo, s.Name, "rename it", "%s is not saved: its name has special characters", section.Unchecked())
+			s.notes.Warn(problem.CodeLeftToDo, s.Name, "Rename the file to include it in future backups.",
+				"%s was not backed up: the file name contains special characters", section.Unchecked())
 		case path.IsAbs(name):
 			s.files[backupfile.Node{Name: s.Name}.Dir()+path.Clean(name)[1:]], err = base64.StdEncoding.DecodeString(section.Unchecked())
 		}
 		if err != nil {
-			return fmt.Errorf("read %s: %w", name, err)
+			return fmt.Errorf("failed to read %s: %w", name, err)
 		}
 	}
 	return nil
