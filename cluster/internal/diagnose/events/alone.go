@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -15,7 +16,7 @@ type loneRun struct {
 	after   []*finding // the outages that the start has ended
 }
 
-const whatAlone = "corosync ran on {nodes} but reached no other node{when}"
+const whatAlone = "corosync was running on {nodes} but could not reach any other node{when}"
 
 // aloneTime returns how long a node may need to find the others.
 func (c *cluster) aloneTime() time.Duration { return c.detection() + 5*time.Second }
@@ -52,7 +53,7 @@ func (a *analysis) explainLoneRun(run *loneRun) *finding {
 		return nil
 	}
 	f := &finding{cause: Network, nodes: []string{node}, what: whatAlone, end: run.end, isOutage: true,
-		advice: "check the firewall (corosync's UDP ports, 5405 and up), addresses and routes of " + node + "; " + adviceMeasure}
+		advice: howto.Join("Check the addresses, routes and firewall on "+node+" (corosync uses UDP ports 5405 and up).", adviceMeasure)}
 	hasOtherLogs := false
 	for _, other := range a.nodes {
 		if other != node && a.has(other, never, never, anyone) {
@@ -61,7 +62,7 @@ func (a *analysis) explainLoneRun(run *loneRun) *finding {
 	}
 	if !hasOtherLogs && a.isFromFiles && !a.isQuorate(node, cmp.Or(run.end, a.now)) {
 		f.cause, f.start = Unknown, started
-		f.addEffect("Possible causes: a firewall, the network, a wrong address, or the others did not run.")
+		f.addEffect("Possible causes: a firewall, a network failure, an incorrect address, or the other nodes being down.")
 	}
 	if f.start.IsZero() {
 		return nil
@@ -72,7 +73,7 @@ func (a *analysis) explainLoneRun(run *loneRun) *finding {
 		if before.end = started; before.cause == Stopped && !before.isDropped && f.start.Sub(before.start) < joinTime {
 			before.isDropped = true
 			f.start, f.noticed, f.witnesses = before.start, before.noticed, before.witnesses
-			f.addEffect("That began with a restart, for which it was stopped for " + text.Duration(started.Sub(before.start)) + ".")
+			f.addEffect("The problem began with a restart, during which corosync was down for " + text.Duration(started.Sub(before.start)) + ".")
 			f.cite(before.evidence...)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // findOperations finds the operations of clusterctl. Each lasts from its first line on any node to its last.
@@ -89,7 +90,7 @@ func (a *analysis) withOperations(all []*finding) []*finding {
 	})
 	for _, op := range causing {
 		if len(op.nodes) > 0 {
-			op.effects = slices.Insert(op.effects, 0, "That stopped corosync on "+problem.AndList(op.nodes)+".")
+			op.effects = slices.Insert(op.effects, 0, "This stopped corosync on "+problem.AndList(op.nodes)+".")
 		} else {
 			op.nodes = slices.Clone(a.nodes)
 		}
@@ -97,7 +98,7 @@ func (a *analysis) withOperations(all []*finding) []*finding {
 	return append(all, causing...)
 }
 
-const whatReload = "corosync.conf was reloaded{when}, at the request of {nodes}"
+const whatReload = "{nodes} triggered a reload of corosync.conf{when}"
 
 // findReloads finds the reloads of corosync.conf, and the nodes that refused one.
 func (a *analysis) findReloads() {
@@ -105,7 +106,7 @@ func (a *analysis) findReloads() {
 	for _, e := range a.all(kindReload) {
 		if last == nil || e.Time.Sub(last.start) > slack || e.Node == last.evidence[0].Node {
 			last = &finding{cause: Config, nodes: []string{e.Peer}, affected: a.nodes, what: whatReload, start: e.Time, end: e.Time,
-				advice: problem.ToolCommand("conf", "history") + " lists the versions that are kept", evidence: []*entry{e}}
+				advice: howto.Step("List the saved versions of corosync.conf", problem.ToolCommand("conf", "history")), evidence: []*entry{e}}
 			a.others = append(a.others, last)
 		}
 	}
@@ -116,7 +117,7 @@ func (a *analysis) findReloads() {
 	for _, list := range a.ofNode {
 		for _, f := range list {
 			if e := a.own(anyone, kindReload, f.start.Add(-a.token), f.start).last(); e != nil && f.what == whatCutOff {
-				f.cause, f.what = Config, "{nodes} {was} cut off by a reload of corosync.conf{when}"
+				f.cause, f.what = Config, "{nodes} {was} cut off from the cluster{when} after corosync.conf was reloaded"
 				f.evidence = append(f.evidence[:min(len(f.evidence), maxEvidence-1)], e)
 			}
 		}

@@ -131,7 +131,7 @@ func (a *analysis) bySplit(d departure) bool {
 	return true
 }
 
-const whatCutOff = "{nodes} kept running but {was} cut off by the network{when}"
+const whatCutOff = "{nodes} kept running but {was} cut off by a network failure{when}"
 
 // cutOff returns the finding in which a node was cut off at the time of a departure.
 func (a *analysis) cutOff(node string, d departure) *finding {
@@ -310,18 +310,18 @@ func (a *analysis) guess(d departure) *finding {
 		f.cause, f.what = Frozen, "corosync hung on {nodes}{when}: the machine kept running, but corosync logged nothing"
 		f.evidence = nil
 	case lockup != nil:
-		f.cause, f.what = Frozen, "{nodes} fell silent{when}, and the kernel reported a soft lockup"
+		f.cause, f.what = Frozen, "{nodes} stopped responding{when}, and the kernel reported a soft lockup"
 		f.cite(lockup)
 	case unfed != nil:
-		f.cause, f.what = Watchdog, "{nodes} vanished{when}, while the watchdog was not fed"
-		f.effects = []string{"Possible causes for that: a hang of corosync or the machine, or the loss of quorum or of the sbd disk."}
+		f.cause, f.what = Watchdog, "{nodes} dropped out of the cluster{when} while the watchdog was not being fed"
+		f.effects = []string{"Either corosync or the machine may have hung, or the node may have lost quorum or its sbd disk."}
 		f.cite(unfed)
 	case booted != nil:
-		f.cause, f.what = Unknown, "{nodes} vanished and then booted{when}; the log from before is gone"
-		f.effects = []string{"Possible causes: a power failure, a reset, a kernel panic, a watchdog, or fencing after a network failure."}
+		f.cause, f.what = Unknown, "{nodes} dropped out of the cluster{when} and rebooted; no log from before the reboot is available"
+		f.effects = []string{"Possible causes: a power failure, a reset, a kernel panic, a watchdog reset, or fencing after a network failure."}
 	default:
-		f.cause, f.what = Unknown, "{nodes} vanished{when}, and there is no log that tells why"
-		f.effects = []string{"Possible causes: a power failure, a reset, a hang, a crash of corosync, or the network."}
+		f.cause, f.what = Unknown, "{nodes} dropped out of the cluster{when}; the logs do not show why"
+		f.effects = []string{"Possible causes: a power failure, a reset, a hang, a corosync crash, or a network failure."}
 	}
 	f.cite(a.leavingLine(d), a.find(d.Node, kindLost, d.Peer, d.Time, d.Time.Add(slack)).first())
 	return f

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -46,10 +47,10 @@ func (f *finding) makeSeries(list []*finding) {
 		f.effects = last.effects
 	}
 	if longest > 0 {
-		f.addEffect("The longest lasted " + text.Duration(longest) + ".")
+		f.addEffect("The longest occurrence lasted " + text.Duration(longest) + ".")
 	}
 	if f.cause == Frozen && departures > 0 {
-		f.addEffect("It left the cluster " + text.Times(departures) + ".")
+		f.addEffect("The node dropped out of the cluster " + text.Times(departures) + ".")
 	}
 }
 
@@ -78,24 +79,24 @@ func (c *cluster) incidents(all []*finding) []Incident {
 func (c *cluster) message(f *finding) string {
 	sentences := slices.Concat([]string{f.sentence()}, f.effects, f.fencing[:min(len(f.fencing), maxEffects)])
 	isAway := f.isOutage || !f.noticed.IsZero()
-	it := text.SingularOrPlural(len(f.nodes), "It", "They")
 	if f.failedStarts > 1 && f.repeats == nil {
-		sentences = append(sentences, "The start failed "+text.Times(f.failedStarts)+".")
+		sentences = append(sentences, "corosync failed to start "+text.Times(f.failedStarts)+".")
 	}
 	switch {
 	case f.repeats != nil:
 	case f.cause == Frozen && !isAway:
-		sentences = append(sentences, it+" stayed in the cluster.")
+		sentences = append(sentences, text.SingularOrPlural(len(f.nodes), "The node remained in the cluster.", "The nodes remained in the cluster."))
 	case c.isPast && f.end.IsZero():
-		sentences = append(sentences, "The logs were read up to "+c.now.Local().Format(time.DateTime)+", and it was not over by then.")
+		sentences = append(sentences, fmt.Sprintf("The incident was still ongoing at %s; later log entries were not read.",
+			c.now.Local().Format(time.DateTime)))
 	case c.isFromFiles && f.end.IsZero():
-		sentences = append(sentences, "It was not over when the logs end.")
+		sentences = append(sentences, "The incident was still ongoing at the end of the logs.")
 	case f.end.IsZero() && (f.isTrouble || f.what == whatAlone || f.what == whatPathCut):
-		sentences = append(sentences, "It is still going on.")
+		sentences = append(sentences, "The incident is still ongoing.")
 	case f.cause == LinkDown && f.end.IsZero():
-		sentences = append(sentences, "It is still down.")
+		sentences = append(sentences, "The link is still down.")
 	case isAway && f.end.IsZero():
-		sentences = append(sentences, it+" did not come back.")
+		sentences = append(sentences, text.SingularOrPlural(len(f.nodes), "The node has not rejoined.", "The nodes have not rejoined."))
 	}
 	return strings.Join(sentences, " ")
 }
@@ -115,7 +116,7 @@ func (f *finding) sentence() string {
 		slices.Sort(pauses)
 		when = fmt.Sprintf(" %d times, about every %s", n, text.Duration(pauses[len(pauses)/2]))
 		if n == 2 {
-			when = fmt.Sprintf(" 2 times, %s apart", text.Duration(pauses[0]))
+			when = fmt.Sprintf(" twice, %s apart", text.Duration(pauses[0]))
 		}
 	} else if f.length > 0 {
 		when = " for " + text.Duration(f.length)
@@ -124,34 +125,50 @@ func (f *finding) sentence() string {
 	return strings.NewReplacer("{nodes}", problem.AndList(f.nodes), "{was}", was, "{when}", when).Replace(f.what) + "."
 }
 
-var adviceMeasure = problem.ToolCommand("check") + " measures latency, loss and MTU"
+var adviceMeasure = howto.Step("Measure latency, packet loss and MTU between the nodes", problem.ToolCommand("check"))
 
 func (c *cluster) remedy(f *finding) string {
 	remedy := strings.ReplaceAll(cmp.Or(f.nicAdvice(), f.advice, remedies[f.cause]), "{nodes}", printable(problem.AndList(f.nodes)))
 	if f.end.IsZero() && !c.isFromFiles {
-		remedy += "; " + problem.ToolCommand("doctor") + " says what to do now"
+		remedy = howto.Join(remedy, howto.Step("Diagnose the current state of the cluster", problem.ToolCommand("doctor")))
 	}
 	return remedy
 }
 
-const adviceUnplanned = "if that was not planned, see who was logged in to {nodes} (last), and whether a package update did it"
+var adviceUnplanned = howto.Join(
+	howto.Step("If this was not planned, check the login history on {nodes}", "last"),
+	"Also check whether a package update caused it.")
+
+const adviceSeparateLinks = "For redundancy, configure corosync links on separate networks."
 
 var remedies = map[Cause]string{
-	Network: "check the switches, cables and firewall of {nodes}, and give corosync links on separate networks; " + adviceMeasure,
-	Frozen: "look for what stalled {nodes}: swapping, overload, or a snapshot, backup or migration of its virtual machine; " +
-		"if such pauses cannot be avoided, raise totem.token above their length",
-	Crashed:      "look for a core dump (coredumpctl list corosync) or for who killed it, on {nodes}, and update corosync and knet",
-	Stopped:      adviceUnplanned,
-	Reboot:       adviceUnplanned,
-	PowerOrReset: "check the power supply of {nodes}, the event log of the BMC or hypervisor, and /var/crash for a kernel panic",
-	Watchdog: "sbd and Proxmox VE's HA reset a node that loses quorum or its disk, or hangs: see the incident before this one, " +
-		"or the end of that boot's journal on {nodes}",
-	Fenced:  "stonith_admin --history '*' shows who asked for it; if a resource failed to stop, repair that resource",
-	Arbiter: "check corosync-qnetd on the arbiter and the network to it; " + problem.ToolCommand("qdevice", "status") + " shows how it is now",
-	Config: problem.ToolCommand("conf", "check") + " finds mistakes; " + problem.ToolCommand("conf", "sync") +
-		" gives all nodes the same file and key",
-	Operation: "nothing, if that was planned",
-	Unknown:   "ask again when the log of {nodes} can be read, or see the event log of the BMC or hypervisor",
+	Network: howto.Join("Check the switches, cables and firewall settings for {nodes}.", adviceSeparateLinks, adviceMeasure),
+	Frozen: howto.Join(
+		"Find out why {nodes} stalled. Common causes are swapping, high load, and VM snapshots, backups or migrations.",
+		"If such pauses are unavoidable, increase totem.token so that it exceeds the longest pause."),
+	Crashed: howto.Join(
+		howto.Step("Look for a core dump on {nodes}", "coredumpctl list corosync"),
+		"Check whether a user or another process killed corosync.",
+		"Update corosync and knet."),
+	Stopped: adviceUnplanned,
+	Reboot:  adviceUnplanned,
+	PowerOrReset: howto.Join(
+		"Check the power supply of {nodes} and the BMC or hypervisor event log.",
+		"Look in /var/crash for evidence of a kernel panic."),
+	Watchdog: howto.Join(
+		"sbd and Proxmox VE HA reset a node if it hangs, loses quorum or loses its sbd disk.",
+		"To find the trigger, see the previous incident or the last journal entries of that boot on {nodes}."),
+	Fenced: howto.Join(
+		howto.Step("To find out who requested the fencing, run this on any cluster node", "stonith_admin --history '*'"),
+		"If a resource failed to stop, fix that resource."),
+	Arbiter: howto.Join(
+		"Check that the arbiter is reachable and that corosync-qnetd is running on it.",
+		howto.Step("Check the current state of the quorum device", problem.ToolCommand("qdevice", "status"))),
+	Config: howto.Join(
+		howto.Step("Check corosync.conf for errors", problem.ToolCommand("conf", "check")),
+		howto.Step("Synchronize corosync.conf and the authkey across all nodes", problem.ToolCommand("conf", "sync"))),
+	Operation: "No action is needed if this was planned.",
+	Unknown:   "Try again when the logs from {nodes} are available, or check the BMC or hypervisor event log.",
 }
 
 // CanRecur reports whether the incident has a cause that stays when its effect has gone, such as a bad cable.

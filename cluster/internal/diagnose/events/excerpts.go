@@ -153,8 +153,8 @@ func (a *analysis) clearCausesNearCutLines(all []*finding) {
 		isStated := slices.Contains([]Cause{Config, Arbiter, Crashed, Reboot}, f.cause) || f.cause == Frozen && f.length > 0 ||
 			sawItsFencing && len(a.findingsNear(all, Span{f.start.Add(-watchdogTime), f.start})) == 1
 		if a.isFromFiles && !isStated && a.has(anyone, f.start.Add(-watchdogTime), later(f.start, f.end).Add(watchdogTime), kindLineCut) {
-			f.cause, f.advice = Unknown, "save the log again, with whole lines"
-			f.effects = slices.Insert(f.effects, 0, "That is not certain, since lines of that time are cut off.")
+			f.cause, f.advice = Unknown, "Export the log again without truncating long lines."
+			f.effects = slices.Insert(f.effects, 0, "This is uncertain because some log lines from that time are truncated.")
 		}
 	}
 }

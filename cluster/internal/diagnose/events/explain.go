@@ -228,7 +228,7 @@ func (f *finding) addEffect(sentence string) {
 	}
 }
 
-const whatTokenLost = "The token was lost{when}, but no node left"
+const whatTokenLost = "The token was lost{when}, but no node left the cluster"
 
 // unexplainedTokenLosses returns a finding for each time that the token was lost while nothing else is known.
 func (a *analysis) unexplainedTokenLosses(known []*finding) (losses []*finding) {
@@ -246,7 +246,7 @@ func (a *analysis) unexplainedTokenLosses(known []*finding) (losses []*finding) 
 	})
 	for _, ep := range episodesOf(a.token, unexplained) {
 		f := ep.newFinding(Unknown, whatTokenLost, adviceMeasure)
-		f.addEffect("Possible causes: packet loss, a congested network, a wrong MTU, or a short pause of a node.")
+		f.addEffect("Possible causes: packet loss, network congestion, an MTU mismatch, or a node that stalled briefly.")
 		losses = append(losses, f)
 	}
 	return losses

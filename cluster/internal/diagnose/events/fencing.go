@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -68,7 +69,7 @@ var agentOutput = re(`\[ .*(?:ERROR|Failed): (.+) \]`)
 // explainFailedFence adds who asked for a fencing that failed, and what was wrong with the device.
 func (a *analysis) explainFailedFence(f *finding, failed *entry) {
 	if client := a.fenceClient(failed.Peer, failed); client != "" && f.what == whatToBeFencedForNoReason {
-		f.what = whatToBeFenced + ", at the request of " + client
+		f.what = client + " requested fencing of {nodes}{when}"
 	}
 	device := a.find(anyone, kindDeviceFailed, failed.Peer, failed.Time.Add(-fenceTime), failed.Time.Add(slack)).last()
 	if device == nil {
@@ -81,7 +82,7 @@ func (a *analysis) explainFailedFence(f *finding, failed *entry) {
 		}
 	}
 	f.addEffect("The fence device " + device.detail + " returned an error" + reason + ".")
-	f.advice = "repair the fence device " + device.detail + ": check its address, login and password, and the network to it"
+	f.advice = "Check that the fence device " + device.detail + " is reachable, and that its address and credentials are correct."
 	f.cite(device)
 }
 
@@ -174,21 +175,21 @@ func (a *analysis) fencedMember(target string, request, done, motive *entry) *fi
 	switch {
 	case hasLeft && motive != nil: // a new DC repeats the request
 	case hasLeft, done != nil && slices.Contains(pveHA, done.program):
-		f.cause, f.what = Unknown, f.what+", after it had left the cluster; no log tells why it left"
+		f.cause, f.what = Unknown, f.what+" after leaving the cluster for an unknown reason"
 	case a.isFromFiles && done == nil && motive == nil && !hasReason(request): // an excerpt may lack its departure
 		f.cause, f.what = Unknown, whatToBeFencedForNoReason
 	case a.isFromFiles && motive == nil && (request == nil || !hasReason(request)) && a.namelessLossBefore(f.start) != nil:
-		f.cause, f.what = Unknown, f.what+", after the cluster had lost the token or a node; no log tells why"
+		f.cause, f.what = Unknown, f.what+" after the cluster lost the token or a node; the logs do not show why"
 		f.cite(a.namelessLossBefore(f.start))
 	case done != nil && (request == nil || !hasReason(request)) && a.fenceClient(target, done) != "":
-		f.addEffect(a.fenceClient(target, done) + " asked for it.")
+		f.addEffect("The fencing was requested by " + a.fenceClient(target, done) + ".")
 	case request != nil && request.detail != "":
-		f.addEffect(fmt.Sprintf("It had not left the cluster before; %s gives the reason: %s.", request.Node, request.detail))
+		f.addEffect(fmt.Sprintf("The node was still a cluster member at the time. %s logged this reason: %s.", request.Node, request.detail))
 	}
 	if motive != nil && motive.Kind == kindStopFailed {
-		f.addEffect("The resource " + motive.detail + " had failed to stop there.")
+		f.addEffect("The resource " + motive.detail + " had failed to stop on " + target + ".")
 	} else if motive != nil {
-		f.addEffect("It had asked for that itself.")
+		f.addEffect("The node had requested its own fencing.")
 	}
 	if op := a.operationAt(f.start); op != nil {
 		f.addEffect("At that time, " + op.what + ".")
@@ -209,8 +210,8 @@ func (a *analysis) namelessLossBefore(t time.Time) *entry {
 }
 
 const (
-	whatToBeFenced            = "{nodes} {was} to be fenced{when}"
-	whatToBeFencedForNoReason = whatToBeFenced + ", and no log tells why"
+	whatToBeFenced            = "{nodes} {was} scheduled for fencing{when}"
+	whatToBeFencedForNoReason = "{nodes} {was} scheduled for fencing{when}; the logs do not show why"
 )
 
 // hasReason reports whether a request for fencing says more than which program has made it.
@@ -229,16 +230,18 @@ const recoveryTime = 3 * time.Minute
 func (a *analysis) addAftermath(f *finding, target string, fenced time.Time) {
 	until := fenced.Add(recoveryTime)
 	if e := a.find(target, kindFenced, "", fenced.Add(-slack), until).first(); e != nil && strings.Contains(e.Message, textAllegedlyFenced) {
-		f.fencing = append(f.fencing, target+" was running when it learned of that (\"allegedly just fenced\"), so Pacemaker shut down there.")
-		f.advice = "start the cluster on " + target + " again; if it boots faster than fencing is confirmed, delay corosync's start at boot " +
-			"(SBD_DELAY_START=yes with sbd)"
+		f.fencing = append(f.fencing,
+			target+" was running when it was notified of its own fencing (\"allegedly just fenced\"), so Pacemaker shut down on that node.")
+		f.advice = howto.Join("Start the cluster services on "+target+" again.",
+			"If the node reboots before fencing is confirmed, delay the start of corosync at boot (with sbd, set SBD_DELAY_START=yes).")
 		if !a.has(target, f.start.Add(-fenceTime), e.Time, kindBoot, kindBooted, kindStart) {
-			f.advice = "reboot " + target + " before you start the cluster there: its log shows no boot, so it may only have lost its disks"
+			f.advice = fmt.Sprintf("Reboot %s before starting the cluster services on it. "+
+				"Its log shows no reboot, so fencing may only have cut off its access to storage.", target)
 		}
 	}
 	var moves []string
 	for _, e := range a.find(anyone, kindAfterFence, target, fenced, until) {
-		if move := "no node was found for " + e.detail; e.detail != "" && !slices.Contains(moves, move) {
+		if move := "no recovery node was found for " + e.detail; e.detail != "" && !slices.Contains(moves, move) {
 			moves = append(moves, move)
 		}
 	}
@@ -270,31 +273,31 @@ func (a *analysis) startsBeside(target string, from, to time.Time) (moves []stri
 func (f *finding) addRecovery(moves []string) {
 	const mostNamed = 6
 	if len(moves) > mostNamed {
-		moves = append(moves[:mostNamed-1], fmt.Sprintf("%d more were recovered", len(moves)-mostNamed+1))
+		moves = append(moves[:mostNamed-1], fmt.Sprintf("%d more resources were recovered", len(moves)-mostNamed+1))
 	}
 	if len(moves) > 0 {
-		f.fencing = append(f.fencing, "Then "+problem.AndList(moves)+".")
+		f.fencing = append(f.fencing, "Afterwards, "+problem.AndList(moves)+".")
 	}
 }
 
 // widenToFreeze rewords the finding of a node that was silent until it was fenced. The fencing alone would end its log
 // like that, and corosync logs a pause only when it runs again.
 func (f *finding) widenToFreeze() {
-	f.what = "{nodes} fell silent{when}: the log ends without a shutdown"
-	f.addEffect("Possible causes: a power failure, a kernel panic, a freeze that lasted until the fencing, " +
-		"or a network failure whose log lines did not reach the disk.")
-	f.advice = remedies[PowerOrReset] + "; if they show nothing, " + remedies[Frozen]
+	f.what = "{nodes} stopped responding{when} and did not log a shutdown"
+	f.addEffect("Possible causes: a power failure, a kernel panic, a hang that lasted until the node was fenced, " +
+		"or a network failure whose log messages were never written to disk.")
+	f.advice = howto.Join(remedies[PowerOrReset], "If these checks find nothing, the node may have stalled.", remedies[Frozen])
 }
 
 // addWatchdogEffects connects a reset by the watchdog with the trouble that the node was in.
 func (a *analysis) addWatchdogEffects(name string, reset *finding) {
 	before := a.ofNode[name].latest(reset.start, func(f *finding) bool { return f != reset && !f.noticed.IsZero() && f.lastsAt(reset.start) })
 	if before != nil {
-		sentence := fmt.Sprintf("The watchdog reset %s after %s.", name, reset.start.Format(time.TimeOnly))
+		sentence := fmt.Sprintf("The watchdog reset %s some time after %s.", name, reset.start.Format(time.TimeOnly))
 		before.fencing = slices.Insert(before.fencing, 0, sentence)
 	}
 	if !a.isQuorate(name, reset.start) {
-		reset.addEffect(name + " had lost quorum, and fenced itself.")
+		reset.addEffect(name + " had lost quorum and fenced itself.")
 	}
 }
 
@@ -308,7 +311,7 @@ func (a *analysis) addDLMEffects(name string, kill *finding) {
 	}
 	kill.isDropped, split.isFenced = true, true
 	split.extendTo(kill.end)
-	split.fencing = slices.Concat([]string{"When " + name + " came back unfenced, dlm_controld killed its corosync."},
+	split.fencing = slices.Concat([]string{"dlm_controld killed corosync on " + name + " when the node rejoined without having been fenced."},
 		split.fencing, kill.fencing)
 	split.evidence = append(split.evidence[:min(len(split.evidence), maxEvidence-1)], kill.evidence[0])
 }

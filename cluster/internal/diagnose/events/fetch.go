@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -46,14 +47,14 @@ func (q query) fetch(ctx context.Context, n *view.Node, conn node.Node, skew tim
 	case n.Facts == nil:
 		f.err = n.Err
 	case f.shell == nil:
-		f.err = errors.New("it has no shell")
+		f.err = errors.New("the connection to the node does not support shell commands")
 	default:
 		f.err = f.read(ctx)
 	}
 	if f.err != nil {
 		p := view.NodeProblem(n.Name, f.err)
 		f.lines, f.gaps = nil, nil
-		f.addGap(q.End, "its log could not be read: "+p.Message, p.Advice())
+		f.addGap(q.End, "failed to read the log: "+p.Message, p.Advice())
 	}
 	return f.nodeLog
 }
@@ -86,7 +87,8 @@ func (f *fetcher) read(ctx context.Context) error {
 	unlogged, remedy := f.checkLogging()
 	var files fileCover
 	if strings.Count(text, "\n") >= f.limit && len(f.lines) > 0 {
-		f.addLimitGap(f.lines[0].Time, problem.ToolCommand("events", "--until", f.lines[0].Time.Format(time.RFC3339))+" shows what was before")
+		f.addLimitGap(f.lines[0].Time,
+			howto.Step("To see earlier events, run", problem.ToolCommand("events", "--until", f.lines[0].Time.Format(time.RFC3339))))
 		boots = slices.DeleteFunc(boots, func(l line) bool { return l.Time.Add(-f.skew).Before(f.lines[0].Time) })
 	} else if journalBegins.IsZero() || journalBegins.After(f.Start) || unlogged != "" {
 		if files, err = f.readFiles(ctx, journalBegins); err != nil {
@@ -97,7 +99,7 @@ func (f *fetcher) read(ctx context.Context) error {
 	f.addOperations(answer)
 	logfile.Sort(f.lines)
 	if unlogged != "" && (files.corosync.IsZero() || files.corosync.After(f.Start)) {
-		f.addGap(earlier(files.corosync, f.End), unlogged+", and has no log file with timestamps for this time", remedy)
+		f.addGap(earlier(files.corosync, f.End), unlogged+", and no timestamped log file covers this period", remedy)
 	}
 	tools := script.NewReader(answer)
 	tools.Optional("journalctl", "journalctl")
@@ -107,39 +109,40 @@ func (f *fetcher) read(ctx context.Context) error {
 // checkLogging says why the journal lacks corosync's lines about members and links, or returns "".
 func (f *fetcher) checkLogging() (reason, remedy string) {
 	if slices.Contains([]string{"no", "off"}, f.setting("logging.to_syslog")) {
-		return "corosync does not log to the journal", problem.ToolCommand("conf", "set", "logging.to_syslog", "yes")
+		return "corosync does not log to the journal",
+			howto.Step("Enable logging to the journal", problem.ToolCommand("conf", "set", "logging.to_syslog", "yes"))
 	}
 	if priority := f.setting("logging.syslog_priority"); !slices.Contains([]string{"", "info", "debug"}, priority) {
-		return "corosync logs nothing below the priority " + priority + " to the journal",
-			problem.ToolCommand("conf", "set", "logging.syslog_priority", "info")
+		return fmt.Sprintf("corosync only logs messages of priority %s or higher to the journal", priority),
+			howto.Step("Set the log priority to info", problem.ToolCommand("conf", "set", "logging.syslog_priority", "info"))
 	}
 	return "", ""
 }
 
 // checkJournal adds a gap for the time that neither the journal nor a syslog file covers. It fails if the node has no log at all.
 func (f *fetcher) checkJournal(journalBegins time.Time, files fileCover, isPersistent bool, toolErr error) error {
-	reason, remedy := "its journal does not go back further", ""
+	reason, remedy := "the journal does not go back this far", ""
 	fileBegins, fullLogBegins := earlier(files.corosync, files.syslog), earlier(journalBegins, files.syslog)
 	switch {
 	case !fullLogBegins.IsZero() && !fullLogBegins.After(f.Start):
 		return nil
 	case journalBegins.IsZero() && f.facts.UID != 0:
-		reason, remedy = "this user may not read its journal", "log in as root, or add --sudo"
+		reason, remedy = "the login user does not have permission to read the journal", "Log in as root, or use --sudo."
 	case toolErr != nil:
-		reason, remedy = toolErr.Error(), "repair journalctl on the node"
+		reason, remedy = toolErr.Error(), "Make sure that journalctl works on the node."
 	case journalBegins.IsZero():
-		reason, remedy = "it has no journal", "set Storage=persistent in /etc/systemd/journald.conf, and restart systemd-journald"
+		reason, remedy = "no systemd journal was found", "Set Storage=persistent in /etc/systemd/journald.conf, and restart systemd-journald."
 	case !isPersistent:
-		reason = "its journal is not persistent, and is lost at each boot"
-		remedy = "keep the journal across reboots; on the node: mkdir -p /var/log/journal && journalctl --flush"
+		reason = "the journal is not persistent, so it is lost on every reboot"
+		remedy = howto.Step("To keep the journal across reboots, run this on the node", "mkdir -p /var/log/journal && journalctl --flush")
 	}
 	if journalBegins.IsZero() && fileBegins.IsZero() {
 		return &problem.NodeError{Node: f.node, Code: problem.CodeFacts, Remedy: remedy,
-			Err: errors.New(reason + ", and corosync has no log file with timestamps")}
+			Err: errors.New(reason + ", and there is no timestamped corosync log file")}
 	}
 	end := earlier(fullLogBegins, f.End)
 	if !fileBegins.IsZero() && fileBegins.Before(end.Add(-time.Minute)) {
-		reason += "; corosync's log file was read, which shows neither crashes nor boots"
+		reason += "; the corosync log file was used instead, but it does not record crashes or reboots"
 	}
 	f.addGap(end, reason, remedy)
 	return nil
@@ -191,12 +194,12 @@ func (f *fetcher) addFailureGap(status string) {
 	if len(f.lines) > 0 {
 		from = f.lines[len(f.lines)-1].Time
 	}
-	f.gaps = append(f.gaps, Gap{Node: f.node, From: from, To: f.End, Reason: printable("journalctl has failed with exit code " + status),
-		Remedy: "look for a damaged journal file; on the node: journalctl --verify"})
+	f.gaps = append(f.gaps, Gap{Node: f.node, From: from, To: f.End, Reason: printable("journalctl failed with exit code " + status),
+		Remedy: howto.Step("Check for corrupt journal files on the node", "journalctl --verify")})
 }
 
 func (f *fetcher) addLimitGap(end time.Time, remedy string) {
-	f.addGap(end, fmt.Sprintf("left out: only the last %d lines that matter to the cluster are read", f.limit), remedy)
+	f.addGap(end, fmt.Sprintf("the log is too large, so only the last %d cluster messages were read", f.limit), remedy)
 }
 
 func (f *fetcher) run(ctx context.Context, args []string) (map[string]node.Section, error) {

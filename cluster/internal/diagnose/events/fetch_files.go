@@ -61,7 +61,8 @@ func (f *fetcher) readFiles(ctx context.Context, journalBegins time.Time) (cover
 		sources = append(sources, ofFile...)
 	}
 	if limitEnds = later(limitEnds, c.DroppedUntil); limitEnds.After(period.Start) {
-		f.addLimitGap(earlier(journalBegins, limitEnds.Add(-f.skew)), "copy its log files, and read them with events --file")
+		f.addLimitGap(earlier(journalBegins, limitEnds.Add(-f.skew)),
+			"To see earlier events, copy the log files from the node and read them with events --file.")
 	}
 	f.addFileLines(logfile.Merge(sources), journalBegins)
 	return cover, nil

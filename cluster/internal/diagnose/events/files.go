@@ -83,7 +83,8 @@ func makeBundle(read *logfile.Files, s Spec, readUntil time.Time, isUndated bool
 	for i, name := range s.Nodes {
 		s.Nodes = slices.Clone(s.Nodes)
 		if s.Nodes[i] = c.nodeCalled(name); s.Nodes[i] == "" {
-			return nil, fmt.Errorf("the files have no node %s, only %s; a file or folder needs its own --file", name, problem.AndList(c.nodes))
+			return nil, fmt.Errorf("node %s not found in the log files (found %s); to read several files or folders, repeat --file for each",
+				name, problem.AndList(c.nodes))
 		}
 	}
 	s.Until = earlier(s.Until, whole.End)
@@ -105,18 +106,18 @@ func makeBundle(read *logfile.Files, s Spec, readUntil time.Time, isUndated bool
 // gapsOf returns what the log of a host lacks of the time that all logs cover.
 func gapsOf(log *logfile.Source, read *logfile.Files, whole Span) (gaps []Gap) {
 	if log.Start.Sub(whole.Start) > margin {
-		gaps = append(gaps, Gap{From: whole.Start, To: log.Start, Reason: "its log begins later than the others"})
+		gaps = append(gaps, Gap{From: whole.Start, To: log.Start, Reason: "the log starts later than the logs from the other nodes"})
 	}
 	if until := read.DroppedUntil; !until.IsZero() {
-		reason := "left out: only the newest lines that matter to the cluster are read"
+		reason := "the logs are too large, so only the most recent cluster messages were read"
 		if read.AllDroppedUntil.IsZero() {
-			reason = "left out: the older lines of messages that are repeated thousands of times"
+			reason = "some messages repeat thousands of times, so their older occurrences were skipped"
 		}
 		gaps = append(gaps, Gap{From: whole.Start, To: until, Reason: reason,
-			Remedy: "to see what was before, run events with --until " + until.Format(time.RFC3339) + " on the same files"})
+			Remedy: fmt.Sprintf("To see earlier messages, run events with --until %s on the same files.", until.Format(time.RFC3339))})
 	}
 	if whole.End.Sub(log.End) > margin {
-		gaps = append(gaps, Gap{From: justAfter(log.End), To: whole.End, Reason: "its log ends earlier than the others"})
+		gaps = append(gaps, Gap{From: justAfter(log.End), To: whole.End, Reason: "the log ends earlier than the logs from the other nodes"})
 	}
 	return gaps
 }
@@ -138,7 +139,7 @@ func (c *cluster) addNodesWithoutLog(entries []*entry, whole Span) {
 	for _, name := range slices.Sorted(maps.Keys(named)) {
 		if _, hasLog := c.gaps[name]; !hasLog && named[name] && name != "" && len(c.nodes) < logfile.MaxHosts {
 			c.nodes = append(c.nodes, name)
-			c.gaps[name] = []Gap{{Node: name, From: whole.Start, To: whole.End, Reason: "its log is not among the files"}}
+			c.gaps[name] = []Gap{{Node: name, From: whole.Start, To: whole.End, Reason: "no log file was provided"}}
 		}
 	}
 }
@@ -186,5 +187,5 @@ func (c *cluster) settleToken(entries []*entry, hasConf bool) []string {
 			c.token, lost[e.Node] = max(c.token, waited*5/6), never // the consensus timeout is 1.2 times as long
 		}
 	}
-	return []string{"No corosync.conf is among the files. The token timeout is taken to be " + text.Duration(c.token) + "."}
+	return []string{"No corosync.conf was provided, so the token timeout is assumed to be " + text.Duration(c.token) + "."}
 }

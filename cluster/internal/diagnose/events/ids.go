@@ -80,7 +80,7 @@ func identifyNodes(logs []*nodeLog, listed []corosyncconf.Node) (nodeNames, []st
 		}
 		id := best[next][max(byNumber, 0)]
 		if len(best[next]) > 1 || names[id] != "" {
-			guesses = append(guesses, fmt.Sprintf("%s is taken to be node %s", next.log.node, id))
+			guesses = append(guesses, fmt.Sprintf("%s is assumed to be node %s", next.log.node, id))
 		}
 		if next.log.node == logfile.UnnamedHost && len(best[next]) == 1 {
 			next.log.node = cmp.Or(names[id], logfile.UnnamedHost)
@@ -88,11 +88,11 @@ func identifyNodes(logs []*nodeLog, listed []corosyncconf.Node) (nodeNames, []st
 		names[id], next.id, taken[id] = next.log.node, id, true
 	}
 	if len(guesses) > 0 {
-		notes = append(notes, problem.AndList(guesses)+". The files do not prove that.")
+		notes = append(notes, problem.AndList(guesses)+". The log files do not confirm this.")
 	}
 	if len(undecided) > 0 {
-		notes = append(notes, "The files do not show the node id of "+problem.AndList(undecided)+
-			", so a node may appear both by name and by id. Add corosync.conf.")
+		notes = append(notes, fmt.Sprintf("The log files do not show the node id of %s, so a node may appear under both its name and its id. "+
+			"Provide corosync.conf to avoid this.", problem.AndList(undecided)))
 	}
 	return names, notes
 }

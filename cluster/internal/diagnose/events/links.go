@@ -9,7 +9,7 @@ import (
 
 	"clusterctl/cluster/internal/diagnose/logfile"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/text"
+	"clusterctl/internal/howto"
 )
 
 // findLinkFailures finds the links that failed while the nodes at both ends stayed members.
@@ -34,7 +34,7 @@ func (a *analysis) findLinkFailures() {
 	for _, f := range failures {
 		if a.locate(f, downs[f]); a.isFromFiles && !a.showsOnlyLinkFailed(f) {
 			f.cause, f.advice = Unknown, adviceMoreLogs
-			f.addEffect("The logs do not show that both ends kept running. Possible causes: the network, or a node that failed or was stopped.")
+			f.addEffect("The logs do not confirm that both nodes kept running, so either the network failed or a node failed or was stopped.")
 		}
 		a.others = append(a.others, f)
 	}
@@ -86,7 +86,7 @@ func (a *analysis) linkFailureEnd(down *entry) (end time.Time, why string) {
 			return f.start.After(down.Time) && isGoneForGood
 		})
 		if f != nil && (end.IsZero() || f.start.Before(end)) {
-			end, why = f.start, "It was still down when "+node+" left the cluster."
+			end, why = f.start, "The link was still down when "+node+" left the cluster."
 		}
 	}
 	return end, why
@@ -169,8 +169,11 @@ func (a *analysis) locate(f *finding, downs found) {
 	} else if len(hubs) == 1 {
 		f.nodes = hubs
 	}
-	f.what = fmt.Sprintf("Link %d %s {nodes} failed{when}", *f.link, text.SingularOrPlural(len(f.nodes), "of", "between"))
-	f.advice = fmt.Sprintf("check the NIC, cable and switch port of link %d on {nodes}; %s", *f.link, adviceMeasure)
+	f.what = fmt.Sprintf("Link %d between {nodes} went down{when}", *f.link)
+	if len(f.nodes) == 1 {
+		f.what = fmt.Sprintf("Link %d on {nodes} went down{when}", *f.link)
+	}
+	f.advice = howto.Join(fmt.Sprintf("Check the NIC, cable and switch port for link %d on {nodes}.", *f.link), adviceMeasure)
 	f.setLength()
 }
 
@@ -182,9 +185,9 @@ func (a *analysis) nicFault(node string, from, to time.Time) *entry {
 
 func describeNICFault(e *entry) string {
 	if e.Kind == kindNICHang {
-		return "A NIC of " + e.Node + " hung."
+		return "A NIC on " + e.Node + " hung."
 	}
-	return "A NIC of " + e.Node + " had lost its link."
+	return "A NIC on " + e.Node + " lost its link."
 }
 
 // hungNIC matches the interface in the kernel's messages about a hang.
@@ -206,8 +209,9 @@ func (f *finding) nicAdvice() string {
 		if m := hungNIC.FindStringSubmatch(hangs[0].Message); m != nil && len(hangs) == 1 {
 			nic = m[1] + m[2]
 		}
-		return fmt.Sprintf("update the NIC's driver and firmware on %s, or turn off its offloading: ethtool -K %s tso off gso off",
-			printable(problem.AndList(hangs.loggers())), nic)
+		nodes := printable(problem.AndList(hangs.loggers()))
+		return howto.Join("Update the NIC driver and firmware on "+nodes+".",
+			howto.Step("Alternatively, disable segmentation offloading on "+nodes, "ethtool -K "+nic+" tso off gso off"))
 	}
 
 	switch downs := faults(kindCarrierDown); {
@@ -216,10 +220,10 @@ func (f *finding) nicAdvice() string {
 	case len(downs.withText(textNoAddress)) > 0:
 		return adviceNoAddress
 	}
-	return "check the NIC, cable and switch port of {nodes}, and give corosync links on separate networks"
+	return howto.Join("Check the NIC, cable and switch port for {nodes}.", adviceSeparateLinks)
 }
 
-const adviceNoAddress = "see who ran ifdown or restarted the network, and give corosync a static address"
+const adviceNoAddress = "Find out who ran ifdown or restarted the network, and make sure that corosync uses a static address."
 
 // retryTime is the longest time between two complaints of a corosync-qdevice that has no arbiter.
 const retryTime = 30 * time.Second
@@ -235,9 +239,9 @@ func (a *analysis) findArbiterFailures() {
 		pause = logfile.FloodPause
 	}
 	for _, ep := range episodesOf(pause, unexplained) {
-		f := ep.newFinding(Arbiter, "{nodes} lost the quorum device or its arbiter{when}", "")
+		f := ep.newFinding(Arbiter, "{nodes} lost contact with the quorum device or its arbiter{when}", "")
 		if f.nodes = f.affected; len(f.nodes) > 1 && len(f.nodes) == len(a.nodes) && a.arbiter != "" {
-			f.nodes, f.what = []string{a.arbiter}, "No node reached the arbiter {nodes} (corosync-qnetd){when}"
+			f.nodes, f.what = []string{a.arbiter}, "The arbiter {nodes} (corosync-qnetd) was unreachable from all nodes{when}"
 		}
 		a.others = append(a.others, f)
 	}
@@ -254,8 +258,9 @@ func (a *analysis) withSilentClients(all []*finding) []*finding {
 			name, id, _ := strings.Cut(gone.detail, ", node_id ")
 			client = "node " + id + " of " + name // an arbiter may serve other clusters too
 		}
-		f := &finding{cause: Arbiter, what: "corosync-qnetd dropped " + client + ", which was silent{when}", affected: a.nodes,
-			start: e.Time.Add(-e.length), end: e.Time, length: e.length, advice: "see the log of that node, and check its network to the arbiter"}
+		f := &finding{cause: Arbiter, what: "corosync-qnetd disconnected " + client + ", which had not responded{when}",
+			affected: a.nodes, start: e.Time.Add(-e.length), end: e.Time, length: e.length,
+			advice: "Check that node's log and its network connection to the arbiter."}
 		if f.cite(e, gone); len(a.findingsNear(all, Span{f.start, f.end})) == 0 {
 			drops = append(drops, f)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/internal/diagnose/logfile"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
@@ -41,7 +42,7 @@ func (f *finding) isBriefLinkFailure() bool {
 	return f.cause == LinkDown && !f.end.IsZero() && f.length < briefFailure
 }
 
-var adviceMTU = "give the NICs, bonds, bridges and switch ports of each link the same MTU; " + adviceMeasure
+var adviceMTU = howto.Join("Set the same MTU on all NICs, bonds, bridges and switch ports that a link uses.", adviceMeasure)
 
 // packetLoss explains an episode. near has the findings of that time. It returns nil if the episode is no incident of its own.
 func (a *analysis) packetLoss(ep *episode, near []*finding) *finding {
@@ -52,15 +53,15 @@ func (a *analysis) packetLoss(ep *episode, near []*finding) *finding {
 		return nil
 	}
 	f := a.newTrouble(ep, Network, "corosync had to retransmit messages{when}")
-	f.affected, f.advice = a.nodes, adviceMeasure+"; keep storage, backup and migration traffic off corosync's links"
+	f.affected, f.advice = a.nodes, howto.Join(adviceMeasure, "Keep storage, backup and migration traffic off the corosync links.")
 	switch f.nodes = a.lossyNodes(ep, retransmits.loggers()); {
 	case len(probes) > 0:
-		f.what, f.nodes, f.advice = "Large packets to or from {nodes} were lost{when}: the MTU is wrong", commonEnds(probes), adviceMTU
+		f.what, f.nodes, f.advice = "Large packets to or from {nodes} were lost{when} because of an MTU mismatch", commonEnds(probes), adviceMTU
 	case len(deaf) > 0:
-		f.what, f.nodes = "{nodes} got the token but not all messages{when}", deaf
+		f.what, f.nodes = "{nodes} received the token but missed some messages{when}", deaf
 	case len(f.nodes) == 0 && slices.ContainsFunc(near, func(o *finding) bool { return o.cause == Frozen }):
 		f.cause = Unknown
-		f.addEffect("Possible causes: the pause of a node at that time, or packet loss.")
+		f.addEffect("The cause may be packet loss, or the node that stalled at the same time.")
 	case len(f.nodes) > 0 && len(retransmits) > 0:
 		f.what = "Packets to or from {nodes} were lost{when}, and corosync had to retransmit messages"
 	case len(f.nodes) > 0:
@@ -68,10 +69,11 @@ func (a *analysis) packetLoss(ep *episode, near []*finding) *finding {
 	case len(retransmits) == 0:
 		f.what = "Packets were lost{when}"
 	case !isStuck(retransmits):
-		f.addEffect("That means packet loss, a congested network or an overloaded node. The nodes that log it need not be at fault.")
+		f.addEffect("This indicates packet loss, network congestion or an overloaded node. " +
+			"The nodes that log the retransmits are not necessarily at fault.")
 	}
 	if len(probes) == 0 && f.cause == Network && (len(deaf) > 0 || isStuck(retransmits)) {
-		f.addEffect("Most often large packets are dropped, since the MTU is wrong. Other causes: heavy packet loss, or blocked multicast.")
+		f.addEffect("The usual cause is an MTU mismatch that drops large packets. Heavy packet loss or blocked multicast is also possible.")
 		f.advice = adviceMTU
 	}
 	f.includeParts(lists.Filter(near, func(o *finding) bool {
@@ -211,6 +213,6 @@ func (f *finding) includeParts(parts []*finding) {
 		f.addEffect("A link went down " + text.Times(counts[LinkDown]) + ".")
 	}
 	if counts[Network] > 0 {
-		f.addEffect(fmt.Sprintf("The cluster fell apart %s, and lost %s.", text.Times(counts[Network]), problem.AndList(lists.SortedSet(left))))
+		f.addEffect(fmt.Sprintf("The cluster split %s, and %s dropped out.", text.Times(counts[Network]), problem.AndList(lists.SortedSet(left))))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -73,7 +74,7 @@ func (o *outages) follow(e *entry) {
 	case kindExit:
 		o.exit(e)
 	case kindOldConfig:
-		o.cannotRun(e, Config, "corosync exited on {nodes}{when}: its config_version was not that of the other nodes")
+		o.cannotRun(e, Config, "corosync exited on {nodes}{when} because its config_version did not match the other nodes")
 	case kindBadKey:
 		o.wrongKey(e)
 	case kindShutdown:
@@ -110,7 +111,7 @@ func (o *outages) start(e *entry) {
 	// Only the journal shows a crash or a reset. Without it, corosync just starts again.
 	before := o.own(o.node, kindMembers, never, e.Time).last()
 	if len(o.down) == 0 && len(o.joining) == 0 && before != nil && (o.isFromFiles || !o.hasLog(o.node, before.Time)) {
-		f := o.begin(before, Unknown, "corosync ended on {nodes}{when} without logging why")
+		f := o.begin(before, Unknown, "corosync went down on {nodes}{when} without logging a reason")
 		f.start, f.effects = justAfter(before.Time), []string{"Possible causes: a crash, a power failure, a reset, or fencing."}
 		f.evidence = []*entry{e}
 	}
@@ -125,7 +126,7 @@ func (o *outages) start(e *entry) {
 
 const (
 	whatStopped     = "corosync was stopped on {nodes}{when}"
-	whatKilledByDLM = "corosync was killed on {nodes}{when} by dlm_controld"
+	whatKilledByDLM = "dlm_controld killed corosync on {nodes}{when}"
 )
 
 func (o *outages) stop(e *entry) {
@@ -135,11 +136,11 @@ func (o *outages) stop(e *entry) {
 	f := o.begin(e, Stopped, whatStopped)
 	if strings.Contains(e.detail, "dlm_controld") {
 		f.cause, f.what = Fenced, whatKilledByDLM
-		f.addEffect("dlm on " + e.Peer + " did that, as it does when the halves of a split meet again before one of them was fenced.")
-		f.advice = "find the cause of the split before it, and make sure that fencing works; " + adviceMeasure
+		f.addEffect("The request came from " + e.Peer + ". DLM does this when the partitions of a split cluster merge before either is fenced.")
+		f.advice = howto.Join("Find out why the cluster split, and make sure that fencing works.", adviceMeasure)
 	} else if e.Peer != "" {
-		f.addEffect(e.Peer + " told it to exit, as pvecm delnode and corosync-cfgtool -k do.")
-		f.advice = "if that was not planned, see who was logged in to " + e.Peer + " (last)"
+		f.addEffect("The request came from " + e.Peer + ", for example through pvecm delnode or corosync-cfgtool -k.")
+		f.advice = howto.Step("If this was not planned, check the login history on "+e.Peer, "last")
 	}
 }
 
@@ -153,17 +154,19 @@ func (o *outages) exit(e *entry) {
 	switch {
 	case isLocked && o.isRunning(o.node, justBefore(e.Time)): // a second corosync has ended
 	case isLocked:
-		f := o.failedStart(e, " (exit code 18: its lock file was held)")
-		f.advice = "look for a corosync that systemd does not know (pgrep -a corosync), and check that /run/corosync.pid can be written"
+		f := o.failedStart(e, " (exit code 18: could not acquire the lock file)")
+		f.advice = howto.Join(howto.Step("Look for a corosync process on {nodes} that is not managed by systemd", "pgrep -a corosync"),
+			"Check that /run/corosync.pid is writable.")
 	case strings.HasPrefix(e.detail, "exited") && (complaint != nil || isRefused):
-		o.cannotRun(e, Config, "corosync did not start on {nodes}{when}: it refused its corosync.conf or authkey").cite(complaint)
+		o.cannotRun(e, Config, "corosync failed to start on {nodes}{when} because it rejected corosync.conf or the authkey").cite(complaint)
 	case o.own(o.node, kindStartFailed, e.Time, e.Time.Add(slack)).first() != nil:
 		o.failedStart(e, " ("+describeExit(e.detail)+")").cite(o.lastError(e))
 	case len(o.down) > 0:
 		o.latest.cite(e)
 	case kill != nil && kill.detail == "corosync":
-		f := o.begin(e, Crashed, "corosync was killed on {nodes}{when}: the machine was out of memory")
-		f.advice = "find what used the memory, and protect corosync with OOMScoreAdjust=-1000 in its unit"
+		f := o.begin(e, Crashed, "corosync was killed on {nodes}{when} because the machine ran out of memory")
+		f.advice = howto.Join("Find out which process used up the memory.",
+			"To protect corosync from the OOM killer, set OOMScoreAdjust=-1000 in its systemd unit.")
 		f.cite(kill)
 	default:
 		o.begin(e, Crashed, "corosync crashed on {nodes}{when} ("+describeExit(e.detail)+")").cite(o.lastError(e))
@@ -186,7 +189,7 @@ func describeExit(detail string) string {
 	if how == "exited" {
 		return "exit code " + number
 	}
-	return cmp.Or(text.OrNothing("signal ", cmp.Or(name, number)), "a signal")
+	return cmp.Or(text.OrNothing("signal ", cmp.Or(name, number)), "killed by a signal")
 }
 
 // failedStart notes a start that failed for a reason that corosync did not log.
@@ -195,7 +198,8 @@ func (o *outages) failedStart(e *entry, how string) *finding {
 		return o.latest
 	}
 	f := o.cannotRun(e, Crashed, "corosync failed to start on {nodes}{when}"+how)
-	f.advice = "see why; on " + o.node + ": journalctl -u corosync, and corosync -f"
+	f.advice = howto.Step("To find the cause, check the log on "+o.node+" and run corosync in the foreground",
+		"journalctl -u corosync", "corosync -f")
 	return f
 }
 
@@ -232,11 +236,11 @@ func (o *outages) wrongKey(e *entry) {
 	}
 	runEnd := earlier(o.own(o.node, kindStart, e.Time, never).first().at(), o.started.Time.Add(joinTime))
 	if o.own(o.node, kindJoined, o.started.Time, runEnd).first() == nil {
-		o.cannotRun(e, Config, "{nodes} could not join{when}: the authkey or the encryption settings differed from those of the others")
+		o.cannotRun(e, Config, "{nodes} could not join the cluster{when}: the authkey or encryption settings did not match the other nodes")
 	}
 }
 
-const whatReboot = "{nodes} {was} shut down or rebooted in order{when}"
+const whatReboot = "{nodes} {was} cleanly shut down or rebooted{when}"
 
 func (o *outages) shutdown(e *entry) {
 	switch f := o.latest; {
@@ -257,7 +261,7 @@ func (a *analysis) findPauses(node string) {
 		if last != nil && e.Time.Sub(last.end) < slack && e.Time.Add(-e.length).Before(last.end.Add(-slack/10)) { // two parts of corosync log it
 			continue
 		}
-		f := a.add(&finding{cause: Frozen, nodes: []string{node}, what: "{nodes} {was} frozen{when}: corosync was not scheduled",
+		f := a.add(&finding{cause: Frozen, nodes: []string{node}, what: "{nodes} {was} frozen{when}: corosync did not get any CPU time",
 			start: e.Time.Add(-e.length), end: e.Time, length: e.length})
 		from, to := f.start.Add(-restartTime), e.Time.Add(restartTime)
 		f.cite(e, a.own(node, kindStall, from, to).last(), a.own(node, kindOutOfMemory, from, to).last())

@@ -2,12 +2,14 @@ package events
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
-const whatPathCut = "The network path between {nodes} was cut{when}"
+const whatPathCut = "The network path between {nodes} was down{when}"
 
 // byBrokenPath explains a departure by two nodes that do not reach each other, while a third reaches both. corosync needs
 // all paths, so it drops some node. That may be any of them.
@@ -81,9 +83,9 @@ func (a *analysis) pathCut(there, back *entry, third string) *finding {
 		return f
 	}
 	f = &finding{cause: Network, nodes: ends, affected: a.nodes, what: whatPathCut, start: start, end: a.linkUpAfter(there),
-		advice: "check the firewalls, routes and switches between " + ends[0] + " and " + ends[1] + "; " + adviceMeasure}
+		advice: howto.Join(fmt.Sprintf("Check the firewalls, routes and switches between %s and %s.", ends[0], ends[1]), adviceMeasure)}
 	f.setLength()
-	f.addEffect(third + " reached both, but a membership needs all paths.")
+	f.addEffect(third + " could reach both nodes, but corosync requires every member to reach every other member.")
 	f.cite(there, back)
 	a.addTo(ends[0], f)
 	a.addTo(ends[1], f)

@@ -1,6 +1,10 @@
 package events
 
-import "slices"
+import (
+	"slices"
+
+	"clusterctl/internal/howto"
+)
 
 // The faults that pmxcfs states in its log.
 const (
@@ -27,47 +31,52 @@ type pmxcfsFault struct {
 	advice string
 }
 
-const adviceRestartPmxcfs = "; then run systemctl restart pve-cluster there"
+var adviceRestartPmxcfs = howto.Step("Then restart pmxcfs on {nodes}", "systemctl restart pve-cluster")
 
 // pmxcfsFaults has causes before their consequences, since a fault becomes evidence for an earlier one of the same time.
 var pmxcfsFaults = []pmxcfsFault{
 	{kindPmxcfsDiskFull, Crashed, []string{"database or disk is full", "No space left on device", "Disk quota exceeded"},
-		"pmxcfs could not write on {nodes}{when}: the disk was full",
-		"free up space on {nodes} (df -h /var/lib/pve-cluster; df -i for inodes)" + adviceRestartPmxcfs},
+		"pmxcfs on {nodes} failed to write{when} because the disk was full",
+		howto.Join(howto.Step("Check the disk and inode usage on {nodes}, and free up space", "df -h /var/lib/pve-cluster", "df -i"),
+			adviceRestartPmxcfs)},
 	{kindPmxcfsDiskError, Crashed, []string{"disk I/O error", "Input/output error"},
-		"pmxcfs got a disk I/O error on {nodes}{when}",
-		"check the disk and the free space under /var/lib/pve-cluster on {nodes} (dmesg, smartctl, df)" + adviceRestartPmxcfs},
+		"pmxcfs on {nodes} reported a disk I/O error{when}",
+		howto.Join("On {nodes}, use dmesg, smartctl and df to check the disk that holds /var/lib/pve-cluster.", adviceRestartPmxcfs)},
 	{kindPmxcfsReadOnly, Crashed, []string{"readonly database", "Read-only file system"},
-		"pmxcfs could not write on {nodes}{when}: its database or file system was read-only",
-		"look for disk errors on {nodes} (dmesg), and make /var/lib/pve-cluster writable again" + adviceRestartPmxcfs},
+		"pmxcfs on {nodes} failed to write{when} because its database or file system was read-only",
+		howto.Join(howto.Step("Look for disk errors on {nodes}", "dmesg"), "Make /var/lib/pve-cluster writable again.", adviceRestartPmxcfs)},
 	{kindPmxcfsCorrupt, Crashed, []string{"disk image is malformed", "is not a database", "found entry with duplicate name",
 		"missing directory inode", "parent is not a directory", "inode has no name", "inode has unknown type"},
-		"pmxcfs found its database corrupt on {nodes}{when}",
-		"on {nodes}, stop pve-cluster and keep a copy of /var/lib/pve-cluster; then restore config.db from a healthy node or a backup"},
+		"pmxcfs on {nodes} reported a corrupt database{when}",
+		howto.Join("On {nodes}, stop pve-cluster and make a copy of /var/lib/pve-cluster.",
+			"Then restore config.db from a healthy node or a backup.")},
 	{kindPmxcfsLocked, Crashed, []string{" pmxcfs lock: ", "database is locked"},
-		"pmxcfs found its database locked by another process on {nodes}{when}",
-		"stop the other process on {nodes}, such as a pmxcfs -l that was started by hand" + adviceRestartPmxcfs},
+		"The pmxcfs database on {nodes} was locked by another process{when}",
+		howto.Join("Stop the process that holds the lock on {nodes}, such as a manually started pmxcfs -l.", adviceRestartPmxcfs)},
 	{kindPmxcfsExhausted, Crashed, []string{"out of memory", "Cannot allocate memory", "Too many open files"},
 		"pmxcfs ran out of memory or file descriptors on {nodes}{when}",
-		"find the process that uses them up on {nodes}" + adviceRestartPmxcfs},
+		howto.Join("Find the process that is using up memory or file descriptors on {nodes}.", adviceRestartPmxcfs)},
 	{kindPmxcfsNoDatabase, Crashed, []string{"unable to open database"},
 		"pmxcfs could not open its database on {nodes}{when}",
-		"check /var/lib/pve-cluster/config.db and the free space on {nodes}; journalctl -u pve-cluster has the reason"},
+		howto.Join("Check /var/lib/pve-cluster/config.db and the free disk space on {nodes}.",
+			howto.Step("Check the log on {nodes} for the reason", "journalctl -u pve-cluster"))},
 	{kindPmxcfsNoMount, Crashed, []string{"fuse_mount error"},
 		"pmxcfs could not mount /etc/pve on {nodes}{when}",
-		"check that /etc/pve on {nodes} is an empty directory without a stale mount, and that /dev/fuse exists" + adviceRestartPmxcfs},
+		howto.Join("On {nodes}, check that /etc/pve is an empty directory with no stale mount, and that /dev/fuse exists.",
+			adviceRestartPmxcfs)},
 	{kindPmxcfsNoAddress, Config, []string{"Unable to resolve node name", "Unable to get local IP address"},
 		"pmxcfs failed to start on {nodes}{when}: the host name does not resolve to a non-loopback address",
-		"add the host name and its address to /etc/hosts on {nodes}" + adviceRestartPmxcfs},
+		howto.Join("Add the host name and its IP address to /etc/hosts on {nodes}.", adviceRestartPmxcfs)},
 	{kindPmxcfsOutdated, Config, []string{"detected newer protocol"},
 		"pmxcfs on {nodes} detected a newer protocol version{when}",
-		"upgrade the package pve-cluster on {nodes}"},
+		"Upgrade the pve-cluster package on {nodes}."},
 	{kindPmxcfsConfig, Config, []string{"local corosync.conf is newer", "unable to parse cluster config_version"},
-		"pmxcfs did not install corosync.conf on {nodes}{when}: config_version in /etc/pve is invalid, or lower than the local one",
-		"compare /etc/pve/corosync.conf with /etc/corosync/corosync.conf on {nodes}; save the right one in /etc/pve with a higher config_version"},
+		"pmxcfs did not update corosync.conf on {nodes}{when}: the config_version in /etc/pve is invalid or lower than in the local file",
+		howto.Join("Compare /etc/pve/corosync.conf with /etc/corosync/corosync.conf on {nodes}.",
+			"Save the correct version to /etc/pve with a higher config_version.")},
 	{kindPmxcfsVMID, Config, []string{"detected duplicate VMID"},
 		"pmxcfs on {nodes} found a duplicate VMID{when}",
-		"find the guest's two configuration files in /etc/pve/nodes, and move the stale one out of /etc/pve"},
+		"Find the guest's two configuration files in /etc/pve/nodes, and move the stale one out of /etc/pve."},
 }
 
 func isPmxcfsFault(kind Kind) bool {

@@ -118,7 +118,7 @@ func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
 	})
 	switch {
 	case f.noQuorum > 0 && !last.End.Before(a.now):
-		f.effects = append(f.effects, "The cluster had no quorum from "+later(last.Start, f.start).Format(time.TimeOnly)+" on.")
+		f.effects = append(f.effects, fmt.Sprintf("The cluster had no quorum from %s onward.", later(last.Start, f.start).Format(time.TimeOnly)))
 	case f.noQuorum > 0:
 		f.effects = append(f.effects, "The cluster had no quorum for "+text.Duration(f.noQuorum)+".")
 	case len(stayed) > 0 && slices.ContainsFunc(stayed, lacksQuorum):
@@ -126,7 +126,7 @@ func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
 	case len(stayed) > 0:
 		f.effects = append(f.effects, nameOthers(stayed)+" kept quorum.")
 	case f.what != whatPathCut && !f.isTrouble && f.cause == Network && len(f.nodes) > 1 && !slices.ContainsFunc(f.nodes, lacksQuorum):
-		f.effects = append(f.effects, "Each side kept quorum: without fencing, that is a split brain.")
+		f.effects = append(f.effects, "Each partition kept quorum. Without fencing, this is a split brain.")
 	}
 }
 
@@ -151,25 +151,25 @@ func (a *analysis) withWaitsForAll(all []*finding) []*finding {
 func (a *analysis) explainWait(first *entry, end time.Time) *finding {
 	last, waiting := a.own(first.Node, kindWaiting, first.Time, end).last(), a.own(anyone, kindWaiting, first.Time, end).loggers()
 	f := &finding{cause: Unknown, affected: a.nodes, start: first.Time, end: end, evidence: []*entry{last}}
-	until := " on"
+	period := fmt.Sprintf("from %s onward", first.Time.Format(time.TimeOnly))
 	if !end.IsZero() {
-		until = " to " + end.Format(time.TimeOnly)
+		period = fmt.Sprintf("from %s to %s", first.Time.Format(time.TimeOnly), end.Format(time.TimeOnly))
 	}
-	lack := " had no quorum from " + first.Time.Format(time.TimeOnly) + until + ": with wait_for_all, "
 	hadQuorum := func(node string) bool {
 		return !slices.Contains(waiting, node) && a.isRunning(node, first.Time) && a.isQuorate(node, first.Time)
 	}
 	if !waitsWithMajority(last) || slices.ContainsFunc(a.nodes, hadQuorum) {
-		f.nodes, f.what = waiting, "{nodes}"+lack+"corosync waited for the other nodes"
-		f.advice = "see whether the other nodes ran; if so, check the network and firewall of {nodes}"
+		f.nodes, f.what = waiting, fmt.Sprintf("{nodes} had no quorum %s because corosync was waiting for the other nodes (wait_for_all)", period)
+		f.advice = "Check whether the other nodes were running. If they were, check the network and firewall on {nodes}."
 		return f
 	}
 	for _, joined := range a.own(first.Node, kindJoined, justAfter(last.Time), end) {
 		f.nodes = lists.SortedSet(append(f.nodes, joined.Peer))
 		f.cite(joined)
 	}
-	f.what = "The cluster" + lack + "it waited for " + cmp.Or(problem.AndList(f.nodes), "all nodes")
-	f.noQuorum, f.advice = cmp.Or(end, a.now).Sub(first.Time), "see why the missing nodes did not start or were not reached"
+	f.what = fmt.Sprintf("The cluster had no quorum %s because it was waiting for %s to join (wait_for_all)",
+		period, cmp.Or(problem.AndList(f.nodes), "all nodes"))
+	f.noQuorum, f.advice = cmp.Or(end, a.now).Sub(first.Time), "Find out why the missing nodes did not start or were unreachable."
 	return f
 }
 

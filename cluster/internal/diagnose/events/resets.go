@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/diagnose/logfile"
+	"clusterctl/internal/howto"
 )
 
 const whatWatchdog = "{nodes} {was} reset by the watchdog{when}"
 
 // ReasonBreaksOff is the reason of a Gap that is also an Incident, since the machine has booted in it.
-const ReasonBreaksOff = "its log breaks off, and goes on with a boot"
+const ReasonBreaksOff = "the log ends abruptly and resumes at the next boot"
 
 // logEnd follows the last line of a boot.
 func (o *outages) logEnd(e *entry) {
@@ -50,23 +51,25 @@ func (o *outages) reset(end, armed *entry) {
 		f = o.begin(end, Watchdog, whatWatchdog)
 		f.addEffect(sentence)
 	case symptom == nil && o.mayLackLines(end):
-		f = o.begin(end, Unknown, "The log of {nodes} breaks off, and goes on with a boot")
-		f.addEffect("Lines may be missing, so it does not show whether that was a reboot, a reset or a power failure.")
-		f.advice = "add the complete log of that time, and those of the other nodes"
+		f = o.begin(end, Unknown, "The log on {nodes} ends abruptly and resumes at the next boot")
+		f.addEffect("Log entries may be missing, so it is unclear whether this was a reboot, a reset or a power failure.")
+		f.advice = "Provide the complete logs for that period from all nodes."
 		boot := o.firstOf(o.node, end.Time, never, kindBoot)
 		o.gaps[o.node] = append(o.gaps[o.node], Gap{From: end.Time, To: cmp.Or(boot, o.now), Reason: ReasonBreaksOff})
 	case armed != nil:
-		f = o.begin(end, Unknown, "The log of {nodes} ends without a shutdown{when}, while the watchdog was armed")
-		f.addEffect("Possible causes: a reset by the watchdog, whose last warning seldom reaches the disk; a kernel panic; a power failure.")
+		f = o.begin(end, Unknown, "{nodes} went down{when} without logging a shutdown, while the watchdog was armed")
+		f.addEffect("Possible causes: a watchdog reset (the final warning rarely reaches the disk), a kernel panic, or a power failure.")
 	case symptom != nil && !isByDevice && len(o.down) == 0:
-		f = o.begin(end, Unknown, "The log of {nodes} ends without a shutdown{when}, soon after trouble in the cluster")
+		f = o.begin(end, Unknown, "{nodes} went down{when} without logging a shutdown, shortly after a cluster problem")
 		f.addEffect(sentence)
-		f.addEffect("If sbd or Proxmox VE's HA was in use, the watchdog is the likely cause.")
+		f.addEffect("If sbd or Proxmox VE HA was in use, the likely cause is a watchdog reset.")
 	default:
-		f, symptom = o.begin(end, PowerOrReset, "{nodes} lost power, {was} reset or hung{when}: the log ends without a shutdown"), nil
+		f, symptom = o.begin(end, PowerOrReset,
+			"{nodes} went down{when} without logging a shutdown, which indicates a power failure, reset or hang"), nil
 	}
 	if f.cause == Unknown && f.advice == "" {
-		f.advice = "see the event log of the BMC or hypervisor, and /var/crash; a remote syslog or netconsole keeps the last lines"
+		f.advice = howto.Join("Check the BMC or hypervisor event log, and look in /var/crash on {nodes}.",
+			"To capture the final log messages next time, set up remote syslog or netconsole.")
 	}
 	f.cite(armed, symptom, o.own(o.node, kindStall, end.Time.Add(-watchdogTime), end.Time).last())
 }
@@ -98,18 +101,18 @@ func (o *outages) watchdogSymptom(end *entry) (*entry, string) {
 	}
 	if hang := o.own(o.node, kindSyncHang, from, end.Time).last(); hang != nil {
 		if lasted := hang.Time.Add(hang.length); end.Time.Sub(lasted) < joinTime && o.own(o.node, kindMembers, lasted, end.Time).first() == nil {
-			return hang, "Before that, corosync hung while it synchronized a new membership, and pmxcfs could not send."
+			return hang, "Shortly before, corosync hung while synchronizing a new membership, and pmxcfs could not send messages."
 		}
 	}
 	lost := o.own(o.node, kindTokenLost, from, end.Time).last()
 	if lost != nil && o.own(o.node, kindMembers, lost.Time, end.Time).first() == nil {
-		return lost, "Before that, the token was lost, and no new membership was completed."
+		return lost, "Shortly before, the token was lost and no new membership was formed."
 	}
 	if len(o.down) > 0 && o.latest.start.After(from) && len(o.latest.evidence) > 0 {
-		return o.latest.evidence[0], "corosync did not run at that time."
+		return o.latest.evidence[0], "corosync was not running at the time."
 	}
 	if slow := o.own(o.node, kindSlowDisk, from, end.Time).last(); slow != nil {
-		return slow, "Before that, the sbd disk was slow."
+		return slow, "Shortly before, the sbd disk was responding slowly."
 	}
 	return nil, ""
 }
@@ -168,7 +171,8 @@ func (o *outages) lastWords(e *entry) {
 	}
 	switch {
 	case strings.Contains(e.Message, textPanic):
-		o.begin(e, PowerOrReset, "The kernel of {nodes} panicked{when}").advice = "see the lines after the panic, and /var/crash on " + o.node
+		o.begin(e, PowerOrReset, "{nodes} had a kernel panic{when}").advice =
+			"Check the log messages that follow the panic, and look in /var/crash on " + o.node + "."
 	case strings.Contains(e.Message, textRebooting) && !o.has(o.node, e.Time.Add(-watchdogTime), justBefore(e.Time), anyone):
 		// sbd says the same when another node has fenced this one.
 	case containsAny(e.Message, finalWarnings...) && o.watchdogWarning(e) != nil:

@@ -2,11 +2,13 @@ package events
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"clusterctl/cluster/internal/diagnose/logfile"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -17,17 +19,17 @@ var troubleSymptoms = []struct {
 	name      string
 	isSerious bool
 }{
-	{kindWatchdog, "a warning of the watchdog", true}, {kindSBDUnhealthy, "a complaint of sbd", false},
-	{kindStopFailed, "a failed stop", true}, {kindFenceRequest, "a request for fencing", true},
-	{kindClientLost, "programs that lost their connection to corosync", true}, {kindBadConfig, "an error in the configuration", true},
-	{kindResourceFailed, "a resource that failed", true}, {kindQuorumLost, "a loss of quorum", false},
-	{kindSyncHang, "retries of pmxcfs", false}, {kindTokenLate, "a late token", false}, {kindRetransmit, "retransmits", false},
-	{kindMTUUnknown, "a failed search for the MTU", false}, {kindUnreachable, "a node that did not answer", false},
-	{kindNoLinks, "a node without links", false}, {kindCarrierDown, "a NIC that lost its link", false},
-	{kindSelfFence, "a wait for a node to fence itself", false}, {kindRecovered, "a guest that was recovered", false},
-	{kindOutOfMemory, "an OOM kill", false}, {kindStall, "a stall of the kernel", false},
-	{kindNoCorosync, "programs that could not connect to corosync", true}, {kindDeviceFailed, "a fence device that failed", true},
-	{kindWaiting, "a wait for all nodes", false}, {kindError, "errors", true}, {kindWarning, "warnings", false},
+	{kindWatchdog, "a watchdog warning", true}, {kindSBDUnhealthy, "an sbd health warning", false},
+	{kindStopFailed, "a resource that failed to stop", true}, {kindFenceRequest, "a fencing request", true},
+	{kindClientLost, "lost connections to corosync", true}, {kindBadConfig, "a configuration error", true},
+	{kindResourceFailed, "a resource failure", true}, {kindQuorumLost, "a loss of quorum", false},
+	{kindSyncHang, "pmxcfs retries", false}, {kindTokenLate, "a delayed token", false}, {kindRetransmit, "retransmits", false},
+	{kindMTUUnknown, "failed path MTU discovery", false}, {kindUnreachable, "an unreachable node", false},
+	{kindNoLinks, "a node with no active links", false}, {kindCarrierDown, "a NIC that lost its link", false},
+	{kindSelfFence, "Pacemaker waiting for a node to self-fence", false}, {kindRecovered, "an HA guest recovery", false},
+	{kindOutOfMemory, "an OOM kill", false}, {kindStall, "a kernel stall", false},
+	{kindNoCorosync, "failed attempts to connect to corosync", true}, {kindDeviceFailed, "a fence device failure", true},
+	{kindWaiting, "corosync waiting for all nodes to join", false}, {kindError, "errors", true}, {kindWarning, "warnings", false},
 }
 
 // withSymptoms adds what log files show of trouble, but no rule explains.
@@ -36,8 +38,8 @@ func (a *analysis) withSymptoms(all []*finding) []*finding {
 	for _, f := range all {
 		isBetweenLists := len(a.own(anyone, kindMembers, never, f.start)) > 0 && len(a.own(anyone, kindMembers, f.start, never)) > 0
 		if f.what == whatTokenLost && !isBetweenLists {
-			f.what = "The token was lost{when}, and the logs name no node that left"
-			f.effects = []string{"Possible causes: a node that failed or paused, packet loss, a congested network, or a wrong MTU."}
+			f.what = "The token was lost{when}, but the logs do not show any node leaving"
+			f.effects = []string{"Possible causes: a failed or stalled node, packet loss, network congestion, or an MTU mismatch."}
 		}
 	}
 	var serious []*entry
@@ -59,7 +61,7 @@ func (a *analysis) withSymptoms(all []*finding) []*finding {
 	f := a.symptomsWithin(Span{})
 	if joined := a.all(kindJoined).last(); joined != nil && a.own(anyone, kindMembers, joined.Time.Add(-slack), never).first() == nil {
 		f.start, f.end = earlier(f.start, joined.Time), later(f.end, joined.Time)
-		f.addEffect("They end before a new membership is synchronized.")
+		f.addEffect("The logs end before the new membership finished synchronizing.")
 		f.cite(joined)
 	}
 	if f.start.IsZero() {
@@ -68,11 +70,11 @@ func (a *analysis) withSymptoms(all []*finding) []*finding {
 	return []*finding{f}
 }
 
-const adviceMoreLogs = "add the logs of all nodes, from some minutes before to some minutes after"
+const adviceMoreLogs = "Provide the logs from all nodes, including a few minutes before and after the incident."
 
 // symptomsWithin returns a finding with the symptoms within a time span. Its start is zero if there are none.
 func (a *analysis) symptomsWithin(s Span) *finding {
-	f := &finding{cause: Unknown, what: "The logs show signs of trouble{when}, but too little to tell what happened",
+	f := &finding{cause: Unknown, what: "The logs show signs of trouble{when}, but not enough to determine what happened",
 		advice: adviceMoreLogs}
 	var names []string
 	for _, symptom := range troubleSymptoms {
@@ -88,7 +90,8 @@ func (a *analysis) symptomsWithin(s Span) *finding {
 	case first.Kind == kindResourceFailed && first.detail != "":
 		where := cmp.Or(first.Peer, first.Node)
 		f.what = "The resource " + first.detail + " failed on " + where + "{when}"
-		f.advice = "see the log of " + first.detail + " on " + where + "; after the repair, run crm_resource --cleanup"
+		f.advice = howto.Join(fmt.Sprintf("Check the log for resource %s on %s.", first.detail, where),
+			howto.Step("After fixing the problem, clear the failure on any cluster node", "crm_resource --cleanup"))
 		f.addRecovery(a.startsBeside(where, first.Time, f.end.Add(recoveryTime)))
 	case first.Kind == kindNoCorosync:
 		client := "Pacemaker"
@@ -98,16 +101,16 @@ func (a *analysis) symptomsWithin(s Span) *finding {
 		f.what = client + " on {nodes} could not connect to corosync{when}"
 		f.nodes = a.symptomsOfKind(first.Kind, s).loggers()
 		f.evidence = found(f.evidence).where(func(e *entry) bool { return e.Kind != kindWarning })
-		f.advice = "see whether corosync runs; on {nodes}: journalctl -u corosync"
+		f.advice = howto.Step("Check whether corosync is running on {nodes}", "journalctl -u corosync")
 	default:
-		f.addEffect("They have " + problem.AndList(names) + ".")
+		f.addEffect("The symptoms include " + problem.AndList(names) + ".")
 		names = nil
 	}
 	if names = slices.DeleteFunc(names, func(name string) bool { return name == "warnings" }); len(names) > 1 {
-		f.addEffect("The logs also have " + problem.AndList(names[1:]) + ".")
+		f.addEffect("The logs also show " + problem.AndList(names[1:]) + ".")
 	}
 	if len(a.symptomsOfKind(kindRetransmit, s)) > 0 {
-		f.addEffect("A few retransmits are normal; many mean packet loss, a congested network or an overloaded node.")
+		f.addEffect("Occasional retransmits are normal, but frequent ones indicate packet loss, network congestion or an overloaded node.")
 	}
 	return f
 }

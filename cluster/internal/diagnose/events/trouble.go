@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/diagnose/logfile"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -94,48 +95,58 @@ var (
 	momentaryKinds = []Kind{kindCarrierDown, kindDaemonDied, kindActiveTwice}
 )
 
-const adviceSBDDisk = "check the storage and its paths (multipath -ll); sbd -d DEVICE dump shows whether the disk can be read"
+var (
+	adviceStoragePaths = howto.Step("Check the storage and its paths on {nodes}", "multipath -ll")
+	adviceSBDDisk      = howto.Join(adviceStoragePaths, howto.Step("Check that the sbd disk is readable on {nodes}", "sbd -d DEVICE dump"))
+)
 
 var complaints = []complaint{
-	{kindCannotForm, 1, Network, true, "{nodes} could not form a membership{when}: a firewall or the network let only some packets through",
-		"open corosync's UDP ports (5405 and up) in both directions on all nodes; " + adviceMeasure, isOfNetwork},
-	{kindNICHang, 1, Network, true, "A NIC of {nodes} hung{when}", "", isOfNetwork},
-	{kindCarrierDown, 1, Network, true, "corosync lost its address on {nodes}{when}: the interface was taken down",
+	{kindCannotForm, 1, Network, true, "{nodes} could not form a membership{when}: a firewall or network fault blocked some of the packets",
+		howto.Join("Open the corosync UDP ports (5405 and up) in both directions on all nodes.", adviceMeasure), isOfNetwork},
+	{kindNICHang, 1, Network, true, "A NIC on {nodes} hung{when}", "", isOfNetwork},
+	{kindCarrierDown, 1, Network, true, "corosync lost its address on {nodes}{when} because the interface was taken down",
 		adviceNoAddress, isAny},
-	{kindMTUUnknown, 2, Network, false, "knet could not find the MTU of a link on {witnesses}{when}", adviceMTU,
+	{kindMTUUnknown, 2, Network, false, "knet could not determine the MTU of a link on {witnesses}{when}", adviceMTU,
 		func(f *finding) bool { return f.cause == Network }},
 	{kindRejected, 3, Config, false,
-		"{witnesses} rejected packets from {detail}{when}: the sender's address or transport does not fit corosync.conf",
-		"find the sender: a node that was removed, one with another corosync.conf, or one that sends from the wrong address", isOfConfig},
-	{kindBadKey, 3, Config, false, "{witnesses} could not decrypt packets{when}: the sender has another authkey or other encryption settings",
+		"{witnesses} rejected packets from {detail}{when}: the sender's address or transport does not match corosync.conf",
+		"Identify the sender. It may be a removed node, a node with a different corosync.conf, or a node using the wrong source address.",
+		isOfConfig},
+	{kindBadKey, 3, Config, false,
+		"{witnesses} could not decrypt packets{when}: the sender uses a different authkey or different encryption settings",
 		"", isOfConfig},
 	{kindUnreachable, 5, Network, true,
-		"{nodes} received packets from a node that did not answer its pings{when}: the path worked only one way",
-		"check the firewalls and routes in both directions; " + adviceMeasure, isAny},
-	{kindRefused, 1, Arbiter, false, "corosync-qnetd refused a node{when}",
-		"see the line before it in that log; compare the nodelist, the algorithm and the certificates of all nodes",
+		"{nodes} received packets from a node that did not respond to pings{when}: traffic was passing in only one direction",
+		howto.Join("Check the firewalls and routes in both directions.", adviceMeasure), isAny},
+	{kindRefused, 1, Arbiter, false, "corosync-qnetd rejected a node{when}",
+		howto.Join("Check the preceding line in the corosync-qnetd log for the reason.",
+			"Compare the nodelist, the quorum device algorithm and the certificates on all nodes."),
 		isOfArbiter},
 	{kindNoArbiter, 1, Arbiter, true, "corosync-qnetd failed to start on {nodes}{when}",
-		"see the lines before it: journalctl -u corosync-qnetd", isOfArbiter},
+		howto.Step("Check the log on {nodes} for the reason", "journalctl -u corosync-qnetd"), isOfArbiter},
 	{kindSlowDisk, 1, Watchdog, true,
-		"The sbd disk of {nodes} was slow{when}: if a read takes as long as the watchdog's timeout, the node is reset",
-		"check the storage and its paths (multipath -ll), and compare their timeouts with those of sbd -d DEVICE dump",
+		"The sbd disk on {nodes} was slow{when}. If a read takes as long as the watchdog timeout, the node will be reset",
+		howto.Join(adviceStoragePaths, howto.Step("Compare the storage timeouts with the sbd timeouts on {nodes}", "sbd -d DEVICE dump")),
 		func(*finding) bool { return false }},
-	{kindDisksLost, 1, Watchdog, true, "sbd lost most of its disks on {nodes}{when}: if quorum is lost too, the node is reset",
+	{kindDisksLost, 1, Watchdog, true,
+		"sbd on {nodes} lost the majority of its disks{when}. If quorum is also lost, the node will be reset",
 		adviceSBDDisk, func(f *finding) bool { return f.what == whatWatchdog }},
 	{kindDiskLost, 1, Unknown, true, "sbd could not read a disk on {nodes}{when}", adviceSBDDisk,
 		func(f *finding) bool { return f.cause == Watchdog }},
-	{kindWatchdog, 1, Watchdog, true, "The watchdog of {nodes} was not fed{when}: if that lasts until its timeout, the node is reset", "",
+	{kindWatchdog, 1, Watchdog, true, "The watchdog on {nodes} was not fed{when}. If the watchdog times out, the node will be reset", "",
 		explainsUnfedWatchdog},
-	{kindDaemonDied, 1, Crashed, true, "A daemon of Pacemaker was killed or crashed on {nodes}{when}",
-		"look for a core dump (coredumpctl list), for the OOM killer, or for who killed it; pacemaker.log has its last lines",
+	{kindDaemonDied, 1, Crashed, true, "A Pacemaker daemon crashed or was killed on {nodes}{when}",
+		howto.Join(howto.Step("Look for a core dump on {nodes}", "coredumpctl list"),
+			"Check whether the OOM killer or a user killed the daemon, and see pacemaker.log for its last messages."),
 		func(f *finding) bool { return f.isOutage && f.cause != Fenced && f.cause != Unknown }},
-	{kindActiveTwice, 1, Unknown, false, "Pacemaker found the resource {detail} active on several nodes{when}",
-		"check its data; make sure that fencing works, and that nothing else starts the resource, such as systemd at boot", isAny},
+	{kindActiveTwice, 1, Unknown, false, "Pacemaker found the resource {detail} active on multiple nodes{when}",
+		howto.Join("Check the resource's data for corruption.",
+			"Make sure that fencing works and that the resource is not started outside Pacemaker, for example by systemd at boot."),
+		isAny},
 	{kindSyncHang, 5, Unknown, false,
-		"corosync took no messages from pmxcfs on {witnesses}{when}: a new membership did not finish synchronizing",
+		"corosync on {witnesses} did not accept messages from pmxcfs{when} because a new membership had not finished synchronizing",
 		adviceMeasure, isAny},
-	{kindTokenLate, 3, Unknown, false, "The token came late to {witnesses}{when}", adviceMeasure, isAny},
+	{kindTokenLate, 3, Unknown, false, "The token arrived late on {witnesses}{when}", adviceMeasure, isAny},
 }
 
 // withTrouble adds what nodes have complained about, whether or not a node failed afterwards.

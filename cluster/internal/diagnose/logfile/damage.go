@@ -19,13 +19,13 @@ import (
 
 // The notes on damaged files.
 const (
-	noteBinary     = "Skipped as binary: {files}."
-	noteCrowded    = "There are too many logs, so some in {files} were not read; each host in each file counts as one."
-	noteCut        = "Lines of {files} are cut off, as by a pager, so causes may be missing. Save the log with journalctl --no-pager."
-	noteDisorder   = "The times in {files} go back: a clock was set back, or lines are out of order."
-	noteReversed   = "The newest line comes first in {files}, so the lines were read in reverse."
-	noteTimeFormat = "The format of times in {files} is not understood; use that of journalctl -o short-iso-precise."
-	noteZoneName   = "The name of the time zone in {files} is ambiguous or unknown; use journalctl -o short-iso-precise."
+	noteBinary     = "Skipped binary data in {files}."
+	noteCrowded    = "There are too many logs, so some in {files} were skipped. Each host in each file counts as a separate log."
+	noteCut        = "Lines in {files} are truncated, so some causes may be missed. Export the log again with journalctl --no-pager."
+	noteDisorder   = "Timestamps in {files} jump backward. Either a clock was set back or the lines are out of order."
+	noteReversed   = "The lines in {files} are sorted newest first, so they were read in reverse order."
+	noteTimeFormat = "The timestamp format in {files} is not recognized. Export the log with journalctl -o short-iso-precise."
+	noteZoneName   = "The time zone in {files} is ambiguous or unknown. Export the log with journalctl -o short-iso-precise."
 )
 
 func (c *Collection) noteDamage(sentence, path string) {
@@ -55,7 +55,7 @@ func asUTF8(r *bufio.Reader) (*bufio.Reader, error) {
 	}
 	text, savedAs := corosyncconf.Decode(data)
 	if savedAs == "" || len(data) > maxUTF16Size {
-		return nil, errors.New("it is UTF-16, and damaged or larger than 8 MiB; convert it with iconv -c -f UTF-16 -t UTF-8")
+		return nil, errors.New("the UTF-16 file is damaged or larger than 8 MiB; convert it with iconv -c -f UTF-16 -t UTF-8")
 	}
 	return bufio.NewReaderSize(bytes.NewReader(text), r.Size()), nil
 }

@@ -23,7 +23,7 @@ func settleYears(sources []*Source) []string {
 	}
 	dated := SpanOf(lists.Filter(sources, func(s *Source) bool { return s.isYearSure && len(s.Lines) != 0 }))
 	near := Span{dated.Start.AddDate(0, -1, 0), dated.End.AddDate(0, 1, 0)}
-	basis := "the dates of the files"
+	basis := "the file modification times"
 	for _, s := range open {
 		for years := 0; !dated.End.IsZero() && !s.End.AddDate(years, 0, 0).Before(near.Start); years-- {
 			if s.Start.AddDate(years, 0, 0).Before(near.End) {
@@ -38,7 +38,7 @@ func settleYears(sources []*Source) []string {
 	if assumed.End.Year() != assumed.Start.Year() {
 		years += fmt.Sprintf(" to %d", assumed.End.Year())
 	}
-	return []string{fmt.Sprintf("Times without a year are taken to be of %s, by %s.", years, basis)}
+	return []string{fmt.Sprintf("Timestamps without a year are assumed to be from %s, based on %s.", years, basis)}
 }
 
 const zoneLayout = "UTC-07:00"
@@ -69,11 +69,12 @@ func settleZones(sources []*Source, hosts map[string][]*Source) []string {
 	if stated != nil {
 		at := sources[0].End
 		if shown, logged := at.Local().Format(zoneLayout), at.In(stated).Format(zoneLayout); shown != logged {
-			notes = append(notes, fmt.Sprintf("Times are shown in %s, as on this computer. The logs have them in %s.", shown, logged))
+			notes = append(notes, fmt.Sprintf("Times are shown in this computer's time zone (%s). The logs use %s.", shown, logged))
 		}
 	}
 	for _, zone := range slices.Sorted(maps.Keys(byZone)) {
-		notes = append(notes, fmt.Sprintf("Times of %s without a time zone are taken to be in %s.", problem.NamesOrCount(byZone[zone]), zone))
+		notes = append(notes, fmt.Sprintf("Timestamps from %s that have no time zone are assumed to be in %s.",
+			problem.NamesOrCount(byZone[zone]), zone))
 	}
 	return notes
 }
@@ -89,9 +90,9 @@ func (s *Source) statedZone() *time.Location {
 // settleZone moves the sources of one host to a zone, and further if the memberships in other logs show that it is
 // wrong. It returns the words for the zone.
 func settleZone(sources []*Source, stated *time.Location, rings map[string]time.Time) string {
-	zone, basis := sources[0].zone, "as on this computer"
+	zone, basis := sources[0].zone, "this computer's time zone"
 	if stated != nil {
-		zone, basis = stated, "as in the other logs"
+		zone, basis = stated, "the time zone of the other logs"
 	}
 	own := map[string]time.Time{}
 	for _, s := range sources {
@@ -100,7 +101,7 @@ func settleZone(sources []*Source, stated *time.Location, rings map[string]time.
 	}
 	if ahead := zoneDifference(own, rings); ahead != 0 {
 		_, offset := sources[0].End.In(zone).Zone()
-		zone, basis = time.FixedZone("", offset+int(ahead.Seconds())), "by the memberships in the other logs"
+		zone, basis = time.FixedZone("", offset+int(ahead.Seconds())), "based on membership changes in the other logs"
 	}
 	for _, s := range sources {
 		s.setYearAndZone(0, zone)

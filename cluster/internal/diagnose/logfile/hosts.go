@@ -25,7 +25,7 @@ func groupByHost(sources []*Source, listed []corosyncconf.Node) (hosts map[strin
 	for _, s := range sources {
 		if s.Host == "" && ofFile[s.path] == "" {
 			ofFile[s.path] = cmp.Or(near.hostBeside(s), hostByPath(s.path, listed, isOnlyLog))
-			notes = append(notes, fmt.Sprintf("Lines of %s name no host. They are taken to be from %s.", s.path, ofFile[s.path]))
+			notes = append(notes, fmt.Sprintf("Lines in %s that have no host name are assumed to be from %s.", s.path, ofFile[s.path]))
 		}
 		keys = append(keys, strings.TrimSuffix(strings.ToLower(cmp.Or(s.Host, ofFile[s.path])), ".localdomain"))
 	}

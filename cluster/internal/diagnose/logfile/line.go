@@ -28,15 +28,15 @@ const OwnProgram = "clusterctl"
 
 // The texts of such lines. TextFileEnd must begin with TextLogEnd, and TextCutOff with TextFileEnd: events matches these prefixes.
 const (
-	TextBoot    = "the machine boots"
-	TextLogEnd  = "the log of this boot ends"
-	TextLineCut = "a line is cut off"
+	TextBoot    = "the machine booted"
+	TextLogEnd  = "end of the log for this boot"
+	TextLineCut = "truncated log line"
 
 	// TextFileEnd is for a log file. That ends before the journal does, when the machine is shut down.
-	TextFileEnd = TextLogEnd + " in the file"
+	TextFileEnd = TextLogEnd + " in this file"
 
 	// TextCutOff is for a boot whose last line is only the last that some other file has. The rest may be missing.
-	TextCutOff = TextFileEnd + ", and another file has the next boot"
+	TextCutOff = TextFileEnd + "; the next boot is in another file"
 )
 
 // OwnLine returns a line of OwnProgram.

@@ -57,10 +57,10 @@ func (c *Collection) Read(ctx context.Context, paths []string, stdin io.Reader) 
 			err = pathErr.Err
 		}
 		if _, isLimit := errors.AsType[*unpack.LimitError](err); isLimit {
-			err = fmt.Errorf("%w; unpack it yourself, and name only the logs", err)
+			err = fmt.Errorf("%w; extract the archive manually and specify only the log files", err)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", name, err)
+			return nil, fmt.Errorf("cannot read %s: %w", name, err)
 		}
 	}
 	return r, nil
@@ -68,7 +68,7 @@ func (c *Collection) Read(ctx context.Context, paths []string, stdin io.Reader) 
 
 func (r *Files) noteFailure(path string, err error) {
 	if len(r.damage) < mostNotes {
-		r.noteDamage(fmt.Sprintf("{files} could not be read to its end: %v.", err), path)
+		r.noteDamage(fmt.Sprintf("Could not read all of {files}: %v.", err), path)
 	}
 }
 
@@ -86,7 +86,7 @@ func (r *Files) readFile(f unpack.File) (err error) {
 	head, _ := f.Peek(PasteSize) // scan meets the error again
 	switch {
 	case bytes.HasPrefix(head, []byte("LPKSHHRH")):
-		return errors.New("it is a binary journal; convert it with journalctl --file FILE -o short-iso-precise")
+		return errors.New("binary journal files are not supported; convert the file with journalctl --file FILE -o short-iso-precise")
 	case isBinary(head[:min(len(head), 512)]):
 		r.noteDamage(noteBinary, f.Path)
 		return nil
@@ -120,7 +120,7 @@ func (r *Files) readConf(f unpack.File, isFound bool) error {
 	}
 	conf, err := corosyncconf.Parse(path.Base(f.Path), text)
 	if err != nil {
-		return errors.New("corosync would refuse it") // the parser's message may quote a key
+		return errors.New("the file is not a valid corosync.conf") // the parser's message may quote a key
 	}
 	if r.Conf == nil || conf.ConfigVersion() > r.Conf.ConfigVersion() {
 		r.Conf = conf
@@ -137,16 +137,17 @@ func (r *Files) Logs(listed []corosyncconf.Node, isUndated bool) (logs []*Source
 	case len(hosts) == 0 && !isUndated:
 		return r.Logs(listed, true)
 	case len(hosts) == 0:
-		return nil, nil, r.errorWithNotes("the files have no log line that matters to a cluster")
+		return nil, nil, r.errorWithNotes("no cluster log messages found in the files")
 	case len(hosts) > MaxHosts:
-		return nil, nil, fmt.Errorf("the files have logs of more than %d nodes", MaxHosts)
+		return nil, nil, fmt.Errorf("the files contain logs from more than %d nodes", MaxHosts)
 	case isApart && !r.OnlyPastes:
-		return nil, nil, r.errorWithNotes("the logs of several hosts cannot be compared without their times")
+		return nil, nil, r.errorWithNotes("cannot correlate logs from multiple hosts without timestamps")
 	case isApart:
-		notes = slices.Insert(notes, 0, "The lines of each host are read separately.")
+		notes = slices.Insert(notes, 0, "Each host's log was analyzed separately.")
 	}
 	if isUndated {
-		notes = slices.Insert(notes, 0, "The lines have no times. All times and durations above are made up; only their order is known.")
+		notes = slices.Insert(notes, 0,
+			"The log lines have no timestamps. All times and durations shown are placeholders; only the order of events is known.")
 	}
 	sources := slices.Concat(slices.Collect(maps.Values(hosts))...)
 	slices.SortFunc(sources, func(a, b *Source) int { return cmp.Or(cmp.Compare(a.Host, b.Host), cmp.Compare(a.path, b.path)) })
@@ -163,5 +164,6 @@ func (r *Files) Logs(listed []corosyncconf.Node, isUndated bool) (logs []*Source
 }
 
 func (r *Files) errorWithNotes(reason string) error {
-	return errors.New(text.PrintableLine(strings.Join(append([]string{reason}, r.damageNotes()...), "; ")))
+	sentences := strings.Join(append([]string{reason + "."}, r.damageNotes()...), " ")
+	return errors.New(text.PrintableLine(strings.TrimSuffix(sentences, ".")))
 }

@@ -77,7 +77,7 @@ func (s *scanner) scanReversed(r io.Reader) error {
 	s.noteDamage(noteReversed, s.path)
 	data, err := io.ReadAll(io.LimitReader(r, maxCost))
 	if len(data) == maxCost {
-		err = errors.New("only the newest 32 MiB of a reversed log are read; reverse it with tac")
+		err = errors.New("logs sorted newest first are limited to the most recent 32 MiB; reverse the file with tac")
 	}
 	_, trends := s.filter.orderOf(data)
 	reversed, isInOrder := data[:0], false
