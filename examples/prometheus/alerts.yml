@@ -14,7 +14,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The membership of cluster {{ $labels.cluster }} cannot be read. Run clusterctl status."
+          summary: "Cannot determine whether cluster {{ $labels.cluster }} has quorum. Run clusterctl status."
 
       - alert: CorosyncClusterSplit
         expr: clusterctl_partitions > 1
@@ -28,7 +28,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "No node of cluster {{ $labels.cluster }} answers clusterctl."
+          summary: "clusterctl cannot reach any node in cluster {{ $labels.cluster }}."
 
       # A cluster that could not survive a failure even with all of its votes does not raise this alert.
       - alert: CorosyncQuorumAtRisk
@@ -38,7 +38,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Cluster {{ $labels.cluster }} loses quorum if one more node fails."
+          summary: "Cluster {{ $labels.cluster }} will lose quorum if one more node fails."
 
       # A parked node has no series but clusterctl_node_parked, and its vote is not expected. So no rule fires for it.
       - alert: CorosyncNodeMissing
@@ -70,14 +70,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Link {{ $labels.link }} from {{ $labels.node }} to {{ $labels.peer }} has a latency above 3 ms."
+          summary: "Link {{ $labels.link }} from {{ $labels.node }} to {{ $labels.peer }} has a latency of more than 3 ms."
 
       - alert: CorosyncQuorumDeviceNotVoting
         expr: clusterctl_qdevice_voting == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The quorum device of cluster {{ $labels.cluster }} does not vote. Run clusterctl qdevice status."
+          summary: "The quorum device of cluster {{ $labels.cluster }} is not voting. Run clusterctl qdevice status."
 
       - alert: CorosyncConfigVersionsDiffer
         expr: >-
@@ -86,14 +86,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Not all nodes of cluster {{ $labels.cluster }} run the newest corosync.conf. Run clusterctl conf diff."
+          summary: "Some nodes in cluster {{ $labels.cluster }} are not using the latest corosync.conf. Run clusterctl conf diff."
 
       - alert: ClusterctlOperationInterrupted
         expr: clusterctl_open_operations{state!~"running|begun"} > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "An operation on cluster {{ $labels.cluster }} is still open. Run clusterctl op list."
+          summary: "Cluster {{ $labels.cluster }} has an unfinished operation. Run clusterctl op list."
 
       # Every problem for which there is no rule above.
       - alert: ClusterctlProblem
@@ -102,11 +102,11 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Cluster {{ $labels.cluster }} has the problem {{ $labels.code }}. Run clusterctl status."
+          summary: "Cluster {{ $labels.cluster }} has a problem ({{ $labels.code }}). Run clusterctl status."
 
       # The collector goes on serving the last file when the timer has stopped or clusterctl fails.
       - alert: ClusterctlMetricsStale
         expr: time() - clusterctl_status_timestamp_seconds > 300
         labels: {severity: warning}
         annotations:
-          summary: "The metrics of cluster {{ $labels.cluster }} are out of date. Check clusterctl-metrics.service."
+          summary: "The metrics for cluster {{ $labels.cluster }} are out of date. Check clusterctl-metrics.service."

@@ -44,14 +44,14 @@ func FailureText(at time.Time, cluster string, why problem.Problems) string {
 }
 
 func (e *exposition) addOutcome(at time.Time, isUp bool, ps problem.Problems) {
-	e.metric("up", "Whether at least one node of the cluster answered.").addBool(isUp)
-	e.metric("status_timestamp_seconds", "When the nodes were asked, in seconds since 1970.").add(float64(at.Unix()))
-	e.metric("healthy", "Whether status found no problem.").addBool(isUp && len(ps) == 0)
+	e.metric("up", "Whether at least one node of the cluster responded.").addBool(isUp)
+	e.metric("status_timestamp_seconds", "Time at which the nodes were queried, in seconds since the Unix epoch.").add(float64(at.Unix()))
+	e.metric("healthy", "Whether the cluster is healthy (clusterctl status found no problems).").addBool(isUp && len(ps) == 0)
 	counts := map[[2]string]int{}
 	for _, p := range ps {
 		counts[[2]string{string(p.Code), string(p.Severity)}]++
 	}
-	problems := e.metric("problems", "Problems that status found, by code and severity.")
+	problems := e.metric("problems", "Number of problems found by clusterctl status, by code and severity.")
 	for _, p := range ps {
 		code, severity := string(p.Code), string(p.Severity)
 		problems.addCount(counts[[2]string{code, severity}], "code", code, "severity", severity)
@@ -60,33 +60,35 @@ func (e *exposition) addOutcome(at time.Time, isUp bool, ps problem.Problems) {
 
 func (e *exposition) addQuorum(s *status.Status) {
 	q := s.Quorum
-	e.metric("votes_expected", "Votes that the cluster expects.").addCount(q.ExpectedVotes)
-	e.metric("votes_needed", "Votes that are needed for quorum.").addCount(q.Quorum)
+	e.metric("votes_expected", "Number of expected votes in the cluster.").addCount(q.ExpectedVotes)
+	e.metric("votes_needed", "Number of votes required for quorum.").addCount(q.Quorum)
 	if q.Unknown {
 		return
 	}
-	e.metric("quorate", "Whether a partition has quorum.").addBool(q.Quorate)
-	e.metric("votes_present", "Votes of the main partition: the quorate one, or else the largest.").addCount(q.TotalVotes)
-	e.metric("votes_spare", "Votes present minus votes needed.").addCount(q.TotalVotes - q.Quorum)
-	e.metric("survivable_failures", "How many more nodes may fail without a loss of quorum.").addCount(q.Survives)
-	e.metric("members", "Nodes in the main partition.").addCount(q.Nodes)
-	e.metric("partitions", "Memberships that the nodes report. More than 1 is a split cluster.").addCount(len(s.Partitions))
+	e.metric("quorate", "Whether any partition of the cluster has quorum.").addBool(q.Quorate)
+	e.metric("votes_present", "Number of votes in the main partition (the quorate one, or the largest if none is quorate).").
+		addCount(q.TotalVotes)
+	e.metric("votes_spare", "Number of votes present minus the number required for quorum.").addCount(q.TotalVotes - q.Quorum)
+	e.metric("survivable_failures", "Number of additional nodes that can fail without losing quorum.").addCount(q.Survives)
+	e.metric("members", "Number of nodes in the main partition.").addCount(q.Nodes)
+	e.metric("partitions", "Number of partitions reported by the nodes. A value above 1 means that the cluster is split.").
+		addCount(len(s.Partitions))
 	if d := q.Device; d != nil {
-		e.metric("qdevice_voting", "Whether the quorum device votes on every member.").addBool(d.State == status.DeviceVotes)
-		e.metric("qdevice_votes", "Votes that the quorum device is configured to give.").addCount(d.Votes)
+		e.metric("qdevice_voting", "Whether all members are receiving the quorum device vote.").addBool(d.State == status.DeviceVotes)
+		e.metric("qdevice_votes", "Number of votes configured for the quorum device.").addCount(d.Votes)
 	}
 }
 
 func (e *exposition) addNodes(s *status.Status) {
 	listed := lists.Filter(s.Nodes, func(n status.Node) bool { return len(n.Links) != 0 })
-	e.metric("nodes", "Nodes in the nodelist.").addCount(len(listed))
+	e.metric("nodes", "Number of nodes in the nodelist.").addCount(len(listed))
 	var (
-		info      = e.metric("node_info", "The id of a node and its version of corosync. The value is always 1.")
+		info      = e.metric("node_info", "Node id and corosync version, as labels. The value is always 1.")
 		reachable = e.metric("node_reachable", "Whether clusterctl could log in to the node.")
 		member    = e.metric("node_member", "Whether the node is in the main partition.")
-		running   = e.metric("node_corosync_running", "Whether corosync runs on the node.")
+		running   = e.metric("node_corosync_running", "Whether corosync is running on the node.")
 		inFile    = e.metric("node_config_version_file", "The config_version in the node's corosync.conf.")
-		inUse     = e.metric("node_config_version_running", "The config_version that corosync runs on the node.")
+		inUse     = e.metric("node_config_version_running", "The config_version that corosync is currently using on the node.")
 	)
 	for _, n := range listed {
 		info.add(1, "node", n.Name, "nodeid", strconv.FormatUint(uint64(n.ID), 10), "corosync_version", n.Version)
@@ -104,7 +106,7 @@ func (e *exposition) addNodes(s *status.Status) {
 			inUse.add(float64(n.ConfigVersionRunning), "node", n.Name)
 		}
 	}
-	parked := e.metric("node_parked", "Whether the node is parked. Then it has no other series.")
+	parked := e.metric("node_parked", "Whether the node is parked. Parked nodes have no other metrics.")
 	for _, n := range s.Nodes {
 		if n.Parked || len(n.Links) > 0 {
 			parked.addBool(n.Parked, "node", n.Name)
@@ -114,10 +116,10 @@ func (e *exposition) addNodes(s *status.Status) {
 
 func (e *exposition) addLinks(links []status.LinkInfo) {
 	var (
-		connected = e.metric("link_connected", "Whether the node reaches the peer on the link.")
-		latency   = e.metric("link_latency_seconds", "The average latency that knet measures from the node to the peer.")
-		mtu       = e.metric("link_mtu_bytes", "How much data fits into a packet from the node to the peer.")
-		failures  = e.metric("link_failures_total", "How often the link to the peer went down since corosync started on the node.")
+		connected = e.metric("link_connected", "Whether the node is connected to the peer over this link.")
+		latency   = e.metric("link_latency_seconds", "Average latency from the node to the peer, as measured by knet.")
+		mtu       = e.metric("link_mtu_bytes", "Maximum payload size of a packet from the node to the peer, in bytes.")
+		failures  = e.metric("link_failures_total", "Number of times the link to the peer has gone down since corosync started on the node.")
 	)
 	for _, l := range links {
 		for _, from := range l.Nodes {
@@ -150,7 +152,7 @@ func (e *exposition) addOperations(ops []*operation.Operation) {
 		counts[o.State]++
 		states = append(states, o.State)
 	}
-	open := e.metric("open_operations", "Operations of clusterctl that have not ended, by their state in op list.")
+	open := e.metric("open_operations", "Number of unfinished clusterctl operations, by state (as shown by clusterctl op list).")
 	for _, state := range states {
 		open.addCount(counts[state], "state", string(state))
 	}
