@@ -13,7 +13,7 @@ import (
 
 func (p *page) addStatus() {
 	c, q := p.Status.Cluster, p.Status.Quorum
-	p.add(`<p class="note">The cluster works while the nodes that reach each other have enough votes. That is its quorum.</p><dl>`)
+	p.add(`<p class="note">The cluster can operate only while it has quorum, that is, while the connected nodes hold enough votes.</p><dl>`)
 	present := fmt.Sprint(q.TotalVotes)
 	if q.Unknown {
 		present = "?"
@@ -38,7 +38,7 @@ func (p *page) addStatus() {
 	for _, n := range p.Status.Nodes {
 		running, clock := "?", "?"
 		if i := slices.IndexFunc(p.Machines, func(m Machine) bool { return m.Node == n.Name }); i >= 0 {
-			running, clock = cmp.Or(strings.Join(p.Machines[i].Services, ", "), "nothing"), "in step"
+			running, clock = cmp.Or(strings.Join(p.Machines[i].Services, ", "), "nothing"), "in sync"
 			if offset := p.Machines[i].ClockOffset; offset != 0 {
 				clock = fmt.Sprintf("%+.1f s", offset)
 			}
@@ -90,7 +90,7 @@ func configVersionOf(n status.Node) markup {
 	case n.ConfigSHA256 == "":
 		return badge(bad, "no file")
 	case n.ConfigVersionRunning > 0 && n.ConfigVersionRunning != n.ConfigVersionFile:
-		return badge(warning, fmt.Sprintf("%d, runs %d", n.ConfigVersionFile, n.ConfigVersionRunning))
+		return badge(warning, fmt.Sprintf("%d (running: %d)", n.ConfigVersionFile, n.ConfigVersionRunning))
 	}
 	return htmlf(`%s`, n.ConfigVersionFile)
 }
@@ -103,11 +103,11 @@ const (
 
 func (p *page) addLinks() {
 	if len(p.Links) == 0 {
-		p.add(`<p>There is no data about links.</p>`)
+		p.add(`<p>No link data is available.</p>`)
 		return
 	}
-	p.add(`<p class="note">A link is one network between all nodes. Each row is what a node reports about the others: the latency ` +
-		`in milliseconds, and how many times (×) the link has failed since corosync started there.</p>`)
+	p.add(`<p class="note">A link is a network that connects all nodes. Each row shows a node's latency to the other nodes ` +
+		`in milliseconds, and how many times (×) the link has failed since corosync started on that node.</p>`)
 	p.add(`<div class="matrices">`)
 	for _, l := range p.Links {
 		p.addMatrix(l)
@@ -179,10 +179,10 @@ func (p *page) addVersions() {
 
 func (p *page) addOperations() {
 	if len(p.Operations) == 0 {
-		p.add(`<p>The nodes know of no change made with clusterctl.</p>`)
+		p.add(`<p>No clusterctl operations are recorded on the nodes.</p>`)
 		return
 	}
-	p.add(`<p class="note">The last changes made with clusterctl, newest first.</p>`)
+	p.add(`<p class="note">The most recent changes made with clusterctl, newest first.</p>`)
 	p.beginTable("Started", "Id", "By", "Command", "Result")
 	for _, o := range p.Operations {
 		result := badge(bad, o.State)
@@ -201,14 +201,16 @@ func (p *page) addOperations() {
 func (p *page) addConfs() {
 	usual := map[string]bool{}
 	for i, c := range p.Confs {
-		nodes := cmp.Or(strings.Join(c.Nodes, ", "), "no node; it is the last one that was kept")
+		nodes := strings.Join(c.Nodes, ", ")
 		switch {
 		case p.Status == nil:
-			p.add(`<p class="note">The file that came with the logs.</p>`)
+			p.add(`<p class="note">This file was provided with the logs.</p>`)
+		case i == 0 && nodes == "":
+			p.add(`<p class="note">This is the last saved cluster configuration. It was not found on any node.</p>`)
 		case i == 0:
-			p.add(`<p class="note">The cluster's file, on %s.</p>`, nodes)
+			p.add(`<p class="note">This is the cluster configuration, as found on %s.</p>`, nodes)
 		default:
-			p.add(`<p>%s on %s. Lines that the cluster's file does not have are marked.</p>`, badge(warning, "a different file"), nodes)
+			p.add(`<p>%s on %s. Lines that differ from the cluster configuration are highlighted.</p>`, badge(warning, "different configuration"), nodes)
 		}
 		p.add(`<pre class="conf">`)
 		for line := range strings.SplitSeq(strings.TrimSuffix(c.Text, "\n"), "\n") {

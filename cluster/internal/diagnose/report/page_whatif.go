@@ -7,7 +7,7 @@ import (
 )
 
 func (p *page) addFailures() {
-	p.add(`<p class="note">A forecast for every single failure. Times are estimates.</p>`)
+	p.add(`<p class="note">The table shows the predicted effect of each individual failure. Times are estimates.</p>`)
 	p.beginTable("Failure", "Survived", "Quorum", "Fenced", "Moves", "Stops", "Time")
 	for _, r := range p.Failures {
 		p.row(htmlf(`<b>%s</b>`, r.Failure), survivedBadge(r), r.Quorum, r.Fenced, inLines(r.Moves), inLines(r.Stops), r.Time)

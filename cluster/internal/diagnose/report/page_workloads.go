@@ -65,7 +65,7 @@ func pacemakerStateOf(n crm.Node) markup {
 // addResources adds a row for each resource. The instances of a clone that are in the same state share one.
 func (p *page) addResources(resources []crm.Resource) {
 	if len(resources) == 0 {
-		p.add(`<p>There are no resources.</p>`)
+		p.add(`<p>No resources are configured.</p>`)
 		return
 	}
 	p.add(`<h3>Resources</h3>`)
@@ -121,7 +121,7 @@ func (p *page) addHA() {
 	}
 	p.endTable()
 	if len(ha.Guests) == 0 {
-		p.add(`<p>HA manages no guests.</p>`)
+		p.add(`<p>No guests are managed by HA.</p>`)
 		return
 	}
 	p.add(`<h3>Guests</h3>`)

@@ -60,7 +60,7 @@ func readVersions(ctx context.Context, n node.Node) (Records, error) {
 		sections, err = node.ParseSections(out)
 	}
 	if err != nil {
-		return Records{}, fmt.Errorf("read the versions: %w", err)
+		return Records{}, fmt.Errorf("cannot read the software versions: %w", err)
 	}
 	return parseVersions(sections)
 }
@@ -71,8 +71,8 @@ func parseVersions(sections map[string]node.Section) (Records, error) {
 		someAreMissing = append(someAreMissing, i+1)
 	}
 	answer := script.NewReader(sections)
-	r := Records{Kernel: strings.TrimSpace(answer.Text("kernel", "read the version of the kernel"))}
-	for line := range strings.Lines(answer.Optional("packages", "list the packages", someAreMissing...)) {
+	r := Records{Kernel: strings.TrimSpace(answer.Text("kernel", "read the kernel version"))}
+	for line := range strings.Lines(answer.Optional("packages", "list the installed packages", someAreMissing...)) {
 		if words := strings.Fields(line); len(words) == 3 && words[0] == "installed" {
 			r.Packages = append(r.Packages, Package{words[1], words[2]})
 		}

@@ -97,9 +97,9 @@ func whyNoLines(logs *events.Span, since, until time.Time) string {
 	case logs != nil && logs.End.Before(since):
 		return "the logs end at " + logs.End.UTC().Format(layout) + ", before the requested period."
 	case logs != nil && logs.Start.After(until):
-		return "the logs begin at " + logs.Start.UTC().Format(layout) + ", after the requested period."
+		return "the logs start at " + logs.Start.UTC().Format(layout) + ", after the requested period."
 	}
-	return "the files have no line about the cluster in this time."
+	return "the files contain no cluster messages for this period."
 }
 
 // New makes the Report. It shares nothing with the findings.

@@ -36,7 +36,7 @@ func (r *Report) rewritten(rewrite rewriter) (*Report, error) {
 		err = json.Unmarshal(data, &result)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("make the report: %w", err)
+		return nil, fmt.Errorf("failed to generate the report: %w", err)
 	}
 	return &result, nil
 }

@@ -222,7 +222,7 @@ func (p *page) addTimeline(lanes []*lane, span events.Span) {
 		s.left = max(s.left, textWidth(shortened(l.name))+24)
 	}
 	height := axisHeight + laneHeight*len(lanes)
-	p.add(`<svg viewBox="0 0 %d %d" role="group" aria-label="Timeline of the incidents">`, pictureWidth, height)
+	p.add(`<svg viewBox="0 0 %d %d" role="group" aria-label="Incident timeline">`, pictureWidth, height)
 	for i, l := range lanes {
 		top := axisHeight + laneHeight*i
 		p.add(`<text class="name" x="%.1f" y="%d">%s</text>`, s.left-8, top+15, shortened(l.name))
