@@ -314,7 +314,7 @@ func (a *analysis) guess(d departure) *finding {
 		f.cite(lockup)
 	case unfed != nil:
 		f.cause, f.what = Watchdog, "{nodes} dropped out of the cluster{when} while the watchdog was not being fed"
-		f.effects = []string{"Either corosync or the machine may have hung, or the node may have lost quorum or its sbd disk."}
+		f.effects = []string{"Possible causes: a corosync or system hang, loss of quorum, or loss of the sbd disk."}
 		f.cite(unfed)
 	case booted != nil:
 		f.cause, f.what = Unknown, "{nodes} dropped out of the cluster{when} and rebooted; no log from before the reboot is available"

@@ -85,7 +85,8 @@ func (c *cluster) message(f *finding) string {
 	switch {
 	case f.repeats != nil:
 	case f.cause == Frozen && !isAway:
-		sentences = append(sentences, text.SingularOrPlural(len(f.nodes), "The node remained in the cluster.", "The nodes remained in the cluster."))
+		sentences = append(sentences,
+			text.SingularOrPlural(len(f.nodes), "The node remained in the cluster.", "The nodes remained in the cluster."))
 	case c.isPast && f.end.IsZero():
 		sentences = append(sentences, fmt.Sprintf("The incident was still ongoing at %s; later log entries were not read.",
 			c.now.Local().Format(time.DateTime)))
@@ -157,7 +158,7 @@ var remedies = map[Cause]string{
 		"Look in /var/crash for evidence of a kernel panic."),
 	Watchdog: howto.Join(
 		"sbd and Proxmox VE HA reset a node if it hangs, loses quorum or loses its sbd disk.",
-		"To find the trigger, see the previous incident or the last journal entries of that boot on {nodes}."),
+		"To find the cause, see the previous incident or the last journal entries on {nodes} before the reset."),
 	Fenced: howto.Join(
 		howto.Step("To find out who requested the fencing, run this on any cluster node", "stonith_admin --history '*'"),
 		"If a resource failed to stop, fix that resource."),

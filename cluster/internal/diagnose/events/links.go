@@ -34,7 +34,7 @@ func (a *analysis) findLinkFailures() {
 	for _, f := range failures {
 		if a.locate(f, downs[f]); a.isFromFiles && !a.showsOnlyLinkFailed(f) {
 			f.cause, f.advice = Unknown, adviceMoreLogs
-			f.addEffect("The logs do not confirm that both nodes kept running, so either the network failed or a node failed or was stopped.")
+			f.addEffect("The logs do not confirm that both nodes kept running. The cause may be a network fault, or a failed or stopped node.")
 		}
 		a.others = append(a.others, f)
 	}

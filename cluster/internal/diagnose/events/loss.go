@@ -61,7 +61,7 @@ func (a *analysis) packetLoss(ep *episode, near []*finding) *finding {
 		f.what, f.nodes = "{nodes} received the token but missed some messages{when}", deaf
 	case len(f.nodes) == 0 && slices.ContainsFunc(near, func(o *finding) bool { return o.cause == Frozen }):
 		f.cause = Unknown
-		f.addEffect("The cause may be packet loss, or the node that stalled at the same time.")
+		f.addEffect("A node stalled at the same time, which may be the cause. Packet loss is also possible.")
 	case len(f.nodes) > 0 && len(retransmits) > 0:
 		f.what = "Packets to or from {nodes} were lost{when}, and corosync had to retransmit messages"
 	case len(f.nodes) > 0:
@@ -213,6 +213,7 @@ func (f *finding) includeParts(parts []*finding) {
 		f.addEffect("A link went down " + text.Times(counts[LinkDown]) + ".")
 	}
 	if counts[Network] > 0 {
-		f.addEffect(fmt.Sprintf("The cluster split %s, and %s dropped out.", text.Times(counts[Network]), problem.AndList(lists.SortedSet(left))))
+		f.addEffect(fmt.Sprintf("The cluster split %s, and %s dropped out.",
+			text.Times(counts[Network]), problem.AndList(lists.SortedSet(left))))
 	}
 }

@@ -236,7 +236,8 @@ func (o *outages) wrongKey(e *entry) {
 	}
 	runEnd := earlier(o.own(o.node, kindStart, e.Time, never).first().at(), o.started.Time.Add(joinTime))
 	if o.own(o.node, kindJoined, o.started.Time, runEnd).first() == nil {
-		o.cannotRun(e, Config, "{nodes} could not join the cluster{when}: the authkey or encryption settings did not match the other nodes")
+		o.cannotRun(e, Config,
+			"{nodes} could not join the cluster{when}: the authkey or encryption settings did not match the other nodes")
 	}
 }
 

@@ -118,7 +118,8 @@ func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
 	})
 	switch {
 	case f.noQuorum > 0 && !last.End.Before(a.now):
-		f.effects = append(f.effects, fmt.Sprintf("The cluster had no quorum from %s onward.", later(last.Start, f.start).Format(time.TimeOnly)))
+		f.effects = append(f.effects,
+			fmt.Sprintf("The cluster had no quorum from %s onward.", later(last.Start, f.start).Format(time.TimeOnly)))
 	case f.noQuorum > 0:
 		f.effects = append(f.effects, "The cluster had no quorum for "+text.Duration(f.noQuorum)+".")
 	case len(stayed) > 0 && slices.ContainsFunc(stayed, lacksQuorum):
@@ -159,7 +160,8 @@ func (a *analysis) explainWait(first *entry, end time.Time) *finding {
 		return !slices.Contains(waiting, node) && a.isRunning(node, first.Time) && a.isQuorate(node, first.Time)
 	}
 	if !waitsWithMajority(last) || slices.ContainsFunc(a.nodes, hadQuorum) {
-		f.nodes, f.what = waiting, fmt.Sprintf("{nodes} had no quorum %s because corosync was waiting for the other nodes (wait_for_all)", period)
+		f.nodes = waiting
+		f.what = fmt.Sprintf("{nodes} had no quorum %s because corosync was waiting for the other nodes (wait_for_all)", period)
 		f.advice = "Check whether the other nodes were running. If they were, check the network and firewall on {nodes}."
 		return f
 	}

@@ -101,18 +101,18 @@ func (o *outages) watchdogSymptom(end *entry) (*entry, string) {
 	}
 	if hang := o.own(o.node, kindSyncHang, from, end.Time).last(); hang != nil {
 		if lasted := hang.Time.Add(hang.length); end.Time.Sub(lasted) < joinTime && o.own(o.node, kindMembers, lasted, end.Time).first() == nil {
-			return hang, "Shortly before, corosync hung while synchronizing a new membership, and pmxcfs could not send messages."
+			return hang, "Just before that, corosync hung while synchronizing a new membership, and pmxcfs could not send messages."
 		}
 	}
 	lost := o.own(o.node, kindTokenLost, from, end.Time).last()
 	if lost != nil && o.own(o.node, kindMembers, lost.Time, end.Time).first() == nil {
-		return lost, "Shortly before, the token was lost and no new membership was formed."
+		return lost, "Just before that, the token was lost and no new membership was formed."
 	}
 	if len(o.down) > 0 && o.latest.start.After(from) && len(o.latest.evidence) > 0 {
 		return o.latest.evidence[0], "corosync was not running at the time."
 	}
 	if slow := o.own(o.node, kindSlowDisk, from, end.Time).last(); slow != nil {
-		return slow, "Shortly before, the sbd disk was responding slowly."
+		return slow, "Just before that, the sbd disk was responding slowly."
 	}
 	return nil, ""
 }

@@ -101,7 +101,7 @@ func (a *analysis) symptomsWithin(s Span) *finding {
 		f.what = client + " on {nodes} could not connect to corosync{when}"
 		f.nodes = a.symptomsOfKind(first.Kind, s).loggers()
 		f.evidence = found(f.evidence).where(func(e *entry) bool { return e.Kind != kindWarning })
-		f.advice = howto.Step("Check whether corosync is running on {nodes}", "journalctl -u corosync")
+		f.advice = howto.Step("Check the log on {nodes} to see whether corosync was running", "journalctl -u corosync")
 	default:
 		f.addEffect("The symptoms include " + problem.AndList(names) + ".")
 		names = nil

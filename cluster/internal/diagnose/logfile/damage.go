@@ -19,7 +19,7 @@ import (
 
 // The notes on damaged files.
 const (
-	noteBinary     = "Skipped binary data in {files}."
+	noteBinary     = "Skipped {files}: binary files are not supported."
 	noteCrowded    = "There are too many logs, so some in {files} were skipped. Each host in each file counts as a separate log."
 	noteCut        = "Lines in {files} are truncated, so some causes may be missed. Export the log again with journalctl --no-pager."
 	noteDisorder   = "Timestamps in {files} jump backward. Either a clock was set back or the lines are out of order."
