@@ -84,7 +84,7 @@ func (e *examination) findings(ctx context.Context, s ReportSpec, outlook doctor
 	v := e.view.inner()
 	f := report.Findings{At: time.Now(), Version: s.Version, View: v, Status: status.New(v), Logins: e.logins()}
 	for _, cause := range e.causes {
-		f.Causes = append(f.Causes, cause.WithCommands(report.MarkCommand))
+		f.Causes = append(f.Causes, cause.WithCommands(report.PlainCommand))
 	}
 	f.NeedsChecking = len(outlook.Uncertainties) > 0
 

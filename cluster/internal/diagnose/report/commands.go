@@ -5,20 +5,19 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
-// MarkCommand completes a command for a report. It puts the command in backticks, by which the page sets it apart from
-// its sentence. It adds no options: those with which the author has logged in are of no use to the reader.
-func MarkCommand(c problem.Command) problem.Command {
-	return problem.Command{Script: "`" + c.String() + "`"}
-}
+// PlainCommand completes a command for a report. It adds no options: those with which the author has logged in are of no
+// use to the reader.
+func PlainCommand(c problem.Command) problem.Command { return c }
 
 // shellWord matches a word that ssh.Quote has made.
 const shellWord = `(?:[\w@%+=:,./-]|'[^']*'|\\')+`
 
 var (
-	// recordedCommand matches a command line from a journal, alone or in a sentence.
-	recordedCommand = regexp.MustCompile("(?:^|`|: )clusterctl(?: " + shellWord + ")+")
+	// recordedCommand matches a command line from a journal, alone, in a sentence or as a command of a remedy.
+	recordedCommand = regexp.MustCompile("(?:^|\n +|`|: )clusterctl(?: " + shellWord + ")+")
 	loginOption     = regexp.MustCompile(
 		` (?:(?:-[iFJl] ?|--(?:identity|ssh-config|jump|login|known-hosts|ssh)[ =])` + shellWord +
 			`|'--(?:identity|ssh-config|known-hosts|ssh)=[^']*'|--sudo\b(?:=\w+)?|--accept-new-host-keys\b(?:=\w+)?)`)
@@ -32,21 +31,30 @@ func withoutLoginOptions(text string) string {
 	return recordedCommand.ReplaceAllStringFunc(text, func(command string) string { return loginOption.ReplaceAllString(command, "") })
 }
 
-// proposedCommand matches a command in a sentence. Either it is in backticks, or it follows a colon and lasts to the end of the clause.
-var proposedCommand = regexp.MustCompile("`([^`]+)`|: ((?:systemctl|journalctl|corosync-[a-z]+|pcs|crm_[a-z]+|stonith_admin|ha-manager|" +
-	"pvecm|mkdir|chmod|chown|mv|rm|ip|nft|iptables|firewall-cmd|ufw) [^;,`]+?)(?: there)?(?:[;,]|$)")
+// remedyLines returns the sentences of a remedy and their commands, each on a line of its own.
+func remedyLines(remedy string) (lines markup) {
+	for i, item := range howto.Items(remedy) {
+		if i > 0 {
+			lines += "<br>"
+		}
+		lines += htmlf(`%s`, item.Sentence)
+		for _, command := range item.Commands {
+			lines += htmlf(`<br><kbd>%s</kbd>`, command)
+		}
+	}
+	return lines
+}
 
-// withCommands returns a text in which commands stand apart.
-func withCommands(text string) markup {
+// quotedCommand matches a command in backticks, as in the message about an operation.
+var quotedCommand = regexp.MustCompile("`[^`]+`")
+
+// withCommands returns a message in which quoted commands stand apart.
+func withCommands(message string) markup {
 	var out markup
 	copied := 0
-	for _, at := range proposedCommand.FindAllStringSubmatchIndex(text, -1) {
-		from, to, command := at[0], at[1], text[at[0]+1:at[1]-1]
-		if at[4] >= 0 {
-			from, to, command = at[4], at[5], text[at[4]:at[5]]
-		}
-		out += htmlf(`%s<kbd>%s</kbd>`, text[copied:from], command)
-		copied = to
+	for _, at := range quotedCommand.FindAllStringIndex(message, -1) {
+		out += htmlf(`%s<kbd>%s</kbd>`, message[copied:at[0]], message[at[0]+1:at[1]-1])
+		copied = at[1]
 	}
-	return out + htmlf(`%s`, text[copied:])
+	return out + htmlf(`%s`, message[copied:])
 }

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/internal/diagnose/doctor"
 	"clusterctl/cluster/internal/diagnose/events"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -178,7 +179,7 @@ func (p *page) addMainIncidents() {
 	for _, index := range shown {
 		i := p.Incidents[index]
 		p.add(`<p><a href="#incident-%d">%s</a> %s %s <b>What to do:</b> %s</p>`,
-			index+1, p.clock(i.Start), badge(p.toneOf(i), string(i.Cause)), withCommands(i.Message), withCommands(i.Remedy))
+			index+1, p.clock(i.Start), badge(p.toneOf(i), string(i.Cause)), withCommands(i.Message), remedyLines(i.Remedy))
 	}
 	if more := len(p.Incidents) - len(shown); more > 0 {
 		p.add(`<p>The logs show <a href="#history">%s</a>.</p>`, problem.CountOf(more, "more incident"))
@@ -288,11 +289,8 @@ func (p *page) addCauses() {
 		}
 		p.add(`<article class="%s"><p class="head">%s <code>%s</code></p><p>%s</p>`, t, badge(t, string(c.Severity)), c.Code,
 			withCommands(text))
-		if strings.Trim(c.Remedy, "`") == c.Command {
-			c.Remedy = ""
-		}
 		p.addAdvice(c.Evidence, c.Remedy)
-		if c.Command != "" {
+		if c.Command != "" && !slices.Contains(howto.Commands(c.Remedy), c.Command) {
 			p.add(`<pre class="command">%s</pre>`, c.Command)
 		}
 		p.add(`</article>`)
@@ -308,7 +306,7 @@ func (p *page) addProblems() {
 	p.add(`<details><summary>Reported by clusterctl status: %s</summary>`, problem.CountOf(len(p.Status.Problems), "problem"))
 	p.beginTable("Code", "Node", "Problem", "What to do")
 	for _, found := range p.Status.Problems {
-		p.row(unbroken(string(found.Code)), found.Node, withCommands(found.Message), withCommands(found.Remedy))
+		p.row(unbroken(string(found.Code)), found.Node, withCommands(found.Message), remedyLines(found.Remedy))
 	}
 	p.endTable()
 	p.add(`</details>`)
@@ -319,7 +317,7 @@ func (p *page) addAdvice(evidence []string, remedy string) {
 		p.add(`<pre>%s</pre>`, strings.Join(evidence, "\n"))
 	}
 	if remedy != "" {
-		p.add(`<p><b>What to do:</b> %s</p>`, withCommands(remedy))
+		p.add(`<p><b>What to do:</b> %s</p>`, remedyLines(remedy))
 	}
 }
 
@@ -381,11 +379,11 @@ func (p *page) addGaps() {
 	minute := func(t time.Time) string { return t.In(p.zone).Format("2006-01-02 15:04") }
 	alike := func(g events.Gap) string { return minute(g.From) + minute(g.To) + g.Reason + g.Remedy }
 	for _, gaps := range lists.GroupBy(p.Gaps, alike) {
-		g, why := gaps[0], gaps[0].Reason
+		g, why := gaps[0], htmlf(`%s`, gaps[0].Reason)
 		if g.Remedy != "" {
-			why += "; " + g.Remedy
+			why += "<br>" + remedyLines(g.Remedy)
 		}
-		p.row(namesOf(gaps, func(g events.Gap) string { return g.Node }), unbroken(minute(g.From)), unbroken(minute(g.To)), withCommands(why))
+		p.row(namesOf(gaps, func(g events.Gap) string { return g.Node }), unbroken(minute(g.From)), unbroken(minute(g.To)), why)
 	}
 	p.endTable()
 }

@@ -210,7 +210,8 @@ func (p *page) addConfs() {
 		case i == 0:
 			p.add(`<p class="note">This is the cluster configuration, as found on %s.</p>`, nodes)
 		default:
-			p.add(`<p>%s on %s. Lines that differ from the cluster configuration are highlighted.</p>`, badge(warning, "different configuration"), nodes)
+			p.add(`<p>%s on %s. Lines that differ from the cluster configuration are highlighted.</p>`,
+				badge(warning, "different configuration"), nodes)
 		}
 		p.add(`<pre class="conf">`)
 		for line := range strings.SplitSeq(strings.TrimSuffix(c.Text, "\n"), "\n") {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"clusterctl/cluster/internal/assess/status"
@@ -24,7 +23,7 @@ type Findings struct {
 	Version string // of clusterctl
 	View    *view.View
 	Status  *status.Status
-	Causes  []doctor.Cause  // completed by MarkCommand
+	Causes  []doctor.Cause  // completed by PlainCommand
 	History *events.History // with all events, and with its commands not yet completed
 	Links   []status.LinkInfo
 	WhatIf  []whatif.Outcome   // with their commands not yet completed
@@ -112,25 +111,22 @@ func New(f Findings, anonymize bool) (*Report, error) {
 	}
 	if f.View != nil {
 		r.Status, r.Confs, r.Machines, r.Operations = new(*f.Status), confsOf(f.View), machinesOf(f), operationsOf(f)
-		r.Status.Problems = r.Status.Problems.WithCommands(MarkCommand)
+		r.Status.Problems = r.Status.Problems.WithCommands(PlainCommand)
 	} else if len(f.Conf) > 0 {
 		r.Confs = []Conf{{[]string{}, withoutSecrets(string(f.Conf))}}
 	}
 	if f.View == nil && len(f.History.Events)+len(r.Incidents) == 0 {
 		r.Missing = append(r.Missing, whyNoLines(f.History.Logs, r.Since, r.Until))
 	}
-	for i, c := range r.Causes {
-		r.Causes[i].Command = strings.Trim(c.Command, "`")
-	}
 	for i, incident := range r.Incidents {
-		r.Incidents[i].Remedy = problem.CompleteCommands(incident.Remedy, MarkCommand)
+		r.Incidents[i].Remedy = problem.PlainText(incident.Remedy)
 	}
 	r.Failures, r.Basis = orEmpty(whatif.Rows(f.WhatIf)), whatif.Basis(f.WhatIf)
 	for i, row := range r.Failures {
-		r.Failures[i].Remedy = problem.CompleteCommands(row.Remedy, MarkCommand)
+		r.Failures[i].Remedy = problem.PlainText(row.Remedy)
 	}
 	for i, g := range r.Gaps {
-		r.Gaps[i].Remedy = problem.CompleteCommands(g.Remedy, MarkCommand)
+		r.Gaps[i].Remedy = problem.PlainText(g.Remedy)
 	}
 	hide := secretHider(f)
 	r, err := r.rewritten(func(_, text string) string { return visible(withoutLoginOptions(hide(text))) })
