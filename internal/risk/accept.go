@@ -1,11 +1,13 @@
 package risk
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -44,10 +46,7 @@ func OfferAccept(remedy string, words ...string) string {
 			offered = append(offered, word)
 		}
 	}
-	if remedy != "" && !strings.HasSuffix(remedy, "\n") {
-		remedy += "; "
-	}
-	return remedy + "if you accept that, add --accept " + ssh.Quote(strings.Join(offered, ","))
+	return howto.Join(remedy, fmt.Sprintf("To accept this risk, add --accept %s to the command.", ssh.Quote(strings.Join(offered, ","))))
 }
 
 // Accepted has the words of one command, and remembers which of them have covered something. A nil Accepted covers nothing.
@@ -85,10 +84,8 @@ func (l *Accepted) Refuse(ps *problem.Problems, code problem.Code, subject, node
 		ps.Warn(code, node, "", format+" (accepted)", args...)
 		return
 	}
-	if remedy != "" && !strings.HasSuffix(remedy, "\n") {
-		remedy += "; "
-	}
-	ps.Add(code, node, remedy+"to continue anyway, add "+AcceptFlag(code, subject), format, args...)
+	offer := fmt.Sprintf("To continue anyway, add %s to the command.", AcceptFlag(code, subject))
+	ps.Add(code, node, howto.Join(remedy, offer), format, args...)
 }
 
 // Used returns the words that have covered something so far.
@@ -114,7 +111,8 @@ func (l *Accepted) Unused() problem.Problems {
 	var ps problem.Problems
 	for _, word := range l.words {
 		if !l.used[word] {
-			ps.Warn(problem.CodeNotNeeded, "", "check its spelling, or leave it out", "--accept %s covers nothing", ssh.Quote(word))
+			ps.Warn(problem.CodeNotNeeded, "", "Check the spelling, or omit the option.",
+				"--accept %s does not match any reported risk", ssh.Quote(word))
 		}
 	}
 	return ps

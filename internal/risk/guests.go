@@ -57,32 +57,32 @@ func (g Guest) Describe(comesBack bool) string {
 	}
 	switch {
 	case g.IsHA && g.To == "":
-		way = "to a node that HA chooses"
+		way = "to a node chosen by HA"
 	case g.IsHA:
-		way += " by HA"
-	}
-	if comesBack && g.StaysAway {
-		way, comesBack = way+", and stays there", false
-	}
-	if comesBack {
-		way += ", and back"
+		way = "by HA " + way
 	}
 	if g.CopiesDisks {
-		way += ", with its local disks"
+		way = "with its local disks " + way
+	}
+	if comesBack && g.StaysAway {
+		way, comesBack = way+", and will stay there", false
+	}
+	if comesBack {
+		way += " and back"
 	}
 	switch {
 	case g.Effect == Live:
-		return fmt.Sprintf("%s migrates live %s", name, way)
+		return fmt.Sprintf("%s will be live-migrated %s", name, way)
 	case g.Effect == Offline:
-		return fmt.Sprintf("%s is stopped, and moves %s", name, way)
+		return fmt.Sprintf("%s is stopped and will be moved %s", name, way)
 	case g.Effect == Restarts && comesBack:
-		return fmt.Sprintf("%s moves %s: it restarts twice", name, way)
+		return fmt.Sprintf("%s will be moved %s (requires two restarts)", name, way)
 	case g.Effect == Restarts:
-		return fmt.Sprintf("%s moves %s: it restarts", name, way)
+		return fmt.Sprintf("%s will be moved %s (requires a restart)", name, way)
 	case comesBack && !g.IsPaused:
-		return name + " is shut down if the node reboots, and started again"
+		return name + " will be shut down and started again if the node reboots"
 	}
-	return name + " is shut down"
+	return name + " will be shut down"
 }
 
 // UnsafeReturnError names guests that must not migrate back to their node. The others still do.

@@ -41,7 +41,8 @@ func (s Settings) Unread(owner string, names ...string) []Risk {
 		}
 		risks = append(risks, Risk{
 			Code: problem.CodeUnreadSetting, Subject: name, IsUnknown: true,
-			Message: "clusterctl does not know the effect of " + setting, Remedy: "check that " + name + " does not prevent a failover",
+			Message: "clusterctl cannot predict the effect of " + setting,
+			Remedy:  "Make sure that " + name + " does not prevent a failover.",
 		})
 	}
 	return risks
