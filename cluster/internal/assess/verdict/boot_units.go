@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 	"clusterctl/ssh"
 )
@@ -64,8 +65,8 @@ func (machines Machines) BootRisks(v *view.View) []risk.Risk {
 		if err := machines[name].EnabledErr; err != nil {
 			risks = append(risks, risk.Risk{
 				Code: problem.CodeNoAnswer, Subject: name, Node: name, IsUnknown: true,
-				Remedy:  "see whether cibadmin --query works on " + name,
-				Message: fmt.Sprintf("it is unknown whether a resource of pacemaker also starts at boot on %s: %v", name, err),
+				Remedy:  howto.Step("On "+name+", check that the CIB can be read", "cibadmin --query"),
+				Message: fmt.Sprintf("cannot determine whether any Pacemaker resource is also enabled at boot on %s: %v", name, err),
 			})
 		}
 	}
@@ -74,13 +75,15 @@ func (machines Machines) BootRisks(v *view.View) []risk.Risk {
 		names := enabledOn[unit]
 		disable := ssh.Quote("systemctl", "disable", unit)
 		r := risk.Risk{
-			Code: problem.CodeLeftToDo, Subject: unit, IsFault: true, Remedy: "run on each of them: " + disable,
-			Message: fmt.Sprintf("%s is a resource of pacemaker and also starts at boot on %s, so a reboot would start it outside the cluster's control",
+			Code: problem.CodeLeftToDo, Subject: unit, IsFault: true,
+			Remedy: howto.Step("On each of these nodes, disable the unit", disable),
+			Message: fmt.Sprintf(
+				"%s is a Pacemaker resource, but is also enabled at boot on %s, so a reboot would start it outside the cluster's control",
 				unit, problem.NamesOrCount(names)),
 		}
 		if len(names) == 1 {
 			r.Node = names[0]
-			r.Remedy = view.CommandOnNode(v.Node(names[0]), disable)
+			r.Remedy = howto.Step("Disable the unit", view.CommandOnNode(v.Node(names[0]), disable))
 		}
 		risks = append(risks, r)
 	}

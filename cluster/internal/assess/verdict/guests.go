@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 )
@@ -77,18 +78,19 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 		switch {
 		case g.Effect == risk.Stuck:
 			j.Refusals.Add(problem.CodeHAGuest, g.From,
-				"change that, or shut it down first: ha-manager set "+g.ID+" --state stopped",
-				"HA cannot move %s away: %s", g.ID, g.Reason)
+				howto.Join("Resolve the problem that prevents the migration.",
+					howto.Step("Alternatively, shut down the guest first by running this on the node", "ha-manager set "+g.ID+" --state stopped")),
+				"HA cannot move %s off this node: %s", g.ID, g.Reason)
 		case g.Effect != risk.ShutDown || j.stop.SparesMachine:
 			// The guest does not have to shut down.
 		case g.IsPaused && (j.stop.Drains() || g.IsRequested):
-			j.Refusals.Add(problem.CodeGuests, g.From, "resume it, hibernate it or stop it first",
-				"%s does not move, and cannot shut down because it is paused", g.ID)
+			j.Refusals.Add(problem.CodeGuests, g.From, "Resume, hibernate or stop the guest first.",
+				"%s will not be migrated, and cannot be shut down because it is paused", g.ID)
 		case g.IsRequested:
 			// The admin has asked for this shutdown, so it is not an outage.
 		case j.stop.Migrate:
 			j.addOutage([]string{g.ID}, problem.CodeGuests, g.From, "",
-				"%s cannot move, and is shut down: %s", g.ID, g.Reason)
+				"%s cannot be migrated and will be shut down: %s", g.ID, g.Reason)
 		default:
 			outsideHA[g.From] = append(outsideHA[g.From], g.ID)
 		}
@@ -97,7 +99,7 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 	for _, name := range j.stop.Nodes {
 		if ids := outsideHA[name]; len(ids) > 0 {
 			j.addOutage(ids, problem.CodeGuests, name, j.howToMigrate(name),
-				"guests outside HA do not move, and are shut down if the machine goes down: %s", problem.AndList(ids))
+				"non-HA guests are not migrated, and will be shut down if the machine goes down: %s", problem.AndList(ids))
 		}
 	}
 }
@@ -105,11 +107,15 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 func (j *judge) howToMigrate(name string) string {
 	switch {
 	case j.evidence.IsDuringRun:
-		return "migrate them, or shut them down"
+		return "Migrate the guests, or shut them down."
 	case j.stop.Drains() || j.stop.Purpose == risk.Shutdown:
-		return "to keep them running, give --migrate"
+		return "To keep the guests running, use --migrate."
 	}
-	return "to keep them running, migrate them first: " + problem.ToolCommand("drain", name)
+	return howToDrain(name)
+}
+
+func howToDrain(name string) string {
+	return howto.Step("To keep the guests running, migrate them first", problem.ToolCommand("drain", name))
 }
 
 // checkGuestReturns returns a risk.UnsafeReturnError if an act would migrate VMs back to a processor on which they
@@ -133,9 +139,12 @@ func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes ma
 		}
 
 		guests = append(guests, move.Guest)
-		remedy := fmt.Sprintf("to move it, run there qm shutdown %[1]s && qm migrate %[1]s %[2]s, and on %[2]s qm start %[1]s",
-			strings.TrimPrefix(move.Guest, "vm:"), move.To)
-		ps.Add(problem.CodeGuests, act.Nodes[0], remedy, "%s stays there: %s", move.Guest, reason)
+		vmid := strings.TrimPrefix(move.Guest, "vm:")
+		remedy := howto.Join(
+			howto.Step(fmt.Sprintf("On %s, shut down the VM and migrate it offline if you want to move it back", act.Nodes[0]),
+				fmt.Sprintf("qm shutdown %[1]s && qm migrate %[1]s %[2]s", vmid, move.To)),
+			howto.Step(fmt.Sprintf("On %s, start the VM again", move.To), "qm start "+vmid))
+		ps.Add(problem.CodeGuests, act.Nodes[0], remedy, "%s will stay on this node: %s", move.Guest, reason)
 	}
 
 	if len(guests) == 0 {

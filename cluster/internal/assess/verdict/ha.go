@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/workload/pve"
@@ -17,10 +18,10 @@ func (j *judge) judgeHA(site *pve.Site, forecast pve.Forecast) pve.Forecast {
 
 	switch {
 	case isLeftToPolicy && site.ShutdownPolicy() != "migrate":
-		reason := "with shutdown_policy=" + site.ShutdownPolicy() + ", HA shuts its guests down"
+		reason := fmt.Sprintf("HA will shut down these guests (shutdown_policy=%s)", site.ShutdownPolicy())
 		return j.judgeStayingHAGuests(site, forecast, reason)
 	case j.stop.Purpose == risk.StayOff:
-		return j.judgeStayingHAGuests(site, forecast, "HA freezes its guests there, so no other node starts them")
+		return j.judgeStayingHAGuests(site, forecast, "HA will keep these guests frozen instead of starting them on another node")
 	case isShutdown || j.stop.Drains():
 		ps, risks := site.CheckMoves(j.stop, forecast.Guests, j.evidence.Accepted)
 		j.addProblems(ps)
@@ -41,8 +42,8 @@ func (j *judge) judgeStayingHAGuests(site *pve.Site, forecast pve.Forecast, reas
 		ids := pve.GuestIDs(lists.Filter(site.HA.GuestsOn(name), isRunning))
 		if len(ids) > 0 {
 			j.addOutage(ids, problem.CodeGuests, name,
-				"to keep them running, migrate them first: "+problem.ToolCommand("drain", name),
-				"%s if the machine goes down: %s", reason, problem.AndList(ids))
+				howToDrain(name),
+				"if the machine goes down, %s: %s", reason, problem.AndList(ids))
 		}
 	}
 

@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
 )
@@ -25,18 +26,18 @@ func (j *judge) howToSpareOneOfTwo(stopping []*view.Node) string {
 	name := stopping[0].Name
 	switch {
 	case j.stop.ShiftsMajority: // a restart or a reload has ended the spare vote
-		return "the other node has lost its spare vote, and gets a new one when you try again"
+		return "Run the command again to restore the temporary extra vote that the other node has lost."
 	case j.stop.Purpose == risk.Restart && pair[0].Conf.Votes != pair[1].Conf.Votes:
 		key := "nodelist.node[" + pair.Other(name).Name + "].quorum_votes"
 		votes := strconv.Itoa(pair.EqualVotes())
-		return "give both nodes equal votes first: " + problem.ToolCommand("conf", "set", key, votes)
+		return howto.Step("First give both nodes the same number of votes", problem.ToolCommand("conf", "set", key, votes))
 	case j.stop.ComesBack():
 		return ""
 	}
 
-	reboot := "to reboot it while the other node keeps quorum: " + problem.ToolCommand("reboot", name)
+	reboot := howto.Step("To reboot "+name+" while the other node keeps quorum, run", problem.ToolCommand("reboot", name))
 	if j.stop.Purpose == risk.StayOff {
-		reboot = "to restart its corosync while the other node keeps quorum: " + problem.ToolCommand("restart", name)
+		reboot = howto.Step("To restart corosync on "+name+" while the other node keeps quorum, run", problem.ToolCommand("restart", name))
 	}
-	return reboot + "; to take it out for longer: " + problem.ToolCommand("park", name)
+	return howto.Join(reboot, howto.Step("To take "+name+" out of service for longer, park it", problem.ToolCommand("park", name)))
 }

@@ -145,7 +145,7 @@ func (r *Rechecker) checkOutages(p *node.Plan, s risk.Stop, outages []Outage) pr
 
 		isForbidden := s.NoOutage && !o.isAccepted
 		if isForbidden || !isAnnounced(p.Outages, o) {
-			o.Message += " (the plan did not say so)"
+			o.Message += " (not announced in the plan)"
 			if isRisk {
 				o.SetRemedy(risk.OfferAccept(o.Advice(), o.acceptWords()...))
 			}
@@ -200,14 +200,14 @@ func rereadCluster(ctx context.Context, p *node.Plan, nodes map[string]node.Node
 	}
 	v := &view.View{Conf: node.ChooseReference(facts)}
 	if v.Conf == nil {
-		return nil, errors.New("no node that answers has the cluster's corosync.conf")
+		return nil, errors.New("none of the reachable nodes has the cluster's corosync.conf")
 	}
 
 	for _, entry := range v.Conf.Config().Nodes {
 		name := plannedName(p, entry)
 		n := view.Node{Name: name, Conf: &entry, Facts: factsByName[name], Reach: view.MemberTarget(entry)}
 		if n.Facts == nil {
-			n.Err = errors.New("it does not answer")
+			n.Err = errors.New("the node is not responding")
 		}
 		if entry.ID == 0 {
 			entry.ID = view.MadeID(&n)

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -105,8 +106,9 @@ func warnOfLostReserve(ps *problem.Problems, v *view.View, votes node.QuorumRang
 
 	hadReserve := survivesNodeFailure(v, votes.Before, v.RunningMembers(nil))
 	if hadReserve && !survivesNodeFailure(v, votes.After, v.RunningMembers(s.Nodes)) {
-		ps.Warn(problem.CodeNotSurvived, "", "afterwards, "+problem.ToolCommand("whatif")+" shows what helps",
-			"without %s, the cluster no longer survives the failure of a node", problem.AndList(s.Nodes))
+		ps.Warn(problem.CodeNotSurvived, "",
+			howto.Step("Afterwards, check how to restore fault tolerance", problem.ToolCommand("whatif")),
+			"without %s, the cluster will no longer tolerate a node failure", problem.AndList(s.Nodes))
 	}
 }
 
@@ -127,8 +129,8 @@ func basisOf(v *view.View, e Evidence) string {
 	basis.Untested = slices.Clone(e.Resources.Untested)
 
 	if e.Guests != nil {
-		basis.AddChecked("the guests' settings")
-		basis.AddUntested("a real migration")
+		basis.AddChecked("guest settings")
+		basis.AddUntested("actual migration")
 	}
 	basis.AddUntested("services outside the cluster")
 	return basis.Basis()

@@ -7,7 +7,6 @@ package verdict
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"clusterctl/cluster/internal/model/bootnet"
 	"clusterctl/cluster/internal/model/view"
@@ -15,6 +14,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
@@ -191,11 +191,11 @@ func (j *judge) judgeQuorum() {
 
 	switch {
 	case j.stop.NoOutage && j.stop.IsWholeCluster:
-		j.addOutage([]string{wholeCluster}, problem.CodeResource, "", "leave out --no-outage",
+		j.addOutage([]string{wholeCluster}, problem.CodeResource, "", "Omit --no-outage.",
 			"the whole cluster would stop")
 	case j.stop.NoOutage && !j.v.IsQuorate():
-		j.addOutage([]string{wholeCluster}, problem.CodeNotQuorate, "", problem.ToolCommand("status"),
-			"the cluster has no quorum")
+		j.addOutage([]string{wholeCluster}, problem.CodeNotQuorate, "",
+			howto.Step("Check the cluster status for details", problem.ToolCommand("status")), "the cluster has no quorum")
 	case loss == "" || len(running) == 0:
 		// The stop does not cost quorum.
 	case j.stop.IsWholeCluster:
@@ -216,11 +216,11 @@ func (j *judge) refuseQuorumLoss(running []*view.Node, loss string) {
 
 	if j.stop.ComesBack() {
 		j.Refusals.Add(problem.CodeQuorum, running[0].Name, cmp.Or(remedy, j.howToRestart()),
-			"without it the cluster %s%s", loss, j.describeColdStart())
+			"without this node, %s%s", loss, j.describeColdStart())
 		return
 	}
 	j.Refusals.Add(problem.CodeQuorum, "", cmp.Or(remedy, j.howToStop(running)),
-		"without %s the cluster %s", problem.AndList(view.NamesOf(running)), loss)
+		"without %s, %s", problem.AndList(view.NamesOf(running)), loss)
 }
 
 // offlineNodes returns the nodes of the nodelist that are not running members.
@@ -229,24 +229,25 @@ func (j *judge) offlineNodes() []string {
 }
 
 func (j *judge) howToStop(running []*view.Node) string {
-	stopAll := "the whole cluster with: " + problem.ToolCommand("stop", "--all")
+	stopAll := problem.ToolCommand("stop", "--all")
+	orStopAll := howto.Step("Alternatively, stop the whole cluster", stopAll)
 	offline := j.offlineNodes()
 
 	switch {
 	case len(running) > 1:
-		return "stop fewer nodes at once, or " + stopAll
+		return howto.Join("Stop fewer nodes at a time.", orStopAll)
 	case len(offline) > 0:
-		return "bring back " + problem.NamesOrCount(offline) + " first, or stop " + stopAll
+		return howto.Join("Bring "+problem.NamesOrCount(offline)+" back online first.", orStopAll)
 	}
-	return "stop " + stopAll
+	return howto.Step("Stop the whole cluster instead", stopAll)
 }
 
 func (j *judge) howToRestart() string {
-	remedy := "bring nodes that are offline back first"
+	remedy := "Bring the offline nodes back online first."
 	if len(j.offlineNodes()) == 0 {
-		remedy = "quorum needs its votes, so add a node first"
+		remedy = "Add another node first, so that quorum does not depend on this one."
 		if !j.v.HasDevice() {
-			remedy += ", or " + pacemaker.AddDevice
+			remedy = howto.Join("Quorum depends on this node, so first add either another node or a quorum device.", pacemaker.AddDevice)
 		}
 	}
 
@@ -254,8 +255,8 @@ func (j *judge) howToRestart() string {
 	if len(awaitedAfterFullStop(j.v)) > 0 {
 		return remedy
 	}
-	return remedy + "; " + problem.ToolCommand("stop", "--all") + " and " + problem.ToolCommand("start", "--all") +
-		" restart the whole cluster"
+	return howto.Join(remedy, howto.Step("Alternatively, restart the whole cluster",
+		problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all")))
 }
 
 // describeColdStart names the nodes that the only running member would wait for after its restart.
@@ -263,7 +264,7 @@ func (j *judge) howToRestart() string {
 func (j *judge) describeColdStart() string {
 	awaited := awaitedAfterFullStop(j.v)
 	if len(awaited) > 0 && len(j.v.RunningMembers(j.stop.Nodes)) == 0 {
-		return "; quorum would return only with " + problem.NamesOrCount(awaited)
+		return "; quorum could not be regained without " + problem.NamesOrCount(awaited)
 	}
 	return ""
 }
@@ -276,9 +277,11 @@ func (j *judge) judgeColdStart() {
 		return
 	}
 
-	remedy := "start all nodes together; without them, only " + problem.ToolCommand("expected", "VOTES") + " helps"
+	remedy := howto.Join("Start all nodes together.",
+		howto.Step("If the offline nodes cannot be started, the only way to regain quorum is to lower the expected votes",
+			problem.ToolCommand("expected", "VOTES")))
 	j.Warnings.Warn(problem.CodeQuorum, "", remedy,
-		"after this stop, quorum returns only with %s", problem.NamesOrCount(awaited))
+		"once stopped, the cluster will not regain quorum without %s", problem.NamesOrCount(awaited))
 }
 
 // judgeSkippedMembers refuses to stop the whole cluster if a member that does not answer would then be fenced.
@@ -335,10 +338,10 @@ func (j *judge) judgeRejoining(n *view.Node) {
 		return
 	}
 
-	const message = "pacemaker could not join again: it has feature set %s there, and the nodes that stay have %s"
-	remedy := "update it: " + problem.ToolCommand("upgrade", n.Name)
+	const message = "Pacemaker would be unable to rejoin: this node has feature set %s, but the remaining nodes have %s"
+	remedy := howto.Step("Upgrade the node", problem.ToolCommand("upgrade", n.Name))
 	if j.evidence.IsDuringRun {
-		remedy = "when this operation has ended, " + remedy
+		remedy = howto.Step("When this operation has finished, upgrade the node", problem.ToolCommand("upgrade", n.Name))
 	}
 
 	if j.stop.ComesBack() {
@@ -384,16 +387,16 @@ func (j *judge) judgeResources() {
 
 	if forecast.Err != nil {
 		j.addOutage([]string{unknownResources}, problem.CodeResource, "",
-			"make sure that crm_simulate --live-check works on the DC",
-			"it is unknown where resources will move: %v", forecast.Err)
+			"Make sure that crm_simulate --live-check works on the DC.",
+			"cannot predict where resources will move: %v", forecast.Err)
 	}
 
 	for _, n := range j.nodes {
 		isUnjoined := n.Facts.Pacemaker != nil && !pacemaker.HasJoined(n)
 		if isUnjoined && !j.stop.IsWholeCluster {
 			j.addOutage([]string{unjoinedPacemaker}, problem.CodePacemaker, n.Name,
-				"wait for it: "+problem.ToolCommand("start", "--wait", n.Name),
-				"pacemaker has not joined the cluster there, so it is unknown what happens to its resources")
+				howto.Step("Wait for Pacemaker to join", problem.ToolCommand("start", "--wait", n.Name)),
+				"Pacemaker has not joined the cluster, so the effect on this node's resources cannot be predicted")
 		}
 	}
 
@@ -404,9 +407,9 @@ func (j *judge) judgeResources() {
 			// This is a refusal, which judgeSuccessors adds.
 		case r.LacksSuccessor:
 			j.addOutage(names, problem.CodeResource, "", r.Remedy,
-				"no other node can take the promoted role of %s: %s", r.Resource, r.Reason)
+				"%s cannot be promoted on any other node: %s", r.Resource, r.Reason)
 		case r.IsLocked:
-			j.addOutage(names, problem.CodeResource, "", r.Remedy, "%s does not move: %s", r.Resource, r.Reason)
+			j.addOutage(names, problem.CodeResource, "", r.Remedy, "%s will not be moved: %s", r.Resource, r.Reason)
 		default:
 			j.addOutage(names, problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
 			j.Outages[len(j.Outages)-1].isFault = r.IsFault
@@ -441,7 +444,7 @@ func (j *judge) refuseUnknownSuccessors() {
 	for _, n := range j.nodes {
 		if promoted := pacemaker.PromotedOn(j.v, n); len(promoted) > 0 {
 			j.Refusals.Add(problem.CodeNoSuccessor, n.Name, j.howToForce(),
-				"it is unknown whether another node can take the promoted role of %s: %v", problem.AndList(promoted), err)
+				"cannot determine whether %s can be promoted on another node: %v", problem.AndList(promoted), err)
 		}
 	}
 }
@@ -453,9 +456,9 @@ func (j *judge) refuseMissingSuccessors() {
 			continue
 		}
 
-		remedy := strings.TrimPrefix(r.Remedy+"; "+j.howToForce(), "; ")
+		remedy := howto.Join(r.Remedy, j.howToForce())
 		j.Refusals.Add(problem.CodeNoSuccessor, "", remedy,
-			"no other node can take the promoted role of %s, so its latest data may be lost: %s", r.Resource, r.Reason)
+			"%s cannot be promoted on any other node, so its latest data may be lost: %s", r.Resource, r.Reason)
 		if len(r.Lagging) > 0 {
 			j.Awaited = append(j.Awaited, r.Lagging[0])
 		}
@@ -481,8 +484,8 @@ func (j *judge) refuseLaggingSuccessors() {
 // delayForUnconfirmedSuccessors adds a delay for each successor whose promotion score cannot be trusted yet.
 func (j *judge) delayForUnconfirmedSuccessors() {
 	for _, c := range j.evidence.Resources.Unconfirmed {
-		j.Delays.Add(problem.CodeNoSuccessor, "", "ask again in "+c.UnconfirmedFor.String(),
-			"%s has only just started on %s, so its promotion score there may be outdated", c.Resource, c.Node)
+		j.Delays.Add(problem.CodeNoSuccessor, "", "Try again in "+c.UnconfirmedFor.String()+".",
+			"%s has only just started on %s, so its promotion score may be out of date", c.Resource, c.Node)
 	}
 }
 
@@ -497,24 +500,25 @@ func (j *judge) isForced(id string) bool {
 // It never suggests the --force of delnode or conf set, because that overrides other checks too.
 func (j *judge) howToForce() string {
 	if j.stop.Purpose == risk.Drain || j.stop.Purpose == risk.Park {
-		return "if you accept that, give --force"
+		return "To accept this risk, use --force."
 	}
 
 	forcedStop := problem.ToolCommand(append([]string{"stop", "--force"}, j.stop.Nodes...)...)
-	return "if you accept that, first run " + forcedStop + ", or give --force to restart, reboot or upgrade"
+	return howto.Join(howto.Step("To accept this risk, first force a stop", forcedStop),
+		"With restart, reboot or upgrade, you can use --force instead.")
 }
 
 // judgeMoves finds resources and guests that are moving right now.
 func (j *judge) judgeMoves() {
 	if moving := pve.ReadHA(j.v).Moving(); len(moving) > 0 {
-		j.Delays.Add(problem.CodeHAGuest, "", "wait until they have arrived",
+		j.Delays.Add(problem.CodeHAGuest, "", "Wait for HA to finish moving the guests.",
 			"HA is moving %s", problem.AndList(pve.GuestIDs(moving)))
 	}
 
 	for _, f := range j.v.ReachedFacts() {
 		if f.Pacemaker != nil && f.Pacemaker.Activity() != "" {
-			j.Delays.Add(problem.CodePacemaker, "", "wait until it is idle",
-				"pacemaker is busy with %s", f.Pacemaker.Activity())
+			j.Delays.Add(problem.CodePacemaker, "", "Wait until Pacemaker is idle.",
+				"Pacemaker is busy with %s", f.Pacemaker.Activity())
 			return
 		}
 	}

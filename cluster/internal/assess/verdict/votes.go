@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/quorum"
 )
 
@@ -33,11 +34,11 @@ func quorumWithout(v *view.View, nodes []*view.Node) (after quorum.Tally, loss s
 		return after, ""
 	}
 
-	loss = "loses quorum"
+	loss = "the cluster would lose quorum"
 	if len(unreachableNames) > 0 {
-		loss = "could lose quorum, since " + problem.AndList(unreachableNames) + " cannot be reached"
+		loss = fmt.Sprintf("the cluster could lose quorum, because %s cannot be reached", problem.AndList(unreachableNames))
 	}
-	return after, fmt.Sprintf("%s: %d of %d votes are left, %d are needed",
+	return after, fmt.Sprintf("%s (%d of %d votes left, %d required)",
 		loss, worstCase.Votes, worstCase.Expected, worstCase.Quorum)
 }
 
@@ -85,11 +86,11 @@ func howToRegainDeviceVote(v *view.View, stopping []*view.Node) string {
 
 	switch {
 	case len(stopped) > 0:
-		return "corosync-qdevice is not running on " + problem.NamesOrCount(stopped) + "; start it first: " +
-			problem.ToolCommand(append([]string{"start"}, stopped...)...)
+		return howto.Step("First start corosync-qdevice, which is not running on "+problem.NamesOrCount(stopped),
+			problem.ToolCommand(append([]string{"start"}, stopped...)...))
 	case len(voteless) > 0:
-		return "corosync-qdevice casts no vote on " + problem.NamesOrCount(voteless) + "; see why: " +
-			problem.ToolCommand("qdevice", "status")
+		return howto.Step("Find out why corosync-qdevice is not voting on "+problem.NamesOrCount(voteless),
+			problem.ToolCommand("qdevice", "status"))
 	}
 	return ""
 }

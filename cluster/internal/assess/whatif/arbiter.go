@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/script"
@@ -135,7 +136,7 @@ func (h arbiterHome) String() string {
 	if h.guest == "" {
 		return "the arbiter runs on " + h.node
 	}
-	return "the arbiter is the guest " + h.guest + " on " + h.node
+	return "the arbiter runs in guest " + h.guest + " on " + h.node
 }
 
 // cutsArbiter reports whether a failure cuts a node's connection to the arbiter.
@@ -190,8 +191,8 @@ func (c *cluster) findDeviceVoters(e *risk.Effects, f Failure, groups [][]*view.
 	}
 
 	if len(contenders) > 1 && c.usesHeuristics() {
-		e.AddUnknown("see what they test: "+problem.ToolCommand("conf", "show"),
-			"the heuristics of the quorum device decide which side wins")
+		e.AddUnknown(howto.Step("Check what the heuristics test", problem.ToolCommand("conf", "show")),
+			"the quorum device's heuristics decide which partition wins")
 	}
 	winners := c.chooseContender(e, contenders)
 	return append(voters, winners...)
@@ -201,8 +202,8 @@ func (c *cluster) findDeviceVoters(e *risk.Effects, f Failure, groups [][]*view.
 func (c *cluster) reportMissingRoutes(e *risk.Effects, f Failure, groups [][]*view.Node) {
 	needsArbiterHome := f.losesNodes() && slices.ContainsFunc(c.members, c.hasDeviceVote)
 	if needsArbiterHome && len(c.routes) == 0 {
-		e.AddUnknown("make sure that ss and ip work on the nodes",
-			"it is unknown whether the arbiter runs on the node that fails")
+		e.AddUnknown("Make sure that the ss and ip commands work on the nodes.",
+			"cannot determine whether the arbiter runs on the failed node")
 	}
 
 	// In a split, both sides reach the arbiter by definition.
@@ -212,8 +213,8 @@ func (c *cluster) reportMissingRoutes(e *risk.Effects, f Failure, groups [][]*vi
 	for _, n := range slices.Concat(groups...) {
 		_, hasRoute := c.routes[n.Name]
 		if !hasRoute && c.hasDeviceVote(n) {
-			e.AddUnknown("make sure that ss works there",
-				"it is unknown over which network %s reaches the arbiter", n.Name)
+			e.AddUnknown("Make sure that the ss command works on "+n.Name+".",
+				"cannot determine which network %s uses to reach the arbiter", n.Name)
 		}
 	}
 }
@@ -281,7 +282,7 @@ func (c *cluster) chooseContender(e *risk.Effects, contenders []contender) []*vi
 		// qnetd-algo-lms.c compares a configured id only with the node that is asking.
 		favoursOnlyWinner := isNamed && c.conf.Quorum.Device.Algorithm == "lms"
 		if favoursOnlyWinner && len(group.members) > 1 {
-			e.AddHarm("set quorum.device.net.tie_breaker to lowest or highest",
+			e.AddHarm("Set quorum.device.net.tie_breaker to lowest or highest.",
 				"with lms and a node id as tie_breaker, only %s gets the arbiter's vote, and the rest of its partition loses quorum",
 				winner.Name)
 			return []*view.Node{winner}
@@ -289,8 +290,8 @@ func (c *cluster) chooseContender(e *risk.Effects, contenders []contender) []*vi
 		return group.clients
 	}
 
-	e.AddUnknown("let quorum.device.net.tie_breaker name a node that runs",
-		"the largest partitions are equal, and none has the tie-breaker")
+	e.AddUnknown("Set quorum.device.net.tie_breaker to a node that is running.",
+		"the largest partitions are the same size, and none of them contains the tie-breaker node")
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/nic"
 )
@@ -40,7 +41,7 @@ type Failure struct {
 func ParseFailure(words []string) (Failure, error) {
 	const forms = "node NODE..., power NODE..., link N, arbiter, or split NODE,NODE"
 	if len(words) == 0 {
-		return Failure{}, fmt.Errorf("name a failure: %s", forms)
+		return Failure{}, fmt.Errorf("specify a failure: %s", forms)
 	}
 
 	f := Failure{Kind: words[0]}
@@ -50,23 +51,23 @@ func ParseFailure(words []string) (Failure, error) {
 	case Node, Power, Split:
 		f.Nodes = rest
 		if len(rest) == 0 {
-			return f, fmt.Errorf("%s needs the names of nodes, as in: %[1]s n1", f.Kind)
+			return f, fmt.Errorf("%s requires at least one node name (example: %[1]s n1)", f.Kind)
 		}
 		if f.Kind == Split && len(words) > 2 {
-			return f, fmt.Errorf("split takes the nodes of one side, joined by commas, as in: split n1,n2")
+			return f, fmt.Errorf("split requires a comma-separated list of the nodes on one side (example: split n1,n2)")
 		}
 	case Link:
 		number, err := strconv.Atoi(strings.Join(rest, " "))
 		if err != nil || number < 0 || number > view.MaxLink {
-			return f, fmt.Errorf("link needs one number from 0 to %d, as in: link 0", view.MaxLink)
+			return f, fmt.Errorf("link requires a link number from 0 to %d (example: link 0)", view.MaxLink)
 		}
 		f.Link = &number
 	case Arbiter:
 		if len(rest) > 0 {
-			return f, fmt.Errorf("arbiter takes no argument, but got %q", rest[0])
+			return f, fmt.Errorf("arbiter takes no arguments, but got %q", rest[0])
 		}
 	default:
-		return f, fmt.Errorf("%q is no failure: give %s", f.Kind, forms)
+		return f, fmt.Errorf("unknown failure type %q: expected %s", f.Kind, forms)
 	}
 	return f, nil
 }
@@ -109,14 +110,15 @@ func (c *cluster) resolve(ps *problem.Problems, f Failure) Failure {
 
 	switch {
 	case !f.canBeAsked():
-		ps.Add(problem.CodeBadOption, "", "", "%q is no failure", f)
+		ps.Add(problem.CodeBadOption, "", "", "invalid failure %q", f)
 	case f.Kind == Link && !slices.Contains(c.conf.Links(), *f.Link):
-		ps.Add(problem.CodeBadOption, "", problem.ToolCommand("link", "list")+" shows the links",
+		ps.Add(problem.CodeBadOption, "", howto.Step("List the configured links", problem.ToolCommand("link", "list")),
 			"the cluster has no link %d", *f.Link)
 	case f.Kind == Arbiter && !c.v.HasDevice():
-		ps.Add(problem.CodeBadOption, "", "", "the cluster has no quorum device, and so no arbiter")
+		ps.Add(problem.CodeBadOption, "", "", "the cluster has no arbiter, because no quorum device is configured")
 	case f.Kind == Split && isOneSided:
-		ps.Add(problem.CodeBadOption, "", "name the nodes of one side", "a split needs members on both sides")
+		ps.Add(problem.CodeBadOption, "", "Specify only the nodes on one side of the split.",
+			"a split requires at least one member on each side")
 	}
 	return f
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -102,8 +102,8 @@ func checkCluster(ps *problem.Problems, v *view.View) {
 	}
 
 	if !v.IsQuorate() {
-		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("doctor")+" looks for the cause",
-			"the cluster has no quorum even now")
+		ps.Add(problem.CodeNotQuorate, "", howto.Step("Diagnose the cause", problem.ToolCommand("doctor")),
+			"the cluster has already lost quorum")
 	}
 }
 
@@ -242,7 +242,7 @@ func (c *cluster) isUntouched(sides []risk.Side) bool {
 func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (sides []risk.Side, e risk.Effects) {
 	e.AddChecked("votes and links")
 	if f.Kind == Link || f.Kind == NIC {
-		e.AddUntested("other traffic on a failed network")
+		e.AddUntested("non-cluster traffic on a failed network")
 	}
 
 	sides = c.sides(&e, f, isArbiterLost)
@@ -298,8 +298,8 @@ func (c *cluster) forecast(f Failure, known evidence) Outcome {
 	})
 	if isArbiterLost && len(quorate) == 0 {
 		e.AddRisk(risk.Risk{
-			Message: "no partition keeps quorum: " + known.arbiter.String() + ", and fails with it",
-			Remedy:  "run the arbiter on a machine outside this cluster",
+			Message: "no partition keeps quorum: " + known.arbiter.String() + ", so both go down together",
+			Remedy:  "Move the arbiter to a machine outside this cluster.",
 			IsFault: true,
 		})
 	} else {
@@ -314,10 +314,10 @@ func (c *cluster) forecast(f Failure, known evidence) Outcome {
 	}
 
 	if f.Kind == NIC && !isUntouched {
-		e.AddRemedy("move one of the links to another NIC: " + problem.ToolCommand("link", "set", "N", "--network", "CIDR"))
+		e.AddRemedy(howto.Step("Move one of the links to another NIC", problem.ToolCommand("link", "set", "N", "--network", "CIDR")))
 	}
 	if !isSurvived(e) && len(e.Remedies) == 0 {
-		e.AddRemedy("add a node that can take over: " + problem.ToolCommand("add", "NODE"))
+		e.AddRemedy(howto.Step("Add a node that can take over", problem.ToolCommand("add", "NODE")))
 	}
 
 	return c.newOutcome(f, e, quorate, seconds)
@@ -346,7 +346,7 @@ func (c *cluster) newOutcome(f Failure, e risk.Effects, quorate []risk.Side, sec
 		Harms:    orEmpty(e.Harms),
 		Seconds:  seconds,
 		Unknown:  orEmpty(e.Unknown),
-		Remedy:   strings.Join(e.Remedies, "; "),
+		Remedy:   howto.Join(e.Remedies...),
 		Checked:  orEmpty(e.Checked),
 		Untested: orEmpty(e.Untested),
 
@@ -363,7 +363,8 @@ func (c *cluster) addUnknowns(e *risk.Effects, known evidence) {
 		if reasons := view.WhyUnknown(n); len(reasons) > 0 {
 			e.AddUnknown(reasons[0].Advice(), "%s: %s", n.Name, reasons[0].Message)
 		} else if n.Facts == nil {
-			e.AddUnknown(problem.ToolCommand("status")+" says why", "%s is a member, but does not answer", n.Name)
+			e.AddUnknown(howto.Step("Check the cluster status for details", problem.ToolCommand("status")),
+				"%s is a member, but is not responding", n.Name)
 		}
 	}
 	for _, p := range known.moving {
@@ -393,11 +394,11 @@ func (c *cluster) judgeQuorum(e *risk.Effects, f Failure, sides, quorate []risk.
 
 	switch {
 	case len(quorate) > 1 && slices.ContainsFunc(e.Risks, blocksRecovery):
-		e.AddHarm(c.howToKeepQuorum(f), "%d partitions keep quorum, and cannot fence each other", len(quorate))
+		e.AddHarm(c.howToKeepQuorum(f), "%d partitions keep quorum and cannot fence each other", len(quorate))
 	case len(quorate) > 1 && !slices.ContainsFunc(e.Risks, mayHideHarm):
 		e.AddHarm(c.howToKeepQuorum(f), "split brain: %d partitions keep quorum", len(quorate))
 	case len(sides) == 0:
-		e.AddHarm("", "no node is left")
+		e.AddHarm("", "no nodes are left running")
 	case !e.NeedsNoQuorum && !slices.ContainsFunc(sides, isQuorate):
 		e.AddHarm(c.howToKeepQuorum(f), "no partition keeps quorum")
 	}
@@ -411,17 +412,18 @@ func (c *cluster) howToKeepQuorum(f Failure) string {
 	case f.Kind == Link && len(c.conf.Links()) == 1:
 		return AddSecondLink
 	case f.Kind == Link:
-		return "repair the other links; " + problem.ToolCommand("link", "list") + " shows them"
+		return howto.Step("Check the state of the other links, and repair them", problem.ToolCommand("link", "list"))
 	case len(offline) > 0:
-		return "bring back " + problem.NamesOrCount(offline) + ": " + problem.ToolCommand("start", "--all")
+		return howto.Step("Bring "+problem.NamesOrCount(offline)+" back online", problem.ToolCommand("start", "--all"))
 	case c.v.HasDevice() && !c.v.HasDeviceVotes():
-		return "repair the quorum device: " + problem.ToolCommand("qdevice", "status")
+		return howto.Step("Check the state of the quorum device, and repair it", problem.ToolCommand("qdevice", "status"))
 	case losesSeveralNodes && c.conf.Quorum.LastManStanding:
-		return "last_man_standing helps only if nodes fail one after the other: add nodes, or put these where they do not fail together"
+		return howto.Join("Add nodes, or place these nodes so that they cannot fail at the same time.",
+			"Note that last_man_standing only helps if nodes fail one at a time.")
 	case !c.v.HasDevice() && c.wouldDeviceHelp(f):
 		return pacemaker.AddDevice
 	}
-	return "more than half of the votes must stay together: add nodes, or spread the votes evenly"
+	return "Add nodes or distribute the votes evenly, so that one partition keeps more than half of the votes."
 }
 
 // wouldDeviceHelp reports whether the number of votes is even, and the failure affects at most half of the members.
@@ -439,4 +441,4 @@ func (c *cluster) inOrder(names []string) []string {
 func orEmpty[T any](list []T) []T { return append([]T{}, list...) }
 
 // AddSecondLink is the remedy for the failure of a cluster's only link.
-var AddSecondLink = "add a second link: " + problem.ToolCommand("link", "add", "N", "CIDR")
+var AddSecondLink = howto.Step("Add a second link", problem.ToolCommand("link", "add", "N", "CIDR"))

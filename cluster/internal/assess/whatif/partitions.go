@@ -172,8 +172,8 @@ func groupByLinks(nodes []*view.Node, areLinked func(a, b *view.Node) bool) (gro
 func (c *cluster) sides(e *risk.Effects, f Failure, isArbiterLost bool) []risk.Side {
 	groups, isClean := c.partition(f)
 	if !isClean {
-		e.AddUnknown("repair the links that are down",
-			"some nodes would reach only a part of the others, so a race decides the membership")
+		e.AddUnknown("Repair the links that are down.",
+			"the nodes would be only partially connected, so the resulting membership is unpredictable")
 	}
 	voters := c.findDeviceVoters(e, f, groups, isArbiterLost)
 

@@ -100,7 +100,7 @@ func (c *cluster) trafficOf(ps *problem.Problems, o Outcome, n *view.Node) (traf
 			address, isKnown := view.ResolveOn(n.Facts, peer.Conf.Addrs[link])
 			if !isKnown {
 				ps.Add(problem.CodeBadOption, n.Name, "",
-					"the address of %s on link %d does not resolve there", peer.Name, link)
+					"cannot resolve the address of %s on link %d", peer.Name, link)
 			}
 			port := uint16(c.conf.Port(link, c.v.Release()))
 			traffic = append(traffic, op.Traffic{Protocol: "udp", Peer: netip.AddrPortFrom(address, port)})
@@ -110,8 +110,8 @@ func (c *cluster) trafficOf(ps *problem.Problems, o Outcome, n *view.Node) (traf
 	if c.v.HasDevice() && c.cutsArbiter(o.Failure, n) {
 		r, hasRoute := c.routes[n.Name]
 		if !hasRoute {
-			ps.Add(problem.CodeBadOption, n.Name, "make sure that ss works there",
-				"its connection to the arbiter was not found")
+			ps.Add(problem.CodeBadOption, n.Name, "Make sure that the ss command works on the node.",
+				"cannot find the node's connection to the arbiter")
 		}
 		traffic = append(traffic, op.Traffic{Protocol: "tcp", Peer: r.arbiter})
 	}

@@ -124,7 +124,7 @@ func (o Outcome) reasons() []string {
 
 	reasons = append(reasons, o.Warnings...)
 	if o.Kind == NIC && o.Seconds > 0 {
-		reasons = append(reasons, "the node's links fail together")
+		reasons = append(reasons, "the node's links share this NIC and fail together")
 	}
 	return reasons
 }
