@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // checkHealth refuses a cluster that does not pass the test which each node must pass after its
@@ -19,33 +20,37 @@ func checkHealth(ps *problem.Problems, v *view.View, chosen []*view.Node) {
 	for _, name := range v.NodesWithout(members) {
 		switch n := v.Node(name); {
 		case !view.IsAmong(chosen, name):
-			ps.Warn(problem.CodeOffline, name, "", "it is not a running member, so the cluster has less reserve meanwhile")
+			ps.Warn(problem.CodeOffline, name, "",
+				"the node is not an active member, so the cluster can tolerate fewer failures during this operation")
 		case n.Facts == nil:
 			*ps = append(*ps, view.NodeProblem(name, n.Err))
 		default:
-			ps.Add(problem.CodeInactive, name, problem.ToolCommand("start", name)+", or name only the other nodes",
-				"corosync does not run there")
+			ps.Add(problem.CodeInactive, name, howToStartOrSkip(name), "corosync is not running")
 		}
 	}
 	status := problem.ToolCommand("status")
 	switch {
 	case !v.IsQuorate():
-		ps.Add(problem.CodeNotQuorate, "", status, "the cluster has no quorum")
+		ps.Add(problem.CodeNotQuorate, "", howto.Step("Check the cluster status for details", status), "the cluster has no quorum")
 	case len(members) == 1:
-		ps.Add(problem.CodeQuorum, members[0].Name, "update or reboot it by hand",
-			"it is the only member, so the cluster stops without it")
+		ps.Add(problem.CodeQuorum, members[0].Name, "Update or reboot the node manually.",
+			"this node is the only member, so the cluster would stop without it")
 	}
 	connected := v.ConnectedLinks(members)
 	for _, link := range view.MonitoredLinks(v.EffectiveConfig()) {
 		if !slices.Contains(connected, link) {
-			ps.Add(problem.CodeLinkDown, "", "repair it first; "+status+" shows where",
-				"link %d does not connect all members", link)
+			ps.Add(problem.CodeLinkDown, "", howto.Step("Find out where the link is down, and repair it first", status),
+				"link %d is down between some members", link)
 		}
 	}
 	if v.HasDevice() && !v.HasDeviceVotes() {
-		ps.Add(problem.CodeDeviceSilent, "", problem.ToolCommand("qdevice", "status"),
-			"the quorum device does not vote on all members")
+		ps.Add(problem.CodeDeviceSilent, "", howto.Step("Check the quorum device", problem.ToolCommand("qdevice", "status")),
+			"the quorum device is not voting on some members")
 	}
+}
+
+func howToStartOrSkip(name string) string {
+	return howto.Join(howto.Step("Start the node", problem.ToolCommand("start", name)), "Alternatively, specify only the other nodes.")
 }
 
 // checkPacemakerRuns refuses to update a node whose Pacemaker is stopped while others run theirs. Nothing would keep
@@ -55,8 +60,8 @@ func checkPacemakerRuns(ps *problem.Problems, v *view.View, chosen []*view.Node)
 		return
 	}
 	for _, name := range pacemaker.NodesToStart(v, view.NamesOf(chosen)) {
-		ps.Add(problem.CodeInactive, name, problem.ToolCommand("start", name)+", or name only the other nodes",
-			"pacemaker does not run there, so a package could start a resource that already runs on another node")
+		ps.Add(problem.CodeInactive, name, howToStartOrSkip(name),
+			"Pacemaker is not running, so a package update could start a resource that is already running on another node")
 	}
 }
 
@@ -67,26 +72,27 @@ var vitalPackages = []string{"corosync", "corosync-qdevice", "pacemaker", "proxm
 func checkUpdates(ps *problem.Problems, v *view.View, n *view.Node, s Survey) {
 	switch {
 	case strings.Contains(n.Facts.OS, "Tumbleweed"):
-		ps.Add(problem.CodeNewRelease, n.Name, "update it by hand; then: "+problem.ToolCommand("reboot", n.Name),
-			"openSUSE Tumbleweed needs zypper dist-upgrade, which clusterctl does not run")
+		ps.Add(problem.CodeNewRelease, n.Name,
+			howto.Step("Update the node manually, then reboot it", problem.ToolCommand("reboot", n.Name)),
+			"openSUSE Tumbleweed requires zypper dist-upgrade, which clusterctl does not run")
 		return
 	case s.HasNoList:
-		ps.Add(problem.CodePackages, n.Name, "check its package sources and its network, and try again", "%s",
-			strings.TrimSuffix("its updates are not known, because no package list could be refreshed:\n"+s.RefreshFault, ":\n"))
+		ps.Add(problem.CodePackages, n.Name, "Check the node's package sources and network connection, then try again.", "%s",
+			strings.TrimSuffix("cannot check for updates, because none of the package lists could be refreshed:\n"+s.RefreshFault, ":\n"))
 		return
 	case s.UpdatesErr != nil:
-		ps.Add(problem.CodePackages, n.Name, "repair the package manager there first", "%v", s.UpdatesErr)
+		ps.Add(problem.CodePackages, n.Name, "Fix the package manager on the node first.", "%v", s.UpdatesErr)
 	}
 	if s.RefreshFault != "" {
-		ps.Warn(problem.CodePackages, n.Name, "check its package sources",
-			"not all package lists could be refreshed, so updates may be missing:\n%s", s.RefreshFault)
+		ps.Warn(problem.CodePackages, n.Name, "Check the node's package sources.",
+			"some package lists could not be refreshed, so updates may be missing:\n%s", s.RefreshFault)
 	}
 	checkReleases(ps, n.Name, s)
 	for _, p := range s.Updates {
 		name, _, _ := strings.Cut(p.Name, ":") // apt may add the architecture
 		switch {
 		case p.To == "" && slices.Contains(vitalPackages, name):
-			ps.Add(problem.CodePackages, n.Name, "check its package sources", "the upgrade would remove %s", name)
+			ps.Add(problem.CodePackages, n.Name, "Check the node's package sources.", "the upgrade would remove %s", name)
 		case name == "corosync":
 			checkCorosync(ps, v, n, p.To)
 		}
@@ -100,19 +106,22 @@ func checkCorosync(ps *problem.Problems, v *view.View, n *view.Node, version str
 	switch installed := n.Facts.Corosync; {
 	case major != installed.Major:
 		ps.Add(problem.CodeVersion, n.Name, howToChangeMajor(major),
-			"the upgrade would take corosync from %s to %s, and nodes with different major versions cannot form a cluster",
+			"the upgrade would update corosync from %s to %s, but nodes with different major versions cannot form a cluster",
 			installed, version)
 	case refused != "" && installed.Minor <= 1 && minor > 1:
-		ps.Add(problem.CodeVersion, n.Name, "hold the package back, or "+remedy,
-			"the upgrade would install corosync %s, which refuses %s: the node would not join the cluster", version, refused)
+		ps.Add(problem.CodeVersion, n.Name, howto.Join("Hold back the corosync package, or change the configuration first.", remedy),
+			"the upgrade would install corosync %s, which does not support %s, so the node could not rejoin the cluster",
+			version, refused)
 	}
 }
 
 func warnOfWithheld(ps *problem.Problems, name string, withheld []Withheld) {
 	for _, kind := range []struct{ reason, message, remedy string }{
-		{held, "held packages are not updated", ""},
-		{phased, "phased updates are not installed yet, so the nodes may differ", "run the upgrade again in some days"},
-		{keptBack, "updates are kept back by their dependencies or their vendor", "see what they need, and install them by hand"},
+		{held, "held packages will not be updated", ""},
+		{phased, "phased updates will not be installed yet, so package versions may differ between nodes",
+			"Run the upgrade again in a few days."},
+		{keptBack, "some updates are kept back because of their dependencies or a vendor change",
+			"Check what these updates require, and install them manually."},
 	} {
 		var names []string
 		for _, w := range withheld {
@@ -127,10 +136,12 @@ func warnOfWithheld(ps *problem.Problems, name string, withheld []Withheld) {
 }
 
 func howToChangeMajor(major int) string {
-	check := "read what the new release changes in corosync.conf"
+	check := "First read the release notes for changes to corosync.conf."
 	if major == 3 {
-		check = "see what must change in corosync.conf with " + problem.ToolCommand("conf", "check", "--for", "3.1")
+		check = howto.Step("First check what must change in corosync.conf", problem.ToolCommand("conf", "check", "--for", "3.1"))
 	}
-	return "hold the package back, or plan a downtime: " + check + "; then " + problem.ToolCommand("stop", "--all") +
-		"; upgrade the packages and the file on every node; then " + problem.ToolCommand("start", "--all")
+	return howto.Join("Hold back the corosync package, or schedule downtime and upgrade as follows.", check,
+		howto.Step("Then stop the cluster", problem.ToolCommand("stop", "--all")),
+		"Upgrade the packages and update corosync.conf on every node.",
+		howto.Step("Finally, start the cluster", problem.ToolCommand("start", "--all")))
 }

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 )
@@ -57,12 +58,12 @@ func DeadlineNotes(start time.Time, within time.Duration) problem.Problems {
 	if within == 0 {
 		return nil
 	}
-	const remedy = "if the workloads need longer, give more time with --within, or --within 0 for no limit"
+	const remedy = "If the workloads need more time, increase --within, or use --within 0 for no limit."
 	var ps problem.Problems
 	d := NewDeadline(start, within)
-	ps.Warn(problem.CodeTimeout, "", remedy, "after %s whatever still runs is killed", d.Force.Sub(start))
+	ps.Warn(problem.CodeTimeout, "", remedy, "anything that is still running after %s will be killed", d.Force.Sub(start))
 	if time.Until(d.ShutDown) < minStopTime {
-		ps.Warn(problem.CodeTimeout, "", remedy, "no time is left to stop the workloads in order")
+		ps.Warn(problem.CodeTimeout, "", remedy, "there is not enough time left to stop the workloads cleanly")
 	}
 	return ps
 }
@@ -72,12 +73,12 @@ func MembersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
 	var ps problem.Problems
 	reset := ""
 	if pve.ReadHA(v).MayHaveGuests() {
-		reset = "; if HA is armed there, its watchdog resets it a minute after it has lost quorum, and its guests are not shut down"
+		reset = "; if HA is armed, the watchdog will reset the node one minute after it loses quorum, without shutting down its guests"
 	}
 	for _, n := range chosen {
 		if n.Facts == nil && n.Conf != nil && v.CountsMember(n.Conf.ID) {
-			ps.Add(problem.CodeAbsent, n.Name, "switch it off on its console",
-				"it is not switched off: it does not answer, but was a member; the other nodes power off%s", reset)
+			ps.Add(problem.CodeAbsent, n.Name, "Power off the node from its console.",
+				"the node is a cluster member but is unreachable, so it will stay on while the other nodes power off%s", reset)
 		}
 	}
 	return ps
@@ -87,7 +88,7 @@ func MembersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
 func (d Deadline) Arm(ctx context.Context, n node.Node) error {
 	host, ok := n.(script.Programs)
 	if !ok {
-		return errors.New("it cannot run a timer")
+		return errors.New("cannot run the power-off timer on this node")
 	}
 	ctx, cancel := context.WithTimeout(ctx, armLimit)
 	defer cancel()
@@ -97,11 +98,11 @@ func (d Deadline) Arm(ctx context.Context, n node.Node) error {
 	}
 	p, err := host.StartProgram(ctx, script.Change("poweroff.sh"), "arm_poweroff", secondsUntil(d.TakeOver), secondsUntil(d.ShutDown), force)
 	if err != nil {
-		return fmt.Errorf("start the timer of the power-off: %w", err)
+		return fmt.Errorf("failed to start the power-off timer: %w", err)
 	}
 	context.AfterFunc(ctx, func() { _ = p.Close() })
 	if out, _ := io.ReadAll(p); strings.TrimSpace(string(out)) != "armed" {
-		return fmt.Errorf("start the timer of the power-off: %s", cmp.Or(strings.TrimSpace(p.Stderr()), "no answer"))
+		return fmt.Errorf("failed to start the power-off timer: %s", cmp.Or(strings.TrimSpace(p.Stderr()), "no response"))
 	}
 	return nil
 }
@@ -126,7 +127,7 @@ func LastResort(v *view.View, chosen []*view.Node, refusal error) *node.Plan {
 	plan.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	plan.Quorum.Lowest.Votes, plan.Quorum.After.Votes = 0, 0
 	plan.Steps = []node.Step{{
-		ID: "poweroff", What: "let " + problem.AndList(names) + " stop their workloads and power off", Class: node.ClassStop,
+		ID: "poweroff", What: "stop the workloads and power off " + problem.AndList(names), Class: node.ClassStop,
 		Do: node.ActOn(names, op.PowerOff()),
 	}}
 	return plan
@@ -139,7 +140,9 @@ func WhyNodesTakeOver(err error) problem.Problems {
 	for _, p := range problem.ProblemsOf(err) {
 		ps.Warn(p.Code, p.Node, "", "%s", p.Message)
 	}
-	ps.Warn(problem.CodeLeftToDo, "", "after the boot, if "+problem.ToolCommand("start", "--all")+" names an open operation: "+
-		problem.ToolCommand("op", "undo"), "the planned shutdown is not possible, so each node stops its workloads and powers off by itself")
+	remedy := howto.Join(howto.Step("After the nodes have booted, start the cluster", problem.ToolCommand("start", "--all")),
+		howto.Step("If that reports an unfinished operation, roll it back", problem.ToolCommand("op", "undo")))
+	ps.Warn(problem.CodeLeftToDo, "", remedy,
+		"a coordinated shutdown is not possible, so each node will stop its workloads and power off on its own")
 	return ps
 }

@@ -22,7 +22,7 @@ const maxList = 8 << 20
 // parseUpdates reads the output of list_updates in script/updates.sh.
 func parseUpdates(manager, text string) ([]Package, error) {
 	if len(text) > maxList {
-		return nil, fmt.Errorf("%s prints more than %d bytes", manager, maxList)
+		return nil, fmt.Errorf("the output of %s exceeds the limit of %d bytes", manager, maxList)
 	}
 	switch manager {
 	case "apt-get":
@@ -32,7 +32,7 @@ func parseUpdates(manager, text string) ([]Package, error) {
 	case "zypper":
 		return parseZypper(text), nil
 	}
-	return nil, errors.New("it has none of the package managers apt, dnf and zypper")
+	return nil, errors.New("no supported package manager found (apt, dnf or zypper)")
 }
 
 // aptAction matches "Inst NAME [OLD] (NEW ORIGIN [ARCH])" and "Remv NAME [OLD]".

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
@@ -39,8 +40,8 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 		var migrations []node.Step
 		if s.Within == 0 && pve.HasGuests(v) {
 			migrations = outofservice.MigrationSteps(v, names)
-			plan.Notes.Warn(problem.CodeGuests, "", "shut slow guests down first",
-				"even without a deadline, Proxmox VE forces a guest off after 180s, or its own down=; under HA after 60s")
+			plan.Notes.Warn(problem.CodeGuests, "", "Shut down slow guests manually first.",
+				"even without a time limit, Proxmox VE force-stops a guest after 180s or its down= timeout (60s for HA guests)")
 		}
 		plan.Steps = slices.Concat(migrations, shutDownGuests(v, names, surveys), down.StopHA, shutDownHAGuests(&plan.Notes, v, names),
 			down.StopHAAgain, down.StopPacemaker, down.StopCorosync)
@@ -51,14 +52,15 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 
 // warnOfGuestsWithoutQuorum says where guests are left to the machine's own shutdown. The steps for guests need quorum.
 func warnOfGuestsWithoutQuorum(ps *problem.Problems, v *view.View, names []string, r outofservice.Request) {
-	const effect = ", so its guests may be forced off, and clusterctl will not start them again"
+	const effect = "the node's guests may be force-stopped, and clusterctl will not restart them"
 	for _, name := range names {
 		switch {
 		case !slices.ContainsFunc(r.Guests, func(g risk.Guest) bool { return g.From == name }):
 		case !slices.Contains(r.Nodes, name):
-			ps.Warn(problem.CodeGuests, name, "first run "+problem.ToolCommand("start", name), "corosync does not run there"+effect)
+			ps.Warn(problem.CodeGuests, name, howto.Step("Start the node first", problem.ToolCommand("start", name)),
+				"corosync is not running, so %s", effect)
 		case !v.IsQuorate():
-			ps.Warn(problem.CodeGuests, name, "bring quorum back first", "it has no quorum"+effect)
+			ps.Warn(problem.CodeGuests, name, "Restore quorum first.", "the cluster has no quorum, so %s", effect)
 		}
 	}
 }
@@ -72,7 +74,7 @@ func shutDownGuests(v *view.View, names []string, surveys Surveys) []node.Step {
 		return nil
 	}
 	return []node.Step{{
-		ID: "guests", What: "shut down the guests outside HA on " + problem.AndList(names), Class: node.ClassStop,
+		ID: "guests", What: "shut down the non-HA guests on " + problem.AndList(names), Class: node.ClassStop,
 		Do:     node.Act{Nodes: names, Ops: []node.Op{op.StopAllGuests()}, Soft: true},
 		Stands: "guests that were shut down stay off",
 	}}
@@ -89,13 +91,14 @@ func shutDownHAGuests(ps *problem.Problems, v *view.View, names []string) []node
 		return nil
 	}
 	if ha.Disarm != "" {
-		ps.Warn(problem.CodeHADisarmed, "", "when all nodes are back: ha-manager crm-command arm-ha",
-			"HA is disarmed, so it starts no guests after the boot")
+		ps.Warn(problem.CodeHADisarmed, "",
+			howto.Step("On any node, re-arm HA once all nodes are back", "ha-manager crm-command arm-ha"),
+			"HA is disarmed, so it will not start any guests after the nodes boot")
 	}
 	return []node.Step{{
-		ID: "ha-guests", What: "shut down the HA guests; HA starts them again after the boot", Class: node.ClassStop,
+		ID: "ha-guests", What: "shut down the HA guests (HA will start them again after boot)", Class: node.ClassStop,
 		// HA runs again on a node that has rebooted.
 		Do:     node.Act{Nodes: names, Ops: []node.Op{op.CheckWatchdogReleased(), op.StopFrozenGuests()}, Soft: true},
-		Stands: "HA is stopped, and its guests stay off until it is started again",
+		Stands: "HA is stopped, and its guests stay off until HA is started again",
 	}}
 }

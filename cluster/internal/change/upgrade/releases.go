@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // product is something whose new release needs the steps of its vendor.
@@ -16,23 +17,23 @@ type product struct {
 
 // releasePackages are the packages whose version shows the release of a product. release_of in script/updates.sh has them too.
 var releasePackages = map[string]product{
-	"base-files":            {name: "Debian", steps: `the chapter "Upgrades from Debian OLD" of its release notes`},
-	"proxmox-ve":            {name: "Proxmox VE", steps: `pveOLDtoNEW --full, and then the page "Upgrade from OLD to NEW" of its wiki`},
-	"ceph-base":             {name: "Ceph", steps: "its release notes: all monitors restart first, then the managers, then the OSDs"},
-	"redhat-release":        {name: "RHEL", steps: "leapp preupgrade, and then leapp upgrade"},
-	"almalinux-release":     {name: "AlmaLinux", steps: "ELevate (leapp)"},
-	"oraclelinux-release":   {name: "Oracle Linux", steps: "leapp preupgrade, and then leapp upgrade"},
-	"rocky-release":         {name: "Rocky Linux", steps: "a new installation"},
-	"centos-stream-release": {name: "CentOS Stream", steps: "a new installation"},
-	"fedora-release-common": {name: "Fedora", steps: "dnf system-upgrade"},
-	"sles-release":          {name: "SLES", steps: "zypper migration", countsMinor: true},
-	"SLES_SAP-release":      {name: "SLES", steps: "zypper migration", countsMinor: true},
-	"openSUSE-release":      {name: "openSUSE", steps: "zypper dist-upgrade", countsMinor: true},
-	"Leap-release":          {name: "openSUSE", steps: "zypper dist-upgrade", countsMinor: true},
+	"base-files":            {name: "Debian", steps: `To upgrade, follow "Upgrades from Debian OLD" in the release notes.`},
+	"proxmox-ve":            {name: "Proxmox VE", steps: `Run pveOLDtoNEW --full, then follow "Upgrade from OLD to NEW" in the wiki.`},
+	"ceph-base":             {name: "Ceph", steps: "Follow the Ceph release notes: restart all monitors first, then managers, then OSDs."},
+	"redhat-release":        {name: "RHEL", steps: "To upgrade, run leapp preupgrade and then leapp upgrade."},
+	"almalinux-release":     {name: "AlmaLinux", steps: "To upgrade, use ELevate (leapp)."},
+	"oraclelinux-release":   {name: "Oracle Linux", steps: "To upgrade, run leapp preupgrade and then leapp upgrade."},
+	"rocky-release":         {name: "Rocky Linux", steps: "Upgrading to a new release requires a fresh installation."},
+	"centos-stream-release": {name: "CentOS Stream", steps: "Upgrading to a new release requires a fresh installation."},
+	"fedora-release-common": {name: "Fedora", steps: "To upgrade, use dnf system-upgrade."},
+	"sles-release":          {name: "SLES", steps: "To upgrade, use zypper migration.", countsMinor: true},
+	"SLES_SAP-release":      {name: "SLES", steps: "To upgrade, use zypper migration.", countsMinor: true},
+	"openSUSE-release":      {name: "openSUSE", steps: "To upgrade, use zypper dist-upgrade.", countsMinor: true},
+	"Leap-release":          {name: "openSUSE", steps: "To upgrade, use zypper dist-upgrade.", countsMinor: true},
 }
 
 // ubuntu has base-files too, with "ubuntu" in the version.
-var ubuntu = product{name: "Ubuntu", steps: "do-release-upgrade", countsMinor: true}
+var ubuntu = product{name: "Ubuntu", steps: "To upgrade, use do-release-upgrade.", countsMinor: true}
 
 // checkReleases refuses package sources that have a new release. That holds even if apt keeps the package back that
 // shows a new distribution, since it would install the rest.
@@ -61,6 +62,7 @@ func checkRelease(ps *problem.Problems, name string, p Package) {
 		return
 	}
 	steps := strings.NewReplacer("OLD", fmt.Sprint(oldMajor), "NEW", fmt.Sprint(newMajor)).Replace(of.steps)
-	ps.Add(problem.CodeNewRelease, name, "set the package sources back, or upgrade by hand with the vendor's steps: "+steps,
-		"its package sources have a new release of %s (%s %s, installed is %s)", of.name, p.Name, p.To, p.From)
+	ps.Add(problem.CodeNewRelease, name,
+		howto.Join("Switch the package sources back to the installed release, or upgrade the node manually.", steps),
+		"the package sources point to a new release of %s (%s %s is available, %s is installed)", of.name, p.Name, p.To, p.From)
 }

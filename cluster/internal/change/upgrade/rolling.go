@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 )
@@ -71,7 +72,7 @@ type Forecast struct {
 func Choose(s Spec, v *view.View, verb string) ([]*view.Node, error) {
 	var ps problem.Problems
 	if !slices.Contains([]string{"", auto, always, never}, s.Reboot) {
-		ps.Add(problem.CodeBadOption, "", "give auto, always or never", "--reboot cannot be %q", s.Reboot)
+		ps.Add(problem.CodeBadOption, "", "Use auto, always or never.", "invalid value %q for --reboot", s.Reboot)
 	}
 	chosen := planner.ChooseNodes(planner.ServiceSpec{Nodes: s.Nodes, All: s.All}, &ps, v, verb)
 	for _, n := range chosen {
@@ -97,8 +98,8 @@ func Upgrade(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.
 		case n.Facts != nil && len(survey.Updates) == 0:
 			f = Forecast{Node: n.Name, Skipped: true, Packages: []Package{}, Reboot: never, Moves: []string{}, Stops: []string{}}
 			if survey.NeedsReboot {
-				ps.Warn(problem.CodeLeftToDo, n.Name, problem.ToolCommand("reboot", n.Name),
-					"it has no updates, but needs a reboot")
+				ps.Warn(problem.CodeLeftToDo, n.Name, howto.Step("Reboot the node", problem.ToolCommand("reboot", n.Name)),
+					"no updates are available, but a reboot is required")
 			}
 		case f.Reboot == auto && (survey.NeedsReboot || hasKernel(survey.Updates)):
 			f.Reboot = always
@@ -165,8 +166,9 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 		turns[i].request.ShiftsMajority = majority.Shifts
 		view.NoteLowest(plan, verdict.Add(&ps, v, plan, turns[i].request.Stop))
 		if v.Node(t.forecast.Node).Local && t.forecast.Reboot != never {
-			ps.Warn(problem.CodeLeftToDo, t.forecast.Node, "after its reboot, finish the run with: "+problem.ToolCommand("op", "resume"),
-				"clusterctl runs on this node, and ends when it reboots")
+			ps.Warn(problem.CodeLeftToDo, t.forecast.Node,
+				howto.Step("After the reboot, resume the operation", problem.ToolCommand("op", "resume")),
+				"clusterctl is running on this node and will be interrupted by the reboot")
 		}
 	}
 	if err := ps.Err(); err != nil {

@@ -100,7 +100,7 @@ func ParseSurvey(sec map[string]node.Section) Survey {
 	s.RefreshFault = lastLines(text("refresh:failed"))
 	s.HasNoList = !hasRefreshedAny(manager, text("refresh")+text("refresh:failed"), hasRefreshFailed)
 	if _, hasFailed := sec["updates:failed"]; hasFailed {
-		s.UpdatesErr = errors.New("the package manager cannot list the updates:\n" + lastLines(text("updates:failed")))
+		s.UpdatesErr = errors.New("the package manager failed to list the available updates:\n" + lastLines(text("updates:failed")))
 	} else if s.Updates, s.UpdatesErr = parseUpdates(manager, text("updates")); s.UpdatesErr == nil {
 		s.Updates, s.Withheld = splitWithheld(manager, s.Updates, text)
 	}

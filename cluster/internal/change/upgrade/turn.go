@@ -53,7 +53,7 @@ func (t turn) allSteps(everyNode []string) []node.Step {
 	check.Do.Nodes, check.Do.Want, check.Undo = everyNode, t.request.Back, s.Rollback
 	units := "corosync on " + t.forecast.Node
 	if len(s.StopPacemaker) > 0 {
-		units = "corosync and pacemaker on " + t.forecast.Node
+		units = "corosync and Pacemaker on " + t.forecast.Node
 	}
 	return slices.Concat(
 		[]node.Step{check},
@@ -128,7 +128,7 @@ func (t turn) reboot(first []node.Op) []node.Step {
 	case never:
 		return nil
 	case auto:
-		format, newOp = format+" if it needs that", op.RebootIfNeeded
+		format, newOp = "reboot %s if required", op.RebootIfNeeded
 	}
 	ops := append(first, newOp(t.bootSeconds()))
 	reboot := outofservice.MachineStep(t.v, t.request, format, ops...)
@@ -142,5 +142,5 @@ func (t turn) checkHostname() []node.Step {
 	if !machine.IsNodeName(name) || n.Conf.Name != "" && !node.SameLabel(name, n.Conf.Name) {
 		return nil
 	}
-	return []node.Step{t.step("name", node.ClassPrepare, "check that %s has kept its host name", op.CheckHostname(name))}
+	return []node.Step{t.step("name", node.ClassPrepare, "check that the host name of %s has not changed", op.CheckHostname(name))}
 }

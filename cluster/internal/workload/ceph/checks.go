@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // AskToStop returns why Ceph cannot do without the daemons of some nodes, or why that is unknown. The nodes of a group
@@ -41,9 +42,11 @@ func (cs clients) questionsFor(ps *problem.Problems, hosts Hosts) []*question {
 	for _, name := range hosts.withDaemons() {
 		askers := cs.askers(name, hosts[name])
 		if len(askers) == 0 {
-			ps.Add(problem.CodeCeph, name, "make ceph status work on one node: that takes a quorum of monitors, the package ceph-common, "+
-				"and the admin key, which cephadm gives to hosts with the label _admin",
-				"no node can ask Ceph whether it can do without this one: %s", cs.whyNoAsker(name))
+			remedy := howto.Join("Make sure that ceph status works on at least one node.",
+				"It requires a quorum of monitors, the ceph-common package and the admin key.",
+				"With cephadm, only hosts with the _admin label have the admin key.")
+			ps.Add(problem.CodeCeph, name, remedy,
+				"cannot check whether this node is safe to stop, because no node can query Ceph: %s", cs.whyNoAsker(name))
 			continue
 		}
 		i := slices.IndexFunc(questions, func(q *question) bool { return cs[q.asker].fsid == cs[askers[0]].fsid })
@@ -63,14 +66,16 @@ func (q *question) ask(ctx context.Context, c client) error {
 	_, isYes := sec["yes"]
 	switch no := textOf(sec["no"]); {
 	case strings.HasPrefix(no, "ceph mds "):
-		q.answer.Add(problem.CodeCeph, q.about, "CephFS needs a standby metadata server on another node; ceph fs status shows them",
-			"Ceph cannot do without this node: %s", no)
+		q.answer.Add(problem.CodeCeph, q.about,
+			"Make sure that CephFS has a standby metadata server on another node. See ceph fs status for the current ones.",
+			"Ceph reports that this node is not safe to stop: %s", no)
 	case no != "":
-		q.answer.Add(problem.CodeCeph, q.about, "wait until Ceph has recovered; ceph health detail shows what it is missing",
-			"Ceph cannot do without this node: %s", no)
+		q.answer.Add(problem.CodeCeph, q.about, "Wait until Ceph has recovered. See ceph health detail for more information.",
+			"Ceph reports that this node is not safe to stop: %s", no)
 	case !isYes:
-		q.answer.Add(problem.CodeCeph, q.about, "run ceph status on "+q.asker+"; only an active manager can answer for OSDs",
-			"it is unknown whether Ceph can do without this node: %s", textOf(sec["unknown"]))
+		q.answer.Add(problem.CodeCeph, q.about,
+			howto.Step("On "+q.asker+", check that Ceph has an active manager (OSD checks require one)", "ceph status"),
+			"cannot determine whether Ceph can tolerate stopping this node: %s", textOf(sec["unknown"]))
 	}
 	return nil
 }
@@ -78,9 +83,11 @@ func (q *question) ask(ctx context.Context, c client) error {
 // WarnOfPowerOff says what becomes of the data of a node that stays off. Only the admin knows for how long.
 func WarnOfPowerOff(ps *problem.Problems, name string, h Host) {
 	if osds := strings.Join(ofKinds(h.Daemons, "osd"), " "); osds != "" {
-		ps.Warn(problem.CodeCeph, name,
-			"to prevent that: ceph osd set-group noout "+osds+"; when the node is back, the same with unset-group",
-			"Ceph rebalances the data of its OSDs if it stays off for longer than mon_osd_down_out_interval (10 minutes unless set)")
+		remedy := howto.Join(
+			howto.Step("To prevent rebalancing, set noout from a Ceph admin node", "ceph osd set-group noout "+osds),
+			howto.Step("When the node is back, clear the flag", "ceph osd unset-group noout "+osds))
+		ps.Warn(problem.CodeCeph, name, remedy,
+			"Ceph will rebalance the data on this node's OSDs if it stays off longer than mon_osd_down_out_interval (default: 10 minutes)")
 	}
 }
 
@@ -91,25 +98,29 @@ func CheckRemoval(ps *problem.Problems, name string, h Host, force bool) {
 	}
 	var steps []string
 	if osds := ofKinds(h.Daemons, "osd"); len(osds) > 0 {
-		steps = append(steps, "ceph osd out "+strings.Join(osds, " "),
-			"when ceph osd safe-to-destroy agrees, stop each OSD and run pveceph osd destroy ID")
+		steps = append(steps, howto.Step("On the node, mark the OSDs out", "ceph osd out "+strings.Join(osds, " ")),
+			howto.Step("On the node, wait until ceph osd safe-to-destroy succeeds, then stop and destroy each OSD",
+				"pveceph osd destroy ID"))
 	}
 	for _, daemon := range ofKinds(h.Daemons, "mon", "mds") {
 		kind, id, _ := strings.Cut(daemon, ".")
-		steps = append(steps, "pveceph "+kind+" destroy "+id)
+		steps = append(steps, howto.Step("On the node, destroy the daemon "+daemon, "pveceph "+kind+" destroy "+id))
 	}
-	remedy := "remove them on that node: " + strings.Join(steps, "; ") + "; if it has a manager, pveceph mgr destroy ID"
+	steps = append(steps, howto.Step("On the node, destroy the Ceph manager if there is one", "pveceph mgr destroy ID"))
 	if !force {
-		remedy += "; to leave them: " + problem.ToolCommand("delnode", "--force", name)
+		steps = append(steps, howto.Step("Alternatively, remove the node and leave the daemons running",
+			problem.ToolCommand("delnode", "--force", name)))
 	}
-	ps.Report(force, problem.New(problem.Error, problem.CodeCeph, name, remedy,
-		"it has daemons of Ceph, which would go on with a ceph.conf that the cluster no longer updates: %s", problem.AndList(h.Daemons)))
+	ps.Report(force, problem.New(problem.Error, problem.CodeCeph, name, howto.Join(steps...),
+		"the node has Ceph daemons, which would keep running with a ceph.conf that the cluster no longer updates: %s",
+		problem.AndList(h.Daemons)))
 }
 
 // WarnOfDestroy is CheckRemoval for the end of the whole cluster.
 func WarnOfDestroy(ps *problem.Problems, name string, h Host) {
 	if h.HasDaemons() {
-		ps.Warn(problem.CodeCeph, name, "from then on, change /etc/pve/ceph.conf on each node",
-			"Ceph keeps running there (%s), but the nodes will no longer share its configuration and keys", problem.AndList(h.Daemons))
+		ps.Warn(problem.CodeCeph, name, "In future, make any changes to /etc/pve/ceph.conf on each node separately.",
+			"Ceph will keep running on this node (%s), but its configuration and keys will no longer be shared between the nodes",
+			problem.AndList(h.Daemons))
 	}
 }

@@ -54,7 +54,7 @@ func (c client) readSections(ctx context.Context, entry string, daemons ...strin
 		Script: script.Named("ceph-look"), Args: append([]string{entry}, daemons...), Timeout: op.TimeLimit(),
 	})
 	if err != nil {
-		return nil, fmt.Errorf("ask Ceph: %w", err)
+		return nil, fmt.Errorf("failed to query Ceph: %w", err)
 	}
 	return node.ParseSections(out)
 }
@@ -88,7 +88,7 @@ func (cs clients) askers(name string, h Host) []string {
 func (cs clients) whyNoAsker(name string) string {
 	own := cs[name]
 	if own.fsid != "" {
-		return "its ceph.conf is that of another Ceph cluster, " + own.fsid
+		return fmt.Sprintf("the node's ceph.conf belongs to a different Ceph cluster (%s)", own.fsid)
 	}
-	return cmp.Or(own.fault, "ceph fsid: no answer")
+	return cmp.Or(own.fault, "ceph fsid did not respond")
 }

@@ -35,11 +35,11 @@ func (t Turn) Steps() Steps {
 		return Steps{Back: t.warnOfOldVersion()}
 	}
 	spare := op.AwaitCephOKToStop(atRisk.Daemons)
-	s := Steps{Ask: []node.Step{t.step("ceph", node.ClassPrepare, t.asker(), "ask Ceph whether "+t.Node+" may stop", spare)}}
+	s := Steps{Ask: []node.Step{t.step("ceph", node.ClassPrepare, t.asker(), "check that Ceph can tolerate stopping "+t.Node, spare)}}
 	set, unset := t.nooutSteps()
 	s.BeforeReboot = set
 	if t.MayReboot && t.asker() != t.Node { // otherwise op.Reboot asks
-		again := t.step("ceph-again", node.ClassPrepare, t.asker(), "ask Ceph whether "+t.Node+" may reboot", spare)
+		again := t.step("ceph-again", node.ClassPrepare, t.asker(), "check that Ceph can tolerate rebooting "+t.Node, spare)
 		s.BeforeReboot, s.RebootOps = append(set, again), []node.Op{op.SkipCephCheck()}
 	}
 	s.Back = slices.Concat(t.awaitDaemons(), unset, t.awaitGroups(), t.warnOfOldVersion())
@@ -73,8 +73,8 @@ func (t Turn) nooutSteps() (set, unset []node.Step) {
 	if i := slices.IndexFunc(t.State.Askers, func(name string) bool { return name != t.Node }); i >= 0 {
 		on = t.State.Askers[i]
 	}
-	first := t.step("noout", node.ClassPrepare, on, "set noout for the OSDs of "+t.Node, op.SetNoout(osds))
-	last := t.step("clear-noout", node.ClassStart, on, "clear noout for the OSDs of "+t.Node, op.ClearNoout())
+	first := t.step("noout", node.ClassPrepare, on, "set noout for the OSDs on "+t.Node, op.SetNoout(osds))
+	last := t.step("clear-noout", node.ClassStart, on, "clear noout for the OSDs on "+t.Node, op.ClearNoout())
 	first.Undo = []node.Act{{Nodes: last.Do.Nodes, Ops: last.Do.Ops, Soft: true}}
 	return []node.Step{first}, []node.Step{last}
 }
@@ -85,7 +85,8 @@ func (t Turn) awaitDaemons() []node.Step {
 		return nil
 	}
 	wait := op.AwaitCephDaemons(daemons, t.BootSeconds)
-	return []node.Step{t.step("ceph-back", node.ClassStart, t.asker(), "wait for "+describe(daemons)+" of "+t.Node, wait)}
+	what := fmt.Sprintf("wait for %s on %s to come up", describe(daemons), t.Node)
+	return []node.Step{t.step("ceph-back", node.ClassStart, t.asker(), what, wait)}
 }
 
 // describe returns words such as "the 4 OSDs and the monitor".
@@ -105,7 +106,7 @@ func (t Turn) awaitGroups() []node.Step {
 	}
 	what := "wait until Ceph's placement groups are clean"
 	if t.State.Degraded > 0 {
-		what += fmt.Sprintf(", except for %d as before the run", t.State.Degraded)
+		what = fmt.Sprintf("wait until Ceph's placement groups are clean, apart from the %d already degraded", t.State.Degraded)
 	}
 	return []node.Step{t.step("ceph-clean", node.ClassStart, t.asker(), what, op.AwaitCephClean(t.State.Degraded))}
 }
@@ -114,6 +115,6 @@ func (t Turn) warnOfOldVersion() []node.Step {
 	if !t.Updates || !t.Host.HasDaemons() {
 		return nil
 	}
-	what := "check which version Ceph's daemons run on " + t.Node
+	what := "check the version of the running Ceph daemons on " + t.Node
 	return []node.Step{t.step("ceph-version", node.ClassPrepare, t.Node, what, op.WarnOfOldCeph())}
 }
