@@ -78,8 +78,8 @@ func (d *Drill) CheckAgain(ctx context.Context, v *view.View, nodes map[string]n
 	}
 	now, err := d.announceUntested(ctx, v, nodes)
 	if err == nil && now != d.untested {
-		return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", "run the command again",
-			"the cluster has changed meanwhile; this is now the %s", now)}
+		return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", "Run the command again.",
+			"the cluster has changed in the meantime; new %s", now)}
 	}
 	return err
 }
@@ -96,7 +96,7 @@ func (d *Drill) PlanEnd(nodes map[string]node.Node) *node.Plan {
 
 func checkCluster(v *view.View) (ps problem.Problems) {
 	for _, p := range status.New(v).Problems {
-		ps.Add(p.Code, p.Node, p.Advice(), "a drill needs a healthy cluster: %s", p.Message)
+		ps.Add(p.Code, p.Node, p.Advice(), "a drill requires a healthy cluster: %s", p.Message)
 	}
 	if len(ps) > 0 {
 		return ps
@@ -106,9 +106,10 @@ func checkCluster(v *view.View) (ps problem.Problems) {
 	}
 	switch {
 	case len(v.Names()) < 2:
-		ps.Add(problem.CodeNotSurvived, "", "", "a drill needs at least two nodes")
+		ps.Add(problem.CodeNotSurvived, "", "", "a drill requires at least two nodes")
 	case v.EffectiveConfig().Totem.Transport == "udp":
-		ps.Add(problem.CodeBadOption, "", "", "a drill cannot block the multicast of the transport udp")
+		ps.Add(problem.CodeBadOption, "", "",
+			"drills are not supported with the udp transport, because its multicast traffic cannot be blocked")
 	}
 	return ps
 }
@@ -119,17 +120,19 @@ func (d *Drill) checkForecast() (ps problem.Problems) {
 		if d.IsTooDangerous() {
 			row.Remedy = d.Remedy // without the offer of --accept
 		}
-		ps.Add(problem.CodeNotSurvived, "", row.Remedy, "the cluster may not survive %s: %s", d.Failure, strings.Join(row.Reasons, "; "))
+		ps.Add(problem.CodeNotSurvived, "", row.Remedy,
+			"the cluster may not survive this failure (%s): %s", d.Failure, strings.Join(row.Reasons, "; "))
 		return ps
 	}
 	// A node that returns while it is being fenced would prove nothing.
 	if least := (d.Takes * 3 / 2).Truncate(time.Second) + 3*time.Second; d.For < least {
-		ps.Add(problem.CodeBadOption, "", fmt.Sprintf("give --for %.0fs or more", least.Seconds()),
-			"%s is too short: the cluster needs about %.0f s to deal with this failure", d.For, d.Takes.Seconds())
+		ps.Add(problem.CodeBadOption, "", fmt.Sprintf("Use --for %.0fs or longer.", least.Seconds()),
+			"%s is too short: the cluster needs about %.0f s to recover from this failure", d.For, d.Takes.Seconds())
 	}
 	for _, name := range d.Fenced {
 		if d.before.Node(name).Local {
-			ps.Add(problem.CodeFence, name, "run the drill on another machine", "clusterctl runs on this node, which would be fenced")
+			ps.Add(problem.CodeFence, name, "Run the drill from another machine.",
+				"clusterctl is running on this node, which would be fenced")
 		}
 	}
 	return ps
@@ -139,15 +142,15 @@ func (d *Drill) describe() string {
 	what := "block " + d.String()
 	switch d.Kind {
 	case whatif.Arbiter:
-		what = "block the arbiter"
+		what = "block traffic to the arbiter"
 	case whatif.Node, whatif.Split:
-		what = "cut off " + problem.AndList(d.Nodes)
+		what = "isolate " + problem.AndList(d.Nodes)
 	}
 	if what += fmt.Sprintf(" for %.0f s", d.For.Seconds()); len(d.Fenced) > 0 {
-		what += ", which gets " + problem.AndList(d.Fenced) + " fenced for real"
+		what += fmt.Sprintf(", which will really fence %s", problem.AndList(d.Fenced))
 	}
 	if len(d.LeftOff) > 0 {
-		what += "; you have to switch " + problem.AndList(d.LeftOff) + " on again"
+		what += fmt.Sprintf("; you will have to power %s back on manually", problem.AndList(d.LeftOff))
 	}
 	return what
 }

@@ -103,7 +103,7 @@ func describeSeconds(seconds float64, format, none string) string {
 // Announcement returns the forecast on one line.
 func (d *Drill) Announcement() string {
 	r := whatif.Rows([]whatif.Outcome{d.Outcome})[0]
-	risks := cmp.Or(strings.Join(r.Reasons, "; "), "nothing stops")
+	risks := cmp.Or(strings.Join(r.Reasons, "; "), "no services stop")
 	return fmt.Sprintf("forecast for %s: quorum: %s; fenced: %s; moves: %s; %s%s", r.Failure, r.Quorum, r.Fenced,
-		cmp.Or(strings.Join(r.Moves, ", "), "none"), risks, describeSeconds(d.Seconds, "; about %g s", ""))
+		cmp.Or(strings.Join(r.Moves, ", "), "none"), risks, describeSeconds(d.Seconds, "; estimated time: %g s", ""))
 }

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/script"
@@ -139,7 +140,8 @@ func (d *Drill) Lacks(v *view.View) (ps problem.Problems, stopped []string) {
 			return ps, nil
 		case !view.IsActive(n) || pacemaker.Runs(was.Facts) && !pacemaker.Runs(n.Facts):
 			stopped = append(stopped, n.Name)
-			ps.Add(problem.CodeAbsent, n.Name, problem.ToolCommand("start", n.Name), "the cluster's services do not all run there")
+			ps.Add(problem.CodeAbsent, n.Name, howto.Step("Start the cluster services", problem.ToolCommand("start", n.Name)),
+				"some cluster services are not running")
 		}
 	}
 	pacemaker.CheckRunsAsBefore(&ps, v, d.Plan.Pacemaker)
