@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -79,22 +80,24 @@ func (d *diagnosis) addUnusableDisk(n *view.Node, fs node.FileSystem) *Cause {
 	affectsOnlyLog := fs.IsForLog && !fs.ReadOnly && !lacksInodes(fs) // corosync can open its log, and so it starts
 	caution := ""
 	if fs.Directory == sharedMemory && view.IsActive(n) && !affectsOnlyLog {
-		caution = ", but keep the files qb-*, and leave corosync running"
+		caution = "Do not delete the qb-* files in /dev/shm, and do not stop corosync."
 	}
 
 	var c *Cause
 	switch {
 	case fs.ReadOnly:
-		remedy := "look for disk errors in dmesg there" + caution +
-			", and for an immutable flag with lsattr -d; if it is only mounted read-only: " +
-			view.CommandOnNode(n, ssh.Quote("mount", "-o", "remount,rw", fs.Mount))
-		c = d.add(rankDisk, problem.CodeNotWritable, n, remedy, "%s is read-only, on the file system %s", fs.Directory, fs.Mount)
+		remedy := howto.Join("Check dmesg on the node for disk errors, and use lsattr -d to check for the immutable flag.", caution,
+			howto.Step("If the file system is merely mounted read-only, remount it",
+				view.CommandOnNode(n, ssh.Quote("mount", "-o", "remount,rw", fs.Mount))))
+		c = d.add(rankDisk, problem.CodeNotWritable, n, remedy, "%s is read-only (file system %s)", fs.Directory, fs.Mount)
 	case lacksInodes(fs):
-		c = d.add(rankDisk, problem.CodeDiskFull, n, "delete files there"+caution+"; this shows where most are: "+largest("--inodes"),
-			"the file system %s is out of inodes", fs.Mount).
+		remedy := howto.Join("Delete unneeded files in "+fs.Mount+".", caution,
+			howto.Step("To see which directories contain the most files, run", largest("--inodes")))
+		c = d.add(rankDisk, problem.CodeDiskFull, n, remedy, "the file system %s is out of inodes", fs.Mount).
 			addEvidence(fmt.Sprintf("df -i: %s has %d inodes left", fs.Directory, fs.FreeInodes))
 	default:
-		remedy := fmt.Sprintf("free at least %d MiB there%s; this shows what takes the space: %s", neededKB(fs)/1024, caution, largest("-m"))
+		remedy := howto.Join(fmt.Sprintf("Free at least %d MiB in %s.", neededKB(fs)/1024, fs.Mount), caution,
+			howto.Step("To see what is using the most space, run", largest("-m")))
 		c = d.add(rankDisk, problem.CodeDiskFull, n, remedy, "the file system %s is full", fs.Mount).
 			addEvidence(fmt.Sprintf("df: %s has %d KiB left", fs.Directory, fs.FreeKB))
 	}
@@ -103,7 +106,7 @@ func (d *diagnosis) addUnusableDisk(n *view.Node, fs node.FileSystem) *Cause {
 		return c.asWarning()
 	}
 	if fs.ReadOnly && (fs.Directory == path.Dir(node.ConfPath) || fs.Directory == node.JournalDir) { // corosync only reads there
-		c.rank, c.Message = rankRisk, c.Message+": clusterctl cannot change this node"
+		c.rank, c.Message = rankRisk, c.Message+": clusterctl cannot make changes on this node"
 		return c
 	}
 	c.explaining(notThere...).explaining(problem.CodeConfigInvalid, problem.CodeConfigDrift)

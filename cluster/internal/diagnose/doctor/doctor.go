@@ -280,9 +280,11 @@ func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
 		c.rank = rankRunning
 	case problem.CodeInactive:
 		d.fixByStart(c, d.v.Node(p.Node))
+		c.leadToCommand("To start the node, run the following command.")
 	case problem.CodeConfigDrift, problem.CodeConfigInvalid, problem.CodeKeyDrift, problem.CodeVersionDrift:
 		c.rank = rankVersion
 		d.fixBySync(c, d.v.Node(p.Node))
+		c.leadToCommand("To synchronize the cluster's files, run the following command.")
 	case problem.CodeUnknownMember, problem.CodeConfigPending, problem.CodeEditedConfig:
 		c.rank = rankVersion
 	}

@@ -5,6 +5,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // findDrainedNodes finds the nodes that upgrade, reboot or stop --poweroff has left in Pacemaker's standby. --fix leaves
@@ -18,11 +19,12 @@ func (d *diagnosis) findDrainedNodes() {
 		if !n.Facts.IsDrained || n.Facts.IsDrainedByHand || !on.Facts.Pacemaker.Member(n.Conf.ID).Standby { // an admin may have ended it by hand
 			return
 		}
-		remedy := "when the work there is done: " + problem.ToolCommand("start", n.Name)
+		remedy := howto.Step("When maintenance is finished, bring the node back into service", problem.ToolCommand("start", n.Name))
 		if d.hasCode(problem.CodeUnfinished) {
-			remedy = "first end the open operation: " + problem.ToolCommand("op", "resume") + " or " + problem.ToolCommand("op", "undo")
+			remedy = howto.Join(howto.Step("First resume the unfinished operation", problem.ToolCommand("op", "resume")),
+				howto.Step("Alternatively, roll it back", problem.ToolCommand("op", "undo")))
 		}
 		d.add(rankRisk, problem.CodeDrained, n, remedy,
-			"an upgrade, a reboot or a power-off has left %s in standby, so it takes no resources", n.Name).asWarning()
+			"%s is still in standby after an upgrade, reboot or power-off, so it cannot run resources", n.Name).asWarning()
 	})
 }

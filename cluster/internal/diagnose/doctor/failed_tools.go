@@ -10,7 +10,8 @@ import (
 func (d *diagnosis) findFailedTools() {
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
 		for _, failure := range s.FailedTools {
-			d.add(rankRisk, problem.CodeNoAnswer, n, "run that tool there to see why", "it was examined only in part: %s", failure).asWarning()
+			d.add(rankRisk, problem.CodeNoAnswer, n, "Run that tool on the node to see why it fails.",
+				"some checks were skipped because a tool failed: %s", failure).asWarning()
 		}
 	})
 }

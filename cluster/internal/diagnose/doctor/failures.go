@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/text"
 )
@@ -31,7 +32,8 @@ func ForecastFailures(ctx context.Context, v *view.View, nodes map[string]node.N
 	var o Outlook
 	if slices.ContainsFunc(causes, Cause.spoilsForecast) {
 		if v.IsQuorate() && pacemaker.Contact(v) != nil {
-			o.Uncertainties.Warn(problem.CodeNotKnown, "", "", "fence logins and failovers are checked only when the other causes are gone")
+			o.Uncertainties.Warn(problem.CodeNotKnown, "", "",
+				"fence device logins and failover cannot be checked until the other problems are fixed")
 		}
 		return o
 	}
@@ -39,8 +41,8 @@ func ForecastFailures(ctx context.Context, v *view.View, nodes map[string]node.N
 	defer cancel()
 	var err error
 	if o.Outcomes, err = whatif.Ask(ctx, v, nodes, options); err != nil {
-		o.Uncertainties.Warn(problem.CodeNotKnown, "", problem.ToolCommand("whatif")+" asks again",
-			"it is not known which failures the cluster survives: %s", problem.ProblemsOf(err)[0].Message)
+		o.Uncertainties.Warn(problem.CodeNotKnown, "", howto.Step("Try the failure analysis again", problem.ToolCommand("whatif")),
+			"cannot determine which failures the cluster can tolerate: %s", problem.ProblemsOf(err)[0].Message)
 	}
 	o.addWeaknesses(whatif.Weaknesses(o.Outcomes, options.Accepted), causes)
 	return o
@@ -94,7 +96,7 @@ func vagueness(w whatif.Weakness) int {
 func faultOf(w whatif.Weakness) Cause {
 	return Cause{
 		Code: cmp.Or(w.Code, problem.CodeNotSurvived), Severity: problem.Error, Node: w.Node, Message: w.Describe(),
-		Evidence: []string{"it shows in whatif: " + text.ShortList(w.Failures)},
+		Evidence: []string{"affected whatif scenarios: " + text.ShortList(w.Failures)},
 		Remedy:   problem.PlainText(w.Remedy), remedy: w.Remedy, rank: rankRisk,
 	}
 }

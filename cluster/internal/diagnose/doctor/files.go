@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -21,14 +22,14 @@ func (d *diagnosis) findBadFiles() {
 		switch files.Verdict(n.Facts) {
 		case view.FileMissing, view.FileDefault, view.FileForeign:
 			p := files.Problem(n)
-			d.addRefusedFile(n, p.Code, p.Message, "put the cluster's file there, then start it")
+			d.addRefusedFile(n, p.Code, p.Message, "Copy the cluster's corosync.conf to the node, then start corosync.")
 			return
 		}
 		refused := false
 		add := func(f corosyncconf.Finding) {
 			refused = true
 			d.addRefusedFile(n, problem.Code(f.Code), f.Message, f.Remedy).addEvidence(quotedLine(c, f)).addEvidence(d.testOutput(s)...).
-				addEvidence(lastLogLines(s, "parser error", "parse error", "failed to load for reason", "rror reading")...)
+				addEvidence(lastLogLines(s, "parser error", "parse error", "failed to load for reason", "rror reading")...).leadToRepair()
 		}
 		found := n.Facts.CheckFile(c.File)
 		for _, by := range []corosyncconf.Refusal{corosyncconf.ByParser, corosyncconf.ByTest, corosyncconf.ByStart} {
@@ -48,7 +49,8 @@ func (d *diagnosis) findBadFiles() {
 		}
 		if len(s.Test) > 0 && !refused && n.Facts.Corosync.Major > 0 && n.Facts.Key.Exists &&
 			n.Facts.UID == 0 && !d.hasCause(rankDisk, n) && !d.hasCause(rankKey, n) {
-			d.addRefusedFile(n, problem.CodeConfigInvalid, s.Test[0], "corosync -t there says what is wrong").addEvidence(d.testOutput(s)...)
+			d.addRefusedFile(n, problem.CodeConfigInvalid, s.Test[0], howto.Step("On the node, check the file for errors", "corosync -t")).
+				addEvidence(d.testOutput(s)...).leadToRepair()
 		}
 	})
 	d.findHarmfulSettings()
@@ -68,6 +70,7 @@ func (d *diagnosis) findHarmfulSettings() {
 		if missing := (problem.Problems{}); !d.v.CheckProvider(&missing) && f.Code == corosyncconf.CodeNoQuorum {
 			c.remedy = missing[0].Advice()
 		}
+		c.leadToCommand(leadToUnset)
 		if len(d.parts) == 0 {
 			c.explaining(notThere...)
 		}
@@ -92,6 +95,15 @@ func (d *diagnosis) addRefusedFile(n *view.Node, code problem.Code, message, rem
 	return c
 }
 
+// leadToRepair ends the remedy for a refused file with what its command does.
+func (c *Cause) leadToRepair() {
+	if c.fix.verb == fixMend {
+		c.leadToCommand("To restore the last working corosync.conf on all nodes and start them, run the following command.")
+	} else {
+		c.leadToCommand("To replace the file with a valid copy from another node, run the following command.")
+	}
+}
+
 // fixByLastGoodFile makes --fix put the last good file on all nodes, if PlanMend allows it.
 // If it is refused because offline nodes may be running, the remedy says what to do.
 func (d *diagnosis) fixByLastGoodFile(c *Cause) {
@@ -105,7 +117,7 @@ func (d *diagnosis) fixByLastGoodFile(c *Cause) {
 	}
 	for _, p := range *d.mendable {
 		if p.Code == problem.CodeAhead {
-			c.remedy += "; --fix does nothing yet: " + p.InText()
+			c.remedy = howto.Join(c.remedy, howto.Step("The file cannot be restored with --fix yet, because "+p.Message), p.Advice())
 		}
 	}
 }
@@ -119,6 +131,8 @@ func quotedLine(c node.ConfFile, f corosyncconf.Finding) string {
 	}
 	return fmt.Sprintf("%s:%d: %s", node.ConfPath, f.Line, corosyncconf.HideSecrets(strings.TrimSpace(lines[f.Line-1])))
 }
+
+const leadToUnset = "To remove the option, run the following command."
 
 // unsetCommand is the command that removes the option which a finding is about. It is ""
 // unless corosync works better without that option.
@@ -141,7 +155,7 @@ func (d *diagnosis) findOutdatedApart() {
 	remedy := view.HowToRejoin(d.parts)
 	for _, n := range view.OutdatedApart(d.parts) {
 		d.add(rankVersion, problem.CodeBehind, n, remedy,
-			"it has missed a change, and runs config_version %d apart from the others", n.Facts.SeenState().Version).
+			"the node missed a configuration change and is running config_version %d in a separate partition", n.Facts.SeenState().Version).
 			explaining(notThere...).explaining(problem.CodeConfigDrift, problem.CodeVersionDrift, problem.CodeKeyDrift, problem.CodeDeviceSilent)
 	}
 }
@@ -173,14 +187,14 @@ func (d *diagnosis) findOtherVersions() {
 		}
 		switch {
 		case !view.IsActive(n) && len(ended) > 0:
-			sync(d.add(rankVersion, problem.CodeBehind, n, "give it the cluster's file, then start it",
-				"its corosync.conf is version %d, and the others ran a newer one when it came up, so that it ended; systemd takes that for success%s",
+			sync(d.add(rankVersion, problem.CodeBehind, n, "Copy the cluster's corosync.conf to the node, then start corosync.",
+				"corosync exited at startup because its config_version (%d) was behind the cluster's (systemd reports success)%s",
 				has, text.OrNothing("; ", d.v.OldFileDanger())).
 				addEvidence(ended...).explaining(notThere...).explaining(problem.CodeConfigDrift))
 		case has > max(runs, d.v.Conf.ConfigVersion()):
-			sync(d.add(rankVersion, problem.CodeAhead, n,
-				"undo the change there; or, if all nodes are to use it: "+problem.ToolCommand("conf", "sync", "--from", n.Name),
-				"its corosync.conf is version %d, ahead of %d, which the cluster runs: when all start together the others would end",
+			keep := howto.Step("To keep the change, copy this file to all nodes", problem.ToolCommand("conf", "sync", "--from", n.Name))
+			sync(d.add(rankVersion, problem.CodeAhead, n, otherwise(keep, "Revert the change on this node."),
+				"config_version %d is ahead of the cluster's (%d), so corosync would exit on the other nodes if all started together",
 				has, max(runs, d.v.Conf.ConfigVersion())).
 				explaining(problem.CodeConfigDrift, problem.CodeConfigPending))
 		case !view.IsActive(n):
@@ -188,8 +202,8 @@ func (d *diagnosis) findOtherVersions() {
 			if runs > has {
 				danger = text.OrNothing("; ", d.v.OldFileDanger())
 			}
-			sync(d.add(rankVersion, problem.CodeConfigDrift, n, "give it the cluster's file, then start it",
-				"it is not running, and its corosync.conf (version %d) is not that of the cluster (version %d)%s",
+			sync(d.add(rankVersion, problem.CodeConfigDrift, n, "Copy the cluster's corosync.conf to the node, then start corosync.",
+				"corosync is not running, and the node's corosync.conf (version %d) differs from the cluster's (version %d)%s",
 				has, d.v.Conf.ConfigVersion(), danger).
 				explaining(notThere...).explaining(problem.CodeConfigDrift))
 		}
@@ -202,8 +216,9 @@ func (d *diagnosis) findOtherVersions() {
 // addPendingReload adds the cause that members have the cluster's file and do not run it.
 // runs is the version that they run.
 func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
-	c := d.add(rankVersion, problem.CodeConfigPending, nil, "reload corosync once, so that every member uses it",
-		"version %d of corosync.conf is on %s, and %d runs", d.v.Conf.ConfigVersion(), problem.AndList(pending), runs).
+	c := d.add(rankVersion, problem.CodeConfigPending, nil, "Reload corosync so that all members use the new file.",
+		"corosync.conf is at version %d on %s, but corosync is still using version %d",
+		d.v.Conf.ConfigVersion(), problem.AndList(pending), runs).
 		explaining(problem.CodeConfigPending)
 	c.nodes = pending
 	if 2*len(pending) > len(d.v.Names()) && !d.hasOtherFileInPVE(pending) {
@@ -213,8 +228,9 @@ func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
 	if len(pending) == 1 {
 		c.Node = pending[0]
 	}
-	c.explaining(problem.CodeConfigDrift).remedy = "undo what was changed on " + problem.AndList(pending) +
-		", by hand; only if all are to run it: " + problem.ToolCommand("conf", "sync", "--from", pending[0])
+	c.explaining(problem.CodeConfigDrift).remedy = howto.Join("Manually revert the change on "+problem.AndList(pending)+".",
+		howto.Step("Copy the changed file to the other nodes only if all of them should use it",
+			problem.ToolCommand("conf", "sync", "--from", pending[0])))
 }
 
 // hasOtherFileInPVE reports whether, on one of the nodes, /etc/pve has the version that runs
@@ -241,8 +257,10 @@ func (d *diagnosis) findRisks() {
 				addEvidence(quotedLine(node.ConfFile{Bytes: d.v.Conf.Bytes()}, f)).asWarning()
 		}
 		if f.RefusedBy == corosyncconf.Accepted && f.Severity == corosyncconf.Warning && slices.Contains(biting, f.Code) {
-			d.add(rankRisk, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).
-				addEvidence(quotedLine(node.ConfFile{Bytes: d.v.Conf.Bytes()}, f)).asWarning().command = unsetCommand(d.v.Conf, f)
+			c := d.add(rankRisk, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).
+				addEvidence(quotedLine(node.ConfFile{Bytes: d.v.Conf.Bytes()}, f)).asWarning()
+			c.command = unsetCommand(d.v.Conf, f)
+			c.leadToCommand(leadToUnset)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
@@ -128,7 +129,7 @@ func PlanFix(ctx context.Context, c *Cause, v *view.View, nodes map[string]node.
 	case fixMend:
 		return PlanMend(v)
 	}
-	return nil, fmt.Errorf("nothing is done by itself about %s", c.Code)
+	return nil, fmt.Errorf("%s cannot be fixed automatically", c.Code)
 }
 
 // planKeyMode plans to make the key readable for root only.
@@ -151,9 +152,10 @@ func planKeyMode(names []string, v *view.View) (*node.Plan, error) {
 	for i, hash := range hashes {
 		nodes := with[hash]
 		p.Steps = append(p.Steps, node.Step{
-			ID: fmt.Sprintf("keymode-%d", i+1), What: "let only root read the key on " + problem.AndList(nodes), Class: node.ClassPrepare,
-			Do:   node.ActOn(nodes, op.ProtectKey(hash)),
-			Undo: []node.Act{node.ActOn(nodes, op.RestoreFile(node.KeyPath))},
+			ID: fmt.Sprintf("keymode-%d", i+1), What: "make the authkey readable only by root on " + problem.AndList(nodes),
+			Class: node.ClassPrepare,
+			Do:    node.ActOn(nodes, op.ProtectKey(hash)),
+			Undo:  []node.Act{node.ActOn(nodes, op.RestoreFile(node.KeyPath))},
 		})
 	}
 	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
@@ -167,15 +169,18 @@ func planKeyMode(names []string, v *view.View) (*node.Plan, error) {
 func PlanMend(v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	if len(view.Partitions(v)) > 0 {
-		ps.Add(problem.CodeLiveMember, "", problem.ToolCommand("conf", "sync"), "corosync runs: its nodes have a file that can be used")
+		ps.Add(problem.CodeLiveMember, "",
+			howto.Step("Copy the corosync.conf that is in use to the other nodes", problem.ToolCommand("conf", "sync")),
+			"corosync is running on at least one node, so a working corosync.conf already exists")
 		return nil, ps
 	}
 	good := lastGood(v)
 	if good == nil {
-		ps.Add(problem.CodeConfigInvalid, "",
-			"fix the file on one node by hand ("+problem.ToolCommand("conf", "check", "--here")+" there says what is wrong), then: "+
-				problem.ToolCommand("conf", "sync", "--from", "NODE")+", which names that node, and "+problem.ToolCommand("start", "--all"),
-			"no earlier %s that corosync would take is kept on the nodes", node.ConfPath)
+		remedy := howto.Join(
+			howto.Step("On one node, list the errors in the file and correct them manually",
+				problem.ToolCommand("conf", "check", "--here")),
+			howToSpreadRepairedFile())
+		ps.Add(problem.CodeConfigInvalid, "", remedy, "no node has a valid earlier version of %s", node.ConfPath)
 		return nil, ps
 	}
 	p := v.NewPlan()
@@ -186,8 +191,10 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	for _, c := range good.Config().Nodes {
 		i := v.FindNode(c.Label())
 		if i < 0 || v.Nodes[i].Facts == nil {
-			ps.Warn(problem.CodeOwed, c.Label(), problem.ToolCommand("conf", "sync")+" once it is back, before corosync is started on it",
-				"it is offline and gets nothing now")
+			ps.Warn(problem.CodeOwed, c.Label(),
+				howto.Step("When the node is back online, update its file before you start corosync on it",
+					problem.ToolCommand("conf", "sync")),
+				"the node is offline and will not receive the restored corosync.conf")
 			away = append(away, c.Label())
 			continue
 		}
@@ -210,11 +217,12 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	}
 	file := p.ConfFile(good)
 	p.Steps = append(p.Steps, node.Step{
-		ID: "conf", What: fmt.Sprintf("put the last good corosync.conf, as version %d, on %s", good.ConfigVersion(), problem.AndList(names)),
+		ID:     "conf",
+		What:   fmt.Sprintf("restore the last working corosync.conf as version %d on %s", good.ConfigVersion(), problem.AndList(names)),
 		Class:  node.ClassSwitch,
 		Do:     node.ActOn(names, view.NoteUsedIDs(good, 0, 0), file.Test(), file.Put()),
 		Undo:   []node.Act{node.ActOn(names, op.RestoreFile(node.ConfPath))},
-		Stands: "all have a corosync.conf that corosync takes",
+		Stands: "the nodes keep the restored corosync.conf",
 	})
 	back := &node.Want{Members: members, Quorate: t.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(names))}
 	start := outofservice.Request{Stop: risk.Stop{Purpose: risk.Start, Nodes: names}, Back: back, CommitPoint: planner.StartCommitPoint}
@@ -223,6 +231,12 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 		pacemaker.WarnOfStartupFencing(&p.Notes, mended, names, away)
 	}
 	return p, nil
+}
+
+// howToSpreadRepairedFile is the end of a remedy that has the admin repair corosync.conf on one node.
+func howToSpreadRepairedFile() string {
+	return howto.Step("Then copy the file from that node to the others, and start the cluster",
+		problem.ToolCommand("conf", "sync", "--from", "NODE"), problem.ToolCommand("start", "--all"))
 }
 
 // mayRun refuses to start nodes with a new file if the offline nodes have enough votes to
@@ -236,11 +250,12 @@ func mayRun(ps *problem.Problems, conf corosyncconf.Config, away []string) {
 		}
 	}
 	if len(away) > 0 && have < quorum.Needed(all, 0, 0, false) {
-		ps.Add(problem.CodeAhead, "",
-			fmt.Sprintf("bring back %s, or make sure that corosync does not run there; if that is impossible, fix the file on one node by hand, then: "+
-				problem.ToolCommand("conf", "sync", "--from", "NODE")+", which names that node, and "+problem.ToolCommand("start", "--all"),
-				problem.OrList(away)),
-			"%s may be running: what answers has %d of %d votes, and started with a new file it would be ahead of them",
+		remedy := howto.Join(
+			fmt.Sprintf("Bring %s back online, or make sure that corosync is not running on any offline node.", problem.OrList(away)),
+			"If that is impossible, correct corosync.conf manually on one node.",
+			howToSpreadRepairedFile())
+		ps.Add(problem.CodeAhead, "", remedy,
+			"%s may still be running corosync, and would fall behind the restored file (only %d of %d votes are reachable)",
 			problem.AndList(away), have, all)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
@@ -29,12 +30,13 @@ func (d *diagnosis) findHalfDone() {
 		d.halfDone = append(d.halfDone, h.Node.Name)
 	}
 	for _, h := range found {
-		message := fmt.Sprintf("its %s is half done: %s", h.Procedure, h.State)
+		message := fmt.Sprintf("the node's %s is incomplete: %s", h.Procedure, h.State)
 		if len(h.OwnGuests) > 0 {
-			message += "; only its own /etc/pve has " + problem.AndList(h.OwnGuests)
+			message += "; guests that exist only in this node's /etc/pve: " + problem.AndList(h.OwnGuests)
 		}
 		if len(h.StaleGuests) > 0 {
-			message += "; do not start " + describeStale(h.StaleGuests) + " there, which the cluster has on another node"
+			message += fmt.Sprintf("; do not start %s on this node, because the cluster has %s on another node",
+				describeStale(h.StaleGuests), text.SingularOrPlural(len(h.StaleGuests), "that guest", "those guests"))
 		}
 		c := d.add(rankHung, problem.CodeHalfDone, h.Node, d.bothDirections(h), "%s", message)
 		c.explains, c.hides = slices.Clone(ofHalfDoneNode), true
@@ -45,15 +47,15 @@ func (d *diagnosis) findHalfDone() {
 			c.explaining(problem.CodeUnknownMember)
 		}
 		if d.lacksOnlyHalfDone() {
-			c.explaining(problem.CodeNotQuorate).Message += "; the cluster has no quorum without it"
+			c.explaining(problem.CodeNotQuorate).Message += "; the cluster has no quorum without this node"
 		}
 		if h.FirstScript != "" {
 			c.command = view.CommandOnNode(h.Node, h.FirstScript)
 		}
 		if h.Unread != nil {
-			c.addEvidence("its /etc/pve could not be compared with the cluster's: " + h.Unread.Error())
+			c.addEvidence("failed to compare the node's /etc/pve with the cluster's: " + h.Unread.Error())
 		} else if len(h.OwnSettings) > 0 {
-			c.addEvidence("the cluster's /etc/pve lacks: " + h.OwnSettings.String())
+			c.addEvidence("missing from the cluster's /etc/pve: " + h.OwnSettings.String())
 		}
 		if h.Node.Facts == nil {
 			c.addEvidence(view.NodeProblem(h.Node.Name, h.Node.Err).Message)
@@ -77,64 +79,77 @@ func (d *diagnosis) lacksOnlyHalfDone() bool {
 
 // bothDirections says how to finish the procedure, and how to undo it.
 func (d *diagnosis) bothDirections(h pve.HalfDone) string {
-	text := ""
+	var steps []string
 	if len(h.HAGuests) > 0 && !h.LacksOnlyCertificate {
-		text = "shut down " + problem.AndList(h.HAGuests) + " there now, because the cluster's HA starts its guests on another node; "
+		steps = append(steps, fmt.Sprintf("Shut down %s on this node now, because HA will start the node's guests on another node.",
+			problem.AndList(h.HAGuests)))
 	}
 	if h.FirstScript != "" {
-		text += "first " + h.FirstWhat + ", with the command below; "
+		steps = append(steps, fmt.Sprintf("First %s, using the last command below.", h.FirstWhat))
 	}
+
 	switch {
 	case d.lacksOnlyHalfDone():
 		main := d.parts[0]
-		text += "restore quorum: " + problem.ToolCommand("-H", main.Seen[0].Name, "expected", strconv.Itoa(main.QuorumStatus().Total)) + "; "
+		steps = append(steps, howto.Step("Restore quorum",
+			problem.ToolCommand("-H", main.Seen[0].Name, "expected", strconv.Itoa(main.QuorumStatus().Total))))
 	case !d.v.IsQuorate():
-		text += "restore quorum; "
+		steps = append(steps, "Restore quorum.")
 	}
-	in, out := d.wayIn(h), d.wayOut(h)
+
+	finish, undo := fmt.Sprintf("finish the %s", h.Procedure), fmt.Sprintf("undo the %s instead", h.Procedure)
 	if h.Procedure == pve.Join {
-		return text + "to finish the join" + in + "; or, to undo it" + out
+		steps = append(steps, d.wayIn(h, finish), d.wayOut(h, undo))
+	} else {
+		steps = append(steps, d.wayOut(h, finish), d.wayIn(h, undo))
 	}
-	return text + "to finish the " + string(h.Procedure) + out + "; or, to undo it" + in
+
+	if h.FirstScript != "" {
+		steps = append(steps, "Run the following command before any of the commands above.")
+	}
+	return howto.Join(steps...)
 }
 
-// wayIn says how the node becomes a full member, as the end of a sentence.
-func (d *diagnosis) wayIn(h pve.HalfDone) string {
+// wayIn says how the node becomes a full member. goal is what that achieves, such as "finish the join".
+func (d *diagnosis) wayIn(h pve.HalfDone, goal string) string {
 	n := h.Node
 	switch {
 	case n.Facts == nil && h.LacksOnlyCertificate:
-		return ", " + onConsole(n, pve.FinishJoin)
+		return onConsole(n, goal, pve.FinishJoin)
 	case n.Facts == nil:
-		return ", " + onConsole(n, pve.JoinCommand(d.v))
+		return onConsole(n, goal, pve.JoinCommand(d.v))
 	case h.LacksOnlyCertificate:
-		return ": " + view.CommandOnNode(n, pve.FinishJoin)
+		return howto.Step("To "+goal+", run", view.CommandOnNode(n, pve.FinishJoin))
 	}
 
-	effect := ", which replaces its /etc/pve with the cluster's"
+	effect := "this replaces the node's /etc/pve with the cluster's"
 	var flags []string
 	if len(h.OwnGuests) > 0 {
-		effect += " and brings " + problem.AndList(h.OwnGuests) + " along"
+		effect += ", but keeps " + problem.AndList(h.OwnGuests)
 		flags = []string{"--keep-guests"}
 	}
 	if n.Conf == nil { // without quorum, it can neither stop HA safely nor set its stale guests aside
-		join := pve.JoinCommand(d.v, flags...)
-		return effect + ", finish the removal first, and then " + onConsole(n, join)
+		return howto.Join(fmt.Sprintf("To %s, you must finish the removal first.", goal),
+			howto.Step(fmt.Sprintf("On %s, you can then rejoin the cluster (%s)", n.Name, effect), pve.JoinCommand(d.v, flags...)))
 	}
-	return effect + ": " + problem.ToolCommand(append([]string{"add", n.Name}, flags...)...)
+	return howto.Step(fmt.Sprintf("To %s, add the node again (%s)", goal, effect),
+		problem.ToolCommand(append([]string{"add", n.Name}, flags...)...))
 }
 
-// wayOut says how the node becomes a machine of its own, as the end of a sentence. It keeps its /etc/pve.
-func (d *diagnosis) wayOut(h pve.HalfDone) string {
+// wayOut is like wayIn, and says how the node becomes a machine of its own. It keeps its /etc/pve.
+func (d *diagnosis) wayOut(h pve.HalfDone, goal string) string {
+	run := "To " + goal + ", run"
 	switch n := h.Node; {
 	case n.Conf == nil:
-		return ": " + view.CommandOnNode(n, pve.HowToLeaveByHand(d.v, h.StaleGuests...))
+		return howto.Step(run, view.CommandOnNode(n, pve.HowToLeaveByHand(d.v, h.StaleGuests...)))
 	case n.Facts == nil && d.v.CountsMember(n.Conf.ID):
-		return ", finish it first, and then run: " + problem.ToolCommand("delnode", n.Name, "--purge")
+		return howto.Step(fmt.Sprintf("To %s, complete it first, and then remove the node", goal),
+			problem.ToolCommand("delnode", n.Name, "--purge"))
 	case n.Facts == nil:
-		return ": " + problem.ToolCommand("delnode", n.Name, "--offline", "--purge")
+		return howto.Step(run, problem.ToolCommand("delnode", n.Name, "--offline", "--purge"))
 	case h.Procedure == pve.Join:
-		return ": " + problem.ToolCommand("delnode", n.Name, "--purge")
+		return howto.Step(run, problem.ToolCommand("delnode", n.Name, "--purge"))
 	default:
-		return ": " + problem.ToolCommand("separate", n.Name)
+		return howto.Step(run, problem.ToolCommand("separate", n.Name))
 	}
 }

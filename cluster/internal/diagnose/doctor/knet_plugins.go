@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/knet"
 )
 
@@ -21,7 +22,8 @@ func (d *diagnosis) findMissingPlugins() {
 		mayHaveIt := func(f *node.Facts) bool { return !f.KnetPlugins.Lacks(plugin) }
 		if plugin.Compresses() && !slices.ContainsFunc(facts, mayHaveIt) { // installing it on one node would break the cluster
 			d.add(rankRisk, problem.CodeKnetPlugin, nil,
-				"turn compression off until all nodes have it: "+problem.ToolCommand("conf", "unset", "totem.knet_compression_model"),
+				howto.Step("Disable compression until the plugin is installed on all nodes",
+					problem.ToolCommand("conf", "unset", "totem.knet_compression_model")),
 				"compression is configured, but the knet plugin %s is not installed on any reachable node", plugin).asWarning()
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/internal/assess/whatif"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
@@ -30,7 +31,7 @@ func onlyLink(outcomes []whatif.Outcome) string {
 func summarizeOnlyLink(all []whatif.Weakness) problem.Problem {
 	limit := merge(all)
 	if !strings.Contains(limit.Remedy, whatif.AddSecondLink) {
-		limit.Remedy = strings.TrimSuffix(whatif.AddSecondLink+"; or "+limit.Remedy, "; or ")
+		limit.Remedy = howto.Join(whatif.AddSecondLink, limit.Remedy)
 	}
 	return noteOf(limit, "if the only link fails: "+all[0].Describe())
 }
@@ -55,7 +56,7 @@ func summarizeLimits(all []whatif.Weakness) problem.Problems {
 		first, limit := alike[kind][0], merge(alike[kind])
 		message := first.Describe()
 		if first.Code == problem.CodePowerLoss {
-			message = "a node that loses power cannot be fenced: its BMC loses power with it"
+			message = "a node that loses power cannot be fenced, because its BMC loses power too"
 		} else if others := lists.Without(limit.Resources, first.Resources); len(others) > 0 {
 			message += "; also affected: " + text.ShortList(others)
 		}

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -65,8 +66,8 @@ func (d *diagnosis) findMTUFaults(working map[int][]linkInterface) {
 	}
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
 		if lines := lastLogLines(s, "possible MTU misconfiguration"); len(lines) > 0 && !d.hasCause(rankNetwork, n) {
-			d.add(rankNetwork, problem.CodeMTU, nil, "set the MTU of the interfaces to what the network carries, or totem.knet_mtu",
-				"packets as large as the interfaces send do not get through").addEvidence(n.Name + ": " + lines[0]).asWarning()
+			d.add(rankNetwork, problem.CodeMTU, nil, "Lower the MTU of the interfaces to match the network, or set totem.knet_mtu.",
+				"the network drops packets that are as large as the interface MTU").addEvidence(n.Name + ": " + lines[0]).asWarning()
 		}
 	})
 }
@@ -75,8 +76,8 @@ func (d *diagnosis) findMTUFaults(working map[int][]linkInterface) {
 // interface and the node's interfaces file in agreement.
 func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 	n, name := i.node, i.running.Name
-	c := d.add(rankNetwork, problem.CodeMTU, n, "set the same MTU on every node, and on the switches between them",
-		"link %d: the MTU of its interface is %d, that of the others %d", link, i.running.MTU, want).
+	c := d.add(rankNetwork, problem.CodeMTU, n, "Set the same MTU on all nodes and on the switches between them.",
+		"link %d: the interface has MTU %d, but the other nodes use %d", link, i.running.MTU, want).
 		asWarning().explaining(problem.CodeLinkDown)
 	c.command = view.CommandOnNode(n, ssh.Quote("ip", "link", "set", name, "mtu", strconv.Itoa(want)))
 	if mtu := i.configuredMTU(); mtu != 0 {
@@ -84,14 +85,19 @@ func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 	}
 	switch {
 	case i.configured == nil:
-		c.remedy += "; the command lasts until a reboot, so also set it in the node's network configuration"
+		c.remedy = howto.Join(c.remedy,
+			"The following command lasts only until the next reboot, so also set the MTU in the node's network configuration.")
 	case i.configuredMTU() == want:
 	case !n.Facts.Signs.HasIfupdown2: // net set would refuse
-		c.remedy += fmt.Sprintf(`; the command lasts until a reboot, so also write "mtu %d" for %s into %s`, want, name, network.InterfacesPath)
+		c.remedy = howto.Join(c.remedy, fmt.Sprintf(
+			`The following command lasts only until the next reboot, so also set "mtu %d" for %s in %s.`,
+			want, name, network.InterfacesPath))
 	default:
 		c.command = problem.ToolCommand("net", "set", name, "--mtu", strconv.Itoa(want), "--node", n.Name)
 		if !slices.ContainsFunc(d.v.ConnectedLinks(d.v.RunningMembers(nil)), func(other int) bool { return other != link }) {
-			c.remedy, c.command = c.remedy+"; no other link works, so this may cut the node off for a moment: "+c.command, ""
+			change := howto.Step("Change the MTU, but note that this may briefly disconnect the node, because no other link is up",
+				c.command)
+			c.remedy, c.command = howto.Join(c.remedy, change), ""
 		}
 	}
 }

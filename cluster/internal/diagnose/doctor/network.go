@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -15,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/quorum"
 	"clusterctl/ssh"
 )
@@ -64,8 +64,8 @@ func (d *diagnosis) findInterfaceFaults() {
 			switch i := s.OnLink(a); {
 			case a.IsLoopback():
 				if n.Facts.Conf.File != nil {
-					add(problem.CodeLoopback, n, link, "write its own address into /etc/hosts there, or into corosync.conf",
-						"%s stands for the loopback address %s there", n.Conf.Addrs[link], a).
+					add(problem.CodeLoopback, n, link, "Put the node's real address in its /etc/hosts or in corosync.conf.",
+						"%s resolves to the loopback address %s", n.Conf.Addrs[link], a).
 						addEvidence(fmt.Sprintf("getent ahosts %s: %s", n.Conf.Addrs[link], a))
 				}
 			case i == nil:
@@ -80,12 +80,14 @@ func (d *diagnosis) findInterfaceFaults() {
 					there := holder.Facts.Signs.OnLink(a)
 					at := slices.IndexFunc(there.Addrs, func(p netip.Prefix) bool { return p.Addr().Unmap() == a })
 					take := view.CommandOnNode(holder, ssh.Quote("ip", "addr", "del", there.Addrs[at].String(), "dev", there.Name))
-					add(problem.CodeWrongNode, n, link, "take it from "+holder.Name+", if nothing there needs it: "+take+move,
-						"its address %s is on %s", a, holder.Name)
+					remove := howto.Step("If "+holder.Name+" does not need the address, remove it from that node", take)
+					add(problem.CodeWrongNode, n, link, howto.Join(remove, move),
+						"the node's address %s is assigned to %s instead", a, holder.Name)
 					continue
 				}
-				c := add(problem.CodeNoAddr, n, link, "give it the address again, and check that it has it after a boot too"+move,
-					"it does not have its address %s", a)
+				c := add(problem.CodeNoAddr, n, link,
+					otherwise(move, "Restore the address, and make sure that it persists across reboots."),
+					"the address %s is not assigned to any interface", a)
 				if dev := d.usualInterface(link); dev != "" {
 					bits := 24
 					d.eachExamined(func(_ *view.Node, os *node.Signs) {
@@ -103,14 +105,15 @@ func (d *diagnosis) findInterfaceFaults() {
 				}
 				c.addEvidence("ip addr: " + machine.UsableAddresses(n.Facts))
 			case !i.Up:
-				c := add(problem.CodeIfaceDown, n, link, "set it up again, and check that it is after a boot too",
-					"its interface %s, with %s, is down", i.Name, a)
+				c := add(problem.CodeIfaceDown, n, link, "Bring the interface up, and make sure that it comes up at boot.",
+					"interface %s (%s) is down", i.Name, a)
 				if c.command == "" {
 					c.command = view.CommandOnNode(n, ssh.Quote("ip", "link", "set", i.Name, "up"))
 				}
 			case !i.Carrier:
-				add(problem.CodeNoCarrier, n, link, "look after the cable, or the switch port or bridge that it ends in"+d.moveLink(n, link),
-					"its interface %s, with %s, has no carrier", i.Name, a)
+				add(problem.CodeNoCarrier, n, link,
+					howto.Join("Check the cable, and the switch port or bridge that it connects to.", d.moveLink(n, link)),
+					"interface %s (%s) has no carrier", i.Name, a)
 			default:
 				working[link] = append(working[link], linkInterface{n, i, configuredInterface(s, i.Name)})
 			}
@@ -119,16 +122,17 @@ func (d *diagnosis) findInterfaceFaults() {
 	d.findMTUFaults(working)
 }
 
-// moveLink is the second half of a remedy. It says how a node can keep its present address
+// moveLink is an alternative for a remedy. It says how a node can keep its present address
 // on a link instead of the one in corosync.conf, or how the link moves to another network
 // if no node is connected to its own. It is "" if neither is possible.
 func (d *diagnosis) moveLink(n *view.Node, link int) string {
 	if a, known := planner.NewAddress(d.v, n, link); known && planner.HasLost(n, link) {
-		return "; or, if it is to keep " + a.String() + ": " + planner.FollowCommand(d.v, link)
+		return howto.Step("If the node should keep its new address "+a.String()+", update the link", planner.FollowCommand(d.v, link))
 	}
 	old, _ := view.AddressOnLink(n, link)
 	if network, found := planner.SpareNetwork(d.v, old); found && !d.isPluggedIn(link) {
-		return "; or, if that network is gone for good: " + problem.ToolCommand("link", "set", strconv.Itoa(link), "--network", network.String())
+		return howto.Step("If the network is permanently gone, move the link to another one",
+			problem.ToolCommand("link", "set", strconv.Itoa(link), "--network", network.String()))
 	}
 	return ""
 }
@@ -165,8 +169,8 @@ func (d *diagnosis) findFirewalls() {
 				}
 				from, to := node.PortsToOpen(p)
 				open := f.OpeningFor(from, to, device)
-				c := d.add(rankNetwork, problem.CodeFirewall, n, cmp.Or(open.ByHand, "let corosync's ports through, now and after the next boot"),
-					"its firewall blocks %s packets to UDP port %d", way, p).addEvidence(f.String()).
+				c := d.add(rankNetwork, problem.CodeFirewall, n, howToOpenPorts(open),
+					"the firewall blocks %s packets to UDP port %d", way, p).addEvidence(f.String()).
 					explaining(notThere...).explaining(problem.CodeNotQuorate)
 				if len(open.Commands) > 0 {
 					c.command = view.CommandOnNode(n, strings.Join(open.Commands, "; "))
@@ -175,6 +179,17 @@ func (d *diagnosis) findFirewalls() {
 			}
 		}
 	})
+}
+
+// howToOpenPorts returns the remedy for a firewall. The commands of the opening are printed below it.
+func howToOpenPorts(open node.Opening) string {
+	switch {
+	case open.ByHand == "":
+		return "Open corosync's ports in the firewall permanently."
+	case len(open.Commands) == 0:
+		return open.ByHand
+	}
+	return howto.Join(open.ByHand, "First, open corosync's ports in the running firewall.")
 }
 
 // narrowingMatch finds the matches of nft and iptables that limit a rule to some addresses or interfaces.
@@ -252,8 +267,10 @@ func (d *diagnosis) findNameFaults() {
 				if parsed, err := netip.ParseAddr(odd); err == nil && parsed.IsLoopback() && o == n {
 					continue // findInterfaceFaults reports this case
 				}
-				d.add(rankNetwork, problem.CodeNames, o, "write addresses into corosync.conf, or the same line into every /etc/hosts",
-					"link %d: %s, of %s, stands for %s there, and for another address elsewhere", link, host, n.Name, odd).
+				d.add(rankNetwork, problem.CodeNames, o,
+					"Use IP addresses in corosync.conf, or put the same entry in /etc/hosts on every node.",
+					"link %d: %s (node %s) resolves to %s on this node, but to a different address on other nodes",
+					link, host, n.Name, odd).
 					addEvidence(fmt.Sprintf("getent ahosts %s: %s", host, odd)).explaining(notThere...)
 			}
 		}
@@ -274,11 +291,12 @@ func (d *diagnosis) addOtherHostname(n *view.Node) {
 	if !strings.Contains(n.Conf.Name, ".") {
 		own, _, _ = strings.Cut(own, ".")
 	}
-	remedy := "give the machine the name in corosync.conf again"
+	rename := ""
 	if d.v.HasOwnHostname(n) {
-		remedy += "; or, if it is to keep its own: " + problem.ToolCommand("rename", n.Name, own)
+		rename = howto.Step("If the machine should keep its new host name, rename the node", problem.ToolCommand("rename", n.Name, own))
 	}
-	d.add(rankRisk, problem.CodeHostname, n, remedy, "the machine calls itself %s", n.Facts.Hostname).
+	remedy := otherwise(rename, "Change the host name back to the name in corosync.conf.")
+	d.add(rankRisk, problem.CodeHostname, n, remedy, "the host name %s does not match the node name in corosync.conf", n.Facts.Hostname).
 		addEvidence("uname -n: " + n.Facts.Hostname).
 		asWarning().command = view.CommandOnNode(n, ssh.Quote("hostnamectl", "set-hostname", n.Conf.Name))
 }

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -27,8 +28,9 @@ func (d *diagnosis) findHeldNodes() {
 		}) {
 			continue
 		}
-		d.add(rankRunning, problem.CodeHeld, n, "wait until it has ended; a client that is gone lets go after 30 seconds, or when its step has ended",
-			"another clusterctl holds it").
+		remedy := howto.Join("Wait for the other command to finish.",
+			"If that command has lost its connection, the lock is released after 30 seconds, or when its current step ends.")
+		d.add(rankRunning, problem.CodeHeld, n, remedy, "the node is locked by another clusterctl command").
 			addEvidence(n.Facts.Holder.String()).asWarning()
 	}
 }
@@ -37,20 +39,20 @@ func (d *diagnosis) findHeldNodes() {
 func (d *diagnosis) findOpenOperations() {
 	for _, o := range d.v.Operations() {
 		user, host, started := o.By()
-		what := fmt.Sprintf("%s, by %s@%s at %s", o.Command, user, host, started.UTC().Format(time.RFC3339))
+		what := fmt.Sprintf("%s, started by %s@%s at %s", o.Command, user, host, started.UTC().Format(time.RFC3339))
 		switch o.State {
 		case operation.StateRunning:
-			d.add(rankRunning, problem.CodeRunning, nil, o.Advice(), "operation %s is going on", o.ID).addEvidence(what).asWarning().
+			d.add(rankRunning, problem.CodeRunning, nil, o.Advice(), "operation %s is in progress", o.ID).addEvidence(what).asWarning().
 				explaining(problem.CodeRunning, problem.CodeConfigDrift, problem.CodeConfigPending, problem.CodeVersionDrift, problem.CodeKeyDrift)
 		case operation.StateBegun:
 		default:
-			f := fix{verb: fixUndo, op: o}
+			f, lead := fix{verb: fixUndo, op: o}, "To roll back the operation, run the following command."
 			if o.State == operation.StateDone {
-				f.verb = fixResume
+				f.verb, lead = fixResume, "To finish the operation, run the following command."
 			}
-			c := d.add(rankOpen, problem.CodeUnfinished, nil, o.Advice(), "operation %s stopped midway, in step %s", o.ID, o.Step)
+			c := d.add(rankOpen, problem.CodeUnfinished, nil, o.Advice(), "operation %s is unfinished: it stopped at step %s", o.ID, o.Step)
 			if o.State == operation.StateDone {
-				c.asWarning().Message = fmt.Sprintf("operation %s was carried out, but not every node has noted its end", o.ID)
+				c.asWarning().Message = fmt.Sprintf("operation %s has completed, but some nodes have not recorded it as finished", o.ID)
 			}
 			c.addEvidence(what).
 				explaining(problem.CodeUnfinished, problem.CodeConfigDrift, problem.CodeConfigPending,
@@ -58,6 +60,7 @@ func (d *diagnosis) findOpenOperations() {
 			c.nodes = o.Nodes
 			if away := slices.ContainsFunc(o.Nodes, func(name string) bool { n := d.v.Node(name); return n != nil && n.Facts == nil }); !away {
 				c.fixedByCommand(d.v, f)
+				c.leadToCommand(lead)
 			}
 			for _, name := range o.Nodes {
 				if log := o.Logs()[name]; len(log) > 0 {
@@ -102,11 +105,11 @@ func (d *diagnosis) findReinstalled() {
 		if !d.v.IsNewMachine(n) || slices.Contains(d.halfDone, n.Name) {
 			continue
 		}
-		c := d.add(rankFile, problem.CodeReinstalled, n, "add it again, under its old node id",
-			"it was reinstalled, or has lost its files: it has neither the cluster's corosync.conf nor its key").
+		c := d.add(rankFile, problem.CodeReinstalled, n, "Add the node to the cluster again. It will keep its node id.",
+			"the node was reinstalled or has lost its files: the cluster's corosync.conf and authkey are both missing").
 			explaining(notThere...).explaining(problem.CodeReinstalled)
 		if n.Facts.RunsDefault() {
-			c.addEvidence("corosync runs there by itself, as the package has started it")
+			c.addEvidence("corosync is running standalone with the package's default configuration")
 		}
 		c.fixedByCommand(d.v, fix{verb: fixAdd, nodes: []string{n.Name}})
 	}
@@ -132,18 +135,19 @@ func (d *diagnosis) findKeyFaults() {
 			d.fixBySync(d.add(rankKey, code, n, remedy, format, args...).explaining(notThere...).
 				explaining(problem.CodeKeyDrift).addEvidence(d.testOutput(s)...), nil)
 		}
-		const remedy = "put the cluster's key there again"
+		const remedy = "Copy the cluster's authkey to the node."
 		switch {
 		case !f.Key.Exists:
-			bad(problem.CodeKeyMissing, remedy, "there is no %s", node.KeyPath)
+			bad(problem.CodeKeyMissing, remedy, "%s is missing", node.KeyPath)
 		case s.KeyMode != "" && s.KeySize < node.MinKeySize && f.Corosync.Major >= 3:
-			bad(problem.CodeKeyMissing, remedy, "its authkey has %d bytes, and corosync takes no less than %d", s.KeySize, node.MinKeySize)
+			bad(problem.CodeKeyMissing, remedy, "the authkey is only %d bytes long, but corosync requires at least %d",
+				s.KeySize, node.MinKeySize)
 		case slices.Contains(odd, n.Name):
-			how := ""
+			message := "the authkey does not match the key on the other nodes"
 			if len(lastLogLines(s, "igest does not match", "invalid digest")) > 0 || seesNobodyElse(n) {
-				how = ", so that it does not understand them"
+				message = "corosync cannot communicate with the other nodes because the authkey does not match theirs"
 			}
-			bad(problem.CodeKeyDrift, remedy, "its authkey is not that of the other nodes%s", how)
+			bad(problem.CodeKeyDrift, remedy, "%s", message)
 			d.causes[len(d.causes)-1].addEvidence("sha256 " + f.Key.Hash[:12] + "... on " + n.Name).
 				addEvidence(lastLogLines(s, "igest does not match", "invalid digest")...)
 		}
@@ -158,13 +162,14 @@ func (d *diagnosis) findKeyFaults() {
 func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
 	if started := s.Started; len(d.parts) > 1 && d.parts[0].IsQuorate() && seesNobodyElse(n) && !slices.Contains(d.parts[0].Seen, n) &&
 		!started.IsZero() && s.KeyTime.After(started) {
-		c := d.add(rankKey, problem.CodeKeyDrift, n, "restart it: it takes no part in quorum now",
-			"it does not run with the key in its file, which is newer than its start").
-			addEvidence("corosync was started "+started.UTC().Format(time.RFC3339),
-				node.KeyPath+" was changed "+s.KeyTime.UTC().Format(time.RFC3339)).explaining(notThere...)
+		c := d.add(rankKey, problem.CodeKeyDrift, n, "Restart corosync. The node does not currently count towards quorum.",
+			"corosync is still using an old authkey: the file was changed after corosync started").
+			addEvidence("corosync was started at "+started.UTC().Format(time.RFC3339),
+				node.KeyPath+" was modified at "+s.KeyTime.UTC().Format(time.RFC3339)).explaining(notThere...)
 		if n.Facts.Runtime.Quorum.Quorate { // with two_node, each of two nodes is quorate
-			c.remedy = "both sides have quorum: see first that what runs there runs on the other side, or may stop; then " +
-				problem.ToolCommand("restart", n.Name)
+			c.remedy = howto.Join(
+				"Both partitions have quorum. First make sure that this node's services are also running elsewhere, or can be stopped.",
+				howto.Step("Then restart corosync on the node", problem.ToolCommand("restart", n.Name)))
 		} else {
 			c.fixedByCommand(d.v, fix{verb: fixRestart, nodes: []string{n.Name}})
 		}
@@ -174,8 +179,9 @@ func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
 // findReadableKey finds that others than root can read the key.
 func (d *diagnosis) findReadableKey(n *view.Node, s *node.Signs) {
 	if mode, err := strconv.ParseUint(s.KeyMode, 8, 32); err == nil && (mode&0o077 != 0 || s.KeyOwner != "root") {
-		d.add(rankRisk, problem.CodeKeyMode, n, "make it readable for root only; who may have read it: "+problem.ToolCommand("key", "rotate"),
-			"others than root can read %s", node.KeyPath).
+		remedy := howto.Join(howto.Step("If the key may have been exposed, replace it", problem.ToolCommand("key", "rotate")),
+			"In any case, make the file readable by root only.")
+		d.add(rankRisk, problem.CodeKeyMode, n, remedy, "%s is readable by users other than root", node.KeyPath).
 			addEvidence(fmt.Sprintf("mode %s, owner %s", s.KeyMode, s.KeyOwner)).asWarning().
 			fixedByCommand(d.v, fix{verb: fixKeyMode, nodes: []string{n.Name}})
 	}
@@ -195,18 +201,20 @@ func (d *diagnosis) findUnitFaults() {
 		switch {
 		case n.Facts.IsUnmanaged: // status reports it; the unit fails as long as that process runs
 		case u.Masked:
-			d.add(rankHung, problem.CodeMasked, n, "unmask it, then start it", "corosync's unit is masked there").explaining(notThere...).
-				command = view.CommandOnNode(n, "systemctl unmask corosync")
+			d.add(rankHung, problem.CodeMasked, n, "Unmask the unit, then start corosync.", "corosync.service is masked").
+				explaining(notThere...).command = view.CommandOnNode(n, "systemctl unmask corosync")
 		case s.Stopped:
-			d.add(rankHung, problem.CodeHung, n, "let it continue; its log may say why it was stopped",
-				"corosync's process is stopped, as by SIGSTOP or a debugger").
+			d.add(rankHung, problem.CodeHung, n, "Resume the process, and check the corosync log to find out why it was suspended.",
+				"the corosync process is suspended, for example by SIGSTOP or a debugger").
 				addEvidence("State: T (stopped)").explaining(notThere...).
 				explaining(problem.CodeNoAnswer).command = view.CommandOnNode(n, "systemctl kill --signal=CONT corosync")
 		case n.Facts.Corosync.Major == 0 && n.Facts.Knows(node.PartVersion):
-			d.add(rankFile, problem.CodeNotInstalled, n, "install it: "+machine.InstallHint(n.Facts.OS, "corosync"), "corosync is not installed").
+			d.add(rankFile, problem.CodeNotInstalled, n,
+				howto.Step("On the node, install corosync", machine.InstallHint(n.Facts.OS, "corosync")),
+				"corosync is not installed").
 				explaining(notThere...).explaining(problem.CodeNotInstalled)
 		case u.Active == "failed" && !deeper:
-			c := d.add(rankHung, problem.CodeCorosync, n, "start it again; if that fails, its log says why",
+			c := d.add(rankHung, problem.CodeCorosync, n, "Start corosync again, and check its log if it fails to start.",
 				"corosync failed (%s%s)", s.Result, text.OrNothing(", ", s.Exit)).explaining(notThere...)
 			for _, line := range s.Log[max(0, len(s.Log)-4):] {
 				c.addEvidence(line.String())
@@ -217,9 +225,10 @@ func (d *diagnosis) findUnitFaults() {
 		case n.Facts.NoAnswer() != nil && (!d.v.IsQuorate() || d.v.CountsMember(n.Conf.ID)):
 			// It may only be slow: no quorate members have dropped it. The problem that status finds becomes the cause.
 		case view.IsActive(n) && n.Facts.Runtime.Err != nil && !view.LacksProvider(n):
-			d.add(rankHung, problem.CodeHung, n,
-				"its log may say why (journalctl -n 50 _COMM=corosync there); restart it only if the others have quorum without it: "+
-					view.CommandOnNode(n, "systemctl restart corosync"), "corosync runs and does not answer").
+			remedy := howto.Join(howto.Step("On the node, check the corosync log for the cause", "journalctl -n 50 _COMM=corosync"),
+				howto.Step("Restart corosync only if the other nodes have quorum without this one",
+					view.CommandOnNode(n, "systemctl restart corosync")))
+			d.add(rankHung, problem.CodeHung, n, remedy, "corosync is running but not responding").
 				addEvidence(n.Facts.Runtime.Err.Error()).explaining(notThere...).explaining(problem.CodeNoAnswer)
 		}
 	})
@@ -243,14 +252,16 @@ func (d *diagnosis) findBootFaults() {
 	case len(enabled) == 0 || len(disabled) == 0:
 	case 2*len(enabled) > len(d.conf.Nodes):
 		for _, name := range disabled {
-			d.add(rankRisk, problem.CodeDisabled, d.v.Node(name), "let it start at boot, as on the other nodes",
-				"corosync does not start when it boots").
+			d.add(rankRisk, problem.CodeDisabled, d.v.Node(name), "Enable corosync at boot to match the other nodes.",
+				"corosync is not enabled at boot").
 				asWarning().fixedByCommand(d.v, fix{verb: fixEnable, nodes: []string{name}})
 		}
 	default:
-		remedy := "if it is disabled on purpose: " + problem.ToolCommand(append([]string{"disable"}, enabled...)...) +
-			"; if not: " + problem.ToolCommand(append([]string{"enable"}, disabled...)...)
-		d.add(rankRisk, problem.CodeDisabled, nil, remedy, "corosync starts at boot on %s, but not on %s",
+		remedy := howto.Join(
+			howto.Step("If corosync is disabled on purpose, disable it on all nodes",
+				problem.ToolCommand(append([]string{"disable"}, enabled...)...)),
+			howto.Step("Otherwise, enable it on all nodes", problem.ToolCommand(append([]string{"enable"}, disabled...)...)))
+		d.add(rankRisk, problem.CodeDisabled, nil, remedy, "corosync is enabled at boot on %s, but not on %s",
 			problem.AndList(enabled), problem.AndList(disabled)).asWarning()
 	}
 }
@@ -273,8 +284,9 @@ func (d *diagnosis) findDeviceFaults() {
 			return
 		}
 		if u := n.Facts.Units[companion.QdeviceUnit]; view.IsActive(n) && !u.Running() && symptoms.Device == nil {
-			d.add(rankHung, problem.CodeDevice, n, "start it; journalctl -u corosync-qdevice there says why it ended",
-				"a quorum device is configured, and corosync-qdevice is %s there", u.Active).explaining(problem.CodeDeviceSilent).
+			d.add(rankHung, problem.CodeDevice, n,
+				"Start corosync-qdevice, and check journalctl -u corosync-qdevice on the node to see why it stopped.",
+				"a quorum device is configured, but corosync-qdevice is %s", u.Active).explaining(problem.CodeDeviceSilent).
 				command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
 		}
 		if view.IsActive(n) && n.Facts.Runtime.Err == nil && symptoms.Device != nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
@@ -284,7 +296,7 @@ func (d *diagnosis) findDeviceFaults() {
 				c.Code = p.Code
 			}
 			if c.remedy == status.RepairDeviceRemedy(d.v, d.asked.arbiter) {
-				c.remedy = "get new certificates from the arbiter, and start the daemons with them"
+				c.remedy = "Get new certificates from the arbiter, and start the quorum device daemons."
 				c.command = status.RepairDeviceCommand(d.v, d.asked.arbiter)
 			}
 		}
@@ -301,8 +313,9 @@ func (d *diagnosis) findDeviceFaults() {
 			return len(c.nodes) == 0 && (c.rank == rankRunning || c.rank == rankNetwork)
 		})
 		if m.NodeID != 0 && !strings.HasPrefix(m.Qdevice, "A,V") && !explained {
-			d.add(rankHung, problem.CodeDevice, n, "look whether its host is reached: corosync-qdevice-tool -s there",
-				"the quorum device does not vote there").
+			d.add(rankHung, problem.CodeDevice, n,
+				howto.Step("On the node, check whether the arbiter is reachable", "corosync-qdevice-tool -s"),
+				"the quorum device is not voting for this node").
 				explaining(problem.CodeDeviceSilent).addEvidence("corosync-quorumtool: Qdevice " + m.Qdevice)
 		}
 	}
@@ -327,9 +340,9 @@ func (d *diagnosis) findLogFaults() {
 			case strings.Contains(l.Text, "was not scheduled"):
 				paused = &s.Log[i]
 			case paused != nil && l.At.Sub(paused.At) < 30*time.Second && strings.Contains(l.Text, "Members left"):
-				d.add(rankRisk, problem.CodeUnscheduled, n,
-					"give the machine more processor, or its host less to do; until then a longer totem.token",
-					"corosync did not get processor time, and lost its token").addEvidence(paused.String(), l.String()).asWarning()
+				remedy := howto.Join("Give the machine more CPU, or reduce the load on its host.", "As a workaround, increase totem.token.")
+				d.add(rankRisk, problem.CodeUnscheduled, n, remedy, "corosync was starved of CPU time and lost the token").
+					addEvidence(paused.String(), l.String()).asWarning()
 				return
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // overwrittenMembers returns the members that no longer have the corosync.conf that they run, if
@@ -66,20 +67,23 @@ func (d *diagnosis) findOverwrittenFiles() {
 	}
 	first := members[0]
 	has, runs := first.Facts.Conf.File.ConfigVersion(), first.Facts.SeenState().Version
-	useFile := problem.ToolCommand("conf", "sync", "--from", first.Name)
-	keep := fmt.Sprintf("put the change, with config_version %d, into the template of the tool that wrote it, and run that", runs)
+	useFile := howto.Step("To use the file instead, which discards the last change, copy it to all nodes",
+		problem.ToolCommand("conf", "sync", "--from", first.Name))
+	keep := fmt.Sprintf("To keep the running configuration, add the change and config_version %d to the template "+
+		"in your configuration management tool, and run the tool again.", runs)
 	holder := slices.IndexFunc(d.v.Nodes, func(n view.Node) bool {
 		return n.Facts != nil && d.v.HasClusterFile(n.Facts) && d.v.Conf.ConfigVersion() == runs
 	})
 	if holder >= 0 {
-		keep = "put the change into the template of the tool that wrote the file, then: " +
-			problem.ToolCommand("conf", "sync", "--from", d.v.Nodes[holder].Name)
+		keep = howto.Join(
+			"To keep the running configuration, add the change to the template in your configuration management tool.",
+			howto.Step("Then restore the file", problem.ToolCommand("conf", "sync", "--from", d.v.Nodes[holder].Name)))
 	} else if comment == "" {
-		keep += " (if there is no such tool, use the file, and then make the change again)"
+		keep = howto.Join(keep, "If no such tool manages the file, use the file as it is, and then make the change again.")
 	}
-	remedy := "decide which is right. To keep what runs: " + keep + ". To use the file and lose the change: " + useFile
+	remedy := howto.Join("Decide whether the file or the running configuration is correct.", keep, useFile)
 	c := d.add(rankVersion, problem.CodeManaged, nil, remedy,
-		"corosync.conf was overwritten on %s, as by configuration management: the file is version %d, and corosync runs %s",
+		"corosync.conf was overwritten on %s, possibly by configuration management: the file is version %d, but corosync is using %s",
 		problem.AndList(d.overwritten), has, runningText(has, runs)).explaining(problem.CodeConfigPending, problem.CodeConfigDrift)
 	if hasRunningCopy(d.v) {
 		c.nodes = slices.Clone(d.overwritten)
@@ -91,17 +95,17 @@ func (d *diagnosis) findOverwrittenFiles() {
 		c.addEvidence(fmt.Sprintf("%s%.120q", CommentEvidence, comment))
 	}
 	if e := d.asked.lastChange; e != nil {
-		c.addEvidence(fmt.Sprintf("version %d came from: %s, by %s@%s at %s",
+		c.addEvidence(fmt.Sprintf("version %d was created with: %s, run by %s@%s at %s",
 			runs, e.Plan.Command, e.User, e.Host, e.Started.UTC().Format(time.RFC3339)))
 	}
 }
 
 func runningText(has, runs uint64) string {
 	if has == runs {
-		return "another file of that version"
+		return "different settings with the same version"
 	}
 	return fmt.Sprintf("version %d", runs)
 }
 
 // CommentEvidence begins the evidence that quotes a comment of corosync.conf. An anonymized report removes what follows it.
-const CommentEvidence = node.ConfPath + " says "
+const CommentEvidence = node.ConfPath + " contains the comment "

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/script"
 	"clusterctl/quorum"
 	"clusterctl/ssh"
@@ -211,23 +212,25 @@ func (d *diagnosis) findWrongRoute(p *peerPath, own *node.Interface) *Cause {
 	var fault string
 	switch {
 	case p.chosen[0] == "RTNETLINK" || p.chosen.discards():
-		fault = "it has no usable route to"
+		fault = fmt.Sprintf("no usable route to %s (%s)", p.to.Name, p.target)
 	case device == "":
 		return nil
 	case p.chosen[0] == "local":
-		return d.add(rankNetwork, problem.CodeRoute, p.from, "remove that address there, or give "+p.to.Name+" another one",
-			"link %d: it has %s itself, the address of %s", p.link, p.target, p.to.Name).addEvidence("ip route get: " + p.chosen.String())
+		return d.add(rankNetwork, problem.CodeRoute, p.from, "Remove the address from this node, or give "+p.to.Name+" a different one.",
+			"link %d: the address %s belongs to %s, but is assigned to this node", p.link, p.target, p.to.Name).
+			addEvidence("ip route get: " + p.chosen.String())
 	case p.to.Facts == nil: // an unusual route may work, and the peer may simply be off
 		return nil
 	case !isOwnDevice:
-		fault = fmt.Sprintf("it uses %s instead of %s for the route to", device, own.Name)
+		fault = fmt.Sprintf("the route to %s (%s) uses %s instead of %s", p.to.Name, p.target, device, own.Name)
 	case gateway != "" && network.Contains(p.target):
-		fault = fmt.Sprintf("it uses the gateway %s, within its own network, for the route to", gateway)
+		fault = fmt.Sprintf("the route to %s (%s) uses the gateway %s, although both nodes are on the same subnet",
+			p.to.Name, p.target, gateway)
 	default:
 		return nil
 	}
-	const remedy = "correct the route or the policy rule, and also whatever sets it at boot"
-	c := d.add(rankNetwork, problem.CodeRoute, p.from, remedy, "link %d: %s %s (%s)", p.link, fault, p.to.Name, p.target).
+	const remedy = "Correct the route or policy rule, and any configuration that sets it at boot."
+	c := d.add(rankNetwork, problem.CodeRoute, p.from, remedy, "link %d: %s", p.link, fault).
 		addEvidence(fmt.Sprintf("ip route get %s: %s", p.target, p.chosen))
 	for _, route := range p.matches {
 		c.addEvidence("ip route: " + route.String())
@@ -293,8 +296,9 @@ func (d *diagnosis) findWrongNeighbour(p *peerPath) *Cause {
 		if !isStatic {
 			return nil
 		}
-		return d.add(rankNetwork, problem.CodeNeighbour, p.from, "if "+p.to.Name+" is up and has another MAC address: "+remove,
-			"link %d: it has a static %s for %s (%s), which does not answer", p.link, kind, p.to.Name, p.target).
+		return d.add(rankNetwork, problem.CodeNeighbour, p.from,
+			howto.Step("If "+p.to.Name+" is up and has a different MAC address, delete the entry", remove),
+			"link %d: there is a static %s for %s (%s), which is unreachable", p.link, kind, p.to.Name, p.target).
 			addEvidence("ip neigh: " + entry.String()).asWarning()
 	}
 	peer := p.to.Facts.Signs
@@ -307,13 +311,14 @@ func (d *diagnosis) findWrongNeighbour(p *peerPath) *Cause {
 	if right == nil || right.MAC == "" || isPeers || !isStatic && owner == "" && p.isProxied(mac) {
 		return nil
 	}
-	remedy := "delete the entry, and also whatever sets it at boot"
+	remedy := "Delete the entry, and any configuration that sets it at boot."
 	if !isStatic {
-		remedy = fmt.Sprintf("delete the entry; if it comes back, %s also uses %s: a duplicate IP address",
+		remedy = fmt.Sprintf("Delete the entry. If it comes back, there is a duplicate IP address: %s is also using %s.",
 			cmp.Or(owner, "the machine with that MAC address"), p.target)
 	}
-	c := d.add(rankNetwork, problem.CodeNeighbour, p.from, remedy, "link %d: its %s for %s (%s) is wrong: it has %s, and %s has %s",
-		p.link, kind, p.to.Name, p.target, mac, p.to.Name, right.MAC).addEvidence("ip neigh: " + entry.String())
+	c := d.add(rankNetwork, problem.CodeNeighbour, p.from, remedy,
+		"link %d: the %s for %s (%s) has the wrong MAC address %s (expected %s)",
+		p.link, kind, p.to.Name, p.target, mac, right.MAC).addEvidence("ip neigh: " + entry.String())
 	c.command = remove
 	return c
 }

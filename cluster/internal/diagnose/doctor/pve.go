@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // findPmxcfsFaults finds faults of Proxmox VE's cluster file system on a node. A read-only
@@ -23,8 +24,8 @@ func (d *diagnosis) findPmxcfsFaults() {
 		}
 		switch {
 		case !p.Mounted:
-			c := tells(d.add(rankHung, problem.CodePmxcfs, n, "start it again; if it ends again, its log says why: journalctl -u pve-cluster",
-				"pmxcfs does not run there, or does not answer: there is no /etc/pve, and no guest can be started or changed"))
+			c := tells(d.add(rankHung, problem.CodePmxcfs, n, "",
+				"pmxcfs is not running or not responding: /etc/pve is unavailable, so guests cannot be started or modified"))
 			for _, line := range s.PVELog[max(0, len(s.PVELog)-3):] {
 				c.addEvidence(line.String())
 			}
@@ -32,35 +33,41 @@ func (d *diagnosis) findPmxcfsFaults() {
 			if !view.IsActive(n) { // the unit of pve-cluster wants corosync's unit, and would start it
 				c.command = view.CommandOnNode(n, "systemctl restart --job-mode=ignore-dependencies pve-cluster")
 			}
+			var localChanges, separation string
 			if risk := d.asked.databases.WhatARestartRisks(n.Name); risk != "" {
-				c.addEvidence(risk).remedy += "; if its files were changed with pmxcfs -l, do not start it, because one /etc/pve " +
-					"replaces the other: stop HA there, run pmxcfs -l, and ask again"
+				c.addEvidence(risk)
+				localChanges = howto.Join(
+					"If files were changed with pmxcfs -l, do not restart pmxcfs: one copy of /etc/pve would overwrite the other.",
+					"In that case, stop HA on the node, run pmxcfs -l, and then run doctor again.")
 			}
 			if n.Facts.Units["pve-cluster"].Active == "inactive" && len(d.v.Names()) > 1 {
-				c.remedy += "; or, if you stopped it to separate the node, finish that: " + problem.ToolCommand("separate", n.Name)
+				separation = howto.Step("If you stopped pmxcfs to separate the node from the cluster, finish the separation",
+					problem.ToolCommand("separate", n.Name))
 			}
+			c.remedy = otherwise(howto.Join(localChanges, separation),
+				"Restart pmxcfs, and check journalctl -u pve-cluster if it fails again.")
 		case !runs:
 		case n.Facts.HasLonePmxcfs(): // no other node has shown the cluster's /etc/pve, or this would be half done
 			tells(d.add(rankHung, problem.CodePmxcfs, n, d.howToShareAgain(n),
-				"pmxcfs runs on its own there, although corosync runs in the cluster"), "local mode")
+				"pmxcfs is running in local mode, although corosync is part of the cluster"), "local mode")
 		case !p.Conf.Exists:
 			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "",
-				"there is no %s, so pmxcfs leaves the cluster at its next start", node.PVEConfPath)))
+				"%s is missing, so pmxcfs will leave the cluster the next time it starts", node.PVEConfPath)))
 		case p.Conf.Hash == local.Hash || p.Conf.Hash == node.Hash(d.v.Conf.Bytes()):
 			if !p.Writable && n.Facts.Runtime.Quorum.Quorate {
-				tells(d.add(rankHung, problem.CodePmxcfs, n, "wait some seconds; if it stays so, restart pmxcfs",
-					"corosync is quorate there, but /etc/pve cannot be written"),
+				tells(d.add(rankHung, problem.CodePmxcfs, n, "If /etc/pve is still read-only after a few seconds, restart pmxcfs.",
+					"/etc/pve is read-only, although the node has quorum"),
 					"cpg_", "sync", "leader").command = view.CommandOnNode(n, "systemctl restart pve-cluster")
 			}
 		case d.hasOtherFileInPVE([]string{n.Name}): // findOtherVersions reports the local file
 		case local.File != nil && p.Version < local.File.ConfigVersion():
 			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "",
-				"its corosync.conf (version %d) is newer than that in /etc/pve (version %d), "+
-					"which pmxcfs therefore does not put in its place: what Proxmox VE changes does not get there",
+				"the local corosync.conf (version %d) is newer than the copy in /etc/pve (version %d), "+
+					"so changes made in Proxmox VE will not reach this node",
 				local.File.ConfigVersion(), p.Version), "local corosync.conf is newer"))
 		default:
 			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "",
-				"%s (version %d) is not that of the cluster (version %d), and may take its place when pmxcfs starts",
+				"%s (version %d) differs from the cluster's configuration (version %d), and may overwrite it when pmxcfs starts",
 				node.PVEConfPath, p.Version, d.v.Conf.ConfigVersion()), "unable to parse cluster config_version"))
 		}
 	})
@@ -70,25 +77,30 @@ func (d *diagnosis) findPmxcfsFaults() {
 func (d *diagnosis) howToShareAgain(n *view.Node) string {
 	isUnseen := func(other view.Node) bool { return other.Conf != nil && !view.IsDetached(other.Facts) }
 	if slices.ContainsFunc(d.v.Nodes, isUnseen) {
-		return "do not restart it yet, or one /etc/pve replaces the other; make pmxcfs answer on another node, and ask again"
+		return howto.Join("Do not restart pmxcfs yet: one copy of /etc/pve would overwrite the other.",
+			"Get pmxcfs working on another node, then run doctor again.")
 	}
 	script := node.RejoinPmxcfs
 	if !n.Facts.PVE.Conf.Exists {
 		script = "cp " + node.ConfPath + " " + node.PVEConfPath + "; " + script
 	}
-	return "on the one node whose /etc/pve is to be the cluster's, and on no other, run: " + script + "; then ask again"
+	return howto.Join("Decide which node's copy of /etc/pve the cluster should keep.",
+		howto.Step("On that node only, restart pmxcfs in cluster mode", script),
+		"Then run doctor again.")
 }
 
 // fixByPublishing makes --fix put the configuration that the cluster runs into /etc/pve.
 // Without quorum, the remedy says how to get there.
 func (d *diagnosis) fixByPublishing(c *Cause) {
 	if d.v.IsQuorate() {
-		c.remedy = "put what the cluster runs into /etc/pve"
+		c.remedy = "Copy the running configuration to /etc/pve."
 		d.fixBySync(c, nil)
 		return
 	}
-	c.remedy = "without quorum /etc/pve cannot be written: have one corosync.conf on all nodes first, with " + problem.ToolCommand("conf", "sync",
-		"--from", "NODE") + ", the one whose file is right; then start them, and when there is quorum: " + problem.ToolCommand("conf", "sync")
+	c.remedy = howto.Join(
+		howto.Step("Without quorum, /etc/pve is read-only, so first copy the correct corosync.conf to all nodes",
+			problem.ToolCommand("conf", "sync", "--from", "NODE")),
+		howto.Step("Then start the nodes, wait for quorum, and update /etc/pve", problem.ToolCommand("conf", "sync")))
 }
 
 // findHAPauses finds nodes in maintenance mode, and frozen guests.
@@ -124,8 +136,8 @@ func (d *diagnosis) findLeftKeyCopies() {
 		if p := n.Facts.PVE; p == nil || !p.HasKeyCopy {
 			return
 		}
-		c := d.add(rankRisk, problem.CodePmxcfs, n, "remove the copy",
-			"an interrupted operation has left a copy of root's keys in authorized_keys2, so a key that you revoke in /etc/pve still works")
+		c := d.add(rankRisk, problem.CodePmxcfs, n, "Remove the copied keys.",
+			"an interrupted operation left a copy of root's SSH keys in authorized_keys2, so keys revoked in /etc/pve will still work")
 		c.command = view.CommandOnNode(n, "sed -i /clusterctl-while-pmxcfs-is-off/d /root/.ssh/authorized_keys2")
 		c.asWarning()
 	})

@@ -1,10 +1,12 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // findUnusableMembers finds members that are fine for corosync, but that Proxmox VE cannot use.
@@ -24,12 +26,14 @@ func (d *diagnosis) findUnusableMembers() {
 		switch {
 		case f.Script == "":
 		case n.Facts == nil: // clusterctl cannot log in either
-			c.explaining(problem.CodeHostKey).remedy = onConsole(n, f.Script)
+			c.explaining(problem.CodeHostKey).remedy = onConsole(n, "fix the problem", f.Script)
 		default:
 			c.command = view.CommandOnNode(n, f.Script)
 		}
 	}
 }
 
-// onConsole is view.CommandOnNode for a node to which no login works.
-func onConsole(n *view.Node, command string) string { return "run on " + n.Name + ": " + command }
+// onConsole returns the step for a command on a node to which no login works. goal follows "to".
+func onConsole(n *view.Node, goal, command string) string {
+	return howto.Step(fmt.Sprintf("On %s, run this command to %s", n.Name, goal), command)
+}

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 	"clusterctl/quorum"
@@ -41,11 +42,12 @@ func (d *diagnosis) findQuorumLoss() {
 	code, message := problem.CodeNotQuorate, ""
 	if q.Total >= q.Quorum && slices.Contains(q.Flags, "WaitForAll") {
 		code = problem.CodeWaiting
-		message = fmt.Sprintf("votes are enough (%d of %d), and corosync waits until all nodes have been there "+
-			"once since it was started (wait_for_all): not yet %s",
+		message = fmt.Sprintf(
+			"no quorum despite %d of %d votes: wait_for_all requires all nodes to join once after startup; still waiting for %s",
 			q.Total, q.Expected, problem.AndList(away))
 	} else {
-		message = fmt.Sprintf("no quorum: %d of %d votes are there, %d are needed; missing: %s", q.Total, q.Expected, q.Quorum, problem.AndList(away))
+		message = fmt.Sprintf("no quorum: %d of %d votes present, %d required; missing nodes: %s",
+			q.Total, q.Expected, q.Quorum, problem.AndList(away))
 	}
 	if only := d.v.ReadOnly(); only != "" {
 		message += "; " + only
@@ -57,6 +59,7 @@ func (d *diagnosis) findQuorumLoss() {
 		q.Total, q.Expected, q.Quorum, strings.Join(q.Flags, " ")))
 	if len(startable) > 0 {
 		c.fixedByCommand(d.v, fix{verb: fixStart, nodes: startable})
+		c.leadToCommand("To start " + problem.AndList(startable) + ", run the following command.")
 	}
 	if d.canDeeperFixGiveQuorum(q) || len(d.parts) > 1 {
 		c.rank = rankNode // the causes that keep the other nodes out come first
@@ -70,7 +73,7 @@ func (d *diagnosis) findColdCluster() {
 	if len(startable) == 0 || differ { // first it must be settled which files are right
 		return
 	}
-	c := d.add(rankQuorum, problem.CodeNotQuorate, nil, "start all nodes together", "corosync runs on no node that answers").
+	c := d.add(rankQuorum, problem.CodeNotQuorate, nil, "Start all nodes together.", "corosync is not running on any reachable node").
 		explaining(problem.CodeNotQuorate, problem.CodeInactive)
 	c.fixedByCommand(d.v, fix{verb: fixStart, nodes: startable})
 	if len(startable) < len(d.v.Names()) {
@@ -124,34 +127,32 @@ func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, starta
 	away, _ := d.offlineNodes()
 	separatedNodes := lists.Filter(away, d.isRunning)
 	if len(separatedNodes) > 0 { // lowering the expected votes would make two clusters
-		text := "fix what keeps " + problem.AndList(separatedNodes) + ", where corosync runs, apart from the others"
-		if len(startable) > 0 {
-			text += "; start " + problem.AndList(startable)
-		}
-		return text
+		return "Restore communication with " + problem.AndList(separatedNodes) + ", where corosync is running in a separate partition."
 	}
-	remedy := "bring back nodes that are offline"
+	remedy := "Bring the offline nodes back online."
 	if len(startable) > 0 {
-		remedy = "start " + problem.AndList(startable)
+		remedy = "Start " + problem.AndList(startable) + "."
 	} else if len(lost) > 0 {
-		remedy = "bring back " + problem.OrList(lost)
+		remedy = "Bring " + problem.OrList(lost) + " back online."
 	}
 	if d.v.HasDevice() && !node.HasDeviceVote(q) {
-		remedy += ", or find out why the quorum device does not vote"
+		remedy = howto.Join(remedy, "Alternatively, find out why the quorum device is not voting.")
 	}
 	last := d.howToForceQuorum(q)
 	if code == problem.CodeWaiting {
-		last = view.CommandOnNode(d.parts[0].Seen[0], "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1")
+		last = howto.Step("Once you are sure, cancel wait_for_all",
+			view.CommandOnNode(d.parts[0].Seen[0], "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1"))
 	}
 	gone := lost
 	if len(gone) == 0 {
 		gone = away
 	}
-	return remedy + "; if that is impossible: make sure that " + problem.AndList(gone) + " " + text.SingularOrPlural(len(gone), "is", "are") +
-		" switched off, because two clusters at once destroy data, and then: " + last
+	powerOff := fmt.Sprintf("If that is impossible, make sure that %s %s powered off, or you risk split brain and data loss.",
+		problem.AndList(gone), text.SingularOrPlural(len(gone), "is", "are"))
+	return howto.Join(remedy, powerOff, last)
 }
 
-// howToForceQuorum returns the commands that give the main partition quorum. corosync expects the votes of a quorum device
+// howToForceQuorum returns the steps that give the main partition quorum. corosync expects the votes of a quorum device
 // even while it does not vote.
 func (d *diagnosis) howToForceQuorum(q quorum.Status) string {
 	host, least := d.parts[0].Seen[0].Name, q.Total
@@ -160,10 +161,12 @@ func (d *diagnosis) howToForceQuorum(q quorum.Status) string {
 		least += d.conf.DeviceVotes()
 	}
 	if least == q.Total || q.Total > least/2 {
-		return expect(least)
+		return howto.Step("Once you are sure, force quorum by lowering the expected votes", expect(least))
 	}
-	text := "switch the arbiter off too, and run " + problem.ToolCommand("-H", host, "qdevice", "remove", "--host-gone")
-	return text + "; if quorum is still missing: " + expect(q.Total)
+	return howto.Join(
+		howto.Step("Once you are sure, power off the arbiter too, and remove the quorum device",
+			problem.ToolCommand("-H", host, "qdevice", "remove", "--host-gone")),
+		howto.Step("If the cluster still has no quorum, lower the expected votes", expect(q.Total)))
 }
 
 // findExpectedVotes finds expected votes at run time that differ from the file's. corosync
@@ -173,8 +176,8 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 	if d.conf.ExpectedVotes() == 0 || q.Expected == want || d.status.Cluster.ConfigVersion != d.v.Conf.ConfigVersion() {
 		return
 	}
-	c := d.add(rankRisk, problem.CodeExpected, nil, "expect what the file says again, as the next reload does",
-		"%d votes are expected, and the file says %d", q.Expected, want).
+	c := d.add(rankRisk, problem.CodeExpected, nil, "Reset the expected votes to the configured value, as the next reload would.",
+		"corosync currently expects %d votes, but corosync.conf specifies %d", q.Expected, want).
 		addEvidence(fmt.Sprintf("corosync-quorumtool: Expected votes: %d", q.Expected)).explaining(problem.CodeExpected).asWarning()
 	now := view.VotesOf(d.conf, q)
 	then := now
@@ -182,8 +185,8 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 	if want >= q.Total && want <= 2*q.Total-1 && then.Survives() >= now.Survives() {
 		c.fixedByCommand(d.v, fix{verb: fixExpect, votes: want})
 	} else {
-		c.remedy = "when the other nodes are back: " + problem.ToolCommand("expected",
-			fmt.Sprint(want)) + "; before that it would cost quorum, or leave less of it to spare"
+		c.remedy = howto.Join("Wait until the other nodes are back: a reset now would lose quorum or reduce fault tolerance.",
+			howto.Step("Then reset the expected votes", problem.ToolCommand("expected", fmt.Sprint(want))))
 	}
 }
 
@@ -199,7 +202,7 @@ func (d *diagnosis) addWhereCut(c *Cause) {
 				}
 			}
 			if len(down) > 0 {
-				c.addEvidence(fmt.Sprintf("corosync-cfgtool on %s: link %d (%s) does not reach %s",
+				c.addEvidence(fmt.Sprintf("corosync-cfgtool on %s: link %d (%s) cannot reach %s",
 					s.Name, l.Number, l.Address, problem.AndList(down)))
 			}
 		}
@@ -207,17 +210,16 @@ func (d *diagnosis) addWhereCut(c *Cause) {
 	if c.Code != problem.CodePartition {
 		return
 	}
-	c.remedy = "nothing on the nodes explains it: look at the switches and what filters between them"
+	c.remedy = "No cause was found on the nodes, so check the switches and any firewalls between them."
 	if names := d.justStarted(); len(names) > 0 {
-		c.remedy = "corosync has just started on " + problem.AndList(names) + " and may still be joining, so ask again in a few seconds; " +
-			"if the split remains, " + c.remedy
+		c.remedy = howto.Join(
+			"Run doctor again in a few seconds: corosync has just started on "+problem.AndList(names)+" and may still be joining.",
+			"If the cluster is still split, check the switches and any firewalls between the nodes.")
 	}
 	if small := d.status.Partitions[len(d.status.Partitions)-1]; len(small) == 1 {
 		c.Node, c.nodes = small[0], small
 	}
-	if files := d.splitAdvice(); files != "" {
-		c.remedy += "; then " + files
-	}
+	c.remedy = howto.Join(c.remedy, d.splitAdvice())
 }
 
 // joinTime is how long a corosync that has just started may be alone in a sound cluster.
@@ -245,5 +247,6 @@ func (d *diagnosis) splitAdvice() string {
 	if len(hashes) < 2 || !d.parts[0].IsQuorate() {
 		return ""
 	}
-	return "what the side with quorum has counts: " + problem.ToolCommand("conf", "sync", "--from", d.parts[0].Seen[0].Name)
+	return howto.Step("Once the nodes are connected again, copy corosync.conf from the quorate partition",
+		problem.ToolCommand("conf", "sync", "--from", d.parts[0].Seen[0].Name))
 }

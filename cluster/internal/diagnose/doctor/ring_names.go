@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // findOldAddresses finds nodes whose corosync uses an address that a name in the nodelist no
@@ -31,14 +32,14 @@ func (d *diagnosis) oldAddress(of corosyncconf.Node, link int) {
 	d.eachExamined(func(n *view.Node, _ *node.Signs) {
 		if used, isOld := n.Facts.OldAddress(of.ID, link, name); isOld && view.IsActive(n) {
 			users, address = append(users, n.Name), n.Facts.Resolved[name][0].Unmap()
-			evidence = append(evidence, fmt.Sprintf("corosync on %s uses %s", n.Name, used))
+			evidence = append(evidence, fmt.Sprintf("corosync on %s is using %s", n.Name, used))
 		}
 	})
 	if len(users) == 0 {
 		return
 	}
-	cause := d.add(rankNetwork, problem.CodeOldAddress, nil, "restart corosync there, on one node after the other",
-		"corosync still uses the old address of %s, which stands for %s now", name, address).
+	cause := d.add(rankNetwork, problem.CodeOldAddress, nil, "Restart corosync on the affected nodes, one at a time.",
+		"%s now resolves to %s, but corosync is still using the old address", name, address).
 		addEvidence(evidence...).explaining(notThere...).explaining(problem.CodeNotQuorate)
 	if cause.nodes = users; len(users) == 1 {
 		cause.Node = users[0]
@@ -47,6 +48,7 @@ func (d *diagnosis) oldAddress(of corosyncconf.Node, link int) {
 		cause.fixedByCommand(d.v, fix{verb: fixRestart, nodes: users})
 		return
 	}
-	cause.remedy = "write the address into corosync.conf in place of the name: that needs no restart, and restarting these nodes would cost quorum"
+	cause.remedy = howto.Join("Do not restart these nodes, because the cluster would lose quorum.",
+		"Instead, replace the name with the IP address in corosync.conf, which does not require a restart.")
 	cause.command = problem.ToolCommand("link", "set", strconv.Itoa(link), "--address", of.Label()+"="+address.String())
 }

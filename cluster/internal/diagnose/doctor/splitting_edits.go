@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -47,11 +48,13 @@ func (d *diagnosis) addSplittingEdit(u view.Unloaded, others []string) {
 	first := d.v.Node(u.Nodes[0])
 	if !d.v.HasClusterFile(first.Facts) { // the edit is in the files of these nodes only
 		code = problem.CodeConfigDrift
-		remedy = "undo the edit: " + problem.ToolCommand(append([]string{"stop"}, u.Nodes...)...) + "; then: " +
-			problem.ToolCommand("conf", "sync") + "; then: " + problem.ToolCommand(append([]string{"start"}, u.Nodes...)...)
+		remedy = howto.Step("To undo the edit, stop the affected nodes, restore the cluster's file, and start them again",
+			problem.ToolCommand(append([]string{"stop"}, u.Nodes...)...),
+			problem.ToolCommand("conf", "sync"),
+			problem.ToolCommand(append([]string{"start"}, u.Nodes...)...))
 	}
 	c := d.add(rankFile, code, nil, remedy,
-		"corosync.conf was edited without a new config_version, so corosync runs other settings on %s than on %s (%s)",
+		"corosync.conf was edited without increasing config_version, so corosync is using different settings on %s than on %s (%s)",
 		problem.NamesOrCount(u.Nodes), problem.NamesOrCount(others), u.Describe())
 	d.isSplitByEdit = true
 	c.explaining(problem.CodePartition, problem.CodeLinkDown, problem.CodeNotQuorate, code)

@@ -42,6 +42,6 @@ func (d *diagnosis) findVoteRisks() {
 	c := d.add(rankRisk, problem.CodeTwoNode, nil, p.Advice(), "%s", p.Message)
 	c.Severity = severity
 	if isIgnored {
-		c.addEvidence("corosync.conf has auto_tie_breaker, but corosync was started without it, and a reload does not switch it on")
+		c.addEvidence("auto_tie_breaker is set in corosync.conf, but corosync was started without it, and a reload does not enable it")
 	}
 }

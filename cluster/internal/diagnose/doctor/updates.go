@@ -4,6 +4,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // findUpdateRisks finds what a package update would break.
@@ -12,22 +13,23 @@ func (d *diagnosis) findUpdateRisks() {
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
 		if s.AutoUpdater != "" {
 			d.add(rankRisk, problem.CodeAutoUpdates, n, exemptCorosync[s.AutoUpdater],
-				"%s may restart corosync at any time, on several nodes at once", s.AutoUpdater).asWarning()
+				"%s may restart corosync at any time, possibly on several nodes at once", s.AutoUpdater).asWarning()
 		}
 	})
 }
 
 // exemptCorosync has the remedy for each program that updates packages.
 var exemptCorosync = map[string]string{
-	"unattended-upgrades": `exempt the cluster's packages on each node: echo 'Unattended-Upgrade::Package-Blacklist ` +
-		`{"corosync"; "libknet"; "pacemaker"; "sbd";};' >/etc/apt/apt.conf.d/51cluster`,
-	"dnf-automatic": "on each node, add this to the section [base] of /etc/dnf/automatic.conf: exclude=corosync* libknet* pacemaker* sbd",
-	"os-update":     "switch it off on each node: systemctl disable --now os-update.timer",
+	"unattended-upgrades": howto.Step("On each node, exclude the cluster packages from automatic updates",
+		`echo 'Unattended-Upgrade::Package-Blacklist {"corosync"; "libknet"; "pacemaker"; "sbd";};' >/etc/apt/apt.conf.d/51cluster`),
+	"dnf-automatic": howto.Step("On each node, add this line to the [base] section of /etc/dnf/automatic.conf",
+		"exclude=corosync* libknet* pacemaker* sbd"),
+	"os-update": howto.Step("On each node, disable automatic updates", "systemctl disable --now os-update.timer"),
 }
 
 func (d *diagnosis) findRefusedByNextCorosync() {
 	if refused, remedy := d.v.RefusedByNextCorosync(d.conf); refused != "" {
 		d.add(rankRisk, problem.CodeNextCorosync, nil, remedy,
-			"corosync after 3.1 refuses %s: an updated node would not join the cluster", refused).asWarning()
+			"corosync releases after 3.1 do not support %s, so an upgraded node would be unable to join the cluster", refused).asWarning()
 	}
 }

@@ -1,0 +1,30 @@
+package doctor
+
+import "testing"
+
+func TestARemedyLeadsToTheCommand(t *testing.T) {
+	for _, test := range []struct{ name, remedy, command, want string }{
+		{"no command", "Wait.", "", "Wait."},
+		{"no remedy", "", "start", "Lead."},
+		{"another command", "Stop it:\n  stop", "start", "Stop it:\n  stop\nLead."},
+		{"the same command last", "Wait.\nStart it:\n  start", "start", "Wait.\nStart it."},
+		{"the same command earlier", "Start it:\n  start\nWait.", "start", "Start it:\n  start\nWait.\nLead."},
+	} {
+		c := Cause{remedy: test.remedy, command: test.command}
+		c.leadToCommand("Lead.")
+		if c.remedy != test.want {
+			t.Errorf("%s: got %q, want %q", test.name, c.remedy, test.want)
+		}
+	}
+}
+
+func TestTheUsualFixFollowsTheSpecialCases(t *testing.T) {
+	for specialCases, want := range map[string]string{
+		"":                     "Start it.",
+		"If it is busy, wait.": "If it is busy, wait.\nOtherwise, start it.",
+	} {
+		if got := otherwise(specialCases, "Start it."); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
