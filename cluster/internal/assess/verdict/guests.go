@@ -78,8 +78,8 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 		switch {
 		case g.Effect == risk.Stuck:
 			j.Refusals.Add(problem.CodeHAGuest, g.From,
-				howto.Join("Resolve the problem that prevents the migration.",
-					howto.Step("Alternatively, shut down the guest first by running this on the node", "ha-manager set "+g.ID+" --state stopped")),
+				howto.Join("Resolve the problem that prevents the migration, or shut down the guest first.",
+					howto.Step("On the node, run this command to shut it down", "ha-manager set "+g.ID+" --state stopped")),
 				"HA cannot move %s off this node: %s", g.ID, g.Reason)
 		case g.Effect != risk.ShutDown || j.stop.SparesMachine:
 			// The guest does not have to shut down.
