@@ -252,7 +252,7 @@ func configCell(n cluster.StatusNode) cli.Cell {
 		if n.ConfigVersionRunning > 0 {
 			runs = strconv.FormatUint(n.ConfigVersionRunning, 10)
 		}
-		return cli.Styled(cli.Warn, fmt.Sprintf("%d, running %s", n.ConfigVersionFile, runs))
+		return cli.Styled(cli.Warn, fmt.Sprintf("%d, runs %s", n.ConfigVersionFile, runs))
 	}
 	return cli.Text(strconv.FormatUint(n.ConfigVersionFile, 10))
 }

@@ -115,14 +115,14 @@ func (a *app) confShowCluster(ctx context.Context, release string) error {
 			}
 			return cli.Text(strconv.FormatUint(n, 10))
 		}
-		state := cli.Styled(cli.OK, "in sync")
+		state := cli.Styled(cli.OK, "the cluster's")
 		switch {
 		case !c.Reached:
-			state = cli.Styled(cli.Dim, "unknown")
+			state = cli.Styled(cli.Dim, "not known")
 		case c.File == nil:
 			state = cli.Styled(cli.Bad, "missing")
 		case !c.Same:
-			state = cli.Styled(cli.Bad, "differs")
+			state = cli.Styled(cli.Bad, "another one")
 		}
 		t.Row(cli.Text(c.Node), version(f.Version, c.File != nil), version(f.Running, c.Runs != nil), state)
 	}
