@@ -138,7 +138,7 @@ func (a *app) describeUnfinished(open *operation.UnfinishedOpError) (outcome, re
 		return "the rollback finished, but did not fully restore the cluster's previous state", ""
 	case open.IsPaused:
 		return fmt.Sprintf("operation %s is paused", open.ID), howto.Join(
-			howto.Step("To continue the operation, run", command(append([]string{"resume"}, a.resumeFlags...)...)),
+			a.hooks.howToResume(command(append([]string{"resume"}, a.hooks.words()...)...)),
 			howto.Step("To end the operation instead, run", command("undo")),
 		)
 	case open.Undo != nil:

@@ -72,7 +72,7 @@ type app struct {
 	reachedAt sync.Map // how nodes were reached, by name; add connects in the background
 	answers   ssh.Answers
 
-	resumeFlags []string // what op resume must be given again if the run pauses
+	hooks hookFlags // what op resume must be given again if the run pauses
 
 	accept         []string // the words of --accept
 	skipsFenceTest bool

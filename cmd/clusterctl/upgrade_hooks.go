@@ -18,6 +18,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/secret"
 )
 
@@ -41,22 +42,42 @@ func (h *hookFlags) moments() []string {
 	return slices.DeleteFunc([]string{cluster.BeforeEach, cluster.AfterEach}, func(m string) bool { return h.command(m) == "" })
 }
 
-// words returns the flags as they were given. One with a password is left out: op resume then asks for it.
+// canPrint reports whether the command of a moment can be part of a proposed command line. One with a password cannot,
+// and neither can one with a line break or another control character, which would be printed as "?".
+func (h *hookFlags) canPrint(moment string) bool {
+	command := h.command(moment)
+	_, hasSecret := hideInCommand(command)
+	return !hasSecret && cli.Clean(command) == command
+}
+
+// words returns the flags as they were given, except those that cannot be printed.
 func (h *hookFlags) words() []string {
 	var words []string
-	for _, moment := range h.moments() {
-		if _, hasSecret := hideInCommand(h.command(moment)); !hasSecret {
-			words = append(words, "--"+moment, h.command(moment))
-		}
+	for _, moment := range lists.Filter(h.moments(), h.canPrint) {
+		words = append(words, "--"+moment, h.command(moment))
 	}
 	return words
+}
+
+// howToResume returns the remedy for a paused run. command is op resume with the flags from words.
+func (h *hookFlags) howToResume(command string) string {
+	var omitted []string
+	for _, moment := range h.moments() {
+		if !h.canPrint(moment) {
+			omitted = append(omitted, "--"+moment)
+		}
+	}
+	if len(omitted) == 0 {
+		return howto.Step("To continue the operation, run", command)
+	}
+	return howto.Step(fmt.Sprintf("To continue the operation, add your original %s to this command", problem.AndList(omitted)), command)
 }
 
 // withHooks returns a call that runs the hooks. It refuses to resume a plan whose hooks were not given again.
 func withHooks(a *app, h *hookFlags, call clientCall[*cluster.Task]) clientCall[*cluster.Task] {
 	return func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
 		approve := c.Approve
-		a.resumeFlags = h.words()
+		a.hooks = *h
 		c.Approve = func(ctx context.Context, t *cluster.Task) (bool, error) {
 			if resumesSteps(t) && !a.dryRun {
 				if err := h.checkAgainst(t, c.Report); err != nil {

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster/operation"
+	"clusterctl/internal/howto"
+)
+
+func TestTheCommandToResumeHasOnlyHooksThatCanBePasted(t *testing.T) {
+	const resume = "clusterctl -H n1 op resume --before-each true"
+	for name, tt := range map[string]struct {
+		after, want string
+		isOmitted   bool
+	}{
+		"one line":      {"./check db", resume + " --after-each './check db'", false},
+		"several lines": {"cd /srv\n./check", resume, true},
+		"a password":    {"/usr/bin/curl -u a:hunter2 http://lb/", resume, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := &app{hooks: hookFlags{before: "true", after: tt.after}}
+			_, remedy := a.describeUnfinished(&operation.UnfinishedOpError{ID: "7", Node: "n1", IsPaused: true})
+
+			step := howto.Items(remedy)[0]
+			if !slices.Equal(step.Commands, []string{tt.want}) {
+				t.Errorf("got %q, want %q", step.Commands, tt.want)
+			}
+			if strings.Contains(step.Sentence, "--after-each") != tt.isOmitted {
+				t.Errorf("the sentence must name the hook exactly if the command omits it: %s", step.Sentence)
+			}
+		})
+	}
+}
