@@ -3,6 +3,7 @@ package main
 import (
 	_ "embed"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -23,10 +24,19 @@ func adviceFor(code string) string {
 	return strings.TrimSpace(section)
 }
 
-// wrapAdvice fits the paragraphs and lists of a section to width.
+// commandParagraph matches a paragraph that consists of one command in backquotes.
+var commandParagraph = regexp.MustCompile("^`([^`]+)`$")
+
+// wrapAdvice fits the paragraphs and lists of a section to width. A paragraph that is a command is laid out as in a
+// remedy, so that it can be copied: indented below its sentence, on one line and without backquotes.
 func wrapAdvice(section string, width int) string {
 	var b strings.Builder
 	for paragraph := range strings.SplitSeq(section, "\n\n") {
+		if command := commandParagraph.FindStringSubmatch(paragraph); command != nil {
+			b.WriteString("  " + strings.ReplaceAll(command[1], "\n", " ") + "\n")
+			continue
+		}
+
 		b.WriteString("\n")
 		head := ""
 		if list, isList := strings.CutPrefix(paragraph, "- "); isList {
