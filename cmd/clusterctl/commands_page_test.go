@@ -35,7 +35,7 @@ func leaves(c *cobra.Command) []*cobra.Command {
 // described are the commands of a group with the page's own text for each.
 func described(root *cobra.Command, group string) []*cobra.Command {
 	var all []*cobra.Command
-	for _, c := range root.Commands() {
+	for _, c := range commandsInHelpOrder(root) {
 		if c.GroupID != group || !c.IsAvailableCommand() {
 			continue
 		}
@@ -67,7 +67,7 @@ func commandsPage() string {
 		for _, c := range described(root, g.ID) {
 			fmt.Fprintf(&b, "\n## %s\n\n```\n%s\n```\n", commandPath(c), usageLine(c))
 			if len(c.Aliases) > 0 {
-				fmt.Fprintf(&b, "\nAlso called: %s\n", strings.Join(c.Aliases, ", "))
+				fmt.Fprintf(&b, "\nAliases: %s\n", strings.Join(c.Aliases, ", "))
 			}
 			for _, p := range paragraphs(c) {
 				if p.verbatim {
@@ -76,7 +76,7 @@ func commandsPage() string {
 				b.WriteString("\n" + p.text + "\n")
 			}
 			if flags := ownFlags(c); len(flags) > 0 {
-				fmt.Fprintf(&b, "\n```\n%s```\n", flagTable(flags, pageWidth))
+				fmt.Fprintf(&b, "\n```%s```\n", groupedFlagTables(flags, flagGroupsOf(c), pageWidth))
 			}
 			fmt.Fprintf(&b, "\n```sh\n%s\n```\n", unindented(c.Example))
 		}
