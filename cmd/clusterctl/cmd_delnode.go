@@ -15,6 +15,18 @@ import (
 	"clusterctl/internal/cli"
 )
 
+// forceRemovalHelp explains the --force of delnode and separate.
+const forceRemovalHelp = `--force removes a node even if:
+  - the cluster has no quorum, or the remaining nodes would lose it
+  - no other node can take over a promoted resource, so data may be lost
+  - an unmanaged resource may keep running on the node and end up running twice
+  - two nodes with diskless sbd would remain, so that the watchdog would reset
+    the survivor when either node fails
+  - a corosync.conf edit that has not been loaded yet could split the cluster
+  - the node runs Ceph daemons (Proxmox VE only)
+
+Even --force does not allow a loss of quorum that could get nodes fenced.`
+
 func (a *app) delnodeCmd() *cobra.Command {
 	s := cluster.DeleteSpec{}
 	c := &cobra.Command{
@@ -28,7 +40,7 @@ and their corosync.conf and authkey are renamed to .bak.
 
 The removal is refused if the remaining nodes would lose quorum. It is also
 refused if two nodes with diskless sbd would remain, because the watchdog would
-reset the survivor when either node fails. See --force for the other checks.
+reset the survivor when either node fails.
 
 The authkey is then rotated on the remaining nodes, so that the old key can no
 longer be used. If that is not possible, the nodes are removed anyway and a
@@ -43,7 +55,9 @@ On Proxmox VE, the command lists the data that the nodes leave in /etc/pve.
 replication jobs to the node, and its entries in HA and storage node lists.
 --purge also works for a node that was removed earlier. Guest configurations are
 never deleted; a command to move each one is printed instead. On a terminal, you
-are asked to confirm if guests would be stranded on a removed node.`,
+are asked to confirm if guests would be stranded on a removed node.
+
+` + forceRemovalHelp,
 		Example: `  # remove two running nodes
   clusterctl delnode n4 n5
   # remove a node that has failed permanently
@@ -74,10 +88,7 @@ are asked to confirm if guests would be stranded on a removed node.`,
 // addRemovalFlags adds the flags that delnode and separate share.
 func addRemovalFlags(c *cobra.Command, force, purge, keepKey *bool) {
 	f := c.Flags()
-	f.BoolVar(force, "force", false,
-		"proceed even if the cluster has no quorum or would lose it, no other node can take over a promoted resource, "+
-			"an unmanaged resource could run twice, the node has Ceph daemons, diskless sbd could reset the last two nodes, "+
-			"or a pending corosync.conf edit could split the cluster; a loss of quorum that could get nodes fenced is still refused")
+	f.BoolVar(force, "force", false, "override the safety checks listed above, including the check for quorum")
 	f.BoolVar(purge, "purge", false, "delete the node's leftover data from /etc/pve, except guests (Proxmox VE only)")
 	f.BoolVar(keepKey, "keep-key", false, "do not rotate the authkey on the remaining nodes")
 }

@@ -27,13 +27,7 @@ the cluster must not both keep using the same shared storage.
 
 This command asks for confirmation. Use --yes in scripts.
 
---force removes the node even if:
-  - the remaining nodes would not have quorum
-  - no other node can take over a promoted resource, so data may be lost
-  - an unmanaged resource may keep running on the node, and so run twice
-  - two nodes would remain with diskless sbd, so that the failure of one would
-    reset the other
-  - the node runs Ceph daemons (Proxmox VE only)`,
+` + forceRemovalHelp,
 		Example: `  # turn n3 into a standalone machine
   clusterctl separate n3
   # preview the steps without making changes
