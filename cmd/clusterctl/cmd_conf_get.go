@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/text"
 )
 
 func (a *app) confGetCmd() *cobra.Command {
@@ -133,7 +134,11 @@ func notSet(name string, path corosyncconf.KeyPath, r corosyncconf.Release) erro
 	if k, known := path.Key(); known && k.DefaultIn(r) != "" && !slices.Contains(dependentDefaults, k.Name) {
 		remedy = fmt.Sprintf("The default in corosync %s is %s.", r, strings.TrimSpace(k.DefaultIn(r)+" "+k.Unit))
 	} else if err := path.Check("", r); !known && path.Name() != "" && err != nil {
-		return confProblem(problem.CodeNotSet, "", "%s is not set in %s: %v", path, name, err)
+		message := fmt.Sprintf("%s is not set in %s, and is not a known corosync key", path, name)
+		if misspelled, ok := errors.AsType[*text.MisspellingError](err); ok {
+			message += ": " + misspelled.Hint
+		}
+		return confProblem(problem.CodeNotSet, "", "%s", message)
 	}
 	return confProblem(problem.CodeNotSet, remedy, "%s is not set in %s", path, name)
 }

@@ -12,7 +12,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/howto"
 )
 
 // createOptions are the flags of create.
@@ -290,5 +289,5 @@ func (a *app) printCreated(name string, nodes []string, changed bool, plan *node
 		return err
 	}
 	fmt.Fprintf(a.messages(), "created cluster %s with %s; corosync was not started\n", name, problem.NamesOrCount(nodes))
-	return a.printFollowUp(howto.Step("To start the cluster, run", proposal("-c", name, "start", "--all")))
+	return a.printNextStep("To start the cluster, run", "-c", name, "start", "--all")
 }

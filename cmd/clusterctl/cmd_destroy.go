@@ -90,8 +90,8 @@ func (a *app) destroy(ctx context.Context, s cluster.DestroySpec) error {
 }
 
 func destroyQuestion(t *cluster.Task) string {
-	return fmt.Sprintf("Destroy %s? This will stop corosync and all dependent services on %s, and rename the cluster's files to .bak.",
-		theCluster(t.Plan.Cluster), problem.NamesOrCount(t.Plan.NodeNames()))
+	return fmt.Sprintf("This will stop corosync and all dependent services on %s, and rename the cluster's files to .bak. Destroy %s?",
+		problem.NamesOrCount(t.Plan.NodeNames()), theCluster(t.Plan.Cluster))
 }
 
 // forgetDestroyed forgets how the nodes are reached, if the finished plan has destroyed their cluster.

@@ -10,7 +10,6 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/howto"
 )
 
 // forceSuccessorHelp explains the --force of the commands that take nodes out of service.
@@ -89,11 +88,5 @@ func (a *app) changeDrain(c *cobra.Command, verb string, s cluster.ServiceSpec, 
 	default:
 		_, err = fmt.Fprintln(a.messages(), "back in service: "+cli.Clean(strings.Join(names, ", ")))
 	}
-	return err
-}
-
-// printNextStep prints, below a result, the clusterctl command that the admin will need next.
-func (a *app) printNextStep(sentence string, words ...string) error {
-	_, err := fmt.Fprint(a.env.Out, a.streams.Remedy("  ", a.withFlags(howto.Step(sentence, proposal(words...)))))
 	return err
 }

@@ -31,16 +31,17 @@ forecast from clusterctl whatif. FAILURE is one of:
 
 ` + failureForms + `
 
-The failure is created by dropping cluster traffic with nftables; SSH is not
+To cause the failure, drill blocks cluster traffic with nftables; SSH is not
 affected. An isolated node keeps running until it is fenced. If fencing is
 configured, the node will actually be fenced.
 
 drill shows the forecast and asks for confirmation (use --yes in scripts). It
 refuses to run if the cluster is unhealthy or might not survive the failure.
 
-The nodes end the failure automatically, even if clusterctl is killed. drill
-then waits for the nodes to return, starts any cluster services that are not
-enabled at boot, and prints the forecast and the observed outcome side by side.
+Traffic is unblocked automatically after the time set with --for, even if
+clusterctl is killed. drill then waits for the nodes to rejoin, starts any
+cluster services that are not enabled at boot, and prints the forecast and the
+observed outcome side by side.
 
 Exits with 0 if the outcome matched the forecast, and 3 otherwise.`,
 		Example: `  # test that the cluster survives the loss of link 0

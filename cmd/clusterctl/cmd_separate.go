@@ -53,7 +53,7 @@ func (a *app) separateNode(ctx context.Context, s cluster.SeparateSpec) error {
 		if s.Force {
 			risk = ", " + forcedRisks(t.View)
 		}
-		return fmt.Sprintf("Stop corosync on %s, remove the node from %s, and rename its cluster files to .bak%s?",
+		return fmt.Sprintf("Stop corosync on %s, remove the node from %s, and rename the node's cluster files to .bak%s?",
 			t.View.Named([]string{s.Node})[0], theCluster(t.Plan.Cluster), risk)
 	})
 	if err != nil || !hasChanged(r.Task) {
@@ -64,7 +64,7 @@ func (a *app) separateNode(ctx context.Context, s cluster.SeparateSpec) error {
 			Cluster: r.Plan.Cluster, Node: r.Nodes[0], Changed: true, NewKey: r.KeyChanged, Left: r.LeftToDo,
 		})
 	}
-	fmt.Fprintf(a.messages(), "removed %s from %s; it is now a standalone machine\nRemaining manual steps:\n",
+	fmt.Fprintf(a.messages(), "removed %s from %s; %[1]s is now a standalone machine\nRemaining manual steps:\n",
 		r.Nodes[0], theCluster(r.Plan.Cluster))
 	for _, l := range r.LeftToDo {
 		fmt.Fprint(a.env.Out, a.streams.Remedy("  ", l))

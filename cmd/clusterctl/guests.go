@@ -33,10 +33,10 @@ func addParallelFlag(c *cobra.Command, parallel *int) {
 
 // addPlacementFlags adds --to and --shutdown.
 func (a *app) addPlacementFlags(c *cobra.Command, o *risk.GuestOptions) {
-	c.Flags().StringArrayVar(&o.To, "to", nil, "migrate non-HA guests only to this `node`; can be repeated")
+	c.Flags().StringArrayVar(&o.To, "to", nil, "migrate non-HA guests only to this `node` (can be repeated)")
 	_ = c.RegisterFlagCompletionFunc("to", a.completeNodes(-1))
 	c.Flags().StringArrayVar(&o.Shutdown, "shutdown", nil,
-		"shut down and later restart this `guest` (an id or tag:NAME) instead of migrating it; can be repeated")
+		"shut down and later restart this `guest` (an id or tag:NAME) instead of migrating it (can be repeated)")
 }
 
 // addGuestFlags adds these, and --guest-timeout.

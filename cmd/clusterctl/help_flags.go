@@ -99,8 +99,6 @@ func flagValueAndUsage(f *pflag.Flag) (value, about string) {
 		value = "value"
 	case "int":
 		value = "number"
-	case "duration":
-		value = "duration"
 	}
 	if !strings.Contains(value, "|") { // alternatives, as in on|off, are typed literally
 		value = strings.ToUpper(value)

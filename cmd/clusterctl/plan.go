@@ -153,7 +153,7 @@ func resourceLines(moves []crm.Move) []string {
 	var lines []string
 	for i, m := range moves {
 		if i == 0 || m.When != moves[i-1].When {
-			lines = append(lines, "Resources, "+cli.Clean(m.When)+":")
+			lines = append(lines, fmt.Sprintf("Resource changes %s:", cli.Clean(m.When)))
 		}
 		lines = append(lines, "  "+cli.Clean(m.String()))
 	}

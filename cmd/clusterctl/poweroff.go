@@ -11,7 +11,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/howto"
+	"clusterctl/internal/text"
 )
 
 // powerOff is stop --poweroff.
@@ -48,5 +48,6 @@ func (a *app) powerOff(ctx context.Context, s cluster.ServiceSpec) error {
 		start = []string{"start", "--all"}
 	}
 	fmt.Fprintf(a.messages(), "powering off: %s\n", cli.Clean(strings.Join(machines(t), ", ")))
-	return a.printFollowUp(howto.Step("Once power is restored, run", proposal(start...)))
+	howToStart := text.SingularOrPlural(len(machines(t)), "After powering the node back on, run", "After powering the nodes back on, run")
+	return a.printNextStep(howToStart, start...)
 }

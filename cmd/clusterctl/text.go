@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 // findingIndent aligns the details of a finding with its text, which follows a label such as "warning".
@@ -16,9 +17,9 @@ const findingIndent = "         "
 // messages returns stdout for sentences, which a terminal gets in lines of its width.
 func (a *app) messages() io.Writer { return a.streams.Wrapping(a.env.Out) }
 
-// printFollowUp prints a remedy below a result, with complete commands.
-func (a *app) printFollowUp(remedy string) error {
-	_, err := fmt.Fprint(a.env.Out, a.streams.Remedy("  ", a.withFlags(remedy)))
+// printNextStep prints, below a result, the clusterctl command that the admin will need next.
+func (a *app) printNextStep(sentence string, words ...string) error {
+	_, err := fmt.Fprint(a.env.Out, a.streams.Remedy("  ", a.withFlags(howto.Step(sentence, proposal(words...)))))
 	return err
 }
 
