@@ -378,8 +378,8 @@ func (t *totemChecker) checkUnevenLinks(inUse []int) {
 				fmt.Sprintf("Remove the section, or set ring%d_addr for every node.", n))
 		case count != first && !said:
 			t.reportRefusal(CodeUnevenLinks, t.links[n].line,
-				fmt.Sprintf("the number of nodes differs between link %d (%d) and link %d (%d); all nodes must have the same links", n,
-					count, inUse[0], first),
+				fmt.Sprintf("link %d and link %d have different numbers of nodes (%d and %d); all nodes must have the same links",
+					n, inUse[0], count, first),
 				fmt.Sprintf("Set ring%d_addr for every node, or remove the link from all nodes.", n))
 		}
 	}

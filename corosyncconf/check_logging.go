@@ -88,7 +88,7 @@ func (c *checker) checkLogging() {
 			seen = append(seen, name)
 			if len(seen) == maxSubsys+1 {
 				c.report(CodeLogSubsys, ByTest, c.sourceLine(s.line),
-					fmt.Sprintf("cannot add subsystem %q; corosync supports at most %d logging subsystems", name, maxSubsys),
+					fmt.Sprintf("subsystem %q exceeds corosync's limit of %d logging subsystems", name, maxSubsys),
 					"Remove the logger_subsys sections that do not refer to a corosync subsystem.")
 			}
 		}

@@ -40,7 +40,7 @@ var quorumCodes = []CodeInfo{
 	{CodeTwoNodeGuests, Warning, "two_node is set on Proxmox VE, so HA starts the same guests on both nodes if they lose contact"},
 	{CodeTwoNodeBreaker, Warning, "two_node and auto_tie_breaker are both set, so corosync ignores two_node"},
 	{CodeTieBreakerOdd, Warning,
-		"with an odd vote count and no wait_for_all, corosync disables auto_tie_breaker (or fails to start with last_man_standing)"},
+		"an odd vote count without wait_for_all disables auto_tie_breaker; if last_man_standing is also set, corosync will not start"},
 	{CodeTieBreakerNode, Warning, "the tie breaker is not a node in the nodelist, or has no effect"},
 	{CodeStanding, Warning, "last_man_standing is set without wait_for_all, or not every node has exactly one vote"},
 	{CodeDownscale, Warning, "allow_downscale is set, which is not supported upstream"},
@@ -80,7 +80,7 @@ func (c *checker) checkQuorum() {
 		}
 		if !q.WaitForAll {
 			c.report(CodeStanding, Accepted, at,
-				"last_man_standing without wait_for_all risks split brain; nodes that start in isolation can also become quorate",
+				"last_man_standing without wait_for_all risks split brain; nodes that start cut off from the running ones can gain quorum",
 				`Add "wait_for_all: 1" to the quorum section.`)
 		}
 	}
@@ -248,7 +248,7 @@ func (c *checker) checkOneFailure(total, quorum int) {
 	case len(needed) == voters:
 		remedy := "Add another node or a quorum device."
 		if voters == 2 && c.conf.Quorum.Device == nil && !c.mayBePVE() {
-			remedy += ` Setting "two_node: 1" is safe only with fencing (STONITH), and never on Proxmox VE.`
+			remedy = `Add a third node or a quorum device. "two_node: 1" is safe only with fencing (STONITH), and never on Proxmox VE.`
 		}
 		c.report(CodeOneFailure, Accepted, c.nearestLine("quorum", "two_node"),
 			fmt.Sprintf("quorum requires %d of %d votes, so the cluster will lose quorum if any node fails", quorum, total), remedy)
@@ -267,22 +267,20 @@ func (c *checker) checkOneFailure(total, quorum int) {
 // checkDevice reports settings that corosync-qdevice refuses, or with which it cannot work
 // (corosync-qdevice 3.0.4: qdevice-net-instance.c, qdevice-net-algo-ffsplit.c).
 func (c *checker) checkDevice() {
-	const remedy = "corosync-qdevice will not start, so the device will provide no votes"
+	incomplete := func(at *line, fault, remedy string) {
+		c.report(CodeDevice, Accepted, at, fmt.Sprintf("%s; corosync-qdevice will not start, so the device will not vote", fault), remedy)
+	}
 	d := c.conf.Quorum.Device
 	if d == nil {
 		if sections := c.file.sectionsAt("quorum.device"); len(sections) > 0 {
-			c.report(CodeDevice, Accepted, sections[0].open, "quorum.device.model is missing; "+remedy,
-				`Add "model: net" to the device section, or remove the section.`)
+			incomplete(sections[0].open, "quorum.device.model is missing", `Add "model: net" to the device section, or remove the section.`)
 		}
 		return
 	}
 	if d.Model != "net" {
-		c.report(CodeDevice, Accepted, c.effectiveLine("quorum.device", "model"),
-			fmt.Sprintf("unknown quorum device model %q; %s", d.Model, remedy), `Set "model: net", or remove the device section.`)
+		incomplete(c.effectiveLine("quorum.device", "model"), fmt.Sprintf("unknown quorum device model %q", d.Model),
+			`Set "model: net", or remove the device section.`)
 		return
-	}
-	incomplete := func(at *line, lack, add string) {
-		c.report(CodeDevice, Accepted, at, lack+"; "+remedy, add)
 	}
 	if d.Host == "" {
 		at := c.nearestLine("quorum.device.net", "host")

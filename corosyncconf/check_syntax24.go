@@ -34,7 +34,7 @@ func (c *checker) checkSyntax24() {
 					at = c.sourceLine(node.open)
 				}
 			}
-			c.report(CodeNotAllowed, ByParser, at, "no ring0_addr specified for node", syntaxRemedies[CodeNotAllowed])
+			c.report(CodeNotAllowed, ByParser, at, "the node has no ring0_addr", syntaxRemedies[CodeNotAllowed])
 		default:
 			c.report(e.Code, ByParser, at, e.Msg, c.remedySyntax(e))
 		}

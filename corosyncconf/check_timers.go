@@ -89,7 +89,7 @@ func (t *totemChecker) checkLeast(key string, value, least uint32, unit, origin 
 		return true
 	}
 	s := t.values["totem."+key]
-	l, remedy := s.line, fmt.Sprintf("Set it to at least %d, or remove the line; the default is suitable for most clusters.", least)
+	l, remedy := s.line, fmt.Sprintf("Set %s to at least %d, or remove the line; the default is suitable for most clusters.", key, least)
 	if !s.number {
 		l = cmp.Or(l, t.values["totem.token"].line, t.values["totem.token_retransmits_before_loss_const"].line, t.values["totem.token_coefficient"].line)
 		remedy = "Increase totem.token, or remove the custom token settings; the defaults are suitable for most clusters."

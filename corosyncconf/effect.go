@@ -169,7 +169,7 @@ func (c *comparison) effectOfSameValue(k keyChange) (effect Effect, remark strin
 	case k.kind == Removed:
 		return RollingRestart, remarkLostByReload, true
 	}
-	return NoEffect, "the effective value is unchanged, but until a restart, corosync will log that it cannot be changed at runtime", true
+	return NoEffect, "the effective value is unchanged, but corosync will log messages about this read-only key until it is restarted", true
 }
 
 // effectOnLink is about the address of a node on a link, and about the settings of a link.

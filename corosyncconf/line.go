@@ -90,10 +90,10 @@ func (l *line) scan(raw string) *lineFault {
 			l.kind = junk // "name { ... }": opens nothing that is left open
 		}
 		if start == brace {
-			return &lineFault{brace, "missing section name before opening bracket '{'"}
+			return &lineFault{brace, "missing section name before the opening brace"}
 		}
 		if after < end {
-			return &lineFault{after, "extra characters after opening bracket '{'"}
+			return &lineFault{after, "unexpected text after the opening brace"}
 		}
 		return nil
 
@@ -106,7 +106,7 @@ func (l *line) scan(raw string) *lineFault {
 			// colons from it, but never its first character.
 			if l.value.from == colon+1 {
 				l.kind = junk
-				return &lineFault{colon, "key name can't be empty"}
+				return &lineFault{colon, "missing key name before the colon"}
 			}
 			l.key.to++
 		}
@@ -124,7 +124,7 @@ func (l *line) scan(raw string) *lineFault {
 		if closed == start {
 			at = closed + 1
 		}
-		return &lineFault{at, "extra characters before or after closing bracket '}'"}
+		return &lineFault{at, "the closing brace must be on a line by itself"}
 	}
 	l.kind = junk
 	return &lineFault{start, "expected a section, a closing brace or a KEY: VALUE pair"}

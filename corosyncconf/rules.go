@@ -21,9 +21,9 @@ type rule struct {
 	ok   func(string) bool
 }
 
-// refusalText is the parser's message about a value that it refuses.
+// refusalText is the message about a value that the parser refuses.
 func (r *rule) refusalText(path, value string) string {
-	return fmt.Sprintf("value of key %q is expected to be %s, but %s was given", path, r.want, quote(value))
+	return fmt.Sprintf("%s must be %s, not %s", printable(path), r.want, quote(value))
 }
 
 var (
@@ -31,7 +31,7 @@ var (
 	u16 = integerIn(0, math.MaxUint16)
 	u32 = integerIn(0, math.MaxUint32)
 	i32 = integerIn(math.MinInt32, math.MaxInt32)
-	u64 = rule{"unsigned integer", func(s string) bool { _, ok := parseUnsigned(s); return ok }}
+	u64 = rule{"an unsigned integer", func(s string) bool { _, ok := parseUnsigned(s); return ok }}
 
 	dscp = rule{"a number from 0 to 63 or a DSCP name", isDSCP}
 )
@@ -67,7 +67,7 @@ func parserRules() map[string]map[string]*rule {
 
 func integerIn(lo, hi int64) rule {
 	return rule{
-		want: fmt.Sprintf("integer in range (%d..%d)", lo, hi),
+		want: fmt.Sprintf("an integer from %d to %d", lo, hi),
 		ok: func(s string) bool {
 			n, ok := parseInteger(s)
 			return ok && lo <= n && n <= hi
@@ -217,9 +217,9 @@ func (s *Section) checkLabel(key, value string) string {
 func (s *Section) checkEnd() (*line, string) {
 	switch {
 	case s.path == "logging.logger_subsys" && s.lastLine("subsys") == nil:
-		return nil, "no subsys key in logger_subsys directive"
+		return nil, "the logger_subsys section has no subsys key"
 	case s.path == "logging.logging_daemon" && s.lastLine("name") == nil:
-		return nil, "no name key in logging_daemon directive"
+		return nil, "the logging_daemon section has no name key"
 	case s.path != "logging.logger_subsys" && s.path != "logging.logging_daemon":
 		return nil, ""
 	}

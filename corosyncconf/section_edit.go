@@ -34,7 +34,7 @@ func (s *Section) setKey(key, value string) error {
 	}
 	switch {
 	case key == "":
-		return errors.New("key name can't be empty")
+		return errors.New("the key name is empty")
 	case strings.ContainsAny(value, "\n\r\x00"):
 		return fmt.Errorf("value %s must not contain a line break or a NUL byte", shown)
 	case strings.Contains(value, "{"):
