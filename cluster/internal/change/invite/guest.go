@@ -163,7 +163,7 @@ func CheckGuest(i *Invitation, p *node.Plan) error {
 		isListed := slices.ContainsFunc(p.Notes, func(note problem.Problem) bool { return note.Code == problem.CodeReinstalled })
 		switch {
 		case !machine.IsNodeName(n.Name):
-			ps.Add(problem.CodeBadName, "", howto.Step("Change the hostname on the new machine", "hostnamectl set-hostname NAME"),
+			ps.Add(problem.CodeBadName, "", howto.Step("Change the host name on the new machine", "hostnamectl set-hostname NAME"),
 				"invalid node name %q", n.Name)
 		case i.Node == "" && isListed:
 			ps.Add(problem.CodeExists, n.Name, howto.Step("Create an invitation for this node", problem.ToolCommand("invite", n.Name)),
@@ -186,7 +186,7 @@ func (i *Invitation) guestSpec(ctx context.Context, shell *ssh.Shell) (machine.N
 	}
 	spec, ps := machine.ParseNode(arg)
 	if spec.Address != "" { // it would match a machine of any name
-		ps.Add(problem.CodeBadName, "", "Use the machine's hostname, as shown by `uname -n`.", "invalid node name %q", spec.Name)
+		ps.Add(problem.CodeBadName, "", "Use the machine's host name, as shown by `uname -n`.", "invalid node name %q", spec.Name)
 	}
 	spec.SSH = guestAddress
 	spec.AddressOption = problem.ToolCommand("invite", spec.Name+",linkN=ADDR")

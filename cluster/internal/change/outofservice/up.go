@@ -34,7 +34,7 @@ func (b builder) startCorosync() []node.Step {
 			ID: "form", What: "wait for the cluster to form", Class: node.ClassStart, Do: node.Act{Nodes: nodes, Soft: true, Want: &most},
 		})
 	case b.pauses():
-		start.What += " and wait for all links to come up"
+		start.What = fmt.Sprintf("start corosync on %s and wait for all links to come up", problem.AndList(nodes))
 		if len(b.deviceNodes()) > 0 { // Back has its vote
 			start.Do.Ops = append(start.Do.Ops, op.StartUnit(companion.QdeviceUnit))
 		}

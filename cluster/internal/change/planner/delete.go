@@ -473,7 +473,7 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 		Do:    node.ActOn(names, append(lockOutOps(d.v), moveState...)...),
 	}
 	if d.v.IsPVE() {
-		step.What += ", and disable HA"
+		step.What = fmt.Sprintf("disable HA and "+format, problem.AndList(names))
 	}
 
 	for _, n := range nodes {

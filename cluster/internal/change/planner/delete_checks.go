@@ -20,7 +20,7 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 	var leaving []*view.Node
 	for _, name := range s.Nodes {
 		if len(pve.FormerNodes(v, []string{name})) > 0 {
-			remedy := howto.Step("To delete its leftover data from the cluster, run", problem.ToolCommand("delnode", "--purge", name))
+			remedy := howto.Step("To delete the node's leftover data from the cluster, run", problem.ToolCommand("delnode", "--purge", name))
 			ps.Add(problem.CodeNoSuchNode, name, remedy, "no such node (already removed from the cluster)")
 			continue
 		}
@@ -59,7 +59,7 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, offline 
 			p.Message += " (the other nodes still see it as a member)"
 		case view.IsUnreadable(n):
 			p.SetRemedy(howto.Join(p.Advice(),
-				howto.Step("Alternatively, power off the node and then remove it", problem.ToolCommand("delnode", "--offline", n.Name))))
+				howto.Step("If you cannot fix this, power off the node and then remove it", problem.ToolCommand("delnode", "--offline", n.Name))))
 		default:
 			p.SetRemedy(howToBringBack(n.Name))
 		}
@@ -165,11 +165,11 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 			if commands := pve.HowToLeaveByHand(v); commands != "" {
 				remedy = howto.Join(
 					howto.Step("Before reconnecting the node to this network, run these commands on it", commands),
-					"Before the node boots again, clear its /etc/pve/local of all guests that now belong to other nodes.",
+					"Before the node's next boot, remove any guests that now belong to other nodes from its /etc/pve/local directory.",
 				)
 			}
 			ps.Warn(problem.CodeOffline, n.Name, remedy,
-				"the node will be removed from the nodelist without being stopped, and must not come back online with its old configuration")
+				"the node will be removed from the nodelist without being stopped, and must not come back online with its old cluster files")
 			pacemaker.WarnOfUncleanRemoval(ps, v, n)
 		}
 	}

@@ -160,7 +160,7 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 
 	remedy := "Remove fewer nodes at a time."
 	if len(leaving) == 1 {
-		remedy = "Move some of this node's votes to the other nodes first."
+		remedy = fmt.Sprintf("Move some votes from %s to the other nodes first.", leaving[0])
 	}
 	if len(away) > 0 {
 		remedy = howToBringBack(away...)

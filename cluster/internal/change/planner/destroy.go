@@ -185,7 +185,8 @@ func setAllAside(v *view.View, p *node.Plan, names []string) node.Step {
 		Do:    node.ActOn(names, do...), Undo: []node.Act{node.ActOn(names, undo...)},
 	}
 	if v.IsPVE() {
-		step.What += ", disable HA, and make /etc/pve standalone"
+		step.What = fmt.Sprintf("rename the cluster configuration, keys and state files to .bak, disable HA and make /etc/pve standalone on %s",
+			problem.NamesOrCount(names))
 	}
 	return step
 }
@@ -195,7 +196,8 @@ func LeftAfterDestroy(p *node.Plan, v *view.View, complete problem.CompleteComma
 	var left []string
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil {
-			left = append(left, howToDestroyLater(n.Name, p.Cluster))
+			skipped := fmt.Sprintf("Node %s was skipped and still has its cluster configuration.", n.Name)
+			left = append(left, howto.Join(skipped, howToDestroyLater(n.Name, p.Cluster)))
 		}
 	}
 	left = append(left, companion.LeftAfterDestroy(v, p.NodeNames())...)

@@ -175,14 +175,14 @@ func Restore(was *ConfVersion, s ConfSpec, v *view.View) (*node.Plan, error) {
 	then, now := describeNodes(old), describeNodes(v.Conf)
 	for _, n := range then {
 		if !slices.Contains(now, n) {
-			ps.Add(problem.CodeDifferent, "", fmt.Sprintf("Add the node with %s first.", problem.ToolCommand("add")),
+			ps.Add(problem.CodeDifferent, "", fmt.Sprintf("Add the node to the cluster first, using %s.", problem.ToolCommand("add")),
 				"the selected version includes %s, which is not in the current configuration", n)
 		}
 	}
 
 	for _, n := range now {
 		if !slices.Contains(then, n) {
-			ps.Add(problem.CodeDifferent, "", fmt.Sprintf("Remove the node with %s first.", problem.ToolCommand("delnode")),
+			ps.Add(problem.CodeDifferent, "", fmt.Sprintf("Remove the node from the cluster first, using %s.", problem.ToolCommand("delnode")),
 				"the selected version does not include %s, which is in the current configuration", n)
 		}
 	}

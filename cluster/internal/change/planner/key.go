@@ -246,7 +246,11 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 	if last == nil {
 		var ps problem.Problems
 		ps.Add(problem.CodeKeyDrift, "",
-			howto.Join(howto.Step("If the cluster should be running, start it", problem.ToolCommand("start", "--all")), v.SyncFromMost()),
+			howto.Join(
+				howto.Step("If the cluster should be running, start it", problem.ToolCommand("start", "--all")),
+				"If the cluster should stay stopped, do the following instead.",
+				v.SyncFromMost(),
+			),
 			"the cluster uses encryption, but %s could not be read from any running member", node.KeyPath)
 		return nil, ps
 	}

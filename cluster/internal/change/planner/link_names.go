@@ -14,7 +14,7 @@ import (
 func (r *rollout) planUsedAddresses(conf *corosyncconf.File, moved []view.MovedName) error {
 	var names []string
 	for _, m := range moved {
-		names = append(names, fmt.Sprintf("%s with %s", m.Name, m.Used))
+		names = append(names, fmt.Sprintf("%s -> %s", m.Name, m.Used))
 	}
 	slices.Sort(names)
 	if err := r.planReplacement("replace host names with the addresses in use ("+strings.Join(names, ", ")+")", conf); err != nil {

@@ -3,7 +3,6 @@ package planner
 import (
 	"fmt"
 
-	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
@@ -44,11 +43,6 @@ func howToRemoveDeadDevice() string {
 
 func howToAddDeviceInstead() string {
 	return howto.Step("Alternatively, add a quorum device", problem.ToolCommand("qdevice", "add", "HOST"))
-}
-
-func howToSetTieBreakerInstead() string {
-	return howto.Step("Alternatively, enable auto_tie_breaker, which requires stopping the whole cluster",
-		howto.Commands(pacemaker.SetTieBreaker)...)
 }
 
 func howToStartPacemaker() string {

@@ -94,7 +94,7 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (
 	}
 
 	steps, dropName = r.withProofOfResources(append(addName, steps...), dropName)
-	reached := fmt.Sprintf("%s is renamed to %s (rerun the command to clean up any remaining uses of the old name)", n.Name, r.to)
+	reached := fmt.Sprintf("%s has been renamed to %s (rerun the command to clean up any remaining uses of the old name)", n.Name, r.to)
 	p.Steps = view.ThenCommit(reached, steps...)
 	isKnownToPCS := slices.ContainsFunc(v.Names(), func(name string) bool { return survey.text(name, "pcs") != "" })
 	if len(p.Steps)+len(dropName) == 0 && (!isKnownToPCS || from == r.to) {
@@ -362,7 +362,7 @@ func (r *renaming) hostnameStep(first ...node.Op) node.Step {
 	files := r.sbdFiles()
 	what := "set the host name of " + r.n.Name + " to " + name
 	if len(files) > 0 {
-		what += ", and update the sbd configuration"
+		what = fmt.Sprintf("set the host name of %s to %s and update the sbd configuration", r.n.Name, name)
 	}
 
 	files[hostnamePath] = []byte(name + "\n")
@@ -402,7 +402,7 @@ func (r *renaming) planPVE() []node.Step {
 	}
 
 	restart := r.hostnameStep(pve.ReleaseWatchdogOps(v)...)
-	restart.What += ", and restart pmxcfs"
+	restart.What += ", then restart pmxcfs"
 	if r.n.Facts.Hostname == r.hostname() {
 		restart.What = "make Proxmox VE use the new host name on " + r.n.Name
 	}

@@ -34,7 +34,10 @@ func (r *renaming) checkBoot() {
 
 	if strings.Contains(string(r.survey.Hosts[r.n.Name]), "# --- BEGIN PVE ---") && r.changesHostname() {
 		r.accepted.Refuse(&r.problems, problem.CodeNameAtBoot, "container", r.n.Name,
-			howto.Step("First set the new host name on the container's host", "pct set ID --hostname "+r.hostname()),
+			howto.Join(
+				howto.Step("First change the container's host name on the Proxmox VE host", "pct set ID --hostname "+r.hostname()),
+				"This check cannot detect that change, so you will still need to override it.",
+			),
 			"the node is a Proxmox VE container, so its host name is reset every time it starts")
 	}
 	r.checkVolumeGroups()

@@ -148,7 +148,10 @@ func (r *rollout) stageStep(c confChange) node.Step {
 	}
 
 	ops = append(ops, c.is.Stage(c.was.Hash))
-	what := "validate the new corosync.conf: " + c.what
+	what := "validate the new corosync.conf"
+	if c.what != "" {
+		what += ": " + c.what
+	}
 	if c.stageWant != nil {
 		what = c.stageWantText + ", then " + what
 	}

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
@@ -32,10 +33,18 @@ func (r *rollout) noteUnloaded() error {
 				"this will also apply an earlier edit that corosync has not loaded yet (%s)", u.Describe())
 		default:
 			isHarmless := !u.SplitsCluster() || u.IsOnlyKey() && !p.Starts() // only a node that starts reads the key
-			ps.Report(r.force || isHarmless, u.AsProblem(v, "; the reload in this operation cannot apply the edit"))
+			ps.Report(r.force || isHarmless, beyondReloadProblem(v, u))
 		}
 	}
 
 	p.Notes = append(p.Notes, ps...)
 	return ps.Err()
+}
+
+// beyondReloadProblem is the problem of an earlier edit that a reload does not activate.
+func beyondReloadProblem(v *view.View, u view.Unloaded) problem.Problem {
+	p := u.AsProblem(v, "")
+	p.Message = fmt.Sprintf("corosync on %s has not loaded an earlier configuration change (%s), and a reload is not enough to apply it",
+		problem.NamesOrCount(u.Nodes), u.Describe())
+	return p
 }

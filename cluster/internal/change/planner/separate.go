@@ -58,12 +58,15 @@ func LeftToDo(node string, v *view.View) []string {
 func LeftToDoBy(name string, v *view.View, isPurged bool, complete problem.CompleteCommand) []string {
 	n := &v.Nodes[v.FindNode(name)]
 	left := []string{
-		"The node must stop using the cluster's shared storage: unmount and disable it on the node, and give the node its own storage.",
+		howto.Join(
+			"The node and the cluster must not both use the same shared storage.",
+			"Give the node its own storage, then unmount and disable the shared storage on the node.",
+			pve.HowToDisableShared(n),
+		),
 	}
-	left[0] = howto.Join(left[0], pve.HowToDisableShared(n))
 	left = slices.Concat(left, pacemaker.LeftAfterSeparation(n), pve.LeftAfterSeparation(n, v, isPurged))
 	left = append(left,
-		"Review the IP addresses and host names that moved with the cluster's services, and update any clients that use them.",
+		"Check which IP addresses and host names moved with the cluster's services, and update any clients that use them.",
 		"Remove SSH access between the node and the cluster: check /root/.ssh/authorized_keys and /etc/hosts on both sides.",
 		fmt.Sprintf("Delete %s.bak and %s.bak on the node when you no longer need them.", node.ConfPath, node.KeyPath),
 	)

@@ -293,7 +293,7 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 						fmt.Sprintf("To make this kind of change, use %s or the link, add and delnode commands.",
 							problem.ToolCommand("conf", "set", "--restart")),
 					),
-					"%s: conf sync cannot apply this change with a reload (requires: %s)", c.Words, c.Effect)
+					"%s: a reload is not enough to apply this change (required action: %s)", c.Words, c.Effect)
 			}
 		}
 	}
@@ -329,7 +329,7 @@ func (sy *syncing) checkEdits(ps *problem.Problems) {
 		return
 	}
 
-	p := u.AsProblem(sy.view, "; a reload cannot apply the edit")
+	p := beyondReloadProblem(sy.view, u)
 	p.Code = problem.CodeNeedsRestart
 	// restart refuses while the files differ, or have a version that does not run. Then the
 	// reload has to come first.

@@ -132,7 +132,7 @@ func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
 // Warning describes the risk. Its remedy is for a cluster that has the risk already.
 func (r VoteRisk) Warning() problem.Problem {
 	code := problem.CodeTwoNode
-	remedy := howto.Join(pacemaker.AddDevice, howToSetTieBreakerInstead())
+	remedy := howto.Join(pacemaker.AddDevice, pacemaker.SetTieBreaker)
 	message := ""
 	switch r {
 	case NoVoteRisk:
@@ -152,7 +152,8 @@ func (r VoteRisk) Warning() problem.Problem {
 	case RiskLastReset:
 		message = "with two voting nodes and diskless sbd, a single node failure causes loss of quorum and the watchdog resets the surviving node"
 	case RiskWinnerNeeded:
-		message = "with auto_tie_breaker, only one node (by default the lowest id) can run alone; if it fails, diskless sbd resets the other"
+		message = "with auto_tie_breaker, only one of the two nodes keeps quorum on its own (by default, the one with the lowest id); " +
+			"if that node fails, diskless sbd resets the other one"
 		remedy = "Add a third node, or configure a shared disk for sbd."
 	case RiskHalvesReset:
 		message = "if the cluster splits into equal halves, neither half has quorum and diskless sbd resets all nodes"
@@ -219,7 +220,8 @@ func (c newVotes) check(ps *problem.Problems) {
 	addsSecondVoter := votersBefore == 1 && votersAfter > 1 && len(c.joining) > 0
 	if setup.disklessSBD && addsSecondVoter {
 		ps.Warn(problem.CodeTwoNode, "", "",
-			"diskless sbd may reset the first node if the new node fails or the add is rolled back while two_node is temporarily enabled")
+			"two_node is set while the second node gets its vote: "+
+				"diskless sbd may reset the first node if the second one fails at that point, or if the operation is rolled back")
 	}
 	if len(before.Nodes) != len(c.after.Nodes) && refusesOddVotes(c.after) {
 		ps.Add(problem.CodeQuorum, "",
@@ -255,8 +257,8 @@ func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, isRemoval bool) prob
 	survivor, missing := LoneSurvivor(c.view, c.after)
 	disableTwoNode := howto.Step("First disable two_node", pacemaker.UnsetTwoNode)
 	beforeRemoval := howto.Join(
-		howto.Step("Add another node or a quorum device before you continue", problem.ToolCommand("qdevice", "add", "HOST", "--force")),
-		howToSetTieBreakerInstead(),
+		howto.Step("Before you continue, add another node or a quorum device", problem.ToolCommand("qdevice", "add", "HOST", "--force")),
+		pacemaker.SetTieBreaker,
 	)
 	if !c.parks {
 		beforeRemoval = howto.Join(beforeRemoval, "Use delnode --force to continue without any of these safeguards.")

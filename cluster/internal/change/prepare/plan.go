@@ -2,6 +2,7 @@ package prepare
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -78,9 +79,9 @@ func (m *bareMachine) install() []change {
 		return nil
 	}
 	list := problem.AndList(lacks)
-	commitPoint := list + text.SingularOrPlural(len(lacks), " remains installed", " remain installed")
+	commitPoint := fmt.Sprintf(text.SingularOrPlural(len(lacks), "%s remains installed", "%s remain installed"), list)
 	if m.wouldStartSBD() {
-		commitPoint += ", and sbd remains disabled"
+		commitPoint = fmt.Sprintf("the installed packages (%s) are kept, and sbd remains disabled", list)
 	}
 	return []change{{what: "install " + list, ops: m.packageOps(op.InstallPackages, lacks), commitPoint: commitPoint}}
 }

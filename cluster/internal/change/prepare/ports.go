@@ -17,7 +17,7 @@ func ringPorts(conf corosyncconf.Config, f *node.Facts) []node.Ports {
 	var all []node.Ports
 	add := func(network netip.Prefix, link int) {
 		from, to := node.PortsToOpen(node.LinkPort(conf, link))
-		p := node.Ports{Network: network, Protocol: "udp", From: from - 1, To: to} // udpu also uses the port below
+		p := node.Ports{Network: network, Protocol: "udp", From: from - 1, To: to} // udp also uses the port below
 		if !slices.Contains(all, p) {
 			all = append(all, p)
 		}

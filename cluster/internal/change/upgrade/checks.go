@@ -50,7 +50,10 @@ func checkHealth(ps *problem.Problems, v *view.View, chosen []*view.Node) {
 }
 
 func howToStartOrSkip(name string) string {
-	return howto.Join(howto.Step("Start the node", problem.ToolCommand("start", name)), "Alternatively, specify only the other nodes.")
+	return howto.Join(
+		howto.Step("Start the cluster services on the node", problem.ToolCommand("start", name)),
+		"Alternatively, specify only the other nodes.",
+	)
 }
 
 // checkPacemakerRuns refuses to update a node whose Pacemaker is stopped while others run theirs. Nothing would keep
@@ -106,10 +109,10 @@ func checkCorosync(ps *problem.Problems, v *view.View, n *view.Node, version str
 	switch installed := n.Facts.Corosync; {
 	case major != installed.Major:
 		ps.Add(problem.CodeVersion, n.Name, howToChangeMajor(major),
-			"the upgrade would update corosync from %s to %s, but nodes with different major versions cannot form a cluster",
+			"the upgrade would change corosync from %s to %s, but nodes with different major versions cannot form a cluster",
 			installed, version)
 	case refused != "" && installed.Minor <= 1 && minor > 1:
-		ps.Add(problem.CodeVersion, n.Name, howto.Join("Hold back the corosync package, or change the configuration first.", remedy),
+		ps.Add(problem.CodeVersion, n.Name, howto.Join(remedy, "Alternatively, hold back the corosync package."),
 			"the upgrade would install corosync %s, which does not support %s, so the node could not rejoin the cluster",
 			version, refused)
 	}

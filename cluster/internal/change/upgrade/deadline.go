@@ -71,14 +71,14 @@ func DeadlineNotes(start time.Time, within time.Duration) problem.Problems {
 // MembersLeftOn returns an error for each node that was not reached, and that the others count as a member.
 func MembersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
 	var ps problem.Problems
-	reset := ""
+	message := "the node is a cluster member but is unreachable, so it will stay on while the other nodes power off"
 	if pve.ReadHA(v).MayHaveGuests() {
-		reset = "; if HA is armed, the watchdog will reset the node one minute after it loses quorum, without shutting down its guests"
+		message = "this member is unreachable and will stay on while the other nodes power off; " +
+			"if HA is armed, the watchdog will reset it one minute after it loses quorum, without shutting down its guests"
 	}
 	for _, n := range chosen {
 		if n.Facts == nil && n.Conf != nil && v.CountsMember(n.Conf.ID) {
-			ps.Add(problem.CodeAbsent, n.Name, "Power off the node from its console.",
-				"the node is a cluster member but is unreachable, so it will stay on while the other nodes power off%s", reset)
+			ps.Add(problem.CodeAbsent, n.Name, "Power off the node from its console.", "%s", message)
 		}
 	}
 	return ps

@@ -41,26 +41,26 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 		if s.Within == 0 && pve.HasGuests(v) {
 			migrations = outofservice.MigrationSteps(v, names)
 			plan.Notes.Warn(problem.CodeGuests, "", "Shut down slow guests manually first.",
-				"even without a time limit, Proxmox VE force-stops a guest after 180s or its down= timeout (60s for HA guests)")
+				"even without a time limit, Proxmox VE force-stops HA guests after 60s, and other guests after 180s or their down= timeout")
 		}
 		plan.Steps = slices.Concat(migrations, shutDownGuests(v, names, surveys), down.StopHA, shutDownHAGuests(&plan.Notes, v, names),
 			down.StopHAAgain, down.StopPacemaker, down.StopCorosync)
 	}
-	plan.Steps = append(plan.Steps, view.ThenCommit("the machines power off", off)...)
+	plan.Steps = append(plan.Steps, view.ThenCommit("the machines are being powered off", off)...)
 	return plan, nil
 }
 
 // warnOfGuestsWithoutQuorum says where guests are left to the machine's own shutdown. The steps for guests need quorum.
 func warnOfGuestsWithoutQuorum(ps *problem.Problems, v *view.View, names []string, r outofservice.Request) {
-	const effect = "the node's guests may be force-stopped, and clusterctl will not restart them"
 	for _, name := range names {
 		switch {
 		case !slices.ContainsFunc(r.Guests, func(g risk.Guest) bool { return g.From == name }):
 		case !slices.Contains(r.Nodes, name):
 			ps.Warn(problem.CodeGuests, name, howto.Step("Start the node first", problem.ToolCommand("start", name)),
-				"corosync is not running, so %s", effect)
+				"corosync is not running, so the node's guests may be force-stopped, and clusterctl will not restart them")
 		case !v.IsQuorate():
-			ps.Warn(problem.CodeGuests, name, "Restore quorum first.", "the cluster has no quorum, so %s", effect)
+			ps.Warn(problem.CodeGuests, name, "Restore quorum first.",
+				"the cluster has no quorum, so the node's guests may be force-stopped, and clusterctl will not restart them")
 		}
 	}
 }
