@@ -128,7 +128,7 @@ func (w *Walker) read(ctx context.Context, name string, changed time.Time, r io.
 		return w.readTar(ctx, name, buffered, depth)
 	}
 	if bytes.HasPrefix(head, []byte(zipMagic)) {
-		return errors.New("cannot read a zip archive from a pipe or from inside another archive")
+		return errors.New("cannot read a zip archive that is piped, compressed or inside another archive")
 	}
 	plain, err := Decompress(head, buffered)
 	if err != nil {

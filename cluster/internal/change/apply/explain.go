@@ -31,8 +31,8 @@ func withFlagsExplained(ps problem.Problems, s desired.Step) problem.Problems {
 		prose := strings.Join(howto.Sentences(p.Advice()), " ") // flags in a command belong to that command
 		if slices.ContainsFunc(strings.Fields(problem.CompleteCommands(prose, withoutCommands)), isForeign) {
 			ps[i].SetRemedy(howto.Join(p.Advice(),
-				fmt.Sprintf("These flags belong to the `%s` command, not to `apply`.", s.Kind),
-				"Run that command first, then run `apply` again to make the remaining changes."))
+				fmt.Sprintf("The flags mentioned above belong to the `%s` command, not to `apply`.", s.Kind),
+				"To use them, run that command yourself, then run `apply` again to make the remaining changes."))
 		}
 	}
 	return ps

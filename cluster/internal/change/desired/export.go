@@ -133,7 +133,7 @@ func (x *exporter) exportSettings() {
 		case placeholderFor(text).MatchString(s.Value):
 			x.leaveOut(text, "the value looks like an unexpanded template placeholder")
 		case lines[s.Path] > 1 || setting.differsFrom(x.Conf):
-			x.leaveOut(text, "the key is set more than once")
+			x.leaveOut(text, "the key has multiple values")
 		case isOfLink && !slices.Contains(x.config.Links(), link):
 			x.leaveOut(text, "no node has an address on that link")
 		case text == "quorum.two_node" && x.file.Device != nil && s.Value != "0":

@@ -75,7 +75,7 @@ func (q *question) ask(ctx context.Context, c client) error {
 	case !isYes:
 		q.answer.Add(problem.CodeCeph, q.about,
 			howto.Step("On "+q.asker+", check that Ceph has an active manager (OSD checks require one)", "ceph status"),
-			"cannot determine whether Ceph can tolerate stopping this node: %s", textOf(sec["unknown"]))
+			"cannot determine whether Ceph considers this node safe to stop: %s", textOf(sec["unknown"]))
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func CheckRemoval(ps *problem.Problems, name string, h Host, force bool) {
 	if !h.HasDaemons() {
 		return
 	}
-	var steps []string
+	steps := []string{"Remove the Ceph daemons from the node first."}
 	if osds := ofKinds(h.Daemons, "osd"); len(osds) > 0 {
 		steps = append(steps, howto.Step("On the node, mark the OSDs out", "ceph osd out "+strings.Join(osds, " ")),
 			howto.Step("On the node, wait until ceph osd safe-to-destroy succeeds, then stop and destroy each OSD",
@@ -119,7 +119,7 @@ func CheckRemoval(ps *problem.Problems, name string, h Host, force bool) {
 // WarnOfDestroy is CheckRemoval for the end of the whole cluster.
 func WarnOfDestroy(ps *problem.Problems, name string, h Host) {
 	if h.HasDaemons() {
-		ps.Warn(problem.CodeCeph, name, "In future, make any changes to /etc/pve/ceph.conf on each node separately.",
+		ps.Warn(problem.CodeCeph, name, "From now on, edit /etc/pve/ceph.conf on each node separately.",
 			"Ceph will keep running on this node (%s), but its configuration and keys will no longer be shared between the nodes",
 			problem.AndList(h.Daemons))
 	}

@@ -31,7 +31,7 @@ func LeftAfterDestroy(v *view.View, names []string) []string {
 			"The old Pacemaker configuration is saved in "+node.CIBPath+".bak.")
 	}
 	if v.HasDevice() {
-		left = append(left, fmt.Sprintf("Stop corosync-qnetd on %s, unless another cluster uses it.", v.Conf.Config().Quorum.Device.Host))
+		left = append(left, fmt.Sprintf("If no other cluster uses corosync-qnetd on %s, stop it.", v.Conf.Config().Quorum.Device.Host))
 	}
 	return left
 }

@@ -65,9 +65,9 @@ func LeftAfterDestroy(v *view.View, names []string) []string {
 				remove = append(remove, "/etc/pve/nodes/"+other)
 			}
 		}
-		left = append(left, howto.Step(
-			fmt.Sprintf("On %s, never start the other nodes' guests. Review the leftover node directories, then delete them", name),
-			ssh.Quote(remove...)))
+		left = append(left, howto.Join(
+			fmt.Sprintf("Never start the other nodes' guests on %s, even though it still has their configuration files.", name),
+			howto.Step(fmt.Sprintf("On %s, review the other nodes' directories and then delete them", name), ssh.Quote(remove...))))
 	}
 	return append(left,
 		"On each node, remove the cluster's jobs from /etc/pve/replication.cfg and /etc/pve/jobs.cfg, or they will keep running.",

@@ -56,7 +56,7 @@ func CheckHAStop(v *view.View, ps *problem.Problems, n *view.Node) {
 	case !p.Writable && view.IsActive(n) && f.SeenState().Quorate && hasMaster:
 		ps.Add(problem.CodeFence, n.Name, howto.Join(
 			"Wait a few seconds and try again.",
-			howto.Step("On the node, restart pmxcfs if the problem persists", "systemctl restart pve-cluster")),
+			howto.Step("If the problem persists, restart pmxcfs on the node", "systemctl restart pve-cluster")),
 			"pve-ha-lrm cannot release the watchdog because /etc/pve is read-only: corosync has quorum, but pmxcfs does not have it yet")
 	case !p.Writable || !v.IsQuorate() || !hasMaster:
 		ps.Add(problem.CodeFence, n.Name, "Restore quorum, and make sure that pve-ha-crm is running on at least one node.",
@@ -83,7 +83,7 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha HAState) bool {
 		return true // the node has just joined, and the idle pve-ha-lrm has not written its lrm_status yet
 	case p.LRM == "":
 		ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", "ha-manager status"),
-			"pve-ha-lrm is running in an unknown state; the watchdog may reset the node")
+			"pve-ha-lrm is running, but its state is unknown; the watchdog may reset the node")
 	case p.LRM == lrmLost:
 		ps.Add(problem.CodeFence, n.Name, "Wait until pve-ha-lrm regains its lock or the node has been reset (see ha-manager status).",
 			"pve-ha-lrm has lost its lock; the watchdog is about to reset the node")
@@ -111,7 +111,7 @@ func howToUnpin(n *view.Node, g Guest) string {
 	return howto.Join(
 		"Change the guest's HA rules to allow another node.",
 		howto.Step("Alternatively, stop the guest", view.CommandOnNode(n, "ha-manager set "+g.ID+" --state stopped")),
-		howto.Step("Alternatively, disable maintenance mode", howToEndMaintenance(n, n.Name)))
+		howto.Step("You can also disable maintenance mode", howToEndMaintenance(n, n.Name)))
 }
 
 // howToEndMaintenance returns the command that ends maintenance mode of a node. It runs on the node on.
@@ -134,7 +134,9 @@ func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
 	for _, f := range j.Facts {
 		if lrm := f.Units[LrmUnit]; f.PVE != nil && lrm.Loaded && !lrm.Enabled && !lrm.Masked {
 			ps.Warn(problem.CodeHAOff, f.Node,
-				howto.Step("On the node, enable HA once /etc/pve/ha/resources.cfg no longer lists guests from a previous cluster", enableHA),
+				howto.Join(
+					"Make sure that /etc/pve/ha/resources.cfg does not list any guests from a previous cluster.",
+					howto.Step("Then enable HA on the node", enableHA)),
 				"HA is disabled (usually because the node has left a cluster) and will remain disabled")
 		}
 	}
@@ -177,7 +179,9 @@ func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 	for _, g := range ha.Moving(n.Name) {
 		if g.Target == n.Name {
 			ps.Add(problem.CodeFence, n.Name,
-				howto.Step("On any cluster node, move the guest elsewhere once the migration has finished", "ha-manager migrate "+g.ID+" NODE"),
+				howto.Join(
+					"Wait for the migration to finish.",
+					howto.Step("On any cluster node, migrate the guest to another node", "ha-manager migrate "+g.ID+" NODE")),
 				"HA is migrating %s to this node", g.ID)
 		}
 	}
@@ -227,7 +231,7 @@ func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 	start := problem.ToolCommand(append([]string{"start"}, nodes...)...)
 	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) > 0 {
 		ps.Warn(problem.CodeUnmanaged, "", howto.Step("To resume HA later, run", start),
-			"guests on %s will not be protected by HA until it is started again", problem.AndList(nodes))
+			"guests on %s will be unprotected until HA is started again", problem.AndList(nodes))
 	}
 	on := haContact(v)
 	if on == nil || ReadHA(v).Disarm != "ignore" {

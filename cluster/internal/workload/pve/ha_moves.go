@@ -94,13 +94,13 @@ func (s *Site) checkReturn(ps *problem.Problems, g Guest, name string, inventory
 	if reason := s.whatEndsReplication(g.ID, name); reason != "" && slices.ContainsFunc(s.jobsOf(g.ID), replicationJob.isActive) {
 		ps.Add(problem.CodeNoReplica, name, howto.Join(
 			"Add a replication job with target "+name+".",
-			howto.Step("On any cluster node, you can instead disable the guest's replication jobs for now", "pvesr disable ID")),
+			howto.Step("Alternatively, temporarily disable the guest's replication jobs from any cluster node", "pvesr disable ID")),
 			"HA may move %s to this node, which can break replication: %s", g.ID, reason)
 	}
 	if reason := inventory.WhyNotBack(g.ID, g.Node, name); reason != "" {
 		ps.Add(problem.CodeHAGuest, name, howto.Join(
 			"Use an HA rule to keep the guest off this node.",
-			howto.Step("On any cluster node, you can instead stop the guest for now", "ha-manager set "+g.ID+" --state stopped")),
+			howto.Step("Alternatively, temporarily stop the guest from any cluster node", "ha-manager set "+g.ID+" --state stopped")),
 			"HA may migrate %s to this node, where it could crash: %s", g.ID, reason)
 	}
 }

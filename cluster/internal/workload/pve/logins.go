@@ -175,18 +175,18 @@ func (inventory Inventory) whyNoLogin(from, to string) string {
 		return ""
 	}
 	f := explainLogin(from, source.failed[i], source, target)
-	remedy := f.Remedy
 	if f.Script != "" {
-		remedy = howto.Step("On "+f.Node+", run", f.Script)
+		return fmt.Sprintf("SSH login from %s to %s failed (%s: %s); to fix this, run `%s` on %[3]s", from, to, f.Node, f.Message, f.Script)
 	}
-	return fmt.Sprintf("SSH login from %s to %s failed (%s: %s. %s)", from, to, f.Node, f.Message, howto.OneLine(remedy))
+	return fmt.Sprintf("SSH login from %s to %s failed (%s: %s. %s)", from, to, f.Node, f.Message, howto.OneLine(f.Remedy))
 }
 
 // WarnOfRootLogin warns of new nodes to which the others will not be able to log in. pvecm changes sshd_config instead.
 func WarnOfRootLogin(ps *problem.Problems, j *view.Joining) {
 	for _, f := range j.Facts {
 		if f.PVE != nil && f.PVE.RefusesRoot {
-			ps.Warn(problem.CodeLogin, f.Node, howToAllowRoot, "%s, so migration and replication to this node will fail", rootRefusedMessage)
+			ps.Warn(problem.CodeLogin, f.Node, howToAllowRoot,
+				"migration and replication to this node will fail because %s", rootRefusedMessage)
 		}
 	}
 }

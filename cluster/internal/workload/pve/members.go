@@ -197,8 +197,10 @@ func (m *member) findUnconfigured(name string) (faults []Fault) {
 		if file := m.unconfigured[id]; file != "" {
 			home := path.Base(path.Dir(path.Dir(file)))
 			f.Message = fmt.Sprintf("%s is running on this node, but its configuration belongs to %s, which could start a second copy", id, home)
-			f.Remedy = howto.Step("On the node, move the configuration back, but only if this is the same guest and it is not running on "+home,
-				ssh.Quote("mv", file, "/etc/pve/nodes/"+name+"/"+path.Base(path.Dir(file))+"/"))
+			f.Remedy = howto.Join(
+				fmt.Sprintf("Make sure that this is the same guest, and that it is not running on %s.", home),
+				howto.Step("Only then, move the configuration file back by running this command on "+name,
+					ssh.Quote("mv", file, "/etc/pve/nodes/"+name+"/"+path.Base(path.Dir(file))+"/")))
 		} else {
 			f.Message = id + " is running without a configuration file, so it cannot be backed up, migrated or restarted"
 			f.Remedy = howto.Join(
@@ -220,7 +222,7 @@ func (members Members) addLoginFaults(faults []Fault) []Fault {
 				target = m.ssh
 			}
 			f := explainLogin(name, login, source, target)
-			f.Message = fmt.Sprintf("%s, so migration and replication will fail", f.Message)
+			f.Message = fmt.Sprintf("migration and replication will fail because %s", f.Message)
 			i := slices.IndexFunc(faults, func(other Fault) bool {
 				return other.Node == f.Node && (other.Message == f.Message || strings.HasSuffix(other.Script, FinishJoin) && f.Script == updateCerts)
 			})

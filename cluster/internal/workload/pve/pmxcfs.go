@@ -148,7 +148,7 @@ func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
 	case machine.LiveWith(f) > 0: // that is reported already
 	case f.Runtime != nil && f.Runtime.Quorum.Quorate:
 		ps.Add(problem.CodeLiveMember, f.Node,
-			howto.Step("On the node, stop corosync if that cluster is no longer needed", "systemctl stop corosync"),
+			howto.Step("If that cluster is no longer needed, stop corosync on the node", "systemctl stop corosync"),
 			"the node is running its own Proxmox VE cluster, which has quorum")
 	default:
 		ps.Warn(problem.CodeOtherCluster, f.Node, "",
@@ -204,9 +204,9 @@ func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts)
 		"Alternatively, move the guests with backup and restore, or make this node the first node of the cluster.")
 	if moved := guestsMovedFrom(f, source); len(moved) > 0 {
 		remedy = howto.Join(
-			fmt.Sprintf("Do not start %s %s on this node: the cluster now uses the same IDs on other nodes, possibly for the same guests.",
-				text.SingularOrPlural(len(moved), "guest", "guests"), problem.AndList(moved)),
-			"If they are the same guests, run clusterctl doctor on this node to see how to move the stale configurations away.",
+			fmt.Sprintf("These guest IDs are now in use on other cluster nodes, possibly by the same guests: %s.", problem.AndList(moved)),
+			"Do not start those guests on this node.",
+			"If they are the same guests, run clusterctl doctor on this node to see how to move their stale configuration files away.",
 			"Otherwise, back up all guests, reinstall the node, and restore only the guests that the cluster does not have, using free IDs.")
 	}
 	guests := f.PVE.Guests
@@ -257,7 +257,8 @@ func warnOfLostKeys(ps *problem.Problems, f, member *node.Facts) {
 			howto.Join(
 				fmt.Sprintf("Before the node joins, add %s to /etc/pve/%s on %s.", noun, node.PVEAuthorizedKeys, member.Node),
 				fmt.Sprintf("To grant access to this node only, add %s to its /root/.ssh/authorized_keys2 instead.", noun)),
-			"%s of %s will stop working, because the node's authorized_keys will be replaced with the cluster's", noun, problem.AndList(lost))
+			"the node's authorized_keys will be replaced with the cluster's, so %s of %s will no longer be accepted",
+			noun, problem.AndList(lost))
 	}
 }
 

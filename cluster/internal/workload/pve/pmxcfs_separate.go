@@ -74,7 +74,7 @@ func LeftAfterSeparation(n *view.Node, v *view.View, isPurged bool) []string {
 		left = append(left,
 			fmt.Sprintf("Both %s and the cluster now have the configuration of these guests: %s. "+
 				"Run each guest on one side only, and never let both sides use the same disks.", n.Name, problem.AndList(guests)),
-			fmt.Sprintf("In the cluster, remove the guests that stay on %s from /etc/pve/nodes/%[1]s.", n.Name))
+			fmt.Sprintf("In the cluster's /etc/pve/nodes/%s, delete the configuration files of the guests that stay on %[1]s.", n.Name))
 	}
 	left = append(left,
 		howto.Step(fmt.Sprintf("On %s, review the other nodes' directories and then delete them", n.Name),

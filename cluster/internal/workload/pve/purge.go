@@ -139,7 +139,7 @@ func (l *Leftovers) checkHome(name string) {
 	dir := "/etc/pve/nodes/" + name
 	if len(guests) == 0 {
 		l.noteRemoval(name, dir, howto.Step("Purge the node from /etc/pve", problem.ToolCommand("delnode", "--purge", name)),
-			"%s will remain, so Proxmox VE will keep showing the node", dir)
+			"Proxmox VE will keep showing the node until %s is removed", dir)
 		return
 	}
 	for _, file := range guests {
@@ -150,11 +150,13 @@ func (l *Leftovers) checkHome(name string) {
 		}
 		l.noteGuest(name, file)
 	}
-	remedy := howto.Step("Once those files are gone, purge the node", problem.ToolCommand("delnode", "--purge", name))
+	purge := problem.ToolCommand("delnode", "--purge", name)
 	if len(guestFiles(l.pve, name)) > 0 {
-		l.noteRemaining(name, remedy, "%s cannot be removed while it contains guest configuration files", dir)
+		l.noteRemaining(name, howto.Step("After moving the guests to other nodes, purge the node", purge),
+			"%s cannot be removed while it contains guest configuration files", dir)
 	} else {
-		l.noteRemaining(name, remedy, "%s cannot be removed while it contains unknown files", dir)
+		l.noteRemaining(name, howto.Step("After removing those files, purge the node", purge),
+			"%s cannot be removed while it contains unknown files", dir)
 	}
 }
 
@@ -169,17 +171,20 @@ func (l *Leftovers) noteGuest(name, file string) {
 // a clause about it, or "".
 func (l *Leftovers) howToRecover(name, file string) (remedy, inHA string) {
 	id, ha := guestIDOf(file), l.ha
-	takeOver := fmt.Sprintf("On %s, recover the guest once you are certain that it is no longer running on %s and its disks are accessible",
-		l.on, name)
+	takeOver := func(command string) string {
+		return howto.Join(
+			fmt.Sprintf("Make sure that the guest is no longer running on %s, and that its disks are accessible from %s.", name, l.on),
+			howto.Step("Only then, recover the guest by running this command on "+l.on, command))
+	}
 	command := moveGuestCommand(file, name, l.on)
-	remedy = howto.Step(takeOver, command)
+	remedy = takeOver(command)
 	if slices.ContainsFunc(parseEntries(l.files[haResourcesFile]), func(e entry) bool { return e.kind+":"+e.id == id }) {
 		inHA = "the guest is managed by HA as " + id
 	}
 	switch i := ha.findGuest(id); {
 	case i < 0:
 	case ha.Guests[i].IsFrozen():
-		remedy = howto.Step(takeOver, command+" && "+howToReset(l.pve, id, "ignored"))
+		remedy = takeOver(command + " && " + howToReset(l.pve, id, "ignored"))
 		inHA = fmt.Sprintf("HA will never recover %s because it is frozen", id)
 	case ha.Guests[i].Target != "":
 		remedy = fmt.Sprintf("Wait for HA to move the guest to %s (see ha-manager status).", ha.Guests[i].Target)
@@ -309,7 +314,7 @@ func (l *Leftovers) authorizedKeys(file, node string) {
 	}
 	if options > 0 {
 		l.noteRemaining(node, fmt.Sprintf("Review the entries with options in /etc/pve/%s, and remove any that are no longer needed.", file),
-			"/etc/pve/%s contains %s with key options; the key may belong to this node", file, problem.CountOf(options, "line"))
+			"/etc/pve/%s may still authorize this node's key (%s with key options)", file, problem.CountOf(options, "line"))
 	}
 	l.removeLines(file, node, "root's key in authorized_keys", func(line string) bool {
 		f := strings.Fields(line)
@@ -435,7 +440,7 @@ func (l *Leftovers) PlanLatePurge(p *node.Plan) []node.Step {
 		steps = append(steps, node.Step{
 			ID:   fmt.Sprintf("purge-%d", i+1),
 			What: fmt.Sprintf("remove %s (cannot be undone; a copy is saved on %s in %s)", dir, l.on, PurgedDir), Class: node.ClassPrepare,
-			Do: node.ActOn(on, o), Stands: dir + " is removed",
+			Do: node.ActOn(on, o), Stands: dir + " has been removed",
 		})
 	}
 	return steps

@@ -33,7 +33,7 @@ func (r *recovery) addUnmanagedGuest(g RunningGuest, from string, quorate []stri
 		r.addUnprotectedGuest(g.ID, "not managed by HA, and HA cannot recover guests without quorum anyway", "")
 	default:
 		r.addUnprotectedGuest(g.ID, "not managed by HA",
-			howto.Step("On any cluster node, add each guest that must survive a node failure to HA", "ha-manager add ID"))
+			howto.Step("For each guest that must survive a node failure, enable HA from any cluster node", "ha-manager add ID"))
 	}
 }
 

@@ -114,7 +114,7 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 		})
 	}
 	if slices.Contains(edited, "replication.cfg") {
-		p.Notes.Warn(problem.CodeLeftToDo, "", howto.Step("On each node, check the replication jobs afterwards", "pvesr status"),
+		p.Notes.Warn(problem.CodeLeftToDo, "", howto.Step("After the rename, check the replication jobs on each node", "pvesr status"),
 			"replication state is stored by node name, so jobs that replicate to %s may start with a full sync", to)
 	}
 	return r

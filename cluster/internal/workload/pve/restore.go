@@ -59,7 +59,7 @@ func RestoreStep(p *node.Plan, a *backupfile.Archive, machines []*node.Facts) no
 	if firewallOn.Match(files["firewall/cluster.fw"]) {
 		p.Notes.Warn(problem.CodeAfterRestore, "",
 			howto.Join(
-				howto.Step("At the node's console, stop the firewall if it locks you out", "pve-firewall stop"),
+				howto.Step("If you are locked out, stop the firewall from the node's console", "pve-firewall stop"),
 				"Then correct the rules in /etc/pve/firewall."),
 			"restoring the backup will enable the Proxmox VE firewall with rules for the old addresses")
 	}
@@ -99,6 +99,8 @@ func mergeLoginKeys(a *backupfile.Archive, machines []*node.Facts) []byte {
 	return []byte(strings.Join(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), "\n") + "\n")
 }
 
+const restoreDisksFirst = "First restore the guests' disks."
+
 // holdGuests switches onboot off, so that no guest starts at the next reboot. It also removes stale locks.
 func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.Facts) {
 	held := map[string]map[string][]string{} // the ids by node and directory
@@ -131,7 +133,9 @@ func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.
 				"the guests in /etc/pve/nodes/%s do not belong to any node and will not start at boot", home)
 		case commands != "":
 			ps.Warn(problem.CodeAfterRestore, home,
-				howto.Step("On the node, restore the guests' disks, then re-enable onboot and start the guests", commands+"pvenode startall"),
+				howto.Join(
+					restoreDisksFirst,
+					howto.Step("Then re-enable onboot and start the guests on the node", commands+"pvenode startall")),
 				"the node's guests will remain stopped, and onboot will be set to 0")
 		default:
 			ps.Warn(problem.CodeAfterRestore, home, "On the node, restore the guests' disks, then start each guest with qm start or pct start.",
@@ -149,6 +153,8 @@ func holdHA(ps *problem.Problems, files map[string][]byte) {
 	files[held] = files[haResourcesFile]
 	delete(files, haResourcesFile)
 	ps.Warn(problem.CodeAfterRestore, "",
-		howto.Step("On any cluster node, re-enable HA once the guests' disks are restored", "mv /etc/pve/"+held+" /etc/pve/"+haResourcesFile),
-		"HA will not start any guests, because its resource list is restored as %s", held)
+		howto.Join(
+			restoreDisksFirst,
+			howto.Step("Then re-enable HA from any cluster node", "mv /etc/pve/"+held+" /etc/pve/"+haResourcesFile)),
+		"HA will not start any guests, because its resource list will be renamed to %s", held)
 }

@@ -88,10 +88,12 @@ func FindStrayGuests(v *view.View) problem.Problems {
 			remedy, inHA := l.howToRecover(name, file)
 			if inHA == "" {
 				aside := ssh.Quote("mv", "--backup=numbered", "/etc/pve/nodes/"+name+"/"+file, "/root/")
-				remedy = howto.Join(remedy, howto.Step("If the guest stays on a machine that has left the cluster, move this copy away instead",
+				remedy = howto.Join(remedy, howto.Step(
+					"If the guest will stay on the removed node, move its configuration out of /etc/pve instead",
 					view.CommandOnNode(v.Node(l.on), aside)))
 			}
-			remedy = howto.Join(remedy, howto.Step("On "+name+", you can instead rejoin that machine to the cluster", JoinCommand(v)))
+			remedy = howto.Join(remedy,
+				howto.Step("To bring "+name+" back into the cluster instead, run this command on it", JoinCommand(v)))
 			ps.Warn(problem.CodeLeftover, "", remedy, "guest %s is configured in /etc/pve/nodes/%s, which does not belong to any cluster node%s",
 				guestNumber(file), name, text.OrNothing("; ", inHA))
 		}

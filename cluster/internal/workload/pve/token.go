@@ -69,11 +69,11 @@ func usesHA(f *node.Facts) bool {
 func refuseTimeouts(ps *problem.Problems, t view.Timeouts, facts []*node.Facts, remedy string) {
 	if slices.ContainsFunc(facts, usesHA) {
 		ps.Add(problem.CodeHATimeout, "", remedy,
-			"corosync's token and consensus timeouts would add up to %s; if one node fails, the watchdogs may reset all other nodes",
+			"corosync's token and consensus timeouts would total %s; if one node fails, the watchdogs may reset all other nodes",
 			describeTimeouts(t))
 	} else {
 		ps.Warn(problem.CodeHATimeout, "", remedy,
-			"corosync's token and consensus timeouts would add up to %s; once HA is in use, the watchdogs may reset all nodes if one fails",
+			"corosync's token and consensus timeouts would total %s; once HA is used, the watchdogs may reset all other nodes if one fails",
 			describeTimeouts(t))
 	}
 }

@@ -68,7 +68,7 @@ func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Fa
 	switch {
 	case f.PVE.Conf.Exists:
 		ps.Add(problem.CodeGuests, f.Node,
-			howto.Step("On the node, switch to standalone mode first, but only if it is alone in its cluster or was removed from it",
+			howto.Step("If the node is alone in its cluster or has been removed from it, first run this on the node to make it standalone",
 				HowToLeaveByHand(j.All)),
 			"--keep-guests requires a standalone node, but %s exists", node.PVEConfPath)
 	case d.unread[f.Node] != nil, d.own[f.Node] == nil, d.cluster == nil:
@@ -201,7 +201,7 @@ func (t *transfer) addGuest(g guestFile) {
 	if lock := t.config(g).Lock; lock != "" && lock != "suspended" {
 		t.refuse(howto.Join(
 			"Wait for the guest's task to finish.",
-			howto.Step("On the node, unlock the guest if no task is running", g.tool()+" unlock "+g.number)),
+			howto.Step("If no task is running, unlock the guest on the node", g.tool()+" unlock "+g.number)),
 			"%s is locked (%s)", g.id, lock)
 	}
 	if _, isManaged := t.own.findEntry(haResourcesFile, g.number); isManaged {
@@ -231,7 +231,7 @@ func (t *transfer) addGuest(g guestFile) {
 }
 
 func (t *transfer) howToSetAside(file string) string {
-	return howto.Step("On "+t.member+", move the cluster's file away if it is obsolete",
+	return howto.Step("If the cluster's file is obsolete, move it out of /etc/pve on "+t.member,
 		fmt.Sprintf("mv --backup=numbered /etc/pve/%s /root/%s", file, path.Base(file)))
 }
 
@@ -253,13 +253,13 @@ func (t *transfer) howToFreeID(g guestFile) string {
 		"To give the guest a free ID, first shut it down.",
 		"Attach its unused disks and set backup=1 on all disks and mount points; otherwise, vzdump will skip them.",
 		howto.Step("On the node, back up the guest and restore it under the new ID", "vzdump "+g.number, restore+" --storage STORAGE"),
-		howto.Step("On the node, destroy the original, but only after verifying that the copy contains all data",
+		howto.Step("Only after verifying that the copy contains all data, destroy the original guest on the node",
 			fmt.Sprintf("%s destroy %s --purge", g.tool(), g.number)),
 		"The copy has no snapshots and must be added to your backup jobs again.")
 	if t.own[caFile] != "" && t.own[caFile] == t.cluster[caFile] {
 		return howto.Join(
 			"The node used to be in this cluster, so this may be the same guest.",
-			howto.Step("On the node, move the duplicate configuration away, but only if it is the same guest and is stopped on this node",
+			howto.Step("If it is the same guest, make sure that it is stopped on the node, and then run this command on the node",
 				"mv /etc/pve/"+g.path+" /root/"),
 			"If the guests are different, change the ID as follows.",
 			remedy)

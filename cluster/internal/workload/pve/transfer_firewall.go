@@ -39,7 +39,7 @@ func (t *transfer) checkFirewall() {
 	case own.isEnabled() && !theirs.isEnabled():
 		t.refuse(howto.Join(
 			howto.Step("On "+t.member+", check that the cluster's rules do not lock you out, then enable the firewall", setOption+" 1"),
-			howto.Step("On "+t.machine.Node+", you can instead disable the firewall if the guests do not need it", setOption+" 0")),
+			howto.Step("If the guests do not need a firewall, disable it on "+t.machine.Node+" instead", setOption+" 0")),
 			"the firewall protects %s on this node, but it is disabled in the cluster", guests)
 	case own.isEnabled() && t.usesNftables(t.own) != t.usesNftables(t.cluster): // running guests are wired for one of the two
 		t.refuse(howto.Join(
