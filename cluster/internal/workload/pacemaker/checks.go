@@ -43,7 +43,7 @@ func howToManage(n *view.Node) (why, remedy string) {
 			howto.Step("Take the node out of maintenance mode first", view.CommandOnNode(n, "crm_attribute -N $(crm_node -n) -n maintenance -D"))
 	}
 	return "some resources on the node are unmanaged or in maintenance mode",
-		"Remove their is-managed or maintenance meta-attribute first, using pcs resource manage or crm resource manage."
+		"First remove the is-managed or maintenance meta-attribute from these resources, using pcs resource manage or crm resource manage."
 }
 
 // CheckQuorumLoss refuses to let a node lose quorum while Pacemaker, sbd or dlm could then have it fenced.
@@ -149,12 +149,14 @@ func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 	}
 	if len(stopped) > 0 {
 		ps.Warn(problem.CodeFence, "", howto.Step("To avoid this, start all nodes together", problem.ToolCommand("start", "--all")),
-			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum (startup-fencing applies to nodes it has not seen)",
+			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum, because it cannot tell what is running on "+
+				"a node that has not joined (startup-fencing)",
 			problem.AndList(stopped))
 	}
 	if len(silent) > 0 {
 		ps.Warn(problem.CodeFence, "", "Before you continue, make sure that you have powered off "+problem.AndList(silent)+".",
-			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum (startup-fencing); an unreachable node may still be running",
+			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum (startup-fencing); "+
+				"an unreachable node may only be cut off from the network and still be running",
 			problem.AndList(silent))
 	}
 }
@@ -229,7 +231,7 @@ func CheckDrain(ps *problem.Problems, n *view.Node) {
 	switch {
 	case state.Maintenance:
 		ps.Add(problem.CodeUnmanaged, n.Name,
-			howto.Step("To turn off maintenance mode, run on any node", "crm_attribute -n maintenance-mode -D"),
+			howto.Step("First turn off maintenance mode by running this on any node", "crm_attribute -n maintenance-mode -D"),
 			"the cluster is in maintenance mode, so putting the node in standby would not move any resources")
 	case len(unmanaged) > 0:
 		ps.Add(problem.CodeUnmanaged, n.Name, "Put these resources back under Pacemaker's control, or stop them. See crm_mon -1 for details.",

@@ -23,7 +23,8 @@ func FenceRaceWarning() problem.Problem {
 func fenceDeviceWarning(newNode string) problem.Problem {
 	return problem.New(problem.Warning, problem.CodeLeftToDo, newNode,
 		howto.Join("Make sure that a fence device covers the new node.",
-			howto.Step("To list the devices that can fence the node, run on an existing member", ssh.Quote("stonith_admin", "--list", newNode))),
+			howto.Step("On an existing member, list the devices that can fence the new node",
+				ssh.Quote("stonith_admin", "--list", newNode))),
 		"fencing is enabled, but clusterctl does not configure fence devices (STONITH) for new nodes")
 }
 

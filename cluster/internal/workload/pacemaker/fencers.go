@@ -19,7 +19,7 @@ import (
 func CheckDisklessSBD(ps *problem.Problems, v *view.View, n *view.Node) {
 	if reset := resetByStop(v, n); len(reset) > 0 {
 		ps.Add(problem.CodeFence, n.Name,
-			howto.Join(AddDevice, "Alternatively, bring any offline nodes back online.",
+			howto.Join(howto.Step("Bring any offline nodes back online, or add a quorum device", howto.Commands(AddDevice)...),
 				howto.Step("To stop the whole cluster instead, run", problem.ToolCommand("stop", "--all"))),
 			"stopping corosync on this node would cause diskless sbd to reset %s", problem.AndList(reset))
 	}
@@ -70,7 +70,8 @@ func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
 func WarnOfNewClusterName(ps *problem.Problems, v *view.View, name string) {
 	if len(activeMembersWith(v, usesDLM)) > 0 {
 		ps.Warn(problem.CodeResource, "",
-			"Stop these resources first, and change the on-disk cluster name to "+name+". For GFS2, see locktable in tunegfs2(8).",
+			howto.Join("Stop these file systems and volume groups first, and change their on-disk cluster name to "+name+".",
+				"For GFS2, see the locktable option in tunegfs2(8)."),
 			"dlm is running; GFS2, OCFS2 and shared volume groups store the cluster name on disk and will not start under a new name")
 	}
 }
@@ -121,7 +122,7 @@ func CheckSBDAndDLM(ps *problem.Problems, f *node.Facts, name string) {
 	if f.Units["sbd"].Running() {
 		ps.Add(problem.CodeFence, name,
 			howto.Step("Stop Pacemaker and then corosync manually on the node", "systemctl stop pacemaker corosync"),
-			"sbd is running and may reset the node; it can only be stopped together with corosync")
+			"sbd is running and may reset the node (sbd can only be stopped together with corosync)")
 	}
 	if usesDLM(f) {
 		refuseDLM(ps, name)

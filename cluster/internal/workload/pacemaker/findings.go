@@ -1,6 +1,7 @@
 package pacemaker
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,11 +38,12 @@ func diagnoseDaemon(ps *problem.Problems, n *view.Node, isUsed bool) {
 	log := view.CommandOnNode(n, "journalctl -u pacemaker -n 50")
 	switch unit := f.Units["pacemaker"]; {
 	case unit.Active == "failed":
-		ps.Add(problem.CodePacemaker, n.Name, howto.Step("Fix the cause, then start Pacemaker", start), "Pacemaker has failed%s", logEnd(f))
+		ps.Add(problem.CodePacemaker, n.Name, howto.Step("Fix the cause, then start Pacemaker", start),
+			"%s", withLog(f, "Pacemaker has failed"))
 	case f.Holder != nil: // an operation may be restarting it
 	case unit.Active == "activating":
 		ps.Warn(problem.CodePacemaker, n.Name, howto.Step("If this persists, check the log", log),
-			"Pacemaker is still starting or is stuck in a restart loop%s", logEnd(f))
+			"%s", withLog(f, "Pacemaker is still starting or is stuck in a restart loop"))
 	case !unit.Running():
 		if unit.Loaded && (isUsed && f.CIB || unit.Enabled) {
 			ps.Warn(problem.CodePacemaker, n.Name, howto.Step("Start Pacemaker", start),
@@ -58,11 +60,12 @@ func diagnoseDaemon(ps *problem.Problems, n *view.Node, isUsed bool) {
 	}
 }
 
-func logEnd(f *node.Facts) string {
+// withLog appends the end of Pacemaker's log to a message.
+func withLog(f *node.Facts, message string) string {
 	if f.PacemakerLog == "" {
-		return ""
+		return message
 	}
-	return "; last log messages:\n" + strings.TrimSpace(f.PacemakerLog)
+	return fmt.Sprintf("%s; last log messages:\n%s", message, strings.TrimSpace(f.PacemakerLog))
 }
 
 // diagnoseFormerNodes finds nodes that were removed from corosync.conf but not from the CIB. A new DC fences them,

@@ -11,7 +11,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/text"
 )
@@ -184,7 +183,7 @@ func (s *simulation) forecastDown(stop risk.Stop, at int) Forecast {
 		}
 		why := explainStranded(s.on, s.site, *m, phase, now.Constraints, after)
 		m.Reason, m.IsLocked = strings.Join(why.reasons, "; "), why.isLocked
-		f.Stranded = append(f.Stranded, Stranded{*m, howto.Join(why.remedies...), m.Role == crm.Promoted, why.lagging, why.isFault})
+		f.Stranded = append(f.Stranded, Stranded{*m, why.remedy(), m.Role == crm.Promoted, why.lagging, why.isFault})
 	}
 	f.Unconfirmed = findUnconfirmed(now, f.Down)
 	checkStopped(&f.Hangs, phase.Nodes, now, after)

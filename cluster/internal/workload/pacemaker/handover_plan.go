@@ -67,7 +67,8 @@ func (h Handover) pacemakerKey(ps *problem.Problems) []byte {
 		}
 	}
 	if len(holders) > 1 {
-		ps.Warn(problem.CodeKeyDrift, "", "Copy that key to the other members. Remote nodes and bundles require the same key on every node.",
+		ps.Warn(problem.CodeKeyDrift, "",
+			"Copy this key to the remaining members. Remote nodes and bundles require the same key on every node.",
 			"%s is not the same on all members; new nodes will get the key from %s", pacemakerKeyPath, problem.AndList(holders[string(key)]))
 	}
 	return key
@@ -139,14 +140,14 @@ func (h Handover) noteLeftToDo(ps *problem.Problems, f *node.Facts) {
 				"passwd hacluster && systemctl enable --now pcsd"),
 			howto.Step("Then authenticate the node from an existing member", ssh.Quote("pcs", "host", "auth", f.Node))))
 	note(func(m inventory) bool { return m.usesBooth }, "the booth configuration will not be copied to this node",
-		howto.Step("Afterwards, copy /etc/booth to the node, or run on an existing member", "pcs booth sync"))
+		howto.Step("Afterwards, copy /etc/booth to the node, or run this on an existing member", "pcs booth sync"))
 	if slices.ContainsFunc(h.members, func(m inventory) bool { return m.facts.Fencing == node.FencingOn && !runsSBD(m.facts) }) {
 		*ps = append(*ps, fenceDeviceWarning(f.Node))
 	}
 	isMissing := func(path string) bool { return !slices.Contains(h.newNodes[f.Node].sbdDropIns, path) }
 	note(func(m inventory) bool { return runsSBD(m.facts) && slices.ContainsFunc(m.sbdDropIns, isMissing) },
 		"/etc/systemd/system/sbd.service.d will not be copied to this node, but is required if SBD_DELAY_START is long",
-		howto.Step("Copy the directory to the node first, then reload systemd on the node", "systemctl daemon-reload"))
+		howto.Step("Copy the directory to the node first, then run this on the node", "systemctl daemon-reload"))
 	note(func(m inventory) bool { return m.unusual != "" },
 		"files in "+uidgidDir+" with special characters in their names will not be copied to this node",
 		howto.Step("Afterwards, copy the files manually and restart the cluster services", problem.ToolCommand("restart", f.Node)))

@@ -44,7 +44,7 @@ func diagnoseNoNode(ps *problem.Problems, on *view.Node) {
 }
 
 func howToShowScores(on *view.Node) string {
-	return howto.Step("To see the placement scores, run", view.CommandOnNode(on, "crm_simulate --live-check --show-scores"))
+	return howto.Step("Check the placement scores for details", view.CommandOnNode(on, "crm_simulate --live-check --show-scores"))
 }
 
 // isWanted reports whether a resource should run, and no instance of it does.

@@ -9,7 +9,6 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker/failover"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -103,7 +102,7 @@ func (l *Losses) explainStop(m crm.Move, side risk.Side, after *crm.State) risk.
 	r := risk.Risk{
 		Code: problem.CodeResource, Subject: m.Resource, Resources: []string{m.Resource}, IsFault: why.isFault,
 		Message: strings.Join(why.reasons, "; "), IsByDesign: why.isByDesign(l.constraints.Pins),
-		Remedy: cmp.Or(howto.Join(why.remedies...), "Change the constraints to allow the resource to run on another node."),
+		Remedy: cmp.Or(why.remedy(), "Change the constraints to allow the resource to run on another node."),
 	}
 	if m.Role == crm.Promoted {
 		r.Message = "no other node can take over the promoted role: " + r.Message

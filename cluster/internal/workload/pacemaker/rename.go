@@ -36,7 +36,7 @@ func EditsForRename(ps *problem.Problems, v *view.View, n *view.Node, cib []byte
 	}
 	r, err := crm.Rename(cib, from, to)
 	if err != nil {
-		ps.Add(problem.CodePacemaker, "", howto.Step("To inspect the CIB, run on any node", "cibadmin --query"), "%v", err)
+		ps.Add(problem.CodePacemaker, "", howto.Step("To inspect the CIB, run this on any node", "cibadmin --query"), "%v", err)
 	}
 	for _, id := range r.Unmapped {
 		ps.Add(problem.CodeCannotFence, "",
@@ -58,7 +58,8 @@ func EditsForRename(ps *problem.Problems, v *view.View, n *view.Node, cib []byte
 			problem.AndList(r.Unfencing))
 	}
 	for _, id := range r.Bans {
-		ps.Warn(problem.CodeLeftMove, "", howto.Step("When the ban is no longer needed, delete it from any node", "pcs constraint delete "+id),
+		ps.Warn(problem.CodeLeftMove, "",
+			howto.Step("When the ban is no longer needed, delete it by running this on any node", "pcs constraint delete "+id),
 			"constraint %s will keep the old node name in its id, so crm_resource --clear --node %s will not find it", id, to)
 	}
 	if NameOf(v, n) == from {

@@ -81,7 +81,7 @@ func (all SavedHandover) Decide(ps *problem.Problems, machines []*node.Facts) Ha
 		for _, disk := range node.ParseSBDSettings(string(files[f.Node].sbd)).Disks {
 			if header, exists := h.newNodes[f.Node].found[question{"disk", disk}]; exists && !strings.HasPrefix(header, sbdMagic) {
 				ps.Add(problem.CodeFence, f.Node,
-					howto.Step("If this is the correct disk and it contains no data, initialize it from the node",
+					howto.Step("If this is the correct disk and it contains no data, initialize it by running this on the node",
 						ssh.Quote("sbd", "-d", disk, "create")),
 					"%s has no sbd header, so corosync would fail to start", disk)
 			}
@@ -150,7 +150,8 @@ func noteAfterRestore(ps *problem.Problems, a *backupfile.Archive, names []strin
 		ps.Warn(problem.CodeAfterRestore, "",
 			howto.Join(
 				howto.Step("Set the hacluster password and start pcsd on each node", "passwd hacluster && systemctl enable --now pcsd"),
-				howto.Step("Then authenticate all nodes from one of them", ssh.Quote(append([]string{"pcs", "host", "auth"}, names...)...))),
+				howto.Step("Then authenticate the nodes by running this on one of them",
+					ssh.Quote(append([]string{"pcs", "host", "auth"}, names...)...))),
 			"pcs is not yet authenticated to the new nodes")
 	}
 	ps.Warn(problem.CodeAfterRestore, "",

@@ -169,12 +169,12 @@ func checkSBDDevices(ps *problem.Problems, model, own inventory, g *nodeFiles) {
 		ps.Add(problem.CodeFence, name,
 			howto.Join("Load the watchdog driver on the node, and add it to /etc/modules-load.d so that it loads at boot.",
 				"If the device has a different name on this node, set SBD_WATCHDOG_DEV in "+g.sbdPath+"."),
-			"the cluster uses sbd, but watchdog device %s does not exist, so this node could not be fenced", s.Watchdog)
+			"the cluster uses sbd, but watchdog device %s does not exist, so fencing this node would fail", s.Watchdog)
 	}
 	for _, disk := range s.Disks {
-		format := "the cluster uses sbd, but sbd disk %s does not exist, so this node could not be fenced"
+		format := "the cluster uses sbd, but sbd disk %s does not exist, so fencing this node would fail"
 		if own.has(question{"disk", disk}) {
-			format = "the cluster uses sbd, but %s is unreadable or is not the shared sbd disk, so this node could not be fenced"
+			format = "the cluster uses sbd, but %s is unreadable or is not the shared sbd disk, so fencing this node would fail"
 		}
 		if !own.hasDiskOf(model, disk) {
 			remedy := howto.Join("Attach the shared disk to the node.",

@@ -55,7 +55,8 @@ func explainStranded(on *view.Node, site *failover.Site, m crm.Move, p crm.Phase
 			"shutdown-lock is enabled, so the resource stays locked to %s", problem.AndList(m.From))
 	case needed >= 0:
 		e.reasons, e.remedies, e.isFault = nil, nil, false
-		e.addConfigured("", "constraint %s makes the resource depend on %s, which also stops", c.Needs[needed].ID, c.Needs[needed].Other)
+		e.addConfigured("", "the resource has a dependency (constraint %s) on %s, which would also stop",
+			c.Needs[needed].ID, c.Needs[needed].Other)
 	case m.Role == crm.Promoted:
 		e.explainScores(unexplained)
 	case after.IsOptIn:
@@ -72,6 +73,15 @@ func explainStranded(on *view.Node, site *failover.Site, m crm.Move, p crm.Phase
 	}
 	e.remedies = e.remedies[:min(len(e.remedies), mostReasons)]
 	return e
+}
+
+// remedy returns the remedies as alternatives, because the resource needs only one other node.
+func (e *explanation) remedy() string {
+	remedies := slices.Clone(e.remedies)
+	for i := 1; i < len(remedies); i++ { // each begins with a verb
+		remedies[i] = "Alternatively, " + strings.ToLower(remedies[i][:1]) + remedies[i][1:]
+	}
+	return howto.Join(remedies...)
 }
 
 // isByDesign reports whether the configuration alone leaves the resource no other node.

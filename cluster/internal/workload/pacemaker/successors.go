@@ -147,7 +147,7 @@ func DescribeWait(c crm.Candidate) string {
 
 // HowToCatchUp is the remedy for an instance that cannot be promoted.
 var HowToCatchUp = howto.Join("Wait for the unpromoted instance to catch up, or fix replication.",
-	howto.Step("To see the promotion scores, run on any node", "crm_mon -1 -A"))
+	howto.Step("To see the promotion scores, run this on any node", "crm_mon -1 -A"))
 
 // findLostRoles asks the scheduler about each node that has a promoted resource, and returns the roles that no other node would take.
 func findLostRoles(ctx context.Context, v *view.View, members []*view.Node, nodes map[string]node.Node) []Stranded {

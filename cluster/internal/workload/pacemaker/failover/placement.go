@@ -227,7 +227,7 @@ func (j *judge) judgePromotions() {
 		}
 		if slices.Contains(trustingAgents, r.Type) && j.isDetached(r, m.To[0]) {
 			j.addUnknown(problem.CodeNotKnown, r.ID, "Fix replication, and make sure that the clone has notify=true.",
-				"%s may have out-of-date data on %s: no connection from the standby to the primary was found", r.ID, m.To[0])
+				"%s may be missing data on %s: no connection from the standby to the primary was found", r.ID, m.To[0])
 		}
 	}
 }

@@ -215,7 +215,7 @@ func (j *judge) judgeFailedStart(r *resource, node string, lost []string) {
 	case len(risk.Resources) > 0 || len(j.is[r.ID]) == 0 || slices.Contains(j.is[r.ID], node):
 	case !j.layout.TriesNextNode(r.Primitive):
 		risk.IsUnknown = true
-		risk.Message += "; the on-fail, start-failure-is-fatal or migration-threshold setting may prevent Pacemaker from trying another node"
+		risk.Message += "; Pacemaker may not try another node, depending on on-fail, start-failure-is-fatal and migration-threshold"
 	case slices.ContainsFunc(j.nodeNames(), isUpToAgent):
 		risk.IsUnknown = true
 		risk.Message = fmt.Sprintf("%s; whether the resource recovers on %s depends on how the start fails",

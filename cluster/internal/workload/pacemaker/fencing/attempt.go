@@ -45,7 +45,7 @@ func (t trial) tryDevice(id, action string) attempt {
 	case d.kind == bmc && t.IsUnpowered:
 		takes = silenceTime
 		a.finding = found(fails, "Add a second fencing level that works when the node has no power, such as a PDU or sbd.",
-			"the node's BMC loses power together with the node")
+			"the node's BMC would lose power as well")
 	default:
 		a.finding = worst(t.checkSettings(d, action, takes), t.checkAccess(d))
 		if a.outcome != fails {
@@ -81,7 +81,8 @@ func (t trial) checkSettings(d *device, action string, takes time.Duration) find
 // checkAccess looks for a survivor that can use the device.
 func (t trial) checkAccess(d *device) finding {
 	if t.hasFailed(d) {
-		cleanUp := howto.Step("Then clear the failure from any node", ssh.Quote("crm_resource", "--cleanup", "--resource", d.ID))
+		cleanUp := howto.Step("Then clear the failure by running this on any node",
+			ssh.Quote("crm_resource", "--cleanup", "--resource", d.ID))
 		return found(fails, howto.Join(howToRepair(d), cleanUp), "fence device %s has failed", d.ID)
 	}
 	for _, member := range t.members {

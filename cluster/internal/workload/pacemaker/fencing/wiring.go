@@ -101,7 +101,7 @@ func (t trial) checkPowerCords(ids []string) finding {
 		isSecond := d.kind == pdu && d.hostCheck() == staticList && d.isFor(t.Target) && len(d.users) > 0
 		if isSecond && !slices.Contains(switched, t.endpointOf(d, t.Target)) {
 			return found(mayMisfire, "Put all PDUs for "+t.Target+" in the same fencing level.",
-				"the node may still get power from %s while %s is switched off", d.ID, ids[0])
+				"the node may still get power from %s while its outlet on %s is off", d.ID, ids[0])
 		}
 	}
 	return finding{}
