@@ -127,10 +127,10 @@ func (e *Effects) AddUnknown(remedy, format string, args ...any) {
 	e.AddRisk(Risk{Message: fmt.Sprintf(format, args...), Remedy: remedy, IsUnknown: true})
 }
 
-// AddChecked adds to Checked, such as "the login of the fence devices".
+// AddChecked adds to Checked, such as "fence device logins".
 func (e *Effects) AddChecked(phrase string) { e.Checked = appendText(e.Checked, phrase) }
 
-// AddUntested adds to Untested, such as "real fencing".
+// AddUntested adds to Untested, such as "actual fencing".
 func (e *Effects) AddUntested(phrase string) { e.Untested = appendText(e.Untested, phrase) }
 
 // Basis returns Checked and Untested as one line.

@@ -2,6 +2,7 @@ package risk
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -61,28 +62,39 @@ func (g Guest) Describe(comesBack bool) string {
 	case g.IsHA:
 		way = "by HA " + way
 	}
-	if g.CopiesDisks {
-		way = "with its local disks " + way
-	}
+
+	var notes []string
 	if comesBack && g.StaysAway {
-		way, comesBack = way+", and will stay there", false
+		notes, comesBack = append(notes, "will not be moved back"), false
 	}
 	if comesBack {
 		way += " and back"
 	}
+	if g.CopiesDisks {
+		notes = append(notes, "local disks will be copied")
+	}
+
+	format := "%s will be moved %s"
 	switch {
 	case g.Effect == Live:
-		return fmt.Sprintf("%s will be live-migrated %s", name, way)
+		format = "%s will be live-migrated %s"
 	case g.Effect == Offline:
-		return fmt.Sprintf("%s is stopped and will be moved %s", name, way)
+		format = "%s is stopped and will be moved %s"
 	case g.Effect == Restarts && comesBack:
-		return fmt.Sprintf("%s will be moved %s (requires two restarts)", name, way)
+		notes = append(notes, "requires two restarts")
 	case g.Effect == Restarts:
-		return fmt.Sprintf("%s will be moved %s (requires a restart)", name, way)
+		notes = append(notes, "requires a restart")
 	case comesBack && !g.IsPaused:
 		return name + " will be shut down and started again if the node reboots"
+	default:
+		return name + " will be shut down"
 	}
-	return name + " will be shut down"
+
+	line := fmt.Sprintf(format, name, way)
+	if len(notes) > 0 {
+		line += " (" + strings.Join(notes, "; ") + ")"
+	}
+	return line
 }
 
 // UnsafeReturnError names guests that must not migrate back to their node. The others still do.

@@ -78,8 +78,9 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 		switch {
 		case g.Effect == risk.Stuck:
 			j.Refusals.Add(problem.CodeHAGuest, g.From,
-				howto.Join("Resolve the problem that prevents the migration, or shut down the guest first.",
-					howto.Step("On the node, run this command to shut it down", "ha-manager set "+g.ID+" --state stopped")),
+				howto.Join("Resolve the problem that prevents the migration.",
+					howto.Step("Alternatively, shut down the guest first by running this on the node",
+						"ha-manager set "+g.ID+" --state stopped")),
 				"HA cannot move %s off this node: %s", g.ID, g.Reason)
 		case g.Effect != risk.ShutDown || j.stop.SparesMachine:
 			// The guest does not have to shut down.
@@ -141,9 +142,9 @@ func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes ma
 		guests = append(guests, move.Guest)
 		vmid := strings.TrimPrefix(move.Guest, "vm:")
 		remedy := howto.Join(
-			howto.Step(fmt.Sprintf("On %s, shut down the VM and migrate it offline if you want to move it back", act.Nodes[0]),
+			howto.Step(fmt.Sprintf("To move the VM back, shut it down and migrate it offline by running this on %s", act.Nodes[0]),
 				fmt.Sprintf("qm shutdown %[1]s && qm migrate %[1]s %[2]s", vmid, move.To)),
-			howto.Step(fmt.Sprintf("On %s, start the VM again", move.To), "qm start "+vmid))
+			howto.Step(fmt.Sprintf("Then start the VM on %s", move.To), "qm start "+vmid))
 		ps.Add(problem.CodeGuests, act.Nodes[0], remedy, "%s will stay on this node: %s", move.Guest, reason)
 	}
 

@@ -26,7 +26,7 @@ func (j *judge) howToSpareOneOfTwo(stopping []*view.Node) string {
 	name := stopping[0].Name
 	switch {
 	case j.stop.ShiftsMajority: // a restart or a reload has ended the spare vote
-		return "Run the command again to restore the temporary extra vote that the other node has lost."
+		return "The other node has lost its temporary extra vote. Run the command again to restore it."
 	case j.stop.Purpose == risk.Restart && pair[0].Conf.Votes != pair[1].Conf.Votes:
 		key := "nodelist.node[" + pair.Other(name).Name + "].quorum_votes"
 		votes := strconv.Itoa(pair.EqualVotes())

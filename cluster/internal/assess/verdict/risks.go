@@ -107,7 +107,7 @@ func warnOfLostReserve(ps *problem.Problems, v *view.View, votes node.QuorumRang
 	hadReserve := survivesNodeFailure(v, votes.Before, v.RunningMembers(nil))
 	if hadReserve && !survivesNodeFailure(v, votes.After, v.RunningMembers(s.Nodes)) {
 		ps.Warn(problem.CodeNotSurvived, "",
-			howto.Step("Afterwards, check how to restore fault tolerance", problem.ToolCommand("whatif")),
+			howto.Step("Afterwards, run this to see how to restore fault tolerance", problem.ToolCommand("whatif")),
 			"without %s, the cluster will no longer tolerate a node failure", problem.AndList(s.Nodes))
 	}
 }

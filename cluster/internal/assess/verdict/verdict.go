@@ -6,6 +6,7 @@ package verdict
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/bootnet"
@@ -215,8 +216,7 @@ func (j *judge) refuseQuorumLoss(running []*view.Node, loss string) {
 	remedy := cmp.Or(howToRegainDeviceVote(j.v, running), j.howToSpareOneOfTwo(running))
 
 	if j.stop.ComesBack() {
-		j.Refusals.Add(problem.CodeQuorum, running[0].Name, cmp.Or(remedy, j.howToRestart()),
-			"without this node, %s%s", loss, j.describeColdStart())
+		j.Refusals.Add(problem.CodeQuorum, running[0].Name, cmp.Or(remedy, j.howToRestart()), "%s", j.describeRestartLoss(loss))
 		return
 	}
 	j.Refusals.Add(problem.CodeQuorum, "", cmp.Or(remedy, j.howToStop(running)),
@@ -247,7 +247,8 @@ func (j *judge) howToRestart() string {
 	if len(j.offlineNodes()) == 0 {
 		remedy = "Add another node first, so that quorum does not depend on this one."
 		if !j.v.HasDevice() {
-			remedy = howto.Join("Quorum depends on this node, so first add either another node or a quorum device.", pacemaker.AddDevice)
+			remedy = howto.Step("Quorum depends on this node, so first add another node or set up a quorum device",
+				howto.Commands(pacemaker.AddDevice)...)
 		}
 	}
 
@@ -259,14 +260,15 @@ func (j *judge) howToRestart() string {
 		problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all")))
 }
 
-// describeColdStart names the nodes that the only running member would wait for after its restart.
-// The text is the end of a sentence, or "" if there are no such nodes.
-func (j *judge) describeColdStart() string {
+// describeRestartLoss describes the loss of quorum during a restart. If the node is the only running member, it also
+// names the nodes that it would wait for afterwards.
+func (j *judge) describeRestartLoss(loss string) string {
 	awaited := awaitedAfterFullStop(j.v)
 	if len(awaited) > 0 && len(j.v.RunningMembers(j.stop.Nodes)) == 0 {
-		return "; quorum could not be regained without " + problem.NamesOrCount(awaited)
+		return fmt.Sprintf("without this node, %s; to regain quorum, you would have to bring %s back online",
+			loss, problem.NamesOrCount(awaited))
 	}
-	return ""
+	return "without this node, " + loss
 }
 
 // judgeColdStart warns if the nodes that run now would not regain quorum after a stop of the whole cluster.

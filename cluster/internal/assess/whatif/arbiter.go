@@ -191,7 +191,7 @@ func (c *cluster) findDeviceVoters(e *risk.Effects, f Failure, groups [][]*view.
 	}
 
 	if len(contenders) > 1 && c.usesHeuristics() {
-		e.AddUnknown(howto.Step("Check what the heuristics test", problem.ToolCommand("conf", "show")),
+		e.AddUnknown(howto.Step("Review the configured heuristics", problem.ToolCommand("conf", "show")),
 			"the quorum device's heuristics decide which partition wins")
 	}
 	winners := c.chooseContender(e, contenders)

@@ -41,7 +41,7 @@ type Failure struct {
 func ParseFailure(words []string) (Failure, error) {
 	const forms = "node NODE..., power NODE..., link N, arbiter, or split NODE,NODE"
 	if len(words) == 0 {
-		return Failure{}, fmt.Errorf("specify a failure: %s", forms)
+		return Failure{}, fmt.Errorf("no failure specified: expected %s", forms)
 	}
 
 	f := Failure{Kind: words[0]}

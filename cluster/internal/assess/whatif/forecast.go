@@ -2,6 +2,7 @@ package whatif
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"sync"
@@ -298,7 +299,7 @@ func (c *cluster) forecast(f Failure, known evidence) Outcome {
 	})
 	if isArbiterLost && len(quorate) == 0 {
 		e.AddRisk(risk.Risk{
-			Message: "no partition keeps quorum: " + known.arbiter.String() + ", so both go down together",
+			Message: fmt.Sprintf("no partition keeps quorum, because %s and goes down with that node", known.arbiter),
 			Remedy:  "Move the arbiter to a machine outside this cluster.",
 			IsFault: true,
 		})

@@ -43,7 +43,7 @@ func New(
 	if refusals := d.checkForecast(); len(refusals) > 0 {
 		return nil, append(refusals, options.Accepted.Unused()...)
 	}
-	if d.untested, err = d.announceUntested(ctx, v, nodes); err != nil {
+	if d.untested, err = d.describeUntested(ctx, v, nodes); err != nil {
 		return nil, err
 	}
 	d.Plan = v.NewPlan()
@@ -62,13 +62,13 @@ func New(
 	return d, nil
 }
 
-// announceUntested returns the announcement of a new forecast. The fence devices do not log in again.
-func (d *Drill) announceUntested(ctx context.Context, v *view.View, nodes map[string]node.Node) (string, error) {
+// describeUntested describes a new forecast. The fence devices do not log in again.
+func (d *Drill) describeUntested(ctx context.Context, v *view.View, nodes map[string]node.Node) (string, error) {
 	r, err := whatif.Rehearse(ctx, v, nodes, whatif.Options{SkipsFenceTest: true}, d.Failure)
 	if err != nil {
 		return "", err
 	}
-	return (&Drill{Rehearsal: r}).Announcement(), nil
+	return (&Drill{Rehearsal: r}).describeForecast(), nil
 }
 
 // CheckAgain refuses a drill whose forecast no longer holds. A link or the arbiter may fail while the admin reads the question.
@@ -76,10 +76,10 @@ func (d *Drill) CheckAgain(ctx context.Context, v *view.View, nodes map[string]n
 	if err := checkCluster(v).Err(); err != nil {
 		return err
 	}
-	now, err := d.announceUntested(ctx, v, nodes)
+	now, err := d.describeUntested(ctx, v, nodes)
 	if err == nil && now != d.untested {
 		return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", "Run the command again.",
-			"the cluster has changed in the meantime; new %s", now)}
+			"the cluster has changed since the drill was planned; the new forecast is: %s", now)}
 	}
 	return err
 }
@@ -146,11 +146,17 @@ func (d *Drill) describe() string {
 	case whatif.Node, whatif.Split:
 		what = "isolate " + problem.AndList(d.Nodes)
 	}
-	if what += fmt.Sprintf(" for %.0f s", d.For.Seconds()); len(d.Fenced) > 0 {
-		what += fmt.Sprintf(", which will really fence %s", problem.AndList(d.Fenced))
+	what += fmt.Sprintf(" for %.0f s", d.For.Seconds())
+
+	var warnings []string
+	if len(d.Fenced) > 0 {
+		warnings = append(warnings, problem.AndList(d.Fenced)+" will actually be fenced")
 	}
 	if len(d.LeftOff) > 0 {
-		what += fmt.Sprintf("; you will have to power %s back on manually", problem.AndList(d.LeftOff))
+		warnings = append(warnings, fmt.Sprintf("you will have to power %s back on manually", problem.AndList(d.LeftOff)))
+	}
+	if len(warnings) > 0 {
+		what += " (" + strings.Join(warnings, "; ") + ")"
 	}
 	return what
 }

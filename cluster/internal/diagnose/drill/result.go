@@ -102,8 +102,19 @@ func describeSeconds(seconds float64, format, none string) string {
 
 // Announcement returns the forecast on one line.
 func (d *Drill) Announcement() string {
+	return fmt.Sprintf("forecast for %s: %s", whatif.Rows([]whatif.Outcome{d.Outcome})[0].Failure, d.describeForecast())
+}
+
+func (d *Drill) describeForecast() string {
 	r := whatif.Rows([]whatif.Outcome{d.Outcome})[0]
-	risks := cmp.Or(strings.Join(r.Reasons, "; "), "no services stop")
-	return fmt.Sprintf("forecast for %s: quorum: %s; fenced: %s; moves: %s; %s%s", r.Failure, r.Quorum, r.Fenced,
-		cmp.Or(strings.Join(r.Moves, ", "), "none"), risks, describeSeconds(d.Seconds, "; estimated time: %g s", ""))
+	parts := []string{
+		"quorum: " + r.Quorum,
+		"fenced: " + r.Fenced,
+		"moves: " + cmp.Or(strings.Join(r.Moves, ", "), "none"),
+		cmp.Or(strings.Join(r.Reasons, "; "), "no services are stopped"),
+	}
+	if d.Seconds != 0 {
+		parts = append(parts, fmt.Sprintf("estimated time: %g s", d.Seconds))
+	}
+	return strings.Join(parts, "; ")
 }
