@@ -230,7 +230,7 @@ func (sh *shell) opInstallCertificate(o cluster.Op) error {
 	}
 	if !signed(o.Path) {
 		if !signed(requestPath) {
-			return errors.New("its request for a certificate has been replaced meanwhile")
+			return errors.New("the node's certificate request was replaced outside this operation")
 		}
 		text, _ := sh.m.disk.readFile(requestPath)
 		if err := runAll(

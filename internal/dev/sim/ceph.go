@@ -162,7 +162,7 @@ func (sh *shell) checkCephSparesNode() error {
 	if err := sh.askCeph(); err != nil || sh.w.canCephSpare(sh.m.osd.name) {
 		return err
 	}
-	return errors.New("ceph cannot do without this node now")
+	return errors.New("stopping this node now may not be safe for Ceph")
 }
 
 func (sh *shell) nooutRecord() string { return cluster.JournalDir + "/noout-" + sh.entry.id }
@@ -187,7 +187,7 @@ func (sh *shell) opClearNoout(cluster.Op) error {
 		return nil
 	}
 	if err := sh.switchNoout(false); err != nil {
-		return fmt.Errorf("noout is still set: %w", err)
+		return fmt.Errorf("failed to clear the noout flag: %w", err)
 	}
 	return runAll(func() error { return sh.removeFile(sh.nooutRecord()) }, func() error { return sh.syncDir(cluster.JournalDir) })
 }

@@ -212,7 +212,7 @@ func (sh *shell) opMigrateGuests(o cluster.Op) error {
 	h.migrateNext(m, unit)
 	sh.waitUntil(30*time.Minute, isIdle)
 	if unit.hasFailed {
-		return errors.New("a guest has not migrated")
+		return errors.New("failed to migrate a guest")
 	}
 	return nil
 }

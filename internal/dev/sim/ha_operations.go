@@ -39,7 +39,7 @@ func (sh *shell) opAwaitHASettled(cluster.Op) error {
 		return isQuiet || !h.isOnline(m) && !m.Armed()
 	}
 	if !sh.waitUntil(150*time.Second, isSettled) {
-		return errors.New("HA has not come to rest")
+		return errors.New("timed out waiting for HA to become idle")
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func (sh *shell) opCheckNoHAGuests(o cluster.Op) error {
 			if sh.m == h.newcomer { // the admin does what the message says
 				h.commands = append(h.commands, "migrate "+id+" "+h.w.all[0].name)
 			}
-			return fmt.Errorf("HA has its guest %s there now", id)
+			return fmt.Errorf("HA guest %s is now on this node", id)
 		}
 	}
 	return nil
@@ -101,7 +101,7 @@ func (sh *shell) opStopHAService(o cluster.Op) error {
 		return err
 	}
 	if !sh.waitUntil(5*time.Minute, sh.hasLRMStoppedIfAsked) {
-		return fmt.Errorf("%s has not ended after five minutes", o.Unit)
+		return fmt.Errorf("timed out after 5m waiting for %s to stop", o.Unit)
 	}
 	return nil
 }
@@ -152,7 +152,7 @@ func (sh *shell) setMaintenance(verb string) error {
 func (sh *shell) awaitMaintenance(isOn bool) error {
 	h := sh.w.ha
 	if !sh.waitUntil(3*time.Minute, func() bool { return len(h.commands) == 0 && h.nodes[sh.m].inMaintenance == isOn }) {
-		return errors.New("HA does not show the node in its new state after three minutes")
+		return errors.New("timed out after 3m waiting for HA to report the node state")
 	}
 	return nil
 }

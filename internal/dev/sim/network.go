@@ -67,7 +67,7 @@ func (sh *shell) opTryNetwork(o cluster.Op) error {
 
 func (sh *shell) opAwaitNetwork(o cluster.Op) error {
 	if sh.m.trial == nil && sh.fileHash(o.Path) != o.Blob {
-		return errors.New("the node has returned to its old network")
+		return errors.New("the node reverted to its old network configuration")
 	}
 	return nil
 }

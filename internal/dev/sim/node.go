@@ -73,7 +73,7 @@ func (a *Admin) Connect(ctx context.Context, n cluster.PlanNode) (cluster.Node, 
 		return &arbiter{w: a.w}, nil
 	}
 	m := a.w.machines[machineName(n.Name)]
-	away := &cluster.NodeError{Node: n.Name, Code: cluster.CodeUnreachable, Err: errors.New("no route"), Remedy: "check that it is up and that SSH reaches it"}
+	away := &cluster.NodeError{Node: n.Name, Code: cluster.CodeUnreachable, Err: errors.New("no route"), Remedy: "Check that the node is reachable over SSH."}
 	if m == nil {
 		return nil, away
 	}
@@ -510,7 +510,7 @@ func (c *conn) Blobs(ctx context.Context, op string) (map[string][]byte, error) 
 		if e := sh.m.findEntry(op); e != nil {
 			return maps.Clone(e.blobs), nil
 		}
-		return nil, fmt.Errorf("operation %s is not in the journal", op)
+		return nil, fmt.Errorf("operation %s was not found in the journal", op)
 	})
 	b, _ := out.(map[string][]byte)
 	return b, err

@@ -24,7 +24,7 @@ func (sh *shell) checkUnchanged(name, base string) error {
 	if base == "" && sh.isKnown(name) || sh.fileHash(name) == base {
 		return nil
 	}
-	return fmt.Errorf("%s was changed by someone else meanwhile", name)
+	return fmt.Errorf("%s was modified outside this operation", name)
 }
 
 func (sh *shell) readBlob(hash string) (string, error) {
@@ -108,7 +108,7 @@ func (sh *shell) checkConfig(name string) error {
 	}
 	text, _ := sh.m.disk.readFile(name)
 	if why := sh.m.configFault(sh.w.parseConfig(text)); why != "" && !sh.w.Broken[NoTest] {
-		return fmt.Errorf("corosync -t refuses the new configuration: %s", why)
+		return fmt.Errorf("corosync -t rejected the new configuration: %s", why)
 	}
 	return nil
 }
@@ -325,7 +325,7 @@ func (sh *shell) opSwapFile(o cluster.Op) error {
 		return err
 	}
 	if sh.fileHash(o.Path+".new") != o.Blob {
-		return fmt.Errorf("%s.new is not what was staged", o.Path)
+		return fmt.Errorf("%s.new has changed since it was staged", o.Path)
 	}
 	return runAll(func() error { return sh.keepFile(o.Path) }, func() error { return sh.renameFile(o.Path+".new", o.Path) },
 		func() error { return sh.syncDir(path.Dir(o.Path)) })
@@ -462,7 +462,7 @@ func (sh *shell) opReachAddresses(o cluster.Op) error {
 	for _, addr := range op.AddressesOf(o) {
 		for _, m := range sh.w.all {
 			if strings.HasSuffix(addr, fmt.Sprintf(".%d", m.number)) && (!sh.w.areLinked(sh.m, m) || isCut(addr, false, sh.m, m)) {
-				return fmt.Errorf("no answer from %s", addr)
+				return fmt.Errorf("no response from %s", addr)
 			}
 		}
 	}
@@ -525,7 +525,7 @@ func (sh *shell) startUnit(name string) error {
 	}
 	sh.w.noteStart(sh.m)
 	if err := sh.m.startCorosync(); err != nil {
-		return fmt.Errorf("systemctl start %s failed; its journal ends:\n%w", name, err)
+		return fmt.Errorf("systemctl start %s failed; last log lines:\n%w", name, err)
 	}
 	if sh.m.units[qdevice].enabled && !sh.m.Active(qdevice) {
 		_ = sh.startUnit(qdevice)
@@ -624,7 +624,8 @@ func (sh *shell) opRereadKey(o cluster.Op) error {
 			break
 		}
 		if sh.w.now >= end {
-			return fmt.Errorf("it runs config_version %d, not %d", c.conf.configVersion(), sh.w.parseConfig(text).configVersion())
+			return fmt.Errorf("timed out waiting for corosync to load config_version %d; it is still running version %d",
+				sh.w.parseConfig(text).configVersion(), c.conf.configVersion())
 		}
 		if c.id == o.N || sh.w.now >= late || sh.w.bubble.IsZero() {
 			if err := sh.reloadCorosync(); err != nil {
@@ -634,14 +635,14 @@ func (sh *shell) opRereadKey(o cluster.Op) error {
 		sh.waitFor(100 * time.Millisecond)
 	}
 	if sh.fileHash(o.Path) != o.Blob {
-		return fmt.Errorf("%s was changed by someone else meanwhile", o.Path)
+		return fmt.Errorf("%s was modified outside this operation", o.Path)
 	}
 	if op.RoundOf(o) == op.SwitchKey { // the next reload shows it
 		return nil
 	}
 	for _, other := range c.members {
 		if other != c && other.isAlive() && c.canReach(other) && other.key != c.key && other.conf.configVersion() == c.conf.configVersion() {
-			return errors.New("no token has come round since it took the key: some member has another one")
+			return errors.New("timed out waiting for the token after the key change: at least one member is using a different key")
 		}
 	}
 	return nil

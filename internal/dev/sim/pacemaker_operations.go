@@ -76,7 +76,7 @@ func (sh *shell) opAwaitPacemaker(cluster.Op) error {
 		return c != nil && c.hasJoined()
 	}
 	if !sh.waitUntil(time.Minute, hasJoined) {
-		return errors.New("pacemaker has not joined the others after a minute")
+		return errors.New("timed out after 60s waiting for Pacemaker to join the cluster")
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (sh *shell) opCheckNoResources(cluster.Op) error {
 		return errNoController
 	}
 	if slices.ContainsFunc(c.status.active[:], func(active nodeSet) bool { return active.has(sh.m) }) {
-		return errors.New("resources still run there in spite of standby")
+		return errors.New("resources are still running on the node although it is in standby")
 	}
 	return nil
 }

@@ -101,7 +101,8 @@ func (sh *shell) opAddSpareVote(o cluster.Op) error {
 	case own == 0 || other == 0:
 		return nil
 	case other != vote.Votes:
-		return fmt.Errorf("the other node has %d votes instead of %d, so both could have quorum alone", other, vote.Votes)
+		return fmt.Errorf("the other node has %d votes instead of %d, so each node could become quorate on its own (split brain)",
+			other, vote.Votes)
 	}
 	return sh.setVotes(vote.Holder, vote.Votes+1)
 }
@@ -152,7 +153,7 @@ func (sh *shell) setVotes(id uint32, votes int) error {
 
 func (sh *shell) opCheckStaysUp(cluster.Op) error {
 	if sh.m.isGoingDown || sh.m.afterUnlock != nil {
-		return errors.New("it is about to reboot")
+		return errors.New("the node is about to reboot")
 	}
 	return sh.takeQuickStep()
 }

@@ -69,7 +69,7 @@ func (sh *shell) opStartHAService(o cluster.Op) error {
 		return err
 	}
 	if name == lrmUnit && !sh.waitUntil(time.Minute, sh.hasLRMStoppedIfAsked) {
-		return errors.New("pve-ha-lrm has not started after a minute")
+		return errors.New("timed out after 60s waiting for pve-ha-lrm to start")
 	}
 	sh.m.units[name].active = "active"
 	sh.m.armWatchdog()
@@ -144,7 +144,7 @@ func (sh *shell) opPurgeNodeDirectory(o cluster.Op) error {
 	}
 	for _, file := range sortedKeys(sh.m.pve.files) {
 		if strings.HasPrefix(file, dir+"qemu-server/") || strings.HasPrefix(file, dir+"lxc/") {
-			return fmt.Errorf("there are guests in /etc/pve/%s: move them first", dir)
+			return fmt.Errorf("/etc/pve/%s still contains guests; move them first", dir)
 		}
 	}
 	for _, file := range sortedKeys(sh.m.pve.files) {
@@ -279,7 +279,7 @@ func (sh *shell) opPublishConf(o cluster.Op) error {
 	m := sh.m
 	if sh.fileHash(cluster.ConfPath) != o.Blob {
 		if o.Base != "" {
-			return errors.New("it does not have what is to be put into /etc/pve")
+			return errors.New("cannot copy corosync.conf to /etc/pve: this node does not have the expected version")
 		}
 		return nil
 	}
@@ -311,7 +311,7 @@ func (sh *shell) intoPVE(path string, o cluster.Op, get func() string, set func(
 			return nil
 		case !sh.m.canWritePVE():
 		case o.Base != "" && is != o.Base:
-			return fmt.Errorf("%s was changed by someone else meanwhile", path)
+			return fmt.Errorf("%s was modified outside this operation", path)
 		case o.Blob == cluster.Absent:
 			set("")
 			return nil
@@ -324,7 +324,7 @@ func (sh *shell) intoPVE(path string, o cluster.Op, get func() string, set func(
 		}
 		sh.waitFor(500 * time.Millisecond)
 	}
-	return fmt.Errorf("%s cannot be written: pmxcfs has no quorum, or does not run", path)
+	return fmt.Errorf("cannot write %s: pmxcfs has no quorum or is not running", path)
 }
 
 func (sh *shell) opAwaitWritable(cluster.Op) error {
@@ -336,12 +336,12 @@ func (sh *shell) opAwaitWritable(cluster.Op) error {
 			return err
 		}
 	}
-	return errors.New("/etc/pve cannot be written after half a minute")
+	return errors.New("timed out after 30s waiting for /etc/pve to become writable")
 }
 
 func (sh *shell) opCheckWatchdogReleased(cluster.Op) error {
 	if sh.m.Armed() {
-		return errors.New("its watchdog is held, and would reset it")
+		return errors.New("the watchdog is still armed and would reset the node")
 	}
 	return sh.takeQuickStep()
 }
@@ -416,5 +416,5 @@ func (sh *shell) opSwitchPmxcfs(o cluster.Op) error {
 			return err
 		}
 	}
-	return fmt.Errorf("pmxcfs has not joined after a minute")
+	return fmt.Errorf("timed out after 60s waiting for pmxcfs to join the cluster")
 }

@@ -137,7 +137,7 @@ func (sh *shell) opSetHostname(o cluster.Op) error {
 
 func (sh *shell) opCheckHostname(o cluster.Op) error {
 	if sh.m.uname() != op.NodeNameOf(o) {
-		return errors.New("it has come back with the host name " + sh.m.uname())
+		return errors.New("the node came back up with the host name " + sh.m.uname())
 	}
 	return nil
 }
@@ -160,7 +160,7 @@ func (sh *shell) opEditCIB(o cluster.Op) error {
 		return c.m == subject && subject.nameIn(subject.Running()) == op.NodeNameOf(o)
 	}
 	if c := p.controllers[sh.m]; c != nil && slices.ContainsFunc(p.peersOf(c), isActive) {
-		return errors.New("pacemaker still knows the name " + op.NodeNameOf(o))
+		return errors.New("timed out after 30s waiting for Pacemaker to remove the node name " + op.NodeNameOf(o))
 	}
 	return sh.takeQuickStep()
 }
@@ -180,7 +180,7 @@ func (sh *shell) opMoveNodeDirectory(o cluster.Op) error {
 			return err
 		}
 		if !sh.waitUntil(130*time.Second, hasLock) {
-			return errors.New("/etc/pve cannot be written, or HA's master holds its lock")
+			return errors.New("cannot write to /etc/pve, or the lock is held by another Proxmox VE task")
 		}
 		if text := m.Shared(file); text != "" {
 			m.SetShared("nodes/"+to+"/"+rest, text)

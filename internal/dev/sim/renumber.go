@@ -177,10 +177,10 @@ func (sh *shell) opSetPVEAddress(o cluster.Op) error {
 			return nil
 		}
 		m.isToldToCertify = true
-		return fmt.Errorf("its certificate cannot get the address %s: %w", op.PVEAddressOf(o), err)
+		return fmt.Errorf("cannot add address %s to the node certificate: %w", op.PVEAddressOf(o), err)
 	}
 	if m.pveAddress != op.PVEAddressOf(o) {
-		return fmt.Errorf("pmxcfs has not taken the address %s", op.PVEAddressOf(o))
+		return fmt.Errorf("pmxcfs is not using address %s", op.PVEAddressOf(o))
 	}
 	if err := sh.takeStep(time.Second, 3*time.Second); err != nil {
 		return err

@@ -86,7 +86,7 @@ func refusals() []refusal {
 		{codes: []problem.Code{problem.CodeChanged}, text: "not all nodes were powered off", isDue: (*player).hasBootedAndRuns},
 
 		// Someone has edited a file in a way that the plan cannot take over, or before the operation began on that node.
-		{codes: []problem.Code{problem.CodeChanged}, text: "modified outside this operation", isDue: (*player).hasHandEdits},
+		{codes: []problem.Code{problem.CodeChanged}, text: "the change cannot be merged", isDue: (*player).hasHandEdits},
 		{codes: []problem.Code{problem.CodeChanged}, text: "changed since the operation was interrupted", isDue: (*player).hasHandEdits},
 
 		// The reload after such an edit has ended the spare vote of one of two nodes, while the other one was stopped.

@@ -83,7 +83,7 @@ func (s *session) runScript(c *call, limit time.Duration, do func(*shell) (any, 
 		sh.w.runAfter(limit, func() {
 			if s.script == sh {
 				sh.killScript()
-				over(nil, errors.New("it took too long and was ended"))
+				over(nil, errors.New("timed out waiting for a command on the node"))
 			}
 		})
 	}
@@ -362,7 +362,7 @@ func (sh *shell) retireEntry(id string) error {
 		return nil
 	}
 	if len(e.log.data) > 0 && !e.isOver() {
-		return fmt.Errorf("operation %s is not over", id)
+		return fmt.Errorf("operation %s has not finished", id)
 	}
 	if err := sh.takeQuickStep(); err != nil {
 		return err
@@ -382,7 +382,7 @@ func (sh *shell) runStep(id string, note cluster.Note, ops []cluster.Op) error {
 		if e == nil && note.Phase == cluster.Undoing {
 			return nil
 		}
-		return fmt.Errorf("operation %s is not in the journal", id)
+		return fmt.Errorf("operation %s was not found in the journal", id)
 	}
 	for _, n := range e.readNotes() {
 		if note.Phase == cluster.Doing && (n.IsUndoing() || n.Phase == cluster.Done) { // not a torn line

@@ -43,7 +43,7 @@ func (sh *shell) opImportGuests(o cluster.Op) error {
 		switch text := sh.m.Shared(item.File); item.Kind {
 		case op.GuestConfig, op.GuestFirewall, op.Credential:
 			if text != "" && text != item.Text {
-				return fmt.Errorf("someone else has created /etc/pve/%s meanwhile", item.File)
+				return fmt.Errorf("/etc/pve/%s was created outside this operation", item.File)
 			}
 			sh.m.SetShared(item.File, item.Text)
 		case op.NewEntry:
