@@ -89,7 +89,7 @@ func (c *Client) endOperation(ctx context.Context, t *Task, nodes map[string]nod
 
 // findOperations is Connector.FindOperations with progress and warnings. The caller closes the nodes.
 func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode) ([]*operation.Operation, map[string]node.Node, error) {
-	end := c.start("look for open operations")
+	end := c.start("check for open operations")
 	ops, nodes, warnings, err := c.Connector.FindOperations(ctx, seeds)
 	end(err)
 

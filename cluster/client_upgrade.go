@@ -64,7 +64,7 @@ func (c *Client) surveyForTurns(
 ) (upgrade.Surveys, error) {
 	end := func(error) {}
 	if verb == "upgrade" {
-		end = c.start("look for updates on " + problem.NamesOrCount(view.NamesOf(chosen)))
+		end = c.start("check for updates on " + problem.NamesOrCount(view.NamesOf(chosen)))
 	}
 	surveys, err := upgrade.Read(ctx, chosen, nodes, verb)
 	end(err)

@@ -167,7 +167,7 @@ func (c *Client) pollCluster(
 // watchFault records the cluster while the fault lasts. It skips the nodes that will be fenced, since waiting for
 // them would distort the measured times.
 func (c *Client) watchFault(ctx context.Context, w *drill.Watch, started time.Time) error {
-	end := c.start(fmt.Sprintf("watch the cluster for %.0f s", w.For.Seconds()))
+	end := c.start(fmt.Sprintf("watch the cluster for %.0fs", w.For.Seconds()))
 	faultEnd := w.For - time.Second
 	limit := faultEnd
 	if len(w.Fenced) > 0 { // a fence device may be slower than forecast

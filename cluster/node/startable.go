@@ -146,7 +146,7 @@ func (r *restart) checkUnit(sec map[string]Section) {
 	}
 	for condition := range strings.Lines(sec["conditions"].Unchecked()) {
 		if strings.Contains(condition, "=!nocluster") {
-			r.refuse("Reboot the node without that parameter.", "the node was booted with the nocluster kernel parameter")
+			r.refuse("Reboot the node without the nocluster parameter.", "the node was booted with the nocluster kernel parameter")
 		} else {
 			r.refuse(show, "the condition %s in corosync.service is not met", strings.TrimSpace(condition))
 		}

@@ -79,7 +79,7 @@ func troublesTowards(node string, ts []Trouble) TroubleGroup {
 	case slices.Equal(from, to) && len(to) == 1:
 		g.Where = fmt.Sprintf("between %s and %s in both directions", node, to[0])
 	case slices.Equal(from, to):
-		g.Where = fmt.Sprintf("in both directions between %s and each of %s", node, problem.AndList(to))
+		g.Where = fmt.Sprintf("in both directions between %s and nodes %s", node, problem.AndList(to))
 	case len(to) == 0:
 		g.Where = fmt.Sprintf("from %s to %s", problem.AndList(from), node)
 	case len(from) == 0:

@@ -18,11 +18,11 @@ type Part string
 const (
 	PartConf      Part = "corosync.conf"               // Conf
 	PartKey       Part = "the cluster key"             // Key
-	PartJournal   Part = "the journal of operations"   // Ops, Ended, Holder, IDs and Owed
+	PartJournal   Part = "the operation journal"       // Ops, Ended, Holder, IDs and Owed
 	PartPmxcfs    Part = "/etc/pve"                    // PVE
 	PartAddresses Part = "the IP addresses"            // Addrs, MTUs and NICs
-	PartNames     Part = "the addresses of host names" // Resolved
-	PartVersion   Part = "corosync's version"          // Corosync and Features
+	PartNames     Part = "the name resolution results" // Resolved
+	PartVersion   Part = "the corosync version"        // Corosync and Features
 )
 
 // unknownHash is the FileState.Hash of a file that could not be read. It equals neither Absent nor a real hash.
@@ -130,7 +130,7 @@ func (f *Facts) NoAnswer() *problem.Problem {
 	err := f.Runtime.Err
 	message := "cannot read the membership: " + err.Error()
 	if _, isLate := errors.AsType[noAnswerError](err); isLate {
-		message = err.Error() + ", so its state is unknown"
+		message = "the cluster membership is unknown: " + err.Error()
 	} else if f.Conf.File != nil && f.Conf.Err == nil && f.Conf.ParsedConfig().Quorum.Provider == "" && !f.HasBrokenTools() {
 		return nil // without a quorum provider, corosync-quorumtool has nothing to print
 	}

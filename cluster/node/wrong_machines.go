@@ -43,7 +43,8 @@ func (s *WrongMachines) AsError(last error) error {
 		Remedy: fmt.Sprintf("Set the correct HostName for Host %s in your ssh_config (with -c, in the cluster's ssh_config).", s.Node),
 	}
 	if s.own != "" {
-		addAgain := howto.Step("If the node was reinstalled, add it back to the cluster", problem.ToolCommand("add", s.Node))
+		addAgain := howto.Step("Alternatively, if host "+s.own+" is the reinstalled node, add it back to the cluster",
+			problem.ToolCommand("add", s.Node))
 		return e.Advise(howto.Join(e.Remedy, addAgain))
 	}
 	return e

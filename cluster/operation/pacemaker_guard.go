@@ -200,7 +200,7 @@ func (g pacemakerGuard) whyNotJoined(name string, seen snapshot) (reason, remedy
 	then := g.next(name)
 	switch {
 	case seen.isStopped(name):
-		return "corosync is not running", howto.Join(howToReadLog("corosync"), then)
+		return "corosync is not running", howto.Join(howToReadCorosyncLog(), then)
 	case len(own.Members) == 0:
 		return "corosync is not responding", howto.Join(howToCheckLoad(), then)
 	case hasMajority(own):
@@ -215,7 +215,7 @@ func (g pacemakerGuard) whyNotJoined(name string, seen snapshot) (reason, remedy
 		return "this node cannot see " + problem.NamesOrCount(apart), repair
 	case len(unknown) > 0:
 		names := problem.NamesOrCount(unknown)
-		remedy = howto.Join("Bring "+names+" back online, or power off "+names+".", then)
+		remedy = howto.Join("Bring "+names+" back online.", "If that is not possible, power off "+names+".", then)
 		if g.pauses { // the journal lists them as running, so op resume would wait for them again
 			remedy = howto.Join("Bring "+names+" back online.", then,
 				howto.Step("Alternatively, power off "+names+", then roll back and start this node",

@@ -1,8 +1,6 @@
 package operation
 
 import (
-	"strings"
-
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
@@ -30,8 +28,8 @@ func howToFindCause() string {
 	return howto.Step("To find the cause, run", problem.ToolCommand("doctor"))
 }
 
-func howToReadLog(units ...string) string {
-	return howto.Step("Check the log on the node for the cause", "journalctl -u "+strings.Join(units, " -u "))
+func howToReadCorosyncLog() string {
+	return howto.Step("Check the log on the node for the cause", "journalctl -u corosync")
 }
 
 func howToCheckLoad() string {

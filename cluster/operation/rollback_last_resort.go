@@ -59,8 +59,8 @@ func (s snapshot) goneMembers(plan *node.Plan, absent []string) []string {
 func howToGiveUp(id string, gone, present []string) problem.Problems {
 	names := problem.AndList(gone)
 	remedy := howto.Join(
-		"Power off "+names+" permanently. Otherwise a split brain can destroy data.",
-		howto.Step("Save the details of the operation", problem.ToolCommand("op", "show")),
+		"First power off "+names+" permanently. Otherwise, a split brain can destroy data.",
+		howto.Step("Then save the details of the operation", problem.ToolCommand("op", "show")),
 		howToSetAside(id, present))
 	return problem.Problems{problem.New(problem.Warning, problem.CodeUnfinished, "", remedy,
 		"if %s cannot be recovered, you can abandon the incomplete operation as a last resort; "+

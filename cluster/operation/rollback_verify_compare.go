@@ -177,7 +177,7 @@ func (c *comparison) compareBoot(name string, was, is *node.Baseline) {
 	}
 	if units := lists.Without(is.Enabled, was.Enabled); len(units) > 0 {
 		c.add(name, howto.Step("To restore the previous setting, run this on the node", "systemctl disable "+strings.Join(units, " ")),
-			"%s will now start at boot, unlike before the operation", problem.AndList(units))
+			"the operation left %s enabled at boot", problem.AndList(units))
 	}
 }
 
@@ -224,29 +224,33 @@ func noLongerRunning(names []string) string {
 // corosync and the pacemaker of a member, because it checks first that the node has the cluster's
 // files, and has joined the others. sbd starts only with corosync.
 func (c *comparison) howToStart(name string, units []string, isInCluster bool) string {
-	remedy := howToReadLog(units...)
+	remedy := howto.Step("Check the log on the node, and fix the cause", "journalctl -u "+strings.Join(units, " -u "))
+	format := "Then start %s"
 	switch {
 	case c.isLateNode(name): // see lateAct
-		remedy = "This node was rolled back later than the others, so its services were not restarted."
+		remedy = "Services are not restarted on a node that is rolled back later than the others."
+		format = "Start %s"
 	case slices.Contains(c.unjoined, name) && !slices.Contains(units, "corosync"):
 		remedy = howto.Step("Find out why the node has not joined the cluster, and fix the cause", problem.ToolCommand("doctor"))
+		format = "Once the node has joined the cluster, start %s"
 	}
-	var started []string
-	switch {
-	case isInCluster && slices.Contains(units, "corosync"):
-		remedy = howto.Join(remedy, howto.Step("When the node is ready, start it", problem.ToolCommand("start", c.nameNow(name))))
-		started = []string{"corosync", "pacemaker", "sbd"}
-	case isInCluster && slices.Contains(units, "pacemaker"):
-		start := problem.ToolCommand(append([]string{"start"}, c.nodesToStartWith(name)...)...)
-		remedy = howto.Join(remedy, howto.Step("When the node is ready, start Pacemaker", start))
-		started = []string{"pacemaker"}
+	addStart := func(what, command string) {
+		remedy = howto.Join(remedy, howto.Step(fmt.Sprintf(format, what), command))
+		format = "Then start %s"
 	}
 
-	units = lists.Without(units, started)
-	if len(units) == 0 {
-		return remedy
+	switch {
+	case isInCluster && slices.Contains(units, "corosync"):
+		addStart("the cluster services", problem.ToolCommand("start", c.nameNow(name)))
+		units = lists.Without(units, []string{"corosync", "pacemaker", "sbd"})
+	case isInCluster && slices.Contains(units, "pacemaker"):
+		addStart("Pacemaker", problem.ToolCommand(append([]string{"start"}, c.nodesToStartWith(name)...)...))
+		units = lists.Without(units, []string{"pacemaker"})
 	}
-	return howto.Join(remedy, howto.Step("Then start "+problem.AndList(units)+" on the node", "systemctl start "+strings.Join(units, " ")))
+	if len(units) > 0 {
+		addStart(problem.AndList(units)+" on the node", "systemctl start "+strings.Join(units, " "))
+	}
+	return remedy
 }
 
 // nodesToStartWith returns the arguments for clusterctl start that start Pacemaker on a node. If Pacemaker

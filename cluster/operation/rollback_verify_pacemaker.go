@@ -70,7 +70,9 @@ func (c *comparison) comparePacemaker() {
 	if ids := damage.Stopped; len(ids) > 0 && mustRun {
 		remedy := howto.Join("Bring any fenced nodes back online.",
 			howto.Step("If a resource action failed, fix the cause and clear the failure on any node", "crm_resource --cleanup"))
-		add("", remedy, "Pacemaker %s %s", text.SingularOrPlural(len(ids), "resource", "resources"), noLongerRunning(ids))
+		format := text.SingularOrPlural(len(ids),
+			"Pacemaker resource %s is no longer running", "Pacemaker resources %s are no longer running")
+		add("", remedy, format, problem.AndList(ids))
 	}
 }
 

@@ -134,7 +134,7 @@ func (rb *rollbackState) checkShifts(act node.Act, seen snapshot) error {
 		hasFewerVotes := func(n corosyncconf.Node) bool { return n.ID == s.Holder && n.Votes < s.Votes }
 		if slices.ContainsFunc(conf.Nodes, hasFewerVotes) && !rb.mayRestoreVotes(s, seen) {
 			return (&problem.NodeError{Node: s.other, Code: problem.CodeQuorum,
-				Err: fmt.Errorf("cannot restore the original votes until both nodes are members; corosync.conf still gives each %s",
+				Err: fmt.Errorf("cannot restore this node's vote majority until both nodes are members; for now, each node has %s",
 					problem.CountOf(s.Votes, "vote"))}).
 				Advise(howto.Join("Bring both nodes back into the cluster.", thenUndo()))
 		}

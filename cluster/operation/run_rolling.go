@@ -255,7 +255,7 @@ func (r *run) watchMembers(ctx context.Context, w node.Want) error {
 			}
 			if missing != "" {
 				return &problem.NodeError{Node: m.Name, Code: problem.CodeNotFormed,
-					Remedy: howToReadLog("corosync"),
+					Remedy: howToReadCorosyncLog(),
 					Err:    fmt.Errorf("the cluster did not remain stable for %s: %s", w.Steady, missing)}
 			}
 		}

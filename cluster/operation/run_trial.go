@@ -77,9 +77,7 @@ func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops 
 // of its addresses, so only the one that got furthest is named.
 func firstCause(err error) string {
 	if dial, ok := errors.AsType[*ssh.DialError](err); ok {
-		first := *dial
-		first.Others = nil
-		return strings.TrimPrefix(first.Error(), dial.Target+": ")
+		return strings.TrimPrefix(dial.Error(), dial.Target+": ")
 	}
 	return problem.ProblemsOf(err)[0].Message
 }

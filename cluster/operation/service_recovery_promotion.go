@@ -77,7 +77,7 @@ func (c *recovery) awaitCurrentScores(ctx context.Context, name string, snap ser
 func staleCopyRefusal(name string, member crm.Node, stale []string) (ps problem.Problems) {
 	ps.Add(problem.CodeResource, name,
 		howto.Join("Repair the service on the other nodes.",
-			howto.Step("Only if you are sure that this node has all the data, take it out of standby from any member",
+			howto.Step("Alternatively, but only if you are certain that this node has all the data, end its standby from any member",
 				ssh.Quote("crm_standby", "--node", member.Name, "--delete"))),
 		"leaving the node in standby: its instance of %s may be missing recent writes, but could still be promoted with its old score",
 		problem.AndList(stale))

@@ -55,7 +55,7 @@ are_ceph_daemons_up() { # DAEMON...
     return 1
   fi
   [ -n "$down" ] || return 0
-  echo "Ceph daemons are still down: ${down//$'\n'/, }"
+  echo "still down: ${down//$'\n'/, }"
   return 1
 }
 

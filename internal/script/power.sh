@@ -15,7 +15,7 @@ op_reboot() { # succeeds only in another boot than the one that it has noted, or
     # What was checked before may be days old. adopt_latecomers takes the time of this look from the file.
     check_drained || return 1
     if ! reason=$(can_ceph_spare_node); then
-      fail "Ceph reports that it is not safe to stop this node now (see ceph health detail): $reason"
+      fail "stopping this node now may not be safe for Ceph (see ceph health detail): $reason"
       return
     fi
     ! is_unit_up corosync || note_dependents corosync # on Proxmox VE no step has stopped it
@@ -82,5 +82,5 @@ check_guests_unchanged() {
     [[ "$allowed " == *" $guest "* ]] ||
       fail "$guest is now running on this node; migrate it or shut it down before resuming" || return
   done
-  [ -z "$task" ] || fail "a ${task%% *} task is running on this node; resume when it has finished"
+  [ -z "$task" ] || fail "task ${task%% *} is running on this node; resume when it has finished"
 }
