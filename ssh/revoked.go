@@ -27,10 +27,12 @@ func (d *Dialer) checkRevoked(e Endpoint, key gossh.PublicKey) error {
 	return nil
 }
 
+const revokedKeyRemedy = "Do not connect to this host until its host key has been replaced."
+
 // revokedKeyError returns the error for a host key that is revoked at place, which is a file or a line of one.
 func revokedKeyError(key gossh.PublicKey, place string) error {
 	return &remedyError{alsoMatching(fmt.Errorf("host key %s is marked as revoked in %s", describeKey(key), place), ErrHostKeyChanged),
-		"Do not connect to this host until its host key has been replaced."}
+		revokedKeyRemedy}
 }
 
 // hasRevoked reports whether file has key, or the authority that signed it. The file is a list of public keys, or a

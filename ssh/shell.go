@@ -188,7 +188,7 @@ func startError(p *process, sudo bool, said string) error {
 		return &remedyError{shellFailure{fmt.Errorf("%w: %s", errCommandMissing, text)},
 			"Install bash and coreutils on the host. With --sudo, sudo must be installed too."}
 	case status == 255: // ssh(1) exits with 255 if the connection fails
-		return fmt.Errorf("ssh exited with status 255: %s", text)
+		return sshExitError{fmt.Errorf("ssh exited with status 255: %s", text), p.stderr.String()}
 	case status < 0:
 		return fmt.Errorf("the session ended before bash started: %s", text)
 	}

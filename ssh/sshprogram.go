@@ -7,10 +7,13 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"clusterctl/internal/howto"
 )
 
 // sshProgram is the program of Options.Program, with the arguments by which it reaches one host. Each shell is a process of
@@ -115,21 +118,51 @@ func (d *Dialer) programArgs(dest, jump string) (args []string, err error) {
 	return append(args, host), nil
 }
 
-// programFailure makes sense of what ssh(1) says last when it fails.
+// sshExitError is a failure of ssh(1) itself. Its text has only the last line of stderr.
+type sshExitError struct {
+	error
+	stderr string
+}
+
+var (
+	offendingKey = regexp.MustCompile(`Offending \S+ key in ([^\r\n]+)`)
+	revokedKey   = regexp.MustCompile(`REVOKED HOST KEY DETECTED|Host key .* revoked by file`)
+)
+
+// rejectedHostKey returns the error for a host key that ssh(1) has reported as changed or revoked, or nil. The last line of
+// ssh is the same as for an unknown key, so only the warning before it tells them apart.
+func rejectedHostKey(err error) error {
+	output := err.Error() // has all of stderr if the loss of the connection was noticed first
+	if exit, ok := errors.AsType[sshExitError](err); ok {
+		output = exit.stderr
+	}
+
+	if revokedKey.MatchString(output) {
+		return &remedyError{alsoMatching(errors.New("the host key is marked as revoked"), ErrHostKeyChanged), revokedKeyRemedy}
+	}
+	if !strings.Contains(output, "REMOTE HOST IDENTIFICATION HAS CHANGED") {
+		return nil
+	}
+	changed := ErrHostKeyChanged
+	if match := offendingKey.FindStringSubmatch(output); match != nil {
+		changed = fmt.Errorf("%w (offending key in %s)", ErrHostKeyChanged, match[1])
+	}
+	return &remedyError{changed,
+		howto.Join(interceptionWarning, "If the change is legitimate, remove the old key from known_hosts with ssh-keygen -R.")}
+}
+
+// programFailure makes sense of what ssh(1) says when it fails.
 func programFailure(err error) (Stage, error) {
-	for _, f := range []struct {
-		text  string
-		stage Stage
-		kind  error
-	}{
-		{"Permission denied", StageAuth, ErrAuth},
-		{"Too many authentication failures", StageAuth, ErrAuth},
-		{"Host key verification failed", StageHostKey, ErrUnknownHostKey},
-	} {
-		if strings.Contains(err.Error(), f.text) {
-			return f.stage, &remedyError{alsoMatching(err, f.kind),
-				"Log in manually with the same SSH program first, because it cannot prompt for input when run by clusterctl."}
-		}
+	if rejected := rejectedHostKey(err); rejected != nil {
+		return StageHostKey, rejected
+	}
+
+	const logInManually = "Log in manually with the same SSH program first, because it cannot prompt for input when run by clusterctl."
+	switch text := err.Error(); {
+	case strings.Contains(text, "Permission denied"), strings.Contains(text, "Too many authentication failures"):
+		return StageAuth, &remedyError{alsoMatching(err, ErrAuth), logInManually}
+	case strings.Contains(text, "Host key verification failed"):
+		return StageHostKey, &remedyError{alsoMatching(ErrUnknownHostKey, err), logInManually}
 	}
 	isShellComplaint := strings.Contains(err.Error(), "command not found") // the words of bash
 	if errors.Is(err, errSudoRefused) || errors.Is(err, errCommandMissing) || isShellComplaint {
