@@ -23,17 +23,18 @@ func (v *View) HintAtPmxcfs(p *problem.Problem) {
 	if !v.IsPVE() || p.Code != problem.CodeAuth && (p.Code != problem.CodeUnreachable || !offline) {
 		return
 	}
-	remedy := howto.Join(
-		"Proxmox VE stores root's authorized SSH keys in pmxcfs, which may not be running on the node.",
-		howto.Step("Restart pmxcfs from the node's console", "systemctl restart pve-cluster"),
-		"To allow logins without pmxcfs, add your key to /root/.ssh/authorized_keys2.")
+	const cause = "Proxmox VE stores root's authorized SSH keys in pmxcfs, which may not be running on the node."
+	const restart = "systemctl restart pve-cluster"
+	const otherKeys = "To allow logins without pmxcfs, add your key to /root/.ssh/authorized_keys2."
 	if p.Code == problem.CodeAuth && offline {
-		p.SetRemedy(howto.Join(remedy,
-			howto.Step("If you were separating the node manually, do not restart pmxcfs; stop HA and run this on its console", "pmxcfs -l"),
-			howto.Step("Then check the cluster again", problem.ToolCommand("doctor"))))
+		p.SetRemedy(howto.Join(cause,
+			howto.Step("Unless you were separating the node manually, restart pmxcfs from the node's console", restart),
+			howto.Step("If you were separating the node, stop HA on it and start pmxcfs in local mode instead", "pmxcfs -l"),
+			howto.Step("Then check the cluster again", problem.ToolCommand("doctor")),
+			otherKeys))
 		return
 	}
-	p.SetRemedy(howto.Join(p.Advice(), remedy))
+	p.SetRemedy(howto.Join(p.Advice(), cause, howto.Step("In that case, restart pmxcfs from the node's console", restart), otherKeys))
 }
 
 // WritableMembers returns the members on which /etc/pve can be written. If
