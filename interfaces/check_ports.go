@@ -64,8 +64,8 @@ func (c *checker) checkPortAddress(port, master *entry) {
 	switch {
 	case slices.ContainsFunc(port.Addresses, isRouted):
 		c.report(CodePortAddress, port.lineOf("address"), "Move the address to "+shorten(master.Name)+".",
-			"%s is a port of %s and should not have its own address", port.Name, master.Name).about(port.Name,
-			master.Name).errorIf(isInEffect)
+			"%s is a port of %s and should not have its own address", port.Name, master.Name).
+			about(port.Name, master.Name).errorIf(isInEffect)
 	case port.usesDHCP:
 		c.report(CodePortAddress, port.Line,
 			fmt.Sprintf("Change the method from dhcp to manual. If you need DHCP, enable it on %s instead.", shorten(master.Name)),
@@ -128,7 +128,8 @@ func (c *checker) checkNames() {
 			f := c.report(CodeName, e.Line, "Use a name of at most 15 characters.", "the name %s is too long for Linux", quote(e.Name)).
 				about(e.Name, "length")
 			if e.Kind == NIC && c.target.isPlainFile() {
-				f.Severity, f.Message = Warning, f.Message+", unless it is a NIC's alternative name (altname)"
+				f.Severity = Warning
+				f.Message = fmt.Sprintf("the name %s is too long for Linux, unless it is a NIC's alternative name (altname)", quote(e.Name))
 			}
 		}
 		if e.Kind == Bond && !bondName.MatchString(e.Name) && c.target.has(ProxmoxVE) {

@@ -79,9 +79,8 @@ func (c *checker) checkBridgeVLANs() {
 			id, _ := strconv.Atoi(number)
 			if id > 0 && id <= 4094 && carried.Bit(id) == 0 && (len(vlan.Addresses) > 0 || vlan.usesDHCP) {
 				c.report(CodeVLANBlocked, vlan.Line, fmt.Sprintf("Add %d to bridge-vids on %s.", id, shorten(bridge.Name)),
-					"traffic from %s cannot reach the ports of %s because VLAN %d is not listed in bridge-vids", vlan.Name, bridge.Name,
-					id).
-					about(vlan.Name, "")
+					"traffic from %s cannot reach the ports of %s because VLAN %d is not listed in bridge-vids",
+					vlan.Name, bridge.Name, id).about(vlan.Name, "")
 			}
 		}
 	}

@@ -121,9 +121,8 @@ func (f *File) checkInEffect(p Program, e Edit) error {
 		isSet := func(o Option) bool { return o.Name == name && o.Value == wanted[name] }
 		isInherited := func(o Option) bool { return o.Name == name && o.Line < i.Line }
 		if i == nil || wanted[name] != "" && !slices.ContainsFunc(i.Options, isSet) || slices.ContainsFunc(i.Options, isInherited) {
-			return fmt.Errorf("%s would ignore the new %s setting for %s because of an inherits clause or a backslash; fix this first", p,
-				name,
-				e.Name)
+			return fmt.Errorf("%s would ignore the new %s setting for %s because of an inherits clause or a backslash; fix this first",
+				p, name, e.Name)
 		}
 	}
 	return nil

@@ -153,7 +153,8 @@ func (c *checker) keepSharedErrors(found []Finding) {
 	}
 	for k, f := range found {
 		if f.Severity == Bad && !isError[fault{f.Code, f.Interface}] {
-			found[k].Severity, found[k].Message = Warning, f.Message+" (this is only an error with ifupdown2, not with ifupdown)"
+			found[k].Severity = Warning
+			found[k].Message = fmt.Sprintf("%s (this is only an error with ifupdown2, not with ifupdown)", f.Message)
 		}
 	}
 }

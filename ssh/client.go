@@ -175,7 +175,7 @@ func (c *Client) whileConnected(ctx context.Context) (context.Context, context.C
 // keepAlive closes the connection when the other side does not answer within the time dead. TCP alone would take a
 // quarter of an hour to notice. It returns false when the connection has ended.
 func (c *Client) keepAlive(dead time.Duration) bool {
-	late := time.AfterFunc(dead, func() { c.giveUp(fmt.Errorf("server not responding for %v", dead)) })
+	late := time.AfterFunc(dead, func() { c.giveUp(fmt.Errorf("the server has not responded for %v", dead)) })
 	defer late.Stop()
 	if _, _, err := c.ssh.SendRequest("keepalive@openssh.com", true, nil); err != nil { // any answer will do; "no" is the usual one
 		c.giveUp(err)

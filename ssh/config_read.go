@@ -81,7 +81,7 @@ func (r *configReader) parseLine(place, raw string) (configLine, error) {
 		return configLine{}, err
 	}
 	if strings.HasPrefix(raw, byteOrderMark) {
-		r.warn(place, "ignoring a byte order mark, which ssh rejects; save the file as UTF-8 without BOM")
+		r.warn(place, "ignoring the byte order mark (BOM), which OpenSSH would reject; save the file as UTF-8 without a BOM")
 	}
 
 	key, args, err := splitConfigLine(raw)
@@ -121,7 +121,7 @@ func (r *configReader) checkUnknownKeyword(place, keyword string, args []string)
 	if !r.hasBlock {
 		r.skippedStart = place
 	}
-	r.warn(place, "ignoring unknown keyword %+.40q; correct it, or list it in IgnoreUnknown", keyword)
+	r.warn(place, "ignoring unknown keyword %+.40q; fix the spelling, or add the keyword to IgnoreUnknown", keyword)
 	return nil
 }
 

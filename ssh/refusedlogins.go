@@ -16,7 +16,7 @@ type refusedLogins struct {
 }
 
 // errRepeatedLogin matches the error of a login that was not attempted, because it has been refused at another address.
-var errRepeatedLogin = errors.New("login already refused")
+var errRepeatedLogin = errors.New("authentication has already failed for this host")
 
 // refusedKey is the context's key of the refusedLogins of a dial.
 type refusedKey struct{}
@@ -46,7 +46,7 @@ func (r *refusedLogins) checkRepeated(e Endpoint, host gossh.PublicKey) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if address := r.seen[loginKey(e, host)]; address != "" {
-		return alsoMatching(fmt.Errorf("%w: the same host already rejected this login at %s", ErrAuth, address), errRepeatedLogin)
+		return alsoMatching(fmt.Errorf("%w (not retried after authentication failed on %s)", ErrAuth, address), errRepeatedLogin)
 	}
 	return nil
 }

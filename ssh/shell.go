@@ -259,7 +259,7 @@ func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
 		case <-late.C:
 			if s.busy.Load() { // else the answer is on its way
 				s.closing()
-				return lost(fmt.Errorf("%w waiting for a command that exceeded its time limit of %v", ErrTimeout, c.timeLimit()))
+				return lost(fmt.Errorf("%w waiting for the command to finish (time limit %v)", ErrTimeout, c.timeLimit()))
 			}
 		case <-ctx.Done():
 			return fail(ctx.Err())

@@ -87,15 +87,15 @@ func (a *Agent) sendOrder(o order) error {
 
 func (a *Agent) askAgent(ctx context.Context, what string, o order) (answer, error) {
 	if err := a.sendOrder(o); err != nil {
-		return answer{}, fmt.Errorf("%s: %w", what, err)
+		return answer{}, fmt.Errorf("cannot %s: %w", what, err)
 	}
 	select {
 	case got := <-a.answers:
 		return got, nil
 	case <-a.ended:
-		return answer{}, fmt.Errorf("%s: %w", what, a.err)
+		return answer{}, fmt.Errorf("cannot %s: %w", what, a.err)
 	case <-ctx.Done():
-		return answer{}, fmt.Errorf("%s: %w", what, context.Cause(ctx))
+		return answer{}, fmt.Errorf("cannot %s: %w", what, context.Cause(ctx))
 	}
 }
 

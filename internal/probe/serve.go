@@ -62,7 +62,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 			if errors.Is(err, io.EOF) {
 				return nil
 			}
-			return fmt.Errorf("read request: %w", err)
+			return fmt.Errorf("failed to read the request: %w", err)
 		case <-quiet.C:
 			return fmt.Errorf("timed out after %s waiting for a request", silence)
 		case <-sent:
@@ -84,7 +84,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("send response: %w", err)
+			return fmt.Errorf("failed to send the response: %w", err)
 		}
 	}
 }
@@ -173,11 +173,11 @@ func (a *agent) openEnd(e End) (Bound, *end) {
 	o := &end{End: e, a: a, mtu: device.MTU, conns: []*net.UDPConn{conn}, got: map[int]*Got{}, paths: map[int]*path{}}
 	if e.Group.IsValid() {
 		if err := controlSocket(conn, func(fd int) error { return multicastFrom(fd, e.Addr, device) }); err != nil {
-			b.Err = fmt.Sprintf("send multicast: %v", err)
+			b.Err = fmt.Sprintf("cannot send multicast packets: %v", err)
 		}
 		group, err := joinGroup(netip.AddrPortFrom(e.Group, b.Port), device)
 		if err != nil {
-			b.Err = fmt.Sprintf("join multicast group %s: %v", e.Group, err)
+			b.Err = fmt.Sprintf("cannot join multicast group %s: %v", e.Group, err)
 		} else {
 			o.conns = append(o.conns, group)
 		}
@@ -242,7 +242,7 @@ func prepareSocket(fd int, v4 bool) error {
 		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, room) // not root: as much as there is
 	}
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1); err != nil {
-		return fmt.Errorf("enable packet timestamps: %w", err)
+		return fmt.Errorf("cannot enable packet timestamps: %w", err)
 	}
 	var err error
 	if v4 {
@@ -251,7 +251,7 @@ func prepareSocket(fd int, v4 bool) error {
 		err = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_MTU_DISCOVER, unix.IPV6_PMTUDISC_PROBE)
 	}
 	if err != nil {
-		return fmt.Errorf("disable packet fragmentation: %w", err)
+		return fmt.Errorf("cannot disable packet fragmentation: %w", err)
 	}
 	return nil
 }

@@ -167,7 +167,7 @@ func (c *Connector) isLocal(n node.PlanNode) bool {
 	return named && c.Hostname != "" && node.IsHostname(c.Hostname, n.Name)
 }
 
-const checkTheShell = "Check the login shell and the disk on the node."
+const checkTheShell = "Check that the node's login shell works and that its disk is not full or failing."
 
 // dialErr returns the error for a node that could not be reached, with a code for
 // the cause.

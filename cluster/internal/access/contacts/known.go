@@ -1,6 +1,7 @@
 package contacts
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
@@ -32,14 +33,15 @@ func (k Known) OtherThan(facts []*node.Facts, isNew bool) string {
 	case shared && !isNew:
 		return ""
 	case len(still) > 0:
-		return problem.AndList(still) + text.SingularOrPlural(len(still), " still belongs to that cluster", " still belong to that cluster")
+		return fmt.Sprintf(text.SingularOrPlural(len(still), "%s still belongs to that cluster", "%s still belong to that cluster"),
+			problem.AndList(still))
 	case shared || len(k.Facts) == len(k.Nodes):
 		return ""
 	}
 	silent := lists.Filter(k.Nodes, func(name string) bool {
 		return !slices.ContainsFunc(k.Facts, func(f *node.Facts) bool { return f.Node == name })
 	})
-	return problem.AndList(silent) + text.SingularOrPlural(len(silent), " is unreachable", " are unreachable")
+	return fmt.Sprintf(text.SingularOrPlural(len(silent), "%s is unreachable", "%s are unreachable"), problem.AndList(silent))
 }
 
 // Survivors returns the nodes that answer and are still in the known cluster, apart from the machines in facts.

@@ -57,7 +57,8 @@ func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Prog
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				c.found.Add(problem.CodeUnmeasured, name, "Check the login shell and the disk on the node.",
+				c.found.Add(problem.CodeUnmeasured, name,
+					"Check that the node's login shell works and that its disk is not full or failing.",
 					"cannot check interfaces, libraries and memory: %v", err)
 				return
 			}

@@ -47,7 +47,7 @@ func NewProgram(path, goos, goarch string) *Program {
 func gzipFile(path string) ([]byte, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("read the clusterctl binary: %w", err)
+		return nil, fmt.Errorf("cannot read the clusterctl binary: %w", err)
 	}
 	var packed bytes.Buffer
 	w, err := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
@@ -74,7 +74,7 @@ func readNodeProgram(path, arch string) ([]byte, error) {
 			return packed, nil
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("read the clusterctl binary: %w", err)
+			return nil, fmt.Errorf("cannot read the clusterctl binary: %w", err)
 		}
 	}
 	return nil, fmt.Errorf("the node requires a clusterctl binary for linux/%s, but %s is missing; "+

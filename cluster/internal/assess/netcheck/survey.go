@@ -26,11 +26,11 @@ var surveyScript = script.Named("survey")
 func (n surveyShell) Survey(ctx context.Context, names []string) (*Survey, error) {
 	out, err := n.RunScript(ctx, ssh.Command{Script: surveyScript, Args: names})
 	if err != nil {
-		return nil, fmt.Errorf("inspect the node: %w", err)
+		return nil, fmt.Errorf("failed to inspect the node: %w", err)
 	}
 	sec, err := node.ParseSections(out)
 	if err != nil {
-		return nil, fmt.Errorf("inspect the node: %w", err)
+		return nil, fmt.Errorf("failed to inspect the node: %w", err)
 	}
 	return ParseSurvey(sec), nil
 }

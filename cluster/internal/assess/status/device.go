@@ -265,7 +265,7 @@ func strangersAt(v *view.View, arbiter *node.Arbiter) problem.Problems {
 			remedy := howto.Step("Stop and disable the cluster services on that machine",
 				"systemctl disable --now corosync-qdevice corosync")
 			ps.Add(problem.CodeDeviceSilent, "", remedy,
-				"node id %d at %s is connected to the arbiter but is not in the cluster's nodelist; it can block the quorum device",
+				"node id %d at %s is not in the nodelist but is connected to the arbiter as a member, which can block the quorum device",
 				id, clients[id].Address)
 		}
 	}

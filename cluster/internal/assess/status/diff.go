@@ -65,10 +65,10 @@ func Changes(old, now *Status) []string {
 // nodeChanges reports what has changed on a node.
 func nodeChanges(say func(string, ...any), was, now Node) {
 	if was.Member != now.Member {
-		say("%s", now.Name+map[bool]string{true: " joined the cluster", false: " left the cluster"}[now.Member])
+		say(map[bool]string{true: "%s joined the cluster", false: "%s left the cluster"}[now.Member], now.Name)
 	}
 	if was.Reachable != now.Reachable {
-		say("%s", now.Name+map[bool]string{true: " is reachable", false: " is unreachable"}[now.Reachable])
+		say(map[bool]string{true: "%s is reachable", false: "%s is unreachable"}[now.Reachable], now.Name)
 	}
 	if now.Reachable && was.Reachable && was.Corosync != now.Corosync {
 		say("%s: corosync is %s", now.Name, now.Corosync)

@@ -120,6 +120,8 @@ func diagnoseOperations(ps *problem.Problems, v *view.View) {
 		} else if op.State == operation.StateDone {
 			ps.Warn(problem.CodeUnfinished, "", op.Advice(),
 				"operation %s completed, but is still marked as open on some nodes (%s)", op.ID, by)
+		} else if op.State != operation.StateBegun && op.Step == "" {
+			ps.Add(problem.CodeUnfinished, "", op.Advice(), "operation %s was interrupted (%s)", op.ID, by)
 		} else if op.State != operation.StateBegun {
 			ps.Add(problem.CodeUnfinished, "", op.Advice(), "operation %s was interrupted at step %s (%s)", op.ID, op.Step, by)
 		}
@@ -156,11 +158,13 @@ func notQuorateRemedy(v *view.View, s *Status) string {
 	return bringBack
 }
 
-// What the other nodes say about one that could not be queried, as the end of its message.
-const (
-	stillMember = " (the other nodes still see it as a member)"
-	notMember   = " (the reachable nodes do not see it as a member)"
-)
+// withMembership adds what the other nodes say about a node that could not be queried to its message.
+func withMembership(message string, isMember bool) string {
+	if isMember {
+		return fmt.Sprintf("%s (the other nodes still see it as a member)", message)
+	}
+	return fmt.Sprintf("%s (the reachable nodes do not see it as a member)", message)
+}
 
 func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 	unread := n.Facts.Unread()
@@ -174,7 +178,7 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 		*ps = append(*ps, view.Unmanaged(n))
 	case n.Conf == nil:
 		ps.Warn(problem.CodeEditedConfig, n.Name,
-			howto.Step("If this machine should be part of the cluster, add it", problem.ToolCommand("add", n.Name)),
+			howto.Step("Add the machine only if it is meant to be part of this cluster", problem.ToolCommand("add", n.Name)),
 			"the machine is reachable, but is not in the cluster's nodelist")
 	case s.Reinstalled:
 		*ps = append(*ps, v.NewMachine(n))
@@ -184,9 +188,9 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 	case f.NoAnswer() != nil:
 		p := *f.NoAnswer()
 		if s.Member {
-			p.Message += stillMember
+			p.Message = withMembership(p.Message, true)
 		} else if len(view.Partitions(v)) > 0 {
-			p.Message += notMember
+			p.Message = withMembership(p.Message, false)
 			p.SetRemedy(howto.Step("To find out why the node left the cluster, run", problem.ToolCommand("doctor")))
 		}
 		*ps = append(*ps, p)
@@ -211,13 +215,13 @@ func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
 	switch {
 	case n.Conf == nil || len(view.Partitions(v)) == 0:
 	case v.CountsMember(n.Conf.ID):
-		p.Message += stillMember
+		p.Message = withMembership(p.Message, true)
 	case p.Code == problem.CodeUnreachable && !view.IsUnreadable(n):
 		p.Message = "offline and unreachable: " + p.Message
 		p.SetRemedy(howto.Join(p.Advice(),
 			howto.Step("If the node has failed permanently, remove it", problem.ToolCommand("delnode", "--offline", n.Name))))
 	default:
-		p.Message += notMember
+		p.Message = withMembership(p.Message, false)
 	}
 	return p
 }
@@ -258,7 +262,8 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 		}
 	}
 	if q := s.Quorum; q.Quorate && q.HighestExpected > 0 && q.ExpectedVotes < q.HighestExpected {
-		ps.Warn(problem.CodeExpected, "", "", "expected votes differ between nodes (%d and %d)", q.ExpectedVotes, q.HighestExpected)
+		ps.Warn(problem.CodeExpected, "", "",
+			"the nodes disagree on the number of expected votes (%d and %d)", q.ExpectedVotes, q.HighestExpected)
 	}
 }
 
@@ -328,7 +333,7 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 		}
 		if q.Expected < ExpectedBy(conf, q) || q.Expected > most {
 			ps.Warn(problem.CodeExpected, "", "The next reload will restore the value from corosync.conf.",
-				"expected votes is currently %d, but corosync.conf specifies %d", q.Expected, conf.ExpectedVotes())
+				"corosync currently expects %s, but corosync.conf specifies %d", problem.CountOf(q.Expected, "vote"), conf.ExpectedVotes())
 		}
 	}
 	isBusy := func(f *node.Facts) bool { return len(f.Ops) > 0 }
@@ -444,16 +449,16 @@ func diagnoseLinks(ps *problem.Problems, v *view.View, s *Status) {
 			names := slices.Sorted(maps.Keys(down))
 			worst := slices.MaxFunc(names, func(a, b string) int { return len(down[a]) - len(down[b]) })
 			peers := slices.Sorted(maps.Keys(down[worst]))
-			side := ""
+			message := fmt.Sprintf("link %d to %s is down", link, problem.AndList(peers))
 			if len(peers) == 1 {
 				for _, pair := range [][2]string{{worst, peers[0]}, {peers[0], worst}} {
 					if seen[pair[0]].State(pair[1]) == quorum.Connected.String() {
-						side = ", although " + pair[0] + " reports it as connected"
+						message = fmt.Sprintf("link %d to %s is down, although %s reports it as connected", link, peers[0], pair[0])
 					}
 				}
 			}
 			ps.Add(problem.CodeLinkDown, worst, fmt.Sprintf("Check the network and the firewall (UDP port %d).", node.LinkPort(conf, link)),
-				"link %d to %s is down%s", link, problem.AndList(peers), side)
+				"%s", message)
 			for _, p := range peers {
 				delete(down[p], worst)
 				if len(down[p]) == 0 {

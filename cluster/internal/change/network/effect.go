@@ -55,7 +55,7 @@ func (c *nodeChange) makeFile(change func(*nodeChange) error) error {
 		return err
 	}
 	if c.File == nil {
-		return fmt.Errorf("%s does not exist; create it with the node's current network configuration", InterfacesPath)
+		return c.refuse("Create the file and add the node's current network configuration.", "%s does not exist", InterfacesPath)
 	}
 	if c.file == nil {
 		c.file = c.File.Clone()

@@ -97,7 +97,7 @@ func (r *renumbering) missingForLogin(name string, refs, list references) []stri
 		m, isLeft := n.leaves(n.Client)
 		isNew := func(ref reference) bool { return m.new.Contains(ref.host) || ref.covers(m.new.Addr()) }
 		if n.Node == name && n.movesTo.IsValid() && isLeft && refs.cover(n.Client) && !slices.ContainsFunc(list, isNew) {
-			return []string{"this computer's address in " + m.new.Masked().String()}
+			return []string{"this machine's address in " + m.new.Masked().String()}
 		}
 	}
 	return nil

@@ -37,7 +37,14 @@ func (n NodeSpec) addressRemedy(sentence string, link int, short bool) string {
 }
 
 // listAddresses returns the sentence of a remedy that lists the addresses to choose from.
-func listAddresses(f *node.Facts) string { return "The node has " + UsableAddresses(f) + "." }
+func listAddresses(f *node.Facts) string {
+	if addresses := UsableAddresses(f); addresses != noAddress {
+		return "The following addresses are available on the node: " + addresses + "."
+	}
+	return "The node has no usable addresses."
+}
+
+const noAddress = "no address"
 
 // PickAddresses picks the node's address on each link. f has the facts of the
 // node, and all those of every node. The others resolve the node's name too,
@@ -167,13 +174,10 @@ func WhoHasAddress(a netip.Addr, f *node.Facts, all []*node.Facts) string {
 			names = append(names, other.Node)
 		}
 	}
-	switch len(names) {
-	case 0:
+	if len(names) == 0 {
 		return ""
-	case 1:
-		return ", which " + names[0] + " has"
 	}
-	return ", which " + problem.AndList(names) + " have"
+	return ", which is assigned to " + problem.AndList(names)
 }
 
 // JoinAddrs lists addresses for a message.
@@ -194,7 +198,7 @@ func UsableAddresses(f *node.Facts) string {
 		}
 	}
 	if len(as) == 0 {
-		return "no address"
+		return noAddress
 	}
 	return JoinAddrs(as)
 }

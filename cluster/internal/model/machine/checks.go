@@ -157,6 +157,6 @@ func CheckClocks(ps *problem.Problems, facts []*node.Facts) {
 	}
 	if d := last.Skew - first.Skew; d > maxSkew+last.SkewErr+first.SkewErr {
 		ps.Add(problem.CodeClock, last.Node, howto.Step("Enable NTP on both nodes", "timedatectl set-ntp true"),
-			"the system clock is %s ahead of %s", d.Round(time.Second), first.Node)
+			"the system clock is %s ahead of the clock on %s", d.Round(time.Second), first.Node)
 	}
 }

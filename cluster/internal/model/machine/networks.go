@@ -142,7 +142,7 @@ func (w LinkNetwork) describe() string {
 		return w.subnets[0].String()
 	}
 	if len(w.rings) == 0 {
-		return "the members' names do not resolve"
+		return "the members' addresses could not be resolved"
 	}
 	return "the members use " + JoinAddrs(w.rings[:min(len(w.rings), 3)])
 }

@@ -76,7 +76,7 @@ func checkDestination(dest string) error {
 	host := node.HostOf(dest)
 	isHostName := sshHost.MatchString(host) && !dottedNumbers.MatchString(host)
 	if !isHostName && !isHostIP(host) {
-		return errors.New("not an IP address or host name")
+		return errors.New("not a valid IP address or host name")
 	}
 
 	if strings.HasPrefix(dest, "[") {

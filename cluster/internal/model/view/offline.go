@@ -26,7 +26,7 @@ func (v *View) WarnOffline(ps *problem.Problems, node string) {
 		cause := NodeProblem(node, n.Err)
 		update := howto.Step("Update the node's configuration before corosync is started on it again", problem.ToolCommand("conf", "sync"))
 		ps.Warn(problem.CodeOwed, node, howto.Join(cause.Advice(), update),
-			"the node is skipped and will keep its old corosync.conf: %s", cause.Message)
+			"the node will be skipped and will keep its old corosync.conf: %s", cause.Message)
 		return
 	}
 	ps.Warn(problem.CodeOwed, node, SyncFirst(node),

@@ -93,7 +93,7 @@ func HowToRejoin(parts []*Partition) string {
 		return ""
 	}
 	return howto.Join(
-		howto.Step("Update the configuration on "+problem.AndList(names),
+		howto.Step("Stop corosync on "+problem.AndList(names)+", update its configuration, and start it again",
 			problem.ToolCommand(append([]string{"stop"}, names...)...),
 			problem.ToolCommand("conf", "sync"),
 			problem.ToolCommand(append([]string{"start"}, names...)...)),

@@ -152,7 +152,7 @@ func (v *View) CheckAway(ps *problem.Problems, n *Node) {
 	case v.Conf.ConfigVersion() == 0:
 		ps.Add(problem.CodeOwed, n.Name, howto.Join("Bring the node back online first.",
 			`Alternatively, add "config_version: 1" to corosync.conf on all nodes and reload corosync.`),
-			"the node is offline and could rejoin with an outdated corosync.conf, because config_version is not set")
+			"the node is offline, and without a config_version it could rejoin with an outdated corosync.conf undetected")
 	default:
 		v.WarnOffline(ps, n.Name)
 	}
@@ -165,7 +165,7 @@ func (v *View) CheckNothingPending(ps *problem.Problems) {
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; IsActive(n) && n.Conf != nil && files.Verdict(n.Facts) == FilePending {
 			p := files.Problem(n)
-			p.Message += "; a node started now would have a newer configuration than this member"
+			p.Message = fmt.Sprintf("%s, so any node started now would have a newer configuration than this member", p.Message)
 			*ps = append(*ps, *p)
 		}
 	}
@@ -191,7 +191,7 @@ func CheckUsable(n *Node, ps *problem.Problems) bool {
 // was interrupted there.
 func CheckIdle(ps *problem.Problems, f *node.Facts, name string) {
 	if f.Holder != nil {
-		ps.Add(problem.CodeHeld, name, "Wait for the other operation to finish, then try again.", "the node's lock is held by %s", f.Holder)
+		ps.Add(problem.CodeHeld, name, "Wait for the other operation to finish, then try again.", "locked by %s", f.Holder)
 		return
 	}
 	for _, e := range f.Ops {

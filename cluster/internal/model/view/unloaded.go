@@ -10,6 +10,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cmap"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/text"
 )
 
 // pcs, crmsh and admins edit corosync.conf without raising config_version. If nobody reloads,
@@ -152,11 +153,11 @@ func DiagnoseUnloaded(ps *problem.Problems, v *View) {
 		return // an operation may be between writing a file and loading it
 	}
 	for _, u := range FindUnloaded(v, SyncedMembers(v), v.Conf) {
-		more := ""
+		danger := ""
 		if u.SplitsCluster() && len(v.Nodes) > 1 {
-			more = "; a node that restarts or reboots now may be cut off from the cluster"
+			danger = "a node that restarts or reboots now may be cut off from the cluster"
 		}
-		ps.Report(!u.SplitsCluster() || u.IsOnlyKey(), u.AsProblem(v, more))
+		ps.Report(!u.SplitsCluster() || u.IsOnlyKey(), u.AsProblem(v, text.OrNothing("; ", danger)))
 	}
 }
 
@@ -170,7 +171,8 @@ func CheckStartBeside(ps *problem.Problems, v *View, starting []string) {
 	members := slices.DeleteFunc(SyncedMembers(v), func(n *Node) bool { return !slices.Contains(parts[0].Seen, n) })
 	for _, u := range FindUnloaded(v, members, v.Conf) {
 		if u.SplitsCluster() && (len(u.Nodes) > 1 || !slices.Equal(u.Nodes, starting)) {
-			*ps = append(*ps, u.AsProblem(v, "; a node started with this change may be cut off from the cluster"))
+			const danger = "a node started with this change may be cut off from the cluster"
+			*ps = append(*ps, u.AsProblem(v, "; "+danger))
 		} else {
 			ps.Warn(problem.CodeConfigPending, "", "", "this will also apply a pending configuration change on %s (%s)",
 				problem.NamesOrCount(starting), u.Describe())
