@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/secret"
 )
 
@@ -24,7 +25,7 @@ type Cause struct {
 	Message  string           `json:"message"`
 	Evidence []string         `json:"evidence"` // log lines and other observations
 	Remedy   string           `json:"remedy"`   // in words
-	Command  string           `json:"command"`  // the command that fixes it without risk to quorum or data; "": there is none
+	Command  string           `json:"command"`  // what fixes it without risk to quorum or data, one command per line; "": there is none
 
 	remedy   string // becomes Remedy
 	command  string // becomes Command
@@ -202,16 +203,8 @@ func (d *diagnosis) eachPartlyExamined(f func(*view.Node, *node.Signs)) {
 // mergeCauses merges equal causes of several nodes into one.
 func (d *diagnosis) mergeCauses() {
 	var all []*Cause
-	for _, c := range d.causes {
-		i := slices.IndexFunc(all, func(o *Cause) bool { return o.Code == c.Code && o.Message == c.Message && o.rank == c.rank })
-		if i < 0 {
-			all = append(all, c)
-			continue
-		}
-		o := all[i]
-		o.nodes, o.Evidence, o.Node = append(o.nodes, c.nodes...), append(o.Evidence, c.Evidence...), ""
-		o.fix = o.fix.combinedWith(c.fix)
-		o.command = o.fix.command(d.v, cmp.Or(o.command, c.command))
+	for _, alike := range groupCauses(d.causes) {
+		all = append(all, combineCauses(d.v, alike))
 	}
 	for _, c := range all {
 		if n := len(c.nodes); n > 1 && n < len(d.v.Names()) {
@@ -221,6 +214,47 @@ func (d *diagnosis) mergeCauses() {
 		}
 	}
 	d.causes = all
+}
+
+// groupCauses puts equal causes together, in the order of their first occurrence. Causes that call for different steps
+// stay apart, because the reader could not tell which node a step or a warning is meant for.
+func groupCauses(causes []*Cause) (groups [][]*Cause) {
+	for _, c := range causes {
+		i := slices.IndexFunc(groups, func(group []*Cause) bool {
+			o := group[0]
+			return o.Code == c.Code && o.Message == c.Message && o.rank == c.rank && o.hasSameSteps(c)
+		})
+		if i < 0 {
+			groups = append(groups, []*Cause{c})
+		} else {
+			groups[i] = append(groups[i], c)
+		}
+	}
+	return groups
+}
+
+// hasSameSteps reports whether two remedies differ only in their commands and in the name of their node.
+func (c *Cause) hasSameSteps(o *Cause) bool {
+	return slices.EqualFunc(howto.Sentences(c.remedy), howto.Sentences(o.remedy), func(own, other string) bool {
+		return own == other || strings.ReplaceAll(own, c.Node, "") == strings.ReplaceAll(other, o.Node, "")
+	})
+}
+
+// combineCauses adds the nodes, evidence, remedies and commands of equal causes to the first, and returns it.
+func combineCauses(v *view.View, alike []*Cause) *Cause {
+	first := alike[0]
+	if len(alike) == 1 {
+		return first
+	}
+
+	remedies, commands := []string{first.remedy}, []string{first.command}
+	for _, c := range alike[1:] {
+		first.nodes, first.Evidence = append(first.nodes, c.nodes...), append(first.Evidence, c.Evidence...)
+		first.fix = first.fix.combinedWith(c.fix)
+		remedies, commands = append(remedies, c.remedy), append(commands, c.command)
+	}
+	first.Node, first.remedy, first.command = "", howto.Merge(remedies...), first.fix.command(v, howto.Join(commands...))
+	return first
 }
 
 // absorbProblems adds each problem that status finds to the evidence of the first cause

@@ -1,0 +1,55 @@
+package doctor
+
+import (
+	"slices"
+	"testing"
+
+	"clusterctl/internal/howto"
+)
+
+func causeWith(node, remedy, command string) *Cause {
+	return &Cause{Node: node, nodes: []string{node}, Message: "it is broken", remedy: remedy, command: command}
+}
+
+func TestAMergedCauseHasTheRemediesAndCommandsOfAllNodes(t *testing.T) {
+	for _, test := range []struct {
+		name            string
+		causes          []*Cause
+		remedy, command string
+	}{
+		{"commands in the remedy",
+			[]*Cause{causeWith("n1", howto.Step("Look", "ssh n1 df"), ""), causeWith("n2", howto.Step("Look", "ssh n2 df"), "")},
+			"Look:\n  ssh n1 df\n  ssh n2 df", ""},
+		{"a command for each node",
+			[]*Cause{causeWith("n1", "Unmask.", "ssh n1 unmask"), causeWith("n2", "Unmask.", "ssh n2 unmask")},
+			"Unmask.", "ssh n1 unmask\nssh n2 unmask"},
+		{"one command for all nodes",
+			[]*Cause{causeWith("n1", "Repair.", "repair"), causeWith("n2", "Repair.", "repair")},
+			"Repair.", "repair"},
+		{"sentences that name the node",
+			[]*Cause{causeWith("n1", "Check n1.", ""), causeWith("n2", "Check n2.", "")},
+			"Check n1.\nCheck n2.", ""},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			groups := groupCauses(test.causes)
+			if len(groups) != 1 {
+				t.Fatalf("got %d causes, want 1", len(groups))
+			}
+			c := combineCauses(nil, groups[0])
+			if c.remedy != test.remedy || c.command != test.command || c.Node != "" || !slices.Equal(c.nodes, []string{"n1", "n2"}) {
+				t.Errorf("got %+v", *c)
+			}
+		})
+	}
+}
+
+func TestAWarningForOneNodeKeepsItsCauseApart(t *testing.T) {
+	groups := groupCauses([]*Cause{
+		causeWith("n1", "Restart pmxcfs.", "ssh n1 restart"),
+		causeWith("n2", "If files were changed, do not restart pmxcfs.\nOtherwise, restart pmxcfs.", "ssh n2 restart"),
+		causeWith("n3", "Restart pmxcfs.", "ssh n3 restart"),
+	})
+	if len(groups) != 2 || len(groups[0]) != 2 || groups[1][0].Node != "n2" {
+		t.Errorf("got %v, want n1 and n3 together, and n2 alone", groups)
+	}
+}
