@@ -192,7 +192,8 @@ func (d *diagnosis) findOtherVersions() {
 				has, text.OrNothing("; ", d.v.OldFileDanger())).
 				addEvidence(ended...).explaining(notThere...).explaining(problem.CodeConfigDrift))
 		case has > max(runs, d.v.Conf.ConfigVersion()):
-			keep := howto.Step("To keep the change, copy this file to all nodes", problem.ToolCommand("conf", "sync", "--from", n.Name))
+			keep := howto.Step("If all nodes should use the changed file, copy it to them",
+				problem.ToolCommand("conf", "sync", "--from", n.Name))
 			sync(d.add(rankVersion, problem.CodeAhead, n, otherwise(keep, "Revert the change on this node."),
 				"config_version %d is ahead of the cluster's (%d), so corosync would exit on the other nodes if all started together",
 				has, max(runs, d.v.Conf.ConfigVersion())).

@@ -189,7 +189,8 @@ func howToOpenPorts(open node.Opening) string {
 	case len(open.Commands) == 0:
 		return open.ByHand
 	}
-	return howto.Join(open.ByHand, "First, open corosync's ports in the running firewall.")
+	return howto.Join("First open corosync's ports in the running firewall, using the last command below.", open.ByHand,
+		"To open the ports now, run the following command.")
 }
 
 // narrowingMatch finds the matches of nft and iptables that limit a rule to some addresses or interfaces.

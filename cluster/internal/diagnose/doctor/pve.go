@@ -98,7 +98,8 @@ func (d *diagnosis) fixByPublishing(c *Cause) {
 		return
 	}
 	c.remedy = howto.Join(
-		howto.Step("Without quorum, /etc/pve is read-only, so first copy the correct corosync.conf to all nodes",
+		"/etc/pve cannot be updated without quorum.",
+		howto.Step("First copy corosync.conf to all nodes from a node that has the correct file",
 			problem.ToolCommand("conf", "sync", "--from", "NODE")),
 		howto.Step("Then start the nodes, wait for quorum, and update /etc/pve", problem.ToolCommand("conf", "sync")))
 }

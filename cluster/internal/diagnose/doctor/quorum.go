@@ -43,8 +43,8 @@ func (d *diagnosis) findQuorumLoss() {
 	if q.Total >= q.Quorum && slices.Contains(q.Flags, "WaitForAll") {
 		code = problem.CodeWaiting
 		message = fmt.Sprintf(
-			"no quorum despite %d of %d votes: wait_for_all requires all nodes to join once after startup; still waiting for %s",
-			q.Total, q.Expected, problem.AndList(away))
+			"no quorum until %s %s: wait_for_all requires every node to join once after startup (%d of %d votes present)",
+			problem.AndList(away), text.SingularOrPlural(len(away), "joins", "join"), q.Total, q.Expected)
 	} else {
 		message = fmt.Sprintf("no quorum: %d of %d votes present, %d required; missing nodes: %s",
 			q.Total, q.Expected, q.Quorum, problem.AndList(away))
@@ -140,7 +140,7 @@ func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, starta
 	}
 	last := d.howToForceQuorum(q)
 	if code == problem.CodeWaiting {
-		last = howto.Step("Once you are sure, cancel wait_for_all",
+		last = howto.Step("Only after that, cancel wait_for_all",
 			view.CommandOnNode(d.parts[0].Seen[0], "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1"))
 	}
 	gone := lost
@@ -161,10 +161,10 @@ func (d *diagnosis) howToForceQuorum(q quorum.Status) string {
 		least += d.conf.DeviceVotes()
 	}
 	if least == q.Total || q.Total > least/2 {
-		return howto.Step("Once you are sure, force quorum by lowering the expected votes", expect(least))
+		return howto.Step("Only after that, force quorum by lowering the expected votes", expect(least))
 	}
 	return howto.Join(
-		howto.Step("Once you are sure, power off the arbiter too, and remove the quorum device",
+		howto.Step("Power off the arbiter too, and only then remove the quorum device",
 			problem.ToolCommand("-H", host, "qdevice", "remove", "--host-gone")),
 		howto.Step("If the cluster still has no quorum, lower the expected votes", expect(q.Total)))
 }
