@@ -168,18 +168,19 @@ func (a *analysis) fencedMember(target string, request, done, motive *entry) *fi
 	f := &finding{cause: Fenced, nodes: []string{target}, what: "{nodes} {was} fenced{when}", start: cmp.Or(request, done).Time}
 	f.end = cmp.Or(done, request).Time
 	f.cite(motive, request, done)
+	afterLeaving, afterLoss := whatFencedAfterLeaving, whatFencedAfterLoss
 	if done == nil {
-		f.what = whatToBeFenced
+		f.what, afterLeaving, afterLoss = whatToBeFenced, whatToBeFencedAfterLeaving, whatToBeFencedAfterLoss
 	}
 	hasLeft := request != nil && saysNodeHasLeft(request.detail)
 	switch {
 	case hasLeft && motive != nil: // a new DC repeats the request
 	case hasLeft, done != nil && slices.Contains(pveHA, done.program):
-		f.cause, f.what = Unknown, f.what+" after leaving the cluster for an unknown reason"
+		f.cause, f.what = Unknown, afterLeaving
 	case a.isFromFiles && done == nil && motive == nil && !hasReason(request): // an excerpt may lack its departure
 		f.cause, f.what = Unknown, whatToBeFencedForNoReason
 	case a.isFromFiles && motive == nil && (request == nil || !hasReason(request)) && a.namelessLossBefore(f.start) != nil:
-		f.cause, f.what = Unknown, f.what+" after the cluster lost the token or a node; the logs do not show why"
+		f.cause, f.what = Unknown, afterLoss
 		f.cite(a.namelessLossBefore(f.start))
 	case done != nil && (request == nil || !hasReason(request)) && a.fenceClient(target, done) != "":
 		f.addEffect("The fencing was requested by " + a.fenceClient(target, done) + ".")
@@ -212,6 +213,11 @@ func (a *analysis) namelessLossBefore(t time.Time) *entry {
 const (
 	whatToBeFenced            = "{nodes} {was} scheduled for fencing{when}"
 	whatToBeFencedForNoReason = "{nodes} {was} scheduled for fencing{when}; the logs do not show why"
+
+	whatFencedAfterLeaving     = "{nodes} {was} fenced{when} after dropping out of the cluster for an unknown reason"
+	whatToBeFencedAfterLeaving = "{nodes} {was} scheduled for fencing{when} after dropping out of the cluster for an unknown reason"
+	whatFencedAfterLoss        = "{nodes} {was} fenced{when} after the cluster lost the token or a node; the logs do not show why"
+	whatToBeFencedAfterLoss    = "{nodes} {was} scheduled for fencing{when} after an unexplained loss of the token or a node"
 )
 
 // hasReason reports whether a request for fencing says more than which program has made it.
