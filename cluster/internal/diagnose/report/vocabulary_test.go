@@ -18,9 +18,18 @@ var update = flag.Bool("update", false, "write words_clusterctl.txt again")
 
 // quotedPackages are those whose messages a report may have.
 var quotedPackages = []string{
-	"cluster/internal/workload/ceph", "cluster/internal/workload/companion", "cluster/internal/access/connect", "cluster/internal/diagnose/doctor", "cluster/internal/diagnose/events",
-	"cluster/internal/workload/pacemaker", "cluster/internal/workload/pve", "cluster/internal/assess/status", "cluster/internal/model/view", "cluster/node",
-	"cluster/internal/diagnose/logfile", "cluster/operation", "cluster/problem", "corosyncconf", "internal/crm", "internal/secret", "quorum", "ssh",
+	"cluster", "cluster/node", "cluster/operation", "cluster/problem",
+	"cluster/internal/access/connect",
+	"cluster/internal/assess/status", "cluster/internal/assess/verdict", "cluster/internal/assess/whatif",
+	"cluster/internal/change/planner",
+	"cluster/internal/diagnose/doctor", "cluster/internal/diagnose/events", "cluster/internal/diagnose/logfile",
+	"cluster/internal/diagnose/report",
+	"cluster/internal/model/bootnet", "cluster/internal/model/machine", "cluster/internal/model/view",
+	"cluster/internal/workload/ceph", "cluster/internal/workload/companion", "cluster/internal/workload/pacemaker",
+	"cluster/internal/workload/pacemaker/failover", "cluster/internal/workload/pacemaker/fencing", "cluster/internal/workload/pve",
+	"corosyncconf", "quorum", "ssh",
+	"internal/crm", "internal/csync2", "internal/knet", "internal/nic", "internal/pveha", "internal/risk", "internal/script",
+	"internal/secret", "internal/text", "internal/unpack",
 }
 
 // stringsOf returns the string literals in the code of a package.
