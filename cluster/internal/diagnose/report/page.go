@@ -233,12 +233,12 @@ func (p *page) membersTile() tile {
 
 func (p *page) causesTile() tile {
 	if len(p.Causes) == 0 && p.NeedsChecking {
-		return tile{warning, "Current problems", "None", "but a failover may not work"}
+		return tile{warning, "Problems now", "None", "but a failover may not work"}
 	}
 	if len(p.Causes) == 0 {
-		return tile{good, "Current problems", "None", "all checks passed"}
+		return tile{good, "Problems now", "None", "all checks passed"}
 	}
-	t := tile{warning, "Current problems", fmt.Sprint(len(p.Causes)), "most likely cause: " + string(p.Causes[0].Code)}
+	t := tile{warning, "Problems now", fmt.Sprint(len(p.Causes)), "most likely cause: " + string(p.Causes[0].Code)}
 	if slices.ContainsFunc(p.Causes, func(c doctor.Cause) bool { return c.Severity == problem.Error }) {
 		t.tone = bad
 	}

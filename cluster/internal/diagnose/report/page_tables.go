@@ -38,7 +38,7 @@ func (p *page) addStatus() {
 	for _, n := range p.Status.Nodes {
 		running, clock := "?", "?"
 		if i := slices.IndexFunc(p.Machines, func(m Machine) bool { return m.Node == n.Name }); i >= 0 {
-			running, clock = cmp.Or(strings.Join(p.Machines[i].Services, ", "), "nothing"), "in sync"
+			running, clock = cmp.Or(strings.Join(p.Machines[i].Services, ", "), "nothing"), "in step"
 			if offset := p.Machines[i].ClockOffset; offset != 0 {
 				clock = fmt.Sprintf("%+.1f s", offset)
 			}
@@ -90,7 +90,7 @@ func configVersionOf(n status.Node) markup {
 	case n.ConfigSHA256 == "":
 		return badge(bad, "no file")
 	case n.ConfigVersionRunning > 0 && n.ConfigVersionRunning != n.ConfigVersionFile:
-		return badge(warning, fmt.Sprintf("%d (running: %d)", n.ConfigVersionFile, n.ConfigVersionRunning))
+		return badge(warning, fmt.Sprintf("%d, runs %d", n.ConfigVersionFile, n.ConfigVersionRunning))
 	}
 	return htmlf(`%s`, n.ConfigVersionFile)
 }
