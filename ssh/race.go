@@ -195,14 +195,16 @@ func (e *DialError) causeRank() int {
 	return 1
 }
 
-// connectRank orders failed TCP connections. A refusal shows that the host is up. An unreachable network only shows that
-// this machine has no route to one of the addresses.
+// connectRank orders failed TCP connections. A refusal shows that the host is up. A failure from a jump host shows that the
+// cause is not this machine's network. An unreachable network only shows that this machine has no route to one of the addresses.
 func (e *DialError) connectRank() int {
 	switch {
 	case errors.Is(e.Err, syscall.ECONNREFUSED):
-		return 1
+		return 2
 	case errors.Is(e.Err, syscall.ENETUNREACH):
 		return -1
+	case e.via != "":
+		return 1
 	}
 	return 0
 }
