@@ -14,7 +14,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/howto"
 )
 
 func (a *app) doctorCmd() *cobra.Command {
@@ -164,7 +163,7 @@ func (a *app) printLimits(limits problem.Problems) {
 		fmt.Fprint(a.env.Out, a.streams.Paragraph("limit    ", fmt.Sprintf("%s [%s]", p.Message, p.Code)))
 	}
 	if len(limits) > 0 {
-		details := howto.Step("For details and remedies, run", proposal("whatif"))
+		details := "See " + proposal("whatif") + " for details and remedies."
 		fmt.Fprint(a.env.Out, a.streams.Remedy(findingIndent, a.withFlags(details)))
 	}
 }
