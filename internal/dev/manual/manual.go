@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -30,14 +31,48 @@ func steadyText(text string) string {
 // Lines may be wrapped differently. The page is named from the root of the repository.
 func Check(t testing.TB, page, command, printed string) {
 	t.Helper()
-	_, shown, found := strings.Cut(pageText(t, page), "\n$ "+command+"\n")
-	if !found {
+	examples := Examples(t, page)
+	i := slices.IndexFunc(examples, func(e Example) bool { return e.Command == command })
+	if i < 0 {
 		t.Fatalf("%s shows no output of %s", page, command)
 	}
-	shown, _, _ = strings.Cut(shown, "```")
-	shown, _, _ = strings.Cut(shown, "\n$ ")
-	if line := firstMissingLine(shown, printed); line != "" {
-		t.Errorf("%s shows this line for %s:\n%s\nbut clusterctl prints:\n%s", page, command, line, printed)
+	examples[i].Check(t, printed)
+}
+
+// Example is a command that a page shows after "$ ", with its output.
+type Example struct {
+	Page    string
+	Heading string // the last one before the command
+	Command string
+	Output  string
+}
+
+// Examples returns all commands that a page shows with their output, in order.
+func Examples(t testing.TB, page string) []Example {
+	t.Helper()
+	var examples []Example
+	heading, isOutput := "", false
+	for line := range strings.SplitSeq(pageText(t, page), "\n") {
+		switch {
+		case strings.HasPrefix(line, "$ "):
+			examples = append(examples, Example{Page: page, Heading: heading, Command: line[len("$ "):]})
+			isOutput = true
+		case strings.Contains(line, "```"):
+			isOutput = false
+		case isOutput:
+			examples[len(examples)-1].Output += line + "\n"
+		case strings.HasPrefix(line, "##"):
+			heading = strings.TrimLeft(line, "# ")
+		}
+	}
+	return examples
+}
+
+// Check fails the test unless printed has every line of the example's output, in that order.
+func (e Example) Check(t testing.TB, printed string) {
+	t.Helper()
+	if line := firstMissingLine(e.Output, printed); line != "" {
+		t.Errorf("%s shows this line for %s:\n%s\nbut clusterctl prints:\n%s", e.Page, e.Command, line, printed)
 	}
 }
 

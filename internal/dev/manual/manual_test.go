@@ -34,6 +34,9 @@ func TestEveryShownOutputHasATest(t *testing.T) {
 	}
 	prompt := regexp.MustCompile(`(?m)^\$ (clusterctl .*)$`)
 	for _, page := range glob(t, "README.md", "docs/*.md") {
+		if strings.Contains(tests.String(), fmt.Sprintf("manual.Examples(t, %q)", page)) {
+			continue // a test follows the whole page
+		}
 		for _, m := range prompt.FindAllStringSubmatch(read(t, page), -1) {
 			if arguments := fmt.Sprintf("t, %q, %q,", page, m[1]); !strings.Contains(tests.String(), arguments) {
 				t.Errorf("no test calls manual.Check(%s ...)", arguments)
