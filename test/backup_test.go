@@ -26,7 +26,7 @@ func TestNodeBackupAndRestore(t *testing.T) {
 	s.must(cli.ExitOK, "qdevice", "add", "q1")
 	before, oldConf, oldKey := s.state(), s.on("n1", "cat /etc/corosync/corosync.conf"), s.on("n1", "cat /etc/corosync/authkey")
 	s.on("n2", "mkdir -p /etc/booth && touch '/etc/booth/a b' '/etc/booth/c d'")
-	file := s.backUp("/etc/booth/a b is not saved", "/etc/booth/c d is not saved")
+	file := s.backUp("/etc/booth/a b was not backed up", "/etc/booth/c d was not backed up")
 	if now := s.state(); now["n1"] != before["n1"] || now["n2"] != before["n2"] {
 		t.Errorf("backup has changed the nodes from %v to %v", before, now)
 	}
@@ -39,9 +39,9 @@ func TestNodeBackupAndRestore(t *testing.T) {
 		}
 	}
 
-	s.mentions(s.must(cli.ExitFailed, "--yes", "restore", file), "is still a node of cluster prod")
+	s.mentions(s.must(cli.ExitFailed, "--yes", "restore", file), "still belongs to cluster prod")
 	try(s, s.Part("n1").Reset(t.Context()))
-	s.mentions(s.must(cli.ExitFailed, "--yes", "restore", file, "n1"), "n2: it answers, and is still a node of cluster prod")
+	s.mentions(s.must(cli.ExitFailed, "--yes", "restore", file, "n1"), "n2: this machine is up and still belongs to cluster prod")
 
 	try(s, s.Reset(t.Context()))
 	if got := s.on("q1", "corosync-qnetd-tool -l; ls /var/lib/clusterctl 2>/dev/null; true"); strings.Contains(got, "prod") {
@@ -107,7 +107,7 @@ func TestNodeRestorePacemaker(t *testing.T) {
 	fresh := s.readEach(state)
 	s.on("n3", `printf '#!/bin/sh\necho too new >&2; exit 1\n' >/usr/local/bin/cibadmin && chmod 755 /usr/local/bin/cibadmin`)
 	r := s.ctl("--yes", "restore", file)
-	s.mentions(r, "cannot read the CIB", "has been undone")
+	s.mentions(r, "cannot read the CIB", "were rolled back")
 	if diff := cmp.Diff(fresh, s.readEach(state)); diff != "" {
 		t.Errorf("after the rollback (-before +after):\n%s", diff)
 	}
@@ -164,7 +164,7 @@ func TestNodeRestoreOnBareMachines(t *testing.T) {
 	try(s, s.Reset(t.Context()))
 	r := s.must(cli.ExitOK, "--yes", "restore", file, "n1", "n3", "--prepare")
 	t.Log(r)
-	s.mentions(r, "n2: it is left out")
+	s.mentions(r, "n2: the node will not be restored")
 	if st := s.goodStatus(); len(st.Nodes) != 2 || st.Nodes[1].ID != 3 {
 		t.Errorf("nodes: %+v", st.Nodes)
 	}

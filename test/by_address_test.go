@@ -53,7 +53,7 @@ func TestNodeByAddress(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	expect(string(out), "of n1, n2, n3", "has n4 already", "without n4")
+	expect(string(out), "created cluster demo with n1, n2, n3", "already includes n4", "removed n4 from")
 	if r := s.ctl("--sudo=false", "status"); r.code == cli.ExitOK {
 		t.Errorf("--sudo=false has no effect: %v", r)
 	}
@@ -65,7 +65,7 @@ func TestNodeByAddress(t *testing.T) {
 	// n2 is reinstalled. With -H, only corosync.conf has its address.
 	s.on("n2", "systemctl stop corosync && rm -r /etc/corosync/corosync.conf /etc/corosync/authkey /var/lib/clusterctl")
 	s.await("n2 has left", func() bool { return !strings.Contains(s.on("n1", "corosync-quorumtool -l"), "n2") })
-	expect(s.typed(cli.ExitOK, "--sudo -H admin@"+ip("n1")+" add n2"), "has n2 back")
+	expect(s.typed(cli.ExitOK, "--sudo -H admin@"+ip("n1")+" add n2"), "n2 rejoined")
 
 	// A machine needs no SSH key to reach its own address. With a key, pvecm's command line joins it.
 	n4 := s.Node("n4")

@@ -98,7 +98,7 @@ func TestNodeWorkloadCephPausesARun(t *testing.T) {
 	s.on("n3", "systemctl -q mask ceph-mon@n3")
 	s.expect(cli.ExitPartial, "reboot n3"+quickly, "mon.n3", "is paused")
 	s.on("n3", "systemctl -q unmask ceph-mon@n3; systemctl start ceph-mon@n3")
-	s.expect(cli.ExitOK, "op resume", "is finished")
+	s.expect(cli.ExitOK, "op resume", "completed operation")
 	s.wantNoout("osd.3")
 
 	t.Log("the disk of an OSD is not found")
@@ -111,7 +111,7 @@ func TestNodeWorkloadCephPausesARun(t *testing.T) {
 
 	t.Log("op undo clears noout, although the node is dead by now")
 	try(s.site, s.Node("n2").Kill(t.Context()))
-	s.expect(cli.ExitPartial, "-H n1 op undo --yes", "undo: set noout for the OSDs of n2")
+	s.expect(cli.ExitPartial, "-H n1 op undo --yes", "undo: set noout for the OSDs on n2")
 	s.wantNoout("osd.3")
 	s.awaitOut("osd.2")
 }
@@ -120,12 +120,12 @@ func TestNodeWorkloadCephPausesARun(t *testing.T) {
 func TestNodeWorkloadCephIsAsked(t *testing.T) {
 	s := newCephSite(t)
 	s.expect(cli.ExitOK, "ok-to-stop n3")
-	s.expect(cli.ExitBad, "ok-to-stop n2 n3", "Ceph cannot do without this node: ceph osd ok-to-stop 2 3: Error EBUSY")
+	s.expect(cli.ExitBad, "ok-to-stop n2 n3", "Ceph reports that this node is not safe to stop: ceph osd ok-to-stop 2 3: Error EBUSY")
 	s.expect(cli.ExitOK, "stop n2 --poweroff --dry-run", "ceph osd set-group noout osd.2")
 
 	t.Log("an update without a reboot")
 	s.offerCephUpdate()
-	s.expect(cli.ExitOK, "upgrade n3 --yes --healthy-for 1s", "Ceph's old version keeps running (ceph-osd)")
+	s.expect(cli.ExitOK, "upgrade n3 --yes --healthy-for 1s", "Ceph daemons are still running the old version (ceph-osd)")
 	s.wantNoout("")
 
 	t.Log("the only metadata server")
@@ -144,7 +144,7 @@ func TestNodeWorkloadCephIsAsked(t *testing.T) {
 
 	t.Log("no node has the key")
 	s.onEach("mv /etc/ceph/ceph.client.admin.keyring /root || true")
-	s.expect(cli.ExitBad, "ok-to-stop n1", "no node can ask Ceph", "_admin")
+	s.expect(cli.ExitBad, "ok-to-stop n1", "no node can query Ceph", "_admin")
 	s.onEach("mv /root/ceph.client.admin.keyring /etc/ceph || true")
 
 	t.Log("the power fails while a run is paused with noout")

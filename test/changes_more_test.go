@@ -81,18 +81,21 @@ func (s *site) looksAndEdits() {
 	}
 	expect(s.ctl("-H", "n1", "conf", "diff"), cli.ExitOK, "")
 	expect(s.ctl("-H", "n1", "conf", "show"), cli.ExitOK, "Name:             prod", "n3", "the cluster's")
-	expect(s.ctl("-H", "n1", "conf", "check"), cli.ExitOK, "/etc/corosync/corosync.conf of 3 nodes (corosync 3.1): nothing is wrong")
+	expect(s.ctl("-H", "n1", "conf", "check"), cli.ExitOK, "/etc/corosync/corosync.conf on 3 nodes (corosync 3.1): no problems found")
 	expect(s.ctl("-H", "n1", "conf", "get", "totem.token"), cli.ExitOK, "1200")
-	expect(s.ctl("-H", "n1", "conf", "get", "totem.join"), cli.ExitFailed, "corosync runs with 50")
+	expect(s.ctl("-H", "n1", "conf", "get", "totem.join"), cli.ExitFailed, "The value currently in effect is 50.")
 
 	// One file is edited by hand, and not reloaded.
 	was := s.conf("n2")
 	s.on("n2", "sed -i -e 's/token: 1200/token: 1900/' -e 's/ring1_addr: .*/ring1_addr: 127.0.0.1/' /etc/corosync/corosync.conf")
-	expect(s.ctl("-H", "n1", "conf", "diff"), cli.ExitBad, "The file of n2 is not the cluster's", "token: 1200 ms -> 1900 ms", "What runs on n2 is not what the file says", "link replace in two steps  ring1_addr of n2")
+	expect(s.ctl("-H", "n1", "conf", "diff"), cli.ExitBad,
+		"corosync.conf on n2 differs from the cluster's configuration", "token: 1200 ms -> 1900 ms",
+		"The running configuration on n2 differs from corosync.conf", "link replace in two steps  ring1_addr of n2")
 	manual.Check(s.t, "docs/conf.md", "clusterctl conf diff", s.ctl("-H", "n1", "conf", "diff").out)
-	expect(s.ctl("-H", "n1", "conf", "check"), cli.ExitBad, "n2:/etc/corosync/corosync.conf:", "127.0.0.1 is the node itself")
+	expect(s.ctl("-H", "n1", "conf", "check"), cli.ExitBad, "n2:/etc/corosync/corosync.conf:", "127.0.0.1 is a loopback address")
 	expect(s.ctl("-H", "n1", "conf", "show"), cli.ExitOK, "another one")
-	expect(s.ctl("-H", "n1", "conf", "get", "totem.token"), cli.ExitOK, "n2: its corosync.conf has totem.token 1900", "n2: corosync runs with totem.token 1200")
+	expect(s.ctl("-H", "n1", "conf", "get", "totem.token"), cli.ExitOK,
+		"n2: corosync.conf on this node has totem.token 1900", "n2: corosync is running with totem.token 1200")
 	var got struct {
 		Files []struct {
 			Node           string
@@ -116,7 +119,7 @@ func (s *site) looksAndEdits() {
 	}
 	expect(s.ctl("-H", "n1", "conf", "diff"), cli.ExitOK, "")
 
-	expect(s.edits(`sed -i "s/token: 1200/# for the backup\n    token: 1500/"`), cli.ExitOK, "cluster prod runs config_version")
+	expect(s.edits(`sed -i "s/token: 1200/# for the backup\n    token: 1500/"`), cli.ExitOK, "cluster prod is now running config_version")
 	s.healthy()
 	s.pingsFollowToken()
 	if !strings.Contains(s.conf("n3"), "    # for the backup\n    token: 1500\n") {
@@ -196,7 +199,8 @@ func (s *site) restartsAll() {
 	// One node does not start with the new name.
 	const bad = "/etc/systemd/system/corosync.service.d/bad.conf"
 	s.on("n3", "mkdir -p $(dirname "+bad+"); printf '[Service]\nExecStartPre=/bin/sh -c \"! grep -q other /etc/corosync/corosync.conf\"\n' >"+bad+"; systemctl daemon-reload")
-	if r := s.must(cli.ExitFailed, "-H", "n1", "--yes", "conf", "set", "totem.cluster_name", "other", "--restart"); !strings.Contains(r.err, "n3: ") || !strings.Contains(r.err, "undone") {
+	r := s.must(cli.ExitFailed, "-H", "n1", "--yes", "conf", "set", "totem.cluster_name", "other", "--restart")
+	if !strings.Contains(r.err, "n3: ") || !strings.Contains(r.err, "were rolled back") {
 		t.Errorf("the failure does not name n3, and that all was taken back: %v", r)
 	}
 	s.on("n3", "rm "+bad+"; systemctl daemon-reload")
@@ -217,7 +221,7 @@ func (s *site) changesTransport() {
 		t.Fatal(err)
 	}
 	udpu := "sed -i -e 's/transport: knet/transport: udpu/' -e '/crypto_/d' -e '/link_mode/d' -e '/ring1_addr/d'"
-	if r := s.edits(udpu); r.code != cli.ExitFailed || !strings.Contains(r.err, "all nodes must be stopped") {
+	if r := s.edits(udpu); r.code != cli.ExitFailed || !strings.Contains(r.err, "requires stopping corosync on all nodes at the same time") {
 		t.Errorf("udpu without --restart: %v", r)
 	}
 	if r := s.edits(udpu, "--restart"); r.code != cli.ExitUsage || !strings.Contains(r.err, "--yes") {
@@ -247,7 +251,9 @@ func (s *site) changesTransport() {
 func (s *site) separates() {
 	t := s.t
 	r := s.must(cli.ExitOK, "separate", "n3", "--yes")
-	if !strings.Contains(r.out, "cluster prod continues without n3, which is on its own now\nLeft to do by hand:\n  - storage") {
+	const want = "removed n3 from cluster prod; n3 is now a standalone machine\nRemaining manual steps:\n" +
+		"  -> The node and the cluster must not both use the same shared storage."
+	if !strings.Contains(r.out, want) {
 		t.Error(r)
 	}
 	if out := s.on("n3", "ls /etc/corosync/corosync.conf /etc/corosync/authkey /var/lib/corosync/ringid_3 2>/dev/null; systemctl is-active corosync; systemctl is-enabled corosync; true"); strings.Fields(out)[0] != "inactive" || strings.Fields(out)[1] != "disabled" {

@@ -23,7 +23,7 @@ func TestNodeOneLostARPReplyIsNoFault(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 2})
 	try(s, s.Node("n2").Drop(t.Context(), 1, 100))
-	if r := s.must(cli.ExitFailed, s.create()...); !strings.Contains(r.err, "nobody there answers for the address") {
+	if r := s.must(cli.ExitFailed, s.create()...); !strings.Contains(r.err, "no reply to ARP or neighbor discovery") {
 		t.Errorf("with a broken cable: %v", r)
 	}
 	try(s, s.Node("n2").Drop(t.Context(), 1, 0))
@@ -33,7 +33,8 @@ func TestNodeOneLostARPReplyIsNoFault(t *testing.T) {
 		for _, n := range []string{"n1", "n2"} {
 			s.on(n, "ip neigh flush dev link1 && nft flush ruleset && nft '"+dropFirstReply+"'")
 		}
-		if r := s.ctl(args...); r.code != cli.ExitOK || strings.Contains(r.out, "lost") || strings.Contains(r.err, "get through") {
+		r := s.ctl(args...)
+		if r.code != cli.ExitOK || strings.Contains(r.out, "% packet loss") || strings.Contains(r.err, "could not confirm connectivity") {
 			t.Error(r)
 		}
 		if rules := s.on("n1", "nft list ruleset") + s.on("n2", "nft list ruleset"); !strings.Contains(rules, "counter packets 1 ") {
@@ -144,17 +145,18 @@ func TestNodeCheck(t *testing.T) {
 			t.Errorf("a line of %d columns: %s", len(line)-1, line)
 		}
 	}
-	if !strings.Contains(r.out, "its firewall: ip saddr") || !strings.Contains(r.out, "blocked") {
+	if !strings.Contains(r.out, "the node's firewall: ip saddr") || !strings.Contains(r.out, "blocked") {
 		t.Error(r)
 	}
 	// Create finds the port too, and leaves all as it is.
-	if r := s.must(cli.ExitFailed, s.create()...); !strings.Contains(r.err, "n2: its clock") && !strings.Contains(r.err, "clock") {
+	if r := s.must(cli.ExitFailed, s.create()...); !strings.Contains(r.err, "system clock") {
 		t.Error(r)
 	}
 	do(n3.Clock(t.Context(), 0))
 	s.on("n3", "ip link set link1 mtu 1500")
 	s.on("n1", "cat /root/hosts >/etc/hosts")
-	if r := s.must(cli.ExitFailed, s.create()...); !strings.Contains(r.err, "n2: link 0: packets to the UDP port of the link do not get through to it from n1, while those to another port do") {
+	const blockedPort = "n2: link 0: the corosync UDP port is blocked from n1 to n2, although another port is reachable"
+	if r := s.must(cli.ExitFailed, s.create()...); !strings.Contains(r.err, blockedPort) {
 		t.Error(r)
 	}
 	do(n2.Firewall(t.Context()))

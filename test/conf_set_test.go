@@ -53,7 +53,8 @@ func (s *site) setsKeys() {
 
 	// What is refused leaves everything as it is, and says what it would take.
 	unchanged := s.state()
-	if r := s.must(cli.ExitFailed, "-H", "n1", "conf", "set", "totem.link_mode", "active"); !strings.Contains(r.err, "link_mode") || !strings.Contains(r.err, "a reload is not enough") {
+	r := s.must(cli.ExitFailed, "-H", "n1", "conf", "set", "totem.link_mode", "active")
+	if !strings.Contains(r.err, "link_mode") || !strings.Contains(r.err, "requires a rolling restart of corosync") {
 		t.Errorf("the refusal does not say what it takes: %v", r)
 	}
 	if now := s.state(); !maps.Equal(unchanged, now) {
@@ -67,7 +68,8 @@ func (s *site) setsKeys() {
 	}
 	before := s.conf("n1")
 	s.on("n3", blockBackup)
-	if r := s.must(cli.ExitPartial, "-H", "n1", "conf", "set", "totem.token", "1700"); !strings.Contains(r.err, "n3: put the new corosync.conf in place") {
+	r = s.must(cli.ExitPartial, "-H", "n1", "conf", "set", "totem.token", "1700")
+	if !strings.Contains(r.err, "n3: install the new corosync.conf") {
 		t.Errorf("it did not fail where it should: %v", r)
 	}
 	s.on("n3", unblockBackup)

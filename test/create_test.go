@@ -28,7 +28,7 @@ func TestNodeCreateFailsOnANode(t *testing.T) {
 		want   string // on stderr
 	}{
 		{"corosync refuses to start", slowStop + "\nExecStartPre=/bin/grep -q debian /etc/corosync/corosync.conf", func() error { return nil },
-			func() error { s.dropIn("n3", "[Service]"); return nil }, "n3: start corosync"},
+			func() error { s.dropIn("n3", "[Service]"); return nil }, "n3: start and enable corosync"},
 		{"its disk is full", slowStop, n3.FillDisk, n3.FreeDisk, "disk is full"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestNodeCreateFailsOnANode(t *testing.T) {
 			if err := tt.mend(); err != nil {
 				t.Fatal(err)
 			}
-			if r := s.must(cli.ExitOK, "-H", "n1", "op", "undo", "--yes"); !strings.Contains(r.out, "no operation is open") {
+			if r := s.must(cli.ExitOK, "-H", "n1", "op", "undo", "--yes"); !strings.Contains(r.out, "no unfinished operations") {
 				t.Errorf("something was left to undo: %v", r)
 			}
 			if diff := cmp.Diff(before, s.state()); diff != "" {

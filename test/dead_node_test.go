@@ -30,11 +30,11 @@ func TestNodeStatusWithADeadNode(t *testing.T) {
 
 	for _, flags := range waysToTheCluster {
 		ps := s.status(flags...).Problems
-		if len(ps) != 1 || !ps.HasCode(problem.CodeUnreachable, "n3") || !strings.Contains(ps[0].Message, "waited 1.5s") {
+		if len(ps) != 1 || !ps.HasCode(problem.CodeUnreachable, "n3") || !strings.Contains(ps[0].Message, "timed out after 1.5s") {
 			t.Errorf("%v: %v", flags, ps)
 		}
 	}
-	if r := s.must(cli.ExitOK, "nodes"); !strings.Contains(r.err, "waited 1.5s") {
+	if r := s.must(cli.ExitOK, "nodes"); !strings.Contains(r.err, "timed out after 1.5s") {
 		t.Errorf("nodes does not say how long it waited: %v", r)
 	}
 	if r := s.must(cli.ExitBad, "status", "--connect-timeout", "4s"); strings.Contains(r.out, "1.5s") {

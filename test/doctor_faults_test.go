@@ -157,8 +157,15 @@ setsid flock /var/lib/clusterctl/lock sleep 600 >/dev/null 2>&1 </dev/null & ech
 	}
 }
 
-// do runs a command that doctor proposes.
-func (s *site) do(command string) {
+// do runs the commands that doctor proposes, one on each line.
+func (s *site) do(commands string) {
+	s.t.Helper()
+	for command := range strings.SplitSeq(commands, "\n") {
+		s.doOne(command)
+	}
+}
+
+func (s *site) doOne(command string) {
 	s.t.Helper()
 	words := strings.Fields(command)
 	if words[0] == "clusterctl" {

@@ -16,7 +16,7 @@ import (
 func (s *site) doctorSaysHealthy() result {
 	s.t.Helper()
 	r := s.shows(cli.ExitOK, "doctor")
-	text, _, _ := strings.Cut(r.out, "\nOver now") // a busy machine causes incidents
+	text, _, _ := strings.Cut(r.out, "\nRecent incidents that may recur") // a busy machine causes incidents
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	if lines[0] != "the cluster is healthy" || len(lines) > 8 {
 		s.t.Errorf("want a short, healthy diagnosis: %v", r)
@@ -47,8 +47,8 @@ ip link set service0 up; ip link set switch0 up`
 	s.on("n2", "ip link set switch0 down")
 	s.await("the carrier is lost", func() bool { return strings.Contains(s.on("n2", "ip link show service0"), "NO-CARRIER") })
 	r := s.shows(cli.ExitOK, "doctor")
-	const want = "the cluster needs checking: a failover may not work\n\n" +
-		"check    address may not work on n2: the interface service0 has no link there"
+	const want = "the cluster needs attention: failover may not work\n\n" +
+		"check    address may not work on n2: interface service0 has no link"
 	if !strings.HasPrefix(r.out, want) || strings.Count(r.out, "service0 has no link") != 1 {
 		t.Errorf("want the NIC first, and once: %v", r)
 	}

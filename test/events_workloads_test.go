@@ -51,9 +51,9 @@ func TestNodeWorkloadEventsOfPacketFilters(t *testing.T) {
 	}()
 	filter := func(rule string) func() { return func() { try(s, s.Node("n3").Firewall(t.Context(), rule)) } }
 
-	s.filtered("n2 reached both", []string{"n1", "n3"}, filter("ip saddr "+s.Node("n1").Addr(0).String()+" drop"), func() {})
+	s.filtered("n2 could reach both nodes", []string{"n1", "n3"}, filter("ip saddr "+s.Node("n1").Addr(0).String()+" drop"), func() {})
 
-	s.filtered("reached no other node", n3, func() {
+	s.filtered("could not reach any other node", n3, func() {
 		s.on("n3", "systemctl stop corosync")
 		filter("udp dport 5405 drop")()
 		s.on("n3", "systemctl start corosync")
@@ -68,5 +68,5 @@ func TestNodeWorkloadEventsOfPacketFilters(t *testing.T) {
 	s.filtered("MTU", n3, filter("udp dport 5405 meta length > 1000 drop"), func() {
 		s.on("n1", `timeout 2 crm_attribute -n large -v "$(head -c 3000 /dev/urandom | base64 -w 0)" || true`)
 	})
-	s.await("doctor mentions the trouble", func() bool { return strings.Contains(s.ctl("doctor").out, "Still going on") })
+	s.await("doctor mentions the trouble", func() bool { return strings.Contains(s.ctl("doctor").out, "Ongoing incidents") })
 }

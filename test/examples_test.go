@@ -18,7 +18,7 @@ func TestNodeExamplePacemaker(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1, Bare: true, DiskMiB: 512, Stock: []string{"pacemaker", "pacemaker-cli-utils"}})
 	const create = "create prod n1 n2 n3 --link 10.99.10.0/24 --pacemaker"
-	if refused := s.typed(cli.ExitFailed, create); !strings.Contains(refused, "pacemaker is not installed") {
+	if refused := s.typed(cli.ExitFailed, create); !strings.Contains(refused, "Pacemaker is not installed") {
 		t.Error(refused)
 	}
 	created := s.typed(cli.ExitOK, create+" --prepare")

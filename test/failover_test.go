@@ -88,22 +88,22 @@ func TestNodeTheTargetCannotRunAResource(t *testing.T) {
 	services := []struct{ id, settings, fault, repair, forecast, answer string }{
 		{id: "sound", settings: "StateDirectory=sound\nWorkingDirectory=/var/lib/sound\nEnvironment=PASSWORD=/hush", forecast: "moves to n2", answer: "n2"},
 		{id: "unitless", fault: "mv " + units + "unitless.service /root", repair: "mv /root/unitless.service " + units,
-			forecast: "stops: unitless cannot start on n2: the unit unitless.service is missing"},
+			forecast: "stops: unitless cannot start on n2: unit unitless.service is missing"},
 		{id: "follower", forecast: "stops: unitless cannot start on n2"},
 		{id: "roaming", fault: "mv " + units + "roaming.service /root; systemctl -q mask roaming",
 			repair: "systemctl -q unmask roaming; mv /root/roaming.service " + units, forecast: "moves to n1", answer: "n1"},
-		{id: "userless", settings: "User=app", fault: "userdel app", repair: "useradd app", forecast: "the user app is missing"},
+		{id: "userless", settings: "User=app", fault: "userdel app", repair: "useradd app", forecast: "user app is missing"},
 		{id: "unset", settings: "EnvironmentFile=/etc/default/app", fault: "rm /etc/default/app", repair: "touch /etc/default/app",
 			forecast: "/etc/default/app is missing"},
 		{id: "crowded", fault: "systemd-run -q --unit squatter systemd-socket-activate --listen 7006 --accept --inetd /bin/true",
-			repair: "systemctl stop squatter", forecast: "holds its tcp port 7006"},
+			repair: "systemctl stop squatter", forecast: "tcp port 7006 is already in use"},
 		{id: "needy", settings: "[Unit]\nRequires=helper.service\nAfter=helper.service", fault: "chmod -x /usr/local/bin/helper",
 			repair: "chmod +x /usr/local/bin/helper", forecast: "/usr/local/bin/helper is not executable"},
 		{id: "choosy", settings: "[Unit]\nConditionFileNotEmpty=/etc/licence", fault: ": >/etc/licence", repair: "echo 1 >/etc/licence",
 			forecast: "ConditionFileNotEmpty=/etc/licence is not met"},
 		{id: "worn", fault: "attrd_updater -n 'fail-count-worn#monitor_3000' -U INFINITY", repair: "crm_resource --cleanup --resource worn --node n2",
-			forecast: "stops: the fail count of worn on n2 has reached migration-threshold"},
-		{id: "pinging", repair: "crm_resource -r ping -p host_list -v 'n1 n3'", forecast: "ping pings n3, which would no longer answer"},
+			forecast: "stops: worn has reached its migration threshold on n2"},
+		{id: "pinging", repair: "crm_resource -r ping -p host_list -v 'n1 n3'", forecast: "ping pings n3, which would no longer respond"},
 	}
 	prepare := "useradd app; touch /etc/default/app; echo 1 >/etc/licence; cp /bin/true /usr/local/bin/helper\n" +
 		`printf '[Service]\nType=oneshot\nExecStart=/usr/local/bin/helper\n' >` + units + "helper.service\n"
@@ -126,7 +126,7 @@ func TestNodeTheTargetCannotRunAResource(t *testing.T) {
 	s.on("n2", faults+"systemctl daemon-reload")
 	s.awaitServices()
 
-	const noNetwork = "address cannot start on n2: no interface there has an address in the network of 10.99.50.100"
+	const noNetwork = "address cannot start on n2: no interface has an address in the same subnet as 10.99.50.100"
 	o := s.whatif("node n3")[0]
 	for _, c := range services {
 		if got := forecastOf(o, c.id); !strings.Contains(got, c.forecast) || c.answer != "" && got != c.forecast {
@@ -187,11 +187,12 @@ func TestNodeWorkloadWebServersFailOver(t *testing.T) {
 		{"mv /etc/site.conf /root", "mv /root/site.conf /etc", `open() "/etc/site.conf" failed`},
 		{"echo 'typo;' >>/etc/site.conf", "sed -i /typo/d /etc/site.conf", `unknown directive "typo" in /etc/site.conf`},
 		{"a2dismod -q status", "a2enmod -q status", "mods-enabled/status"},
-		{"mv /usr/sbin/apache2 /root", "mv /root/apache2 /usr/sbin", "the program apache2 is missing"},
-		{"mv /var/log/nginx /root", "mv /root/nginx /var/log", "the directory /var/log/nginx is missing"},
+		{"mv /usr/sbin/apache2 /root", "mv /root/apache2 /usr/sbin", "program apache2 is missing"},
+		{"mv /var/log/nginx /root", "mv /root/nginx /var/log", "directory /var/log/nginx is missing"},
 		{"nft 'add table inet t; add chain inet t c { type filter hook input priority 0; }; add rule inet t c tcp dport 81 drop'",
-			"nft delete table inet t", "may block its tcp port 81"},
-		{"systemd-run -q --unit squatter systemd-socket-activate --listen 80 true", "systemctl stop squatter", "holds its tcp port 80"},
+			"nft delete table inet t", "may block tcp port 81"},
+		{"systemd-run -q --unit squatter systemd-socket-activate --listen 80 true", "systemctl stop squatter",
+			"tcp port 80 is already in use"},
 	} {
 		s.on("n2", c.fault)
 		s.mentions(s.ctl("whatif", "node", "n3"), c.forecast)
@@ -221,9 +222,9 @@ func TestNodeWorkloadGaleraHasItsOwnQuorum(t *testing.T) {
 	s.bootAfterCrash("n3")
 	awaitAll()
 
-	s.mentions(s.shows(cli.ExitOK, "park", "n3", "--yes"), "db has a quorum of its own")
+	s.mentions(s.shows(cli.ExitOK, "park", "n3", "--yes"), "db would lose its internal quorum")
 	s.awaitServices()
-	s.mentions(s.shows(cli.ExitBad, "whatif", "node", "n2"), "db loses Galera's own quorum on n1")
+	s.mentions(s.shows(cli.ExitBad, "whatif", "node", "n2"), "db would lose Galera quorum on n1")
 	if !writes() {
 		t.Fatal("two members do not serve")
 	}

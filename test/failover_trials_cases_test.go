@@ -136,7 +136,7 @@ var failedFailovers = []failoverCase{
 		source:    "https://lists.clusterlabs.org/pipermail/users/2016-March/018855.html",
 		configure: `web_group; ipmi_for_all`,
 		standby:   `crm_resource --ban --resource site --node $STANDBY`,
-		reason:    "left by an earlier move or ban",
+		reason:    "left over from a manual move or ban",
 	},
 	{
 		name:   "ping-target-is-the-victim",
@@ -154,7 +154,7 @@ var failedFailovers = []failoverCase{
 			conf primitive cache systemd:haproxy op monitor interval=10s
 			conf location cache-home cache inf: $STANDBY
 			conf colocation apart -inf: site cache`,
-		reason: "the constraint apart keeps it away from cache",
+		reason: "constraint apart prevents the resource from running alongside cache",
 	},
 	{
 		name:      "shared-config-names-a-local-file",

@@ -195,7 +195,7 @@ func (s *failoverSite) checkDiagnosis(isSound bool) {
 
 	r := s.ctl("doctor")
 	s.t.Logf("doctor: %v", r)
-	if !strings.HasPrefix(r.out, "something is broken") && !strings.HasPrefix(r.out, "the cluster needs checking") {
+	if !strings.HasPrefix(r.out, "the cluster has errors") && !strings.HasPrefix(r.out, "the cluster needs attention") {
 		s.t.Error("doctor's first line does not warn")
 	}
 	entries := strings.Split(r.out, "\n\n")

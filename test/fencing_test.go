@@ -52,7 +52,7 @@ func TestNodeFencingThatFails(t *testing.T) {
 	s.doctorSaysHealthy()
 	s.step("the password has changed", func(s bmcSite) {
 		try(s.site, bmc.SetPassword(t.Context(), "an&other<1"))
-		s.mentions(s.must(cli.ExitBad, "whatif", "node", "n3"), "bmc-n3 cannot log in", "password")
+		s.mentions(s.must(cli.ExitBad, "whatif", "node", "n3"), "cannot log in to fence device bmc-n3", "password")
 		s.mentions(s.must(cli.ExitBad, "doctor"), "[cannot-fence]", "n3 cannot be fenced")
 		s.typed(cli.ExitBad, "whatif")
 		s.must(cli.ExitOK, "whatif", "node", "n2")
@@ -65,8 +65,8 @@ func TestNodeFencingThatFails(t *testing.T) {
 	s.step("the level has another node's device", func(s bmcSite) {
 		s.setLevels("n3", "bmc-n2")
 		s.awaitServices()
-		s.mentions(s.must(cli.ExitBad, "whatif", "node", "n3"), "fencing level 1, the device bmc-n2 is not for n3")
-		s.mentions(s.must(cli.ExitBad, "doctor"), "[cannot-fence]", "correct the fencing levels of n3")
+		s.mentions(s.must(cli.ExitBad, "whatif", "node", "n3"), "fencing level 1, fence device bmc-n2 is not configured to fence n3")
+		s.mentions(s.must(cli.ExitBad, "doctor"), "[cannot-fence]", "Correct the fencing levels for n3")
 		s.staysDownUntil(n3.Freeze, func() { s.setLevels("n3", "bmc-n3") })
 		s.awaitYes("node", "n3")
 	})
@@ -79,7 +79,7 @@ func TestNodeFencingThatFails(t *testing.T) {
 		s.awaitYes("power", "n3")
 		s.setLevels("n3", "bmc-n3")
 		s.awaitYes("node", "n3")
-		s.mentions(s.must(cli.ExitBad, "whatif", "power", "n3"), "its BMC loses power with it", "a PDU or sbd", "power-loss:n3")
+		s.mentions(s.must(cli.ExitBad, "whatif", "power", "n3"), "BMC would lose power as well", "a PDU or sbd", "power-loss:n3")
 		try(s.site, bmc.CutPower(s.t.Context()))
 		s.staysDownUntil(n3.Kill, func() { s.setLevels("n3", "bmc-n3", "pdu") })
 	})
@@ -130,7 +130,7 @@ func TestNodeFenceTestIsHarmless(t *testing.T) {
 		s.on("n1", "chmod -x /usr/bin/ipmitool")
 		s.must(cli.ExitOK, "whatif", "node", "n3")
 		s.on("n2", "chmod -x /usr/sbin/fence_ipmilan")
-		s.mentions(s.must(cli.ExitBad, "whatif", "node", "n3"), "n1 lacks the program ipmitool")
+		s.mentions(s.must(cli.ExitBad, "whatif", "node", "n3"), "requires the program ipmitool, which is missing on n1")
 		s.onEach("chmod +x /usr/bin/ipmitool /usr/sbin/fence_ipmilan")
 	})
 	s.step("kdump goes first", func(s bmcSite) {
@@ -140,12 +140,12 @@ func TestNodeFenceTestIsHarmless(t *testing.T) {
 	})
 	s.step("levels for a former name", func(s bmcSite) {
 		s.setLevels("old3", "bmc-n3")
-		s.mentions(s.ctl("doctor"), "fencing levels name old3")
+		s.mentions(s.ctl("doctor"), "fencing levels refer to old3")
 	})
 	s.step("no login while a fencing is pending", func(s bmcSite) {
 		s.on("n1", "systemd-run -q stonith_admin --reboot n3 --delay 600")
 		s.awaitFencing("pending")
-		s.mentions(logs(s, never, "whatif node n2"), "a fencing is pending")
+		s.mentions(logs(s, never, "whatif node n2"), "not tested because a fencing action is pending")
 	})
 }
 

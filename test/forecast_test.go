@@ -88,14 +88,14 @@ func (s *site) refusesAUnitThatStartsAtBoot() {
 	s.on("n2", "systemctl -q enable haproxy")
 	defer s.on("n2", "systemctl -q disable haproxy")
 
-	const twice = "haproxy is a resource of pacemaker and also starts at boot on n2"
+	const twice = "haproxy is a Pacemaker resource, but is also enabled at boot on n2"
 	s.mentions(s.shows(cli.ExitBad, "doctor"), twice)
 	s.mentions(s.shows(cli.ExitFailed, "reboot", "n2", "--no-outage", "--yes"), twice)
 }
 
 func (s *site) forecastsTheLossOfTheGateway() {
 	s.mentions(s.shows(cli.ExitBad, "whatif", "link", "1"),
-		"the constraint connected may stop address, nginx, haproxy and apache: ping pings "+s.gateway())
+		"constraint connected may cause address, nginx, haproxy and apache to stop: ping pings "+s.gateway())
 
 	s.each(func(n *lab.Node) error { return n.Cut(s.t.Context(), 1) })
 	s.awaitServer("")
@@ -104,8 +104,8 @@ func (s *site) forecastsTheLossOfTheGateway() {
 }
 
 func (s *site) refusesBrokenConfigurations() {
-	s.refusesTypo("/etc/nginx/sites-enabled/default", "typo;", `nginx -t fails on n2: unknown directive "typo"`)
-	s.refusesTypo("/etc/haproxy/haproxy.cfg", "typo", "haproxy -c fails on n2: parsing [/etc/haproxy/haproxy.cfg:")
+	s.refusesTypo("/etc/nginx/sites-enabled/default", "typo;", `nginx -t failed on n2: unknown directive "typo"`)
+	s.refusesTypo("/etc/haproxy/haproxy.cfg", "typo", "haproxy -c failed on n2: parsing [/etc/haproxy/haproxy.cfg:")
 	s.refusesTypo("/etc/apache2/ports.conf", "typo", "Invalid command 'typo'")
 	if got := s.askServer(); got != "n1" {
 		s.t.Errorf("after the refusals, the client gets %q", got)
@@ -133,7 +133,7 @@ func (s *site) omitsSettledFencingWarnings() {
 func (s *site) namesTheStoppedQdevice() {
 	s.must(cli.ExitOK, "qdevice", "add", "q1")
 	s.on("n2", "systemctl stop corosync-qdevice")
-	s.mentions(s.shows(cli.ExitBad, "ok-to-stop", "n1"), "corosync-qdevice is not running on n2")
+	s.mentions(s.shows(cli.ExitBad, "ok-to-stop", "n1"), "corosync-qdevice, which is not running on n2")
 
 	s.must(cli.ExitOK, "start", "n2")
 	s.await("n1 may stop", func() bool { return s.ctl("ok-to-stop", "n1").code == cli.ExitOK })

@@ -45,7 +45,7 @@ func TestNodeOtherPeoplesChangesAreKept(t *testing.T) {
 	s.on("n1", "corosync-cfgtool -R")
 	r := s.shows(cli.ExitOK, "op", "undo", "--yes")
 	s.runsToken(1500, 9, "n1", "n2")
-	s.mentions(r, "that change is kept")
+	s.mentions(r, "the change will be preserved")
 
 	t.Log("an edit on one node is shown, and the way out keeps it")
 	s.killAt("n3", "do start-1", "add", "n3")

@@ -63,7 +63,7 @@ func TestNodeHandover(t *testing.T) {
 	})
 
 	s.on("n1", "sed -i s,/dev/null,/dev/no-watchdog, /etc/default/sbd")
-	says(cli.ExitFailed, []string{"add", "n4", "--dry-run"}, "its watchdog /dev/no-watchdog is missing there")
+	says(cli.ExitFailed, []string{"add", "n4", "--dry-run"}, "watchdog device /dev/no-watchdog does not exist")
 	s.on("n1", "sed -i s,/dev/no-watchdog,/dev/null, /etc/default/sbd")
 
 	const state = `find /etc/pacemaker /etc/corosync /etc/default/sbd* -type f -exec stat -c '%n %a %U' {} + -exec sha256sum {} + | sort
@@ -85,7 +85,7 @@ systemctl daemon-reload`)
 	prints("systemctl is-enabled sbd corosync pacemaker", "enabled\ndisabled\ndisabled\n")
 	prints("corosync-cmapctl uidgid.config.uid.$(id -u hacluster) | wc -l", "1\n")
 	prints("grep -rlE 'a secret|its own' /var/lib/clusterctl", "")
-	says(cli.ExitOK, []string{"conf", "set", "totem.token", "30000", "--dry-run"}, "more than twice sbd's watchdog timeout")
+	says(cli.ExitOK, []string{"conf", "set", "totem.token", "30000", "--dry-run"}, "more than twice the sbd watchdog timeout")
 
 	s.must(cli.ExitOK, "delnode", "n4", "--keep-key")
 	prints("ls /etc/pacemaker | grep authkey; systemctl is-enabled sbd", "authkey.bak\ndisabled\n")

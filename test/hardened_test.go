@@ -34,7 +34,7 @@ func TestNodeHardenedMembers(t *testing.T) {
 func (s *site) addsThroughOneOpenPort() {
 	s.on("n1", "firewall-offline-cmd --zone=trusted --add-source=10.99.10.12 && systemctl start firewalld && firewall-cmd --list-all")
 	defer s.on("n1", "systemctl stop firewalld")
-	if r := s.must(cli.ExitFailed, "add", "n3"); !strings.Contains(r.err, "allow UDP port 5405") {
+	if r := s.must(cli.ExitFailed, "add", "n3"); !strings.Contains(r.err, "Allow UDP port 5405") {
 		s.t.Errorf("the closed port is not named: %v", r)
 	}
 

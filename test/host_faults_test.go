@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/howto"
 )
 
 // awaitCause waits until the first cause that doctor names has the code, and checks its message.
@@ -61,12 +62,13 @@ func TestNodeFaultsOfHosts(t *testing.T) {
 			s.on("n3", "rm "+dir+"/filler")
 		}
 		s.mountReadOnly("n3", "/var/lib/corosync")
-		s.do(strings.SplitAfter(s.awaitCause(problem.CodeNotWritable, "/var/lib/corosync is read-only").Remedy, "read-only: ")[1])
+		remedy := s.awaitCause(problem.CodeNotWritable, "/var/lib/corosync is read-only").Remedy
+		s.do(strings.Join(howto.Commands(remedy), "\n"))
 		s.awaitNoCause()
 	})
 	run("a wrong ARP entry", func(s *site) {
 		s.on("n1", "ip neigh replace 10.99.11.13 lladdr 02:00:00:00:00:99 dev link1 nud permanent")
-		s.do(s.awaitCause(problem.CodeNeighbour, "its ARP entry for n3 (10.99.11.13) is wrong: it has 02:00:00:00:00:99").Command)
+		s.do(s.awaitCause(problem.CodeNeighbour, "the ARP entry for n3 (10.99.11.13) has the wrong MAC address 02:00:00:00:00:99").Command)
 		s.awaitNoCause()
 	})
 	run("a wrong route", func(s *site) {
@@ -78,7 +80,7 @@ func TestNodeFaultsOfHosts(t *testing.T) {
 	const wipe = "systemctl disable --now corosync-qnetd 2>&1; rm -r /etc/corosync/qnetd/nssdb; "
 	run("an arbiter without a database", func(s *site) {
 		s.on("q1", wipe+"nft 'table inet fw { chain input { type filter hook input priority 0; tcp dport 5403 reject; }; }'")
-		if r := s.must(cli.ExitFailed, "qdevice", "add", "q1", "--algorithm", "lms"); !strings.Contains(r.err, "open TCP port 5403") {
+		if r := s.must(cli.ExitFailed, "qdevice", "add", "q1", "--algorithm", "lms"); !strings.Contains(r.err, "Open TCP port 5403") {
 			s.t.Error(r)
 		}
 		s.noDeviceLeft(nodes...)

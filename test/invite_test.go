@@ -38,7 +38,8 @@ func TestNodeInvitation(t *testing.T) {
 	}
 	isRefused := func(line string) {
 		t.Helper()
-		if out, err := s.Node("n3").Run(t.Context(), line); err == nil || !strings.Contains(err.Error(), "no member lets this machine in") {
+		out, err := s.Node("n3").Run(t.Context(), line)
+		if err == nil || !strings.Contains(err.Error(), "cannot log in to any cluster member") {
 			t.Errorf("want it refused, got %v: %s", err, out)
 		}
 	}

@@ -57,7 +57,7 @@ func TestNodeMembersBehindTheOneThatAnswers(t *testing.T) {
 
 	s.on("n4", "ip link set link1 mtu 1400")
 	r := s.must(cli.ExitOK, "-H", first, "add", "n4")
-	if !strings.Contains(r.err, "link 1: its MTU is 1400, but 1500") {
+	if !strings.Contains(r.err, "link 1: MTU mismatch (1400 on this node, 1500") {
 		t.Errorf("no warning: %v", r)
 	}
 	s.on("n4", fmt.Sprintf("grep 'ring0_addr: %s' /etc/corosync/corosync.conf && ! systemctl is-enabled corosync", newNode.Addr(0)))
@@ -70,7 +70,9 @@ func TestNodeMembersBehindTheOneThatAnswers(t *testing.T) {
 
 	try(s, s.Node("n3").Firewall(t.Context(), "tcp dport 22 drop"))
 	r = s.must(cli.ExitBad, "-H", "root@"+first, "--connect-timeout", "4s", "status")
-	if all := r.out + r.err; strings.Count(all, "resolve n3") > 1 || strings.Count(all, "from jump host") == 0 || strings.Contains(all, "resolve n2") {
+	all := r.out + r.err
+	if strings.Count(all, "resolve hostname n3") > 1 || !strings.Contains(all, "from jump host") ||
+		strings.Contains(all, "resolve hostname n2") {
 		t.Errorf("want n3 to be reported once, and only n3: %v", r)
 	}
 	try(s, s.Node("n3").Firewall(t.Context()))

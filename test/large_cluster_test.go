@@ -35,7 +35,7 @@ func TestNodeLifeOfALargeCluster(t *testing.T) {
 		s := &site{s.Lab, t, s.home}
 		r := s.ctl(append([]string{"check", "--quick", "--link", s.Net(0).String()}, all...)...)
 		t.Log(r)
-		s.mentions(r, "paths without loss") // the verdict depends on the latency, and so on this machine
+		s.mentions(r, "paths without packet loss") // the verdict depends on the latency, and so on this machine
 	})
 	stage("create", func(s *site) {
 		s.typeAll(fmt.Sprintf("create prod %s --link %s", strings.Join(founders, " "), s.Net(0)))

@@ -37,7 +37,7 @@ func TestNodeAChangeIsGivenUpWhenANodeIsDeadForGood(t *testing.T) {
 	}
 
 	r := s.must(cli.ExitPartial, "op", "undo", "--yes")
-	move := regexp.MustCompile(`on n1 and n2: (mv [^;]*)`).FindStringSubmatch(r.err)
+	move := regexp.MustCompile(`on n1 and n2:\n +(mv .*)`).FindStringSubmatch(r.err)
 	if move == nil {
 		t.Fatalf("no last resort: %v", r)
 	}

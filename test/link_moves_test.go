@@ -26,7 +26,7 @@ func TestNodeLinksThatAreNeeded(t *testing.T) {
 	s.await("n1 sees that link 1 is down", func() bool {
 		return s.ctl("-H", "n1", "status").code == 3
 	})
-	if r := s.must(1, "-H", "n1", "link", "remove", "0"); !strings.Contains(r.err, "no other link connects all members") {
+	if r := s.must(1, "-H", "n1", "link", "remove", "0"); !strings.Contains(r.err, "no other link currently connects all members") {
 		t.Errorf("%v", r)
 	}
 	s.network(s.Node("n3").Heal(s.t.Context(), 1))
@@ -44,7 +44,8 @@ func TestNodeLinksThatAreNeeded(t *testing.T) {
 		t.Errorf("not taken back:\n%s", after)
 	}
 	r = s.must(1, "-H", "n1", "link", "set", "1", "--network", net(2))
-	if !strings.Contains(r.err, ": check that each node reaches every other at its address on link 1: no answer from "+s.Node("n3").Addr(2).String()) || s.conf("n1") != after {
+	want := ": check connectivity between all nodes on link 1: no response from " + s.Node("n3").Addr(2).String()
+	if !strings.Contains(r.err, want) || s.conf("n1") != after {
 		t.Errorf("%v", r)
 	}
 
@@ -84,7 +85,8 @@ func TestNodeLinksWithNamesThatMove(t *testing.T) {
 	var r result
 	s.await("the members have changed to link 1", func() bool { // they may be apart for a moment
 		r = s.ctl("-H", "n1", "link", "set", "0", "--address", "n2="+moved)
-		return !strings.Contains(r.err, "the cluster is split") && !strings.Contains(r.err, "run the command again")
+		return !strings.Contains(r.err, "the cluster is split") && !strings.Contains(r.err, "command again") &&
+			!strings.Contains(r.err, "may be overloaded")
 	})
 	if r.code != 0 {
 		t.Fatal(r)
@@ -109,7 +111,7 @@ func TestNodeLinks(t *testing.T) {
 	// Without names they are dialled at their addresses, to which the admin has no route.
 	byAddress := []string{"-H", "n1", "-J", "n1", "--accept-new-host-keys", "link"}
 	r := s.must(1, append(byAddress, "remove", "0")...)
-	if !strings.Contains(r.err, "add another link first") {
+	if !strings.Contains(r.err, "Add another link first") {
 		t.Errorf("removing the only link: %v", r)
 	}
 	s.must(0, append(byAddress, "set", "0", "--network", net(2))...)

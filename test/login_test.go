@@ -59,7 +59,7 @@ func (s *loginSite) run(code int, user string, cmd *exec.Cmd) (asked []string) {
 		{"(yes/no/[fingerprint])? ", "yes"},
 		{"'s password: ", s.passwords[user]},
 		{"[sudo] password for ", s.passwords[user]},
-		{"q quits", "q"},
+		{"q to quit", "q"},
 	}}
 	screen, _ := u.Run(s.t, cmd)
 	s.shown.WriteString(screen)

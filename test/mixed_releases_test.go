@@ -37,10 +37,10 @@ func TestNodeAClusterHalfwayToPacemaker3(t *testing.T) {
 		s.asPredicted("delnode", "n4")
 	})
 	run("the last old node", func(s *site) {
-		s.mentions(s.must(cli.ExitFailed, "restart", "n3"), "pacemaker could not join again")
-		s.mentions(s.must(cli.ExitOK, "stop", "n3"), "pacemaker could not join again")
-		s.mentions(s.must(cli.ExitFailed, "add", "n4"), "pacemaker could not join")
-		s.mentions(s.must(cli.ExitFailed, "start", "n3"), "pacemaker could not join")
+		s.mentions(s.must(cli.ExitFailed, "restart", "n3"), "Pacemaker would be unable to rejoin")
+		s.mentions(s.must(cli.ExitOK, "stop", "n3"), "Pacemaker would be unable to rejoin")
+		s.mentions(s.must(cli.ExitFailed, "add", "n4"), "Pacemaker is too old to join")
+		s.mentions(s.must(cli.ExitFailed, "start", "n3"), "Pacemaker is too old to join")
 	})
 	s.checkUnharmed()
 }

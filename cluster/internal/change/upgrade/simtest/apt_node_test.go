@@ -129,7 +129,9 @@ func TestNodeUpdatesThatAptLeavesOutAreNamed(t *testing.T) {
 	if diff := cmp.Diff(want, forecast.Withheld); diff != "" || !forecast.Skipped {
 		t.Errorf("%+v (-want +got):\n%s", forecast, diff)
 	}
-	for _, text := range []string{"held packages are not updated: pacemaker", "may differ: sbd", "their vendor: corosync"} {
+	for _, text := range []string{
+		"held packages will not be updated: pacemaker", "may differ between nodes: sbd", "a vendor change: corosync",
+	} {
 		if !strings.Contains(p.Notes.Error(), text) {
 			t.Errorf("no warning has %q: %v", text, p.Notes)
 		}
@@ -167,11 +169,11 @@ func TestNodeUpdatesAreUnknownIfNoListCanBeRefreshed(t *testing.T) {
 	} {
 		a := newApt(t, "vim 1")
 		addBadSource(a)
-		if _, _, err := a.plan(v); err == nil || !strings.Contains(err.Error(), "updates are not known") {
+		if _, _, err := a.plan(v); err == nil || !strings.Contains(err.Error(), "cannot check for updates") {
 			t.Errorf("the only source, %s: %v", name, err)
 		}
 		a.offer("stable-security", "", "vim 1")
-		if p, _, err := a.plan(v); err != nil || !strings.Contains(p.Notes.Error(), "not all package lists") {
+		if p, _, err := a.plan(v); err != nil || !strings.Contains(p.Notes.Error(), "some package lists could not be refreshed") {
 			t.Errorf("one source of two, %s: %v, %+v", name, err, p)
 		}
 	}
@@ -198,7 +200,7 @@ func TestNodeANewReleaseIsRefusedByThePlanAndOnTheNode(t *testing.T) {
 		{"proxmox-ve 8.2.0", "proxmox-ve 8.4.0", ""},
 		{"proxmox-ve 8.4.0", "proxmox-ve 9.0.0", "pve8to9"},
 		{"ceph-base 18.2.4-pve3", "ceph-base 18.2.7-pve1", ""},
-		{"ceph-base 2:18.2.7-1", "ceph-base 2:19.2.3-1", "all monitors restart first"},
+		{"ceph-base 2:18.2.7-1", "ceph-base 2:19.2.3-1", "restart all monitors first"},
 		{"ceph-base 18.2.7-pve1; Status: hold ok installed", "ceph-base 19.2.3-pve1", ""},
 	} {
 		a := newApt(t, c.installed)
