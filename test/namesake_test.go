@@ -66,7 +66,7 @@ func TestNodeNamesakesOfAnotherClusterAreNotTouched(t *testing.T) {
 		try(s, s.Node("n2").Firewall(t.Context(), "tcp dport 22 reject with tcp reset")) // or it is reached through n1
 		defer func() { try(s, s.Node("n2").Firewall(t.Context())) }()
 		r := s.must(cli.ExitUnreachable, "-H", "root@"+n1, "stop", "n2")
-		if !strings.Contains(r.err, "leads to n2, of cluster east") {
+		if !strings.Contains(r.err, "points to host n2 (in cluster east)") {
 			t.Error(r)
 		}
 		if diff := cmp.Diff(before, s.untouched(east)); diff != "" {

@@ -86,7 +86,7 @@ func TestNodeNetworkExamples(t *testing.T) {
 func (s *site) addsIfKernelCan(kind string, args ...string) {
 	s.t.Helper()
 	if _, err := s.Node("n1").Run(s.t.Context(), "ip link add name probe "+kind+" && ip link del probe"); err != nil {
-		s.failsAndReturns("has returned to its old network", args...)
+		s.failsAndReturns(hasReverted, args...)
 		return
 	}
 	s.must(cli.ExitOK, args...)
@@ -100,7 +100,7 @@ func TestNodeNetworkOfTheAdminMoves(t *testing.T) {
 	t.Parallel()
 	s := newNetSite(t)
 	watchers := s.watch(s.names()...)
-	s.failsAndReturns("cannot be reached with the new network", "net", "set", "mgmt0", "10.99.1.0/24")
+	s.failsAndReturns("is unreachable with the new network configuration", "net", "set", "mgmt0", "10.99.1.0/24")
 
 	// clusterctl is killed when n1 has moved. The journal says where it is.
 	s.beside("ip addr add 10.99.1.1/24 dev mgmt0")
@@ -138,7 +138,7 @@ func TestNodeNetworks(t *testing.T) {
 		s.has(n, "vmbr0", 0)
 	}
 	s.must(cli.ExitOK, "net", "check")
-	s.failsAndReturns("link 0 of corosync uses", "net", "set", "vmbr0", "10.99.78.0/24")
+	s.failsAndReturns("is in use by corosync link 0", "net", "set", "vmbr0", "10.99.78.0/24")
 	s.refusesToCutOffDRBD("net", "set", "link2", "10.99.78.0/24")
 	s.must(cli.ExitOK, "net", "set", "link2", "10.99.78.0/24")
 	s.onEach("ip -o -4 addr show dev link2 | grep -F 10.99.78.")
@@ -155,7 +155,7 @@ func (s *site) refusesToCutOffDRBD(args ...string) {
 	s.on("n1", "systemd-run -q -u replica systemd-socket-activate -l "+server+":7788 -a --inetd cat")
 	s.on("n2", "systemd-run -q -u replica bash -c 'until cat </dev/tcp/"+server+"/7788; do sleep 0.1; done'")
 	s.await("n2 is connected", func() bool { return s.on("n1", "ss -Htn state established sport = :7788") != "" })
-	s.mentions(s.must(cli.ExitFailed, args...), "storage use its address "+server, "storage use its address "+client)
+	s.mentions(s.must(cli.ExitFailed, args...), server+" is in use by storage connections", client+" is in use by storage connections")
 	s.on("n2", "systemctl stop replica")
 	s.on("n1", "systemctl stop replica")
 }

@@ -80,7 +80,7 @@ func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 			s.whileWaiting().kill()
 			s.awaitTrial("returned")
 			s.hasNetworks(before)
-			if r := s.must(cli.ExitOK, "op", "list"); !strings.Contains(r.out, "n1: it has returned to its old network") {
+			if r := s.must(cli.ExitOK, "op", "list"); !strings.Contains(r.out, "n1: reverted to the old network configuration") {
 				s.t.Error(r)
 			}
 			s.elsewhere().must(cli.ExitOK, "-H", "n2", "op", "undo", "--yes")
@@ -89,7 +89,7 @@ func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 			run := s.whileWaiting()
 			s.awaitTrial("returned")
 			run.signal(syscall.SIGCONT)
-			run.failsWith("undone")
+			run.failsWith("all changes were rolled back")
 		}},
 		{"the keeper is killed while ifreload runs", func(s *site) {
 			run := s.whileReloading()
@@ -109,21 +109,21 @@ func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 			run.signal(syscall.SIGCONT)
 			s.awaitOn("test -e /run/held")
 			s.on("n1", killKeeper+"; rm /run/hold")
-			run.failsWith("someone has written")
+			run.failsWith(cluster.PendingPath + " was modified outside this operation")
 			s.on("n1", "grep theirs "+cluster.PendingPath+" && rm "+cluster.PendingPath)
 		}},
 		{"the file is edited by hand", func(s *site) {
 			run := s.whileWaiting()
 			s.on("n1", "echo '# theirs' >>"+cluster.InterfacesPath)
 			run.signal(syscall.SIGCONT)
-			run.failsWith("changed by someone else")
+			run.failsWith(cluster.InterfacesPath + " was modified outside this operation")
 			s.on("n1", "grep theirs "+cluster.InterfacesPath+" && sed -i /theirs/d "+cluster.InterfacesPath)
 		}},
 		{"another reload runs", func(s *site) {
 			s.on("n1", "rm -f /run/held; touch /run/hold; systemd-run --unit other ifreload -a")
 			s.awaitOn("test -e /run/held")
 			run := s.background(takeLink...)
-			run.failsWith("another ifreload runs")
+			run.failsWith("another ifreload was running")
 			s.on("n1", "rm /run/hold")
 			s.awaitOn("! systemctl -q is-active other")
 			s.on("n1", "ip link set veth-guest master vmbr9 up") // that reload has unplugged it
@@ -136,7 +136,7 @@ func TestNodeNetworkDoesNotWork(t *testing.T) {
 	t.Parallel()
 	surviveFaults(t, []networkFault{
 		{"a command hangs", func(s *site) {
-			s.failsAndReturns("may hang: sleep 1000", slices.Concat(takeLink, []string{"--run", "post-up sleep 1000"})...)
+			s.failsAndReturns("may be hanging: sleep 1000", slices.Concat(takeLink, []string{"--run", "post-up sleep 1000"})...)
 		}},
 		{"a command keeps new connections out", func(s *site) {
 			s.failsAndReturns("connection refused", "net", "set", "mgmt0", "--run", "post-up iptables -I INPUT -p tcp --syn -j REJECT")
@@ -146,11 +146,11 @@ func TestNodeNetworkDoesNotWork(t *testing.T) {
 		}},
 		{"a port is not there", func(s *site) {
 			s.on("n1", "echo 'iface eth9 inet manual' >>"+cluster.InterfacesPath)
-			s.failsAndReturns("returned to its old network", "net", "add", "vmbr2", "--port", "eth9", "--node", "n1")
+			s.failsAndReturns(hasReverted, "net", "add", "vmbr2", "--port", "eth9", "--node", "n1")
 			s.on("n1", "sed -i /eth9/d "+cluster.InterfacesPath)
 		}},
 		{"ifupdown2 cannot set an MTU in the lab, and reports success", func(s *site) {
-			s.failsAndReturns("link1 has not got the MTU 1600", "net", "set", "link1", "--mtu", "1600")
+			s.failsAndReturns("the MTU of link1 was not set to 1600", "net", "set", "link1", "--mtu", "1600")
 		}},
 		{"a cable is out", func(s *site) {
 			try(s, s.Node("n2").Cut(s.t.Context(), 2))
@@ -159,8 +159,8 @@ func TestNodeNetworkDoesNotWork(t *testing.T) {
 		}},
 		{"another machine has the address", func(s *site) {
 			s.beside("ip addr add 10.99.12.12/24 dev link2; ip addr add fd99::12/64 dev link2 nodad")
-			s.failsAndReturns("10.99.12.12 is in use", "net", "add", "link2", s.Net(2).String())
-			s.failsAndReturns("fd99::12 is in use", "net", "add", "link2", "fd99::12/64", "--node", "n2")
+			s.failsAndReturns("10.99.12.12 on link2 is already in use", "net", "add", "link2", s.Net(2).String())
+			s.failsAndReturns("fd99::12 on link2 is already in use", "net", "add", "link2", "fd99::12/64", "--node", "n2")
 			s.beside("ip addr flush dev link2")
 		}},
 		{"the nodes do not reach each other at their new addresses", func(s *site) {

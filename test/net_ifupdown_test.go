@@ -47,7 +47,8 @@ func TestNodeNetworksOfIfupdown(t *testing.T) {
 	s.must(cli.ExitFailed, "net", "add", "vmbr2", "10.10.20.1/24", "--run", "post-up exit 1")
 	s.hasSetUp("vmbr2", "")
 	s.onEach("printf '\\niface eth9 inet manual\\n' >>" + cluster.InterfacesPath)
-	if r := s.must(cli.ExitFailed, "net", "add", "vmbr2", "--port", "eth9"); !strings.Contains(r.err, "eth9 has not become a port of vmbr2") {
+	r := s.must(cli.ExitFailed, "net", "add", "vmbr2", "--port", "eth9")
+	if !strings.Contains(r.err, "eth9 was not added as a port of vmbr2") {
 		t.Errorf("it is not said that the port is missing: %s", r.err)
 	}
 	s.hasSetUp("vmbr2", "")
@@ -64,7 +65,7 @@ func TestNodeNetworksOfIfupdown(t *testing.T) {
 	s.must(cli.ExitOK, "op", "undo", "--yes")
 	s.hasSetUp("vmbr1", "10.10.10.1")
 
-	if r := s.must(cli.ExitFailed, "net", "add", "vmbr0", "--take", "link0"); !strings.Contains(r.err, "install ifupdown2") {
+	if r := s.must(cli.ExitFailed, "net", "add", "vmbr0", "--take", "link0"); !strings.Contains(r.err, "Install ifupdown2") {
 		t.Errorf("there is no remedy: %s", r.err)
 	}
 	s.must(cli.ExitOK, "net", "remove", "vmbr1")

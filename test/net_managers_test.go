@@ -95,16 +95,16 @@ ip link add child link link0 type macvlan; ip address add 10.99.42.9/32 dev chil
 }
 
 var (
-	bootWarning    = regexp.MustCompile(`address\s+(\S+)\s+will\s+be\s+gone|after\s+the\s+next\s+boot`)
+	bootWarning    = regexp.MustCompile(`(\S+) will be lost at the next boot|may be lost at the next boot|will have after a reboot`)
 	managerCommand = regexp.MustCompile(`(?m)ssh \S+ '?(nmcli|netplan) .*$`)
 	// disturbance matches the lines of ip monitor in which a link goes down, or an address other than the old ones goes.
 	disturbance = regexp.MustCompile(`(?m)^.*(Deleted.* 10\.99\.(11|20|4\d)\.|Deleted.* 10\.99\.0\.(11|13|22)/|state DOWN).*$`)
 )
 
-// warnsOfBoot checks that a run says of one address that it will be gone, and has no other doubts. "" is no address.
+// warnsOfBoot checks that a run says of one address that it will be lost, and has no other doubts. "" is no address.
 func (s *site) warnsOfBoot(address string, r result) {
 	s.t.Helper()
-	text := regexp.MustCompile(`gone\s+after\s+the\s+next\s+boot`).ReplaceAllString(r.err+r.out, "gone")
+	text := strings.Join(strings.Fields(r.err+" "+r.out), " ")
 	found := bootWarning.FindAllStringSubmatch(text, -1)
 	if (address == "") != (found == nil) || slices.ContainsFunc(found, func(m []string) bool { return m[1] != address || address == "" }) {
 		s.t.Errorf("want a warning only of %q: %v", address, r)

@@ -67,6 +67,9 @@ func (s *site) hasNetworks(before map[string]string) {
 	}
 }
 
+// hasReverted is printed when a node has tried a new network and has returned to the old one.
+const hasReverted = "the node reverted to its old network configuration"
+
 // failsAndReturns checks that a change fails with a message, and leaves all networks as they were.
 func (s *site) failsAndReturns(message string, args ...string) {
 	s.t.Helper()

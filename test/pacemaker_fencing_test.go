@@ -74,8 +74,8 @@ func TestNodePacemakerWithFencing(t *testing.T) {
 	run("verdict: nodes that start in standby", (*site).restartsNodesThatStartInStandby)
 	run("an unmanaged resource is named", func(s *site) {
 		s.on("n1", "crm_resource -r app --meta -p is-managed -v false")
-		s.mentions(s.must(cli.ExitOK, "stop", "n3", "--dry-run"), "neither stops nor moves app")
-		s.mentions(s.must(cli.ExitFailed, "delnode", "n3"), "app would keep running there")
+		s.mentions(s.must(cli.ExitOK, "stop", "n3", "--dry-run"), "will not stop or move app")
+		s.mentions(s.must(cli.ExitFailed, "delnode", "n3"), "app would keep running on this node")
 		s.on("n1", "crm_resource -r app --meta -d is-managed")
 	})
 	run("link", func(s *site) { s.asPredicted("link", "remove", "1", "--yes") })
@@ -112,8 +112,8 @@ func TestNodePacemakerWithFencing(t *testing.T) {
 		s.on("n2", `systemctl stop pacemaker; mkdir /run/systemd/system/pacemaker.service.d
 printf '[Service]\nRestart=no\nExecStartPre=/bin/ls /no-such-file\nStandardError=journal\n' >/run/systemd/system/pacemaker.service.d/test.conf
 systemctl daemon-reload; ! systemctl start pacemaker`)
-		s.mentions(s.must(cli.ExitBad, "status"), "pacemaker has failed", "Failed to start")
-		s.mentions(s.must(cli.ExitBad, "doctor"), "pacemaker has failed", "Failed to start")
+		s.mentions(s.must(cli.ExitBad, "status"), "Pacemaker has failed", "Failed to start")
+		s.mentions(s.must(cli.ExitBad, "doctor"), "Pacemaker has failed", "Failed to start")
 		s.on("n2", "rm -r /run/systemd/system/pacemaker.service.d; systemctl daemon-reload")
 		s.must(cli.ExitOK, "start", "n2", "--wait")
 		s.onEach("systemctl -q disable sbd; systemctl stop sbd")
@@ -122,8 +122,8 @@ systemctl daemon-reload; ! systemctl start pacemaker`)
 	run("a new failure ends a rolling restart", func(s *site) {
 		s.on("n3", "touch /run/fail-start-db")
 		r := s.must(cli.ExitPartial, "restart", "n3") // no other node can run db, so the rollback leaves it down
-		s.mentions(r, "the start of db failed on n3", "the resource db ran before, and has not recovered")
-		s.mentions(s.must(cli.ExitBad, "status"), "the resource db has not recovered")
+		s.mentions(r, "the start operation for db failed on n3", "resource db was running before and has not recovered")
+		s.mentions(s.must(cli.ExitBad, "status"), "resource db has not recovered")
 		s.on("n3", "rm /run/fail-start-db; crm_resource --cleanup")
 		s.must(cli.ExitOK, "start", "--all", "--wait")
 		s.checkUnharmed()

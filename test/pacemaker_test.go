@@ -11,6 +11,7 @@ import (
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/dev/manual"
+	"clusterctl/internal/howto"
 )
 
 // dependentUnits makes units that systemd stops with corosync or Pacemaker, and starts all but idle. eager would start
@@ -54,7 +55,7 @@ func TestNodePacemaker(t *testing.T) {
 	run("stop and start", func(s *site) {
 		plan := s.must(cli.ExitOK, "stop", "n3", "--dry-run").out
 		manual.Check(s.t, "docs/pacemaker.md", "clusterctl stop n3 --dry-run", plan)
-		s.mentions(s.asPredicted("stop", "n3"), "app: n3 -> n", "db: stops, no other node can run it")
+		s.mentions(s.asPredicted("stop", "n3"), "app: n3 -> n", "db: stops (no other node can run it)")
 		s.on("n3", "touch /run/slow-db")
 		s.mentions(s.must(cli.ExitOK, "start", "n3", "--wait"), "db (starting on n3)")
 		s.on("n3", "rm /run/slow-db /run/note-db && touch /run/note-db") // fails unless db has started
@@ -69,9 +70,9 @@ func TestNodePacemaker(t *testing.T) {
 		dc := s.status().Pacemaker.DC
 		s.on("n2", dependentUnits)
 		r := s.asPredicted("restart", "--all")
-		s.mentions(r, "warning: n2: broken.service ran before, and has not started again")
+		s.mentions(r, "warning: n2: broken.service was running before but did not start again")
 		s.checkDependents("n2", "direct indirect paced eager")
-		if !strings.Contains(r.err, "node 3 of 3: restart corosync and pacemaker on "+dc) {
+		if !strings.Contains(r.err, "node 3 of 3: restart corosync and Pacemaker on "+dc) {
 			s.t.Errorf("the DC %s is not the last: %v", dc, r)
 		}
 	})
@@ -89,10 +90,14 @@ echo PCMK_node_start_state=standby >>/etc/default/pacemaker`)
 		s.mentions(s.must(cli.ExitBad, "status"), "no node can run app and db: all nodes are in standby")
 		var found struct{ Causes []cluster.Cause }
 		try(s, json.Unmarshal([]byte(s.must(cli.ExitBad, "doctor", "-o", "json").out), &found))
-		if len(found.Causes) != 1 || !strings.Contains(found.Causes[0].Message, "PCMK_node_start_state=standby puts n1 there") {
+		if len(found.Causes) != 1 || !strings.Contains(found.Causes[0].Message, "PCMK_node_start_state=standby puts n1 in standby") {
 			s.t.Fatalf("got %+v", found.Causes)
 		}
-		remedy, _, _ := strings.Cut(strings.TrimPrefix(found.Causes[0].Remedy, "end the standby: "), "; to keep it")
+		commands := howto.Commands(found.Causes[0].Remedy)
+		if len(commands) != 1 {
+			s.t.Fatalf("want one command in %q", found.Causes[0].Remedy)
+		}
+		remedy := commands[0]
 		s.t.Log(remedy)
 		if out, err := s.Command(s.t.Context(), "sh", "-c", remedy).CombinedOutput(); err != nil {
 			s.t.Fatalf("%s: %v: %s", remedy, err, out)

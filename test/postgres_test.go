@@ -18,7 +18,7 @@ func TestNodePostgreSQLWithAStandbyThatIsBehind(t *testing.T) {
 	s.mentions(s.ctl("status"), "Promoted: db on n1", "Unpromoted: db on n2 (score -1000)")
 	s.mentions(s.must(cli.ExitBad, "doctor"), "db is promoted on n1, and no other node could take over")
 	for _, args := range [][]string{{"upgrade"}, {"reboot", "n1"}, {"stop", "n1"}, {"restart", "--all"}, {"delnode", "n1"}} {
-		s.mentions(s.must(cli.ExitFailed, append(args, "--yes")...), "it cannot be promoted on n2 (score -1000)", "--force")
+		s.mentions(s.must(cli.ExitFailed, append(args, "--yes")...), "the resource cannot be promoted on n2 (score -1000)", "--force")
 	}
 
 	try(s, db.RepairReplication(t.Context()), db.SlowDownStandby(t.Context()))

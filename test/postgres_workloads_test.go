@@ -24,7 +24,7 @@ systemctl start postgresql@15-other`)
 	try(s, s.Node("n2").OfferPackage(t.Context(), 2, startPostgreSQL))
 	r := s.must(cli.ExitPartial, "upgrade", "n2", "--yes", "--reboot", "never")
 	t.Log(r)
-	s.mentions(r, "are stopped now: db", "is paused")
+	s.mentions(r, "have been stopped: db", "is paused")
 	if got := s.on("n2", "cat /var/log/demo"); got != "inactive\nactive\n" {
 		t.Errorf("the instances main and other after the package has restarted them: %q", got)
 	}

@@ -55,7 +55,7 @@ func TestNodePreflight(t *testing.T) {
 	s.on("n1", `rm -r /var/log/ring`)
 	s.on("n2", `systemctl mask corosync`)
 	s.on("n3", `mkdir -p /etc/corosync/uidgid.d && printf 'uidgid {\nuid: nosuchuser\n}\n' >/etc/corosync/uidgid.d/x`)
-	s.refusesUnchanged("restart --all", "mkdir -p -- /var/log/ring", "its unit is masked", "nosuchuser")
+	s.refusesUnchanged("restart --all", "mkdir -p -- /var/log/ring", "corosync.service is masked", "nosuchuser")
 	s.refusesUnchanged("conf set totem.link_mode active --restart", "mkdir -p -- /var/log/ring")
 	s.on("n1", `mkdir /var/log/ring`)
 	s.on("n2", `systemctl unmask corosync`)
@@ -66,7 +66,7 @@ func TestNodePreflight(t *testing.T) {
 	s.mountReadOnly("n2", "/etc/corosync")
 	s.on("n3", `mount --bind /etc/corosync/corosync.conf /etc/corosync/corosync.conf`)
 	for _, command := range []string{"conf set totem.token 2000", "conf set totem.token 2000 --dry-run"} {
-		s.refusesUnchanged(command, "symbolic link", "read-only file system", "mount point")
+		s.refusesUnchanged(command, "symbolic link", "read-only file system", "bind mount")
 	}
 	refusal := s.ctl("conf", "set", "totem.token", "2000").err
 	for _, remedy := range regexp.MustCompile(`(?m)ssh root@(n\d) '(.*)'$`).FindAllStringSubmatch(refusal, -1) {
@@ -84,10 +84,11 @@ func TestNodePreflight(t *testing.T) {
 	// Tools that are slower than the limit.
 	s.onEach(`printf '#!/bin/bash\nexec 3<> <(:); read -t 1.5 -u 3; exec /usr/sbin/corosync-quorumtool "$@"\n' >/usr/local/sbin/corosync-quorumtool
 		chmod +x /usr/local/sbin/corosync-quorumtool`)
-	if r := s.must(cli.ExitBad, "status", "--tool-timeout", "1s"); !strings.Contains(r.out, "n2: corosync did not answer within 1 s") ||
+	n2IsLate := regexp.MustCompile(`n2(, n3)?: the cluster membership is unknown: corosync did not respond within 1s`)
+	if r := s.must(cli.ExitBad, "status", "--tool-timeout", "1s"); !n2IsLate.MatchString(r.out) ||
 		!strings.Contains(r.out, "Quorate:          unknown") {
 		t.Errorf("status: %v", r)
 	}
-	s.refusesUnchanged("restart --all --tool-timeout 1s", "did not answer within 1 s")
+	s.refusesUnchanged("restart --all --tool-timeout 1s", "did not respond within 1s")
 	s.goodStatus("--tool-timeout", "30s")
 }

@@ -3,6 +3,7 @@
 package test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -34,7 +35,7 @@ func TestNodePrepareBehindFirewalls(t *testing.T) {
 
 	s.on("n3", "ln -s /dev/null /etc/systemd/system/corosync.service") // it cannot start
 	r := s.must(cli.ExitFailed, append(s.createOf("n1", "n2", "n3"), "--prepare")...)
-	if !strings.Contains(r.err, "corosync stays installed; what came after that failed and has been undone") {
+	if !strings.Contains(r.err, "corosync remains installed; a later step failed, and only the changes after that point were rolled back") {
 		t.Errorf("it does not say what stays: %v", r)
 	}
 	if diff := cmp.Diff(closed, rules()); diff != "" {
@@ -68,15 +69,16 @@ func TestNodePrepareFailures(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1, Bare: true})
 	before := s.prepared()
+	blamesOthers := regexp.MustCompile(`error: (n2, )?n[13]`)
 	const lock = `open F, "+>>", "/var/lib/dpkg/lock-frontend"; $l = pack "s s x4 q q i x4", 1, 0, 0, 0, 0; fcntl F, 6, $l or die; sleep` // F_SETLK, F_WRLCK
 	for _, c := range []struct{ name, plant, mend, says string }{
 		{"no package source", "mv /etc/apt/sources.list /root", "mv /root/sources.list /etc/apt", "Unable to locate package corosync"},
 		{"a locked package manager", "setsid perl -e '" + lock + " 600' >/dev/null 2>&1 & echo $! >/run/locker; sleep 1", "kill $(cat /run/locker)", "Could not get lock /var/lib/dpkg/lock-frontend. It is held by process"},
-		{"little room", "head -c 80M /dev/zero >/var/tmp/filler", "rm /var/tmp/filler", "KiB left"},
+		{"little room", "head -c 80M /dev/zero >/var/tmp/filler", "rm /var/tmp/filler", "KiB free"},
 	} {
 		s.on("n2", c.plant)
 		r := s.must(cli.ExitFailed, append(s.create(), "--prepare")...)
-		if !strings.Contains(r.err, "error: n2: ") || !strings.Contains(r.err, c.says) || strings.Contains(r.err, "error: n1") || strings.Contains(r.err, "error: n3") {
+		if !strings.Contains(r.err, "error: n2: ") || !strings.Contains(r.err, c.says) || blamesOthers.MatchString(r.err) {
 			t.Errorf("%s: %v", c.name, r)
 		}
 		s.on("n2", c.mend)

@@ -50,7 +50,10 @@ func TestNodePrepareBareMachines(t *testing.T) {
 	})
 	bare := s.prepared()
 	shown := s.must(cli.ExitOK, append(s.create(), "--prepare", "--dry-run")...)
-	for _, step := range []string{"download corosync with apt-get (n1, n2, n3)", "corosync stays installed", "in nftables and /etc/nftables.conf (n1, n2, n3)", "start corosync"} {
+	for _, step := range []string{
+		"download corosync with apt-get (n1, n2, n3)", "corosync remains installed",
+		"in nftables and /etc/nftables.conf (n1, n2, n3)", "start and enable corosync",
+	} {
 		if !strings.Contains(shown.out, step) {
 			t.Errorf("--dry-run does not show %q: %v", step, shown)
 		}

@@ -231,7 +231,7 @@ func TestNodeQuorumDevice(t *testing.T) {
 	s.reachesArbiter(true, "n1", "n2")
 
 	power(false, "q1")(s)
-	if r := s.must(cli.ExitBad, "qdevice", "status"); !strings.Contains(r.out, "does not reach corosync-qnetd") {
+	if r := s.must(cli.ExitBad, "qdevice", "status"); !strings.Contains(r.out, "cannot reach corosync-qnetd") {
 		t.Error(r)
 	}
 	s.sameQuorum("n1", "n2")

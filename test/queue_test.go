@@ -116,7 +116,7 @@ func TestNodeOtherChangesWaitForAnAdd(t *testing.T) {
 	}
 
 	first := s.startSlowAdd("n3")
-	s.mentions(s.must(cli.ExitFailed, "add", "n4", "--lock-timeout", "1s"), "held by")
+	s.mentions(s.must(cli.ExitFailed, "add", "n4", "--lock-timeout", "1s"), "locked by")
 	ended, invited := s.startWaiting("add n3", "add", "n4", "--if-missing"), paste()
 	try(s, ended.Process.Signal(syscall.SIGTERM))
 	ended.wantEnd(t, cli.ExitInterrupted, "")

@@ -268,7 +268,7 @@ func TestNodeWhatIf(t *testing.T) {
 	r := s.must(cli.ExitBad, "whatif")
 	t.Log(r.out)
 	manual.Check(t, "docs/failures.md", "clusterctl whatif", r.out)
-	s.mentions(s.must(cli.ExitOK, "status"), "also if one more node fails, but no other node can take app")
+	s.mentions(s.must(cli.ExitOK, "status"), "quorum would survive another node failure, but no other node can run app")
 
 	s.tryFailure("link 1")
 	s.tryFailure("node n3")

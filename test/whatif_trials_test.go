@@ -82,7 +82,7 @@ func (s trialSite) finds(plant, remove, node, words string) {
 	if len(bad) != 1 || bad[0].String() != "node "+node || !strings.Contains(fmt.Sprint(bad[0].Harms, bad[0].Stops), words) {
 		s.t.Errorf("want %q for %s, got %#v", words, node, bad)
 	}
-	s.mentions(s.must(cli.ExitOK, "report", "-"), "What it survives", words)
+	s.mentions(s.must(cli.ExitOK, "report", "-"), "Failure forecast", words)
 	s.on("n1", remove+" && crm_resource --wait")
 }
 
@@ -92,8 +92,9 @@ func TestNodeWhatIfFindsWeaknesses(t *testing.T) {
 	s := newTrialSite(t, trialCluster{nodes: 3, links: 2, pacemaker: true, fence: attribute("pcmk_host_list", "n1 n2 n3")})
 	s.mend()
 	const setHosts, removeRule = "crm_resource -r fence -p pcmk_host_list -v ", `cibadmin -D -X '<rsc_location id="%s-place"/>'`
-	s.finds(only("app", "app", "", "n3"), fmt.Sprintf(removeRule, "app"), "n3", "the constraint app-only keeps it off n1 and n2")
-	s.finds(only("db", "db-clone", `role="Master"`, "n1"), fmt.Sprintf(removeRule, "db"), "n1", "no other node can take the promoted role")
+	s.finds(only("app", "app", "", "n3"), fmt.Sprintf(removeRule, "app"), "n3", "constraint app-only bans the resource from n1 and n2")
+	s.finds(only("db", "db-clone", `role="Master"`, "n1"), fmt.Sprintf(removeRule, "db"), "n1",
+		"no other node can take over the promoted role")
 	s.finds(setHosts+"'n1 n3'", setHosts+"'n1 n2 n3'", "n2", "n2 cannot be fenced")
 	s.finds(only("fence", "fence", "", "n3"), fmt.Sprintf(removeRule, "fence"), "n3", "n3 cannot be fenced")
 	s.must(cli.ExitOK, "whatif")
@@ -109,7 +110,7 @@ func TestNodeWhatIfFindsASharedNIC(t *testing.T) {
 		args = append(args, fmt.Sprintf("%s,link0=%s,link1=10.98.0.%d", n.Name(), n.Addr(0), i+1))
 	}
 	s.must(cli.ExitOK, args...)
-	s.mentions(s.must(cli.ExitOK, "whatif"), "NIC link0 of n1, n2 or n3 yes the others", "move one of the links to another NIC")
+	s.mentions(s.must(cli.ExitOK, "whatif"), "NIC link0 of n1, n2 or n3 yes the others", "Move one of the links to another NIC")
 }
 
 const (
@@ -133,7 +134,7 @@ func (s *site) signalDrill(signal os.Signal, code string, args ...string) {
 	defer func() { s.t.Logf("drill %v, %v:\n%s", args, signal, &printed) }()
 	s.await("the drill shows", func() bool { return strings.Contains(s.on("n1", code), "drill") })
 	try(s, cmd.Process.Signal(signal))
-	if cmd.Wait() == nil || signal == syscall.SIGTERM && !strings.Contains(printed.String(), "the fault was ended early") {
+	if cmd.Wait() == nil || signal == syscall.SIGTERM && !strings.Contains(printed.String(), "the simulated failure was ended early") {
 		s.t.Error("the drill has exited with 0, or does not say what it has left")
 	}
 }
