@@ -9,9 +9,9 @@ import (
 
 func TestAdviceFitsTheRestOfTheFile(t *testing.T) {
 	const (
-		noTwoNode = "one-failure: add a node or a quorum device\n"
+		noTwoNode = "one-failure: Add another node or a quorum device.\n"
 		twoNode   = "corosync_votequorum\n  two_node: 1"
-		remove    = "key-release: remove the line\n"
+		remove    = "key-release: Remove the line.\n"
 	)
 	plain, pve := corosyncconf.Target{Release: corosyncconf.V31}, corosyncconf.Target{Release: corosyncconf.V31, PVE: true}
 	for name, c := range map[string]struct {
@@ -19,16 +19,16 @@ func TestAdviceFitsTheRestOfTheFile(t *testing.T) {
 		edits         []string
 		want, notWant string
 	}{
-		"another cluster":          {plain, []string{"quorum_votes: 1", ""}, "two_node: 1 is safe only with fencing", "guests"},
+		"another cluster":          {plain, []string{"quorum_votes: 1", ""}, `"two_node: 1" is safe only with fencing`, "guests"},
 		"known to be Proxmox VE":   {pve, []string{"quorum_votes: 1", ""}, noTwoNode, "two_node"},
 		"two_node in a copy":       {plain, []string{"corosync_votequorum", twoNode}, "two-node-guests", "one-failure"},
 		"two_node on Proxmox VE":   {pve, []string{"corosync_votequorum", twoNode, "quorum_votes: 1", ""}, "two-node-guests", "one-failure"},
 		"two_node elsewhere":       {plain, []string{"corosync_votequorum", twoNode, "quorum_votes: 1", ""}, remove, "two"},
-		"ringnumber 1, linknumber": {plain, []string{"number: 0", "number: 1", "ring0", "ring1"}, remove, "write linknumber"},
-		"the numbers differ":       {plain, []string{"ringnumber: 0", "ringnumber: 1"}, "ringnumber: remove the line", "write linknumber"},
-		"both numbers in 2.4":      {corosyncconf.Target{Release: corosyncconf.V24}, nil, remove, "write ringnumber"},
-		"rrp_mode and link_mode":   {plain, []string{"secauth", "rrp_mode: passive\n  secauth"}, remove, "write link_mode"},
-		"votes and quorum_votes":   {plain, []string{"nodeid: 1", "nodeid: 1\n    votes: 1"}, "has quorum_votes", "write quorum_votes"},
+		"ringnumber 1, linknumber": {plain, []string{"number: 0", "number: 1", "ring0", "ring1"}, remove, "Replace"},
+		"the numbers differ":       {plain, []string{"ringnumber: 0", "ringnumber: 1"}, "ringnumber: Remove the line", "Replace"},
+		"both numbers in 2.4":      {corosyncconf.Target{Release: corosyncconf.V24}, nil, remove, "with ringnumber"},
+		"rrp_mode and link_mode":   {plain, []string{"secauth", "rrp_mode: passive\n  secauth"}, remove, "with link_mode"},
+		"votes and quorum_votes":   {plain, []string{"nodeid: 1", "nodeid: 1\n    votes: 1"}, "sets quorum_votes", "to quorum_votes"},
 	} {
 		text := strings.NewReplacer(c.edits...).Replace(string(caseFile(t, "two-proxmox-nodes.conf").Bytes()))
 		f, _ := corosyncconf.Parse(name, []byte(text))

@@ -15,20 +15,22 @@ import (
 // TestEachCauseHasOneRemedy has files as people have them, and all that is said of
 // each: the code, and the remedy.
 func TestEachCauseHasOneRemedy(t *testing.T) {
-	const for24 = "other-release: check it for that release (--for 2.4), or rewrite it for corosync 3"
+	const for24 = "other-release: Use --for 2.4 to check the file against that version, or convert it for corosync 3."
+	const cannotEncrypt = `crypto-transport: Set "transport: knet", or remove crypto_cipher, crypto_hash and secauth.`
+	const useKnet = "deprecated-transport: Switch to the knet transport."
 	tests := map[string][]string{
-		"bindnetaddr-twice.conf":      {"ignored: remove the line"},
-		"bom-set.conf":                {"encoding: save the file as UTF-8 without a byte order mark"},
+		"bindnetaddr-twice.conf":      {"ignored: Remove the line."},
+		"bom-set.conf":                {"encoding: Save the file as UTF-8 without a byte order mark."},
 		"cluster-uuid.conf":           nil,
-		"comment-after-value.conf":    {`trailing-comment: leave "10000", and put the comment on a line of its own above it`},
-		"corosync2-no-hint.conf":      {for24, "crypto-transport: write transport: knet, or take crypto_cipher, crypto_hash and secauth out", "key-release: remove the line", "deprecated-transport: use knet"},
-		"no-nodelist.conf":            {for24, "local-node: write a nodelist with all nodes", "deprecated-transport: use knet"},
-		"node-votes-remedy.conf":      {"unknown-key: write quorum_votes"},
+		"comment-after-value.conf":    {`trailing-comment: Move the comment to its own line, leaving only "10000" as the value.`},
+		"corosync2-no-hint.conf":      {for24, cannotEncrypt, "key-release: Remove the line.", useKnet},
+		"no-nodelist.conf":            {for24, "local-node: Add a nodelist section that lists all nodes.", useKnet},
+		"node-votes-remedy.conf":      {"unknown-key: Rename the key to quorum_votes."},
 		"one-line-node.conf":          {"syntax: " + usualSyntax, "syntax: " + usualSyntax, "syntax: " + usualSyntax},
-		"quoted-cluster-name.conf":    {"quotes: write c without quotes"},
-		"same-votes-remedy.conf":      {"one-failure: add a node or a quorum device"},
-		"two-proxmox-nodes.conf":      {"one-failure: add a node or a quorum device", "key-release: remove the line"},
-		"utf16.conf":                  {"encoding: save the file as UTF-8 without a byte order mark"},
+		"quoted-cluster-name.conf":    {"quotes: Remove the quotes around c."},
+		"same-votes-remedy.conf":      {"one-failure: Add another node or a quorum device."},
+		"two-proxmox-nodes.conf":      {"one-failure: Add another node or a quorum device.", "key-release: Remove the line."},
+		"utf16.conf":                  {"encoding: Save the file as UTF-8 without a byte order mark."},
 		"watchdog-timeout-10.conf":    nil,
 		"show-ports-token.conf":       nil,
 		"qdevice-expected-votes.conf": nil,
@@ -41,7 +43,7 @@ func TestEachCauseHasOneRemedy(t *testing.T) {
 		})
 	}
 	for file, want := range map[string][]string{
-		"loopback-bindnetaddr-24.conf": {"loopback: write the address of the network that the nodes share"},
+		"loopback-bindnetaddr-24.conf": {"loopback: Set bindnetaddr to the address of the cluster network."},
 		"corosync2-no-hint.conf":       nil,
 	} {
 		if diff := cmp.Diff(want, remedies(caseFile(t, file), corosyncconf.V24), cmpopts.EquateEmpty()); diff != "" {
@@ -50,7 +52,7 @@ func TestEachCauseHasOneRemedy(t *testing.T) {
 	}
 }
 
-const usualSyntax = `write each line as "name {", "key: value", "}" or "# comment", and close every section`
+const usualSyntax = `Make sure that every line has the form "name {", "key: value", "}" or "# comment", and that every section is closed.`
 
 // caseFile returns a file as people have it.
 func caseFile(t testing.TB, name string) *corosyncconf.File {

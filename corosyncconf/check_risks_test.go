@@ -190,12 +190,13 @@ func addresses(count int) []string {
 // TestWhatIsMissingIsNotSaidOfAHalfFile: it may stand in a section whose end
 // is missing.
 func TestWhatIsMissingIsNotSaidOfAHalfFile(t *testing.T) {
-	const usual = "write each line as "
+	const usual = "Make sure that every line has the form "
+	const missing = "Check whether the closing brace of "
 	for text, remedy := range map[string]string{
 		"totem {\n\tversion: 2\n":                                   usual,
 		"totem {\n\tversion: 2\n\tinterface {\n\t\tx: 1\n}\n":       usual,
-		"totem {\n\tversion: 2\n" + twoNodes:                        "is the closing brace of totem missing above line 3, where nodelist begins?",
-		strings.Replace(twoNodes, "\t}\n", "", 1) + "quorum {\n}\n": "is the closing brace of nodelist missing above line 12, where quorum begins?",
+		"totem {\n\tversion: 2\n" + twoNodes:                        missing + "totem is missing before line 3, where nodelist begins.",
+		strings.Replace(twoNodes, "\t}\n", "", 1) + "quorum {\n}\n": missing + "nodelist is missing before line 12, where quorum begins.",
 	} {
 		f, _ := corosyncconf.Parse("", []byte(text))
 		for _, r := range corosyncconf.Releases() {
@@ -217,13 +218,17 @@ func TestOneMistakeIsOneFinding(t *testing.T) {
 		want []string
 	}{
 		"a section misspelt": {strings.Replace(good, "nodelist {", "nodeslist {", 1), []string{
-			"unknown-section: write nodelist, if that is meant, or remove the section", "local-node: write a nodelist with all nodes"}},
+			"unknown-section: Did you mean nodelist? If not, remove the section.",
+			"local-node: Add a nodelist section that lists all nodes."}},
 		"a section within another": {strings.Replace(strings.Replace(good, "}\nnodelist", "nodelist", 1), "}\nquorum", "}\n}\nquorum", 1), []string{
-			"unknown-section: close totem above it: nodelist is no part of another section", "local-node: write a nodelist with all nodes"}},
-		"rrp_mode none":                      {cluster{totem: "rrp_mode: none"}.text(), []string{"key-release: remove the line"}},
-		"rrp_mode of two rings":              {cluster{totem: "rrp_mode: passive"}.text(), []string{"key-release: write link_mode, which has the same two modes"}},
-		"a byte order mark":                  {"\ufeff" + good, []string{"encoding: save the file as UTF-8 without a byte order mark"}},
-		"a byte order mark before a comment": {"\ufeff# mine\n" + good, []string{"encoding: save the file as UTF-8 without a byte order mark"}},
+			"unknown-section: Close the totem section above this line; nodelist must be a top-level section.",
+			"local-node: Add a nodelist section that lists all nodes."}},
+		"rrp_mode none": {cluster{totem: "rrp_mode: none"}.text(), []string{"key-release: Remove the line."}},
+		"rrp_mode of two rings": {cluster{totem: "rrp_mode: passive"}.text(),
+			[]string{"key-release: Replace rrp_mode with link_mode, which also accepts active and passive."}},
+		"a byte order mark": {"\ufeff" + good, []string{"encoding: Save the file as UTF-8 without a byte order mark."}},
+		"a byte order mark before a comment": {"\ufeff# mine\n" + good,
+			[]string{"encoding: Save the file as UTF-8 without a byte order mark."}},
 	} {
 		f, _ := corosyncconf.Parse("", []byte(tt.text))
 		var got []string
@@ -261,10 +266,11 @@ func TestEachNodeThatLacksALinkIsNamed(t *testing.T) {
 		want []string
 	}{
 		"two of three": {cluster{nodes: linked("10.0.0.1 10.0.1.1", "10.0.0.2", "10.0.0.3")}, []string{
-			"15 test n2 has no address on link 1, which other nodes have", "20 test n3 has no address on link 1, which other nodes have"}},
-		"none of them": {cluster{totem: "interface {; linknumber: 1; mcastport: 5410; }"}, []string{"8 test no node has an address on link 1, which this section is about"}},
+			"15 test n2 has no address on link 1, but other nodes do", "20 test n3 has no address on link 1, but other nodes do"}},
+		"none of them": {cluster{totem: "interface {; linknumber: 1; mcastport: 5410; }"},
+			[]string{"8 test this section configures link 1, but no node has an address on that link"}},
 		"as many on each link": {cluster{nodes: append(linked("10.0.0.1 10.0.1.1", "10.0.0.2 10.0.1.2"), "name: n3; nodeid: 3; ring0_addr: 10.0.0.3", "name: n4; nodeid: 4; ring1_addr: 10.0.1.4")}, []string{
-			"21 n3 has no address on link 1, which other nodes have", "26 n4 has no address on link 0, which other nodes have"}},
+			"21 n3 has no address on link 1, but other nodes do", "26 n4 has no address on link 0, but other nodes do"}},
 	} {
 		f, _ := corosyncconf.Parse("", []byte(tt.text()))
 		var got []string
@@ -281,12 +287,14 @@ func TestEachNodeThatLacksALinkIsNamed(t *testing.T) {
 
 // TestTextThatIsNoAddressIsFound without a machine too: none takes it.
 func TestTextThatIsNoAddressIsFound(t *testing.T) {
-	alone := func(addr string) string { return "write " + addr + " alone: " }
-	other := "write an IP address, or a name "
+	alone := func(addr string) string { return "Use just " + addr + ", without " }
+	comment := `Move the comment to its own line, leaving only "10.10.0.2" `
+	other := "Use an IP address, or a host name "
 	for addr, remedy := range map[string]string{
 		"10.10.0.256": other, "10.10.0": "", "10.10.0.2.": other, "010.8.0.1": "", "08.0.0.1": other,
-		"10.10.0.2/24": alone("10.10.0.2"), "10.10.0.2,": alone("10.10.0.2"), `"10.10.0.2"`: "write 10.10.0.2 without quotes", "10.10.0.2 # x": `leave "10.10.0.2", `,
-		"10.10.0.2\t# x": `leave "10.10.0.2", `, "10.10.0.2:5405": alone("10.10.0.2"), "n2:5405": alone("n2"), "http://n2": alone("n2"),
+		"10.10.0.2/24": alone("10.10.0.2"), "10.10.0.2,": alone("10.10.0.2"), `"10.10.0.2"`: "Remove the quotes around 10.10.0.2.",
+		"10.10.0.2 # x":  comment,
+		"10.10.0.2\t# x": comment, "10.10.0.2:5405": alone("10.10.0.2"), "n2:5405": alone("n2"), "http://n2": alone("n2"),
 		"n2 n3": other, "n2": "", "n_2.example.com": "", "n2%eth0": other, "": other,
 		"fd00::g": other, "[fd00::2]": alone("fd00::2"), "[fd00::2]:5405": alone("fd00::2"), "fd00::2/64": alone("fd00::2"), "fd00::2": "", "fe80::2%eth0": "",
 	} {
@@ -323,13 +331,18 @@ func TestNamesAreHeldToWhatTheyStandFor(t *testing.T) {
 		addrs []string
 		want  []string // words of the messages
 	}{
-		"loopback, as Debian's /etc/hosts has it": {[]string{"n1", "n2", "10.0.0.3"}, []string{"n1 (127.0.1.1) is the node itself"}},
-		"two names of one address":                {[]string{"10.0.0.1", "n2", "n3"}, []string{"n3 (10.0.0.2), which line 16 "}},
-		"a name and its address":                  {[]string{"10.0.0.1", "n2", "10.0.0.2"}, []string{"10.0.0.2, which line 16 "}},
-		"any node":                                {[]string{"10.0.0.1", "any", "group"}, []string{"any (0.0.0.0) is not an address", "group (239.1.1.1) is not an address"}},
-		"loopback in another spelling":            {[]string{"10.0.0.1", "127.1", "0x7f.0.0.3"}, []string{"127.1 (127.0.0.1) is the node itself", "0x7f.0.0.3 (127.0.0.3) is the node itself"}},
-		"one address in two spellings":            {[]string{"10.1", "10.0.0.1", "10.0.0.3"}, []string{"10.0.0.1, which line 11 "}},
-		"names of their own":                      {[]string{"10.0.0.1", "n2", "10.0.0.3"}, nil},
+		"loopback, as Debian's /etc/hosts has it": {[]string{"n1", "n2", "10.0.0.3"}, []string{"n1 (127.0.1.1) is a loopback address"}},
+		"two names of one address": {[]string{"10.0.0.1", "n2", "n3"},
+			[]string{"n3 (10.0.0.2) is already used by another node on line 16"}},
+		"a name and its address": {[]string{"10.0.0.1", "n2", "10.0.0.2"},
+			[]string{"10.0.0.2 is already used by another node on line 16"}},
+		"any node": {[]string{"10.0.0.1", "any", "group"},
+			[]string{"any (0.0.0.0) is not a valid unicast address", "group (239.1.1.1) is not a valid unicast address"}},
+		"loopback in another spelling": {[]string{"10.0.0.1", "127.1", "0x7f.0.0.3"},
+			[]string{"127.1 (127.0.0.1) is a loopback address", "0x7f.0.0.3 (127.0.0.3) is a loopback address"}},
+		"one address in two spellings": {[]string{"10.1", "10.0.0.1", "10.0.0.3"},
+			[]string{"10.0.0.1 is already used by another node on line 11"}},
+		"names of their own": {[]string{"10.0.0.1", "n2", "10.0.0.3"}, nil},
 	} {
 		f, _ := corosyncconf.Parse("", []byte(cluster{nodes: linked(tt.addrs...)}.text()))
 		var got []string

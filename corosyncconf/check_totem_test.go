@@ -257,13 +257,19 @@ func TestVersionsRefuseOtherThings(t *testing.T) {
 // one of the same release.
 func TestKeysOfLaterVersionsAreFound(t *testing.T) {
 	text := conf("\tip_dscp: ef\n\tknet_mtu: 1400\n\tcancel_token_hold_on_retransmit: yes\n\tblock_unlisted_ips: yes\n", "")
+	const (
+		dscp   = "ip_dscp, which was added in 3.1.10"
+		mtu    = "knet_mtu, which was added in 3.1.7"
+		cancel = "cancel_token_hold_on_retransmit, which was added in 3.1.6 and 2.4.6"
+		block  = "block_unlisted_ips, which was added in 3.0.2 and 2.4.5"
+	)
 	for version, want := range map[[3]int][]string{
 		{3, 1, 10}: nil,
-		{3, 1, 9}:  {"ip_dscp: it came with 3.1.10"},
-		{3, 1, 5}:  {"ip_dscp: it came with 3.1.10", "knet_mtu: it came with 3.1.7", "cancel_token_hold_on_retransmit: it came with 3.1.6 and 2.4.6"},
-		{3, 0, 1}:  {"ip_dscp: it came with 3.1.10", "knet_mtu: it came with 3.1.7", "cancel_token_hold_on_retransmit: it came with 3.1.6 and 2.4.6", "block_unlisted_ips: it came with 3.0.2 and 2.4.5"},
-		{2, 4, 6}:  {"ip_dscp: it came with 3.1.10", "knet_mtu: it came with 3.1.7"},
-		{2, 4, 5}:  {"ip_dscp: it came with 3.1.10", "knet_mtu: it came with 3.1.7", "cancel_token_hold_on_retransmit: it came with 3.1.6 and 2.4.6"},
+		{3, 1, 9}:  {dscp},
+		{3, 1, 5}:  {dscp, mtu, cancel},
+		{3, 0, 1}:  {dscp, mtu, cancel, block},
+		{2, 4, 6}:  {dscp, mtu},
+		{2, 4, 5}:  {dscp, mtu, cancel},
 	} {
 		m := here()
 		m.Version = version
@@ -272,7 +278,7 @@ func TestKeysOfLaterVersionsAreFound(t *testing.T) {
 		var got []string
 		for _, x := range f.Check(corosyncconf.Target{Release: release, Here: m}) {
 			if x.Code == corosyncconf.CodeKeyRelease {
-				_, said, _ := strings.Cut(x.Message, " takes no notice of totem.")
+				_, said, _ := strings.Cut(x.Message, " ignores totem.")
 				got = append(got, said)
 			}
 		}
@@ -287,13 +293,14 @@ func TestFilesOfUsersAreReadToo(t *testing.T) {
 	for text, want := range map[string]string{
 		"uidgid {\n\tuid: root\n\tgid: 7\n}\n": "",
 		"# none\n":                             "",
-		"uidgid {\n\tuid: nobody\n}\n":         `/etc/corosync/uidgid.d/a:2: this machine has no user "nobody"`,
-		"uidgid {\n\tgid: nobody\n}\n":         `/etc/corosync/uidgid.d/a:2: this machine has no group "nobody"`,
-		"uidgid {\n\tuid root\n}\n":            "/etc/corosync/uidgid.d/a:2: this line is neither ",
+		"uidgid {\n\tuid: nobody\n}\n":         `/etc/corosync/uidgid.d/a:2: user "nobody" does not exist on this machine`,
+		"uidgid {\n\tgid: nobody\n}\n":         `/etc/corosync/uidgid.d/a:2: group "nobody" does not exist on this machine`,
+		"uidgid {\n\tuid root\n}\n":            "/etc/corosync/uidgid.d/a:2: expected a section, a closing brace or ",
 		"uidgid {\n\tuid: root\n":              "/etc/corosync/uidgid.d/a:2: missing closing brace",
-		"uid: root\n":                          "/etc/corosync/uidgid.d/a:1: uid, and only uid and gid within uidgid ",
+		"uid: root\n":                          "/etc/corosync/uidgid.d/a:1: uid is not allowed here; this file may contain only uid ",
 		"uidgid {\n\tname: root\n}\n":          "/etc/corosync/uidgid.d/a:2: ",
-		"\ntotem {\n}\n":                       "/etc/corosync/uidgid.d/a:2: section totem, and only uidgid ",
+		"\ntotem {\n}\n": "/etc/corosync/uidgid.d/a:2: section totem is not allowed; " +
+			"this file may contain only uidgid",
 	} {
 		m := here()
 		m.UserFiles = map[string][]byte{"/etc/corosync/uidgid.d/a": []byte(text)}

@@ -240,14 +240,22 @@ func TestCompare(t *testing.T) {
 func TestCompareSaysWhy(t *testing.T) {
 	single := oneLink(t)
 	for _, tt := range []struct{ name, old, new, want string }{
-		{"a lower version", base, edited(t, base, "config_version: 7", "config_version: 6"), "it counts down: a node that starts with a lower version than the others run exits"},
-		{"no other link", single, edited(t, single, "10.0.0.2", "10.0.0.22"), "there is no other link to carry the cluster meanwhile"},
-		{"a link of one node", base, edited(t, base, "        ring1_addr: 10.1.0.2\n", ""), "corosync refuses a link that not all nodes are on"},
-		{"a key of another release", base, edited(t, base, "token: 3000", "token: 3000\n    rrp_mode: active"), "corosync 3.1 does not have this key, and takes no notice of it"},
-		{"a key of another transport", base, edited(t, base, "token: 3000", "token: 3000\n    downcheck: 900"), "it is not used with knet"},
-		{"what is read-only", base, edited(t, base, "    transport: knet\n", ""), "the value stays the same, but a reload would leave corosync without it until it is started again"},
-		{"ping timers", base, edited(t, base, "token: 3000", "token: 4000"), "the links' ping timers, which are made from it, follow with a second reload"},
-		{"a node that goes", base, edited(t, base, "        name: n3\n        nodeid: 3\n        ring0_addr: 10.0.0.3\n        ring1_addr: 10.1.0.3\n", ""), "stop corosync there first: a reload does not make it leave"},
+		{"a lower version", base, edited(t, base, "config_version: 7", "config_version: 6"),
+			"the version is being lowered; a node exits if it starts with a lower version than its peers"},
+		{"no other link", single, edited(t, single, "10.0.0.2", "10.0.0.22"), "no other link can carry cluster traffic during the change"},
+		{"a link of one node", base, edited(t, base, "        ring1_addr: 10.1.0.2\n", ""),
+			"corosync requires every node to have an address on the link"},
+		{"a key of another release", base, edited(t, base, "token: 3000", "token: 3000\n    rrp_mode: active"),
+			"corosync 3.1 does not support this key and ignores it"},
+		{"a key of another transport", base, edited(t, base, "token: 3000", "token: 3000\n    downcheck: 900"),
+			"this key has no effect with the knet transport"},
+		{"what is read-only", base, edited(t, base, "    transport: knet\n", ""),
+			"the effective value is unchanged, but a reload would leave the key unset until corosync is restarted"},
+		{"ping timers", base, edited(t, base, "token: 3000", "token: 4000"),
+			"the link ping timers are derived from this value and require a second reload"},
+		{"a node that goes", base,
+			edited(t, base, "        name: n3\n        nodeid: 3\n        ring0_addr: 10.0.0.3\n        ring1_addr: 10.1.0.3\n", ""),
+			"stop corosync on the node first; a reload does not remove it from the membership"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			changes := corosyncconf.Compare(parse(t, tt.old), parse(t, tt.new), corosyncconf.V31)

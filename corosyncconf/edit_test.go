@@ -201,29 +201,29 @@ func TestSetRefuses(t *testing.T) {
 	const in = "totem {\n    version: 2\n}\nuidgid {\n}\nlogging {\n    logger_subsys {\n        subsys: A\n    }\n}\n"
 	tests := []struct{ name, section, key, value, want string }{
 		{"an opening brace", "totem", "cluster_name", "a{b",
-			`set cluster_name: value "a{b" contains '{', which corosync takes for the start of a section`},
+			`cannot set cluster_name: value "a{b" must not contain '{', which corosync treats as the start of a section`},
 		{"a line feed", "totem", "cluster_name", "a\nb: c",
-			`set cluster_name: value "a\nb: c" contains a line break or a NUL byte, and a value is one line`},
+			`cannot set cluster_name: value "a\nb: c" must not contain a line break or a NUL byte`},
 		{"a carriage return", "totem", "cluster_name", "a\r",
-			`set cluster_name: value "a\r" contains a line break or a NUL byte, and a value is one line`},
+			`cannot set cluster_name: value "a\r" must not contain a line break or a NUL byte`},
 		{"a long line", "totem", "cluster_name", strings.Repeat("x", 510-len("    cluster_name: ")+1),
-			`set cluster_name: line too long: 511 bytes, at most 510 are read`},
+			`cannot set cluster_name: line too long: 511 bytes (the maximum is 510)`},
 		{"blanks around the value", "totem", "cluster_name", " a",
-			`set cluster_name: "cluster_name:  a" would be read back as something else`},
+			`cannot set cluster_name: corosync would not parse "cluster_name:  a" as written`},
 		{"a comment for a key", "totem", "#a", "b",
-			`set #a: can't store key "totem.#a": its full name must have at least 3 characters, and only letters, digits and . _ / : -`},
+			`cannot set #a: invalid key name "totem.#a"; ` + keyNameRule},
 		{"a colon in a key", "totem", "a:b", "c",
-			`set a:b: "a:b: c" would be read back as something else`},
+			`cannot set a:b: corosync would not parse "a:b: c" as written`},
 		{"an empty key", "totem", "", "a",
-			`set : key name can't be empty`},
+			`cannot set : the key name is empty`},
 		{"a word for a number", "totem", "version", "two",
-			`set version: value of key "totem.version" is expected to be integer in range (0..4294967295), but "two" was given`},
+			`cannot set version: totem.version must be an integer from 0 to 4294967295, not "two"`},
 		{"a key where it has no place", "uidgid", "user", "root",
-			`set user: uidgid: only uid and gid are allowed items`},
+			`cannot set user: only uid and gid are allowed in a uidgid section`},
 		{"a subsys that is no name", "logger_subsys", "subsys", "A B",
-			`set subsys: can't store key "logging.logger_subsys.A B.subsys": its full name must have at least 3 characters, and only letters, digits and . _ / : -`},
+			`cannot set subsys: invalid key name "logging.logger_subsys.A B.subsys"; ` + keyNameRule},
 		{"a section that does not exist", "quorum", "provider", "x",
-			`set provider: no such section`},
+			`cannot set provider: no such section`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -339,19 +339,25 @@ func TestEditsOfNodesRefuse(t *testing.T) {
 	}{
 		{"a node with everything wrong", func(f *file) error {
 			return f.AddNode(corosyncconf.Node{Name: "n1", ID: 1, Votes: -1})
-		}, "add node n1: node id 1 is taken by n1\nname is taken by the node with id 1\nvotes are negative: -1\nno address"},
+		}, "cannot add node n1: node id 1 is already used by n1\nthe name is already used by the node with id 1\n" +
+			"invalid number of votes: -1\nat least one address is required"},
 		{"no id, addresses on wrong links", func(f *file) error {
 			return f.AddNode(corosyncconf.Node{Addrs: map[int]string{0: "", 8: "x", -1: "y"}})
-		}, "add node y: node id is missing\nlink number -1 is not in 0..7\naddress on link 0 is empty\nlink number 8 is not in 0..7"},
+		}, "cannot add node y: node id is missing\ninvalid link number -1; expected 0 to 7\n" +
+			"the address for link 0 is empty\ninvalid link number 8; expected 0 to 7"},
 		{"a name with a brace", func(f *file) error {
 			return f.AddNode(corosyncconf.Node{Name: "a{", ID: 3, Addrs: addr})
-		}, `add node a{: set name: value "a{" contains '{', which corosync takes for the start of a section`},
-		{"removing an unknown id", func(f *file) error { return f.RemoveNode(9) }, "remove node 9: not in the nodelist"},
-		{"removing nodes without id", func(f *file) error { return f.RemoveNode(0) }, "remove node 0: not in the nodelist"},
-		{"removing an ambiguous id", func(f *file) error { return f.RemoveNode(2) }, "remove node 2: the nodelist has the id twice"},
-		{"votes of an unknown id", func(f *file) error { return f.SetNodeVotes(9, 1) }, "set votes of node 9: not in the nodelist"},
+		}, `cannot add node a{: cannot set name: value "a{" must not contain '{', which corosync treats as the start of a section`},
+		{"removing an unknown id", func(f *file) error { return f.RemoveNode(9) }, "cannot remove node 9: the node is not in the nodelist"},
+		{"removing nodes without id", func(f *file) error { return f.RemoveNode(0) },
+			"cannot remove node 0: the node is not in the nodelist"},
+		{"removing an ambiguous id", func(f *file) error { return f.RemoveNode(2) },
+			"cannot remove node 2: the node id appears more than once in the nodelist"},
+		{"votes of an unknown id", func(f *file) error { return f.SetNodeVotes(9, 1) },
+			"cannot set the votes for node 9: the node is not in the nodelist"},
 		{"negative votes", func(f *file) error { return f.SetNodeVotes(1, -1) },
-			`set votes of node 1: set quorum_votes: value of key "nodelist.node.quorum_votes" is expected to be integer in range (0..4294967295), but "-1" was given`},
+			`cannot set the votes for node 1: cannot set quorum_votes: ` +
+				`nodelist.node.quorum_votes must be an integer from 0 to 4294967295, not "-1"`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

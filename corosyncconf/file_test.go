@@ -114,6 +114,8 @@ func TestAccepts(t *testing.T) {
 	}
 }
 
+const keyNameRule = "the full name must have at least 3 characters and use only letters, digits and . _ / : -"
+
 func TestErrorPositions(t *testing.T) {
 	long := strings.Repeat("s", 253)
 	tests := []struct {
@@ -121,98 +123,98 @@ func TestErrorPositions(t *testing.T) {
 		want       []string
 	}{
 		{"line too long", "# ok\n" + strings.Repeat("#", 511) + "\n", []string{
-			"c:2:511: line too long: 511 bytes, at most 510 are read"}},
+			"c:2:511: line too long: 511 bytes (the maximum is 510)"}},
 		{"line too long for its carriage return", strings.Repeat("#", 510) + "\r\n", []string{
-			"c:1:511: line too long: 511 bytes, at most 510 are read"}},
+			"c:1:511: line too long: 511 bytes (the maximum is 510)"}},
 		{"section without name", "totem {\n  { \n}\n}\n", []string{
-			"c:2:3: missing section name before opening bracket '{'"}},
+			"c:2:3: missing section name before the opening brace"}},
 		{"brace on the next line", "totem\n{\nversion: two\n}\n", []string{
-			"c:1:1: this line is neither a section nor KEY: VALUE",
-			"c:2:1: missing section name before opening bracket '{'"}},
+			"c:1:1: expected a section, a closing brace or a KEY: VALUE pair",
+			"c:2:1: missing section name before the opening brace"}},
 		{"text after opening brace", "totem { version: 2\n}\n", []string{
-			"c:1:9: extra characters after opening bracket '{'"}},
+			"c:1:9: unexpected text after the opening brace"}},
 		{"section on one line", "totem { version: 2 }\nquorum {\n}\n", []string{
-			"c:1:9: extra characters after opening bracket '{'"}},
+			"c:1:9: unexpected text after the opening brace"}},
 		{"brace in a value", "totem {\nkey: a{b\n}\n}\n", []string{
-			"c:2:8: extra characters after opening bracket '{'"}},
+			"c:2:8: unexpected text after the opening brace"}},
 		{"section path too long", "a {\n" + long + " {\nx {\n}\n}\n}\n", []string{
-			"c:2:1: start of section makes total cmap path too long"}},
+			"c:2:1: the full path of this section is too long for cmap"}},
 		{"key path too long", "ab {\n" + long + ": v\n}\n", []string{
-			"c:2:1: new key makes total cmap path too long"}},
+			"c:2:1: the full path of this key is too long for cmap"}},
 		{"empty key", "totem {\n  :2\n}\n", []string{
-			"c:2:3: key name can't be empty"}},
+			"c:2:3: missing key name before the colon"}},
 		{"colon for a key", ": 2\n", []string{
-			`c:1:1: can't store key ":": its full name must have at least 3 characters, and only letters, digits and . _ / : -`}},
+			`c:1:1: invalid key name ":"; ` + keyNameRule}},
 		{"text after closing brace", "totem {\n}  # totem\n", []string{
-			"c:2:2: extra characters before or after closing bracket '}'"}},
+			"c:2:2: the closing brace must be on a line by itself"}},
 		{"text before closing brace", "totem {\n x }\n", []string{
-			"c:2:2: extra characters before or after closing bracket '}'"}},
+			"c:2:2: the closing brace must be on a line by itself"}},
 		{"two closing braces on a line", "totem {\ninterface {\n}}\n", []string{
-			"c:3:2: extra characters before or after closing bracket '}'",
-			`c:3:3: missing closing brace of section "totem", opened on line 1`}},
+			"c:3:2: the closing brace must be on a line by itself",
+			`c:3:3: missing closing brace for section "totem", which starts on line 1`}},
 		{"unexpected closing brace", "totem {\n}\n }\n", []string{
 			"c:3:2: unexpected closing brace"}},
 		{"neither section nor key", "totem {\n\tversion 2\n}\n", []string{
-			"c:2:2: this line is neither a section nor KEY: VALUE"}},
+			"c:2:2: expected a section, a closing brace or a KEY: VALUE pair"}},
 		{"missing closing braces", "totem {\n}\nquorum {\ndevice {\n", []string{
-			`c:4:9: missing closing brace of section "device", opened on line 4`,
-			`c:4:9: missing closing brace of section "quorum", opened on line 3`}},
+			`c:4:9: missing closing brace for section "device", which starts on line 4`,
+			`c:4:9: missing closing brace for section "quorum", which starts on line 3`}},
 		{"NUL byte", "totem {\n\tver\x00sion: 2\n}\n", []string{
 			"c:2:5: line contains a NUL byte"}},
 		{"unsigned 32 bit", "totem {\n\tversion: two\n\ttoken: 4294967296\n}\n", []string{
-			`c:2:11: value of key "totem.version" is expected to be integer in range (0..4294967295), but "two" was given`,
-			`c:3:9: value of key "totem.token" is expected to be integer in range (0..4294967295), but "4294967296" was given`}},
+			`c:2:11: totem.version must be an integer from 0 to 4294967295, not "two"`,
+			`c:3:9: totem.token must be an integer from 0 to 4294967295, not "4294967296"`}},
 		{"value missing", "totem {\nversion: \n}\n", []string{
-			`c:2:9: value of key "totem.version" is expected to be integer in range (0..4294967295), but "" was given`}},
+			`c:2:9: totem.version must be an integer from 0 to 4294967295, not ""`}},
 		{"trailing comment", "nodelist {\nnode {\nnodeid: 1 # first\n}\n}\n", []string{
-			`c:3:9: value of key "nodelist.node.nodeid" is expected to be integer in range (0..4294967295), but "1 # first" was given`}},
+			`c:3:9: nodelist.node.nodeid must be an integer from 0 to 4294967295, not "1 # first"`}},
 		{"unsigned 16 bit", "totem {\ninterface {\nmcastport: 65536\n}\n}\n", []string{
-			`c:3:12: value of key "totem.interface.mcastport" is expected to be integer in range (0..65535), but "65536" was given`}},
+			`c:3:12: totem.interface.mcastport must be an integer from 0 to 65535, not "65536"`}},
 		{"unsigned 8 bit", "quorum {\ntwo_node: yes\n}\n", []string{
-			`c:2:11: value of key "quorum.two_node" is expected to be integer in range (0..255), but "yes" was given`}},
+			`c:2:11: quorum.two_node must be an integer from 0 to 255, not "yes"`}},
 		{"signed 32 bit", "totem {\nknet_compression_level: -2147483649\n}\n", []string{
-			`c:2:25: value of key "totem.knet_compression_level" is expected to be integer in range (-2147483648..2147483647), but "-2147483649" was given`}},
+			`c:2:25: totem.knet_compression_level must be an integer from -2147483648 to 2147483647, not "-2147483649"`}},
 		{"unsigned 64 bit", "totem {\nconfig_version: 18446744073709551616\n}\n", []string{
-			`c:2:17: value of key "totem.config_version" is expected to be unsigned integer, but "18446744073709551616" was given`}},
+			`c:2:17: totem.config_version must be an unsigned integer, not "18446744073709551616"`}},
 		{"hexadecimal", "quorum {\nexpected_votes: 0x3\n}\n", []string{
-			`c:2:17: value of key "quorum.expected_votes" is expected to be integer in range (0..4294967295), but "0x3" was given`}},
+			`c:2:17: quorum.expected_votes must be an integer from 0 to 4294967295, not "0x3"`}},
 		{"quorum device", "quorum {\ndevice {\nvotes: n-1\n}\n}\n", []string{
-			`c:3:8: value of key "quorum.device.votes" is expected to be integer in range (0..4294967295), but "n-1" was given`}},
+			`c:3:8: quorum.device.votes must be an integer from 0 to 4294967295, not "n-1"`}},
 		{"resources at any depth", "resources {\nsystem {\nload_15min {\npoll_period: 1s\n}\n}\nwatchdog_timeout: x\n}\n", []string{
-			`c:4:14: value of key "resources.system.load_15min.poll_period" is expected to be unsigned integer, but "1s" was given`,
-			`c:7:19: value of key "resources.watchdog_timeout" is expected to be integer in range (0..4294967295), but "x" was given`}},
+			`c:4:14: resources.system.load_15min.poll_period must be an unsigned integer, not "1s"`,
+			`c:7:19: resources.watchdog_timeout must be an integer from 0 to 4294967295, not "x"`}},
 		{"dscp", "totem {\nip_dscp: 64\nip_dscp: 08\nip_dscp: 0b1\nip_dscp: EF\n}\n", []string{
-			`c:2:10: value of key "totem.ip_dscp" is expected to be number (0..63) or symbolical dscp value, but "64" was given`,
-			`c:3:10: value of key "totem.ip_dscp" is expected to be number (0..63) or symbolical dscp value, but "08" was given`,
-			`c:4:10: value of key "totem.ip_dscp" is expected to be number (0..63) or symbolical dscp value, but "0b1" was given`,
-			`c:5:10: value of key "totem.ip_dscp" is expected to be number (0..63) or symbolical dscp value, but "EF" was given`}},
+			`c:2:10: totem.ip_dscp must be a number from 0 to 63 or a DSCP name, not "64"`,
+			`c:3:10: totem.ip_dscp must be a number from 0 to 63 or a DSCP name, not "08"`,
+			`c:4:10: totem.ip_dscp must be a number from 0 to 63 or a DSCP name, not "0b1"`,
+			`c:5:10: totem.ip_dscp must be a number from 0 to 63 or a DSCP name, not "EF"`}},
 		{"ip_version", "totem {\nip_version: 4\n}\n", []string{
-			`c:2:13: value of key "totem.ip_version" is expected to be ipv4, ipv6, ipv6-4 or ipv4-6, but "4" was given`}},
+			`c:2:13: totem.ip_version must be ipv4, ipv6, ipv6-4 or ipv4-6, not "4"`}},
 		{"crypto and compression", "totem {\ncrypto_model: ssl\ncrypto_cipher: 3des\ncrypto_hash: sha3\nknet_compression_model: none\n}\n", []string{
-			`c:2:15: value of key "totem.crypto_model" is expected to be nss, openssl or gcrypt, but "ssl" was given`,
-			`c:3:16: value of key "totem.crypto_cipher" is expected to be none, aes256, aes192 or aes128, but "3des" was given`,
-			`c:4:14: value of key "totem.crypto_hash" is expected to be none, md5, sha1, sha256, sha384 or sha512, but "sha3" was given`,
-			`c:5:25: value of key "totem.knet_compression_model" is expected to be zlib, lz4, lz4hc, lzo2, lzma, bzip2 or zstd, but "none" was given`}},
+			`c:2:15: totem.crypto_model must be nss, openssl or gcrypt, not "ssl"`,
+			`c:3:16: totem.crypto_cipher must be none, aes256, aes192 or aes128, not "3des"`,
+			`c:4:14: totem.crypto_hash must be none, md5, sha1, sha256, sha384 or sha512, not "sha3"`,
+			`c:5:25: totem.knet_compression_model must be zlib, lz4, lz4hc, lzo2, lzma, bzip2 or zstd, not "none"`}},
 		{"system", "system {\nqb_ipc_type: tcp\nsched_rr: on\nmove_to_root_cgroup: 1\nallow_knet_handle_fallback: maybe\n}\n", []string{
-			`c:2:14: value of key "system.qb_ipc_type" is expected to be native, shm or socket, but "tcp" was given`,
-			`c:3:11: value of key "system.sched_rr" is expected to be yes or no, but "on" was given`,
-			`c:4:22: value of key "system.move_to_root_cgroup" is expected to be yes, no or auto, but "1" was given`,
-			`c:5:29: value of key "system.allow_knet_handle_fallback" is expected to be yes or no, but "maybe" was given`}},
+			`c:2:14: system.qb_ipc_type must be native, shm or socket, not "tcp"`,
+			`c:3:11: system.sched_rr must be yes or no, not "on"`,
+			`c:4:22: system.move_to_root_cgroup must be yes, no or auto, not "1"`,
+			`c:5:29: system.allow_knet_handle_fallback must be yes or no, not "maybe"`}},
 		{"member section", "totem {\ninterface {\nmember {\nmemberaddr: a\naddr: b\nx {\n}\n}\n}\n}\n", []string{
-			"c:5:1: only memberaddr is allowed in member section",
-			"c:6:1: subsections are not allowed within totem.interface.member section"}},
+			"c:5:1: only memberaddr is allowed in a member section",
+			"c:6:1: subsections are not allowed within a totem.interface.member section"}},
 		{"uidgid section", "uidgid {\nuid: 0\nuser: root\nx {\ny: z\n}\n}\n", []string{
-			"c:3:1: uidgid: only uid and gid are allowed items",
-			"c:4:1: subsections are not allowed within uidgid section"}},
+			"c:3:1: only uid and gid are allowed in a uidgid section",
+			"c:4:1: subsections are not allowed within a uidgid section"}},
 		{"logger_subsys without subsys", "logging {\n  logger_subsys {\n  debug: on\n  }\n}\n", []string{
-			"c:4:3: no subsys key in logger_subsys directive"}},
+			"c:4:3: the logger_subsys section has no subsys key"}},
 		{"logger_subsys of no valid name", "logging {\nlogger_subsys {\nsubsys: A B\ndebug: on\n}\n}\n", []string{
-			`c:3:9: can't store key "logging.logger_subsys.A B.subsys": its full name must have at least 3 characters, and only letters, digits and . _ / : -`}},
+			`c:3:9: invalid key name "logging.logger_subsys.A B.subsys"; ` + keyNameRule}},
 		{"logging_daemon without name", "logging {\nlogging_daemon {\nsubsys: A\n}\n}\n", []string{
-			"c:4:1: no name key in logging_daemon directive"}},
+			"c:4:1: the logging_daemon section has no name key"}},
 		{"characters of a key", "nodelist {\nnode {\n\tring0 addr: a\n}\n}\nno: v\n", []string{
-			`c:3:2: can't store key "nodelist.node.ring0 addr": its full name must have at least 3 characters, and only letters, digits and . _ / : -`,
-			`c:6:1: can't store key "no": its full name must have at least 3 characters, and only letters, digits and . _ / : -`}},
+			`c:3:2: invalid key name "nodelist.node.ring0 addr"; ` + keyNameRule,
+			`c:6:1: invalid key name "no"; ` + keyNameRule}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -74,12 +74,12 @@ exec_h3 /usr/bin/check MADEUP4g
 
 func TestAMessageStaysWholeAroundASecret(t *testing.T) {
 	for line, want := range map[string]string{
-		"keyfile /etc/corosync/authkey":   `KEY: VALUE: "keyfile /etc/corosync/authkey"`,
-		"link_mode passive":               `KEY: VALUE: "link_mode passive"`,
-		"key s3cret":                      `KEY: VALUE: "key (secret)"`,
-		"password = s3cret":               `KEY: VALUE: "password = (secret)"`,
-		"join: pass=s3cret":               `"pass=(secret)" was given`,
-		"cluster_name: pass=s3cret # old": "there are no comments after a value",
+		"keyfile /etc/corosync/authkey":   `KEY: VALUE pair: "keyfile /etc/corosync/authkey"`,
+		"link_mode passive":               `KEY: VALUE pair: "link_mode passive"`,
+		"key s3cret":                      `KEY: VALUE pair: "key (secret)"`,
+		"password = s3cret":               `KEY: VALUE pair: "password = (secret)"`,
+		"join: pass=s3cret":               `, not "pass=(secret)"`,
+		"cluster_name: pass=s3cret # old": `value of totem.cluster_name as "pass=(secret)"`,
 		"transport: pass=s3cret":          "pass=(secret)",
 	} {
 		f, _ := corosyncconf.Parse("f", []byte("totem {\nversion: 2\n"+line+"\n}\n"))

@@ -39,21 +39,26 @@ func TestParsePathReadsWhatStringPrints(t *testing.T) {
 }
 
 func TestParsePathRefuses(t *testing.T) {
+	const plain = "expected SECTION.KEY, for example totem.token; names may contain only letters, digits and _ / : -"
+	const brackets = "expected SECTION[NAME].KEY, for example nodelist.node[n2].ring0_addr"
 	tests := []struct{ text, want string }{
-		{"", `"" is no path in corosync.conf: write SECTION.KEY with names of letters, digits and _ / : -, as in totem.token`},
-		{"totem..token", `"totem..token" is no path in corosync.conf: write SECTION.KEY with names of letters, digits and _ / : -, as in totem.token`},
-		{"totem.token: 1", `"totem.token: 1" is no path in corosync.conf: write SECTION.KEY with names of letters, digits and _ / : -, as in totem.token`},
-		{"totem.t\x00", `"totem.t\x00" is no path in corosync.conf: write SECTION.KEY with names of letters, digits and _ / : -, as in totem.token`},
-		{"nodelist.node[n1", `"nodelist.node[n1" is no path in corosync.conf: write SECTION[WHICH].KEY, as in nodelist.node[n2].ring0_addr`},
-		{"nodelist.node[].name", `"nodelist.node[].name" is no path in corosync.conf: write SECTION[WHICH].KEY, as in nodelist.node[n2].ring0_addr`},
-		{"nodelist.node[n1]name", `"nodelist.node[n1]name" is no path in corosync.conf: write SECTION[WHICH].KEY, as in nodelist.node[n2].ring0_addr`},
-		{"totem[0].token", `"totem[0].token" is no path in corosync.conf: there is but one section totem: leave out [0]`},
-		{"totem.interface[x].mcastport", `"totem.interface[x].mcastport" is no path in corosync.conf: "x" is not the number of a link`},
-		{"totem.interface[01].mcastport", `"totem.interface[01].mcastport" is no path in corosync.conf: "01" is not the number of a link`},
-		{"totem.interface[1].mcastport[2]", `"totem.interface[1].mcastport[2]" is no path in corosync.conf: write SECTION.KEY with names of letters, digits and _ / : -, as in totem.token`},
-		{"totem.interface.1.mcastport", `"totem.interface.1.mcastport" is no path in corosync.conf: a section is chosen in brackets, by the number of the link: totem.interface[1].mcastport`},
-		{"nodelist.node.0.ring0_addr", `"nodelist.node.0.ring0_addr" is no path in corosync.conf: a section is chosen in brackets, by the name or id of the node: nodelist.node[NAME].ring0_addr`},
-		{"logging.logger_subsys.QUORUM.debug", `"logging.logger_subsys.QUORUM.debug" is no path in corosync.conf: a section is chosen in brackets, by its subsys: logging.logger_subsys[QUORUM].debug`},
+		{"", `invalid key path "": ` + plain},
+		{"totem..token", `invalid key path "totem..token": ` + plain},
+		{"totem.token: 1", `invalid key path "totem.token: 1": ` + plain},
+		{"totem.t\x00", `invalid key path "totem.t\x00": ` + plain},
+		{"nodelist.node[n1", `invalid key path "nodelist.node[n1": ` + brackets},
+		{"nodelist.node[].name", `invalid key path "nodelist.node[].name": ` + brackets},
+		{"nodelist.node[n1]name", `invalid key path "nodelist.node[n1]name": ` + brackets},
+		{"totem[0].token", `invalid key path "totem[0].token": there is only one totem section, so omit [0]`},
+		{"totem.interface[x].mcastport", `invalid key path "totem.interface[x].mcastport": invalid link number "x"`},
+		{"totem.interface[01].mcastport", `invalid key path "totem.interface[01].mcastport": invalid link number "01"`},
+		{"totem.interface[1].mcastport[2]", `invalid key path "totem.interface[1].mcastport[2]": ` + plain},
+		{"totem.interface.1.mcastport", `invalid key path "totem.interface.1.mcastport": ` +
+			`specify the link number in brackets, as in totem.interface[1].mcastport`},
+		{"nodelist.node.0.ring0_addr", `invalid key path "nodelist.node.0.ring0_addr": ` +
+			`specify the node name or id in brackets, as in nodelist.node[NAME].ring0_addr`},
+		{"logging.logger_subsys.QUORUM.debug", `invalid key path "logging.logger_subsys.QUORUM.debug": ` +
+			`specify the subsystem name in brackets, as in logging.logger_subsys[QUORUM].debug`},
 	}
 	for _, tt := range tests {
 		if p, err := corosyncconf.ParsePath(tt.text); err == nil {
@@ -91,24 +96,26 @@ func path(t testing.TB, text string) corosyncconf.KeyPath {
 func TestCheckOfValues(t *testing.T) {
 	tests := []struct{ path, value, want string }{
 		{"totem.token", "5000", ""},
-		{"totem.token", "29", `totem.token takes a number from 30 to 4294967295 (ms), not "29"`},
-		{"totem.token", "five", `totem.token takes a number from 30 to 4294967295 (ms), not "five"`},
+		{"totem.token", "29", `invalid value "29" for totem.token; expected a number from 30 to 4294967295 (ms)`},
+		{"totem.token", "five", `invalid value "five" for totem.token; expected a number from 30 to 4294967295 (ms)`},
 		{"totem.transport", "udp", ""},
-		{"totem.transport", "tcp", `totem.transport takes knet, udpu or udp, not "tcp"`},
-		{"totem.interface[1].knet_link_priority", "256", `totem.interface[1].knet_link_priority takes a number from 0 to 255, not "256"`},
-		{"totem.interface[9].knet_link_priority", "1", "the number of a link is a number from 0 to 7, not 9"},
+		{"totem.transport", "tcp", `invalid value "tcp" for totem.transport; expected knet, udpu or udp`},
+		{"totem.interface[1].knet_link_priority", "256",
+			`invalid value "256" for totem.interface[1].knet_link_priority; expected a number from 0 to 255`},
+		{"totem.interface[9].knet_link_priority", "1", "invalid link number 9; expected a number from 0 to 7"},
 		{"nodelist.node[n1].ring7_addr", "10.0.0.1", ""},
 		{"logging.logger_subsys[QUORUM].debug", "trace", ""},
 		{"quorum.device.heuristics.exec_ping", "/bin/ping -c1 10.0.0.1", ""},
-		{"totem.tokne", "1", "totem.tokne is not one of corosync's keys: did you mean totem.token?"},
-		{"totme.token", "1", "totme.token is not one of corosync's keys: did you mean totem.token?"},
-		{"quorum.token", "1", "quorum.token is not one of corosync's keys: did you mean totem.token?"},
-		{"nodelist.node[n1].ring0addr", "a", "nodelist.node[n1].ring0addr is not one of corosync's keys: did you mean nodelist.node[n1].ring0_addr?"},
-		{"nodelist.nodeid", "a", "nodelist.nodeid is not one of corosync's keys: did you mean nodelist.node[...].nodeid?"},
-		{"totem.linknumber", "1", "totem.linknumber is not one of corosync's keys: did you mean totem.interface[...].linknumber?"},
-		{"totem.warp_drive", "1", "totem.warp_drive is not one of corosync's keys"},
-		{"warp", "1", "warp is not one of corosync's keys"},
-		{"totem", "1", "totem is a section: name a key in it"},
+		{"totem.tokne", "1", "unknown corosync key totem.tokne: did you mean totem.token?"},
+		{"totme.token", "1", "unknown corosync key totme.token: did you mean totem.token?"},
+		{"quorum.token", "1", "unknown corosync key quorum.token: did you mean totem.token?"},
+		{"nodelist.node[n1].ring0addr", "a",
+			"unknown corosync key nodelist.node[n1].ring0addr: did you mean nodelist.node[n1].ring0_addr?"},
+		{"nodelist.nodeid", "a", "unknown corosync key nodelist.nodeid: did you mean nodelist.node[...].nodeid?"},
+		{"totem.linknumber", "1", "unknown corosync key totem.linknumber: did you mean totem.interface[...].linknumber?"},
+		{"totem.warp_drive", "1", "unknown corosync key totem.warp_drive"},
+		{"warp", "1", "unknown corosync key warp"},
+		{"totem", "1", "totem is a section; specify one of its keys"},
 	}
 	for _, tt := range tests {
 		got := ""
@@ -129,7 +136,7 @@ func TestPathsSayWhatIsMeant(t *testing.T) {
 		"nodelist.node[n2].ring1":    "did you mean nodelist.node[n2].ring1_addr?",
 		"nodelist.node[n2].link1":    "did you mean nodelist.node[n2].ring1_addr?",
 		"nodelist.node[n2].rin1_adr": "did you mean nodelist.node[n2].ring1_addr?",
-		"nodelist.node[n4].nodeid":   "set its name first: nodelist.node[n4].name n4",
+		"nodelist.node[n4].nodeid":   "first set nodelist.node[n4].name to n4",
 	} {
 		p, err := corosyncconf.ParsePath(text)
 		if err == nil {

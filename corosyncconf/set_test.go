@@ -303,34 +303,38 @@ func TestSetByPathRefuses(t *testing.T) {
 		change   change
 		want     string
 	}{
-		{"a section", "", set("totem", "1"), "set totem: it is a section, and only keys have values"},
+		{"a section", "", set("totem", "1"), "cannot set totem: the path refers to a section, not a key"},
 		{"a node that is not there", "nodelist {\n node {\n  name: n1\n }\n}\n", set("nodelist.node[n3].nodeid", "1"),
-			"set nodelist.node[n3].nodeid: no node n3 in the nodelist: it has n1; to add it, set its name first: nodelist.node[n3].name n3"},
+			"cannot set nodelist.node[n3].nodeid: node n3 is not in the nodelist (known nodes: n1); " +
+				"to add the node, first set nodelist.node[n3].name to n3"},
 		{"a node by another name than is given to it", "", set("nodelist.node[a].name", "b"),
-			"set nodelist.node[a].name: no node a in the nodelist: it is empty"},
+			"cannot set nodelist.node[a].name: node a is not in the nodelist (the nodelist is empty)"},
 		{"one of several", links, set("totem.interface.ttl", "1"),
-			"set totem.interface.ttl: which one? It could be totem.interface[0].ttl or totem.interface[1].ttl"},
+			"cannot set totem.interface.ttl: ambiguous path; it could refer to totem.interface[0].ttl or totem.interface[1].ttl"},
 		{"one of none", "", set("totem.interface.ttl", "1"),
-			"set totem.interface.ttl: which one? There is none yet: name it in brackets, by the number of the link"},
+			"cannot set totem.interface.ttl: no such section exists yet; to create one, specify the link number in brackets"},
 		{"a number that is taken", strings.Replace(links, "1\n", "2\n", 1), set("totem.interface[1].linknumber", "2"),
-			"set totem.interface[1].linknumber: it would become one with another section"},
+			"cannot set totem.interface[1].linknumber: another section already uses this value"},
 		{"a new number for one of two sections", links, set("totem.interface[1].linknumber", "2"),
-			"set totem.interface[1].linknumber: it is in 2 sections, the first on line 5, the last on line 8: make one of them first"},
+			"cannot set totem.interface[1].linknumber: " +
+				"the settings are spread over 2 sections (first on line 5, last on line 8); merge them first"},
 		{"a number for a section that is not there", "", set("totem.interface[1].linknumber", "2"),
-			"set totem.interface[1].linknumber: there is no totem.interface[1]"},
+			"cannot set totem.interface[1].linknumber: totem.interface[1] does not exist"},
 		{"a second user", "uidgid {\n uid: a\n uid: b\n}\n", set("uidgid.uid", "c"),
-			"set uidgid.uid: it is there 2 times, and every line counts"},
+			"cannot set uidgid.uid: the key appears 2 times, and corosync uses all of the values"},
 		{"what the parser refuses", "", set("totem.token", "soon"),
-			`set totem.token: value of key "totem.token" is expected to be integer in range (0..4294967295), but "soon" was given`},
+			`cannot set totem.token: totem.token must be an integer from 0 to 4294967295, not "soon"`},
 		{"what cannot be written in a section that is to be made", "", set("logging.logger_subsys[A B].debug", "on"),
-			`set logging.logger_subsys[A B].debug: can't store key "logging.logger_subsys.A B.subsys": its full name must have at least 3 characters, and only letters, digits and . _ / : -`},
+			`cannot set logging.logger_subsys[A B].debug: invalid key name "logging.logger_subsys.A B.subsys"; ` + keyNameRule},
 		{"a section in a file without end", "totem {\n", set("quorum.device.votes", "1"),
-			"set quorum.device.votes: a section cannot be added: the file lacks a closing brace, or its lines are too long"},
+			"cannot set quorum.device.votes: a new section is required, but a closing brace is missing or a line would be too long"},
 		{"removing the number of a link", links, unset("totem.interface[1].linknumber"),
-			"remove totem.interface[1].linknumber: without it the section is another one: remove totem.interface[1] as a whole"},
+			"cannot remove totem.interface[1].linknumber: " +
+				"this key identifies the section; remove the entire totem.interface[1] section instead"},
 		{"removing one of several", links, unset("totem.interface"),
-			"remove totem.interface: which one? It could be totem.interface[0] or totem.interface[1]"},
-		{"removing a node that is not there", "", unset("nodelist.node[x]"), "remove nodelist.node[x]: no node x in the nodelist: it is empty"},
+			"cannot remove totem.interface: ambiguous path; it could refer to totem.interface[0] or totem.interface[1]"},
+		{"removing a node that is not there", "", unset("nodelist.node[x]"),
+			"cannot remove nodelist.node[x]: node x is not in the nodelist (the nodelist is empty)"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -94,15 +94,15 @@ func TestGet(t *testing.T) {
 		{"totem.interface[1].ttl", "17 totem.interface[1].ttl: 5"},
 		{"totem.interface[0].ttl", "9 totem.interface[0].ttl: 3"},
 		{"totem.interface[2].ttl", ""},
-		{"totem.interface.ttl", "which one? It could be totem.interface[1].ttl or totem.interface[0].ttl"},
+		{"totem.interface.ttl", "ambiguous path; it could refer to totem.interface[1].ttl or totem.interface[0].ttl"},
 		{"totem.interface[1]", "6 totem.interface[1].mcastport: 2\n16 totem.interface[1].linknumber: 1\n17 totem.interface[1].ttl: 5"},
 		{"nodelist.node[1].name", "32 nodelist.node[uno].name: uno"},
 		{"nodelist.node[uno].nodeid", "22 nodelist.node[uno].nodeid: 1"},
 		{"nodelist.node[fd00::2].nodeid", "71 nodelist.node[7].nodeid: 7"}, // the third list goes on where the second ended
 		{"nodelist.node[7]", "27 nodelist.node[7].ring0_addr: fd00::2\n71 nodelist.node[7].nodeid: 7"},
-		{"nodelist.node[unno].nodeid", "no node unno in the nodelist: did you mean uno?"},
-		{"nodelist.node[one].nodeid", "no node one in the nodelist: it has uno and 7"},
-		{"nodelist.node.nodeid", "which one? It could be nodelist.node[uno].nodeid or nodelist.node[7].nodeid"},
+		{"nodelist.node[unno].nodeid", "node unno is not in the nodelist (did you mean uno?)"},
+		{"nodelist.node[one].nodeid", "node one is not in the nodelist (known nodes: uno and 7)"},
+		{"nodelist.node.nodeid", "ambiguous path; it could refer to nodelist.node[uno].nodeid or nodelist.node[7].nodeid"},
 		{"logging.debug", "45 logging.debug: on"},
 		{"logging.name", ""},
 		{"logging.logger_subsys[QUORUM].debug", "38 logging.logger_subsys[QUORUM].debug: on"},
@@ -137,8 +137,8 @@ func settingsText(all []corosyncconf.Setting, err error) string {
 func TestGetOfNodesThatAreHardToTellApart(t *testing.T) {
 	const twice = "nodelist {\nnode {\nname: a\nnodeid: 1\n}\nnode {\nname: a\nnodeid: 2\n}\nnode {\nname: 2\nnodeid: 9\n}\nnode {\nx: y\n}\n}\n"
 	tests := []struct{ path, want string }{
-		{"nodelist.node[a].name", "which one? It could be nodelist.node[1].name or nodelist.node[a].name"},
-		{"nodelist.node[2].name", "which one? It could be nodelist.node[a].name or nodelist.node[9].name"},
+		{"nodelist.node[a].name", "ambiguous path; it could refer to nodelist.node[1].name or nodelist.node[a].name"},
+		{"nodelist.node[2].name", "ambiguous path; it could refer to nodelist.node[a].name or nodelist.node[9].name"},
 		{"nodelist.node[1].name", "3 nodelist.node[1].name: a"},
 		{"nodelist.node[9].name", "11 nodelist.node[9].name: 2"},
 	}
@@ -150,11 +150,12 @@ func TestGetOfNodesThatAreHardToTellApart(t *testing.T) {
 		})
 	}
 	many := "nodelist {\n" + strings.Repeat("node {\nname: n\n}\n", 9) + "}\n"
-	want := "no node x in the nodelist: it has n, n, n, n, n, n and 3 more"
+	want := "node x is not in the nodelist (known nodes: n, n, n, n, n, n and 3 more)"
 	if got := settingsText(parse(t, many).Get(path(t, "nodelist.node[x].name"))); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
-	if got := settingsText(parse(t, "").Get(path(t, "nodelist.node[x].name"))); got != "no node x in the nodelist: it is empty" {
+	want = "node x is not in the nodelist (the nodelist is empty)"
+	if got := settingsText(parse(t, "").Get(path(t, "nodelist.node[x].name"))); got != want {
 		t.Errorf("got %s", got)
 	}
 }

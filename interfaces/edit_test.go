@@ -82,11 +82,12 @@ func TestEditsThatCannotBeReadAlikeAreRefused(t *testing.T) {
 		edit interfaces.Edit
 		want string
 	}{
-		"a name that is none":          {"", interfaces.Edit{Name: "a b"}, "no interface can be called"},
-		"a line end in a command":      {"", interfaces.Edit{Name: "a", Add: []interfaces.Option{{Name: "post-up", Value: "x\niface b"}}}, "no backslash"},
+		"a name that is none": {"", interfaces.Edit{Name: "a b"}, "invalid interface name"},
+		"a line end in a command": {"", interfaces.Edit{Name: "a", Add: []interfaces.Option{{Name: "post-up", Value: "x\niface b"}}},
+			"line breaks are not allowed"},
 		"a file that ifupdown refuses": {"iface b inet maunal\n", mtu, "line 1"},
-		"a stanza that inherits":       {"iface b inet manual\n up x\niface a inet manual inherits b\n", mtu, "correct that first"},
-		"two addresses":                {"iface a inet static\n address 10.0.0.1/24\n address 10.0.1.1/24\n", mtu, "correct that first"},
+		"a stanza that inherits":       {"iface b inet manual\n up x\niface a inet manual inherits b\n", mtu, "fix this first"},
+		"two addresses":                {"iface a inet static\n address 10.0.0.1/24\n address 10.0.1.1/24\n", mtu, "fix this first"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

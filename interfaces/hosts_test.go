@@ -227,12 +227,12 @@ func TestOnlyWhatCannotWorkIsAnError(t *testing.T) {
 
 func TestFindingsNameTheCause(t *testing.T) {
 	for name, want := range map[string]string{
-		"short-iface":            "ifupdown refuses the file",
-		"ifupdown-only":          "ifupdown2 3.0 does not know the method auto",
+		"short-iface":            "ifupdown rejects the file",
+		"ifupdown-only":          "ifupdown2 3.0 does not support the auto method",
 		"unknown-option":         "did you mean gateway?",
-		"static-without-address": "ifupdown fails",
-		"comment-after-value":    "there are no comments after a value",
-		"comment-after-iface":    "a comment follows on its iface line",
+		"static-without-address": "ifupdown cannot bring it up",
+		"comment-after-value":    "end-of-line comments are not supported",
+		"comment-after-iface":    "the iface line ends with a comment",
 		"no-break-space":         "a no-break space",
 	} {
 		found := interfaces.Parse([]byte(hostFile(t, name))).Check(interfaces.Target{})

@@ -123,7 +123,7 @@ func TestLinksByStats(t *testing.T) {
 func TestParseLinksRefusesWhatIsNotAnAnswer(t *testing.T) {
 	whole := string(read(t, "cfgtool/3.1.7/knet-3-nodes.txt"))
 	tests := map[string]struct{ out, want string }{
-		"nothing":                    {"", "no local node id"},
+		"nothing":                    {"", "the local node id is missing"},
 		"3.0's failure on stdout":    {"Printing link status.\nCould not initialize corosync configuration API error 2\n", "unexpected"},
 		"cut off before a status":    {whole[:strings.LastIndex(whole, "\tstatus")], "link 1 is incomplete"},
 		"cut off before an address":  {whole[:strings.LastIndex(whole, "\taddr")], "link 1 is incomplete"},

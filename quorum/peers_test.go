@@ -58,7 +58,7 @@ func TestParsePeers(t *testing.T) {
 func TestParsePeersRefusesWhatIsNotAnAnswer(t *testing.T) {
 	whole := string(read(t, "cfgtool/3.1.7/knet-3-nodes-peers.txt"))
 	tests := map[string]struct{ out, want string }{
-		"nothing":               {"", "no local node id"},
+		"nothing":               {"", "the local node id is missing"},
 		"a usage message":       {"usage: corosync-cfgtool [[-i <interface ip>]\n", "unexpected"},
 		"cut off after a link":  {strings.TrimSuffix(whole, "\n"), "node 3 is incomplete"},
 		"cut off within a link": {whole[:len(whole)-len("mtu: 1446\n\n")], "unexpected"},

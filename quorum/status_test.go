@@ -138,16 +138,21 @@ func TestParseStatus(t *testing.T) {
 func TestParseStatusRefusesWhatIsNotAnAnswer(t *testing.T) {
 	whole := string(read(t, "quorumtool/3.1.7/knet-3-nodes.txt"))
 	tests := map[string]struct{ out, want string }{
-		"nothing":                 {"", `no "Quorum provider:" line`},
-		"another program":         {"sh: corosync-quorumtool: not found\n", `no "Quorum provider:" line`},
-		"cut off before votes":    {whole[:strings.Index(whole, "\nVotequorum")], `no "Expected votes:" line`},
-		"cut off before members":  {whole[:strings.Index(whole, "\nMembership")], "no membership information"},
-		"cut off between members": {strings.TrimSuffix(whole, "         3          1 n3\n"), "2 members listed of 3"},
-		"cut off within a member": {whole[:len(whole)-len("  1 n3\n")], `membership row "         3        ": no votes`},
-		"unknown answer":          {strings.Replace(whole, "Yes", "Maybe", 1), `line "Quorate:" with value "Maybe"`},
-		"negative votes":          {strings.Replace(whole, "Total votes:      3", "Total votes:      -3", 1), `line "Total votes:" with value "-3"`},
-		"other columns":           {strings.Replace(whole, "Votes Name", "Votes State Name", 1), "membership table with columns"},
-		"figures missing":         {strings.Replace(whole, "\nMembership", "Unable to get node 2 info\n\nMembership", 1), "Unable to get node 2 info"},
+		"nothing":                {"", `the "Quorum provider:" line is missing`},
+		"another program":        {"sh: corosync-quorumtool: not found\n", `the "Quorum provider:" line is missing`},
+		"cut off before votes":   {whole[:strings.Index(whole, "\nVotequorum")], `the "Expected votes:" line is missing`},
+		"cut off before members": {whole[:strings.Index(whole, "\nMembership")], "the membership information is missing"},
+		"cut off between members": {strings.TrimSuffix(whole, "         3          1 n3\n"),
+			"members (2) does not match the node count (3)"},
+		"cut off within a member": {whole[:len(whole)-len("  1 n3\n")],
+			`membership row "         3        ": missing or invalid vote count`},
+		"unknown answer": {strings.Replace(whole, "Yes", "Maybe", 1), `the "Quorate:" line has an invalid value: "Maybe"`},
+		"negative votes": {strings.Replace(whole, "Total votes:      3", "Total votes:      -3", 1),
+			`the "Total votes:" line has an invalid value: "-3"`},
+		"other columns": {strings.Replace(whole, "Votes Name", "Votes State Name", 1),
+			"unexpected columns in the membership table"},
+		"figures missing": {strings.Replace(whole, "\nMembership", "Unable to get node 2 info\n\nMembership", 1),
+			"Unable to get node 2 info"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -13,9 +13,10 @@ import (
 	"testing"
 	"time"
 
+	gossh "golang.org/x/crypto/ssh"
+
 	"clusterctl/ssh"
 	"clusterctl/ssh/sshtest"
-	gossh "golang.org/x/crypto/ssh"
 )
 
 // person answers the questions of a Dialer, and notes them.
@@ -162,7 +163,7 @@ func TestAWrongPasswordIsNotTriedEverywhere(t *testing.T) {
 	u := &person{password: "wrong"}
 	d := newDialer(t, ssh.Options{Ask: u.ask}, servers...)
 	for _, err := range dialAll(t, d, targets) {
-		if !errors.Is(err, ssh.ErrAuth) && !strings.Contains(fmt.Sprint(err), "wrong password") {
+		if !errors.Is(err, ssh.ErrAuth) && !strings.Contains(fmt.Sprint(err), "incorrect password") {
 			t.Errorf("error %v", err)
 		}
 	}
@@ -251,7 +252,8 @@ func TestARefusedLoginIsNotRepeated(t *testing.T) {
 	t.Run("in the time of a penalty", func(t *testing.T) {
 		server := sshtest.New(t, sshtest.Config{Greeting: "Not allowed at this time\r\n"})
 		_, err := newDialer(t, ssh.Options{Identities: []string{key}}, server).Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{server.Addr()}})
-		if e := dialError(t, err, ssh.StageHandshake); server.Connections() != 1 || !strings.Contains(err.Error(), "PerSourcePenalties") || !strings.Contains(e.Remedy(), "wait") {
+		e := dialError(t, err, ssh.StageHandshake)
+		if server.Connections() != 1 || !strings.Contains(err.Error(), "PerSourcePenalties") || !strings.Contains(e.Remedy(), "Wait") {
 			t.Errorf("%d connections, error %v with remedy %q", server.Connections(), err, e.Remedy())
 		}
 	})

@@ -3,9 +3,12 @@
 package ssh_test
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
 	"errors"
+	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -15,11 +18,12 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
 	"github.com/google/go-cmp/cmp"
 	gossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
+
+	"clusterctl/ssh"
+	"clusterctl/ssh/sshtest"
 )
 
 // startAgent serves an agent with new keys of these names, and returns its socket and the keys.
@@ -176,7 +180,7 @@ func TestKeysThatWereAskedForComeFirst(t *testing.T) {
 
 	last := sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{held[6].PublicKey()}, MaxAuth: 6})
 	e := dialError(t, logIn(t, last, socket, "", ssh.Options{}), ssh.StageAuth)
-	if !errors.Is(e, ssh.ErrAuth) || !strings.Contains(e.Remedy(), "too many keys") {
+	if !errors.Is(e, ssh.ErrAuth) || !strings.Contains(e.Remedy(), "only allows 6 attempts") {
 		t.Errorf("error %v with remedy %q, want one about too many keys", e, e.Remedy())
 	}
 
@@ -221,20 +225,26 @@ func TestARefusedLoginSuggestsRootUnlessAUserWasNamed(t *testing.T) {
 	}
 }
 
-func TestARefusedLoginSaysWhatWasOffered(t *testing.T) {
+func TestARefusedLoginNamesUnusableKeysAndLogsTheOfferedOnes(t *testing.T) {
 	dir := t.TempDir()
 	key, _ := newKeyFile(t, filepath.Join(dir, "key"), "")
 	encrypted, _ := newKeyFile(t, filepath.Join(dir, "encrypted"), "secret")
 	write(t, filepath.Join(dir, "broken"), "hello")
 	socket, _, _ := startAgent(t, "laptop")
 	server := sshtest.New(t, sshtest.Config{})
-	err := logIn(t, server, socket, "IdentityFile "+encrypted+"\nIdentityFile "+dir+"/broken", ssh.Options{Identities: []string{key}, Login: "admin"})
+	var log bytes.Buffer
+	logger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	opts := ssh.Options{Identities: []string{key}, Login: "admin", Log: logger}
+	err := logIn(t, server, socket, "IdentityFile "+encrypted+"\nIdentityFile "+dir+"/broken", opts)
 	e := dialError(t, err, ssh.StageAuth)
-	for _, want := range []string{"n1: log in to admin@" + server.Addr() + ": login refused: offered " + key + ", agent's laptop;",
-		encrypted + ": encrypted", "broken: ssh: no key found"} {
+	denied := fmt.Sprintf("n1: cannot log in as admin@127.0.0.1 port %d: permission denied (publickey): ", server.Port())
+	for _, want := range []string{denied, encrypted + ": the key is encrypted", "broken: ssh: no key found"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v\nlacks %q", err, want)
 		}
+	}
+	if want := fmt.Sprintf("offered=%q", key+", agent's laptop"); !strings.Contains(log.String(), want) {
+		t.Errorf("the log lacks %s:\n%s", want, &log)
 	}
 	if !errors.Is(err, ssh.ErrAuth) || !strings.Contains(e.Remedy(), "admin") {
 		t.Errorf("error %v with remedy %q", err, e.Remedy())
@@ -312,9 +322,9 @@ func TestAPassphraseThatIsNotGiven(t *testing.T) {
 		asked int
 		want  string
 	}{
-		{"wrong", func(string) ([]byte, error) { return []byte("wrong"), nil }, 3, "wrong passphrase"},
+		{"wrong", func(string) ([]byte, error) { return []byte("wrong"), nil }, 3, "incorrect passphrase"},
 		{"refused", func(string) ([]byte, error) { return nil, noThanks }, 1, "interrupted"},
-		{"nobody to ask", nil, 0, "no terminal"},
+		{"nobody to ask", nil, 0, "cannot prompt for the passphrase"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			asked := 0

@@ -9,8 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/ssh"
 	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/ssh"
 )
 
 // configured returns a Dialer whose home has text as its ~/.ssh/config, and that home.
@@ -160,8 +161,8 @@ func TestBadOptionsAreErrors(t *testing.T) {
 		want string
 	}{
 		{"config file that is not there", ssh.Options{ConfigFiles: []string{"/nonexistent"}}, "/nonexistent"},
-		{"quote that is not closed", ssh.Options{ConfigFiles: []string{"~/quote"}}, "quote:3: user: a quote is not closed"},
-		{"files that include each other", ssh.Options{ConfigFiles: []string{"~/loop"}}, "include each other"},
+		{"quote that is not closed", ssh.Options{ConfigFiles: []string{"~/quote"}}, "quote:3: user: missing closing quote"},
+		{"files that include each other", ssh.Options{ConfigFiles: []string{"~/loop"}}, "too many nested Include directives"},
 		{"identity that is not there", ssh.Options{Identities: []string{"~/none"}}, "none"},
 		{"identity that is no key", ssh.Options{Identities: []string{"~/nokey"}}, "nokey: ssh: no key found"},
 	} {

@@ -10,9 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	gossh "golang.org/x/crypto/ssh"
+
 	"clusterctl/ssh"
 	"clusterctl/ssh/sshtest"
-	gossh "golang.org/x/crypto/ssh"
 )
 
 func TestDetours(t *testing.T) {
@@ -126,7 +127,7 @@ func TestAHostThatIsOffIsNotBlamedOnTheJumpHost(t *testing.T) {
 		return []ssh.Detour{{Jump: jump.Addr(), Host: "127.0.0.1", Login: off.Addr()}}
 	}})
 	remedy := dialError(t, err, ssh.StageTCP).Remedy()
-	if !strings.HasPrefix(remedy, "check that the host is up") || !strings.Contains(remedy, "AllowTcpForwarding") {
+	if !strings.HasPrefix(remedy, "Check that the host is up") || !strings.Contains(remedy, "AllowTcpForwarding") {
 		t.Error(remedy)
 	}
 }
@@ -138,7 +139,8 @@ func TestAFailureIsToldOnce(t *testing.T) {
 	}
 	server.Close()
 	_, err = newDialer(t, ssh.Options{}).Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{"admin@" + server.Addr(), server.Addr()}})
-	if text := dialError(t, err, ssh.StageTCP).Error(); strings.Count(text, server.Addr()) != 1 {
+	address := fmt.Sprintf("127.0.0.1 port %d", server.Port())
+	if text := dialError(t, err, ssh.StageTCP).Error(); strings.Count(text, address) != 1 {
 		t.Error(text)
 	}
 }

@@ -12,15 +12,17 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	gossh "golang.org/x/crypto/ssh"
+
 	"clusterctl/ssh"
 	"clusterctl/ssh/sshtest"
-	gossh "golang.org/x/crypto/ssh"
 )
 
 // newKeyFile writes a new private key, encrypted unless passphrase is empty, and returns its name and public half.
@@ -208,13 +210,15 @@ func TestFailuresSayWhatFailed(t *testing.T) {
 		stage                 ssh.Stage
 		want                  string
 	}{
-		{"refused", closed.Addr().String(), "", ssh.StageTCP, "n1: connect to " + closed.Addr().String() + ": connection refused"},
-		{"no such name", "n1.invalid", "", ssh.StageResolve, "n1: resolve n1.invalid: "},
-		{"bad port", "n1:0", "", ssh.StageResolve, `port "0" is not a number from 1 to 65535`},
-		{"no host", "root@", "", ssh.StageResolve, "has no host"},
-		{"bad port in ssh_config", "n1", "Port ssh", ssh.StageResolve, `port "ssh" is not a number`},
-		{"proxy command", "n1", "ProxyCommand sh -c 'echo no way to %h >&2; exit 1'", ssh.StageHandshake, "its ProxyCommand failed: exit status 1: no way to n1"},
-		{"jump hosts that lead to each other", "n1", "Host n1 b\nProxyJump a\nHost a\nProxyJump b", ssh.StageJump, "lead to each other"},
+		{"refused", closed.Addr().String(), "", ssh.StageTCP,
+			fmt.Sprintf("n1: cannot connect to 127.0.0.1 port %d: connection refused", closed.Addr().(*net.TCPAddr).Port)},
+		{"no such name", "n1.invalid", "", ssh.StageResolve, "n1: could not resolve hostname n1.invalid: "},
+		{"bad port", "n1:0", "", ssh.StageResolve, `invalid port "0": must be a number from 1 to 65535`},
+		{"no host", "root@", "", ssh.StageResolve, "missing host name"},
+		{"bad port in ssh_config", "n1", "Port ssh", ssh.StageResolve, `invalid port "ssh": must be a number`},
+		{"proxy command", "n1", "ProxyCommand sh -c 'echo no way to %h >&2; exit 1'", ssh.StageHandshake,
+			"ProxyCommand failed: exit status 1: no way to n1"},
+		{"jump hosts that lead to each other", "n1", "Host n1 b\nProxyJump a\nHost a\nProxyJump b", ssh.StageJump, "contains a loop"},
 		{"jump host that is no address", "n1", "ProxyJump a:x", ssh.StageJump, `port "x"`},
 		{"jump host that refuses", "n1", "Host n1\nProxyJump " + closed.Addr().String(), ssh.StageJump, "connection refused"},
 	} {
@@ -265,7 +269,7 @@ func TestAllAddressesTogetherHaveOneTimeout(t *testing.T) {
 	other := sshtest.New(t, sshtest.Config{Hang: sshtest.AfterTCP})
 	target := ssh.Target{Name: "n1", Addresses: []string{mute.Addr(), other.Addr()}}
 
-	t.Run("those that were tried are all reported", func(t *testing.T) {
+	t.Run("those that were tried are all recorded", func(t *testing.T) {
 		withSufficientLimit(t, 300*time.Millisecond, func(limit time.Duration) error {
 			d := newDialer(t, ssh.Options{ConnectTimeout: limit}, mute, other)
 			ssh.SetHeadStart(d, time.Millisecond)
@@ -277,8 +281,9 @@ func TestAllAddressesTogetherHaveOneTimeout(t *testing.T) {
 			if len(e.Others) == 0 {
 				return fmt.Errorf("the second address was not tried: %w", err)
 			}
-			if len(e.Others) != 1 || !strings.Contains(err.Error(), mute.Addr()) || !strings.Contains(err.Error(), other.Addr()) {
-				t.Errorf("error %v, want one about both addresses", err)
+			tried := []string{e.Address, e.Others[0].Address}
+			if len(e.Others) != 1 || !slices.Contains(tried, mute.Addr()) || !slices.Contains(tried, other.Addr()) {
+				t.Errorf("error %v with others %v, want an attempt for each address", err, e.Others)
 			}
 			return nil
 		})

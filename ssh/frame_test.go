@@ -6,9 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/ssh"
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"clusterctl/ssh"
 )
 
 func TestAnswersAreReadByTheirLengths(t *testing.T) {
@@ -27,12 +28,12 @@ func TestBrokenAnswersAreErrors(t *testing.T) {
 	for _, tt := range []struct{ name, frame, want string }{
 		{"end in the first line", "a 1 0", "unexpected EOF"},
 		{"end in the output", "a 1 0 5 0\nabc", "unexpected EOF"},
-		{"not an answer", "hello\n", "not an answer"},
-		{"too few numbers", "a 1 0 5\n", "not an answer"},
-		{"too many numbers", "a 1 0 5 0 0\n", "not an answer"},
-		{"negative length", "a 1 0 -5 0\n", "not an answer"},
-		{"status that is none", "a 1 256 0 0\n", "not an answer"},
-		{"more than memory holds", "a 1 0 9223372036854775807 0\n", "bytes of output"},
+		{"not an answer", "hello\n", "invalid response"},
+		{"too few numbers", "a 1 0 5\n", "invalid response"},
+		{"too many numbers", "a 1 0 5 0 0\n", "invalid response"},
+		{"negative length", "a 1 0 -5 0\n", "invalid response"},
+		{"status that is none", "a 1 256 0 0\n", "invalid response"},
+		{"more than memory holds", "a 1 0 9223372036854775807 0\n", "output is too large"},
 		{"a line without end", strings.Repeat("x", 1<<20), "buffer full"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -88,7 +89,7 @@ func TestRequestsThatCannotBeSent(t *testing.T) {
 		{"no script", ssh.Command{}, "empty script"},
 		{"NUL in the script", ssh.Command{Script: "a\x00b"}, "NUL"},
 		{"NUL in an argument", ssh.Command{Script: "true", Args: []string{"\x00"}}, "NUL"},
-		{"argument too long for a process", ssh.Command{Script: "true", Args: []string{strings.Repeat("x", 128<<10)}}, "put it in Stdin"},
+		{"argument too long for a process", ssh.Command{Script: "true", Args: []string{strings.Repeat("x", 128<<10)}}, "use Stdin instead"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, err := ssh.EncodeRequest(1, tt.command); err == nil || !strings.Contains(err.Error(), tt.want) {

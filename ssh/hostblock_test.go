@@ -92,8 +92,8 @@ func TestWhatSSHConfigCannotExpressIsRefused(t *testing.T) {
 		endpoint ssh.Endpoint
 		want     string
 	}{
-		{"n*", ssh.Endpoint{HostName: "10.0.0.1"}, "pattern"},
-		{"!n1", ssh.Endpoint{HostName: "10.0.0.1"}, "pattern"},
+		{"n*", ssh.Endpoint{HostName: "10.0.0.1"}, "wildcard"},
+		{"!n1", ssh.Endpoint{HostName: "10.0.0.1"}, "wildcard"},
 		{"", ssh.Endpoint{HostName: "10.0.0.1"}, "empty"},
 		{"n1\nProxyCommand touch x", ssh.Endpoint{HostName: "10.0.0.1"}, "control character"},
 		{"n1", ssh.Endpoint{HostName: "10.0.0.1\rProxyCommand touch x"}, "control character"},

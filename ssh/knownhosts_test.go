@@ -16,10 +16,11 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
 	gossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"clusterctl/ssh"
+	"clusterctl/ssh/sshtest"
 )
 
 // newHostKeys returns keys of the kinds that a server has by default: ed25519, ecdsa, rsa.
@@ -81,7 +82,7 @@ func TestAnUnknownHostKeyIsRefused(t *testing.T) {
 	e := dialError(t, err, ssh.StageHostKey)
 	fields := strings.Fields(server.KnownHosts())
 	public, _, _, _, _ := gossh.ParseAuthorizedKey([]byte(strings.Join(fields[1:], " ")))
-	for _, want := range []string{"ssh-ed25519", gossh.FingerprintSHA256(public), server.Addr()} {
+	for _, want := range []string{"ssh-ed25519", gossh.FingerprintSHA256(public), fmt.Sprintf("127.0.0.1 port %d", server.Port())} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want one with %q", err, want)
 		}

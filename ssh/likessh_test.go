@@ -9,9 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	gossh "golang.org/x/crypto/ssh"
+
 	"clusterctl/ssh"
 	"clusterctl/ssh/sshtest"
-	gossh "golang.org/x/crypto/ssh"
 )
 
 // sideBySide is a place in which a Dialer logs in with a configuration for ssh(1): two servers, one and other, and the
@@ -80,7 +81,8 @@ func TestWithoutSSHASettingIsNamedThatOnlySSHCanEvaluate(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	_, err := b.byDialer(t, ssh.Options{ConfigFiles: []string{config}})
 	e := dialError(t, err, ssh.StageResolve)
-	if !strings.Contains(err.Error(), config+":1: Match exec") || !strings.Contains(e.Remedy(), "install") || b.one.Connections()+b.other.Connections() > 0 {
+	if !strings.Contains(err.Error(), config+":1: Match exec") || !strings.Contains(e.Remedy(), "Install the OpenSSH client") ||
+		b.one.Connections()+b.other.Connections() > 0 {
 		t.Errorf("error %v with remedy %q", err, e.Remedy())
 	}
 }
@@ -119,7 +121,7 @@ func TestANameThatAShellWouldObeyIsRefused(t *testing.T) {
 		for _, host := range []string{"x;touch {dir}/obeyed", "x$(touch {dir}/obeyed)", "-oProxyCommand=touch {dir}/obeyed"} {
 			d := newDialer(t, ssh.Options{ConfigFiles: []string{b.config(t, "config", config)}})
 			_, err := d.Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{b.words.Replace(host)}})
-			if err == nil || !strings.Contains(err.Error(), "means something to a shell") {
+			if err == nil || !strings.Contains(err.Error(), "contains invalid characters") {
 				t.Errorf("%s: error %v", host, err)
 			}
 		}

@@ -12,9 +12,10 @@ import (
 	"testing"
 	"time"
 
+	gossh "golang.org/x/crypto/ssh"
+
 	"clusterctl/ssh"
 	"clusterctl/ssh/sshtest"
-	gossh "golang.org/x/crypto/ssh"
 )
 
 // The flag counts, and without one the setting of ssh_config.
@@ -31,8 +32,8 @@ func TestConnectTimeoutOfSSHConfig(t *testing.T) {
 		opts ssh.Options
 		want string
 	}{
-		{"setting", ssh.Options{ConfigFiles: config("1")}, "waited 1s"},
-		{"flag", ssh.Options{ConfigFiles: config("30"), ConnectTimeout: 200 * time.Millisecond}, "waited 200ms"},
+		{"setting", ssh.Options{ConfigFiles: config("1")}, "timed out after 1s"},
+		{"flag", ssh.Options{ConfigFiles: config("30"), ConnectTimeout: 200 * time.Millisecond}, "timed out after 200ms"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := newDialer(t, tt.opts).Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{mute.Addr()}})

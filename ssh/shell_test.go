@@ -475,12 +475,16 @@ func TestAHostOnWhichNoShellStarts(t *testing.T) {
 		opts         ssh.Options
 		want, remedy string
 	}{
-		{"no bash", sshtest.Config{Login: []string{"/bin/sh", "-c", `PATH=/nonexistent; eval "$0"`}}, ssh.Options{}, "command not found", "install bash"},
-		{"nologin", sshtest.Config{Login: []string{"/bin/sh", "-c", "echo This account is not available >&2; exit 1"}}, ssh.Options{}, "status 1: This account is not available", ""},
+		{"no bash", sshtest.Config{Login: []string{"/bin/sh", "-c", `PATH=/nonexistent; eval "$0"`}}, ssh.Options{},
+			"command not found", "Install bash"},
+		{"nologin", sshtest.Config{Login: []string{"/bin/sh", "-c", "echo This account is not available >&2; exit 1"}},
+			ssh.Options{}, "(exit status 1): This account is not available", ""},
 		{"sudo that wants a password", sshtest.Config{Env: []string{"PATH=" + bin + ":/usr/bin:/bin"}}, ssh.Options{Sudo: true, Login: "admin"}, "a password is required", "NOPASSWD"},
-		{"a forced command", sshtest.Config{Login: []string{"/bin/sh", "-c", "echo Only backups are allowed."}}, ssh.Options{}, "status 0: Only backups are allowed.", ""},
-		{"endless greeting", sshtest.Config{Login: []string{"/bin/sh", "-c", "exec head -c 100000000 /dev/zero"}}, ssh.Options{}, "prints too much", ""},
-		{"no session", sshtest.Config{MaxSessions: -1}, ssh.Options{}, "refused another session", "MaxSessions"},
+		{"a forced command", sshtest.Config{Login: []string{"/bin/sh", "-c", "echo Only backups are allowed."}},
+			ssh.Options{}, "(exit status 0): Only backups are allowed.", ""},
+		{"endless greeting", sshtest.Config{Login: []string{"/bin/sh", "-c", "exec head -c 100000000 /dev/zero"}},
+			ssh.Options{}, "printed too much", ""},
+		{"no session", sshtest.Config{MaxSessions: -1}, ssh.Options{}, "refused to open another session", "MaxSessions"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			d, server := connected(t, tt.config, tt.opts)
@@ -570,7 +574,7 @@ func TestADeadConnectionIsNoticed(t *testing.T) {
 		if ok && !lost.Sent {
 			return err
 		}
-		if !ok || !strings.Contains(err.Error(), "no sign of life") {
+		if !ok || !strings.Contains(err.Error(), "has not responded for") {
 			t.Errorf("error %v, want a LostError for want of a sign of life", err)
 		}
 		return nil

@@ -94,7 +94,7 @@ func TestAPassphraseDecrypts(t *testing.T) {
 	}
 	k.Ask = func(string) (string, error) { return "another", nil }
 	cheap := bytes.Replace(file, []byte(" 18\n"), []byte(" 2\n"), 1)
-	if _, err := k.Decrypt(bytes.NewReader(cheap)); err == nil || err.Error() != "the passphrase is wrong" {
+	if _, err := k.Decrypt(bytes.NewReader(cheap)); err == nil || err.Error() != "incorrect passphrase" {
 		t.Errorf("got %v", err)
 	}
 }
@@ -141,17 +141,17 @@ func TestBadArchivesAreRefused(t *testing.T) {
 		archive []byte
 		want    string
 	}{
-		"no tar":         {[]byte("hello"), "not a backup of clusterctl"},
-		"another tar":    {edited("manifest.json", "", ""), "not a backup of clusterctl"},
-		"a newer format": {edited("manifest.json", `"format": 1`, `"format": 2, "nodes": 5`), "needs a newer clusterctl"},
-		"a missing file": {edited("cib.xml", "", ""), "it has only"},
-		"cut short":      {archive[:2100], "damaged"},
-		"another node":   {edited("corosync.conf", "nodeid: 3", "nodeid: 4"), "the nodes of its manifest"},
+		"no tar":         {[]byte("hello"), "not a clusterctl backup"},
+		"another tar":    {edited("manifest.json", "", ""), "not a clusterctl backup"},
+		"a newer format": {edited("manifest.json", `"format": 1`, `"format": 2, "nodes": 5`), "requires a newer version of clusterctl"},
+		"a missing file": {edited("cib.xml", "", ""), "files are present"},
+		"cut short":      {archive[:2100], "the backup is corrupt"},
+		"another node":   {edited("corosync.conf", "nodeid: 3", "nodeid: 4"), "does not match the manifest"},
 		"a broken CIB":   {edited("cib.xml", "</cib>", ""), "not valid XML"},
-		"a way out":      {edited("", "", "", &tar.Header{Name: "pve/../../x"}), "is invalid"},
-		"a link":         {edited("", "", "", &tar.Header{Name: "pve/x", Typeflag: tar.TypeSymlink, Linkname: "/"}), "neither a plain file"},
-		"a name twice":   {edited("", "", "", &tar.Header{Name: "cib.xml"}), "twice"},
-		"too large":      {make([]byte, backupfile.MaxSize+1), "larger than 32 MiB"},
+		"a way out":      {edited("", "", "", &tar.Header{Name: "pve/../../x"}), `invalid or duplicate file name "pve/../../x"`},
+		"a link":         {edited("", "", "", &tar.Header{Name: "pve/x", Typeflag: tar.TypeSymlink, Linkname: "/"}), "not a regular file"},
+		"a name twice":   {edited("", "", "", &tar.Header{Name: "cib.xml"}), `duplicate file name "cib.xml"`},
+		"too large":      {make([]byte, backupfile.MaxSize+1), "size limit of 32 MiB"},
 	} {
 		if _, err := backupfile.Parse(c.archive); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
@@ -165,7 +165,7 @@ func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 
 func TestAnEndlessFileIsNotReadToItsEnd(t *testing.T) {
 	_, err := keyring(t).Decrypt(io.MultiReader(strings.NewReader(backupfile.Magic), zeros{}))
-	if err == nil || !strings.Contains(err.Error(), "larger than 32 MiB") {
+	if err == nil || !strings.Contains(err.Error(), "size limit of 32 MiB") {
 		t.Errorf("got %v", err)
 	}
 }

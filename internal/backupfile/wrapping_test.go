@@ -84,21 +84,21 @@ func TestBackupsThatPeopleHaveHandled(t *testing.T) {
 		"gzip inside":                {encrypted(gzipped(archive)), ""},
 		"gzip outside":               {gzipped(file), ""},
 		"gzip that is cut":           {encrypted(gzipped(archive)[:200]), "truncated"},
-		"too large when unpacked":    {encrypted(bytes.Repeat(gzipped(make([]byte, 1<<20)), 33)), "larger than 32 MiB"},
-		"a link before the manifest": {with("a-link", "", ""), `"a-link" is neither`},
-		"cut before the manifest":    {encrypted(packed("./", entries(archive))[:600]), "damaged"},
-		"packed with its folder":     {encrypted(packed("prod/", entries(archive))), `in the folder "prod/"`},
-		"a renamed node":             {with(confName, strings.Replace(conf, "name: n2", "name: db2", 1), ""), "node 3 has one name"},
-		"another address":            {with(confName, strings.Replace(conf, "192.0.2.2", "192.0.2.7", 1), ""), "node 3 has one address"},
-		"no CIB":                     {with(confName, conf, "cib.xml"), "a file is missing"},
-		"only a copy of the CIB":     {with("cib.xml.bak", "", "cib.xml"), "a file is missing"},
-		"a renamed CIB":              {with("cib.xml.save", "", "cib.xml"), "a file is missing"},
-		"a moved CIB":                {with("nodes/old/cib.xml", "", "cib.xml"), "a file is missing"},
-		"no CIB, but an edited file": {with("nodes/n2/etc/hosts~", "", "cib.xml"), "a file is missing"},
+		"too large when unpacked":    {encrypted(bytes.Repeat(gzipped(make([]byte, 1<<20)), 33)), "size limit of 32 MiB"},
+		"a link before the manifest": {with("a-link", "", ""), `"a-link" is not a regular file`},
+		"cut before the manifest":    {encrypted(packed("./", entries(archive))[:600]), "the backup is corrupt"},
+		"packed with its folder":     {encrypted(packed("prod/", entries(archive))), `inside directory "prod/"`},
+		"a renamed node":             {with(confName, strings.Replace(conf, "name: n2", "name: db2", 1), ""), "name of node 3 differs"},
+		"another address":            {with(confName, strings.Replace(conf, "192.0.2.2", "192.0.2.7", 1), ""), "address of node 3 differs"},
+		"no CIB":                     {with(confName, conf, "cib.xml"), "files are present"},
+		"only a copy of the CIB":     {with("cib.xml.bak", "", "cib.xml"), "files are present"},
+		"a renamed CIB":              {with("cib.xml.save", "", "cib.xml"), "files are present"},
+		"a moved CIB":                {with("nodes/old/cib.xml", "", "cib.xml"), "files are present"},
+		"no CIB, but an edited file": {with("nodes/n2/etc/hosts~", "", "cib.xml"), "files are present"},
 		"cut in the first line":      {file[:15], "truncated"},
-		"empty":                      {nil, "it is empty"},
-		"copied as text":             {savedOnWindows(file), "copied as text"},
-		"decrypted":                  {archive, "encrypt it with age again"},
+		"empty":                      {nil, "the file is empty"},
+		"copied as text":             {savedOnWindows(file), "transferred in text mode"},
+		"decrypted":                  {archive, "re-encrypt it with age"},
 		"of pcs":                     {pcs, "pcs config restore"},
 		"of pcs, and encrypted":      {encrypted(pcs), "pcs config restore"},
 	} {
@@ -121,7 +121,7 @@ func TestAStrayFileOfANodeHidesNoMissingFile(t *testing.T) {
 		t.Error(err)
 	}
 	delete(files, backupfile.CIBName)
-	if _, err := backupfile.Parse(packed("./", files)); err == nil || !strings.Contains(err.Error(), `missing: "cib.xml"`) {
+	if _, err := backupfile.Parse(packed("./", files)); err == nil || !strings.Contains(err.Error(), `file "cib.xml" is missing`) {
 		t.Errorf("got %v, want the name of the CIB", err)
 	}
 }

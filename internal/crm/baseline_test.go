@@ -25,8 +25,8 @@ func TestRecordedFencingIsDamageOnlyIfItIsNew(t *testing.T) {
 	for _, c := range []struct{ before, after, want string }{
 		{"healthy", "healthy", ""},
 		{"healthy", "after-down", ""},
-		{"healthy", "fencing", "pacemaker is fencing n3"},
-		{"healthy", "fenced", "pacemaker has fenced n3; db"},
+		{"healthy", "fencing", "Pacemaker is fencing n3"},
+		{"healthy", "fenced", "Pacemaker has fenced n3; db"},
 		{"fencing", "fenced", ""},
 		{"fenced", "fenced", ""},
 		{"trouble", "trouble", ""},
@@ -45,15 +45,16 @@ func TestAFailureIsDamageUntilItIsRecovered(t *testing.T) {
 		change   func(*resource) // of the instance on n3
 		want     string
 	}{
-		{"it is stopped", "app", func(r *resource) { r.Nodes = nil }, "[the start of app failed on n3] []"},
-		{"it is failed", "app", func(r *resource) { r.Failed = true }, "[the start of app failed on n3] []"},
+		{"it is stopped", "app", func(r *resource) { r.Nodes = nil }, "[the start operation for app failed on n3] []"},
+		{"it is failed", "app", func(r *resource) { r.Failed = true }, "[the start operation for app failed on n3] []"},
 		{"it runs again", "app", func(*resource) {}, ""},
 		{"it runs elsewhere", "app", func(r *resource) { r.Nodes = []string{"n1"} }, ""},
 		{"it is starting", "app", func(r *resource) { r.Nodes, r.Pending = []string{"n1"}, "Starting" }, ""},
 		{"the admin has disabled it", "app", func(r *resource) { r.Nodes, r.Disabled = nil, true }, ""},
 		{"it did not run before", "off", func(*resource) {}, ""},
-		{"a clone lacks an instance", "ping", func(r *resource) { r.Nodes = nil }, "[the start of ping failed on n3] [n1 n2]"},
-		{"no instance is promoted", "pg", func(r *resource) { r.Role = "Unpromoted" }, "[the start of pg failed on n3] [n1 n2 n3]"},
+		{"a clone lacks an instance", "ping", func(r *resource) { r.Nodes = nil }, "[the start operation for ping failed on n3] [n1 n2]"},
+		{"no instance is promoted", "pg", func(r *resource) { r.Role = "Unpromoted" },
+			"[the start operation for pg failed on n3] [n1 n2 n3]"},
 	} {
 		s := recorded(t, "3.0.0-healthy")
 		before := s.Baseline()

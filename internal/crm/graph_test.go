@@ -39,7 +39,7 @@ func TestATransitionIsAppliedToAState(t *testing.T) {
 	}
 	got := fmt.Sprint(crm.Moves(before, before.After(transition, func(node string) bool { return node != "n1" })))
 	const want = "[ip: n1 -> n2 db: stops on n1, keeps running on n2 db (promoted): n1 -> n2 web: restarts on guest vm: n2 -> n3 " +
-		"bound: stops, no other node can run it]"
+		"bound: stops (no other node can run it)]"
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -55,7 +55,8 @@ func TestBothFormatsSayTheSame(t *testing.T) {
 		got := fmt.Sprintln(s.Version, s.Fencing, s.Member(1).Maintenance, s.Member(2).Standby, s.HasJoined(3), s.HasJoined(4), s.Failures,
 			s.IDsWhere(func(r crm.Resource) bool { return !r.Managed && r.RunsOn("n3") }),
 			s.IDsWhere(func(r crm.Resource) bool { return r.Disabled || r.Parent == "web" }))
-		want := version + " true true true true false [the asyncmon of app failed on n3 (Simulated failure)] [db ip] [ip httpd off]\n"
+		want := version + " true true true true false [the asyncmon operation for app failed on n3 (Simulated failure)] " +
+			"[db ip] [ip httpd off]\n"
 		if got != want {
 			t.Errorf("got  %swant %s", got, want)
 		}
@@ -115,7 +116,8 @@ func TestIncidentsInTheOldFormat(t *testing.T) {
 		got = append(got, i.Text)
 	}
 	want := []string{
-		"the start of db failed on a (not installed)", "the stop of db failed on b (Timed Out)", "pacemaker has fenced b",
+		"the start operation for db failed on a (not installed)", "the stop operation for db failed on b (Timed Out)",
+		"Pacemaker has fenced b",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
@@ -133,7 +135,7 @@ func TestMovesWhenANodeStops(t *testing.T) {
 	for _, version := range []string{"2.1.5", "3.0.0"} {
 		got := fmt.Sprintf("%q", crm.Moves(recorded(t, version+"-healthy"), recorded(t, version+"-after-down")))
 		for _, want := range []string{
-			"app: n3 -> n", "db: stops, no other node can run it", "ping: stops on n3, keeps running on n1, n2", "pg (promoted): n3 -> n",
+			"app: n3 -> n", "db: stops (no other node can run it)", "ping: stops on n3, keeps running on n1, n2", "pg (promoted): n3 -> n",
 		} {
 			if !strings.Contains(got, want) || strings.Contains(got, "off:") {
 				t.Errorf("%s: want %q in %s", version, want, got)
@@ -164,8 +166,8 @@ func TestOnlyNewIncidentsEndAWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{
-		"healthy": "", "trouble": "", "nodc": "the election of a DC",
-		"fencing": "n3 to join, pacemaker is fencing n3", "fenced": "n3 to join, pacemaker has fenced n3",
+		"healthy": "", "trouble": "", "nodc": "a DC to be elected",
+		"fencing": "n3 to join, Pacemaker is fencing n3", "fenced": "n3 to join, Pacemaker has fenced n3",
 	} {
 		s := recorded(t, "3.0.0-"+name)
 		got := w.Missing(s)
@@ -231,7 +233,9 @@ func bundleWith(t *testing.T, nodes ...string) *crm.State {
 }
 
 func TestAReplicaIsStrandedOnlyIfItsBundleHasNoOther(t *testing.T) {
-	for other, want := range map[string]string{"n2": "[web-podman-0: stops on n1]", "": "[web-podman-0: stops, no other node can run it]"} {
+	for other, want := range map[string]string{
+		"n2": "[web-podman-0: stops on n1]", "": "[web-podman-0: stops (no other node can run it)]",
+	} {
 		if got := fmt.Sprint(crm.Moves(bundleWith(t, "n1", other), bundleWith(t, "", other))); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

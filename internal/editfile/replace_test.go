@@ -51,9 +51,9 @@ func TestReplaceRefuses(t *testing.T) {
 	loop := filepath.Join(dir, "loop")
 	must(t, os.Symlink("loop", loop))
 	for at, want := range map[string]string{
-		path:                       "it has changed meanwhile",
-		dir:                        "is not a plain file",
-		fifo:                       "is not a plain file",
+		path:                       "has been modified since it was read",
+		dir:                        "is not a regular file",
+		fifo:                       "is not a regular file",
 		loop:                       "too many links",
 		filepath.Join(dir, "none"): "no such file",
 	} {

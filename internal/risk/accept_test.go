@@ -31,7 +31,7 @@ func TestAWordCoversItsCodeOrOneSubject(t *testing.T) {
 func TestARefusalShowsItsWordReadyToPaste(t *testing.T) {
 	var ps problem.Problems
 	risk.NewAccepted().Refuse(&ps, problem.CodeNameInUse, "/etc/a $b", "", "edit it", "it has the name")
-	if !strings.HasSuffix(ps[0].Remedy, " --accept 'name-in-use:/etc/a $b'") {
+	if !strings.HasSuffix(ps[0].Remedy, " --accept 'name-in-use:/etc/a $b' to the command.") {
 		t.Error(ps)
 	}
 }

@@ -113,12 +113,12 @@ func TestWhatExceedsALimitIsRefusedEarly(t *testing.T) {
 		says     string
 		mostRead int64
 	}{
-		"a bomb":          {gzipped(zeros), "100 times its size", 2 << 20},
-		"a bomb in a zip": {zipped(zeros), "100 times its size", 2 << 20},
-		"a huge member":   {hugeHeader.Bytes(), "more than 8 MiB", 0},
-		"large members":   {tarred(zeros, zeros, zeros), "more than 8 MiB", 9 << 20},
-		"many members":    {tarred(slices.Repeat([][]byte{nil}, 21)...), "more than 20 files", 0},
-		"deep nesting":    {tarred(tarred(tarred(tarred(tarred(nil))))), "4 deep", 0},
+		"a bomb":          {gzipped(zeros), "100 times its compressed size", 2 << 20},
+		"a bomb in a zip": {zipped(zeros), "100 times its compressed size", 2 << 20},
+		"a huge member":   {hugeHeader.Bytes(), "size limit of 8 MiB", 0},
+		"large members":   {tarred(zeros, zeros, zeros), "size limit of 8 MiB", 9 << 20},
+		"many members":    {tarred(slices.Repeat([][]byte{nil}, 21)...), "too many files (the limit is 20)", 0},
+		"deep nesting":    {tarred(tarred(tarred(tarred(tarred(nil))))), "4 levels deep", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, size, err := walk(t, row.data)
