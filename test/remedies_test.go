@@ -18,6 +18,8 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // situation is a cluster that is not well, and what an admin comes to who runs
@@ -95,7 +97,8 @@ func situations(n1, n2, n3 string) []situation {
 				s.t.Errorf("the rest of the cluster: %+v", st)
 			}
 		}},
-		{name: "corosync is not installed any more on a node", first: true, plant: broken("mv /usr/sbin/corosync /root"), ask: "doctor", left: "install it: apt-get install corosync", spoils: true},
+		{name: "corosync is not installed any more on a node", first: true, plant: broken("mv /usr/sbin/corosync /root"), ask: "doctor",
+			left: "install corosync: apt-get install corosync", spoils: true},
 		{name: "an address was given to another node", plant: func(s *site) {
 			a := s.Node(n3).Addr(1)
 			s.on(n3, fmt.Sprintf("ip addr del %s/24 dev link1", a))
@@ -249,23 +252,25 @@ type answer struct {
 	commands []string
 }
 
-// commandLine is a command in a remedy: it is the remedy, or comes after a colon.
-// Like a shell, it does not end at a semicolon in quotes.
-var commandLine = regexp.MustCompile(`(?:^|: )((?:clusterctl|ssh) (?:'[^']*'|\\.|[^;'])+)`)
+// lastResort matches the sentence with which the risky part of a remedy begins.
+var lastResort = regexp.MustCompile(`only if|If that is impossible`)
 
-// prose is what a sentence says of a command after it.
-var prose = regexp.MustCompile(`,? (?:takes|puts|makes|shows|says|looks|gives|once|to see) .*`)
+// repairsFromHere reports whether a command of a remedy is for the admin's machine, and does more than look.
+func repairsFromHere(command string) bool {
+	isForHere := strings.HasPrefix(command, "clusterctl ") || strings.HasPrefix(command, "ssh ")
+	return isForHere && !strings.HasSuffix(command, " doctor") && !strings.HasSuffix(command, " status")
+}
 
 // read adds what a cause, or a problem, says. What may cost data is not run: it
 // is what only a person can decide.
 func (a *answer) read(node, message, remedy, command string) {
-	a.text += fmt.Sprintf("%s: %s -> %s $ %s\n", node, message, remedy, command)
-	for _, last := range []string{"only if", "if that is impossible"} {
-		remedy, _, _ = strings.Cut(remedy, last)
-	}
-	lines := []string{command}
-	for _, m := range commandLine.FindAllStringSubmatch(remedy, -1) {
-		lines = append(lines, strings.TrimSpace(prose.ReplaceAllString(m[1], "")))
+	a.text += fmt.Sprintf("%s: %s -> %s $ %s\n", node, message, howto.OneLine(remedy), command)
+	lines := strings.Split(command, "\n")
+	for _, item := range howto.Items(remedy) {
+		if lastResort.MatchString(item.Sentence) {
+			break
+		}
+		lines = append(lines, lists.Filter(item.Commands, repairsFromHere)...)
 	}
 	for _, line := range lines {
 		if line != "" && !slices.Contains(a.commands, line) {
@@ -336,6 +341,9 @@ func (s *site) run(line string) answer {
 	return answer{}
 }
 
+// mayBeRepeated matches the failures after which the same command is no loop.
+var mayBeRepeated = regexp.MustCompile(`[Rr]un the (original )?command again|The node may be overloaded|the cluster is split`)
+
 // follow runs the command that status or doctor prints first, looks again, and so
 // on until there is nothing to run. What a command that fails prints is run next.
 // It returns the last answer, "" when nothing is wrong.
@@ -354,7 +362,7 @@ func (s *site) follow(ask, choose string) string {
 		}
 		said := s.run(line)
 		// The members may be apart for a moment while they change to another link. A split that lasts uses up all rounds.
-		begun[now.text+line] = !strings.Contains(said.text, "run the command again") && !strings.Contains(said.text, "the cluster is split")
+		begun[now.text+line] = !mayBeRepeated.MatchString(said.text)
 		for _, next := range said.commands {
 			s.run(next)
 		}

@@ -33,7 +33,7 @@ func TestNodeRenameWithoutARestart(t *testing.T) {
 	s.shows(cli.ExitOK, "op", "resume")
 	s.hasOutput("n2", "uname -n; cat /etc/hostname; pidof corosync", "db2 db2 "+pid)
 	s.onEach("getent hosts db2 && ! grep -w n2 /etc/hosts /etc/corosync/corosync.conf")
-	s.mentions(s.shows(cli.ExitOK, "rename", "n2", "db2", "--yes"), "db2 has its name already")
+	s.mentions(s.shows(cli.ExitOK, "rename", "n2", "db2", "--yes"), "the node is already named db2")
 
 	s.on("n3", "hostname db3")
 	s.mentions(s.ctl("doctor"), "rename n3 db3")
@@ -65,7 +65,7 @@ func TestNodeRenameWithFencing(t *testing.T) {
 	s.each(func(n *lab.Node) error {
 		return n.WriteFile("/usr/sbin/fence_plug", []byte(readFile(t, "testdata/pacemaker/fence_plug")), 0o755)
 	})
-	s.mentions(s.shows(cli.ExitFailed, "rename", "n3", "db3", "--yes"), "the fence device fence finds a node's plug")
+	s.mentions(s.shows(cli.ExitFailed, "rename", "n3", "db3", "--yes"), "fence device fence looks up plugs by node name")
 	s.on("n1", "crm_resource --delete --resource fence --resource-type primitive\n"+namesInCIB)
 	s.on("n2", "echo 'resource r0 { on n3 { } }' >/etc/drbd.conf")
 	s.mentions(s.shows(cli.ExitOK, "rename", "n3", "db3", "--dry-run"), "/etc/drbd.conf", "node_list")
@@ -101,7 +101,7 @@ func TestNodeRenameWithFencing(t *testing.T) {
 		s.mentions(s.shows(cli.ExitOK, "conf", "set", "nodelist.node[n2].name", "db2", "--restart", "--dry-run"), "rename n2 db2")
 		s.shows(cli.ExitOK, "rename", "n2", "db2", "--yes")
 		s.on("n1", `cibadmin --modify --xml-text '<rsc_location id="location-app-n2--INFINITY" node="n2"/>'`)
-		s.mentions(s.ctl("doctor"), "location constraints name n2")
+		s.mentions(s.ctl("doctor"), "location constraints refer to n2, which is not a cluster node")
 		s.shows(cli.ExitOK, "rename", "n2", "db2", "--yes")
 		s.hasOutput("n1", `cibadmin -Q -o constraints | grep -c 'node="db2"'`, "1")
 		s.checkUnharmed()
@@ -132,20 +132,20 @@ func TestNodeRenameSearchesAndProves(t *testing.T) {
 	s.on("n3", "crm_resource --resource fence --set-parameter pcmk_host_list --parameter-value 'n1 n2 n3'\n"+namesInFiles)
 	refusal := s.shows(cli.ExitFailed, "rename", "n3", "db3", "--yes")
 	s.mentions(refusal, "name-in-use:/etc/fstab", "name-in-use:/etc/exports", "name-in-use:/srv/app.conf", "name-at-boot:/usr/local/bin/setup")
-	if strings.Count(refusal.err, "--accept") != 4 || strings.Contains(refusal.err, "hunter2") {
+	if strings.Count(refusal.err, "add --accept ") != 4 || strings.Contains(refusal.err, "hunter2") {
 		t.Errorf("it says too much:\n%s", refusal.err)
 	}
 
 	s.on("n3", "sed -i s/n3/10.99.10.13/ /etc/fstab; echo '/srv n3(rw) db3(rw)' >/etc/exports; rm /usr/local/bin/setup")
 	dryRun := s.command(t.Context(), "rename", "n3", "db3", "--dry-run")
 	dryRun.Env = append(dryRun.Env, "CLUSTERCTL_ACCEPT=typo,name-in-use")
-	if out, err := dryRun.CombinedOutput(); err != nil || !strings.Contains(string(out), "--accept typo covers nothing") {
+	if out, err := dryRun.CombinedOutput(); err != nil || !strings.Contains(string(out), "--accept typo does not match any reported risk") {
 		t.Errorf("%v:\n%s", err, out)
 	}
 	rename := []string{"rename", "n3", "db3", "--yes", "--accept", "name-in-use:/srv/app.conf"}
 	failed := s.shows(cli.ExitFailed, rename...)
 	failed.err = strings.ToLower(failed.err) // Pacemaker 3 starts its reasons with a capital letter
-	s.mentions(failed, "the start of app failed on db3 (not configured)")
+	s.mentions(failed, "the start operation for app failed on db3 (not configured)")
 	s.hasOutput("n3", "uname -n; crm_node -n; ls /run/note-*", "n3 n3 /run/note-app /run/note-db")
 	s.onEach("getent hosts n3 && ! grep db3 /etc/hosts")
 
@@ -158,8 +158,8 @@ func TestNodeRenameSearchesAndProves(t *testing.T) {
 	s.on("n3", "sed -i 2d /usr/lib/ocf/resource.d/lab/Note")
 	s.killAt("n3", "do undrain-3", rename...)
 	resumed := s.shows(cli.ExitOK, "op", "resume")
-	s.mentions(resumed, "/etc/exports:1 on db3 still has n3", "/srv/app.conf:1 on db3 still has n3")
-	if strings.Count(resumed.err, "still has") != 2 {
+	s.mentions(resumed, "/etc/exports:1 on db3 still refers to n3", "/srv/app.conf:1 on db3 still refers to n3")
+	if strings.Count(resumed.err, "still refers to") != 2 {
 		t.Errorf("it lists too much:\n%s", resumed.err)
 	}
 	s.checkUnharmed()

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -47,16 +48,32 @@ END`)
 	return s, fencing
 }
 
-// takeSteps runs the commands that a refusal shows, in their order.
+// printedRemedies returns the remedies that clusterctl has printed below its errors, without their arrows and margins.
+func printedRemedies(stderr string) string {
+	var remedies strings.Builder
+	isError := false
+	for line := range strings.Lines(stderr) {
+		if !strings.HasPrefix(line, " ") {
+			isError = strings.HasPrefix(line, "error: ")
+		}
+		for _, margin := range []string{"  -> ", "     "} {
+			if text, isRemedy := strings.CutPrefix(line, margin); isRemedy && isError {
+				remedies.WriteString(text)
+			}
+		}
+	}
+	return remedies.String()
+}
+
+// takeSteps runs the commands that a refusal shows for the admin's machine, in their order.
 func (s *site) takeSteps(refusal result) {
 	s.t.Helper()
-	for line := range strings.Lines(refusal.err) {
-		line, _, _ = strings.Cut(strings.Trim(line, " |\n"), "; to continue anyway")
-		if args, isOwn := strings.CutPrefix(line, "clusterctl "); isOwn {
+	for _, command := range howto.Commands(printedRemedies(refusal.err)) {
+		if args, isOwn := strings.CutPrefix(command, "clusterctl "); isOwn {
 			s.shows(cli.ExitOK, append(strings.Fields(args), "--yes")...)
-		} else if i := strings.Index(line, "ssh "); i >= 0 {
-			if out, err := s.Command(s.t.Context(), "sh", "-c", line[i:]).CombinedOutput(); err != nil {
-				s.t.Fatalf("%s: %v\n%s", line[i:], err, out)
+		} else if strings.HasPrefix(command, "ssh ") {
+			if out, err := s.Command(s.t.Context(), "sh", "-c", command).CombinedOutput(); err != nil {
+				s.t.Fatalf("%s: %v\n%s", command, err, out)
 			}
 		}
 	}

@@ -80,7 +80,7 @@ func TestNodeRenumberAClusterWithOneNIC(t *testing.T) {
 
 	s.shows(cli.ExitOK, append(moveArgs(secondNetwork), "--dry-run")...)
 	s.beside("ip addr add 10.99.1.13/24 dev mgmt0")
-	if r := s.must(cli.ExitFailed, moveArgs(secondNetwork)...); !strings.Contains(r.err, "10.99.1.13 is in use") {
+	if r := s.must(cli.ExitFailed, moveArgs(secondNetwork)...); !strings.Contains(r.err, "10.99.1.13 on mgmt0 is already in use") {
 		t.Errorf("want the address that is taken: %v", r)
 	}
 	s.hasAddresses(before)
@@ -88,7 +88,7 @@ func TestNodeRenumberAClusterWithOneNIC(t *testing.T) {
 
 	r := s.must(cli.ExitOK, moveArgs(secondNetwork)...)
 	t.Log(r)
-	if !strings.Contains(r.err, "/etc/other.conf:1 on n2 still has 10.99.0.12") {
+	if !strings.Contains(r.err, "/etc/other.conf:1 on n2 still refers to 10.99.0.12") {
 		t.Errorf("want the other file: %v", r)
 	}
 	s.hasAddresses(before, firstNetwork, secondNetwork)
@@ -141,8 +141,8 @@ func TestNodeRenumberToAWrongNetwork(t *testing.T) {
 	before, watchers := s.addresses(), s.watch(s.names()...)
 	s.beside("ip addr add 10.99.7.1/24 dev mgmt0 noprefixroute") // a router, which does not lead to the admin
 	for want, args := range map[string][]string{
-		"this machine reaches the new address 10.99.7.11": moveArgs("10.99.7."),
-		"the gateway 10.99.1.9 does not answer":           append(moveArgs(secondNetwork), "--gateway", "10.99.1.9"),
+		"this machine can reach the new address 10.99.7.11": moveArgs("10.99.7."),
+		"the gateway 10.99.1.9 does not answer":             append(moveArgs(secondNetwork), "--gateway", "10.99.1.9"),
 	} {
 		r := s.must(cli.ExitFailed, args...)
 		if t.Log(r); !strings.Contains(r.err, want) || strings.Contains(r.err, "--confirm") {
@@ -215,7 +215,7 @@ func TestNodeRenumberByHandWithPacemaker(t *testing.T) {
 	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})
 	resources := s.resourceLog()
 	args := []string{"--yes", "renumber", "10.99.10.12=10.99.20.12"}
-	if r := s.must(cli.ExitFailed, args...); !strings.Contains(r.err, "add 10.99.20.12/24 to link0 yourself") {
+	if r := s.must(cli.ExitFailed, args...); !strings.Contains(r.err, "Permanently add 10.99.20.12/24 to link0") {
 		t.Errorf("want the address to add: %v", r)
 	}
 	for _, n := range s.Nodes() {

@@ -73,7 +73,7 @@ func TestNodeRenumberWithAFloatingAddress(t *testing.T) {
 	s := newFloatingSite(t)
 	r := s.must(cli.ExitFailed, moveArgs(secondNetwork)...)
 	t.Log(r)
-	s.mentions(r, "the resource vip has the floating address 10.99.0.50", "--accept address-in-use:vip")
+	s.mentions(r, "resource vip could no longer start on", "its floating address 10.99.0.50", "--accept address-in-use:vip")
 	remedy := regexp.MustCompile(`crm_resource .*`).FindAllString(r.err, -1)
 	if len(remedy) != 2 {
 		t.Fatalf("the commands are %q", remedy)
@@ -81,7 +81,7 @@ func TestNodeRenumberWithAFloatingAddress(t *testing.T) {
 	s.interruptsAtMost(10*time.Second, "n1", func() { s.on("n1", remedy[0]) })
 	s.interruptsAtMost(2*time.Second, "n1", func() { r = s.must(cli.ExitOK, moveArgs(secondNetwork)...) })
 	t.Log(r)
-	s.mentions(r, "the parameter ip of the resource vip still has 10.99.0.50")
+	s.mentions(r, "parameter ip of resource vip still refers to 10.99.0.50")
 	s.interruptsAtMost(10*time.Second, "n2", func() { s.on("n1", "crm_standby --node n1 -v on") })
 	s.interruptsAtMost(10*time.Second, "n2", func() { s.on("n1", remedy[1]+" && crm_resource --wait") })
 	s.beside("ip addr del " + firstNetwork + "1/24 dev mgmt0")
@@ -101,7 +101,7 @@ func TestNodeRenumberRollsBackForAResource(t *testing.T) {
 	rollsBack := func() {
 		r := s.must(cli.ExitFailed, moveArgs(secondNetwork)...)
 		t.Log(r)
-		s.mentions(r, "of app ")
+		s.mentions(r, "operation for app failed")
 		s.onEach("ip addr | grep '10.99.0.1[12]/' && ! ip addr | grep -F " + secondNetwork)
 	}
 
@@ -148,8 +148,9 @@ ip route add 10.99.77.0/24 via 10.99.0.7
 echo 'ListenAddress 10.99.0.12' >/etc/ssh/sshd_config.d/listen.conf; systemctl restart ssh`)
 	r := s.must(cli.ExitFailed, moveArgs(secondNetwork)...)
 	t.Log(r)
-	s.mentions(r, "DRBD) is connected from its address 10.99.0.12 to 10.99.0.11:7001", "10.99.0.13 to 10.99.0.11:3260",
-		"/etc/fstab:2 on n2 has nas", "address-in-use:/etc/exports", "has 10.99.0.*", "via 10.99.0.7", "listen.conf:1", "sshd listens")
+	s.mentions(r, "DRBD) has a connection from 10.99.0.12 to 10.99.0.11:7001", "10.99.0.13 to 10.99.0.11:3260",
+		"/etc/fstab:2 on n2 refers to nas", "address-in-use:/etc/exports", "refers to 10.99.0.*", "via 10.99.0.7",
+		"listen.conf:1", "sshd is listening on")
 
 	s.on("n3", "systemctl stop holder; mv /usr/bin/ss /usr/bin/ss.away")
 	s.on("n2", `set -e
@@ -161,6 +162,6 @@ rm /etc/ssh/sshd_config.d/listen.conf; systemctl restart ssh`)
 	args := append(moveArgs(secondNetwork), "--accept", "address-in-use:/etc/fstab")
 	s.mentions(s.must(cli.ExitFailed, args...), "ss: the tool is not installed", "--accept search-failed:n3")
 	s.on("n3", "mv /usr/bin/ss.away /usr/bin/ss")
-	s.mentions(s.must(cli.ExitOK, args...), "/etc/exports:1 on n2 still has 10.99.0.0")
+	s.mentions(s.must(cli.ExitOK, args...), "/etc/exports:1 on n2 still refers to 10.99.0.0")
 	s.goodStatus("-c", "prod")
 }

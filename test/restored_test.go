@@ -35,7 +35,7 @@ func TestNodeRollbackAndFirewall(t *testing.T) {
 		const dropIn = "/run/systemd/system/corosync.service.d"
 		s.on("n1", "mkdir -p "+dropIn+"; printf '[Service]\\nExecStartPre=/bin/false\\n' >"+dropIn+"/fail.conf; systemctl daemon-reload")
 		r := s.must(cli.ExitPartial, "restart", "n1")
-		if !strings.Contains(r.err, "n1: corosync ran before, and no longer runs") || !strings.Contains(r.err, "start n1") {
+		if !strings.Contains(r.err, "n1: corosync is no longer running") || !strings.Contains(r.err, "start n1") {
 			t.Error(r)
 		}
 		s.on("n1", "rm "+dropIn+"/fail.conf; systemctl daemon-reload")

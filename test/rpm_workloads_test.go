@@ -92,9 +92,9 @@ func checkRPMUpgrades(t *testing.T, m rpmManager) {
 	t.Log("no repository answers, and then one of two")
 	s.addRepository(m, "gone")
 	s.on("n2", "mv /srv/rpm /srv/away")
-	says(cli.ExitFailed, upgrade, "updates are not known")
+	says(cli.ExitFailed, upgrade, "cannot check for updates")
 	s.on("n2", "mv /srv/away /srv/rpm")
-	says(cli.ExitOK, upgrade, "not all package lists", "nothing to upgrade")
+	says(cli.ExitOK, upgrade, "some package lists could not be refreshed", "nothing to upgrade")
 	s.on("n2", "rm "+m.repositories+"/gone.repo")
 
 	t.Log("a new release")
@@ -106,22 +106,23 @@ func checkRPMUpgrades(t *testing.T, m rpmManager) {
 	s.on("n2", `set -e; offer demo 2; offer pinned 2; offer needy 2 'Requires: missing'; `+m.hold+`
 echo mine | tee /etc/demo.kept >/etc/demo.replaced; echo 'systemctl restart web; systemctl enable web' >/etc/demo.sh`)
 	r := s.must(cli.ExitOK, append(upgrade, "--reboot", "always", "-o", "json")...)
-	s.mentions(r, "was kept; compare it with /etc/demo.kept.rpmnew", "your version is now /etc/demo.replaced.rpmsave")
+	s.mentions(r, "was kept; compare it with the new version in /etc/demo.kept.rpmnew",
+		"your version was saved as /etc/demo.replaced.rpmsave")
 	s.wantForecast(r, `{"packages": [{"name": "demo", "from": "1-1", "to": "2-1"}], "withheld": [
 		{"name": "needy", "from": "1-1", "to": "2-1", "reason": "kept-back"},
 		{"name": "pinned", "from": "1-1", "to": "2-1", "reason": "held"}]}`)
 	s.on("n2", "grep -qx mine /etc/demo.kept && grep -qx mine /etc/demo.replaced.rpmsave")
 	wantDemo("2")
-	says(cli.ExitOK, upgrade, "held packages are not updated: pinned", "their vendor: needy", "nothing to upgrade")
+	says(cli.ExitOK, upgrade, "held packages will not be updated: pinned", "a vendor change: needy", "nothing to upgrade")
 
 	t.Log("a script fails before the installation, and then one after it")
 	s.on("n2", `offer demo 3; echo 'echo demo is not ready; exit 1' >/etc/demo.pre
 echo 'echo demo cannot be set up; exit 1' >>/etc/demo.sh`)
-	says(cli.ExitPartial, upgrade, "the package manager has failed", "demo", "is paused")
+	says(cli.ExitPartial, upgrade, "the package manager failed", "demo", "is paused")
 	s.on("n2", "systemctl start web && ! systemctl -q is-active web") // as a script would if the admin finished the update by hand
 	s.on("n2", "rm /etc/demo.pre; rpm --quiet --query demo-2")
-	says(cli.ExitPartial, []string{"op", "resume"}, "the package manager has failed", "scriptlet", "is paused")
-	says(cli.ExitOK, []string{"op", "resume"}, "is finished")
+	says(cli.ExitPartial, []string{"op", "resume"}, "the package manager failed", "scriptlet", "is paused")
+	says(cli.ExitOK, []string{"op", "resume"}, "completed operation")
 	wantDemo("3")
 
 	t.Log("another " + m.program + " has the lock")
@@ -143,8 +144,8 @@ systemd-run -q `+m.program+` $options update blocker`)
 
 	t.Log("the update is killed, and undone")
 	s.on("n2", "offer demo 5; echo 'systemctl enable web; systemctl kill --signal KILL clusterctl-upgrade' >/etc/demo.pre")
-	says(cli.ExitPartial, upgrade, "the package manager has failed")
-	says(cli.ExitOK, []string{"op", "undo", "--yes"}, "is undone")
+	says(cli.ExitPartial, upgrade, "the package manager failed")
+	says(cli.ExitOK, []string{"op", "undo", "--yes"}, "rolled back operation")
 	wantDemo("4")
 }
 

@@ -70,7 +70,7 @@ func (s *site) struck(random *rand.Rand, steps int, do func(*os.Process) error, 
 // ended tells whether op undo or resume has ended an operation: also one that had
 // been carried out already, of which there is nothing to take back.
 func ended(r result) bool {
-	return r.code == cli.ExitOK || r.code == cli.ExitFailed && strings.Contains(r.err, "had been carried out in full")
+	return r.code == cli.ExitOK || r.code == cli.ExitFailed && strings.Contains(r.err, "had already completed")
 }
 
 // oneConf checks that these nodes have the same corosync.conf, and that its

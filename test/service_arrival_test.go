@@ -47,7 +47,7 @@ func (s *site) survivesArrivalBy(command string, run func() result) {
 	s.on("n3", "rm -f /var/tmp/failed-at")
 	var r result
 	backAt := s.askDuring(func() { r = run() })
-	s.says(r, "the start of app failed on n3", "again on n1, after an outage of")
+	s.says(r, "the start operation for app failed on n3", "recovered on n1 after", "of downtime")
 	if got := s.askGreeter(); got != "n1" || backAt.IsZero() {
 		s.t.Fatalf("the service answers on %q: %v", got, r)
 	}
@@ -64,7 +64,7 @@ func TestNodeAServiceFailsOnANewNode(t *testing.T) {
 	s := arrivalSite(t)
 
 	t.Log("nothing moves, so add does not wait")
-	s.says(s.must(cli.ExitOK, "add", "n3"), "is online there in a few seconds")
+	s.says(s.must(cli.ExitOK, "add", "n3"), "started on n3 and will be online in a few seconds")
 	s.must(cli.ExitOK, "start", "n3", "--wait")
 	s.must(cli.ExitOK, "delnode", "n3", "--keep-key")
 
@@ -77,7 +77,7 @@ pcs resource create ip ocf:heartbeat:IPaddr2 ip=10.99.50.50 cidr_netmask=24 nic=
 pcs constraint colocation add ip with app && pcs resource enable ip`)
 	s.awaitServices()
 	refusal := s.must(cli.ExitFailed, "add", "n3", "--wait")
-	s.says(refusal, "ip cannot start on n3", "the interface service0 is missing")
+	s.says(refusal, "ip cannot start on n3", "interface service0 is missing")
 	const word = "cannot-fail-over:ip"
 	s.mentions(refusal, "--accept "+word)
 	s.must(cli.ExitOK, "add", "n3", "--dry-run", "--accept", word)

@@ -86,7 +86,7 @@ func (s *site) bringsBack(code int, args ...string) {
 	if got := s.askGreeter(); got != "n1" || backAt.IsZero() || s.standbyNodes() != "" {
 		s.t.Fatalf("the service answers on %q, and %q is in standby: %v", got, s.standbyNodes(), r)
 	}
-	s.says(r, "again on n1, after an outage of")
+	s.says(r, "recovered on n1 after", "of downtime")
 	if failedAt, err := strconv.ParseFloat(strings.TrimSpace(s.on("n2", "cat /run/failed-at 2>/dev/null; true")), 64); err == nil {
 		s.t.Logf("%s: the client had its answer %.1f s after the failed start", args[0], float64(backAt.UnixMilli())/1000-failedAt)
 	}
@@ -110,7 +110,7 @@ func TestNodeAFailedDrainGivesTheWorkBack(t *testing.T) {
 	t.Log("when the cause is fixed, op resume drains the node again")
 	s.on("n2", "rm /run/fail-greeter")
 	s.cleanUp()
-	s.says(s.must(cli.ExitOK, "op", "resume"), "put n1 into standby")
+	s.says(s.must(cli.ExitOK, "op", "resume"), "put n1 in standby")
 	if got := s.askGreeter(); got != "n2" {
 		t.Errorf("the service answers on %q", got)
 	}

@@ -28,7 +28,7 @@ func TestNodeWorkloadPostgreSQLComesBackAfterAFailedDrain(t *testing.T) {
 	t.Log("the standby cannot be promoted")
 	s.on("n2", `sed -i '2i exit 1 if $ARGV[0] eq "promote";' `+agents+"pgsqlms")
 	losesNothing(func() {
-		s.mentions(s.shows(cli.ExitPartial, "--yes", "reboot", "n1"), "again on n1, after an outage of")
+		s.mentions(s.shows(cli.ExitPartial, "--yes", "reboot", "n1"), "recovered on n1 after", "of downtime")
 	})
 	repair("pgsqlms")
 

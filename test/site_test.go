@@ -391,7 +391,7 @@ func TestNodeCreateAndStatus(t *testing.T) {
 		s.must(cli.ExitBad, "status")
 		s.on("n3", "echo '# edited' >>/etc/corosync/corosync.conf")
 		r := s.must(cli.ExitFailed, "start", "n3")
-		if !strings.Contains(r.err, "n3: its corosync.conf (version 1) is not that of the cluster") {
+		if !strings.Contains(r.err, "n3: corosync.conf (version 1) differs from the cluster's file") {
 			s.t.Error(r)
 		}
 		s.on("n3", "sed -i '/# edited/d' /etc/corosync/corosync.conf")
@@ -533,7 +533,8 @@ func (s *site) failedCreates() {
 			t.Fatal(err)
 		}
 		r := s.must(cli.ExitFailed, s.create()...)
-		if !regexp.MustCompile(`n3: its clock is (5[89]|1m[0-2])s ahead of that of n`).MatchString(r.err) { // a slow answer shifts it
+		isAhead := regexp.MustCompile(`n3: the system clock is (5[89]|1m[0-2])s ahead of the clock on n`) // a slow answer shifts it
+		if !isAhead.MatchString(r.err) {
 			t.Error(r)
 		}
 		if err := n3.Clock(t.Context(), 0); err != nil {
@@ -548,7 +549,7 @@ func (s *site) failedCreates() {
 		s.dropIn("n3", slowStop)
 		before := s.state()
 		r := s.midway("n3", func() error { return nil }, []os.Signal{os.Interrupt}, s.create()...)
-		if r.code != cli.ExitInterrupted || !strings.Contains(r.err, "undone") {
+		if r.code != cli.ExitInterrupted || !strings.Contains(r.err, "all changes were rolled back") {
 			t.Errorf("want exit code %d, got %v", cli.ExitInterrupted, r)
 		}
 		if diff := cmp.Diff(before, s.state()); diff != "" {

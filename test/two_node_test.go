@@ -44,7 +44,7 @@ func TestNodeTwoNodesBesideDisklessSBD(t *testing.T) {
 	s.must(cli.ExitOK, "delnode", "n3")
 
 	s.must(cli.ExitOK, "stop", "n2")
-	says(cli.ExitFailed, "would reset it at once", "qdevice", "remove")
+	says(cli.ExitFailed, "would then reset it immediately", "qdevice", "remove")
 	s.on("n1", "systemctl stop corosync")
 	s.must(cli.ExitOK, "start", "n1")
 	u := termtest.User{Answers: [][2]string{{"[y/N] ", "n"}}}
@@ -77,7 +77,7 @@ func TestNodeTwoNodesBesideDisklessSBD(t *testing.T) {
 	if !hasTieBreaker() || doctorObjects() {
 		t.Errorf("after a start: flags %v, doctor %v", s.membersOf("n1").Flags, s.causes())
 	}
-	says(cli.ExitFailed, "loses quorum", "stop", "n1")
+	says(cli.ExitFailed, "would lose quorum", "stop", "n1")
 	s.must(cli.ExitOK, "stop", "n2")
 	s.sameQuorum("n1")
 }

@@ -124,10 +124,10 @@ func (b *blindSite) checkTool(name string, fault toolFault, nodes ...string) {
 
 		cause := `\b` + regexp.QuoteMeta(name) + `\b`
 		if name == "bash" { // sshd refuses a user whose shell is missing, and does not say why
-			cause += "|login refused"
+			cause += "|permission denied"
 		}
 		if fault.name == toolHangs.name {
-			cause += "|timed out|did not answer within|--timeout"
+			cause += "|timed out|did not respond within|--timeout"
 		}
 		b.checkCommands(b.callers[name], regexp.MustCompile(cause), fault.flags...)
 	})
@@ -152,11 +152,13 @@ func (b *blindSite) checkCommands(lines []string, cause *regexp.Regexp, flags ..
 
 // falseClaims matches what is not true of a healthy cluster, and remedies that would disrupt one.
 var falseClaims = regexp.MustCompile(strings.Join([]string{
-	`Quorate: +No`, `no quorum`, `not quorate`, `is split`, `runs on no node`, `not running`, `does not run`, `neither up`, `not up`,
-	`has no journal`, `does not vote`, `^n\d .*\b(stopped|missing)\b`,
+	`Quorate: +No`, `no quorum`, `not quorate`, `is split`, `not running on any`, `not running`, `no longer running`, `does not run`,
+	`neither fully started`, `no systemd journal`, `device is not (voting|providing a vote)`, `^n\d .*\b(stopped|missing)\b`,
 	`\b(apart|absent|offline|reinstalled|inactive|hung)\b`, `not a member`, `not in a cluster`, `not in the .*nodelist`,
-	`there is no /`, `is not that of`, `same authkey`, `NUL byte`, `held by`, `waiting for root`, `holds it`, `(another|other) machine`,
-	`has no address`, `does not resolve`, `no operation is open`, `no incidents`,
+	`separate partition`, `cut off from the cluster`, `/etc/\S+ (does not exist|is missing)`, `\) differs from the cluster`,
+	`differs from the copy`, `belongs to a different cluster`, `does not match the key`, `authkey differs between`, `NUL byte`,
+	`held by`, `locked by`, `(another|other|different) machine`, `has no address`, `no address specified`,
+	`(does not|could not|cannot) resolve`, `no unfinished operations`, `no incidents`,
 	`^clusterctl_(quorate|members|votes_present|node_member|node_corosync_running|link_connected|qdevice_voting)\{.*\} 0$`,
 	`systemctl (re)?(start|stop)`, `clusterctl .*\b(start|stop|restart|sync|expected|delnode|rotate)\b`, `panic`,
 }, "|"))

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/howto"
 )
 
 // mainCommands are for a cluster of n1, n2 and n3, with n4 to spare.
@@ -155,9 +156,12 @@ func (s *site) checkOutsideSystemd() {
 		}
 	}
 
-	_, command, _ := strings.Cut(ps[0].Remedy, ": ")
-	if out, err := s.Command(s.t.Context(), "sh", "-c", command).CombinedOutput(); err != nil {
-		s.t.Fatalf("%s: %v: %s", command, err, out)
+	commands := howto.Commands(ps[0].Remedy)
+	if len(commands) != 1 {
+		s.t.Fatalf("want one command: %s", ps[0].Remedy)
+	}
+	if out, err := s.Command(s.t.Context(), "sh", "-c", commands[0]).CombinedOutput(); err != nil {
+		s.t.Fatalf("%s: %v: %s", commands[0], err, out)
 	}
 	s.await("the remedy has worked", func() bool { return s.ctl("status").code == cli.ExitOK })
 }

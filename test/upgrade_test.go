@@ -96,18 +96,18 @@ func TestNodeUpgradeWithPacemaker(t *testing.T) {
 	ctl := func(code int, args ...string) result { return s.must(code, append([]string{"-H", "n1"}, args...)...) }
 
 	s.says(ctl(cli.ExitOK, "ok-to-stop", "n1"), "ok to stop: n1")
-	s.says(ctl(cli.ExitBad, "ok-to-stop", "n1", "n2"), "loses quorum")
+	s.says(ctl(cli.ExitBad, "ok-to-stop", "n1", "n2"), "would lose quorum")
 	s.says(ctl(cli.ExitBad, "ok-to-stop", "n3"), "no other node can run db")
 	s.on("n2", "systemctl -q enable web")
-	s.says(ctl(cli.ExitOK, "upgrade", "--dry-run"), "demo: 1 -> 2", "app: n3 -> n1", "db: stops", "n2: web is a resource of pacemaker")
-	s.says(ctl(cli.ExitOK, "reboot", "n2", "--dry-run"), "n2: web is a resource of pacemaker")
+	s.says(ctl(cli.ExitOK, "upgrade", "--dry-run"), "demo: 1 -> 2", "app: n3 -> n1", "db: stops", "n2: web is a Pacemaker resource")
+	s.says(ctl(cli.ExitOK, "reboot", "n2", "--dry-run"), "n2: web is a Pacemaker resource")
 	s.on("n2", "systemctl -q disable web")
 
 	t.Log("a drain that cannot finish")
 	s.on("n1", "touch /run/fail-start-app")
 	s.says(ctl(cli.ExitPartial, append([]string{"upgrade", "n3"}, quickTurns...)...),
-		"the start of app failed on n1", "is paused")
-	s.says(ctl(cli.ExitOK, "op", "undo", "--yes"), "is undone")
+		"the start operation for app failed on n1", "is paused")
+	s.says(ctl(cli.ExitOK, "op", "undo", "--yes"), "rolled back operation")
 	s.on("n1", "rm /run/fail-start-app; crm_resource --cleanup")
 	s.awaitServices()
 	if got := s.standbyNodes(); got != "n2" {
@@ -128,9 +128,9 @@ func TestNodeUpgradeWithPacemaker(t *testing.T) {
 
 	t.Log("a package starts a resource without systemd")
 	s.on("n2", "echo touch /run/note-app >>/etc/demo.sh")
-	s.says(ctl(cli.ExitPartial, append([]string{"upgrade", "n2"}, quickTurns...)...), "are stopped now: app", "is paused")
+	s.says(ctl(cli.ExitPartial, append([]string{"upgrade", "n2"}, quickTurns...)...), "have been stopped: app", "is paused")
 	s.on("n2", "! systemctl -q is-active pacemaker && grep -q 'stop app' /var/log/resources")
-	s.says(ctl(cli.ExitOK, "op", "resume"), "is finished")
+	s.says(ctl(cli.ExitOK, "op", "resume"), "completed operation")
 
 	t.Log("all nodes")
 	s.says(ctl(cli.ExitOK, append([]string{"upgrade"}, quickTurns...)...), "upgraded: ", "/etc/demo.conf.dpkg-dist")
@@ -184,9 +184,9 @@ func (s *site) checkUPSHook() {
 
 	s.t.Log("the power fails while a reboot is paused")
 	s.says(s.must(cli.ExitPartial, "reboot", "n1", "--yes", "--before-each", "false"), "is paused")
-	s.says(s.must(cli.ExitOK, append(hook, "10m", "--dry-run")...), "neither finished nor undone")
+	s.says(s.must(cli.ExitOK, append(hook, "10m", "--dry-run")...), "must be resumed or undone")
 	s.on("n1", "test -z \"$(systemctl list-units --no-legend 'clusterctl-deadline-*')\"")
-	s.says(s.must(cli.ExitOK, append(hook, "10m")...), "neither finished nor undone", "powering off: n1, n2, n3")
+	s.says(s.must(cli.ExitOK, append(hook, "10m")...), "must be resumed or undone", "powering off: n1, n2, n3")
 	powerReturns()
 	s.checkUnharmed()
 
@@ -195,7 +195,7 @@ func (s *site) checkUPSHook() {
 	rival := s.command(s.t.Context(), "reboot", "n3", "--yes")
 	try(s, rival.Start())
 	s.await("the drain", func() bool { return strings.Contains(s.standbyNodes(), "n3") })
-	s.says(s.must(cli.ExitOK, append(hook, "20s")...), "held by", "powering off: n1, n2, n3")
+	s.says(s.must(cli.ExitOK, append(hook, "20s")...), "locked by", "powering off: n1, n2, n3")
 	s.await("n3 is off", func() bool { return s.Node("n3").State() == lab.Off })
 	_, _ = rival.Process.Kill(), rival.Wait() // it may have ended by itself
 	powerReturns()
@@ -221,13 +221,13 @@ func TestNodeUpgradePauses(t *testing.T) {
 	s.on("n1", "touch /etc/demo.broken")
 	upgrade := append([]string{"upgrade", "n1", "--boot-timeout", "3s", "--after-each", "true"}, quickTurns...)
 	s.says(s.must(cli.ExitPartial, upgrade...), "demo cannot be set up", "is paused")
-	s.says(s.must(cli.ExitBad, "ok-to-stop", "n2"), "neither finished nor undone")
+	s.says(s.must(cli.ExitBad, "ok-to-stop", "n2"), "must be resumed or undone")
 
 	t.Log("the boot hangs")
 	s.on("n1", "rm /etc/demo.broken; systemctl -q mask ssh.service ssh.socket")
-	s.says(other.must(cli.ExitUsage, "-H", "n2", "op", "resume"), "never taken from a journal")
+	s.says(other.must(cli.ExitUsage, "-H", "n2", "op", "resume"), "never read back from the journal")
 	resume := []string{"-H", "n2", "op", "resume", "--after-each", "true"}
-	s.says(other.must(cli.ExitPartial, resume...), "not back after 3s", "--after-each true")
+	s.says(other.must(cli.ExitPartial, resume...), "timed out after 3s waiting for the node to reboot", "--after-each true")
 	s.await("n1 has booted", func() bool {
 		_, err := s.Node("n1").Run(t.Context(), "test -s /var/log/boots && systemctl -q is-active multi-user.target")
 		return err == nil
@@ -244,7 +244,7 @@ func TestNodeUpgradePauses(t *testing.T) {
 	s.says(s.must(cli.ExitPartial, "op", "resume", "--after-each", "echo checked $CLUSTERCTL_NODE; exit 1"), "checked n1")
 	s.wantTurns(map[string]string{"n1": "2/1", "n2": "1/0"})
 
-	s.says(s.must(cli.ExitOK, "op", "resume", "--after-each", "true"), "is finished")
+	s.says(s.must(cli.ExitOK, "op", "resume", "--after-each", "true"), "completed operation")
 
 	t.Log("clusterctl is killed again and again")
 	s.killMidway("n2", append([]string{"upgrade"}, quickTurns...)...)
@@ -265,7 +265,7 @@ func TestNodeUpgradePauses(t *testing.T) {
 	try(s, n2.CopyIn(tool, "/usr/local/bin/clusterctl"),
 		n2.WriteFile("/root/.ssh/id_ed25519", []byte(readFile(t, s.Home()+"/.ssh/id_ed25519")), 0o600))
 	out, _ := n2.Run(t.Context(), "clusterctl --accept-new-host-keys reboot n2 --yes --healthy-for 1s 2>&1; true") // it may be cut off
-	s.says(result{out: out}, "after its reboot, finish the run with")
+	s.says(result{out: out}, "will be interrupted by the reboot", "After the reboot, resume the operation")
 	s.await("the run is finished", func() bool { return s.ctl("op", "resume").code == cli.ExitOK })
 	s.wantTurns(map[string]string{"n1": "2/1", "n2": "2/2"})
 

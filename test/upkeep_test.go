@@ -25,7 +25,7 @@ func TestNodeUpkeep(t *testing.T) {
 		}},
 		{"drill", func(s *site) {
 			s.healthy()
-			s.says(s.must(cli.ExitOK, "drill", "link", "1", "--for", "8s", "--yes"), "as forecast")
+			s.says(s.must(cli.ExitOK, "drill", "link", "1", "--for", "8s", "--yes"), "the outcome matched the forecast")
 			s.awaitNoTraceOfADrill()
 		}},
 		{"upgrade and reboot", func(s *site) {

@@ -23,7 +23,7 @@ func TestNodeTheLastOfTwoNodesIsNotRestarted(t *testing.T) {
 	before := s.on("n1", pid)
 	s.must(cli.ExitBad, "ok-to-stop", "n1")
 	for _, args := range [][]string{{"restart", "n1"}, {"restart", "--all"}, {"conf", "set", "totem.link_mode", "active", "--restart"}} {
-		s.mentions(s.must(cli.ExitFailed, args...), "quorum would return only with n2")
+		s.mentions(s.must(cli.ExitFailed, args...), "to regain quorum, you would have to bring n2 back online")
 	}
 	if after := s.on("n1", pid); after != before {
 		t.Errorf("corosync on n1 was restarted: process %s, then %s", before, after)
@@ -48,7 +48,7 @@ func (s *site) withConstraints(test func(), constraints ...string) {
 func (s *site) saysWhyAResourceCannotMove() {
 	before := s.resourceLog()
 	s.on("n1", "crm_resource --ban -r app -N n1 && crm_standby -N n2 -v on && crm_resource --wait")
-	reasons := []string{"no other node can run app", "cli-ban-app-on-n1", "n2 is in standby", "db-rule keeps it off n1 and n2"}
+	reasons := []string{"no other node can run app", "cli-ban-app-on-n1", "n2 is in standby", "db-rule bans the resource from n1 and n2"}
 	s.mentions(s.must(cli.ExitBad, "ok-to-stop", "n3"), reasons...)
 	s.mentions(s.must(cli.ExitOK, "reboot", "--all", "--dry-run"), reasons...)
 	for _, command := range []string{"reboot --all", "restart n3", "stop n3", "stop n3 --poweroff", "delnode n3", "separate n3"} {
@@ -61,7 +61,7 @@ func (s *site) saysWhyAResourceCannotMove() {
 		s.t.Errorf("the remedies have not helped: %v", r)
 	}
 	s.withConstraints(func() {
-		s.mentions(s.must(cli.ExitBad, "ok-to-stop", "n3"), "the constraint app-with-db makes it depend on db, which stops")
+		s.mentions(s.must(cli.ExitBad, "ok-to-stop", "n3"), "a dependency (constraint app-with-db) on db, which would also stop")
 	}, `<rsc_colocation id="app-with-db" rsc="app" with-rsc="db" score="INFINITY"/>`)
 	if after := s.resourceLog(); !slices.Equal(before, after) {
 		s.t.Errorf("all was refused, but: %q", after[len(before):])
@@ -71,7 +71,7 @@ func (s *site) saysWhyAResourceCannotMove() {
 func (s *site) takesAFailedForecastForANo() {
 	s.must(cli.ExitOK, "ok-to-stop", "n1")
 	s.onEach("chmod -x /usr/sbin/crm_simulate")
-	s.mentions(s.must(cli.ExitBad, "ok-to-stop", "n1"), "it is unknown where resources will move")
+	s.mentions(s.must(cli.ExitBad, "ok-to-stop", "n1"), "cannot predict where resources will move")
 	s.onEach("chmod +x /usr/sbin/crm_simulate")
 }
 
@@ -79,7 +79,7 @@ func (s *site) takesAFailedForecastForANo() {
 func (s *site) keepsAnOldPacemakerRunning() {
 	s.onEach(`printf '%s\n' '#!/bin/sh' '/usr/sbin/crm_mon "$@" | sed -E "/<node name=.n[12]. /s/feature_set=.[0-9.]+./feature_set=\"3.99.0\"/"' \
   >/usr/local/sbin/crm_mon; chmod +x /usr/local/sbin/crm_mon`)
-	s.mentions(s.must(cli.ExitFailed, "restart", "n3"), "pacemaker could not join again", "the nodes that stay have 3.99.0")
+	s.mentions(s.must(cli.ExitFailed, "restart", "n3"), "Pacemaker would be unable to rejoin", "the remaining nodes have 3.99.0")
 	s.on("n3", `printf '%s\n' '#!/bin/sh' 'pacemakerd=/usr/sbin/pacemakerd; $pacemakerd "$@" | sed "s/v3[.][0-9]*/v3.99/"' \
   >/usr/local/sbin/pacemakerd; chmod +x /usr/local/sbin/pacemakerd`)
 	s.must(cli.ExitOK, "restart", "n3", "--dry-run")
@@ -88,8 +88,8 @@ func (s *site) keepsAnOldPacemakerRunning() {
 
 func (s *site) knowsShutdownLock() {
 	s.on("n1", "crm_attribute -n shutdown-lock -v true && crm_resource --wait")
-	s.mentions(s.must(cli.ExitOK, "stop", "n3", "--dry-run"), "app: stops, shutdown-lock keeps it on n3")
-	s.mentions(s.must(cli.ExitOK, "reboot", "n3", "--dry-run"), "app: n3 -> n", "db: stops, no other node can run it")
+	s.mentions(s.must(cli.ExitOK, "stop", "n3", "--dry-run"), "app: stops (locked to n3 by shutdown-lock)")
+	s.mentions(s.must(cli.ExitOK, "reboot", "n3", "--dry-run"), "app: n3 -> n", "db: stops (no other node can run it)")
 	s.on("n1", "crm_attribute -n shutdown-lock -D && crm_resource --wait")
 }
 
