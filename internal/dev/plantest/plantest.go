@@ -10,7 +10,8 @@ import (
 )
 
 // internalWords matches what belongs in steps only: how clusterctl works, and a bare "it" for the file.
-var internalWords = regexp.MustCompile(`miss_count_const|\b(put|test|use|see) (it|them)\b|in place|reload:|conf\.new\b|` +
+var internalWords = regexp.MustCompile(`miss_count_const|\b(put|test|validate|use|see) (it|them)\b|in place|conf\.new\b|` +
+	`reload corosync (to|on all members)\b|install (the new )?(authkey and )?corosync\.conf|validate the new corosync\.conf:|` +
 	`\b(stage|swap|blob|rollout|journal|the list|anew|stands)\b|%!`)
 
 // CheckPhases returns an error for each step whose phase has no name, or one that is not in the admin's terms.

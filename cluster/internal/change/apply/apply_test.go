@@ -45,20 +45,22 @@ func TestApplyPlansOrRefusesWithoutAChange(t *testing.T) {
 		{"one address is no list of links", prod + "nodes: {n1: {links: {1: 10.0.1.1}}, n2: , n3: }", true, false, "[]"},
 		{"the addresses of all nodes are one", prod + "nodes: {n1: {links: {0: 10.0.0.1}}, n2: {links: {0: 10.0.0.2}}, n3: {links: {0: 10.0.0.3}}}",
 			true, false, "[remove link 1]"},
-		{"another cluster of the same name", prod + "nodes: {n4: }", true, false, "--prune would remove them all"},
+		{"another cluster of the same name", prod + "nodes: {n4: }", true, false, "--prune would remove every node"},
 		{"a node comes before one goes", prod + "nodes: {n1: , n2: , n4: }", true, false, "[add n4 remove n3]"},
 		{"a link comes before one goes", prod + "links: {0: , 2: {network: 10.0.2.0/24}}", true, false, "[add link 2 remove link 1]"},
 		{"a link goes first if its network is needed", prod + "links: {0: {network: 10.0.1.0/24}}", true, false, "[remove link 1 change link 0]"},
-		{"votes change in steps", prod + "nodes: {n1: {votes: 5}}", false, false, "[give n1 3 votes give n1 5 votes]"},
+		{"votes change in steps", prod + "nodes: {n1: {votes: 5}}", false, false, "[assign 3 votes to n1 assign 5 votes to n1]"},
 		{"another spelling is no change", prod + "nodes: {N1.example: {links: {0: '::ffff:10.0.0.1'}}}", false, false, "[]"},
 		{"a restart must be allowed", prod + "nodes: {n4: }\nconf: {totem.link_mode: active}", false, false, "--restart"},
 		{"with restart", prod + "conf: {totem.link_mode: active}", false, true, "[change totem.link_mode]"},
 		{"settings of a device wait for it", prod + "nodes: {n4: }\nqdevice: {host: q1}\nconf: {quorum.device.timeout: 9000}", false, false,
 			"[add n4 add the quorum device at q1 change quorum.device.timeout]"},
-		{"another cluster", "cluster: test\n" + three, false, false, "the file is for cluster test, but these nodes are in cluster prod"},
-		{"an id does not change", prod + "nodes: {n1: {id: 7}}", false, false, "f:2:9: n1 has the node id 1"},
-		{"a link that nobody has", prod + "conf:\n  totem.interface[4].mcastport: 7000", false, false, "there is no link 4"},
-		{"flags of other commands are explained", prod + three + "qdevice: {host: q1}", false, false, "flags of the command qdevice add"},
+		{"another cluster", "cluster: test\n" + three, false, false,
+			"the file describes cluster test, but the nodes belong to cluster prod"},
+		{"an id does not change", prod + "nodes: {n1: {id: 7}}", false, false, "f:2:9: cannot change the node id of n1 (currently 1)"},
+		{"a link that nobody has", prod + "conf:\n  totem.interface[4].mcastport: 7000", false, false, "link 4 does not exist"},
+		{"flags of other commands are explained", prod + three + "qdevice: {host: q1}", false, false,
+			"belong to the `qdevice add` command"},
 		{"a new node that does not answer", prod + "nodes: {n9: }\nconf: {totem.token: 5000}", false, false, "n9: no route"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -104,8 +106,8 @@ func TestApplyStopsIfAPlanIsNotTheOneShown(t *testing.T) {
 		}
 	}
 	for want, meanwhile := range map[string]func(*clustertest.World){
-		"corosync.conf was changed meanwhile (token": changeToken,
-		"it would run on n1, n2, not":                func(w *clustertest.World) { w.Lose("n3") },
+		"corosync.conf has been modified in the meantime (token": changeToken,
+		"the new plan would run on n1, n2 instead of":            func(w *clustertest.World) { w.Lose("n3") },
 	} {
 		w := clustertest.Running(t, 3, 3, nil)
 		review := func(context.Context, *cluster.Application) (bool, error) { meanwhile(w); return true, nil }
@@ -151,7 +153,7 @@ func TestPruneKeepsAMemberThatOnlySSHDoesNotReach(t *testing.T) {
 	w.Machine("n3").Deaf = true
 	before := w.State()
 	_, err := applyText(t, w, "cluster: prod\nnodes: {n1: , n2: }", cluster.ApplySpec{Prune: true})
-	if !strings.Contains(fmt.Sprint(err), "it is not dead") || !cmp.Equal(before, w.State()) {
+	if !strings.Contains(fmt.Sprint(err), "unreachable but still running") || !cmp.Equal(before, w.State()) {
 		t.Error(err)
 	}
 }
@@ -185,7 +187,7 @@ func TestAnotherCommentOnOneNodeIsNoDifference(t *testing.T) {
 
 func TestCheckRefusesAMistakeInTheFile(t *testing.T) {
 	_, err := applyText(t, clustertest.Running(t, 3, 3, nil), "cluster: prod\nnodes: {n1: , n1.example: }", cluster.ApplySpec{CheckOnly: true})
-	if !strings.Contains(fmt.Sprint(err), "n1.example is the same node as n1") {
+	if !strings.Contains(fmt.Sprint(err), "n1.example and n1 refer to the same node") {
 		t.Error(err)
 	}
 }

@@ -143,7 +143,8 @@ func TestAnExportHasNoSecrets(t *testing.T) {
 		confs = append(confs, strings.Replace(byPCS, ping, "exec_check: /usr/bin/"+command, 1))
 	}
 	for _, conf := range confs {
-		if text, warnings := exportOf(conf); strings.Contains(text+warnings, "hunter2") || !strings.Contains(warnings, "may be a secret") {
+		if text, warnings := exportOf(conf); strings.Contains(text+warnings, "hunter2") ||
+			!strings.Contains(warnings, "may contain a secret") {
 			t.Errorf("%s\n%s", warnings, text)
 		}
 	}
@@ -164,7 +165,7 @@ func TestAnExportWarnsOfEachCommandThatItHas(t *testing.T) {
 	meaningOf(t, text)
 	for _, command := range commands {
 		key, _, _ := strings.Cut(command, ":")
-		if !strings.Contains(text, command) || !strings.Contains(warnings, key+`" is exported`) || strings.Contains(warnings, "MADEUP") {
+		if !strings.Contains(text, command) || !strings.Contains(warnings, key+`" was exported`) || strings.Contains(warnings, "MADEUP") {
 			t.Errorf("%s:\n%s\n%s", key, warnings, text)
 		}
 	}

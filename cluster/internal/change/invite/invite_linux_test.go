@@ -18,7 +18,7 @@ func TestInviteReadsTheSettingsOfEverySshd(t *testing.T) {
 	for _, tt := range []struct{ name, settings, function, want string }{
 		{"10.3", "port 2222\nhostkeyagent none\nhostkey DIR/Key", "login", "2222\nssh-ed25519 AAAA\n"},
 		{"10.5", "Port 2222\nHostKeyAgent none\nHostKey DIR/Key", "login", "2222\nssh-ed25519 AAAA\n"},
-		{"no root", "Port 22\nPermitRootLogin no", "login", "does not let root log in"},
+		{"no root", "Port 22\nPermitRootLogin no", "login", "does not allow root to log in"},
 		{"a path keeps its case", "AuthorizedKeysFile /Keys/%u .ssh/other", "keys_file", "/Keys/root\n"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -52,7 +52,7 @@ echo "$reply" >>"$ASKED"
 exit 3`
 	for addresses, want := range map[string]string{
 		"down up": "status 3\nSECRET member ssh-ed25519 AAAA\n",
-		"down":    "no member lets this machine in: the line works once, and for a limited time\nstatus 4\n",
+		"down":    "cannot log in to any cluster member: the invitation may have expired or already been used\nstatus 4\n",
 	} {
 		tmp := t.TempDir()
 		line := "echo SECRET | " + ssh.Quote("bash", "-c", code, "join", "the-id", "2222", "ssh-ed25519 AAAA") + " " + addresses

@@ -141,11 +141,11 @@ func withPVE(datacenter string) func(*view.View) {
 func TestAClusterMovesToAnotherNetwork(t *testing.T) {
 	p := renumberCase{moves: wholeNetwork, gateway: "10.7.0.254", n2: addAddress("10.0.0.50/24")}.mustPlan(t)
 	if diff := gocmp.Diff([]string{
-		"give n1 10.7.0.1/24 beside 10.0.0.1, with the gateway 10.7.0.254",
-		"give n2 10.7.0.2/24 beside 10.0.0.2, with the gateway 10.7.0.254",
-		"give n3 10.7.0.3/24 beside 10.0.0.3, with the gateway 10.7.0.254",
-		"check that each node reaches every other at its address on link 0", "remove link 0", "add link 0",
-		"write the new addresses into /etc/hosts",
+		"add 10.7.0.1/24 alongside 10.0.0.1 (gateway 10.7.0.254) on n1",
+		"add 10.7.0.2/24 alongside 10.0.0.2 (gateway 10.7.0.254) on n2",
+		"add 10.7.0.3/24 alongside 10.0.0.3 (gateway 10.7.0.254) on n3",
+		"check connectivity between all nodes on link 0", "remove link 0", "add link 0",
+		"update the addresses in /etc/hosts",
 		"remove 10.0.0.1 from n1", "remove 10.0.0.2 from n2", "remove 10.0.0.3 from n3",
 	}, phasesOf(p)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -228,7 +228,7 @@ func TestAllNodesStopOnceWithUDPU(t *testing.T) {
 func TestProxmoxVEFollowsItsNodes(t *testing.T) {
 	p := renumberCase{moves: wholeNetwork, gateway: "10.7.0.254", cluster: withPVE(migration)}.mustPlan(t)
 	phases := strings.Join(phasesOf(p), "\n")
-	if want := "/etc/hosts\nrestart pmxcfs on n1, and renew its certificate for 10.7.0.1\n"; !strings.Contains(phases, want) {
+	if want := "/etc/hosts\nrestart pmxcfs on n1 and renew its certificate for address 10.7.0.1\n"; !strings.Contains(phases, want) {
 		t.Errorf("want %q in:\n%s", want, phases)
 	}
 	if !strings.Contains(p.Diff, "+migration: secure,network=10.7.0.0/24") {
@@ -239,10 +239,10 @@ func TestProxmoxVEFollowsItsNodes(t *testing.T) {
 func TestANetworkOfAnotherProgramIsLeftToTheAdmin(t *testing.T) {
 	p := renumberCase{moves: oneNode, n2: func(n *network.Host) { n.Manager = "netplan"; addAddress("10.0.0.22/24")(n) }}.mustPlan(t)
 	phases := phasesOf(p)
-	if phases[0] != "reconnect to n2 at 10.0.0.22" || phases[len(phases)-1] != "write the new addresses into /etc/hosts" {
+	if phases[0] != "reconnect to n2 at 10.0.0.22" || phases[len(phases)-1] != "update the addresses in /etc/hosts" {
 		t.Errorf("the phases are %q", phases)
 	}
-	if notes := textOf(p.Notes); !strings.Contains(notes, "eno1 keeps the old address 10.0.0.2/24") {
+	if notes := textOf(p.Notes); !strings.Contains(notes, "eno1 will keep the old address 10.0.0.2/24") {
 		t.Error(notes)
 	}
 }
@@ -261,9 +261,9 @@ func TestOtherPlacesWithAnOldAddressAreNamed(t *testing.T) {
 		got = append(got, note.Message)
 	}
 	if diff := gocmp.Diff([]string{
-		"SSH will reach n1, n2, n3 at a new address",
-		"these programs listen at the old address 10.0.0.2: postgres",
-		"/etc/app.conf:1 on n2 has 10.0.0.2",
+		"the SSH address of n1, n2, n3 will change",
+		"these programs are listening on the old address 10.0.0.2: postgres",
+		"/etc/app.conf:1 on n2 refers to 10.0.0.2",
 	}, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
@@ -288,50 +288,50 @@ func TestRenumberingIsRefused(t *testing.T) {
 	isLocal := func(v *view.View) { v.Nodes[1].Local = true }
 	for want, c := range map[string]renumberCase{
 		"the new address is missing": {moves: "10.0.0.2"},
-		`"n2" is no IP address`:      {moves: "n2=10.0.0.22"},
+		`IP address or network "n2"`: {moves: "n2=10.0.0.22"},
 		"IPv4 and IPv6":              {moves: "10.0.0.2=fd00::22"},
-		"one side is a network":      {moves: "10.0.0.2=10.7.0.0/24"},
-		"stay the same":              {moves: "10.0.0.2=10.0.0.2/16"},
-		"cannot have 127.0.0.2":      {moves: "10.0.0.2=127.0.0.2"},
+		"cannot mix a network and":   {moves: "10.0.0.2=10.7.0.0/24"},
+		"addresses are identical":    {moves: "10.0.0.2=10.0.0.2/16"},
+		"127.0.0.2 cannot be used":   {moves: "10.0.0.2=127.0.0.2"},
 		"overlaps an earlier":        {moves: wholeNetwork + " " + oneNode},
-		"cannot be a gateway":        {moves: wholeNetwork, gateway: "224.0.0.1"},
+		"invalid gateway address":    {moves: wholeNetwork, gateway: "224.0.0.1"},
 		"matches 10.0.0.9":           {moves: "10.0.0.9=10.0.0.22"},
 		"matches 10.0.0.50":          {moves: "10.0.0.50=10.0.0.22", n2: addAddress("10.0.0.50/24")},
-		"first or last address":      {moves: "10.0.0.2=10.0.0.255"},
+		"or broadcast address":       {moves: "10.0.0.2=10.0.0.255"},
 		"does not fit into": {moves: "10.0.0.0/8=192.168.0.0/30", n2: func(n *network.Host) {
 			n.Manager, n.Devices[0].Addresses[0] = "netplan", netip.MustParsePrefix("10.0.0.9/24")
 		}},
-		"which is an address of n3":         {moves: "10.0.0.2=10.0.0.3"},
-		"which the parked node n4 has":      {moves: oneNode, conf: parkedAt("10.0.0.22")},
-		"which is an address of n1":         {moves: "10.0.0.1=10.0.0.22 " + oneNode},
-		"has the address 10.0.0.22 already": {moves: oneNode, n2: addAddress("10.0.0.22/24")},
-		"would make its primary address":    {moves: oneNode, n2: addAddress("10.0.0.50/24")},
-		"name the router of 10.7.0.0/24":    {moves: wholeNetwork},
-		"gateway 10.0.0.254 is not in":      {moves: wholeNetwork, gateway: "10.8.0.254"},
-		"that it could replace":             {moves: oneNode, gateway: "10.8.0.254"},
-		"you are logged in":                 {moves: oneNode, cluster: isLocal},
-		"changes wait":                      {moves: oneNode, n2: func(n *network.Host) { n.Pending = n.File }},
-		"add 10.0.0.22/24 to eno1 yourself": {moves: oneNode, n2: func(n *network.Host) { n.Manager = "NetworkManager" }},
-		"does not give eno1 the address": {moves: oneNode, n2: func(n *network.Host) {
+		"is already assigned to n3":            {moves: "10.0.0.2=10.0.0.3"},
+		"assigned to the parked node n4":       {moves: oneNode, conf: parkedAt("10.0.0.22")},
+		"is already assigned to n1":            {moves: "10.0.0.1=10.0.0.22 " + oneNode},
+		"already has the address 10.0.0.22":    {moves: oneNode, n2: addAddress("10.0.0.22/24")},
+		"would become its primary address":     {moves: oneNode, n2: addAddress("10.0.0.50/24")},
+		"the router for 10.7.0.0/24":           {moves: wholeNetwork},
+		"gateway 10.0.0.254 is not in":         {moves: wholeNetwork, gateway: "10.8.0.254"},
+		"default gateway to replace":           {moves: oneNode, gateway: "10.8.0.254"},
+		"your SSH session is using":            {moves: oneNode, cluster: isLocal},
+		"pending network changes":              {moves: oneNode, n2: func(n *network.Host) { n.Pending = n.File }},
+		"Permanently add 10.0.0.22/24 to eno1": {moves: oneNode, n2: func(n *network.Host) { n.Manager = "NetworkManager" }},
+		"is not configured for eno1": {moves: oneNode, n2: func(n *network.Host) {
 			n.File = interfaces.Parse([]byte("iface eno1 inet dhcp\n"))
 		}},
 		"distributed lock manager": {moves: oneNode, cluster: func(v *view.View) { v.Nodes[0].Facts.DLM = true }},
-		"10.0.0.2 is the address of a Ceph": {moves: oneNode, uses: []string{
+		"10.0.0.2 because it is the address of a Ceph": {moves: oneNode, uses: []string{
 			"monitors", "mon_host = [v2:10.0.0.2:3300/0,v1:10.0.0.2:6789/0]",
 		}},
-		"daemons of Ceph listen": {moves: oneNode, uses: []string{
+		"Ceph daemons are listening": {moves: oneNode, uses: []string{
 			"listeners", `tcp LISTEN 0 1 10.0.0.2:6800 *:* users:(("ceph-osd",pid=7,fd=3))`,
 		}},
-		"DRBD) is connected from its address 10.0.0.2": {moves: oneNode, uses: []string{
+		"DRBD) has a connection from 10.0.0.2": {moves: oneNode, uses: []string{
 			"connections", "0 0 10.0.0.2:7788 10.0.0.3:40001\n",
 		}},
-		"a Pacemaker Remote node is connected": {moves: oneNode, uses: []string{
+		"Pacemaker Remote node at 10.0.0.9 is connected": {moves: oneNode, uses: []string{
 			"connections", `0 0 10.0.0.2:40000 10.0.0.9:3121 users:(("pacemaker-contr",pid=7,fd=3))`,
 		}},
 		"watchdog":                            {moves: oneNode, cluster: func(v *view.View) { withPVE("")(v); v.Nodes[1].Facts.PVE.Watchdog = true }},
 		"n2 would have no address in":         {moves: "10.0.0.2=10.7.0.2", gateway: "10.7.0.254", cluster: withPVE(migration)},
 		"no address in the migration network": {moves: "10.0.0.2=10.0.0.200", cluster: withPVE("migration: secure,network=10.0.0.0/25\n")},
-		"/etc/hosts does not give it to n2":   {moves: oneNode, cluster: withPVE(""), hosts: func(f machine.HostsFiles) { f["n2"] = nil }},
+		"/etc/hosts does not map n2 to":       {moves: oneNode, cluster: withPVE(""), hosts: func(f machine.HostsFiles) { f["n2"] = nil }},
 	} {
 		if _, err := c.plan(t); !strings.Contains(textOf(problem.ProblemsOf(err)), want) {
 			t.Errorf("%s: want %q, got %v", c.moves, want, err)

@@ -87,7 +87,7 @@ func TestForceOverridesOnlyFindings(t *testing.T) {
 	set, remove := cluster.SetInterface, cluster.RemoveInterface
 	runNetworkCases(t, map[string]networkCase{
 		"the refusal names the flag": {plainNetwork + secondCard, cluster.NetworkChange{Name: "eno3", Network: same}, nil,
-			[]string{"refused", "overlaps", "add --force"}},
+			[]string{"refused", "overlaps", "use --force"}},
 		"the error becomes a warning": {plainNetwork + secondCard,
 			cluster.NetworkChange{Name: "eno3", Network: same, Force: true}, nil,
 			[]string{"accepted", "overlaps", "trial: eno3=10.0.7.102/24", "!--force"}},
@@ -99,20 +99,20 @@ func TestForceOverridesOnlyFindings(t *testing.T) {
 			[]string{"accepted", "!overlaps"}},
 		"the same error with another interface": {overlapping,
 			cluster.NetworkChange{Action: set, Name: "eno3", Network: netip.MustParsePrefix("10.0.0.102/24")}, nil,
-			[]string{"refused", "of eno1"}},
+			[]string{"refused", "/24 on eno1"}},
 		"an old error with another number": {plainNetwork + bridgeOn("eno3") + "\tmtu 9000\n\niface eno3 inet manual\n",
-			cluster.NetworkChange{Action: set, Name: "eno3", MTU: 4000}, nil, []string{"accepted", "!below it"}},
+			cluster.NetworkChange{Action: set, Name: "eno3", MTU: 4000}, nil, []string{"accepted", "!underlying interface"}},
 		"corosync's address": {plainNetwork, cluster.NetworkChange{Action: remove, Name: "eno1", Force: true}, nil,
-			[]string{"refused", "link 0 of corosync uses", "!--force"}},
+			[]string{"refused", "in use by corosync link 0", "!--force"}},
 		"corosync's NIC becomes a port": {plainNetwork,
 			cluster.NetworkChange{Name: "vmbr0", Ports: []string{"eno1"}, Force: true}, nil,
-			[]string{"refused", "link 0 of corosync goes over eno1"}},
+			[]string{"refused", "corosync link 0 uses eno1"}},
 		"the flag is not offered where it would not help": {plainNetwork,
 			cluster.NetworkChange{Name: "vmbr0", Ports: []string{"eno1"}}, nil,
 			[]string{"refused", "!--force"}},
 		"corosync's port goes into a second bridge": {bridgedNetwork,
 			cluster.NetworkChange{Name: "vmbr1", Ports: []string{"eno1"}, Force: true}, nil,
-			[]string{"refused", "link 0 of corosync goes over eno1"}},
+			[]string{"refused", "corosync link 0 uses eno1"}},
 		"an error that was staged with force": {plainNetwork, cluster.NetworkChange{Name: "vmbr1", Stage: true},
 			func(n *cluster.NodeNetwork) {
 				n.Pending = interfaces.Parse([]byte(strings.ReplaceAll(overlapping, "@", "2")))
@@ -156,7 +156,7 @@ func TestWhatIsBelowARemovedInterfaceIsSettled(t *testing.T) {
 			[]string{"accepted", "auto bond0\n", "!bond0.7"}},
 		"corosync is the reason": {strings.ReplaceAll(bridgedNetwork, "eno1", "eno1.5"), remove("vmbr0"),
 			func(n *cluster.NodeNetwork) { n.Devices[0].Name = "eno1.5" },
-			[]string{"link 0 of corosync uses", "!does not come up"}},
+			[]string{"in use by corosync link 0", "!will not come up"}},
 		"a bond under a bridge": {onBond, remove("bond0"), nil,
 			[]string{"used by vmbr7", "clusterctl net remove bond0 --port eno2 --node n2"}},
 		"that remedy works": {onBond + "\tmtu 9000\n", remove("bond0", "eno2"), nil,
@@ -213,7 +213,7 @@ func TestAnMTUForOneNodeIsComparedWithTheOthers(t *testing.T) {
 	}
 	runNetworkCases(t, map[string]networkCase{
 		"a bridge": {bridgedNetwork, set("vmbr0", 9000), nil,
-			[]string{"vmbr0 will have the MTU 9000", "(1500)", "clusterctl net set vmbr0 --mtu 9000 --node n1 --node n3",
+			[]string{"vmbr0 will have MTU 9000", "has MTU 1500", "clusterctl net set vmbr0 --mtu 9000 --node n1 --node n3",
 				"!eno1 will"}},
 		"the MTU of the others": {plainNetwork, set("eno1", 1500), nil, []string{"accepted", "!will have"}},
 	})
@@ -230,7 +230,7 @@ func TestTheFileMayUseAlternativeNames(t *testing.T) {
 	plain := strings.ReplaceAll(plainNetwork, "eno1", "enp0s1")
 	runNetworkCases(t, map[string]networkCase{
 		"corosync's address is protected": {plain, cluster.NetworkChange{Action: cluster.RemoveInterface, Name: "enp0s1"},
-			altNames, []string{"link 0 of corosync uses"}},
+			altNames, []string{"in use by corosync link 0"}},
 		"the trial gets the first name": {plain, cluster.NetworkChange{Action: cluster.SetInterface, Name: "enp0s1", MTU: 9000},
 			altNames,
 			[]string{"trial: eno1=10.0.0.2/24 eno1#9000"}},
@@ -280,12 +280,12 @@ func TestChangesLeaveTheRestOfASetupAlone(t *testing.T) {
 		"one with another metric": {strings.Replace(inVRF, "vrf red", "metric 200", 1), gateway, nil,
 			[]string{"gateway 10.0.0.254", "gateway 10.0.7.253"}},
 		"a VRF's gateway is no spare": {inVRF, cluster.NetworkChange{Action: remove, Name: "eno2"}, nil,
-			[]string{"eno2 has the default gateway"}},
+			[]string{"remove the default gateway from eno2"}},
 		"an address leaves its VRF": {inVRF, cluster.NetworkChange{Name: "vmbr1", Take: "eno2"}, nil,
-			[]string{"eno2 is in the VRF red"}},
+			[]string{"eno2 because it belongs to VRF red"}},
 		"a bond of Open vSwitch": {plainNetwork + "\nauto bond0\niface bond0 inet manual\n\tovs_type OVSBond\n\tovs_bonds eno2 eno3\n",
 			cluster.NetworkChange{Action: set, Name: "bond0", Mode: "802.3ad", Force: true}, nil,
-			[]string{"belongs to Open vSwitch"}},
+			[]string{"bond0 uses Open vSwitch"}},
 		"a NIC of Debian's installer becomes a port": {strings.Replace(plainNetwork, "auto", "allow-hotplug", 1),
 			cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, nil,
 			[]string{"accepted", "auto vmbr0", "!allow-hotplug"}},

@@ -21,12 +21,12 @@ func TestAnInterfaceInUseIsNotRemoved(t *testing.T) {
 		name string
 		more []string
 	}{
-		"link 0 of corosync uses":     {"eno1", nil}, // corosync.conf has a name for it
-		"connections to storage":      {"eno2", []string{"storage", "0 0 10.0.7.1:700 10.0.7.9:2049\n"}},
-		"storage use its address":     {"eno2", []string{"mountsources", "10.0.7.1\n"}},
-		"migrations use":              {"eno2", []string{"datacenter", "migration: secure,network=10.0.7.0/24\n"}},
-		"clusterctl reaches the node": {"eno2", []string{"login", "10.0.7.9 40000 10.0.7.1 22"}},
-		"read by a source line":       {"eno2", []string{"interfaces", clustertest.TwoCards + "iface eno2 inet6 manual\n"}},
+		"in use by corosync link 0":     {"eno1", nil}, // corosync.conf has a name for it
+		"storage connections":           {"eno2", []string{"storage", "0 0 10.0.7.1:700 10.0.7.9:2049\n"}},
+		"10.0.7.1 is in use by storage": {"eno2", []string{"mountsources", "10.0.7.1\n"}},
+		"is used for migrations":        {"eno2", []string{"datacenter", "migration: secure,network=10.0.7.0/24\n"}},
+		"clusterctl uses to connect":    {"eno2", []string{"login", "10.0.7.9 40000 10.0.7.1 22"}},
+		"configured in a sourced file":  {"eno2", []string{"interfaces", clustertest.TwoCards + "iface eno2 inet6 manual\n"}},
 	} {
 		_, err := cluster.PlanNetwork(onFirstNode(cluster.RemoveInterface, tt.name), clustertest.ByName(t, "10.0.0.2"), clustertest.FirstNetwork(t, tt.more...))
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -79,7 +79,8 @@ func TestOnlyKnetMayBeInterrupted(t *testing.T) {
 	for name, isRefused := range map[string]bool{"eno1": true, "eno2": false} {
 		s := onFirstNode(cluster.SetInterface, name)
 		s.MTU, s.Force = 9000, true // --force changes nothing about that
-		if _, err := cluster.PlanNetwork(s, v, clustertest.FirstNetwork(t)); isRefused != (err != nil) || isRefused && !strings.Contains(err.Error(), "transport udpu") {
+		if _, err := cluster.PlanNetwork(s, v, clustertest.FirstNetwork(t)); isRefused != (err != nil) ||
+			isRefused && !strings.Contains(err.Error(), "udpu transport") {
 			t.Errorf("%s: error %v", name, err)
 		}
 	}
@@ -97,10 +98,11 @@ func TestIPv6IsTurnedOffOnlyIfNothingUsesIt(t *testing.T) {
 		"off already":            {true, []string{"ipv6off", "1\n", "ipv6file", off}, "", ""},
 		"on already":             {false, []string{"ipv6off", "0\n"}, "", ""},
 		"other lines stay":       {false, []string{"ipv6off", "1\n", "ipv6file", "net.ipv6.conf.all.disable_ipv6=1\r\n# mine"}, "# mine\n" + strings.ReplaceAll(off, "1", "0"), ""},
-		"a kernel without IPv6":  {false, nil, "", "runs without IPv6"},
-		"the file has no effect": {true, []string{"ipv6off", "0\n", "ipv6file", off}, "", "has changed the setting"},
-		"a connection":           {true, []string{"ipv6off", "0\n", "ipv6used", "0 0 [fe80::1]%eno1:22 [fe80::9]:4000\n"}, "", "with [fe80::9]:4000"},
-		"an address":             {true, []string{"ipv6off", "0\n", "interfaces", "iface eno1 inet6 static\n\taddress fd00::1/64\n"}, "", "eno1 has an IPv6 address"},
+		"a kernel without IPv6":  {false, nil, "", "IPv6 is not available"},
+		"the file has no effect": {true, []string{"ipv6off", "0\n", "ipv6file", off}, "", "overridden at runtime"},
+		"a connection": {true, []string{"ipv6off", "0\n", "ipv6used",
+			"0 0 [fe80::1]%eno1:22 [fe80::9]:4000\n"}, "", "to [fe80::9]:4000"},
+		"an address": {true, []string{"ipv6off", "0\n", "interfaces", "iface eno1 inet6 static\n\taddress fd00::1/64\n"}, "", "eno1 has an IPv6 address"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, err := cluster.PlanIPv6(cluster.IPv6Change{Off: tt.off, Nodes: []string{"n1"}, Confirm: time.Minute}, v, clustertest.FirstNetwork(t, tt.node...))
@@ -128,7 +130,7 @@ func TestApplyWarnsThatProxmoxActivatesARolledBackFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(p.Notes.Error(), "the next boot activates it") != isPVE {
+		if strings.Contains(p.Notes.Error(), "will apply that file at the next boot") != isPVE {
 			t.Errorf("on Proxmox VE %v: %v", isPVE, p.Notes)
 		}
 	}
@@ -149,7 +151,7 @@ func TestAResumeStopsHAAgainUnlessTheTrialIsStillRunning(t *testing.T) {
 		if got := clustertest.StepsLeftAfter(t, p, step, facts); !slices.Contains(got, "ha-off-1") {
 			t.Errorf("after %s: %q", step, got)
 		}
-		facts[0].Ops[0].Trial = "it is trying the new network"
+		facts[0].Ops[0].Trial = "testing the new network configuration"
 		if got := cluster.Operations(facts)[0].Left(false).Steps[0]; got.ID != "try-1" {
 			t.Errorf("after %s, the trial has to wait for %s", step, got.ID)
 		}

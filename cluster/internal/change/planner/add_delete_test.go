@@ -231,18 +231,23 @@ func TestDeleteRefuses(t *testing.T) {
 		code cluster.Code
 		want string
 	}{
-		{"a node that is not in the cluster", nil, cluster.DeleteSpec{Nodes: []string{"n9"}}, cluster.CodeNoSuchNode, "n9: no such node; the cluster has n1, n2 and n3"},
+		{"a node that is not in the cluster", nil, cluster.DeleteSpec{Nodes: []string{"n9"}}, cluster.CodeNoSuchNode,
+			"n9: no such node; Check the node name. The cluster consists of n1, n2 and n3."},
 		{"the last node", nil, cluster.DeleteSpec{Nodes: []string{"n1", "n2", "n3"}}, cluster.CodeLast,
-			"a cluster cannot lose its last node; to end the whole cluster: clusterctl destroy prod"},
+			"cannot remove the last node of a cluster; To destroy the whole cluster, run: clusterctl destroy prod"},
 		{"what costs quorum", down("n3"), cluster.DeleteSpec{Nodes: []string{"n2"}}, cluster.CodeQuorum,
-			"without n2 the rest would lose quorum: 1 vote of 2 left, 2 needed; bring n3 back first, or, if dead: clusterctl delnode --offline n3; --force does it all the same, and the rest may be without quorum until more nodes are there"},
+			"the cluster would lose quorum without n2 (1 of 2 votes left, 2 required); Bring n3 back online first. " +
+				"If n3 has failed permanently, remove it: clusterctl delnode --offline n3; Use --force to continue anyway; " +
+				"the cluster may then have no quorum until more nodes are online."},
 		{"when no node that stays can be reached", func(w *clustertest.World) { w.Machine("n2").Deaf, w.Machine("n3").Deaf = true, true }, cluster.DeleteSpec{Nodes: []string{"n1"}, Force: true}, cluster.CodeLast,
-			"no node that stays can be reached, and would hear of it; bring one of those that stay back first"},
+			"none of the remaining nodes is reachable; Bring at least one of the remaining nodes back online first."},
 		{"a node that is apart", func(w *clustertest.World) { w.Trouble = nil; w.Machine("n3").Side(3) }, cluster.DeleteSpec{Nodes: []string{"n3"}}, cluster.CodePartition,
-			"the cluster is split into 2 partitions; fix the network between them, or stop corosync on the nodes that leave: clusterctl stop n3"},
+			"the cluster is split into 2 partitions; Restore the network connection between the partitions. " +
+				"Alternatively, stop corosync on the nodes that are leaving: clusterctl stop n3"},
 		{"--offline for a node that answers", nil, cluster.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, cluster.CodeOnline,
-			"n2: it answers: it can be stopped and locked out properly; leave out --offline"},
-		{"one node twice", nil, cluster.DeleteSpec{Nodes: []string{"n2", "2"}}, cluster.CodeDuplicate, "2: given twice; name each node once"},
+			"n2: the node is reachable, so it can be stopped and removed cleanly; Omit --offline."},
+		{"one node twice", nil, cluster.DeleteSpec{Nodes: []string{"n2", "2"}}, cluster.CodeDuplicate,
+			"2: node specified more than once; Specify each node only once."},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -47,10 +47,10 @@ func TestAddTakesTheAddressInTheMembersNetwork(t *testing.T) {
 		{name: "a routed mesh with IPv6", members: 1, rings: "fd00::#", addrs: "fd00::#/128", own: "fd01::4/128 fd00::4/128", want: "fd00::4"},
 		{name: "public addresses", members: 3, rings: "#0.0.0.1", addrs: "#0.0.0.1/32", own: "203.0.113.4/32", named: "203.0.113.4", want: "203.0.113.4"},
 		{name: "its name chooses among several", members: 3, rings: "10.0.0.#", addrs: "10.0.0.#/24", own: "10.0.0.9/24 10.0.0.4/24", named: "10.0.0.4", want: "10.0.0.4"},
-		{name: "several", members: 3, rings: "10.0.0.#", addrs: "10.0.0.#/24", own: "10.0.0.9/24 10.0.0.4/24", want: "several addresses in the members' network for link 0: 10.0.0.9, 10.0.0.4"},
-		{name: "none", members: 3, rings: "10.0.0.#", addrs: "10.0.0.#/24", own: "10.0.1.4/24", want: "it has 172.17.0.1, 192.0.2.4, 10.0.1.4"},
-		{name: "none in a mesh", members: 3, rings: "10.0.0.#", addrs: "10.0.0.#/32", own: "10.0.1.4/32", want: "no address in the members' network"},
-		{name: "none in routed subnets", members: 3, rings: "10.0.#.1", addrs: "10.0.#.1/24 10.9.0.#/24", own: "10.9.0.4/24", want: "no address in the members' network"},
+		{name: "several", members: 3, rings: "10.0.0.#", addrs: "10.0.0.#/24", own: "10.0.0.9/24 10.0.0.4/24", want: "multiple addresses in the cluster network for link 0: 10.0.0.9, 10.0.0.4"},
+		{name: "none", members: 3, rings: "10.0.0.#", addrs: "10.0.0.#/24", own: "10.0.1.4/24", want: "available on the node: 172.17.0.1, 192.0.2.4, 10.0.1.4"},
+		{name: "none in a mesh", members: 3, rings: "10.0.0.#", addrs: "10.0.0.#/32", own: "10.0.1.4/32", want: "no address in the cluster network"},
+		{name: "none in routed subnets", members: 3, rings: "10.0.#.1", addrs: "10.0.#.1/24 10.9.0.#/24", own: "10.9.0.4/24", want: "no address in the cluster network"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			v, text := &cluster.View{}, "totem {\nversion: 2\ncluster_name: prod\n}\nnodelist {\n"
@@ -153,7 +153,8 @@ func TestAnotherMTUIsWarnedOf(t *testing.T) {
 		"create": clustertest.PlanOf(t, clustertest.Request("n1", "n4"), []*cluster.Facts{clustertest.Machine(1, smallOnN4), clustertest.Machine(4, smallOnN4)}),
 	} {
 		notes := slices.DeleteFunc(p.Notes, func(p cluster.Problem) bool { return p.Code != cluster.CodeMTU })
-		if len(notes) != 1 || notes[0].Node != "n4" || !strings.Contains(notes[0].Message, "link 0: its MTU is 1500, but 9000 on n1") {
+		if len(notes) != 1 || notes[0].Node != "n4" ||
+			!strings.Contains(notes[0].Message, "link 0: MTU mismatch (1500 on this node, 9000 on n1") {
 			t.Errorf("%s: %v", command, notes)
 		}
 	}

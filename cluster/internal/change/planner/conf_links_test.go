@@ -178,7 +178,7 @@ func TestConfIsTakenBackWherePacemakerStaysDown(t *testing.T) {
 			}
 			return nil
 		}
-		if said := clustertest.NotRestored(t, w.CarryOut(t, p)); !strings.HasPrefix(said, "n2: pacemaker ran before") {
+		if said := clustertest.NotRestored(t, w.CarryOut(t, p)); !strings.HasPrefix(said, "n2: pacemaker is no longer running") {
 			t.Fatalf("%s: %s", path, said)
 		}
 		for _, m := range w.Machines() {

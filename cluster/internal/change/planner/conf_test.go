@@ -424,7 +424,7 @@ func TestConfInTurnIsTakenBackOnceWhereANodeMissedTheEnd(t *testing.T) {
 	}
 	n1.Deaf = false
 	n1.Side(0)
-	if said := clustertest.NotRestored(t, w.Undo(t)); !strings.HasPrefix(said, "n2: corosync ran before") {
+	if said := clustertest.NotRestored(t, w.Undo(t)); !strings.HasPrefix(said, "n2: corosync is no longer running") {
 		t.Error(said)
 	}
 	if open := w.Open(); len(open) > 0 || restarts != 1 {

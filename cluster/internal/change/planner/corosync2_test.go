@@ -44,7 +44,8 @@ func TestAReloadThatWaitsForAllIsRefusedWhileAVoteIsAway(t *testing.T) {
 				}
 				return
 			}
-			want := fmt.Sprintf("to add n5 to the nodelist would cost quorum: with wait_for_all a reload of corosync %s needs all votes, and there are 3 of 4", tt.version)
+			want := fmt.Sprintf("cannot add n5 to the nodelist without losing quorum: with wait_for_all, "+
+				"corosync %s requires all votes after a reload (3 of 4 present)", tt.version)
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("want %q, got %v", want, err)
 			}
@@ -98,7 +99,8 @@ func TestAReloadThatWaitsForAllIsNotAskedForWhenAVoteGoesAway(t *testing.T) {
 				return nil
 			}
 			err = w.CarryOut(t, p)
-			if err == nil || strings.Contains(err.Error(), "a reload now would cost quorum: 2 votes present of 3, 3 needed") != costs {
+			if err == nil || strings.Contains(err.Error(),
+				"reloading corosync now would cause a loss of quorum: 2 of 3 votes present, 3 required") != costs {
 				t.Errorf("refused for quorum: want %t, got %v", costs, err)
 			}
 		})
@@ -121,7 +123,7 @@ func TestAReloadThatDidNotHappenIsSeenBefore31(t *testing.T) {
 		}
 		return nil
 	}
-	const want = "n2: not as it should be after 3s: it runs config_version 1, not 2"
+	const want = "n2: timed out after 3s waiting for corosync to load config_version 2: the running config_version is 1 instead of 2"
 	if err := w.CarryOut(t, p); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("want %q, got %v", want, err)
 	}
@@ -133,7 +135,7 @@ func udpu(f *corosyncconf.File) error { return f.Root().Section("totem").Set("tr
 func TestCorosync2TakesANewKeyOnlyWhenItStarts(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, udpu).Install(cluster.Version{Major: 2, Minor: 4, Patch: 6})
 	_, err := cluster.PlanRotate(clustertest.Key, w.View(t))
-	if want := "corosync 2.4.6 takes a new key only when it starts"; err == nil || !strings.Contains(err.Error(), want) {
+	if want := "corosync 2.4.6 cannot load a new key without a restart"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("key rotate: want %q, got %v", want, err)
 	}
 	p, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}, NewKey: clustertest.Key}, w.View(t))
@@ -143,7 +145,8 @@ func TestCorosync2TakesANewKeyOnlyWhenItStarts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "the key stays the one that n3 has: corosync 2.4.6 takes a new key only when it starts"; !strings.Contains(p.Notes.Error(), want) {
+	if want := "the authkey known to n3 will not be rotated: " +
+		"corosync 2.4.6 cannot load a new key without a restart"; !strings.Contains(p.Notes.Error(), want) {
 		t.Errorf("delnode: want the warning %q, got %v", want, p.Notes)
 	}
 	w.SettledOn(t, "n1", "n2")

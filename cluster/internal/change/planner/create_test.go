@@ -102,11 +102,16 @@ func TestCreateRefusesWhatCorosync2DoesNotHave(t *testing.T) {
 		edit func(*cluster.CreateSpec)
 		want string
 	}{
-		{"knet", func(s *cluster.CreateSpec) { s.Transport = "knet" }, "--transport knet: corosync 2 does not have it; leave out --transport, or use udpu or udp"},
-		{"link_mode", func(s *cluster.CreateSpec) { s.LinkMode = "active" }, "--link-mode and link priorities are for corosync 3; use --rrp-mode"},
-		{"a priority", func(s *cluster.CreateSpec) { s.Priorities = map[int]int{1: 5} }, "--link-mode and link priorities are for corosync 3; use --rrp-mode"},
-		{"a third ring", func(s *cluster.CreateSpec) { s.Nodes[0].Links[2] = "fd00::1" }, "link 2: corosync 2 has two links, its rings 0 and 1; use links 0 and 1"},
-		{"two rings without a mode", func(s *cluster.CreateSpec) { s.RRPMode = "none" }, "--rrp-mode none: two rings need passive or active; use --rrp-mode passive"},
+		{"knet", func(s *cluster.CreateSpec) { s.Transport = "knet" },
+			"--transport knet is not supported by corosync 2; Omit --transport to use the default, or choose udpu or udp."},
+		{"link_mode", func(s *cluster.CreateSpec) { s.LinkMode = "active" },
+			"--link-mode and link priorities require corosync 3; Use --rrp-mode instead."},
+		{"a priority", func(s *cluster.CreateSpec) { s.Priorities = map[int]int{1: 5} },
+			"--link-mode and link priorities require corosync 3; Use --rrp-mode instead."},
+		{"a third ring", func(s *cluster.CreateSpec) { s.Nodes[0].Links[2] = "fd00::1" },
+			"cannot use link 2: corosync 2 supports only rings 0 and 1; Use link 0 or 1."},
+		{"two rings without a mode", func(s *cluster.CreateSpec) { s.RRPMode = "none" },
+			"--rrp-mode none cannot be used with two rings, which require passive or active mode; Use --rrp-mode passive instead."},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -129,7 +134,7 @@ func TestMulticastIsWarnedOf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Contains(p.Notes.Error(), "another cluster of that name would be heard"); got != want {
+		if got := strings.Contains(p.Notes.Error(), "another cluster named prod would interfere"); got != want {
 			t.Errorf("%s: warned of another cluster: %t, want %t", transport, got, want)
 		}
 	}
@@ -196,7 +201,7 @@ func TestCreateSetsADistributionsDefaultAside(t *testing.T) {
 	if p.Steps[0].ID != "quiet" || !cmp.Equal(p.Steps[0].Do.Nodes, []string{"n1"}) {
 		t.Errorf("first step is %+v, want corosync stopped on n1", p.Steps[0])
 	}
-	if len(p.Notes) != 1 || p.Notes[0].Node != "n1" || !strings.Contains(p.Notes[0].Message, "set aside") {
+	if len(p.Notes) != 1 || p.Notes[0].Node != "n1" || !strings.Contains(p.Notes[0].Message, "will be renamed to") {
 		t.Errorf("notes: %v", p.Notes)
 	}
 }
@@ -234,88 +239,115 @@ func TestCreateRefuses(t *testing.T) {
 		want  string
 	}{
 		{"an address the node does not have", noLinks("n1,link0=10.0.0.1", "n2,link0=10.0.0.99", "n3,link0=10.0.0.3"), clustertest.ThreeMachines(),
-			cluster.CodeAddress, "n2: link 0: the node does not have the address 10.0.0.99; use one of 10.0.0.2, 10.0.1.2, fd00::2"},
+			cluster.CodeAddress, "n2: link 0: the node does not have the address 10.0.0.99; " +
+				"Use an address that is configured on the node. " +
+				"The following addresses are available on the node: 10.0.0.2, 10.0.1.2, fd00::2."},
 		{"a network in which a node has no address", func() cluster.CreateSpec {
 			s := clustertest.Request("n1", "n2", "n3")
 			s.Links, _ = cluster.ParseLinks([]string{"10.7.0.0/24"})
 			return s
-		}(), clustertest.ThreeMachines(), cluster.CodeAddress, "n1: it has no address in 10.7.0.0/24 for link 0; name the right network, or give link0=ADDR; it has 10.0.0.1, 10.0.1.1, fd00::1"},
+		}(), clustertest.ThreeMachines(), cluster.CodeAddress,
+			"n1: the node has no address in 10.7.0.0/24 for link 0; Correct the network, or specify the address using link0=ADDR. " +
+				"The following addresses are available on the node: 10.0.0.1, 10.0.1.1, fd00::1."},
 		{"a network in which a node has several addresses", spec, edit(2, func(f *cluster.Facts) {
 			f.Addrs = append(f.Addrs, netip.MustParsePrefix("10.0.0.22/24"))
-		}), cluster.CodeAddress, "n2: it has several addresses in 10.0.0.0/24 for link 0: 10.0.0.2, 10.0.0.22; choose one with link0=ADDR"},
+		}), cluster.CodeAddress, "n2: the node has multiple addresses in 10.0.0.0/24 for link 0: 10.0.0.2, 10.0.0.22; " +
+			"Select one of the addresses using link0=ADDR."},
 		{"a name that does not resolve", noLinks("n1", "n2", "n3"), []*cluster.Facts{
 			clustertest.Machine(1, clustertest.Resolving("n1", "10.0.0.1")), clustertest.Machine(2, clustertest.Resolving("n2", "10.0.0.2")), clustertest.Machine(3, clustertest.Resolving("n3")),
-		}, cluster.CodeResolve, "n3: n3 does not resolve; put it into /etc/hosts, or give link0=ADDR or --link CIDR; it has 10.0.0.3, 10.0.1.3, fd00::3"},
+		}, cluster.CodeResolve, "n3: could not resolve hostname n3; " +
+			"Map n3 to the node's address in /etc/hosts, or specify the address using link0=ADDR or --link CIDR. " +
+			"The following addresses are available on the node: 10.0.0.3, 10.0.1.3, fd00::3."},
 		{"a name that resolves to loopback", noLinks("n1", "n2", "n3"), []*cluster.Facts{
 			clustertest.Machine(1, clustertest.Resolving("n1", "10.0.0.1")), clustertest.Machine(2, clustertest.Resolving("n2", "10.0.0.2")), clustertest.Machine(3),
-		}, cluster.CodeLoopback, "n3: n3 resolves to a loopback address only (127.0.1.1 on n3); put it into /etc/hosts, or give link0=ADDR or --link CIDR; it has 10.0.0.3, 10.0.1.3, fd00::3"},
+		}, cluster.CodeLoopback, "n3: n3 only resolves to a loopback address (127.0.1.1 on n3); " +
+			"Map n3 to the node's address in /etc/hosts, or specify the address using link0=ADDR or --link CIDR. " +
+			"The following addresses are available on the node: 10.0.0.3, 10.0.1.3, fd00::3."},
 		{"a loopback address", noLinks("n1,link0=127.0.0.1", "n2,link0=10.0.0.2", "n3,link0=10.0.0.3"), clustertest.ThreeMachines(),
-			cluster.CodeLoopback, "n1: link 0: 127.0.0.1 is a loopback address; use an address that the other nodes reach"},
+			cluster.CodeLoopback, "n1: link 0: 127.0.0.1 is a loopback address; Use an address that the other nodes can reach."},
 		{"links that are not the same on all nodes", noLinks("n1,link0=10.0.0.1,link1=10.0.1.1", "n2,link0=10.0.0.2", "n3,link0=10.0.0.3,link1=10.0.1.3"), clustertest.ThreeMachines(),
-			cluster.CodeUnevenLinks, "link 1 is given for n1 and n3 but not for n2; give every node an address on each link"},
+			cluster.CodeUnevenLinks, "link 1 is specified for n1 and n3 but not for n2; Specify an address on each link for every node."},
 		{"families mixed on a link", noLinks("n1,link0=10.0.0.1", "n2,link0=fd00::2", "n3,link0=10.0.0.3"), clustertest.ThreeMachines(),
-			cluster.CodeMixedFamily, "link 0 is IPv4 on n1 and n3 and IPv6 on n2; use one family on a link"},
+			cluster.CodeMixedFamily, "link 0 uses IPv4 on n1 and n3 but IPv6 on n2; Use the same address family for all nodes on a link."},
 		{"one address on two nodes", spec, edit(2, func(f *cluster.Facts) {
 			f.Addrs = []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24"), netip.MustParsePrefix("10.0.1.2/24")}
-		}), cluster.CodeAddress, "n2: address 10.0.0.1 would be used for link 0 of n1 and for link 0 of n2; give each node and link an address of its own"},
+		}), cluster.CodeAddress, "n2: address 10.0.0.1 would be used for both link 0 of n1 and link 0 of n2; " +
+			"Use a unique address for each node and link."},
 		{"a cluster that exists already", spec, edit(1, clustertest.Carrying(strings.ReplaceAll(clustertest.OtherConf, "other", "prod"))),
-			cluster.CodeExists, "n1: cluster prod exists already: /etc/corosync/corosync.conf; choose another name; --if-missing accepts a cluster that is as asked; --force sets the files of one that does not run aside"},
+			cluster.CodeExists, "n1: cluster prod already exists (configured in /etc/corosync/corosync.conf); Choose a different name. " +
+				"Use --if-missing to accept an existing cluster that matches the request. " +
+				"Use --force to replace a stopped cluster (its files are renamed to .bak)."},
 		{"a node that is in another cluster", spec, edit(1, clustertest.Carrying(clustertest.OtherConf)),
-			cluster.CodeOtherCluster, "n1: /etc/corosync/corosync.conf is that of another cluster, other; remove it from that cluster first; --force sets its old files aside"},
+			cluster.CodeOtherCluster, "n1: /etc/corosync/corosync.conf belongs to another cluster (other); " +
+				"Remove the node from that cluster first. Alternatively, use --force to replace its files (they are renamed to .bak)."},
 		{"a node that runs in another cluster, also with --force", func() cluster.CreateSpec { s := clustertest.Request("n1", "n2", "n3"); s.Force = true; return s }(),
 			edit(1, func(f *cluster.Facts) {
 				clustertest.Carrying(clustertest.OtherConf)(f)
 				f.Runtime = &cluster.Runtime{Quorum: quorum.Status{Members: []quorum.Member{{NodeID: 1}, {NodeID: 9}}}}
 			}),
-			cluster.CodeLiveMember, "n1: it is running as a member of cluster other with 1 other node; remove it from that cluster first"},
+			cluster.CodeLiveMember, "n1: already running as a member of cluster other with 1 other node; " +
+				"Remove the node from that cluster first."},
 		{"a key of another cluster", spec, edit(3, func(f *cluster.Facts) { f.Key = cluster.FileState{Exists: true, Hash: "x"} }),
-			cluster.CodeKeyExists, "n3: there is a cluster key already: /etc/corosync/authkey; --force sets it aside"},
+			cluster.CodeKeyExists, "n3: an authkey already exists at /etc/corosync/authkey; " +
+				"Use --force to rename the existing authkey to .bak and continue."},
 		{"corosync 2.3", spec, edit(2, func(f *cluster.Facts) { f.Corosync = cluster.Version{Major: 2, Minor: 3, Patch: 6} }),
-			cluster.CodeVersion, "n2: corosync 2.3.6 is not known; use corosync 3, or 2.4"},
+			cluster.CodeVersion, "n2: corosync 2.3.6 is not supported; Install corosync 3 or 2.4."},
 		{"two links with udpu", func() cluster.CreateSpec { s := clustertest.Request("n1", "n2", "n3"); s.Transport = "udpu"; return s }(), clustertest.ThreeMachines(),
-			cluster.CodeVersion, "link 1: corosync 3 has one link, number 0, with transport udpu; use --transport knet for several links"},
+			cluster.CodeVersion, "cannot use link 1: corosync 3 supports only link 0 with transport udpu; " +
+				"Use --transport knet if you need multiple links."},
 		{"udpu where corosync was built without it", func() cluster.CreateSpec {
 			s := clustertest.Request("n1", "n2", "n3")
 			s.Transport, s.Links = "udpu", s.Links[:1]
 			return s
 		}(), edit(2, func(f *cluster.Facts) { f.Features = []string{"enforce_encryption", "without_udpu"} }),
-			cluster.CodeVersion, "n2: its corosync was built without the transport udpu; use knet"},
+			cluster.CodeVersion, "n2: corosync was built without support for the udpu transport; Use the knet transport."},
 		{"no encryption where corosync was built to refuse that", func() cluster.CreateSpec {
 			s := clustertest.Request("n1", "n2", "n3")
 			s.CryptoCipher, s.CryptoHash = "none", "none"
 			return s
 		}(), edit(2, func(f *cluster.Facts) { f.Features = []string{"enforce_encryption", "without_udpu"} }),
-			cluster.CodeVersion, "n2: its corosync was built to refuse traffic that is not encrypted; leave encryption on"},
+			cluster.CodeVersion, "n2: this build of corosync requires encryption; Keep encryption enabled."},
 		{"rrp_mode with corosync 3", func() cluster.CreateSpec { s := clustertest.Request("n1", "n2", "n3"); s.RRPMode = "passive"; return s }(), clustertest.ThreeMachines(),
-			cluster.CodeVersion, "--rrp-mode is for corosync 2; with corosync 3 several links are used as --link-mode says"},
+			cluster.CodeVersion, "--rrp-mode is only supported by corosync 2; " +
+				"With corosync 3, use --link-mode to control how multiple links are used."},
 		{"major versions mixed", spec, edit(2, func(f *cluster.Facts) { f.Corosync = cluster.Version{Major: 2, Minor: 4, Patch: 6} }),
-			cluster.CodeVersionMix, "corosync versions cannot work together: 2.4.6 on n2 and 3.1.7 on n1 and n3; install the same major version everywhere"},
+			cluster.CodeVersionMix, "incompatible corosync versions: 2.4.6 on n2 and 3.1.7 on n1 and n3; " +
+				"Install the same major version of corosync on all nodes."},
 		{"corosync missing", spec, edit(2, func(f *cluster.Facts) { f.Corosync = cluster.Version{} }),
-			cluster.CodeNotInstalled, "n2: corosync is not installed there; install it: apt-get install corosync; create, add and join do that with --prepare"},
+			cluster.CodeNotInstalled, "n2: corosync is not installed; Install corosync on the node: apt-get install corosync; " +
+				"Alternatively, use --prepare with create, add or join to install it automatically."},
 		{"clocks apart", spec, edit(2, func(f *cluster.Facts) { f.Skew = time.Minute }),
-			cluster.CodeClock, "n2: its clock is 1m0s ahead of that of n1; set both clocks by NTP (timedatectl set-ntp true)"},
+			cluster.CodeClock, "n2: the system clock is 1m0s ahead of the clock on n1; Enable NTP on both nodes: timedatectl set-ntp true"},
 		{"another machine than named", spec, edit(2, func(f *cluster.Facts) { f.Hostname = "web7" }),
-			cluster.CodeHostname, "n2: the machine's own name is web7; name it web7, or check where n2 leads"},
+			cluster.CodeHostname, "n2: the node name does not match the machine's host name web7; " +
+				"Use the node name web7, or check that n2 points to the right machine."},
 		{"two names of one machine", spec, edit(2, func(f *cluster.Facts) { *f = *clustertest.Machine(1); f.Node = "n2" }),
-			cluster.CodeSameMachine, "n2: it is the same machine as n1; name each machine once, or check where n2 leads"},
+			cluster.CodeSameMachine, "n2: this is the same machine as n1; " +
+				"Specify each machine only once, or check that n2 points to the right machine."},
 		{"a login that is not root", spec, edit(2, func(f *cluster.Facts) { f.UID = 1000 }),
-			cluster.CodeNotRoot, "n2: root privileges are required; use --sudo, or log in as root with -l root"},
+			cluster.CodeNotRoot, "n2: root privileges are required; Use --sudo, or log in as root with -l root."},
 		{"no systemd", spec, edit(2, func(f *cluster.Facts) { f.Systemd = false }),
-			cluster.CodeNoSystemd, "n2: the machine is not run by systemd; use a machine that is run by systemd"},
+			cluster.CodeNoSystemd, "n2: the machine is not running systemd; Use a machine that was booted with systemd."},
 		{"a full disk", spec, edit(2, func(f *cluster.Facts) { f.FreeKB["/etc"] = 12 }),
-			cluster.CodeDiskFull, "n2: /etc has only 12 KiB left; free at least 4 MiB there"},
+			cluster.CodeDiskFull, "n2: not enough disk space in /etc (12 KiB free); Make at least 4 MiB available in /etc."},
 		{"Proxmox VE beside others", spec, edit(2, func(f *cluster.Facts) { f.PVE = &cluster.PVE{Mounted: true} }),
-			cluster.CodeLayout, "n2 is Proxmox VE, n1 and n3 are not; make a cluster of one kind"},
+			cluster.CodeLayout, "cannot mix node types in one cluster: Proxmox VE is installed on n2 but not on n1 and n3; " +
+				"Use Proxmox VE on all nodes or on none of them."},
 		{"pmxcfs that does not run", spec, edit(2, func(f *cluster.Facts) { f.PVE = &cluster.PVE{} }),
-			cluster.CodePmxcfs, "n2: pmxcfs does not run there, or does not answer; systemctl restart pve-cluster"},
+			cluster.CodePmxcfs, "n2: pmxcfs is not running or not responding; Restart pmxcfs on the node: systemctl restart pve-cluster"},
 		{"guests on a node that joins", spec, edit(2, func(f *cluster.Facts) { f.PVE = &cluster.PVE{Mounted: true, Guests: []string{"100", "101"}} }),
-			cluster.CodeGuests, "n2: it has 2 guests (100 and 101), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster; create, add and join bring them along with --keep-guests; or move them by backup and restore, or make this node the first one"},
+			cluster.CodeGuests, "n2: the configuration of 2 guests (100 and 101) would be lost, " +
+				"because joining replaces the node's /etc/pve with the cluster's; " +
+				"To keep the guests, use --keep-guests with create, add or join. " +
+				"Alternatively, move the guests with backup and restore, or make this node the first node of the cluster."},
 		{"another operation under way", spec, edit(2, func(f *cluster.Facts) {
 			f.Holder = &cluster.Holder{Command: "clusterctl create x", User: "eve", Host: "admin2", Since: "2026-01-02T03:04:05Z"}
-		}), cluster.CodeHeld, "n2: held by eve@admin2 since 2026-01-02T03:04:05Z: clusterctl create x; wait until that has ended"},
+		}), cluster.CodeHeld, "n2: locked by eve@admin2 since 2026-01-02T03:04:05Z: clusterctl create x; " +
+			"Wait for the other operation to finish, then try again."},
 		{"an operation that was interrupted", spec, edit(2, func(f *cluster.Facts) {
 			f.Ops = []cluster.Entry{{ID: "x1", Plan: &cluster.Plan{}, Log: []cluster.Note{{Phase: cluster.Doing, Step: "key"}}}}
-		}), cluster.CodeUnfinished, "n2: operation x1 was interrupted and is neither finished nor undone; clusterctl -H n2 op resume x1, or: clusterctl -H n2 op undo x1"},
+		}), cluster.CodeUnfinished, "n2: operation x1 was interrupted and must be resumed or undone; " +
+			"Resume the operation: clusterctl -H n2 op resume x1; Alternatively, roll it back: clusterctl -H n2 op undo x1"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -357,7 +389,7 @@ func TestForceSetsFilesOfADeadClusterAside(t *testing.T) {
 	p := clustertest.PlanOf(t, s, facts)
 	var aside int
 	for _, n := range p.Notes {
-		if strings.Contains(n.Message, "set aside") {
+		if strings.Contains(n.Message, "will be renamed to") {
 			aside++
 		}
 	}
@@ -393,18 +425,27 @@ func TestIfMissingKnowsAClusterThatIsAsAsked(t *testing.T) {
 	}{
 		{"as asked", func(*cluster.CreateSpec, []*cluster.Facts) {}, true, ""},
 		{"not there at all", func(_ *cluster.CreateSpec, f []*cluster.Facts) { copy(f, clustertest.ThreeMachines()) }, false, ""},
-		{"one node not in it", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[1] = clustertest.Machine(2) }, false, "n2: it is not in cluster prod, which exists; clusterctl -H n1 add n2"},
-		{"the first node was reinstalled", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[0] = clustertest.Machine(1) }, false, "n1: it is not in cluster prod, which exists; clusterctl -H n2 add n1"},
-		{"another id", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Nodes[0].ID = 7 }, false, "n1: its node id is 1, not 7"},
-		{"other links", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Links = s.Links[:1] }, false, "n1: its links are"},
-		{"another transport", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Transport = "udpu"; s.Links = s.Links[:1] }, false, "the transport is knet, not udpu"},
-		{"another link mode", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.LinkMode = "active" }, false, "the link mode is passive, not active"},
-		{"the default link mode, by name", activeLinks(true), false, "the link mode is active, not passive"},
+		{"one node not in it", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[1] = clustertest.Machine(2) }, false,
+			"n2: cluster prod already exists, but does not include this node; Add the node to the cluster: clusterctl -H n1 add n2"},
+		{"the first node was reinstalled", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[0] = clustertest.Machine(1) }, false,
+			"n1: cluster prod already exists, but does not include this node; Add the node to the cluster: clusterctl -H n2 add n1"},
+		{"another id", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Nodes[0].ID = 7 }, false,
+			"n1: the node already has id 1, but 7 was requested"},
+		{"other links", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Links = s.Links[:1] }, false,
+			"n1: the node is configured with link0="},
+		{"another transport", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Transport = "udpu"; s.Links = s.Links[:1] }, false,
+			"uses transport knet, but udpu was requested"},
+		{"another link mode", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.LinkMode = "active" }, false,
+			"uses link mode passive, but active was requested"},
+		{"the default link mode, by name", activeLinks(true), false, "uses link mode active, but passive was requested"},
 		{"any link mode", activeLinks(false), true, ""},
-		{"two_node", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.TwoNode = "yes" }, false, "two_node is not as"},
-		{"another priority", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Priorities = map[int]int{1: 9} }, false, "link 1 is 1, not 9"},
-		{"one node more than asked", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Nodes = s.Nodes[:2] }, false, "n3: it is in the cluster, and was not named"},
-		{"not running", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[2].Runtime = nil }, false, "n3: it is not up and quorate"},
+		{"two_node", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.TwoNode = "yes" }, false, "does not match --two-node yes"},
+		{"another priority", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Priorities = map[int]int{1: 9} }, false,
+			"link 1 has priority 1 in the existing cluster, but 9 was requested"},
+		{"one node more than asked", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Nodes = s.Nodes[:2] }, false,
+			"n3: the node is in the existing cluster, but was not listed"},
+		{"not running", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[2].Runtime = nil }, false,
+			"n3: corosync is not running or has no quorum"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -74,7 +74,8 @@ func TestAJoiningMachineMustNotPassTheKeyOn(t *testing.T) {
 		if err := task.Preflight(t.Context(), nil); (err != nil) != wantRefusal {
 			t.Errorf("%s: got %v", hosts, err)
 		}
-		if notes := p.Notes.Error(); !strings.Contains(notes, "does not list n4") || !strings.Contains(notes, `"backup"`) {
+		if notes := p.Notes.Error(); !strings.Contains(notes, "n4 is missing from the csync2 host list") ||
+			!strings.Contains(notes, `"backup"`) {
 			t.Errorf("%s: notes: %s", hosts, notes)
 		}
 	}

@@ -122,12 +122,13 @@ func TestDestroyRefuses(t *testing.T) {
 		arrange func(*clustertest.World)
 		want    string
 	}{
-		{"another name", cluster.DestroySpec{Name: "Prod"}, func(*clustertest.World) {}, `is called "prod", not "Prod"`},
-		{"no name", cluster.DestroySpec{}, func(*clustertest.World) {}, `is called "prod", not ""`},
-		{"a dead node", destroyProd, func(w *clustertest.World) { w.Lose("n3") }, "if it is dead: clusterctl destroy prod --offline"},
+		{"another name", cluster.DestroySpec{Name: "Prod"}, func(*clustertest.World) {}, `is named "prod", not "Prod"`},
+		{"no name", cluster.DestroySpec{}, func(*clustertest.World) {}, `is named "prod", not ""`},
+		{"a dead node", destroyProd, func(w *clustertest.World) { w.Lose("n3") },
+			"has failed permanently, skip it: clusterctl destroy prod --offline"},
 		{
 			"to skip a member", cluster.DestroySpec{Name: "prod", Offline: true},
-			func(w *clustertest.World) { w.Machine("n3").Deaf = true }, "it is not dead",
+			func(w *clustertest.World) { w.Machine("n3").Deaf = true }, "unreachable but still running",
 		},
 	}
 	for _, tt := range tests {

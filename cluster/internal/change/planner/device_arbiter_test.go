@@ -16,7 +16,7 @@ func TestAnArbiterThatDoesNotRunYet(t *testing.T) {
 	}{
 		"as its RPM installs it": {},
 		"stopped":                {arbiter: cluster.Arbiter{Authority: "its own"}},
-		"without systemd":        {cluster.Arbiter{NoUnit: true}, "systemd cannot start it"},
+		"without systemd":        {cluster.Arbiter{NoUnit: true}, "cannot be started through systemd"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := clustertest.Running(t, 2, 2, nil)

@@ -20,24 +20,25 @@ func TestWhatPreventsAQuorumDevice(t *testing.T) {
 		edit  edit
 		want  string
 	}{
-		{"one node", 1, nil, nil, "a cluster of one node gains nothing by a quorum device"},
-		{"an odd number of nodes", 3, nil, nil, "ffsplit gains nothing with 3 nodes"},
-		{"a node with two votes", 2, func(f *corosyncconf.File) error { return f.SetNodeVotes(2, 2) }, nil, "n2: it has 2 votes: with a quorum device each node must have one"},
+		{"one node", 1, nil, nil, "a single-node cluster does not benefit from a quorum device"},
+		{"an odd number of nodes", 3, nil, nil, "ffsplit does not improve fault tolerance with 3 nodes"},
+		{"a node with two votes", 2, func(f *corosyncconf.File) error { return f.SetNodeVotes(2, 2) }, nil,
+			"n2: the node has 2 votes, but a quorum device requires exactly one vote per node"},
 		{"a node as its host", 2, nil, func(_ *cluster.DeviceSpec, q *cluster.Arbiter, _ map[string]*cluster.DeviceMember) {
 			q.Facts = clustertest.NewWorld("n1", "n2").Machine("n2").Facts()
-		}, "q1: it is node n2"},
+		}, "q1: this machine is cluster node n2"},
 		{"a host without corosync-qnetd", 2, nil, func(_ *cluster.DeviceSpec, q *cluster.Arbiter, _ map[string]*cluster.DeviceMember) {
 			q.Installed = false
-		}, "q1: corosync-qnetd is not installed there"},
+		}, "q1: corosync-qnetd is not installed"},
 		{"a host without TLS", 2, nil, func(_ *cluster.DeviceSpec, q *cluster.Arbiter, _ map[string]*cluster.DeviceMember) {
 			q.TLS = "Unsupported"
-		}, "q1: corosync-qnetd runs there without TLS"},
+		}, "q1: corosync-qnetd is running with TLS disabled"},
 		{"another cluster of this name", 2, nil, func(_ *cluster.DeviceSpec, q *cluster.Arbiter, _ map[string]*cluster.DeviceMember) {
 			q.Clusters = map[string]map[cluster.ID]cluster.ArbiterClient{"prod": {1: {Address: "10.0.0.99"}}}
-		}, "q1: it already serves a cluster prod, with nodes at 10.0.0.99"},
+		}, "q1: the arbiter already serves another cluster named prod (nodes: 10.0.0.99)"},
 		{"a node that does not reach it", 2, nil, func(_ *cluster.DeviceSpec, _ *cluster.Arbiter, seen map[string]*cluster.DeviceMember) {
 			seen["n2"].Reached = false
-		}, "n2: it does not reach corosync-qnetd at q1, port 5403"},
+		}, "n2: cannot connect to corosync-qnetd at q1 port 5403"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -55,7 +56,7 @@ func TestWhatPreventsAQuorumDevice(t *testing.T) {
 func TestAQuorumDeviceComesOnlyWithEnoughVotes(t *testing.T) {
 	w := clustertest.Running(t, 2, 2, nil)
 	w.Lose("n2")
-	if _, err := w.PlanDevice(t, nil); err == nil || !strings.Contains(err.Error(), "would cost quorum: 1 vote of 2, 2 needed") {
+	if _, err := w.PlanDevice(t, nil); err == nil || !strings.Contains(err.Error(), "would lose quorum (1 of 2 votes, 2 required)") {
 		t.Errorf("got %v", err)
 	}
 	w = clustertest.Running(t, 2, 2, nil)
@@ -100,7 +101,8 @@ func TestAClusterWithAQuorumDeviceCanChange(t *testing.T) {
 	p, err = cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}, NewKey: clustertest.Key}, w.View(t))
 	w.MustRun(t, p, err)
 	voting("n1", "n2")
-	if _, err = cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n2"}}, w.View(t)); err == nil || !strings.Contains(err.Error(), "one node would be left, which would depend on the quorum device") {
+	if _, err = cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n2"}}, w.View(t)); err == nil ||
+		!strings.Contains(err.Error(), "only one node would remain, and it would depend on the quorum device") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -162,7 +164,8 @@ func TestSettingsOfAQuorumDevice(t *testing.T) {
 	p, err = set(net, "tie_breaker", "highest")
 	w.MustRun(t, p, err)
 	for _, refused := range [][2]string{{"host", "q2"}, {"algorithm", "lms"}} {
-		if _, err := set(net, refused[0], refused[1]); err == nil || !strings.Contains(err.Error(), "does not come, go or move by an edit") {
+		if _, err := set(net, refused[0], refused[1]); err == nil ||
+			!strings.Contains(err.Error(), "cannot be added, removed or replaced by editing") {
 			t.Errorf("%s: %v", refused[0], err)
 		}
 	}

@@ -64,7 +64,7 @@ func TestRotateStopsBeforeTheSwapIfTheLastReloadHasFailed(t *testing.T) {
 		t.Fatal(err)
 	}
 	maps.Copy(rt.Cmap, failed)
-	if missing := stage.Do.Want.WhatIsMissing(rt); !strings.Contains(missing, "reload ended with error 2") {
+	if missing := stage.Do.Want.WhatIsMissing(rt); !strings.Contains(missing, "reload failed with error 2") {
 		t.Errorf("the step %q misses %q", stage.What, missing)
 	}
 }
@@ -213,19 +213,25 @@ func TestRotateRefuses(t *testing.T) {
 		want string
 	}{
 		{"a node that is away", func(w *clustertest.World, _ *cluster.View) { w.Die("n3") }, cluster.CodeFailed,
-			"n3: a new key would lock it out, and it cannot be reached: no route; bring it back first, or, if it is dead: clusterctl delnode --offline n3"},
+			"n3: the node is unreachable and would be locked out by a new authkey: no route; Bring n3 back online first. " +
+				"If n3 has failed permanently, remove it: clusterctl delnode --offline n3"},
 		{"no encryption", everywhere("crypto_cipher: aes256\n    crypto_hash: sha256", "crypto_cipher: none\n    crypto_hash: none"), cluster.CodeKeyUnused,
-			"the cluster does not encrypt, so no key is in use; encryption is crypto_cipher and crypto_hash in the totem section, with transport knet"},
+			"cluster traffic is not encrypted, so the authkey is not used; " +
+				"To enable encryption, use the knet transport and set totem.crypto_cipher and totem.crypto_hash."},
 		{"a key elsewhere", everywhere("totem {", "totem {\n    keyfile: /etc/secret"), cluster.CodeKeyElsewhere,
-			"totem.keyfile says that the key is /etc/secret; only /etc/corosync/authkey is changed; change it by hand, on all nodes, and reload"},
+			"totem.keyfile is set to /etc/secret, but clusterctl can only rotate /etc/corosync/authkey; " +
+				"Replace the key manually on all nodes and reload corosync."},
 		{"a key in the configuration", everywhere("totem {", "totem {\n    key: 0123456789"), cluster.CodeKeyElsewhere,
-			"the key is in corosync.conf itself, as totem.key; move it to /etc/corosync/authkey on every node first"},
+			"the key is stored inline in corosync.conf (totem.key); Move the key to /etc/corosync/authkey on every node first."},
 		{"a corosync that cannot", func(_ *clustertest.World, v *cluster.View) {
 			v.Nodes[1].Facts.Corosync = cluster.Version{Major: 3, Minor: 0, Patch: 4}
 		}, cluster.CodeVersion,
-			"corosync 3.0.4 takes a new key only when it starts; clusterctl stop --all; on n2: corosync-keygen; then: clusterctl conf sync --from n2, and: clusterctl start --all"},
+			"corosync 3.0.4 cannot load a new key without a restart; " +
+				"To replace the key, first stop the whole cluster: clusterctl stop --all; Generate a new key on n2: corosync-keygen; " +
+				"Then copy the key to all nodes and start the cluster: clusterctl conf sync --from n2; clusterctl start --all"},
 		{"keys that differ", func(w *clustertest.World, _ *cluster.View) { w.Machine("n2").SetFile(cluster.KeyPath, "x") }, cluster.CodeKeyDrift,
-			"not all nodes have the same authkey: n1 and n3 | n2; stop those whose key is wrong, then: clusterctl conf sync"},
+			"the authkey differs between nodes: n1 and n3 | n2; " +
+				"Stop the nodes that have the wrong key, then copy the cluster's key to them: clusterctl conf sync"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -289,7 +295,7 @@ func TestADelnodeStandsWhenItsRotationFails(t *testing.T) {
 								return nil
 							}
 						}
-						if err := w.CarryOut(t, p); cluster.Stood(err) != "n3 is out of the cluster" {
+						if err := w.CarryOut(t, p); cluster.Stood(err) != "n3 is no longer in the cluster" {
 							t.Fatalf("error is %T: %v", err, err)
 						}
 					} else {
@@ -330,11 +336,14 @@ func TestDelnodeSaysWhyTheKeyStays(t *testing.T) {
 		owes bool
 	}{
 		{"a node is away", func(w *clustertest.World, _ *cluster.View) { w.Die("n4") },
-			"the key stays the one that n3 has, since n4 is offline; clusterctl key rotate, when n4 is back", true},
+			"the authkey known to n3 will not be rotated, because n4 is offline; " +
+				"Rotate the authkey once all nodes are back online: clusterctl key rotate", true},
 		{"corosync cannot", func(_ *clustertest.World, v *cluster.View) {
 			v.Nodes[0].Facts.Corosync = cluster.Version{Major: 3, Minor: 0, Patch: 4}
 		},
-			"the key stays the one that n3 has: corosync 3.0.4 takes a new key only when it starts; clusterctl stop --all; on n1: corosync-keygen; then: clusterctl conf sync --from n1, and: clusterctl start --all", true},
+			"the authkey known to n3 will not be rotated: corosync 3.0.4 cannot load a new key without a restart; " +
+				"To replace the key, first stop the whole cluster: clusterctl stop --all; Generate a new key on n1: corosync-keygen; " +
+				"Then copy the key to all nodes and start the cluster: clusterctl conf sync --from n1; clusterctl start --all", true},
 		{"no encryption", func(w *clustertest.World, _ *cluster.View) {
 			for _, m := range w.Machines() {
 				m.SetFile(cluster.ConfPath, strings.Replace(m.Running(), "crypto_cipher: aes256\n    crypto_hash: sha256", "crypto_cipher: none\n    crypto_hash: none", 1))

@@ -154,7 +154,10 @@ func TestTwoNodesSwapTheirAddresses(t *testing.T) {
 		t.Errorf("in the end link 0 has the addresses %s", last)
 	}
 	_, err = cluster.PlanLinkSet(cluster.LinkChange{Addrs: map[string]string{"n2": "10.0.0.3"}}, v)
-	if want := "n3: link 0: it does not have the address 10.0.0.3 any more; clusterctl link set 0 --address n2=10.0.0.3 --address n3=10.0.0.2"; !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.String() == want }) {
+	if want := "n3: link 0: address 10.0.0.3 is no longer assigned to this node; " +
+		"Update the link to use the new addresses: " +
+		"clusterctl link set 0 --address n2=10.0.0.3 --address " +
+		"n3=10.0.0.2"; !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.String() == want }) {
 		t.Errorf("one of them alone: got %v, want %s", err, want)
 	}
 }
@@ -183,7 +186,9 @@ func TestANodeThatMovesToAnotherNetworkAlone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := "n2: link 0: no other node's address is in its network 10.0.1.0/24; check that there is a route between them, or move all nodes there: clusterctl link set 0 --network 10.0.1.0/24"
+	want := "n2: link 0: no other node uses an address in this node's network (10.0.1.0/24); " +
+		"Make sure that there is a route between the networks. " +
+		"Alternatively, move all nodes to this network: clusterctl link set 0 --network 10.0.1.0/24"
 	if len(p.Notes) != 1 || p.Notes[0].String() != want {
 		t.Errorf("got %v, want %s", p.Notes, want)
 	}
@@ -202,7 +207,7 @@ func TestResourcesAreNotKeptOnNodesThatAreCutOff(t *testing.T) {
 			w.Machine("n3").Crash()
 		}
 		_, err := cluster.PlanLinkSet(cluster.LinkChange{Network: clustertest.Network1, Restart: true, KeepResources: true}, w.ViewWithoutQuorum())
-		if err == nil || !strings.Contains(err.Error(), "cannot keep running, since nodes are cut off") {
+		if err == nil || !strings.Contains(err.Error(), "resources running while the cluster is partitioned") {
 			t.Errorf("without %v: got %v", apart, err)
 		}
 	}

@@ -195,7 +195,8 @@ func TestUndoNamesAMemberOnALinkThatGoes(t *testing.T) {
 		t.Fatalf("n3 is not a member on link 1 alone: %+v", r)
 	}
 
-	if err := w.Undo(t); err == nil || !strings.Contains(err.Error(), "n3: corosync runs there on none of the links that stay") || !w.OnLink1(n3) {
+	if err := w.Undo(t); err == nil || !strings.Contains(err.Error(), "n3: corosync is not using any of the links that will remain") ||
+		!w.OnLink1(n3) {
 		t.Errorf("undo of a member that no reload reaches: %v", err)
 	}
 	w.Trouble = nil // n3 loses quorum while it is restarted
@@ -250,7 +251,8 @@ func TestOtherTransportsMoveWhileAllAreStopped(t *testing.T) {
 		}
 		return nil
 	}
-	if err := w.CarryOut(t, p); err == nil || !strings.Contains(err.Error(), "n2: check that each node reaches every other at its address on link 0: no answer from 10.0.1.3") {
+	if err := w.CarryOut(t, p); err == nil ||
+		!strings.Contains(err.Error(), "n2: check connectivity between all nodes on link 0: no answer from 10.0.1.3") {
 		t.Errorf("got %v", err)
 	}
 	if after := w.State(); !maps.Equal(before, after) {
@@ -345,40 +347,53 @@ func TestLinkRefuses(t *testing.T) {
 		says  string
 	}{
 		"removing the only link": {cluster3(clustertest.OneLink), remove(cluster.LinkChange{}), cluster.CodeLinkDown,
-			"no other link connects all members now, so link 0 cannot be removed; add another link first"},
+			"cannot remove link 0: no other link currently connects all members; Add another link first"},
 		"removing the only link of the only node": {func(t *testing.T) *clustertest.World { return clustertest.Running(t, 1, 1, clustertest.OneLink) }, remove(cluster.LinkChange{}), cluster.CodeLinkDown,
-			"link 0 cannot be removed"},
-		"a link that is not there": {cluster3(nil), remove(cluster.LinkChange{Number: 5}), cluster.CodeBadLink, "there is no link 5"},
-		"a link that is there":     {cluster3(nil), add(cluster.LinkChange{Number: 1, Network: v6}), cluster.CodeBadLink, "link 1 exists already"},
-		"a link number over 7":     {cluster3(nil), add(cluster.LinkChange{Number: 8, Network: v6}), cluster.CodeBadLink, "not within 0..7"},
+			"cannot remove link 0"},
+		"a link that is not there": {cluster3(nil), remove(cluster.LinkChange{Number: 5}), cluster.CodeBadLink, "link 5 does not exist"},
+		"a link that is there": {cluster3(nil), add(cluster.LinkChange{Number: 1, Network: v6}), cluster.CodeBadLink,
+			"link 1 already exists"},
+		"a link number over 7": {cluster3(nil), add(cluster.LinkChange{Number: 8, Network: v6}), cluster.CodeBadLink,
+			"must be between 0 and 7"},
 		"a link on only some nodes": {cluster3(nil), add(cluster.LinkChange{Number: 2, Addrs: map[string]string{"n1": "fd00::1", "2": "fd00::2"}}), cluster.CodeUnevenLinks,
-			"n3: it has no address for link 2; give --address n3=ADDR, or a network for all"},
+			"n3: no address specified for link 2; Add --address n3=ADDR to the command, or specify a network for all nodes."},
 		"an address that the node does not have": {cluster3(nil), add(cluster.LinkChange{Number: 2, Network: v6, Addrs: map[string]string{"n1": "fd00::9"}}), cluster.CodeAddress,
 			"n1: link 2: the node does not have the address fd00::9"},
 		"a network in which a node has no address": {cluster3(nil), add(cluster.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.7.0.0/24")}), cluster.CodeAddress,
-			"n1: it has no address in 10.7.0.0/24 for link 2"},
+			"n1: the node has no address in 10.7.0.0/24 for link 2"},
 		"a network in which a node has several addresses": {cluster3(nil), add(cluster.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.0.0.0/16")}), cluster.CodeAddress,
-			"n2: it has several addresses in 10.0.0.0/16 for link 2: 10.0.0.2, 10.0.1.2, 10.0.2.2; choose one with --address n2=ADDR"},
+			"n2: the node has multiple addresses in 10.0.0.0/16 for link 2: 10.0.0.2, 10.0.1.2, 10.0.2.2; " +
+				"Select one of the addresses using --address n2=ADDR."},
 		"a name in place of an address": {cluster3(nil), set(cluster.LinkChange{Number: 1, Addrs: map[string]string{"n1": "n1b"}}), cluster.CodeAddress,
-			"n1: link 1: n1b is no IP address; give the address that it stands for"},
-		"an address that another link has": {cluster3(nil), add(cluster.LinkChange{Number: 2, Network: clustertest.Network1}), cluster.CodeAddress, "would be used for link 1 of n1 and for link 2 of n1"},
-		"two families on one link":         {cluster3(nil), set(cluster.LinkChange{Number: 1, Addrs: map[string]string{"n1": "fd00::1"}}), cluster.CodeMixedFamily, "link 1 is IPv4 on n2 and n3 and IPv6 on n1"},
+			`n1: link 1: invalid IP address "n1b"; Specify an IP address, not a host name.`},
+		"an address that another link has": {cluster3(nil), add(cluster.LinkChange{Number: 2, Network: clustertest.Network1}), cluster.CodeAddress,
+			"would be used for both link 1 of n1 and link 2 of n1"},
+		"two families on one link": {cluster3(nil), set(cluster.LinkChange{Number: 1, Addrs: map[string]string{"n1": "fd00::1"}}), cluster.CodeMixedFamily,
+			"link 1 uses IPv4 on n2 and n3 but IPv6 on n1"},
 		"a node that is not in the cluster": {cluster3(nil), set(cluster.LinkChange{Number: 1, Addrs: map[string]string{"n9": "fd00::1"}}), cluster.CodeNoSuchNode,
 			"n9: no such node"},
 		"a priority over 255": {cluster3(nil), set(cluster.LinkChange{Number: 1, Priority: clustertest.Ptr(256)}), cluster.CodeBadOption, "priority 256"},
 
-		"a second link on udpu":    {cluster3(overUDPU), add(cluster.LinkChange{Number: 1, Network: clustertest.Network1}), cluster.CodeBadLink, "link 1: transport udpu has one link, number 0, and only knet has several"},
-		"a priority on udpu":       {cluster3(overUDPU), set(cluster.LinkChange{Priority: clustertest.Ptr(2)}), cluster.CodeBadOption, "only the links of knet have priorities"},
-		"to move udpu":             {cluster3(overUDPU), set(cluster.LinkChange{Network: clustertest.Network1}), cluster.CodeNeedsRestart, "change link 0: only knet changes its links while it runs; all nodes must be stopped before any is started; --restart"},
-		"ring 2 on corosync 2.4":   {cluster2(twoRings), add(cluster.LinkChange{Number: 2, Network: v6, Restart: true}), cluster.CodeBadLink, "link 2: corosync 2.4 has two links, its rings 0 and 1"},
-		"ring 1 without --restart": {cluster2(clustertest.OneLink), add(cluster.LinkChange{Number: 1, Network: clustertest.Network1}), cluster.CodeNeedsRestart, "add ring 1: only knet changes its links while it runs"},
-		"to do without ring 0":     {cluster2(twoRings), remove(cluster.LinkChange{Restart: true}), cluster.CodeBadLink, "corosync 2.4 does without ring 1, but not without ring 0"},
-		"the only ring":            {cluster2(clustertest.OneLink), remove(cluster.LinkChange{Restart: true}), cluster.CodeLinkDown, "no other link connects all members now"},
+		"a second link on udpu": {cluster3(overUDPU), add(cluster.LinkChange{Number: 1, Network: clustertest.Network1}), cluster.CodeBadLink,
+			"cannot use link 1: transport udpu supports only link 0 (multiple links require knet)"},
+		"a priority on udpu": {cluster3(overUDPU), set(cluster.LinkChange{Priority: clustertest.Ptr(2)}), cluster.CodeBadOption,
+			"link priorities require knet"},
+		"to move udpu": {cluster3(overUDPU), set(cluster.LinkChange{Network: clustertest.Network1}), cluster.CodeNeedsRestart,
+			"cannot change link 0 without stopping corosync on all nodes: only knet supports changing links at runtime; Use --restart"},
+		"ring 2 on corosync 2.4": {cluster2(twoRings), add(cluster.LinkChange{Number: 2, Network: v6, Restart: true}), cluster.CodeBadLink,
+			"cannot use link 2: corosync 2.4 supports only rings 0 and 1"},
+		"ring 1 without --restart": {cluster2(clustertest.OneLink), add(cluster.LinkChange{Number: 1, Network: clustertest.Network1}), cluster.CodeNeedsRestart,
+			"cannot add ring 1 without stopping corosync on all nodes: only knet supports changing links at runtime"},
+		"to do without ring 0": {cluster2(twoRings), remove(cluster.LinkChange{Restart: true}), cluster.CodeBadLink,
+			"cannot remove ring 0: corosync 2.4 requires it"},
+		"the only ring": {cluster2(clustertest.OneLink), remove(cluster.LinkChange{Restart: true}), cluster.CodeLinkDown,
+			"no other link currently connects all members"},
 		"a ring while a node is off": {func(t *testing.T) *clustertest.World {
 			w := ringed(t, clustertest.OneLink)
 			w.Machine("n3").Stop("corosync")
 			return w
-		}, add(cluster.LinkChange{Number: 1, Network: clustertest.Network1, Restart: true}), cluster.CodeNoRunning, "n3: corosync does not run there, and every node must take part"},
+		}, add(cluster.LinkChange{Number: 1, Network: clustertest.Network1, Restart: true}), cluster.CodeNoRunning,
+			"n3: corosync is not running, but this change requires it to be running on all nodes"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -56,11 +56,11 @@ func TestDoctorLeavesAnOverwrittenFileToTheAdmin(t *testing.T) {
 		stopped  string
 		keep     string
 	}{
-		"on all nodes":          {"# Ansible managed", []string{"n1", "n2", "n3"}, "", "with config_version 2"},
+		"on all nodes":          {"# Ansible managed", []string{"n1", "n2", "n3"}, "", "and config_version 2"},
 		"without a comment":     {"# ours", []string{"n1", "n2", "n3"}, "", "make the change again"},
 		"on one node so far":    {"# Ansible managed", []string{"n1"}, "", "clusterctl conf sync --from n2"},
 		"on two nodes so far":   {"# Ansible managed", []string{"n1", "n2"}, "", "clusterctl conf sync --from n3"},
-		"beside a stopped node": {"# Ansible managed", []string{"n1", "n2", "n3"}, "n3", "with config_version 2"},
+		"beside a stopped node": {"# Ansible managed", []string{"n1", "n2", "n3"}, "n3", "and config_version 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, p := planToken(t, tt.comment)
@@ -73,7 +73,8 @@ func TestDoctorLeavesAnOverwrittenFileToTheAdmin(t *testing.T) {
 				w.Machine(n).SetFile(cluster.ConfPath, old)
 			}
 			causes := cluster.Diagnose(w.ExaminedView(t))
-			clustertest.WantCause(t, causes, problem.CodeManaged, "", tt.keep, "lose the change: clusterctl conf sync --from n1")
+			clustertest.WantCause(t, causes, problem.CodeManaged, "", tt.keep,
+				"discards the last change, copy it to all nodes:\n  clusterctl conf sync --from n1")
 			clustertest.WantNothingFixed(t, causes)
 
 			from := "n1"

@@ -48,7 +48,7 @@ func TestTheDeathOfTheNodeWithTheSpareVoteSaysHowToContinue(t *testing.T) {
 			}
 			return nil
 		}
-		wantTexts(t, w.CarryOut(t, p), "bring n1 back", "run on n2", "pvecm expected 1", "op undo")
+		wantTexts(t, w.CarryOut(t, p), "Bring n1 back online", "run this on n2", "pvecm expected 1", "op undo")
 	})
 }
 

@@ -25,9 +25,9 @@ func phaseLines(p *cluster.Plan) []string {
 
 func TestPlansHaveOneLineForEachPhase(t *testing.T) {
 	for name, want := range map[string][]string{
-		"add": {"copy the cluster's files to n4", "add n4 to the nodelist", "start corosync on n4", "give n4 its vote"},
+		"add": {"copy the cluster configuration to n4", "add n4 to the nodelist", "start corosync on n4", "give n4 its vote"},
 		"delnode": {
-			"remove the vote of n3", "stop corosync on n3", "set configuration and key of n3 aside",
+			"remove the vote from n3", "stop corosync on n3", "rename corosync.conf and the authkey to .bak on n3",
 			"remove n3 from the nodelist", "rotate the authkey",
 		},
 		"key rotate": {"rotate the authkey"},
@@ -37,7 +37,7 @@ func TestPlansHaveOneLineForEachPhase(t *testing.T) {
 			"node 1 of 3: restart corosync on n1", "node 2 of 3: restart corosync on n2", "node 3 of 3: restart corosync on n3",
 		},
 		"conf set, full restart": {
-			"test the new corosync.conf", "stop corosync on n1, n2 and n3 (the whole cluster is down)",
+			"validate the new corosync.conf", "stop corosync on n1, n2 and n3 (the whole cluster goes down)",
 			clustertest.StopsAll.What, "start corosync on n1, n2 and n3",
 		},
 	} {

@@ -28,7 +28,8 @@ func TestReinstalledNodeComesBack(t *testing.T) {
 					t.Errorf("n1 has another file than before; the plan says:\n%s", p.Diff)
 				}
 				if !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool {
-					return p.Code == cluster.CodeReinstalled && strings.Contains(p.Message, fmt.Sprintf("its node id, %d, with 1 vote", n))
+					return p.Code == cluster.CodeReinstalled && strings.Contains(p.Message, fmt.Sprintf("its previous node id (%d) "+
+						"and 1 vote", n))
 				}) {
 					t.Errorf("the plan does not say what it is: %v", p.Notes)
 				}
@@ -130,19 +131,21 @@ func TestAddRefusesWhatIsNoReinstalledNode(t *testing.T) {
 		edit func(*clustertest.World)
 		says string
 	}{
-		{"a running member", "n3", func(*clustertest.World) {}, "n3: it is a member of cluster prod already, with node id 3"},
+		{"a running member", "n3", func(*clustertest.World) {}, "n3: already a member of cluster prod (node id 3)"},
 		{"a node that was stopped", "n3", func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
-			"n3: it is already in cluster prod, with node id 3, and corosync does not run there"},
+			"n3: already part of cluster prod (node id 3), but corosync is not running"},
 		{"a node that lost its corosync.conf alone", "n3", func(w *clustertest.World) {
 			w.Machine("n3").Stop("corosync")
 			w.Machine("n3").SetFile(cluster.ConfPath, "")
-		}, "n3: it is already in cluster prod"},
-		{"another node id", "n3,id=7", func(w *clustertest.World) { w.Reinstall(t, "n3", true) }, "n3: its node id is 3, not 7"},
-		{"other votes", "n3,votes=2", func(w *clustertest.World) { w.Reinstall(t, "n3", true) }, "n3: it has 1 vote, not 2"},
+		}, "n3: already part of cluster prod"},
+		{"another node id", "n3,id=7", func(w *clustertest.World) { w.Reinstall(t, "n3", true) },
+			"n3: the node already has id 3, but 7 was requested"},
+		{"other votes", "n3,votes=2", func(w *clustertest.World) { w.Reinstall(t, "n3", true) },
+			"n3: the node already has 1 vote, but the request specifies 2"},
 		{"the files of another cluster", "n3", func(w *clustertest.World) {
 			w.Reinstall(t, "n3", false)
 			w.Machine("n3").SetFile(cluster.ConfPath, strings.ReplaceAll(clustertest.OtherConf, "10.0.0.", "10.7.0."))
-		}, "n3: /etc/corosync/corosync.conf is that of another cluster, other"},
+		}, "n3: /etc/corosync/corosync.conf belongs to another cluster (other)"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -160,7 +163,8 @@ func TestAddRefusesWhatIsNoReinstalledNode(t *testing.T) {
 		specs, _ := cluster.ParseNodes([]string{"n3"})
 		other := clustertest.Machine(9, func(f *cluster.Facts) { f.Node, f.Hostname = "n3", "n3" })
 		_, err := cluster.PlanAdd(cluster.AddSpec{Nodes: specs}, w.View(t), []*cluster.Facts{other}, clustertest.Key)
-		if want := "n3: its name is that of a running member of cluster prod, with node id 3, which is another machine"; err == nil || !strings.Contains(err.Error(), want) {
+		if want := "n3: the name is already used by another machine, a running member of cluster prod with node id 3"; err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)
 		}
 	})
@@ -172,9 +176,9 @@ func TestMessagesNameOptionsOfTheirCommand(t *testing.T) {
 	f := w.Machine("n4").Facts()
 	f.Addrs = append(f.Addrs, netip.MustParsePrefix("10.0.1.44/24"))
 	for option, want := range map[string]string{
-		"":                            "give link1=ADDR or --link 1=CIDR; it has",
-		"--linkN ADDR or --link CIDR": "give --link1 ADDR or --link 1=CIDR; it has",
-		"--address n4=ADDR":           "give --address n4=ADDR; it has",
+		"":                            "using link1=ADDR or --link 1=CIDR. The following addresses",
+		"--linkN ADDR or --link CIDR": "using --link1 ADDR or --link 1=CIDR. The following addresses",
+		"--address n4=ADDR":           "using --address n4=ADDR. The following addresses",
 	} {
 		specs := []cluster.NodeSpec{{Name: "n4", AddressOption: option}}
 		if _, err := cluster.PlanAdd(cluster.AddSpec{Nodes: specs}, w.View(t), []*cluster.Facts{f}, clustertest.Key); err == nil || !strings.Contains(err.Error(), want) {

@@ -30,19 +30,19 @@ func TestRenameRefusesAndWarns(t *testing.T) {
 		want      string
 		isWarning bool
 	}{
-		"no host name":           {node: "n2", to: "db 2", want: "is not a host name"},
-		"a node id":              {node: "n2", to: "7", want: "is not a host name"},
-		"another node's name":    {node: "n2", to: "N3", want: "N3 is the name of node n3"},
+		"no host name":           {node: "n2", to: "db 2", want: "invalid host name"},
+		"a node id":              {node: "n2", to: "7", want: "invalid host name"},
+		"another node's name":    {node: "n2", to: "N3", want: "the name N3 is already used by node n3"},
 		"no such node":           {node: "n9", to: "db2", want: "no such node"},
-		"a parked node's name":   {node: "n2", to: "spare", want: "it is parked"},
+		"a parked node's name":   {node: "n2", to: "spare", want: "the node is parked"},
 		"a parked node":          {node: "spare", to: "n2", want: "parked"},
-		"a parked node's files":  {node: "n2", to: "db2", want: "it is parked, so its /etc/hosts", isWarning: true},
-		"a domain":               {node: "n2", to: "db2.example.com", want: "has no dot"},
-		"Ceph":                   {node: "n2", to: "db2", survey: onN2("ceph-daemons", "osd.3"), want: "daemons of Ceph (osd.3)"},
-		"a manager of Ceph":      {node: "n2", to: "db2", survey: onN2("ceph-managers", "keyring"), want: "daemons of Ceph (a manager)"},
-		"a locked guest":         {node: "n2", to: "db2", survey: busy, want: "has locked these guests: 100"},
-		"another machine's name": {node: "n2", to: "db2", survey: onN2("resolve:db2", "192.0.2.1"), want: "that n2 does not have"},
-		"a third name":           {node: "n2", to: "db2", hostname: "web", want: "the machine calls itself web"},
+		"a parked node's files":  {node: "n2", to: "db2", want: "the node is parked, so its /etc/hosts", isWarning: true},
+		"a domain":               {node: "n2", to: "db2.example.com", want: "cannot contain dots"},
+		"Ceph":                   {node: "n2", to: "db2", survey: onN2("ceph-daemons", "osd.3"), want: "Ceph daemons (osd.3)"},
+		"a manager of Ceph":      {node: "n2", to: "db2", survey: onN2("ceph-managers", "keyring"), want: "Ceph daemons (a manager)"},
+		"a locked guest":         {node: "n2", to: "db2", survey: busy, want: "or other task: 100"},
+		"another machine's name": {node: "n2", to: "db2", survey: onN2("resolve:db2", "192.0.2.1"), want: "does not belong to n2"},
+		"a third name":           {node: "n2", to: "db2", hostname: "web", want: "the host name is web"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := (*view.View)(clustertest.WithPVE(t, 3, 3).ExaminedView(t))

@@ -46,16 +46,16 @@ func TestRenameRefusesWhatWouldBreakUnlessItIsAccepted(t *testing.T) {
 		"a mount with the domain":   {inFile("n1", "/etc/fstab", "//N2.example.com/a /a cifs"), "IP address"},
 		"another machine's domain":  {inFile("n1", "/etc/fstab", "n2.example.org:/a /a nfs"), ""},
 		"a volume group's name":     {inFile("n2", "/etc/fstab", "/dev/n2/root / ext4"), ""},
-		"an export":                 {inFile("n1", "/etc/exports", "/a n2(rw)"), "add db2"},
+		"an export":                 {inFile("n1", "/etc/exports", "/a n2(rw)"), "Add db2 next to"},
 		"an export to both names":   {inFile("n1", "/etc/exports", "/a n2(rw) db2(rw)"), ""},
-		"DRBD":                      {inFile("n2", "/etc/drbd.d/r0.res", "on n2 {"), "write db2"},
-		"sudo":                      {inFile("n2", "/etc/sudoers.d/admin", "admin n2=(ALL) ALL"), "the login"},
+		"DRBD":                      {inFile("n2", "/etc/drbd.d/r0.res", "on n2 {"), "with db2 in this file"},
+		"sudo":                      {inFile("n2", "/etc/sudoers.d/admin", "admin n2=(ALL) ALL"), "user login"},
 		"a unit":                    {inFile("n2", "/etc/systemd/system/a.service", "ConditionHost=n2"), "the next boot"},
 		"a storage's server":        {inFile("n1", "/etc/pve/storage.cfg", "\tserver n2"), "storage"},
 		"a storage's nodes":         {inFile("n1", "/etc/pve/storage.cfg", "\tnodes n2"), ""},
 		"a storage's volume group":  {inFile("n1", "/etc/pve/storage.cfg", "\tvgname n2"), ""},
 		"an iSCSI initiator":        {inFile("n2", "/etc/iscsi/initiatorname.iscsi", "InitiatorName=iqn.1994-05.com.redhat:n2"), ""},
-		"a firewall":                {inFile("n1", "/etc/ferm/ferm.conf", "saddr n2 ACCEPT;"), "give db2 the node's address"},
+		"a firewall":                {inFile("n1", "/etc/ferm/ferm.conf", "saddr n2 ACCEPT;"), "map db2 to the node's address"},
 		"any other file":            {inFile("n2", "/etc/mailname", "n2"), ""},
 		"a failed search":           {planner.NameSurvey{Found: search.Result{Failures: map[string]error{"n3": errors.New("late")}}}, "late"},
 		"a system ID":               {withLVM(`system_id_source="uname"`, ""), "extra_system_ids"},
@@ -86,6 +86,7 @@ func TestRenameRefusesWhatWouldBreakUnlessItIsAccepted(t *testing.T) {
 				t.Fatalf("want %q, got %v", c.want, err)
 			}
 			_, word, _ := strings.Cut(message, "--accept ")
+			word, _, _ = strings.Cut(word, " to the command.")
 			if p, err := planner.Rename(spec, v, c.survey, word); err != nil || p.Notes.HasCode(problem.CodeNotNeeded, "") {
 				t.Errorf("with --accept %s: %v", word, err)
 			}
@@ -106,11 +107,12 @@ func TestRenameListsOtherFilesAndLeavesNeedlessWordsUnused(t *testing.T) {
 
 func TestRenameRefusesParametersWithTheOldName(t *testing.T) {
 	for name, c := range map[string]struct{ class, agent, parameter, value, want string }{
-		"any parameter":   {"ocf", "Filesystem", "device", "me:secret@n2:/srv", "has the name n2 in device"},
-		"a path":          {"ocf", "Filesystem", "device", "/dev/n2/data", ""},
-		"Galera's map":    {"ocf", "galera", "cluster_host_map", "n1:a;n2:n2.example.org", "n1:a;db2:n2.example.org"},
-		"Galera options":  {"ocf", "galera", "wsrep_cluster_address", "gcomm://n1,n2?a=secret", "gcomm://n1,db2, with the options"},
-		"a fence device":  {"stonith", "fence_sbd", "hostname", "n2", "no longer fence"},
+		"any parameter": {"ocf", "Filesystem", "device", "me:secret@n2:/srv", "uses the name n2 in device"},
+		"a path":        {"ocf", "Filesystem", "device", "/dev/n2/data", ""},
+		"Galera's map":  {"ocf", "galera", "cluster_host_map", "n1:a;n2:n2.example.org", "n1:a;db2:n2.example.org"},
+		"Galera options": {"ocf", "galera", "wsrep_cluster_address", "gcomm://n1,n2?a=secret",
+			"gcomm://n1,db2, keeping its current options"},
+		"a fence device":  {"stonith", "fence_sbd", "hostname", "n2", "unable to fence"},
 		"a list of plugs": {"stonith", "external/libvirt", "hostlist", "n1,n2", ""},
 		"a list of nodes": {"ocf", "pgsql", "node_list", "n1 n2", "restarts the resource"},
 		"a BMC":           {"stonith", "fence_sbd", "ip", "n2.bmc.example.com", ""},

@@ -123,7 +123,7 @@ func TestSeparateRefuses(t *testing.T) {
 func TestSeparateListsWhatIsLeftToDo(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	left := strings.Join(cluster.LeftToDo("n3", w.View(t)), "\n")
-	for _, want := range []string{"storage that it shares", "clusterctl create NAME n3", "clusterctl add n3"} {
+	for _, want := range []string{"the same shared storage", "clusterctl create NAME n3", "clusterctl add n3"} {
 		if !strings.Contains(left, want) {
 			t.Errorf("no %q in:\n%s", want, left)
 		}
@@ -142,15 +142,18 @@ func TestSeparateOnProxmoxVE(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = "n3: it and the cluster would both use isos and san: the same guest ids on both sides, and so the same names of disks, destroy data; first give it storage of its own, and move the disks of its guests there"
+	const want = "n3: the node and the cluster would both use isos and san; " +
+		"guests with the same ID would use the same disk names and destroy data; " +
+		"First set up separate storage for the node, and move its guests' disks to that storage."
 	if len(p.Notes) == 0 || p.Notes[0].String() != want {
 		t.Errorf("got %v", p.Notes)
 	}
 	left := cluster.LeftToDo("n3", v)
-	if !strings.HasSuffix(left[0], "on it: pvesm set isos --disable 1; on it: pvesm set san --disable 1") {
+	if !strings.HasSuffix(left[0], "On n3, disable the shared storage:\n  pvesm set isos --disable 1\n  pvesm set san --disable 1") {
 		t.Errorf("first is: %s", left[0])
 	}
-	for _, want := range []string{"its guests (100)", "rm -r /etc/pve/nodes/n1 /etc/pve/nodes/n2", "/etc/pve/ha/resources.cfg", "clusterctl delnode --purge n3", "clusterctl add n3"} {
+	for _, want := range []string{"these guests: 100.",
+		"rm -r /etc/pve/nodes/n1 /etc/pve/nodes/n2", "/etc/pve/ha/resources.cfg", "clusterctl delnode --purge n3", "clusterctl add n3"} {
 		if !strings.Contains(strings.Join(left, "\n"), want) {
 			t.Errorf("no %q in:\n%s", want, strings.Join(left, "\n"))
 		}

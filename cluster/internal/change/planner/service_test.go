@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // withN3Stopped is a running cluster of three of which n3 was stopped.
@@ -87,8 +88,8 @@ func TestAnOutdatedNodeThatKeepsRestartingIsStoppedForGood(t *testing.T) {
 	w.Settle()
 	v := w.View(t)
 	v.Nodes[2].Facts.Units["corosync-qdevice"] = cluster.Unit{Loaded: true, Active: "activating"}
-	const remedy = "clusterctl stop n3; then: clusterctl conf sync; then: clusterctl start n3"
-	if ps := cluster.NewStatus(v).Problems; len(ps) == 0 || ps[0].Remedy != remedy {
+	commands := []string{"clusterctl stop n3", "clusterctl conf sync", "clusterctl start n3"}
+	if ps := cluster.NewStatus(v).Problems; len(ps) == 0 || !slices.Equal(howto.Commands(ps[0].Remedy), commands) {
 		t.Errorf("status: %v", ps)
 	}
 	p, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, v)
@@ -103,7 +104,8 @@ func TestAnOutdatedNodeThatKeepsRestartingIsStoppedForGood(t *testing.T) {
 func TestStopKeepsQuorum(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	_, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2", "n3"}}, w.View(t))
-	want := "without n2 and n3 the cluster loses quorum: 1 of 3 votes are left, 2 are needed; stop fewer nodes at once, or the whole cluster with: clusterctl stop --all"
+	want := "without n2 and n3, the cluster would lose quorum (1 of 3 votes left, 2 required); Stop fewer nodes at a time. " +
+		"Alternatively, stop the whole cluster: clusterctl stop --all"
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
@@ -173,9 +175,12 @@ func TestAColdStartBringsUpWhatItCan(t *testing.T) {
 		broken    []string
 		says, not string
 	}{
-		"all come up":                 {3, nil, "", ""},
-		"one does not":                {3, []string{"n3"}, "n3: check that the started nodes have joined: no such device", "n1"},
-		"too few for quorum":          {5, []string{"n2", "n3", "n5"}, "not quorate: 2 of 5 votes are present, 3 are needed; missing: n2, n3 and n5; start the others as well or, only if they are down for sure, continue without them: clusterctl -H n1 expected 2", "such device"},
+		"all come up":  {3, nil, "", ""},
+		"one does not": {3, []string{"n3"}, "n3: check that the started nodes have joined: no such device", "n1"},
+		"too few for quorum": {5, []string{"n2", "n3", "n5"},
+			"not quorate: 2 of 5 votes present, 3 required; missing nodes: n2, n3 and n5; Start the other nodes as well. " +
+				"Alternatively, but only if you are certain that they are down, continue without them: clusterctl -H n1 expected 2",
+			"such device"},
 		"none does":                   {3, []string{"n1", "n2", "n3"}, "no such device", "quorate"},
 		"the only one that has to be": {1, nil, "", ""},
 	}
@@ -215,7 +220,9 @@ func TestAColdStartSaysWhatIsMissingBeforehand(t *testing.T) {
 		v.Nodes[2+i].Facts, v.Nodes[2+i].Err = nil, errors.New("no route")
 	}
 	p, err := cluster.PlanStart(cluster.ServiceSpec{All: true}, v)
-	const want = "the cluster will not be quorate: 2 of 5 votes, 3 needed; missing: n3, n4 and n5; start the others as well or, only if they are down for sure, continue without them: clusterctl -H n1 expected 2"
+	const want = "the cluster will not be quorate (2 of 5 votes, 3 required); missing nodes: n3, n4 and n5; " +
+		"Start the other nodes as well. " +
+		"Alternatively, but only if you are certain that they are down, continue without them: clusterctl -H n1 expected 2"
 	if err != nil || !strings.Contains(p.Notes.Error(), want) {
 		t.Errorf("want %q, got %v, %v", want, err, p)
 	}
@@ -284,7 +291,7 @@ func TestARestartNamesTheStoppedNodesThatItLeavesOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if notes := p.Notes.Error(); !strings.Contains(notes, "n4: not restarted, because corosync is not running") {
+	if notes := p.Notes.Error(); !strings.Contains(notes, "n4: skipping this node: corosync is not running") {
 		t.Errorf("notes: %s", notes)
 	}
 }
@@ -320,7 +327,8 @@ func TestStartSaysThatWhatRunsIsNotQuorate(t *testing.T) {
 	if err != nil || len(p.Steps) > 0 {
 		t.Fatalf("%v, %v", p, err)
 	}
-	if text := p.Notes.Error(); !strings.Contains(text, "the cluster is not quorate: 1 of 3 votes are present; missing: n2 and n3") || !strings.Contains(text, "clusterctl -H n1 expected 1") {
+	if text := p.Notes.Error(); !strings.Contains(text, "the cluster is not quorate (1 of 3 votes present); missing nodes: n2 and n3") ||
+		!strings.Contains(text, "clusterctl -H n1 expected 1") {
 		t.Errorf("it says: %s", text)
 	}
 }
@@ -330,8 +338,9 @@ func TestExpectedHoldsToCorosyncsLimits(t *testing.T) {
 		votes int
 		want  string // of the refusal
 	}{
-		{2, "expected votes 2: the partition of n1, n2 and n3 has 3 votes, and corosync does not expect fewer than there are; use 3 or more"},
-		{6, "expected votes 6: the partition of n1, n2 and n3 has 3 votes, and would lose its quorum; use 3 to 5"},
+		{2, "cannot set expected votes to 2: the partition with n1, n2 and n3 already has 3 votes; Use a value of 3 or higher."},
+		{6, "cannot set expected votes to 6: the partition with n1, n2 and n3 has only 3 votes and would lose quorum; " +
+			"Use a value from 3 to 5."},
 		{5, ""},
 	}
 	for _, tt := range tests {
@@ -349,7 +358,10 @@ func TestExpectedHoldsToCorosyncsLimits(t *testing.T) {
 		if diff := cmp.Diff(cluster.QuorumPoint{Votes: 3, Expected: 5, Quorum: 3}, p.Quorum.After); diff != "" {
 			t.Errorf("after (-want +got):\n%s", diff)
 		}
-		if !slices.ContainsFunc(p.Notes, func(n cluster.Problem) bool { return strings.Contains(n.Message, "until the next reload") }) {
+		if !slices.ContainsFunc(p.Notes, func(n cluster.Problem) bool {
+			return strings.Contains(n.Message,
+				"temporary: the next reload")
+		}) {
 			t.Errorf("it does not say how long it lasts: %v", p.Notes)
 		}
 	}

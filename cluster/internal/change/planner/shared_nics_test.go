@@ -60,7 +60,7 @@ func TestLinksThatShareANICAreWarnedOf(t *testing.T) {
 			}
 		}
 		if tt.node != "" {
-			want = []string{tt.node + ": links 0 and 1 both go over eth0, and fail together"}
+			want = []string{tt.node + ": links 0 and 1 share eth0, so a single NIC failure can take down both"}
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", name, got, want)

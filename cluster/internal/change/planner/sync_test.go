@@ -180,7 +180,7 @@ func TestSyncDoesNotChooseBetweenTwoSidesWithQuorum(t *testing.T) {
 	w.WriteConf(edited(t, w.Machine("n2").Running(), 0), "n2")
 	w.Machine("n2").Reload()
 	_, err := cluster.PlanSync(cluster.SyncSpec{}, w.ViewWithoutQuorum(), clustertest.Key)
-	if err == nil || !strings.Contains(err.Error(), "n1 and n2 have different files") {
+	if err == nil || !strings.Contains(err.Error(), "n1 and n2 are both quorate, but have different corosync.conf files") {
 		t.Errorf("got %v", err)
 	}
 	w.Machine("n2").Side(0)

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // hostKind is what runs on the nodes beside corosync.
@@ -143,9 +144,9 @@ func fileWithTwoNode(t *testing.T, v *cluster.View) *corosyncconf.File {
 }
 
 var riskWords = [][2]string{
-	{"without fencing", "split brain"}, {"same guests", "guests twice"}, {"neither is quorate", "both needed"},
-	{"resets the surviving node", "reset"}, {"would reset it at once", "reset now"}, {"resets the other one", "winner needed"},
-	{"equal halves", "halves"}, {"can reset the first one", "meanwhile"}, {"fence each other", "race"},
+	{"and no fencing", "split brain"}, {"same guests", "guests twice"}, {"whenever either node is offline", "both needed"},
+	{"resets the surviving node", "reset"}, {"would then reset it immediately", "reset now"}, {"resets the other one", "winner needed"},
+	{"equal halves", "halves"}, {"may reset the first node", "meanwhile"}, {"fence each other", "race"},
 }
 
 // risksIn names the risks that problems speak of.
@@ -332,7 +333,7 @@ func TestAStopThatResetsTheOtherNodeIsRefused(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			v := disklessHosts.on(clustertest.Running(t, 2, 2, tt.edit).View(t), tt.stop)
 			_, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{tt.stop}}, v)
-			if (err == nil) != (tt.resets == "") || err != nil && !strings.Contains(err.Error(), "sbd without a disk resets "+tt.resets) {
+			if (err == nil) != (tt.resets == "") || err != nil && !strings.Contains(err.Error(), "diskless sbd to reset "+tt.resets) {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -441,7 +442,7 @@ func TestDelnodeCountsTheVotesAgainWhenPacemakerHasStopped(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.CarryOut(t, p); err == nil || !strings.Contains(err.Error(), "to stop it now would cost quorum") {
+	if err := w.CarryOut(t, p); err == nil || !strings.Contains(err.Error(), "stopping corosync now would cause a loss of quorum") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -485,7 +486,8 @@ func TestDelnodeDoesNotRelyOnATieBreakerThatWasOnlyReloaded(t *testing.T) {
 func TestALeftoverTwoNodeIsRefusedWithTheCommandThatRemovesIt(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, func(f *corosyncconf.File) error { return f.SetTwoNode(true) })
 	_, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}}, disklessHosts.on(w.View(t), "n3"))
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || !strings.HasPrefix(ps[0].Remedy, "clusterctl conf unset quorum.two_node") {
+	if ps := cluster.ProblemsOf(err); len(ps) != 1 ||
+		slices.Index(howto.Commands(ps[0].Remedy), "clusterctl conf unset quorum.two_node") != 0 {
 		t.Errorf("got %v", err)
 	}
 	if _, err := cluster.PlanConf(twoNodeTo(false), disklessHosts.on(w.View(t))); err != nil {

@@ -15,7 +15,9 @@ func TestOnlyTheFileOfAnEarlierClusterIsToBeMovedAside(t *testing.T) {
 		t.Fatal(err)
 	}
 	conf := node.ConfFile{FileState: node.FileState{Exists: true}, Bytes: file.Bytes(), File: file}
-	for want, corosync := range map[string]*node.Runtime{"rename it there": nil, "first remove the node from that cluster": {}} {
+	for want, corosync := range map[string]*node.Runtime{
+		"Rename the file on the node": nil, "remove the node from its current cluster first": {},
+	} {
 		var ps problem.Problems
 		m := &bareMachine{facts: &node.Facts{Node: "n4", Conf: conf, Runtime: corosync}}
 		if m.checkHasNoCluster(&ps); len(ps) != 1 || !strings.Contains(ps[0].Remedy, want) {

@@ -135,7 +135,7 @@ func TestADrainedNodeWithHAGuestsAgainIsNotPoweredOff(t *testing.T) {
 	const drained = `echo 'running: vm:102' >"$ENTRY/last-guests"`
 	for name, c := range map[string]struct{ state, guestOn, want string }{
 		"still drained":     {drained, "n1", "poweroff\n"},
-		"the guest is back": {drained, "n2", "it is no longer drained"},
+		"the guest is back": {drained, "n2", "the node is no longer drained"},
 		"parked":            {drained + "; is_unit_up() { false; }", "n2", "poweroff\n"},
 		"the whole cluster": {":", "n2", "poweroff\n"},
 	} {
@@ -177,8 +177,8 @@ name=%s n=%d; describe_guest_task`, c.on, c.task, c.wait.Name, c.wait.N))
 func TestNoRebootIfAGuestOrATaskHasBegunSinceTheLastCheck(t *testing.T) {
 	for _, c := range []struct{ guests, tasks, want string }{
 		{"vm:10", "", "reboot\n"},
-		{"vm:10 vm:1", "", "vm:1 runs there now"},
-		{"vm:10", "vzdump - -", "the task vzdump is running"},
+		{"vm:10 vm:1", "", "vm:1 is now running on this node"},
+		{"vm:10", "vzdump - -", "task vzdump is running"},
 	} {
 		got := runOps(t, fmt.Sprintf(`echo 'running: vm:10' >"$ENTRY/last-guests"
 list_running_guests() { echo %s; }; list_guest_tasks() { echo %s; }; op_reboot 2>&1; true`, c.guests, c.tasks))

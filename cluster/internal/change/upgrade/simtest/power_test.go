@@ -84,7 +84,7 @@ func TestAGuestThatDoesNotShutDownLeavesNoOtherRunning(t *testing.T) {
 func TestAnUnreadableHAStatusIsNotTakenForNoGuests(t *testing.T) {
 	const code = `read_ha() { ha_status=; SECONDS=$((SECONDS + 60)); }; op_stopha 2>&1; echo "status $?"`
 	got := string(nodetest.RunScript(t, script.Change("upgrade.sh", "power.sh"), nil, "eval", code))
-	if !strings.Contains(got, "manager_status cannot be read") || strings.HasSuffix(got, "status 0\n") {
+	if !strings.Contains(got, "cannot read /etc/pve/ha/manager_status") || strings.HasSuffix(got, "status 0\n") {
 		t.Errorf("got %q", got)
 	}
 }
