@@ -26,6 +26,7 @@ func memberOf(t *testing.T, node, id, name string) *cluster.Facts {
 // A name goes over to another cluster only when the one that had it is gone.
 func TestANameStandsForAnotherCluster(t *testing.T) {
 	here := []*cluster.Facts{memberOf(t, "n1", "id1", ""), memberOf(t, "n2", "id2", "")}
+	const stillIn = "o1 still belongs to that cluster"
 	old := []string{"o1", "o2"}
 	in, out, elsewhere := memberOf(t, "o1", "id8", "prod"), memberOf(t, "o1", "id8", ""), memberOf(t, "o2", "id9", "web")
 	for _, tt := range []struct {
@@ -34,13 +35,13 @@ func TestANameStandsForAnotherCluster(t *testing.T) {
 		isNew, other string
 	}{
 		{"the same hosts", cluster.Known{Shared: true}, "", ""},
-		{"its nodes are still in it", cluster.Known{Nodes: old, Facts: []*cluster.Facts{in, elsewhere}}, "o1 is still in it", "o1 is still in it"},
+		{"its nodes are still in it", cluster.Known{Nodes: old, Facts: []*cluster.Facts{in, elsewhere}}, stillIn, stillIn},
 		{"its nodes are in none, or another", cluster.Known{Nodes: old, Facts: []*cluster.Facts{out, elsewhere}}, "", ""},
-		{"nobody answers", cluster.Known{Nodes: old}, "o1 and o2 do not answer", "o1 and o2 do not answer"},
-		{"one does not answer", cluster.Known{Nodes: old, Facts: []*cluster.Facts{out}}, "o2 does not answer", "o2 does not answer"},
+		{"nobody answers", cluster.Known{Nodes: old}, "o1 and o2 are unreachable", "o1 and o2 are unreachable"},
+		{"one does not answer", cluster.Known{Nodes: old, Facts: []*cluster.Facts{out}}, "o2 is unreachable", "o2 is unreachable"},
 		{"the same machine under another address", cluster.Known{Nodes: old, Facts: []*cluster.Facts{memberOf(t, "o1", "id1", "prod")}}, "", ""},
 		{"a node that left does not answer", cluster.Known{Nodes: old, Shared: true}, "", ""},
-		{"some of its nodes, while others are still in it", cluster.Known{Nodes: old, Shared: true, Facts: []*cluster.Facts{in}}, "o1 is still in it", ""},
+		{"some of its nodes, while others are still in it", cluster.Known{Nodes: old, Shared: true, Facts: []*cluster.Facts{in}}, stillIn, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.known.Name = "prod"

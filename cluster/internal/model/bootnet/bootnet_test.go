@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // The files in testdata are answers of lab nodes with Debian 12 and 13. On each, link0 is static, has the default route and is
@@ -132,39 +134,46 @@ func TestOnlyACertainLossIsRefused(t *testing.T) {
 		},
 		"a NIC of dhclient": {netplan, "10.99.12.12", []edit{hasAddress("link2", "10.99.12.12"), add("boot-dhcp-clients", "dhclient")}, kept, ""},
 
-		"no root":              {nm, nmRing, []edit{replace("boot-user", "0", "1000")}, unknown, "only root"},
-		"an old ip":            {nm, nmRing, []edit{fail("boot-devices", 255)}, unknown, "ip -json: the tool exited"},
-		"an old netplan":       {netplan, netplanRing, []edit{fail("netplan", 2)}, unknown, "netplan get: the tool exited"},
-		"an old networkctl":    {netplan, netplanRing, []edit{fail("networkd", 1)}, unknown, "networkctl --json"},
-		"nmcli hangs":          {nm, nmRing, []edit{fail("nm-devices", 124)}, unknown, "timed out"},
-		"strange output":       {netplan, netplanRing, []edit{add("netplan", "\n      routes: 3")}, unknown, "not understood"},
-		"perhaps a lease":      {netplan, "10.99.11.100", with(netplanLease, noLeaseKnown), unknown, "never expires.*have it$"},
-		"a script":             {netplan, netplanRing, []edit{notInNetplan, add("boot-others", "\n/etc/rc.local:10.99.10.12")}, unknown, "rc.local may add"},
-		"an edit of its file":  {netplan, netplanRing, []edit{add("boot-cloud-init", "edited /etc/netplan/50-lab.yaml")}, unknown, "cloud-init may write"},
-		"not from cloud-init":  {netplan, netplanRing, []edit{notInNetplan, cloudInit}, unknown, "cloud-init may write"},
-		"a VLAN made by hand":  {netplan, "10.99.30.12", []edit{replace("boot-devices", "macvlan", "vlan")}, unknown, "has settings for mv0"},
-		"a file in /run":       {netplan, netplanRing, []edit{add("netplan-keys", "\n/run/netplan/a.yaml:link0:")}, unknown, "/run/netplan"},
-		"an overriding file":   {netplan, netplanRing, []edit{replace("networkd", "10-netplan-link0", "05-own")}, unknown, "05-own.network"},
-		"a stronger rival":     {nm, nmRing, []edit{add("nm-files", rival+"autoconnect-priority=3")}, unknown, "/etc/rival all configure"},
+		"no root":           {nm, nmRing, []edit{replace("boot-user", "0", "1000")}, unknown, "requires root"},
+		"an old ip":         {nm, nmRing, []edit{fail("boot-devices", 255)}, unknown, "ip -json: the tool exited"},
+		"an old netplan":    {netplan, netplanRing, []edit{fail("netplan", 2)}, unknown, "netplan get: the tool exited"},
+		"an old networkctl": {netplan, netplanRing, []edit{fail("networkd", 1)}, unknown, "networkctl --json"},
+		"nmcli hangs":       {nm, nmRing, []edit{fail("nm-devices", 124)}, unknown, "timed out"},
+		"strange output":    {netplan, netplanRing, []edit{add("netplan", "\n      routes: 3")}, unknown, "cannot parse the output of"},
+		"perhaps a lease":   {netplan, "10.99.11.100", with(netplanLease, noLeaseKnown), unknown, `never expires.*configuration\.$`},
+		"a script": {netplan, netplanRing, []edit{notInNetplan, add("boot-others", "\n/etc/rc.local:10.99.10.12")}, unknown,
+			"may be added by /etc/rc.local"},
+		"an edit of its file": {netplan, netplanRing, []edit{add("boot-cloud-init", "edited /etc/netplan/50-lab.yaml")}, unknown,
+			"cloud-init may overwrite"},
+		"not from cloud-init": {netplan, netplanRing, []edit{notInNetplan, cloudInit}, unknown, "cloud-init may generate"},
+		"a VLAN made by hand": {netplan, "10.99.30.12", []edit{replace("boot-devices", "macvlan", "vlan")}, unknown, "has settings for mv0"},
+		"a file in /run":      {netplan, netplanRing, []edit{add("netplan-keys", "\n/run/netplan/a.yaml:link0:")}, unknown, "/run/netplan"},
+		"an overriding file":  {netplan, netplanRing, []edit{replace("networkd", "10-netplan-link0", "05-own")}, unknown, "05-own.network"},
+		"a stronger rival": {nm, nmRing, []edit{add("nm-files", rival+"autoconnect-priority=3")}, unknown,
+			`more than one place \(.*/etc/rival\)`},
 		"a child may start it": {nm, nmRing, []edit{noAutoconnect("link0")}, unknown, "autoconnect"},
 		"a deleted file":       {nm, nmRing, []edit{replace("nm-files", `(?s)`+ringFile+`.*?\[proxy\]`, "")}, unknown, "is not saved"},
 		"netplan hides a profile": {
-			renderer, "10.99.12.12", with(ownProfile, replace("netplan", "10.99.12.12", "10.99.12.13")), unknown, "/etc/own all configure",
+			renderer, "10.99.12.12", with(ownProfile, replace("netplan", "10.99.12.12", "10.99.12.13")), unknown,
+			`more than one place \(.*/etc/own\)`,
 		},
 		"a profile hides netplan": {
-			renderer, "10.99.12.12", with(ownProfile, replace("nm-files", "10.99.12.12", "10.99.12.13")), unknown, "/etc/own all configure",
+			renderer, "10.99.12.12", with(ownProfile, replace("nm-files", "10.99.12.12", "10.99.12.13")), unknown,
+			`more than one place \(.*/etc/own\)`,
 		},
 
 		"not in the profile":   {nm, nmRing, []edit{notInProfile}, lost, `modify uuid \S+ ipv4.method manual \+ipv4.addresses 10.99.10.11/24$`},
 		"not in the ifcfg":     {nm, nmRing, inIfcfg("BOOTPROTO=none"), lost, `modify uuid \S+ ipv4.method manual \+ipv4.addresses 10.99.10.11/24$`},
-		"another one is saved": {nm, nmRing, inIfcfg("IPADDR=10.99.10.111"), lost, `has 10.99.10.111, which is not in use\)$`},
+		"another one is saved": {nm, nmRing, inIfcfg("IPADDR=10.99.10.111"), lost, `10.99.10.111, which is not currently active\.$`},
 		"no autoconnect":       {nm, "10.99.0.11", []edit{noAutoconnect("mgmt0")}, lost, `modify uuid \S+ connection.autoconnect yes$`},
 		"a disabled service":   {nm, nmRing, []edit{{"nm-enabled", "enabled", "disabled", 1}}, lost, ": systemctl enable NetworkManager$"},
 		"a spare NIC":          {nm, "10.99.12.11", []edit{hasAddress("link2", "10.99.12.11")}, lost, "connection add .* 10.99.12.11/24$"},
 		"beside a lease":       {nm, "10.99.11.5", with(nmLease, alsoHas("10.99.11.100", "10.99.11.5")), lost, `modify uuid \S+ \+ipv4.addresses`},
-		"DHCP was turned off":  {nm, "10.99.11.100", with(nmLease, replace("nm-files", "=auto", "=disabled")), lost, `is a lease\)$`},
-		"not in netplan":       {netplan, netplanRing, []edit{notInNetplan}, lost, `netplan set --origin-hint 50-lab "ethernets.link0.addresses=.10.99.10.12/24." &&`},
-		"a deleted definition": {netplan, netplanRing, []edit{replace("netplan", "link0:", "link9:")}, lost, "not in netplan's settings"},
+		"DHCP was turned off": {nm, "10.99.11.100", with(nmLease, replace("nm-files", "=auto", "=disabled")), lost,
+			`is a dynamically assigned address\.$`},
+		"not in netplan": {netplan, netplanRing, []edit{notInNetplan}, lost, `netplan set --origin-hint 50-lab "ethernets.link0.addresses=.10.99.10.12/24." &&`},
+		"a deleted definition": {netplan, netplanRing, []edit{replace("netplan", "link0:", "link9:")}, lost,
+			"not configured in the netplan configuration"},
 		"another MAC address": {
 			netplan, netplanRing, []edit{replace("netplan", "link0:", "$0\n      match: {macaddress: 'aa:00:00:00:00:01'}")}, unknown, "no longer seems to match",
 		},
@@ -257,7 +266,7 @@ func TestCommandsOnlySaveAndUseIP(t *testing.T) {
 		for _, release := range releases {
 			remedy := problem.PlainText(load(t, release, c.sample, c.edits...).HowTo(here, "do it", c.change))
 			got := regexp.MustCompile(`[0-9a-f-]{36}`).ReplaceAllString(remedy, "UUID")
-			if !strings.HasSuffix(got, ": "+c.want) {
+			if !slices.Equal(howto.Commands(got), []string{c.want}) {
 				t.Errorf("%s on %s:\nwant %s\ngot  %s", name, release, c.want, got)
 			}
 			mayBeUndone := c.change.Remove.IsValid() || c.sample == netplan && c.change.Device == "link0"
@@ -276,32 +285,33 @@ func TestNoCommandWhereItIsNotKnownToBeSafe(t *testing.T) {
 		change bootnet.Change
 		want   string
 	}{
-		"a lease goes":             {nm, nmLease, removing("link1", "10.99.11.100"), "is not in /etc"},
-		"netplan's lease goes":     {netplan, netplanLease, removing("link1", "10.99.11.100"), "is not in netplan's"},
+		"a lease goes":             {nm, nmLease, removing("link1", "10.99.11.100"), "is not configured in /etc"},
+		"netplan's lease goes":     {netplan, netplanLease, removing("link1", "10.99.11.100"), "is not configured in netplan"},
 		"DHCP without a lease":     {nm, []edit{replace("nm-devices", "ip_address", "other")}, adding("link1"), "no lease"},
 		"a port":                   {nm, []edit{isPort}, adding("link2"), "a port of bond0"},
 		"netplan's port":           {netplan, []edit{isPort}, adding("link2"), "a port of bond0"},
-		"the last address":         {nm, nil, removing("link0", nmRing), "no address left"},
+		"the last address":         {nm, nil, removing("link0", nmRing), "left without an address"},
 		"a floating neighbour":     {nm, with(nmHas("10.99.10.5"), alsoHas(nmRing, "10.99.10.99")), removing("link0", nmRing), "primary"},
-		"a temporary edit":         {nm, []edit{replace("nm-profiles", ringFile, "/run/link0")}, adding("link0"), "temporary"},
+		"a temporary edit":         {nm, []edit{replace("nm-profiles", ringFile, "/run/link0")}, adding("link0"), "unsaved changes"},
 		"an unsaved gateway":       {nm, with(nmHas("10.99.20.5"), replace("nm-files", "10.99.10.13", "")), leaving(nmRing), "gateway"},
 		"two default routes":       {nm, with(nmHas("10.99.20.5"), replace("boot-routes4", `^\[`, `[{"metric":100},`)), leaving(nmRing), "same metric"},
 		"cloud-init's profile":     {nm, []edit{add("boot-cloud-init", "original "+ringFile)}, adding("link0"), "cloud-init"},
 		"cloud-init's file":        {netplan, []edit{cloudInit}, adding("link0"), "cloud-init"},
-		"two files":                {netplan, []edit{add("netplan-keys", "\n/etc/netplan/b.yaml:link0:")}, adding("link0"), "exactly one file"},
+		"two files":                {netplan, []edit{add("netplan-keys", "\n/etc/netplan/b.yaml:link0:")}, adding("link0"), "a single file"},
 		"a neighbour in two files": {netplan, []edit{add("netplan-keys", "\n/etc/netplan/b.yaml:mgmt0:")}, adding("link0"), "would delete"},
 		"an old netplan":           {netplan, []edit{fail("netplan-recent", 1)}, adding("link0"), "older than"},
 		"a pattern":                {netplan, []edit{replace("netplan", "link0:", "$0\n      match: {name: 'l*0'}")}, adding("link0"), "other NICs"},
-		"another renderer":         {renderer, nil, adding("link2"), "rendered by NetworkManager"},
-		"both configure it":        {renderer, ownProfile, adding("link2"), "all configure"},
-		"a failing tool":           {nm, []edit{fail("nm-profiles", 8)}, adding("link0"), "not known"},
+		"another renderer":         {renderer, nil, adding("link2"), "uses the NetworkManager renderer"},
+		"both configure it":        {renderer, ownProfile, adding("link2"), "more than one place"},
+		"a failing tool":           {nm, []edit{fail("nm-profiles", 8)}, adding("link0"), "could not be read"},
 		"an idle parent": {
 			nm, []edit{replace("boot-devices", `"link":"link0"`, `"link":"link2"`), replace("nm-profiles", ":link2:", "::")}, adding("link2"), "in use",
 		},
 	} {
 		for _, release := range releases {
 			got := load(t, release, c.sample, c.edits...).HowTo(here, "do it", c.change)
-			if !strings.HasPrefix(got, "do it (no command is offered") || !strings.Contains(got, c.want) || got != problem.PlainText(got) {
+			if !strings.HasPrefix(got, "do it.\nNo command can be suggested because ") ||
+				!strings.Contains(got, c.want) || got != problem.PlainText(got) {
 				t.Errorf("%s on %s: want %q, got %s", name, release, c.want, problem.PlainText(got))
 			}
 		}
@@ -310,7 +320,8 @@ func TestNoCommandWhereItIsNotKnownToBeSafe(t *testing.T) {
 
 func TestANodeWithoutAManagerIsLeftAlone(t *testing.T) {
 	c := bootnet.Parse(nil)
-	if losses, remedy := c.Losses(here, netip.MustParseAddr(nmRing)), c.HowTo(here, "do it", adding("link0")); losses != nil || remedy != "do it" {
+	losses, remedy := c.Losses(here, netip.MustParseAddr(nmRing)), c.HowTo(here, "do it", adding("link0"))
+	if losses != nil || remedy != "do it." {
 		t.Errorf("losses %v, remedy %q", losses, remedy)
 	}
 }

@@ -79,10 +79,10 @@ func TestSearchFindsWhatIsReadAndSkipsCommentsAndCopies(t *testing.T) {
 	want := []string{
 		"/etc/auto.backup:1 on n1 [n2] a mount or its storage",
 		"/etc/exports:1 on n1 [10.0.0.7 FD00:0::2] a mount or its storage", "/etc/fstab:2 on n1 [N2] a mount or its storage",
-		"/etc/mysql/conf.d/a.cnf:1 on n1 [n2] the resource db", "/etc/other:1 on n1 [n2] ", "/etc/sudoers:1 on n1 [n2] the login",
-		"/srv/db/parts/a:1 on n1 [n2] the resource db", "/srv/more:1 on n1 [n2] the resource db",
-		"/srv/sites/a.on:1 on n1 [n2] the resource db", "/srv/web.env:1 on n1 [n2] the resource web",
-		"the parameter peers of the resource db in dbs", "the parameter peers of the resource web in web",
+		"/etc/mysql/conf.d/a.cnf:1 on n1 [n2] resource db", "/etc/other:1 on n1 [n2] ", "/etc/sudoers:1 on n1 [n2] user login",
+		"/srv/db/parts/a:1 on n1 [n2] resource db", "/srv/more:1 on n1 [n2] resource db",
+		"/srv/sites/a.on:1 on n1 [n2] resource db", "/srv/web.env:1 on n1 [n2] resource web",
+		"parameter peers of resource db in dbs", "parameter peers of resource web in web",
 	}
 	if diff := cmp.Diff(want, got); diff != "" || len(r.Failures) > 0 {
 		t.Error(diff, r.Failures)

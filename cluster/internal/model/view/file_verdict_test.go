@@ -16,10 +16,10 @@ func TestANodesFileIsJudgedOnce(t *testing.T) {
 		code cluster.Code
 		says string
 	}{
-		{"missing", func(string) string { return "" }, cluster.CodeConfigInvalid, "there is no /etc/corosync/corosync.conf"},
-		{"default", func(string) string { return clustertest.DebianDefault }, cluster.CodeEditedConfig, "the default one"},
+		{"missing", func(string) string { return "" }, cluster.CodeConfigInvalid, "/etc/corosync/corosync.conf does not exist"},
+		{"default", func(string) string { return clustertest.DebianDefault }, cluster.CodeEditedConfig, "the distribution's default file"},
 		{"another cluster's", func(file string) string { return strings.Replace(file, "cluster_name: prod", "cluster_name: lab", 1) },
-			cluster.CodeEditedConfig, "but of lab"},
+			cluster.CodeEditedConfig, "belongs to a different cluster (lab)"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

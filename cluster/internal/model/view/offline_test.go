@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/internal/howto"
 )
 
 // A node that misses a change can harm all the others when it boots. Both commands that
@@ -15,8 +16,8 @@ func TestWhatAnOfflineNodeCanDoIsSaidBeforeAChange(t *testing.T) {
 		in   func(*testing.T) *clustertest.World
 		harm string
 	}{
-		"Proxmox VE": {func(t *testing.T) *clustertest.World { return clustertest.WithPVE(t, 3, 3) }, "/etc/pve can block on all nodes"},
-		"others":     {func(t *testing.T) *clustertest.World { return clustertest.Running(t, 3, 3, nil) }, "corosync ends there"},
+		"Proxmox VE": {func(t *testing.T) *clustertest.World { return clustertest.WithPVE(t, 3, 3) }, "/etc/pve can hang on all nodes"},
+		"others":     {func(t *testing.T) *clustertest.World { return clustertest.Running(t, 3, 3, nil) }, "corosync will exit"},
 	} {
 		for _, command := range []string{"conf set", "conf sync"} {
 			t.Run(name+", "+command, func(t *testing.T) {
@@ -27,7 +28,9 @@ func TestWhatAnOfflineNodeCanDoIsSaidBeforeAChange(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if text := p.Notes.Error(); strings.Count(text, c.harm) != 1 || !strings.Contains(text, "kernel parameter nocluster, then: clusterctl conf sync, then reboot n3") {
+				const wayBack = "kernel parameter nocluster, which prevents corosync from starting. " +
+					"Then copy the current configuration to the node: clusterctl conf sync; Finally, reboot n3"
+				if text := p.Notes.Error(); strings.Count(text, c.harm) != 1 || !strings.Contains(text, wayBack) {
 					t.Errorf("it warns: %s", text)
 				}
 			})
@@ -43,7 +46,9 @@ func TestANodeThatRunsApartWithAnOldFileIsToldHowToReturn(t *testing.T) {
 	clustertest.Replacing(w, "config_version: 1", "config_version: 2", "n1", "n2")
 	w.Machine("n1").Reload()
 	w.Settle()
-	const remedy = "clusterctl stop n3; then: clusterctl conf sync; then: clusterctl start n3; if that fails, check the network between them"
+	const remedy = "Stop corosync on n3, update its configuration, and start it again:\n" +
+		"  clusterctl stop n3\n  clusterctl conf sync\n  clusterctl start n3\n" +
+		"If the cluster is still split, check the network between the partitions."
 	if ps := cluster.NewStatus(w.View(t)).Problems; len(ps) == 0 || !strings.HasSuffix(ps[0].Remedy, remedy) {
 		t.Errorf("status: %v", ps)
 	}
@@ -55,7 +60,7 @@ func TestANodeThatRunsApartWithAnOldFileIsToldHowToReturn(t *testing.T) {
 		t.Errorf("doctor, with an old key too:\n%s", clustertest.Describe(causes))
 	}
 	for _, command := range []string{"conf set", "conf sync"} {
-		if _, err := changing(t)[command](w.View(t)); err == nil || !strings.Contains(err.Error(), remedy) {
+		if _, err := changing(t)[command](w.View(t)); err == nil || !strings.Contains(err.Error(), howto.OneLine(remedy)) {
 			t.Errorf("%s: %v", command, err)
 		}
 	}

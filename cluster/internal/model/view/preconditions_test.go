@@ -48,11 +48,12 @@ func TestARemovedNodeChangesNothingInTheClusterThatItLeft(t *testing.T) {
 			if ps := cluster.ProblemsOf(err); len(ps) != 1 {
 				t.Errorf("it says more than one thing: %v", err)
 			}
-			if err == nil || !strings.Contains(err.Error(), "it is in no cluster any more") || !strings.Contains(err.Error(), "clusterctl -H n1 add --force n4") {
+			if err == nil || !strings.Contains(err.Error(), "no longer a cluster member") ||
+				!strings.Contains(err.Error(), "clusterctl -H n1 add --force n4") {
 				t.Errorf("not refused: %v", err)
 			}
 			v.Nodes[0].Asked = true // as with -c, whose list may name the removed node still
-			if _, err := plan(v); err != nil && strings.Contains(err.Error(), "in no cluster any more") {
+			if _, err := plan(v); err != nil && strings.Contains(err.Error(), "no longer a cluster member") {
 				t.Errorf("refused, although a member was asked, too: %v", err)
 			}
 		})
@@ -121,7 +122,7 @@ func TestAListedNodeWithoutCorosyncIsNamed(t *testing.T) {
 		v := w.View(t)
 		v.Nodes[2].Facts.Corosync = cluster.Version{}
 		_, err := changing(t)[name](v)
-		if err == nil || !strings.Contains(err.Error(), "n3: corosync is not installed there") {
+		if err == nil || !strings.Contains(err.Error(), "n3: corosync is not installed") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -1,12 +1,14 @@
 package view_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // remedyFor is what the admin is told to do about a node.
@@ -30,7 +32,7 @@ func TestAfterAPowerCutTheOthersStartWithoutANewMachine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := remedyFor(p.Notes, "n3"); !strings.HasSuffix(got, ": clusterctl add n3") {
+	if got := remedyFor(p.Notes, "n3"); !strings.HasSuffix(got, ":\n  clusterctl add n3") {
 		t.Errorf("for n3: %q", got)
 	}
 	nodes := w.Nodes()
@@ -52,7 +54,8 @@ func TestALostKeyOfAClusterThatIsStoppedHasAWayOut(t *testing.T) {
 	}
 	w.Machine("n3").SetFile(cluster.KeyPath, "")
 	_, err := cluster.PlanStart(cluster.ServiceSpec{All: true}, clustertest.ReadFrom(t, w.Admin.Connect))
-	if got := cluster.ProblemsOf(err); len(got) != 1 || !strings.HasPrefix(got[0].Remedy, "clusterctl conf sync --from n1") {
+	want := []string{"clusterctl conf sync --from n1"}
+	if got := cluster.ProblemsOf(err); len(got) != 1 || !slices.Equal(howto.Commands(got[0].Remedy), want) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -71,7 +74,7 @@ func TestConfSyncLeavesANewMachineAlone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := remedyFor(p.Notes, "n3"); len(p.Steps) > 0 || !strings.HasSuffix(got, ": clusterctl add n3") {
+	if got := remedyFor(p.Notes, "n3"); len(p.Steps) > 0 || !strings.HasSuffix(got, ":\n  clusterctl add n3") {
 		t.Errorf("for n3: %q; steps %+v", got, p.Steps)
 	}
 }

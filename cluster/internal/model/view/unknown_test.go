@@ -49,8 +49,9 @@ func TestASlowNodeIsUnknownAndNotDead(t *testing.T) {
 				found["expected"], found["conf sync"] = cluster.ProblemsOf(expected), cluster.ProblemsOf(sync)
 			}
 			for command, ps := range found {
-				if len(ps) != len(slow) || strings.Contains(ps.Error(), "start") ||
-					!mentions(ps, problem.CodeNoAnswer, "n2: corosync did not answer within 5 s", "--tool-timeout") {
+				if len(ps) != len(slow) || strings.Contains(strings.ToLower(ps.Error()), "start") ||
+					!mentions(ps, problem.CodeNoAnswer, "n2: the cluster membership is unknown: corosync did not respond within 5s",
+						"--tool-timeout") {
 					t.Errorf("%s: %v", command, ps)
 				}
 			}

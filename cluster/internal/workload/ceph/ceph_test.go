@@ -102,26 +102,26 @@ func TestAskToStop(t *testing.T) {
 		"one after the other": {[]string{healthy, healthy}, []ceph.Hosts{{"n1": n1}, {"n2": n2}}, ""},
 		"together": {
 			[]string{healthy, healthy}, []ceph.Hosts{{"n1": n1, "n2": n2}},
-			"this node: ceph osd ok-to-stop 1 2: Error EBUSY",
+			"not safe to stop: ceph osd ok-to-stop 1 2: Error EBUSY",
 		},
 		"another OSD is down": {
 			[]string{n2Down}, []ceph.Hosts{{"n1": n1}},
-			"this node: ceph osd ok-to-stop 1: Error EBUSY",
+			"not safe to stop: ceph osd ok-to-stop 1: Error EBUSY",
 		},
 		"a monitor is down": {
 			[]string{n2Down}, []ceph.Hosts{{"n1": host("mon.n1")}},
-			"this node: ceph mon ok-to-stop n1: Error EBUSY",
+			"not safe to stop: ceph mon ok-to-stop n1: Error EBUSY",
 		},
 		"the only MDS": {
 			[]string{healthy}, []ceph.Hosts{{"n1": host("mds.n1")}},
-			"this node: ceph mds ok-to-stop n1: Error EBUSY",
+			"not safe to stop: ceph mds ok-to-stop n1: Error EBUSY",
 		},
 		"another node has keys": {[]string{healthy, noKey}, []ceph.Hosts{{"n2": n2}}, ""},
-		"nobody has keys":       {[]string{noKey, noKey}, []ceph.Hosts{{"n2": n2}}, "no node can ask Ceph"},
-		"no program":            {[]string{missing}, []ceph.Hosts{{"n1": n1}}, "the program is not installed"},
-		"another Ceph cluster":  {[]string{foreign, noKey}, []ceph.Hosts{{"n2": n2}}, "no node can ask Ceph"},
-		"an unknown fsid":       {[]string{healthy, noKey}, []ceph.Hosts{{"n2": {Daemons: n2.Daemons}}}, "no node can ask Ceph"},
-		"no manager answers":    {[]string{`[ "$1" = fsid ] || exit 124; ` + healthy}, []ceph.Hosts{{"n1": n1}}, "it is unknown whether"},
+		"nobody has keys":       {[]string{noKey, noKey}, []ceph.Hosts{{"n2": n2}}, "no node can query Ceph"},
+		"no program":            {[]string{missing}, []ceph.Hosts{{"n1": n1}}, "the ceph command is not installed"},
+		"another Ceph cluster":  {[]string{foreign, noKey}, []ceph.Hosts{{"n2": n2}}, "no node can query Ceph"},
+		"an unknown fsid":       {[]string{healthy, noKey}, []ceph.Hosts{{"n2": {Daemons: n2.Daemons}}}, "no node can query Ceph"},
+		"no manager answers":    {[]string{`[ "$1" = fsid ] || exit 124; ` + healthy}, []ceph.Hosts{{"n1": n1}}, "cannot determine whether"},
 		"no daemons":            {[]string{missing}, []ceph.Hosts{{"n1": {}}}, ""},
 	} {
 		ps, err := ceph.AskToStop(t.Context(), c.groups, machines(t, c.programs...))
@@ -223,7 +223,7 @@ await_once() { sleep() { SECONDS=$((SECONDS + 60)); }; "$@" 2>"$ENTRY/why"; echo
 		},
 		"noout cannot be cleared": {
 			"no-key", "echo osd.1 >$ENTRY/noout; op_clearnoout 2>&1 | tail -n1",
-			"noout is still set; when Ceph answers, run: ceph osd unset-group noout osd.1",
+			"failed to clear the noout flag; when Ceph responds again, run: ceph osd unset-group noout osd.1",
 		},
 		"an old journal asks":    {"healthy", ofOldJournal + "name='' await_once op_ceph", "0"},
 		"an old journal waits":   {"n2-down", ofOldJournal + "name=back await_once op_ceph", "79 still down: osd.2"},

@@ -89,30 +89,32 @@ func TestWhatKeepsAGuestOnItsNode(t *testing.T) {
 		{file: "vm:1\nscsi0: nas:1/a.raw\nide2: none,media=cdrom\nserial0: socket\nusb0: spice\nnet0: virtio=AA:BB:CC:00:11:22,bridge=vmbr0", want: "live n2"},
 		{file: "vm:1\nscsi0: file=local:1/a.raw,size=1G\nide0: local:1/vm-1-cloudinit.qcow2,media=cdrom", want: "live n2"},
 		{file: "vm:1\nscsi0: /dev/disk/by-id/a,shared=1", want: "live n2"},
-		{file: "vm:1\nscsi0: /dev/disk/by-id/pci-0000:01", want: "shutdown it uses /dev/disk/by-id/pci-0000:01 of its node"},
-		{file: "vm:1\nide2: local:iso/a.iso,media=cdrom", want: "shutdown it has the local ISO local:iso/a.iso"},
-		{file: "vm:1\n[old]\nide2: local:iso/a.iso,media=cdrom", want: "shutdown it has the local ISO local:iso/a.iso"},
+		{file: "vm:1\nscsi0: /dev/disk/by-id/pci-0000:01", want: "shutdown the guest uses local path /dev/disk/by-id/pci-0000:01"},
+		{file: "vm:1\nide2: local:iso/a.iso,media=cdrom", want: "shutdown the guest uses local ISO image local:iso/a.iso"},
+		{file: "vm:1\n[old]\nide2: local:iso/a.iso,media=cdrom", want: "shutdown the guest uses local ISO image local:iso/a.iso"},
 		{file: "vm:1\n[old]\nhostpci0: 01:00.0\nlock: snapshot", want: "live n2"},
-		{file: "vm:1\n[old]\nscsi0: tank:vm-1-disk-0", want: "shutdown its local disk tank:vm-1-disk-0 has a snapshot"},
+		{file: "vm:1\n[old]\nscsi0: tank:vm-1-disk-0", want: "shutdown local disk tank:vm-1-disk-0 has a snapshot"},
 		{file: "vm:1\n[old]\nscsi0: tank:vm-1-disk-0", files: texts{"replication.cfg": replicated}, want: "live n2"},
 		{file: "vm:1\n[PENDING]\nscsi0: tank:vm-1-disk-0", want: "live n2"},
-		{file: "vm:1\nscsi0: tank:base-9-disk-0/vm-1-disk-0", want: "shutdown its local disk tank:base-9-disk-0/vm-1-disk-0 is a linked clone"},
+		{file: "vm:1\nscsi0: tank:base-9-disk-0/vm-1-disk-0", want: "shutdown local disk tank:base-9-disk-0/vm-1-disk-0 is a linked clone"},
 		{file: "vm:1\nscsi0: database-ssd:vm-1-disk-0", want: "live n2"},
-		{file: "vm:1\nide2: local:iso/a-cloudinit.iso,media=cdrom", want: "shutdown it has the local ISO local:iso/a-cloudinit.iso"},
-		{file: "vm:1\nhostpci0: mapping=gpu", want: "shutdown it uses hostpci0 of its node"},
+		{file: "vm:1\nide2: local:iso/a-cloudinit.iso,media=cdrom", want: "shutdown the guest uses local ISO image local:iso/a-cloudinit.iso"},
+		{file: "vm:1\nhostpci0: mapping=gpu", want: "shutdown the guest uses local device hostpci0"},
 		{file: "vm:1\nhostpci0: mapping=gpu", n1: texts{"mapped": `{"id":"vm:1","local":[]}`}, want: "live n2"},
-		{file: "vm:1\nvirtiofs0: share", want: "shutdown it uses virtiofs0 of its node"},
-		{file: "vm:1\nscsi0: few:vm-1-disk-0", want: "shutdown n2 lacks the storage few"},
-		{file: "vm:1\nnet0: e1000,bridge=vmbr1", want: "shutdown n2 lacks the bridge vmbr1"},
-		{file: "vm:1\nmemory: current=8193", want: "shutdown no node that could run it has 8193 MiB of memory left"},
+		{file: "vm:1\nvirtiofs0: share", want: "shutdown the guest uses local device virtiofs0"},
+		{file: "vm:1\nscsi0: few:vm-1-disk-0", want: "shutdown storage few is not available on n2"},
+		{file: "vm:1\nnet0: e1000,bridge=vmbr1", want: "shutdown bridge vmbr1 does not exist on n2"},
+		{file: "vm:1\nmemory: current=8193", want: "shutdown no suitable node has 8193 MiB of free memory"},
 		{file: "vm:1\nmemory: 16384", n1: texts{"processes": `{"id":"vm:1","kib":4194304,"machine":"-"}`}, want: "live n2"},
-		{file: "vm:1\nmemory: 16384\nhugepages: 2", n1: texts{"processes": `{"id":"vm:1","kib":4096,"machine":"-"}`}, want: "shutdown no node that could run it has 16384 MiB of memory left"},
-		{file: "vm:1\n", n2: texts{"qemu": "version 9.2.0"}, want: "shutdown n2 has QEMU 9.2, and it needs 10.0"},
+		{file: "vm:1\nmemory: 16384\nhugepages: 2", n1: texts{"processes": `{"id":"vm:1","kib":4096,"machine":"-"}`},
+			want: "shutdown no suitable node has 16384 MiB of free memory"},
+		{file: "vm:1\n", n2: texts{"qemu": "version 9.2.0"}, want: "shutdown n2 has QEMU 9.2, but the guest requires 10.0"},
 		{file: "vm:1\n", n1: texts{"processes": `{"id":"vm:1","kib":4096,"machine":"9.2"}`}, n2: texts{"qemu": "version 9.2.0"}, want: "live n2"},
 		{file: "vm:1\ncpu: host,flags=+aes", want: "live n2"},
-		{file: "vm:1\ncpu: cputype=host", n2: texts{"cpu": epyc}, want: "shutdown n2 has another processor, and it has cpu: host"},
+		{file: "vm:1\ncpu: cputype=host", n2: texts{"cpu": epyc},
+			want: "shutdown the guest uses CPU type host, and n2 has a different CPU model"},
 		{file: "ct:1\nrootfs: local:1/a.raw\ndev0: /dev/net/tun", n2: texts{"qemu": ""}, want: "restart n2"},
-		{file: "ct:1\nmp0: /srv,mp=/srv", want: "shutdown it uses /srv of its node"},
+		{file: "ct:1\nmp0: /srv,mp=/srv", want: "shutdown the guest uses local path /srv"},
 		{file: "ct:1\nmp0: /srv,mp=/srv,shared=1\n[old]\nrootfs: tank:subvol-1-disk-0", want: "restart n2"},
 	} {
 		n1 := running(c.file)
@@ -126,7 +128,7 @@ func TestWhatKeepsAGuestOnItsNode(t *testing.T) {
 func TestAGuestStaysIfItsOwnNodeCannotMigrate(t *testing.T) {
 	s := siteOf(t, nil, running("vm:1\n"), nil, nil)
 	s.offNetwork = []string{"n1"}
-	if got := fates(s.Place(migrateN1, nil).Guests); !strings.HasSuffix(got, "so it could not return") {
+	if got := fates(s.Place(migrateN1, nil).Guests); !strings.HasSuffix(got, "so the guest could not migrate back") {
 		t.Errorf("outside the migration network: %s", got)
 	}
 	stopped := s.v.Node("n1").Facts
@@ -148,7 +150,7 @@ func TestLocalDisksAreCopiedOnlyOnRequest(t *testing.T) {
 
 func TestGuestsGoToUpdatedNodesWhileTheseHaveMemory(t *testing.T) {
 	s := siteOf(t, nil, running("vm:1\nmemory: 3000", "vm:2\nmemory: 6000", "vm:3\nmemory: 2000", "vm:4\nmemory: 5500"), nil, nil)
-	want := "vm:1 shutdown no node that could run it has 3000 MiB of memory left\nvm:2 live n3\nvm:3 live n3\nvm:4 live n2"
+	want := "vm:1 shutdown no suitable node has 3000 MiB of free memory\nvm:2 live n3\nvm:3 live n3\nvm:4 live n2"
 	if got := fates(s.Place(migrateN1, []string{"n3"}).Guests); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -157,7 +159,8 @@ func TestGuestsGoToUpdatedNodesWhileTheseHaveMemory(t *testing.T) {
 func TestALaterLookChecksThePlannedTargets(t *testing.T) {
 	stop := siteOf(t, nil, running("vm:1\nmemory: 4000"), nil, nil).Place(migrateN1, []string{"n2"})
 	later := siteOf(t, nil, running("vm:1\nmemory: 4000", "vm:2\n"), texts{"memory": "MemAvailable: 1024 kB"}, nil)
-	want := "vm:1 shutdown no node that could run it has 4000 MiB of memory left\nvm:2 shutdown it was not running there when the plan was made"
+	want := "vm:1 shutdown no suitable node has 4000 MiB of free memory\n" +
+		"vm:2 shutdown the guest was not running on this node when the operation was planned"
 	if got := fates(later.Forecast(stop, true).Guests); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -173,24 +176,26 @@ func TestWhatHADoesWithItsGuests(t *testing.T) {
 	}{
 		{file: "vm:1\nscsi0: local:1/a.raw", want: "live"},
 		{file: "ct:1\n", want: "restart"},
-		{file: "vm:1\nide2: local:iso/a.iso,media=cdrom", want: "stuck it has the local ISO local:iso/a.iso"},
-		{file: "vm:1\nhostpci0: 01:00.0", want: "stuck it uses hostpci0 of its node"},
-		{file: "vm:1\nusb0: host=1:2", want: "live", doubt: "HA moves vm:1 without its device usb0"},
+		{file: "vm:1\nide2: local:iso/a.iso,media=cdrom", want: "stuck the guest uses local ISO image local:iso/a.iso"},
+		{file: "vm:1\nhostpci0: 01:00.0", want: "stuck the guest uses local device hostpci0"},
+		{file: "vm:1\nusb0: host=1:2", want: "live", doubt: "HA will migrate vm:1 without its device usb0"},
 		{file: "ct:1\ndev0: /dev/dri/renderD128", want: "restart"},
-		{file: "vm:1\nscsi0: few:a", want: "live", doubt: "n2 lacks the storage few"},
-		{file: "vm:1\nmemory: 9000", want: "live", doubt: "no other node has 9000 MiB left"},
-		{file: "vm:1\n", files: rule("node-affinity: pin\n\tnodes n1\n\tresources vm:1\n\tstrict 1\n"), want: "stuck the HA rule pin allows no other node"},
+		{file: "vm:1\nscsi0: few:a", want: "live", doubt: "storage few is not available on n2"},
+		{file: "vm:1\nmemory: 9000", want: "live", doubt: "no other node has the required 9000 MiB"},
+		{file: "vm:1\n", files: rule("node-affinity: pin\n\tnodes n1\n\tresources vm:1\n\tstrict 1\n"),
+			want: "stuck HA rule pin does not allow any other node"},
 		{file: "vm:1\n", files: rule("node-affinity: pin\n\tdisable 1\n\tnodes n1\n\tresources vm:1\n\tstrict 1\n"), want: "live"},
 		{file: "vm:1\n", files: rule("node-affinity: like\n\tnodes n1\n\tresources vm:1\n"), want: "live"},
-		{file: "vm:1\nscsi0: few:a", files: rule("node-affinity: like\n\tnodes n2:5,n3:1\n\tresources vm:1\n"), want: "stuck n2 lacks the storage few"},
+		{file: "vm:1\nscsi0: few:a", files: rule("node-affinity: like\n\tnodes n2:5,n3:1\n\tresources vm:1\n"),
+			want: "stuck storage few is not available on n2"},
 		{file: "vm:1\n", files: rule("resource-affinity: far\n\taffinity negative\n\tresources vm:1,vm:8\n"), want: "live n3"},
 		{
 			file: "vm:1\n", files: rule("resource-affinity: far\n\taffinity negative\n\tresources vm:1,vm:8,vm:9\n"),
-			want: "stuck the HA rule far allows no other node",
+			want: "stuck HA rule far does not allow any other node",
 		},
 		{
 			file: "vm:1\n", files: texts{"ha/groups.cfg": "group: one\n\tnodes n1\n\trestricted 1\n", haResourcesFile: "vm: 1\n\tgroup one\n"},
-			want: "stuck the HA group one allows no other node",
+			want: "stuck HA group one does not allow any other node",
 		},
 	} {
 		files := texts{managerStatusFile: fmt.Sprintf(status, c.file[:len("vm:1")])}

@@ -32,13 +32,13 @@ func TestWhatKeepsProxmoxFromUsingAMember(t *testing.T) {
 	for _, c := range []struct{ sample, node, says, script string }{
 		{"new-host-key", "n3", "host key in /etc/pve is outdated", updateCerts},
 		{"new-root-key", "n3", "root's SSH key is not in", updateCerts},
-		{"unlinked-keys", "n3", "is not a link", linkKeys},
-		{"root-refused", "n3", "does not let root log in", ""},
-		{"noisy-shell", "n3", "prints text", ""},
-		{"foreign-certificate", "n3", "not from the cluster's CA", renewCertificate},
-		{"missing-directory", "n3", "lacks files", updateCerts},
+		{"unlinked-keys", "n3", "is not a symlink", linkKeys},
+		{"root-refused", "n3", "does not allow root to log in", ""},
+		{"noisy-shell", "n3", "prints extra output", ""},
+		{"foreign-certificate", "n3", "not issued by the cluster's CA", renewCertificate},
+		{"missing-directory", "n3", "files that pvecm add normally creates are missing", updateCerts},
 		{"stopped-service", "n3", "without pvestatd", "systemctl start pvestatd"},
-		{"guest-without-configuration", "n2", "vm:100 runs there without a configuration", ""},
+		{"guest-without-configuration", "n2", "vm:100 is running without a configuration", ""},
 	} {
 		faults := recordedMembers(t, c.sample).FindFaults(v)
 		if len(faults) != 1 || faults[0].Node != c.node || !strings.Contains(faults[0].Message, c.says) || faults[0].Script != c.script {

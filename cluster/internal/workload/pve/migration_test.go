@@ -16,15 +16,15 @@ func TestMigrationIsReadAsProxmoxVEReadsIt(t *testing.T) {
 		{"the last of several", "migration: secure\nmigration: insecure\n", "insecure ", ""},
 		{"a comment", "#migration: insecure\n", "secure ", ""},
 		{"empty parts", "migration: insecure,,\n", "insecure ", ""},
-		{"no type", "migration: network=10.1.2.0/24\n", "secure ", "it has no type"},
-		{"a blank before a name", "migration: insecure, network=10.1.2.0/24\n", "secure ", `it has an option " network"`},
-		{"another option", "migration: insecure,speed=5\n", "secure ", `it has an option "speed"`},
-		{"another type", "migration: plain\n", "secure ", `its type is "plain"`},
-		{"a type twice", "migration: secure,type=insecure\n", "secure ", "it has type twice"},
-		{"no network", "migration: insecure,network=10.1.2.0\n", "secure ", `its network is "10.1.2.0"`},
+		{"no type", "migration: network=10.1.2.0/24\n", "secure ", "the migration type is missing"},
+		{"a blank before a name", "migration: insecure, network=10.1.2.0/24\n", "secure ", `unknown option " network"`},
+		{"another option", "migration: insecure,speed=5\n", "secure ", `unknown option "speed"`},
+		{"another type", "migration: plain\n", "secure ", `invalid migration type "plain"`},
+		{"a type twice", "migration: secure,type=insecure\n", "secure ", "duplicate option type"},
+		{"no network", "migration: insecure,network=10.1.2.0\n", "secure ", `invalid network "10.1.2.0"`},
 		{"the legacy key", "migration_unsecure: 1\n", "insecure ", ""},
 		{"the legacy key beside it", "migration_unsecure: 1\nmigration: secure\n", "secure ", ""},
-		{"the legacy key beside what is left out", "migration_unsecure: Yes\nmigration: no\n", "insecure ", `its type is "no"`},
+		{"the legacy key beside what is left out", "migration_unsecure: Yes\nmigration: no\n", "insecure ", `invalid migration type "no"`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

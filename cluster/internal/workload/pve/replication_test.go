@@ -16,7 +16,7 @@ func TestAReplicatedGuestMovesOnlyToItsReplica(t *testing.T) {
 		{"vm:1", "target n3", "live n3"},
 		{"ct:1", "target n3", "restart n3"},
 		{"vm:1", "target n3\n\tdisable 1", "live n3"},
-		{"vm:1", "target n3\n\tremove_job full", "its replication to n3 is being removed"},
+		{"vm:1", "target n3\n\tremove_job full", "the guest's replication job to n3 is being removed"},
 		{"ct:1", "target n2\n\tremove_job full", "restart n3"},
 	} {
 		s := siteOf(t, texts{"replication.cfg": "local: 1-0\n\t" + c.job}, running(c.id+"\n"), nil, nil)
@@ -74,7 +74,7 @@ func TestAJobThatFailsShowsInAFailureAndInADrain(t *testing.T) {
 	}
 	files[managerStatusFile] = strings.Replace(twoHAGuests, "vm:1", "vm:100", 1)
 	for state, want := range map[string]string{
-		sound: "[]", failed: "[the replication job 100-0 to n3 fails, and the replica is 6 min old: a command failed: exit code 255]",
+		sound: "[]", failed: "[replication job 100-0 to n3 is failing (the replica is 6 min old): a command failed: exit code 255]",
 	} {
 		n1 := running("vm:100\nvirtio1: tank:vm-100-disk-0")
 		maps.Copy(n1, texts{"replication": state, "replication-clock": "1798453000", "replication-units": "active"})
@@ -101,13 +101,13 @@ func TestReplicationOfRealZFSThroughADrainAndAFailover(t *testing.T) {
 	}
 	for name, c := range map[string]struct{ on, want string }{
 		"first run": {"n1", "[vm:100: n1 -> n3 (replica 1 min old)] [] []"},
-		"no common snapshot": {"n1", "[vm:100: n1 -> n3 (replica 7 min old)] [] [the replication job 100-0 to n3 fails, " +
-			"and the replica is 7 min old: No common base snapshot on volume(s) tank:vm-100-disk-0]"},
+		"no common snapshot": {"n1", "[vm:100: n1 -> n3 (replica 7 min old)] [] [replication job 100-0 to n3 is failing " +
+			"(the replica is 7 min old): No common base snapshot on volume(s) tank:vm-100-disk-0]"},
 		"drained":             {"n3", "[vm:100: n3 -> n1 (replica 2 min old)] [] []"},
 		"run after the drain": {"n3", "[vm:100: n3 -> n1 (replica 1 min old)] [] []"},
 		"undrained":           {"n1", "[vm:100: n1 -> n3 (replica 2 min old)] [] []"},
 		// The job has yet to turn around.
-		"failed over": {"n3", "[] [{vm:100 its local disk tank:vm-100-disk-0 is not replicated to n1}] []"},
+		"failed over": {"n3", "[] [{vm:100 local disk tank:vm-100-disk-0 is not replicated to n1}] []"},
 	} {
 		sample := samples[name]
 		files := texts{

@@ -25,7 +25,8 @@ func TestAMachineOfAnotherClusterIsNotStopped(t *testing.T) {
 	v := clustertest.ReadFrom(t, w.Admin.Connect)
 	_, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2"}}, v)
 	ps := cluster.ProblemsOf(err)
-	if len(ps) != 1 || ps[0].Code != cluster.CodeNotTheNode || !strings.Contains(ps[0].Message, "root@n2 leads to n2, of cluster east") {
+	if len(ps) != 1 || ps[0].Code != cluster.CodeNotTheNode ||
+		!strings.Contains(ps[0].Message, "root@n2 points to host n2 (in cluster east)") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -236,7 +237,8 @@ func TestOneNodeAloneDoesNotDecideWhatIsResumed(t *testing.T) {
 	}
 	defer cluster.CloseAll(nodes)
 	err = w.Executor().Resume(t.Context(), ops[0], nodes)
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || !strings.HasPrefix(ps[0].Remedy, "clusterctl op undo") || !w.Machine("n2").Active("corosync") {
+	const undo = "Roll back the operation:\n  clusterctl op undo"
+	if ps := cluster.ProblemsOf(err); len(ps) != 1 || !strings.HasPrefix(ps[0].Remedy, undo) || !w.Machine("n2").Active("corosync") {
 		t.Errorf("got %v; corosync on n2 runs: %v", err, w.Machine("n2").Active("corosync"))
 	}
 }

@@ -29,9 +29,9 @@ func TestANewPacemakerClusterStartsItAndWaits(t *testing.T) {
 
 func TestANewPacemakerClusterIsRefused(t *testing.T) {
 	for want, edit := range map[string]func(*cluster.CreateSpec, *node.Facts){
-		"n2: pacemaker is not installed": func(_ *cluster.CreateSpec, f *node.Facts) { delete(f.Units, "pacemaker") },
-		"n2: it runs Proxmox VE":         func(_ *cluster.CreateSpec, f *node.Facts) { f.PVE = &node.PVE{} },
-		"--no-start starts nothing":      func(s *cluster.CreateSpec, _ *node.Facts) { s.NoStart = true },
+		"n2: Pacemaker is not installed":     func(_ *cluster.CreateSpec, f *node.Facts) { delete(f.Units, "pacemaker") },
+		"n2: the node is running Proxmox VE": func(_ *cluster.CreateSpec, f *node.Facts) { f.PVE = &node.PVE{} },
+		"--no-start cannot be used together": func(s *cluster.CreateSpec, _ *node.Facts) { s.NoStart = true },
 	} {
 		s := clustertest.Request("n1", "n2")
 		s.Pacemaker = true

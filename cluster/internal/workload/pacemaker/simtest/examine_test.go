@@ -72,7 +72,7 @@ func TestDoctorSaysOnceThatThereIsNoFenceDevice(t *testing.T) {
 
 func TestDoctorFindsANodeThatIsDownAndHasNoFenceDevice(t *testing.T) {
 	causes := investigate(t, stubs{}, func(f *cluster.Facts) { f.Pacemaker.Nodes[2].Online = false })
-	clustertest.WantCause(t, causes, problem.CodeCannotFence, "", "n3 cannot be fenced: no surviving node has a fence device")
+	clustertest.WantCause(t, causes, problem.CodeCannotFence, "", "n3 cannot be fenced: none of the surviving nodes has a fence device")
 }
 
 func standby(names ...string) func(*cluster.Facts) {
@@ -130,7 +130,8 @@ func TestDoctorFindsAResourceThatIsBannedFromTheLastNode(t *testing.T) {
 			f.Pacemaker.Bans = []crm.Ban{ban}
 		})
 		if isFound {
-			clustertest.WantCause(t, causes, problem.CodeCannotRun, "", "app: n1 is in standby; n2 is in standby; the constraint not-on-n3 bans n3")
+			clustertest.WantCause(t, causes, problem.CodeCannotRun, "",
+				"app: constraint not-on-n3 excludes n3; n1 is in standby; n2 is in standby")
 		} else if len(causes) > 0 {
 			t.Errorf("%+v: got\n%s", ban, clustertest.Describe(causes))
 		}
@@ -147,8 +148,9 @@ func TestDoctorMentionsWhatIsLeftOfAMove(t *testing.T) {
 	if len(causes) != 2 {
 		t.Fatalf("got\n%s", clustertest.Describe(causes))
 	}
-	clustertest.WantCause(t, causes, problem.CodeLeftMove, "", "cli-ban-app-on-n1", "keeps app off n1", "--clear --resource app --node n1")
-	clustertest.WantCause(t, causes[1:], problem.CodeLeftMove, "", "cli-prefer-db", "ties db to n2", "--clear --resource db --node n2")
+	clustertest.WantCause(t, causes, problem.CodeLeftMove, "", "cli-ban-app-on-n1", "prevents app from running on n1",
+		"--clear --resource app --node n1")
+	clustertest.WantCause(t, causes[1:], problem.CodeLeftMove, "", "cli-prefer-db", "pins db to n2", "--clear --resource db --node n2")
 }
 
 func TestDoctorFindsMixedFeatureSets(t *testing.T) {
@@ -174,9 +176,9 @@ func TestDoctorFindsMixedFeatureSets(t *testing.T) {
 func TestRemediesNameTheWatchdogPropertyThatCounts(t *testing.T) {
 	const old, renamed = `<nvpair name="stonith-watchdog-timeout" value="10"/>`, `<nvpair name="fencing-watchdog-timeout" value="0"/>`
 	for _, tt := range []struct{ version, properties, want string }{
-		{"3.0.2", old + renamed, "set its property fencing-watchdog-timeout"},
-		{"3.0.2", strings.Replace(old, "10", "0", 1), "set its property stonith-watchdog-timeout"},
-		{"2.1.5", strings.Replace(old, "10", "0", 1) + renamed, "set its property stonith-watchdog-timeout"},
+		{"3.0.2", old + renamed, "setting the cluster property fencing-watchdog-timeout"},
+		{"3.0.2", strings.Replace(old, "10", "0", 1), "setting the cluster property stonith-watchdog-timeout"},
+		{"2.1.5", strings.Replace(old, "10", "0", 1) + renamed, "setting the cluster property stonith-watchdog-timeout"},
 	} {
 		answer := nodetest.Section("pacemaker", 0, `<r><summary><current_dc version="`+tt.version+`"/><cluster_options/></summary></r>`) +
 			nodetest.Section("sbdfencing", 0, "<xpath-query>"+tt.properties+"</xpath-query>") + nodetest.Section("end", 0, "")

@@ -97,7 +97,7 @@ func TestANewNodeGetsSBDsSettingsForItsOwnDevices(t *testing.T) {
 		{name: "its own name", theirs: "# -n x\nSBD_OPTS=\"-v -n n1 -P\"\n", things: map[string]string{watchdog: ""},
 			want: "# -n x\nSBD_OPTS=\"-v -n n4 -P\"\n"},
 		{name: "only a name", theirs: "SBD_OPTS=\"-n n1\"\n", things: map[string]string{watchdog: ""}, want: "SBD_OPTS=\"-n n4\"\n"},
-		{name: "no watchdog", theirs: "A=b\n", refusal: "its watchdog /dev/watchdog is missing"},
+		{name: "no watchdog", theirs: "A=b\n", refusal: "watchdog device /dev/watchdog does not exist"},
 		{name: "its own watchdog", theirs: "SBD_WATCHDOG_DEV=/dev/watchdog1\nA=b", things: map[string]string{watchdog: ""},
 			want: "A=b\nSBD_WATCHDOG_DEV=\"/dev/watchdog\"\n"},
 		{name: "the watchdog chosen for it", theirs: "A=b\n", own: "SBD_WATCHDOG_DEV=/dev/watchdog1",
@@ -113,16 +113,16 @@ func TestANewNodeGetsSBDsSettingsForItsOwnDevices(t *testing.T) {
 			things: map[string]string{watchdog: "", "disk:/dev/sdb": "ours"}, want: "SBD_OPTS='-n n4'\nSBD_DEVICE=/dev/sdb\n"},
 		{name: "no name without a disk", theirs: "A=b\n", hostname: "n4.example.org", things: map[string]string{watchdog: ""}, want: "A=b\n"},
 		{name: "/dev/null is no watchdog", theirs: "A=b\n", own: "SBD_WATCHDOG_DEV=/dev/null",
-			things: map[string]string{"watchdog:/dev/null": ""}, refusal: "its watchdog /dev/watchdog is missing"},
+			things: map[string]string{"watchdog:/dev/null": ""}, refusal: "watchdog device /dev/watchdog does not exist"},
 		{name: "the same disk", theirs: "SBD_DEVICE=/dev/sdb\n", things: map[string]string{watchdog: "", "disk:/dev/sdb": "ours"},
 			want: "SBD_DEVICE=/dev/sdb\n"},
-		{name: "no disk", theirs: "SBD_DEVICE=/dev/sdb\n", things: map[string]string{watchdog: ""}, refusal: "/dev/sdb is missing"},
+		{name: "no disk", theirs: "SBD_DEVICE=/dev/sdb\n", things: map[string]string{watchdog: ""}, refusal: "/dev/sdb does not exist"},
 		{name: "another disk at that path", theirs: "SBD_DEVICE=/dev/sdb\n",
-			things: map[string]string{watchdog: "", "disk:/dev/sdb": "data"}, refusal: "/dev/sdb is another disk"},
+			things: map[string]string{watchdog: "", "disk:/dev/sdb": "data"}, refusal: "/dev/sdb is unreadable or is not the shared sbd disk"},
 		{name: "the disk at another path", theirs: "SBD_DEVICE=/dev/sdb\n", own: "SBD_DEVICE=/dev/sdc",
 			things: map[string]string{watchdog: "", "disk:/dev/sdb": "data", "disk:/dev/sdc": "ours"}, want: "SBD_DEVICE=\"/dev/sdc\"\n"},
 		{name: "the disk of another cluster", theirs: "SBD_DEVICE=/dev/sdb\n", own: "SBD_DEVICE=/dev/sdc",
-			things: map[string]string{watchdog: "", "disk:/dev/sdc": "theirs"}, refusal: "/dev/sdb is missing"},
+			things: map[string]string{watchdog: "", "disk:/dev/sdc": "theirs"}, refusal: "/dev/sdb does not exist"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			m := host{files: map[string]string{"sbd": tt.theirs}, things: map[string]string{"disk:/dev/sdb": "ours"}}
@@ -147,10 +147,11 @@ func TestAnSBDThatRunsOnNoMemberIsNotHandedOver(t *testing.T) {
 			t.Fatalf("%+v: %v", sbd, err)
 		}
 		shown, _ := json.Marshal(p.Steps)
-		if strings.Contains(string(shown), "enable sbd") || strings.Contains(string(shown), "disable sbd") != sbd.Enabled {
+		disables := strings.Contains(string(shown), "disable the inactive sbd service") || strings.Contains(string(shown), "disable sbd")
+		if strings.Contains(string(shown), "enable sbd") || disables != sbd.Enabled {
 			t.Errorf("%+v: got %s", sbd, shown)
 		}
-		if !strings.Contains(fmt.Sprint(p.Notes), "sbd is enabled on n1, n2, n3") {
+		if !strings.Contains(fmt.Sprint(p.Notes), "no member is running sbd, although it is enabled on n1, n2, n3") {
 			t.Errorf("%+v: got the warnings %v", sbd, p.Notes)
 		}
 	}
@@ -186,7 +187,7 @@ func TestOnlyTheNewNodeGetsTheKeyOfMostMembers(t *testing.T) {
 	if strings.Contains(string(shown), "secret") {
 		t.Errorf("the plan shows the key: %s", shown)
 	}
-	for _, words := range []string{"that of n2 and n3", "pcs host auth n4", "disable sbd"} {
+	for _, words := range []string{"the key from n2 and n3", "pcs host auth n4", "disable the inactive sbd service"} {
 		if !strings.Contains(string(shown), words) {
 			t.Errorf("the plan does not say %q: %s", words, shown)
 		}

@@ -68,7 +68,7 @@ func warnsOf(t *testing.T, text string, p *cluster.Plan, err error) bool {
 }
 
 func TestDLMKeepsItsAddresses(t *testing.T) {
-	const warning = "(dlm) on n1, n2, n3 keeps using the old links"
+	const warning = "(dlm) on n1, n2, n3 will keep using the old links"
 	with, without := withResources(t, runDLMClone), withResources(t, func(*cluster.Facts) {})
 	if p, err := cluster.PlanLinkRemove(cluster.LinkChange{Number: 1}, with); !warnsOf(t, warning, p, err) {
 		t.Errorf("a link goes: %v", p.Notes)
@@ -94,11 +94,11 @@ func TestARestartNamesAnSBDThatItStarts(t *testing.T) {
 	} {
 		v := withResources(t, func(f *cluster.Facts) { f.Units["sbd"] = sbd })
 		p, err := cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
-		if warnsOf(t, "sbd is enabled on n3 but does not run", p, err) != want {
+		if warnsOf(t, "sbd is enabled but not running on n3;", p, err) != want {
 			t.Errorf("%+v: %v", sbd, p.Notes)
 		}
 		p, err = cluster.PlanConf(clustertest.StopsAll, v)
-		if warnsOf(t, "sbd is enabled on n1, n2, n3 but does not run", p, err) != want {
+		if warnsOf(t, "sbd is enabled but not running on n1, n2, n3;", p, err) != want {
 			t.Errorf("all nodes stop, %+v: %v", sbd, p.Notes)
 		}
 	}
@@ -124,7 +124,7 @@ func TestAStartWarnsOfStartupFencing(t *testing.T) {
 			w.Machine(name).Stop("corosync")
 		}
 		p, err := cluster.PlanStart(cluster.ServiceSpec{Nodes: tt.started}, w.ViewWithoutQuorum())
-		if warnsOf(t, "pacemaker fences n3 once it has quorum", p, err) != tt.want {
+		if warnsOf(t, "Pacemaker will fence n3 as soon as it has quorum", p, err) != tt.want {
 			t.Errorf("%s: %v", tt.name, p.Notes)
 		}
 	}
@@ -137,10 +137,11 @@ func TestExpectedWarnsOfFencing(t *testing.T) {
 		w.Machine(name).Stop("pacemaker")
 		w.Machine(name).Stop("corosync")
 	}
+	const warning = "Pacemaker will fence n2 and n3 as soon as it has quorum"
 	for fencing, want := range map[node.Fencing]bool{node.FencingOn: true, node.FencingOff: false} {
 		v := w.ViewWithoutQuorum()
 		v.Nodes[0].Facts.Fencing = fencing
-		if p, err := cluster.PlanExpected(1, v); warnsOf(t, "pacemaker fences n2 and n3 once it has quorum", p, err) != want {
+		if p, err := cluster.PlanExpected(1, v); warnsOf(t, warning, p, err) != want {
 			t.Errorf("fencing %v: %v", fencing, p.Notes)
 		}
 	}
@@ -150,7 +151,7 @@ func TestANewClusterNameWarnsOfGFS2(t *testing.T) {
 	rename := clustertest.SetPath(t, "totem.cluster_name", "other")
 	rename.Restart = true
 	for want, v := range map[bool]*cluster.View{true: withResources(t, runDLMClone), false: withResources(t, func(*cluster.Facts) {})} {
-		if p, err := cluster.PlanConf(rename, v); warnsOf(t, "have the old cluster name on disk", p, err) != want {
+		if p, err := cluster.PlanConf(rename, v); warnsOf(t, "store the cluster name on disk", p, err) != want {
 			t.Errorf("with dlm %v: %v", want, p.Notes)
 		}
 	}
@@ -242,7 +243,7 @@ func TestTheRemovalOfAnUncleanNodeNamesItsResources(t *testing.T) {
 			n.Facts.Pacemaker.Nodes[2].Online, n.Facts.Pacemaker.Nodes[2].Unclean = false, isUnclean
 		}
 		p, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}, Offline: true}, v)
-		if warnsOf(t, "starts app on other nodes", p, err) != isUnclean {
+		if warnsOf(t, "will start app on other nodes", p, err) != isUnclean {
 			t.Errorf("unclean: %t; %v", isUnclean, p.Notes)
 		}
 	}

@@ -214,7 +214,15 @@ func TestAMachineThatHasNotBeenAddedKeepsNoConfigurationOfPacemaker(t *testing.T
 
 // What would fence a node stands against all that stops corosync on it.
 func TestANodeThatWouldBeFencedIsNotStopped(t *testing.T) {
-	const onlyWithoutQuorum = ""
+	const (
+		onlyWithoutQuorum = ""
+		usesDLM           = "n3: the distributed lock manager (dlm) is in use; " +
+			"Stop everything on the node that uses dlm, such as shared file systems and clustered LVM. " +
+			"Then stop dlm on the node (if Pacemaker manages dlm, stop Pacemaker instead): systemctl stop dlm"
+		runsHA = "n3: pve-ha-lrm is running, so the HA watchdog would reset the node; " +
+			"Move all HA resources off the node (see ha-manager status). " +
+			"Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards."
+	)
 	running := cluster.Unit{Loaded: true, Active: "active", Enabled: true}
 	tests := []struct {
 		name string
@@ -223,9 +231,9 @@ func TestANodeThatWouldBeFencedIsNotStopped(t *testing.T) {
 	}{
 		{"pacemaker with fencing", func(f *cluster.Facts) { f.Fencing = cluster.FencingOn }, onlyWithoutQuorum},
 		{"sbd", func(f *cluster.Facts) { f.Units["sbd"] = running }, onlyWithoutQuorum},
-		{"dlm", func(f *cluster.Facts) { f.Units["dlm"] = running }, "n3: the distributed lock manager is in use there; stop there what uses it (shared file systems, clustered LVM), and then it: systemctl stop dlm, or pacemaker if that runs it"},
-		{"lockspaces", func(f *cluster.Facts) { f.DLM = true }, "n3: the distributed lock manager is in use there; stop there what uses it (shared file systems, clustered LVM), and then it: systemctl stop dlm, or pacemaker if that runs it"},
-		{"Proxmox HA", func(f *cluster.Facts) { f.Units["pve-ha-lrm"] = running }, "n3: pve-ha-lrm runs there, whose watchdog resets the node; take its HA resources away (ha-manager status), or stop pve-ha-lrm there first, and start it again afterwards"},
+		{"dlm", func(f *cluster.Facts) { f.Units["dlm"] = running }, usesDLM},
+		{"lockspaces", func(f *cluster.Facts) { f.DLM = true }, usesDLM},
+		{"Proxmox HA", func(f *cluster.Facts) { f.Units["pve-ha-lrm"] = running }, runsHA},
 	}
 	service := cluster.ServiceSpec{Nodes: []string{"n3"}}
 	plans := map[string]func(*cluster.View) (*cluster.Plan, error){
@@ -275,8 +283,8 @@ func TestAddNeedsSbdWhereTheMembersRunIt(t *testing.T) {
 		sbd  cluster.Unit
 		says string
 	}{
-		{"not installed", cluster.Unit{}, "n4: the members run sbd, which is not installed there"},
-		{"not enabled", cluster.Unit{Loaded: true}, "n4: the members run sbd, which is not enabled there"},
+		{"not installed", cluster.Unit{}, "n4: sbd is not installed, but the cluster uses it"},
+		{"not enabled", cluster.Unit{Loaded: true}, "n4: sbd is not enabled, but the cluster uses it"},
 		{"as on the members", cluster.Unit{Loaded: true, Enabled: true}, ""},
 	}
 	for _, tt := range tests {

@@ -53,7 +53,7 @@ func TestConfSetWarnsOfATokenThatDoesNotFitSBD(t *testing.T) {
 		{"", "token_coefficient", "5000", "17.6 s"},
 		{"SBD_WATCHDOG_TIMEOUT=1", "token", "2000", ""}, // it gets better
 		{"SBD_DEVICE=/dev/sdb", "token", "30000", ""},
-		{"SBD_DEVICE=/dev/sdb\nSBD_DELAY_START=41", "token", "30000", "SBD_DELAY_START is 41 s"},
+		{"SBD_DEVICE=/dev/sdb\nSBD_DELAY_START=41", "token", "30000", "SBD_DELAY_START (41 s on"},
 		{"SBD_DEVICE=/dev/sdb\nSBD_DELAY_START=1", "token", "30000", ""},
 	} {
 		edit := func(f *corosyncconf.File) error { return f.Root().Section("totem").Set(tt.key, tt.value) }
@@ -101,7 +101,7 @@ func TestTheRemedyLowersNoWatchdogTimeout(t *testing.T) {
 	v.Nodes[1].Facts.SBDSettings.WatchdogTimeout = time.Minute
 	var ps problem.Problems
 	pacemaker.CheckSBDTimeouts(&ps, v, v.Conf)
-	const want = "stonith-watchdog-timeout (fencing-watchdog-timeout if that is set) to at least 120, then SBD_WATCHDOG_TIMEOUT to 60"
+	const want = "stonith-watchdog-timeout (or fencing-watchdog-timeout, if set) to at least 120, then set SBD_WATCHDOG_TIMEOUT to 60"
 	if len(ps) != 1 || !strings.Contains(ps[0].String(), want) || !strings.Contains(ps[0].Message, "5 s on n1") {
 		t.Errorf("got %v", ps)
 	}

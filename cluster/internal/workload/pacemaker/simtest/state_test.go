@@ -110,7 +110,8 @@ func TestOnlyUnsafeStopsAreRefused(t *testing.T) {
 func TestAStopOfAllLeavesOutNoMember(t *testing.T) {
 	v := withResources(t, runSBD)
 	v.Nodes[2].Facts, v.Nodes[2].Err = nil, node.ErrGone
-	if _, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, v); err == nil || !strings.Contains(err.Error(), "but is a member") {
+	_, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, v)
+	if err == nil || !strings.Contains(err.Error(), "but still a cluster member") {
 		t.Errorf("got %v", err)
 	}
 }

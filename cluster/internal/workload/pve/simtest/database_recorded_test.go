@@ -41,7 +41,7 @@ func TestRealDatabasesAreCompared(t *testing.T) {
 
 func TestRealGuestsAreTransferred(t *testing.T) {
 	ps, transfers := checkJoin(t, recordedDatabase(t, "cluster"), recordedDatabase(t, "used"))
-	if ps.Err() != nil || strings.Contains(ps.Error(), "it loses") {
+	if ps.Err() != nil || strings.Contains(ps.Error(), "settings will be lost") {
 		t.Fatal(ps)
 	}
 	want := []string{"firewall/100.fw", "jobs.cfg", "nodes/n2/lxc/200.conf", vmFile, "nodes/n2/qemu-server/900.conf", "storage.cfg"}

@@ -128,8 +128,8 @@ func TestAJoinWarnsOfWhatIsLostOrUnknown(t *testing.T) {
 	}{
 		{"a fresh machine needs no comparison", installed("n2", nil), nil, ""},
 		{"a machine that was in use", used, installed("n1", nil), "file status.cfg"},
-		{"its database cannot be read", nil, installed("n1", nil), "could not be compared (sqlite3: not found)"},
-		{"the cluster's cannot be read", used, nil, "could not be compared (n1: sqlite3: not found)"},
+		{"its database cannot be read", nil, installed("n1", nil), "cannot determine which settings will be lost: sqlite3: not found"},
+		{"the cluster's cannot be read", used, nil, "cannot determine which settings will be lost: n1: sqlite3: not found"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			machines := []*node.Facts{{Node: "n1", Hostname: "n1", PVE: &node.PVE{}}, {Node: "n2", Hostname: "n2", PVE: &node.PVE{}}}

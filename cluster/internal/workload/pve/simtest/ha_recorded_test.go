@@ -76,7 +76,7 @@ func TestPlansFollowTheStateOfHA(t *testing.T) {
 	disable := func(v *cluster.View) (*cluster.Plan, error) {
 		return cluster.PlanEnable(cluster.ServiceSpec{Nodes: []string{"n3"}}, v, false)
 	}
-	const queued, waits = "migrate vm:102 n3\n", "wait until HA has moved vm:102 from n2 to n3"
+	const queued, waits = "migrate vm:102 n3\n", "wait for HA to move vm:102 from n2 to n3"
 	for _, tt := range []struct {
 		name, status, commands string
 		plan                   func(*cluster.View) (*cluster.Plan, error)
@@ -84,15 +84,15 @@ func TestPlansFollowTheStateOfHA(t *testing.T) {
 	}{
 		{"queued migration", recordedStarted, queued, stop("n2"), waits, "refused"},
 		{"running migration", recordedMigrating, "", stop("n2"), waits, "refused"},
-		{"target of a queued migration", recordedStarted, queued, remove("n3"), "HA is moving its guest vm:102 there", "aside"},
-		{"target of a running migration", recordedMigrating, "", remove("n3"), "HA is moving its guest vm:102 there", "aside"},
+		{"target of a queued migration", recordedStarted, queued, remove("n3"), "HA is migrating vm:102 to this node", "to .bak"},
+		{"target of a running migration", recordedMigrating, "", remove("n3"), "HA is migrating vm:102 to this node", "to .bak"},
 		{"source of a migration", recordedMigrating, "", remove("n2"), waits, "refused"},
-		{"frozen guest", recordedStarted, "", remove("n1"), "only after clusterctl start n1", "aside"},
-		{"drained node", recordedDrained, "", stop("n3"), "stop pve-ha-lrm on n3", "wait until"},
-		{"disarmed HA", recordedDisarmed, "", stop("n2"), "before you arm HA", "stop pve-ha-lrm"},
-		{"way back", recordedStarted, "", stop("n2"), "clusterctl start n2 starts HA again", "refused"},
-		{"HA at boot", recordedDrained, "", remove("n3"), "disable HA there", "refused"},
-		{"corosync at boot", "", "", disable, "pve-cluster.service of Proxmox VE starts it", "refused"},
+		{"frozen guest", recordedStarted, "", remove("n1"), "cannot move a frozen guest: clusterctl start n1", "to .bak"},
+		{"drained node", recordedDrained, "", stop("n3"), "stop pve-ha-lrm on n3", "wait for HA"},
+		{"disarmed HA", recordedDisarmed, "", stop("n2"), "Before you arm HA", "stop pve-ha-lrm"},
+		{"way back", recordedStarted, "", stop("n2"), "To resume HA later, run: clusterctl start n2", "refused"},
+		{"HA at boot", recordedDrained, "", remove("n3"), "disable HA and rename corosync.conf", "refused"},
+		{"corosync at boot", "", "", disable, "pve-cluster.service starts it on Proxmox VE", "refused"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			v := viewWithHA(t, tt.status, tt.commands)
@@ -109,7 +109,7 @@ func TestPlansFollowTheStateOfHA(t *testing.T) {
 func TestPausesOfHAAreReported(t *testing.T) {
 	diagnose := func(w *clustertest.World) (messages string) {
 		for _, c := range cluster.Diagnose(w.ExaminedView(t)) {
-			messages += c.Message + "\n"
+			messages += c.Node + ": " + c.Message + "\n"
 		}
 		return messages
 	}
@@ -117,7 +117,8 @@ func TestPausesOfHAAreReported(t *testing.T) {
 	if s.HA == nil || s.HA.Disarmed != "ignore" || !strings.Contains(fmt.Sprint(s.Problems), "arm-ha") {
 		t.Errorf("status has %+v and %v", s.HA, s.Problems)
 	}
-	if got := diagnose(worldWithHA(t, recordedDrained, "")); !strings.Contains(got, "n3 is in HA maintenance mode (drained)") {
+	const drained = "n3: the node is in HA maintenance mode (drained)"
+	if got := diagnose(worldWithHA(t, recordedDrained, "")); !strings.Contains(got, drained) {
 		t.Errorf("maintenance mode: %s", got)
 	}
 	w := worldWithHA(t, recordedStarted, "")
@@ -130,7 +131,7 @@ func TestPausesOfHAAreReported(t *testing.T) {
 func TestTheRemedyForAGuestOfADeadNodeDependsOnHA(t *testing.T) {
 	for name, want := range map[string]string{
 		"n1": "ha-manager set vm:101 --state ignored",
-		"n2": "wait until HA has given it to another node",
+		"n2": "for HA to recover the guest on another node",
 	} {
 		w := worldWithHA(t, recordedStarted, "")
 		w.Trouble = nil
@@ -228,7 +229,7 @@ func TestTheRemedyForAFrozenGuestOfAFormerNodeKeepsItsState(t *testing.T) {
 
 func TestOnlyTheLRMKeepsRunningWhileHAIgnoresItsGuests(t *testing.T) {
 	p, err := cluster.PlanConf(clustertest.StopsAll, viewWithHA(t, recordedDisarmed, ""))
-	for _, want := range []string{"stop pve-ha-lrm on n3:", "stop pve-ha-crm on n1, n2 and n3", "start HA again on n1, n2 and n3"} {
+	for _, want := range []string{"stop pve-ha-lrm on n3 (", "stop pve-ha-crm on n1, n2 and n3", "start HA again on n1, n2 and n3"} {
 		if got := describePlan(p, err); !strings.Contains(got, want) {
 			t.Errorf("want %q in %s", want, got)
 		}

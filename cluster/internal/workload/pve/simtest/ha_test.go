@@ -157,7 +157,8 @@ func TestHAComesBackWithANodeThatLeft(t *testing.T) {
 				f.Units[unit] = cluster.Unit{Loaded: true, Active: "inactive"}
 			}
 		}
-		if ps := cluster.NewStatus(v).Problems; len(ps) != off.want || len(ps) > 0 && ps[0].Remedy != "ssh n3 systemctl enable --now pve-ha-crm pve-ha-lrm" {
+		const remedy = "Enable and start the HA services:\n  ssh n3 systemctl enable --now pve-ha-crm pve-ha-lrm"
+		if ps := cluster.NewStatus(v).Problems; len(ps) != off.want || len(ps) > 0 && ps[0].Remedy != remedy {
 			t.Errorf("off on %v: %v", off.on, ps)
 		}
 	}
@@ -257,23 +258,23 @@ func TestHAThatCannotComeToRestStandsAgainstAStop(t *testing.T) {
 		edit func(*cluster.View, *cluster.Facts)
 		want string
 	}{
-		{"unknown", func(_ *cluster.View, f *cluster.Facts) { f.PVE.LRM = "" }, "its state is not known"},
+		{"unknown", func(_ *cluster.View, f *cluster.Facts) { f.PVE.LRM = "" }, "its state is unknown"},
 		{"no lock", func(_ *cluster.View, f *cluster.Facts) { f.PVE.LRM = "lost_agent_lock" }, "about to reset the node"},
 		{"a guest that cannot leave", func(_ *cluster.View, f *cluster.Facts) {
 			f.PVE.Files["ha/manager_status"] = `{"node_request":{"n3":{"maintenance":1}},"node_status":{"n3":"maintenance"},` +
 				`"service_status":{"vm:101":{"node":"n3","state":"started","maintenance_node":"n3"}}}`
-		}, "no other node for vm:101"},
-		{"being stopped", func(_ *cluster.View, f *cluster.Facts) { f.PVE.LRMMode = "restart" }, "on its way to another state"},
-		{"pmxcfs that cannot be written", func(_ *cluster.View, f *cluster.Facts) { f.PVE.Writable = false }, "pmxcfs is not yet"},
+		}, "no target for vm:101"},
+		{"being stopped", func(_ *cluster.View, f *cluster.Facts) { f.PVE.LRMMode = "restart" }, "is in transition"},
+		{"pmxcfs that cannot be written", func(_ *cluster.View, f *cluster.Facts) { f.PVE.Writable = false }, "pmxcfs does not have it yet"},
 		{"no master", func(v *cluster.View, _ *cluster.Facts) {
 			for _, n := range v.Nodes {
 				delete(n.Facts.Units, "pve-ha-crm")
 			}
-		}, "only with quorum"},
+		}, "unless the cluster has quorum"},
 		{"another watchdog", func(_ *cluster.View, f *cluster.Facts) {
 			delete(f.Units, "pve-ha-crm")
 			delete(f.Units, "pve-ha-lrm")
-		}, "and not by HA"},
+		}, "a process other than HA"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -295,7 +296,7 @@ func TestHAThatCannotComeToRestStandsAgainstAStop(t *testing.T) {
 // A node on which HA runs guests does not leave with them, also when its HA does not
 // run: frozen, they go on.
 func TestANodeWithGuestsOfHAStays(t *testing.T) {
-	const has = "HA runs its guest ct:200 there"
+	const has = "HA guest ct:200 is still on this node"
 	tests := []struct {
 		name, resources string
 		edit            func(*cluster.View)
@@ -313,7 +314,7 @@ func TestANodeWithGuestsOfHAStays(t *testing.T) {
 			for _, n := range v.Nodes {
 				n.Facts.PVE.Homes, n.Facts.PVE.Files = nil, nil
 			}
-		}, "whether HA has guests there is not known: /etc/pve cannot be read"},
+		}, "cannot read /etc/pve to check whether the node has HA guests"},
 		{"its own copy is behind", "ct: 999\n", func(v *cluster.View) {
 			v.Nodes[2].Facts.PVE.Writable, v.Nodes[2].Facts.PVE.Files = false, map[string]string{"ha/resources.cfg": "ct: 200\n"}
 		}, ""},
@@ -353,7 +354,7 @@ func TestHAThatWaitsForPmxcfsIsToldSo(t *testing.T) {
 	_, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
 	ps := cluster.ProblemsOf(err)
 	if !slices.ContainsFunc(ps, func(p cluster.Problem) bool {
-		return p.Code == cluster.CodeFence && strings.HasPrefix(p.Remedy, "wait some seconds, and try again")
+		return p.Code == cluster.CodeFence && strings.HasPrefix(p.Remedy, "Wait a few seconds and try again")
 	}) {
 		t.Errorf("got %v", err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/internal/howto"
 )
 
 func TestMigrationIsSetOnEveryNode(t *testing.T) {
@@ -48,7 +49,9 @@ func TestMigrationTellsWhatItDrops(t *testing.T) {
 	if err != nil || now.Type != "insecure" || now.Err != nil {
 		t.Fatalf("%+v, %v", now, err)
 	}
-	if len(p.Notes) != 1 || p.Notes[0].Message != "/etc/pve/datacenter.cfg: foo=1 of migration goes: Proxmox VE leaves out a line with it" {
+	const want = "/etc/pve/datacenter.cfg: foo=1 will be removed from the migration setting, " +
+		"because Proxmox VE would otherwise ignore the whole line"
+	if len(p.Notes) != 1 || p.Notes[0].Message != want {
 		t.Errorf("%v", p.Notes)
 	}
 }
@@ -117,7 +120,7 @@ func TestMigrationThatIsLeftOutIsMended(t *testing.T) {
 		w := clustertest.WithPVE(t, 3, 3)
 		w.Machine("n1").SetShared("datacenter.cfg", text)
 		_, ps, err := w.View(t).Migration()
-		if err != nil || len(ps) == 0 || ps[0].Remedy != want {
+		if err != nil || len(ps) == 0 || !slices.Equal(howto.Commands(ps[0].Remedy), []string{want}) {
 			t.Errorf("%s: %v, %v", text, ps, err)
 		}
 	}

@@ -26,7 +26,7 @@ func TestCreateWarnsOfHAThatIsDisabled(t *testing.T) {
 		facts := w.Facts()
 		facts[0].Units[pve.LrmUnit] = cluster.Unit{Loaded: true, Active: "inactive", Enabled: isEnabled}
 		got := describePlan(cluster.PlanCreate(clustertest.Request("n1"), facts, clustertest.Key))
-		if strings.Contains(got, "HA is disabled there") == isEnabled {
+		if strings.Contains(got, "HA is disabled (usually because") == isEnabled {
 			t.Errorf("enabled %v: %s", isEnabled, got)
 		}
 	}
@@ -37,7 +37,7 @@ func TestDoctorFindsGuestsOfAnHAThatIsDisabledEverywhere(t *testing.T) {
 	for _, n := range v.Nodes {
 		n.Facts.Units[pve.LrmUnit] = cluster.Unit{Loaded: true, Active: "inactive"}
 	}
-	if got := clustertest.Describe(cluster.Diagnose(v)); !strings.Contains(got, "HA is disabled there, and does not watch over vm:102") {
+	if got := clustertest.Describe(cluster.Diagnose(v)); !strings.Contains(got, "HA is disabled and is not protecting vm:102") {
 		t.Error(got)
 	}
 }
@@ -47,7 +47,7 @@ func TestPurgeSaysThatHARemembersTheNode(t *testing.T) {
 		w := worldWithHA(t, status, "")
 		w.Machine("n1").SetShared("nodes/n3/lrm_status", "{}")
 		got := describePlan(cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t)))
-		if strings.Contains(got, "HA forgets the node after an hour") != want {
+		if strings.Contains(got, "HA will forget the node after an hour") != want {
 			t.Errorf("with %q: %s", status, got)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // A file is put into /etc/pve when every node has it, so that nobody else reloads.
@@ -97,13 +98,17 @@ func TestPVEHasInterfaceSectionsForAllLinksOrNone(t *testing.T) {
 // told before.
 func TestPVEKeysThatAreLostByJoiningAreTold(t *testing.T) {
 	const theirs = "ssh-rsa AAAA1 root@n1\nssh-ed25519 AAAA2 admin@desk\n"
+	const replaced = "the node's authorized_keys will be replaced with the cluster's, so "
 	for name, c := range map[string]struct{ has, want string }{
-		"none":                   {"", ""},
-		"one that all have":      {"ssh-ed25519 AAAA2 another@name\n", ""},
-		"its own":                {"ssh-rsa AAAA3 root@desk\nssh-rsa AAAA6 root@n3\n", ""},
-		"a comment":              {"# ssh-rsa AAAA9 gone@long\n", ""},
-		"one":                    {"ssh-ed25519 AAAA4 me@laptop\n" + theirs, "the key of me@laptop is in its authorized_keys alone, which gives way to the cluster's: nobody logs in there with it then"},
-		"some, one without name": {"from=\"10.0.0.0/8\",command=\"ls -l\" ecdsa-sha2-nistp256 AAAA5 backup job\nssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIH\n", "the keys of backup job and ssh-ed25519 ...I1NTE5AAAAIH are in its authorized_keys alone, which gives way to the cluster's: nobody logs in there with them then"},
+		"none":              {"", ""},
+		"one that all have": {"ssh-ed25519 AAAA2 another@name\n", ""},
+		"its own":           {"ssh-rsa AAAA3 root@desk\nssh-rsa AAAA6 root@n3\n", ""},
+		"a comment":         {"# ssh-rsa AAAA9 gone@long\n", ""},
+		"one": {"ssh-ed25519 AAAA4 me@laptop\n" + theirs,
+			replaced + "the SSH key of me@laptop will no longer be accepted"},
+		"some, one without name": {"from=\"10.0.0.0/8\",command=\"ls -l\" ecdsa-sha2-nistp256 AAAA5 backup job\n" +
+			"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIH\n",
+			replaced + "the SSH keys of backup job and ssh-ed25519 ...I1NTE5AAAAIH will no longer be accepted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := clustertest.WithPVE(t, 2, 3)
@@ -316,15 +321,16 @@ func TestPVEThatDiffersIsBroughtInLine(t *testing.T) {
 func TestPVEByItselfIsToldAndNotWrittenTo(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").Part()
-	alone := func(ps cluster.Problems) bool {
-		return len(ps) == 1 && ps[0].Code == cluster.CodePmxcfs && ps[0].Node == "n1" && strings.Contains(ps[0].Message, "by itself") &&
-			ps[0].Remedy == "clusterctl doctor"
+	const local, unconnected = "pmxcfs is in local mode", "pmxcfs is not connected to the cluster"
+	alone := func(ps cluster.Problems, message string) bool {
+		return len(ps) == 1 && ps[0].Code == cluster.CodePmxcfs && ps[0].Node == "n1" && strings.Contains(ps[0].Message, message) &&
+			slices.Equal(howto.Commands(ps[0].Remedy), []string{"clusterctl doctor"})
 	}
 	_, err := cluster.PlanConf(clustertest.SetPath(t, "totem.token", "5000"), w.View(t))
-	if !alone(cluster.ProblemsOf(err)) {
+	if !alone(cluster.ProblemsOf(err), local) {
 		t.Errorf("conf set: %v", err)
 	}
-	if ps := cluster.NewStatus(w.View(t)).Problems; !alone(ps) {
+	if ps := cluster.NewStatus(w.View(t)).Problems; !alone(ps, local) {
 		t.Errorf("status: %v", ps)
 	}
 	old := w.Machine("n2").Published()
@@ -337,7 +343,7 @@ func TestPVEByItselfIsToldAndNotWrittenTo(t *testing.T) {
 		}
 	}
 	p, err = cluster.PlanSync(cluster.SyncSpec{}, w.View(t), nil)
-	if err != nil || len(p.Steps) > 0 || !alone(p.Notes) {
+	if err != nil || len(p.Steps) > 0 || !alone(p.Notes, unconnected) {
 		t.Errorf("conf sync of what is by itself: %v, %v", p, err)
 	}
 }
@@ -423,13 +429,15 @@ func TestAColdStartTellsWhoIsMissing(t *testing.T) {
 	w.Trouble = nil
 	w.Machine("n2").Crash()
 	w.Machine("n3").Crash()
-	const want = "no quorum: 1 of 3 votes are present, 2 are needed: 1 more; missing: n2, n3; until then /etc/pve can only be read, and no guest is started"
+	const want = "no quorum: 1 of 3 votes present, 2 required; missing: n2, n3; " +
+		"without quorum, /etc/pve is read-only and guests cannot be started"
 	if ps := cluster.NewStatus(w.ExaminedView(t)).Problems; ps[0].Message != want {
 		t.Errorf("status: %v", ps)
 	}
 	causes := cluster.Diagnose(w.ExaminedView(t))
 	if !slices.ContainsFunc(causes, func(c cluster.Cause) bool {
-		return c.Code == cluster.CodeNotQuorate && strings.Contains(c.Message, "missing: n2 and n3") && strings.Contains(c.Message, "no guest is started")
+		return c.Code == cluster.CodeNotQuorate && strings.Contains(c.Message, "missing nodes: n2 and n3") &&
+			strings.Contains(c.Message, "guests cannot be started")
 	}) {
 		t.Errorf("doctor:\n%s", clustertest.Describe(causes))
 	}

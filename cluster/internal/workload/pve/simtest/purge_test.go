@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/internal/howto"
 )
 
 // shared are files in /etc/pve that name n3, and what is left of them without it.
@@ -40,7 +41,7 @@ func leftovers(ps cluster.Problems) []string {
 	var all []string
 	for _, p := range ps {
 		if p.Code == cluster.CodeLeftover {
-			all = append(all, p.Message+"; "+p.Remedy)
+			all = append(all, p.Message+"; "+howto.OneLine(p.Remedy))
 		}
 	}
 	return all
@@ -55,11 +56,14 @@ func TestPurgeRemovesWhatNamesTheNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{
-		"the job nightly is for it alone; give it another node in Datacenter, Backup, or remove it there",
-		"/etc/pve/priv/authorized_keys has 1 line with options that may be its; see what it is for, and edit /etc/pve/priv/authorized_keys",
-		"/etc/pve/priv/known_hosts has 1 line with its key and a hashed name; take out what is its: ssh-keygen -f /etc/pve/priv/known_hosts -R n3, and -R with each of its addresses",
-		"the storage own is for it alone; pvesm remove own, if nothing needs it",
-		"the storage odd names it (nodes n1 n3); edit /etc/pve/storage.cfg",
+		"job nightly is restricted to this node; Under Datacenter > Backup, assign the job to another node or remove it.",
+		"/etc/pve/priv/authorized_keys may still authorize this node's key (1 line with key options); " +
+			"Review the entries with options in /etc/pve/priv/authorized_keys, and remove any that are no longer needed.",
+		"/etc/pve/priv/known_hosts contains the node's host key under a hashed name (1 line); " +
+			"On n1, remove the node's host key entries: ssh-keygen -f /etc/pve/priv/known_hosts -R n3; " +
+			"Repeat the command with each of the node's addresses after -R.",
+		"storage own is restricted to this node; On n1, remove the storage if it is no longer needed: pvesm remove own",
+		"storage odd still lists this node (nodes n1 n3); Remove the node from /etc/pve/storage.cfg manually.",
 	}
 	if diff := cmp.Diff(want, leftovers(p.Notes)); diff != "" {
 		t.Errorf("what stays (-want +got):\n%s", diff)
@@ -92,7 +96,7 @@ func TestANodeThatIsPurgedIsOut(t *testing.T) {
 				t.Fatal(err)
 			}
 			at := slices.IndexFunc(p.Steps, func(s cluster.Step) bool { return s.ID == "purge" })
-			if at < 1 || p.Steps[at-1].Stands != "n3 is out of the cluster" {
+			if at < 1 || p.Steps[at-1].Stands != "n3 is no longer in the cluster" {
 				t.Errorf("it stands before none of %+v", p.Steps[max(at, 0):])
 			}
 		})
@@ -128,18 +132,24 @@ func TestWhatANodeLeavesIsTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{
-		"/etc/pve/nodes/n3 stays, so that Proxmox VE goes on showing the node; clusterctl delnode --purge n3",
-		"the HA group all names it; ha-manager groupset all --nodes n1:2,n33",
-		"the HA rule near names it; ha-manager rules set node-affinity near --nodes n2",
-		"the job nightly is for it alone; give it another node in Datacenter, Backup, or remove it there",
-		"/etc/pve/priv/authorized_keys has 1 line with options that may be its; see what it is for, and edit /etc/pve/priv/authorized_keys",
-		"/etc/pve/priv/authorized_keys has 1 line of it; take the line of n3 out of /etc/pve/priv/authorized_keys",
-		"/etc/pve/priv/known_hosts has 1 line with its key and a hashed name; take out what is its: ssh-keygen -f /etc/pve/priv/known_hosts -R n3, and -R with each of its addresses",
-		"/etc/pve/priv/known_hosts has 2 lines of it; take the lines of n3 out of /etc/pve/priv/known_hosts",
-		"the replication job 100-0 sends to it; pvesr delete 100-0 --force",
-		"the storage tank names it; pvesm set tank --nodes n1,n2",
-		"the storage own is for it alone; pvesm remove own, if nothing needs it",
-		"the storage odd names it (nodes n1 n3); edit /etc/pve/storage.cfg",
+		"Proxmox VE will keep showing the node until /etc/pve/nodes/n3 is removed; " +
+			"Purge the node from /etc/pve: clusterctl delnode --purge n3",
+		"HA group all still lists this node; On n1, remove the node from the HA group: ha-manager groupset all --nodes n1:2,n33",
+		"HA rule near still lists this node; On n1, remove the node from the HA rule: ha-manager rules set node-affinity near " +
+			"--nodes n2",
+		"job nightly is restricted to this node; Under Datacenter > Backup, assign the job to another node or remove it.",
+		"/etc/pve/priv/authorized_keys may still authorize this node's key (1 line with key options); " +
+			"Review the entries with options in /etc/pve/priv/authorized_keys, and remove any that are no longer needed.",
+		"/etc/pve/priv/authorized_keys still contains 1 line for this node; " +
+			"Remove the line for n3 from /etc/pve/priv/authorized_keys.",
+		"/etc/pve/priv/known_hosts contains the node's host key under a hashed name (1 line); " +
+			"On n1, remove the node's host key entries: ssh-keygen -f /etc/pve/priv/known_hosts -R n3; " +
+			"Repeat the command with each of the node's addresses after -R.",
+		"/etc/pve/priv/known_hosts still contains 2 lines for this node; Remove the lines for n3 from /etc/pve/priv/known_hosts.",
+		"replication job 100-0 still has this node as its target; On n1, delete the replication job: pvesr delete 100-0 --force",
+		"storage tank still lists this node; On n1, remove the node from the storage: pvesm set tank --nodes n1,n2",
+		"storage own is restricted to this node; On n1, remove the storage if it is no longer needed: pvesm remove own",
+		"storage odd still lists this node (nodes n1 n3); Remove the node from /etc/pve/storage.cfg manually.",
 	}
 	if diff := cmp.Diff(want, leftovers(p.Notes)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -164,8 +174,13 @@ func TestPurgeLeavesGuestsAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, text := range []string{
-		"the configuration of its guest 100 stays in /etc/pve/nodes/n3, and HA has it as vm:100; when it runs there for certain no more, and its disks can be reached elsewhere: mv /etc/pve/nodes/n3/qemu-server/100.conf /etc/pve/nodes/n1/qemu-server/",
-		"the configuration of its guest 200 stays in /etc/pve/nodes/n3; when it runs there for certain no more, and its disks can be reached elsewhere: mv /etc/pve/nodes/n3/lxc/200.conf /etc/pve/nodes/n1/lxc/",
+		"the configuration of guest 100 will remain in /etc/pve/nodes/n3; the guest is managed by HA as vm:100; " +
+			"Make sure that the guest is no longer running on n3, and that its disks are accessible from n1. Only then, " +
+			"recover the guest by running this command on n1: mv /etc/pve/nodes/n3/qemu-server/100.conf " +
+			"/etc/pve/nodes/n1/qemu-server/",
+		"the configuration of guest 200 will remain in /etc/pve/nodes/n3; " +
+			"Make sure that the guest is no longer running on n3, and that its disks are accessible from n1. Only then, " +
+			"recover the guest by running this command on n1: mv /etc/pve/nodes/n3/lxc/200.conf /etc/pve/nodes/n1/lxc/",
 	} {
 		if all := leftovers(p.Notes); !slices.Contains(all, text) {
 			t.Errorf("no\n%s\namong\n%s", text, strings.Join(all, "\n"))
@@ -194,7 +209,8 @@ func TestPurgeLeavesWhatIsBesideGuests(t *testing.T) {
 	p, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
 	w.MustRun(t, p, err)
 	told := strings.Join(leftovers(p.Notes), "\n")
-	if !strings.Contains(told, "qemu-server/105.conf.tmp.77 stays in /etc/pve/nodes/n3") || !strings.Contains(told, "as long as such files are in it") {
+	if !strings.Contains(told, "qemu-server/105.conf.tmp.77 is not a guest configuration file and will remain in /etc/pve/nodes/n3") ||
+		!strings.Contains(told, "cannot be removed while it contains unknown files") {
 		t.Errorf("told\n%s", told)
 	}
 	if w.Machine("n1").Shared(odd) == "" || w.Machine("n1").Shared("nodes/n3/pve-ssl.pem") == "" {
@@ -222,7 +238,7 @@ func TestPurgeOfANodeThatLeftFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Machine("n1").SetShared("nodes/n3/lxc/200.conf", "cores: 4")
-	if err := w.CarryOut(t, p); err == nil || cluster.Stood(err) != "files in /etc/pve no longer name n3" {
+	if err := w.CarryOut(t, p); err == nil || cluster.Stood(err) != "the files in /etc/pve no longer refer to n3" {
 		t.Errorf("got %v, and %q stands", err, cluster.Stood(err))
 	}
 	if got := w.Machine("n1").Shared("ha/groups.cfg"); strings.Contains(got, "n3:1") {
@@ -244,15 +260,17 @@ func TestPurgeOfANodeThatLeftSaysWhatIsFinal(t *testing.T) {
 		what = append(what, s.What)
 	}
 	want := []string{
-		"take n3 out of /etc/pve: the name in HA group all, the name in HA rule near, its key in authorized_keys and the replication job 100-0 (each file is kept beside as .bak)",
-		"remove /etc/pve/nodes/n3 (cannot be undone; it is kept on n1 in /var/lib/clusterctl/purged)",
+		"purge n3 from /etc/pve: the node entry in HA group all, the node entry in HA rule near, root's key in authorized_keys " +
+			"and replication job 100-0 (each file is backed up as .bak)",
+		"remove /etc/pve/nodes/n3 (cannot be undone; a copy is saved on n1 in /var/lib/clusterctl/purged)",
 	}
 	if diff := cmp.Diff(want, what); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	w.MustRun(t, p, nil)
 	_, err := cluster.PlanDelete(spec, w.View(t))
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeNoSuchNode || ps[0].Remedy != "the cluster has n1, n2 and n4" {
+	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeNoSuchNode ||
+		ps[0].Remedy != "Check the node name. The cluster consists of n1, n2 and n4." {
 		t.Errorf("got %v", err)
 	}
 }

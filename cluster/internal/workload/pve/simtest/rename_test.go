@@ -47,8 +47,8 @@ func TestDoctorFindsFormerNames(t *testing.T) {
 	w.Machine("n1").SetShared("ha/rules.cfg", "node-affinity: a\n\tnodes old:2\n")
 	w.Machine("n1").SetShared(node.PVEAuthorizedKeys, "ssh-rsa AAAAB root@old\n")
 	clustertest.WantCause(t, cluster.Diagnose(w.ExaminedView(t)), cluster.CodeLeftover, "",
-		"has old, which is no node of the cluster, in ha/rules.cfg, mapping/usb.cfg and storage.cfg",
-		"rename old NAME; if it has left: clusterctl delnode --purge old")
+		"old is not a cluster node, but /etc/pve still refers to it in ha/rules.cfg, mapping/usb.cfg and storage.cfg",
+		"rename old NAME\nIf the node has left the cluster, purge it:\n  clusterctl delnode --purge old")
 
 	w.Machine("n1").SetShared("nodes/old/lxc/300.conf", "memory: 512\n")
 	v := w.ExaminedView(t)
@@ -64,7 +64,7 @@ func TestDoctorOffersNoPurgeForAMapping(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("mapping/usb.cfg", "stick\n\tmap id=1:2,node=old\n")
 	clustertest.WantCause(t, cluster.Diagnose(w.ExaminedView(t)), cluster.CodeLeftover, "", "in mapping/usb.cfg",
-		"if it has left: remove it there")
+		"If the node has left the cluster, remove its name from the listed files")
 }
 
 func TestARenameWarnsOfTheNewHome(t *testing.T) {

@@ -14,10 +14,10 @@ func TestAddRefusesGuestsInTheDirectoryOfAnotherName(t *testing.T) {
 		hasOwnCA   bool
 		want       string
 	}{
-		{"a VM of its former name", "pve/qemu-server/300.conf", true, "it has 1 guest (300) in /etc/pve/nodes/pve"},
-		{"a container of its former name", "pve/lxc/300.conf", true, "it has 1 guest (300) in /etc/pve/nodes/pve"},
-		{"a member has that name and that number too", "n1/qemu-server/100.conf", true, "it has 1 guest (100) in /etc/pve/nodes/n1"},
-		{"a guest that it got after it left this cluster", "pve/lxc/300.conf", false, "it has 1 guest (300) in /etc/pve/nodes/pve"},
+		{"a VM of its former name", "pve/qemu-server/300.conf", true, "of 1 guest (300) in /etc/pve/nodes/pve"},
+		{"a container of its former name", "pve/lxc/300.conf", true, "of 1 guest (300) in /etc/pve/nodes/pve"},
+		{"a member has that name and that number too", "n1/qemu-server/100.conf", true, "of 1 guest (100) in /etc/pve/nodes/n1"},
+		{"a guest that it got after it left this cluster", "pve/lxc/300.conf", false, "of 1 guest (300) in /etc/pve/nodes/pve"},
 		{"a copy of a guest that the cluster has elsewhere", "gone/qemu-server/100.conf", false, ""},
 		{"a copy of a guest that a member had", "n2/qemu-server/101.conf", false, ""},
 		{"a file that is no guest", "pve/qemu-server/300.conf.tmp", true, ""},
@@ -40,9 +40,9 @@ func TestAddRefusesGuestsInTheDirectoryOfAnotherName(t *testing.T) {
 // HA may have recovered the guests of a former member, so a restore would run them twice.
 func TestAddDoesNotAdviseToRestoreTheGuestsOfAFormerMember(t *testing.T) {
 	for _, tt := range []struct{ authority, home, want string }{
-		{"the cluster's", "n1", "the cluster has 100 on other nodes by now"},
-		{"the cluster's", "n3", "by backup and restore"},
-		{"its own", "n1", "by backup and restore"},
+		{"the cluster's", "n1", "in use on other cluster nodes, possibly by the same guests: 100"},
+		{"the cluster's", "n3", "with backup and restore"},
+		{"its own", "n1", "with backup and restore"},
 	} {
 		w := clustertest.WithPVE(t, 2, 3)
 		w.Machine("n1").SetShared("nodes/"+tt.home+"/qemu-server/100.conf", "memory: 512\n")

@@ -70,7 +70,7 @@ func TestAChangeThatOutlastsTheWatchdogOfHAIsRefused(t *testing.T) {
 		"just short enough":    {nil, []string{"token", "20300"}, nil},
 		"just too long":        {nil, []string{"token", "20400"}, []string{"error", "45.2 s"}},
 		"the coefficient":      {nil, []string{"token_coefficient", "20000"}, []string{"error", "totem.token_coefficient 125"}},
-		"consensus":            {nil, []string{"consensus", "50000"}, []string{"error", "no totem.consensus"}},
+		"consensus":            {nil, []string{"consensus", "50000"}, []string{"error", "the default totem.consensus"}},
 		"unset":                {[]string{"token", "30000", "consensus", "5000"}, []string{"consensus", ""}, []string{"error"}},
 		"too long, and worse":  {[]string{"token", "30000"}, []string{"token", "31000"}, []string{"error"}},
 		"too long, but better": {[]string{"token", "30000"}, []string{"token", "25000"}, nil},
@@ -89,7 +89,7 @@ func TestALongTokenIsRefusedOnlyWhereHAIsInUse(t *testing.T) {
 		want []string
 	}{
 		"no Proxmox VE":                    {clustertest.Running(t, 3, 3, nil), nil},
-		"HA has no guests":                 {clustertest.WithPVE(t, 3, 3), []string{"warning", "once HA has guests"}},
+		"HA has no guests":                 {clustertest.WithPVE(t, 3, 3), []string{"warning", "once HA is used"}},
 		"HA has guests, but no watchdog":   {paused, []string{"error"}},
 		"a single node loses no other one": {clustertest.WithPVE(t, 1, 1), nil},
 	} {
@@ -145,12 +145,13 @@ func TestTheRemedyOfDoctorMakesTheTokenFitTheWatchdog(t *testing.T) {
 		{[]string{"token", "30000"}, "clusterctl conf set totem.token 17000", [][]string{{"token", "17000"}}},
 		{
 			[]string{"token", "30000", "token_coefficient", "650", "consensus", "30000"},
-			"clusterctl conf set totem.token_coefficient 125 totem.token 17000, then clusterctl conf unset totem.consensus",
+			"clusterctl conf set totem.token_coefficient 125 totem.token 17000\n  clusterctl conf unset totem.consensus",
 			[][]string{{"token_coefficient", "125", "token", "17000"}, {"consensus", ""}},
 		},
 	} {
 		w := armedWith(t, tt.before...)
-		clustertest.WantCause(t, cluster.Diagnose(w.ExaminedView(t)), problem.CodeHATimeout, "", "-> "+tt.remedy+"\n")
+		clustertest.WantCause(t, cluster.Diagnose(w.ExaminedView(t)), problem.CodeHATimeout, "",
+			"-> Shorten the timeouts:\n  "+tt.remedy+"\n  $")
 		for _, step := range tt.steps {
 			p, err := cluster.PlanConf(setTotem(step...), w.View(t))
 			w.MustRun(t, p, err)

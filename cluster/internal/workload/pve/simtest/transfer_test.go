@@ -71,7 +71,7 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 		{
 			name: "storage that only a snapshot uses", guest: "parent: old\n\n[old]\nscsi0: tank:100/vm-100-disk-0.qcow2\n",
 			own:  pve.Database{"storage.cfg": installedLocal + tankStorage + nasStorage},
-			want: map[string]string{"storage.cfg": tankOfN2}, warning: "it loses: storage nas",
+			want: map[string]string{"storage.cfg": tankOfN2}, warning: "settings will be lost: storage nas",
 		},
 		{
 			name: "the storage of a hook script", guest: "hookscript: tank:snippets/hook.sh\n",
@@ -98,7 +98,7 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 				"storage.cfg": strings.TrimSuffix(pbsStorage, "\n") + "\tnodes n2\n", "priv/storage/pbs.pw": "secret",
 				"priv/storage/pbs.enc": "key", "jobs.cfg": "vzdump: daily\n\tall 1\n\tstorage pbs\n\tnode n2\n",
 			},
-			warning: "back up a guest only while it is there",
+			warning: "will not cover guests that move to another node",
 		},
 		{
 			name:    "a job for a pool, whose name is taken",
@@ -110,7 +110,8 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 			name:    "a job that would keep fewer backups",
 			own:     pve.Database{"jobs.cfg": "vzdump: daily\n\tall 1\n"},
 			cluster: pve.Database{"storage.cfg": "dir: local\n\tpath /var/lib/vz\n\tprune-backups keep-last=1\n"},
-			want:    map[string]string{"jobs.cfg": "vzdump: daily\n\tall 1\n\tnode n2\n"}, warning: "retention for storage local (keep-last=1)",
+			want:    map[string]string{"jobs.cfg": "vzdump: daily\n\tall 1\n\tnode n2\n"},
+			warning: "retention settings for storage local (keep-last=1)",
 		},
 		{
 			name: "firewall rules that begin to apply",
@@ -146,8 +147,8 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 	}{
 		{name: "the id is taken", cluster: pve.Database{"nodes/n1/lxc/100.conf": "x"}, want: "qmrestore ARCHIVE 101"},
 		{name: "the cluster has the same guest from before", cluster: pve.Database{vmFile: "memory: 48\n"}},
-		{name: "it has an older version", cluster: pve.Database{vmFile: "memory: 32\n"}, want: "left from an earlier n2"},
-		{name: "firewall rules of a removed guest", cluster: pve.Database{"firewall/100.fw": firewallOn}, want: "other firewall rules"},
+		{name: "it has an older version", cluster: pve.Database{vmFile: "memory: 32\n"}, want: "left over from a previous node named n2"},
+		{name: "firewall rules of a removed guest", cluster: pve.Database{"firewall/100.fw": firewallOn}, want: "different firewall rules"},
 		{name: "an HA resource of a removed guest", cluster: pve.Database{"ha/resources.cfg": "vm: 100\n"}, want: "an HA resource"},
 		{name: "permissions of a removed guest", cluster: pve.Database{"user.cfg": "acl:1:/vms/100:bob@pve:X:\n"}, want: "permissions"},
 		{name: "a backup is running", guest: "lock: backup\n", want: "vm:100 is locked (backup)"},
@@ -155,11 +156,11 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 		{name: "it hibernates", guest: "lock: suspended\n"},
 		{
 			name: "another path", guest: onTank, own: withTank,
-			cluster: pve.Database{"storage.cfg": "dir: tank\n\tpath /tank\n"}, want: "another storage named tank (different path)",
+			cluster: pve.Database{"storage.cfg": "dir: tank\n\tpath /tank\n"}, want: "a different storage named tank (differences: path)",
 		},
 		{
 			name: "shared in the cluster only", guest: onTank, own: withTank,
-			cluster: pve.Database{"storage.cfg": "dir: tank\n\tpath /srv/tank\n\tshared 1\n"}, want: "(different shared)",
+			cluster: pve.Database{"storage.cfg": "dir: tank\n\tpath /srv/tank\n\tshared 1\n"}, want: "(differences: shared)",
 		},
 		{
 			name: "disabled in the cluster", guest: onTank, own: withTank,
@@ -200,7 +201,7 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 		{
 			name: "nftables", cluster: pve.Database{"firewall/cluster.fw": firewallOn},
 			own:  pve.Database{"firewall/100.fw": firewallOn, "firewall/cluster.fw": firewallOn, "nodes/n2/host.fw": "[OPTIONS]\nnftables: 1\n"},
-			want: "the option nftables",
+			want: "the nftables option",
 		},
 		{
 			name: "the blacklist", cluster: pve.Database{"firewall/cluster.fw": firewallOn},
@@ -243,7 +244,7 @@ func TestMachinesThatJoinTogetherAreComparedWithEachOther(t *testing.T) {
 	if ps.Err() != nil || written(t, transfers[1])["storage.cfg"] != "+tank" {
 		t.Errorf("%v; n3 brings %v", ps, written(t, transfers[1]))
 	}
-	if ps, _ = checkJoin(t, installed("n1", nil), machine("n2", "100"), machine("n3", "100")); !strings.Contains(ps.Error(), "used on n2") {
+	if ps, _ = checkJoin(t, installed("n1", nil), machine("n2", "100"), machine("n3", "100")); !strings.Contains(ps.Error(), "in use on n2") {
 		t.Errorf("the same id twice: %v", ps)
 	}
 }
