@@ -34,7 +34,7 @@ tests:
         alertname: CorosyncQuorumUnknown
         exp_alerts:
           - exp_labels: {cluster: prod, severity: critical}
-            exp_annotations: {summary: "The membership of cluster prod cannot be read. Run clusterctl status."}
+            exp_annotations: {summary: "Cannot determine whether cluster prod has quorum. Run clusterctl status."}
 
   - name: no node answers
     interval: 1m
@@ -46,7 +46,7 @@ tests:
         alertname: CorosyncClusterUnreachable
         exp_alerts:
           - exp_labels: {cluster: prod, severity: critical}
-            exp_annotations: {summary: "No node of cluster prod answers clusterctl."}
+            exp_annotations: {summary: "clusterctl cannot reach any node in cluster prod."}
 
   - name: one of three nodes leaves, and the links to it raise no alert
     interval: 1m
@@ -72,7 +72,7 @@ tests:
         alertname: CorosyncQuorumAtRisk
         exp_alerts:
           - exp_labels: {cluster: prod, severity: warning}
-            exp_annotations: {summary: "Cluster prod loses quorum if one more node fails."}
+            exp_annotations: {summary: "Cluster prod will lose quorum if one more node fails."}
 
   - name: a complete cluster that never had a vote to spare
     interval: 1m
@@ -116,7 +116,7 @@ tests:
         alertname: CorosyncLinkSlow
         exp_alerts:
           - exp_labels: {cluster: prod, severity: warning, link: "1", node: n1, peer: n2}
-            exp_annotations: {summary: "Link 1 from n1 to n2 has a latency above 3 ms."}
+            exp_annotations: {summary: "Link 1 from n1 to n2 has a latency of more than 3 ms."}
 
   - name: the quorum device stops voting
     interval: 1m
@@ -128,7 +128,7 @@ tests:
         alertname: CorosyncQuorumDeviceNotVoting
         exp_alerts:
           - exp_labels: {cluster: prod, severity: warning}
-            exp_annotations: {summary: "The quorum device of cluster prod does not vote. Run clusterctl qdevice status."}
+            exp_annotations: {summary: "The quorum device of cluster prod is not voting. Run clusterctl qdevice status."}
 
   - name: a change of corosync.conf is interrupted
     interval: 1m
@@ -148,17 +148,17 @@ tests:
         alertname: CorosyncConfigVersionsDiffer
         exp_alerts:
           - exp_labels: {cluster: prod, severity: warning}
-            exp_annotations: {summary: "Not all nodes of cluster prod run the newest corosync.conf. Run clusterctl conf diff."}
+            exp_annotations: {summary: "Some nodes in cluster prod are not using the latest corosync.conf. Run clusterctl conf diff."}
       - eval_time: 25m
         alertname: ClusterctlOperationInterrupted
         exp_alerts:
           - exp_labels: {cluster: prod, severity: warning, state: interrupted}
-            exp_annotations: {summary: "An operation on cluster prod is still open. Run clusterctl op list."}
+            exp_annotations: {summary: "Cluster prod has an unfinished operation. Run clusterctl op list."}
       - eval_time: 25m
         alertname: ClusterctlProblem
         exp_alerts:
           - exp_labels: {cluster: prod, severity: warning, code: config-drift}
-            exp_annotations: {summary: "Cluster prod has the problem config-drift. Run clusterctl status."}
+            exp_annotations: {summary: "Cluster prod has a problem (config-drift). Run clusterctl status."}
 
   - name: a node is parked
     interval: 1m
@@ -185,4 +185,4 @@ tests:
         alertname: ClusterctlMetricsStale
         exp_alerts:
           - exp_labels: {cluster: prod, severity: warning}
-            exp_annotations: {summary: "The metrics of cluster prod are out of date. Check clusterctl-metrics.service."}
+            exp_annotations: {summary: "The metrics for cluster prod are out of date. Check clusterctl-metrics.service."}

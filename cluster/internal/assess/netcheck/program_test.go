@@ -45,7 +45,7 @@ func TestANodeGetsTheProgramForItsPlatform(t *testing.T) {
 		{"linux", "Linux aarch64", "installed"},
 		{"windows", "Linux s390x", "beside"},
 		{"darwin", "Linux x86_64", "clusterctl-linux-amd64.gz is missing"},
-		{"linux", "FreeBSD amd64", `uname -sm says "FreeBSD amd64"`},
+		{"linux", "FreeBSD amd64", `uname -sm reports "FreeBSD amd64"`},
 	} {
 		got, err := netcheck.PackProgram(t.Context(), netcheck.NewProgram(link, tt.goos, "amd64"), platformNode(tt.node))
 		if err != nil {

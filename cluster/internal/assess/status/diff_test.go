@@ -16,15 +16,17 @@ func TestChangesSaysWhatIsDifferent(t *testing.T) {
 		want   []string
 	}{
 		{"nothing", func(*clustertest.World) {}, nil},
-		{"a node stops", func(w *clustertest.World) { w.Machine("n3").Stop("corosync") }, []string{"n3 is no member any more", "n3: corosync is inactive"}},
-		{"a node dies", func(w *clustertest.World) { w.Die("n3") }, []string{"n3 is no member any more", "n3 does not answer"}},
+		{"a node stops", func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
+			[]string{"n3 left the cluster", "n3: corosync is inactive"}},
+		{"a node dies", func(w *clustertest.World) { w.Die("n3") }, []string{"n3 left the cluster", "n3 is unreachable"}},
 		{"two nodes stop", func(w *clustertest.World) { w.Machine("n2").Stop("corosync"); w.Machine("n3").Stop("corosync") },
-			[]string{"quorum is lost", "n2 is no member any more", "n2: corosync is inactive", "n3 is no member any more", "n3: corosync is inactive"}},
-		{"a split", func(w *clustertest.World) { w.Machine("n3").Side(1) }, []string{"split: n1+n2 | n3", "n3 is no member any more"}},
+			[]string{"quorum lost", "n2 left the cluster", "n2: corosync is inactive", "n3 left the cluster", "n3: corosync is inactive"}},
+		{"a split", func(w *clustertest.World) { w.Machine("n3").Side(1) },
+			[]string{"the cluster is split: n1+n2 | n3", "n3 left the cluster"}},
 		{"a new file", func(w *clustertest.World) {
 			clustertest.Replacing(w, "config_version: 1", "config_version: 2", "n1", "n2", "n3")
 			w.Machine("n1").Reload()
-		}, []string{"config_version 2, was 1"}},
+		}, []string{"config_version changed from 1 to 2"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -51,8 +53,8 @@ func TestChangesOfALink(t *testing.T) {
 		return &cluster.Status{Nodes: []cluster.StatusNode{{Name: "n1", Links: []cluster.StatusLink{{Number: 1, Peers: cluster.PeersOf(map[string]string{"n2": "connected", "n3": state})}}}}}
 	}
 	for _, tt := range []struct{ was, is, want string }{
-		{"connected", "disconnected", "link 1: n1 does not reach n3"},
-		{"disconnected", "connected", "link 1: n1 reaches n3"},
+		{"connected", "disconnected", "link 1: n1 disconnected from n3"},
+		{"disconnected", "connected", "link 1: n1 connected to n3"},
 		{"unknown", "connected", ""},
 		{"connected", "unknown", ""},
 	} {

@@ -68,7 +68,7 @@ func TestStatusOfCorosync2(t *testing.T) {
 		problems []string
 	}{
 		{"2.4.6/rrp-3-nodes.txt", "connected", nil},
-		{"2.4.6/rrp-faulty.txt", "disconnected", []string{"ring 1 is out of use, as it was found faulty on n1, n2 and n3"}},
+		{"2.4.6/rrp-faulty.txt", "disconnected", []string{"ring 1 is marked faulty on n1, n2 and n3 and is not in use"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.links, func(t *testing.T) {
@@ -99,9 +99,9 @@ func TestStatusOfCorosync2(t *testing.T) {
 // Votes enough, and yet no quorum.
 func TestStatusTellsThatAllAreWaitedFor(t *testing.T) {
 	for status, want := range map[string]string{
-		"3.1.7/two-node-waiting.txt":      "no quorum: 1 of 2 votes are present, all are waited for (wait_for_all); missing: n2, n3",
-		"3.0.3/wait-for-all-reloaded.txt": "no quorum: 2 of 3 votes are present, all are waited for (wait_for_all); missing: n3",
-		"2.4.6/rrp-alone.txt":             "no quorum: 1 of 3 votes are present, 2 are needed: 1 more; missing: n2, n3",
+		"3.1.7/two-node-waiting.txt":      "no quorum: 1 of 2 votes present, but wait_for_all requires all nodes; missing: n2, n3",
+		"3.0.3/wait-for-all-reloaded.txt": "no quorum: 2 of 3 votes present, but wait_for_all requires all nodes; missing: n3",
+		"2.4.6/rrp-alone.txt":             "no quorum: 1 of 3 votes present, 2 required; missing: n2, n3",
 	} {
 		facts := clustertest.ThreeMachines()
 		saying(t, status, "3.1.7/two-node-waiting.txt")(facts[0])
@@ -116,7 +116,7 @@ func TestStatusTellsOfNoVotesTooFewWhereThereAreEnough(t *testing.T) {
 	facts := clustertest.ThreeMachines()
 	saying(t, "3.0.3/wait-for-all-reloaded.txt", "3.1.7/two-node-waiting.txt")(facts[0])
 	facts[0].Runtime.Quorum.Flags = nil
-	const want = "no quorum: 2 of 3 votes are present, 2 are needed; missing: n3"
+	const want = "no quorum: 2 of 3 votes present, 2 required; missing: n3"
 	if s := cluster.NewStatus(viewOf(t, rings, facts...)); s.Problems[0].Message != want {
 		t.Errorf("got %q, want %q", s.Problems[0].Message, want)
 	}
@@ -132,7 +132,7 @@ func TestAFileWithoutANodelistIsToldAndNotChanged(t *testing.T) {
 	clustertest.Carrying(multicast)(n1)
 	saying(t, "2.4.6/udpu-3-nodes.txt", "2.4.6/udpu-3-nodes.txt")(n1)
 	v.Nodes = []cluster.ViewNode{{Name: "n1", Facts: n1, Asked: true}}
-	const want = "corosync.conf has no nodelist, and so does not say who belongs to the cluster"
+	const want = "cannot determine the cluster's nodes: corosync.conf has no nodelist"
 	if s := cluster.NewStatus(v); len(s.Problems) != 1 || s.Problems[0].Message != want {
 		t.Errorf("status: %v", s.Problems)
 	}
@@ -152,7 +152,7 @@ func TestNodesWithoutANodeidAreNotChanged(t *testing.T) {
 	facts := clustertest.Corosync2()
 	v := viewOf(t, text, facts...)
 	_, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}}, v)
-	if err == nil || !strings.Contains(err.Error(), "n1: it has no nodeid in corosync.conf") {
+	if err == nil || !strings.Contains(err.Error(), "n1: the node has no nodeid in corosync.conf") {
 		t.Errorf("delnode: %v", err)
 	}
 }
@@ -166,7 +166,7 @@ func TestStatusOfANodeThatWasRemoved(t *testing.T) {
 	v.Nodes[2].Conf = nil
 	ps := cluster.NewStatus(v).Problems
 	i := slices.IndexFunc(ps, func(p cluster.Problem) bool { return p.Code == cluster.CodePartition })
-	if i < 0 || !strings.HasPrefix(ps[i].Remedy, "the others do not have n3 in their configuration (any more)") {
+	if i < 0 || !strings.HasPrefix(ps[i].Remedy, "Stop and disable corosync on the nodes that are not in the cluster's nodelist (n3)") {
 		t.Errorf("got %v", ps)
 	}
 }
@@ -183,7 +183,8 @@ func TestAMachineThatWasInstalledAnewIsNoPartition(t *testing.T) {
 		if len(s.Partitions) != 1 || !slices.Equal(s.Partitions[0], []string{"n1", "n2"}) || !s.Nodes[2].Reinstalled {
 			t.Errorf("corosync runs: %v: partitions %v, n3 %+v", runs, s.Partitions, s.Nodes[2])
 		}
-		if len(s.Problems) != 1 || s.Problems[0].Code != cluster.CodeReinstalled || !strings.HasSuffix(s.Problems[0].Remedy, ": clusterctl add n3") {
+		if len(s.Problems) != 1 || s.Problems[0].Code != cluster.CodeReinstalled ||
+			!strings.HasSuffix(s.Problems[0].Remedy, ":\n  clusterctl add n3") {
 			t.Errorf("corosync runs: %v: status says %v", runs, s.Problems)
 		}
 		if causes := cluster.Diagnose(v); len(causes) != 1 || causes[0].Command != "clusterctl add n3" {
@@ -204,7 +205,8 @@ func TestStatusWarnsOfANodeThatWouldBootWithAnOldFile(t *testing.T) {
 	}
 	ps := cluster.NewStatus(v).Problems
 	i := slices.IndexFunc(ps, func(p cluster.Problem) bool { return p.Code == cluster.CodeOwed && p.Node == "n3" })
-	if i < 0 || !strings.Contains(ps[i].Message, "danger for the whole cluster") || !strings.Contains(ps[i].Remedy, "kernel parameter nocluster") {
+	if i < 0 || !strings.Contains(ps[i].Message, "endangers the whole cluster") ||
+		!strings.Contains(ps[i].Remedy, "kernel parameter nocluster") {
 		t.Errorf("got %v", ps)
 	}
 }

@@ -24,13 +24,13 @@ func TestAnAcceptedOutageIsNoReasonToStay(t *testing.T) {
 			t.Errorf("ok-to-stop n1: %v, %v", reasons, err)
 		}
 		reasons, _ := c.OKToStop(t.Context(), seeds, []string{"n1", "n2"})
-		mentions(t, "ok-to-stop n1 n2", reasons, "loses quorum")
+		mentions(t, "ok-to-stop n1 n2", reasons, "would lose quorum")
 
 		task, err := c.Restart(t.Context(), seeds, cluster.ServiceSpec{All: true, NoOutage: true})
 		if err != nil || !task.Done || !slices.Equal(task.Plan.Accepted, []string{"resource:db"}) {
 			t.Fatalf("restart --no-outage: %+v, %v", task, err)
 		}
-		mentions(t, "its warnings", task.Plan.Notes, "(accepted)", "--accept quorum covers nothing")
+		mentions(t, "its warnings", task.Plan.Notes, "(accepted)", "--accept quorum does not match any reported risk")
 	})
 }
 
@@ -78,7 +78,7 @@ func TestDelnodeSaysWhenNoFailureIsSurvivedAnyMore(t *testing.T) {
 		p, err := s.plan(t, "delnode", "n2", asUsual)
 		if err != nil {
 			t.Errorf("%+v: %v", tt, err)
-		} else if strings.Contains(p.Notes.Error(), "no longer survives") != tt.isSaid {
+		} else if strings.Contains(p.Notes.Error(), "no longer tolerate a node failure") != tt.isSaid {
 			t.Errorf("%+v: %v", tt, p.Notes)
 		}
 	}

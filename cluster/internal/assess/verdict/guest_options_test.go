@@ -19,19 +19,20 @@ func TestADrainFollowsTheOptionsForGuests(t *testing.T) {
 		isHA        bool
 		files, want string
 	}{
-		"the only target":          {options: options{To: []string{"3"}}, want: "vm:100=n3"},
-		"no such target":           {options: options{To: []string{"n9"}}, want: "n9"},
-		"the node itself":          {options: options{To: []string{"n2"}}, want: "--to names no other node"},
-		"HA has its own targets":   {options: options{To: []string{"n3"}}, isHA: true, want: "--accept ha-guest:vm:100"},
-		"a shutdown is no outage":  {options: options{Shutdown: []string{"100"}, GuestTimeout: time.Minute}, want: "stopguests vm:100 timeout:60"},
-		"by a tag":                 {options: options{Shutdown: []string{"tag:DB"}}, want: "stopguests vm:100"},
-		"no such guest":            {options: options{Shutdown: []string{"00"}}, want: "matches no guest"},
-		"HA would move it":         {options: options{Shutdown: []string{"vm:100"}}, isHA: true, want: "which HA manages"},
-		"a template is named":      {files: template, want: "while the node is off: vm:101"},
-		"a template moves":         {options: options{Stopped: true, To: []string{"n1"}}, files: template, want: "vm:101=n1 stopped"},
-		"a hibernated guest stays": {options: options{Stopped: true}, files: "qemu-server/101.conf:lock: suspended", want: "it is locked"},
+		"the only target":         {options: options{To: []string{"3"}}, want: "vm:100=n3"},
+		"no such target":          {options: options{To: []string{"n9"}}, want: "n9"},
+		"the node itself":         {options: options{To: []string{"n2"}}, want: "none of the nodes specified with --to is available"},
+		"HA has its own targets":  {options: options{To: []string{"n3"}}, isHA: true, want: "--accept ha-guest:vm:100"},
+		"a shutdown is no outage": {options: options{Shutdown: []string{"100"}, GuestTimeout: time.Minute}, want: "stopguests vm:100 timeout:60"},
+		"by a tag":                {options: options{Shutdown: []string{"tag:DB"}}, want: "stopguests vm:100"},
+		"no such guest":           {options: options{Shutdown: []string{"00"}}, want: "does not match any guest"},
+		"HA would move it":        {options: options{Shutdown: []string{"vm:100"}}, isHA: true, want: "the guest is managed by HA"},
+		"a template is named":     {files: template, want: "while it is down: vm:101"},
+		"a template moves":        {options: options{Stopped: true, To: []string{"n1"}}, files: template, want: "vm:101=n1 stopped"},
+		"a hibernated guest stays": {options: options{Stopped: true}, files: "qemu-server/101.conf:lock: suspended",
+			want: "the guest is locked"},
 		"a template with clones stays": {
-			options: options{Stopped: true}, want: "linked clones need its local disks",
+			options: options{Stopped: true}, want: "linked clones depend on the template's local disks",
 			files: template + "qemu-server/101.conf:scsi0: local:base-101-disk-0\nqemu-server/102.conf:scsi0: local:base-101-disk-0/vm-102-disk-0",
 		},
 	} {
@@ -59,6 +60,6 @@ func TestNoGuestIsLeftToTheShutdownOfItsMachine(t *testing.T) {
 		}
 		s.sections["n2"]["vm-states"] = `{"id":"vm:100","return":{"status":"paused"}}`
 		_, err = s.plan(t, command, "n2", risk.Options{})
-		mentions(t, command, err, "cannot shut down because it is paused")
+		mentions(t, command, err, "cannot be shut down because it is paused")
 	}
 }

@@ -38,7 +38,7 @@ func stepWith(p *node.Plan, kind node.OpKind) int {
 
 func TestAnHAGuestThatCannotMoveIsRefusedAtOnce(t *testing.T) {
 	s := newGuestSite(t, "vm:100", "ide2: local:iso/a.iso,media=cdrom", true)
-	const want = "HA cannot move vm:100 away: it has the local ISO local:iso/a.iso"
+	const want = "HA cannot move vm:100 off this node: the guest uses local ISO image local:iso/a.iso"
 	s.share("datacenter.cfg", "ha: shutdown_policy=migrate\n")
 	mentions(t, "ok-to-stop", s.okToStop(t, "n2"), want)
 	for _, command := range []string{"reboot", "stop --poweroff", "drain", "park"} {
@@ -52,7 +52,7 @@ func TestThePlanSaysThatAnHAContainerRestartsTwice(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mentions(t, "reboot", p.Stops[0].Guests[0].Describe(true), "ct:200 (web) moves", "it restarts twice")
+	mentions(t, "reboot", p.Stops[0].Guests[0].Describe(true), "ct:200 (web) will be moved", "requires two restarts")
 }
 
 func TestAGuestOutsideHAMovesOnlyOnRequestAndRunsAfterwards(t *testing.T) {
@@ -84,7 +84,7 @@ func TestAPowerOffPromisesNothingForTheGuestsOfAStoppedNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mentions(t, "stop --poweroff", p.Notes, "vm:100 cannot move", "will not start them again", "start n2")
+	mentions(t, "stop --poweroff", p.Notes, "vm:100 cannot be migrated", "will not restart them", "start n2")
 }
 
 func TestAPowerOffPromisesNothingForGuestsWithoutQuorum(t *testing.T) {
@@ -97,7 +97,7 @@ func TestAPowerOffPromisesNothingForGuestsWithoutQuorum(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mentions(t, "stop --poweroff", p.Notes, "it has no quorum", "will not start them again")
+	mentions(t, "stop --poweroff", p.Notes, "the cluster has no quorum", "will not restart them")
 }
 
 func TestAVMDoesNotReturnToAProcessorThatHasLostAFlag(t *testing.T) {
@@ -133,13 +133,13 @@ func TestMaintenanceModeLastsIfAVMCouldCrashAfterItsReturn(t *testing.T) {
 		s.share("ha/manager_status", `{"node_status":{"n1":"maintenance","n2":"online","n3":"online"},"node_request":{"n1":{"maintenance":1}},`+
 			`"service_status":{"vm:100":{"node":"n2","state":"started","maintenance_node":"n1"}}}`)
 		_, err := s.client(nil).Undrain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n1"}})
-		mentions(t, "undrain", err, "HA may migrate vm:100 there", "lacks rtm")
+		mentions(t, "undrain", err, "HA may migrate vm:100 to this node", "does not support rtm")
 	})
 }
 
 func TestWhatCannotMoveIsAnOutage(t *testing.T) {
 	s := newGuestSite(t, "vm:100", "hostpci0: 01:00.0", false)
-	const want = "vm:100 cannot move, and is shut down: it uses hostpci0 of its node"
+	const want = "vm:100 cannot be migrated and will be shut down: the guest uses local device hostpci0"
 	for _, command := range []string{"reboot", "stop --poweroff", "drain", "park"} {
 		p, err := s.plan(t, command, "n2", risk.Options{Migrate: true})
 		if err != nil {
@@ -160,8 +160,8 @@ func TestAMachineGoesDownOnlyAfterItsTasks(t *testing.T) {
 	mentions(t, "a lock without a task", err, "vm:100 is locked (backup)", "qm unlock 100")
 
 	s.sections["n2"]["tasks"] = "vzdump - -\nqmigrate 100 n3"
-	mentions(t, "the backup", s.okToStop(t, "n2"), "the task vzdump is running")
-	mentions(t, "the migration", s.okToStop(t, "n3"), "the task qmigrate 100 is running")
+	mentions(t, "the backup", s.okToStop(t, "n2"), "task vzdump is still running")
+	mentions(t, "the migration", s.okToStop(t, "n3"), "task qmigrate 100 is still running")
 	for command, last := range map[string]node.OpKind{"stop --poweroff": op.KindPowerOff, "reboot": op.KindReboot} {
 		p, err := s.plan(t, command, "n2", asUsual)
 		if err != nil {
@@ -181,7 +181,7 @@ func TestADrainNeedsNoSpareVoteButASuccessor(t *testing.T) {
 	}
 	s.resources[0].scores = map[string]string{"n2": "-1000"}
 	_, err = s.plan(t, "drain", "n1", asUsual)
-	mentions(t, "drain", err, "no other node can take the promoted role of db", "give --force")
+	mentions(t, "drain", err, "db cannot be promoted on any other node", "use --force")
 }
 
 // BenchmarkThousandGuests plans upgrade --migrate, and reads the status, of 16 simulated nodes.
@@ -226,5 +226,5 @@ func TestANodeWithoutCorosyncIsNotParkedWithItsGuests(t *testing.T) {
 	s.Machine("n2").Stop("corosync")
 	s.Settle()
 	_, err := s.plan(t, "park", "n2", asUsual)
-	mentions(t, "park", err, "its guests can neither migrate nor be shut down")
+	mentions(t, "park", err, "the node's guests cannot be migrated or shut down")
 }

@@ -14,7 +14,7 @@ func TestAPlanNamesWhatIsNotKnownAboutAGuest(t *testing.T) {
 	}{
 		{"vm:100", "args: -bios /root/a", false, "the setting args of vm:100", "unread-setting:args"},
 		{"vm:100", "args: -bios /root/a", true, "the setting args of vm:100", "unread-setting:args"},
-		{"ct:200", "dev0: /dev/dri/renderD128", true, "starts only on a node that has its device dev0", "not-known:ct:200"},
+		{"ct:200", "dev0: /dev/dri/renderD128", true, "can only start on a node that provides its device dev0", "not-known:ct:200"},
 	} {
 		s := newGuestSite(t, c.id, c.line, c.isHA)
 		for _, command := range []string{"reboot", "drain"} {

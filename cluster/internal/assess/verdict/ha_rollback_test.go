@@ -85,7 +85,7 @@ func TestARollbackEndsMaintenanceModeOnlyIfHAMayMoveItsGuestsBack(t *testing.T) 
 		"the VM could crash": {"vm:100", func(d *failingDrain) {
 			d.moveGuest()
 			d.sections["n2"]["cpu"] = "flags: sse"
-		}, "lacks rtm"},
+		}, "does not support rtm"},
 		"the check fails":          {"vm:100", func(d *failingDrain) { d.moveGuest(); d.guestsErr = unreadable }, unreadable.Error()},
 		"no guest has left":        {"vm:100", func(d *failingDrain) { d.guestsErr = unreadable }, ""},
 		"only a container returns": {"ct:200", func(d *failingDrain) { d.moveGuest(); d.guestsErr = unreadable }, ""},
@@ -101,7 +101,7 @@ func TestARollbackEndsMaintenanceModeOnlyIfHAMayMoveItsGuestsBack(t *testing.T) 
 				if c.staysFor == "" {
 					return
 				}
-				mentions(t, "drain", cluster.ProblemsOf(err), "n2: it is still in maintenance mode", c.staysFor, "undrain n2")
+				mentions(t, "drain", cluster.ProblemsOf(err), "n2: the node is still in HA maintenance mode", c.staysFor, "undrain n2")
 			})
 		})
 	}
@@ -120,7 +120,7 @@ func TestAVMThatHAHasYetToConfirmWasNotDown(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			d := newFailingDrain(t, c.guest)
 			err := d.run(t, func() { d.setHA("maintenance", c.entry) })
-			if got := strings.Contains(err.Error(), "runs again on n2, after an outage of"); got != c.wasDown {
+			if got := strings.Contains(err.Error(), "recovered on n2 after"); got != c.wasDown {
 				t.Errorf("%s with %s: %v", c.guest, c.entry, err)
 			}
 		})

@@ -31,7 +31,7 @@ func TestStopWithoutOutageIsRefusedForHAGuests(t *testing.T) {
 	for _, policy := range []string{"conditional", "migrate"} {
 		s.share("datacenter.cfg", "ha: shutdown_policy="+policy+"\n")
 		_, err := s.plan(t, "stop", "n2", noOutage)
-		mentions(t, policy, err, "HA freezes its guests", "vm:100", "drain n2")
+		mentions(t, policy, err, "HA will keep these guests frozen", "vm:100", "drain n2")
 	}
 	if _, err := s.plan(t, "stop", "n2", asUsual); err != nil {
 		t.Errorf("without the flag: %v", err)
@@ -45,7 +45,7 @@ func TestHAMustNotChooseANodeWithoutTheReplica(t *testing.T) {
 	s := newReplicatedSite(t)
 	for _, command := range []string{"reboot", "stop --poweroff", "drain", "park"} {
 		_, err := s.plan(t, command, "n2", asUsual)
-		mentions(t, command, err, "HA may move vm:100 to n1, where it has no replica", "--accept no-replica:vm:100")
+		mentions(t, command, err, "HA may move vm:100 to n1, where the guest has no replica", "--accept no-replica:vm:100")
 	}
 	s.share("ha/groups.cfg", "group: pair\n\tnodes n2,n3\n\trestricted 1\n")
 	s.share("ha/resources.cfg", "vm: 100\n\tgroup pair\n")
@@ -66,7 +66,7 @@ func newReplicatedSite(t *testing.T) *site {
 func TestHAMustNotChooseANodeWithoutTheReplicaThatIsDrainedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, err := newReplicatedSite(t).client(nil).Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2", "n1"}})
-		mentions(t, "drain", err, "HA may move vm:100 to n1, where it has no replica")
+		mentions(t, "drain", err, "HA may move vm:100 to n1, where the guest has no replica")
 	})
 }
 
@@ -84,7 +84,7 @@ func TestADrainLooksAtReplicasAgainAfterItsWait(t *testing.T) {
 			return nil
 		}
 		_, err := s.client(nil).Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2"}})
-		mentions(t, "drain", err, "HA may move vm:100 to n1, where it has no replica")
+		mentions(t, "drain", err, "HA may move vm:100 to n1, where the guest has no replica")
 	})
 }
 
@@ -96,7 +96,7 @@ func TestARunningGuestThatHADoesNotMoveIsNotOverlooked(t *testing.T) {
 		mentions(t, "ok-to-stop", s.okToStop(t, "n2"), "vm:100")
 		for _, command := range []string{"reboot", "stop --poweroff", "drain", "park"} {
 			_, err := s.plan(t, command, "n2", asUsual)
-			mentions(t, command, err, "it runs, and HA has it in the state "+state)
+			mentions(t, command, err, "the guest is running, but its HA state is "+state)
 		}
 	}
 }
@@ -105,5 +105,5 @@ func TestANodeThatHAMayChooseInVainIsNoPlainYes(t *testing.T) {
 	s := newGuestSite(t, "vm:100", "net0: bridge=vmbr1", true)
 	s.sections["n3"] = map[string]string{"interfaces": "vmbr1"}
 	s.share("datacenter.cfg", "ha: shutdown_policy=migrate\n")
-	mentions(t, "ok-to-stop", s.okToStop(t, "n2").Err(), "n1 lacks the bridge vmbr1")
+	mentions(t, "ok-to-stop", s.okToStop(t, "n2").Err(), "bridge vmbr1 does not exist on n1")
 }

@@ -17,17 +17,17 @@ func decline(context.Context, *cluster.Task) (bool, error) { return false, nil }
 func TestANodeOfProxmoxVEWithCephLeavesOnlyByForce(t *testing.T) {
 	s := &site{World: clustertest.WithPVE(t, 3, 3), cephRefusal: map[string]string{"n3": ""}}
 	_, err := s.plan(t, "delnode", "n3", asUsual)
-	mentions(t, "delnode", err, "it has daemons of Ceph", "mon.n3")
+	mentions(t, "delnode", err, "the node has Ceph daemons", "mon.n3")
 	p, err := s.plan(t, "delnode", "n3", risk.Options{Force: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	mentions(t, "delnode --force", p.Notes, "it has daemons of Ceph")
+	mentions(t, "delnode --force", p.Notes, "the node has Ceph daemons")
 	removal, err := s.client(decline).Destroy(t.Context(), seeds, cluster.DestroySpec{Name: p.Cluster})
 	if err != nil {
 		t.Fatal(err)
 	}
-	mentions(t, "destroy", removal.Plan.Notes, "Ceph keeps running there (mon.n3)")
+	mentions(t, "destroy", removal.Plan.Notes, "Ceph will keep running on this node (mon.n3)")
 }
 
 func TestElsewhereCephDoesNotNeedTheCluster(t *testing.T) {
@@ -63,7 +63,7 @@ func TestAResumedRunAsksCephAgain(t *testing.T) {
 		mentions(t, "reboot", err, "systemd does not answer")
 		s.cephRefusal["n1"] = "unsafe"
 		_, err = c.Resume(t.Context(), seeds, "")
-		mentions(t, "op resume", err, "Ceph cannot do without this node: unsafe")
+		mentions(t, "op resume", err, "Ceph reports that this node is not safe to stop: unsafe")
 	})
 }
 

@@ -17,7 +17,7 @@ func TestParkAndSeparateTakeForce(t *testing.T) {
 	s := newSite(t, 3).withPacemaker(t, db)
 	for _, command := range []string{"park", "separate"} {
 		_, err := s.plan(t, command, "n1", asUsual)
-		mentions(t, command, err, "no other node can take the promoted role of db", "--force")
+		mentions(t, command, err, "db cannot be promoted on any other node", "--force")
 		if _, err := s.plan(t, command, "n1", forced); err != nil {
 			t.Errorf("%s --force: %v", command, err)
 		}

@@ -9,7 +9,7 @@ import (
 
 func TestOKToStopPointsToTheRebootOfOneOfTwoNodes(t *testing.T) {
 	s := &site{World: clustertest.WithPVE(t, 2, 2)}
-	mentions(t, "ok-to-stop", s.okToStop(t, "n2"), "loses quorum", "clusterctl reboot n2", "clusterctl park n2")
+	mentions(t, "ok-to-stop", s.okToStop(t, "n2"), "would lose quorum", "clusterctl reboot n2", "clusterctl park n2")
 	for _, command := range []string{"reboot", "restart", "restart --all", "conf set --restart"} {
 		p, err := s.plan(t, command, "n2", noOutage)
 		if err != nil {
@@ -23,7 +23,7 @@ func TestOKToStopPointsToTheRebootOfOneOfTwoNodes(t *testing.T) {
 
 func TestNobodyIsToldToBringBackNodesThatRun(t *testing.T) {
 	_, err := newSite(t, 2, "quorum.two_node=").plan(t, "restart", "n2", asUsual)
-	mentions(t, "restart", err, "loses quorum", "qdevice add")
+	mentions(t, "restart", err, "would lose quorum", "qdevice add")
 	if err != nil && strings.Contains(err.Error(), "offline") {
 		t.Error(err)
 	}

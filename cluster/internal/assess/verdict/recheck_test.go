@@ -28,7 +28,7 @@ func TestARollingRunEndsBeforeAnOutageThatItsPlanDidNotAnnounce(t *testing.T) {
 		s.atStep("n1", "pace-1", func() { s.standby = []string{"n3"} })
 		s.atStep("n2", "unpace-2", func() { t.Error("pacemaker stops on n2") })
 		_, err := s.client(nil).Restart(t.Context(), seeds, cluster.ServiceSpec{All: true})
-		mentions(t, "restart --all", err, "no other node can run db", "n3 is in standby", "the plan did not say so")
+		mentions(t, "restart --all", err, "no other node can run db", "n3 is in standby", "not announced in the plan")
 	})
 }
 
@@ -56,7 +56,7 @@ func TestAResumedRunAsksAgainInTheMiddleOfATurn(t *testing.T) {
 		s.featureSets = map[string]string{"n2": "3.19.0", "n3": "3.19.0"}
 		s.atStep("n1", "unpace-1", func() { t.Error("pacemaker stops on n1") })
 		_, err = c.Resume(t.Context(), seeds, "")
-		mentions(t, "op resume", err, "pacemaker could not join again")
+		mentions(t, "op resume", err, "Pacemaker would be unable to rejoin")
 	})
 }
 
@@ -69,7 +69,7 @@ func TestARollingRunStaysOpenIfSomethingDoesNotRunAtItsEnd(t *testing.T) {
 		if open, isOpen := errors.AsType[*operation.UnfinishedOpError](err); !isOpen || !open.IsPaused {
 			t.Fatal(err)
 		}
-		mentions(t, "restart", err, "not everything runs as before: db")
+		mentions(t, "restart", err, "some resources have not fully recovered: db")
 		s.standby = nil
 		if task, err := c.Resume(t.Context(), seeds, ""); err != nil || !task.Done {
 			t.Errorf("op resume: %v", err)

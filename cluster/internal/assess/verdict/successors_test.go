@@ -72,7 +72,7 @@ func TestARollingRunPausesIfTheStandbyDoesNotCatchUpInTime(t *testing.T) {
 		if open, isOpen := errors.AsType[*operation.UnfinishedOpError](err); !isOpen || !open.IsPaused || time.Since(began) < 5*time.Minute {
 			t.Fatalf("after %s: %v", time.Since(began), err)
 		}
-		mentions(t, "reboot", err, "it cannot be promoted on n2 (score -1000)")
+		mentions(t, "reboot", err, "the resource cannot be promoted on n2 (score -1000)")
 		if task, err := c.Resume(t.Context(), seeds, ""); err != nil || !task.Done {
 			t.Errorf("op resume: %v", err)
 		}
@@ -127,7 +127,7 @@ func TestAScoreCountsOnlyWhenTheMonitorHasConfirmedIt(t *testing.T) {
 			}
 			mentions(t, "ok-to-stop", s.okToStop(t, "n1"), "db has only just started on n2")
 			_, err := s.plan(t, command, "n1", asUsual)
-			mentions(t, command, err, "it cannot be promoted on n2 (score -1000) and n3 (score -INFINITY)")
+			mentions(t, command, err, "the resource cannot be promoted on n2 (score -1000) and n3 (score -INFINITY)")
 		})
 	}
 }
@@ -136,7 +136,7 @@ func TestAPrimaryWhoseStandbyIsNotRunningHasNoSuccessor(t *testing.T) {
 	s := newSite(t, 2).withPacemaker(t, database("db"))
 	s.standby = []string{"n2"}
 	_, err := s.plan(t, "reboot", "n1", asUsual)
-	mentions(t, "reboot", err, "no other node can take the promoted role of db", "n2 is in standby", "--force")
+	mentions(t, "reboot", err, "db cannot be promoted on any other node", "n2 is in standby", "--force")
 }
 
 func TestNothingHidesAMissingSuccessor(t *testing.T) {
@@ -155,7 +155,7 @@ func TestNothingHidesAMissingSuccessor(t *testing.T) {
 		s := newSite(t, 3).withPacemaker(t, db)
 		arrange(s)
 		_, err := s.plan(t, "stop", "n1", asUsual)
-		mentions(t, name, err, "no other node can take the promoted role of db")
+		mentions(t, name, err, "db cannot be promoted on any other node")
 	}
 }
 
@@ -182,7 +182,7 @@ func TestAStopAsksForASuccessorAgainWhenItBegins(t *testing.T) {
 				db.scores["n2"], db.scores["n3"] = "-1000", "-1000"
 				return true, nil
 			}))
-			mentions(t, name, err, "no other node can take the promoted role of db")
+			mentions(t, name, err, "db cannot be promoted on any other node")
 			if !s.Machine("n1").Active("pacemaker") {
 				t.Errorf("%s: pacemaker was stopped", name)
 			}

@@ -33,7 +33,7 @@ func TestCorosyncStopsOnlyAfterTheTasksOfItsNode(t *testing.T) {
 				awaited = op.AwaitedNodesOf(step.Do.Ops[0])
 			case strings.HasPrefix(step.What, "stop corosync") && !slices.Equal(awaited, step.Do.Nodes):
 				t.Errorf("%s: %q follows a wait for %v", command, step.What, awaited)
-			case !strings.HasPrefix(step.What, "check that no guest") && !strings.HasPrefix(step.ID, "ha-off"):
+			case !strings.HasPrefix(step.What, "check that no new guests") && !strings.HasPrefix(step.ID, "ha-off"):
 				awaited = nil
 			}
 		}

@@ -33,7 +33,7 @@ func TestTheLastOfTwoNodesIsNotRestarted(t *testing.T) {
 	s.Lose("n2")
 	for _, command := range []string{"restart", "restart --all", "conf set --restart"} {
 		_, err := s.plan(t, command, "n1", asUsual)
-		mentions(t, command, err, "loses quorum", "quorum would return only with n2")
+		mentions(t, command, err, "would lose quorum", "to regain quorum, you would have to bring n2 back online")
 		if err != nil && strings.Contains(err.Error(), "stop --all") {
 			t.Errorf("%s: the remedy would keep the cluster down too: %v", command, err)
 		}
@@ -51,7 +51,7 @@ func TestAStopOfAllSaysForWhomQuorumWillWait(t *testing.T) {
 		s := newSite(t, 3, setting)
 		s.Lose("n3")
 		p, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, s.View(t))
-		if err != nil || strings.Contains(p.Notes.Error(), "quorum returns only with n3") != waits {
+		if err != nil || strings.Contains(p.Notes.Error(), "will not regain quorum without n3") != waits {
 			t.Errorf("%s: %v, %v", setting, p, err)
 		}
 	}
@@ -60,7 +60,7 @@ func TestAStopOfAllSaysForWhomQuorumWillWait(t *testing.T) {
 func TestAForecastThatFailsIsNoYes(t *testing.T) {
 	s := newSite(t, 3).withPacemaker(t, onlyOnN1())
 	s.simulateErr = errors.New("crm_simulate: timed out")
-	mentions(t, "ok-to-stop", s.okToStop(t, "n1"), "it is unknown where resources will move: crm_simulate: timed out")
+	mentions(t, "ok-to-stop", s.okToStop(t, "n1"), "cannot predict where resources will move: crm_simulate: timed out")
 }
 
 func TestAnOutageIsAnnouncedWithItsReasonOrForbidden(t *testing.T) {
@@ -81,8 +81,8 @@ func TestAnOutageIsAnnouncedWithItsReasonOrForbidden(t *testing.T) {
 func TestWhyAResourceCannotMove(t *testing.T) {
 	app := resource{id: "app"}
 	for want, prepare := range map[string]func(*site){
-		"n2 is in standby; n3 is offline": func(s *site) { s.standby = []string{"n2", "n4"}; s.Lose("n3") },
-		"shutdown-lock keeps it on n1":    func(s *site) { s.constraints.HasShutdownLock = true },
+		"n2 is in standby; n3 is offline":                              func(s *site) { s.standby = []string{"n2", "n4"}; s.Lose("n3") },
+		"shutdown-lock is enabled, so the resource stays locked to n1": func(s *site) { s.constraints.HasShutdownLock = true },
 	} {
 		s := newSite(t, 4).withPacemaker(t, app)
 		prepare(s)
@@ -93,7 +93,7 @@ func TestWhyAResourceCannotMove(t *testing.T) {
 func TestShutdownLockDoesNotHoldWhatADrainMoves(t *testing.T) {
 	s := newSite(t, 3).withPacemaker(t, resource{id: "app"})
 	s.constraints.HasShutdownLock = true
-	for command, want := range map[string]string{"reboot": "app: n1 -> n2", "stop": "app: stops, shutdown-lock keeps it on n1"} {
+	for command, want := range map[string]string{"reboot": "app: n1 -> n2", "stop": "app: stops (locked to n1 by shutdown-lock)"} {
 		if p, err := s.plan(t, command, "n1", asUsual); err != nil || p.Resources[0].String() != want {
 			t.Errorf("%s: %+v, %v", command, p, err)
 		}
@@ -113,8 +113,8 @@ func TestAPromotedResourceStopsWithoutASuccessorOnlyByForce(t *testing.T) {
 	s := newSite(t, 3).withPacemaker(t, db)
 	for _, command := range stoppingCommands {
 		_, err := s.plan(t, command, "n1", asUsual)
-		mentions(t, command, err, "no other node can take the promoted role of db", "--force")
-		if p, err := s.plan(t, command, "n1", forced); err != nil || !strings.Contains(p.Notes.Error(), "promoted role of db") {
+		mentions(t, command, err, "db cannot be promoted on any other node", "--force")
+		if p, err := s.plan(t, command, "n1", forced); err != nil || !strings.Contains(p.Notes.Error(), "db cannot be promoted") {
 			t.Errorf("%s --force: %v", command, err)
 		}
 	}
@@ -123,7 +123,7 @@ func TestAPromotedResourceStopsWithoutASuccessorOnlyByForce(t *testing.T) {
 func TestTheLastOldPacemakerIsNotRestarted(t *testing.T) {
 	s := newSite(t, 3).withPacemaker(t)
 	s.featureSets = map[string]string{"n1": "3.19.0", "n2": "3.17.4"}
-	const tooOld = "it has feature set 3.16.1 there, and the nodes that stay have 3.17.4"
+	const tooOld = "this node has feature set 3.16.1, but the remaining nodes have 3.17.4"
 	for _, command := range []string{"restart", "reboot", "conf set --restart"} {
 		_, err := s.plan(t, command, "n3", asUsual)
 		mentions(t, command, err, tooOld, "upgrade n3")
@@ -150,7 +150,7 @@ func TestWhatGoesDownWithTheMachine(t *testing.T) {
 		t.Errorf("reboot with a guest: %v", err)
 	}
 	_, err := s.plan(t, "reboot", "n3", asUsual)
-	mentions(t, "reboot", err, "Ceph cannot do without this node: unsafe")
+	mentions(t, "reboot", err, "Ceph reports that this node is not safe to stop: unsafe")
 	if p, err := s.plan(t, "restart --all", "", asUsual); err != nil || len(p.Notes) > 0 {
 		t.Errorf("a restart of corosync leaves guests and Ceph alone: %v", err)
 	}
@@ -169,7 +169,7 @@ func TestAPromotedResourceStaysIfItsSuccessorIsUnknown(t *testing.T) {
 	s := newSite(t, 3).withPacemaker(t, resource{id: "db", isPromotable: true})
 	s.simulateErr = errors.New("timed out")
 	_, err := s.plan(t, "reboot", "n1", asUsual)
-	mentions(t, "reboot", err, "it is unknown whether another node can take the promoted role of db")
+	mentions(t, "reboot", err, "cannot determine whether db can be promoted on another node")
 }
 
 func TestARemovalWarnsOfAFenceRaceOnlyWithoutADelay(t *testing.T) {
@@ -189,28 +189,30 @@ func TestALossOfQuorumNamesWhatIsMissing(t *testing.T) {
 	if err := s.Device("ffsplit", "n1", "n2"); err != nil {
 		t.Fatal(err)
 	}
-	for active, want := range map[string]string{"failed": "corosync-qdevice is not running on n2", "active": "corosync-qdevice casts no vote on n2"} {
+	for active, want := range map[string]string{
+		"failed": "corosync-qdevice, which is not running on n2", "active": "corosync-qdevice is not voting on n2",
+	} {
 		s.edit = func(f *node.Facts) {
 			f.Units["corosync-qdevice"] = node.Unit{Loaded: true, Active: active}
 			if f.Runtime != nil {
 				f.Runtime.Quorum.Members[1].Qdevice = "NA,NV,NMW"
 			}
 		}
-		mentions(t, "ok-to-stop", s.okToStop(t, "n1"), "loses quorum", want)
+		mentions(t, "ok-to-stop", s.okToStop(t, "n1"), "would lose quorum", want)
 		_, err := s.plan(t, "restart", "n1", asUsual)
 		mentions(t, "restart", err, want)
-		mentions(t, "both", s.okToStop(t, "n1", "n2"), "stop fewer nodes")
+		mentions(t, "both", s.okToStop(t, "n1", "n2"), "Stop fewer nodes")
 	}
 
 	s = newSite(t, 3)
 	s.Lose("n3")
-	mentions(t, "an offline node", s.okToStop(t, "n1"), "bring back n3 first")
+	mentions(t, "an offline node", s.okToStop(t, "n1"), "Bring n3 back online first")
 }
 
 func TestAResourceThatStartsAtBootIsAnOutageOfAReboot(t *testing.T) {
 	s := newSite(t, 3).withPacemaker(t, resource{id: "web"})
 	s.sections = map[string]map[string]string{"n2": {"enabled": "web"}}
-	reason := []string{"n2: web is a resource of pacemaker and also starts at boot", "systemctl disable web"}
+	reason := []string{"n2: web is a Pacemaker resource, but is also enabled at boot", "systemctl disable web"}
 
 	mentions(t, "ok-to-stop", s.okToStop(t, "n2"), append(reason, "--accept left-to-do:web")...)
 	for _, command := range []string{"reboot", "stop --poweroff"} {

@@ -63,7 +63,7 @@ func TestDoctorNotesAPinnedResourceUntilItIsAccepted(t *testing.T) {
 		t.Errorf("a sound cluster: %+v", d)
 	}
 	bindApp(s)
-	mentions(t, diagnose().Notes, "app would stay down: the constraint pin", "whatif: node n2", "--accept resource:app")
+	mentions(t, diagnose().Notes, "app would stay down: constraint pin", "whatif: node n2", "--accept resource:app")
 	if d := diagnose("resource:app"); len(d.Notes) > 0 {
 		t.Errorf("accepted, and still noted: %v", d.Notes)
 	}

@@ -33,10 +33,10 @@ func TestDoctorTellsLimitsFromWhatNeedsChecking(t *testing.T) {
 		note    string
 		isLimit bool
 	}{
-		{"a resource that is pinned", bannedBy(`<rsc_location id="pin" node="n1"/>`), "the constraint pin", true},
-		{"or pinned by a rule", bannedBy(rule("#uname")), "the constraint pin", true},
-		{"standbys that have lost their gateway", bannedBy(rule("pingd")), "the constraint pin", false},
-		{"a ban of unknown origin", bindApp, "the constraint pin", false},
+		{"a resource that is pinned", bannedBy(`<rsc_location id="pin" node="n1"/>`), "constraint pin", true},
+		{"or pinned by a rule", bannedBy(rule("#uname")), "constraint pin", true},
+		{"standbys that have lost their gateway", bannedBy(rule("pingd")), "constraint pin", false},
+		{"a ban of unknown origin", bindApp, "constraint pin", false},
 		{"a pin to two nodes, of which one is in standby", func(s *site) {
 			bannedBy(`<rsc_location id="pin" node="n1"/>`)(s)
 			s.state.Bans, s.state.Nodes[2].Standby = s.state.Bans[:1], true

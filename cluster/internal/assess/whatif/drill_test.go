@@ -33,10 +33,10 @@ func TestADrillBlocksOnlyTheClustersTraffic(t *testing.T) {
 	const fromN2 = "udp,10.0.0.1,5405 udp,10.0.1.1,5406"
 	for words, want := range map[string]string{
 		"link 1":   "block link 1 for 60 s; n1 udp,10.0.1.2,5406; n2 udp,10.0.1.1,5406",
-		"arbiter":  "block the arbiter for 60 s; n1 tcp,192.0.2.9,5403; n2 tcp,192.0.2.9,5403",
-		"split n2": "cut off n2 for 60 s, which gets n2 fenced for real; n2 " + fromN2,
-		"node n2":  "cut off n2 for 60 s, which gets n2 fenced for real; n2 " + fromN2 + " tcp,192.0.2.9,5403",
-		"split n1": "cut off n1 for 60 s, which gets n2 fenced for real; n2 " + fromN2,
+		"arbiter":  "block traffic to the arbiter for 60 s; n1 tcp,192.0.2.9,5403; n2 tcp,192.0.2.9,5403",
+		"split n2": "isolate n2 for 60 s (n2 will actually be fenced); n2 " + fromN2,
+		"node n2":  "isolate n2 for 60 s (n2 will actually be fenced); n2 " + fromN2 + " tcp,192.0.2.9,5403",
+		"split n1": "isolate n1 for 60 s (n2 will actually be fenced); n2 " + fromN2,
 	} {
 		p, err := s.planDrill(t, words, 0)
 		if err != nil {
@@ -72,7 +72,7 @@ func TestADrillLooksAgainAfterItsQuestion(t *testing.T) {
 		return true, nil
 	}
 	_, err := c.Drill(t.Context(), seeds, cluster.DrillSpec{Failure: []string{"link", "0"}})
-	mentions(t, err, "needs a healthy cluster")
+	mentions(t, err, "requires a healthy cluster")
 }
 
 func TestATimeoutDoesNotCostTheResultOfADrill(t *testing.T) {
@@ -84,7 +84,7 @@ func TestATimeoutDoesNotCostTheResultOfADrill(t *testing.T) {
 		defer cancel()
 		spec := cluster.DrillSpec{Failure: []string{"node", "n3"}, For: time.Hour}
 		_, err := s.client().Drill(ctx, seeds, spec)
-		mentions(t, err, "would end the drill before")
+		mentions(t, err, "the timeout is too short for a drill")
 
 		spec.For = time.Minute
 		time.AfterFunc(20*time.Second, func() { s.Machine("n3").Deaf = true })
@@ -150,10 +150,10 @@ func TestADrillIsRefused(t *testing.T) {
 		words, want string
 		lasts       time.Duration
 	}{
-		{unhealthy, "node n2", "needs a healthy cluster", 0},
-		{bound, "node n2", "may not survive node n2: app stops", 0},
+		{unhealthy, "node n2", "requires a healthy cluster", 0},
+		{bound, "node n2", "may not survive this failure (node n2): app stops", 0},
 		{bound, "node n1", "10s is too short", 10 * time.Second},
-		{newSite(t, 2).withPacemaker(t), "node n2", "a race decides", 0}, // whatif says yes to a power cut
+		{newSite(t, 2).withPacemaker(t), "node n2", "fence race", 0}, // whatif says yes to a power cut
 	} {
 		p, err := tt.site.planDrill(t, tt.words, tt.lasts)
 		if mentions(t, err, tt.want); p != nil {
@@ -176,7 +176,7 @@ func TestADrillReportsWhatHappens(t *testing.T) {
 			s.Machine("n3").Plug(true, 0)
 		}, "{quorum n1, n2, n3 n1, n2 true} {fenced none none false}"},
 		{"a node has to be started", "link 1", func(s *site, _ func()) { s.Machine("n3").Stop("corosync") }, "{whole again yes yes false}"},
-		{"Ctrl-C", "node n3", func(_ *site, interrupt func()) { interrupt() }, "the fault was ended early"},
+		{"Ctrl-C", "node n3", func(_ *site, interrupt func()) { interrupt() }, "the simulated failure was ended early"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

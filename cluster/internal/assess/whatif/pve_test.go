@@ -90,41 +90,44 @@ func TestWhatProxmoxVESurvives(t *testing.T) {
 	}{
 		{"a sound cluster", 3, add("ide2: tank:vm-100-cloudinit,media=cdrom"), nil},
 		{"a setting that is not read", 3, add("args: -bios /root/a"), []string{"the setting args of vm:100"}},
-		{"a processor that is too old", 3, add("cpu: x86-64-v3"), []string{"the processor of n1 lacks"}},
+		{"a processor that is too old", 3, add("cpu: x86-64-v3"), []string{"the CPU of n1 does not support"}},
 		{"two nodes and an arbiter", 2, withArbiter("bc:24:11:00:00:09"), nil},
 		{"a disk that is replicated to all", 3, replicate("n1", "n3"), nil},
 		{"two nodes without a third vote", 2, add(""), []string{"n1 or n2: no, quorum none, fenced the other", "[vm:100]", "qdevice add"}},
 		{"an arbiter that is a guest", 2, withArbiter("bc:24:11:00:00:01"),
-			[]string{"node n2: no, quorum none, fenced the other", "the arbiter is the guest vm:100 on n2", "outside this cluster"}},
+			[]string{"node n2: no, quorum none, fenced the other", "the arbiter runs in guest vm:100 on n2", "outside this cluster"}},
 		{"an arbiter that is a guest behind a router", 2, func(s *pveSite) {
 			s.withDevice(t, "ffsplit")
 			s.records["neighbours"] = "192.0.2.6 dev vmbr0 lladdr bc:24:11:00:00:06 REACHABLE"
 			s.guest += "ipconfig0: ip=192.0.2.9/28,gw=192.0.2.14"
-		}, []string{"the arbiter is the guest vm:100 on n2"}},
-		{"no HA master", 3, stop("pve-ha-crm", "n1", "n3"), []string{"node n2: no", "pve-ha-crm runs on no other node"}},
+		}, []string{"the arbiter runs in guest vm:100 on n2"}},
+		{"no HA master", 3, stop("pve-ha-crm", "n1", "n3"), []string{"node n2: no", "pve-ha-crm is not running on any other node"}},
 		{"one HA master", 3, stop("pve-ha-crm", "n1"), nil},
-		{"a node without pve-ha-lrm", 3, stop("pve-ha-lrm", "n1"), []string{"node n2: no", "pve-ha-lrm does not run on n1"}},
-		{"a local disk", 3, replicate(), []string{"node n2: no", "its local disk tank:vm-100-disk-1 is not replicated to n1"}},
-		{"a replica on one node of two", 3, replicate("n1"), []string{"node n2: unknown", "HA may also choose n3"}},
+		{"a node without pve-ha-lrm", 3, stop("pve-ha-lrm", "n1"), []string{"node n2: no", "pve-ha-lrm is not running on n1"}},
+		{"a local disk", 3, replicate(), []string{"node n2: no", "local disk tank:vm-100-disk-1 is not replicated to n1"}},
+		{"a replica on one node of two", 3, replicate("n1"), []string{"node n2: unknown", "HA may also select n3"}},
 		{"a replication job that is disabled", 3, func(s *pveSite) {
 			replicate("n1", "n3")(s)
 			s.files["replication.cfg"] = strings.Replace(s.files["replication.cfg"], "\ttarget n1", "\tdisable\n\ttarget n1", 1)
 		}, []string{"not replicated to n1"}},
 		{"a job that fails", 3, replicateWith("replication", `{"100":{"local/n1":{"last_sync":1,"fail_count":2,"error":"out of space"}}}`),
-			[]string{"node n2: no", "job 100-0 to n1 fails, and the replica is 2 h old: out of space", "100-1 to n3 has not finished its first run"}},
+			[]string{"node n2: no", "job 100-0 to n1 is failing (the replica is 2 h old): out of space",
+				"100-1 to n3 has not finished its first run"}},
 		{"a job that hangs", 3, replicateWith("replication-clock", "20000"), []string{"node n2: no", "100-0 to n1 is overdue"}},
 		{"no scheduler for jobs", 3, replicateWith("replication-units", "inactive\ninactive"),
 			[]string{"node n2: no", "(replica 10 min old)", "systemctl start pvescheduler"}},
-		{"a state of jobs that cannot be read", 3, replicateWith("replication", "{"), []string{"node n2: unknown", "100-0 to n1 is not known"}},
-		{"a replica that is gone", 3, replicateWith("datasets", "tank"), []string{"node n2: no", "n1 lacks the replica of tank:vm-100-disk-1"}},
+		{"a state of jobs that cannot be read", 3, replicateWith("replication", "{"),
+			[]string{"node n2: unknown", "cannot determine the status of replication job 100-0 to n1"}},
+		{"a replica that is gone", 3, replicateWith("datasets", "tank"),
+			[]string{"node n2: no", "the replica of tank:vm-100-disk-1 is missing on n1"}},
 		{"a detached disk and a snapshot", 3, add("unused0: tank:vm-100-disk-1\n[old]\nscsi1: tank:vm-100-disk-2"), nil},
 		{"a disk that replication skips", 3, func(s *pveSite) { replicate("n1", "n3")(s); s.guest += ",replicate=0" }, []string{"not replicated"}},
-		{"a USB device", 3, add("usb0: host=1234:5678"), []string{"moves [vm:100: n2 -> n1]", "vm:100 loses usb0"}},
-		{"a device", 3, add("hostpci0: 0000:01:00"), []string{"it uses hostpci0 of its node"}},
-		{"a bridge", 3, add("net1: virtio=BC:24:11:00:00:02,bridge=vmbr1"), []string{"n1 lacks the bridge vmbr1"}},
-		{"too little memory", 3, add("memory: 16384"), []string{"node n2: no", "n1 has too little memory"}},
+		{"a USB device", 3, add("usb0: host=1234:5678"), []string{"moves [vm:100: n2 -> n1]", "vm:100 will lose its local device usb0"}},
+		{"a device", 3, add("hostpci0: 0000:01:00"), []string{"the guest uses local device hostpci0"}},
+		{"a bridge", 3, add("net1: virtio=BC:24:11:00:00:02,bridge=vmbr1"), []string{"bridge vmbr1 does not exist on n1"}},
+		{"too little memory", 3, add("memory: 16384"), []string{"node n2: no", "n1 does not have enough memory"}},
 		{"a strict rule", 3, file("ha/rules.cfg", "node-affinity: pin\n\tnodes n2\n\tresources vm:100\n\tstrict 1\n"),
-			[]string{"the HA rule pin allows no other node"}},
+			[]string{"HA rule pin does not allow any other node"}},
 		{"a guest outside HA", 3, file("ha/manager_status", ""), []string{"vm:100 stops: not managed by HA", "ha-manager add"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -175,10 +178,10 @@ func TestHAIsRecommendedOnlyWhereItHelps(t *testing.T) {
 		more  string // of the guest's configuration
 		want  []string
 	}{
-		{"two nodes", 2, "", []string{"HA would not help: it is not safe with these votes", "quorum device"}},
-		{"a local disk", 3, localDisk, []string{"HA would not help: its local disk", "shared storage"}},
+		{"two nodes", 2, "", []string{"HA would not help: HA cannot be used safely with the current quorum configuration", "quorum device"}},
+		{"a local disk", 3, localDisk, []string{"HA would not help: local disk", "shared storage"}},
 		{"a local disk on two nodes", 2, localDisk, []string{"quorum device", "shared storage"}},
-		{"a device", 3, "hostpci0: 0000:01:00", []string{"HA would not help: it uses hostpci0"}},
+		{"a device", 3, "hostpci0: 0000:01:00", []string{"HA would not help: the guest uses local device hostpci0"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := newPVESite(t, tt.nodes)

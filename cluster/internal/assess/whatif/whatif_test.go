@@ -85,7 +85,8 @@ func TestWhatPacemakerSurvives(t *testing.T) {
 	}{
 		{"a node without a fence device", 3, "", func(s *site) {
 			s.parameters = []string{"pcmk_host_list=n1 n3"}
-		}, []string{"node n1 or n3: yes", "node n2: no, quorum the others, fenced none, moves [], stops [app]", "set up a fence device for n2"}},
+		}, []string{"node n1 or n3: yes", "node n2: no, quorum the others, fenced none, moves [], stops [app]",
+			"Configure a fence device for n2"}},
 		{"a device that runs only on its own target", 3, "", func(s *site) {
 			s.users = []string{"n3"}
 		}, []string{"node n1: yes", "node n3: no", "n3 cannot be fenced"}},
@@ -99,21 +100,24 @@ func TestWhatPacemakerSurvives(t *testing.T) {
 		{"a device that waits for a crash dump", 3, "node n2", func(s *site) { s.state.Resources[0].Agent = "stonith:fence_kdump" },
 			[]string{": no", "cannot be fenced"}},
 		{"a node that is cut off without fencing", 3, "split n2", func(s *site) { s.state.Fencing = false },
-			[]string{": no", "may start before", "enable fencing"}},
+			[]string{": no", "may start elsewhere before", "Enable fencing"}},
 		{"a fencer that does not answer", 3, "node n2", func(s *site) { s.records["answer:0"] = "" }, []string{": unknown", "read the CIB"}},
 		{"a scheduler that fails", 3, "node n1", func(s *site) { s.records["graph:0"] = "" }, []string{": unknown", "crm_simulate"}},
-		{"a resource that is bound to one node", 3, "", bindApp, []string{"node n2: no", "app stops: the constraint pin keeps it off n1 and n3"}},
+		{"a resource that is bound to one node", 3, "", bindApp,
+			[]string{"node n2: no", "app stops: constraint pin bans the resource from n1 and n3"}},
 		{"a primary with a successor", 3, "node n2", addDatabase("5"), []string{": yes", "db (promoted): n2 -> n1"}},
-		{"a primary without one", 3, "node n2", addDatabase("-1000"), []string{": no", "stops [db]", "n1 (score -1000)", "caught up"}},
+		{"a primary without one", 3, "node n2", addDatabase("-1000"), []string{": no", "stops [db]", "n1 (score -1000)", "catch up"}},
 		{"two links on one NIC", 3, "", func(s *site) { s.edit = overNICs("eth0") },
-			[]string{"NIC eth0 of n2: yes, quorum the others, fenced that node, moves [app: n2 -> n1]", "move one of the links to another NIC"}},
+			[]string{"NIC eth0 of n2: yes, quorum the others, fenced that node, moves [app: n2 -> n1]",
+				"Move one of the links to another NIC"}},
 		{"two links on a bond", 3, "", func(s *site) { s.edit = overNICs("eth0", "eth1") }, []string{"NIC eth1 of n2: yes, quorum all"}},
-		{"two nodes race", 2, "split n1", func(*site) {}, []string{": unknown", "a race decides", "pcmk_delay_base"}},
+		{"two nodes race", 2, "split n1", func(*site) {}, []string{": unknown", "fence race", "pcmk_delay_base"}},
 		{"a random delay leaves it a race", 2, "split n1", delays("pcmk_delay_max", "15"), []string{": unknown"}},
 		{"a fixed delay decides it", 2, "split n1", delays("pcmk_delay_base", "n1:10s;n2:0"),
 			[]string{": yes, quorum that node, fenced the other"}},
 		{"two nodes that cannot fence wait", 2, "split n1", func(s *site) { s.users = []string{} }, []string{": no", "cannot fence each other"}},
-		{"two nodes without fencing", 2, "split n1", func(s *site) { s.state.Fencing = false }, []string{": no", "both partitions run app"}},
+		{"two nodes without fencing", 2, "split n1", func(s *site) { s.state.Fencing = false },
+			[]string{": no", "both partitions would run app"}},
 		{"no quorum stops all", 3, "node n1 n3", policy("stop"), []string{": no, quorum none, fenced none, moves [], stops [app]"}},
 		{"or freezes it", 3, "node n1 n3", policy("freeze"), []string{": no, quorum none, fenced none, moves [], stops []"}},
 		{"or resets the node", 3, "node n1 n3", policy("suicide"), []string{": no, quorum none, fenced n2"}},
@@ -144,7 +148,8 @@ func TestWhoKeepsQuorum(t *testing.T) {
 		{"two_node splits the brain", newSite(t, 2), "split n2", []string{": no, quorum all", "split brain", "qdevice add"}},
 		{"an even split", newSite(t, 4), "split n1,n2", []string{": no, quorum none", "qdevice add"}},
 		{"the tie breaker", newSite(t, 4, "quorum.auto_tie_breaker=1"), "split 3,4", []string{"split n3,n4: yes, quorum n1, n2"}},
-		{"last_man_standing is too slow", newSite(t, 3, "quorum.last_man_standing=1"), "node n1 n2", []string{": no", "one after the other"}},
+		{"last_man_standing is too slow", newSite(t, 3, "quorum.last_man_standing=1"), "node n1 n2",
+			[]string{": no", "only helps if nodes fail one at a time"}},
 		{"lms keeps the last node", newSite(t, 3).withDevice(t, "lms"), "node n1 n2", []string{": yes, quorum n3"}},
 		{"ffsplit does not", newSite(t, 3).withDevice(t, "ffsplit"), "node n1 n2", []string{": no, quorum none"}},
 	} {
@@ -167,7 +172,7 @@ func TestTheArbiterFailsWithTheLinkThatCarriesIt(t *testing.T) {
 	s.records["connection"] = "0 0 [::ffff:10.0.0.1]:40000 [::ffff:10.0.0.9]:5403" // the address of n1
 	mentions(t, lines(s.whatIf(t, "link 0")), ": yes, quorum n2,")
 	s.records["connection"] = ""
-	mentions(t, lines(s.whatIf(t, "link 0")), ": unknown", "over which network")
+	mentions(t, lines(s.whatIf(t, "link 0")), ": unknown", "cannot determine which network")
 }
 
 func TestAnArbiterOnAMemberFailsWithIt(t *testing.T) {
@@ -179,15 +184,16 @@ func TestAnArbiterOnAMemberFailsWithIt(t *testing.T) {
 func TestAMemberThatDoesNotAnswerIsNoYes(t *testing.T) {
 	s := newSite(t, 3)
 	s.Machine("n3").Deaf = true
-	mentions(t, lines(s.whatIf(t, "node n2")), ": unknown", "n3 is a member, but does not answer")
+	mentions(t, lines(s.whatIf(t, "node n2")), ": unknown", "n3 is a member, but is not responding")
 }
 
 func TestBadFailuresAreRefused(t *testing.T) {
 	s := newSite(t, 3)
 	for words, want := range map[string]string{
-		"n1": `"n1" is no failure`, "node": "needs the names", "node n9": "no such node", "link": "one number", "link 8": "one number",
-		"link 2": "no link 2", "arbiter": "no quorum device", "arbiter q1": "no argument", "split n1 n2": "joined by commas",
-		"split n1,n2,n3": "both sides",
+		"n1": `unknown failure type "n1"`, "node": "requires at least one node name", "node n9": "no such node",
+		"link": "requires a link number", "link 8": "requires a link number",
+		"link 2": "no link 2", "arbiter": "no quorum device", "arbiter q1": "no argument", "split n1 n2": "comma-separated list",
+		"split n1,n2,n3": "at least one member on each side",
 	} {
 		_, err := s.client().WhatIf(t.Context(), seeds, cluster.FailureSpec{Failure: strings.Fields(words)})
 		mentions(t, err, want)
@@ -196,15 +202,15 @@ func TestBadFailuresAreRefused(t *testing.T) {
 	s.Die("n3")
 	s.Settle()
 	_, err := s.client().WhatIf(t.Context(), seeds, cluster.FailureSpec{})
-	mentions(t, err, "no quorum")
+	mentions(t, err, "has already lost quorum")
 }
 
 func TestStatusQualifiesItsPromise(t *testing.T) {
 	for want, plant := range map[string]func(*site){
-		"":                                      addDatabase("5"),
-		"no other node can take app":            bindApp,
-		"no other node can take db":             addDatabase("-1000"),
-		"maintenance mode recovers no resource": func(s *site) { s.state.Maintenance = true },
+		"":                          addDatabase("5"),
+		"no other node can run app": bindApp,
+		"no other node can run db":  addDatabase("-1000"),
+		"resources are not recovered in maintenance mode": func(s *site) { s.state.Maintenance = true },
 	} {
 		s := newSite(t, 3).withPacemaker(t)
 		plant(s)
@@ -254,12 +260,12 @@ func TestAResourceThatStartsAtBootIsOneFault(t *testing.T) {
 	if len(found) != 1 || !found[0].IsFault || slices.ContainsFunc(outcomes, func(o whatif.Outcome) bool { return !o.Survived }) {
 		t.Fatalf("%+v", found)
 	}
-	mentions(t, found[0], "also starts at boot on n1, n2, n3", "systemctl disable web", "left-to-do:web")
+	mentions(t, found[0], "also enabled at boot on n1, n2, n3", "systemctl disable web", "left-to-do:web")
 }
 
 func TestALinkIsUnknownIfItsUsersCannotBeRead(t *testing.T) {
 	s := newSite(t, 3).withPacemaker(t)
 	s.state.Resources[1].Agent = "systemd:app"
 
-	mentions(t, lines(s.whatIf(t, "link 1")), "link 1: unknown", "it is unknown what the resources need")
+	mentions(t, lines(s.whatIf(t, "link 1")), "link 1: unknown", "cannot determine resource requirements")
 }

@@ -53,7 +53,7 @@ var faults = []fault{
 	}, facts: map[string]func(*cluster.Facts){
 		"n1": usingNow("10.0.0.93"), "n2": usingNow("10.0.0.93"),
 		"n3": usingNow("10.0.0.3"), "n4": usingNow("10.0.0.3"), "n5": usingNow("10.0.0.3"),
-	}, code: cluster.CodeOldAddress, command: "clusterctl restart n1 n2", shows: "corosync on n1 uses 10.0.0.93"},
+	}, code: cluster.CodeOldAddress, command: "clusterctl restart n1 n2", shows: "corosync on n1 is using 10.0.0.93"},
 	{name: "a node that failed", plant: func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
 		facts: map[string]func(*cluster.Facts){"n3": func(f *cluster.Facts) {
 			f.Units["corosync"] = cluster.Unit{Loaded: true, Active: "failed", Enabled: true}
@@ -123,7 +123,7 @@ var faults = []fault{
 		for _, n := range v.Nodes {
 			n.Facts.UID = 1000
 		}
-	}, code: cluster.CodeNotRoot, shows: "on the nodes"},
+	}, code: cluster.CodeNotRoot, shows: "on all nodes"},
 	{name: "a program that is gone", plant: func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
 		facts: map[string]func(*cluster.Facts){"n3": func(f *cluster.Facts) {
 			f.Corosync = cluster.Version{}
@@ -156,7 +156,7 @@ var faults = []fault{
 	{name: "a cable that is out", plant: func(w *clustertest.World) { w.Machine("n3").Side(1) },
 		facts: map[string]func(*cluster.Facts){"n3": func(f *cluster.Facts) {
 			f.Signs.Interfaces[0].Carrier, f.Signs.Interfaces[1].Carrier = false, false
-		}}, code: cluster.CodeNoCarrier, node: "n3", shows: "link 1: its interface eth1"},
+		}}, code: cluster.CodeNoCarrier, node: "n3", shows: "link 1: interface eth1"},
 	{name: "an address that is gone", facts: map[string]func(*cluster.Facts){"n3": func(f *cluster.Facts) { f.Signs.Interfaces[1].Addrs = nil }},
 		code: cluster.CodeNoAddr, node: "n3", command: "ssh root@n3 ip addr add 10.0.1.3/24 dev eth1"},
 	{name: "an address that another node has", facts: map[string]func(*cluster.Facts){
@@ -164,7 +164,7 @@ var faults = []fault{
 		"n2": func(f *cluster.Facts) {
 			f.Signs.Interfaces[1].Addrs = append(f.Signs.Interfaces[1].Addrs, netip.MustParsePrefix("10.0.1.3/24"))
 		},
-	}, code: cluster.CodeWrongNode, node: "n3", shows: "on n2"},
+	}, code: cluster.CodeWrongNode, node: "n3", shows: "is assigned to n2"},
 	{name: "an MTU that differs", facts: map[string]func(*cluster.Facts){"n2": func(f *cluster.Facts) { f.Signs.Interfaces[0].MTU = 1400 }},
 		code: cluster.CodeMTU, node: "n2", command: "ssh root@n2 ip link set eth0 mtu 1500"},
 	{name: "packets that are too large", facts: map[string]func(*cluster.Facts){
@@ -193,7 +193,8 @@ var faults = []fault{
 		clustertest.Replacing(w, "config_version: 1", "config_version: 2", "n2")
 	}, code: cluster.CodeAhead, node: "n2"},
 	{name: "a node that is off", plant: func(w *clustertest.World) { w.Die("n3") }, code: cluster.CodeUnreachable, node: "n3"},
-	{name: "a member without SSH", plant: func(w *clustertest.World) { w.Machine("n3").Deaf = true }, code: cluster.CodeUnreachable, node: "n3", shows: "count it as a member"},
+	{name: "a member without SSH", plant: func(w *clustertest.World) { w.Machine("n3").Deaf = true },
+		code: cluster.CodeUnreachable, node: "n3", shows: "still see it as a member"},
 	{name: "waiting for all", nodes: 2, plant: func(w *clustertest.World) {
 		w.Machine("n1").Stop("corosync")
 		w.Die("n2")
@@ -249,16 +250,17 @@ var faults = []fault{
 	{name: "files that are newer than the one in /etc/pve", pve: true, plant: func(w *clustertest.World) {
 		clustertest.Replacing(w, "config_version: 1", "config_version: 2", "n1", "n2", "n3")
 		w.Machine("n1").Reload()
-	}, code: cluster.CodeConfigDrift, command: "clusterctl conf sync", shows: "(version 2) is newer than that in /etc/pve (version 1)"},
+	}, code: cluster.CodeConfigDrift, command: "clusterctl conf sync", shows: "(version 2) is newer than the copy in /etc/pve (version 1)"},
 	{name: "another file in /etc/pve", pve: true, plant: func(w *clustertest.World) {
 		w.Machine("n1").Publish(w.Machine("n1").Published() + "# mine\n")
-	}, code: cluster.CodeConfigDrift, command: "clusterctl conf sync", shows: "/etc/pve/corosync.conf (version 1) is not that of the cluster"},
+	}, code: cluster.CodeConfigDrift, command: "clusterctl conf sync",
+		shows: "/etc/pve/corosync.conf (version 1) differs from the cluster's"},
 	{name: "a newer file without quorum", pve: true, plant: func(w *clustertest.World) {
 		w.Machine("n2").Crash()
 		w.Machine("n3").Crash()
 		clustertest.Replacing(w, "config_version: 1", "config_version: 2", "n1")
 		w.Machine("n1").Reload()
-	}, code: cluster.CodeConfigDrift, node: "n1", shows: "is newer than that in /etc/pve"},
+	}, code: cluster.CodeConfigDrift, node: "n1", shows: "is newer than the copy in /etc/pve"},
 	{name: "a token that is short", plant: func(w *clustertest.World) {
 		clustertest.Replacing(w, "totem {", "totem {\n\ttoken: 300", "n1", "n2", "n3")
 	}, code: "short-token", command: "clusterctl conf unset totem.token"},
@@ -386,8 +388,12 @@ func TestDoctorStartsNoCorosyncWithPmxcfs(t *testing.T) {
 // The last resort is told in words, with its danger, and never as the command.
 func TestDoctorSpellsOutTheLastResort(t *testing.T) {
 	for name, want := range map[string]string{
-		"three of five off": "bring back n3, n4 or n5; if that is impossible: make sure that n3, n4 and n5 are switched off, because two clusters at once destroy data, and then: clusterctl -H n1 expected 2",
-		"waiting for all":   "bring back n2; if that is impossible: make sure that n2 is switched off, because two clusters at once destroy data, and then: ssh root@n1 corosync-cmapctl -s quorum.cancel_wait_for_all u8 1",
+		"three of five off": "Bring n3, n4 or n5 back online.\n" +
+			"If that is impossible, make sure that n3, n4 and n5 are powered off, or you risk split brain and data loss.\n" +
+			"Only after that, force quorum by lowering the expected votes:\n  clusterctl -H n1 expected 2",
+		"waiting for all": "Bring n2 back online.\n" +
+			"If that is impossible, make sure that n2 is powered off, or you risk split brain and data loss.\n" +
+			"Only after that, cancel wait_for_all:\n  ssh root@n1 corosync-cmapctl -s quorum.cancel_wait_for_all u8 1",
 	} {
 		i := slices.IndexFunc(faults, func(f fault) bool { return f.name == name })
 		c := cluster.Diagnose(faults[i].patient(t))[0]
@@ -424,7 +430,7 @@ func TestDoctorHasNoLastResortBesideNodesThatRun(t *testing.T) {
 	w.Machine("n4").Side(1)
 	causes := cluster.Diagnose(w.ExaminedView(t))
 	i := slices.IndexFunc(causes, func(c cluster.Cause) bool { return c.Code == cluster.CodeNotQuorate })
-	if i < 0 || causes[i].Remedy != "fix what keeps n3 and n4, where corosync runs, apart from the others" {
+	if i < 0 || causes[i].Remedy != "Restore communication with n3 and n4, where corosync is running in a separate partition." {
 		t.Errorf("got\n%s", clustertest.Describe(causes))
 	}
 	if text := clustertest.Describe(causes); strings.Contains(text, "clusterctl -H n1 expected") {
@@ -443,7 +449,7 @@ func TestDoctorDoesNotRestartANodeWithQuorum(t *testing.T) {
 	}
 	v.Nodes[1].Facts.Signs.Started, v.Nodes[1].Facts.Signs.KeyTime = time.Unix(1e9, 0), time.Unix(1e9+60, 0)
 	c := cluster.Diagnose(v)[0]
-	if c.Code != cluster.CodeKeyDrift || c.Command != "" || c.Fixable() || !strings.Contains(c.Remedy, "both sides have quorum") {
+	if c.Code != cluster.CodeKeyDrift || c.Command != "" || c.Fixable() || !strings.Contains(c.Remedy, "Both partitions have quorum") {
 		t.Errorf("got\n%s", clustertest.Describe([]cluster.Cause{c}))
 	}
 }
@@ -522,7 +528,7 @@ func TestDoctorTellsOfTheDeviceBesideOtherThings(t *testing.T) {
 // Where the only network is gone, doctor says how the cluster moves to another one. A
 // single cable is no reason for that.
 func TestDoctorMovesALinkWhoseNetworkIsGone(t *testing.T) {
-	const move = "; or, if that network is gone for good: clusterctl link set 0 --network 10.0.2.0/24"
+	const move = "\nIf the network is permanently gone, move the link to another one:\n  clusterctl link set 0 --network 10.0.2.0/24"
 	for unplugged := 1; unplugged <= 3; unplugged++ {
 		v := clustertest.Running(t, 3, 3, clustertest.OneLink).ExaminedView(t)
 		for _, n := range v.Nodes[:unplugged] {
@@ -536,14 +542,14 @@ func TestDoctorMovesALinkWhoseNetworkIsGone(t *testing.T) {
 }
 
 func TestDoctorCountsTheVoteOfADeadArbiter(t *testing.T) {
-	const removal = "then: switch the arbiter off too, and run clusterctl -H n1 qdevice remove --host-gone"
+	const removal = "Power off the arbiter too, and only then remove the quorum device:\n  clusterctl -H n1 qdevice remove --host-gone"
 	for _, tt := range []struct {
 		nodes      int
 		lost, want string
 	}{
 		{2, "n2", removal},
-		{4, "n3 n4", "then: clusterctl -H n1 expected 3"},
-		{4, "n2 n3 n4", removal + "; if quorum is still missing: clusterctl -H n1 expected 1"},
+		{4, "n3 n4", "Only after that, force quorum by lowering the expected votes:\n  clusterctl -H n1 expected 3"},
+		{4, "n2 n3 n4", removal + "\nIf the cluster still has no quorum, lower the expected votes:\n  clusterctl -H n1 expected 1"},
 	} {
 		w := clustertest.Running(t, tt.nodes, tt.nodes, nil)
 		p, err := w.PlanDevice(t, nil)

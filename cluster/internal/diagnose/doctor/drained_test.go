@@ -31,7 +31,7 @@ func TestDoctorNamesANodeThatWasLeftInStandby(t *testing.T) {
 			v.Nodes[1].Facts.IsDrained, state.Nodes[1].Standby = row.isMarked, row.isStandby
 			causes := cluster.Diagnose(v)
 			if row.isReported {
-				clustertest.WantCause(t, causes, problem.CodeDrained, "", "left n2 in standby", "clusterctl start n2")
+				clustertest.WantCause(t, causes, problem.CodeDrained, "", "n2 is still in standby", "clusterctl start n2")
 			} else if got := clustertest.Describe(causes); strings.Contains(got, "standby") {
 				t.Error(got)
 			}
@@ -45,7 +45,7 @@ func TestDoctorNamesALeftCopyOfRootsKeys(t *testing.T) {
 		t.Error(got)
 	}
 	v.Nodes[1].Facts.PVE.HasKeyCopy = true
-	if got := clustertest.Describe(cluster.Diagnose(v)); !strings.Contains(got, "a copy of root's keys in authorized_keys2") {
+	if got := clustertest.Describe(cluster.Diagnose(v)); !strings.Contains(got, "a copy of root's SSH keys in authorized_keys2") {
 		t.Error(got)
 	}
 }

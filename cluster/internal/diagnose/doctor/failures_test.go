@@ -28,7 +28,8 @@ func messages(ps problem.Problems) (all []string) {
 
 func TestWeaknessesAreRanked(t *testing.T) {
 	bmc := func(name string) whatif.Weakness {
-		return weakness(risk.Risk{Code: problem.CodePowerLoss, Message: name + " cannot be fenced: its BMC loses power with it"}, "power "+name)
+		return weakness(risk.Risk{Code: problem.CodePowerLoss, Message: name + " cannot be fenced: the node's BMC would lose power as well"},
+			"power "+name)
 	}
 	pin := func(id, name string) whatif.Weakness {
 		return weakness(risk.Risk{Code: problem.CodeResource, Resources: []string{id}, Message: "pinned to " + name, IsByDesign: true}, "node "+name)
@@ -36,7 +37,7 @@ func TestWeaknessesAreRanked(t *testing.T) {
 	unfenced := func(name string) whatif.Weakness {
 		return weakness(risk.Risk{Code: problem.CodeCannotFence, Message: name + " cannot be fenced"}, "link 0")
 	}
-	const noPower = "a node that loses power cannot be fenced: its BMC loses power with it (whatif: power n1, power n2)"
+	const noPower = "a node that loses power cannot be fenced, because its BMC loses power too (whatif: power n1, power n2)"
 
 	for _, tt := range []struct {
 		name           string

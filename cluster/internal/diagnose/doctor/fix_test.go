@@ -150,14 +150,14 @@ func TestMendPutsOneFileOnAllNodes(t *testing.T) {
 func TestMendRefuses(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	_, err := cluster.PlanMend(w.ExaminedView(t))
-	if err == nil || !strings.Contains(err.Error(), "corosync runs") {
+	if err == nil || !strings.Contains(err.Error(), "corosync is running") {
 		t.Errorf("with a cluster that runs: %v", err)
 	}
 	w.Trouble = nil
 	w.StopAll()
 	clustertest.Replacing(w, "ring0_addr: 10.0.0.2", "ring0_addr: n2.lan", "n1", "n2", "n3")
 	_, err = cluster.PlanMend(w.ExaminedView(t))
-	if err == nil || !strings.Contains(err.Error(), "no earlier /etc/corosync/corosync.conf that corosync would take is kept on the nodes") {
+	if err == nil || !strings.Contains(err.Error(), "no node has a valid earlier version of /etc/corosync/corosync.conf") {
 		t.Errorf("without a file to go back to: %v", err)
 	}
 }
@@ -319,11 +319,13 @@ func TestMendWaitsForAMajority(t *testing.T) {
 		return w.ExaminedView(t)
 	}
 	v := broken(3)
-	if _, err := cluster.PlanMend(v); err == nil || !strings.Contains(err.Error(), "n3, n4 and n5 may be running: what answers has 2 of 5 votes") {
+	const reason = "n3, n4 and n5 may still be running corosync, and would fall behind the restored file (only 2 of 5 votes are reachable)"
+	if _, err := cluster.PlanMend(v); err == nil || !strings.Contains(err.Error(), reason) {
 		t.Errorf("three of five may be running: %v", err)
 	}
 	c := cluster.Diagnose(v)[0]
-	if c.Fixable() || c.Command != "" || !strings.Contains(c.Remedy, "bring back n3, n4 or n5, or make sure that corosync does not run there") {
+	const remedy = "Bring n3, n4 or n5 back online, or make sure that corosync is not running on any offline node."
+	if c.Fixable() || c.Command != "" || !strings.Contains(c.Remedy, remedy) {
 		t.Errorf("doctor says:\n%s", clustertest.Describe([]cluster.Cause{c}))
 	}
 	v = broken(2)

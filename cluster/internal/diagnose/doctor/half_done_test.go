@@ -35,7 +35,7 @@ func TestAHalfSeparatedNodeIsOfferedBothDirections(t *testing.T) {
 		stopsCorosync bool
 		says          string
 	}{
-		"corosync runs":       {3, false, "corosync runs, and pmxcfs runs in local mode"},
+		"corosync runs":       {3, false, "pmxcfs is running in local mode (corosync is running)"},
 		"corosync is stopped": {3, true, "corosync is stopped"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -44,8 +44,9 @@ func TestAHalfSeparatedNodeIsOfferedBothDirections(t *testing.T) {
 			v := w.ExaminedView(t)
 			v.Nodes[1].Facts.PVE.Homes["n2"] = []string{"qemu-server/100.conf", "qemu-server/105.conf"}
 			causes := cluster.Diagnose(v)
-			clustertest.WantCause(t, causes, problem.CodeHalfDone, causes[0].Command, c.says, "keep pmxcfs from rejoining", "only its own /etc/pve has vm:105\n",
-				"to finish the separation: clusterctl separate n2", "clusterctl add n2 --keep-guests")
+			clustertest.WantCause(t, causes, problem.CodeHalfDone, causes[0].Command, c.says, "prevent pmxcfs from rejoining",
+				"only in this node's /etc/pve: vm:105\n",
+				"To finish the separation, run:\n  clusterctl separate n2", "clusterctl add n2 --keep-guests")
 			clustertest.WantNothingFixed(t, causes)
 			if len(causes) > 1 {
 				t.Error(clustertest.Describe(causes))
@@ -149,7 +150,7 @@ func TestAnEditWithoutAVersionIsTheOnlyCauseOfItsSplit(t *testing.T) {
 			}
 			causes := cluster.Diagnose(w.ExaminedView(t))
 			isOther := func(c cluster.Cause) bool { return c.Code != causes[0].Code }
-			clustertest.WantCause(t, causes, causes[0].Code, "", "edited without a new config_version", "sha512")
+			clustertest.WantCause(t, causes, causes[0].Code, "", "edited without increasing config_version", "sha512")
 			if slices.ContainsFunc(causes, isOther) || len(causes) > 1 {
 				t.Error(clustertest.Describe(causes))
 			}
@@ -171,7 +172,9 @@ func TestARemovedNodeThatBootsAgainMustNotStartItsStaleGuests(t *testing.T) {
 	if c.Code != problem.CodeHalfDone || !strings.Contains(c.Message, "do not start guest 102") {
 		t.Fatalf("%s: %s", c.Code, c.Message)
 	}
-	if order := regexp.MustCompile(`kill pve-guests.*pmxcfs -l.*mv \S+ /etc/pve/local/qemu-server/102.conf.*start pve-cluster.*join`); !order.MatchString(c.Remedy) {
+	order := regexp.MustCompile(
+		`(?s)kill pve-guests.*pmxcfs -l.*mv \S+ /etc/pve/local/qemu-server/102.conf.*start pve-cluster.*clusterctl join`)
+	if !order.MatchString(c.Remedy) {
 		t.Error(c.Remedy)
 	}
 }

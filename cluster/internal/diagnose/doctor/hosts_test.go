@@ -57,9 +57,10 @@ func TestDoctorEnablesCorosyncOnlyAsOnMostNodes(t *testing.T) {
 		nodes, enabled int
 		command, says  string
 	}{
-		{4, 1, "", "if it is disabled on purpose: clusterctl disable n1; if not: clusterctl enable n2 n3 n4"},
-		{2, 1, "", "corosync starts at boot on n1, but not on n2"},
-		{5, 3, "clusterctl enable n4 n5", "does not start when it boots"},
+		{4, 1, "", "If corosync is disabled on purpose, disable it on all nodes:\n  clusterctl disable n1\n" +
+			"Otherwise, enable it on all nodes:\n  clusterctl enable n2 n3 n4"},
+		{2, 1, "", "corosync is enabled at boot on n1, but not on n2"},
+		{5, 3, "clusterctl enable n4 n5", "corosync is not enabled at boot"},
 	} {
 		v := clustertest.Running(t, tt.nodes, tt.nodes, nil).ExaminedView(t)
 		for _, n := range v.Nodes[tt.enabled:] {
@@ -86,9 +87,9 @@ func TestDoctorsMTUAgreesWithTheInterfacesFile(t *testing.T) {
 		"the file is right": {[3]int{9000, 9000, 1500}, [3]int{9000, 9000, 9000},
 			"ssh root@n3 ip link set eth0 mtu 9000", ""},
 		"most nodes have drifted": {[3]int{1500, 1500, 9000}, [3]int{9000, 9000, 9000},
-			"ssh root@n1 ip link set eth0 mtu 9000", "on n1 and n2"},
+			"ssh root@n1 ip link set eth0 mtu 9000\nssh root@n2 ip link set eth0 mtu 9000", "on n1 and n2"},
 		"no file has it": {[3]int{1500, 1500, 1400}, [3]int{absent, absent, absent},
-			"ssh root@n3 ip link set eth0 mtu 1500", "until a reboot"},
+			"ssh root@n3 ip link set eth0 mtu 1500", "only until the next reboot"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
@@ -114,7 +115,8 @@ func TestDoctorDoesNotCallAChangeOfTheLastLinkSafe(t *testing.T) {
 	v := w.ExaminedView(t)
 	s := v.Nodes[2].Facts.Signs
 	s.Interfaces[0].MTU, s.HasIfupdown2, s.InterfacesFile = 1400, true, []byte("iface eth0 inet manual\n\tmtu 1400\n")
-	clustertest.WantCause(t, cluster.Diagnose(v), cluster.CodeMTU, "", "may cut the node off for a moment: clusterctl net set eth0")
+	clustertest.WantCause(t, cluster.Diagnose(v), cluster.CodeMTU, "",
+		"may briefly disconnect the node, because no other link is up:\n  clusterctl net set eth0")
 }
 
 // ifupdown cannot change an interface that is in use, so net set would refuse.
@@ -123,7 +125,7 @@ func TestDoctorsMTUWithoutIfupdown2(t *testing.T) {
 	s := v.Nodes[2].Facts.Signs
 	s.Interfaces[0].MTU, s.InterfacesFile = 1400, []byte("iface eth0 inet manual\n\tmtu 1400\n")
 	clustertest.WantCause(t, cluster.Diagnose(v), cluster.CodeMTU, "ssh root@n3 ip link set eth0 mtu 1500",
-		`write "mtu 1500" for eth0 into /etc/network/interfaces`)
+		`set "mtu 1500" for eth0 in /etc/network/interfaces`)
 }
 
 // n1 does not reach n3, whose MAC address ends in 03.
@@ -142,9 +144,9 @@ func TestDoctorReadsRoutesAndNeighbours(t *testing.T) {
 		command, says              string
 	}{
 		"a static entry": {direct, connected, entry + "99 PERMANENT", problem.CodeNeighbour, forget,
-			"it has 02:00:00:00:00:99, and n3 has 02:00:00:00:00:03"},
+			"n3 (10.0.0.3) has the wrong MAC address 02:00:00:00:00:99 (expected 02:00:00:00:00:03)"},
 		"a duplicate address": {direct, connected, entry + "02 REACHABLE",
-			problem.CodeNeighbour, forget, "n2 also uses 10.0.0.3"},
+			problem.CodeNeighbour, forget, "n2 is also using 10.0.0.3"},
 		"the right entry": {direct, connected, entry + "03 PERMANENT", cluster.CodePartition, "", ""},
 		"proxy ARP": {direct, connected, entry + "99 STALE\n10.0.0.2 dev eth0 lladdr 02:00:00:00:00:99 STALE",
 			cluster.CodePartition, "", ""},
@@ -177,7 +179,7 @@ func TestDoctorReadsRoutesAndNeighbours(t *testing.T) {
 				t.Fatal(err)
 			}
 			clustertest.WantCause(t, causes, tt.code, tt.command, tt.says)
-			if tt.code != cluster.CodePartition && strings.Contains(clustertest.Describe(causes), "nothing on the nodes explains it") {
+			if tt.code != cluster.CodePartition && strings.Contains(clustertest.Describe(causes), "No cause was found on the nodes") {
 				t.Errorf("got\n%s", clustertest.Describe(causes))
 			}
 		})
@@ -194,12 +196,12 @@ func TestDoctorNamesWhatTheArbiterHasLost(t *testing.T) {
 		"a new authority": {&cluster.Arbiter{Installed: true, Active: true, Authority: "new"},
 			problem.CodeCertificate, repair, "q1 has a new certificate authority"},
 		"no database": {&cluster.Arbiter{Installed: true},
-			problem.CodeCertificate, repair, "q1 has lost the certificate authority"},
+			problem.CodeCertificate, repair, "q1 no longer has the certificate authority"},
 		"no package": {&cluster.Arbiter{},
-			problem.CodeCertificate, repair + " --prepare", "q1 has lost the certificate authority"},
+			problem.CodeCertificate, repair + " --prepare", "q1 no longer has the certificate authority"},
 		"only stopped": {&cluster.Arbiter{Installed: true, Authority: "old"},
-			cluster.CodeDevice, repair, "corosync-qnetd does not run on q1"},
-		"a new host key": {nil, problem.CodeCertificate, "", "then: " + repair},
+			cluster.CodeDevice, repair, "corosync-qnetd is not running on q1"},
+		"a new host key": {nil, problem.CodeCertificate, "", "Then repair the quorum device setup:\n  " + repair},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := clustertest.Running(t, 2, 2, nil)

@@ -22,7 +22,7 @@ func causesWithOneNIC(t *testing.T, w *clustertest.World) []cluster.Cause {
 
 func TestLinksThatShareANICAreMentioned(t *testing.T) {
 	clustertest.WantCause(t, causesWithOneNIC(t, clustertest.Running(t, 3, 3, nil)), problem.CodeShared, "",
-		"warning shared-interface n2: links 0 and 1 both go over eth0")
+		"warning shared-interface n2: links 0 and 1 share eth0")
 }
 
 func TestTheTemporaryLinkOfLinkSetMayShareANIC(t *testing.T) {

@@ -39,17 +39,17 @@ func TestLogsAsPeopleSendThem(t *testing.T) {
 		{"orderly-stop-of-peer.log", "stopped [sql-c]", "sql-c", "do_shutdown of peer"},
 		{"node-without-a-name.log", "unknown [mq2] ongoing", "mq2 mq3", "mq2 was fenced"},
 		{"node-id-changes.log", "stopped [hv3], stopped [hv3] ongoing", "hv3", `gaps \[\]`},
-		{"controller-restarts.log", "crashed [nfs-west]", "nfs-west", "daemon of Pacemaker"},
-		{"resource-moves-after-failure.log", "unknown []", "", "haproxy failed on lb2. Then public-ip .* haproxy was started on lb3"},
-		{"waits-for-last-node.log", "unknown [node 4] no quorum", "node 2 node 3 node 4", "from 07:48:16 to 10:05:58.* waited for node 4"},
+		{"controller-restarts.log", "crashed [nfs-west]", "nfs-west", "A Pacemaker daemon crashed"},
+		{"resource-moves-after-failure.log", "unknown []", "", "haproxy failed on lb2. Afterwards, public-ip .* haproxy was started on lb3"},
+		{"waits-for-last-node.log", "unknown [node 4] no quorum", "node 2 node 3 node 4", "from 07:48:16 to 10:05:58.* waiting for node 4"},
 		{"time-of-a-quoted-line.log", "unknown [rack2-n4] ongoing", "rack2-n4", "23:58:17.*23:58:41 rack2-n1: node 'rack2-n4'"},
 		{"year-from-one-file", "frozen [pmx1]", "pmx1", "2023-05-08"},
-		{"fenced-by-hand.log", "fenced [san-b]", "san-b", "stonith_admin on san-a asked for it.* reboot san-b before"},
+		{"fenced-by-hand.log", "fenced [san-b]", "san-b", "requested by stonith_admin on san-a.* Reboot san-b before"},
 		{"fence-device-fails.log", "unknown [wiki3]", "wiki3",
-			"stonith_admin on wiki1.* bmc-wiki3 returned an error: Unable to connect/login.* repair the fence device"},
+			"stonith_admin on wiki1.* bmc-wiki3 returned an error: Unable to connect/login.* Check that the fence device"},
 		{"quorum-never-returns.log", "fenced [ftp1] no quorum ongoing", "ftp1",
-			"from 16:40:07 on. Then vsftpd was started on ftp2 without quorum"},
-		{"log-of-the-arbiter.log", "arbiter []", "", "node 1 of cluster shop, which was silent for 12.0 s"},
+			"from 16:40:07 onward. Afterwards, vsftpd was started on ftp2 without quorum"},
+		{"log-of-the-arbiter.log", "arbiter []", "", "node 1 of cluster shop, which had not responded for 12.0 s"},
 		{"pacemaker-without-corosync.log", "unknown [ldap2]", "ldap2", `not connect to corosync. \[08:30:02 ldap2: [^:]*info: Could not connect`},
 		{"two-pacemakers-without-corosync.log", "unknown [ldap2 ldap3]", "ldap2 ldap3", "on ldap2 and ldap3 could not"},
 		{"resource-fails-and-oom-kill.log", "unknown []", "", "haproxy failed on lb2.* an OOM kill"},
@@ -57,9 +57,9 @@ func TestLogsAsPeopleSendThem(t *testing.T) {
 
 		{"times-of-a-collector.log", "crashed [app3]", "app3", "2023-04-09 13:09:09"},
 		{"some-hosts-newest-first.log", "crashed [app3]", "app3", "15:14:32.*app1 and app2 kept quorum"},
-		{"fenced-and-cut-by-pager.log", "fenced [san-b]", "san-b", "reboot san-b before.*cut off, as by a pager"},
+		{"fenced-and-cut-by-pager.log", "fenced [san-b]", "san-b", "Reboot san-b before.*are truncated, so some causes"},
 		{"newest-first.log", "crashed [app3]", "app3", "app1 and app2 kept quorum.*read in reverse"},
-		{"cut-by-pager.log", "unknown [kvm-01], unknown [kvm-01]", "kvm-01", "cut off, as by a pager"},
+		{"cut-by-pager.log", "unknown [kvm-01], unknown [kvm-01]", "kvm-01", "are truncated, so some causes"},
 		{"times-of-a-terminal.log", "frozen [gw1]", "gw1", "09-24 03:35:03"},
 		{"with-unit.log", "crashed [mail3]", "mail3", "signal ABRT"},
 		{"zone-names.log", "crashed [erp3] ongoing", "erp3", "2025-07-16 09:28:30"},
@@ -73,7 +73,7 @@ func TestLogsAsPeopleSendThem(t *testing.T) {
 			}
 			expect(t, b.History, row.want, "")
 			told := fmt.Sprint(b.Incidents, " gaps ", b.Gaps, b.Assumptions)
-			if nodes := strings.Join(nodesOf(b.History), " "); nodes != row.nodes || !re(row.says).MatchString(told) {
+			if nodes := strings.Join(nodesOf(b.History), " "); nodes != row.nodes || !re("(?s)"+row.says).MatchString(told) {
 				t.Errorf("got the nodes %q and %s\nwant %q and %q", nodes, told, row.nodes, row.says)
 			}
 		})
@@ -114,7 +114,7 @@ func TestOtherDamageToTheSameLog(t *testing.T) {
 func TestLinesOfSystemctlStatusAreCut(t *testing.T) {
 	h := readLines(t, `corosync[1]: [KNET  ] link: host: 2 link: 0 is down
 		corosync[1]: [TOTEM ] Token has not been rece...4237 ms`)
-	if len(h.Incidents) != 1 || h.Incidents[0].Cause != Unknown || !strings.Contains(fmt.Sprint(h.Assumptions), "cut off") {
+	if len(h.Incidents) != 1 || h.Incidents[0].Cause != Unknown || !strings.Contains(fmt.Sprint(h.Assumptions), "are truncated") {
 		t.Errorf("got %v and %v", h.Incidents, h.Assumptions)
 	}
 }
@@ -125,15 +125,16 @@ func TestOnlyShortStepsBackReverseALog(t *testing.T) {
 	for _, at := range []string{"syslog:Oct 27 03:00:10", "syslog.1:Oct 20 03:00:10", "syslog.2:Oct 13 03:00:10"} {
 		rotated += at + down + at + up
 	}
-	expect(t, readText(t, rotated), "link-down [a node 2]", "failed 3 times, about every 7 days. The longest lasted 0.0 s")
-	expect(t, readText(t, "Oct 27 03:00:50"+up+"Oct 27 03:00:10"+down), "link-down [a node 2]", "failed for 40.0 s")
+	expect(t, readText(t, rotated), "link-down [a node 2]",
+		"went down 3 times, about every 7 days. The longest occurrence lasted 0.0 s")
+	expect(t, readText(t, "Oct 27 03:00:50"+up+"Oct 27 03:00:10"+down), "link-down [a node 2]", "went down for 40.0 s")
 }
 
 func TestADaemonThatIsRespawnedIsNoDeparture(t *testing.T) {
 	text := caseText(t, "controller-restarts")
 	exited := re(`terminated with signal.*`).ReplaceAllString(text, "exited with status 1 (Error occurred)")
 	for _, text := range []string{exited, strings.ReplaceAll(text, "19:26:48 nfs-east", "19:26:52 nfs-east")} {
-		expect(t, readText(t, text), "crashed [nfs-west]", "daemon of Pacemaker")
+		expect(t, readText(t, text), "crashed [nfs-west]", "A Pacemaker daemon crashed")
 	}
 }
 
@@ -158,15 +159,17 @@ func TestOtherSpellingsOfTheSameTrouble(t *testing.T) {
 		{"pacemakerd[1]: crit: Could not connect to Cluster Configuration Database API, error 2", "unknown [a]", "connect to corosync"},
 		{"crmd[1]: notice: Transition 3 action 5 (db_start_0 on b): expected 'ok' but got 'error'", "unknown []", "db failed on b."},
 		{`crmd[1]: notice: Result of monitor operation for db on remote1: not running
-			crmd[1]: notice: Result of start operation for db on remote2: ok`, "unknown []", "failed on remote1. Then db was started on remote2"},
+			crmd[1]: notice: Result of start operation for db on remote2: ok`, "unknown []",
+			"failed on remote1. Afterwards, db was started on remote2"},
 		{`pacemaker-fenced[1]: notice: Client stonith_admin.5 wants to fence (reboot) b using any device
 			pacemaker-fenced[1]: notice: Operation 'reboot' targeting b by 10.0.0.1 for stonith_admin.5@10.0.0.1: OK (complete)`,
-			"fenced [b]", "stonith_admin on 10.0.0.1 asked for it"},
-		{"corosync-qnetd[1]: Client 192.0.2.1:5 doesn't sent any message during 20000ms.", "arbiter []", "dropped 192.0.2.1:5"},
+			"fenced [b]", "requested by stonith_admin on 10.0.0.1"},
+		{"corosync-qnetd[1]: Client 192.0.2.1:5 doesn't sent any message during 20000ms.", "arbiter []", "disconnected 192.0.2.1:5"},
 		{`stonith-ng[1]: error: Operation 'reboot' [5] (call 2 from crmd.7) for host 'b' with device 'ipmi' returned: -201 (Generic error)
-			stonith-ng[1]: error: Operation reboot of b by a for crmd.7@a.1f: Generic error`, "unknown [b]", "repair the fence device ipmi"},
+			stonith-ng[1]: error: Operation reboot of b by a for crmd.7@a.1f: Generic error`,
+			"unknown [b]", "Check that the fence device ipmi"},
 		{`corosync[1]: [TOTEM ] Initializing transport (Kronosnet).
-			crmd[1]: crit: We were allegedly just fenced by b for b!`, "fenced [a]", "delay corosync's start"},
+			crmd[1]: crit: We were allegedly just fenced by b for b!`, "fenced [a]", "delay the start of corosync"},
 	} {
 		t.Run(row.lines, func(t *testing.T) { expect(t, readLines(t, row.lines), row.want, row.says) })
 	}
@@ -187,7 +190,7 @@ func TestLinesThatAreCutWithoutAMark(t *testing.T) {
 		sound := readText(t, text)
 		for width := 80; width <= 110; width++ {
 			cut := re(fmt.Sprintf(`(?m)^(.{%d}).+`, width)).ReplaceAllString(text, "$1")
-			if fault := compareDamaged(sound, readText(t, cut), "cut off"); fault != "" {
+			if fault := compareDamaged(sound, readText(t, cut), "are truncated"); fault != "" {
 				t.Errorf("%s, cut at column %d: %s", name, width, fault)
 			}
 		}
@@ -196,7 +199,7 @@ func TestLinesThatAreCutWithoutAMark(t *testing.T) {
 
 func TestWholeLinesAreNotTakenForCut(t *testing.T) {
 	lines := strings.SplitAfter(caseText(t, "resource-moves-after-failure"), "\n")
-	if table := readText(t, strings.Join(lines[7:], "")); strings.Contains(fmt.Sprint(table.Assumptions), "cut off") {
+	if table := readText(t, strings.Join(lines[7:], "")); strings.Contains(fmt.Sprint(table.Assumptions), "are truncated") {
 		t.Errorf("the scheduler's table has rows of one width: %v", table.Assumptions)
 	}
 	for _, lines := range soundLogs(t) {
@@ -206,7 +209,7 @@ func TestWholeLinesAreNotTakenForCut(t *testing.T) {
 				text += l.short()
 			}
 			b, err := ReadFiles(t.Context(), Files{Paths: []string{"-"}, Stdin: strings.NewReader(text)}, Spec{})
-			if err == nil && strings.Contains(fmt.Sprint(b.Assumptions), "cut off") {
+			if err == nil && strings.Contains(fmt.Sprint(b.Assumptions), "are truncated") {
 				t.Errorf("%v:\n%s", b.Assumptions, text)
 			}
 		}

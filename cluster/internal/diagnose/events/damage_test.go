@@ -79,7 +79,7 @@ var damages = []struct {
 			return strings.Replace(text, l.program+"[", unit+"[", 1)
 		})
 	}},
-	{"pager", "cut off", func(s *savedLog) {
+	{"pager", "are truncated", func(s *savedLog) {
 		width, mark := 80+s.IntN(60), pick(s.Rand, ">", "> ", "$")
 		s.change(func(_ caseLine, text string) string {
 			if len(text) > width {

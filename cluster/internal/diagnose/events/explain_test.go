@@ -93,11 +93,11 @@ func expect(t *testing.T, h *History, want, says string) {
 
 var plantedFaults = []struct{ log, fault, want, says string }{
 	{"corosync", "quiet", "", ""},
-	{"corosync", "link-down", "link-down [n3]", "Link 1 of n3 failed for 4.4 s"},
+	{"corosync", "link-down", "link-down [n3]", "Link 1 on n3 went down for 4.4 s"},
 	{"corosync", "network", "network [n3]", "n1 and n2 kept quorum"},
-	{"corosync", "flapping", "link-down [n2]", "failed 2 times"},
+	{"corosync", "flapping", "link-down [n2]", "went down twice"},
 	{"corosync", "frozen", "frozen [n3]", "n3 was frozen for 6.2 s"},
-	{"corosync", "pause", "frozen [n1]", "stayed in the cluster"},
+	{"corosync", "pause", "frozen [n1]", "remained in the cluster"},
 	{"corosync", "crashed", "crashed [n2]", "signal SEGV"},
 	{"corosync", "stopped", "stopped [n3]", "Members left: n3"},
 	{"corosync", "reboot", "reboot [n2]", ""},
@@ -110,13 +110,13 @@ var plantedFaults = []struct{ log, fault, want, says string }{
 	{"corosync", "overlap-crash-network", "crashed [n1] no quorum, network [n3] no quorum", ""},
 	{"pacemaker", "create", "", ""},
 	// A node that logs nothing at all until it is fenced leaves the same logs as one that has lost power.
-	{"pacemaker", "frozen-fenced", "power-or-reset [n3]", "a freeze that lasted until the fencing"},
+	{"pacemaker", "frozen-fenced", "power-or-reset [n3]", "a hang that lasted until the node was fenced"},
 	{"late-fencing", "fenced-when-back", "power-or-reset [n3] no quorum ongoing, power-or-reset [n2] no quorum", ""},
 	{"pacemaker", "fenced", "fenced [n2]", "stonith_admin"},
 	{"pacemaker", "network-fenced", "network [n3]", "n3 was fenced at"},
 	{"pcs", "pcs-setup", "", ""},
 	{"pcs", "failed-stop", "fenced [n3]", "app failed there. At that time, root@admin ran `clusterctl stop n3`"},
-	{"sbd", "sbd-cut", "network [n3], watchdog [n3]", "n1 and n2 kept quorum. The watchdog reset n3 after"},
+	{"sbd", "sbd-cut", "network [n3], watchdog [n3]", "n1 and n2 kept quorum. The watchdog reset n3 some time after"},
 	{"kernel", "cable", "", ""}, // a bond has taken over
 	{"kernel", "oom", "crashed [n2]", "out of memory"},
 	{"kernel", "reboot-all", "reboot [n1 n2 n3] no quorum", ""},
@@ -181,27 +181,27 @@ func TestLinesOfWatchdogsAndTheKernel(t *testing.T) {
 			106 n3 corosync: [QUORUM] This node is within the non-primary component and will NOT provide any services.
 			106 n3 corosync: [QUORUM] Members[1]: 3
 			160 n3 watchdog-mux: client watchdog expired - disable watchdog updates
-			161 n3 clusterctl: the log of this boot ends
-			290 n3 clusterctl: the machine boots`, "network [n3], watchdog [n3]", "fenced itself"},
+			161 n3 clusterctl: end of the log for this boot
+			290 n3 clusterctl: the machine booted`, "network [n3], watchdog [n3]", "fenced itself"},
 		{"sbd resets a node", `
 			101 n3 sbd: emerg: do_exit: Rebooting system: reboot
-			102 n3 clusterctl: the log of this boot ends
-			290 n3 clusterctl: the machine boots`, "watchdog [n3]", ""},
+			102 n3 clusterctl: end of the log for this boot
+			290 n3 clusterctl: the machine booted`, "watchdog [n3]", ""},
 		{"a NIC loses its link", `
 			102 n3 kernel: igb 0000:01:00.0 eno1: igb: eno1 NIC Link is Down
-			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC of n3"},
+			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC on n3"},
 		{"a Broadcom NIC loses its link", `
 			102 n3 kernel: tg3 0000:02:00.0 eno1: Link is down
-			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC of n3 had lost its link"},
+			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC on n3 lost its link"},
 		{"an Intel NIC hangs", `
 			102 n3 kernel: e1000e 0000:00:1f.6 eno1: Detected Hardware Unit Hang:
-			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC of n3 hung"},
+			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC on n3 hung"},
 		{"a driver resets its NIC after a transmit timeout", `
 			102 n3 kernel: bnxt_en 0000:01:00.0 eno1np0: TX timeout detected, starting reset task!
-			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC of n3 hung"},
+			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC on n3 hung"},
 		{"another NIC hangs", `
 			102 n3 kernel: igb 0000:01:00.0 eno1: NETDEV WATCHDOG: CPU: 2: transmit queue 0 timed out 5120 ms
-			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC of n3 hung"},
+			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC on n3 hung"},
 	} {
 		t.Run(row.name, func(t *testing.T) { expect(t, newStory(row.lines+n3Leaves).tell(Spec{}), row.want, row.says) })
 	}
@@ -222,7 +222,7 @@ func TestANodeThatIsCutOffDoesNotLoseQuorumByAnothersCrash(t *testing.T) {
 
 func TestACorosyncThatWasKilledFromAnotherNode(t *testing.T) {
 	s := newStory("100 n3 corosync: [CFG   ] Killed by node 1 : Killed by corosync-cfgtool")
-	expect(t, s.tell(Spec{}), "stopped [n3] ongoing", "n1 told it to exit")
+	expect(t, s.tell(Spec{}), "stopped [n3] ongoing", "The request came from n1")
 }
 
 func TestANodeThatJoinsLaterHadNoQuorumBefore(t *testing.T) {
@@ -239,9 +239,9 @@ func TestANodeThatJoinsLaterHadNoQuorumBefore(t *testing.T) {
 
 func TestAnOutageMayEndAfterThePeriod(t *testing.T) {
 	s := newStory("100 n3 corosync: [SERV  ] Unloading all Corosync service engines.")
-	expect(t, s.tell(Spec{}), "stopped [n3] ongoing", "It did not come back.")
+	expect(t, s.tell(Spec{}), "stopped [n3] ongoing", "The node has not rejoined.")
 	s.isPast = true
-	expect(t, s.tell(Spec{}), "stopped [n3] ongoing", "The logs were read up to ")
+	expect(t, s.tell(Spec{}), "stopped [n3] ongoing", "later log entries were not read")
 }
 
 func TestAllHasEveryEventWithNames(t *testing.T) {
@@ -264,7 +264,7 @@ func TestRepeatsBecomeOneIncident(t *testing.T) {
 		text += fmt.Sprintf("%d n2 corosync: [KNET  ] link: host: 3 link: 1 is down\n", i*480)
 		text += fmt.Sprintf("%d n2 corosync: [KNET  ] rx: host: 3 link: 1 is up\n", i*480+1)
 	}
-	expect(t, newStory(text).tell(Spec{}), "link-down [n2 n3]", "Link 1 between n2 and n3 failed 37 times, about every 8 minutes")
+	expect(t, newStory(text).tell(Spec{}), "link-down [n2 n3]", "Link 1 between n2 and n3 went down 37 times, about every 8 minutes")
 }
 
 func TestLogFileHasTheZoneAndYearOfTheNode(t *testing.T) {
@@ -287,7 +287,8 @@ func FuzzLogs(f *testing.F) {
 	f.Add(n3Leaves)
 	f.Add("103 n2 corosync: link: host: 2 link: 0 is down" + n3Leaves) // a link to the node itself
 	f.Add("1 n1 corosync: [MAIN  ] parser error: \x1b[2J\u202e\n2 n1 systemd: corosync.service: Main process exited, code=exited, status=8/n")
-	f.Add("1 n3 clusterctl: the log of this boot ends\n2 n1 crmd: Peer n3 was terminated (off)\n3 n1 corosync: link: host: 2 link: 1 is down")
+	f.Add("1 n3 clusterctl: end of the log for this boot\n2 n1 crmd: Peer n3 was terminated (off)\n" +
+		"3 n1 corosync: link: host: 2 link: 1 is down")
 	f.Add("1767225700 0 p\nx\nFeb 29 01:00:00.250 notice [QUORUM] Members[1]: 1")
 	f.Fuzz(func(t *testing.T, text string) {
 		_, sources, _ := scanNodeFile(logfile.NewCollection(newFileFilter(), time.UTC, logfile.Span{}), text)

@@ -67,11 +67,11 @@ func TestWhatWasNotReadIsAGap(t *testing.T) {
 		reason, remedy string
 	}{
 		{"as many lines as the limit", journalNode{journal: journalFrom(500, 3)}, 0, 0, "", ""},
-		{"more lines", journalNode{journal: journalFrom(500, 9)}, 0, 1506, "only the last 3 lines", "--until"},
+		{"more lines", journalNode{journal: journalFrom(500, 9)}, 0, 1506, "only the last 3 cluster messages", "--until"},
 		{"a volatile journal", journalNode{journal: journalFrom(1400, 1)}, 0, 1400, "not persistent", "mkdir -p /var/log/journal"},
 		{"a rotated journal", journalNode{journal: journalFrom(1400, 1), isPersistent: true}, 0, 1400, "does not go back", ""},
-		{"a login that may not read it", journalNode{isPersistent: true}, 1000, 2000, "may not read its journal", "--sudo"},
-		{"no journal", journalNode{}, 0, 2000, "it has no journal", "Storage=persistent"},
+		{"a login that may not read it", journalNode{isPersistent: true}, 1000, 2000, "permission to read the journal", "--sudo"},
+		{"no journal", journalNode{}, 0, 2000, "no systemd journal was found", "Storage=persistent"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			gaps := row.node.readAs(t, row.uid).gaps
@@ -100,7 +100,7 @@ func TestAJournalThatBreaksOffLeavesAGap(t *testing.T) {
 
 func TestWithoutAnyLogThereIsNoHistory(t *testing.T) {
 	err := checkLogs(t.Context(), []*nodeLog{journalNode{}.readAs(t, 1000)})
-	if err == nil || !strings.Contains(err.Error(), "may not read its journal") {
+	if err == nil || !strings.Contains(err.Error(), "permission to read the journal") {
 		t.Errorf("got %v", err)
 	}
 }

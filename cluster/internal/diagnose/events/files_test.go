@@ -40,13 +40,16 @@ func caseText(t testing.TB, name string) string {
 }
 
 var cases = []struct{ name, want, says string }{
-	{"large-packets-dropped", "network [elm3]", "elm3 got the token but not all messages for 45.0 s. Most often large packets"},
-	{"one-path-cut", "network [elm1 elm3]", "elm2 reached both"},
+	{"large-packets-dropped", "network [elm3]",
+		"elm3 received the token but missed some messages for 45.0 s. The usual cause is an MTU mismatch that drops large packets"},
+	{"one-path-cut", "network [elm1 elm3]", "elm2 could reach both"},
 	{"unread-lines", "network []", "retransmit messages for 3 minutes"},
-	{"runs-but-alone", "network [elm3]", "no other node for 4 minutes. That began with a restart, for which it was stopped for 4.0 s"},
-	{"only-in-messages", "frozen [elm3]", "frozen for 9.4 s: corosync was not scheduled. elm1 and elm2 kept quorum. elm3 was fenced"},
-	{"hung-then-watchdog", "watchdog [elm1 elm2 elm3] no quorum", "hung while it synchronized"},
-	{"start-fails-18", "crashed [elm3] ongoing", "(exit code 18: its lock file was held). The start failed 3 times."},
+	{"runs-but-alone", "network [elm3]",
+		"could not reach any other node for 4 minutes. The problem began with a restart, during which corosync was down for 4.0 s"},
+	{"only-in-messages", "frozen [elm3]",
+		"frozen for 9.4 s: corosync did not get any CPU time. elm1 and elm2 kept quorum. elm3 was fenced"},
+	{"hung-then-watchdog", "watchdog [elm1 elm2 elm3] no quorum", "hung while synchronizing"},
+	{"start-fails-18", "crashed [elm3] ongoing", "(exit code 18: could not acquire the lock file). corosync failed to start 3 times."},
 }
 
 func TestCasesInFiles(t *testing.T) {
@@ -208,7 +211,9 @@ func TestAReportHasEachLineSeveralTimes(t *testing.T) {
 	if len(b.Events) != len(once.Events) {
 		t.Errorf("%d events, and %d in the journals alone", len(b.Events), len(once.Events))
 	}
-	for _, want := range []string{"of 2026, by the other logs", "UTC+05:30", "corosync.log name no host. They are taken to be from elm2"} {
+	for _, want := range []string{
+		"from 2026, based on the other logs", "UTC+05:30", "corosync.log that have no host name are assumed to be from elm2",
+	} {
 		if !strings.Contains(fmt.Sprint(b.Assumptions), want) {
 			t.Errorf("no %q in %q", want, b.Assumptions)
 		}
@@ -250,7 +255,7 @@ func TestExcerpts(t *testing.T) {
 			00:09 a pacemaker-controld[1]: notice: Peer b was terminated (off) by a on behalf of pacemaker-controld.9: OK
 			00:11 a pacemaker-controld[1]: notice: Result of start operation for ip on a: ok
 			00:12 a pacemaker-controld[1]: notice: Result of promote operation for db on a: 0 (ok)`,
-			"unknown [b] ongoing", "Then ip was started on a and db was promoted on a."},
+			"unknown [b] ongoing", "Afterwards, ip was started on a and db was promoted on a."},
 		{"Proxmox VE names the node that corosync lost", `
 			00:00 a corosync[1]: [KNET  ] link: host: 3 link: 0 is down
 			00:16 a pve-ha-crm[1]: node 'c': state changed from 'online' => 'unknown'
@@ -269,10 +274,10 @@ func TestExcerpts(t *testing.T) {
 			01:00 a corosync[1]: [TOTEM ] A new membership (1.5) was formed. Members left: 2
 			01:00 a corosync[1]: [QUORUM] Members[1]: 1`, "unknown [node 2] ongoing", ""},
 		{"a reset while a membership forms", "\n00:00 a corosync[1]: [TOTEM ] A processor failed, forming new configuration." + boots,
-			"unknown [a] ongoing", "watchdog is the likely cause"},
+			"unknown [a] ongoing", "the likely cause is a watchdog reset"},
 		{"no times", "[MAIN  ] Corosync main process was not scheduled for 9402.1 ms", "frozen [this node]", "9.4 s"},
-		{"too little", "\n00:00 a pmxcfs[1]: [status] notice: node lost quorum", "unknown []", "too little"},
-		{"a single retransmit", "\n00:00 a corosync[1]: [TOTEM ] Retransmit List: 1a 1b", "unknown []", "They have retransmits."},
+		{"too little", "\n00:00 a pmxcfs[1]: [status] notice: node lost quorum", "unknown []", "not enough to determine"},
+		{"a single retransmit", "\n00:00 a corosync[1]: [TOTEM ] Retransmit List: 1a 1b", "unknown []", "The symptoms include retransmits."},
 		{"a healthy start", runs, "", ""},
 	} {
 		t.Run(row.name, func(t *testing.T) {

@@ -25,7 +25,7 @@ func TestLogsWithoutHostNames(t *testing.T) {
 					files[path(row.messages)] = "Mar  2 09:14:00 " + l.host + " sshd[1]: hello\n"
 				}
 			}
-			expect(t, readArchive(t, files).History, "network [elm1 elm3]", "elm2 reached both")
+			expect(t, readArchive(t, files).History, "network [elm1 elm3]", "elm2 could reach both")
 		})
 	}
 }
@@ -34,7 +34,7 @@ func TestALogIsNotNamedAfterTheFolderOfAnotherNode(t *testing.T) {
 	const members = " [QUORUM] Members[2]: 1 2\n"
 	b := readArchive(t, map[string]string{"all/n1/messages": "Mar  2 09:14:00 n1 corosync[9]:" + members,
 		"all/n1/corosync.log": "Mar  2 09:14:00 notice" + members, "all/n2/corosync.log": "Mar  2 09:14:00 notice" + members})
-	if !strings.Contains(fmt.Sprint(b.Assumptions), "n2/corosync.log name no host. They are taken to be from n2.") {
+	if !strings.Contains(fmt.Sprint(b.Assumptions), "n2/corosync.log that have no host name are assumed to be from n2.") {
 		t.Errorf("got %q", b.Assumptions)
 	}
 }
@@ -42,5 +42,5 @@ func TestALogIsNotNamedAfterTheFolderOfAnotherNode(t *testing.T) {
 func TestHostsThatDifferOnlyInTheirDomain(t *testing.T) {
 	text := strings.NewReplacer("elm1", "pve.site-a", "elm2", "pve.site-b", "elm3", "pve.site-c").Replace(caseText(t, "one-path-cut"))
 	text += "2026-03-02T09:14:25+00:00 pve.site-b.example corosync[9]: [QUORUM] Members[3]: 1 2 3\n"
-	expect(t, readText(t, text), "network [pve.site-a pve.site-c]", "pve.site-b reached both")
+	expect(t, readText(t, text), "network [pve.site-a pve.site-c]", "pve.site-b could reach both")
 }

@@ -9,7 +9,7 @@ import (
 func TestNamesWithoutNumbers(t *testing.T) {
 	text := strings.NewReplacer("elm1", "zeus", "elm2", "apollo", "elm3", "hermes").Replace(caseText(t, "one-path-cut"))
 	t.Run("both ends of a link log its failure", func(t *testing.T) {
-		expect(t, readText(t, text), "network [hermes zeus]", "apollo reached both")
+		expect(t, readText(t, text), "network [hermes zeus]", "apollo could reach both")
 	})
 	t.Run("nothing tells two nodes apart", func(t *testing.T) {
 		h := readText(t, re(`(?m)^.* (zeus|apollo) .*host: 3.*\n`).ReplaceAllString(text, "")+

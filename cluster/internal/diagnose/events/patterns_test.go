@@ -21,7 +21,7 @@ func readLines(t *testing.T, lines string) *History {
 func TestLinesThatConvict(t *testing.T) {
 	const pmtud = "corosync[1]: [KNET  ] pmtud: Aborting PMTUD process: Too many attempts. MTU might have changed during discovery."
 	for _, row := range []struct{ lines, want, says string }{
-		{pmtud + "\n" + pmtud, "network []", "could not find the MTU"},
+		{pmtud + "\n" + pmtud, "network []", "could not determine the MTU"},
 		{"corosync[1]: [TOTEM ] The network interface is down.", "network [a]", "lost its address"},
 		{"corosync[1]: [KNET  ] nsscrypto: Digest does not match. Check crypto key and configuration.", "config []", "authkey"},
 		{"corosync[1]: [TOTEM ] Unsupported incoming packet (probably sent by Corosync 3+). Rejecting", "config []", "encryption"},
@@ -36,26 +36,30 @@ func TestLinesThatConvict(t *testing.T) {
 		{"kernel: traps: corosync[5] general protection fault ip:1", "crashed [a] ongoing", "SEGV"},
 		{"systemd[1]: corosync.service: Failed with result 'core-dump'.", "crashed [a] ongoing", ""},
 		{"systemd[1]: Stopping Corosync Cluster Engine...", "stopped [a] ongoing", ""},
-		{"kernel: Kernel panic - not syncing: sysrq triggered crash", "power-or-reset [a] ongoing", "panicked"},
-		{"pacemakerd[1]: error: pacemaker-based[7] terminated with signal 11 (Segmentation fault)", "crashed [a]", "daemon of Pacemaker"},
-		{"/usr/sbin/pacemakerd[1]: error: The cib process (7) terminated with signal 6 (core=0)", "crashed [a]", "daemon of Pacemaker"},
+		{"kernel: Kernel panic - not syncing: sysrq triggered crash", "power-or-reset [a] ongoing", "had a kernel panic"},
+		{"pacemakerd[1]: error: pacemaker-based[7] terminated with signal 11 (Segmentation fault)",
+			"crashed [a]", "A Pacemaker daemon crashed"},
+		{"/usr/sbin/pacemakerd[1]: error: The cib process (7) terminated with signal 6 (core=0)",
+			"crashed [a]", "A Pacemaker daemon crashed"},
 		{`crmd[1]: notice: do_shutdown of peer b is complete
 			crmd[1]: notice: Node b state is now lost`, "stopped [b] ongoing", ""},
 		{"stonith-ng[1]: error: Operation reboot of b by <no-one> for crmd.7@a.1f: No such device", "unknown [b]", "to fence b failed"},
 		{"pacemaker-controld[1]: warning: Too many failures (10) to fence b, giving up", "unknown [b]", "to fence b failed"},
-		{"stonith-ng[1]: notice: Client stonith_admin.7 wants to fence (reboot) 'b' with device '(any)'", "unknown [b]", "no log tells why"},
+		{"stonith-ng[1]: notice: Client stonith_admin.7 wants to fence (reboot) 'b' with device '(any)'", "unknown [b]",
+			"the logs do not show why"},
 		{"pve-ha-lrm[1]: got shutdown request with shutdown policy 'freeze'", "reboot [a] ongoing", ""},
 		{"pve-ha-lrm[1]: reboot LRM, stop and freeze all services", "reboot [a] ongoing", ""},
 		{"sbd[1]: warning: Latency: No liveness for 4s exceeds watchdog warning timeout of 3s (healthy servants: 0)", "watchdog [a]", "not fed"},
 		{"sbd[1]: /dev/sdb: error: servant_md: mbox read failed in servant.", "unknown [a]", "could not read a disk"},
 		{`sbd[1]: /dev/sdb: error: servant_md: mbox read failed in servant.
-			sbd[1]: warning: Majority of devices lost - surviving on pacemaker`, "watchdog [a]", "most of its disks"},
+			sbd[1]: warning: Majority of devices lost - surviving on pacemaker`, "watchdog [a]", "the majority of its disks"},
 		{"watchdog-mux[1]: client (PID 7) watchdog is about to expire", "watchdog [a]", "not fed"},
 		{`watchdog-mux[1]: client (PID 7) watchdog expired - disable watchdog updates
 			watchdog-mux[1]: exit watchdog-mux with active connections
 			pve-ha-lrm[1]: status change active => lost_agent_lock`, "watchdog [a] ongoing", "was reset"},
 		{"pacemaker-schedulerd[1]: notice: Actions: * Fence (reboot) b 'db failed there'", "fenced [b]", "db failed there"},
-		{"pengine[1]: notice:  * Fence (reboot) b 'peer is no longer part of the cluster'", "unknown [b]", "after it had left"},
+		{"pengine[1]: notice:  * Fence (reboot) b 'peer is no longer part of the cluster'", "unknown [b]",
+			"after dropping out of the cluster"},
 		{`crmd[1]: error: Operation db_stop_0: Timed Out (node=b, call=5, timeout=20000ms)
 			crmd[1]: notice: Peer b was terminated (reboot) by a for a: OK`, "fenced [b]", "db had failed to stop"},
 		{"systemd[1]: Failed to start Corosync Qdevice Network daemon.", "arbiter [a]", "corosync-qnetd failed to start"},
@@ -175,13 +179,13 @@ func TestTheLastLinesOfANodeThatVanished(t *testing.T) {
 
 func TestAnExcerptDoesNotProveThatNoNodeLeft(t *testing.T) {
 	expect(t, readLines(t, `corosync[1]: [TOTEM ] A processor failed, forming new configuration.
-		corosync[1]: [QUORUM] Members[1]: 1`), "unknown []", "the logs name no node that left")
+		corosync[1]: [QUORUM] Members[1]: 1`), "unknown []", "the logs do not show any node leaving")
 }
 
 func TestALogThatLacksTheEndOfCorosyncProvesNoPowerFailure(t *testing.T) {
 	expect(t, readText(t, `Mar  2 09:00:00 a pmxcfs[1]: [dcdb] crit: cpg_dispatch failed: 2
 -- Boot 0123 --
-Mar  2 09:02:00 a pmxcfs[2]: [quorum] crit: quorum_initialize failed: 2`), "unknown [a] ongoing", "Lines may be missing")
+Mar  2 09:02:00 a pmxcfs[2]: [quorum] crit: quorum_initialize failed: 2`), "unknown [a] ongoing", "Log entries may be missing")
 }
 
 func TestALineIsCitedOnce(t *testing.T) {

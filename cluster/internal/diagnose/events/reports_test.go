@@ -37,8 +37,8 @@ func TestLayoutsOfReports(t *testing.T) {
 				}
 			}
 			b := readArchive(t, files)
-			expect(t, b.History, "network [elm1 elm3]", "elm2 reached both")
-			if notes := fmt.Sprint(b.Assumptions); len(b.Gaps) > 0 || containsAny(notes, "could not be read", "not understood") {
+			expect(t, b.History, "network [elm1 elm3]", "elm2 could reach both")
+			if notes := fmt.Sprint(b.Assumptions); len(b.Gaps) > 0 || containsAny(notes, "Could not read all of", "is not recognized") {
 				t.Errorf("gaps %v, notes %s", b.Gaps, notes)
 			}
 		})

@@ -32,7 +32,7 @@ func TestOtherTimeFormats(t *testing.T) {
 	} {
 		t.Run(layout, func(t *testing.T) {
 			h := readText(t, pathCutIn(t, layout))
-			expect(t, h, "network [elm1 elm3]", "elm2 reached both")
+			expect(t, h, "network [elm1 elm3]", "elm2 could reach both")
 			if !h.Since.Equal(start) {
 				t.Errorf("it begins at %v, want %v", h.Since, start)
 			}
@@ -41,7 +41,7 @@ func TestOtherTimeFormats(t *testing.T) {
 }
 
 func TestTimesThatAreNotUnderstood(t *testing.T) {
-	const want = "is not understood"
+	const want = "is not recognized"
 	for _, layout := range []string{"[  405.000000]", "01/02/06 15:04:05"} {
 		text := pathCutIn(t, layout) + strings.Repeat("\n", logfile.PasteSize)
 		_, err := ReadFiles(t.Context(), Files{Paths: []string{"-"}, Stdin: strings.NewReader(text)}, Spec{})
@@ -56,5 +56,5 @@ func TestTimesThatAreNotUnderstood(t *testing.T) {
 }
 
 func TestLinesWithoutTimesKeepTheirHosts(t *testing.T) {
-	expect(t, readText(t, pathCutIn(t, "")), "network [elm1 elm3]", "elm2 reached both")
+	expect(t, readText(t, pathCutIn(t, "")), "network [elm1 elm3]", "elm2 could reach both")
 }

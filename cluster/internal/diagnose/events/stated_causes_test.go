@@ -17,7 +17,7 @@ func TestPmxcfsStatesACause(t *testing.T) {
 		{"[main] crit: memdb_open failed - unable to open database '/var/lib/pve-cluster/config.db'", "crashed", "could not open"},
 		{"[main] crit: fuse_mount error: File exists", "crashed", "could not mount"},
 		{"[main] crit: Unable to resolve node name 'a' to a non-loopback IP address", "config", "/etc/hosts"},
-		{"[dcdb] crit: detected newer protocol - please update this node", "config", "upgrade"},
+		{"[dcdb] crit: detected newer protocol - please update this node", "config", "Upgrade"},
 		{"[dcdb] crit: local corosync.conf is newer", "config", "config_version"},
 		{"[main] crit: detected duplicate VMID 100", "config", "/etc/pve/nodes"},
 	} {
@@ -49,7 +49,7 @@ func TestTheAdviceFitsTheFaultOfANIC(t *testing.T) {
 		hang + cutOff:   "ethtool -K eno1 ",
 		hang + linkDown: "ethtool -K eno1 ",
 		"kernel: NETDEV WATCHDOG: enp2s0 (r8169): transmit queue 0 timed out" + cutOff: "ethtool -K enp2s0 ",
-		"kernel: e1000e 0000:00:1f.6 eno1: NIC Link is Down" + cutOff:                  "cable and switch port of a",
+		"kernel: e1000e 0000:00:1f.6 eno1: NIC Link is Down" + cutOff:                  "cable and switch port for a",
 		"corosync[1]: [TOTEM ] The network interface is down." + cutOff:                "ifdown",
 	} {
 		h := readLines(t, lines)
@@ -68,7 +68,7 @@ func TestTheAftermathShowsAFencing(t *testing.T) {
 		lost + recovered: "vm:210 was recovered on b",
 		lost + crm + "fencing: acknowledged - got agent lock for node 'c'\n" + recovered:             "vm:210 was recovered on b",
 		lost + crm + "node 'c': state changed from 'fence' => 'unknown'":                             "c was fenced at",
-		lost + crm + "recovering service 'vm:1' from fenced node 'c' failed, no recovery node found": "no node was found for vm:1",
+		lost + crm + "recovering service 'vm:1' from fenced node 'c' failed, no recovery node found": "no recovery node was found for vm:1",
 	} {
 		h := readLines(t, lines)
 		if len(h.Incidents) != 1 {

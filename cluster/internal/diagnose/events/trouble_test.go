@@ -27,10 +27,10 @@ func TestTroubleIsAnIncident(t *testing.T) {
 	for _, row := range []struct{ name, lines, want, says string }{
 		{"a retransmit now and then", repeated(100, 110, retransmit) + repeated(900, 910, retransmit), "", ""},
 		{"a flood of them", repeated(100, 700, retransmit), "network []", "for 10 minutes"},
-		{"a flood that goes on", repeated(1900, 2000, retransmit), "network [] ongoing", "still going on"},
+		{"a flood that goes on", repeated(1900, 2000, retransmit), "network [] ongoing", "still ongoing"},
 		{"a flood before a failure", repeated(10, 100, retransmit) + n3Leaves + `
 			102 n3 systemd: corosync.service: Main process exited, code=killed, status=11/SEGV`, "network [], crashed [n3]", ""},
-		{"a wrong MTU", repeated(100, 200, "n1"+mtu) + repeated(100, 200, "n2"+mtu), "network [n3]", "the MTU is wrong"},
+		{"a wrong MTU", repeated(100, 200, "n1"+mtu) + repeated(100, 200, "n2"+mtu), "network [n3]", "because of an MTU mismatch"},
 		{"rejected packets", repeated(100, 200, "n1 corosync: [KNET  ] rx: Packet rejected from 10.0.0.9:5405"), "config []", "from 10.0.0.9"},
 		{"no membership", "100 n2 corosync: [MAIN  ] Totem is unable to form a cluster because of an operating system or network fault",
 			"network [n2]", "firewall"},
@@ -38,7 +38,7 @@ func TestTroubleIsAnIncident(t *testing.T) {
 		{"a NIC hangs", "100 n2 kernel: ixgbe 0000:03:00.0 eth0: Detected Tx Unit Hang", "network [n2]", "hung"},
 		{"starts that fail", repeated(100, 140, "n3 systemd: corosync.service: Main process exited, code=exited, status=15/n/a") +
 			repeated(100, 140, "n3 systemd: Failed to start corosync.service - Corosync Cluster Engine."),
-			"crashed [n3] ongoing", "failed to start on n3 (exit code 15). The start failed 5 times."},
+			"crashed [n3] ongoing", "failed to start on n3 (exit code 15). corosync failed to start 5 times."},
 		{"a second corosync", `
 			50 n3 corosync: [QUORUM] Members[3]: 1 2 3
 			100 n3 systemd: corosync.service: Main process exited, code=exited, status=18/n/a`, "", ""},
@@ -87,8 +87,8 @@ func TestANodeThatIsStartedFirstIsNotAtFault(t *testing.T) {
 
 func TestDLMKillsCorosync(t *testing.T) {
 	const kill = "\n110 n3 corosync: [CFG   ] Killed by node 1 : dlm_controld"
-	expect(t, newStory(kill).tell(Spec{}), "fenced [n3] ongoing", "halves of a split")
-	expect(t, newStory(n3IsCutOff+n3Leaves+kill).tell(Spec{}), "network [n3]", "dlm_controld killed its corosync")
+	expect(t, newStory(kill).tell(Spec{}), "fenced [n3] ongoing", "partitions of a split cluster")
+	expect(t, newStory(n3IsCutOff+n3Leaves+kill).tell(Spec{}), "network [n3]", "killed corosync on n3 when the node rejoined")
 }
 
 // The journal of n3 is volatile, so it begins when n3 is back.
@@ -111,7 +111,7 @@ func TestAFencedNodeWithoutItsJournal(t *testing.T) {
 			290, "fenced [n3]", "app had failed to stop"},
 		{"it has asked for it", done + `
 			107 n1 pacemaker-fenced: notice: Operation 'reboot' targeting n3 by n1 for pacemaker-controld.5@n3: OK (complete)`,
-			290, "fenced [n3]", "asked for that itself"},
+			290, "fenced [n3]", "requested its own fencing"},
 		{"nothing tells why", done, 290, "unknown [n3]", "n3 was fenced"},
 		{"it boots before it is missed", done + quickBoot, 103, "fenced [n3]", "stonith_admin"},
 		{"it learns that it was fenced", done + quickBoot + `
@@ -149,8 +149,8 @@ func TestOnlyTheCommandAddTakesInNodes(t *testing.T) {
 
 func TestEachPacketFilterIsOneIncident(t *testing.T) {
 	for _, row := range []struct{ fault, without, want, says string }{
-		{"pair", "", "network [n1 n3]", "n2 reached both"},
-		{"firewall", "", "network [n3]", "reached no other node"},
+		{"pair", "", "network [n1 n3]", "n2 could reach both"},
+		{"firewall", "", "network [n3]", "could not reach any other node"},
 		{"loss-in", "", "network [n3]", "had to retransmit"},
 		{"loss-both", "", "network [n3]", "A link went down"},
 		{"loss-both", "Retransmit", "network [n3]", "Packets to or from n3 were lost"}, // as in an idle cluster

@@ -19,6 +19,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 )
 
 func TestTextFromNodesStaysText(t *testing.T) {
@@ -163,20 +164,21 @@ func TestEachIncidentHasTheLogAroundIt(t *testing.T) {
 	add(30*time.Second, "just after")
 	add(10*time.Minute, "long after")
 	_, page := render(t, f, false)
-	_, folded, _ := strings.Cut(page, "<details><summary>The cluster's log")
+	_, folded, _ := strings.Cut(page, "<details><summary>Cluster log around")
 	folded, _, _ = strings.Cut(folded, "</details>")
-	wantShown(t, folded, "07:29:59.000 alpha: just before", "(802 lines left out)", "alpha: just after")
+	wantShown(t, folded, "07:29:59.000 alpha: just before", "(802 lines omitted)", "alpha: just after")
 	wantAbsent(t, page, "long before", "long after")
 }
 
 func TestCommandsStandApartWithoutLoginOptions(t *testing.T) {
 	f := findingsOf("", "alpha")
 	incident := addIncident(f, time.Hour, events.Network, "alpha")
-	incident.Remedy = problem.ToolCommand("check") + " measures it; or there: ip link show; then wait"
+	incident.Remedy = howto.Join(howto.Step("Measure it", problem.ToolCommand("check")), howto.Step("Or look", "ip link show"), "Then wait.")
 	addOperation(f, "root", "alpha", "clusterctl -i '/my keys/id' -Fmyconfig --sudo -H alpha stop --jump=gate --all -l walter")
 	_, page := render(t, f, false)
 	for _, want := range []string{
-		"<kbd>clusterctl check</kbd> measures it; or there: <kbd>ip link show</kbd>; then wait", "<code>clusterctl -H alpha stop --all</code>",
+		"Measure it:<br><kbd>clusterctl check</kbd><br>Or look:<br><kbd>ip link show</kbd><br>Then wait.",
+		"<code>clusterctl -H alpha stop --all</code>",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %s", want)
@@ -192,9 +194,9 @@ func TestAReportOnLogsAloneEndsWithThem(t *testing.T) {
 	at := addIncident(f, time.Hour, events.Frozen, "backup").Start
 	f.History.Events = []events.Event{{Time: at, Node: "master", Message: "Peer backup was terminated"}}
 	_, page := render(t, f, false)
-	wantShown(t, page, "from 2026-03-12 06:30:00 to 2026-03-12 08:30:00", "The year is assumed.",
+	wantShown(t, page, "covers 2026-03-12 06:30:00 to 2026-03-12 08:30:00", "The year is assumed.",
 		"whole cluster master backup", "backup left.")
-	wantAbsent(t, page, "What is wrong now", "Quorum and nodes", "MADEUP")
+	wantAbsent(t, page, "Current problems", "Quorum and nodes", "MADEUP")
 	_, page = render(t, f, true)
 	wantShown(t, page, "node-2: Peer node-1 was terminated", "cluster_name: cluster-1")
 }

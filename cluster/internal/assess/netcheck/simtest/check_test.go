@@ -101,84 +101,89 @@ func TestWhatACheckFinds(t *testing.T) {
 			for i, pair := range []string{"n1-n2", "n2-n1", "n2-n3", "n3-n2"} {
 				on(1, func(p *cluster.Path) { p.Loss = 4.5 + float64(i)/2 }, pair)(p)
 			}
-		}, want: []string{"error packet-loss n2: link 1: 4.5 to 6 % of the packets are lost between it and n1 and n3, both ways"}},
+		}, want: []string{"error packet-loss n2: link 1: 4.5 to 6 % packet loss in both directions between n2 and nodes n1 and n3"}},
 		{name: "loss in one direction", paths: on(0, func(p *cluster.Path) { p.Loss = 3 }, "n3-n1"),
-			want: []string{"error packet-loss n1: link 0: 3 % of the packets are lost to it from n3"}},
+			want: []string{"error packet-loss n1: link 0: 3 % packet loss from n3 to n1"}},
 		{name: "a little loss", paths: on(0, func(p *cluster.Path) { p.Loss = .01 }, "n1-n3"),
-			want: []string{"warning packet-loss n3: link 0: 0.01 % of the packets are lost to it from n1"}},
+			want: []string{"warning packet-loss n3: link 0: 0.01 % packet loss from n1 to n3"}},
 		{name: "a port that is blocked, and the rule", paths: on(0, blocked, "n1-n2", "n3-n2"),
 			says: edits{2: {looking("filter", "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy accept;\n\t\tudp dport 5400-5410 drop\n\t}\n}\n")}},
-			want: []string{"error port-blocked n2: nothing gets through to it from n1 and n3, sent to the UDP port of the link; its firewall: udp dport 5400-5410 drop"}},
+			want: []string{"error port-blocked n2: no UDP packets get through from n1 and n3 to n2 " +
+				"(the node's firewall: udp dport 5400-5410 drop)"}},
 		{name: "a rule for the other IP version", paths: on(0, blocked, "n1-n2", "n3-n2"),
 			says: edits{2: {looking("filter", "# rules of ip6tables-legacy\n-A INPUT -p udp -j DROP\n"+
 				"# rules of iptables-legacy\n-A INPUT -p udp --dport 5405 -j REJECT\n")}},
-			want: []string{"error port-blocked n2: its firewall: -A INPUT -p udp --dport 5405 -j REJECT"}},
+			want: []string{"error port-blocked n2: the node's firewall: -A INPUT -p udp --dport 5405 -j REJECT"}},
 		{name: "a rule that blocks nothing", says: edits{2: {looking("filter", "-A INPUT -p udp -m udp --dport 5405 -j DROP\n")}}},
 		{name: "a far network", paths: on(1, func(p *cluster.Path) { p.RTTAvg = value(7.123) }, "n1-n2", "n2-n1"),
-			want: []string{"error latency n2: link 1: a round trip takes 7.12 ms between it and n1, both ways (limit 5 ms)"}},
+			want: []string{"error latency n2: link 1: round-trip time is 7.12 ms between n2 and n1 in both directions (the limit is 5 ms)"}},
 		{name: "a slow network", paths: on(1, func(p *cluster.Path) { p.RTTAvg = value(3) }, "n1-n2"),
-			want: []string{"warning latency n2: link 1: a round trip takes 3 ms to it from n1"}},
+			want: []string{"warning latency n2: link 1: round-trip time is 3 ms from n1 to n2"}},
 		{name: "a network that is slow at times", paths: on(1, func(p *cluster.Path) { p.RTTP99 = value(6) }, "n1-n2"),
-			want: []string{"warning latency n2: a round trip takes 6 ms to it from n1"}},
+			want: []string{"warning latency n2: round-trip time is 6 ms from n1 to n2"}},
 		{name: "a switch that takes smaller packets", paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n3", "n3-n1"),
-			want: []string{"warning mtu n3: link 0: packets of more than 1400 bytes do not get through between it and n1, both ways"}},
+			want: []string{"warning mtu n3: link 0: packets larger than 1400 bytes are dropped between n3 and n1 in both directions"}},
 		{name: "the same with udp, which does not find out", udp: true, paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n3"),
-			want: []string{"error mtu n3: link 0: packets of more than 1400 bytes do not get through to it from n1"}},
+			want: []string{"error mtu n3: link 0: packets larger than 1400 bytes are dropped from n1 to n3"}},
 		{name: "another MTU on one interface", says: edits{2: {looking("devices", "eth0 1400 -\neth1 1500 -\n")}}, paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n2", "n2-n1"),
-			want: []string{"warning mtu n2: link 0: the MTU of its interface is 1400, and 1500 on n1 and n3"}},
+			want: []string{"warning mtu n2: link 0: the MTU is 1400 on this node, but 1500 on n1 and n3"}},
 		{name: "another MTU on one interface with udp", udp: true, says: edits{2: {looking("devices", "eth0 1400 -\neth1 1500 -\n")}}, paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n2", "n2-n1"),
-			want: []string{"error mtu n2: link 0: the MTU of its interface is 1400, and 1500 on n1 and n3"}},
+			want: []string{"error mtu n2: link 0: the MTU is 1400 on this node, but 1500 on n1 and n3"}},
 		{name: "another MTU on one interface, and a switch that takes smaller packets", udp: true, says: edits{2: {looking("devices", "eth0 9000 -\neth1 1500 -\n")}},
 			paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n3", "n3-n1"),
-			want: []string{"error mtu n2: link 0: the MTU of its interface is 9000, and 1500 on n1 and n3",
-				"error mtu n3: link 0: packets of more than 1400 bytes do not get through between it and n1, both ways"}},
+			want: []string{"error mtu n2: link 0: the MTU is 9000 on this node, but 1500 on n1 and n3",
+				"error mtu n3: link 0: packets larger than 1400 bytes are dropped between n3 and n1 in both directions"}},
 		{name: "multicast that stops", udp: true, paths: on(0, func(p *cluster.Path) { netcheck.SetMulticastLoss(p, 60) }, "n1-n2", "n3-n2"),
-			want: []string{"error multicast n2: link 0: 60 % of the multicast packets are lost to it from n1 and n3"}},
+			want: []string{"error multicast n2: link 0: 60 % multicast packet loss from n1 and n3 to n2"}},
 		{name: "a name that is 127.0.1.1 on the node", says: edits{3: {looking("resolve:n3", "127.0.1.1 STREAM n3\n")}},
-			want: []string{"warning loopback n3: its name is 127.0.1.1 there"}},
+			want: []string{"warning loopback n3: the node name resolves to the loopback address 127.0.1.1 locally"}},
 		{name: "a name that is not the same everywhere", says: edits{1: {looking("resolve:n2", "10.0.1.2 STREAM n2\n")}},
 			want: []string{"warning resolve n2: 10.0.0.2 on n2 and n3 and 10.0.1.2 on n1"}},
 		{name: "a name that leads to another node", says: edits{1: {looking("resolve:n2", "10.0.0.3 STREAM n2\n")}, 2: {looking("resolve:n2", "10.0.0.3 STREAM n2\n")}, 3: {looking("resolve:n2", "10.0.0.3 STREAM n2\n")}},
-			want: []string{"warning address n2: its name is 10.0.0.3 on n1, an address that it does not have, which n3 has"}},
+			want: []string{"warning address n2: the node name resolves to 10.0.0.3 on n1, " +
+				"but the node does not have this address, which is assigned to n3"}},
 		{name: "an address of another node", args: []string{"n1,link0=10.0.0.1", "n2,link0=10.0.0.3", "n3,link0=10.0.0.9"}, paths: func(p []cluster.Path) {},
-			want: []string{"error address n2: the node does not have the address 10.0.0.3, which n3 has", "error address n3: does not have the address 10.0.0.9"}},
+			want: []string{"error address n2: the node does not have the address 10.0.0.3, which is assigned to n3",
+				"error address n3: does not have the address 10.0.0.9"}},
 		{name: "an address that two nodes have", facts: func(f []*cluster.Facts) { f[2].Addrs = append(f[2].Addrs, netip.MustParsePrefix("10.0.0.1/32")) }, args: []string{"n1,link0=10.0.0.1", "n2,link0=10.0.0.2", "n3,link0=10.0.0.3"},
-			want: []string{"error address n1: link 0: it has the address 10.0.0.1, which n3 has too"}},
+			want: []string{"error address n1: link 0: the node uses the address 10.0.0.1, which is assigned to n3 as well"}},
 		{name: "a clock a minute ahead", facts: func(f []*cluster.Facts) { f[1].Skew = 60e9 },
-			want: []string{"error clock n2: its clock is 1m0s ahead of that of n1"}},
+			want: []string{"error clock n2: the system clock is 1m0s ahead of the clock on n1"}},
 		{name: "libraries that differ", says: edits{3: {looking("packages", "libqb100 2.0.8-2 installed\nlibknet1t64 1.25-1 installed\n")}},
 			want: []string{"warning version-mix : libqb versions differ: 2.0.6-2 on n1 and n2 and 2.0.8-2 on n3"}},
 		{name: "a bond below a VLAN below a bridge, with guests", says: edits{1: {
 			looking("devices", "vmbr0 1500 - bond0.5 tap100i0 fwpr101p0\nbond0.5 1500 - bond0\nbond0 1500 balance-rr eno1 eno2\neth1 1500 -\n"),
 			looking("addrs", "2: vmbr0    inet 10.0.0.1/24 scope global vmbr0\n3: eth1    inet 10.0.1.1/24 scope global eth1\n")}},
-			want: []string{"warning bond-mode n1: link 0 goes over the bond bond0 in mode balance-rr", "warning shared-interface n1: link 0: vmbr0 also carries guests (tap100i0, fwpr101p0)"}},
+			want: []string{"warning bond-mode n1: link 0 uses bond bond0 in balance-rr mode",
+				"warning shared-interface n1: link 0: vmbr0 also carries guest traffic (tap100i0, fwpr101p0)"}},
 		{name: "a bond that is active-backup until the next boot", says: edits{1: {
 			looking("devices", "bond0 1500 active-backup eno1 eno2\neth1 1500 -\n"), looking("interfaces", "auto bond0\niface bond0 inet static\n\tbond-mode 4\n"),
 			looking("addrs", "2: bond0    inet 10.0.0.1/24 scope global bond0\n3: eth1    inet 10.0.1.1/24 scope global eth1\n")}},
-			want: []string{"warning bond-mode n1: link 0 goes over the bond bond0 in mode 802.3ad"}},
+			want: []string{"warning bond-mode n1: link 0 uses bond bond0 in 802.3ad mode"}},
 		{name: "a bridge that was renamed, but not for the next boot", says: edits{1: {
 			looking("devices", "br0 1500 - eth0\neth0 1500 -\neth1 1500 -\n"), looking("interfaces", "auto vmbr0\niface vmbr0 inet static\n\taddress 10.0.0.1/24\n\tbridge-ports eth0\n"),
 			looking("addrs", "2: br0    inet 10.0.0.1/24 scope global br0\n3: eth1    inet 10.0.1.1/24 scope global eth1\n")}},
-			want: []string{"warning address n1: link 0: 10.0.0.1 is on br0 now, and /etc/network/interfaces gives it to vmbr0 at the next boot"}},
+			want: []string{"warning address n1: link 0: 10.0.0.1 is currently on br0, " +
+				"but /etc/network/interfaces will assign it to vmbr0 at the next boot"}},
 		{name: "an IPv6 address that changes every day", args: []string{"n1,link0=fd00::1", "n2,link0=fd00::2", "n3,link0=fd00::3"}, says: edits{1: {
 			looking("addrs", "2: eth0    inet6 fd00::1/64 scope global temporary dynamic \n3: eth1    inet 10.0.1.1/24 scope global eth1\n")}},
 			paths: func(p []cluster.Path) {},
-			want:  []string{"error address n1: link 0: fd00::1 is a temporary address, which the machine changes every day"}},
+			want:  []string{"error address n1: link 0: fd00::1 is a temporary IPv6 address that changes every day"}},
 		{name: "two links on one cable", says: edits{1: {looking("devices", "eth0 1500 -\neth0.7 1500 - eth0\n"),
 			looking("addrs", "2: eth0    inet 10.0.0.1/24 scope global eth0\n3: eth0.7@eth0    inet 10.0.1.1/24 scope global eth0.7\n")}},
-			want: []string{"warning shared-interface n1: links 0 and 1 both go over eth0"}},
+			want: []string{"warning shared-interface n1: links 0 and 1 share eth0"}},
 		{name: "storage on a VLAN of the same cable", says: edits{1: {looking("devices", "eth0 1500 -\neth1 1500 -\neth0.9 1500 - eth0\n"), looking("storage", "0 0 10.0.9.1:900 10.0.9.100:2049\n"),
 			looking("addrs", "2: eth0    inet 10.0.0.1/24 scope global eth0\n3: eth1    inet 10.0.1.1/24 scope global eth1\n4: eth0.9@eth0    inet 10.0.9.1/24 scope global eth0.9\n")}},
-			want: []string{"warning shared-interface n1: link 0: eth0 also carries storage (connections from 10.0.9.1)"}},
+			want: []string{"warning shared-interface n1: link 0: eth0 also carries storage traffic (connections from 10.0.9.1)"}},
 		{name: "migrations on a link", says: edits{1: {looking("datacenter", "keyboard: de\nmigration: secure,network=10.0.1.0/24\n")}},
-			want: []string{"warning shared-interface n1: link 1: eth1 also carries migrations (network 10.0.1.0/24)"}},
+			want: []string{"warning shared-interface n1: link 1: eth1 also carries migration traffic (network 10.0.1.0/24)"}},
 		{name: "little memory", says: edits{2: {looking("meminfo", "MemAvailable: 100000 kB\n")}},
-			want: []string{"warning memory n2: 97 MiB of memory are available"}},
+			want: []string{"warning memory n2: only 97 MiB of memory is available"}},
 		{name: "leftovers of another cluster", facts: func(f []*cluster.Facts) { clustertest.Carrying(clustertest.OtherConf)(f[0]) },
-			want: []string{"error other-cluster n1: is that of another cluster, other"}},
+			want: []string{"error other-cluster n1: belongs to another cluster (other)"}},
 		{name: "no leftovers in a distribution's default", facts: func(f []*cluster.Facts) { clustertest.Carrying(clustertest.DebianDefault)(f[0]) }},
 		{name: "a node that create refuses", facts: func(f []*cluster.Facts) { f[2].Systemd, f[1].FreeKB["/etc"] = false, 10 },
-			want: []string{"error disk-full n2: /etc has only 10 KiB left", "error no-systemd n3: not run by systemd"}},
+			want: []string{"error disk-full n2: not enough disk space in /etc (10 KiB free)", "error no-systemd n3: not running systemd"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -401,12 +406,14 @@ func TestWhatKnockingTells(t *testing.T) {
 	}{
 		{"all is there", nil, ""},
 		{"nobody answers for an address", map[string]string{"n1-n2:1": "no neighbour", "n3-n2:1": "no neighbour"},
-			"error n2: link 1: nothing gets through to it from n1 and n3: nobody there answers for the address"},
-		{"a firewall says no", map[string]string{"n1-n3:0": "no route"}, "error n3: link 0: nothing gets through to it from n1: no route"},
-		{"the own firewall says no", map[string]string{"n1-n3:0": "no firewall"}, "error n3: link 0: packets are not let out to it from n1"},
+			"error n2: link 1: no connectivity from n1 and n3 to n2: host unreachable (no reply to ARP or neighbor discovery)"},
+		{"a firewall says no", map[string]string{"n1-n3:0": "no route"}, "error n3: link 0: no connectivity from n1 to n3: no route"},
+		{"the own firewall says no", map[string]string{"n1-n3:0": "no firewall"},
+			"error n3: link 0: packets from n1 to n3 are blocked by the sender's firewall"},
 		{"a port alone is blocked", map[string]string{"n2-n1:0": "no port", "n3-n1:0": "no port"},
-			"error n1: link 0: packets to the UDP port of the link do not get through to it from n2 and n3"},
-		{"silence can mean anything", map[string]string{"n2-n1:0": "silent"}, "warning n1: link 0: it is not sure that packets get through to it from n2"},
+			"error n1: link 0: the corosync UDP port is blocked from n2 and n3 to n1"},
+		{"silence can mean anything", map[string]string{"n2-n1:0": "silent"},
+			"warning n1: link 0: could not confirm connectivity from n2 to n1"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -428,8 +435,10 @@ func TestACheckMeasuresTheWayToTheArbiter(t *testing.T) {
 	const near, far = `"Made":10,"RTT":{"Avg":2000000,"Max":3000000}`, `"Made":10,"RTT":{"Avg":300000000,"Max":400000000}`
 	for _, tt := range []struct{ name, n1, n2, want string }{
 		{"near", near, near, ""},
-		{"a node that does not reach it", near, `"Made":0`, "error port-blocked q1: quorum device: no connection to it from n2, TCP port 5403"},
-		{"far away", far, far, "warning latency q1: quorum device: a round trip takes 300 ms to it from n1 and n2, and the cluster waits for several when members come or go"},
+		{"a node that does not reach it", near, `"Made":0`,
+			"error port-blocked q1: quorum device: cannot connect from n2 to q1 on TCP port 5403"},
+		{"far away", far, far, "warning latency q1: quorum device: round-trip time is 300 ms from n1 and n2 to q1, " +
+			"which delays the cluster whenever a node joins or leaves"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := clustertest.Running(t, 2, 2, nil)
@@ -464,7 +473,7 @@ func TestACheckMeasuresTheWayToTheArbiter(t *testing.T) {
 
 func TestEachCheckReportsADegradedBond(t *testing.T) {
 	const bond, want = "Slave Interface: eno3\nMII Status: down\n\nSlave Interface: eno4\nMII Status: up\n",
-		"the bond bond1 has no link on eno3"
+		"bond bond1 has no link on eno3"
 	w := clustertest.Running(t, 2, 2, nil)
 	found := cluster.CheckNetworks(w.View(t), clustertest.FirstNetwork(t, "bond:bond1", bond))
 	if len(found) != 1 || string(found[0].Code) != string(problem.CodeBondDegraded) || !strings.Contains(found[0].Message,
