@@ -36,7 +36,7 @@ func newSiteWithoutDNS(t *testing.T) *siteWithoutDNS {
 
 // withCluster creates a cluster of n1 to n3 on eth0 and eth1, which the admin has not saved.
 func (s *siteWithoutDNS) withCluster() *siteWithoutDNS {
-	s.expect(cli.ExitOK, "create prod 10.0.0.1 10.0.0.2 10.0.0.3 --link 10.0.0.0/24 --link eth1", "of n1, n2, n3")
+	s.expect(cli.ExitOK, "create prod 10.0.0.1 10.0.0.2 10.0.0.3 --link 10.0.0.0/24 --link eth1", "prod with n1, n2, n3")
 	s.config = s.t.TempDir()
 	return s
 }
@@ -137,23 +137,23 @@ func TestCreateByAddress(t *testing.T) {
 		{"10.0.0.1,id=7,link0=10.0.2.1", cli.ExitOK, "ring0_addr: 10.0.2.1"},
 		{"10.0.2.1,ssh=10.0.0.1", cli.ExitOK, "ring0_addr: 10.0.2.1"},
 		{"10.0.0.1 10.0.0.2 --link eth2 --link 3=eth1", cli.ExitOK, "ring3_addr: 10.0.1.2"},
-		{"10.0.0.1 --link eth0", cli.ExitFailed, "interface eth0 has several addresses: 10.0.0.1, fd00::1"},
+		{"10.0.0.1 --link eth0", cli.ExitFailed, "interface eth0 has multiple addresses: 10.0.0.1, fd00::1"},
 		{"10.0.0.1 --link eth9", cli.ExitFailed, "eth1 (10.0.1.1)"},
 		{"192.0.2.1", cli.ExitFailed, "cannot use 192.0.2.1 for link 0"},
-		{"10.0.0.1,ssh=10.0.0.2 --link eth1", cli.ExitFailed, "reached n2, which does not have this address"},
-		{"10.0.0.1 10.0.1.1", cli.ExitUsage, "it is the same node as 10.0.0.1"},
+		{"10.0.0.1,ssh=10.0.0.2 --link eth1", cli.ExitFailed, "connected to n2, but that machine does not have this address"},
+		{"10.0.0.1 10.0.1.1", cli.ExitUsage, "this is the same node as 10.0.0.1"},
 		{"10.0.0.1 10.0.0.4", cli.ExitFailed, "host name N1 is also used by 10.0.0.1"},
 		{"10.0.0.5", cli.ExitFailed, `host name "localhost.localdomain" cannot be used`},
 		{"10.0.0", cli.ExitUsage, `invalid address "10.0.0"`},
 		{"root@10.0.0.256", cli.ExitUsage, "invalid address"},
 		{"root@10.0.0.1:0", cli.ExitUsage, "the port must be"},
 		{"root@-oProxyCommand", cli.ExitUsage, "invalid address"},
-		{"@10.0.0.1", cli.ExitUsage, "bad user name"},
-		{"10.0.0.1/24", cli.ExitUsage, "no prefix length"},
-		{"root@fd00::1/64", cli.ExitUsage, "no prefix length"},
-		{"ssh://root@10.0.0.1", cli.ExitUsage, `leave out "ssh://"`},
+		{"@10.0.0.1", cli.ExitUsage, "invalid user name"},
+		{"10.0.0.1/24", cli.ExitUsage, "must not include a prefix length"},
+		{"root@fd00::1/64", cli.ExitUsage, "must not include a prefix length"},
+		{"ssh://root@10.0.0.1", cli.ExitUsage, `omit the "ssh://" prefix`},
 		{"0.0.0.0", cli.ExitUsage, "invalid address"},
-		{"root@10.0.0.1,ssh=10.0.0.2", cli.ExitUsage, "second SSH destination"},
+		{"root@10.0.0.1,ssh=10.0.0.2", cli.ExitUsage, "conflicts with the SSH destination"},
 	} {
 		t.Run(c.nodes, func(t *testing.T) {
 			s := newSiteWithoutDNS(t)
@@ -164,15 +164,16 @@ func TestCreateByAddress(t *testing.T) {
 }
 
 func TestCreateByAddressWithoutAClusterName(t *testing.T) {
-	newSiteWithoutDNS(t).expect(cli.ExitUsage, "create root@10.0.0.1 root@10.0.0.2", "put the cluster's name before the nodes")
+	newSiteWithoutDNS(t).expect(cli.ExitUsage, "create root@10.0.0.1 root@10.0.0.2", "Specify the cluster name before the nodes")
 }
 
 func TestAWrongNameIsRefusedWithACommandThatWorks(t *testing.T) {
 	s := newSiteWithoutDNS(t)
 	s.aliases["web"] = "n1"
 	const corrected = "-l root create prod root@web root@10.0.0.2,id=9 --link eth1"
-	s.expect(cli.ExitFailed, "-l root create prod web db,ssh=10.0.0.2,id=9 --link eth1", "own name is n1", "clusterctl "+corrected+"\n")
-	s.expect(cli.ExitOK, corrected, "of n1, n2")
+	s.expect(cli.ExitFailed, "-l root create prod web db,ssh=10.0.0.2,id=9 --link eth1",
+		"does not match the machine's host name n1", "clusterctl "+corrected+"\n")
+	s.expect(cli.ExitOK, corrected, "prod with n1, n2;")
 }
 
 func TestAddByAddressCanBeRepeated(t *testing.T) {
@@ -180,17 +181,17 @@ func TestAddByAddressCanBeRepeated(t *testing.T) {
 	const add = "-H 10.0.0.1 add --if-missing -o json root@10.0.2.4"
 	s.expect(cli.ExitOK, add, `"n4"`, `"changed": true`)
 	s.expect(cli.ExitOK, add+" --link 1=eth1", `"n4"`, `"changed": false`)
-	s.expect(cli.ExitFailed, add+" --link 1=eth2", "not on eth2")
+	s.expect(cli.ExitFailed, add+" --link 1=eth2", "not on interface eth2")
 	s.expect(cli.ExitOK, add+" fd00::5", `"n4"`, `"n5"`, `"changed": true`)
 }
 
 func TestANamesakeAtAnotherAddressIsNotTheMember(t *testing.T) {
 	s := newSiteWithoutDNS(t).withCluster()
 	s.hostnames["n4"] = "n2"
-	s.expect(cli.ExitFailed, "-H 10.0.0.1 add 10.0.0.4 --if-missing", "which is another machine")
+	s.expect(cli.ExitFailed, "-H 10.0.0.1 add 10.0.0.4 --if-missing", "already used by another machine")
 
 	s.expect(cli.ExitOK, "-H 10.0.0.1 stop n2")
-	s.expect(cli.ExitFailed, "-H 10.0.0.1 add 10.0.0.4", "none of its link addresses", "add n2,ssh=10.0.0.4")
+	s.expect(cli.ExitFailed, "-H 10.0.0.1 add 10.0.0.4", "but different link addresses", "add n2,ssh=10.0.0.4")
 	s.expect(cli.ExitUsage, "-H 10.0.0.1 invite 10.0.0.4", "host name")
 }
 
@@ -205,7 +206,7 @@ func TestAReinstalledNodeIsFoundWithoutDNS(t *testing.T) {
 			s.w.Settle()
 
 			s.expect(cli.ExitUnreachable, "-H 10.0.0.1 add n5 "+arg, "error: n5: the name does not resolve")
-			s.expect(cli.ExitOK, "-H 10.0.0.1 add "+arg, "has n2 back")
+			s.expect(cli.ExitOK, "-H 10.0.0.1 add "+arg, "n2 rejoined cluster prod")
 		})
 	}
 }
@@ -224,8 +225,8 @@ func TestALinkAddressNamesAMember(t *testing.T) {
 		s.expect(cli.ExitUsage, fmt.Sprintf(line, "10.0.2.3"), "no such node") // n3 has it, but not on a link
 	}
 
-	s.expect(cli.ExitUsage, "-H 10.0.0.1 delnode n3 10.0.0.3", "given twice")
-	s.expect(cli.ExitUsage, "-H 10.0.0.1 link set 1 --address n3=10.0.2.3 --address 10.0.0.3=10.0.1.3", "given twice")
+	s.expect(cli.ExitUsage, "-H 10.0.0.1 delnode n3 10.0.0.3", "specified more than once")
+	s.expect(cli.ExitUsage, "-H 10.0.0.1 link set 1 --address n3=10.0.2.3 --address 10.0.0.3=10.0.1.3", "more than one address specified")
 	s.expect(cli.ExitOK, "-H 10.0.0.1 --yes park 10.0.0.3", "n3")
 	s.expect(cli.ExitOK, "-H 10.0.0.1 start 10.0.1.3", "n3")
 }

@@ -64,11 +64,11 @@ func TestWhatApplyPrints(t *testing.T) {
 			}
 		}
 	}
-	expect(&app{}, check, cli.ExitBad, "cluster prod differs from the file:\n  totem.join: not set -> 60\n", "remove it with --prune")
+	expect(&app{}, check, cli.ExitBad, "cluster prod differs from the file:\n  totem.join: not set -> 60\n", "use --prune to remove it")
 	expect(&app{dryRun: true}, prune, cli.ExitOK, "Plan 1 of 2: remove n3\n", "Plan 2 of 2: change totem.join\n", "join: 60\n")
-	expect(&app{}, cluster.ApplySpec{}, cli.ExitOK, "is now as the file says; it differed in:\n  totem.join: not set -> 60\n")
-	expect(&app{}, check, cli.ExitOK, "nothing to change: cluster prod is as the file says\n")
+	expect(&app{}, cluster.ApplySpec{}, cli.ExitOK, "now matches the file; these differences were resolved:\n  totem.join: not set -> 60\n")
+	expect(&app{}, check, cli.ExitOK, "nothing to change: cluster prod already matches the file\n")
 	w.Machine("n3").Crash()
 	w.Settle()
-	expect(&app{}, prune, cli.ExitUsage, "before removing n3 without stopping it", "add --yes")
+	expect(&app{}, prune, cli.ExitUsage, "before removing n3 without stopping it", "Use --yes to confirm.")
 }

@@ -65,16 +65,19 @@ func TestBadInputGetsAClearError(t *testing.T) {
 	}{
 		{"nothing", "", 3, `the file is empty`},
 		{"a program", string(binary[:maxConf/2]), 3, `conf:1:\d+: (line too long|line contains a NUL byte)`},
-		{"zero bytes", strings.Repeat("\x00", 4096), 3, `conf:1:511: line too long: 4096 bytes, at most 510 are read`},
-		{"one line", strings.Repeat("x", maxConf), 3, `conf:1:511: line too long: 1048576 bytes, at most 510 are read`},
-		{"nested without end", strings.Repeat("a {\n", 100_000), 3, `conf:100000:4: missing closing brace of section "a", opened on line 100000`},
+		{"zero bytes", strings.Repeat("\x00", 4096), 3, `conf:1:511: line too long: 4096 bytes \(the maximum is 510\)`},
+		{"one line", strings.Repeat("x", maxConf), 3, `conf:1:511: line too long: 1048576 bytes \(the maximum is 510\)`},
+		{"nested without end", strings.Repeat("a {\n", 100_000), 3,
+			`conf:100000:4: missing closing brace for section "a", which starts on line 100000`},
 		{"closing braces", strings.Repeat("}\n", 100_000), 3, `conf:1:1: unexpected closing brace`},
-		{"carriage returns for line feeds", "totem {\r\tversion: 2\r}\r", 3, `^error +\S+conf:1:8: a carriage return within a line: .*\n.*\n.* 1 error, 0 warnings\n$`},
-		{"a no-break space in a key", "totem {\n\u00a0version: 2\n}\n", 3, `conf:2:1: a no-break space`},
-		{"a no-break space in a value", "totem {\n\tcluster_name: a\u00a0\n}\n", 3, `conf:2:17: a no-break space`},
-		{"a byte order mark", "\ufefftotem {\n\tversion: 2\n}\n", 3, `conf:1:1: the file is saved as UTF-8 with a byte order mark`},
-		{"UTF-16", "t\x00o\x00t\x00e\x00m\x00 \x00{\x00\n\x00", 3, `^error +\S+conf:1:1: the file is saved as UTF-16`},
-		{"one byte more than is read", strings.Repeat("#\n", maxConf/2) + "#", 1, `conf is longer than 1048576 bytes: no corosync\.conf is`},
+		{"carriage returns for line feeds", "totem {\r\tversion: 2\r}\r", 3,
+			`^error +\S+conf:1:8: the line contains a carriage return, .*\n.*\n.* 1 error, 0 warnings\n$`},
+		{"a no-break space in a key", "totem {\n\u00a0version: 2\n}\n", 3, `conf:2:1: .* invisible character \(no-break space\)`},
+		{"a no-break space in a value", "totem {\n\tcluster_name: a\u00a0\n}\n", 3, `conf:2:17: .* invisible character \(no-break space\)`},
+		{"a byte order mark", "\ufefftotem {\n\tversion: 2\n}\n", 3, `conf:1:1: the file is encoded as UTF-8 with a byte order mark`},
+		{"UTF-16", "t\x00o\x00t\x00e\x00m\x00 \x00{\x00\n\x00", 3, `^error +\S+conf:1:1: the file is encoded as UTF-16`},
+		{"one byte more than is read", strings.Repeat("#\n", maxConf/2) + "#", 1,
+			`conf is too large to be a valid corosync\.conf \(the limit is 1048576 bytes\)`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -113,7 +116,7 @@ func TestFilesOfAnySizeTakeBoundedMemory(t *testing.T) {
 	}
 	for _, args := range [][]string{{"check"}, {"get"}, {"show"}, {"set", "totem.token", "5000"}, {"unset", "totem.token"}, {"diff", path}} {
 		r := runHere(t, nil, append([]string{"conf", "--file", path}, args...)...)
-		if r.code != 1 || !strings.Contains(r.err, "conf is longer than 1048576 bytes") {
+		if r.code != 1 || !strings.Contains(r.err, "conf is too large to be a valid corosync.conf (the limit is 1048576 bytes)") {
 			t.Errorf("%s: exit code %d: %s", args[0], r.code, r.err)
 		}
 		if most := uint64(16 * maxConf); r.allocated > most {
@@ -135,7 +138,8 @@ func TestInputWithoutEndIsNotReadToItsEnd(t *testing.T) {
 	}()
 	r := runHere(t, in, "conf", "check", "--file", "-")
 	in.Close()
-	if r.code != 1 || !strings.Contains(r.err, "error: standard input is longer than 1048576 bytes: no corosync.conf is\n") {
+	const want = "error: standard input is too large to be a valid corosync.conf (the limit is 1048576 bytes)\n"
+	if r.code != 1 || !strings.Contains(r.err, want) {
 		t.Errorf("exit code %d: %s", r.code, r.err)
 	}
 	if n := <-written; n > 2*maxConf {

@@ -65,7 +65,8 @@ func TestDoctorFixGoesOnAfterANo(t *testing.T) {
 	if !w.Machine("n3").Active("corosync") {
 		t.Error("the other cause was not mended")
 	}
-	if code != cli.ExitBad || strings.Count(said, "[config-drift]") != 2 || !strings.Contains(said, "warning: not done: the answer was no") {
+	if code != cli.ExitBad || strings.Count(said, "[config-drift]") != 2 ||
+		!strings.Contains(said, "warning: canceled at the confirmation prompt") {
 		t.Errorf("exit code %d, said\n%s", code, said)
 	}
 }
@@ -76,7 +77,8 @@ func TestDoctorFixGoesOnAfterARefusal(t *testing.T) {
 	if !w.Machine("n3").Active("corosync") {
 		t.Error("the other cause was not mended")
 	}
-	if code != cli.ExitBad || strings.Count(said, "[config-drift]") != 2 || !strings.Contains(said, "warning: n4: a member, but it cannot be reached") {
+	if code != cli.ExitBad || strings.Count(said, "[config-drift]") != 2 ||
+		!strings.Contains(said, "warning: n4: this member is unreachable") {
 		t.Errorf("exit code %d, said\n%s", code, said)
 	}
 }

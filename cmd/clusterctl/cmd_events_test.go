@@ -49,7 +49,7 @@ func TestEventsFitIn80Columns(t *testing.T) {
 
 func TestEventsDoNotCallAGapQuiet(t *testing.T) {
 	h := cluster.EventHistory{Gaps: []cluster.Gap{{Node: "n2", Reason: "this user may not read its journal"}}}
-	if got := printedHistory(t, h, 0); !strings.Contains(got, "in the logs that could be read") || !strings.Contains(got, "gap n2") {
+	if got := printedHistory(t, h, 0); !strings.Contains(got, "but some logs are missing") || !strings.Contains(got, "gap n2") {
 		t.Errorf("got %q", got)
 	}
 }

@@ -45,10 +45,12 @@ func TestEveryProblemCodeHasAdviceOfItsOwn(t *testing.T) {
 	if sections := strings.Count("\n"+codeAdvice, "\n## "); sections != len(codes) {
 		t.Errorf("code_advice.md has %d sections for %d codes", sections, len(codes))
 	}
+	// The help prints a command that has its own line without backticks.
+	plain := func(text string) string { return strings.Join(strings.Fields(strings.ReplaceAll(text, "`", "")), " ") }
 	for _, info := range codes {
-		advice := adviceFor(string(info.Code))
-		printed := strings.Join(strings.Fields(explainCode(string(info.Code), 80)), " ")
-		if advice == "" || strings.Contains(printed, "clusterctl doctor") || !strings.Contains(printed, strings.Join(strings.Fields(advice), " ")) {
+		advice := plain(adviceFor(string(info.Code)))
+		printed := plain(explainCode(string(info.Code), 80))
+		if advice == "" || strings.Contains(printed, "clusterctl doctor") || !strings.Contains(printed, advice) {
 			t.Errorf("%s needs a section in code_advice.md that does not just point to doctor; help prints: %s", info.Code, printed)
 		}
 	}

@@ -42,7 +42,7 @@ func TestLinkListShowsWhoReachesWhomWithin80Columns(t *testing.T) {
 		"two links that are up":    {mesh(2, 3, "n%d", none), "Link 1: port 5406, priority 1, passive", "FROM"},
 		"a link that is down":      {mesh(2, 3, "n%d", func(l, from, to int) bool { return l == 1 && from == 2 && to == 3 }), "n2    0 1       0 -\n", "?"},
 		"three links":              {mesh(3, 5, "n%d", none), "n5    0 1 2  0 1 2  0 1 2  0 1 2\n", "0 -"},
-		"many nodes":               {mesh(3, 16, "storage-rack-%d", none), "every node reaches every other on links 0 1 2\n", "FROM"},
+		"many nodes":               {mesh(3, 16, "storage-rack-%d", none), "all nodes are connected to each other on links 0 1 2\n", "FROM"},
 		"many nodes, and one down": {mesh(2, 16, "storage-rack-%d", func(l, from, to int) bool { return l == 0 && from == 7 && to == 11 }), "storage-rack-7  storage-rack-11  - 1\n", "storage-rack-8  storage-rack-11"},
 	}
 	for name, tt := range tests {

@@ -17,7 +17,8 @@ func TestHostGoneAsksOnlyOnATerminal(t *testing.T) {
 	c := &cluster.Task{Plan: &cluster.Plan{Cluster: "prod"}, View: &cluster.View{Conf: conf}}
 	for _, tt := range []struct{ hostGone, terminal, asks bool }{{true, true, true}, {true, false, false}, {false, true, false}} {
 		a := &app{streams: &cli.Streams{InTTY: tt.terminal, ErrTTY: tt.terminal}}
-		if q := a.hostGoneQuestion(tt.hostGone, c); (q != "") != tt.asks || tt.asks && !strings.Contains(q, "q1, this causes a split brain") {
+		q := a.hostGoneQuestion(tt.hostGone, c)
+		if (q != "") != tt.asks || tt.asks && !strings.Contains(q, "q1, this will cause a split brain") {
 			t.Errorf("%+v: %q", tt, q)
 		}
 	}

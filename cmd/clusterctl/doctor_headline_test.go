@@ -21,7 +21,7 @@ func TestDoctorRanksWhatItPrints(t *testing.T) {
 	const (
 		basis      = "failover checked: votes\n"
 		doubtLines = "\ncheck    no carrier [cannot-fail-over]\n         -> plug it in\n"
-		limitLines = "limit    only BMCs [power-loss]\n         -> for details and remedies: clusterctl whatif\n"
+		limitLines = "limit    only BMCs [power-loss]\n         -> For details and remedies, run:\n              clusterctl whatif\n"
 	)
 	forecast := func(notes problem.Problems, causes ...cluster.Cause) cluster.Diagnosis {
 		return cluster.Diagnosis{Causes: causes, Notes: append(notes, limit), Limits: problem.Problems{limit}, Basis: "checked: votes"}
@@ -37,19 +37,20 @@ func TestDoctorRanksWhatItPrints(t *testing.T) {
 		{"limits are healthy", forecast(nil), healthy, cli.ExitOK, "the cluster is healthy\n" + basis + limitLines},
 		{
 			"a doubt is not", forecast(problem.Problems{doubt}), needsChecking, cli.ExitOK,
-			"the cluster needs checking: a failover may not work\n" + doubtLines + "\n" + basis + limitLines,
+			"the cluster needs attention: failover may not work\n" + doubtLines + "\n" + basis + limitLines,
 		},
 		{
 			"a doubt comes between errors and warnings", forecast(problem.Problems{doubt}, fault, warning), broken, cli.ExitBad,
-			"something is broken\n\nerror    a fault [cannot-fence]\n" + doubtLines + "\nwarning  updates [automatic-updates]\n\n" + limitLines,
+			"the cluster has errors\n\nerror    a fault [cannot-fence]\n" + doubtLines +
+				"\nwarning  updates [automatic-updates]\n\n" + limitLines,
 		},
 		{
 			"a warning breaks nothing", cluster.Diagnosis{Causes: []cluster.Cause{warning}}, needsChecking, cli.ExitBad,
-			"the cluster needs checking: there are warnings\n\nwarning  updates [automatic-updates]\n",
+			"the cluster needs attention: there are warnings\n\nwarning  updates [automatic-updates]\n",
 		},
 		{
 			"what cannot be read is not broken", cluster.Diagnosis{Causes: []cluster.Cause{notRoot}}, needsChecking, cli.ExitBad,
-			"the cluster needs checking: it could not be examined in full\n\nerror    not root [not-root]\n",
+			"the cluster needs attention: some checks could not be completed\n\nerror    not root [not-root]\n",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -44,7 +44,7 @@ func TestAKnownNameStandsForItsCluster(t *testing.T) {
 		node          cluster.PlanNode
 		machine, want string
 	}{
-		{"another machine", "prod", other, "id2", "n1 is still in it"},
+		{"another machine", "prod", other, "id2", "n1 still belongs to that cluster"},
 		{"the same machine at another address", "prod", other, "id1", ""},
 		{"the same address", "prod", known, "id2", ""},
 		{"a name that is new", "web", other, "id2", ""},

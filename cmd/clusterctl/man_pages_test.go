@@ -87,7 +87,7 @@ func manBody(c *cobra.Command) string {
 	options(ownFlags(c))
 	if c.HasParent() {
 		options(commonFlags(c))
-		b.WriteString("**clusterctl(1)** has all global flags, the exit codes and the environment variables.\n\n")
+		b.WriteString("See **clusterctl(1)** for all global flags, exit codes and environment variables.\n\n")
 	} else {
 		options(visibleFlags(c.PersistentFlags()))
 		b.WriteString("# EXIT STATUS\n")
@@ -100,9 +100,9 @@ func manBody(c *cobra.Command) string {
 	b.WriteString("# EXAMPLES\n")
 	block(unindented(c.Example))
 	b.WriteString("# FILES\n")
-	item("~/.config/clusterctl/NAME.ssh_config", "How to reach the nodes of the cluster NAME.")
-	item("/etc/corosync/corosync.conf", "On each node: the cluster's configuration.")
-	item("/var/lib/clusterctl", "On each node: the journal of changes, and the files from before them.")
+	item("~/.config/clusterctl/NAME.ssh_config", "SSH settings for the nodes of cluster NAME.")
+	item("/etc/corosync/corosync.conf", "The cluster configuration, on each node.")
+	item("/var/lib/clusterctl", "The journal of operations and previous versions of changed files, on each node.")
 	return b.String()
 }
 

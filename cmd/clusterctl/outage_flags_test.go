@@ -94,21 +94,21 @@ func TestCommandsThatStopNodesShareTheirFlags(t *testing.T) {
 	}
 	s.role = "Started"
 	for _, command := range append(restarts, "separate n3", "rename n3 db3") {
-		s.expect(cli.ExitOK, command+" --dry-run", "it is unknown where resources will move")
-		s.expect(cli.ExitFailed, command+" --dry-run --no-outage", "it is unknown where resources will move")
+		s.expect(cli.ExitOK, command+" --dry-run", "cannot predict where resources will move")
+		s.expect(cli.ExitFailed, command+" --dry-run --no-outage", "cannot predict where resources will move")
 	}
 	for _, command := range restarts {
 		s.expect(cli.ExitOK, command+" --dry-run --keep-resources", "maintenance mode")
-		s.expect(cli.ExitUsage, strings.Replace(command, "--restart", "--keep-resources", 1), "needs --restart")
+		s.expect(cli.ExitUsage, strings.Replace(command, "--restart", "--keep-resources", 1), "requires --restart")
 	}
-	s.expect(cli.ExitUsage, "conf unset totem.token --no-outage --file "+file, "is for the cluster")
+	s.expect(cli.ExitUsage, "conf unset totem.token --no-outage --file "+file, "only applies to a cluster")
 	for _, command := range []string{"drain n3 --dry-run", "park n3 --dry-run"} {
 		s.expect(cli.ExitOK, command+" --migrate", "n3")
 		s.expect(cli.ExitUsage, command+" --migrate=false", "always migrates")
 	}
 	s.role = crm.Promoted
 	for _, command := range []string{"park n3 --dry-run", "separate n3 --dry-run"} {
-		s.expect(cli.ExitFailed, command, "promoted role of db")
+		s.expect(cli.ExitFailed, command, "cannot determine whether db can be promoted")
 		s.expect(cli.ExitOK, command+" --force", "n3")
 	}
 }
@@ -120,7 +120,8 @@ func TestSeparateTakesTheFlagsOfDelnode(t *testing.T) {
 		n1 := s.w.Machine("n1")
 		n1.SetShared(certificate, "a certificate")
 		key := n1.File(node.KeyPath)
-		if out := s.expect(cli.ExitOK, "separate n3"+flags, "on its own now"); strings.Contains(out, "delnode --purge") == isGiven {
+		out := s.expect(cli.ExitOK, "separate n3"+flags, "n3 is now a standalone machine")
+		if strings.Contains(out, "delnode --purge") == isGiven {
 			t.Errorf("%q: wrong advice on delnode --purge:\n%s", flags, out)
 		}
 		if isKept, isPurged := n1.File(node.KeyPath) == key, n1.Shared(certificate) == ""; isKept != isGiven || isPurged != isGiven {

@@ -24,8 +24,8 @@ var phasedSteps = []node.Step{
 }
 
 func TestPlansShowPhasesAndWithVerboseSteps(t *testing.T) {
-	const first, rest = "This would be done:\n  1. node 1 of 2: restart n1\n",
-		"     Once this is under way, n1 is restarted, whatever fails.\n  2. reload (n1, n2)\n"
+	const first, rest = "The following steps would be performed:\n  1. node 1 of 2: restart n1\n",
+		"     Commit point during this step (not rolled back if anything fails later): n1 is restarted.\n  2. reload (n1, n2)\n"
 	for isVerbose, want := range map[bool]string{false: first + rest, true: first + "     - stop n1\n     - start n1\n" + rest} {
 		a, out := printingApp(isVerbose)
 		if a.printPhases(a.env.Out, &node.Plan{Steps: phasedSteps}); out.String() != want {
@@ -43,7 +43,7 @@ func TestProgressShowsPhasesAndTheStepThatFails(t *testing.T) {
 	}{
 		{"success", false, nil, "✓ node 1 of 2: restart n1\n"},
 		{"verbose", true, nil, "✓ node 1 of 2: stop n1\n✓ node 1 of 2: start n1\n"},
-		{"failure", false, errors.New("timed out"), "✗ node 1 of 2: restart n1\n  in this step: start n1\n"},
+		{"failure", false, errors.New("timed out"), "✗ node 1 of 2: restart n1\n  failed step: start n1\n"},
 		{"an error that names the step", false, node.JoinErrors(node.WrapStepError("n1", "start n1", errors.New("no"))),
 			"✗ node 1 of 2: restart n1\n"},
 	} {

@@ -176,9 +176,9 @@ func TestProposedCommandsAreQuoted(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"conf", "get", "totem.version", "--file", file}, "  -> see " + check + "\n"},
-		{[]string{"conf", "set", "totem.token", "5000", "--file", file}, "(see: " + check + ")"},
-		{[]string{"-c", "prod", "create", "n1", "n 2"}, "write: clusterctl create prod n1 'n 2'\n"},
+		{[]string{"conf", "get", "totem.version", "--file", file}, "  -> For details, run:\n       " + check + "\n"},
+		{[]string{"conf", "set", "totem.token", "5000", "--file", file}, "To list them, run:\n       " + check + "\n"},
+		{[]string{"-c", "prod", "create", "n1", "n 2"}, "with your other flags:\n       clusterctl create prod n1 'n 2'\n"},
 		{[]string{"-H", "n1", "create", "my prod"}, "clusterctl create 'my prod' NODE\n"},
 	}
 	for _, tt := range tests {
@@ -194,7 +194,7 @@ func TestCreateProposesHowToReachTheNewCluster(t *testing.T) {
 	if err := a.printCreated("my prod", []string{"n1"}, true, &cluster.Plan{}); err != nil {
 		t.Fatal(err)
 	}
-	want := "to start it: clusterctl -c 'my prod' -J gate --sudo start --all\n"
+	want := "  -> To start the cluster, run:\n       clusterctl -c 'my prod' -J gate --sudo start --all\n"
 	if got := contents(t, out); !strings.HasSuffix(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -216,10 +216,11 @@ func TestAPausedRunHasALineForEachCommand(t *testing.T) {
 	out := tempFile(t)
 	a := &app{streams: &cli.Streams{Err: out}, ssh: ssh.Options{Jump: "gate", Sudo: true}}
 	a.reportError(t.Context(), &operation.UnfinishedOpError{ID: "X", Node: "n1", IsPaused: true, Cause: os.ErrClosed})
-	const want = `clusterctl: operation X is paused; to continue:
-    clusterctl -H n1 -J gate --sudo op resume
-  to end it:
-    clusterctl -H n1 -J gate --sudo op undo
+	const want = `clusterctl: operation X is paused
+  -> To continue the operation, run:
+       clusterctl -H n1 -J gate --sudo op resume
+     To end the operation instead, run:
+       clusterctl -H n1 -J gate --sudo op undo
 `
 	if got := contents(t, out); !strings.HasSuffix(got, want) {
 		t.Errorf("got:\n%s", got)

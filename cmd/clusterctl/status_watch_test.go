@@ -37,8 +37,8 @@ func watched() *statusWatch {
 func TestWatchFrame(t *testing.T) {
 	var out bytes.Buffer
 	watched().fitScreen(&out, time.Date(2026, 1, 2, 3, 4, 9, 0, time.UTC), 24)
-	const want = `prod  03:04:09  every 2s, q quits
-Quorate: Yes, but not if one more node fails
+	const want = `prod  03:04:09  refreshing every 2s, press q to quit
+Quorate: Yes (cannot tolerate another node failure)
 Votes:   2 of 3 expected, 2 needed   Quorate
 Config:  version 4   knet, 2 links   aes256/sha256
 
@@ -49,11 +49,11 @@ ID  VOTES  NODE  STATE        COROSYNC  CONFIG  LINKS
 Partition 1: n1 n2
 Partition 2: n3
 
-In the last minute:
+Changes in the last minute:
   03:04:07  n3 does not answer
   03:04:05  n3 is no member any more
 
-Problems (to fix them: clusterctl doctor):
+Problems (for remedies, run clusterctl doctor):
   error    the cluster is split: n1+n2 | n3
 `
 	if out.String() != want {
@@ -88,12 +88,12 @@ func TestWatchFrameFitsTheScreen(t *testing.T) {
 			t.Errorf("%d bad nodes: %d lines", bad, len(lines))
 		}
 		shown := strings.Join(lines[:24], "\n")
-		want := []string{"Partition 2", "In the last minute"}
+		want := []string{"Partition 2", "Changes in the last minute"}
 		if bad > 0 {
 			want = append(want, "n32 is no member any more", "Problems")
 		}
 		if 0 < bad && bad <= 2 {
-			want = append(want, "n32   absent", "n32: corosync is not running", ", well\n")
+			want = append(want, "n32   absent", "n32: corosync is not running", ", no problems\n")
 		}
 		for _, text := range want {
 			if !strings.Contains(shown, text) {
@@ -129,7 +129,7 @@ func TestWatchFrameIsClean(t *testing.T) {
 	if regexp.MustCompile(`[\x00-\x09\x0b-\x1f]`).MatchString(out.String()) {
 		t.Errorf("got %q", out.String())
 	}
-	if !strings.Contains(out.String(), "no node answers") {
-		t.Errorf("it does not say that no node answers:\n%s", &out)
+	if !strings.Contains(out.String(), "no node is reachable") {
+		t.Errorf("it does not say that no node is reachable:\n%s", &out)
 	}
 }

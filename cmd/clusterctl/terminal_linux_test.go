@@ -45,7 +45,7 @@ func TestAddAsksWhetherToJoin(t *testing.T) {
 		cmd := ownProcess(t, "", "add", "root@"+server.Addr(), "--accept-new-host-keys", "--if-missing")
 		u := termtest.User{Answers: [][2]string{{"[y/N] ", answer}, {"password: ", "wrong"}}}
 		screen, _ := u.Run(t, cmd) // the login fails, so nothing runs
-		if !strings.Contains(screen, "Join it") || strings.Contains(screen, "password: ") != connects {
+		if !strings.Contains(screen, "Join the cluster") || strings.Contains(screen, "password: ") != connects {
 			t.Errorf("answer %s:\n%s", answer, screen)
 		}
 	}
@@ -56,7 +56,7 @@ func TestYesDoesNotTurnAddIntoJoin(t *testing.T) {
 	cmd := ownProcess(t, "", "add", "root@"+server.Addr(), "--accept-new-host-keys", "--if-missing", "--yes")
 	u := termtest.User{Answers: [][2]string{{"password: ", "wrong"}}}
 	screen, _ := u.Run(t, cmd)
-	if !strings.Contains(screen, "which cluster?") || strings.Contains(screen, "password: ") {
+	if !strings.Contains(screen, "no cluster specified") || strings.Contains(screen, "password: ") {
 		t.Errorf("add --yes tried to join:\n%s", screen)
 	}
 }

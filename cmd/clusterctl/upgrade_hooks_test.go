@@ -26,8 +26,10 @@ func TestResumeNamesTheProgramOfAMissingHook(t *testing.T) {
 			Plan:      &node.Plan{Steps: []node.Step{{Hook: cluster.BeforeEach}}},
 		}
 		err := new(hookFlags).checkAgainst(task, nil)
-		if err == nil || !strings.Contains(err.Error(), "--before-each 'drain (arguments hidden)'") {
-			t.Errorf("got %v", err)
+		a, out := printingApp(false)
+		a.reportError(t.Context(), err)
+		if !strings.Contains(out.String(), "--before-each 'drain (arguments hidden)'") || strings.Contains(out.String(), "hunter2") {
+			t.Errorf("got %s", out)
 		}
 	}
 }

@@ -64,7 +64,8 @@ func TestScreenSaysWhatDoesNotFit(t *testing.T) {
 	if err := c.Show("1\n2\n3\n4\n5\n"); err != nil {
 		t.Fatal(err)
 	}
-	if got := written(t, keyboard, "more"); !strings.HasSuffix(got, "\x1b[3;1H\x1b[2K... 3 lines more") || strings.Contains(got, "K3") {
+	got := written(t, keyboard, "more lines")
+	if !strings.HasSuffix(got, "\x1b[3;1H\x1b[2K... 3 more lines") || strings.Contains(got, "K3") {
 		t.Errorf("got %q", got)
 	}
 	if err := c.Close(); err != nil {

@@ -122,7 +122,7 @@ func TestTableRefusesARowOfAnotherLength(t *testing.T) {
 	table.Row(cli.Text("x"))
 	s, out := terminal(80)
 	err := table.Render(s)
-	if err == nil || err.Error() != "write table: row 1 has 1 cells for 2 columns" || out.Len() > 0 {
+	if err == nil || err.Error() != "failed to print the table: row 1 has 1 cells, but the table has 2 columns" || out.Len() > 0 {
 		t.Errorf("got %v, wrote %q", err, out)
 	}
 }
