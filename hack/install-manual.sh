@@ -4,7 +4,7 @@ set -eu
 umask 022
 target=$1
 
-find LICENSE README.md CONTRIBUTING.md SECURITY.md docs examples -type f ! -path 'docs/man/*' | while read -r file; do
+find LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md docs examples -type f ! -path 'docs/man/*' | while read -r file; do
   mode=644
   case $file in *.sh) mode=755 ;; esac
   install -d "$(dirname "$target/$file")"

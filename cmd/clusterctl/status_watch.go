@@ -316,7 +316,7 @@ func linksCell(n cluster.StatusNode) cli.Cell {
 		names := l.Peers.In("disconnected")
 		known = known || len(l.Peers.In("unknown")) < l.Peers.Len()
 		if len(names) > 0 {
-			down = append(down, fmt.Sprintf("%d: cannot reach %s", l.Number, shortList(names, l.Peers.Len())))
+			down = append(down, fmt.Sprintf("%d: not %s", l.Number, shortList(names, l.Peers.Len())))
 		}
 	}
 	switch {

@@ -286,7 +286,7 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 	say(problem.Error, problem.CodeUnmeasured, "Allow UDP ports 5405 to 5412, or run the check while corosync is stopped.",
 		"link %[1]d: corosync is connected, but the UDP port used for testing is blocked %[2]s", t.hidden, "")
 	say(problem.Error, problem.CodeLoss, "Check the cables, the switches and the network load.",
-		"link %[1]d: %[3]s packet loss %[2]s (the limit is 1%%)", t.lossy, "%")
+		"link %[1]d: %[3]s packet loss %[2]s (the limit is 1 %%)", t.lossy, "%")
 	say(problem.Warning, problem.CodeLoss, "Check the cables, the switches and the network load.",
 		"link %[1]d: %[3]s packet loss %[2]s", t.leaky, "%")
 	say(problem.Error, problem.CodeLatency, "Use a low-latency network, with the nodes located close together.",
