@@ -121,19 +121,21 @@ func TestRestoreAdaptsCorosyncConf(t *testing.T) {
 		says       string
 	}{
 		"addresses in the old network": {
-			has: []string{"ring0_addr: 10.0.0.2\n", "config_version: 21"}, lacks: []string{"ring1_addr", "keyfile"}, says: "link 1 is left out",
+			has: []string{"ring0_addr: 10.0.0.2\n", "config_version: 21"}, lacks: []string{"ring1_addr", "keyfile"},
+			says: "link 1 will not be restored",
 		},
 		"two of three": {
 			quorum: "expected_votes: 3\n", nodes: []string{"n1,link1=10.0.2.1", "n3,link1=10.0.2.3"},
-			has: []string{"ring1_addr: 10.0.2.3", "two_node: 1"}, lacks: []string{"n2", "expected_votes"}, says: "n2: it is left out",
+			has: []string{"ring1_addr: 10.0.2.3", "two_node: 1"}, lacks: []string{"n2", "expected_votes"},
+			says: "n2: the node will not be restored, because it was not specified",
 		},
 		"the arbiter answers": {quorum: device("q1"), nodes: []string{"n1", "n2"}, has: []string{"host: q1"}, lacks: []string{"two_node"}},
 		"the arbiter is gone": {
 			quorum: device("q2"), nodes: []string{"n1", "n2"}, has: []string{"two_node: 1"}, lacks: []string{"device"},
-			says: "the quorum device is left out",
+			says: "the quorum device will not be restored",
 		},
 		"a parked node": {
-			quorum: parkedN4, lacks: []string{"parked"}, says: "n4: it is left out, because it was parked",
+			quorum: parkedN4, lacks: []string{"parked"}, says: "n4: the node will not be restored, because it was parked",
 		},
 		"one node": {quorum: device("q1"), nodes: []string{"n2"}, lacks: []string{"device", "two_node"}},
 	} {
@@ -169,17 +171,18 @@ func TestRestoreRefusesAndChangesNothing(t *testing.T) {
 		arrange func(*clustertest.World)
 		want    string
 	}{
-		"an old node answers": {nodes: []string{"n1", "n2"}, want: "n3: it answers, and is still a node of cluster prod",
+		"an old node answers": {nodes: []string{"n1", "n2"}, want: "n3: this machine is up and still belongs to cluster prod",
 			arrange: func(w *clustertest.World) { w.Admin.Run(t.Context(), sim.Create("n3")) }},
-		"a link on one node": {nodes: []string{"n1,link1=10.0.1.1", "n2"}, want: "link 1 is given for n1 but not for n2"},
+		"a link on one node": {nodes: []string{"n1,link1=10.0.1.1", "n2"}, want: "link 1 is specified for n1 but not for n2"},
 		"no vote":            {nodes: []string{"n1,votes=0"}, want: "no node has a vote"},
-		"no Pacemaker":       {files: map[string]string{"cib.xml": cib}, want: "n1: the cluster had pacemaker"},
-		"no Proxmox VE":      {files: map[string]string{"pve/user.cfg": ""}, want: "install Proxmox VE"},
-		"Proxmox VE":         {arrange: virtualize, want: "it has Proxmox VE"},
-		"guests": {files: map[string]string{"pve/user.cfg": ""}, want: "n1: it has guests", arrange: func(w *clustertest.World) {
-			virtualize(w)
-			w.Machine("n1").SetShared("nodes/n1/lxc/100.conf", "arch: amd64")
-		}},
+		"no Pacemaker":       {files: map[string]string{"cib.xml": cib}, want: "n1: Pacemaker is not installed, but the backed-up"},
+		"no Proxmox VE":      {files: map[string]string{"pve/user.cfg": ""}, want: "Install Proxmox VE on the node"},
+		"Proxmox VE":         {arrange: virtualize, want: "Proxmox VE is installed, but the backup is not"},
+		"guests": {files: map[string]string{"pve/user.cfg": ""}, want: "n1: the configuration of the node's guests would be lost",
+			arrange: func(w *clustertest.World) {
+				virtualize(w)
+				w.Machine("n1").SetShared("nodes/n1/lxc/100.conf", "arch: amd64")
+			}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := clustertest.NewWorld("n1", "n2", "n3")
@@ -204,9 +207,9 @@ func TestRestoreChecksTheDevicesOfSBD(t *testing.T) {
 		return nodetest.Section("answer:1", 0, base64.StdEncoding.EncodeToString([]byte(header)))
 	}
 	for answer, want := range map[string]string{
-		disk("SBD_SBD_"):            "its watchdog /dev/watchdog is missing",
-		watchdog:                    "its disk /dev/sdx is missing",
-		watchdog + disk("\x00\x00"): "/dev/sdx has no header of sbd",
+		disk("SBD_SBD_"):            "watchdog device /dev/watchdog does not exist",
+		watchdog:                    "sbd disk /dev/sdx does not exist",
+		watchdog + disk("\x00\x00"): "/dev/sdx has no sbd header",
 		watchdog + disk("SBD_SBD_"): "<nil>",
 	} {
 		w := clustertest.NewWorld("n1")
@@ -260,7 +263,9 @@ func TestRestoreOfProxmoxVEStartsNoGuestAndLocksOldNodesOut(t *testing.T) {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}
 	}
-	for _, text := range []string{"for id in 200; do pct set $id --onboot 1; done", "/etc/pve/nodes/n3 have no node", "pve-firewall stop"} {
+	for _, text := range []string{
+		"for id in 200; do pct set $id --onboot 1; done", "/etc/pve/nodes/n3 do not belong to any node", "pve-firewall stop",
+	} {
 		if !strings.Contains(task.Plan.Notes.Error(), text) {
 			t.Errorf("the notes lack %q:\n%v", text, task.Plan.Notes)
 		}

@@ -171,8 +171,9 @@ func TestTheNodesTakeOverAPowerOffTogether(t *testing.T) {
 		warning string
 	}{
 		{"a connection breaks", func(r *powerOffRig) { r.breaks["n2"]++ }, early, early, ""},
-		{"a node is not reached again", func(r *powerOffRig) { r.breaks["n2"]++; r.hanging = "n2" }, common, common, "first timer"},
-		{"the second timer fails", func(r *powerOffRig) { r.noTimer = "n2" }, early, common, "n2: start the timer"},
+		{"a node is not reached again", func(r *powerOffRig) { r.breaks["n2"]++; r.hanging = "n2" }, common, common,
+			"as originally scheduled"},
+		{"the second timer fails", func(r *powerOffRig) { r.noTimer = "n2" }, early, common, "n2: failed to start the power-off timer"},
 	} {
 		runInBubble(t, tt.name, func(t *testing.T, r *powerOffRig) {
 			r.Execute = func(context.Context, *node.Plan, map[string]node.Node) error {
@@ -223,9 +224,11 @@ func TestAPowerOffFailsForAMachineThatStaysOn(t *testing.T) {
 
 func TestThePlanOfAPowerOffNamesItsDeadline(t *testing.T) {
 	for within, want := range map[time.Duration][]string{
-		0:                nil,
-		5 * time.Minute:  {"after 4m50s whatever still runs is killed"},
-		12 * time.Second: {"after 2s whatever still runs is killed", "no time is left to stop the workloads in order"},
+		0:               nil,
+		5 * time.Minute: {"anything that is still running after 4m50s will be killed"},
+		12 * time.Second: {
+			"anything that is still running after 2s will be killed", "there is not enough time left to stop the workloads cleanly",
+		},
 	} {
 		runInBubble(t, within.String(), func(t *testing.T, r *powerOffRig) {
 			r.Approve = func(context.Context, *cluster.Task) (bool, error) { return false, nil }

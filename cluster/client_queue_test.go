@@ -91,7 +91,7 @@ func TestAnAddThatWasOvertakenWhileItInstalledTriesAgain(t *testing.T) {
 		holdOnApproval(t, w.World, c, "n1")
 		c.LockTimeout = 5 * time.Second
 		_, err := c.Add(t.Context(), fromN1, addSpec("n3"), true)
-		if !cluster.ProblemsOf(err).HasCode(cluster.CodeHeld, "n1") || cluster.Stood(err) != "corosync stays installed" {
+		if !cluster.ProblemsOf(err).HasCode(cluster.CodeHeld, "n1") || cluster.Stood(err) != "corosync remains installed" {
 			t.Errorf("got %v, with %q", err, cluster.Stood(err))
 		}
 	})
@@ -154,7 +154,7 @@ func TestARefusalOfAFinishedPlanCountsOnlyIfNobodyHasChangedTheCluster(t *testin
 			}
 			return cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n2"}}, v)
 		})
-		if attempts != wantAttempts || err == nil || !strings.Contains(err.Error(), "test whether corosync can start: half done") {
+		if attempts != wantAttempts || err == nil || !strings.Contains(err.Error(), "check whether corosync can start: half done") {
 			t.Errorf("disturbed %v: %d attempts: %v", isDisturbed, attempts, err)
 		}
 	}
@@ -258,7 +258,8 @@ func TestTasksOnBareMachinesWait(t *testing.T) {
 			if task, err := call(t.Context(), c); err != nil || !task.Done {
 				t.Fatal(err)
 			}
-			if !slices.ContainsFunc(said, func(text string) bool { return strings.HasPrefix(text, "waiting for eve@pc") }) {
+			namesHolder := func(text string) bool { return strings.HasPrefix(text, "waiting for the lock held by eve@pc") }
+			if !slices.ContainsFunc(said, namesHolder) {
 				t.Errorf("it said %q", said)
 			}
 		})
@@ -371,7 +372,7 @@ func TestApplyPlansAnewWhenItsTurnComes(t *testing.T) {
 			}
 			a, err := c.Apply(t.Context(), fromN1, cluster.ApplySpec{File: file})
 			if isOver := lasts > c.LockTimeout; len(a.Plans) != 2 || !a.Plans[0].Done || a.Plans[1].Done == isOver || (err != nil) != isOver ||
-				strings.Contains(cluster.Stood(err), "done so far: "+a.Plans[0].What) != isOver {
+				strings.Contains(cluster.Stood(err), "completed so far: "+a.Plans[0].What) != isOver {
 				t.Errorf("%d plans: %v, with %q", len(a.Plans), err, cluster.Stood(err))
 			}
 		})

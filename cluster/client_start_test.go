@@ -37,7 +37,7 @@ func TestStartOfAllFailsForANodeThatItLeavesOut(t *testing.T) {
 			}
 			task, err := c.Start(t.Context(), fromN1, cluster.ServiceSpec{All: true})
 			ps := problem.ProblemsOf(err)
-			if len(ps) != 1 || !ps.HasCode(tt.want, "n4") || !strings.Contains(ps[0].Message, "keeps running on n1, n2, n3") {
+			if len(ps) != 1 || !ps.HasCode(tt.want, "n4") || !strings.Contains(ps[0].Message, "remains running on n1, n2, n3") {
 				t.Fatalf("got %v", err)
 			}
 			if ps.Has(problem.Unreachable) {
@@ -88,7 +88,7 @@ func TestStartOfAllWaitsForQuorumWhereAllRunWithoutIt(t *testing.T) {
 			w.Settle()
 		}
 		plug(false)
-		c.Report = atStep{"wait until the cluster has quorum", func() { plug(comesBack) }}
+		c.Report = atStep{"wait for the cluster to become quorate", func() { plug(comesBack) }}
 		c.Approve = func(_ context.Context, task *cluster.Task) (bool, error) {
 			for _, s := range task.Plan.Steps {
 				s.Do.Want.Deadline = time.Millisecond
@@ -177,7 +177,7 @@ func TestStartOfASurvivorWarnsThatTheOtherNodeMayRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	notes := slices.DeleteFunc(task.Plan.Notes, func(p problem.Problem) bool { return p.Code != problem.CodeFence })
-	if len(notes) != 1 || !strings.Contains(notes[0].Message, "only cut off") || strings.Contains(notes[0].Remedy, "--all") {
+	if len(notes) != 1 || !strings.Contains(notes[0].Message, "may only be cut off") || strings.Contains(notes[0].Remedy, "--all") {
 		t.Errorf("got %+v", notes)
 	}
 }

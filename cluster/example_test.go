@@ -32,9 +32,9 @@ func ExampleClient_Create() {
 		log.Fatal(err)
 	}
 	// Output:
-	// - install a new authkey, write corosync.conf.new and test it with corosync
-	// - put corosync.conf in place
-	// - start corosync, also at boot, and wait until the nodes form one cluster
+	// - install a new authkey, then write and validate corosync.conf.new
+	// - install corosync.conf
+	// - start and enable corosync, then wait for the cluster to form
 }
 
 func ExampleClient_Add() {

@@ -157,10 +157,10 @@ func TestAPreparationIsShownWithThePlanThatFollows(t *testing.T) {
 		"download: download corosync with apt-get (n1, n2)",
 		"install: install corosync (n1, n2)",
 		"open: open UDP ports 5404-5412 for 10.0.0.0/24 in ufw (n1, n2)",
-		"quiet: stop corosync on n1 and n2 (it runs another configuration) (n1, n2)",
-		"stage: install a new authkey, write corosync.conf.new and test it with corosync (n1, n2)",
-		"swap: put corosync.conf in place (n1, n2)",
-		"start: start corosync, also at boot, and wait until the nodes form one cluster (n1, n2)",
+		"quiet: stop corosync on n1 and n2 (running with a different configuration) (n1, n2)",
+		"stage: install a new authkey, then write and validate corosync.conf.new (n1, n2)",
+		"swap: install corosync.conf (n1, n2)",
+		"start: start and enable corosync, then wait for the cluster to form (n1, n2)",
 	}
 	if diff := gocmp.Diff(want, steps); diff != "" {
 		t.Errorf("the plan (-want +got):\n%s", diff)
@@ -182,18 +182,19 @@ func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
 		onTheNode []string
 	}{
 		"a download": {
-			fails: aptDownload, starts: true, code: cluster.CodePackages, remedy: "check the package sources there, and that the machine reaches them",
+			fails: aptDownload, starts: true, code: cluster.CodePackages,
+			remedy:   "Check that the node's package repositories are configured correctly and reachable.",
 			onOthers: []string{aptDownload},
 		},
 		"an installation": {
-			fails: aptInstall, starts: true, code: cluster.CodePackages, stood: "corosync stays installed",
+			fails: aptInstall, starts: true, code: cluster.CodePackages, stood: "corosync remains installed",
 			onOthers: []string{aptDownload, aptInstall}, onTheNode: []string{aptDownload},
 		},
 		"a port": {
-			fails: ufwOpen, starts: true, code: cluster.CodeStep, stood: "corosync stays installed",
+			fails: ufwOpen, starts: true, code: cluster.CodeStep, stood: "corosync remains installed",
 			onOthers: prepared, onTheNode: []string{aptDownload, aptInstall, ufwClose},
 		},
-		"the cluster": {code: cluster.CodeStep, stood: "corosync stays installed", onOthers: prepared, onTheNode: prepared},
+		"the cluster": {code: cluster.CodeStep, stood: "corosync remains installed", onOthers: prepared, onTheNode: prepared},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, client := newBareWorld("n1", "n2", "n3")
@@ -229,10 +230,13 @@ func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
 
 func TestWhatHasToBeEnabledFirstIsNamed(t *testing.T) {
 	for name, c := range map[string]struct{ os, want string }{
-		"Red Hat": {"ID=rhel\nVERSION_ID=9.4\n", "n2: corosync is in the repository highavailability, which is not enabled; " +
-			"enable it there: subscription-manager repos --enable rhel-9-for-$(uname -m)-highavailability-rpms"},
-		"SUSE":                  {"ID=sles\nVERSION_ID=16.0\n", "n2: corosync is in the High Availability extension, which is not enabled; enable it there: SUSEConnect -p sle-ha/16.0/$(uname -m) -r CODE"},
-		"one that is not known": {"ID=other\n", "n2: prepare does not know how packages are installed on Debian GNU/Linux 12 (bookworm); install corosync by hand"},
+		"Red Hat": {"ID=rhel\nVERSION_ID=9.4\n", "n2: cannot install corosync: the highavailability repository is not enabled; " +
+			"Enable the highavailability repository on the node: " +
+			"subscription-manager repos --enable rhel-9-for-$(uname -m)-highavailability-rpms"},
+		"SUSE": {"ID=sles\nVERSION_ID=16.0\n", "n2: cannot install corosync: the High Availability extension is not enabled; " +
+			"Enable the High Availability extension on the node: SUSEConnect -p sle-ha/16.0/$(uname -m) -r CODE"},
+		"one that is not known": {"ID=other\n", "n2: automatic package installation is not supported on Debian GNU/Linux 12 (bookworm); " +
+			"Install corosync on the node manually."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, client := newBareWorld("n1", "n2")
@@ -277,7 +281,7 @@ func TestAnInterruptedPreparationIsResumedOrUndone(t *testing.T) {
 				}
 				w.NewAdmin()
 				ops, nodes, _, err := client.Connector.FindOperations(t.Context(), []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}})
-				if err != nil || len(ops) != 1 || ops[0].Stood() != "corosync stays installed" {
+				if err != nil || len(ops) != 1 || ops[0].Stood() != "corosync remains installed" {
 					t.Fatalf("operations %+v, %v", ops, err)
 				}
 				defer cluster.CloseAll(nodes)

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/internal/howto"
 )
 
 // hostile is a name that a shell would take for several words and another command.
@@ -55,11 +56,7 @@ func TestCommandsQuoteTheNamesOfNodes(t *testing.T) {
 				lines = append(lines, c.Command)
 			}
 			for _, p := range cluster.NewStatus(v).Problems {
-				if _, command, ok := strings.Cut(p.Remedy, ": "); ok {
-					lines = append(lines, command)
-				} else if strings.HasPrefix(p.Remedy, "clusterctl ") {
-					lines = append(lines, p.Remedy)
-				}
+				lines = append(lines, howto.Commands(p.Remedy)...)
 			}
 			named := false
 			for _, line := range lines {

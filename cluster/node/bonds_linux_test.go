@@ -17,11 +17,11 @@ func TestDegradedBondsAreFound(t *testing.T) {
 	for file, tt := range map[string]struct{ noCarrier, want string }{
 		"active-backup":  {},
 		"lacp":           {},
-		"dead-port":      {"xa", "the bond bond0 has no link on xa: 1 of 2 ports are up"},
-		"lacp-dead-port": {"xc", "the bond bond0 has no link on xc: 1 of 2 ports are up"},
-		"unwatched":      {"xi", "the bond bond0 has no link on xi: 1 of 2 ports are up"},
-		"no-partner":     {"", "the bond bond0 is in mode 802.3ad and has no LACP partner, so it uses one port at most"},
-		"split":          {"", "the bond bond0 sends no traffic over xh, outside its active LACP group"},
+		"dead-port":      {"xa", "bond bond0 has no link on xa (1 of 2 ports up)"},
+		"lacp-dead-port": {"xc", "bond bond0 has no link on xc (1 of 2 ports up)"},
+		"unwatched":      {"xi", "bond bond0 has no link on xi (1 of 2 ports up)"},
+		"no-partner":     {"", "bond bond0 is in 802.3ad mode but has no LACP partner, so it can use only one port"},
+		"split":          {"", "bond bond0 is not sending traffic over xh (not in the active LACP group)"},
 	} {
 		t.Run(file, func(t *testing.T) {
 			text, err := os.ReadFile("testdata/bonding/" + file + ".txt")
@@ -61,8 +61,8 @@ func TestABondIsComparedWithTheInterfacesFile(t *testing.T) {
 		onePort = "Slave Interface: xa\nMII Status: up\n"
 	)
 	for name, tt := range map[string]struct{ file, running, want string }{
-		"a port is gone":          {"auto bond0\n" + bond, onePort, "bond0 has 1 of the ports"},
-		"no port, under a bridge": {bond + "auto br0\niface br0 inet manual\n\tbridge-ports bond0.5\n", "", "bond0 has 0 of the ports"},
+		"a port is gone":          {"auto bond0\n" + bond, onePort, "bond0 has only 1 of the ports"},
+		"no port, under a bridge": {bond + "auto br0\niface br0 inet manual\n\tbridge-ports bond0.5\n", "", "bond0 has only 0 of the ports"},
 		"an alternative name":     {"auto bond0\n" + bond, onePort + "Slave Interface: eno2\nMII Status: up\n", ""},
 		"a bond that stays down":  {bond, "", ""},
 		"the driver's own bond0":  {},

@@ -27,6 +27,7 @@ func TestPortsAreOpenedForGood(t *testing.T) {
 	}
 }`
 	}
+	const open = "Open the ports in the firewall on the node:\n  "
 	tests := []struct {
 		name, rules string
 		from, to    int
@@ -34,19 +35,25 @@ func TestPortsAreOpenedForGood(t *testing.T) {
 		want        string
 	}{
 		{"firewalld", firewalld("goto filter_IN_public"), 5405, 5412, "eth1",
-			"firewall-cmd --zone=public --add-service=high-availability; firewall-cmd --permanent --zone=public --add-service=high-availability"},
+			open + "firewall-cmd --zone=public --add-service=high-availability\n" +
+				"  firewall-cmd --permanent --zone=public --add-service=high-availability"},
 		{"firewalld, where the interface has a zone", firewalld("iifname \"eth1\" goto filter_IN_internal\n\t\tgoto filter_IN_public"), 5405, 5412, "eth1",
-			"firewall-cmd --zone=internal --add-service=high-availability; firewall-cmd --permanent --zone=internal --add-service=high-availability"},
+			open + "firewall-cmd --zone=internal --add-service=high-availability\n" +
+				"  firewall-cmd --permanent --zone=internal --add-service=high-availability"},
 		{"firewalld, and a port that the service does not have", firewalld("goto filter_IN_public"), 5500, 5500, "",
-			"firewall-cmd --zone=public --add-port=5500/udp; firewall-cmd --permanent --zone=public --add-port=5500/udp"},
+			open + "firewall-cmd --zone=public --add-port=5500/udp\n" +
+				"  firewall-cmd --permanent --zone=public --add-port=5500/udp"},
 		{"ufw", "-P INPUT DROP\n-N ufw-user-input\n-A INPUT -j ufw-user-input\n-A ufw-user-input -p tcp -m tcp --dport 22 -j ACCEPT\n", 5405, 5412, "eth1",
-			"ufw allow in on eth1 to any port 5405:5412 proto udp"},
+			open + "ufw allow in on eth1 to any port 5405:5412 proto udp"},
 		{"iptables", "-P INPUT DROP\n", 5405, 5412, "eth1",
-			"iptables -I INPUT -p udp --dport 5405:5412 -j ACCEPT; keep it for the next boot: netfilter-persistent save on Debian, service iptables save on Red Hat"},
+			open + "iptables -I INPUT -p udp --dport 5405:5412 -j ACCEPT\n" +
+				"To make the new firewall rule persistent on Debian, run this on the node:\n  netfilter-persistent save\n" +
+				"On Red Hat, run this instead:\n  service iptables save"},
 		{"nftables", "table inet fw {\n\tchain c {\n\t\ttype filter hook input priority filter; policy drop;\n\t}\n}\n", 5500, 5500, "",
-			`nft insert rule inet fw c udp dport 5500 accept; keep it for the next boot: write "udp dport 5500 accept" into that chain in /etc/nftables.conf`},
+			open + "nft insert rule inet fw c udp dport 5500 accept\n" +
+				`To make the new firewall rule persistent, add "udp dport 5500 accept" to the same chain in /etc/nftables.conf.`},
 		{"Proxmox VE's firewall", "-P INPUT ACCEPT\n-N PVEFW-INPUT\n-A INPUT -j PVEFW-INPUT\n-A PVEFW-INPUT -j DROP\n", 5405, 5412, "",
-			`add the line "IN ACCEPT -p udp -dport 5405:5412" below [RULES] in /etc/pve/firewall/cluster.fw`},
+			`Add the line "IN ACCEPT -p udp -dport 5405:5412" under [RULES] in /etc/pve/firewall/cluster.fw.`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

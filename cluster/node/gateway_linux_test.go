@@ -20,9 +20,9 @@ esac`
 	script := op.ScriptFor([]node.Op{{Kind: op.KindKeepNetwork}})
 	for name, c := range map[string]struct{ word, want string }{
 		"in the main table":     {"gateway:eno1=10.0.0.254", ""},
-		"in a policy table":     {"gateway:eno1=10.0.0.253", "there is no default route over 10.0.0.253\n"},
+		"in a policy table":     {"gateway:eno1=10.0.0.253", "the default route via 10.0.0.253 is missing\n"},
 		"in its VRF":            {"gateway:eno2=10.0.7.254", ""},
-		"in another's VRF":      {"gateway:eno1=10.0.7.254", "there is no default route over 10.0.7.254\n"},
+		"in another's VRF":      {"gateway:eno1=10.0.7.254", "the default route via 10.0.7.254 is missing\n"},
 		"from an older journal": {"gateway=10.0.0.254", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -33,19 +33,19 @@ timeout() { if [ "$2" = systemctl ]; then return 124; else "${@:4}"; fi; }
 true`
 	for _, tt := range []struct{ op, host, status, commands, want string }{
 		{"op_settle", "n2", haStarted, "", "done"},
-		{"op_settle", "n2", haStarted, "migrate vm:102 n3\n", "has not carried out its queued commands"},
+		{"op_settle", "n2", haStarted, "migrate vm:102 n3\n", "has not processed its queued commands"},
 		{"op_settle", "n2", haMigrating, "", "still moving vm:102"},
 		{"op_settle", "n3", haMigrating, "", "still moving vm:102"},
-		{"op_settle", "cut-off", haStarted, "migrate vm:102 n3\n", "has not carried out its queued commands"},
+		{"op_settle", "cut-off", haStarted, "migrate vm:102 n3\n", "has not processed its queued commands"},
 		{"op_settle", "n1", haMigrating, "", "done"},
 		{"op_vacant", "n3", haDrained, "", "done"},
-		{"op_vacant", "n2", haDrained, "", "HA has its guest vm:102 there now"},
+		{"op_vacant", "n2", haDrained, "", "HA guest vm:102 is now on this node"},
 		{"op_vacant", "cut-off", haStarted, "migrate vm:102 n3\n", "done"},
-		{"op_vacant", "cut-off", strings.ReplaceAll(haStarted, "n2", "cut-off"), "", "HA has its guest vm:102 there now"},
+		{"op_vacant", "cut-off", strings.ReplaceAll(haStarted, "n2", "cut-off"), "", "HA guest vm:102 is now on this node"},
 		{"op_quiet", "n2", haDisarmed, "", "done"},
-		{"op_quiet", "n2", haStarted, "", "has not ended after five minutes"},
+		{"op_quiet", "n2", haStarted, "", "timed out after 5m waiting for pve-ha-lrm to stop"},
 		{"op_quiet", "n2", haMigrating, "", "--state ignored && sleep 25 && ha-manager set vm:102 --state stopped"},
-		{"op_rouse", "n2", haStarted, "", "has not started after a minute"},
+		{"op_rouse", "n2", haStarted, "", "timed out after 60s waiting for pve-ha-lrm to start"},
 	} {
 		dir := pmxcfs(t, map[string]string{
 			"ha/manager_status": tt.status, "ha/crm_commands": tt.commands, "corosync.conf": "",
@@ -74,8 +74,8 @@ true`
 	}{
 		{"HA was never used", map[string]string{"corosync.conf": ""}, nil, "vacant"},
 		{"in no cluster", map[string]string{"ha/manager_status": haStarted}, nil, "vacant"},
-		{"a read fails", map[string]string{"corosync.conf": "", "ha/manager_status/directory": ""}, nil, "cannot be read"},
-		{"a read times out", map[string]string{"corosync.conf": ""}, map[string]string{"timeout": "exit 137"}, "is not known"},
+		{"a read fails", map[string]string{"corosync.conf": "", "ha/manager_status/directory": ""}, nil, "/ha is unreadable"},
+		{"a read times out", map[string]string{"corosync.conf": ""}, map[string]string{"timeout": "exit 137"}, "cannot check for HA guests"},
 		{"... in a rollback", map[string]string{"corosync.conf": ""}, map[string]string{"timeout": "exit 137"}, "a rollback goes on"},
 	} {
 		script := strings.ReplaceAll(node.ChangeScript, "/etc/pve", pmxcfs(t, tt.files)) + imitations

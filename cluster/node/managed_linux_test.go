@@ -41,7 +41,7 @@ func TestOnlyManagedFilesAndUnitsAreChanged(t *testing.T) {
 		{Kind: op.KindStopUnit, Unit: "sshd"},
 		{Kind: op.KindStopUnit, Unit: "corosync sshd"},
 	} {
-		if said := firstRefusal(t, o); !strings.Contains(said, "does not manage") || node.IsManaged(o) {
+		if said := firstRefusal(t, o); !strings.Contains(said, "is not managed by clusterctl") || node.IsManaged(o) {
 			t.Errorf("%+v is not refused: %q", o, said)
 		}
 	}
@@ -57,7 +57,7 @@ func TestNamesThatMeanSomethingElseAreRefused(t *testing.T) {
 		{Kind: op.KindPutFile, Path: node.ConfPath, Blob: "../op.json"},
 		{Kind: op.KindPutFile, Path: node.ConfPath, Mode: "a+w"},
 	} {
-		if said := firstRefusal(t, o); !strings.Contains(said, "damaged") {
+		if said := firstRefusal(t, o); !strings.Contains(said, "its journal is corrupt") {
 			t.Errorf("%+v is not refused: %q", o, said)
 		}
 	}

@@ -81,16 +81,16 @@ logfile: /var/log/a b/corosync.log
 		"nothing":           {answer: section("test", "exit status 0")},
 		"a masked unit":     {answer: section("unit", "LoadState=masked"), want: "systemctl unmask corosync"},
 		"a masked need":     {answer: section("required", "Id=a.target\nLoadState=masked"), want: "requires a.target, which is masked"},
-		"a missing program": {answer: section("missing", "/usr/sbin/corosync"), want: "needs /usr/sbin/corosync"},
-		"nocluster":         {answer: section("conditions", "ConditionKernelCommandLine=!nocluster"), want: "booted with nocluster"},
+		"a missing program": {answer: section("missing", "/usr/sbin/corosync"), want: "requires /usr/sbin/corosync, which is missing"},
+		"nocluster":         {answer: section("conditions", "ConditionKernelCommandLine=!nocluster"), want: "booted with the nocluster"},
 		"no shared memory":  {answer: section("free:/dev/shm", "Filesystem\ntmpfs 100 100 0 100% /dev/shm"), want: "/dev/shm is full"},
 		"no log directory": {want: "mkdir -p -- '/var/log/a b'",
 			answer: section("test", "Can't open logfile '/var/log/a b/corosync.log' for reason: No such file or directory\nexit status 7")},
-		"a test that times out":  {answer: section("test", "exit status 124"), want: "did not answer in time"},
-		"a test that cannot run": {answer: section("test", "untested"), want: "a check has failed"},
-		"systemctl fails":        {answer: nodetest.Section("required", 1, ""), want: "a check has failed"},
+		"a test that times out":  {answer: section("test", "exit status 124"), want: "timed out waiting for systemd or corosync -t"},
+		"a test that cannot run": {answer: section("test", "untested"), want: "one of the checks failed to run"},
+		"systemctl fails":        {answer: nodetest.Section("required", 1, ""), want: "one of the checks failed to run"},
 		"a fault past the test":  {more: "system {\npriority: high\n}\n", want: "priority"},
-		"a lost address":         {address: "10.0.0.9", want: "has its ring address (10.0.0.1, 10.0.1.1)"},
+		"a lost address":         {address: "10.0.0.9", want: "has the node's ring address (10.0.0.1, 10.0.1.1)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.address == "" {

@@ -109,8 +109,8 @@ func TestADirectoryIsKeptBeforeItIsRemoved(t *testing.T) {
 	dir, journal := pmxcfs(t, map[string]string{"nodes/n1/pve-ssl.pem": "1", "nodes/n3/pve-ssl.pem": "3", "nodes/n3/priv/key": "k", "nodes/n3/lxc/200.conf": "x"}), t.TempDir()
 	before := tree(t, dir)
 	for _, refused := range []struct{ command, why string }{
-		{"name=n3 op_purge", "there are guests in " + dir + "/nodes/n3: move them first\n77\n"},
-		{"name=n1 op_purge", "it is n1 itself\n1\n"},
+		{"name=n3 op_purge", dir + "/nodes/n3 still contains guests; move them first\n77\n"},
+		{"name=n1 op_purge", "n1 cannot remove its own directory from " + dir + "/nodes\n1\n"},
 	} {
 		if out := changes(t, dir, journal, refused.command); out != refused.why {
 			t.Errorf("%q", out)
@@ -138,10 +138,11 @@ func TestADirectoryIsKeptBeforeItIsRemoved(t *testing.T) {
 // Pmxcfs may have no quorum for a moment; when it has gone, nothing was removed.
 func TestADirectoryIsRemovedOnlyWherePmxcfsCanBeWritten(t *testing.T) {
 	const waits = "sleep() { SECONDS=$((SECONDS + 20)); "
+	const refusal = "cannot remove /etc/pve/nodes/n3: pmxcfs has no quorum or is not running\n1\n"
 	for name, c := range map[string]struct{ state, want string }{
 		"soon":  {"is_pve_writable() { return 1; }; " + waits + "is_pve_writable() { :; }; }", "0\n"},
-		"never": {"is_pve_writable() { return 1; }; " + waits + "}", "/etc/pve/nodes/n3 cannot be removed: pmxcfs has no quorum, or does not run\n1\n"},
-		"gone":  {"is_pve_mounted() { return 1; }; is_pve_writable() { is_pve_mounted; }; " + waits + "}; rm -r /etc/pve/nodes", "/etc/pve/nodes/n3 cannot be removed: pmxcfs has no quorum, or does not run\n1\n"},
+		"never": {"is_pve_writable() { return 1; }; " + waits + "}", refusal},
+		"gone":  {"is_pve_mounted() { return 1; }; is_pve_writable() { is_pve_mounted; }; " + waits + "}; rm -r /etc/pve/nodes", refusal},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, journal := pmxcfs(t, map[string]string{"nodes/n3/pve-ssl.pem": "3"}), t.TempDir()
@@ -162,7 +163,7 @@ func TestAFileIsKeptBeforeItIsEdited(t *testing.T) {
 		hash := node.Hash([]byte(text))
 		return changes(t, dir, journal, "printf %s '"+text+"' >\"$ENTRY/blobs/"+hash+"\"; path="+dir+"/ha/rules.cfg blob="+hash+" base="+node.Hash([]byte(base))+" op_share")
 	}
-	if out := edit("another\n", "new"); out != dir+"/ha/rules.cfg was changed by someone else meanwhile\n77\n" {
+	if out := edit("another\n", "new"); out != dir+"/ha/rules.cfg was modified outside this operation\n77\n" {
 		t.Errorf("%q", out)
 	}
 	for range 2 {

@@ -12,10 +12,10 @@ func TestAnAddressBehindAFirewallAnswersByARP(t *testing.T) {
 	for states, want := range map[string]string{
 		"REACHABLE":             "reached",
 		"DELAY PROBE REACHABLE": "reached",
-		"DELAY PROBE FAILED":    "no answer",
-		"INCOMPLETE":            "no answer",
-		"STALE":                 "no answer",
-		"PERMANENT":             "no answer",
+		"DELAY PROBE FAILED":    "no response from",
+		"INCOMPLETE":            "no response from",
+		"STALE":                 "no response from",
+		"PERMANENT":             "no response from",
 	} {
 		commands := map[string]string{
 			"ping":    "exit 1",

@@ -53,7 +53,7 @@ func TestToolsOfCorosyncThatHangAreEnded(t *testing.T) {
 		t.Fatal(err)
 	}
 	const hang, active = `echo $$ >>"$ASKED"; exec 3<> <(:); read -u 3`, `exit 0` // systemctl is-active
-	const late = "corosync did not answer within 2 s"
+	const late = "corosync did not respond within 2s"
 	says := "cat <<'END'\n" + string(status) + "END\n"
 	alone := "printf 'Local node ID 1, transport knet\nLINK ID 0 udp\n\taddr\t= 10.0.0.1\n\tstatus:\n\t\tnodeid:          1:\tlocalhost\n'"
 	script := node.SectionsScript + node.RuntimeScript
@@ -65,7 +65,7 @@ func TestToolsOfCorosyncThatHangAreEnded(t *testing.T) {
 		"after half of it": {map[string]string{"corosync-quorumtool": says, "corosync-cfgtool": "echo Local node ID 1, transport knet\n" + hang, "corosync-cmapctl": "exit 1"}, late},
 		"the last one":     {map[string]string{"corosync-quorumtool": says, "corosync-cfgtool": alone, "corosync-cmapctl": hang}, late},
 		"corosync ends": {map[string]string{"corosync-quorumtool": says, "corosync-cfgtool": alone,
-			"corosync-cmapctl": "echo 'totem.config_version (u64) = 3'; exit 1"}, "corosync-cmapctl: the answer breaks off"},
+			"corosync-cmapctl": "echo 'totem.config_version (u64) = 3'; exit 1"}, "corosync-cmapctl: output is truncated"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.commands["systemctl"] = active

@@ -42,7 +42,7 @@ func TestTheWaitForHAEndsAtTheSecondFailedMigration(t *testing.T) {
 		want               []string
 	}{
 		{"one failure", "1", log, []string{"HA is still moving vm:102\nstatus 79 after 1\n", "status 0 after 2\n"}},
-		{"a task fails", "9", log, []string{"HA has failed twice to move vm:102", "local cdrom image", "status 1 after 2\n"}},
+		{"a task fails", "9", log, []string{"HA failed twice to migrate vm:102", "local cdrom image", "status 1 after 2\n"}},
 		{"no task begins", "9", "TASK OK\n", []string{"VM is locked (backup)", "status 1 after 2\n"}},
 	} {
 		dir := pmxcfs(t, map[string]string{

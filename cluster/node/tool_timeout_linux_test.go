@@ -55,7 +55,7 @@ func TestASlowSystemdIsAskedTwice(t *testing.T) {
 	}
 	_, err = n.Facts(node.WithToolTimeout(t.Context(), 2*time.Second), nil)
 	ps := problem.ProblemsOf(err)
-	if !ps.HasCode(problem.CodeNoAnswer, "n1") || !strings.Contains(ps[0].Message, "systemd did not answer within 2 s") {
+	if !ps.HasCode(problem.CodeNoAnswer, "n1") || !strings.Contains(ps[0].Message, "systemd did not respond within 2s") {
 		t.Errorf("got %+v", ps)
 	}
 	if asked, _ := os.ReadFile(filepath.Join(dir, "asked")); string(asked) != "asked\nasked\n" {

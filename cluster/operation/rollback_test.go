@@ -164,16 +164,21 @@ func TestUndoWaitsWhereItIsNotSafe(t *testing.T) {
 		want string // "": it is safe
 	}{
 		{"a file, with all nodes there", operation.Rollback{Answers: together()}, nil, putBack, ""},
-		{"a file, while a lost node is a member", operation.Rollback{Answers: together(), LeftOut: []string{"n3"}}, nil, putBack, "n3: it does not answer, and may run"},
+		{"a file, while a lost node is a member", operation.Rollback{Answers: together(), LeftOut: []string{"n3"}}, nil, putBack,
+			"n3: the node is unreachable, but may still be running"},
 		{"a file, without a node that is gone", operation.Rollback{Answers: map[string]*node.Runtime{"n1": report(true, 1, 2), "n2": report(true, 1, 2)}, LeftOut: []string{"n3"}}, nil, putBack, ""},
-		{"a file, while the lost nodes may have quorum", operation.Rollback{Answers: single, LeftOut: []string{"n2", "n3"}}, nil, putBack, "n2: it does not answer, and may run"},
+		{"a file, while the lost nodes may have quorum", operation.Rollback{Answers: single, LeftOut: []string{"n2", "n3"}}, nil, putBack,
+			"n2: the node is unreachable, but may still be running"},
 		{"a reload with all votes", operation.Rollback{Answers: together()}, nil, reload, ""},
-		{"a reload that needs the vote of a stopped node", operation.Rollback{Answers: pair}, confOf(1, 1, 2), reload, "would cost quorum: 2 votes present of 4, 3 needed"},
+		{"a reload that needs the vote of a stopped node", operation.Rollback{Answers: pair}, confOf(1, 1, 2), reload,
+			"would cause a loss of quorum: 2 of 4 votes present, 3 required"},
 		{"a reload where no node has quorum", operation.Rollback{Answers: single}, nil, reload, "no node has quorum"},
 		{"a restart with two others", operation.Rollback{Answers: together()}, nil, stop, ""},
-		{"a restart with one other", operation.Rollback{Answers: pair}, nil, stop, "to stop it now would cost quorum"},
+		{"a restart with one other", operation.Rollback{Answers: pair}, nil, stop,
+			"stopping corosync now would cause a loss of quorum"},
 		{"to remove a link that nobody needs", operation.Rollback{Answers: onLink(0, 0, 0)}, nil, removal, ""},
-		{"to remove the only link of a member", operation.Rollback{Answers: onLink(0, 0, 1)}, nil, removal, "n3: corosync runs there on none of the links that stay"},
+		{"to remove the only link of a member", operation.Rollback{Answers: onLink(0, 0, 1)}, nil, removal,
+			"n3: corosync is not using any of the links that will remain"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

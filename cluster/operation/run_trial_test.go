@@ -92,7 +92,7 @@ func TestATrialWarnsOfANewBondThatStaysDegraded(t *testing.T) {
 			r, _, confirm := trialRun(&Executor{Report: &warned})
 			r.nodes = map[string]node.Node{"n1": lateBond{until: time.Now().Add(delay)}}
 			err := r.followTrial(t.Context(), "n1", node.Note{}, []node.Op{confirm}, nil)
-			if err != nil || len(warned) != want || want > 0 && !strings.Contains(warned[0], "n1: the bond bond0 has no link on eno1") {
+			if err != nil || len(warned) != want || want > 0 && !strings.Contains(warned[0], "n1: bond bond0 has no link on eno1") {
 				t.Errorf("a port that needs %s: warnings %q, error %v", delay, warned, err)
 			}
 		})

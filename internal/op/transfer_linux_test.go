@@ -98,12 +98,12 @@ func TestGuestsAreImportedAndWithdrawn(t *testing.T) {
 		{
 			"the id was taken meanwhile",
 			"mkdir -p nodes/n1/lxc firewall && echo other | tee nodes/n1/lxc/100.conf >firewall/100.fw; op_importguests || op_withdrawguests",
-			"guest id 100 was taken meanwhile", map[string]string{"nodes/n1/lxc/100.conf": "other\n", "firewall/100.fw": "other\n"},
+			"guest ID 100 is now in use by", map[string]string{"nodes/n1/lxc/100.conf": "other\n", "firewall/100.fw": "other\n"},
 		},
 		{
 			"a damaged journal", // the import is repeated for 30 s, so sleep only advances the clock
 			`sleep() { SECONDS=$((SECONDS + 10)); }; echo 'secret priv/storage/../authkey.key x eA==' >"$ENTRY/blobs/b"; op_importguests`,
-			"does not transfer", nil,
+			"refusing to transfer", nil,
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -129,17 +129,19 @@ func TestAMachineLosesNothingThatWasDoneWithItsGuests(t *testing.T) {
 		{"there is a new guest", "touch nodes/n3/qemu-server/101.conf && op_checktransfer", "guest 101 was created", "old\n"},
 		{"its storage was removed from the cluster", "n=1 op_checktransfer", "tank was removed from the cluster", "old\n"},
 		{"it was removed from the cluster", "rm " + guestPath + " && n=1 op_checktransfer", "guest 100 was removed", ""},
-		{"it was changed in the cluster", joined + "echo new >" + guestPath + " && op_saveguests" + restore + "op_returnguests", "keeps", "new\n"},
+		{"it was changed in the cluster", joined + "echo new >" + guestPath + " && op_saveguests" + restore + "op_returnguests",
+			"will keep those changes", "new\n"},
 		{
 			"the rollback is interrupted",
-			joined + "echo new >" + guestPath + " && op_saveguests" + restore + "op_saveguests && op_returnguests", "keeps", "new\n",
+			joined + "echo new >" + guestPath + " && op_saveguests" + restore + "op_saveguests && op_returnguests",
+			"will keep those changes", "new\n",
 		},
-		{"it has migrated", joined + migrate + "op_saveguests", "migrate it back to n3, and undo again\n1", ""},
+		{"it has migrated", joined + migrate + "op_saveguests", "migrate it back to n3, then retry the rollback\n1", ""},
 		{"it is migrating", joined + "echo 'lock: migrate' >" + guestPath + " && op_saveguests", "is locked", "lock: migrate\n"},
 		{"another guest has arrived", joined + "touch nodes/n3/qemu-server/300.conf && op_saveguests", "guest 300 belongs to the cluster", "old\n"},
 		{
 			"it has migrated, and the machine has no quorum",
-			joined + migrate + "(is_pve_writable() { false; }; op_saveguests)" + restore + "op_returnguests", "stays in the cluster", "",
+			joined + migrate + "(is_pve_writable() { false; }; op_saveguests)" + restore + "op_returnguests", "will stay in the cluster", "",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -31,9 +31,9 @@ func TestAnEditOfCorosyncConfIsKeptOrShown(t *testing.T) {
 	}{
 		{"a setting that all run with", "totem {\n", "max_messages: 13\n", all, true, ""},
 		{"a comment on one node", "totem {\n", "# ask the storage team\n", all[:1], false, ""},
-		{"a setting that is not loaded", "totem {\n", "max_messages: 13\n", all, false, "does not run with the change"},
-		{"a setting on one node", "totem {\n", "max_messages: 13\n", all[:1], true, "n2 does not run with the change"},
-		{"a setting of quorum", "quorum {\n", "wait_for_all: 0\n", all, true, "depend on quorum.wait_for_all"},
+		{"a setting that is not loaded", "totem {\n", "max_messages: 13\n", all, false, "has not loaded the change"},
+		{"a setting on one node", "totem {\n", "max_messages: 13\n", all[:1], true, "n2 has not loaded the change"},
+		{"a setting of quorum", "quorum {\n", "wait_for_all: 0\n", all, true, "depends on the setting quorum.wait_for_all"},
 	} {
 		for _, verb := range []string{"resume", "undo"} {
 			t.Run(verb+" after "+tt.name, func(t *testing.T) {

@@ -68,7 +68,7 @@ func TestARecoveryDoesNotReturnAGuestThatItsNodeCannotRun(t *testing.T) {
 	if !slices.Equal(returned, []string{"vm:101"}) {
 		t.Errorf("these guests have returned: %v", returned)
 	}
-	if err == nil || !strings.Contains(err.Error(), "the guests run on n1 again, except for vm:100") {
+	if err == nil || !strings.Contains(err.Error(), "the guests are running on n1 again, except for vm:100") {
 		t.Errorf("got %v", err)
 	}
 }

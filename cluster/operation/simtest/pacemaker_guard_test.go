@@ -73,8 +73,8 @@ func TestPacemakerStartsOnlyOnANodeThatHasJoinedTheOthers(t *testing.T) {
 		{name: "the other nodes are stopped, and it has no quorum", nodes: 3, before: func(w world) { stopAllUnits(w, "n1", "n3") }},
 		{name: "the other node was switched off before", nodes: 2, before: func(w world) { w.Lose("n1") }},
 		{name: "it is in the majority", nodes: 3, before: func(w world) { cutOff(w, "n3") }},
-		{name: "it is cut off, and has quorum", nodes: 2, before: func(w world) { cutOff(w, "n2") }, refusal: "does not see n1"},
-		{name: "it is cut off, and has no quorum", nodes: 3, before: func(w world) { cutOff(w, "n2") }, refusal: "does not see n1, n3"},
+		{name: "it is cut off, and has quorum", nodes: 2, before: func(w world) { cutOff(w, "n2") }, refusal: "cannot see n1"},
+		{name: "it is cut off, and has no quorum", nodes: 3, before: func(w world) { cutOff(w, "n2") }, refusal: "cannot see n1, n3"},
 		{name: "the other node goes silent", nodes: 2, midway: func(w world) { w.Die("n1") }, refusal: "n1, which may still be running"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -106,7 +106,7 @@ func TestPacemakerWaitsForAMemberThatTakesNoPartInThePlan(t *testing.T) {
 		op.StopUnit("pacemaker"), op.StopUnit("corosync"), op.StartUnit("corosync"), op.StartUnit("pacemaker"))
 	whenN2Does(w, op.KindStartUnit, func() error { cutOff(w, "n2"); return nil })
 	err := w.CarryOut(t, planOf(w, node.Step{ID: "restart", What: "restart n2", Do: restart}))
-	if err == nil || !strings.Contains(err.Error(), "all members from before") || w.Machine("n2").Active("pacemaker") {
+	if err == nil || !strings.Contains(err.Error(), "all of the previous members") || w.Machine("n2").Active("pacemaker") {
 		t.Errorf("pacemaker runs: %t; error: %v", w.Machine("n2").Active("pacemaker"), err)
 	}
 }
@@ -154,7 +154,7 @@ func TestAReleasedRebootStartsNoPacemakerOnANodeThatIsCutOff(t *testing.T) {
 	}
 	cluster.CloseAll(nodes)
 	err = w.Undo(t)
-	if got := clustertest.NotRestored(t, err); !strings.Contains(got, "n2: pacemaker ran before") {
+	if got := clustertest.NotRestored(t, err); !strings.Contains(got, "n2: pacemaker is no longer running") {
 		t.Errorf("the rollback reports: %s", got)
 	}
 	for _, p := range cluster.ProblemsOf(err) {
@@ -178,7 +178,7 @@ func TestAPausedRunIsNotToBeResumedWithoutASilentMember(t *testing.T) {
 	if len(ps) == 0 {
 		t.Fatal("the run does not pause")
 	}
-	_, after, _ := strings.Cut(ps[0].Remedy, "cut the power")
+	_, after, _ := strings.Cut(ps[0].Remedy, "power off n1")
 	if !strings.Contains(after, "op undo") || !strings.Contains(after, "start n2") {
 		t.Errorf("the remedy is: %s", ps[0].Remedy)
 	}

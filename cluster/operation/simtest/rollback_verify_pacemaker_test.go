@@ -101,15 +101,19 @@ func TestARollbackLooksAtPacemaker(t *testing.T) {
 		want   string // "": everything is undone
 	}{
 		{"nothing", asInJournal, func(*state) {}, ""},
-		{"a resource is down", asInJournal, failDatabase, "db ran before, and has not recovered: the start of db failed on n3"},
-		{"another one needs it", asInJournal, func(s *state) { failDatabase(s); s.Resources[1].Nodes = nil }, "web ran before"},
+		{"a resource is down", asInJournal, failDatabase,
+			"db was running before and has not recovered: the start operation for db failed on n3"},
+		{"another one needs it", asInJournal, func(s *state) { failDatabase(s); s.Resources[1].Nodes = nil },
+			"Pacemaker resource web is no longer running"},
 		{"it runs elsewhere", asInJournal, moveDatabase, ""},
-		{"a node is unclean", asInJournal, func(s *state) { s.Nodes[2].Unclean = true }, "n3 is unclean, and pacemaker is about to fence it"},
+		{"a node is unclean", asInJournal, func(s *state) { s.Nodes[2].Unclean = true },
+			"n3 is unclean, and Pacemaker is about to fence it"},
 		{"a node is fenced", asInJournal, func(s *state) {
 			s.Nodes[2].Online, s.FenceEvents = false, []crm.FenceEvent{{Target: "n3", Action: "reboot", Status: "success"}}
 		}, "clusterctl start n3"},
 		{"there is no DC yet", asInJournal, func(s *state) { s.DC, s.Nodes[2].Unclean = "", true }, "has not joined"},
-		{"a node has not joined", asInJournal, func(s *state) { s.Nodes[2].Online = false }, "n3: pacemaker runs, but has not joined"},
+		{"a node has not joined", asInJournal, func(s *state) { s.Nodes[2].Online = false },
+			"n3: Pacemaker is running but has not joined"},
 		{"maintenance mode is left", withMaintenance, func(s *state) { s.Maintenance = true }, "still in maintenance mode"},
 		{"maintenance mode has ended", withMaintenance, func(*state) {}, ""},
 		{"maintenance mode is not the plan's", asInJournal, func(s *state) { s.Maintenance = true }, ""},

@@ -29,15 +29,18 @@ func TestARollbackSaysWhatIsNotAsBefore(t *testing.T) {
 		want       string
 		isInOldLog bool // the journal of an older clusterctl shows it too
 	}{
-		{"corosync dies", func(w *clustertest.World) { w.Machine("n3").Kill() }, "ran before, and no longer run", true},
-		{"pacemaker stops", func(w *clustertest.World) { w.Machine("n3").Stop("pacemaker") }, "n3: pacemaker ran before", false},
-		{"a node is cut off", func(w *clustertest.World) { w.Machine("n3").Side(1) }, "n1, n2: corosync no longer sees n3", false},
-		{"quorum is lost", func(w *clustertest.World) { w.Machine("n3").Side(1) }, "n3: quorum is lost", true},
-		{"a link fails", func(w *clustertest.World) { w.Machine("n3").Plug(false, 1) }, "n1, n2: link 1 no longer reaches n3", false},
-		{"the key changes", func(w *clustertest.World) { w.Machine("n3").SetFile(cluster.KeyPath, "other") }, "n3: /etc/corosync/authkey is not", true},
+		{"corosync dies", func(w *clustertest.World) { w.Machine("n3").Kill() }, "no longer running", true},
+		{"pacemaker stops", func(w *clustertest.World) { w.Machine("n3").Stop("pacemaker") }, "n3: pacemaker is no longer running", false},
+		{"a node is cut off", func(w *clustertest.World) { w.Machine("n3").Side(1) }, "n1, n2: corosync can no longer see n3", false},
+		{"quorum is lost", func(w *clustertest.World) { w.Machine("n3").Side(1) }, "n3: quorum was lost", true},
+		{"a link fails", func(w *clustertest.World) { w.Machine("n3").Plug(false, 1) },
+			"n1, n2: link 1 is no longer connected to n3", false},
+		{"the key changes", func(w *clustertest.World) { w.Machine("n3").SetFile(cluster.KeyPath, "other") },
+			"n3: the original key was not restored in /etc/corosync/authkey", true},
 		{"the file changes", func(w *clustertest.World) { m := w.Machine("n3"); m.SetFile(cluster.ConfPath, m.Running()+"# edit\n") },
-			"n3: /etc/corosync/corosync.conf is not", true},
-		{"a unit is enabled", func(w *clustertest.World) { w.Machine("n3").Enable("corosync-qdevice") }, "n3: enabled at boot", false},
+			"n3: /etc/corosync/corosync.conf differs between nodes", true},
+		{"a unit is enabled", func(w *clustertest.World) { w.Machine("n3").Enable("corosync-qdevice") },
+			"n3: the operation left corosync-qdevice enabled at boot", false},
 	} {
 		for _, isOld := range []bool{false, true} {
 			if isOld && !c.isInOldLog {
@@ -69,7 +72,7 @@ func TestOneCommandStartsCorosyncAndPacemakerAgain(t *testing.T) {
 	p := planLongerToken(t, w)
 	w.FailWith(w.Machine("n3").Kill)
 	said := clustertest.NotRestored(t, w.CarryOut(t, p))
-	if !strings.Contains(said, "corosync and pacemaker ran before") || strings.Contains(said, "systemctl start") {
+	if !strings.Contains(said, "corosync and pacemaker are no longer running") || strings.Contains(said, "systemctl start") {
 		t.Error(said)
 	}
 	p, err := cluster.PlanStart(cluster.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
@@ -92,7 +95,7 @@ func TestARollbackSaysThatItHasLoadedAnEarlierEdit(t *testing.T) {
 			return nil
 		}
 	}
-	if said := clustertest.NotRestored(t, w.CarryOut(t, p)); !strings.Contains(said, "has loaded an edit") {
+	if said := clustertest.NotRestored(t, w.CarryOut(t, p)); !strings.Contains(said, "has loaded changes in corosync.conf") {
 		t.Error(said)
 	}
 }
@@ -229,7 +232,7 @@ func TestALinkToAMemberThatWasNotReachedIsCompared(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.FailWith(func() { w.Machine("n5").Plug(false, 1) })
-	if said := clustertest.NotRestored(t, w.CarryOut(t, p)); !strings.Contains(said, "link 1 no longer reaches node id 5") {
+	if said := clustertest.NotRestored(t, w.CarryOut(t, p)); !strings.Contains(said, "link 1 is no longer connected to node id 5") {
 		t.Error(said)
 	}
 }

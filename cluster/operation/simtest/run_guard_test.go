@@ -44,19 +44,19 @@ func TestAGuardRefusesAnActThatIsUnsafeByNow(t *testing.T) {
 		{
 			name:    "a reload that needs votes of which the others have not heard yet",
 			act:     node.Act{Conf: "four votes for n1"},
-			refusal: "a reload now would cost quorum",
+			refusal: "reloading corosync now would cause a loss of quorum",
 		},
 		{
 			name:    "a stop while a member is silent, but still counted",
 			act:     node.Act{Leave: []node.ID{1}, Want: &node.Want{Members: members[1:], Quorate: true, Deadline: time.Second}},
 			midway:  func(w *clustertest.World) { w.Machine("n3").Deaf = true },
-			refusal: "to stop it now would cost quorum",
+			refusal: "stopping corosync now would cause a loss of quorum",
 		},
 		{
 			name:    "the removal of a link while the other one is down",
 			act:     node.Act{Carry: []int{1}, Want: &node.Want{Members: members, Deadline: time.Second}},
 			midway:  func(w *clustertest.World) { w.Machine("n3").Plug(false, 1); w.Settle() },
-			refusal: "no other link connects all members",
+			refusal: "no other link currently connects all members",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -162,7 +162,7 @@ func TestAnUndoNeedsTheOnlyJournalThatCanShowACommitPoint(t *testing.T) {
 		delete(nodes, "n3")
 		err := w.Executor().Undo(t.Context(), w.OnlyOperation(t), nodes)
 
-		if err == nil || !strings.Contains(cluster.ProblemsOf(err).Error(), "whether this step was committed: the change is final") {
+		if err == nil || !strings.Contains(cluster.ProblemsOf(err).Error(), "passed a commit point (the change is final)") {
 			t.Errorf("got %v", err)
 		}
 	})

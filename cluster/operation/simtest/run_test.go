@@ -100,7 +100,7 @@ func TestAMembershipThatDoesNotFormIsTakenBack(t *testing.T) {
 	before := w.State()
 	w.Machine("n3").Pretend(33) // the others never see node 3
 	err := x.Run(t.Context(), p, w.Nodes())
-	if !strings.Contains(fmt.Sprint(err), "it does not see n3") || !strings.Contains(fmt.Sprint(err), "the journal's end") {
+	if !strings.Contains(fmt.Sprint(err), "waiting for n3 to join") || !strings.Contains(fmt.Sprint(err), "the journal's end") {
 		t.Errorf("error: %v", err)
 	}
 	if diff := cmp.Diff(before, w.State()); diff != "" {

@@ -99,7 +99,7 @@ func TestAServiceThatFailsOnAnArrivingNodeIsBroughtBack(t *testing.T) {
 				if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone {
 					t.Fatalf("got %v", err)
 				}
-				for _, want := range []string{"the start of db failed on n1", "db runs again on n3"} {
+				for _, want := range []string{"the start operation for db failed on n1", "db recovered on n3"} {
 					if !strings.Contains(err.Error(), want) {
 						t.Errorf("want %q: %v", want, err)
 					}
@@ -121,24 +121,25 @@ func TestWhatAnArrivalReports(t *testing.T) {
 		{"a move that works", func(s *crm.State) { s.Resources[0].Nodes = []string{"n1"} }, "", ""},
 		{"a failed start from which Pacemaker has recovered", func(s *crm.State) {
 			s.Failures = []crm.Failure{{Resource: "db", Action: "start", Node: "n1", ExitCode: 1}}
-		}, "the start of db failed on n1", ""},
+		}, "the start operation for db failed on n1", ""},
 		{"someone else's move that fails on an old member", func(s *crm.State) {
 			s.Failures = []crm.Failure{{Resource: "db", Action: "start", Node: "n2", ExitCode: 1}}
 		}, "", ""},
 		{"a new instance of a clone that fails", func(s *crm.State) {
 			s.Resources = append(s.Resources, crm.Resource{ID: "web", Managed: true})
 			s.Failures = []crm.Failure{{Resource: "web", Action: "start", Node: "n1", ExitCode: 1}}
-		}, "", "the start of web failed on n1"},
+		}, "", "the start operation for web failed on n1"},
 		{"a failed stop that blocks the resource", func(s *crm.State) {
 			s.Resources[0].Failed, s.Resources[0].Blocked = true, true
 			s.Failures = []crm.Failure{{Resource: "db", Action: "stop", Node: "n3", ExitCode: 1}}
-		}, "the stop of db failed on n3", ""},
+		}, "the stop operation for db failed on n3", ""},
 		{"a fencing of the old node", func(s *crm.State) {
 			s.Resources[0].Nodes = []string{"n1"}
 			s.FenceEvents = []crm.FenceEvent{{Action: "reboot", Target: "n3", Status: "success"}}
-		}, "pacemaker has fenced n3", ""},
-		{"a resource that stops without a failure", func(s *crm.State) { s.Resources[0].Nodes = nil }, "starts db on no other node", ""},
-		{"a node that does not join", func(s *crm.State) { s.Nodes[0].Online = false }, "", "could not check"},
+		}, "Pacemaker has fenced n3", ""},
+		{"a resource that stops without a failure", func(s *crm.State) { s.Resources[0].Nodes = nil },
+			"did not start db on any other node", ""},
+		{"a node that does not join", func(s *crm.State) { s.Nodes[0].Online = false }, "", "could not verify"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -47,12 +47,13 @@ func TestAnUndoNamesItsLastResortOnlyIfANodeIsGone(t *testing.T) {
 			return cluster.ProblemsOf(w.Executor().Undo(t.Context(), w.OnlyOperation(t), nodes)).Error()
 		}
 		w.Machine("n3").Deaf = true
-		if said := undo(); !strings.Contains(said, "bring it back, or stop it") || strings.Contains(said, "last resort") {
+		if said := undo(); !strings.Contains(said, "bring the node back online or shut it down") || strings.Contains(said, "last resort") {
 			t.Errorf("while n3 is a member: %s", said)
 		}
 		w.Die("n3")
 		w.Settle()
-		if said := undo(); !strings.Contains(said, "switch off n3 for good") || !strings.Contains(said, "on n1 and n2: mv /var/lib/clusterctl/op/"+w.OnlyOperation(t).ID) {
+		if said := undo(); !strings.Contains(said, "power off n3 permanently") ||
+			!strings.Contains(said, "on n1 and n2: mv /var/lib/clusterctl/op/"+w.OnlyOperation(t).ID) {
 			t.Errorf("when n3 is dead: %s", said)
 		}
 	})
@@ -212,7 +213,7 @@ func TestWhatChangedSinceThePlanIsRefused(t *testing.T) {
 		change(w)
 		before := w.State()
 		err = w.CarryOut(t, p)
-		if err == nil || !strings.Contains(err.Error(), want+" while this began") {
+		if err == nil || !strings.Contains(err.Error(), want+" after the plan was made") {
 			t.Errorf("want %q, got %v", want, err)
 		}
 		if after := w.State(); fmt.Sprint(before) != fmt.Sprint(after) || len(w.Open()) > 0 {

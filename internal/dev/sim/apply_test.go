@@ -146,7 +146,7 @@ func (a *applier) checkForecast(forecasts []*cluster.AppliedPlan, i int, actual 
 	}
 	a.count("forecast")
 	a.count(p.Command)
-	if strings.HasPrefix(p.What, "give ") {
+	if strings.HasPrefix(p.What, "assign ") {
 		a.count("votes")
 	}
 }
