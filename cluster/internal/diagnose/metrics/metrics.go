@@ -46,12 +46,12 @@ func FailureText(at time.Time, cluster string, why problem.Problems) string {
 func (e *exposition) addOutcome(at time.Time, isUp bool, ps problem.Problems) {
 	e.metric("up", "Whether at least one node of the cluster responded.").addBool(isUp)
 	e.metric("status_timestamp_seconds", "Time at which the nodes were queried, in seconds since the Unix epoch.").add(float64(at.Unix()))
-	e.metric("healthy", "Whether the cluster is healthy (clusterctl status found no problems).").addBool(isUp && len(ps) == 0)
+	e.metric("healthy", "Whether the cluster is healthy (the status command found no problems).").addBool(isUp && len(ps) == 0)
 	counts := map[[2]string]int{}
 	for _, p := range ps {
 		counts[[2]string{string(p.Code), string(p.Severity)}]++
 	}
-	problems := e.metric("problems", "Number of problems found by clusterctl status, by code and severity.")
+	problems := e.metric("problems", "Number of problems found by the status command, by code and severity.")
 	for _, p := range ps {
 		code, severity := string(p.Code), string(p.Severity)
 		problems.addCount(counts[[2]string{code, severity}], "code", code, "severity", severity)
@@ -152,7 +152,7 @@ func (e *exposition) addOperations(ops []*operation.Operation) {
 		counts[o.State]++
 		states = append(states, o.State)
 	}
-	open := e.metric("open_operations", "Number of unfinished clusterctl operations, by state (as shown by clusterctl op list).")
+	open := e.metric("open_operations", "Number of unfinished clusterctl operations, by state (as shown by op list).")
 	for _, state := range states {
 		open.addCount(counts[state], "state", string(state))
 	}

@@ -206,7 +206,7 @@ func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts)
 		remedy = howto.Join(
 			fmt.Sprintf("These guest IDs are now in use on other cluster nodes, possibly by the same guests: %s.", problem.AndList(moved)),
 			"Do not start those guests on this node.",
-			"If they are the same guests, run clusterctl doctor on this node to see how to move their stale configuration files away.",
+			"If they are the same guests, run the doctor command on this node. It shows how to move their stale configuration files away.",
 			"Otherwise, back up all guests, reinstall the node, and restore only the guests that the cluster does not have, using free IDs.")
 	}
 	guests := f.PVE.Guests
