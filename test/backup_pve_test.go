@@ -42,7 +42,7 @@ mkdir /etc/pve/empty; head -c 300000 /dev/urandom >'/etc/pve/priv/a $name'; touc
 	}
 
 	s.on("n1", `printf '#!/bin/sh\necho no certificates today; exit 1\n' >/usr/local/bin/pvecm && chmod 755 /usr/local/bin/pvecm`)
-	s.mentions(s.ctl(restore...), "no certificates today", "has been undone")
+	s.mentions(s.ctl(restore...), "no certificates today", "were rolled back")
 	s.on("n1", "rm /usr/local/bin/pvecm")
 	if diff := cmp.Diff(fresh, s.readEach("cd /etc/pve && "+hashesOfPVE+"; cat priv/authorized_keys")); diff != "" {
 		t.Errorf("after the rollback (-before +after):\n%s", diff)

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -26,12 +27,14 @@ const (
 type advice struct{ node, line string }
 
 var (
-	// remedyClause ends at a semicolon that is not quoted.
-	remedyClause = regexp.MustCompile(`(?:'[^']*'|[^;])+`)
-	adviceOnNode = regexp.MustCompile(`run on (\S+): (.*)`)
-	adviceHere   = regexp.MustCompile(`(?:^|: )((?:clusterctl|ssh|systemctl|mv) .*)`)
-	adviceThere  = regexp.MustCompile(`at its console, (systemctl restart pve-cluster)|run (pmxcfs -l) there`)
+	// These match the sentence of a step.
+	isForNamedNode = regexp.MustCompile(`^On (\S+), `)
+	isForThatNode  = regexp.MustCompile(`^On the node, |the node's console[,:]|stop HA on (it|the node)|run this command on it:`)
+	inlineCommand  = regexp.MustCompile(`run (pmxcfs -l) on it`)
 
+	// These match a command.
+	runsHere  = regexp.MustCompile(`^(clusterctl|ssh|systemctl|mv) `)
+	onlyLooks = regexp.MustCompile(`^(journalctl|corosync -t)| (doctor|status)\b`)
 	isForBoth = regexp.MustCompile(` expected `)
 	leadsOut  = regexp.MustCompile(` separate | delnode |pmxcfs -l|mv --backup|systemctl disable`)
 	leadsIn   = regexp.MustCompile(` add | join |updatecerts|restart pve-cluster`)
@@ -39,28 +42,38 @@ var (
 
 // adviceIn returns the commands of a remedy that doctor has printed on the node at, about the node there.
 func adviceIn(remedy, at, there string) (all []advice) {
-	remedy = strings.NewReplacer("cluster's", "cluster’s", "root's", "root’s").Replace(remedy)
-	for _, clause := range remedyClause.FindAllString(remedy, -1) {
-		clause = strings.TrimSpace(clause)
-		if len(all) > 0 && !strings.HasPrefix(all[len(all)-1].line, "clusterctl") && shellWord.MatchString(clause) {
-			all[len(all)-1].line += "; " + clause
-		} else if m := adviceOnNode.FindStringSubmatch(clause); m != nil {
-			all = append(all, advice{m[1], m[2]})
-		} else if m := adviceThere.FindStringSubmatch(clause); m != nil {
-			if strings.Contains(clause, "stop HA") {
-				all = append(all, advice{there, "systemctl stop pve-ha-lrm pve-ha-crm; " + m[2]})
-			} else {
-				all = append(all, advice{there, m[1] + m[2]})
+	for _, item := range howto.Items(remedy) {
+		node := nodeOfStep(item.Sentence, cmp.Or(there, at))
+		commands := item.Commands
+		if m := inlineCommand.FindStringSubmatch(item.Sentence); m != nil {
+			commands = m[1:]
+		}
+
+		for _, line := range commands {
+			switch {
+			case onlyLooks.MatchString(line):
+			case node != "" && strings.Contains(item.Sentence, "stop HA"): // no command is printed for that
+				all = append(all, advice{node, "systemctl stop pve-ha-lrm pve-ha-crm; " + line})
+			case node != "":
+				all = append(all, advice{node, line})
+			case runsHere.MatchString(line):
+				all = append(all, advice{at, line})
 			}
-		} else if m := adviceHere.FindStringSubmatch(clause); m != nil && !strings.HasSuffix(m[1], " doctor") {
-			all = append(all, advice{at, m[1]})
 		}
 	}
 	return all
 }
 
-// shellWord begins the later commands of a script for this machine, which is not quoted.
-var shellWord = regexp.MustCompile(`^(systemctl|pmxcfs|mv|rm|kill) `)
+// nodeOfStep returns the node to which the sentence of a step sends the admin, or "". The remedy is about the node there.
+func nodeOfStep(sentence, there string) string {
+	if m := isForNamedNode.FindStringSubmatch(sentence); m != nil {
+		return m[1]
+	}
+	if isForThatNode.MatchString(sentence) {
+		return there
+	}
+	return ""
+}
 
 // choose returns the commands that lead in a direction, after those that both directions need. If there is none, it
 // returns those of the other direction: the admin has to get the node working first.
@@ -88,12 +101,12 @@ func (s pveSite) followDoctor(at, subject string, way direction) (hasActed bool)
 		}
 		hasActed = true
 		c := causes[0]
-		if s.Node(subject).State() == lab.Off && way == inward { // "bring it back"
+		if s.Node(subject).State() == lab.Off && way == inward { // "Bring it back online"
 			try(s.site, s.Node(subject).Boot(s.t.Context()))
 			s.awaitWritable(subject)
 			continue
 		}
-		if strings.Contains(c.Remedy, "ask again in a few seconds") {
+		if strings.Contains(c.Remedy, "Run doctor again in a few seconds") {
 			s.awaitWritable(subject)
 			continue
 		}
@@ -102,7 +115,9 @@ func (s pveSite) followDoctor(at, subject string, way direction) (hasActed bool)
 			todo = choose(todo, way)
 		}
 		if c.Command != "" && (c.Code == "half-done" || way == inward || len(todo) == 0) {
-			todo = slices.Insert(todo, 0, advice{at, c.Command})
+			for i, line := range strings.Split(c.Command, "\n") {
+				todo = slices.Insert(todo, i, advice{at, line})
+			}
 		}
 		if len(todo) == 0 {
 			s.t.Fatalf("doctor has no command for: %s", c.Message)

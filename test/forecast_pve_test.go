@@ -20,31 +20,31 @@ type obstacle struct {
 }
 
 var obstacles = []obstacle{
-	{"a local disk", "scsi1: local:100/vm-100-disk-1.qcow2", "", "only with --with-local-disks", "without with-local-disks"},
+	{"a local disk", "scsi1: local:100/vm-100-disk-1.qcow2", "", "use --with-local-disks to copy them", "without with-local-disks"},
 	{"a local disk with a snapshot", "[before]\nscsi1: local:100/vm-100-disk-1.qcow2", "", "has a snapshot", "non-replicated snapshot exists"},
-	{"a local ISO", "ide2: local:iso/a.iso,media=cdrom", "", "the local ISO local:iso/a.iso", "local cdrom image"},
-	{"the CD drive", "ide2: cdrom,media=cdrom", "", "the CD drive of its node", "can't migrate local cdrom drive"},
-	{"a device as disk", "scsi1: /dev/null", "", "it uses /dev/null", "local file/device"},
-	{"a PCI device", "hostpci0: 0000:01:00.0", "", "it uses hostpci0", "local devices: hostpci0"},
-	{"a USB device", "usb0: host=1234:5678", "", "it uses usb0", "local devices: usb0"},
+	{"a local ISO", "ide2: local:iso/a.iso,media=cdrom", "", "local ISO image local:iso/a.iso", "local cdrom image"},
+	{"the CD drive", "ide2: cdrom,media=cdrom", "", "the host's physical CD/DVD drive", "can't migrate local cdrom drive"},
+	{"a device as disk", "scsi1: /dev/null", "", "uses local path /dev/null", "local file/device"},
+	{"a PCI device", "hostpci0: 0000:01:00.0", "", "uses local device hostpci0", "local devices: hostpci0"},
+	{"a USB device", "usb0: host=1234:5678", "", "uses local device usb0", "local devices: usb0"},
 	{
 		"a mapped USB device", "usb0: mapping=stick",
 		`mkdir -p mapping; printf 'stick\n\tmap id=1234:5678,node=n1\n\tmap id=1234:5678,node=n2\n' >mapping/usb.cfg`,
-		"it uses usb0", "following mapped devices",
+		"uses local device usb0", "following mapped devices",
 	},
 	{
 		"storage of one node", "scsi1: only1:100/vm-100-disk-0.raw",
 		`printf '\ndir: only1\n\tpath /mnt/shared\n\tcontent images\n\tshared 1\n\tnodes n1\n' >>storage.cfg`,
-		"n2 lacks the storage only1", "not available on node",
+		"storage only1 is not available on n2", "not available on node",
 	},
 	{"a lock", "lock: backup", "", "vm:100 is locked (backup)", "VM is locked (backup)"},
 	{
 		"replication to a third node", "", `printf 'local: 100-0\n\ttarget n3\n' >replication.cfg`,
-		"replicated to n3, not to n2", "not a replication target",
+		"replicated to n3, but not to n2", "not a replication target",
 	},
 	{
 		"a bridge of one node", "net1: virtio=BC:24:11:00:00:01,bridge=vmbr1", "ip link add vmbr1 up type bridge",
-		"n2 lacks the bridge vmbr1", "bridge 'vmbr1' does not exist",
+		"bridge vmbr1 does not exist on n2", "bridge 'vmbr1' does not exist",
 	},
 }
 
@@ -81,7 +81,8 @@ qemu-img create -q -f qcow2 /var/lib/vz/images/100/vm-100-disk-1.qcow2 1M; cp `+
 		s.on("n1", `printf '#!/bin/sh\n[ "$2" != pre-start ]\n' >/root/hook
 install -D /root/hook /mnt/shared/snippets/hook; sed -i 's/content images,rootdir$/&,snippets/' /etc/pve/storage.cfg
 echo hookscript: shared:snippets/hook >>`+file)
-		s.mentions(s.run(cli.ExitPartial, "drain", "n1"), "vm:100 has not migrated to n2", "hookscript error for 100 on pre-start", "op resume")
+		s.mentions(s.run(cli.ExitPartial, "drain", "n1"),
+			"failed to migrate vm:100 to n2", "hookscript error for 100 on pre-start", "op resume")
 		s.on("n1", "cat /root/100.conf >"+file)
 		s.run(cli.ExitOK, "--yes", "op", "undo")
 		s.allAtHome()
@@ -91,10 +92,12 @@ echo hookscript: shared:snippets/hook >>`+file)
 		s.vms[100] = s.awaitCounting("n1", 100)
 		s.on("n1", "mkdir /srv/data")
 		s.startContainer("n1", "--mp0 /srv/data,mp=/data")
-		refuses(s.pveSite, obstacle{name: "a bind mount", ours: "it uses /srv/data", proxmoxVEs: "local bind mount"}, "pct migrate 200 n2 --restart")
+		bindMount := obstacle{name: "a bind mount", ours: "uses local path /srv/data", proxmoxVEs: "local bind mount"}
+		refuses(s.pveSite, bindMount, "pct migrate 200 n2 --restart")
 		s.mentions(s.run(cli.ExitUsage, "drain", "n1", "--with-local-disks"), "--yes")
-		s.mentions(s.run(cli.ExitFailed, "drain", "n1", "--with-local-disks", "--no-outage"), "ct:200 cannot move")
-		s.mentions(s.run(cli.ExitOK, "--yes", "drain", "n1", "--with-local-disks"), "with its local disks", "vm:100 migrates to n2 (1 of 1)")
+		s.mentions(s.run(cli.ExitFailed, "drain", "n1", "--with-local-disks", "--no-outage"), "ct:200 cannot be migrated")
+		s.mentions(s.run(cli.ExitOK, "--yes", "drain", "n1", "--with-local-disks"),
+			"local disks will be copied", "vm:100 is migrating to n2 (1 of 1)")
 		s.keptRunning("n2", s.vms[100])
 		s.on("n1", "lxc-info -Hs 200 | grep -q STOPPED")
 		s.mentions(s.run(cli.ExitOK, "start", "--all"), "nothing to start")
@@ -109,9 +112,9 @@ echo hookscript: shared:snippets/hook >>`+file)
 	s.part("a reboot waits for a migration to its node", func(s guestSite) {
 		s.on("n1", "systemd-run -q qm migrate 100 n3 --online --with-local-disks")
 		s.await("the task", func() bool {
-			return strings.Contains(s.ctl("ok-to-stop", "n3").out, "the task qmigrate 100 is running")
+			return strings.Contains(s.ctl("ok-to-stop", "n3").out, "task qmigrate 100 is still running")
 		})
-		s.mentions(s.run(cli.ExitPartial, "--yes", "reboot", "n3"), "the task qmigrate 100 is still running", "vm:100")
+		s.mentions(s.run(cli.ExitPartial, "--yes", "reboot", "n3"), "task qmigrate 100 is still running", "vm:100")
 		s.run(cli.ExitOK, "--yes", "op", "undo")
 		s.keptRunning("n3", s.vms[100])
 		s.on("n3", "qm migrate 100 n1 --online --with-local-disks")

@@ -18,13 +18,14 @@ func TestNodePVEVMsDoNotReturnToALesserProcessor(t *testing.T) {
 	s.await("HA has the VM", func() bool {
 		return strings.Contains(s.on("n1", "cat /etc/pve/ha/manager_status; true"), `"running":1`)
 	})
-	s.mentions(s.run(cli.ExitFailed, "drain", "n2", "--to", "n3"), "may move vm:101 to n1")
+	s.mentions(s.run(cli.ExitFailed, "drain", "n2", "--to", "n3"), "may migrate vm:101 to n1")
 	s.run(cli.ExitOK, "drain", "n2", "--to", "n3", "--accept", "ha-guest:vm:101")
 
 	s.on("n2", "sed 's/ sse4_2 / /' /proc/cpuinfo >/run/cpuinfo && mount --bind /run/cpuinfo /proc/cpuinfo")
-	s.mentions(s.run(cli.ExitFailed, "undrain", "n2"), "HA may migrate vm:101 there", "lacks sse4_2")
+	s.mentions(s.run(cli.ExitFailed, "undrain", "n2"), "HA may migrate vm:101 to this node", "does not support sse4_2")
 	s.on("n1", "ha-manager rules add node-affinity away --resources vm:101 --nodes n1,n3")
-	s.mentions(s.run(cli.ExitOK, "undrain", "n2"), "vm:100 stays there: the processor of n2 lacks sse4_2")
+	s.mentions(s.run(cli.ExitOK, "undrain", "n2"),
+		"vm:100 will stay on this node: the guest uses CPU type max, but the CPU of n2 does not support sse4_2")
 	s.hasVMs(map[int]string{100: "n3 running", 101: "n1 running"})
 
 	s.on("n2", "umount /proc/cpuinfo")

@@ -59,10 +59,10 @@ ha-manager rules add node-affinity pin --resources vm:102 --nodes n1 --strict 1
 ha-manager rules add resource-affinity pair --resources vm:100,vm:102 --affinity positive
 printf '\nresource-affinity: lone\n\taffinity negative\n\tresources vm:101\n' >>/etc/pve/ha/rules.cfg`)
 		s.awaitHA("vm:101", "n1", "started")
-		const rules = "the combination of the HA rules pair and pin allows no other node"
+		const rules = "the combination of HA rules pair and pin does not allow any other node"
 		s.mentions(s.run(cli.ExitBad, "whatif", "node", "n1"), "vm:100 stops: "+rules, "vm:101: n1 -> n3")
 		s.mentions(s.run(cli.ExitFailed, "drain", "n1"), rules)
-		s.mentions(s.ctl("doctor"), "HA ignores the HA rule lone")
+		s.mentions(s.ctl("doctor"), "HA ignores HA rule lone")
 
 		// If n1 is the master, the recovery takes longer than one await allows.
 		try(s.site, errors.Join(s.Node("n1").CutAll(t.Context()), s.Node("n1").Kill(t.Context())))

@@ -28,15 +28,15 @@ var unusableMembers = []unusableMember{
 		"ssh-keygen -q -t rsa -b 2048 -N '' -f /etc/ssh/ssh_host_rsa_key" + reloadSSH},
 	{name: "new-root-key", says: "root's SSH key is not in",
 		plant: "rm /root/.ssh/id_rsa*; ssh-keygen -q -t rsa -b 2048 -N '' -f /root/.ssh/id_rsa"},
-	{name: "unlinked-keys", says: "is not a link",
+	{name: "unlinked-keys", says: "is not a symlink",
 		plant: "grep -v ^ssh-rsa /etc/pve/priv/authorized_keys >/root/keys; mv /root/keys /root/.ssh/authorized_keys"},
-	{name: "root-refused", says: "does not let root log in", repair: "rm /etc/ssh/sshd_config.d/00.conf" + reloadSSH,
+	{name: "root-refused", says: "does not allow root to log in", repair: "rm /etc/ssh/sshd_config.d/00.conf" + reloadSSH,
 		plant: `printf 'Match Address 10.99.10.0/24\nPermitRootLogin no\n' >/etc/ssh/sshd_config.d/00.conf` + reloadSSH},
-	{name: "noisy-shell", says: "prints text", plant: "touch /root/.bashrc; sed -i '1i echo Welcome' /root/.bashrc; " +
+	{name: "noisy-shell", says: "prints extra output", plant: "touch /root/.bashrc; sed -i '1i echo Welcome' /root/.bashrc; " +
 		"[ -s /root/.bashrc ] || echo 'echo Welcome' >/root/.bashrc", repair: "sed -i /Welcome/d /root/.bashrc"},
-	{name: "foreign-certificate", says: "not from the cluster's CA",
+	{name: "foreign-certificate", says: "not issued by the cluster's CA",
 		plant: "openssl req -x509 -key /etc/pve/local/pve-ssl.key -subj /CN=n3 -out /etc/pve/local/pve-ssl.pem"},
-	{name: "missing-directory", says: "lacks files", plant: "rmdir /etc/pve/local/lxc"},
+	{name: "missing-directory", says: "files that pvecm add normally creates are missing", plant: "rmdir /etc/pve/local/lxc"},
 	{name: "stopped-service", says: "without pvestatd", plant: "systemctl stop pvestatd"},
 }
 
@@ -45,7 +45,8 @@ func TestNodePVEUnusableMembers(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.on("n3", "echo PermitRootLogin no >/etc/ssh/sshd_config.d/00.conf") // sshd is not reloaded
 	create := []string{"create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String()}
-	s.mentions(s.must(cli.ExitOK, create...), "n3: its sshd does not let root log in")
+	s.mentions(s.must(cli.ExitOK, create...),
+		"n3: migration and replication to this node will fail because sshd does not allow root to log in")
 	s.on("n3", "rm /etc/ssh/sshd_config.d/00.conf")
 	s.onEach("echo PerSourcePenalties no >/etc/ssh/sshd_config.d/penalties.conf" + reloadSSH) // many logins fail in a row
 	s.prepareForGuests()
@@ -53,7 +54,7 @@ func TestNodePVEUnusableMembers(t *testing.T) {
 
 	s.part("sound", func(s pveSite) {
 		r := s.must(cli.ExitOK, "doctor")
-		if s.t.Log(r.out); !strings.Contains(r.out, "healthy") || strings.Count(r.out, "\n") > 8 {
+		if s.t.Log(r.out); !strings.Contains(r.out, "healthy") || strings.Count(r.out, "\n") > 9 {
 			s.t.Error(r)
 		}
 		s.recordMembers("sound")
@@ -79,7 +80,7 @@ func TestNodePVEUnusableMembers(t *testing.T) {
 		const file = "/etc/pve/nodes/n2/qemu-server/100.conf"
 		s.on("n2", "mv "+file+" /root")
 		s.recordMembers("guest-without-configuration")
-		s.onlyCause(s.causes(), "n2", "vm:100 runs there without a configuration")
+		s.onlyCause(s.causes(), "n2", "vm:100 is running without a configuration")
 		s.on("n2", "cp /root/100.conf /etc/pve/nodes/n1/qemu-server")
 		s.onlyCause(s.causes(), "n2", "its configuration belongs to n1")
 		s.on("n2", "mv /etc/pve/nodes/n1/qemu-server/100.conf "+file)
@@ -107,7 +108,7 @@ func TestNodePVEHalfSeparatedWithNewVM(t *testing.T) {
 			if way == inward {
 				s.restoreState()
 			}
-			if c := s.onlyCause(s.causesOn("n1"), "n2", "only its own /etc/pve has vm:100"); c.Command != "" {
+			if c := s.onlyCause(s.causesOn("n1"), "n2", "only in this node's /etc/pve: vm:100"); c.Command != "" {
 				s.t.Errorf("offered as safe: %s", c.Command)
 			}
 			s.mentions(s.must(cli.ExitFailed, "add", "n2"), "100")
@@ -145,7 +146,7 @@ func TestNodePVEMisleadingFaults(t *testing.T) {
 		s.await("n1 is alone", func() bool {
 			return strings.Contains(s.on("n1", "corosync-quorumtool -s || true"), "Total votes:      1")
 		})
-		c := s.onlyCause(s.causesOn("n1"), "", "edited without a new config_version")
+		c := s.onlyCause(s.causesOn("n1"), "", "edited without increasing config_version")
 		s.followAll(adviceIn(c.Remedy, "n1", ""), inward)
 		s.isPVECluster("n1", "n2")
 	})
@@ -160,9 +161,9 @@ func TestNodePVEMisleadingFaults(t *testing.T) {
 		s.await("n1 has reloaded", func() bool { return !strings.Contains(s.on("n1", "corosync-cmapctl nodelist"), "= n2") })
 		s.on("n1", fmt.Sprintf("pvecm addnode n3 --link0 %s", s.Node("n3").Addr(1)))
 		s.await("n1 has reloaded", func() bool { return strings.Contains(s.on("n1", "corosync-cmapctl nodelist"), "= n3") })
-		s.onlyCause(s.causesOn("n1"), "n3", "its join is half done")
+		s.onlyCause(s.causesOn("n1"), "n3", "the node's join is incomplete")
 		text := s.on("n1", "clusterctl status; clusterctl doctor; clusterctl events n3; true")
-		if s.t.Log(text); strings.Contains(text, "last ran version") || strings.Contains(text, "lost n3") {
+		if s.t.Log(text); strings.Contains(text, "last ran with corosync.conf version") || strings.Contains(text, ", and n3 dropped out") {
 			s.t.Error("n3 has the history of n2")
 		}
 	})

@@ -96,7 +96,8 @@ func TestNodePVEUpgradeKeepsGuestsRunning(t *testing.T) {
 
 	s.part("upgrade --migrate", func(s guestSite) {
 		r := s.run(cli.ExitOK, "--yes", "upgrade", "--migrate", "--parallel", "2", "--healthy-for", "1s")
-		s.mentions(r, "vm:100 migrates live to a node that HA chooses, and back", "vm:103 migrates live to n1, and back", "it restarts twice")
+		s.mentions(r, "vm:100 will be live-migrated to a node chosen by HA and back", "vm:103 will be live-migrated to n1 and back",
+			"requires two restarts")
 		manual.Check(s.t, "docs/guests.md", "clusterctl upgrade --migrate --parallel 2", r.err+r.out)
 		s.allAtHome()
 		s.awaitStarts("n3", 3)
@@ -107,8 +108,9 @@ func TestNodePVEUpgradeKeepsGuestsRunning(t *testing.T) {
 	})
 	s.part("HA cannot move a guest", func(s guestSite) {
 		s.on("n1", "ha-manager rules add node-affinity pin --resources vm:100 --nodes n1 --strict 1")
-		s.mentions(s.run(cli.ExitBad, "ok-to-stop", "--migrate", "n1"), "HA cannot move vm:100 away: the HA rule pin allows no other node")
-		s.mentions(s.run(cli.ExitFailed, "--yes", "reboot", "n1"), "the HA rule pin")
+		s.mentions(s.run(cli.ExitBad, "ok-to-stop", "--migrate", "n1"),
+			"HA cannot move vm:100 off this node: HA rule pin does not allow any other node")
+		s.mentions(s.run(cli.ExitFailed, "--yes", "reboot", "n1"), "HA rule pin")
 	})
 	s.part("without --migrate, guests run again after the reboot", func(s guestSite) {
 		s.mentions(s.run(cli.ExitOK, "--yes", "reboot", "n3", "--healthy-for", "1s"), "vm:104, vm:105 and ct:200", "--migrate")

@@ -49,8 +49,9 @@ func TestNodePVEUndrainTakesBackOnlyWhatDrainDid(t *testing.T) {
 	s.on("n1", `cd /etc/pve/local/qemu-server; printf 'kvm: 0\ntemplate: 1\n' >106.conf; echo 'tags: db;web' | tee -a 104.conf >>105.conf`)
 
 	s.part("what stays behind is named", func(s guestSite) {
-		s.mentions(s.run(cli.ExitOK, "park", "n1", "--dry-run"), "out of reach while the node is off: vm:106", "--stopped")
-		s.mentions(s.run(cli.ExitOK, "delnode", "n1", "--dry-run"), "this strands vm:100, vm:101", "drain n1 --stopped")
+		s.mentions(s.run(cli.ExitOK, "park", "n1", "--dry-run"), "unavailable while it is down: vm:106", "--stopped")
+		s.mentions(s.run(cli.ExitOK, "delnode", "n1", "--dry-run"),
+			"no longer be able to start, stop or migrate the guests left on this node: vm:100, vm:101", "drain n1 --stopped")
 		for _, args := range [][]string{{"delnode", "n1"}, {"drain", "n1", "--shutdown", "103"}} {
 			u := termtest.User{Answers: [][2]string{{"[y/N] ", "n"}}}
 			if screen, err := u.Run(s.t, s.command(s.t.Context(), args...)); err == nil || len(u.Asked) != 1 {
@@ -67,15 +68,16 @@ func TestNodePVEUndrainTakesBackOnlyWhatDrainDid(t *testing.T) {
 		s.on("n2", "qm migrate 101 n3 --online & qm stop 100 && qm destroy 100 && "+disklessVM(100)+" --start 1 && wait $!")
 		s.on("n1", "{ qm start 105 && qm stop 105; } & qm destroy 103 && "+disklessVM(103)+" && wait $!")
 		s.mentions(s.run(cli.ExitOK, "undrain", "n1", "--parallel", "2"),
-			"vm:100 is left as it is: another guest has its id now", "vm:101 is left as it is: someone else has moved it to n3",
-			"vm:103 is left as it is: another guest has its id now", "vm:105 is left as it is: someone else has stopped it")
+			"vm:100 was skipped: its ID now belongs to another guest", "vm:101 was skipped: it was moved to n3 outside this operation",
+			"vm:103 was skipped: its ID now belongs to another guest", "vm:105 was skipped: it was stopped outside this operation")
 		s.hasVMs(map[int]string{100: "n2 running", 101: "n3 running", 103: "n1 stopped", 104: "n1 running", 105: "n1 stopped", 106: "n1 stopped"})
 		s.keptRunning("n1", s.vms[102])
 		s.awaitStarts("n1", 3)
 		s.remembersNoGuests()
 	})
 	s.part("a slow guest is not forced off", func(s guestSite) {
-		s.mentions(s.run(cli.ExitPartial, "-y", "drain", "n2", "--shutdown", "100", "--guest-timeout", "2s"), "vm:100 has not shut down", "not forced off")
+		s.mentions(s.run(cli.ExitPartial, "-y", "drain", "n2", "--shutdown", "100", "--guest-timeout", "2s"),
+			"vm:100 did not shut down", "not forced off")
 		s.hasVMs(map[int]string{100: "n2 running"})
 		s.on("n2", "kill $(cat /run/qemu-server/100.pid)") // it has finished at last
 		s.run(cli.ExitOK, "--yes", "op", "resume")
@@ -124,7 +126,7 @@ systemd-run -p KillMode=process sh -c 'until [ -e /run/clusterctl-migrate/begun 
 
 	s.part("it waits for a start, and names the guest", func(s guestSite) {
 		r := s.run(cli.ExitPartial, "--yes", "reboot", "n1", "--migrate", "--to", "n2", "--shutdown", "102", "--healthy-for", "1s")
-		s.mentions(r, "vm:101 is left as it is", "since the plan was made: vm:103")
+		s.mentions(r, "vm:101 was skipped", "after the plan was made: vm:103")
 		s.hasVMs(map[int]string{100: "n2 running", 101: "n1 stopped", 102: "n1 running", 103: "n1 running"})
 	})
 	s.part("it starts only what it has shut down", func(s guestSite) {
@@ -133,7 +135,7 @@ systemd-run -p KillMode=process sh -c 'until [ -e /run/clusterctl-migrate/begun 
 printf '#!/bin/sh\n[ "$1" != reboot ] || qm start 103\nexec /usr/bin/systemctl "$@"\n' >/usr/local/sbin/systemctl
 chmod +x /usr/local/sbin/systemctl`) // a start after the last look
 		s.mentions(s.run(cli.ExitOK, "--yes", "op", "resume"),
-			"vm:100 is left as it is: it was running, and is stopped now", "vm:103 was started while the node went down")
+			"vm:100 was skipped: its state changed from running to stopped", "vm:103 was started while the node was shutting down")
 		s.hasVMs(map[int]string{100: "n2 stopped", 101: "n1 stopped", 102: "n1 running", 103: "n1 running"})
 		s.remembersNoGuests()
 	})

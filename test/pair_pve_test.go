@@ -110,14 +110,14 @@ func TestNodePVEPairTakesTurns(t *testing.T) {
 	s.prepareForGuests()
 	vm := s.startVM("n1")
 	s.step("ok-to-stop says no, and nothing recommends HA", func(s pveSite) {
-		s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n2"), "loses quorum", "reboot n2")
-		s.recommendsNoHA("not safe with these votes")
+		s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n2"), "the cluster would lose quorum", "reboot n2")
+		s.recommendsNoHA("HA cannot be used safely with the current quorum configuration")
 	})
 	s.step("restart --no-outage with guests in and outside HA", func(s pveSite) {
 		s.on("n1", "ha-manager add vm:100")
 		s.on("n2", s.prepareVM("n2", 101, localStorage))
 		local := s.awaitCounting("n2", 101)
-		s.recommendsNoHA("its local disk")
+		s.recommendsNoHA("local disk local:101/")
 		s.awaitHAGuest()
 		s.takesTurns(2, "restart", "--all", "--no-outage")
 		s.keptRunning("n1", vm)
@@ -200,10 +200,10 @@ func TestNodePVEPairLosesANode(t *testing.T) {
 
 	s.step("the rebooted node stays off, and returns after op undo", func(s pveSite) {
 		s.mentions(s.rebootWith("n2", func() { s.on("n2", "rm /etc/systemd/system/corosync.service.d/hold.conf"); kill(s, "n2") },
-			"--boot-timeout", "20s"), "it is not back")
+			"--boot-timeout", "20s"), "timed out after 20s waiting for the node to reboot")
 		undo := s.ctl("--yes", "op", "undo")
 		s.t.Log(undo)
-		s.mentions(undo, "keeps its spare vote", "delnode --offline n2")
+		s.mentions(undo, "keeps its extra vote", "delnode --offline n2")
 		s.on("n1", "touch /etc/pve/still-writable")
 		try(s.site, <-s.bootInBackground("n2"))
 		s.run(cli.ExitOK, "--yes", "op", "undo")
@@ -213,7 +213,7 @@ func TestNodePVEPairLosesANode(t *testing.T) {
 	s.step("the node with the spare vote dies for good", func(s pveSite) {
 		r := s.rebootWith("n2", func() { kill(s, "n1"); s.on("n2", "rm /root/hold") })
 		const giveQuorum = "systemctl start corosync && pvecm expected 1"
-		s.mentions(r, "it has the majority and does not answer", giveQuorum)
+		s.mentions(r, "this node holds the majority of votes but is unreachable", giveQuorum)
 		s.mentions(s.ctl("-H", "n2", "--yes", "op", "resume"), giveQuorum)
 		s.on("n2", giveQuorum)
 		undo := s.ctl("-H", "n2", "--yes", "op", "undo")

@@ -27,7 +27,7 @@ func TestNodePVEPark(t *testing.T) {
 
 	s.step("its guests move away", func(s pveSite) {
 		r := s.must(cli.ExitOK, "park", "n3", "--yes")
-		s.mentions(r, "vm:102 cannot move, and is shut down")
+		s.mentions(r, "vm:102 cannot be migrated and will be shut down")
 		for _, vm := range movable {
 			home := s.on("n1", fmt.Sprintf("ls /etc/pve/nodes/n[12]/qemu-server/%d.conf | cut -d / -f 5", vm.id))
 			s.keptRunning(strings.TrimSpace(home), vm)

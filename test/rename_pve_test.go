@@ -75,7 +75,7 @@ func TestNodePVERenameBegunByHand(t *testing.T) {
 
 	s.step("a migration to the node is in the way", func(s pveSite) {
 		s.on("n1", "echo 'lock: migrate' >/etc/pve/local/qemu-server/101.conf")
-		s.mentions(s.ctl("rename", "n3", "pve3", "--dry-run"), "has locked these guests: 101")
+		s.mentions(s.ctl("rename", "n3", "pve3", "--dry-run"), "these guests are locked by a backup, migration or other task: 101")
 		s.on("n1", "rm /etc/pve/local/qemu-server/101.conf")
 	})
 	s.step("killed and undone", func(s pveSite) {
@@ -97,7 +97,7 @@ cat /etc/hosts /etc/pve/{storage,user,mapping/usb}.cfg; grep -o 'root@.*' /etc/p
 		s.on("n1", `cd /etc/pve && sed 's/name: n3/name: pve3/; s/config_version: .*/config_version: 20/' corosync.conf >corosync.conf.new &&
 mv corosync.conf.new corosync.conf`)
 		s.onEach("timeout 30 sh -c 'until grep -q pve3 /etc/pve/.members; do sleep 0.2; done'")
-		s.mentions(s.shows(cli.ExitBad, "doctor"), "mapping/usb.cfg, storage.cfg and nodes/n3", "finish its rename", "rename n3 pve3")
+		s.mentions(s.shows(cli.ExitBad, "doctor"), "mapping/usb.cfg, storage.cfg and nodes/n3", "Finish renaming the node", "rename n3 pve3")
 		s.shows(cli.ExitOK, "rename", "n3", "pve3", "--yes")
 		s.keptRunning("n3", vm)
 		s.hasForgotten("n3")

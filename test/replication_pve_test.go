@@ -48,14 +48,14 @@ func TestNodePVEReplication(t *testing.T) {
 	}
 	s.awaitHA("vm:100", "n1", "started")
 	s.mentions(s.run(cli.ExitBad, "whatif", "node", "n1"), "is not replicated to n2")
-	s.mentions(s.run(cli.ExitFailed, "--yes", "drain", "n1"), "HA may move vm:100 to n2, where it has no replica")
+	s.mentions(s.run(cli.ExitFailed, "--yes", "drain", "n1"), "HA may move vm:100 to n2, where the guest has no replica")
 	s.on("n1", "ha-manager rules add node-affinity pair --resources vm:100 --nodes n1,n3 --strict 1")
 	s.mentions(s.run(cli.ExitOK, "whatif", "node", "n1"), "vm:100: n1 -> n3 (replica", "min old)")
 
 	s.on("n3", "touch /tank/.full")
 	runJob("n1")
-	s.mentions(s.run(cli.ExitBad, "whatif", "node", "n1"), "the replication job 100-0 to n3 fails")
-	s.mentions(s.run(cli.ExitBad, "doctor"), "the replication job 100-0 to n3 fails", "pvesr run --id 100-0")
+	s.mentions(s.run(cli.ExitBad, "whatif", "node", "n1"), "replication job 100-0 to n3 is failing")
+	s.mentions(s.run(cli.ExitBad, "doctor"), "replication job 100-0 to n3 is failing", "pvesr run --id 100-0")
 	s.on("n3", "rm /tank/.full")
 
 	s.mentions(s.run(cli.ExitOK, "drain", "n1"), "vm:100 may fail to migrate")

@@ -21,7 +21,7 @@ func TestNodePVEAGuestThatDoesNotStartComesBack(t *testing.T) {
 	s.step("outside HA", func(s pveSite) {
 		r := s.run(cli.ExitPartial, "--yes", "reboot", "n1", "--migrate")
 		s.awaitStarts("n1", 2)
-		s.mentions(r, "the guests run again on n1")
+		s.mentions(r, "the guests are running on n1 again", "after the migration started")
 		s.run(cli.ExitOK, "--yes", "op", "undo")
 	})
 	s.step("under HA", func(s pveSite) {
@@ -29,6 +29,6 @@ func TestNodePVEAGuestThatDoesNotStartComesBack(t *testing.T) {
 		s.await("HA knows that it runs", func() bool { return strings.Contains(s.on("n1", "ha-manager status"), "ct:200 (n1, started)") })
 		r := s.run(cli.ExitPartial, "--yes", "reboot", "n1")
 		s.awaitStarts("n1", 3)
-		s.mentions(r, "HA could not start ct:200", "ct:200 runs again on n1")
+		s.mentions(r, "HA failed to start ct:200", "ct:200 recovered on n1")
 	})
 }

@@ -67,7 +67,7 @@ printf '[Service]\nExecStopPost=sleep 1\n' >slow.conf && systemctl daemon-reload
 		s.run(cli.ExitOK, "start", "--all")
 	})
 	s.part("delnode does not strand the guest that has arrived", func(s guestSite) {
-		s.mentions(s.duringMigration("n2", "n3", cli.ExitFailed, "delnode", "n3"), "since the plan was made: vm:100")
+		s.mentions(s.duringMigration("n2", "n3", cli.ExitFailed, "delnode", "n3"), "after the plan was made would be stranded: vm:100")
 		s.on("n3", "sed -i /^hookscript/d /etc/pve/local/qemu-server/100.conf && qm migrate 100 n1 --online")
 		s.run(cli.ExitOK, "delnode", "n3")
 		s.isPVECluster("n1", "n2")

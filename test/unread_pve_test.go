@@ -70,10 +70,10 @@ func TestNodePVEUnreadSettings(t *testing.T) {
 }
 
 var rareObstacles = []obstacle{
-	{"too many vCPUs", "cores: 2000", "", "it has 2000 vCPUs", "vcpus allowed per VM"},
-	{"an affinity", "affinity: 1000", "", "none of the CPUs in its affinity", "affinity"},
-	{"jumbo frames", "net1: virtio=BC:24:11:00:00:01,bridge=vmbr0,mtu=9000", "", "has the MTU 1500", "bigger than the bridge MTU"},
-	{"a content type", "ide2: shared:iso/a.iso,media=cdrom", "", "the content type iso", "content type 'iso' is not available"},
+	{"too many vCPUs", "cores: 2000", "", "the guest has 2000 vCPUs", "vcpus allowed per VM"},
+	{"an affinity", "affinity: 1000", "", "CPU affinity does not match any core", "affinity"},
+	{"jumbo frames", "net1: virtio=BC:24:11:00:00:01,bridge=vmbr0,mtu=9000", "", "has MTU 1500", "bigger than the bridge MTU"},
+	{"a content type", "ide2: shared:iso/a.iso,media=cdrom", "", "requires content type iso", "content type 'iso' is not available"},
 	{
 		"the disk of another guest", "scsi1: local:999/vm-999-disk-0.raw",
 		"mkdir -p /var/lib/vz/images/999; truncate -s 1M /var/lib/vz/images/999/vm-999-disk-0.raw", "belongs to guest 999", "owned by other VM",
@@ -81,11 +81,11 @@ var rareObstacles = []obstacle{
 	{
 		"a mapping of one node", "hostpci0: mapping=gpu",
 		`mkdir -p mapping; printf 'gpu\n\tlive-migration-capable 1\n\tmap id=1234:5678,node=n1,path=0000:01:00.0\n' >mapping/pci.cfg`,
-		"n2 lacks a mapping for its device hostpci0", "missing mapped devices hostpci0",
+		"device hostpci0 has no resource mapping on n2", "missing mapped devices hostpci0",
 	},
 	{
 		"storage that is not mounted", "scsi1: away:100/vm-100-disk-1.raw",
 		`printf '\ndir: away\n\tpath /mnt/away\n\tcontent images\n\tshared 1\n\tis_mountpoint 1\n' >>storage.cfg`,
-		"the storage away, which is not active on", "unable to activate storage 'away'",
+		"requires storage away, which is not active on", "unable to activate storage 'away'",
 	},
 }

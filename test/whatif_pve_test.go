@@ -16,7 +16,7 @@ import (
 func TestNodePVEWhatIf(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1"})
 	s.mentions(s.run(cli.ExitBad, "whatif"), "vm:100 stops: not managed by HA")
-	s.mentions(s.must(cli.ExitOK, "status"), "but HA manages no guest")
+	s.mentions(s.must(cli.ExitOK, "status"), "but no guests are managed by HA")
 	s.on("n1", "ha-manager add vm:100")
 	s.await("HA runs it", func() bool {
 		return strings.Contains(s.on("n1", "cat /etc/pve/ha/manager_status || true"), `"running":1`)
@@ -25,8 +25,8 @@ func TestNodePVEWhatIf(t *testing.T) {
 	const file = "/etc/pve/local/qemu-server/100.conf"
 	s.on("n1", "cp "+file+" /root/100.conf")
 	for lines, words := range map[string]string{
-		"scsi1: local:100/vm-100-disk-1.qcow2": "its local disk local:100/vm-100-disk-1.qcow2 is not replicated to n2",
-		`hugepages: 2\nmemory: 4000000`:        "n2 has too little memory", // with huge pages, a VM needs all its memory at once
+		"scsi1: local:100/vm-100-disk-1.qcow2": "local disk local:100/vm-100-disk-1.qcow2 is not replicated to n2",
+		`hugepages: 2\nmemory: 4000000`:        "n2 does not have enough memory", // with huge pages, a VM needs all its memory at once
 	} {
 		s.on("n1", fmt.Sprintf(`printf '%s\n' >>%s`, lines, file))
 		s.mentions(s.ctl("whatif"), words)
