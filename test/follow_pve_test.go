@@ -30,7 +30,6 @@ var (
 	// These match the sentence of a step.
 	isForNamedNode = regexp.MustCompile(`^On (\S+), `)
 	isForThatNode  = regexp.MustCompile(`^On the node, |the node's console[,:]|stop HA on (it|the node)|run this command on it:`)
-	inlineCommand  = regexp.MustCompile(`run (pmxcfs -l) on it`)
 
 	// These match a command.
 	runsHere  = regexp.MustCompile(`^(clusterctl|ssh|systemctl|mv) `)
@@ -45,15 +44,13 @@ func adviceIn(remedy, at, there string) (all []advice) {
 	for _, item := range howto.Items(remedy) {
 		node := nodeOfStep(item.Sentence, cmp.Or(there, at))
 		commands := item.Commands
-		if m := inlineCommand.FindStringSubmatch(item.Sentence); m != nil {
-			commands = m[1:]
+		if strings.Contains(item.Sentence, "stop HA") { // its commands are chosen together
+			commands = []string{strings.Join(commands, "; ")}
 		}
 
 		for _, line := range commands {
 			switch {
 			case onlyLooks.MatchString(line):
-			case node != "" && strings.Contains(item.Sentence, "stop HA"): // no command is printed for that
-				all = append(all, advice{node, "systemctl stop pve-ha-lrm pve-ha-crm; " + line})
 			case node != "":
 				all = append(all, advice{node, line})
 			case runsHere.MatchString(line):

@@ -54,7 +54,7 @@ func TestNodePVEUnusableMembers(t *testing.T) {
 
 	s.part("sound", func(s pveSite) {
 		r := s.must(cli.ExitOK, "doctor")
-		if s.t.Log(r.out); !strings.Contains(r.out, "healthy") || strings.Count(r.out, "\n") > 9 {
+		if s.t.Log(r.out); !strings.Contains(r.out, "healthy") || strings.Count(r.out, "\n") > 8 {
 			s.t.Error(r)
 		}
 		s.recordMembers("sound")

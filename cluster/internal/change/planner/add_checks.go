@@ -134,7 +134,8 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 	case f.PVE != nil && !f.PVE.Mounted:
 		ps.Add(problem.CodePmxcfs, f.Node,
 			howto.Join(
-				"If an earlier join was interrupted, stop HA on the node, run pmxcfs -l on it, and try again.",
+				howto.Step("If an earlier join was interrupted, stop HA on the node and start pmxcfs in local mode before you try again",
+					"systemctl stop pve-ha-lrm pve-ha-crm", "pmxcfs -l"),
 				howto.Step("Otherwise, diagnose the problem", problem.ToolCommand("doctor")),
 			),
 			"already in the nodelist of cluster %s, but pmxcfs is not running", name)

@@ -29,7 +29,8 @@ func (v *View) HintAtPmxcfs(p *problem.Problem) {
 	if p.Code == problem.CodeAuth && offline {
 		p.SetRemedy(howto.Join(cause,
 			howto.Step("Unless you were separating the node manually, restart pmxcfs from the node's console", restart),
-			howto.Step("If you were separating the node, stop HA on it and start pmxcfs in local mode instead", "pmxcfs -l"),
+			howto.Step("If you were separating the node, stop HA on it and start pmxcfs in local mode instead",
+				"systemctl stop pve-ha-lrm pve-ha-crm", "pmxcfs -l"),
 			howto.Step("Then check the cluster again", problem.ToolCommand("doctor")),
 			otherKeys))
 		return
