@@ -1,7 +1,7 @@
 #cloud-config
 # User data with which a bare Debian machine comes up as a node of the cluster
 # of n1. To be filled in: hostname, n1 (a name that resolves, or an address), the
-# key, its certificate, the host authority; docs/onboarding.md says where they
+# key, its certificate, the host authority; docs/automation.md says where they
 # come from. There is a key in it: nobody else should be able to read it.
 hostname: n4
 write_files:

@@ -91,7 +91,7 @@ func (s *site) looksAndEdits() {
 	expect(s.ctl("-H", "n1", "conf", "diff"), cli.ExitBad,
 		"corosync.conf on n2 differs from the cluster's configuration", "token: 1200 ms -> 1900 ms",
 		"The running configuration on n2 differs from corosync.conf", "link replace in two steps  ring1_addr of n2")
-	manual.Check(s.t, "docs/conf.md", "clusterctl conf diff", s.ctl("-H", "n1", "conf", "diff").out)
+	manual.Check(s.t, "docs/configuration.md", "clusterctl conf diff", s.ctl("-H", "n1", "conf", "diff").out)
 	expect(s.ctl("-H", "n1", "conf", "check"), cli.ExitBad, "n2:/etc/corosync/corosync.conf:", "127.0.0.1 is a loopback address")
 	expect(s.ctl("-H", "n1", "conf", "show"), cli.ExitOK, "another one")
 	expect(s.ctl("-H", "n1", "conf", "get", "totem.token"), cli.ExitOK,

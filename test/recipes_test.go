@@ -38,7 +38,7 @@ func (s *site) followRecipe(page, heading string, outage func()) {
 func (s *site) recipeStepWorks(command string) bool {
 	s.t.Helper()
 	if args, ok := strings.CutPrefix(command, "clusterctl "); ok {
-		r := s.ctl(append(strings.Fields(args), "--yes", "--connect-timeout", "60s")...)
+		r := s.ctl(append(strings.Fields(strings.ReplaceAll(args, "'", "")), "--yes", "--connect-timeout", "60s")...)
 		s.t.Logf("$ %s\n%v", command, r)
 		return r.code == cli.ExitOK
 	}
@@ -87,7 +87,7 @@ func TestNodeReadmeAndRecipes(t *testing.T) {
 	manual.Check(t, "README.md", "clusterctl doctor", s.typed(cli.ExitBad, "doctor"))
 	s.must(cli.ExitOK, "start", "n3")
 
-	s.followRecipe("docs/conf.md", "Change corosync's port", nil)
+	s.followRecipe("docs/configuration.md", "Change corosync's port", nil)
 	s.onEach("ss -Hlun sport = :5505 | grep -q .")
 
 	s.typed(cli.ExitBad, "whatif split n3,n4")
@@ -126,4 +126,25 @@ func TestNodeSwitchDownWithPacemaker(t *testing.T) {
 		t.Errorf("resources were stopped or started (-before +after):\n%s", diff)
 	}
 	s.goodStatus()
+}
+
+// The recipes for a shorter token timeout, for the path to an arbiter, and for removing a node that is stopped.
+//
+//suite:containers 60s
+func TestNodeRecipesForATunedCluster(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 3, Links: 2, Arbiter: true})
+	s.typed(cli.ExitOK, "create prod n1 n2 n3 --link 10.99.10.0/24")
+
+	s.followRecipe("docs/configuration.md", "Lower the token timeout", nil)
+	s.onEach("corosync-cmapctl -g runtime.config.totem.token | grep -q '= 2650$'")
+
+	s.on("n3", "systemctl stop corosync")
+	s.seesMembers("n1", 2)
+	s.typed(cli.ExitOK, "delnode n3")
+	s.on("n3", "test ! -e /etc/corosync/corosync.conf && ! systemctl is-enabled corosync")
+
+	s.typed(cli.ExitOK, "qdevice add q1")
+	s.typed(cli.ExitBad, "whatif link 0")
+	s.followRecipe("docs/two-nodes.md", "A redundant path to the arbiter", nil)
 }

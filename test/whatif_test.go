@@ -267,7 +267,7 @@ func TestNodeWhatIf(t *testing.T) {
 	s.on("n1", only("app", "app", "", "n3")+" && crm_resource --wait")
 	r := s.must(cli.ExitBad, "whatif")
 	t.Log(r.out)
-	manual.Check(t, "docs/failures.md", "clusterctl whatif", r.out)
+	manual.Check(t, "docs/failover-tests.md", "clusterctl whatif", r.out)
 	s.mentions(s.must(cli.ExitOK, "status"), "quorum would survive another node failure, but no other node can run app")
 
 	s.tryFailure("link 1")

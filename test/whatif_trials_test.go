@@ -176,7 +176,7 @@ func TestNodeDrill(t *testing.T) {
 	s.onEach("systemctl -q disable corosync pacemaker")
 	page := filepath.Join(t.TempDir(), "failover.html")
 	r := s.drillAndBoot("n3", "node", "n3", "--for", "15s", "--report", page)
-	manual.Check(t, "docs/failures.md", "clusterctl drill node n3 --report failover.html", r.out)
+	manual.Check(t, "docs/failover-tests.md", "clusterctl drill node n3 --report failover.html", r.out)
 	s.mentions(result{out: readFile(t, page)}, "as forecast", "app: n3 -&gt; n")
 
 	events := s.must(cli.ExitOK, "events", "-o", "json")

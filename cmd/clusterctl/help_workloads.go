@@ -50,5 +50,5 @@ quorum.
 --keep-resources and restore put Pacemaker into maintenance mode, in which it
 does not fence any node. sbd and dlm can still fence nodes.
 
-See also failures.md, pacemaker.md and two-nodes.md in the manual.
+See also failover-tests.md, pacemaker.md and two-nodes.md in the manual.
 ` + whereManualIs

@@ -67,9 +67,9 @@ func pathsInCode(t *testing.T) map[string]string {
 // A new path in the code has to be put on the page or into notWritten, and the page has no path that the code lacks.
 func TestThePageListsWhatIsWrittenOnANode(t *testing.T) {
 	t.Chdir(root(t))
-	_, section, found := strings.Cut(read(t, "docs/safety.md"), "## What clusterctl writes on a node")
+	_, section, found := strings.Cut(read(t, "docs/files-on-nodes.md"), "## What clusterctl writes on a node")
 	if !found {
-		t.Fatal("docs/safety.md has no such section")
+		t.Fatal("docs/files-on-nodes.md has no such section")
 	}
 	listed := pathsIn(section)
 	inCode := pathsInCode(t)
@@ -79,7 +79,7 @@ func TestThePageListsWhatIsWrittenOnANode(t *testing.T) {
 	for path, file := range inCode {
 		covers := func(known string) bool { return strings.HasPrefix(path, known) }
 		if !slices.ContainsFunc(slices.Concat(listed, notWritten), covers) && !isDirectoryOfListed(path) {
-			t.Errorf("%s names %s: list it in docs/safety.md if it is written, or else in notWritten", file, path)
+			t.Errorf("%s names %s: list it in docs/files-on-nodes.md if it is written, or else in notWritten", file, path)
 		}
 	}
 	for _, path := range slices.Concat(listed, notWritten) {

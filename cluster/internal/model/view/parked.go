@@ -14,7 +14,7 @@ import (
 )
 
 // ParkedSection is the section of corosync.conf that has the nodelist entries of parked nodes. It is a stored format:
-// docs/parking.md describes it. Its subsections are called node, because Proxmox VE's parser lets no other name repeat.
+// docs/maintenance.md describes it. Its subsections are called node, because Proxmox VE's parser lets no other name repeat.
 const ParkedSection = op.ParkedSection
 
 // cibTypeKey is set in the entry of a parked node whose type in Pacemaker's CIB was changed.
