@@ -25,7 +25,8 @@ func codesPage() string {
 	var b strings.Builder
 	b.WriteString(`# Codes
 
-Generated from the code by ` + "`make docs`" + `; a test fails when it is out of date.
+This page lists clusterctl's exit codes, and explains the codes that identify its errors and
+warnings. It is generated from the source code by ` + "`make docs`" + `, so do not edit it by hand.
 
 ## Exit codes
 
@@ -39,16 +40,19 @@ Generated from the code by ` + "`make docs`" + `; a test fails when it is out of
 
 ## Codes of problems
 
-They appear in the JSON of status, of check and of errors. A check finds those of refusals too, and exits with 3. Codes are only ever added.
+Problem codes appear in the JSON output of the status and check commands, and in the JSON form of
+errors. They are grouped below by the exit code that they normally cause. The check command also
+reports problems that would cause a change to be refused, but exits with 3 for them. New releases
+may add codes, but never remove or rename existing ones.
 `)
 	for _, group := range []struct {
 		class cluster.Class
 		title string
 	}{
-		{cluster.Usage, "The request itself is wrong: exit code 64"},
-		{cluster.Unreachable, "A node cannot be reached: exit code 4"},
-		{cluster.Refused, "It cannot be done as things are: exit code 1"},
-		{cluster.Finding, "What status and check find: exit code 3"},
+		{cluster.Usage, "The request is invalid: exit code 64"},
+		{cluster.Unreachable, "A node is unreachable: exit code 4"},
+		{cluster.Refused, "The request cannot be carried out: exit code 1"},
+		{cluster.Finding, "Problems found by status and check: exit code 3"},
 	} {
 		fmt.Fprintf(&b, "\n### %s\n", group.title)
 		for _, i := range cluster.CodeTable() {
@@ -60,9 +64,10 @@ They appear in the JSON of status, of check and of errors. A check finds those o
 	b.WriteString(`
 ## Codes of findings
 
-They appear in the JSON of ` + "`conf check`" + `. A file is refused, by the parser, by ` + "`corosync -t`" + ` or by a start, or else
-it works and is an error or a warning as listed here: an error is what costs a cluster its quorum or a node, a warning
-what may hurt later. ` + "`refused_by`" + ` says which; what is refused is always an error.
+These codes appear in the JSON output of ` + "`conf check`" + `. corosync can reject a file while parsing it,
+in the checks of ` + "`corosync -t`" + `, or at startup. A finding that makes corosync reject the file is always
+an error, and ` + "`refused_by`" + ` names the stage. Other findings have the severity listed here. An error can
+make the cluster lose quorum or a node, and a warning may cause trouble later.
 
 | code | severity | meaning |
 |---|---|---|
@@ -73,7 +78,8 @@ what may hurt later. ` + "`refused_by`" + ` says which; what is refused is alway
 	b.WriteString(`
 ## Codes of findings about the network
 
-They appear in the JSON of ` + "`net check`" + `. ` + "`refused_by`" + ` names the programs that refuse the line.
+These codes appear in the JSON output of ` + "`net check`" + `. The field ` + "`refused_by`" + ` lists the programs
+that reject the line.
 
 | code | severity | meaning |
 |---|---|---|
@@ -86,26 +92,26 @@ They appear in the JSON of ` + "`net check`" + `. ` + "`refused_by`" + ` names t
 
 // sections says what the sections of corosync.conf are about, in the page's order.
 var sections = []struct{ path, about string }{
-	{"totem", "The protocol that keeps the nodes together."},
-	{"totem.interface", "A link, or ring, of all nodes. There is a section for each that is not as it is by default; in paths it goes by its number: `totem.interface[1].mcastport`."},
-	{"totem.interface.member", "A node, where there is no nodelist."},
-	{"nodelist.node", "A node. In paths it goes by its name or id: `nodelist.node[n2].ring0_addr`."},
-	{"quorum", "Which part may continue when the cluster falls apart; see votequorum(5)."},
-	{"quorum.device", "A quorum device: votes from outside of the cluster; see corosync-qdevice(8)."},
-	{"quorum.device.net", "Where corosync-qnetd is, and how it decides."},
-	{"quorum.device.heuristics", "Commands that say how well a node is."},
-	{"logging", "What corosync says, and where."},
-	{"logging.logger_subsys", "What a part of corosync says. In paths it goes by its name: `logging.logger_subsys[QUORUM].debug`. Where no default is given, the section logging counts."},
-	{"logging.logging_daemon", "The same for a daemon beside corosync, or, with the name corosync, an old way to write the two above."},
-	{"system", "How corosync runs on the machine."},
-	{"qb", "The same in 2.4."},
-	{"resources", "The watchdog."},
-	{"resources.system.load_15min", "The machine's load, for the watchdog."},
-	{"resources.system.memory_used", "The machine's memory, for the watchdog."},
-	{"resources.process.memory_used", "corosync's memory, for the watchdog."},
-	{"nozzle", "A network interface that goes over the links; from 3.0.2."},
-	{"pload", "A load test."},
-	{"uidgid", "Who besides root may talk to corosync. There may be many of these."},
+	{"totem", "Settings for the Totem protocol, which handles cluster membership and messaging between the nodes."},
+	{"totem.interface", "Settings for one link (or ring), which apply to all nodes. A link needs this section only if it does not use the defaults. In a key path, select the link by its number: `totem.interface[1].mcastport`."},
+	{"totem.interface.member", "Defines a cluster node in a configuration that has no nodelist."},
+	{"nodelist.node", "Defines a cluster node. In a key path, select the node by its name or id: `nodelist.node[n2].ring0_addr`."},
+	{"quorum", "Determines which partition may keep running when the cluster splits. See votequorum(5)."},
+	{"quorum.device", "Configures a quorum device, which provides votes from outside the cluster. See corosync-qdevice(8)."},
+	{"quorum.device.net", "Specifies how to reach the corosync-qnetd server, and how it chooses the partition that gets its votes."},
+	{"quorum.device.heuristics", "Defines commands that test a node's health. The quorum device uses the results when it chooses a partition."},
+	{"logging", "Controls which messages corosync logs, and where it sends them."},
+	{"logging.logger_subsys", "Overrides the logging settings for one corosync subsystem. In a key path, select the subsystem by its name: `logging.logger_subsys[QUORUM].debug`. Keys without a default inherit their value from the `logging` section."},
+	{"logging.logging_daemon", "Logging settings for a daemon other than corosync. If the name is `corosync`, this section is a legacy alternative to `logging` and `logging.logger_subsys`."},
+	{"system", "Controls how the corosync process runs on each node."},
+	{"qb", "IPC settings for corosync 2.4. Later releases have them in the `system` section."},
+	{"resources", "Configures corosync's watchdog."},
+	{"resources.system.load_15min", "Lets the watchdog monitor the node's 15-minute load average."},
+	{"resources.system.memory_used", "Lets the watchdog monitor the node's memory usage."},
+	{"resources.process.memory_used", "Lets the watchdog monitor the memory usage of the corosync process."},
+	{"nozzle", "Creates a virtual network interface whose traffic is carried over the cluster links. Requires corosync 3.0.2 or later."},
+	{"pload", "Settings for corosync's built-in load test."},
+	{"uidgid", "Allows a user or group other than root to connect to corosync. This section can appear more than once."},
 }
 
 // keysPage is docs/corosync.conf.md: every key that there is.
@@ -113,44 +119,52 @@ func keysPage() string {
 	var b strings.Builder
 	b.WriteString(`# corosync.conf
 
-Every key of corosync.conf in corosync 2.4, 3.0 and 3.1. Generated from the code by ` + "`make docs`" + `; a test fails
-when it is out of date. See corosync.conf(5) for the rest.
+This page lists every corosync.conf key in corosync 2.4, 3.0 and 3.1, with its valid values, its
+default, and how a change to it is applied. See corosync.conf(5) for more detail. The page is
+generated from the source code by ` + "`make docs`" + `, so do not edit it by hand.
 
-## What it takes for a change to come into effect
+## How changes take effect
 
-In the order of what it costs; a later one includes those before it.
+Each key has one of the following effects, listed from least to most disruptive. If you change
+several keys at once, the most disruptive effect applies, and covers the others too.
 
-| effect | means |
+| effect | what happens |
 |---|---|
 `)
 	for _, e := range []struct {
 		effect corosyncconf.Effect
 		means  string
 	}{
-		{corosyncconf.Reload, "the file is put on all nodes, and one reload has each of them read it"},
-		{corosyncconf.DeviceRestart, "a reload, then corosync-qdevice is restarted on each node"},
-		{corosyncconf.LinkReplace, "a reload takes the link out and a second one adds it again, while another link carries the cluster. Where there is no other link, and always with udp, udpu and in 2.4, all nodes are stopped instead"},
-		{corosyncconf.RollingRestart, "corosync is restarted on one node after the other"},
-		{corosyncconf.FullRestart, "corosync is stopped on all nodes before it is started on any"},
+		{corosyncconf.Reload, "the file is copied to all nodes, and a single reload makes every node read it"},
+		{corosyncconf.DeviceRestart, "corosync is reloaded, and then corosync-qdevice is restarted on each node"},
+		{corosyncconf.LinkReplace, "one reload removes the link and a second adds it back, while another link carries the cluster's traffic"},
+		{corosyncconf.RollingRestart, "corosync is restarted on one node at a time"},
+		{corosyncconf.FullRestart, "corosync is stopped on all nodes, and only then started again"},
 	} {
 		fmt.Fprintf(&b, "| %s | %s |\n", e.effect, e.means)
 	}
 	b.WriteString(`
-It also depends on what else the files say:
+In some cases, the effect also depends on the rest of the configuration:
 
-- With knet a link comes to all nodes, or goes from all, by a reload, if each node has a name and another link stays as
-  it is; all of its keys come and go with it. With udp, udpu and in 2.4 all nodes are stopped for it.
-- Nodes are added by a reload, and taken out by one after corosync was stopped on them.
-- Names of nodes that have none yet take a reload.
-- A logfile that is removed is still written to until a restart.
-- Taking out version, threads, ip_version, ip_dscp, netmtu, transport, cluster_name or provider takes a restart even where
-  the value stays the same: after a reload corosync would not know it any more, nor take it back.
-- The links' ping timers, where they are made from the token, follow a changed token only with a second reload, which clusterctl
-  conf asks for by itself.
-- A key that corosync does not have does nothing.
+- A link can be replaced in two steps only if another link is available. Otherwise, corosync has to
+  be stopped on all nodes. This is always necessary with the udp and udpu transports, and with
+  corosync 2.4.
+- With knet, a reload is enough to add a link to all nodes or remove it from all nodes, together
+  with all of the link's keys. This requires that every node has a name, and that another link stays
+  unchanged. With udp, udpu or corosync 2.4, corosync has to be stopped on all nodes instead.
+- Adding a node requires only a reload. So does removing a node, once corosync has been stopped on
+  that node.
+- Giving a name to a node that does not have one requires only a reload.
+- If you remove the logfile key, corosync keeps writing to the old file until it is restarted.
+- Removing version, threads, ip_version, ip_dscp, netmtu, transport, cluster_name or provider
+  requires a restart, even if the effective value stays the same. After a reload, the key would be
+  unset in the running corosync, and a later reload could not set it again.
+- If the links' ping timers are derived from the token timeout, they follow a new timeout only after
+  a second reload. The clusterctl conf commands perform this reload automatically.
+- corosync ignores unknown keys, so changing one has no effect.
 `)
 	for _, s := range sections {
-		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| key | value | default | where | effect of a change | |\n|---|---|---|---|---|---|\n", s.path, s.about)
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| key | value | default | applies to | effect of a change | description |\n|---|---|---|---|---|---|\n", s.path, s.about)
 		for _, k := range corosyncconf.Keys() {
 			if k.Section == s.path {
 				fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", k.Name, keyValue(k), byRelease(k, corosyncconf.Key.DefaultIn), keyWhere(k),
