@@ -31,7 +31,7 @@ func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*
 	isArmed := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog })
 	if isArmed {
 		ps.Warn(problem.CodeQuorum, "", "Do not change corosync.conf while this operation is running.",
-			"reloading corosync would remove the spare vote, and HA resets any node that has no quorum for a minute")
+			"a corosync reload would remove the temporary spare vote; if a node then loses quorum for a minute, HA will reset it")
 	}
 
 	m := Majority{Shifts: true}
@@ -68,7 +68,7 @@ func (m *Majority) planEqualVotes(v *view.View, p *node.Plan, light *view.Node, 
 
 	r := newRollout(v, p, 2)
 	p.Steps = nil
-	what := fmt.Sprintf("give %s %s to match the other node", light.Name, problem.CountOf(votes, "vote"))
+	what := fmt.Sprintf("raise the vote count of %s to %d to match the other node", light.Name, votes)
 	err := r.planEdit(what, func(f *corosyncconf.File) error {
 		if err := f.SetNodeVotes(light.Conf.ID, votes); err != nil {
 			return err

@@ -36,7 +36,7 @@ func (r *renaming) checkBoot() {
 		r.accepted.Refuse(&r.problems, problem.CodeNameAtBoot, "container", r.n.Name,
 			howto.Join(
 				howto.Step("First change the container's host name on the Proxmox VE host", "pct set ID --hostname "+r.hostname()),
-				"This check cannot detect that change, so you will still need to override it.",
+				"You will still need to override this check afterwards, because clusterctl cannot detect the change.",
 			),
 			"the node is a Proxmox VE container, so its host name is reset every time it starts")
 	}

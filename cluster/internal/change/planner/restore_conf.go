@@ -90,7 +90,7 @@ func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 		case slices.Contains(old.Links(), link):
 			ps.Warn(problem.CodeAfterRestore, "",
 				howto.Step("To add the link later, run", problem.ToolCommand("link", "add", strconv.Itoa(link), "CIDR")),
-				"link %d will not be restored: no addresses were specified, and no machine has exactly one address in the link's network",
+				"link %d will not be restored: no addresses were specified, and none could be chosen unambiguously from the link's network",
 				link)
 			err = errors.Join(err, dropLink(v.Conf, link))
 		}
@@ -110,7 +110,7 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 	if device != nil && !r.HasArbiter() {
 		ps.Warn(problem.CodeAfterRestore, "",
 			howto.Step("To add a quorum device later, run", problem.ToolCommand("qdevice", "add", "HOST", "--prepare")),
-			"the quorum device will not be restored: it requires at least two nodes, and %s must be reachable with corosync-qnetd installed",
+			"the quorum device will not be restored: it requires two or more nodes and a reachable arbiter (%s) with corosync-qnetd",
 			device.Host)
 		err = unsetPath(f, "quorum.device")
 	}

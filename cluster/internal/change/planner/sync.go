@@ -540,7 +540,7 @@ func checkKeyOfOutsider(v *view.View, n *view.Node) error {
 
 	var ps problem.Problems
 	ps.Add(problem.CodeKeyDrift, n.Name,
-		howto.Step("Copy the cluster's authkey to the node first, then synchronize from the node",
+		howto.Step("First copy the cluster's authkey to the node, then synchronize again with that node as the source",
 			problem.ToolCommand("conf", "sync"), problem.ToolCommand("conf", "sync", "--from", n.Name)),
 		"the node's authkey differs from the one that the members are using")
 	return ps

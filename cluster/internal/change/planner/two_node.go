@@ -220,8 +220,8 @@ func (c newVotes) check(ps *problem.Problems) {
 	addsSecondVoter := votersBefore == 1 && votersAfter > 1 && len(c.joining) > 0
 	if setup.disklessSBD && addsSecondVoter {
 		ps.Warn(problem.CodeTwoNode, "", "",
-			"two_node is set while the second node gets its vote: "+
-				"diskless sbd may reset the first node if the second one fails at that point, or if the operation is rolled back")
+			"two_node will be enabled while the second node is being added; "+
+				"if that node fails or the operation is rolled back, diskless sbd may reset the first node")
 	}
 	if len(before.Nodes) != len(c.after.Nodes) && refusesOddVotes(c.after) {
 		ps.Add(problem.CodeQuorum, "",

@@ -129,7 +129,7 @@ func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 			"node id %d is now used by %s", n.Conf.ID, other.Name)
 	case v.FindParked(n.Name).IsRemoteInCIB && !pacemaker.CanChangeCIB(v, nil):
 		ps.Add(problem.CodePacemaker, n.Name, howToStartPacemaker(),
-			"cannot unpark the node: Pacemaker must be told that the node is back, but is not running on any member")
+			"cannot unpark the node: this requires a CIB update, but Pacemaker is not running on any member")
 	}
 	return true
 }

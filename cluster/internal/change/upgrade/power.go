@@ -41,7 +41,7 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 		if s.Within == 0 && pve.HasGuests(v) {
 			migrations = outofservice.MigrationSteps(v, names)
 			plan.Notes.Warn(problem.CodeGuests, "", "Shut down slow guests manually first.",
-				"even without a time limit, Proxmox VE force-stops HA guests after 60s, and other guests after 180s or their down= timeout")
+				"Proxmox VE always force-stops guests after a timeout (60s for HA guests; 180s or the down= setting for other guests)")
 		}
 		plan.Steps = slices.Concat(migrations, shutDownGuests(v, names, surveys), down.StopHA, shutDownHAGuests(&plan.Notes, v, names),
 			down.StopHAAgain, down.StopPacemaker, down.StopCorosync)

@@ -188,14 +188,14 @@ func (d *diagnosis) findOtherVersions() {
 		switch {
 		case !view.IsActive(n) && len(ended) > 0:
 			sync(d.add(rankVersion, problem.CodeBehind, n, "Copy the cluster's corosync.conf to the node, then start corosync.",
-				"corosync exited at startup because its config_version (%d) was behind the cluster's (systemd reports success)%s",
+				"corosync exited at startup because its config_version (%d) was outdated, although systemd reports success%s",
 				has, text.OrNothing("; ", d.v.OldFileDanger())).
 				addEvidence(ended...).explaining(notThere...).explaining(problem.CodeConfigDrift))
 		case has > max(runs, d.v.Conf.ConfigVersion()):
 			keep := howto.Step("If all nodes should use the changed file, copy it to them",
 				problem.ToolCommand("conf", "sync", "--from", n.Name))
 			sync(d.add(rankVersion, problem.CodeAhead, n, otherwise(keep, "Revert the change on this node."),
-				"config_version %d is ahead of the cluster's (%d), so corosync would exit on the other nodes if all started together",
+				"the node has config_version %d, but the cluster has %d; after a full restart, corosync would exit on the other nodes",
 				has, max(runs, d.v.Conf.ConfigVersion())).
 				explaining(problem.CodeConfigDrift, problem.CodeConfigPending))
 		case !view.IsActive(n):

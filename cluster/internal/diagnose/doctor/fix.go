@@ -255,7 +255,7 @@ func mayRun(ps *problem.Problems, conf corosyncconf.Config, away []string) {
 			"If that is impossible, correct corosync.conf manually on one node.",
 			howToSpreadRepairedFile())
 		ps.Add(problem.CodeAhead, "", remedy,
-			"%s may still be running corosync, and would fall behind the restored file (only %d of %d votes are reachable)",
+			"corosync may still be running on %s, where corosync.conf cannot be restored (only %d of %d votes are reachable)",
 			problem.AndList(away), have, all)
 	}
 }

@@ -35,8 +35,8 @@ func (d *diagnosis) findHalfDone() {
 			message += "; guests that exist only in this node's /etc/pve: " + problem.AndList(h.OwnGuests)
 		}
 		if len(h.StaleGuests) > 0 {
-			message += fmt.Sprintf("; do not start %s on this node, because the cluster has %s on another node",
-				describeStale(h.StaleGuests), text.SingularOrPlural(len(h.StaleGuests), "that guest", "those guests"))
+			message += fmt.Sprintf("; do not start %s on this node, because %s to another node",
+				describeStale(h.StaleGuests), text.SingularOrPlural(len(h.StaleGuests), "that guest now belongs", "those guests now belong"))
 		}
 		c := d.add(rankHung, problem.CodeHalfDone, h.Node, d.bothDirections(h), "%s", message)
 		c.explains, c.hides = slices.Clone(ofHalfDoneNode), true
@@ -85,7 +85,7 @@ func (d *diagnosis) bothDirections(h pve.HalfDone) string {
 			problem.AndList(h.HAGuests)))
 	}
 	if h.FirstScript != "" {
-		steps = append(steps, fmt.Sprintf("First %s, using the last command below.", h.FirstWhat))
+		steps = append(steps, fmt.Sprintf("First use the last command below to %s.", h.FirstWhat))
 	}
 
 	switch {
@@ -143,7 +143,7 @@ func (d *diagnosis) wayOut(h pve.HalfDone, goal string) string {
 	case n.Conf == nil:
 		return howto.Step(run, view.CommandOnNode(n, pve.HowToLeaveByHand(d.v, h.StaleGuests...)))
 	case n.Facts == nil && d.v.CountsMember(n.Conf.ID):
-		return howto.Step(fmt.Sprintf("To %s, complete it first, and then remove the node", goal),
+		return howto.Step(fmt.Sprintf("To %s, first make the node a full member, and then remove it", goal),
 			problem.ToolCommand("delnode", n.Name, "--purge"))
 	case n.Facts == nil:
 		return howto.Step(run, problem.ToolCommand("delnode", n.Name, "--offline", "--purge"))

@@ -67,10 +67,10 @@ func (d *diagnosis) findOverwrittenFiles() {
 	}
 	first := members[0]
 	has, runs := first.Facts.Conf.File.ConfigVersion(), first.Facts.SeenState().Version
-	useFile := howto.Step("To use the file instead, which discards the last change, copy it to all nodes",
+	useFile := howto.Step("To keep the file instead and discard the last change, copy the file to all nodes",
 		problem.ToolCommand("conf", "sync", "--from", first.Name))
-	keep := fmt.Sprintf("To keep the running configuration, add the change and config_version %d to the template "+
-		"in your configuration management tool, and run the tool again.", runs)
+	keep := fmt.Sprintf("To keep the running configuration, add the change to the template in your configuration management tool. "+
+		"Set config_version to %d in the template, then run the tool again.", runs)
 	holder := slices.IndexFunc(d.v.Nodes, func(n view.Node) bool {
 		return n.Facts != nil && d.v.HasClusterFile(n.Facts) && d.v.Conf.ConfigVersion() == runs
 	})
@@ -79,7 +79,7 @@ func (d *diagnosis) findOverwrittenFiles() {
 			"To keep the running configuration, add the change to the template in your configuration management tool.",
 			howto.Step("Then restore the file", problem.ToolCommand("conf", "sync", "--from", d.v.Nodes[holder].Name)))
 	} else if comment == "" {
-		keep = howto.Join(keep, "If no such tool manages the file, use the file as it is, and then make the change again.")
+		keep = howto.Join(keep, "If you do not use configuration management, keep the file and then repeat the last change.")
 	}
 	remedy := howto.Join("Decide whether the file or the running configuration is correct.", keep, useFile)
 	c := d.add(rankVersion, problem.CodeManaged, nil, remedy,
@@ -95,7 +95,7 @@ func (d *diagnosis) findOverwrittenFiles() {
 		c.addEvidence(fmt.Sprintf("%s%.120q", CommentEvidence, comment))
 	}
 	if e := d.asked.lastChange; e != nil {
-		c.addEvidence(fmt.Sprintf("version %d was created with: %s, run by %s@%s at %s",
+		c.addEvidence(fmt.Sprintf("version %d was created by the command %s (run by %s@%s at %s)",
 			runs, e.Plan.Command, e.User, e.Host, e.Started.UTC().Format(time.RFC3339)))
 	}
 }

@@ -298,7 +298,7 @@ func (d *diagnosis) findWrongNeighbour(p *peerPath) *Cause {
 		}
 		return d.add(rankNetwork, problem.CodeNeighbour, p.from,
 			howto.Step("If "+p.to.Name+" is up and has a different MAC address, delete the entry", remove),
-			"link %d: there is a static %s for %s (%s), which is unreachable", p.link, kind, p.to.Name, p.target).
+			"link %d: node %s (%s) is unreachable, and this node has a static %s for it", p.link, p.to.Name, p.target, kind).
 			addEvidence("ip neigh: " + entry.String()).asWarning()
 	}
 	peer := p.to.Facts.Signs

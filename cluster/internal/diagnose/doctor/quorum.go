@@ -176,7 +176,8 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 	if d.conf.ExpectedVotes() == 0 || q.Expected == want || d.status.Cluster.ConfigVersion != d.v.Conf.ConfigVersion() {
 		return
 	}
-	c := d.add(rankRisk, problem.CodeExpected, nil, "Reset the expected votes to the configured value, as the next reload would.",
+	c := d.add(rankRisk, problem.CodeExpected, nil,
+		"Reset the expected votes to the configured value. The next corosync reload would also reset them.",
 		"corosync currently expects %d votes, but corosync.conf specifies %d", q.Expected, want).
 		addEvidence(fmt.Sprintf("corosync-quorumtool: Expected votes: %d", q.Expected)).explaining(problem.CodeExpected).asWarning()
 	now := view.VotesOf(d.conf, q)
@@ -185,7 +186,8 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 	if want >= q.Total && want <= 2*q.Total-1 && then.Survives() >= now.Survives() {
 		c.fixedByCommand(d.v, fix{verb: fixExpect, votes: want})
 	} else {
-		c.remedy = howto.Join("Wait until the other nodes are back: a reset now would lose quorum or reduce fault tolerance.",
+		c.remedy = howto.Join(
+			"Wait until the other nodes are back. Resetting the expected votes now would cause loss of quorum or reduce fault tolerance.",
 			howto.Step("Then reset the expected votes", problem.ToolCommand("expected", fmt.Sprint(want))))
 	}
 }

@@ -154,7 +154,7 @@ func (a *analysis) clearCausesNearCutLines(all []*finding) {
 			sawItsFencing && len(a.findingsNear(all, Span{f.start.Add(-watchdogTime), f.start})) == 1
 		if a.isFromFiles && !isStated && a.has(anyone, f.start.Add(-watchdogTime), later(f.start, f.end).Add(watchdogTime), kindLineCut) {
 			f.cause, f.advice = Unknown, "Export the log again without truncating long lines."
-			f.effects = slices.Insert(f.effects, 0, "This is uncertain because some log lines from that time are truncated.")
+			f.effects = slices.Insert(f.effects, 0, "The cause is uncertain because some log lines from that time are truncated.")
 		}
 	}
 }

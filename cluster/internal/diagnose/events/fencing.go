@@ -216,8 +216,8 @@ const (
 
 	whatFencedAfterLeaving     = "{nodes} {was} fenced{when} after dropping out of the cluster for an unknown reason"
 	whatToBeFencedAfterLeaving = "{nodes} {was} scheduled for fencing{when} after dropping out of the cluster for an unknown reason"
-	whatFencedAfterLoss        = "{nodes} {was} fenced{when} after the cluster lost the token or a node; the logs do not show why"
-	whatToBeFencedAfterLoss    = "{nodes} {was} scheduled for fencing{when} after an unexplained loss of the token or a node"
+	whatFencedAfterLoss        = "{nodes} {was} fenced{when} after an unexplained token loss or node failure"
+	whatToBeFencedAfterLoss    = "{nodes} {was} scheduled for fencing{when} after an unexplained token loss or node failure"
 )
 
 // hasReason reports whether a request for fencing says more than which program has made it.

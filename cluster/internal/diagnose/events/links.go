@@ -258,7 +258,7 @@ func (a *analysis) withSilentClients(all []*finding) []*finding {
 			name, id, _ := strings.Cut(gone.detail, ", node_id ")
 			client = "node " + id + " of " + name // an arbiter may serve other clusters too
 		}
-		f := &finding{cause: Arbiter, what: "corosync-qnetd disconnected " + client + ", which had not responded{when}",
+		f := &finding{cause: Arbiter, what: "corosync-qnetd disconnected " + client + " after receiving no response{when}",
 			affected: a.nodes, start: e.Time.Add(-e.length), end: e.Time, length: e.length,
 			advice: "Check that node's log and its network connection to the arbiter."}
 		if f.cite(e, gone); len(a.findingsNear(all, Span{f.start, f.end})) == 0 {
