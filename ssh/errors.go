@@ -46,7 +46,8 @@ type DialError struct {
 	Err     error
 	Others  []*DialError // the other attempts to reach the target, which say less about the cause
 
-	via string // the jump host from which Address was dialled, or ""
+	via       string     // the jump host from which Address was dialled, or ""
+	preferred *DialError // the failed connection to a preferred address, if the host at Address may be another machine
 }
 
 // Error returns the target and the cause of this one attempt. Options.Log has a record of each of the Others.
@@ -135,6 +136,14 @@ func (e *DialError) Unwrap() []error {
 // Remedy says what to do about it, in full sentences with their commands on indented lines. It is "" when there is nothing to
 // say that the message does not.
 func (e *DialError) Remedy() string {
+	if e.preferred == nil {
+		return e.remedyForCause()
+	}
+	doubt := "First make sure that this is the right machine, because its preferred address failed (%s)."
+	return howto.Join(fmt.Sprintf(doubt, e.preferred.describeFailure()), e.remedyForCause())
+}
+
+func (e *DialError) remedyForCause() string {
 	if r, ok := errors.AsType[interface {
 		error
 		Remedy() string

@@ -170,11 +170,19 @@ func mostTellingFailure(t Target, failed []*DialError) *DialError {
 	if len(failed) == 0 {
 		return &DialError{Target: t.Name, Address: t.Addresses[0], Stage: StageTCP, Err: errors.New("no jump host is reachable")}
 	}
+	preferred := failed[0]
 	slices.SortStableFunc(failed, func(a, b *DialError) int {
 		return cmp.Or(b.causeRank()-a.causeRank(), b.Stage.stageRank()-a.Stage.stageRank(), b.connectRank()-a.connectRank())
 	})
-	failed[0].Others = failed[1:]
-	return failed[0]
+
+	cause := failed[0]
+	cause.Others = failed[1:]
+	// A private ring address may belong to another machine in this machine's network.
+	hasAnswered := cause.via == "" && (cause.Stage == StageHostKey || cause.Stage == StageAuth)
+	if hasAnswered && preferred.Stage == StageTCP && !errors.Is(preferred.Err, context.Canceled) {
+		cause.preferred = preferred
+	}
+	return cause
 }
 
 // causeRank is higher the more the user needs to see a failure. A rejected host key or login, also that of a jump host, outranks
