@@ -68,7 +68,8 @@ func CompleteCommands(text string, complete CompleteCommand) string {
 	for i, part := range parts {
 		var c Command
 		if strings.HasPrefix(part, "{") && json.Unmarshal([]byte(part), &c) == nil {
-			parts[i] = complete(c).String()
+			// A line break in a word from a node would begin a new line of the remedy.
+			parts[i] = strings.ReplaceAll(complete(c).String(), "\n", "?")
 		}
 	}
 	return strings.Join(parts, "")

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"clusterctl/cluster/problem"
 )
 
 // A command that is written into a sentence would not get -H and the other flags of the
@@ -40,5 +42,12 @@ func TestCommandsInMessagesAreData(t *testing.T) {
 			}
 			return true
 		})
+	}
+}
+
+func TestAWordFromANodeCannotAddALineToARemedy(t *testing.T) {
+	got := problem.PlainText(problem.ToolCommand("start", "n1\n  reboot"))
+	if want := "clusterctl start 'n1?  reboot'"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

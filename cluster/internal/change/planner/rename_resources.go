@@ -127,7 +127,7 @@ func (r *renaming) galeraSteps(d crm.Definition, settings []search.Setting, lost
 			}
 		}
 		if members, _, hasOptions := strings.Cut(value, "?"); hasOptions { // they may have a password
-			steps = append(steps, fmt.Sprintf("Set %s to %s, keeping its current options.", s.Name, members))
+			steps = append(steps, howto.Step(fmt.Sprintf("Set %s to %s, keeping its current options", s.Name, members)))
 			continue
 		}
 		steps = append(steps, howto.Step("Update "+s.Name, r.onPeer("crm_resource", "-r", d.ID, "-p", s.Name, "-v", value)))
