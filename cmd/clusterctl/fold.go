@@ -60,6 +60,9 @@ func (a *app) foldProblems(ps problem.Problems) problem.Problems {
 func (a *app) foldCauses(causes []cluster.Cause) []cluster.Cause {
 	return foldByNode(a, causes, func(c *cluster.Cause) *string { return &c.Node }, func(c cluster.Cause) string {
 		cause := causeOf(problem.Problem{Severity: c.Severity, Node: c.Node, Message: c.Message, Remedy: c.Remedy})
+		if c.Code == problem.CodeHalfDone || c.Code == problem.CodeHung { // their remedies are for one node at a time
+			return fmt.Sprintf("%q %q %#v", c.Node, c.Code, cause)
+		}
 		return fmt.Sprintf("%q %#v", c.Code, cause)
 	}, func(first *cluster.Cause, alike []cluster.Cause) {
 		var remedies, commands []string

@@ -46,6 +46,9 @@ func withoutRepeats(ps problem.Problems) problem.Problems {
 			p.Remedy = sharedRemedy(remedies)
 		}
 		p.Node = problem.NamesOrCount(nodes)
+		if len(nodes) > cli.MostUnfolded && p.Remedy != alike[0].Remedy { // the admin has to repeat it for each of them
+			p.Node = cli.Ranges(nodes)
+		}
 		unique = append(unique, p)
 	}
 

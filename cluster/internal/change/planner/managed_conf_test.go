@@ -56,11 +56,11 @@ func TestDoctorLeavesAnOverwrittenFileToTheAdmin(t *testing.T) {
 		stopped  string
 		keep     string
 	}{
-		"on all nodes":          {"# Ansible managed", []string{"n1", "n2", "n3"}, "", "and config_version 2"},
-		"without a comment":     {"# ours", []string{"n1", "n2", "n3"}, "", "make the change again"},
+		"on all nodes":          {"# Ansible managed", []string{"n1", "n2", "n3"}, "", "Set config_version to 2"},
+		"without a comment":     {"# ours", []string{"n1", "n2", "n3"}, "", "repeat the last change"},
 		"on one node so far":    {"# Ansible managed", []string{"n1"}, "", "clusterctl conf sync --from n2"},
 		"on two nodes so far":   {"# Ansible managed", []string{"n1", "n2"}, "", "clusterctl conf sync --from n3"},
-		"beside a stopped node": {"# Ansible managed", []string{"n1", "n2", "n3"}, "n3", "and config_version 2"},
+		"beside a stopped node": {"# Ansible managed", []string{"n1", "n2", "n3"}, "n3", "Set config_version to 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, p := planToken(t, tt.comment)
@@ -74,7 +74,7 @@ func TestDoctorLeavesAnOverwrittenFileToTheAdmin(t *testing.T) {
 			}
 			causes := cluster.Diagnose(w.ExaminedView(t))
 			clustertest.WantCause(t, causes, problem.CodeManaged, "", tt.keep,
-				"discards the last change, copy it to all nodes:\n  clusterctl conf sync --from n1")
+				"discard the last change, copy the file to all nodes:\n  clusterctl conf sync --from n1")
 			clustertest.WantNothingFixed(t, causes)
 
 			from := "n1"

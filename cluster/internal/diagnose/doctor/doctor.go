@@ -222,7 +222,7 @@ func groupCauses(causes []*Cause) (groups [][]*Cause) {
 	for _, c := range causes {
 		i := slices.IndexFunc(groups, func(group []*Cause) bool {
 			o := group[0]
-			return o.Code == c.Code && o.Message == c.Message && o.rank == c.rank && o.hasSameSteps(c)
+			return o.Code == c.Code && o.Message == c.Message && o.rank == c.rank && o.hasSameSteps(c) && o.canShareCommand(c)
 		})
 		if i < 0 {
 			groups = append(groups, []*Cause{c})
@@ -240,20 +240,28 @@ func (c *Cause) hasSameSteps(o *Cause) bool {
 	})
 }
 
-// combineCauses adds the nodes, evidence, remedies and commands of equal causes to the first, and returns it.
+// canShareCommand reports whether one command line serves both causes. Scripts run Cause.Command, so it is never a list.
+func (c *Cause) canShareCommand(o *Cause) bool {
+	return c.command == o.command || c.fix.verb != fixNothing || o.fix.verb != fixNothing
+}
+
+// combineCauses adds the nodes, evidence and remedies of equal causes to the first, and returns it.
 func combineCauses(v *view.View, alike []*Cause) *Cause {
 	first := alike[0]
 	if len(alike) == 1 {
 		return first
 	}
 
-	remedies, commands := []string{first.remedy}, []string{first.command}
+	remedies := []string{first.remedy}
 	for _, c := range alike[1:] {
-		first.nodes, first.Evidence = append(first.nodes, c.nodes...), append(first.Evidence, c.Evidence...)
+		first.nodes = append(first.nodes, c.nodes...)
+		first.Evidence = append(first.Evidence, c.Evidence...)
 		first.fix = first.fix.combinedWith(c.fix)
-		remedies, commands = append(remedies, c.remedy), append(commands, c.command)
+		remedies = append(remedies, c.remedy)
 	}
-	first.Node, first.remedy, first.command = "", howto.Merge(remedies...), first.fix.command(v, howto.Join(commands...))
+	first.Node = ""
+	first.remedy = howto.Merge(remedies...)
+	first.command = first.fix.command(v, first.command)
 	return first
 }
 

@@ -319,7 +319,7 @@ func TestMendWaitsForAMajority(t *testing.T) {
 		return w.ExaminedView(t)
 	}
 	v := broken(3)
-	const reason = "n3, n4 and n5 may still be running corosync, and would fall behind the restored file (only 2 of 5 votes are reachable)"
+	const reason = "corosync may still be running on n3, n4 and n5, where corosync.conf cannot be restored (only 2 of 5 votes are reachable)"
 	if _, err := cluster.PlanMend(v); err == nil || !strings.Contains(err.Error(), reason) {
 		t.Errorf("three of five may be running: %v", err)
 	}

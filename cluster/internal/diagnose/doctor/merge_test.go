@@ -20,9 +20,6 @@ func TestAMergedCauseHasTheRemediesAndCommandsOfAllNodes(t *testing.T) {
 		{"commands in the remedy",
 			[]*Cause{causeWith("n1", howto.Step("Look", "ssh n1 df"), ""), causeWith("n2", howto.Step("Look", "ssh n2 df"), "")},
 			"Look:\n  ssh n1 df\n  ssh n2 df", ""},
-		{"a command for each node",
-			[]*Cause{causeWith("n1", "Unmask.", "ssh n1 unmask"), causeWith("n2", "Unmask.", "ssh n2 unmask")},
-			"Unmask.", "ssh n1 unmask\nssh n2 unmask"},
 		{"one command for all nodes",
 			[]*Cause{causeWith("n1", "Repair.", "repair"), causeWith("n2", "Repair.", "repair")},
 			"Repair.", "repair"},
@@ -51,5 +48,12 @@ func TestAWarningForOneNodeKeepsItsCauseApart(t *testing.T) {
 	})
 	if len(groups) != 2 || len(groups[0]) != 2 || groups[1][0].Node != "n2" {
 		t.Errorf("got %v, want n1 and n3 together, and n2 alone", groups)
+	}
+}
+
+func TestCausesWithDifferentCommandsStayApart(t *testing.T) {
+	groups := groupCauses([]*Cause{causeWith("n1", "Unmask.", "ssh n1 unmask"), causeWith("n2", "Unmask.", "ssh n2 unmask")})
+	if len(groups) != 2 {
+		t.Errorf("got %d causes, want one for each command", len(groups))
 	}
 }

@@ -49,7 +49,7 @@ func TestLogsAsPeopleSendThem(t *testing.T) {
 			"stonith_admin on wiki1.* bmc-wiki3 returned an error: Unable to connect/login.* Check that the fence device"},
 		{"quorum-never-returns.log", "fenced [ftp1] no quorum ongoing", "ftp1",
 			"from 16:40:07 onward. Afterwards, vsftpd was started on ftp2 without quorum"},
-		{"log-of-the-arbiter.log", "arbiter []", "", "node 1 of cluster shop, which had not responded for 12.0 s"},
+		{"log-of-the-arbiter.log", "arbiter []", "", "node 1 of cluster shop after receiving no response for 12.0 s"},
 		{"pacemaker-without-corosync.log", "unknown [ldap2]", "ldap2", `not connect to corosync. \[08:30:02 ldap2: [^:]*info: Could not connect`},
 		{"two-pacemakers-without-corosync.log", "unknown [ldap2 ldap3]", "ldap2 ldap3", "on ldap2 and ldap3 could not"},
 		{"resource-fails-and-oom-kill.log", "unknown []", "", "haproxy failed on lb2.* an OOM kill"},
