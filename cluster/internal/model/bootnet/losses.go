@@ -121,9 +121,9 @@ func (c Config) whyLossIsUncertain(d device, a address, setups []setup) string {
 	case c.others[a.Local] != "":
 		return fmt.Sprintf("the address is not configured in %s, but may be added by %s", sources, c.others[a.Local])
 	case a.isLeased && (c.hasDHCPClient || a.Local.Is6()):
-		return fmt.Sprintf("the address is not configured in %s, but another program may obtain the lease", sources)
+		return fmt.Sprintf("the address is not configured in %s, although another DHCP client may request it again", sources)
 	case len(c.cloudInit) > 0:
-		return fmt.Sprintf("the address is not configured in %s, but cloud-init may generate different settings", sources)
+		return fmt.Sprintf("the address is not configured in %s, although cloud-init may add it during boot", sources)
 	}
 	return ""
 }

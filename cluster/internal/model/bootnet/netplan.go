@@ -114,7 +114,8 @@ func (m netplan) setupsOf(d device, link networkdLink) (all []setup) {
 			return []setup{s}
 		}
 		if link.NetworkFile != "" {
-			s.uncertainty = fmt.Sprintf("systemd-networkd configures %s from %s instead of %s", d.Name, link.NetworkFile, s.source)
+			s.uncertainty = fmt.Sprintf("systemd-networkd configures interface %s from the file %s, not from %s",
+				d.Name, link.NetworkFile, s.source)
 		}
 		all = append(all, s)
 	}

@@ -134,7 +134,8 @@ func (b Boot) checkScripts(news string, hasNews func(string) bool) (refused []se
 	var reported []string
 	for _, l := range lines {
 		message := "%s overwrites /etc/hosts, so the change would be reverted"
-		remedy := "Remove the command that overwrites /etc/hosts, or add " + news + " to its source file and then use --accept."
+		remedy := "Remove the command that overwrites /etc/hosts. Alternatively, add " + news +
+			" to the file that /etc/hosts is generated from, then use --accept."
 		text := strings.Join(slices.DeleteFunc(commandSeparator.Split(l.Text, -1), hasNews), ";")
 		switch {
 		case slices.Contains(reported, l.Path):

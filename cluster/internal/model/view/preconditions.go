@@ -147,12 +147,13 @@ func (v *View) CheckAway(ps *problem.Problems, n *Node) {
 		*ps = append(*ps, WhyUnknown(n)...)
 	case v.CountsMember(n.Conf.ID):
 		p := NodeProblem(n.Name, n.Err)
-		p.Message = "the node is an active member but unreachable, so it would reload its old corosync.conf: " + p.Message
+		p.Message = "this active member cannot be reached to update corosync.conf, so it would reload the old file: " + p.Message
 		*ps = append(*ps, p)
 	case v.Conf.ConfigVersion() == 0:
 		ps.Add(problem.CodeOwed, n.Name, howto.Join("Bring the node back online first.",
 			`Alternatively, add "config_version: 1" to corosync.conf on all nodes and reload corosync.`),
-			"the node is offline, and without a config_version it could rejoin with an outdated corosync.conf undetected")
+			"the node is offline and could rejoin with an outdated corosync.conf; "+
+				"corosync cannot detect this because config_version is not set")
 	default:
 		v.WarnOffline(ps, n.Name)
 	}

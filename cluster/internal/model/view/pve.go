@@ -35,7 +35,8 @@ func (v *View) HintAtPmxcfs(p *problem.Problem) {
 			otherKeys))
 		return
 	}
-	p.SetRemedy(howto.Join(p.Advice(), cause, howto.Step("In that case, restart pmxcfs from the node's console", restart), otherKeys))
+	p.SetRemedy(howto.Join(p.Advice(), cause,
+		howto.Step("If pmxcfs is not running, restart it from the node's console", restart), otherKeys))
 }
 
 // WritableMembers returns the members on which /etc/pve can be written. If

@@ -112,7 +112,7 @@ func CheckRemoval(ps *problem.Problems, name string, h Host, force bool) {
 			problem.ToolCommand("delnode", "--force", name)))
 	}
 	ps.Report(force, problem.New(problem.Error, problem.CodeCeph, name, howto.Join(steps...),
-		"the node has Ceph daemons, which would keep running with a ceph.conf that the cluster no longer updates: %s",
+		"these Ceph daemons would keep running on the node, but the cluster would no longer update their ceph.conf: %s",
 		problem.AndList(h.Daemons)))
 }
 

@@ -21,7 +21,7 @@ func LeftAfterDestroy(v *view.View, names []string) []string {
 			disable = append(disable, ssh.Quote("pvesm", "set", id, "--disable", "1"))
 		}
 		left = append(left,
-			howto.Step("On all nodes but one, unmount and disable any shared storage; only one node may use it now", disable...))
+			howto.Step("Only one node may use shared storage from now on. Unmount and disable it on all other nodes", disable...))
 	}
 	if v.IsPVE() {
 		left = append(left, pve.LeftAfterDestroy(v, names)...)

@@ -114,7 +114,8 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 func warnOfOddNodes(ps *problem.Problems, device *corosyncconf.Device, nodes int) {
 	if device.Algorithm == "ffsplit" && nodes%2 == 1 {
 		ps.Warn(problem.CodeDevice, "", howto.Step("Add another node, or remove the quorum device", problem.ToolCommand("qdevice", "remove")),
-			"a quorum device has no benefit with %d nodes, and the cluster tolerates one fewer node failure while the device is down", nodes)
+			"a quorum device has no benefit with %d nodes; if the device goes down, "+
+				"the number of node failures that the cluster can tolerate drops by one", nodes)
 	}
 }
 

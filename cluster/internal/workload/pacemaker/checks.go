@@ -99,7 +99,7 @@ func CheckResourcesLeave(ps *problem.Problems, v *view.View, n *view.Node, force
 	if unmanaged := resourcesOn(n, isUnmanaged); len(unmanaged) > 0 {
 		why, remedy := howToManage(n)
 		ps.Add(problem.CodeUnmanaged, n.Name, remedy,
-			"%s; %s would keep running on this node, and a second copy could start on another node", why, resourceList(unmanaged))
+			"%s, so %s would keep running on this node; a second copy could start on another node", why, resourceList(unmanaged))
 	}
 }
 
@@ -156,7 +156,7 @@ func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 	if len(silent) > 0 {
 		ps.Warn(problem.CodeFence, "", "Before you continue, make sure that you have powered off "+problem.AndList(silent)+".",
 			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum (startup-fencing); "+
-				"an unreachable node may only be cut off from the network and still be running",
+				"a node that is unreachable over the network may still be running",
 			problem.AndList(silent))
 	}
 }

@@ -108,5 +108,6 @@ func diagnoseFeatureSets(ps *problem.Problems, v *view.View, on *view.Node) {
 	}
 	upgrade := problem.ToolCommand(append([]string{"upgrade"}, older...)...)
 	ps.Warn(problem.CodeVersionMix, "", howto.Step("Upgrade the older nodes before restarting them", upgrade),
-		"Pacemaker feature sets differ (%s); once the last node with the older version stops, it cannot rejoin", strings.Join(texts, "; "))
+		"Pacemaker feature sets differ (%s); the last node that runs the older version will be unable to rejoin if it is stopped",
+		strings.Join(texts, "; "))
 }

@@ -60,8 +60,9 @@ func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
 	stopsAll := func(s risk.Stop) bool { return s.IsWholeCluster }
 	if len(users) > 0 && slices.ContainsFunc(conf.Nodes, hasMoved) && !slices.ContainsFunc(p.Stops, stopsAll) {
 		p.Notes.Warn(problem.CodeLeftToDo, "",
-			howto.Step("Keep the old networks up and do not restart individual nodes until you have stopped and started the whole cluster",
-				problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all")),
+			howto.Join(
+				howto.Step("Stop and start the whole cluster", problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all")),
+				"Until then, keep the old networks up and do not restart individual nodes."),
 			"the distributed lock manager (dlm) on %s will keep using the old links and addresses", problem.NamesOrCount(users))
 	}
 }
@@ -70,7 +71,8 @@ func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
 func WarnOfNewClusterName(ps *problem.Problems, v *view.View, name string) {
 	if len(activeMembersWith(v, usesDLM)) > 0 {
 		ps.Warn(problem.CodeResource, "",
-			howto.Join("Stop these file systems and volume groups first, and change their on-disk cluster name to "+name+".",
+			howto.Join("First stop all GFS2 and OCFS2 file systems and shared volume groups.",
+				"Then change the cluster name stored on their disks to "+name+".",
 				"For GFS2, see the locktable option in tunegfs2(8)."),
 			"dlm is running; GFS2, OCFS2 and shared volume groups store the cluster name on disk and will not start under a new name")
 	}
@@ -83,7 +85,8 @@ func WarnOfIdleSBD(ps *problem.Problems, nodes []*view.Node) {
 	if len(idle) > 0 {
 		ps.Warn(problem.CodeFence, "",
 			howto.Step("If you do not intend to use sbd, disable it on each affected node first", "systemctl disable sbd"),
-			"sbd is enabled but not running on %s; on restart, it will either arm the watchdog or prevent corosync from starting",
+			"sbd is enabled but not running on %s; "+
+				"when corosync restarts, sbd will either arm the watchdog or prevent corosync from starting",
 			problem.NamesOrCount(view.NamesOf(idle)))
 	}
 }

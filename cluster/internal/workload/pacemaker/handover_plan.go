@@ -146,7 +146,7 @@ func (h Handover) noteLeftToDo(ps *problem.Problems, f *node.Facts) {
 	}
 	isMissing := func(path string) bool { return !slices.Contains(h.newNodes[f.Node].sbdDropIns, path) }
 	note(func(m inventory) bool { return runsSBD(m.facts) && slices.ContainsFunc(m.sbdDropIns, isMissing) },
-		"/etc/systemd/system/sbd.service.d will not be copied to this node, but is required if SBD_DELAY_START is long",
+		"/etc/systemd/system/sbd.service.d will not be copied to this node; sbd needs it if SBD_DELAY_START sets a long delay",
 		howto.Step("Copy the directory to the node first, then run this on the node", "systemctl daemon-reload"))
 	note(func(m inventory) bool { return m.unusual != "" },
 		"files in "+uidgidDir+" with special characters in their names will not be copied to this node",

@@ -79,6 +79,7 @@ func checkKeepable(ps *problem.Problems, n *view.Node) {
 	case usesSBD(n.Facts) && !n.Facts.Pacemaker.IsAtLeast(2, 1):
 		// sbd does not report its version. Every distribution with pacemaker 2.1 has a later one than 1.4.1.
 		ps.Add(problem.CodeFence, n.Name, remedy,
-			"sbd before 1.4.1 resets the node if Pacemaker stops with resources running, and this node may be affected (Pacemaker < 2.1)")
+			"sbd may reset the node if Pacemaker stops with resources running; "+
+				"this affects sbd older than 1.4.1, which may be installed because Pacemaker is older than 2.1")
 	}
 }

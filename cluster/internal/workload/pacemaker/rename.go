@@ -90,7 +90,7 @@ func warnOfFormerNames(ps *problem.Problems, s *crm.State, where string, names [
 			ps.Warn(problem.CodeLeftover, "",
 				howto.Join(howto.Step("If "+name+" is a node's former name, update the references", problem.ToolCommand("rename", name, "NAME")),
 					"Otherwise, remove the "+where+" that refer to "+name+"."),
-				"%s refer to %s, which is not a cluster node", where, name)
+				"some %s refer to %s, which is not a cluster node", where, name)
 		}
 	}
 }

@@ -65,7 +65,7 @@ func (h Handover) decideSBD(ps *problem.Problems, members *view.View, f *node.Fa
 			ps.Warn(problem.CodeLeftToDo, f.Node,
 				howto.Join("If you intend to use sbd, configure it on this node as well.",
 					howto.Step("Otherwise, disable sbd on "+problem.NamesOrCount(idle), "systemctl disable sbd")),
-				"skipping sbd setup because no member is running sbd, although it is enabled on %s and will start when corosync restarts",
+				"skipping sbd setup because no member is running sbd; however, sbd is enabled on %s and will start when corosync restarts",
 				problem.NamesOrCount(idle))
 		}
 	case !sbd.Loaded:

@@ -79,7 +79,7 @@ func checkWatchdogTimeout(
 			fmt.Sprintf("Alternatively, increase the cluster property %s to at least %d, "+
 				"then set SBD_WATCHDOG_TIMEOUT to %d on all nodes and restart them.", WatchdogProperty(f), 2*enough, enough)),
 		"the corosync token and consensus timeouts add up to %.1f s, more than twice the sbd watchdog timeout (%g s on %s); "+
-			"a node may take longer to notice that it is isolated than watchdog fencing allows",
+			"an isolated node may detect the failure too late for watchdog fencing to work",
 		failover.Seconds(), watchdog.Seconds(), f.Node)
 }
 

@@ -30,7 +30,7 @@ func PlanAddresses(
 		switch moved, isMoved := moves[listed]; {
 		case !isMoved && moves[running].IsValid():
 			ps.Add(problem.CodePmxcfs, n.Name,
-				fmt.Sprintf("In the node's %s, make %q the first entry for that name.", hosts.Path, running.String()+" "+name),
+				fmt.Sprintf("Edit %s on the node so that the first entry for %s is %q.", hosts.Path, name, running.String()+" "+name),
 				"Proxmox VE uses address %s, but %s does not map %s to that address", running, hosts.Path, name)
 		case isMoved && !view.IsActive(&n):
 			ps.Add(problem.CodeNoRunning, n.Name, howto.Step("Start the node first", problem.ToolCommand("start", n.Name)),

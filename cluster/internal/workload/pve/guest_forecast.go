@@ -193,7 +193,7 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 	case !slices.Contains(p.v.WritableMembers(), from):
 		return "", from + " has no quorum"
 	case slices.Contains(p.offNetwork, from):
-		return "", from + " does not have exactly one address in the migration network, so the guest could not migrate back"
+		return "", from + " has no address or multiple addresses in the migration network, so the guest could not migrate back"
 	}
 	if p.hasLocalDisks(g.GuestConfig) && !p.stop.WithLocalDisks {
 		return "", needsLocalDisks

@@ -183,7 +183,7 @@ func (c virtualCPU) whatPreventsMigration(name string, from, to processor) strin
 		return ""
 	}
 	if !to.isSameModel(from) {
-		return fmt.Sprintf("the guest uses CPU type host, and %s has a different CPU model", name)
+		return fmt.Sprintf(`the guest uses CPU type "host", but %s has a different CPU model`, name)
 	}
 	if missing := c.withoutRemoved(to.flagsLostFrom(from)); len(missing) > 0 {
 		return c.describeMissing(name, missing)

@@ -96,7 +96,7 @@ func (c *comparison) checkPath(n need) {
 	case !there.isProgram() && (n.isProgram || here.isProgram() && n.parameter != "" && !isConfiguration(n.name)):
 		c.add(c.effectOf(n), howto.Step("Make the file executable", c.command("chmod", "+x", n.name)), "%s is not executable", n.name)
 	case c.providersOf(c.here, ownName) != nil:
-		c.add(mayFail, fmt.Sprintf("On %s, link %s to the shared storage as on %s.", c.there.name, n.name, c.here.name),
+		c.add(mayFail, fmt.Sprintf("On %s, make %s a link to the shared storage, as it is on %s.", c.there.name, n.name, c.here.name),
 			"%s does not point to the shared storage", n.name)
 	case here.exists():
 		c.checkAccess(n.name, here, there)

@@ -188,7 +188,7 @@ func (j *judge) judgeServers(r *resource, node string) {
 	add := func(server, what string) {
 		if slices.Contains(j.Off, server) {
 			j.addUnknown(problem.CodeNotKnown, r.ID, "Provide this service from a floating IP address or from a server outside the cluster.",
-				"%s may fail on %s while %s is down because it depends on %s", r.ID, node, server, what)
+				"%s may fail on %s: it depends on %s, which is unavailable while %s is down", r.ID, node, what, server)
 		}
 	}
 	servers := map[string]string{}

@@ -275,7 +275,7 @@ func (j *judge) judgeProviders(r *resource, node string) {
 				"%s may not work on %s: it requires %s, but %s would not be running on that node", r.ID, node, what, providers[used])
 		case i >= 0 && !ran && j.arrives(r.ID, node) && !slices.Contains(j.layout.Predecessors(r.ID), providers[i]):
 			j.addUnknown(problem.CodeCannotFailOver, r.ID, remedy,
-				"%s may not work on %s: it requires %s, but may start before %s", r.ID, node, what, providers[i])
+				"%s may not work on %s: it requires %s, but may start before %s has provided it", r.ID, node, what, providers[i])
 		}
 	}
 	for _, n := range j.needs[placed{r.ID, here.name}] {

@@ -233,7 +233,7 @@ func (t trial) tryAnyDevice() attempt {
 	a := inTurn(attempts)
 	if last := t.tryWatchdog(); a.outcome == fails && last.outcome == works {
 		last.finding = found(isUnknown, "Define fencing levels for "+t.Target+", with the watchdog device as the last level.",
-			"%s; without fencing levels, Pacemaker falls back to the watchdog only if the devices fail before the timeout expires", a.reason)
+			"%s; no fencing levels are defined, so Pacemaker will not fall back to the watchdog if fencing times out", a.reason)
 		return last
 	}
 	return a

@@ -67,7 +67,7 @@ func (t trial) checkWiring(d *device) finding {
 	for _, twin := range t.devices {
 		for _, member := range twin.targets {
 			if member != t.Target && slices.ContainsFunc(twin.plugsOf(member), isOwn) && t.endpointOf(twin, member) == endpoint {
-				return found(misfires, remedy, "fencing %s with %s would power off the same machine as fencing %s with %s",
+				return found(misfires, remedy, "the fencing settings for %s (device %s) and %s (device %s) would power off the same machine",
 					t.Target, d.ID, member, twin.ID)
 			}
 		}
@@ -172,7 +172,8 @@ func (d *device) needsPlugCheck(target string) bool {
 func (t trial) checkPlugs(d *device) finding {
 	const phrase = "fence device plugs"
 	l, check, remedy := d.logins[t.Target], d.plugChecks[t.Target], howToCorrectPlug(d)
-	isOff := found(misfires, remedy, "%s reports that %s is powered off, so it must be controlling a different machine", d.ID, t.Target)
+	isOff := found(misfires, remedy,
+		"%s must be controlling the wrong machine: it reports that %s is powered off, but the node is running", d.ID, t.Target)
 	switch {
 	case l != nil && l.result == foundOff, check != nil && check.result == foundOff:
 		return isOff
