@@ -255,11 +255,11 @@ func unheardKnocks(answers map[Knock]string) problem.Problems {
 		say("untested", problem.Warning, fmt.Sprintf("Make sure that UDP port %d is allowed.", port("untested")),
 			"link %d: cannot test connectivity %s: the port is in use by corosync, and the alternate test port is blocked")
 		refuse("no firewall", fmt.Sprintf("Allow outgoing traffic to UDP port %d in the sender's firewall.", port("no firewall")),
-			"link %d: packets %s are blocked by the sender's firewall")
+			"link %d: the sender's firewall is blocking packets %s")
 		refuse("no port", fmt.Sprintf(allowPort, port("no port")),
 			"link %d: the corosync UDP port is blocked %s, although another port is reachable")
 		say("silent", problem.Warning,
-			howto.Step("A firewall may be dropping the packets, or only the replies. To test the link, run", problem.ToolCommand("check")),
+			howto.Step("A firewall may be dropping the test packets or their replies. To test the link, run", problem.ToolCommand("check")),
 			"link %d: could not confirm connectivity %s")
 	}
 	return ps

@@ -216,6 +216,8 @@ func (r *restart) checkAddresses(conf corosyncconf.Config) {
 			return
 		}
 	}
-	r.refuse(howto.Step("Restore the address. To see how to move the link to another address instead, run", problem.ToolCommand("doctor")),
+	r.refuse(
+		howto.Join("Restore the address on the node.",
+			howto.Step("Alternatively, move the link to another address. For instructions, run", problem.ToolCommand("doctor"))),
 		"no active interface has the node's ring address (%s)", strings.Join(addrs, ", "))
 }

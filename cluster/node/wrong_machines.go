@@ -40,7 +40,8 @@ func (s *WrongMachines) AsError(last error) error {
 	}
 	e := &problem.NodeError{
 		Node: s.Node, Code: problem.CodeNotTheNode, Err: fmt.Errorf("none of the known addresses belongs to this node: %s", text),
-		Remedy: fmt.Sprintf("Set the correct HostName for Host %s in your ssh_config (with -c, in the cluster's ssh_config).", s.Node),
+		Remedy: fmt.Sprintf("Set the correct HostName for Host %s in your ssh_config. If you use -c, edit the cluster's ssh_config instead.",
+			s.Node),
 	}
 	if s.own != "" {
 		addAgain := howto.Step("Alternatively, if host "+s.own+" is the reinstalled node, add it back to the cluster",

@@ -64,6 +64,7 @@ func howToGiveUp(id string, gone, present []string) problem.Problems {
 		howToSetAside(id, present))
 	return problem.Problems{problem.New(problem.Warning, problem.CodeUnfinished, "", remedy,
 		"if %s cannot be recovered, you can abandon the incomplete operation as a last resort; "+
-			"stopped services will stay stopped, and a restarted corosync will keep its current settings until its next restart",
+			"stopped services will stay stopped, and on nodes where corosync was restarted, "+
+			"its current settings will stay in effect until the next restart",
 		names)}
 }

@@ -78,7 +78,7 @@ func (c *comparison) findHAMaintenance() {
 		err := c.heldInMaintenance[name]
 		format := "the node is still in HA maintenance mode: %s"
 		if _, isRefused := errors.AsType[problem.Problems](err); !isRefused {
-			format = "the node is still in HA maintenance mode because its guests could not be checked before moving them back: %s"
+			format = "the node is still in HA maintenance mode because clusterctl could not check whether its guests can move back: %s"
 		}
 
 		for _, p := range problem.ProblemsOf(err) {

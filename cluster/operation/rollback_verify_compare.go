@@ -276,8 +276,8 @@ func (c *comparison) nodesToStartWith(name string) []string {
 // howToReunite is the remedy for members that all run, but no longer meet.
 var howToReunite = howto.Join(
 	howToFindCause(),
-	"If a restart activated an earlier edit of corosync.conf, revert the edit and restart that node.",
-	howto.Step("To keep such an edit instead, restart all nodes at once",
+	"If a node loaded a pending change to corosync.conf when it restarted, revert the change and restart that node.",
+	howto.Step("To keep the change instead, restart all nodes at once",
 		problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all")))
 
 // compareMembers checks that a node sees the members from before, on the links from before. A

@@ -99,7 +99,7 @@ func (r *run) explainLostMajority(ctx context.Context, failed int, cause error) 
 		lost.Err = errors.New("the node has no extra vote, so it cannot reach quorum on its own")
 		lost = lost.Advise(howto.Join(
 			howto.Step(fmt.Sprintf("Bring %s back online, then run", s.other), problem.ToolCommand("op", "resume")),
-			howto.Step(fmt.Sprintf("Alternatively, but only while %s is powered off, run this on %s", s.other, s.holder),
+			howto.Step(fmt.Sprintf("Alternatively, make sure that %s is powered off and stays off. Only then, run this on %s", s.other, s.holder),
 				fmt.Sprintf("pvecm expected %d", s.Votes))))
 	case seen.isRunning(s.holder) || seen.hasQuorum(s.other):
 		return cause
@@ -134,7 +134,7 @@ func (rb *rollbackState) checkShifts(act node.Act, seen snapshot) error {
 		hasFewerVotes := func(n corosyncconf.Node) bool { return n.ID == s.Holder && n.Votes < s.Votes }
 		if slices.ContainsFunc(conf.Nodes, hasFewerVotes) && !rb.mayRestoreVotes(s, seen) {
 			return (&problem.NodeError{Node: s.other, Code: problem.CodeQuorum,
-				Err: fmt.Errorf("cannot restore this node's vote majority until both nodes are members; for now, each node has %s",
+				Err: fmt.Errorf("this node cannot regain the majority of votes until both nodes are in the cluster; each node currently has %s",
 					problem.CountOf(s.Votes, "vote"))}).
 				Advise(howto.Join("Bring both nodes back into the cluster.", thenUndo()))
 		}

@@ -283,7 +283,7 @@ func (r *run) checkOthersUp(others []node.Member, seen snapshot) error {
 		}
 		if missing != "" {
 			return &problem.NodeError{Node: m.Name, Code: problem.CodeNotFormed, Remedy: "Bring all other members back online first.",
-				Err: fmt.Errorf("only one node may be down at a time, but %s", missing)}
+				Err: fmt.Errorf("cannot take a node down unless all other members are up: %s", missing)}
 		}
 	}
 	return nil

@@ -283,7 +283,7 @@ func (c *recovery) downProblems() (ps problem.Problems) {
 		}
 	}
 	format := text.SingularOrPlural(len(down),
-		"%s is down and could not be recovered (%s so far)", "%s are down and could not be recovered (%s so far)")
+		"%s is down and could not be recovered (downtime so far: %s)", "%s are down and could not be recovered (downtime so far: %s)")
 	ps.Add(c.outageCode(), "", howToFindCause(), format, problem.AndList(down), time.Since(since).Round(time.Second))
 	return ps
 }

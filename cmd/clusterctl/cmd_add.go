@@ -27,8 +27,8 @@ type addOptions struct {
 // Help texts that several of create, add and join share.
 const (
 	keepGuestsUsage = "keep the guests of joining Proxmox VE nodes, with their storage and backup jobs"
-	forceJoinUsage  = "replace an existing corosync.conf, authkey and, on Proxmox VE, the /etc/pve of a previous cluster " +
-		"(copies are kept); active members of a cluster are still refused"
+	forceJoinUsage  = "replace the files left over from a previous cluster (corosync.conf, authkey and /etc/pve) and keep copies; " +
+		"nodes that are still active in a cluster cannot be added"
 	waitJoinUsage = "also wait for Pacemaker to come online, if the cluster uses it"
 
 	acceptArrivalHelp = `A node is refused if a Pacemaker resource would move to it but cannot start on
@@ -50,8 +50,9 @@ Settings that exist only on the new node are listed first, and a copy is kept.
 
 ` + nodeHelp + `
 
-Without --link or linkN=, each link uses the new node's address in the same
-network as the existing members, regardless of what its name resolves to.
+By default, each link uses the new node's address in the network that the
+existing members use for that link. The address that the node's name resolves to
+is ignored. To choose a different address, use --link or linkN=.
 
 A new node also receives the cluster's Pacemaker authkey, sbd settings and
 uidgid files. corosync, Pacemaker and sbd are enabled at boot if they are
@@ -62,8 +63,9 @@ the cluster uses them.
 
 A reinstalled node that is still in the nodelist keeps its node id and votes.
 
-The equivalent of "pvecm add HOST" is "join HOST". If this machine has no known
-cluster, "add HOST" with a pvecm option such as --link0 or --use_ssh runs join.`,
+To join this machine to a cluster, as "pvecm add HOST" does, use "clusterctl
+join HOST". For compatibility, add behaves like join if you pass a pvecm option
+(such as --link0 or --use_ssh) and no cluster is known on this machine.`,
 		Example: `  # add two nodes
   clusterctl add n4 n5
   # add a node by address; its hostname becomes the node name

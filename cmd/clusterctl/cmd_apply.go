@@ -177,7 +177,7 @@ func (a *app) askToApply(ctx context.Context, conn *cluster.Connector, all *clus
 			asking = append(asking, "removing "+problem.AndList(p.Leaving)+" without stopping "+pronounFor(len(p.Leaving)))
 		case p.Plan.StopsAll():
 			questions = append(questions,
-				fmt.Sprintf("Stop corosync on all nodes of %s, %s, and start corosync again?", theCluster(p.Plan.Cluster), p.What))
+				fmt.Sprintf("Temporarily stop corosync on all nodes of %s in order to %s?", theCluster(p.Plan.Cluster), p.What))
 			asking = append(asking, "stopping the whole cluster to "+p.What)
 		case strandedQuestion(p.Plan) != "" && a.canAsk("apply") == nil: // scripts are not asked
 			questions = append(questions, strandedQuestion(p.Plan))

@@ -243,7 +243,8 @@ func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 		// manager_status keeps the old node of a guest that was migrated by hand, until HA is armed.
 		if ids := slices.DeleteFunc(requestedOn(p, name), isOff); len(ids) > 0 {
 			ps.Warn(problem.CodeHADisarmed, name, howto.Step("Before you arm HA again, run", start),
-				"HA is disarmed and has not frozen %s; arming HA while corosync is stopped on this node will start a second copy on another node",
+				"HA is disarmed and has not frozen %s; if you arm HA while corosync is stopped on this node, "+
+					"HA will start a second copy of each guest on another node",
 				problem.AndList(ids))
 		}
 	}

@@ -120,7 +120,8 @@ func (s *Site) crowdedOut(id string) risk.Risk {
 	rule := s.rules.describeRules(id)
 	return risk.Risk{
 		Code: problem.CodeNotKnown, Subject: id, IsUnknown: true,
-		Message: fmt.Sprintf("%s may leave no eligible node for %s once the other guests have moved", rule, id), Remedy: howToRelax(rule),
+		Message: fmt.Sprintf("after the other guests have moved, guest %s may have no node to run on because of %s", id, rule),
+		Remedy:  howToRelax(rule),
 	}
 }
 

@@ -257,8 +257,10 @@ func warnOfLostKeys(ps *problem.Problems, f, member *node.Facts) {
 			howto.Join(
 				fmt.Sprintf("Before the node joins, add %s to /etc/pve/%s on %s.", noun, node.PVEAuthorizedKeys, member.Node),
 				fmt.Sprintf("To grant access to this node only, add %s to its /root/.ssh/authorized_keys2 instead.", noun)),
-			"the node's authorized_keys will be replaced with the cluster's, so %s of %s will no longer be accepted",
-			noun, problem.AndList(lost))
+			text.SingularOrPlural(n,
+				"the node's authorized_keys will be replaced with the cluster's, so the SSH key of %s will no longer be accepted",
+				"the node's authorized_keys will be replaced with the cluster's, so the SSH keys of %s will no longer be accepted"),
+			problem.AndList(lost))
 	}
 }
 

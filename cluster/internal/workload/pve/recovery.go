@@ -158,7 +158,7 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 		r.AddRisk(r.crowdedOut(g.ID))
 	case slices.ContainsFunc(r.rules.together[g.ID], func(id string) bool { return cmp.Or(r.targets[id], to) != to }):
 		r.addGuestUnknown(g.ID, "List all guests that must stay together in a single HA rule.", // HA does not merge all chains of rules
-			"HA will start %s on a different node than the guests it must stay with, and may then migrate them again", g.ID)
+			"%s must run together with other guests, but HA will start them on different nodes and may then migrate them again", g.ID)
 	}
 	move := risk.Move{ID: g.ID, From: from, To: to, ReplicaSeconds: r.oldestReplica(g, from, []string{to})}
 	if !r.hasBasicScheduler() && len(choices) > 1 {

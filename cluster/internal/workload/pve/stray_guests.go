@@ -39,7 +39,7 @@ func checkNoStrayGuests(ps *problem.Problems, f, source *node.Facts) {
 		if len(ids) > 0 {
 			ps.Add(problem.CodeGuests, f.Node,
 				howto.Join(
-					"If that is the node's former name, move the files to its current directory, and use --keep-guests with create, add or join.",
+					"If the node was renamed, move the files to the directory for its new name, and use --keep-guests with create, add or join.",
 					"If the guests belong to another machine, move the directory out of /etc/pve."),
 				"the configuration of %s (%s) in /etc/pve/nodes/%s would be lost, because joining replaces the node's /etc/pve with the cluster's",
 				problem.CountOf(len(ids), "guest"), problem.AndList(ids), name)

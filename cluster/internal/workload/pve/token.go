@@ -73,7 +73,8 @@ func refuseTimeouts(ps *problem.Problems, t view.Timeouts, facts []*node.Facts, 
 			describeTimeouts(t))
 	} else {
 		ps.Warn(problem.CodeHATimeout, "", remedy,
-			"corosync's token and consensus timeouts would total %s; once HA is used, the watchdogs may reset all other nodes if one fails",
+			"corosync's token and consensus timeouts would total %s; "+
+				"once HA is used, the failure of one node may cause the watchdogs to reset all other nodes",
 			describeTimeouts(t))
 	}
 }

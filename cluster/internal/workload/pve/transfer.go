@@ -271,7 +271,7 @@ func (t *transfer) howToFreeID(g guestFile) string {
 func (t *transfer) checkLeftovers(g guestFile) {
 	refuse := func(what, file string) {
 		t.refuse(fmt.Sprintf("On %s, remove the stale entry from /etc/pve/%s.", t.member, file),
-			"the cluster still has %s for deleted guest %s, which would apply to %s", what, g.number, g.id)
+			"guest %s would inherit %s left over from a deleted guest with the same ID", g.id, what)
 	}
 	if _, exists := t.cluster.findEntry(haResourcesFile, g.number); exists {
 		refuse("an HA resource", haResourcesFile)

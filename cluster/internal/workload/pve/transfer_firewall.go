@@ -44,7 +44,7 @@ func (t *transfer) checkFirewall() {
 	case own.isEnabled() && t.usesNftables(t.own) != t.usesNftables(t.cluster): // running guests are wired for one of the two
 		t.refuse(howto.Join(
 			fmt.Sprintf("On %s, create the directory /etc/pve/nodes/%s and copy the joining node's host.fw into it.", t.member, t.home),
-			"If the joining node has no host.fw, make sure that the directory does not contain one either."),
+			"If the joining node has no host.fw, make sure that there is no host.fw in that directory."),
 			"the nftables option in %s would change, so the firewall might not protect %s until after a restart", t.hostFirewall(), guests)
 	case own.isEnabled():
 		t.warn("", "the firewall for %s may be inactive for a few seconds while pmxcfs restarts", guests)
