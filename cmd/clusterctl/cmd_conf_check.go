@@ -25,8 +25,8 @@ By default, the file on every node is checked against that node's corosync
 version, addresses and name resolution. On Proxmox VE, the check also reports
 settings that the Proxmox VE tools reject, or drop when they rewrite the file.
 
-Use --file to check a local file instead. A file that appears to be written for
-corosync 2.4 is reported as such, but passes only with --for 2.4.
+Use --file to check a local file instead. If the file appears to be written for
+corosync 2.4, the output says so. Such a file passes only with --for 2.4.
 
 Use --here to also check that corosync can use the file on this machine: that
 host names resolve, that this machine is in the nodelist, and that the key,

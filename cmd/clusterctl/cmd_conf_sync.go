@@ -24,8 +24,8 @@ If no node is quorate, or only one node has the correct file, use --from to copy
 the file from that node to all others.
 
 config_version is incremented if the members have to reload the file. In a
-stopped cluster, it is incremented if a reachable node could otherwise start
-with a different file that has the same version.`,
+stopped cluster, it is incremented if necessary to prevent reachable nodes from
+starting with different files under the same version number.`,
 		Example: `  # update n3, which was offline during a change, and then start it
   clusterctl conf sync && clusterctl start n3
   # copy the file from n1 to all other nodes

@@ -105,7 +105,7 @@ and --votes N.`,
 	f.BoolVar(&o.spec.Pacemaker, "pacemaker", false, "also start and enable Pacemaker, and wait for it to come online")
 	f.BoolVar(&o.spec.Wait, "wait", false, "like --pacemaker, but skip nodes that do not have Pacemaker installed")
 	f.BoolVar(&o.spec.Force, "force", false,
-		"replace an existing corosync.conf and authkey (they are renamed to .bak); active members of a cluster are still refused")
+		"replace an existing corosync.conf and authkey (they are renamed to .bak), unless the node is an active cluster member")
 	f.BoolVar(&o.spec.IfMissing, "if-missing", false, "succeed without changes if the cluster already exists as requested")
 	f.BoolVar(&o.spec.KeepGuests, "keep-guests", false, keepGuestsUsage)
 	addPrepareFlag(f, &o.prepare)

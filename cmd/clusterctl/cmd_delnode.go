@@ -51,11 +51,13 @@ WARNING: use --offline only for nodes that are permanently down. A removed node
 that comes back with its old configuration can form a second cluster.
 
 On Proxmox VE, the command lists the data that the nodes leave in /etc/pve.
---purge deletes this data and keeps a copy: /etc/pve/nodes/NODE, SSH keys,
-replication jobs to the node, and its entries in HA and storage node lists.
---purge also works for a node that was removed earlier. Guest configurations are
-never deleted; a command to move each one is printed instead. On a terminal, you
-are asked to confirm if guests would be stranded on a removed node.
+This includes /etc/pve/nodes/NODE, SSH keys, replication jobs to the node, and
+the node's entries in HA and storage node lists. Use --purge to back up and
+delete this data, even for a node that was removed earlier.
+
+Guest configurations are never deleted; a command to move each one is printed
+instead. If guests would be stranded on a removed node, you are asked for
+confirmation when running on a terminal.
 
 ` + forceRemovalHelp,
 		Example: `  # remove two running nodes
@@ -145,7 +147,7 @@ func delnodeQuestion(s cluster.DeleteSpec, t *cluster.Task) string {
 // forcedRisks says in a question what a removal with --force accepts.
 func forcedRisks(v *cluster.View) string {
 	if runsPacemaker(v) {
-		return "even if this leaves the remaining nodes without quorum or an unmanaged resource runs twice"
+		return "even if the remaining nodes lose quorum or an unmanaged resource runs twice"
 	}
 	return "even if this leaves the remaining nodes without quorum"
 }

@@ -50,7 +50,8 @@ confirm each one (use --yes in scripts). If a fix fails, earlier fixes are kept.
   - correct the authkey's permissions and the expected votes
 
 Exits with 0 if no cause was found, 3 if one was, and 4 if no node is reachable.
-Incidents and findings marked "check" or "limit" do not affect the exit code.`,
+Findings marked "check" or "limit" do not affect the exit code, and neither do
+incidents.`,
 		Example: `  # diagnose the cluster
   clusterctl doctor
   # apply the safe fixes

@@ -112,8 +112,8 @@ func (a *app) inviteMachine(ctx context.Context, i cluster.Invitation) error {
 	case a.json():
 		return cli.JSON(a.env.Out, inviteDocument{Invitation: i, Line: line})
 	case a.dryRun:
-		_, err = fmt.Fprintf(a.env.Out, "would create an invitation on %s to join %s, valid until %s\n",
-			i.Host, theCluster(i.Cluster), until)
+		_, err = fmt.Fprintf(a.env.Out, "would create an invitation to join %s (stored on node %s, valid until %s)\n",
+			theCluster(i.Cluster), i.Host, until)
 		return err
 	}
 	fmt.Fprintf(a.streams.Wrapping(a.env.Err),

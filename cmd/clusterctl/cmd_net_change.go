@@ -17,10 +17,10 @@ import (
 )
 
 const howNetworksChange = `Each node activates the new configuration provisionally, and rolls back
-automatically unless clusterctl confirms it within the --confirm timeout.
-clusterctl confirms over a new connection, once all corosync links are up. If
-the interface is in use, nodes are changed one at a time. If the change fails on
-any node, it is rolled back on all nodes.`
+automatically unless the change is confirmed within the --confirm timeout. Once
+all corosync links are up, clusterctl opens a new connection to the node and
+confirms the change. If the interface is in use, nodes are changed one at a
+time. If the change fails on any node, it is rolled back on all nodes.`
 
 func (a *app) netAddCmd() *cobra.Command {
 	s := netSettings{NetworkChange: cluster.NetworkChange{Action: cluster.AddInterface}}
@@ -48,7 +48,7 @@ and anything else is a NIC.
 	s.addressFlags(c)
 	f := c.Flags()
 	f.StringVar(&s.Take, "take", "",
-		"`INTERFACE` to take the address, gateway and MAC address from; it becomes the port unless --port is given")
+		"take over the address, gateway and MAC address of `INTERFACE`, and use that interface as the port unless --port is given")
 	f.StringVar(&s.Under, "under", "", "`BRIDGE` to attach the new interface to, replacing the bridge's current ports")
 	f.StringVar(&s.NAT, "nat", "", "outgoing `INTERFACE` for guest traffic, which is masqueraded with the node's address")
 	f.StringVar(&s.Routed, "routed", "", "uplink `INTERFACE` through which the guests' addresses are routed")
@@ -171,7 +171,7 @@ migration, another interface, the default route, or clusterctl's own connection.
 	c.Flags().SortFlags = false
 	c.Flags().StringVar(&address, "address", "", "remove only the address in network `CIDR`, and keep the interface")
 	c.Flags().StringArrayVar(&s.Ports, "port", nil,
-		"`INTERFACE` to use as the bridge port instead of the removed one, or NODE=INTERFACE for a single node")
+		"`INTERFACE` that replaces the removed interface as the bridge port; use NODE=INTERFACE for a single node")
 	netChangeFlags(c, &s)
 	return c
 }

@@ -51,8 +51,8 @@ arbiter signs the certificates. The command waits until the device is voting on
 all members. If that fails, all changes are rolled back.
 
 The default algorithm, ffsplit, provides one vote and is intended for an even
-number of nodes. The lms algorithm provides one vote fewer than the number of
-nodes. It allows a single node to keep quorum, but only while the arbiter is up.
+number of nodes. The lms algorithm provides N-1 votes in a cluster of N nodes.
+It allows a single node to keep quorum, but only while the arbiter is up.
 
 --force allows ffsplit with an odd number of nodes. This does not improve fault
 tolerance, and reduces it while the arbiter is down.`,

@@ -36,18 +36,18 @@ func (a *app) reportCmd() *cobra.Command {
 		Use:   "report FILE",
 		Short: "Create an HTML report for troubleshooting or support",
 		Long: `Create a self-contained HTML report to share with a colleague or with support.
-It includes the cluster status, the findings of doctor and whatif, a timeline of
-incidents with their log lines, resources, fencing or HA, links, corosync.conf,
-software versions and recent operations. The report contains no secret keys and
-loads no external content. It can be created even if nodes are down or corosync
-is not running anywhere.
+It includes the cluster status, the findings of doctor and whatif, and a
+timeline of incidents with their log lines. It also covers resources, fencing or
+HA, links, corosync.conf, software versions and recent operations. The report
+contains no secret keys and loads no external content. It can be created even if
+nodes are down or corosync is not running anywhere.
 
 FILE is readable only by you. If FILE is -, the report is written to standard
 output; add -o json to get the report's data instead of HTML.
 
---anonymize replaces all names and addresses with pseudonyms, along with every
-word that clusterctl or the cluster software does not use itself. Numbers are
-kept, and comments in corosync.conf are removed.
+--anonymize replaces all names and addresses with pseudonyms. Other words are
+replaced too, unless they occur in the standard messages of clusterctl or the
+cluster software. Numbers are kept, and comments in corosync.conf are removed.
 
 With --file, the report is built from log files, directories or archives, as
 with events --file, and no cluster is contacted. By default, it covers the

@@ -76,7 +76,7 @@ To restore only a previous corosync.conf, use clusterctl conf restore.`,
 			return a.restoreCluster(c.Context(), list[0], list[1:], o)
 		},
 	}
-	c.Flags().StringArrayVar(&o.keys, "key", nil, "age or SSH private key `FILE` to decrypt the backup with (can be repeated)")
+	c.Flags().StringArrayVar(&o.keys, "key", nil, "private key `FILE` for decrypting the backup, in SSH or age format (can be repeated)")
 	c.Flags().BoolVar(&o.list, "list", false, "list the contents of the backup without restoring it")
 	addPrepareFlag(c.Flags(), &o.prepare)
 	return c

@@ -82,7 +82,7 @@ which can leave a migrating VM paused.`,
 	addParallelFlag(c, &s.Parallel)
 	a.addGuestFlags(c, &s.GuestOptions)
 	c.Flags().DurationVar(&s.Within, "within", 5*time.Minute,
-		"maximum `DURATION` until all nodes are powered off with --all --poweroff; 0 means no limit")
+		"with --all --poweroff, power off all nodes within this `DURATION`; 0 means no limit")
 	c.Flags().BoolVar(&s.All, "all", false, "stop all nodes in the cluster")
 	return c
 }

@@ -120,7 +120,7 @@ func (a *app) outcomeOfError(err error) (outcome, remedy string) {
 
 	if undone, ok := errors.AsType[*operation.UndoneError](err); ok {
 		if undone.Stood != "" {
-			return fmt.Sprintf("%s; a later step failed, and only the changes after that point were rolled back", undone.Stood), ""
+			return fmt.Sprintf("the operation failed, and only some changes were rolled back; %s", undone.Stood), ""
 		}
 		return "the operation failed; all changes were rolled back", ""
 	}

@@ -47,7 +47,7 @@ func (a *app) addGuestFlags(c *cobra.Command, o *risk.GuestOptions) {
 
 func addGuestTimeoutFlag(c *cobra.Command, o *risk.GuestOptions) {
 	c.Flags().DurationVar(&o.GuestTimeout, "guest-timeout", risk.DefaultGuestTimeout,
-		"maximum `duration` to wait for a guest to shut down before pausing the operation")
+		"pause the operation if a guest has not shut down within this `duration`")
 }
 
 func addStoppedFlag(c *cobra.Command, o *risk.GuestOptions) {

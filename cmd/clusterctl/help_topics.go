@@ -69,7 +69,7 @@ const tasksTopic = `Common tasks. Add -H NODE to select the cluster, or --dry-ru
   add a node                       clusterctl add n4 --prepare
   remove a node                    clusterctl delnode n4
   rename a node                    clusterctl rename n2 db2
-  remove a dead node; keep it off  clusterctl delnode --offline n3
+  remove a permanently dead node   clusterctl delnode --offline n3
   destroy a cluster                clusterctl destroy prod
   regain quorum after a disaster   clusterctl help expected
   start after a power outage       clusterctl start --all

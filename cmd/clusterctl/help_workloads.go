@@ -27,7 +27,7 @@ shows in advance which resources will move. Configure resources with pcs or crm.
   check if a node can be stopped   clusterctl ok-to-stop n2
   enter standby (until undrain)    clusterctl drain n2
   restart, leaving resources up    clusterctl restart --all --keep-resources
-  update only if nothing stops     clusterctl upgrade --no-outage
+  upgrade without an outage        clusterctl upgrade --no-outage
   read about fencing               clusterctl help fencing
 
 See also pacemaker.md, upgrades.md and from-pvecm-pcs.md in the manual.
@@ -38,9 +38,9 @@ started elsewhere. Pacemaker uses fence devices or sbd, which you configure with
 pcs or crm. On Proxmox VE, a watchdog resets any node with HA guests that loses
 quorum.
 
-  check devices, logins, levels    clusterctl doctor
+  check the fencing configuration  clusterctl doctor
   see which nodes would be fenced  clusterctl whatif
-  the same, if the BMC also fails  clusterctl whatif power n3
+  predict a node and BMC failure   clusterctl whatif power n3
   test by really fencing a node    clusterctl drill node n3
   find out why a node was fenced   clusterctl events --since 7d
   if fencing does not work         clusterctl help cannot-fence

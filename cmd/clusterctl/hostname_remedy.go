@@ -40,7 +40,8 @@ func (a *app) setHostnameRemedies(ps problem.Problems, conn *cluster.Connector, 
 	}
 
 	for _, i := range corrected {
-		ps[i].SetRemedy(howto.Step("If this is the right machine, use its hostname as the node name by running", a.commandText(args)))
+		ps[i].SetRemedy(howto.Step("If this is the right machine, run the command again with its hostname as the node name",
+			a.commandText(args)))
 	}
 }
 

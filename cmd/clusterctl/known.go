@@ -37,13 +37,12 @@ func (a *app) checkNewName(ctx context.Context, conn *cluster.Connector, name st
 	path := a.contacts().Path(name)
 	if !a.yes && (a.dryRun || !a.streams.InTTY || !a.streams.ErrTTY) {
 		return problem.Problems{{Severity: problem.Error, Code: problem.CodeNameTaken,
-			Message: fmt.Sprintf("another cluster named %s is already saved for this user, and %s", name, why),
+			Message: fmt.Sprintf("you already have a saved cluster named %s (%s)", name, why),
 			Remedy: howto.Join("Choose a different name.",
-				fmt.Sprintf("Alternatively, use --yes to make -c %s refer to the new cluster (%s is kept as .bak).", name, path))}}
+				fmt.Sprintf("Alternatively, use --yes to replace the saved connection settings. The old file is kept as %s.bak.", path))}}
 	}
 	question := fmt.Sprintf(
-		"Another cluster named %s is already saved for this user, and %s. Create the new cluster and make -c %s refer to it?",
-		name, why, name)
+		"You already have a saved cluster named %s (%s). Create the new cluster and replace the saved connection settings?", name, why)
 	if err := a.askToContinue(ctx, question); err != nil {
 		return err
 	}
@@ -58,7 +57,8 @@ func (a *app) checkKnownNodesGone(ctx context.Context, conn *cluster.Connector, 
 	var ps problem.Problems
 	for _, survivor := range a.addressBook(conn).Survivors(ctx, name, t) {
 		remedy := howto.Join("Power off the node.",
-			fmt.Sprintf("If the node belongs to a different cluster with the same name, rename %s instead.", a.contacts().Path(name)))
+			fmt.Sprintf("If the node belongs to a different cluster with the same name, rename the file %s instead.",
+				a.contacts().Path(name)))
 		ps.Add(problem.CodeExists, survivor, remedy, "the node is reachable and still belongs to cluster %s", name)
 	}
 	return ps.Err()

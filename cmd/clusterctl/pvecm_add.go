@@ -49,7 +49,7 @@ func (a *app) addLikePvecm(c *cobra.Command, args []string, flag string, o *addO
 	if !a.hasCluster() {
 		if !a.quiet && !a.json() && !c.Flags().Changed("fingerprint") {
 			fmt.Fprintf(a.streams.Wrapping(a.streams.Err),
-				"running join, the equivalent of pvecm add: adding this machine to the cluster that %s belongs to\n", cli.Clean(host))
+				"adding this machine to the cluster that %s belongs to, as pvecm add would\n", cli.Clean(host))
 		}
 		return a.joinCluster(c, host, o)
 	}
@@ -60,7 +60,7 @@ func (a *app) addLikePvecm(c *cobra.Command, args []string, flag string, o *addO
 		return ps
 	}
 	return &usageError{
-		fmt.Errorf("%s is a pvecm add option; the equivalent of pvecm add is the join command", flag),
+		fmt.Errorf("option %s belongs to pvecm add, which is called join in clusterctl", flag),
 		howto.Join(
 			howto.Step(fmt.Sprintf("To add this machine to the cluster that %s belongs to, run", host), a.joinLine(c, host)),
 			howto.Step(fmt.Sprintf("To add %s as a new node, run", host), a.retyped(c, []string{"add", arg}, pvecmNodeFlags()...)),
