@@ -38,7 +38,7 @@ func (c *checker) checkCipherNames() {
 			name := l.valueText()
 			if c.target.Here == nil || !slices.Contains(c.target.Here.Ciphers, name) {
 				c.report(CodeBadValue, ByParser, c.sourceLine(l), classicCiphers.refusalText(path, name),
-					"Use aes256; this cipher requires a version of corosync later than 3.1.10 that lists it in corosync -v.")
+					"Use aes256 instead. The configured cipher requires a corosync version after 3.1.10, and must be listed by corosync -v.")
 				continue
 			}
 			// As of corosync's commit 65235a81, totem_get_crypto still knows only the classic names.

@@ -55,7 +55,7 @@ func (c *checker) checkKeys() {
 	if lists := c.file.sectionsAt("nodelist"); len(lists) > 1 {
 		for _, s := range lists[1:] {
 			c.report(CodeRepeatedList, Accepted, s.open,
-				fmt.Sprintf("duplicate nodelist; its entries overwrite those in the same positions in the nodelist on line %d",
+				fmt.Sprintf("this nodelist overwrites the first nodelist (line %d) entry by entry",
 					lists[0].Line()),
 				"Merge all nodes into a single nodelist.")
 		}

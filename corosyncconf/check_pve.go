@@ -190,7 +190,7 @@ func (c *checker) checkPVELostSections(code Code, parent, name, key, other, reme
 		}
 		if before := last[label]; before != nil {
 			c.reportKey(code, before.open,
-				fmt.Sprintf("Proxmox VE will discard this %s section because the one on line %d is also identified as %s",
+				fmt.Sprintf("Proxmox VE will discard this %s section because the section on line %d has the same identifier (%s)",
 					name, s.Line(), strconv.Quote(label)), remedy)
 		}
 		last[label] = s

@@ -40,7 +40,7 @@ var quorumCodes = []CodeInfo{
 	{CodeTwoNodeGuests, Warning, "two_node is set on Proxmox VE, so HA starts the same guests on both nodes if they lose contact"},
 	{CodeTwoNodeBreaker, Warning, "two_node and auto_tie_breaker are both set, so corosync ignores two_node"},
 	{CodeTieBreakerOdd, Warning,
-		"an odd vote count without wait_for_all disables auto_tie_breaker; if last_man_standing is also set, corosync will not start"},
+		"auto_tie_breaker is disabled if the vote count is odd and wait_for_all is off; with last_man_standing, corosync will not start"},
 	{CodeTieBreakerNode, Warning, "the tie breaker is not a node in the nodelist, or has no effect"},
 	{CodeStanding, Warning, "last_man_standing is set without wait_for_all, or not every node has exactly one vote"},
 	{CodeDownscale, Warning, "allow_downscale is set, which is not supported upstream"},
@@ -80,7 +80,7 @@ func (c *checker) checkQuorum() {
 		}
 		if !q.WaitForAll {
 			c.report(CodeStanding, Accepted, at,
-				"last_man_standing without wait_for_all risks split brain; nodes that start cut off from the running ones can gain quorum",
+				"last_man_standing is set without wait_for_all, so nodes that start in an isolated partition can gain quorum (split brain)",
 				`Add "wait_for_all: 1" to the quorum section.`)
 		}
 	}
@@ -307,7 +307,7 @@ func (c *checker) checkDevice() {
 				`Set tie_breaker to "lowest", "highest" or the id of an existing node.`)
 		case d.Algorithm == "lms" && len(c.conf.Nodes) > 3:
 			c.report(CodeTieBreakerNode, Accepted, at,
-				fmt.Sprintf("with lms, only node %d gets the device's vote in a tie, so the rest of its partition loses quorum",
+				fmt.Sprintf("in a tie, the lms algorithm votes only for node %d, so the other nodes in its partition lose quorum",
 					id), `Set tie_breaker to "lowest" or "highest".`)
 		}
 	}

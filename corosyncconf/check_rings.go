@@ -232,8 +232,8 @@ func (t *totemChecker) checkRingPorts(a, b linkState) {
 	hasSameAddress := a.mcastLine != nil && b.mcastLine != nil && a.mcast.ip == b.mcast.ip && a.mcast.ip.IsValid()
 	if hasSameAddress && max(a.port, b.port)-min(a.port, b.port) <= 1 {
 		t.reportRefusal(CodePort, cmp.Or(t.values["totem.interface.1.mcastport"].line, b.line),
-			fmt.Sprintf("both rings use %s, and ports %d and %d conflict because each ring also uses mcastport - 1", a.mcast.ip, a.port,
-				b.port),
+			fmt.Sprintf("the rings share the address %s and their ports (%d and %d) overlap; each ring uses mcastport and the port below it",
+				a.mcast.ip, a.port, b.port),
 			"Choose ports that are at least 2 apart, or use a different multicast address for each ring.")
 	}
 }

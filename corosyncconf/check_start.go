@@ -101,7 +101,7 @@ func (c *checker) checkStartDevice() {
 			"Set votes in the quorum.device section.")
 	case votes > 0 && q.ExpectedVotes > 0 && int32(uint32(q.ExpectedVotes)-uint32(votes)) < 2:
 		c.report(CodeDeviceVotes, ByStart, at,
-			fmt.Sprintf("expected_votes is %d and the quorum device has %d, which leaves fewer than the required 2 votes for the nodes",
+			fmt.Sprintf("expected_votes (%d) is too low; it must be at least 2 more than quorum.device.votes (%d)",
 				q.ExpectedVotes, votes),
 			"Remove expected_votes; corosync calculates it from the nodelist.")
 	}

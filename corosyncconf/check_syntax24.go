@@ -127,7 +127,8 @@ func (c *checker) translateLine24(l *line, text string) string {
 		return text
 	case strings.Contains(trimmed, "}"):
 		if trimmed != "}" {
-			c.reportSwallowed(l, 0, fmt.Sprintf("%s closes one section; the rest of the line is ignored", quote(trimmed)))
+			c.reportSwallowed(l, 0,
+				fmt.Sprintf("the line %s is read as a single closing brace; the other characters are ignored", quote(trimmed)))
 		}
 		return "}"
 	}
@@ -159,8 +160,8 @@ func (c *checker) sectionName24(l *line, trimmed string) string {
 		c.reportSwallowed(l, strings.Index(l.raw, after)+1, fmt.Sprintf("the text %s after the opening brace is ignored", shown))
 	case name != meant && len(meant) > 1:
 		c.report(CodeLostSection, Accepted, l,
-			fmt.Sprintf("%s follows the opening brace, so corosync 2.4 reads the section name as %s and ignores the whole section", shown,
-				quote(name)),
+			fmt.Sprintf("the text %s follows the opening brace, so corosync 2.4 reads the section name as %s and ignores the whole section",
+				shown, quote(name)),
 			syntaxRemedies[CodeLostSection])
 	}
 	if name != meant {

@@ -45,6 +45,6 @@ func (c *checker) hintCorosync1() {
 		Severity: Warning,
 		Message: fmt.Sprintf("the file appears to be written for corosync 1, which is not supported (line %d: %s)",
 			lines[0].num, quote(strings.TrimSpace(lines[0].raw))),
-		Remedy: "Ignore the other suggestions while running corosync 1. Upgrade to corosync 3, which requires nodelist and quorum sections.",
+		Remedy: "Upgrade to corosync 3, which requires nodelist and quorum sections. Do not apply the other suggestions to corosync 1.",
 	})
 }

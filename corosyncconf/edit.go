@@ -173,7 +173,7 @@ func (f *File) addNodeSection() (added, made *Section, err error) {
 }
 
 // errNoSection is the error if AddSection returns nil.
-var errNoSection = errors.New("a new section is required, but a closing brace is missing or a line would be too long")
+var errNoSection = errors.New("the required section cannot be added: either a closing brace is missing or a line would be too long")
 
 // setInOrder sets the keys that have a value, in the order given.
 func (s *Section) setInOrder(order []string, values settings) error {

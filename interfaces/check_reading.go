@@ -20,9 +20,9 @@ const (
 
 var readingCodes = []CodeInfo{
 	{CodeEncoding, Bad, "the file is not plain UTF-8, or contains an invisible character such as a no-break space"},
-	{CodeRefused, Bad, "a program rejects a line (only a warning for a standalone file that another program accepts)"},
+	{CodeRefused, Bad, "a network tool rejects a line; when checking a standalone file, this is only a warning if another tool accepts it"},
 	{CodeDiffers, Warning,
-		"ifupdown, ifupdown2 or Proxmox VE disagree about a setting (an error on a node that uses the programs involved)"},
+		"ifupdown, ifupdown2 and Proxmox VE interpret a setting differently; this is an error if the node uses the programs that disagree"},
 	{CodeLoose, Warning, "Proxmox VE will move a line out of its stanza when the network is edited in the GUI"},
 	{CodeTemplate, Warning, "ifupdown2 treats a line as template code if Mako is installed"},
 	{CodeEmpty, Warning, "the file contains no interfaces and no source lines"},

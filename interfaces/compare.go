@@ -53,7 +53,8 @@ func (e *entry) autoRemedy() string {
 	if deviceName(e.Name) == e.Name {
 		return fmt.Sprintf(`Add "auto %s" above the iface line.`, name)
 	}
-	return fmt.Sprintf(`Add "auto %s" before this stanza for ifupdown2 (it may be in another file), and "auto %s" for the other programs.`,
+	return fmt.Sprintf(
+		`Add "auto %s" before this stanza for ifupdown2; that line can be in another file. Also add "auto %s" for the other programs.`,
 		device, name)
 }
 

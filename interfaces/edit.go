@@ -76,7 +76,7 @@ func (f *File) ApplyFor(t Target, edits ...Edit) error {
 	}
 	for _, e := range edits {
 		if difference := findDifference(after, e.Name); difference != "" {
-			return fmt.Errorf("%s; fix this first, or the programs would interpret the change differently", difference)
+			return fmt.Errorf("cannot edit the file safely because %s; fix this first", difference)
 		}
 	}
 	if changed := findSideEffect(before, after, edits); changed != "" {

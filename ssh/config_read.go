@@ -115,7 +115,7 @@ func (r *configReader) checkUnknownKeyword(place, keyword string, args []string)
 		return nil
 	}
 	if followsPrompt := len(args) > 1 && strings.EqualFold(args[0], "host"); followsPrompt || resemblesBlockStart(key) {
-		return fmt.Errorf("unknown keyword %+.40q; a mistyped Host or Match line would apply settings to the wrong hosts", keyword)
+		return fmt.Errorf("unknown keyword %+.40q looks like a mistyped Host or Match, so settings could apply to the wrong hosts", keyword)
 	}
 
 	if !r.hasBlock {

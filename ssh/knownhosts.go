@@ -224,8 +224,8 @@ func (h knownHosts) changedKey(name string, key gossh.PublicKey) error {
 	if len(remove) > 0 {
 		remedy = howto.Step("If the change is legitimate, remove the old key on this machine", remove...)
 	}
-	return &remedyError{fmt.Errorf("%w to %s (offending key in %s)", ErrHostKeyChanged, describeKey(key), strings.Join(places, ", ")),
-		howto.Join(interceptionWarning, remedy)}
+	changed := fmt.Errorf("host key has changed to %s (offending key in %s)", describeKey(key), strings.Join(places, ", "))
+	return &remedyError{alsoMatching(changed, ErrHostKeyChanged), howto.Join(interceptionWarning, remedy)}
 }
 
 // learnKey says how to make key known.
@@ -281,8 +281,8 @@ func (d *Dialer) verifyHost(ctx context.Context, e Endpoint, key gossh.PublicKey
 		case !answer.isTrusted:
 			return unknown
 		case !sameKey(answer.key, key):
-			changed := fmt.Errorf("%w from %s to %s during this session", ErrHostKeyChanged, describeKey(answer.key), describeKey(key))
-			return &remedyError{changed, interceptionWarning}
+			changed := fmt.Errorf("host key has changed from %s to %s during this session", describeKey(answer.key), describeKey(key))
+			return &remedyError{alsoMatching(changed, ErrHostKeyChanged), interceptionWarning}
 		}
 		return nil
 	}

@@ -259,7 +259,8 @@ func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
 		case <-late.C:
 			if s.busy.Load() { // else the answer is on its way
 				s.closing()
-				return lost(fmt.Errorf("%w waiting for the command to finish (time limit %v)", ErrTimeout, c.timeLimit()))
+				err := fmt.Errorf("timed out waiting for the command to finish (time limit %v)", c.timeLimit())
+				return lost(alsoMatching(err, ErrTimeout))
 			}
 		case <-ctx.Done():
 			return fail(ctx.Err())
@@ -304,7 +305,7 @@ func (s *Shell) readAnswers(r *bufio.Reader) {
 // longestAnswer is how long an answer may take from its first line to its end: that of maxOutput on a line of 100 KiB a second.
 const longestAnswer = 11 * time.Minute
 
-var errStalled = fmt.Errorf("%w while reading the command's output", ErrTimeout)
+var errStalled = alsoMatching(errors.New("timed out while reading the command's output"), ErrTimeout)
 
 // watchAnswer gives up on a host that stops in the middle of an answer, or takes too long for the whole of it. The caller calls
 // arrived when it has the answer.

@@ -239,7 +239,7 @@ func (a *app) addGlobalFlags(root *cobra.Command) {
 	f.DurationVar(&a.toolTimeout, "tool-timeout", node.DefaultToolTimeout,
 		"maximum `duration` to wait for corosync and Pacemaker tools on a node")
 	f.DurationVar(&a.lockTimeout, "lock-timeout", 0, "maximum `duration` to wait for another operation to finish "+
-		"(default: $CLUSTERCTL_LOCK_TIMEOUT; if unset, 0, or 10m for add and join with --if-missing)")
+		"(default: $CLUSTERCTL_LOCK_TIMEOUT if set; otherwise 10m for add and join with --if-missing, and no waiting in all other cases)")
 	f.BoolVarP(&a.quiet, "quiet", "q", false, "do not show progress")
 	f.BoolVarP(&a.verbose, "verbose", "v", false, "show each step, and log SSH connections and commands")
 	f.StringVar(&a.color, "color", "auto", "`when` to use colors: auto, always or never")

@@ -70,7 +70,7 @@ func (h *hookFlags) howToResume(command string) string {
 	if len(omitted) == 0 {
 		return howto.Step("To continue the operation, run", command)
 	}
-	return howto.Step(fmt.Sprintf("To continue the operation, add your original %s to this command", problem.AndList(omitted)), command)
+	return howto.Step(fmt.Sprintf("To continue the operation, run this command and specify %s as before", problem.AndList(omitted)), command)
 }
 
 // withHooks returns a call that runs the hooks. It refuses to resume a plan whose hooks were not given again.

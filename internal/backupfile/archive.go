@@ -225,7 +225,7 @@ func compareNode(listed corosyncconf.Node, n Node) error {
 	for _, link := range slices.Sorted(maps.Keys(n.Links)) {
 		addr, err := netip.ParseAddr(listed.Addrs[link])
 		if err == nil && addr.As16() != n.Links[link].Addr().As16() {
-			return fmt.Errorf("the link %d address of node %d differs between corosync.conf and %s", link, n.ID, manifestName)
+			return fmt.Errorf("the address of node %d on link %d differs between corosync.conf and %s", n.ID, link, manifestName)
 		}
 	}
 	return nil

@@ -25,7 +25,7 @@ var drainKinds = table{
 	KindStopStrayResources: {
 		file: "resources.sh", limit: moveLimit,
 		remedy: howto.Join("Check the data of these resources, because they may have been active on two nodes at once.",
-			"Stop any that are still running on this node."),
+			"If any of these resources are still running on this node, stop them."),
 	},
 }
 
