@@ -327,7 +327,7 @@ func TestSetByPathRefuses(t *testing.T) {
 		{"what cannot be written in a section that is to be made", "", set("logging.logger_subsys[A B].debug", "on"),
 			`cannot set logging.logger_subsys[A B].debug: invalid key name "logging.logger_subsys.A B.subsys"; ` + keyNameRule},
 		{"a section in a file without end", "totem {\n", set("quorum.device.votes", "1"),
-			"cannot set quorum.device.votes: a new section is required, but a closing brace is missing or a line would be too long"},
+			"cannot set quorum.device.votes: the required section cannot be added: either a closing brace is missing or a line would be too long"},
 		{"removing the number of a link", links, unset("totem.interface[1].linknumber"),
 			"cannot remove totem.interface[1].linknumber: " +
 				"this key identifies the section; remove the entire totem.interface[1] section instead"},

@@ -35,7 +35,7 @@ func TestNodePrepareBehindFirewalls(t *testing.T) {
 
 	s.on("n3", "ln -s /dev/null /etc/systemd/system/corosync.service") // it cannot start
 	r := s.must(cli.ExitFailed, append(s.createOf("n1", "n2", "n3"), "--prepare")...)
-	if !strings.Contains(r.err, "corosync remains installed; a later step failed, and only the changes after that point were rolled back") {
+	if !strings.Contains(r.err, "only some changes were rolled back; corosync remains installed") {
 		t.Errorf("it does not say what stays: %v", r)
 	}
 	if diff := cmp.Diff(closed, rules()); diff != "" {

@@ -89,7 +89,7 @@ func TestBackupsThatPeopleHaveHandled(t *testing.T) {
 		"cut before the manifest":    {encrypted(packed("./", entries(archive))[:600]), "the backup is corrupt"},
 		"packed with its folder":     {encrypted(packed("prod/", entries(archive))), `inside directory "prod/"`},
 		"a renamed node":             {with(confName, strings.Replace(conf, "name: n2", "name: db2", 1), ""), "name of node 3 differs"},
-		"another address":            {with(confName, strings.Replace(conf, "192.0.2.2", "192.0.2.7", 1), ""), "address of node 3 differs"},
+		"another address":            {with(confName, strings.Replace(conf, "192.0.2.2", "192.0.2.7", 1), ""), "address of node 3 on link 0 differs"},
 		"no CIB":                     {with(confName, conf, "cib.xml"), "files are present"},
 		"only a copy of the CIB":     {with("cib.xml.bak", "", "cib.xml"), "files are present"},
 		"a renamed CIB":              {with("cib.xml.save", "", "cib.xml"), "files are present"},

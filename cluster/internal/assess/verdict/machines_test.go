@@ -17,12 +17,12 @@ func decline(context.Context, *cluster.Task) (bool, error) { return false, nil }
 func TestANodeOfProxmoxVEWithCephLeavesOnlyByForce(t *testing.T) {
 	s := &site{World: clustertest.WithPVE(t, 3, 3), cephRefusal: map[string]string{"n3": ""}}
 	_, err := s.plan(t, "delnode", "n3", asUsual)
-	mentions(t, "delnode", err, "the node has Ceph daemons", "mon.n3")
+	mentions(t, "delnode", err, "these Ceph daemons would keep running", "mon.n3")
 	p, err := s.plan(t, "delnode", "n3", risk.Options{Force: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	mentions(t, "delnode --force", p.Notes, "the node has Ceph daemons")
+	mentions(t, "delnode --force", p.Notes, "these Ceph daemons would keep running")
 	removal, err := s.client(decline).Destroy(t.Context(), seeds, cluster.DestroySpec{Name: p.Cluster})
 	if err != nil {
 		t.Fatal(err)

@@ -145,7 +145,7 @@ func TestOnlyACertainLossIsRefused(t *testing.T) {
 			"may be added by /etc/rc.local"},
 		"an edit of its file": {netplan, netplanRing, []edit{add("boot-cloud-init", "edited /etc/netplan/50-lab.yaml")}, unknown,
 			"cloud-init may overwrite"},
-		"not from cloud-init": {netplan, netplanRing, []edit{notInNetplan, cloudInit}, unknown, "cloud-init may generate"},
+		"not from cloud-init": {netplan, netplanRing, []edit{notInNetplan, cloudInit}, unknown, "cloud-init may add it"},
 		"a VLAN made by hand": {netplan, "10.99.30.12", []edit{replace("boot-devices", "macvlan", "vlan")}, unknown, "has settings for mv0"},
 		"a file in /run":      {netplan, netplanRing, []edit{add("netplan-keys", "\n/run/netplan/a.yaml:link0:")}, unknown, "/run/netplan"},
 		"an overriding file":  {netplan, netplanRing, []edit{replace("networkd", "10-netplan-link0", "05-own")}, unknown, "05-own.network"},

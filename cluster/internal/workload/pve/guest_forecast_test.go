@@ -112,7 +112,7 @@ func TestWhatKeepsAGuestOnItsNode(t *testing.T) {
 		{file: "vm:1\n", n1: texts{"processes": `{"id":"vm:1","kib":4096,"machine":"9.2"}`}, n2: texts{"qemu": "version 9.2.0"}, want: "live n2"},
 		{file: "vm:1\ncpu: host,flags=+aes", want: "live n2"},
 		{file: "vm:1\ncpu: cputype=host", n2: texts{"cpu": epyc},
-			want: "shutdown the guest uses CPU type host, and n2 has a different CPU model"},
+			want: `shutdown the guest uses CPU type "host", but n2 has a different CPU model`},
 		{file: "ct:1\nrootfs: local:1/a.raw\ndev0: /dev/net/tun", n2: texts{"qemu": ""}, want: "restart n2"},
 		{file: "ct:1\nmp0: /srv,mp=/srv", want: "shutdown the guest uses local path /srv"},
 		{file: "ct:1\nmp0: /srv,mp=/srv,shared=1\n[old]\nrootfs: tank:subvol-1-disk-0", want: "restart n2"},

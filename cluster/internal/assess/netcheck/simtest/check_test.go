@@ -409,7 +409,7 @@ func TestWhatKnockingTells(t *testing.T) {
 			"error n2: link 1: no connectivity from n1 and n3 to n2: host unreachable (no reply to ARP or neighbor discovery)"},
 		{"a firewall says no", map[string]string{"n1-n3:0": "no route"}, "error n3: link 0: no connectivity from n1 to n3: no route"},
 		{"the own firewall says no", map[string]string{"n1-n3:0": "no firewall"},
-			"error n3: link 0: packets from n1 to n3 are blocked by the sender's firewall"},
+			"error n3: link 0: the sender's firewall is blocking packets from n1 to n3"},
 		{"a port alone is blocked", map[string]string{"n2-n1:0": "no port", "n3-n1:0": "no port"},
 			"error n1: link 0: the corosync UDP port is blocked from n2 and n3 to n1"},
 		{"silence can mean anything", map[string]string{"n2-n1:0": "silent"},

@@ -151,7 +151,7 @@ func TestAnSBDThatRunsOnNoMemberIsNotHandedOver(t *testing.T) {
 		if strings.Contains(string(shown), "enable sbd") || disables != sbd.Enabled {
 			t.Errorf("%+v: got %s", sbd, shown)
 		}
-		if !strings.Contains(fmt.Sprint(p.Notes), "no member is running sbd, although it is enabled on n1, n2, n3") {
+		if !strings.Contains(fmt.Sprint(p.Notes), "no member is running sbd; however, sbd is enabled on n1, n2, n3") {
 			t.Errorf("%+v: got the warnings %v", sbd, p.Notes)
 		}
 	}
