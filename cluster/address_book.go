@@ -51,7 +51,8 @@ func (b AddressBook) NoteMembers(ctx context.Context, v *View, came []node.PlanN
 	if name == "" { // the cluster keeps the name that this account uses
 		name = b.Connector.Cluster
 	} else if why := b.otherCluster(ctx, name, nodes, v.inner().ReachedFacts()); why != "" {
-		return notRemembered(fmt.Errorf("the connection settings were not saved: -c %s refers to another cluster, and %s", name, why))
+		return notRemembered(fmt.Errorf("the connection settings were not saved, because another cluster is already saved as %s (%s)",
+			name, why))
 	}
 
 	names, ends := b.endpoints(nodes)

@@ -246,7 +246,7 @@ func (a *Application) stoppedAt(i int, err error) error {
 	for _, p := range a.Plans[:i] {
 		done = append(done, p.What)
 	}
-	committed := fmt.Sprintf("apply stopped at plan %d of %d (%s); run it again to continue; completed so far: %s%s",
+	committed := fmt.Sprintf("apply stopped at plan %d of %d (%s) and can be run again to continue; completed so far: %s%s",
 		i+1, len(a.Plans), a.Plans[i].What, strings.Join(done, ", "), text.OrNothing("; ", operation.Stood(err)))
 	return withCommitted(err, committed)
 }

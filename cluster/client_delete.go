@@ -131,6 +131,6 @@ func failedKeyChange(ctx context.Context, p *node.Plan, err error) problem.Probl
 
 	ps := asWarnings(undone.Cause)
 	ps.Warn(problem.CodeKeyOwed, "", howto.Step("Fix the error, then rotate the key", problem.ToolCommand("key", "rotate")),
-		"%s, but the authkey was not rotated because a later step failed and was rolled back", undone.Stood)
+		"a step failed and was rolled back, so the authkey was not rotated even though %s", undone.Stood)
 	return ps
 }

@@ -38,7 +38,7 @@ func (b AddressBook) NoteDestroyed(ctx context.Context, p *node.Plan) problem.Pr
 	var ps problem.Problems
 	path := b.Contacts.Path(name)
 	if why := b.otherCluster(ctx, name, p.Nodes, nil); why != "" {
-		ps.Warn("", "", "", "%s was kept: it describes another cluster named %s, and %s", path, name, why)
+		ps.Warn("", "", "", "the file %s was kept because it describes another cluster named %s (%s)", path, name, why)
 	} else if err := os.Rename(path, path+".bak"); err != nil && !os.IsNotExist(err) {
 		ps.Warn("", "", "Remove the file manually.", "cannot remove the saved connection settings for cluster %s: %v", name, err)
 	}

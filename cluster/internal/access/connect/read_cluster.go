@@ -145,7 +145,7 @@ func (r *nodeReader) checkCluster(conf *corosyncconf.File) error {
 	}
 	var ps problem.Problems
 	ps.Add(problem.CodeNoCluster, "", "Use -H HOST to specify a node in the intended cluster.",
-		"the nodes saved for cluster %s now belong to cluster %s, which does not include %s", r.Cluster, name, others[0])
+		"the nodes saved for cluster %s now belong to cluster %s, and node %s is not one of its members", r.Cluster, name, others[0])
 	return ps
 }
 

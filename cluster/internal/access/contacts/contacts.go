@@ -104,7 +104,8 @@ func (c Folder) Rename(old, name string) error {
 		return nil
 	}
 	if _, err := os.Stat(c.Path(name)); err == nil {
-		return fmt.Errorf("cluster %s is still saved under the name %s, because %s belongs to another cluster", name, old, c.Path(name))
+		return fmt.Errorf("cluster %s is still saved under its old name %s, because another cluster uses the file %s",
+			name, old, c.Path(name))
 	}
 	if err := os.Rename(c.Path(old), c.Path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("cannot rename the saved connection settings for cluster %s: %w", old, err)

@@ -233,7 +233,7 @@ func (c *Check) addLinks(conf corosyncconf.Config, name func(corosyncconf.Node) 
 			}
 			if other := machine.WhoHasAddress(a, f, all); other != "" {
 				c.found.Add(problem.CodeAddress, f.Node, "Assign a unique address to each node.",
-					"link %d: the node uses the address %s%s as well", number, a, other)
+					"link %d: duplicate address: this node also has %s%s", number, a, other)
 			}
 			l.addrs[f.Node] = a
 			if c.transport == "udp" {

@@ -77,8 +77,8 @@ func readNodeProgram(path, arch string) ([]byte, error) {
 			return nil, fmt.Errorf("cannot read the clusterctl binary: %w", err)
 		}
 	}
-	return nil, fmt.Errorf("the node requires a clusterctl binary for linux/%s, but %s is missing; "+
-		"install a package or the full release archive, or build the binary with make node-programs NODE_ARCHS=%[1]s", arch, installed)
+	return nil, fmt.Errorf("the node needs the clusterctl binary for linux/%s, but the file %s is missing; "+
+		"install a clusterctl package or the full release archive, or run `make node-programs NODE_ARCHS=%[1]s`", arch, installed)
 }
 
 // PackProgram returns the gzipped program that runs on a node.

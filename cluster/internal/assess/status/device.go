@@ -237,8 +237,8 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 		remedy := howto.Join("Fix the SSH login to "+host+" first.", login.Advice(),
 			howto.Step("Then repair the quorum device setup", RepairDeviceCommand(v, arbiter)))
 		return untrusted(remedy,
-			"corosync-qnetd is reachable but the connection fails, possibly because %s was reinstalled with a new certificate authority; "+
-				"clusterctl cannot log in to check: %s", host, login.Message)
+			"the node reaches corosync-qnetd but cannot establish a session; %s may have been reinstalled with a new certificate authority "+
+				"(clusterctl cannot log in to check: %s)", host, login.Message)
 	case m != nil && !m.Reached && arbiter != nil && !arbiter.Active && !arbiter.NoUnit:
 		return silently(repair, "corosync-qnetd is not running on %s", host)
 	case m != nil && !m.Reached:
@@ -265,7 +265,8 @@ func strangersAt(v *view.View, arbiter *node.Arbiter) problem.Problems {
 			remedy := howto.Step("Stop and disable the cluster services on that machine",
 				"systemctl disable --now corosync-qdevice corosync")
 			ps.Add(problem.CodeDeviceSilent, "", remedy,
-				"node id %d at %s is not in the nodelist but is connected to the arbiter as a member, which can block the quorum device",
+				"a machine that is not in the nodelist (node id %d at %s) is connected to the arbiter as a member "+
+					"and can block the quorum device",
 				id, clients[id].Address)
 		}
 	}

@@ -18,10 +18,11 @@ func (j *judge) judgeHA(site *pve.Site, forecast pve.Forecast) pve.Forecast {
 
 	switch {
 	case isLeftToPolicy && site.ShutdownPolicy() != "migrate":
-		reason := fmt.Sprintf("HA will shut down these guests (shutdown_policy=%s)", site.ShutdownPolicy())
+		reason := fmt.Sprintf("if the machine goes down, HA will shut down these guests (shutdown_policy=%s)", site.ShutdownPolicy())
 		return j.judgeStayingHAGuests(site, forecast, reason)
 	case j.stop.Purpose == risk.StayOff:
-		return j.judgeStayingHAGuests(site, forecast, "HA will keep these guests frozen instead of starting them on another node")
+		reason := "if the machine goes down, HA will keep these guests frozen instead of starting them on another node"
+		return j.judgeStayingHAGuests(site, forecast, reason)
 	case isShutdown || j.stop.Drains():
 		ps, risks := site.CheckMoves(j.stop, forecast.Guests, j.evidence.Accepted)
 		j.addProblems(ps)
@@ -43,7 +44,7 @@ func (j *judge) judgeStayingHAGuests(site *pve.Site, forecast pve.Forecast, reas
 		if len(ids) > 0 {
 			j.addOutage(ids, problem.CodeGuests, name,
 				howToDrain(name),
-				"if the machine goes down, %s: %s", reason, problem.AndList(ids))
+				"%s: %s", reason, problem.AndList(ids))
 		}
 	}
 

@@ -507,7 +507,7 @@ func (j *judge) howToForce() string {
 
 	forcedStop := problem.ToolCommand(append([]string{"stop", "--force"}, j.stop.Nodes...)...)
 	return howto.Join(howto.Step("To accept this risk, first force a stop", forcedStop),
-		"With restart, reboot or upgrade, you can use --force instead.")
+		"The restart, reboot and upgrade commands also accept --force directly.")
 }
 
 // judgeMoves finds resources and guests that are moving right now.

@@ -132,11 +132,12 @@ func (c *cluster) bestRoute() route {
 	return best
 }
 
-func (h arbiterHome) String() string {
+// describeLoss explains why quorum is lost when the arbiter's home fails.
+func (h arbiterHome) describeLoss() string {
 	if h.guest == "" {
-		return "the arbiter runs on " + h.node
+		return fmt.Sprintf("the arbiter runs on %s and goes down with that node, so no partition keeps quorum", h.node)
 	}
-	return "the arbiter runs in guest " + h.guest + " on " + h.node
+	return fmt.Sprintf("the arbiter runs in guest %s on %s and goes down with that node, so no partition keeps quorum", h.guest, h.node)
 }
 
 // cutsArbiter reports whether a failure cuts a node's connection to the arbiter.
@@ -283,7 +284,8 @@ func (c *cluster) chooseContender(e *risk.Effects, contenders []contender) []*vi
 		favoursOnlyWinner := isNamed && c.conf.Quorum.Device.Algorithm == "lms"
 		if favoursOnlyWinner && len(group.members) > 1 {
 			e.AddHarm("Set quorum.device.net.tie_breaker to lowest or highest.",
-				"with lms and a node id as tie_breaker, only %s gets the arbiter's vote, and the rest of its partition loses quorum",
+				"tie_breaker is set to a node id and the algorithm is lms, so only %s gets the arbiter's vote; "+
+					"the rest of its partition loses quorum",
 				winner.Name)
 			return []*view.Node{winner}
 		}

@@ -2,7 +2,6 @@ package whatif
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"sync"
@@ -299,7 +298,7 @@ func (c *cluster) forecast(f Failure, known evidence) Outcome {
 	})
 	if isArbiterLost && len(quorate) == 0 {
 		e.AddRisk(risk.Risk{
-			Message: fmt.Sprintf("no partition keeps quorum, because %s and goes down with that node", known.arbiter),
+			Message: known.arbiter.describeLoss(),
 			Remedy:  "Move the arbiter to a machine outside this cluster.",
 			IsFault: true,
 		})

@@ -43,7 +43,7 @@ func (c *Comparison) compareLinks() []Step {
 		case !c.file.listsAllLinks():
 			if c.options.Prune {
 				c.Kept.Warn(problem.CodeDifferent, "", "To remove the link, list the remaining links in the top-level links section.",
-					"not removing %s: the file has no links section, and only specifies addresses for some of the nodes", what)
+					"%s will not be removed, because the file has no links section and some nodes in it have no addresses", what)
 			}
 		case c.options.Prune:
 			c.differ(fmt.Sprint("links.", link), what, "", "%s is not listed in the cluster file", what)

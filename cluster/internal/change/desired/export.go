@@ -102,7 +102,8 @@ func (x *exporter) exportDevice() {
 	switch d := x.config.Quorum.Device; {
 	case d == nil:
 	case d.Model != "net" || !isHost(d.Host) || !slices.Contains(deviceChoices("algorithm"), d.Algorithm):
-		x.leaveOut("quorum.device", "cluster files only support the net model, with a host and the ffsplit or lms algorithm")
+		x.leaveOut("quorum.device",
+			"in a cluster file, a quorum device must use the net model, have a valid host, and use the ffsplit or lms algorithm")
 	default:
 		x.file.Device = &Device{Host: d.Host, Algorithm: d.Algorithm}
 		if d.TLS != "required" && slices.Contains(deviceChoices("tls"), d.TLS) {

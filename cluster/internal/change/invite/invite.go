@@ -146,7 +146,7 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 	keyType := commonKeyType(append([]login{host}, others...))
 	if len(ps) == 0 && keyType == "" {
 		ps.Add(problem.CodeLogin, "", addInsteadRemedy(),
-			"the members have no SSH key type in common: invitations require Ed25519, ECDSA or RSA (see PubkeyAcceptedAlgorithms)")
+			"invitations require all members to accept the same SSH key type: Ed25519, ECDSA or RSA (check PubkeyAcceptedAlgorithms)")
 	}
 	return Logins{host, others, keyType}, ps.Err()
 }

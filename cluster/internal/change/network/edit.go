@@ -190,11 +190,12 @@ func (c *nodeChange) checkTakeable(name string, taken *interfaces.Interface) err
 	case taken == nil || len(taken.Addresses) == 0:
 		return fmt.Errorf("%s has no static address in %s", name, InterfacesPath)
 	case len(taken.Addresses) > 2 || len(ofFamily(taken.Addresses, taken.Addresses[0].Addr())) > 1 || len(taken.Methods) != len(taken.Addresses):
-		return c.refuseEdit("cannot take over from %s: it has a dynamic address, or multiple addresses of the same family", name)
+		return c.refuseEdit("cannot move the address of %s: the interface has a dynamic address, or multiple addresses of the same family",
+			name)
 	case hasAlias(c.read(c.file), name):
 		return c.refuseEdit("%s has an alias, which would stop working once the interface becomes a port", name)
 	case taken.Value("vrf") != "":
-		return c.refuseEdit("cannot take over from %s because it belongs to VRF %s", name, taken.Value("vrf"))
+		return c.refuseEdit("cannot move the address of %s: the interface belongs to VRF %s", name, taken.Value("vrf"))
 	case regexp.MustCompile(`( -[io] |/conf/)` + regexp.QuoteMeta(c.deviceName(name)) + `[\s/]`).Match(c.file.Bytes()):
 		return c.refuseEdit("NAT or routing commands refer to %s and would stop working if its address were moved", name)
 	case taken.Value("pointopoint") != "" ||

@@ -34,7 +34,7 @@ func (c *nodeChange) checkIfupdown() error {
 		}{{interfaces.Bridge, "bridge", "bridge-utils"}, {interfaces.Bond, "ifenslave", "ifenslave"}} {
 			if i.Kind == needs.kind && !slices.Contains(c.Hooks, needs.hook) {
 				return c.refuse("Install "+needs.program+" on the node.",
-					"ifupdown requires %s to set up %s %s", needs.program, i.Kind, name)
+					"ifupdown requires the %s package to set up %s %s", needs.program, i.Kind, name)
 			}
 		}
 	}

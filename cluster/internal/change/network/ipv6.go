@@ -116,7 +116,8 @@ func (c *nodeChange) editIPv6(off bool) (string, error) {
 	case now.IsMissing, !off && !now.IsOff && !now.HasFile:
 		return now.File, nil
 	case text == now.File && now.IsOff != off:
-		remedy := howto.Step("Find out what changes disable_ipv6, then reapply the file on the node", "sysctl -p "+IPv6Path)
+		remedy := howto.Step("Find out what is overriding the disable_ipv6 setting, then reapply the file on the node",
+			"sysctl -p "+IPv6Path)
 		return "", c.refuse(remedy, "%s already contains this setting, but it has been overridden at runtime", IPv6Path)
 	case off && text != now.File:
 		return text, c.checkIPv6Unused()

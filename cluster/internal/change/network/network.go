@@ -215,7 +215,7 @@ func (n *Host) CheckSupported() error {
 	case n.Manager != "":
 		return fmt.Errorf("the network is managed by %s, but clusterctl only supports %s", n.Manager, InterfacesPath)
 	case len(n.Programs) == 0:
-		return fmt.Errorf("neither ifupdown2 nor ifupdown is installed, and clusterctl only supports %s", InterfacesPath)
+		return fmt.Errorf("clusterctl requires ifupdown2 or ifupdown to apply %s, but neither is installed", InterfacesPath)
 	}
 	return nil
 }

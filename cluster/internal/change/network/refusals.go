@@ -104,7 +104,7 @@ func (c *nodeChange) checkNICs() error {
 			missing = append(missing, i.Name)
 		}
 		if len(missing) > 0 {
-			return c.refuse("If the NIC only gets this name at the next boot, reboot the node instead.",
+			return c.refuse("If the NIC will be renamed at the next boot, reboot the node instead.",
 				"NIC %s does not exist", missing[0])
 		}
 	}

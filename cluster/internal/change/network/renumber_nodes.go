@@ -149,7 +149,7 @@ func chooseGateways(ps *problem.Problems, nodes []*renumberedNode, given netip.A
 		remedy := howto.Join("Omit --gateway.",
 			howto.Step("To add a gateway to an interface that has none, use this command instead", problem.ToolCommand("net", "set")))
 		ps.Add(problem.CodeNetwork, "", remedy,
-			"--gateway %s: none of the renumbered interfaces has a matching default gateway to replace", given)
+			"cannot use --gateway %s: the renumbered interfaces have no matching default gateway to replace", given)
 	}
 }
 

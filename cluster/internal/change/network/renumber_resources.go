@@ -78,7 +78,7 @@ func settingRemedy(s crm.Setting, f finding) string {
 			"After renumbering, remove the old target.")
 	case s.Resource.Class == "stonith":
 		return howto.Join("First give the fence device an address that the nodes can reach both before and after renumbering.",
-			howto.Step("Then set that address in the resource, from any node", command))
+			howto.Step("Then set that address in the resource by running this on any node", command))
 	case s.Name == "clientspec":
 		return howto.Join(howto.Step("First add a second resource that exports the directory to "+shortList(f.missing)),
 			"After renumbering, remove the old resource.")
@@ -138,7 +138,8 @@ func (r *renumbering) checkFloatingAddress(s crm.Setting) {
 	}
 	nodes := problem.NamesOrCount(leaving)
 	remedy := whileStopped(s.Resource, howto.Step("Move the floating address and its clients to the new network", change))
-	moveLater := howto.Step("After renumbering, move the floating address and its clients to the new network, from any node", change)
+	moveLater := howto.Step("After renumbering, move the floating address and its clients to the new network. Run this on any node",
+		change)
 	if s.Resource.Type == "IPaddr2" && a.Is4() && len(slices.Compact(devices)) == 1 {
 		if len(pins) == 0 {
 			r.ps.Warn(problem.CodeLeftToDo, "", moveLater, "resource %s has the floating address %s, but %s will leave the network %s",

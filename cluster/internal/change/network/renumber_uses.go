@@ -65,7 +65,8 @@ func (r *renumbering) checkStorage(name string) {
 		kind, peer := s.storageKind(), s.peer.Addr()
 		if kind != "" && !isNamed[peer] && (r.moves[s.local.Addr()].IsValid() || r.moves[peer].IsValid()) {
 			isNamed[peer] = true
-			r.refuse(peer.String(), name, remedy, "%s has a connection from %s to %s, which would hang", kind, s.local.Addr(), s.peer)
+			r.refuse(peer.String(), name, remedy, "%s has a connection from %s to %s; this connection would hang after renumbering",
+				kind, s.local.Addr(), s.peer)
 		}
 	}
 	for _, m := range r.Uses[name].mounts { // NFS closes an idle connection

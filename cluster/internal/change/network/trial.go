@@ -57,7 +57,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 				phase = fmt.Sprintf("reconfigure the network on %s and reconnect at %s", c.Node, c.movesTo)
 			}
 		}
-		phase = fmt.Sprintf("%s (rolls back if unreachable for %s)", phase, confirm)
+		phase = fmt.Sprintf("%s (the change is rolled back if a node is unreachable for %s)", phase, confirm)
 		turn := slices.Concat(stop, view.InPhase(phase, try, keep), start)
 		if len(group) == 1 {
 			turn = view.InTurn(len(earlier), len(changes), turn...)

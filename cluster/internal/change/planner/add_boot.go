@@ -49,7 +49,7 @@ func warnOfDisabledDevice(notes *problem.Problems, nodes []string) {
 		howto.Step("Alternatively, enable both services at boot", problem.ToolCommand(append([]string{"enable"}, nodes...)...)),
 	)
 	notes.Warn(problem.CodeDevice, "", remedy,
-		"corosync and corosync-qdevice are not enabled on %s: after a reboot, start both to get the quorum device's vote",
+		"corosync and corosync-qdevice are not enabled at boot on %s, and both must be running for the quorum device to vote",
 		problem.AndList(nodes))
 }
 

@@ -130,7 +130,7 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 	case !v.HasOwnFile(f):
 		ps.Add(problem.CodeExists, f.Node,
 			howto.Step("Set a unique host name by running this command on the new machine", "hostnamectl set-hostname NAME"),
-			"the name is already used by another machine, a running member of cluster %s with node id %d", name, n.ID)
+			"another machine with this name is already a running member of cluster %s (node id %d)", name, n.ID)
 	case f.PVE != nil && !f.PVE.Mounted:
 		ps.Add(problem.CodePmxcfs, f.Node,
 			howto.Join(

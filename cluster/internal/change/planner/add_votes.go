@@ -57,7 +57,8 @@ func (a *adding) howToAfford(n corosyncconf.Node) string {
 	if canJoinWithoutVote {
 		giveVotes := problem.ToolCommand("conf", "set", "nodelist.node["+n.Name+"].quorum_votes", strconv.Itoa(n.Votes))
 		remedy = howto.Join(remedy,
-			fmt.Sprintf("Alternatively, add the node without a vote for now: specify it as %s,votes=0 (with join, use --votes 0).", n.Name),
+			fmt.Sprintf("Alternatively, add the node without a vote by specifying %s,votes=0. The join command uses --votes 0 instead.",
+				n.Name),
 			howto.Step("In that case, set the node's votes once the offline nodes are back", giveVotes))
 	}
 	return howto.Join(remedy, howToRemoveDead(away...))

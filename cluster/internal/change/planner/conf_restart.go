@@ -137,7 +137,7 @@ func checkAllTakePart(ps *problem.Problems, v *view.View) []*view.Node {
 			continue
 		case n.Facts == nil:
 			p := view.NodeProblem(n.Name, n.Err)
-			p.Message = "the node must be reachable, or it will be unable to rejoin after this change: " + p.Message
+			p.Message = "the node is unreachable and would be unable to rejoin after this change: " + p.Message
 			*ps = append(*ps, p)
 			continue
 		case !view.IsActive(n):

@@ -91,7 +91,7 @@ func csync2HostsToRemove(
 		switch {
 		case !isGone || isStaying:
 			ps.Add(problem.CodeCsync2, n.Name,
-				howto.Join(remedy, "If it is a different machine, add it back after the authkey has been rotated."),
+				howto.Join(remedy, "If the host is not a removed node, add it back after the authkey has been rotated."),
 				"csync2 synchronizes cluster files with %q, which may be a removed node", h.Name)
 		case !n.Facts.Csync2.CanRemove(h):
 			ps.Add(problem.CodeCsync2, n.Name, remedy,

@@ -67,7 +67,7 @@ func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 			severity = ps.Add
 		}
 		severity(problem.CodeDevice, "", howto.Join("Use --algorithm lms or add another node.", "Use --force to add the quorum device anyway."),
-			"ffsplit does not improve fault tolerance with %d nodes, and the cluster tolerates one failure fewer while the arbiter is down",
+			"ffsplit does not improve fault tolerance with %d nodes, and reduces it by one node while the arbiter is down",
 			len(conf.Nodes))
 	}
 }
@@ -130,7 +130,7 @@ func (s DeviceSpec) checkQnetdStart(ps *problem.Problems, q *node.Arbiter) {
 				"Restore /etc/corosync/qnetd/nssdb on the arbiter.",
 				"Alternatively, stop corosync-qnetd; all clusters that use it will then need new certificates.",
 			),
-			"corosync-qnetd is running with a certificate authority that is missing from its database")
+			"corosync-qnetd is still running, but its certificate authority is missing from the certificate database")
 	case q.Authority == "":
 		ps.Warn(problem.CodeDevice, host, "", "corosync-qnetd has no certificates yet; they will be created")
 	case !q.Active:

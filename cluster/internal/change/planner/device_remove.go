@@ -47,7 +47,7 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil && !hostGone {
 			ps.Warn(problem.CodeDevice, n.Name, "",
-				"if this node starts with its old corosync.conf and can reach %s but no other node, it will have quorum on its own", host)
+				"this node will have quorum on its own if it starts with its old corosync.conf and can reach only %s", host)
 		}
 	}
 

@@ -52,9 +52,9 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	}
 
 	p.Notes.Warn(problem.CodeExpected, "", "",
-		"this change is temporary: the next reload or restart of corosync resets the expected votes from corosync.conf")
+		"this change is temporary: the expected votes will revert to the value from corosync.conf when corosync is reloaded or restarted")
 	if len(members) < len(conf.Nodes) && votes < conf.ExpectedVotes() {
-		remedy := fmt.Sprintf("Make sure that %s cannot be running as a separate cluster (split brain).",
+		remedy := fmt.Sprintf("To avoid a split brain, make sure that no separate cluster is running on %s.",
 			problem.AndList(v.NodesWithout(members)))
 		p.Notes.Warn(problem.CodeExpected, "", remedy, "quorum will no longer require the votes of the offline nodes")
 	}
