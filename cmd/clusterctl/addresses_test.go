@@ -188,7 +188,7 @@ func TestAddByAddressCanBeRepeated(t *testing.T) {
 func TestANamesakeAtAnotherAddressIsNotTheMember(t *testing.T) {
 	s := newSiteWithoutDNS(t).withCluster()
 	s.hostnames["n4"] = "n2"
-	s.expect(cli.ExitFailed, "-H 10.0.0.1 add 10.0.0.4 --if-missing", "already used by another machine")
+	s.expect(cli.ExitFailed, "-H 10.0.0.1 add 10.0.0.4 --if-missing", "another machine with this name")
 
 	s.expect(cli.ExitOK, "-H 10.0.0.1 stop n2")
 	s.expect(cli.ExitFailed, "-H 10.0.0.1 add 10.0.0.4", "but different link addresses", "add n2,ssh=10.0.0.4")

@@ -282,7 +282,7 @@ func TestChangesLeaveTheRestOfASetupAlone(t *testing.T) {
 		"a VRF's gateway is no spare": {inVRF, cluster.NetworkChange{Action: remove, Name: "eno2"}, nil,
 			[]string{"remove the default gateway from eno2"}},
 		"an address leaves its VRF": {inVRF, cluster.NetworkChange{Name: "vmbr1", Take: "eno2"}, nil,
-			[]string{"eno2 because it belongs to VRF red"}},
+			[]string{"eno2: the interface belongs to VRF red"}},
 		"a bond of Open vSwitch": {plainNetwork + "\nauto bond0\niface bond0 inet manual\n\tovs_type OVSBond\n\tovs_bonds eno2 eno3\n",
 			cluster.NetworkChange{Action: set, Name: "bond0", Mode: "802.3ad", Force: true}, nil,
 			[]string{"bond0 uses Open vSwitch"}},

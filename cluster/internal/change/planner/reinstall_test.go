@@ -163,7 +163,7 @@ func TestAddRefusesWhatIsNoReinstalledNode(t *testing.T) {
 		specs, _ := cluster.ParseNodes([]string{"n3"})
 		other := clustertest.Machine(9, func(f *cluster.Facts) { f.Node, f.Hostname = "n3", "n3" })
 		_, err := cluster.PlanAdd(cluster.AddSpec{Nodes: specs}, w.View(t), []*cluster.Facts{other}, clustertest.Key)
-		if want := "n3: the name is already used by another machine, a running member of cluster prod with node id 3"; err == nil ||
+		if want := "n3: another machine with this name is already a running member of cluster prod (node id 3)"; err == nil ||
 			!strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)
 		}

@@ -360,7 +360,7 @@ func TestExpectedHoldsToCorosyncsLimits(t *testing.T) {
 		}
 		if !slices.ContainsFunc(p.Notes, func(n cluster.Problem) bool {
 			return strings.Contains(n.Message,
-				"temporary: the next reload")
+				"temporary: the expected votes will revert")
 		}) {
 			t.Errorf("it does not say how long it lasts: %v", p.Notes)
 		}

@@ -146,7 +146,7 @@ func TestWhatACheckFinds(t *testing.T) {
 			want: []string{"error address n2: the node does not have the address 10.0.0.3, which is assigned to n3",
 				"error address n3: does not have the address 10.0.0.9"}},
 		{name: "an address that two nodes have", facts: func(f []*cluster.Facts) { f[2].Addrs = append(f[2].Addrs, netip.MustParsePrefix("10.0.0.1/32")) }, args: []string{"n1,link0=10.0.0.1", "n2,link0=10.0.0.2", "n3,link0=10.0.0.3"},
-			want: []string{"error address n1: link 0: the node uses the address 10.0.0.1, which is assigned to n3 as well"}},
+			want: []string{"error address n1: link 0: duplicate address: this node also has 10.0.0.1, which is assigned to n3"}},
 		{name: "a clock a minute ahead", facts: func(f []*cluster.Facts) { f[1].Skew = 60e9 },
 			want: []string{"error clock n2: the system clock is 1m0s ahead of the clock on n1"}},
 		{name: "libraries that differ", says: edits{3: {looking("packages", "libqb100 2.0.8-2 installed\nlibknet1t64 1.25-1 installed\n")}},
