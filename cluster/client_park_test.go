@@ -250,8 +250,8 @@ func TestToParkAParkedNodeChangesNothing(t *testing.T) {
 
 // The --force of park does not override quorum, unlike that of delnode.
 func TestParkDoesNotOfferForceWithoutQuorum(t *testing.T) {
-	p := newParkedCluster(t, 4, nil, "n4")
-	p.Lose("n2", "n3")
+	p := newParkedCluster(t, 5, nil, "n5")
+	p.Lose("n3", "n4")
 	_, err := p.c.Park(t.Context(), fromN1, cluster.ParkSpec{Nodes: []string{"n1"}})
 	found := problem.ProblemsOf(err)
 	i := slices.IndexFunc(found, func(f problem.Problem) bool { return f.Code == problem.CodeNotQuorate })

@@ -151,7 +151,7 @@ func (s *site) checkOutsideSystemd() {
 	}
 	for _, line := range []string{"doctor", "start n2", "stop n2", "restart n2", "delnode n2", "add n4"} {
 		r := s.ctl(strings.Fields(line)...)
-		if all := r.out + r.err; r.code == cli.ExitOK || strings.Count(all, "error") != 1 || !strings.Contains(all, "outside systemd") {
+		if all := r.out + r.err; r.code == cli.ExitOK || strings.Count("\n"+all, "\nerror") != 1 || !strings.Contains(all, "outside systemd") {
 			s.t.Errorf("%s: %v", line, r)
 		}
 	}

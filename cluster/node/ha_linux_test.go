@@ -74,7 +74,7 @@ true`
 	}{
 		{"HA was never used", map[string]string{"corosync.conf": ""}, nil, "vacant"},
 		{"in no cluster", map[string]string{"ha/manager_status": haStarted}, nil, "vacant"},
-		{"a read fails", map[string]string{"corosync.conf": "", "ha/manager_status/directory": ""}, nil, "/ha is unreadable"},
+		{"a read fails", map[string]string{"corosync.conf": "", "ha/manager_status/directory": ""}, nil, "/pve/ha (see ha-manager status)"},
 		{"a read times out", map[string]string{"corosync.conf": ""}, map[string]string{"timeout": "exit 137"}, "cannot check for HA guests"},
 		{"... in a rollback", map[string]string{"corosync.conf": ""}, map[string]string{"timeout": "exit 137"}, "a rollback goes on"},
 	} {

@@ -63,8 +63,8 @@ the cluster uses them.
 
 A reinstalled node that is still in the nodelist keeps its node id and votes.
 
-To join this machine to a cluster, as "pvecm add HOST" does, use "clusterctl
-join HOST". For compatibility, add behaves like join if you pass a pvecm option
+To join this machine to a cluster, as "pvecm add HOST" does, use "join HOST".
+For compatibility, add behaves like join if you pass a pvecm option
 (such as --link0 or --use_ssh) and no cluster is known on this machine.`,
 		Example: `  # add two nodes
   clusterctl add n4 n5

@@ -21,7 +21,7 @@ func TestDoctorRanksWhatItPrints(t *testing.T) {
 	const (
 		basis      = "failover checked: votes\n"
 		doubtLines = "\ncheck    no carrier [cannot-fail-over]\n         -> plug it in\n"
-		limitLines = "limit    only BMCs [power-loss]\n         -> For details and remedies, run:\n              clusterctl whatif\n"
+		limitLines = "limit    only BMCs [power-loss]\n         -> See clusterctl whatif for details and remedies.\n"
 	)
 	forecast := func(notes problem.Problems, causes ...cluster.Cause) cluster.Diagnosis {
 		return cluster.Diagnosis{Causes: causes, Notes: append(notes, limit), Limits: problem.Problems{limit}, Basis: "checked: votes"}

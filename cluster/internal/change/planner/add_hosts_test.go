@@ -185,7 +185,7 @@ func TestTheQuorumDeviceStartsAtBootWhereCorosyncDoes(t *testing.T) {
 			enables := slices.ContainsFunc(p.Steps, func(s cluster.Step) bool {
 				return slices.Contains(s.Do.Ops, cluster.Op{Kind: cluster.OpEnable, Unit: "corosync-qdevice"})
 			})
-			warns := slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return strings.Contains(p.Message, "after a reboot") })
+			warns := slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return strings.Contains(p.Message, "not enabled at boot") })
 			if enables != viaPacemaker || warns == viaPacemaker {
 				t.Errorf("%s, pacemaker enabled: %v: enables: %v, warns: %v", command, viaPacemaker, enables, warns)
 			}

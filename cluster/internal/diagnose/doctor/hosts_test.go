@@ -87,7 +87,7 @@ func TestDoctorsMTUAgreesWithTheInterfacesFile(t *testing.T) {
 		"the file is right": {[3]int{9000, 9000, 1500}, [3]int{9000, 9000, 9000},
 			"ssh root@n3 ip link set eth0 mtu 9000", ""},
 		"most nodes have drifted": {[3]int{1500, 1500, 9000}, [3]int{9000, 9000, 9000},
-			"ssh root@n1 ip link set eth0 mtu 9000", "n2"},
+			"ssh root@n1 ip link set eth0 mtu 9000", "has MTU 1500, but the other nodes use 9000"},
 		"no file has it": {[3]int{1500, 1500, 1400}, [3]int{absent, absent, absent},
 			"ssh root@n3 ip link set eth0 mtu 1500", "only until the next reboot"},
 	} {

@@ -42,9 +42,9 @@ func TestAMergedCauseHasTheRemediesAndCommandsOfAllNodes(t *testing.T) {
 
 func TestAWarningForOneNodeKeepsItsCauseApart(t *testing.T) {
 	groups := groupCauses([]*Cause{
-		causeWith("n1", "Restart pmxcfs.", "ssh n1 restart"),
-		causeWith("n2", "If files were changed, do not restart pmxcfs.\nOtherwise, restart pmxcfs.", "ssh n2 restart"),
-		causeWith("n3", "Restart pmxcfs.", "ssh n3 restart"),
+		causeWith("n1", "Restart pmxcfs.", ""),
+		causeWith("n2", "If files were changed, do not restart pmxcfs.\nOtherwise, restart pmxcfs.", ""),
+		causeWith("n3", "Restart pmxcfs.", ""),
 	})
 	if len(groups) != 2 || len(groups[0]) != 2 || groups[1][0].Node != "n2" {
 		t.Errorf("got %v, want n1 and n3 together, and n2 alone", groups)
