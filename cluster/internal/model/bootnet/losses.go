@@ -114,16 +114,17 @@ func (c Config) whyLossIsUncertain(d device, a address, setups []setup) string {
 			return fmt.Sprintf("%s is configured in more than one place (%s), and not all of them include the address", d.Name,
 				sourcesOf(setups, " and "))
 		case s.mayBeLease(d, a):
-			return fmt.Sprintf("the address is not configured in %s, but may be a DHCP lease that never expires", s.source)
+			return fmt.Sprintf("the address is not configured in %s, and it is unknown whether it is a DHCP lease that never expires",
+				s.source)
 		}
 	}
 	switch sources := sourcesOf(setups, " or "); {
 	case c.others[a.Local] != "":
-		return fmt.Sprintf("the address is not configured in %s, but may be added by %s", sources, c.others[a.Local])
+		return fmt.Sprintf("the address is not configured in %s, and it is unknown whether %s will restore it", sources, c.others[a.Local])
 	case a.isLeased && (c.hasDHCPClient || a.Local.Is6()):
-		return fmt.Sprintf("the address is not configured in %s, although another DHCP client may request it again", sources)
+		return fmt.Sprintf("the address is not configured in %s, and it is unknown whether a separate DHCP client will restore it", sources)
 	case len(c.cloudInit) > 0:
-		return fmt.Sprintf("the address is not configured in %s, although cloud-init may add it during boot", sources)
+		return fmt.Sprintf("the address is not configured in %s, and it is unknown whether cloud-init will restore it", sources)
 	}
 	return ""
 }

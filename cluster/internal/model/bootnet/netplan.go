@@ -141,7 +141,8 @@ func (m netplan) setupOf(d device, def definition) setup {
 		s.uncertainty = s.source + " has settings in /run/netplan, which is cleared at boot"
 	}
 	if def.ActivationMode != "" {
-		s.uncertainty = fmt.Sprintf("%s has activation-mode %s, so only another program can bring it up", s.source, def.ActivationMode)
+		s.uncertainty = fmt.Sprintf("%s has activation-mode %s, so the interface is not brought up automatically",
+			s.source, def.ActivationMode)
 	}
 	switch isPattern := def.Match != nil && def.Match.MACAddress == "" && def.Match.Name != d.Name; {
 	case !m.isRecent:
@@ -149,7 +150,7 @@ func (m netplan) setupOf(d device, def definition) setup {
 	case len(s.files) != 1 || path.Dir(s.files[0]) != "/etc/netplan": // netplan set can then leave files that it rejects at boot
 		s.save = cannotSave("%s is not contained in a single file in /etc/netplan", s.source)
 	case m.hasSplitDefinition(s.files[0]):
-		s.save = cannotSave("netplan set would delete the settings of a device that is defined both in %s and in another file", s.files[0])
+		s.save = cannotSave("a device's settings are split between %s and another file, and \"netplan set\" would delete them", s.files[0])
 	case isPattern:
 		s.save = cannotSave("%s may also match other NICs", s.source)
 	case def.Renderer == "NetworkManager":

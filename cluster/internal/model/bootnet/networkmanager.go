@@ -181,9 +181,9 @@ func (m networkManager) modify(d device, p profile, changes []Change) ([]string,
 	case !slices.ContainsFunc(m.loaded, func(l loadedProfile) bool { return l.uuid == p.uuid && l.path == p.path }):
 		return nil, fmt.Errorf("the profile %s is not loaded, or has unsaved changes in NetworkManager", p.path)
 	case p.isPort:
-		return nil, fmt.Errorf("%s configures %s as a port", p.path, d.Name)
+		return nil, fmt.Errorf("the profile %s configures %s as a port of another interface", p.path, d.Name)
 	case p.device == "" && !p.isIfcfg() && !isConnected:
-		return nil, fmt.Errorf("%s may belong to a different NIC", p.path)
+		return nil, fmt.Errorf("the profile %s may belong to a different NIC", p.path)
 	case !isConnected && !d.isUnused():
 		return nil, fmt.Errorf("%s is in use, but the profile %s is not active on it", d.Name, p.path)
 	}
@@ -231,7 +231,8 @@ func settingsFor(d device, p profile, changes []Change) (settings string, err er
 			case method == "", method == "disabled" && a.Is4(), d.isUnused():
 				settings += fmt.Sprintf(" ipv%s.method manual", familyOf(a))
 			default: // another method could drop addresses, and DHCP without a lease could make the profile fail
-				return "", fmt.Errorf("%s sets ipv%s.method to %s, but the interface has no lease", p.path, familyOf(a), method)
+				return "", fmt.Errorf("the profile %s sets ipv%s.method to %s rather than manual, and the interface has no DHCP lease",
+					p.path, familyOf(a), method)
 			}
 			settings += fmt.Sprintf(" +ipv%s.addresses %s", familyOf(a), c.Add)
 		}

@@ -66,7 +66,7 @@ func LeftAfterDestroy(v *view.View, names []string) []string {
 			}
 		}
 		left = append(left, howto.Join(
-			fmt.Sprintf("Never start the other nodes' guests on %s, even though it still has their configuration files.", name),
+			fmt.Sprintf("Node %s still has the configuration files of the other nodes' guests. Never start those guests on it.", name),
 			howto.Step(fmt.Sprintf("On %s, review the other nodes' directories and then delete them", name), ssh.Quote(remove...))))
 	}
 	return append(left,

@@ -102,7 +102,8 @@ func (p *placement) placeHAGuests(name string) {
 		case isRunning && (managed.IsFrozen() || managed.State == "error"):
 			fate := p.moving(g, name)
 			fate.IsHA = true
-			p.Guests = append(p.Guests, staying(fate, risk.Stuck, "the guest is running, but its HA state is "+managed.State))
+			p.Guests = append(p.Guests, staying(fate, risk.Stuck,
+				"the guest is running in HA state "+managed.State+", which prevents migration"))
 		}
 	}
 }
@@ -115,7 +116,7 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) r
 		fate.To = choices[0]
 	}
 	if rule != "" {
-		return staying(fate, risk.Stuck, rule+" does not allow any other node")
+		return staying(fate, risk.Stuck, rule+" does not allow any other node to run the guest")
 	}
 	if !g.IsKnown {
 		return fate
@@ -193,7 +194,7 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 	case !slices.Contains(p.v.WritableMembers(), from):
 		return "", from + " has no quorum"
 	case slices.Contains(p.offNetwork, from):
-		return "", from + " has no address or multiple addresses in the migration network, so the guest could not migrate back"
+		return "", from + " does not have exactly one address in the migration network, so the guest could not migrate back"
 	}
 	if p.hasLocalDisks(g.GuestConfig) && !p.stop.WithLocalDisks {
 		return "", needsLocalDisks

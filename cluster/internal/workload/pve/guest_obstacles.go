@@ -183,7 +183,7 @@ func (s *Site) whatHinders(g RunningGuest, from *Host, name string, isHA bool) s
 	case missing != "":
 		return missing
 	case slices.Contains(s.offNetwork, name):
-		return name + " has no address or multiple addresses in the migration network"
+		return name + " does not have exactly one address in the migration network"
 	case noLogin != "":
 		return noLogin
 	case forbidden != "":

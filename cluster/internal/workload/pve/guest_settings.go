@@ -18,7 +18,7 @@ const (
 	isInsideOnly = "this setting only takes effect inside the guest"
 	isLimit      = "this setting is a limit and does not reserve any resources"
 	isNotAtStart = "this setting does not affect starting or migrating the guest"
-	isOfDevice   = "the device is checked as a whole"
+	isOfDevice   = "checking the device also covers this option"
 )
 
 // harmless has, for each reason, names that are separated by spaces.

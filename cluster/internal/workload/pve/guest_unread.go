@@ -154,7 +154,8 @@ func (d *guestUnknowns) checkInheritedMTUs() {
 		names := d.targetsWhere(func(h *Host) bool { return h.mtus[nic.bridge] > 0 && h.mtus[nic.bridge] < d.from.mtus[nic.bridge] })
 		inherits := nic.bytes == 1 || nic.bytes == 0 && inheritsByDefault
 		if inherits && len(names) > 0 {
-			d.add("Set the same MTU for the bridge on all nodes.", "%s may have inherited its MTU from bridge %s, which has a smaller MTU on %s",
+			d.add("Set the same MTU for the bridge on all nodes.",
+				"%s may be using the MTU of bridge %s on this node, and that bridge has a smaller MTU on %s",
 				d.guest.ID, nic.bridge, text.ShortList(names))
 		}
 	}

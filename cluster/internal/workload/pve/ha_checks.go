@@ -57,7 +57,7 @@ func CheckHAStop(v *view.View, ps *problem.Problems, n *view.Node) {
 		ps.Add(problem.CodeFence, n.Name, howto.Join(
 			"Wait a few seconds and try again.",
 			howto.Step("If the problem persists, restart pmxcfs on the node", "systemctl restart pve-cluster")),
-			"pve-ha-lrm cannot release the watchdog because /etc/pve is read-only: corosync has quorum, but pmxcfs does not have it yet")
+			"pve-ha-lrm cannot release the watchdog because /etc/pve is read-only: pmxcfs has not yet detected that corosync has quorum")
 	case !p.Writable || !v.IsQuorate() || !hasMaster:
 		ps.Add(problem.CodeFence, n.Name, "Restore quorum, and make sure that pve-ha-crm is running on at least one node.",
 			"pve-ha-lrm cannot release the watchdog unless the cluster has quorum and pve-ha-crm is running to freeze the guests")
@@ -90,7 +90,7 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha HAState) bool {
 	case ha.ignoresGuestsOf(n.Name) && !ha.IsChanging:
 	case len(pinned) > 0:
 		ps.Add(problem.CodeFence, n.Name, howToUnpin(n, pinned[0]),
-			"pve-ha-lrm cannot stop until all guests have moved: the node is in maintenance mode, but HA found no target for %s",
+			"pve-ha-lrm cannot stop in maintenance mode until all guests have left the node, and HA has found no target node for %s",
 			problem.AndList(GuestIDs(pinned)))
 	case p.LRM != lrmIdle && !isOnCourse(p):
 		ps.Add(problem.CodeFence, n.Name, "Wait for the state change to finish (see ha-manager status).",
@@ -109,7 +109,7 @@ func isOnCourse(p *node.PVE) bool {
 
 func howToUnpin(n *view.Node, g Guest) string {
 	return howto.Join(
-		"Change the guest's HA rules to allow another node.",
+		"Change the guest's HA rules so that it can run on another node.",
 		howto.Step("Alternatively, stop the guest", view.CommandOnNode(n, "ha-manager set "+g.ID+" --state stopped")),
 		howto.Step("You can also disable maintenance mode", howToEndMaintenance(n, n.Name)))
 }

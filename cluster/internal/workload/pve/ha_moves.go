@@ -120,9 +120,11 @@ func (s *Site) crowdedOut(id string) risk.Risk {
 	rule := s.rules.describeRules(id)
 	return risk.Risk{
 		Code: problem.CodeNotKnown, Subject: id, IsUnknown: true,
-		Message: fmt.Sprintf("after the other guests have moved, guest %s may have no node to run on because of %s", id, rule),
+		Message: fmt.Sprintf("after the other guests have moved, %s may leave guest %s with no node to run on", rule, id),
 		Remedy:  howToRelax(rule),
 	}
 }
 
-func howToRelax(rule string) string { return fmt.Sprintf("Change %s to allow another node.", rule) }
+func howToRelax(rule string) string {
+	return fmt.Sprintf("Change %s so that the guest can run on another node.", rule)
+}

@@ -54,7 +54,7 @@ var (
 	replicationSettings = fileSettings{risk.Settings{
 		Kind: "setting", Modelled: []string{"type", "target", "schedule", "disable", "remove_job"},
 		Harmless: map[string]string{
-			"comment": onlyAComment, "source": "the source is updated when the guest moves",
+			"comment": onlyAComment, "source": "the job's source node is updated when the guest moves",
 			"rate": "the rate limit is reflected in the replica's age",
 		},
 	}, map[string][]string{"type": {"local"}, "remove_job": {"local", "full"}}}

@@ -157,7 +157,7 @@ func (all Comparisons) WhatARestartRisks(name string) string {
 	case c.err != nil && !errors.Is(c.err, ErrNoShell):
 		return "failed to compare the node's pmxcfs database with the cluster's: " + c.err.Error()
 	case len(c.settings) > 0:
-		return "missing from the cluster's /etc/pve: " + c.settings.String()
+		return "the node has settings that are missing from the cluster's /etc/pve: " + c.settings.String()
 	}
 	return ""
 }

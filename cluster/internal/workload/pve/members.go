@@ -196,7 +196,9 @@ func (m *member) findUnconfigured(name string) (faults []Fault) {
 		f := Fault{Code: problem.CodeGuests, Node: name}
 		if file := m.unconfigured[id]; file != "" {
 			home := path.Base(path.Dir(path.Dir(file)))
-			f.Message = fmt.Sprintf("%s is running on this node, but its configuration belongs to %s, which could start a second copy", id, home)
+			f.Message = fmt.Sprintf(
+				"%s is running on this node, but its configuration belongs to %s, so that node could start a second copy of the guest",
+				id, home)
 			f.Remedy = howto.Join(
 				fmt.Sprintf("Make sure that this is the same guest, and that it is not running on %s.", home),
 				howto.Step("Only then, move the configuration file back by running this command on "+name,

@@ -292,7 +292,7 @@ func (l *Leftovers) knownHosts(file, node string) {
 		l.noteRemaining(node,
 			howto.Join(
 				howto.Step("On "+l.on+", remove the node's host key entries", ssh.Quote("ssh-keygen", "-f", "/etc/pve/"+file, "-R", node)),
-				"Repeat the command with each of the node's addresses after -R."),
+				"Repeat the command for each of the node's addresses, passing the address to -R."),
 			"/etc/pve/%s contains the node's host key under a hashed name (%s)", file, problem.CountOf(hashed, "line"))
 	}
 	l.removeLines(file, node, "the host keys in known_hosts", func(line string) bool {

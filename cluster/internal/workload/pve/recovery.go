@@ -148,17 +148,17 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 			"Bring another node back into service (see ha-manager status).")
 		return
 	case !slices.Contains(r.lost, from):
-		r.addGuestUnknown(g.ID, seeHAStatus, "HA expects %s on %s, but the guest is running on another node", g.ID, from)
+		r.addGuestUnknown(g.ID, seeHAStatus, "HA expects %s to be on %s, but the guest is running on another node", g.ID, from)
 		return
 	case to == "":
 		rule := r.rules.describeRules(g.ID)
-		r.addStoppedGuest(g.ID, rule+" does not allow any other node", howToRelax(rule))
+		r.addStoppedGuest(g.ID, rule+" does not allow any other node to run the guest", howToRelax(rule))
 		return
 	case r.mayBeCrowdedOut(g.ID, r.lost, r.online): // lost nodes are fenced in any order
 		r.AddRisk(r.crowdedOut(g.ID))
 	case slices.ContainsFunc(r.rules.together[g.ID], func(id string) bool { return cmp.Or(r.targets[id], to) != to }):
 		r.addGuestUnknown(g.ID, "List all guests that must stay together in a single HA rule.", // HA does not merge all chains of rules
-			"%s must run together with other guests, but HA will start them on different nodes and may then migrate them again", g.ID)
+			"HA rules require %s to run with other guests, but HA will first start them on different nodes and may then migrate them", g.ID)
 	}
 	move := risk.Move{ID: g.ID, From: from, To: to, ReplicaSeconds: r.oldestReplica(g, from, []string{to})}
 	if !r.hasBasicScheduler() && len(choices) > 1 {
@@ -173,7 +173,8 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 	}
 	for _, other := range choices {
 		if reason, remedy := r.whatKeepsDown(g, other); reason != "" {
-			r.addGuestUnknown(g.ID, remedy, "HA may also select %s for %s, but the guest cannot start on that node: %s", other, g.ID, reason)
+			r.addGuestUnknown(g.ID, remedy, "HA may also select %s as the target for %s, but the guest cannot start on that node: %s",
+				other, g.ID, reason)
 		}
 	}
 	for _, risk := range r.StartRisks(g, choices) {

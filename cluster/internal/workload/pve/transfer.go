@@ -68,7 +68,7 @@ func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Fa
 	switch {
 	case f.PVE.Conf.Exists:
 		ps.Add(problem.CodeGuests, f.Node,
-			howto.Step("If the node is alone in its cluster or has been removed from it, first run this on the node to make it standalone",
+			howto.Step("If the node has no peers or was removed from its cluster, first make it standalone by running this on the node",
 				HowToLeaveByHand(j.All)),
 			"--keep-guests requires a standalone node, but %s exists", node.PVEConfPath)
 	case d.unread[f.Node] != nil, d.own[f.Node] == nil, d.cluster == nil:

@@ -40,7 +40,7 @@ func (t *transfer) checkFirewall() {
 		t.refuse(howto.Join(
 			howto.Step("On "+t.member+", check that the cluster's rules do not lock you out, then enable the firewall", setOption+" 1"),
 			howto.Step("If the guests do not need a firewall, disable it on "+t.machine.Node+" instead", setOption+" 0")),
-			"the firewall protects %s on this node, but it is disabled in the cluster", guests)
+			"the firewall protects %s now, but would stop doing so after the join because the cluster's firewall is disabled", guests)
 	case own.isEnabled() && t.usesNftables(t.own) != t.usesNftables(t.cluster): // running guests are wired for one of the two
 		t.refuse(howto.Join(
 			fmt.Sprintf("On %s, create the directory /etc/pve/nodes/%s and copy the joining node's host.fw into it.", t.member, t.home),

@@ -167,7 +167,8 @@ func howToTestConfig(m *machine, result configResult) string {
 
 func (c *comparison) addRejection(m *machine, result configResult) {
 	if strings.Contains(result.rejection, "Read-only file system") {
-		c.add(unchecked, howToTestConfig(m, result), "cannot run %s on %s without write access: %s", result.name, m.name, result.rejection)
+		c.add(unchecked, howToTestConfig(m, result), "cannot run %s on %s because the test requires write access: %s",
+			result.name, m.name, result.rejection)
 		return
 	}
 

@@ -185,6 +185,6 @@ func (c *comparison) checkBinding(a netip.Addr) {
 		}
 	case c.here.bindsNonlocal && !c.there.bindsNonlocal && !slices.Contains(c.earlier, provider):
 		c.add(mayFail, fmt.Sprintf("Enable net.ipv4.ip_nonlocal_bind on %s to match %s.", c.there.name, c.here.name),
-			"the service listens on %s, but ip_nonlocal_bind is disabled", a)
+			"the service may be unable to listen on %s because ip_nonlocal_bind is disabled", a)
 	}
 }

@@ -197,7 +197,8 @@ func (c *comparison) checkUserID(n need) {
 	there, _, _ := strings.Cut(c.there.identity(n.name), "(")
 	if here != "" && there != "" && here != there && c.follows(mountAgents) {
 		c.add(mayFail, "Give user "+n.name+" the same uid on all nodes.",
-			"the storage is shared, but user %s has different ids (%s on %s, %s on %s)", n.name, there, c.there.name, here, c.here.name)
+			"user %s may not own its files on shared storage because its uid differs (%s on %s, %s on %s)",
+			n.name, there, c.there.name, here, c.here.name)
 	}
 }
 

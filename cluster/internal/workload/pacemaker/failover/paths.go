@@ -90,7 +90,7 @@ func (c *comparison) checkPath(n need) {
 		c.addMissing(need{}, "automount "+c.here.automountOf(ownName))
 	case here.spaced != "" && here.spacedSum != there.spacedSum && ownName == n.name:
 		c.add(mayFail, fmt.Sprintf("Compare %q on %s and %s.", here.spaced, c.here.name, c.there.name),
-			"%q is missing or contains different files", here.spaced)
+			"path %q is missing, or its contents differ between the nodes", here.spaced)
 	case !there.exists():
 		c.checkMissingPath(n, here)
 	case !there.isProgram() && (n.isProgram || here.isProgram() && n.parameter != "" && !isConfiguration(n.name)):

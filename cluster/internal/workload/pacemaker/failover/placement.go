@@ -16,7 +16,7 @@ import (
 var resourceClasses = risk.Settings{
 	Kind:     "resource class",
 	Modelled: []string{"ocf", "systemd", "lsb", "service"},
-	Harmless: map[string]string{"stonith": "fencing is checked separately", "nagios": "only monitors another resource"},
+	Harmless: map[string]string{"stonith": "fencing is checked separately", "nagios": "a Nagios resource only monitors another resource"},
 }
 
 // changingAttributes has the attributes that are not in the configuration. Those of attributeAgents are known under any name.
@@ -24,10 +24,10 @@ var changingAttributes = risk.Settings{
 	Kind:     "node attribute",
 	Modelled: []string{"#is_dc"},
 	Harmless: map[string]string{
-		"#health*":     "depends only on the state of the local node",
-		"ethmonitor-*": "depends only on the state of the local node",
-		"fail-count-*": "counts only failures on the local node",
-		"runs_[eE]*":   "SAP uses this attribute to fail the enqueue server over to its replica",
+		"#health*":     "this attribute depends only on the state of the local node",
+		"ethmonitor-*": "this attribute depends only on the state of the local node",
+		"fail-count-*": "this attribute only counts failures on the local node",
+		"runs_[eE]*":   "SAP uses this attribute to move the enqueue server to the node that has its replica",
 	},
 }
 
@@ -227,7 +227,7 @@ func (j *judge) judgePromotions() {
 		}
 		if slices.Contains(trustingAgents, r.Type) && j.isDetached(r, m.To[0]) {
 			j.addUnknown(problem.CodeNotKnown, r.ID, "Fix replication, and make sure that the clone has notify=true.",
-				"%s may be missing data on %s: no connection from the standby to the primary was found", r.ID, m.To[0])
+				"%s may be missing data on %s: the standby does not appear to be connected to the primary", r.ID, m.To[0])
 		}
 	}
 }

@@ -69,6 +69,6 @@ func (j *judge) judgeSynchronousStandbys(r *resource) {
 		j.addUnknown(problem.CodeNotKnown, r.ID, howToRetry, "cannot tell whether %s requires a synchronous standby: %v", r.ID, err)
 	} else if spare < 0 {
 		j.addUnknown(problem.CodeOwnQuorum, r.ID, "Add a standby, or change synchronous_standby_names.",
-			"%s would have too few synchronous standbys to commit transactions, unless it has a standby outside Pacemaker", r.ID)
+			"%s would have too few synchronous standbys to commit transactions, unless another standby is running outside Pacemaker", r.ID)
 	}
 }

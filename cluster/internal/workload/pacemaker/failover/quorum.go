@@ -123,7 +123,8 @@ func (j *judge) judgeQuorum(r *resource) {
 	case !j.IsCrash || j.bootstrapsAlone(r):
 	case j.mentions(r, "weights"):
 		j.addUnknown(problem.CodeOwnQuorum, r.ID, "Check pc.weight, pc.ignore_sb and pc.ignore_quorum in wsrep_provider_options.",
-			"cannot tell whether %s would keep Galera quorum on %s: its options change how votes are counted", r.ID, problem.AndList(j.is[r.ID]))
+			"cannot tell whether %s would keep Galera quorum on %s: its provider options change how votes are counted",
+			r.ID, problem.AndList(j.is[r.ID]))
 	case 2*len(left) == len(before) && len(before) == j.countConfigured(r):
 		j.addUnknown(problem.CodeOwnQuorum, r.ID, howToAddMembers(r),
 			"%s would lose Galera quorum on %s, unless an arbitrator is running outside Pacemaker", r.ID, problem.AndList(j.is[r.ID]))

@@ -104,7 +104,7 @@ func (s *Site) AddEvidence(e *risk.Effects) {
 		if s.byID[primitiveID(m.ID)] == nil {
 			continue
 		}
-		e.AddUntested("actual resource starts")
+		e.AddUntested("actual resource startup")
 		isAutomounted := func(n need) bool { return n.kind == aPath && s.machines[m.To].automountOf(n.name) != "" }
 		if slices.ContainsFunc(s.needs[placed{primitiveID(m.ID), m.To}], isAutomounted) {
 			e.AddUntested("automounts")
@@ -272,10 +272,12 @@ func (j *judge) judgeProviders(r *resource, node string) {
 		switch i := slices.IndexFunc(providers, func(id string) bool { return slices.Contains(j.is[id], node) }); {
 		case i < 0 && (ran || j.arrives(r.ID, node)):
 			j.addUnknown(problem.CodeCannotFailOver, r.ID, remedy,
-				"%s may not work on %s: it requires %s, but %s would not be running on that node", r.ID, node, what, providers[used])
+				"%s may not work on %s: it requires %s, and the resource that provides it (%s) would not be running on that node",
+				r.ID, node, what, providers[used])
 		case i >= 0 && !ran && j.arrives(r.ID, node) && !slices.Contains(j.layout.Predecessors(r.ID), providers[i]):
 			j.addUnknown(problem.CodeCannotFailOver, r.ID, remedy,
-				"%s may not work on %s: it requires %s, but may start before %s has provided it", r.ID, node, what, providers[i])
+				"%s may not work on %s: it requires %s, but no constraint makes it start after resource %s, which provides it",
+				r.ID, node, what, providers[i])
 		}
 	}
 	for _, n := range j.needs[placed{r.ID, here.name}] {
