@@ -96,7 +96,7 @@ func TestARunningGuestThatHADoesNotMoveIsNotOverlooked(t *testing.T) {
 		mentions(t, "ok-to-stop", s.okToStop(t, "n2"), "vm:100")
 		for _, command := range []string{"reboot", "stop --poweroff", "drain", "park"} {
 			_, err := s.plan(t, command, "n2", asUsual)
-			mentions(t, command, err, "the guest is running, but its HA state is "+state)
+			mentions(t, command, err, "the guest is running in HA state "+state)
 		}
 	}
 }

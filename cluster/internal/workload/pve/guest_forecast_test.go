@@ -183,7 +183,7 @@ func TestWhatHADoesWithItsGuests(t *testing.T) {
 		{file: "vm:1\nscsi0: few:a", want: "live", doubt: "storage few is not available on n2"},
 		{file: "vm:1\nmemory: 9000", want: "live", doubt: "no other node has the required 9000 MiB"},
 		{file: "vm:1\n", files: rule("node-affinity: pin\n\tnodes n1\n\tresources vm:1\n\tstrict 1\n"),
-			want: "stuck HA rule pin does not allow any other node"},
+			want: "stuck HA rule pin does not allow any other node to run the guest"},
 		{file: "vm:1\n", files: rule("node-affinity: pin\n\tdisable 1\n\tnodes n1\n\tresources vm:1\n\tstrict 1\n"), want: "live"},
 		{file: "vm:1\n", files: rule("node-affinity: like\n\tnodes n1\n\tresources vm:1\n"), want: "live"},
 		{file: "vm:1\nscsi0: few:a", files: rule("node-affinity: like\n\tnodes n2:5,n3:1\n\tresources vm:1\n"),
@@ -191,11 +191,11 @@ func TestWhatHADoesWithItsGuests(t *testing.T) {
 		{file: "vm:1\n", files: rule("resource-affinity: far\n\taffinity negative\n\tresources vm:1,vm:8\n"), want: "live n3"},
 		{
 			file: "vm:1\n", files: rule("resource-affinity: far\n\taffinity negative\n\tresources vm:1,vm:8,vm:9\n"),
-			want: "stuck HA rule far does not allow any other node",
+			want: "stuck HA rule far does not allow any other node to run the guest",
 		},
 		{
 			file: "vm:1\n", files: texts{"ha/groups.cfg": "group: one\n\tnodes n1\n\trestricted 1\n", haResourcesFile: "vm: 1\n\tgroup one\n"},
-			want: "stuck HA group one does not allow any other node",
+			want: "stuck HA group one does not allow any other node to run the guest",
 		},
 	} {
 		files := texts{managerStatusFile: fmt.Sprintf(status, c.file[:len("vm:1")])}

@@ -263,9 +263,9 @@ func TestHAThatCannotComeToRestStandsAgainstAStop(t *testing.T) {
 		{"a guest that cannot leave", func(_ *cluster.View, f *cluster.Facts) {
 			f.PVE.Files["ha/manager_status"] = `{"node_request":{"n3":{"maintenance":1}},"node_status":{"n3":"maintenance"},` +
 				`"service_status":{"vm:101":{"node":"n3","state":"started","maintenance_node":"n3"}}}`
-		}, "no target for vm:101"},
+		}, "no target node for vm:101"},
 		{"being stopped", func(_ *cluster.View, f *cluster.Facts) { f.PVE.LRMMode = "restart" }, "is in transition"},
-		{"pmxcfs that cannot be written", func(_ *cluster.View, f *cluster.Facts) { f.PVE.Writable = false }, "pmxcfs does not have it yet"},
+		{"pmxcfs that cannot be written", func(_ *cluster.View, f *cluster.Facts) { f.PVE.Writable = false }, "pmxcfs has not yet detected"},
 		{"no master", func(v *cluster.View, _ *cluster.Facts) {
 			for _, n := range v.Nodes {
 				delete(n.Facts.Units, "pve-ha-crm")

@@ -61,7 +61,7 @@ func TestPurgeRemovesWhatNamesTheNode(t *testing.T) {
 			"Review the entries with options in /etc/pve/priv/authorized_keys, and remove any that are no longer needed.",
 		"/etc/pve/priv/known_hosts contains the node's host key under a hashed name (1 line); " +
 			"On n1, remove the node's host key entries: ssh-keygen -f /etc/pve/priv/known_hosts -R n3; " +
-			"Repeat the command with each of the node's addresses after -R.",
+			"Repeat the command for each of the node's addresses, passing the address to -R.",
 		"storage own is restricted to this node; On n1, remove the storage if it is no longer needed: pvesm remove own",
 		"storage odd still lists this node (nodes n1 n3); Remove the node from /etc/pve/storage.cfg manually.",
 	}
@@ -144,7 +144,7 @@ func TestWhatANodeLeavesIsTold(t *testing.T) {
 			"Remove the line for n3 from /etc/pve/priv/authorized_keys.",
 		"/etc/pve/priv/known_hosts contains the node's host key under a hashed name (1 line); " +
 			"On n1, remove the node's host key entries: ssh-keygen -f /etc/pve/priv/known_hosts -R n3; " +
-			"Repeat the command with each of the node's addresses after -R.",
+			"Repeat the command for each of the node's addresses, passing the address to -R.",
 		"/etc/pve/priv/known_hosts still contains 2 lines for this node; Remove the lines for n3 from /etc/pve/priv/known_hosts.",
 		"replication job 100-0 still has this node as its target; On n1, delete the replication job: pvesr delete 100-0 --force",
 		"storage tank still lists this node; On n1, remove the node from the storage: pvesm set tank --nodes n1,n2",
