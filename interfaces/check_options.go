@@ -18,7 +18,7 @@ const (
 var optionCodes = []CodeInfo{
 	{CodeBadValue, Bad, "an option has an invalid value, or a comment after its value"},
 	{CodeUnknownOption, Warning, "an option name appears to be misspelled"},
-	{CodeNoAddress, Warning, "a static interface has no address; this is an error if it causes ifupdown or Proxmox VE to fail on the node"},
+	{CodeNoAddress, Warning, "a static interface has no address (an error on nodes where ifupdown or Proxmox VE cannot handle that)"},
 }
 
 // bondModes are the modes of a bond, in the order of their numbers.
