@@ -197,7 +197,7 @@ func (r *run) checkOutages(name string, w crm.Wait, s *crm.State) error {
 func strandedError(name string, down []string) error {
 	return &problem.NodeError{Node: name, Code: problem.CodeResource,
 		Remedy: howto.Step("Check the placement scores of the resources on any member", "crm_simulate --live-check --show-scores"),
-		Err:    fmt.Errorf("Pacemaker unexpectedly did not start %s on any other node", problem.AndList(down))}
+		Err:    fmt.Errorf("contrary to the plan, Pacemaker did not start %s on any other node", problem.AndList(down))}
 }
 
 func waitRemedy(w crm.Wait) string {
