@@ -89,7 +89,7 @@ func (p *player) wasOutOfReach(a *Admin, r *request, m *Machine) bool {
 	_, tookPart := a.saw[m.name]
 	if r.plan != nil {
 		isSkipped := func(note cluster.Problem) bool {
-			return note.Node == m.name && note.Code == problem.CodeNoRunning
+			return note.Node == m.name && note.Code == problem.CodeNoRunning && strings.HasPrefix(note.Message, "skipping")
 		}
 		tookPart = slices.Contains(r.plan.NodeNames(), m.name) && !slices.ContainsFunc(r.plan.Notes, isSkipped)
 	}

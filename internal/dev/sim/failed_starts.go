@@ -70,13 +70,12 @@ func (p *player) judgeServiceBack(err error) {
 	case app.broken == 0 || app.runsOn != 0:
 	case hasHadOnly(NoStart):
 		p.Trouble("app is left down, beside the node that has run it")
-	case hasHadOnly(NoStart, Fail, Cut, Full) && (err == nil || !isAboutApp(cluster.ProblemsOf(err)[0])):
+	case hasHadOnly(NoStart, Fail, Cut, Full) && (err == nil || !saysAppIsDown(cluster.ProblemsOf(err)[0])):
 		p.Trouble("app is down, and the message does not begin with that")
 	}
 }
 
-// isAboutApp reports whether a problem says that the resource app is down in the whole cluster.
-func isAboutApp(said cluster.Problem) bool {
-	isOutage := said.Code == problem.CodeResource || said.Code == problem.CodeHAGuest
-	return isOutage && said.Node == "" && slices.Contains(strings.Fields(said.Message), "app")
+// saysAppIsDown reports whether a problem says that the resource app is down in the whole cluster.
+func saysAppIsDown(said cluster.Problem) bool {
+	return said.Code == problem.CodeResource && said.Node == "" && strings.HasPrefix(said.Message, "app is down")
 }
