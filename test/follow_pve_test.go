@@ -112,9 +112,7 @@ func (s pveSite) followDoctor(at, subject string, way direction) (hasActed bool)
 			todo = choose(todo, way)
 		}
 		if c.Command != "" && (c.Code == "half-done" || way == inward || len(todo) == 0) {
-			for i, line := range strings.Split(c.Command, "\n") {
-				todo = slices.Insert(todo, i, advice{at, line})
-			}
+			todo = slices.Insert(todo, 0, advice{at, c.Command})
 		}
 		if len(todo) == 0 {
 			s.t.Fatalf("doctor has no command for: %s", c.Message)

@@ -78,7 +78,7 @@ func causeOf(p problem.Problem) sameCause {
 	switch {
 	case p.Code == problem.CodeUnfinished:
 	case cause.hasNode:
-		cause.remedy = strings.ReplaceAll(strings.Join(howto.Sentences(p.Remedy), "\n"), p.Node, "")
+		cause.remedy = howto.Outline(p.Remedy, p.Node)
 	default:
 		cause.remedy = p.Remedy
 	}

@@ -13,6 +13,8 @@ package howto
 import (
 	"slices"
 	"strings"
+
+	"clusterctl/internal/text"
 )
 
 // indent marks a line as a command.
@@ -87,6 +89,12 @@ func Sentences(remedy string) []string {
 		sentences = append(sentences, item.Sentence)
 	}
 	return sentences
+}
+
+// Outline returns the sentences of a remedy without the name of the node that it is for. Nodes whose remedies have the same
+// outline need the same steps.
+func Outline(remedy, node string) string {
+	return text.WithoutWord(strings.Join(Sentences(remedy), "\n"), node)
 }
 
 // OneLine returns a remedy on one line, for an error string or a log.

@@ -13,6 +13,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/secret"
+	"clusterctl/internal/text"
 )
 
 // Cause is one thing to fix in an unhealthy cluster, with its evidence. Its JSON is that of
@@ -25,7 +26,7 @@ type Cause struct {
 	Message  string           `json:"message"`
 	Evidence []string         `json:"evidence"` // log lines and other observations
 	Remedy   string           `json:"remedy"`   // in words
-	Command  string           `json:"command"`  // what fixes it without risk to quorum or data, one command per line; "": there is none
+	Command  string           `json:"command"`  // a command line that fixes it without risk to quorum or data; "": there is none
 
 	remedy   string // becomes Remedy
 	command  string // becomes Command
@@ -235,9 +236,7 @@ func groupCauses(causes []*Cause) (groups [][]*Cause) {
 
 // hasSameSteps reports whether two remedies differ only in their commands and in the name of their node.
 func (c *Cause) hasSameSteps(o *Cause) bool {
-	return slices.EqualFunc(howto.Sentences(c.remedy), howto.Sentences(o.remedy), func(own, other string) bool {
-		return own == other || strings.ReplaceAll(own, c.Node, "") == strings.ReplaceAll(other, o.Node, "")
-	})
+	return howto.Outline(c.remedy, "") == howto.Outline(o.remedy, "") || howto.Outline(c.remedy, c.Node) == howto.Outline(o.remedy, o.Node)
 }
 
 // canShareCommand reports whether one command line serves both causes. Scripts run Cause.Command, so it is never a list.
@@ -299,13 +298,7 @@ func (c *Cause) accountsFor(p problem.Problem) bool {
 		return false
 	}
 	return p.Node == "" || len(c.nodes) == 0 || slices.Contains(c.nodes, p.Node) ||
-		slices.ContainsFunc(c.nodes, func(n string) bool { return hasWord(p.Message, n) })
-}
-
-// hasWord reports whether a message has a word, such as the name of a node, whatever punctuation is around it.
-func hasWord(text, word string) bool {
-	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \n,;:()+|\"'`", r) })
-	return slices.Contains(words, word) || slices.Contains(words, word+".")
+		slices.ContainsFunc(c.nodes, func(n string) bool { return text.HasWord(p.Message, n) })
 }
 
 // causeOfProblem makes a cause of a problem that no other cause explains.
