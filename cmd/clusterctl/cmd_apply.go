@@ -122,7 +122,7 @@ func (a *app) applyOver(ctx context.Context, conn *cluster.Connector, seeds []no
 				shown, unseen = append(shown, w), append(unseen, w)
 			}
 		}
-		for _, w := range withoutRepeats(unseen) {
+		for _, w := range a.withoutRepeats(unseen) {
 			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.Remedy)
 		}
 	}

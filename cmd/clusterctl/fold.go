@@ -51,7 +51,7 @@ func (a *app) foldProblems(ps problem.Problems) problem.Problems {
 		for _, p := range alike {
 			remedies = append(remedies, p.Remedy)
 		}
-		first.Remedy = sharedRemedy(remedies)
+		first.Remedy = a.sharedRemedy(remedies)
 	})
 }
 
@@ -72,7 +72,7 @@ func (a *app) foldCauses(causes []cluster.Cause) []cluster.Cause {
 			remedies = append(remedies, c.Remedy)
 			commands = append(commands, c.Command)
 		}
-		first.Remedy = sharedRemedy(remedies)
+		first.Remedy = a.sharedRemedy(remedies)
 		first.Command = howto.Join(commands...)
 	})
 }

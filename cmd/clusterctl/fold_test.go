@@ -86,6 +86,17 @@ func TestWhatIsTheSameOn32NodesIsSaidOnce(t *testing.T) {
 	}
 }
 
+func TestVerboseErrorsHaveTheCommandForEachOf32Nodes(t *testing.T) {
+	a, out := printingApp(true)
+	a.streams.Unfolded = true
+	a.printProblems(of32(func(name string, _ bool) problem.Problem {
+		return problem.Problem{Severity: problem.Error, Node: name, Message: "down", Remedy: howto.Step("Start it", "start "+name)}
+	}))
+	if got := strings.Count(out.String(), "start n"); got != 32 {
+		t.Errorf("got %d commands, want 32:\n%s", got, out)
+	}
+}
+
 func TestAFindingOnAFewNodesIsPrintedOnceWithEachNodesCommand(t *testing.T) {
 	stopped := func(nodes []string) (ps problem.Problems) {
 		for _, name := range nodes {

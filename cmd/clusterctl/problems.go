@@ -14,7 +14,7 @@ import (
 // different nodes that follow each other share a remedy that is the same.
 func (a *app) printProblems(ps problem.Problems) {
 	w := a.streams.Wrapping(a.streams.Err)
-	ps = withoutRepeats(ps.WithCommands(a.complete))
+	ps = a.withoutRepeats(ps.WithCommands(a.complete))
 	for i, p := range ps {
 		text := withNode(p.Node, a.withName(p.Message))
 		word := "error"
@@ -32,7 +32,7 @@ func (a *app) printProblems(ps problem.Problems) {
 
 // withoutRepeats returns the problems with each cause once, for people to read. Nodes that have the same
 // problem are named together. Lines of a node's log are shown only once.
-func withoutRepeats(ps problem.Problems) problem.Problems {
+func (a *app) withoutRepeats(ps problem.Problems) problem.Problems {
 	var unique problem.Problems
 	for _, alike := range lists.GroupBy(ps, causeOf) {
 		p := alike[0]
@@ -43,7 +43,7 @@ func withoutRepeats(ps problem.Problems) problem.Problems {
 		}
 		// The remedies for an open operation name different nodes, but any of them ends it everywhere.
 		if p.Code != problem.CodeUnfinished {
-			p.Remedy = sharedRemedy(remedies)
+			p.Remedy = a.sharedRemedy(remedies)
 		}
 		p.Node = problem.NamesOrCount(nodes)
 		if len(nodes) > cli.MostUnfolded && p.Remedy != alike[0].Remedy { // the admin has to repeat it for each of them
@@ -86,9 +86,9 @@ func causeOf(p problem.Problem) sameCause {
 }
 
 // sharedRemedy returns one remedy for several nodes that have the same problem. For many nodes, it shows only the
-// commands of the first.
-func sharedRemedy(remedies []string) string {
-	if len(lists.SortedSet(remedies)) > cli.MostUnfolded {
+// commands of the first, except with -v.
+func (a *app) sharedRemedy(remedies []string) string {
+	if a.streams.Folds(len(lists.SortedSet(remedies))) {
 		return howto.Join(remedies[0], "Repeat this for each of the other nodes.")
 	}
 	return howto.Merge(remedies...)
