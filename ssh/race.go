@@ -185,22 +185,29 @@ func mostTellingFailure(t Target, failed []*DialError) *DialError {
 	return cause
 }
 
-// causeRank is higher the more the user needs to see a failure. A rejected host key or login, also that of a jump host, outranks
-// a timeout at any stage.
+// The more the user needs to see a failure, the higher its rank.
+const (
+	rankCanceled       = iota // another attempt has ended this one
+	rankNoAnswer              // a failed TCP connection, or a timeout at any stage
+	rankRepeatedLogin         // the first rejection has the details
+	rankRejected              // a host key or a login, also that of a jump host
+	rankChangedHostKey        // may be an attack
+)
+
 func (e *DialError) causeRank() int {
 	switch {
 	case errors.Is(e.Err, ErrHostKeyChanged):
-		return 4
-	case errors.Is(e.Err, errRepeatedLogin): // the first refusal has the details
-		return 2
+		return rankChangedHostKey
+	case errors.Is(e.Err, errRepeatedLogin):
+		return rankRepeatedLogin
 	case errors.Is(e.Err, ErrAuth), errors.Is(e.Err, ErrUnknownHostKey):
-		return 3
-	case errors.Is(e.Err, context.Canceled): // another attempt has ended this one
-		return 0
+		return rankRejected
+	case errors.Is(e.Err, context.Canceled):
+		return rankCanceled
 	case e.Stage.stageRank() >= StageHostKey.stageRank() && !errors.Is(e.Err, ErrTimeout):
-		return 3
+		return rankRejected
 	}
-	return 1
+	return rankNoAnswer
 }
 
 // connectRank orders failed TCP connections. A refusal shows that the host is up. A failure from a jump host shows that the

@@ -94,22 +94,22 @@ func (r *run) warn(text string) {
 
 // warnWithRemedy reports a warning, and what to do about it. The remedy may contain commands.
 func (r *run) warnWithRemedy(text, remedy string) {
-	if r.Report == nil {
-		return
+	if r.Report != nil {
+		howto.Warn(r.Report, text, withCommands(remedy, r.Complete))
 	}
-	if r.Complete != nil {
-		remedy = problem.CompleteCommands(remedy, r.Complete)
-	}
-	howto.Warn(r.Report, text, problem.PlainText(remedy))
 }
 
 // Warn reports a warning, and completes the commands in its text. complete may be nil.
 func Warn(report Reporter, complete problem.CompleteCommand, text string) {
+	report.Warn(withCommands(text, complete))
+}
+
+// withCommands writes out the commands in text. complete may be nil.
+func withCommands(text string, complete problem.CompleteCommand) string {
 	if complete == nil {
-		report.Warn(problem.PlainText(text))
-	} else {
-		report.Warn(problem.CompleteCommands(text, complete))
+		return problem.PlainText(text)
 	}
+	return problem.CompleteCommands(text, complete)
 }
 
 // warnOf reports each problem in err as a warning that begins with head.
