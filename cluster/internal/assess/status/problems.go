@@ -155,7 +155,7 @@ func notQuorateRemedy(v *view.View, s *Status) string {
 		return howto.Join(bringBack, howto.Step("If the quorum device host has failed permanently, remove the device",
 			problem.ToolCommand("qdevice", "remove", "--host-gone")))
 	}
-	return bringBack
+	return howto.Join(bringBack, howto.Step("If that is not possible, find out how to continue without them", problem.ToolCommand("doctor")))
 }
 
 // withMembership adds what the other nodes say about a node that could not be queried to its message.
@@ -218,8 +218,11 @@ func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
 		p.Message = withMembership(p.Message, true)
 	case p.Code == problem.CodeUnreachable && !view.IsUnreadable(n):
 		p.Message = "offline and unreachable: " + p.Message
-		p.SetRemedy(howto.Join(p.Advice(),
-			howto.Step("If the node has failed permanently, remove it", problem.ToolCommand("delnode", "--offline", n.Name))))
+		remove := "If the node has failed permanently, remove it"
+		if !v.IsQuorate() {
+			remove = "If the node has failed permanently, restore quorum first and then remove the node"
+		}
+		p.SetRemedy(howto.Join(p.Advice(), howto.Step(remove, problem.ToolCommand("delnode", "--offline", n.Name))))
 	default:
 		p.Message = withMembership(p.Message, false)
 	}

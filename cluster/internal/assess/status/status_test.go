@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
+	"clusterctl/ssh"
 )
 
 // saying gives a machine what corosync's tools said, from files in testdata.
@@ -119,6 +121,21 @@ func TestStatusTellsOfNoVotesTooFewWhereThereAreEnough(t *testing.T) {
 	const want = "no quorum: 2 of 3 votes present, 2 required; missing: n3"
 	if s := cluster.NewStatus(viewOf(t, rings, facts...)); s.Problems[0].Message != want {
 		t.Errorf("got %q, want %q", s.Problems[0].Message, want)
+	}
+}
+
+func TestWithoutQuorumARemovalIsNotTheFirstStep(t *testing.T) {
+	facts := clustertest.ThreeMachines()
+	saying(t, "2.4.6/rrp-alone.txt", "3.1.7/two-node-waiting.txt")(facts[0])
+	v := viewOf(t, rings, facts...)
+	for i := 1; i < len(v.Nodes); i++ {
+		v.Nodes[i].Facts = nil
+		v.Nodes[i].Err = &ssh.DialError{Target: v.Nodes[i].Name, Stage: ssh.StageTCP, Err: syscall.ECONNREFUSED}
+	}
+
+	ps := cluster.NewStatus(v).Problems
+	if len(ps) != 3 || !strings.Contains(ps[0].Remedy, "clusterctl doctor") || !strings.Contains(ps[1].Remedy, "restore quorum first") {
+		t.Errorf("got %v", ps)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
+	"clusterctl/internal/text"
 )
 
 // CheckAsked refuses to change a cluster that was found only through a machine
@@ -197,8 +198,12 @@ func CheckIdle(ps *problem.Problems, f *node.Facts, name string) {
 	}
 	for _, e := range f.Ops {
 		if e.Touched() && e.Ended() == "" {
+			command := "" // the entry of a newer clusterctl has no plan
+			if e.Plan != nil {
+				command = e.Plan.Command
+			}
 			ps.Add(problem.CodeUnfinished, name, operation.HowToEndOperation(name, e.ID),
-				"operation %s was interrupted and must be resumed or undone", e.ID)
+				"operation %s was interrupted and must be resumed or undone%s", e.ID, text.OrNothing(": ", command))
 		}
 	}
 }

@@ -127,3 +127,19 @@ func TestAListedNodeWithoutCorosyncIsNamed(t *testing.T) {
 		}
 	}
 }
+
+// The admin cannot choose between resume and undo without knowing what was begun.
+func TestARefusalNamesTheInterruptedCommand(t *testing.T) {
+	w := clustertest.Running(t, 3, 4, nil)
+	p, err := w.PlanAdd(t, "n4")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Command = "clusterctl add n4"
+	clustertest.KillAtStep(t, w, p, "n1", p.Steps[len(p.Steps)-1].ID)
+
+	_, err = cluster.PlanRotate(clustertest.Key, w.View(t))
+	if err == nil || !strings.Contains(err.Error(), "must be resumed or undone: clusterctl add n4") {
+		t.Errorf("got %v", err)
+	}
+}
