@@ -35,9 +35,10 @@ var layers = [][]string{
 	{"internal/..."},
 	{"cluster/problem"},
 	{"corosyncconf", "interfaces", "quorum"},
-	{"internal/linediff", "internal/lists", "internal/secret", "internal/text"},
+	{"internal/linediff", "internal/lists", "internal/secret"},
 	{"ssh"},
 	{"internal/howto"},
+	{"internal/text"},
 }
 
 // layerOf returns the index of a package's layer.

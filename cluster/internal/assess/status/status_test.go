@@ -15,7 +15,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
-	"clusterctl/ssh"
 )
 
 // saying gives a machine what corosync's tools said, from files in testdata.
@@ -130,7 +129,7 @@ func TestWithoutQuorumARemovalIsNotTheFirstStep(t *testing.T) {
 	v := viewOf(t, rings, facts...)
 	for i := 1; i < len(v.Nodes); i++ {
 		v.Nodes[i].Facts = nil
-		v.Nodes[i].Err = &ssh.DialError{Target: v.Nodes[i].Name, Stage: ssh.StageTCP, Err: syscall.ECONNREFUSED}
+		v.Nodes[i].Err = &cluster.NodeError{Node: v.Nodes[i].Name, Code: cluster.CodeUnreachable, Err: syscall.ECONNREFUSED}
 	}
 
 	ps := cluster.NewStatus(v).Problems
