@@ -391,7 +391,7 @@ func TestNodeCreateAndStatus(t *testing.T) {
 		s.must(cli.ExitBad, "status")
 		s.on("n3", "echo '# edited' >>/etc/corosync/corosync.conf")
 		r := s.must(cli.ExitFailed, "start", "n3")
-		if !strings.Contains(r.err, "n3: corosync.conf differs from the cluster's file, although both have config_version 1") {
+		if !strings.Contains(r.err, "n3: corosync.conf differs from the cluster's file, but not in config_version") {
 			s.t.Error(r)
 		}
 		s.on("n3", "sed -i '/# edited/d' /etc/corosync/corosync.conf")

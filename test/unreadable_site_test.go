@@ -155,7 +155,7 @@ var falseClaims = regexp.MustCompile(strings.Join([]string{
 	`Quorate: +No`, `no quorum`, `not quorate`, `is split`, `not running on any`, `not running`, `no longer running`, `does not run`,
 	`neither fully started`, `no systemd journal`, `device is not (voting|providing a vote)`, `^n\d .*\b(stopped|missing)\b`,
 	`\b(apart|absent|offline|reinstalled|inactive|hung)\b`, `not a member`, `not in a cluster`, `not in the .*nodelist`,
-	`separate partition`, `cut off from the cluster`, `/etc/\S+ (does not exist|is missing)`, `\) differs from the cluster`,
+	`separate partition`, `cut off from the cluster`, `/etc/\S+ (does not exist|is missing)`, `(\)|corosync\.conf) differs from the cluster`,
 	`differs from the copy`, `belongs to a different cluster`, `does not match the key`, `authkey differs between`, `NUL byte`,
 	`held by`, `locked by`, `(another|other|different) machine`, `has no address`, `no address specified`,
 	`(does not|could not|cannot) resolve`, `no unfinished operations`, `no incidents`,

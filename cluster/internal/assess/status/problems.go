@@ -220,7 +220,7 @@ func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
 		p.Message = "offline and unreachable: " + p.Message
 		remove := "If the node has failed permanently, remove it"
 		if !v.IsQuorate() {
-			remove = "If the node has failed permanently, restore quorum first and then remove the node"
+			remove = "If the node has failed permanently, make sure that the cluster has quorum, and then remove the node"
 		}
 		p.SetRemedy(howto.Join(p.Advice(), howto.Step(remove, problem.ToolCommand("delnode", "--offline", n.Name))))
 	default:

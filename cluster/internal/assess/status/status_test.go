@@ -133,7 +133,7 @@ func TestWithoutQuorumARemovalIsNotTheFirstStep(t *testing.T) {
 	}
 
 	ps := cluster.NewStatus(v).Problems
-	if len(ps) != 3 || !strings.Contains(ps[0].Remedy, "clusterctl doctor") || !strings.Contains(ps[1].Remedy, "restore quorum first") {
+	if len(ps) != 3 || !strings.Contains(ps[0].Remedy, "clusterctl doctor") || !strings.Contains(ps[1].Remedy, "that the cluster has quorum") {
 		t.Errorf("got %v", ps)
 	}
 }

@@ -94,9 +94,8 @@ func (j FileJudge) Problem(n *Node) *problem.Problem {
 		return newFault(problem.CodeEditedConfig, howto.Join("First make sure that the node belongs to this cluster.", j.howTo()),
 			"%s belongs to a different cluster (%s)", node.ConfPath, c.ClusterName())
 	case FileDiffers:
-		if c.File.ConfigVersion() == j.version {
-			return newFault(problem.CodeConfigDrift, j.howTo(),
-				"corosync.conf differs from the cluster's file, although both have config_version %d", j.version)
+		if c.File.ConfigVersion() == j.version { // or neither has one
+			return newFault(problem.CodeConfigDrift, j.howTo(), "corosync.conf differs from the cluster's file, but not in config_version")
 		}
 		return newFault(problem.CodeConfigDrift, j.howTo(),
 			"corosync.conf (version %d) differs from the cluster's file (version %d)", c.File.ConfigVersion(), j.version)

@@ -21,7 +21,7 @@ func TestANodesFileIsJudgedOnce(t *testing.T) {
 		{"another cluster's", func(file string) string { return strings.Replace(file, "cluster_name: prod", "cluster_name: lab", 1) },
 			cluster.CodeEditedConfig, "belongs to a different cluster (lab)"},
 		{"edited", func(file string) string { return strings.Replace(file, "totem {\n", "totem {\n\tjoin: 70\n", 1) },
-			cluster.CodeConfigDrift, "although both have config_version"},
+			cluster.CodeConfigDrift, "but not in config_version"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
