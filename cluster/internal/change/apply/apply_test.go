@@ -153,7 +153,7 @@ func TestPruneKeepsAMemberThatOnlySSHDoesNotReach(t *testing.T) {
 	w.Machine("n3").Deaf = true
 	before := w.State()
 	_, err := applyText(t, w, "cluster: prod\nnodes: {n1: , n2: }", cluster.ApplySpec{Prune: true})
-	if !strings.Contains(fmt.Sprint(err), "unreachable but still running") || !cmp.Equal(before, w.State()) {
+	if !strings.Contains(fmt.Sprint(err), "may still be running") || !cmp.Equal(before, w.State()) {
 		t.Error(err)
 	}
 }

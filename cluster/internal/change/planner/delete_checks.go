@@ -65,8 +65,7 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, offline 
 		}
 		*ps = append(*ps, p)
 	case n.Facts == nil && isMember:
-		ps.Add(problem.CodeLiveMember, n.Name, "Stop corosync on the node or disconnect it from the network first.",
-			"the node is unreachable but still running: the other nodes see it as a member")
+		refuseUnreachableMember(ps, n.Name, "stop corosync on the node or disconnect it from the network first")
 	case view.IsUnreadable(n):
 		ps.Warn(problem.CodeOnline, n.Name, "Power off the node.", "the node is up, and corosync may still be running on it")
 	case n.Facts != nil && offline:
@@ -218,4 +217,11 @@ func stayingMembers(v *view.View, leaving []*view.Node) []*view.Node {
 		staying = append(staying, v.Node(m.Name))
 	}
 	return staying
+}
+
+// refuseUnreachableMember refuses to take a node for dead while it is a member. It stays one for some seconds after it has died.
+func refuseUnreachableMember(ps *problem.Problems, name, otherwise string) {
+	ps.Add(problem.CodeLiveMember, name,
+		howto.Join("If the node has only just gone down, wait until the other nodes have noticed, and try again.", "Otherwise, "+otherwise+"."),
+		"the node is unreachable, but may still be running: the other nodes see it as a member")
 }
