@@ -188,7 +188,7 @@ func (d *diagnosis) findOtherVersions() {
 		switch {
 		case !view.IsActive(n) && len(ended) > 0:
 			sync(d.add(rankVersion, problem.CodeBehind, n, "Copy the cluster's corosync.conf to the node, then start corosync.",
-				"corosync exited at startup because its config_version (%d) was outdated, although systemd reports success%s",
+				"corosync exited at startup because its config_version (%d) was outdated%s",
 				has, text.OrNothing("; ", d.v.OldFileDanger())).
 				addEvidence(ended...).explaining(notThere...).explaining(problem.CodeConfigDrift))
 		case has > max(runs, d.v.Conf.ConfigVersion()):

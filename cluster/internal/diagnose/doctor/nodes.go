@@ -228,6 +228,9 @@ func (d *diagnosis) findUnitFaults() {
 			remedy := howto.Join(howto.Step("On the node, check the corosync log for the cause", "journalctl -n 50 _COMM=corosync"),
 				howto.Step("Restart corosync only if the other nodes have quorum without this one",
 					view.CommandOnNode(n, "systemctl restart corosync")))
+			if deeper {
+				remedy = howto.Join("Fix the other problems on this node first, or corosync may not start again.", remedy)
+			}
 			d.add(rankHung, problem.CodeHung, n, remedy, "corosync is running but not responding").
 				addEvidence(n.Facts.Runtime.Err.Error()).explaining(notThere...).explaining(problem.CodeNoAnswer)
 		}
