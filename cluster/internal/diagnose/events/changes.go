@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/text"
 )
 
 // findOperations finds the operations of clusterctl. Each lasts from its first line on any node to its last.
@@ -35,6 +36,24 @@ func (a *analysis) findOperations() {
 // operationAt returns the operation that was under way at a time, or nil.
 func (a *analysis) operationAt(t time.Time) *finding {
 	return a.ops.latest(t, func(op *finding) bool { return op.lastsAt(t) })
+}
+
+// participantsOf returns the nodes that have logged the beginning of an operation.
+func (a *analysis) participantsOf(op *finding) []string {
+	id := op.evidence[0].op
+	return a.own(anyone, kindOpBegin, op.start, op.end).where(func(e *entry) bool { return e.op == id }).loggers()
+}
+
+// removalDuring returns the time at which a node was removed from the cluster, or zero if that did not happen in the span.
+func (a *analysis) removalDuring(node string, s Span) time.Time {
+	for _, op := range a.ops[a.ops.countUntil(s.Start):a.ops.countUntil(later(s.Start, s.End))] {
+		_, arguments, isRemoval := strings.Cut(op.command, " delnode ")
+		hasSucceeded := len(op.effects) == 0
+		if isRemoval && hasSucceeded && text.HasWord(arguments, node) {
+			return op.end
+		}
+	}
+	return a.find(anyone, kindNodeRemoved, node, s.Start, s.End).first().at()
 }
 
 // poweroffBefore returns the operation that powered machines off shortly before a given time, or nil.
@@ -92,7 +111,7 @@ func (a *analysis) withOperations(all []*finding) []*finding {
 		if len(op.nodes) > 0 {
 			op.effects = slices.Insert(op.effects, 0, "This stopped corosync on "+problem.AndList(op.nodes)+".")
 		} else {
-			op.nodes = slices.Clone(a.nodes)
+			op.nodes = a.participantsOf(op)
 		}
 	}
 	return append(all, causing...)

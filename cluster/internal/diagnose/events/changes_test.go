@@ -78,3 +78,29 @@ func TestAnOpenOperationLastsUntilItsLatestNote(t *testing.T) {
 		1010 n1 clusterctl: operation x was not finished`)
 	expect(t, s.tell(Spec{}), "operation [n2]", "not finished")
 }
+
+func TestARemovedNodeIsNotBlamedForALaterLossOfQuorum(t *testing.T) {
+	loss := ""
+	for _, name := range []string{"n1", "n2"} {
+		loss += "300 " + name + " corosync: [QUORUM] This node is within the non-primary component and will NOT provide any services.\n"
+		loss += "310 " + name + " corosync: [QUORUM] This node is within the primary component and will provide service.\n"
+	}
+	for command, isBlamed := range map[string]bool{"delnode n3 --offline": false, "delnode n30 --offline": true} {
+		s := newStory(outageLines(3, 100) + operationLines(command, 200, 202) + loss)
+		for _, l := range s.logs {
+			slices.SortStableFunc(l.lines, func(a, b line) int { return a.Time.Compare(b.Time) })
+		}
+		if got := s.tell(Spec{}).Incidents[0]; got.QuorumLost != isBlamed {
+			t.Errorf("%s: got %q", command, got.Message)
+		}
+	}
+}
+
+func TestAReloadNamesOnlyTheNodesThatTookPart(t *testing.T) {
+	s := newStory(`
+		50 n1 clusterctl: operation x began: root@admin ran qdevice add q1
+		50 n2 clusterctl: operation x began: root@admin ran qdevice add q1
+		51 n1 corosync: [CFG   ] Config reload requested by node 1
+		52 n1 clusterctl: operation x was done`)
+	expect(t, s.tell(Spec{}), "operation [n1 n2]", "reloaded")
+}

@@ -66,7 +66,15 @@ func parseAll(cl *cluster, logs []*nodeLog) []*entry {
 
 func (c *clock) findRings() {
 	c.rings = map[string]time.Time{}
+	hasJustStarted := false
 	for _, e := range c.entries {
+		// corosync begins with a ring of its own. With the package's default file, that has the same id on every machine.
+		isAlone := hasJustStarted && e.ring != "" && len(e.ids()) == 1
+		hasJustStarted = e.Kind == kindStart || hasJustStarted && e.ring == ""
+		if isAlone {
+			continue
+		}
+
 		if t, ok := c.rings[e.ring]; ok && !t.Equal(e.Time) {
 			c.rings[e.ring] = never // the cluster was created again
 		} else if e.ring != "" {
