@@ -7,7 +7,6 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/text"
 )
 
 // findOperations finds the operations of clusterctl. Each lasts from its first line on any node to its last.
@@ -44,16 +43,24 @@ func (a *analysis) participantsOf(op *finding) []string {
 	return a.own(anyone, kindOpBegin, op.start, op.end).where(func(e *entry) bool { return e.op == id }).loggers()
 }
 
-// removalDuring returns the time at which a node was removed from the cluster, or zero if that did not happen in the span.
-func (a *analysis) removalDuring(node string, s Span) time.Time {
-	for _, op := range a.ops[a.ops.countUntil(s.Start):a.ops.countUntil(later(s.Start, s.End))] {
-		_, arguments, isRemoval := strings.Cut(op.command, " delnode ")
-		hasSucceeded := len(op.effects) == 0
-		if isRemoval && hasSucceeded && text.HasWord(arguments, node) {
-			return op.end
+// removalOf returns the time at which the last of some nodes was removed from the cluster, or zero if the logs do not
+// show that all of them were removed in the span.
+func (a *analysis) removalOf(nodes []string, s Span) (last time.Time) {
+	ops := a.ops[a.ops.countUntil(s.Start):a.ops.countUntil(later(s.Start, s.End))]
+	for _, node := range nodes {
+		removal := a.find(anyone, kindNodeRemoved, node, s.Start, s.End).first().at()
+		namesNode := func(word string) bool { return word == node || a.names[word] == node }
+		for _, op := range ops {
+			if hasSucceeded := len(op.effects) == 0; hasSucceeded && slices.ContainsFunc(removedBy(op.command), namesNode) {
+				removal = earlier(removal, op.end)
+			}
 		}
+		if removal.IsZero() {
+			return never
+		}
+		last = later(last, removal)
 	}
-	return a.find(anyone, kindNodeRemoved, node, s.Start, s.End).first().at()
+	return last
 }
 
 // poweroffBefore returns the operation that powered machines off shortly before a given time, or nil.
@@ -61,22 +68,6 @@ func (a *analysis) poweroffBefore(t time.Time) *finding {
 	return a.ops.latest(t, func(op *finding) bool {
 		return strings.Contains(op.command, " --poweroff") && op.lastsAt(t.Add(-restartTime))
 	})
-}
-
-// takesInNodes reports whether an operation's command stops a corosync that is not yet part of the cluster.
-func takesInNodes(command string) bool {
-	words := strings.Fields(command)
-	for i := 1; i < len(words); i++ {
-		switch word := words[i]; {
-		case slices.Contains([]string{"create", "add", "join", "prepare"}, word):
-			return true
-		case slices.Contains([]string{"link", "net", "qdevice"}, word): // these have an add of their own
-			return false
-		case !strings.HasPrefix(word, "-") && !strings.HasPrefix(words[i-1], "-"): // neither a flag nor its value
-			return false
-		}
-	}
-	return false
 }
 
 // withOperations puts orderly stops, reboots and reloads down to the operation in which they happened. An operation

@@ -85,7 +85,12 @@ func TestARemovedNodeIsNotBlamedForALaterLossOfQuorum(t *testing.T) {
 		loss += "300 " + name + " corosync: [QUORUM] This node is within the non-primary component and will NOT provide any services.\n"
 		loss += "310 " + name + " corosync: [QUORUM] This node is within the primary component and will provide service.\n"
 	}
-	for command, isBlamed := range map[string]bool{"delnode n3 --offline": false, "delnode n30 --offline": true} {
+	for command, isBlamed := range map[string]bool{
+		"delnode n3 --offline": false,
+		"-H n1 rm --offline 3": false,
+		"delnode n30 -H n3":    true,
+		"link remove 3":        true,
+	} {
 		s := newStory(outageLines(3, 100) + operationLines(command, 200, 202) + loss)
 		for _, l := range s.logs {
 			slices.SortStableFunc(l.lines, func(a, b line) int { return a.Time.Compare(b.Time) })

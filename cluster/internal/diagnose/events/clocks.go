@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -69,9 +70,10 @@ func (c *clock) findRings() {
 	hasJustStarted := false
 	for _, e := range c.entries {
 		// corosync begins with a ring of its own. With the package's default file, that has the same id on every machine.
-		isAlone := hasJustStarted && e.ring != "" && len(e.ids()) == 1
-		hasJustStarted = e.Kind == kindStart || hasJustStarted && e.ring == ""
-		if isAlone {
+		if e.Kind == kindStart || e.Kind == kindMembers {
+			hasJustStarted = e.Kind == kindStart
+		}
+		if ids := e.ids(); hasJustStarted && len(ids) == 1 && strings.HasPrefix(e.ring, ids[0]+".") {
 			continue
 		}
 

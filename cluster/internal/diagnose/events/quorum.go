@@ -98,8 +98,8 @@ func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
 	end := cmp.Or(f.end, a.now)
 	if f.cause == Arbiter {
 		end = end.Add(retryTime)
-	} else if f.cause != Operation && len(f.nodes) == 1 { // it may have been added again since
-		end = earlier(end, a.removalDuring(f.nodes[0], Span{f.start, end}))
+	} else if f.cause != Operation { // an outage lasts until the node is back, even if it was removed and added again
+		end = earlier(end, a.removalOf(f.nodes, Span{f.start, end}))
 	}
 	var last Span
 	for _, s := range noQuorum[sort.Search(len(noQuorum), func(i int) bool { return noQuorum[i].End.After(f.start) }):] {
