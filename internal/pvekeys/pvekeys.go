@@ -23,9 +23,12 @@ import (
 // Dir is where pmxcfs is mounted.
 const Dir = "/etc/pve"
 
+const readLimit = 5 * time.Second
+
+// An unknown host makes Lookup read the files again, because the host may have joined while this command waited for its turn.
 const (
-	readLimit   = 5 * time.Second
-	rereadAfter = 10 * time.Second // a node may join while status --watch runs
+	rereadAfter = 500 * time.Millisecond // a node that has published its key needs longer than this to finish joining
+	retryAfter  = 10 * time.Second       // after a read that found nothing, perhaps because pmxcfs hangs
 )
 
 var keysScript = script.Named("pve_host_keys.sh")
@@ -34,19 +37,21 @@ var keysScript = script.Named("pve_host_keys.sh")
 // machine that connect returns. The files are read when a key is first needed. What was read stays known while pmxcfs is off.
 func Lookup(ctx context.Context, dir string, connect func() (ssh.Host, error)) func(host string) []string {
 	var (
-		mu     sync.Mutex
-		keys   map[string][]string
-		readAt time.Time
+		mu       sync.Mutex
+		keys     map[string][]string
+		nextRead time.Time
 	)
 	return func(host string) []string {
 		mu.Lock()
 		defer mu.Unlock()
 		host = hosts.Key(host)
-		if keys[host] == nil && time.Since(readAt) > rereadAfter {
+		if keys[host] == nil && time.Now().After(nextRead) {
+			pause := retryAfter
 			if found := parse(read(ctx, dir, connect)); len(found) > 0 {
 				keys = found
+				pause = rereadAfter
 			}
-			readAt = time.Now()
+			nextRead = time.Now().Add(pause)
 		}
 		return keys[host]
 	}

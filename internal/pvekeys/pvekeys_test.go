@@ -8,6 +8,7 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"time"
 
 	"clusterctl/ssh"
 )
@@ -79,6 +80,25 @@ func TestMembersAreKnownByEachOfTheirAddresses(t *testing.T) {
 	}
 	if reads != 1 {
 		t.Errorf("the files were read %d times", reads)
+	}
+}
+
+func TestANodeThatHasJustJoinedIsSoonKnown(t *testing.T) {
+	dir := writeFiles(t)
+	keysOf := Lookup(t.Context(), dir, func() (ssh.Host, error) { return ssh.Local("here", false), nil })
+	if keys := keysOf("new"); keys != nil {
+		t.Fatal(keys)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "priv/known_hosts"), []byte("new ssh-rsa THREE\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	deadline := time.Now().Add(retryAfter / 2)
+	for keysOf("new") == nil {
+		if time.Now().After(deadline) {
+			t.Fatal("the key of the new node is still unknown")
+		}
+		time.Sleep(10 * time.Millisecond)
 	}
 }
 
