@@ -59,7 +59,8 @@ func TestNodeWorkloadEventsOfPacketFilters(t *testing.T) {
 		s.on("n3", "systemctl start corosync")
 	}, func() {})
 
-	s.filtered("Packets to or from n3 were lost", n3, filter("udp dport 5405 numgen random mod 100 < 8 drop"), func() {
+	// knet's heartbeats are smaller. If they were lost too, links would go down by chance, and each would be an incident.
+	s.filtered("Packets to or from n3 were lost", n3, filter("udp dport 5405 meta length > 130 numgen random mod 100 < 8 drop"), func() {
 		s.on("n1", "for i in $(seq 40); do corosync-quorumtool -e 3 || true; done")
 	})
 
