@@ -17,7 +17,7 @@ const hashesOfPVE = `find . -mindepth 1 ! -name '.*' ! -type l ! -path './priv/l
   ! -name pve-ssl.pem ! -name pve-root-ca.srl ! -name ssh_known_hosts ! -name manager_status ! -name crm_commands ! -name 'lrm_status*' \
   ! -name '*.tmp.*' \( -type d -print -o -exec sha256sum {} + \) | LC_ALL=C sort`
 
-//suite:pve 150s
+//suite:pve 105s
 func TestNodePVERestore(t *testing.T) {
 	s := newPVESite(t, 2)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())

@@ -14,7 +14,7 @@ import (
 
 // Corosync has a network of its own, as Proxmox advises.
 //
-//suite:pve 150s
+//suite:pve 95s
 func TestNodePVEClusterOfPvecm(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.on("n1", fmt.Sprintf("pvecm create prod --link0 %s", s.Node("n1").Addr(1)))
@@ -61,7 +61,7 @@ func TestNodePVEClusterOfPvecm(t *testing.T) {
 	})
 }
 
-//suite:pve 150s
+//suite:pve 50s
 func TestNodePVEClusterOfClusterctl(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())

@@ -37,7 +37,7 @@ func (s *site) filtered(says string, nodes []string, plant, provoke func()) {
 	s.t.Log(s.ctl("events", "--since", since).out)
 }
 
-//suite:workloads 200s
+//suite:workloads 80s
 func TestNodeWorkloadEventsOfPacketFilters(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1, Packages: []string{"pacemaker", "pacemaker-cli-utils"}})

@@ -9,7 +9,7 @@ import (
 	"clusterctl/internal/dev/manual"
 )
 
-//suite:pve 150s
+//suite:pve 40s
 func TestNodePVEExample(t *testing.T) {
 	s := newPVESite(t, 3)
 	created := s.typed(cli.ExitOK, "create prod n1 n2 --link 10.99.11.0/24")

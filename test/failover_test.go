@@ -81,7 +81,7 @@ func forecastOf(o cluster.FailureOutcome, id string) string {
 	return strings.Join(said, "; ")
 }
 
-//suite:containers 150s
+//suite:containers 285s
 func TestNodeTheTargetCannotRunAResource(t *testing.T) {
 	t.Parallel()
 	const units = "/etc/systemd/system/"
@@ -170,7 +170,7 @@ mkdir -p /mnt/shared/www; echo shared >/mnt/shared/www/index.html
 echo 'server { listen 10.99.0.100:81; root /var/www/html; include /etc/site.conf; }' >/etc/nginx/sites-enabled/default
 echo "server_name $(uname -n);" >/etc/site.conf`
 
-//suite:workloads 200s
+//suite:workloads 95s
 func TestNodeWorkloadWebServersFailOver(t *testing.T) {
 	group := `<group id="site">` + primitiveXML("files", "ocf:heartbeat:Filesystem", "device=/mnt/shared/www", "directory=/var/www/html", "fstype=none", "options=bind") +
 		primitiveXML("address", "ocf:heartbeat:IPaddr2", "ip=10.99.0.100", "cidr_netmask=24") +
@@ -204,7 +204,7 @@ func TestNodeWorkloadWebServersFailOver(t *testing.T) {
 	s.await("both serve again", serves)
 }
 
-//suite:workloads 200s
+//suite:workloads 145s
 func TestNodeWorkloadGaleraHasItsOwnQuorum(t *testing.T) {
 	s, _ := fencingSite(t, lab.Options{DiskMiB: 512, Packages: []string{"mariadb-server", "galera-4"}},
 		prepareGalera+"\nsystemctl -q mask mariadb.service mariadb.socket mariadb-extra.socket", galeraResource, "")

@@ -18,7 +18,7 @@ rm -rf /var/log/nginx/* /var/lib/nginx/* /run/nginx.pid /run/apache2`
 
 // Two of the three machines form the cluster. The third is their gateway on link 1, and joins for a moment.
 //
-//suite:workloads 200s
+//suite:workloads 170s
 func TestNodeWorkloadForecastsOfAPair(t *testing.T) {
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2, Arbiter: true, Packages: []string{
 		"pacemaker", "pacemaker-cli-utils", "resource-agents", "apache2", "nginx", "haproxy", "wget", "psmisc",

@@ -16,7 +16,7 @@ import (
 
 // A cluster grows to five nodes and shrinks to one, after an add that fails twice. No member is without quorum.
 //
-//suite:containers 90s
+//suite:containers 155s
 func TestNodeGrowToFiveAndShrinkToOne(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 5, Links: 2})

@@ -11,7 +11,7 @@ import (
 
 // A mount over /proc/cpuinfo stands in for new microcode. HA manages VM 101.
 //
-//suite:pve 150s
+//suite:pve 170s
 func TestNodePVEVMsDoNotReturnToALesserProcessor(t *testing.T) {
 	s := newGuestSite(t, nil)
 	s.on("n2", disklessVM(100)+" --cpu max --start 1 && "+disklessVM(101)+" --cpu max --start 1 && ha-manager add vm:101")

@@ -14,7 +14,7 @@ import (
 	"clusterctl/internal/dev/lab"
 )
 
-//suite:pve 150s
+//suite:pve 125s
 func TestNodePVEGuests(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())

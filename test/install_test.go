@@ -34,7 +34,7 @@ func onHost(t *testing.T, name string, args ...string) {
 // Each way to install clusterctl gives a program that works on machines with nothing but sshd.
 // It compiles for minutes, so no other test runs beside it.
 //
-//suite:containers 240s
+//suite:containers 585s
 func TestNodeInstall(t *testing.T) {
 	clone := builtClone(t)
 	s := newSite(t, lab.Options{Nodes: 4, Links: 1, Bare: true, DiskMiB: 256})

@@ -149,7 +149,7 @@ func TestNodePVEKeepGuests(t *testing.T) {
 	})
 }
 
-//suite:pve 360s
+//suite:pve 245s
 func TestNodePVEKeepGuestsIsUndoneAfterEachStep(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())
@@ -175,7 +175,7 @@ func TestNodePVEKeepGuestsIsUndoneAfterEachStep(t *testing.T) {
 
 // An admin may use the guests while the operation is open.
 //
-//suite:pve 150s
+//suite:pve 85s
 func TestNodePVECreateKeepsGuests(t *testing.T) {
 	s := newPVESite(t, 2)
 	m := s.useMachine("n2")
@@ -207,7 +207,7 @@ func TestNodePVECreateKeepsGuests(t *testing.T) {
 
 // The storage nas is never mounted: the stopped VM only refers to it.
 //
-//suite:pve 100s
+//suite:pve 95s
 func TestNodePVEJoinKeepsSnapshotsAndTheFirewall(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())

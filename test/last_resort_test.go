@@ -15,7 +15,7 @@ import (
 // A node dies for good during a rolling change. The undo cannot restart another node without its
 // vote, and delnode refuses while the change is open. The last resort of op undo ends that.
 //
-//suite:containers 50s
+//suite:containers 140s
 func TestNodeAChangeIsGivenUpWhenANodeIsDeadForGood(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})

@@ -40,7 +40,7 @@ var unusableMembers = []unusableMember{
 	{name: "stopped-service", says: "without pvestatd", plant: "systemctl stop pvestatd"},
 }
 
-//suite:pve 150s
+//suite:pve 90s
 func TestNodePVEUnusableMembers(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.on("n3", "echo PermitRootLogin no >/etc/ssh/sshd_config.d/00.conf") // sshd is not reloaded
@@ -94,7 +94,7 @@ func TestNodePVEUnusableMembers(t *testing.T) {
 
 // n2 was half separated by hand while corosync kept running, and has got a VM since.
 //
-//suite:pve 150s
+//suite:pve 80s
 func TestNodePVEHalfSeparatedWithNewVM(t *testing.T) {
 	s := newPVESite(t, 2)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String(), "--two-node", "no")
@@ -120,7 +120,7 @@ func TestNodePVEHalfSeparatedWithNewVM(t *testing.T) {
 
 // doctor names the one cause of faults that look like those of the network.
 //
-//suite:pve 150s
+//suite:pve 95s
 func TestNodePVEMisleadingFaults(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.on("n1", fmt.Sprintf("pvecm create prod --link0 %s", s.Node("n1").Addr(1)))

@@ -71,7 +71,7 @@ func surviveFaults(t *testing.T, faults []networkFault) {
 	}
 }
 
-//suite:containers 220s
+//suite:containers 105s
 func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 	t.Parallel()
 	surviveFaults(t, []networkFault{

@@ -42,7 +42,7 @@ func (s pveSite) remembersNoGuests() {
 // disklessVM returns the command that creates a VM without a program. It ignores its power button.
 func disklessVM(id int) string { return fmt.Sprintf("qm create %d --kvm 0 --memory 16", id) }
 
-//suite:pve 150s
+//suite:pve 245s
 func TestNodePVEUndrainTakesBackOnlyWhatDrainDid(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1", 102: "n1", 103: "n1", 104: "n1", 105: "n1"})
 	s.startContainer("n1")
@@ -98,7 +98,7 @@ chmod +x /usr/local/sbin/qm`)
 	})
 }
 
-//suite:pve 150s
+//suite:pve 110s
 func TestNodePVEDelnodeForgetsTheGuestsOfADrain(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n2", 101: "n3"})
 	s.run(cli.ExitOK, "drain", "n2", "--to", "n1")
@@ -110,7 +110,7 @@ func TestNodePVEDelnodeForgetsTheGuestsOfADrain(t *testing.T) {
 	s.hasVMs(map[int]string{100: "n1 running", 101: "n3 running"})
 }
 
-//suite:pve 150s
+//suite:pve 145s
 func TestNodePVEARebootLooksAgain(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1", 102: "n1"})
 	s.on("n1", strings.Replace(s.prepareVM("n1", 103, sharedStorage), "--start 1", "", 1))
@@ -145,7 +145,7 @@ var ownersSeed = flag.Uint64("owners-seed", 1, "the seed for what the guests' ow
 
 // The admin answers a pause with op undo, and then reboots the nodes that are left.
 //
-//suite:pve 150s
+//suite:pve 195s
 func TestNodePVEOwnersWorkDuringARollingReboot(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n2", 102: "n3"})
 	s.on("n1", "cp "+storageDirs[sharedStorage]+"/images/100/vm-100-disk-0.raw "+storageDirs[sharedStorage]+"/counter.raw")

@@ -58,7 +58,7 @@ func (s *site) addsALateNode() {
 
 // The commands that TestNodePacemaker leaves out, and what goes wrong, with fencing enabled.
 //
-//suite:containers 220s
+//suite:containers 325s
 func TestNodePacemakerWithFencing(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 3, Links: 2})

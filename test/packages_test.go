@@ -38,7 +38,7 @@ func makeInClone(t *testing.T, umask, zone string, args ...string) string {
 // Packages of one commit are equal, wherever and by whom they are made. A cluster is created from a node that has
 // the .deb. What was unpacked from an archive, and what was installed from source, work on that cluster.
 //
-//suite:containers 90s
+//suite:containers 230s
 func TestNodePackages(t *testing.T) {
 	t.Parallel()
 	clone := makeInClone(t, "022", "UTC", "packages", linuxPlatforms)

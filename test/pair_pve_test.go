@@ -94,7 +94,7 @@ func (s pveSite) bootInBackground(name string) <-chan error {
 	return booted
 }
 
-//suite:pve 150s
+//suite:pve 135s
 func TestNodePVEPairTakesTurns(t *testing.T) {
 	s := newPair(t)
 	s.onEach(writer)
@@ -160,7 +160,7 @@ func (s pveSite) recommendsNoHA(reason string) {
 	}
 }
 
-//suite:pve 150s
+//suite:pve 170s
 func TestNodePVEPairWithUnequalVotes(t *testing.T) {
 	s := newPair(t)
 	s.onEach(writer)

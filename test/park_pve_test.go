@@ -12,7 +12,7 @@ import (
 
 // n3 has a guest under HA, one outside of it, and one with a local disk that starts at boot.
 //
-//suite:pve 150s
+//suite:pve 270s
 func TestNodePVEPark(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())

@@ -11,7 +11,7 @@ import (
 
 // A drain reads the JSON of QEMU, HA and pmxcfs, both for its plan and in its steps.
 //
-//suite:pve 150s
+//suite:pve 160s
 func TestNodePVEADrainLeavesAPausedVMPaused(t *testing.T) {
 	s := newPVESite(t, 2)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())

@@ -10,7 +10,7 @@ import (
 	"clusterctl/internal/dev/lab"
 )
 
-//suite:containers 220s
+//suite:containers 280s
 func TestNodePostgreSQLWithAStandbyThatIsBehind(t *testing.T) {
 	t.Parallel()
 	s, db := postgresSite(t, 2)

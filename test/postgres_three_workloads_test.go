@@ -9,7 +9,7 @@ import (
 	"clusterctl/internal/cli"
 )
 
-//suite:workloads 200s
+//suite:workloads 250s
 func TestNodeWorkloadPostgreSQLOnThreeNodes(t *testing.T) {
 	t.Parallel()
 	s, db := postgresSite(t, 3)

@@ -16,7 +16,7 @@ cd /; for verb in start promote; do
   runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl -D /var/lib/postgresql/data -l /tmp/stray.log $verb
 done`
 
-//suite:workloads 200s
+//suite:workloads 65s
 func TestNodeWorkloadPackageStartsPostgreSQL(t *testing.T) {
 	s, _ := postgresSite(t, 2)
 	s.on("n2", `set -e; pg_conftool 15 main set port 5440; pg_createcluster --port 5441 15 other -- --no-sync --wal-segsize=1

@@ -11,7 +11,7 @@ import (
 	"clusterctl/internal/dev/lab"
 )
 
-//suite:pve 150s
+//suite:pve 205s
 func TestNodePVEAResumedPowerOffShutsGuestsDown(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n2"})
 	s.on("n1", "ha-manager add vm:100")

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-//suite:pve 150s
+//suite:pve 195s
 func TestNodePVERecipes(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1"})
 	vm := s.vms[100]

@@ -35,7 +35,7 @@ func (s pveSite) awaitHAGuest() {
 	})
 }
 
-//suite:pve 150s
+//suite:pve 165s
 func TestNodePVERename(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
@@ -65,7 +65,7 @@ func TestNodePVERename(t *testing.T) {
 	})
 }
 
-//suite:pve 150s
+//suite:pve 130s
 func TestNodePVERenameBegunByHand(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
@@ -105,7 +105,7 @@ mv corosync.conf.new corosync.conf`)
 	})
 }
 
-//suite:pve 150s
+//suite:pve 70s
 func TestNodePVERenameKeepsHostKeysAndHALock(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())

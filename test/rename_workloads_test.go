@@ -115,7 +115,7 @@ const writeToGalera = `for host in 10.99.10.1{2,1,3}; do
 	mariadb --connect-timeout=1 -h $host -u client -e "replace into app.writes values ($id)" && exit
 done`
 
-//suite:workloads 200s
+//suite:workloads 205s
 func TestNodeWorkloadRenameWithGalera(t *testing.T) {
 	s := resourceSite(t, lab.Options{DiskMiB: 512, Packages: []string{"mariadb-server", "galera-4"}}, prepareGalera, galeraResource)
 	awaitAll := func() {
@@ -174,7 +174,7 @@ done >/run/requests`
 	return confirmed, failed
 }
 
-//suite:workloads 200s
+//suite:workloads 115s
 func TestNodeWorkloadRenameWithPostgreSQL(t *testing.T) {
 	s, db := postgresSite(t, 2)
 	seen, err := db.WriteDuring(t.Context(), func() {
@@ -210,7 +210,7 @@ rm /etc/cloud/cloud-init.disabled`
 const addressResource = `<primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2">
 <instance_attributes id="parameters"><nvpair id="address" name="ip" value="10.99.10.100"/></instance_attributes></primitive>`
 
-//suite:workloads 200s
+//suite:workloads 145s
 func TestNodeWorkloadRenameWithCloudInit(t *testing.T) {
 	layer := t.TempDir()
 	for path, text := range map[string]string{"cloud.cfg.d/99-lab.cfg": onlyNoCloud, "cloud-init.disabled": ""} {

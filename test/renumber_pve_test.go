@@ -50,7 +50,7 @@ func TestNodePVERenumber(t *testing.T) {
 	s.on("n2", "ifquery vmbr0 | grep -F 'address 10.99.20.12/24'")
 }
 
-//suite:pve 150s
+//suite:pve 85s
 func TestNodePVERenumberIsUndone(t *testing.T) {
 	s := newBridgedSite(t)
 	s.killAt("n1", "do try-2", "--yes", "renumber", "10.99.10.11=10.99.10.21") // only the removal of the old address is left

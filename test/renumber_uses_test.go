@@ -91,7 +91,7 @@ func TestNodeRenumberWithAFloatingAddress(t *testing.T) {
 
 // No search can find that the resource app needs the old address.
 //
-//suite:containers 115s
+//suite:containers 190s
 func TestNodeRenumberRollsBackForAResource(t *testing.T) {
 	t.Parallel()
 	s := newFloatingSite(t)

@@ -31,7 +31,7 @@ systemctl restart pvescheduler`)
 	s.on("n1", "pvesm add zfspool tank --pool tank --content images")
 }
 
-//suite:pve 150s
+//suite:pve 245s
 func TestNodePVEReplication(t *testing.T) {
 	s := newGuestSite(t, nil)
 	s.prepareForReplication()

@@ -23,7 +23,7 @@ type rpmManager struct {
 	isWaiting    string // succeeds once it has waited for its lock
 }
 
-//suite:workloads 200s
+//suite:workloads 270s
 func TestNodeWorkloadDnf(t *testing.T) {
 	checkRPMUpgrades(t, rpmManager{
 		program: "dnf", repositories: "/etc/yum.repos.d",
@@ -34,7 +34,7 @@ printf '[main]\nbest=0\n' >/etc/dnf/dnf.conf; printf '[main]\nenabled=0\n' >/etc
 	})
 }
 
-//suite:workloads 200s
+//suite:workloads 205s
 func TestNodeWorkloadZypper(t *testing.T) {
 	checkRPMUpgrades(t, rpmManager{
 		program: "zypper", repositories: "/etc/zypp/repos.d",

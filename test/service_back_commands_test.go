@@ -9,7 +9,7 @@ import (
 	"clusterctl/internal/cli"
 )
 
-//suite:containers 275s
+//suite:containers 175s
 func TestNodeEveryCommandBringsTheServiceBack(t *testing.T) {
 	t.Parallel()
 	s := greeterSite(t)
@@ -26,7 +26,7 @@ func TestNodeEveryCommandBringsTheServiceBack(t *testing.T) {
 	}
 }
 
-//suite:containers 195s
+//suite:containers 120s
 func TestNodeAServiceThatPacemakerDoesNotBringBack(t *testing.T) {
 	t.Parallel()
 	s := greeterSite(t)

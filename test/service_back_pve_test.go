@@ -9,7 +9,7 @@ import (
 	"clusterctl/internal/cli"
 )
 
-//suite:pve 150s
+//suite:pve 210s
 func TestNodePVEAGuestThatDoesNotStartComesBack(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())

@@ -8,7 +8,7 @@ import (
 	"clusterctl/internal/cli"
 )
 
-//suite:workloads 200s
+//suite:workloads 165s
 func TestNodeWorkloadPostgreSQLComesBackAfterAFailedDrain(t *testing.T) {
 	s, db := postgresSite(t, 2)
 	const agents = "/usr/lib/ocf/resource.d/heartbeat/"

@@ -10,7 +10,7 @@ import (
 	"clusterctl/internal/cli"
 )
 
-//suite:pve 150s
+//suite:pve 310s
 func TestNodePVECorosyncStopsOnlyAfterAMigration(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1"})
 	// The hook holds a migration on its target until clusterctl waits for it, or has stopped a corosync.

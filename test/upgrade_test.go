@@ -83,7 +83,7 @@ WantedBy=pacemaker.service
 END
 systemctl -q enable --now votes`
 
-//suite:containers 330s
+//suite:containers 435s
 func TestNodeUpgradeWithPacemaker(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})

@@ -47,7 +47,7 @@ func TestNodeWhatIfPairsOfTwoNodes(t *testing.T) {
 	})
 }
 
-//suite:containers 330s
+//suite:containers 265s
 func TestNodeWhatIfPairsOfMoreNodes(t *testing.T) {
 	failAsForecast(t, []clusterFailures{
 		{"three-unfenced", trialCluster{nodes: 3, links: 1, pacemaker: true}, "node n3; split n1; link 0"},
