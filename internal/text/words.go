@@ -2,6 +2,7 @@ package text
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -9,7 +10,9 @@ import (
 var wordPattern = regexp.MustCompile(`[\pL\pN_-]+(?:\.[\pL\pN_-]+)*`)
 
 // HasWord reports whether text contains a word, such as the name of a node, whatever punctuation is around it.
-func HasWord(text, word string) bool { return WithoutWord(text, word) != text }
+func HasWord(text, word string) bool {
+	return slices.Contains(wordPattern.FindAllString(text, -1), word)
+}
 
 // WithoutWord removes a word from text, except where it is part of a longer word or name.
 func WithoutWord(text, word string) string {

@@ -21,6 +21,12 @@ func TestANodeIsFoundInAnySentence(t *testing.T) {
 	}
 }
 
+func TestAnAddressIsNotFoundInALongerOne(t *testing.T) {
+	if text.HasWord("cannot reach fd00::10", "fd00::1") {
+		t.Error("fd00::1 is found in fd00::10")
+	}
+}
+
 func TestOnlyWholeWordsAreRemoved(t *testing.T) {
 	const sentence = "Start a again, and remove /etc/pve/nodes/a."
 	if got, want := text.WithoutWord(sentence, "a"), "Start  again, and remove /etc/pve/nodes/."; got != want {
