@@ -65,7 +65,7 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, offline 
 		}
 		*ps = append(*ps, p)
 	case n.Facts == nil && isMember:
-		refuseUnreachableMember(ps, n.Name, "stop corosync on the node or disconnect it from the network first")
+		refuseUnreachableMember(ps, n.Name, "Otherwise, stop corosync on the node or disconnect it from the network first.")
 	case view.IsUnreadable(n):
 		ps.Warn(problem.CodeOnline, n.Name, "Power off the node.", "the node is up, and corosync may still be running on it")
 	case n.Facts != nil && offline:
@@ -219,9 +219,10 @@ func stayingMembers(v *view.View, leaving []*view.Node) []*view.Node {
 	return staying
 }
 
-// refuseUnreachableMember refuses to take a node for dead while it is a member. It stays one for some seconds after it has died.
+// refuseUnreachableMember refuses to treat a node as dead while the other nodes see it as a member. They need a few seconds to
+// notice a failure. otherwise is the remedy for a node that really is running.
 func refuseUnreachableMember(ps *problem.Problems, name, otherwise string) {
 	ps.Add(problem.CodeLiveMember, name,
-		howto.Join("If the node has only just gone down, wait until the other nodes have noticed, and try again.", "Otherwise, "+otherwise+"."),
+		howto.Join("If the node has only just gone down, wait until the other nodes have noticed, and try again.", otherwise),
 		"the node is unreachable, but may still be running: the other nodes see it as a member")
 }

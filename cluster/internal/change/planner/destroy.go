@@ -123,7 +123,7 @@ func withoutFormerNodes(v *view.View, ps *problem.Problems) *view.View {
 func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroySpec) {
 	switch {
 	case v.CountsMember(n.Conf.ID):
-		refuseUnreachableMember(ps, n.Name, "restore access to the node, or power it off")
+		refuseUnreachableMember(ps, n.Name, "Otherwise, restore access to the node, or power it off.")
 	case s.Offline:
 		ps.Warn(problem.CodeOffline, n.Name, howto.Join("Make sure that the node is powered off.", howToDestroyLater(n.Name, s.Name)),
 			"skipping this node: it will keep its cluster configuration and may still be running resources")

@@ -128,7 +128,8 @@ func TestDestroyRefuses(t *testing.T) {
 			"has failed permanently, skip it: clusterctl destroy prod --offline"},
 		{
 			"to skip a member", cluster.DestroySpec{Name: "prod", Offline: true},
-			func(w *clustertest.World) { w.Machine("n3").Deaf = true }, "has only just gone down",
+			func(w *clustertest.World) { w.Machine("n3").Deaf = true },
+			"may still be running: the other nodes see it as a member; If the node has only just gone down",
 		},
 	}
 	for _, tt := range tests {

@@ -43,8 +43,8 @@ func (a *analysis) participantsOf(op *finding) []string {
 	return a.own(anyone, kindOpBegin, op.start, op.end).where(func(e *entry) bool { return e.op == id }).loggers()
 }
 
-// removalOf returns the time at which the last of some nodes was removed from the cluster, or zero if the logs do not
-// show that all of them were removed in the span.
+// removalOf returns the time by which all of the nodes had been removed from the cluster. It returns zero unless the logs
+// show a removal for each of them within the span.
 func (a *analysis) removalOf(nodes []string, s Span) (last time.Time) {
 	ops := a.ops[a.ops.countUntil(s.Start):a.ops.countUntil(later(s.Start, s.End))]
 	for _, node := range nodes {

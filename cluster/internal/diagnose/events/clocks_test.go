@@ -8,7 +8,7 @@ import (
 func TestOnlyARingThatNodesShareSetsTheirClocks(t *testing.T) {
 	for name, tt := range map[string]struct {
 		lines string
-		want  time.Duration // between the last lines of the two nodes
+		want  time.Duration // between the two joins, after the clocks are corrected
 	}{
 		"default runs": {`
 			100 n2 corosync: [TOTEM ] Initializing transport (Kronosnet).
