@@ -29,7 +29,7 @@ func TestNodePVERecipes(t *testing.T) {
 	}
 	s.on("n1", "ha-manager add vm:100")
 	awaitProtected(s.pveSite)
-	for _, heading := range []string{"With Proxmox VE's HA", "With an HA that lacks disarm-ha"} {
+	for _, heading := range []string{"With Proxmox VE's HA", "With older versions of Proxmox VE's HA"} {
 		s.step(heading, func(s pveSite) {
 			s.followRecipe(maintenancePage, heading, func() {
 				s.withSwitchDown(1, func() {
