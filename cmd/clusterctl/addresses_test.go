@@ -239,6 +239,13 @@ func TestLinksTakeAnInterface(t *testing.T) {
 	s.expect(cli.ExitUsage, "-H 10.0.0.1 link add eth2", "link add 1 eth2")
 }
 
+func TestALinkChangeEndsByNamingTheLink(t *testing.T) {
+	s := newSiteWithoutDNS(t).withCluster()
+	s.expect(cli.ExitOK, "-H 10.0.0.1 link add 2 eth2", "added link 2 to cluster prod")
+	s.expect(cli.ExitOK, "-H 10.0.0.1 link set 2 --priority 5", "changed link 2 of cluster prod")
+	s.expect(cli.ExitOK, "-H 10.0.0.1 link remove 2", "removed link 2 from cluster prod")
+}
+
 // Proposed commands repeat the sudo setting that is in effect.
 func TestASavedClusterRemembersSudo(t *testing.T) {
 	s := newSiteWithoutDNS(t)

@@ -261,7 +261,7 @@ func (a *app) confEditCluster(ctx context.Context, o restartOptions) error {
 	replace := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
 		return c.ReplaceConf(ctx, seeds, base, spec(text))
 	}
-	err = a.keepDraft(d, a.runConfChange(ctx, replace, func(t *cluster.Task) string {
+	err = a.keepDraft(d, a.runConfChange(ctx, replace, describeNewConf, func(t *cluster.Task) string {
 		if agreed || !t.Plan.StopsAll() {
 			return ""
 		}

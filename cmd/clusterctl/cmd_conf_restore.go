@@ -37,7 +37,7 @@ This command asks for confirmation. Use --yes in scripts.`,
 			restore := func(client *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
 				return client.RestoreConfWith(ctx, seeds, args[0], o.confSpec())
 			}
-			return a.runConfChange(c.Context(), restore, func(t *cluster.Task) string {
+			return a.runConfChange(c.Context(), restore, describeNewConf, func(t *cluster.Task) string {
 				return fmt.Sprintf("Restore corosync.conf version %s on cluster %s?", args[0], t.Plan.Cluster)
 			})
 		},

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/nic"
@@ -163,7 +164,7 @@ on all nodes and starts it again.`,
 			if o.network == "" && len(l.Addrs) == 0 {
 				return usageText("link add %s requires a network, such as 10.0.1.0/24, or --address NODE=ADDR for each node", list[0])
 			}
-			return a.linkChange(c.Context(), (*cluster.Client).AddLink, l)
+			return a.linkChange(c.Context(), (*cluster.Client).AddLink, l, "added link %d to %s")
 		},
 	}
 	o.addFlags(a, c)
@@ -187,7 +188,7 @@ add).`,
 			if err != nil {
 				return err
 			}
-			return a.linkChange(c.Context(), (*cluster.Client).RemoveLink, l)
+			return a.linkChange(c.Context(), (*cluster.Client).RemoveLink, l, "removed link %d from %s")
 		},
 	}
 	o.addRestartFlags(a, c)
@@ -228,15 +229,18 @@ With corosync 2, or with the udpu or udp transport, changing a link requires
 			if o.network == "" && len(l.Addrs) == 0 && l.Priority == nil && l.Port == nil {
 				return usageText("link set %s requires a network (such as 10.0.7.0/24), --address, --priority or --port", list[0])
 			}
-			return a.linkChange(c.Context(), (*cluster.Client).SetLink, l)
+			return a.linkChange(c.Context(), (*cluster.Client).SetLink, l, "changed link %d of %s")
 		},
 	}
 	o.addFlags(a, c)
 	return c
 }
 
-func (a *app) linkChange(ctx context.Context, call changeCall[cluster.LinkChange], l cluster.LinkChange) error {
-	return a.runConfChange(ctx, withRequest(call, l), func(t *cluster.Task) string {
+// linkChange makes a call that changes a link. summaryFormat takes the number of the link and the cluster.
+func (a *app) linkChange(ctx context.Context, call changeCall[cluster.LinkChange], l cluster.LinkChange, summaryFormat string) error {
+	summary := func(p *node.Plan) string { return fmt.Sprintf(summaryFormat, l.Number, theCluster(p.Cluster)) }
+
+	return a.runConfChange(ctx, withRequest(call, l), summary, func(t *cluster.Task) string {
 		if t.Plan.StopsAll() {
 			return fmt.Sprintf("Stop corosync on all nodes of %s, change link %d, and start corosync again?",
 				theCluster(t.Plan.Cluster), l.Number)

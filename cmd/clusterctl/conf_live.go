@@ -12,7 +12,7 @@ import (
 
 // changeConf carries out a change of corosync.conf on the running cluster.
 func (a *app) changeConf(ctx context.Context, s cluster.ConfSpec) error {
-	return a.runConfChange(ctx, withRequest((*cluster.Client).ChangeConf, s), func(t *cluster.Task) string {
+	return a.runConfChange(ctx, withRequest((*cluster.Client).ChangeConf, s), describeNewConf, func(t *cluster.Task) string {
 		if t.Plan.StopsAll() {
 			return fmt.Sprintf("Stop corosync on all nodes of cluster %s, %s, and then start corosync again?", t.Plan.Cluster, s.What)
 		}
@@ -20,8 +20,10 @@ func (a *app) changeConf(ctx context.Context, s cluster.ConfSpec) error {
 	})
 }
 
-// runConfChange makes a call that changes corosync.conf, and prints the version that runs then.
-func (a *app) runConfChange(ctx context.Context, call clientCall[*cluster.Task], question func(*cluster.Task) string) error {
+// runConfChange makes a call that changes corosync.conf. If the call changes anything, the last line is its summary.
+func (a *app) runConfChange(
+	ctx context.Context, call clientCall[*cluster.Task], summary func(*node.Plan) string, question func(*cluster.Task) string,
+) error {
 	t, err := callCluster(ctx, a, call, a.asking(question))
 	if hasChanged(t) {
 		a.printProblems(a.addressBook(nil).NoteNewName(t.Plan))
@@ -40,7 +42,7 @@ func (a *app) runConfChange(ctx context.Context, call clientCall[*cluster.Task],
 		_, err = fmt.Fprintf(a.messages(), "nothing to change: cluster %s already has this configuration (config_version %d)\n",
 			t.Plan.Cluster, version)
 	} else {
-		_, err = fmt.Fprintln(a.messages(), describeNewConf(t.Plan))
+		_, err = fmt.Fprintln(a.messages(), summary(t.Plan))
 	}
 	return err
 }
