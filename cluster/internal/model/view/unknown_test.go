@@ -2,6 +2,7 @@ package view_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,6 +67,23 @@ func TestASilentNodeThatTheMembersHaveDroppedIsHung(t *testing.T) {
 	v := timeOut(t, w.ExaminedView(t), 2)
 	v.Nodes[2].Facts.Units["corosync"] = v.Nodes[0].Facts.Units["corosync"]
 	if causes := cluster.Diagnose(v); len(causes) != 1 || causes[0].Code != cluster.CodeHung {
+		t.Errorf("got\n%s", clustertest.Describe(causes))
+	}
+}
+
+func TestAHungNodeWithABrokenFileIsRepairedBeforeItIsRestarted(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	w.Machine("n3").Stop("corosync")
+	w.Settle()
+	clustertest.Replacing(w, "nodelist {", "nodelist\n{", "n3")
+	v := timeOut(t, w.ExaminedView(t), 2)
+	v.Nodes[2].Facts.Units["corosync"] = v.Nodes[0].Facts.Units["corosync"]
+
+	causes := cluster.Diagnose(v)
+	warnsOfRestart := func(c cluster.Cause) bool {
+		return c.Code == cluster.CodeHung && strings.HasPrefix(c.Remedy, "Fix the other problems on this node first")
+	}
+	if !slices.ContainsFunc(causes, warnsOfRestart) {
 		t.Errorf("got\n%s", clustertest.Describe(causes))
 	}
 }
