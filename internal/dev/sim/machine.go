@@ -55,7 +55,7 @@ type Machine struct {
 	boots            int
 	starts           int // of corosync
 	updates          int // of its packages
-	shutdowns        int // that clusterctl has scheduled
+	shutdowns        int // that clusterctl has requested, even if one was already under way
 	bootedAt, downAt time.Duration
 	wentDownFor      string // the operation that has last rebooted it or switched it off
 	isGoingDown      bool   // systemd has been asked to reboot or to power off

@@ -91,8 +91,8 @@ func (sh *shell) goDownAfterUnlock(least, most time.Duration) error {
 		m.shutDown()
 		m.w.runAfter(m.w.drawTime(least, most), m.Boot)
 	}
+	m.shutdowns++
 	if !m.isGoingDown {
-		m.shutdowns++
 		m.afterUnlock = func() {
 			m.isGoingDown = true
 			m.afterWorkload(goDown)
