@@ -103,7 +103,8 @@ func (p *pattern) entries(e *entry, names nodeNames) []*entry {
 		value := text[from:to]
 		if group == "peer" || group == "each" || group == "ids" {
 			value = nodeID.ReplaceAllStringFunc(value, names.ofID)
-			message, copied = message+text[copied:from]+value, to
+			message = appendName(message+text[copied:from], value)
+			copied = to
 		}
 		if group == "each" || group == "ids" && e.Kind == kindMembers {
 			e.idList = text[from:to]
@@ -159,6 +160,14 @@ type nodeNames map[string]string
 const idPrefix = "node "
 
 func (n nodeNames) ofID(id string) string { return cmp.Or(n[id], idPrefix+id) }
+
+// appendName adds a result of ofID to a log message. If the message already says "node", that word is not repeated.
+func appendName(message, name string) string {
+	if strings.HasSuffix(strings.ToLower(message), idPrefix) {
+		name = strings.TrimPrefix(name, idPrefix)
+	}
+	return message + name
+}
 
 var (
 	nodeID = re(`\d+`)

@@ -203,3 +203,16 @@ func TestTheLastResortsComeLast(t *testing.T) {
 		}
 	}
 }
+
+func TestEvidenceSaysNodeOnlyOnce(t *testing.T) {
+	h := readLines(t, `corosync[1]: [KNET  ] link: host: 7 link: 0 is down
+		corosync[1]: [CFG   ] Config reload requested by node 7`)
+	var evidence []string
+	for _, incident := range h.Incidents {
+		evidence = append(evidence, incident.Evidence...)
+	}
+
+	if want := "09:00:01 a: [CFG] Config reload requested by node 7"; !slices.Contains(evidence, want) {
+		t.Errorf("got %q, want %q among them", evidence, want)
+	}
+}
