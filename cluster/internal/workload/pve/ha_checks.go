@@ -79,8 +79,8 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha HAState) bool {
 	case ha.Err != nil:
 		ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", "ha-manager status"),
 			"pve-ha-lrm is running, but the HA status is unknown: %v", ha.Err)
-	case p.LRM == "" && p.Writable && !p.Watchdog && len(ha.activeOn(n.Name)) == 0:
-		return true // the node has just joined, and the idle pve-ha-lrm has not written its lrm_status yet
+	case p.LRM == "" && p.Homes != nil && !p.Watchdog && len(ha.activeOn(n.Name)) == 0:
+		return true // the node has just joined; the idle pve-ha-lrm writes its first lrm_status after a few seconds of quorum
 	case p.LRM == "":
 		ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", "ha-manager status"),
 			"pve-ha-lrm is running, but its state is unknown; the watchdog may reset the node")

@@ -251,6 +251,26 @@ func TestANodeThatHasJustJoinedCanBeStopped(t *testing.T) {
 	}
 }
 
+// Without quorum, pve-ha-lrm never writes its first lrm_status, so waiting for it would not help.
+func TestANodeThatLostQuorumJustAfterJoiningCanBeStopped(t *testing.T) {
+	v := clustertest.WithPVE(t, 3, 3).View(t)
+	p := v.Nodes[2].Facts.PVE
+	p.LRM, p.Writable = "", false
+	if _, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, v); err != nil {
+		t.Error(err)
+	}
+
+	p.Watchdog = true
+	if _, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, v); err == nil {
+		t.Error("the node is stopped although it holds the watchdog")
+	}
+
+	p.Watchdog, p.Homes = false, nil
+	if _, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, v); err == nil {
+		t.Error("the node is stopped although its /etc/pve could not be read")
+	}
+}
+
 // Where HA cannot be brought to rest, corosync is not stopped.
 func TestHAThatCannotComeToRestStandsAgainstAStop(t *testing.T) {
 	tests := []struct {
