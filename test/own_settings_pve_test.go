@@ -29,7 +29,7 @@ func TestNodePVEJoinListsOwnSettings(t *testing.T) {
 	})
 	s.step("storage, a job, a user and an unknown file are listed and kept", func(s pveSite) {
 		s.on("n3", `set -e
-mkdir -p /var/lib/pve-manager/jobs
+mkdir -p /var/lib/pve-manager/jobs /var/lock/pve-manager
 pvesm add dir archive --path /srv/archive --content backup
 pvesh create /cluster/backup --id nightly --schedule 02:00 --all 1 --storage archive
 pveum user add alice@pve
