@@ -260,13 +260,18 @@ func TestANodeThatLostQuorumJustAfterJoiningCanBeStopped(t *testing.T) {
 		t.Error(err)
 	}
 
+	isRefused := func() bool {
+		_, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, v)
+		return err != nil && strings.Contains(err.Error(), "its state is unknown")
+	}
+
 	p.Watchdog = true
-	if _, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, v); err == nil {
+	if !isRefused() {
 		t.Error("the node is stopped although it holds the watchdog")
 	}
 
 	p.Watchdog, p.Homes = false, nil
-	if _, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, v); err == nil {
+	if !isRefused() {
 		t.Error("the node is stopped although its /etc/pve could not be read")
 	}
 }
