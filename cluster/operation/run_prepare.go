@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 
@@ -10,10 +11,10 @@ import (
 )
 
 // withTitle returns a step as the progress shows it. A step that prepares machines names them,
-// because it skips those that need nothing.
+// because it skips those that need nothing. If their changes differ, the phase already names them.
 func withTitle(step node.Step) node.Step {
 	if actHas(step.Do, op.PreparesMachine) {
-		step.What += " on " + problem.NamesOrCount(step.Do.Nodes)
+		step.What = cmp.Or(step.Phase, step.What+" on "+problem.NamesOrCount(step.Do.Nodes))
 	}
 	return step
 }

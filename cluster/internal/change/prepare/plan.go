@@ -134,11 +134,23 @@ func (p *Preparation) addStep(id string, ms Machines, changesOf func(*bareMachin
 		return
 	}
 	step.What, step.Stands = strings.Join(whats, "; "), shown[0].Stands
+	if slices.ContainsFunc(shown, func(s node.Step) bool { return len(s.Do.Nodes) < len(step.Do.Nodes) }) {
+		step.Phase = describeByMachine(shown)
+	}
 	if ops := undoingOps(step.Do.Ops); len(ops) > 0 {
 		step.Undo = []node.Act{node.ActOn(step.Do.Nodes, ops...)}
 	}
 	p.plan.Steps = append(p.plan.Steps, step)
 	p.shown = append(p.shown, shown...)
+}
+
+// describeByMachine returns a title for the progress display that says which machines make which change.
+func describeByMachine(changes []node.Step) string {
+	var parts []string
+	for _, c := range changes {
+		parts = append(parts, c.What+" on "+problem.NamesOrCount(c.Do.Nodes))
+	}
+	return strings.Join(parts, "; ")
 }
 
 // undoingOps returns the operations that remove the firewall rules which ops add, and enable the
