@@ -71,6 +71,10 @@ var faults = []fault{
 		f.Signs.Stopped = true
 		f.Runtime = &cluster.Runtime{Err: errors.New("corosync-quorumtool -s: no answer")}
 	}}, code: cluster.CodeHung, node: "n3", command: "ssh root@n3 systemctl kill --signal=CONT corosync"},
+	{name: "a process that exits during the check", facts: map[string]func(*cluster.Facts){"n3": func(f *cluster.Facts) {
+		f.Signs.Exit = "exit code 8"
+		f.Runtime = &cluster.Runtime{Err: errors.New("corosync-quorumtool: Cannot initialize CMAP service")}
+	}}, code: cluster.CodeCorosync, node: "n3", shows: "exited while"},
 	{name: "a disk that is full", facts: map[string]func(*cluster.Facts){"n2": func(f *cluster.Facts) { f.FreeKB["/var/lib"] = 12 }},
 		code: cluster.CodeDiskFull, node: "n2", shows: "/var/lib has 12 KiB left"},
 	{name: "a file that differs", plant: func(w *clustertest.World) { clustertest.Replacing(w, "nodelist {", "# mine\nnodelist {", "n2") },

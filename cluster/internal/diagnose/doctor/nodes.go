@@ -222,6 +222,10 @@ func (d *diagnosis) findUnitFaults() {
 			d.fixByStart(c, n)
 		case d.lacksSharedMemory(n): // that is why it does not answer, and a restart would fail
 		case n.Facts.HasBrokenTools():
+		case view.IsActive(n) && n.Facts.Runtime.Err != nil && s.Exit != "": // the signs are read after the facts
+			d.add(rankHung, problem.CodeCorosync, n, "Run doctor again to find out why.",
+				"corosync exited while the node was being checked (%s)", s.Exit).
+				explaining(notThere...).explaining(problem.CodeNoAnswer)
 		case n.Facts.NoAnswer() != nil && (!d.v.IsQuorate() || d.v.CountsMember(n.Conf.ID)):
 			// It may only be slow: no quorate members have dropped it. The problem that status finds becomes the cause.
 		case view.IsActive(n) && n.Facts.Runtime.Err != nil && !view.LacksProvider(n):
