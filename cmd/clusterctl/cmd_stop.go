@@ -18,6 +18,9 @@ func (a *app) stopCmd() *cobra.Command {
 refuses to run if the remaining nodes would lose quorum. If neither NODE nor
 --all is given, it applies to this machine.
 
+corosync starts again at the next boot if it is enabled, and always does on
+Proxmox VE. To keep a node out of the cluster across reboots, use park.
+
 Fencing (STONITH, sbd) stays enabled. Pacemaker is stopped first and moves its
 resources to other nodes. If a resource fails to stop, Pacemaker fences the
 node. The planned moves are shown beforehand, and you can preview them with
