@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/internal/crm"
 )
 
 func (s *site) diagnose(t *testing.T) *cluster.Diagnosis {
@@ -42,6 +43,11 @@ func TestDoctorTellsLimitsFromWhatNeedsChecking(t *testing.T) {
 			s.state.Bans, s.state.Nodes[2].Standby = s.state.Bans[:1], true
 			s.records["graph:0"] = `<transition_graph></transition_graph>`
 		}, "n3 is in standby", false},
+		{"standbys that run a resource which it must avoid", func(s *site) {
+			s.state.Resources = append(s.state.Resources, crm.Resource{ID: "cache", Role: "Started", Nodes: []string{"n1", "n3"}, Managed: true})
+			s.records["constraints"] = `<constraints><rsc_colocation id="apart" rsc="app" with-rsc="cache" score="-INFINITY"/></constraints>`
+			s.records["graph:0"] = `<transition_graph></transition_graph>`
+		}, "constraint apart", false},
 		{"a standby that is behind", addDatabase("-1000"), "promoted role", false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -151,8 +151,8 @@ func (e *explanation) explainNode(n crm.Node, c crm.Constraints) bool {
 		e.add(howto.Step("Take "+n.Name+" out of maintenance mode",
 			run("crm_attribute", "--node", n.Name, "--name", "maintenance", "--delete")),
 			"%s is in maintenance mode", n.Name)
-	case avoided >= 0:
-		e.addConfigured("", "constraint %s prevents the resource from running alongside %s on %s",
+	case avoided >= 0: // this depends on where the other resource runs at the moment
+		e.add("", "constraint %s prevents the resource from running alongside %s on %s",
 			c.Avoids[avoided].ID, c.Avoids[avoided].Other, n.Name)
 	case failure >= 0 && !e.isCandidate(n.Name): // an instance that runs has recovered from it
 		e.isFault = true
