@@ -314,6 +314,13 @@ type process struct {
 	close  func()     // lets go of it, running or not, at once
 }
 
+// awaitExit waits up to a second for the process to end. Until then, stderr may be incomplete.
+func (p *process) awaitExit() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_, _ = awaitResult(ctx, func() (int, error) { return p.wait(), nil }, func(int) {})
+}
+
 // outputTail is a writer that keeps the last few KiB. It has a ReadFrom of its own, since io.Copy would keep 32 KiB for each
 // session.
 type outputTail struct {

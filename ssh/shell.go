@@ -69,6 +69,8 @@ type Shell struct {
 	ended   chan struct{} // closed when there will be no more answers
 	why     error         // the reason; to be read after ended
 	closing func()
+
+	isClosed atomic.Bool // Close was called
 }
 
 //go:embed loop.sh
@@ -351,6 +353,9 @@ func (s *Shell) endReason(err error) error {
 		return errStalled
 	default:
 	}
+	if errors.Is(err, io.EOF) && !s.isClosed.Load() {
+		s.p.awaitExit()
+	}
 	if lost := s.lost(); lost != nil {
 		return lost
 	}
@@ -379,6 +384,7 @@ func (s *Shell) sendHeartbeat() bool {
 // Close ends the shell, and waits a little for its end, after which its locks are free. A command that is running continues,
 // and keeps the locks until it ends.
 func (s *Shell) Close() error {
+	s.isClosed.Store(true)
 	go func() { // for it blocks when nobody reads at the other end
 		s.write.Lock()
 		defer s.write.Unlock()
