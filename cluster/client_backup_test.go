@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -75,6 +76,36 @@ func TestBackupHasTheNewestCIBAndWarnsOfADeadNode(t *testing.T) {
 	}
 	if dead := a.NodeByID(3); dead.Hostname != "" || dead.Links[1].String() != "10.0.1.3/24" {
 		t.Errorf("n3 is %+v", dead)
+	}
+}
+
+// unqueriedNode is a node on which corosync runs, but its tools time out.
+type unqueriedNode struct{ scriptedNode }
+
+func (n unqueriedNode) Facts(ctx context.Context, names []string) (*node.Facts, error) {
+	f, err := n.scriptedNode.Facts(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	answer := nodetest.Section("late:corosync", 0, "5") + nodetest.Section("quorum", 0, "") + nodetest.Section("end", 0, "")
+	late, err := node.ParseFacts("", []byte(answer), time.Now(), time.Now())
+	if err != nil {
+		return nil, err
+	}
+	f.Runtime = late.Runtime
+	return f, nil
+}
+
+func TestBackupDoesNotTakeUnknownQuorumForLost(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	c := &cluster.Client{Connector: &cluster.Connector{Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+		n, err := w.Admin.Connect(ctx, target)
+		return unqueriedNode{scriptedNode{Node: n}}, err
+	}}}
+
+	_, warnings, err := c.Backup(t.Context(), fromN1)
+	if err != nil || !warnings.HasCode(problem.CodeNoAnswer, "") || warnings.HasCode(problem.CodeNotQuorate, "") {
+		t.Errorf("%v; warnings: %v", err, warnings)
 	}
 }
 

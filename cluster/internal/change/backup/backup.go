@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/assess/status"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
@@ -21,6 +22,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/backupfile"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -99,9 +101,13 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 			(*ps)[i].Severity = problem.Warning
 		}
 	}
-	if len(sources) == 0 {
+	switch {
+	case len(sources) == 0:
 		ps.Add(problem.CodeNoCluster, "", "Specify a cluster member with -H.", "none of the reachable nodes has the cluster configuration")
-	} else if !v.IsQuorate() {
+	case status.New(v).Quorum.Unknown:
+		ps.Warn(problem.CodeNoAnswer, "", howto.Step("To find out why, run", problem.ToolCommand("status")),
+			"cannot determine whether the cluster is quorate, so the backup may not include the latest changes")
+	case !v.IsQuorate():
 		ps.Warn(problem.CodeNotQuorate, "", "", "the cluster is not quorate, so the backup may not include the latest changes")
 	}
 	return sources
