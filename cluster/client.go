@@ -210,3 +210,7 @@ func asWarnings(err error) problem.Problems {
 func hasCode(err error, code problem.Code) bool {
 	return slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == code })
 }
+
+// isPastDeadline reports whether ctx has ended because of its deadline. Nodes may then be missing from a view only
+// because there was no time left to read them.
+func isPastDeadline(ctx context.Context) bool { return errors.Is(ctx.Err(), context.DeadlineExceeded) }

@@ -54,7 +54,7 @@ func (c *Client) queued(ctx context.Context, q queueSpec, try attempt) (*Task, e
 		}
 
 		q.place.Leave()
-		err = t.rootCauses(err)
+		err = t.withDeadline(ctx, t.rootCauses(err))
 		if err != nil && committed != "" {
 			err = withCommitted(err, cmp.Or(operation.Stood(err), committed))
 		}
@@ -148,3 +148,31 @@ func (c *Client) readEachMachine(ctx context.Context, targets []node.PlanNode) (
 	}
 	return v, nodes, nil
 }
+
+// withDeadline makes a refusal match context.DeadlineExceeded if the deadline of ctx passed during planning. Nodes that
+// had not answered by then look offline to the planners, so in that case the refusal is replaced by a list of them.
+func (t *Task) withDeadline(ctx context.Context, err error) error {
+	isRefusal := isRepeatable(t, err) && !t.attempt.IsPlanned && operation.Stood(err) == ""
+	isUsage := problem.ProblemsOf(err).Has(problem.Usage)
+	if !isRefusal || isUsage || !isPastDeadline(ctx) || errors.Is(err, context.Cause(ctx)) {
+		return err
+	}
+
+	var late problem.Problems
+	if t.View != nil {
+		for _, n := range t.View.Nodes {
+			if errors.Is(n.Err, context.DeadlineExceeded) || errors.Is(n.Err, context.Cause(ctx)) {
+				late.Add(view.NodeProblem(n.Name, n.Err).Code, n.Name, "", "the node did not respond in time")
+			}
+		}
+	}
+	if len(late) > 0 {
+		err = late
+	}
+	return deadlineError{err}
+}
+
+// deadlineError makes an error match context.DeadlineExceeded.
+type deadlineError struct{ error }
+
+func (e deadlineError) Unwrap() []error { return []error{e.error, context.DeadlineExceeded} }

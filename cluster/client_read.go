@@ -101,6 +101,9 @@ func (c *Client) read(ctx context.Context, seeds []node.PlanNode, what string, a
 		err = ask(v, nodes)
 	}
 	end(err)
+	if err == nil && isPastDeadline(ctx) {
+		c.warn(problem.New(problem.Warning, problem.CodeTimeout, "", "", "the result may be incomplete: %v", context.Cause(ctx)))
+	}
 	return err
 }
 

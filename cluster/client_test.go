@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"clusterctl/cluster"
@@ -138,4 +139,55 @@ func TestARefusalCountsOnlyIfNobodyHasChangedTheClusterMeanwhile(t *testing.T) {
 	if attempts != 2 || !errors.Is(err, errors.ErrUnsupported) {
 		t.Errorf("%d attempts: %v", attempts, err)
 	}
+}
+
+// stalledNode accepts the login, but never reports its facts.
+type stalledNode struct{ node.Node }
+
+func (stalledNode) Facts(ctx context.Context, _ []string) (*node.Facts, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+// clusterWithStalledNode is runningCluster, with n3 as a stalledNode.
+func clusterWithStalledNode(t *testing.T) (*clustertest.World, *cluster.Client) {
+	w, c := runningCluster(t)
+	c.Connector.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+		n, err := w.Admin.Connect(ctx, target)
+		if target.Name == "n3" {
+			n = stalledNode{n}
+		}
+		return n, err
+	}
+	return w, c
+}
+
+func TestNodesThatMissTheDeadlineAreNotTakenForDead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, c := clusterWithStalledNode(t)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+
+		_, err := c.Delete(ctx, fromN1, cluster.DeleteSpec{Nodes: []string{"n3"}})
+		if !errors.Is(err, context.DeadlineExceeded) || cluster.ProblemsOf(err).Error() != "n3: the node did not respond in time" {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+func TestAPlanIsNotOfferedAfterTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, c := clusterWithStalledNode(t)
+		w.Machine("n3").Stop("corosync")
+		c.Approve = func(context.Context, *cluster.Task) (bool, error) {
+			t.Error("the plan treats n3 as offline")
+			return false, nil
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+
+		if _, err := c.Enable(ctx, fromN1, cluster.ServiceSpec{All: true}); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v", err)
+		}
+	})
 }

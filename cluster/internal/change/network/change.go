@@ -267,7 +267,7 @@ func chooseNetworks(v *view.View, ps *problem.Problems, t task, networks []Host)
 			chosen = append(chosen, &nodeChange{Host: &networks[i], view: n})
 		case !v.CountsMember(n.Conf.ID): // else CheckReadyIgnoringAddresses has refused
 			ps.Add(problem.CodeUnreachable, n.Name, "Bring the node back online first, or select the other nodes with --node.",
-				"cannot change the network of an offline node")
+				"cannot change the network of an unreachable node")
 		}
 	}
 	return chosen
