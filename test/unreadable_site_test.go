@@ -137,13 +137,11 @@ func (b *blindSite) checkTool(name string, fault toolFault, nodes ...string) {
 // checkCommands runs command lines, several at a time, and judges what they print.
 func (b *blindSite) checkCommands(lines []string, cause *regexp.Regexp, flags ...string) {
 	var running sync.WaitGroup
-	turns := make(chan struct{}, 8) // sshd drops connections beyond ten logins at a time
+	turns := make(chan struct{}, 6) // more would overload two processors, and tools that work would time out
 	for _, line := range lines {
 		turns <- struct{}{}
-		endTurn := sync.OnceFunc(func() { <-turns })
-		time.AfterFunc(2*time.Second, endTurn) // by then it only waits for a program that hangs
 		running.Go(func() {
-			defer endTurn()
+			defer func() { <-turns }()
 			b.judge(line, b.run(line, flags...), cause)
 		})
 	}

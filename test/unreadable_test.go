@@ -62,15 +62,35 @@ func TestNodeMainCommandsOnAnUnreadableCluster(t *testing.T) {
 	}
 }
 
-//suite:workloads 600s
-func TestNodeOtherCommandsOnAnUnreadableCluster(t *testing.T) {
+// blindSiteForOtherCommands prepares a cluster for otherCommands. There are so many that each fault has its own test.
+func blindSiteForOtherCommands(t *testing.T) *blindSite {
 	s := siteWithASpareNode(t)
 	try(s, os.WriteFile(s.Home()+"/cluster.yaml", []byte(s.must(cli.ExitOK, "export").out), 0o600))
-	lines := otherCommands(s)
-	b := newBlindSite(s, lines)
-	b.checkCommands(lines, namesSudo, "-l", "admin")
+	return newBlindSite(s, otherCommands(s))
+}
+
+//suite:workloads 750s
+func TestNodeOtherCommandsWithoutRootOrTools(t *testing.T) {
+	b := blindSiteForOtherCommands(t)
+	b.checkCommands(otherCommands(b.site), namesSudo, "-l", "admin")
 	for _, name := range b.tools() {
-		b.checkEachFault(name, "n3")
+		b.checkTool(name, toolIsMissing, b.names()...)
+	}
+}
+
+//suite:workloads 820s
+func TestNodeOtherCommandsWithFailingTools(t *testing.T) {
+	b := blindSiteForOtherCommands(t)
+	for _, name := range b.tools() {
+		b.checkTool(name, toolFails, "n3")
+	}
+}
+
+//suite:workloads 1200s
+func TestNodeOtherCommandsWithHangingTools(t *testing.T) {
+	b := blindSiteForOtherCommands(t)
+	for _, name := range b.tools() {
+		b.checkTool(name, toolHangs, b.names()...)
 	}
 }
 
