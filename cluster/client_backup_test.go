@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -80,27 +79,26 @@ func TestBackupHasTheNewestCIBAndWarnsOfADeadNode(t *testing.T) {
 }
 
 // unqueriedNode is a node on which corosync runs, but its tools time out.
-type unqueriedNode struct{ scriptedNode }
+type unqueriedNode struct {
+	scriptedNode
+	runtime *node.Runtime
+}
 
 func (n unqueriedNode) Facts(ctx context.Context, names []string) (*node.Facts, error) {
 	f, err := n.scriptedNode.Facts(ctx, names)
 	if err != nil {
 		return nil, err
 	}
-	answer := nodetest.Section("late:corosync", 0, "5") + nodetest.Section("quorum", 0, "") + nodetest.Section("end", 0, "")
-	late, err := node.ParseFacts("", []byte(answer), time.Now(), time.Now())
-	if err != nil {
-		return nil, err
-	}
-	f.Runtime = late.Runtime
+	f.Runtime = n.runtime
 	return f, nil
 }
 
 func TestBackupDoesNotTakeUnknownQuorumForLost(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
+	timedOut := clustertest.TimedOutRuntime(t)
 	c := &cluster.Client{Connector: &cluster.Connector{Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 		n, err := w.Admin.Connect(ctx, target)
-		return unqueriedNode{scriptedNode{Node: n}}, err
+		return unqueriedNode{scriptedNode{Node: n}, timedOut}, err
 	}}}
 
 	_, warnings, err := c.Backup(t.Context(), fromN1)

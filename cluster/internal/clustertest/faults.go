@@ -2,11 +2,16 @@ package clustertest
 
 import (
 	"errors"
+	"reflect"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/op"
 )
 
@@ -146,4 +151,35 @@ func (w *World) Die(name string) {
 	w.Machine(name).Deaf = true
 	w.Machine(name).Kill()
 	w.Trouble = watch
+}
+
+// TimedOutRuntime returns what is known about corosync on a node where its tools have timed out.
+func TimedOutRuntime(t *testing.T) *node.Runtime {
+	t.Helper()
+	return parseSections(t, nodetest.Section("late:corosync", 0, "5"), nodetest.Section("quorum", 0, "")).Runtime
+}
+
+// WithUnreadKey returns f as it would be if sha256sum had failed on the node.
+func WithUnreadKey(t *testing.T, f *node.Facts) *node.Facts {
+	t.Helper()
+	unread := parseSections(t, nodetest.Section("hashes", 1, ""), nodetest.Section("error:hashes", 0, "Input/output error"))
+
+	// Only the parser can record a failure, so the other facts are copied to its result.
+	to := reflect.ValueOf(unread).Elem()
+	for i, field := range reflect.VisibleFields(to.Type()) {
+		if field.IsExported() && field.Name != "Key" {
+			to.Field(i).Set(reflect.ValueOf(f).Elem().Field(i))
+		}
+	}
+	return unread
+}
+
+func parseSections(t *testing.T, sections ...string) *node.Facts {
+	t.Helper()
+	answer := strings.Join(sections, "") + nodetest.Section("end", 0, "")
+	f, err := node.ParseFacts("", []byte(answer), time.Now(), time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
 }

@@ -204,7 +204,7 @@ func (sy *syncing) chooseNodes(ps *problem.Problems, source *corosyncconf.File, 
 		if n.Facts.Conf.Hash != want {
 			sy.confs = append(sy.confs, n.Name)
 		}
-		if len(key) > 0 && n.Facts.Key.Hash != node.Hash(key) {
+		if len(key) > 0 && hasOtherKey(n, node.Hash(key)) {
 			sy.keys = append(sy.keys, n.Name)
 		}
 
@@ -508,7 +508,9 @@ func checkMembersShareKey(v *view.View) error {
 
 	hashes := map[string]bool{}
 	for _, n := range main.Seen {
-		hashes[n.Facts.Key.Hash] = true
+		if n.Facts.Knows(node.PartKey) {
+			hashes[n.Facts.Key.Hash] = true
+		}
 	}
 
 	if len(hashes) <= 1 {
@@ -529,12 +531,12 @@ func checkKeyOfOutsider(v *view.View, n *view.Node) error {
 	if main == nil || !v.EffectiveConfig().Totem.Encrypted() {
 		return nil
 	}
-	if len(main.IDs) <= 1 || slices.Contains(main.Seen, n) {
+	if len(main.IDs) <= 1 || slices.Contains(main.Seen, n) || !n.Facts.Knows(node.PartKey) {
 		return nil
 	}
 
-	hasOtherKey := func(m *view.Node) bool { return m.Facts.Key.Hash != n.Facts.Key.Hash }
-	if !slices.ContainsFunc(main.Seen, hasOtherKey) {
+	differs := func(m *view.Node) bool { return hasOtherKey(m, n.Facts.Key.Hash) }
+	if !slices.ContainsFunc(main.Seen, differs) {
 		return nil
 	}
 
@@ -544,4 +546,10 @@ func checkKeyOfOutsider(v *view.View, n *view.Node) error {
 			problem.ToolCommand("conf", "sync"), problem.ToolCommand("conf", "sync", "--from", n.Name)),
 		"the node's authkey differs from the one that the members are using")
 	return ps
+}
+
+// hasOtherKey reports whether a node is known to lack the key with this hash. If its key could not be
+// read, Sync refuses for that reason instead.
+func hasOtherKey(n *view.Node, hash string) bool {
+	return n.Facts.Knows(node.PartKey) && n.Facts.Key.Hash != hash
 }

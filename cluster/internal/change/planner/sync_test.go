@@ -213,6 +213,42 @@ func TestSyncDoesNotGuessWhichKeyIsRight(t *testing.T) {
 	}
 }
 
+func TestSyncDoesNotMistakeAnUnreadKeyForADifferentOne(t *testing.T) {
+	for name, tt := range map[string]struct {
+		from, unread, stopped string
+	}{
+		"a member":                        {unread: "n3"},
+		"a member that has to reload":     {from: "n2", unread: "n3"},
+		"a member, with a stopped source": {from: "n2", unread: "n3", stopped: "n2"},
+		"a stopped source":                {from: "n2", unread: "n2", stopped: "n2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := clustertest.Running(t, 3, 3, nil)
+			w.Machine("n2").SetFile(cluster.ConfPath, edited(t, w.Machine("n1").Running(), 2))
+			if tt.stopped != "" {
+				w.Machine(tt.stopped).Stop("corosync")
+				w.Settle()
+			}
+			v := w.View(t)
+			n := &v.Nodes[slices.Index([]string{"n1", "n2", "n3"}, tt.unread)]
+			n.Facts = clustertest.WithUnreadKey(t, n.Facts)
+			nodes := w.Nodes()
+			defer cluster.CloseAll(nodes)
+
+			spec := cluster.SyncSpec{From: tt.from}
+			key, err := cluster.SyncKey(t.Context(), spec, v, nodes)
+			if err == nil {
+				_, err = cluster.PlanSync(spec, v, key)
+			}
+
+			ps := cluster.ProblemsOf(err).Errors()
+			if len(ps) != 1 || ps[0].Node != tt.unread || !strings.Contains(ps[0].Message, "sha256sum failed") {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}
+
 func TestASyncThatFailsLeavesOneVersionRunning(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n2").SetFile(cluster.ConfPath, edited(t, w.Machine("n1").Running(), 2))
