@@ -54,7 +54,7 @@ func runDoctor() string { return howto.Step("To find the cause, run", problem.To
 func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
 	runs := slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return view.IsActive(&n) })
 	switch {
-	case len(parts) == 0 && hasUnseenLiveNode(v): // diagnoseNode names the nodes that did not answer
+	case len(parts) == 0 && v.HasUnseenLiveNode(): // diagnoseNode names the nodes that did not answer
 	case len(parts) == 0 && !v.CheckProvider(ps): // CheckProvider has added the problem
 	case len(parts) == 0 && runs:
 		ps.Add(problem.CodeNotQuorate, "", runDoctor(), "corosync is running, but no node reports a membership")

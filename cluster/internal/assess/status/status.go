@@ -141,7 +141,7 @@ func New(v *view.View) *Status {
 		all := view.WholeQuorum(conf)
 		s.Quorum = Quorum{Provider: conf.Quorum.Provider, ExpectedVotes: all.Expected, Quorum: all.Quorum, Flags: []string{}}
 	}
-	s.Quorum.Unknown = v.MayBeQuorateElsewhere() && (len(parts) == 0 || hasUnseenLiveNode(v))
+	s.Quorum.Unknown = v.IsQuorumUnseen()
 	s.Quorum.Known = !s.Quorum.Unknown
 	if d := conf.Quorum.Device; d != nil {
 		s.Quorum.Device = &DeviceSummary{d.Host, d.Algorithm, view.VotingRules(conf).Device, deviceState(v)}
@@ -172,9 +172,6 @@ func New(v *view.View) *Status {
 	}
 	return s
 }
-
-// hasUnseenLiveNode reports whether a node outside the known partitions is evidently up.
-func hasUnseenLiveNode(v *view.View) bool { return len(v.Unplaced()) > 0 || len(v.RefusingLogin()) > 0 }
 
 func idNames(ids []node.ID, names map[node.ID]string) []string {
 	out := make([]string, len(ids))

@@ -196,7 +196,7 @@ func (j *judge) judgeQuorum() {
 			"the whole cluster would stop")
 	case j.stop.NoOutage && !j.v.IsQuorate():
 		j.addOutage([]string{wholeCluster}, problem.CodeNotQuorate, "",
-			howto.Step("Check the cluster status for details", problem.ToolCommand("status")), "the cluster has no quorum")
+			howto.Step("Check the cluster status for details", problem.ToolCommand("status")), "%s", j.v.DescribeLackOfQuorum())
 	case loss == "" || len(running) == 0:
 		// The stop does not cost quorum.
 	case j.stop.IsWholeCluster:

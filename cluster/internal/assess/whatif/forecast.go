@@ -103,7 +103,7 @@ func checkCluster(ps *problem.Problems, v *view.View) {
 
 	if !v.IsQuorate() {
 		ps.Add(problem.CodeNotQuorate, "", howto.Step("Diagnose the cause", problem.ToolCommand("doctor")),
-			"the cluster has already lost quorum")
+			"cannot predict the effect of a failure: %s", v.DescribeLackOfQuorum())
 	}
 }
 

@@ -202,7 +202,7 @@ func TestBadFailuresAreRefused(t *testing.T) {
 	s.Die("n3")
 	s.Settle()
 	_, err := s.client().WhatIf(t.Context(), seeds, cluster.FailureSpec{})
-	mentions(t, err, "has already lost quorum")
+	mentions(t, err, "cannot predict the effect of a failure: the cluster has no quorum")
 }
 
 func TestStatusQualifiesItsPromise(t *testing.T) {

@@ -31,7 +31,7 @@ func checkHealth(ps *problem.Problems, v *view.View, chosen []*view.Node) {
 	status := problem.ToolCommand("status")
 	switch {
 	case !v.IsQuorate():
-		ps.Add(problem.CodeNotQuorate, "", howto.Step("Check the cluster status for details", status), "the cluster has no quorum")
+		ps.Add(problem.CodeNotQuorate, "", howto.Step("Check the cluster status for details", status), "%s", v.DescribeLackOfQuorum())
 	case len(members) == 1:
 		ps.Add(problem.CodeQuorum, members[0].Name, "Update or reboot the node manually.",
 			"this node is the only member, so the cluster would stop without it")

@@ -123,6 +123,23 @@ func (v *View) MayBeQuorateElsewhere() bool {
 	return 2*(votes+VotingRules(conf).Device) >= conf.ExpectedVotes() // half is enough with two_node or a tie breaker
 }
 
+// HasUnseenLiveNode reports whether a node outside the known partitions is evidently up.
+func (v *View) HasUnseenLiveNode() bool { return len(v.Unplaced()) > 0 || len(v.RefusingLogin()) > 0 }
+
+// IsQuorumUnseen reports whether it would be a guess to say that quorum is lost. Unlike IsQuorumUnknown, it also holds if
+// the nodes that may have quorum refuse the login, or if some nodes are unreachable and corosync runs on none of the others.
+func (v *View) IsQuorumUnseen() bool {
+	return v.MayBeQuorateElsewhere() && (len(Partitions(v)) == 0 || v.HasUnseenLiveNode())
+}
+
+// DescribeLackOfQuorum returns the message for a view in which no known partition is quorate.
+func (v *View) DescribeLackOfQuorum() string {
+	if v.IsQuorumUnseen() {
+		return "none of the reachable nodes has quorum"
+	}
+	return "the cluster has no quorum"
+}
+
 // CheckAnswered refuses to plan if corosync could not be queried and no node has said who the
 // members are. The result is false in that case, and planning can stop.
 func CheckAnswered(ps *problem.Problems, v *View) bool {

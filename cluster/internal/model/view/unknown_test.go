@@ -1,29 +1,23 @@
 package view_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/dev/nodetest"
 )
 
 // timeOut makes corosync's tools time out on nodes.
 func timeOut(t *testing.T, v *cluster.View, nodes ...int) *cluster.View {
 	t.Helper()
-	answer := nodetest.Section("late:corosync", 0, "5") + nodetest.Section("quorum", 0, "") + nodetest.Section("end", 0, "")
-	late, err := node.ParseFacts("", []byte(answer), time.Now(), time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, i := range nodes {
-		v.Nodes[i].Facts.Runtime = late.Runtime
+		v.Nodes[i].Facts.Runtime = clustertest.TimedOutRuntime(t)
 	}
 	return v
 }
@@ -122,6 +116,23 @@ func TestNodesThatRefuseTheLoginAreNotTakenForDead(t *testing.T) {
 	plan, err := cluster.PlanExpected(1, v)
 	if err != nil || !mentions(plan.Notes, problem.CodePartition, "n2 is up", "split brain") {
 		t.Errorf("expected: %v, %v", plan, err)
+	}
+}
+
+func TestQuorumIsNotCalledLostIfTheMajorityRefusesTheLogin(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	w.Machine("n1").Stop("corosync")
+	w.Settle()
+	c := &cluster.Client{Connector: &cluster.Connector{Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+		if target.Name != "n1" {
+			return nil, &problem.NodeError{Node: target.Name, Code: problem.CodeAuth, Err: errors.New("login refused")}
+		}
+		return w.Admin.Connect(ctx, target)
+	}}}
+
+	_, err := c.WhatIf(t.Context(), []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}, cluster.FailureSpec{})
+	if !mentions(cluster.ProblemsOf(err), problem.CodeNotQuorate, "none of the reachable nodes has quorum", "doctor") {
+		t.Errorf("got %v", err)
 	}
 }
 
