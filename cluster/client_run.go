@@ -109,7 +109,7 @@ func (r *taskRun) check(ctx context.Context) error {
 // approve ends the task unless Client.Approve accepts the plan. Nothing has changed up to here.
 func (r *taskRun) approve(ctx context.Context) error {
 	if isPastDeadline(ctx) {
-		return context.Cause(ctx)
+		return deadlineError{errors.New("planning did not finish in time")}
 	}
 
 	isApproved, err := r.client.approve(ctx, r.task)

@@ -183,10 +183,11 @@ func TestAPlanIsNotOfferedAfterTheDeadline(t *testing.T) {
 			t.Error("the plan treats n3 as offline")
 			return false, nil
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, errors.New("--timeout has expired"))
 		defer cancel()
 
-		if _, err := c.Enable(ctx, fromN1, cluster.ServiceSpec{All: true}); !errors.Is(err, context.DeadlineExceeded) {
+		_, err := c.Enable(ctx, fromN1, cluster.ServiceSpec{All: true})
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "n3: the node did not respond in time") {
 			t.Errorf("got %v", err)
 		}
 	})

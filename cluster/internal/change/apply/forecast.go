@@ -77,7 +77,7 @@ func Forecast(ctx context.Context, seeds []node.PlanNode, r Request) (*Result, e
 	end := f.Reading("compare the cluster with the file")
 	err := f.findCluster(ctx, seeds)
 	if err == nil {
-		err = context.Cause(ctx) // nodes that there was no time left to read would look offline
+		err = context.Cause(ctx) // nodes that missed the deadline would look offline
 	}
 	if err == nil && f.view != nil {
 		err = f.resolveNames(ctx)
