@@ -141,7 +141,7 @@ func New(v *view.View) *Status {
 		all := view.WholeQuorum(conf)
 		s.Quorum = Quorum{Provider: conf.Quorum.Provider, ExpectedVotes: all.Expected, Quorum: all.Quorum, Flags: []string{}}
 	}
-	s.Quorum.Unknown = v.IsQuorumUnseen()
+	s.Quorum.Unknown = v.IsQuorumLossUncertain()
 	s.Quorum.Known = !s.Quorum.Unknown
 	if d := conf.Quorum.Device; d != nil {
 		s.Quorum.Device = &DeviceSummary{d.Host, d.Algorithm, view.VotingRules(conf).Device, deviceState(v)}

@@ -126,15 +126,17 @@ func (v *View) MayBeQuorateElsewhere() bool {
 // HasUnseenLiveNode reports whether a node outside the known partitions is evidently up.
 func (v *View) HasUnseenLiveNode() bool { return len(v.Unplaced()) > 0 || len(v.RefusingLogin()) > 0 }
 
-// IsQuorumUnseen reports whether it would be a guess to say that quorum is lost. Unlike IsQuorumUnknown, it also holds if
-// the nodes that may have quorum refuse the login, or if some nodes are unreachable and corosync runs on none of the others.
-func (v *View) IsQuorumUnseen() bool {
+// IsQuorumLossUncertain reports whether it would be a guess to say that quorum is lost. It covers two more cases than
+// IsQuorumUnknown:
+//   - The nodes that could not be queried may have quorum, and at least one of them refuses the login.
+//   - Some nodes are unreachable, and none of the others reports a partition.
+func (v *View) IsQuorumLossUncertain() bool {
 	return v.MayBeQuorateElsewhere() && (len(Partitions(v)) == 0 || v.HasUnseenLiveNode())
 }
 
 // DescribeLackOfQuorum returns the message for a view in which no known partition is quorate.
 func (v *View) DescribeLackOfQuorum() string {
-	if v.IsQuorumUnseen() {
+	if v.IsQuorumLossUncertain() {
 		return "none of the reachable nodes has quorum"
 	}
 	return "the cluster has no quorum"
