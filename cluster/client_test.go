@@ -176,19 +176,27 @@ func TestNodesThatMissTheDeadlineAreNotTakenForDead(t *testing.T) {
 }
 
 func TestAPlanIsNotOfferedAfterTheDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w, c := clusterWithStalledNode(t)
-		w.Machine("n3").Stop("corosync")
-		c.Approve = func(context.Context, *cluster.Task) (bool, error) {
-			t.Error("the plan treats n3 as offline")
-			return false, nil
-		}
-		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, errors.New("--timeout has expired"))
-		defer cancel()
+	causes := map[string]error{
+		"without a cause": nil,
+		"with a cause":    errors.New("--timeout has expired"),
+	}
+	for name, cause := range causes {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w, c := clusterWithStalledNode(t)
+				w.Machine("n3").Stop("corosync")
+				c.Approve = func(context.Context, *cluster.Task) (bool, error) {
+					t.Error("the plan treats n3 as offline")
+					return false, nil
+				}
+				ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, cause)
+				defer cancel()
 
-		_, err := c.Enable(ctx, fromN1, cluster.ServiceSpec{All: true})
-		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "n3: the node did not respond in time") {
-			t.Errorf("got %v", err)
-		}
-	})
+				_, err := c.Enable(ctx, fromN1, cluster.ServiceSpec{All: true})
+				if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "n3: the node did not respond in time") {
+					t.Errorf("got %v", err)
+				}
+			})
+		})
+	}
 }
