@@ -38,7 +38,7 @@ func (s cephSite) offerCephUpdate() {
 	}
 }
 
-//suite:workloads 600s
+//suite:workloads 290s
 func TestNodeWorkloadCephServesDuringAnUpgrade(t *testing.T) {
 	s := newCephSite(t)
 	s.offerCephUpdate()
@@ -88,7 +88,7 @@ func TestNodeWorkloadCephServesDuringAnUpgrade(t *testing.T) {
 // hideDisk makes the directory of osd.2 an empty tmpfs at the next boot, as it is until ceph-volume has found the disk.
 const hideDisk = `echo 'tmpfs /var/lib/ceph/osd/ceph-2 tmpfs defaults 0 0' >/etc/fstab`
 
-//suite:workloads 480s
+//suite:workloads 210s
 func TestNodeWorkloadCephPausesARun(t *testing.T) {
 	s := newCephSite(t)
 	const quickly = " --yes --healthy-for 1s --boot-timeout 25s"
@@ -116,7 +116,7 @@ func TestNodeWorkloadCephPausesARun(t *testing.T) {
 	s.awaitOut("osd.2")
 }
 
-//suite:workloads 360s
+//suite:workloads 140s
 func TestNodeWorkloadCephIsAsked(t *testing.T) {
 	s := newCephSite(t)
 	s.expect(cli.ExitOK, "ok-to-stop n3")

@@ -62,7 +62,7 @@ func (s vmSite) isResetAsForecast() {
 //suite:vms 420s
 func TestNodeKernelDrillWithDisklessSBD(t *testing.T) { newDrillSite(t, false).isResetAsForecast() }
 
-//suite:vms 420s
+//suite:vms 1070s
 func TestNodeKernelDrillWithASharedDisk(t *testing.T) {
 	s := newDrillSite(t, true)
 	s.isResetAsForecast()

@@ -48,7 +48,7 @@ var obstacles = []obstacle{
 	},
 }
 
-//suite:pve 300s
+//suite:pve 350s
 func TestNodePVEForecastEqualsTheMigration(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1"})
 	const file = "/etc/pve/local/qemu-server/100.conf"

@@ -25,7 +25,7 @@ func (s pveSite) awaitHA(id, node, state string) {
 	})
 }
 
-//suite:pve 420s
+//suite:pve 300s
 func TestNodePVEHARules(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1", 103: "n2"})
 	s.on("n1", "qm create 102 && ha-manager add vm:100 && ha-manager add vm:101 && ha-manager add vm:102 --state stopped")

@@ -25,7 +25,7 @@ const killPmxcfs = `for pid in $(pidof pmxcfs); do kill $pid; while [ -e /proc/$
 
 // With two nodes, the one that stays also loses quorum.
 //
-//suite:pve 630s
+//suite:pve 700s
 func TestNodePVEInterruptedSeparation(t *testing.T) {
 	s := newPVESite(t, 2)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String(), "--two-node", "no")
@@ -48,7 +48,7 @@ func TestNodePVEInterruptedSeparation(t *testing.T) {
 
 // The manual has one command for a join, so these are the steps of pvecm add (Setup.pm, finish_join).
 //
-//suite:pve 320s
+//suite:pve 310s
 func TestNodePVEInterruptedJoin(t *testing.T) {
 	s := newPVESite(t, 2)
 	s.on("n1", fmt.Sprintf("pvecm create prod --link0 %s", s.Node("n1").Addr(1)))
@@ -69,7 +69,7 @@ func TestNodePVEInterruptedJoin(t *testing.T) {
 	})
 }
 
-//suite:pve 260s
+//suite:pve 270s
 func TestNodePVEInterruptedRemoval(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())

@@ -18,7 +18,7 @@ var largeNodes = flag.Int("large-nodes", 16, "the size of the cluster in TestNod
 
 // A large cluster is created, grown, changed, repaired, shrunk and destroyed. With -v, the test shows all output.
 //
-//suite:workloads 480s
+//suite:workloads 280s
 func TestNodeLifeOfALargeCluster(t *testing.T) {
 	s := newSite(t, lab.Options{Nodes: *largeNodes, Links: 2})
 	all := s.names()

@@ -79,7 +79,7 @@ func (s pveSite) drainedNodes() (names []string) {
 	return names
 }
 
-//suite:pve 420s
+//suite:pve 800s
 func TestNodePVEUpgradeKeepsGuestsRunning(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1", 102: "n2", 103: "n2", 104: "n3", 105: "n3"})
 	s.on("n1", "ha-manager add vm:100 && ha-manager add vm:102")
@@ -156,7 +156,7 @@ func (s pveSite) killWhileMigrating(after time.Duration, args ...string) {
 	s.onEach("flock -w 60 /var/lib/clusterctl/lock true")
 }
 
-//suite:pve 420s
+//suite:pve 380s
 func TestNodePVEMigrationsSurviveClusterctl(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1"})
 	s.startContainer("n1")

@@ -51,7 +51,7 @@ echo "$state" | grep -qF 'Online: [ `+strings.Join(nodes, " ")+` ]' && echo "$st
 // With sbd and no disk, a node resets itself when it is left without quorum or its watchdog is left armed. No command
 // brings a node there.
 //
-//suite:vms 420s
+//suite:vms 800s
 func TestNodeKernelSBD(t *testing.T) {
 	s := newSBDSite(t)
 	ids := s.bootIDs()

@@ -69,7 +69,7 @@ func blindSiteForOtherCommands(t *testing.T) *blindSite {
 	return newBlindSite(s, otherCommands(s))
 }
 
-//suite:workloads 750s
+//suite:workloads 600s
 func TestNodeOtherCommandsWithoutRootOrTools(t *testing.T) {
 	b := blindSiteForOtherCommands(t)
 	b.checkCommands(otherCommands(b.site), namesSudo, "-l", "admin")
@@ -86,7 +86,7 @@ func TestNodeOtherCommandsWithFailingTools(t *testing.T) {
 	}
 }
 
-//suite:workloads 1200s
+//suite:workloads 1470s
 func TestNodeOtherCommandsWithHangingTools(t *testing.T) {
 	b := blindSiteForOtherCommands(t)
 	for _, name := range b.tools() {
@@ -94,7 +94,7 @@ func TestNodeOtherCommandsWithHangingTools(t *testing.T) {
 	}
 }
 
-//suite:workloads 360s
+//suite:workloads 200s
 func TestNodeUnreadablePacemaker(t *testing.T) {
 	lines := []string{
 		"status", "doctor", "whatif", "ok-to-stop n1",

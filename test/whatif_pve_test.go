@@ -12,7 +12,7 @@ import (
 	"clusterctl/internal/cli"
 )
 
-//suite:pve 300s
+//suite:pve 200s
 func TestNodePVEWhatIf(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1"})
 	s.mentions(s.run(cli.ExitBad, "whatif"), "vm:100 stops: not managed by HA")
