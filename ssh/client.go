@@ -227,7 +227,7 @@ func (c *Client) openOnce(ctx context.Context, withPassword bool, start func(con
 	case <-c.gone:
 		return c.shellError(fmt.Errorf("%w: %w", ErrLost, c.lossReason()))
 	case <-ctx.Done():
-		return fmt.Errorf("%s: cannot start a shell: %w", c.name, ctx.Err())
+		return fmt.Errorf("%s: cannot start a shell: %w", c.name, contextError(ctx))
 	}
 	leave := sync.OnceFunc(func() { <-c.sessions })
 	limited, cancel := c.dialer.withTimeout(ctx, c.startTimeout)
@@ -252,7 +252,7 @@ func (c *Client) openOnce(ctx context.Context, withPassword bool, start func(con
 		}
 	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("%s: cannot start a shell: %w", c.name, ctx.Err())
+		return fmt.Errorf("%s: cannot start a shell: %w", c.name, contextError(ctx))
 	}
 	return c.shellError(err)
 }

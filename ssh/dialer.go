@@ -279,7 +279,7 @@ func (d *Dialer) Dial(ctx context.Context, t Target) (*Client, error) {
 	key := strings.Join(slices.Concat([]string{"target", t.Name, t.MovedTo.String(), fmt.Sprint(t.OnlyDetours)}, t.Addresses), "\x00")
 	client, err := d.shareDial(ctx, key, d.dialTimeout(t.Addresses...), func(ctx context.Context) (*Client, error) { return d.raceAddresses(ctx, t) })
 	if _, ok := errors.AsType[*DialError](err); err != nil && !ok {
-		return nil, fmt.Errorf("%s: cannot connect: %w", t.Name, cmp.Or(ctx.Err(), err))
+		return nil, fmt.Errorf("%s: cannot connect: %w", t.Name, cmp.Or(contextError(ctx), err))
 	}
 	return client, err
 }

@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -183,6 +184,15 @@ type matchingError struct {
 }
 
 func (e *matchingError) Unwrap() []error { return []error{e.error, e.other} }
+
+// contextError returns an error that matches ctx.Err(). For a deadline, its text is "timed out" rather than Go's
+// "context deadline exceeded". It does not match ErrTimeout, which is for this package's own time limits.
+func contextError(ctx context.Context) error {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return alsoMatching(errors.New("timed out"), ctx.Err())
+	}
+	return ctx.Err()
+}
 
 // LostError says that the connection to a host, or the shell on it, ended before a command's answer came.
 type LostError struct {

@@ -74,7 +74,7 @@ func (l *local) openProcess(ctx context.Context, start func(context.Context, *pr
 		return nil
 	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("%s: cannot start a shell: %w", l.name, ctx.Err())
+		return fmt.Errorf("%s: cannot start a shell: %w", l.name, contextError(ctx))
 	}
 	return &DialError{Target: l.name, Address: localAddress, Stage: StageShell, Err: err}
 }

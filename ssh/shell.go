@@ -209,7 +209,7 @@ func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
 	select {
 	case s.turn <- struct{}{}:
 	case <-ctx.Done():
-		return fail(ctx.Err())
+		return fail(contextError(ctx))
 	}
 	defer func() { <-s.turn }()
 
@@ -220,7 +220,7 @@ func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
 		case <-s.stalled:
 		case <-s.ended:
 		case <-ctx.Done():
-			return fail(ctx.Err())
+			return fail(contextError(ctx))
 		}
 	}
 	select {
@@ -229,7 +229,7 @@ func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
 	case <-s.ended:
 		return Result{}, &LostError{Host: s.host, Err: s.why}
 	case <-ctx.Done():
-		return fail(ctx.Err())
+		return fail(contextError(ctx))
 	default:
 	}
 	frame, err := newRequest(s.lastID+1, c, s.scripts)
@@ -265,7 +265,7 @@ func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
 				return lost(alsoMatching(err, ErrTimeout))
 			}
 		case <-ctx.Done():
-			return fail(ctx.Err())
+			return fail(contextError(ctx))
 		}
 	}
 }
