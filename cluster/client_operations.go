@@ -45,6 +45,9 @@ func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode,
 		return err
 	}
 	defer CloseAll(nodes)
+	if isPastDeadline(ctx) { // a node that has not answered yet may have an open operation
+		return errLatePlan
+	}
 
 	t.Operation, err = pickOperation(ops, id)
 	if t.Operation == nil { // none is open, or err says why none was picked

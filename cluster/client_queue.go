@@ -154,7 +154,7 @@ func (c *Client) readEachMachine(ctx context.Context, targets []node.PlanNode) (
 func (t *Task) withDeadline(ctx context.Context, err error) error {
 	isRefusal := isRepeatable(t, err) && !t.attempt.IsPlanned && operation.Stood(err) == ""
 	isUsage := problem.ProblemsOf(err).Has(problem.Usage)
-	_, isLatePlan := errors.AsType[deadlineError](err) // it matches the default cause, but names no nodes
+	isLatePlan := errors.Is(err, errLatePlan) // it matches the default cause, but names no nodes
 	isExplained := errors.Is(err, context.Cause(ctx)) && !isLatePlan
 	if !isRefusal || isUsage || !isPastDeadline(ctx) || isExplained {
 		return err

@@ -108,10 +108,6 @@ func (r *taskRun) check(ctx context.Context) error {
 
 // approve ends the task unless Client.Approve accepts the plan. Nothing has changed up to here.
 func (r *taskRun) approve(ctx context.Context) error {
-	if isPastDeadline(ctx) {
-		return deadlineError{errors.New("planning did not finish in time")}
-	}
-
 	isApproved, err := r.client.approve(ctx, r.task)
 	if err != nil {
 		return err
@@ -134,8 +130,16 @@ func (r *taskRun) execute(ctx context.Context) error {
 // a question is open.
 const forecastLifetime = 5 * time.Second
 
-// approve passes the task to Client.Approve.
+// errLatePlan replaces a plan that was made after the deadline. Such a plan might treat nodes as offline only because
+// they had not answered yet.
+var errLatePlan = deadlineError{errors.New("planning did not finish in time")}
+
+// approve passes the task to Client.Approve, unless the deadline has passed.
 func (c *Client) approve(ctx context.Context, t *Task) (isApproved bool, err error) {
+	if isPastDeadline(ctx) {
+		return false, errLatePlan
+	}
+
 	t.attempt.IsPlanned = true
 	if c.Approve == nil {
 		return true, nil

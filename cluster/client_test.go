@@ -200,3 +200,22 @@ func TestAPlanIsNotOfferedAfterTheDeadline(t *testing.T) {
 		})
 	}
 }
+
+func TestResumeDoesNotReportSuccessAfterTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, c := runningCluster(t)
+		c.Connector.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+			if target.Name == "n3" {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return w.Admin.Connect(ctx, target)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+
+		if _, err := c.Resume(ctx, fromN1, ""); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v, although n3 may have an open operation", err)
+		}
+	})
+}
