@@ -96,13 +96,8 @@ func (a *app) problemsOfError(err error) problem.Problems {
 		problems[0].Remedy = a.withFlags(usage.remedy)
 	}
 
-	if a.timeout > 0 && errors.Is(err, context.DeadlineExceeded) {
-		problems = append(problems, problem.Problem{
-			Severity: problem.Error,
-			Code:     problem.CodeTimeout,
-			Message:  fmt.Sprintf("the command timed out after %s (--timeout)", a.timeout),
-			Remedy:   "Try again with a longer timeout.",
-		})
+	if a.isTimeout(err) {
+		return a.withTimeoutProblem(problems, err)
 	}
 	return problems
 }
@@ -156,10 +151,14 @@ func (a *app) printErrorJSON(err error, code int, outcome string, problems probl
 	}
 
 	message := outcome
-	if message == "" {
+	down, isDown := errors.AsType[*risk.DownError](err)
+	switch {
+	case outcome == "" && len(problems) == 1 && problems[0].Code == problem.CodeTimeout:
+		message = list[0].Message // err may only say "context deadline exceeded"
+	case outcome == "":
 		message = a.withName(err.Error())
-	} else if down, ok := errors.AsType[*risk.DownError](err); ok {
-		message = down.What + "; " + message
+	case isDown:
+		message = down.What + "; " + outcome
 	}
 
 	// If stderr cannot be written, nothing can report that.

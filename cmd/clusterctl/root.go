@@ -68,6 +68,8 @@ type app struct {
 	knownHosts       string
 	sshConfig        string
 
+	deadline time.Time // when --timeout expires; zero until it starts to count
+
 	dialers   []*ssh.Dialer
 	reachedAt sync.Map // how nodes were reached, by name; add connects in the background
 	answers   ssh.Answers
@@ -309,14 +311,6 @@ func (a *app) json() bool { return a.output == "json" }
 // progress starts to show which steps run. With --quiet or -o json it shows only warnings.
 func (a *app) progress() *cli.Progress {
 	return a.streams.NewProgress(a.quiet || a.json())
-}
-
-// context returns ctx with the time limit of --timeout.
-func (a *app) context(ctx context.Context) (context.Context, context.CancelFunc) {
-	if a.timeout <= 0 {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("the command timed out after %s (--timeout)", a.timeout))
 }
 
 // connector returns what connects to nodes, as the flags say. The ssh_config files in extra are
