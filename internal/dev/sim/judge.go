@@ -139,9 +139,20 @@ func (p *player) oneDatacenter() {
 // mayBeBehind reports whether a machine may be behind, because a command was carried out
 // while it was offline.
 func (p *player) mayBeBehind(m *Machine) bool {
-	return m.corosync == nil && p.missed[m] && slices.ContainsFunc(p.all, func(o *Machine) bool {
+	if !p.missed[m] {
+		return false
+	}
+	runsAnotherFile := func(o *Machine) bool {
 		return o.corosync != nil && o.File(cluster.ConfPath) != m.File(cluster.ConfPath)
-	})
+	}
+	return p.isDestroyed() || m.corosync == nil && slices.ContainsFunc(p.all, runsAnotherFile)
+}
+
+// isDestroyed reports whether corosync.conf is gone from every member that took part in all commands.
+func (p *player) isDestroyed() bool {
+	reached := lists.Filter(p.all[:p.sc.Members], func(m *Machine) bool { return !p.missed[m] })
+	hasConf := func(m *Machine) bool { return m.File(cluster.ConfPath) != "" }
+	return len(reached) > 0 && !slices.ContainsFunc(reached, hasConf)
 }
 
 // asBefore checks the machines of an operation that was rolled back.
