@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
 )
 
 // This file is the main loop of a rollback, from top to bottom. rollBack goes through the steps in
@@ -159,6 +160,7 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 		// 2. Work out what remains to be done.
 		remaining := rb.remainingAct(id, act, seen)
 		remaining.Nodes = lists.Without(remaining.Nodes, done)
+		remaining = rb.withSafeLateRestart(act, remaining, seen)
 		remaining, err := rb.withSafeDeviceStop(remaining, seen)
 		if err != nil {
 			return err
@@ -265,8 +267,12 @@ func (rb *rollbackState) checkSkippedAct(act node.Act, seen snapshot) error {
 }
 
 // checkClusterChange refuses an act that would leave a lost member behind, or whose change of votes
-// or configuration would cost quorum. The acts of late nodes do not affect the cluster.
+// or configuration would cost quorum. The acts of late nodes do not affect the cluster, except that a
+// reload ends a spare vote.
 func (rb *rollbackState) checkClusterChange(act node.Act, seen snapshot) error {
+	if rb.isLate() && act.HasOp(op.KindReloadConf) {
+		return rb.checkSpareVoteReload(act, seen)
+	}
 	if rb.isLate() {
 		return nil
 	}

@@ -142,11 +142,33 @@ func (rb *rollbackState) checkShifts(act node.Act, seen snapshot) error {
 	return nil
 }
 
+// withSafeLateRestart skips the restart of a late node if it needs a spare vote. The other node has finished its
+// rollback and will not be given a spare vote again, so the restart would be refused forever. The admin can use
+// clusterctl restart once the operation is closed.
+func (rb *rollback) withSafeLateRestart(whole, remaining node.Act, seen snapshot) node.Act {
+	if !rb.isLate() || !restartsVoters(whole) || rb.checkVoterStop(whole, remaining, seen) == nil {
+		return remaining
+	}
+
+	for _, s := range shiftsUpTo(rb.plan, len(rb.plan.Steps)-1) {
+		if slices.Contains(remaining.Nodes, s.other) && !rb.isLateNode(s.holder) {
+			rb.run.warnWithRemedy(
+				fmt.Sprintf("warning: %s: not restarting corosync because that could cause a loss of quorum; "+
+					"the node may still be using the settings that were rolled back", s.other),
+				howto.Step("When the rollback has finished and both nodes are online, restart corosync",
+					problem.ToolCommand("restart", s.other)))
+			remaining.Nodes = nil
+		}
+	}
+	return remaining
+}
+
 // checkSpareVoteReload refuses a reload that would end the spare vote of a node that is alone, and with it its quorum.
 func (rb *rollbackState) checkSpareVoteReload(act node.Act, seen snapshot) error {
 	for _, s := range shiftsUpTo(rb.plan, len(rb.plan.Steps)-1) { // a rollback that restarts nodes gives such votes too
 		members := seen.quorumStatus(s.holder).Members
-		if len(members) != 1 || members[0].Votes <= s.Votes {
+		isOutOfReach := rb.isLate() && !slices.Contains(act.Nodes, s.holder) // only late nodes reload
+		if len(members) != 1 || members[0].Votes <= s.Votes || isOutOfReach {
 			continue
 		}
 		conf, err := rb.plan.ConfigOf(act.Conf)
