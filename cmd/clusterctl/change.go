@@ -30,7 +30,7 @@ type askFunc func(context.Context, *cluster.Task) error
 // callCluster makes one call for the cluster that the flags name, within --timeout, and shows its
 // progress. ask may be nil.
 func callCluster[R any](ctx context.Context, a *app, call clientCall[R], ask askFunc) (result R, err error) {
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 	conn, seeds, err := a.seeds(ctx)
 	if err != nil {

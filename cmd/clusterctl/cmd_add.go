@@ -130,7 +130,7 @@ func (o *addOptions) finishSpec(ps problem.Problems) error {
 // addNodes adds nodes to the cluster of the seeds. Client.Add does all the work, including the rollback after a
 // failure. Like the error of every command, its error ends up in reportError (exit.go).
 func (a *app) addNodes(ctx context.Context, conn *cluster.Connector, seeds []node.PlanNode, o *addOptions) error {
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 
 	p := a.progress()

@@ -102,7 +102,7 @@ func (a *app) applySeeds(ctx context.Context, f *cluster.File) (*cluster.Connect
 }
 
 func (a *app) applyFile(ctx context.Context, s cluster.ApplySpec, prepare bool) error {
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 	conn, seeds, err := a.applySeeds(ctx, s.File)
 	if err != nil {

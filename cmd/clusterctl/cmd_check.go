@@ -81,7 +81,7 @@ func (a *app) probeCmd() *cobra.Command {
 }
 
 func (a *app) checkFitness(ctx context.Context, spec cluster.CheckSpec) error {
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 	exe, err := os.Executable()
 	if err != nil {

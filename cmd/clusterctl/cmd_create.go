@@ -231,7 +231,7 @@ func (o *createOptions) hasPvecmOptions() bool {
 
 func (a *app) createCluster(ctx context.Context, o *createOptions) error {
 	spec := o.spec
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 	conn, err := a.connector(ctx)
 	if err != nil {

@@ -120,7 +120,7 @@ func checkLogFiles(c *cobra.Command, files []string) error {
 func callOnFiles[R any](
 	ctx context.Context, a *app, paths []string, call func(context.Context, *cluster.Client, cluster.LogFiles) (R, error),
 ) (R, error) {
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 	return unlessInterrupted(ctx, func() (R, error) {
 		return call(ctx, &cluster.Client{Complete: a.complete}, cluster.LogFiles{Paths: paths, Stdin: a.env.In})
@@ -178,7 +178,7 @@ func (a *app) showEvents(ctx context.Context, files []string, s cluster.EventsSp
 }
 
 func (a *app) followEvents(ctx context.Context, s cluster.EventsSpec) error {
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 	conn, seeds, err := a.seeds(ctx)
 	if err != nil {

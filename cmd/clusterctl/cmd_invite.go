@@ -87,7 +87,7 @@ removed when the machine has joined or the invitation expires.`,
 }
 
 func (a *app) inviteMachine(ctx context.Context, i cluster.Invitation) error {
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 	conn, seeds, err := a.seeds(ctx)
 	if err != nil {
@@ -125,7 +125,7 @@ func (a *app) inviteMachine(ctx context.Context, i cluster.Invitation) error {
 // listInvitations lists the invitations for a node, or all of them if it is "". With revoke, it
 // ends them.
 func (a *app) listInvitations(ctx context.Context, node string, revoke bool) error {
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 	conn, seeds, err := a.seeds(ctx)
 	if err != nil {

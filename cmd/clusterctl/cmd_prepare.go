@@ -62,7 +62,7 @@ func addPrepareFlag(f *pflag.FlagSet, prepare *bool) {
 }
 
 func (a *app) prepareMachines(ctx context.Context, s cluster.PrepareSpec) error {
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 	conn, err := a.connector(ctx)
 	if err != nil {

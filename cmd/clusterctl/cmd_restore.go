@@ -141,7 +141,7 @@ func (a *app) restoreCluster(ctx context.Context, file string, nodes []string, o
 	if o.list {
 		return a.printBackup(saved)
 	}
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 	conn, err := a.connector(ctx)
 	if err != nil {

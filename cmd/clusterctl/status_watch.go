@@ -49,7 +49,7 @@ func (a *app) watchStatus(ctx context.Context) error {
 		}
 	}
 
-	ctx, cancel := a.context(ctx)
+	ctx, cancel := a.commandContext(ctx)
 	defer cancel()
 	conn, seeds, err := a.seeds(ctx)
 	if err != nil {

@@ -19,8 +19,8 @@ func (e timeoutError) Error() string {
 	return fmt.Sprintf("the command timed out after %s (--timeout)", e.limit)
 }
 
-// context returns ctx with the time limit of --timeout.
-func (a *app) context(ctx context.Context) (context.Context, context.CancelFunc) {
+// commandContext returns ctx with the time limit of --timeout.
+func (a *app) commandContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	if a.timeout <= 0 {
 		return context.WithCancel(ctx)
 	}

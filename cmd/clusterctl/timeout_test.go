@@ -21,7 +21,7 @@ import (
 // timedOut returns an app whose --timeout has expired, and the context that it has ended.
 func timedOut(t *testing.T) (*app, context.Context) {
 	a := &app{timeout: time.Nanosecond, streams: &cli.Streams{}}
-	ctx, cancel := a.context(t.Context())
+	ctx, cancel := a.commandContext(t.Context())
 	t.Cleanup(cancel)
 	<-ctx.Done()
 	return a, ctx
@@ -84,7 +84,7 @@ func TestOtherFailuresAreNotBlamedOnTheTimeout(t *testing.T) {
 
 	for _, timeout := range []time.Duration{0, time.Hour} {
 		a := &app{timeout: timeout, streams: &cli.Streams{}}
-		_, cancel := a.context(t.Context())
+		_, cancel := a.commandContext(t.Context())
 		cancel()
 		check(a, fmt.Errorf("a step has its own limit: %w", context.DeadlineExceeded))
 	}
