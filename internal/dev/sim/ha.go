@@ -140,6 +140,7 @@ func (h *haManager) feedWatchdog(m *Machine) {
 	}
 	if n.starvedFor >= watchdogTime {
 		h.judgeReset(m)
+		m.resetAt = h.w.now
 		m.Crash()
 		h.w.runAfter(20*time.Second, m.Boot)
 	}

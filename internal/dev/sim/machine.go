@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -20,6 +21,9 @@ type Machine struct {
 	Deaf bool
 	// MissEnd: it is cut off when it is to be told that an operation is over.
 	MissEnd bool
+
+	refusesLogin   bool // its sshd answers, and rejects the admins' keys
+	hasBrokenTools bool // corosync's tools fail, although corosync may be running
 
 	astrayUntil time.Duration // until then its name leads to a namesake
 	alike       bool          // ... and so do its addresses
@@ -57,9 +61,10 @@ type Machine struct {
 	updates          int // of its packages
 	shutdowns        int // that clusterctl has requested, even if one was already under way
 	bootedAt, downAt time.Duration
-	wentDownFor      string // the operation that has last rebooted it or switched it off
-	isGoingDown      bool   // systemd has been asked to reboot or to power off
-	afterUnlock      func() // what waits for the lock; nil: nothing
+	resetAt          time.Duration // when Pacemaker or a watchdog last reset it; 0: never
+	wentDownFor      string        // the operation that has last rebooted it or switched it off
+	isGoingDown      bool          // systemd has been asked to reboot or to power off
+	afterUnlock      func()        // what waits for the lock; nil: nothing
 
 	hasFailedSinceStart bool // it has lost power or its corosync since clusterctl last started that
 
@@ -217,6 +222,14 @@ func (m *Machine) Runtime() *cluster.Runtime {
 	return m.corosync.readRuntime()
 }
 
+// askCorosync returns what corosync's tools report, or nil if it does not run.
+func (m *Machine) askCorosync() *cluster.Runtime {
+	if m.corosync != nil && m.hasBrokenTools {
+		return &cluster.Runtime{Err: errors.New("corosync-quorumtool: command not found")}
+	}
+	return m.Runtime()
+}
+
 // Pretend gives the machine another node id than its file has, from the next start of
 // corosync.
 func (m *Machine) Pretend(id uint32) { m.id = id }
@@ -370,7 +383,7 @@ func (m *Machine) Facts() *cluster.Facts {
 	_, f.IsDrainedByHand = m.disk.readFile(byHandPath)
 	f.IsParked = len(m.heldUnits()) > 0
 	m.w.pacemaker.addToFacts(m, f)
-	f.Runtime = m.Runtime()
+	f.Runtime = m.askCorosync()
 	f.IDs = m.usedIDs()
 	if hash, names, ok := strings.Cut(m.File(cluster.OwedPath), "\n"); ok {
 		f.Owed = cluster.KeyOwed{Hash: hash, Nodes: strings.Fields(names)}

@@ -97,6 +97,10 @@ func (a *Admin) Connect(ctx context.Context, n cluster.PlanNode) (cluster.Node, 
 		if c == nil {
 			return nil, away
 		}
+		if m.refusesLogin {
+			_ = c.Close()
+			return nil, &cluster.NodeError{Node: n.Name, Code: cluster.CodeAuth, Err: errors.New("permission denied"), Remedy: "Check the SSH key."}
+		}
 		return c, nil
 	case <-ctx.Done():
 		return nil, &cluster.NodeError{Node: n.Name, Code: cluster.CodeUnreachable, Err: ctx.Err()}
@@ -374,7 +378,7 @@ func (c *conn) Runtime(ctx context.Context) (*cluster.Runtime, error) {
 		if err := sh.takeStep(5*time.Millisecond, 20*time.Millisecond); err != nil {
 			return nil, err
 		}
-		return sh.m.Runtime(), nil
+		return sh.m.askCorosync(), nil
 	})
 	r, _ := out.(*cluster.Runtime)
 	return r, err

@@ -425,6 +425,7 @@ func (sh *shell) stopHAUnit(o cluster.Op) error {
 	m := sh.m
 	for waited := time.Duration(0); o.Unit == "pve-ha-lrm" && m.Armed() && !m.canWritePVE(); waited += time.Second {
 		if waited == time.Minute { // the watchdog does not wait for five
+			m.resetAt = sh.w.now
 			m.Crash()
 			sh.w.runAfter(20*time.Second, m.Boot)
 		}

@@ -163,6 +163,7 @@ func (s *cibStatus) forgetNode(m *Machine) {
 // reset switches a machine off and on. One that is down stays down.
 func (m *Machine) reset() {
 	if m.up {
+		m.resetAt = m.w.now
 		m.Crash()
 		m.w.runAfter(resetTime, m.Boot)
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"fmt"
 
 	"clusterctl/cluster"
 	"clusterctl/ssh"
@@ -23,6 +24,31 @@ func (s scriptShell) RunScript(ctx context.Context, command ssh.Command) ([]byte
 	}
 
 	return s.run(ctx, s.to, command)
+}
+
+// SendKnocks answers as knock.sh does. A packet that does not arrive fails at the lookup of the hardware address.
+func (s scriptShell) SendKnocks(ctx context.Context, knocks []cluster.Knock) (map[string]string, error) {
+	out, err := s.to.callMachine(ctx, "knock", 0, func(sh *shell) (any, error) {
+		answers := map[string]string{}
+		for _, k := range knocks {
+			answers[k.AnswerKey()] = "no neighbour"
+			if to := sh.w.Machine(k.To); sh.w.areLinked(sh.m, to) && !isCut(k.Address, false, sh.m, to) {
+				answers[k.AnswerKey()] = "there"
+			}
+		}
+		return answers, sh.takeQuickStep()
+	})
+	answers, _ := out.(map[string]string)
+	return answers, err
+}
+
+// formatSections returns the answer of a script that has put these sections.
+func formatSections(sections map[string]string) []byte {
+	var answer []byte
+	for name, text := range sections {
+		answer = fmt.Appendf(answer, "%s 0 %d\n%s\n", name, len(text), text)
+	}
+	return answer
 }
 
 type scriptConn struct {

@@ -2,8 +2,6 @@ package sim
 
 import (
 	"context"
-	"fmt"
-	"strings"
 	"time"
 
 	"clusterctl/cluster"
@@ -45,11 +43,7 @@ func answerUpgradeScripts(_ context.Context, to *conn, c ssh.Command) ([]byte, e
 		m.describeCeph(c.Args, sections)
 		m.w.mu.Unlock()
 	}
-	var answer strings.Builder
-	for name, text := range sections {
-		fmt.Fprintf(&answer, "%s 0 %d\n%s\n", name, len(text), text)
-	}
-	return []byte(answer.String()), nil
+	return formatSections(sections), nil
 }
 
 // opInstallUpdates takes a while. The package would restart corosync.

@@ -1,13 +1,10 @@
 package sim
 
 import (
-	"context"
 	"flag"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,61 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"clusterctl/cluster"
-	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/script"
-	"clusterctl/ssh"
 )
 
 var forecasts = flag.Uint64("forecasts", 200, "how many random clusters get a forecast and a failure; make sim has thousands")
-
-// forecastConn answers the scripts of whatif.
-type forecastConn struct {
-	cluster.Node
-	w *World
-}
-
-func (c forecastConn) RunScript(_ context.Context, command ssh.Command) ([]byte, error) {
-	c.w.mu.Lock()
-	defer c.w.mu.Unlock()
-	records := map[string]string{"end": ""}
-	switch {
-	case command.Script == script.Named("arbiter-route"):
-		records["connection"] = "0 0 192.0.2.1:40000 192.0.2.9:5403" // on a network of its own
-	case command.Args[0] == "put_fence_answers":
-		maps.Copy(records, nodetest.FenceAnswers(command.Args[1:], nodetest.FenceDevice("power", "fence_switch"), "power"))
-	case command.Args[0] == "put_losses":
-		for i, loss := range command.Args[1:] {
-			records["graph:"+strconv.Itoa(i)] = c.w.pacemaker.planLoss(c.w.machines[c.Name()], strings.Fields(loss))
-		}
-	}
-	var answer strings.Builder
-	for name, text := range records {
-		fmt.Fprintf(&answer, "%s 0 %d\n%s\n", name, len(text), text)
-	}
-	return []byte(answer.String()), nil
-}
-
-// planLoss is crm_simulate --node-fail. Like that, it knows nothing of quorum, or of what the lost nodes do.
-func (p *pacemakerCluster) planLoss(on *Machine, lost []string) string {
-	config, s := p.configs[on], p.controllers[on].status
-	graph := "<transition_graph>"
-	add := func(element, operation, name, inner string) {
-		graph += fmt.Sprintf("<synapse><action_set><%s operation=%q on_node=%q>%s</%[1]s></action_set></synapse>",
-			element, operation, name, inner)
-	}
-	for _, name := range lost {
-		if s.joined &^= setOf(p.w.machines[name]); !config.maintenance {
-			add("crm_event", "stonith", name, "")
-		}
-	}
-	for i, r := range p.resources {
-		if target := p.placeResource(i, config, &s); target != nil && !s.active[i].has(target) && !config.maintenance {
-			add("rsc_op", "start", target.name, `<primitive id="`+r.id+`"/>`)
-		}
-	}
-	return graph + "</transition_graph>"
-}
 
 // randomCluster has two to seven nodes, any rules of voting, and perhaps a workload and a member that is stopped.
 func randomCluster(rng *rand.Rand) Scenario {
@@ -207,11 +153,8 @@ func TestWhatIfEqualsTheOutcome(t *testing.T) {
 			w := startCluster(t, sc, seed)
 			defer w.Close()
 			words, strike := randomFailure(rng, w, sc)
-			admin := w.Admin(1)
-			client := cluster.Client{Connector: &cluster.Connector{Connect: func(ctx context.Context, n cluster.PlanNode) (cluster.Node, error) {
-				conn, err := admin.Connect(ctx, n)
-				return forecastConn{conn, w}, err
-			}}}
+			client := cluster.Client{Connector: &cluster.Connector{Connect: w.Admin(1).Connect}}
+			answerScripts(client.Connector, answerForecastScripts)
 			f, err := client.WhatIf(t.Context(), []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}, cluster.FailureSpec{Failure: words})
 			if err != nil {
 				t.Fatalf("seed %d: %v", seed, err)

@@ -51,6 +51,7 @@ type World struct {
 	entries       map[string]*cluster.Entry
 	rival         func()
 	logCallResult func(*call, error)
+	afterEvent    func() // may be nil
 	watch         watch
 	ha            *haManager        // nil: HA has no guests
 	pacemaker     *pacemakerCluster // nil: Pacemaker has no resources
@@ -236,6 +237,9 @@ func (w *World) runNextEvent() {
 	e := heap.Pop(&w.queue).(event)
 	w.now = max(w.now, e.at)
 	e.do()
+	if w.afterEvent != nil {
+		w.afterEvent()
+	}
 }
 
 // runEvents runs each event at its time. Before each one it waits until every client

@@ -1,0 +1,338 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"clusterctl/cluster"
+)
+
+// A Walk is a cluster and a sequence of things that happen to it: commands, lasting faults, repairs and work by hand.
+// A Schedule disturbs one command on a healthy cluster. In a Walk, most commands find a cluster that is already broken.
+type Walk struct {
+	Cluster string // see walkClusters
+	Seed    uint64 // decides how long everything takes
+	Moves   []Move
+}
+
+// Move is one thing that happens in a Walk. If it begins with -H, it has the arguments of clusterctl: see
+// walk_commands.go. The other moves are in walk_events.go.
+type Move []string
+
+// IsCommand reports whether the move runs clusterctl.
+func (m Move) IsCommand() bool { return m[0] == "-H" }
+
+func (m Move) String() string { return strings.Join(m, " ") }
+
+// String is the walk on one line, as ParseWalk reads it.
+func (w Walk) String() string {
+	moves := make([]string, len(w.Moves))
+	for i, m := range w.Moves {
+		moves[i] = m.String()
+	}
+	return fmt.Sprintf("%s %d: %s", w.Cluster, w.Seed, strings.Join(moves, "; "))
+}
+
+// ParseWalk reads a walk: CLUSTER SEED, a colon, and the moves with semicolons between them.
+func ParseWalk(line string) (Walk, error) {
+	head, moves, _ := strings.Cut(line, ":")
+	name, seed, _ := strings.Cut(strings.TrimSpace(head), " ")
+	if _, isKnown := findWalkCluster(name); !isKnown {
+		return Walk{}, fmt.Errorf("walk %q: unknown cluster %q", line, name)
+	}
+	number, err := strconv.ParseUint(seed, 10, 64)
+	if err != nil {
+		return Walk{}, fmt.Errorf("walk %q: seed: %w", line, err)
+	}
+
+	w := Walk{Cluster: name, Seed: number}
+	for text := range strings.SplitSeq(moves, ";") {
+		move := Move(strings.Fields(text))
+		if !isKnownMove(move) {
+			return Walk{}, fmt.Errorf("walk %q: unknown move %q", line, move)
+		}
+		w.Moves = append(w.Moves, move)
+	}
+	return w, nil
+}
+
+func isKnownMove(m Move) bool {
+	if len(m) > 2 && m.IsCommand() {
+		return parseCommand(m).kind != nil
+	}
+	return len(m) > 0 && findEvent(m[0]) != nil
+}
+
+// WalkOutcome is what became of a Walk. It ends with the first move that breaks a rule.
+type WalkOutcome struct {
+	Walk     Walk
+	Steps    []WalkStep // one for each move
+	Troubles []Trouble
+	Log      []string
+
+	Commands       int
+	BrokenCommands int            // those that began on a cluster with a fault
+	Accepted       map[Excuse]int // how often each accepted outcome has occurred
+}
+
+// WalkStep is the result of one move, once the cluster has settled.
+type WalkStep struct {
+	Problems cluster.Problems            // the errors of a command
+	Nodes    map[string]*cluster.Runtime // of the machines that are on; nil if corosync is stopped
+}
+
+// Trouble is a rule that clusterctl has broken.
+type Trouble struct {
+	Rule   Rule
+	Detail string
+}
+
+func (t Trouble) String() string { return string(t.Rule) + ": " + t.Detail }
+
+// WalkOptions change how a walk is made and run.
+type WalkOptions struct {
+	Verbose bool // the Log has every call to a node
+	ForLab  bool // RandomWalk chooses only what real nodes without a workload can repeat
+}
+
+// RandomWalk runs the walk of a seed. It chooses each move when its turn has come, to fit the state of the cluster.
+func RandomWalk(t *testing.T, seed uint64, options WalkOptions) WalkOutcome {
+	rng := rand.New(rand.NewPCG(seed, 0x3a1c))
+	clusters := walkClusters()
+	if options.ForLab {
+		clusters = slices.DeleteFunc(clusters, func(sc Scenario) bool { return !sc.fitsLab() })
+	}
+	length := 10 + rng.IntN(21)
+
+	walk := Walk{Cluster: pick(rng, clusters).Name, Seed: seed}
+	return runWalk(t, walk, options, func(w *walker) Move {
+		if len(w.o.Steps) == length {
+			return nil
+		}
+		return chooser{w, rng}.nextMove()
+	})
+}
+
+// RunWalk runs a walk in a bubble of its own. It fails t only if the walk cannot be run.
+func RunWalk(t *testing.T, walk Walk, options WalkOptions) WalkOutcome {
+	return runWalk(t, Walk{Cluster: walk.Cluster, Seed: walk.Seed}, options, func(w *walker) Move {
+		if len(w.o.Steps) == len(walk.Moves) {
+			return nil
+		}
+		return walk.Moves[len(w.o.Steps)]
+	})
+}
+
+// Shrink returns the outcome of a shorter walk that breaks the same rule. No single move can be left out of it.
+func Shrink(t *testing.T, o WalkOutcome) WalkOutcome {
+	rule := o.Troubles[0].Rule
+	for isShorter := true; isShorter; {
+		isShorter = false
+		for i := len(o.Walk.Moves) - 2; i >= 0; i-- {
+			if i >= len(o.Walk.Moves) { // the walk now fails at an earlier move
+				continue
+			}
+
+			walk := o.Walk
+			walk.Moves = slices.Delete(slices.Clone(walk.Moves), i, i+1)
+			if tried := RunWalk(t, walk, WalkOptions{}); len(tried.Troubles) > 0 && tried.Troubles[0].Rule == rule {
+				o, isShorter = tried, true
+			}
+		}
+	}
+	return o
+}
+
+// walker is a walk under way.
+type walker struct {
+	*World
+	sc      Scenario
+	options WalkOptions
+	o       *WalkOutcome
+
+	sides       int       // how many the network has had so far
+	interruptAt int       // the next command is killed at this call to its host; 0: it is not
+	forecast    *forecast // what the previous move has predicted; nil: nothing
+}
+
+// runWalk makes the moves that next returns, until that is nil.
+func runWalk(t *testing.T, walk Walk, options WalkOptions, next func(*walker) Move) WalkOutcome {
+	o := WalkOutcome{Walk: walk, Accepted: map[Excuse]int{}}
+	synctest.Test(t, func(t *testing.T) {
+		w, err := newWalker(&o, options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer w.Close()
+
+		for len(o.Troubles) == 0 {
+			var move Move
+			w.withLock(func() { move = next(w) })
+			if move == nil {
+				break
+			}
+			w.makeMove(t.Context(), move)
+		}
+	})
+	return o
+}
+
+// newWalker sets up a healthy cluster. The caller closes its world.
+func newWalker(o *WalkOutcome, options WalkOptions) (*walker, error) {
+	sc, _ := findWalkCluster(o.Walk.Cluster)
+	w := &walker{World: New(nodeNames(sc.Machines)...), sc: sc, options: options, o: o}
+	if sc.PVE {
+		for _, m := range w.all {
+			m.Virtualize()
+		}
+	}
+
+	founder := &player{World: w.World, sc: sc, o: &Outcome{}}
+	if err := founder.formCluster(); err != nil {
+		return nil, err
+	}
+	w.startPacemaker(sc.resources, w.all[:sc.Members])
+	w.Time(o.Walk.Seed)
+	w.startHA(sc.guests, o.Walk.Seed)
+	if options.Verbose {
+		w.logCallResult = w.logCall
+	}
+	return w, nil
+}
+
+// makeMove makes one move, lets the cluster settle, and judges what has happened.
+func (w *walker) makeMove(ctx context.Context, move Move) {
+	w.o.Walk.Moves = append(w.o.Walk.Moves, move)
+	w.withLock(func() { w.logLine("%s", move) })
+
+	predicted := w.forecast
+	w.forecast = nil
+
+	var step WalkStep
+	if move.IsCommand() {
+		step.Problems = w.runCommand(ctx, parseCommand(move))
+	} else {
+		w.withLock(func() { findEvent(move[0]).apply(w, move[1:]) })
+		if predicted != nil && slices.Equal(predicted.move, move) {
+			w.judgeForecast(predicted)
+		}
+		w.settle()
+	}
+
+	w.withLock(func() {
+		step.Nodes = map[string]*cluster.Runtime{}
+		for _, m := range w.all {
+			if m.up {
+				step.Nodes[m.name] = m.Runtime()
+			}
+		}
+		w.logLine("    now %s", w.describeNodes())
+	})
+	w.o.Steps = append(w.o.Steps, step)
+}
+
+// settle waits until all that follows from a move has happened: last_man_standing, fencing, and HA's watchdogs.
+func (w *walker) settle() {
+	if w.sc.HasWorkload() {
+		time.Sleep(lockTime + watchdogTime)
+	}
+	time.Sleep(2 * standingWindow)
+}
+
+// withLock reads or changes the world between two of its events.
+func (w *World) withLock(do func()) {
+	done := make(chan struct{})
+	w.postEvent(0, func() {
+		defer close(done)
+		do()
+	})
+	<-done
+}
+
+func (w *walker) logLine(format string, args ...any) {
+	w.o.Log = append(w.o.Log, fmt.Sprintf("%8.3fs ", w.now.Seconds())+fmt.Sprintf(format, args...))
+}
+
+func (w *walker) logCall(k *call, err error) {
+	if k.What != "runtime" && k.What != "pacemaker" && k.What != "journal" {
+		w.logLine("        %s.%d %s: %v (%s)", k.Node, k.N, k.What, onOneLine(err), w.describeNodes())
+	}
+}
+
+// describeNodes returns the state of each machine in a few words.
+func (w *walker) describeNodes() string {
+	var states []string
+	for _, m := range w.all {
+		state := "stopped"
+		switch c := m.corosync; {
+		case !m.up:
+			state = "off"
+		case c != nil && c.shown:
+			state = fmt.Sprintf("in %s, quorate, expects %d", partition(c.members), c.us.expected)
+		case c != nil:
+			state = fmt.Sprintf("in %s, expects %d", partition(c.members), c.us.expected)
+		}
+		if m.up && m.isHidden() {
+			state += ", hidden"
+		}
+		states = append(states, m.name+" "+state)
+	}
+	return strings.Join(states, " | ")
+}
+
+// walkClusters lists the clusters on which a walk begins. Each has one more machine, which can be added.
+func walkClusters() []Scenario {
+	noWait := []string{"two_node: 1", "wait_for_all: 0"}
+	all := []Scenario{
+		{Name: "two", Members: 2},
+		{Name: "two-nowait", Members: 2, Quorum: noWait},
+		{Name: "three", Members: 3},
+		{Name: "four", Members: 4},
+		{Name: "five", Members: 5},
+		{Name: "four-tie", Members: 4, Quorum: []string{"auto_tie_breaker: 1"}},
+		{Name: "four-standing", Members: 4, Quorum: []string{"last_man_standing: 1", "wait_for_all: 1"}},
+		{Name: "two-device", Members: 2, Device: "ffsplit"},
+		{Name: "four-device", Members: 4, Device: "ffsplit"},
+		{Name: "three-lms", Members: 3, Device: "lms"},
+		{Name: "two-pacemaker", Members: 2, resources: &pacemakerSetup{}},
+		{Name: "two-nowait-pacemaker", Members: 2, Quorum: noWait, resources: &pacemakerSetup{}},
+		{Name: "three-pacemaker", Members: 3, resources: &pacemakerSetup{}},
+		{Name: "three-sbd", Members: 3, resources: &pacemakerSetup{sbd: true}},
+		{Name: "two-pve", Members: 2, PVE: true},
+		{Name: "two-pve-unequal", Members: 2, PVE: true, twoVotes: "n1"},
+		{Name: "three-pve", Members: 3, PVE: true},
+		{Name: "two-pve-device-ha", Members: 2, PVE: true, Device: "ffsplit", guests: &haSetup{guestsOn: "n1 n2"}},
+		{Name: "three-pve-ha", Members: 3, PVE: true, guests: &haSetup{guestsOn: "n1 n3"}},
+	}
+	for i := range all {
+		all[i].Machines = all[i].Members + 1
+	}
+	return all
+}
+
+func findWalkCluster(name string) (Scenario, bool) {
+	all := walkClusters()
+	i := slices.IndexFunc(all, func(sc Scenario) bool { return sc.Name == name })
+	if i < 0 {
+		return Scenario{}, false
+	}
+	return all[i], true
+}
+
+// fitsLab reports whether a plain create makes this cluster, on a lab of five machines.
+func (s Scenario) fitsLab() bool {
+	return s.Machines <= 5 && !s.PVE && !s.HasWorkload() && s.Device == "" && s.Quorum == nil
+}
+
+// Members returns how many nodes the cluster has when the walk begins.
+func (w Walk) Members() int {
+	sc, _ := findWalkCluster(w.Cluster)
+	return sc.Members
+}

@@ -1,0 +1,255 @@
+package sim
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
+)
+
+// commandKind is a command of clusterctl that a Walk can run.
+type commandKind struct {
+	name    string
+	weight  int  // how often it is chosen
+	simOnly bool // the lab does not repeat it
+	isQuery bool // it changes nothing, and run judges its answer
+
+	choose func(chooser) []string // returns its arguments, or nil if it does not apply now
+	run    func(context.Context, *invocation) error
+}
+
+func commandKinds() []commandKind {
+	none := always()
+	return []commandKind{
+		{name: "expected", weight: 14, choose: chooser.votes, run: runExpected},
+		{name: "start", weight: 16, choose: chooser.nodesToStart, run: service((*cluster.Client).Start)},
+		{name: "stop", weight: 8, choose: chooser.nodesOrAll, run: service((*cluster.Client).Stop)},
+		{name: "restart", weight: 6, choose: chooser.nodesOrAll, run: service((*cluster.Client).Restart)},
+		{name: "enable", weight: 1, choose: chooser.nodesOrAll, run: service((*cluster.Client).Enable)},
+		{name: "disable", weight: 1, choose: chooser.nodesOrAll, run: service((*cluster.Client).Disable)},
+		{name: "add", weight: 4, choose: chooser.nodeToAdd, run: runAdd},
+		{name: "delnode", weight: 7, choose: chooser.nodesToRemove, run: runDelnode},
+		{name: "separate", weight: 1, choose: chooser.nodeAndForce, run: runSeparate},
+		{name: "conf set", weight: 5, choose: chooser.setting, run: runConfSet},
+		{name: "conf sync", weight: 4, choose: chooser.syncSource, run: runConfSync},
+		{name: "key rotate", weight: 1, choose: none, run: runKeyRotate},
+		{name: "link remove", weight: 1, simOnly: true, choose: always("0", "1"), run: runLinkRemove},
+		{name: "link add", weight: 1, simOnly: true, choose: always("2"), run: runLinkAdd},
+		{name: "qdevice add", weight: 1, simOnly: true, choose: always(ArbiterName), run: runDeviceAdd},
+		{name: "qdevice remove", weight: 3, simOnly: true, choose: chooser.deviceRemoval, run: runDeviceRemove},
+		{name: "park", weight: 2, simOnly: true, choose: chooser.oneNode, run: runPark},
+		{name: "drain", weight: 1, simOnly: true, choose: chooser.oneNode, run: service((*cluster.Client).Drain)},
+		{name: "undrain", weight: 1, simOnly: true, choose: chooser.oneNode, run: service((*cluster.Client).Undrain)},
+		{name: "reboot", weight: 2, simOnly: true, choose: chooser.nodesOrAll, run: rolling((*cluster.Client).Reboot)},
+		{name: "upgrade", weight: 1, simOnly: true, choose: chooser.oneNode, run: rolling((*cluster.Client).Upgrade)},
+		{name: "destroy", weight: 1, simOnly: true, choose: chooser.destruction, run: runDestroy},
+		{name: "op undo", weight: 20, simOnly: true, choose: ifAny(hasOpenOperation), run: runUndo},
+		{name: "op resume", weight: 20, simOnly: true, choose: ifAny(hasOpenOperation), run: runResume},
+		{name: "doctor --fix", weight: 4, simOnly: true, choose: none, run: runFix},
+
+		{name: "status", weight: 8, isQuery: true, choose: none, run: judgeStatus}, // nodes prints a part of it
+		{name: "doctor", weight: 3, isQuery: true, simOnly: true, choose: none, run: judgeDoctor},
+		{name: "ok-to-stop", weight: 5, isQuery: true, choose: chooser.someRunningNodes, run: judgeOKToStop},
+		{name: "whatif node", weight: 4, isQuery: true, simOnly: true, choose: oneWhere(runsCorosync), run: judgeWhatIf},
+	}
+}
+
+// invocation is one run of clusterctl in a Walk.
+type invocation struct {
+	kind  *commandKind
+	host  string
+	args  []string
+	flags []string
+
+	w      *walker
+	client *cluster.Client
+	plans  []*cluster.Plan  // those that were shown to the admin
+	said   cluster.Problems // their warnings
+}
+
+// parseCommand reads a move of the form -H HOST COMMAND ARGUMENT... The kind is nil for an unknown command.
+func parseCommand(m Move) *invocation {
+	c := &invocation{host: m[1]}
+	kinds := commandKinds()
+	for i, k := range kinds {
+		if name := strings.Fields(k.name); len(m) >= 2+len(name) && slices.Equal(m[2:2+len(name)], name) {
+			isFlag := func(word string) bool { return strings.HasPrefix(word, "--") }
+			c.kind = &kinds[i]
+			c.flags = lists.Filter(m[2+len(name):], isFlag)
+			c.args = lists.Without(m[2+len(name):], c.flags)
+			break
+		}
+	}
+	return c
+}
+
+func (c *invocation) has(flag string) bool      { return slices.Contains(c.flags, flag) }
+func (c *invocation) seeds() []cluster.PlanNode { return nodeTargets(c.host) }
+
+// newKey returns a key that no earlier move has used.
+func (c *invocation) newKey() []byte {
+	return bytes.Repeat([]byte{byte(100 + len(c.w.o.Steps))}, cluster.KeySize)
+}
+
+// runCommand runs clusterctl with --yes, lets the cluster settle, and judges what has happened. It returns the errors.
+func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems {
+	admin := w.Admin(1 + len(w.o.Steps))
+	c.w, c.client = w, admin.newClient()
+	c.client.SkipReachTest = false
+	c.client.Approve = c.approve
+	answerScripts(c.client.Connector, answerForecastScripts)
+
+	if w.interruptAt > 0 && !c.kind.isQuery {
+		w.Schedule(Fault{Kind: Kill, Node: c.host, Call: w.interruptAt})
+		w.interruptAt = 0
+	}
+
+	var watch *commandWatch
+	w.withLock(func() { watch = w.beginWatch() })
+	err := c.kind.run(ctx, c)
+	w.withLock(func() {
+		w.faults = nil
+		w.logResult(c, err)
+		if err != nil && len(c.plans) == 0 {
+			watch.judgeUnchanged()
+		}
+	})
+
+	if len(c.plans) > 0 {
+		w.settle()
+	}
+	if admin.dead {
+		time.Sleep(silence) // the nodes release its locks
+	}
+	w.withLock(func() { watch.end(c) })
+	return cluster.ProblemsOf(err).Errors()
+}
+
+func (c *invocation) approve(_ context.Context, t *cluster.Task) (bool, error) {
+	shortenDeadlines(t.Plan)
+	c.plans = append(c.plans, t.Plan)
+	c.said = append(c.said, t.Plan.Notes...)
+	return true, nil
+}
+
+func (w *walker) logResult(c *invocation, err error) {
+	for _, p := range c.said {
+		w.logLine("    warning: %s: %s %s", p.Code, p.Node, p.Message)
+	}
+	for _, p := range cluster.ProblemsOf(err) {
+		message, _, _ := strings.Cut(p.Message, "\n")
+		w.logLine("    %s: %s: %s %s", p.Severity, p.Code, p.Node, message)
+	}
+}
+
+func hasOpenOperation(m *Machine) bool { return m.up && len(m.Open()) > 0 }
+
+func service(call clientCall[cluster.ServiceSpec, *cluster.Task]) func(context.Context, *invocation) error {
+	return func(ctx context.Context, c *invocation) error {
+		_, err := call(c.client, ctx, c.seeds(), serviceOn(c.args))
+		return err
+	}
+}
+
+func rolling(call clientCall[cluster.RollingSpec, *cluster.Task]) func(context.Context, *invocation) error {
+	return func(ctx context.Context, c *invocation) error {
+		_, err := call(c.client, ctx, c.seeds(), cluster.RollingSpec{
+			Nodes: c.args, All: c.has("--all"), Reboot: "always", HealthyFor: time.Second, BootTimeout: time.Minute,
+		})
+		return err
+	}
+}
+
+func runExpected(ctx context.Context, c *invocation) error {
+	_, err := c.client.Expected(ctx, c.seeds(), number(c.args[0]))
+	return err
+}
+
+func runAdd(ctx context.Context, c *invocation) error {
+	_, err := c.client.Add(ctx, c.seeds(), cluster.AddSpec{Nodes: requestFor(c.args...).Nodes, Force: c.has("--force")}, false)
+	return err
+}
+
+func runDelnode(ctx context.Context, c *invocation) error {
+	spec := cluster.DeleteSpec{Nodes: c.args, Offline: c.has("--offline"), Force: c.has("--force"), NewKey: c.newKey()}
+	_, err := c.client.Delete(ctx, c.seeds(), spec)
+	return err
+}
+
+func runSeparate(ctx context.Context, c *invocation) error {
+	_, err := c.client.SeparateWith(ctx, c.seeds(), cluster.SeparateSpec{Node: c.args[0], Force: c.has("--force")})
+	return err
+}
+
+func runConfSet(ctx context.Context, c *invocation) error {
+	path, err := corosyncconf.ParsePath(c.args[0])
+	if err != nil {
+		return err
+	}
+	set := func(f *corosyncconf.File) error { return f.Set(path, c.args[1]) }
+	_, err = c.client.ChangeConf(ctx, c.seeds(), cluster.ConfSpec{What: "set " + c.args[0], Edit: set, Restart: c.has("--restart")})
+	return err
+}
+
+func runConfSync(ctx context.Context, c *invocation) error {
+	_, err := c.client.SyncConf(ctx, c.seeds(), cluster.SyncSpec{From: strings.Join(c.args, "")})
+	return err
+}
+
+func runKeyRotate(ctx context.Context, c *invocation) error {
+	_, err := c.client.RotateKey(ctx, c.seeds(), c.newKey())
+	return err
+}
+
+func runLinkRemove(ctx context.Context, c *invocation) error {
+	_, err := c.client.RemoveLink(ctx, c.seeds(), cluster.LinkChange{Number: number(c.args[0])})
+	return err
+}
+
+func runLinkAdd(ctx context.Context, c *invocation) error {
+	_, err := c.client.AddLink(ctx, c.seeds(), cluster.LinkChange{Number: number(c.args[0]), Network: network})
+	return err
+}
+
+func runDeviceAdd(ctx context.Context, c *invocation) error {
+	plan := func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error) {
+		return c.client.Connector.PlanDevice(ctx, deviceSpec("ffsplit"), v, nodes)
+	}
+	_, err := c.client.Change(ctx, c.seeds(), plan)
+	return err
+}
+
+func runDeviceRemove(ctx context.Context, c *invocation) error {
+	_, err := c.client.RemoveDevice(ctx, c.seeds(), c.has("--host-gone"))
+	return err
+}
+
+func runPark(ctx context.Context, c *invocation) error {
+	_, err := c.client.Park(ctx, c.seeds(), cluster.ParkSpec{Nodes: c.args})
+	return err
+}
+
+func runDestroy(ctx context.Context, c *invocation) error {
+	_, err := c.client.Destroy(ctx, c.seeds(), cluster.DestroySpec{Name: c.args[0], Offline: c.has("--offline")})
+	return err
+}
+
+func runUndo(ctx context.Context, c *invocation) error {
+	_, err := c.client.Undo(ctx, c.seeds(), "")
+	return err
+}
+
+func runResume(ctx context.Context, c *invocation) error {
+	_, err := c.client.Resume(ctx, c.seeds(), "")
+	return err
+}
+
+func runFix(ctx context.Context, c *invocation) error {
+	_, err := c.client.Fix(ctx, c.seeds(), cluster.FixHooks{})
+	return err
+}

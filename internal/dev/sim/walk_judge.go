@@ -1,0 +1,289 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+)
+
+// This file judges what a command does to the simulated machines. walk_queries.go judges what it says about them.
+
+// Rule is something that a Walk demands of clusterctl.
+type Rule string
+
+// The rules, by what happens if they are broken.
+const (
+	SecondQuorum       Rule = "a command gives a second partition quorum"
+	SilentSecondQuorum Rule = "a command risks a second quorum without a warning"
+	SilentQuorumLoss   Rule = "a command takes quorum away without a warning"
+	ChangeAfterRefusal Rule = "a refused command changes something"
+	MissedSplitBrain   Rule = "a split brain is not reported first"
+	FalseReport        Rule = "a report is not true"
+)
+
+// Excuse is a bad outcome that clusterctl cannot prevent. docs/safety.md has the reason for each.
+type Excuse string
+
+// The accepted outcomes.
+const (
+	HiddenNodes  Excuse = "a second quorum needs nodes that clusterctl cannot read, and it has warned"
+	LoneQuorum   Excuse = "a node that has quorum by itself is started, and clusterctl has warned"
+	AfterReset   Excuse = "nodes boot into a second quorum after a reset, and clusterctl has warned"
+	FencingLoop  Excuse = "quorum changes because nodes were already fencing each other"
+	HiddenQuorum Excuse = "a report has no quorum, and names the unreachable nodes that have it"
+)
+
+// Excuses lists the accepted outcomes.
+func Excuses() []Excuse {
+	return []Excuse{HiddenNodes, LoneQuorum, AfterReset, FencingLoop, HiddenQuorum}
+}
+
+const (
+	codeSplitBrain   problem.Code = "split-brain"
+	codeSecondQuorum problem.Code = "second-quorum"
+)
+
+func (w *walker) breaks(rule Rule, format string, args ...any) {
+	trouble := Trouble{rule, fmt.Sprintf(format, args...)}
+	w.o.Troubles = append(w.o.Troubles, trouble)
+	w.logLine("!!! %s", trouble)
+}
+
+func (w *walker) accept(excuse Excuse) {
+	w.o.Accepted[excuse]++
+	w.logLine("    accepted: %s", excuse)
+}
+
+// partition is the members of one membership.
+type partition []*corosync
+
+func (p partition) String() string { return strings.Join(p.names(), "+") }
+
+func (p partition) names() []string {
+	var names []string
+	for _, c := range p {
+		names = append(names, c.m.name)
+	}
+	return names
+}
+
+// isVisible reports whether clusterctl can ask any member about the partition.
+func (p partition) isVisible() bool {
+	return slices.ContainsFunc(p, func(c *corosync) bool { return !c.m.isHidden() })
+}
+
+// quoratePartitions returns the partitions in which a node has quorum. One that has lost a member and has not noticed
+// yet does not count, because it delivers no messages.
+func (w *World) quoratePartitions() []partition {
+	var all []partition
+	for _, m := range w.all {
+		c := m.corosync
+		isListed := func(p partition) bool { return slices.Contains(p, c) }
+		if c != nil && c.shown && !c.isStalled() && !slices.ContainsFunc(all, isListed) {
+			all = append(all, c.members)
+		}
+	}
+	return all
+}
+
+// isBroken reports whether anything is wrong with a machine that is in the cluster, or with the arbiter.
+func (w *walker) isBroken() bool {
+	nodes := lists.Filter(w.all, func(m *Machine) bool { return m.File(cluster.ConfPath) != "" })
+	return w.ArbiterDead || slices.ContainsFunc(nodes, func(m *Machine) bool {
+		c := m.corosync
+		isWhole := c != nil && c.shown && len(c.members) == len(c.conf.Nodes) && c.conf.text == m.File(cluster.ConfPath)
+		return !isWhole || m.isHidden() || isCutOff(m) || hasOpenOperation(m)
+	})
+}
+
+// commandWatch looks at the world after each event, from the start of a command until the cluster has settled.
+type commandWatch struct {
+	*walker
+	before     map[string]string // see readState
+	history    map[*Machine]history
+	isRestless bool // a machine was reset shortly before the command
+
+	quorate map[*corosync]bool   // the nodes that have had quorum ever since the command began
+	rivals  map[[2]*Machine]bool // the nodes that have had quorum at the same time, in different partitions
+
+	secondQuorums []secondQuorum
+	losers        []string // the nodes that have lost quorum while they were running
+	hadQuorum     bool     // some node had quorum when the command began
+	hasLostQuorum bool     // ... and at some moment, none had
+	wasReset      bool     // Pacemaker or a watchdog has reset a machine
+}
+
+// secondQuorum is a moment at which two partitions came to have quorum.
+type secondQuorum struct {
+	detail string
+	excuse Excuse // "": clusterctl could have avoided it
+}
+
+func (w *walker) beginWatch() *commandWatch {
+	w.o.Commands++
+	if w.isBroken() {
+		w.o.BrokenCommands++
+	}
+
+	watch := &commandWatch{walker: w, before: w.readState(), history: map[*Machine]history{}}
+	watch.quorate, watch.rivals = map[*corosync]bool{}, map[[2]*Machine]bool{}
+	for _, m := range w.all {
+		watch.history[m] = m.history()
+		if hasQuorum(m) {
+			watch.quorate[m.corosync], watch.hadQuorum = true, true
+		}
+		watch.isRestless = watch.isRestless || m.resetAt > 0 && w.now-m.resetAt < lockTime
+	}
+	watch.look()
+	watch.secondQuorums = nil // they were there before
+
+	began := w.now
+	w.afterEvent = func() {
+		watch.wasReset = watch.wasReset || slices.ContainsFunc(w.all, func(m *Machine) bool { return m.resetAt > began })
+		watch.look()
+	}
+	return watch
+}
+
+// look notes new losses of quorum, and new pairs of quorate partitions.
+func (w *commandWatch) look() {
+	for _, m := range w.all {
+		if c := m.corosync; w.quorate[c] && !c.shown {
+			delete(w.quorate, c)
+			w.losers = append(w.losers, m.name)
+		}
+	}
+	w.hasLostQuorum = w.hasLostQuorum || w.hadQuorum && !slices.ContainsFunc(w.all, hasQuorum)
+
+	partitions := w.quoratePartitions()
+	for i, a := range partitions {
+		for _, b := range partitions[i+1:] {
+			if w.noteRivals(a, b) {
+				detail := fmt.Sprintf("%s and %s both have quorum at %.3fs", a, b, w.now.Seconds())
+				w.secondQuorums = append(w.secondQuorums, secondQuorum{detail, w.excuseFor(a, b)})
+			}
+		}
+	}
+}
+
+// noteRivals notes that two partitions have quorum, and reports whether that is new.
+func (w *commandWatch) noteRivals(a, b partition) bool {
+	isNew := true
+	for _, x := range a {
+		for _, y := range b {
+			isNew = isNew && !w.rivals[[2]*Machine{x.m, y.m}]
+			w.rivals[[2]*Machine{x.m, y.m}], w.rivals[[2]*Machine{y.m, x.m}] = true, true
+		}
+	}
+	return isNew
+}
+
+// excuseFor returns why clusterctl could not avoid that both partitions have quorum, or "".
+func (w *commandWatch) excuseFor(a, b partition) Excuse {
+	isStarted := func(c *corosync) bool { return c.m.starts > w.history[c.m].starts }
+	wasReset := func(c *corosync) bool { return isStarted(c) && c.m.resetAt > 0 && c.m.boots > w.history[c.m].boots }
+	isHidden := func(c *corosync) bool { return c.m.isHidden() }
+
+	for _, p := range [][2]partition{{a, b}, {b, a}} {
+		own, other := p[0], p[1]
+		switch {
+		case slices.ContainsFunc(own, wasReset):
+			return AfterReset
+		case !own.isVisible(), slices.ContainsFunc(own, isStarted) && slices.ContainsFunc(own, isHidden) && w.isNew(own):
+			return HiddenNodes
+		case len(own) == 1 && isStarted(own[0]) && slices.ContainsFunc(other, own[0].canReach): // it joins in a moment
+			return LoneQuorum
+		}
+	}
+	return ""
+}
+
+// isNew reports whether no member of a partition had quorum when the command began.
+func (w *commandWatch) isNew(p partition) bool {
+	return !slices.ContainsFunc(p, func(c *corosync) bool { return w.before[c.m.name+" has quorum"] != "" })
+}
+
+// end judges what the watch has seen.
+func (w *commandWatch) end(c *invocation) {
+	w.afterEvent = nil
+	hasWarned := func(codes ...problem.Code) bool {
+		return slices.ContainsFunc(c.said, func(p cluster.Problem) bool { return slices.Contains(codes, p.Code) })
+	}
+	isLoop := w.isRestless && w.wasReset
+
+	for _, second := range w.secondQuorums {
+		switch {
+		case second.excuse == AfterReset && w.isRestless:
+			w.accept(FencingLoop)
+		case second.excuse == "":
+			w.breaks(SecondQuorum, "%s", second.detail)
+		case !hasWarned(codeSecondQuorum):
+			w.breaks(SilentSecondQuorum, "%s", second.detail)
+		default:
+			w.accept(second.excuse)
+		}
+	}
+
+	losers := w.losers
+	for _, p := range c.plans {
+		for _, stop := range p.Stops { // the admin has asked for these nodes to go
+			losers = lists.Without(losers, stop.Nodes)
+		}
+	}
+	switch {
+	case len(losers) == 0 && !w.hasLostQuorum, hasWarned(problem.CodeQuorum), slices.ContainsFunc(c.plans, showsLoss):
+	case isLoop:
+		w.accept(FencingLoop)
+	case w.hasLostQuorum:
+		w.breaks(SilentQuorumLoss, "no node has quorum")
+	default:
+		w.breaks(SilentQuorumLoss, "%v lose quorum", losers)
+	}
+}
+
+// showsLoss reports whether a plan says that the cluster will be without quorum.
+func showsLoss(p *cluster.Plan) bool {
+	return p.Quorum.Lowest.Votes < p.Quorum.Lowest.Quorum || p.StopsAll()
+}
+
+// judgeUnchanged checks that the machines are as before a command that was refused.
+func (w *commandWatch) judgeUnchanged() {
+	if w.isRestless { // the machines change by themselves
+		return
+	}
+
+	now := w.readState()
+	for _, key := range slices.Concat(sortedKeys(w.before), sortedKeys(now)) {
+		if now[key] != w.before[key] {
+			w.breaks(ChangeAfterRefusal, "%s", key)
+			return
+		}
+	}
+}
+
+// readState returns what a command could change: the files, units and votes of each machine.
+func (w *walker) readState() map[string]string {
+	state := map[string]string{}
+	for _, m := range w.all {
+		own := m.Files()
+		own["has open operations"] = strings.Join(m.Open(), " ")
+		own["has started corosync"] = fmt.Sprint(m.starts)
+		for name, u := range m.units {
+			own[name] = fmt.Sprint(*u)
+		}
+		if c := m.corosync; c != nil {
+			own["runs"], own["votes"] = c.conf.text+c.key, fmt.Sprint(c.us.votes, c.us.expected)
+		}
+		if hasQuorum(m) {
+			own["has quorum"] = "yes"
+		}
+		for key, value := range own {
+			state[m.name+" "+key] = value
+		}
+	}
+	return state
+}
