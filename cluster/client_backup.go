@@ -30,6 +30,7 @@ func (c *Client) Backup(ctx context.Context, seeds []node.PlanNode) (archive []b
 		return nil, nil, err
 	}
 	defer CloseAll(nodes)
+	c.warnOfSplitBrain(t.View.inner())
 
 	end := c.start("read the cluster's files")
 	archive, warnings, err = backup.Take(ctx, t.View.inner(), nodes)

@@ -40,7 +40,7 @@ func (c *Client) ReplaceConf(ctx context.Context, seeds []node.PlanNode, base []
 
 // SyncConf gives every node that answers the cluster's corosync.conf and key.
 func (c *Client) SyncConf(ctx context.Context, seeds []node.PlanNode, s SyncSpec) (*Task, error) {
-	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+	return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 		key, err := planner.SyncKey(ctx, s, v.inner(), nodes)
 		if err != nil {
 			return nil, err
@@ -98,7 +98,7 @@ func (c *Client) SetLink(ctx context.Context, seeds []node.PlanNode, s LinkChang
 func (c *Client) changeLink(
 	ctx context.Context, seeds []node.PlanNode, s LinkChange, makePlan func(LinkChange, *view.View) (*node.Plan, error),
 ) (*Task, error) {
-	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+	return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 		if len(s.Addrs) > 0 {
 			c.Connector.fresh().LookAtNewAddresses(ctx, s, v, nodes) // a jump host would lead to the old addresses
 		}

@@ -18,7 +18,7 @@ type DestroySpec = planner.DestroySpec
 // Destroy takes a cluster apart. It stops all nodes, and leaves each as Separate does. The Nodes
 // of the result are those that it has cleaned up.
 func (c *Client) Destroy(ctx context.Context, seeds []node.PlanNode, s DestroySpec) (*Removal, error) {
-	t, err := c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.Destroy(s, v) })
+	t, err := c.changeDespiteSplitBrain(ctx, seeds, byView(func(v *view.View) (*node.Plan, error) { return planner.Destroy(s, v) }))
 	r := &Removal{Task: t}
 	if t.Done {
 		r.Nodes = t.Plan.NodeNames()

@@ -46,7 +46,7 @@ func (r *taskRun) checkAllStarted(context.Context) error {
 
 // Stop stops corosync on nodes. Unless s.All is set, the others must keep quorum.
 func (c *Client) Stop(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
-	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.Stop(s, v) })
+	return c.changeDespiteSplitBrain(ctx, seeds, byView(func(v *view.View) (*node.Plan, error) { return planner.Stop(s, v) }))
 }
 
 // Restart restarts corosync on one node after the other.
@@ -56,12 +56,12 @@ func (c *Client) Restart(ctx context.Context, seeds []node.PlanNode, s ServiceSp
 
 // Enable makes corosync start at boot.
 func (c *Client) Enable(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
-	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.Enable(s, v, true) })
+	return c.changeDespiteSplitBrain(ctx, seeds, byView(func(v *view.View) (*node.Plan, error) { return planner.Enable(s, v, true) }))
 }
 
 // Disable keeps corosync from starting at boot.
 func (c *Client) Disable(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
-	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.Enable(s, v, false) })
+	return c.changeDespiteSplitBrain(ctx, seeds, byView(func(v *view.View) (*node.Plan, error) { return planner.Enable(s, v, false) }))
 }
 
 // RemoveDevice removes the quorum device. With hostGone its host is dead for good, and the

@@ -39,7 +39,7 @@ func changeNetworks[S interface{ Check() error }](
 	if err := s.Check(); err != nil {
 		return &Task{}, err
 	}
-	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+	return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 		return makePlan(s, v.inner(), network.ReadAll(ctx, v.inner(), nodes))
 	})
 }
@@ -57,6 +57,7 @@ func (s *NetworkStatus) Findings() []NetworkFinding { return network.Check(s.vie
 // Networks reads the networks of the nodes.
 func (c *Client) Networks(ctx context.Context, seeds []node.PlanNode) (s *NetworkStatus, err error) {
 	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) error {
+		c.warnOfSplitBrain(v.inner())
 		s = &NetworkStatus{Nodes: network.ReadAll(ctx, v.inner(), nodes), view: v.inner()}
 		return nil
 	})

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"strings"
 
+	"clusterctl/cluster/internal/access/connect"
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -12,9 +15,9 @@ import (
 
 // Operations lists the open operations that the seeds and the nodes of their clusters know of.
 func (c *Client) Operations(ctx context.Context, seeds []node.PlanNode) ([]*operation.Operation, error) {
-	ops, nodes, err := c.findOperations(ctx, seeds)
-	CloseAll(nodes)
-	return ops, err
+	found, err := c.findOperations(ctx, seeds)
+	CloseAll(found.Nodes)
+	return found.Operations, err
 }
 
 // Operation returns the open operation with that id. If id is "", it returns the only open one,
@@ -40,27 +43,27 @@ func (c *Client) Undo(ctx context.Context, seeds []node.PlanNode, id string) (*T
 }
 
 func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode, id string) error {
-	ops, nodes, err := c.findOperations(ctx, seeds)
+	found, err := c.findOperations(ctx, seeds)
 	if err != nil {
 		return err
 	}
-	defer CloseAll(nodes)
+	defer CloseAll(found.Nodes)
 	if isPastDeadline(ctx) { // a node that has not answered yet may have an open operation
 		return errLatePlan
 	}
 
-	t.Operation, err = pickOperation(ops, id)
+	t.Operation, err = pickOperation(found.Operations, id)
 	if t.Operation == nil { // none is open, or err says why none was picked
 		return err
 	}
 	if err := t.Operation.Check(); err != nil {
 		return err
 	}
-	return c.endOperation(ctx, t, nodes)
+	return c.endOperation(ctx, t, found.View, found.Nodes)
 }
 
-// endOperation resumes or undoes the operation of a task, if that is approved.
-func (c *Client) endOperation(ctx context.Context, t *Task, nodes map[string]node.Node) error {
+// endOperation resumes or undoes the operation of a task, if that is approved. v is the cluster as it is now, or nil.
+func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes map[string]node.Node) error {
 	o := t.Operation
 	if !t.Undoes {
 		if err := o.CheckResume(); err != nil {
@@ -70,6 +73,12 @@ func (c *Client) endOperation(ctx context.Context, t *Task, nodes map[string]nod
 
 	t.Plan = o.Left(t.Undoes)
 	t.attempt.Reopens = true
+	if err := t.checkSecondQuorum(ctx, v, nodes); err != nil {
+		return err
+	}
+	if v != nil {
+		verdict.WarnOfOpenOperation(&t.Plan.Notes, v, o, t.Undoes)
+	}
 
 	isApproved, err := c.approve(ctx, t)
 	if err != nil || !isApproved {
@@ -91,18 +100,19 @@ func (c *Client) endOperation(ctx context.Context, t *Task, nodes map[string]nod
 }
 
 // findOperations is Connector.FindOperations with progress and warnings. The caller closes the nodes.
-func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode) ([]*operation.Operation, map[string]node.Node, error) {
+func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode) (connect.FoundOperations, error) {
 	end := c.start("check for open operations")
-	ops, nodes, warnings, err := c.Connector.FindOperations(ctx, seeds)
+	found, err := c.Connector.inner().FindOperations(ctx, seeds)
 	end(err)
 
-	for _, o := range ops {
+	c.warnOfSplitBrain(found.View)
+	for _, o := range found.Operations {
 		o.CompleteCommands(c.complete)
 	}
-	for _, w := range warnings {
+	for _, w := range found.Warnings {
 		c.warn(w)
 	}
-	return ops, nodes, err
+	return found, err
 }
 
 // pickOperation chooses among the open operations: see Client.Operation.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -37,6 +39,9 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
+	if err := t.checkSecondQuorum(ctx, t.View.inner(), nodes); err != nil {
+		return err
+	}
 
 	accepted := risk.NewAccepted(c.Accept...)
 	accepted.MarkUsed(t.Plan.Accepted)
@@ -53,6 +58,24 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	t.Plan.Notes = append(t.Plan.Notes, accepted.Unused()...)
 	t.Plan.Accepted = accepted.Used()
 	return err
+}
+
+// checkSecondQuorum refuses a plan that could cause a split brain, or adds warnings to it. v is nil for a new cluster.
+func (t *Task) checkSecondQuorum(ctx context.Context, v *view.View, nodes map[string]node.Node) error {
+	if v == nil {
+		return nil
+	}
+
+	acts := view.StepActs(t.Plan)
+	if t.Undoes {
+		acts = view.UndoActs(t.Plan)
+	}
+	found := splitbrain.CheckPlan(ctx, v, t.Plan, acts, nodes)
+	if err := found.Err(); err != nil {
+		return err
+	}
+	t.Plan.Notes = append(t.Plan.Notes, found...)
+	return nil
 }
 
 // Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, or

@@ -38,7 +38,7 @@ func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s ServiceS
 	case s.Within > 0:
 		ps.Add(problem.CodeBadOption, "", "", "--within requires --all")
 	default:
-		return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+		return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 			return planPowerOff(ctx, v.inner(), nodes, s)
 		})
 	}
@@ -66,6 +66,7 @@ func (c *Client) powerOffAll(ctx context.Context, seeds []node.PlanNode, s Servi
 		return t, err
 	}
 	defer CloseAll(nodes)
+	c.warnOfSplitBrain(t.View.inner())
 
 	chosen, err := chooseForPowerOff(s, t.View.inner())
 	if err != nil {

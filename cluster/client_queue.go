@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/access/queue"
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -31,6 +32,10 @@ type queueSpec struct {
 	seeds []node.PlanNode
 	mode  waitMode
 	place *queue.Place // nil: a new place in the queue of the seeds' cluster
+
+	// With waitAndConnect, a split brain refuses the task unless this is set. It is for what stops nodes or repairs their way
+	// to each other.
+	worksInSplitBrain bool
 }
 
 // queued runs try when no other change is running. If another run gets in its way, it tries again with a new task,
@@ -80,6 +85,12 @@ func (c *Client) waitAndTry(ctx context.Context, q queueSpec, t *Task, try attem
 		})
 		defer CloseAll(nodes)
 		if err != nil {
+			return err
+		}
+
+		if q.worksInSplitBrain {
+			c.warnOfSplitBrain(t.View.inner())
+		} else if err := splitbrain.Find(t.View.inner()).Err(); err != nil {
 			return err
 		}
 		return try(t, nodes)

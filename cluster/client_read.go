@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/access/connect"
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/status"
 	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
@@ -21,6 +23,7 @@ const askNodes = "query the nodes"
 func (c *Client) Look(ctx context.Context, seeds []node.PlanNode) (found *View, err error) {
 	err = c.read(ctx, seeds, askNodes, func(v *View, _ map[string]node.Node) error {
 		found = v
+		c.warnOfSplitBrain(v.inner())
 		c.warnOfUnknown(v)
 		return nil
 	})
@@ -38,6 +41,13 @@ func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (s *Status, 
 	return s, err
 }
 
+// warnOfSplitBrain is for the calls that work during a split brain, and whose result has no place for it. v may be nil.
+func (c *Client) warnOfSplitBrain(v *view.View) {
+	for _, p := range splitbrain.Find(v) {
+		c.warn(p)
+	}
+}
+
 // warnOfUnknown says why a report may be incomplete.
 func (c *Client) warnOfUnknown(v *View) {
 	for _, p := range v.inner().WhyUnknown() {
@@ -49,6 +59,7 @@ func (c *Client) warnOfUnknown(v *View) {
 // some nodes fail, that is reported as a warning.
 func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []ConfVersion, err error) {
 	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
+		c.warnOfSplitBrain(v.inner())
 		unread := v.inner().WhyUnread(node.PartJournal)
 		isJournalRead := func(f *node.Facts) bool { return f.Knows(node.PartJournal) }
 		if !slices.ContainsFunc(v.inner().ReachedFacts(), isJournalRead) {
@@ -71,6 +82,7 @@ func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []Conf
 // Links lists the links of the cluster as its nodes see them. Missing measurements are reported as a warning.
 func (c *Client) Links(ctx context.Context, seeds []node.PlanNode) (links []LinkInfo, err error) {
 	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
+		c.warnOfSplitBrain(v.inner())
 		c.warnOfUnknown(v)
 		if links, err = status.Links(ctx, v.inner(), nodes); err != nil {
 			c.reporter().Warn("warning: cannot read link latency and MTU: " + err.Error())

@@ -47,12 +47,19 @@ type taskRun struct {
 }
 
 // Change carries out the plan that makePlan makes for the cluster of the seeds. The
-// nodes are connected while makePlan runs.
+// nodes are connected while makePlan runs. A cluster with a split brain is refused.
 func (c *Client) Change(
 	ctx context.Context, seeds []node.PlanNode,
 	makePlan func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error),
 ) (*Task, error) {
-	return c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) (err error) {
+	return c.change(ctx, queueSpec{seeds: seeds}, makePlan)
+}
+
+// nodesPlanner makes a plan while the nodes are connected.
+type nodesPlanner func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error)
+
+func (c *Client) change(ctx context.Context, q queueSpec, makePlan nodesPlanner) (*Task, error) {
+	return c.queued(ctx, q, func(t *Task, nodes map[string]node.Node) (err error) {
 		if t.Plan, err = makePlan(ctx, t.View, nodes); err != nil {
 			return err
 		}
@@ -60,14 +67,23 @@ func (c *Client) Change(
 	})
 }
 
-// viewPlanner makes a plan that needs nothing more from the nodes than their facts.
+// changeDespiteSplitBrain is Change for what stops nodes, or repairs their way to each other.
+func (c *Client) changeDespiteSplitBrain(ctx context.Context, seeds []node.PlanNode, makePlan nodesPlanner) (*Task, error) {
+	return c.change(ctx, queueSpec{seeds: seeds, worksInSplitBrain: true}, makePlan)
+}
+
+func byView(makePlan viewPlanner) nodesPlanner {
+	return func(_ context.Context, v *View, _ map[string]node.Node) (*node.Plan, error) {
+		return makePlan(v.inner())
+	}
+}
+
+// viewPlanner makes a plan from the facts of the nodes alone.
 type viewPlanner func(*view.View) (*node.Plan, error)
 
 // changeBy is Change for a viewPlanner.
 func (c *Client) changeBy(ctx context.Context, seeds []node.PlanNode, makePlan viewPlanner) (*Task, error) {
-	return c.Change(ctx, seeds, func(_ context.Context, v *View, _ map[string]node.Node) (*node.Plan, error) {
-		return makePlan(v.inner())
-	})
+	return c.Change(ctx, seeds, byView(makePlan))
 }
 
 // checkAndExecute runs the phases that follow planning.

@@ -82,7 +82,8 @@ func (c *Connector) LookAtNewAddresses(ctx context.Context, s LinkChange, v *Vie
 func (c *Connector) FindOperations(
 	ctx context.Context, seeds []node.PlanNode,
 ) ([]*operation.Operation, map[string]node.Node, problem.Problems, error) {
-	return c.inner().FindOperations(ctx, seeds)
+	found, err := c.inner().FindOperations(ctx, seeds)
+	return found.Operations, found.Nodes, found.Warnings, err
 }
 
 // PlanDevice asks the arbiter and the nodes, and returns the plan that adds the quorum device.

@@ -229,7 +229,7 @@ func (e *examination) fix(ctx context.Context, t *Task, cause *Cause) (canContin
 	t.View = e.view
 	t.Operation, t.Undoes = cause.Operation()
 	if t.Operation != nil {
-		err = e.client.endOperation(ctx, t, e.nodes)
+		err = e.client.endOperation(ctx, t, e.view.inner(), e.nodes)
 		left, isUnfinished := errors.AsType[*operation.UnfinishedOpError](err)
 		isPartlyRestored := isUnfinished && t.Undoes && left.NotRestored
 		if isPartlyRestored {
@@ -241,6 +241,9 @@ func (e *examination) fix(ctx context.Context, t *Task, cause *Cause) (canContin
 	t.Plan, err = doctor.PlanFix(ctx, cause, e.view.inner(), e.nodes)
 	if err == nil {
 		err = t.Preflight(ctx, e.nodes)
+	}
+	if err == nil {
+		err = t.checkSecondQuorum(ctx, e.view.inner(), e.nodes)
 	}
 	if err != nil {
 		return true, err

@@ -32,6 +32,7 @@ func (c *Client) Events(ctx context.Context, seeds []node.PlanNode, s EventsSpec
 	if err == nil {
 		defer CloseAll(nodes)
 		v.EachReached(c.noteReached)
+		c.warnOfSplitBrain(v)
 		h, err = events.Read(ctx, v, nodes, s)
 	}
 	end(err)
@@ -67,6 +68,9 @@ func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s Even
 	follower := events.NewFollower(s)
 	for isFirst := true; ; isFirst = false {
 		v, nodes, err := conn.inner().ReadClusterEvenIfBroken(ctx, seeds)
+		if err == nil && isFirst {
+			c.warnOfSplitBrain(v)
+		}
 		if err == nil {
 			seeds = seedsOf(v)
 			err = c.reportNext(ctx, follower, v, nodes, notify)

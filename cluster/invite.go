@@ -54,6 +54,7 @@ func (c *Client) Invitations(ctx context.Context, seeds []node.PlanNode, forNode
 		return nil, err
 	}
 	defer CloseAll(nodes)
+	c.warnOfSplitBrain(t.View.inner())
 	for _, n := range t.View.Nodes {
 		if n.Facts == nil {
 			c.reporter().Warn("warning: " + n.Name + " is unreachable, so its invitations will remain open until they expire")

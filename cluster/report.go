@@ -37,6 +37,7 @@ func (c *Client) MakeReport(ctx context.Context, seeds []node.PlanNode, s Report
 		return nil, err
 	}
 	defer CloseAll(e.nodes)
+	c.warnOfSplitBrain(e.view.inner())
 
 	outlook := e.forecastFailures(ctx)
 	end := c.startReading("read the logs")

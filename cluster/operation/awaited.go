@@ -27,10 +27,14 @@ type condition struct {
 	what   string // "link 1 to n3"
 	where  string // the format that adds the waiting members to what; "": "%s on %s"
 	detail string // what the member reports instead; "" if that is obvious
+	cause  string // why it will not come about, once the wait has timed out; "" if that is unknown
 }
 
 // unanswered is the condition of a member whose corosync has reported nothing so far.
 func unanswered() condition { return condition{what: "corosync to respond"} }
+
+// notStarted is the condition of a member on which corosync does not run.
+func notStarted() condition { return condition{what: "corosync to start"} }
 
 // String returns the condition for a message that already names the member.
 func (c condition) String() string {
@@ -51,7 +55,7 @@ func awaitedState(plan *node.Plan, w node.Want, rt *node.Runtime) condition {
 	reason := w.WhatIsMissing(rt)
 	switch {
 	case rt == nil:
-		return condition{what: "corosync to start"}
+		return notStarted()
 	case rt.Err != nil:
 		return condition{what: "corosync to respond", detail: reason}
 	}
@@ -65,7 +69,7 @@ func awaitedState(plan *node.Plan, w node.Want, rt *node.Runtime) condition {
 
 	switch status := rt.Quorum; {
 	case len(absent) > 0:
-		return condition{what: problem.AndList(node.MemberNames(absent)) + " to join", where: "%s %s"}
+		return condition{what: problem.AndList(node.MemberNames(absent)) + " to join", where: "%s %s", cause: whyApart(rt, absent)}
 	case len(lingering) > 0:
 		return condition{what: nameOfID(plan, lingering[0]) + " to leave the membership"}
 	case lacks(node.Want{Exactly: w.Exactly}):
@@ -79,6 +83,22 @@ func awaitedState(plan *node.Plan, w node.Want, rt *node.Runtime) condition {
 		return condition{what: fmt.Sprintf("corosync to load config_version %d", w.Version), detail: reason}
 	}
 	return condition{what: "the new settings to take effect", detail: reason}
+}
+
+// whyApart says what the links show about the nodes that have not joined, or returns "" if they show nothing.
+func whyApart(rt *node.Runtime, absent []node.Member) string {
+	var states []quorum.PeerState
+	for _, link := range rt.Links.Links {
+		stateTo := node.LinkStates(rt, link.Number)
+		for _, m := range absent {
+			states = lists.AppendNew(states, stateTo(m.ID))
+		}
+	}
+
+	if !slices.Equal(states, []quorum.PeerState{quorum.Disconnected}) {
+		return ""
+	}
+	return "no link is connected"
 }
 
 // awaitedConnection returns the condition for which w.MissingConnection has given a reason.

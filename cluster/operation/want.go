@@ -3,6 +3,7 @@ package operation
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/internal/text"
 )
 
 // Polling for a Want begins with short pauses, since a membership forms within a second.
@@ -299,15 +301,25 @@ func HowToReachQuorum(host string, votes int) string {
 			problem.ToolCommand("-H", host, "expected", fmt.Sprint(votes))))
 }
 
-// notFormed returns the error for a Want that was not met in time. It includes the
-// end of corosync's journal on the node.
+// logReporter is a Reporter that may want the details of a failure.
+type logReporter interface {
+	// ShowsLogs reports whether errors should include the logs of the nodes.
+	ShowsLogs() bool
+}
+
+// notFormed returns the error for a Want that was not met in time. It includes the end of corosync's journal if the
+// Reporter asks for that, or if corosync has exited, because only the journal says why.
 func (r *run) notFormed(n node.Node, waited time.Duration, missing condition) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	text := fmt.Sprintf("timed out after %s waiting for %s", op.ShortDuration(waited), missing)
-	if tail, err := n.Tail(ctx, "corosync", 8); err == nil && tail != "" {
-		text += "\n    last lines of the corosync log:\n      " + strings.ReplaceAll(tail, "\n", "\n      ")
+	message := fmt.Sprintf("timed out after %s waiting for %s%s", op.ShortDuration(waited), missing, text.OrNothing(": ", missing.cause))
+
+	report, canAsk := r.Report.(logReporter)
+	if canAsk && report.ShowsLogs() || missing == notStarted() {
+		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		defer cancel()
+		if tail, err := n.Tail(ctx, "corosync", 8); err == nil && tail != "" {
+			message += "\n    last lines of the corosync log:\n      " + strings.ReplaceAll(tail, "\n", "\n      ")
+		}
 	}
-	return &problem.NodeError{Node: n.Name(), Code: problem.CodeNotFormed, Err: fmt.Errorf("%s", text),
+	return &problem.NodeError{Node: n.Name(), Code: problem.CodeNotFormed, Err: errors.New(message),
 		Remedy: "Check that the nodes can reach each other on every link (UDP ports 5405 and up), and that no node is overloaded."}
 }

@@ -82,6 +82,7 @@ const (
 	CodeHATimeout      Code = "ha-timeout"
 	CodeHeld           Code = "held"
 	CodeQuorum         Code = "quorum"
+	CodeSecondQuorum   Code = "second-quorum"
 	CodeFence          Code = "fence"
 	CodeUnmanaged      Code = "unmanaged"
 	CodeFenced         Code = "fenced"
@@ -134,6 +135,7 @@ const (
 	CodeFacts       Code = "facts"
 
 	CodeNotQuorate    Code = "not-quorate"
+	CodeSplitBrain    Code = "split-brain"
 	CodePartition     Code = "partition"
 	CodeAbsent        Code = "absent"
 	CodeInactive      Code = "inactive"
@@ -284,6 +286,7 @@ func CodeTable() []CodeInfo {
 		{CodeHATimeout, Refused, "the corosync token and consensus timeouts are too long for the Proxmox VE HA watchdog"},
 		{CodeHeld, Refused, "a node is locked by another operation"},
 		{CodeQuorum, Refused, "a step would cause the cluster to lose quorum"},
+		{CodeSecondQuorum, Refused, "a command could give a second partition quorum, which is a split brain"},
 		{CodeFence, Refused, "the operation would cause a node to be fenced"},
 		{CodeUnmanaged, Refused, "Pacemaker will not stop or move resources that are unmanaged, blocked or in maintenance mode"},
 		{CodeFenced, Refused, "Pacemaker fenced a node during the operation, or is waiting for an unclean node to be fenced"},
@@ -320,6 +323,7 @@ func CodeTable() []CodeInfo {
 		{CodeHostKey, Unreachable, "a node's host key is unknown or has changed"},
 		{CodeFacts, Unreachable, "clusterctl connected to a node, but could not read its state"},
 		{CodeNotQuorate, Finding, "no partition has quorum"},
+		{CodeSplitBrain, Finding, "more than one partition has quorum"},
 		{CodePartition, Finding, "the active nodes are split into multiple partitions"},
 		{CodeAbsent, Finding, "a configured node is not currently a cluster member"},
 		{CodeInactive, Finding, "corosync is not running on a node"},

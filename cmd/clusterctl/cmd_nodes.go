@@ -31,6 +31,11 @@ func (a *app) listNodes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if s.Quorum.QuoratePartitions > 1 {
+		var splitBrain problem.Problems
+		splitBrain.Report(true, s.Problems[0])
+		a.printProblems(splitBrain)
+	}
 	if err := a.printNodes(s); err != nil {
 		return err
 	}

@@ -83,6 +83,9 @@ func (a *app) showStatus(ctx context.Context) error {
 
 func (a *app) printStatus(s *cluster.Status) error {
 	w := a.env.Out
+	if s.Quorum.QuoratePartitions > 1 { // the first problem has the details
+		fmt.Fprintf(w, "%s\n\n", a.streams.Style(cli.Bad, cli.Clean(s.Problems[0].Message)))
+	}
 	printClusterInformation(w, s)
 	fmt.Fprintln(w)
 	a.printQuorumInformation(w, s)
@@ -166,6 +169,8 @@ func (a *app) quorumVerdict(q cluster.StatusQuorum) string {
 	switch {
 	case q.Unknown:
 		return a.streams.Style(cli.Warn, "unknown")
+	case q.QuoratePartitions > 1:
+		return a.streams.Style(cli.Bad, "Split brain") + fmt.Sprintf(" (%d partitions have quorum)", q.QuoratePartitions)
 	case !q.Quorate:
 		return a.streams.Style(cli.Bad, "No")
 	case q.Survives == 0:

@@ -29,6 +29,8 @@ func headlineOf(d *cluster.Diagnosis) headline {
 	check := func(text string) headline { return headline{needsChecking, cli.Warn, text} }
 
 	switch {
+	case len(d.Causes) > 0 && d.Causes[0].Code == problem.CodeSplitBrain:
+		return headline{broken, cli.Bad, "the cluster has a split brain"}
 	case slices.ContainsFunc(d.Causes, isFault):
 		return headline{broken, cli.Bad, "the cluster has errors"}
 	case slices.ContainsFunc(d.Causes, isGap):

@@ -93,3 +93,6 @@ func (r *reporter) WarnWithRemedy(text, remedy string) {
 
 // Wait explains a step that takes long.
 func (r *reporter) Wait(what string) { r.p.Explain(what) }
+
+// ShowsLogs makes errors include the logs of the nodes, as for -v.
+func (r *reporter) ShowsLogs() bool { return r.showsSteps }

@@ -16,6 +16,12 @@ groups:
         annotations:
           summary: "Cannot determine whether cluster {{ $labels.cluster }} has quorum. Run clusterctl status."
 
+      - alert: CorosyncSplitBrain
+        expr: clusterctl_quorate_partitions > 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has a split brain: {{ $value }} partitions have quorum. Run clusterctl status."
+
       - alert: CorosyncClusterSplit
         expr: clusterctl_partitions > 1
         for: 2m

@@ -11,6 +11,14 @@ import (
 	"clusterctl/cluster/problem"
 )
 
+// FoundOperations is the result of FindOperations.
+type FoundOperations struct {
+	Operations []*operation.Operation
+	Nodes      map[string]node.Node
+	Warnings   problem.Problems
+	View       *view.View // nil if no node that has answered is in a cluster
+}
+
 // FindOperations finds the open operations that the seeds know of. It asks the
 // seeds, the other nodes of their clusters, and every node that one of the
 // operations names. The nodes stay connected, under the names that the operations
@@ -19,13 +27,11 @@ import (
 // It fails if no seed answers, or if it finds nothing and a journal could not be read.
 // For every other node that does not answer there
 // is a warning, since that node may know of more operations.
-func (c *Connector) FindOperations(
-	ctx context.Context, seeds []node.PlanNode,
-) ([]*operation.Operation, map[string]node.Node, problem.Problems, error) {
+func (c *Connector) FindOperations(ctx context.Context, seeds []node.PlanNode) (FoundOperations, error) {
 	r := &nodeReader{Connector: c}
 	r.askAll(ctx, seeds, nil)
 	if len(r.foundFacts()) == 0 {
-		return nil, nil, nil, r.whyNobodyAnswered()
+		return FoundOperations{}, r.whyNobodyAnswered()
 	}
 	for range 3 { // the nodes that the seeds name may name others in turn
 		var more []node.PlanNode
@@ -48,7 +54,7 @@ func (c *Connector) FindOperations(
 	unread := (&view.View{Nodes: r.found}).WhyUnread(node.PartJournal)
 	if len(ops) == 0 && len(unread) > 0 {
 		r.closeAll()
-		return nil, nil, nil, unread
+		return FoundOperations{}, unread
 	}
 
 	nodes := map[string]node.Node{}
@@ -79,7 +85,12 @@ func (c *Connector) FindOperations(
 			warnings = append(warnings, p)
 		}
 	}
-	return operation.WithMembers(operation.Operations(r.foundFacts()), r.foundFacts()), nodes, warnings, nil
+	return FoundOperations{
+		Operations: operation.WithMembers(operation.Operations(r.foundFacts()), r.foundFacts()),
+		Nodes:      nodes,
+		Warnings:   warnings,
+		View:       view.FromFacts(withoutParkedFiles(r.foundFacts())),
+	}, nil
 }
 
 // wasUnreachable reports whether a node was asked in this way, and has not answered.

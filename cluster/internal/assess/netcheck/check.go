@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/status"
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
@@ -151,6 +152,7 @@ func OfNodes(s Spec, facts []*node.Facts, founding Founding, unreached problem.P
 func OfCluster(s Spec, v *view.View) *Check {
 	c := newCheck(s, v.ReachedFacts())
 	c.cluster = v
+	c.found = append(splitbrain.Find(v), c.found...)
 	conf := v.EffectiveConfig()
 	c.transport, c.device = conf.Totem.Transport, conf.Quorum.Device
 	for _, n := range v.Nodes {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -66,7 +67,7 @@ func deviceState(v *view.View) DeviceState {
 	}
 	with, all := v.CountDeviceVoters()
 	switch {
-	case all == 0 && view.IsQuorumUnknown(v):
+	case all == 0 && v.HasUnreadableNode():
 		return DeviceUnknown
 	case with == 0:
 		return DeviceSilent
@@ -80,6 +81,7 @@ func deviceState(v *view.View) DeviceState {
 // answer, and err is the reason.
 func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.Arbiter, err error) *Device {
 	s := &Device{Schema: 1, State: deviceState(v), Nodes: []DeviceNode{}, Problems: problem.Problems{}}
+	s.Problems = append(s.Problems, splitbrain.Find(v)...)
 	conf := v.EffectiveConfig()
 	_, voting := v.VotingNow(conf)
 	s.Survives = view.CountSurvivable(voting)

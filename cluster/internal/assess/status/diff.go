@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 )
 
@@ -79,14 +80,6 @@ func nodeChanges(say func(string, ...any), was, now Node) {
 	linkChanges(say, was, now)
 }
 
-// plusList joins names: "n1+n2". Of very many names it shows only the first.
-func plusList(names []string) string {
-	if most := 12; len(names) > most {
-		return fmt.Sprintf("%s+%d more", strings.Join(names[:most-4], "+"), len(names)-most+4)
-	}
-	return strings.Join(names, "+")
-}
-
 // splitText names the partitions. It returns "" if there are fewer than two.
 func splitText(s *Status) string {
 	if len(s.Partitions) < 2 {
@@ -94,7 +87,7 @@ func splitText(s *Status) string {
 	}
 	var texts []string
 	for _, p := range s.Partitions {
-		texts = append(texts, plusList(p))
+		texts = append(texts, view.PlusList(p))
 	}
 	return strings.Join(texts, " | ")
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pve"
@@ -22,7 +23,7 @@ import (
 // findProblems finds faults. It leaves out those that another problem explains: if a node
 // is down, its links are down too.
 func findProblems(v *view.View, s *Status, conf corosyncconf.Config, names map[node.ID]string, parts []*view.Partition) problem.Problems {
-	var ps problem.Problems
+	ps := splitbrain.Find(v)
 	diagnoseQuorum(&ps, v, s, parts)
 	if len(parts) > 1 {
 		diagnoseSplit(&ps, s, parts)
@@ -54,7 +55,7 @@ func runDoctor() string { return howto.Step("To find the cause, run", problem.To
 func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
 	runs := slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return view.IsActive(&n) })
 	switch {
-	case len(parts) == 0 && v.HasUnseenLiveNode(): // diagnoseNode names the nodes that did not answer
+	case len(parts) == 0 && v.HasUnreadableNode(): // diagnoseNode names the nodes that did not answer
 	case len(parts) == 0 && !v.CheckProvider(ps): // CheckProvider has added the problem
 	case len(parts) == 0 && runs:
 		ps.Add(problem.CodeNotQuorate, "", runDoctor(), "corosync is running, but no node reports a membership")
@@ -96,7 +97,7 @@ func diagnoseDevice(ps *problem.Problems, v *view.View) {
 func diagnoseSplit(ps *problem.Problems, s *Status, parts []*view.Partition) {
 	var texts []string
 	for _, p := range s.Partitions {
-		texts = append(texts, plusList(p))
+		texts = append(texts, view.PlusList(p))
 	}
 	remedy := cmp.Or(view.HowToRejoin(parts), howto.Join("Check the network between the partitions.", runDoctor()))
 	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {
@@ -106,6 +107,9 @@ func diagnoseSplit(ps *problem.Problems, s *Status, parts []*view.Partition) {
 		}
 		names := problem.AndList(view.NamesOf(gone))
 		remedy = howto.Step("Stop and disable corosync on the nodes that are not in the cluster's nodelist ("+names+")", commands...)
+	}
+	if s.Quorum.QuoratePartitions > 1 {
+		remedy = howto.Join("End the split brain first.", remedy)
 	}
 	ps.Add(problem.CodePartition, "", remedy, "the cluster is split: %s", strings.Join(texts, " | "))
 }
@@ -212,19 +216,26 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 // unreachedProblem returns the one problem of a node without facts, with what the other nodes say about it.
 func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
 	p := view.NodeProblem(n.Name, n.Err)
-	switch {
-	case n.Conf == nil || len(view.Partitions(v)) == 0:
-	case v.CountsMember(n.Conf.ID):
+	if n.Conf == nil || len(view.Partitions(v)) == 0 {
+		return p
+	}
+
+	switch v.StateOf(n) {
+	case view.Member, view.Apart:
 		p.Message = withMembership(p.Message, true)
-	case p.Code == problem.CodeUnreachable && !view.IsUnreadable(n):
+	case view.Stopped, view.Unreadable:
+		p.Message = withMembership(p.Message, false)
+	case view.Unreachable:
+		if p.Code != problem.CodeUnreachable {
+			p.Message = withMembership(p.Message, false)
+			break
+		}
 		p.Message = "offline and unreachable: " + p.Message
 		remove := "If the node has failed permanently, remove it"
 		if !v.IsQuorate() {
 			remove = "If the node has failed permanently, make sure that the cluster has quorum, and then remove the node"
 		}
 		p.SetRemedy(howto.Join(p.Advice(), howto.Step(remove, problem.ToolCommand("delnode", "--offline", n.Name))))
-	default:
-		p.Message = withMembership(p.Message, false)
 	}
 	return p
 }

@@ -66,6 +66,9 @@ type Quorum struct {
 	// Unknown is the opposite of Known.
 	Unknown bool `json:"unknown,omitempty"`
 
+	// QuoratePartitions counts the partitions that report quorum. More than one is a split brain.
+	QuoratePartitions int `json:"quorate_partitions"`
+
 	Device *DeviceSummary `json:"device,omitempty"` // nil: there is no quorum device
 }
 
@@ -141,7 +144,8 @@ func New(v *view.View) *Status {
 		all := view.WholeQuorum(conf)
 		s.Quorum = Quorum{Provider: conf.Quorum.Provider, ExpectedVotes: all.Expected, Quorum: all.Quorum, Flags: []string{}}
 	}
-	s.Quorum.Unknown = v.IsQuorumLossUncertain()
+	s.Quorum.QuoratePartitions = len(view.QuoratePartitions(parts))
+	s.Quorum.Unknown = v.QuorumState() == view.UnknownQuorum
 	s.Quorum.Known = !s.Quorum.Unknown
 	if d := conf.Quorum.Device; d != nil {
 		s.Quorum.Device = &DeviceSummary{d.Host, d.Algorithm, view.VotingRules(conf).Device, deviceState(v)}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
@@ -98,6 +99,10 @@ func AskToStop(
 	ctx context.Context, v *view.View, chosen []*view.Node, o risk.Options,
 	nodes map[string]node.Node, accepted *risk.Accepted,
 ) (*Answer, error) {
+	if splitBrain := splitbrain.Find(v); splitBrain != nil {
+		return &Answer{Reasons: splitBrain}, nil
+	}
+
 	o.NoOutage = true
 	stop := risk.Stop{Purpose: risk.Shutdown, Nodes: view.NamesOf(chosen), Options: o}
 	evidence, err := gather(ctx, v, []risk.Stop{stop}, nodes)

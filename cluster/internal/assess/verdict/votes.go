@@ -2,11 +2,13 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/quorum"
 )
 
@@ -14,18 +16,30 @@ import (
 // empty if there is none. For loss, unreachable members count as gone, because corosync takes a while to notice that
 // a member has died.
 func quorumWithout(v *view.View, nodes []*view.Node) (after quorum.Tally, loss string) {
-	partitions := view.Partitions(v)
-	if len(partitions) == 0 {
+	remaining := v.RemainingPartition(view.NamesOf(nodes))
+	if remaining == nil {
 		return view.VotingRules(v.EffectiveConfig()).Tally(), ""
 	}
 
+	after, loss = partitionWithout(v, remaining, nodes)
+	for _, p := range view.QuoratePartitions(view.Partitions(v)) { // in a split brain, the other sides stop entirely or keep quorum
+		isAffected := slices.ContainsFunc(nodes, p.Has)
+		if loss == "" && isAffected && len(lists.Without(v.NamesIn(p), view.NamesOf(nodes))) > 0 {
+			_, loss = partitionWithout(v, p, nodes)
+		}
+	}
+	return after, loss
+}
+
+// partitionWithout is quorumWithout for one partition.
+func partitionWithout(v *view.View, p *view.Partition, nodes []*view.Node) (after quorum.Tally, loss string) {
 	var stopped []node.ID
 	for _, n := range nodes {
 		stopped = append(stopped, n.Conf.ID)
 	}
-	unreachableIDs, unreachableNames := unreachableMembers(v)
+	unreachableIDs, unreachableNames := unreachableMembers(v, p)
 
-	runtime := partitions[0].Seen[0].Facts.Runtime
+	runtime := p.Seen[0].Facts.Runtime
 	after = runtime.QuorumWithout(stopped...)
 	worstCase := runtime.QuorumWithout(append(unreachableIDs, stopped...)...)
 
@@ -42,11 +56,10 @@ func quorumWithout(v *view.View, nodes []*view.Node) (after quorum.Tally, loss s
 		loss, worstCase.Votes, worstCase.Expected, worstCase.Quorum)
 }
 
-// unreachableMembers returns the nodes that corosync counts as members, but that have not answered.
-func unreachableMembers(v *view.View) (ids []node.ID, names []string) {
+// unreachableMembers returns the nodes that a partition counts as members, but that have not answered.
+func unreachableMembers(v *view.View, p *view.Partition) (ids []node.ID, names []string) {
 	for _, n := range v.Nodes {
-		isUnreachableMember := n.Facts == nil && n.Conf != nil && v.CountsMember(n.Conf.ID)
-		if isUnreachableMember {
+		if !n.IsRead() && p.Has(&n) {
 			ids = append(ids, n.Conf.ID)
 			names = append(names, n.Name)
 		}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
@@ -101,7 +102,11 @@ func checkCluster(ps *problem.Problems, v *view.View) {
 		return
 	}
 
-	if !v.IsQuorate() {
+	switch v.QuorumState() {
+	case view.OneQuorum:
+	case view.SplitBrain:
+		*ps = append(*ps, splitbrain.Find(v)...)
+	case view.NoQuorum, view.UnknownQuorum:
 		ps.Add(problem.CodeNotQuorate, "", howto.Step("Diagnose the cause", problem.ToolCommand("doctor")),
 			"cannot predict the effect of a failure: %s", v.DescribeLackOfQuorum())
 	}

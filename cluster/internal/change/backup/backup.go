@@ -103,7 +103,7 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 	switch {
 	case len(sources) == 0:
 		ps.Add(problem.CodeNoCluster, "", "Specify a cluster member with -H.", "none of the reachable nodes has the cluster configuration")
-	case v.IsQuorumLossUncertain():
+	case v.QuorumState() == view.UnknownQuorum:
 		ps.Warn(problem.CodeNoAnswer, "", howto.Step("To find out why, run", problem.ToolCommand("status")),
 			"cannot determine whether the cluster is quorate, so the backup may not include the latest changes")
 	case !v.IsQuorate():

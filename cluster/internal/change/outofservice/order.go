@@ -29,10 +29,11 @@ type Request struct {
 	// UndoRestarts is set if the nodes come back with another corosync.conf, so that a rollback has to restart them.
 	UndoRestarts bool
 
-	KeepsVotes  bool   // with Leave or Park: quorum may still need the nodes, because they have not given up their votes
-	Updates     bool   // with Maintain: packages are installed while the node is down
-	MayStayUp   bool   // with Maintain: the machine reboots only if the updates require that
-	CommitPoint string // with Start: what has started stays, whatever fails later; this is the text of that commit point
+	KeepsVotes   bool   // with Leave or Park: quorum may still need the nodes, because they have not given up their votes
+	Updates      bool   // with Maintain: packages are installed while the node is down
+	MayStayUp    bool   // with Maintain: the machine reboots only if the updates require that
+	StartsInTurn bool   // with Start: corosync starts on one node at a time, and stays running on those that have joined
+	CommitPoint  string // with Start: what has started stays, whatever fails later; this is the text of that commit point
 }
 
 // Steps take nodes down from the top of this list, and bring them back towards its end. A field is empty if the

@@ -25,6 +25,10 @@ func (b builder) startCorosync() []node.Step {
 	if b.Purpose == risk.Disconnect || len(nodes) == 0 {
 		return nil
 	}
+	if b.StartsInTurn {
+		return b.startInTurn(nodes)
+	}
+
 	start := b.unitStep("start", "corosync", nodes)
 	switch {
 	case b.CommitPoint != "":
@@ -50,6 +54,28 @@ func (b builder) startCorosync() []node.Step {
 		start.Do.Want = &members
 	}
 	return []node.Step{start}
+}
+
+// startInTurn starts each node once the one before it has joined the main partition, so that the nodes cannot form a quorum
+// among themselves. A node that joins raises the expected votes for good, so stopping it again could cost quorum.
+func (b builder) startInTurn(nodes []string) []node.Step {
+	var steps []node.Step
+	members := b.v.RunningBeside(b.v.RemainingPartition(nil), nil)
+	for i, m := range b.v.AsMembers(nodes) {
+		step := view.StartStep(b.stepID(fmt.Sprint("start-", i+1)), "corosync", []string{m.Name})
+		step.What += " and wait for it to join"
+		step.Stands = "corosync keeps running on the nodes that have joined"
+		step.Undo[0].Leave = []node.ID{m.ID}
+		step.Undo[0].Want = &node.Want{Members: members, Quorate: b.v.IsQuorate(), Deadline: b.Back.Deadline}
+
+		members = append(slices.Clone(members), m)
+		joined := *b.Back
+		joined.Members = members
+		joined.Quorate = b.v.IsQuorate() || b.Back.Quorate && i == len(nodes)-1
+		step.Do.Want = &joined
+		steps = append(steps, step)
+	}
+	return steps
 }
 
 // awaitsLinksLast reports whether Pacemaker starts as soon as the node is a member. Its other links come up meanwhile.

@@ -103,6 +103,8 @@ func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error)
 		if err := notes.Err(); err != nil {
 			return nil, err
 		}
+		p.Notes.Warn(problem.CodeQuorum, "", "", "the cluster will lose quorum during the removal (%d of %d votes, %d required)",
+			lowest.Votes, lowest.Expected, lowest.Quorum)
 	}
 	return p, nil
 }

@@ -49,29 +49,35 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 
 // checkOfflineFlag checks that --offline is given if, and only if, the leaving node is dead.
 func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, offline bool) {
-	isMember := isInAnyPartition(view.Partitions(v), n)
-
-	switch {
-	case n.Facts == nil && !offline:
-		p := view.NodeProblem(n.Name, n.Err)
-		switch {
-		case isMember:
-			p.Message += " (the other nodes still see it as a member)"
-		case view.IsUnreadable(n):
-			p.SetRemedy(howto.Join(p.Advice(),
-				howto.Step("If you cannot fix this, power off the node and then remove it", problem.ToolCommand("delnode", "--offline", n.Name))))
-		default:
-			p.SetRemedy(howToBringBack(n.Name))
+	if n.IsRead() {
+		if offline {
+			ps.Add(problem.CodeOnline, n.Name, "Omit --offline.",
+				"the node is reachable, so it can be stopped and removed cleanly")
 		}
-		*ps = append(*ps, p)
-	case n.Facts == nil && isMember:
-		refuseUnreachableMember(ps, n.Name, "Otherwise, stop corosync on the node or disconnect it from the network first.")
-	case view.IsUnreadable(n):
-		ps.Warn(problem.CodeOnline, n.Name, "Power off the node.", "the node is up, and corosync may still be running on it")
-	case n.Facts != nil && offline:
-		ps.Add(problem.CodeOnline, n.Name, "Omit --offline.",
-			"the node is reachable, so it can be stopped and removed cleanly")
+		return
 	}
+
+	p := view.NodeProblem(n.Name, n.Err)
+	switch v.StateOf(n) {
+	case view.Member, view.Apart:
+		if offline {
+			refuseUnreachableMember(ps, n.Name, "Otherwise, stop corosync on the node or disconnect it from the network first.")
+			return
+		}
+		p.Message += " (the other nodes still see it as a member)"
+	case view.Unreadable:
+		if offline {
+			ps.Warn(problem.CodeOnline, n.Name, "Power off the node.", "the node is up, and corosync may still be running on it")
+			return
+		}
+		p.SetRemedy(howto.Join(p.Advice(), "If you cannot fix this, power off the node and then remove it."))
+	case view.Stopped, view.Unreachable:
+		if offline {
+			return
+		}
+		p.SetRemedy(howToBringBack(n.Name))
+	}
+	*ps = append(*ps, p)
 }
 
 // checkSomeNodeStays checks that at least one reachable node stays in the cluster.

@@ -82,6 +82,10 @@ func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
 				return d.refuseFirstToLeave(rest[0])
 			}
 			count = len(rest)
+			during := d.roll.plannedTally() // the others hear of the lost votes first
+			during.Votes += voteChange(rest)
+			during.Quorum = majorityOf(during.Expected)
+			view.NoteLowest(d.roll.plan, during)
 		}
 
 		if err := d.planVoteRemoval(rest[:count]); err != nil {

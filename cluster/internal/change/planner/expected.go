@@ -31,7 +31,7 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	}
 
 	conf := v.EffectiveConfig()
-	warnings := checkHiddenPartition(&ps, v)
+	checkAskedIsPlaced(&ps, v)
 	members := checkPartitionMembers(&ps, v, part)
 	checkExpectedVotes(&ps, votes, conf, part, members)
 	if err := ps.Err(); err != nil {
@@ -44,8 +44,12 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	voting.Expected = votes
 	after := voting.Tally()
 
+	gainsQuorum := after.Quorate && !status.Quorate
+	if gainsQuorum && v.IsQuorate() {
+		return nil, refuseSecondQuorum(v, part, votes)
+	}
+
 	p := v.NewPlan()
-	p.Notes = append(p.Notes, warnings...)
 	p.Quorum = node.QuorumRange{Before: before, Lowest: before, After: view.QuorumPoint(after)}
 	if status.Expected == votes {
 		return p, nil
@@ -53,10 +57,8 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 
 	p.Notes.Warn(problem.CodeExpected, "", "",
 		"this change is temporary: the expected votes will revert to the value from corosync.conf when corosync is reloaded or restarted")
-	if len(members) < len(conf.Nodes) && votes < conf.ExpectedVotes() {
-		remedy := fmt.Sprintf("To avoid a split brain, make sure that no separate cluster is running on %s.",
-			problem.AndList(v.NodesWithout(members)))
-		p.Notes.Warn(problem.CodeExpected, "", remedy, "quorum will no longer require the votes of the offline nodes")
+	if votes < status.Expected {
+		warnOfOutsiders(&p.Notes, v, part)
 	}
 
 	names := node.MemberNames(members)
@@ -68,7 +70,6 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		Undo:  []node.Act{setExpectedAct(members, status.Expected, status.Quorate)},
 	}}
 
-	gainsQuorum := after.Quorate && !status.Quorate
 	if gainsQuorum {
 		pacemaker.WarnOfGainedQuorum(&p.Notes, v, members)
 		// pmxcfs notices the quorum a moment later, and the next command may need it.
@@ -149,27 +150,76 @@ func setExpectedAct(members []node.Member, votes int, quorate bool) node.Act {
 	}
 }
 
-// checkHiddenPartition treats nodes that are up, but could not be queried, like another partition: the
-// admin has to choose a side with -H. It returns the warnings for that case.
-func checkHiddenPartition(ps *problem.Problems, v *view.View) (warnings problem.Problems) {
-	for _, n := range v.Unplaced() {
-		cause := view.WhyUnknown(n)[0].Message
-		if n.Asked && !v.IsQuorate() {
+// refuseSecondQuorum returns the refusal to give a partition quorum while the main partition has it.
+func refuseSecondQuorum(v *view.View, part *view.Partition, votes int) problem.Problems {
+	quorate, own := v.NamesIn(view.Partitions(v)[0]), view.NamesOf(part.Seen)
+	others, here := problem.NamesOrCount(quorate), problem.NamesOrCount(own)
+	switchSides := howto.Step("To continue on "+here+" instead, stop the whole cluster and start only this partition",
+		problem.ToolCommand("stop", "--all"),
+		problem.ToolCommand(append([]string{"start"}, own...)...),
+		problem.ToolCommand("-H", own[0], "expected", fmt.Sprint(votes)))
+	if v.IsPVE() { // its guests keep running without corosync
+		switchSides = "To continue on " + here + " instead, power off " + others + ", and then run this command again."
+	}
+	remedy := howto.Join(
+		howto.Step("The cluster is still running on "+others+". To find out why "+here+" cannot join, run", problem.ToolCommand("doctor")),
+		switchSides)
+
+	var ps problem.Problems
+	ps.Add(problem.CodeSecondQuorum, "", remedy,
+		"giving quorum to %s would cause a split brain: %s already has quorum", view.PlusList(own), view.PlusList(quorate))
+	return ps
+}
+
+// checkAskedIsPlaced refuses to change the only known partition if the admin has chosen a node that may be in another one.
+func checkAskedIsPlaced(ps *problem.Problems, v *view.View) {
+	for _, n := range v.NodesIn(view.Unreadable) {
+		if causes := view.WhyUnknown(n); n.Asked && len(causes) > 0 && !v.IsQuorate() {
 			ps.Add(problem.CodePartition, "",
 				fmt.Sprintf("Make sure that corosync is stopped on %s, then use -H to select a node in the partition you want to change.", n.Name),
-				"%s is up and may be in another partition: %s", n.Name, cause)
+				"%s is up and may be in another partition: %s", n.Name, causes[0].Message)
 		}
-		warnings.Warn(problem.CodePartition, "",
-			fmt.Sprintf("Make sure that corosync is stopped on %s, or you risk a split brain.", n.Name),
-			"%s is up and may be in another partition: %s", n.Name, cause)
+	}
+}
+
+// warnOfOutsiders says how each node outside a partition that expects fewer votes could come to have its own quorum.
+func warnOfOutsiders(ps *problem.Problems, v *view.View, part *view.Partition) {
+	var running, stopped, unreachable []string
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Conf == nil || part.Has(n) {
+			continue
+		}
+
+		switch v.StateOf(n) {
+		case view.Member, view.Apart:
+			running = append(running, n.Name)
+		case view.Stopped:
+			stopped = append(stopped, n.Name)
+		case view.Unreachable:
+			unreachable = append(unreachable, n.Name)
+		case view.Unreadable:
+			ps.Warn(problem.CodeSecondQuorum, "", fmt.Sprintf("Make sure that corosync is stopped on %s, or you risk a split brain.", n.Name),
+				"%s is up and may be in another partition: %s", n.Name, view.WhyUnplaced(n))
+		}
 	}
 
-	for _, n := range v.RefusingLogin() {
-		warnings.Warn(problem.CodePartition, "",
-			fmt.Sprintf("Make sure that corosync is stopped on %s, or you risk a split brain.", n.Name),
-			"%s is up and may be in another partition: %s", n.Name, view.NodeProblem(n.Name, n.Err).Message)
+	if len(unreachable) > 0 {
+		names := problem.NamesOrCount(unreachable)
+		ps.Warn(problem.CodeSecondQuorum, "", "To avoid a split brain, make sure that no separate cluster is running on "+names+".",
+			"quorum will no longer require the votes of %s, which cannot be reached", names)
 	}
-	return warnings
+	if len(running) > 0 {
+		ps.Warn(problem.CodeSecondQuorum, "",
+			howto.Step("To avoid a split brain, stop corosync there", problem.ToolCommand(append([]string{"stop"}, running...)...)),
+			"quorum will no longer require the votes of %s, where corosync is running in another partition", problem.NamesOrCount(running))
+	}
+	if len(stopped) > 0 {
+		ps.Warn(problem.CodeSecondQuorum, "",
+			howto.Step("To avoid a split brain, do not boot or start these nodes by hand while the network is down. Instead, run",
+				problem.ToolCommand(append([]string{"start"}, stopped...)...)),
+			"quorum will no longer require the votes of %s, where corosync is stopped", problem.NamesOrCount(stopped))
+	}
 }
 
 // choosePartition returns the only partition, or that of the node that was

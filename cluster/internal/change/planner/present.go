@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
@@ -28,7 +29,7 @@ func (s CreateSpec) Present(facts []*node.Facts) (bool, problem.Problems) {
 		return false, nil
 	}
 
-	var ps problem.Problems
+	ps := splitbrain.Find(view.FromFacts(facts))
 	s.checkSameCluster(&ps, facts, facts[at])
 	if len(ps) == 0 {
 		s.checkSameConf(&ps, facts, facts[at])

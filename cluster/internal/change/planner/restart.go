@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -41,6 +42,7 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	}
 
 	CheckRestartable(&ps, v, chosen)
+	checkRestartApart(&ps, v, chosen)
 	p := v.NewPlan()
 	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	turn := outofservice.Request{Stop: s.stopOf(risk.Restart, nil)}
@@ -81,6 +83,28 @@ func CheckRestartable(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 	pacemaker.WarnOfIdleSBD(ps, nodes)
 }
 
+// checkRestartApart says beforehand that a node outside the main partition will not rejoin. Pacemaker could not be
+// started again there, because it might fence the others.
+func checkRestartApart(ps *problem.Problems, v *view.View, nodes []*view.Node) {
+	findCause := howto.Step("To find the cause, run", problem.ToolCommand("doctor"))
+	for _, n := range v.NodesIn(view.Apart) {
+		if !slices.Contains(nodes, n) {
+			continue
+		}
+
+		others := problem.NamesOrCount(v.NamesIn(view.Partitions(v)[0]))
+		if !pacemaker.Runs(n.Facts) {
+			ps.Warn(problem.CodePartition, n.Name, findCause,
+				"the node is cut off from %s, and will not rejoin after the restart unless corosync itself is the cause", others)
+			continue
+		}
+		ps.Add(problem.CodePartition, n.Name,
+			howto.Join(findCause, howto.Step("Alternatively, stop the node now, and start it once the network is repaired",
+				problem.ToolCommand("stop", n.Name), problem.ToolCommand("start", n.Name))),
+			"the node is cut off from %s and will not rejoin, so Pacemaker could not be started again", others)
+	}
+}
+
 // rollingRestart has the steps that restart nodes one after the other.
 type rollingRestart struct {
 	stopHA, turns, startHA []node.Step
@@ -100,18 +124,9 @@ func planRollingRestart(
 	turn.Nodes = view.NamesOf(nodes)
 	roll.stopHA, roll.startHA = outofservice.HAAround(v, turn.Nodes)
 	roll.stopHA = append(outofservice.TaskSteps(v, turn.Stop), roll.stopHA...)
-	quorate := v.IsQuorate()
-	members := v.RunningMembers(nil)
 	deadline := view.FormTime(len(v.Names()))
 	turn.IsTurn = true
 	turn.IsWholeCluster = len(v.Names()) == 1
-	turn.Back = &node.Want{
-		Members:  members,
-		Quorate:  quorate,
-		Links:    v.ConnectedLinks(members),
-		Cmap:     values,
-		Deadline: deadline,
-	}
 	for i, n := range pacemaker.InRollingOrder(v, nodes, nil) {
 		turn.Nodes = []string{n.Name}
 		turn.ID = fmt.Sprint(i + 1)
@@ -120,8 +135,19 @@ func planRollingRestart(
 		if len(nodes) > 1 {
 			pacemaker.CheckKnown(ps, n, "Alternatively, run a separate restart command for each node.")
 		}
+
+		own := cmp.Or(v.PartitionOf(n), v.RemainingPartition(nil)) // a node whose corosync hangs is in none
+		quorate := own != nil && own.IsQuorate()
+		members := v.RunningBeside(own, nil)
+		turn.Back = &node.Want{
+			Members:  members,
+			Quorate:  quorate,
+			Links:    v.ConnectedLinks(members),
+			Cmap:     values,
+			Deadline: deadline,
+		}
 		turn.Gone = &node.Want{
-			Members:  v.RunningMembers(turn.Nodes),
+			Members:  v.RunningBeside(own, turn.Nodes),
 			Gone:     []node.ID{n.Conf.ID},
 			Quorate:  quorate && away.Quorate,
 			Cmap:     values,

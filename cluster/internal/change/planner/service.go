@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/change/outofservice"
 	"clusterctl/cluster/internal/model/view"
@@ -13,6 +14,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
 
@@ -140,6 +142,7 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 
 	members := membersAfterStart(v, stopped)
 	running := v.RunningMembers(nil)
+	warnOfApart(&p.Notes, v, nodes)
 	switch {
 	case len(stopped) > 0 && !after.Quorate:
 		p.Notes.Warn(problem.CodeQuorum, "", operation.HowToReachQuorum(stopped[0].Name, after.Votes),
@@ -155,7 +158,7 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(running, members...)))
 	}
 
-	p.Steps = startSteps(s, v, nodes, members, after.Quorate)
+	p.Steps = startSteps(s, v, nodes, stopped, after.Quorate)
 	return p, nil
 }
 
@@ -193,27 +196,36 @@ func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []stri
 }
 
 // membersAfterStart returns the nodes that must see each other after a start: those that start, and
-// those that run already. It returns nil if no node starts.
+// those of the main partition. It returns nil if no node starts.
 func membersAfterStart(v *view.View, starting []node.Member) []node.Member {
 	if len(starting) == 0 {
 		return nil
 	}
 
-	members := slices.Clone(starting)
-	for _, n := range v.Nodes {
-		if view.IsActive(&n) && n.Conf != nil && v.HasClusterFile(n.Facts) {
-			members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
+	// Without quorum, no partition is more likely than another to be the one that the nodes reach.
+	if len(view.Partitions(v)) > 1 && !v.IsQuorate() {
+		return starting
+	}
+	hasClusterFile := func(m node.Member) bool { return v.HasClusterFile(v.Node(m.Name).Facts) }
+	return slices.Concat(starting, lists.Filter(v.RunningBeside(v.RemainingPartition(nil), nil), hasClusterFile))
+}
+
+// warnOfApart warns of the nodes of a start that are running already, but outside the quorate partition.
+func warnOfApart(ps *problem.Problems, v *view.View, nodes []string) {
+	for _, n := range v.NodesIn(view.Apart) {
+		if v.IsQuorate() && slices.Contains(nodes, n.Name) {
+			ps.Warn(problem.CodePartition, n.Name, howto.Step("To find the cause, run", problem.ToolCommand("doctor")),
+				"corosync is already running, but the node is cut off from the quorate partition")
 		}
 	}
-	return members
 }
 
 // startSteps returns the steps that start corosync and its companions on nodes, and end their drain.
-func startSteps(s ServiceSpec, v *view.View, nodes []string, members []node.Member, quorate bool) []node.Step {
+func startSteps(s ServiceSpec, v *view.View, nodes []string, stopped []node.Member, quorate bool) []node.Step {
 	conf := v.EffectiveConfig()
 	quorumWait := awaitQuorum(s, v)
 	joined := &node.Want{
-		Members:  members,
+		Members:  membersAfterStart(v, stopped),
 		Quorate:  quorate || len(quorumWait) > 0,
 		Links:    view.MonitoredLinks(conf),
 		Soft:     true,
@@ -221,6 +233,7 @@ func startSteps(s ServiceSpec, v *view.View, nodes []string, members []node.Memb
 	}
 
 	request := outofservice.Request{Stop: s.stopOf(risk.Start, nodes), Back: joined}
+	request.StartsInTurn = splitbrain.MustStartInTurn(v, stopped)
 	if s.All || s.Each {
 		request.CommitPoint = StartCommitPoint
 	}
@@ -289,7 +302,7 @@ func BeginStop(s ServiceSpec, v *view.View, purpose risk.Purpose) (*node.Plan, o
 	p.Quorum.After = view.QuorumPoint(after)
 	stop.Nodes = running
 	gone := &node.Want{
-		Members:  v.RunningMembers(running),
+		Members:  v.RunningBeside(v.RemainingPartition(running), running),
 		Gone:     ids,
 		Quorate:  after.Quorate,
 		Deadline: view.FormTime(len(conf.Nodes)),

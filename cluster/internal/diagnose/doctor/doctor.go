@@ -41,17 +41,18 @@ type Cause struct {
 type rank int
 
 const (
-	rankRunning rank = iota // an operation is running, or the login is not root: other faults may only seem to exist
-	rankOpen                // an operation was interrupted
-	rankDisk                // a file system is full or read-only
-	rankFile                // corosync refuses its file, or has none
-	rankKey                 // corosync refuses its key, or the key differs
-	rankNetwork             // packets do not arrive
-	rankVersion             // files differ between nodes
-	rankHung                // a service is stopped, hangs or has failed
-	rankQuorum              // too few votes are present
-	rankNode                // a node is missing
-	rankRisk                // nothing is broken yet, but may be later
+	rankSplitBrain rank = iota // it does more harm with every second, whatever has caused it
+	rankRunning                // an operation is running, or the login is not root: other faults may only seem to exist
+	rankOpen                   // an operation was interrupted
+	rankDisk                   // a file system is full or read-only
+	rankFile                   // corosync refuses its file, or has none
+	rankKey                    // corosync refuses its key, or the key differs
+	rankNetwork                // packets do not arrive
+	rankVersion                // files differ between nodes
+	rankHung                   // a service is stopped, hangs or has failed
+	rankQuorum                 // too few votes are present
+	rankNode                   // a node is missing
+	rankRisk                   // nothing is broken yet, but may be later
 )
 
 // Diagnose finds out why a cluster is unhealthy. Its nodes must have been examined. The
@@ -111,6 +112,9 @@ func diagnose(v *view.View, asked followUp) []Cause {
 	slices.SortStableFunc(d.causes, func(a, b *Cause) int { return cmp.Compare(a.rank, b.rank) })
 	out := make([]Cause, len(d.causes))
 	for i, c := range d.causes {
+		if v.QuorumState() == view.SplitBrain { // only the admin can choose a side
+			c.fix, c.command = fix{}, ""
+		}
 		out[i] = *c
 		out[i].Remedy, out[i].Command = problem.PlainText(c.remedy), problem.PlainText(c.command)
 		out[i].Evidence = append([]string{}, withoutDuplicates(c.Evidence)...)
@@ -308,6 +312,8 @@ func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
 		c.nodes = []string{p.Node}
 	}
 	switch p.Code {
+	case problem.CodeSplitBrain:
+		c.rank = rankSplitBrain
 	case problem.CodePartition, problem.CodeLinkDown:
 		c.rank = rankNetwork
 		d.addWhereCut(c)

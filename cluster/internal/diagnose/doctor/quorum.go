@@ -20,7 +20,7 @@ import (
 // findQuorumLoss finds that quorum is lost because nodes are missing, and says how to get
 // it back.
 func (d *diagnosis) findQuorumLoss() {
-	if view.IsQuorumUnknown(d.v) || len(d.parts) > 0 && d.status.Quorum.Unknown { // status has the reason
+	if d.v.QuorumState() == view.UnknownQuorum && d.v.HasUnreadableNode() { // status has the reason
 		return
 	}
 	if len(d.parts) == 0 {
@@ -220,6 +220,9 @@ func (d *diagnosis) addWhereCut(c *Cause) {
 	}
 	if small := d.status.Partitions[len(d.status.Partitions)-1]; len(small) == 1 {
 		c.Node, c.nodes = small[0], small
+	}
+	if d.v.QuorumState() == view.SplitBrain {
+		c.remedy = howto.Join("End the split brain first.", c.remedy)
 	}
 	c.remedy = howto.Join(c.remedy, d.splitAdvice())
 }

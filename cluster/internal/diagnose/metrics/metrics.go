@@ -73,6 +73,8 @@ func (e *exposition) addQuorum(s *status.Status) {
 	e.metric("members", "Number of nodes in the main partition.").addCount(q.Nodes)
 	e.metric("partitions", "Number of partitions reported by the nodes. A value above 1 means that the cluster is split.").
 		addCount(len(s.Partitions))
+	e.metric("quorate_partitions", "Number of partitions that have quorum. A value above 1 means a split brain.").
+		addCount(q.QuoratePartitions)
 	if d := q.Device; d != nil {
 		e.metric("qdevice_voting", "Whether all members are receiving the quorum device vote.").addBool(d.State == status.DeviceVotes)
 		e.metric("qdevice_votes", "Number of votes configured for the quorum device.").addCount(d.Votes)

@@ -2,11 +2,14 @@ package view
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/quorum"
 )
 
@@ -25,15 +28,15 @@ func Partitions(v *View) []*Partition {
 		if n.Facts == nil || n.Facts.Runtime == nil || n.Facts.Runtime.Err != nil || n.Facts.RunsDefault() {
 			continue
 		}
-		var ids []node.ID
-		for _, m := range n.Facts.Runtime.Quorum.Members {
-			ids = append(ids, m.NodeID)
-		}
-		slices.Sort(ids)
-		at := slices.IndexFunc(parts, func(p *Partition) bool { return slices.Equal(p.IDs, ids) })
-		if at < 0 {
-			parts = append(parts, &Partition{IDs: ids})
-			at = len(parts) - 1
+		members := n.Facts.Runtime.Quorum.Members
+		isID := func(id node.ID, m quorum.Member) bool { return id == m.NodeID }
+		at := slices.IndexFunc(parts, func(p *Partition) bool { return slices.EqualFunc(p.IDs, members, isID) })
+		if at < 0 { // a new membership, or one that is not listed in order
+			ids := n.Facts.SeenState().Members
+			if at = slices.IndexFunc(parts, func(p *Partition) bool { return slices.Equal(p.IDs, ids) }); at < 0 {
+				parts = append(parts, &Partition{IDs: ids})
+				at = len(parts) - 1
+			}
 		}
 		parts[at].Seen = append(parts[at].Seen, n)
 	}
@@ -49,8 +52,12 @@ func Partitions(v *View) []*Partition {
 	return parts
 }
 
-// QuorumStatus returns what corosync-quorumtool reports in the partition.
-func (p *Partition) QuorumStatus() quorum.Status { return p.Seen[0].Facts.Runtime.Quorum }
+// QuorumStatus returns what corosync-quorumtool reports in the partition. Members that have joined with different expected
+// votes can disagree. A member with quorum then speaks for all, because it acts for the cluster.
+func (p *Partition) QuorumStatus() quorum.Status {
+	i := slices.IndexFunc(p.Seen, func(n *Node) bool { return n.Facts.Runtime.Quorum.Quorate })
+	return p.Seen[max(i, 0)].Facts.Runtime.Quorum
+}
 
 // IsQuorate reports whether the partition has quorum.
 func (p *Partition) IsQuorate() bool { return p.QuorumStatus().Quorate }
@@ -64,6 +71,75 @@ func (v *View) IsQuorate() bool {
 // CountsMember reports whether any partition counts the node id as a member.
 func (v *View) CountsMember(id node.ID) bool {
 	return slices.ContainsFunc(Partitions(v), func(p *Partition) bool { return slices.Contains(p.IDs, id) })
+}
+
+// PartitionOf returns the partition that a node reports, or else the first one that counts it. It is nil if there is none.
+func (v *View) PartitionOf(n *Node) *Partition { return partitionOf(Partitions(v), n) }
+
+func partitionOf(parts []*Partition, n *Node) *Partition {
+	for _, p := range parts {
+		if p.isReportedBy(n) {
+			return p
+		}
+	}
+	for _, p := range parts {
+		if p.Has(n) {
+			return p
+		}
+	}
+	return nil
+}
+
+// Has reports whether the partition counts a node of the nodelist as a member.
+func (p *Partition) Has(n *Node) bool { return n.Conf != nil && slices.Contains(p.IDs, n.Conf.ID) }
+
+func (p *Partition) isReportedBy(n *Node) bool {
+	return slices.ContainsFunc(p.Seen, func(seen *Node) bool { return seen.Name == n.Name })
+}
+
+// NamesIn returns the names of a partition's nodes, including those that were not read or are not in the nodelist.
+func (v *View) NamesIn(p *Partition) []string {
+	var names []string
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; p.Has(n) || p.isReportedBy(n) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// PlusList joins the names in a partition: "n1+n2". Of very many names it shows only the first.
+func PlusList(names []string) string {
+	if most := 12; len(names) > most {
+		return fmt.Sprintf("%s+%d more", strings.Join(names[:most-4], "+"), len(names)-most+4)
+	}
+	return strings.Join(names, "+")
+}
+
+// RemainingPartition returns the partition that carries on if these nodes stop: the main one, unless they end a split brain by
+// stopping all of it. It is nil if there is no partition.
+func (v *View) RemainingPartition(stopping []string) *Partition {
+	parts := Partitions(v)
+	for _, p := range QuoratePartitions(parts) {
+		if len(lists.Without(v.NamesIn(p), stopping)) > 0 {
+			return p
+		}
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	return parts[0]
+}
+
+// RunningBeside is RunningMembers without the nodes that report another partition than p. A step can wait for these to
+// see each other. p may be nil if there is no partition.
+func (v *View) RunningBeside(p *Partition, but []string) []node.Member {
+	for _, other := range Partitions(v) {
+		if !slices.Equal(other.IDs, p.IDs) {
+			but = slices.Concat(but, NamesOf(other.Seen))
+		}
+	}
+	return v.RunningMembers(but)
 }
 
 // OutdatedApart returns the nodes outside the quorate partition if all of them run an older

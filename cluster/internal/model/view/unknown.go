@@ -68,80 +68,6 @@ func (v *View) MergeNotRoot(ps problem.Problems) problem.Problems {
 	return slices.Insert(others, 0, merged)
 }
 
-// Unplaced returns the nodes that are up, could not be queried, and are in no known partition.
-func (v *View) Unplaced() []*Node {
-	var nodes []*Node
-	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		isUnknown := IsUnreadable(n) || n.Facts.NoAnswer() != nil
-		if isUnknown && n.Conf != nil && !v.CountsMember(n.Conf.ID) {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
-}
-
-// RefusingLogin returns the nodes that are in no known partition, and evidently up, because the login there has failed.
-func (v *View) RefusingLogin() []*Node {
-	var nodes []*Node
-	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		if n.Conf == nil || n.Facts != nil || v.CountsMember(n.Conf.ID) {
-			continue
-		}
-		if code := NodeProblem(n.Name, n.Err).Code; code == problem.CodeAuth || code == problem.CodeHostKey {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
-}
-
-// IsQuorumUnknown reports whether the cluster may be quorate although no node says so, because nodes that are up could
-// not be queried.
-func IsQuorumUnknown(v *View) bool { return len(v.Unplaced()) > 0 && v.MayBeQuorateElsewhere() }
-
-// MayBeQuorateElsewhere reports whether no known partition has quorum, and the nodes that could not be queried leave
-// that open. Once a partition has answered, they need enough votes among them.
-func (v *View) MayBeQuorateElsewhere() bool {
-	if v.IsQuorate() {
-		return false
-	}
-
-	var unseen, votes int
-	for _, n := range v.Nodes {
-		isUnseen := n.Facts == nil || n.Facts.NoAnswer() != nil
-		if isUnseen && n.Conf != nil && !v.CountsMember(n.Conf.ID) {
-			unseen++
-			votes += n.Conf.Votes
-		}
-	}
-	if unseen == 0 || len(Partitions(v)) == 0 {
-		return unseen > 0
-	}
-
-	conf := v.EffectiveConfig()
-	return 2*(votes+VotingRules(conf).Device) >= conf.ExpectedVotes() // half is enough with two_node or a tie breaker
-}
-
-// HasUnseenLiveNode reports whether a node outside the known partitions is evidently up.
-func (v *View) HasUnseenLiveNode() bool { return len(v.Unplaced()) > 0 || len(v.RefusingLogin()) > 0 }
-
-// IsQuorumLossUncertain reports whether it would be a guess to say that quorum is lost. It covers two more cases than
-// IsQuorumUnknown:
-//   - The nodes that could not be queried may have quorum, and at least one of them refuses the login.
-//   - Some nodes are unreachable, and none of the others reports a partition.
-func (v *View) IsQuorumLossUncertain() bool {
-	return v.MayBeQuorateElsewhere() && (len(Partitions(v)) == 0 || v.HasUnseenLiveNode())
-}
-
-// DescribeLackOfQuorum returns the message for a view in which no known partition is quorate.
-func (v *View) DescribeLackOfQuorum() string {
-	if v.IsQuorumLossUncertain() {
-		return "none of the reachable nodes has quorum"
-	}
-	return "the cluster has no quorum"
-}
-
 // CheckAnswered refuses to plan if corosync could not be queried and no node has said who the
 // members are. The result is false in that case, and planning can stop.
 func CheckAnswered(ps *problem.Problems, v *View) bool {
@@ -179,12 +105,14 @@ func (v *View) RootCauses(refusals problem.Problems) problem.Problems {
 func (v *View) mayFollowFromGap(p problem.Problem) bool {
 	observed := []problem.Code{
 		problem.CodeNoSuchNode, problem.CodeHeld, problem.CodeUnfinished, problem.CodeOutsideSystemd, problem.CodePartition,
+		problem.CodeSplitBrain, problem.CodeSecondQuorum,
 	}
 	if class := p.Code.Class(); class == problem.Usage || class == problem.Unreachable || slices.Contains(observed, p.Code) {
 		return false
 	}
 
-	return IsQuorumUnknown(v) || slices.ContainsFunc(v.Nodes, func(n Node) bool {
+	isQuorumUnread := v.QuorumState() == UnknownQuorum && v.HasUnreadableNode()
+	return isQuorumUnread || slices.ContainsFunc(v.Nodes, func(n Node) bool {
 		// A hung corosync that the others have dropped is no gap, but a fault that the planners handle.
 		isSilent := IsUnreadable(&n) || n.Facts.NoAnswer() != nil
 		isSilentMember := isSilent && (n.Conf == nil || v.CountsMember(n.Conf.ID))

@@ -114,7 +114,7 @@ func TestNodesThatRefuseTheLoginAreNotTakenForDead(t *testing.T) {
 		t.Errorf("doctor: %s", text)
 	}
 	plan, err := cluster.PlanExpected(1, v)
-	if err != nil || !mentions(plan.Notes, problem.CodePartition, "n2 is up", "split brain") {
+	if err != nil || !mentions(plan.Notes, problem.CodeSecondQuorum, "n2 is up", "split brain") {
 		t.Errorf("expected: %v, %v", plan, err)
 	}
 }
@@ -140,7 +140,7 @@ func TestExpectedDoesNotTakeSilentNodesForDead(t *testing.T) {
 	v := timeOut(t, loneNode(t), 1, 2)
 	v.Nodes[0].Facts.IsUnmanaged = true // that is no obstacle in an emergency
 	plan, err := cluster.PlanExpected(1, v)
-	if err != nil || !mentions(plan.Notes, problem.CodePartition, "n2 is up", "split brain") {
+	if err != nil || !mentions(plan.Notes, problem.CodeSecondQuorum, "n2 is up", "split brain") {
 		t.Errorf("with -H n1: %v, %v", plan, err)
 	}
 

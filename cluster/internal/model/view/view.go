@@ -3,7 +3,9 @@ package view
 import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"errors"
 )
 
 // View is a cluster as it was found: its configuration and its nodes.
@@ -95,4 +97,37 @@ func (v *View) EachReached(f func(name, address string)) {
 			f(n.Name, n.Reach.Addresses[0])
 		}
 	}
+}
+
+// FromFacts returns the view of machines that were read without looking for their cluster, or nil if none is in one.
+// The nodes keep the names of their facts.
+func FromFacts(facts []*node.Facts) *View {
+	conf := node.ChooseReference(facts)
+	if conf == nil {
+		return nil
+	}
+
+	id := node.NewIdentity(conf, facts)
+	read := map[int]*node.Facts{} // by the index in the nodelist
+	for _, f := range facts {
+		if entry := id.NodeOf(f); entry != nil {
+			read[entry.Index] = f
+		}
+	}
+
+	v := &View{Conf: conf}
+	for i := range id.Conf.Nodes {
+		entry := &id.Conf.Nodes[i]
+		n := Node{Name: entry.Label(), Conf: entry, Facts: read[entry.Index], Reach: MemberTarget(*entry)}
+		if n.IsRead() {
+			n.Name = n.Facts.Node
+		} else {
+			n.Err = &problem.NodeError{Node: n.Name, Code: problem.CodeUnreachable, Err: errors.New("the node was not read")}
+		}
+		if entry.ID == 0 {
+			entry.ID = MadeID(&n)
+		}
+		v.Nodes = append(v.Nodes, n)
+	}
+	return v
 }

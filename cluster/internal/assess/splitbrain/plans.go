@@ -1,0 +1,201 @@
+package splitbrain
+
+import (
+	"context"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+	"clusterctl/internal/text"
+)
+
+// CheckPlan returns an error if a plan could give a second partition quorum where that can be avoided, and warnings where it
+// cannot. acts are those that will run: see view.StepActs and view.UndoActs. It may send test packets between the nodes.
+func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, acts []node.Act, nodes map[string]node.Node) problem.Problems {
+	if len(acts) == 0 {
+		return nil
+	}
+
+	conf := v.EffectiveConfig()
+	if planned := view.PlannedConf(p); planned != nil && len(planned.Config().Nodes) == len(conf.Nodes) {
+		conf.Quorum = planned.Config().Quorum // the nodes may restart with other rules
+	}
+	c := &planCheck{v: v, plan: p, ballot: newBallot(v, conf)}
+	for _, act := range acts {
+		c.checkStart(act)
+	}
+	c.checkLoneStarts(ctx, nodes)
+	c.warnOfUnknownNodes()
+	return c.found
+}
+
+// planCheck is the state of CheckPlan.
+type planCheck struct {
+	v      *view.View
+	plan   *node.Plan
+	ballot *ballot
+	found  problem.Problems
+
+	started   []*view.Node // corosync starts or restarts there
+	addsVotes bool         // it starts on a node on which it is stopped now
+}
+
+// checkStart refuses an act that starts stopped nodes which could have quorum without the main partition.
+func (c *planCheck) checkStart(act node.Act) {
+	var starting []*view.Node
+	for _, name := range act.Nodes {
+		n := c.v.Node(name)
+		if n == nil || n.Conf == nil || slices.Contains(c.started, n) || !c.startsCorosync(act, name) {
+			continue
+		}
+
+		isStopped := c.v.StateOf(n) == view.Stopped
+		if isStopped {
+			starting = append(starting, n)
+		}
+		if isStopped || c.stopsCorosync(name) {
+			c.started = append(c.started, n)
+		}
+	}
+	if len(starting) == 0 {
+		return
+	}
+
+	ids := idsOf(c.v.AsMembers(view.NamesOf(starting)))
+	isLoneStart := len(ids) == 1 && c.ballot.hasQuorumAlone(ids[0]) // see checkLoneStarts
+	if !isLoneStart && c.ballot.allowsTwoQuorums(ids) {
+		c.refuseStart(view.NamesOf(starting))
+	}
+	c.addsVotes = true
+	c.ballot.join(ids)
+}
+
+// startsCorosync reports whether an act starts corosync on a node, unless it is running.
+func (c *planCheck) startsCorosync(act node.Act, name string) bool {
+	return slices.ContainsFunc(act.OpsFor(name), func(o node.Op) bool {
+		traits := op.TraitsOf(o)
+		isSkipped := traits.Has(op.OnlyIfItRan) && !c.plan.Seen[name].Active
+		return traits.Has(op.Reboots) || o.Unit == "corosync" && traits.Has(op.StartsUnit|op.RestartsUnit) && !isSkipped
+	})
+}
+
+// stopsCorosync reports whether the plan, or its rollback, stops corosync on a node.
+func (c *planCheck) stopsCorosync(name string) bool {
+	return slices.ContainsFunc(slices.Concat(view.StepActs(c.plan), view.UndoActs(c.plan)), func(act node.Act) bool {
+		return slices.Contains(act.Nodes, name) && op.TraitsOf(act.OpsFor(name)...).Has(op.StopsCorosync|op.RestartsUnit|op.Reboots)
+	})
+}
+
+func (c *planCheck) refuseStart(starting []string) {
+	main := c.v.NamesIn(view.Partitions(c.v)[0])
+	outside := view.NamesOf(lists.Filter(c.v.NodesIn(view.Apart, view.Unreadable), (*view.Node).IsRead))
+	if len(outside) == 0 { // only the plan of an open operation starts too many nodes at once
+		var commands []string
+		for _, name := range starting {
+			commands = append(commands, view.CommandOnNode(c.v.Node(name), "systemctl start corosync"))
+		}
+		c.found.Add(problem.CodeSecondQuorum, "",
+			howto.Join(howto.Step("Start these nodes one at a time, and let each join before you start the next", commands...),
+				"Then run this command again."),
+			"starting %s together could cause a split brain: they have enough votes for quorum without %s",
+			problem.NamesOrCount(starting), problem.NamesOrCount(main))
+		return
+	}
+
+	c.found.Add(problem.CodeSecondQuorum, "",
+		howto.Join(
+			howto.Step("Reconnect "+problem.NamesOrCount(outside)+" first. To find the cause, run", problem.ToolCommand("doctor")),
+			howto.Step("Alternatively, stop corosync there first", problem.ToolCommand(append([]string{"stop"}, outside...)...))),
+		"starting %s could cause a split brain: together with %s, there would be enough votes for quorum without %s",
+		problem.NamesOrCount(starting), problem.NamesOrCount(outside), problem.NamesOrCount(main))
+}
+
+// checkLoneStarts deals with nodes that have quorum by themselves, as with two_node if wait_for_all is off. No order of
+// steps avoids that such a node has its own quorum until it has joined. But it is not started if it cannot join.
+func (c *planCheck) checkLoneStarts(ctx context.Context, nodes map[string]node.Node) {
+	var lone []string
+	for _, n := range c.started {
+		if !c.ballot.hasQuorumAlone(n.Conf.ID) {
+			continue
+		}
+
+		rival := c.rivalOf(n)
+		if rival == nil && !c.ballot.conf.Quorum.TwoNode { // with two_node, the other node may boot into its own quorum
+			continue
+		}
+		if rival != nil && isCutOff(ctx, c.v, rival, n, nodes) {
+			c.found.Add(problem.CodeSecondQuorum, n.Name,
+				howto.Step("Repair the cluster network first. To test it, run", problem.ToolCommand("check")),
+				"starting corosync would cause a split brain: the node has quorum by itself, and %s cannot reach it on any link",
+				rival.Name)
+			return
+		}
+		lone = append(lone, n.Name)
+	}
+	if len(lone) == 0 {
+		return
+	}
+
+	remedy := "Make sure that the cluster network is working."
+	if c.ballot.conf.Quorum.TwoNode {
+		remedy = howto.Step("To prevent this, enable wait_for_all", problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart"))
+	}
+	c.found.Warn(problem.CodeSecondQuorum, "", remedy,
+		"when corosync starts on %s, it has quorum before it has joined another node, "+
+			"which causes a split brain if the cluster network is down", problem.AndList(lone))
+}
+
+// rivalOf returns a node that may have quorum without n while n starts, or nil.
+func (c *planCheck) rivalOf(n *view.Node) *view.Node {
+	for _, p := range view.QuoratePartitions(view.Partitions(c.v)) {
+		others := lists.Without(p.Seen, []*view.Node{n})
+		if len(others) > 0 && others[0].Facts.Runtime.QuorumWithout(n.Conf.ID).Quorate {
+			return others[0]
+		}
+	}
+	for _, other := range c.started {
+		if other != n && c.ballot.hasQuorumAlone(other.Conf.ID) {
+			return other
+		}
+	}
+	return nil
+}
+
+// warnOfUnknownNodes warns if a plan is safe only as long as the nodes that could not be read have no quorum. Even one node
+// has it if somebody has lowered the expected votes there.
+func (c *planCheck) warnOfUnknownNodes() {
+	unknown := view.NamesOf(c.v.NodesIn(view.Unreadable, view.Unreachable))
+	hasWarned := slices.Concat(c.plan.Notes, c.found).HasCode(problem.CodeSecondQuorum, "")
+	mayJoinUnknownNodes := c.addsVotes && c.v.IsQuorate()
+	if len(unknown) == 0 || hasWarned || !mayJoinUnknownNodes && !c.createsQuorum() {
+		return
+	}
+
+	names := problem.NamesOrCount(unknown)
+	c.found.Warn(problem.CodeSecondQuorum, "",
+		"Make sure that "+names+" "+text.SingularOrPlural(len(unknown), "is", "are")+" powered off, or that corosync is stopped there.",
+		"cannot rule out a split brain: corosync may be running in a separate partition on %s", names)
+}
+
+// createsQuorum reports whether the plan may give quorum to a cluster in which no known partition has it.
+func (c *planCheck) createsQuorum() bool {
+	after := c.plan.Quorum.After
+	hasEnoughVotes := after.Votes > 0 && after.Votes >= after.Quorum
+	changesVotes := after != c.plan.Quorum.Before || view.PlannedConf(c.plan) != nil
+	return !c.v.IsQuorate() && (len(c.started) > 0 && c.mayReachQuorum() || hasEnoughVotes && changesVotes)
+}
+
+// mayReachQuorum reports whether the started nodes can have quorum, together with those that are known to run.
+func (c *planCheck) mayReachQuorum() bool {
+	running := slices.Concat(c.started, c.v.NodesIn(view.Member, view.Apart))
+	ids := idsOf(c.v.AsMembers(view.NamesOf(running)))
+	expected := c.ballot.conf.ExpectedVotes()
+	for _, s := range c.ballot.partitions {
+		expected = min(expected, s.expected)
+	}
+	return c.ballot.isEnough(ids, c.ballot.votesOf(ids)+c.ballot.conf.DeviceVotes(), expected)
+}

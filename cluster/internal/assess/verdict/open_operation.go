@@ -1,0 +1,50 @@
+package verdict
+
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/op"
+)
+
+// WarnOfOpenOperation warns if ending an open operation stops nodes that quorum depends on by now. The cluster may have
+// changed a lot since its plan was made.
+func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operation, undoes bool) {
+	warn := func(acts []node.Act, remedy, what string) {
+		stopping := stoppedBy(v, o.Plan(), acts)
+		if _, loss := quorumWithout(v, stopping); len(stopping) > 0 && loss != "" {
+			ps.Warn(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, and %s", what, problem.NamesOrCount(view.NamesOf(stopping)), loss)
+		}
+	}
+
+	if undoes {
+		warn(view.UndoActs(o.Left(true)), howto.Step("Alternatively, finish the operation", problem.ToolCommand("op", "resume", o.ID)),
+			"the rollback will")
+		return
+	}
+	warn(view.StepActs(o.Left(false)), howto.Step("Alternatively, roll back the operation", problem.ToolCommand("op", "undo", o.ID)),
+		"the remaining steps will")
+	if !o.Plan().Pauses {
+		warn(view.UndoActs(o.Left(true)), "", "if a step fails, the rollback will")
+	}
+}
+
+// stoppedBy returns the running nodes on which the acts stop corosync without counting the votes first.
+func stoppedBy(v *view.View, p *node.Plan, acts []node.Act) []*view.Node {
+	var stopping []*view.Node
+	for _, n := range v.NodesIn(view.Member, view.Apart) {
+		stopsNode := func(act node.Act) bool {
+			ops := act.OpsFor(n.Name)
+			stops := op.TraitsOf(ops...).Has(op.StopsCorosync) || slices.Contains(ops, op.ResetUnit("corosync")) && !p.Seen[n.Name].Active
+			return stops && slices.Contains(act.Nodes, n.Name) && !act.StopsVoters()
+		}
+		if slices.ContainsFunc(acts, stopsNode) {
+			stopping = append(stopping, n)
+		}
+	}
+	return stopping
+}
