@@ -220,9 +220,11 @@ func (w *walker) makeMove(ctx context.Context, move Move) {
 		step.Problems = w.runCommand(ctx, parseCommand(move))
 	} else {
 		w.withLock(func() { findEvent(move[0]).apply(w, move[1:]) })
-		if predicted != nil && slices.Equal(predicted.move, move) {
-			w.judgeForecast(predicted)
-		}
+	}
+	if predicted != nil && slices.Equal(predicted.move, move) {
+		w.judgeForecast(predicted)
+	}
+	if !move.IsCommand() {
 		w.settle()
 	}
 

@@ -66,10 +66,11 @@ type invocation struct {
 	args  []string
 	flags []string
 
-	w      *walker
-	client *cluster.Client
-	plans  []*cluster.Plan  // those that were shown to the admin
-	said   cluster.Problems // their warnings
+	w        *walker
+	client   *cluster.Client
+	plans    []*cluster.Plan  // those that were shown to the admin
+	said     cluster.Problems // their warnings
+	warnings []string         // those that were reported outside a plan, in order
 }
 
 // parseCommand reads a move of the form -H HOST COMMAND ARGUMENT... The kind is nil for an unknown command.
@@ -101,7 +102,7 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 	admin := w.Admin(1 + len(w.o.Steps))
 	c.w, c.client = w, admin.newClient()
 	c.client.SkipReachTest = false
-	c.client.Approve = c.approve
+	c.client.Approve, c.client.Report = c.approve, c
 	answerScripts(c.client.Connector, answerForecastScripts)
 
 	if w.interruptAt > 0 && !c.kind.isQuery {
@@ -110,11 +111,18 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 	}
 
 	var watch *commandWatch
-	w.withLock(func() { watch = w.beginWatch() })
+	var hasSplitBrain bool
+	w.withLock(func() {
+		watch = w.beginWatch()
+		hasSplitBrain = c.canRead() && len(c.visibleQuorums()) > 1 && !watch.isRestless
+	})
 	err := c.kind.run(ctx, c)
 	w.withLock(func() {
 		w.faults = nil
 		w.logResult(c, err)
+		if hasSplitBrain && !c.kind.isQuery && !admin.dead {
+			c.judgeFirstWords(err)
+		}
 		if err != nil && len(c.plans) == 0 {
 			watch.judgeUnchanged()
 		}
@@ -137,6 +145,12 @@ func (c *invocation) approve(_ context.Context, t *cluster.Task) (bool, error) {
 	return true, nil
 }
 
+// Start is for operation.Reporter.
+func (c *invocation) Start(string) func(error) { return func(error) {} }
+
+// Warn is for operation.Reporter.
+func (c *invocation) Warn(text string) { c.warnings = append(c.warnings, text) }
+
 func (w *walker) logResult(c *invocation, err error) {
 	for _, p := range c.said {
 		w.logLine("    warning: %s: %s %s", p.Code, p.Node, p.Message)
@@ -151,7 +165,7 @@ func hasOpenOperation(m *Machine) bool { return m.up && len(m.Open()) > 0 }
 
 func service(call clientCall[cluster.ServiceSpec, *cluster.Task]) func(context.Context, *invocation) error {
 	return func(ctx context.Context, c *invocation) error {
-		_, err := call(c.client, ctx, c.seeds(), serviceOn(c.args))
+		_, err := call(c.client, ctx, c.seeds(), cluster.ServiceSpec{Nodes: c.args, All: c.has("--all"), Force: c.has("--force")})
 		return err
 	}
 }
@@ -250,6 +264,9 @@ func runResume(ctx context.Context, c *invocation) error {
 }
 
 func runFix(ctx context.Context, c *invocation) error {
-	_, err := c.client.Fix(ctx, c.seeds(), cluster.FixHooks{})
+	left, err := c.client.Fix(ctx, c.seeds(), cluster.FixHooks{})
+	if len(left) > 0 {
+		c.Warn(left[0].Message)
+	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/risk"
 )
 
 // This file judges what a command does to the simulated machines. walk_queries.go judges what it says about them.
@@ -22,6 +23,7 @@ const (
 	SilentQuorumLoss   Rule = "a command takes quorum away without a warning"
 	ChangeAfterRefusal Rule = "a refused command changes something"
 	MissedSplitBrain   Rule = "a split brain is not reported first"
+	UselessRemedy      Rule = "the advice for a split brain does not end it"
 	FalseReport        Rule = "a report is not true"
 )
 
@@ -41,11 +43,6 @@ const (
 func Excuses() []Excuse {
 	return []Excuse{HiddenNodes, LoneQuorum, AfterReset, FencingLoop, HiddenQuorum}
 }
-
-const (
-	codeSplitBrain   problem.Code = "split-brain"
-	codeSecondQuorum problem.Code = "second-quorum"
-)
 
 func (w *walker) breaks(rule Rule, format string, args ...any) {
 	trouble := Trouble{rule, fmt.Sprintf(format, args...)}
@@ -221,7 +218,7 @@ func (w *commandWatch) end(c *invocation) {
 			w.accept(FencingLoop)
 		case second.excuse == "":
 			w.breaks(SecondQuorum, "%s", second.detail)
-		case !hasWarned(codeSecondQuorum):
+		case !hasWarned(problem.CodeSecondQuorum):
 			w.breaks(SilentSecondQuorum, "%s", second.detail)
 		default:
 			w.accept(second.excuse)
@@ -235,7 +232,7 @@ func (w *commandWatch) end(c *invocation) {
 		}
 	}
 	switch {
-	case len(losers) == 0 && !w.hasLostQuorum, hasWarned(problem.CodeQuorum), slices.ContainsFunc(c.plans, showsLoss):
+	case len(losers) == 0 && !w.hasLostQuorum, hasWarned(problem.CodeQuorum), slices.ContainsFunc(c.plans, stopsCluster):
 	case isLoop:
 		w.accept(FencingLoop)
 	case w.hasLostQuorum:
@@ -245,9 +242,9 @@ func (w *commandWatch) end(c *invocation) {
 	}
 }
 
-// showsLoss reports whether a plan says that the cluster will be without quorum.
-func showsLoss(p *cluster.Plan) bool {
-	return p.Quorum.Lowest.Votes < p.Quorum.Lowest.Quorum || p.StopsAll()
+// stopsCluster reports whether a plan stops the whole cluster, for which clusterctl asks.
+func stopsCluster(p *cluster.Plan) bool {
+	return p.StopsAll() || slices.ContainsFunc(p.Stops, func(s risk.Stop) bool { return s.IsWholeCluster })
 }
 
 // judgeUnchanged checks that the machines are as before a command that was refused.

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -19,12 +20,16 @@ type forecast struct {
 	move    Move
 	command string
 	quorate []string // these nodes have quorum afterwards
+	sides   int      // if the move is the advice for a split brain: how many partitions have quorum before it
 }
 
 // judgeForecast checks a prediction once corosync has noticed the move, and before any watchdog acts.
 func (w *walker) judgeForecast(f *forecast) {
 	time.Sleep(3 * time.Second)
 	w.withLock(func() {
+		if f.sides > 0 && len(w.quoratePartitions()) != f.sides-1 {
+			w.breaks(UselessRemedy, "%v have quorum", w.quoratePartitions())
+		}
 		for _, name := range f.quorate {
 			if c := w.corosyncOn(name); c == nil || !c.shown {
 				w.breaks(FalseReport, "%s has said that %s keeps quorum", f.command, name)
@@ -63,11 +68,25 @@ func (c *invocation) visibleQuorums() []partition {
 // judgeSplitBrain checks the code of what a command has reported first.
 func (c *invocation) judgeSplitBrain(first problem.Code) {
 	switch visible := c.visibleQuorums(); {
-	case len(visible) > 1 && first != codeSplitBrain:
+	case len(visible) > 1 && first != problem.CodeSplitBrain:
 		c.w.breaks(MissedSplitBrain, "%v have quorum, and %s begins with %q", visible, c.kind.name, first)
-	case len(c.w.quoratePartitions()) < 2 && first == codeSplitBrain:
+	case len(c.w.quoratePartitions()) < 2 && first == problem.CodeSplitBrain:
 		c.w.breaks(FalseReport, "%s reports a split brain", c.kind.name)
 	}
+}
+
+// judgeFirstWords checks that a command which changes the cluster begins with the split brain that it has found.
+func (c *invocation) judgeFirstWords(err error) {
+	isWarned := len(c.warnings) > 0 && strings.Contains(c.warnings[0], "split brain") // a Reporter gets no codes
+	if !isWarned && firstCode(cluster.ProblemsOf(err)) != problem.CodeSplitBrain {
+		c.w.breaks(MissedSplitBrain, "%s begins with %q and %v", c.kind.name, c.warnings, onOneLine(err))
+	}
+}
+
+// canRead reports whether the host answers, and is in the cluster.
+func (c *invocation) canRead() bool {
+	host := c.w.Machine(c.host)
+	return hasConf(host) && !host.Deaf && !host.refusesLogin
 }
 
 func firstCode(ps cluster.Problems) problem.Code {
@@ -91,7 +110,23 @@ func judgeStatus(ctx context.Context, c *invocation) error {
 			c.judgeNode(s, n)
 		}
 		c.judgeMetrics(s, metrics.String())
+		c.noteAdvice(s)
 	})
+}
+
+// noteAdvice notes a command that status offers for a split brain. It must work unless something else is wrong with
+// the nodes, in which case the advice is to power them off.
+func (c *invocation) noteAdvice(s *cluster.Status) {
+	w := c.w
+	isObstacle := func(m *Machine) bool { return m.isHidden() || hasOpenOperation(m) }
+	if firstCode(s.Problems) != problem.CodeSplitBrain || slices.ContainsFunc(w.all, isObstacle) || w.interruptAt > 0 {
+		return
+	}
+
+	commands := howto.Commands(s.Problems[0].Remedy)
+	if args, isOurs := strings.CutPrefix(commands[len(w.o.Steps)%len(commands)], "clusterctl "); isOurs {
+		w.forecast = &forecast{move: append(Move{"-H", c.host}, strings.Fields(args)...), sides: len(w.quoratePartitions())}
+	}
 }
 
 // judgeQuorum checks the partitions and the quorum that status reports.
@@ -207,19 +242,16 @@ func judgeWhatIf(ctx context.Context, c *invocation) error {
 	var refusal error
 	query := func() error {
 		f, refusal = c.client.WhatIf(ctx, c.seeds(), cluster.FailureSpec{Failure: append([]string{"node"}, c.args...)})
-		if host := c.w.Machine(c.host); !hasConf(host) || host.Deaf || host.refusesLogin {
-			return refusal // it has not read the cluster
-		}
 		return nil
 	}
-	err := c.whileSteady(query, func() {
+	_ = c.whileSteady(query, func() {
+		if !c.canRead() {
+			return
+		}
 		c.judgeSplitBrain(firstCode(cluster.ProblemsOf(refusal)))
 		if refusal == nil && len(f.Outcomes[0].Unknown) == 0 {
 			c.w.forecast = &forecast{move: append(Move{"crash"}, c.args...), command: c.kind.name, quorate: f.Outcomes[0].Quorate}
 		}
 	})
-	if err != nil {
-		return err
-	}
 	return refusal
 }

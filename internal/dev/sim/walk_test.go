@@ -1,0 +1,131 @@
+package sim_test
+
+import (
+	"flag"
+	"os"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/internal/dev/sim"
+)
+
+var (
+	walks    = flag.Uint64("walks", 40, "how many random walks to run, from the seed -first")
+	playWalk = flag.String("walk", "", "a walk to run and to tell about")
+	shrinks  = flag.Bool("shrink", true, "shorten the walks that fail")
+)
+
+// reportWalk fails the test if a walk has broken a rule.
+func reportWalk(t *testing.T, o sim.WalkOutcome) {
+	t.Helper()
+	if len(o.Troubles) > 0 {
+		t.Errorf("%s\n  %s\n    %s", o.Walk, o.Troubles[0], strings.Join(o.Log, "\n    "))
+	}
+}
+
+// walkTotals adds up the outcomes of walks.
+type walkTotals struct {
+	walks, failures, commands, brokenCommands int
+	accepted                                  map[sim.Excuse]int
+}
+
+func (s *walkTotals) add(o sim.WalkOutcome) {
+	s.walks++
+	s.failures += min(1, len(o.Troubles))
+	s.commands += o.Commands
+	s.brokenCommands += o.BrokenCommands
+	for excuse, count := range o.Accepted {
+		s.accepted[excuse] += count
+	}
+}
+
+func TestRandomWalks(t *testing.T) {
+	var mu sync.Mutex
+	totals := walkTotals{accepted: map[sim.Excuse]int{}}
+	next := *first
+	takeSeed := func() (uint64, bool) {
+		mu.Lock()
+		defer mu.Unlock()
+		next++
+		return next - 1, next <= *first+*walks && totals.failures < *most
+	}
+
+	var wg sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		wg.Go(func() {
+			for seed, ok := takeSeed(); ok; seed, ok = takeSeed() {
+				o := sim.RandomWalk(t, seed, sim.WalkOptions{})
+				mu.Lock()
+				totals.add(o)
+				mu.Unlock()
+				if len(o.Troubles) > 0 && *shrinks {
+					o = sim.Shrink(t, o)
+				}
+				reportWalk(t, o)
+			}
+		})
+	}
+	wg.Wait()
+
+	t.Logf("%d walks from seed %d, %d failed; %d of %d commands began on a broken cluster (%d%%)",
+		totals.walks, *first, totals.failures, totals.brokenCommands, totals.commands, 100*totals.brokenCommands/totals.commands)
+	for _, excuse := range sim.Excuses() {
+		t.Logf("%6d accepted: %s", totals.accepted[excuse], excuse)
+	}
+	if totals.walks >= 40 && 2*totals.brokenCommands < totals.commands {
+		t.Error("less than half of the commands began on a broken cluster")
+	}
+}
+
+// The line that a failure prints leads to the same walk.
+func TestAWalkCanBeReplayed(t *testing.T) {
+	for seed := range uint64(8) {
+		once := sim.RandomWalk(t, seed, sim.WalkOptions{})
+		walk, err := sim.ParseWalk(once.Walk.String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if diff := cmp.Diff(once.Log, sim.RunWalk(t, walk, sim.WalkOptions{}).Log); diff != "" {
+			t.Errorf("%s (-once +again):\n%s", walk, diff)
+		}
+	}
+}
+
+// Walks that once went wrong.
+func TestWalkRegressions(t *testing.T) {
+	text, err := os.ReadFile("testdata/walks.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		line, _, _ = strings.Cut(line, "#")
+		if strings.TrimSpace(line) == "" {
+			continue
+		}
+		walk, err := sim.ParseWalk(line)
+		if err != nil {
+			t.Fatal(err)
+		}
+		reportWalk(t, sim.RunWalk(t, walk, sim.WalkOptions{}))
+	}
+}
+
+// With -walk a walk is told about.
+func TestPlayWalk(t *testing.T) {
+	if *playWalk == "" {
+		return
+	}
+	walk, err := sim.ParseWalk(*playWalk)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := sim.RunWalk(t, walk, sim.WalkOptions{Verbose: true})
+	t.Logf("%s\n%s", walk, strings.Join(o.Log, "\n"))
+	if len(o.Troubles) > 0 {
+		t.Error(o.Troubles)
+	}
+}
