@@ -22,6 +22,18 @@ tests:
           - exp_labels: {cluster: prod, severity: critical}
             exp_annotations: {summary: "Cluster prod is split into 3 partitions. Run clusterctl doctor."}
 
+  - name: two partitions have quorum
+    interval: 1m
+    input_series:
+      - {series: 'clusterctl_quorate_partitions{cluster="prod"}', values: 1x4 2x4}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: CorosyncSplitBrain}
+      - eval_time: 5m
+        alertname: CorosyncSplitBrain
+        exp_alerts:
+          - exp_labels: {cluster: prod, severity: critical}
+            exp_annotations: {summary: "Cluster prod has a split brain: 2 partitions have quorum. Run clusterctl status."}
+
   - name: the nodes answer, but their membership cannot be read
     interval: 1m
     input_series:

@@ -68,6 +68,9 @@ func (sh *shell) opPowerOff(cluster.Op) error {
 	if sh.hasBootedSinceNote() {
 		return sh.takeQuickStep()
 	}
+	if sh.w.keepsMachinesOff {
+		return sh.goDownAfterUnlock(forever, forever+time.Second)
+	}
 	return sh.goDownAfterUnlock(offTime, offTime+time.Second)
 }
 

@@ -188,6 +188,7 @@ func runWalk(t *testing.T, walk Walk, options WalkOptions, next func(*walker) Mo
 func newWalker(o *WalkOutcome, options WalkOptions) (*walker, error) {
 	sc, _ := findWalkCluster(o.Walk.Cluster)
 	w := &walker{World: New(nodeNames(sc.Machines)...), sc: sc, options: options, o: o}
+	w.keepsMachinesOff = true
 	if sc.PVE {
 		for _, m := range w.all {
 			m.Virtualize()

@@ -28,6 +28,7 @@ func commandKinds() []commandKind {
 	return []commandKind{
 		{name: "expected", weight: 14, choose: chooser.votes, run: runExpected},
 		{name: "start", weight: 16, choose: chooser.nodesToStart, run: service((*cluster.Client).Start)},
+		{name: "stop --poweroff", weight: 2, simOnly: true, choose: chooser.someNodes, run: service((*cluster.Client).PowerOff)},
 		{name: "stop", weight: 8, choose: chooser.nodesOrAll, run: service((*cluster.Client).Stop)},
 		{name: "restart", weight: 6, choose: chooser.nodesOrAll, run: service((*cluster.Client).Restart)},
 		{name: "enable", weight: 1, choose: chooser.nodesOrAll, run: service((*cluster.Client).Enable)},
@@ -40,6 +41,9 @@ func commandKinds() []commandKind {
 		{name: "key rotate", weight: 1, choose: none, run: runKeyRotate},
 		{name: "link remove", weight: 1, simOnly: true, choose: always("0", "1"), run: runLinkRemove},
 		{name: "link add", weight: 1, simOnly: true, choose: always("2"), run: runLinkAdd},
+		{name: "link set", weight: 2, simOnly: true, choose: always("0", "1"), run: runLinkSet},
+		{name: "conf restore", weight: 1, simOnly: true, choose: always("1", "2", "3"), run: runConfRestore},
+		{name: "apply", weight: 2, simOnly: true, choose: chooser.someNodes, run: runApply},
 		{name: "qdevice add", weight: 1, simOnly: true, choose: always(ArbiterName), run: runDeviceAdd},
 		{name: "qdevice remove", weight: 3, simOnly: true, choose: chooser.deviceRemoval, run: runDeviceRemove},
 		{name: "park", weight: 2, simOnly: true, choose: chooser.oneNode, run: runPark},
@@ -227,6 +231,26 @@ func runLinkRemove(ctx context.Context, c *invocation) error {
 
 func runLinkAdd(ctx context.Context, c *invocation) error {
 	_, err := c.client.AddLink(ctx, c.seeds(), cluster.LinkChange{Number: number(c.args[0]), Network: network})
+	return err
+}
+
+func runLinkSet(ctx context.Context, c *invocation) error {
+	_, err := c.client.SetLink(ctx, c.seeds(), cluster.LinkChange{Number: number(c.args[0]), Network: network})
+	return err
+}
+
+func runConfRestore(ctx context.Context, c *invocation) error {
+	_, err := c.client.RestoreConf(ctx, c.seeds(), c.args[0], true)
+	return err
+}
+
+// runApply applies, with --prune, a cluster file that has the nodes which the arguments name.
+func runApply(ctx context.Context, c *invocation) error {
+	file, err := cluster.ParseFile("cluster.yaml", []byte("cluster: prod\nnodes:\n  "+strings.Join(c.args, ":\n  ")+":\n"))
+	if err != nil {
+		return err
+	}
+	_, err = c.client.Apply(ctx, c.seeds(), cluster.ApplySpec{File: file, Prune: true})
 	return err
 }
 

@@ -68,9 +68,9 @@ func (p partition) names() []string {
 	return names
 }
 
-// isVisible reports whether clusterctl can ask any member about the partition.
+// isVisible reports whether clusterctl can ask a member that has quorum.
 func (p partition) isVisible() bool {
-	return slices.ContainsFunc(p, func(c *corosync) bool { return !c.m.isHidden() })
+	return slices.ContainsFunc(p, func(c *corosync) bool { return c.shown && !c.m.isHidden() })
 }
 
 // quoratePartitions returns the partitions in which a node has quorum. One that has lost a member and has not noticed
@@ -96,6 +96,8 @@ func (w *walker) isBroken() bool {
 		return !isWhole || m.isHidden() || isCutOff(m) || hasOpenOperation(m)
 	})
 }
+
+func wasJustReset(m *Machine) bool { return m.resetAt > 0 && m.w.now-m.resetAt < lockTime }
 
 // commandWatch looks at the world after each event, from the start of a command until the cluster has settled.
 type commandWatch struct {
@@ -133,7 +135,7 @@ func (w *walker) beginWatch() *commandWatch {
 		if hasQuorum(m) {
 			watch.quorate[m.corosync], watch.hadQuorum = true, true
 		}
-		watch.isRestless = watch.isRestless || m.resetAt > 0 && w.now-m.resetAt < lockTime
+		watch.isRestless = watch.isRestless || wasJustReset(m)
 	}
 	watch.look()
 	watch.secondQuorums = nil // they were there before

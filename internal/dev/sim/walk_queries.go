@@ -118,7 +118,7 @@ func judgeStatus(ctx context.Context, c *invocation) error {
 // the nodes, in which case the advice is to power them off.
 func (c *invocation) noteAdvice(s *cluster.Status) {
 	w := c.w
-	isObstacle := func(m *Machine) bool { return m.isHidden() || hasOpenOperation(m) }
+	isObstacle := func(m *Machine) bool { return m.isHidden() || hasOpenOperation(m) || wasJustReset(m) }
 	if firstCode(s.Problems) != problem.CodeSplitBrain || slices.ContainsFunc(w.all, isObstacle) || w.interruptAt > 0 {
 		return
 	}

@@ -40,21 +40,22 @@ type World struct {
 	closed bool
 	idle   []*coroutine
 
-	machines      map[string]*Machine
-	all           []*Machine // by name
-	rings         int
-	faults        []*Fault
-	trace         *[]Call
-	calls         map[string]int
-	configs       map[string]*config
-	hashes        map[string]string
-	entries       map[string]*cluster.Entry
-	rival         func()
-	logCallResult func(*call, error)
-	afterEvent    func() // may be nil
-	watch         watch
-	ha            *haManager        // nil: HA has no guests
-	pacemaker     *pacemakerCluster // nil: Pacemaker has no resources
+	machines         map[string]*Machine
+	all              []*Machine // by name
+	rings            int
+	faults           []*Fault
+	trace            *[]Call
+	calls            map[string]int
+	configs          map[string]*config
+	hashes           map[string]string
+	entries          map[string]*cluster.Entry
+	rival            func()
+	logCallResult    func(*call, error)
+	afterEvent       func() // may be nil
+	keepsMachinesOff bool   // nobody switches a machine on after clusterctl has switched it off
+	watch            watch
+	ha               *haManager        // nil: HA has no guests
+	pacemaker        *pacemakerCluster // nil: Pacemaker has no resources
 }
 
 // Defect is something that can be broken on purpose.

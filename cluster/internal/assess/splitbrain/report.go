@@ -54,7 +54,8 @@ func howToStopSide(v *view.View, p *view.Partition) string {
 	stop := append([]string{"stop"}, names...)
 	commands := []string{problem.ToolCommand(stop...)}
 	var work string
-	switch guests, resources := guestsOn(side), resourcesOn(side); {
+	guests, resources := guestsOn(side), resourcesOn(side)
+	switch {
 	case len(guests) > 0: // they would keep running without corosync
 		work = "may be running the guests " + listWork(guests)
 		commands = onEachNode(p, "systemctl poweroff")
@@ -73,8 +74,9 @@ func howToStopSide(v *view.View, p *view.Partition) string {
 		work = "is running corosync without Pacemaker"
 	}
 
-	if slices.ContainsFunc(p.Seen, func(n *view.Node) bool { return n.Conf == nil }) { // stop knows only the nodelist
-		commands = onEachNode(p, "systemctl disable --now corosync")
+	isUnlisted := func(n view.Node) bool { return n.Conf == nil && view.IsActive(&n) }
+	if len(guests) == 0 && slices.ContainsFunc(v.Nodes, isUnlisted) { // stop knows only the nodes of the nodelist
+		commands = onEachNode(p, "systemctl stop corosync")
 	}
 	return howto.Step(fmt.Sprintf("Partition %s %s. To stop it, run", where, work), commands...)
 }

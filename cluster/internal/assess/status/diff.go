@@ -18,6 +18,9 @@ func Changes(old, now *Status) []string {
 	if old == nil {
 		return nil
 	}
+	if was, is := old.Quorum.QuoratePartitions > 1, now.Quorum.QuoratePartitions > 1; is && !was {
+		say("split brain: %d partitions have quorum", now.Quorum.QuoratePartitions)
+	}
 	switch was, is := old.Quorum.Quorate, now.Quorum.Quorate; {
 	case now.Quorum.Unknown:
 		if !old.Quorum.Unknown {

@@ -90,6 +90,7 @@ func Of(v *view.View, s risk.Stop, e Evidence) Verdict {
 	affectsMembership := s.Purpose != risk.Drain
 	if affectsMembership {
 		j.judgeQuorum()
+		j.judgeUnplaced()
 		j.judgeColdStart()
 		j.judgeSkippedMembers()
 	}
@@ -208,6 +209,21 @@ func (j *judge) judgeQuorum() {
 		// No votes are lost: a node that is to rejoin does not vote now, and a disconnected one keeps running corosync.
 	default:
 		j.refuseQuorumLoss(running, loss)
+	}
+}
+
+// judgeUnplaced warns of stopping a node that may hold the only quorum. It does not refuse, because a stop is also the
+// remedy for a corosync that hangs.
+func (j *judge) judgeUnplaced() {
+	if j.stop.IsWholeCluster || j.v.QuorumState() != view.UnknownQuorum {
+		return
+	}
+
+	for _, n := range j.v.NodesIn(view.Unreadable) {
+		if slices.Contains(j.stop.Nodes, n.Name) {
+			j.Warnings.Warn(problem.CodeQuorum, n.Name, "",
+				"the node may be in a partition that has quorum and would lose it: %s", view.WhyUnplaced(n))
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 )
@@ -60,7 +61,7 @@ func (b builder) startCorosync() []node.Step {
 // among themselves. A node that joins raises the expected votes for good, so stopping it again could cost quorum.
 func (b builder) startInTurn(nodes []string) []node.Step {
 	var steps []node.Step
-	members := b.v.RunningBeside(b.v.RemainingPartition(nil), nil)
+	members := lists.Without(b.Back.Members, b.v.AsMembers(nodes))
 	for i, m := range b.v.AsMembers(nodes) {
 		step := view.StartStep(b.stepID(fmt.Sprint("start-", i+1)), "corosync", []string{m.Name})
 		step.What += " and wait for it to join"

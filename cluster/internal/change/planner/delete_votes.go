@@ -65,8 +65,11 @@ func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
 	rest := lists.Filter(nodes, func(n *view.Node) bool { return n.Conf.Votes > 0 })
 
 	for len(rest) > 0 {
-		if !force && d.reliesOnTieBreakerWithout(rest[0]) {
-			return d.refuseBesideTieBreaker(rest[0].Name)
+		if d.reliesOnTieBreakerWithout(rest[0]) {
+			if !force {
+				return d.refuseBesideTieBreaker(rest[0].Name)
+			}
+			d.noteForcedRemoval(rest[:1])
 		}
 
 		count := d.maxVoteless(rest)
@@ -82,10 +85,7 @@ func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
 				return d.refuseFirstToLeave(rest[0])
 			}
 			count = len(rest)
-			during := d.roll.plannedTally() // the others hear of the lost votes first
-			during.Votes += voteChange(rest)
-			during.Quorum = majorityOf(during.Expected)
-			view.NoteLowest(d.roll.plan, during)
+			d.noteForcedRemoval(rest)
 		}
 
 		if err := d.planVoteRemoval(rest[:count]); err != nil {
@@ -94,6 +94,14 @@ func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
 		rest = rest[count:]
 	}
 	return nil
+}
+
+// noteForcedRemoval notes the moment at which the members know that the nodes' votes are gone, but still expect them.
+func (d *deleting) noteForcedRemoval(nodes []*view.Node) {
+	during := d.roll.plannedTally()
+	during.Votes += voteChange(nodes)
+	during.Quorum = majorityOf(during.Expected)
+	view.NoteLowest(d.roll.plan, during)
 }
 
 // reliesOnTieBreakerWithout reports whether n is one of two voters, and the other would have quorum

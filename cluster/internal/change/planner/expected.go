@@ -154,8 +154,10 @@ func setExpectedAct(members []node.Member, votes int, quorate bool) node.Act {
 func refuseSecondQuorum(v *view.View, part *view.Partition, votes int) problem.Problems {
 	quorate, own := v.NamesIn(view.Partitions(v)[0]), view.NamesOf(part.Seen)
 	others, here := problem.NamesOrCount(quorate), problem.NamesOrCount(own)
-	switchSides := howto.Step("To continue on "+here+" instead, stop the whole cluster and start only this partition",
+	switchSides := howto.Step("To continue on "+here+" instead, stop the whole cluster, keep the other nodes from starting at boot, "+
+		"and start only this partition",
 		problem.ToolCommand("stop", "--all"),
+		problem.ToolCommand(append([]string{"disable"}, quorate...)...),
 		problem.ToolCommand(append([]string{"start"}, own...)...),
 		problem.ToolCommand("-H", own[0], "expected", fmt.Sprint(votes)))
 	if v.IsPVE() { // its guests keep running without corosync

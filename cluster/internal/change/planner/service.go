@@ -14,7 +14,6 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
 
@@ -203,11 +202,18 @@ func membersAfterStart(v *view.View, starting []node.Member) []node.Member {
 	}
 
 	// Without quorum, no partition is more likely than another to be the one that the nodes reach.
-	if len(view.Partitions(v)) > 1 && !v.IsQuorate() {
+	parts := view.Partitions(v)
+	if len(parts) == 0 || len(parts) > 1 && !v.IsQuorate() && !splitbrain.MustStartInTurn(v, starting) {
 		return starting
 	}
-	hasClusterFile := func(m node.Member) bool { return v.HasClusterFile(v.Node(m.Name).Facts) }
-	return slices.Concat(starting, lists.Filter(v.RunningBeside(v.RemainingPartition(nil), nil), hasClusterFile))
+
+	members := slices.Clone(starting)
+	for _, n := range parts[0].Seen {
+		if n.Conf != nil && v.HasClusterFile(n.Facts) {
+			members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
+		}
+	}
+	return members
 }
 
 // warnOfApart warns of the nodes of a start that are running already, but outside the quorate partition.

@@ -200,6 +200,8 @@ func (p *page) quorumTile() tile {
 		return tile{warning, "Quorum", "Unknown", "the nodes could not be queried"}
 	case len(p.Status.Partitions) == 0:
 		return tile{bad, "Quorum", "No quorum", "no node reports a membership"}
+	case q.QuoratePartitions > 1:
+		return tile{bad, "Quorum", "Split brain", fmt.Sprintf("%d partitions have quorum", q.QuoratePartitions)}
 	case !q.Quorate:
 		return tile{bad, "Quorum", "No quorum", fmt.Sprintf("%d of %d votes are present", q.TotalVotes, q.ExpectedVotes)}
 	case q.Survives == 0:
