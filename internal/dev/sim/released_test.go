@@ -23,6 +23,7 @@ const samplesDir = "../../../cluster/operation/testdata/journal"
 var sampledScenarios = []string{
 	"add-2-3", "delnode-3-2-key", "conf-set", "net-add", "pacemaker-upgrade", "rename", "pacemaker-rename", "pve-rename",
 	"renumber", "renumber-pve-ha", "park-3-2", "pacemaker-park", "unpark-2-3", "drill",
+	"pve-pair-reboot", "pve-pair-guests-upgrade", "pve-add-with-guest",
 }
 
 var journals = flag.Int("journals", 7, "try one in so many released journals; make test-sim tries all")
@@ -107,6 +108,8 @@ func changeClient(t *testing.T, name string, change func(*cluster.Client)) {
 	if name == "drill" {
 		spec := cluster.DrillSpec{Failure: []string{"link", "1"}, For: 20 * time.Second}
 		sc = Scenario{Name: name, Machines: 3, Members: 3, Plan: throughClient((*cluster.Client).Drill, spec)}
+	} else if name == "pve-add-with-guest" {
+		sc = sampledGuestJoin(name)
 	} else if !isKnown {
 		t.Fatalf("no scenario %s", name)
 	}

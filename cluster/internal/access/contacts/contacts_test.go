@@ -67,9 +67,21 @@ func TestContactsOfAHomeWithAnApostropheCanBeRead(t *testing.T) {
 	}
 }
 
-// testdata/contacts has a file as the first release wrote it.
-func TestContactsOfTheFirstReleaseAreReadInFull(t *testing.T) {
-	c := cluster.Contacts{Dir: "testdata/contacts"}
+// testdata/contacts has a file as the first release wrote it. The other folders are named after later releases.
+func TestContactsOfTheReleasesAreReadInFull(t *testing.T) {
+	for folder, usesSudo := range map[string]bool{"contacts": false, "80d20be8": true} {
+		t.Run(folder, func(t *testing.T) {
+			c := cluster.Contacts{Dir: "testdata/" + folder}
+			if got := c.UsesSudo("prod"); got != usesSudo {
+				t.Errorf("sudo is %v", got)
+			}
+			checkReleasedNodes(t, c)
+		})
+	}
+}
+
+func checkReleasedNodes(t *testing.T, c cluster.Contacts) {
+	t.Helper()
 	names, err := c.Names("prod")
 	if err != nil || !slices.Equal(names, []string{"n1", "n2.example"}) {
 		t.Errorf("names %q, %v", names, err)

@@ -1,0 +1,74 @@
+package sim
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/ssh"
+)
+
+// The sample of --keep-guests has the hashes of these files, so they must stay as they are.
+const (
+	sampledGuestFile = "nodes/n3/qemu-server/100.conf"
+	sampledGuest     = "scsi0: tank:100/vm-100-disk-0.raw\n"
+	sampledStorage   = "dir: tank\n\tpath /srv/tank\n\tcontent images,rootdir\n\n"
+)
+
+// sampledGuestJoin is the scenario in which n3 joins with a guest and its storage.
+func sampledGuestJoin(name string) Scenario {
+	var prepared *World
+	add := func(ctx context.Context, c *cluster.Client) error {
+		answerScripts(c.Connector, answerSampledScripts)
+		connect := c.Connector.Connect
+		c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
+			n, err := connect(ctx, target)
+			if shell, ok := n.(scriptConn); ok && target.Name == "n3" {
+				if w := shell.world(); w != prepared {
+					prepared = w
+					w.Machine("n3").SetShared("storage.cfg", sampledStorage)
+					w.Machine("n3").SetShared(sampledGuestFile, sampledGuest)
+				}
+				return sampledGuestHost{shell}, err
+			}
+			return n, err
+		}
+
+		request := requestFor("n3")
+		_, err := c.Add(ctx, nodeTargets("n1"), cluster.AddSpec{Nodes: request.Nodes, Links: request.Links, KeepGuests: true}, false)
+		return err
+	}
+	return Scenario{Name: name, Machines: 3, Members: 2, PVE: true, Plan: expecting(add, areListed(true, []string{"n3"}))}
+}
+
+// sampledGuestHost is a connection to n3 that lists its guest.
+type sampledGuestHost struct{ scriptConn }
+
+func (h sampledGuestHost) Facts(ctx context.Context, addresses []string) (*cluster.Facts, error) {
+	f, err := h.scriptConn.Facts(ctx, addresses)
+	if err == nil && f.PVE != nil {
+		f.PVE.Guests = []string{"100"}
+	}
+	return f, err
+}
+
+func answerSampledScripts(ctx context.Context, to *conn, c ssh.Command) ([]byte, error) {
+	if !slices.Equal(c.Args, []string{"print_pve"}) {
+		return []byte("end 0 0\n\n"), nil // the machines have no files for Pacemaker or sbd
+	}
+	out, err := to.callMachine(ctx, "read", time.Minute, func(sh *shell) (any, error) {
+		files := map[string]string{"nodes/": ""}
+		maps.Copy(files, sh.m.Database())
+		var rows []byte
+		for _, name := range slices.Sorted(maps.Keys(files)) {
+			rows = fmt.Appendf(rows, "%s|%s\n", hex.EncodeToString([]byte(name)), hex.EncodeToString([]byte(files[name])))
+		}
+		return rows, nil
+	})
+	rows, _ := out.([]byte)
+	return rows, err
+}
