@@ -148,7 +148,9 @@ func (r *run) runStep(ctx context.Context, i int) error {
 		return err
 	}
 
-	r.watchBefore(ctx, i)
+	if err := r.watchBefore(ctx, i); err != nil {
+		return err
+	}
 	endWatch := r.watchStop(ctx, step)
 	err := r.sendStep(ctx, step)
 	err = endWatch(err)

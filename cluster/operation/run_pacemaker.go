@@ -74,6 +74,8 @@ type idleWait struct {
 	dc       string    // the DC to ask in the next poll; "" until the nodes have joined
 	joinedAt time.Time // when the nodes were last seen joined, or else when the wait began
 	busyAt   time.Time // when Pacemaker was last seen busy, or else when the wait began
+
+	hasAnswered bool // the node has crm_mon, so an empty answer is a failed read
 }
 
 // judgePoll returns what is still awaited after a poll, or "" if the wait is over. It also chooses the DC that
@@ -83,7 +85,10 @@ func (w *idleWait) judgePoll(snap node.PacemakerLook) (awaited string, err error
 	w.dc = ""
 
 	// 1. Pacemaker must run and answer.
+	w.hasAnswered = w.hasAnswered || snap.Unit.Active != ""
 	switch {
+	case snap.Unit.Active == "" && w.hasAnswered:
+		return "Pacemaker to respond on " + w.name, nil
 	case snap.Unit.Active == "", w.wait.IfRunning && !snap.Unit.Running():
 		return "", nil
 	case !snap.Unit.Running():

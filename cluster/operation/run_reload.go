@@ -47,11 +47,9 @@ func (r *run) needsSecondReload(ctx context.Context, a node.Act, answers map[str
 		}
 
 		for name := range answers {
-			rt, err := r.readRuntime(ctx, name)
-			if err != nil {
-				rt = &node.Runtime{Err: err}
+			if rt, err := r.readRuntime(ctx, name); err == nil && rt.Err == nil { // otherwise its last answer stands
+				answers[name] = rt
 			}
-			answers[name] = rt
 		}
 	}
 }

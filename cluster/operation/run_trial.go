@@ -140,12 +140,15 @@ func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
 		return
 	}
 
-	var faults []node.BondFault
+	var faults []node.BondFault // of the last read that has succeeded
+	var err error
 	deadline := time.Now().Add(bondPatience)
 	for {
-		all := r.readBondFaults(ctx, name)
-		faults = lists.Filter(all, func(f node.BondFault) bool { return slices.Contains(changed, f.Bond) })
-		if len(faults) == 0 || time.Now().After(deadline) {
+		var all []node.BondFault
+		if all, err = r.readBondFaults(ctx, name); err == nil {
+			faults = lists.Filter(all, func(f node.BondFault) bool { return slices.Contains(changed, f.Bond) })
+		}
+		if err == nil && len(faults) == 0 || time.Now().After(deadline) {
 			break
 		}
 		if !pauseFor(ctx, 500*time.Millisecond) {
@@ -153,21 +156,27 @@ func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
 		}
 	}
 
+	if ctx.Err() == nil {
+		r.warnOf("warning: could not verify the bonds: ", node.WrapError(name, err))
+	}
 	for _, f := range faults {
 		r.warnWithRemedy("warning: "+name+": "+f.Message, f.Remedy)
 	}
 }
 
-// readBondFaults returns nothing if the node cannot be asked. The next step reports that.
-func (r *run) readBondFaults(ctx context.Context, name string) []node.BondFault {
-	n, _ := r.node(ctx, name)
+// readBondFaults returns nothing for a node without a shell, such as a simulated one.
+func (r *run) readBondFaults(ctx context.Context, name string) ([]node.BondFault, error) {
+	n, err := r.node(ctx, name)
 	shell, ok := n.(script.Shell)
-	if !ok {
-		return nil
+	if err != nil || !ok {
+		return nil, err
 	}
-	out, _ := shell.RunScript(ctx, ssh.Command{Script: script.Named("bonds"), Timeout: bondPatience})
-	sections, _ := node.ParseSections(out)
-	return node.FindBondFaults(sections)
+	out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("bonds"), Timeout: bondPatience})
+	if err != nil {
+		return nil, err
+	}
+	sections, err := node.ParseSections(out)
+	return node.FindBondFaults(sections), err
 }
 
 // connectOverNewNetwork closes the connection to a node, and opens one to the address that it has in its

@@ -98,3 +98,21 @@ func TestATrialWarnsOfANewBondThatStaysDegraded(t *testing.T) {
 		})
 	}
 }
+
+// unreadableBond is a node that answers no script.
+type unreadableBond struct{ node.Node }
+
+func (unreadableBond) RunScript(context.Context, ssh.Command) ([]byte, error) {
+	return nil, errors.New("timed out")
+}
+
+func TestATrialWarnsOfANewBondThatCannotBeRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var warned warnings
+		r, _, confirm := trialRun(&Executor{Report: &warned})
+		r.nodes = map[string]node.Node{"n1": unreadableBond{}}
+		if err := r.followTrial(t.Context(), "n1", node.Note{}, []node.Op{confirm}, nil); err != nil || len(warned) != 1 {
+			t.Errorf("warnings %q, error %v", warned, err)
+		}
+	})
+}

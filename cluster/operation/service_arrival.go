@@ -37,7 +37,7 @@ func (r *run) watchArrival(ctx context.Context, step node.Step) {
 	if w.before == nil {
 		endsHAMaintenance := step.Do.HasOp(op.KindUndrain) && r.involvesHA()
 		if endsHAMaintenance && len(w.guests) == 0 {
-			r.watchGuestsOf(ctx, step.Do.Nodes)
+			r.warnOf("warning: ", r.watchGuestsOf(ctx, step.Do.Nodes))
 		}
 		return
 	}
@@ -100,30 +100,63 @@ func isOutage(err error) bool {
 // Pacemaker to become idle.
 func (r *run) checkAfterArrival(ctx context.Context, name string) error {
 	w := r.services
-	if w.beforeArrival == nil {
+	if w.before == nil {
 		return nil
 	}
 
-	for began := time.Now(); ; {
-		snap, ok := r.readServices(ctx, serviceSnapshot{})
+	// Only answers count against the patience: Pacemaker starts nothing while it has no DC.
+	for waited := time.Duration(0); ; waited += time.Second {
+		snap, ok := r.awaitServiceState(ctx)
 		if !ok {
-			return nil
+			return r.judgeUnknownArrival(ctx, name)
 		}
-		if fencings := snap.pacemaker.FencingsSince(w.beforeArrival); len(fencings) > 0 {
+		if fencings := w.fencingsSinceArrival(snap.pacemaker); len(fencings) > 0 {
 			return r.incidentError(name, fencings)
 		}
 
-		down := lists.Without(snap.down, w.before.DownIn(w.beforeArrival))
+		down := w.downSinceArrival()
 		if len(down) == 0 {
 			return nil
 		}
-		if time.Since(began) > w.patience() {
+		if waited > w.patience() {
 			return cmp.Or(r.checkOutages(name, crm.Wait{}, snap.pacemaker), strandedError(name, down))
 		}
 		if !pauseFor(ctx, time.Second) {
 			return ctx.Err()
 		}
 	}
+}
+
+// judgeUnknownArrival fails if a service was down when Pacemaker last answered, and otherwise warns.
+func (r *run) judgeUnknownArrival(ctx context.Context, name string) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if down := r.services.downSinceArrival(); len(down) > 0 {
+		return &problem.NodeError{Node: name, Code: problem.CodeResource, Remedy: howToFindCause(),
+			Err: fmt.Errorf("cannot tell whether %s recovered: Pacemaker has stopped reporting its status", problem.AndList(down))}
+	}
+	r.warnWithRemedy("warning: could not verify that the resources are running: Pacemaker is not reporting its status", howToFindCause())
+	return nil
+}
+
+// downSinceArrival returns the services that were down in the last snapshot, except those known to be down before the arrival.
+func (w *serviceWatch) downSinceArrival() []string {
+	if w.beforeArrival == nil {
+		return w.stillDown()
+	}
+	return lists.Without(w.stillDown(), w.before.DownIn(w.beforeArrival))
+}
+
+// fencingsSinceArrival compares with the baseline if the state before the arrival is not known.
+func (w *serviceWatch) fencingsSinceArrival(s *crm.State) (fencings []crm.Incident) {
+	if w.beforeArrival != nil {
+		return s.FencingsSince(w.beforeArrival)
+	}
+	for _, f := range w.before.DamageIn(s).Fencings {
+		fencings = append(fencings, crm.Incident{Text: f.Text, Fenced: f.Node.Name})
+	}
+	return fencings
 }
 
 // isAwaitedIn reports whether one of the following steps waits for Pacemaker soon enough to notice an outage.

@@ -102,7 +102,11 @@ func (c *recovery) restoreServices(ctx context.Context, failed int, cause error)
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*c.limit)
 	defer cancel()
-	snap, ok := c.readAndTrack(ctx, serviceSnapshot{})
+	isMoving := len(drains) > 0 || c.services.isArriving()
+	snap, ok := c.readFirst(ctx, isMoving)
+	if !ok && isMoving && c.services.isWatching() {
+		c.findings.Warn(c.outageCode(), "", howToFindCause(), "could not verify that the services are running: no node reports their status")
+	}
 	if !ok || len(snap.down) == 0 {
 		return
 	}
@@ -155,6 +159,17 @@ func (c *recovery) readAndTrack(ctx context.Context, last serviceSnapshot) (serv
 	return snap, ok
 }
 
+// readFirst is readAndTrack for a read that decides whether there is anything to recover. It retries if
+// services are moving, or were last seen down.
+func (c *recovery) readFirst(ctx context.Context, isMoving bool) (snap serviceSnapshot, ok bool) {
+	mayBeDown := isMoving && c.services.isWatching() || len(c.services.stillDown()) > 0
+	c.retryRead(ctx, func() bool {
+		snap, ok = c.readAndTrack(ctx, serviceSnapshot{})
+		return ok || !mayBeDown
+	})
+	return snap, ok
+}
+
 // send runs an act that cancels the drain with this id. It tries twice, and reports whether it succeeded.
 func (c *recovery) send(ctx context.Context, id, what string, act node.Act) bool {
 	step := node.Step{ID: id + cancelDrainSuffix, What: what, Class: node.ClassStart, Do: act}
@@ -174,7 +189,7 @@ func (c *recovery) send(ctx context.Context, id, what string, act node.Act) bool
 // awaitServices waits until no service is down, or the cluster manager has given up. It uses send to
 // remove the obstacles that this run has caused. home is a node that has just been undrained, or "".
 func (c *recovery) awaitServices(ctx context.Context, home string, send func(act node.Act, what string)) {
-	first, ok := c.readAndTrack(ctx, serviceSnapshot{})
+	first, ok := c.readFirst(ctx, false)
 	if !ok || len(first.down) == 0 {
 		return
 	}

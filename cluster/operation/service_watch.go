@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -156,8 +157,8 @@ func movesServices(s node.Step) bool {
 }
 
 // watchBefore records what runs, if the step with this index moves services. Other people may have
-// changed that since the plan was made.
-func (r *run) watchBefore(ctx context.Context, i int) {
+// changed that since the plan was made. It fails if a drain would move guests that it cannot watch.
+func (r *run) watchBefore(ctx context.Context, i int) error {
 	plan := r.entry.Plan
 	step := plan.Steps[i]
 
@@ -168,11 +169,11 @@ func (r *run) watchBefore(ctx context.Context, i int) {
 	}
 
 	if !keepsQuorum(plan) {
-		return
+		return nil
 	}
 	if admitsWork(step) {
 		r.watchArrival(ctx, step)
-		return
+		return nil
 	}
 
 	drained := drainedNodes(plan, i)
@@ -187,9 +188,14 @@ func (r *run) watchBefore(ctx context.Context, i int) {
 	if isResumedDrain || movesServices(step) {
 		r.services.hasMoved = true
 	}
-	if r.services.before == nil && (isDrain || isResumedDrain) {
-		r.watchGuestsOf(ctx, drained)
+	switch {
+	case r.services.before != nil:
+	case isDrain:
+		return r.watchGuestsOf(ctx, drained)
+	case isResumedDrain: // the guests are moving already, and this step may be what restores quorum
+		r.warnOf("warning: ", r.watchGuestsOf(ctx, drained))
 	}
+	return nil
 }
 
 // drainedNodes returns the nodes of the drains that are open at the step with index last.
@@ -218,9 +224,19 @@ func (r *run) restartWatch(ctx context.Context, step node.Step) {
 }
 
 // watchGuestsOf starts watching the HA guests that run on nodes, or have left them for maintenance.
-func (r *run) watchGuestsOf(ctx context.Context, nodes []string) {
+func (r *run) watchGuestsOf(ctx context.Context, nodes []string) error {
+	var status pveha.ManagerStatus
+	isKnown := r.retryRead(ctx, func() bool {
+		from, answer, isUnused := r.askHA(ctx)
+		status = answer
+		return from != "" || isUnused || !r.involvesHA()
+	})
+	if !isKnown {
+		return cmp.Or[error](ctx.Err(), problem.Problems{problem.New(problem.Error, problem.CodeHAGuest, "", howToSeeGuests(),
+			"cannot tell which HA guests belong on %s: no quorate node reports the HA status", problem.AndList(nodes))})
+	}
+
 	w := r.services
-	_, status := r.askHA(ctx)
 	for id, g := range status.Services {
 		runsThere := slices.Contains(nodes, g.Node) && g.Running == "1"
 		if runsThere || slices.Contains(nodes, g.MaintenanceNode) {
@@ -229,6 +245,11 @@ func (r *run) watchGuestsOf(ctx context.Context, nodes []string) {
 	}
 	slices.Sort(w.guests)
 	w.guests = slices.Compact(w.guests)
+	return nil
+}
+
+func howToSeeGuests() string {
+	return howto.Step("Check the state of the guests on any node", "ha-manager status")
 }
 
 // hasEarlierRunMoved reports whether an interrupted run has begun the step, and has not canceled its drain.
@@ -237,6 +258,29 @@ func (r *run) hasEarlierRunMoved(step node.Step) bool {
 		log := r.logs[name]
 		return slices.Contains(log, node.Note{Phase: node.Doing, Step: step.ID}) && !cancelsDrain(log[len(log)-1])
 	})
+}
+
+// retryRead calls read until it succeeds, and reports whether it has within the grace period. A cluster manager
+// has no answer during an election, or while the membership changes.
+func (r *run) retryRead(ctx context.Context, read func() bool) bool {
+	for began := time.Now(); !read(); {
+		if time.Since(began) > r.grace() || !pauseFor(ctx, time.Second) {
+			return false
+		}
+	}
+	return true
+}
+
+// isWatching reports whether there are services to ask about.
+func (w *serviceWatch) isWatching() bool { return w.before != nil || len(w.guests) > 0 }
+
+// awaitServiceState is readServices with retries.
+func (r *run) awaitServiceState(ctx context.Context) (snap serviceSnapshot, ok bool) {
+	r.retryRead(ctx, func() bool {
+		snap, ok = r.readServices(ctx, serviceSnapshot{})
+		return ok || !r.services.isWatching()
+	})
+	return snap, ok
 }
 
 // readServices asks the cluster manager. last is the previous snapshot, which names the DC. ok is false
@@ -306,8 +350,9 @@ func (r *run) askPacemaker(ctx context.Context, dc string) (from string, best no
 	return from, best
 }
 
-// askHA reads HA's status from a node with quorum. from is "" if there is none.
-func (r *run) askHA(ctx context.Context) (from string, status pveha.ManagerStatus) {
+// askHA reads HA's status from a node with quorum. from is "" if none has it. isUnused is set if that is
+// because HA has never written a status.
+func (r *run) askHA(ctx context.Context) (from string, status pveha.ManagerStatus, isUnused bool) {
 	for _, name := range r.connectedFirst() {
 		n, err := r.node(ctx, name)
 		if err != nil {
@@ -322,17 +367,19 @@ func (r *run) askHA(ctx context.Context) (from string, status pveha.ManagerStatu
 		if !hasQuorum {
 			continue
 		}
-		if err := json.Unmarshal([]byte(f.PVE.Files[pveha.StatusFile]), &status); err == nil {
-			return name, status
+		text := f.PVE.Files[pveha.StatusFile]
+		if err := json.Unmarshal([]byte(text), &status); err == nil {
+			return name, status, false
 		}
+		isUnused = isUnused || text == "" && f.Knows(node.PartPmxcfs)
 	}
-	return "", status
+	return "", status, isUnused
 }
 
 // readGuests returns the state of the watched guests, as their nodes have reported it to HA. A guest
 // that its owner has stopped or removed does not count as down.
 func (r *run) readGuests(ctx context.Context) (snap serviceSnapshot, ok bool) {
-	from, status := r.askHA(ctx)
+	from, status, _ := r.askHA(ctx)
 	if from == "" {
 		return serviceSnapshot{}, false
 	}
@@ -391,7 +438,7 @@ func (r *run) awaitGuests(ctx context.Context, step node.Step) error {
 			err = fmt.Errorf("timed out after %s waiting for HA to start %s", op.ShortDuration(startLimit), problem.AndList(snap.down))
 		}
 		if err != nil {
-			remedy := howto.Join(howto.Step("Check the state of the guests on any node", "ha-manager status"),
+			remedy := howto.Join(howToSeeGuests(),
 				howto.Step("To see why a guest failed to start, check the log on the other nodes", "journalctl -u pve-ha-lrm"))
 			return problem.Problems{problem.New(problem.Error, problem.CodeHAGuest, "", remedy, "%v", err)}
 		}

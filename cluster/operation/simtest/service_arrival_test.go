@@ -20,6 +20,7 @@ import (
 // arrivalStory is a Pacemaker whose resources run on n3 until n1 comes into service.
 type arrivalStory struct {
 	onArrival func(*crm.State)
+	onLook    func(*crm.State) // may be nil
 
 	mu                    sync.Mutex
 	arrivedAt, confinedAt time.Time
@@ -35,6 +36,9 @@ func (a *arrivalStory) look() node.PacemakerLook {
 	if !a.arrivedAt.IsZero() && a.confinedAt.IsZero() {
 		a.looksAfterArrival++
 		a.onArrival(s)
+	}
+	if a.onLook != nil {
+		a.onLook(s)
 	}
 	return node.PacemakerLook{Unit: node.Unit{Active: "active"}, State: s, IsIdle: true}
 }
@@ -80,6 +84,7 @@ func runArrival(t *testing.T, o node.Op, movesNothing bool, story *arrivalStory)
 	var warnings clustertest.Warnings
 	x := w.Executor()
 	x.Report = &warnings
+	x.Grace = 30 * time.Second
 	err = x.Run(t.Context(), p, nodes)
 	return warnings, err
 }
