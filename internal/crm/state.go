@@ -67,6 +67,8 @@ type Node struct {
 
 	FeatureSet string `json:"-" xml:"feature_set,attr"`    // such as 3.16.1; "" if it is offline, or before Pacemaker 2.1.5
 	Container  string `json:"-" xml:"id_as_resource,attr"` // the resource in which a guest node runs
+
+	IsExpectedUp bool `json:"-" xml:"expected_up,attr"` // it has joined, and has not shut down or been fenced since
 }
 
 // Ban is a location constraint with a negative score, as it applies to one node.

@@ -48,6 +48,9 @@ func checkAdd(
 	nodes := PlaceAdded(s, &machineProblems, v, facts, returning)
 	unchanged := listedAsBefore(nodes, returning)
 	checkEntriesStay(&machineProblems, voting, unchanged)
+	for _, n := range nodes {
+		pacemaker.CheckJoinFencing(&machineProblems, v, n)
+	}
 
 	// The cluster's problems are reported before those of the machines.
 	if len(unchanged) == len(nodes) {

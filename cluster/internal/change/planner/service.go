@@ -179,6 +179,7 @@ func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []stri
 
 		files.Check(ps, n)
 		checkReturnOfGuests(ps, v, n)
+		pacemaker.CheckStartFencing(ps, v, n)
 		if !pacemaker.Runs(n.Facts) {
 			pacemaker.CheckFeatureSet(ps, v, n.Facts)
 		}

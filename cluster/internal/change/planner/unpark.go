@@ -43,6 +43,7 @@ func Unpark(s ServiceSpec, v *view.View, parked []*view.Node, key []byte) (*node
 			pacemaker.CheckHasSBD(&ps, v, n.Facts)
 			pacemaker.CheckFeatureSet(&ps, v, n.Facts)
 			checkReturnOfGuests(&ps, v, n)
+			pacemaker.CheckStartFencing(&ps, v, n)
 			facts = append(facts, n.Facts)
 		}
 	}
