@@ -10,6 +10,7 @@ import (
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/internal/reload"
 	"clusterctl/quorum"
 )
 
@@ -98,17 +99,17 @@ func (s snapshot) checkReloadQuorum(conf corosyncconf.Config, waits bool, nodes 
 		if !status.Quorate {
 			continue // it has no quorum to lose
 		}
-		votes := countReloadVotes(status, conf, waits, func(m quorum.Member, planned int) int {
+		votes := reload.Count(status, conf, waits, func(m quorum.Member, planned int) int {
 			if slices.Contains(away, m.NodeID) {
 				return min(m.Votes, planned)
 			}
 			return planned // a rollback returns votes before it raises the expected votes
 		})
 		running, _ := s[name].rt.Cmap.Uint("totem.config_version")
-		if running == conf.Totem.ConfigVersion || votes.present >= votes.needed {
+		if running == conf.Totem.ConfigVersion || votes.KeepsQuorum() {
 			keepers = append(keepers, status.Members)
 		} else {
-			refusals[name] = votes.asError(name)
+			refusals[name] = reloadRefusal(name, votes)
 		}
 	}
 	for _, name := range nodes {

@@ -9,9 +9,9 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
+	"clusterctl/internal/reload"
 	"clusterctl/quorum"
 )
 
@@ -70,65 +70,18 @@ func (r *run) guardReload(ctx context.Context, a node.Act) error {
 		if rt.Err != nil {
 			return noAnswer(name, rt.Err)
 		}
-		// The others learn of the new votes at different moments.
-		fewest := func(m quorum.Member, planned int) int { return min(m.Votes, planned) }
-		votes := countReloadVotes(rt.Quorum, conf, a.Waits, fewest)
-		if votes.present < votes.needed {
-			return votes.asError(name)
+		votes := reload.Count(rt.Quorum, conf, a.Waits, reload.Fewest)
+		if !votes.KeepsQuorum() {
+			return reloadRefusal(name, votes)
 		}
 		return nil
 	})
 }
 
-// reloadVotes are the votes of a membership while it loads a configuration.
-type reloadVotes struct{ present, expected, needed int }
-
-// countReloadVotes counts the votes of a node's membership while it loads conf. votesOf
-// returns the votes that a member has meanwhile; planned are those in conf.
-//
-// The expected votes are those before or after the reload, whichever are more. Those
-// before it count only if the node sees another member, which still has them. If the
-// reload makes corosync wait for all nodes (Act.Waits), all votes must be present.
-func countReloadVotes(
-	seen quorum.Status, conf corosyncconf.Config, waits bool, votesOf func(m quorum.Member, planned int) int,
-) reloadVotes {
-	planned := map[node.ID]int{}
-	for _, n := range conf.Nodes {
-		planned[n.ID] = n.Votes
-	}
-	present, after := 0, 0
-	for _, m := range seen.Members {
-		votes := m.Votes
-		if later, listed := planned[m.NodeID]; listed {
-			votes = votesOf(m, later)
-			after += later
-		}
-		present += votes
-	}
-
-	all := conf.ExpectedVotes()
-	if waits && after < all {
-		return reloadVotes{after, all, all}
-	}
-
-	expected := conf.ExpectedVotesWith(present)
-	voters := len(seen.Members)
-	if voters > 1 {
-		expected = max(expected, seen.Expected)
-	}
-	device := conf.DeviceVotes()
-	if device > 0 && node.HasDeviceVote(seen) { // it keeps its vote, unless the reload removes it
-		present += device
-		voters++
-	}
-	twoNode := conf.Quorum.TwoNode && !conf.Quorum.AutoTieBreaker
-	return reloadVotes{present, expected, quorum.Needed(expected, present, voters, twoNode)}
-}
-
-func (v reloadVotes) asError(node string) error {
+func reloadRefusal(node string, v reload.Votes) error {
 	return &problem.NodeError{Node: node, Code: problem.CodeQuorum, Remedy: bringMembersBack,
 		Err: fmt.Errorf("reloading corosync now would cause a loss of quorum: %d of %d votes present, %d required",
-			v.present, v.expected, v.needed)}
+			v.Present, v.Expected, v.Needed)}
 }
 
 // runtimeOf reads what corosync reports on a node, or nil if it does not run for the

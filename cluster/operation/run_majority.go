@@ -12,6 +12,7 @@ import (
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/internal/reload"
 	"clusterctl/quorum"
 )
 
@@ -175,9 +176,9 @@ func (rb *rollbackState) checkSpareVoteReload(act node.Act, seen snapshot) error
 		if err != nil {
 			return err
 		}
-		votes := countReloadVotes(seen.quorumStatus(s.holder), conf, act.Waits, plannedVotes)
-		if votes.present < votes.needed {
-			return votes.asError(s.holder)
+		votes := reload.Count(seen.quorumStatus(s.holder), conf, act.Waits, plannedVotes)
+		if !votes.KeepsQuorum() {
+			return reloadRefusal(s.holder, votes)
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"context"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -120,7 +121,7 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 		watch = w.beginWatch()
 		hasSplitBrain = c.canRead() && len(c.visibleQuorums()) > 1 && !watch.isRestless
 	})
-	err := c.kind.run(ctx, c)
+	err := c.run(ctx)
 	w.withLock(func() {
 		w.faults = nil
 		w.logResult(c, err)
@@ -140,6 +141,17 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 	}
 	w.withLock(func() { watch.end(c) })
 	return cluster.ProblemsOf(err).Errors()
+}
+
+// run calls the Client. A panic fails the walk instead of the test, so that the walk can be shortened.
+func (c *invocation) run(ctx context.Context) error {
+	defer func() {
+		if cause := recover(); cause != nil {
+			stack := debug.Stack()
+			c.w.withLock(func() { c.w.breaks(Panic, "%v\n%s", cause, stack) })
+		}
+	}()
+	return c.kind.run(ctx, c)
 }
 
 func (c *invocation) approve(_ context.Context, t *cluster.Task) (bool, error) {

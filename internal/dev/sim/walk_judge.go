@@ -24,6 +24,7 @@ const (
 	ChangeAfterRefusal Rule = "a refused command changes something"
 	MissedSplitBrain   Rule = "a split brain is not reported first"
 	UselessRemedy      Rule = "the advice for a split brain does not end it"
+	Panic              Rule = "a command panics"
 	FalseReport        Rule = "a report is not true"
 )
 

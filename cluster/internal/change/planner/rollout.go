@@ -13,6 +13,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/reload"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
 )
@@ -148,6 +149,26 @@ func (r *rollout) finishPlan() error {
 // plannedTally counts the votes at this point of the plan.
 func (r *rollout) plannedTally() quorum.Tally {
 	return r.votesAfter(r.conf.Config(), r.members).Tally()
+}
+
+// checkFirstReload refuses a reload that the executor would refuse. It would do so only after the new file is in place, and
+// the reload of the rollback would then end a quorum that rests on lowered expected votes.
+func (r *rollout) checkFirstReload(what string, conf corosyncconf.Config) error {
+	changesMembership := func(s node.Step) bool { return s.Class != node.ClassPrepare }
+	if !r.quorate || r.force || slices.ContainsFunc(r.plan.Steps, changesMembership) || len(r.members) == 0 {
+		return nil
+	}
+
+	var ps problem.Problems
+	now := view.Partitions(r.view)[0].QuorumStatus()
+	switch votes := reload.Count(now, conf, false, reload.Fewest); {
+	case !votes.KeepsQuorum():
+		ps.Add(problem.CodeQuorum, "", howToRegainVotes, "cannot %s: the cluster could lose quorum during the reload (%d of %d votes, %d required)",
+			cmp.Or(what, "change corosync.conf"), votes.Present, votes.Expected, votes.Needed)
+	case len(now.Members) == 1 && votes.Present < now.Quorum && votes.Present < now.Members[0].Votes:
+		r.plan.Notes.Warn(problem.CodeQuorum, "", "", "the node will lose quorum for a moment, until corosync has lowered the expected votes")
+	}
+	return ps.Err()
 }
 
 // checkQuorumAfter refuses a reload that would cost the cluster its quorum. now

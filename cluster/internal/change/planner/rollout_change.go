@@ -78,6 +78,9 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 	if err := r.checkQuorumAfter(what, tally); err != nil {
 		return c, err
 	}
+	if err := r.checkFirstReload(what, c.conf.Config()); err != nil {
+		return c, err
+	}
 
 	view.NoteLowest(r.plan, tally)
 

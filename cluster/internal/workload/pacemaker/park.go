@@ -37,7 +37,7 @@ func CheckPark(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 		return
 	}
 	on := Contact(v)
-	for _, n := range nodes {
+	for _, n := range lists.Filter(nodes, (*view.Node).IsRead) { // park refuses the others
 		left := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, func(crm.Resource) bool { return !Runs(n.Facts) })
 		if on.Facts.Pacemaker.Member(n.Conf.ID).Unclean || len(left) > 0 {
 			ps.Add(problem.CodeFence, n.Name,
