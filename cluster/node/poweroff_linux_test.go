@@ -62,9 +62,10 @@ func TestAForcedPowerOffDisarmsSbdBeforeItFreezesPacemaker(t *testing.T) {
 }
 
 func TestAUnitThatRunsGetsOnlyTheDependentsThatThisOperationHasStopped(t *testing.T) {
-	for id, want := range map[string]string{"this": "systemctl start -- app.service\n", "earlier": ""} {
+	const corosyncRuns = `systemctl() { [[ $* != show*corosync ]] || echo ActiveState=active; }; `
+	for id, want := range map[string]string{"this": "systemctl start --job-mode=ignore-requirements -- app.service\n", "earlier": ""} {
 		dir := pmxcfs(t, map[string]string{"stopped-with-corosync": id + "\napp.service\n"})
-		got := runPowerOff(t, dir, `systemctl() { :; }; timeout() { echo "${*:2}"; }; ENTRY=op/this; ensure_running corosync`)
+		got := runPowerOff(t, dir, corosyncRuns+`timeout() { echo "${*:2}"; }; ENTRY=op/this; ensure_running corosync`)
 		if got != want {
 			t.Errorf("stopped by %s operation: got %q, want %q", id, got, want)
 		}

@@ -1,4 +1,5 @@
 # Keeps track of the units that depend on corosync or Pacemaker.
+# Needs: requirements.sh
 
 # systemd stops them with these, but does not start them again. The file $JOURNAL/stopped-with-UNIT has the id of the
 # operation that has stopped the unit, and then its dependents, one on each line.
@@ -72,9 +73,12 @@ start_noted() { # FILE ID: units that would start Pacemaker stay in the file, un
       due+=("$dependent")
     fi
   done
-  if [ ${#due[@]} -gt 0 ]; then
-    timeout 30 systemctl start -- "${due[@]}" 2>/dev/null
-  fi
+  ( # in a subshell, which waits only for these
+    for dependent in "${due[@]}"; do
+      start_beside_corosync "$dependent" 30 2>/dev/null &
+    done
+    wait
+  )
   for dependent in "${due[@]}"; do
     systemctl -q is-active -- "$dependent" ||
       warn "$dependent was running before but did not start again; see journalctl -u $dependent on the node"
@@ -88,9 +92,7 @@ start_noted() { # FILE ID: units that would start Pacemaker stay in the file, un
 }
 
 would_start_pacemaker() { # UNIT
-  local needed
   command -v pacemakerd >/dev/null || return 1
   ! systemctl -q is-active pacemaker || return 1
-  needed=$(exec systemctl list-dependencies --all --plain --full --no-pager -- "$1") || return 0
-  [[ $needed$'\n' == *' pacemaker.service'$'\n'* ]]
+  would_start pacemaker "$1"
 }

@@ -1,5 +1,5 @@
 # The Ops on systemd units.
-# Needs: dependents.sh
+# Needs: dependents.sh requirements.sh
 
 UPDATE_UNIT=clusterctl-upgrade # in which packages are updated
 
@@ -15,21 +15,39 @@ is_unit_up() { # UNIT
   esac
 }
 
+requires_corosync() { # UNIT
+  [[ $1 == pacemaker || $1 == corosync-qdevice || $1 == dlm ]]
+}
+
+lacks_corosync() { # UNIT
+  requires_corosync "$1" && ! systemctl -q is-active corosync
+}
+
 start_unit() { # UNIT OPTION...
-  local unit=$1 log
+  local unit=$1
   shift
   [ "$unit" != pacemaker ] || rm -f /run/clusterctl-no-resources # of hold_units, if the upgrade was ended without this node
   systemctl reset-failed "$unit" 2>/dev/null
-  if ! systemctl start "$@" "$unit" 2>/dev/null; then
-    log=$(journalctl -q -o cat --no-pager -n 12 _SYSTEMD_UNIT="$unit.service" + UNIT="$unit.service" + _COMM="$unit")
-    fail "systemctl start $unit failed; last log lines:"$'\n'"$log"
-    return
-  fi
+  if requires_corosync "$unit"; then
+    start_beside_corosync "$unit.service" 0 2>/dev/null
+  else
+    systemctl start "$@" "$unit" 2>/dev/null
+  fi || fail_start "$unit" || return
   if [ "$unit" = corosync ]; then
     revive_qdevice
   fi
   start_dependents "$unit"
   return 0 # even if corosync-qdevice has not started
+}
+
+fail_start() { # UNIT
+  local log
+  if lacks_corosync "$1"; then
+    fail "cannot start $1 because corosync is not running"
+    return
+  fi
+  log=$(journalctl -q -o cat --no-pager -n 12 _SYSTEMD_UNIT="$1.service" + UNIT="$1.service" + _COMM="$1")
+  fail "systemctl start $1 failed; last log lines:"$'\n'"$log"
 }
 
 # revive_qdevice: systemd stops corosync-qdevice with corosync, but does not start it with corosync.
@@ -148,14 +166,14 @@ op_again() { # the name is a step; pacemaker stops before corosync, and the exec
 
 op_revive() {
   was_active "$unit" || return 0
-  if [ "$unit" = pacemaker ]; then # it would start corosync too, also on a node that was fenced and has rebooted
-    systemctl -q is-active corosync || return 0
-  fi
   ensure_running "$unit"
 }
 
-ensure_running() { # UNIT
-  if systemctl -q is-active "$1"; then
+# ensure_running UNIT: does nothing without corosync, as on a node that was fenced. The end of the rollback reports that.
+ensure_running() {
+  if lacks_corosync "$1"; then
+    return 0
+  elif systemctl -q is-active "$1"; then
     start_dependents "$1" "${ENTRY##*/}" # a reboot may have started it without them
   else
     start_unit "$1"

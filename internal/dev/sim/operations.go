@@ -394,10 +394,8 @@ func (sh *shell) opResetUnit(o cluster.Op) error {
 		return nil
 	case was.active != "active":
 		return sh.stopUnit(o.Unit)
-	case sh.m.units[o.Unit].active == "active":
-		return nil
 	}
-	return sh.startUnit(o.Unit)
+	return sh.ensureRunning(o.Unit)
 }
 
 func (sh *shell) opRestartUnit(o cluster.Op) error {
@@ -414,10 +412,23 @@ func (sh *shell) opRestartUnit(o cluster.Op) error {
 }
 
 func (sh *shell) opStartUnitIfItRan(o cluster.Op) error {
-	if sh.entry.units[o.Unit].active != "active" || sh.m.units[o.Unit].active == "active" {
+	if sh.entry.units[o.Unit].active != "active" {
 		return nil
 	}
-	return sh.startUnit(o.Unit)
+	return sh.ensureRunning(o.Unit)
+}
+
+// ensureRunning is `ensure_running`.
+func (sh *shell) ensureRunning(unit string) error {
+	if sh.m.lacksCorosync(unit) || sh.m.Active(unit) {
+		return nil
+	}
+	return sh.startUnit(unit)
+}
+
+// lacksCorosync is `lacks_corosync`.
+func (m *Machine) lacksCorosync(unit string) bool {
+	return slices.Contains([]string{pacemakerUnit, qdevice, "dlm"}, unit) && m.corosync == nil
 }
 
 // stopHAUnit stops a unit of HA, which lets its watchdog go only with quorum.
@@ -505,6 +516,9 @@ func (sh *shell) restoreFiles(names ...string) error {
 func (sh *shell) startUnit(name string) error {
 	if err := sh.takeStep(100*time.Millisecond, 800*time.Millisecond); err != nil {
 		return err
+	}
+	if sh.m.lacksCorosync(name) {
+		return fmt.Errorf("cannot start %s because corosync is not running", name)
 	}
 	u := sh.m.units[name]
 	if u.active == "active" || sh.m.isHeld(name) {
