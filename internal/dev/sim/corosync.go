@@ -51,6 +51,8 @@ type corosync struct {
 	quorate                      bool
 	syncing                      bool
 	shown                        bool // quorate as the rest of the world was told
+
+	unsent []func(*corosync) // the messages that wait for the token
 }
 
 // voter is what votequorum knows of a node.
@@ -484,24 +486,32 @@ func (c *corosync) showQuorum() {
 func (c *corosync) sendInOrder(handle func(*corosync)) {
 	w := c.m.w
 	c.last = max(c.last+1, w.now+w.drawTime(100*time.Microsecond, 2*time.Millisecond))
-	w.runAfter(c.last-w.now, func() { c.sendToMembers(handle) })
+	w.runAfter(c.last-w.now, func() {
+		c.unsent = append(c.unsent, handle)
+		if len(c.unsent) == 1 { // otherwise it waits behind the others
+			c.sendToMembers()
+		}
+	})
 }
 
-// sendToMembers delivers a message to all members. While a member is lost and the others
-// have not noticed it, the token does not move. The message is then sent with the next
-// one.
-func (c *corosync) sendToMembers(handle func(*corosync)) {
+// sendToMembers delivers the unsent messages to all members, oldest first. While a member is lost and
+// the others have not noticed it, the token does not move. The messages are then sent with the next one.
+func (c *corosync) sendToMembers() {
 	if !c.isAlive() {
 		return
 	}
 	for _, to := range c.members {
 		if (!to.isAlive() || !c.canReach(to)) && !c.m.w.bubble.IsZero() {
-			c.m.w.runAfter(50*time.Millisecond, func() { c.sendToMembers(handle) })
+			c.m.w.runAfter(50*time.Millisecond, c.sendToMembers)
 			return
 		}
 	}
-	for _, to := range c.members {
-		to.deliverWhenIdle(handle)
+	messages := c.unsent
+	c.unsent = nil
+	for _, handle := range messages {
+		for _, to := range c.members {
+			to.deliverWhenIdle(handle)
+		}
 	}
 }
 
