@@ -246,9 +246,6 @@ func (p *player) unexpectedProblems(view *cluster.View, behind []*Machine) error
 		if pr.Code == cluster.CodeKeyOwed && !p.done { // a new key is yet to come
 			continue
 		}
-		if pr.Code == cluster.CodeExpected && !p.done && !slices.ContainsFunc(p.all, (*Machine).expectsUnlistedNode) { // word of before may overtake the last reload; the next one settles it
-			continue
-		}
 		if pr.Code == cluster.CodeDeviceSilent && p.ArbiterDead || pr.Code == problem.CodeHADisarmed && p.ha.disarm != "" {
 			continue
 		}

@@ -339,7 +339,9 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 		ps.Warn(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
 			"the authkey has not been rotated since %s left the cluster", problem.AndList(gone))
 	}
-	if parts := view.Partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {
+	if risk, isAtRisk := v.ReloadRisk(); isAtRisk {
+		*ps = append(*ps, risk)
+	} else if parts := view.Partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {
 		q := parts[0].QuorumStatus()
 		most := ExpectedBy(conf, q)
 		if conf.Quorum.Device != nil { // corosync goes on expecting its vote beside those of nodes that have left

@@ -38,10 +38,21 @@ func (b builder) dropSpareVote() []node.Step {
 		return nil
 	}
 	holder, vote := b.spareVote()
-	return []node.Step{{
-		ID: b.stepID("parity"), What: "remove the spare vote from " + holder, Class: node.ClassPrepare,
-		Do: node.Act{Nodes: []string{holder}, Ops: []node.Op{op.DropSpareVote(vote)}, Want: b.wantExpected(2 * vote.Votes)},
-	}}
+	return []node.Step{dropVoteStep(b.stepID("parity"), holder, vote, b.wantExpected(2*vote.Votes))}
+}
+
+// EndSpareVote returns the step that removes a spare vote which an earlier operation had to leave. members are both nodes.
+func EndSpareVote(holder *view.Node, members []node.Member) node.Step {
+	vote := op.SpareVote{Holder: holder.Conf.ID, Votes: holder.Conf.Votes}
+	want := &node.Want{Members: members, Quorate: true, Expected: 2 * vote.Votes, Deadline: view.FormTime(len(members))}
+	return dropVoteStep("parity", holder.Name, vote, want)
+}
+
+func dropVoteStep(id, holder string, vote op.SpareVote, want *node.Want) node.Step {
+	return node.Step{
+		ID: id, What: "remove the spare vote from " + holder, Class: node.ClassPrepare,
+		Do: node.Act{Nodes: []string{holder}, Ops: []node.Op{op.DropSpareVote(vote)}, Want: want},
+	}
 }
 
 func (b builder) wantExpected(votes int) *node.Want {

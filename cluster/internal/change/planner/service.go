@@ -158,6 +158,7 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	}
 
 	p.Steps = startSteps(s, v, nodes, stopped, after.Quorate)
+	p.Steps = thenEndSpareVote(v, p.Steps, stopped)
 	return p, nil
 }
 

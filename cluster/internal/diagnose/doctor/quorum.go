@@ -172,6 +172,9 @@ func (d *diagnosis) howToForceQuorum(q quorum.Status) string {
 // findExpectedVotes finds expected votes at run time that differ from the file's. corosync
 // never expects fewer votes than are present.
 func (d *diagnosis) findExpectedVotes(q quorum.Status) {
+	if _, isAtRisk := d.v.ReloadRisk(); isAtRisk { // status has the warning
+		return
+	}
 	want := status.ExpectedBy(d.conf, q)
 	if d.conf.ExpectedVotes() == 0 || q.Expected == want || d.status.Cluster.ConfigVersion != d.v.Conf.ConfigVersion() {
 		return

@@ -16,7 +16,7 @@ type Pair [2]*Node
 // Pair returns the cluster as a pair, or false if it is none.
 func (v *View) Pair() (Pair, bool) {
 	conf := v.EffectiveConfig()
-	if !v.IsPVE() || len(conf.Nodes) != 2 || CountVoters(conf) != 2 || v.HasDevice() || hasVotingRules(v.Conf) {
+	if !v.isConfiguredAsPair() {
 		return Pair{}, false
 	}
 	members, parts := v.RunningMembers(nil), Partitions(v)
@@ -25,6 +25,50 @@ func (v *View) Pair() (Pair, bool) {
 	}
 	pair := Pair{v.Node(members[0].Name), v.Node(members[1].Name)}
 	return pair, conf.ExpectedVotes() == pair[0].Conf.Votes+pair[1].Conf.Votes
+}
+
+func (v *View) isConfiguredAsPair() bool {
+	conf := v.EffectiveConfig()
+	return v.IsPVE() && len(conf.Nodes) == 2 && CountVoters(conf) == 2 && !v.HasDevice() && !hasVotingRules(v.Conf)
+}
+
+// SpareVoteHolder returns the node that has a spare vote, or nil. The other node need not be a member.
+func (v *View) SpareVoteHolder() *Node {
+	return v.findInEqualPair(func(n *Node, votes int) bool { return votes == n.Conf.Votes+1 })
+}
+
+// SpareVoteExpecter returns a node whose expected votes include a spare vote, or nil. They outlast the vote itself if the
+// holder's corosync restarts.
+func (v *View) SpareVoteExpecter() *Node {
+	return v.findInEqualPair(func(n *Node, _ int) bool { return n.Facts.Runtime.Quorum.Expected == 2*n.Conf.Votes+1 })
+}
+
+// findInEqualPair returns the first running node that matches, if corosync.conf describes a pair with equal votes.
+func (v *View) findInEqualPair(matches func(n *Node, runningVotes int) bool) *Node {
+	conf := v.EffectiveConfig()
+	if !v.isConfiguredAsPair() || conf.Nodes[0].Votes != conf.Nodes[1].Votes || conf.ExpectedVotes() != 2*conf.Nodes[0].Votes {
+		return nil
+	}
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if votes, isKnown := runningVotes(n); isKnown && matches(n, votes) {
+			return n
+		}
+	}
+	return nil
+}
+
+// runningVotes returns the votes that a listed node reports for itself, if it runs its corosync.conf.
+func runningVotes(n *Node) (votes int, isKnown bool) {
+	if n.Conf == nil || n.Facts == nil || n.Facts.Runtime == nil || !runsOwnFile(n.Facts) {
+		return 0, false
+	}
+	for _, m := range n.Facts.Runtime.Quorum.Members {
+		if m.NodeID == n.Conf.ID {
+			return m.Votes, true
+		}
+	}
+	return 0, false
 }
 
 // hasVotingRules reports whether the quorum section switches on anything, such as two_node or auto_tie_breaker.
@@ -67,15 +111,10 @@ func (p Pair) NeedsAny(nodes []*Node) bool {
 // vote with a node that is alone.
 func (p Pair) FindSpareVotes(ps *problem.Problems, severity problem.Severity) {
 	for _, n := range p {
-		if n.Facts == nil || n.Facts.Runtime == nil || !runsOwnFile(n.Facts) {
-			continue
-		}
-		for _, m := range n.Facts.Runtime.Quorum.Members {
-			if m.NodeID == n.Conf.ID && m.Votes != n.Conf.Votes {
-				remedy := howto.Step("Reload corosync.conf to restore the configured votes", CommandOnNode(n, "corosync-cfgtool -R"))
-				*ps = append(*ps, problem.New(severity, problem.CodeExpected, n.Name, remedy,
-					"the node currently has %s, but corosync.conf specifies %d", problem.CountOf(m.Votes, "vote"), n.Conf.Votes))
-			}
+		if votes, isKnown := runningVotes(n); isKnown && votes != n.Conf.Votes {
+			remedy := howto.Step("Reload corosync.conf to restore the configured votes", CommandOnNode(n, "corosync-cfgtool -R"))
+			*ps = append(*ps, problem.New(severity, problem.CodeExpected, n.Name, remedy,
+				"the node currently has %s, but corosync.conf specifies %d", problem.CountOf(votes, "vote"), n.Conf.Votes))
 		}
 	}
 }

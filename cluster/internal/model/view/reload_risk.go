@@ -1,0 +1,76 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
+	"clusterctl/quorum"
+)
+
+// ReloadRisk returns a warning if quorum depends on votes or expected votes that were set at runtime. A reload replaces
+// both with the values in corosync.conf.
+func (v *View) ReloadRisk() (problem.Problem, bool) {
+	conf, parts := v.EffectiveConfig(), Partitions(v)
+	if len(parts) == 0 || !parts[0].IsQuorate() || conf.ExpectedVotes() == 0 {
+		return problem.Problem{}, false
+	}
+	now := VotesOf(conf, parts[0].QuorumStatus())
+	after := votesAfterReload(conf, now)
+	absent := v.namesOutside(parts[0].IDs)
+	if len(absent) == 0 || !now.Tally().Quorate || after.Tally().Quorate {
+		return problem.Problem{}, false
+	}
+
+	advise := func(restore string) string {
+		return howto.Join(
+			"Do not reload or restart corosync, and do not edit corosync.conf, until enough nodes are back for quorum.",
+			restore,
+			howto.Step("Remove any node that has failed permanently",
+				problem.ToolCommand(append([]string{"delnode", "--offline"}, absent...)...)))
+	}
+	loss := "a reload would cause a loss of quorum"
+	if slices.ContainsFunc(v.ReachedFacts(), hasArmedWatchdog) {
+		loss += " and a reset by HA"
+	}
+
+	if holder := v.SpareVoteHolder(); holder != nil && slices.Contains(parts[0].IDs, holder.Conf.ID) {
+		restore := howto.Step(fmt.Sprintf("When %s is back online, start it, which also removes the spare vote", absent[0]),
+			problem.ToolCommand("start", absent[0]))
+		return problem.New(problem.Warning, problem.CodeExpected, holder.Name, advise(restore),
+			"the node is quorate without %s only because of a temporary spare vote; %s", absent[0], loss), true
+	}
+	restore := howto.Step("When the nodes are back, reset the expected votes", problem.ToolCommand("expected", fmt.Sprint(after.Expected)))
+	return problem.New(problem.Warning, problem.CodeExpected, "", advise(restore),
+		"corosync currently expects %s, but corosync.conf specifies %d; %s", problem.CountOf(now.Expected, "vote"), after.Expected, loss), true
+}
+
+func hasArmedWatchdog(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
+
+// votesAfterReload returns the votes of the same members after they have loaded conf again.
+func votesAfterReload(conf corosyncconf.Config, now quorum.Votes) quorum.Votes {
+	after, present := now, 0
+	after.Nodes = slices.Clone(now.Nodes)
+	for i, n := range conf.Nodes { // VotesOf lists them first
+		after.Nodes[i].Votes = n.Votes
+		if after.Nodes[i].Present {
+			present += n.Votes
+		}
+	}
+	after.Expected = conf.ExpectedVotesWith(present)
+	return after
+}
+
+// namesOutside returns the listed nodes that have none of these ids.
+func (v *View) namesOutside(ids []node.ID) []string {
+	var names []string
+	for _, n := range v.Nodes {
+		if n.Conf != nil && !slices.Contains(ids, n.Conf.ID) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
