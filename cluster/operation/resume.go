@@ -27,7 +27,7 @@ func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]no
 	defer r.close()
 
 	if o.State == StateDone {
-		return r.endJournal(ctx, node.Done, nil)
+		return r.recordSuccess(ctx)
 	}
 	if err := r.checkJournalsAllowResume(o); err != nil {
 		return err
@@ -130,9 +130,7 @@ func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node
 	defer r.close()
 
 	if o.State == StateDone {
-		if err := r.endJournal(ctx, node.Done, nil); err != nil {
-			return err
-		}
+		r.endJournal(ctx, node.Done, nil)
 		return problem.Problems{problem.New(problem.Error, problem.CodeFinished, "", "",
 			"operation %s had already completed, so it was not rolled back; its journal is now closed", o.ID)}
 	}
@@ -171,7 +169,8 @@ func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node
 }
 
 // checkUnreadNodes refuses a rollback if a node whose journal was not read may have passed a commit
-// point, or may be ahead of the others and have quorum. last is the last step that it may have begun.
+// point, may be ahead of the others and have quorum, or may have recorded the success. last is the last step
+// that it may have begun.
 func (r *run) checkUnreadNodes(ctx context.Context, o *Operation, last int) error {
 	if o.hasUnrecordedCommitPoint(last) {
 		_, commitPoint := o.entry.Plan.FirstToUndo(last)
@@ -187,7 +186,7 @@ func (r *run) checkUnreadNodes(ctx context.Context, o *Operation, last int) erro
 			Err: errors.New("this node may be further along in the operation, and the other nodes have no quorum")}
 		return err.Advise(adviceIfHolder(r.entry.Plan, last, lost, "undo", lostQuorumRemedy))
 	}
-	return nil
+	return r.checkNotReportedDone(o)
 }
 
 // mayBeMinority reports whether the nodes whose journals were read may be cut off

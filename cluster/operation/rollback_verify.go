@@ -30,9 +30,9 @@ func (rb *rollback) verifyAndClose(ctx context.Context) error {
 		differences = rb.findServicesDown(ctx)
 	}
 
-	err := rb.run.endJournal(ctx, node.Undone, rb.leftOut)
-	if err != nil || len(rb.lost) > 0 {
-		return rb.withLostNodes(node.JoinErrors(err, differences.Err()))
+	rb.run.endJournal(ctx, node.Undone, rb.leftOut)
+	if len(rb.lost) > 0 {
+		return rb.withLostNodes(differences.Err())
 	}
 
 	for _, name := range lists.Without(rb.plan.NodeNames(), rb.presentNodes()) {

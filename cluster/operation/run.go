@@ -80,9 +80,9 @@ type run struct {
 // step was executed and verified.
 //
 // With *UndoneError, the operation failed and was rolled back, and the nodes were verified to be
-// as before. With *UnfinishedOpError, it could not be rolled back everywhere, or the rollback has
-// not restored the cluster. With any other error nothing was changed, unless the error says that
-// another clusterctl has ended the operation.
+// as before. With *UnfinishedOpError, it could not be rolled back everywhere, the rollback has
+// not restored the cluster, or too few journals record the success. With any other error nothing was
+// changed, unless the error says that another clusterctl has ended the operation.
 func (x *Executor) Run(ctx context.Context, plan *node.Plan, nodes map[string]node.Node) error {
 	r := x.newRun(x.newEntry(plan), nodes)
 	defer r.close()
@@ -135,7 +135,7 @@ func (r *run) runSteps(ctx context.Context, first int, skips func(node.Step) boo
 		}
 	}
 
-	return r.endJournal(ctx, node.Done, nil)
+	return r.recordSuccess(ctx)
 }
 
 // runStep sends the step with this index to its nodes, and waits for its effect.

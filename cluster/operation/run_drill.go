@@ -34,5 +34,5 @@ func (r *run) endDrill(ctx context.Context) error {
 	}
 	r.warnWithRemedy("warning: the interrupted drill was ended instead of being repeated",
 		howto.Step("If the drill left any nodes stopped, start them", problem.ToolCommand("start", "--all")))
-	return r.endJournal(ctx, node.Done, nil)
+	return r.recordSuccess(ctx)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"sync"
 	"time"
 
 	"clusterctl/cluster/node"
@@ -112,18 +111,21 @@ func (r *run) noteWaitAfterCommit(ctx context.Context, i int) {
 	})
 }
 
-// endJournal closes the journal in two phases. First every node records that the operation is over.
-// Then every node removes it from its open operations.
+// endJournal is recordEnd with a warning for each node that has missed the end.
+func (r *run) endJournal(ctx context.Context, phase node.Phase, without map[string]bool) {
+	r.warnOfMissedEnd(r.recordEnd(ctx, phase, without))
+}
+
+// recordEnd closes the journal in two phases. First every node records that the operation is over.
+// Then every node removes it from its open operations. The error names the nodes that have missed the first phase.
 //
 // If any node has missed the first phase, the second one is skipped, so that this node can find out
 // later how the operation ended. without are the nodes on which the operation is not over.
-func (r *run) endJournal(ctx context.Context, phase node.Phase, without map[string]bool) error {
+func (r *run) recordEnd(ctx context.Context, phase node.Phase, without map[string]bool) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
 
-	var mu sync.Mutex
-	isNodeMissing := len(without) > 0
-	err := node.Each(r.names(), func(name string) error {
+	missed := node.Each(r.names(), func(name string) error {
 		if without[name] {
 			return nil
 		}
@@ -132,26 +134,22 @@ func (r *run) endJournal(ctx context.Context, phase node.Phase, without map[stri
 		if err == nil {
 			err = n.End(ctx, r.entry.ID, phase)
 		}
-		if err == nil {
-			return nil
-		}
-
-		mu.Lock()
-		defer mu.Unlock()
-		isNodeMissing = true
 		return node.WrapError(name, err)
 	})
-	for _, p := range problem.ProblemsOf(err) {
-		r.warnWithRemedy(fmt.Sprintf("%s: could not record the end of the operation: %s", p.Node, p.Message),
-			howto.Step("Update the node's journal later", problem.ToolCommand("-H", p.Node, "op", "resume", r.entry.ID)))
-	}
-	if isNodeMissing {
-		return nil
+	if missed != nil || len(without) > 0 {
+		return missed
 	}
 
-	err = node.Each(r.names(), func(name string) error {
+	err := node.Each(r.names(), func(name string) error {
 		return node.WrapError(name, r.nodes[name].Retire(ctx, r.entry.ID))
 	})
 	r.warnOf("", err)
 	return nil
+}
+
+func (r *run) warnOfMissedEnd(missed error) {
+	for _, p := range problem.ProblemsOf(missed) {
+		r.warnWithRemedy(fmt.Sprintf("%s: could not record the end of the operation: %s", p.Node, p.Message),
+			howto.Step("Update the node's journal later", problem.ToolCommand("-H", p.Node, "op", "resume", r.entry.ID)))
+	}
 }

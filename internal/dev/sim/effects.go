@@ -28,7 +28,7 @@ type request struct {
 	effects []effect
 	before  map[*Machine]history
 	plan    *cluster.Plan // nil until it is approved
-	isDone  bool          // clusterctl has reported its success, and nobody has undone it since
+	isDone  bool          // clusterctl has reported its success
 }
 
 type requestKey struct{}
@@ -96,6 +96,17 @@ func (p *player) wasOutOfReach(a *Admin, r *request, m *Machine) bool {
 
 	hasReason := m.buried || slices.Contains(p.sc.Deaf, m.name) || p.hasHadFault(nil)
 	return !tookPart && hasReason
+}
+
+// judgeSuccessStands checks that no node has begun to roll back an operation whose success was reported.
+func (p *player) judgeSuccessStands(planner, id string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	isRolledBack := func(e *entry) bool { return e.id == id && slices.ContainsFunc(e.readNotes(), cluster.Note.IsUndoing) }
+	if r := p.requests[planner]; r != nil && r.isDone && p.hasJournalEntry(isRolledBack) {
+		p.Trouble("it has reported success, but is rolled back")
+	}
 }
 
 // judgeStillInEffect checks in the end that the cluster has not returned to the corosync.conf from before a successful command.

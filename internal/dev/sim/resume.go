@@ -31,9 +31,6 @@ func (p *player) resume(a *Admin, o *cluster.Operation, began time.Duration, run
 		return nil
 	}
 
-	if o.State == cluster.StateInterrupted && isError[*cluster.UndoneError](err) {
-		p.noteUndoing(planner) // no node had noted the end, and the last step has failed now
-	}
 	p.judgeFailedResume(began, append(expected, p.expectedRefusals()...), err)
 
 	return err

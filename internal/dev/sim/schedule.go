@@ -645,7 +645,6 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	x.Overwrite = p.wasShownConflict("", "op "+verb+" --force")
 	_, planner, _ := o.By()
 	if verb == "undo" {
-		p.noteUndoing(planner)
 		err = x.Undo(ctx, o, nodes)
 	} else {
 		err = p.resume(a, o, began, func() error { return x.Resume(ctx, o, nodes) })
@@ -653,16 +652,9 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	if verb == "undo" && err == nil || isError[*cluster.UndoneError](err) {
 		p.judgeUndone(a, planner, cmp.Or(cluster.Stood(err), o.Stood()))
 	}
+	p.judgeSuccessStands(planner, o.ID)
 	p.noteReported(err)
 	p.judgeServiceBack(err)
 	p.logEvent("op %s of what is %s at %s, from %s: %v", verb, o.State, o.Step, from, err)
 	return false
-}
-
-// noteUndoing notes that the operation of planner is rolled back, even if it has reported success.
-func (p *player) noteUndoing(planner string) {
-	if r := p.requests[planner]; r != nil {
-		r.isDone = false
-	}
-	p.done = p.done && p.requests[p.Admin(1).name].isDone
 }
