@@ -346,7 +346,7 @@ func (d *deleting) planUnlistingOfDown() error {
 	t := r.plannedTally()
 	needsTieBreaker := conf.Quorum.AutoTieBreaker && len(conf.Nodes) == 2 && r.quorate && t.Votes < t.Quorum
 	if needsTieBreaker {
-		r.planExpected(t.Votes)
+		r.planExpected(t.Expected, t.Votes)
 		r.commitPoint = d.commitText()
 	}
 

@@ -133,7 +133,7 @@ func (r *rollout) planFewerDeviceVotes() error {
 	mustKeepQuorum := r.quorate && r.device && len(r.members) > 1
 	for mustKeepQuorum && nodes < majorityOf(expected) {
 		if nodes+votes < expected {
-			r.planExpected(nodes + votes)
+			r.planExpected(expected, nodes+votes)
 			expected = nodes + votes
 		}
 		fewer := max(0, majorityOf(expected)-nodes)
@@ -154,8 +154,9 @@ func (r *rollout) planFewerDeviceVotes() error {
 	return nil
 }
 
-// planExpected plans that the members expect this number of votes until the next reload.
-func (r *rollout) planExpected(votes int) {
+// planExpected plans that the members expect this number of votes until the next reload. A rollback returns to
+// the number from before, unless corosync refuses that because it would cost quorum.
+func (r *rollout) planExpected(before, votes int) {
 	want := r.wantAfter(r.conf)
 	want.Version = 0
 	want.Expected = votes
@@ -163,7 +164,8 @@ func (r *rollout) planExpected(votes int) {
 	r.addSteps(node.Step{
 		ID:   fmt.Sprintf("expect-%d", r.count),
 		What: fmt.Sprintf("set expected votes to %d", votes), Class: node.ClassReload,
-		Do: node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(votes)}, Want: want},
+		Do:   node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(votes)}, Want: want},
+		Undo: []node.Act{{Nodes: names, One: true, Ops: []node.Op{op.TryExpectVotes(before)}}},
 	})
 }
 
