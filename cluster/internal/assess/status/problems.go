@@ -275,7 +275,7 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 			}
 		}
 	}
-	if q := s.Quorum; q.Quorate && q.HighestExpected > 0 && q.ExpectedVotes < q.HighestExpected {
+	if q := s.Quorum; q.Quorate && q.HighestExpected > 0 && q.ExpectedVotes < q.HighestExpected && !differByDeviceOnly(v, parts[0]) {
 		ps.Warn(problem.CodeExpected, "", "",
 			"the nodes disagree on the number of expected votes (%d and %d)", q.ExpectedVotes, q.HighestExpected)
 	}
@@ -407,6 +407,13 @@ func nodesByVersion[V cmp.Ordered](nodes map[V][]string) string {
 		texts = append(texts, fmt.Sprintf("%v on %s", version, problem.AndList(nodes[version])))
 	}
 	return strings.Join(texts, ", ")
+}
+
+// differByDeviceOnly reports whether the members' expected votes differ as they normally do with a quorum device. A node that
+// starts while another one is down does not count the device's votes on top of the absent node's. Quorum follows the highest value.
+func differByDeviceOnly(v *view.View, part *view.Partition) bool {
+	conf, q := v.EffectiveConfig(), part.QuorumStatus()
+	return v.HasDevice() && q.Expected >= ExpectedBy(conf, q) && q.Highest <= conf.ExpectedVotes()
 }
 
 // ExpectedBy is the number of votes that corosync expects by its file while the members in
