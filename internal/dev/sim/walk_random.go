@@ -58,7 +58,10 @@ func (c chooser) nextMove() Move {
 		switch {
 		case args == nil:
 		case o.isCommand:
-			return slices.Concat([]string{"-H", c.host()}, strings.Fields(o.name), args)
+			// add would connect to its own -H twice at once. The order of those connections cannot be replayed.
+			if host := c.host(); o.name != "add" || !slices.Contains(args, host) {
+				return slices.Concat([]string{"-H", host}, strings.Fields(o.name), args)
+			}
 		default:
 			return append(Move{o.name}, args...)
 		}

@@ -3,6 +3,9 @@ package verdict
 import (
 	"slices"
 
+	"clusterctl/quorum"
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/internal/lists"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -18,6 +21,9 @@ func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operat
 		stopping := stoppedBy(v, o.Plan(), acts)
 		if _, loss := quorumWithout(v, stopping); len(stopping) > 0 && loss != "" {
 			ps.Warn(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, and %s", what, problem.NamesOrCount(view.NamesOf(stopping)), loss)
+		} else if losers := losingDeviceVote(v, acts); len(losers) > 0 {
+			ps.Warn(problem.CodeQuorum, "", remedy, "%s stop corosync-qdevice on %s, where quorum depends on its vote",
+				what, problem.NamesOrCount(view.NamesOf(losers)))
 		}
 	}
 
@@ -47,4 +53,27 @@ func stoppedBy(v *view.View, p *node.Plan, acts []node.Act) []*view.Node {
 		}
 	}
 	return stopping
+}
+
+// losingDeviceVote returns the nodes on which the acts stop corosync-qdevice, although they have no quorum without it.
+func losingDeviceVote(v *view.View, acts []node.Act) []*view.Node {
+	return lists.Filter(v.NodesIn(view.Member), func(n *view.Node) bool {
+		stopsDevice := func(act node.Act) bool {
+			ops := act.OpsFor(n.Name)
+			stops := slices.Contains(ops, op.ResetUnit(companion.QdeviceUnit)) || slices.Contains(ops, op.StopUnit(companion.QdeviceUnit))
+			return stops && slices.Contains(act.Nodes, n.Name)
+		}
+		return needsDeviceVote(n.Facts.Runtime.Quorum) && slices.ContainsFunc(acts, stopsDevice)
+	})
+}
+
+// needsDeviceVote reports whether a node has quorum, and the votes of the members alone would not be enough.
+func needsDeviceVote(q quorum.Status) bool {
+	votes := 0
+	for _, m := range q.Members {
+		if m.NodeID != 0 { // id 0 is the quorum device
+			votes += m.Votes
+		}
+	}
+	return q.Quorate && node.HasDeviceVote(q) && votes < q.Quorum
 }

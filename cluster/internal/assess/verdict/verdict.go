@@ -323,6 +323,13 @@ func (j *judge) judgeFencing(n *view.Node) {
 	})
 }
 
+// stopsSideOf reports whether the stop ends a split brain, by stopping all nodes on the side of n at once.
+func (j *judge) stopsSideOf(n *view.Node) bool {
+	side := j.v.PartitionOf(n)
+	isSplitBrain := len(view.QuoratePartitions(view.Partitions(j.v))) > 1
+	return isSplitBrain && side != nil && !j.stop.ComesBack() && len(lists.Without(j.v.NamesIn(side), j.stop.Nodes)) == 0
+}
+
 // checkPacemakerFencing is the part of judgeFencing that covers Pacemaker, sbd and dlm.
 func (j *judge) checkPacemakerFencing(ps *problem.Problems, n *view.Node) {
 	if j.stop.Purpose == risk.Disconnect {
@@ -332,7 +339,7 @@ func (j *judge) checkPacemakerFencing(ps *problem.Problems, n *view.Node) {
 		}
 	}
 
-	if !j.stop.IsWholeCluster {
+	if !j.stop.IsWholeCluster && !j.stopsSideOf(n) {
 		pacemaker.CheckDisklessSBD(ps, j.v, n)
 	}
 	pacemaker.CheckCorosyncStop(ps, n)

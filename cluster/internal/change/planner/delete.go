@@ -432,7 +432,11 @@ func (d *deleting) planStop(nodes []*view.Node, membersBefore []node.Member, for
 	returned.Members = membersBefore
 	returned.Gone = nil
 
-	view.NoteLowest(d.plan, d.roll.plannedTally())
+	left := d.tallyWithout(gone.Gone...)
+	view.NoteLowest(d.plan, left)
+	if force && !left.Quorate {
+		gone.Quorate = false
+	}
 
 	request := outofservice.Request{Stop: d.spec.stopOf(nodes), ID: fmt.Sprint(d.roll.count)}
 	if d.parking != nil {

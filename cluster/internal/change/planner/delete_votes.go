@@ -18,21 +18,31 @@ import (
 // maxStoppable returns how many of the nodes can be stopped at once, with their
 // votes, while the others keep quorum.
 func (d *deleting) maxStoppable(nodes []*view.Node) int {
-	voting := d.roll.votesAfter(d.roll.conf.Config(), d.roll.members)
 	var ids []node.ID
 	for i, n := range nodes {
 		ids = append(ids, n.Conf.ID)
-		if !voting.Without(ids...).Tally().Quorate {
+		if !d.tallyWithout(ids...).Quorate {
 			return i
 		}
 	}
 	return len(nodes)
 }
 
+// tallyWithout counts the votes at this point of the plan, after nodes have stopped. Expected votes that were
+// raised at runtime apply until the first reload.
+func (d *deleting) tallyWithout(ids ...node.ID) quorum.Tally {
+	conf := d.roll.conf.Config()
+	planned := d.roll.votesAfter(conf, d.roll.members).Without(ids...).Tally()
+	if now, voting := d.v.VotingNow(conf); d.roll.count == 0 && now.Expected > planned.Expected {
+		return voting.Without(ids...).Tally()
+	}
+	return planned
+}
+
 // maxVoteless returns how many of the nodes can lose their votes in one reload. Unlike in a
 // stop, they stay members, and the reload may suspend auto_tie_breaker.
 func (d *deleting) maxVoteless(nodes []*view.Node) int {
-	tally := d.roll.plannedTally()
+	tally := d.tallyWithout()
 	spare := tally.Votes - majorityOf(tally.Expected)
 
 	count := 0
@@ -98,7 +108,7 @@ func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
 
 // noteForcedRemoval notes the moment at which the members know that the nodes' votes are gone, but still expect them.
 func (d *deleting) noteForcedRemoval(nodes []*view.Node) {
-	during := d.roll.plannedTally()
+	during := d.tallyWithout()
 	during.Votes += voteChange(nodes)
 	during.Quorum = majorityOf(during.Expected)
 	view.NoteLowest(d.roll.plan, during)
@@ -132,7 +142,7 @@ func (d *deleting) planVoteRemoval(nodes []*view.Node) error {
 
 // refuseFirstToLeave returns the error that quorum would be lost with the votes of n alone.
 func (d *deleting) refuseFirstToLeave(n *view.Node) error {
-	tally := d.roll.plannedTally()
+	tally := d.tallyWithout()
 	return d.refuseForQuorum(tally.Votes-n.Conf.Votes, tally.Expected, majorityOf(tally.Expected))
 }
 
@@ -176,6 +186,9 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 	}
 	if len(away) > 0 {
 		remedy = howToBringBack(away...)
+	}
+	if configured := d.roll.plannedTally().Expected; d.tallyWithout().Expected > configured {
+		remedy = howto.Step("The expected votes have been raised. Reset them first", problem.ToolCommand("expected", fmt.Sprint(configured)))
 	}
 	if d.canForceQuorum() {
 		remedy = howto.Join(remedy, "Use --force to continue anyway; the cluster may then have no quorum until more nodes are online.")

@@ -201,11 +201,13 @@ func (r *rollout) checkQuorumAfter(what string, now quorum.Tally) error {
 }
 
 // votesAfter returns the votes right after conf takes effect. A quorum device keeps its
-// vote in a reload.
+// vote in a reload, except that ffsplit votes only for a partition that has at least half of the listed nodes.
 func (r *rollout) votesAfter(conf corosyncconf.Config, members []node.Member) quorum.Votes {
 	v := view.VotesAfter(conf, members)
+	device := conf.Quorum.Device
+	isWithdrawn := device != nil && device.Algorithm == "ffsplit" && 2*len(members) < len(conf.Nodes)
 	for i := range v.Nodes {
-		v.Nodes[i].Device = r.device
+		v.Nodes[i].Device = r.device && !isWithdrawn
 	}
 	return v
 }

@@ -242,6 +242,8 @@ func startSteps(s ServiceSpec, v *view.View, nodes []string, stopped []node.Memb
 
 	request := outofservice.Request{Stop: s.stopOf(risk.Start, nodes), Back: joined}
 	request.StartsInTurn = splitbrain.MustStartInTurn(v, stopped)
+	// The nodes may give quorum to a partition that clusterctl cannot see. A rollback would take it away again.
+	request.StaysRunning = !v.IsQuorate() && len(v.NodesIn(view.Unreadable, view.Unreachable)) > 0
 	if s.All || s.Each {
 		request.CommitPoint = StartCommitPoint
 	}

@@ -22,7 +22,9 @@ func joinedMembers(v *view.View, except []string) []string {
 }
 
 // CanChangeCIB reports whether Pacemaker has joined on a member that is not among the nodes.
-func CanChangeCIB(v *view.View, nodes []string) bool { return len(joinedMembers(v, nodes)) > 0 }
+func CanChangeCIB(v *view.View, nodes []string) bool {
+	return Contact(v) != nil && len(joinedMembers(v, nodes)) > 0
+}
 
 // CheckPark refuses nodes that Pacemaker has yet to fence, or on which it has left resources. It warns if no member can change the CIB.
 func CheckPark(ps *problem.Problems, v *view.View, nodes []*view.Node) {
