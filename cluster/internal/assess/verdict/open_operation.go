@@ -63,7 +63,7 @@ func losingDeviceVote(v *view.View, acts []node.Act) []*view.Node {
 			stops := slices.Contains(ops, op.ResetUnit(companion.QdeviceUnit)) || slices.Contains(ops, op.StopUnit(companion.QdeviceUnit))
 			return stops && slices.Contains(act.Nodes, n.Name)
 		}
-		return needsDeviceVote(n.Facts.Runtime.Quorum) && slices.ContainsFunc(acts, stopsDevice)
+		return view.IsActive(n) && needsDeviceVote(n.Facts.Runtime.Quorum) && slices.ContainsFunc(acts, stopsDevice)
 	})
 }
 
