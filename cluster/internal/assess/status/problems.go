@@ -74,7 +74,7 @@ func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view
 		if q.TotalVotes >= q.Quorum && slices.Contains(q.Flags, "WaitForAll") {
 			message = fmt.Sprintf("no quorum: %d of %d votes present, but wait_for_all requires all nodes", q.TotalVotes, q.ExpectedVotes)
 		}
-		ps.Add(problem.CodeNotQuorate, "", notQuorateRemedy(v, s), "%s%s%s",
+		ps.Add(problem.CodeNotQuorate, "", notQuorateRemedy(v), "%s%s%s",
 			message, text.OrNothing("; missing: ", view.AbsentFrom(parts[0], v)), text.OrNothing("; ", v.ReadOnly()))
 	}
 }
@@ -144,15 +144,13 @@ func unlistedPartitions(parts []*view.Partition) []*view.Node {
 	return nodes
 }
 
-func notQuorateRemedy(v *view.View, s *Status) string {
-	var down []string
-	for i, n := range s.Nodes {
-		if v.Nodes[i].Facts != nil && v.Nodes[i].Conf != nil && n.Corosync != "active" && n.Corosync != "unknown" && !n.Reinstalled {
-			down = append(down, n.Name)
-		}
-	}
+func notQuorateRemedy(v *view.View) string {
+	down := view.NamesOf(slices.DeleteFunc(v.NodesIn(view.Stopped), v.IsNewMachine))
 	if len(down) > 0 {
 		return howto.Step("Start corosync on "+problem.AndList(down), problem.ToolCommand(append([]string{"start"}, down...)...))
+	}
+	if len(v.NodesIn(view.Apart, view.Unreadable)) > 0 {
+		return v.HowToBringBack(view.NamesOf(v.NodesIn(view.Apart, view.Unreadable, view.Unreachable))...)
 	}
 	const bringBack = "Bring the missing nodes back online."
 	if v.HasDevice() {

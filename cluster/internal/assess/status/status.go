@@ -203,7 +203,7 @@ func quorumView(p *view.Partition, conf corosyncconf.Config) Quorum {
 
 func newNode(n *view.Node, conf corosyncconf.Config, names map[node.ID]string, main *view.Partition) Node {
 	s := Node{Name: n.Name, Local: n.Local, Corosync: "unknown", Links: []Link{}}
-	s.Reachable = n.Facts != nil || view.IsUnreadable(n)
+	s.Reachable = n.IsLoggedIn()
 	s.Incomplete = len(view.WhyUnknown(n)) > 0
 	if n.Conf != nil {
 		s.ID, s.Votes = n.Conf.ID, n.Conf.Votes

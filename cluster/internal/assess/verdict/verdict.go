@@ -239,28 +239,23 @@ func (j *judge) refuseQuorumLoss(running []*view.Node, loss string) {
 		"without %s, %s", problem.AndList(view.NamesOf(running)), loss)
 }
 
-// offlineNodes returns the nodes of the nodelist that are not running members.
-func (j *judge) offlineNodes() []string {
-	return j.v.NodesWithout(j.v.RunningMembers(nil))
-}
-
 func (j *judge) howToStop(running []*view.Node) string {
 	stopAll := problem.ToolCommand("stop", "--all")
 	orStopAll := howto.Step("Alternatively, stop the whole cluster", stopAll)
-	offline := j.offlineNodes()
+	missing := j.v.MissingNodes()
 
 	switch {
 	case len(running) > 1:
 		return howto.Join("Stop fewer nodes at a time.", orStopAll)
-	case len(offline) > 0:
-		return howto.Join("Bring "+problem.NamesOrCount(offline)+" back online first.", orStopAll)
+	case len(missing) > 0:
+		return howto.Join(j.v.HowToBringBack(missing...), orStopAll)
 	}
 	return howto.Step("Stop the whole cluster instead", stopAll)
 }
 
 func (j *judge) howToRestart() string {
-	remedy := "Bring the offline nodes back online first."
-	if len(j.offlineNodes()) == 0 {
+	remedy := j.v.HowToBringBack(j.v.MissingNodes()...)
+	if remedy == "" {
 		remedy = "Add another node first, so that quorum does not depend on this one."
 		if !j.v.HasDevice() {
 			remedy = howto.Step("Quorum depends on this node, so first add another node or set up a quorum device",

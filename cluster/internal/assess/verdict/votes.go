@@ -112,6 +112,11 @@ func howToRegainDeviceVote(v *view.View, stopping []*view.Node) string {
 // nodes after a cold start. At a cold start, wait_for_all and the expected votes of corosync.conf apply again.
 func awaitedAfterFullStop(v *view.View) []string {
 	members := v.RunningMembers(nil)
+	for _, n := range v.NodesIn(view.Member, view.Apart) {
+		if !n.IsRead() { // it is not stopped, so it is there when the others start
+			members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
+		}
+	}
 	offline := v.NodesWithout(members)
 	if len(offline) == 0 || !v.IsQuorate() {
 		return nil

@@ -418,6 +418,8 @@ func (c *cluster) howToKeepQuorum(f Failure) string {
 		return AddSecondLink
 	case f.Kind == Link:
 		return howto.Step("Check the state of the other links, and repair them", problem.ToolCommand("link", "list"))
+	case len(c.v.NodesIn(view.Apart, view.Unreadable)) > 0: // a start would not help them
+		return c.v.HowToBringBack(offline...)
 	case len(offline) > 0:
 		return howto.Step("Bring "+problem.NamesOrCount(offline)+" back online", problem.ToolCommand("start", "--all"))
 	case c.v.HasDevice() && !c.v.HasDeviceVotes():

@@ -83,13 +83,13 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 	for i := range v.Nodes {
 		switch n := &v.Nodes[i]; {
 		case n.Conf == nil:
-		case view.IsUnreadable(n):
+		case !n.IsRead():
 			cause := view.NodeProblem(n.Name, n.Err)
 			ps.Warn(problem.CodeOffline, n.Name, cause.Advice(), "this node's files are not included in the backup: %s", cause.Message)
-		case n.Facts != nil && !n.Facts.Knows(node.PartConf):
+		case !n.Facts.Knows(node.PartConf):
 			view.CheckUsable(n, ps)
-		case n.Facts == nil || !n.Facts.Conf.IsOfCluster():
-			ps.Warn(problem.CodeOffline, n.Name, "", "the node is unreachable or was reinstalled, so its files were not backed up")
+		case !n.Facts.Conf.IsOfCluster():
+			ps.Warn(problem.CodeOffline, n.Name, "", "the node has no cluster configuration, so its files were not backed up")
 		default:
 			view.CheckUsable(n, ps)
 			sources = append(sources, &source{Node: n})
@@ -100,13 +100,17 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 			(*ps)[i].Severity = problem.Warning
 		}
 	}
-	switch {
-	case len(sources) == 0:
+	if len(sources) == 0 {
 		ps.Add(problem.CodeNoCluster, "", "Specify a cluster member with -H.", "none of the reachable nodes has the cluster configuration")
-	case v.QuorumState() == view.UnknownQuorum:
+		return nil
+	}
+
+	switch v.QuorumState() {
+	case view.OneQuorum, view.SplitBrain: // Client.Backup has warned of a split brain
+	case view.UnknownQuorum:
 		ps.Warn(problem.CodeNoAnswer, "", howto.Step("To find out why, run", problem.ToolCommand("status")),
 			"cannot determine whether the cluster is quorate, so the backup may not include the latest changes")
-	case !v.IsQuorate():
+	case view.NoQuorum:
 		ps.Warn(problem.CodeNotQuorate, "", "", "the cluster is not quorate, so the backup may not include the latest changes")
 	}
 	return sources

@@ -263,10 +263,10 @@ func chooseNetworks(v *view.View, ps *problem.Problems, t task, networks []Host)
 	var chosen []*nodeChange
 	for _, n := range planner.ChooseNodes(spec, ps, v, t.command) {
 		switch i := slices.IndexFunc(networks, func(w Host) bool { return w.Node == n.Name }); {
-		case n.Facts != nil && i >= 0:
+		case n.IsRead() && i >= 0:
 			chosen = append(chosen, &nodeChange{Host: &networks[i], view: n})
-		case !v.CountsMember(n.Conf.ID): // else CheckReadyIgnoringAddresses has refused
-			ps.Add(problem.CodeUnreachable, n.Name, "Bring the node back online first, or select the other nodes with --node.",
+		case !v.StateOf(n).IsInPartition(): // else CheckReadyIgnoringAddresses has refused
+			ps.Add(problem.CodeUnreachable, n.Name, v.HowToReach(n, "Bring the node back online first, or select the other nodes with --node."),
 				"cannot change the network of an unreachable node")
 		}
 	}

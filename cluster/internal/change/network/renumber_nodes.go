@@ -69,7 +69,7 @@ func findRenumberedNodes(v *view.View, ps *problem.Problems, rules []addressRule
 
 // checkUnread refuses a node whose network is not known, unless it is offline and none of its links is concerned.
 func (n *renumberedNode) checkUnread(v *view.View, ps *problem.Problems, rules []addressRule) {
-	if n.view.Facts != nil {
+	if n.view.IsRead() {
 		*ps = append(*ps, n.asProblem(n.Err))
 		return
 	}
@@ -78,7 +78,7 @@ func (n *renumberedNode) checkUnread(v *view.View, ps *problem.Problems, rules [
 		if isMatched(rules, a) {
 			remedy := howto.Join("Bring the node back online first.",
 				howto.Step("Alternatively, remove it from the cluster", problem.ToolCommand("delnode", "--offline", n.Node)))
-			ps.Add(problem.CodeUnreachable, n.Node, remedy, "the node is unreachable and would keep its old address %s", a)
+			ps.Add(problem.CodeUnreachable, n.Node, v.HowToReach(n.view, remedy), "the node is unreachable and would keep its old address %s", a)
 			return
 		}
 	}

@@ -240,7 +240,7 @@ func TestDeleteRefuses(t *testing.T) {
 				"If n3 has failed permanently, remove it: clusterctl delnode --offline n3; Use --force to continue anyway; " +
 				"the cluster may then have no quorum until more nodes are online."},
 		{"when no node that stays can be reached", func(w *clustertest.World) { w.Machine("n2").Deaf, w.Machine("n3").Deaf = true, true }, cluster.DeleteSpec{Nodes: []string{"n1"}, Force: true}, cluster.CodeLast,
-			"none of the remaining nodes is reachable; Bring at least one of the remaining nodes back online first."},
+			"none of the remaining nodes is reachable; Restore access to at least one of the remaining nodes first."},
 		{"a node that is apart", func(w *clustertest.World) { w.Trouble = nil; w.Machine("n3").Side(3) }, cluster.DeleteSpec{Nodes: []string{"n3"}}, cluster.CodePartition,
 			"the cluster is split into 2 partitions; Restore the network connection between the partitions. " +
 				"Alternatively, stop corosync on the nodes that are leaving: clusterctl stop n3"},

@@ -50,8 +50,7 @@ func (a *adding) howToAfford(n corosyncconf.Node) string {
 		return "Give the node fewer votes."
 	}
 
-	names := problem.AndList(away)
-	remedy := fmt.Sprintf("Bring %s back online first.", names)
+	remedy := a.v.HowToBringBack(away...)
 
 	canJoinWithoutVote := !view.NeedsEqualVotes(a.v.Conf.Config()) && !a.join.IsUnparking && !a.isReturning(n)
 	if canJoinWithoutVote {
@@ -61,7 +60,7 @@ func (a *adding) howToAfford(n corosyncconf.Node) string {
 				n.Name),
 			howto.Step("In that case, set the node's votes once the offline nodes are back", giveVotes))
 	}
-	return howto.Join(remedy, howToRemoveDead(away...))
+	return howto.Join(remedy, howToRemoveDead(a.v, away...))
 }
 
 // planVotes plans the reload that gives new members their votes.

@@ -75,7 +75,7 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, offline 
 		if offline {
 			return
 		}
-		p.SetRemedy(howToBringBack(n.Name))
+		p.SetRemedy(howToBringBack(v, n.Name))
 	}
 	*ps = append(*ps, p)
 }
@@ -89,16 +89,9 @@ func checkSomeNodeStays(v *view.View, ps *problem.Problems, leaving []*view.Node
 		destroy := problem.ToolCommand("destroy", v.Conf.Config().Totem.ClusterName)
 		ps.Add(problem.CodeLast, "", howto.Step("To destroy the whole cluster, run", destroy), "cannot remove the last node of a cluster")
 	case !slices.ContainsFunc(v.Nodes, staysAndAnswers):
-		ps.Add(problem.CodeLast, "", "Bring at least one of the remaining nodes back online first.",
+		ps.Add(problem.CodeLast, "", "Restore access to at least one of the remaining nodes first.",
 			"none of the remaining nodes is reachable")
 	}
-}
-
-// isInAnyPartition reports whether some partition counts the node as a member.
-func isInAnyPartition(parts []*view.Partition, n *view.Node) bool {
-	return n.Conf != nil && slices.ContainsFunc(parts, func(p *view.Partition) bool {
-		return slices.Contains(p.IDs, n.Conf.ID)
-	})
 }
 
 // checkReadyWithout is CheckReadyForChange for a removal. Leaving nodes that do not run corosync
@@ -111,7 +104,7 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 		leaves := n.Conf != nil && hasID(leaving, n.Conf.ID)
 		switch {
 		case leaves && n.Facts == nil: // findLeaving has reported it already
-		case leaves && !isInAnyPartition(parts, &n) && isCorosyncIdle(&n):
+		case leaves && !v.CountsMember(n.Conf.ID) && isCorosyncIdle(&n):
 			view.CheckUsable(&n, ps)
 		default:
 			rest.Nodes = append(rest.Nodes, n)

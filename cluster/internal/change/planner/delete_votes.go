@@ -185,7 +185,7 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 		remedy = fmt.Sprintf("Move some votes from %s to the other nodes first.", leaving[0])
 	}
 	if len(away) > 0 {
-		remedy = howToBringBack(away...)
+		remedy = howToBringBack(d.v, away...)
 	}
 	if configured := d.roll.plannedTally().Expected; d.tallyWithout().Expected > configured {
 		remedy = howto.Step("The expected votes have been raised. Reset them first", problem.ToolCommand("expected", fmt.Sprint(configured)))

@@ -49,7 +49,7 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	for i := range v.Nodes {
 		switch n := &v.Nodes[i]; {
 		case n.Conf == nil:
-		case n.Facts == nil:
+		case !n.IsRead():
 			checkSkippable(v, &ps, n, s)
 		default:
 			if view.CheckUsable(n, &ps) {
@@ -121,22 +121,31 @@ func withoutFormerNodes(v *view.View, ps *problem.Problems) *view.View {
 
 // checkSkippable refuses a node that does not answer, unless it may be taken for dead.
 func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroySpec) {
-	switch {
-	case v.CountsMember(n.Conf.ID):
+	p := view.NodeProblem(n.Name, n.Err)
+	switch v.StateOf(n) {
+	case view.Member, view.Apart:
 		refuseUnreachableMember(ps, n.Name, "Otherwise, restore access to the node, or power it off.")
-	case s.Offline:
-		ps.Warn(problem.CodeOffline, n.Name, howto.Join("Make sure that the node is powered off.", howToDestroyLater(n.Name, s.Name)),
-			"skipping this node: it will keep its cluster configuration and may still be running resources")
-	default:
-		p := view.NodeProblem(n.Name, n.Err)
+		return
+	case view.Unreadable:
+		if s.Offline {
+			ps.Warn(problem.CodeOnline, n.Name, "Power off the node.", "the node is up, and corosync may still be running on it")
+		}
+		p.SetRemedy(howto.Join(p.Advice(), "If you cannot fix this, power off the node and try again."))
+	case view.Stopped, view.Unreachable:
 		if p.Code == problem.CodeUnreachable || p.Code == problem.CodeNotTheNode || p.Advice() == "" {
 			p.SetRemedy(howto.Join(
 				"Bring the node back online.",
 				howto.Step("If the node has failed permanently, skip it", problem.ToolCommand("destroy", s.Name, "--offline")),
 			))
 		}
-		*ps = append(*ps, p)
 	}
+
+	if !s.Offline {
+		*ps = append(*ps, p)
+		return
+	}
+	ps.Warn(problem.CodeOffline, n.Name, howto.Join("Make sure that the node is powered off.", howToDestroyLater(n.Name, s.Name)),
+		"skipping this node: it will keep its cluster configuration and may still be running resources")
 }
 
 func howToDestroyLater(name, cluster string) string {

@@ -53,7 +53,7 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 	now := view.VotesAfter(r.conf.Config(), r.members).Tally()
 	if r.quorate && !now.Quorate {
 		var ps problem.Problems
-		ps.Add(problem.CodeQuorum, "", howToRegainVotes,
+		ps.Add(problem.CodeQuorum, "", howToRegainVotes(r.view),
 			"cannot restart corosync-qdevice without losing quorum (%d of %d votes without the quorum device, %d required)",
 			now.Votes, now.Expected, now.Quorum)
 		return ps

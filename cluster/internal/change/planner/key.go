@@ -76,14 +76,15 @@ func checkRotation(v *view.View) problem.Problems {
 
 	for _, n := range v.CheckRekeyable(&ps, nil) {
 		p := view.NodeProblem(n.Name, n.Err)
-		if view.IsUnreadable(n) { // it is up, so only the cause matters
-			if !ps.HasCode(p.Code, p.Node) {
-				ps = append(ps, p)
+		switch v.StateOf(n) {
+		case view.Member, view.Apart, view.Unreadable: // it is up, so only the cause matters
+			if ps.HasCode(p.Code, p.Node) {
+				continue
 			}
-			continue
+		case view.Stopped, view.Unreachable:
+			p.Message = "the node is unreachable and would be locked out by a new authkey: " + p.Message
+			p.SetRemedy(howToBringBack(v, n.Name))
 		}
-		p.Message = "the node is unreachable and would be locked out by a new authkey: " + p.Message
-		p.SetRemedy(howToBringBack(n.Name))
 		ps = append(ps, p)
 	}
 	return ps
@@ -210,8 +211,8 @@ func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) key
 	}
 	if len(away) > 0 {
 		notes.Warn(problem.CodeKeyOwed, "",
-			howto.Step("Rotate the authkey once all nodes are back online", problem.ToolCommand("key", "rotate")),
-			"the authkey known to %s will not be rotated, because %s %s offline",
+			howto.Step("Rotate the authkey once all nodes are reachable", problem.ToolCommand("key", "rotate")),
+			"the authkey known to %s will not be rotated, because %s %s unreachable",
 			holders, problem.AndList(away), text.SingularOrPlural(len(away), "is", "are"))
 	}
 	return keyAfterRemoval{isPending: true, isRekeyable: true, changesNow: len(away) == 0}

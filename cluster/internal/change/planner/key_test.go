@@ -336,8 +336,8 @@ func TestDelnodeSaysWhyTheKeyStays(t *testing.T) {
 		owes bool
 	}{
 		{"a node is away", func(w *clustertest.World, _ *cluster.View) { w.Die("n4") },
-			"the authkey known to n3 will not be rotated, because n4 is offline; " +
-				"Rotate the authkey once all nodes are back online: clusterctl key rotate", true},
+			"the authkey known to n3 will not be rotated, because n4 is unreachable; " +
+				"Rotate the authkey once all nodes are reachable: clusterctl key rotate", true},
 		{"corosync cannot", func(_ *clustertest.World, v *cluster.View) {
 			v.Nodes[0].Facts.Corosync = cluster.Version{Major: 3, Minor: 0, Patch: 4}
 		},

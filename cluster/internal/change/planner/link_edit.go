@@ -20,11 +20,11 @@ func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) err
 	for _, n := range l.conf.Nodes {
 		if n.Name == "" {
 			node := l.v.Nodes[l.v.FindNode(n.Label())]
-			if node.Facts == nil {
+			if !node.IsRead() {
 				var ps problem.Problems
 				ps.Add(problem.CodeConfigInvalid, n.Label(),
 					howto.Join(
-						"Bring the node back online.",
+						l.v.HowToReach(&node, "Bring the node back online."),
 						howto.Step("Alternatively, set the name manually",
 							problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME")),
 					),

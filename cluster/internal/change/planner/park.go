@@ -121,9 +121,10 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 		case v.FindParked(name) != nil:
 		case i < 0:
 			v.RefuseUnknownNode(ps, name)
-		case v.Nodes[i].Facts == nil:
+		case !v.Nodes[i].IsRead():
 			p := view.NodeProblem(v.Nodes[i].Name, v.Nodes[i].Err)
-			p.SetRemedy(howto.Join("Power on the node first, so that clusterctl can prevent corosync from starting on it.", p.Advice()))
+			powerOn := howto.Join("Power on the node first, so that clusterctl can prevent corosync from starting on it.", p.Advice())
+			p.SetRemedy(v.HowToReach(&v.Nodes[i], powerOn))
 			*ps = append(*ps, p)
 		case v.IsNewMachine(&v.Nodes[i]):
 			ps.Report(false, v.NewMachine(&v.Nodes[i]))

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/netip"
@@ -22,10 +23,10 @@ import (
 // machine was reinstalled. If its addresses are new too, only an add that names
 // the machine can find out.
 func mayReturn(n *view.Node, v *view.View) bool {
-	if n.Facts != nil {
+	if n.IsRead() {
 		return v.CanReturn(*n.Conf, n.Facts)
 	}
-	return !v.CountsMember(n.Conf.ID) &&
+	return !v.StateOf(n).IsInPartition() &&
 		slices.ContainsFunc(problem.ProblemsOf(n.Err), func(p problem.Problem) bool { return p.Code == problem.CodeNotTheNode })
 }
 
@@ -63,7 +64,7 @@ func checkReturn(v *view.View, ps *problem.Problems) {
 	v.CheckNothingPending(ps)
 }
 
-// checkQuorumForReturn requires one partition. It also requires quorum if nodes are unreachable,
+// checkQuorumForReturn requires one partition. It also requires quorum if nodes are unreachable or unreadable,
 // because those may have quorum and a newer file, and on Proxmox VE, where pmxcfs joins only quorate members.
 func checkQuorumForReturn(v *view.View, ps *problem.Problems) {
 	parts := view.Partitions(v)
@@ -71,11 +72,12 @@ func checkQuorumForReturn(v *view.View, ps *problem.Problems) {
 		return
 	}
 
-	isUnreachable := func(name string) bool { return v.Nodes[v.FindNode(name)].Facts == nil }
-	needsQuorum := slices.ContainsFunc(v.Names(), isUnreachable) || v.IsPVE()
+	up := view.NamesOf(v.NodesIn(view.Unreadable))
+	isUnread := func(n view.Node) bool { return n.Conf != nil && !n.IsRead() }
+	needsQuorum := len(up) > 0 || slices.ContainsFunc(v.Nodes, isUnread) || v.IsPVE()
 	if needsQuorum && !parts[0].IsQuorate() {
 		q := parts[0].QuorumStatus()
-		ps.Add(problem.CodeNotQuorate, "", operation.HowToReachQuorum(parts[0].Seen[0].Name, q.Total),
+		ps.Add(problem.CodeNotQuorate, "", cmp.Or(v.HowToBringBack(up...), operation.HowToReachQuorum(parts[0].Seen[0].Name, q.Total)),
 			"the cluster is not quorate (%d of %d votes present, %d required)", q.Total, q.Expected, q.Quorum)
 	}
 }

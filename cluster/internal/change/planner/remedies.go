@@ -1,18 +1,21 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
 
-// Remedies that several planners share.
-const (
-	howToRegainVotes      = "Bring the offline nodes back online first."
-	howToAllowFullRestart = "Use --restart to stop corosync on all nodes and then start it again."
-)
+const howToAllowFullRestart = "Use --restart to stop corosync on all nodes and then start it again."
+
+func howToRegainVotes(v *view.View) string {
+	return cmp.Or(v.HowToBringBack(v.MissingNodes()...), howToSeeStatus())
+}
 
 func howToSeeStatus() string {
 	return howto.Step("Check the cluster status for details", problem.ToolCommand("status"))
@@ -26,12 +29,18 @@ func howToStopFirst(name string) string {
 	return howto.Step("Stop corosync on the node first", problem.ToolCommand("stop", name))
 }
 
-// howToBringBack returns the remedy for nodes that are offline, and may be dead.
-func howToBringBack(names ...string) string {
-	return howto.Join(fmt.Sprintf("Bring %s back online first.", problem.AndList(names)), howToRemoveDead(names...))
+// howToBringBack returns the remedy for nodes that are missing, and may be dead.
+func howToBringBack(v *view.View, names ...string) string {
+	return howto.Join(v.HowToBringBack(names...), howToRemoveDead(v, names...))
 }
 
-func howToRemoveDead(names ...string) string {
+// howToRemoveDead says how to remove those of the nodes that may be dead. It returns "" if all of them are up.
+func howToRemoveDead(v *view.View, names ...string) string {
+	unreachable := v.NodesIn(view.Unreachable)
+	names = lists.Filter(names, func(name string) bool { return view.IsAmong(unreachable, name) })
+	if len(names) == 0 {
+		return ""
+	}
 	format := text.SingularOrPlural(len(names), "If %s has failed permanently, remove it", "If %s have failed permanently, remove them")
 	return howto.Step(fmt.Sprintf(format, problem.AndList(names)), problem.ToolCommand(append([]string{"delnode", "--offline"}, names...)...))
 }

@@ -183,7 +183,7 @@ func (r *rollout) checkQuorumAfter(what string, now quorum.Tally) error {
 	version, waits := findWaitForAll(r.view)
 	switch {
 	case !now.Quorate:
-		ps.Add(problem.CodeQuorum, "", howToRegainVotes,
+		ps.Add(problem.CodeQuorum, "", howToRegainVotes(r.view),
 			"cannot %s: the cluster would lose quorum (%d of %d votes, %d required)", what, now.Votes, now.Expected, now.Quorum)
 	case waits && now.Votes < now.Expected:
 		remedy := "Bring the offline nodes back online, remove them from the cluster, or upgrade corosync."

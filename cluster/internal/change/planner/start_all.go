@@ -8,14 +8,14 @@ import (
 )
 
 // NotStarted returns an error for each node that a start of all nodes leaves out. The plan cannot fail for these nodes,
-// because it does not reach them, and may have no step at all.
+// because it does not reach them, and may have no step at all. A node that the others count as a member needs no start.
 func NotStarted(v *view.View) problem.Problems {
 	var running []string
 	var left []*view.Node
 	for i := range v.Nodes {
 		switch n := &v.Nodes[i]; {
 		case n.Conf == nil:
-		case n.Facts == nil || v.IsNewMachine(n):
+		case v.IsNewMachine(n), !n.IsRead() && !v.StateOf(n).IsInPartition():
 			left = append(left, n)
 		default:
 			running = append(running, n.Name)
@@ -29,8 +29,9 @@ func NotStarted(v *view.View) problem.Problems {
 
 	var ps problem.Problems
 	for _, n := range left {
-		if n.Facts == nil {
-			ps.Add(problem.CodeAbsent, n.Name, howto.Step("Once the node is reachable, start it", problem.ToolCommand("start", "--all")),
+		if !n.IsRead() {
+			startLater := howto.Step("Once the node is reachable, start it", problem.ToolCommand("start", "--all"))
+			ps.Add(problem.CodeAbsent, n.Name, howto.Join(v.HowToReach(n, ""), startLater),
 				"not started because the node is unreachable; %s", kept)
 		} else {
 			ps.Add(problem.CodeReinstalled, n.Name, v.NewMachine(n).Advice(),

@@ -234,7 +234,7 @@ func (sy *syncing) chooseNodes(ps *problem.Problems, source *corosyncconf.File, 
 func (sy *syncing) checkGetsFiles(ps *problem.Problems, n *view.Node, isListed bool) bool {
 	if n.Facts == nil {
 		if isListed {
-			sy.view.WarnOffline(ps, n.Name)
+			sy.view.WarnOffline(ps, n)
 		}
 		return false
 	}
@@ -306,7 +306,7 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 		if noAnswer != nil && n.Conf != nil && sy.view.CountsMember(n.Conf.ID) {
 			*ps = append(*ps, *noAnswer)
 		}
-		if n.Facts == nil && isInAnyPartition(sy.parts, &n) {
+		if !n.IsRead() && sy.view.StateOf(&n).IsInPartition() {
 			p := view.NodeProblem(n.Name, n.Err)
 			p.Message = "this member is unreachable and would reload its old corosync.conf: " + p.Message
 			*ps = append(*ps, p)

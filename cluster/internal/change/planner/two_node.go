@@ -287,16 +287,16 @@ func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, isRemoval bool) prob
 			howto.Step("Then start them again, and retry the original command", problem.ToolCommand("start", survivor.Name)),
 		))
 	case survivor != nil && setup.avoidsTwoNode() && c.after.Quorum.TwoNode:
-		p.SetRemedy(WhileAlone(survivor, missing))
+		p.SetRemedy(WhileAlone(c.view, survivor, missing))
 	}
 	return p
 }
 
 // WhileAlone is the remedy for a two_node that one node needs for quorum.
-func WhileAlone(survivor *view.Node, missing corosyncconf.Node) string {
+func WhileAlone(v *view.View, survivor *view.Node, missing corosyncconf.Node) string {
 	return howto.Join(
 		fmt.Sprintf("Keep two_node enabled while %s is the only node online.", survivor.Name),
-		howToRemoveDead(missing.Label()),
+		howToRemoveDead(v, missing.Label()),
 		howto.Step(fmt.Sprintf("If %s comes back online, disable two_node", missing.Label()), pacemaker.UnsetTwoNode),
 	)
 }
@@ -309,7 +309,8 @@ func LoneSurvivor(v *view.View, conf corosyncconf.Config) (survivor *view.Node, 
 		return nil, missing
 	}
 	for _, n := range conf.Nodes {
-		if n.Votes > 0 && n.ID != members[0].ID && v.FindNode(n.Label()) >= 0 {
+		i := v.FindNode(n.Label())
+		if n.Votes > 0 && n.ID != members[0].ID && i >= 0 && !v.StateOf(&v.Nodes[i]).IsInPartition() {
 			return &v.Nodes[v.FindNode(members[0].Name)], n
 		}
 	}

@@ -106,11 +106,9 @@ func checkOthersRun(ps *problem.Problems, v *view.View, s ServiceSpec, parked []
 
 // checkParked checks that a parked node can return. The result is false if it does not answer.
 func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
-	if n.Facts == nil {
+	if !n.IsRead() {
 		p := view.NodeProblem(n.Name, n.Err)
-		if p.Code != problem.CodeHostKey && p.Code != problem.CodeAuth { // it has answered then
-			p.SetRemedy(howto.Join("Power on the node.", howToEditRecord("If its address has changed, correct it in the %s section")))
-		}
+		p.SetRemedy(v.HowToReach(n, howto.Join("Power on the node.", howToEditRecord("If its address has changed, correct it in the %s section"))))
 		*ps = append(*ps, p)
 		return false
 	}

@@ -77,7 +77,7 @@ func MembersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
 			"if HA is armed, the watchdog will reset it one minute after it loses quorum, without shutting down its guests"
 	}
 	for _, n := range chosen {
-		if n.Facts == nil && n.Conf != nil && v.CountsMember(n.Conf.ID) {
+		if !n.IsRead() && v.StateOf(n).IsInPartition() {
 			ps.Add(problem.CodeAbsent, n.Name, "Power off the node from its console.", "%s", message)
 		}
 	}

@@ -192,9 +192,9 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 		i := v.FindNode(c.Label())
 		if i < 0 || v.Nodes[i].Facts == nil {
 			ps.Warn(problem.CodeOwed, c.Label(),
-				howto.Step("When the node is back online, update its file before you start corosync on it",
+				howto.Step("Once the node is reachable, update its file before you start corosync on it",
 					problem.ToolCommand("conf", "sync")),
-				"the node is offline and will not receive the restored corosync.conf")
+				"the node is unreachable and will not receive the restored corosync.conf")
 			away = append(away, c.Label())
 			continue
 		}

@@ -142,14 +142,25 @@ func (d *diagnosis) wayOut(h pve.HalfDone, goal string) string {
 	switch n := h.Node; {
 	case n.Conf == nil:
 		return howto.Step(run, view.CommandOnNode(n, pve.HowToLeaveByHand(d.v, h.StaleGuests...)))
-	case n.Facts == nil && d.v.CountsMember(n.Conf.ID):
-		return howto.Step(fmt.Sprintf("To %s, first make the node a full member, and then remove it", goal),
-			problem.ToolCommand("delnode", n.Name, "--purge"))
-	case n.Facts == nil:
-		return howto.Step(run, problem.ToolCommand("delnode", n.Name, "--offline", "--purge"))
+	case !n.IsRead():
+		return d.wayOutUnread(n, goal)
 	case h.Procedure == pve.Join:
 		return howto.Step(run, problem.ToolCommand("delnode", n.Name, "--purge"))
 	default:
 		return howto.Step(run, problem.ToolCommand("separate", n.Name))
 	}
+}
+
+// wayOutUnread is wayOut for a node that clusterctl cannot log in to.
+func (d *diagnosis) wayOutUnread(n *view.Node, goal string) string {
+	lead := "To " + goal + ", run"
+	switch d.v.StateOf(n) {
+	case view.Member, view.Apart:
+		return howto.Step(fmt.Sprintf("To %s, first make the node a full member, and then remove it", goal),
+			problem.ToolCommand("delnode", n.Name, "--purge"))
+	case view.Unreadable:
+		lead = "To " + goal + ", power off the node and then run"
+	case view.Stopped, view.Unreachable:
+	}
+	return howto.Step(lead, problem.ToolCommand("delnode", n.Name, "--offline", "--purge"))
 }

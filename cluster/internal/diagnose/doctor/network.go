@@ -206,7 +206,7 @@ func (d *diagnosis) keepsUnreachedOut(n *view.Node, f node.Filter, link int, dev
 	isGeneral := !narrowingMatch.MatchString(f.RuleText()) || slices.Contains(words, device)
 	isAlone := len(n.Facts.Runtime.Quorum.Members) == 1
 	return slices.ContainsFunc(d.v.Nodes, func(peer view.Node) bool {
-		if peer.Conf == nil || peer.Facts != nil || d.v.CountsMember(peer.Conf.ID) {
+		if peer.Conf == nil || peer.IsRead() || d.v.StateOf(&peer).IsInPartition() {
 			return false
 		}
 		address, known := view.ResolveOn(n.Facts, peer.Conf.Addrs[link])

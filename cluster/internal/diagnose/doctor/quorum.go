@@ -12,7 +12,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 	"clusterctl/quorum"
 )
@@ -90,7 +89,7 @@ func (d *diagnosis) offlineNodes() (away, startable []string) {
 			continue
 		}
 		away = append(away, n.Name)
-		if n.Facts != nil && !view.IsActive(n) && !n.Facts.Units["corosync"].Running() && !n.Facts.Units["corosync"].Masked &&
+		if d.v.StateOf(n) == view.Stopped && !n.Facts.Units["corosync"].Running() && !n.Facts.Units["corosync"].Masked &&
 			!d.hasOutdatedClusterFile() && !slices.Contains(d.halfDone, n.Name) &&
 			d.v.HasClusterFile(n.Facts) && !d.hasCause(rankFile, n) && !d.hasCause(rankKey, n) && !d.hasCause(rankDisk, n) {
 			startable = append(startable, n.Name)
@@ -117,18 +116,15 @@ func (d *diagnosis) canDeeperFixGiveQuorum(q quorum.Status) bool {
 
 // howToRegainQuorum says how to get quorum back, and warns of the dangers.
 func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, startable []string) string {
-	var lost []string
-	for i := range d.v.Nodes {
-		n := &d.v.Nodes[i]
-		if n.Conf != nil && n.Facts == nil && !slices.Contains(d.parts[0].IDs, n.Conf.ID) {
-			lost = append(lost, n.Name)
-		}
+	// Beside a node that is up, lowering the expected votes could make two clusters.
+	if apart := view.NamesOf(d.v.NodesIn(view.Apart)); len(apart) > 0 {
+		return "Restore communication with " + problem.AndList(apart) + ", where corosync is running in a separate partition."
 	}
-	away, _ := d.offlineNodes()
-	separatedNodes := lists.Filter(away, d.isRunning)
-	if len(separatedNodes) > 0 { // lowering the expected votes would make two clusters
-		return "Restore communication with " + problem.AndList(separatedNodes) + ", where corosync is running in a separate partition."
+	if up := d.v.NodesIn(view.Unreadable); len(up) > 0 {
+		return howToPlace(up, startable)
 	}
+
+	lost := view.NamesOf(d.v.NodesIn(view.Unreachable))
 	remedy := "Bring the offline nodes back online."
 	if len(startable) > 0 {
 		remedy = "Start " + problem.AndList(startable) + "."
@@ -145,11 +141,27 @@ func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, starta
 	}
 	gone := lost
 	if len(gone) == 0 {
-		gone = away
+		gone, _ = d.offlineNodes()
 	}
 	powerOff := fmt.Sprintf("If that is impossible, make sure that %s %s powered off, or you risk split brain and data loss.",
 		problem.AndList(gone), text.SingularOrPlural(len(gone), "is", "are"))
 	return howto.Join(remedy, powerOff, last)
+}
+
+// howToPlace says what to do about nodes that are up, but whose partition is unknown.
+func howToPlace(up []*view.Node, startable []string) string {
+	var steps []string
+	if len(startable) > 0 {
+		steps = append(steps, "Start "+problem.AndList(startable)+".")
+	}
+
+	names := problem.AndList(view.NamesOf(up))
+	steps = append(steps, fmt.Sprintf("Fix the problem on %s, which %s up and may be in another partition.",
+		names, text.SingularOrPlural(len(up), "is", "are")))
+	if !up[0].IsRead() {
+		steps = append(steps, view.NodeProblem(up[0].Name, up[0].Err).Advice())
+	}
+	return howto.Join(append(steps, "If that is impossible, power off "+names+" and run doctor again.")...)
 }
 
 // howToForceQuorum returns the steps that give the main partition quorum. corosync expects the votes of a quorum device

@@ -37,7 +37,7 @@ func (d *diagnosis) findVoteRisks() {
 	}
 	p := risk.Warning()
 	if survivor, missing := planner.LoneSurvivor(d.v, conf); survivor != nil && conf.Quorum.TwoNode {
-		p.SetRemedy(planner.WhileAlone(survivor, missing))
+		p.SetRemedy(planner.WhileAlone(d.v, survivor, missing))
 	}
 	c := d.add(rankRisk, problem.CodeTwoNode, nil, p.Advice(), "%s", p.Message)
 	c.Severity = severity

@@ -1,12 +1,14 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
 
@@ -20,18 +22,77 @@ func SyncFirst(node string) string {
 		"Finally, reboot "+node+" without that parameter.")
 }
 
-// WarnOffline warns that a node is offline and does not get a change.
-func (v *View) WarnOffline(ps *problem.Problems, node string) {
-	if n := v.Node(node); n != nil && n.Conf != nil && (IsUnreadable(n) || v.CountsMember(n.Conf.ID)) { // it is up
-		cause := NodeProblem(node, n.Err)
+// WarnOffline warns that a node which was not read does not get a change.
+func (v *View) WarnOffline(ps *problem.Problems, n *Node) {
+	danger := text.OrNothing("; ", v.OldFileDanger())
+	switch v.StateOf(n) {
+	case Member, Apart, Unreadable:
+		cause := NodeProblem(n.Name, n.Err)
 		update := howto.Step("Update the node's configuration before corosync is started on it again", problem.ToolCommand("conf", "sync"))
-		ps.Warn(problem.CodeOwed, node, howto.Join(cause.Advice(), update),
-			"the node will be skipped and will keep its old corosync.conf: %s", cause.Message)
-		return
+		ps.Warn(problem.CodeOwed, n.Name, howto.Join(cause.Advice(), update),
+			"the node will be skipped and will keep its old corosync.conf: %s%s", cause.Message, danger)
+	case Stopped, Unreachable:
+		ps.Warn(problem.CodeOwed, n.Name, SyncFirst(n.Name),
+			"the node is offline and will not receive the new corosync.conf; with the old file, corosync will exit or fail to rejoin%s", danger)
 	}
-	ps.Warn(problem.CodeOwed, node, SyncFirst(node),
-		"the node is offline and will not receive the new corosync.conf; with the old file, corosync will exit or fail to rejoin%s",
-		text.OrNothing("; ", v.OldFileDanger()))
+}
+
+// HowToReach returns the remedy for a node that was not read. That is ifOffline, unless the node is evidently up.
+func (v *View) HowToReach(n *Node, ifOffline string) string {
+	switch v.StateOf(n) {
+	case Member, Apart, Unreadable:
+		return cmp.Or(NodeProblem(n.Name, n.Err).Advice(), "Restore SSH access to the node.")
+	case Stopped, Unreachable:
+	}
+	return ifOffline
+}
+
+// MissingNodes returns the nodes whose votes a plan cannot rely on: all but the members that were read.
+func (v *View) MissingNodes() []string {
+	return lists.Without(v.Names(), NamesOf(lists.Filter(v.NodesIn(Member), (*Node).IsRead)))
+}
+
+// HowToBringBack returns the remedy for nodes of the nodelist that a command needs as members. It is "" if there are none.
+func (v *View) HowToBringBack(names ...string) string {
+	var steps, stopped, outside, unread, offline []string
+	parts := Partitions(v)
+	for _, name := range names {
+		n := v.Node(name)
+		switch stateIn(parts, n) {
+		case Member:
+			if n.IsRead() { // the command is about another partition
+				outside = append(outside, name)
+			} else {
+				unread = append(unread, name)
+			}
+		case Apart, Unreadable:
+			outside = append(outside, name)
+		case Stopped:
+			if v.IsNewMachine(n) {
+				steps = append(steps, v.NewMachine(n).Advice())
+			} else {
+				stopped = append(stopped, name)
+			}
+		case Unreachable:
+			offline = append(offline, name)
+		}
+	}
+
+	if len(stopped) > 0 {
+		steps = append(steps, howto.Step("Start corosync on "+problem.NamesOrCount(stopped)+" first",
+			problem.ToolCommand(append([]string{"start"}, stopped...)...)))
+	}
+	if len(outside) > 0 {
+		isUp := text.SingularOrPlural(len(outside), " is up but has", " are up but have")
+		steps = append(steps, howto.Step("Find out why "+problem.NamesOrCount(outside)+isUp+" not joined", problem.ToolCommand("doctor")))
+	}
+	if len(unread) > 0 {
+		steps = append(steps, "Restore SSH access to "+problem.NamesOrCount(unread)+" first.")
+	}
+	if len(offline) > 0 {
+		steps = append(steps, "Bring "+problem.NamesOrCount(offline)+" back online first.")
+	}
+	return howto.Join(steps...)
 }
 
 // hasOlderCorosync reports whether any node runs a corosync older than version.

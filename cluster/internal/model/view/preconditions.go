@@ -143,20 +143,20 @@ func CheckOnePartition(ps *problem.Problems, parts []*Partition) bool {
 // CheckAway checks that the cluster can get a new configuration while the node cannot be
 // reached.
 func (v *View) CheckAway(ps *problem.Problems, n *Node) {
-	switch {
-	case v.CountsMember(n.Conf.ID) && IsUnreadable(n):
+	switch isRunning := v.StateOf(n).IsInPartition(); {
+	case isRunning && n.IsLoggedIn():
 		*ps = append(*ps, WhyUnknown(n)...)
-	case v.CountsMember(n.Conf.ID):
+	case isRunning:
 		p := NodeProblem(n.Name, n.Err)
 		p.Message = "this active member cannot be reached to update corosync.conf, so it would reload the old file: " + p.Message
 		*ps = append(*ps, p)
 	case v.Conf.ConfigVersion() == 0:
-		ps.Add(problem.CodeOwed, n.Name, howto.Join("Bring the node back online first.",
+		ps.Add(problem.CodeOwed, n.Name, howto.Join(v.HowToReach(n, "Bring the node back online first."),
 			`Alternatively, add "config_version: 1" to corosync.conf on all nodes and reload corosync.`),
-			"the node is offline and could rejoin with an outdated corosync.conf; "+
+			"the node cannot be updated and could rejoin with an outdated corosync.conf; "+
 				"corosync cannot detect this because config_version is not set")
 	default:
-		v.WarnOffline(ps, n.Name)
+		v.WarnOffline(ps, n)
 	}
 }
 

@@ -34,8 +34,24 @@ func (s NodeState) IsKnown() bool {
 	return false
 }
 
+// IsInPartition reports whether corosync is known to run on the node, even if only the other nodes say so.
+func (s NodeState) IsInPartition() bool {
+	switch s {
+	case Member, Apart:
+		return true
+	case Stopped, Unreadable, Unreachable:
+	}
+	return false
+}
+
 // IsRead reports whether the node has Facts. If not, Err says why.
 func (n *Node) IsRead() bool { return n.Facts != nil }
+
+// IsLoggedIn reports whether the node has accepted the login. Its scripts may still have failed.
+func (n *Node) IsLoggedIn() bool {
+	_, hasFailed := errors.AsType[UnreadableError](n.Err)
+	return n.IsRead() || hasFailed
+}
 
 // StateOf returns the state of a node. What the node reports about itself counts before what the others report.
 func (v *View) StateOf(n *Node) NodeState { return stateIn(Partitions(v), n) }
@@ -62,7 +78,7 @@ func stateIn(parts []*Partition, n *Node) NodeState {
 		return Member
 	case p != nil:
 		return Apart
-	case n.IsRead() || hasAnswered(n):
+	case n.IsLoggedIn() || hasRefusedLogin(n):
 		return Unreadable
 	}
 	return Unreachable
@@ -77,11 +93,10 @@ func isStopped(n *Node) bool {
 	return !mayRun || n.Facts.RunsDefault()
 }
 
-// hasAnswered reports whether a node without facts is up: it has refused the login, or its scripts have failed.
-func hasAnswered(n *Node) bool {
-	_, isLoggedIn := errors.AsType[UnreadableError](n.Err)
+// hasRefusedLogin reports whether a node has answered, but it or clusterctl has rejected the other's key.
+func hasRefusedLogin(n *Node) bool {
 	code := NodeProblem(n.Name, n.Err).Code
-	return isLoggedIn || code == problem.CodeAuth || code == problem.CodeHostKey
+	return code == problem.CodeAuth || code == problem.CodeHostKey
 }
 
 // QuorumState says how many partitions have quorum.

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"errors"
 	"slices"
 
 	"clusterctl/cluster/node"
@@ -15,15 +14,9 @@ type UnreadableError struct{ Err error }
 func (e UnreadableError) Error() string { return e.Err.Error() }
 func (e UnreadableError) Unwrap() error { return e.Err }
 
-// IsUnreadable reports whether a node has no facts although it is up. It must not be treated as offline.
-func IsUnreadable(n *Node) bool {
-	_, isUnreadable := errors.AsType[UnreadableError](n.Err)
-	return n.Facts == nil && isUnreadable
-}
-
 // WhyUnknown returns the reasons why the state of a node that is up is not fully known.
 func WhyUnknown(n *Node) problem.Problems {
-	if IsUnreadable(n) {
+	if n.IsLoggedIn() && !n.IsRead() {
 		return problem.Problems{NodeProblem(n.Name, n.Err)}
 	}
 
@@ -114,7 +107,7 @@ func (v *View) mayFollowFromGap(p problem.Problem) bool {
 	isQuorumUnread := v.QuorumState() == UnknownQuorum && v.HasUnreadableNode()
 	return isQuorumUnread || slices.ContainsFunc(v.Nodes, func(n Node) bool {
 		// A hung corosync that the others have dropped is no gap, but a fault that the planners handle.
-		isSilent := IsUnreadable(&n) || n.Facts.NoAnswer() != nil
+		isSilent := n.IsLoggedIn() && !n.IsRead() || n.Facts.NoAnswer() != nil
 		isSilentMember := isSilent && (n.Conf == nil || v.CountsMember(n.Conf.ID))
 		affectsCluster := len(n.Facts.Unread(node.PartConf, node.PartPmxcfs, node.PartNames)) > 0
 		affectsNode := len(n.Facts.Unread(node.PartKey, node.PartJournal, node.PartAddresses)) > 0

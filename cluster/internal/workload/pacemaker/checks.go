@@ -139,13 +139,27 @@ func WarnOfGainedQuorum(ps *problem.Problems, v *view.View, members []node.Membe
 }
 
 func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
-	var stopped, silent []string
+	var stopped, up, silent []string
 	for _, name := range missing {
-		if n := v.Node(name); n != nil && n.Facts != nil {
+		state := view.Unreachable
+		if n := v.Node(name); n != nil {
+			state = v.StateOf(n)
+		}
+
+		switch state {
+		case view.Stopped:
 			stopped = append(stopped, name)
-		} else {
+		case view.Member, view.Apart, view.Unreadable:
+			up = append(up, name)
+		case view.Unreachable:
 			silent = append(silent, name)
 		}
+	}
+	if len(up) > 0 {
+		ps.Warn(problem.CodeFence, "", v.HowToBringBack(up...),
+			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum, unless Pacemaker there has joined by then "+
+				"(startup-fencing); resources may still be running there",
+			problem.AndList(up))
 	}
 	if len(stopped) > 0 {
 		ps.Warn(problem.CodeFence, "", howto.Step("To avoid this, start all nodes together", problem.ToolCommand("start", "--all")),
@@ -164,9 +178,8 @@ func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 // CheckSkippedMember refuses a stop of all nodes that would leave out a member which cannot be reached.
 // That member would get all resources, and then lose quorum.
 func CheckSkippedMember(ps *problem.Problems, v *view.View, n *view.Node) {
-	isCounted := slices.ContainsFunc(view.Partitions(v), func(p *view.Partition) bool { return slices.Contains(p.IDs, n.Conf.ID) })
 	mayFence := func(f *node.Facts) bool { return f.Fencing != node.FencingOff || f.Units["sbd"].Running() }
-	if n.Facts == nil && isCounted && slices.ContainsFunc(v.ReachedFacts(), mayFence) {
+	if !n.IsRead() && v.StateOf(n).IsInPartition() && slices.ContainsFunc(v.ReachedFacts(), mayFence) {
 		ps.Add(problem.CodeFence, n.Name,
 			howto.Join("Restore SSH access to the node.",
 				howto.Step("Alternatively, stop the cluster services from the node's console first", "systemctl stop pacemaker corosync")),
