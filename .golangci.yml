@@ -7,6 +7,7 @@ linters:
     - depguard
     - errcheck
     - errorlint
+    - exhaustive
     - gochecknoinits
     - govet
     - importas
@@ -19,6 +20,8 @@ linters:
     - unparam
     - unused
   settings:
+    exhaustive: # a default case does not count
+      only-types: ['/model/view\.(NodeState|QuorumState)$']
     importas:
       alias:
         - pkg: golang.org/x/crypto/ssh
