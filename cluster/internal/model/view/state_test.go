@@ -5,11 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/assess/status"
 	"clusterctl/cluster/internal/assess/whatif"
 	"clusterctl/cluster/internal/change/desired"
+	"clusterctl/cluster/internal/change/network"
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/change/upgrade"
 	"clusterctl/cluster/internal/clustertest"
@@ -102,6 +104,16 @@ func TestOnlyAnUnreachableNodeIsTakenForDead(t *testing.T) {
 				return &cluster.Plan{}, nil
 			}
 			return planner.Unpark(cluster.ServiceSpec{}, (*view.View)(v), []*view.Node{n3}, clustertest.Key)
+		}},
+		"net ipv6": {"back online", func(v *cluster.View) (*cluster.Plan, error) {
+			if (*view.View)(v).Node("n3").IsRead() { // it would need the node's network
+				return &cluster.Plan{}, nil
+			}
+			return cluster.PlanIPv6(cluster.IPv6Change{Nodes: []string{"n3"}}, v, nil)
+		}},
+		"net renumber": {"--offline", func(v *cluster.View) (*cluster.Plan, error) {
+			facts := network.RenumberFacts{Networks: []network.Host{{Node: "n3", Err: errors.New("not read")}}}
+			return network.PlanRenumbering(network.Renumbering{Moves: []string{"10.0.0.3=10.0.0.33"}}, (*view.View)(v), facts, time.Minute)
 		}},
 		"destroy": {"--offline", func(v *cluster.View) (*cluster.Plan, error) {
 			return planner.Destroy(planner.DestroySpec{Name: "prod"}, (*view.View)(v))
@@ -248,5 +260,16 @@ func TestWhatIfDoesNotStartANodeThatRunsApart(t *testing.T) {
 	outcomes, err := whatif.Ask(t.Context(), v, nil, whatif.Options{}, whatif.Failure{Kind: whatif.Node, Nodes: []string{"n2"}})
 	if err != nil || !strings.Contains(outcomes[0].Remedy, problem.ToolCommand("doctor")) {
 		t.Errorf("%#v, %v", outcomes, err)
+	}
+}
+
+func TestAChangeWithoutConfigVersionNamesWhatKeepsANodeAway(t *testing.T) {
+	v := (*view.View)(absences["login refused"].viewOf(t, 3))
+	if err := v.Conf.Root().Section("totem").Set("config_version", "0"); err != nil {
+		t.Fatal(err)
+	}
+	var ps problem.Problems
+	if v.CheckAway(&ps, v.Node("n3")); ps.Err() == nil || !advises(ps, causeRemedy) || advises(ps, "back online") {
+		t.Error(ps)
 	}
 }
