@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -36,13 +37,14 @@ const (
 	HiddenNodes  Excuse = "a second quorum needs nodes that clusterctl cannot read, and it has warned"
 	LoneQuorum   Excuse = "a node that has quorum by itself is started, and clusterctl has warned"
 	AfterReset   Excuse = "nodes boot into a second quorum after a reset, and clusterctl has warned"
+	RemovedNodes Excuse = "the other quorum is on nodes that were removed as dead while they were running"
 	FencingLoop  Excuse = "quorum changes because nodes were already fencing each other"
 	HiddenQuorum Excuse = "a report has no quorum, and names the unreachable nodes that have it"
 )
 
 // Excuses lists the accepted outcomes.
 func Excuses() []Excuse {
-	return []Excuse{HiddenNodes, LoneQuorum, AfterReset, FencingLoop, HiddenQuorum}
+	return []Excuse{HiddenNodes, LoneQuorum, AfterReset, RemovedNodes, FencingLoop, HiddenQuorum}
 }
 
 func (w *walker) breaks(rule Rule, format string, args ...any) {
@@ -188,11 +190,14 @@ func (w *commandWatch) excuseFor(a, b partition) Excuse {
 	wasReset := func(c *corosync) bool { return isStarted(c) && c.m.resetAt > 0 && c.m.boots > w.history[c.m].boots }
 	isHidden := func(c *corosync) bool { return c.m.isHidden() }
 
+	if slices.ContainsFunc(slices.Concat(a, b), wasReset) {
+		return AfterReset
+	}
 	for _, p := range [][2]partition{{a, b}, {b, a}} {
 		own, other := p[0], p[1]
 		switch {
-		case slices.ContainsFunc(own, wasReset):
-			return AfterReset
+		case !w.isNew(own) && w.wasUnlisted(own, other):
+			return RemovedNodes
 		case !own.isVisible(), slices.ContainsFunc(own, isStarted) && slices.ContainsFunc(own, isHidden) && w.isNew(own):
 			return HiddenNodes
 		case len(own) == 1 && isStarted(own[0]) && slices.ContainsFunc(other, own[0].canReach): // it joins in a moment
@@ -200,6 +205,19 @@ func (w *commandWatch) excuseFor(a, b partition) Excuse {
 		}
 	}
 	return ""
+}
+
+// wasUnlisted reports whether no member of other had a node of p in its corosync.conf, even before the command.
+func (w *commandWatch) wasUnlisted(p, other partition) bool {
+	return !slices.ContainsFunc(other, func(c *corosync) bool {
+		file, err := corosyncconf.Parse(cluster.ConfPath, []byte(w.before[c.m.name+" "+cluster.ConfPath]))
+		if err != nil || len(file.Config().Nodes) == 0 {
+			return true
+		}
+		return slices.ContainsFunc(file.Config().Nodes, func(n corosyncconf.Node) bool {
+			return slices.ContainsFunc(p, func(member *corosync) bool { return member.id == n.ID })
+		})
+	})
 }
 
 // isNew reports whether no member of a partition had quorum when the command began.
@@ -219,6 +237,8 @@ func (w *commandWatch) end(c *invocation) {
 		switch {
 		case second.excuse == AfterReset && w.isRestless:
 			w.accept(FencingLoop)
+		case second.excuse == RemovedNodes: // it was delnode that warned
+			w.accept(RemovedNodes)
 		case second.excuse == "":
 			w.breaks(SecondQuorum, "%s", second.detail)
 		case !hasWarned(problem.CodeSecondQuorum):

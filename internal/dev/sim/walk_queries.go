@@ -229,6 +229,7 @@ func judgeOKToStop(ctx context.Context, c *invocation) error {
 		var staying []string
 		if visible := c.visibleQuorums(); len(visible) > 0 {
 			staying = lists.Without(visible[0].names(), c.args)
+			staying = lists.Filter(staying, func(name string) bool { return hasQuorum(c.w.Machine(name)) })
 		}
 		if len(staying) == 0 {
 			c.w.breaks(FalseReport, "ok-to-stop says yes, and no quorate node would remain")

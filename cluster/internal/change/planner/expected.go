@@ -33,7 +33,7 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	conf := v.EffectiveConfig()
 	checkAskedIsPlaced(&ps, v)
 	members := checkPartitionMembers(&ps, v, part)
-	checkExpectedVotes(&ps, votes, conf, part, members)
+	checkExpectedVotes(&ps, v, votes, conf, part, members)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func checkPartitionMembers(ps *problem.Problems, v *view.View, part *view.Partit
 
 // checkExpectedVotes refuses a number of votes that votequorum would not accept.
 func checkExpectedVotes(
-	ps *problem.Problems, votes int, conf corosyncconf.Config, part *view.Partition, members []node.Member,
+	ps *problem.Problems, v *view.View, votes int, conf corosyncconf.Config, part *view.Partition, members []node.Member,
 ) {
 	status := part.QuorumStatus()
 	names := problem.AndList(node.MemberNames(members))
@@ -127,7 +127,7 @@ func checkExpectedVotes(
 
 	switch {
 	case deviceVotes > 0 && votes < least:
-		ps.Add(problem.CodeDevice, "", howto.Join("Bring the offline nodes back online.", howToRemoveDeadDevice()),
+		ps.Add(problem.CodeDevice, "", howto.Join(howToRegainVotes(v), howToRemoveDeadDevice()),
 			"cannot set expected votes to %d: the minimum is %d, because corosync always includes the quorum device's votes", votes, least)
 	case votes < status.Total:
 		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("Use a value of %d or higher.", status.Total),

@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"net/netip"
@@ -12,7 +11,6 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
@@ -72,12 +70,11 @@ func checkQuorumForReturn(v *view.View, ps *problem.Problems) {
 		return
 	}
 
-	up := view.NamesOf(v.NodesIn(view.Unreadable))
 	isUnread := func(n view.Node) bool { return n.Conf != nil && !n.IsRead() }
-	needsQuorum := len(up) > 0 || slices.ContainsFunc(v.Nodes, isUnread) || v.IsPVE()
+	needsQuorum := len(v.NodesIn(view.Unreadable)) > 0 || slices.ContainsFunc(v.Nodes, isUnread) || v.IsPVE()
 	if needsQuorum && !parts[0].IsQuorate() {
 		q := parts[0].QuorumStatus()
-		ps.Add(problem.CodeNotQuorate, "", cmp.Or(v.HowToBringBack(up...), operation.HowToReachQuorum(parts[0].Seen[0].Name, q.Total)),
+		ps.Add(problem.CodeNotQuorate, "", howToGainQuorum(v, parts[0].Seen[0].Name, q.Total),
 			"the cluster is not quorate (%d of %d votes present, %d required)", q.Total, q.Expected, q.Quorum)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -15,6 +16,12 @@ const howToAllowFullRestart = "Use --restart to stop corosync on all nodes and t
 
 func howToRegainVotes(v *view.View) string {
 	return cmp.Or(v.HowToBringBack(v.MissingNodes()...), howToSeeStatus())
+}
+
+// howToGainQuorum advises lowering the expected votes on host only if none of the missing nodes may be running corosync.
+func howToGainQuorum(v *view.View, host string, votes int) string {
+	up := view.NamesOf(v.NodesIn(view.Apart, view.Unreadable))
+	return cmp.Or(v.HowToBringBack(up...), operation.HowToReachQuorum(host, votes))
 }
 
 func howToSeeStatus() string {

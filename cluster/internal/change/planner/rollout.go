@@ -163,7 +163,8 @@ func (r *rollout) checkFirstReload(what string, conf corosyncconf.Config) error 
 	now := view.Partitions(r.view)[0].QuorumStatus()
 	switch votes := reload.Count(now, conf, false, reload.Fewest); {
 	case !votes.KeepsQuorum():
-		ps.Add(problem.CodeQuorum, "", howToRegainVotes, "cannot %s: the cluster could lose quorum during the reload (%d of %d votes, %d required)",
+		ps.Add(problem.CodeQuorum, "", howToRegainVotes(r.view),
+			"cannot %s: the cluster could lose quorum during the reload (%d of %d votes, %d required)",
 			cmp.Or(what, "change corosync.conf"), votes.Present, votes.Expected, votes.Needed)
 	case len(now.Members) == 1 && votes.Present < now.Quorum && votes.Present < now.Members[0].Votes:
 		r.plan.Notes.Warn(problem.CodeQuorum, "", "", "the node will lose quorum for a moment, until corosync has lowered the expected votes")

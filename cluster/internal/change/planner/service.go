@@ -11,7 +11,6 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
@@ -144,11 +143,11 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	warnOfApart(&p.Notes, v, nodes)
 	switch {
 	case len(stopped) > 0 && !after.Quorate:
-		p.Notes.Warn(problem.CodeQuorum, "", operation.HowToReachQuorum(stopped[0].Name, after.Votes),
+		p.Notes.Warn(problem.CodeQuorum, "", howToGainQuorum(v, stopped[0].Name, after.Votes),
 			"the cluster will not be quorate (%d of %d votes, %d required); missing nodes: %s",
 			after.Votes, after.Expected, after.Quorum, problem.AndList(v.NodesWithout(members)))
 	case len(stopped) == 0 && len(running) > 0 && !v.IsQuorate():
-		p.Notes.Warn(problem.CodeNotQuorate, "", operation.HowToReachQuorum(running[0].Name, before.Votes),
+		p.Notes.Warn(problem.CodeNotQuorate, "", howToGainQuorum(v, running[0].Name, before.Votes),
 			"corosync is running, but the cluster is not quorate (%d of %d votes present); missing nodes: %s",
 			before.Votes, before.Expected, problem.AndList(v.NodesWithout(running)))
 	}
