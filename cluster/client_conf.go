@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"clusterctl/cluster/internal/access/local"
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pve"
@@ -102,7 +103,11 @@ func (c *Client) changeLink(
 		if len(s.Addrs) > 0 {
 			c.Connector.fresh().LookAtNewAddresses(ctx, s, v, nodes) // a jump host would lead to the old addresses
 		}
-		return makePlan(s, v.inner())
+		p, err := makePlan(s, v.inner())
+		if err == nil {
+			splitbrain.WarnOfRepair(v.inner(), p)
+		}
+		return p, err
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/access/connect"
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
@@ -75,6 +76,11 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 	t.attempt.Reopens = true
 	if err := t.checkSecondQuorum(ctx, v, nodes); err != nil {
 		return err
+	}
+	if v != nil && !t.Undoes {
+		if err := splitbrain.CheckResume(v, t.Plan, o.ID); err != nil {
+			return err
+		}
 	}
 	if v != nil {
 		verdict.WarnOfOpenOperation(&t.Plan.Notes, v, o, t.Undoes)

@@ -161,6 +161,7 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 		remaining := rb.remainingAct(id, act, seen)
 		remaining.Nodes = lists.Without(remaining.Nodes, done)
 		remaining = rb.withSafeLateRestart(act, remaining, seen)
+		remaining = rb.withoutNeededVoters(remaining, seen)
 		remaining, err := rb.withSafeDeviceStop(remaining, seen)
 		if err != nil {
 			return err

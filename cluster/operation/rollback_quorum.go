@@ -68,6 +68,38 @@ func (rb *rollbackState) rejoinsStoppedNodes(act node.Act, seen snapshot) bool {
 	return slices.ContainsFunc(rb.presentNodes(), seen.isRunning)
 }
 
+// withoutNeededVoters leaves corosync running on the nodes that the operation has started and that have given quorum to
+// members which clusterctl cannot read. The plan could not foresee that partition.
+func (rb *rollback) withoutNeededVoters(act node.Act, seen snapshot) node.Act {
+	hadQuorum := slices.ContainsFunc(rb.plan.NodeNames(), func(name string) bool { return rb.plan.Seen[name].Quorate })
+	if hadQuorum || !slices.Equal(act.Ops, []node.Op{op.ResetUnit("corosync")}) {
+		return act
+	}
+
+	var known, stopping []node.ID
+	for name := range seen {
+		id := seen.quorumStatus(name).NodeID
+		known = append(known, id)
+		if slices.Contains(act.Nodes, name) {
+			stopping = append(stopping, id)
+		}
+	}
+	isUnknown := func(m quorum.Member) bool { return m.NodeID != 0 && !slices.Contains(known, m.NodeID) } // id 0 is the quorum device
+
+	needed := lists.Filter(act.Nodes, func(name string) bool {
+		status := seen.quorumStatus(name)
+		return status.Quorate && slices.ContainsFunc(status.Members, isUnknown) && !seen[name].rt.QuorumWithout(stopping...).Quorate
+	})
+	if len(needed) > 0 {
+		var ps problem.Problems
+		ps.Warn(problem.CodeQuorum, "", "", "leaving corosync running on %s, because nodes that clusterctl cannot read would lose quorum",
+			problem.NamesOrCount(needed))
+		rb.run.warnOf("warning: ", ps)
+	}
+	act.Nodes = lists.Without(act.Nodes, needed)
+	return act
+}
+
 // withSafeDeviceStop refuses to stop corosync-qdevice while quorum needs its vote. If the act is
 // optional, it warns instead, and returns the act without the stop.
 func (rb *rollback) withSafeDeviceStop(act node.Act, seen snapshot) (node.Act, error) {

@@ -73,7 +73,7 @@ func (e *UndoneError) Error() string { return e.Cause.Error() }
 
 func (e *UndoneError) Unwrap() error { return e.Cause }
 
-func (r *run) unfinishedError(cause, undo error, commitPoint string) error {
+func (r *run) unfinishedError(cause, undo error, commitPoint string) *UnfinishedOpError {
 	e := &UnfinishedOpError{ID: r.entry.ID, Node: r.names()[0], Cause: cause, Undo: undo, Stood: commitPoint}
 
 	isFailure := func(p problem.Problem) bool { return p.Code != problem.CodeNotRestored }

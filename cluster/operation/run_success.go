@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -35,10 +36,15 @@ func (r *run) recordSuccess(ctx context.Context) error {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeUnfinished, "", "",
-		"all steps succeeded, but only %d of %d nodes confirmed recording the result, so the operation might still be rolled back",
-		recorded, len(r.names()))
-	return r.unfinishedError(node.JoinErrors(ps, missed), nil, "")
+	ps.Add(problem.CodeUnfinished, "",
+		howto.Join("Bring the other nodes back online before you resume the operation. Until then, do not roll it back.",
+			howto.Step("If a node has failed permanently, remove it instead", problem.ToolCommand("delnode", "--offline", "NODE"))),
+		"the change is in effect, but only %d of %d nodes have recorded that", recorded, len(r.names()))
+	open := r.unfinishedError(node.JoinErrors(ps, missed), nil, "")
+	if reached := lists.Without(r.names(), node.NamedNodes(missed)); len(reached) > 0 {
+		open.Node = reached[0]
+	}
+	return open
 }
 
 // checkNotReportedDone refuses a rollback if the nodes whose journals were not read may have recorded the operation's success.

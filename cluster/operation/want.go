@@ -307,13 +307,13 @@ type logReporter interface {
 	ShowsLogs() bool
 }
 
-// notFormed returns the error for a Want that was not met in time. It includes the end of corosync's journal if the
-// Reporter asks for that, or if corosync has exited, because only the journal says why.
+// notFormed returns the error for a Want that was not met in time. It includes the end of corosync's journal unless
+// the Reporter declines that. If corosync has exited, it always does, because only the journal says why.
 func (r *run) notFormed(n node.Node, waited time.Duration, missing condition) error {
 	message := fmt.Sprintf("timed out after %s waiting for %s%s", op.ShortDuration(waited), missing, text.OrNothing(": ", missing.cause))
 
 	report, canAsk := r.Report.(logReporter)
-	if canAsk && report.ShowsLogs() || missing == notStarted() {
+	if !canAsk || report.ShowsLogs() || missing == notStarted() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
 		if tail, err := n.Tail(ctx, "corosync", 8); err == nil && tail != "" {

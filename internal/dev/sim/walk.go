@@ -157,9 +157,9 @@ type walker struct {
 	options WalkOptions
 	o       *WalkOutcome
 
-	sides       int       // how many the network has had so far
-	interruptAt int       // the next command is killed at this call to its host; 0: it is not
-	forecast    *forecast // what the previous move has predicted; nil: nothing
+	sides        int       // how many the network has had so far
+	interruption Fault     // befalls the next command, at a call to its host; without a Kind, nothing does
+	forecast     *forecast // what the previous move has predicted; nil: nothing
 }
 
 // runWalk makes the moves that next returns, until that is nil.

@@ -110,10 +110,12 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 	c.client.Approve, c.client.Report = c.approve, c
 	answerScripts(c.client.Connector, answerForecastScripts)
 
-	if w.interruptAt > 0 && !c.kind.isQuery {
-		w.Schedule(Fault{Kind: Kill, Node: c.host, Call: w.interruptAt})
-		w.interruptAt = 0
+	if w.interruption.Kind != "" && !c.kind.isQuery {
+		w.interruption.Node = c.host
+		w.Schedule(w.interruption)
+		w.interruption = Fault{}
 	}
+	ctx = admin.Interruptible(ctx)
 
 	var watch *commandWatch
 	var hasSplitBrain bool
@@ -125,7 +127,7 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 	w.withLock(func() {
 		w.faults = nil
 		w.logResult(c, err)
-		if hasSplitBrain && !c.kind.isQuery && !admin.dead {
+		if hasSplitBrain && !c.kind.isQuery && !admin.dead && ctx.Err() == nil {
 			c.judgeFirstWords(err)
 		}
 		if err != nil && len(c.plans) == 0 {

@@ -33,7 +33,8 @@ func eventKinds() []eventKind {
 			apply: onMachine(func(m *Machine) { m.hasBrokenTools = true })},
 		{name: "unplug", weight: 2, simOnly: true, choose: chooser.nodeAndLink, apply: (*walker).unplug},
 		{name: "arbiter-down", weight: 3, simOnly: true, choose: chooser.ifArbiterRuns, apply: setArbiterDead(true)},
-		{name: "interrupt", weight: 4, simOnly: true, choose: chooser.callNumber, apply: (*walker).interruptNext},
+		{name: "interrupt", weight: 4, simOnly: true, choose: chooser.callNumber, apply: strikeNext(Kill)},
+		{name: "ctrl-c", weight: 4, simOnly: true, choose: chooser.callNumber, apply: strikeNext(Interrupt)},
 
 		// Repairs.
 		{name: "heal", weight: 6, choose: ifAny(isCutOff), apply: (*walker).heal},
@@ -117,7 +118,9 @@ func setArbiterDead(isDead bool) func(*walker, []string) {
 }
 
 // interruptNext makes the next command end with kill -9, at one of its calls to its host.
-func (w *walker) interruptNext(args []string) { w.interruptAt = number(args[0]) }
+func strikeNext(kind FaultKind) func(*walker, []string) {
+	return func(w *walker, args []string) { w.interruption = Fault{Kind: kind, Call: number(args[0])} }
+}
 
 func (w *walker) expectByHand(args []string) {
 	if c := w.Machine(args[0]).corosync; c != nil {

@@ -162,6 +162,9 @@ func (w *commandWatch) look() {
 	w.hasLostQuorum = w.hasLostQuorum || w.hadQuorum && !slices.ContainsFunc(w.all, hasQuorum)
 
 	partitions := w.quoratePartitions()
+	if len(partitions) < 2 && w.hasLeftSplitBrain() {
+		clear(w.rivals)
+	}
 	for i, a := range partitions {
 		for _, b := range partitions[i+1:] {
 			if w.noteRivals(a, b) {
@@ -170,6 +173,16 @@ func (w *commandWatch) look() {
 			}
 		}
 	}
+}
+
+// hasLeftSplitBrain reports whether at most one node of each pair of rivals still has quorum. A partition that has only stalled keeps it.
+func (w *commandWatch) hasLeftSplitBrain() bool {
+	for pair := range w.rivals {
+		if hasQuorum(pair[0]) && hasQuorum(pair[1]) {
+			return false
+		}
+	}
+	return true
 }
 
 // noteRivals notes that two partitions have quorum, and reports whether that is new.

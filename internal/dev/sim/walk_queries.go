@@ -119,7 +119,7 @@ func judgeStatus(ctx context.Context, c *invocation) error {
 func (c *invocation) noteAdvice(s *cluster.Status) {
 	w := c.w
 	isObstacle := func(m *Machine) bool { return m.isHidden() || hasOpenOperation(m) || wasJustReset(m) }
-	if firstCode(s.Problems) != problem.CodeSplitBrain || slices.ContainsFunc(w.all, isObstacle) || w.interruptAt > 0 {
+	if firstCode(s.Problems) != problem.CodeSplitBrain || slices.ContainsFunc(w.all, isObstacle) || w.interruption.Kind != "" {
 		return
 	}
 

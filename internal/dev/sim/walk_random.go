@@ -31,6 +31,10 @@ func (c chooser) nextMove() Move {
 	if forced := c.nodeAndVotes(); forced != nil && !slices.ContainsFunc(c.all, hasQuorum) && c.isOneIn(3) {
 		return Move{"-H", forced[0], "expected", forced[1]}
 	}
+	// An operation is often resumed only after the nodes that were down have returned.
+	if off := c.namesWhere(isOff); len(off) > 0 && slices.ContainsFunc(c.all, hasOpenOperation) && c.isOneIn(2) {
+		return append(Move{"boot"}, off...)
+	}
 	if stopped := c.namesWhere(canStart); len(stopped) > 1 && c.isOneIn(6) {
 		return append(Move{"-H", c.host(), "start"}, stopped...)
 	}

@@ -33,6 +33,14 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, acts []node.Act,
 	return c.found
 }
 
+// WarnOfRepair adds a warning to a plan that changes corosync.conf during a split brain.
+func WarnOfRepair(v *view.View, p *node.Plan) {
+	if v.QuorumState() == view.SplitBrain && view.PlannedConf(p) != nil {
+		p.Notes.Warn(problem.CodeQuorum, "", "To choose which partition keeps running, stop the others first.",
+			"a partition that has quorum only because of lowered expected votes will lose it when corosync loads the new file")
+	}
+}
+
 // planCheck is the state of CheckPlan.
 type planCheck struct {
 	v      *view.View
@@ -157,8 +165,8 @@ func (c *planCheck) rivalOf(n *view.Node) *view.Node {
 			return others[0]
 		}
 	}
-	for _, other := range c.started {
-		if other != n && c.ballot.hasQuorumAlone(other.Conf.ID) {
+	for _, other := range slices.Concat(c.started, c.v.NodesIn(view.Unreadable)) {
+		if other != n && other.IsRead() && c.ballot.hasQuorumAlone(other.Conf.ID) {
 			return other
 		}
 	}
@@ -171,7 +179,7 @@ func (c *planCheck) warnOfUnknownNodes() {
 	unknown := view.NamesOf(c.v.NodesIn(view.Unreadable, view.Unreachable))
 	hasWarned := slices.Concat(c.plan.Notes, c.found).HasCode(problem.CodeSecondQuorum, "")
 	mayJoinUnknownNodes := c.addsVotes && c.v.IsQuorate()
-	if len(unknown) == 0 || hasWarned || !mayJoinUnknownNodes && !c.createsQuorum() {
+	if len(unknown) == 0 || hasWarned || !mayJoinUnknownNodes && !c.createsQuorum() && !c.removesDevice() {
 		return
 	}
 
@@ -179,6 +187,12 @@ func (c *planCheck) warnOfUnknownNodes() {
 	c.found.Warn(problem.CodeSecondQuorum, "",
 		"Make sure that "+names+" "+text.SingularOrPlural(len(unknown), "is", "are")+" powered off, or that corosync is stopped there.",
 		"cannot rule out a split brain: corosync may be running in a separate partition on %s", names)
+}
+
+// removesDevice reports whether the plan gives up the quorum device, whose vote other nodes can then get.
+func (c *planCheck) removesDevice() bool {
+	planned := view.PlannedConf(c.plan)
+	return c.v.HasDevice() && planned != nil && planned.Config().Quorum.Device == nil
 }
 
 // createsQuorum reports whether the plan may give quorum to a cluster in which no known partition has it.

@@ -132,7 +132,12 @@ func (b *ballot) join(ids []node.ID) {
 func MustStartInTurn(v *view.View, stopped []node.Member) bool {
 	b := newBallot(v, v.EffectiveConfig())
 	isLowered := func(s side) bool { return s.expected < b.conf.ExpectedVotesWith(0) }
-	return slices.ContainsFunc(b.partitions, isLowered) || len(stopped) > 1 && b.allowsTwoQuorums(idsOf(stopped))
+	return slices.ContainsFunc(b.partitions, isLowered) || CouldFormOwnQuorum(v, stopped)
+}
+
+// CouldFormOwnQuorum reports whether several stopped nodes could cause a split brain if they started at the same time.
+func CouldFormOwnQuorum(v *view.View, stopped []node.Member) bool {
+	return len(stopped) > 1 && newBallot(v, v.EffectiveConfig()).allowsTwoQuorums(idsOf(stopped))
 }
 
 func idsOf(members []node.Member) []node.ID {

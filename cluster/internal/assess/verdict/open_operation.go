@@ -3,15 +3,15 @@ package verdict
 import (
 	"slices"
 
-	"clusterctl/quorum"
-	"clusterctl/cluster/internal/workload/companion"
-	"clusterctl/internal/lists"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/quorum"
 )
 
 // WarnOfOpenOperation warns if ending an open operation stops nodes that quorum depends on by now. The cluster may have

@@ -33,7 +33,6 @@ type Request struct {
 	Updates      bool   // with Maintain: packages are installed while the node is down
 	MayStayUp    bool   // with Maintain: the machine reboots only if the updates require that
 	StartsInTurn bool   // with Start: corosync starts on one node at a time, and stays running on those that have joined
-	StaysRunning bool   // with Start: corosync keeps running on a node that does not join the expected members
 	CommitPoint  string // with Start: what has started stays, whatever fails later; this is the text of that commit point
 }
 

@@ -38,8 +38,6 @@ func (b builder) startCorosync() []node.Step {
 		return view.InPhase(start.What, start, node.Step{
 			ID: "form", What: "wait for the cluster to form", Class: node.ClassStart, Do: node.Act{Nodes: nodes, Soft: true, Want: &most},
 		})
-	case b.StaysRunning:
-		return commitThenAwait(start, b.Back)
 	case b.pauses():
 		start.What = fmt.Sprintf("start corosync on %s and wait for all links to come up", problem.AndList(nodes))
 		if len(b.deviceNodes()) > 0 { // Back has its vote
@@ -66,6 +64,7 @@ func (b builder) startInTurn(nodes []string) []node.Step {
 	members := lists.Without(b.Back.Members, b.v.AsMembers(nodes))
 	for i, m := range b.v.AsMembers(nodes) {
 		step := view.StartStep(b.stepID(fmt.Sprint("start-", i+1)), "corosync", []string{m.Name})
+		step.What += " and wait for it to join"
 		step.Stands = "corosync keeps running on the nodes that have joined"
 		step.Undo[0].Leave = []node.ID{m.ID}
 		step.Undo[0].Want = &node.Want{Members: members, Quorate: b.v.IsQuorate(), Deadline: b.Back.Deadline}
@@ -74,24 +73,10 @@ func (b builder) startInTurn(nodes []string) []node.Step {
 		joined := *b.Back
 		joined.Members = members
 		joined.Quorate = b.v.IsQuorate() || b.Back.Quorate && i == len(nodes)-1
-		if b.StaysRunning {
-			steps = append(steps, commitThenAwait(step, &joined)...)
-			continue
-		}
-		step.What += " and wait for it to join"
 		step.Do.Want = &joined
 		steps = append(steps, step)
 	}
 	return steps
-}
-
-// commitThenAwait makes the start of corosync a commit point, and waits for the membership in a step of its own.
-func commitThenAwait(start node.Step, joined *node.Want) []node.Step {
-	start.Stands = "corosync keeps running on the nodes that have started"
-	return view.InPhase(start.What, start, node.Step{
-		ID: start.ID + "-join", What: "wait for " + problem.AndList(start.Do.Nodes) + " to join", Class: node.ClassStart,
-		Do: node.Act{Nodes: start.Do.Nodes, Want: joined},
-	})
 }
 
 // awaitsLinksLast reports whether Pacemaker starts as soon as the node is a member. Its other links come up meanwhile.

@@ -40,13 +40,13 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 
 	host := cmp.Or(v.Conf.Config().Quorum.Device.Host, "the arbiter")
 	if hostGone {
-		ps.Warn(problem.CodeSecondQuorum, "", "Make sure that the arbiter is permanently down.",
+		ps.Warn(problem.CodeDevice, "", "Make sure that the arbiter is permanently down.",
 			"if other nodes can still reach %s, they will also keep quorum (split brain)", host)
 	}
 
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil && !hostGone {
-			ps.Warn(problem.CodeSecondQuorum, n.Name, "",
+			ps.Warn(problem.CodeDevice, n.Name, "",
 				"this node will have quorum on its own if it starts with its old corosync.conf and can reach only %s", host)
 		}
 	}

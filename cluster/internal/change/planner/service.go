@@ -141,6 +141,12 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	members := membersAfterStart(v, stopped)
 	running := v.RunningMembers(nil)
 	warnOfApart(&p.Notes, v, nodes)
+	if s.All && s.startsInTurn(v, stopped) {
+		p.Notes.Warn(problem.CodeExpected, "",
+			howto.Step("If that happens, start the remaining nodes by name", problem.ToolCommand("start", "NODE...")),
+			"%s could form their own quorum, so they will start one at a time; if one does not join, those after it stay stopped",
+			problem.NamesOrCount(node.MemberNames(stopped)))
+	}
 	switch {
 	case len(stopped) > 0 && !after.Quorate:
 		p.Notes.Warn(problem.CodeQuorum, "", howToGainQuorum(v, stopped[0].Name, after.Votes),
@@ -195,6 +201,15 @@ func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []stri
 	return nodes, stopped
 }
 
+// startsInTurn reports whether the stopped nodes start one at a time. Where a failure must not keep the other nodes down, they
+// do so only if they could have their own quorum.
+func (s ServiceSpec) startsInTurn(v *view.View, stopped []node.Member) bool {
+	if s.All || s.Each {
+		return splitbrain.CouldFormOwnQuorum(v, stopped)
+	}
+	return splitbrain.MustStartInTurn(v, stopped)
+}
+
 // membersAfterStart returns the nodes that must see each other after a start: those that start, and
 // those of the main partition. It returns nil if no node starts.
 func membersAfterStart(v *view.View, starting []node.Member) []node.Member {
@@ -240,9 +255,7 @@ func startSteps(s ServiceSpec, v *view.View, nodes []string, stopped []node.Memb
 	}
 
 	request := outofservice.Request{Stop: s.stopOf(risk.Start, nodes), Back: joined}
-	request.StartsInTurn = splitbrain.MustStartInTurn(v, stopped)
-	// The nodes may give quorum to a partition that clusterctl cannot see. A rollback would take it away again.
-	request.StaysRunning = !v.IsQuorate() && len(v.NodesIn(view.Unreadable, view.Unreachable)) > 0
+	request.StartsInTurn = s.startsInTurn(v, stopped)
 	if s.All || s.Each {
 		request.CommitPoint = StartCommitPoint
 	}
@@ -274,6 +287,11 @@ func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	if len(request.Nodes) > 0 {
 		pve.WarnOfHAStop(&p.Notes, v, request.Nodes)
 		p.Steps = outofservice.For(v, request).Down()
+	}
+	if v.QuorumState() == view.SplitBrain { // a rollback would bring it back
+		for i := range p.Steps {
+			p.Steps[i].Undo, p.Steps[i].Stands = nil, "services that have stopped are not started again"
+		}
 	}
 	return p, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 )
@@ -452,7 +453,11 @@ func TestDoctorDoesNotRestartANodeWithQuorum(t *testing.T) {
 		t.Fatal("two_node leaves n2 without quorum")
 	}
 	v.Nodes[1].Facts.Signs.Started, v.Nodes[1].Facts.Signs.KeyTime = time.Unix(1e9, 0), time.Unix(1e9+60, 0)
-	c := cluster.Diagnose(v)[0]
+	causes := cluster.Diagnose(v)
+	if causes[0].Code != problem.CodeSplitBrain {
+		t.Fatalf("got\n%s", clustertest.Describe(causes))
+	}
+	c := causes[1]
 	if c.Code != cluster.CodeKeyDrift || c.Command != "" || c.Fixable() || !strings.Contains(c.Remedy, "Both partitions have quorum") {
 		t.Errorf("got\n%s", clustertest.Describe([]cluster.Cause{c}))
 	}

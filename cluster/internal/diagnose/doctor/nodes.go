@@ -169,7 +169,7 @@ func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
 		if n.Facts.Runtime.Quorum.Quorate { // with two_node, each of two nodes is quorate
 			c.remedy = howto.Join(
 				"Both partitions have quorum. First make sure that this node's services are also running elsewhere, or can be stopped.",
-				howto.Step("Then restart corosync on the node", problem.ToolCommand("restart", n.Name)))
+				howto.Step("Then stop and start corosync on the node", problem.ToolCommand("stop", n.Name), problem.ToolCommand("start", n.Name)))
 		} else {
 			c.fixedByCommand(d.v, fix{verb: fixRestart, nodes: []string{n.Name}})
 		}

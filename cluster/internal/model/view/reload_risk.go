@@ -25,12 +25,15 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 		return problem.Problem{}, false
 	}
 
+	var remove string
+	if unreachable := NamesOf(v.NodesIn(Unreachable)); len(unreachable) > 0 {
+		remove = howto.Step("Remove any node that has failed permanently",
+			problem.ToolCommand(append([]string{"delnode", "--offline"}, unreachable...)...))
+	}
 	advise := func(restore string) string {
 		return howto.Join(
 			"Do not reload or restart corosync, and do not edit corosync.conf, until enough nodes are back for quorum.",
-			restore,
-			howto.Step("Remove any node that has failed permanently",
-				problem.ToolCommand(append([]string{"delnode", "--offline"}, absent...)...)))
+			restore, remove)
 	}
 	loss := "a reload would cause a loss of quorum"
 	if slices.ContainsFunc(v.ReachedFacts(), hasArmedWatchdog) {

@@ -1,0 +1,49 @@
+package splitbrain
+
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+)
+
+// CheckResume refuses to lower the expected votes with the remaining steps of an open operation if another partition has
+// quorum by now, or if a node that was down when the plan was made is running in one.
+func CheckResume(v *view.View, left *node.Plan, id string) error {
+	if left.Quorum.After.Expected >= left.Quorum.Before.Expected {
+		return nil
+	}
+
+	var lowering []string
+	for _, act := range view.StepActs(left) {
+		if act.HasOp(op.KindExpectVotes) || op.TraitsOf(act.Ops...).Has(op.SpreadsConf) {
+			lowering = lists.AppendNew(lowering, act.Nodes...)
+		}
+	}
+
+	isLowering := func(n *view.Node) bool { return slices.Contains(lowering, n.Name) }
+	var rivals []string
+	for _, p := range view.Partitions(v) {
+		if !slices.ContainsFunc(p.Seen, isLowering) {
+			hasReturned := func(n *view.Node) bool { return !left.Seen[n.Name].Active }
+			if p.IsQuorate() || slices.ContainsFunc(p.Seen, hasReturned) {
+				rivals = append(rivals, v.NamesIn(p)...)
+			}
+		}
+	}
+	if len(lowering) == 0 || len(rivals) == 0 {
+		return nil
+	}
+
+	var ps problem.Problems
+	ps.Add(problem.CodeSecondQuorum, "",
+		howto.Join(howto.Step("Roll back the operation instead", problem.ToolCommand("op", "undo", id)),
+			"Alternatively, reconnect those nodes or power them off, and run this command again."),
+		"lowering the expected votes now could cause a split brain: corosync is running in a separate partition on %s",
+		problem.NamesOrCount(rivals))
+	return ps
+}
