@@ -68,31 +68,36 @@ func (rb *rollbackState) rejoinsStoppedNodes(act node.Act, seen snapshot) bool {
 	return slices.ContainsFunc(rb.presentNodes(), seen.isRunning)
 }
 
-// withoutNeededVoters leaves corosync running on the nodes that the operation has started and that have given quorum to
-// members which clusterctl cannot read. The plan could not foresee that partition.
+// withoutNeededVoters leaves corosync running on the nodes that the operation has started, if other members have come to depend
+// on them for quorum. A node that joins can raise the expected votes, or become the tie breaker.
 func (rb *rollback) withoutNeededVoters(act node.Act, seen snapshot) node.Act {
-	hadQuorum := slices.ContainsFunc(rb.plan.NodeNames(), func(name string) bool { return rb.plan.Seen[name].Quorate })
-	if hadQuorum || !slices.Equal(act.Ops, []node.Op{op.ResetUnit("corosync")}) {
+	if !slices.Equal(act.Ops, []node.Op{op.ResetUnit("corosync")}) {
 		return act
 	}
 
-	var known, stopping []node.ID
+	var stopping, known, wereQuorate []node.ID
 	for name := range seen {
 		id := seen.quorumStatus(name).NodeID
 		known = append(known, id)
 		if slices.Contains(act.Nodes, name) {
 			stopping = append(stopping, id)
+		} else if rb.plan.Seen[name].Quorate {
+			wereQuorate = append(wereQuorate, id)
 		}
 	}
-	isUnknown := func(m quorum.Member) bool { return m.NodeID != 0 && !slices.Contains(known, m.NodeID) } // id 0 is the quorum device
 
+	// If no known node had quorum, then one that clusterctl cannot read may have had it.
+	mustKeepQuorum := func(m quorum.Member) bool {
+		isUnknown := m.NodeID != 0 && !slices.Contains(known, m.NodeID) // id 0 is the quorum device
+		return slices.Contains(wereQuorate, m.NodeID) || len(wereQuorate) == 0 && isUnknown
+	}
 	needed := lists.Filter(act.Nodes, func(name string) bool {
 		status := seen.quorumStatus(name)
-		return status.Quorate && slices.ContainsFunc(status.Members, isUnknown) && !seen[name].rt.QuorumWithout(stopping...).Quorate
+		return status.Quorate && slices.ContainsFunc(status.Members, mustKeepQuorum) && !seen[name].rt.QuorumWithout(stopping...).Quorate
 	})
 	if len(needed) > 0 {
 		var ps problem.Problems
-		ps.Warn(problem.CodeQuorum, "", "", "leaving corosync running on %s, because nodes that clusterctl cannot read would lose quorum",
+		ps.Warn(problem.CodeQuorum, "", "", "leaving corosync running on %s, because the other members would otherwise lose quorum",
 			problem.NamesOrCount(needed))
 		rb.run.warnOf("warning: ", ps)
 	}

@@ -277,6 +277,11 @@ func (r *run) awaitInterrupted(ctx context.Context, step node.Step) {
 		ended := r.report("wait for the package manager to finish")
 		r.awaitLastCommand(ctx, step, op.TimeLimit(step.Do.Ops...))
 		ended(nil)
+	case step.Class == node.ClassStart && step.Do.Want != nil && slices.ContainsFunc(step.Undo, node.Act.StopsVoters):
+		// If the node joined while the rollback was stopping it, it would leave the others expecting its vote.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+		defer cancel()
+		_ = r.await(ctx, node.Want{Members: step.Do.Want.Members, Deadline: 10 * time.Second}) // the rollback counts the votes either way
 	}
 }
 

@@ -114,6 +114,7 @@ type commandWatch struct {
 
 	secondQuorums []secondQuorum
 	losers        []string // the nodes that have lost quorum while they were running
+	hadSplitBrain bool     // when the command began
 	hadQuorum     bool     // some node had quorum when the command began
 	hasLostQuorum bool     // ... and at some moment, none had
 	wasReset      bool     // Pacemaker or a watchdog has reset a machine
@@ -141,7 +142,8 @@ func (w *walker) beginWatch() *commandWatch {
 		watch.isRestless = watch.isRestless || wasJustReset(m)
 	}
 	watch.look()
-	watch.secondQuorums = nil // they were there before
+	watch.hadSplitBrain = len(watch.secondQuorums) > 0
+	watch.secondQuorums = nil
 
 	began := w.now
 	w.afterEvent = func() {
@@ -215,6 +217,8 @@ func (w *commandWatch) excuseFor(a, b partition) Excuse {
 			return HiddenNodes
 		case len(own) == 1 && isStarted(own[0]) && slices.ContainsFunc(other, own[0].canReach): // it joins in a moment
 			return LoneQuorum
+		case len(own) == 1 && isStarted(own[0]) && w.hadSplitBrain && !w.isNew(own): // it is restarted with a new link
+			return LoneQuorum
 		}
 	}
 	return ""
@@ -269,6 +273,7 @@ func (w *commandWatch) end(c *invocation) {
 	}
 	switch {
 	case len(losers) == 0 && !w.hasLostQuorum, hasWarned(problem.CodeQuorum), slices.ContainsFunc(c.plans, stopsCluster):
+	case w.wasReset && hasWarned(problem.CodeFence): // the loss follows from fencing that was announced
 	case isLoop:
 		w.accept(FencingLoop)
 	case w.hasLostQuorum:

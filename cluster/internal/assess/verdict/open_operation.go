@@ -18,9 +18,13 @@ import (
 // changed a lot since its plan was made.
 func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operation, undoes bool) {
 	warn := func(acts []node.Act, remedy, what string) {
-		stopping := stoppedBy(v, o.Plan(), acts)
+		stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), acts)
+		unreadable := stoppedBy(v.NodesIn(view.Unreadable), o.Plan(), acts)
 		if _, loss := quorumWithout(v, stopping); len(stopping) > 0 && loss != "" {
 			ps.Warn(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, and %s", what, problem.NamesOrCount(view.NamesOf(stopping)), loss)
+		} else if len(unreadable) > 0 {
+			ps.Warn(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, where it may have quorum",
+				what, problem.NamesOrCount(view.NamesOf(unreadable)))
 		} else if losers := losingDeviceVote(v, acts); len(losers) > 0 {
 			ps.Warn(problem.CodeQuorum, "", remedy, "%s stop corosync-qdevice on %s, where quorum depends on its vote",
 				what, problem.NamesOrCount(view.NamesOf(losers)))
@@ -39,10 +43,10 @@ func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operat
 	}
 }
 
-// stoppedBy returns the running nodes on which the acts stop corosync without counting the votes first.
-func stoppedBy(v *view.View, p *node.Plan, acts []node.Act) []*view.Node {
+// stoppedBy returns those of the nodes on which the acts stop corosync without counting the votes first.
+func stoppedBy(nodes []*view.Node, p *node.Plan, acts []node.Act) []*view.Node {
 	var stopping []*view.Node
-	for _, n := range v.NodesIn(view.Member, view.Apart) {
+	for _, n := range nodes {
 		stopsNode := func(act node.Act) bool {
 			ops := act.OpsFor(n.Name)
 			stops := op.TraitsOf(ops...).Has(op.StopsCorosync) || slices.Contains(ops, op.ResetUnit("corosync")) && !p.Seen[n.Name].Active

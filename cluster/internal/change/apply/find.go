@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/access/connect"
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/change/desired"
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
@@ -68,6 +69,9 @@ func (f *forecaster) readClusterFrom(ctx context.Context, seeds []node.PlanNode)
 			"the file describes cluster %s, but the nodes belong to cluster %s (%s)", cmp.Or(f.File.Cluster, `""`), cmp.Or(name, `""`),
 			problem.NamesOrCount(v.Names()))
 		return ps
+	}
+	if err := splitbrain.Find(v).Err(); err != nil {
+		return err
 	}
 	if !v.CheckAsked(&ps) {
 		return ps

@@ -9,7 +9,6 @@ import (
 
 	"clusterctl/cluster/internal/access/connect"
 	"clusterctl/cluster/internal/access/local"
-	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/change/desired"
 	"clusterctl/cluster/internal/change/planner"
@@ -79,9 +78,6 @@ func Forecast(ctx context.Context, seeds []node.PlanNode, r Request) (*Result, e
 	err := f.findCluster(ctx, seeds)
 	if err == nil {
 		err = context.Cause(ctx) // nodes that missed the deadline would look offline
-	}
-	if err == nil {
-		err = splitbrain.Find(f.view).Err()
 	}
 	if err == nil && f.view != nil {
 		err = f.resolveNames(ctx)

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"slices"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
@@ -32,7 +33,11 @@ func (d *deleting) maxStoppable(nodes []*view.Node) int {
 // raised at runtime apply until the first reload.
 func (d *deleting) tallyWithout(ids ...node.ID) quorum.Tally {
 	conf := d.roll.conf.Config()
+	staying := lists.Filter(d.roll.members, func(m node.Member) bool { return !slices.Contains(ids, m.ID) })
 	planned := d.roll.votesAfter(conf, d.roll.members).Without(ids...).Tally()
+	if conf.Quorum.Device != nil { // its vote may depend on how many members are left
+		planned = d.roll.votesAfter(conf, staying).Tally()
+	}
 	if now, voting := d.v.VotingNow(conf); d.roll.count == 0 && now.Expected > planned.Expected {
 		return voting.Without(ids...).Tally()
 	}

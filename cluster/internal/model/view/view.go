@@ -109,9 +109,12 @@ func FromFacts(facts []*node.Facts) *View {
 
 	id := node.NewIdentity(conf, facts)
 	read := map[int]*node.Facts{} // by the index in the nodelist
+	var removed []Node            // they still run with the cluster's old file
 	for _, f := range facts {
 		if entry := id.NodeOf(f); entry != nil {
 			read[entry.Index] = f
+		} else if f.Runtime != nil && f.Conf.IsOfCluster() && f.Conf.ParsedConfig().Totem.ClusterName == id.Conf.Totem.ClusterName {
+			removed = append(removed, Node{Name: f.Node, Facts: f})
 		}
 	}
 
@@ -129,5 +132,6 @@ func FromFacts(facts []*node.Facts) *View {
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
+	v.Nodes = append(v.Nodes, removed...)
 	return v
 }
