@@ -113,13 +113,21 @@ func diagnose(v *view.View, asked followUp) []Cause {
 	out := make([]Cause, len(d.causes))
 	for i, c := range d.causes {
 		if v.QuorumState() == view.SplitBrain { // only the admin can choose a side
-			c.fix, c.command = fix{}, ""
+			c.postponeFix()
 		}
 		out[i] = *c
 		out[i].Remedy, out[i].Command = problem.PlainText(c.remedy), problem.PlainText(c.command)
 		out[i].Evidence = append([]string{}, withoutDuplicates(c.Evidence)...)
 	}
 	return out
+}
+
+// postponeFix withholds the command of a cause during a split brain, and with it the remedy that leads up to the command.
+func (c *Cause) postponeFix() {
+	if c.command != "" {
+		c.remedy = howto.Step("End the split brain first. Then, to see how to fix this, run", problem.ToolCommand("doctor"))
+	}
+	c.fix, c.command = fix{}, ""
 }
 
 // WithCommands returns the cause with all commands in it completed.
