@@ -3,6 +3,7 @@
 package splitbrain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -77,6 +78,10 @@ func howToStopSide(v *view.View, p *view.Partition) string {
 	isUnlisted := func(n view.Node) bool { return n.Conf == nil && view.IsActive(&n) }
 	if len(guests) == 0 && slices.ContainsFunc(v.Nodes, isUnlisted) { // stop knows only the nodes of the nodelist
 		commands = onEachNode(p, "systemctl stop corosync")
+	}
+	if targets := pacemaker.FencingTargets(v, cmp.Or(pacemaker.Contact(side), p.Seen[0])); len(targets) > 0 {
+		work += ", and cannot shut down cleanly while it is trying to fence " + problem.AndList(targets)
+		commands = onEachNode(p, pacemaker.PowerOffNow)
 	}
 	return howto.Step(fmt.Sprintf("Partition %s %s. To stop it, run", where, work), commands...)
 }

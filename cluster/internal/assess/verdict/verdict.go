@@ -342,6 +342,9 @@ func (j *judge) checkPacemakerFencing(ps *problem.Problems, n *view.Node) {
 	isInOwnMaintenanceMode := j.stop.KeepsResources && j.evidence.IsDuringRun
 	if !isInOwnMaintenanceMode {
 		pacemaker.CheckStop(ps, n)
+		if j.v.QuorumState() == view.SplitBrain {
+			pacemaker.CheckStopInSplitBrain(ps, j.v, n)
+		}
 	}
 
 	isRollingRestart := j.stop.Purpose == risk.Restart && !j.stop.IsWholeCluster

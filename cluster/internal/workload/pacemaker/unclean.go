@@ -70,6 +70,30 @@ func findDueFencing(v *view.View, entry corosyncconf.Node) dueFencing {
 	return f
 }
 
+// FencingTargets returns the nodes that Pacemaker is trying to fence in the partition of n.
+func FencingTargets(v *view.View, n *view.Node) []string {
+	own := &view.View{Conf: v.Conf, Nodes: []view.Node{*n}}
+	var targets []string
+	for _, entry := range v.EffectiveConfig().Nodes {
+		if f := findDueFencing(own, entry); f.stage != fencingNotDue && f.stage != fencingAwaitsQuorum {
+			targets = append(targets, f.target)
+		}
+	}
+	return targets
+}
+
+// PowerOffNow powers a node off without waiting for its units, and so without waiting for Pacemaker.
+const PowerOffNow = "systemctl poweroff --force"
+
+// CheckStopInSplitBrain refuses to stop a DC that is trying to fence the other side. The scheduler orders the DC's
+// shutdown after all fencing, so the stop would either hang, or end with both sides down.
+func CheckStopInSplitBrain(ps *problem.Problems, v *view.View, n *view.Node) {
+	if targets := FencingTargets(v, n); len(targets) > 0 && isDC(n) {
+		ps.Add(problem.CodeFence, n.Name, howto.Step("Power off the node instead", view.CommandOnNode(n, PowerOffNow)),
+			"Pacemaker will not shut down until it has fenced %s", problem.AndList(targets))
+	}
+}
+
 // CheckJoinFencing refuses a machine that Pacemaker would fence while it joins under this entry of the nodelist.
 func CheckJoinFencing(ps *problem.Problems, v *view.View, entry corosyncconf.Node) {
 	f := findDueFencing(v, entry)
