@@ -116,7 +116,7 @@ func resourcesOn(side *view.View) []string {
 
 	state := on.Facts.Pacemaker
 	return state.IDsWhere(func(r crm.Resource) bool {
-		return slices.ContainsFunc(state.Nodes, func(n crm.Node) bool { return n.Online && r.RunsOn(n.Name) })
+		return !r.IsFenceDevice() && slices.ContainsFunc(state.Nodes, func(n crm.Node) bool { return n.Online && r.RunsOn(n.Name) })
 	})
 }
 

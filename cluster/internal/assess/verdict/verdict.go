@@ -423,6 +423,16 @@ func (j *judge) judgeResources() {
 		}
 	}
 
+	if j.v.QuorumState() == view.SplitBrain { // the forecast is that of one side, which takes the other for offline
+		for _, n := range j.nodes {
+			if ids := pacemaker.ServicesOn(n); len(ids) > 0 {
+				j.addOutage(ids, problem.CodeResource, n.Name, "",
+					"%s will stop on this node; the other side of the split brain is left as it is", problem.AndList(ids))
+			}
+		}
+		return
+	}
+
 	for _, r := range forecast.Stranded {
 		names := []string{r.Resource}
 		switch {

@@ -21,6 +21,11 @@ func resourcesOn(n *view.Node, is func(crm.Resource) bool) []string {
 	return n.Facts.Pacemaker.IDsWhere(func(r crm.Resource) bool { return r.RunsOn(name) && !r.IsFenceDevice() && is(r) })
 }
 
+// ServicesOn returns the resources that run on a node, by that node's own Pacemaker.
+func ServicesOn(n *view.Node) []string {
+	return resourcesOn(n, func(crm.Resource) bool { return true })
+}
+
 func isUnmanaged(r crm.Resource) bool { return !r.Managed }
 
 // resourceList names the first resources, and counts the others.
