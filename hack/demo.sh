@@ -1,13 +1,14 @@
 #!/bin/sh
-# The life of a cluster, in a minute on five real nodes of a lab. It is created and grows, a node is cut off and returns,
-# it shrinks, and it gets quorum back when most of it is dead. `make demo` builds what it runs.
+# The life of a cluster, in a minute on five real nodes of a lab. It is created and grows, a node is cut off, is denied its
+# own quorum and returns, the cluster shrinks, and it gets quorum back when most of it is dead. `make demo` builds what it runs.
 set -eu
 cd "$(dirname "$0")/.."
 . hack/demo-lib.sh
 
-# votes N and healthy are what status says.
+# votes N and healthy are what status says. alone NODE is what that node says.
 votes() { ctl status --connect-timeout 1s -o json | grep -q "\"total_votes\": $1,"; }
 healthy() { ctl status --connect-timeout 1s -o json >/dev/null; }
+alone() { on "$1" corosync-quorumtool -s | grep -q '^Nodes: *1$'; }
 
 heading "Start five machines, each with its own systemd, sshd, corosync and addresses"
 bin/clusterlab up --name "$lab" --nodes 5 --links 2 >/dev/null
@@ -23,7 +24,11 @@ show 0 add n4 n5
 heading "Disconnect n5 from both cluster networks; the other nodes detect the failure"
 fault cut n5 --link 0 --link 1
 await 60 votes 4
+await 60 alone n5
 show 3 status
+
+heading "Try to give n5 its own quorum; this is refused, because it would cause a split brain"
+show 1 -H n5 expected 1 --yes
 
 heading "Reconnect n5; corosync recovers automatically"
 fault heal n5 --link 0 --link 1
