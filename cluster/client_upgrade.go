@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/change/upgrade"
@@ -123,8 +124,8 @@ func (c *Client) AskToStop(ctx context.Context, seeds []node.PlanNode, s Service
 
 	var ps problem.Problems
 	chosen := planner.ChooseNodes(ServiceSpec{Nodes: s.Nodes}, &ps, t.View.inner(), "ok-to-stop")
-	if err := ps.Err(); err != nil {
-		return nil, err
+	if ps.Err() != nil {
+		return nil, append(splitbrain.Find(t.View.inner()), ps...)
 	}
 
 	options := risk.Options{Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, GuestOptions: s.GuestOptions}

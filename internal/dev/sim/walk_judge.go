@@ -208,11 +208,12 @@ func (w *commandWatch) excuseFor(a, b partition) Excuse {
 	if slices.ContainsFunc(slices.Concat(a, b), wasReset) {
 		return AfterReset
 	}
+	if !w.isNew(a) && w.wasUnlisted(a, b) || !w.isNew(b) && w.wasUnlisted(b, a) {
+		return RemovedNodes
+	}
 	for _, p := range [][2]partition{{a, b}, {b, a}} {
 		own, other := p[0], p[1]
 		switch {
-		case !w.isNew(own) && w.wasUnlisted(own, other):
-			return RemovedNodes
 		case !own.isVisible(), slices.ContainsFunc(own, isStarted) && slices.ContainsFunc(own, isHidden) && w.isNew(own):
 			return HiddenNodes
 		case len(own) == 1 && isStarted(own[0]) && slices.ContainsFunc(other, own[0].canReach): // it joins in a moment
@@ -265,6 +266,7 @@ func (w *commandWatch) end(c *invocation) {
 		}
 	}
 
+	isVisible := func(name string) bool { return !w.Machine(name).isHidden() }
 	losers := w.losers
 	for _, p := range c.plans {
 		for _, stop := range p.Stops { // the admin has asked for these nodes to go
@@ -274,6 +276,8 @@ func (w *commandWatch) end(c *invocation) {
 	switch {
 	case len(losers) == 0 && !w.hasLostQuorum, hasWarned(problem.CodeQuorum), slices.ContainsFunc(c.plans, stopsCluster):
 	case w.wasReset && hasWarned(problem.CodeFence): // the loss follows from fencing that was announced
+	case w.hadSplitBrain && !w.hasLostQuorum && hasWarned(problem.CodeSecondQuorum) && !slices.ContainsFunc(losers, isVisible):
+		w.accept(HiddenNodes)
 	case isLoop:
 		w.accept(FencingLoop)
 	case w.hasLostQuorum:

@@ -216,11 +216,16 @@ func judgeDoctor(ctx context.Context, c *invocation) error {
 
 func judgeOKToStop(ctx context.Context, c *invocation) error {
 	var reasons cluster.Problems
-	query := func() (err error) {
-		reasons, err = c.client.OKToStop(ctx, c.seeds(), c.args)
-		return err
+	var refusal error
+	query := func() error {
+		reasons, refusal = c.client.OKToStop(ctx, c.seeds(), c.args)
+		return nil
 	}
-	return c.whileSteady(query, func() {
+	_ = c.whileSteady(query, func() {
+		if !c.canRead() {
+			return
+		}
+		reasons = append(reasons, cluster.ProblemsOf(refusal)...)
 		c.judgeSplitBrain(firstCode(reasons))
 		if len(reasons) > 0 {
 			return
@@ -236,6 +241,7 @@ func judgeOKToStop(ctx context.Context, c *invocation) error {
 		}
 		c.w.forecast = &forecast{move: append(Move{"systemctl-stop"}, c.args...), command: c.kind.name, quorate: staying}
 	})
+	return refusal
 }
 
 func judgeWhatIf(ctx context.Context, c *invocation) error {

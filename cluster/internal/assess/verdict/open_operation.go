@@ -18,7 +18,8 @@ import (
 // changed a lot since its plan was made.
 func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operation, undoes bool) {
 	warn := func(acts []node.Act, remedy, what string) {
-		stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), acts)
+		unguarded := slices.DeleteFunc(slices.Clone(acts), node.Act.StopsVoters) // before the others, the executor counts the votes
+		stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), unguarded)
 		unreadable := stoppedBy(v.NodesIn(view.Unreadable), o.Plan(), acts)
 		if _, loss := quorumWithout(v, stopping); len(stopping) > 0 && loss != "" {
 			ps.Warn(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, and %s", what, problem.NamesOrCount(view.NamesOf(stopping)), loss)
@@ -31,6 +32,7 @@ func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operat
 		}
 	}
 
+	v.WarnOfRollbackReload(ps, o.Left(true))
 	if undoes {
 		warn(view.UndoActs(o.Left(true)), howto.Step("Alternatively, finish the operation", problem.ToolCommand("op", "resume", o.ID)),
 			"the rollback will")
@@ -43,14 +45,14 @@ func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operat
 	}
 }
 
-// stoppedBy returns those of the nodes on which the acts stop corosync without counting the votes first.
+// stoppedBy returns those of the nodes on which the acts stop corosync.
 func stoppedBy(nodes []*view.Node, p *node.Plan, acts []node.Act) []*view.Node {
 	var stopping []*view.Node
 	for _, n := range nodes {
 		stopsNode := func(act node.Act) bool {
 			ops := act.OpsFor(n.Name)
 			stops := op.TraitsOf(ops...).Has(op.StopsCorosync) || slices.Contains(ops, op.ResetUnit("corosync")) && !p.Seen[n.Name].Active
-			return stops && slices.Contains(act.Nodes, n.Name) && !act.StopsVoters()
+			return stops && slices.Contains(act.Nodes, n.Name)
 		}
 		if slices.ContainsFunc(acts, stopsNode) {
 			stopping = append(stopping, n)

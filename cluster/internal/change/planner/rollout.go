@@ -129,6 +129,7 @@ func (r *rollout) finishPlan() error {
 
 	v.WarnMixedVersions(p)
 	WarnOfManagedConf(p, v.Conf)
+	v.WarnOfRollbackReload(&p.Notes, p)
 
 	var ps problem.Problems
 	checkWatchdogs(&ps, v, r.conf, r.joining)
@@ -154,7 +155,7 @@ func (r *rollout) plannedTally() quorum.Tally {
 // checkFirstReload refuses a reload that the executor would refuse. It would do so only after the new file is in place, and
 // the reload of the rollback would then end a quorum that rests on lowered expected votes.
 func (r *rollout) checkFirstReload(what string, conf corosyncconf.Config) error {
-	changesMembership := func(s node.Step) bool { return s.Class != node.ClassPrepare }
+	changesMembership := func(s node.Step) bool { return s.Class != node.ClassPrepare && s.Class != node.ClassSwitch }
 	if !r.quorate || r.force || slices.ContainsFunc(r.plan.Steps, changesMembership) || len(r.members) == 0 {
 		return nil
 	}

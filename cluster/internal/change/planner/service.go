@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
 
@@ -323,6 +324,12 @@ func BeginStop(s ServiceSpec, v *view.View, purpose risk.Purpose) (*node.Plan, o
 	conf := v.EffectiveConfig()
 	p := v.NewPlan()
 	p.Notes = ps
+	if unreadable := view.NamesOf(v.NodesIn(view.Unreadable)); !s.All && !v.IsQuorate() {
+		if unsure := lists.Filter(running, func(name string) bool { return slices.Contains(unreadable, name) }); len(unsure) > 0 {
+			p.Notes.Warn(problem.CodeQuorum, "", "", "the only partition with quorum may be on %s, whose membership cannot be read",
+				problem.NamesOrCount(unsure))
+		}
+	}
 	p.Stops = []risk.Stop{stop}
 	p.Quorum.Before, _ = v.VotingNow(conf)
 	p.Quorum.Lowest = view.QuorumPoint(after)

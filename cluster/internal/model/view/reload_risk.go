@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/reload"
 	"clusterctl/quorum"
 )
 
@@ -49,6 +50,30 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 	restore := howto.Step("When the nodes are back, reset the expected votes", problem.ToolCommand("expected", fmt.Sprint(after.Expected)))
 	return problem.New(problem.Warning, problem.CodeExpected, "", advise(restore),
 		"corosync currently expects %s, but corosync.conf specifies %d; %s", problem.CountOf(now.Expected, "vote"), after.Expected, loss), true
+}
+
+// WarnOfRollbackReload warns if the rollback of a plan reloads corosync while quorum depends on lowered expected votes.
+func (v *View) WarnOfRollbackReload(ps *problem.Problems, p *node.Plan) {
+	if !v.IsQuorate() {
+		return
+	}
+
+	now := Partitions(v)[0].QuorumStatus()
+	endsQuorum := func(act node.Act) bool {
+		if act.Conf == "" || act.NeedsQuorum() { // then the executor counts the votes first
+			return false
+		}
+		if p.Blobs[act.Conf] == nil { // an open operation has not fetched its files yet; its plan expected no quorum after this reload
+			return now.Total <= p.Quorum.Before.Votes
+		}
+		conf, err := p.ConfigOf(act.Conf)
+		return err == nil && now.Expected < conf.ExpectedVotes() && !reload.Count(now, conf, false, reload.Fewest).KeepsQuorum()
+	}
+	if slices.ContainsFunc(UndoActs(p), endsQuorum) {
+		ps.Warn(problem.CodeQuorum, "",
+			howto.Step("To regain quorum after a rollback, run", problem.ToolCommand("expected", fmt.Sprint(now.Expected))),
+			"rolling back this change resets the expected votes, which causes a loss of quorum")
+	}
 }
 
 func hasArmedWatchdog(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
