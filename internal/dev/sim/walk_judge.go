@@ -204,6 +204,7 @@ func (w *commandWatch) excuseFor(a, b partition) Excuse {
 	isStarted := func(c *corosync) bool { return c.m.starts > w.history[c.m].starts }
 	wasReset := func(c *corosync) bool { return isStarted(c) && c.m.resetAt > 0 && c.m.boots > w.history[c.m].boots }
 	isHidden := func(c *corosync) bool { return c.m.isHidden() }
+	wasSeenQuorate := func(c *corosync) bool { return !isHidden(c) && !w.isNew(partition{c}) }
 
 	if slices.ContainsFunc(slices.Concat(a, b), wasReset) {
 		return AfterReset
@@ -214,7 +215,7 @@ func (w *commandWatch) excuseFor(a, b partition) Excuse {
 	for _, p := range [][2]partition{{a, b}, {b, a}} {
 		own, other := p[0], p[1]
 		switch {
-		case !own.isVisible(), slices.ContainsFunc(own, isStarted) && slices.ContainsFunc(own, isHidden) && w.isNew(own):
+		case !own.isVisible(), slices.ContainsFunc(own, isStarted) && slices.ContainsFunc(own, isHidden) && !slices.ContainsFunc(own, wasSeenQuorate):
 			return HiddenNodes
 		case len(own) == 1 && isStarted(own[0]) && slices.ContainsFunc(other, own[0].canReach): // it joins in a moment
 			return LoneQuorum
@@ -275,7 +276,7 @@ func (w *commandWatch) end(c *invocation) {
 	}
 	switch {
 	case len(losers) == 0 && !w.hasLostQuorum, hasWarned(problem.CodeQuorum), slices.ContainsFunc(c.plans, stopsCluster):
-	case w.wasReset && hasWarned(problem.CodeFence): // the loss follows from fencing that was announced
+	case w.wasReset && (hasWarned(problem.CodeFence) || len(w.secondQuorums) > 0): // the fencing was announced, or is judged above
 	case w.hadSplitBrain && !w.hasLostQuorum && hasWarned(problem.CodeSecondQuorum) && !slices.ContainsFunc(losers, isVisible):
 		w.accept(HiddenNodes)
 	case isLoop:

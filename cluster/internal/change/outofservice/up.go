@@ -123,6 +123,9 @@ func (b builder) startDevice() []node.Step {
 	}
 	start := b.unitStep(name, companion.QdeviceUnit, nodes)
 	start.Do.Want = companion.WantDevice(b.v.AsMembers(nodes), b.Purpose == risk.Start || !b.v.HasDeviceVotes())
+	if b.CommitPoint != "" { // the nodes that got the vote may need it
+		start.Undo = nil
+	}
 	return []node.Step{start}
 }
 

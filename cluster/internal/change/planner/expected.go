@@ -45,7 +45,8 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	after := voting.Tally()
 
 	gainsQuorum := after.Quorate && !status.Quorate
-	if gainsQuorum && v.IsQuorate() {
+	mayWinTie := conf.Quorum.AutoTieBreaker && !status.Quorate && status.Total == votes/2 // corosync rounds down
+	if (gainsQuorum || mayWinTie) && v.IsQuorate() {
 		return nil, refuseSecondQuorum(v, part, votes)
 	}
 

@@ -156,18 +156,19 @@ func (r *rollout) plannedTally() quorum.Tally {
 // the reload of the rollback would then end a quorum that rests on lowered expected votes.
 func (r *rollout) checkFirstReload(what string, conf corosyncconf.Config) error {
 	changesMembership := func(s node.Step) bool { return s.Class != node.ClassPrepare && s.Class != node.ClassSwitch }
-	if !r.quorate || r.force || slices.ContainsFunc(r.plan.Steps, changesMembership) || len(r.members) == 0 {
+	if !r.quorate || slices.ContainsFunc(r.plan.Steps, changesMembership) || len(r.members) == 0 {
 		return nil
 	}
 
 	var ps problem.Problems
 	now := view.Partitions(r.view)[0].QuorumStatus()
 	switch votes := reload.Count(now, conf, false, reload.Fewest); {
+	case !votes.KeepsQuorum() && r.force: // the command that has --force warns of that
 	case !votes.KeepsQuorum():
 		ps.Add(problem.CodeQuorum, "", howToRegainVotes(r.view),
 			"cannot %s: the cluster could lose quorum during the reload (%d of %d votes, %d required)",
 			cmp.Or(what, "change corosync.conf"), votes.Present, votes.Expected, votes.Needed)
-	case len(now.Members) == 1 && votes.Present < now.Quorum && votes.Present < now.Members[0].Votes:
+	case len(now.Members) == 1 && votes.Present < now.Quorum && votes.Present < now.Total:
 		r.plan.Notes.Warn(problem.CodeQuorum, "", "", "the node will lose quorum for a moment, until corosync has lowered the expected votes")
 	}
 	return ps.Err()
