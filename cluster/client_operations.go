@@ -83,6 +83,9 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 		}
 	}
 	if v != nil {
+		if err := splitbrain.CheckSplitPair(v, o.Left(true)); err != nil {
+			return err
+		}
 		verdict.WarnOfOpenOperation(&t.Plan.Notes, v, o, t.Undoes)
 	}
 

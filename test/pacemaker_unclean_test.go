@@ -32,43 +32,46 @@ func (s *site) crashCluster(name string) {
 	s.on(name, "systemctl kill -s KILL corosync pacemaker; systemctl stop pacemaker corosync; systemctl reset-failed; rm -f /run/note-*")
 }
 
-func (s *site) reinstallWithPacemaker(name string) {
+// failedNode is the node that these tests crash and bring back.
+const failedNode = "n2"
+
+func (s *site) reinstallWithPacemaker() {
 	s.t.Helper()
-	s.reinstall(name, "rm -f /var/lib/pacemaker/cib/*")
+	s.reinstall(failedNode, "rm -f /var/lib/pacemaker/cib/*")
 }
 
-// awaitFencingOf waits until Pacemaker on n1 has a DC, and says this about a node.
-func (s *site) awaitFencingOf(name string, isUnclean, isPending bool) {
+// awaitFencing waits until Pacemaker on n1 has a DC, and says this about failedNode.
+func (s *site) awaitFencing(isUnclean, isPending bool) {
 	s.t.Helper()
-	s.await("the fencing of "+name, func() bool {
+	s.await("the fencing of "+failedNode, func() bool {
 		state, err := crm.Parse([]byte(s.on("n1", "crm_mon --output-as=xml --inactive")))
 		try(s, err)
-		showsUnclean := slices.ContainsFunc(state.Nodes, func(n crm.Node) bool { return n.Name == name && n.Unclean })
+		showsUnclean := slices.ContainsFunc(state.Nodes, func(n crm.Node) bool { return n.Name == failedNode && n.Unclean })
 		showsPending := slices.ContainsFunc(state.FenceEvents, func(e crm.FenceEvent) bool {
-			return e.Target == name && e.Status == "pending"
+			return e.Target == failedNode && e.Status == "pending"
 		})
 		return state.DC == "n1" && showsUnclean == isUnclean && showsPending == isPending
 	})
 }
 
-// refusesToBeFenced checks that a command refuses a node because of its fencing, and starts nothing. It returns the message.
-func (s *site) refusesToBeFenced(verb, name string) string {
+// refusesToBeFenced checks that a command refuses failedNode because of its fencing, and starts nothing. It returns the message.
+func (s *site) refusesToBeFenced(verb string) string {
 	s.t.Helper()
 	const traces = "cat /etc/corosync/corosync.conf; systemctl is-active corosync pacemaker; true"
-	before := s.on(name, traces)
+	before := s.on(failedNode, traces)
 
-	r := s.must(cli.ExitFailed, verb, name, "--yes", "-o", "json")
+	r := s.must(cli.ExitFailed, verb, failedNode, "--yes", "-o", "json")
 	var document struct {
 		Error struct{ Problems []cli.Problem }
 	}
 	lines := strings.Split(strings.TrimSpace(r.err), "\n")
 	try(s, json.Unmarshal([]byte(lines[len(lines)-1]), &document))
-	isFencing := func(p cli.Problem) bool { return p.Code == string(problem.CodeFenced) && p.Node == name }
-	if !slices.ContainsFunc(document.Error.Problems, isFencing) || s.on(name, traces) != before {
-		s.t.Fatalf("%s %s: %v", verb, name, r)
+	isFencing := func(p cli.Problem) bool { return p.Code == string(problem.CodeFenced) && p.Node == failedNode }
+	if !slices.ContainsFunc(document.Error.Problems, isFencing) || s.on(failedNode, traces) != before {
+		s.t.Fatalf("%s %s: %v", verb, failedNode, r)
 	}
 
-	printed := s.must(cli.ExitFailed, verb, name, "--yes").err
+	printed := s.must(cli.ExitFailed, verb, failedNode, "--yes").err
 	s.t.Log(printed)
 	return printed
 }
@@ -87,12 +90,12 @@ func (s *site) followFencingRemedy(remedy, option string) {
 	s.t.Fatalf("the remedy has no %s:\n%s", option, remedy)
 }
 
-// joinsUnfenced checks that a command brings a node into the cluster, and that nothing fences the node meanwhile.
-func (s *site) joinsUnfenced(verb, name string) {
+// joinsUnfenced checks that a command brings failedNode into the cluster, and that nothing fences the node meanwhile.
+func (s *site) joinsUnfenced(verb string) {
 	s.t.Helper()
 	before := s.fenced("n1")
-	s.must(cli.ExitOK, verb, name, "--wait", "--yes")
-	if since := s.fenced("n1")[len(before):]; slices.Contains(since, name) {
+	s.must(cli.ExitOK, verb, failedNode, "--wait", "--yes")
+	if since := s.fenced("n1")[len(before):]; slices.Contains(since, failedNode) {
 		s.t.Errorf("fenced during %s: %v", verb, since)
 	}
 }
@@ -105,40 +108,40 @@ func TestNodeAnUncleanNodeReturnsOnlyAfterItsFencing(t *testing.T) {
 		s.on("n1", "stonith_admin --cleanup --history n2; touch /run/fail-fence")
 		s.crashCluster("n2")
 		s.await("the fencing fails", func() bool { return strings.Contains(s.on("n1", "crm_mon --output-as=xml"), `status="failed"`) })
-		s.awaitFencingOf("n2", true, false)
+		s.awaitFencing(true, false)
 	}
 
 	t.Log("the fencing is pending")
 	s.on("n1", "touch /run/hang-fence")
 	s.crashCluster("n2")
-	s.awaitFencingOf("n2", true, true)
-	s.refusesToBeFenced("start", "n2")
-	s.reinstallWithPacemaker("n2")
-	s.refusesToBeFenced("add", "n2")
+	s.awaitFencing(true, true)
+	s.refusesToBeFenced("start")
+	s.reinstallWithPacemaker()
+	s.refusesToBeFenced("add")
 	s.on("n1", "rm /run/hang-fence")
-	s.awaitFencingOf("n2", false, false)
-	s.joinsUnfenced("add", "n2")
+	s.awaitFencing(false, false)
+	s.joinsUnfenced("add")
 
 	t.Log("the fencing has failed, and the admin confirms it")
 	failFencing()
-	s.reinstallWithPacemaker("n2")
-	s.followFencingRemedy(s.refusesToBeFenced("add", "n2"), "--confirm")
+	s.reinstallWithPacemaker()
+	s.followFencingRemedy(s.refusesToBeFenced("add"), "--confirm")
 	s.on("n1", "rm /run/fail-fence")
-	s.joinsUnfenced("add", "n2")
+	s.joinsUnfenced("add")
 
 	t.Log("the fencing has failed, and the admin repairs the device")
 	failFencing()
-	s.reinstallWithPacemaker("n2")
-	remedy := s.refusesToBeFenced("add", "n2")
+	s.reinstallWithPacemaker()
+	remedy := s.refusesToBeFenced("add")
 	s.on("n1", "rm /run/fail-fence")
 	s.followFencingRemedy(remedy, "--reboot")
-	s.joinsUnfenced("add", "n2")
+	s.joinsUnfenced("add")
 
 	t.Log("the device stays broken, and the node itself returns")
 	failFencing()
 	s.mentions(s.must(cli.ExitOK, "start", "n2", "--dry-run"), "stonith_admin --confirm n2")
-	s.joinsUnfenced("start", "n2")
-	s.awaitFencingOf("n2", false, false)
+	s.joinsUnfenced("start")
+	s.awaitFencing(false, false)
 }
 
 // Without quorum nothing is fenced yet. The new machine's vote would change that.
@@ -149,9 +152,9 @@ func TestNodeAnUncleanNodeIsReplacedWithoutQuorum(t *testing.T) {
 	s := uncleanSite(t, 3)
 	s.must(cli.ExitOK, "stop", "n3", "--yes")
 	s.crashCluster("n2")
-	s.awaitFencingOf("n2", true, false)
-	s.reinstallWithPacemaker("n2")
+	s.awaitFencing(true, false)
+	s.reinstallWithPacemaker()
 
-	s.followFencingRemedy(s.refusesToBeFenced("add", "n2"), "--confirm")
-	s.joinsUnfenced("add", "n2")
+	s.followFencingRemedy(s.refusesToBeFenced("add"), "--confirm")
+	s.joinsUnfenced("add")
 }

@@ -73,14 +73,14 @@ func (w *quorumWatch) check() (allowed []secondQuorum) {
 	return allowed
 }
 
-// checkKeptQuorum fails the test if a node was without quorum at any moment of the watch.
-func (w *quorumWatch) checkKeptQuorum(node string) {
+// checkN1KeptQuorum fails the test if n1 was without quorum at any moment of the watch.
+func (w *quorumWatch) checkN1KeptQuorum() {
 	w.s.t.Helper()
-	changes := w.changesOn(node)
+	changes := w.changesOn("n1")
 	for i, c := range changes {
 		isOver := i+1 < len(changes) && changes[i+1].at.Before(w.since)
 		if !isOver && c.members == nil {
-			w.s.t.Errorf("%s had no quorum from %s", node, c.at.Format(time.StampMicro))
+			w.s.t.Errorf("n1 had no quorum from %s", c.at.Format(time.StampMicro))
 		}
 	}
 }

@@ -228,7 +228,7 @@ func TestNodeSplitBrain(t *testing.T) {
 		s.splitOff("n3")
 		s.plansWarning(problem.CodePartition, "n3", "restart", "n3")
 		s.shows(cli.ExitOK, "restart", "n3", "--yes")
-		w.checkKeptQuorum("n1")
+		w.checkN1KeptQuorum()
 	})
 
 	s.watchedPart("a split brain comes first, and the smaller side is stopped", func(s *site, w *quorumWatch) {
@@ -238,7 +238,7 @@ func TestNodeSplitBrain(t *testing.T) {
 
 		s.typesAdvice(s.adviceFor("n3").Commands)
 		s.hasQuorumOn("n1", "n2")
-		w.checkKeptQuorum("n1")
+		w.checkN1KeptQuorum()
 		if forced := w.check(); len(forced) != 2 {
 			s.t.Errorf("the watch must see n3 beside n1 and beside n2: %v", forced)
 		}
@@ -272,13 +272,13 @@ func TestNodeStartBesideForcedQuorum(t *testing.T) {
 	const logLine = "[QUORUM]"
 
 	s.watchedPart("both join", func(s *site, _ *quorumWatch) {
-		defer leaveN1(s).checkKeptQuorum("n1")
+		defer leaveN1(s).checkN1KeptQuorum()
 		s.shows(cli.ExitOK, "start", "n2", "n3")
 		s.healthy()
 	})
 
 	s.watchedPart("n1 is cut off", func(s *site, _ *quorumWatch) {
-		defer leaveN1(s).checkKeptQuorum("n1")
+		defer leaveN1(s).checkN1KeptQuorum()
 		s.cutOff("n1")
 		r := s.shows(cli.ExitFailed, "start", "n2", "n3")
 		s.hasQuorumOn("n1")
@@ -289,7 +289,7 @@ func TestNodeStartBesideForcedQuorum(t *testing.T) {
 	})
 
 	s.watchedPart("n2 joins, and n3 is cut off", func(s *site, _ *quorumWatch) {
-		defer leaveN1(s).checkKeptQuorum("n1")
+		defer leaveN1(s).checkN1KeptQuorum()
 		s.cutOff("n3")
 		r := s.ctl("start", "n2", "n3", "-v")
 		s.t.Log(r)

@@ -120,7 +120,7 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 	var watch *commandWatch
 	var hasSplitBrain bool
 	w.withLock(func() {
-		watch = w.beginWatch()
+		watch = w.beginWatch(c.host)
 		hasSplitBrain = c.canRead() && len(c.visibleQuorums()) > 1 && !watch.isRestless
 	})
 	err := c.run(ctx)

@@ -105,6 +105,7 @@ func wasJustReset(m *Machine) bool { return m.resetAt > 0 && m.w.now-m.resetAt <
 // commandWatch looks at the world after each event, from the start of a command until the cluster has settled.
 type commandWatch struct {
 	*walker
+	host       string
 	before     map[string]string // see readState
 	history    map[*Machine]history
 	isRestless bool // a machine was reset shortly before the command
@@ -126,13 +127,13 @@ type secondQuorum struct {
 	excuse Excuse // "": clusterctl could have avoided it
 }
 
-func (w *walker) beginWatch() *commandWatch {
+func (w *walker) beginWatch(host string) *commandWatch {
 	w.o.Commands++
 	if w.isBroken() {
 		w.o.BrokenCommands++
 	}
 
-	watch := &commandWatch{walker: w, before: w.readState(), history: map[*Machine]history{}}
+	watch := &commandWatch{walker: w, host: host, before: w.readState(), history: map[*Machine]history{}}
 	watch.quorate, watch.rivals = map[*corosync]bool{}, map[[2]*Machine]bool{}
 	for _, m := range w.all {
 		watch.history[m] = m.history()
@@ -209,7 +210,8 @@ func (w *commandWatch) excuseFor(a, b partition) Excuse {
 	if slices.ContainsFunc(slices.Concat(a, b), wasReset) {
 		return AfterReset
 	}
-	if !w.isNew(a) && w.wasUnlisted(a, b) || !w.isNew(b) && w.wasUnlisted(b, a) {
+	isBystander := func(p partition) bool { return !w.isNew(p) || !slices.Contains(p.names(), w.host) }
+	if isBystander(a) && w.wasUnlisted(a, b) || isBystander(b) && w.wasUnlisted(b, a) {
 		return RemovedNodes
 	}
 	for _, p := range [][2]partition{{a, b}, {b, a}} {
@@ -258,6 +260,8 @@ func (w *commandWatch) end(c *invocation) {
 			w.accept(FencingLoop)
 		case second.excuse == RemovedNodes: // it was delnode that warned
 			w.accept(RemovedNodes)
+		case second.excuse == AfterReset && w.hadSplitBrain && hasWarned(problem.CodeFence): // it was only interrupted by the reset
+			w.accept(AfterReset)
 		case second.excuse == "":
 			w.breaks(SecondQuorum, "%s", second.detail)
 		case !hasWarned(problem.CodeSecondQuorum):

@@ -61,7 +61,7 @@ func (c *invocation) isKnownTo(m *Machine) bool {
 // visibleQuorums returns the quorate partitions of which the command can ask a member.
 func (c *invocation) visibleQuorums() []partition {
 	return lists.Filter(c.w.quoratePartitions(), func(p partition) bool {
-		return partition(lists.Filter(p, func(member *corosync) bool { return c.isKnownTo(member.m) })).isVisible()
+		return lists.Filter(p, func(member *corosync) bool { return c.isKnownTo(member.m) }).isVisible()
 	})
 }
 

@@ -30,6 +30,7 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, acts []node.Act,
 	}
 	c.checkLoneStarts(ctx, nodes)
 	c.warnOfUnknownNodes()
+	c.warnOfLoneRollback()
 	return c.found
 }
 
@@ -148,13 +149,30 @@ func (c *planCheck) checkLoneStarts(ctx context.Context, nodes map[string]node.N
 		return
 	}
 
-	remedy := "Make sure that the cluster network is working."
-	if c.ballot.conf.Quorum.TwoNode {
-		remedy = howto.Step("To prevent this, enable wait_for_all", problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart"))
-	}
-	c.found.Warn(problem.CodeSecondQuorum, "", remedy,
+	c.found.Warn(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
 		"when corosync starts on %s, it has quorum before it has joined another node, "+
 			"which causes a split brain if the cluster network is down", problem.AndList(lone))
+}
+
+// warnOfLoneRollback warns if only the rollback of a plan starts a node that has quorum by itself.
+func (c *planCheck) warnOfLoneRollback() {
+	isRestarted := func(n *view.Node) bool {
+		starts := func(act node.Act) bool { return slices.Contains(act.Nodes, n.Name) && c.startsCorosync(act, n.Name) }
+		return c.ballot.hasQuorumAlone(n.Conf.ID) && c.stopsCorosync(n.Name) && slices.ContainsFunc(view.UndoActs(c.plan), starts)
+	}
+	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart), isRestarted))
+	if len(lone) > 0 && c.ballot.conf.Quorum.TwoNode && !c.found.HasCode(problem.CodeSecondQuorum, "") {
+		c.found.Warn(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
+			"if this command is rolled back, corosync starts again on %s, and has quorum before it has joined the other node",
+			problem.AndList(lone))
+	}
+}
+
+func (c *planCheck) howToAvoidLoneQuorum() string {
+	if c.ballot.conf.Quorum.TwoNode {
+		return howto.Step("To prevent this, enable wait_for_all", problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart"))
+	}
+	return "Make sure that the cluster network is working."
 }
 
 // rivalOf returns a node that may have quorum without n while n starts, or nil.

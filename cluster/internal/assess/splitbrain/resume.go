@@ -47,3 +47,23 @@ func CheckResume(v *view.View, left *node.Plan, id string) error {
 		problem.NamesOrCount(rivals))
 	return ps
 }
+
+// CheckSplitPair refuses to end an open operation on two nodes that have lost contact, if its rollback would restore two_node.
+// Both would then have quorum. A resume ends in the same rollback, because the nodes cannot meet.
+func CheckSplitPair(v *view.View, undo *node.Plan) error {
+	before := undo.Quorum.Before
+	wasPair := before.Votes == 2 && (before.Quorum == 1 || v.EffectiveConfig().Quorum.TwoNode)
+	reloads := slices.ContainsFunc(view.UndoActs(undo), func(act node.Act) bool { return act.Conf != "" && len(act.Nodes) > 1 })
+	parts := view.Partitions(v)
+	if !wasPair || !reloads || len(parts) < 2 || v.QuorumState() == view.SplitBrain {
+		return nil
+	}
+
+	outside := parts[1].Seen[0]
+	var ps problem.Problems
+	ps.Add(problem.CodeSecondQuorum, "",
+		howto.Join("Reconnect the nodes first.",
+			howto.Step("Alternatively, stop corosync on "+outside.Name, view.CommandOnNode(outside, "systemctl stop corosync"))),
+		"the nodes have lost contact, and a rollback would cause a split brain by restoring two_node")
+	return ps
+}

@@ -15,7 +15,6 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/howto"
 )
@@ -27,10 +26,10 @@ type site struct {
 	warnings clustertest.Warnings
 }
 
-// onCluster runs a test on a healthy cluster. edit may change its corosync.conf.
-func onCluster(t *testing.T, nodes int, edit func(*corosyncconf.File) error, test func(*testing.T, *site)) {
+// onCluster runs a test on a healthy cluster.
+func onCluster(t *testing.T, nodes int, test func(*testing.T, *site)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{World: clustertest.Running(t, nodes, nodes+1, edit)}
+		s := &site{World: clustertest.Running(t, nodes, nodes+1, nil)}
 		s.Trouble = nil
 		s.client = &cluster.Client{Connector: &cluster.Connector{Connect: s.Admin.Connect}, Report: &s.warnings}
 		test(t, s)
@@ -106,7 +105,7 @@ func wantFirst(t *testing.T, err error, code problem.Code) []string {
 }
 
 func TestExpectedIsRefusedBesideAQuoratePartition(t *testing.T) {
-	onCluster(t, 3, nil, func(t *testing.T, s *site) {
+	onCluster(t, 3, func(t *testing.T, s *site) {
 		s.cutOff("n3")
 		_, err := s.client.Expected(t.Context(), seed("n3"), 1)
 		commands := wantFirst(t, err, problem.CodeSecondQuorum)
@@ -128,7 +127,7 @@ func TestExpectedIsRefusedBesideAQuoratePartition(t *testing.T) {
 }
 
 func TestOnlyOneHalfOfAnEvenSplitGetsQuorum(t *testing.T) {
-	onCluster(t, 4, nil, func(t *testing.T, s *site) {
+	onCluster(t, 4, func(t *testing.T, s *site) {
 		s.cutOff("n3", "n4")
 		task, err := s.client.Expected(t.Context(), seed("n3"), 2)
 		if err != nil || !task.Plan.Notes.HasCode(problem.CodeSecondQuorum, "") {
@@ -151,7 +150,7 @@ func TestNodesStartInTurnBesideAForcedQuorum(t *testing.T) {
 		"the last node is cut off":   {cut: []string{"n3"}, quorate: []string{"n1", "n2"}, fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			onCluster(t, 3, nil, func(t *testing.T, s *site) {
+			onCluster(t, 3, func(t *testing.T, s *site) {
 				s.stopByHand("n2", "n3")
 				s.force(t, "n1", 1)
 				s.cutOff(tt.cut...)
@@ -170,7 +169,7 @@ func TestNodesStartInTurnBesideAForcedQuorum(t *testing.T) {
 }
 
 func TestAColdStartStartsAllNodesAtOnce(t *testing.T) {
-	onCluster(t, 3, nil, func(t *testing.T, s *site) {
+	onCluster(t, 3, func(t *testing.T, s *site) {
 		s.stopByHand("n1", "n2", "n3")
 		task, err := s.client.Start(t.Context(), seed("n1"), cluster.ServiceSpec{All: true})
 		if err != nil || len(task.Plan.Steps[0].Do.Nodes) != 3 || len(task.Plan.Notes) > 0 {
@@ -180,7 +179,7 @@ func TestAColdStartStartsAllNodesAtOnce(t *testing.T) {
 }
 
 func TestStartIsRefusedIfTheNodeCouldCompleteAnotherPartition(t *testing.T) {
-	onCluster(t, 3, nil, func(t *testing.T, s *site) {
+	onCluster(t, 3, func(t *testing.T, s *site) {
 		s.cutOff("n1")
 		s.stopByHand("n3")
 		s.force(t, "n1", 1)
@@ -194,7 +193,7 @@ func TestStartIsRefusedIfTheNodeCouldCompleteAnotherPartition(t *testing.T) {
 }
 
 func TestAStartWarnsOfNodesThatMayHaveQuorum(t *testing.T) {
-	onCluster(t, 3, nil, func(t *testing.T, s *site) {
+	onCluster(t, 3, func(t *testing.T, s *site) {
 		s.stopByHand("n2", "n3")
 		s.Machine("n1").Deaf = true
 		task, err := s.client.Start(t.Context(), seed("n2"), named("n2", "n3"))
@@ -205,7 +204,7 @@ func TestAStartWarnsOfNodesThatMayHaveQuorum(t *testing.T) {
 }
 
 func TestRestartSaysThatACutOffNodeStaysOut(t *testing.T) {
-	onCluster(t, 3, nil, func(t *testing.T, s *site) {
+	onCluster(t, 3, func(t *testing.T, s *site) {
 		s.cutOff("n3")
 		task, err := s.client.Restart(t.Context(), seed("n1"), named("n3"))
 		if err != nil || !task.Plan.Notes.HasCode(problem.CodePartition, "n3") {
@@ -217,7 +216,7 @@ func TestRestartSaysThatACutOffNodeStaysOut(t *testing.T) {
 
 // inSplitBrain runs a test on three nodes, of which n3 has its own quorum.
 func inSplitBrain(t *testing.T, test func(*testing.T, *site)) {
-	onCluster(t, 3, nil, func(t *testing.T, s *site) {
+	onCluster(t, 3, func(t *testing.T, s *site) {
 		s.cutOff("n3")
 		s.force(t, "n3", 1)
 		s.wantQuorate(t, "n1", "n2", "n3")
@@ -374,7 +373,7 @@ func TestTheReportShowsWhatRunsOnEachSide(t *testing.T) {
 
 // Nodes answer at different moments, so one may still report the membership from before a node left.
 func TestAChangingMembershipIsNoSplitBrain(t *testing.T) {
-	onCluster(t, 3, nil, func(t *testing.T, s *site) {
+	onCluster(t, 3, func(t *testing.T, s *site) {
 		early := s.Machine("n1").Runtime()
 		s.cutOff("n1")
 		v := s.view(t)
@@ -386,7 +385,7 @@ func TestAChangingMembershipIsNoSplitBrain(t *testing.T) {
 }
 
 func TestDelnodeDoesNotTakeANodeThatRefusesTheLoginForDead(t *testing.T) {
-	onCluster(t, 3, nil, func(t *testing.T, s *site) {
+	onCluster(t, 3, func(t *testing.T, s *site) {
 		s.cutOff("n3")
 		s.client.Connector.Connect = func(ctx context.Context, n node.PlanNode) (node.Node, error) {
 			if n.Name == "n3" {

@@ -39,13 +39,7 @@ func partitionWithout(v *view.View, p *view.Partition, nodes []*view.Node) (afte
 	}
 	unreachableIDs, unreachableNames := unreachableMembers(v, p)
 
-	// After partitions have merged, their members may disagree on the votes that quorum requires.
-	runtime := p.Seen[0].Facts.Runtime
-	for _, n := range lists.Without(p.Seen, nodes) {
-		if own := n.Facts.Runtime; own.Quorum.Quorate && own.Quorum.Quorum > runtime.Quorum.Quorum {
-			runtime = own
-		}
-	}
+	runtime := p.StrictestRuntime()
 	after = runtime.QuorumWithout(stopped...)
 	worstCase := runtime.QuorumWithout(append(unreachableIDs, stopped...)...)
 

@@ -33,7 +33,7 @@ func newCluster(v *view.View) *cluster {
 	c := &cluster{
 		v:       v,
 		conf:    v.EffectiveConfig(),
-		runtime: main.Seen[0].Facts.Runtime,
+		runtime: main.StrictestRuntime(),
 		down:    map[*view.Node]map[*view.Node]linkSet{},
 	}
 

@@ -324,11 +324,8 @@ func BeginStop(s ServiceSpec, v *view.View, purpose risk.Purpose) (*node.Plan, o
 	conf := v.EffectiveConfig()
 	p := v.NewPlan()
 	p.Notes = ps
-	if unreadable := view.NamesOf(v.NodesIn(view.Unreadable)); !s.All && !v.IsQuorate() {
-		if unsure := lists.Filter(running, func(name string) bool { return slices.Contains(unreadable, name) }); len(unsure) > 0 {
-			p.Notes.Warn(problem.CodeQuorum, "", "", "the only partition with quorum may be on %s, whose membership cannot be read",
-				problem.NamesOrCount(unsure))
-		}
+	if !s.All {
+		warnOfUnreadQuorum(&p.Notes, v, running)
 	}
 	p.Stops = []risk.Stop{stop}
 	p.Quorum.Before, _ = v.VotingNow(conf)
@@ -342,4 +339,19 @@ func BeginStop(s ServiceSpec, v *view.View, purpose risk.Purpose) (*node.Plan, o
 		Deadline: view.FormTime(len(conf.Nodes)),
 	}
 	return p, outofservice.Request{Stop: stop, Gone: gone}, nil
+}
+
+// warnOfUnreadQuorum warns if no known node has quorum, but one that stops, or one of its fellow members, may have it.
+func warnOfUnreadQuorum(ps *problem.Problems, v *view.View, stopping []string) {
+	mayLoseQuorum := func(n *view.Node) bool {
+		p := v.PartitionOf(n)
+		if p == nil {
+			return slices.Contains(stopping, n.Name)
+		}
+		return !n.IsRead() && slices.ContainsFunc(v.NamesIn(p), func(name string) bool { return slices.Contains(stopping, name) })
+	}
+	if unsure := lists.Filter(v.NodesIn(view.Member, view.Apart, view.Unreadable), mayLoseQuorum); len(unsure) > 0 && !v.IsQuorate() {
+		ps.Warn(problem.CodeQuorum, "", "", "cannot tell whether this stop takes quorum away from %s, whose state cannot be read",
+			problem.NamesOrCount(view.NamesOf(unsure)))
+	}
 }

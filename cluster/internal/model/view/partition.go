@@ -59,6 +59,18 @@ func (p *Partition) QuorumStatus() quorum.Status {
 	return p.Seen[max(i, 0)].Facts.Runtime.Quorum
 }
 
+// StrictestRuntime returns the runtime of the quorate member that requires the most votes, and so is the first to lose quorum.
+// After partitions have merged, their members may disagree on that.
+func (p *Partition) StrictestRuntime() *node.Runtime {
+	strictest := p.Seen[0].Facts.Runtime
+	for _, n := range p.Seen {
+		if rt := n.Facts.Runtime; rt.Quorum.Quorate && (!strictest.Quorum.Quorate || rt.Quorum.Quorum > strictest.Quorum.Quorum) {
+			strictest = rt
+		}
+	}
+	return strictest
+}
+
 // IsQuorate reports whether the partition has quorum.
 func (p *Partition) IsQuorate() bool { return p.QuorumStatus().Quorate }
 

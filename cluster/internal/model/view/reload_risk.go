@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/op"
 	"clusterctl/internal/reload"
 	"clusterctl/quorum"
 )
@@ -59,12 +60,14 @@ func (v *View) WarnOfRollbackReload(ps *problem.Problems, p *node.Plan) {
 	}
 
 	now := Partitions(v)[0].QuorumStatus()
+	_, isLowered := v.ReloadRisk()
 	endsQuorum := func(act node.Act) bool {
-		if act.Conf == "" || act.NeedsQuorum() { // then the executor counts the votes first
+		switch {
+		case len(p.Blobs) == 0: // an open operation has not fetched its files yet
+			isUnguarded := act.Conf != "" && !act.NeedsQuorum()
+			return isLowered && op.TraitsOf(act.Ops...).Has(op.SpreadsConf) || isUnguarded && now.Total <= p.Quorum.Before.Votes
+		case act.Conf == "", act.NeedsQuorum(): // for the latter, the executor counts the votes first
 			return false
-		}
-		if p.Blobs[act.Conf] == nil { // an open operation has not fetched its files yet; its plan expected no quorum after this reload
-			return now.Total <= p.Quorum.Before.Votes
 		}
 		conf, err := p.ConfigOf(act.Conf)
 		return err == nil && now.Expected < conf.ExpectedVotes() && !reload.Count(now, conf, false, reload.Fewest).KeepsQuorum()
