@@ -33,8 +33,8 @@ nft add rule inet cut in iif link0 drop`
 	s.says(s.must(cli.ExitPartial, append([]string{"upgrade", "n2"}, quickTurns...)...), "is paused")
 	undo := s.ctl("op", "undo", "--yes")
 	checkStopped()
-	s.says(undo, "pacemaker is no longer running", "clusterctl start n2")
-	s.says(s.must(cli.ExitFailed, "start", "n2"), "could fence the other nodes", "cannot see n1")
+	s.says(undo, "could fence the other nodes", "cannot see n1", "pacemaker is no longer running", "clusterctl start n2")
+	s.says(s.must(cli.ExitFailed, "start", "n2"), "split brain")
 	checkStopped()
 
 	s.on("n2", "nft delete table inet cut")

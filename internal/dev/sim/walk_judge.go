@@ -272,7 +272,8 @@ func (w *commandWatch) end(c *invocation) {
 	}
 
 	isVisible := func(name string) bool { return !w.Machine(name).isHidden() }
-	losers := w.losers
+	isInCluster := func(name string) bool { return w.Machine(name).File(cluster.ConfPath) != "" }
+	losers := lists.Filter(w.losers, isInCluster) // the rollback of an add takes the new node out again
 	for _, p := range c.plans {
 		for _, stop := range p.Stops { // the admin has asked for these nodes to go
 			losers = lists.Without(losers, stop.Nodes)

@@ -158,9 +158,10 @@ func (c *planCheck) checkLoneStarts(ctx context.Context, nodes map[string]node.N
 func (c *planCheck) warnOfLoneRollback() {
 	isRestarted := func(n *view.Node) bool {
 		starts := func(act node.Act) bool { return slices.Contains(act.Nodes, n.Name) && c.startsCorosync(act, n.Name) }
-		return c.ballot.hasQuorumAlone(n.Conf.ID) && c.stopsCorosync(n.Name) && slices.ContainsFunc(view.UndoActs(c.plan), starts)
+		isDown := c.stopsCorosync(n.Name) || c.v.StateOf(n) == view.Stopped
+		return isDown && c.ballot.hasQuorumAlone(n.Conf.ID) && slices.ContainsFunc(view.UndoActs(c.plan), starts)
 	}
-	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart), isRestarted))
+	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Stopped), isRestarted))
 	if len(lone) > 0 && c.ballot.conf.Quorum.TwoNode && !c.found.HasCode(problem.CodeSecondQuorum, "") {
 		c.found.Warn(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
 			"if this command is rolled back, corosync starts again on %s, and has quorum before it has joined the other node",
@@ -197,7 +198,9 @@ func (c *planCheck) warnOfUnknownNodes() {
 	unknown := view.NamesOf(c.v.NodesIn(view.Unreadable, view.Unreachable))
 	hasWarned := slices.Concat(c.plan.Notes, c.found).HasCode(problem.CodeSecondQuorum, "")
 	mayJoinUnknownNodes := c.addsVotes && c.v.IsQuorate()
-	if len(unknown) == 0 || hasWarned || !mayJoinUnknownNodes && !c.createsQuorum() && !c.removesDevice() {
+	lowersBesideLiveNodes := c.plan.Quorum.After.Expected < c.plan.Quorum.Before.Expected && len(c.v.NodesIn(view.Unreadable)) > 0
+	isRisky := mayJoinUnknownNodes || lowersBesideLiveNodes || c.createsQuorum() || c.removesDevice()
+	if len(unknown) == 0 || hasWarned || !isRisky {
 		return
 	}
 

@@ -11,8 +11,8 @@ import (
 	"clusterctl/internal/op"
 )
 
-// CheckResume refuses to lower the expected votes with the remaining steps of an open operation if another partition has
-// quorum by now, or if a node that was down when the plan was made is running in one.
+// CheckResume checks the remaining steps of an open operation that lowers the expected votes. It refuses them if another
+// partition has quorum by now, or contains a node that was down when the plan was made.
 func CheckResume(v *view.View, left *node.Plan, id string) error {
 	if left.Quorum.After.Expected >= left.Quorum.Before.Expected {
 		return nil

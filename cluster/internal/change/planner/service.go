@@ -341,16 +341,17 @@ func BeginStop(s ServiceSpec, v *view.View, purpose risk.Purpose) (*node.Plan, o
 	return p, outofservice.Request{Stop: stop, Gone: gone}, nil
 }
 
-// warnOfUnreadQuorum warns if no known node has quorum, but one that stops, or one of its fellow members, may have it.
+// warnOfUnreadQuorum warns if a stop affects nodes that may have quorum outside the known quorate partitions.
 func warnOfUnreadQuorum(ps *problem.Problems, v *view.View, stopping []string) {
 	mayLoseQuorum := func(n *view.Node) bool {
 		p := v.PartitionOf(n)
 		if p == nil {
 			return slices.Contains(stopping, n.Name)
 		}
-		return !n.IsRead() && slices.ContainsFunc(v.NamesIn(p), func(name string) bool { return slices.Contains(stopping, name) })
+		isAffected := slices.ContainsFunc(v.NamesIn(p), func(name string) bool { return slices.Contains(stopping, name) })
+		return isAffected && !p.IsQuorate() && !slices.Contains(p.Seen, n)
 	}
-	if unsure := lists.Filter(v.NodesIn(view.Member, view.Apart, view.Unreadable), mayLoseQuorum); len(unsure) > 0 && !v.IsQuorate() {
+	if unsure := lists.Filter(v.NodesIn(view.Member, view.Apart, view.Unreadable), mayLoseQuorum); len(unsure) > 0 {
 		ps.Warn(problem.CodeQuorum, "", "", "cannot tell whether this stop takes quorum away from %s, whose state cannot be read",
 			problem.NamesOrCount(view.NamesOf(unsure)))
 	}
