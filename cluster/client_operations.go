@@ -77,13 +77,8 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 	if err := t.checkSecondQuorum(ctx, v, nodes); err != nil {
 		return err
 	}
-	if v != nil && !t.Undoes {
-		if err := splitbrain.CheckResume(v, t.Plan, o.ID); err != nil {
-			return err
-		}
-	}
 	if v != nil {
-		if err := splitbrain.CheckSplitPair(v, o.Left(true)); err != nil {
+		if err := checkOpenOperation(ctx, t, v, nodes); err != nil {
 			return err
 		}
 		verdict.WarnOfOpenOperation(&t.Plan.Notes, v, o, t.Undoes)
@@ -106,6 +101,18 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 		c.listLeftovers(ctx, o.Plan(), nodes)
 	}
 	return err
+}
+
+// checkOpenOperation refuses to end an operation if that could cause a split brain, now that the cluster has changed.
+func checkOpenOperation(ctx context.Context, t *Task, v *view.View, nodes map[string]node.Node) error {
+	rollback := t.Operation.Left(true)
+	if err := splitbrain.CheckSplitPair(v, rollback); err != nil || t.Undoes {
+		return err
+	}
+	if err := splitbrain.CheckResume(v, t.Plan, t.Operation.ID); err != nil || t.Plan.Pauses || len(t.Plan.Steps) == 0 {
+		return err
+	}
+	return splitbrain.CheckPlan(ctx, v, rollback, view.UndoActs(rollback), nodes).Err() // a step may fail
 }
 
 // findOperations is Connector.FindOperations with progress and warnings. The caller closes the nodes.

@@ -12,7 +12,7 @@ import (
 )
 
 // CheckResume checks the remaining steps of an open operation that lowers the expected votes. It refuses them if another
-// partition has quorum by now, or contains a node that was down when the plan was made.
+// partition has quorum by now, or if a node has returned that was down when the plan was made.
 func CheckResume(v *view.View, left *node.Plan, id string) error {
 	if left.Quorum.After.Expected >= left.Quorum.Before.Expected {
 		return nil
@@ -26,15 +26,13 @@ func CheckResume(v *view.View, left *node.Plan, id string) error {
 	}
 
 	isLowering := func(n *view.Node) bool { return slices.Contains(lowering, n.Name) }
-	var rivals []string
-	for _, p := range view.Partitions(v) {
-		if !slices.ContainsFunc(p.Seen, isLowering) {
-			hasReturned := func(n *view.Node) bool { return !left.Seen[n.Name].Active }
-			if p.IsQuorate() || slices.ContainsFunc(p.Seen, hasReturned) {
-				rivals = append(rivals, v.NamesIn(p)...)
-			}
-		}
+	isUnforeseen := func(n *view.Node) bool {
+		p := v.PartitionOf(n)
+		hasOtherQuorum := p.IsQuorate() && !slices.ContainsFunc(p.Seen, isLowering)
+		hasReturned := n.IsRead() && !left.Seen[n.Name].Active
+		return hasOtherQuorum || hasReturned && !isLowering(n)
 	}
+	rivals := view.NamesOf(lists.Filter(v.NodesIn(view.Member, view.Apart), isUnforeseen))
 	if len(lowering) == 0 || len(rivals) == 0 {
 		return nil
 	}
@@ -42,8 +40,8 @@ func CheckResume(v *view.View, left *node.Plan, id string) error {
 	var ps problem.Problems
 	ps.Add(problem.CodeSecondQuorum, "",
 		howto.Join(howto.Step("Roll back the operation instead", problem.ToolCommand("op", "undo", id)),
-			"Alternatively, reconnect those nodes or power them off, and run this command again."),
-		"lowering the expected votes now could cause a split brain: corosync is running in a separate partition on %s",
+			"Alternatively, power those nodes off, and run this command again."),
+		"lowering the expected votes now could cause a split brain: the plan assumes that corosync is not running on %s",
 		problem.NamesOrCount(rivals))
 	return ps
 }

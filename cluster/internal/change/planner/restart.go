@@ -43,6 +43,7 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 
 	CheckRestartable(&ps, v, chosen)
 	checkRestartApart(&ps, v, chosen)
+	warnOfUnreadQuorum(&ps, v, view.NamesOf(chosen))
 	p := v.NewPlan()
 	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	turn := outofservice.Request{Stop: s.stopOf(risk.Restart, nil)}

@@ -161,15 +161,16 @@ func (r *rollout) checkFirstReload(what string, conf corosyncconf.Config) error 
 	}
 
 	var ps problem.Problems
-	now := view.Partitions(r.view)[0].QuorumStatus()
+	main := view.Partitions(r.view)[0]
+	now := main.QuorumStatus()
 	switch votes := reload.Count(now, conf, false, reload.Fewest); {
 	case !votes.KeepsQuorum() && r.force: // the command that has --force warns of that
 	case !votes.KeepsQuorum():
 		ps.Add(problem.CodeQuorum, "", howToRegainVotes(r.view),
 			"cannot %s: the cluster could lose quorum during the reload (%d of %d votes, %d required)",
 			cmp.Or(what, "change corosync.conf"), votes.Present, votes.Expected, votes.Needed)
-	case len(now.Members) == 1 && votes.Present < now.Quorum && votes.Present < now.Total:
-		r.plan.Notes.Warn(problem.CodeQuorum, "", "", "the node will lose quorum for a moment, until corosync has lowered the expected votes")
+	case votes.Present < main.StrictestRuntime().Quorum.Quorum && votes.Present < now.Total:
+		r.plan.Notes.Warn(problem.CodeQuorum, "", "", "a node will lose quorum for a moment, until corosync has lowered the expected votes")
 	}
 	return ps.Err()
 }
