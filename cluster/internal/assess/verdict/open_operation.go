@@ -18,7 +18,7 @@ import (
 // changed a lot since its plan was made.
 func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operation, undoes bool) {
 	warn := func(acts []node.Act, remedy, what string) {
-		unguarded := slices.DeleteFunc(slices.Clone(acts), node.Act.StopsVoters) // before the others, the executor counts the votes
+		unguarded := slices.DeleteFunc(slices.Clone(acts), node.Act.StopsVoters) // the executor counts the votes before those acts
 		stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), unguarded)
 		unreadable := stoppedBy(v.NodesIn(view.Unreadable), o.Plan(), acts)
 		if _, loss := quorumWithout(v, stopping); len(stopping) > 0 && loss != "" {
@@ -32,16 +32,17 @@ func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operat
 		}
 	}
 
-	v.WarnOfRollbackReload(ps, o.Left(true))
+	rollback := o.Left(true)
+	v.WarnOfRollbackReload(ps, rollback)
 	if undoes {
-		warn(view.UndoActs(o.Left(true)), howto.Step("Alternatively, finish the operation", problem.ToolCommand("op", "resume", o.ID)),
+		warn(view.UndoActs(rollback), howto.Step("Alternatively, finish the operation", problem.ToolCommand("op", "resume", o.ID)),
 			"the rollback will")
 		return
 	}
 	warn(view.StepActs(o.Left(false)), howto.Step("Alternatively, roll back the operation", problem.ToolCommand("op", "undo", o.ID)),
 		"the remaining steps will")
 	if !o.Plan().Pauses {
-		warn(view.UndoActs(o.Left(true)), "", "if a step fails, the rollback will")
+		warn(view.UndoActs(rollback), "", "if a step fails, the rollback will")
 	}
 }
 
