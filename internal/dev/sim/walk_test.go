@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"runtime"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/dev/sim"
 )
 
@@ -127,5 +129,26 @@ func TestPlayWalk(t *testing.T) {
 	t.Logf("%s\n%s", walk, strings.Join(o.Log, "\n"))
 	if len(o.Troubles) > 0 {
 		t.Error(o.Troubles)
+	}
+}
+
+// Only the two old nodes get two_node back, so it does not matter whether the new node has joined them.
+func TestAnAddToTwoNodesIsUndoneAlthoughTheNewNodeIsCutOff(t *testing.T) {
+	hasStarted := false
+	for call := 4; call < 30; call++ {
+		walk, err := sim.ParseWalk(fmt.Sprintf("two 1: interrupt %d; -H n1 add n3; split n3; -H n1 op undo", call))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		o := sim.RunWalk(t, walk, sim.WalkOptions{})
+		reportWalk(t, o)
+		hasStarted = hasStarted || o.Steps[2].Nodes["n3"] != nil
+		if o.Steps[3].Problems.HasCode(problem.CodeSecondQuorum, "") {
+			t.Errorf("%s: %v", walk, o.Steps[3].Problems)
+		}
+	}
+	if !hasStarted {
+		t.Error("no add was interrupted after corosync had started on n3")
 	}
 }

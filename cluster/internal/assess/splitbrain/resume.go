@@ -52,12 +52,16 @@ func CheckSplitPair(v *view.View, undo *node.Plan) error {
 	before := undo.Quorum.Before
 	wasPair := before.Votes == 2 && (before.Quorum == 1 || v.EffectiveConfig().Quorum.TwoNode)
 	reloads := slices.ContainsFunc(view.UndoActs(undo), func(act node.Act) bool { return act.Conf != "" && len(act.Nodes) > 1 })
-	parts := view.Partitions(v)
+	isInPair := func(n *view.Node) bool { // a node that was being added is stopped first
+		was := undo.Seen[n.Name].Baseline
+		return was == nil || was.IsInCluster
+	}
+	parts := lists.Filter(view.Partitions(v), func(p *view.Partition) bool { return slices.ContainsFunc(p.Seen, isInPair) })
 	if !wasPair || !reloads || len(parts) < 2 || v.QuorumState() == view.SplitBrain {
 		return nil
 	}
 
-	outside := parts[1].Seen[0]
+	outside := lists.Filter(parts[1].Seen, isInPair)[0]
 	var ps problem.Problems
 	ps.Add(problem.CodeSecondQuorum, "",
 		howto.Join("Reconnect the nodes first.",
