@@ -90,7 +90,16 @@ func (sh *shell) opReleaseUnits(o cluster.Op) error {
 
 // opSetNodeType makes a node a remote one, which Pacemaker neither fences nor uses, or a member again once it has been seen.
 func (sh *shell) opSetNodeType(o cluster.Op) error {
-	p, m := sh.w.pacemaker, sh.w.all[o.N-1]
+	hasID := func(m *Machine) bool {
+		own, isListed := sh.w.parseConfig(m.File(cluster.ConfPath)).nodeNamed(m.name)
+		return isListed && own.ID == o.N
+	}
+	i := slices.IndexFunc(sh.w.all, hasID)
+	if i < 0 {
+		return fmt.Errorf("no node has the id %d", o.N)
+	}
+
+	p, m := sh.w.pacemaker, sh.w.all[i]
 	if op.NodeTypeOf(o) == op.RemoteNode {
 		return sh.changeCIB(func(config *cibConfig) { config.remote |= setOf(m) })
 	}

@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -47,7 +48,7 @@ func (s *session) runScript(c *call, limit time.Duration, do func(*shell) (any, 
 	sh.routine = sh.w.takeCoroutine(func() {
 		defer func() {
 			if r := recover(); r != nil && r != any(errKilled) {
-				panic(r)
+				panic(fmt.Sprintf("%v in %s on %s\n%s", r, c.What, s.m.name, debug.Stack())) // iter.Pull drops the stack
 			}
 		}()
 		sh.out, sh.err = do(sh)
