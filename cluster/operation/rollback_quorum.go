@@ -88,7 +88,7 @@ func (rb *rollback) withoutNeededVoters(act node.Act, seen snapshot) node.Act {
 
 	// If no known node had quorum, then one that clusterctl cannot read may have had it.
 	mustKeepQuorum := func(m quorum.Member) bool {
-		isUnknown := m.NodeID != 0 && !slices.Contains(known, m.NodeID) // id 0 is the quorum device
+		isUnknown := !slices.Contains(known, m.NodeID)
 		return slices.Contains(wereQuorate, m.NodeID) || len(wereQuorate) == 0 && isUnknown
 	}
 	needed := lists.Filter(act.Nodes, func(name string) bool {

@@ -35,12 +35,7 @@ func newBallot(v *view.View, conf corosyncconf.Config) *ballot {
 	b := &ballot{conf: conf}
 	for _, p := range view.Partitions(v) {
 		q := p.QuorumStatus()
-		s := side{ids: slices.Clone(p.IDs), expected: q.Expected}
-		for _, m := range q.Members {
-			if m.NodeID != 0 { // id 0 is the quorum device
-				s.votes += m.Votes
-			}
-		}
+		s := side{ids: slices.Clone(p.IDs), votes: view.MemberVotes(q), expected: q.Expected}
 		if !q.Quorate || node.HasDeviceVote(q) {
 			s.missing = max(0, q.Quorum-s.votes)
 		}

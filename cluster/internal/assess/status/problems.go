@@ -417,13 +417,7 @@ func differByDeviceOnly(v *view.View, part *view.Partition) bool {
 // ExpectedBy is the number of votes that corosync expects by its file while the members in
 // q are present. It is never less than the votes that are present.
 func ExpectedBy(conf corosyncconf.Config, q quorum.Status) int {
-	present := 0
-	for _, m := range q.Members {
-		if m.NodeID != 0 { // id 0 is the quorum device
-			present += m.Votes
-		}
-	}
-	return max(conf.ExpectedVotesWith(present), q.Total)
+	return max(conf.ExpectedVotesWith(view.MemberVotes(q)), q.Total)
 }
 
 // diagnoseLinks finds links that are down between members of one partition. It reports them

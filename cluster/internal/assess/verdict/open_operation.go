@@ -76,11 +76,5 @@ func losingDeviceVote(v *view.View, acts []node.Act) []*view.Node {
 
 // needsDeviceVote reports whether a node has quorum, and the votes of the members alone would not be enough.
 func needsDeviceVote(q quorum.Status) bool {
-	votes := 0
-	for _, m := range q.Members {
-		if m.NodeID != 0 { // id 0 is the quorum device
-			votes += m.Votes
-		}
-	}
-	return q.Quorate && node.HasDeviceVote(q) && votes < q.Quorum
+	return q.Quorate && node.HasDeviceVote(q) && view.MemberVotes(q) < q.Quorum
 }

@@ -319,7 +319,7 @@ func (d *diagnosis) findDeviceFaults() {
 			}
 			return len(c.nodes) == 0 && (c.rank == rankRunning || c.rank == rankNetwork)
 		})
-		if m.NodeID != 0 && !strings.HasPrefix(m.Qdevice, "A,V") && !explained {
+		if !strings.HasPrefix(m.Qdevice, "A,V") && !explained {
 			d.add(rankHung, problem.CodeDevice, n,
 				howto.Step("On the node, check whether the arbiter is reachable", "corosync-qdevice-tool -s"),
 				"the quorum device is not voting for this node").

@@ -125,3 +125,12 @@ func NoteLowest(p *node.Plan, now quorum.Tally) {
 		p.Quorum.Lowest = QuorumPoint(now)
 	}
 }
+
+// MemberVotes returns the votes of a partition's members, without those of the quorum device.
+func MemberVotes(q quorum.Status) int {
+	votes := 0
+	for _, m := range q.Members {
+		votes += m.Votes
+	}
+	return votes
+}
