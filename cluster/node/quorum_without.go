@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"clusterctl/quorum"
 )
@@ -31,10 +32,21 @@ func (r *Runtime) losesDeviceVote(ids []ID) bool {
 
 	staying := 0
 	for _, m := range r.Quorum.Members {
-		if m.NodeID != 0 && !slices.Contains(ids, m.NodeID) { // id 0 is the quorum device
+		if !slices.Contains(ids, m.NodeID) {
 			staying++
 		}
 	}
-	_, hasMoreThanTwice := r.CmapValue(fmt.Sprintf("nodelist.node.%d.ring0_addr", 2*staying))
-	return hasMoreThanTwice
+	return r.listsMoreNodesThan(2 * staying)
+}
+
+// listsMoreNodesThan reports whether the nodelist that corosync runs has more than so many nodes. No single key is required
+// in an entry: even link 0 may have been removed.
+func (r *Runtime) listsMoreNodesThan(count int) bool {
+	prefix := fmt.Sprintf("nodelist.node.%d.", count)
+	for key := range r.CmapValues() {
+		if strings.HasPrefix(key, prefix) {
+			return true
+		}
+	}
+	return false
 }
