@@ -110,7 +110,7 @@ func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
 	isPair := view.CountVoters(conf) == 2
 	switch {
 	case q.Device != nil:
-	case s.disklessSBD && isPair && q.TwoNode: // sbd reads the key, even if corosync ignores it beside auto_tie_breaker
+	case s.disklessSBD && view.CountVoters(conf) <= 2 && q.TwoNode: // sbd reads the key, even if corosync ignores it beside auto_tie_breaker
 		return RiskTwoNodeReset
 	case s.disklessSBD && isPair && q.AutoTieBreaker && canTie(conf):
 		return RiskWinnerNeeded
