@@ -87,9 +87,14 @@ func (c *planCheck) checkStart(act node.Act) {
 func (c *planCheck) startsCorosync(act node.Act, name string) bool {
 	return slices.ContainsFunc(act.OpsFor(name), func(o node.Op) bool {
 		traits := op.TraitsOf(o)
-		isSkipped := traits.Has(op.OnlyIfItRan) && !c.plan.Seen[name].Active
+		isSkipped := traits.Has(op.OnlyIfItRan) && !ranCorosync(c.plan.Seen[name])
 		return traits.Has(op.Reboots) || o.Unit == "corosync" && traits.Has(op.StartsUnit|op.RestartsUnit) && !isSkipped
 	})
+}
+
+// ranCorosync reports whether corosync ran on a node when a plan was made, even if it did not answer then.
+func ranCorosync(seen node.Seen) bool {
+	return seen.Active || seen.Baseline != nil && slices.Contains(seen.Baseline.Running, "corosync")
 }
 
 // stopsCorosync reports whether the plan, or its rollback, stops corosync on a node.
