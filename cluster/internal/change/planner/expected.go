@@ -40,13 +40,15 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 
 	status := part.QuorumStatus()
 	voting := view.VotesOf(conf, status)
+	voting.WaitForAll = slices.Contains(status.Flags, "WaitForAll") // a reload does not always apply what the file says
 	before := view.QuorumPoint(voting.Tally())
 	voting.Expected = votes
 	after := voting.Tally()
 
 	gainsQuorum := after.Quorate && !status.Quorate
-	mayWinTie := conf.Quorum.AutoTieBreaker && !status.Quorate && status.Total == votes/2 // corosync rounds down
-	if (gainsQuorum || mayWinTie) && v.IsQuorate() {
+	hasMajority := status.Total > votes/2
+	mayWinTie := conf.Quorum.AutoTieBreaker && status.Total == votes/2 // corosync rounds down
+	if !status.Quorate && (gainsQuorum || hasMajority || mayWinTie) && v.IsQuorate() {
 		return nil, refuseSecondQuorum(v, part, votes)
 	}
 
