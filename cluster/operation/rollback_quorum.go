@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -75,26 +76,38 @@ func (rb *rollback) withoutNeededVoters(act node.Act, seen snapshot) node.Act {
 		return act
 	}
 
+	ids := map[string]node.ID{}
+	for _, m := range rb.plan.AwaitedMembers() { // a node whose tools fail cannot tell its id
+		ids[m.Name] = m.ID
+	}
+
 	var stopping, known, wereQuorate []node.ID
 	for name := range seen {
 		id := seen.quorumStatus(name).NodeID
-		known = append(known, id)
+		known, ids[name] = append(known, id), cmp.Or(id, ids[name])
 		if slices.Contains(act.Nodes, name) {
-			stopping = append(stopping, id)
+			stopping = append(stopping, ids[name])
 		} else if rb.plan.Seen[name].Quorate {
-			wereQuorate = append(wereQuorate, id)
+			wereQuorate = append(wereQuorate, ids[name])
 		}
 	}
 
 	// If no known node had quorum, then one that clusterctl cannot read may have had it.
 	mustKeepQuorum := func(m quorum.Member) bool {
-		isUnknown := !slices.Contains(known, m.NodeID)
+		isUnknown := !slices.Contains(known, m.NodeID) && !slices.Contains(stopping, m.NodeID)
 		return slices.Contains(wereQuorate, m.NodeID) || len(wereQuorate) == 0 && isUnknown
 	}
-	needed := lists.Filter(act.Nodes, func(name string) bool {
+	var vital []node.ID // the members of the partitions that would lose quorum
+	for name, state := range seen {
 		status := seen.quorumStatus(name)
-		return status.Quorate && slices.ContainsFunc(status.Members, mustKeepQuorum) && !seen[name].rt.QuorumWithout(stopping...).Quorate
-	})
+		if status.Quorate && slices.ContainsFunc(status.Members, mustKeepQuorum) && !state.rt.QuorumWithout(stopping...).Quorate {
+			for _, m := range status.Members {
+				vital = append(vital, m.NodeID)
+			}
+		}
+	}
+
+	needed := lists.Filter(act.Nodes, func(name string) bool { return slices.Contains(vital, ids[name]) })
 	if len(needed) > 0 {
 		var ps problem.Problems
 		ps.Warn(problem.CodeQuorum, "", "", "leaving corosync running on %s, because the other members would otherwise lose quorum",
