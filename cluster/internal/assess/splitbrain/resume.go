@@ -1,6 +1,8 @@
 package splitbrain
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
@@ -33,6 +35,9 @@ func CheckResume(v *view.View, left *node.Plan, id string) error {
 		return hasOtherQuorum || hasReturned && !isLowering(n)
 	}
 	rivals := view.NamesOf(lists.Filter(v.NodesIn(view.Member, view.Apart), isUnforeseen))
+	for _, n := range lists.Filter(v.NodesIn(view.Member, view.Apart), isLowering) {
+		rivals = lists.AppendNew(rivals, unlistedMembers(v, v.PartitionOf(n))...)
+	}
 	if len(lowering) == 0 || len(rivals) == 0 {
 		return nil
 	}
@@ -44,6 +49,17 @@ func CheckResume(v *view.View, left *node.Plan, id string) error {
 		"lowering the expected votes now could cause a split brain: the plan assumes that corosync is not running on %s",
 		problem.NamesOrCount(rivals))
 	return ps
+}
+
+// unlistedMembers returns the members of a partition that corosync.conf no longer lists.
+func unlistedMembers(v *view.View, p *view.Partition) []string {
+	var names []string
+	for _, m := range p.QuorumStatus().Members {
+		if v.ByID(m.NodeID) == nil {
+			names = append(names, cmp.Or(m.Name, fmt.Sprint("node ", m.NodeID)))
+		}
+	}
+	return names
 }
 
 // CheckSplitPair refuses to end an open operation on two nodes that have lost contact, if its rollback would restore two_node.
