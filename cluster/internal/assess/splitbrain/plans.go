@@ -229,9 +229,12 @@ func (c *planCheck) createsQuorum() bool {
 	return !c.v.IsQuorate() && (len(c.started) > 0 && c.mayReachQuorum() || hasEnoughVotes && changesVotes)
 }
 
-// mayReachQuorum reports whether the started nodes can have quorum, together with those that are known to run.
+// mayReachQuorum reports whether the started nodes can have quorum, together with those that may be running. One of the
+// unknown nodes is left over to be the rival.
 func (c *planCheck) mayReachQuorum() bool {
-	running := slices.Concat(c.started, c.v.NodesIn(view.Member, view.Apart))
+	unknown := c.v.NodesIn(view.Unreadable, view.Unreachable)
+	slices.SortStableFunc(unknown, func(a, b *view.Node) int { return a.Conf.Votes - b.Conf.Votes })
+	running := slices.Concat(c.started, c.v.NodesIn(view.Member, view.Apart), unknown[min(1, len(unknown)):])
 	ids := idsOf(c.v.AsMembers(view.NamesOf(running)))
 	expected := c.ballot.conf.ExpectedVotes()
 	for _, s := range c.ballot.partitions {
