@@ -21,6 +21,8 @@ type forecast struct {
 	command string
 	quorate []string // these nodes have quorum afterwards
 	sides   int      // if the move is the advice for a split brain: how many partitions have quorum before it
+
+	isRestless bool // a machine was reset shortly before the prediction
 }
 
 // judgeForecast checks a prediction once corosync has noticed the move, and before any watchdog acts.
@@ -31,7 +33,11 @@ func (w *walker) judgeForecast(f *forecast) {
 			w.breaks(UselessRemedy, "%v have quorum", w.quoratePartitions())
 		}
 		for _, name := range f.quorate {
-			if c := w.corosyncOn(name); c == nil || !c.shown {
+			switch m := w.Machine(name); {
+			case hasQuorum(m):
+			case f.isRestless && wasJustReset(m):
+				w.accept(FencingLoop)
+			default:
 				w.breaks(FalseReport, "%s has said that %s keeps quorum", f.command, name)
 			}
 		}
@@ -47,6 +53,9 @@ func (c *invocation) whileSteady(query func() error, judge func()) error {
 		isStalled := func(m *Machine) bool { return m.corosync != nil && m.corosync.isStalled() }
 		if err == nil && c.w.describeNodes() == before && !slices.ContainsFunc(c.w.all, isStalled) {
 			judge()
+		}
+		if c.w.forecast != nil {
+			c.w.forecast.isRestless = slices.ContainsFunc(c.w.all, wasJustReset)
 		}
 	})
 	return err
