@@ -13,6 +13,7 @@ import (
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/quorum"
 )
 
 // Expected plans that a partition expects another number of votes. It is
@@ -46,9 +47,7 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	after := voting.Tally()
 
 	gainsQuorum := after.Quorate && !status.Quorate
-	hasMajority := status.Total > votes/2
-	mayWinTie := conf.Quorum.AutoTieBreaker && status.Total == votes/2 // corosync rounds down
-	if !status.Quorate && (gainsQuorum || hasMajority || mayWinTie) && v.IsQuorate() {
+	if !status.Quorate && v.IsQuorate() && (gainsQuorum || mayGainQuorum(conf, status, votes)) {
 		return nil, refuseSecondQuorum(v, part, votes)
 	}
 
@@ -62,6 +61,10 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		"this change is temporary: the expected votes will revert to the value from corosync.conf when corosync is reloaded or restarted")
 	if votes < status.Expected {
 		warnOfOutsiders(&p.Notes, v, part)
+	}
+
+	if unread := lists.Without(v.NamesIn(part), view.NamesOf(part.Seen)); votes > status.Expected && !after.Quorate && len(unread) > 0 {
+		p.Notes.Warn(problem.CodeQuorum, "", "", "if %s has quorum because it expects fewer votes, it will lose quorum", problem.OrList(unread))
 	}
 
 	names := node.MemberNames(members)
@@ -79,6 +82,14 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		p.Steps = append(p.Steps, pve.AwaitWritable(v, "writable", names)...)
 	}
 	return p, nil
+}
+
+// mayGainQuorum reports whether a partition that expects so many votes could get quorum beside the majority, now or
+// when another node joins it.
+func mayGainQuorum(conf corosyncconf.Config, status quorum.Status, votes int) bool {
+	isForced := votes < min(status.Expected, conf.ExpectedVotes())
+	mayWinTie := conf.Quorum.AutoTieBreaker && status.Total == votes/2 // corosync rounds down
+	return isForced || mayWinTie || status.Total > votes/2
 }
 
 // checkPartition returns the partition whose expected votes are to be set, or nil after reporting why there is none.
