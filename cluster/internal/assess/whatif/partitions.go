@@ -5,7 +5,9 @@ import (
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
@@ -174,6 +176,11 @@ func (c *cluster) sides(e *risk.Effects, f Failure, isArbiterLost bool) []risk.S
 	if !isClean {
 		e.AddUnknown("Repair the links that are down.",
 			"the nodes would be only partially connected, so the resulting membership is unpredictable")
+	}
+	lacksQuorum := func(n *view.Node) bool { return view.IsActive(n) && !n.Facts.Runtime.Quorum.Quorate }
+	if c.runtime.Quorum.Quorate && slices.ContainsFunc(c.members, lacksQuorum) {
+		e.AddUnknown(howto.Step("Check the expected votes of each member", problem.ToolCommand("status")),
+			"the members disagree on whether they have quorum")
 	}
 	voters := c.findDeviceVoters(e, f, groups, isArbiterLost)
 
