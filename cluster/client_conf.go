@@ -105,7 +105,7 @@ func (c *Client) changeLink(
 		}
 		p, err := makePlan(s, v.inner())
 		if err == nil {
-			splitbrain.WarnOfRepair(v.inner(), p)
+			splitbrain.WarnOfRepair(v.inner(), p, nil)
 		}
 		return p, err
 	})

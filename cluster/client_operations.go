@@ -81,6 +81,7 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 		if err := checkOpenOperation(ctx, t, v, nodes); err != nil {
 			return err
 		}
+		splitbrain.WarnOfRepair(v, t.Plan, view.UndoActs(o.Left(true)))
 		verdict.WarnOfOpenOperation(&t.Plan.Notes, v, o, t.Undoes)
 	}
 

@@ -334,8 +334,11 @@ func (o *Operation) Left(undo bool) *node.Plan {
 		p.Steps = []node.Step{unblockStep(&p)}
 	}
 
-	// These notes say how to start the resources and guests of a restored cluster.
-	p.Notes = lists.Filter(whole.Notes, func(n problem.Problem) bool { return n.Code == problem.CodeAfterRestore })
+	// Whoever resumes the operation may not have seen that it risks a split brain, or how to start the resources and
+	// guests of a restored cluster.
+	p.Notes = lists.Filter(whole.Notes, func(n problem.Problem) bool {
+		return n.Code == problem.CodeSecondQuorum && len(p.Steps) > 0 || n.Code == problem.CodeAfterRestore
+	})
 	return &p
 }
 

@@ -34,9 +34,11 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, acts []node.Act,
 	return c.found
 }
 
-// WarnOfRepair adds a warning to a plan that changes corosync.conf during a split brain.
-func WarnOfRepair(v *view.View, p *node.Plan) {
-	if v.QuorumState() == view.SplitBrain && view.PlannedConf(p) != nil {
+// WarnOfRepair adds a warning to a plan that changes corosync.conf during a split brain, or whose rollback does.
+func WarnOfRepair(v *view.View, p *node.Plan, rollback []node.Act) {
+	reloads := func(act node.Act) bool { return op.TraitsOf(act.Ops...).Has(op.SpreadsConf) }
+	changesConf := view.PlannedConf(p) != nil || slices.ContainsFunc(slices.Concat(view.StepActs(p), rollback), reloads)
+	if v.QuorumState() == view.SplitBrain && changesConf {
 		p.Notes.Warn(problem.CodeQuorum, "", "To choose which partition keeps running, stop the others first.",
 			"a partition that has quorum only because of lowered expected votes will lose it when corosync loads the new file")
 	}
@@ -161,13 +163,14 @@ func (c *planCheck) checkLoneStarts(ctx context.Context, nodes map[string]node.N
 
 // warnOfLoneRollback warns if only the rollback of a plan starts a node that has quorum by itself.
 func (c *planCheck) warnOfLoneRollback() {
+	before := newBallot(c.v, c.v.EffectiveConfig()) // the rollback restores the present rules
 	isRestarted := func(n *view.Node) bool {
 		starts := func(act node.Act) bool { return slices.Contains(act.Nodes, n.Name) && c.startsCorosync(act, n.Name) }
 		isDown := c.stopsCorosync(n.Name) || c.v.StateOf(n) == view.Stopped
-		return isDown && c.ballot.hasQuorumAlone(n.Conf.ID) && slices.ContainsFunc(view.UndoActs(c.plan), starts)
+		return isDown && before.hasQuorumAlone(n.Conf.ID) && slices.ContainsFunc(view.UndoActs(c.plan), starts)
 	}
 	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Stopped), isRestarted))
-	if len(lone) > 0 && c.ballot.conf.Quorum.TwoNode && !c.found.HasCode(problem.CodeSecondQuorum, "") {
+	if len(lone) > 0 && before.conf.Quorum.TwoNode && !c.found.HasCode(problem.CodeSecondQuorum, "") {
 		c.found.Warn(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
 			"if this command is rolled back, corosync starts again on %s, and has quorum before it has joined the other node",
 			problem.AndList(lone))
@@ -175,7 +178,7 @@ func (c *planCheck) warnOfLoneRollback() {
 }
 
 func (c *planCheck) howToAvoidLoneQuorum() string {
-	if c.ballot.conf.Quorum.TwoNode {
+	if q := c.ballot.conf.Quorum; q.TwoNode && !q.WaitForAll {
 		return howto.Step("To prevent this, enable wait_for_all", problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart"))
 	}
 	return "Make sure that the cluster network is working."

@@ -18,7 +18,10 @@ import (
 // changed a lot since its plan was made.
 func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operation, undoes bool) {
 	warn := func(acts []node.Act, remedy, what string) {
-		unguarded := slices.DeleteFunc(slices.Clone(acts), node.Act.StopsVoters) // the executor counts the votes before those acts
+		unguarded := acts
+		if len(view.Partitions(v)) < 2 { // the executor counts the votes of one partition before it stops voters
+			unguarded = slices.DeleteFunc(slices.Clone(acts), node.Act.StopsVoters)
+		}
 		stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), unguarded)
 		unreadable := stoppedBy(v.NodesIn(view.Unreadable), o.Plan(), acts)
 		if _, loss := quorumWithout(v, stopping); len(stopping) > 0 && loss != "" {
