@@ -3,6 +3,7 @@
 package reload
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -54,10 +55,16 @@ func Count(
 	}
 	device := conf.DeviceVotes()
 	isOwnRowVoting := func(m quorum.Member) bool { return m.NodeID == seen.NodeID && strings.HasPrefix(m.Qdevice, "A,V") }
-	if device > 0 && slices.ContainsFunc(seen.Members, isOwnRowVoting) { // it keeps its vote, unless the reload removes it
+	if device > 0 && slices.ContainsFunc(seen.Members, isOwnRowVoting) && keepsDeviceVote(conf, len(seen.Members)) {
 		present += device
 		voters++
 	}
 	twoNode := conf.Quorum.TwoNode && !conf.Quorum.AutoTieBreaker
 	return Votes{present, expected, quorum.Needed(expected, present, voters, twoNode)}
+}
+
+// keepsDeviceVote reports whether the arbiter goes on voting for so many members once they have loaded conf. With ffsplit,
+// they must be at least half of its nodes.
+func keepsDeviceVote(conf corosyncconf.Config, members int) bool {
+	return cmp.Or(conf.Quorum.Device.Algorithm, "ffsplit") != "ffsplit" || 2*members >= len(conf.Nodes)
 }
