@@ -74,6 +74,10 @@ func (r *run) guardReload(ctx context.Context, a node.Act) error {
 		if !votes.KeepsQuorum() {
 			return reloadRefusal(name, votes)
 		}
+		if !rt.Quorum.Quorate && len(rt.Quorum.Members) < len(a.Nodes) { // as two_node would
+			return &problem.NodeError{Node: name, Code: problem.CodeSecondQuorum, Remedy: bringMembersBack,
+				Err: errors.New("reloading corosync now could cause a split brain: the node has lost contact with the other members")}
+		}
 		return nil
 	})
 }
@@ -184,6 +188,7 @@ func checkVotesWithout(a node.Act, seen snapshot) error {
 		return ps
 	}
 
+	isQuorate := func(rt *node.Runtime) bool { return rt.Quorum.Quorate }
 	for _, rt := range answers {
 		var gone []node.ID
 		for _, m := range rt.Quorum.Members {
@@ -192,7 +197,8 @@ func checkVotesWithout(a node.Act, seen snapshot) error {
 			}
 		}
 
-		if left := rt.QuorumWithout(gone...); !left.Quorate {
+		losesNothing := len(gone) == 0 && slices.ContainsFunc(answers, isQuorate) // members can disagree on quorum
+		if left := rt.QuorumWithout(gone...); !left.Quorate && !losesNothing {
 			ps.Add(problem.CodeQuorum, "", bringMembersBack,
 				"stopping corosync now would cause a loss of quorum: %s", describeMissingVotes(left))
 			return ps

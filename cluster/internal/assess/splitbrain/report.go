@@ -75,7 +75,7 @@ func howToStopSide(v *view.View, p *view.Partition) string {
 		work = "is running corosync without Pacemaker"
 	}
 
-	isUnlisted := func(n view.Node) bool { return n.Conf == nil && view.IsActive(&n) }
+	isUnlisted := func(n view.Node) bool { return n.Conf == nil && (n.Asked || view.IsActive(&n)) }
 	if len(guests) == 0 && slices.ContainsFunc(v.Nodes, isUnlisted) { // stop knows only the nodes of the nodelist
 		commands = onEachNode(p, "systemctl stop corosync")
 	}
