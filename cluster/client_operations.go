@@ -74,15 +74,10 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 
 	t.Plan = o.Left(t.Undoes)
 	t.attempt.Reopens = true
-	if err := t.checkSecondQuorum(ctx, v, nodes); err != nil {
-		return err
-	}
 	if v != nil {
 		if err := checkOpenOperation(ctx, t, v, nodes); err != nil {
 			return err
 		}
-		splitbrain.WarnOfRepair(v, t.Plan, view.UndoActs(o.Left(true)))
-		verdict.WarnOfOpenOperation(&t.Plan.Notes, v, o, t.Undoes)
 	}
 
 	isApproved, err := c.approve(ctx, t)
@@ -105,15 +100,39 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 }
 
 // checkOpenOperation refuses to end an operation if that could cause a split brain, now that the cluster has changed.
+// It adds warnings of the risks that remain.
 func checkOpenOperation(ctx context.Context, t *Task, v *view.View, nodes map[string]node.Node) error {
-	rollback := t.Operation.Left(true)
-	if err := splitbrain.CheckSplitPair(v, rollback); err != nil || t.Undoes {
+	o := t.Operation
+	rollback := o.Left(true)
+	undoActs := view.UndoActs(rollback)
+	acts := undoActs
+
+	if !t.Undoes {
+		if err := splitbrain.CheckReturnedNodes(v, t.Plan, o.ID); err != nil {
+			return err
+		}
+		acts = view.StepActs(t.Plan)
+	}
+	if mayRollBack := !t.Undoes && !t.Plan.Pauses && len(acts) > 0; mayRollBack {
+		if err := splitbrain.CheckPlan(ctx, v, rollback, undoActs, nodes).Err(); err != nil {
+			return err
+		}
+		acts = append(acts, undoActs...)
+	}
+	if err := t.checkSecondQuorum(ctx, v, nodes); err != nil {
 		return err
 	}
-	if err := splitbrain.CheckResume(v, t.Plan, t.Operation.ID); err != nil || t.Plan.Pauses || len(t.Plan.Steps) == 0 {
+
+	splitbrain.WarnOfRepair(v, t.Plan, undoActs)
+	verdict.WarnOfOpenOperation(&t.Plan.Notes, v, o, t.Undoes)
+
+	blobs, err := o.Blobs(ctx, nodes)
+	if err != nil {
 		return err
 	}
-	return splitbrain.CheckPlan(ctx, v, rollback, view.UndoActs(rollback), nodes).Err() // a step may fail
+	rollback.Blobs = blobs
+	v.WarnOfRollbackReload(&t.Plan.Notes, rollback)
+	return splitbrain.CheckOpenActs(v, rollback, acts)
 }
 
 // findOperations is Connector.FindOperations with progress and warnings. The caller closes the nodes.

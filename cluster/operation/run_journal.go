@@ -53,13 +53,29 @@ func (r *run) loadBlobs(ctx context.Context) error {
 	if len(r.entry.Plan.Blobs) > 0 || !r.entry.Plan.NeedsBlobs() {
 		return nil
 	}
+	blobs, err := readBlobs(ctx, r.entry, r.nodes)
+	if err == nil {
+		r.entry.Plan.Blobs = blobs
+	}
+	return err
+}
+
+// Blobs reads the new file contents of the operation from the journals of its nodes, by hash.
+func (o *Operation) Blobs(ctx context.Context, nodes map[string]node.Node) (map[string][]byte, error) {
+	if p := o.entry.Plan; len(p.Blobs) > 0 || !p.NeedsBlobs() {
+		return p.Blobs, nil
+	}
+	return readBlobs(ctx, o.entry, nodes)
+}
+
+func readBlobs(ctx context.Context, entry node.Entry, nodes map[string]node.Node) (map[string][]byte, error) {
 	all := map[string][]byte{}
 	var last error
-	for _, name := range r.names() {
-		if r.nodes[name] == nil {
+	for _, name := range entry.Plan.NodeNames() {
+		if nodes[name] == nil {
 			continue
 		}
-		blobs, err := r.nodes[name].Blobs(ctx, r.entry.ID)
+		blobs, err := nodes[name].Blobs(ctx, entry.ID)
 		if err != nil {
 			last = node.WrapError(name, err)
 			continue
@@ -67,10 +83,9 @@ func (r *run) loadBlobs(ctx context.Context) error {
 		maps.Copy(all, blobs)
 	}
 	if len(all) == 0 {
-		return last
+		return nil, last
 	}
-	r.entry.Plan.Blobs = all
-	return nil
+	return all, nil
 }
 
 // newEntry returns the journal entry of an operation that starts now.

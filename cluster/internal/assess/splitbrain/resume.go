@@ -11,34 +11,88 @@ import (
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/internal/reload"
+	"clusterctl/quorum"
 )
 
-// CheckResume checks the remaining steps of an open operation that lowers the expected votes. It refuses them if another
-// partition has quorum by now, or if a node has returned that was down when the plan was made.
-func CheckResume(v *view.View, left *node.Plan, id string) error {
-	if left.Quorum.After.Expected >= left.Quorum.Before.Expected {
+// This file checks what is left of an open operation. The cluster may have changed a lot since its plan was made.
+
+// CheckOpenActs refuses acts of an open operation that would give a partition quorum while another has it, or gets it too.
+// p must have the Blobs of the acts.
+func CheckOpenActs(v *view.View, p *node.Plan, acts []node.Act) error {
+	var quorate []string
+	var gaining *view.Partition
+	for _, part := range view.Partitions(v) {
+		switch {
+		case part.IsQuorate():
+		case slices.ContainsFunc(acts, func(act node.Act) bool { return givesQuorum(v, p, act, part) }):
+			gaining = part
+		default:
+			continue
+		}
+		quorate = append(quorate, view.PlusList(v.NamesIn(part)))
+	}
+	if gaining == nil || len(quorate) < 2 {
 		return nil
 	}
 
-	var lowering []string
-	for _, act := range view.StepActs(left) {
-		if act.HasOp(op.KindExpectVotes) || op.TraitsOf(act.Ops...).Has(op.SpreadsConf) {
-			lowering = lists.AppendNew(lowering, act.Nodes...)
+	var ps problem.Problems
+	ps.Add(problem.CodeSecondQuorum, "",
+		howto.Join(howto.Step("Reconnect the nodes first. To find out why they have lost contact, run", problem.ToolCommand("check")),
+			"If that is impossible, power off "+problem.NamesOrCount(v.NamesIn(gaining))+", and run this command again."),
+		"ending the operation now could cause a split brain: %s would each have quorum", problem.AndList(quorate))
+	return ps
+}
+
+// givesQuorum reports whether a partition could have quorum after an act.
+func givesQuorum(v *view.View, p *node.Plan, act node.Act, part *view.Partition) bool {
+	isChanged := func(n *view.Node) bool {
+		was := p.Seen[n.Name].Baseline
+		isNew := was != nil && !was.IsInCluster // it has no vote until it has joined, and a rollback stops it first
+		return slices.Contains(act.Nodes, n.Name) && !isNew
+	}
+	if !slices.ContainsFunc(part.Seen, isChanged) {
+		return false
+	}
+
+	now := part.QuorumStatus()
+	for _, o := range act.Ops {
+		if o.Kind == op.KindExpectVotes && IsEnoughToExpect(v.EffectiveConfig(), now, int(o.N)) {
+			return true
 		}
 	}
 
-	isLowering := func(n *view.Node) bool { return slices.Contains(lowering, n.Name) }
-	isUnforeseen := func(n *view.Node) bool {
-		p := v.PartitionOf(n)
-		hasOtherQuorum := p.IsQuorate() && !slices.ContainsFunc(p.Seen, isLowering)
-		hasReturned := n.IsRead() && !left.Seen[n.Name].Active
-		return hasOtherQuorum || hasReturned && !isLowering(n)
+	conf, err := p.ConfigOf(act.Conf)
+	if act.Conf == "" || err != nil {
+		return false
 	}
-	rivals := view.NamesOf(lists.Filter(v.NodesIn(view.Member, view.Apart), isUnforeseen))
-	for _, n := range lists.Filter(v.NodesIn(view.Member, view.Apart), isLowering) {
-		rivals = lists.AppendNew(rivals, unlistedMembers(v, v.PartitionOf(n))...)
+	votes := reload.Count(now, conf, false, func(m quorum.Member, planned int) int { return max(m.Votes, planned) })
+	isWaiting := now.Total >= now.Quorum && conf.Quorum.WaitForAll && conf.ExpectedVotes() > votes.Present
+	return !isWaiting && (votes.KeepsQuorum() || IsEnoughToExpect(conf, now, conf.ExpectedVotes()))
+}
+
+// CheckReturnedNodes refuses to resume an operation that takes votes out of corosync.conf, if a node has returned that was
+// down when the plan was made.
+func CheckReturnedNodes(v *view.View, left *node.Plan, id string) error {
+	var reloading []string
+	for _, act := range view.StepActs(left) {
+		if op.TraitsOf(act.Ops...).Has(op.SpreadsConf) {
+			reloading = lists.AppendNew(reloading, act.Nodes...)
+		}
 	}
-	if len(lowering) == 0 || len(rivals) == 0 {
+	if len(reloading) == 0 || left.Quorum.After.Expected >= left.Quorum.Before.Expected {
+		return nil
+	}
+
+	var returned []string
+	for _, n := range v.NodesIn(view.Member, view.Apart) {
+		if slices.Contains(reloading, n.Name) {
+			returned = lists.AppendNew(returned, unlistedMembers(v, v.PartitionOf(n))...)
+		} else if n.IsRead() && !left.Seen[n.Name].Active {
+			returned = append(returned, n.Name)
+		}
+	}
+	if len(returned) == 0 {
 		return nil
 	}
 
@@ -47,7 +101,7 @@ func CheckResume(v *view.View, left *node.Plan, id string) error {
 		howto.Join(howto.Step("Roll back the operation instead", problem.ToolCommand("op", "undo", id)),
 			"Alternatively, power those nodes off, and run this command again."),
 		"lowering the expected votes now could cause a split brain: the plan assumes that corosync is not running on %s",
-		problem.NamesOrCount(rivals))
+		problem.NamesOrCount(returned))
 	return ps
 }
 
@@ -60,28 +114,4 @@ func unlistedMembers(v *view.View, p *view.Partition) []string {
 		}
 	}
 	return names
-}
-
-// CheckSplitPair refuses to end an open operation on two nodes that have lost contact, if its rollback would restore two_node.
-// Both would then have quorum. A resume ends in the same rollback, because the nodes cannot meet.
-func CheckSplitPair(v *view.View, undo *node.Plan) error {
-	before := undo.Quorum.Before
-	wasPair := before.Votes == 2 && (before.Quorum == 1 || v.EffectiveConfig().Quorum.TwoNode)
-	reloads := slices.ContainsFunc(view.UndoActs(undo), func(act node.Act) bool { return act.Conf != "" && len(act.Nodes) > 1 })
-	isInPair := func(n *view.Node) bool { // a node that was being added is stopped first
-		was := undo.Seen[n.Name].Baseline
-		return was == nil || was.IsInCluster
-	}
-	parts := lists.Filter(view.Partitions(v), func(p *view.Partition) bool { return slices.ContainsFunc(p.Seen, isInPair) })
-	if !wasPair || !reloads || len(parts) < 2 || v.QuorumState() == view.SplitBrain {
-		return nil
-	}
-
-	outside := lists.Filter(parts[1].Seen, isInPair)[0]
-	var ps problem.Problems
-	ps.Add(problem.CodeSecondQuorum, "",
-		howto.Join("Reconnect the nodes first.",
-			howto.Step("Alternatively, stop corosync on "+outside.Name, view.CommandOnNode(outside, "systemctl stop corosync"))),
-		"the nodes have lost contact, and a rollback would cause a split brain by restoring two_node")
-	return ps
 }

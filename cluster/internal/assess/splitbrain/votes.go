@@ -122,6 +122,12 @@ func (b *ballot) join(ids []node.ID) {
 	main.missing = max(0, main.missing-votes)
 }
 
+// IsEnoughToExpect reports whether a partition has enough votes for quorum if it expects so many. It does not count on
+// wait_for_all, and assumes that the partition wins a tie.
+func IsEnoughToExpect(conf corosyncconf.Config, q quorum.Status, expected int) bool {
+	return q.Total > expected/2 || conf.Quorum.AutoTieBreaker && q.Total == expected/2 // corosync rounds down
+}
+
 // MustStartInTurn reports whether stopped nodes have to start one at a time, and each has to join the main partition before
 // the next. That is so wherever a partition expects fewer votes than corosync.conf says.
 func MustStartInTurn(v *view.View, stopped []node.Member) bool {

@@ -18,10 +18,7 @@ import (
 // changed a lot since its plan was made.
 func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operation, undoes bool) {
 	warn := func(acts []node.Act, remedy, what string) {
-		unguarded := acts
-		if len(view.Partitions(v)) < 2 { // the executor counts the votes of one partition before it stops voters
-			unguarded = slices.DeleteFunc(slices.Clone(acts), node.Act.StopsVoters)
-		}
+		unguarded := slices.DeleteFunc(slices.Clone(acts), func(act node.Act) bool { return isGuarded(v, act) })
 		stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), unguarded)
 		unreadable := stoppedBy(v.NodesIn(view.Unreadable), o.Plan(), acts)
 		if _, loss := quorumWithout(v, stopping); len(stopping) > 0 && loss != "" {
@@ -36,7 +33,6 @@ func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operat
 	}
 
 	rollback := o.Left(true)
-	v.WarnOfRollbackReload(ps, rollback)
 	if undoes {
 		warn(view.UndoActs(rollback), howto.Step("Alternatively, finish the operation", problem.ToolCommand("op", "resume", o.ID)),
 			"the rollback will")
@@ -47,6 +43,16 @@ func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operat
 	if !o.Plan().Pauses {
 		warn(view.UndoActs(rollback), "", "if a step fails, the rollback will")
 	}
+}
+
+// isGuarded reports whether the executor counts the votes before an act stops nodes. It asks only the members that the
+// plan expected to stay.
+func isGuarded(v *view.View, act node.Act) bool {
+	staysMember := func(m node.Member) bool {
+		n := v.ByID(m.ID)
+		return n != nil && v.StateOf(n) == view.Member && !slices.Contains(act.Leave, m.ID)
+	}
+	return act.StopsVoters() && len(view.Partitions(v)) < 2 && slices.ContainsFunc(act.Want.Members, staysMember)
 }
 
 // stoppedBy returns those of the nodes on which the acts stop corosync.

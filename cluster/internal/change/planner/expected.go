@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
@@ -13,7 +14,6 @@ import (
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
-	"clusterctl/quorum"
 )
 
 // Expected plans that a partition expects another number of votes. It is
@@ -47,8 +47,9 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	after := voting.Tally()
 
 	gainsQuorum := after.Quorate && !status.Quorate
-	if !status.Quorate && v.IsQuorate() && (gainsQuorum || mayGainQuorum(conf, status, votes)) {
-		return nil, refuseSecondQuorum(v, part, votes)
+	isForced := votes < min(status.Expected, conf.ExpectedVotes()) // the next node that joins may give it quorum
+	if !status.Quorate && v.IsQuorate() && (gainsQuorum || isForced || splitbrain.IsEnoughToExpect(conf, status, votes)) {
+		return nil, refuseSecondQuorum(v, part, votesOfMembers(conf, members)+view.VotingRules(conf).Device)
 	}
 
 	p := v.NewPlan()
@@ -82,14 +83,6 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		p.Steps = append(p.Steps, pve.AwaitWritable(v, "writable", names)...)
 	}
 	return p, nil
-}
-
-// mayGainQuorum reports whether a partition that expects so many votes could get quorum beside the majority, now or
-// when another node joins it.
-func mayGainQuorum(conf corosyncconf.Config, status quorum.Status, votes int) bool {
-	isForced := votes < min(status.Expected, conf.ExpectedVotes())
-	mayWinTie := conf.Quorum.AutoTieBreaker && status.Total == votes/2 // corosync rounds down
-	return isForced || mayWinTie || status.Total > votes/2
 }
 
 // checkPartition returns the partition whose expected votes are to be set, or nil after reporting why there is none.
@@ -164,7 +157,8 @@ func setExpectedAct(members []node.Member, votes int, quorate bool) node.Act {
 	}
 }
 
-// refuseSecondQuorum returns the refusal to give a partition quorum while the main partition has it.
+// refuseSecondQuorum returns the refusal to lower the expected votes of a partition while the main partition has quorum.
+// The partition would have quorum if it expected so many votes.
 func refuseSecondQuorum(v *view.View, part *view.Partition, votes int) problem.Problems {
 	quorate, own := v.NamesIn(view.Partitions(v)[0]), view.NamesOf(part.Seen)
 	others, here := problem.NamesOrCount(quorate), problem.NamesOrCount(own)
@@ -183,7 +177,7 @@ func refuseSecondQuorum(v *view.View, part *view.Partition, votes int) problem.P
 
 	var ps problem.Problems
 	ps.Add(problem.CodeSecondQuorum, "", remedy,
-		"giving quorum to %s would cause a split brain: %s already has quorum", view.PlusList(own), view.PlusList(quorate))
+		"lowering the expected votes of %s could cause a split brain: %s already has quorum", view.PlusList(own), view.PlusList(quorate))
 	return ps
 }
 

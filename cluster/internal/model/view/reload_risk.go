@@ -63,10 +63,9 @@ func (v *View) WarnOfRollbackReload(ps *problem.Problems, p *node.Plan) {
 	_, isLowered := v.ReloadRisk()
 	endsQuorum := func(act node.Act) bool {
 		switch {
-		case len(p.Blobs) == 0: // an open operation has not fetched its files yet
-			isUnguarded := act.Conf != "" && !act.NeedsQuorum()
-			return isLowered && op.TraitsOf(act.Ops...).Has(op.SpreadsConf) || isUnguarded && now.Total <= p.Quorum.Before.Votes
-		case act.Conf == "", act.NeedsQuorum(): // for the latter, the executor counts the votes first
+		case act.Conf == "": // pmxcfs reloads corosync when it gets a new file
+			return isLowered && op.TraitsOf(act.Ops...).Has(op.SpreadsConf)
+		case act.NeedsQuorum(): // the executor counts the votes first
 			return false
 		}
 		conf, err := p.ConfigOf(act.Conf)
