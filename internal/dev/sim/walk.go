@@ -80,6 +80,8 @@ type WalkOutcome struct {
 	Commands       int
 	BrokenCommands int            // those that began on a cluster with a fault
 	Accepted       map[Excuse]int // how often each accepted outcome has occurred
+
+	AnnouncedLosses int // the commands that took quorum away after a warning
 }
 
 // WalkStep is the result of one move, once the cluster has settled.

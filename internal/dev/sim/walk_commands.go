@@ -76,6 +76,8 @@ type invocation struct {
 	plans    []*cluster.Plan  // those that were shown to the admin
 	said     cluster.Problems // their warnings
 	warnings []string         // those that were reported outside a plan, in order
+
+	hasFailed bool
 }
 
 // parseCommand reads a move of the form -H HOST COMMAND ARGUMENT... The kind is nil for an unknown command.
@@ -124,6 +126,7 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 		hasSplitBrain = c.canRead() && len(c.visibleQuorums()) > 1 && !watch.isRestless
 	})
 	err := c.run(ctx)
+	c.hasFailed = err != nil
 	w.withLock(func() {
 		w.faults = nil
 		w.logResult(c, err)

@@ -38,13 +38,14 @@ const (
 	LoneQuorum   Excuse = "a node that has quorum by itself is started, and clusterctl has warned"
 	AfterReset   Excuse = "nodes boot into a second quorum after a reset, and clusterctl has warned"
 	RemovedNodes Excuse = "the other quorum is on nodes that were removed as dead while they were running"
+	HiddenSide   Excuse = "a side of a split brain that clusterctl cannot read loses quorum, and it has warned"
 	FencingLoop  Excuse = "quorum changes because nodes were already fencing each other"
 	HiddenQuorum Excuse = "a report has no quorum, and names the unreachable nodes that have it"
 )
 
 // Excuses lists the accepted outcomes.
 func Excuses() []Excuse {
-	return []Excuse{HiddenNodes, LoneQuorum, AfterReset, RemovedNodes, FencingLoop, HiddenQuorum}
+	return []Excuse{HiddenNodes, LoneQuorum, AfterReset, RemovedNodes, HiddenSide, FencingLoop, HiddenQuorum}
 }
 
 func (w *walker) breaks(rule Rule, format string, args ...any) {
@@ -280,10 +281,13 @@ func (w *commandWatch) end(c *invocation) {
 		}
 	}
 	switch {
-	case len(losers) == 0 && !w.hasLostQuorum, hasWarned(problem.CodeQuorum), slices.ContainsFunc(c.plans, stopsCluster):
+	case len(losers) == 0 && !w.hasLostQuorum, slices.ContainsFunc(c.plans, stopsCluster):
+	case slices.ContainsFunc(c.said, c.announcesLoss):
+		w.o.AnnouncedLosses++
 	case w.wasReset && (hasWarned(problem.CodeFence) || len(w.secondQuorums) > 0): // the fencing was announced, or is judged above
+		w.o.AnnouncedLosses++
 	case w.hadSplitBrain && !w.hasLostQuorum && hasWarned(problem.CodeSecondQuorum) && !slices.ContainsFunc(losers, isVisible):
-		w.accept(HiddenNodes)
+		w.accept(HiddenSide)
 	case isLoop:
 		w.accept(FencingLoop)
 	case w.hasLostQuorum:
@@ -291,6 +295,14 @@ func (w *commandWatch) end(c *invocation) {
 	default:
 		w.breaks(SilentQuorumLoss, "%v lose quorum", losers)
 	}
+}
+
+// announcesLoss reports whether a warning has said that this command could take quorum away. One about a later failure of a
+// node has not, and one about the rollback counts only if the command has failed or is a rollback.
+func (c *invocation) announcesLoss(p cluster.Problem) bool {
+	isAboutFailure := strings.Contains(p.Message, "whenever") || strings.HasSuffix(p.Message, " fails")
+	isAboutRollback := strings.Contains(p.Message, "rollback") || strings.Contains(p.Message, "rolling back")
+	return p.Code == problem.CodeQuorum && !isAboutFailure && (!isAboutRollback || c.hasFailed || c.kind.name == "op undo")
 }
 
 // stopsCluster reports whether a plan stops the whole cluster, for which clusterctl asks.

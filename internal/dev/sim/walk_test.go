@@ -3,8 +3,10 @@ package sim_test
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,6 +21,8 @@ var (
 	walks    = flag.Uint64("walks", 40, "how many random walks to run, from the seed -first")
 	playWalk = flag.String("walk", "", "a walk to run and to tell about")
 	shrinks  = flag.Bool("shrink", true, "shorten the walks that fail")
+
+	everySplit = flag.Int("every-split", 23, "run one of so many splits during an open operation")
 )
 
 // reportWalk fails the test if a walk has broken a rule.
@@ -32,6 +36,7 @@ func reportWalk(t *testing.T, o sim.WalkOutcome) {
 // walkTotals adds up the outcomes of walks.
 type walkTotals struct {
 	walks, failures, commands, brokenCommands int
+	announcedLosses                           int
 	accepted                                  map[sim.Excuse]int
 }
 
@@ -40,6 +45,7 @@ func (s *walkTotals) add(o sim.WalkOutcome) {
 	s.failures += min(1, len(o.Troubles))
 	s.commands += o.Commands
 	s.brokenCommands += o.BrokenCommands
+	s.announcedLosses += o.AnnouncedLosses
 	for excuse, count := range o.Accepted {
 		s.accepted[excuse] += count
 	}
@@ -75,6 +81,7 @@ func TestRandomWalks(t *testing.T) {
 
 	t.Logf("%d walks from seed %d, %d failed; %d of %d commands began on a broken cluster (%d%%)",
 		totals.walks, *first, totals.failures, totals.brokenCommands, totals.commands, 100*totals.brokenCommands/totals.commands)
+	t.Logf("%6d commands took quorum away after a warning", totals.announcedLosses)
 	for _, excuse := range sim.Excuses() {
 		t.Logf("%6d accepted: %s", totals.accepted[excuse], excuse)
 	}
@@ -150,5 +157,39 @@ func TestAnAddToTwoNodesIsUndoneAlthoughTheNewNodeIsCutOff(t *testing.T) {
 	}
 	if !hasStarted {
 		t.Error("no add was interrupted after corosync had started on n3")
+	}
+}
+
+// Random walks seldom split a cluster while an operation is open, so this test tries each such case in turn.
+func TestAnOperationIsEndedAfterASplit(t *testing.T) {
+	commands := map[string][]string{
+		"two":           {"add n3", "delnode n2", "qdevice add q1", "conf set quorum.wait_for_all 0 --restart", "park n2"},
+		"two-device":    {"qdevice remove", "add n3", "delnode n2", "restart --all"},
+		"two-pve":       {"add n3", "reboot n2", "delnode n2 --force", "qdevice add q1"},
+		"three":         {"delnode n3", "park n3", "add n4", "conf set nodelist.node[n1].quorum_votes 3", "link set 0", "key rotate"},
+		"three-lms":     {"qdevice remove", "delnode n3"},
+		"three-pve":     {"delnode n3", "separate n3"},
+		"four-tie":      {"delnode n1", "add n5"},
+		"four-device":   {"qdevice remove", "delnode n3 n4"},
+		"four-standing": {"delnode n4", "stop n3 n4"},
+	}
+
+	var lines []string
+	for _, name := range slices.Sorted(maps.Keys(commands)) {
+		for _, command := range commands[name] {
+			for call := 4; call < 20; call++ {
+				for _, ending := range []string{"split n1; -H n1 op resume", "split n1; -H n1 op undo", "split n2; -H n1 op resume", "split n2; -H n1 op undo"} {
+					lines = append(lines, fmt.Sprintf("%s 1: interrupt %d; -H n1 %s; %s", name, call, command, ending))
+				}
+			}
+		}
+	}
+
+	for i := 0; i < len(lines); i += *everySplit {
+		walk, err := sim.ParseWalk(lines[i])
+		if err != nil {
+			t.Fatal(err)
+		}
+		reportWalk(t, sim.RunWalk(t, walk, sim.WalkOptions{}))
 	}
 }
