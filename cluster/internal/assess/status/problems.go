@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/machine"
@@ -245,7 +246,7 @@ func startAgain(v *view.View, n *view.Node) string {
 	if !v.IsQuorate() || v.HasClusterFile(n.Facts) {
 		return howto.Step("Start corosync", start)
 	}
-	update := problem.ToolCommand("conf", "sync")
+	update := v.SyncCommand()
 	if n.Facts.MayRunCorosync() {
 		return howto.Step("Stop corosync, update its configuration, and start it again", problem.ToolCommand("stop", n.Name), update, start)
 	}
@@ -328,9 +329,9 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 	view.DiagnoseUnloaded(ps, v)
 	diagnoseVersions(ps, v, s)
 	if v.NeedsKeyFile(v.Conf) && !v.IsPVE() {
+		remedy := sync.OnceValue(v.HowToSyncKey)
 		for _, name := range NamesWithOddKey(v) {
-			ps.Add(problem.CodeKeyDrift, name, howto.Step("Copy the cluster's authkey to all nodes", problem.ToolCommand("conf", "sync")),
-				"the authkey does not match the key on the other nodes")
+			ps.Add(problem.CodeKeyDrift, name, remedy(), "the authkey does not match the key on the other nodes")
 		}
 	}
 	if gone := view.NodesWithOldKey(v); len(gone) > 0 {
@@ -389,7 +390,7 @@ func diagnoseVersions(ps *problem.Problems, v *view.View, s *Status) {
 		}
 	}
 	if len(running) > 1 {
-		ps.Add(problem.CodeVersionDrift, "", howto.Step("Apply the same configuration on all nodes", problem.ToolCommand("conf", "sync")),
+		ps.Add(problem.CodeVersionDrift, "", howto.Step("Apply the same configuration on all nodes", v.SyncCommand()),
 			"the nodes are running different configuration versions: %s", nodesByVersion(running))
 	}
 	if len(corosyncs) > 1 {

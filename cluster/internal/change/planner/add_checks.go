@@ -153,7 +153,7 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 	default:
 		ps.Add(problem.CodeExists, f.Node,
 			howto.Join(
-				howto.Step("If the node's configuration is out of date, synchronize it", problem.ToolCommand("conf", "sync")),
+				howto.Step("If the node's configuration is out of date, synchronize it", v.SyncCommand()),
 				howto.Step("Start the node", problem.ToolCommand("start", f.Node)),
 			),
 			"already part of cluster %s (node id %d), but corosync is not running", name, n.ID)

@@ -28,7 +28,7 @@ type ConfSpec struct {
 	// after the other if that is enough, and otherwise all at once.
 	Restart bool
 	Force   bool // also allow settings that this release of corosync ignores
-	// FirstKey becomes the authkey if the change switches encryption on, and no node has a key.
+	// FirstKey becomes the authkey if the change switches encryption on, and the nodes have no common key.
 	// If it is nil, Client.ChangeConf makes one.
 	FirstKey []byte
 
@@ -135,7 +135,7 @@ func (s ConfSpec) checkEdit(v *view.View, rebuild bool) (checkedEdit, error) {
 	warnOfSettings(v, &ps, wanted.Config())
 	warnOfNewNames(v, &ps, wanted.Config())
 	checkParkedKeepName(v, &ps, wanted.Config())
-	v.CheckSameKey(&ps, wanted)
+	s.checkKey(v, &ps, wanted)
 	if keyFile := wanted.Config().Totem.KeyFile; keyFile != v.Conf.Config().Totem.KeyFile {
 		ps.Add(problem.CodeKeyElsewhere, "", "Change totem.keyfile manually on all nodes, then reload corosync.",
 			"cannot change totem.keyfile: unable to verify that %s is identical on all nodes", keyFile)
@@ -152,7 +152,7 @@ func (s ConfSpec) checkEdit(v *view.View, rebuild bool) (checkedEdit, error) {
 func (s ConfSpec) beginRollout(v *view.View, edit checkedEdit, rollouts int) *rollout {
 	p := v.NewPlan()
 	p.Notes = edit.notes
-	if s.FirstKey != nil && needsFirstKey(v, edit.wanted.Config()) {
+	if s.installsFirstKey(v, edit.wanted) {
 		planFirstKey(p, s.FirstKey)
 	}
 

@@ -5,17 +5,35 @@ import (
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
-// needsFirstKey reports whether a change switches encryption on in a cluster that has no
-// authkey yet. All nodes must answer: one that stays without the key could not come back.
-func needsFirstKey(v *view.View, wanted corosyncconf.Config) bool {
-	if v.Conf.Config().Totem.Encrypted() || !wanted.Totem.Encrypted() || wanted.Totem.KeyFile != node.KeyPath || v.HasKeyInConf() {
+// installsFirstKey reports whether a change switches encryption on in a cluster whose nodes have no common
+// authkey yet. Keys that only some of them have are unused, and are replaced. All nodes must answer: one
+// that stays without the key could not come back.
+func (s ConfSpec) installsFirstKey(v *view.View, wanted *corosyncconf.File) bool {
+	beginsToUseKey := !v.Conf.Config().Totem.Encrypted() && v.NeedsKeyFile(wanted) && wanted.Config().Totem.KeyFile == node.KeyPath
+	isUnread := func(n view.Node) bool { return n.Conf != nil && n.Facts == nil }
+	if s.FirstKey == nil || !beginsToUseKey || slices.ContainsFunc(v.Nodes, isUnread) {
 		return false
 	}
-	return !slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return n.Facts == nil || n.Facts.Key.Exists })
+	keys := v.NamesByKey()
+	return len(keys) > 1 || len(keys[node.Absent]) > 0
+}
+
+// checkKey checks that all nodes will have the same key after the change.
+func (s ConfSpec) checkKey(v *view.View, ps *problem.Problems, wanted *corosyncconf.File) {
+	if !s.installsFirstKey(v, wanted) {
+		v.CheckSameKey(ps, wanted)
+		return
+	}
+	if owners := lists.Filter(v.Names(), func(name string) bool { return v.Node(name).Facts.Key.Exists }); len(owners) > 0 {
+		ps.Warn(problem.CodeKeyExists, "", "",
+			"the unused authkey on %s will be replaced, because the nodes do not all have the same key", problem.NamesOrCount(owners))
+	}
 }
 
 // planFirstKey plans that all nodes get a key.

@@ -231,7 +231,7 @@ func TestRotateRefuses(t *testing.T) {
 				"Then copy the key to all nodes and start the cluster: clusterctl conf sync --from n2; clusterctl start --all"},
 		{"keys that differ", func(w *clustertest.World, _ *cluster.View) { w.Machine("n2").SetFile(cluster.KeyPath, "x") }, cluster.CodeKeyDrift,
 			"the authkey differs between nodes: n1 and n3 | n2; " +
-				"Stop the nodes that have the wrong key, then copy the cluster's key to them: clusterctl conf sync"},
+				"Copy the files of n1 to all nodes, or name another node if it has the correct authkey: clusterctl conf sync --from n1"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -130,13 +130,16 @@ func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf
 		return nil
 	}
 
-	switch len(sy.runs) {
-	case 1:
+	if len(sy.runs) == 1 {
 		return sy.runs[0].Facts.Conf.File
-	case 0:
+	}
+	if sy.view.SyncSource() != nil {
+		remedy = sy.view.HowToSync("corosync.conf")
+	}
+	if len(sy.runs) == 0 {
 		ps.Add(problem.CodeConfigPending, "", remedy,
 			"corosync.conf has been modified on every member since corosync loaded it")
-	default:
+	} else {
 		ps.Add(problem.CodeConfigDrift, "", remedy,
 			"%s and %s have different corosync.conf files, although both match the running config_version", sy.runs[0].Name, sy.runs[1].Name)
 	}
@@ -280,7 +283,9 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 		ps.Add(problem.CodePartition, "", view.HowToEndSplit(sy.parts),
 			"the cluster is split into %d partitions with different configurations", len(sy.parts))
 	case len(separatedNodes) > 0:
-		ps.Add(problem.CodeKeyDrift, "", fmt.Sprintf("Stop corosync on %s first, then run this command again.", problem.AndList(separatedNodes)),
+		ps.Add(problem.CodeKeyDrift, "",
+			howto.Step("Stop corosync on "+problem.AndList(separatedNodes)+" first, then run this command again",
+				problem.ToolCommand(append([]string{"stop"}, separatedNodes...)...)),
 			"a reload would disconnect %s because of an authkey mismatch", problem.AndList(separatedNodes))
 	}
 
@@ -518,9 +523,7 @@ func checkMembersShareKey(v *view.View) error {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeKeyDrift, "",
-		howto.Step("Synchronize from the node that has the correct files", problem.ToolCommand("conf", "sync", "--from", "NODE")),
-		"cannot determine which authkey is correct: the members have different keys")
+	ps.Add(problem.CodeKeyDrift, "", v.HowToSyncKey(), "cannot determine which authkey is correct: the members have different keys")
 	return ps
 }
 
@@ -543,7 +546,7 @@ func checkKeyOfOutsider(v *view.View, n *view.Node) error {
 	var ps problem.Problems
 	ps.Add(problem.CodeKeyDrift, n.Name,
 		howto.Step("First copy the cluster's authkey to the node, then synchronize again with that node as the source",
-			problem.ToolCommand("conf", "sync"), problem.ToolCommand("conf", "sync", "--from", n.Name)),
+			v.SyncCommand(), problem.ToolCommand("conf", "sync", "--from", n.Name)),
 		"the node's authkey differs from the one that the members are using")
 	return ps
 }

@@ -358,7 +358,25 @@ func (d *diagnosis) fixBySync(c *Cause, n *view.Node) {
 			}
 		}
 	}
+	if source := d.v.SyncSource(); source != nil && f.from == "" {
+		if !d.hasFilesOfMost(source) { // only the admin can say which files are right
+			c.remedy = d.v.HowToSync("files")
+			return
+		}
+		f.from = source.Name
+	}
 	c.fixedByCommand(d.v, f)
+}
+
+// hasFilesOfMost reports whether more than half of the members have the same corosync.conf and key as a node.
+func (d *diagnosis) hasFilesOfMost(n *view.Node) bool {
+	alike := 0
+	for _, m := range d.parts[0].Seen {
+		if m.Facts.Conf.Hash == n.Facts.Conf.Hash && m.Facts.Key.Hash == n.Facts.Key.Hash {
+			alike++
+		}
+	}
+	return 2*alike > len(d.parts[0].IDs)
 }
 
 func withoutDuplicates(lines []string) []string {

@@ -127,12 +127,17 @@ func (j FileJudge) CheckLoaded(ps *problem.Problems, n *Node) {
 // quorum, it has to name a node whose file is right.
 func (v *View) howToSync() string {
 	if v.IsQuorate() {
-		return howto.Step("Copy the cluster's corosync.conf to all nodes", problem.ToolCommand("conf", "sync"))
+		return v.HowToSync("corosync.conf")
 	}
-	if n := v.nodeWithNewestFile(); n != nil && len(Partitions(v)) == 0 {
+	if n := v.nodeWithNewestFile(); n != nil && (len(Partitions(v)) == 0 || v.runsWithoutRival(n)) {
 		return howto.Step("Copy corosync.conf from "+n.Name+" to all nodes", problem.ToolCommand("conf", "sync", "--from", n.Name))
 	}
 	return howto.Step("Copy corosync.conf from a node that has the correct file", problem.ToolCommand("conf", "sync", "--from", "NODE"))
+}
+
+// runsWithoutRival reports whether a node runs its file in the only partition, and all other nodes are known to be stopped.
+func (v *View) runsWithoutRival(n *Node) bool {
+	return IsActive(n) && IsRunningOwnFile(n.Facts) && len(v.NodesIn(Apart, Unreadable, Unreachable)) == 0
 }
 
 // NewestGoodNode returns a node with a corosync.conf that corosync accepts, if no

@@ -59,15 +59,20 @@ func (v *View) CheckSameKey(ps *problem.Problems, conf *corosyncconf.File) {
 		texts = append(texts, problem.AndList(names))
 	}
 	slices.Sort(texts)
-	remedy := howto.Step("Stop the nodes that have the wrong key, then copy the cluster's key to them", problem.ToolCommand("conf", "sync"))
-	if !slices.ContainsFunc(v.Nodes, func(n Node) bool { return IsActive(&n) }) {
-		remedy = v.SyncFromMost()
+	ps.Add(problem.CodeKeyDrift, "", v.HowToSyncKey(), "the authkey differs between nodes: %s", strings.Join(texts, " | "))
+}
+
+// HowToSyncKey returns the remedy for keys that differ. Without --from, conf sync copies only a key that a quorate
+// partition uses.
+func (v *View) HowToSyncKey() string {
+	if v.IsQuorate() && v.NeedsKeyFile(v.Conf) {
+		return v.HowToSync("authkey")
 	}
-	ps.Add(problem.CodeKeyDrift, "", remedy, "the authkey differs between nodes: %s", strings.Join(texts, " | "))
+	return v.SyncFromMost()
 }
 
 // SyncFromMost is the remedy that gives all nodes the files of one that has the key
-// which most nodes have. Where corosync runs nowhere, nothing else says which is right.
+// which most nodes have. Where no quorate partition uses a key, nothing else says which is right.
 func (v *View) SyncFromMost() string {
 	var most []string
 	keys := v.NamesByKey()
@@ -79,8 +84,9 @@ func (v *View) SyncFromMost() string {
 	if len(most) == 0 {
 		return howto.Step("Check the cluster status for details", problem.ToolCommand("status"))
 	}
-	return howto.Step("Copy the authkey and corosync.conf from "+most[0]+" to all nodes",
-		problem.ToolCommand("conf", "sync", "--from", most[0]))
+	source := v.Node(most[max(0, slices.IndexFunc(most, func(name string) bool { return v.HasClusterFile(v.Node(name).Facts) }))])
+	return v.whileStopped(v.runningWithOtherKey(source),
+		howto.Step("Copy the authkey and corosync.conf from "+source.Name+" to all nodes", syncFrom(source)))
 }
 
 // NodesWithOldKey returns the nodes that left with the key that the cluster still has.
@@ -165,8 +171,7 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 				old = n.Facts.Corosync
 			}
 		case !n.Facts.Key.Exists:
-			ps.Add(problem.CodeKeyDrift, n.Name, howto.Step("Copy the cluster's authkey to the node", problem.ToolCommand("conf", "sync")),
-				"%s does not exist", node.KeyPath)
+			ps.Add(problem.CodeKeyDrift, n.Name, v.HowToSyncKey(), "%s does not exist", node.KeyPath)
 		}
 	}
 	if old.Major > 0 {

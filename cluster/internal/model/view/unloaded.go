@@ -128,7 +128,7 @@ func (u Unloaded) howToActivate(v *View) string {
 	var activate string
 	switch {
 	case u.IsReloadable() && v.IsQuorate() && v.HaveOneFile():
-		activate = howto.Step(reload, problem.ToolCommand("conf", "sync"))
+		activate = howto.Step(reload, v.SyncCommand())
 	case u.IsReloadable():
 		activate = howto.Step(reload, problem.ToolCommand("conf", "sync", "--from", u.Nodes[0]))
 	case !u.SplitsCluster():
