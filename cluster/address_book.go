@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/access/connect"
 	"clusterctl/cluster/internal/access/contacts"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -59,6 +60,16 @@ func (b AddressBook) NoteMembers(ctx context.Context, v *View, came []node.PlanN
 	ps := b.keepJumpHosts(v, name, left, names, ends)
 	sudo := b.Connector.Sudo || b.Contacts.UsesSudo(name)
 	return append(ps, notRemembered(contacts.Save(b.Contacts, name, names, ends, sudo))...)
+}
+
+// Follow keeps the saved cluster of the Connector up to date whenever the Connector reads the cluster. Nodes that other
+// tools or admins have added are saved, and those that they have removed are forgotten.
+func (b AddressBook) Follow() {
+	connect.OnMemberChanges(b.Connector.inner(), func(changes connect.MemberChanges) {
+		names, ends := b.endpoints(changes.Came)
+		// No command depends on this: with an outdated file, it finds the same members.
+		_ = contacts.Update(b.Contacts, b.Connector.Cluster, names, ends, changes.Left)
+	})
 }
 
 // keepJumpHosts rewrites the endpoints whose jump host has left the cluster, and warns of them.

@@ -39,6 +39,9 @@ func (a *app) savedSeeds(ctx context.Context, name string) (*cluster.Connector, 
 	}
 
 	conn.Cluster = name
+	if !a.dryRun {
+		a.addressBook(conn).Follow()
+	}
 	var seeds []node.PlanNode
 	for _, n := range names {
 		seeds = append(seeds, node.PlanNode{Name: n, Addresses: []string{n}})

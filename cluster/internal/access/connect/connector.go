@@ -55,6 +55,7 @@ type Connector struct {
 	SavedAddresses map[string]string
 
 	answers node.AnswerCache
+	follow  func(MemberChanges) // see OnMemberChanges
 
 	ownJumps    jumpHosts
 	sharedJumps *jumpHosts // in place of ownJumps, if it is set
@@ -65,7 +66,7 @@ func (c *Connector) Fresh() *Connector {
 	return &Connector{
 		Dialer: c.Dialer, Hostname: c.Hostname, Sudo: c.Sudo, Connect: c.Connect,
 		Closely: c.Closely, Through: c.Through, Direct: c.Direct, Cluster: c.Cluster,
-		SavedAddresses: c.SavedAddresses,
+		SavedAddresses: c.SavedAddresses, follow: c.follow,
 	}
 }
 

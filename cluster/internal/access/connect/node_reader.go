@@ -158,16 +158,20 @@ func (r *nodeReader) leaveOtherClusters(id node.Identity) {
 	r.found, r.conns = found, conns
 }
 
-// loginLike returns a member with more addresses to try, if there is only one seed.
-// They have the user and the port that were given for the seed, unless ssh_config
+// loginLike returns a member with more addresses to try, if there is only one seed or the
+// cluster is saved. They have the user and the port of a seed, unless ssh_config
 // names others for the member. The member's own addresses are tried after them.
 func (r *nodeReader) loginLike(seeds []node.PlanNode, member node.PlanNode) node.PlanNode {
-	if r.Dialer == nil || r.isLocal(member) || len(seeds) != 1 || len(seeds[0].Addresses) == 0 {
+	if r.Dialer == nil || r.isLocal(member) {
+		return member
+	}
+	model := r.loginModel(seeds)
+	if model == "" {
 		return member
 	}
 	var alike []string
 	for _, address := range member.Addresses {
-		if a := r.dialerFor(member).LoginLike(address, seeds[0].Addresses[0]); a != address {
+		if a := r.dialerFor(member).LoginLike(address, model); a != address {
 			alike = append(alike, a)
 		}
 	}

@@ -33,6 +33,7 @@ func (c *Connector) ReadClusterWithin(ctx context.Context, seeds []node.PlanNode
 	for i := range r.found {
 		r.found[i].Asked = true
 	}
+	asked := slices.Clone(r.found)
 	if conf := r.seedsConf(); conf != nil {
 		r.leaveOtherClusters(node.NewIdentity(conf, r.foundFacts()))
 	}
@@ -75,6 +76,7 @@ func (c *Connector) ReadClusterWithin(ctx context.Context, seeds []node.PlanNode
 	}
 	v, nodes := r.makeView(conf)
 	v.Parked = parked
+	r.followCluster(v, nodes, asked)
 	return v, nodes, nil
 }
 

@@ -65,22 +65,27 @@ func Save(c Folder, cluster string, names []string, endpoints []ssh.Endpoint, su
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return fmt.Errorf("cannot write %s: %w", c.Path(cluster), err)
 	}
-	tmp, err := os.CreateTemp(c.Dir, "."+cluster+"-*")
+	return replaceFile(c.Path(cluster), b.String())
+}
+
+// replaceFile writes a file so that a reader sees either the old or the new text.
+func replaceFile(path, text string) error {
+	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
 	if err != nil {
-		return fmt.Errorf("cannot write %s: %w", c.Path(cluster), err)
+		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	defer func() { _ = os.Remove(tmp.Name()) }() // the file is gone already if the rename succeeded
-	if _, err = tmp.WriteString(b.String()); err == nil {
+	if _, err = tmp.WriteString(text); err == nil {
 		err = tmp.Sync()
 	}
 	if cerr := tmp.Close(); err == nil {
 		err = cerr
 	}
 	if err == nil {
-		err = os.Rename(tmp.Name(), c.Path(cluster))
+		err = os.Rename(tmp.Name(), path)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot write %s: %w", c.Path(cluster), err)
+		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	return nil
 }

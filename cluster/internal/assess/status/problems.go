@@ -180,9 +180,7 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 	case f.IsUnmanaged:
 		*ps = append(*ps, view.Unmanaged(n))
 	case n.Conf == nil:
-		ps.Warn(problem.CodeEditedConfig, n.Name,
-			howto.Step("Add the machine only if it is meant to be part of this cluster", problem.ToolCommand("add", n.Name)),
-			"the machine is reachable, but is not in the cluster's nodelist")
+		*ps = append(*ps, v.NotListed(n))
 	case s.Reinstalled:
 		*ps = append(*ps, v.NewMachine(n))
 	case f.Corosync.Major == 0 && f.Knows(node.PartVersion):

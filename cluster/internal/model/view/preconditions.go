@@ -37,8 +37,7 @@ func (v *View) CheckAsked(ps *problem.Problems) bool {
 		return true
 	}
 	member := conf.Nodes[0].Label()
-	remedy := howto.Join("To manage the cluster, connect to one of its members, for example with -H "+member+".",
-		howto.Step("To add this node back to the cluster, run", problem.ToolCommand("-H", member, "add", "--force", left.Facts.Hostname)))
+	remedy := "To manage the cluster, connect to one of its members, for example with -H " + member + "."
 	ps.Add(problem.CodeNoCluster, left.Name, remedy,
 		"no longer a cluster member: the node is missing from the nodelist on %s", problem.AndList(v.Names()))
 	return false

@@ -48,8 +48,7 @@ func TestARemovedNodeChangesNothingInTheClusterThatItLeft(t *testing.T) {
 			if ps := cluster.ProblemsOf(err); len(ps) != 1 {
 				t.Errorf("it says more than one thing: %v", err)
 			}
-			if err == nil || !strings.Contains(err.Error(), "no longer a cluster member") ||
-				!strings.Contains(err.Error(), "clusterctl -H n1 add --force n4") {
+			if ps := cluster.ProblemsOf(err); !ps.HasCode(cluster.CodeNoCluster, "root@n4") || !strings.Contains(ps[0].Remedy, "-H n1") {
 				t.Errorf("not refused: %v", err)
 			}
 			v.Nodes[0].Asked = true // as with -c, whose list may name the removed node still

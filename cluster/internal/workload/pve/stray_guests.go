@@ -92,8 +92,6 @@ func FindStrayGuests(v *view.View) problem.Problems {
 					"If the guest will stay on the removed node, move its configuration out of /etc/pve instead",
 					view.CommandOnNode(v.Node(l.on), aside)))
 			}
-			remedy = howto.Join(remedy,
-				howto.Step("To bring "+name+" back into the cluster instead, run this command on it", JoinCommand(v)))
 			ps.Warn(problem.CodeLeftover, "", remedy, "guest %s is configured in /etc/pve/nodes/%s, which does not belong to any cluster node%s",
 				guestNumber(file), name, text.OrNothing("; ", inHA))
 		}

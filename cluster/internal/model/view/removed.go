@@ -1,0 +1,73 @@
+package view
+
+import (
+	"slices"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+)
+
+// HasSettledNodelist reports whether the nodelist is known to be current: the only quorate partition runs it, and no
+// operation is changing it.
+func (v *View) HasSettledNodelist() bool {
+	if v.QuorumState() != OneQuorum || slices.ContainsFunc(v.ReachedFacts(), isInOperation) {
+		return false
+	}
+	main := Partitions(v)[0]
+	runsNodelist := func(n *Node) bool { return n.Conf != nil && v.HasClusterFile(n.Facts) && IsRunningOwnFile(n.Facts) }
+	isUnlisted := func(id node.ID) bool { return v.ByID(id) == nil }
+	return slices.ContainsFunc(main.Seen, runsNodelist) && !slices.ContainsFunc(main.IDs, isUnlisted)
+}
+
+func isInOperation(f *node.Facts) bool { return f.Holder != nil || len(f.Ops) > 0 }
+
+// HasLeftCleanly reports whether a machine outside the nodelist is no concern of the cluster. It is one if it runs the
+// cluster's old configuration, or could do harm with it after a reboot.
+func (v *View) HasLeftCleanly(f *node.Facts) bool {
+	switch {
+	case f.UID != 0, !f.Knows(node.PartConf), isInOperation(f):
+		return false
+	case !f.Conf.IsOfCluster(): // corosync keeps running if its file is deleted
+		hasSharedDatabase := f.PVE != nil && f.PVE.Conf.Exists
+		return !hasSharedDatabase && isStopped(&Node{Facts: f})
+	case f.Conf.Err != nil: // corosync cannot start with this file
+		return isStopped(&Node{Facts: f}) && f.PVE == nil
+	case f.Conf.ParsedConfig().Totem.ClusterName != v.Conf.Config().Totem.ClusterName:
+		return !node.NewIdentity(v.Conf, nil).SharesNode(f, false)
+	}
+	// On Proxmox VE, corosync starts at every boot, and the old /etc/pve has the cluster's guests.
+	return isStopped(&Node{Facts: f}) && f.PVE == nil && (!f.Units["corosync"].Enabled || !v.mayGainOwnQuorum(f))
+}
+
+// mayGainOwnQuorum reports whether the removed nodes have enough votes for quorum, according to the file of one of them.
+func (v *View) mayGainOwnQuorum(f *node.Facts) bool {
+	old, votes := f.Conf.ParsedConfig(), 0
+	for _, n := range old.Nodes {
+		if v.FindNode(n.Label()) < 0 {
+			votes += n.Votes
+		}
+	}
+	q := old.Quorum
+	if halfIsEnough := (q.TwoNode || q.AutoTieBreaker) && !q.WaitForAll; halfIsEnough {
+		return 2*votes >= old.ExpectedVotes()
+	}
+	return 2*votes > old.ExpectedVotes()
+}
+
+// NotListed is the warning for a machine that was read and is not in the nodelist. Whoever removed it meant to,
+// so the remedy completes the removal.
+func (v *View) NotListed(n *Node) problem.Problem {
+	remedy := "To manage the cluster, connect to one of its members."
+	switch {
+	case v.HasLeftCleanly(n.Facts):
+	case n.Facts.PVE != nil:
+		remedy = howto.Step("To see how to complete the node's removal, run", problem.ToolCommand("doctor"))
+	case v.HasSettledNodelist() || len(Partitions(v)) > 1:
+		remedy = howto.Step("If the node was removed from the cluster, keep it from running its old configuration",
+			CommandOnNode(n, "systemctl disable --now corosync"))
+	default:
+		remedy = "Fix the cluster's other problems first. Until then, its nodelist may be outdated."
+	}
+	return problem.New(problem.Warning, problem.CodeEditedConfig, n.Name, remedy, "the machine is reachable, but is not in the cluster's nodelist")
+}
