@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -45,6 +46,8 @@ type addRun struct {
 	key       []byte
 	handover  pacemaker.Handover
 	databases pve.Databases
+
+	keyRefusal problem.Problems // why there is no key; it is reported with the planner's refusals
 }
 
 // run goes through the phases of add. Those from testReach to execute are shared with other tasks, in client_run.go.
@@ -106,6 +109,9 @@ func (r *addRun) connect(ctx context.Context) error {
 	if err != nil {
 		err = r.machines.FallBackToMembers(ctx, err, r.spec.Nodes, r.spec.Names(), v, r.nodes)
 	}
+	if refusal, isRefusal := errors.AsType[problem.Problems](keyErr); isRefusal {
+		r.keyRefusal, keyErr = refusal, nil
+	}
 	err = cmp.Or(err, keyErr)
 	end(err)
 	if err != nil {
@@ -161,6 +167,9 @@ func (r *addRun) plan(ctx context.Context) error {
 func (r *addRun) makePlan(newMachines []*node.Facts) (*node.Plan, error) {
 	spec := planner.AddWithDatabases(planner.AddSpec(r.spec), r.databases)
 	plan, err := planner.AddWith(spec, r.task.View.inner(), newMachines, r.key, r.handover)
+	if len(r.keyRefusal) > 0 {
+		return nil, withKeyRefusal(problem.ProblemsOf(err), r.keyRefusal)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -172,6 +181,15 @@ func (r *addRun) makePlan(newMachines []*node.Facts) (*node.Plan, error) {
 		}
 	}
 	return plan, nil
+}
+
+// withKeyRefusal returns the planner's refusals, and those for want of a key that they do not explain.
+func withKeyRefusal(refusals, ofKey problem.Problems) problem.Problems {
+	isExplained := refusals.HasCode(problem.CodeNotQuorate, "") || refusals.HasCode(problem.CodeKeyDrift, "")
+	if isExplained && ofKey.HasCode(problem.CodeKeyDrift, "") {
+		return refusals
+	}
+	return slices.Concat(ofKey, refusals)
 }
 
 // extendInvitations extends the cluster's open invitations to the new members. A failure is only a warning.

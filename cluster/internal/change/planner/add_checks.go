@@ -30,8 +30,8 @@ func checkAdd(
 			checkNotListed(v, &ps, f)
 		}
 	}
-	if err := ps.Err(); err != nil { // all other problems would follow from these
-		return adding{}, nil, err
+	if ps.Err() != nil { // all other problems of these machines would follow from that
+		return adding{}, nil, append(ps, checkOtherMachines(s, v, facts, handover, ps)...)
 	}
 
 	v = withoutListed(v.WithoutMachines(facts...), returning)
@@ -73,6 +73,25 @@ func checkAdd(
 	return checked, ps, ps.Err()
 }
 
+// checkOtherMachines returns the refusals that a request would get without the machines that are refused already.
+func checkOtherMachines(
+	s AddSpec, v *view.View, facts []*node.Facts, handover pacemaker.Handover, refused problem.Problems,
+) problem.Problems {
+	rest := s
+	rest.Nodes = nil
+	var others []*node.Facts
+	for i, f := range facts {
+		if !slices.ContainsFunc(refused, func(p problem.Problem) bool { return p.Node == f.Node || node.SameHost(p.Node, f.Hostname) }) {
+			rest.Nodes, others = append(rest.Nodes, s.Nodes[i]), append(others, f)
+		}
+	}
+	if len(others) == 0 || len(others) == len(facts) {
+		return nil
+	}
+	_, _, err := checkAdd(rest, v, others, handover)
+	return problem.ProblemsOf(err).Errors()
+}
+
 // findReturningNodes finds the machines that take over an entry of the nodelist. entries has that entry
 // for each machine, or nil for a new node. rejoining names those that rejoin (see View.CanRejoin),
 // and voting the rejoining ones that already run as members.
@@ -110,6 +129,7 @@ func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *view.Jo
 		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true)
 	}
 
+	s.databases.FindConflicts(join)
 	companion.CheckJoin(ps, join)
 	s.databases.CheckJoin(ps, join)
 	machine.CheckSideBySide(ps, append(v.ReachedFacts(), facts...))

@@ -151,7 +151,9 @@ func CheckFounders(s CreateSpec, ps *problem.Problems, facts []*node.Facts) (Cre
 		}
 	}
 
-	companion.CheckJoin(ps, s.joining(facts))
+	join := s.joining(facts)
+	s.databases.FindConflicts(join)
+	companion.CheckJoin(ps, join)
 	machine.CheckSideBySide(ps, facts)
 	machine.CheckBuild(ps, facts, s.Transport, s.isEncrypted())
 	return s, s.placeNodes(ps, facts)
@@ -264,13 +266,16 @@ func (s CreateSpec) checkFree(ps *problem.Problems, f *node.Facts) {
 	own, live := ClusterOf(f)
 	hasSameName := own != "" && own == s.Name
 	if hasSameName && (live > 0 || !s.Force) {
-		ps.Add(problem.CodeExists, f.Node,
-			howto.Join(
+		remedy := howto.Join(
+			"Use --if-missing to accept an existing cluster that matches the request.",
+			"Otherwise, remove the node from that cluster first.")
+		if live == 0 {
+			remedy = howto.Join(
 				"Choose a different name.",
 				"Use --if-missing to accept an existing cluster that matches the request.",
-				"Use --force to replace a stopped cluster (its files are renamed to .bak).",
-			),
-			"cluster %s already exists (configured in %s)", own, node.ConfPath)
+				"Use --force to replace a stopped cluster (its files are renamed to .bak).")
+		}
+		ps.Add(problem.CodeExists, f.Node, remedy, "cluster %s already exists (configured in %s)", own, node.ConfPath)
 		return
 	}
 	checkUnused(ps, f, "", s.Force, s.isEncrypted())

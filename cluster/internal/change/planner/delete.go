@@ -59,7 +59,25 @@ func (s DeleteSpec) stopOf(leaving []*view.Node) risk.Stop {
 func Delete(s DeleteSpec, v *view.View) (*node.Plan, error) { return planRemoval(s, v, false) }
 
 // planRemoval is Delete. If separates is set, the nodes' cluster state is set aside too.
+// A refusal that advises adding or omitting --offline also lists what would be refused then.
 func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error) {
+	p, err := planRemovalAsAsked(s, v, separates)
+	refusals, isRefused := errors.AsType[problem.Problems](err)
+	if !isRefused || separates || !hasWrongOfflineFlag(s, v) {
+		return p, err
+	}
+
+	s.Offline = !s.Offline
+	_, err = planRemovalAsAsked(s, v, separates)
+	for _, next := range problem.ProblemsOf(err).Errors() {
+		if !slices.ContainsFunc(refusals, func(p problem.Problem) bool { return p.Code == next.Code && p.Node == next.Node }) {
+			refusals = append(refusals, next)
+		}
+	}
+	return nil, refusals
+}
+
+func planRemovalAsAsked(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error) {
 	former := pve.FormerNodes(v, s.Nodes)
 	onlyPurges := s.Purge && !separates && len(former) > 0
 	if onlyPurges {

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
 
@@ -38,7 +39,9 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 		}
 
 		leaving = append(leaving, n)
-		checkOfflineFlag(v, ps, n, s.Offline)
+	}
+	for _, n := range leaving {
+		checkOfflineFlag(v, ps, n, leaving, s.Offline)
 	}
 
 	if len(leaving) > 0 {
@@ -47,11 +50,31 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 	return leaving
 }
 
+// hasWrongOfflineFlag reports whether all leaving nodes need the opposite of s.Offline.
+func hasWrongOfflineFlag(s DeleteSpec, v *view.View) bool {
+	return !slices.ContainsFunc(s.Nodes, func(name string) bool {
+		i := v.FindNode(name)
+		return i < 0 || s.Offline && !v.Nodes[i].IsRead() || !s.Offline && v.StateOf(&v.Nodes[i]) != view.Unreachable
+	})
+}
+
+// howToRemoveCleanly is the remedy for --offline with a reachable node. The other leaving nodes may need the flag.
+func howToRemoveCleanly(leaving []*view.Node) string {
+	reached := view.NamesOf(lists.Filter(leaving, (*view.Node).IsRead))
+	dead := lists.Without(view.NamesOf(leaving), reached)
+	if len(dead) == 0 {
+		return "Omit --offline."
+	}
+	return howto.Step("Remove the unreachable nodes first, and then the others",
+		problem.ToolCommand(append([]string{"delnode", "--offline"}, dead...)...),
+		problem.ToolCommand(append([]string{"delnode"}, reached...)...))
+}
+
 // checkOfflineFlag checks that --offline is given if, and only if, the leaving node is dead.
-func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, offline bool) {
+func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving []*view.Node, offline bool) {
 	if n.IsRead() {
 		if offline {
-			ps.Add(problem.CodeOnline, n.Name, "Omit --offline.",
+			ps.Add(problem.CodeOnline, n.Name, howToRemoveCleanly(leaving),
 				"the node is reachable, so it can be stopped and removed cleanly")
 		}
 		return
@@ -113,11 +136,13 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 
 	var found problem.Problems
 	CheckReadyForChange(rest, &found, s.Force)
+	found = slices.DeleteFunc(found, func(p problem.Problem) bool {
+		return p.Code == problem.CodePmxcfs && view.IsAmong(leaving, p.Node) && canLeaveWithoutPmxcfs(v.Node(p.Node).Facts)
+	})
+	forceHelps := len(parts) > 0 && len(found.Errors()) == 1 && purpose != risk.Park // the --force of park does not override quorum
 	for _, p := range found {
 		switch {
-		case p.Code == problem.CodePmxcfs && view.IsAmong(leaving, p.Node) && canLeaveWithoutPmxcfs(v.Node(p.Node).Facts):
-			continue
-		case p.Code == problem.CodeNotQuorate && len(parts) > 0 && purpose != risk.Park: // the --force of park does not override quorum
+		case p.Code == problem.CodeNotQuorate && forceHelps:
 			p.SetRemedy(howto.Join(p.Advice(), "Use --force to continue without quorum."))
 		case p.Code == problem.CodePartition && areAllLeaving(parts[1:], leaving):
 			p.SetRemedy(howto.Join(

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -207,4 +208,11 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 }
 
 // canForceQuorum reports whether the command's --force overrides a loss of quorum. That of park does not.
-func (d *deleting) canForceQuorum() bool { return d.parking == nil }
+// Nor does any if a remaining node would be reset or fenced.
+func (d *deleting) canForceQuorum() bool {
+	var ps problem.Problems
+	if d.v.IsQuorate() {
+		verdict.CheckQuorumLoss(&ps, stayingMembers(d.v, d.leaving()))
+	}
+	return d.parking == nil && ps.Err() == nil
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/op"
 )
 
@@ -25,6 +26,8 @@ type Joining struct {
 
 	KeepsGuests bool       // the new nodes of Proxmox VE bring their guests
 	Transfers   []Transfer // what each of them brings
+
+	GuestConflicts problem.Problems // without KeepsGuests: why they could not bring their guests
 }
 
 // Transfer is what a new node of Proxmox VE brings into the cluster's /etc/pve.

@@ -139,18 +139,20 @@ func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
 		return
 	}
 	remedy := "Remove the node from that cluster first."
-	if j.Members != nil {
+	isLive := machine.LiveWith(f) > 0
+	if j.Members != nil && !isLive {
 		remedy = howto.Join(remedy, "If the node has already left, use --force to back up and replace its /etc/pve.")
 	}
-	switch {
-	case !j.Force:
+	if !j.Force {
 		ps.Add(problem.CodeOtherCluster, f.Node, remedy, "the node already belongs to a Proxmox VE cluster (%s exists)", node.PVEConfPath)
-	case machine.LiveWith(f) > 0: // that is reported already
+	}
+	switch {
+	case isLive: // that is reported already
 	case f.Runtime != nil && f.Runtime.Quorum.Quorate:
 		ps.Add(problem.CodeLiveMember, f.Node,
 			howto.Step("If that cluster is no longer needed, stop corosync on the node", "systemctl stop corosync"),
 			"the node is running its own Proxmox VE cluster, which has quorum")
-	default:
+	case j.Force:
 		ps.Warn(problem.CodeOtherCluster, f.Node, "",
 			"the node's /etc/pve will be replaced with the cluster's; the old database will be saved in /var/lib/pve-cluster/backup")
 	}
@@ -199,10 +201,14 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 // checkNoGuests refuses nodes that have guests. The cluster's /etc/pve replaces
 // that of a node that joins.
 func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts) {
-	remedy := howto.Join(
-		"To keep the guests, use --keep-guests with create, add or join.",
-		"Alternatively, move the guests with backup and restore, or make this node the first node of the cluster.")
+	keep := "To keep the guests, use --keep-guests with create, add or join."
+	conflicts := lists.Filter(j.GuestConflicts, func(p problem.Problem) bool { return p.Node == f.Node })
+	if len(conflicts) > 0 {
+		keep = "To keep the guests, first resolve the node's other problems, and then use --keep-guests with create, add or join."
+	}
+	remedy := howto.Join(keep, "Alternatively, move the guests with backup and restore, or make this node the first node of the cluster.")
 	if moved := guestsMovedFrom(f, source); len(moved) > 0 {
+		conflicts = nil
 		remedy = howto.Join(
 			fmt.Sprintf("These guest IDs are now in use on other cluster nodes, possibly by the same guests: %s.", problem.AndList(moved)),
 			"Do not start those guests on this node.",
@@ -217,6 +223,7 @@ func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts)
 		ps.Add(problem.CodeGuests, f.Node, remedy,
 			"the configuration of %s (%s) would be lost, because joining replaces the node's /etc/pve with the cluster's",
 			problem.CountOf(len(guests), "guest"), problem.AndList(guests))
+		*ps = append(*ps, conflicts...)
 	}
 }
 

@@ -30,6 +30,7 @@ type transfer struct {
 	own     Database
 	cluster Database // with what this machine and earlier ones bring
 	guests  []guestFile
+	lastID  *int // the highest guest id that any machine has, or that was offered as a free one
 
 	items    op.Transfer
 	storages []string // those that were looked at
@@ -53,31 +54,55 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 		joining, member = j.Facts, cmp.Or(append(j.Members.WritableMembers(), "a member")...)
 	}
 	d.cluster = maps.Clone(d.cluster)
+	lastID := d.highestGuestID()
 	for _, f := range joining {
 		if f.PVE == nil || len(f.PVE.Guests) == 0 {
 			d.WarnOfLosses(ps, []*node.Facts{f})
 		} else if d.canTransfer(ps, j, f) {
 			home, _, _ := strings.Cut(f.Hostname, ".")
-			t := &transfer{ps: ps, machine: f, home: home, member: member, own: d.own[f.Node], cluster: d.cluster}
+			t := &transfer{ps: ps, machine: f, home: home, member: member, own: d.own[f.Node], cluster: d.cluster, lastID: &lastID}
 			j.Transfers = append(j.Transfers, t.plan())
 		}
 	}
 }
 
+// FindConflicts fills in j.GuestConflicts, so that a refusal which advises --keep-guests also lists what that would run into.
+func (d Databases) FindConflicts(j *view.Joining) {
+	if j.KeepsGuests || !j.All.IsPVE() || len(d.own)+len(d.unread) == 0 {
+		return
+	}
+	trial := *j
+	trial.KeepsGuests = true
+	var ps problem.Problems
+	d.CheckJoin(&ps, &trial)
+	j.GuestConflicts = ps.Errors()
+}
+
+func (d Databases) highestGuestID() int {
+	highest := 0
+	for _, db := range append(slices.Collect(maps.Values(d.own)), d.cluster) {
+		for number := range db.guests() {
+			id, _ := strconv.Atoi(number) // it has only digits
+			highest = max(highest, id)
+		}
+	}
+	return highest
+}
+
+// canTransfer reports whether a machine's guests can be compared with the cluster's. It also refuses a machine that is not standalone.
 func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Facts) bool {
+	isRead := d.unread[f.Node] == nil && d.own[f.Node] != nil && d.cluster != nil
 	switch {
 	case f.PVE.Conf.Exists:
 		ps.Add(problem.CodeGuests, f.Node,
 			howto.Step("If the node has no peers or was removed from its cluster, first make it standalone by running this on the node",
 				HowToLeaveByHand(j.All)),
 			"--keep-guests requires a standalone node, but %s exists", node.PVEConfPath)
-	case d.unread[f.Node] != nil, d.own[f.Node] == nil, d.cluster == nil:
+	case !isRead:
 		ps.Add(problem.CodeGuests, f.Node, "Check that sqlite3 can read /var/lib/pve-cluster/config.db.",
 			"cannot compare the node's guests with the cluster's: %v", cmp.Or(d.unread[f.Node], ErrNoShell))
-	default:
-		return true
 	}
-	return false
+	return isRead
 }
 
 func (t *transfer) plan() view.Transfer {
@@ -237,14 +262,8 @@ func (t *transfer) howToSetAside(file string) string {
 
 // howToFreeID says how the admin gives a guest another id. Each guest is offered a different one.
 func (t *transfer) howToFreeID(g guestFile) string {
-	highest := 0
-	for _, guests := range []map[string]guestFile{t.own.guests(), t.cluster.guests()} {
-		for number := range guests {
-			id, _ := strconv.Atoi(number) // it has only digits
-			highest = max(highest, id)
-		}
-	}
-	free := strconv.Itoa(highest + 1 + slices.Index(t.guests, g))
+	*t.lastID++
+	free := strconv.Itoa(*t.lastID)
 	restore := "qmrestore ARCHIVE " + free
 	if g.tool() == "pct" {
 		restore = "pct restore " + free + " ARCHIVE"

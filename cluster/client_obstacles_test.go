@@ -1,0 +1,76 @@
+package cluster_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+)
+
+func TestAMemberInTheRequestHidesNoObstacleOfAnotherMachine(t *testing.T) {
+	w := clustertest.Running(t, 2, 3, nil)
+	w.Machine("n3").SetFile(node.KeyPath, "old")
+	_, err := w.PlanAdd(t, "n2", "n3")
+	if ps := problem.ProblemsOf(err).Errors(); len(ps) != 2 || !ps.HasCode(problem.CodeExists, "n2") || !ps.HasCode(problem.CodeKeyExists, "n3") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestAStoppedClusterHidesNoObstacleOfTheMachine(t *testing.T) {
+	w := clustertest.Running(t, 2, 3, nil)
+	w.StopAll()
+	w.Machine("n3").SetFile(node.KeyPath, "old")
+	_, err := clientOf(w).Add(t.Context(), fromN1, cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}}}, false)
+	if ps := problem.ProblemsOf(err); !ps.HasCode(problem.CodeNotQuorate, "") || !ps.HasCode(problem.CodeKeyExists, "n3") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestForceIsNotAdvisedForARunningCluster(t *testing.T) {
+	w := clustertest.Running(t, 2, 2, nil)
+	_, err := cluster.PlanCreate(clustertest.Request("n1", "n2"), w.Facts(), clustertest.Key)
+	if !problem.ProblemsOf(err).HasCode(problem.CodeExists, "n1") || strings.Contains(err.Error(), "--force") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestDeadAndLiveNodesAreRemovedSeparately(t *testing.T) {
+	w := clustertest.Running(t, 5, 5, nil)
+	w.Lose("n5")
+	_, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n4", "n5"}, Offline: true}, w.View(t))
+	ps := problem.ProblemsOf(err).Errors()
+	want := []string{"clusterctl delnode --offline n5", "clusterctl delnode n4"}
+	if len(ps) != 1 || ps[0].Code != problem.CodeOnline || ps[0].Node != "n4" || !slices.Equal(howto.Commands(ps[0].Remedy), want) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestDeleteAdvisesNoFlagThatFailsForAHiddenReason(t *testing.T) {
+	t.Run("--offline", func(t *testing.T) {
+		w := clustertest.Running(t, 3, 3, nil)
+		w.Lose("n3")
+		_, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, w.View(t))
+		if ps := problem.ProblemsOf(err); !ps.HasCode(problem.CodeOnline, "n2") || !ps.HasCode(problem.CodeQuorum, "") {
+			t.Errorf("got %v", err)
+		}
+	})
+	t.Run("--force", func(t *testing.T) {
+		w := clustertest.WithHAGuests(t)
+		w.Lose("n3")
+		s := cluster.DeleteSpec{Nodes: []string{"n2"}}
+		_, atFirst := cluster.PlanDelete(s, w.View(t))
+		s.Force = true
+		_, forced := cluster.PlanDelete(s, w.View(t))
+		if forced == nil {
+			t.Fatal("--force is accepted")
+		}
+		if !problem.ProblemsOf(atFirst).HasCode(problem.CodeQuorum, "") || strings.Contains(atFirst.Error(), "--force") {
+			t.Errorf("--force is advised: %v", atFirst)
+		}
+	})
+}
