@@ -64,6 +64,7 @@ func (r *addRun) run(ctx context.Context) error {
 		r.useOwnNames,
 		r.readWorkloads,
 		r.plan,
+		r.checkSSHPorts,
 		r.testReach,
 		r.check,
 		r.approve,
@@ -161,6 +162,12 @@ func (r *addRun) plan(ctx context.Context) error {
 		}
 	}
 	return r.planNewNodes(ctx, machines, hosts, r.makePlan)
+}
+
+// checkSSHPorts warns if the nodes of Proxmox VE will not reach each other's sshd.
+func (r *addRun) checkSSHPorts(ctx context.Context) error {
+	pve.WarnOfSSHPorts(ctx, &r.task.Plan.Notes, r.task.View.inner(), r.task.Facts, r.nodes)
+	return nil
 }
 
 // makePlan calls the planner, and records in the plan where the new machines were reached.

@@ -50,6 +50,7 @@ func (r *createRun) run(ctx context.Context) error {
 		r.makeKey,
 		r.readWorkloads,
 		r.plan,
+		r.checkSSHPorts,
 		r.testReach,
 		r.check,
 		r.approve,
@@ -101,6 +102,12 @@ func (r *createRun) plan(ctx context.Context) error {
 		machines.NeedPacemaker()
 	}
 	return r.planNewNodes(ctx, machines, r.spec.Names(), r.makePlan)
+}
+
+// checkSSHPorts warns if the nodes of Proxmox VE will not reach each other's sshd.
+func (r *createRun) checkSSHPorts(ctx context.Context) error {
+	pve.WarnOfSSHPorts(ctx, &r.task.Plan.Notes, nil, r.task.Facts, r.nodes)
+	return nil
 }
 
 // makePlan calls the planner, and records in the plan where each machine was reached.

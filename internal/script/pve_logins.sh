@@ -64,9 +64,32 @@ list_ssh_faults() {
   ! refuses_root_login || echo root-refused
 }
 
+list_sshd_ports() {
+  timeout "${tool_limit:-5}" sshd -T -C "user=root,host=$HOSTNAME,addr=127.0.0.1" |
+    sed -n 's/^listenaddress [^ ]*:\([0-9][0-9]*\).*/\1/p'
+}
+
+look_at_sshd() {
+  run ssh-ports list_sshd_ports
+  run ssh-address timeout "${tool_limit:-5}" getent ahosts "$HOSTNAME"
+}
+
+print_dialled_port() { # ADDRESS
+  timeout "${tool_limit:-5}" ssh -G "root@$1" | sed -n 's/^port //p'
+}
+
+# look_at_dialled_ports ADDRESS...: reads root's ssh_config, without connecting.
+look_at_dialled_ports() {
+  local address
+  for address; do
+    run "dialled:$address" print_dialled_port "$address"
+  done
+}
+
 # look_at_logins NAME=ADDRESS...
 look_at_logins() {
   [ $# -gt 0 ] || return 0
   run ssh-faults list_ssh_faults
+  run ssh-ports list_sshd_ports
   try_logins "$@"
 }

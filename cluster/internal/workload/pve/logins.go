@@ -59,6 +59,7 @@ const (
 type sshState struct {
 	isKnown bool
 	faults  []string
+	ports   []string // on which its sshd listens
 	failed  []failedLogin
 }
 
@@ -75,7 +76,7 @@ type failedLogin struct {
 func parseSSHState(sec map[string]node.Section, targets []string) sshState {
 	// Unchecked: the faults only explain a login that has failed.
 	faults, isKnown := sec["ssh-faults"]
-	s := sshState{isKnown: isKnown, faults: strings.Fields(faults.Unchecked())}
+	s := sshState{isKnown: isKnown, faults: strings.Fields(faults.Unchecked()), ports: parsePorts(sec["ssh-ports"])}
 	for _, target := range targets {
 		answer, wasTried := sec["login:"+target]
 		output, err := answer.Text()
@@ -118,6 +119,7 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 	f.Evidence = []string{fmt.Sprintf("ssh from %s to %s (%s): %s", from, login.node, login.address, login.message)}
 	isHostKey := strings.Contains(login.message, "Host key verification failed")
 	isDenied := strings.Contains(login.message, "Permission denied")
+	dialled := failedPort.FindStringSubmatch(login.message)
 	switch {
 	case login.isNoisy:
 		f.Message = "root's shell prints extra output in non-interactive sessions"
@@ -147,8 +149,13 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 	case strings.HasPrefix(login.message, "Connection reset"), strings.HasPrefix(login.message, "Connection closed"):
 		f.Message = "sshd closes connections from " + from
 		f.Remedy = howto.Join(howToCheckSSHLog(), "After failed logins, OpenSSH 9.8 and later may refuse connections for up to ten minutes.")
-	case strings.Contains(login.message, "connect to host"):
-		f.Message, f.Remedy = "sshd is unreachable at "+login.address, "Check that sshd is running and that no firewall blocks TCP port 22."
+	case dialled != nil && len(target.ports) > 0 && !slices.Contains(target.ports, dialled[1]):
+		wrongPort := explainWrongPort(from, login.address, dialled[1], target.ports[0])
+		wrongPort.Evidence = f.Evidence
+		return wrongPort
+	case dialled != nil:
+		f.Message = "sshd is unreachable at " + login.address
+		f.Remedy = "Check that sshd is running and that no firewall blocks TCP port " + dialled[1] + "."
 	default:
 		f.Message, f.Remedy = "SSH login to "+login.address+" failed", "Try logging in manually with ssh -v to find the cause."
 	}

@@ -232,6 +232,9 @@ func (members Members) addLoginFaults(faults []Fault) []Fault {
 				faults = append(faults, f)
 			} else {
 				faults[i].Evidence = append(faults[i].Evidence, f.Evidence...)
+				if faults[i].Message == f.Message {
+					faults[i].addScript(f.Script)
+				}
 			}
 		}
 	}
