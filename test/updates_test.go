@@ -27,7 +27,7 @@ func TestNodeDoctorPreparesForUpdates(t *testing.T) {
 	s.on("n2", likeUnattendedUpgrades)
 
 	const toKnet = "conf set totem.transport knet totem.crypto_cipher aes256 totem.crypto_hash sha256 --restart"
-	const exempt = `echo 'Unattended-Upgrade::Package-Blacklist {"corosync"; "libknet"; "pacemaker"; "sbd";};' ` +
+	const exempt = `echo 'Unattended-Upgrade::Package-Blacklist {"corosync"; "libknet";};' ` +
 		">/etc/apt/apt.conf.d/51cluster"
 	r := s.must(cli.ExitBad, "doctor")
 	if said := strings.Join(strings.Fields(r.out), " "); !strings.Contains(said, toKnet) || !strings.Contains(said, exempt) {

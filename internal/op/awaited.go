@@ -27,6 +27,14 @@ func Awaited(ops []Op, nodes string) string {
 		}
 	}
 
+	// Plans stop Pacemaker before corosync as a precaution, even where it is not installed.
+	pacemakerStop, corosyncStop := eventOf(StopUnit("pacemaker")), eventOf(StopUnit("corosync"))
+	if i := slices.Index(events, corosyncStop); i >= 0 && slices.Contains(events, pacemakerStop) {
+		const all = "the cluster services"
+		events[i].subject = all
+		events = slices.DeleteFunc(events, func(e event) bool { return e.verb == corosyncStop.verb && e.subject != all })
+	}
+
 	var phrases []string
 	for _, group := range lists.GroupBy(events, func(e event) string { return e.verb }) {
 		var subjects []string

@@ -72,7 +72,7 @@ func howToStopSide(v *view.View, p *view.Partition) string {
 	case slices.ContainsFunc(v.ReachedFacts(), pacemaker.Runs):
 		work = "is running no resources"
 	default:
-		work = "is running corosync without Pacemaker"
+		work = "is running only corosync"
 	}
 
 	isUnlisted := func(n view.Node) bool { return n.Conf == nil && (n.Asked || view.IsActive(&n)) }

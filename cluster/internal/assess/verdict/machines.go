@@ -136,7 +136,7 @@ func ReadEach(
 
 		sec, err := readSections(ctx, n, entry)
 		if err != nil {
-			return node.WrapError(name, fmt.Errorf("failed to query packages, guests and Ceph daemons: %w", err))
+			return node.WrapError(name, fmt.Errorf("failed to query packages and workloads: %w", err))
 		}
 
 		mu.Lock()

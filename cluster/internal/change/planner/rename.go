@@ -571,7 +571,7 @@ func (r *renaming) planTurn() outofservice.Request {
 func (r *renaming) planDrop(fromHosts []node.Step) []node.Step {
 	changesHostname := r.from != r.to && node.IsHostname(r.n.Facts.Hostname, r.from)
 	drop := node.Step{
-		ID: "drop", What: "update the node name in the pcs and Proxmox VE files", Class: node.ClassSwitch,
+		ID: "drop", What: "update the node name in the files of other cluster tools", Class: node.ClassSwitch,
 		Do: node.ActOn(r.plan.NodeNames(), op.DropOldName(r.from, r.to, changesHostname)),
 	}
 	return view.InPhase("remove the old name from all nodes", append([]node.Step{drop}, fromHosts...)...)

@@ -175,7 +175,7 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 		f.clearMachines(),
 		certify,
 		f.writeFiles(r.Key),
-		view.InPhase("restore the Pacemaker, sbd and uidgid.d files", handover.Steps(p, "handover", f.names)...),
+		view.InPhase("restore the files of the other cluster services", handover.Steps(p, "handover", f.names)...),
 		f.disableCorosync(),
 		f.startCorosync(),
 		startDevice,

@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"slices"
+
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -12,19 +14,29 @@ func (d *diagnosis) findUpdateRisks() {
 	d.findRefusedByNextCorosync()
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
 		if s.AutoUpdater != "" {
-			d.add(rankRisk, problem.CodeAutoUpdates, n, exemptCorosync[s.AutoUpdater],
+			d.add(rankRisk, problem.CodeAutoUpdates, n, d.howToExempt(s.AutoUpdater),
 				"%s may restart corosync at any time, possibly on several nodes at once", s.AutoUpdater).asWarning()
 		}
 	})
 }
 
-// exemptCorosync has the remedy for each program that updates packages.
-var exemptCorosync = map[string]string{
-	"unattended-upgrades": howto.Step("On each node, exclude the cluster packages from automatic updates",
-		`echo 'Unattended-Upgrade::Package-Blacklist {"corosync"; "libknet"; "pacemaker"; "sbd";};' >/etc/apt/apt.conf.d/51cluster`),
-	"dnf-automatic": howto.Step("On each node, add this line to the [base] section of /etc/dnf/automatic.conf",
-		"exclude=corosync* libknet* pacemaker* sbd"),
-	"os-update": howto.Step("On each node, disable automatic updates", "systemctl disable --now os-update.timer"),
+// howToExempt returns the remedy for a program that updates packages.
+func (d *diagnosis) howToExempt(updater string) string {
+	apt, dnf := `"corosync"; "libknet";`, "corosync* libknet*"
+	for _, unit := range []string{"pacemaker", "sbd"} {
+		if slices.ContainsFunc(d.v.ReachedFacts(), func(f *node.Facts) bool { return f.Units[unit].Loaded }) {
+			apt, dnf = apt+` "`+unit+`";`, dnf+" "+unit+"*"
+		}
+	}
+
+	switch updater {
+	case "unattended-upgrades":
+		return howto.Step("On each node, exclude the cluster packages from automatic updates",
+			"echo 'Unattended-Upgrade::Package-Blacklist {"+apt+"};' >/etc/apt/apt.conf.d/51cluster")
+	case "dnf-automatic":
+		return howto.Step("On each node, add this line to the [base] section of /etc/dnf/automatic.conf", "exclude="+dnf)
+	}
+	return howto.Step("On each node, disable automatic updates", "systemctl disable --now os-update.timer")
 }
 
 func (d *diagnosis) findRefusedByNextCorosync() {

@@ -35,5 +35,5 @@ func TestDoctorNamesWhatTheNextCorosyncRefuses(t *testing.T) {
 func TestDoctorNamesAutomaticUpdates(t *testing.T) {
 	v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
 	v.Nodes[1].Facts.Signs.AutoUpdater = "unattended-upgrades"
-	clustertest.WantCause(t, cluster.Diagnose(v), problem.CodeAutoUpdates, "", "may restart corosync", "Package-Blacklist")
+	clustertest.WantCause(t, cluster.Diagnose(v), problem.CodeAutoUpdates, "", "may restart corosync", `Package-Blacklist {"corosync"; "libknet";}`)
 }

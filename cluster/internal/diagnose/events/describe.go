@@ -157,7 +157,7 @@ var remedies = map[Cause]string{
 		"Check the power supply of {nodes} and the BMC or hypervisor event log.",
 		"Look in /var/crash for evidence of a kernel panic."),
 	Watchdog: howto.Join(
-		"sbd and Proxmox VE HA reset a node if it hangs, loses quorum or loses its sbd disk.",
+		"The watchdog resets a node if it hangs, loses quorum, or loses a disk that is used for fencing.",
 		"To find the cause, see the previous incident or the last journal entries on {nodes} before the reset."),
 	Fenced: howto.Join(
 		howto.Step("To find out who requested the fencing, run this on any cluster node", "stonith_admin --history '*'"),
