@@ -29,6 +29,8 @@ func followAdvice(t *testing.T, c *cluster.Client, ps problem.Problems, code pro
 		switch args := strings.Fields(command)[1:]; {
 		case args[0] == "stop":
 			_, err = c.Stop(t.Context(), fromN1, cluster.ServiceSpec{Nodes: args[1:]})
+		case slices.Equal(args, []string{"start", "--all"}):
+			_, err = c.Start(t.Context(), fromN1, cluster.ServiceSpec{All: true})
 		case args[0] == "start":
 			_, err = c.Start(t.Context(), fromN1, cluster.ServiceSpec{Nodes: args[1:]})
 		case slices.Equal(args, []string{"conf", "sync"}):
@@ -142,4 +144,21 @@ func TestUnusedKeysDoNotPreventEncryption(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.HaveKey(t, []byte(w.Machine("n1").File(node.KeyPath)), "n1", "n2", "n3")
+}
+
+func TestTheFirstAdviceStartsAStoppedClusterWithDifferentFiles(t *testing.T) {
+	for _, path := range []string{node.ConfPath, node.KeyPath} {
+		w := clustertest.Running(t, 3, 3, nil)
+		w.Trouble = nil
+		w.StopAll()
+		right := w.Machine("n2").File(path)
+		w.Machine("n1").SetFile(path, right+"# edited\n")
+		c, change := clientOf(w), clustertest.SetPath(t, "totem.token", "7000")
+
+		_, err := c.ChangeConf(t.Context(), fromN1, change)
+		followAdvice(t, c, problem.ProblemsOf(err), problem.CodeNotQuorate)
+		if _, err := c.ChangeConf(t.Context(), fromN1, change); err != nil || strings.Contains(w.Machine("n1").File(path), "# edited") {
+			t.Errorf("%s: the edit was kept, or: %v", path, err)
+		}
+	}
 }

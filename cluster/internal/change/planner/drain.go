@@ -71,7 +71,7 @@ func beginDrain(
 	}
 
 	if ps.Err() == nil {
-		isWhole := view.CheckOnePartition(ps, view.Partitions(v))
+		isWhole := view.CheckOnePartition(v, ps, view.Partitions(v))
 		if isWhole && !v.IsQuorate() {
 			ps.Add(problem.CodeNotQuorate, "", howToSeeStatus(),
 				"cannot move resources or guests: the cluster is not quorate")

@@ -34,7 +34,7 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 	}
 
 	parts := view.Partitions(v)
-	isWhole := view.CheckOnePartition(ps, parts)
+	isWhole := view.CheckOnePartition(v, ps, parts)
 	if isWhole && !parts[0].IsQuorate() && !force {
 		ps.Add(problem.CodeNotQuorate, "", howToRegainVotes(v), "the cluster is not quorate")
 	}

@@ -66,7 +66,7 @@ func checkReturn(v *view.View, ps *problem.Problems) {
 // because those may have quorum and a newer file, and on Proxmox VE, where pmxcfs joins only quorate members.
 func checkQuorumForReturn(v *view.View, ps *problem.Problems) {
 	parts := view.Partitions(v)
-	if !view.CheckOnePartition(ps, parts) {
+	if !view.CheckOnePartition(v, ps, parts) {
 		return
 	}
 

@@ -13,7 +13,7 @@ import (
 // checkHealth refuses a cluster that does not pass the test which each node must pass after its
 // turn. A node that is down is only a warning if the admin has named the others.
 func checkHealth(ps *problem.Problems, v *view.View, chosen []*view.Node) {
-	if !view.CheckOnePartition(ps, view.Partitions(v)) {
+	if !view.CheckOnePartition(v, ps, view.Partitions(v)) {
 		return
 	}
 	members := v.RunningMembers(nil)

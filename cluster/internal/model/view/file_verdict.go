@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // fileVerdict says how a node's corosync.conf compares with the cluster's. Status,
@@ -159,17 +160,41 @@ func (v *View) NewestGoodNode() *Node {
 	return nil
 }
 
-// nodeWithNewestFile is NewestGoodNode, but nil if another node has a different file of
-// the same version.
+// nodeWithNewestFile is NewestGoodNode. If another node has a different file of the same
+// version, it is a node whose file most nodes have, or nil.
 func (v *View) nodeWithNewestFile() *Node {
 	newest := v.NewestGoodNode()
-	if newest == nil || slices.ContainsFunc(v.Nodes, func(n Node) bool {
+	if newest == nil {
+		return nil
+	}
+	if slices.ContainsFunc(v.Nodes, func(n Node) bool {
 		return n.Conf != nil && n.Facts != nil && n.Facts.Conf.File != nil &&
 			n.Facts.Conf.Hash != newest.Facts.Conf.Hash && n.Facts.Conf.File.ConfigVersion() == newest.Facts.Conf.File.ConfigVersion()
 	}) {
-		return nil
+		return v.nodeWithFileOfMost(newest.Facts.Conf.File.ConfigVersion())
 	}
 	return newest
+}
+
+// nodeWithFileOfMost returns a node with a usable file of this version that more than half of the nodes have, or nil.
+func (v *View) nodeWithFileOfMost(version uint64) *Node {
+	owners := lists.Filter(v.NodesIn(Member, Apart, Stopped), func(n *Node) bool { return n.IsRead() && v.HasClusterFile(n.Facts) })
+	if 2*len(owners) <= len(v.Names()) || v.Conf.ConfigVersion() != version || FirstRefusal(v.Conf, owners[0].Facts) != nil {
+		return nil
+	}
+	return owners[0]
+}
+
+// howToStartAll returns the remedy for a cluster in which corosync runs nowhere. start refuses nodes with different files.
+func (v *View) howToStartAll() string {
+	start := howto.Step("Start the cluster", problem.ToolCommand("start", "--all"))
+	switch {
+	case !v.HaveOneFile():
+		return v.WhoseFile()
+	case v.NeedsKeyFile(v.Conf) && len(v.NamesByKey()) > 1:
+		return howto.Join(v.SyncFromMost(), start)
+	}
+	return start
 }
 
 // WhoseFile returns a remedy for a cluster in which corosync runs nowhere and the

@@ -126,11 +126,10 @@ func (v *View) CheckNodeIDs(ps *problem.Problems) {
 }
 
 // CheckOnePartition checks that corosync runs, and that all its members are together.
-func CheckOnePartition(ps *problem.Problems, parts []*Partition) bool {
+func CheckOnePartition(v *View, ps *problem.Problems, parts []*Partition) bool {
 	switch len(parts) {
 	case 0:
-		ps.Add(problem.CodeNotQuorate, "", howto.Step("Start the cluster", problem.ToolCommand("start", "--all")),
-			"corosync is not running on any reachable node")
+		ps.Add(problem.CodeNotQuorate, "", v.howToStartAll(), "corosync is not running on any reachable node")
 	case 1:
 		return true
 	default:
