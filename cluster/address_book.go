@@ -90,9 +90,9 @@ func (b AddressBook) keepJumpHosts(v *View, name string, left, names []string, e
 			}
 		}
 		if len(behind) > 0 {
-			remedy := howto.Join("Before you power off this node, update HostName and ProxyJump in "+b.Contacts.Path(name)+".",
-				"Alternatively, use -H to connect to a member.")
-			ps.Warn("", gone.Name, remedy,
+			remedy := howto.Join(howto.Step("Before you power off this node, update HostName and ProxyJump in "+b.Contacts.Path(name)),
+				howto.Or("Alternatively, use -H to connect to a member"))
+			ps.WarnWith("", gone.Name, remedy,
 				"the node has left the cluster, but -c %s still uses it as the jump host for %s", name, problem.AndList(behind))
 		}
 	}

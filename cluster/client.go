@@ -166,7 +166,7 @@ func (c *Client) warn(p problem.Problem) {
 		p = problem.Problems{p}.WithCommands(c.Complete)[0]
 	}
 	finding := problem.Problem{Node: p.Node, Message: p.Message}
-	howto.Warn(c.reporter(), "warning: "+finding.String(), p.Remedy)
+	howto.Warn(c.reporter(), "warning: "+finding.String(), p.HowTo())
 }
 
 // silentReporter reports nothing.

@@ -21,7 +21,8 @@ type Removal struct {
 	// Warnings say why the key is still the old one, if a step after the removal failed and was undone.
 	Warnings problem.Problems
 	// LeftToDo lists what only the admin can do after Separate or Destroy.
-	LeftToDo []string
+	LeftToDo  []string
+	LeftSteps []howto.Remedy // LeftToDo as data
 }
 
 // Delete removes nodes from a running cluster. The remaining nodes then get a new authkey,
@@ -58,7 +59,8 @@ func (c *Client) SeparateWith(ctx context.Context, seeds []node.PlanNode, s Sepa
 		return planner.Separate(s, key, v)
 	})
 	if r.Done || r.Committed {
-		r.LeftToDo = planner.LeftToDoBy(r.Nodes[0], r.View.inner(), s.Purge && r.Done, c.complete)
+		r.LeftSteps = planner.LeftToDoBy(r.Nodes[0], r.View.inner(), s.Purge && r.Done, c.complete)
+		r.LeftToDo = textsOf(r.LeftSteps)
 	}
 	return r, err
 }
@@ -130,7 +132,15 @@ func failedKeyChange(ctx context.Context, p *node.Plan, err error) problem.Probl
 	}
 
 	ps := asWarnings(undone.Cause)
-	ps.Warn(problem.CodeKeyOwed, "", howto.Step("Fix the error, then rotate the key", problem.ToolCommand("key", "rotate")),
+	ps.WarnWith(problem.CodeKeyOwed, "", howto.Step("Fix the error, then rotate the key", howto.Tool("key", "rotate")),
 		"a step failed and was rolled back, so the authkey was not rotated even though %s", undone.Stood)
 	return ps
+}
+
+func textsOf(remedies []howto.Remedy) []string {
+	var texts []string
+	for _, r := range remedies {
+		texts = append(texts, r.String())
+	}
+	return texts
 }

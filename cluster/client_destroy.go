@@ -22,7 +22,8 @@ func (c *Client) Destroy(ctx context.Context, seeds []node.PlanNode, s DestroySp
 	r := &Removal{Task: t}
 	if t.Done {
 		r.Nodes = t.Plan.NodeNames()
-		r.LeftToDo = planner.LeftAfterDestroy(t.Plan, t.View.inner(), c.complete)
+		r.LeftSteps = planner.LeftAfterDestroy(t.Plan, t.View.inner(), c.complete)
+		r.LeftToDo = textsOf(r.LeftSteps)
 	}
 	return r, err
 }

@@ -9,7 +9,6 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 )
 
 func TestAMemberInTheRequestHidesNoObstacleOfAnotherMachine(t *testing.T) {
@@ -45,7 +44,7 @@ func TestDeadAndLiveNodesAreRemovedSeparately(t *testing.T) {
 	_, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n4", "n5"}, Offline: true}, w.View(t))
 	ps := problem.ProblemsOf(err).Errors()
 	want := []string{"clusterctl delnode --offline n5", "clusterctl delnode n4"}
-	if len(ps) != 1 || ps[0].Code != problem.CodeOnline || ps[0].Node != "n4" || !slices.Equal(howto.Commands(ps[0].Remedy), want) {
+	if len(ps) != 1 || ps[0].Code != problem.CodeOnline || ps[0].Node != "n4" || !slices.Equal(ps[0].HowTo().Lines(), want) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/howto"
 )
 
 func clientOf(w *clustertest.World) *cluster.Client {
@@ -24,7 +23,7 @@ func followAdvice(t *testing.T, c *cluster.Client, ps problem.Problems, code pro
 	if i < 0 {
 		t.Fatalf("no problem %s among: %v", code, ps)
 	}
-	for _, command := range howto.Commands(ps[i].Remedy) {
+	for _, command := range ps[i].HowTo().Lines() {
 		var err error
 		switch args := strings.Fields(command)[1:]; {
 		case args[0] == "stop":
@@ -135,7 +134,7 @@ func TestUnusedKeysDoNotPreventEncryption(t *testing.T) {
 
 	encrypt := cluster.ConfSpec{What: "encrypt", Edit: crypto("aes256", "sha256"), Restart: true}
 	_, err = cluster.PlanConf(encrypt, w.View(t))
-	if ps := problem.ProblemsOf(err); len(ps) != 1 || !slices.Equal(howto.Commands(ps[0].Remedy), []string{"clusterctl conf sync --from n1"}) {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || !slices.Equal(ps[0].HowTo().Lines(), []string{"clusterctl conf sync --from n1"}) {
 		t.Errorf("without a new key: %v", err)
 	}
 

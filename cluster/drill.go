@@ -112,7 +112,7 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 	}
 
 	r := w.Result(started, c.withCommands(remaining))
-	r.Forecast.Remedy = problem.CompleteCommands(r.Forecast.Remedy, c.complete)
+	r.Forecast = r.Forecast.WithCommands(c.complete)
 	self := c.executor()
 	return &DrillResult{*r, report.RenderDrill(r, self.User+"@"+self.Host, time.Local)}, nil
 }

@@ -8,7 +8,6 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/internal/howto"
 )
 
 // hostile is a name that a shell would take for several words and another command.
@@ -56,7 +55,7 @@ func TestCommandsQuoteTheNamesOfNodes(t *testing.T) {
 				lines = append(lines, c.Command)
 			}
 			for _, p := range cluster.NewStatus(v).Problems {
-				lines = append(lines, howto.Commands(p.Remedy)...)
+				lines = append(lines, p.HowTo().Lines()...)
 			}
 			named := false
 			for _, line := range lines {

@@ -435,11 +435,11 @@ func PlanSeparate(name string, newKey []byte, v *View) (*Plan, error) {
 }
 
 // Deprecated: use Client.Separate.
-func LeftToDo(node string, v *View) []string { return planner.LeftToDo(node, v.inner()) }
+func LeftToDo(node string, v *View) []string { return textsOf(planner.LeftToDo(node, v.inner())) }
 
 // Deprecated: use Client.Separate.
 func LeftToDoBy(node string, v *View, complete CompleteCommand) []string {
-	return planner.LeftToDoBy(node, v.inner(), false, complete)
+	return textsOf(planner.LeftToDoBy(node, v.inner(), false, complete))
 }
 
 // Deprecated: use Client.Start.

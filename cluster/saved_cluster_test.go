@@ -10,7 +10,6 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -98,7 +97,7 @@ func TestASavedClusterFollowsOtherTools(t *testing.T) {
 				t.Errorf("saved: %v, want %v; problems: %v", saved, tt.after, ps)
 			}
 			for _, p := range ps {
-				if slices.Contains(howto.Commands(p.Remedy), "clusterctl add n3") {
+				if slices.Contains(p.HowTo().Lines(), "clusterctl add n3") {
 					t.Errorf("the advice undoes the removal: %v", p)
 				}
 			}

@@ -5,7 +5,6 @@ import (
 
 	"clusterctl/cluster/internal/assess/whatif"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/risk"
 )
 
@@ -63,7 +62,7 @@ func (c *Client) WhatIf(ctx context.Context, seeds []node.PlanNode, s FailureSpe
 
 func (c *Client) completeForecast(outcomes ...whatif.Outcome) *FailureForecast {
 	for i, o := range outcomes {
-		outcomes[i].Remedy = problem.CompleteCommands(o.Remedy, c.complete)
+		outcomes[i] = o.WithCommands(c.complete)
 	}
 	return &FailureForecast{outcomes, whatif.Rows(outcomes), whatif.Basis(outcomes)}
 }

@@ -94,6 +94,6 @@ func negotiationError(err error) error {
 	}
 	offer := strings.Join(failed.RequestedAlgorithms, ", ")
 	return &remedyError{fmt.Errorf("no matching %s algorithm found; the server only offers %s", failed.What, offer), howto.Join(
-		"Update sshd on the host, because these algorithms may no longer be secure.",
-		fmt.Sprintf("Alternatively, add \"%s +%s\" for this host in ssh_config.", setting, failed.RequestedAlgorithms[0]))}
+		howto.Step("Update sshd on the host, because these algorithms may no longer be secure"),
+		howto.Or(fmt.Sprintf("Alternatively, add \"%s +%s\" for this host in ssh_config", setting, failed.RequestedAlgorithms[0])))}
 }

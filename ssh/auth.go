@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 
+	"clusterctl/internal/howto"
+
 	gossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 )
@@ -346,5 +348,5 @@ func (l *login) authError(err error) *remedyError {
 	if len(l.offers) > 6 {
 		remedy = "Specify the correct key with -i, or set IdentitiesOnly in ssh_config: by default, sshd only allows 6 attempts."
 	}
-	return &remedyError{denied, remedy}
+	return &remedyError{denied, howto.Say(remedy)}
 }

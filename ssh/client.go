@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"clusterctl/internal/howto"
+
 	gossh "golang.org/x/crypto/ssh"
 )
 
@@ -272,7 +274,7 @@ func (c *Client) startProcess(command string, leave func()) (*process, error) {
 		leave()
 		if refused, ok := errors.AsType[*gossh.OpenChannelError](err); ok {
 			return nil, &remedyError{fmt.Errorf("sshd refused to open another session: %s", refused.Message),
-				"Increase MaxSessions in sshd_config on the host."}
+				howto.Step("Increase MaxSessions in sshd_config on the host")}
 		}
 		c.giveUp(err)
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)

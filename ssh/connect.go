@@ -117,7 +117,7 @@ func (d *Dialer) dialRoute(ctx context.Context, name string, route []Endpoint) (
 			continue
 		case isDropped(err) && stage == StageHandshake:
 			err = &remedyError{alsoMatching(errClosedByRemote, err),
-				"Check the sshd log on the host: sshd may have too many pending logins (MaxStartups), or may be blocking this client."}
+				howto.Step("Check the sshd log on the host: sshd may have too many pending logins (MaxStartups), or may be blocking this client")}
 		}
 		address := e.hostPort()
 		if stage == StageAuth {
@@ -299,8 +299,8 @@ func (d *Dialer) openTransport(ctx context.Context, e Endpoint, via *Client, at 
 			if refused.Reason == gossh.Prohibited {
 				at.Store(StageJump)
 				return nil, &remedyError{fmt.Errorf("%w (%s)", errNoForwarding, refused.Message), howto.Join(
-					"Set \"AllowTcpForwarding yes\" in sshd_config on "+via.name+".",
-					"Alternatively, set HostName in ~/.ssh/config to an address that is reachable from this machine.")}
+					howto.Step("Set \"AllowTcpForwarding yes\" in sshd_config on "+via.name),
+					howto.Or("Alternatively, set HostName in ~/.ssh/config to an address that is reachable from this machine"))}
 			}
 			err = errors.New(strings.ToLower(refused.Message))
 			if strings.EqualFold(refused.Message, "connection refused") {

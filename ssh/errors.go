@@ -136,44 +136,45 @@ func (e *DialError) Unwrap() []error {
 
 // Remedy says what to do about it, in full sentences with their commands on indented lines. It is "" when there is nothing to
 // say that the message does not.
-func (e *DialError) Remedy() string {
+func (e *DialError) Remedy() string { return e.HowTo().String() }
+
+// HowTo is Remedy as a value.
+func (e *DialError) HowTo() howto.Remedy {
 	if e.preferred == nil {
 		return e.remedyForCause()
 	}
-	doubt := "First make sure that this is the right machine, because its preferred address failed (%s)."
-	return howto.Join(fmt.Sprintf(doubt, e.preferred.describeFailure()), e.remedyForCause())
+	doubt := "First make sure that this is the right machine, because its preferred address failed (%s)"
+	return howto.Join(howto.Step(fmt.Sprintf(doubt, e.preferred.describeFailure())), e.remedyForCause())
 }
 
-func (e *DialError) remedyForCause() string {
-	if r, ok := errors.AsType[interface {
-		error
-		Remedy() string
-	}](e.Err); ok {
-		return r.Remedy()
+func (e *DialError) remedyForCause() howto.Remedy {
+	if remedy, ok := howto.OfError(e.Err); ok {
+		return remedy
 	}
 	switch e.Stage {
 	case StageResolve:
-		return "Check the host name, or specify an IP address instead (-H 10.0.0.1, or n1,ssh=10.0.0.1 for a new node)."
+		return howto.Step("Check the host name, or specify an IP address instead (-H 10.0.0.1, or n1,ssh=10.0.0.1 for a new node)")
 	case StageTCP, StageHandshake:
-		remedy := "Check that the host is up, that sshd is running, and that no firewall blocks the connection."
+		remedy := howto.Step("Check that the host is up, that sshd is running, and that no firewall blocks the connection")
 		if i := slices.IndexFunc(e.Others, func(other *DialError) bool { return errors.Is(other, errNoForwarding) }); i >= 0 {
 			jump := e.Others[i].via
-			remedy = howto.Join(remedy, "If the host is only reachable through "+jump+", TCP forwarding must be enabled on "+jump+".",
-				e.Others[i].Remedy())
+			remedy = howto.Join(remedy, howto.If("If the host is only reachable through "+jump+", TCP forwarding must be enabled on "+jump),
+				e.Others[i].HowTo())
 		}
 		return remedy
 	}
-	return ""
+	return howto.None
 }
 
 // remedyError is an error that says what to do about it.
 type remedyError struct {
 	error
-	remedy string
+	remedy howto.Remedy
 }
 
-func (h *remedyError) Remedy() string { return h.remedy }
-func (h *remedyError) Unwrap() error  { return h.error }
+func (h *remedyError) Remedy() string      { return h.remedy.String() }
+func (h *remedyError) HowTo() howto.Remedy { return h.remedy }
+func (h *remedyError) Unwrap() error       { return h.error }
 
 // alsoMatching returns an error with the text of err that matches both err and other.
 func alsoMatching(err, other error) error { return &matchingError{err, other} }

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"time"
 	"unicode"
+
+	"clusterctl/internal/howto"
 )
 
 // evaluation is what ssh(1) makes of the configuration for one destination.
@@ -52,7 +54,7 @@ func (d *Dialer) printedSettings(s *settings) (string, error) {
 	program, err := exec.LookPath("ssh")
 	if err != nil {
 		return "", &remedyError{fmt.Errorf("%s requires the OpenSSH client, which is not installed", s.unsupported),
-			"Install the OpenSSH client, or use -F to specify a configuration file without this setting."}
+			howto.Step("Install the OpenSSH client, or use -F to specify a configuration file without this setting")}
 	}
 	if err := checkShellText(s.original, s.user); err != nil { // a Match exec may have them in its command
 		return "", err

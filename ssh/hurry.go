@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"clusterctl/internal/howto"
 )
 
 // hurry shortens a dial whose target is probably down: see Target.Hurry.
@@ -63,7 +65,7 @@ func (d *Dialer) limitConnect(ctx context.Context, giveUp context.CancelCauseFun
 		if await(ctx, time.After(2*d.timing.briefWait/3)) && await(ctx, h.giveUp) {
 			giveUp(&remedyError{
 				fmt.Errorf("%w after %v", ErrTimeout, d.timing.briefWait),
-				"Check that the host is up, or use --connect-timeout 10s to wait longer.",
+				howto.Step("Check that the host is up, or use --connect-timeout 10s to wait longer"),
 			})
 		}
 	}()

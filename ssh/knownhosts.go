@@ -203,7 +203,7 @@ func verifyCertificate(e Endpoint, cert *gossh.Certificate) error {
 	name := cmp.Or(e.HostKeyAlias, e.HostName)
 	if err := checker.CheckHostKey(net.JoinHostPort(name, "22"), nil, cert); err != nil {
 		return &remedyError{alsoMatching(fmt.Errorf("invalid host certificate: %w", err), ErrHostKeyChanged),
-			"Issue a new certificate for the host."}
+			howto.Step("Issue a new certificate for the host")}
 	}
 	return nil
 }
@@ -220,16 +220,16 @@ func (h knownHosts) changedKey(name string, key gossh.PublicKey) error {
 			remove = append(remove, command)
 		}
 	}
-	remedy := "If the change is legitimate, update the key in the database that KnownHostsCommand queries."
+	remedy := howto.If("If the change is legitimate, update the key in the database that KnownHostsCommand queries")
 	if len(remove) > 0 {
-		remedy = howto.Step("If the change is legitimate, remove the old key on this machine", remove...)
+		remedy = howto.If("If the change is legitimate, remove the old key on this machine", howto.Each(howto.Local, remove...)...)
 	}
 	changed := fmt.Errorf("host key has changed to %s (offending key in %s)", describeKey(key), strings.Join(places, ", "))
-	return &remedyError{alsoMatching(changed, ErrHostKeyChanged), howto.Join(interceptionWarning, remedy)}
+	return &remedyError{alsoMatching(changed, ErrHostKeyChanged), howto.Join(howto.Say(interceptionWarning), remedy)}
 }
 
 // learnKey says how to make key known.
-func (e Endpoint) learnKey(key gossh.PublicKey) string {
+func (e Endpoint) learnKey(key gossh.PublicKey) howto.Remedy {
 	kind := strings.TrimPrefix(key.Type(), "ssh-")
 	if strings.HasPrefix(kind, "ecdsa-") {
 		kind = "ecdsa"
@@ -240,8 +240,9 @@ func (e Endpoint) learnKey(key gossh.PublicKey) string {
 	}
 	line := e.hostNames()[0] + " " + strings.TrimSpace(string(gossh.MarshalAuthorizedKey(key)))
 	return howto.Join(
-		howto.Step("Verify the fingerprint by running this on the host", "ssh-keygen -lf /etc/ssh/ssh_host_"+kind+"_key.pub"),
-		howto.Step("If it matches, use --accept-new-host-keys, or add the key on this machine", "echo "+Quote(line)+" >> "+Quote(file)))
+		howto.Step("Verify the fingerprint by running this on the host", howto.Shell("ssh-keygen -lf /etc/ssh/ssh_host_"+kind+"_key.pub")),
+		howto.If("If it matches, use --accept-new-host-keys, or add the key on this machine",
+			howto.Local("echo "+Quote(line)+" >> "+Quote(file))))
 }
 
 func describeKey(key gossh.PublicKey) string {
@@ -282,7 +283,7 @@ func (d *Dialer) verifyHost(ctx context.Context, e Endpoint, key gossh.PublicKey
 			return unknown
 		case !sameKey(answer.key, key):
 			changed := fmt.Errorf("host key has changed from %s to %s during this session", describeKey(answer.key), describeKey(key))
-			return &remedyError{alsoMatching(changed, ErrHostKeyChanged), interceptionWarning}
+			return &remedyError{alsoMatching(changed, ErrHostKeyChanged), howto.Say(interceptionWarning)}
 		}
 		return nil
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/internal/howto"
+
 	gossh "golang.org/x/crypto/ssh"
 )
 
@@ -43,7 +45,8 @@ func (d *Dialer) askKnownHostsCommand(e Endpoint, key gossh.PublicKey) (knownHos
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && len(exit.Stderr) > 0 {
 			err = fmt.Errorf("%w: %s", err, strings.TrimSpace(string(exit.Stderr)))
 		}
-		return nil, &remedyError{fmt.Errorf("KnownHostsCommand %s failed: %w", args[0], err), "Check KnownHostsCommand in ssh_config."}
+		return nil, &remedyError{fmt.Errorf("KnownHostsCommand %s failed: %w", args[0], err),
+			howto.Step("Check KnownHostsCommand in ssh_config")}
 	}
 	return parseKnownHosts(fromKnownHostsCommand, out, e.hostNames()), nil
 }

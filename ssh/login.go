@@ -155,7 +155,8 @@ func (l *login) answerQuestions() gossh.KeyboardInteractiveChallenge {
 // explainFailure returns a better error for a login that failed. The library's error has no type, only a text.
 func (l *login) explainFailure(err error) error {
 	if l.failed != nil {
-		return &remedyError{fmt.Errorf("%w: %w", ErrAuth, l.failed), "Verify the user name and password by logging in to the host directly."}
+		return &remedyError{fmt.Errorf("%w: %w", ErrAuth, l.failed),
+			howto.Step("Verify the user name and password by logging in to the host directly")}
 	}
 	for _, text := range []string{"unable to authenticate", "ssh: disconnect", "no common public key"} {
 		if strings.Contains(err.Error(), text) {
@@ -169,16 +170,16 @@ func (l *login) explainFailure(err error) error {
 func (l *login) explainRefusal(err error) error {
 	if l.methods != nil && !slices.Contains(l.methods, byKey) {
 		return &remedyError{fmt.Errorf("%w (%s): the server does not accept public keys", ErrAuth, strings.Join(l.methods, ",")),
-			howto.Join("Run clusterctl in a terminal so that it can prompt for the password.",
-				"Alternatively, set \"PubkeyAuthentication yes\" in sshd_config on the host.")}
+			howto.Join(howto.Step("Run clusterctl in a terminal so that it can prompt for the password"),
+				howto.Or("Alternatively, set \"PubkeyAuthentication yes\" in sshd_config on the host"))}
 	}
 	refused := l.authError(err)
 	if settings := l.programOnly(); len(settings) > 0 {
 		refused.remedy = howto.Join(refused.remedy,
-			"If OpenSSH can log in using "+strings.Join(settings, " or ")+", add --ssh ssh to connect with the OpenSSH client.")
+			howto.If("If OpenSSH can log in using "+strings.Join(settings, " or ")+", add --ssh ssh to connect with the OpenSSH client"))
 	}
 	if l.d.opts.Ask == nil && (slices.Contains(l.methods, byPassword) || slices.Contains(l.methods, byQuestions)) {
-		refused.remedy = howto.Join(refused.remedy, "To log in with a password, run clusterctl in a terminal.")
+		refused.remedy = howto.Join(refused.remedy, howto.Step("To log in with a password, run clusterctl in a terminal"))
 	}
 	return refused
 }
@@ -192,9 +193,9 @@ func (d *Dialer) suggestRoot(failure *DialError, dest string, e Endpoint) {
 		return
 	}
 	failure.Err = &remedyError{failure.Err, howto.Join(
-		fmt.Sprintf("Log in as root with -H root@%s or -l root (the default is your local user name, %s).", dest, e.User),
-		"Alternatively, specify a user with sudo privileges and add --sudo.",
-		failure.Remedy())}
+		howto.Step(fmt.Sprintf("Log in as root with -H root@%s or -l root (the default is your local user name, %s)", dest, e.User)),
+		howto.Or("Alternatively, specify a user with sudo privileges and add --sudo"),
+		failure.HowTo())}
 }
 
 // The setting for Kerberos, which many systems have for all hosts, and what a host calls it that takes it.
@@ -239,5 +240,5 @@ func (c *watchedConn) penaltyError() error {
 		return nil
 	}
 	return &remedyError{errors.New("sshd is temporarily blocking this client after repeated login failures (PerSourcePenalties)"),
-		"Wait a minute, then try again with the correct user and key. Each failed attempt extends the block."}
+		howto.Step("Wait a minute, then try again with the correct user and key. Each failed attempt extends the block")}
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"clusterctl/internal/howto"
 )
 
 // proxyConn is a connection over the standard input and output of a ProxyCommand.
@@ -117,7 +119,7 @@ func (c *proxyConn) explainEnd(err error) error {
 	case <-c.ended:
 		if c.failure != nil {
 			return &remedyError{fmt.Errorf("ProxyCommand failed: %w%s", c.failure, c.printedText()),
-				"Check ProxyCommand in ssh_config, or specify a jump host with -J."}
+				howto.Step("Check ProxyCommand in ssh_config, or specify a jump host with -J")}
 		}
 	case <-time.After(time.Second): // it has closed its output, and goes on
 	}

@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"strings"
 
+	"clusterctl/internal/howto"
+
 	gossh "golang.org/x/crypto/ssh"
 )
 
@@ -19,7 +21,8 @@ func (d *Dialer) checkRevoked(e Endpoint, key gossh.PublicKey) error {
 	}
 	isRevoked, err := hasRevoked(e.RevokedHostKeys, key)
 	if err != nil {
-		return &remedyError{fmt.Errorf("cannot check whether the host key is revoked: %w", err), "Check RevokedHostKeys in ssh_config."}
+		return &remedyError{fmt.Errorf("cannot check whether the host key is revoked: %w", err),
+			howto.Step("Check RevokedHostKeys in ssh_config")}
 	}
 	if isRevoked {
 		return revokedKeyError(key, e.RevokedHostKeys)
@@ -32,7 +35,7 @@ const revokedKeyRemedy = "Do not connect to this host until its host key has bee
 // revokedKeyError returns the error for a host key that is revoked at place, which is a file or a line of one.
 func revokedKeyError(key gossh.PublicKey, place string) error {
 	return &remedyError{alsoMatching(fmt.Errorf("host key %s is marked as revoked in %s", describeKey(key), place), ErrHostKeyChanged),
-		revokedKeyRemedy}
+		howto.Say(revokedKeyRemedy)}
 }
 
 // hasRevoked reports whether file has key, or the authority that signed it. The file is a list of public keys, or a

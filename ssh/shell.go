@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"clusterctl/internal/howto"
 )
 
 // Command is a script to run.
@@ -185,10 +187,10 @@ func startError(p *process, sudo bool, said string) error {
 	switch {
 	case sudo && (program == "sudo" || program == "sudo-rs"): // sudo-rs has its own name there up to 0.2.10
 		return &remedyError{shellFailure{fmt.Errorf("%w: %s", errSudoRefused, reason)},
-			"Allow the user to run sudo without a password (NOPASSWD: ALL) or a terminal, or log in as root."}
+			howto.Step("Allow the user to run sudo without a password (NOPASSWD: ALL) or a terminal, or log in as root")}
 	case status == 127:
 		return &remedyError{shellFailure{fmt.Errorf("%w: %s", errCommandMissing, text)},
-			"Install bash and coreutils on the host. With --sudo, sudo must be installed too."}
+			howto.Step("Install bash and coreutils on the host. With --sudo, sudo must be installed too")}
 	case status == 255: // ssh(1) exits with 255 if the connection fails
 		return sshExitError{fmt.Errorf("ssh exited with status 255: %s", text), p.stderr.String()}
 	case status < 0:

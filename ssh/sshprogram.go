@@ -138,7 +138,7 @@ func rejectedHostKey(err error) error {
 	}
 
 	if revokedKey.MatchString(output) {
-		return &remedyError{alsoMatching(errors.New("the host key is marked as revoked"), ErrHostKeyChanged), revokedKeyRemedy}
+		return &remedyError{alsoMatching(errors.New("the host key is marked as revoked"), ErrHostKeyChanged), howto.Say(revokedKeyRemedy)}
 	}
 	if !strings.Contains(output, "REMOTE HOST IDENTIFICATION HAS CHANGED") {
 		return nil
@@ -148,7 +148,8 @@ func rejectedHostKey(err error) error {
 		changed = fmt.Errorf("%w (offending key in %s)", ErrHostKeyChanged, match[1])
 	}
 	return &remedyError{changed,
-		howto.Join(interceptionWarning, "If the change is legitimate, remove the old key from known_hosts with ssh-keygen -R.")}
+		howto.Join(howto.Say(interceptionWarning),
+			howto.If("If the change is legitimate, remove the old key from known_hosts with ssh-keygen -R"))}
 }
 
 // programFailure makes sense of what ssh(1) says when it fails.
@@ -160,9 +161,9 @@ func programFailure(err error) (Stage, error) {
 	const logInManually = "Log in manually with the same SSH program first, because it cannot prompt for input when run by clusterctl."
 	switch text := err.Error(); {
 	case strings.Contains(text, "Permission denied"), strings.Contains(text, "Too many authentication failures"):
-		return StageAuth, &remedyError{alsoMatching(err, ErrAuth), logInManually}
+		return StageAuth, &remedyError{alsoMatching(err, ErrAuth), howto.Say(logInManually)}
 	case strings.Contains(text, "Host key verification failed"):
-		return StageHostKey, &remedyError{alsoMatching(ErrUnknownHostKey, err), logInManually}
+		return StageHostKey, &remedyError{alsoMatching(ErrUnknownHostKey, err), howto.Say(logInManually)}
 	}
 	isShellComplaint := strings.Contains(err.Error(), "command not found") // the words of bash
 	if errors.Is(err, errSudoRefused) || errors.Is(err, errCommandMissing) || isShellComplaint {

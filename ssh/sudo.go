@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // What sudo and the bash under it print to standard error while a password is wanted.
@@ -58,7 +60,7 @@ func (d *Dialer) giveSudoPassword(ctx context.Context, p *process, user, host st
 			}
 			if err != nil {
 				return &remedyError{fmt.Errorf("%w: %w", errSudoRefused, err),
-					"Enter the password for " + user + ", allow sudo without a password (NOPASSWD: ALL), or log in as root."}
+					howto.Step("Enter the password for " + user + ", allow sudo without a password (NOPASSWD: ALL), or log in as root")}
 			}
 			continue
 		}

@@ -41,9 +41,9 @@ var (
 
 // adviceIn returns the commands of a remedy that doctor has printed on the node at, about the node there.
 func adviceIn(remedy, at, there string) (all []advice) {
-	for _, item := range howto.Items(remedy) {
+	for _, item := range howto.Parse(remedy).Items() {
 		node := nodeOfStep(item.Sentence, cmp.Or(there, at))
-		commands := item.Commands
+		commands := item.Lines()
 		if strings.Contains(item.Sentence, "stop HA") { // its commands are chosen together
 			commands = []string{strings.Join(commands, "; ")}
 		}

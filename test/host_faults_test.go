@@ -63,7 +63,7 @@ func TestNodeFaultsOfHosts(t *testing.T) {
 		}
 		s.mountReadOnly("n3", "/var/lib/corosync")
 		remedy := s.awaitCause(problem.CodeNotWritable, "/var/lib/corosync is read-only").Remedy
-		s.do(strings.Join(howto.Commands(remedy), "\n"))
+		s.do(strings.Join(howto.Parse(remedy).Lines(), "\n"))
 		s.awaitNoCause()
 	})
 	run("a wrong ARP entry", func(s *site) {

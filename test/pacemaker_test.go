@@ -11,7 +11,6 @@ import (
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/dev/manual"
-	"clusterctl/internal/howto"
 )
 
 // dependentUnits makes units that systemd stops with corosync or Pacemaker, and starts all but idle. eager would start
@@ -93,7 +92,7 @@ echo PCMK_node_start_state=standby >>/etc/default/pacemaker`)
 		if len(found.Causes) != 1 || !strings.Contains(found.Causes[0].Message, "PCMK_node_start_state=standby puts n1 in standby") {
 			s.t.Fatalf("got %+v", found.Causes)
 		}
-		commands := howto.Commands(found.Causes[0].Remedy)
+		commands := found.Causes[0].Steps.Lines()
 		if len(commands) != 1 {
 			s.t.Fatalf("want one command in %q", found.Causes[0].Remedy)
 		}

@@ -264,13 +264,13 @@ func repairsFromHere(command string) bool {
 // read adds what a cause, or a problem, says. What may cost data is not run: it
 // is what only a person can decide.
 func (a *answer) read(node, message, remedy, command string) {
-	a.text += fmt.Sprintf("%s: %s -> %s $ %s\n", node, message, howto.OneLine(remedy), command)
+	a.text += fmt.Sprintf("%s: %s -> %s $ %s\n", node, message, howto.Parse(remedy).OneLine(), command)
 	lines := strings.Split(command, "\n")
-	for _, item := range howto.Items(remedy) {
+	for _, item := range howto.Parse(remedy).Items() {
 		if lastResort.MatchString(item.Sentence) {
 			break
 		}
-		lines = append(lines, lists.Filter(item.Commands, repairsFromHere)...)
+		lines = append(lines, lists.Filter(item.Lines(), repairsFromHere)...)
 	}
 	for _, line := range lines {
 		if line != "" && !slices.Contains(a.commands, line) {

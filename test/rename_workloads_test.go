@@ -68,7 +68,7 @@ func printedRemedies(stderr string) string {
 // takeSteps runs the commands that a refusal shows for the admin's machine, in their order.
 func (s *site) takeSteps(refusal result) {
 	s.t.Helper()
-	for _, command := range howto.Commands(printedRemedies(refusal.err)) {
+	for _, command := range howto.Parse(printedRemedies(refusal.err)).Lines() {
 		if args, isOwn := strings.CutPrefix(command, "clusterctl "); isOwn {
 			s.shows(cli.ExitOK, append(strings.Fields(args), "--yes")...)
 		} else if strings.HasPrefix(command, "ssh ") {

@@ -163,8 +163,8 @@ func (s *site) adviceFor(side ...string) howto.Item {
 	if len(problems) == 0 || problems[0].Code != problem.CodeSplitBrain {
 		s.t.Fatalf("status does not begin with the split brain: %+v", problems)
 	}
-	for _, item := range howto.Items(problems[0].Remedy) {
-		if len(item.Commands) > 0 && strings.HasPrefix(item.Sentence, "Partition "+strings.Join(side, "+")+" ") {
+	for _, item := range problems[0].HowTo().Items() {
+		if len(item.Lines()) > 0 && strings.HasPrefix(item.Sentence, "Partition "+strings.Join(side, "+")+" ") {
 			return item
 		}
 	}
@@ -192,7 +192,7 @@ func (s *site) reportsSplitBrain() {
 	}
 
 	causes := s.causes()
-	if len(causes) < 2 || causes[0].Code != problem.CodeSplitBrain || len(howto.Commands(causes[0].Remedy)) != 2 {
+	if len(causes) < 2 || causes[0].Code != problem.CodeSplitBrain || len(causes[0].Steps.Lines()) != 2 {
 		s.t.Fatalf("want the split brain first, with a command for each side: %+v", causes)
 	}
 	if c := causes[1]; c.Code != problem.CodeFirewall || c.Command != "" || !strings.HasSuffix(c.Remedy, " doctor") {
@@ -217,10 +217,10 @@ func TestNodeSplitBrain(t *testing.T) {
 	s.watchedPart("expected is refused, and its advice moves quorum to the smaller side", func(s *site, _ *quorumWatch) {
 		s.splitOff("n3")
 		s.shows(cli.ExitFailed, "-H", "n3", "expected", "1", "--yes")
-		advice := howto.Items(s.refusesWith(problem.CodeSecondQuorum, "-H", "n3", "expected", "1").Remedy)
+		advice := s.refusesWith(problem.CodeSecondQuorum, "-H", "n3", "expected", "1").HowTo().Items()
 		s.hasQuorumOn("n1", "n2")
 
-		s.typesAdvice(advice[len(advice)-1].Commands)
+		s.typesAdvice(advice[len(advice)-1].Lines())
 		s.hasQuorumOn("n3")
 	})
 
@@ -236,7 +236,7 @@ func TestNodeSplitBrain(t *testing.T) {
 		w.allowing(func() { s.forceQuorum("n3", 1) })
 		s.reportsSplitBrain()
 
-		s.typesAdvice(s.adviceFor("n3").Commands)
+		s.typesAdvice(s.adviceFor("n3").Lines())
 		s.hasQuorumOn("n1", "n2")
 		w.checkN1KeptQuorum()
 		if forced := w.check(); len(forced) != 2 {
@@ -247,7 +247,7 @@ func TestNodeSplitBrain(t *testing.T) {
 	s.watchedPart("the larger side is stopped, and rejoins after the repair", func(s *site, w *quorumWatch) {
 		s.splitOff("n3")
 		w.allowing(func() { s.forceQuorum("n3", 1) })
-		s.typesAdvice(s.adviceFor("n1", "n2").Commands)
+		s.typesAdvice(s.adviceFor("n1", "n2").Lines())
 		s.hasQuorumOn("n3")
 
 		s.cutOff()
@@ -335,7 +335,7 @@ func TestNodeTwoNodeSplit(t *testing.T) {
 	s.watchedPart("a split brain comes first", func(s *site, w *quorumWatch) {
 		w.allowing(func() { s.splitOff("n2") })
 		s.reportsSplitBrain()
-		s.typesAdvice(s.adviceFor("n1").Commands)
+		s.typesAdvice(s.adviceFor("n1").Lines())
 		s.hasQuorumOn("n2")
 	})
 
@@ -390,7 +390,7 @@ func TestNodeSplitBrainWithResources(t *testing.T) {
 				s.t.Errorf("a fence device is listed as work: %s", advice.Sentence)
 			}
 			s.plansWarning(problem.CodeResource, stopped, "stop", stopped)
-			s.typesAdvice(s.adviceFor(stopped).Commands)
+			s.typesAdvice(s.adviceFor(stopped).Lines())
 			s.hasQuorumOn(kept)
 			if runsApp(s, stopped) || !runsApp(s, kept) {
 				s.t.Errorf("app must run only on %s: %q", kept, s.resourceLog())
@@ -416,11 +416,11 @@ func TestNodeSplitBrainWithResources(t *testing.T) {
 
 		// Pacemaker would not stop on either side until it has fenced the other.
 		for _, name := range s.names() {
-			if r := s.shows(cli.ExitFailed, "stop", name, "--yes", "--timeout", "30s"); !strings.Contains(r.err, s.adviceFor(name).Commands[0]) {
+			if r := s.shows(cli.ExitFailed, "stop", name, "--yes", "--timeout", "30s"); !strings.Contains(r.err, s.adviceFor(name).Lines()[0]) {
 				s.t.Errorf("the refusal has other advice than status: %v", r)
 			}
 		}
-		s.run(s.adviceFor(idle).Commands[0]) // ssh may lose its connection
+		s.run(s.adviceFor(idle).Lines()[0]) // ssh may lose its connection
 		s.await(idle+" is off", func() bool { return s.Node(idle).State() != lab.Running })
 		if !runsApp(s, active) || !s.ownViews(active)[active].quorum.Quorate {
 			s.t.Errorf("%s has lost app or quorum", active)

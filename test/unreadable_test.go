@@ -11,7 +11,6 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/howto"
 )
 
 // mainCommands are for a cluster of n1, n2 and n3, with n4 to spare.
@@ -176,7 +175,7 @@ func (s *site) checkOutsideSystemd() {
 		}
 	}
 
-	commands := howto.Commands(ps[0].Remedy)
+	commands := ps[0].HowTo().Lines()
 	if len(commands) != 1 {
 		s.t.Fatalf("want one command: %s", ps[0].Remedy)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"clusterctl/internal/howto"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -62,7 +63,7 @@ func (a fixedAnswer) RunScript(context.Context, ssh.Command) ([]byte, error) {
 
 func TestNoRestartIfTheRequiredUnitsAreUnknown(t *testing.T) {
 	for status, want := range map[string]int{"0": 0, "124": 1} {
-		r := restart{facts: &Facts{Node: "n1"}, onNode: func(command string) string { return command }}
+		r := restart{facts: &Facts{Node: "n1"}, onNode: howto.Shell}
 		answer := fixedAnswer{text: "unit 0 16\nLoadState=loaded\nrequired " + status + " 0\n\nend 0 0\n\n"}
 		err := r.askNode(t.Context(), answer, ParseConf(exited(0, "totem {\n}\n")).File)
 		if err != nil || len(r.faults) != want {

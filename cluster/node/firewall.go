@@ -15,6 +15,8 @@ import (
 type Opening struct {
 	Commands []string // for the node's shell, in order
 	ByHand   string   // a remedy with what the admin must do as well, for example to keep the ports open after a boot; "": nothing
+
+	byHand howto.Remedy
 }
 
 // OpeningFor returns how to let UDP packets to the ports from..to through the filter.
@@ -28,29 +30,37 @@ func (f Filter) OpeningFor(from, to int, device string) Opening {
 			f.ufwDirection(), onDevice(device), portRange(from, ":", to))}}
 	case f.hasChainNamed("PVEFW-"): // pve-firewall writes its chains anew every few seconds
 		rule := fmt.Sprintf("%s ACCEPT -p udp -dport %s", strings.ToUpper(f.ufwDirection()), portRange(from, ":", to))
-		return Opening{ByHand: fmt.Sprintf("Add the line %q under [RULES] in /etc/pve/firewall/cluster.fw.", rule)}
+		return openingWith(howto.Step(fmt.Sprintf("Add the line %q under [RULES] in /etc/pve/firewall/cluster.fw", rule)))
 	case f.Family == "":
-		return Opening{
-			Commands: []string{fmt.Sprintf("%s -I %s -p udp --dport %s -j ACCEPT",
-				f.iptablesProgram(), cmp.Or(f.base, f.Chain), portRange(from, ":", to))},
-			ByHand: howto.Join(
-				howto.Step("To make the new firewall rule persistent on Debian, run this on the node", "netfilter-persistent save"),
-				howto.Step("On Red Hat, run this instead", "service iptables save")),
-		}
+		return openingWith(howto.Join(
+			howto.Step("To make the new firewall rule persistent on Debian, run this on the node",
+				howto.Shell("netfilter-persistent save")),
+			howto.Or("On Red Hat, run this instead", howto.Shell("service iptables save"))),
+			fmt.Sprintf("%s -I %s -p udp --dport %s -j ACCEPT",
+				f.iptablesProgram(), cmp.Or(f.base, f.Chain), portRange(from, ":", to)))
 	}
 	rule := fmt.Sprintf("udp dport %s accept", portRange(from, "-", to))
-	return Opening{
-		Commands: []string{fmt.Sprintf("nft insert rule %s %s %s %s", f.Family, f.Table, cmp.Or(f.base, f.Chain), rule)},
-		ByHand:   fmt.Sprintf("To make the new firewall rule persistent, add %q to the same chain in /etc/nftables.conf.", rule),
-	}
+	return openingWith(howto.Step(fmt.Sprintf("To make the new firewall rule persistent, add %q to the same chain in /etc/nftables.conf", rule)),
+		fmt.Sprintf("nft insert rule %s %s %s %s", f.Family, f.Table, cmp.Or(f.base, f.Chain), rule))
+}
+
+func openingWith(byHand howto.Remedy, commands ...string) Opening {
+	return Opening{Commands: commands, ByHand: byHand.String(), byHand: byHand}
 }
 
 // String is the opening as a remedy.
-func (o Opening) String() string {
-	if len(o.Commands) == 0 {
-		return o.ByHand
+func (o Opening) String() string { return o.HowTo().String() }
+
+// HowTo is String as a value.
+func (o Opening) HowTo() howto.Remedy {
+	byHand := o.byHand
+	if byHand.String() != o.ByHand { // a user of this package has set it
+		byHand = howto.Parse(o.ByHand)
 	}
-	return howto.Join(howto.Step("Open the ports in the firewall on the node", o.Commands...), o.ByHand)
+	if len(o.Commands) == 0 {
+		return byHand
+	}
+	return howto.Join(howto.Step("Open the ports in the firewall on the node", howto.Each(howto.Shell, o.Commands...)...), byHand)
 }
 
 // openFirewalld opens ports at once, and a second time with --permanent. Otherwise

@@ -231,9 +231,9 @@ func unheardKnocks(answers map[Knock]string) problem.Problems {
 	slices.Sort(links)
 	var ps problem.Problems
 	for _, l := range links {
-		say := func(kind string, severity problem.Severity, remedy, format string) {
+		say := func(kind string, severity problem.Severity, remedy howto.Remedy, format string) {
 			for _, g := range GroupTroubles(kinds[fmt.Sprintf("%d %s", l, kind)]) {
-				ps = append(ps, problem.New(severity, problem.CodePort, g.Node, remedy, format, l, g.Where))
+				ps = append(ps, problem.NewWith(severity, problem.CodePort, g.Node, remedy, format, l, g.Where))
 			}
 		}
 		port := func(kind string) int {
@@ -243,7 +243,7 @@ func unheardKnocks(answers map[Knock]string) problem.Problems {
 			return 0
 		}
 		refuse := func(kind, remedy, format string) {
-			say(kind, problem.Error, howto.Join(remedy, "Use --skip-check to skip this test."), format)
+			say(kind, problem.Error, howto.Join(howto.Say(remedy), howto.Or("Use --skip-check to skip this test")), format)
 		}
 		const allowPort = "Allow UDP port %d in every firewall between the nodes."
 		refuse("no neighbour", "Check the cables, the VLANs and the address.",
@@ -252,14 +252,14 @@ func unheardKnocks(answers map[Knock]string) problem.Problems {
 			"link %d: no connectivity %s: no route to host, or rejected by a firewall")
 		refuse("rejected", fmt.Sprintf(allowPort, port("rejected")),
 			"link %d: no connectivity %s: packets are rejected by a firewall or router")
-		say("untested", problem.Warning, fmt.Sprintf("Make sure that UDP port %d is allowed.", port("untested")),
+		say("untested", problem.Warning, howto.Step(fmt.Sprintf("Make sure that UDP port %d is allowed", port("untested"))),
 			"link %d: cannot test connectivity %s: the port is in use by corosync, and the alternate test port is blocked")
 		refuse("no firewall", fmt.Sprintf("Allow outgoing traffic to UDP port %d in the sender's firewall.", port("no firewall")),
 			"link %d: the sender's firewall is blocking packets %s")
 		refuse("no port", fmt.Sprintf(allowPort, port("no port")),
 			"link %d: the corosync UDP port is blocked %s, although another port is reachable")
 		say("silent", problem.Warning,
-			howto.Step("A firewall may be dropping the test packets or their replies. To test the link, run", problem.ToolCommand("check")),
+			howto.Step("A firewall may be dropping the test packets or their replies. To test the link, run", howto.Tool("check")),
 			"link %d: could not confirm connectivity %s")
 	}
 	return ps

@@ -28,7 +28,7 @@ type restart struct {
 	conf       []byte
 	hasNewKey  bool // the plan has given it a key by then
 	hasNewAddr bool // the plan has changed its network by then
-	onNode     func(code string) string
+	onNode     func(code string) howto.Command
 	faults     problem.Problems
 }
 
@@ -36,6 +36,11 @@ type restart struct {
 // stops and starts it there. Only then is the node asked. onNode makes a remedy of a shell
 // command.
 func (p *Plan) CheckRestart(ctx context.Context, n Node, f *Facts, onNode func(code string) string) problem.Problems {
+	return p.CheckRestartWith(ctx, n, f, func(code string) howto.Command { return howto.ParseCommand(onNode(code)) })
+}
+
+// CheckRestartWith is CheckRestart for commands that are values.
+func (p *Plan) CheckRestartWith(ctx context.Context, n Node, f *Facts, onNode func(code string) howto.Command) problem.Problems {
 	r := p.restartOf(f)
 	if r == nil {
 		return nil
@@ -83,8 +88,8 @@ func (p *Plan) restartOf(f *Facts) *restart {
 	return nil
 }
 
-func (r *restart) refuse(remedy, format string, args ...any) {
-	r.faults.Add(problem.CodeCannotStart, r.facts.Node, remedy, "corosync would fail to restart: "+format, args...)
+func (r *restart) refuse(remedy howto.Remedy, format string, args ...any) {
+	r.faults.AddWith(problem.CodeCannotStart, r.facts.Node, remedy, "corosync would fail to restart: "+format, args...)
 }
 
 // askNode runs script/startable.sh.
@@ -146,7 +151,8 @@ func (r *restart) checkUnit(sec map[string]Section) {
 	}
 	for condition := range strings.Lines(sec["conditions"].Unchecked()) {
 		if strings.Contains(condition, "=!nocluster") {
-			r.refuse("Reboot the node without the nocluster parameter.", "the node was booted with the nocluster kernel parameter")
+			r.refuse(howto.Step("Reboot the node without the nocluster parameter"),
+				"the node was booted with the nocluster kernel parameter")
 		} else {
 			r.refuse(show, "the condition %s in corosync.service is not met", strings.TrimSpace(condition))
 		}
@@ -167,7 +173,7 @@ func (r *restart) checkSpace(sec map[string]Section) {
 		}
 	}
 	for name := range strings.Lines(sec["readonly"].Unchecked()) {
-		r.refuse("Make the path writable. It is either immutable or on a read-only file system.",
+		r.refuse(howto.Step("Make the path writable. It is either immutable or on a read-only file system"),
 			"%s is not writable", strings.TrimSpace(name))
 	}
 }
@@ -192,7 +198,7 @@ func (r *restart) checkFile(file *corosyncconf.File) {
 	target := corosyncconf.Target{Release: OldestRelease([]*Facts{r.facts})}
 	for _, f := range file.Check(target) {
 		if f.RefusedBy == corosyncconf.ByStart || f.Code == corosyncconf.CodeLogValue {
-			r.refuse(f.Remedy, "%s:%d: %s", ConfPath, f.Line, f.Message)
+			r.refuse(howto.Say(f.Remedy), "%s:%d: %s", ConfPath, f.Line, f.Message)
 		}
 	}
 }
@@ -217,7 +223,7 @@ func (r *restart) checkAddresses(conf corosyncconf.Config) {
 		}
 	}
 	r.refuse(
-		howto.Join("Restore the address on the node.",
-			howto.Step("Alternatively, move the link to another address. For instructions, run", problem.ToolCommand("doctor"))),
+		howto.Join(howto.Step("Restore the address on the node"),
+			howto.Or("Alternatively, move the link to another address. For instructions, run", howto.Tool("doctor"))),
 		"no active interface has the node's ring address (%s)", strings.Join(addrs, ", "))
 }

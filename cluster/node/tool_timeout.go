@@ -73,7 +73,7 @@ func systemdError(node string, sec map[string]Section) error {
 		code = problem.CodeNoAnswer
 		err = noAnswerError{"systemd", units.failure.seconds}
 	}
-	return &problem.NodeError{Node: node, Code: code, Remedy: remedyFor(err), Err: fmt.Errorf("cannot read the service status: %w", err)}
+	return (&problem.NodeError{Node: node, Code: code, Err: fmt.Errorf("cannot read the service status: %w", err)}).With(remedyFor(err))
 }
 
 // hasLateTool reports whether a tool has timed out whose answer is worth a second attempt.

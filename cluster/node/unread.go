@@ -111,7 +111,7 @@ func (f *Facts) Unread(parts ...Part) problem.Problems {
 	}
 	for _, u := range f.unread {
 		if len(parts) == 0 || slices.Contains(parts, u.part) {
-			ps.Add(problem.CodeNoAnswer, f.Node, remedyFor(u.err), "cannot read %s: %v", u.part, u.err)
+			ps.AddWith(problem.CodeNoAnswer, f.Node, remedyFor(u.err), "cannot read %s: %v", u.part, u.err)
 		}
 	}
 	return ps
@@ -134,7 +134,7 @@ func (f *Facts) NoAnswer() *problem.Problem {
 	} else if f.Conf.File != nil && f.Conf.Err == nil && f.Conf.ParsedConfig().Quorum.Provider == "" && !f.HasBrokenTools() {
 		return nil // without a quorum provider, corosync-quorumtool has nothing to print
 	}
-	p := problem.New(problem.Error, problem.CodeNoAnswer, f.Node, remedyFor(err), "%s", message)
+	p := problem.NewWith(problem.Error, problem.CodeNoAnswer, f.Node, remedyFor(err), "%s", message)
 	return &p
 }
 
@@ -155,15 +155,15 @@ func (e toolError) blamesCorosync() bool {
 }
 
 // remedyFor returns what to do about the error of a tool.
-func remedyFor(err error) string {
+func remedyFor(err error) howto.Remedy {
 	if late, isLate := errors.AsType[noAnswerError](err); isLate {
-		return longerTimeoutRemedy(late.seconds)
+		return howto.Say(longerTimeoutRemedy(late.seconds))
 	}
 	if failed, isToolError := errors.AsType[toolError](err); isToolError && !failed.blamesCorosync() {
-		return failed.remedy()
+		return howto.Say(failed.remedy())
 	}
-	return howto.Join(howto.Step("To find the cause, run", problem.ToolCommand("doctor")),
-		howto.Step("Also check the corosync log on the node", "journalctl -n 50 _COMM=corosync"))
+	return howto.Join(howto.Step("To find the cause, run", howto.Tool("doctor")),
+		howto.Step("Also check the corosync log on the node", howto.Shell("journalctl -n 50 _COMM=corosync")))
 }
 
 // The message and the remedy for a login without root.

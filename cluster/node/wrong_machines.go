@@ -44,9 +44,9 @@ func (s *WrongMachines) AsError(last error) error {
 			s.Node),
 	}
 	if s.own != "" {
-		addAgain := howto.Step("Alternatively, if host "+s.own+" is the reinstalled node, add it back to the cluster",
-			problem.ToolCommand("add", s.Node))
-		return e.Advise(howto.Join(e.Remedy, addAgain))
+		addAgain := howto.OrIf("Alternatively, if host "+s.own+" is the reinstalled node, add it back to the cluster",
+			howto.Tool("add", s.Node))
+		return e.With(howto.Join(e.HowTo(), addAgain))
 	}
 	return e
 }

@@ -27,7 +27,7 @@ func agreedEntry(entries []nodeEntry) (node.Entry, *problem.Problem) {
 	for _, e := range entries {
 		if e.Schema > op.JournalSchema {
 			return e.Entry, journalProblem([]string{e.node},
-				fmt.Sprintf("Upgrade clusterctl, or resume or undo the operation with the version that %s@%s used.", e.User, e.Host),
+				howto.Step(fmt.Sprintf("Upgrade clusterctl, or resume or undo the operation with the version that %s@%s used", e.User, e.Host)),
 				"operation %s was started by a newer version of clusterctl", id)
 		}
 	}
@@ -43,12 +43,12 @@ func agreedEntry(entries []nodeEntry) (node.Entry, *problem.Problem) {
 	majority := nodesWith(plans[0])
 	if len(plans) > 1 {
 		others := nodesWith(slices.Concat(plans[1:]...))
-		remedy := howto.Join("Find out who modified the journal.", howToSetAside(id, others))
+		remedy := howto.Join(howto.Step("Find out who modified the journal"), howToSetAside(id, others))
 		return entry, journalProblem(others, remedy,
 			"the recorded plan for operation %s differs from the plan on %s", id, problem.AndList(majority))
 	}
 	if err := entry.Plan.Check(); err != nil {
-		remedy := howto.Join("Find out who wrote this journal entry.", howToSetAside(id, majority))
+		remedy := howto.Join(howto.Step("Find out who wrote this journal entry"), howToSetAside(id, majority))
 		return entry, journalProblem(majority, remedy,
 			"the plan for operation %s was not created by clusterctl: %v", id, err)
 	}
@@ -75,8 +75,8 @@ func groupByPlan(entries []nodeEntry) [][]nodeEntry {
 	return groups
 }
 
-func journalProblem(nodes []string, remedy, format string, args ...any) *problem.Problem {
-	p := problem.New(problem.Error, problem.CodeJournal, "", remedy, format, args...)
+func journalProblem(nodes []string, remedy howto.Remedy, format string, args ...any) *problem.Problem {
+	p := problem.NewWith(problem.Error, problem.CodeJournal, "", remedy, format, args...)
 	if len(nodes) == 1 {
 		p.Node = nodes[0]
 	} else {
@@ -95,9 +95,9 @@ func nodesWith(entries []nodeEntry) []string {
 
 // howToSetAside returns a remedy that moves an entry out of the open operations. The files
 // that the entry has saved stay in it.
-func howToSetAside(id string, nodes []string) string {
+func howToSetAside(id string, nodes []string) howto.Remedy {
 	move := fmt.Sprintf("mv %s/op/%s %s/%s.aside", node.JournalDir, id, node.JournalDir, id)
 	return howto.Join(
-		howto.Step("To abandon the operation, move its journal out of the way on "+problem.AndList(nodes), move),
-		howto.Step("Then check what still needs to be fixed", problem.ToolCommand("doctor")))
+		howto.Step("To abandon the operation, move its journal out of the way on "+problem.AndList(nodes), howto.OnEach(nodes, move)...),
+		howto.Step("Then check what still needs to be fixed", howto.Tool("doctor")))
 }

@@ -38,16 +38,15 @@ type Operation struct {
 	Command string
 	Trials  map[string]string // by node: what has become of the new network that it has tried
 
-	entry    node.Entry
-	logs     map[string][]node.Note
-	refused  error
-	remedy   string         // Remedy, with its commands as data
-	next     string         // the one command that ends the operation, as data; "": there is a choice, or none
-	nextText string         // next, written out
-	missing  []string       // nodes that answer, and do not have the operation in their journals
-	damaged  []string       // nodes whose entry cannot be read, except for its log
-	members  *node.Identity // the cluster of the nodes that have the operation in their journals; nil: not known
-	found    foundState
+	entry   node.Entry
+	logs    map[string][]node.Note
+	refused error
+	remedy  howto.Remedy
+	next    howto.Command  // the one command that ends the operation, unless there is a choice
+	missing []string       // nodes that answer, and do not have the operation in their journals
+	damaged []string       // nodes whose entry cannot be read, except for its log
+	members *node.Identity // the cluster of the nodes that have the operation in their journals; nil: not known
+	found   foundState
 }
 
 // Operations combines the journals of the nodes into operations, oldest first.
@@ -76,7 +75,7 @@ func Operations(facts []*node.Facts) []*Operation {
 
 		o.found = foundStateOf(facts)
 		if o.State == StateInterrupted && o.CheckResume() != nil {
-			o.setNextCommand("The operation cannot be resumed. Roll it back", problem.ToolCommand("op", "undo", id))
+			o.setNextCommand("The operation cannot be resumed. Roll it back", howto.Tool("op", "undo", id))
 		}
 		ops = append(ops, o)
 	}
@@ -116,41 +115,41 @@ func operationOf(id string, entries []nodeEntry, running bool) *Operation {
 
 	switch o.State {
 	case StateRunning:
-		o.setRemedy("Wait for the operation to finish.")
+		o.setRemedy(howto.Step("Wait for the operation to finish"))
 	case StateUndoing:
-		o.setNextCommand("Finish the rollback", problem.ToolCommand("op", "undo", id))
+		o.setNextCommand("Finish the rollback", howto.Tool("op", "undo", id))
 	case StateBegun:
-		o.setNextCommand("Cancel the operation", problem.ToolCommand("op", "undo", id))
+		o.setNextCommand("Cancel the operation", howto.Tool("op", "undo", id))
 	case StateDone:
-		o.setNextCommand("Mark the operation as finished on all nodes", problem.ToolCommand("op", "resume", id))
+		o.setNextCommand("Mark the operation as finished on all nodes", howto.Tool("op", "resume", id))
 	default:
-		o.setRemedy(resumeOrUndo(problem.ToolCommand("op", "resume", id), problem.ToolCommand("op", "undo", id)))
+		o.setRemedy(resumeOrUndo(howto.Tool("op", "resume", id), howto.Tool("op", "undo", id)))
 	}
 	return o
 }
 
-func (o *Operation) setRemedy(text string) {
-	o.Remedy = problem.PlainText(text)
-	o.remedy = text
-}
+func (o *Operation) setRemedy(remedy howto.Remedy) { o.remedy, o.Remedy = remedy, remedy.String() }
 
 // setNextCommand sets a remedy that consists of one command.
-func (o *Operation) setNextCommand(sentence, command string) {
+func (o *Operation) setNextCommand(sentence string, command howto.Command) {
 	o.setRemedy(howto.Step(sentence, command))
-	o.next, o.nextText = command, problem.PlainText(command)
+	o.next = command
 }
 
-func resumeOrUndo(resume, undo string) string {
-	return howto.Join(howto.Step("Resume the operation", resume), howto.Step("Alternatively, roll it back", undo))
+func resumeOrUndo(resume, undo howto.Command) howto.Remedy {
+	return howto.Join(howto.Step("Resume the operation", resume), howto.Or("Alternatively, roll it back", undo))
 }
 
 // Advice returns the remedy with its commands as data, for the Remedy of a Problem.
-func (o *Operation) Advice() string { return o.remedy }
+func (o *Operation) Advice() string { return o.remedy.InText() }
+
+// HowTo returns the remedy as a value.
+func (o *Operation) HowTo() howto.Remedy { return o.remedy }
 
 // CompleteCommands completes the commands in the remedy.
 func (o *Operation) CompleteCommands(complete problem.CompleteCommand) {
-	o.Remedy = problem.CompleteCommands(o.remedy, complete)
-	o.nextText = problem.CompleteCommands(o.next, complete)
+	o.setRemedy(o.remedy.Completed(complete))
+	o.next = o.next.Completed(complete)
 }
 
 // markRefused marks the operation as refused. It removes the steps from the plan, so that nobody can
@@ -158,7 +157,7 @@ func (o *Operation) CompleteCommands(complete problem.CompleteCommand) {
 func (o *Operation) markRefused(p problem.Problem, entries []nodeEntry) {
 	o.State = StateRefused
 	o.refused = problem.Problems{p}
-	o.setRemedy(p.Advice())
+	o.setRemedy(p.HowTo())
 
 	plan := &node.Plan{}
 	if o.entry.Plan != nil {
@@ -349,20 +348,21 @@ func (o *Operation) Logs() map[string][]node.Note { return o.logs }
 // remedy is that bare command, because scripts run it.
 func (o *Operation) MarshalJSON() ([]byte, error) {
 	return json.Marshal(struct {
-		ID      string    `json:"id"`
-		Cluster string    `json:"cluster"`
-		Command string    `json:"command"`
-		User    string    `json:"user"`
-		Host    string    `json:"host"`
-		Started time.Time `json:"started"`
-		State   State     `json:"state"`
-		Step    string    `json:"step"`
-		Nodes   []string  `json:"nodes"`
-		Remedy  string    `json:"remedy"`
+		ID      string       `json:"id"`
+		Cluster string       `json:"cluster"`
+		Command string       `json:"command"`
+		User    string       `json:"user"`
+		Host    string       `json:"host"`
+		Started time.Time    `json:"started"`
+		State   State        `json:"state"`
+		Step    string       `json:"step"`
+		Nodes   []string     `json:"nodes"`
+		Remedy  string       `json:"remedy"`
+		Steps   howto.Remedy `json:"steps"`
 
 		Trials map[string]string `json:"networks,omitempty"`
 	}{o.ID, o.entry.Plan.Cluster, o.Command, o.entry.User, o.entry.Host, o.entry.Started,
-		o.State, o.Step, o.Nodes, cmp.Or(o.nextText, o.Remedy), o.Trials})
+		o.State, o.Step, o.Nodes, cmp.Or(o.next.String(), o.Remedy), o.remedy, o.Trials})
 }
 
 // By returns the user who ran the operation, the machine it was run from, and when
@@ -372,8 +372,11 @@ func (o *Operation) By() (user, host string, started time.Time) {
 }
 
 // HowToEndOperation returns a remedy for an operation that was interrupted on a node.
-func HowToEndOperation(node, id string) string {
-	return resumeOrUndo(problem.ToolCommand("-H", node, "op", "resume", id), problem.ToolCommand("-H", node, "op", "undo", id))
+func HowToEndOperation(node, id string) string { return RemedyToEnd(node, id).InText() }
+
+// RemedyToEnd is HowToEndOperation as a value.
+func RemedyToEnd(node, id string) howto.Remedy {
+	return resumeOrUndo(howto.Tool("-H", node, "op", "resume", id), howto.Tool("-H", node, "op", "undo", id))
 }
 
 // IsMachineOf reports whether a machine is the one that the operation means by a

@@ -6,7 +6,6 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 )
 
 func TestTheOnlyWayToEndAnOperationIsABareCommandInJSON(t *testing.T) {
@@ -30,7 +29,7 @@ func TestTheOnlyWayToEndAnOperationIsABareCommandInJSON(t *testing.T) {
 		if err := json.Unmarshal(data, &shown); err != nil || shown.Remedy != tt.want {
 			t.Errorf("%s: the JSON has the remedy %q (%v)", o.State, shown.Remedy, err)
 		}
-		if commands := howto.Commands(o.Remedy); len(commands) != 1 || commands[0] != tt.want {
+		if commands := o.HowTo().Lines(); len(commands) != 1 || commands[0] != tt.want {
 			t.Errorf("%s: the remedy is %q", o.State, o.Remedy)
 		}
 	}

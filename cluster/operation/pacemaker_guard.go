@@ -25,18 +25,18 @@ import (
 // pacemakerGuard sends an act to its nodes, and holds back the start of Pacemaker until they have joined.
 type pacemakerGuard struct {
 	*run
-	reachable []string                 // the nodes that may be asked; the others count as silent
-	next      func(name string) string // the remedy's last step, for when a node has joined
-	pauses    bool                     // a refusal leaves the operation open
+	reachable []string                       // the nodes that may be asked; the others count as silent
+	next      func(name string) howto.Remedy // the remedy's last step, for when a node has joined
+	pauses    bool                           // a refusal leaves the operation open
 }
 
 func (f forward) guardFor(node.Act) pacemakerGuard {
 	guard := pacemakerGuard{run: f.run, reachable: f.names(), pauses: f.entry.Plan.Pauses}
-	guard.next = func(string) string {
+	guard.next = func(string) howto.Remedy {
 		if guard.pauses {
 			return thenResume()
 		}
-		return thenRunAgain
+		return howto.Say(thenRunAgain)
 	}
 	return guard
 }
@@ -191,11 +191,11 @@ func (g pacemakerGuard) refusal(name string, seen snapshot) error {
 	}
 	return (&problem.NodeError{Node: name, Code: problem.CodeNotFormed,
 		Err: fmt.Errorf("refusing to start Pacemaker because it could fence the other nodes: %s", reason),
-	}).Advise(remedy)
+	}).With(remedy)
 }
 
 // whyNotJoined returns why a node has not joined the others and what to do about it, or "".
-func (g pacemakerGuard) whyNotJoined(name string, seen snapshot) (reason, remedy string) {
+func (g pacemakerGuard) whyNotJoined(name string, seen snapshot) (reason string, remedy howto.Remedy) {
 	own := seen.quorumStatus(name)
 	then := g.next(name)
 	switch {
@@ -204,10 +204,10 @@ func (g pacemakerGuard) whyNotJoined(name string, seen snapshot) (reason, remedy
 	case len(own.Members) == 0:
 		return "corosync is not responding", howto.Join(howToCheckLoad(), then)
 	case hasMajority(own):
-		return "", ""
+		return "", howto.None
 	}
 
-	repair := howto.Join(howto.Step("Repair the cluster network. To find the cause, run", problem.ToolCommand("doctor")), then)
+	repair := howto.Join(howto.Step("Repair the cluster network. To find the cause, run", howto.Tool("doctor")), then)
 	apart, unknown := unseenNodes(g.entry.Plan, name, seen)
 	prevails := own.Quorate && len(own.Members) > 1 && !seen.hasQuorum(apart...)
 	switch {
@@ -215,17 +215,17 @@ func (g pacemakerGuard) whyNotJoined(name string, seen snapshot) (reason, remedy
 		return "this node cannot see " + problem.NamesOrCount(apart), repair
 	case len(unknown) > 0:
 		names := problem.NamesOrCount(unknown)
-		remedy = howto.Join("Bring "+names+" back online.", "If that is not possible, power off "+names+".", then)
+		remedy = howto.Join(howto.Step("Bring "+names+" back online"), howto.If("If that is not possible, power off "+names), then)
 		if g.pauses { // the journal lists them as running, so op resume would wait for them again
-			remedy = howto.Join("Bring "+names+" back online.", then,
-				howto.Step("Alternatively, power off "+names+", then roll back and start this node",
-					problem.ToolCommand("op", "undo"), problem.ToolCommand("start", name)))
+			remedy = howto.Join(howto.Step("Bring "+names+" back online"), then,
+				howto.Or("Alternatively, power off "+names+", then roll back and start this node",
+					howto.Tool("op", "undo"), howto.Tool("start", name)))
 		}
 		return "this node cannot see " + names + ", which may still be running", remedy
 	case missesUnplannedMembers(g.entry.Plan, name, own):
 		return "this node cannot see all of the previous members", repair
 	}
-	return "", ""
+	return "", howto.None
 }
 
 // unseenNodes returns the nodes that are missing from a node's membership: those in another partition,

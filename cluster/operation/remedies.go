@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
 
@@ -12,38 +11,38 @@ const (
 	bringMembersBack = "Bring the offline members back online."
 )
 
-func thenResume() string {
-	return howto.Step("Then resume the operation", problem.ToolCommand("op", "resume"))
+func thenResume() howto.Remedy {
+	return howto.Step("Then resume the operation", howto.Tool("op", "resume"))
 }
 
-func thenUndo() string {
-	return howto.Step("Then retry the rollback", problem.ToolCommand("op", "undo"))
+func thenUndo() howto.Remedy {
+	return howto.Step("Then retry the rollback", howto.Tool("op", "undo"))
 }
 
-func howToStartOver(id string) string {
-	return howto.Join(howto.Step("Roll back the operation", problem.ToolCommand("op", "undo", id)), thenRunAgain)
+func howToStartOver(id string) howto.Remedy {
+	return howto.Join(howto.Step("Roll back the operation", howto.Tool("op", "undo", id)), howto.Say(thenRunAgain))
 }
 
-func howToFindCause() string {
-	return howto.Step("To find the cause, run", problem.ToolCommand("doctor"))
+func howToFindCause() howto.Remedy {
+	return howto.Step("To find the cause, run", howto.Tool("doctor"))
 }
 
-func howToReadCorosyncLog() string {
-	return howto.Step("Check the log on the node for the cause", "journalctl -u corosync")
+func howToReadCorosyncLog() howto.Remedy {
+	return howto.Step("Check the log on the node for the cause", howto.Shell("journalctl -u corosync"))
 }
 
-func howToCheckLoad() string {
-	return howto.Step("Check the load and the corosync log on the node", "journalctl -u corosync")
+func howToCheckLoad() howto.Remedy {
+	return howto.Step("Check the load and the corosync log on the node", howto.Shell("journalctl -u corosync"))
 }
 
-func howToCleanUp() string {
-	return howto.Step("Fix the cause, then clear the failure on any member", "crm_resource --cleanup")
+func howToCleanUp() howto.Remedy {
+	return howto.Step("Fix the cause, then clear the failure on any member", howto.OnAny("crm_resource --cleanup"))
 }
 
-func howToUndrain(name string) string {
-	return howto.Step("Return the node to service", problem.ToolCommand("undrain", name))
+func howToUndrain(name string) howto.Remedy {
+	return howto.Step("Return the node to service", howto.Tool("undrain", name))
 }
 
-func howToStartRepaired(name string) string {
-	return howto.Step("Once the node is repaired and back online, start it", problem.ToolCommand("start", name))
+func howToStartRepaired(name string) howto.Remedy {
+	return howto.Step("Once the node is repaired and back online, start it", howto.Tool("start", name))
 }

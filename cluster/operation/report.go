@@ -93,9 +93,9 @@ func (r *run) warn(text string) {
 }
 
 // warnWithRemedy reports a warning, and what to do about it. The remedy may contain commands.
-func (r *run) warnWithRemedy(text, remedy string) {
+func (r *run) warnWithRemedy(text string, remedy howto.Remedy) {
 	if r.Report != nil {
-		howto.Warn(r.Report, text, withCommands(remedy, r.Complete))
+		howto.Warn(r.Report, text, remedy.Completed(r.Complete))
 	}
 }
 
@@ -115,7 +115,7 @@ func withCommands(text string, complete problem.CompleteCommand) string {
 // warnOf reports each problem in err as a warning that begins with head.
 func (r *run) warnOf(head string, err error) {
 	for _, p := range problem.ProblemsOf(err) {
-		r.warnWithRemedy(head+problem.Problem{Node: p.Node, Message: p.Message}.String(), p.Advice())
+		r.warnWithRemedy(head+problem.Problem{Node: p.Node, Message: p.Message}.String(), p.HowTo())
 	}
 }
 

@@ -66,22 +66,22 @@ func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]no
 // checkJournalsAllowResume refuses if a rollback has begun, or if any node cannot show the operation.
 func (r *run) checkJournalsAllowResume(o *Operation) error {
 	if o.State == StateUndoing {
-		return problem.Problems{problem.New(problem.Error, problem.CodeUnfinished, "",
-			howto.Step("Finish the rollback", problem.ToolCommand("op", "undo", o.ID)),
+		return problem.Problems{problem.NewWith(problem.Error, problem.CodeUnfinished, "",
+			howto.Step("Finish the rollback", howto.Tool("op", "undo", o.ID)),
 			"cannot resume operation %s because a rollback has already started", o.ID)}
 	}
 
 	if unread := r.unreadNodes(); len(unread) > 0 {
 		name := unread[0]
-		remedy := howto.Join("Bring the node back online and try again.",
-			howto.Step("Alternatively, roll back the operation", problem.ToolCommand("op", "undo", o.ID)))
+		remedy := howto.Join(howto.Step("Bring the node back online and try again"),
+			howto.Or("Alternatively, roll back the operation", howto.Tool("op", "undo", o.ID)))
 		err := &problem.NodeError{Node: name, Code: problem.CodeUnreachable, Err: errors.New("cannot read the node's journal")}
-		return err.Advise(adviceIfHolder(r.entry.Plan, o.lastMaybeBegun(), name, "resume", remedy))
+		return err.With(adviceIfHolder(r.entry.Plan, o.lastMaybeBegun(), name, "resume", remedy))
 	}
 
 	if len(o.missing) > 0 { // one node alone must not decide what is done on the others
 		slices.Sort(o.missing)
-		return problem.Problems{problem.New(problem.Error, problem.CodeJournal, "",
+		return problem.Problems{problem.NewWith(problem.Error, problem.CodeJournal, "",
 			howToStartOver(o.ID),
 			"operation %s is missing from the journal on %s: either it was interrupted before being recorded, or the journal was lost",
 			o.ID, problem.AndList(o.missing))}
@@ -110,7 +110,7 @@ func (r *run) checkNotBegunNodes(ctx context.Context) error {
 		was.Quorate = false
 		was.Members = nil
 		if what := was.WhatChanged(node.Seen{Conf: f.Conf.Hash, Key: f.Key.Hash}); what != "" {
-			ps.Add(problem.CodeChanged, name, howto.Step("Roll back the operation", problem.ToolCommand("op", "undo", r.entry.ID)),
+			ps.AddWith(problem.CodeChanged, name, howto.Step("Roll back the operation", howto.Tool("op", "undo", r.entry.ID)),
 				"%s has changed since the operation was interrupted", what)
 		}
 	}
@@ -184,7 +184,7 @@ func (r *run) checkUnreadNodes(ctx context.Context, o *Operation, last int) erro
 		lost := r.unreadNodes()[0]
 		err := &problem.NodeError{Node: lost, Code: problem.CodeUnreachable,
 			Err: errors.New("this node may be further along in the operation, and the other nodes have no quorum")}
-		return err.Advise(adviceIfHolder(r.entry.Plan, last, lost, "undo", lostQuorumRemedy))
+		return err.With(adviceIfHolder(r.entry.Plan, last, lost, "undo", lostQuorumRemedy))
 	}
 	return r.checkNotReportedDone(o)
 }

@@ -108,7 +108,7 @@ func (o *Operation) checkFailedDrain() error {
 }
 
 func (o *Operation) refuseResume(reason string) error {
-	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", howToStartOver(o.ID), "%s", reason)}
+	return problem.Problems{problem.NewWith(problem.Error, problem.CodeChanged, "", howToStartOver(o.ID), "%s", reason)}
 }
 
 // checkPartialPowerOff refuses to finish the power-off of a cluster that runs again: the machines that were off would

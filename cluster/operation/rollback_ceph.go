@@ -30,7 +30,7 @@ func (c *comparison) findNoout() {
 			if o.Kind == op.KindSetNoout && slices.Contains(c.failedNooutActs, actID(step, 0)) {
 				osds := op.DaemonsOf(o)
 				unset := "ceph osd unset-group noout " + ssh.Quote(osds...)
-				c.add("", howto.Step("Unless you set the flag yourself, clear it from any Ceph node", unset),
+				c.add("", howto.If("Unless you set the flag yourself, clear it from any Ceph node", howto.Manual(unset)),
 					"the Ceph noout flag may still be set on %s", problem.AndList(osds))
 			}
 		}

@@ -112,21 +112,21 @@ func (rb *rollbackState) checkLostNodes(seen snapshot) error {
 	}
 	names := rb.plan.NodeNames()
 	lost := names[slices.IndexFunc(names, func(name string) bool { return rb.leftOut[name] })]
-	remedy := howto.Join("Either bring the node back online or shut it down.", thenUndo())
+	remedy := howto.Join(howto.Step("Either bring the node back online or shut it down"), thenUndo())
 	if !seen.seesMember(rb.leftOutIDs()) {
 		remedy = adviceIfHolder(rb.plan, rb.last, lost, "undo", lostQuorumRemedy)
 	}
 	return (&problem.NodeError{Node: lost, Code: problem.CodeUnreachable,
 		Err: errors.New("the node is unreachable, but may still be running as a member with the changes that are being rolled back"),
-	}).Advise(remedy)
+	}).With(remedy)
 }
 
 // lostQuorumRemedy is the remedy for a lost node that may have quorum while the others have none.
 var lostQuorumRemedy = howto.Join(
-	"Bring the node back online, then retry the rollback.",
-	howto.Step("If the node has failed permanently, the other nodes need quorum first. Start corosync on each of them",
-		"systemctl start corosync"),
-	howto.Step("Then check what else is needed", problem.ToolCommand("doctor")))
+	howto.Step("Bring the node back online, then retry the rollback"),
+	howto.OrIf("If the node has failed permanently, the other nodes need quorum first. Start corosync on each of them",
+		howto.Manual("systemctl start corosync")),
+	howto.Step("Then check what else is needed", howto.Tool("doctor")))
 
 // mayLostNodeRun reports whether a node that is left out may still run as a member of the cluster.
 func (rb *rollbackState) mayLostNodeRun(seen snapshot) bool {
@@ -212,13 +212,13 @@ func (rb *rollback) describeLeftOut(step node.Step) string {
 	return " (skipped on " + problem.AndList(absent) + ": unreachable)"
 }
 
-func (rb *rollback) howToRollBackLater(name string) string {
-	remedy := howto.Step("When the node is back online, finish the rollback", problem.ToolCommand("op", "undo", rb.run.entry.ID))
+func (rb *rollback) howToRollBackLater(name string) howto.Remedy {
+	remedy := howto.Step("When the node is back online, finish the rollback", howto.Tool("op", "undo", rb.run.entry.ID))
 	was := rb.plan.Seen[name]
 	wasMember := was.Version > 0 || was.Baseline != nil && was.Baseline.IsInCluster
 	if wasMember {
-		remove := problem.ToolCommand("delnode", "--offline", name)
-		remedy = howto.Join(remedy, howto.Step("If the node has failed permanently, remove it from the cluster", remove))
+		remove := howto.Tool("delnode", "--offline", name)
+		remedy = howto.Join(remedy, howto.OrIf("If the node has failed permanently, remove it from the cluster", remove))
 	}
 	return remedy
 }

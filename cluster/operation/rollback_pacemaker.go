@@ -60,9 +60,10 @@ func (rb *rollback) awaitSuccessor(ctx context.Context, act node.Act) error {
 	stop.Purpose = risk.StayOff
 	ps := problem.ProblemsOf(rb.run.recheck(ctx, node.Step{Asks: &stop}))
 	for i := range ps {
-		ps[i].SetRemedy(howto.Join(
-			"Repair the other instances of the resource.",
-			howto.Step("Alternatively, if you accept the loss, stop Pacemaker on "+problem.AndList(act.Nodes), "systemctl stop pacemaker"),
+		ps[i].SetHowTo(howto.Join(
+			howto.Step("Repair the other instances of the resource"),
+			howto.OrIf("Alternatively, if you accept the loss, stop Pacemaker on "+problem.AndList(act.Nodes),
+				howto.OnEach(act.Nodes, "systemctl stop pacemaker")...),
 			thenUndo()))
 	}
 	return ps.Err()
@@ -97,8 +98,8 @@ func pacemakerActID(id string) string { return id + "-pacemaker" }
 
 func (b backward) guardFor(act node.Act) pacemakerGuard {
 	b.unjoined = lists.Without(b.unjoined, act.Nodes) // a node that was refused before may have joined since
-	next := func(name string) string {
-		return howto.Step("Then start the cluster services on the node", problem.ToolCommand("start", name))
+	next := func(name string) howto.Remedy {
+		return howto.Step("Then start the cluster services on the node", howto.Tool("start", name))
 	}
 	return pacemakerGuard{run: b.run, reachable: b.presentNodes(), next: next}
 }
@@ -130,7 +131,7 @@ func (rb *rollback) adviseIfUnjoined(name string, err error) error {
 	failed, ok := errors.AsType[*problem.NodeError](err)
 	isPacemakerError := ok && failed.Code == problem.CodePacemaker
 	if isPacemakerError && slices.Contains(rb.unjoined, name) {
-		return failed.Advise(howto.Step("Once the node has joined the cluster, retry the rollback", problem.ToolCommand("op", "undo")))
+		return failed.With(howto.Step("Once the node has joined the cluster, retry the rollback", howto.Tool("op", "undo")))
 	}
 	return err
 }
@@ -171,7 +172,7 @@ func checkSkippedMaintenanceEnd(act node.Act) error {
 	if !slices.Contains(act.Ops, op.SetMaintenance(false)) {
 		return nil
 	}
-	remedy := howto.Join(howto.Step("Start corosync on all nodes", "systemctl start corosync"), thenUndo())
+	remedy := howto.Join(howto.Step("Start corosync on all nodes", howto.OnEvery("systemctl start corosync")), thenUndo())
 	return pacemakerError(act.Nodes[0], remedy, "cannot take Pacemaker out of maintenance mode: corosync is not running on any node")
 }
 

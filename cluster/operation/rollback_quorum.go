@@ -192,7 +192,7 @@ func (s snapshot) checkLinkLoss(stay []int, members []node.Member) error {
 		reportsLinks := rt.Err == nil && len(rt.Links.Links) > 0
 		if reportsLinks && !slices.ContainsFunc(rt.Links.Links, stays) {
 			return (&problem.NodeError{Node: m.Name, Code: problem.CodeLinkDown,
-				Err: errors.New("corosync is not using any of the links that will remain after the rollback")}).Advise(restartByHand)
+				Err: errors.New("corosync is not using any of the links that will remain after the rollback")}).With(restartByHand)
 		}
 	}
 	return checkLinkRemoval(stay, members, s)
@@ -200,5 +200,5 @@ func (s snapshot) checkLinkLoss(stay []int, members []node.Member) error {
 
 // restartByHand is the remedy for a node on which a rollback cannot restart corosync itself.
 var restartByHand = howto.Join(
-	howto.Step("Make sure that the node will not be fenced, then restart corosync on it", "systemctl restart corosync"),
+	howto.Step("Make sure that the node will not be fenced, then restart corosync on it", howto.Shell("systemctl restart corosync")),
 	thenUndo())

@@ -36,7 +36,7 @@ func (rb *rollback) verifyAndClose(ctx context.Context) error {
 	}
 
 	for _, name := range lists.Without(rb.plan.NodeNames(), rb.presentNodes()) {
-		differences.Add(problem.CodeNotRestored, name, rb.howToRollBackLater(name),
+		differences.AddWith(problem.CodeNotRestored, name, rb.howToRollBackLater(name),
 			"the node is unreachable and was not rolled back")
 	}
 	return differences.Err()
@@ -172,8 +172,9 @@ func hasLaterOperation(f *node.Facts, id string) bool {
 // difference is one thing that is not as it was before the operation. Its node is "" if it concerns the
 // whole cluster.
 type difference struct {
-	node, what, remedy string
-	mayHeal            bool // it may end by itself
+	node, what string
+	remedy     howto.Remedy
+	mayHeal    bool // it may end by itself
 }
 
 // comparison compares the nodes after a rollback with Plan.Seen. Improvements do not count, such as
@@ -250,7 +251,7 @@ func (c *comparison) compareNode(name string) {
 	case c.leftOut[name]:
 		return // verifyAndClose reports it
 	case is.err != nil:
-		c.addTransient(name, howto.Step("When the node responds again, check the cluster", problem.ToolCommand("doctor")),
+		c.addTransient(name, howto.Step("When the node responds again, check the cluster", howto.Tool("doctor")),
 			"the state of the node is unknown: %s", problem.ProblemsOf(is.err)[0].Message)
 		return
 	}
@@ -292,9 +293,9 @@ func problemsOf(found []difference) problem.Problems {
 
 		d := group[0]
 		if len(names) == 1 {
-			ps.Add(problem.CodeNotRestored, names[0], d.remedy, "%s", d.what)
+			ps.AddWith(problem.CodeNotRestored, names[0], d.remedy, "%s", d.what)
 		} else {
-			ps.Add(problem.CodeNotRestored, "", d.remedy, "%s: %s", problem.NamesOrCount(names), d.what)
+			ps.AddWith(problem.CodeNotRestored, "", d.remedy.ForEach(names), "%s: %s", problem.NamesOrCount(names), d.what)
 		}
 	}
 	return ps
@@ -314,7 +315,7 @@ func (rb *rollback) findServicesDown(ctx context.Context) (ps problem.Problems) 
 	down := w.stillDown()
 	isResponsible := w.hasMoved && !rb.plan.Pauses
 	if len(down) > 0 && isResponsible {
-		ps.Add(problem.CodeNotRestored, "", howToFindCause(), "%s", noLongerRunning(down))
+		ps.AddWith(problem.CodeNotRestored, "", howToFindCause(), "%s", noLongerRunning(down))
 	}
 	return ps
 }

@@ -38,12 +38,12 @@ func (c *comparison) staysStopped(name, unit string) bool {
 }
 
 // add records a difference that will not go away by itself.
-func (c *comparison) add(name, remedy, format string, args ...any) {
+func (c *comparison) add(name string, remedy howto.Remedy, format string, args ...any) {
 	c.found = append(c.found, difference{node: name, what: fmt.Sprintf(format, args...), remedy: remedy})
 }
 
 // addTransient records a difference that may go away by itself.
-func (c *comparison) addTransient(name, remedy, format string, args ...any) {
+func (c *comparison) addTransient(name string, remedy howto.Remedy, format string, args ...any) {
 	c.found = append(c.found, difference{node: name, what: fmt.Sprintf(format, args...), remedy: remedy, mayHeal: true})
 }
 
@@ -72,12 +72,12 @@ func (c *comparison) reinstalls(hash string) bool {
 }
 
 func (c *comparison) compareFiles(name string, was, is node.Seen) {
-	sync := howto.Step("Synchronize the files on all nodes", problem.ToolCommand("conf", "sync"))
+	sync := howto.Step("Synchronize the files on all nodes", howto.Tool("conf", "sync"))
 
 	hasOtherConf := was.Conf != is.Conf && was.Baseline.Content != is.Baseline.Content
 	if hasOtherConf && !c.hasForeignConfEdit(name, was) {
 		backup := fmt.Sprintf("The original file is saved on the node under %s/done/%s/before.", node.JournalDir, c.id)
-		c.add(name, howto.Join(backup, sync), "%s was not restored to its original content", node.ConfPath)
+		c.add(name, howto.Join(howto.Say(backup), sync), "%s was not restored to its original content", node.ConfPath)
 	}
 
 	hasForeignKeyEdit := c.states[name].hasForeignKey && c.isSameOnMembers(func(s node.Seen) string { return s.Key })
@@ -94,7 +94,7 @@ func (c *comparison) findUnsyncedEdit(name string, was node.Seen) {
 	}
 
 	newest := c.newestConfOn()
-	c.add(name, howto.Step("Copy the newest file to all nodes", problem.ToolCommand("conf", "sync", "--from", newest)),
+	c.add(name, howto.Step("Copy the newest file to all nodes", howto.Tool("conf", "sync", "--from", newest)),
 		"%s differs between nodes because it was modified outside this operation; %s has the newest version",
 		node.ConfPath, newest)
 }
@@ -137,7 +137,7 @@ func (c *comparison) nameNow(name string) string {
 // compareLoaded checks that corosync and pmxcfs have loaded the node's corosync.conf.
 func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 	was, is := before.Baseline, now.Baseline
-	sync := howto.Step("Once the cluster has quorum, synchronize the configuration", problem.ToolCommand("conf", "sync"))
+	sync := howto.Step("Once the cluster has quorum, synchronize the configuration", howto.Tool("conf", "sync"))
 
 	switch {
 	case was.IsLoaded && !is.IsLoaded:
@@ -151,7 +151,8 @@ func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 
 	switch {
 	case was.IsMounted && !is.IsMounted:
-		c.addTransient(name, howto.Step("Restart pmxcfs on the node", "systemctl restart pve-cluster"), "pmxcfs is not responding")
+		c.addTransient(name, howto.Step("Restart pmxcfs on the node", howto.Shell("systemctl restart pve-cluster")),
+			"pmxcfs is not responding")
 	case was.IsPublished && !is.IsPublished:
 		c.addTransient(name, sync, "/etc/pve/corosync.conf differs from /etc/corosync/corosync.conf")
 	}
@@ -162,21 +163,23 @@ func (c *comparison) compareUnloaded(name string, was, is *node.Baseline) {
 	switch was.Unloaded {
 	case is.Unloaded:
 	case "":
-		c.addTransient(name, howto.Step("Check which settings differ", problem.ToolCommand("status")),
+		c.addTransient(name, howto.Step("Check which settings differ", howto.Tool("status")),
 			"the running configuration does not match corosync.conf")
 	default:
-		c.add(name, howto.Step("If you do not want those changes, revert them", problem.ToolCommand("conf", "edit")),
+		c.add(name, howto.If("If you do not want those changes, revert them", howto.Tool("conf", "edit")),
 			"corosync has loaded changes in corosync.conf that were not active before the operation")
 	}
 }
 
 func (c *comparison) compareBoot(name string, was, is *node.Baseline) {
 	if units := lists.Without(was.Enabled, is.Enabled); len(units) > 0 {
-		c.add(name, howto.Step("To restore the previous setting, run this on the node", "systemctl enable "+strings.Join(units, " ")),
+		c.add(name, howto.Step("To restore the previous setting, run this on the node",
+			howto.Shell("systemctl enable "+strings.Join(units, " "))),
 			"%s will no longer start at boot", problem.AndList(units))
 	}
 	if units := lists.Without(is.Enabled, was.Enabled); len(units) > 0 {
-		c.add(name, howto.Step("To restore the previous setting, run this on the node", "systemctl disable "+strings.Join(units, " ")),
+		c.add(name, howto.Step("To restore the previous setting, run this on the node",
+			howto.Shell("systemctl disable "+strings.Join(units, " "))),
 			"the operation left %s enabled at boot", problem.AndList(units))
 	}
 }
@@ -189,7 +192,8 @@ func (c *comparison) compareAddresses(name string, was, is *node.Baseline) {
 	}
 	for _, addr := range was.Addrs {
 		if !slices.Contains(is.Addrs, addr) {
-			c.addTransient(name, "Bring the interface up with ifup, or reboot the node.", "the node no longer has the address %s", addr)
+			c.addTransient(name, howto.Step("Bring the interface up with ifup, or reboot the node"),
+				"the node no longer has the address %s", addr)
 		}
 	}
 }
@@ -209,7 +213,7 @@ func (c *comparison) compareUnits(name string, was *node.Baseline, is nodeState)
 	started := lists.Without(is.Baseline.Running, was.Running)
 	extra := lists.Filter(started, func(unit string) bool { return slices.Contains(touched, unit) })
 	if len(extra) > 0 && !c.hasCommitPoint {
-		c.add(name, howto.Step("If this is not intended, run this on the node", "systemctl stop "+strings.Join(extra, " ")),
+		c.add(name, howto.If("If this is not intended, run this on the node", howto.Shell("systemctl stop "+strings.Join(extra, " "))),
 			text.SingularOrPlural(len(extra), "%s is now running, but was stopped before the operation",
 				"%s are now running, but were stopped before the operation"), problem.AndList(extra))
 	}
@@ -223,32 +227,32 @@ func noLongerRunning(names []string) string {
 // howToStart returns the remedy for units that no longer run on a node. clusterctl starts the
 // corosync and the pacemaker of a member, because it checks first that the node has the cluster's
 // files, and has joined the others. sbd starts only with corosync.
-func (c *comparison) howToStart(name string, units []string, isInCluster bool) string {
-	remedy := howto.Step("Check the log on the node, and fix the cause", "journalctl -u "+strings.Join(units, " -u "))
+func (c *comparison) howToStart(name string, units []string, isInCluster bool) howto.Remedy {
+	remedy := howto.Step("Check the log on the node, and fix the cause", howto.Shell("journalctl -u "+strings.Join(units, " -u ")))
 	format := "Then start %s"
 	switch {
 	case c.isLateNode(name): // see lateAct
-		remedy = "Services are not restarted on a node that is rolled back later than the others."
+		remedy = howto.Step("Services are not restarted on a node that is rolled back later than the others")
 		format = "Start %s"
 	case slices.Contains(c.unjoined, name) && !slices.Contains(units, "corosync"):
-		remedy = howto.Step("Find out why the node has not joined the cluster, and fix the cause", problem.ToolCommand("doctor"))
+		remedy = howto.Step("Find out why the node has not joined the cluster, and fix the cause", howto.Tool("doctor"))
 		format = "Once the node has joined the cluster, start %s"
 	}
-	addStart := func(what, command string) {
+	addStart := func(what string, command howto.Command) {
 		remedy = howto.Join(remedy, howto.Step(fmt.Sprintf(format, what), command))
 		format = "Then start %s"
 	}
 
 	switch {
 	case isInCluster && slices.Contains(units, "corosync"):
-		addStart("the cluster services", problem.ToolCommand("start", c.nameNow(name)))
+		addStart("the cluster services", howto.Tool("start", c.nameNow(name)))
 		units = lists.Without(units, []string{"corosync", "pacemaker", "sbd"})
 	case isInCluster && slices.Contains(units, "pacemaker"):
-		addStart("Pacemaker", problem.ToolCommand(append([]string{"start"}, c.nodesToStartWith(name)...)...))
+		addStart("Pacemaker", howto.Tool(append([]string{"start"}, c.nodesToStartWith(name)...)...))
 		units = lists.Without(units, []string{"pacemaker"})
 	}
 	if len(units) > 0 {
-		addStart(problem.AndList(units)+" on the node", "systemctl start "+strings.Join(units, " "))
+		addStart(problem.AndList(units)+" on the node", howto.Shell("systemctl start "+strings.Join(units, " ")))
 	}
 	return remedy
 }
@@ -276,9 +280,9 @@ func (c *comparison) nodesToStartWith(name string) []string {
 // howToReunite is the remedy for members that all run, but no longer meet.
 var howToReunite = howto.Join(
 	howToFindCause(),
-	"If a node loaded a pending change to corosync.conf when it restarted, revert the change and restart that node.",
-	howto.Step("To keep the change instead, restart all nodes at once",
-		problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all")))
+	howto.If("If a node loaded a pending change to corosync.conf when it restarted, revert the change and restart that node"),
+	howto.Or("To keep the change instead, restart all nodes at once",
+		howto.Tool("stop", "--all"), howto.Tool("start", "--all")))
 
 // compareMembers checks that a node sees the members from before, on the links from before. A
 // member that is down or unknown is reported once, as a difference of its own.
@@ -333,7 +337,7 @@ func (c *comparison) compareLinks(name string, was, is *node.Baseline, members [
 		}
 
 		if len(lost) > 0 {
-			c.addTransient(name, howto.Join("Check the NIC, cable and switch port of this link.", howToFindCause()),
+			c.addTransient(name, howto.Join(howto.Step("Check the NIC, cable and switch port of this link"), howToFindCause()),
 				"link %d is no longer connected to %s", link, problem.NamesOrCount(lost))
 		}
 	}
@@ -342,14 +346,14 @@ func (c *comparison) compareLinks(name string, was, is *node.Baseline, members [
 func (c *comparison) compareVotes(name string, was, is node.Seen) {
 	needsQuorum := was.Quorate && (c.committedWant == nil || c.committedWant.Quorate)
 	if needsQuorum && !is.Quorate {
-		c.addTransient(name, howto.Step("Bring the missing members back online. To list them, run", problem.ToolCommand("status")),
+		c.addTransient(name, howto.Step("Bring the missing members back online. To list them, run", howto.Tool("status")),
 			"quorum was lost")
 	}
 
 	before, now := was.Baseline, is.Baseline
 	hasLostDevice := before.HasDevice && !now.HasDevice
 	if hasLostDevice && slices.Contains(now.Running, "corosync-qdevice") {
-		c.addTransient(name, howto.Step("Check the quorum device", problem.ToolCommand("qdevice", "status")),
+		c.addTransient(name, howto.Step("Check the quorum device", howto.Tool("qdevice", "status")),
 			"the quorum device is no longer providing a vote")
 	}
 

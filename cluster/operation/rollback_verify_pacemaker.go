@@ -68,8 +68,8 @@ func (c *comparison) comparePacemaker() {
 	isCaused := isSettled || len(damage.Fencings)+len(damage.Outages) > 0
 	mustRun := isCaused && !c.hasCommitPoint
 	if ids := damage.Stopped; len(ids) > 0 && mustRun {
-		remedy := howto.Join("Bring any fenced nodes back online.",
-			howto.Step("If a resource action failed, fix the cause and clear the failure on any node", "crm_resource --cleanup"))
+		remedy := howto.Join(howto.Step("Bring any fenced nodes back online"),
+			howto.If("If a resource action failed, fix the cause and clear the failure on any node", howto.OnAny("crm_resource --cleanup")))
 		format := text.SingularOrPlural(len(ids),
 			"Pacemaker resource %s is no longer running", "Pacemaker resources %s are no longer running")
 		add("", remedy, format, problem.AndList(ids))
@@ -90,7 +90,7 @@ func (c *comparison) findUnjoinedPacemakers(isKnown bool) {
 				c.addTransient(name, howToFindCause(), "Pacemaker is not responding, so the state of the resources is unknown")
 			}
 		} else if is.pacemaker == nil && slices.Contains(is.Baseline.Running, "pacemaker") {
-			c.addTransient(name, howto.Step("Wait for Pacemaker to join", problem.ToolCommand("start", "--all", "--wait")),
+			c.addTransient(name, howto.Step("Wait for Pacemaker to join", howto.Tool("start", "--all", "--wait")),
 				"Pacemaker is running but has not joined the cluster")
 		}
 	}
@@ -108,7 +108,8 @@ func (c *comparison) findMaintenanceMode() {
 	isOwn := slices.ContainsFunc(c.plan.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindSetMaintenance) })
 	isOn := func(name string) bool { return c.states[name].isMaintained && !c.states[name].isSuperseded }
 	if isOwn && slices.ContainsFunc(c.plan.NodeNames(), isOn) {
-		remedy := howto.Step("If this is not intended, turn off maintenance mode on any node", "crm_attribute -n maintenance-mode -D")
+		remedy := howto.If("If this is not intended, turn off maintenance mode on any node",
+			howto.OnAny("crm_attribute -n maintenance-mode -D"))
 		c.addTransient("", remedy, "Pacemaker is still in maintenance mode")
 	}
 }
@@ -164,10 +165,10 @@ func (c *comparison) wasMember(name string) bool {
 	return was != nil && was.IsInCluster
 }
 
-func (c *comparison) howToRecoverFenced(f crm.Fencing) string {
-	remedy := howto.Step("To find out why the node was fenced, check the log on the DC", "journalctl -u pacemaker")
+func (c *comparison) howToRecoverFenced(f crm.Fencing) howto.Remedy {
+	remedy := howto.Step("To find out why the node was fenced, check the log on the DC", howto.Manual("journalctl -u pacemaker"))
 	if !f.IsOver {
-		remedy = howto.Join(remedy, howto.Step("Check whether fencing succeeds", problem.ToolCommand("status")))
+		remedy = howto.Join(remedy, howto.Step("Check whether fencing succeeds", howto.Tool("status")))
 	}
 
 	isBack := f.IsOver && f.Node.Online

@@ -171,7 +171,7 @@ func (b backward) restartInstead(ctx context.Context, name, id string, reloadErr
 		return nil
 	}
 	err = fmt.Errorf("%w; restarting corosync also failed: %w", reloadErr, err)
-	return (&problem.NodeError{Node: name, Code: problem.CodeStep, Err: err}).Advise(restartByHand)
+	return (&problem.NodeError{Node: name, Code: problem.CodeStep, Err: err}).With(restartByHand)
 }
 
 // isPermanent reports whether err is a failure that another attempt would not fix.

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
@@ -33,6 +32,6 @@ func (r *run) endDrill(ctx context.Context) error {
 		return r.unfinishedError(err, nil, "")
 	}
 	r.warnWithRemedy("warning: the interrupted drill was ended instead of being repeated",
-		howto.Step("If the drill left any nodes stopped, start them", problem.ToolCommand("start", "--all")))
+		howto.If("If the drill left any nodes stopped, start them", howto.Tool("start", "--all")))
 	return r.recordSuccess(ctx)
 }

@@ -91,7 +91,7 @@ func (r *run) unfinishedError(cause, undo error, commitPoint string) *Unfinished
 // endedByOther returns the error of a run whose operation another clusterctl has
 // ended. That clusterctl has already reported the outcome.
 func (r *run) endedByOther() error {
-	remedy := howto.Step("Check the current state of the cluster", problem.ToolCommand("status"))
-	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", remedy,
+	remedy := howto.Step("Check the current state of the cluster", howto.Tool("status"))
+	return problem.Problems{problem.NewWith(problem.Error, problem.CodeChanged, "", remedy,
 		"another clusterctl process finished or rolled back operation %s while this one was stalled", r.entry.ID)}
 }

@@ -141,7 +141,7 @@ func (r *run) readWith(
 
 func notRunning(node string) error {
 	return (&problem.NodeError{Node: node, Code: problem.CodeNoRunning,
-		Err: errors.New("corosync is no longer running")}).Advise(howto.Step("Start the node", problem.ToolCommand("start", node)))
+		Err: errors.New("corosync is no longer running")}).With(howto.Step("Start the node", howto.Tool("start", node)))
 }
 
 // guardStop refuses to stop nodes if quorum needs their votes right now. Members

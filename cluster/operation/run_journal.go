@@ -27,7 +27,7 @@ func (r *run) begin(ctx context.Context) error {
 		paths, units := r.entry.Plan.TouchedBy(name)
 		err = n.Begin(ctx, r.entry, r.entry.Plan.BlobsFor(name), paths, units, r.ended)
 		if u, ok := errors.AsType[*node.UnfinishedError](err); ok {
-			return (&problem.NodeError{Node: name, Code: problem.CodeUnfinished, Err: u}).Advise(HowToEndOperation(name, u.ID))
+			return (&problem.NodeError{Node: name, Code: problem.CodeUnfinished, Err: u}).With(RemedyToEnd(name, u.ID))
 		}
 		return node.WrapError(name, err)
 	})
@@ -165,6 +165,6 @@ func (r *run) recordEnd(ctx context.Context, phase node.Phase, without map[strin
 func (r *run) warnOfMissedEnd(missed error) {
 	for _, p := range problem.ProblemsOf(missed) {
 		r.warnWithRemedy(fmt.Sprintf("%s: could not record the end of the operation: %s", p.Node, p.Message),
-			howto.Step("Update the node's journal later", problem.ToolCommand("-H", p.Node, "op", "resume", r.entry.ID)))
+			howto.Step("Update the node's journal later", howto.Tool("-H", p.Node, "op", "resume", r.entry.ID)))
 	}
 }

@@ -86,7 +86,7 @@ func (r *run) checkUnchanged(ctx context.Context) error {
 		}
 		silence := f.NoAnswer()
 		if silence != nil && r.entry.Plan.Seen[name].Active {
-			return &problem.NodeError{Node: name, Code: silence.Code, Remedy: silence.Remedy, Err: f.Runtime.Err}
+			return (&problem.NodeError{Node: name, Code: silence.Code, Err: f.Runtime.Err}).With(silence.HowTo())
 		}
 
 		mu.Lock()

@@ -66,17 +66,17 @@ func (r *run) renewSpareVote(ctx context.Context, last int) {
 }
 
 // howToContinue is the remedy for the loss of the holder. verb ends the operation when it is back: resume or undo.
-func (s shift) howToContinue(verb string) string {
+func (s shift) howToContinue(verb string) howto.Remedy {
 	return howto.Join(
-		howto.Step(fmt.Sprintf("Bring %s back online, then run", s.holder), problem.ToolCommand("op", verb)),
-		howto.Step(fmt.Sprintf("If %s has failed permanently, make sure that it stays powered off, then run this on %s", s.holder, s.other),
-			fmt.Sprintf("systemctl start corosync && pvecm expected %d", s.Votes)),
-		howto.Step("After that, roll back the operation", problem.ToolCommand("op", "undo")))
+		howto.Step(fmt.Sprintf("Bring %s back online, then run", s.holder), howto.Tool("op", verb)),
+		howto.OrIf(fmt.Sprintf("If %s has failed permanently, make sure that it stays powered off, then run this on %s", s.holder, s.other),
+			howto.On(s.other, fmt.Sprintf("systemctl start corosync && pvecm expected %d", s.Votes))),
+		howto.Step("After that, roll back the operation", howto.Tool("op", "undo")))
 }
 
 // adviceIfHolder returns howToContinue if the lost node holds the spare vote at the step with index last.
 // Otherwise it returns usual.
-func adviceIfHolder(plan *node.Plan, last int, lost, verb, usual string) string {
+func adviceIfHolder(plan *node.Plan, last int, lost, verb string, usual howto.Remedy) howto.Remedy {
 	if s, isShifted := currentShift(plan, last); isShifted && s.holder == lost {
 		return s.howToContinue(verb)
 	}
@@ -94,22 +94,22 @@ func (r *run) explainLostMajority(ctx context.Context, failed int, cause error) 
 	switch {
 	case seen.hasQuorum(s.holder):
 		r.warnWithRemedy(fmt.Sprintf("warning: %s has a temporary extra vote and may need it for quorum", s.holder),
-			fmt.Sprintf("Do not reload or restart corosync on %s.", s.holder))
+			howto.Step(fmt.Sprintf("Do not reload or restart corosync on %s", s.holder)))
 		return cause
 	case seen.isAlone(s.holder):
 		lost.Err = errors.New("the node has no extra vote, so it cannot reach quorum on its own")
-		lost = lost.Advise(howto.Join(
-			howto.Step(fmt.Sprintf("Bring %s back online, then run", s.other), problem.ToolCommand("op", "resume")),
-			howto.Step(fmt.Sprintf("Alternatively, make sure that %s is powered off and stays off. Only then, run this on %s", s.other, s.holder),
-				fmt.Sprintf("pvecm expected %d", s.Votes))))
+		lost = lost.With(howto.Join(
+			howto.Step(fmt.Sprintf("Bring %s back online, then run", s.other), howto.Tool("op", "resume")),
+			howto.Or(fmt.Sprintf("Alternatively, make sure that %s is powered off and stays off. Only then, run this on %s", s.other, s.holder),
+				howto.On(s.holder, fmt.Sprintf("pvecm expected %d", s.Votes)))))
 	case seen.isRunning(s.holder) || seen.hasQuorum(s.other):
 		return cause
 	case seen.isStopped(s.holder):
 		lost.Err = fmt.Errorf("corosync has stopped on this node, which held the majority of votes; %s cannot reach quorum alone", s.other)
-		lost = lost.Advise(howto.Join(howto.Step("Start corosync on the node", "systemctl start corosync"), thenResume()))
+		lost = lost.With(howto.Join(howto.Step("Start corosync on the node", howto.Shell("systemctl start corosync")), thenResume()))
 	default:
 		lost.Err = fmt.Errorf("this node holds the majority of votes but is unreachable; %s cannot reach quorum alone", s.other)
-		lost = lost.Advise(s.howToContinue("resume"))
+		lost = lost.With(s.howToContinue("resume"))
 	}
 	return node.JoinErrors(cause, lost)
 }
@@ -137,7 +137,7 @@ func (rb *rollbackState) checkShifts(act node.Act, seen snapshot) error {
 			return (&problem.NodeError{Node: s.other, Code: problem.CodeQuorum,
 				Err: fmt.Errorf("this node cannot regain the majority of votes until both nodes are in the cluster; each node currently has %s",
 					problem.CountOf(s.Votes, "vote"))}).
-				Advise(howto.Join("Bring both nodes back into the cluster.", thenUndo()))
+				With(howto.Join(howto.Step("Bring both nodes back into the cluster"), thenUndo()))
 		}
 	}
 	return nil
@@ -157,7 +157,7 @@ func (rb *rollback) withSafeLateRestart(whole, remaining node.Act, seen snapshot
 				fmt.Sprintf("warning: %s: not restarting corosync because that could cause a loss of quorum; "+
 					"the node may still be using the settings that were rolled back", s.other),
 				howto.Step("When the rollback has finished and both nodes are online, restart corosync",
-					problem.ToolCommand("restart", s.other)))
+					howto.Tool("restart", s.other)))
 			remaining.Nodes = nil
 		}
 	}
@@ -200,9 +200,9 @@ func (rb *rollbackState) mayRestoreVotes(s shift, seen snapshot) bool {
 }
 
 // howToExpect is the remedy for a node that expects other votes after a rollback than it did before.
-func (rb *rollbackState) howToExpect(votes int) string {
+func (rb *rollbackState) howToExpect(votes int) howto.Remedy {
 	if len(shiftsUpTo(rb.plan, rb.last)) > 0 {
-		return howto.Step("Once both nodes are members, reload corosync on this node", "corosync-cfgtool -R")
+		return howto.Step("Once both nodes are members, reload corosync on this node", howto.Shell("corosync-cfgtool -R"))
 	}
-	return howto.Step("Restore the expected votes", problem.ToolCommand("expected", fmt.Sprint(votes)))
+	return howto.Step("Restore the expected votes", howto.Tool("expected", fmt.Sprint(votes)))
 }

@@ -92,7 +92,7 @@ func (w *idleWait) judgePoll(snap node.PacemakerLook) (awaited string, err error
 	case snap.Unit.Active == "", w.wait.IfRunning && !snap.Unit.Running():
 		return "", nil
 	case !snap.Unit.Running():
-		return "", pacemakerError(w.name, howto.Step("Start Pacemaker on the node", problem.ToolCommand("start", w.name)),
+		return "", pacemakerError(w.name, howto.Step("Start Pacemaker on the node", howto.Tool("start", w.name)),
 			"Pacemaker is not running (%s); last log lines:\n%s", snap.Unit.Active, snap.Log)
 	case snap.State == nil:
 		return "Pacemaker to respond on " + w.name, nil
@@ -200,23 +200,22 @@ func (r *run) checkOutages(name string, w crm.Wait, s *crm.State) error {
 }
 
 func strandedError(name string, down []string) error {
-	return &problem.NodeError{Node: name, Code: problem.CodeResource,
-		Remedy: howto.Step("Check the placement scores of the resources on any member", "crm_simulate --live-check --show-scores"),
-		Err:    fmt.Errorf("contrary to the plan, Pacemaker did not start %s on any other node", problem.AndList(down))}
+	return (&problem.NodeError{Node: name, Code: problem.CodeResource,
+		Err: fmt.Errorf("contrary to the plan, Pacemaker did not start %s on any other node", problem.AndList(down))}).With(howto.Step("Check the placement scores of the resources on any member", howto.OnAny("crm_simulate --live-check --show-scores")))
 }
 
-func waitRemedy(w crm.Wait) string {
+func waitRemedy(w crm.Wait) howto.Remedy {
 	if w.IfMaintenance {
-		return howto.Join("Bring all nodes back into the cluster.",
-			howto.Step("If a node is permanently powered off, turn off maintenance mode manually on another node",
-				"crm_attribute -n maintenance-mode -D"),
+		return howto.Join(howto.Step("Bring all nodes back into the cluster"),
+			howto.OrIf("If a node is permanently powered off, turn off maintenance mode manually on another node",
+				howto.OnAny("crm_attribute -n maintenance-mode -D")),
 			thenUndo())
 	}
-	return howto.Step("Check the state of Pacemaker", problem.ToolCommand("status"))
+	return howto.Step("Check the state of Pacemaker", howto.Tool("status"))
 }
 
-func pacemakerError(name, remedy, format string, args ...any) error {
-	return (&problem.NodeError{Node: name, Code: problem.CodePacemaker, Err: fmt.Errorf(format, args...)}).Advise(remedy)
+func pacemakerError(name string, remedy howto.Remedy, format string, args ...any) error {
+	return (&problem.NodeError{Node: name, Code: problem.CodePacemaker, Err: fmt.Errorf(format, args...)}).With(remedy)
 }
 
 // incidentError describes new incidents that a node has reported, and remembers the nodes that were fenced.
@@ -240,18 +239,18 @@ func (r *run) incidentError(name string, incidents []crm.Incident) error {
 		}
 	}
 
-	return (&problem.NodeError{Node: name, Code: code, Err: errors.New(strings.Join(texts, "; "))}).Advise(remedy)
+	return (&problem.NodeError{Node: name, Code: code, Err: errors.New(strings.Join(texts, "; "))}).With(remedy)
 }
 
-func (r *run) fencingRemedy(name string) string {
+func (r *run) fencingRemedy(name string) howto.Remedy {
 	remedy := howto.Join(
-		howto.Step("The usual cause is a resource that failed to stop. Check the log on the DC", "journalctl -u pacemaker"),
+		howto.Step("The usual cause is a resource that failed to stop. Check the log on the DC", howto.Manual("journalctl -u pacemaker")),
 		howToStartRepaired(name))
 
 	// The waits of the plan stop at every fencing that is newer than the plan.
 	if mayBeResumed := r.entry.Plan.Pauses || r.op != nil; mayBeResumed {
 		remedy = howto.Join(remedy, howto.Step("Before resuming, clear the fencing history on any member",
-			ssh.Quote("stonith_admin", "--cleanup", "--history", name)))
+			howto.OnAny(ssh.Quote("stonith_admin", "--cleanup", "--history", name))))
 	}
 	return remedy
 }
@@ -359,7 +358,7 @@ func (r *run) findWitness(ctx context.Context, step node.Step) (node.PacemakerRe
 func suspectFencing(err error) error {
 	errs := []error{err}
 	for _, name := range node.LostNodes(err) {
-		errs = append(errs, pacemakerError(name, howto.Step("Check the log on the DC", "journalctl -u pacemaker"),
+		errs = append(errs, pacemakerError(name, howto.Step("Check the log on the DC", howto.Manual("journalctl -u pacemaker")),
 			"the node may have been fenced: if fencing is enabled, Pacemaker fences any node where a resource fails to stop"))
 	}
 	if len(errs) == 1 {

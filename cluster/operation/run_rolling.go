@@ -131,7 +131,7 @@ func (r *run) followReboot(ctx context.Context, name string, step node.Step, err
 	isLocal := r.hangUpForReboot(name)
 	if isLocal {
 		return (&problem.NodeError{Node: name, Code: problem.CodeUnfinished, Err: errors.New("this machine is about to reboot")}).
-			Advise(howto.Step("After the reboot, resume the operation", problem.ToolCommand("op", "resume")))
+			With(howto.Step("After the reboot, resume the operation", howto.Tool("op", "resume")))
 	}
 
 	i := slices.IndexFunc(step.Do.Ops, func(o node.Op) bool { return opHas(o, op.Reboots) })
@@ -198,7 +198,7 @@ func (r *run) warnOfKeptFiles(ctx context.Context, name string) {
 
 // withRollingRemedy adds the remedy of the Ops to the error of a step that has failed on a node.
 func withRollingRemedy(name string, traits op.Traits, err error) error {
-	if !isPermanent(err) || traits.Remedy == "" {
+	if !isPermanent(err) || traits.Remedy == howto.None {
 		return err
 	}
 	if _, hasRemedy := errors.AsType[*problem.NodeError](err); hasRemedy {
@@ -209,7 +209,7 @@ func withRollingRemedy(name string, traits op.Traits, err error) error {
 	if traits.Has(op.InstallsUpdates) {
 		code = problem.CodePackages
 	}
-	return &problem.NodeError{Node: name, Code: code, Remedy: traits.Remedy, Err: err}
+	return (&problem.NodeError{Node: name, Code: code, Err: err}).With(traits.Remedy)
 }
 
 // runHook runs the admin's own check of a step, if it has one.
@@ -254,9 +254,8 @@ func (r *run) watchMembers(ctx context.Context, w node.Want) error {
 				missing = "the membership changed"
 			}
 			if missing != "" {
-				return &problem.NodeError{Node: m.Name, Code: problem.CodeNotFormed,
-					Remedy: howToReadCorosyncLog(),
-					Err:    fmt.Errorf("the cluster did not remain stable for %s: %s", w.Steady, missing)}
+				return (&problem.NodeError{Node: m.Name, Code: problem.CodeNotFormed,
+					Err: fmt.Errorf("the cluster did not remain stable for %s: %s", w.Steady, missing)}).With(howToReadCorosyncLog())
 			}
 		}
 

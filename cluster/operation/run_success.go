@@ -36,9 +36,9 @@ func (r *run) recordSuccess(ctx context.Context) error {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeUnfinished, "",
-		howto.Join("Bring the other nodes back online before you resume the operation. Until then, do not roll it back.",
-			howto.Step("If a node has failed permanently, remove it instead", problem.ToolCommand("delnode", "--offline", "NODE"))),
+	ps.AddWith(problem.CodeUnfinished, "",
+		howto.Join(howto.Step("Bring the other nodes back online before you resume the operation. Until then, do not roll it back"),
+			howto.OrIf("If a node has failed permanently, remove it instead", howto.Tool("delnode", "--offline", "NODE"))),
 		"the change is in effect, but only %d of %d nodes have recorded that", recorded, len(r.names()))
 	open := r.unfinishedError(node.JoinErrors(ps, missed), nil, "")
 	if reached := lists.Without(r.names(), node.NamedNodes(missed)); len(reached) > 0 {
@@ -55,7 +55,7 @@ func (r *run) checkNotReportedDone(o *Operation) error {
 	}
 	err := &problem.NodeError{Node: unread[0], Code: problem.CodeUnreachable,
 		Err: errors.New("this node's journal is needed to determine whether the operation has already completed")}
-	return err.Advise(howto.Join(fmt.Sprintf("Bring %s back online.", problem.AndList(unread)), thenUndo()))
+	return err.With(howto.Join(howto.Step(fmt.Sprintf("Bring %s back online", problem.AndList(unread))), thenUndo()))
 }
 
 // mayHaveCompleted reports whether every node whose journal was read has done all of its steps, and has not rolled any back.

@@ -64,8 +64,7 @@ func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops 
 
 	n, err := r.connectOverNewNetwork(ctx, name, time.Duration(trial.N)*time.Second)
 	if err != nil {
-		return &problem.NodeError{Node: name, Code: problem.CodeNetwork, Remedy: r.adviseCutOff(name),
-			Err: fmt.Errorf("the node is unreachable with the new network configuration: %s", firstCause(err))}
+		return (&problem.NodeError{Node: name, Code: problem.CodeNetwork, Err: fmt.Errorf("the node is unreachable with the new network configuration: %s", firstCause(err))}).With(r.adviseCutOff(name))
 	}
 
 	wait := op.AwaitNetwork(trial)
@@ -83,22 +82,23 @@ func firstCause(err error) string {
 }
 
 // adviseCutOff says what to check if a node is unreachable with its new network.
-func (r *run) adviseCutOff(name string) string {
-	var checks []string
+func (r *run) adviseCutOff(name string) howto.Remedy {
+	var checks []howto.Remedy
 	if address := r.plannedNode(name).MovesTo; address.IsValid() {
-		checks = append(checks, fmt.Sprintf("Check that this machine can reach the new address %s.", address))
+		checks = append(checks, howto.Step(fmt.Sprintf("Check that this machine can reach the new address %s", address)))
 	}
 	if vlans := r.newVLANs(name); len(vlans) > 0 {
-		checks = append(checks, fmt.Sprintf("Check that the switch port for %s allows tagged traffic on %s.", name, problem.AndList(vlans)))
+		checks = append(checks,
+			howto.Step(fmt.Sprintf("Check that the switch port for %s allows tagged traffic on %s", name, problem.AndList(vlans))))
 	}
 	if len(checks) == 0 {
-		checks = []string{fmt.Sprintf("Check that the cabling and switch ports for %s match the new configuration.", name)}
+		checks = []howto.Remedy{howto.Step(fmt.Sprintf("Check that the cabling and switch ports for %s match the new configuration", name))}
 	}
 	advice := howto.Join(checks...)
 	if r.renumbers() { // no interface goes down, and the command has no --confirm
 		return advice
 	}
-	return howto.Join(advice, "If the switch needs more time, increase the --confirm timeout.")
+	return howto.Join(advice, howto.If("If the switch needs more time, increase the --confirm timeout"))
 }
 
 // newVLANs returns the VLANs that a node begins to use, as "VLAN 5 (eno1.5)".
@@ -126,7 +126,7 @@ func (r *run) blameVLANs(name string, err error) error {
 	if err == nil || !silentNetwork.MatchString(err.Error()) || len(r.newVLANs(name)) == 0 {
 		return err
 	}
-	return &problem.NodeError{Node: name, Code: problem.CodeStep, Remedy: r.adviseCutOff(name), Err: err}
+	return (&problem.NodeError{Node: name, Code: problem.CodeStep, Err: err}).With(r.adviseCutOff(name))
 }
 
 // bondPatience is how long the ports of a changed bond may need for their links and for LACP.
@@ -160,7 +160,7 @@ func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
 		r.warnOf("warning: could not verify the bonds: ", node.WrapError(name, err))
 	}
 	for _, f := range faults {
-		r.warnWithRemedy("warning: "+name+": "+f.Message, f.Remedy)
+		r.warnWithRemedy("warning: "+name+": "+f.Message, howto.Say(f.Remedy))
 	}
 }
 

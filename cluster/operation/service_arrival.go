@@ -133,8 +133,7 @@ func (r *run) judgeUnknownArrival(ctx context.Context, name string) error {
 		return err
 	}
 	if down := r.services.downSinceArrival(); len(down) > 0 {
-		return &problem.NodeError{Node: name, Code: problem.CodeResource, Remedy: howToFindCause(),
-			Err: fmt.Errorf("cannot tell whether %s recovered: Pacemaker has stopped reporting its status", problem.AndList(down))}
+		return (&problem.NodeError{Node: name, Code: problem.CodeResource, Err: fmt.Errorf("cannot tell whether %s recovered: Pacemaker has stopped reporting its status", problem.AndList(down))}).With(howToFindCause())
 	}
 	r.warnWithRemedy("warning: could not verify that the resources are running: Pacemaker is not reporting its status", howToFindCause())
 	return nil
@@ -221,9 +220,9 @@ func (w *serviceWatch) checkArrival(s *crm.State, down []string) error {
 
 func failedMoveError(s *crm.State, f crm.Failure) error {
 	remedy := howto.Join(
-		howto.Step("Check the log on "+f.Node+" for the cause", "journalctl -u pacemaker"),
+		howto.Step("Check the log on "+f.Node+" for the cause", howto.On(f.Node, "journalctl -u pacemaker")),
 		howToCleanUp(),
-		howto.Step(fmt.Sprintf("Alternatively, to ban %s from %s, run this on any member", f.Resource, f.Node),
-			ssh.Quote(s.BanCommand(f.Resource, f.Node)...)))
-	return &problem.NodeError{Node: f.Node, Code: problem.CodeResource, Remedy: remedy, Err: errors.New(f.String())}
+		howto.Or(fmt.Sprintf("Alternatively, to ban %s from %s, run this on any member", f.Resource, f.Node),
+			howto.OnAny(ssh.Quote(s.BanCommand(f.Resource, f.Node)...))))
+	return (&problem.NodeError{Node: f.Node, Code: problem.CodeResource, Err: errors.New(f.String())}).With(remedy)
 }

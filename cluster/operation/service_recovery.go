@@ -105,7 +105,8 @@ func (c *recovery) restoreServices(ctx context.Context, failed int, cause error)
 	isMoving := len(drains) > 0 || c.services.isArriving()
 	snap, ok := c.readFirst(ctx, isMoving)
 	if !ok && isMoving && c.services.isWatching() {
-		c.findings.Warn(c.outageCode(), "", howToFindCause(), "could not verify that the services are running: no node reports their status")
+		c.findings.WarnWith(c.outageCode(), "", howToFindCause(),
+			"could not verify that the services are running: no node reports their status")
 	}
 	if !ok || len(snap.down) == 0 {
 		return
@@ -299,7 +300,7 @@ func (c *recovery) downProblems() (ps problem.Problems) {
 	}
 	format := text.SingularOrPlural(len(down),
 		"%s is down and could not be recovered (downtime so far: %s)", "%s are down and could not be recovered (downtime so far: %s)")
-	ps.Add(c.outageCode(), "", howToFindCause(), format, problem.AndList(down), time.Since(since).Round(time.Second))
+	ps.AddWith(c.outageCode(), "", howToFindCause(), format, problem.AndList(down), time.Since(since).Round(time.Second))
 	return ps
 }
 

@@ -75,11 +75,11 @@ func (c *recovery) awaitCurrentScores(ctx context.Context, name string, snap ser
 }
 
 func staleCopyRefusal(name string, member crm.Node, stale []string) (ps problem.Problems) {
-	ps.Add(problem.CodeResource, name,
-		howto.Join("Repair the service on the other nodes.",
-			"Alternatively, take this node out of standby, but only if you are certain that it has all the data.",
+	ps.AddWith(problem.CodeResource, name,
+		howto.Join(howto.Step("Repair the service on the other nodes"),
+			howto.Or("Alternatively, take this node out of standby, but only if you are certain that it has all the data"),
 			howto.Step("To do so, run this on any member",
-				ssh.Quote("crm_standby", "--node", member.Name, "--delete"))),
+				howto.OnAny(ssh.Quote("crm_standby", "--node", member.Name, "--delete")))),
 		"leaving the node in standby: its instance of %s may be missing recent writes, "+
 			"and Pacemaker could still promote that instance because its promotion score is outdated",
 		problem.AndList(stale))

@@ -232,7 +232,7 @@ func (r *run) watchGuestsOf(ctx context.Context, nodes []string) error {
 		return from != "" || isUnused || !r.involvesHA()
 	})
 	if !isKnown {
-		return cmp.Or[error](ctx.Err(), problem.Problems{problem.New(problem.Error, problem.CodeHAGuest, "", howToSeeGuests(),
+		return cmp.Or[error](ctx.Err(), problem.Problems{problem.NewWith(problem.Error, problem.CodeHAGuest, "", howToSeeGuests(),
 			"cannot tell which HA guests belong on %s: no quorate node reports the HA status", problem.AndList(nodes))})
 	}
 
@@ -248,8 +248,8 @@ func (r *run) watchGuestsOf(ctx context.Context, nodes []string) error {
 	return nil
 }
 
-func howToSeeGuests() string {
-	return howto.Step("Check the state of the guests on any node", "ha-manager status")
+func howToSeeGuests() howto.Remedy {
+	return howto.Step("Check the state of the guests on any node", howto.OnAny("ha-manager status"))
 }
 
 // hasEarlierRunMoved reports whether an interrupted run has begun the step, and has not canceled its drain.
@@ -439,8 +439,9 @@ func (r *run) awaitGuests(ctx context.Context, step node.Step) error {
 		}
 		if err != nil {
 			remedy := howto.Join(howToSeeGuests(),
-				howto.Step("To see why a guest failed to start, check the log on the other nodes", "journalctl -u pve-ha-lrm"))
-			return problem.Problems{problem.New(problem.Error, problem.CodeHAGuest, "", remedy, "%v", err)}
+				howto.Step("To see why a guest failed to start, check the log on the other nodes",
+					howto.Manual("journalctl -u pve-ha-lrm")))
+			return problem.Problems{problem.NewWith(problem.Error, problem.CodeHAGuest, "", remedy, "%v", err)}
 		}
 		explain("for the HA guests to start")
 		if !pauseFor(ctx, 2*time.Second) {

@@ -75,8 +75,7 @@ func (s snapshot) checkAnswered(nodes []string) error {
 }
 
 func noAnswer(name string, why error) error {
-	return &problem.NodeError{Node: name, Code: problem.CodeNoAnswer, Remedy: howToCheckLoad(),
-		Err: fmt.Errorf("cannot determine whether the node has quorum: %w", why)}
+	return (&problem.NodeError{Node: name, Code: problem.CodeNoAnswer, Err: fmt.Errorf("cannot determine whether the node has quorum: %w", why)}).With(howToCheckLoad())
 }
 
 func (s snapshot) isRunning(node string) bool { return s[node].rt != nil }

@@ -287,7 +287,7 @@ func (r *run) awaitMost(ctx context.Context, w node.Want) error {
 		}
 	}
 	var ps problem.Problems
-	ps.Add(problem.CodeNotQuorate, "", HowToReachQuorum(name, best.Total),
+	ps.AddWith(problem.CodeNotQuorate, "", RemedyForQuorum(name, best.Total),
 		"the cluster is not quorate: %d of %d votes present, %d required; missing nodes: %s",
 		best.Total, best.Expected, best.Quorum, problem.AndList(missing))
 	return ps
@@ -295,10 +295,13 @@ func (r *run) awaitMost(ctx context.Context, w node.Want) error {
 
 // HowToReachQuorum returns a remedy for a cluster in which too few votes are
 // present.
-func HowToReachQuorum(host string, votes int) string {
-	return howto.Join("Start the other nodes as well.",
-		howto.Step("Alternatively, but only if you are certain that they are down, continue without them",
-			problem.ToolCommand("-H", host, "expected", fmt.Sprint(votes))))
+func HowToReachQuorum(host string, votes int) string { return RemedyForQuorum(host, votes).InText() }
+
+// RemedyForQuorum is HowToReachQuorum as a value.
+func RemedyForQuorum(host string, votes int) howto.Remedy {
+	return howto.Join(howto.Step("Start the other nodes as well"),
+		howto.Or("Alternatively, but only if you are certain that they are down, continue without them",
+			howto.Tool("-H", host, "expected", fmt.Sprint(votes))))
 }
 
 // logReporter is a Reporter that may want the details of a failure.

@@ -3,6 +3,8 @@ package problem
 import (
 	"cmp"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // NodeError is an error on one node.
@@ -13,7 +15,7 @@ type NodeError struct {
 	Remedy string
 	Err    error
 
-	remedy string // Remedy, if it has commands
+	steps howto.Remedy // Remedy as data
 }
 
 // Error starts with the node's name.
@@ -31,12 +33,19 @@ func (e *NodeError) text() string {
 	return text
 }
 
-// Advise sets a remedy that contains commands.
-func (e *NodeError) Advise(remedy string) *NodeError {
-	e.Remedy, e.remedy = PlainText(remedy), remedy
+// With sets the remedy, and returns e.
+func (e *NodeError) With(remedy howto.Remedy) *NodeError {
+	e.steps = remedy.For(e.Node)
+	e.Remedy = e.steps.String()
 	return e
 }
 
+// HowTo returns the remedy as a value.
+func (e *NodeError) HowTo() howto.Remedy { return stepsOf(e.steps, e.Remedy) }
+
+// Advise sets a remedy that may contain the commands of ToolCommand.
+func (e *NodeError) Advise(remedy string) *NodeError { return e.With(howto.Parse(remedy)) }
+
 func (e *NodeError) problem() Problem {
-	return New(Error, cmp.Or(e.Code, CodeFailed), e.Node, cmp.Or(e.remedy, e.Remedy), "%s", e.text())
+	return NewWith(Error, cmp.Or(e.Code, CodeFailed), e.Node, e.HowTo(), "%s", e.text())
 }

@@ -28,47 +28,71 @@ type Problem struct {
 	Message  string   `json:"message"`
 	Remedy   string   `json:"remedy"`
 
-	remedy string // Remedy, with its commands as data; "": it has none
+	// Steps is Remedy as data. Read it with HowTo and set it with SetHowTo, which keep the two in step.
+	Steps howto.Remedy `json:"steps,omitzero"`
 }
 
 // New makes a problem with the message that format and args give.
 func New(severity Severity, code Code, node, remedy, format string, args ...any) Problem {
-	p := Problem{Severity: severity, Code: code, Node: node, Message: fmt.Sprintf(format, args...)}
-	p.SetRemedy(remedy)
+	return NewWith(severity, code, node, howto.Parse(remedy), format, args...)
+}
+
+// NewWith is New for a remedy that is a value.
+func NewWith(severity Severity, code Code, node string, remedy howto.Remedy, format string, args ...any) Problem {
+	return Problem{Severity: severity, Code: code, Node: node, Message: fmt.Sprintf(format, args...)}.With(remedy)
+}
+
+// With returns the problem with another remedy.
+func (p Problem) With(remedy howto.Remedy) Problem {
+	p.SetHowTo(remedy)
 	return p
 }
 
-// SetRemedy sets a remedy that may contain commands.
-func (p *Problem) SetRemedy(text string) { p.Remedy, p.remedy = PlainText(text), text }
-
-// Advice returns the remedy for use in another one.
-func (p Problem) Advice() string {
-	if PlainText(p.remedy) == p.Remedy {
-		return p.remedy
-	}
-	return p.Remedy // it was changed by a user of this package
+// SetHowTo sets Remedy and Steps.
+func (p *Problem) SetHowTo(remedy howto.Remedy) {
+	p.Steps = remedy.For(p.Node)
+	p.Remedy = p.Steps.String()
 }
+
+// HowTo returns the remedy as a value.
+func (p Problem) HowTo() howto.Remedy { return stepsOf(p.Steps, p.Remedy) }
+
+// stepsOf returns steps, unless a user of this package or an old journal has set only the text.
+func stepsOf(steps howto.Remedy, text string) howto.Remedy {
+	if steps.String() == text {
+		return steps
+	}
+	return howto.Parse(text)
+}
+
+// SetRemedy sets a remedy that may contain the commands of ToolCommand.
+func (p *Problem) SetRemedy(text string) { p.SetHowTo(howto.Parse(text)) }
+
+// Advice returns the remedy for use in another one that is a string.
+func (p Problem) Advice() string { return p.HowTo().InText() }
 
 // WithCommands returns the problems with all commands in their remedies completed.
 func (ps Problems) WithCommands(complete CompleteCommand) Problems {
 	all := slices.Clone(ps)
 	for i, p := range ps {
-		all[i].SetRemedy(CompleteCommands(p.Advice(), complete))
+		all[i].SetHowTo(p.HowTo().For(p.Node).Completed(complete))
 	}
 	return all
 }
 
 // String returns the problem on one line.
-func (p Problem) String() string { return PlainText(p.InText()) }
+func (p Problem) String() string { return p.withRemedyLine(p.HowTo().OneLine()) }
 
-// InText returns String for use in the text of a remedy or a warning.
-func (p Problem) InText() string {
+// InText returns String for use in a remedy that is a string.
+func (p Problem) InText() string { return p.withRemedyLine(p.HowTo().OneLineInText()) }
+
+func (p Problem) withRemedyLine(remedy string) string {
 	s := p.Message
 	if p.Node != "" {
 		s = p.Node + ": " + s
 	}
-	if p.Remedy != "" {
-		s += "; " + howto.OneLine(p.Advice())
+	if remedy != "" {
+		s += "; " + remedy
 	}
 	return s
 }
@@ -115,6 +139,16 @@ func (ps *Problems) Add(code Code, node, remedy, format string, args ...any) {
 // Warn appends a warning with the message that format and args give.
 func (ps *Problems) Warn(code Code, node, remedy, format string, args ...any) {
 	*ps = append(*ps, New(Warning, code, node, remedy, format, args...))
+}
+
+// AddWith is Add for a remedy that is a value.
+func (ps *Problems) AddWith(code Code, node string, remedy howto.Remedy, format string, args ...any) {
+	*ps = append(*ps, NewWith(Error, code, node, remedy, format, args...))
+}
+
+// WarnWith is Warn for a remedy that is a value.
+func (ps *Problems) WarnWith(code Code, node string, remedy howto.Remedy, format string, args ...any) {
+	*ps = append(*ps, NewWith(Warning, code, node, remedy, format, args...))
 }
 
 // Report appends a problem, as a warning if it does not stand in the way.

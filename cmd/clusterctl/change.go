@@ -121,7 +121,7 @@ func (a *app) approvePlan(ctx context.Context, t *cluster.Task, p *cli.Progress,
 	// The warnings come before the question, since the answer depends on them.
 	if !a.dryRun {
 		for _, w := range a.withoutRepeats(t.Plan.Notes.WithCommands(a.complete)) {
-			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.Remedy)
+			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.HowTo())
 		}
 		for _, line := range workLines(t.Plan) {
 			p.Warn(line)

@@ -123,7 +123,7 @@ func (a *app) applyOver(ctx context.Context, conn *cluster.Connector, seeds []no
 			}
 		}
 		for _, w := range a.withoutRepeats(unseen) {
-			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.Remedy)
+			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.HowTo())
 		}
 	}
 	client := a.client(conn, p, nil)
@@ -188,8 +188,9 @@ func (a *app) askToApply(ctx context.Context, conn *cluster.Connector, all *clus
 	}
 	if a.canAsk("apply") != nil { // with -o json or --quiet, nothing else says what --yes would allow
 		var ps problem.Problems
-		remedy := howto.Join("Use --yes to confirm.", "Alternatively, run apply on a terminal, and do not pipe the file to it.")
-		ps.Add(problem.CodeNeedsYes, "", remedy,
+		remedy := howto.Join(howto.Step("Use --yes to confirm"),
+			howto.Or("Alternatively, run apply on a terminal, and do not pipe the file to it"))
+		ps.AddWith(problem.CodeNeedsYes, "", remedy,
 			"apply requires confirmation before %s, but no terminal is available", problem.AndList(asking))
 		return ps
 	}

@@ -98,9 +98,9 @@ func (a *app) readPlainFile(ctx context.Context, path, kind string) ([]byte, err
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case err != nil:
-		return nil, confProblem(problem.CodeConfFile, "", "%v", err)
+		return nil, confProblem(problem.CodeConfFile, howto.None, "%v", err)
 	case len(data) > maxConf:
-		return nil, confProblem(problem.CodeConfFile, "Check that you specified the correct file.",
+		return nil, confProblem(problem.CodeConfFile, howto.Step("Check that you specified the correct file"),
 			"%s is too large to be a valid %s (the limit is %d bytes)", displayName(path), kind, maxConf)
 	}
 	return data, nil
@@ -174,9 +174,8 @@ func (a *app) warnOfErrors(f *confFile, r corosyncconf.Release) {
 		check = append(check, "--for", r.String())
 	}
 	first := findings[i]
-	a.printProblems(problem.Problems{{Severity: problem.Warning,
-		Message: fmt.Sprintf(format, f.displayName(), first.Line, first.Col, first.Message),
-		Remedy:  howto.Step("For details, run", proposal(check...))}})
+	a.printProblems(problem.Problems{problem.Problem{Severity: problem.Warning,
+		Message: fmt.Sprintf(format, f.displayName(), first.Line, first.Col, first.Message)}.With(howto.Step("For details, run", proposal(check...)))})
 }
 
 // warnOfCorosync1 warns if a file for corosync 1 is read for release r.
@@ -189,8 +188,8 @@ func (a *app) warnOfCorosync1(f *confFile, r corosyncconf.Release) {
 }
 
 // confProblem is an error with a code and a remedy.
-func confProblem(code problem.Code, remedy, format string, args ...any) error {
-	return problem.Problems{{Severity: problem.Error, Code: code, Message: fmt.Sprintf(format, args...), Remedy: remedy}}
+func confProblem(code problem.Code, remedy howto.Remedy, format string, args ...any) error {
+	return problem.Problems{problem.Problem{Severity: problem.Error, Code: code, Message: fmt.Sprintf(format, args...)}.With(remedy)}
 }
 
 // printText writes text that may contain parts of a file to stdout.

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 func (a *app) confCheckCmd() *cobra.Command {
@@ -119,6 +120,7 @@ type findingJSON struct {
 	Column    int                   `json:"column"`
 	Message   string                `json:"message"`
 	Remedy    string                `json:"remedy"`
+	Steps     howto.Remedy          `json:"steps"`
 	RefusedBy corosyncconf.Refusal  `json:"refused_by"`
 	Nodes     []string              `json:"nodes,omitempty"` // whose file it is, on the cluster
 }
@@ -126,7 +128,7 @@ type findingJSON struct {
 func findingsJSON(file string, findings []corosyncconf.Finding) []findingJSON {
 	out := make([]findingJSON, 0, len(findings))
 	for _, i := range findings {
-		out = append(out, findingJSON{i.Code, i.Severity, file, i.Line, i.Col, i.Message, i.Remedy, i.RefusedBy, nil})
+		out = append(out, findingJSON{i.Code, i.Severity, file, i.Line, i.Col, i.Message, i.Remedy, howto.Say(i.Remedy), i.RefusedBy, nil})
 	}
 	return out
 }
@@ -142,10 +144,18 @@ func (a *app) printFindings(f *confFile, t corosyncconf.Target, findings []coros
 
 // printEachFinding prints the first findings. nameOf returns the name of the file in which each is.
 func (a *app) printEachFinding(findings []corosyncconf.Finding, nameOf func(i int) string) {
-	last := ""
+	a.printFindingsWith(findings, nameOf, func(i int) howto.Remedy { return howto.Say(findings[i].Remedy) })
+}
+
+// printFindingsWith is printEachFinding for findings whose remedies may have commands.
+func (a *app) printFindingsWith(findings []corosyncconf.Finding, nameOf func(i int) string, remedyOf func(i int) howto.Remedy) {
+	last := howto.None
 	for i, f := range findings[:min(len(findings), maxFindings)] {
-		a.printFinding(nameOf(i), f, last)
-		last = f.Remedy
+		a.printFinding(nameOf(i), f)
+		if remedy := remedyOf(i); remedy != last {
+			fmt.Fprint(a.env.Out, a.streams.Remedy(findingIndent, remedy))
+			last = remedy
+		}
 	}
 }
 
@@ -163,8 +173,8 @@ func (a *app) printSummary(name string, findings []corosyncconf.Finding) error {
 	return err
 }
 
-// printFinding prints a finding, and its remedy if that is not the last one again.
-func (a *app) printFinding(name string, f corosyncconf.Finding, last string) {
+// printFinding prints a finding without its remedy.
+func (a *app) printFinding(name string, f corosyncconf.Finding) {
 	style := cli.Bad
 	label := string(f.Severity)
 	if f.Severity == corosyncconf.Warning {
@@ -178,9 +188,6 @@ func (a *app) printFinding(name string, f corosyncconf.Finding, last string) {
 		at = fmt.Sprintf("%s:%d:%d", name, f.Line, f.Col)
 	}
 	fmt.Fprint(a.env.Out, a.streams.Paragraph(a.streams.Style(style, fmt.Sprintf("%-7s", label))+"  ", at+": "+f.Message))
-	if f.Remedy != "" && f.Remedy != last {
-		fmt.Fprint(a.env.Out, a.streams.Remedy(findingIndent, f.Remedy))
-	}
 }
 
 // countFindings returns how many findings are more than hints.

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/editfile"
+	"clusterctl/internal/howto"
 )
 
 func (a *app) confEditCmd() *cobra.Command {
@@ -108,7 +109,7 @@ func (a *app) reviewDraft(ctx context.Context, r review) (answer byte, isAsked b
 	case a.yes || a.dryRun:
 		return 'y', false, nil
 	case !a.canInteract() && len(r.warnings) > 0:
-		return 0, false, confProblem(problem.CodeNeedsYes, "Use --yes to accept the warnings.",
+		return 0, false, confProblem(problem.CodeNeedsYes, howto.Step("Use --yes to accept the warnings"),
 			"the changes require confirmation because of the warnings, but no terminal is available")
 	case a.canInteract() && (r.question != "" || len(r.warnings) > 0):
 		question := cmp.Or(r.question, "Continue?")
@@ -138,9 +139,9 @@ func (a *app) runEditor(ctx context.Context, d *editfile.Draft) error {
 	editor, named := editfile.FindEditor(a.env.LookupEnv)
 	switch {
 	case editor == "":
-		return confProblem(problem.CodeConfFile, "Set the EDITOR environment variable.", "no text editor found")
+		return confProblem(problem.CodeConfFile, howto.Step("Set the EDITOR environment variable"), "no text editor found")
 	case !named && (!a.streams.InTTY || !a.streams.OutTTY):
-		return confProblem(problem.CodeNeedsYes, "Set EDITOR to a non-interactive program that modifies the file passed to it.",
+		return confProblem(problem.CodeNeedsYes, howto.Step("Set EDITOR to a non-interactive program that modifies the file passed to it"),
 			"cannot run the editor %s without a terminal", editor)
 	}
 	stdout := a.raw.Out
@@ -161,7 +162,7 @@ func (a *app) runEditor(ctx context.Context, d *editfile.Draft) error {
 		return context.Cause(ctx)
 	}
 	if err != nil {
-		return confProblem(problem.CodeConfFile, "", "the editor %s failed: %v", editor, err)
+		return confProblem(problem.CodeConfFile, howto.None, "the editor %s failed: %v", editor, err)
 	}
 	return nil
 }
@@ -195,7 +196,7 @@ func (a *app) confEditFile(ctx context.Context, e *confEdit) error {
 		after, r = f.Clone(), releaseFor(e.release, f.File)
 	} else if version := f.ConfigVersion(); version > 0 {
 		if err := after.SetConfigVersion(version + 1); err != nil {
-			return a.keepDraft(d, confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err))
+			return a.keepDraft(d, confProblem(problem.CodeConfEdit, howto.None, "%s: %v", f.displayName(), err))
 		}
 	}
 	a.warnOfGuess(e.release, f, r)

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -61,7 +62,7 @@ Exits with 1 if the key is not set.`,
 }
 
 // badPath returns the error for a path, or for a value at a path, that makes no sense.
-func badPath(err error) error { return confProblem(problem.CodeBadPath, "", "%v", err) }
+func badPath(err error) error { return confProblem(problem.CodeBadPath, howto.None, "%v", err) }
 
 func (a *app) confGet(f *confFile, path *corosyncconf.KeyPath, r corosyncconf.Release) error {
 	a.warnOfCorosync1(f, r)
@@ -69,9 +70,9 @@ func (a *app) confGet(f *confFile, path *corosyncconf.KeyPath, r corosyncconf.Re
 	found, err := settingsAt(f.File, path)
 	switch {
 	case errors.Is(err, corosyncconf.ErrNoNode):
-		return confProblem(problem.CodeNotSet, "", "%s: %v", f.displayName(), err)
+		return confProblem(problem.CodeNotSet, howto.None, "%s: %v", f.displayName(), err)
 	case err != nil:
-		return confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err)
+		return confProblem(problem.CodeConfEdit, howto.None, "%s: %v", f.displayName(), err)
 	case path != nil && len(found) == 0:
 		return notSet(f.displayName(), *path, r)
 	case a.json():
@@ -138,7 +139,7 @@ func notSet(name string, path corosyncconf.KeyPath, r corosyncconf.Release) erro
 		if misspelled, ok := errors.AsType[*text.MisspellingError](err); ok {
 			message += ": " + misspelled.Hint
 		}
-		return confProblem(problem.CodeNotSet, "", "%s", message)
+		return confProblem(problem.CodeNotSet, howto.None, "%s", message)
 	}
-	return confProblem(problem.CodeNotSet, remedy, "%s is not set in %s", path, name)
+	return confProblem(problem.CodeNotSet, howto.Say(remedy), "%s is not set in %s", path, name)
 }

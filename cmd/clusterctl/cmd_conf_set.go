@@ -169,14 +169,14 @@ func (e *confEdit) addChange(path string, change confSetting) {
 func (e *confEdit) checkChanges(r corosyncconf.Release) error {
 	var ps problem.Problems
 	for _, change := range e.changes {
-		remedy, err := "", change.pathErr
+		remedy, err := howto.None, change.pathErr
 		if err == nil && !change.unset && !e.force {
 			if err = change.path.Check(change.value, r); err != nil {
 				remedy = remedyForValue(change.path, change.value, r, err)
 			}
 		}
 		if err != nil {
-			ps.Add(problem.CodeBadPath, "", remedy, "%v", err)
+			ps.AddWith(problem.CodeBadPath, "", remedy, "%v", err)
 		}
 	}
 	return ps.Err()
@@ -199,7 +199,7 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 			return usageText("--for requires --file; on a cluster, the corosync version is detected automatically")
 		}
 		if slices.ContainsFunc(e.changes, func(c confSetting) bool { return c.path.String() == "totem.config_version" }) {
-			return confProblem(problem.CodeBadPath, "Omit totem.config_version.",
+			return confProblem(problem.CodeBadPath, howto.Step("Omit totem.config_version"),
 				"cannot change totem.config_version on a cluster; clusterctl increments it automatically")
 		}
 		s := e.confSpec()
@@ -264,8 +264,8 @@ func (a *app) warnOfUnfinishedConversion(f *confFile, after *corosyncconf.File, 
 	isError := func(f corosyncconf.Finding) bool { return f.Severity == corosyncconf.Bad }
 	added := corosyncconf.Worse(f.File, after, corosyncconf.Target{Release: corosyncconf.V24})
 	if i := slices.IndexFunc(added, isError); i >= 0 && slices.ContainsFunc(after.Check(corosyncconf.Target{Release: r}), isError) {
-		a.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfErrors, "",
-			howto.Join("Revert the change, or finish converting the file.",
+		a.printProblems(problem.Problems{problem.NewWith(problem.Warning, problem.CodeConfErrors, "",
+			howto.Join(howto.Step("Revert the change, or finish converting the file"),
 				howto.Step("To list the remaining errors, run", proposal("conf", "check", "--for", r.String(), "--file", f.path))),
 			"%s is not yet valid for corosync %s, and is no longer valid for 2.4: %s", f.displayName(), r, added[i].Message)})
 	}
@@ -292,18 +292,18 @@ func (e *confEdit) applyToCopy(f *confFile, r corosyncconf.Release) (*corosyncco
 	if i := slices.IndexFunc(f.errs, func(e *corosyncconf.Error) bool { return e.Code == corosyncconf.CodeSyntax }); i >= 0 && !e.force {
 		remedy := howto.Join(
 			howto.Step("Fix the syntax errors first. To list them, run", proposal("conf", "check", "--file", f.path)),
-			"Alternatively, use --force to edit the file anyway.")
+			howto.Or("Alternatively, use --force to edit the file anyway"))
 		return nil, confProblem(problem.CodeConfErrors, remedy, "%v; cannot determine which section each key belongs to", f.errs[i])
 	}
 	after := f.Clone()
 	after.EditFor(r)
 	if err := e.applyChanges(after); err != nil {
-		return nil, confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err)
+		return nil, confProblem(problem.CodeConfEdit, howto.None, "%s: %v", f.displayName(), err)
 	}
 	setsVersion := slices.ContainsFunc(e.changes, func(c confSetting) bool { return c.path.String() == "totem.config_version" })
 	if !setsVersion && !bytes.Equal(after.Bytes(), f.Bytes()) {
 		if err := after.BumpVersion(); err != nil {
-			return nil, confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err)
+			return nil, confProblem(problem.CodeConfEdit, howto.None, "%s: %v", f.displayName(), err)
 		}
 	}
 	return after, nil
@@ -400,15 +400,15 @@ func (a *app) writeConf(f *confFile, after []byte) error {
 }
 
 // writeRemedy says what to do about an error of editfile.Replace.
-func writeRemedy(path string, err error) string {
+func writeRemedy(path string, err error) howto.Remedy {
 	switch {
 	case errors.Is(err, editfile.ErrGroup):
 		return howto.Step("Run clusterctl as root, or change the file's group to your own",
-			fmt.Sprintf("chgrp -- %d %s", os.Getegid(), ssh.Quote(path)))
+			howto.Local(fmt.Sprintf("chgrp -- %d %s", os.Getegid(), ssh.Quote(path))))
 	case errors.Is(err, fs.ErrPermission):
-		return "Run clusterctl as root, or edit a copy of the file in a directory that you can write to."
+		return howto.Step("Run clusterctl as root, or edit a copy of the file in a directory that you can write to")
 	}
-	return ""
+	return howto.None
 }
 
 // printDryEdit shows what would be changed.
@@ -469,14 +469,15 @@ func (a *app) editJSON(f *confFile, after *corosyncconf.File, r corosyncconf.Rel
 }
 
 // remedyForValue returns the remedy for the error that path.Check has returned for a value.
-func remedyForValue(path corosyncconf.KeyPath, value string, r corosyncconf.Release, err error) string {
+func remedyForValue(path corosyncconf.KeyPath, value string, r corosyncconf.Release, err error) howto.Remedy {
 	if _, hasHint := errors.AsType[*text.MisspellingError](err); hasHint {
-		return ""
+		return howto.None
 	}
 	key, _ := path.Key()
 	isOnlyValueWrong := path.Check(fmt.Sprint(key.Min), r) == nil
 	if d, notDuration := time.ParseDuration(value); notDuration == nil && key.Unit == "ms" && isOnlyValueWrong {
-		return fmt.Sprintf("Specify the value in milliseconds: %d.", d.Milliseconds())
+		return howto.Step(fmt.Sprintf("Specify the value in milliseconds: %d", d.Milliseconds()))
 	}
-	return howto.Join("Correct the key or its value.", "Use --force to skip this check, but corosync may then fail to start.")
+	return howto.Join(howto.Step("Correct the key or its value"),
+		howto.Or("Use --force to skip this check, but corosync may then fail to start"))
 }

@@ -83,7 +83,7 @@ func (a *app) destroy(ctx context.Context, s cluster.DestroySpec) error {
 	if err := a.printText(text); err != nil {
 		return err
 	}
-	for _, l := range r.LeftToDo {
+	for _, l := range r.LeftSteps {
 		fmt.Fprint(a.env.Out, a.streams.Remedy("  ", l))
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 func (a *app) doctorCmd() *cobra.Command {
@@ -153,7 +154,7 @@ func (a *app) rankFindings(d *cluster.Diagnosis) []cluster.Cause {
 
 	var doubts []cluster.Cause
 	for _, p := range doubtsOf(d) {
-		doubts = append(doubts, cluster.Cause{Code: p.Code, Severity: label, Message: p.Message, Remedy: p.Remedy})
+		doubts = append(doubts, cluster.Cause{Code: p.Code, Severity: label, Message: p.Message, Remedy: p.Remedy, Steps: p.HowTo()})
 	}
 	return slices.Concat(causes[:position], doubts, causes[position:])
 }
@@ -164,8 +165,8 @@ func (a *app) printLimits(limits problem.Problems) {
 		fmt.Fprint(a.env.Out, a.streams.Paragraph("limit    ", fmt.Sprintf("%s [%s]", p.Message, p.Code)))
 	}
 	if len(limits) > 0 {
-		details := "See " + proposal("whatif") + " for details and remedies."
-		fmt.Fprint(a.env.Out, a.streams.Remedy(findingIndent, a.withFlags(details)))
+		details := "See " + a.completed(proposal("whatif")).String() + " for details and remedies"
+		fmt.Fprint(a.env.Out, a.streams.Remedy(findingIndent, howto.Step(details)))
 	}
 }
 
@@ -187,7 +188,7 @@ func (a *app) printCause(w io.Writer, c cluster.Cause) {
 	if more := len(c.Evidence) - maxEvidence; more > 0 {
 		fmt.Fprintf(w, "         | ... and %d more (use -o json to see all lines)\n", more)
 	}
-	fmt.Fprint(w, a.streams.Remedy(findingIndent, c.Remedy))
+	fmt.Fprint(w, a.streams.Remedy(findingIndent, c.Steps))
 	for command := range strings.Lines(c.Command) { // never wrapped, so that it can be copied
 		fmt.Fprintf(w, "%s$ %s\n", findingIndent, strings.TrimSuffix(command, "\n"))
 	}

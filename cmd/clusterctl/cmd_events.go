@@ -303,7 +303,7 @@ func (a *app) incidentText(i cluster.Incident) string {
 	for _, line := range i.Evidence {
 		text += a.streams.Paragraph(eventIndent+"| ", line)
 	}
-	return text + a.streams.Remedy(eventIndent, i.Remedy)
+	return text + a.streams.Remedy(eventIndent, i.Steps)
 }
 
 // gapsText names what could not be read. Nodes with the same gap share a line.
@@ -321,7 +321,7 @@ func (a *app) gapsText(gaps []cluster.Gap) string {
 		})
 		text += a.streams.Paragraph(a.streams.Style(cli.Warn, "gap")+" ", fmt.Sprintf("%s, %s to %s: %s",
 			problem.AndList(nodes), g.From.Local().Format(dayAndTime), g.To.Local().Format(dayAndTime), g.Reason))
-		text += a.streams.Remedy(eventIndent, g.Remedy)
+		text += a.streams.Remedy(eventIndent, g.Steps)
 	}
 	return text
 }

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 func printedHistory(t *testing.T, h cluster.EventHistory, width int) string {
@@ -33,9 +34,9 @@ func TestEventsFitIn80Columns(t *testing.T) {
 		Events: []cluster.Event{{Time: at, Node: nodes[0], Message: message}},
 		Incidents: []cluster.Incident{{
 			Start: at, End: at.Add(time.Hour), Cause: "power-or-reset", Nodes: nodes,
-			Message: message, Evidence: []string{message}, Remedy: message,
+			Message: message, Evidence: []string{message}, Steps: howto.Say(message),
 		}},
-		Gaps: []cluster.Gap{{Node: nodes[1], From: at, To: at, Reason: message, Remedy: message}},
+		Gaps: []cluster.Gap{{Node: nodes[1], From: at, To: at, Reason: message, Steps: howto.Say(message)}},
 	}
 	for line := range strings.SplitSeq(printedHistory(t, h, 80), "\n") {
 		if len(line) > 80 {

@@ -13,6 +13,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/interfaces"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 func (a *app) netCmd() *cobra.Command {
@@ -107,21 +108,23 @@ func (a *app) netCheck(ctx context.Context) error {
 // printNetFindings prints what is wrong with the file path, or with those of the nodes.
 func (a *app) printNetFindings(path, title string, found []cluster.NetworkFinding) error {
 	findings := make([]corosyncconf.Finding, len(found))
+	remedyOf := func(i int) howto.Remedy { return a.withFlags(found[i].HowTo()) }
 	for i, f := range found {
-		f.Remedy = a.withFlags(f.Remedy)
+		f.Remedy = remedyOf(i).String()
 		findings[i] = asConfFinding(f.Finding)
 	}
 	var err error
 	if a.json() {
 		out := findingsJSON(path, findings)
 		for i, f := range found {
+			out[i].Steps = remedyOf(i)
 			if f.Node != "" {
 				out[i].Nodes = []string{f.Node}
 			}
 		}
 		err = cli.JSON(a.env.Out, findingsDocument{Findings: out})
 	} else {
-		a.printEachFinding(findings, func(i int) string {
+		a.printFindingsWith(findings, func(i int) string {
 			switch f := found[i]; {
 			case f.Node == "":
 				return displayName(path)
@@ -130,7 +133,7 @@ func (a *app) printNetFindings(path, title string, found []cluster.NetworkFindin
 			default:
 				return f.Node + ":" + path
 			}
-		})
+		}, remedyOf)
 		err = a.printSummary(title, findings)
 	}
 	if _, errors := countFindings(findings); err == nil && errors > 0 {

@@ -102,7 +102,7 @@ func (a *app) opList(ctx context.Context) error {
 				fmt.Fprintf(a.messages(), "  %s\n", cli.Lines(name+": "+trial))
 			}
 		}
-		fmt.Fprint(a.env.Out, a.streams.Remedy("  ", o.Remedy))
+		fmt.Fprint(a.env.Out, a.streams.Remedy("  ", o.HowTo()))
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func (a *app) opShow(ctx context.Context, list []string) error {
 	if err := a.printStepStates(o); err != nil {
 		return err
 	}
-	fmt.Fprint(a.env.Out, "\n"+a.streams.Remedy("  ", o.Remedy))
+	fmt.Fprint(a.env.Out, "\n"+a.streams.Remedy("  ", o.HowTo()))
 	return nil
 }
 

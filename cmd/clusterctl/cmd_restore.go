@@ -127,7 +127,8 @@ func (a *app) restoreCluster(ctx context.Context, file string, nodes []string, o
 	case a.host != "" || a.cluster != "":
 		return &usageError{
 			errors.New("--host and --cluster cannot be used with restore, because the backup defines the cluster"),
-			howto.Join("Omit --host and --cluster.", "To restore only a previous corosync.conf, use conf restore instead."),
+			howto.Join(howto.Step("Omit --host and --cluster"),
+				howto.Or("To restore only a previous corosync.conf, use conf restore instead")),
 		}
 	case o.list && (len(specs) > 0 || o.prepare):
 		return usageText("--list cannot be used with node arguments or --prepare")
@@ -173,7 +174,7 @@ func (a *app) restoreCluster(ctx context.Context, file string, nodes []string, o
 	_, err = fmt.Fprintf(a.messages(), "restored %s on %s; the cluster is quorate\n",
 		theCluster(saved.Cluster), problem.NamesOrCount(t.Plan.NodeNames()))
 	for _, p := range left {
-		fmt.Fprint(a.env.Out, a.streams.Paragraph("  - ", withNode(p.Node, p.Message)), a.streams.Remedy("    ", p.Remedy))
+		fmt.Fprint(a.env.Out, a.streams.Paragraph("  - ", withNode(p.Node, p.Message)), a.streams.Remedy("    ", p.HowTo()))
 	}
 	return err
 }

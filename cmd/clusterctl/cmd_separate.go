@@ -66,7 +66,7 @@ func (a *app) separateNode(ctx context.Context, s cluster.SeparateSpec) error {
 	}
 	fmt.Fprintf(a.messages(), "removed %s from %s; %[1]s is now a standalone machine\nRemaining manual steps:\n",
 		r.Nodes[0], theCluster(r.Plan.Cluster))
-	for _, l := range r.LeftToDo {
+	for _, l := range r.LeftSteps {
 		fmt.Fprint(a.env.Out, a.streams.Remedy("  ", l))
 	}
 	return nil

@@ -114,7 +114,7 @@ func (a *app) printFailures(f *cluster.FailureForecast) error {
 			cli.Text(orDash(firstOf(r.Moves, 3))), cli.Text(orDash(firstOf(r.Stops, 3))), cli.Text(r.Time))
 		if len(r.Reasons) > 0 {
 			message := fmt.Sprintf("%s: %s", r.Failure, strings.Join(r.Reasons, "; "))
-			weaknesses = append(weaknesses, problem.Problem{Severity: severity, Message: message, Remedy: r.Remedy})
+			weaknesses = append(weaknesses, problem.Problem{Severity: severity, Message: message}.With(r.Steps))
 		}
 	}
 	if err := table.Render(a.streams); err != nil {

@@ -73,16 +73,15 @@ func (a *app) warnOfNodes(confs []cluster.NodeConf) {
 		case c.File == nil:
 			ps = append(ps, problem.Problem{
 				Severity: problem.Warning, Code: problem.CodeConfigInvalid, Node: c.Node, Message: whyUnknown(c),
-				Remedy: howto.Step("Copy the cluster's configuration to the node", proposal("conf", "sync")),
-			})
+			}.With(howto.Step("Copy the cluster's configuration to the node", proposal("conf", "sync"))))
 		case !c.Same:
 			others = append(others, c.Node)
 		}
 	}
 	if others != nil {
 		ps = append(ps, problem.Problem{Severity: problem.Warning, Code: problem.CodeConfigDrift,
-			Message: fmt.Sprintf("corosync.conf on %s differs from the cluster's configuration", strings.Join(others, ", ")),
-			Remedy:  howto.Step("To see the differences, run", proposal("conf", "diff"))})
+			Message: fmt.Sprintf("corosync.conf on %s differs from the cluster's configuration", strings.Join(others,
+				", "))}.With(howto.Step("To see the differences, run", proposal("conf", "diff"))))
 	}
 	a.printProblems(ps)
 }
@@ -169,7 +168,7 @@ func (a *app) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath, re
 	const name = "the cluster's corosync.conf"
 	values, err := v.ConfValues(path)
 	if err != nil {
-		return confProblem(problem.CodeConfEdit, "", "%s: %v", name, err)
+		return confProblem(problem.CodeConfEdit, howto.None, "%s: %v", name, err)
 	}
 	var confs []cluster.NodeConf
 	var files []keyOnNode
@@ -188,7 +187,7 @@ func (a *app) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath, re
 	}
 	if path != nil && len(values.Settings) == 0 {
 		if len(slices.Compact(effective)) == 1 { // all nodes agree
-			return confProblem(problem.CodeNotSet, fmt.Sprintf("The value currently in effect is %s.", effective[0]),
+			return confProblem(problem.CodeNotSet, howto.Step(fmt.Sprintf("The value currently in effect is %s", effective[0])),
 				"%s is not set in %s", path, name)
 		}
 		return notSet(name, *path, r)

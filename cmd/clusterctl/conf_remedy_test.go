@@ -19,7 +19,7 @@ func TestTheRemedyForAValueFitsItsFault(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := remedyForValue(path, tt.value, corosyncconf.V31, path.Check(tt.value, corosyncconf.V31))
+		got := remedyForValue(path, tt.value, corosyncconf.V31, path.Check(tt.value, corosyncconf.V31)).String()
 		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
 			t.Errorf("%s %s: got %q, want %q in it", tt.path, tt.value, got, tt.want)
 		}

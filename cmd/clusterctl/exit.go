@@ -63,10 +63,10 @@ func (a *app) reportError(ctx context.Context, err error) int {
 	problems := a.problemsOfError(err)
 	outcome, remedy := a.outcomeOfError(err)
 	if a.json() || asksJSON(a.env.Args) {
-		if remedy != "" {
-			outcome += ". " + howto.OneLine(remedy)
+		if remedy != howto.None {
+			outcome += ". " + remedy.OneLine()
 		}
-		a.printErrorJSON(err, code, outcome, problems)
+		a.printErrorJSON(err, code, outcome, remedy, problems)
 		return code
 	}
 
@@ -93,7 +93,7 @@ func (a *app) problemsOfError(err error) problem.Problems {
 	hasNoOwnCode := len(problems) == 1 && problems[0].Code == problem.CodeFailed
 	if isUsage && hasNoOwnCode {
 		problems[0].Code = problem.CodeUsage
-		problems[0].Remedy = a.withFlags(usage.remedy)
+		problems[0].SetHowTo(a.withFlags(usage.remedy))
 	}
 
 	if a.isTimeout(err) {
@@ -104,7 +104,7 @@ func (a *app) problemsOfError(err error) problem.Problems {
 
 // outcomeOfError says in what state a failed operation has left the cluster, and how to continue if it is unfinished.
 // Both are "" if no operation had begun.
-func (a *app) outcomeOfError(err error) (outcome, remedy string) {
+func (a *app) outcomeOfError(err error) (outcome string, remedy howto.Remedy) {
 	if open, ok := errors.AsType[*operation.UnfinishedOpError](err); ok {
 		outcome, remedy = a.describeUnfinished(open)
 		if open.Stood != "" {
@@ -115,26 +115,26 @@ func (a *app) outcomeOfError(err error) (outcome, remedy string) {
 
 	if undone, ok := errors.AsType[*operation.UndoneError](err); ok {
 		if undone.Stood != "" {
-			return fmt.Sprintf("the operation failed, and only some changes were rolled back; %s", undone.Stood), ""
+			return fmt.Sprintf("the operation failed, and only some changes were rolled back; %s", undone.Stood), howto.None
 		}
-		return "the operation failed; all changes were rolled back", ""
+		return "the operation failed; all changes were rolled back", howto.None
 	}
-	return "", ""
+	return "", howto.None
 }
 
 // describeUnfinished says why an operation is unfinished. The remedy has the commands that continue or end it.
-func (a *app) describeUnfinished(open *operation.UnfinishedOpError) (outcome, remedy string) {
-	command := func(words ...string) string {
-		return a.withFlags(proposal(append([]string{"-H", open.Node, "op"}, words...)...))
+func (a *app) describeUnfinished(open *operation.UnfinishedOpError) (outcome string, remedy howto.Remedy) {
+	command := func(words ...string) howto.Command {
+		return a.completed(proposal(append([]string{"-H", open.Node, "op"}, words...)...))
 	}
 
 	switch {
 	case open.NotRestored:
-		return "the rollback finished, but did not fully restore the cluster's previous state", ""
+		return "the rollback finished, but did not fully restore the cluster's previous state", howto.None
 	case open.IsPaused:
 		return fmt.Sprintf("operation %s is paused", open.ID), howto.Join(
 			a.hooks.howToResume(command(append([]string{"resume"}, a.hooks.words()...)...)),
-			howto.Step("To end the operation instead, run", command("undo")),
+			howto.Or("To end the operation instead, run", command("undo")),
 		)
 	case open.Undo != nil:
 		return fmt.Sprintf("operation %s failed and could not be fully rolled back", open.ID),
@@ -143,11 +143,11 @@ func (a *app) describeUnfinished(open *operation.UnfinishedOpError) (outcome, re
 	return fmt.Sprintf("operation %s did not finish", open.ID), howto.Step("Fix the cause, then resume the operation", command("resume"))
 }
 
-// printErrorJSON prints the error document of -o json on stderr.
-func (a *app) printErrorJSON(err error, code int, outcome string, problems problem.Problems) {
+// printErrorJSON prints the error document of -o json on stderr. next continues an unfinished operation.
+func (a *app) printErrorJSON(err error, code int, outcome string, next howto.Remedy, problems problem.Problems) {
 	list := make([]cli.Problem, 0, len(problems))
 	for _, p := range problems {
-		list = append(list, cli.Problem{Code: string(p.Code), Node: p.Node, Message: a.withName(p.Message), Remedy: p.Remedy})
+		list = append(list, cli.Problem{Code: string(p.Code), Node: p.Node, Message: a.withName(p.Message), Remedy: p.Remedy, Steps: p.HowTo()})
 	}
 
 	message := outcome
@@ -162,7 +162,7 @@ func (a *app) printErrorJSON(err error, code int, outcome string, problems probl
 	}
 
 	// If stderr cannot be written, nothing can report that.
-	_ = cli.ErrorJSON(a.streams.Err, code, message, list)
+	_ = cli.ErrorJSON(a.streams.Err, code, message, next, list)
 }
 
 // asksJSON reports whether the arguments ask for JSON. It also works if they cannot be parsed.

@@ -47,11 +47,11 @@ func (a *app) foldProblems(ps problem.Problems) problem.Problems {
 	return foldByNode(a, ps, func(p *problem.Problem) *string { return &p.Node }, func(p problem.Problem) string {
 		return fmt.Sprintf("%#v", causeOf(p))
 	}, func(first *problem.Problem, alike []problem.Problem) {
-		var remedies []string
+		var remedies []howto.Remedy
 		for _, p := range alike {
-			remedies = append(remedies, p.Remedy)
+			remedies = append(remedies, p.HowTo())
 		}
-		first.Remedy = a.sharedRemedy(remedies)
+		first.SetHowTo(a.sharedRemedy(remedies))
 	})
 }
 
@@ -59,21 +59,24 @@ func (a *app) foldProblems(ps problem.Problems) problem.Problems {
 // each node.
 func (a *app) foldCauses(causes []cluster.Cause) []cluster.Cause {
 	return foldByNode(a, causes, func(c *cluster.Cause) *string { return &c.Node }, func(c cluster.Cause) string {
-		cause := causeOf(problem.Problem{Severity: c.Severity, Node: c.Node, Message: c.Message, Remedy: c.Remedy})
+		cause := causeOf(problem.Problem{Severity: c.Severity, Node: c.Node, Message: c.Message}.With(c.Steps))
 		if c.Code == problem.CodeHalfDone || c.Code == problem.CodeHung { // their remedies are for one node at a time
 			return fmt.Sprintf("%q %q %#v", c.Node, c.Code, cause)
 		}
 		return fmt.Sprintf("%q %#v", c.Code, cause)
 	}, func(first *cluster.Cause, alike []cluster.Cause) {
-		var remedies, commands []string
+		var remedies []howto.Remedy
+		var commands []string
 		first.Evidence = nil
 		for _, c := range alike {
 			first.Evidence = lists.AppendNew(first.Evidence, c.Evidence...)
-			remedies = append(remedies, c.Remedy)
-			commands = append(commands, c.Command)
+			remedies = append(remedies, c.Steps)
+			if c.Command != "" {
+				commands = lists.AppendNew(commands, c.Command)
+			}
 		}
-		first.Remedy = a.sharedRemedy(remedies)
-		first.Command = howto.Join(commands...)
+		first.Steps = a.sharedRemedy(remedies)
+		first.Command = strings.Join(commands, "\n")
 	})
 }
 

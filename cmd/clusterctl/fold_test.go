@@ -34,8 +34,8 @@ func TestWhatIsTheSameOn32NodesIsSaidOnce(t *testing.T) {
 		}, "CONFIG 1-6,8-32 1 n[1-6,8-32] member, no SSH ? ? 7 1 n7 unreachable ? ?"},
 		"problems": {func(a *app) {
 			a.printProblemSection(a.env.Out, of32(func(name string, differs bool) problem.Problem {
-				remedy := map[bool]string{true: "Boot it.", false: howto.Step("Start it", "start "+name)}[differs]
-				return problem.Problem{Severity: problem.Error, Node: name, Message: "down", Remedy: remedy}
+				remedy := map[bool]howto.Remedy{true: howto.Step("Boot it"), false: howto.Step("Start it", howto.Local("start "+name))}[differs]
+				return problem.Problem{Severity: problem.Error, Node: name, Message: "down"}.With(remedy)
 			}))
 		}, "- error n[1-6,8-32]: down -> Start it: start n1 Repeat this for each of the other nodes. error n7: down -> Boot it."},
 		"causes": {func(a *app) {
@@ -90,7 +90,7 @@ func TestVerboseErrorsHaveTheCommandForEachOf32Nodes(t *testing.T) {
 	a, out := printingApp(true)
 	a.streams.Unfolded = true
 	a.printProblems(of32(func(name string, _ bool) problem.Problem {
-		return problem.Problem{Severity: problem.Error, Node: name, Message: "down", Remedy: howto.Step("Start it", "start "+name)}
+		return problem.Problem{Severity: problem.Error, Node: name, Message: "down"}.With(howto.Step("Start it", howto.Local("start "+name)))
 	}))
 	if got := strings.Count(out.String(), "start n"); got != 32 {
 		t.Errorf("got %d commands, want 32:\n%s", got, out)
@@ -100,7 +100,7 @@ func TestVerboseErrorsHaveTheCommandForEachOf32Nodes(t *testing.T) {
 func TestAFindingOnAFewNodesIsPrintedOnceWithEachNodesCommand(t *testing.T) {
 	stopped := func(nodes []string) (ps problem.Problems) {
 		for _, name := range nodes {
-			ps.Add(problem.CodeStep, name, howto.Step("Start corosync", "clusterctl start "+name), "corosync is not running")
+			ps.AddWith(problem.CodeStep, name, howto.Step("Start corosync", howto.Tool("start", name)), "corosync is not running")
 		}
 		return ps
 	}
@@ -121,7 +121,7 @@ func TestAFindingOnAFewNodesIsPrintedOnceWithEachNodesCommand(t *testing.T) {
 				for _, name := range nodes {
 					d.Causes = append(d.Causes, cluster.Cause{
 						Severity: problem.Error, Code: "stopped", Node: name, Message: "corosync is not running",
-						Remedy: "Start corosync.", Command: "clusterctl start " + name,
+						Steps: howto.Step("Start corosync"), Command: "clusterctl start " + name,
 					})
 				}
 				a.printDiagnosis(&d)

@@ -247,7 +247,7 @@ Important fields in the output of status:
 If a command fails, the last line on stderr is also JSON:
 
   {"schema":1,"error":{"exit":64,"message":"...","problems":[
-    {"code":"usage","node":"","message":"...","remedy":"..."}]}}
+    {"code":"usage","node":"","message":"...","remedy":"...","steps":[]}]}}
 
 In scripts, rely on exit and code. The message texts may change.
 `

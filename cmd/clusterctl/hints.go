@@ -57,12 +57,12 @@ var sameVerbs = [][]string{
 }
 
 // otherJobs has the commands of other tools for which there is none here, by what to do instead.
-var otherJobs = map[string][]string{
-	"Use pcs or crm to manage Pacemaker resources and fencing (STONITH).": {
+var otherJobs = map[howto.Remedy][]string{
+	howto.Step("Use pcs or crm to manage Pacemaker resources and fencing (STONITH)"): {
 		"resource", "constraint", "property", "stonith", "fence", "cib",
 	},
-	"You do not need pcsd: the nodes are accessed over SSH with your own keys.": {"auth", "host", "pcsd"},
-	howto.Step("Run this command on the node instead", "pvecm updatecerts"):     {"updatecerts"},
+	howto.Step("You do not need pcsd: the nodes are accessed over SSH with your own keys"): {"auth", "host", "pcsd"},
+	howto.Step("Run this command on the node instead", howto.Manual("pvecm updatecerts")):  {"updatecerts"},
 }
 
 // otherFlags has, for flags of other tools and for guesses, the flags to propose. The first one
@@ -200,7 +200,7 @@ func unknownCommand(c *cobra.Command, words []string) error {
 			names = append(names, sub.Name())
 		}
 		return &usageError{errors.New(text), howto.Join(
-			fmt.Sprintf("Use one of these subcommands: %s.", strings.Join(names, ", ")),
+			howto.Step(fmt.Sprintf("Use one of these subcommands: %s", strings.Join(names, ", "))),
 			howto.Step("For usage information, run", helpLine(c)),
 		)}
 	}

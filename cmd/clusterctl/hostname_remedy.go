@@ -32,15 +32,15 @@ func (a *app) setHostnameRemedies(ps problem.Problems, conn *cluster.Connector, 
 		}
 
 		if v != nil && slices.ContainsFunc(v.Nodes, func(n cluster.ViewNode) bool { return n.Name == p.Node }) {
-			ps[i].SetRemedy(howto.Step("If this is the reinstalled node, log in to it and set its hostname",
-				"hostnamectl set-hostname "+ssh.Quote(p.Node)))
+			ps[i].SetHowTo(howto.If("If this is the reinstalled node, log in to it and set its hostname",
+				howto.Shell("hostnamectl set-hostname "+ssh.Quote(p.Node))))
 		} else if replaceNodeName(args, p.Node, a.loginOf(conn, nodes[at])) {
 			corrected = append(corrected, i)
 		}
 	}
 
 	for _, i := range corrected {
-		ps[i].SetRemedy(howto.Step("If this is the right machine, run the command again with its hostname as the node name",
+		ps[i].SetHowTo(howto.If("If this is the right machine, run the command again with its hostname as the node name",
 			a.commandText(args)))
 	}
 }

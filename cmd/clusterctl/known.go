@@ -36,10 +36,9 @@ func (a *app) checkNewName(ctx context.Context, conn *cluster.Connector, name st
 	}
 	path := a.contacts().Path(name)
 	if !a.yes && (a.dryRun || !a.streams.InTTY || !a.streams.ErrTTY) {
-		return problem.Problems{{Severity: problem.Error, Code: problem.CodeNameTaken,
-			Message: fmt.Sprintf("you already have a saved cluster named %s (%s)", name, why),
-			Remedy: howto.Join("Choose a different name.",
-				fmt.Sprintf("Alternatively, use --yes to replace the saved connection settings. The old file is kept as %s.bak.", path))}}
+		return problem.Problems{problem.Problem{Severity: problem.Error, Code: problem.CodeNameTaken,
+			Message: fmt.Sprintf("you already have a saved cluster named %s (%s)", name, why)}.With(howto.Join(howto.Step("Choose a different name"),
+			howto.Or(fmt.Sprintf("Alternatively, use --yes to replace the saved connection settings. The old file is kept as %s.bak", path))))}
 	}
 	question := fmt.Sprintf(
 		"You already have a saved cluster named %s (%s). Create the new cluster and replace the saved connection settings?", name, why)
@@ -56,10 +55,10 @@ func (a *app) checkNewName(ctx context.Context, conn *cluster.Connector, name st
 func (a *app) checkKnownNodesGone(ctx context.Context, conn *cluster.Connector, name string, t *cluster.Task) error {
 	var ps problem.Problems
 	for _, survivor := range a.addressBook(conn).Survivors(ctx, name, t) {
-		remedy := howto.Join("Power off the node.",
-			fmt.Sprintf("If the node belongs to a different cluster with the same name, rename the file %s instead.",
-				a.contacts().Path(name)))
-		ps.Add(problem.CodeExists, survivor, remedy, "the node is reachable and still belongs to cluster %s", name)
+		remedy := howto.Join(howto.Step("Power off the node"),
+			howto.OrIf(fmt.Sprintf("If the node belongs to a different cluster with the same name, rename the file %s instead",
+				a.contacts().Path(name))))
+		ps.AddWith(problem.CodeExists, survivor, remedy, "the node is reachable and still belongs to cluster %s", name)
 	}
 	return ps.Err()
 }

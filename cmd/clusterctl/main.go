@@ -26,7 +26,7 @@ func main() { os.Exit(mainExit(os.Args[0], node.ConfPath)) }
 func mainExit(path, ownConf string) int {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)
-	var changing atomic.Pointer[string]
+	var changing atomic.Pointer[howto.Command]
 	var editing, pausing, poweringOff atomic.Bool
 	signals := make(chan os.Signal, 2)
 	for _, s := range []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP} {

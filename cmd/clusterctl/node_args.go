@@ -115,10 +115,9 @@ func (a *app) checkNameGiven(ctx context.Context, name string, list []string) er
 	}
 	p := problem.Problem{Severity: problem.Error, Code: problem.CodeNeedsYes,
 		Message: fmt.Sprintf("the cluster name may be missing: this would create a cluster named %s with %s",
-			name, problem.NamesOrCount(nodes)),
-		Remedy: howto.Join(
-			howto.Step("Specify the cluster name before the nodes", proposal(append([]string{"create", "NAME", name}, list...)...)),
-			fmt.Sprintf("If %s really is the cluster name, use --yes to confirm it.", name))}
+			name, problem.NamesOrCount(nodes))}.With(howto.Join(
+		howto.Step("Specify the cluster name before the nodes", proposal(append([]string{"create", "NAME", name}, list...)...)),
+		howto.If(fmt.Sprintf("If %s really is the cluster name, use --yes to confirm it", name))))
 	if !interactive && !a.dryRun {
 		return problem.Problems{p}
 	}

@@ -25,7 +25,7 @@ func (a *app) printProblems(ps problem.Problems) {
 
 		isShared := i+1 < len(ps) && ps[i+1].Remedy == p.Remedy && ps[i+1].Node != p.Node
 		if !isShared {
-			fmt.Fprint(a.streams.Err, a.streams.ErrRemedy(p.Remedy))
+			fmt.Fprint(a.streams.Err, a.streams.ErrRemedy(p.HowTo()))
 		}
 	}
 }
@@ -36,14 +36,15 @@ func (a *app) withoutRepeats(ps problem.Problems) problem.Problems {
 	var unique problem.Problems
 	for _, alike := range lists.GroupBy(ps, causeOf) {
 		p := alike[0]
-		var nodes, remedies []string
+		var nodes []string
+		var remedies []howto.Remedy
 		for _, other := range alike {
 			nodes = lists.AppendNew(nodes, other.Node)
-			remedies = append(remedies, other.Remedy)
+			remedies = append(remedies, other.HowTo())
 		}
 		// The remedies for an open operation name different nodes, but any of them ends it everywhere.
 		if p.Code != problem.CodeUnfinished {
-			p.Remedy = a.sharedRemedy(remedies)
+			p.SetHowTo(a.sharedRemedy(remedies))
 		}
 		p.Node = problem.NamesOrCount(nodes)
 		if len(nodes) > cli.MostUnfolded && p.Remedy != alike[0].Remedy { // the admin has to repeat it for each of them
@@ -69,7 +70,7 @@ func (a *app) withoutRepeats(ps problem.Problems) problem.Problems {
 type sameCause struct {
 	severity problem.Severity
 	message  string
-	remedy   string // its sentences, without the node's name
+	remedy   string // see howto.Remedy.Outline
 	hasNode  bool
 }
 
@@ -78,7 +79,7 @@ func causeOf(p problem.Problem) sameCause {
 	switch {
 	case p.Code == problem.CodeUnfinished:
 	case cause.hasNode:
-		cause.remedy = howto.Outline(p.Remedy, p.Node)
+		cause.remedy = p.HowTo().Outline(p.Node)
 	default:
 		cause.remedy = p.Remedy
 	}
@@ -87,9 +88,9 @@ func causeOf(p problem.Problem) sameCause {
 
 // sharedRemedy returns one remedy for several nodes that have the same problem. For many nodes, it shows only the
 // commands of the first, except with -v.
-func (a *app) sharedRemedy(remedies []string) string {
-	if a.streams.Folds(len(lists.SortedSet(remedies))) {
-		return howto.Join(remedies[0], "Repeat this for each of the other nodes.")
+func (a *app) sharedRemedy(remedies []howto.Remedy) howto.Remedy {
+	if a.streams.Folds(len(lists.GroupBy(remedies, howto.Remedy.String))) {
+		return howto.Join(remedies[0], howto.Step("Repeat this for each of the other nodes"))
 	}
 	return howto.Merge(remedies...)
 }

@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 // reporter shows an Executor's reports as progress, with one line for each phase.
@@ -84,7 +85,7 @@ func (r *reporter) Warn(text string) {
 	r.p.Warn(text)
 }
 
-func (r *reporter) WarnWithRemedy(text, remedy string) {
+func (r *reporter) WarnWithRemedy(text string, remedy howto.Remedy) {
 	if !r.showsSteps {
 		text = foldNodeLines(text)
 	}

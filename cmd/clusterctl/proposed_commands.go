@@ -7,25 +7,28 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/ssh"
+	"clusterctl/internal/howto"
 )
 
 // withoutCluster lists the commands for which no flags choose a cluster. All others get those
 // flags when they are proposed.
 var withoutCluster = []string{"create", "join", "key generate", "probe", "restore", "version"}
 
-// proposal returns a command of clusterctl, for the text of a remedy.
-func proposal(words ...string) string { return problem.Command{Args: words}.InText() }
+// proposal returns a command of clusterctl, for a remedy.
+func proposal(words ...string) howto.Command { return howto.Tool(words...) }
 
-// withFlags writes out the commands in the text of a remedy.
-func (a *app) withFlags(text string) string { return problem.CompleteCommands(text, a.complete) }
+// withFlags completes the commands of a remedy.
+func (a *app) withFlags(remedy howto.Remedy) howto.Remedy { return remedy.Completed(a.complete) }
+
+// completed is withFlags for one command.
+func (a *app) completed(c howto.Command) howto.Command { return c.Completed(a.complete) }
 
 // complete makes a proposed command ready to be pasted where this one was typed.
 func (a *app) complete(c problem.Command) problem.Command {
 	if c.Args == nil {
 		return a.completeForNode(c)
 	}
-	return problem.Command{Script: a.name() + " " + ssh.Quote(a.completeForCluster(c).Args...)}
+	return problem.Command{Program: a.name(), Args: a.completeForCluster(c).Args}
 }
 
 // completeForCluster adds flags to a proposed command: those that chose the cluster, and those by

@@ -13,8 +13,10 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/sim"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -28,23 +30,23 @@ func TestCommandsThatAreProposedAreAboutTheSameCluster(t *testing.T) {
 		app        *app
 		text, want string
 	}{
-		{&app{}, proposal("conf", "sync"), "clusterctl conf sync"},
-		{prod, proposal("start", "n1", "n 2"), "clusterctl -H prod1 start n1 'n 2'"},
-		{prod, proposal("add") + ", or " + proposal("delnode") + ", makes it a node", "clusterctl -H prod1 add, or clusterctl -H prod1 delnode, makes it a node"},
-		{all, proposal("doctor", "--fix"), "clusterctl -c prod -i key -F 'my config' -J gate -l admin --sudo doctor --fix"},
-		{&app{host: "me@it's here"}, proposal("op", "undo", "X"), `clusterctl -H 'me@it'\''s here' op undo X`},
+		{&app{}, problem.ToolCommand("conf", "sync"), "clusterctl conf sync"},
+		{prod, problem.ToolCommand("start", "n1", "n 2"), "clusterctl -H prod1 start n1 'n 2'"},
+		{prod, problem.ToolCommand("add") + ", or " + problem.ToolCommand("delnode") + ", makes it a node", "clusterctl -H prod1 add, or clusterctl -H prod1 delnode, makes it a node"},
+		{all, problem.ToolCommand("doctor", "--fix"), "clusterctl -c prod -i key -F 'my config' -J gate -l admin --sudo doctor --fix"},
+		{&app{host: "me@it's here"}, problem.ToolCommand("op", "undo", "X"), `clusterctl -H 'me@it'\''s here' op undo X`},
 
 		// a node that is meant stays the one
-		{prod, "data: " + proposal("-H", "n1", "expected", "2"), "data: clusterctl -H n1 expected 2"},
-		{jump, proposal("-H", "n 1", "expected", "2"), "clusterctl -H 'n 1' -J gate expected 2"},
+		{prod, "data: " + problem.ToolCommand("-H", "n1", "expected", "2"), "data: clusterctl -H n1 expected 2"},
+		{jump, problem.ToolCommand("-H", "n 1", "expected", "2"), "clusterctl -H 'n 1' -J gate expected 2"},
 
 		// a command that is carried out on a machine itself, or finds no cluster
-		{prod, proposal("conf", "check", "--here") + " there says what is wrong", "clusterctl conf check --here there says what is wrong"},
-		{prod, proposal("conf", "check", "--file", "x"), "clusterctl conf check --file x"},
+		{prod, problem.ToolCommand("conf", "check", "--here") + " there says what is wrong", "clusterctl conf check --here there says what is wrong"},
+		{prod, problem.ToolCommand("conf", "check", "--file", "x"), "clusterctl conf check --file x"},
 		{prod, "another clusterctl holds it", "another clusterctl holds it"},
 	}
 	for _, tt := range tests {
-		if got := tt.app.withFlags(tt.text); got != tt.want {
+		if got := tt.app.withFlags(howto.Parse(tt.text)).String(); got != tt.want {
 			t.Errorf("got %q, want %q", got, tt.want)
 		}
 	}
@@ -68,7 +70,7 @@ func TestCommandsForANodeReachItTheSameWay(t *testing.T) {
 		{&app{knownHosts: "hosts", ssh: ssh.Options{Jump: "me@gate"}}, cluster.Command{Script: "true", Login: "root@n1"}, "ssh -J me@gate -o UserKnownHostsFile=hosts root@n1 true"},
 	}
 	for _, tt := range tests {
-		if got := tt.app.withFlags(tt.command.InText()); got != tt.want {
+		if got := tt.app.complete(tt.command).String(); got != tt.want {
 			t.Errorf("got %q, want %q", got, tt.want)
 		}
 	}
@@ -92,10 +94,10 @@ func TestEveryCommandThatIsProposedIsAboutTheSameCluster(t *testing.T) {
 			want = "clusterctl " + path
 			without = slices.Delete(without, i, i+1)
 		}
-		if got := a.withFlags(proposal(strings.Fields(path)...)); got != want {
+		if got := a.completed(proposal(strings.Fields(path)...)).String(); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
-		if example := (&app{}).withFlags(firstExample(c)); c.Example != "" && !strings.Contains(c.Example, example) {
+		if example := (&app{}).completed(firstExample(c)).String(); c.Example != "" && !strings.Contains(c.Example, example) {
 			t.Errorf("%q is no example of %s", example, path)
 		}
 	}
@@ -201,10 +203,10 @@ func TestCreateProposesHowToReachTheNewCluster(t *testing.T) {
 }
 
 func TestWhatIsOpenIsListedOnTheSameCluster(t *testing.T) {
-	var changing atomic.Pointer[string]
+	var changing atomic.Pointer[howto.Command]
 	a := &app{host: "prod1", env: Env{Changing: &changing}}
 	during := ""
-	if err := a.runChange(func() error { during = *changing.Load(); return nil }); err != nil {
+	if err := a.runChange(func() error { during = changing.Load().String(); return nil }); err != nil {
 		t.Fatal(err)
 	}
 	if during != "clusterctl -H prod1 op list" || changing.Load() != nil {

@@ -41,7 +41,7 @@ func (a *app) addLikePvecm(c *cobra.Command, args []string, flag string, o *addO
 	if !isSingleHost(args) {
 		return &usageError{
 			fmt.Errorf("%s is a pvecm add option and can only be used with a single host", flag),
-			"Specify these options for each node, in the form NAME,link0=ADDR,id=N,votes=N.",
+			howto.Step("Specify these options for each node, in the form NAME,link0=ADDR,id=N,votes=N"),
 		}
 	}
 
@@ -88,7 +88,7 @@ func (a *app) offerJoin(c *cobra.Command, host string, o *addOptions) error {
 		howto.Step(fmt.Sprintf("To add %s to a cluster, specify an existing member with -H", host),
 			a.retyped(c, []string{"-H", "MEMBER", "add", host})),
 	)
-	return problem.Problems{problem.New(problem.Error, problem.CodeNoCluster, "", remedy, noClusterMessage, a.contacts().Dir)}
+	return problem.Problems{problem.NewWith(problem.Error, problem.CodeNoCluster, "", remedy, noClusterMessage, a.contacts().Dir)}
 }
 
 // refuseFingerprint refuses pvecm's --fingerprint. Ignoring it would skip a check that the admin has asked for.
@@ -96,19 +96,19 @@ func (a *app) refuseFingerprint(c *cobra.Command, host string) error {
 	return &usageError{
 		errors.New("--fingerprint is not supported: it pins the certificate of the Proxmox VE API, but join connects over SSH"),
 		howto.Join(
-			"Add the SSH host key to ~/.ssh/known_hosts or to a --known-hosts file, or confirm the key when prompted on a terminal.",
+			howto.Step("Add the SSH host key to ~/.ssh/known_hosts or to a --known-hosts file, or confirm the key when prompted on a terminal"),
 			howto.Step("Then run join without the fingerprint", a.joinLine(c, host, "fingerprint")),
 		),
 	}
 }
 
 // joinLine returns the join command that has the flags of this run.
-func (a *app) joinLine(c *cobra.Command, host string, dropped ...string) string {
+func (a *app) joinLine(c *cobra.Command, host string, dropped ...string) howto.Command {
 	return a.retyped(c, []string{"join", host}, append(dropped, "host", "cluster", "use_ssh")...)
 }
 
 // retyped returns another command with the flags that c was given, except for the dropped ones.
-func (a *app) retyped(c *cobra.Command, words []string, dropped ...string) string {
+func (a *app) retyped(c *cobra.Command, words []string, dropped ...string) howto.Command {
 	line, _ := splitLine(a.args, c.Flags()) // cobra has accepted these flags
 	return a.commandText(line.with(words, dropped...))
 }

@@ -56,11 +56,11 @@ func (a *app) withPvecmEquivalent(c *cobra.Command, err error) error {
 		line.flags = slices.DeleteFunc(line.flags, func(f typedFlag) bool { return own.Lookup(f.Name) == nil })
 		return &usageError{
 			fmt.Errorf("there is no equivalent of pvecm %s: %s", line.words[0], why),
-			howto.Step("Run this command on the node instead", "pvecm "+ssh.Quote(line.with(line.words)...)),
+			howto.Step("Run this command on the node instead", howto.Manual("pvecm "+ssh.Quote(line.with(line.words)...))),
 		}
 	}
 
-	if remedy := a.pvecmRemedy(line, &options); remedy != "" {
+	if remedy := a.pvecmRemedy(line, &options); remedy != howto.None {
 		return &usageError{wrong.err, remedy}
 	}
 	return err
@@ -92,13 +92,13 @@ func expandPrefix(word string, names []string) string {
 }
 
 // pvecmRemedy returns a remedy with the equivalent of a pvecm command line, or "" if pvecm would not accept the line either.
-func (a *app) pvecmRemedy(line typedLine, options *pvecmNodeOptions) string {
+func (a *app) pvecmRemedy(line typedLine, options *pvecmNodeOptions) howto.Remedy {
 	command, args := line.words[0], line.words[1:]
 	if command == "qdevice" && len(args) > 0 {
 		command += " " + expandPrefix(args[0], []string{"setup", "remove"})
 		args = args[1:]
 	}
-	equivalent := func(words []string, dropped ...string) string {
+	equivalent := func(words []string, dropped ...string) howto.Remedy {
 		return howto.Step(fmt.Sprintf("The equivalent of pvecm %s is", command), a.commandText(line.with(words, dropped...)))
 	}
 
@@ -127,10 +127,10 @@ func (a *app) pvecmRemedy(line typedLine, options *pvecmNodeOptions) string {
 		}
 		remedy := equivalent([]string{"qdevice", "add", host}, "network") // pvecm ignores --network
 		if line.value("force") == "true" {
-			remedy = howto.Join(remedy, howto.Step("If the cluster has an odd number of nodes, run this instead",
+			remedy = howto.Join(remedy, howto.OrIf("If the cluster has an odd number of nodes, run this instead",
 				a.commandText(line.with([]string{"qdevice", "add", host, "--algorithm", "lms"}, "network"))))
 		}
 		return remedy
 	}
-	return ""
+	return howto.None
 }

@@ -37,11 +37,11 @@ type Env struct {
 	In        *os.File
 	Out, Err  io.Writer
 	LookupEnv func(string) (string, bool)
-	OwnConf   string                  // this machine's corosync.conf; "": this machine is not read
-	PVEDir    string                  // where this machine has the files of Proxmox VE; "": it has none
-	Changing  *atomic.Pointer[string] // while an operation is under way: the command that lists it
-	Editing   *atomic.Bool            // set while an editor runs, since Ctrl-C is then for the editor
-	Pausing   *atomic.Bool            // set if Ctrl-C pauses the operation, and does not undo it
+	OwnConf   string                         // this machine's corosync.conf; "": this machine is not read
+	PVEDir    string                         // where this machine has the files of Proxmox VE; "": it has none
+	Changing  *atomic.Pointer[howto.Command] // while an operation is under way: the command that lists it
+	Editing   *atomic.Bool                   // set while an editor runs, since Ctrl-C is then for the editor
+	Pausing   *atomic.Bool                   // set if Ctrl-C pauses the operation, and does not undo it
 
 	PoweringOff *atomic.Bool // set by a power-off with a deadline, which SIGTERM must not cut short
 
@@ -458,27 +458,26 @@ func (a *app) onlySavedCluster() (string, error) {
 
 	switch len(known) {
 	case 0:
-		return "", problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
-			Message: fmt.Sprintf(noClusterMessage, contacts.Dir),
-			Remedy:  howto.Step("Specify any cluster node with -H, for example", proposal("-H", "n1", "status"))}}
+		return "", problem.Problems{problem.Problem{Severity: problem.Error, Code: problem.CodeNoCluster,
+			Message: fmt.Sprintf(noClusterMessage, contacts.Dir)}.With(howto.Step("Specify any cluster node with -H, for example", proposal("-H", "n1", "status")))}
 	case 1:
 		return known[0], nil
 	default:
-		return "", problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
-			Message: "no cluster specified, and several are saved: " + strings.Join(known, ", "),
-			Remedy:  howto.Step("Select a cluster with -c, for example", proposal("-c", known[0], "status"))}}
+		return "", problem.Problems{problem.Problem{Severity: problem.Error, Code: problem.CodeNoCluster,
+			Message: "no cluster specified, and several are saved: " + strings.Join(known,
+				", ")}.With(howto.Step("Select a cluster with -c, for example", proposal("-c", known[0], "status")))}
 	}
 }
 
 // unknownCluster returns the error for a cluster if no file lists its nodes.
 func unknownCluster(contacts cluster.Contacts, name string) error {
-	remedy := "Use -H to specify any node in the cluster."
+	remedy := howto.Step("Use -H to specify any node in the cluster")
 	if known, _ := contacts.Clusters(); len(known) > 0 {
-		remedy = howto.Join(fmt.Sprintf("Select one of the saved clusters: %s.", strings.Join(known, ", ")),
-			"For any other cluster, use -H to specify one of its nodes.")
+		remedy = howto.Join(howto.Step(fmt.Sprintf("Select one of the saved clusters: %s", strings.Join(known, ", "))),
+			howto.Step("For any other cluster, use -H to specify one of its nodes"))
 	}
-	return problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
-		Message: fmt.Sprintf("unknown cluster %s: %s does not exist", name, contacts.Path(name)), Remedy: remedy}}
+	return problem.Problems{problem.Problem{Severity: problem.Error, Code: problem.CodeNoCluster,
+		Message: fmt.Sprintf("unknown cluster %s: %s does not exist", name, contacts.Path(name))}.With(remedy)}
 }
 
 // runChange runs f, which changes nodes. If a second Ctrl-C ends clusterctl meanwhile, the
@@ -489,7 +488,7 @@ func (a *app) runChange(f func() error) error {
 	signal.Notify(unread, syscall.SIGPIPE)
 	defer signal.Stop(unread)
 	if a.env.Changing != nil {
-		list := a.withFlags(proposal("op", "list"))
+		list := a.completed(proposal("op", "list"))
 		a.env.Changing.Store(&list)
 		defer a.env.Changing.Store(nil)
 	}

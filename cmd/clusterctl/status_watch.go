@@ -295,7 +295,7 @@ func (w *statusWatch) writeProblems(out io.Writer) {
 	s := w.status
 	st := w.streams.To(out)
 	if len(s.Problems) > 0 {
-		fmt.Fprintf(out, "\nProblems (for remedies, run %s):\n", cli.Clean(w.withFlags(proposal("doctor"))))
+		fmt.Fprintf(out, "\nProblems (for remedies, run %s):\n", cli.Clean(w.completed(proposal("doctor")).String()))
 	}
 	for _, p := range w.foldProblems(s.Problems) {
 		style := map[problem.Severity]cli.Style{problem.Error: cli.Bad, problem.Warning: cli.Warn}[p.Severity]

@@ -62,7 +62,7 @@ func (a *app) printProblem(w io.Writer, p problem.Problem) {
 		style = cli.Warn
 	}
 	fmt.Fprint(w, a.streams.Paragraph(a.streams.Style(style, fmt.Sprintf("%-7s", p.Severity))+"  ", text))
-	fmt.Fprint(w, a.streams.Remedy(findingIndent, p.Remedy))
+	fmt.Fprint(w, a.streams.Remedy(findingIndent, p.HowTo()))
 }
 
 // withNode puts the name of a node before a message about it. node may be empty.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/pflag"
+	"clusterctl/internal/howto"
 
-	"clusterctl/ssh"
+	"github.com/spf13/pflag"
 )
 
 // typedLine is a command line split into words and flags, from which a message can build a corrected one.
@@ -100,6 +100,6 @@ func takesNextArg(arg string, flags *pflag.FlagSet) bool {
 }
 
 // commandText returns a complete command of clusterctl for a remedy, with any secrets in it hidden.
-func (a *app) commandText(args []string) string {
-	return a.name() + " " + ssh.Quote(withoutSecrets(args)...)
+func (a *app) commandText(args []string) howto.Command {
+	return howto.Typed(a.name(), withoutSecrets(args)...)
 }

@@ -60,7 +60,7 @@ func (h *hookFlags) words() []string {
 }
 
 // howToResume returns the remedy for a paused run. command is op resume with the flags from words.
-func (h *hookFlags) howToResume(command string) string {
+func (h *hookFlags) howToResume(command howto.Command) howto.Remedy {
 	var omitted []string
 	for _, moment := range h.moments() {
 		if !h.canPrint(moment) {
@@ -110,8 +110,8 @@ func (h *hookFlags) checkAgainst(t *cluster.Task, report operation.Reporter) err
 			return &usageError{
 				fmt.Errorf("the operation was started with --%s, and hook commands are never read back from the journal", moment),
 				howto.Join(
-					fmt.Sprintf("Specify --%[1]s again, or use --%[1]s true to skip the hook.", moment),
-					howto.Step("For reference, the original command was", secret.InLog(t.Operation.Command)),
+					howto.Step(fmt.Sprintf("Specify --%[1]s again, or use --%[1]s true to skip the hook", moment)),
+					howto.Step("For reference, the original command was", howto.Manual(secret.InLog(t.Operation.Command))),
 				),
 			}
 		case isGiven && !isPlanned:

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"clusterctl/cluster/operation"
-	"clusterctl/internal/howto"
 )
 
 func TestTheCommandToResumeHasOnlyHooksThatCanBePasted(t *testing.T) {
@@ -23,9 +22,9 @@ func TestTheCommandToResumeHasOnlyHooksThatCanBePasted(t *testing.T) {
 			a := &app{hooks: hookFlags{before: "true", after: tt.after}}
 			_, remedy := a.describeUnfinished(&operation.UnfinishedOpError{ID: "7", Node: "n1", IsPaused: true})
 
-			step := howto.Items(remedy)[0]
-			if !slices.Equal(step.Commands, []string{tt.want}) {
-				t.Errorf("got %q, want %q", step.Commands, tt.want)
+			step := remedy.Items()[0]
+			if !slices.Equal(step.Lines(), []string{tt.want}) {
+				t.Errorf("got %q, want %q", step.Lines(), tt.want)
 			}
 			if strings.Contains(step.Sentence, "--after-each") != tt.isOmitted {
 				t.Errorf("the sentence must name the hook exactly if the command omits it: %s", step.Sentence)

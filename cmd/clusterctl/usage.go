@@ -19,7 +19,7 @@ import (
 // usageError is a command line that cannot be understood.
 type usageError struct {
 	err    error
-	remedy string // what to type; empty: the error says it
+	remedy howto.Remedy // what to type; empty: the error says it
 }
 
 func (e *usageError) Error() string { return e.err.Error() }
@@ -36,9 +36,9 @@ func usageText(format string, args ...any) error {
 }
 
 // helpLine returns the command line that explains c.
-func helpLine(c *cobra.Command) string {
-	root := c.Root().Name()
-	return strings.TrimSpace(root + " help" + strings.TrimPrefix(c.CommandPath(), root))
+func helpLine(c *cobra.Command) howto.Command {
+	path := strings.Fields(c.CommandPath())
+	return howto.Typed(path[0], append([]string{"help"}, path[1:]...)...)
 }
 
 // args returns the check of arguments with errors in words for an admin.
@@ -112,8 +112,8 @@ func noArguments(c *cobra.Command, arg string) error {
 	}
 	words := func(flag string) []string { return append([]string{flag, arg}, strings.Fields(path)...) }
 	return &usageError{err, howto.Join(
-		howto.Step(fmt.Sprintf("If %s is a cluster name, use -c", arg), proposal(words("-c")...)),
-		howto.Step(fmt.Sprintf("If %s is a node name, use -H", arg), proposal(words("-H")...)),
+		howto.If(fmt.Sprintf("If %s is a cluster name, use -c", arg), proposal(words("-c")...)),
+		howto.If(fmt.Sprintf("If %s is a node name, use -H", arg), proposal(words("-H")...)),
 	)}
 }
 
@@ -130,7 +130,7 @@ func checkNodesOrAll(c *cobra.Command, nodes []string) error {
 // firstExample returns the first example that calls c. If the admin has named a cluster, the
 // example names none, and gets that one when it is completed. It splits the example at spaces, so
 // no word of it may be in quotes.
-func firstExample(c *cobra.Command) string {
+func firstExample(c *cobra.Command) howto.Command {
 	for line := range strings.Lines(c.Example) {
 		_, typed, isCommand := strings.Cut(line, " "+c.Root().Name()+" ")
 		if !isCommand || strings.HasPrefix(line, "  #") {

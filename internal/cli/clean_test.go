@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 // hostile has what a terminal obeys or hides, as a node could send it.
@@ -72,7 +73,7 @@ func TestJSONEscapesWhatATerminalObeysAndLosesNothing(t *testing.T) {
 	if err := cli.JSON(&doc, map[string]string{"text": hostile}); err != nil {
 		t.Fatal(err)
 	}
-	if err := cli.ErrorJSON(&line, 1, hostile, nil); err != nil {
+	if err := cli.ErrorJSON(&line, 1, hostile, howto.None, nil); err != nil {
 		t.Fatal(err)
 	}
 	for _, out := range []string{doc.String(), line.String()} {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 func TestJSON(t *testing.T) {
@@ -37,16 +38,17 @@ func TestErrorJSON(t *testing.T) {
 		},
 		"with problems": {
 			"2 problems\n<here>",
-			[]cli.Problem{{Code: "unreachable", Node: "n2", Message: "n2 does not answer", Remedy: "start it"}, {Code: "x"}},
+			[]cli.Problem{{Code: "unreachable", Node: "n2", Message: "n2 does not answer", Remedy: "start it", Steps: howto.Say("start it")}, {Code: "x"}},
 			`{"schema":1,"error":{"exit":4,"message":"2 problems\n<here>","problems":[` +
-				`{"code":"unreachable","node":"n2","message":"n2 does not answer","remedy":"start it"},` +
-				`{"code":"x","node":"","message":"","remedy":""}]}}`,
+				`{"code":"unreachable","node":"n2","message":"n2 does not answer","remedy":"start it",` +
+				`"steps":[{"text":"start it","alternative":false,"conditional":false,"commands":[]}]},` +
+				`{"code":"x","node":"","message":"","remedy":"","steps":[]}]}}`,
 		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			var out bytes.Buffer
-			if err := cli.ErrorJSON(&out, cli.ExitUnreachable, test.message, test.problems); err != nil {
+			if err := cli.ErrorJSON(&out, cli.ExitUnreachable, test.message, howto.None, test.problems); err != nil {
 				t.Fatal(err)
 			}
 			if got := out.String(); got != test.want+"\n" {
@@ -60,7 +62,7 @@ func TestJSONReportsThatItCouldNotBeWritten(t *testing.T) {
 	if err := cli.JSON(brokenPipe{}, 1); !errors.Is(err, errBroken) {
 		t.Errorf("JSON: %v", err)
 	}
-	if err := cli.ErrorJSON(brokenPipe{}, 1, "", nil); !errors.Is(err, errBroken) {
+	if err := cli.ErrorJSON(brokenPipe{}, 1, "", howto.None, nil); !errors.Is(err, errBroken) {
 		t.Errorf("ErrorJSON: %v", err)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"clusterctl/internal/howto"
 )
 
 // Progress shows on Streams.Err which steps run. On a terminal, the steps that run have a
@@ -134,7 +136,7 @@ func (p *Progress) Warn(text string) {
 }
 
 // WarnWithRemedy is Warn, and lays out a remedy below the text.
-func (p *Progress) WarnWithRemedy(text, remedy string) {
+func (p *Progress) WarnWithRemedy(text string, remedy howto.Remedy) {
 	p.applyAndDraw(func() {
 		p.keepLine(Lines(text))
 		p.above.WriteString(p.s.ErrRemedy(remedy))

@@ -8,12 +8,12 @@ type Warner interface {
 // RemedyWarner is a Warner that can lay out a remedy below its warning.
 type RemedyWarner interface {
 	Warner
-	WarnWithRemedy(text, remedy string)
+	WarnWithRemedy(text string, remedy Remedy)
 }
 
 // Warn shows a warning with its remedy, which may be empty. A plain Warner gets both on one line.
-func Warn(w Warner, text, remedy string) {
-	if remedy == "" {
+func Warn(w Warner, text string, remedy Remedy) {
+	if remedy == None {
 		w.Warn(text)
 		return
 	}
@@ -21,5 +21,5 @@ func Warn(w Warner, text, remedy string) {
 		terminal.WarnWithRemedy(text, remedy)
 		return
 	}
-	w.Warn(text + "; " + OneLine(remedy))
+	w.Warn(text + "; " + remedy.OneLine())
 }

@@ -30,14 +30,14 @@ var cephKinds = table{
 	KindAwaitCephDaemons: {
 		file: "ceph_ops.sh", isPendingForN: true, checkName: checkCephDaemons,
 		remedy: howto.Join(
-			howto.Step("Check the log on the node that hosts these daemons", "journalctl -b -u 'ceph*'"),
-			howto.Step("To continue without an OSD whose disk has failed, mark it out from any Ceph node", "ceph osd out ID")),
+			howto.Step("Check the log on the node that hosts these daemons", howto.Manual("journalctl -b -u 'ceph*'")),
+			howto.Or("To continue without an OSD whose disk has failed, mark it out from any Ceph node", howto.Manual("ceph osd out ID"))),
 	},
 	KindAwaitCephClean: {file: "ceph_ops.sh", pendingLimit: cephLimit, remedy: cephRemedy},
 	KindWarnOfOldCeph:  {file: "ceph_ops.sh"},
 }
 
-var cephRemedy = howto.Step("Check the health of Ceph on any Ceph node", "ceph health detail")
+var cephRemedy = howto.Step("Check the health of Ceph on any Ceph node", howto.Shell("ceph health detail"))
 
 // AwaitCephOKToStop waits until Ceph can do without the daemons.
 func AwaitCephOKToStop(daemons []string) Op {

@@ -17,15 +17,15 @@ var drainKinds = table{
 	KindUndrain: {file: "drain.sh", limit: haLimit},
 	KindCheckNoResources: {
 		file: "drain.sh",
-		remedy: howto.Join(howto.Step("List the resources on the node", "crm_mon -1"),
-			"If a resource is unmanaged or blocked, let Pacemaker manage it again or stop it manually."),
+		remedy: howto.Join(howto.Step("List the resources on the node", howto.Shell("crm_mon -1")),
+			howto.If("If a resource is unmanaged or blocked, let Pacemaker manage it again or stop it manually")),
 	},
 	KindMarkDrained:       {file: "drain.sh"},
 	KindNoteResourceUnits: {file: "resources.sh"},
 	KindStopStrayResources: {
 		file: "resources.sh", limit: moveLimit,
-		remedy: howto.Join("Check the data of these resources, because they may have been active on two nodes at once.",
-			"If any of these resources are still running on this node, stop them."),
+		remedy: howto.Join(howto.Step("Check the data of these resources, because they may have been active on two nodes at once"),
+			howto.If("If any of these resources are still running on this node, stop them")),
 	},
 }
 

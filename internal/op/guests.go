@@ -29,31 +29,31 @@ const (
 var guestKinds = table{
 	KindAwaitTasks: {
 		file: "guest_ops.sh", checkName: checkGuestWords, pendingLimit: migrationLimit,
-		limit: moveLimit, remedy: howto.Step("List the active tasks on the node", "pvenode task list --source active"),
+		limit: moveLimit, remedy: howto.Step("List the active tasks on the node", howto.Shell("pvenode task list --source active")),
 	},
 	KindMigrateGuests: {
 		file: "guest_jobs.sh", flags: StaysOpen, checkName: checkGuestWords, pendingLimit: migrationLimit,
-		limit: moveLimit, remedy: "Fix the cause, or migrate the guest manually.",
+		limit: moveLimit, remedy: howto.Step("Fix the cause, or migrate the guest manually"),
 	},
 	KindCheckNoOtherGuests: {
-		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords, remedy: "Migrate the guest or shut it down.",
+		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords, remedy: howto.Step("Migrate the guest or shut it down"),
 	},
 	KindCheckNoNewGuests: {
-		file: "guest_ops.sh", checkName: checkGuestWords, remedy: "Migrate the guest to a node that will remain in the cluster.",
+		file: "guest_ops.sh", checkName: checkGuestWords, remedy: howto.Step("Migrate the guest to a node that will remain in the cluster"),
 	},
 	KindCheckGuestsAlive: {
 		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords,
-		remedy: "Start the guest on this node, unless it was shut down on purpose.",
+		remedy: howto.Step("Start the guest on this node, unless it was shut down on purpose"),
 	},
 	KindStopGuests: {
 		file: "guest_jobs.sh", flags: StaysOpen, checkName: checkGuestWords, pendingLimit: migrationLimit,
-		limit: moveLimit, remedy: "Give the guest more time to shut down, or stop it manually.",
+		limit: moveLimit, remedy: howto.Step("Give the guest more time to shut down, or stop it manually"),
 	},
 	KindNoteGuests:     {file: "guest_ops.sh", checkName: checkGuestWords, isRetired: true},
 	KindAdoptGuests:    {file: "guest_ops.sh", checkName: checkGuestWords},
 	KindForgetHomes:    {file: "guest_homes.sh", checkName: checkGuestWords, limit: pveLimit},
-	KindRunGuests:      {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: guestRemedy},
-	KindRunNotedGuests: {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: guestRemedy},
+	KindRunGuests:      {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: howto.Say(guestRemedy)},
+	KindRunNotedGuests: {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: howto.Say(guestRemedy)},
 }
 
 const guestRemedy = "Start the guest with qm start or pct start to see the error."

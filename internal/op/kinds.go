@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/internal/howto"
 	"clusterctl/internal/script"
 )
 
@@ -17,9 +18,10 @@ type kindSpec struct {
 	checkName func(name string) error // refuses an Op.Name that would do harm; nil: none does
 
 	// What the executor must know: see Traits.
-	flags             Flag
-	pendingLimit      time.Duration
-	remedy, committed string
+	flags        Flag
+	pendingLimit time.Duration
+	remedy       howto.Remedy
+	committed    string
 
 	isPendingForN bool // Op.N has the pendingLimit, in seconds
 

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // The kinds of Op for packages.
@@ -30,7 +32,7 @@ var packageKinds = table{
 	KindDownloadUpdates: {file: "upgrade.sh", limit: 3 * packageLimit, flags: RunsPackageManager},
 	KindInstallUpdates: {
 		file: "upgrade.sh", flags: InstallsUpdates, pendingLimit: updateLimit, committed: "updated packages remain installed",
-		remedy: "Fix the error on the node, which is currently out of service. Resuming the operation will run the package manager again.",
+		remedy: howto.Step("Fix the error on the node, which is currently out of service. Resuming the operation will run the package manager again"),
 	},
 	KindAwaitUpdates: {file: "upgrade.sh", limit: 3 * packageLimit},
 }

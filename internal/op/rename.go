@@ -28,8 +28,8 @@ var renameKinds = table{
 }
 
 var nameRemedy = howto.Join(
-	"Restore the host name with hostnamectl set-hostname, and check /etc/hosts.",
-	"Disable anything that changes the host name or /etc/hosts at boot, such as cloud-init.")
+	howto.Step("Restore the host name with hostnamectl set-hostname, and check /etc/hosts"),
+	howto.Step("Disable anything that changes the host name or /etc/hosts at boot, such as cloud-init"))
 
 // SetHostname gives the running system a host name, and restarts what Proxmox VE runs under another.
 func SetHostname(name string) Op { return Op{Kind: KindSetHostname, Name: name} }

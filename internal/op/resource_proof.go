@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"time"
+
+	"clusterctl/internal/howto"
 )
 
 // The kinds of Op for proving that Pacemaker's resources work after a change of addresses or names.
@@ -17,9 +19,9 @@ const (
 var proofKinds = table{
 	KindNoteResources: {file: "resource_proof.sh", checkName: CheckResourceWords, limit: moveLimit},
 	KindMonitorResources: {
-		file: "resource_proof.sh", checkName: CheckResourceWords, limit: moveLimit, remedy: proofRemedy,
+		file: "resource_proof.sh", checkName: CheckResourceWords, limit: moveLimit, remedy: howto.Say(proofRemedy),
 	},
-	KindWatchResources: {file: "resource_proof.sh", limit: 2 * time.Minute, remedy: proofRemedy},
+	KindWatchResources: {file: "resource_proof.sh", limit: 2 * time.Minute, remedy: howto.Say(proofRemedy)},
 	KindRetryResources: {file: "resource_proof.sh", checkName: CheckResourceWords, limit: moveLimit},
 }
 

@@ -3,6 +3,8 @@ package op
 import (
 	"cmp"
 	"time"
+
+	"clusterctl/internal/howto"
 )
 
 // Flag is a set of properties of an Op.
@@ -49,7 +51,7 @@ type Traits struct {
 	// PendingLimit is how long the executor sends the Op again while the node is still at work; 0: it is sent once.
 	PendingLimit time.Duration
 	// Remedy says what to do if the Op fails; "" if that depends on the error.
-	Remedy string
+	Remedy howto.Remedy
 	// Committed says what stays of the Op when the operation is rolled back; "": nothing.
 	Committed string
 }

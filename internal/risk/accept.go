@@ -28,7 +28,7 @@ func AcceptFlag(code problem.Code, subject string) string {
 const mostSubjects = 5
 
 // OfferAccept returns a remedy that ends with the --accept for some words, ready to paste into a shell.
-func OfferAccept(remedy string, words ...string) string {
+func OfferAccept(remedy howto.Remedy, words ...string) howto.Remedy {
 	if len(words) == 0 {
 		return remedy
 	}
@@ -46,7 +46,8 @@ func OfferAccept(remedy string, words ...string) string {
 			offered = append(offered, word)
 		}
 	}
-	return howto.Join(remedy, fmt.Sprintf("To accept this risk, add --accept %s to the command.", ssh.Quote(strings.Join(offered, ","))))
+	return howto.Join(remedy,
+		howto.Or(fmt.Sprintf("To accept this risk, add --accept %s to the command", ssh.Quote(strings.Join(offered, ",")))))
 }
 
 // Accepted has the words of one command, and remembers which of them have covered something. A nil Accepted covers nothing.
@@ -79,13 +80,13 @@ func (l *Accepted) Covers(code problem.Code, subject string) bool {
 }
 
 // Refuse is ps.Add for a refusal that --accept overrides. Its remedy ends with the flag. If it is covered, it is a warning.
-func (l *Accepted) Refuse(ps *problem.Problems, code problem.Code, subject, node, remedy, format string, args ...any) {
+func (l *Accepted) Refuse(ps *problem.Problems, code problem.Code, subject, node string, remedy howto.Remedy, format string, args ...any) {
 	if l.Covers(code, subject) {
 		ps.Warn(code, node, "", format+" (accepted)", args...)
 		return
 	}
 	offer := fmt.Sprintf("To continue anyway, add %s to the command.", AcceptFlag(code, subject))
-	ps.Add(code, node, howto.Join(remedy, offer), format, args...)
+	ps.AddWith(code, node, howto.Join(remedy, howto.Say(offer).AsAlternative("")), format, args...)
 }
 
 // Used returns the words that have covered something so far.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -20,7 +21,7 @@ func TestAWordCoversItsCodeOrOneSubject(t *testing.T) {
 		var ps problem.Problems
 		l := risk.NewAccepted(words)
 		for _, subject := range []string{"vm:100", "a,b"} {
-			l.Refuse(&ps, problem.CodeNameInUse, subject, "", "edit it", "%s has the name", subject)
+			l.Refuse(&ps, problem.CodeNameInUse, subject, "", howto.Say("edit it"), "%s has the name", subject)
 		}
 		if len(ps) != 2 || len(ps.Errors()) != want.refusals || len(l.Unused()) != want.unused {
 			t.Errorf("%q: got %v, and %v", words, ps, l.Unused())
@@ -30,7 +31,7 @@ func TestAWordCoversItsCodeOrOneSubject(t *testing.T) {
 
 func TestARefusalShowsItsWordReadyToPaste(t *testing.T) {
 	var ps problem.Problems
-	risk.NewAccepted().Refuse(&ps, problem.CodeNameInUse, "/etc/a $b", "", "edit it", "it has the name")
+	risk.NewAccepted().Refuse(&ps, problem.CodeNameInUse, "/etc/a $b", "", howto.Say("edit it"), "it has the name")
 	if !strings.HasSuffix(ps[0].Remedy, " --accept 'name-in-use:/etc/a $b' to the command.") {
 		t.Error(ps)
 	}

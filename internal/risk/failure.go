@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -74,7 +75,7 @@ type Effects struct {
 	Stops    []Stopped
 	Harms    []string // what else is not survived, such as a resource that runs twice
 	Unknown  []string
-	Remedies []string
+	Remedies []howto.Remedy
 	Risks    []Risk // the causes of Stops, Harms and Unknown
 	Flaws    []Risk // faults that do not change the outcome, such as one broken fence device of two
 
@@ -101,6 +102,9 @@ func (e *Effects) AddRisk(r Risk) {
 			e.AddConsequence(id, r.Message)
 		}
 	}
+	if r.Node != "" {
+		r.Remedy = r.Remedy.For(r.Node)
+	}
 	e.Risks = append(e.Risks, r)
 	e.AddRemedy(r.Remedy)
 }
@@ -113,17 +117,17 @@ func (e *Effects) AddConsequence(id, reason string) {
 }
 
 // AddStop adds something that has no other node, which may be on purpose.
-func (e *Effects) AddStop(id, reason, remedy string) {
+func (e *Effects) AddStop(id, reason string, remedy howto.Remedy) {
 	e.AddRisk(Risk{Code: problem.CodeResource, Subject: id, Resources: []string{id}, Message: reason, Remedy: remedy})
 }
 
 // AddHarm adds what --accept never covers: lost quorum, lost data or a split brain.
-func (e *Effects) AddHarm(remedy, format string, args ...any) {
+func (e *Effects) AddHarm(remedy howto.Remedy, format string, args ...any) {
 	e.AddRisk(Risk{Message: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
 // AddUnknown adds an uncertainty that --accept never covers, because it may hide one of those harms.
-func (e *Effects) AddUnknown(remedy, format string, args ...any) {
+func (e *Effects) AddUnknown(remedy howto.Remedy, format string, args ...any) {
 	e.AddRisk(Risk{Message: fmt.Sprintf(format, args...), Remedy: remedy, IsUnknown: true})
 }
 
@@ -143,7 +147,11 @@ func (e *Effects) Basis() string {
 }
 
 // AddRemedy adds a remedy, unless it is empty or there already.
-func (e *Effects) AddRemedy(remedy string) { e.Remedies = appendText(e.Remedies, remedy) }
+func (e *Effects) AddRemedy(remedy howto.Remedy) {
+	if remedy != howto.None {
+		e.Remedies = lists.AppendNew(e.Remedies, remedy)
+	}
+}
 
 // AddFenced adds a node to Fenced, once.
 func (e *Effects) AddFenced(name string) { e.Fenced = appendText(e.Fenced, name) }

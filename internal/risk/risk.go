@@ -1,6 +1,9 @@
 package risk
 
-import "clusterctl/cluster/problem"
+import (
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+)
 
 // Risk is a reason why a service stays down when nodes fail or stop, or why that is not known.
 // whatif, doctor, drill, ok-to-stop and the plans all report the same risks, under the same words for --accept.
@@ -9,7 +12,7 @@ type Risk struct {
 	Subject string       // the resource, guest, device, node or setting; --accept CODE:SUBJECT covers it
 	Node    string       // where it has to be repaired, if that is one node
 	Message string
-	Remedy  string
+	Remedy  howto.Remedy
 
 	// Resources are the resources or guests that stay down, or may.
 	Resources []string

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Settings lists what a forecast knows about one kind of setting of another program, such as the parameters of fence devices.
@@ -42,7 +43,7 @@ func (s Settings) Unread(owner string, names ...string) []Risk {
 		risks = append(risks, Risk{
 			Code: problem.CodeUnreadSetting, Subject: name, IsUnknown: true,
 			Message: "clusterctl cannot predict the effect of " + setting,
-			Remedy:  "Make sure that " + name + " does not prevent a failover.",
+			Remedy:  howto.Step("Make sure that " + name + " does not prevent a failover"),
 		})
 	}
 	return risks

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/internal/howto"
 )
 
 const releasedList = "testdata/released-json.txt"
@@ -106,6 +107,8 @@ func sampleOf(typ reflect.Type) any {
 		o := operation.Operations([]*node.Facts{{Node: "n1", Ops: []node.Entry{entry}}})[0]
 		o.Nodes, o.Trials = []string{"n1"}, map[string]string{"*": "confirmed"}
 		return o
+	case reflect.TypeFor[howto.Remedy]():
+		return howto.Step("Run", howto.Tool("add", "NODE"))
 	case reflect.TypeFor[time.Time]():
 	default:
 		isConstant := typ.Size() == 0 && typ.Implements(reflect.TypeFor[json.Marshaler]())
@@ -124,7 +127,9 @@ func listValues(value any, path, suffix string, fields map[string]bool) {
 			listValues(v, path+"."+key, suffix, fields)
 		}
 	case []any:
-		listValues(value[0], path+"[]", suffix, fields)
+		if len(value) > 0 {
+			listValues(value[0], path+"[]", suffix, fields)
+		}
 	case float64:
 		fields[path+" number"+suffix] = true
 	default:

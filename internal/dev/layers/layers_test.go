@@ -35,10 +35,10 @@ var layers = [][]string{
 	{"internal/..."},
 	{"cluster/problem"},
 	{"corosyncconf", "interfaces", "quorum"},
-	{"internal/linediff", "internal/lists", "internal/secret"},
+	{"internal/linediff", "internal/secret"},
 	{"ssh"},
 	{"internal/howto"},
-	{"internal/text"},
+	{"internal/lists", "internal/text"},
 }
 
 // layerOf returns the index of a package's layer.

@@ -9,7 +9,6 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -132,7 +131,7 @@ func (c *invocation) noteAdvice(s *cluster.Status) {
 		return
 	}
 
-	commands := howto.Commands(s.Problems[0].Remedy)
+	commands := s.Problems[0].HowTo().Lines()
 	if args, isOurs := strings.CutPrefix(commands[len(w.o.Steps)%len(commands)], "clusterctl "); isOurs {
 		w.forecast = &forecast{move: append(Move{"-H", c.host}, strings.Fields(args)...), sides: len(w.quoratePartitions())}
 	}

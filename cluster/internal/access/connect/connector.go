@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -183,11 +184,8 @@ func dialErr(node string, err error) error {
 		ne.Err = view.UnreadableError{Err: err}
 		ne.Remedy = checkTheShell
 	}
-	if r, ok := errors.AsType[interface {
-		error
-		Remedy() string
-	}](err); ok && r.Remedy() != "" {
-		ne.Remedy = r.Remedy()
+	if remedy, _ := howto.OfError(err); remedy != howto.None {
+		return ne.With(remedy)
 	}
 	return ne
 }
@@ -244,7 +242,7 @@ func AllFacts(ctx context.Context, nodes map[string]node.Node, names, hosts []st
 func FactsError(name string, err error) error {
 	failure := &problem.NodeError{Node: name, Code: problem.CodeFacts, Err: err, Remedy: checkTheShell}
 	if cause, ok := errors.AsType[*problem.NodeError](err); ok {
-		failure = &problem.NodeError{Node: name, Code: cause.Code, Err: view.UnreadableError{Err: cause.Err}, Remedy: cause.Remedy}
+		failure = (&problem.NodeError{Node: name, Code: cause.Code, Err: view.UnreadableError{Err: cause.Err}}).With(cause.HowTo())
 	}
 	if lost, ok := errors.AsType[*ssh.LostError](err); ok && errors.Is(lost, ssh.ErrShellFailed) {
 		failure.Err = view.UnreadableError{Err: fmt.Errorf("cannot read the node's state: %w", lost.Err)}

@@ -153,10 +153,10 @@ func (r *nodeReader) checkCluster(conf *corosyncconf.File) error {
 
 func notClustered(facts []*node.Facts) error {
 	var ps problem.Problems
-	create := howto.Step("To create a new cluster, run", problem.ToolCommand("create"))
+	create := howto.Step("To create a new cluster, run", howto.Tool("create", "NAME", "NODE..."))
 	for _, op := range operation.Operations(facts) {
-		remedy := howto.Step("List the open operations, using the same -H option", problem.ToolCommand("op", "list"))
-		ps.Add(problem.CodeUnfinished, "", remedy, "operation %s is still open: %s", op.ID, op.Command)
+		remedy := howto.Step("List the open operations, using the same -H option", howto.Tool("op", "list"))
+		ps.AddWith(problem.CodeUnfinished, "", remedy, "operation %s is still open: %s", op.ID, op.Command)
 	}
 	for _, f := range facts {
 		switch {
@@ -165,14 +165,14 @@ func notClustered(facts []*node.Facts) error {
 		case f.Conf.Err != nil:
 			ps.Add(problem.CodeConfigInvalid, f.Node, "Fix the file, or use -H to connect to another member.", "%v", f.Conf.Err)
 		case formerPeer(f) != "":
-			diagnose := howto.Step("If the node was being separated from a cluster, diagnose that cluster through another node",
-				problem.ToolCommand("-H", "NODE", "doctor"))
-			ps.Add(problem.CodeNoCluster, f.Node, howto.Join(create, diagnose),
+			diagnose := howto.If("If the node was being separated from a cluster, diagnose that cluster through another node",
+				howto.Tool("-H", "NODE", "doctor"))
+			ps.AddWith(problem.CodeNoCluster, f.Node, howto.Join(create, diagnose),
 				"not in a cluster, but /etc/pve contains a directory for node %s", formerPeer(f))
 		case f.Conf.Exists:
-			ps.Add(problem.CodeNoCluster, f.Node, create, "not in a cluster: %s is the distribution's default file", node.ConfPath)
+			ps.AddWith(problem.CodeNoCluster, f.Node, create, "not in a cluster: %s is the distribution's default file", node.ConfPath)
 		default:
-			ps.Add(problem.CodeNoCluster, f.Node, create, "not in a cluster: %s does not exist", node.ConfPath)
+			ps.AddWith(problem.CodeNoCluster, f.Node, create, "not in a cluster: %s does not exist", node.ConfPath)
 		}
 	}
 	return ps

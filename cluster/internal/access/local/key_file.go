@@ -36,16 +36,16 @@ func NewKey(size int) ([]byte, error) {
 func CheckKeyFile(path string, force bool) error {
 	var ps problem.Problems
 	if _, err := os.Stat("/run/corosync.pid"); err == nil && filepath.Clean(path) == node.KeyPath && IsMember(node.ConfPath) {
-		ps.Add(problem.CodeKeyExists, "", howto.Step("Replace the key on all nodes instead", problem.ToolCommand("key", "rotate")),
+		ps.AddWith(problem.CodeKeyExists, "", howto.Step("Replace the key on all nodes instead", howto.Tool("key", "rotate")),
 			"%s is in use by corosync; replacing it would disconnect this node at the next reload", path)
 		return ps
 	}
 	if _, err := os.Lstat(path); err != nil || force {
 		return nil
 	}
-	remedy := howto.Join("Use --force to overwrite it. The old key will be kept as "+path+".bak.",
-		howto.Step("To change the key of a running cluster, run", problem.ToolCommand("key", "rotate")))
-	ps.Add(problem.CodeKeyExists, "", remedy, "%s already exists", path)
+	remedy := howto.Join(howto.Step("Use --force to overwrite it. The old key will be kept as "+path+".bak"),
+		howto.Step("To change the key of a running cluster, run", howto.Tool("key", "rotate")))
+	ps.AddWith(problem.CodeKeyExists, "", remedy, "%s already exists", path)
 	return ps
 }
 
@@ -54,8 +54,8 @@ func CheckKeyFile(path string, force bool) error {
 func WriteKey(path string, key []byte) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".authkey-*") // mode 0600
 	if errors.Is(err, fs.ErrNotExist) {
-		remedy := howto.Step("Create the directory on this machine", ssh.Quote("mkdir", "-p", filepath.Dir(path)))
-		return problem.Problems{problem.New(problem.Error, problem.CodeFailed, "", remedy,
+		remedy := howto.Step("Create the directory on this machine", howto.Local(ssh.Quote("mkdir", "-p", filepath.Dir(path))))
+		return problem.Problems{problem.NewWith(problem.Error, problem.CodeFailed, "", remedy,
 			"cannot write the key: directory %s does not exist", filepath.Dir(path))}
 	}
 	if err != nil {

@@ -225,10 +225,10 @@ func (c *Check) addLinks(conf corosyncconf.Config, name func(corosyncconf.Node) 
 			}
 			if !node.HasAddress(f, a) {
 				if !c.found.Mentions(f.Node) {
-					remedy := howto.Join("Configure that address on the node.",
-						howto.Step(fmt.Sprintf("Alternatively, change the link address (the node has %s)", machine.UsableAddresses(f)),
-							problem.ToolCommand("link", "set", strconv.Itoa(number), "--address", f.Node+"=ADDR")))
-					c.found.Add(problem.CodeAddress, f.Node, remedy,
+					remedy := howto.Join(howto.Step("Configure that address on the node"),
+						howto.Or(fmt.Sprintf("Alternatively, change the link address (the node has %s)", machine.UsableAddresses(f)),
+							howto.Tool("link", "set", strconv.Itoa(number), "--address", f.Node+"=ADDR")))
+					c.found.AddWith(problem.CodeAddress, f.Node, remedy,
 						"link %d: the node does not have the address %s%s", number, a, machine.WhoHasAddress(a, f, all))
 				}
 				continue

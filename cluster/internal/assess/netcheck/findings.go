@@ -219,9 +219,10 @@ func (c *Check) findDevices(ps *problem.Problems) {
 func findLoss(ps *problem.Problems, name string, s *Survey, l checkLink, dev string) {
 	a := l.addrs[name]
 	if s.temporary[a] {
-		ps.Add(problem.CodeAddress, name,
-			howto.Join("Use a stable address for the link.",
-				howto.Step("Alternatively, disable temporary addresses on the node", "sysctl net.ipv6.conf."+dev+".use_tempaddr=0")),
+		ps.AddWith(problem.CodeAddress, name,
+			howto.Join(howto.Step("Use a stable address for the link"),
+				howto.Or("Alternatively, disable temporary addresses on the node",
+					howto.Shell("sysctl net.ipv6.conf."+dev+".use_tempaddr=0"))),
 			"link %d: %s is a temporary IPv6 address that changes every day", l.number, a)
 	}
 	if boot := s.atBoot[a]; boot != "" && boot != dev {
@@ -278,26 +279,26 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 		}
 		ps.Add(problem.CodePort, g.Node, fix, "%s", text)
 	}
-	say := func(severity problem.Severity, code problem.Code, remedy, format string, ts []node.Trouble, unit string) {
+	say := func(severity problem.Severity, code problem.Code, remedy howto.Remedy, format string, ts []node.Trouble, unit string) {
 		for _, g := range node.GroupTroubles(ts) {
-			*ps = append(*ps, problem.New(severity, code, g.Node, remedy, format, l.number, g.Where, g.ValueRange(unit)))
+			*ps = append(*ps, problem.NewWith(severity, code, g.Node, remedy, format, l.number, g.Where, g.ValueRange(unit)))
 		}
 	}
-	say(problem.Error, problem.CodeUnmeasured, "Allow UDP ports 5405 to 5412, or run the check while corosync is stopped.",
+	say(problem.Error, problem.CodeUnmeasured, howto.Step("Allow UDP ports 5405 to 5412, or run the check while corosync is stopped"),
 		"link %[1]d: corosync is connected, but the UDP port used for testing is blocked %[2]s", t.hidden, "")
-	say(problem.Error, problem.CodeLoss, "Check the cables, the switches and the network load.",
+	say(problem.Error, problem.CodeLoss, howto.Step("Check the cables, the switches and the network load"),
 		"link %[1]d: %[3]s packet loss %[2]s (the limit is 1 %%)", t.lossy, "%")
-	say(problem.Warning, problem.CodeLoss, "Check the cables, the switches and the network load.",
+	say(problem.Warning, problem.CodeLoss, howto.Step("Check the cables, the switches and the network load"),
 		"link %[1]d: %[3]s packet loss %[2]s", t.leaky, "%")
-	say(problem.Error, problem.CodeLatency, "Use a low-latency network, with the nodes located close together.",
+	say(problem.Error, problem.CodeLatency, howto.Step("Use a low-latency network, with the nodes located close together"),
 		"link %[1]d: round-trip time is %[3]s %[2]s (the limit is 5 ms)", t.slow, "ms")
-	say(problem.Warning, problem.CodeLatency, "Use a dedicated network for corosync.",
+	say(problem.Warning, problem.CodeLatency, howto.Step("Use a dedicated network for corosync"),
 		"link %[1]d: round-trip time is %[3]s %[2]s (2 ms or less is recommended, and the limit is 5 ms)", t.slowish, "ms")
-	say(wrongMTU, problem.CodeMTU, "Set the same MTU on all interfaces and switches that the link uses.",
+	say(wrongMTU, problem.CodeMTU, howto.Step("Set the same MTU on all interfaces and switches that the link uses"),
 		"link %[1]d: packets larger than %[3]s are dropped %[2]s, although the interfaces have a higher MTU", t.narrow, "bytes")
 	say(problem.Error, problem.CodeMulticast,
-		howto.Join("Configure the switch to forward multicast. If it uses IGMP snooping, enable an IGMP querier.",
-			"Alternatively, use the knet or udpu transport."),
+		howto.Join(howto.Step("Configure the switch to forward multicast. If it uses IGMP snooping, enable an IGMP querier"),
+			howto.Or("Alternatively, use the knet or udpu transport")),
 		"link %[1]d: %[3]s multicast packet loss %[2]s", t.deaf, "%")
 }
 

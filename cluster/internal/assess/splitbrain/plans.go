@@ -110,22 +110,22 @@ func (c *planCheck) refuseStart(starting []string) {
 	main := c.v.NamesIn(view.Partitions(c.v)[0])
 	outside := view.NamesOf(lists.Filter(c.v.NodesIn(view.Apart, view.Unreadable), (*view.Node).IsRead))
 	if len(outside) == 0 { // only the plan of an open operation starts too many nodes at once
-		var commands []string
+		var commands []howto.Command
 		for _, name := range starting {
 			commands = append(commands, view.CommandOnNode(c.v.Node(name), "systemctl start corosync"))
 		}
-		c.found.Add(problem.CodeSecondQuorum, "",
+		c.found.AddWith(problem.CodeSecondQuorum, "",
 			howto.Join(howto.Step("Start these nodes one at a time, and let each join before you start the next", commands...),
-				"Then run this command again."),
+				howto.Step("Then run this command again")),
 			"starting %s together could cause a split brain: they have enough votes for quorum without %s",
 			problem.NamesOrCount(starting), problem.NamesOrCount(main))
 		return
 	}
 
-	c.found.Add(problem.CodeSecondQuorum, "",
+	c.found.AddWith(problem.CodeSecondQuorum, "",
 		howto.Join(
-			howto.Step("Reconnect "+problem.NamesOrCount(outside)+" first. To find the cause, run", problem.ToolCommand("doctor")),
-			howto.Step("Alternatively, stop corosync there first", problem.ToolCommand(append([]string{"stop"}, outside...)...))),
+			howto.Step("Reconnect "+problem.NamesOrCount(outside)+" first. To find the cause, run", howto.Tool("doctor")),
+			howto.Or("Alternatively, stop corosync there first", howto.Tool(append([]string{"stop"}, outside...)...))),
 		"starting %s could cause a split brain: together with %s, there would be enough votes for quorum without %s",
 		problem.NamesOrCount(starting), problem.NamesOrCount(outside), problem.NamesOrCount(main))
 }
@@ -144,8 +144,8 @@ func (c *planCheck) checkLoneStarts(ctx context.Context, nodes map[string]node.N
 			continue
 		}
 		if rival != nil && isCutOff(ctx, c.v, rival, n, nodes) {
-			c.found.Add(problem.CodeSecondQuorum, n.Name,
-				howto.Step("Repair the cluster network first. To test it, run", problem.ToolCommand("check")),
+			c.found.AddWith(problem.CodeSecondQuorum, n.Name,
+				howto.Step("Repair the cluster network first. To test it, run", howto.Tool("check")),
 				"starting corosync would cause a split brain: the node has quorum by itself, and %s cannot reach it on any link",
 				rival.Name)
 			return
@@ -156,7 +156,7 @@ func (c *planCheck) checkLoneStarts(ctx context.Context, nodes map[string]node.N
 		return
 	}
 
-	c.found.Warn(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
+	c.found.WarnWith(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
 		"when corosync starts on %s, it has quorum before it has joined another node, "+
 			"which causes a split brain if the cluster network is down", problem.AndList(lone))
 }
@@ -171,17 +171,17 @@ func (c *planCheck) warnOfLoneRollback() {
 	}
 	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Stopped), isRestarted))
 	if len(lone) > 0 && before.conf.Quorum.TwoNode && !c.found.HasCode(problem.CodeSecondQuorum, "") {
-		c.found.Warn(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
+		c.found.WarnWith(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
 			"if this command is rolled back, corosync starts again on %s, and has quorum before it has joined the other node",
 			problem.AndList(lone))
 	}
 }
 
-func (c *planCheck) howToAvoidLoneQuorum() string {
+func (c *planCheck) howToAvoidLoneQuorum() howto.Remedy {
 	if q := c.ballot.conf.Quorum; q.TwoNode && !q.WaitForAll {
-		return howto.Step("To prevent this, enable wait_for_all", problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart"))
+		return howto.Step("To prevent this, enable wait_for_all", howto.Tool("conf", "set", "quorum.wait_for_all", "1", "--restart"))
 	}
-	return "Make sure that the cluster network is working."
+	return howto.Step("Make sure that the cluster network is working")
 }
 
 // rivalOf returns a node that may have quorum without n while n starts, or nil.

@@ -23,7 +23,7 @@ func Find(v *view.View) problem.Problems {
 	}
 
 	var names []string
-	remedy := []string{"Stop all but one of these partitions now, because each may be writing to the same data."}
+	remedy := []howto.Remedy{howto.Step("Stop all but one of these partitions now, because each may be writing to the same data")}
 	sides := view.QuoratePartitions(view.Partitions(v))
 	for _, p := range sides {
 		names = append(names, view.PlusList(v.NamesIn(p)))
@@ -32,16 +32,16 @@ func Find(v *view.View) problem.Problems {
 		remedy = append(remedy, howToStopSide(v, p))
 	}
 	remedy = append(remedy,
-		"If a partition cannot be stopped this way, power off its nodes.",
-		"Then repair the network, and check the data before you start those nodes again.")
+		howto.If("If a partition cannot be stopped this way, power off its nodes"),
+		howto.Step("Then repair the network, and check the data before you start those nodes again"))
 
 	var ps problem.Problems
-	ps.Add(problem.CodeSplitBrain, "", howto.Join(remedy...), "split brain: %s each have quorum", problem.AndList(names))
+	ps.AddWith(problem.CodeSplitBrain, "", howto.Join(remedy...), "split brain: %s each have quorum", problem.AndList(names))
 	return ps
 }
 
 // howToStopSide says what runs in a partition, and how to stop it.
-func howToStopSide(v *view.View, p *view.Partition) string {
+func howToStopSide(v *view.View, p *view.Partition) howto.Remedy {
 	side := &view.View{Conf: v.Conf}
 	for _, n := range p.Seen {
 		side.Nodes = append(side.Nodes, *n)
@@ -53,7 +53,7 @@ func howToStopSide(v *view.View, p *view.Partition) string {
 	}
 
 	stop := append([]string{"stop"}, names...)
-	commands := []string{problem.ToolCommand(stop...)}
+	commands := []howto.Command{howto.Tool(stop...)}
 	var work string
 	guests, resources := guestsOn(side), resourcesOn(side)
 	switch {
@@ -62,7 +62,7 @@ func howToStopSide(v *view.View, p *view.Partition) string {
 		commands = onEachNode(p, "systemctl poweroff")
 	case slices.ContainsFunc(p.Seen, func(n *view.Node) bool { return len(pacemaker.PromotedOn(side, n)) > 0 }):
 		work = "is running " + listWork(resources)
-		commands = []string{problem.ToolCommand(append(stop, "--force")...)} // no node on this side can take over
+		commands = []howto.Command{howto.Tool(append(stop, "--force")...)} // no node on this side can take over
 	case len(resources) > 0:
 		work = "is running " + listWork(resources)
 	case slices.ContainsFunc(p.Seen, hasUnknownResources):
@@ -94,8 +94,8 @@ func listWork(ids []string) string {
 	return problem.AndList(ids)
 }
 
-func onEachNode(p *view.Partition, script string) []string {
-	var commands []string
+func onEachNode(p *view.Partition, script string) []howto.Command {
+	var commands []howto.Command
 	for _, n := range p.Seen {
 		commands = append(commands, view.CommandOnNode(n, script))
 	}

@@ -37,9 +37,9 @@ func CheckOpenActs(v *view.View, p *node.Plan, acts []node.Act) error {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeSecondQuorum, "",
-		howto.Join(howto.Step("Reconnect the nodes first. To find out why they have lost contact, run", problem.ToolCommand("check")),
-			"If that is impossible, power off "+problem.NamesOrCount(v.NamesIn(gaining))+", and run this command again."),
+	ps.AddWith(problem.CodeSecondQuorum, "",
+		howto.Join(howto.Step("Reconnect the nodes first. To find out why they have lost contact, run", howto.Tool("check")),
+			howto.OrIf("If that is impossible, power off "+problem.NamesOrCount(v.NamesIn(gaining))+", and run this command again")),
 		"ending the operation now could cause a split brain: %s would each have quorum", problem.AndList(quorate))
 	return ps
 }
@@ -97,9 +97,9 @@ func CheckReturnedNodes(v *view.View, left *node.Plan, id string) error {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeSecondQuorum, "",
-		howto.Join(howto.Step("Roll back the operation instead", problem.ToolCommand("op", "undo", id)),
-			"Alternatively, power those nodes off, and run this command again."),
+	ps.AddWith(problem.CodeSecondQuorum, "",
+		howto.Join(howto.Step("Roll back the operation instead", howto.Tool("op", "undo", id)),
+			howto.Or("Alternatively, power those nodes off, and run this command again")),
 		"lowering the expected votes now could cause a split brain: the plan assumes that corosync is not running on %s",
 		problem.NamesOrCount(returned))
 	return ps

@@ -16,7 +16,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/howto"
 )
 
 // site is a simulated cluster, and what clusterctl has told its admin.
@@ -101,7 +100,7 @@ func wantFirst(t *testing.T, err error, code problem.Code) []string {
 	if len(ps) == 0 || ps[0].Code != code {
 		t.Fatalf("want %s first, got: %v", code, err)
 	}
-	return howto.Commands(ps[0].Remedy)
+	return ps[0].HowTo().Lines()
 }
 
 func TestExpectedIsRefusedBesideAQuoratePartition(t *testing.T) {
@@ -357,10 +356,10 @@ func TestTheReportShowsWhatRunsOnEachSide(t *testing.T) {
 		}
 
 		work := map[string][]string{} // by the command that stops it
-		for _, item := range howto.Items(splitbrain.Find(v)[0].Remedy) {
+		for _, item := range splitbrain.Find(v)[0].HowTo().Items() {
 			for _, r := range resources {
-				if len(item.Commands) > 0 && strings.Contains(item.Sentence, " "+r.ID+".") {
-					work[item.Commands[0]] = append(work[item.Commands[0]], r.ID)
+				if len(item.Lines()) > 0 && strings.Contains(item.Sentence, " "+r.ID+".") {
+					work[item.Lines()[0]] = append(work[item.Lines()[0]], r.ID)
 				}
 			}
 		}

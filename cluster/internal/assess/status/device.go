@@ -193,7 +193,7 @@ func describeAuthority(certificate string) string {
 
 // RepairDeviceCommand returns the command that gives the arbiter and the nodes what they lack
 // for the configured quorum device.
-func RepairDeviceCommand(v *view.View, arbiter *node.Arbiter) string {
+func RepairDeviceCommand(v *view.View, arbiter *node.Arbiter) howto.Command {
 	words := []string{"qdevice", "add", strings.TrimPrefix(v.ArbiterTarget().Addresses[0], "root@"), "--if-missing"}
 	if algorithm := v.Conf.Config().Quorum.Device.Algorithm; algorithm != "ffsplit" {
 		words = append(words, "--algorithm", algorithm)
@@ -201,12 +201,12 @@ func RepairDeviceCommand(v *view.View, arbiter *node.Arbiter) string {
 	if arbiter != nil && !arbiter.Installed {
 		words = append(words, "--prepare")
 	}
-	return problem.ToolCommand(words...)
+	return howto.Tool(words...)
 }
 
 // RepairDeviceRemedy returns the remedy of a DeviceProblem that RepairDeviceCommand alone solves. doctor recognises such a
 // problem by it.
-func RepairDeviceRemedy(v *view.View, arbiter *node.Arbiter) string {
+func RepairDeviceRemedy(v *view.View, arbiter *node.Arbiter) howto.Remedy {
 	return howto.Step("Repair the quorum device setup", RepairDeviceCommand(v, arbiter))
 }
 
@@ -216,11 +216,11 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 	conf, d := v.Conf.Config().Quorum.Device, DeviceOnNode(n, m, arbiter)
 	host, repair := conf.Host, RepairDeviceRemedy(v, arbiter)
 	const silent = "the quorum device is not voting: "
-	silently := func(remedy, format string, args ...any) problem.Problem {
-		return problem.New(problem.Error, problem.CodeDeviceSilent, n.Name, remedy, silent+format, args...)
+	silently := func(remedy howto.Remedy, format string, args ...any) problem.Problem {
+		return problem.NewWith(problem.Error, problem.CodeDeviceSilent, n.Name, remedy, silent+format, args...)
 	}
-	untrusted := func(remedy, format string, args ...any) problem.Problem {
-		return problem.New(problem.Error, problem.CodeCertificate, n.Name, remedy, silent+format, args...)
+	untrusted := func(remedy howto.Remedy, format string, args ...any) problem.Problem {
+		return problem.NewWith(problem.Error, problem.CodeCertificate, n.Name, remedy, silent+format, args...)
 	}
 	usesTLS := conf.TLS != "off"
 	failsHandshake := usesTLS && m != nil && m.Reached && d.State != "stopped" && d.State != "connected"
@@ -236,7 +236,7 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 			host, describeAuthority(arbiter.Authority), describeAuthority(m.Authority))
 	case failsHandshake && arbiterErr != nil:
 		login := view.NodeProblem(host, arbiterErr)
-		remedy := howto.Join("Fix the SSH login to "+host+" first.", login.Advice(),
+		remedy := howto.Join(howto.Step("Fix the SSH login to "+host+" first"), login.HowTo(),
 			howto.Step("Then repair the quorum device setup", RepairDeviceCommand(v, arbiter)))
 		return untrusted(remedy,
 			"the node reaches corosync-qnetd but cannot establish a session; %s may have been reinstalled with a new certificate authority "+
@@ -244,16 +244,17 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 	case m != nil && !m.Reached && arbiter != nil && !arbiter.Active && !arbiter.NoUnit:
 		return silently(repair, "corosync-qnetd is not running on %s", host)
 	case m != nil && !m.Reached:
-		return silently(fmt.Sprintf("Check that corosync-qnetd is running on %s and that its TCP port is open.", host),
+		return silently(howto.Step(fmt.Sprintf("Check that corosync-qnetd is running on %s and that its TCP port is open", host)),
 			"the node cannot reach corosync-qnetd on %s", host)
 	case d.State == "stopped":
-		return silently(howto.Step("Start the node's cluster services", problem.ToolCommand("start", n.Name)),
+		return silently(howto.Step("Start the node's cluster services", howto.Tool("start", n.Name)),
 			"corosync-qdevice is not running")
 	case d.State == "connected":
-		return silently(howto.Step("Check that all nodes have the same corosync.conf", problem.ToolCommand("status")),
+		return silently(howto.Step("Check that all nodes have the same corosync.conf", howto.Tool("status")),
 			"either %s has not decided yet, or it gave the vote to another partition", host)
 	}
-	return silently(howto.Step("Check the log on the node", "journalctl -u corosync-qdevice"), "the corosync-qdevice state is %q", d.State)
+	return silently(howto.Step("Check the log on the node", howto.Shell("journalctl -u corosync-qdevice")),
+		"the corosync-qdevice state is %q", d.State)
 }
 
 // strangersAt warns of machines that are connected to the arbiter as nodes of the cluster,
@@ -265,8 +266,8 @@ func strangersAt(v *view.View, arbiter *node.Arbiter) problem.Problems {
 	for _, id := range slices.Sorted(maps.Keys(clients)) {
 		if !view.HasNodeID(conf.Nodes, id) {
 			remedy := howto.Step("Stop and disable the cluster services on that machine",
-				"systemctl disable --now corosync-qdevice corosync")
-			ps.Add(problem.CodeDeviceSilent, "", remedy,
+				howto.Manual("systemctl disable --now corosync-qdevice corosync"))
+			ps.AddWith(problem.CodeDeviceSilent, "", remedy,
 				"a machine that is not in the nodelist (node id %d at %s) is connected to the arbiter as a member "+
 					"and can block the quorum device",
 				id, clients[id].Address)

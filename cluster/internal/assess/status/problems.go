@@ -50,7 +50,7 @@ func findProblems(v *view.View, s *Status, conf corosyncconf.Config, names map[n
 }
 
 // runDoctor returns the remedy for a problem whose cause status does not look for.
-func runDoctor() string { return howto.Step("To find the cause, run", problem.ToolCommand("doctor")) }
+func runDoctor() howto.Remedy { return howto.Step("To find the cause, run", howto.Tool("doctor")) }
 
 // diagnoseQuorum finds that corosync runs nowhere, or that quorum is lost.
 func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
@@ -59,12 +59,12 @@ func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view
 	case len(parts) == 0 && v.HasUnreadableNode(): // diagnoseNode names the nodes that did not answer
 	case len(parts) == 0 && !v.CheckProvider(ps): // CheckProvider has added the problem
 	case len(parts) == 0 && runs:
-		ps.Add(problem.CodeNotQuorate, "", runDoctor(), "corosync is running, but no node reports a membership")
+		ps.AddWith(problem.CodeNotQuorate, "", runDoctor(), "corosync is running, but no node reports a membership")
 	case len(parts) == 0 && !v.HaveOneFile():
-		ps.Add(problem.CodeNotQuorate, "", v.WhoseFile(),
+		ps.AddWith(problem.CodeNotQuorate, "", v.WhoseFile(),
 			"corosync is not running on any reachable node, and corosync.conf differs between the nodes")
 	case len(parts) == 0:
-		ps.Add(problem.CodeNotQuorate, "", howto.Step("Start the cluster", problem.ToolCommand("start", "--all")),
+		ps.AddWith(problem.CodeNotQuorate, "", howto.Step("Start the cluster", howto.Tool("start", "--all")),
 			"corosync is not running on any reachable node")
 	case s.Quorum.Unknown:
 		ps.Add(problem.CodeNotQuorate, "", "Fix the errors on the other nodes first.",
@@ -75,7 +75,7 @@ func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view
 		if q.TotalVotes >= q.Quorum && slices.Contains(q.Flags, "WaitForAll") {
 			message = fmt.Sprintf("no quorum: %d of %d votes present, but wait_for_all requires all nodes", q.TotalVotes, q.ExpectedVotes)
 		}
-		ps.Add(problem.CodeNotQuorate, "", notQuorateRemedy(v), "%s%s%s",
+		ps.AddWith(problem.CodeNotQuorate, "", notQuorateRemedy(v), "%s%s%s",
 			message, text.OrNothing("; missing: ", view.AbsentFrom(parts[0], v)), text.OrNothing("; ", v.ReadOnly()))
 	}
 }
@@ -89,7 +89,7 @@ func diagnoseDevice(ps *problem.Problems, v *view.View) {
 		}
 	}
 	if len(silent) > 0 {
-		ps.Warn(problem.CodeDeviceSilent, "", howto.Step("To find the cause, run", problem.ToolCommand("qdevice", "status")),
+		ps.WarnWith(problem.CodeDeviceSilent, "", howto.Step("To find the cause, run", howto.Tool("qdevice", "status")),
 			"the quorum device is not voting on %s", problem.AndList(silent))
 	}
 }
@@ -100,9 +100,9 @@ func diagnoseSplit(ps *problem.Problems, s *Status, parts []*view.Partition) {
 	for _, p := range s.Partitions {
 		texts = append(texts, view.PlusList(p))
 	}
-	remedy := cmp.Or(view.HowToRejoin(parts), howto.Join("Check the network between the partitions.", runDoctor()))
+	remedy := cmp.Or(view.HowToRejoin(parts), howto.Join(howto.Step("Check the network between the partitions"), runDoctor()))
 	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {
-		var commands []string
+		var commands []howto.Command
 		for _, n := range gone {
 			commands = append(commands, view.CommandOnNode(n, "systemctl disable --now corosync"))
 		}
@@ -110,9 +110,9 @@ func diagnoseSplit(ps *problem.Problems, s *Status, parts []*view.Partition) {
 		remedy = howto.Step("Stop and disable corosync on the nodes that are not in the cluster's nodelist ("+names+")", commands...)
 	}
 	if s.Quorum.QuoratePartitions > 1 {
-		remedy = howto.Join("End the split brain first.", remedy)
+		remedy = howto.Join(howto.Step("End the split brain first"), remedy)
 	}
-	ps.Add(problem.CodePartition, "", remedy, "the cluster is split: %s", strings.Join(texts, " | "))
+	ps.AddWith(problem.CodePartition, "", remedy, "the cluster is split: %s", strings.Join(texts, " | "))
 }
 
 // diagnoseOperations finds operations that are running, and those that were interrupted.
@@ -121,14 +121,14 @@ func diagnoseOperations(ps *problem.Problems, v *view.View) {
 		user, host, started := op.By()
 		by := fmt.Sprintf("started by %s@%s at %s: %s", user, host, started.Format("2006-01-02T15:04:05Z"), op.Command)
 		if op.State == operation.StateRunning {
-			ps.Warn(problem.CodeRunning, "", op.Advice(), "operation %s is in progress (%s)", op.ID, by)
+			ps.WarnWith(problem.CodeRunning, "", op.HowTo(), "operation %s is in progress (%s)", op.ID, by)
 		} else if op.State == operation.StateDone {
-			ps.Warn(problem.CodeUnfinished, "", op.Advice(),
+			ps.WarnWith(problem.CodeUnfinished, "", op.HowTo(),
 				"operation %s completed, but is still marked as open on some nodes (%s)", op.ID, by)
 		} else if op.State != operation.StateBegun && op.Step == "" {
-			ps.Add(problem.CodeUnfinished, "", op.Advice(), "operation %s was interrupted (%s)", op.ID, by)
+			ps.AddWith(problem.CodeUnfinished, "", op.HowTo(), "operation %s was interrupted (%s)", op.ID, by)
 		} else if op.State != operation.StateBegun {
-			ps.Add(problem.CodeUnfinished, "", op.Advice(), "operation %s was interrupted at step %s (%s)", op.ID, op.Step, by)
+			ps.AddWith(problem.CodeUnfinished, "", op.HowTo(), "operation %s was interrupted at step %s (%s)", op.ID, op.Step, by)
 		}
 	}
 }
@@ -145,20 +145,21 @@ func unlistedPartitions(parts []*view.Partition) []*view.Node {
 	return nodes
 }
 
-func notQuorateRemedy(v *view.View) string {
+func notQuorateRemedy(v *view.View) howto.Remedy {
 	down := view.NamesOf(slices.DeleteFunc(v.NodesIn(view.Stopped), v.IsNewMachine))
 	if len(down) > 0 {
-		return howto.Step("Start corosync on "+problem.AndList(down), problem.ToolCommand(append([]string{"start"}, down...)...))
+		return howto.Step("Start corosync on "+problem.AndList(down), howto.Tool(append([]string{"start"}, down...)...))
 	}
 	if len(v.NodesIn(view.Apart, view.Unreadable)) > 0 {
 		return v.HowToBringBack(view.NamesOf(v.NodesIn(view.Apart, view.Unreadable, view.Unreachable))...)
 	}
 	const bringBack = "Bring the missing nodes back online."
 	if v.HasDevice() {
-		return howto.Join(bringBack, howto.Step("If the quorum device host has failed permanently, remove the device",
-			problem.ToolCommand("qdevice", "remove", "--host-gone")))
+		return howto.Join(howto.Say(bringBack), howto.OrIf("If the quorum device host has failed permanently, remove the device",
+			howto.Tool("qdevice", "remove", "--host-gone")))
 	}
-	return howto.Join(bringBack, howto.Step("If that is not possible, find out how to continue without them", problem.ToolCommand("doctor")))
+	return howto.Join(howto.Say(bringBack),
+		howto.OrIf("If that is not possible, find out how to continue without them", howto.Tool("doctor")))
 }
 
 // withMembership adds what the other nodes say about a node that could not be queried to its message.
@@ -184,7 +185,8 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 	case s.Reinstalled:
 		*ps = append(*ps, v.NewMachine(n))
 	case f.Corosync.Major == 0 && f.Knows(node.PartVersion):
-		ps.Add(problem.CodeNotInstalled, n.Name, howto.Step("Install corosync on the node", machine.InstallHint(f.OS, "corosync")),
+		ps.AddWith(problem.CodeNotInstalled, n.Name,
+			howto.Step("Install corosync on the node", howto.Shell(machine.InstallHint(f.OS, "corosync"))),
 			"corosync is not installed")
 	case f.NoAnswer() != nil:
 		p := *f.NoAnswer()
@@ -192,20 +194,20 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 			p.Message = withMembership(p.Message, true)
 		} else if len(view.Partitions(v)) > 0 {
 			p.Message = withMembership(p.Message, false)
-			p.SetRemedy(howto.Step("To find out why the node left the cluster, run", problem.ToolCommand("doctor")))
+			p.SetHowTo(howto.Step("To find out why the node left the cluster, run", howto.Tool("doctor")))
 		}
 		*ps = append(*ps, p)
 	case s.Corosync == "inactive" && view.IsDetached(f):
-		ps.Add(problem.CodePmxcfs, n.Name, runDoctor(), "corosync is not running, and pmxcfs is running in local mode")
+		ps.AddWith(problem.CodePmxcfs, n.Name, runDoctor(), "corosync is not running, and pmxcfs is running in local mode")
 	case s.Corosync == "failed":
-		ps.Add(problem.CodeCorosync, n.Name,
-			howto.Join(startAgain(v, n), howto.Step("If corosync fails again, diagnose the failure", problem.ToolCommand("doctor"))),
+		ps.AddWith(problem.CodeCorosync, n.Name,
+			howto.Join(startAgain(v, n), howto.If("If corosync fails again, diagnose the failure", howto.Tool("doctor"))),
 			"the corosync service has failed")
 	case s.Corosync == "inactive":
-		ps.Add(problem.CodeInactive, n.Name, startAgain(v, n), "corosync is not running")
+		ps.AddWith(problem.CodeInactive, n.Name, startAgain(v, n), "corosync is not running")
 	case f.Runtime == nil:
-		ps.Add(problem.CodeCorosync, n.Name,
-			howto.Step("Wait a few seconds. If corosync is still starting, diagnose the problem", problem.ToolCommand("doctor")),
+		ps.AddWith(problem.CodeCorosync, n.Name,
+			howto.Step("Wait a few seconds. If corosync is still starting, diagnose the problem", howto.Tool("doctor")),
 			"corosync is starting")
 	}
 }
@@ -232,21 +234,21 @@ func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
 		if !v.IsQuorate() {
 			remove = "If the node has failed permanently, make sure that the cluster has quorum, and then remove the node"
 		}
-		p.SetRemedy(howto.Join(p.Advice(), howto.Step(remove, problem.ToolCommand("delnode", "--offline", n.Name))))
+		p.SetHowTo(howto.Join(p.HowTo(), howto.OrIf(remove, howto.Tool("delnode", "--offline", n.Name))))
 	}
 	return p
 }
 
 // startAgain returns the remedy that starts a node. If the node's file is not the
 // cluster's, it first fetches that.
-func startAgain(v *view.View, n *view.Node) string {
-	start := problem.ToolCommand("start", n.Name)
+func startAgain(v *view.View, n *view.Node) howto.Remedy {
+	start := howto.Tool("start", n.Name)
 	if !v.IsQuorate() || v.HasClusterFile(n.Facts) {
 		return howto.Step("Start corosync", start)
 	}
 	update := v.SyncCommand()
 	if n.Facts.MayRunCorosync() {
-		return howto.Step("Stop corosync, update its configuration, and start it again", problem.ToolCommand("stop", n.Name), update, start)
+		return howto.Step("Stop corosync, update its configuration, and start it again", howto.Tool("stop", n.Name), update, start)
 	}
 	return howto.Step("Update the node's configuration, then start corosync", update, start)
 }
@@ -259,7 +261,7 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 	}
 	for _, n := range s.Nodes {
 		if last := v.LastVersion(n.ID); n.ID != 0 && !n.Member && !n.Reachable && last > 0 && last < s.Cluster.ConfigVersion {
-			ps.Warn(problem.CodeOwed, n.Name, view.SyncFirst(n.Name),
+			ps.WarnWith(problem.CodeOwed, n.Name, view.SyncFirst(n.Name),
 				"the node last ran with corosync.conf version %d, but the cluster is now at version %d%s",
 				last, s.Cluster.ConfigVersion, text.OrNothing("; ", v.OldFileDanger()))
 		}
@@ -329,11 +331,11 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 	if v.NeedsKeyFile(v.Conf) && !v.IsPVE() {
 		remedy := sync.OnceValue(v.HowToSyncKey)
 		for _, name := range NamesWithOddKey(v) {
-			ps.Add(problem.CodeKeyDrift, name, remedy(), "the authkey does not match the key on the other nodes")
+			ps.AddWith(problem.CodeKeyDrift, name, remedy(), "the authkey does not match the key on the other nodes")
 		}
 	}
 	if gone := view.NodesWithOldKey(v); len(gone) > 0 {
-		ps.Warn(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
+		ps.WarnWith(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
 			"the authkey has not been rotated since %s left the cluster", problem.AndList(gone))
 	}
 	if risk, isAtRisk := v.ReloadRisk(); isAtRisk {
@@ -361,15 +363,15 @@ func diagnosePmxcfs(ps *problem.Problems, v *view.View, n *view.Node) {
 	switch {
 	case !pve.CheckConf(v, ps, n):
 	case pve.IsHAOff(v, n.Facts) && n.Facts.Holder == nil:
-		remedy := howto.Step("Start the HA services", problem.ToolCommand("start", n.Name))
+		remedy := howto.Step("Start the HA services", howto.Tool("start", n.Name))
 		if !n.Facts.Units[pve.LrmUnit].Enabled || !n.Facts.Units[pve.CrmUnit].Enabled {
 			remedy = howto.Step("Enable and start the HA services", view.CommandOnNode(n, "systemctl enable --now pve-ha-crm pve-ha-lrm"))
 		}
-		ps.Warn(problem.CodeHAOff, n.Name, remedy, "the HA services are not running, so HA is not monitoring the guests on this node")
+		ps.WarnWith(problem.CodeHAOff, n.Name, remedy, "the HA services are not running, so HA is not monitoring the guests on this node")
 	case !p.Writable && n.Facts.Runtime.Err == nil && n.Facts.Runtime.Quorum.Quorate:
 		remedy := howto.Step("Wait a few seconds. If the problem persists, restart pmxcfs",
 			view.CommandOnNode(n, "systemctl restart pve-cluster"))
-		ps.Add(problem.CodePmxcfs, n.Name, remedy, "/etc/pve is read-only even though corosync has quorum")
+		ps.AddWith(problem.CodePmxcfs, n.Name, remedy, "/etc/pve is read-only even though corosync has quorum")
 	}
 }
 
@@ -388,7 +390,7 @@ func diagnoseVersions(ps *problem.Problems, v *view.View, s *Status) {
 		}
 	}
 	if len(running) > 1 {
-		ps.Add(problem.CodeVersionDrift, "", howto.Step("Apply the same configuration on all nodes", v.SyncCommand()),
+		ps.AddWith(problem.CodeVersionDrift, "", howto.Step("Apply the same configuration on all nodes", v.SyncCommand()),
 			"the nodes are running different configuration versions: %s", nodesByVersion(running))
 	}
 	if len(corosyncs) > 1 {
@@ -430,9 +432,9 @@ func diagnoseLinks(ps *problem.Problems, v *view.View, s *Status) {
 	}
 	for _, link := range conf.Links() {
 		if faulty := faultyOn(v, link); len(faulty) > 0 {
-			ps.Add(problem.CodeLinkDown, "",
-				howto.Join("Check the network and firewall for this ring. Once it works again, corosync re-enables it automatically.",
-					howto.Step("To re-enable the ring manually, run this on a member", "corosync-cfgtool -r")),
+			ps.AddWith(problem.CodeLinkDown, "",
+				howto.Join(howto.Step("Check the network and firewall for this ring. Once it works again, corosync re-enables it automatically"),
+					howto.Step("To re-enable the ring manually, run this on a member", howto.OnAny("corosync-cfgtool -r"))),
 				"ring %d is marked faulty on %s and is not in use", link, problem.AndList(faulty))
 			continue
 		}

@@ -29,7 +29,7 @@ func (j *judge) judgeBootUnits(n *view.Node) {
 
 	machine := Machines{n.Name: j.evidence.Machines[n.Name]}
 	for _, r := range machine.BootRisks(j.v) {
-		p := problem.New(problem.Error, r.Code, n.Name, r.Remedy, "%s", r.Message)
+		p := problem.NewWith(problem.Error, r.Code, n.Name, r.Remedy, "%s", r.Message)
 		j.Outages = append(j.Outages, Outage{Problem: p, risk: &r})
 	}
 }
@@ -65,7 +65,7 @@ func (machines Machines) BootRisks(v *view.View) []risk.Risk {
 		if err := machines[name].EnabledErr; err != nil {
 			risks = append(risks, risk.Risk{
 				Code: problem.CodeNoAnswer, Subject: name, Node: name, IsUnknown: true,
-				Remedy:  howto.Step("On "+name+", check that the CIB can be read", "cibadmin --query"),
+				Remedy:  howto.Step("On "+name+", check that the CIB can be read", howto.On(name, "cibadmin --query")),
 				Message: fmt.Sprintf("cannot determine whether any Pacemaker resource is also enabled at boot on %s: %v", name, err),
 			})
 		}
@@ -76,7 +76,7 @@ func (machines Machines) BootRisks(v *view.View) []risk.Risk {
 		disable := ssh.Quote("systemctl", "disable", unit)
 		r := risk.Risk{
 			Code: problem.CodeLeftToDo, Subject: unit, IsFault: true,
-			Remedy: howto.Step("On each of these nodes, disable the unit", disable),
+			Remedy: howto.Step("On each of these nodes, disable the unit", howto.OnEach(names, disable)...),
 			Message: fmt.Sprintf(
 				"%s is a Pacemaker resource, but is also enabled at boot on %s, so a reboot would start it outside the cluster's control",
 				unit, problem.NamesOrCount(names)),

@@ -77,10 +77,10 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 	for _, g := range guests {
 		switch {
 		case g.Effect == risk.Stuck:
-			j.Refusals.Add(problem.CodeHAGuest, g.From,
-				howto.Join("Resolve the problem that prevents the migration.",
-					howto.Step("Alternatively, shut down the guest first by running this on the node",
-						"ha-manager set "+g.ID+" --state stopped")),
+			j.Refusals.AddWith(problem.CodeHAGuest, g.From,
+				howto.Join(howto.Step("Resolve the problem that prevents the migration"),
+					howto.Or("Alternatively, shut down the guest first by running this on the node",
+						howto.Shell("ha-manager set "+g.ID+" --state stopped"))),
 				"HA cannot move %s off this node: %s", g.ID, g.Reason)
 		case g.Effect != risk.ShutDown || j.stop.SparesMachine:
 			// The guest does not have to shut down.
@@ -90,7 +90,7 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 		case g.IsRequested:
 			// The admin has asked for this shutdown, so it is not an outage.
 		case j.stop.Migrate:
-			j.addOutage([]string{g.ID}, problem.CodeGuests, g.From, "",
+			j.addOutage([]string{g.ID}, problem.CodeGuests, g.From, howto.None,
 				"%s cannot be migrated and will be shut down: %s", g.ID, g.Reason)
 		default:
 			outsideHA[g.From] = append(outsideHA[g.From], g.ID)
@@ -105,18 +105,18 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 	}
 }
 
-func (j *judge) howToMigrate(name string) string {
+func (j *judge) howToMigrate(name string) howto.Remedy {
 	switch {
 	case j.evidence.IsDuringRun:
-		return "Migrate the guests, or shut them down."
+		return howto.Step("Migrate the guests, or shut them down")
 	case j.stop.Drains() || j.stop.Purpose == risk.Shutdown:
-		return "To keep the guests running, use --migrate."
+		return howto.Step("To keep the guests running, use --migrate")
 	}
 	return howToDrain(name)
 }
 
-func howToDrain(name string) string {
-	return howto.Step("To keep the guests running, migrate them first", problem.ToolCommand("drain", name))
+func howToDrain(name string) howto.Remedy {
+	return howto.Step("To keep the guests running, migrate them first", howto.Tool("drain", name))
 }
 
 // checkGuestReturns returns a risk.UnsafeReturnError if an act would migrate VMs back to a processor on which they
@@ -143,9 +143,9 @@ func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes ma
 		vmid := strings.TrimPrefix(move.Guest, "vm:")
 		remedy := howto.Join(
 			howto.Step(fmt.Sprintf("To move the VM back, shut it down and migrate it offline by running this on %s", act.Nodes[0]),
-				fmt.Sprintf("qm shutdown %[1]s && qm migrate %[1]s %[2]s", vmid, move.To)),
-			howto.Step(fmt.Sprintf("Then start the VM on %s", move.To), "qm start "+vmid))
-		ps.Add(problem.CodeGuests, act.Nodes[0], remedy, "%s will stay on this node: %s", move.Guest, reason)
+				howto.On(act.Nodes[0], fmt.Sprintf("qm shutdown %[1]s && qm migrate %[1]s %[2]s", vmid, move.To))),
+			howto.Step(fmt.Sprintf("Then start the VM on %s", move.To), howto.On(move.To, "qm start "+vmid)))
+		ps.AddWith(problem.CodeGuests, act.Nodes[0], remedy, "%s will stay on this node: %s", move.Guest, reason)
 	}
 
 	if len(guests) == 0 {

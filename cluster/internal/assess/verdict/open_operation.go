@@ -17,31 +17,32 @@ import (
 // WarnOfOpenOperation warns if ending an open operation stops nodes that quorum depends on by now. The cluster may have
 // changed a lot since its plan was made.
 func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operation, undoes bool) {
-	warn := func(acts []node.Act, remedy, what string) {
+	warn := func(acts []node.Act, remedy howto.Remedy, what string) {
 		unguarded := slices.DeleteFunc(slices.Clone(acts), func(act node.Act) bool { return isGuarded(v, act) })
 		stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), unguarded)
 		unreadable := stoppedBy(v.NodesIn(view.Unreadable), o.Plan(), acts)
 		if _, loss := quorumWithout(v, stopping); len(stopping) > 0 && loss != "" {
-			ps.Warn(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, and %s", what, problem.NamesOrCount(view.NamesOf(stopping)), loss)
+			ps.WarnWith(problem.CodeQuorum, "", remedy,
+				"%s stop corosync on %s, and %s", what, problem.NamesOrCount(view.NamesOf(stopping)), loss)
 		} else if len(unreadable) > 0 {
-			ps.Warn(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, where it may have quorum",
+			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, where it may have quorum",
 				what, problem.NamesOrCount(view.NamesOf(unreadable)))
 		} else if losers := losingDeviceVote(v, acts); len(losers) > 0 {
-			ps.Warn(problem.CodeQuorum, "", remedy, "%s stop corosync-qdevice on %s, where quorum depends on its vote",
+			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s stop corosync-qdevice on %s, where quorum depends on its vote",
 				what, problem.NamesOrCount(view.NamesOf(losers)))
 		}
 	}
 
 	rollback := o.Left(true)
 	if undoes {
-		warn(view.UndoActs(rollback), howto.Step("Alternatively, finish the operation", problem.ToolCommand("op", "resume", o.ID)),
+		warn(view.UndoActs(rollback), howto.Or("Alternatively, finish the operation", howto.Tool("op", "resume", o.ID)),
 			"the rollback will")
 		return
 	}
-	warn(view.StepActs(o.Left(false)), howto.Step("Alternatively, roll back the operation", problem.ToolCommand("op", "undo", o.ID)),
+	warn(view.StepActs(o.Left(false)), howto.Or("Alternatively, roll back the operation", howto.Tool("op", "undo", o.ID)),
 		"the remaining steps will")
 	if !o.Plan().Pauses {
-		warn(view.UndoActs(rollback), "", "if a step fails, the rollback will")
+		warn(view.UndoActs(rollback), howto.None, "if a step fails, the rollback will")
 	}
 }
 

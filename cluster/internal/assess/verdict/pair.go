@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
@@ -17,27 +16,27 @@ func shiftedQuorum(pair view.Pair) quorum.Tally {
 }
 
 // howToSpareOneOfTwo returns the remedy for stopping one node of a pair that needs both for quorum, or "".
-func (j *judge) howToSpareOneOfTwo(stopping []*view.Node) string {
+func (j *judge) howToSpareOneOfTwo(stopping []*view.Node) howto.Remedy {
 	pair, isPair := j.v.Pair()
 	if !isPair || len(stopping) != 1 {
-		return ""
+		return howto.None
 	}
 
 	name := stopping[0].Name
 	switch {
 	case j.stop.ShiftsMajority: // a restart or a reload has ended the spare vote
-		return "The other node has lost its temporary extra vote. Run the command again to restore it."
+		return howto.Step("The other node has lost its temporary extra vote. Run the command again to restore it")
 	case j.stop.Purpose == risk.Restart && pair[0].Conf.Votes != pair[1].Conf.Votes:
 		key := "nodelist.node[" + pair.Other(name).Name + "].quorum_votes"
 		votes := strconv.Itoa(pair.EqualVotes())
-		return howto.Step("First give both nodes the same number of votes", problem.ToolCommand("conf", "set", key, votes))
+		return howto.Step("First give both nodes the same number of votes", howto.Tool("conf", "set", key, votes))
 	case j.stop.ComesBack():
-		return ""
+		return howto.None
 	}
 
-	reboot := howto.Step("To reboot "+name+" while the other node keeps quorum, run", problem.ToolCommand("reboot", name))
+	reboot := howto.Step("To reboot "+name+" while the other node keeps quorum, run", howto.Tool("reboot", name))
 	if j.stop.Purpose == risk.StayOff {
-		reboot = howto.Step("To restart corosync on "+name+" while the other node keeps quorum, run", problem.ToolCommand("restart", name))
+		reboot = howto.Step("To restart corosync on "+name+" while the other node keeps quorum, run", howto.Tool("restart", name))
 	}
-	return howto.Join(reboot, howto.Step("To take "+name+" out of service for longer, park it", problem.ToolCommand("park", name)))
+	return howto.Join(reboot, howto.Step("To take "+name+" out of service for longer, park it", howto.Tool("park", name)))
 }

@@ -147,7 +147,7 @@ func (r *Rechecker) checkOutages(p *node.Plan, s risk.Stop, outages []Outage) pr
 		if isForbidden || !isAnnounced(p.Outages, o) {
 			o.Message += " (not announced in the plan)"
 			if isRisk {
-				o.SetRemedy(risk.OfferAccept(o.Advice(), o.acceptWords()...))
+				o.SetHowTo(risk.OfferAccept(o.HowTo(), o.acceptWords()...))
 			}
 			refused = append(refused, o.Problem)
 		} else if isRisk {

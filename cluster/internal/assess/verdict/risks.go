@@ -16,13 +16,13 @@ import (
 func (j *judge) judgeRisks() {
 	j.addRisks(j.evidence.Resources.Risks)
 	for _, r := range slices.Concat(j.evidence.Resources.Flaws, j.evidence.Resources.Fragile) {
-		j.Warnings.Warn(r.Code, "", r.Remedy, "%s", r.Message)
+		j.Warnings.WarnWith(r.Code, "", r.Remedy, "%s", r.Message)
 	}
 }
 
 func (j *judge) addRisks(risks []risk.Risk) {
 	for _, r := range risks {
-		p := problem.New(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), "", r.Remedy, "%s", r.Message)
+		p := problem.NewWith(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), "", r.Remedy, "%s", r.Message)
 		j.Outages = append(j.Outages, Outage{Problem: p, risk: &r})
 	}
 }
@@ -106,8 +106,8 @@ func warnOfLostReserve(ps *problem.Problems, v *view.View, votes node.QuorumRang
 
 	hadReserve := survivesNodeFailure(v, votes.Before, v.RunningMembers(nil))
 	if hadReserve && !survivesNodeFailure(v, votes.After, v.RunningMembers(s.Nodes)) {
-		ps.Warn(problem.CodeNotSurvived, "",
-			howto.Step("Afterwards, run this to see how to restore fault tolerance", problem.ToolCommand("whatif")),
+		ps.WarnWith(problem.CodeNotSurvived, "",
+			howto.Step("Afterwards, run this to see how to restore fault tolerance", howto.Tool("whatif")),
 			"without %s, the cluster will no longer tolerate a node failure", problem.AndList(s.Nodes))
 	}
 }

@@ -122,7 +122,7 @@ func (d Verdict) Reasons() problem.Problems {
 	reasons := slices.Clone(d.Refusals)
 	for _, o := range d.Outages {
 		if !o.isAccepted {
-			o.SetRemedy(risk.OfferAccept(o.Advice(), o.acceptWords()...))
+			o.SetHowTo(risk.OfferAccept(o.HowTo(), o.acceptWords()...))
 			reasons = append(reasons, o.Problem)
 		}
 	}
@@ -171,8 +171,8 @@ func (j *judge) addProblems(ps problem.Problems) {
 	}
 }
 
-func (j *judge) addOutage(names []string, code problem.Code, name, remedy, format string, args ...any) {
-	p := problem.New(problem.Error, code, name, remedy, format, args...)
+func (j *judge) addOutage(names []string, code problem.Code, name string, remedy howto.Remedy, format string, args ...any) {
+	p := problem.NewWith(problem.Error, code, name, remedy, format, args...)
 	j.Outages = append(j.Outages, Outage{Problem: p, Names: names})
 }
 
@@ -193,11 +193,11 @@ func (j *judge) judgeQuorum() {
 
 	switch {
 	case j.stop.NoOutage && j.stop.IsWholeCluster:
-		j.addOutage([]string{wholeCluster}, problem.CodeResource, "", "Omit --no-outage.",
+		j.addOutage([]string{wholeCluster}, problem.CodeResource, "", howto.Step("Omit --no-outage"),
 			"the whole cluster would stop")
 	case j.stop.NoOutage && !j.v.IsQuorate():
 		j.addOutage([]string{wholeCluster}, problem.CodeNotQuorate, "",
-			howto.Step("Check the cluster status for details", problem.ToolCommand("status")), "%s", j.v.DescribeLackOfQuorum())
+			howto.Step("Check the cluster status for details", howto.Tool("status")), "%s", j.v.DescribeLackOfQuorum())
 	case loss == "" || len(running) == 0:
 		// The stop does not cost quorum.
 	case j.stop.IsWholeCluster:
@@ -232,34 +232,34 @@ func (j *judge) refuseQuorumLoss(running []*view.Node, loss string) {
 	remedy := cmp.Or(howToRegainDeviceVote(j.v, running), j.howToSpareOneOfTwo(running))
 
 	if j.stop.ComesBack() {
-		j.Refusals.Add(problem.CodeQuorum, running[0].Name, cmp.Or(remedy, j.howToRestart()), "%s", j.describeRestartLoss(loss))
+		j.Refusals.AddWith(problem.CodeQuorum, running[0].Name, cmp.Or(remedy, j.howToRestart()), "%s", j.describeRestartLoss(loss))
 		return
 	}
-	j.Refusals.Add(problem.CodeQuorum, "", cmp.Or(remedy, j.howToStop(running)),
+	j.Refusals.AddWith(problem.CodeQuorum, "", cmp.Or(remedy, j.howToStop(running)),
 		"without %s, %s", problem.AndList(view.NamesOf(running)), loss)
 }
 
-func (j *judge) howToStop(running []*view.Node) string {
-	stopAll := problem.ToolCommand("stop", "--all")
-	orStopAll := howto.Step("Alternatively, stop the whole cluster", stopAll)
+func (j *judge) howToStop(running []*view.Node) howto.Remedy {
+	stopAll := howto.Tool("stop", "--all")
+	orStopAll := howto.Or("Alternatively, stop the whole cluster", stopAll)
 	missing := j.v.MissingNodes()
 
 	switch {
 	case len(running) > 1:
-		return howto.Join("Stop fewer nodes at a time.", orStopAll)
+		return howto.Join(howto.Step("Stop fewer nodes at a time"), orStopAll)
 	case len(missing) > 0:
 		return howto.Join(j.v.HowToBringBack(missing...), orStopAll)
 	}
 	return howto.Step("Stop the whole cluster instead", stopAll)
 }
 
-func (j *judge) howToRestart() string {
+func (j *judge) howToRestart() howto.Remedy {
 	remedy := j.v.HowToBringBack(j.v.MissingNodes()...)
-	if remedy == "" {
-		remedy = "Add another node first, so that quorum does not depend on this one."
+	if remedy == howto.None {
+		remedy = howto.Step("Add another node first, so that quorum does not depend on this one")
 		if !j.v.HasDevice() {
 			remedy = howto.Step("Quorum depends on this node, so first add another node or set up a quorum device",
-				howto.Commands(pacemaker.AddDevice)...)
+				pacemaker.AddDevice.Commands()...)
 		}
 	}
 
@@ -267,8 +267,8 @@ func (j *judge) howToRestart() string {
 	if len(awaitedAfterFullStop(j.v)) > 0 {
 		return remedy
 	}
-	return howto.Join(remedy, howto.Step("Alternatively, restart the whole cluster",
-		problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all")))
+	return howto.Join(remedy, howto.Or("Alternatively, restart the whole cluster",
+		howto.Tool("stop", "--all"), howto.Tool("start", "--all")))
 }
 
 // describeRestartLoss describes the loss of quorum during a restart. If the node is the only running member, it also
@@ -290,10 +290,10 @@ func (j *judge) judgeColdStart() {
 		return
 	}
 
-	remedy := howto.Join("Start all nodes together.",
-		howto.Step("If the offline nodes cannot be started, the only way to regain quorum is to lower the expected votes",
-			problem.ToolCommand("expected", "VOTES")))
-	j.Warnings.Warn(problem.CodeQuorum, "", remedy,
+	remedy := howto.Join(howto.Step("Start all nodes together"),
+		howto.OrIf("If the offline nodes cannot be started, the only way to regain quorum is to lower the expected votes",
+			howto.Tool("expected", "VOTES")))
+	j.Warnings.WarnWith(problem.CodeQuorum, "", remedy,
 		"once stopped, the cluster will not regain quorum without %s", problem.NamesOrCount(awaited))
 }
 
@@ -362,13 +362,13 @@ func (j *judge) judgeRejoining(n *view.Node) {
 	}
 
 	const message = "Pacemaker would be unable to rejoin: this node has feature set %s, but the remaining nodes have %s"
-	remedy := howto.Step("Upgrade the node", problem.ToolCommand("upgrade", n.Name))
+	remedy := howto.Step("Upgrade the node", howto.Tool("upgrade", n.Name))
 	if j.evidence.IsDuringRun {
-		remedy = howto.Step("When this operation has finished, upgrade the node", problem.ToolCommand("upgrade", n.Name))
+		remedy = howto.Step("When this operation has finished, upgrade the node", howto.Tool("upgrade", n.Name))
 	}
 
 	if j.stop.ComesBack() {
-		j.Refusals.Add(problem.CodeVersion, n.Name, remedy, message, own, theirs)
+		j.Refusals.AddWith(problem.CodeVersion, n.Name, remedy, message, own, theirs)
 	} else {
 		j.addOutage([]string{oldPacemaker}, problem.CodeVersion, n.Name, remedy, message, own, theirs)
 	}
@@ -410,7 +410,7 @@ func (j *judge) judgeResources() {
 
 	if forecast.Err != nil {
 		j.addOutage([]string{unknownResources}, problem.CodeResource, "",
-			"Make sure that crm_simulate --live-check works on the DC.",
+			howto.Step("Make sure that crm_simulate --live-check works on the DC"),
 			"cannot predict where resources will move: %v", forecast.Err)
 	}
 
@@ -418,7 +418,7 @@ func (j *judge) judgeResources() {
 		isUnjoined := n.Facts.Pacemaker != nil && !pacemaker.HasJoined(n)
 		if isUnjoined && !j.stop.IsWholeCluster {
 			j.addOutage([]string{unjoinedPacemaker}, problem.CodePacemaker, n.Name,
-				howto.Step("Wait for Pacemaker to join", problem.ToolCommand("start", "--wait", n.Name)),
+				howto.Step("Wait for Pacemaker to join", howto.Tool("start", "--wait", n.Name)),
 				"Pacemaker has not joined the cluster, so the effect on this node's resources cannot be predicted")
 		}
 	}
@@ -426,7 +426,7 @@ func (j *judge) judgeResources() {
 	if j.v.QuorumState() == view.SplitBrain { // the forecast is that of one side, which takes the other for offline
 		for _, n := range j.nodes {
 			if ids := pacemaker.ServicesOn(n); len(ids) > 0 {
-				j.addOutage(ids, problem.CodeResource, n.Name, "",
+				j.addOutage(ids, problem.CodeResource, n.Name, howto.None,
 					"%s will stop on this node; the other side of the split brain is left as it is", problem.AndList(ids))
 			}
 		}
@@ -476,7 +476,7 @@ func (j *judge) refuseUnknownSuccessors() {
 
 	for _, n := range j.nodes {
 		if promoted := pacemaker.PromotedOn(j.v, n); len(promoted) > 0 {
-			j.Refusals.Add(problem.CodeNoSuccessor, n.Name, j.howToForce(),
+			j.Refusals.AddWith(problem.CodeNoSuccessor, n.Name, j.howToForce(),
 				"cannot determine whether %s can be promoted on another node: %v", problem.AndList(promoted), err)
 		}
 	}
@@ -490,7 +490,7 @@ func (j *judge) refuseMissingSuccessors() {
 		}
 
 		remedy := howto.Join(r.Remedy, j.howToForce())
-		j.Refusals.Add(problem.CodeNoSuccessor, "", remedy,
+		j.Refusals.AddWith(problem.CodeNoSuccessor, "", remedy,
 			"%s cannot be promoted on any other node, so its latest data may be lost: %s", r.Resource, r.Reason)
 		if len(r.Lagging) > 0 {
 			j.Awaited = append(j.Awaited, r.Lagging[0])
@@ -508,7 +508,7 @@ func (j *judge) refuseLaggingSuccessors() {
 			continue
 		}
 
-		j.Refusals.Add(problem.CodeNoSuccessor, "", pacemaker.HowToCatchUp,
+		j.Refusals.AddWith(problem.CodeNoSuccessor, "", pacemaker.HowToCatchUp,
 			"%s is not ready to be promoted on %s", c.Resource, c)
 		j.Awaited = append(j.Awaited, c)
 	}
@@ -531,14 +531,14 @@ func (j *judge) isForced(id string) bool {
 
 // howToForce returns the remedy for an admin who accepts the lack of a successor.
 // It never suggests the --force of delnode or conf set, because that overrides other checks too.
-func (j *judge) howToForce() string {
+func (j *judge) howToForce() howto.Remedy {
 	if j.stop.Purpose == risk.Drain || j.stop.Purpose == risk.Park {
-		return "To accept this risk, use --force."
+		return howto.Step("To accept this risk, use --force")
 	}
 
-	forcedStop := problem.ToolCommand(append([]string{"stop", "--force"}, j.stop.Nodes...)...)
+	forcedStop := howto.Tool(append([]string{"stop", "--force"}, j.stop.Nodes...)...)
 	return howto.Join(howto.Step("To accept this risk, first force a stop", forcedStop),
-		"The restart, reboot and upgrade commands also accept --force directly.")
+		howto.Step("The restart, reboot and upgrade commands also accept --force directly"))
 }
 
 // judgeMoves finds resources and guests that are moving right now.

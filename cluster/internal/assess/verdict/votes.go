@@ -68,9 +68,9 @@ func unreachableMembers(v *view.View, p *view.Partition) (ids []node.ID, names [
 }
 
 // howToRegainDeviceVote returns the remedy if the nodes that stay lack only the vote of the quorum device, and else "".
-func howToRegainDeviceVote(v *view.View, stopping []*view.Node) string {
+func howToRegainDeviceVote(v *view.View, stopping []*view.Node) howto.Remedy {
 	if !v.HasDevice() {
-		return ""
+		return howto.None
 	}
 
 	staying := v.RunningMembers(view.NamesOf(stopping))
@@ -79,7 +79,7 @@ func howToRegainDeviceVote(v *view.View, stopping []*view.Node) string {
 		votes.Nodes[i].Device = true
 	}
 	if len(staying) == 0 || !votes.Tally().Quorate {
-		return ""
+		return howto.None
 	}
 
 	var stopped, voteless []string
@@ -100,12 +100,12 @@ func howToRegainDeviceVote(v *view.View, stopping []*view.Node) string {
 	switch {
 	case len(stopped) > 0:
 		return howto.Step("First start corosync-qdevice, which is not running on "+problem.NamesOrCount(stopped),
-			problem.ToolCommand(append([]string{"start"}, stopped...)...))
+			howto.Tool(append([]string{"start"}, stopped...)...))
 	case len(voteless) > 0:
 		return howto.Step("Find out why corosync-qdevice is not voting on "+problem.NamesOrCount(voteless),
-			problem.ToolCommand("qdevice", "status"))
+			howto.Tool("qdevice", "status"))
 	}
-	return ""
+	return howto.None
 }
 
 // awaitedAfterFullStop returns the offline nodes if the members have quorum now, but could not regain it without those

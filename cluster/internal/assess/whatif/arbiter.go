@@ -14,7 +14,6 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
@@ -192,7 +191,7 @@ func (c *cluster) findDeviceVoters(e *risk.Effects, f Failure, groups [][]*view.
 	}
 
 	if len(contenders) > 1 && c.usesHeuristics() {
-		e.AddUnknown(howto.Step("Review the configured heuristics", problem.ToolCommand("conf", "show")),
+		e.AddUnknown(howto.Step("Review the configured heuristics", howto.Tool("conf", "show")),
 			"the quorum device's heuristics decide which partition wins")
 	}
 	winners := c.chooseContender(e, contenders)
@@ -203,7 +202,7 @@ func (c *cluster) findDeviceVoters(e *risk.Effects, f Failure, groups [][]*view.
 func (c *cluster) reportMissingRoutes(e *risk.Effects, f Failure, groups [][]*view.Node) {
 	needsArbiterHome := f.losesNodes() && slices.ContainsFunc(c.members, c.hasDeviceVote)
 	if needsArbiterHome && len(c.routes) == 0 {
-		e.AddUnknown("Make sure that the ss and ip commands work on the nodes.",
+		e.AddUnknown(howto.Step("Make sure that the ss and ip commands work on the nodes"),
 			"cannot determine whether the arbiter runs on the failed node")
 	}
 
@@ -214,7 +213,7 @@ func (c *cluster) reportMissingRoutes(e *risk.Effects, f Failure, groups [][]*vi
 	for _, n := range slices.Concat(groups...) {
 		_, hasRoute := c.routes[n.Name]
 		if !hasRoute && c.hasDeviceVote(n) {
-			e.AddUnknown("Make sure that the ss command works on "+n.Name+".",
+			e.AddUnknown(howto.Step("Make sure that the ss command works on "+n.Name),
 				"cannot determine which network %s uses to reach the arbiter", n.Name)
 		}
 	}
@@ -283,7 +282,7 @@ func (c *cluster) chooseContender(e *risk.Effects, contenders []contender) []*vi
 		// qnetd-algo-lms.c compares a configured id only with the node that is asking.
 		favoursOnlyWinner := isNamed && c.conf.Quorum.Device.Algorithm == "lms"
 		if favoursOnlyWinner && len(group.members) > 1 {
-			e.AddHarm("Set quorum.device.net.tie_breaker to lowest or highest.",
+			e.AddHarm(howto.Step("Set quorum.device.net.tie_breaker to lowest or highest"),
 				"tie_breaker is set to a node id and the algorithm is lms, so only %s gets the arbiter's vote; "+
 					"the rest of its partition loses quorum",
 				winner.Name)
@@ -292,7 +291,7 @@ func (c *cluster) chooseContender(e *risk.Effects, contenders []contender) []*vi
 		return group.clients
 	}
 
-	e.AddUnknown("Set quorum.device.net.tie_breaker to a node that is running.",
+	e.AddUnknown(howto.Step("Set quorum.device.net.tie_breaker to a node that is running"),
 		"the largest partitions are the same size, and none of them contains the tie-breaker node")
 	return nil
 }

@@ -112,7 +112,7 @@ func (c *cluster) resolve(ps *problem.Problems, f Failure) Failure {
 	case !f.canBeAsked():
 		ps.Add(problem.CodeBadOption, "", "", "invalid failure %q", f)
 	case f.Kind == Link && !slices.Contains(c.conf.Links(), *f.Link):
-		ps.Add(problem.CodeBadOption, "", howto.Step("List the configured links", problem.ToolCommand("link", "list")),
+		ps.AddWith(problem.CodeBadOption, "", howto.Step("List the configured links", howto.Tool("link", "list")),
 			"the cluster has no link %d", *f.Link)
 	case f.Kind == Arbiter && !c.v.HasDevice():
 		ps.Add(problem.CodeBadOption, "", "", "the cluster has no arbiter, because no quorum device is configured")

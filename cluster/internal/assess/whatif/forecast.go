@@ -33,6 +33,7 @@ type Outcome struct {
 	Seconds  float64        `json:"seconds"` // an estimate of when the work is started elsewhere; 0: the membership stays
 	Unknown  []string       `json:"unknown"`
 	Remedy   string         `json:"remedy"`
+	Steps    howto.Remedy   `json:"steps"` // Remedy as data
 
 	Accept   []string `json:"accept"`   // the words of --accept that cover the outcome; empty if none can
 	Accepted bool     `json:"accepted"` // it is not survived, and the admin has given those words
@@ -107,7 +108,7 @@ func checkCluster(ps *problem.Problems, v *view.View) {
 	case view.SplitBrain:
 		*ps = append(*ps, splitbrain.Find(v)...)
 	case view.NoQuorum, view.UnknownQuorum:
-		ps.Add(problem.CodeNotQuorate, "", howto.Step("Diagnose the cause", problem.ToolCommand("doctor")),
+		ps.AddWith(problem.CodeNotQuorate, "", howto.Step("Diagnose the cause", howto.Tool("doctor")),
 			"cannot predict the effect of a failure: %s", v.DescribeLackOfQuorum())
 	}
 }
@@ -266,7 +267,7 @@ func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (si
 	}
 	for _, name := range lost {
 		for _, p := range known.machines[name].CephRefusals {
-			e.AddHarm(p.Advice(), "%s", p.Message)
+			e.AddHarm(p.HowTo(), "%s", p.Message)
 		}
 	}
 
@@ -304,7 +305,7 @@ func (c *cluster) forecast(f Failure, known evidence) Outcome {
 	if isArbiterLost && len(quorate) == 0 {
 		e.AddRisk(risk.Risk{
 			Message: known.arbiter.describeLoss(),
-			Remedy:  "Move the arbiter to a machine outside this cluster.",
+			Remedy:  howto.Step("Move the arbiter to a machine outside this cluster"),
 			IsFault: true,
 		})
 	} else {
@@ -319,10 +320,10 @@ func (c *cluster) forecast(f Failure, known evidence) Outcome {
 	}
 
 	if f.Kind == NIC && !isUntouched {
-		e.AddRemedy(howto.Step("Move one of the links to another NIC", problem.ToolCommand("link", "set", "N", "--network", "CIDR")))
+		e.AddRemedy(howto.Step("Move one of the links to another NIC", howto.Tool("link", "set", "N", "--network", "CIDR")))
 	}
 	if !isSurvived(e) && len(e.Remedies) == 0 {
-		e.AddRemedy(howto.Step("Add a node that can take over", problem.ToolCommand("add", "NODE")))
+		e.AddRemedy(howto.Step("Add a node that can take over", howto.Tool("add", "NODE")))
 	}
 
 	return c.newOutcome(f, e, quorate, seconds)
@@ -341,6 +342,7 @@ func (c *cluster) newOutcome(f Failure, e risk.Effects, quorate []risk.Side, sec
 	}
 
 	f.Nodes = orEmpty(f.Nodes)
+	remedy := howto.Join(e.Remedies...).For("")
 	return Outcome{
 		Failure:  f,
 		Survived: isSurvived(e),
@@ -351,7 +353,8 @@ func (c *cluster) newOutcome(f Failure, e risk.Effects, quorate []risk.Side, sec
 		Harms:    orEmpty(e.Harms),
 		Seconds:  seconds,
 		Unknown:  orEmpty(e.Unknown),
-		Remedy:   howto.Join(e.Remedies...),
+		Remedy:   remedy.String(),
+		Steps:    remedy,
 		Checked:  orEmpty(e.Checked),
 		Untested: orEmpty(e.Untested),
 
@@ -366,14 +369,14 @@ func (c *cluster) newOutcome(f Failure, e risk.Effects, quorate []risk.Side, sec
 func (c *cluster) addUnknowns(e *risk.Effects, known evidence) {
 	for _, n := range c.members {
 		if reasons := view.WhyUnknown(n); len(reasons) > 0 {
-			e.AddUnknown(reasons[0].Advice(), "%s: %s", n.Name, reasons[0].Message)
+			e.AddUnknown(reasons[0].HowTo(), "%s: %s", n.Name, reasons[0].Message)
 		} else if n.Facts == nil {
-			e.AddUnknown(howto.Step("Check the cluster status for details", problem.ToolCommand("status")),
+			e.AddUnknown(howto.Step("Check the cluster status for details", howto.Tool("status")),
 				"%s is a member, but is not responding", n.Name)
 		}
 	}
 	for _, p := range known.moving {
-		e.AddUnknown(p.Advice(), "%s", p.Message)
+		e.AddUnknown(p.HowTo(), "%s", p.Message)
 	}
 }
 
@@ -403,13 +406,13 @@ func (c *cluster) judgeQuorum(e *risk.Effects, f Failure, sides, quorate []risk.
 	case len(quorate) > 1 && !slices.ContainsFunc(e.Risks, mayHideHarm):
 		e.AddHarm(c.howToKeepQuorum(f), "split brain: %d partitions keep quorum", len(quorate))
 	case len(sides) == 0:
-		e.AddHarm("", "no nodes are left running")
+		e.AddHarm(howto.None, "no nodes are left running")
 	case !e.NeedsNoQuorum && !slices.ContainsFunc(sides, isQuorate):
 		e.AddHarm(c.howToKeepQuorum(f), "no partition keeps quorum")
 	}
 }
 
-func (c *cluster) howToKeepQuorum(f Failure) string {
+func (c *cluster) howToKeepQuorum(f Failure) howto.Remedy {
 	offline := lists.Without(c.v.Names(), view.NamesOf(c.members))
 	losesSeveralNodes := f.losesNodes() && len(f.Nodes) > 1
 
@@ -417,20 +420,20 @@ func (c *cluster) howToKeepQuorum(f Failure) string {
 	case f.Kind == Link && len(c.conf.Links()) == 1:
 		return AddSecondLink
 	case f.Kind == Link:
-		return howto.Step("Check the state of the other links, and repair them", problem.ToolCommand("link", "list"))
+		return howto.Step("Check the state of the other links, and repair them", howto.Tool("link", "list"))
 	case len(c.v.NodesIn(view.Apart, view.Unreadable)) > 0: // a start would not help them
 		return c.v.HowToBringBack(offline...)
 	case len(offline) > 0:
-		return howto.Step("Bring "+problem.NamesOrCount(offline)+" back online", problem.ToolCommand("start", "--all"))
+		return howto.Step("Bring "+problem.NamesOrCount(offline)+" back online", howto.Tool("start", "--all"))
 	case c.v.HasDevice() && !c.v.HasDeviceVotes():
-		return howto.Step("Check the state of the quorum device, and repair it", problem.ToolCommand("qdevice", "status"))
+		return howto.Step("Check the state of the quorum device, and repair it", howto.Tool("qdevice", "status"))
 	case losesSeveralNodes && c.conf.Quorum.LastManStanding:
-		return howto.Join("Add nodes, or place these nodes so that they cannot fail at the same time.",
-			"Note that last_man_standing only helps if nodes fail one at a time.")
+		return howto.Join(howto.Step("Add nodes, or place these nodes so that they cannot fail at the same time"),
+			howto.Step("Note that last_man_standing only helps if nodes fail one at a time"))
 	case !c.v.HasDevice() && c.wouldDeviceHelp(f):
 		return pacemaker.AddDevice
 	}
-	return "Add nodes or distribute the votes evenly, so that one partition keeps more than half of the votes."
+	return howto.Step("Add nodes or distribute the votes evenly, so that one partition keeps more than half of the votes")
 }
 
 // wouldDeviceHelp reports whether the number of votes is even, and the failure affects at most half of the members.
@@ -448,4 +451,11 @@ func (c *cluster) inOrder(names []string) []string {
 func orEmpty[T any](list []T) []T { return append([]T{}, list...) }
 
 // AddSecondLink is the remedy for the failure of a cluster's only link.
-var AddSecondLink = howto.Step("Add a second link", problem.ToolCommand("link", "add", "N", "CIDR"))
+var AddSecondLink = howto.Step("Add a second link", howto.Tool("link", "add", "N", "CIDR"))
+
+// WithCommands returns the outcome with the commands of its remedy completed.
+func (o Outcome) WithCommands(complete problem.CompleteCommand) Outcome {
+	o.Steps = o.Steps.Completed(complete)
+	o.Remedy = o.Steps.String()
+	return o
+}

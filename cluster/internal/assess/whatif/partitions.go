@@ -5,7 +5,6 @@ import (
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -174,12 +173,12 @@ func groupByLinks(nodes []*view.Node, areLinked func(a, b *view.Node) bool) (gro
 func (c *cluster) sides(e *risk.Effects, f Failure, isArbiterLost bool) []risk.Side {
 	groups, isClean := c.partition(f)
 	if !isClean {
-		e.AddUnknown("Repair the links that are down.",
+		e.AddUnknown(howto.Step("Repair the links that are down"),
 			"the nodes would be only partially connected, so the resulting membership is unpredictable")
 	}
 	lacksQuorum := func(n *view.Node) bool { return view.IsActive(n) && !n.Facts.Runtime.Quorum.Quorate }
 	if c.runtime.Quorum.Quorate && slices.ContainsFunc(c.members, lacksQuorum) {
-		e.AddUnknown(howto.Step("Check the expected votes of each member", problem.ToolCommand("status")),
+		e.AddUnknown(howto.Step("Check the expected votes of each member", howto.Tool("status")),
 			"the members disagree on whether they have quorum")
 	}
 	voters := c.findDeviceVoters(e, f, groups, isArbiterLost)

@@ -72,7 +72,7 @@ func Weaknesses(outcomes []Outcome, accepted *risk.Accepted) []Weakness {
 func (o Outcome) risksAndFlaws() []risk.Risk {
 	risks := o.risks
 	if len(risks) == 0 && !o.Survived {
-		risks = []risk.Risk{{Message: strings.Join(o.row().Reasons, "; "), Remedy: o.Remedy}}
+		risks = []risk.Risk{{Message: strings.Join(o.row().Reasons, "; "), Remedy: o.Steps}}
 	}
 	if len(o.Quorate) == 0 {
 		risks = withHarmsByDesign(risks)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/text"
@@ -15,16 +16,17 @@ import (
 
 // Row is an outcome in words, for a table.
 type Row struct {
-	Failure  string   `json:"failure"`
-	Survived string   `json:"survived"` // yes, no or unknown
-	Quorum   string   `json:"quorum"`
-	Fenced   string   `json:"fenced"`
-	Moves    []string `json:"moves"`
-	Stops    []string `json:"stops"`
-	Time     string   `json:"time"`
-	Reasons  []string `json:"reasons"`
-	Remedy   string   `json:"remedy"`
-	Accepted bool     `json:"accepted"`
+	Failure  string       `json:"failure"`
+	Survived string       `json:"survived"` // yes, no or unknown
+	Quorum   string       `json:"quorum"`
+	Fenced   string       `json:"fenced"`
+	Moves    []string     `json:"moves"`
+	Stops    []string     `json:"stops"`
+	Time     string       `json:"time"`
+	Reasons  []string     `json:"reasons"`
+	Remedy   string       `json:"remedy"`
+	Steps    howto.Remedy `json:"steps"` // Remedy as data
+	Accepted bool         `json:"accepted"`
 }
 
 // Rows returns a row for each outcome. Failures of one kind that have the same outcome share a row.
@@ -72,7 +74,7 @@ func (o Outcome) row() Row {
 		Stops:    []string{},
 		Time:     "-",
 		Reasons:  o.reasons(),
-		Remedy:   o.Remedy,
+		Steps:    o.Steps,
 		Accepted: o.Accepted,
 	}
 
@@ -83,8 +85,9 @@ func (o Outcome) row() Row {
 		row.Time = fmt.Sprintf("%g s", o.Seconds)
 	}
 	if !o.Accepted {
-		row.Remedy = risk.OfferAccept(o.Remedy, o.Accept...)
+		row.Steps = risk.OfferAccept(o.Steps, o.Accept...)
 	}
+	row.Remedy = row.Steps.String()
 	return row
 }
 

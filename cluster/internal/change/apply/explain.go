@@ -22,17 +22,16 @@ func ExplainFlags(err error, s desired.Step) error {
 
 func withFlagsExplained(ps problem.Problems, s desired.Step) problem.Problems {
 	ps = slices.Clone(ps)
-	withoutCommands := func(problem.Command) problem.Command { return problem.Command{} }
 	isForeign := func(word string) bool {
 		ownFlags := []string{"--restart", "--prepare", "--sudo", "--keep-resources", "--no-outage", "--accept"}
 		return strings.HasPrefix(word, "--") && !slices.Contains(ownFlags, strings.TrimRight(word, ",.;:"))
 	}
 	for i, p := range ps {
-		prose := strings.Join(howto.Sentences(p.Advice()), " ") // flags in a command belong to that command
-		if slices.ContainsFunc(strings.Fields(problem.CompleteCommands(prose, withoutCommands)), isForeign) {
-			ps[i].SetRemedy(howto.Join(p.Advice(),
-				fmt.Sprintf("The flags mentioned above belong to the `%s` command, not to `apply`.", s.Kind),
-				"To use them, run that command yourself, then run `apply` again to make the remaining changes."))
+		prose := strings.Join(p.HowTo().Sentences(), " ") // flags in a command belong to that command
+		if slices.ContainsFunc(strings.Fields(prose), isForeign) {
+			ps[i].SetHowTo(howto.Join(p.HowTo(),
+				howto.Step(fmt.Sprintf("The flags mentioned above belong to the `%s` command, not to `apply`", s.Kind)),
+				howto.Step("To use them, run that command yourself, then run `apply` again to make the remaining changes")))
 		}
 	}
 	return ps

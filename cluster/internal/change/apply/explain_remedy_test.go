@@ -22,11 +22,11 @@ func TestExplainFlagsLeavesCommandsAlone(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var ps problem.Problems
-			ps.Add(problem.CodeResource, "", howto.Step(tt.sentence, command), "a resource has failed")
+			ps.AddWith(problem.CodeResource, "", howto.Step(tt.sentence, howto.OnAny(command)), "a resource has failed")
 
 			remedy := problem.ProblemsOf(apply.ExplainFlags(ps, desired.Step{Kind: desired.RemoveNodes}))[0].Remedy
 
-			if got := howto.Commands(remedy); !slices.Equal(got, []string{command}) {
+			if got := howto.Parse(remedy).Lines(); !slices.Equal(got, []string{command}) {
 				t.Errorf("commands = %q, want only %q", got, command)
 			}
 			if got := strings.Contains(remedy, string(desired.RemoveNodes)); got != tt.isExplained {

@@ -85,7 +85,7 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 		case n.Conf == nil:
 		case !n.IsRead():
 			cause := view.NodeProblem(n.Name, n.Err)
-			ps.Warn(problem.CodeOffline, n.Name, cause.Advice(), "this node's files are not included in the backup: %s", cause.Message)
+			ps.WarnWith(problem.CodeOffline, n.Name, cause.HowTo(), "this node's files are not included in the backup: %s", cause.Message)
 		case !n.Facts.Knows(node.PartConf):
 			view.CheckUsable(n, ps)
 		case !n.Facts.Conf.IsOfCluster():
@@ -108,7 +108,7 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 	switch v.QuorumState() {
 	case view.OneQuorum, view.SplitBrain: // Client.Backup has warned of a split brain
 	case view.UnknownQuorum:
-		ps.Warn(problem.CodeNoAnswer, "", howto.Step("To find out why, run", problem.ToolCommand("status")),
+		ps.WarnWith(problem.CodeNoAnswer, "", howto.Step("To find out why, run", howto.Tool("status")),
 			"cannot determine whether the cluster is quorate, so the backup may not include the latest changes")
 	case view.NoQuorum:
 		ps.Warn(problem.CodeNotQuorate, "", "", "the cluster is not quorate, so the backup may not include the latest changes")

@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"clusterctl/internal/howto"
 	"clusterctl/internal/secret"
 )
 
@@ -26,7 +27,7 @@ func (r *reader) blameFalseSpaces() {
 		if column := slices.IndexFunc(code, isFalseSpace); column >= 0 {
 			found = append(found, mistake{place{r.name, i + 1, column + 1},
 				fmt.Sprintf("found a non-breaking or other special space (%U), which YAML does not treat as whitespace", code[column]),
-				"Retype the spaces on this line. These characters often come from text copied from a web page."})
+				howto.Step("Retype the spaces on this line. These characters often come from text copied from a web page")})
 		}
 	}
 	if len(found) > 0 {
@@ -40,7 +41,7 @@ var conflictMarker = regexp.MustCompile(`^(?:<{7}|>{7}|={7}|\|{7})(?:\s|$)`)
 func (r *reader) refuseConflict() bool {
 	i := slices.IndexFunc(strings.Split(string(r.source), "\n"), conflictMarker.MatchString)
 	if i >= 0 {
-		r.refuseAt(place{r.name, i + 1, 1}, "Resolve the conflict and delete the <<<<<<<, ======= and >>>>>>> markers.",
+		r.refuseAt(place{r.name, i + 1, 1}, howto.Step("Resolve the conflict and delete the <<<<<<<, ======= and >>>>>>> markers"),
 			"the file has an unresolved merge conflict")
 	}
 	return i >= 0
@@ -61,7 +62,7 @@ func placeholderFor(key string) *regexp.Regexp {
 }
 
 func unfilledTemplate(at place) mistake {
-	return mistake{at, "found an unexpanded template placeholder", "Render the template first, then apply the resulting file."}
+	return mistake{at, "found an unexpanded template placeholder", howto.Step("Render the template first, then apply the resulting file")}
 }
 
 // blameTemplates looks for placeholders in the suspect lines. They replace the mistakes in these lines.

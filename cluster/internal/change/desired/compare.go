@@ -174,9 +174,9 @@ func (c *Comparison) compareNewcomers() []Step {
 		c.listed[entry.Name] = n
 		if n.ID != 0 && n.ID != entry.Conf.ID {
 			c.differInValue("nodes."+n.Name+".id", "node id of "+n.Name, fmt.Sprint(entry.Conf.ID), fmt.Sprint(n.ID))
-			remedy := howto.Join("Correct the node id in the file.",
-				howto.Step("Alternatively, remove the node from the cluster first", problem.ToolCommand("delnode", entry.Name)))
-			c.refusals.Add(problem.CodeDifferent, "", remedy,
+			remedy := howto.Join(howto.Step("Correct the node id in the file"),
+				howto.Or("Alternatively, remove the node from the cluster first", howto.Tool("delnode", entry.Name)))
+			c.refusals.AddWith(problem.CodeDifferent, "", remedy,
 				"%s: cannot change the node id of %s (currently %d)", n.at, n.Name, entry.Conf.ID)
 		}
 	}
@@ -225,9 +225,9 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 		}
 	}
 	if len(c.listed) == 0 && len(silent)+len(answering) > 0 { // two clusters may have the same name
-		remedy := howto.Join("Check that this is the right file, and that -H or -c selects the right cluster.",
-			"To replace all nodes, first apply the file without --prune.")
-		c.refusals.Add(problem.CodeOtherCluster, "", remedy,
+		remedy := howto.Join(howto.Step("Check that this is the right file, and that -H or -c selects the right cluster"),
+			howto.Step("To replace all nodes, first apply the file without --prune"))
+		c.refusals.AddWith(problem.CodeOtherCluster, "", remedy,
 			"--prune would remove every node in the cluster (%s), because none of them is listed in the file",
 			problem.NamesOrCount(c.view.Names()))
 	}

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/secret"
 )
 
@@ -120,7 +121,7 @@ func (x *exporter) exportSettings() {
 	}
 	for _, s := range settings {
 		text := s.Path.String()
-		if ownerOf(text) != "" || strings.HasPrefix(text, view.ParkedSection+".") {
+		if ownerOf(text) != howto.None || strings.HasPrefix(text, view.ParkedSection+".") {
 			continue
 		}
 		path, fault, _ := checkPath(text)

@@ -60,7 +60,7 @@ func (r *reader) readFile(f *File, root entry) {
 		case "$schema": // for editors
 		case "schema": // every JSON document of clusterctl has it
 			if e.value.Value != "1" && !isLeftOut(e) {
-				r.refuse(e.value, "Remove the schema key, or upgrade clusterctl.",
+				r.refuse(e.value, howto.Step("Remove the schema key, or upgrade clusterctl"),
 					"unsupported schema version: this version of clusterctl only supports schema 1")
 			}
 		default:
@@ -69,15 +69,16 @@ func (r *reader) readFile(f *File, root entry) {
 	}
 	hasName := slices.ContainsFunc(entries, func(e entry) bool { return text.ClosestWord(e.name, keysOf[File]()) == "cluster" })
 	if !hasName && (len(entries) > 0 || len(r.mistakes) == 0) {
-		r.refuse(root.key, howto.Step("Add the cluster name at the top of the file", "cluster: NAME"), "the cluster name is missing")
+		r.refuse(root.key, howto.Step("Add the cluster name at the top of the file", howto.Manual("cluster: NAME")),
+			"the cluster name is missing")
 	}
 }
 
 // readClusterName takes an empty text for the name of a cluster that has none.
 func (r *reader) readClusterName(e entry) string {
 	if isNull(e.value) {
-		remedy := howto.Join(howto.Step("Specify the cluster name, for example", "cluster: prod"),
-			howto.Step("For an existing cluster that has no name, use an empty string", `cluster: ""`))
+		remedy := howto.Join(howto.Step("Specify the cluster name, for example", howto.Manual("cluster: prod")),
+			howto.Step("For an existing cluster that has no name, use an empty string", howto.Manual(`cluster: ""`)))
 		r.refuse(e.key, remedy, "missing value for the cluster key")
 		return ""
 	}
@@ -118,7 +119,7 @@ func (r *reader) checkedText(e entry, isValid func(string) bool, what, remedy st
 	}
 	text, ok := r.text(e)
 	if ok && !isValid(text) {
-		r.refuse(e.value, remedy, "invalid %s %.80q", what, text)
+		r.refuse(e.value, howto.Say(remedy), "invalid %s %.80q", what, text)
 		return ""
 	}
 	return text
@@ -135,7 +136,7 @@ func (r *reader) readHost(e entry) string {
 func (r *reader) readNode(named entry) Node {
 	n := Node{Name: named.name, Links: map[int]string{}, at: r.placeOf(named.key)}
 	if !isHost(n.Name) {
-		r.refuse(named.key, "List one node per line, using its hostname as shown by `uname -n`.", "invalid node name %.80q", n.Name)
+		r.refuse(named.key, howto.Step("List one node per line, using its hostname as shown by `uname -n`"), "invalid node name %.80q", n.Name)
 	}
 	for _, e := range r.fields(named, "n1: {ssh: root@10.0.0.1, links: {0: 10.0.0.1}}") {
 		switch e.name {
@@ -178,7 +179,7 @@ func (r *reader) eachLink(links entry, example string, read func(number int, e e
 // linkOptions returns the keys of totem.interface that a link can have.
 func linkOptions() []corosyncconf.Key {
 	return slices.DeleteFunc(corosyncconf.Keys(), func(k corosyncconf.Key) bool {
-		return k.Section != "totem.interface" || ownerOf(k.Section+"."+k.Name) != ""
+		return k.Section != "totem.interface" || ownerOf(k.Section+"."+k.Name) != howto.None
 	})
 }
 
@@ -195,7 +196,7 @@ func (r *reader) readLink(f *File, number int, link entry) {
 			network, err := netip.ParsePrefix(text)
 			if ok && err != nil {
 				remedy := machine.NetworkRemedy(text, "Include the prefix length, for example 10.0.0.0/24.")
-				r.refuse(e.value, remedy, "invalid network %.80q: expected CIDR notation", text)
+				r.refuse(e.value, howto.Say(remedy), "invalid network %.80q: expected CIDR notation", text)
 			}
 			l.Network = network.Masked()
 		case slices.Contains(known, e.name):
@@ -226,8 +227,8 @@ func (r *reader) readDevice(device entry) *Device {
 	}
 	isMapping := len(entries) > 0 || device.value.ShortTag() == "!!map"
 	if isMapping && !slices.ContainsFunc(entries, func(e entry) bool { return e.name == "host" && !isLeftOut(e) }) {
-		remedy := howto.Join(howto.Step("Specify the arbiter, for example", "qdevice: {host: q1}"),
-			howto.Step("For a cluster without a quorum device, use", "qdevice: null"))
+		remedy := howto.Join(howto.Step("Specify the arbiter, for example", howto.Manual("qdevice: {host: q1}")),
+			howto.Step("For a cluster without a quorum device, use", howto.Manual("qdevice: null")))
 		r.refuse(device.key, remedy, "qdevice requires a host")
 	}
 	return d
@@ -245,7 +246,7 @@ func (r *reader) readChoice(e entry) string {
 	choices := deviceChoices(e.name)
 	text, ok := r.text(e)
 	if text = switchValue(text, choices); ok && !slices.Contains(choices, text) {
-		r.refuse(e.value, "Use "+problem.OrList(choices)+".", "invalid value %.80q for %s", text, e.name)
+		r.refuse(e.value, howto.Step("Use "+problem.OrList(choices)), "invalid value %.80q for %s", text, e.name)
 	}
 	return text
 }
@@ -256,27 +257,27 @@ var (
 )
 
 // ownerOf says why a path cannot be under conf, as a remedy. It returns "" if it can.
-func ownerOf(path string) string {
+func ownerOf(path string) howto.Remedy {
 	switch path = brackets.ReplaceAllString(path, ""); path {
 	case "totem.cluster_name":
-		return "Set the cluster name with the top-level cluster key instead."
+		return howto.Step("Set the cluster name with the top-level cluster key instead")
 	case "totem.config_version":
-		return "Remove this key; the version is incremented automatically with every change."
+		return howto.Step("Remove this key; the version is incremented automatically with every change")
 	case "totem", "quorum":
-		return "Specify individual keys instead of the whole section."
+		return howto.Step("Specify individual keys instead of the whole section")
 	case "nodelist", "nodelist.node", "nodelist.node.name", "nodelist.node.nodeid", "nodelist.node.quorum_votes":
-		return "Set node names, ids and votes in the nodes section instead."
+		return howto.Step("Set node names, ids and votes in the nodes section instead")
 	case "totem.interface.linknumber", "totem.interface.ringnumber", "logging.logger_subsys.subsys",
 		"logging.logging_daemon.name", "logging.logging_daemon.subsys":
-		return "Remove this key; the value in brackets already identifies the section."
+		return howto.Step("Remove this key; the value in brackets already identifies the section")
 	case "quorum.device", "quorum.device.model", "quorum.device.net", "quorum.device.net.host", "quorum.device.net.algorithm",
 		"quorum.device.net.tls":
-		return "Configure the quorum device in the qdevice section instead."
+		return howto.Step("Configure the quorum device in the qdevice section instead")
 	}
 	if ringAddress.MatchString(path) {
-		return howto.Step("Set link addresses in the nodes section instead, for example", "n1: {links: {0: 10.0.0.1}}")
+		return howto.Step("Set link addresses in the nodes section instead, for example", howto.Manual("n1: {links: {0: 10.0.0.1}}"))
 	}
-	return ""
+	return howto.None
 }
 
 // explainUnknownKey returns the message about a key that corosync does not have, and a hint if it may be misspelled.
@@ -289,26 +290,27 @@ func explainUnknownKey(path corosyncconf.KeyPath) (fault, hint string) {
 }
 
 // checkPath returns the path, or what is wrong with it and a remedy.
-func checkPath(text string) (path corosyncconf.KeyPath, fault, remedy string) {
+func checkPath(text string) (path corosyncconf.KeyPath, fault string, remedy howto.Remedy) {
 	const listed = "See corosync.conf(5) for the valid keys."
 	path, err := corosyncconf.ParsePath(text)
 	if err != nil {
-		return path, fmt.Sprintf("%.300s", err), listed
+		return path, fmt.Sprintf("%.300s", err), howto.Say(listed)
 	}
 	if _, isKnown := path.Key(); !isKnown && path.Name() != "" {
 		fault, remedy := explainUnknownKey(path)
-		return path, fmt.Sprintf("%.300s", fault), cmp.Or(remedy, listed)
+		return path, fmt.Sprintf("%.300s", fault), cmp.Or(howto.Say(remedy), howto.Say(listed))
 	}
-	if remedy := ownerOf(text); remedy != "" {
+	if remedy := ownerOf(text); remedy != howto.None {
 		return path, text + " is not allowed in the conf section", remedy
 	}
 	for _, section := range corosyncconf.Several() {
 		if text == section || strings.HasPrefix(text, section+".") {
 			example := section + "[...]" + text[len(section):]
-			return path, text + " is ambiguous: it can match multiple sections", "Select a section in brackets, as in " + example + "."
+			return path, text + " is ambiguous: it can match multiple sections",
+				howto.Step("Select a section in brackets, as in " + example)
 		}
 	}
-	return path, "", ""
+	return path, "", howto.None
 }
 
 // checkValue refuses a value that no release of corosync takes.
@@ -335,7 +337,7 @@ func (r *reader) readSetting(f *File, pathText string, e entry) {
 	s := Setting{Path: path, at: r.placeOf(e.key)}
 	switch {
 	case len(e.value.Content) > 0 && e.value.ShortTag() == "!!map":
-		r.refuse(e.key, fmt.Sprintf("Use the full dotted path, such as %.80s.%.80s.", e.name, e.value.Content[0].Value),
+		r.refuse(e.key, howto.Step(fmt.Sprintf("Use the full dotted path, such as %.80s.%.80s", e.name, e.value.Content[0].Value)),
 			"nested keys are not supported in the conf section")
 		return
 	case fault != "":
@@ -343,7 +345,7 @@ func (r *reader) readSetting(f *File, pathText string, e entry) {
 		return
 	case r.isRemoval(e):
 	case path.IsSecret():
-		r.refuse(e.key, "Remove this setting, and store the key in "+node.KeyPath+" instead.",
+		r.refuse(e.key, howto.Step("Remove this setting, and store the key in "+node.KeyPath+" instead"),
 			"%s is a secret and must not be stored in a cluster file", path)
 		return
 	default:
@@ -354,7 +356,7 @@ func (r *reader) readSetting(f *File, pathText string, e entry) {
 		key, _ := path.Key()
 		s.Value = switchValue(s.Value, switchValuesOf(key))
 		if err := checkValue(path, s.Value); err != nil {
-			r.refuse(e.value, "Correct the value, or use null to remove the setting.", "%.300s", err)
+			r.refuse(e.value, howto.Step("Correct the value, or use null to remove the setting"), "%.300s", err)
 		}
 	}
 	f.Conf = append(f.Conf, s)
@@ -373,7 +375,7 @@ func (r *reader) checkUniqueNodes(nodes []Node) {
 		}
 		for _, claim := range claims {
 			if other, isTaken := owners[claim]; isTaken && other.Name != n.Name {
-				r.refuseAt(n.at, "Use a unique name, id and address for each node.",
+				r.refuseAt(n.at, howto.Step("Use a unique name, id and address for each node"),
 					"node %.80s: %.100s is already used by %.80s on line %d", n.Name, claim, other.Name, other.at.line)
 			}
 			owners[claim] = n
@@ -386,15 +388,15 @@ func (r *reader) checkSettings(f *File) {
 	lines := map[corosyncconf.KeyPath]int{}
 	for _, s := range f.Conf {
 		if line, isRepeated := lines[s.Path]; isRepeated {
-			r.refuseAt(s.at, "Remove one of the two entries.", "%s is already set on line %d", s.Path, line)
+			r.refuseAt(s.at, howto.Step("Remove one of the two entries"), "%s is already set on line %d", s.Path, line)
 		}
 		lines[s.Path] = s.at.line
 		switch {
 		case s.Value == "":
 		case f.NoDevice && s.isOfDevice():
-			r.refuseAt(s.at, "Remove this setting.", "%s requires a quorum device, but qdevice is set to null", s.Path)
+			r.refuseAt(s.at, howto.Step("Remove this setting"), "%s requires a quorum device, but qdevice is set to null", s.Path)
 		case f.Device != nil && s.Path.String() == "quorum.two_node" && s.Value != "0":
-			r.refuseAt(s.at, "Remove this setting.", "quorum.two_node cannot be used with a quorum device")
+			r.refuseAt(s.at, howto.Step("Remove this setting"), "quorum.two_node cannot be used with a quorum device")
 		}
 	}
 }

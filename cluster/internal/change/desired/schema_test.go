@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -114,7 +115,7 @@ func settingSchema(k corosyncconf.Key) *schema {
 func confSchema() *schema {
 	s := mappingOf(map[string]*schema{"^x-": {}})
 	add := func(path string, value *schema) {
-		if ownerOf(strings.ReplaceAll(path, "*", "0")) != "" {
+		if ownerOf(strings.ReplaceAll(path, "*", "0")) != howto.None {
 			return
 		}
 		pattern := strings.ReplaceAll(regexp.QuoteMeta(path), `\*`, ".+")

@@ -41,8 +41,9 @@ type reader struct {
 }
 
 type mistake struct {
-	at              place
-	message, remedy string
+	at      place
+	message string
+	remedy  howto.Remedy
 }
 
 // entry is a key of a mapping with its value. Aliases are resolved.
@@ -53,11 +54,11 @@ type entry struct {
 
 func (r *reader) placeOf(n *yaml.Node) place { return place{r.name, max(1, n.Line), max(1, n.Column)} }
 
-func (r *reader) refuse(n *yaml.Node, remedy, format string, args ...any) {
+func (r *reader) refuse(n *yaml.Node, remedy howto.Remedy, format string, args ...any) {
 	r.refuseAt(r.placeOf(n), remedy, format, args...)
 }
 
-func (r *reader) refuseAt(at place, remedy, format string, args ...any) {
+func (r *reader) refuseAt(at place, remedy howto.Remedy, format string, args ...any) {
 	r.mistakes = append(r.mistakes, mistake{at, fmt.Sprintf(format, args...), remedy})
 }
 
@@ -67,7 +68,7 @@ func (r *reader) problems() problem.Problems {
 	var ps problem.Problems
 	all := slices.Compact(r.mistakes) // an alias repeats the mistakes of its anchor
 	for _, m := range all[:min(len(all), maxMistakes)] {
-		ps.Add(problem.CodeBadFile, "", m.remedy, "%s: %s", m.at, m.message)
+		ps.AddWith(problem.CodeBadFile, "", m.remedy, "%s: %s", m.at, m.message)
 	}
 	if len(all) > maxMistakes {
 		ps.Add(problem.CodeBadFile, "", "Fix the errors above first.",
@@ -88,14 +89,14 @@ var (
 func (r *reader) document(data []byte) *yaml.Node {
 	start := place{r.name, 1, 1}
 	if len(data) > maxSize {
-		r.refuseAt(start, "Check that you specified a cluster file.", "the file is too large (the limit is %d bytes)", maxSize)
+		r.refuseAt(start, howto.Step("Check that you specified a cluster file"), "the file is too large (the limit is %d bytes)", maxSize)
 		return nil
 	}
 	text, _ := corosyncconf.Decode(data)
 	// Comments may be in a code page of Windows, and DOS ends a file with Ctrl-Z.
 	text = bytes.TrimRight(bytes.ToValidUTF8(text, []byte(string(unicode.ReplacementChar))), "\x1a")
 	if corosyncSection.Match(text) {
-		remedy := howto.Step("Convert it to a cluster file", problem.ToolCommand("export", "--file", "corosync.conf"))
+		remedy := howto.Step("Convert it to a cluster file", howto.Tool("export", "--file", "corosync.conf"))
 		r.refuseAt(start, remedy, "expected a cluster file, but this is a corosync.conf file")
 		return nil
 	}
@@ -109,7 +110,7 @@ func (r *reader) document(data []byte) *yaml.Node {
 		var doc yaml.Node
 		switch err := decoder.Decode(&doc); {
 		case errors.Is(err, io.EOF) && root == nil:
-			remedy := howto.Step("To generate a cluster file from a running cluster, run", problem.ToolCommand("export"))
+			remedy := howto.Step("To generate a cluster file from a running cluster, run", howto.Tool("export"))
 			r.refuseAt(start, remedy, "the file is empty")
 			return nil
 		case errors.Is(err, io.EOF):
@@ -122,7 +123,7 @@ func (r *reader) document(data []byte) *yaml.Node {
 			return nil
 		case len(doc.Content) == 0 || isNull(doc.Content[0]):
 		case root != nil:
-			r.refuse(doc.Content[0], "Use a separate file for each cluster.", "the file contains more than one YAML document")
+			r.refuse(doc.Content[0], howto.Step("Use a separate file for each cluster"), "the file contains more than one YAML document")
 			return nil
 		default:
 			root = doc.Content[0]
@@ -138,14 +139,14 @@ func (r *reader) refuseSyntax(err error, text []byte) {
 			message += fmt.Sprintf(" (%s starting on line %d)", syntax.ContextMsg, from)
 		}
 	}
-	remedy := howto.Join("Check the indentation, brackets and quotes.",
-		`Values must be quoted if they contain ": ", end with ":", or begin with [, {, * or @.`)
+	remedy := howto.Join(howto.Step("Check the indentation, brackets and quotes"),
+		howto.Say(`Values must be quoted if they contain ": ", end with ":", or begin with [, {, * or @.`))
 	switch lines := bytes.Split(text, []byte("\n")); {
 	case at.line > len(lines):
 	case bytes.HasPrefix(bytes.TrimLeft(lines[at.line-1], " "), []byte("\t")):
-		remedy = "Use spaces instead of tabs for indentation."
+		remedy = howto.Step("Use spaces instead of tabs for indentation")
 	case bytes.HasPrefix(lines[at.line-1], []byte("%YAML")):
-		remedy = "Remove the %YAML line. Only YAML 1.1 and 1.2 are supported."
+		remedy = howto.Step("Remove the %YAML line. Only YAML 1.1 and 1.2 are supported")
 	}
 	r.refuseAt(at, remedy, "invalid YAML: %s", message)
 }
@@ -160,7 +161,9 @@ func resolve(n *yaml.Node) *yaml.Node {
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }
 
 // formatRemedy shows a line of YAML that has the right form.
-func formatRemedy(example string) string { return howto.Step("Use the following format", example) }
+func formatRemedy(example string) howto.Remedy {
+	return howto.Step("Use the following format", howto.Manual(example))
+}
 
 // mapping returns the entries of a mapping. null has none. example shows the right form.
 func (r *reader) mapping(e entry, example string) []entry {
@@ -209,10 +212,10 @@ func (r *reader) entriesOf(n *yaml.Node, depth int) []entry {
 		}
 		switch line, isRepeated := lines[key.Value]; {
 		case key.Kind != yaml.ScalarNode:
-			r.refuse(key, "Put a plain name before the colon. If the file is a template, render it first.",
+			r.refuse(key, howto.Step("Put a plain name before the colon. If the file is a template, render it first"),
 				"invalid key: expected a name, but found %s", kindOf(key))
 		case isRepeated:
-			r.refuse(key, "Remove one of the two entries.", "duplicate key %.80q (first defined on line %d)", key.Value, line)
+			r.refuse(key, howto.Step("Remove one of the two entries"), "duplicate key %.80q (first defined on line %d)", key.Value, line)
 		case key.Value == "<<" && key.Style == 0:
 			lines[key.Value], merged = key.Line, r.mergedEntries(value, depth+1)
 		default:
@@ -241,7 +244,7 @@ func (r *reader) mergedEntries(value *yaml.Node, depth int) []entry {
 		case source.Kind != yaml.MappingNode:
 			r.refuse(value, formatRemedy("<<: *name"), "the merge key << requires a mapping, not %s", kindOf(source))
 		case depth > maxMergeDepth:
-			r.refuse(value, "List the keys explicitly instead of merging them.",
+			r.refuse(value, howto.Step("List the keys explicitly instead of merging them"),
 				"merge keys (<<) are nested more than %d levels deep", maxMergeDepth)
 		default:
 			all = append(all, r.entriesOf(source, depth)...)
@@ -258,9 +261,9 @@ func (r *reader) countKey(in *yaml.Node, size int) bool {
 	r.keys, r.bytes = r.keys+1, r.bytes+size
 	switch {
 	case r.keys > maxKeys:
-		r.refuse(in, "Use fewer aliases.", "the file exceeds the limit of %d keys after expanding aliases", maxKeys)
+		r.refuse(in, howto.Step("Use fewer aliases"), "the file exceeds the limit of %d keys after expanding aliases", maxKeys)
 	case r.bytes > maxText:
-		r.refuse(in, "Use fewer aliases.", "the file exceeds the limit of %d bytes after expanding aliases", maxText)
+		r.refuse(in, howto.Step("Use fewer aliases"), "the file exceeds the limit of %d bytes after expanding aliases", maxText)
 	}
 	return !r.isTooLarge()
 }
@@ -271,16 +274,16 @@ func (r *reader) isTooLarge() bool { return r.keys > maxKeys || r.bytes > maxTex
 func (r *reader) text(e entry) (value string, ok bool) {
 	switch n := e.value; {
 	case n.Kind != yaml.ScalarNode:
-		r.refuse(n, "Specify a single value, and quote it if it begins with [ or {.",
+		r.refuse(n, howto.Step("Specify a single value, and quote it if it begins with [ or {"),
 			"%.80s must be a single value, not %s", e.name, kindOf(n))
 	case isNull(n) || n.Value == "":
-		r.refuse(e.key, "Specify a value, or omit the key.", "missing value for %.80s", e.name)
+		r.refuse(e.key, howto.Step("Specify a value, or omit the key"), "missing value for %.80s", e.name)
 	case n.Style&yaml.TaggedStyle != 0 && !slices.Contains([]string{"!!str", "!!int", "!!bool"}, n.ShortTag()):
-		r.refuse(n, "Specify the value directly, without a tag.", "unsupported YAML tag %.40q for %.80s", n.Tag, e.name)
+		r.refuse(n, howto.Step("Specify the value directly, without a tag"), "unsupported YAML tag %.40q for %.80s", n.Tag, e.name)
 	case placeholderFor(e.name).MatchString(n.Value):
 		r.mistakes = append(r.mistakes, unfilledTemplate(r.placeOf(n)))
 	case !isPlainText(n.Value):
-		r.refuse(n, "Put the value on a single line, and save the file as UTF-8.",
+		r.refuse(n, howto.Step("Put the value on a single line, and save the file as UTF-8"),
 			"the value of %.80s contains a control character, or leading or trailing whitespace", e.name)
 	default:
 		return n.Value, true
@@ -298,19 +301,20 @@ func isPlainText(text string) bool {
 // forgotten, or commented out, must not remove anything.
 func (r *reader) isRemoval(e entry) bool {
 	if isNull(e.value) && e.value.Value == "" {
-		r.refuse(e.key, "Specify a value, or use null to remove the setting from the cluster.", "missing value for %.80s", e.name)
+		r.refuse(e.key, howto.Step("Specify a value, or use null to remove the setting from the cluster"),
+			"missing value for %.80s", e.name)
 	}
 	return isNull(e.value)
 }
 
 func (r *reader) refuseUnknownKey(e entry, where string, known []string) {
-	remedy := "Valid keys are " + problem.AndList(known) + "."
+	remedy := howto.Step("Valid keys are " + problem.AndList(known))
 	if name, _, hasColon := strings.Cut(e.name, ":"); hasColon && slices.Contains(known, name) {
-		remedy = "Add a space after the colon."
+		remedy = howto.Step("Add a space after the colon")
 	} else if meant := text.ClosestWord(strings.ToLower(e.name), known); meant != "" {
-		remedy = "Did you mean " + meant + "?"
+		remedy = howto.Say("Did you mean " + meant + "?")
 	} else if strings.Contains(e.name, ".") {
-		remedy = howto.Join("Put corosync.conf settings in the conf section.", remedy)
+		remedy = howto.Join(howto.Step("Put corosync.conf settings in the conf section"), remedy)
 	}
 	r.refuse(e.key, remedy, "unknown key %.80q %s", e.name, where)
 }

@@ -123,7 +123,8 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 			continue
 		}
 		if n.Facts.PVE != nil {
-			ps.Add(problem.CodeLogin, n.Name, howto.Step("Run this command on the new machine instead", problem.ToolCommand("join")),
+			ps.AddWith(problem.CodeLogin, n.Name, howto.Step("Run this command on the new machine instead",
+				howto.ToolOn("", "join", "MEMBER")),
 				"invitations are not supported on Proxmox VE, because all members share the same authorized_keys file")
 			continue
 		}
@@ -132,7 +133,7 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 		case ctx.Err() != nil:
 			return Logins{}, context.Cause(ctx)
 		case err != nil:
-			ps.Add(problem.CodeLogin, n.Name, addInsteadRemedy(), "%v", err)
+			ps.AddWith(problem.CodeLogin, n.Name, addInsteadRemedy(), "%v", err)
 		case n.Asked && host.port == 0:
 			host = l
 		default:
@@ -145,15 +146,15 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 
 	keyType := commonKeyType(append([]login{host}, others...))
 	if len(ps) == 0 && keyType == "" {
-		ps.Add(problem.CodeLogin, "", addInsteadRemedy(),
+		ps.AddWith(problem.CodeLogin, "", addInsteadRemedy(),
 			"invitations require all members to accept the same SSH key type: Ed25519, ECDSA or RSA (check PubkeyAcceptedAlgorithms)")
 	}
 	return Logins{host, others, keyType}, ps.Err()
 }
 
 // addInsteadRemedy is the remedy if the members cannot host an invitation.
-func addInsteadRemedy() string {
-	return howto.Step("To add the new node without an invitation, run this command from your own machine", problem.ToolCommand("add"))
+func addInsteadRemedy() howto.Remedy {
+	return howto.Step("To add the new node without an invitation, run this command from your own machine", howto.Tool("add", "NODE"))
 }
 
 // Begin installs the invitation on the members, and returns the line to paste. p is the
@@ -245,7 +246,8 @@ func (i *Invitation) checkHost(ctx context.Context, host node.Node) error {
 	var ps problem.Problems
 	for _, n := range s.Nodes {
 		if !n.Reachable {
-			ps.Add(problem.CodeLogin, n.Name, howto.Join("Check the sshd and firewall configuration on the node.", addInsteadRemedy()),
+			ps.AddWith(problem.CodeLogin, n.Name,
+				howto.Join(howto.Step("Check the sshd and firewall configuration on the node"), addInsteadRemedy()),
 				"cannot log in to this node as root from %s", i.Host)
 		}
 	}

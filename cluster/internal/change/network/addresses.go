@@ -99,10 +99,10 @@ func (c *nodeChange) checkAddressUnused(a netip.Addr) error {
 	case err != nil || a != c.loginAddress():
 		return err
 	case c.view.Local:
-		return c.refuse("Run clusterctl on another machine, or log in through a different address.",
+		return c.refuse(howto.Step("Run clusterctl on another machine, or log in through a different address"),
 			"the change would remove the address %s, which your SSH session is using", a)
 	}
-	return c.refuse("Use -H to connect to the node through a different address.",
+	return c.refuse(howto.Step("Use -H to connect to the node through a different address"),
 		"the change would remove the address %s, which clusterctl uses to connect to the node", a)
 }
 
@@ -112,17 +112,18 @@ func (c *nodeChange) checkNoService(a netip.Addr) error {
 		if c.isLinkAddress(link, a) {
 			number := strconv.Itoa(link)
 			remedy := howto.Join(
-				howto.Step("Move the link to another network first", problem.ToolCommand("link", "set", number, "--network", "CIDR")),
-				howto.Step("Alternatively, remove the link", problem.ToolCommand("link", "remove", number)))
+				howto.Step("Move the link to another network first", howto.Tool("link", "set", number, "--network", "CIDR")),
+				howto.Or("Alternatively, remove the link", howto.Tool("link", "remove", number)))
 			return c.refuse(remedy, "the address %s is in use by corosync link %d", a, link)
 		}
 	}
 	if c.survey.Storage[a] {
-		return c.refuse("Move the storage traffic to another network first.", "the address %s is in use by storage connections", a)
+		return c.refuse(howto.Step("Move the storage traffic to another network first"),
+			"the address %s is in use by storage connections", a)
 	}
 	if network := c.survey.Migration; network.Contains(a) &&
 		!slices.ContainsFunc(c.gained, func(g deviceAddress) bool { return network.Contains(g.Addr()) }) {
-		command := problem.ToolCommand("pve", "migration", "set", "--network", "CIDR")
+		command := howto.Tool("pve", "migration", "set", "--network", "CIDR")
 		return c.refuse(howto.Step("Choose a different migration network first", command), "the address %s is used for migrations", a)
 	}
 	return nil

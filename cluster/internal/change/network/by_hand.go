@@ -31,8 +31,8 @@ func (n *renumberedNode) checkAddedByHand(ps *problem.Problems, accepted *risk.A
 		return
 	}
 	task := fmt.Sprintf("Permanently add %s, keeping the old address", problem.AndList(texts))
-	remedy := howto.Join(n.survey.Boot.HowTo(n.view, task, missing...), renumberAgain)
-	ps.Add(problem.CodeNetwork, n.Node, remedy, "clusterctl cannot add the new address: %s", n.asProblem(n.byHand).Message)
+	remedy := howto.Join(n.survey.Boot.HowTo(n.view, task, missing...), howto.Say(renumberAgain))
+	ps.AddWith(problem.CodeNetwork, n.Node, remedy, "clusterctl cannot add the new address: %s", n.asProblem(n.byHand).Message)
 }
 
 // warnOfOldAddresses says how to remove the old addresses of a node that clusterctl cannot edit.
@@ -49,7 +49,7 @@ func (n *renumberedNode) warnOfOldAddresses(ps *problem.Problems) {
 		changes, texts = append(changes, change), append(texts, fmt.Sprintf("%s will keep the old address %s", m.device, m.old))
 		task += m.describeGateway(" and change the default gateway to %s")
 	}
-	ps.Warn(problem.CodeLeftToDo, n.Node, n.survey.Boot.HowTo(n.atNewLogin(), task, changes...), "%s", problem.AndList(texts))
+	ps.WarnWith(problem.CodeLeftToDo, n.Node, n.survey.Boot.HowTo(n.atNewLogin(), task, changes...), "%s", problem.AndList(texts))
 }
 
 // atNewLogin returns the node as SSH reaches it afterwards. A session at the old address would hang when that is removed.
@@ -69,20 +69,20 @@ func (n *renumberedNode) atNewLogin() *view.Node {
 
 // howToAddByHand returns the remedy for a request that only gives an address to a device of NetworkManager or netplan.
 // For other requests it returns "".
-func (c *nodeChange) howToAddByHand(s Change, v *view.View) string {
+func (c *nodeChange) howToAddByHand(s Change, v *view.View) howto.Remedy {
 	plain := Change{Action: AddInterface, Name: s.Name, Nodes: s.Nodes, Network: s.Network, Addrs: s.Addrs, Confirm: s.Confirm}
 	if len(s.Ports)+len(s.Run) == 0 {
 		plain.Ports, plain.Run = s.Ports, s.Run
 	}
 	if !reflect.DeepEqual(s, plain) {
-		return ""
+		return howto.None
 	}
 	a, err := c.pickAddress(s, v, interfaces.NIC)
 	if err != nil || !a.IsValid() {
-		return ""
+		return howto.None
 	}
 	if c.hasAddress(a.Addr()) {
-		return fmt.Sprintf("This node already has the address %s. Use --node to select only the other nodes.", a.Addr())
+		return howto.Step(fmt.Sprintf("This node already has the address %s. Use --node to select only the other nodes", a.Addr()))
 	}
 	return c.survey.Boot.HowTo(c.view, fmt.Sprintf("If the address %s is not in use, add it manually", a.Addr()),
 		bootnet.Change{Device: s.Name, Add: a})

@@ -68,10 +68,12 @@ func checkConfirm(ps *problem.Problems, confirm time.Duration) {
 // Check returns the errors that the request has whatever the cluster is like.
 func (s Change) Check() error {
 	var ps problem.Problems
-	bad := func(remedy, format string, args ...any) { ps.Add(problem.CodeBadOption, "", remedy, format, args...) }
+	bad := func(remedy howto.Remedy, format string, args ...any) {
+		ps.AddWith(problem.CodeBadOption, "", remedy, format, args...)
+	}
 	for _, name := range s.interfaceNames() {
 		if err := interfaces.CheckName(name); err != nil {
-			remedy := ""
+			remedy := howto.None
 			if strings.Contains(name, ",") && slices.Contains(s.Ports, name) {
 				remedy = howto.Step("Repeat the flag for each port, as in --port " + strings.ReplaceAll(name, ",", " --port "))
 			}
@@ -79,32 +81,33 @@ func (s Change) Check() error {
 		}
 	}
 	if s.Network.IsValid() && len(s.Addrs) > 0 {
-		bad("Specify either a network or --address.", "the argument %s cannot be combined with --address", s.Network)
+		bad(howto.Step("Specify either a network or --address"), "the argument %s cannot be combined with --address", s.Network)
 	}
 	if s.Take != "" && (s.Network.IsValid() || len(s.Addrs) > 0 || s.Under != "") {
-		bad("Omit the address and --under. With --take, the new interface takes over the existing address.",
+		bad(howto.Step("Omit the address and --under. With --take, the new interface takes over the existing address"),
 			"--take %s cannot be combined with an address or with --under", s.Take)
 	}
 	if s.Action == RemoveInterface && s.Network.IsValid() && len(s.Ports) > 0 {
-		bad("Use only one of the two flags.", "--port and --address are mutually exclusive")
+		bad(howto.Step("Use only one of the two flags"), "--port and --address are mutually exclusive")
 	}
 	if s.Mode != "" && interfaces.BondMode(s.Mode) == "" {
 		remedy := "Use a Linux bonding mode, such as active-backup or 802.3ad (LACP)."
 		if strings.EqualFold(s.Mode, "lacp") {
 			remedy = "For LACP, use --mode 802.3ad."
 		}
-		bad(remedy, "--mode %s: unknown bonding mode", s.Mode)
+		bad(howto.Say(remedy), "--mode %s: unknown bonding mode", s.Mode)
 	}
 	if s.MTU != 0 && (s.MTU < 1280 || s.MTU > 65520) {
-		bad("Specify an MTU between 1280 and 65520.", "--mtu %d is out of range", s.MTU)
+		bad(howto.Step("Specify an MTU between 1280 and 65520"), "--mtu %d is out of range", s.MTU)
 	}
 	if s.STP != "" && s.STP != "on" && s.STP != "off" {
-		bad("Use --stp on or --stp off.", "--stp %s: invalid value", s.STP)
+		bad(howto.Step("Use --stp on or --stp off"), "--stp %s: invalid value", s.STP)
 	}
 	checkConfirm(&ps, s.Confirm)
 	for _, text := range s.Run {
 		if moment, command, _ := strings.Cut(text, " "); !interfaces.IsCommand(moment) || strings.TrimSpace(command) == "" {
-			bad("Specify a hook followed by a command, for example 'post-up ip route replace ...'.", "--run %q: invalid value", text)
+			bad(howto.Step("Specify a hook followed by a command, for example 'post-up ip route replace ...'"),
+				"--run %q: invalid value", text)
 		}
 	}
 	if s.Action == AddInterface {
@@ -183,7 +186,7 @@ func PlanChange(s Change, v *view.View, networks []Host) (*node.Plan, error) {
 		return nil, ps
 	}
 	t := task{command: "net " + string(s.Action), nodes: s.Nodes, confirm: s.Confirm, stage: s.Stage, force: s.Force}
-	t.byHand = func(c *nodeChange) string { return c.howToAddByHand(s, v) }
+	t.byHand = func(c *nodeChange) howto.Remedy { return c.howToAddByHand(s, v) }
 	return planNetworks(v, t, networks, func(c *nodeChange) error {
 		if c.Pending != nil && !s.Stage {
 			return c.refuseForPending()
@@ -251,7 +254,7 @@ type task struct {
 	stage   bool          // only write the new files to PendingPath
 	force   bool          // new errors in the files are only warnings
 
-	byHand func(*nodeChange) string // the remedy for a node with another network manager; may be nil
+	byHand func(*nodeChange) howto.Remedy // the remedy for a node with another network manager; may be nil
 }
 
 // chooseNetworks returns the nodes whose networks a command may change, as yet without a change.
@@ -266,7 +269,8 @@ func chooseNetworks(v *view.View, ps *problem.Problems, t task, networks []Host)
 		case n.IsRead() && i >= 0:
 			chosen = append(chosen, &nodeChange{Host: &networks[i], view: n})
 		case !v.StateOf(n).IsInPartition(): // else CheckReadyIgnoringAddresses has refused
-			ps.Add(problem.CodeUnreachable, n.Name, v.HowToReach(n, "Bring the node back online first, or select the other nodes with --node."),
+			ps.AddWith(problem.CodeUnreachable, n.Name, v.HowToReach(n,
+				howto.Step("Bring the node back online first, or select the other nodes with --node")),
 				"cannot change the network of an unreachable node")
 		}
 	}

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"maps"
@@ -19,7 +20,12 @@ import (
 type Finding struct {
 	interfaces.Finding
 	Node string
+
+	steps howto.Remedy
 }
+
+// HowTo returns the remedy as a value.
+func (f Finding) HowTo() howto.Remedy { return cmp.Or(f.steps, howto.Say(f.Remedy)).For(f.Node) }
 
 // Check finds what is wrong with the networks of the nodes: faults in each file, and
 // what only the machines show. A node that was not read, or that has another program for its
@@ -31,21 +37,22 @@ func Check(v *view.View, all []Host) []Finding {
 		n := &all[k]
 		if err := n.CheckSupported(); err != nil {
 			found = append(found,
-				n.finding(interfaces.CodeUnsupported, interfaces.Bad, "Check the node's network configuration manually.", "%v", err))
+				n.finding(interfaces.CodeUnsupported, interfaces.Bad, howto.Step("Check the node's network configuration manually"),
+					"%v", err))
 			continue
 		}
 		found = append(found, n.findSharedAddresses(owners)...)
 		if n.Pending != nil {
 			found = append(found, n.finding(interfaces.CodePending, interfaces.Warning,
 				howto.Join(applyPending(),
-					"Alternatively, revert them in the Proxmox VE GUI. Otherwise they will take effect at the next boot."),
+					howto.Or("Alternatively, revert them in the Proxmox VE GUI. Otherwise they will take effect at the next boot")),
 				"there are pending network changes in %s", PendingPath))
 		}
 		if n.File == nil {
 			continue
 		}
 		for _, f := range n.checkFile(n.File) {
-			found = append(found, Finding{f, n.Node})
+			found = append(found, Finding{Finding: f, Node: n.Node})
 		}
 		for _, i := range n.File.Read(n.Programs[0]).Interfaces() {
 			found = append(found, n.compareInterface(i)...)
@@ -55,7 +62,7 @@ func Check(v *view.View, all []Host) []Finding {
 		found = append(found, Finding{
 			interfaces.Finding{
 				Code: interfaces.Code(p.Code), Severity: interfaces.Severity(p.Severity), Message: p.Message, Remedy: p.Remedy,
-			}, p.Node,
+			}, p.Node, p.HowTo(),
 		})
 	}
 	return found
@@ -135,8 +142,9 @@ func (n *Host) isInnerDevice(d Device) bool {
 	return d.Name == "lo" || master != nil && master.Kind == "vrf"
 }
 
-func (n *Host) finding(code interfaces.Code, severity interfaces.Severity, remedy, format string, args ...any) Finding {
-	return Finding{interfaces.Finding{Code: code, Severity: severity, Message: fmt.Sprintf(format, args...), Remedy: remedy}, n.Node}
+func (n *Host) finding(code interfaces.Code, severity interfaces.Severity, remedy howto.Remedy, format string, args ...any) Finding {
+	found := interfaces.Finding{Code: code, Severity: severity, Message: fmt.Sprintf(format, args...), Remedy: remedy.InText()}
+	return Finding{found, n.Node, remedy}
 }
 
 // findSharedAddresses finds addresses of the node that another node has. owners has the
@@ -145,7 +153,8 @@ func (n *Host) findSharedAddresses(owners map[netip.Addr]string) []Finding {
 	var found []Finding
 	for d, p := range n.outerAddresses() {
 		if other := owners[p.Addr()]; other != "" && other != n.Node {
-			found = append(found, n.finding(interfaces.CodeAddressTwice, interfaces.Bad, "Assign a different address to one of the nodes.",
+			found = append(found, n.finding(interfaces.CodeAddressTwice, interfaces.Bad,
+				howto.Step("Assign a different address to one of the nodes"),
 				"%s: the address %s is also in use on node %s", d.Name, p.Addr(), other))
 		}
 		owners[p.Addr()] = n.Node
@@ -164,11 +173,11 @@ func (n *Host) compareInterface(i interfaces.Interface) []Finding {
 		switch port := n.FindDevice(name); {
 		case port == nil:
 			found = append(found, n.finding(interfaces.CodePortMissing, interfaces.Bad,
-				"Correct the port name. It may have changed after a hardware or kernel upgrade.", "%s: port %s does not exist",
+				howto.Step("Correct the port name. It may have changed after a hardware or kernel upgrade"), "%s: port %s does not exist",
 				i.Name, name))
 		case device != nil && device.Kind == "bond" && port.Master != device.Name:
 			found = append(found, n.finding(interfaces.Code(problem.CodeBondDegraded), interfaces.Warning,
-				"Check the node's kernel log for messages about the port.",
+				howto.Step("Check the node's kernel log for messages about the port"),
 				"bond %s is running without port %s", i.Name, name))
 		}
 	}
@@ -177,7 +186,7 @@ func (n *Host) compareInterface(i interfaces.Interface) []Finding {
 		isIt := func(has netip.Prefix) bool { return has == p || has.Addr() == p.Addr() && i.Value("pointopoint") != "" }
 		if isInUse && (device == nil || !slices.ContainsFunc(device.Addresses, isIt)) {
 			found = append(found, n.finding(interfaces.CodeNotActive, interfaces.Warning,
-				howto.Step("On the node, reload the network configuration and check for errors", "ifreload -a"),
+				howto.Step("On the node, reload the network configuration and check for errors", howto.Shell("ifreload -a")),
 				"%s: the address %s is configured but not active", i.Name, p))
 		}
 	}

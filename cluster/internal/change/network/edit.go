@@ -94,7 +94,7 @@ func (c *nodeChange) edits(s Change, v *view.View) ([]interfaces.Edit, error) {
 		}
 	}
 	if s.NAT != "" && !address.Addr().Is4() {
-		return nil, c.refuse("Specify an IPv4 address, such as 10.10.10.1/24.",
+		return nil, c.refuse(howto.Step("Specify an IPv4 address, such as 10.10.10.1/24"),
 			"NAT through %s requires an IPv4 network for the guests", s.NAT)
 	}
 	s.Ports = c.portNames(s.Ports)
@@ -273,7 +273,7 @@ func (c *nodeChange) checkFree(name string, kind interfaces.Kind, old *interface
 	case kind != interfaces.NIC:
 		return nil
 	case device == nil:
-		return c.refuse("To create an interface, use a name such as vmbr0 for a bridge, bond0 for a bond, or eno1.5 for a VLAN.",
+		return c.refuse(howto.Step("To create an interface, use a name such as vmbr0 for a bridge, bond0 for a bond, or eno1.5 for a VLAN"),
 			"NIC %s does not exist", name)
 	case len(device.Addresses) > 0 || device.Master != "":
 		return fmt.Errorf("%s is already in use", name)
@@ -479,7 +479,7 @@ func (c *nodeChange) pickAddress(s Change, v *view.View, kind interfaces.Kind) (
 			isInner = old == nil || len(old.Ports) == 0
 		}
 		if !isInner && len(s.Nodes) != 1 {
-			return netip.Prefix{}, c.refuse(fmt.Sprintf("Specify a network instead, such as %s.", s.Network.Masked()),
+			return netip.Prefix{}, c.refuse(howto.Step(fmt.Sprintf("Specify a network instead, such as %s", s.Network.Masked())),
 				"%s is a host address, so all nodes would get the same address", s.Network)
 		}
 		return s.Network, nil
@@ -497,7 +497,7 @@ func (c *nodeChange) hostIn(network netip.Prefix, other string) (netip.Prefix, e
 	const remedy = "Specify the address of each node with --address."
 	from, err := netip.ParseAddr(other)
 	if err != nil || from.BitLen() != network.Addr().BitLen() {
-		return netip.Prefix{}, c.refuse(remedy, "cannot derive an address in %s from the link 0 address %q", network, other)
+		return netip.Prefix{}, c.refuse(howto.Say(remedy), "cannot derive an address in %s from the link 0 address %q", network, other)
 	}
 	bytes, host := network.Addr().AsSlice(), from.AsSlice()
 	last := slices.Clone(bytes) // the broadcast address
@@ -507,7 +507,7 @@ func (c *nodeChange) hostIn(network netip.Prefix, other string) (netip.Prefix, e
 	}
 	a, _ := netip.AddrFromSlice(bytes)
 	if a == network.Addr() || slices.Equal(bytes, last) {
-		return netip.Prefix{}, c.refuse(remedy, "the host part of the link 0 address does not fit into %s", network)
+		return netip.Prefix{}, c.refuse(howto.Say(remedy), "the host part of the link 0 address does not fit into %s", network)
 	}
 	return netip.PrefixFrom(a, network.Bits()), nil
 }

@@ -55,7 +55,7 @@ func (c *nodeChange) makeFile(change func(*nodeChange) error) error {
 		return err
 	}
 	if c.File == nil {
-		return c.refuse("Create the file and add the node's current network configuration.", "%s does not exist", InterfacesPath)
+		return c.refuse(howto.Step("Create the file and add the node's current network configuration"), "%s does not exist", InterfacesPath)
 	}
 	if c.file == nil {
 		c.file = c.File.Clone()
@@ -64,8 +64,8 @@ func (c *nodeChange) makeFile(change func(*nodeChange) error) error {
 }
 
 // refuse returns an error with a remedy that may contain commands.
-func (c *nodeChange) refuse(remedy, format string, args ...any) error {
-	return (&problem.NodeError{Node: c.Node, Code: problem.CodeNetwork, Err: fmt.Errorf(format, args...)}).Advise(remedy)
+func (c *nodeChange) refuse(remedy howto.Remedy, format string, args ...any) error {
+	return (&problem.NodeError{Node: c.Node, Code: problem.CodeNetwork, Err: fmt.Errorf(format, args...)}).With(remedy)
 }
 
 // asProblem returns why the node's network cannot be changed.
@@ -79,17 +79,17 @@ func (c *nodeChange) asProblem(err error) problem.Problem {
 
 // refuseEdit refuses a change that the admin has to write into the file.
 func (c *nodeChange) refuseEdit(format string, args ...any) error {
-	command := problem.ToolCommand("net", "apply", "FILE", "--node", c.Node)
+	command := howto.Tool("net", "apply", "FILE", "--node", c.Node)
 	return c.refuse(howto.Step("Edit a copy of the interfaces file manually, then apply it", command), format, args...)
 }
 
 func (c *nodeChange) refuseForPending() error {
-	remedy := howto.Join(applyPending(), "Alternatively, delete that file to discard them.")
+	remedy := howto.Join(applyPending(), howto.Or("Alternatively, delete that file to discard them"))
 	return c.refuse(remedy, "there are pending network changes in %s", PendingPath)
 }
 
-func applyPending() string {
-	return howto.Step("Apply the pending changes", problem.ToolCommand("net", "apply"))
+func applyPending() howto.Remedy {
+	return howto.Step("Apply the pending changes", howto.Tool("net", "apply"))
 }
 
 // enablesForwarding matches the commands that --routed adds. They interrupt nothing. Any other

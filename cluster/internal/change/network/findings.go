@@ -62,7 +62,7 @@ func (c *nodeChange) checkFaults(t task, mayForce bool) problem.Problems {
 		case f.Severity != interfaces.Bad || t.force:
 			ps.Warn(problem.CodeInterfaces, c.Node, f.Remedy, "%s", f.Message)
 		case mayForce:
-			ps.Add(problem.CodeNetwork, c.Node, howto.Join(f.Remedy, forceAdvice), "%s", f.Message)
+			ps.AddWith(problem.CodeNetwork, c.Node, howto.Join(howto.Say(f.Remedy), forceAdvice), "%s", f.Message)
 		default:
 			ps.Add(problem.CodeNetwork, c.Node, f.Remedy, "%s", f.Message)
 		}
@@ -71,7 +71,7 @@ func (c *nodeChange) checkFaults(t task, mayForce bool) problem.Problems {
 }
 
 // forceAdvice ends the remedy of each refusal that --force overrides.
-const forceAdvice = "If you are sure that the configuration works, use --force to apply it anyway."
+var forceAdvice = howto.OrIf("If you are sure that the configuration works, use --force to apply it anyway")
 
 // checkLinkPorts refuses a new port that a link of corosync needs for something else. The file has
 // a finding for that too, but --force overrides findings.
@@ -88,8 +88,8 @@ func (c *nodeChange) checkLinkPorts() error {
 			}
 			for link := range view.MaxLink + 1 {
 				if c.carriesLink(port, link) && c.hasOtherUse(is, port, name, link) {
-					remedy := howto.Join("Use a different port.",
-						"Alternatively, use --take to move the address to the new interface, or --under to replace the ports of a bridge.")
+					remedy := howto.Join(howto.Step("Use a different port"),
+						howto.Or("Alternatively, use --take to move the address to the new interface, or --under to replace the ports of a bridge"))
 					return c.refuse(remedy,
 						"corosync link %d uses %s and would fail if that interface became a port of %s", link, port, name)
 				}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -22,7 +23,7 @@ func (c *nodeChange) checkIfupdown() error {
 	for _, name := range slices.Concat(c.changed, c.touched) {
 		isPort := !slices.Contains(c.changed, name) // it is in use, and becomes one
 		if isPort || c.isNeeded(was, name) {
-			return c.refuse("Install ifupdown2 on the node.", "ifupdown cannot change %s while it is in use", name)
+			return c.refuse(howto.Step("Install ifupdown2 on the node"), "ifupdown cannot change %s while it is in use", name)
 		}
 		i := is.Interface(name)
 		if i == nil {
@@ -33,7 +34,7 @@ func (c *nodeChange) checkIfupdown() error {
 			hook, program string
 		}{{interfaces.Bridge, "bridge", "bridge-utils"}, {interfaces.Bond, "ifenslave", "ifenslave"}} {
 			if i.Kind == needs.kind && !slices.Contains(c.Hooks, needs.hook) {
-				return c.refuse("Install "+needs.program+" on the node.",
+				return c.refuse(howto.Step("Install "+needs.program+" on the node"),
 					"ifupdown requires the %s package to set up %s %s", needs.program, i.Kind, name)
 			}
 		}

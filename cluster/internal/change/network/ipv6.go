@@ -111,13 +111,13 @@ func (c *nodeChange) editIPv6(off bool) (string, error) {
 	text += "net.ipv6.conf.all.disable_ipv6 = " + value + "\nnet.ipv6.conf.default.disable_ipv6 = " + value + "\n" // start_sysctl reads these
 	switch {
 	case now.IsMissing && !off:
-		return "", c.refuse("Remove ipv6.disable=1 from the kernel command line and reboot the node.",
+		return "", c.refuse(howto.Step("Remove ipv6.disable=1 from the kernel command line and reboot the node"),
 			"IPv6 is not available in the running kernel")
 	case now.IsMissing, !off && !now.IsOff && !now.HasFile:
 		return now.File, nil
 	case text == now.File && now.IsOff != off:
 		remedy := howto.Step("Find out what is overriding the disable_ipv6 setting, then reapply the file on the node",
-			"sysctl -p "+IPv6Path)
+			howto.Shell("sysctl -p "+IPv6Path))
 		return "", c.refuse(remedy, "%s already contains this setting, but it has been overridden at runtime", IPv6Path)
 	case off && text != now.File:
 		return text, c.checkIPv6Unused()
@@ -131,13 +131,13 @@ func (c *nodeChange) checkIPv6NotConfigured(ps *problem.Problems, force bool) {
 	if c.survey.WithSources == nil {
 		return
 	}
-	remedy := "Remove the IPv6 address first. With IPv6 disabled, it cannot be assigned at the next boot."
+	remedy := howto.Step("Remove the IPv6 address first. With IPv6 disabled, it cannot be assigned at the next boot")
 	if !force {
 		remedy = howto.Join(remedy, forceAdvice)
 	}
 	for _, i := range c.survey.WithSources.Interfaces() {
 		if i.IsDynamic(true) || slices.ContainsFunc(i.Addresses, func(p netip.Prefix) bool { return p.Addr().Is6() }) {
-			ps.Report(force, problem.New(problem.Error, problem.CodeNetwork, c.Node, remedy, "%s has an IPv6 address in %s", i.Name,
+			ps.Report(force, problem.NewWith(problem.Error, problem.CodeNetwork, c.Node, remedy, "%s has an IPv6 address in %s", i.Name,
 				InterfacesPath))
 		}
 	}
@@ -153,7 +153,7 @@ func (c *nodeChange) checkIPv6Unused() error {
 		}
 	}
 	if len(c.IPv6.Peers) > 0 {
-		return c.refuse(howto.Step("Switch these connections to IPv4 first. To list them, run this on the node", "ss -6 -tp"),
+		return c.refuse(howto.Step("Switch these connections to IPv4 first. To list them, run this on the node", howto.Shell("ss -6 -tp")),
 			"the node has open IPv6 connections to %s", text.ShortList(c.IPv6.Peers))
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -64,11 +65,11 @@ func (c *nodeChange) checkKnownKinds() error {
 	was := c.read(c.File)
 	for _, name := range slices.Concat(c.changed, c.touched) {
 		if old := was.Interface(name); old != nil && old.Value("ovs-type") != "" { // Linux may have no device for it
-			return c.refuse("Change the interface manually.", "%s uses Open vSwitch, which clusterctl does not support", name)
+			return c.refuse(howto.Step("Change the interface manually"), "%s uses Open vSwitch, which clusterctl does not support", name)
 		}
 		for _, d := range c.devicesOn(name) {
 			if kind := map[string]string{"openvswitch": "Open vSwitch", "wireguard": "WireGuard", "ipoib": "InfiniBand"}[d.Kind]; kind != "" {
-				return c.refuse("Change the interface manually.", "%s uses %s, which clusterctl does not support", name, kind)
+				return c.refuse(howto.Step("Change the interface manually"), "%s uses %s, which clusterctl does not support", name, kind)
 			}
 		}
 	}
@@ -83,7 +84,7 @@ func (c *nodeChange) checkNotSourced(names []string) error {
 	main := c.File.Read(interfaces.Ifupdown2)
 	for _, name := range names {
 		if all, own := c.survey.WithSources.Interface(name), main.Interface(name); all != nil && (own == nil || len(all.Methods) > len(own.Methods)) {
-			return c.refuse("Move the interface's configuration into "+InterfacesPath+" first.",
+			return c.refuse(howto.Step("Move the interface's configuration into "+InterfacesPath+" first"),
 				"cannot edit %s because it is configured in a sourced file", name)
 		}
 	}
@@ -104,7 +105,7 @@ func (c *nodeChange) checkNICs() error {
 			missing = append(missing, i.Name)
 		}
 		if len(missing) > 0 {
-			return c.refuse("If the NIC will be renamed at the next boot, reboot the node instead.",
+			return c.refuse(howto.If("If the NIC will be renamed at the next boot, reboot the node instead"),
 				"NIC %s does not exist", missing[0])
 		}
 	}
@@ -134,7 +135,7 @@ func (c *nodeChange) checkRunsAsWritten() error {
 			continue
 		}
 		if difference := c.findDrift(i); difference != "" {
-			return c.refuse("Update the file to match the running configuration first, because a rollback reapplies that file.",
+			return c.refuse(howto.Step("Update the file to match the running configuration first, because a rollback reapplies that file"),
 				"the current state of %s does not match %s: %s", i.Name, InterfacesPath, difference)
 		}
 	}
@@ -171,7 +172,7 @@ func (c *nodeChange) checkTrialShowsAll() error {
 	for _, name := range c.changed {
 		i := is.Interface(name)
 		if i != nil && !i.Auto && (len(globalAddresses(i)) > 0 || i.IsDynamic(false) || i.IsDynamic(true)) {
-			return c.refuse(fmt.Sprintf("Add %q above the iface line.", "auto "+name),
+			return c.refuse(howto.Step(fmt.Sprintf("Add %q above the iface line", "auto "+name)),
 				"cannot test the change because %s has no auto line", name)
 		}
 	}
@@ -180,7 +181,7 @@ func (c *nodeChange) checkTrialShowsAll() error {
 	}
 	for _, source := range was.Sources {
 		if !slices.ContainsFunc(is.Sources, func(o interfaces.Option) bool { return o.Value == source.Value }) {
-			return c.refuse("Keep the source line in the new file.",
+			return c.refuse(howto.Step("Keep the source line in the new file"),
 				"the new file no longer includes %s, which may define interfaces that are in use", source.Value)
 		}
 	}
@@ -197,7 +198,7 @@ func (c *nodeChange) checkGuestVLANs() error {
 	for _, i := range slices.Concat(was.Interfaces(), is.Interfaces()) { // a return reloads the old file
 		old := was.Interface(i.Name)
 		if old != nil && old.Value("bridge-vlan-aware") == "yes" && i.Value("bridge-ports-condone-regex") == "" && len(c.guestsOn(i.Name)) > 0 {
-			return c.refuse(`Add the line "bridge-ports-condone-regex ^(tap|veth|vnet|fwpr)" to the bridge's stanza.`,
+			return c.refuse(howto.Say(`Add the line "bridge-ports-condone-regex ^(tap|veth|vnet|fwpr)" to the bridge's stanza.`),
 				"reloading the network would remove the guests on %s from their VLANs", i.Name)
 		}
 	}
@@ -214,7 +215,7 @@ func (c *nodeChange) checkOtherAddresses() error {
 		}
 		for _, a := range c.lostAddresses(d) {
 			if a.Is4() && !givesAddress(was, a) {
-				return c.refuse("Move the address to another node first, or remove it.",
+				return c.refuse(howto.Step("Move the address to another node first, or remove it"),
 					"%s would lose the address %s, which is not in the interfaces file and may belong to a service", name, a)
 			}
 		}

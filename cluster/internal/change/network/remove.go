@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
 	"clusterctl/internal/howto"
 )
@@ -70,7 +69,7 @@ func (c *nodeChange) replacePort(file *reading, name string, others []string) er
 		}
 		return c.applyEdits(master.Name, append(edits, edit)...)
 	}
-	return c.refuse("Omit --port.", "cannot replace %s because it is not a bridge or bond port", name)
+	return c.refuse(howto.Step("Omit --port"), "cannot replace %s because it is not a bridge or bond port", name)
 }
 
 // isBuiltOn reports whether an interface needs another one: as a port, or for a VLAN.
@@ -80,8 +79,8 @@ func isBuiltOn(i interfaces.Interface, name string) bool {
 }
 
 // adviseFreeing says how to remove an interface that user is built on. old is nil if it has no stanza.
-func (c *nodeChange) adviseFreeing(name string, old *interfaces.Interface, user interfaces.Interface) string {
-	command := func(words ...string) string { return problem.ToolCommand(append(words, "--node", c.Node)...) }
+func (c *nodeChange) adviseFreeing(name string, old *interfaces.Interface, user interfaces.Interface) howto.Remedy {
+	command := func(words ...string) howto.Command { return howto.Tool(append(words, "--node", c.Node)...) }
 	removeUser := howto.Step("Remove "+user.Name+" first", command("net", "remove", user.Name))
 	switch {
 	case !slices.Contains(user.Ports, name):
@@ -89,7 +88,7 @@ func (c *nodeChange) adviseFreeing(name string, old *interfaces.Interface, user 
 	case old != nil && old.Kind == interfaces.Bond && len(old.Ports) > 0:
 		return howto.Join(
 			howto.Step("Replace the bond with one of its NICs", command("net", "remove", name, "--port", old.Ports[0])),
-			howto.Step("Alternatively, remove "+user.Name+" first", command("net", "remove", user.Name)))
+			howto.Or("Alternatively, remove "+user.Name+" first", command("net", "remove", user.Name)))
 	case len(user.Ports) == 1:
 		return removeUser
 	}

@@ -132,21 +132,22 @@ func dependentOf(l search.Line) string {
 	return search.File{l}.Dependent()
 }
 
-func fileRemedy(l search.Line, f finding) string {
+func fileRemedy(l search.Line, f finding) howto.Remedy {
 	switch {
 	case listenAddress.MatchString(l.Text):
 		return sshdRemedy()
 	case len(f.changes) == 0:
 		return howto.Join(
 			howto.Step("First add an equivalent entry for "+shortList(f.missing)+", and reload the service that reads the file"),
-			"After renumbering, remove the old entry.")
+			howto.Step("After renumbering, remove the old entry"))
 	case len(l.Resources) > 0:
 		return whileStopped(l.Resources[0], howto.Step("In the file, change "+shortList(f.changes)))
 	case l.Use() == search.ForStorage:
 		return howto.Join(howto.Step("First unmount or disconnect the storage, and change "+shortList(f.changes)),
-			"After renumbering, reconnect the storage.")
+			howto.Step("After renumbering, reconnect the storage"))
 	}
-	return howto.Join(howto.Step("First edit the file and change "+shortList(f.changes)), "After renumbering, apply the edited file.")
+	return howto.Join(howto.Step("First edit the file and change "+shortList(f.changes)),
+		howto.Step("After renumbering, apply the edited file"))
 }
 
 // withoutRewritten leaves out the lines that the plan replaces.

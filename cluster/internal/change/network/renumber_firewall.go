@@ -26,8 +26,9 @@ func (r *renumbering) checkFirewall() {
 	}
 	missing = lists.SortedSet(missing)
 	commands := r.Uses[closed[0]].firewall.AllowCommands(missing)
-	remedy := howto.Join(howto.Step("First allow these addresses by running this on any one node", strings.Join(commands, " && ")),
-		"Also check that no firewall rule drops their traffic.")
+	remedy := howto.Join(howto.Step("First allow these addresses by running this on any one node",
+		howto.OnAny(strings.Join(commands, " && "))),
+		howto.Step("Also check that no firewall rule drops their traffic"))
 	r.accepted.Refuse(&r.ps, problem.CodeLockout, "", "", remedy,
 		"the Proxmox VE firewall on %s would lock out %s during or after the change", problem.NamesOrCount(closed), shortList(missing))
 }

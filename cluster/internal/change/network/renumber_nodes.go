@@ -60,9 +60,10 @@ func findRenumberedNodes(v *view.View, ps *problem.Problems, rules []addressRule
 		}
 	}
 	for _, rule := range unmatched {
-		remedy := howto.Join(howto.Step("Check the current addresses", problem.ToolCommand("net", "list")),
-			howto.Step("If the addresses have already changed, update the corosync links instead", problem.ToolCommand("link", "set")))
-		ps.Add(problem.CodeAddress, "", remedy, "no reachable node has a static address that matches %s", rule)
+		remedy := howto.Join(howto.Step("Check the current addresses", howto.Tool("net", "list")),
+			howto.OrIf("If the addresses have already changed, update the corosync links instead",
+				howto.Tool("link", "set", "N", "CIDR")))
+		ps.AddWith(problem.CodeAddress, "", remedy, "no reachable node has a static address that matches %s", rule)
 	}
 	return slices.Concat(local, seeds, others)
 }
@@ -76,9 +77,10 @@ func (n *renumberedNode) checkUnread(v *view.View, ps *problem.Problems, rules [
 	for _, ring := range slices.Sorted(maps.Values(n.view.Conf.Addrs)) {
 		a, _ := view.ResolveOn(v.ReachedFacts()[0], ring)
 		if isMatched(rules, a) {
-			remedy := howto.Join("Bring the node back online first.",
-				howto.Step("Alternatively, remove it from the cluster", problem.ToolCommand("delnode", "--offline", n.Node)))
-			ps.Add(problem.CodeUnreachable, n.Node, v.HowToReach(n.view, remedy), "the node is unreachable and would keep its old address %s", a)
+			remedy := howto.Join(howto.Step("Bring the node back online first"),
+				howto.Or("Alternatively, remove it from the cluster", howto.Tool("delnode", "--offline", n.Node)))
+			ps.AddWith(problem.CodeUnreachable, n.Node, v.HowToReach(n.view, remedy),
+				"the node is unreachable and would keep its old address %s", a)
 			return
 		}
 	}
@@ -146,9 +148,10 @@ func chooseGateways(ps *problem.Problems, nodes []*renumberedNode, given netip.A
 		}
 	}
 	if given.IsValid() && !isUsed && ps.Err() == nil {
-		remedy := howto.Join("Omit --gateway.",
-			howto.Step("To add a gateway to an interface that has none, use this command instead", problem.ToolCommand("net", "set")))
-		ps.Add(problem.CodeNetwork, "", remedy,
+		remedy := howto.Join(howto.Step("Omit --gateway"),
+			howto.Or("To add a gateway to an interface that has none, use this command instead",
+				howto.Tool("net", "set", "INTERFACE", "--gateway", given.String(), "--node", "NODE")))
+		ps.AddWith(problem.CodeNetwork, "", remedy,
 			"cannot use --gateway %s: the renumbered interfaces have no matching default gateway to replace", given)
 	}
 }
@@ -180,9 +183,9 @@ func (r *renumbering) checkParked() {
 		for _, ring := range slices.Sorted(maps.Values(parked.Addrs)) {
 			a, _ := view.ResolveOn(r.v.ReachedFacts()[0], ring)
 			if isMatched(r.rules, a) {
-				remedy := howto.Join("Change the address manually before the node rejoins the cluster.",
-					howto.Step("Alternatively, start the node before you renumber", problem.ToolCommand("start", parked.Label())))
-				r.ps.Warn(problem.CodeParked, parked.Label(), remedy, "the node is parked and will keep its old address %s", a)
+				remedy := howto.Join(howto.Step("Change the address manually before the node rejoins the cluster"),
+					howto.Or("Alternatively, start the node before you renumber", howto.Tool("start", parked.Label())))
+				r.ps.WarnWith(problem.CodeParked, parked.Label(), remedy, "the node is parked and will keep its old address %s", a)
 			}
 			for _, n := range r.nodes {
 				if slices.ContainsFunc(n.moves, func(m addressMove) bool { return m.new.Addr() == a }) {
@@ -282,15 +285,15 @@ func (n *renumberedNode) checkMove(m addressMove) error {
 	case n.Pending != nil:
 		return n.refuseForPending()
 	case n.hasAddress(m.new.Addr()):
-		return n.refuse("Choose an unused address, or remove this address from the node first.",
+		return n.refuse(howto.Step("Choose an unused address, or remove this address from the node first"),
 			"the node already has the address %s", m.new.Addr())
 	case n.view.Local && old == n.loginAddress():
-		return n.refuse("Run clusterctl on another machine or from the console.",
+		return n.refuse(howto.Step("Run clusterctl on another machine or from the console"),
 			"the change would remove the address %s, which your SSH session is using", old)
 	}
 	for _, p := range n.FindDevice(m.device).Addresses {
 		if old.Is4() && p != m.old && p.Masked() == m.old.Masked() && p.Masked() == m.new.Masked() {
-			return n.refuse("Move the additional address to another node first.",
+			return n.refuse(howto.Step("Move the additional address to another node first"),
 				"%s also has the address %s, which would become its primary address once %s is removed", m.device, p.Addr(), old)
 		}
 	}

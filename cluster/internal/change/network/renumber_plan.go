@@ -256,10 +256,10 @@ func (r *renumbering) planMigration(withBoth *view.View) []node.Step {
 // planMigrationTo refuses unless all nodes follow the one that leaves the migration network.
 func (r *renumbering) planMigrationTo(withBoth *view.View, leaving string, from, to netip.Prefix) []node.Step {
 	if _, wrong := pve.MigrationAddrs(withBoth, to.String()); wrong.Err() != nil {
-		remedy := howto.Join("Renumber all nodes at the same time.",
-			howto.Step("Alternatively, choose a different migration network first",
-				problem.ToolCommand("pve", "migration", "set", "--network", "CIDR")))
-		r.ps.Add(problem.CodeMigration, "", remedy,
+		remedy := howto.Join(howto.Step("Renumber all nodes at the same time"),
+			howto.Or("Alternatively, choose a different migration network first",
+				howto.Tool("pve", "migration", "set", "--network", "CIDR")))
+		r.ps.AddWith(problem.CodeMigration, "", remedy,
 			"%s would have no address in the migration network %s", leaving, from)
 		return nil
 	}

@@ -70,22 +70,23 @@ func (r *renumbering) pingsNewNetwork(s crm.Setting) bool {
 }
 
 // settingRemedy never shows the value, which may have a password.
-func settingRemedy(s crm.Setting, f finding) string {
+func settingRemedy(s crm.Setting, f finding) howto.Remedy {
 	command := setParameter(s.Resource, s.Name, "VALUE")
 	switch {
 	case isPingList(s):
-		return howto.Join(howto.Step("First add a ping target in the new network, such as the router. Run this on any node", command),
-			"After renumbering, remove the old target.")
+		return howto.Join(howto.Step("First add a ping target in the new network, such as the router. Run this on any node",
+			howto.OnAny(command)),
+			howto.Step("After renumbering, remove the old target"))
 	case s.Resource.Class == "stonith":
-		return howto.Join("First give the fence device an address that the nodes can reach both before and after renumbering.",
-			howto.Step("Then set that address in the resource by running this on any node", command))
+		return howto.Join(howto.Step("First give the fence device an address that the nodes can reach both before and after renumbering"),
+			howto.Step("Then set that address in the resource by running this on any node", howto.OnAny(command)))
 	case s.Name == "clientspec":
 		return howto.Join(howto.Step("First add a second resource that exports the directory to "+shortList(f.missing)),
-			"After renumbering, remove the old resource.")
+			howto.Step("After renumbering, remove the old resource"))
 	case len(f.changes) == 0:
-		return whileStopped(s.Resource, howto.Step("Change the parameter to use "+shortList(f.missing), command))
+		return whileStopped(s.Resource, howto.Step("Change the parameter to use "+shortList(f.missing), howto.OnAny(command)))
 	}
-	return whileStopped(s.Resource, howto.Step("In the parameter, change "+shortList(f.changes), command))
+	return whileStopped(s.Resource, howto.Step("In the parameter, change "+shortList(f.changes), howto.OnAny(command)))
 }
 
 func setParameter(d crm.Definition, name, value string) string {
@@ -95,13 +96,13 @@ func setParameter(d crm.Definition, name, value string) string {
 const renumberAgain = "Then run clusterctl renumber again."
 
 // whileStopped returns the remedy for a resource that cannot have the old and the new addresses at once.
-func whileStopped(d crm.Definition, change string) string {
+func whileStopped(d crm.Definition, change howto.Remedy) howto.Remedy {
 	role := ssh.Quote("crm_resource", "--resource", d.Top, "--meta", "--set-parameter", "target-role", "--parameter-value")
 	return howto.Join(
-		howto.Step("First stop the resource by running this on any node", role+" Stopped && crm_resource --wait"),
+		howto.Step("First stop the resource by running this on any node", howto.OnAny(role+" Stopped && crm_resource --wait")),
 		change,
-		renumberAgain,
-		howto.Step("Finally, start the resource", role+" Started"))
+		howto.Say(renumberAgain),
+		howto.Step("Finally, start the resource", howto.OnAny(role+" Started")))
 }
 
 func isFloatingAddress(s crm.Setting) bool {
@@ -137,19 +138,19 @@ func (r *renumbering) checkFloatingAddress(s crm.Setting) {
 		change += " && " + setParameter(s.Resource, "cidr_netmask", fmt.Sprint(move.new.Bits()))
 	}
 	nodes := problem.NamesOrCount(leaving)
-	remedy := whileStopped(s.Resource, howto.Step("Move the floating address and its clients to the new network", change))
+	remedy := whileStopped(s.Resource, howto.Step("Move the floating address and its clients to the new network", howto.OnAny(change)))
 	moveLater := howto.Step("After renumbering, move the floating address and its clients to the new network. Run this on any node",
-		change)
+		howto.OnAny(change))
 	if s.Resource.Type == "IPaddr2" && a.Is4() && len(slices.Compact(devices)) == 1 {
 		if len(pins) == 0 {
-			r.ps.Warn(problem.CodeLeftToDo, "", moveLater, "resource %s has the floating address %s, but %s will leave the network %s",
+			r.ps.WarnWith(problem.CodeLeftToDo, "", moveLater, "resource %s has the floating address %s, but %s will leave the network %s",
 				s.Resource.ID, a, nodes, move.old.Masked())
 			return
 		}
 		remedy = howto.Join(
 			howto.Step("First pin the address to its interface, which restarts the resource. Run this on any node",
-				strings.Join(pins, " && ")+" && crm_resource --wait"),
-			renumberAgain,
+				howto.OnAny(strings.Join(pins, " && ")+" && crm_resource --wait")),
+			howto.Say(renumberAgain),
 			moveLater)
 	}
 	r.refuse(s.Resource.ID, "", remedy, "resource %s could no longer start on %s because its floating address %s is in the old network %s",

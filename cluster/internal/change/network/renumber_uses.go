@@ -15,7 +15,7 @@ import (
 )
 
 // refuse refuses an address that something depends on, unless the admin has accepted that subject.
-func (r *renumbering) refuse(subject, name, remedy, format string, args ...any) {
+func (r *renumbering) refuse(subject, name string, remedy howto.Remedy, format string, args ...any) {
 	r.accepted.Refuse(&r.ps, problem.CodeAddressInUse, subject, name, remedy, format, args...)
 }
 
@@ -58,8 +58,8 @@ func (s socket) storageKind() string {
 
 // checkStorage refuses to cut a node off its storage, or off the clients of its own. DRBD's handlers may even fence the peer.
 func (r *renumbering) checkStorage(name string) {
-	remedy := howto.Join("First stop everything that uses this storage, and unmount or disconnect it.",
-		"After renumbering, reconnect the storage using the new addresses.")
+	remedy := howto.Join(howto.Step("First stop everything that uses this storage, and unmount or disconnect it"),
+		howto.Step("After renumbering, reconnect the storage using the new addresses"))
 	isNamed := map[netip.Addr]bool{}
 	for _, s := range r.Uses[name].connections {
 		kind, peer := s.storageKind(), s.peer.Addr()
@@ -119,9 +119,9 @@ func (r *renumbering) checkCeph(n *renumberedNode, old netip.Addr) {
 	}
 }
 
-func sshdRemedy() string {
-	return howto.Join("First remove ListenAddress from the sshd configuration and restart sshd.",
-		"After renumbering, set ListenAddress to the new address.")
+func sshdRemedy() howto.Remedy {
+	return howto.Join(howto.Step("First remove ListenAddress from the sshd configuration and restart sshd"),
+		howto.Step("After renumbering, set ListenAddress to the new address"))
 }
 
 // checkListeners refuses to take the address from sshd, the kernel or a resource if they are bound to it. It warns of others.
@@ -144,11 +144,11 @@ func (r *renumbering) checkListeners(n *renumberedNode, m addressMove) {
 			r.refuse(s.program, n.Node, sshdRemedy(), "sshd is listening on %s and would not be reachable at %s", s.local, m.new.Addr())
 		case s.program == "":
 			r.refuse(s.local.String(), n.Node,
-				"First take down the iSCSI target or DRBD resource. After renumbering, configure it with the new address.",
+				howto.Step("First take down the iSCSI target or DRBD resource. After renumbering, configure it with the new address"),
 				"a kernel service, such as an iSCSI target or DRBD, is listening on %s", s.local)
 		case r.isManaged(s.service):
 			r.refuse(s.program, n.Node,
-				"First configure the service to listen on all addresses, or stop its resource until the node is renumbered.",
+				howto.Step("First configure the service to listen on all addresses, or stop its resource until the node is renumbered"),
 				"%s (managed by Pacemaker) is listening on %s and would not be reachable at %s", s.program, s.local, m.new.Addr())
 		default:
 			others = append(others, s.program)
@@ -190,19 +190,19 @@ func (r *renumbering) checkRoutes(name string) {
 	}
 }
 
-func (r *renumbering) routeRemedy(name, destination, keyword string) string {
+func (r *renumbering) routeRemedy(name, destination, keyword string) howto.Remedy {
 	network, _ := netip.ParsePrefix(destination)
 	leadsHere := func(n Host) bool {
 		return n.Node == name && (destination == "default" || destination == n.Client.String() || network.Contains(n.Client))
 	}
 	switch {
 	case keyword == "src":
-		return "First use ip route replace to remove src from the route. After renumbering, set src to the new address."
+		return howto.Step("First use ip route replace to remove src from the route. After renumbering, set src to the new address")
 	case slices.ContainsFunc(r.Networks, leadsHere):
-		return howto.Join("Your SSH session may depend on this route, so first log in through a different path.",
-			"Then remove the route, and add it back with the new addresses after renumbering.")
+		return howto.Join(howto.Step("Your SSH session may depend on this route, so first log in through a different path"),
+			howto.Step("Then remove the route, and add it back with the new addresses after renumbering"))
 	}
-	return "First remove the route with ip route del. After renumbering, add it back with the new addresses."
+	return howto.Step("First remove the route with ip route del. After renumbering, add it back with the new addresses")
 }
 
 func (r *renumbering) replacesGateway(name string, a netip.Addr) bool {

@@ -152,9 +152,9 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 		case !view.IsActive(c.view) || !slices.ContainsFunc(conf.Links(), c.isLinkInterrupted):
 			continue
 		case conf.Totem.Transport != "knet":
-			remedy := howto.Join(howto.Step("Stop the cluster services on the node first", problem.ToolCommand("stop", c.Node)),
+			remedy := howto.Join(howto.Step("Stop the cluster services on the node first", howto.Tool("stop", c.Node)),
 				howto.Step("Then repeat the change with --node "+c.Node+", and start the services again"))
-			ps.Add(problem.CodeNetwork, c.Node, remedy,
+			ps.AddWith(problem.CodeNetwork, c.Node, remedy,
 				"corosync uses this interface, and the %s transport cannot recover if an interface goes down", conf.Totem.Transport)
 			continue
 		case len(c.linksThatStay(links)) > 0:

@@ -103,7 +103,7 @@ func (a *adding) beginPlan(s AddSpec, notes problem.Problems, rollouts int) {
 
 	for _, link := range view.MonitoredLinks(a.v.EffectiveConfig()) {
 		if len(a.roll.members) > 1 && !slices.Contains(a.roll.linksAfter, link) {
-			a.plan.Notes.Warn(problem.CodeLinkDown, "", howto.Step("Check where the link is down", problem.ToolCommand("status")),
+			a.plan.Notes.WarnWith(problem.CodeLinkDown, "", howto.Step("Check where the link is down", howto.Tool("status")),
 				"link %d is down between some members, so clusterctl will not wait for it to come up", link)
 		}
 	}

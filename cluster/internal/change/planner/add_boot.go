@@ -45,10 +45,10 @@ func warnOfDisabledDevice(notes *problem.Problems, nodes []string) {
 		return
 	}
 	remedy := howto.Join(
-		howto.Step("After a reboot, start both services", problem.ToolCommand(append([]string{"start"}, nodes...)...)),
-		howto.Step("Alternatively, enable both services at boot", problem.ToolCommand(append([]string{"enable"}, nodes...)...)),
+		howto.Step("After a reboot, start both services", howto.Tool(append([]string{"start"}, nodes...)...)),
+		howto.Or("Alternatively, enable both services at boot", howto.Tool(append([]string{"enable"}, nodes...)...)),
 	)
-	notes.Warn(problem.CodeDevice, "", remedy,
+	notes.WarnWith(problem.CodeDevice, "", remedy,
 		"corosync and corosync-qdevice are not enabled at boot on %s, and both must be running for the quorum device to vote",
 		problem.AndList(nodes))
 }

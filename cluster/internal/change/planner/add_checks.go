@@ -151,30 +151,30 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 	name := v.Conf.Config().Totem.ClusterName
 	switch {
 	case !v.HasOwnFile(f):
-		ps.Add(problem.CodeExists, f.Node,
-			howto.Step("Set a unique host name by running this command on the new machine", "hostnamectl set-hostname NAME"),
+		ps.AddWith(problem.CodeExists, f.Node,
+			howto.Step("Set a unique host name by running this command on the new machine", howto.Shell("hostnamectl set-hostname NAME")),
 			"another machine with this name is already a running member of cluster %s (node id %d)", name, n.ID)
 	case f.PVE != nil && !f.PVE.Mounted:
-		ps.Add(problem.CodePmxcfs, f.Node,
+		ps.AddWith(problem.CodePmxcfs, f.Node,
 			howto.Join(
-				howto.Step("If an earlier join was interrupted, stop HA on the node and start pmxcfs in local mode before you try again",
-					"systemctl stop pve-ha-lrm pve-ha-crm", "pmxcfs -l"),
-				howto.Step("Otherwise, diagnose the problem", problem.ToolCommand("doctor")),
+				howto.If("If an earlier join was interrupted, stop HA on the node and start pmxcfs in local mode before you try again",
+					howto.Shell("systemctl stop pve-ha-lrm pve-ha-crm"), howto.Shell("pmxcfs -l")),
+				howto.Or("Otherwise, diagnose the problem", howto.Tool("doctor")),
 			),
 			"already in the nodelist of cluster %s, but pmxcfs is not running", name)
 	case v.CountsMember(n.ID) || f.Runtime != nil:
-		ps.Add(problem.CodeExists, f.Node,
+		ps.AddWith(problem.CodeExists, f.Node,
 			howto.Join(
 				howToSeeStatus(),
-				"Use --if-missing to accept an existing member that matches the request.",
-				howto.Step("To add another machine to this node's cluster, run this command on that machine", problem.ToolCommand("join", f.Node)),
+				howto.Step("Use --if-missing to accept an existing member that matches the request"),
+				howto.Step("To add another machine to this node's cluster, run this command on that machine", howto.Tool("join", f.Node)),
 			),
 			"already a member of cluster %s (node id %d)", name, n.ID)
 	default:
-		ps.Add(problem.CodeExists, f.Node,
+		ps.AddWith(problem.CodeExists, f.Node,
 			howto.Join(
-				howto.Step("If the node's configuration is out of date, synchronize it", v.SyncCommand()),
-				howto.Step("Start the node", problem.ToolCommand("start", f.Node)),
+				howto.If("If the node's configuration is out of date, synchronize it", v.SyncCommand()),
+				howto.Step("Start the node", howto.Tool("start", f.Node)),
 			),
 			"already part of cluster %s (node id %d), but corosync is not running", name, n.ID)
 	}

@@ -38,27 +38,27 @@ func (a *adding) countAffordable(nodes []corosyncconf.Node) (int, error) {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeQuorum, nodes[0].Name, a.howToAfford(nodes[0]),
+	ps.AddWith(problem.CodeQuorum, nodes[0].Name, a.howToAfford(nodes[0]),
 		"giving this node %s now would make the cluster lose quorum briefly", problem.CountOf(nodes[0].Votes, "vote"))
 	return 0, ps
 }
 
 // howToAfford returns the remedy for a node whose votes would cost quorum.
-func (a *adding) howToAfford(n corosyncconf.Node) string {
+func (a *adding) howToAfford(n corosyncconf.Node) howto.Remedy {
 	away := a.v.NodesWithout(a.roll.members)
 	if len(away) == 0 {
-		return "Give the node fewer votes."
+		return howto.Step("Give the node fewer votes")
 	}
 
 	remedy := a.v.HowToBringBack(away...)
 
 	canJoinWithoutVote := !view.NeedsEqualVotes(a.v.Conf.Config()) && !a.join.IsUnparking && !a.isReturning(n)
 	if canJoinWithoutVote {
-		giveVotes := problem.ToolCommand("conf", "set", "nodelist.node["+n.Name+"].quorum_votes", strconv.Itoa(n.Votes))
+		giveVotes := howto.Tool("conf", "set", "nodelist.node["+n.Name+"].quorum_votes", strconv.Itoa(n.Votes))
 		remedy = howto.Join(remedy,
-			fmt.Sprintf("Alternatively, add the node without a vote by specifying %s,votes=0. The join command uses --votes 0 instead.",
-				n.Name),
-			howto.Step("In that case, set the node's votes once the offline nodes are back", giveVotes))
+			howto.Or(fmt.Sprintf("Alternatively, add the node without a vote by specifying %s,votes=0. The join command uses --votes 0 instead",
+				n.Name)),
+			howto.If("In that case, set the node's votes once the offline nodes are back", giveVotes))
 	}
 	return howto.Join(remedy, howToRemoveDead(a.v, away...))
 }

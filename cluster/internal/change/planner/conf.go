@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -220,9 +219,9 @@ func (r *rollout) prepareLinks(changes []corosyncconf.Change, wanted *corosyncco
 	connecting := lists.Filter(r.linksAfter, func(link int) bool { return slices.Contains(untouched, link) })
 	if len(lost) > 0 && len(connecting) == 0 && len(r.members) > 1 {
 		var ps problem.Problems
-		ps.Add(problem.CodeLinkDown, "",
-			howto.Join("Repair the other links first.",
-				howto.Step("Alternatively, add a new link", problem.ToolCommand("link", "add", "N", "CIDR"))),
+		ps.AddWith(problem.CodeLinkDown, "",
+			howto.Join(howto.Step("Repair the other links first"),
+				howto.Or("Alternatively, add a new link", howto.Tool("link", "add", "N", "CIDR"))),
 			"cannot remove %s: no other link currently connects all members", andLinks(lost))
 		return ps
 	}
@@ -352,7 +351,9 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 		checkDeviceChange(ps, c)
 		switch e := c.Effect; {
 		case c.Node:
-			ps.Add(problem.CodeDifferent, "", fmt.Sprintf("Use %s or %s instead.", problem.ToolCommand("add"), problem.ToolCommand("delnode")),
+			ps.AddWith(problem.CodeDifferent, "",
+				howto.Join(howto.If("To add a node, run", howto.Tool("add", "NODE")),
+					howto.OrIf("To remove one, run", howto.Tool("delnode", "NODE"))),
 				"%s: nodes cannot be added or removed by editing corosync.conf", c.Words)
 		case c.Ignored && !s.Force && s.Edit != nil:
 			remedy := "Omit this setting, or use --force to apply it anyway."

@@ -42,11 +42,11 @@ func (s CreateSpec) Names() []string {
 func (s CreateSpec) Check() problem.Problems {
 	var ps problem.Problems
 	if !machine.IsClusterName(s.Name) {
-		remedy := "Use up to 63 letters, digits, '-', '_' and '.', starting with a letter or digit."
+		remedy := howto.Step("Use up to 63 letters, digits, '-', '_' and '.', starting with a letter or digit")
 		if machine.IsAddress(s.Name) {
-			remedy = howto.Join("Specify the cluster name before the nodes.", remedy)
+			remedy = howto.Join(howto.Step("Specify the cluster name before the nodes"), remedy)
 		}
-		ps.Add(problem.CodeBadName, "", remedy, "invalid cluster name %q", s.Name)
+		ps.AddWith(problem.CodeBadName, "", remedy, "invalid cluster name %q", s.Name)
 	}
 
 	s.checkChoices(&ps)
@@ -267,15 +267,15 @@ func (s CreateSpec) checkFree(ps *problem.Problems, f *node.Facts) {
 	hasSameName := own != "" && own == s.Name
 	if hasSameName && (live > 0 || !s.Force) {
 		remedy := howto.Join(
-			"Use --if-missing to accept an existing cluster that matches the request.",
-			"Otherwise, remove the node from that cluster first.")
+			howto.Step("Use --if-missing to accept an existing cluster that matches the request"),
+			howto.Or("Otherwise, remove the node from that cluster first"))
 		if live == 0 {
 			remedy = howto.Join(
-				"Choose a different name.",
-				"Use --if-missing to accept an existing cluster that matches the request.",
-				"Use --force to replace a stopped cluster (its files are renamed to .bak).")
+				howto.Step("Choose a different name"),
+				howto.Or("Use --if-missing to accept an existing cluster that matches the request"),
+				howto.Or("Use --force to replace a stopped cluster (its files are renamed to .bak)"))
 		}
-		ps.Add(problem.CodeExists, f.Node, remedy, "cluster %s already exists (configured in %s)", own, node.ConfPath)
+		ps.AddWith(problem.CodeExists, f.Node, remedy, "cluster %s already exists (configured in %s)", own, node.ConfPath)
 		return
 	}
 	checkUnused(ps, f, "", s.Force, s.isEncrypted())
@@ -317,8 +317,9 @@ func checkUnused(ps *problem.Problems, f *node.Facts, ours string, force, keyed 
 		ps.Add(problem.CodeOtherCluster, f.Node, "Use --force to replace the old files (they are renamed to .bak).",
 			"the node already has %s for cluster %s, but is not in the cluster's nodelist", node.ConfPath, own)
 	default:
-		ps.Add(problem.CodeOtherCluster, f.Node,
-			howto.Join("Remove the node from that cluster first.", "Alternatively, use --force to replace its files (they are renamed to .bak)."),
+		ps.AddWith(problem.CodeOtherCluster, f.Node,
+			howto.Join(howto.Step("Remove the node from that cluster first"),
+				howto.Or("Alternatively, use --force to replace its files (they are renamed to .bak)")),
 			"%s belongs to another cluster (%s)", node.ConfPath, own)
 	}
 

@@ -90,8 +90,9 @@ func csync2HostsToRemove(
 
 		switch {
 		case !isGone || isStaying:
-			ps.Add(problem.CodeCsync2, n.Name,
-				howto.Join(remedy, "If the host is not a removed node, add it back after the authkey has been rotated."),
+			ps.AddWith(problem.CodeCsync2, n.Name,
+				howto.Join(howto.Say(remedy),
+					howto.If("If the host is not a removed node, add it back after the authkey has been rotated")),
 				"csync2 synchronizes cluster files with %q, which may be a removed node", h.Name)
 		case !n.Facts.Csync2.CanRemove(h):
 			ps.Add(problem.CodeCsync2, n.Name, remedy,
@@ -124,8 +125,8 @@ func (d *deleting) leaveCsync2() error {
 
 	if d.key.changesNow {
 		d.key.changesNow = false
-		d.plan.Notes.Warn(problem.CodeKeyOwed, "",
-			howto.Step("Fix the csync2 host list, then rotate the authkey", problem.ToolCommand("key", "rotate")),
+		d.plan.Notes.WarnWith(problem.CodeKeyOwed, "",
+			howto.Step("Fix the csync2 host list, then rotate the authkey", howto.Tool("key", "rotate")),
 			"the authkey will not be rotated, because csync2 could copy the new key to a removed node")
 	}
 	return nil

@@ -21,8 +21,8 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 	var leaving []*view.Node
 	for _, name := range s.Nodes {
 		if len(pve.FormerNodes(v, []string{name})) > 0 {
-			remedy := howto.Step("To delete the node's leftover data from the cluster, run", problem.ToolCommand("delnode", "--purge", name))
-			ps.Add(problem.CodeNoSuchNode, name, remedy, "no such node (already removed from the cluster)")
+			remedy := howto.Step("To delete the node's leftover data from the cluster, run", howto.Tool("delnode", "--purge", name))
+			ps.AddWith(problem.CodeNoSuchNode, name, remedy, "no such node (already removed from the cluster)")
 			continue
 		}
 
@@ -59,22 +59,22 @@ func hasWrongOfflineFlag(s DeleteSpec, v *view.View) bool {
 }
 
 // howToRemoveCleanly is the remedy for --offline with a reachable node. The other leaving nodes may need the flag.
-func howToRemoveCleanly(leaving []*view.Node) string {
+func howToRemoveCleanly(leaving []*view.Node) howto.Remedy {
 	reached := view.NamesOf(lists.Filter(leaving, (*view.Node).IsRead))
 	dead := lists.Without(view.NamesOf(leaving), reached)
 	if len(dead) == 0 {
-		return "Omit --offline."
+		return howto.Step("Omit --offline")
 	}
 	return howto.Step("Remove the unreachable nodes first, and then the others",
-		problem.ToolCommand(append([]string{"delnode", "--offline"}, dead...)...),
-		problem.ToolCommand(append([]string{"delnode"}, reached...)...))
+		howto.Tool(append([]string{"delnode", "--offline"}, dead...)...),
+		howto.Tool(append([]string{"delnode"}, reached...)...))
 }
 
 // checkOfflineFlag checks that --offline is given if, and only if, the leaving node is dead.
 func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving []*view.Node, offline bool) {
 	if n.IsRead() {
 		if offline {
-			ps.Add(problem.CodeOnline, n.Name, howToRemoveCleanly(leaving),
+			ps.AddWith(problem.CodeOnline, n.Name, howToRemoveCleanly(leaving),
 				"the node is reachable, so it can be stopped and removed cleanly")
 		}
 		return
@@ -93,12 +93,12 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving 
 			ps.Warn(problem.CodeOnline, n.Name, "Power off the node.", "the node is up, and corosync may still be running on it")
 			return
 		}
-		p.SetRemedy(howto.Join(p.Advice(), "If you cannot fix this, power off the node and then remove it."))
+		p.SetHowTo(howto.Join(p.HowTo(), howto.OrIf("If you cannot fix this, power off the node and then remove it")))
 	case view.Stopped, view.Unreachable:
 		if offline {
 			return
 		}
-		p.SetRemedy(howToBringBack(v, n.Name))
+		p.SetHowTo(howToBringBack(v, n.Name))
 	}
 	*ps = append(*ps, p)
 }
@@ -109,8 +109,9 @@ func checkSomeNodeStays(v *view.View, ps *problem.Problems, leaving []*view.Node
 
 	switch {
 	case len(leaving) == len(v.Names()):
-		destroy := problem.ToolCommand("destroy", v.Conf.Config().Totem.ClusterName)
-		ps.Add(problem.CodeLast, "", howto.Step("To destroy the whole cluster, run", destroy), "cannot remove the last node of a cluster")
+		destroy := howto.Tool("destroy", v.Conf.Config().Totem.ClusterName)
+		ps.AddWith(problem.CodeLast, "", howto.Step("To destroy the whole cluster, run", destroy),
+			"cannot remove the last node of a cluster")
 	case !slices.ContainsFunc(v.Nodes, staysAndAnswers):
 		ps.Add(problem.CodeLast, "", "Restore access to at least one of the remaining nodes first.",
 			"none of the remaining nodes is reachable")
@@ -143,12 +144,12 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 	for _, p := range found {
 		switch {
 		case p.Code == problem.CodeNotQuorate && forceHelps:
-			p.SetRemedy(howto.Join(p.Advice(), "Use --force to continue without quorum."))
+			p.SetHowTo(howto.Join(p.HowTo(), howto.Or("Use --force to continue without quorum")))
 		case p.Code == problem.CodePartition && areAllLeaving(parts[1:], leaving):
-			p.SetRemedy(howto.Join(
-				"Restore the network connection between the partitions.",
-				howto.Step("Alternatively, stop corosync on the nodes that are leaving",
-					problem.ToolCommand(append([]string{"stop"}, view.NamesOf(leaving)...)...)),
+			p.SetHowTo(howto.Join(
+				howto.Step("Restore the network connection between the partitions"),
+				howto.Or("Alternatively, stop corosync on the nodes that are leaving",
+					howto.Tool(append([]string{"stop"}, view.NamesOf(leaving)...)...)),
 			))
 		}
 		*ps = append(*ps, p)
@@ -184,14 +185,14 @@ func canLeaveWithoutPmxcfs(f *node.Facts) bool {
 func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 	for _, n := range leaving {
 		if n.Facts == nil {
-			remedy := fmt.Sprintf("Delete %s and %s on the node before reconnecting it to this network.", node.ConfPath, node.KeyPath)
+			remedy := howto.Step(fmt.Sprintf("Delete %s and %s on the node before reconnecting it to this network", node.ConfPath, node.KeyPath))
 			if commands := pve.HowToLeaveByHand(v); commands != "" {
 				remedy = howto.Join(
-					howto.Step("Before reconnecting the node to this network, run these commands on it", commands),
-					"Before the node's next boot, remove any guests that now belong to other nodes from its /etc/pve/local directory.",
+					howto.Step("Before reconnecting the node to this network, run these commands on it", howto.Shell(commands)),
+					howto.Step("Before the node's next boot, remove any guests that now belong to other nodes from its /etc/pve/local directory"),
 				)
 			}
-			ps.Warn(problem.CodeOffline, n.Name, remedy,
+			ps.WarnWith(problem.CodeOffline, n.Name, remedy,
 				"the node will be removed from the nodelist without being stopped, and must not come back online with its old cluster files")
 			pacemaker.WarnOfUncleanRemoval(ps, v, n)
 		}
@@ -246,7 +247,8 @@ func stayingMembers(v *view.View, leaving []*view.Node) []*view.Node {
 // refuseUnreachableMember refuses to treat a node as dead while the other nodes see it as a member. They need a few seconds to
 // notice a failure. otherwise is the remedy for a node that really is running.
 func refuseUnreachableMember(ps *problem.Problems, name, otherwise string) {
-	ps.Add(problem.CodeLiveMember, name,
-		howto.Join("If the node has only just gone down, wait until the other nodes have noticed, and try again.", otherwise),
+	ps.AddWith(problem.CodeLiveMember, name,
+		howto.Join(howto.If("If the node has only just gone down, wait until the other nodes have noticed, and try again"),
+			howto.Say(otherwise).AsAlternative("")),
 		"the node is unreachable, but may still be running: the other nodes see it as a member")
 }

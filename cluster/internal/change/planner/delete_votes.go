@@ -157,11 +157,11 @@ func (d *deleting) refuseFirstToLeave(n *view.Node) error {
 func (d *deleting) refuseBesideTieBreaker(name string) error {
 	remedy := howToStopFirst(name)
 	if d.canForceQuorum() {
-		remedy = howto.Join(remedy, "Alternatively, use --force to accept a brief loss of quorum.")
+		remedy = howto.Join(remedy, howto.Or("Alternatively, use --force to accept a brief loss of quorum"))
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeQuorum, name, remedy,
+	ps.AddWith(problem.CodeQuorum, name, remedy,
 		"with auto_tie_breaker enabled, removing this node's vote would make the remaining node lose quorum briefly")
 	return ps
 }
@@ -186,22 +186,23 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 	members := newRollout(d.v, &node.Plan{}, 0).members
 	away := lists.Without(d.v.NodesWithout(members), leaving)
 
-	remedy := "Remove fewer nodes at a time."
+	remedy := howto.Step("Remove fewer nodes at a time")
 	if len(leaving) == 1 {
-		remedy = fmt.Sprintf("Move some votes from %s to the other nodes first.", leaving[0])
+		remedy = howto.Step(fmt.Sprintf("Move some votes from %s to the other nodes first", leaving[0]))
 	}
 	if len(away) > 0 {
 		remedy = howToBringBack(d.v, away...)
 	}
 	if configured := d.roll.plannedTally().Expected; d.tallyWithout().Expected > configured {
-		remedy = howto.Step("The expected votes have been raised. Reset them first", problem.ToolCommand("expected", fmt.Sprint(configured)))
+		remedy = howto.Step("The expected votes have been raised. Reset them first", howto.Tool("expected", fmt.Sprint(configured)))
 	}
 	if d.canForceQuorum() {
-		remedy = howto.Join(remedy, "Use --force to continue anyway; the cluster may then have no quorum until more nodes are online.")
+		remedy = howto.Join(remedy,
+			howto.Or("Use --force to continue anyway; the cluster may then have no quorum until more nodes are online"))
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeQuorum, "", remedy,
+	ps.AddWith(problem.CodeQuorum, "", remedy,
 		"the cluster would lose quorum without %s (%d of %d votes left, %d required)",
 		problem.AndList(leaving), votes, expected, needed)
 	return ps

@@ -59,8 +59,8 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	}
 
 	for _, n := range view.ParkedIn(v.Conf) {
-		ps.Warn(problem.CodeParked, n.Label(),
-			howto.Step("To remove the node's cluster configuration too, separate it first", problem.ToolCommand("separate", n.Label())),
+		ps.WarnWith(problem.CodeParked, n.Label(),
+			howto.Step("To remove the node's cluster configuration too, separate it first", howto.Tool("separate", n.Label())),
 			"the node is parked and will keep its cluster configuration")
 	}
 
@@ -130,12 +130,12 @@ func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroyS
 		if s.Offline {
 			ps.Warn(problem.CodeOnline, n.Name, "Power off the node.", "the node is up, and corosync may still be running on it")
 		}
-		p.SetRemedy(howto.Join(p.Advice(), "If you cannot fix this, power off the node and try again."))
+		p.SetHowTo(howto.Join(p.HowTo(), howto.OrIf("If you cannot fix this, power off the node and try again")))
 	case view.Stopped, view.Unreachable:
-		if p.Code == problem.CodeUnreachable || p.Code == problem.CodeNotTheNode || p.Advice() == "" {
-			p.SetRemedy(howto.Join(
-				"Bring the node back online.",
-				howto.Step("If the node has failed permanently, skip it", problem.ToolCommand("destroy", s.Name, "--offline")),
+		if p.Code == problem.CodeUnreachable || p.Code == problem.CodeNotTheNode || p.HowTo() == howto.None {
+			p.SetHowTo(howto.Join(
+				howto.Step("Bring the node back online"),
+				howto.OrIf("If the node has failed permanently, skip it", howto.Tool("destroy", s.Name, "--offline")),
 			))
 		}
 	}
@@ -144,13 +144,14 @@ func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroyS
 		*ps = append(*ps, p)
 		return
 	}
-	ps.Warn(problem.CodeOffline, n.Name, howto.Join("Make sure that the node is powered off.", howToDestroyLater(n.Name, s.Name)),
+	ps.WarnWith(problem.CodeOffline, n.Name,
+		howto.Join(howto.Step("Make sure that the node is powered off"), howToDestroyLater(n.Name, s.Name)),
 		"skipping this node: it will keep its cluster configuration and may still be running resources")
 }
 
-func howToDestroyLater(name, cluster string) string {
-	return howto.Step(fmt.Sprintf("If %s comes back online, remove its cluster configuration", name),
-		problem.ToolCommand("-H", name, "destroy", cluster, "--offline"))
+func howToDestroyLater(name, cluster string) howto.Remedy {
+	return howto.If(fmt.Sprintf("If %s comes back online, remove its cluster configuration", name),
+		howto.Tool("-H", name, "destroy", cluster, "--offline"))
 }
 
 // planLastStop returns the steps that stop the nodes on which corosync runs. Its start at boot is disabled in the same
@@ -200,18 +201,19 @@ func setAllAside(v *view.View, p *node.Plan, names []string) node.Step {
 }
 
 // LeftAfterDestroy lists what only the admin can do after the plan of Destroy was carried out.
-func LeftAfterDestroy(p *node.Plan, v *view.View, complete problem.CompleteCommand) []string {
-	var left []string
+func LeftAfterDestroy(p *node.Plan, v *view.View, complete problem.CompleteCommand) []howto.Remedy {
+	var left []howto.Remedy
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil {
 			skipped := fmt.Sprintf("Node %s was skipped and still has its cluster configuration.", n.Name)
-			left = append(left, howto.Join(skipped, howToDestroyLater(n.Name, p.Cluster)))
+			left = append(left, howto.Join(howto.Say(skipped), howToDestroyLater(n.Name, p.Cluster)))
 		}
 	}
 	left = append(left, companion.LeftAfterDestroy(v, p.NodeNames())...)
-	left = append(left, fmt.Sprintf("On each node, delete %s.bak and %s.bak when you no longer need them.", node.ConfPath, node.KeyPath))
+	left = append(left,
+		howto.Step(fmt.Sprintf("On each node, delete %s.bak and %s.bak when you no longer need them", node.ConfPath, node.KeyPath)))
 	for i := range left {
-		left[i] = problem.CompleteCommands(left[i], complete)
+		left[i] = left[i].Completed(complete)
 	}
 	return left
 }

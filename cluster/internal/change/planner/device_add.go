@@ -158,10 +158,10 @@ func (s DeviceSpec) planMissing(
 func (s DeviceSpec) checkSameDevice(ps *problem.Problems, v *view.View) {
 	compare := func(setting, have, want string) {
 		if have != want {
-			ps.Add(problem.CodeDifferent, "",
+			ps.AddWith(problem.CodeDifferent, "",
 				howto.Join(
-					"Specify the settings of the existing quorum device.",
-					howto.Step("Alternatively, remove the existing device first", problem.ToolCommand("qdevice", "remove")),
+					howto.Step("Specify the settings of the existing quorum device"),
+					howto.Or("Alternatively, remove the existing device first", howto.Tool("qdevice", "remove")),
 				),
 				"the existing quorum device uses %s %s, but %s was requested", setting, have, want)
 		}

@@ -19,32 +19,33 @@ import (
 func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 	conf := v.Conf.Config()
 	if d := conf.Quorum.Device; d != nil {
-		ps.Add(problem.CodeExists, "", howto.Step("To replace the device, remove it first", problem.ToolCommand("qdevice", "remove")),
+		ps.AddWith(problem.CodeExists, "", howto.Step("To replace the device, remove it first", howto.Tool("qdevice", "remove")),
 			"the cluster already has a quorum device (%s)", cmp.Or(d.Host, "no host configured"))
 		return
 	}
 
 	switch name := conf.Totem.ClusterName; {
 	case name == "":
-		ps.Add(problem.CodeConfigInvalid, "",
-			howto.Step("Set a cluster name", problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart")),
+		ps.AddWith(problem.CodeConfigInvalid, "",
+			howto.Step("Set a cluster name", howto.Tool("conf", "set", "totem.cluster_name", "NAME", "--restart")),
 			"the cluster has no name, but corosync-qnetd requires one")
 	case strings.ContainsAny(name, `,+="/`):
-		ps.Add(problem.CodeConfigInvalid, "",
-			howto.Step("Rename the cluster", problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart")),
+		ps.AddWith(problem.CodeConfigInvalid, "",
+			howto.Step("Rename the cluster", howto.Tool("conf", "set", "totem.cluster_name", "NAME", "--restart")),
 			"the cluster name %q contains characters that are not allowed in a certificate", name)
 	}
 
 	for _, n := range conf.Nodes {
 		if n.Votes != 1 {
-			ps.Add(problem.CodeDevice, n.Label(),
-				howto.Step("Give the node one vote", problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%s].quorum_votes", n.Label()), "1")),
+			ps.AddWith(problem.CodeDevice, n.Label(),
+				howto.Step("Give the node one vote",
+					howto.Tool("conf", "set", fmt.Sprintf("nodelist.node[%s].quorum_votes", n.Label()), "1")),
 				"the node has %s, but a quorum device requires exactly one vote per node", problem.CountOf(n.Votes, "vote"))
 		}
 	}
 
 	if len(conf.Nodes) < 2 {
-		ps.Add(problem.CodeDevice, "", howto.Step("Add a second node first", problem.ToolCommand("add", "NODE")),
+		ps.AddWith(problem.CodeDevice, "", howto.Step("Add a second node first", howto.Tool("add", "NODE")),
 			"a single-node cluster does not benefit from a quorum device: quorum would require both the node and the device")
 	}
 
@@ -55,18 +56,19 @@ func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 			return view.IsActive(&n) && slices.Contains(n.Facts.Runtime.Quorum.Flags, flag.name)
 		}
 		if slices.ContainsFunc(v.Nodes, runsWithFlag) {
-			ps.Add(problem.CodeDevice, "",
-				howto.Step("Remove the option and restart corosync", problem.ToolCommand("conf", "unset", "quorum."+flag.key, "--restart")),
+			ps.AddWith(problem.CodeDevice, "",
+				howto.Step("Remove the option and restart corosync", howto.Tool("conf", "unset", "quorum."+flag.key, "--restart")),
 				"corosync is running with %s, which is incompatible with a quorum device", flag.key)
 		}
 	}
 
 	if s.Algorithm == "ffsplit" && len(conf.Nodes)%2 == 1 {
-		severity := ps.Warn
+		severity := ps.WarnWith
 		if !s.Force {
-			severity = ps.Add
+			severity = ps.AddWith
 		}
-		severity(problem.CodeDevice, "", howto.Join("Use --algorithm lms or add another node.", "Use --force to add the quorum device anyway."),
+		severity(problem.CodeDevice, "",
+			howto.Join(howto.Step("Use --algorithm lms or add another node"), howto.Or("Use --force to add the quorum device anyway")),
 			"ffsplit does not improve fault tolerance with %d nodes, and reduces it by one node while the arbiter is down",
 			len(conf.Nodes))
 	}
@@ -87,8 +89,8 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 		*ps = append(*ps, view.NodeProblem(host, q.Facts.Unread()))
 	}
 	if !q.Installed {
-		ps.Add(problem.CodeNotInstalled, host,
-			howto.Step("Install the package on the arbiter", machine.InstallHint(q.Facts.OS, "corosync-qnetd")),
+		ps.AddWith(problem.CodeNotInstalled, host,
+			howto.Step("Install the package on the arbiter", howto.Shell(machine.InstallHint(q.Facts.OS, "corosync-qnetd"))),
 			"corosync-qnetd is not installed")
 		return
 	}
@@ -96,10 +98,10 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 	s.checkQnetdStart(ps, q)
 	switch {
 	case q.TLS == "Unsupported" && s.TLS == "required":
-		ps.Add(problem.CodeDevice, host,
+		ps.AddWith(problem.CodeDevice, host,
 			howto.Join(
-				"On the arbiter, add '-s on' to COROSYNC_QNETD_OPTIONS and restart corosync-qnetd.",
-				"Alternatively, use --tls off to connect without TLS.",
+				howto.Step("On the arbiter, add '-s on' to COROSYNC_QNETD_OPTIONS and restart corosync-qnetd"),
+				howto.Or("Alternatively, use --tls off to connect without TLS"),
 			),
 			"corosync-qnetd is running with TLS disabled")
 	case q.TLS == "Required" && s.TLS == "off":
@@ -117,18 +119,19 @@ func (s DeviceSpec) checkQnetdStart(ps *problem.Problems, q *node.Arbiter) {
 	switch {
 	case q.NoUnit && !q.Active:
 		remedy := howto.Join(
-			"Start corosync-qnetd, or its container, on the arbiter.",
-			howto.Step("If the unit is masked, unmask it on the arbiter", "systemctl unmask corosync-qnetd"),
+			howto.Step("Start corosync-qnetd, or its container, on the arbiter"),
+			howto.If("If the unit is masked, unmask it on the arbiter", howto.Shell("systemctl unmask corosync-qnetd")),
 		)
 		if q.Authority == "" {
-			remedy = howto.Join(howto.Step("First create the certificate database on the arbiter", "corosync-qnetd-certutil -i"), remedy)
+			remedy = howto.Join(howto.Step("First create the certificate database on the arbiter",
+				howto.Shell("corosync-qnetd-certutil -i")), remedy)
 		}
-		ps.Add(problem.CodeDevice, host, remedy, "corosync-qnetd is not responding and cannot be started through systemd")
+		ps.AddWith(problem.CodeDevice, host, remedy, "corosync-qnetd is not responding and cannot be started through systemd")
 	case hasLostDatabase && (q.NoUnit || len(q.Clusters) > 0):
-		ps.Add(problem.CodeDevice, host,
+		ps.AddWith(problem.CodeDevice, host,
 			howto.Join(
-				"Restore /etc/corosync/qnetd/nssdb on the arbiter.",
-				"Alternatively, stop corosync-qnetd; all clusters that use it will then need new certificates.",
+				howto.Step("Restore /etc/corosync/qnetd/nssdb on the arbiter"),
+				howto.Or("Alternatively, stop corosync-qnetd; all clusters that use it will then need new certificates"),
 			),
 			"corosync-qnetd is still running, but its certificate authority is missing from the certificate database")
 	case q.Authority == "":
@@ -152,10 +155,10 @@ func (s DeviceSpec) checkNamesake(ps *problem.Problems, v *view.View, q *node.Ar
 
 	if len(strangers) > 0 {
 		slices.Sort(strangers)
-		ps.Add(problem.CodeNameTaken, s.Host.Name,
+		ps.AddWith(problem.CodeNameTaken, s.Host.Name,
 			howto.Join(
-				howto.Step("Rename one of the two clusters", problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart")),
-				"Alternatively, use a different arbiter.",
+				howto.Step("Rename one of the two clusters", howto.Tool("conf", "set", "totem.cluster_name", "NAME", "--restart")),
+				howto.Or("Alternatively, use a different arbiter"),
 			),
 			"the arbiter already serves another cluster named %s (nodes: %s)", name, problem.AndList(strangers))
 	}
@@ -177,10 +180,10 @@ func (s DeviceSpec) checkMembers(
 			continue
 		}
 		if !m.Reached && arbiter.Active {
-			ps.Add(problem.CodeDevice, n.Name,
+			ps.AddWith(problem.CodeDevice, n.Name,
 				howto.Join(
-					fmt.Sprintf("Open TCP port %d on %s.", node.QnetdPort, s.Host.Name),
-					"If the nodes reach the arbiter at a different address, specify it with --address ADDR.",
+					howto.Step(fmt.Sprintf("Open TCP port %d on %s", node.QnetdPort, s.Host.Name)),
+					howto.If("If the nodes reach the arbiter at a different address, specify it with --address ADDR"),
 				),
 				"cannot connect to corosync-qnetd at %s port %d", s.Address, node.QnetdPort)
 		}

@@ -26,7 +26,7 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 	CheckReadyForChange(v, &ps, hostGone)
 	for i := range ps {
 		if ps[i].Code == problem.CodeNotQuorate {
-			ps[i].SetRemedy(howto.Join(ps[i].Advice(), howToRemoveDeadDevice()))
+			ps[i].SetHowTo(howto.Join(ps[i].HowTo(), howToRemoveDeadDevice()))
 		}
 	}
 	if err := ps.Err(); err != nil {

@@ -27,10 +27,11 @@ var deviceIdentityPaths = []string{
 func checkDeviceChange(ps *problem.Problems, c corosyncconf.Change) {
 	if slices.Contains(deviceIdentityPaths, c.Path) {
 		remedy := howto.Join(
-			howto.Step("To remove the current quorum device, run", problem.ToolCommand("qdevice", "remove")),
-			howto.Step("To add a new quorum device, run", problem.ToolCommand("qdevice", "add", "HOST")),
+			howto.Step("To remove the current quorum device, run", howto.Tool("qdevice", "remove")),
+			howto.Step("To add a new quorum device, run", howto.Tool("qdevice", "add", "HOST")),
 		)
-		ps.Add(problem.CodeDevice, "", remedy, "%s: a quorum device cannot be added, removed or replaced by editing corosync.conf", c.Words)
+		ps.AddWith(problem.CodeDevice, "", remedy,
+			"%s: a quorum device cannot be added, removed or replaced by editing corosync.conf", c.Words)
 	}
 }
 
@@ -53,7 +54,7 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 	now := view.VotesAfter(r.conf.Config(), r.members).Tally()
 	if r.quorate && !now.Quorate {
 		var ps problem.Problems
-		ps.Add(problem.CodeQuorum, "", howToRegainVotes(r.view),
+		ps.AddWith(problem.CodeQuorum, "", howToRegainVotes(r.view),
 			"cannot restart corosync-qdevice without losing quorum (%d of %d votes without the quorum device, %d required)",
 			now.Votes, now.Expected, now.Quorum)
 		return ps

@@ -66,14 +66,14 @@ func beginDrain(
 	for _, n := range chosen {
 		isUsable := view.CheckUsable(n, ps)
 		if isUsable && !view.IsActive(n) {
-			ps.Add(problem.CodeInactive, n.Name, howToStartFirst(n.Name), "corosync is not running")
+			ps.AddWith(problem.CodeInactive, n.Name, howToStartFirst(n.Name), "corosync is not running")
 		}
 	}
 
 	if ps.Err() == nil {
 		isWhole := view.CheckOnePartition(v, ps, view.Partitions(v))
 		if isWhole && !v.IsQuorate() {
-			ps.Add(problem.CodeNotQuorate, "", howToSeeStatus(),
+			ps.AddWith(problem.CodeNotQuorate, "", howToSeeStatus(),
 				"cannot move resources or guests: the cluster is not quorate")
 		}
 	}

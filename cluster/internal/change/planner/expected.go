@@ -134,7 +134,7 @@ func checkExpectedVotes(
 
 	switch {
 	case deviceVotes > 0 && votes < least:
-		ps.Add(problem.CodeDevice, "", howto.Join(howToRegainVotes(v), howToRemoveDeadDevice()),
+		ps.AddWith(problem.CodeDevice, "", howto.Join(howToRegainVotes(v), howToRemoveDeadDevice()),
 			"cannot set expected votes to %d: the minimum is %d, because corosync always includes the quorum device's votes", votes, least)
 	case votes < status.Total:
 		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("Use a value of %d or higher.", status.Total),
@@ -164,19 +164,19 @@ func refuseSecondQuorum(v *view.View, part *view.Partition, votes int) problem.P
 	others, here := problem.NamesOrCount(quorate), problem.NamesOrCount(own)
 	switchSides := howto.Step("To continue on "+here+" instead, stop the whole cluster, keep the other nodes from starting at boot, "+
 		"and start only this partition",
-		problem.ToolCommand("stop", "--all"),
-		problem.ToolCommand(append([]string{"disable"}, quorate...)...),
-		problem.ToolCommand(append([]string{"start"}, own...)...),
-		problem.ToolCommand("-H", own[0], "expected", fmt.Sprint(votes)))
+		howto.Tool("stop", "--all"),
+		howto.Tool(append([]string{"disable"}, quorate...)...),
+		howto.Tool(append([]string{"start"}, own...)...),
+		howto.Tool("-H", own[0], "expected", fmt.Sprint(votes)))
 	if v.IsPVE() { // its guests keep running without corosync
-		switchSides = "To continue on " + here + " instead, power off " + others + ", and then run this command again."
+		switchSides = howto.Step("To continue on " + here + " instead, power off " + others + ", and then run this command again")
 	}
 	remedy := howto.Join(
-		howto.Step("The cluster is still running on "+others+". To find out why "+here+" cannot join, run", problem.ToolCommand("doctor")),
+		howto.Step("The cluster is still running on "+others+". To find out why "+here+" cannot join, run", howto.Tool("doctor")),
 		switchSides)
 
 	var ps problem.Problems
-	ps.Add(problem.CodeSecondQuorum, "", remedy,
+	ps.AddWith(problem.CodeSecondQuorum, "", remedy,
 		"lowering the expected votes of %s could cause a split brain: %s already has quorum", view.PlusList(own), view.PlusList(quorate))
 	return ps
 }
@@ -220,14 +220,14 @@ func warnOfOutsiders(ps *problem.Problems, v *view.View, part *view.Partition) {
 			"quorum will no longer require the votes of %s, which cannot be reached", names)
 	}
 	if len(running) > 0 {
-		ps.Warn(problem.CodeSecondQuorum, "",
-			howto.Step("To avoid a split brain, stop corosync there", problem.ToolCommand(append([]string{"stop"}, running...)...)),
+		ps.WarnWith(problem.CodeSecondQuorum, "",
+			howto.Step("To avoid a split brain, stop corosync there", howto.Tool(append([]string{"stop"}, running...)...)),
 			"quorum will no longer require the votes of %s, where corosync is running in another partition", problem.NamesOrCount(running))
 	}
 	if len(stopped) > 0 {
-		ps.Warn(problem.CodeSecondQuorum, "",
+		ps.WarnWith(problem.CodeSecondQuorum, "",
 			howto.Step("To avoid a split brain, do not boot or start these nodes by hand while the network is down. Instead, run",
-				problem.ToolCommand(append([]string{"start"}, stopped...)...)),
+				howto.Tool(append([]string{"start"}, stopped...)...)),
 			"quorum will no longer require the votes of %s, where corosync is stopped", problem.NamesOrCount(stopped))
 	}
 }
@@ -237,7 +237,7 @@ func warnOfOutsiders(ps *problem.Problems, v *view.View, part *view.Partition) {
 func choosePartition(ps *problem.Problems, parts []*view.Partition) *view.Partition {
 	switch len(parts) {
 	case 0:
-		ps.Add(problem.CodeNoRunning, "", howto.Step("Start the cluster", problem.ToolCommand("start", "--all")),
+		ps.AddWith(problem.CodeNoRunning, "", howto.Step("Start the cluster", howto.Tool("start", "--all")),
 			"corosync is not running on any reachable node")
 		return nil
 	case 1:

@@ -148,7 +148,7 @@ func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
 	case 1:
 		return &all[found[0]], nil
 	case 0:
-		ps.Add(problem.CodeNoSuchVersion, "", howto.Step("List the available versions", problem.ToolCommand("conf", "history")),
+		ps.AddWith(problem.CodeNoSuchVersion, "", howto.Step("List the available versions", howto.Tool("conf", "history")),
 			"version %q of corosync.conf was not found on any node", label)
 	default:
 		var labels []string
@@ -175,14 +175,14 @@ func Restore(was *ConfVersion, s ConfSpec, v *view.View) (*node.Plan, error) {
 	then, now := describeNodes(old), describeNodes(v.Conf)
 	for _, n := range then {
 		if !slices.Contains(now, n) {
-			ps.Add(problem.CodeDifferent, "", fmt.Sprintf("Add the node to the cluster first, using %s.", problem.ToolCommand("add")),
+			ps.AddWith(problem.CodeDifferent, "", howto.Step("Add the node to the cluster first", howto.Tool("add", n)),
 				"the selected version includes %s, which is not in the current configuration", n)
 		}
 	}
 
 	for _, n := range now {
 		if !slices.Contains(then, n) {
-			ps.Add(problem.CodeDifferent, "", fmt.Sprintf("Remove the node from the cluster first, using %s.", problem.ToolCommand("delnode")),
+			ps.AddWith(problem.CodeDifferent, "", howto.Step("Remove the node from the cluster first", howto.Tool("delnode", n)),
 				"the selected version does not include %s, which is in the current configuration", n)
 		}
 	}

@@ -83,7 +83,7 @@ func checkRotation(v *view.View) problem.Problems {
 			}
 		case view.Stopped, view.Unreachable:
 			p.Message = "the node is unreachable and would be locked out by a new authkey: " + p.Message
-			p.SetRemedy(howToBringBack(v, n.Name))
+			p.SetHowTo(howToBringBack(v, n.Name))
 		}
 		ps = append(ps, p)
 	}
@@ -202,7 +202,7 @@ func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) key
 	away := view.NamesOf(v.CheckRekeyable(&ps, leaving))
 	for _, p := range ps {
 		if p.Code != problem.CodeKeyUnused {
-			notes.Warn(problem.CodeKeyOwed, p.Node, p.Advice(), "the authkey known to %s will not be rotated: %s", holders, p.Message)
+			notes.WarnWith(problem.CodeKeyOwed, p.Node, p.HowTo(), "the authkey known to %s will not be rotated: %s", holders, p.Message)
 		}
 	}
 
@@ -210,8 +210,8 @@ func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) key
 		return keyAfterRemoval{isPending: !ps.HasCode(problem.CodeKeyUnused, "")}
 	}
 	if len(away) > 0 {
-		notes.Warn(problem.CodeKeyOwed, "",
-			howto.Step("Rotate the authkey once all nodes are reachable", problem.ToolCommand("key", "rotate")),
+		notes.WarnWith(problem.CodeKeyOwed, "",
+			howto.Step("Rotate the authkey once all nodes are reachable", howto.Tool("key", "rotate")),
 			"the authkey known to %s will not be rotated, because %s %s unreachable",
 			holders, problem.AndList(away), text.SingularOrPlural(len(away), "is", "are"))
 	}
@@ -246,10 +246,10 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 
 	if last == nil {
 		var ps problem.Problems
-		ps.Add(problem.CodeKeyDrift, "",
+		ps.AddWith(problem.CodeKeyDrift, "",
 			howto.Join(
-				howto.Step("If the cluster should be running, start it", problem.ToolCommand("start", "--all")),
-				"If the cluster should stay stopped, do the following instead.",
+				howto.If("If the cluster should be running, start it", howto.Tool("start", "--all")),
+				howto.OrIf("If the cluster should stay stopped, do the following instead"),
 				v.SyncFromMost(),
 			),
 			"the cluster uses encryption, but %s could not be read from any running member", node.KeyPath)

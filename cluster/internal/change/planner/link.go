@@ -49,9 +49,9 @@ func planLinkAdd(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 		var ps problem.Problems
 		l := newLinkPlan(v, &ps, s, rollouts)
 		if slices.Contains(l.conf.Links(), s.Number) {
-			ps.Add(problem.CodeBadLink, "",
+			ps.AddWith(problem.CodeBadLink, "",
 				howto.Join(
-					howto.Step("To change the existing link, use", problem.ToolCommand("link", "set", fmt.Sprint(s.Number))),
+					howto.Step("To change the existing link, use", howto.Tool("link", "set", fmt.Sprint(s.Number))),
 					howToListLinks(),
 				),
 				"link %d already exists", s.Number)
@@ -95,13 +95,13 @@ func RemoveLink(s LinkChange, v *view.View) (*node.Plan, error) {
 		l := newLinkPlan(v, &ps, s, rollouts)
 		l.checkExists(&ps)
 		if !l.hasOtherLink() && ps.Err() == nil {
-			ps.Add(problem.CodeLinkDown, "", howto.Step("Add another link first", problem.ToolCommand("link", "add", "N", "CIDR")),
+			ps.AddWith(problem.CodeLinkDown, "", howto.Step("Add another link first", howto.Tool("link", "add", "N", "CIDR")),
 				"cannot remove link %d: no other link currently connects all members", l.Number)
 		}
 		if l.release == corosyncconf.V24 && s.Number == 0 {
-			ps.Add(problem.CodeBadLink, "",
+			ps.AddWith(problem.CodeBadLink, "",
 				howto.Step("Remove ring 1 instead, then move ring 0 to the network that ring 1 used",
-					problem.ToolCommand("link", "remove", "1"), problem.ToolCommand("link", "set", "0", "--network", "CIDR")),
+					howto.Tool("link", "remove", "1"), howto.Tool("link", "set", "0", "--network", "CIDR")),
 				"cannot remove ring 0: corosync 2.4 requires it")
 		}
 
@@ -249,8 +249,8 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 		ps.Add(problem.CodeBadLink, "", "Use link 0 or 1.",
 			"cannot use link %d: corosync 2.4 supports only rings 0 and 1", s.Number)
 	case l.release != corosyncconf.V24 && !knet && s.Number > 0:
-		ps.Add(problem.CodeBadLink, "",
-			howto.Step("Switch to the knet transport first", problem.ToolCommand("conf", "set", "totem.transport", "knet", "--restart")),
+		ps.AddWith(problem.CodeBadLink, "",
+			howto.Step("Switch to the knet transport first", howto.Tool("conf", "set", "totem.transport", "knet", "--restart")),
 			"cannot use link %d: transport %s supports only link 0 (multiple links require knet)", s.Number, l.conf.Totem.Transport)
 	}
 
@@ -336,7 +336,7 @@ func (l *linkPlan) checkRestartAllowed(ps *problem.Problems, what string) {
 
 func (l *linkPlan) checkExists(ps *problem.Problems) {
 	if links := l.conf.Links(); !slices.Contains(links, l.Number) {
-		ps.Add(problem.CodeBadLink, "", howToListLinks(), "link %d does not exist", l.Number)
+		ps.AddWith(problem.CodeBadLink, "", howToListLinks(), "link %d does not exist", l.Number)
 	}
 }
 

@@ -87,7 +87,8 @@ func (l *linkPlan) pickAddress(
 	case n.Facts == nil:
 		p := view.NodeProblem(n.Name, n.Err)
 		p.Message = "cannot determine the node's address: " + p.Message
-		p.SetRemedy(howto.Join(p.Advice(), fmt.Sprintf("To set the address manually, add %s to the command.", addressFlag(n.Name))))
+		p.SetHowTo(howto.Join(p.HowTo(),
+			howto.Step(fmt.Sprintf("To set the address manually, add %s to the command", addressFlag(n.Name)))))
 		*ps = append(*ps, p)
 		return "", false
 	case s.picksAddresses():
@@ -122,13 +123,13 @@ func (l *linkPlan) warnOfOtherNetworks(ps *problem.Problems, addrs map[node.ID]s
 			isShared = isShared || err != nil || network.Contains(a)
 			allCanMove = allCanMove && other.Facts != nil && len(machine.InNetwork(other.Facts, network)) == 1
 		}
-		remedy := "Make sure that there is a route between the networks."
+		remedy := howto.Step("Make sure that there is a route between the networks")
 		if allCanMove {
-			remedy = howto.Join(remedy, howto.Step("Alternatively, move all nodes to this network",
-				problem.ToolCommand("link", "set", strconv.Itoa(l.Number), "--network", network.String())))
+			remedy = howto.Join(remedy, howto.Or("Alternatively, move all nodes to this network",
+				howto.Tool("link", "set", strconv.Itoa(l.Number), "--network", network.String())))
 		}
 		if !isShared && len(addrs) > 1 {
-			ps.Warn(problem.CodeAddress, n.Name, remedy,
+			ps.WarnWith(problem.CodeAddress, n.Name, remedy,
 				"link %d: no other node uses an address in this node's network (%s)", l.Number, network)
 		}
 	}
@@ -171,9 +172,9 @@ func lostAddresses(v *view.View) problem.Problems {
 			remedy := howto.Step("Update the link to use the new addresses", FollowCommand(v, link))
 			if _, known := NewAddress(v, &n, link); !known {
 				remedy = howto.Step(fmt.Sprintf("Update the link to use a current address (the node has %s)", machine.UsableAddresses(n.Facts)),
-					problem.ToolCommand("link", "set", strconv.Itoa(link), "--address", n.Name+"=ADDR"))
+					howto.Tool("link", "set", strconv.Itoa(link), "--address", n.Name+"=ADDR"))
 			}
-			ps.Add(problem.CodeAddress, n.Name, remedy,
+			ps.AddWith(problem.CodeAddress, n.Name, remedy,
 				"link %d: address %s is no longer assigned to this node", link, n.Conf.Addrs[link])
 		}
 	}
@@ -209,7 +210,7 @@ func NewAddress(v *view.View, n *view.Node, link int) (netip.Addr, bool) {
 
 // FollowCommand is the command that writes the new addresses of all nodes that have lost
 // theirs into a link. Two nodes that have swapped their addresses cannot change one by one.
-func FollowCommand(v *view.View, link int) string {
+func FollowCommand(v *view.View, link int) howto.Command {
 	args := []string{"link", "set", strconv.Itoa(link)}
 	for _, n := range v.Nodes {
 		if !HasLost(&n, link) {
@@ -219,7 +220,7 @@ func FollowCommand(v *view.View, link int) string {
 			args = append(args, "--address", n.Name+"="+a.String())
 		}
 	}
-	return problem.ToolCommand(args...)
+	return howto.Tool(args...)
 }
 
 // SpareNetwork returns a network that no link uses, and in which each node that was reached

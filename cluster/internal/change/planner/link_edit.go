@@ -22,11 +22,11 @@ func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) err
 			node := l.v.Nodes[l.v.FindNode(n.Label())]
 			if !node.IsRead() {
 				var ps problem.Problems
-				ps.Add(problem.CodeConfigInvalid, n.Label(),
+				ps.AddWith(problem.CodeConfigInvalid, n.Label(),
 					howto.Join(
-						l.v.HowToReach(&node, "Bring the node back online."),
-						howto.Step("Alternatively, set the name manually",
-							problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME")),
+						l.v.HowToReach(&node, howto.Step("Bring the node back online")),
+						howto.Or("Alternatively, set the name manually",
+							howto.Tool("conf", "set", fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME")),
 					),
 					"multiple links require node names, but this node has no name in corosync.conf and is unreachable")
 				return ps

@@ -36,7 +36,7 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 	parts := view.Partitions(v)
 	isWhole := view.CheckOnePartition(v, ps, parts)
 	if isWhole && !parts[0].IsQuorate() && !force {
-		ps.Add(problem.CodeNotQuorate, "", howToRegainVotes(v), "the cluster is not quorate")
+		ps.AddWith(problem.CodeNotQuorate, "", howToRegainVotes(v), "the cluster is not quorate")
 	}
 
 	if !v.CheckNodelist(ps) {
@@ -104,9 +104,9 @@ func checkNewNode(ps *problem.Problems, f *node.Facts, name string) {
 	}
 	machine.CheckMachine(ps, f, name)
 	if f.IsParked {
-		ps.Add(problem.CodeParked, name,
-			howto.Step("If the node was removed from its old cluster, or that cluster no longer exists, run this command on the node",
-				"rm /etc/systemd/system/*.d/clusterctl-parked.conf"),
+		ps.AddWith(problem.CodeParked, name,
+			howto.If("If the node was removed from its old cluster, or that cluster no longer exists, run this command on the node",
+				howto.Shell("rm /etc/systemd/system/*.d/clusterctl-parked.conf")),
 			"the node is parked, which prevents corosync from starting")
 	}
 	companion.CheckDefaultStop(ps, f, name)

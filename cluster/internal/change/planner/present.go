@@ -40,17 +40,17 @@ func (s CreateSpec) Present(facts []*node.Facts) (bool, problem.Problems) {
 // checkSameCluster checks that all nodes have the same corosync.conf as the first one that is
 // in the cluster, and have quorum.
 func (s CreateSpec) checkSameCluster(ps *problem.Problems, facts []*node.Facts, first *node.Facts) {
-	differs := func(name, remedy, format string, args ...any) {
-		ps.Add(problem.CodeDifferent, name, remedy, format, args...)
+	differs := func(name string, remedy howto.Remedy, format string, args ...any) {
+		ps.AddWith(problem.CodeDifferent, name, remedy, format, args...)
 	}
 	files := view.FileJudge{Cluster: s.Name, Hash: first.Conf.Hash}
 	for _, f := range facts {
 		switch files.Verdict(f) {
 		case view.FileMissing, view.FileDefault, view.FileForeign:
-			differs(f.Node, howto.Step("Add the node to the cluster", problem.ToolCommand("-H", first.Node, "add", f.Node)),
+			differs(f.Node, howto.Step("Add the node to the cluster", howto.Tool("-H", first.Node, "add", f.Node)),
 				"cluster %s already exists, but does not include this node", s.Name)
 		case view.FileInvalid:
-			differs(f.Node, "Fix the error in corosync.conf.", "%v", f.Conf.Err)
+			differs(f.Node, howto.Step("Fix the error in corosync.conf"), "%v", f.Conf.Err)
 		case view.FileDiffers:
 			differs(f.Node, howToSeeStatus(), "corosync.conf differs from the copy on %s", first.Node)
 		default: // it has the same file
@@ -70,8 +70,8 @@ func (s CreateSpec) checkSameCluster(ps *problem.Problems, facts []*node.Facts, 
 
 // checkSameConf checks that the cluster has the nodes and the settings that were asked for.
 func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, first *node.Facts) {
-	differs := func(name, remedy, format string, args ...any) {
-		ps.Add(problem.CodeDifferent, name, remedy, format, args...)
+	differs := func(name string, remedy howto.Remedy, format string, args ...any) {
+		ps.AddWith(problem.CodeDifferent, name, remedy, format, args...)
 	}
 	have := first.Conf.File.ConfigIn(node.OldestRelease(facts))
 	var none problem.Problems
@@ -80,7 +80,7 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 	for i, n := range s.Nodes {
 		j := slices.IndexFunc(have.Nodes, func(h corosyncconf.Node) bool { return node.SameHost(h.Name, n.Name) })
 		if j < 0 {
-			differs(n.Name, howto.Step("Add the node to the cluster", problem.ToolCommand("-H", first.Node, "add", n.Name)),
+			differs(n.Name, howto.Step("Add the node to the cluster", howto.Tool("-H", first.Node, "add", n.Name)),
 				"not in the nodelist of the existing cluster")
 			continue
 		}
@@ -89,13 +89,13 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 		addrs := have.Nodes[j].Addrs
 		asksForLinks := len(n.Links)+len(s.Links) > 0
 		if asksForLinks && !maps.Equal(want[i].Addrs, addrs) {
-			differs(n.Name, "", "the node is configured with %s, but %s was requested", addrList(addrs), addrList(want[i].Addrs))
+			differs(n.Name, howto.None, "the node is configured with %s, but %s was requested", addrList(addrs), addrList(want[i].Addrs))
 		}
 	}
 
 	for _, h := range have.Nodes {
 		if !slices.ContainsFunc(s.Nodes, func(n machine.NodeSpec) bool { return node.SameHost(h.Name, n.Name) }) {
-			differs(h.Label(), "", "the node is in the existing cluster, but was not listed in the request")
+			differs(h.Label(), howto.None, "the node is in the existing cluster, but was not listed in the request")
 		}
 	}
 
@@ -267,10 +267,10 @@ func checkMembership(n *view.Node, ps *problem.Problems, v *view.View, asked mac
 	})
 	switch {
 	case !view.IsActive(n):
-		ps.Add(problem.CodeDifferent, n.Name, howto.Step("Start the node", problem.ToolCommand("start", n.Name)),
+		ps.AddWith(problem.CodeDifferent, n.Name, howto.Step("Start the node", howto.Tool("start", n.Name)),
 			"already in the cluster, but corosync is not running")
 	case !isMember:
-		ps.Add(problem.CodeDifferent, n.Name, howToSeeStatus(),
+		ps.AddWith(problem.CodeDifferent, n.Name, howToSeeStatus(),
 			"already in the cluster, but not in the quorate partition")
 	case n.Conf.Votes == 0 && asked.Votes == nil:
 		ps.Add(problem.CodeDifferent, n.Name, "If this is intended, specify votes=0 for the node.",

@@ -146,7 +146,7 @@ func (r *renaming) check() {
 	ps := &r.problems
 	CheckReadyForChange(v, ps, false)
 	if !view.IsActive(n) {
-		ps.Add(problem.CodeNoRunning, n.Name, howToStartFirst(n.Name), "corosync is not running")
+		ps.AddWith(problem.CodeNoRunning, n.Name, howToStartFirst(n.Name), "corosync is not running")
 	}
 
 	for i, other := range v.Nodes {
@@ -158,7 +158,7 @@ func (r *renaming) check() {
 
 	for _, parked := range view.ParkedIn(v.Conf) {
 		if r.from != r.to {
-			ps.Warn(problem.CodeLeftToDo, parked.Label(),
+			ps.WarnWith(problem.CodeLeftToDo, parked.Label(),
 				howToRenameLater(r.from, r.to),
 				"the node is parked, so its /etc/hosts will not be updated and its files will not be checked for the old name")
 		}
@@ -168,10 +168,10 @@ func (r *renaming) check() {
 	needsPacemaker := slices.ContainsFunc(v.ReachedFacts(), hasCIB) && !v.IsPVE()
 	contact := pacemaker.Contact(v)
 	if needsPacemaker && (contact == nil || !pacemaker.HasJoined(contact)) {
-		ps.Add(problem.CodePacemaker, "",
+		ps.AddWith(problem.CodePacemaker, "",
 			howto.Join(
 				howToStartPacemaker(),
-				fmt.Sprintf("If you no longer use Pacemaker, move %s out of the way instead.", node.CIBPath),
+				howto.OrIf(fmt.Sprintf("If you no longer use Pacemaker, move %s out of the way instead", node.CIBPath)),
 			),
 			"Pacemaker must be running so that its configuration can be updated")
 	}
@@ -179,8 +179,8 @@ func (r *renaming) check() {
 	own := n.Facts.Hostname
 	hasOldOrNewName := node.IsHostname(own, r.from) || node.IsHostname(own, r.to)
 	if v.IsPVE() && !hasOldOrNewName {
-		ps.Add(problem.CodeHostname, n.Name,
-			howto.Step("Finish the earlier rename first", problem.ToolCommand("rename", n.Name, firstLabel(own))),
+		ps.AddWith(problem.CodeHostname, n.Name,
+			howto.Step("Finish the earlier rename first", howto.Tool("rename", n.Name, firstLabel(own))),
 			"the host name is %s, which matches neither the old nor the new node name", own)
 	}
 	if v.IsPVE() && ps.Err() == nil {
@@ -455,9 +455,9 @@ func (r *renaming) planPacemaker() []node.Step {
 	if len(editors) == 0 || !pacemaker.HasJoined(n) {
 		remedy := howToStartPacemaker()
 		if len(v.Nodes) == 1 {
-			remedy = "Add a second node first."
+			remedy = howto.Step("Add a second node first")
 		}
-		ps.Add(problem.CodePacemaker, n.Name, remedy, "Pacemaker must be running on this node and on at least one other member")
+		ps.AddWith(problem.CodePacemaker, n.Name, remedy, "Pacemaker must be running on this node and on at least one other member")
 		return nil
 	}
 
@@ -590,9 +590,9 @@ func warnOfNewNames(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 		n := v.ByID(is.ID)
 		hasBothNames := n != nil && n.Conf.Name != "" && is.Name != ""
 		if hasBothNames && is.Name != n.Conf.Name {
-			ps.Warn(problem.CodeHostname, n.Name,
+			ps.WarnWith(problem.CodeHostname, n.Name,
 				howto.Step("To change the name everywhere, use rename (this also works after the edit)",
-					problem.ToolCommand("rename", n.Name, is.Name)),
+					howto.Tool("rename", n.Name, is.Name)),
 				"this renames the node only in corosync.conf: %s", lost)
 		}
 	}

@@ -35,8 +35,9 @@ func (r *renaming) checkBoot() {
 	if strings.Contains(string(r.survey.Hosts[r.n.Name]), "# --- BEGIN PVE ---") && r.changesHostname() {
 		r.accepted.Refuse(&r.problems, problem.CodeNameAtBoot, "container", r.n.Name,
 			howto.Join(
-				howto.Step("First change the container's host name on the Proxmox VE host", "pct set ID --hostname "+r.hostname()),
-				"You will still need to override this check afterwards, because clusterctl cannot detect the change.",
+				howto.Step("First change the container's host name on the Proxmox VE host",
+					howto.Manual("pct set ID --hostname "+r.hostname())),
+				howto.Step("You will still need to override this check afterwards, because clusterctl cannot detect the change"),
 			),
 			"the node is a Proxmox VE container, so its host name is reset every time it starts")
 	}
@@ -70,7 +71,7 @@ func (r *renaming) checkVolumeGroups() {
 		}
 		if len(words) == 2 && words[1] == old && !slices.ContainsFunc(cib.Definitions, takesOver) {
 			r.accepted.Refuse(&r.problems, problem.CodeNameInUse, words[0], r.n.Name,
-				fmt.Sprintf("Add extra_system_ids = [%q] to the local section of /etc/lvm/lvmlocal.conf.", old),
+				howto.Step(fmt.Sprintf("Add extra_system_ids = [%q] to the local section of /etc/lvm/lvmlocal.conf", old)),
 				"volume group %s has the system ID %s, so LVM would ignore it after the host name changes", words[0], old)
 		}
 	}

@@ -51,7 +51,7 @@ func (r *renaming) checkResources(cib crm.Renaming) {
 		id, isLevel := strings.CutPrefix(element, "fencing-level ")
 		if isLevel && isRenamed {
 			r.accepted.Refuse(&r.problems, problem.CodeNameInUse, id, "",
-				"Change the level's target-pattern first, so that it matches both names or neither.",
+				howto.Step("Change the level's target-pattern first, so that it matches both names or neither"),
 				"fencing level %s matches only one of the names %s and %s", id, r.from, r.to)
 			drop(element)
 		}
@@ -93,17 +93,17 @@ func (r *renaming) refuseParameters(d crm.Definition, settings []search.Setting,
 	}
 
 	format := "resource %s uses the name %s in %s and may fail after the rename"
-	remedy := howto.Join(r.generalRemedy(), restarts)
+	remedy := howto.Join(r.generalRemedy(), howto.Say(restarts))
 	isOther := func(name string) bool { return name != "wsrep_cluster_address" && name != "cluster_host_map" }
 	switch {
 	case d.Class == "stonith":
 		format = "fence device %s uses the name %s in %s and may be unable to fence the node after the rename"
 		remedy = howto.Join(
-			"Replace the name with an IP address.",
-			fmt.Sprintf("If a name is required, change it to %s and rename the node immediately afterwards.", r.to),
+			howto.Step("Replace the name with an IP address"),
+			howto.If(fmt.Sprintf("If a name is required, change it to %s and rename the node immediately afterwards", r.to)),
 		)
 	case slices.Contains(names, "node_list"): // it has Pacemaker's names of nodes
-		remedy = howto.Join(r.resolveFirst(), r.whileDrained(fmt.Sprintf("Replace the old name with %s in the parameter.", r.to)), restarts)
+		remedy = howto.Join(howto.Say(r.resolveFirst()), r.whileDrained(fmt.Sprintf("Replace the old name with %s in the parameter.", r.to)), howto.Say(restarts))
 	case d.Type == "galera" && !slices.ContainsFunc(names, isOther):
 		format = "resource %s uses the name %s in %s, so the rename would stop the database on all nodes"
 		remedy = r.galeraSteps(d, settings, lost)
@@ -115,8 +115,8 @@ func (r *renaming) refuseParameters(d crm.Definition, settings []search.Setting,
 
 // galeraSteps changes the list of members while the other nodes keep serving. Pacemaker restarts all instances when a
 // parameter changes, unless it has probed them with the new value before it manages them again.
-func (r *renaming) galeraSteps(d crm.Definition, settings []search.Setting, lost []string) string {
-	steps := []string{
+func (r *renaming) galeraSteps(d crm.Definition, settings []search.Setting, lost []string) howto.Remedy {
+	steps := []howto.Remedy{
 		howto.Step("Put the resource in maintenance mode", r.onPeer("crm_resource", "-r", d.Top, "--meta", "-p", "maintenance", "-v", "true")),
 	}
 	for _, s := range settings {
@@ -137,7 +137,7 @@ func (r *renaming) galeraSteps(d crm.Definition, settings []search.Setting, lost
 		r.onPeer("crm_resource", "-r", d.Top, "--refresh"),
 		r.onPeer("crm_resource", "--wait"),
 		r.onPeer("crm_resource", "-r", d.Top, "--meta", "-d", "maintenance")))
-	return stepList(r.stepsAround(howto.Join(steps...), ""))
+	return stepList(r.stepsAround(howto.Join(steps...), howto.None))
 }
 
 // newNameFor returns what becomes of one of the node's names, which keeps its domain.
@@ -165,7 +165,7 @@ func (r *renaming) checkPAF(d crm.Definition) {
 	runsThere := slices.ContainsFunc(pacemaker.Contact(r.v).Facts.Pacemaker.Resources, func(res crm.Resource) bool {
 		return res.ID == d.ID && slices.Contains(res.Nodes, r.from)
 	})
-	edit := fmt.Sprintf("On %s, set application_name=%s in PostgreSQL's primary_conninfo.", r.n.Name, r.to)
+	edit := howto.Step(fmt.Sprintf("On %s, set application_name=%s in PostgreSQL's primary_conninfo", r.n.Name, r.to))
 	switch {
 	case len(files) > 0:
 		sed := "sed -i -E " + doubleQuoted("s/"+pattern+`/\1`+r.to+"/") + " " + ssh.Quote(slices.Compact(files)...)
@@ -197,11 +197,11 @@ func (r *renaming) peer() *view.Node {
 	return r.v.Node(append(r.editors(), r.n.Name)[0])
 }
 
-func (r *renaming) onPeer(words ...string) string {
+func (r *renaming) onPeer(words ...string) howto.Command {
 	return view.CommandOnNode(r.peer(), ssh.Quote(words...))
 }
 
 // stepList introduces a remedy whose steps depend on each other.
-func stepList(steps string) string {
-	return howto.Join("Perform the following steps one at a time, and stop if any of them fails.", steps)
+func stepList(steps howto.Remedy) howto.Remedy {
+	return howto.Join(howto.Step("Perform the following steps one at a time, and stop if any of them fails"), steps)
 }

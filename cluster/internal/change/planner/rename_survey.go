@@ -248,7 +248,7 @@ func (s NameSurvey) check(ps *problem.Problems, v *view.View, n *view.Node, from
 			strangers = append(strangers, name)
 		}
 		if v.Node(name).Facts == nil {
-			ps.Warn(problem.CodeLeftToDo, name, howToRenameLater(from, to),
+			ps.WarnWith(problem.CodeLeftToDo, name, howToRenameLater(from, to),
 				"the node is unreachable, so its /etc/hosts will not be updated and its files will not be checked for the old name")
 		}
 	}

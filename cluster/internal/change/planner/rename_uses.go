@@ -117,11 +117,11 @@ func (r *renaming) noteLostHostnames(old, edited []byte) {
 	}
 }
 
-func (r *renaming) remedyForFile(l search.Line) string {
+func (r *renaming) remedyForFile(l search.Line) howto.Remedy {
 	switch {
 	case grantsAccess(l):
-		return howto.Join(r.resolveFirst(),
-			fmt.Sprintf("Add %s next to the old name on the same line, and reload the service that reads the file.", r.to))
+		return howto.Join(howto.Say(r.resolveFirst()),
+			howto.Step(fmt.Sprintf("Add %s next to the old name on the same line, and reload the service that reads the file", r.to)))
 	case ownNameFile.MatchString(l.Path):
 		return r.whileDrained(fmt.Sprintf("Replace the old name with %s in this file on all nodes.", r.hostname()))
 	}
@@ -129,11 +129,11 @@ func (r *renaming) remedyForFile(l search.Line) string {
 }
 
 // generalRemedy is for a place that may need the name either to reach the node or to identify it.
-func (r *renaming) generalRemedy() string {
+func (r *renaming) generalRemedy() howto.Remedy {
 	return howto.Join(
-		"Replace the name with the node's IP address.",
-		"If a name is required, follow these steps instead.",
-		r.resolveFirst(),
+		howto.Step("Replace the name with the node's IP address"),
+		howto.OrIf("If a name is required, follow these steps instead"),
+		howto.Say(r.resolveFirst()),
 		r.whileDrained(fmt.Sprintf("Replace the old name with %s.", r.to)),
 	)
 }
@@ -147,20 +147,20 @@ func (r *renaming) resolveFirst() string {
 }
 
 // whileDrained returns the steps for an edit after which the node must run no resources until it has its new name.
-func (r *renaming) whileDrained(edit string) string {
+func (r *renaming) whileDrained(edit string) howto.Remedy {
 	if pacemaker.Contact(r.v) == nil {
-		return howto.Join(edit, "Rename the node immediately afterwards.")
+		return howto.Join(howto.Say(edit), howto.Step("Rename the node immediately afterwards"))
 	}
-	return r.stepsAround(edit, "")
+	return r.stepsAround(howto.Say(edit), howto.None)
 }
 
 // stepsAround returns the remedy that renames a drained node, with the admin's own steps before and after the rename.
-func (r *renaming) stepsAround(before, after string) string {
+func (r *renaming) stepsAround(before, after howto.Remedy) howto.Remedy {
 	return howto.Join(
-		howto.Step("Drain the node", problem.ToolCommand("drain", r.n.Name)),
+		howto.Step("Drain the node", howto.Tool("drain", r.n.Name)),
 		before,
-		howto.Step("Rename the node", problem.ToolCommand("rename", r.n.Name, r.to)),
+		howto.Step("Rename the node", howto.Tool("rename", r.n.Name, r.to)),
 		after,
-		howto.Step("Return the node to service", problem.ToolCommand("undrain", r.to)),
+		howto.Step("Return the node to service", howto.Tool("undrain", r.to)),
 	)
 }

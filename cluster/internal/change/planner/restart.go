@@ -32,7 +32,7 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		if view.IsActive(n) {
 			chosen = append(chosen, n)
 		} else {
-			stopped.Warn(problem.CodeNoRunning, n.Name, howto.Step("To start the node, run", problem.ToolCommand("start", n.Name)),
+			stopped.WarnWith(problem.CodeNoRunning, n.Name, howto.Step("To start the node, run", howto.Tool("start", n.Name)),
 				"skipping this node: corosync is not running")
 		}
 	}
@@ -87,7 +87,7 @@ func CheckRestartable(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 // checkRestartApart says beforehand that a node outside the main partition will not rejoin. Pacemaker could not be
 // started again there, because it might fence the others.
 func checkRestartApart(ps *problem.Problems, v *view.View, nodes []*view.Node) {
-	findCause := howto.Step("To find the cause, run", problem.ToolCommand("doctor"))
+	findCause := howto.Step("To find the cause, run", howto.Tool("doctor"))
 	for _, n := range v.NodesIn(view.Apart) {
 		if !slices.Contains(nodes, n) {
 			continue
@@ -95,13 +95,13 @@ func checkRestartApart(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 
 		others := problem.NamesOrCount(v.NamesIn(view.Partitions(v)[0]))
 		if !pacemaker.Runs(n.Facts) {
-			ps.Warn(problem.CodePartition, n.Name, findCause,
+			ps.WarnWith(problem.CodePartition, n.Name, findCause,
 				"the node is cut off from %s, and will not rejoin after the restart unless corosync itself is the cause", others)
 			continue
 		}
-		ps.Add(problem.CodePartition, n.Name,
-			howto.Join(findCause, howto.Step("Alternatively, stop the node now, and start it once the network is repaired",
-				problem.ToolCommand("stop", n.Name), problem.ToolCommand("start", n.Name))),
+		ps.AddWith(problem.CodePartition, n.Name,
+			howto.Join(findCause, howto.Or("Alternatively, stop the node now, and start it once the network is repaired",
+				howto.Tool("stop", n.Name), howto.Tool("start", n.Name))),
 			"the node is cut off from %s and will not rejoin, so Pacemaker could not be started again", others)
 	}
 }

@@ -105,10 +105,11 @@ func (r *Restoring) CheckNotOld(ps *problem.Problems, f *node.Facts) bool {
 		isOld = isOld || f.Conf.IsOfCluster() && key != nil && node.Hash(key) == f.Key.Hash
 	}
 	if isOld {
-		ps.Add(problem.CodeExists, f.Node,
+		ps.AddWith(problem.CodeExists, f.Node,
 			howto.Join(
-				howto.Step("If the cluster is still working, add the reinstalled nodes back instead", problem.ToolCommand("-H", f.Node, "add", "NODE")),
-				"Otherwise, power off or reinstall this machine.",
+				howto.OrIf("If the cluster is still working, add the reinstalled nodes back instead",
+					howto.Tool("-H", f.Node, "add", "NODE")),
+				howto.Or("Otherwise, power off or reinstall this machine"),
 			),
 			"this machine is up and still belongs to cluster %s", f.Conf.ClusterName())
 	}

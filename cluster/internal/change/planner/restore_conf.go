@@ -39,8 +39,8 @@ func (r *Restoring) editConf(ps *problem.Problems, v *view.View) error {
 func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 	// it may have survived, and its CIB or /etc/pve must not replace the restored one
 	for _, old := range view.ParkedIn(r.Backup.Conf) {
-		ps.Warn(problem.CodeAfterRestore, old.Label(),
-			howto.Step("Reinstall the node, then add it again", problem.ToolCommand("add", old.Label())),
+		ps.WarnWith(problem.CodeAfterRestore, old.Label(),
+			howto.Step("Reinstall the node, then add it again", howto.Tool("add", old.Label())),
 			"the node will not be restored, because it was parked")
 		view.DropParked(v.Conf, old.Label())
 	}
@@ -48,8 +48,8 @@ func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 	for _, old := range r.Backup.Conf.Config().Nodes {
 		n := v.ByID(old.ID)
 		if n == nil {
-			ps.Warn(problem.CodeAfterRestore, old.Label(),
-				howto.Step("Add the node once a replacement machine is available", problem.ToolCommand("add", old.Label())),
+			ps.WarnWith(problem.CodeAfterRestore, old.Label(),
+				howto.Step("Add the node once a replacement machine is available", howto.Tool("add", old.Label())),
 				"the node will not be restored, because it was not specified")
 			err = errors.Join(err, v.Conf.RemoveNode(old.ID))
 			continue
@@ -88,8 +88,8 @@ func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 			l := linkPlan{LinkChange: LinkChange{Number: link}, v: v, conf: old}
 			err = errors.Join(err, l.writeLink(v.Conf, addrs))
 		case slices.Contains(old.Links(), link):
-			ps.Warn(problem.CodeAfterRestore, "",
-				howto.Step("To add the link later, run", problem.ToolCommand("link", "add", strconv.Itoa(link), "CIDR")),
+			ps.WarnWith(problem.CodeAfterRestore, "",
+				howto.Step("To add the link later, run", howto.Tool("link", "add", strconv.Itoa(link), "CIDR")),
 				"link %d will not be restored: no addresses were specified, and none could be chosen unambiguously from the link's network",
 				link)
 			err = errors.Join(err, dropLink(v.Conf, link))
@@ -108,8 +108,8 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 	old := r.Backup.Conf.Config()
 	device := old.Quorum.Device
 	if device != nil && !r.HasArbiter() {
-		ps.Warn(problem.CodeAfterRestore, "",
-			howto.Step("To add a quorum device later, run", problem.ToolCommand("qdevice", "add", "HOST", "--prepare")),
+		ps.WarnWith(problem.CodeAfterRestore, "",
+			howto.Step("To add a quorum device later, run", howto.Tool("qdevice", "add", "HOST", "--prepare")),
 			"the quorum device will not be restored: it requires two or more nodes and a reachable arbiter (%s) with corosync-qnetd",
 			device.Host)
 		err = unsetPath(f, "quorum.device")

@@ -166,7 +166,7 @@ func (r *rollout) checkFirstReload(what string, conf corosyncconf.Config) error 
 	switch votes := reload.Count(now, conf, false, reload.Fewest); {
 	case !votes.KeepsQuorum() && r.force: // the command that has --force warns of that
 	case !votes.KeepsQuorum():
-		ps.Add(problem.CodeQuorum, "", howToRegainVotes(r.view),
+		ps.AddWith(problem.CodeQuorum, "", howToRegainVotes(r.view),
 			"cannot %s: the cluster could lose quorum during the reload (%d of %d votes, %d required)",
 			cmp.Or(what, "change corosync.conf"), votes.Present, votes.Expected, votes.Needed)
 	case votes.Present < main.StrictestRuntime().Quorum.Quorum && votes.Present < now.Total:
@@ -187,17 +187,17 @@ func (r *rollout) checkQuorumAfter(what string, now quorum.Tally) error {
 	version, waits := findWaitForAll(r.view)
 	switch {
 	case !now.Quorate:
-		ps.Add(problem.CodeQuorum, "", howToRegainVotes(r.view),
+		ps.AddWith(problem.CodeQuorum, "", howToRegainVotes(r.view),
 			"cannot %s: the cluster would lose quorum (%d of %d votes, %d required)", what, now.Votes, now.Expected, now.Quorum)
 	case waits && now.Votes < now.Expected:
-		remedy := "Bring the offline nodes back online, remove them from the cluster, or upgrade corosync."
+		remedy := howto.Step("Bring the offline nodes back online, remove them from the cluster, or upgrade corosync")
 		if len(r.members) == len(r.conf.Config().Nodes) { // it is the quorum device that does not vote yet
 			remedy = howto.Join(
-				"Upgrade corosync.",
-				howto.Step("Alternatively, disable wait_for_all first", problem.ToolCommand("conf", "set", "quorum.wait_for_all", "0", "--restart")),
+				howto.Step("Upgrade corosync"),
+				howto.Or("Alternatively, disable wait_for_all first", howto.Tool("conf", "set", "quorum.wait_for_all", "0", "--restart")),
 			)
 		}
-		ps.Add(problem.CodeQuorum, "", remedy,
+		ps.AddWith(problem.CodeQuorum, "", remedy,
 			"cannot %s without losing quorum: with wait_for_all, corosync %s requires all votes after a reload (%d of %d present)",
 			what, version, now.Votes, now.Expected)
 	}

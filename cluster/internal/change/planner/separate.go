@@ -50,32 +50,32 @@ func statePaths(n *view.Node) []string {
 
 // LeftToDo lists what only the admin can do after a node was separated. It is
 // about the things that the node and the cluster still share.
-func LeftToDo(node string, v *view.View) []string {
+func LeftToDo(node string, v *view.View) []howto.Remedy {
 	return LeftToDoBy(node, v, false, func(c problem.Command) problem.Command { return c })
 }
 
 // LeftToDoBy is LeftToDo with completed commands. isPurged says that the node is gone from the cluster's /etc/pve.
-func LeftToDoBy(name string, v *view.View, isPurged bool, complete problem.CompleteCommand) []string {
+func LeftToDoBy(name string, v *view.View, isPurged bool, complete problem.CompleteCommand) []howto.Remedy {
 	n := &v.Nodes[v.FindNode(name)]
-	left := []string{
+	left := []howto.Remedy{
 		howto.Join(
-			"The node and the cluster must not both use the same shared storage.",
-			"Give the node its own storage, then unmount and disable the shared storage on the node.",
+			howto.Step("The node and the cluster must not both use the same shared storage"),
+			howto.Step("Give the node its own storage, then unmount and disable the shared storage on the node"),
 			pve.HowToDisableShared(n),
 		),
 	}
 	left = slices.Concat(left, pacemaker.LeftAfterSeparation(n), pve.LeftAfterSeparation(n, v, isPurged))
 	left = append(left,
-		"Check which IP addresses and host names moved with the cluster's services, and update any clients that use them.",
-		"Remove SSH access between the node and the cluster: check /root/.ssh/authorized_keys and /etc/hosts on both sides.",
-		fmt.Sprintf("Delete %s.bak and %s.bak on the node when you no longer need them.", node.ConfPath, node.KeyPath),
+		howto.Step("Check which IP addresses and host names moved with the cluster's services, and update any clients that use them"),
+		howto.Step("Remove SSH access between the node and the cluster: check /root/.ssh/authorized_keys and /etc/hosts on both sides"),
+		howto.Step(fmt.Sprintf("Delete %s.bak and %s.bak on the node when you no longer need them", node.ConfPath, node.KeyPath)),
 	)
 	left = append(left, howto.Join(
-		howto.Step("To create a new cluster from the node, run", problem.ToolCommand("create", "NAME", n.Name)),
-		howto.Step("To add the node back to the cluster, run", problem.ToolCommand("add", n.Name)),
+		howto.Step("To create a new cluster from the node, run", howto.Tool("create", "NAME", n.Name)),
+		howto.Step("To add the node back to the cluster, run", howto.Tool("add", n.Name)),
 	))
 	for i := range left {
-		left[i] = problem.CompleteCommands(left[i], complete)
+		left[i] = left[i].Completed(complete)
 	}
 	return left
 }

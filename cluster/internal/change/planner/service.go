@@ -85,10 +85,10 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 	}
 
 	if len(chosen) == 0 && len(*ps) == 0 {
-		ps.Add(problem.CodeBadOption, "",
+		ps.AddWith(problem.CodeBadOption, "",
 			howto.Join(
-				howto.Step("Specify one or more nodes", problem.ToolCommand(verb, "NODE...")),
-				howto.Step("Alternatively, select all nodes", problem.ToolCommand(verb, "--all")),
+				howto.Step("Specify one or more nodes", howto.Tool(verb, "NODE...")),
+				howto.Or("Alternatively, select all nodes", howto.Tool(verb, "--all")),
 			),
 			"no node specified, and this machine is not part of the cluster")
 	}
@@ -143,18 +143,18 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	running := v.RunningMembers(nil)
 	warnOfApart(&p.Notes, v, nodes)
 	if s.All && s.startsInTurn(v, stopped) {
-		p.Notes.Warn(problem.CodeExpected, "",
-			howto.Step("If that happens, start the remaining nodes by name", problem.ToolCommand("start", "NODE...")),
+		p.Notes.WarnWith(problem.CodeExpected, "",
+			howto.If("If that happens, start the remaining nodes by name", howto.Tool("start", "NODE...")),
 			"%s could form their own quorum, so they will start one at a time; if one does not join, those after it stay stopped",
 			problem.NamesOrCount(node.MemberNames(stopped)))
 	}
 	switch {
 	case len(stopped) > 0 && !after.Quorate:
-		p.Notes.Warn(problem.CodeQuorum, "", howToGainQuorum(v, stopped[0].Name, after.Votes),
+		p.Notes.WarnWith(problem.CodeQuorum, "", howToGainQuorum(v, stopped[0].Name, after.Votes),
 			"the cluster will not be quorate (%d of %d votes, %d required); missing nodes: %s",
 			after.Votes, after.Expected, after.Quorum, problem.AndList(v.NodesWithout(members)))
 	case len(stopped) == 0 && len(running) > 0 && !v.IsQuorate():
-		p.Notes.Warn(problem.CodeNotQuorate, "", howToGainQuorum(v, running[0].Name, before.Votes),
+		p.Notes.WarnWith(problem.CodeNotQuorate, "", howToGainQuorum(v, running[0].Name, before.Votes),
 			"corosync is running, but the cluster is not quorate (%d of %d votes present); missing nodes: %s",
 			before.Votes, before.Expected, problem.AndList(v.NodesWithout(running)))
 	}
@@ -237,7 +237,7 @@ func membersAfterStart(v *view.View, starting []node.Member) []node.Member {
 func warnOfApart(ps *problem.Problems, v *view.View, nodes []string) {
 	for _, n := range v.NodesIn(view.Apart) {
 		if v.IsQuorate() && slices.Contains(nodes, n.Name) {
-			ps.Warn(problem.CodePartition, n.Name, howto.Step("To find the cause, run", problem.ToolCommand("doctor")),
+			ps.WarnWith(problem.CodePartition, n.Name, howto.Step("To find the cause, run", howto.Tool("doctor")),
 				"corosync is already running, but the node is cut off from the quorate partition")
 		}
 	}

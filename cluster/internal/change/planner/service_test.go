@@ -11,7 +11,6 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/howto"
 )
 
 // withN3Stopped is a running cluster of three of which n3 was stopped.
@@ -89,7 +88,7 @@ func TestAnOutdatedNodeThatKeepsRestartingIsStoppedForGood(t *testing.T) {
 	v := w.View(t)
 	v.Nodes[2].Facts.Units["corosync-qdevice"] = cluster.Unit{Loaded: true, Active: "activating"}
 	commands := []string{"clusterctl stop n3", "clusterctl conf sync", "clusterctl start n3"}
-	if ps := cluster.NewStatus(v).Problems; len(ps) == 0 || !slices.Equal(howto.Commands(ps[0].Remedy), commands) {
+	if ps := cluster.NewStatus(v).Problems; len(ps) == 0 || !slices.Equal(ps[0].HowTo().Lines(), commands) {
 		t.Errorf("status: %v", ps)
 	}
 	p, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, v)

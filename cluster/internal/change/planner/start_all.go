@@ -30,11 +30,11 @@ func NotStarted(v *view.View) problem.Problems {
 	var ps problem.Problems
 	for _, n := range left {
 		if !n.IsRead() {
-			startLater := howto.Step("Once the node is reachable, start it", problem.ToolCommand("start", "--all"))
-			ps.Add(problem.CodeAbsent, n.Name, howto.Join(v.HowToReach(n, ""), startLater),
+			startLater := howto.Step("Once the node is reachable, start it", howto.Tool("start", "--all"))
+			ps.AddWith(problem.CodeAbsent, n.Name, howto.Join(v.HowToReach(n, howto.None), startLater),
 				"not started because the node is unreachable; %s", kept)
 		} else {
-			ps.Add(problem.CodeReinstalled, n.Name, v.NewMachine(n).Advice(),
+			ps.AddWith(problem.CodeReinstalled, n.Name, v.NewMachine(n).HowTo(),
 				"not started because the node has no cluster configuration; %s", kept)
 		}
 	}

@@ -114,17 +114,17 @@ func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf
 	}
 
 	remedy := howto.Join(
-		howto.Step("Find out which node has the correct corosync.conf", problem.ToolCommand("status")),
-		howto.Step("Then synchronize from that node", problem.ToolCommand("conf", "sync", "--from", "NODE")),
+		howto.Step("Find out which node has the correct corosync.conf", howto.Tool("status")),
+		howto.Step("Then synchronize from that node", howto.Tool("conf", "sync", "--from", "NODE")),
 	)
 	if sy.mainPartition() == nil || !sy.mainPartition().IsQuorate() {
-		ps.Add(problem.CodeNotQuorate, "", remedy,
+		ps.AddWith(problem.CodeNotQuorate, "", remedy,
 			"cannot determine which corosync.conf is correct: no partition is quorate")
 		return nil
 	}
 	if rivals := sy.rivalsWithQuorum(); len(rivals) > 0 {
-		ps.Add(problem.CodeConfigDrift, "",
-			howto.Join("First reconnect the partitions, or stop corosync on the side that has the wrong file.", remedy),
+		ps.AddWith(problem.CodeConfigDrift, "",
+			howto.Join(howto.Step("First reconnect the partitions, or stop corosync on the side that has the wrong file"), remedy),
 			"%s and %s are both quorate, but have different corosync.conf files with the same config_version",
 			sy.runs[0].Name, rivals[0].Name)
 		return nil
@@ -137,10 +137,10 @@ func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf
 		remedy = sy.view.HowToSync("corosync.conf")
 	}
 	if len(sy.runs) == 0 {
-		ps.Add(problem.CodeConfigPending, "", remedy,
+		ps.AddWith(problem.CodeConfigPending, "", remedy,
 			"corosync.conf has been modified on every member since corosync loaded it")
 	} else {
-		ps.Add(problem.CodeConfigDrift, "", remedy,
+		ps.AddWith(problem.CodeConfigDrift, "", remedy,
 			"%s and %s have different corosync.conf files, although both match the running config_version", sy.runs[0].Name, sy.runs[1].Name)
 	}
 	return nil
@@ -260,16 +260,17 @@ func (sy *syncing) checkGetsFiles(ps *problem.Problems, n *view.Node, isListed b
 // checkUnlisted refuses to continue without a member that the configuration does not list.
 func checkUnlisted(n *view.Node, ps *problem.Problems) {
 	if view.IsActive(n) && n.Conf != nil {
-		ps.Add(problem.CodeUnknownMember, n.Name,
+		ps.AddWith(problem.CodeUnknownMember, n.Name,
 			howto.Join(
-				howto.Step("Remove the node from the cluster first", problem.ToolCommand("delnode", n.Name)),
-				"Alternatively, choose a different source node.",
+				howto.Step("Remove the node from the cluster first", howto.Tool("delnode", n.Name)),
+				howto.Or("Alternatively, choose a different source node"),
 			),
 			"the node is a cluster member, but is not listed in the source corosync.conf")
 		return
 	}
-	ps.Warn(problem.CodeEditedConfig, n.Name,
-		fmt.Sprintf("Use %s to add the node, or %s to remove it.", problem.ToolCommand("add"), problem.ToolCommand("delnode")),
+	ps.WarnWith(problem.CodeEditedConfig, n.Name,
+		howto.Join(howto.Step("Add the node", howto.Tool("add", n.Name)),
+			howto.Or("Alternatively, remove it", howto.Tool("delnode", n.Name))),
 		"skipping this node: it is not listed in the source corosync.conf")
 }
 
@@ -280,23 +281,23 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 	separatedNodes := lists.Filter(sy.keys, func(name string) bool { return view.IsActive(sy.view.Node(name)) })
 	switch {
 	case len(sy.parts) > 1:
-		ps.Add(problem.CodePartition, "", view.HowToEndSplit(sy.parts),
+		ps.AddWith(problem.CodePartition, "", view.HowToEndSplit(sy.parts),
 			"the cluster is split into %d partitions with different configurations", len(sy.parts))
 	case len(separatedNodes) > 0:
-		ps.Add(problem.CodeKeyDrift, "",
+		ps.AddWith(problem.CodeKeyDrift, "",
 			howto.Step("Stop corosync on "+problem.AndList(separatedNodes)+" first, then run this command again",
-				problem.ToolCommand(append([]string{"stop"}, separatedNodes...)...)),
+				howto.Tool(append([]string{"stop"}, separatedNodes...)...)),
 			"a reload would disconnect %s because of an authkey mismatch", problem.AndList(separatedNodes))
 	}
 
 	if len(sy.runs) == 1 { // it is known which file runs
 		for _, c := range corosyncconf.Compare(sy.runs[0].Facts.Conf.File, source, node.OldestRelease(sy.view.ReachedFacts())) {
 			if c.Effect > corosyncconf.Reload || c.Node {
-				ps.Add(problem.CodeNeedsRestart, "",
+				ps.AddWith(problem.CodeNeedsRestart, "",
 					howto.Join(
-						howto.Step("To revert the file, synchronize without --from", problem.ToolCommand("conf", "sync")),
-						fmt.Sprintf("To make this kind of change, use %s or the link, add and delnode commands.",
-							problem.ToolCommand("conf", "set", "--restart")),
+						howto.Step("To revert the file, synchronize without --from", howto.Tool("conf", "sync")),
+						howto.Or("To make this kind of change, use the link, add and delnode commands, or run",
+							howto.Tool("conf", "set", "--restart", "PATH", "VALUE")),
 					),
 					"%s: a reload is not enough to apply this change (required action: %s)", c.Words, c.Effect)
 			}
@@ -523,7 +524,7 @@ func checkMembersShareKey(v *view.View) error {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeKeyDrift, "", v.HowToSyncKey(), "cannot determine which authkey is correct: the members have different keys")
+	ps.AddWith(problem.CodeKeyDrift, "", v.HowToSyncKey(), "cannot determine which authkey is correct: the members have different keys")
 	return ps
 }
 
@@ -544,9 +545,9 @@ func checkKeyOfOutsider(v *view.View, n *view.Node) error {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeKeyDrift, n.Name,
+	ps.AddWith(problem.CodeKeyDrift, n.Name,
 		howto.Step("First copy the cluster's authkey to the node, then synchronize again with that node as the source",
-			v.SyncCommand(), problem.ToolCommand("conf", "sync", "--from", n.Name)),
+			v.SyncCommand(), howto.Tool("conf", "sync", "--from", n.Name)),
 		"the node's authkey differs from the one that the members are using")
 	return ps
 }

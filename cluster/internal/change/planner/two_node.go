@@ -138,15 +138,15 @@ func (r VoteRisk) Warning() problem.Problem {
 	case NoVoteRisk:
 	case RiskSplitBrain:
 		message = "with two_node and no fencing, both nodes keep running if they lose contact with each other (split brain)"
-		remedy = howto.Join("Make sure that fencing (STONITH) is configured.", howToAddDeviceInstead())
+		remedy = howto.Join(howto.Step("Make sure that fencing (STONITH) is configured"), howToAddDeviceInstead())
 	case RiskGuestsTwice:
 		message = "with two_node, both nodes keep quorum if they lose contact (split brain), and Proxmox VE HA starts the same guests on both"
 		remedy = howto.Join(pacemaker.AddDevice,
-			howto.Step("Alternatively, disable two_node so that quorum requires both nodes", pacemaker.UnsetTwoNode))
+			howto.Or("Alternatively, disable two_node so that quorum requires both nodes", pacemaker.UnsetTwoNode))
 	case RiskBothNeeded:
 		code = problem.CodeQuorum
 		message = "with only two nodes, the cluster loses quorum whenever either node is offline"
-		remedy = howto.Join("Add a third node.", howToAddDeviceInstead())
+		remedy = howto.Join(howto.Step("Add a third node"), howToAddDeviceInstead())
 	case RiskTwoNodeReset:
 		message = "with two_node and diskless sbd, the watchdog resets the surviving node when the other node fails"
 	case RiskLastReset:
@@ -154,11 +154,11 @@ func (r VoteRisk) Warning() problem.Problem {
 	case RiskWinnerNeeded:
 		message = "with auto_tie_breaker, only one of the two nodes keeps quorum on its own (by default, the one with the lowest id); " +
 			"if that node fails, diskless sbd resets the other one"
-		remedy = "Add a third node, or configure a shared disk for sbd."
+		remedy = howto.Step("Add a third node, or configure a shared disk for sbd")
 	case RiskHalvesReset:
 		message = "if the cluster splits into equal halves, neither half has quorum and diskless sbd resets all nodes"
 	}
-	return problem.New(problem.Warning, code, "", remedy, "%s", message)
+	return problem.NewWith(problem.Warning, code, "", remedy, "%s", message)
 }
 
 // checkFoundingVotes warns of what one failure does to a new cluster, or refuses it.
@@ -224,8 +224,8 @@ func (c newVotes) check(ps *problem.Problems) {
 				"if that node fails or the operation is rolled back, diskless sbd may reset the first node")
 	}
 	if len(before.Nodes) != len(c.after.Nodes) && refusesOddVotes(c.after) {
-		ps.Add(problem.CodeQuorum, "",
-			howto.Step("Enable wait_for_all first", problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart")),
+		ps.AddWith(problem.CodeQuorum, "",
+			howto.Step("Enable wait_for_all first", howto.Tool("conf", "set", "quorum.wait_for_all", "1", "--restart")),
 			"corosync would not start: with an odd number of votes, auto_tie_breaker and last_man_standing require wait_for_all")
 	}
 
@@ -257,47 +257,47 @@ func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, isRemoval bool) prob
 	survivor, missing := LoneSurvivor(c.view, c.after)
 	disableTwoNode := howto.Step("First disable two_node", pacemaker.UnsetTwoNode)
 	beforeRemoval := howto.Join(
-		howto.Step("Before you continue, add another node or a quorum device", problem.ToolCommand("qdevice", "add", "HOST", "--force")),
+		howto.Step("Before you continue, add another node or a quorum device", howto.Tool("qdevice", "add", "HOST", "--force")),
 		pacemaker.SetTieBreaker,
 	)
 	if !c.parks {
-		beforeRemoval = howto.Join(beforeRemoval, "Use delnode --force to continue without any of these safeguards.")
+		beforeRemoval = howto.Join(beforeRemoval, howto.Step("Use delnode --force to continue without any of these safeguards"))
 	}
 
 	switch {
 	case risk == RiskLastReset && isRemoval && !c.force:
 		p.Severity = problem.Error
-		p.SetRemedy(beforeRemoval)
+		p.SetHowTo(beforeRemoval)
 	case risk == RiskTwoNodeReset && survivor == nil && isRemoval:
 		p.Severity = problem.Error
-		p.SetRemedy(howto.Join(disableTwoNode, beforeRemoval))
+		p.SetHowTo(howto.Join(disableTwoNode, beforeRemoval))
 	case risk == RiskTwoNodeReset && survivor == nil && c.view.Conf.Config().Quorum.TwoNode:
 		p.Severity = problem.Error
-		p.SetRemedy(howto.Join(disableTwoNode, p.Advice()))
+		p.SetHowTo(howto.Join(disableTwoNode, p.HowTo()))
 	case risk == RiskTwoNodeReset && survivor == nil:
 		p.Severity = problem.Error
-		p.SetRemedy(howto.Join("Leave two_node disabled.", p.Advice()))
+		p.SetHowTo(howto.Join(howto.Step("Leave two_node disabled"), p.HowTo()))
 	case risk == RiskTwoNodeReset && hasSeenMember(survivor.Facts.Runtime, missing.ID):
 		p.Severity = problem.Error
 		p.Message = fmt.Sprintf("%s needs two_node to be quorate on its own, but diskless sbd would then reset it immediately", survivor.Name)
-		p.SetRemedy(howto.Join(
-			fmt.Sprintf("Bring %s back online.", missing.Label()),
-			fmt.Sprintf("If %s has failed permanently, restart sbd as follows (this stops all resources).", missing.Label()),
-			howto.Step("First stop the cluster services on "+survivor.Name, "systemctl stop pacemaker corosync"),
-			howto.Step("Then start them again, and retry the original command", problem.ToolCommand("start", survivor.Name)),
+		p.SetHowTo(howto.Join(
+			howto.Step(fmt.Sprintf("Bring %s back online", missing.Label())),
+			howto.OrIf(fmt.Sprintf("If %s has failed permanently, restart sbd as follows (this stops all resources)", missing.Label())),
+			howto.Step("First stop the cluster services on "+survivor.Name, howto.On(survivor.Name, "systemctl stop pacemaker corosync")),
+			howto.Step("Then start them again, and retry the original command", howto.Tool("start", survivor.Name)),
 		))
 	case survivor != nil && setup.avoidsTwoNode() && c.after.Quorum.TwoNode:
-		p.SetRemedy(WhileAlone(c.view, survivor, missing))
+		p.SetHowTo(WhileAlone(c.view, survivor, missing))
 	}
 	return p
 }
 
 // WhileAlone is the remedy for a two_node that one node needs for quorum.
-func WhileAlone(v *view.View, survivor *view.Node, missing corosyncconf.Node) string {
+func WhileAlone(v *view.View, survivor *view.Node, missing corosyncconf.Node) howto.Remedy {
 	return howto.Join(
-		fmt.Sprintf("Keep two_node enabled while %s is the only node online.", survivor.Name),
+		howto.Step(fmt.Sprintf("Keep two_node enabled while %s is the only node online", survivor.Name)),
 		howToRemoveDead(v, missing.Label()),
-		howto.Step(fmt.Sprintf("If %s comes back online, disable two_node", missing.Label()), pacemaker.UnsetTwoNode),
+		howto.If(fmt.Sprintf("If %s comes back online, disable two_node", missing.Label()), pacemaker.UnsetTwoNode),
 	)
 }
 

@@ -9,7 +9,6 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/howto"
 )
 
 // hostKind is what runs on the nodes beside corosync.
@@ -487,7 +486,7 @@ func TestALeftoverTwoNodeIsRefusedWithTheCommandThatRemovesIt(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, func(f *corosyncconf.File) error { return f.SetTwoNode(true) })
 	_, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}}, disklessHosts.on(w.View(t), "n3"))
 	if ps := cluster.ProblemsOf(err); len(ps) != 1 ||
-		slices.Index(howto.Commands(ps[0].Remedy), "clusterctl conf unset quorum.two_node") != 0 {
+		slices.Index(ps[0].HowTo().Lines(), "clusterctl conf unset quorum.two_node") != 0 {
 		t.Errorf("got %v", err)
 	}
 	if _, err := cluster.PlanConf(twoNodeTo(false), disklessHosts.on(w.View(t))); err != nil {

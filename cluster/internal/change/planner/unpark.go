@@ -98,7 +98,7 @@ func checkOthersRun(ps *problem.Problems, v *view.View, s ServiceSpec, parked []
 		case i < 0:
 			v.RefuseUnknownNode(ps, name)
 		case !view.IsActive(&v.Nodes[i]):
-			ps.Add(problem.CodeBadOption, name, howto.Step("Start this node separately first", problem.ToolCommand("start", name)),
+			ps.AddWith(problem.CodeBadOption, name, howto.Step("Start this node separately first", howto.Tool("start", name)),
 				"cannot be started in the same command as the parked node %s", parked[0].Name)
 		}
 	}
@@ -108,7 +108,8 @@ func checkOthersRun(ps *problem.Problems, v *view.View, s ServiceSpec, parked []
 func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 	if !n.IsRead() {
 		p := view.NodeProblem(n.Name, n.Err)
-		p.SetRemedy(v.HowToReach(n, howto.Join("Power on the node.", howToEditRecord("If its address has changed, correct it in the %s section"))))
+		p.SetHowTo(v.HowToReach(n,
+			howto.Join(howto.Step("Power on the node"), howToEditRecord("If its address has changed, correct it in the %s section"))))
 		*ps = append(*ps, p)
 		return false
 	}
@@ -117,25 +118,25 @@ func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 	view.CheckIdle(ps, n.Facts, n.Name)
 	switch other := v.ByID(n.Conf.ID); {
 	case !n.Facts.Conf.IsOfCluster():
-		ps.Add(problem.CodeReinstalled, n.Name,
-			howto.Step("Remove the node, then add it again", problem.ToolCommand("delnode", n.Name), problem.ToolCommand("add", n.Name)),
+		ps.AddWith(problem.CodeReinstalled, n.Name,
+			howto.Step("Remove the node, then add it again", howto.Tool("delnode", n.Name), howto.Tool("add", n.Name)),
 			"the node was reinstalled or lost its cluster configuration while it was parked")
 	case n.Facts.MayRunCorosync():
-		ps.Add(problem.CodeCorosync, n.Name, howto.Step("Stop corosync first", view.CommandOnNode(n, "systemctl stop corosync")),
+		ps.AddWith(problem.CodeCorosync, n.Name, howto.Step("Stop corosync first", view.CommandOnNode(n, "systemctl stop corosync")),
 			"corosync is running even though the node is parked")
 	case other != nil:
-		ps.Add(problem.CodeDuplicate, n.Name, howToEditRecord("Assign the parked node an unused id in the %s section"),
+		ps.AddWith(problem.CodeDuplicate, n.Name, howToEditRecord("Assign the parked node an unused id in the %s section").AsAlternative(""),
 			"node id %d is now used by %s", n.Conf.ID, other.Name)
 	case v.FindParked(n.Name).IsRemoteInCIB && !pacemaker.CanChangeCIB(v, nil):
-		ps.Add(problem.CodePacemaker, n.Name, howToStartPacemaker(),
+		ps.AddWith(problem.CodePacemaker, n.Name, howToStartPacemaker(),
 			"cannot unpark the node: this requires a CIB update, but Pacemaker is not running on any member")
 	}
 	return true
 }
 
 // howToEditRecord returns the remedy that edits the entry of a parked node. format has a %s for the section's name.
-func howToEditRecord(format string) string {
-	return howto.Step(fmt.Sprintf(format, view.ParkedSection), problem.ToolCommand("conf", "edit"))
+func howToEditRecord(format string) howto.Remedy {
+	return howto.If(fmt.Sprintf(format, view.ParkedSection), howto.Tool("conf", "edit"))
 }
 
 // placeParked returns the entries under which parked nodes return. Links may have come, gone or moved meanwhile.
@@ -158,9 +159,9 @@ func placeParked(ps *problem.Problems, v *view.View, parked []*view.Node, facts 
 		var found problem.Problems
 		maps.Copy(entry.Addrs, machine.AddressesBeside(machine.NodeSpec{Name: n.Name}, &found, moved, networks, n.Facts, all))
 		for _, p := range found {
-			p.SetRemedy(howto.Join(
-				"Give the node an address in the link's network.",
-				howToEditRecord("Alternatively, set the correct address in the %s section"),
+			p.SetHowTo(howto.Join(
+				howto.Step("Give the node an address in the link's network"),
+				howToEditRecord("Alternatively, set the correct address in the %s section").AsAlternative(""),
 			))
 			*ps = append(*ps, p)
 		}

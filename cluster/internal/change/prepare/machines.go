@@ -175,8 +175,8 @@ func (m *bareMachine) checkHasNoCluster(ps *problem.Problems) {
 		ps.Add(problem.CodeOtherCluster, name, "Install Pacemaker on the node manually, or remove the node from its current cluster first.",
 			"the node is already running corosync in a cluster; Pacemaker would join that cluster as soon as it is installed")
 	default:
-		ps.Add(problem.CodeOtherCluster, name,
-			howto.Step("Rename the file on the node", ssh.Quote("mv", node.ConfPath, node.ConfPath+".old")),
+		ps.AddWith(problem.CodeOtherCluster, name,
+			howto.Step("Rename the file on the node", howto.Shell(ssh.Quote("mv", node.ConfPath, node.ConfPath+".old"))),
 			"%s is left over from a previous cluster; corosync would start with this file as soon as it is installed", node.ConfPath)
 	}
 }
@@ -200,7 +200,7 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 			ps.Add(problem.CodeNotInstalled, name, fmt.Sprintf("Install %s on the node manually.", problem.AndList(lacks)),
 				"automatic package installation is not supported on %s", m.facts.OS)
 		} else if what, command := e.MissingRepository(); what != "" {
-			ps.Add(problem.CodePackages, name, howto.Step("Enable the "+repositoryName(what)+" on the node", command),
+			ps.AddWith(problem.CodePackages, name, howto.Step("Enable the "+repositoryName(what)+" on the node", howto.Shell(command)),
 				"cannot install %s: the %s is not enabled", problem.AndList(lacks), repositoryName(what))
 		}
 	}
@@ -209,19 +209,24 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 			"some packages used by the other nodes are missing, and automatic installation is not supported on %s", m.facts.OS)
 	}
 	if !e.Synchronized {
-		remedy := "Set up NTP on the node."
+		remedy := howto.Step("Set up NTP on the node")
 		if e.Distribution != nil {
-			remedy = howto.Step("Set up NTP on the node", e.Distribution.SynchronizeCommand())
+			remedy = howto.Step("Set up NTP on the node", howto.Shell(e.Distribution.SynchronizeCommand()))
 		}
-		ps.Warn(problem.CodeClock, name, remedy, "the system clock is not synchronized")
+		ps.WarnWith(problem.CodeClock, name, remedy, "the system clock is not synchronized")
 	}
 	for _, ports := range m.ports {
 		if f := e.BlockedBy(ports); f != nil {
-			remedy := f.OpeningFor(ports.From, ports.To, "").String()
+			opening := f.OpeningFor(ports.From, ports.To, "")
+			remedy := opening.HowTo()
 			if ports.Protocol == "tcp" {
-				remedy = strings.NewReplacer("udp", "tcp", "UDP", "TCP").Replace(remedy)
+				forTCP := strings.NewReplacer("udp", "tcp", "UDP", "TCP").Replace
+				for i, command := range opening.Commands {
+					opening.Commands[i] = forTCP(command)
+				}
+				remedy = opening.HowTo().Reworded(forTCP)
 			}
-			ps.Warn(problem.CodeFirewall, name, remedy,
+			ps.WarnWith(problem.CodeFirewall, name, remedy,
 				"a firewall is blocking %s, and clusterctl cannot determine which tool manages the rules (%s)", ports, f)
 		}
 	}

@@ -21,20 +21,20 @@ func checkHealth(ps *problem.Problems, v *view.View, chosen []*view.Node) {
 		switch n := v.Node(name); {
 		case !view.IsAmong(chosen, name) && v.StateOf(n).IsInPartition():
 			cause := view.NodeProblem(name, n.Err)
-			ps.Warn(cause.Code, name, cause.Advice(), "this member cannot be checked during the operation: %s", cause.Message)
+			ps.WarnWith(cause.Code, name, cause.HowTo(), "this member cannot be checked during the operation: %s", cause.Message)
 		case !view.IsAmong(chosen, name):
 			ps.Warn(problem.CodeOffline, name, "",
 				"the node is not an active member, so the cluster can tolerate fewer failures during this operation")
 		case !n.IsRead():
 			*ps = append(*ps, view.NodeProblem(name, n.Err))
 		default:
-			ps.Add(problem.CodeInactive, name, howToStartOrSkip(name), "corosync is not running")
+			ps.AddWith(problem.CodeInactive, name, howToStartOrSkip(name), "corosync is not running")
 		}
 	}
-	status := problem.ToolCommand("status")
+	status := howto.Tool("status")
 	switch {
 	case !v.IsQuorate():
-		ps.Add(problem.CodeNotQuorate, "", howto.Step("Check the cluster status for details", status), "%s", v.DescribeLackOfQuorum())
+		ps.AddWith(problem.CodeNotQuorate, "", howto.Step("Check the cluster status for details", status), "%s", v.DescribeLackOfQuorum())
 	case len(members) == 1:
 		ps.Add(problem.CodeQuorum, members[0].Name, "Update or reboot the node manually.",
 			"this node is the only member, so the cluster would stop without it")
@@ -42,20 +42,20 @@ func checkHealth(ps *problem.Problems, v *view.View, chosen []*view.Node) {
 	connected := v.ConnectedLinks(members)
 	for _, link := range view.MonitoredLinks(v.EffectiveConfig()) {
 		if !slices.Contains(connected, link) {
-			ps.Add(problem.CodeLinkDown, "", howto.Step("Find out where the link is down, and repair it first", status),
+			ps.AddWith(problem.CodeLinkDown, "", howto.Step("Find out where the link is down, and repair it first", status),
 				"link %d is down between some members", link)
 		}
 	}
 	if v.HasDevice() && !v.HasDeviceVotes() {
-		ps.Add(problem.CodeDeviceSilent, "", howto.Step("Check the quorum device", problem.ToolCommand("qdevice", "status")),
+		ps.AddWith(problem.CodeDeviceSilent, "", howto.Step("Check the quorum device", howto.Tool("qdevice", "status")),
 			"the quorum device is not voting on some members")
 	}
 }
 
-func howToStartOrSkip(name string) string {
+func howToStartOrSkip(name string) howto.Remedy {
 	return howto.Join(
-		howto.Step("Start the cluster services on the node", problem.ToolCommand("start", name)),
-		"Alternatively, specify only the other nodes.",
+		howto.Step("Start the cluster services on the node", howto.Tool("start", name)),
+		howto.Or("Alternatively, specify only the other nodes"),
 	)
 }
 
@@ -66,7 +66,7 @@ func checkPacemakerRuns(ps *problem.Problems, v *view.View, chosen []*view.Node)
 		return
 	}
 	for _, name := range pacemaker.NodesToStart(v, view.NamesOf(chosen)) {
-		ps.Add(problem.CodeInactive, name, howToStartOrSkip(name),
+		ps.AddWith(problem.CodeInactive, name, howToStartOrSkip(name),
 			"Pacemaker is not running, so a package update could start a resource that is already running on another node")
 	}
 }
@@ -78,8 +78,8 @@ var vitalPackages = []string{"corosync", "corosync-qdevice", "pacemaker", "proxm
 func checkUpdates(ps *problem.Problems, v *view.View, n *view.Node, s Survey) {
 	switch {
 	case strings.Contains(n.Facts.OS, "Tumbleweed"):
-		ps.Add(problem.CodeNewRelease, n.Name,
-			howto.Step("Update the node manually, then reboot it", problem.ToolCommand("reboot", n.Name)),
+		ps.AddWith(problem.CodeNewRelease, n.Name,
+			howto.Step("Update the node manually, then reboot it", howto.Tool("reboot", n.Name)),
 			"openSUSE Tumbleweed requires zypper dist-upgrade, which clusterctl does not run")
 		return
 	case s.HasNoList:
@@ -111,11 +111,11 @@ func checkCorosync(ps *problem.Problems, v *view.View, n *view.Node, version str
 	refused, remedy := v.RefusedByNextCorosync(v.EffectiveConfig())
 	switch installed := n.Facts.Corosync; {
 	case major != installed.Major:
-		ps.Add(problem.CodeVersion, n.Name, howToChangeMajor(major),
+		ps.AddWith(problem.CodeVersion, n.Name, howToChangeMajor(major),
 			"the upgrade would change corosync from %s to %s, but nodes with different major versions cannot form a cluster",
 			installed, version)
 	case refused != "" && installed.Minor <= 1 && minor > 1:
-		ps.Add(problem.CodeVersion, n.Name, howto.Join(remedy, "Alternatively, hold back the corosync package."),
+		ps.AddWith(problem.CodeVersion, n.Name, howto.Join(remedy, howto.Or("Alternatively, hold back the corosync package")),
 			"the upgrade would install corosync %s, which does not support %s, so the node could not rejoin the cluster",
 			version, refused)
 	}
@@ -141,13 +141,13 @@ func warnOfWithheld(ps *problem.Problems, name string, withheld []Withheld) {
 	}
 }
 
-func howToChangeMajor(major int) string {
-	check := "First read the release notes for changes to corosync.conf."
+func howToChangeMajor(major int) howto.Remedy {
+	check := howto.Step("First read the release notes for changes to corosync.conf")
 	if major == 3 {
-		check = howto.Step("First check what must change in corosync.conf", problem.ToolCommand("conf", "check", "--for", "3.1"))
+		check = howto.Step("First check what must change in corosync.conf", howto.Tool("conf", "check", "--for", "3.1"))
 	}
-	return howto.Join("Hold back the corosync package, or schedule downtime and upgrade as follows.", check,
-		howto.Step("Then stop the cluster", problem.ToolCommand("stop", "--all")),
-		"Upgrade the packages and update corosync.conf on every node.",
-		howto.Step("Finally, start the cluster", problem.ToolCommand("start", "--all")))
+	return howto.Join(howto.Step("Hold back the corosync package, or schedule downtime and upgrade as follows"), check,
+		howto.Step("Then stop the cluster", howto.Tool("stop", "--all")),
+		howto.Step("Upgrade the packages and update corosync.conf on every node"),
+		howto.Step("Finally, start the cluster", howto.Tool("start", "--all")))
 }

@@ -140,9 +140,9 @@ func WhyNodesTakeOver(err error) problem.Problems {
 	for _, p := range problem.ProblemsOf(err) {
 		ps.Warn(p.Code, p.Node, "", "%s", p.Message)
 	}
-	remedy := howto.Join(howto.Step("After the nodes have booted, start the cluster", problem.ToolCommand("start", "--all")),
-		howto.Step("If that reports an unfinished operation, roll it back", problem.ToolCommand("op", "undo")))
-	ps.Warn(problem.CodeLeftToDo, "", remedy,
+	remedy := howto.Join(howto.Step("After the nodes have booted, start the cluster", howto.Tool("start", "--all")),
+		howto.If("If that reports an unfinished operation, roll it back", howto.Tool("op", "undo")))
+	ps.WarnWith(problem.CodeLeftToDo, "", remedy,
 		"a coordinated shutdown is not possible, so each node will stop its workloads and power off on its own")
 	return ps
 }

@@ -56,7 +56,7 @@ func warnOfGuestsWithoutQuorum(ps *problem.Problems, v *view.View, names []strin
 		switch {
 		case !slices.ContainsFunc(r.Guests, func(g risk.Guest) bool { return g.From == name }):
 		case !slices.Contains(r.Nodes, name):
-			ps.Warn(problem.CodeGuests, name, howto.Step("Start the node first", problem.ToolCommand("start", name)),
+			ps.WarnWith(problem.CodeGuests, name, howto.Step("Start the node first", howto.Tool("start", name)),
 				"corosync is not running, so the node's guests may be force-stopped, and clusterctl will not restart them")
 		case !v.IsQuorate():
 			ps.Warn(problem.CodeGuests, name, "Restore quorum first.",
@@ -91,8 +91,8 @@ func shutDownHAGuests(ps *problem.Problems, v *view.View, names []string) []node
 		return nil
 	}
 	if ha.Disarm != "" {
-		ps.Warn(problem.CodeHADisarmed, "",
-			howto.Step("On any node, re-arm HA once all nodes are back", "ha-manager crm-command arm-ha"),
+		ps.WarnWith(problem.CodeHADisarmed, "",
+			howto.Step("On any node, re-arm HA once all nodes are back", howto.OnAny("ha-manager crm-command arm-ha")),
 			"HA is disarmed, so it will not start any guests after the nodes boot")
 	}
 	return []node.Step{{

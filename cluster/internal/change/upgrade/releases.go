@@ -62,7 +62,7 @@ func checkRelease(ps *problem.Problems, name string, p Package) {
 		return
 	}
 	steps := strings.NewReplacer("OLD", fmt.Sprint(oldMajor), "NEW", fmt.Sprint(newMajor)).Replace(of.steps)
-	ps.Add(problem.CodeNewRelease, name,
-		howto.Join("Switch the package sources back to the installed release, or upgrade the node manually.", steps),
+	ps.AddWith(problem.CodeNewRelease, name,
+		howto.Join(howto.Step("Switch the package sources back to the installed release, or upgrade the node manually"), howto.Say(steps)),
 		"the package sources point to a new release of %s (%s %s is available, %s is installed)", of.name, p.Name, p.To, p.From)
 }

@@ -98,7 +98,7 @@ func Upgrade(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.
 		case n.Facts != nil && len(survey.Updates) == 0:
 			f = Forecast{Node: n.Name, Skipped: true, Packages: []Package{}, Reboot: never, Moves: []string{}, Stops: []string{}}
 			if survey.NeedsReboot {
-				ps.Warn(problem.CodeLeftToDo, n.Name, howto.Step("Reboot the node", problem.ToolCommand("reboot", n.Name)),
+				ps.WarnWith(problem.CodeLeftToDo, n.Name, howto.Step("Reboot the node", howto.Tool("reboot", n.Name)),
 					"no updates are available, but a reboot is required")
 			}
 		case f.Reboot == auto && (survey.NeedsReboot || hasKernel(survey.Updates)):
@@ -166,8 +166,8 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 		turns[i].request.ShiftsMajority = majority.Shifts
 		view.NoteLowest(plan, verdict.Add(&ps, v, plan, turns[i].request.Stop))
 		if v.Node(t.forecast.Node).Local && t.forecast.Reboot != never {
-			ps.Warn(problem.CodeLeftToDo, t.forecast.Node,
-				howto.Step("After the reboot, resume the operation", problem.ToolCommand("op", "resume")),
+			ps.WarnWith(problem.CodeLeftToDo, t.forecast.Node,
+				howto.Step("After the reboot, resume the operation", howto.Tool("op", "resume")),
 				"clusterctl is running on this node and will be interrupted by the reboot")
 		}
 	}

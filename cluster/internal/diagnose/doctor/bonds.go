@@ -4,6 +4,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // findBondFaults finds bonds that have lost their redundancy. Corosync notices nothing until the
@@ -11,7 +12,7 @@ import (
 func (d *diagnosis) findBondFaults() {
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
 		for _, f := range s.BondFaults {
-			d.add(rankRisk, problem.CodeBondDegraded, n, f.Remedy, "%s", f.Message).asWarning()
+			d.add(rankRisk, problem.CodeBondDegraded, n, howto.Say(f.Remedy), "%s", f.Message).asWarning()
 		}
 	})
 }

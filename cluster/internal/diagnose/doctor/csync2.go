@@ -12,6 +12,6 @@ func (d *diagnosis) findCsync2Drift() {
 		return // findLoginFaults reports why files cannot be read
 	}
 	for _, p := range d.v.CompareCsync2() {
-		d.add(rankRisk, p.Code, nil, p.Advice(), "%s", p.Message).asWarning()
+		d.add(rankRisk, p.Code, nil, p.HowTo(), "%s", p.Message).asWarning()
 	}
 }

@@ -73,7 +73,7 @@ func (d *diagnosis) findFullDisks() {
 
 // addUnusableDisk adds the cause for one file system.
 func (d *diagnosis) addUnusableDisk(n *view.Node, fs node.FileSystem) *Cause {
-	largest := func(options ...string) string {
+	largest := func(options ...string) howto.Command {
 		du := slices.Concat([]string{"du", "-ax"}, options, []string{fs.Mount})
 		return view.CommandOnNode(n, ssh.Quote(du...)+" | sort -n | tail")
 	}
@@ -86,17 +86,18 @@ func (d *diagnosis) addUnusableDisk(n *view.Node, fs node.FileSystem) *Cause {
 	var c *Cause
 	switch {
 	case fs.ReadOnly:
-		remedy := howto.Join("Check dmesg on the node for disk errors, and use lsattr -d to check for the immutable flag.", caution,
-			howto.Step("If the file system is merely mounted read-only, remount it",
+		remedy := howto.Join(howto.Step("Check dmesg on the node for disk errors, and use lsattr -d to check for the immutable flag"),
+			howto.Say(caution),
+			howto.If("If the file system is merely mounted read-only, remount it",
 				view.CommandOnNode(n, ssh.Quote("mount", "-o", "remount,rw", fs.Mount))))
 		c = d.add(rankDisk, problem.CodeNotWritable, n, remedy, "%s is read-only (file system %s)", fs.Directory, fs.Mount)
 	case lacksInodes(fs):
-		remedy := howto.Join("Delete unneeded files in "+fs.Mount+".", caution,
+		remedy := howto.Join(howto.Step("Delete unneeded files in "+fs.Mount), howto.Say(caution),
 			howto.Step("To see which directories contain the most files, run", largest("--inodes")))
 		c = d.add(rankDisk, problem.CodeDiskFull, n, remedy, "the file system %s is out of inodes", fs.Mount).
 			addEvidence(fmt.Sprintf("df -i: %s has %d inodes left", fs.Directory, fs.FreeInodes))
 	default:
-		remedy := howto.Join(fmt.Sprintf("Free at least %d MiB in %s.", neededKB(fs)/1024, fs.Mount), caution,
+		remedy := howto.Join(howto.Step(fmt.Sprintf("Free at least %d MiB in %s", neededKB(fs)/1024, fs.Mount)), howto.Say(caution),
 			howto.Step("To see what is using the most space, run", largest("-m")))
 		c = d.add(rankDisk, problem.CodeDiskFull, n, remedy, "the file system %s is full", fs.Mount).
 			addEvidence(fmt.Sprintf("df: %s has %d KiB left", fs.Directory, fs.FreeKB))

@@ -28,8 +28,11 @@ type Cause struct {
 	Remedy   string           `json:"remedy"`   // in words
 	Command  string           `json:"command"`  // a command line that fixes it without risk to quorum or data; "": there is none
 
-	remedy   string // becomes Remedy
-	command  string // becomes Command
+	// Steps is Remedy as data, and also has Command.
+	Steps howto.Remedy `json:"steps"`
+
+	remedy   howto.Remedy  // becomes Remedy
+	command  howto.Command // becomes Command
 	rank     rank
 	nodes    []string       // the nodes that have the cause; none: the whole cluster
 	explains []problem.Code // the codes of problems that follow from it, on these nodes and in the whole cluster
@@ -115,8 +118,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		if v.QuorumState() == view.SplitBrain { // only the admin can choose a side
 			c.postponeFix()
 		}
-		out[i] = *c
-		out[i].Remedy, out[i].Command = problem.PlainText(c.remedy), problem.PlainText(c.command)
+		out[i] = c.WithCommands(nil)
 		out[i].Evidence = append([]string{}, withoutDuplicates(c.Evidence)...)
 	}
 	return out
@@ -124,15 +126,16 @@ func diagnose(v *view.View, asked followUp) []Cause {
 
 // postponeFix withholds the command of a cause during a split brain, and with it the remedy that leads up to the command.
 func (c *Cause) postponeFix() {
-	if c.command != "" {
-		c.remedy = howto.Step("End the split brain first. Then, to see how to fix this, run", problem.ToolCommand("doctor"))
+	if c.command != howto.NoCommand {
+		c.remedy = howto.Step("End the split brain first. Then, to see how to fix this, run", howto.Tool("doctor"))
 	}
-	c.fix, c.command = fix{}, ""
+	c.fix, c.command = fix{}, howto.NoCommand
 }
 
 // WithCommands returns the cause with all commands in it completed.
 func (c Cause) WithCommands(complete problem.CompleteCommand) Cause {
-	c.Remedy, c.Command = problem.CompleteCommands(c.remedy, complete), problem.CompleteCommands(c.command, complete)
+	c.Steps = c.remedy.LeadingTo(c.command).ForEach(c.nodes).Completed(complete)
+	c.Remedy, c.Command = c.Steps.String(), c.command.Completed(complete).String()
 	return c
 }
 
@@ -155,7 +158,7 @@ type diagnosis struct {
 }
 
 // add adds a cause for a node. If n is nil, the cause concerns the whole cluster.
-func (d *diagnosis) add(r rank, code problem.Code, n *view.Node, remedy, format string, args ...any) *Cause {
+func (d *diagnosis) add(r rank, code problem.Code, n *view.Node, remedy howto.Remedy, format string, args ...any) *Cause {
 	c := &Cause{Code: code, Severity: problem.Error, Message: fmt.Sprintf(format, args...), remedy: remedy, rank: r}
 	if n != nil {
 		c.Node, c.nodes = n.Name, []string{n.Name}
@@ -179,7 +182,7 @@ func (c *Cause) explaining(codes ...problem.Code) *Cause {
 }
 
 // fixedBy sets what --fix does about the cause, and the command for it.
-func (c *Cause) fixedBy(f fix, command string) *Cause {
+func (c *Cause) fixedBy(f fix, command howto.Command) *Cause {
 	c.fix, c.command = f, command
 	return c
 }
@@ -215,6 +218,11 @@ func (d *diagnosis) eachPartlyExamined(f func(*view.Node, *node.Signs)) {
 
 // mergeCauses merges equal causes of several nodes into one.
 func (d *diagnosis) mergeCauses() {
+	for _, c := range d.causes {
+		if c.Node != "" || len(c.nodes) == 0 {
+			c.remedy = c.remedy.For(c.Node)
+		}
+	}
 	var all []*Cause
 	for _, alike := range groupCauses(d.causes) {
 		all = append(all, combineCauses(d.v, alike))
@@ -248,12 +256,12 @@ func groupCauses(causes []*Cause) (groups [][]*Cause) {
 
 // hasSameSteps reports whether two remedies differ only in their commands and in the name of their node.
 func (c *Cause) hasSameSteps(o *Cause) bool {
-	return howto.Outline(c.remedy, "") == howto.Outline(o.remedy, "") || howto.Outline(c.remedy, c.Node) == howto.Outline(o.remedy, o.Node)
+	return c.remedy.Outline("") == o.remedy.Outline("") || c.remedy.Outline(c.Node) == o.remedy.Outline(o.Node)
 }
 
 // canShareCommand reports whether one command line serves both causes. Scripts run Cause.Command, so it is never a list.
 func (c *Cause) canShareCommand(o *Cause) bool {
-	return c.command == o.command || c.fix.verb != fixNothing || o.fix.verb != fixNothing
+	return c.command.String() == o.command.String() || c.fix.verb != fixNothing || o.fix.verb != fixNothing
 }
 
 // combineCauses adds the nodes, evidence and remedies of equal causes to the first, and returns it.
@@ -263,7 +271,7 @@ func combineCauses(v *view.View, alike []*Cause) *Cause {
 		return first
 	}
 
-	remedies := []string{first.remedy}
+	remedies := []howto.Remedy{first.remedy}
 	for _, c := range alike[1:] {
 		first.nodes = append(first.nodes, c.nodes...)
 		first.Evidence = append(first.Evidence, c.Evidence...)
@@ -315,7 +323,7 @@ func (c *Cause) accountsFor(p problem.Problem) bool {
 
 // causeOfProblem makes a cause of a problem that no other cause explains.
 func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
-	c := &Cause{Code: p.Code, Severity: p.Severity, Node: p.Node, Message: p.Message, remedy: p.Advice(), rank: rankNode}
+	c := &Cause{Code: p.Code, Severity: p.Severity, Node: p.Node, Message: p.Message, remedy: p.HowTo(), rank: rankNode}
 	if p.Node != "" {
 		c.nodes = []string{p.Node}
 	}

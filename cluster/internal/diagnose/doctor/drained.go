@@ -19,10 +19,10 @@ func (d *diagnosis) findDrainedNodes() {
 		if !n.Facts.IsDrained || n.Facts.IsDrainedByHand || !on.Facts.Pacemaker.Member(n.Conf.ID).Standby { // an admin may have ended it by hand
 			return
 		}
-		remedy := howto.Step("When maintenance is finished, bring the node back into service", problem.ToolCommand("start", n.Name))
+		remedy := howto.Step("When maintenance is finished, bring the node back into service", howto.Tool("start", n.Name))
 		if d.hasCode(problem.CodeUnfinished) {
-			remedy = howto.Join(howto.Step("First resume the unfinished operation", problem.ToolCommand("op", "resume")),
-				howto.Step("Alternatively, roll it back", problem.ToolCommand("op", "undo")))
+			remedy = howto.Join(howto.Step("First resume the unfinished operation", howto.Tool("op", "resume")),
+				howto.Or("Alternatively, roll it back", howto.Tool("op", "undo")))
 		}
 		d.add(rankRisk, problem.CodeDrained, n, remedy,
 			"%s is still in standby after an upgrade, reboot or power-off, so it cannot run resources", n.Name).asWarning()

@@ -41,7 +41,7 @@ func ForecastFailures(ctx context.Context, v *view.View, nodes map[string]node.N
 	defer cancel()
 	var err error
 	if o.Outcomes, err = whatif.Ask(ctx, v, nodes, options); err != nil {
-		o.Uncertainties.Warn(problem.CodeNotKnown, "", howto.Step("Try the failure analysis again", problem.ToolCommand("whatif")),
+		o.Uncertainties.WarnWith(problem.CodeNotKnown, "", howto.Step("Try the failure analysis again", howto.Tool("whatif")),
 			"cannot determine which failures the cluster can tolerate: %s", problem.ProblemsOf(err)[0].Message)
 	}
 	o.addWeaknesses(whatif.Weaknesses(o.Outcomes, options.Accepted), causes)
@@ -97,12 +97,13 @@ func faultOf(w whatif.Weakness) Cause {
 	return Cause{
 		Code: cmp.Or(w.Code, problem.CodeNotSurvived), Severity: problem.Error, Node: w.Node, Message: w.Describe(),
 		Evidence: []string{"affected whatif scenarios: " + text.ShortList(w.Failures)},
-		Remedy:   problem.PlainText(w.Remedy), remedy: w.Remedy, rank: rankRisk,
-	}
+		remedy:   w.Remedy.For(w.Node), rank: rankRisk,
+	}.WithCommands(nil)
 }
 
 func noteOf(w whatif.Weakness, message string) problem.Problem {
-	return problem.New(problem.Warning, cmp.Or(w.Code, problem.CodeNotSurvived), "", risk.OfferAccept(w.Remedy, w.Accept...), "%s", message)
+	return problem.NewWith(problem.Warning, cmp.Or(w.Code, problem.CodeNotSurvived), "", risk.OfferAccept(w.Remedy, w.Accept...),
+		"%s", message)
 }
 
 func whereItShows(w whatif.Weakness) string { return " (whatif: " + text.ShortList(w.Failures) + ")" }

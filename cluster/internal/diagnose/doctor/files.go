@@ -22,13 +22,14 @@ func (d *diagnosis) findBadFiles() {
 		switch files.Verdict(n.Facts) {
 		case view.FileMissing, view.FileDefault, view.FileForeign:
 			p := files.Problem(n)
-			d.addRefusedFile(n, p.Code, p.Message, "Copy the cluster's corosync.conf to the node, then start corosync.")
+			d.addRefusedFile(n, p.Code, p.Message, howto.Step("Copy the cluster's corosync.conf to the node, then start corosync"))
 			return
 		}
 		refused := false
 		add := func(f corosyncconf.Finding) {
 			refused = true
-			d.addRefusedFile(n, problem.Code(f.Code), f.Message, f.Remedy).addEvidence(quotedLine(c, f)).addEvidence(d.testOutput(s)...).
+			d.addRefusedFile(n, problem.Code(f.Code), f.Message,
+				howto.Say(f.Remedy)).addEvidence(quotedLine(c, f)).addEvidence(d.testOutput(s)...).
 				addEvidence(lastLogLines(s, "parser error", "parse error", "failed to load for reason", "rror reading")...).leadToRepair()
 		}
 		found := n.Facts.CheckFile(c.File)
@@ -49,7 +50,8 @@ func (d *diagnosis) findBadFiles() {
 		}
 		if len(s.Test) > 0 && !refused && n.Facts.Corosync.Major > 0 && n.Facts.Key.Exists &&
 			n.Facts.UID == 0 && !d.hasCause(rankDisk, n) && !d.hasCause(rankKey, n) {
-			d.addRefusedFile(n, problem.CodeConfigInvalid, s.Test[0], howto.Step("On the node, check the file for errors", "corosync -t")).
+			d.addRefusedFile(n, problem.CodeConfigInvalid, s.Test[0],
+				howto.Step("On the node, check the file for errors", howto.Shell("corosync -t"))).
 				addEvidence(d.testOutput(s)...).leadToRepair()
 		}
 	})
@@ -63,12 +65,12 @@ func (d *diagnosis) findHarmfulSettings() {
 		if f.RefusedBy != corosyncconf.Accepted || f.Severity != corosyncconf.Bad {
 			continue
 		}
-		c := d.add(rankFile, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).
+		c := d.add(rankFile, problem.Code(f.Code), nil, howto.Say(f.Remedy), "%s", f.Message).
 			addEvidence(quotedLine(node.ConfFile{File: d.v.Conf, Bytes: d.v.Conf.Bytes()}, f)).
 			explaining(problem.CodeExpected, problem.CodeNotQuorate)
 		c.command = unsetCommand(d.v.Conf, f)
 		if missing := (problem.Problems{}); !d.v.CheckProvider(&missing) && f.Code == corosyncconf.CodeNoQuorum {
-			c.remedy = missing[0].Advice()
+			c.remedy = missing[0].HowTo()
 		}
 		c.leadToCommand(leadToUnset)
 		if len(d.parts) == 0 {
@@ -78,7 +80,7 @@ func (d *diagnosis) findHarmfulSettings() {
 }
 
 // addRefusedFile adds the cause that corosync does not start with the file of a node.
-func (d *diagnosis) addRefusedFile(n *view.Node, code problem.Code, message, remedy string) *Cause {
+func (d *diagnosis) addRefusedFile(n *view.Node, code problem.Code, message string, remedy howto.Remedy) *Cause {
 	c := d.add(rankFile, code, n, remedy, "%s", message).explaining(notThere...).
 		explaining(problem.CodeConfigInvalid, problem.CodeConfigDrift, problem.CodeConfigPending, problem.CodeEditedConfig)
 	switch {
@@ -117,7 +119,7 @@ func (d *diagnosis) fixByLastGoodFile(c *Cause) {
 	}
 	for _, p := range *d.mendable {
 		if p.Code == problem.CodeAhead {
-			c.remedy = howto.Join(c.remedy, howto.Step("The file cannot be restored with --fix yet, because "+p.Message), p.Advice())
+			c.remedy = howto.Join(c.remedy, howto.Step("The file cannot be restored with --fix yet, because "+p.Message), p.HowTo())
 		}
 	}
 }
@@ -136,18 +138,18 @@ const leadToUnset = "To remove the option, run the following command."
 
 // unsetCommand is the command that removes the option which a finding is about. It is ""
 // unless corosync works better without that option.
-func unsetCommand(file *corosyncconf.File, f corosyncconf.Finding) string {
+func unsetCommand(file *corosyncconf.File, f corosyncconf.Finding) howto.Command {
 	lines := strings.Split(string(file.Bytes()), "\n")
 	if f.Line == 0 || f.Line > len(lines) {
-		return ""
+		return howto.NoCommand
 	}
 	switch key, _, _ := strings.Cut(strings.TrimSpace(lines[f.Line-1]), ":"); key {
 	case "two_node", "expected_votes":
-		return problem.ToolCommand("conf", "unset", "quorum."+key)
+		return howto.Tool("conf", "unset", "quorum."+key)
 	case "token", "token_coefficient", "consensus", "join":
-		return problem.ToolCommand("conf", "unset", "totem."+key)
+		return howto.Tool("conf", "unset", "totem."+key)
 	}
-	return ""
+	return howto.NoCommand
 }
 
 // findOutdatedApart finds nodes that have missed a change, and run on their own.
@@ -187,13 +189,13 @@ func (d *diagnosis) findOtherVersions() {
 		}
 		switch {
 		case !view.IsActive(n) && len(ended) > 0:
-			sync(d.add(rankVersion, problem.CodeBehind, n, "Copy the cluster's corosync.conf to the node, then start corosync.",
+			sync(d.add(rankVersion, problem.CodeBehind, n, howto.Step("Copy the cluster's corosync.conf to the node, then start corosync"),
 				"corosync exited at startup because its config_version (%d) was outdated%s",
 				has, text.OrNothing("; ", d.v.OldFileDanger())).
 				addEvidence(ended...).explaining(notThere...).explaining(problem.CodeConfigDrift))
 		case has > max(runs, d.v.Conf.ConfigVersion()):
-			keep := howto.Step("If all nodes should use the changed file, copy it to them",
-				problem.ToolCommand("conf", "sync", "--from", n.Name))
+			keep := howto.If("If all nodes should use the changed file, copy it to them",
+				howto.Tool("conf", "sync", "--from", n.Name))
 			sync(d.add(rankVersion, problem.CodeAhead, n, otherwise(keep, "Revert the change on this node."),
 				"the node has config_version %d, but the cluster has %d; after a full restart, corosync would exit on the other nodes",
 				has, max(runs, d.v.Conf.ConfigVersion())).
@@ -203,7 +205,8 @@ func (d *diagnosis) findOtherVersions() {
 			if runs > has {
 				danger = text.OrNothing("; ", d.v.OldFileDanger())
 			}
-			sync(d.add(rankVersion, problem.CodeConfigDrift, n, "Copy the cluster's corosync.conf to the node, then start corosync.",
+			sync(d.add(rankVersion, problem.CodeConfigDrift, n,
+				howto.Step("Copy the cluster's corosync.conf to the node, then start corosync"),
 				"corosync is not running, and the node's corosync.conf (version %d) differs from the cluster's (version %d)%s",
 				has, d.v.Conf.ConfigVersion(), danger).
 				explaining(notThere...).explaining(problem.CodeConfigDrift))
@@ -217,7 +220,7 @@ func (d *diagnosis) findOtherVersions() {
 // addPendingReload adds the cause that members have the cluster's file and do not run it.
 // runs is the version that they run.
 func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
-	c := d.add(rankVersion, problem.CodeConfigPending, nil, "Reload corosync so that all members use the new file.",
+	c := d.add(rankVersion, problem.CodeConfigPending, nil, howto.Step("Reload corosync so that all members use the new file"),
 		"corosync.conf is at version %d on %s, but corosync is still using version %d",
 		d.v.Conf.ConfigVersion(), problem.AndList(pending), runs).
 		explaining(problem.CodeConfigPending)
@@ -229,9 +232,9 @@ func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
 	if len(pending) == 1 {
 		c.Node = pending[0]
 	}
-	c.explaining(problem.CodeConfigDrift).remedy = howto.Join("Manually revert the change on "+problem.AndList(pending)+".",
+	c.explaining(problem.CodeConfigDrift).remedy = howto.Join(howto.Step("Manually revert the change on "+problem.AndList(pending)),
 		howto.Step("Copy the changed file to the other nodes only if all of them should use it",
-			problem.ToolCommand("conf", "sync", "--from", pending[0])))
+			howto.Tool("conf", "sync", "--from", pending[0])))
 }
 
 // hasOtherFileInPVE reports whether, on one of the nodes, /etc/pve has the version that runs
@@ -254,11 +257,11 @@ var biting = []corosyncconf.Code{
 func (d *diagnosis) findRisks() {
 	for _, f := range d.v.Conf.Check(d.v.Target()) {
 		if f.Code.PVE() && f.Code != corosyncconf.CodePVEComment && f.Code != corosyncconf.CodePVEName {
-			d.add(rankRisk, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).
+			d.add(rankRisk, problem.Code(f.Code), nil, howto.Say(f.Remedy), "%s", f.Message).
 				addEvidence(quotedLine(node.ConfFile{Bytes: d.v.Conf.Bytes()}, f)).asWarning()
 		}
 		if f.RefusedBy == corosyncconf.Accepted && f.Severity == corosyncconf.Warning && slices.Contains(biting, f.Code) {
-			c := d.add(rankRisk, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).
+			c := d.add(rankRisk, problem.Code(f.Code), nil, howto.Say(f.Remedy), "%s", f.Message).
 				addEvidence(quotedLine(node.ConfFile{Bytes: d.v.Conf.Bytes()}, f)).asWarning()
 			c.command = unsetCommand(d.v.Conf, f)
 			c.leadToCommand(leadToUnset)

@@ -60,38 +60,38 @@ func (f fix) combinedWith(o fix) fix {
 }
 
 // command is the command line that does the same as the fix. It is other if there is none.
-func (f fix) command(v *view.View, other string) string {
+func (f fix) command(v *view.View, other howto.Command) howto.Command {
 	switch f.verb {
 	case fixStart:
 		if !slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return n.Conf != nil && n.Facts != nil && !slices.Contains(f.nodes, n.Name) }) {
-			return problem.ToolCommand("start", "--all")
+			return howto.Tool("start", "--all")
 		}
-		return problem.ToolCommand(append([]string{"start"}, f.nodes...)...)
+		return howto.Tool(append([]string{"start"}, f.nodes...)...)
 	case fixRestart:
-		return problem.ToolCommand(append([]string{"restart"}, f.nodes...)...)
+		return howto.Tool(append([]string{"restart"}, f.nodes...)...)
 	case fixSync:
 		if f.from != "" {
-			return problem.ToolCommand("conf", "sync", "--from", f.from)
+			return howto.Tool("conf", "sync", "--from", f.from)
 		}
-		return problem.ToolCommand("conf", "sync")
+		return howto.Tool("conf", "sync")
 	case fixAdd:
-		return problem.ToolCommand(append([]string{"add"}, f.nodes...)...)
+		return howto.Tool(append([]string{"add"}, f.nodes...)...)
 	case fixEnable:
-		return problem.ToolCommand(append([]string{"enable"}, f.nodes...)...)
+		return howto.Tool(append([]string{"enable"}, f.nodes...)...)
 	case fixMend, fixKeyMode:
-		return problem.ToolCommand("doctor", "--fix")
+		return howto.Tool("doctor", "--fix")
 	case fixExpect:
-		return problem.ToolCommand("expected", fmt.Sprint(f.votes))
+		return howto.Tool("expected", fmt.Sprint(f.votes))
 	case fixUndo:
-		return problem.ToolCommand("op", "undo", f.op.ID)
+		return howto.Tool("op", "undo", f.op.ID)
 	case fixResume:
-		return problem.ToolCommand("op", "resume", f.op.ID)
+		return howto.Tool("op", "resume", f.op.ID)
 	}
 	return other
 }
 
 // fixedByCommand is fixedBy with the command line of the fix itself.
-func (c *Cause) fixedByCommand(v *view.View, f fix) { c.fixedBy(f, f.command(v, "")) }
+func (c *Cause) fixedByCommand(v *view.View, f fix) { c.fixedBy(f, f.command(v, howto.NoCommand)) }
 
 // Fixable reports whether doctor --fix does something about the cause.
 func (c *Cause) Fixable() bool { return c.fix.verb != fixNothing }
@@ -169,8 +169,8 @@ func planKeyMode(names []string, v *view.View) (*node.Plan, error) {
 func PlanMend(v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	if len(view.Partitions(v)) > 0 {
-		ps.Add(problem.CodeLiveMember, "",
-			howto.Step("Copy the corosync.conf that is in use to the other nodes", problem.ToolCommand("conf", "sync")),
+		ps.AddWith(problem.CodeLiveMember, "",
+			howto.Step("Copy the corosync.conf that is in use to the other nodes", howto.Tool("conf", "sync")),
 			"corosync is running on at least one node, so a working corosync.conf already exists")
 		return nil, ps
 	}
@@ -178,9 +178,9 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	if good == nil {
 		remedy := howto.Join(
 			howto.Step("On one node, list the errors in the file and correct them manually",
-				problem.ToolCommand("conf", "check", "--here")),
+				howto.Tool("conf", "check", "--here")),
 			howToSpreadRepairedFile())
-		ps.Add(problem.CodeConfigInvalid, "", remedy, "no node has a valid earlier version of %s", node.ConfPath)
+		ps.AddWith(problem.CodeConfigInvalid, "", remedy, "no node has a valid earlier version of %s", node.ConfPath)
 		return nil, ps
 	}
 	p := v.NewPlan()
@@ -191,9 +191,9 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	for _, c := range good.Config().Nodes {
 		i := v.FindNode(c.Label())
 		if i < 0 || v.Nodes[i].Facts == nil {
-			ps.Warn(problem.CodeOwed, c.Label(),
+			ps.WarnWith(problem.CodeOwed, c.Label(),
 				howto.Step("Once the node is reachable, update its file before you start corosync on it",
-					problem.ToolCommand("conf", "sync")),
+					howto.Tool("conf", "sync")),
 				"the node is unreachable and will not receive the restored corosync.conf")
 			away = append(away, c.Label())
 			continue
@@ -234,9 +234,9 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 }
 
 // howToSpreadRepairedFile is the end of a remedy that has the admin repair corosync.conf on one node.
-func howToSpreadRepairedFile() string {
+func howToSpreadRepairedFile() howto.Remedy {
 	return howto.Step("Then copy the file from that node to the others, and start the cluster",
-		problem.ToolCommand("conf", "sync", "--from", "NODE"), problem.ToolCommand("start", "--all"))
+		howto.Tool("conf", "sync", "--from", "NODE"), howto.Tool("start", "--all"))
 }
 
 // mayRun refuses to start nodes with a new file if the offline nodes have enough votes to
@@ -251,10 +251,10 @@ func mayRun(ps *problem.Problems, conf corosyncconf.Config, away []string) {
 	}
 	if len(away) > 0 && have < quorum.Needed(all, 0, 0, false) {
 		remedy := howto.Join(
-			fmt.Sprintf("Bring %s back online, or make sure that corosync is not running on any offline node.", problem.OrList(away)),
-			"If that is impossible, correct corosync.conf manually on one node.",
+			howto.Step(fmt.Sprintf("Bring %s back online, or make sure that corosync is not running on any offline node", problem.OrList(away))),
+			howto.If("If that is impossible, correct corosync.conf manually on one node"),
 			howToSpreadRepairedFile())
-		ps.Add(problem.CodeAhead, "", remedy,
+		ps.AddWith(problem.CodeAhead, "", remedy,
 			"corosync may still be running on %s, where corosync.conf cannot be restored (only %d of %d votes are reachable)",
 			problem.AndList(away), have, all)
 	}

@@ -78,23 +78,24 @@ func (d *diagnosis) lacksOnlyHalfDone() bool {
 }
 
 // bothDirections says how to finish the procedure, and how to undo it.
-func (d *diagnosis) bothDirections(h pve.HalfDone) string {
-	var steps []string
+func (d *diagnosis) bothDirections(h pve.HalfDone) howto.Remedy {
+	var steps []howto.Remedy
 	if len(h.HAGuests) > 0 && !h.LacksOnlyCertificate {
-		steps = append(steps, fmt.Sprintf("Shut down %s on this node now, because HA will start the node's guests on another node.",
-			problem.AndList(h.HAGuests)))
+		steps = append(steps,
+			howto.Step(fmt.Sprintf("Shut down %s on this node now, because HA will start the node's guests on another node",
+				problem.AndList(h.HAGuests))))
 	}
 	if h.FirstScript != "" {
-		steps = append(steps, fmt.Sprintf("First use the last command below to %s.", h.FirstWhat))
+		steps = append(steps, howto.Step(fmt.Sprintf("First use the last command below to %s", h.FirstWhat)))
 	}
 
 	switch {
 	case d.lacksOnlyHalfDone():
 		main := d.parts[0]
 		steps = append(steps, howto.Step("Restore quorum",
-			problem.ToolCommand("-H", main.Seen[0].Name, "expected", strconv.Itoa(main.QuorumStatus().Total))))
+			howto.Tool("-H", main.Seen[0].Name, "expected", strconv.Itoa(main.QuorumStatus().Total))))
 	case !d.v.IsQuorate():
-		steps = append(steps, "Restore quorum.")
+		steps = append(steps, howto.Step("Restore quorum"))
 	}
 
 	finish, undo := fmt.Sprintf("finish the %s", h.Procedure), fmt.Sprintf("undo the %s instead", h.Procedure)
@@ -105,39 +106,38 @@ func (d *diagnosis) bothDirections(h pve.HalfDone) string {
 	}
 
 	if h.FirstScript != "" {
-		steps = append(steps, "Run the following command before any of the commands above.")
+		steps = append(steps, howto.Step("Run the following command before any of the commands above"))
 	}
 	return howto.Join(steps...)
 }
 
 // wayIn says how the node becomes a full member. goal is what that achieves, such as "finish the join".
-func (d *diagnosis) wayIn(h pve.HalfDone, goal string) string {
+func (d *diagnosis) wayIn(h pve.HalfDone, goal string) howto.Remedy {
 	n := h.Node
 	switch {
 	case n.Facts == nil && h.LacksOnlyCertificate:
-		return onConsole(n, goal, pve.FinishJoin)
+		return onConsole(n, goal, howto.On(n.Name, pve.FinishJoin))
 	case n.Facts == nil:
-		return onConsole(n, goal, pve.JoinCommand(d.v))
+		return onConsole(n, goal, pve.JoinCommand(d.v, n.Name, false))
 	case h.LacksOnlyCertificate:
 		return howto.Step("To "+goal+", run", view.CommandOnNode(n, pve.FinishJoin))
 	}
 
 	effect := "this replaces the node's /etc/pve with the cluster's"
-	var flags []string
-	if len(h.OwnGuests) > 0 {
+	add, keepsGuests := []string{"add", n.Name}, len(h.OwnGuests) > 0
+	if keepsGuests {
 		effect += ", but keeps " + problem.AndList(h.OwnGuests)
-		flags = []string{"--keep-guests"}
+		add = append(add, "--keep-guests")
 	}
 	if n.Conf == nil { // without quorum, it can neither stop HA safely nor set its stale guests aside
-		return howto.Join(fmt.Sprintf("To %s, you must finish the removal first.", goal),
-			howto.Step(fmt.Sprintf("On %s, you can then rejoin the cluster (%s)", n.Name, effect), pve.JoinCommand(d.v, flags...)))
+		return howto.Join(howto.Step(fmt.Sprintf("To %s, you must finish the removal first", goal)),
+			howto.Step(fmt.Sprintf("On %s, you can then rejoin the cluster (%s)", n.Name, effect), pve.JoinCommand(d.v, n.Name, keepsGuests)))
 	}
-	return howto.Step(fmt.Sprintf("To %s, add the node again (%s)", goal, effect),
-		problem.ToolCommand(append([]string{"add", n.Name}, flags...)...))
+	return howto.Step(fmt.Sprintf("To %s, add the node again (%s)", goal, effect), howto.Tool(add...))
 }
 
 // wayOut is like wayIn, and says how the node becomes a machine of its own. It keeps its /etc/pve.
-func (d *diagnosis) wayOut(h pve.HalfDone, goal string) string {
+func (d *diagnosis) wayOut(h pve.HalfDone, goal string) howto.Remedy {
 	run := "To " + goal + ", run"
 	switch n := h.Node; {
 	case n.Conf == nil:
@@ -145,22 +145,22 @@ func (d *diagnosis) wayOut(h pve.HalfDone, goal string) string {
 	case !n.IsRead():
 		return d.wayOutUnread(n, goal)
 	case h.Procedure == pve.Join:
-		return howto.Step(run, problem.ToolCommand("delnode", n.Name, "--purge"))
+		return howto.Step(run, howto.Tool("delnode", n.Name, "--purge"))
 	default:
-		return howto.Step(run, problem.ToolCommand("separate", n.Name))
+		return howto.Step(run, howto.Tool("separate", n.Name))
 	}
 }
 
 // wayOutUnread is wayOut for a node that clusterctl cannot log in to.
-func (d *diagnosis) wayOutUnread(n *view.Node, goal string) string {
+func (d *diagnosis) wayOutUnread(n *view.Node, goal string) howto.Remedy {
 	lead := "To " + goal + ", run"
 	switch d.v.StateOf(n) {
 	case view.Member, view.Apart:
 		return howto.Step(fmt.Sprintf("To %s, first make the node a full member, and then remove it", goal),
-			problem.ToolCommand("delnode", n.Name, "--purge"))
+			howto.Tool("delnode", n.Name, "--purge"))
 	case view.Unreadable:
 		lead = "To " + goal + ", power off the node and then run"
 	case view.Stopped, view.Unreachable:
 	}
-	return howto.Step(lead, problem.ToolCommand("delnode", n.Name, "--offline", "--purge"))
+	return howto.Step(lead, howto.Tool("delnode", n.Name, "--offline", "--purge"))
 }

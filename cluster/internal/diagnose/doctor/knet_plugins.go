@@ -23,7 +23,7 @@ func (d *diagnosis) findMissingPlugins() {
 		if plugin.Compresses() && !slices.ContainsFunc(facts, mayHaveIt) { // installing it on one node would break the cluster
 			d.add(rankRisk, problem.CodeKnetPlugin, nil,
 				howto.Step("Disable compression until the plugin is installed on all nodes",
-					problem.ToolCommand("conf", "unset", "totem.knet_compression_model")),
+					howto.Tool("conf", "unset", "totem.knet_compression_model")),
 				"compression is configured, but the knet plugin %s is not installed on any reachable node", plugin).asWarning()
 			continue
 		}
@@ -31,7 +31,7 @@ func (d *diagnosis) findMissingPlugins() {
 		d.eachExamined(func(n *view.Node, _ *node.Signs) {
 			if n.Facts.KnetPlugins.Lacks(plugin) {
 				p := machine.MissingPlugin(n, plugin)
-				d.add(rankFile, p.Code, n, p.Advice(), "%s", p.Message).explaining(notThere...)
+				d.add(rankFile, p.Code, n, p.HowTo(), "%s", p.Message).explaining(notThere...)
 			}
 		})
 	}

@@ -3,7 +3,6 @@ package doctor
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"clusterctl/cluster/internal/assess/whatif"
 	"clusterctl/cluster/problem"
@@ -30,7 +29,7 @@ func onlyLink(outcomes []whatif.Outcome) string {
 // the others follow from that: two partitions that cannot fence each other also both keep quorum.
 func summarizeOnlyLink(all []whatif.Weakness) problem.Problem {
 	limit := merge(all)
-	if !strings.Contains(limit.Remedy, whatif.AddSecondLink) {
+	if !slices.Contains(limit.Remedy.Items(), whatif.AddSecondLink.Items()[0]) {
 		limit.Remedy = howto.Join(whatif.AddSecondLink, limit.Remedy)
 	}
 	return noteOf(limit, "if the only link fails: "+all[0].Describe())
@@ -43,7 +42,7 @@ func summarizeLimits(all []whatif.Weakness) problem.Problems {
 	for _, w := range all {
 		kind := cmp.Or(string(w.Code), w.Message)
 		if w.Code == problem.CodeGuests { // what helps one guest may not help another
-			kind += w.Remedy
+			kind += w.Remedy.String()
 		}
 		if alike[kind] == nil {
 			kinds = append(kinds, kind)

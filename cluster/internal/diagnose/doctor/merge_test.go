@@ -8,7 +8,7 @@ import (
 )
 
 func causeWith(node, remedy, command string) *Cause {
-	return &Cause{Node: node, nodes: []string{node}, Message: "it is broken", remedy: remedy, command: command}
+	return &Cause{Node: node, nodes: []string{node}, Message: "it is broken", remedy: howto.Parse(remedy), command: howto.Shell(command)}
 }
 
 func TestAMergedCauseHasTheRemediesAndCommandsOfAllNodes(t *testing.T) {
@@ -18,7 +18,7 @@ func TestAMergedCauseHasTheRemediesAndCommandsOfAllNodes(t *testing.T) {
 		remedy, command string
 	}{
 		{"commands in the remedy",
-			[]*Cause{causeWith("n1", howto.Step("Look", "ssh n1 df"), ""), causeWith("n2", howto.Step("Look", "ssh n2 df"), "")},
+			[]*Cause{causeWith("n1", howto.Step("Look", howto.Shell("ssh n1 df")).String(), ""), causeWith("n2", howto.Step("Look", howto.Shell("ssh n2 df")).String(), "")},
 			"Look:\n  ssh n1 df\n  ssh n2 df", ""},
 		{"one command for all nodes",
 			[]*Cause{causeWith("n1", "Repair.", "repair"), causeWith("n2", "Repair.", "repair")},
@@ -33,7 +33,7 @@ func TestAMergedCauseHasTheRemediesAndCommandsOfAllNodes(t *testing.T) {
 				t.Fatalf("got %d causes, want 1", len(groups))
 			}
 			c := combineCauses(nil, groups[0])
-			if c.remedy != test.remedy || c.command != test.command || c.Node != "" || !slices.Equal(c.nodes, []string{"n1", "n2"}) {
+			if c.remedy.String() != test.remedy || c.command.String() != test.command || c.Node != "" || !slices.Equal(c.nodes, []string{"n1", "n2"}) {
 				t.Errorf("got %+v", *c)
 			}
 		})

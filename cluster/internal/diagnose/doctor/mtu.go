@@ -66,7 +66,8 @@ func (d *diagnosis) findMTUFaults(working map[int][]linkInterface) {
 	}
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
 		if lines := lastLogLines(s, "possible MTU misconfiguration"); len(lines) > 0 && !d.hasCause(rankNetwork, n) {
-			d.add(rankNetwork, problem.CodeMTU, nil, "Lower the MTU of the interfaces to match the network, or set totem.knet_mtu.",
+			d.add(rankNetwork, problem.CodeMTU, nil,
+				howto.Step("Lower the MTU of the interfaces to match the network, or set totem.knet_mtu"),
 				"the network drops packets that are as large as the interface MTU").addEvidence(n.Name + ": " + lines[0]).asWarning()
 		}
 	})
@@ -76,7 +77,7 @@ func (d *diagnosis) findMTUFaults(working map[int][]linkInterface) {
 // interface and the node's interfaces file in agreement.
 func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 	n, name := i.node, i.running.Name
-	c := d.add(rankNetwork, problem.CodeMTU, n, "Set the same MTU on all nodes and on the switches between them.",
+	c := d.add(rankNetwork, problem.CodeMTU, n, howto.Step("Set the same MTU on all nodes and on the switches between them"),
 		"link %d: the interface has MTU %d, but the other nodes use %d", link, i.running.MTU, want).
 		asWarning().explaining(problem.CodeLinkDown)
 	c.command = view.CommandOnNode(n, ssh.Quote("ip", "link", "set", name, "mtu", strconv.Itoa(want)))
@@ -86,18 +87,18 @@ func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 	switch {
 	case i.configured == nil:
 		c.remedy = howto.Join(c.remedy,
-			"The following command lasts only until the next reboot, so also set the MTU in the node's network configuration.")
+			howto.Step("The following command lasts only until the next reboot, so also set the MTU in the node's network configuration"))
 	case i.configuredMTU() == want:
 	case !n.Facts.Signs.HasIfupdown2: // net set would refuse
-		c.remedy = howto.Join(c.remedy, fmt.Sprintf(
+		c.remedy = howto.Join(c.remedy, howto.Say(fmt.Sprintf(
 			`The following command lasts only until the next reboot, so also set "mtu %d" for %s in %s.`,
-			want, name, network.InterfacesPath))
+			want, name, network.InterfacesPath)))
 	default:
-		c.command = problem.ToolCommand("net", "set", name, "--mtu", strconv.Itoa(want), "--node", n.Name)
+		c.command = howto.Tool("net", "set", name, "--mtu", strconv.Itoa(want), "--node", n.Name)
 		if !slices.ContainsFunc(d.v.ConnectedLinks(d.v.RunningMembers(nil)), func(other int) bool { return other != link }) {
 			change := howto.Step("Change the MTU, but note that this may briefly disconnect the node, because no other link is up",
 				c.command)
-			c.remedy, c.command = howto.Join(c.remedy, change), ""
+			c.remedy, c.command = howto.Join(c.remedy, change), howto.NoCommand
 		}
 	}
 }

@@ -44,7 +44,7 @@ func (d *diagnosis) findInterfaceFaults() {
 		node string
 	}
 	said := map[key]*Cause{}
-	add := func(code problem.Code, n *view.Node, link int, remedy, format string, args ...any) *Cause {
+	add := func(code problem.Code, n *view.Node, link int, remedy howto.Remedy, format string, args ...any) *Cause {
 		text := fmt.Sprintf("link %d: ", link) + fmt.Sprintf(format, args...)
 		if c := said[key{code, n.Name}]; c != nil { // the same fault on another link
 			c.Message += "; " + text
@@ -64,7 +64,7 @@ func (d *diagnosis) findInterfaceFaults() {
 			switch i := s.OnLink(a); {
 			case a.IsLoopback():
 				if n.Facts.Conf.File != nil {
-					add(problem.CodeLoopback, n, link, "Put the node's real address in its /etc/hosts or in corosync.conf.",
+					add(problem.CodeLoopback, n, link, howto.Step("Put the node's real address in its /etc/hosts or in corosync.conf"),
 						"%s resolves to the loopback address %s", n.Conf.Addrs[link], a).
 						addEvidence(fmt.Sprintf("getent ahosts %s: %s", n.Conf.Addrs[link], a))
 				}
@@ -80,7 +80,7 @@ func (d *diagnosis) findInterfaceFaults() {
 					there := holder.Facts.Signs.OnLink(a)
 					at := slices.IndexFunc(there.Addrs, func(p netip.Prefix) bool { return p.Addr().Unmap() == a })
 					take := view.CommandOnNode(holder, ssh.Quote("ip", "addr", "del", there.Addrs[at].String(), "dev", there.Name))
-					remove := howto.Step("If "+holder.Name+" does not need the address, remove it from that node", take)
+					remove := howto.If("If "+holder.Name+" does not need the address, remove it from that node", take)
 					add(problem.CodeWrongNode, n, link, howto.Join(remove, move),
 						"the node's address %s is assigned to %s instead", a, holder.Name)
 					continue
@@ -99,20 +99,20 @@ func (d *diagnosis) findInterfaceFaults() {
 							}
 						}
 					})
-					if c.command == "" {
+					if c.command == howto.NoCommand {
 						c.command = view.CommandOnNode(n, ssh.Quote("ip", "addr", "add", fmt.Sprintf("%s/%d", a, bits), "dev", dev))
 					}
 				}
 				c.addEvidence("ip addr: " + machine.UsableAddresses(n.Facts))
 			case !i.Up:
-				c := add(problem.CodeIfaceDown, n, link, "Bring the interface up, and make sure that it comes up at boot.",
+				c := add(problem.CodeIfaceDown, n, link, howto.Step("Bring the interface up, and make sure that it comes up at boot"),
 					"interface %s (%s) is down", i.Name, a)
-				if c.command == "" {
+				if c.command == howto.NoCommand {
 					c.command = view.CommandOnNode(n, ssh.Quote("ip", "link", "set", i.Name, "up"))
 				}
 			case !i.Carrier:
 				add(problem.CodeNoCarrier, n, link,
-					howto.Join("Check the cable, and the switch port or bridge that it connects to.", d.moveLink(n, link)),
+					howto.Join(howto.Step("Check the cable, and the switch port or bridge that it connects to"), d.moveLink(n, link)),
 					"interface %s (%s) has no carrier", i.Name, a)
 			default:
 				working[link] = append(working[link], linkInterface{n, i, configuredInterface(s, i.Name)})
@@ -125,16 +125,16 @@ func (d *diagnosis) findInterfaceFaults() {
 // moveLink is an alternative for a remedy. It says how a node can keep its present address
 // on a link instead of the one in corosync.conf, or how the link moves to another network
 // if no node is connected to its own. It is "" if neither is possible.
-func (d *diagnosis) moveLink(n *view.Node, link int) string {
+func (d *diagnosis) moveLink(n *view.Node, link int) howto.Remedy {
 	if a, known := planner.NewAddress(d.v, n, link); known && planner.HasLost(n, link) {
-		return howto.Step("If the node should keep its new address "+a.String()+", update the link", planner.FollowCommand(d.v, link))
+		return howto.If("If the node should keep its new address "+a.String()+", update the link", planner.FollowCommand(d.v, link))
 	}
 	old, _ := view.AddressOnLink(n, link)
 	if network, found := planner.SpareNetwork(d.v, old); found && !d.isPluggedIn(link) {
-		return howto.Step("If the network is permanently gone, move the link to another one",
-			problem.ToolCommand("link", "set", strconv.Itoa(link), "--network", network.String()))
+		return howto.OrIf("If the network is permanently gone, move the link to another one",
+			howto.Tool("link", "set", strconv.Itoa(link), "--network", network.String()))
 	}
-	return ""
+	return howto.None
 }
 
 // isPluggedIn reports whether any node has its address on a link, on an interface that works.
@@ -182,15 +182,17 @@ func (d *diagnosis) findFirewalls() {
 }
 
 // howToOpenPorts returns the remedy for a firewall. The commands of the opening are printed below it.
-func howToOpenPorts(open node.Opening) string {
+func howToOpenPorts(open node.Opening) howto.Remedy {
+	byHand := open
+	byHand.Commands = nil
 	switch {
 	case open.ByHand == "":
-		return "Open corosync's ports in the firewall permanently."
+		return howto.Step("Open corosync's ports in the firewall permanently")
 	case len(open.Commands) == 0:
-		return open.ByHand
+		return byHand.HowTo()
 	}
-	return howto.Join("First open corosync's ports in the running firewall, using the last command below.", open.ByHand,
-		"To open the ports now, run the following command.")
+	return howto.Join(howto.Step("First open corosync's ports in the running firewall, using the last command below"), byHand.HowTo(),
+		howto.Step("To open the ports now, run the following command"))
 }
 
 // narrowingMatch finds the matches of nft and iptables that limit a rule to some addresses or interfaces.
@@ -269,7 +271,7 @@ func (d *diagnosis) findNameFaults() {
 					continue // findInterfaceFaults reports this case
 				}
 				d.add(rankNetwork, problem.CodeNames, o,
-					"Use IP addresses in corosync.conf, or put the same entry in /etc/hosts on every node.",
+					howto.Step("Use IP addresses in corosync.conf, or put the same entry in /etc/hosts on every node"),
 					"link %d: %s (node %s) resolves to %s on this node, but to a different address on other nodes",
 					link, host, n.Name, odd).
 					addEvidence(fmt.Sprintf("getent ahosts %s: %s", host, odd)).explaining(notThere...)
@@ -292,9 +294,9 @@ func (d *diagnosis) addOtherHostname(n *view.Node) {
 	if !strings.Contains(n.Conf.Name, ".") {
 		own, _, _ = strings.Cut(own, ".")
 	}
-	rename := ""
+	rename := howto.None
 	if d.v.HasOwnHostname(n) {
-		rename = howto.Step("If the machine should keep its new host name, rename the node", problem.ToolCommand("rename", n.Name, own))
+		rename = howto.If("If the machine should keep its new host name, rename the node", howto.Tool("rename", n.Name, own))
 	}
 	remedy := otherwise(rename, "Change the host name back to the name in corosync.conf.")
 	d.add(rankRisk, problem.CodeHostname, n, remedy, "the host name %s does not match the node name in corosync.conf", n.Facts.Hostname).

@@ -28,8 +28,8 @@ func (d *diagnosis) findHeldNodes() {
 		}) {
 			continue
 		}
-		remedy := howto.Join("Wait for the other command to finish.",
-			"If that command has lost its connection, the lock is released after 30 seconds, or when its current step ends.")
+		remedy := howto.Join(howto.Step("Wait for the other command to finish"),
+			howto.If("If that command has lost its connection, the lock is released after 30 seconds, or when its current step ends"))
 		d.add(rankRunning, problem.CodeHeld, n, remedy, "the node is locked by another clusterctl command").
 			addEvidence(n.Facts.Holder.String()).asWarning()
 	}
@@ -42,7 +42,7 @@ func (d *diagnosis) findOpenOperations() {
 		what := fmt.Sprintf("%s, started by %s@%s at %s", o.Command, user, host, started.UTC().Format(time.RFC3339))
 		switch o.State {
 		case operation.StateRunning:
-			d.add(rankRunning, problem.CodeRunning, nil, o.Advice(), "operation %s is in progress", o.ID).addEvidence(what).asWarning().
+			d.add(rankRunning, problem.CodeRunning, nil, o.HowTo(), "operation %s is in progress", o.ID).addEvidence(what).asWarning().
 				explaining(problem.CodeRunning, problem.CodeConfigDrift, problem.CodeConfigPending, problem.CodeVersionDrift, problem.CodeKeyDrift)
 		case operation.StateBegun:
 		default:
@@ -50,7 +50,7 @@ func (d *diagnosis) findOpenOperations() {
 			if o.State == operation.StateDone {
 				f.verb, lead = fixResume, "To finish the operation, run the following command."
 			}
-			c := d.add(rankOpen, problem.CodeUnfinished, nil, o.Advice(), "operation %s is unfinished: it stopped at step %s", o.ID, o.Step)
+			c := d.add(rankOpen, problem.CodeUnfinished, nil, o.HowTo(), "operation %s is unfinished: it stopped at step %s", o.ID, o.Step)
 			if o.State == operation.StateDone {
 				c.asWarning().Message = fmt.Sprintf("operation %s has completed, but some nodes have not recorded it as finished", o.ID)
 			}
@@ -105,7 +105,7 @@ func (d *diagnosis) findReinstalled() {
 		if !d.v.IsNewMachine(n) || slices.Contains(d.halfDone, n.Name) {
 			continue
 		}
-		c := d.add(rankFile, problem.CodeReinstalled, n, "Add the node to the cluster again. It will keep its node id.",
+		c := d.add(rankFile, problem.CodeReinstalled, n, howto.Step("Add the node to the cluster again. It will keep its node id"),
 			"the node was reinstalled or has lost its files: the cluster's corosync.conf and authkey are both missing").
 			explaining(notThere...).explaining(problem.CodeReinstalled)
 		if n.Facts.RunsDefault() {
@@ -132,7 +132,7 @@ func (d *diagnosis) findKeyFaults() {
 			return
 		}
 		bad := func(code problem.Code, remedy, format string, args ...any) {
-			d.fixBySync(d.add(rankKey, code, n, remedy, format, args...).explaining(notThere...).
+			d.fixBySync(d.add(rankKey, code, n, howto.Say(remedy), format, args...).explaining(notThere...).
 				explaining(problem.CodeKeyDrift).addEvidence(d.testOutput(s)...), nil)
 		}
 		const remedy = "Copy the cluster's authkey to the node."
@@ -162,14 +162,14 @@ func (d *diagnosis) findKeyFaults() {
 func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
 	if started := s.Started; len(d.parts) > 1 && d.parts[0].IsQuorate() && seesNobodyElse(n) && !slices.Contains(d.parts[0].Seen, n) &&
 		!started.IsZero() && s.KeyTime.After(started) {
-		c := d.add(rankKey, problem.CodeKeyDrift, n, "Restart corosync. The node does not currently count towards quorum.",
+		c := d.add(rankKey, problem.CodeKeyDrift, n, howto.Step("Restart corosync. The node does not currently count towards quorum"),
 			"corosync is still using an old authkey: the file was changed after corosync started").
 			addEvidence("corosync was started at "+started.UTC().Format(time.RFC3339),
 				node.KeyPath+" was modified at "+s.KeyTime.UTC().Format(time.RFC3339)).explaining(notThere...)
 		if n.Facts.Runtime.Quorum.Quorate { // with two_node, each of two nodes is quorate
 			c.remedy = howto.Join(
-				"Both partitions have quorum. First make sure that this node's services are also running elsewhere, or can be stopped.",
-				howto.Step("Then stop and start corosync on the node", problem.ToolCommand("stop", n.Name), problem.ToolCommand("start", n.Name)))
+				howto.Step("Both partitions have quorum. First make sure that this node's services are also running elsewhere, or can be stopped"),
+				howto.Step("Then stop and start corosync on the node", howto.Tool("stop", n.Name), howto.Tool("start", n.Name)))
 		} else {
 			c.fixedByCommand(d.v, fix{verb: fixRestart, nodes: []string{n.Name}})
 		}
@@ -179,8 +179,8 @@ func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
 // findReadableKey finds that others than root can read the key.
 func (d *diagnosis) findReadableKey(n *view.Node, s *node.Signs) {
 	if mode, err := strconv.ParseUint(s.KeyMode, 8, 32); err == nil && (mode&0o077 != 0 || s.KeyOwner != "root") {
-		remedy := howto.Join(howto.Step("If the key may have been exposed, replace it", problem.ToolCommand("key", "rotate")),
-			"In any case, make the file readable by root only.")
+		remedy := howto.Join(howto.If("If the key may have been exposed, replace it", howto.Tool("key", "rotate")),
+			howto.Step("In any case, make the file readable by root only"))
 		d.add(rankRisk, problem.CodeKeyMode, n, remedy, "%s is readable by users other than root", node.KeyPath).
 			addEvidence(fmt.Sprintf("mode %s, owner %s", s.KeyMode, s.KeyOwner)).asWarning().
 			fixedByCommand(d.v, fix{verb: fixKeyMode, nodes: []string{n.Name}})
@@ -201,20 +201,21 @@ func (d *diagnosis) findUnitFaults() {
 		switch {
 		case n.Facts.IsUnmanaged: // status reports it; the unit fails as long as that process runs
 		case u.Masked:
-			d.add(rankHung, problem.CodeMasked, n, "Unmask the unit, then start corosync.", "corosync.service is masked").
+			d.add(rankHung, problem.CodeMasked, n, howto.Step("Unmask the unit, then start corosync"), "corosync.service is masked").
 				explaining(notThere...).command = view.CommandOnNode(n, "systemctl unmask corosync")
 		case s.Stopped:
-			d.add(rankHung, problem.CodeHung, n, "Resume the process, and check the corosync log to find out why it was suspended.",
+			d.add(rankHung, problem.CodeHung, n,
+				howto.Step("Resume the process, and check the corosync log to find out why it was suspended"),
 				"the corosync process is suspended, for example by SIGSTOP or a debugger").
 				addEvidence("State: T (stopped)").explaining(notThere...).
 				explaining(problem.CodeNoAnswer).command = view.CommandOnNode(n, "systemctl kill --signal=CONT corosync")
 		case n.Facts.Corosync.Major == 0 && n.Facts.Knows(node.PartVersion):
 			d.add(rankFile, problem.CodeNotInstalled, n,
-				howto.Step("On the node, install corosync", machine.InstallHint(n.Facts.OS, "corosync")),
+				howto.Step("On the node, install corosync", howto.Shell(machine.InstallHint(n.Facts.OS, "corosync"))),
 				"corosync is not installed").
 				explaining(notThere...).explaining(problem.CodeNotInstalled)
 		case u.Active == "failed" && !deeper:
-			c := d.add(rankHung, problem.CodeCorosync, n, "Start corosync again, and check its log if it fails to start.",
+			c := d.add(rankHung, problem.CodeCorosync, n, howto.Step("Start corosync again, and check its log if it fails to start"),
 				"corosync failed (%s%s)", s.Result, text.OrNothing(", ", s.Exit)).explaining(notThere...)
 			for _, line := range s.Log[max(0, len(s.Log)-4):] {
 				c.addEvidence(line.String())
@@ -223,17 +224,18 @@ func (d *diagnosis) findUnitFaults() {
 		case d.lacksSharedMemory(n): // that is why it does not answer, and a restart would fail
 		case n.Facts.HasBrokenTools():
 		case view.IsActive(n) && n.Facts.Runtime.Err != nil && s.Exit != "": // the signs are read after the facts
-			d.add(rankHung, problem.CodeCorosync, n, "Run doctor again to find out why.",
+			d.add(rankHung, problem.CodeCorosync, n, howto.Step("Run doctor again to find out why"),
 				"corosync exited while the node was being checked (%s)", s.Exit).
 				explaining(notThere...).explaining(problem.CodeNoAnswer)
 		case n.Facts.NoAnswer() != nil && (!d.v.IsQuorate() || d.v.CountsMember(n.Conf.ID)):
 			// It may only be slow: no quorate members have dropped it. The problem that status finds becomes the cause.
 		case view.IsActive(n) && n.Facts.Runtime.Err != nil && !view.LacksProvider(n):
-			remedy := howto.Join(howto.Step("On the node, check the corosync log for the cause", "journalctl -n 50 _COMM=corosync"),
+			remedy := howto.Join(howto.Step("On the node, check the corosync log for the cause",
+				howto.Shell("journalctl -n 50 _COMM=corosync")),
 				howto.Step("Restart corosync only if the other nodes have quorum without this one",
 					view.CommandOnNode(n, "systemctl restart corosync")))
 			if deeper {
-				remedy = howto.Join("Fix the other problems on this node first, or corosync may not start again.", remedy)
+				remedy = howto.Join(howto.Step("Fix the other problems on this node first, or corosync may not start again"), remedy)
 			}
 			d.add(rankHung, problem.CodeHung, n, remedy, "corosync is running but not responding").
 				addEvidence(n.Facts.Runtime.Err.Error()).explaining(notThere...).explaining(problem.CodeNoAnswer)
@@ -259,15 +261,15 @@ func (d *diagnosis) findBootFaults() {
 	case len(enabled) == 0 || len(disabled) == 0:
 	case 2*len(enabled) > len(d.conf.Nodes):
 		for _, name := range disabled {
-			d.add(rankRisk, problem.CodeDisabled, d.v.Node(name), "Enable corosync at boot to match the other nodes.",
+			d.add(rankRisk, problem.CodeDisabled, d.v.Node(name), howto.Step("Enable corosync at boot to match the other nodes"),
 				"corosync is not enabled at boot").
 				asWarning().fixedByCommand(d.v, fix{verb: fixEnable, nodes: []string{name}})
 		}
 	default:
 		remedy := howto.Join(
-			howto.Step("If corosync is disabled on purpose, disable it on all nodes",
-				problem.ToolCommand(append([]string{"disable"}, enabled...)...)),
-			howto.Step("Otherwise, enable it on all nodes", problem.ToolCommand(append([]string{"enable"}, disabled...)...)))
+			howto.If("If corosync is disabled on purpose, disable it on all nodes",
+				howto.Tool(append([]string{"disable"}, enabled...)...)),
+			howto.Or("Otherwise, enable it on all nodes", howto.Tool(append([]string{"enable"}, disabled...)...)))
 		d.add(rankRisk, problem.CodeDisabled, nil, remedy, "corosync is enabled at boot on %s, but not on %s",
 			problem.AndList(enabled), problem.AndList(disabled)).asWarning()
 	}
@@ -292,18 +294,18 @@ func (d *diagnosis) findDeviceFaults() {
 		}
 		if u := n.Facts.Units[companion.QdeviceUnit]; view.IsActive(n) && !u.Running() && symptoms.Device == nil {
 			d.add(rankHung, problem.CodeDevice, n,
-				"Start corosync-qdevice, and check journalctl -u corosync-qdevice on the node to see why it stopped.",
+				howto.Step("Start corosync-qdevice, and check journalctl -u corosync-qdevice on the node to see why it stopped"),
 				"a quorum device is configured, but corosync-qdevice is %s", u.Active).explaining(problem.CodeDeviceSilent).
 				command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
 		}
 		if view.IsActive(n) && n.Facts.Runtime.Err == nil && symptoms.Device != nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
 			p := status.DeviceProblem(d.v, n, symptoms.Device, d.asked.arbiter, d.asked.arbiterErr)
-			c := d.add(rankHung, problem.CodeDevice, n, p.Advice(), "%s", p.Message).explaining(problem.CodeDeviceSilent)
+			c := d.add(rankHung, problem.CodeDevice, n, p.HowTo(), "%s", p.Message).explaining(problem.CodeDeviceSilent)
 			if p.Code == problem.CodeCertificate {
 				c.Code = p.Code
 			}
 			if c.remedy == status.RepairDeviceRemedy(d.v, d.asked.arbiter) {
-				c.remedy = "Get new certificates from the arbiter, and start the quorum device daemons."
+				c.remedy = howto.Step("Get new certificates from the arbiter, and start the quorum device daemons")
 				c.command = status.RepairDeviceCommand(d.v, d.asked.arbiter)
 			}
 		}
@@ -321,7 +323,7 @@ func (d *diagnosis) findDeviceFaults() {
 		})
 		if !strings.HasPrefix(m.Qdevice, "A,V") && !explained {
 			d.add(rankHung, problem.CodeDevice, n,
-				howto.Step("On the node, check whether the arbiter is reachable", "corosync-qdevice-tool -s"),
+				howto.Step("On the node, check whether the arbiter is reachable", howto.Shell("corosync-qdevice-tool -s")),
 				"the quorum device is not voting for this node").
 				explaining(problem.CodeDeviceSilent).addEvidence("corosync-quorumtool: Qdevice " + m.Qdevice)
 		}
@@ -333,7 +335,7 @@ func (d *diagnosis) findClockFaults() {
 	var ps problem.Problems
 	machine.CheckClocks(&ps, d.v.ReachedFacts())
 	for _, p := range ps {
-		d.add(rankRisk, problem.CodeClock, d.v.Node(p.Node), p.Advice(), "%s", p.Message).asWarning()
+		d.add(rankRisk, problem.CodeClock, d.v.Node(p.Node), p.HowTo(), "%s", p.Message).asWarning()
 	}
 }
 
@@ -347,7 +349,8 @@ func (d *diagnosis) findLogFaults() {
 			case strings.Contains(l.Text, "was not scheduled"):
 				paused = &s.Log[i]
 			case paused != nil && l.At.Sub(paused.At) < 30*time.Second && strings.Contains(l.Text, "Members left"):
-				remedy := howto.Join("Give the machine more CPU, or reduce the load on its host.", "As a workaround, increase totem.token.")
+				remedy := howto.Join(howto.Step("Give the machine more CPU, or reduce the load on its host"),
+					howto.Step("As a workaround, increase totem.token"))
 				d.add(rankRisk, problem.CodeUnscheduled, n, remedy, "corosync was starved of CPU time and lost the token").
 					addEvidence(paused.String(), l.String()).asWarning()
 				return

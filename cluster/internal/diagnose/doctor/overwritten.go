@@ -68,20 +68,20 @@ func (d *diagnosis) findOverwrittenFiles() {
 	first := members[0]
 	has, runs := first.Facts.Conf.File.ConfigVersion(), first.Facts.SeenState().Version
 	useFile := howto.Step("To keep the file instead and discard the last change, copy the file to all nodes",
-		problem.ToolCommand("conf", "sync", "--from", first.Name))
-	keep := fmt.Sprintf("To keep the running configuration, add the change to the template in your configuration management tool. "+
-		"Set config_version to %d in the template, then run the tool again.", runs)
+		howto.Tool("conf", "sync", "--from", first.Name))
+	keep := howto.Step(fmt.Sprintf("To keep the running configuration, add the change to the template in your configuration management tool. "+
+		"Set config_version to %d in the template, then run the tool again", runs))
 	holder := slices.IndexFunc(d.v.Nodes, func(n view.Node) bool {
 		return n.Facts != nil && d.v.HasClusterFile(n.Facts) && d.v.Conf.ConfigVersion() == runs
 	})
 	if holder >= 0 {
 		keep = howto.Join(
-			"To keep the running configuration, add the change to the template in your configuration management tool.",
-			howto.Step("Then restore the file", problem.ToolCommand("conf", "sync", "--from", d.v.Nodes[holder].Name)))
+			howto.Step("To keep the running configuration, add the change to the template in your configuration management tool"),
+			howto.Step("Then restore the file", howto.Tool("conf", "sync", "--from", d.v.Nodes[holder].Name)))
 	} else if comment == "" {
-		keep = howto.Join(keep, "If you do not use configuration management, keep the file and then repeat the last change.")
+		keep = howto.Join(keep, howto.If("If you do not use configuration management, keep the file and then repeat the last change"))
 	}
-	remedy := howto.Join("Decide whether the file or the running configuration is correct.", keep, useFile)
+	remedy := howto.Join(howto.Step("Decide whether the file or the running configuration is correct"), keep, useFile)
 	c := d.add(rankVersion, problem.CodeManaged, nil, remedy,
 		"corosync.conf was overwritten on %s, possibly by configuration management: the file is version %d, but corosync is using %s",
 		problem.AndList(d.overwritten), has, runningText(has, runs)).explaining(problem.CodeConfigPending, problem.CodeConfigDrift)

@@ -24,7 +24,7 @@ func (d *diagnosis) findPmxcfsFaults() {
 		}
 		switch {
 		case !p.Mounted:
-			c := tells(d.add(rankHung, problem.CodePmxcfs, n, "",
+			c := tells(d.add(rankHung, problem.CodePmxcfs, n, howto.None,
 				"pmxcfs is not running or not responding: /etc/pve is unavailable, so guests cannot be started or modified"))
 			for _, line := range s.PVELog[max(0, len(s.PVELog)-3):] {
 				c.addEvidence(line.String())
@@ -33,16 +33,16 @@ func (d *diagnosis) findPmxcfsFaults() {
 			if !view.IsActive(n) { // the unit of pve-cluster wants corosync's unit, and would start it
 				c.command = view.CommandOnNode(n, "systemctl restart --job-mode=ignore-dependencies pve-cluster")
 			}
-			var localChanges, separation string
+			var localChanges, separation howto.Remedy
 			if risk := d.asked.databases.WhatARestartRisks(n.Name); risk != "" {
 				c.addEvidence(risk)
 				localChanges = howto.Join(
-					"If files were changed with pmxcfs -l, do not restart pmxcfs: one copy of /etc/pve would overwrite the other.",
-					"In that case, stop HA on the node, run pmxcfs -l, and then run doctor again.")
+					howto.If("If files were changed with pmxcfs -l, do not restart pmxcfs: one copy of /etc/pve would overwrite the other"),
+					howto.If("In that case, stop HA on the node, run pmxcfs -l, and then run doctor again"))
 			}
 			if n.Facts.Units["pve-cluster"].Active == "inactive" && len(d.v.Names()) > 1 {
-				separation = howto.Step("If you stopped pmxcfs to separate the node from the cluster, finish the separation",
-					problem.ToolCommand("separate", n.Name))
+				separation = howto.If("If you stopped pmxcfs to separate the node from the cluster, finish the separation",
+					howto.Tool("separate", n.Name))
 			}
 			c.remedy = otherwise(howto.Join(localChanges, separation),
 				"Restart pmxcfs, and check journalctl -u pve-cluster if it fails again.")
@@ -51,22 +51,22 @@ func (d *diagnosis) findPmxcfsFaults() {
 			tells(d.add(rankHung, problem.CodePmxcfs, n, d.howToShareAgain(n),
 				"pmxcfs is running in local mode, although corosync is part of the cluster"), "local mode")
 		case !p.Conf.Exists:
-			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "",
+			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, howto.None,
 				"%s is missing, so pmxcfs will leave the cluster the next time it starts", node.PVEConfPath)))
 		case p.Conf.Hash == local.Hash || p.Conf.Hash == node.Hash(d.v.Conf.Bytes()):
 			if !p.Writable && n.Facts.Runtime.Quorum.Quorate {
-				tells(d.add(rankHung, problem.CodePmxcfs, n, "If /etc/pve is still read-only after a few seconds, restart pmxcfs.",
+				tells(d.add(rankHung, problem.CodePmxcfs, n, howto.If("If /etc/pve is still read-only after a few seconds, restart pmxcfs"),
 					"/etc/pve is read-only, although the node has quorum"),
 					"cpg_", "sync", "leader").command = view.CommandOnNode(n, "systemctl restart pve-cluster")
 			}
 		case d.hasOtherFileInPVE([]string{n.Name}): // findOtherVersions reports the local file
 		case local.File != nil && p.Version < local.File.ConfigVersion():
-			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "",
+			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, howto.None,
 				"the local corosync.conf (version %d) is newer than the copy in /etc/pve (version %d), "+
 					"so changes made in Proxmox VE will not reach this node",
 				local.File.ConfigVersion(), p.Version), "local corosync.conf is newer"))
 		default:
-			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "",
+			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, howto.None,
 				"%s (version %d) differs from the cluster's configuration (version %d), and may overwrite it when pmxcfs starts",
 				node.PVEConfPath, p.Version, d.v.Conf.ConfigVersion()), "unable to parse cluster config_version"))
 		}
@@ -74,40 +74,40 @@ func (d *diagnosis) findPmxcfsFaults() {
 }
 
 // howToShareAgain is the remedy for a pmxcfs on its own whose database could not be compared with the cluster's.
-func (d *diagnosis) howToShareAgain(n *view.Node) string {
+func (d *diagnosis) howToShareAgain(n *view.Node) howto.Remedy {
 	isUnseen := func(other view.Node) bool { return other.Conf != nil && !view.IsDetached(other.Facts) }
 	if slices.ContainsFunc(d.v.Nodes, isUnseen) {
-		return howto.Join("Do not restart pmxcfs yet: one copy of /etc/pve would overwrite the other.",
-			"Get pmxcfs working on another node, then run doctor again.")
+		return howto.Join(howto.Step("Do not restart pmxcfs yet: one copy of /etc/pve would overwrite the other"),
+			howto.Step("Get pmxcfs working on another node, then run doctor again"))
 	}
 	script := node.RejoinPmxcfs
 	if !n.Facts.PVE.Conf.Exists {
 		script = "cp " + node.ConfPath + " " + node.PVEConfPath + "; " + script
 	}
-	return howto.Join("Decide which node's copy of /etc/pve the cluster should keep.",
-		howto.Step("On that node only, restart pmxcfs in cluster mode", script),
-		"Then run doctor again.")
+	return howto.Join(howto.Step("Decide which node's copy of /etc/pve the cluster should keep"),
+		howto.Step("On that node only, restart pmxcfs in cluster mode", howto.Shell(script)),
+		howto.Step("Then run doctor again"))
 }
 
 // fixByPublishing makes --fix put the configuration that the cluster runs into /etc/pve.
 // Without quorum, the remedy says how to get there.
 func (d *diagnosis) fixByPublishing(c *Cause) {
 	if d.v.IsQuorate() {
-		c.remedy = "Copy the running configuration to /etc/pve."
+		c.remedy = howto.Step("Copy the running configuration to /etc/pve")
 		d.fixBySync(c, nil)
 		return
 	}
 	c.remedy = howto.Join(
-		"/etc/pve cannot be updated without quorum.",
+		howto.Step("/etc/pve cannot be updated without quorum"),
 		howto.Step("First copy corosync.conf to all nodes from a node that has the correct file",
-			problem.ToolCommand("conf", "sync", "--from", "NODE")),
-		howto.Step("Then start the nodes, wait for quorum, and update /etc/pve", problem.ToolCommand("conf", "sync")))
+			howto.Tool("conf", "sync", "--from", "NODE")),
+		howto.Step("Then start the nodes, wait for quorum, and update /etc/pve", howto.Tool("conf", "sync")))
 }
 
 // findHAPauses finds nodes in maintenance mode, and frozen guests.
 func (d *diagnosis) findHAPauses() {
 	for _, p := range pve.FindHAPauses(d.v) {
-		d.add(rankRisk, p.Code, d.v.Node(p.Node), p.Advice(), "%s", p.Message).asWarning()
+		d.add(rankRisk, p.Code, d.v.Node(p.Node), p.HowTo(), "%s", p.Message).asWarning()
 	}
 }
 
@@ -117,14 +117,14 @@ func (d *diagnosis) findFormerNames() {
 		return
 	}
 	for _, p := range pve.FindFormerNames(d.v) {
-		d.add(rankRisk, p.Code, nil, p.Advice(), "%s", p.Message).asWarning()
+		d.add(rankRisk, p.Code, nil, p.HowTo(), "%s", p.Message).asWarning()
 	}
 }
 
 // findStrayGuests finds guests that are configured on a node which the cluster does not have.
 func (d *diagnosis) findStrayGuests() {
 	for _, p := range pve.FindStrayGuests(d.v) {
-		d.add(rankRisk, p.Code, nil, p.Advice(), "%s", p.Message).asWarning()
+		d.add(rankRisk, p.Code, nil, p.HowTo(), "%s", p.Message).asWarning()
 	}
 }
 
@@ -137,7 +137,7 @@ func (d *diagnosis) findLeftKeyCopies() {
 		if p := n.Facts.PVE; p == nil || !p.HasKeyCopy {
 			return
 		}
-		c := d.add(rankRisk, problem.CodePmxcfs, n, "Remove the copied keys.",
+		c := d.add(rankRisk, problem.CodePmxcfs, n, howto.Step("Remove the copied keys"),
 			"an interrupted operation left a copy of root's SSH keys in authorized_keys2, so keys revoked in /etc/pve will still work")
 		c.command = view.CommandOnNode(n, "sed -i /clusterctl-while-pmxcfs-is-off/d /root/.ssh/authorized_keys2")
 		c.asWarning()

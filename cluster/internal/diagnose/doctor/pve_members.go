@@ -26,7 +26,7 @@ func (d *diagnosis) findUnusableMembers() {
 		switch {
 		case f.Script == "":
 		case n.Facts == nil: // clusterctl cannot log in either
-			c.explaining(problem.CodeHostKey).remedy = onConsole(n, "fix the problem", f.Script)
+			c.explaining(problem.CodeHostKey).remedy = onConsole(n, "fix the problem", howto.On(n.Name, f.Script))
 		default:
 			c.command = view.CommandOnNode(n, f.Script)
 		}
@@ -34,6 +34,6 @@ func (d *diagnosis) findUnusableMembers() {
 }
 
 // onConsole returns the step for a command on a node to which no login works. goal follows "to".
-func onConsole(n *view.Node, goal, command string) string {
+func onConsole(n *view.Node, goal string, command howto.Command) howto.Remedy {
 	return howto.Step(fmt.Sprintf("On %s, run this command to %s", n.Name, goal), command)
 }

@@ -72,7 +72,8 @@ func (d *diagnosis) findColdCluster() {
 	if len(startable) == 0 || differ { // first it must be settled which files are right
 		return
 	}
-	c := d.add(rankQuorum, problem.CodeNotQuorate, nil, "Start all nodes together.", "corosync is not running on any reachable node").
+	c := d.add(rankQuorum, problem.CodeNotQuorate, nil, howto.Step("Start all nodes together"),
+		"corosync is not running on any reachable node").
 		explaining(problem.CodeNotQuorate, problem.CodeInactive)
 	c.fixedByCommand(d.v, fix{verb: fixStart, nodes: startable})
 	if len(startable) < len(d.v.Names()) {
@@ -115,24 +116,24 @@ func (d *diagnosis) canDeeperFixGiveQuorum(q quorum.Status) bool {
 }
 
 // howToRegainQuorum says how to get quorum back, and warns of the dangers.
-func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, startable []string) string {
+func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, startable []string) howto.Remedy {
 	// Beside a node that is up, lowering the expected votes could make two clusters.
 	if apart := view.NamesOf(d.v.NodesIn(view.Apart)); len(apart) > 0 {
-		return "Restore communication with " + problem.AndList(apart) + ", where corosync is running in a separate partition."
+		return howto.Step("Restore communication with " + problem.AndList(apart) + ", where corosync is running in a separate partition")
 	}
 	if up := d.v.NodesIn(view.Unreadable); len(up) > 0 {
 		return howToPlace(up, startable)
 	}
 
 	lost := view.NamesOf(d.v.NodesIn(view.Unreachable))
-	remedy := "Bring the offline nodes back online."
+	remedy := howto.Step("Bring the offline nodes back online")
 	if len(startable) > 0 {
-		remedy = "Start " + problem.AndList(startable) + "."
+		remedy = howto.Step("Start " + problem.AndList(startable))
 	} else if len(lost) > 0 {
-		remedy = "Bring " + problem.OrList(lost) + " back online."
+		remedy = howto.Step("Bring " + problem.OrList(lost) + " back online")
 	}
 	if d.v.HasDevice() && !node.HasDeviceVote(q) {
-		remedy = howto.Join(remedy, "Alternatively, find out why the quorum device is not voting.")
+		remedy = howto.Join(remedy, howto.Or("Alternatively, find out why the quorum device is not voting"))
 	}
 	last := d.howToForceQuorum(q)
 	if code == problem.CodeWaiting {
@@ -145,30 +146,30 @@ func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, starta
 	}
 	powerOff := fmt.Sprintf("If that is impossible, make sure that %s %s powered off, or you risk split brain and data loss.",
 		problem.AndList(gone), text.SingularOrPlural(len(gone), "is", "are"))
-	return howto.Join(remedy, powerOff, last)
+	return howto.Join(remedy, howto.Say(powerOff), last)
 }
 
 // howToPlace says what to do about nodes that are up, but whose partition is unknown.
-func howToPlace(up []*view.Node, startable []string) string {
-	var steps []string
+func howToPlace(up []*view.Node, startable []string) howto.Remedy {
+	var steps []howto.Remedy
 	if len(startable) > 0 {
-		steps = append(steps, "Start "+problem.AndList(startable)+".")
+		steps = append(steps, howto.Step("Start "+problem.AndList(startable)))
 	}
 
 	names := problem.AndList(view.NamesOf(up))
-	steps = append(steps, fmt.Sprintf("Fix the problem on %s, which %s up and may be in another partition.",
-		names, text.SingularOrPlural(len(up), "is", "are")))
+	steps = append(steps, howto.Step(fmt.Sprintf("Fix the problem on %s, which %s up and may be in another partition",
+		names, text.SingularOrPlural(len(up), "is", "are"))))
 	if !up[0].IsRead() {
-		steps = append(steps, view.NodeProblem(up[0].Name, up[0].Err).Advice())
+		steps = append(steps, view.NodeProblem(up[0].Name, up[0].Err).HowTo())
 	}
-	return howto.Join(append(steps, "If that is impossible, power off "+names+" and run doctor again.")...)
+	return howto.Join(append(steps, howto.If("If that is impossible, power off "+names+" and run doctor again"))...)
 }
 
 // howToForceQuorum returns the steps that give the main partition quorum. corosync expects the votes of a quorum device
 // even while it does not vote.
-func (d *diagnosis) howToForceQuorum(q quorum.Status) string {
+func (d *diagnosis) howToForceQuorum(q quorum.Status) howto.Remedy {
 	host, least := d.parts[0].Seen[0].Name, q.Total
-	expect := func(votes int) string { return problem.ToolCommand("-H", host, "expected", strconv.Itoa(votes)) }
+	expect := func(votes int) howto.Command { return howto.Tool("-H", host, "expected", strconv.Itoa(votes)) }
 	if d.v.HasDevice() && !node.HasDeviceVote(q) {
 		least += d.conf.DeviceVotes()
 	}
@@ -177,8 +178,8 @@ func (d *diagnosis) howToForceQuorum(q quorum.Status) string {
 	}
 	return howto.Join(
 		howto.Step("Power off the arbiter too, and only then remove the quorum device",
-			problem.ToolCommand("-H", host, "qdevice", "remove", "--host-gone")),
-		howto.Step("If the cluster still has no quorum, lower the expected votes", expect(q.Total)))
+			howto.Tool("-H", host, "qdevice", "remove", "--host-gone")),
+		howto.If("If the cluster still has no quorum, lower the expected votes", expect(q.Total)))
 }
 
 // findExpectedVotes finds expected votes at run time that differ from the file's. corosync
@@ -192,7 +193,7 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 		return
 	}
 	c := d.add(rankRisk, problem.CodeExpected, nil,
-		"Reset the expected votes to the configured value. The next corosync reload would also reset them.",
+		howto.Step("Reset the expected votes to the configured value. The next corosync reload would also reset them"),
 		"corosync currently expects %d votes, but corosync.conf specifies %d", q.Expected, want).
 		addEvidence(fmt.Sprintf("corosync-quorumtool: Expected votes: %d", q.Expected)).explaining(problem.CodeExpected).asWarning()
 	now := view.VotesOf(d.conf, q)
@@ -202,8 +203,8 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 		c.fixedByCommand(d.v, fix{verb: fixExpect, votes: want})
 	} else {
 		c.remedy = howto.Join(
-			"Wait until the other nodes are back. Resetting the expected votes now would cause loss of quorum or reduce fault tolerance.",
-			howto.Step("Then reset the expected votes", problem.ToolCommand("expected", fmt.Sprint(want))))
+			howto.Step("Wait until the other nodes are back. Resetting the expected votes now would cause loss of quorum or reduce fault tolerance"),
+			howto.Step("Then reset the expected votes", howto.Tool("expected", fmt.Sprint(want))))
 	}
 }
 
@@ -227,17 +228,17 @@ func (d *diagnosis) addWhereCut(c *Cause) {
 	if c.Code != problem.CodePartition {
 		return
 	}
-	c.remedy = "No cause was found on the nodes, so check the switches and any firewalls between them."
+	c.remedy = howto.Step("No cause was found on the nodes, so check the switches and any firewalls between them")
 	if names := d.justStarted(); len(names) > 0 {
 		c.remedy = howto.Join(
-			"Run doctor again in a few seconds: corosync has just started on "+problem.AndList(names)+" and may still be joining.",
-			"If the cluster is still split, check the switches and any firewalls between the nodes.")
+			howto.Step("Run doctor again in a few seconds: corosync has just started on "+problem.AndList(names)+" and may still be joining"),
+			howto.If("If the cluster is still split, check the switches and any firewalls between the nodes"))
 	}
 	if small := d.status.Partitions[len(d.status.Partitions)-1]; len(small) == 1 {
 		c.Node, c.nodes = small[0], small
 	}
 	if d.v.QuorumState() == view.SplitBrain {
-		c.remedy = howto.Join("End the split brain first.", c.remedy)
+		c.remedy = howto.Join(howto.Step("End the split brain first"), c.remedy)
 	}
 	c.remedy = howto.Join(c.remedy, d.splitAdvice())
 }
@@ -257,7 +258,7 @@ func (d *diagnosis) justStarted() []string {
 }
 
 // splitAdvice says which files to keep after a split in which both sides were changed.
-func (d *diagnosis) splitAdvice() string {
+func (d *diagnosis) splitAdvice() howto.Remedy {
 	hashes := map[string]bool{}
 	for _, p := range d.parts {
 		for _, n := range p.Seen {
@@ -265,8 +266,8 @@ func (d *diagnosis) splitAdvice() string {
 		}
 	}
 	if len(hashes) < 2 || !d.parts[0].IsQuorate() {
-		return ""
+		return howto.None
 	}
 	return howto.Step("Once the nodes are connected again, copy corosync.conf from the quorate partition",
-		problem.ToolCommand("conf", "sync", "--from", d.parts[0].Seen[0].Name))
+		howto.Tool("conf", "sync", "--from", d.parts[0].Seen[0].Name))
 }

@@ -1,6 +1,10 @@
 package doctor
 
-import "testing"
+import (
+	"testing"
+
+	"clusterctl/internal/howto"
+)
 
 func TestARemedyLeadsToTheCommand(t *testing.T) {
 	for _, test := range []struct{ name, remedy, command, want string }{
@@ -10,10 +14,10 @@ func TestARemedyLeadsToTheCommand(t *testing.T) {
 		{"the same command last", "Wait.\nStart it:\n  start", "start", "Wait.\nStart it."},
 		{"the same command earlier", "Start it:\n  start\nWait.", "start", "Start it:\n  start\nWait.\nLead."},
 	} {
-		c := Cause{remedy: test.remedy, command: test.command}
+		c := Cause{remedy: howto.Parse(test.remedy), command: howto.Shell(test.command)}
 		c.leadToCommand("Lead.")
-		if c.remedy != test.want {
-			t.Errorf("%s: got %q, want %q", test.name, c.remedy, test.want)
+		if c.remedy.String() != test.want {
+			t.Errorf("%s: got %q, want %q", test.name, c.remedy.String(), test.want)
 		}
 	}
 }
@@ -23,7 +27,7 @@ func TestTheUsualFixFollowsTheSpecialCases(t *testing.T) {
 		"":                     "Start it.",
 		"If it is busy, wait.": "If it is busy, wait.\nOtherwise, start it.",
 	} {
-		if got := otherwise(specialCases, "Start it."); got != want {
+		if got := otherwise(howto.Parse(specialCases), "Start it.").String(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

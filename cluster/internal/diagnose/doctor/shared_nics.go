@@ -16,7 +16,7 @@ func (d *diagnosis) findSharedNICs() {
 		var found problem.Problems
 		machine.WarnOfSharedNICs(&found, *n.Conf, n.Facts)
 		for _, p := range found {
-			d.add(rankRisk, p.Code, n, p.Advice(), "%s", p.Message).asWarning()
+			d.add(rankRisk, p.Code, n, p.HowTo(), "%s", p.Message).asWarning()
 		}
 	})
 }

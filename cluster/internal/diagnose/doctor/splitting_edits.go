@@ -44,14 +44,14 @@ func cutsNodesOff(c corosyncconf.Change) bool {
 
 // addSplittingEdit adds the cause that some nodes do not run the cluster's file, while others do.
 func (d *diagnosis) addSplittingEdit(u view.Unloaded, others []string) {
-	remedy, code := u.AsProblem(d.v, "").Advice(), problem.CodeConfigPending
+	remedy, code := u.AsProblem(d.v, "").HowTo(), problem.CodeConfigPending
 	first := d.v.Node(u.Nodes[0])
 	if !d.v.HasClusterFile(first.Facts) { // the edit is in the files of these nodes only
 		code = problem.CodeConfigDrift
 		remedy = howto.Step("To undo the edit, stop the affected nodes, restore the cluster's file, and start them again",
-			problem.ToolCommand(append([]string{"stop"}, u.Nodes...)...),
-			problem.ToolCommand("conf", "sync"),
-			problem.ToolCommand(append([]string{"start"}, u.Nodes...)...))
+			howto.Tool(append([]string{"stop"}, u.Nodes...)...),
+			howto.Tool("conf", "sync"),
+			howto.Tool(append([]string{"start"}, u.Nodes...)...))
 	}
 	c := d.add(rankFile, code, nil, remedy,
 		"corosync.conf was edited without increasing config_version, so corosync is using different settings on %s than on %s (%s)",

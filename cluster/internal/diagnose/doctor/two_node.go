@@ -37,9 +37,9 @@ func (d *diagnosis) findVoteRisks() {
 	}
 	p := risk.Warning()
 	if survivor, missing := planner.LoneSurvivor(d.v, conf); survivor != nil && conf.Quorum.TwoNode {
-		p.SetRemedy(planner.WhileAlone(d.v, survivor, missing))
+		p.SetHowTo(planner.WhileAlone(d.v, survivor, missing))
 	}
-	c := d.add(rankRisk, problem.CodeTwoNode, nil, p.Advice(), "%s", p.Message)
+	c := d.add(rankRisk, problem.CodeTwoNode, nil, p.HowTo(), "%s", p.Message)
 	c.Severity = severity
 	if isIgnored {
 		c.addEvidence("auto_tie_breaker is set in corosync.conf, but corosync was started without it, and a reload does not enable it")

@@ -21,7 +21,7 @@ func (d *diagnosis) findUpdateRisks() {
 }
 
 // howToExempt returns the remedy for a program that updates packages.
-func (d *diagnosis) howToExempt(updater string) string {
+func (d *diagnosis) howToExempt(updater string) howto.Remedy {
 	apt, dnf := `"corosync"; "libknet";`, "corosync* libknet*"
 	for _, unit := range []string{"pacemaker", "sbd"} {
 		if slices.ContainsFunc(d.v.ReachedFacts(), func(f *node.Facts) bool { return f.Units[unit].Loaded }) {
@@ -32,11 +32,11 @@ func (d *diagnosis) howToExempt(updater string) string {
 	switch updater {
 	case "unattended-upgrades":
 		return howto.Step("On each node, exclude the cluster packages from automatic updates",
-			"echo 'Unattended-Upgrade::Package-Blacklist {"+apt+"};' >/etc/apt/apt.conf.d/51cluster")
+			howto.Shell("echo 'Unattended-Upgrade::Package-Blacklist {"+apt+"};' >/etc/apt/apt.conf.d/51cluster"))
 	case "dnf-automatic":
-		return howto.Step("On each node, add this line to the [base] section of /etc/dnf/automatic.conf", "exclude="+dnf)
+		return howto.Step("On each node, add this line to the [base] section of /etc/dnf/automatic.conf", howto.Manual("exclude="+dnf))
 	}
-	return howto.Step("On each node, disable automatic updates", "systemctl disable --now os-update.timer")
+	return howto.Step("On each node, disable automatic updates", howto.Shell("systemctl disable --now os-update.timer"))
 }
 
 func (d *diagnosis) findRefusedByNextCorosync() {

@@ -12,6 +12,6 @@ func (d *diagnosis) findWatchdogTimeouts() {
 	pacemaker.CheckSBDTimeouts(&found, d.v, d.v.Conf)
 	pve.DiagnoseToken(&found, d.v)
 	for _, p := range found {
-		d.add(rankRisk, p.Code, nil, p.Advice(), "%s", p.Message).asWarning()
+		d.add(rankRisk, p.Code, nil, p.HowTo(), "%s", p.Message).asWarning()
 	}
 }

@@ -96,7 +96,7 @@ func (d *Drill) PlanEnd(nodes map[string]node.Node) *node.Plan {
 
 func checkCluster(v *view.View) (ps problem.Problems) {
 	for _, p := range status.New(v).Problems {
-		ps.Add(p.Code, p.Node, p.Advice(), "a drill requires a healthy cluster: %s", p.Message)
+		ps.AddWith(p.Code, p.Node, p.HowTo(), "a drill requires a healthy cluster: %s", p.Message)
 	}
 	if len(ps) > 0 {
 		return ps
@@ -118,9 +118,9 @@ func (d *Drill) checkForecast() (ps problem.Problems) {
 	if !d.Survived && !d.Accepted || d.IsTooDangerous() {
 		row := whatif.Rows([]whatif.Outcome{d.Outcome})[0]
 		if d.IsTooDangerous() {
-			row.Remedy = d.Remedy // without the offer of --accept
+			row.Steps = d.Steps // without the offer of --accept
 		}
-		ps.Add(problem.CodeNotSurvived, "", row.Remedy,
+		ps.AddWith(problem.CodeNotSurvived, "", row.Steps,
 			"the cluster may not survive this failure (%s): %s", d.Failure, strings.Join(row.Reasons, "; "))
 		return ps
 	}

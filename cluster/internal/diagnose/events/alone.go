@@ -53,7 +53,7 @@ func (a *analysis) explainLoneRun(run *loneRun) *finding {
 		return nil
 	}
 	f := &finding{cause: Network, nodes: []string{node}, what: whatAlone, end: run.end, isOutage: true,
-		advice: howto.Join("Check the addresses, routes and firewall on "+node+" (corosync uses UDP ports 5405 and up).", adviceMeasure)}
+		advice: howto.Join(howto.Step("Check the addresses, routes and firewall on "+node+" (corosync uses UDP ports 5405 and up)"), adviceMeasure)}
 	hasOtherLogs := false
 	for _, other := range a.nodes {
 		if other != node && a.has(other, never, never, anyone) {

@@ -116,7 +116,7 @@ func (a *analysis) findReloads() {
 	for _, e := range a.all(kindReload) {
 		if last == nil || e.Time.Sub(last.start) > slack || e.Node == last.evidence[0].Node {
 			last = &finding{cause: Config, nodes: []string{e.Peer}, affected: a.nodes, what: whatReload, start: e.Time, end: e.Time,
-				advice: howto.Step("List the saved versions of corosync.conf", problem.ToolCommand("conf", "history")), evidence: []*entry{e}}
+				advice: howto.Step("List the saved versions of corosync.conf", howto.Tool("conf", "history")), evidence: []*entry{e}}
 			a.others = append(a.others, last)
 		}
 	}

@@ -58,9 +58,9 @@ func (c *cluster) incidents(all []*finding) []Incident {
 	incidents := []Incident{}
 	for _, f := range all {
 		i := Incident{Start: f.start, End: cmp.Or(f.end, c.now), Cause: f.cause, Nodes: []string{}, QuorumLost: f.noQuorum > 0,
-			Message: printable(c.message(f)), Evidence: []string{}, Remedy: c.remedy(f),
+			Message: printable(c.message(f)), Evidence: []string{}, Steps: c.remedy(f),
 			Ongoing: f.end.IsZero(), Link: f.link, Times: f.repeats}
-		i.End = later(i.Start, i.End)
+		i.End, i.Remedy = later(i.Start, i.End), i.Steps.String()
 		if i.Times == nil {
 			i.Times = []Span{{i.Start, i.End}}
 		}
@@ -126,50 +126,52 @@ func (f *finding) sentence() string {
 	return strings.NewReplacer("{nodes}", problem.AndList(f.nodes), "{was}", was, "{when}", when).Replace(f.what) + "."
 }
 
-var adviceMeasure = howto.Step("Measure latency, packet loss and MTU between the nodes", problem.ToolCommand("check"))
+var adviceMeasure = howto.Step("Measure latency, packet loss and MTU between the nodes", howto.Tool("check"))
 
-func (c *cluster) remedy(f *finding) string {
-	remedy := strings.ReplaceAll(cmp.Or(f.nicAdvice(), f.advice, remedies[f.cause]), "{nodes}", printable(problem.AndList(f.nodes)))
+func (c *cluster) remedy(f *finding) howto.Remedy {
+	withNodes := strings.NewReplacer("{nodes}", printable(problem.AndList(f.nodes)))
+	remedy := cmp.Or(f.nicAdvice(), f.advice, remedies[f.cause]).Reworded(withNodes.Replace).ForEach(f.nodes)
 	if f.end.IsZero() && !c.isFromFiles {
-		remedy = howto.Join(remedy, howto.Step("Diagnose the current state of the cluster", problem.ToolCommand("doctor")))
+		remedy = howto.Join(remedy, howto.Step("Diagnose the current state of the cluster", howto.Tool("doctor")))
 	}
 	return remedy
 }
 
 var adviceUnplanned = howto.Join(
-	howto.Step("If this was not planned, check the login history on {nodes}", "last"),
-	"Also check whether a package update caused it.")
+	howto.If("If this was not planned, check the login history on {nodes}", howto.Shell("last")),
+	howto.Step("Also check whether a package update caused it"))
 
 const adviceSeparateLinks = "For redundancy, configure corosync links on separate networks."
 
-var remedies = map[Cause]string{
-	Network: howto.Join("Check the switches, cables and firewall settings for {nodes}.", adviceSeparateLinks, adviceMeasure),
+var remedies = map[Cause]howto.Remedy{
+	Network: howto.Join(howto.Step("Check the switches, cables and firewall settings for {nodes}"),
+		howto.Say(adviceSeparateLinks), adviceMeasure),
 	Frozen: howto.Join(
-		"Find out why {nodes} stalled. Common causes are swapping, high load, and VM snapshots, backups or migrations.",
-		"If such pauses are unavoidable, increase totem.token so that it exceeds the longest pause."),
+		howto.Step("Find out why {nodes} stalled. Common causes are swapping, high load, and VM snapshots, backups or migrations"),
+		howto.If("If such pauses are unavoidable, increase totem.token so that it exceeds the longest pause")),
 	Crashed: howto.Join(
-		howto.Step("Look for a core dump on {nodes}", "coredumpctl list corosync"),
-		"Check whether a user or another process killed corosync.",
-		"Update corosync and knet."),
+		howto.Step("Look for a core dump on {nodes}", howto.Shell("coredumpctl list corosync")),
+		howto.Step("Check whether a user or another process killed corosync"),
+		howto.Step("Update corosync and knet")),
 	Stopped: adviceUnplanned,
 	Reboot:  adviceUnplanned,
 	PowerOrReset: howto.Join(
-		"Check the power supply of {nodes} and the BMC or hypervisor event log.",
-		"Look in /var/crash for evidence of a kernel panic."),
+		howto.Step("Check the power supply of {nodes} and the BMC or hypervisor event log"),
+		howto.Step("Look in /var/crash for evidence of a kernel panic")),
 	Watchdog: howto.Join(
-		"The watchdog resets a node if it hangs, loses quorum, or loses a disk that is used for fencing.",
-		"To find the cause, see the previous incident or the last journal entries on {nodes} before the reset."),
+		howto.Step("The watchdog resets a node if it hangs, loses quorum, or loses a disk that is used for fencing"),
+		howto.Step("To find the cause, see the previous incident or the last journal entries on {nodes} before the reset")),
 	Fenced: howto.Join(
-		howto.Step("To find out who requested the fencing, run this on any cluster node", "stonith_admin --history '*'"),
-		"If a resource failed to stop, fix that resource."),
+		howto.Step("To find out who requested the fencing, run this on any cluster node", howto.OnAny("stonith_admin --history '*'")),
+		howto.If("If a resource failed to stop, fix that resource")),
 	Arbiter: howto.Join(
-		"Check that the arbiter is reachable and that corosync-qnetd is running on it.",
-		howto.Step("Check the current state of the quorum device", problem.ToolCommand("qdevice", "status"))),
+		howto.Step("Check that the arbiter is reachable and that corosync-qnetd is running on it"),
+		howto.Step("Check the current state of the quorum device", howto.Tool("qdevice", "status"))),
 	Config: howto.Join(
-		howto.Step("Check corosync.conf for errors", problem.ToolCommand("conf", "check")),
-		howto.Step("Synchronize corosync.conf and the authkey across all nodes", problem.ToolCommand("conf", "sync"))),
-	Operation: "No action is needed if this was planned.",
-	Unknown:   "Try again when the logs from {nodes} are available, or check the BMC or hypervisor event log.",
+		howto.Step("Check corosync.conf for errors", howto.Tool("conf", "check")),
+		howto.Step("Synchronize corosync.conf and the authkey across all nodes", howto.Tool("conf", "sync"))),
+	Operation: howto.Step("No action is needed if this was planned"),
+	Unknown:   howto.Step("Try again when the logs from {nodes} are available, or check the BMC or hypervisor event log"),
 }
 
 // CanRecur reports whether the incident has a cause that stays when its effect has gone, such as a bad cable.
@@ -185,9 +187,11 @@ func IsLastingFault(i Incident) bool {
 // CompleteCommands writes out the commands in all remedies.
 func (h *History) CompleteCommands(complete problem.CompleteCommand) {
 	for i := range h.Incidents {
-		h.Incidents[i].Remedy = problem.CompleteCommands(h.Incidents[i].Remedy, complete)
+		incident := &h.Incidents[i]
+		incident.Steps = incident.Steps.Completed(complete)
+		incident.Remedy = incident.Steps.String()
 	}
 	for i := range h.Gaps {
-		h.Gaps[i].Remedy = problem.CompleteCommands(h.Gaps[i].Remedy, complete)
+		h.Gaps[i] = h.Gaps[i].with(h.Gaps[i].Steps.Completed(complete))
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"clusterctl/internal/howto"
 )
 
 // What people paste is often a few lines, without those on which the rules rely. Other lines stand in for them.
@@ -153,7 +155,7 @@ func (a *analysis) clearCausesNearCutLines(all []*finding) {
 		isStated := slices.Contains([]Cause{Config, Arbiter, Crashed, Reboot}, f.cause) || f.cause == Frozen && f.length > 0 ||
 			sawItsFencing && len(a.findingsNear(all, Span{f.start.Add(-watchdogTime), f.start})) == 1
 		if a.isFromFiles && !isStated && a.has(anyone, f.start.Add(-watchdogTime), later(f.start, f.end).Add(watchdogTime), kindLineCut) {
-			f.cause, f.advice = Unknown, "Export the log again without truncating long lines."
+			f.cause, f.advice = Unknown, howto.Step("Export the log again without truncating long lines")
 			f.effects = slices.Insert(f.effects, 0, "The cause is uncertain because some log lines from that time are truncated.")
 		}
 	}

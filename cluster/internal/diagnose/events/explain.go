@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -23,7 +24,7 @@ type finding struct {
 	effects  []string // further sentences
 	fencing  []string // sentences on how the node was fenced for it; they come last
 	evidence []*entry
-	advice   string // in place of the remedy for the cause
+	advice   howto.Remedy // in place of the remedy for the cause
 
 	isOutage     bool      // corosync did not run, or not with the others
 	restarted    time.Time // when corosync was started again

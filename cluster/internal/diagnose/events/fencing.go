@@ -82,7 +82,7 @@ func (a *analysis) explainFailedFence(f *finding, failed *entry) {
 		}
 	}
 	f.addEffect("The fence device " + device.detail + " returned an error" + reason + ".")
-	f.advice = "Check that the fence device " + device.detail + " is reachable, and that its address and credentials are correct."
+	f.advice = howto.Step("Check that the fence device " + device.detail + " is reachable, and that its address and credentials are correct")
 	f.cite(device)
 }
 
@@ -238,11 +238,11 @@ func (a *analysis) addAftermath(f *finding, target string, fenced time.Time) {
 	if e := a.find(target, kindFenced, "", fenced.Add(-slack), until).first(); e != nil && strings.Contains(e.Message, textAllegedlyFenced) {
 		f.fencing = append(f.fencing,
 			target+" was running when it was notified of its own fencing (\"allegedly just fenced\"), so Pacemaker shut down on that node.")
-		f.advice = howto.Join("Start the cluster services on "+target+" again.",
-			"If the node reboots before fencing is confirmed, delay the start of corosync at boot (with sbd, set SBD_DELAY_START=yes).")
+		f.advice = howto.Join(howto.Step("Start the cluster services on "+target+" again"),
+			howto.If("If the node reboots before fencing is confirmed, delay the start of corosync at boot (with sbd, set SBD_DELAY_START=yes)"))
 		if !a.has(target, f.start.Add(-fenceTime), e.Time, kindBoot, kindBooted, kindStart) {
-			f.advice = fmt.Sprintf("Reboot %s before starting the cluster services on it. "+
-				"Its log shows no reboot, so fencing may only have cut off its access to storage.", target)
+			f.advice = howto.Step(fmt.Sprintf("Reboot %s before starting the cluster services on it. "+
+				"Its log shows no reboot, so fencing may only have cut off its access to storage", target))
 		}
 	}
 	var moves []string
@@ -292,7 +292,7 @@ func (f *finding) widenToFreeze() {
 	f.what = "{nodes} stopped responding{when} and did not log a shutdown"
 	f.addEffect("Possible causes: a power failure, a kernel panic, a hang that lasted until the node was fenced, " +
 		"or a network failure whose log messages were never written to disk.")
-	f.advice = howto.Join(remedies[PowerOrReset], "If these checks find nothing, the node may have stalled.", remedies[Frozen])
+	f.advice = howto.Join(remedies[PowerOrReset], howto.If("If these checks find nothing, the node may have stalled"), remedies[Frozen])
 }
 
 // addWatchdogEffects connects a reset by the watchdog with the trouble that the node was in.

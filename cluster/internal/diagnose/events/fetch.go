@@ -54,7 +54,7 @@ func (q query) fetch(ctx context.Context, n *view.Node, conn node.Node, skew tim
 	if f.err != nil {
 		p := view.NodeProblem(n.Name, f.err)
 		f.lines, f.gaps = nil, nil
-		f.addGap(q.End, "failed to read the log: "+p.Message, p.Advice())
+		f.addGap(q.End, "failed to read the log: "+p.Message, p.HowTo())
 	}
 	return f.nodeLog
 }
@@ -88,7 +88,7 @@ func (f *fetcher) read(ctx context.Context) error {
 	var files fileCover
 	if strings.Count(text, "\n") >= f.limit && len(f.lines) > 0 {
 		f.addLimitGap(f.lines[0].Time,
-			howto.Step("To see earlier events, run", problem.ToolCommand("events", "--until", f.lines[0].Time.Format(time.RFC3339))))
+			howto.Step("To see earlier events, run", howto.Tool("events", "--until", f.lines[0].Time.Format(time.RFC3339))))
 		boots = slices.DeleteFunc(boots, func(l line) bool { return l.Time.Add(-f.skew).Before(f.lines[0].Time) })
 	} else if journalBegins.IsZero() || journalBegins.After(f.Start) || unlogged != "" {
 		if files, err = f.readFiles(ctx, journalBegins); err != nil {
@@ -107,38 +107,39 @@ func (f *fetcher) read(ctx context.Context) error {
 }
 
 // checkLogging says why the journal lacks corosync's lines about members and links, or returns "".
-func (f *fetcher) checkLogging() (reason, remedy string) {
+func (f *fetcher) checkLogging() (reason string, remedy howto.Remedy) {
 	if slices.Contains([]string{"no", "off"}, f.setting("logging.to_syslog")) {
 		return "corosync does not log to the journal",
-			howto.Step("Enable logging to the journal", problem.ToolCommand("conf", "set", "logging.to_syslog", "yes"))
+			howto.Step("Enable logging to the journal", howto.Tool("conf", "set", "logging.to_syslog", "yes"))
 	}
 	if priority := f.setting("logging.syslog_priority"); !slices.Contains([]string{"", "info", "debug"}, priority) {
 		return fmt.Sprintf("corosync only logs messages of priority %s or higher to the journal", priority),
-			howto.Step("Set the log priority to info", problem.ToolCommand("conf", "set", "logging.syslog_priority", "info"))
+			howto.Step("Set the log priority to info", howto.Tool("conf", "set", "logging.syslog_priority", "info"))
 	}
-	return "", ""
+	return "", howto.None
 }
 
 // checkJournal adds a gap for the time that neither the journal nor a syslog file covers. It fails if the node has no log at all.
 func (f *fetcher) checkJournal(journalBegins time.Time, files fileCover, isPersistent bool, toolErr error) error {
-	reason, remedy := "the journal does not go back this far", ""
+	reason, remedy := "the journal does not go back this far", howto.None
 	fileBegins, fullLogBegins := earlier(files.corosync, files.syslog), earlier(journalBegins, files.syslog)
 	switch {
 	case !fullLogBegins.IsZero() && !fullLogBegins.After(f.Start):
 		return nil
 	case journalBegins.IsZero() && f.facts.UID != 0:
-		reason, remedy = "the login user does not have permission to read the journal", "Log in as root, or use --sudo."
+		reason, remedy = "the login user does not have permission to read the journal", howto.Step("Log in as root, or use --sudo")
 	case toolErr != nil:
-		reason, remedy = toolErr.Error(), "Make sure that journalctl works on the node."
+		reason, remedy = toolErr.Error(), howto.Step("Make sure that journalctl works on the node")
 	case journalBegins.IsZero():
-		reason, remedy = "no systemd journal was found", "Set Storage=persistent in /etc/systemd/journald.conf, and restart systemd-journald."
+		reason, remedy = "no systemd journal was found",
+			howto.Step("Set Storage=persistent in /etc/systemd/journald.conf, and restart systemd-journald")
 	case !isPersistent:
 		reason = "the journal is not persistent, so it is lost on every reboot"
-		remedy = howto.Step("To keep the journal across reboots, run this on the node", "mkdir -p /var/log/journal && journalctl --flush")
+		remedy = howto.Step("To keep the journal across reboots, run this on the node",
+			howto.Shell("mkdir -p /var/log/journal && journalctl --flush"))
 	}
 	if journalBegins.IsZero() && fileBegins.IsZero() {
-		return &problem.NodeError{Node: f.node, Code: problem.CodeFacts, Remedy: remedy,
-			Err: errors.New(reason + ", and there is no timestamped corosync log file")}
+		return (&problem.NodeError{Node: f.node, Code: problem.CodeFacts, Err: errors.New(reason + ", and there is no timestamped corosync log file")}).With(remedy)
 	}
 	end := earlier(fullLogBegins, f.End)
 	if !fileBegins.IsZero() && fileBegins.Before(end.Add(-time.Minute)) {
@@ -184,8 +185,8 @@ func (f *fetcher) add(lines []line) {
 	}
 }
 
-func (f *fetcher) addGap(end time.Time, reason, remedy string) {
-	f.gaps = append(f.gaps, Gap{Node: f.node, From: f.Start, To: end, Reason: printable(reason), Remedy: remedy})
+func (f *fetcher) addGap(end time.Time, reason string, remedy howto.Remedy) {
+	f.gaps = append(f.gaps, Gap{Node: f.node, From: f.Start, To: end, Reason: printable(reason)}.with(remedy))
 }
 
 // addFailureGap adds a gap from the last line that journalctl has printed.
@@ -194,11 +195,11 @@ func (f *fetcher) addFailureGap(status string) {
 	if len(f.lines) > 0 {
 		from = f.lines[len(f.lines)-1].Time
 	}
-	f.gaps = append(f.gaps, Gap{Node: f.node, From: from, To: f.End, Reason: printable("journalctl failed with exit code " + status),
-		Remedy: howto.Step("Check for corrupt journal files on the node", "journalctl --verify")})
+	f.gaps = append(f.gaps, Gap{Node: f.node, From: from, To: f.End, Reason: printable("journalctl failed with exit code " + status)}.
+		with(howto.Step("Check for corrupt journal files on the node", howto.Shell("journalctl --verify"))))
 }
 
-func (f *fetcher) addLimitGap(end time.Time, remedy string) {
+func (f *fetcher) addLimitGap(end time.Time, remedy howto.Remedy) {
 	f.addGap(end, fmt.Sprintf("the log is too large, so only the last %d cluster messages were read", f.limit), remedy)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/internal/diagnose/logfile"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -62,7 +63,7 @@ func (f *fetcher) readFiles(ctx context.Context, journalBegins time.Time) (cover
 	}
 	if limitEnds = later(limitEnds, c.DroppedUntil); limitEnds.After(period.Start) {
 		f.addLimitGap(earlier(journalBegins, limitEnds.Add(-f.skew)),
-			"To see earlier events, copy the log files from the node and read them with events --file.")
+			howto.Step("To see earlier events, copy the log files from the node and read them with events --file"))
 	}
 	f.addFileLines(logfile.Merge(sources), journalBegins)
 	return cover, nil

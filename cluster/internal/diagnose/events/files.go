@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/internal/diagnose/logfile"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -113,8 +114,8 @@ func gapsOf(log *logfile.Source, read *logfile.Files, whole Span) (gaps []Gap) {
 		if read.AllDroppedUntil.IsZero() {
 			reason = "some messages repeat thousands of times, so their older occurrences were skipped"
 		}
-		gaps = append(gaps, Gap{From: whole.Start, To: until, Reason: reason,
-			Remedy: fmt.Sprintf("To see earlier messages, run events with --until %s on the same files.", until.Format(time.RFC3339))})
+		gaps = append(gaps, Gap{From: whole.Start, To: until, Reason: reason}.with(
+			howto.Step(fmt.Sprintf("To see earlier messages, run events with --until %s on the same files", until.Format(time.RFC3339)))))
 	}
 	if whole.End.Sub(log.End) > margin {
 		gaps = append(gaps, Gap{From: justAfter(log.End), To: whole.End, Reason: "the log ends earlier than the logs from the other nodes"})

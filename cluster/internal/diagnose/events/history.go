@@ -1,6 +1,10 @@
 package events
 
-import "time"
+import (
+	"time"
+
+	"clusterctl/internal/howto"
+)
 
 // Spec says which part of the past is asked for.
 type Spec struct {
@@ -28,14 +32,15 @@ type History struct {
 
 // Incident is something that went wrong or changed the cluster, or a series of like ones.
 type Incident struct {
-	Start      time.Time `json:"start"`
-	End        time.Time `json:"end"` // if it is Ongoing, the end of the period that was read
-	Cause      Cause     `json:"cause"`
-	Nodes      []string  `json:"nodes"`       // where the cause is
-	QuorumLost bool      `json:"quorum_lost"` // for some time, no partition had quorum
-	Message    string    `json:"message"`     // whole sentences: the cause, then the effect
-	Evidence   []string  `json:"evidence"`    // a few log lines, each with its time and node
-	Remedy     string    `json:"remedy"`      // may have commands as data: see problem.CompleteCommands
+	Start      time.Time    `json:"start"`
+	End        time.Time    `json:"end"` // if it is Ongoing, the end of the period that was read
+	Cause      Cause        `json:"cause"`
+	Nodes      []string     `json:"nodes"`       // where the cause is
+	QuorumLost bool         `json:"quorum_lost"` // for some time, no partition had quorum
+	Message    string       `json:"message"`     // whole sentences: the cause, then the effect
+	Evidence   []string     `json:"evidence"`    // a few log lines, each with its time and node
+	Remedy     string       `json:"remedy"`
+	Steps      howto.Remedy `json:"steps"` // Remedy as data
 
 	Ongoing bool   `json:"ongoing"`        // the logs do not show its end
 	Link    *int   `json:"link,omitempty"` // with LinkDown, the link's number
@@ -83,9 +88,16 @@ type Kind string
 
 // Gap is a period for which a node's log could not be read.
 type Gap struct {
-	Node   string    `json:"node"`
-	From   time.Time `json:"from"`
-	To     time.Time `json:"to"`
-	Reason string    `json:"reason"`
-	Remedy string    `json:"remedy,omitempty"`
+	Node   string       `json:"node"`
+	From   time.Time    `json:"from"`
+	To     time.Time    `json:"to"`
+	Reason string       `json:"reason"`
+	Remedy string       `json:"remedy,omitempty"`
+	Steps  howto.Remedy `json:"steps,omitzero"` // Remedy as data
+}
+
+func (g Gap) with(remedy howto.Remedy) Gap {
+	g.Steps = remedy.For(g.Node)
+	g.Remedy = g.Steps.String()
+	return g
 }

@@ -33,7 +33,7 @@ func (a *analysis) findLinkFailures() {
 	}
 	for _, f := range failures {
 		if a.locate(f, downs[f]); a.isFromFiles && !a.showsOnlyLinkFailed(f) {
-			f.cause, f.advice = Unknown, adviceMoreLogs
+			f.cause, f.advice = Unknown, howto.Say(adviceMoreLogs)
 			f.addEffect("The logs do not confirm that both nodes kept running. The cause may be a network fault, or a failed or stopped node.")
 		}
 		a.others = append(a.others, f)
@@ -173,7 +173,7 @@ func (a *analysis) locate(f *finding, downs found) {
 	if len(f.nodes) == 1 {
 		f.what = fmt.Sprintf("Link %d on {nodes} went down{when}", *f.link)
 	}
-	f.advice = howto.Join(fmt.Sprintf("Check the NIC, cable and switch port for link %d on {nodes}.", *f.link), adviceMeasure)
+	f.advice = howto.Join(howto.Step(fmt.Sprintf("Check the NIC, cable and switch port for link %d on {nodes}", *f.link)), adviceMeasure)
 	f.setLength()
 }
 
@@ -194,9 +194,9 @@ func describeNICFault(e *entry) string {
 var hungNIC = re(`NETDEV WATCHDOG: (\w[\w.-]*) \(|\s([a-z][\w.-]*): (?:Detected|NETDEV|Reset adapter|TX timeout|tx_timeout)`)
 
 // nicAdvice returns the advice for a network failure whose evidence points to a NIC, or "".
-func (f *finding) nicAdvice() string {
+func (f *finding) nicAdvice() howto.Remedy {
 	if !isOfNetwork(f) {
-		return ""
+		return howto.None
 	}
 	faults := func(kind Kind) found {
 		return found(f.evidence).where(func(e *entry) bool {
@@ -210,17 +210,17 @@ func (f *finding) nicAdvice() string {
 			nic = m[1] + m[2]
 		}
 		nodes := printable(problem.AndList(hangs.loggers()))
-		return howto.Join("Update the NIC driver and firmware on "+nodes+".",
-			howto.Step("Alternatively, disable segmentation offloading on "+nodes, "ethtool -K "+nic+" tso off gso off"))
+		return howto.Join(howto.Step("Update the NIC driver and firmware on "+nodes),
+			howto.Or("Alternatively, disable segmentation offloading on "+nodes, howto.Shell("ethtool -K "+nic+" tso off gso off")))
 	}
 
 	switch downs := faults(kindCarrierDown); {
 	case f.what != whatCutOff || len(downs) == 0:
-		return ""
+		return howto.None
 	case len(downs.withText(textNoAddress)) > 0:
-		return adviceNoAddress
+		return howto.Say(adviceNoAddress)
 	}
-	return howto.Join("Check the NIC, cable and switch port for {nodes}.", adviceSeparateLinks)
+	return howto.Join(howto.Step("Check the NIC, cable and switch port for {nodes}"), howto.Say(adviceSeparateLinks))
 }
 
 const adviceNoAddress = "Find out who ran ifdown or restarted the network, and make sure that corosync uses a static address."
@@ -239,7 +239,7 @@ func (a *analysis) findArbiterFailures() {
 		pause = logfile.FloodPause
 	}
 	for _, ep := range episodesOf(pause, unexplained) {
-		f := ep.newFinding(Arbiter, "{nodes} lost contact with the quorum device or its arbiter{when}", "")
+		f := ep.newFinding(Arbiter, "{nodes} lost contact with the quorum device or its arbiter{when}", howto.None)
 		if f.nodes = f.affected; len(f.nodes) > 1 && len(f.nodes) == len(a.nodes) && a.arbiter != "" {
 			f.nodes, f.what = []string{a.arbiter}, "The arbiter {nodes} (corosync-qnetd) was unreachable from all nodes{when}"
 		}
@@ -260,7 +260,7 @@ func (a *analysis) withSilentClients(all []*finding) []*finding {
 		}
 		f := &finding{cause: Arbiter, what: "corosync-qnetd disconnected " + client + " after receiving no response{when}",
 			affected: a.nodes, start: e.Time.Add(-e.length), end: e.Time, length: e.length,
-			advice: "Check that node's log and its network connection to the arbiter."}
+			advice: howto.Step("Check that node's log and its network connection to the arbiter")}
 		if f.cite(e, gone); len(a.findingsNear(all, Span{f.start, f.end})) == 0 {
 			drops = append(drops, f)
 		}

@@ -42,7 +42,7 @@ func (f *finding) isBriefLinkFailure() bool {
 	return f.cause == LinkDown && !f.end.IsZero() && f.length < briefFailure
 }
 
-var adviceMTU = howto.Join("Set the same MTU on all NICs, bonds, bridges and switch ports that a link uses.", adviceMeasure)
+var adviceMTU = howto.Join(howto.Step("Set the same MTU on all NICs, bonds, bridges and switch ports that a link uses"), adviceMeasure)
 
 // packetLoss explains an episode. near has the findings of that time. It returns nil if the episode is no incident of its own.
 func (a *analysis) packetLoss(ep *episode, near []*finding) *finding {
@@ -53,7 +53,8 @@ func (a *analysis) packetLoss(ep *episode, near []*finding) *finding {
 		return nil
 	}
 	f := a.newTrouble(ep, Network, "corosync had to retransmit messages{when}")
-	f.affected, f.advice = a.nodes, howto.Join(adviceMeasure, "Keep storage, backup and migration traffic off the corosync links.")
+	f.affected, f.advice = a.nodes,
+		howto.Join(adviceMeasure, howto.Step("Keep storage, backup and migration traffic off the corosync links"))
 	switch f.nodes = a.lossyNodes(ep, retransmits.loggers()); {
 	case len(probes) > 0:
 		f.what, f.nodes, f.advice = "Large packets to or from {nodes} were lost{when} because of an MTU mismatch", commonEnds(probes), adviceMTU

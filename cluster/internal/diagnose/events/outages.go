@@ -137,10 +137,10 @@ func (o *outages) stop(e *entry) {
 	if strings.Contains(e.detail, "dlm_controld") {
 		f.cause, f.what = Fenced, whatKilledByDLM
 		f.addEffect("The request came from " + e.Peer + ". DLM does this when the partitions of a split cluster merge before either is fenced.")
-		f.advice = howto.Join("Find out why the cluster split, and make sure that fencing works.", adviceMeasure)
+		f.advice = howto.Join(howto.Step("Find out why the cluster split, and make sure that fencing works"), adviceMeasure)
 	} else if e.Peer != "" {
 		f.addEffect("The request came from " + e.Peer + ", for example through pvecm delnode or corosync-cfgtool -k.")
-		f.advice = howto.Step("If this was not planned, check the login history on "+e.Peer, "last")
+		f.advice = howto.If("If this was not planned, check the login history on "+e.Peer, howto.On(e.Peer, "last"))
 	}
 }
 
@@ -155,8 +155,9 @@ func (o *outages) exit(e *entry) {
 	case isLocked && o.isRunning(o.node, justBefore(e.Time)): // a second corosync has ended
 	case isLocked:
 		f := o.failedStart(e, " (exit code 18: could not acquire the lock file)")
-		f.advice = howto.Join(howto.Step("Look for a corosync process on {nodes} that is not managed by systemd", "pgrep -a corosync"),
-			"Check that /run/corosync.pid is writable.")
+		f.advice = howto.Join(howto.Step("Look for a corosync process on {nodes} that is not managed by systemd",
+			howto.Shell("pgrep -a corosync")),
+			howto.Step("Check that /run/corosync.pid is writable"))
 	case strings.HasPrefix(e.detail, "exited") && (complaint != nil || isRefused):
 		o.cannotRun(e, Config, "corosync failed to start on {nodes}{when} because it rejected corosync.conf or the authkey").cite(complaint)
 	case o.own(o.node, kindStartFailed, e.Time, e.Time.Add(slack)).first() != nil:
@@ -165,8 +166,8 @@ func (o *outages) exit(e *entry) {
 		o.latest.cite(e)
 	case kill != nil && kill.detail == "corosync":
 		f := o.begin(e, Crashed, "corosync was killed on {nodes}{when} because the machine ran out of memory")
-		f.advice = howto.Join("Find out which process used up the memory.",
-			"To protect corosync from the OOM killer, set OOMScoreAdjust=-1000 in its systemd unit.")
+		f.advice = howto.Join(howto.Step("Find out which process used up the memory"),
+			howto.Step("To protect corosync from the OOM killer, set OOMScoreAdjust=-1000 in its systemd unit"))
 		f.cite(kill)
 	default:
 		o.begin(e, Crashed, "corosync crashed on {nodes}{when} ("+describeExit(e.detail)+")").cite(o.lastError(e))
@@ -199,7 +200,7 @@ func (o *outages) failedStart(e *entry, how string) *finding {
 	}
 	f := o.cannotRun(e, Crashed, "corosync failed to start on {nodes}{when}"+how)
 	f.advice = howto.Step("To find the cause, check the log on "+o.node+" and run corosync in the foreground",
-		"journalctl -u corosync", "corosync -f")
+		howto.On(o.node, "journalctl -u corosync"), howto.Manual("corosync -f"))
 	return f
 }
 

@@ -83,7 +83,7 @@ func (a *analysis) pathCut(there, back *entry, third string) *finding {
 		return f
 	}
 	f = &finding{cause: Network, nodes: ends, affected: a.nodes, what: whatPathCut, start: start, end: a.linkUpAfter(there),
-		advice: howto.Join(fmt.Sprintf("Check the firewalls, routes and switches between %s and %s.", ends[0], ends[1]), adviceMeasure)}
+		advice: howto.Join(howto.Step(fmt.Sprintf("Check the firewalls, routes and switches between %s and %s", ends[0], ends[1])), adviceMeasure)}
 	f.setLength()
 	f.addEffect(third + " could reach both nodes, but corosync requires every member to reach every other member.")
 	f.cite(there, back)

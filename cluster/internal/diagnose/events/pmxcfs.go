@@ -28,55 +28,57 @@ type pmxcfsFault struct {
 	cause  Cause
 	texts  []string // from pve-cluster's src/pmxcfs, and the errors of SQLite and libc that it quotes
 	what   string
-	advice string
+	advice howto.Remedy
 }
 
-var adviceRestartPmxcfs = howto.Step("Then restart pmxcfs on {nodes}", "systemctl restart pve-cluster")
+var adviceRestartPmxcfs = howto.Step("Then restart pmxcfs on {nodes}", howto.Shell("systemctl restart pve-cluster"))
 
 // pmxcfsFaults has causes before their consequences, since a fault becomes evidence for an earlier one of the same time.
 var pmxcfsFaults = []pmxcfsFault{
 	{kindPmxcfsDiskFull, Crashed, []string{"database or disk is full", "No space left on device", "Disk quota exceeded"},
 		"pmxcfs on {nodes} failed to write{when} because the disk was full",
-		howto.Join(howto.Step("Check the disk and inode usage on {nodes}, and free up space", "df -h /var/lib/pve-cluster", "df -i"),
+		howto.Join(howto.Step("Check the disk and inode usage on {nodes}, and free up space", howto.Shell("df -h /var/lib/pve-cluster"),
+			howto.Shell("df -i")),
 			adviceRestartPmxcfs)},
 	{kindPmxcfsDiskError, Crashed, []string{"disk I/O error", "Input/output error"},
 		"pmxcfs on {nodes} reported a disk I/O error{when}",
-		howto.Join("On {nodes}, use dmesg, smartctl and df to check the disk that holds /var/lib/pve-cluster.", adviceRestartPmxcfs)},
+		howto.Join(howto.Step("On {nodes}, use dmesg, smartctl and df to check the disk that holds /var/lib/pve-cluster"), adviceRestartPmxcfs)},
 	{kindPmxcfsReadOnly, Crashed, []string{"readonly database", "Read-only file system"},
 		"pmxcfs on {nodes} failed to write{when} because its database or file system was read-only",
-		howto.Join(howto.Step("Look for disk errors on {nodes}", "dmesg"), "Make /var/lib/pve-cluster writable again.", adviceRestartPmxcfs)},
+		howto.Join(howto.Step("Look for disk errors on {nodes}", howto.Shell("dmesg")),
+			howto.Step("Make /var/lib/pve-cluster writable again"), adviceRestartPmxcfs)},
 	{kindPmxcfsCorrupt, Crashed, []string{"disk image is malformed", "is not a database", "found entry with duplicate name",
 		"missing directory inode", "parent is not a directory", "inode has no name", "inode has unknown type"},
 		"pmxcfs on {nodes} reported a corrupt database{when}",
-		howto.Join("On {nodes}, stop pve-cluster and make a copy of /var/lib/pve-cluster.",
-			"Then restore config.db from a healthy node or a backup.")},
+		howto.Join(howto.Step("On {nodes}, stop pve-cluster and make a copy of /var/lib/pve-cluster"),
+			howto.Step("Then restore config.db from a healthy node or a backup"))},
 	{kindPmxcfsLocked, Crashed, []string{" pmxcfs lock: ", "database is locked"},
 		"The pmxcfs database on {nodes} was locked by another process{when}",
-		howto.Join("Stop the process that holds the lock on {nodes}, such as a manually started pmxcfs -l.", adviceRestartPmxcfs)},
+		howto.Join(howto.Step("Stop the process that holds the lock on {nodes}, such as a manually started pmxcfs -l"), adviceRestartPmxcfs)},
 	{kindPmxcfsExhausted, Crashed, []string{"out of memory", "Cannot allocate memory", "Too many open files"},
 		"pmxcfs ran out of memory or file descriptors on {nodes}{when}",
-		howto.Join("Find the process that is using up memory or file descriptors on {nodes}.", adviceRestartPmxcfs)},
+		howto.Join(howto.Step("Find the process that is using up memory or file descriptors on {nodes}"), adviceRestartPmxcfs)},
 	{kindPmxcfsNoDatabase, Crashed, []string{"unable to open database"},
 		"pmxcfs could not open its database on {nodes}{when}",
-		howto.Join("Check /var/lib/pve-cluster/config.db and the free disk space on {nodes}.",
-			howto.Step("Check the log on {nodes} for the reason", "journalctl -u pve-cluster"))},
+		howto.Join(howto.Step("Check /var/lib/pve-cluster/config.db and the free disk space on {nodes}"),
+			howto.Step("Check the log on {nodes} for the reason", howto.Shell("journalctl -u pve-cluster")))},
 	{kindPmxcfsNoMount, Crashed, []string{"fuse_mount error"},
 		"pmxcfs could not mount /etc/pve on {nodes}{when}",
-		howto.Join("On {nodes}, check that /etc/pve is an empty directory with no stale mount, and that /dev/fuse exists.",
+		howto.Join(howto.Step("On {nodes}, check that /etc/pve is an empty directory with no stale mount, and that /dev/fuse exists"),
 			adviceRestartPmxcfs)},
 	{kindPmxcfsNoAddress, Config, []string{"Unable to resolve node name", "Unable to get local IP address"},
 		"pmxcfs failed to start on {nodes}{when}: the host name does not resolve to a non-loopback address",
-		howto.Join("Add the host name and its IP address to /etc/hosts on {nodes}.", adviceRestartPmxcfs)},
+		howto.Join(howto.Step("Add the host name and its IP address to /etc/hosts on {nodes}"), adviceRestartPmxcfs)},
 	{kindPmxcfsOutdated, Config, []string{"detected newer protocol"},
 		"pmxcfs on {nodes} detected a newer protocol version{when}",
-		"Upgrade the pve-cluster package on {nodes}."},
+		howto.Step("Upgrade the pve-cluster package on {nodes}")},
 	{kindPmxcfsConfig, Config, []string{"local corosync.conf is newer", "unable to parse cluster config_version"},
 		"pmxcfs did not update corosync.conf on {nodes}{when}: the config_version in /etc/pve is invalid or lower than in the local file",
-		howto.Join("Compare /etc/pve/corosync.conf with /etc/corosync/corosync.conf on {nodes}.",
-			"Save the correct version to /etc/pve with a higher config_version.")},
+		howto.Join(howto.Step("Compare /etc/pve/corosync.conf with /etc/corosync/corosync.conf on {nodes}"),
+			howto.Step("Save the correct version to /etc/pve with a higher config_version"))},
 	{kindPmxcfsVMID, Config, []string{"detected duplicate VMID"},
 		"pmxcfs on {nodes} found a duplicate VMID{when}",
-		"Find the guest's two configuration files in /etc/pve/nodes, and move the stale one out of /etc/pve."},
+		howto.Step("Find the guest's two configuration files in /etc/pve/nodes, and move the stale one out of /etc/pve")},
 }
 
 func isPmxcfsFault(kind Kind) bool {

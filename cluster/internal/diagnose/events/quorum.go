@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
@@ -164,7 +165,7 @@ func (a *analysis) explainWait(first *entry, end time.Time) *finding {
 	if !waitsWithMajority(last) || slices.ContainsFunc(a.nodes, hadQuorum) {
 		f.nodes = waiting
 		f.what = fmt.Sprintf("{nodes} had no quorum %s because corosync was waiting for the other nodes (wait_for_all)", period)
-		f.advice = "Check whether the other nodes were running. If they were, check the network and firewall on {nodes}."
+		f.advice = howto.Step("Check whether the other nodes were running. If they were, check the network and firewall on {nodes}")
 		return f
 	}
 	for _, joined := range a.own(first.Node, kindJoined, justAfter(last.Time), end) {
@@ -173,7 +174,8 @@ func (a *analysis) explainWait(first *entry, end time.Time) *finding {
 	}
 	f.what = fmt.Sprintf("The cluster had no quorum %s because it was waiting for %s to join (wait_for_all)",
 		period, cmp.Or(problem.AndList(f.nodes), "all nodes"))
-	f.noQuorum, f.advice = cmp.Or(end, a.now).Sub(first.Time), "Find out why the missing nodes did not start or were unreachable."
+	f.noQuorum, f.advice = cmp.Or(end, a.now).Sub(first.Time),
+		howto.Step("Find out why the missing nodes did not start or were unreachable")
 	return f
 }
 

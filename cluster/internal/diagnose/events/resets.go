@@ -53,7 +53,7 @@ func (o *outages) reset(end, armed *entry) {
 	case symptom == nil && o.mayLackLines(end):
 		f = o.begin(end, Unknown, "The log on {nodes} ends abruptly and resumes at the next boot")
 		f.addEffect("Log entries may be missing, so it is unclear whether this was a reboot, a reset or a power failure.")
-		f.advice = "Provide the complete logs for that period from all nodes."
+		f.advice = howto.Step("Provide the complete logs for that period from all nodes")
 		boot := o.firstOf(o.node, end.Time, never, kindBoot)
 		o.gaps[o.node] = append(o.gaps[o.node], Gap{From: end.Time, To: cmp.Or(boot, o.now), Reason: ReasonBreaksOff})
 	case armed != nil:
@@ -67,9 +67,9 @@ func (o *outages) reset(end, armed *entry) {
 		f, symptom = o.begin(end, PowerOrReset,
 			"{nodes} went down{when} without logging a shutdown, which indicates a power failure, reset or hang"), nil
 	}
-	if f.cause == Unknown && f.advice == "" {
-		f.advice = howto.Join("Check the BMC or hypervisor event log, and look in /var/crash on {nodes}.",
-			"To capture the final log messages next time, set up remote syslog or netconsole.")
+	if f.cause == Unknown && f.advice == howto.None {
+		f.advice = howto.Join(howto.Step("Check the BMC or hypervisor event log, and look in /var/crash on {nodes}"),
+			howto.Step("To capture the final log messages next time, set up remote syslog or netconsole"))
 	}
 	f.cite(armed, symptom, o.own(o.node, kindStall, end.Time.Add(-watchdogTime), end.Time).last())
 }
@@ -172,7 +172,7 @@ func (o *outages) lastWords(e *entry) {
 	switch {
 	case strings.Contains(e.Message, textPanic):
 		o.begin(e, PowerOrReset, "{nodes} had a kernel panic{when}").advice =
-			"Check the log messages that follow the panic, and look in /var/crash on " + o.node + "."
+			howto.Step("Check the log messages that follow the panic, and look in /var/crash on " + o.node)
 	case strings.Contains(e.Message, textRebooting) && !o.has(o.node, e.Time.Add(-watchdogTime), justBefore(e.Time), anyone):
 		// sbd says the same when another node has fenced this one.
 	case containsAny(e.Message, finalWarnings...) && o.watchdogWarning(e) != nil:

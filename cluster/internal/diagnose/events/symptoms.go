@@ -75,7 +75,7 @@ const adviceMoreLogs = "Provide the logs from all nodes, including a few minutes
 // symptomsWithin returns a finding with the symptoms within a time span. Its start is zero if there are none.
 func (a *analysis) symptomsWithin(s Span) *finding {
 	f := &finding{cause: Unknown, what: "The logs show signs of trouble{when}, but not enough to determine what happened",
-		advice: adviceMoreLogs}
+		advice: howto.Say(adviceMoreLogs)}
 	var names []string
 	for _, symptom := range troubleSymptoms {
 		if list := a.symptomsOfKind(symptom.kind, s); len(list) > 0 {
@@ -90,8 +90,8 @@ func (a *analysis) symptomsWithin(s Span) *finding {
 	case first.Kind == kindResourceFailed && first.detail != "":
 		where := cmp.Or(first.Peer, first.Node)
 		f.what = "The resource " + first.detail + " failed on " + where + "{when}"
-		f.advice = howto.Join(fmt.Sprintf("Check the log for resource %s on %s.", first.detail, where),
-			howto.Step("After fixing the problem, clear the failure on any cluster node", "crm_resource --cleanup"))
+		f.advice = howto.Join(howto.Step(fmt.Sprintf("Check the log for resource %s on %s", first.detail, where)),
+			howto.Step("After fixing the problem, clear the failure on any cluster node", howto.OnAny("crm_resource --cleanup")))
 		f.addRecovery(a.startsBeside(where, first.Time, f.end.Add(recoveryTime)))
 	case first.Kind == kindNoCorosync:
 		client := "Pacemaker"
@@ -101,7 +101,7 @@ func (a *analysis) symptomsWithin(s Span) *finding {
 		f.what = client + " on {nodes} could not connect to corosync{when}"
 		f.nodes = a.symptomsOfKind(first.Kind, s).loggers()
 		f.evidence = found(f.evidence).where(func(e *entry) bool { return e.Kind != kindWarning })
-		f.advice = howto.Step("Check the log on {nodes} to see whether corosync was running", "journalctl -u corosync")
+		f.advice = howto.Step("Check the log on {nodes} to see whether corosync was running", howto.Shell("journalctl -u corosync"))
 	default:
 		f.addEffect("The symptoms include " + problem.AndList(names) + ".")
 		names = nil

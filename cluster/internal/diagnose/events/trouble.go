@@ -43,14 +43,14 @@ func (f found) loggers() (nodes []string) {
 // quietTime is how long nobody must have complained for trouble to be over. knet probes the MTU every 30 s.
 const quietTime = 45 * time.Second
 
-func (ep *episode) newFinding(cause Cause, what, advice string) *finding {
+func (ep *episode) newFinding(cause Cause, what string, advice howto.Remedy) *finding {
 	f := &finding{cause: cause, what: what, advice: advice, start: ep.Start, end: ep.End, affected: ep.entries.loggers()}
 	f.cite(ep.entries...)
 	return f
 }
 
 func (a *analysis) newTrouble(ep *episode, cause Cause, what string) *finding {
-	f := ep.newFinding(cause, what, "")
+	f := ep.newFinding(cause, what, howto.None)
 	f.isTrouble = true
 	if length := ep.End.Sub(ep.Start); length >= time.Second {
 		f.length = length
@@ -68,7 +68,7 @@ type complaint struct {
 	cause    Cause
 	isOwn    bool   // the nodes that log it are at fault. Otherwise they are only witnesses
 	what     string // {detail} stands for that of the first line
-	advice   string
+	advice   howto.Remedy
 	isPartOf func(*finding) bool // whether a finding at the same time explains it
 }
 
@@ -96,52 +96,55 @@ var (
 )
 
 var (
-	adviceStoragePaths = howto.Step("Check the storage and its paths on {nodes}", "multipath -ll")
-	adviceSBDDisk      = howto.Join(adviceStoragePaths, howto.Step("Check that the sbd disk is readable on {nodes}", "sbd -d DEVICE dump"))
+	adviceStoragePaths = howto.Step("Check the storage and its paths on {nodes}", howto.Shell("multipath -ll"))
+	adviceSBDDisk      = howto.Join(adviceStoragePaths,
+		howto.Step("Check that the sbd disk is readable on {nodes}", howto.Shell("sbd -d DEVICE dump")))
 )
 
 var complaints = []complaint{
 	{kindCannotForm, 1, Network, true, "{nodes} could not form a membership{when}: a firewall or network fault blocked some of the packets",
-		howto.Join("Open the corosync UDP ports (5405 and up) in both directions on all nodes.", adviceMeasure), isOfNetwork},
-	{kindNICHang, 1, Network, true, "A NIC on {nodes} hung{when}", "", isOfNetwork},
+		howto.Join(howto.Step("Open the corosync UDP ports (5405 and up) in both directions on all nodes"), adviceMeasure), isOfNetwork},
+	{kindNICHang, 1, Network, true, "A NIC on {nodes} hung{when}", howto.None, isOfNetwork},
 	{kindCarrierDown, 1, Network, true, "corosync lost its address on {nodes}{when} because the interface was taken down",
-		adviceNoAddress, isAny},
+		howto.Say(adviceNoAddress), isAny},
 	{kindMTUUnknown, 2, Network, false, "knet could not determine the MTU of a link on {witnesses}{when}", adviceMTU,
 		func(f *finding) bool { return f.cause == Network }},
 	{kindRejected, 3, Config, false,
 		"{witnesses} rejected packets from {detail}{when}: the sender's address or transport does not match corosync.conf",
-		"Identify the sender. It may be a removed node, a node with a different corosync.conf, or a node using the wrong source address.",
+		howto.Step("Identify the sender. It may be a removed node, a node with a different corosync.conf, or a node using the wrong source address"),
 		isOfConfig},
 	{kindBadKey, 3, Config, false,
 		"{witnesses} could not decrypt packets{when}: the sender uses a different authkey or different encryption settings",
-		"", isOfConfig},
+		howto.None, isOfConfig},
 	{kindUnreachable, 5, Network, true,
 		"{nodes} received packets from a node that did not respond to pings{when}: traffic was passing in only one direction",
-		howto.Join("Check the firewalls and routes in both directions.", adviceMeasure), isAny},
+		howto.Join(howto.Step("Check the firewalls and routes in both directions"), adviceMeasure), isAny},
 	{kindRefused, 1, Arbiter, false, "corosync-qnetd rejected a node{when}",
-		howto.Join("Check the preceding line in the corosync-qnetd log for the reason.",
-			"Compare the nodelist, the quorum device algorithm and the certificates on all nodes."),
+		howto.Join(howto.Step("Check the preceding line in the corosync-qnetd log for the reason"),
+			howto.Step("Compare the nodelist, the quorum device algorithm and the certificates on all nodes")),
 		isOfArbiter},
 	{kindNoArbiter, 1, Arbiter, true, "corosync-qnetd failed to start on {nodes}{when}",
-		howto.Step("Check the log on {nodes} for the reason", "journalctl -u corosync-qnetd"), isOfArbiter},
+		howto.Step("Check the log on {nodes} for the reason", howto.Shell("journalctl -u corosync-qnetd")), isOfArbiter},
 	{kindSlowDisk, 1, Watchdog, true,
 		"The sbd disk on {nodes} was slow{when}. If a read takes as long as the watchdog timeout, the node will be reset",
-		howto.Join(adviceStoragePaths, howto.Step("Compare the storage timeouts with the sbd timeouts on {nodes}", "sbd -d DEVICE dump")),
+		howto.Join(adviceStoragePaths,
+			howto.Step("Compare the storage timeouts with the sbd timeouts on {nodes}", howto.Shell("sbd -d DEVICE dump"))),
 		func(*finding) bool { return false }},
 	{kindDisksLost, 1, Watchdog, true,
 		"sbd on {nodes} lost the majority of its disks{when}. If quorum is also lost, the node will be reset",
 		adviceSBDDisk, func(f *finding) bool { return f.what == whatWatchdog }},
 	{kindDiskLost, 1, Unknown, true, "sbd could not read a disk on {nodes}{when}", adviceSBDDisk,
 		func(f *finding) bool { return f.cause == Watchdog }},
-	{kindWatchdog, 1, Watchdog, true, "The watchdog on {nodes} was not fed{when}. If the watchdog times out, the node will be reset", "",
+	{kindWatchdog, 1, Watchdog, true, "The watchdog on {nodes} was not fed{when}. If the watchdog times out, the node will be reset",
+		howto.None,
 		explainsUnfedWatchdog},
 	{kindDaemonDied, 1, Crashed, true, "A Pacemaker daemon crashed or was killed on {nodes}{when}",
-		howto.Join(howto.Step("Look for a core dump on {nodes}", "coredumpctl list"),
-			"Check whether the OOM killer or a user killed the daemon, and see pacemaker.log for its last messages."),
+		howto.Join(howto.Step("Look for a core dump on {nodes}", howto.Shell("coredumpctl list")),
+			howto.Step("Check whether the OOM killer or a user killed the daemon, and see pacemaker.log for its last messages")),
 		func(f *finding) bool { return f.isOutage && f.cause != Fenced && f.cause != Unknown }},
 	{kindActiveTwice, 1, Unknown, false, "Pacemaker found the resource {detail} active on multiple nodes{when}",
-		howto.Join("Check the resource's data for corruption.",
-			"Make sure that fencing works and that the resource is not started outside Pacemaker, for example by systemd at boot."),
+		howto.Join(howto.Step("Check the resource's data for corruption"),
+			howto.Step("Make sure that fencing works and that the resource is not started outside Pacemaker, for example by systemd at boot")),
 		isAny},
 	{kindSyncHang, 5, Unknown, false,
 		"corosync on {witnesses} did not accept messages from pmxcfs{when} because a new membership had not finished synchronizing",

@@ -32,13 +32,13 @@ func withoutLoginOptions(text string) string {
 }
 
 // remedyLines returns the sentences of a remedy and their commands, each on a line of its own.
-func remedyLines(remedy string) (lines markup) {
-	for i, item := range howto.Items(remedy) {
+func remedyLines(remedy howto.Remedy) (lines markup) {
+	for i, item := range remedy.Items() {
 		if i > 0 {
 			lines += "<br>"
 		}
-		lines += htmlf(`%s`, item.Sentence)
-		for _, command := range item.Commands {
+		lines += htmlf(`%s`, item.Text())
+		for _, command := range item.Lines() {
 			lines += htmlf(`<br><kbd>%s</kbd>`, command)
 		}
 	}

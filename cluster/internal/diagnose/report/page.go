@@ -179,7 +179,7 @@ func (p *page) addMainIncidents() {
 	for _, index := range shown {
 		i := p.Incidents[index]
 		p.add(`<p><a href="#incident-%d">%s</a> %s %s <b>What to do:</b> %s</p>`,
-			index+1, p.clock(i.Start), badge(p.toneOf(i), string(i.Cause)), withCommands(i.Message), remedyLines(i.Remedy))
+			index+1, p.clock(i.Start), badge(p.toneOf(i), string(i.Cause)), withCommands(i.Message), remedyLines(i.Steps))
 	}
 	if more := len(p.Incidents) - len(shown); more > 0 {
 		p.add(`<p>The logs show <a href="#history">%s</a>.</p>`, problem.CountOf(more, "more incident"))
@@ -291,8 +291,8 @@ func (p *page) addCauses() {
 		}
 		p.add(`<article class="%s"><p class="head">%s <code>%s</code></p><p>%s</p>`, t, badge(t, string(c.Severity)), c.Code,
 			withCommands(text))
-		p.addAdvice(c.Evidence, c.Remedy)
-		if c.Command != "" && !slices.Contains(howto.Commands(c.Remedy), c.Command) {
+		p.addAdvice(c.Evidence, c.Steps)
+		if c.Command != "" && !slices.Contains(c.Steps.Lines(), c.Command) {
 			p.add(`<pre class="command">%s</pre>`, c.Command)
 		}
 		p.add(`</article>`)
@@ -308,17 +308,17 @@ func (p *page) addProblems() {
 	p.add(`<details><summary>Reported by the status command: %s</summary>`, problem.CountOf(len(p.Status.Problems), "problem"))
 	p.beginTable("Code", "Node", "Problem", "What to do")
 	for _, found := range p.Status.Problems {
-		p.row(unbroken(string(found.Code)), found.Node, withCommands(found.Message), remedyLines(found.Remedy))
+		p.row(unbroken(string(found.Code)), found.Node, withCommands(found.Message), remedyLines(found.HowTo()))
 	}
 	p.endTable()
 	p.add(`</details>`)
 }
 
-func (p *page) addAdvice(evidence []string, remedy string) {
+func (p *page) addAdvice(evidence []string, remedy howto.Remedy) {
 	if len(evidence) > 0 {
 		p.add(`<pre>%s</pre>`, strings.Join(evidence, "\n"))
 	}
-	if remedy != "" {
+	if remedy != howto.None {
 		p.add(`<p><b>What to do:</b> %s</p>`, remedyLines(remedy))
 	}
 }
@@ -335,7 +335,7 @@ func (p *page) addHistory() {
 			p.add(`%s`, badge(bad, "quorum lost"))
 		}
 		p.add(`<b>%s</b> <span class="note">%s</span></p><p>%s</p>`, strings.Join(i.Nodes, ", "), p.when(i.Incident), withCommands(i.Message))
-		p.addAdvice(i.Evidence, i.Remedy)
+		p.addAdvice(i.Evidence, i.Steps)
 		p.addLog(i)
 		p.add(`</article>`)
 	}
@@ -382,8 +382,8 @@ func (p *page) addGaps() {
 	alike := func(g events.Gap) string { return minute(g.From) + minute(g.To) + g.Reason + g.Remedy }
 	for _, gaps := range lists.GroupBy(p.Gaps, alike) {
 		g, why := gaps[0], htmlf(`%s`, gaps[0].Reason)
-		if g.Remedy != "" {
-			why += "<br>" + remedyLines(g.Remedy)
+		if g.Steps != howto.None {
+			why += "<br>" + remedyLines(g.Steps)
 		}
 		p.row(namesOf(gaps, func(g events.Gap) string { return g.Node }), unbroken(minute(g.From)), unbroken(minute(g.To)), why)
 	}

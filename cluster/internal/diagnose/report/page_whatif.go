@@ -18,7 +18,7 @@ func (p *page) addFailures() {
 	}
 	for _, r := range p.Failures {
 		if len(r.Reasons) > 0 {
-			p.add(`<p><b>%s</b><br>%s<br>%s</p>`, r.Failure, inLines(r.Reasons), remedyLines(r.Remedy))
+			p.add(`<p><b>%s</b><br>%s<br>%s</p>`, r.Failure, inLines(r.Reasons), remedyLines(r.Steps))
 		}
 	}
 }

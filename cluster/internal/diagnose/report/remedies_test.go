@@ -15,17 +15,19 @@ import (
 // findingsWithRemedy returns findings in which a cause, a problem, an incident and a gap have the same remedy.
 func findingsWithRemedy(remedy string) report.Findings {
 	f := findingsOf("", "alpha", "beta")
-	f.Causes = []doctor.Cause{{Remedy: problem.PlainText(remedy)}}
+	f.Causes = []doctor.Cause{{Remedy: remedy, Steps: howto.Parse(remedy)}}
 	f.Status.Problems = problem.Problems{problem.New(problem.Error, problem.CodeFailed, "beta", remedy, "failed")}
-	addIncident(f, time.Hour, events.Network, "beta").Remedy = remedy
-	f.History.Gaps = []events.Gap{{Node: "alpha", From: now.Add(-time.Minute), To: now, Reason: "no journal", Remedy: remedy}}
+	incident := addIncident(f, time.Hour, events.Network, "beta")
+	incident.Remedy, incident.Steps = remedy, howto.Parse(remedy)
+	f.History.Gaps = []events.Gap{{Node: "alpha", From: now.Add(-time.Minute), To: now, Reason: "no journal",
+		Remedy: remedy, Steps: howto.Parse(remedy)}}
 	return f
 }
 
 func TestARemedyHasEachSentenceAndCommandOnItsOwnLine(t *testing.T) {
 	steps := howto.Join(
-		"Check the network of beta.",
-		howto.Step("Start corosync on beta", "ip route get 10.7.3.2", problem.ToolCommand("start", "beta")))
+		howto.Step("Check the network of beta"),
+		howto.Step("Start corosync on beta", howto.Shell("ip route get 10.7.3.2"), howto.Tool("start", "beta"))).String()
 	for _, row := range []struct {
 		name, remedy string
 		anonymize    bool
@@ -36,9 +38,9 @@ func TestARemedyHasEachSentenceAndCommandOnItsOwnLine(t *testing.T) {
 		{"anonymized", steps, true,
 			"Check the network of node-2.<br>Start corosync on node-2:<br>" +
 				"<kbd>ip route get 240.0.0.2</kbd><br><kbd>clusterctl start node-2</kbd></"},
-		{"escaped", howto.Step("Check <blink>", "echo `id` </kbd> && true"), false,
+		{"escaped", howto.Step("Check <blink>", howto.Shell("echo `id` </kbd> && true")).String(), false,
 			"Check &lt;blink&gt;:<br><kbd>echo `id` &lt;/kbd&gt; &amp;&amp; true</kbd></"},
-		{"without login options", howto.Step("Try again", "clusterctl -i /keys/id start beta", "ls -l /etc"), false,
+		{"without login options", howto.Step("Try again", howto.Shell("clusterctl -i /keys/id start beta"), howto.Shell("ls -l /etc")).String(), false,
 			"Try again:<br><kbd>clusterctl start beta</kbd><br><kbd>ls -l /etc</kbd></"},
 		{"no command is guessed", "There is one cause: ip forwarding is off.", false, "There is one cause: ip forwarding is off.</"},
 	} {
@@ -52,7 +54,7 @@ func TestARemedyHasEachSentenceAndCommandOnItsOwnLine(t *testing.T) {
 }
 
 func TestAnAnonymizedRemedyKeepsItsStepsInTheJSON(t *testing.T) {
-	f := findingsWithRemedy(howto.Join("Check beta.", howto.Step("Start corosync on beta", problem.ToolCommand("start", "beta"))))
+	f := findingsWithRemedy(howto.Join(howto.Step("Check beta"), howto.Step("Start corosync on beta", howto.Tool("start", "beta"))).String())
 	r, page := render(t, f, true)
 	if got, want := r.Incidents[0].Remedy, "Check node-2.\nStart corosync on node-2:\n  clusterctl start node-2"; got != want {
 		t.Errorf("got %q, want %q", got, want)
@@ -62,9 +64,9 @@ func TestAnAnonymizedRemedyKeepsItsStepsInTheJSON(t *testing.T) {
 
 func TestTheCommandOfACauseIsShownOnce(t *testing.T) {
 	const command = "clusterctl enable beta"
-	for _, remedy := range []string{"Enable corosync.", howto.Step("Enable corosync", command)} {
+	for _, remedy := range []howto.Remedy{howto.Step("Enable corosync"), howto.Step("Enable corosync", howto.Shell(command))} {
 		f := findingsOf("", "alpha", "beta")
-		f.Status.Problems, f.Causes = nil, []doctor.Cause{{Remedy: remedy, Command: command}}
+		f.Status.Problems, f.Causes = nil, []doctor.Cause{{Steps: remedy, Command: command}}
 		_, page := render(t, f, false)
 		if got := strings.Count(shownText(page), command); got != 1 {
 			t.Errorf("with the remedy %q, the command is shown %d times", remedy, got)

@@ -111,7 +111,7 @@ func New(f Findings, anonymize bool) (*Report, error) {
 	}
 	if f.View != nil {
 		r.Status, r.Confs, r.Machines, r.Operations = new(*f.Status), confsOf(f.View), machinesOf(f), operationsOf(f)
-		r.Status.Problems = r.Status.Problems.WithCommands(PlainCommand)
+		r.Status.Problems = asPrinted(r.Status.Problems)
 	} else if len(f.Conf) > 0 {
 		r.Confs = []Conf{{[]string{}, withoutSecrets(string(f.Conf))}}
 	}
@@ -119,14 +119,17 @@ func New(f Findings, anonymize bool) (*Report, error) {
 		r.Missing = append(r.Missing, whyNoLines(f.History.Logs, r.Since, r.Until))
 	}
 	for i, incident := range r.Incidents {
-		r.Incidents[i].Remedy = problem.PlainText(incident.Remedy)
+		r.Incidents[i].Steps = incident.Steps.AsPrinted()
 	}
 	r.Failures, r.Basis = orEmpty(whatif.Rows(f.WhatIf)), whatif.Basis(f.WhatIf)
 	for i, row := range r.Failures {
-		r.Failures[i].Remedy = problem.PlainText(row.Remedy)
+		r.Failures[i].Steps = row.Steps.AsPrinted()
 	}
 	for i, g := range r.Gaps {
-		r.Gaps[i].Remedy = problem.PlainText(g.Remedy)
+		r.Gaps[i].Steps = g.Steps.AsPrinted()
+	}
+	for i, c := range r.Causes {
+		r.Causes[i].Steps = c.Steps.AsPrinted()
 	}
 	hide := secretHider(f)
 	r, err := r.rewritten(func(_, text string) string { return visible(withoutLoginOptions(hide(text))) })
@@ -233,4 +236,13 @@ func allConfs(f Findings) []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(texts))
+}
+
+// asPrinted returns the problems without the arguments of their commands. Secrets can only be recognised in a whole line.
+func asPrinted(ps problem.Problems) problem.Problems {
+	ps = slices.Clone(ps)
+	for i, p := range ps {
+		ps[i].SetHowTo(p.HowTo().AsPrinted())
+	}
+	return ps
 }

@@ -17,7 +17,6 @@ import (
 	"clusterctl/cluster/internal/diagnose/report"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/howto"
 )
@@ -173,7 +172,7 @@ func TestEachIncidentHasTheLogAroundIt(t *testing.T) {
 func TestCommandsStandApartWithoutLoginOptions(t *testing.T) {
 	f := findingsOf("", "alpha")
 	incident := addIncident(f, time.Hour, events.Network, "alpha")
-	incident.Remedy = howto.Join(howto.Step("Measure it", problem.ToolCommand("check")), howto.Step("Or look", "ip link show"), "Then wait.")
+	incident.Steps = howto.Join(howto.Step("Measure it", howto.Tool("check")), howto.Or("Or look", howto.Shell("ip link show")), howto.Step("Then wait"))
 	addOperation(f, "root", "alpha", "clusterctl -i '/my keys/id' -Fmyconfig --sudo -H alpha stop --jump=gate --all -l walter")
 	_, page := render(t, f, false)
 	for _, want := range []string{

@@ -183,7 +183,7 @@ func TestOnlyACertainLossIsRefused(t *testing.T) {
 				config, a := load(t, release, c.sample, c.edits...), netip.MustParseAddr(c.address)
 				verdict, text := kept, ""
 				for _, l := range config.Losses(here, a) {
-					verdict, text = unknown, strings.TrimSuffix(l.Message+": "+l.Advice+": "+problem.PlainText(l.Command), ": ")
+					verdict, text = unknown, strings.TrimSuffix(l.Message+": "+l.Advice.String()+": "+l.Command.String(), ": ")
 					if l.IsCertain {
 						verdict = lost
 					}
@@ -264,9 +264,9 @@ func TestCommandsOnlySaveAndUseIP(t *testing.T) {
 		},
 	} {
 		for _, release := range releases {
-			remedy := problem.PlainText(load(t, release, c.sample, c.edits...).HowTo(here, "do it", c.change))
+			remedy := load(t, release, c.sample, c.edits...).HowTo(here, "do it", c.change).String()
 			got := regexp.MustCompile(`[0-9a-f-]{36}`).ReplaceAllString(remedy, "UUID")
-			if !slices.Equal(howto.Commands(got), []string{c.want}) {
+			if !slices.Equal(howto.Parse(got).Lines(), []string{c.want}) {
 				t.Errorf("%s on %s:\nwant %s\ngot  %s", name, release, c.want, got)
 			}
 			mayBeUndone := c.change.Remove.IsValid() || c.sample == netplan && c.change.Device == "link0"
@@ -309,7 +309,7 @@ func TestNoCommandWhereItIsNotKnownToBeSafe(t *testing.T) {
 		},
 	} {
 		for _, release := range releases {
-			got := load(t, release, c.sample, c.edits...).HowTo(here, "do it", c.change)
+			got := load(t, release, c.sample, c.edits...).HowTo(here, "do it", c.change).String()
 			if !strings.HasPrefix(got, "do it.\nNo command can be suggested because ") ||
 				!strings.Contains(got, c.want) || got != problem.PlainText(got) {
 				t.Errorf("%s on %s: want %q, got %s", name, release, c.want, problem.PlainText(got))
@@ -320,7 +320,7 @@ func TestNoCommandWhereItIsNotKnownToBeSafe(t *testing.T) {
 
 func TestANodeWithoutAManagerIsLeftAlone(t *testing.T) {
 	c := bootnet.Parse(nil)
-	losses, remedy := c.Losses(here, netip.MustParseAddr(nmRing)), c.HowTo(here, "do it", adding("link0"))
+	losses, remedy := c.Losses(here, netip.MustParseAddr(nmRing)), c.HowTo(here, "do it", adding("link0")).String()
 	if losses != nil || remedy != "do it." {
 		t.Errorf("losses %v, remedy %q", losses, remedy)
 	}

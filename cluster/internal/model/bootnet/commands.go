@@ -28,7 +28,7 @@ var errNoManager = errors.New("neither NetworkManager nor netplan manages the in
 //
 // The command saves the settings, and changes the running system with ip. It never makes a manager apply its settings to a
 // device in use, because that removes the addresses that it does not know, such as floating ones.
-func (c Config) HowTo(n *view.Node, task string, changes ...Change) string {
+func (c Config) HowTo(n *view.Node, task string, changes ...Change) howto.Remedy {
 	commands, err := c.commandsFor(changes)
 	switch {
 	case errors.Is(err, errNoManager):
@@ -39,7 +39,7 @@ func (c Config) HowTo(n *view.Node, task string, changes ...Change) string {
 	remedy := howto.Step(task, commandOn(n, commands))
 	if slices.ContainsFunc(changes, c.mayBeUndone) {
 		return howto.Join(remedy,
-			"Reboot the node soon. Until then, its network manager may undo this change, for example after a loss of carrier.")
+			howto.Step("Reboot the node soon. Until then, its network manager may undo this change, for example after a loss of carrier"))
 	}
 	return remedy
 }
@@ -50,7 +50,7 @@ func (c Config) mayBeUndone(change Change) bool {
 	return change.Remove.IsValid() || c.networkd[change.Device].NetworkFile != ""
 }
 
-func noCommand(reason error) string {
+func noCommand(reason error) howto.Remedy {
 	return howto.Step(fmt.Sprintf("No command can be suggested because %v", reason))
 }
 
@@ -187,9 +187,9 @@ func (c Config) metricOfGateway(d device, gateway netip.Addr) (int, error) {
 	return c.routes[i].Metric, nil
 }
 
-func commandOn(n *view.Node, commands []string) string {
+func commandOn(n *view.Node, commands []string) howto.Command {
 	if len(commands) == 0 {
-		return ""
+		return howto.NoCommand
 	}
 	return view.CommandOnNode(n, strings.Join(commands, " && "))
 }

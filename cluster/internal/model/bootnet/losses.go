@@ -18,15 +18,15 @@ import (
 type Loss struct {
 	IsCertain bool
 	Message   string
-	Advice    string // a complete remedy; one sentence if there is a Command
-	Command   string // it changes only the saved settings; "": there is none
+	Advice    howto.Remedy  // a complete remedy; one sentence if there is a Command
+	Command   howto.Command // it changes only the saved settings; "": there is none
 }
 
-func (l Loss) remedy() string {
-	if l.Command == "" {
+func (l Loss) remedy() howto.Remedy {
+	if l.Command == howto.NoCommand {
 		return l.Advice
 	}
-	return howto.Step(strings.TrimSuffix(l.Advice, "."), l.Command)
+	return howto.Step(strings.TrimSuffix(l.Advice.String(), "."), l.Command)
 }
 
 // RingAddresses returns the addresses of a node that was reached, in the order of its links.
@@ -47,7 +47,7 @@ func (c Config) Losses(n *view.Node, addresses ...netip.Addr) (losses []Loss) {
 	if c.err != nil && len(addresses) > 0 {
 		return []Loss{{
 			Message: fmt.Sprintf("cannot determine which addresses the node will have after a reboot: %v", c.err),
-			Advice:  "Check manually that the node's ring addresses are in its persistent network configuration.",
+			Advice:  howto.Step("Check manually that the node's ring addresses are in its persistent network configuration"),
 		}}
 	}
 	for _, a := range addresses {
@@ -56,13 +56,13 @@ func (c Config) Losses(n *view.Node, addresses ...netip.Addr) (losses []Loss) {
 		if !a.IsGlobalUnicast() || !slices.ContainsFunc(setups, func(s setup) bool { return !s.restores(own) }) {
 			continue
 		}
-		l := Loss{Advice: "Make sure that the address is in the node's persistent network configuration."}
+		l := Loss{Advice: howto.Step("Make sure that the address is in the node's persistent network configuration")}
 		if uncertainty := c.whyLossIsUncertain(d, own, setups); uncertainty != "" {
 			l.Message = fmt.Sprintf("%s may be lost at the next boot: %s", a, uncertainty)
 			losses = append(losses, l)
 			continue
 		}
-		l.IsCertain, l.Advice = true, "Make the address persistent."
+		l.IsCertain, l.Advice = true, howto.Step("Make the address persistent")
 		l.Message = fmt.Sprintf("%s will be lost at the next boot: %s", a,
 			cmp.Or(setups[0].obstacle, "the address is not configured in "+sourcesOf(setups, " or ")))
 		if saving, _, err := c.save(d, []Change{{Add: own.prefix()}}); err != nil {
@@ -78,7 +78,7 @@ func (c Config) Losses(n *view.Node, addresses ...netip.Addr) (losses []Loss) {
 // Warn adds the Losses to ps as warnings.
 func (c Config) Warn(ps *problem.Problems, n *view.Node, addresses ...netip.Addr) {
 	for _, l := range c.Losses(n, addresses...) {
-		ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
+		ps.WarnWith(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
 	}
 }
 
@@ -88,7 +88,7 @@ func (c Config) Refuse(ps *problem.Problems, accepted *risk.Accepted, n *view.No
 		if l.IsCertain {
 			accepted.Refuse(ps, problem.CodeAddressAtBoot, n.Name, n.Name, l.remedy(), "%s", l.Message)
 		} else {
-			ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
+			ps.WarnWith(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
 		}
 	}
 }

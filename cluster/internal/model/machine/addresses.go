@@ -27,13 +27,13 @@ func (n NodeSpec) addressOption(link int, short bool) string {
 	return option
 }
 
-// addressRemedy completes a sentence with the addressOption, which may be a whole command.
-func (n NodeSpec) addressRemedy(sentence string, link int, short bool) string {
+// addressRemedy completes a sentence with the addressOption, or with the command that takes it.
+func (n NodeSpec) addressRemedy(sentence string, link int, short bool) howto.Remedy {
 	option := n.addressOption(link, short)
-	if isCommand := problem.PlainText(option) != option; isCommand {
-		return howto.Step(sentence, option)
+	if n.AddressOption == ByInvitation {
+		return howto.Step(sentence, howto.Tool("invite", n.Name+option))
 	}
-	return sentence + " using " + option + "."
+	return howto.Step(sentence + " using " + option)
 }
 
 // listAddresses returns the sentence of a remedy that lists the addresses to choose from.
@@ -61,11 +61,11 @@ func PickAddresses(n NodeSpec, ps *problem.Problems, networks []LinkSpec, f *nod
 		case l.Interface != "":
 			n.refuseInterface(ps, f, l)
 		case len(found) == 0:
-			ps.Add(problem.CodeAddress, n.Name,
-				howto.Join(n.addressRemedy("Correct the network, or specify the address", l.Number, true), listAddresses(f)),
+			ps.AddWith(problem.CodeAddress, n.Name,
+				howto.Join(n.addressRemedy("Correct the network, or specify the address", l.Number, true), howto.Say(listAddresses(f))),
 				"the node has no address in %s for link %d", l.Network, l.Number)
 		default:
-			ps.Add(problem.CodeAddress, n.Name, n.addressRemedy("Select one of the addresses", l.Number, true),
+			ps.AddWith(problem.CodeAddress, n.Name, n.addressRemedy("Select one of the addresses", l.Number, true),
 				"the node has multiple addresses in %s for link %d: %s", l.Network, l.Number, JoinAddrs(found))
 		}
 	}
@@ -78,7 +78,8 @@ func PickAddresses(n NodeSpec, ps *problem.Problems, networks []LinkSpec, f *nod
 				ps.Add(problem.CodeLoopback, n.Name, "Use an address that the other nodes can reach.",
 					"link %d: %s is a loopback address", link, a)
 			case !node.HasAddress(f, a):
-				ps.Add(problem.CodeAddress, n.Name, howto.Join("Use an address that is configured on the node.", listAddresses(f)),
+				ps.AddWith(problem.CodeAddress, n.Name,
+					howto.Join(howto.Step("Use an address that is configured on the node"), howto.Say(listAddresses(f))),
 					"link %d: the node does not have the address %s%s", link, a, WhoHasAddress(a, f, all))
 			}
 			addrs[link] = a.String()
@@ -101,14 +102,14 @@ func (n NodeSpec) defaultAddress(ps *problem.Problems, f *node.Facts, all []*nod
 		return n.resolveOwn(ps, TypedHost(n), 0, f, all)
 	}
 
-	remedy := howto.Join(n.addressRemedy("Specify the link address", 0, false), listAddresses(f))
+	remedy := howto.Join(n.addressRemedy("Specify the link address", 0, false), howto.Say(listAddresses(f)))
 	switch {
 	case a.IsLoopback():
-		ps.Add(problem.CodeLoopback, n.Name, remedy, "cannot use the loopback address %s for link 0", a)
+		ps.AddWith(problem.CodeLoopback, n.Name, remedy, "cannot use the loopback address %s for link 0", a)
 	case a.IsLinkLocalUnicast():
-		ps.Add(problem.CodeAddress, n.Name, remedy, "cannot use the link-local address %s for link 0", a)
+		ps.AddWith(problem.CodeAddress, n.Name, remedy, "cannot use the link-local address %s for link 0", a)
 	case !node.HasAddress(f, a):
-		ps.Add(problem.CodeAddress, n.Name, remedy, "cannot use %s for link 0: the address is not configured on the node", a)
+		ps.AddWith(problem.CodeAddress, n.Name, remedy, "cannot use %s for link 0: the address is not configured on the node", a)
 	default:
 		return a, true
 	}
@@ -137,19 +138,19 @@ func (n NodeSpec) resolveOwn(ps *problem.Problems, host string, link int, f *nod
 		}
 	}
 	remedy := howto.Join(n.addressRemedy("Map "+host+" to the node's address in /etc/hosts, or specify the address", link, false),
-		listAddresses(f))
+		howto.Say(listAddresses(f)))
 	switch {
 	case len(own) == 1:
 		return own[0], true
 	case len(own) > 1:
-		ps.Add(problem.CodeResolve, n.Name, n.addressRemedy("Select one of the addresses", link, false),
+		ps.AddWith(problem.CodeResolve, n.Name, n.addressRemedy("Select one of the addresses", link, false),
 			"%s resolves to more than one of the node's addresses: %s", host, JoinAddrs(own))
 	case len(foreign) > 0:
-		ps.Add(problem.CodeAddress, n.Name, remedy, "%s resolves to %s, which is not configured on the node", host, foreign[0])
+		ps.AddWith(problem.CodeAddress, n.Name, remedy, "%s resolves to %s, which is not configured on the node", host, foreign[0])
 	case loopback != "":
-		ps.Add(problem.CodeLoopback, n.Name, remedy, "%s only resolves to a loopback address (%s)", host, loopback)
+		ps.AddWith(problem.CodeLoopback, n.Name, remedy, "%s only resolves to a loopback address (%s)", host, loopback)
 	default:
-		ps.Add(problem.CodeResolve, n.Name, remedy, "could not resolve hostname %s", host)
+		ps.AddWith(problem.CodeResolve, n.Name, remedy, "could not resolve hostname %s", host)
 	}
 	return netip.Addr{}, false
 }
@@ -251,3 +252,6 @@ func CheckEvenLinks(ps *problem.Problems, nodes []corosyncconf.Node) {
 		}
 	}
 }
+
+// ByInvitation is the AddressOption of an invited machine, whose address follows its name in the invite command.
+const ByInvitation = ",linkN=ADDR"

@@ -154,7 +154,7 @@ func (b Boot) checkScripts(news string, hasNews func(string) bool) (refused []se
 		}
 		reported = append(reported, l.Path)
 		refused = append(refused, l)
-		b.Accepted.Refuse(b.Problems, problem.CodeNameAtBoot, l.Path, b.Node.Name, remedy, message, l.Path)
+		b.Accepted.Refuse(b.Problems, problem.CodeNameAtBoot, l.Path, b.Node.Name, howto.Say(remedy), message, l.Path)
 	}
 	return refused
 }

@@ -62,9 +62,9 @@ func CheckCorosync(ps *problem.Problems, f *node.Facts, name string) {
 	case !f.Knows(node.PartVersion):
 		*ps = append(*ps, f.Unread(node.PartVersion)...)
 	case v.Major == 0:
-		remedy := howto.Join(howto.Step("Install corosync on the node", InstallHint(f.OS, "corosync")),
-			"Alternatively, use --prepare with create, add or join to install it automatically.")
-		ps.Add(problem.CodeNotInstalled, name, remedy, "corosync is not installed")
+		remedy := howto.Join(howto.Step("Install corosync on the node", howto.Shell(InstallHint(f.OS, "corosync"))),
+			howto.Or("Alternatively, use --prepare with create, add or join to install it automatically"))
+		ps.AddWith(problem.CodeNotInstalled, name, remedy, "corosync is not installed")
 	case !v.IsSupported():
 		ps.Add(problem.CodeVersion, name, "Install corosync 3 or 2.4.", "corosync %s is not supported", v)
 	}
@@ -156,7 +156,8 @@ func CheckClocks(ps *problem.Problems, facts []*node.Facts) {
 		}
 	}
 	if d := last.Skew - first.Skew; d > maxSkew+last.SkewErr+first.SkewErr {
-		ps.Add(problem.CodeClock, last.Node, howto.Step("Enable NTP on both nodes", "timedatectl set-ntp true"),
+		ps.AddWith(problem.CodeClock, last.Node,
+			howto.Step("Enable NTP on both nodes", howto.OnEach([]string{first.Node, last.Node}, "timedatectl set-ntp true")...),
 			"the system clock is %s ahead of the clock on %s", d.Round(time.Second), first.Node)
 	}
 }

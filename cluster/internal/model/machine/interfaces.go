@@ -23,7 +23,7 @@ func OnLink(f *node.Facts, l LinkSpec) []netip.Addr {
 func (n NodeSpec) refuseInterface(ps *problem.Problems, f *node.Facts, l LinkSpec) {
 	remedy := n.addressRemedy("Specify a network instead of an interface, or set the address", l.Number, true)
 	if found := f.Devices[l.Interface]; len(found) > 1 {
-		ps.Add(problem.CodeAddress, n.Name, remedy,
+		ps.AddWith(problem.CodeAddress, n.Name, remedy,
 			"link %d is ambiguous: interface %s has multiple addresses: %s", l.Number, l.Interface, JoinAddrs(found))
 		return
 	}
@@ -33,7 +33,8 @@ func (n NodeSpec) refuseInterface(ps *problem.Problems, f *node.Facts, l LinkSpe
 		usable = append(usable, fmt.Sprintf("%s (%s)", name, JoinAddrs(f.Devices[name])))
 	}
 	if len(usable) > 0 {
-		remedy = howto.Join("Choose an available interface: "+problem.OrList(usable)+".", remedy)
+		remedy = howto.Join(howto.Step("Choose an available interface: "+problem.OrList(usable)), remedy)
 	}
-	ps.Add(problem.CodeAddress, n.Name, remedy, "link %d: interface %s is missing, down or has no usable address", l.Number, l.Interface)
+	ps.AddWith(problem.CodeAddress, n.Name, remedy,
+		"link %d: interface %s is missing, down or has no usable address", l.Number, l.Interface)
 }

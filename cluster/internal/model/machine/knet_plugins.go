@@ -82,7 +82,7 @@ func startsCorosync(p *node.Plan, n view.Node) bool {
 
 // MissingPlugin describes a plugin that a node lacks, and how to install it.
 func MissingPlugin(n *view.Node, plugin knet.Plugin) problem.Problem {
-	remedy := "Install the package that provides the plugin."
+	remedy := howto.Step("Install the package that provides the plugin")
 	switch manager := node.PackageManagerOf(n.Facts.OS); manager {
 	case op.Apt: // the library's package has all plugins
 		remedy = howto.Step("Reinstall libknet", view.CommandOnNode(n, "apt-get install --reinstall libknet1"))
@@ -94,5 +94,5 @@ func MissingPlugin(n *view.Node, plugin knet.Plugin) problem.Problem {
 	if plugin.Compresses() {
 		message = "the knet plugin %s is not installed, so the node cannot receive compressed packets"
 	}
-	return problem.New(problem.Error, problem.CodeKnetPlugin, n.Name, remedy, message, plugin)
+	return problem.NewWith(problem.Error, problem.CodeKnetPlugin, n.Name, remedy, message, plugin)
 }

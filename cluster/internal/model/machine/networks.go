@@ -168,10 +168,10 @@ func AddressesBeside(n NodeSpec, ps *problem.Problems, links []int, networks map
 	addrs := map[int]string{}
 	for _, link := range links {
 		w := networks[link]
-		remedy := func(sentence string) string {
-			advice := howto.Join(n.addressRemedy(sentence, link, false), listAddresses(f))
+		remedy := func(sentence string) howto.Remedy {
+			advice := howto.Join(n.addressRemedy(sentence, link, false), howto.Say(listAddresses(f)))
 			if len(networks) > 1 {
-				return howto.Join(advice, "If you specify an address for one link, you must specify one for every link.")
+				return howto.Join(advice, howto.If("If you specify an address for one link, you must specify one for every link"))
 			}
 			return advice
 		}
@@ -180,10 +180,10 @@ func AddressesBeside(n NodeSpec, ps *problem.Problems, links []int, networks map
 			addrs[link] = found[0].String()
 			own = addressesThat(own, func(a netip.Addr) bool { return a != found[0] })
 		case 0:
-			ps.Add(problem.CodeAddress, n.Name, remedy("Configure an address in that network, or specify another address"),
+			ps.AddWith(problem.CodeAddress, n.Name, remedy("Configure an address in that network, or specify another address"),
 				"the node has no address in the cluster network for link %d (%s)", link, w.describe())
 		default:
-			ps.Add(problem.CodeAddress, n.Name, remedy("Select one of the addresses"),
+			ps.AddWith(problem.CodeAddress, n.Name, remedy("Select one of the addresses"),
 				"the node has multiple addresses in the cluster network for link %d: %s", link, JoinAddrs(found))
 		}
 	}
@@ -224,9 +224,9 @@ func CheckMTUs(ps *problem.Problems, nodes, listed []corosyncconf.Node, facts []
 		}
 		for _, n := range nodes {
 			if mtu := mtuOf(n); mtu > 0 && usual > 0 && mtu != usual {
-				remedy := howto.Join("Set the same MTU on all interfaces and switches that the link uses.",
-					howto.Step("To measure the path MTU, run", problem.ToolCommand("check")))
-				ps.Warn(problem.CodeMTU, n.Label(), remedy,
+				remedy := howto.Join(howto.Step("Set the same MTU on all interfaces and switches that the link uses"),
+					howto.Step("To measure the path MTU, run", howto.Tool("check")))
+				ps.WarnWith(problem.CodeMTU, n.Label(), remedy,
 					"link %d: MTU mismatch (%d on this node, %d on %s); large packets may be dropped",
 					link, mtu, usual, problem.NamesOrCount(names[usual]))
 			}

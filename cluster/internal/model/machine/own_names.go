@@ -36,7 +36,7 @@ func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node,
 			if areBothNamed || view.IsSameMachine(f, facts[other]) {
 				ps.Add(problem.CodeDuplicate, from, "Specify each node only once.", "this is the same node as %s", typed[other])
 			} else {
-				ps.Add(problem.CodeExists, from, setHostnameRemedy, "host name %s is also used by %s", name, typed[other])
+				ps.AddWith(problem.CodeExists, from, setHostnameRemedy, "host name %s is also used by %s", name, typed[other])
 			}
 			continue
 		}
@@ -58,17 +58,18 @@ func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node,
 	return ps
 }
 
-var setHostnameRemedy = howto.Step("Set a unique host name by running this on the machine", "hostnamectl set-hostname NAME")
+var setHostnameRemedy = howto.Step("Set a unique host name by running this on the machine", howto.Shell("hostnamectl set-hostname NAME"))
 
 // checkMachineAtAddress reports whether a machine may become a node under its host name, which the admin has not confirmed.
 func checkMachineAtAddress(ps *problem.Problems, n NodeSpec, f *node.Facts, v *view.View) bool {
 	if !IsNodeName(f.Hostname) || node.SameLabel(f.Hostname, "localhost") {
-		ps.Add(problem.CodeHostname, n.Name, setHostnameRemedy, "host name %q cannot be used as a node name", f.Hostname)
+		ps.AddWith(problem.CodeHostname, n.Name, setHostnameRemedy, "host name %q cannot be used as a node name", f.Hostname)
 		return false
 	}
 
 	if a, isIP := TypedIP(n); isIP && n.SSH != n.Address && !node.HasAddress(f, a) {
-		ps.Add(problem.CodeAddress, n.Name, howto.Join("Check the address and the ssh= option.", listAddresses(f)),
+		ps.AddWith(problem.CodeAddress, n.Name,
+			howto.Join(howto.Step("Check the address and the ssh= option"), howto.Say(listAddresses(f))),
 			"connected to %s, but that machine does not have this address", f.Hostname)
 		return false
 	}
@@ -82,8 +83,8 @@ func checkMachineAtAddress(ps *problem.Problems, n NodeSpec, f *node.Facts, v *v
 		if n.SSH != "" {
 			arg += ",ssh=" + n.SSH
 		}
-		replace := howto.Step("If this machine is meant to replace "+listed.Label()+", add it by name", problem.ToolCommand("add", arg))
-		ps.Add(problem.CodeExists, n.Name, howto.Join(setHostnameRemedy, replace),
+		replace := howto.If("If this machine is meant to replace "+listed.Label()+", add it by name", howto.Tool("add", arg))
+		ps.AddWith(problem.CodeExists, n.Name, howto.Join(setHostnameRemedy, replace),
 			"the machine has the same host name as node %s, but different link addresses", listed.Label())
 		return false
 	}

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, a knet plugin is missing, or
@@ -19,11 +20,11 @@ func Preflight(ctx context.Context, p *node.Plan, v *view.View, newcomers []*nod
 	found := make([]problem.Problems, len(machines))
 	var wg sync.WaitGroup
 	for i, n := range machines {
-		onNode := func(script string) string { return view.CommandOnNode(&n, script) }
-		found[i] = p.CheckWritable(n.Facts, onNode)
+		onNode := func(script string) howto.Command { return view.CommandOnNode(&n, script) }
+		found[i] = p.CheckWritableWith(n.Facts, onNode)
 		if i >= len(newcomers) { // a machine that joins is no member yet, so its stop costs nothing
 			wg.Go(func() {
-				found[i] = append(found[i], p.CheckRestart(ctx, nodes[n.Name], n.Facts, onNode)...)
+				found[i] = append(found[i], p.CheckRestartWith(ctx, nodes[n.Name], n.Facts, onNode)...)
 			})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -91,7 +92,7 @@ func (r Result) CheckComplete(ps *problem.Problems, accepted *risk.Accepted) {
 
 // RefuseFailure refuses a change because a tool that looks for its consequences has failed on a node.
 func RefuseFailure(ps *problem.Problems, accepted *risk.Accepted, name string, err error) {
-	accepted.Refuse(ps, problem.CodeSearchFailed, name, name, "Fix the error, or increase --tool-timeout if the node is slow.",
+	accepted.Refuse(ps, problem.CodeSearchFailed, name, name, howto.Step("Fix the error, or increase --tool-timeout if the node is slow"),
 		"cannot check whether the change would break anything on the node: %v", err)
 }
 

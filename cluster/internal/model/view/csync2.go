@@ -77,8 +77,8 @@ func (v *View) compareCsync2(nodes, gone []Node) problem.Problems {
 	known := slices.Concat(nodes, gone)
 	var ps problem.Problems
 	foundOn := map[string][]string{} // by message
-	warn := func(on Node, remedy, format string, args ...any) {
-		p := problem.New(problem.Warning, problem.CodeCsync2, "", remedy, format, args...)
+	warn := func(on Node, remedy howto.Remedy, format string, args ...any) {
+		p := problem.NewWith(problem.Warning, problem.CodeCsync2, "", remedy, format, args...)
 		if foundOn[p.Message] == nil {
 			ps = append(ps, p)
 		}
@@ -88,7 +88,8 @@ func (v *View) compareCsync2(nodes, gone []Node) problem.Problems {
 	for _, n := range nodes {
 		hosts, err := v.Csync2Hosts(n.Facts)
 		if err != nil {
-			warn(n, "Manually compare the csync2 host list with the cluster nodes.", "cannot check the csync2 configuration: %v", err)
+			warn(n, howto.Step("Manually compare the csync2 host list with the cluster nodes"),
+				"cannot check the csync2 configuration: %v", err)
 			continue
 		}
 		isListed := func(n Node) bool {
@@ -100,8 +101,8 @@ func (v *View) compareCsync2(nodes, gone []Node) problem.Problems {
 
 		for _, h := range hosts {
 			if !IsCsync2Host(h, known...) && !slices.ContainsFunc(nodes, IsNameless) {
-				remedy := howto.Join(fmt.Sprintf("Remove %q from %s on all nodes.", h.Name, h.Path),
-					howto.Step("If that host has received the authkey, rotate the key afterwards", problem.ToolCommand("key", "rotate")))
+				remedy := howto.Join(howto.Step(fmt.Sprintf("Remove %q from %s on all nodes", h.Name, h.Path)),
+					howto.If("If that host has received the authkey, rotate the key afterwards", howto.Tool("key", "rotate")))
 				warn(n, remedy, "csync2 shares the cluster's files with %q, which is not a cluster node", h.Name)
 			}
 		}
@@ -119,9 +120,9 @@ func (v *View) compareCsync2(nodes, gone []Node) problem.Problems {
 	return ps
 }
 
-func csync2JoinRemedy(member, missing Node, path string) string {
+func csync2JoinRemedy(member, missing Node, path string) howto.Remedy {
 	return howto.Join(
-		fmt.Sprintf(`Add "host %s;" to %s on %s.`, missing.Facts.Hostname, path, member.Name),
-		fmt.Sprintf("Copy that file and the csync2 key file to %s, and enable csync2.socket on %s.", missing.Name, missing.Name),
+		howto.Say(fmt.Sprintf(`Add "host %s;" to %s on %s.`, missing.Facts.Hostname, path, member.Name)),
+		howto.Step(fmt.Sprintf("Copy that file and the csync2 key file to %s, and enable csync2.socket on %s", missing.Name, missing.Name)),
 		howto.Step("Then synchronize the files", CommandOnNode(&member, "csync2 -xv")))
 }

@@ -33,7 +33,7 @@ type FileJudge struct {
 	Cluster string // the cluster's name
 	Hash    string // of the cluster's file
 	version uint64
-	howTo   func() string // the remedy that gives a node the cluster's file
+	howTo   func() howto.Remedy // the remedy that gives a node the cluster's file
 }
 
 // NewFileJudge returns a FileJudge for the cluster's corosync.conf.
@@ -79,8 +79,8 @@ func (j FileJudge) Verdict(f *node.Facts) fileVerdict {
 
 // Problem returns what is wrong with the file of a node, or nil.
 func (j FileJudge) Problem(n *Node) *problem.Problem {
-	newFault := func(code problem.Code, remedy, format string, args ...any) *problem.Problem {
-		p := problem.New(problem.Error, code, n.Name, remedy, format, args...)
+	newFault := func(code problem.Code, remedy howto.Remedy, format string, args ...any) *problem.Problem {
+		p := problem.NewWith(problem.Error, code, n.Name, remedy, format, args...)
 		return &p
 	}
 	c := n.Facts.Conf
@@ -92,7 +92,8 @@ func (j FileJudge) Problem(n *Node) *problem.Problem {
 	case FileInvalid:
 		return newFault(problem.CodeConfigInvalid, j.howTo(), "%v", c.Err)
 	case FileForeign:
-		return newFault(problem.CodeEditedConfig, howto.Join("First make sure that the node belongs to this cluster.", j.howTo()),
+		return newFault(problem.CodeEditedConfig,
+			howto.Join(howto.Step("First make sure that the node belongs to this cluster"), j.howTo()),
 			"%s belongs to a different cluster (%s)", node.ConfPath, c.ClusterName())
 	case FileDiffers:
 		if c.File.ConfigVersion() == j.version { // or neither has one
@@ -101,7 +102,7 @@ func (j FileJudge) Problem(n *Node) *problem.Problem {
 		return newFault(problem.CodeConfigDrift, j.howTo(),
 			"corosync.conf (version %d) differs from the cluster's file (version %d)", c.File.ConfigVersion(), j.version)
 	case FilePending:
-		remedy := howto.Step("Apply this file on all members", problem.ToolCommand("conf", "sync", "--from", n.Name))
+		remedy := howto.Step("Apply this file on all members", howto.Tool("conf", "sync", "--from", n.Name))
 		return newFault(problem.CodeConfigPending, remedy,
 			"corosync.conf is at version %d, but corosync is running with version %d", j.version, n.Facts.SeenState().Version)
 	}
@@ -126,14 +127,14 @@ func (j FileJudge) CheckLoaded(ps *problem.Problems, n *Node) {
 
 // howToSync returns the remedy that gives nodes the cluster's corosync.conf. Without
 // quorum, it has to name a node whose file is right.
-func (v *View) howToSync() string {
+func (v *View) howToSync() howto.Remedy {
 	if v.IsQuorate() {
 		return v.HowToSync("corosync.conf")
 	}
 	if n := v.nodeWithNewestFile(); n != nil && (len(Partitions(v)) == 0 || v.runsWithoutRival(n)) {
-		return howto.Step("Copy corosync.conf from "+n.Name+" to all nodes", problem.ToolCommand("conf", "sync", "--from", n.Name))
+		return howto.Step("Copy corosync.conf from "+n.Name+" to all nodes", howto.Tool("conf", "sync", "--from", n.Name))
 	}
-	return howto.Step("Copy corosync.conf from a node that has the correct file", problem.ToolCommand("conf", "sync", "--from", "NODE"))
+	return howto.Step("Copy corosync.conf from a node that has the correct file", howto.Tool("conf", "sync", "--from", "NODE"))
 }
 
 // runsWithoutRival reports whether a node runs its file in the only partition, and all other nodes are known to be stopped.
@@ -186,8 +187,8 @@ func (v *View) nodeWithFileOfMost(version uint64) *Node {
 }
 
 // howToStartAll returns the remedy for a cluster in which corosync runs nowhere. start refuses nodes with different files.
-func (v *View) howToStartAll() string {
-	start := howto.Step("Start the cluster", problem.ToolCommand("start", "--all"))
+func (v *View) howToStartAll() howto.Remedy {
+	start := howto.Step("Start the cluster", howto.Tool("start", "--all"))
 	switch {
 	case !v.HaveOneFile():
 		return v.WhoseFile()
@@ -199,17 +200,17 @@ func (v *View) howToStartAll() string {
 
 // WhoseFile returns a remedy for a cluster in which corosync runs nowhere and the
 // files differ: how to decide which node's file counts.
-func (v *View) WhoseFile() string {
+func (v *View) WhoseFile() howto.Remedy {
 	const choose = "Compare corosync.conf on the nodes and decide which version to keep."
-	start := howto.Step("Then start the cluster", problem.ToolCommand("start", "--all"))
+	start := howto.Step("Then start the cluster", howto.Tool("start", "--all"))
 	newest := v.nodeWithNewestFile()
 	if newest == nil {
-		copyFile := howto.Step("Copy the file from the node that you chose", problem.ToolCommand("conf", "sync", "--from", "NODE"))
-		return howto.Join(choose, copyFile, start)
+		copyFile := howto.Step("Copy the file from the node that you chose", howto.Tool("conf", "sync", "--from", "NODE"))
+		return howto.Join(howto.Say(choose), copyFile, start)
 	}
 	sentence := fmt.Sprintf("The highest version is usually the latest. To keep version %d, copy it from %s",
 		newest.Facts.Conf.File.ConfigVersion(), newest.Name)
-	return howto.Join(choose, howto.Step(sentence, problem.ToolCommand("conf", "sync", "--from", newest.Name)), start)
+	return howto.Join(howto.Say(choose), howto.Step(sentence, howto.Tool("conf", "sync", "--from", newest.Name)), start)
 }
 
 // HaveOneFile reports whether all nodes that answer have the same corosync.conf.

@@ -59,12 +59,12 @@ func (v *View) CheckSameKey(ps *problem.Problems, conf *corosyncconf.File) {
 		texts = append(texts, problem.AndList(names))
 	}
 	slices.Sort(texts)
-	ps.Add(problem.CodeKeyDrift, "", v.HowToSyncKey(), "the authkey differs between nodes: %s", strings.Join(texts, " | "))
+	ps.AddWith(problem.CodeKeyDrift, "", v.HowToSyncKey(), "the authkey differs between nodes: %s", strings.Join(texts, " | "))
 }
 
 // HowToSyncKey returns the remedy for keys that differ. Without --from, conf sync copies only a key that a quorate
 // partition uses.
-func (v *View) HowToSyncKey() string {
+func (v *View) HowToSyncKey() howto.Remedy {
 	if v.IsQuorate() && v.NeedsKeyFile(v.Conf) {
 		return v.HowToSync("authkey")
 	}
@@ -73,7 +73,7 @@ func (v *View) HowToSyncKey() string {
 
 // SyncFromMost is the remedy that gives all nodes the files of one that has the key
 // which most nodes have. Where no quorate partition uses a key, nothing else says which is right.
-func (v *View) SyncFromMost() string {
+func (v *View) SyncFromMost() howto.Remedy {
 	var most []string
 	keys := v.NamesByKey()
 	for _, hash := range slices.Sorted(maps.Keys(keys)) {
@@ -82,7 +82,7 @@ func (v *View) SyncFromMost() string {
 		}
 	}
 	if len(most) == 0 {
-		return howto.Step("Check the cluster status for details", problem.ToolCommand("status"))
+		return howto.Step("Check the cluster status for details", howto.Tool("status"))
 	}
 	source := v.Node(most[max(0, slices.IndexFunc(most, func(name string) bool { return v.HasClusterFile(v.Node(name).Facts) }))])
 	return v.whileStopped(v.runningWithOtherKey(source),
@@ -123,19 +123,19 @@ func (v *View) HasKeyInConf() bool {
 }
 
 // HowToReplaceKey returns the remedy for a key that a removed node still has.
-func HowToReplaceKey(v *View) string {
+func HowToReplaceKey(v *View) howto.Remedy {
 	if file := v.EffectiveConfig().Totem.KeyFile; file != node.KeyPath {
-		return howto.Join("Install a new key as "+file+" on all nodes and reload corosync.",
-			howto.Step("Then clear this warning on each node", "rm "+node.OwedPath))
+		return howto.Join(howto.Step("Install a new key as "+file+" on all nodes and reload corosync"),
+			howto.Step("Then clear this warning on each node", howto.OnEvery("rm "+node.OwedPath)))
 	}
 	if v.HasKeyInConf() {
-		return "Set a new totem.key in corosync.conf on all nodes and reload corosync."
+		return howto.Step("Set a new totem.key in corosync.conf on all nodes and reload corosync")
 	}
 	var ps problem.Problems
 	if v.CheckRekeyable(&ps, nil); ps.HasCode(problem.CodeVersion, "") {
-		return ps[len(ps)-1].Advice()
+		return ps[len(ps)-1].HowTo()
 	}
-	return howto.Step("When all nodes are online, rotate the key", problem.ToolCommand("key", "rotate"))
+	return howto.Step("When all nodes are online, rotate the key", howto.Tool("key", "rotate"))
 }
 
 // CheckRekeyable checks that the cluster can change its key while it runs. It
@@ -171,16 +171,16 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 				old = n.Facts.Corosync
 			}
 		case !n.Facts.Key.Exists:
-			ps.Add(problem.CodeKeyDrift, n.Name, v.HowToSyncKey(), "%s does not exist", node.KeyPath)
+			ps.AddWith(problem.CodeKeyDrift, n.Name, v.HowToSyncKey(), "%s does not exist", node.KeyPath)
 		}
 	}
 	if old.Major > 0 {
 		remedy := howto.Join(
-			howto.Step("To replace the key, first stop the whole cluster", problem.ToolCommand("stop", "--all")),
-			howto.Step("Generate a new key on "+first, "corosync-keygen"),
+			howto.Step("To replace the key, first stop the whole cluster", howto.Tool("stop", "--all")),
+			howto.Step("Generate a new key on "+first, howto.On(first, "corosync-keygen")),
 			howto.Step("Then copy the key to all nodes and start the cluster",
-				problem.ToolCommand("conf", "sync", "--from", first), problem.ToolCommand("start", "--all")))
-		ps.Add(problem.CodeVersion, "", remedy, "corosync %s cannot load a new key without a restart", old)
+				howto.Tool("conf", "sync", "--from", first), howto.Tool("start", "--all")))
+		ps.AddWith(problem.CodeVersion, "", remedy, "corosync %s cannot load a new key without a restart", old)
 	}
 	return away
 }

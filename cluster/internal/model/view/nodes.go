@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // FindNode returns the index of the listed node with that name, id or link address, or -1 if there is none.
@@ -229,24 +230,23 @@ func NodeProblem(node string, err error) problem.Problem {
 	return ps[0]
 }
 
-// CommandOnNode returns the command that runs a script on a node, to be used in the text
-// of a remedy. It uses the node's name if the node was reached by it. Words in the script
+// CommandOnNode returns the command of a remedy that runs a script on a node, written with ssh.
+// It uses the node's name if the node was reached by it. Words in the script
 // that come from other machines must be quoted already.
-func CommandOnNode(n *Node, script string) string {
-	c := problem.Command{Script: script}
+func CommandOnNode(n *Node, script string) howto.Command {
 	if n.Local || len(n.Reach.Addresses) == 0 {
-		return c.InText()
+		return howto.Through(n.Name, "", "", script)
 	}
-	c.Login = n.Reach.Addresses[0]
-	if host, port, ok := node.CutLast(c.Login, ":"); ok && strings.Count(c.Login, ":") == 1 {
-		if c.Login = host; port != "22" {
-			c.Port = port
+	login, port := n.Reach.Addresses[0], ""
+	if host, number, ok := node.CutLast(login, ":"); ok && strings.Count(login, ":") == 1 {
+		if login = host; number != "22" {
+			port = number
 		}
 	}
-	if user, _, ok := node.CutLast(c.Login, "@"); ok && slices.Contains(n.Reach.Addresses, n.Name) {
-		c.Login = user + "@" + n.Name
+	if user, _, ok := node.CutLast(login, "@"); ok && slices.Contains(n.Reach.Addresses, n.Name) {
+		login = user + "@" + n.Name
 	}
-	return c.InText()
+	return howto.Through(n.Name, login, port, script)
 }
 
 // AddressTexts returns a machine's addresses, without the loopback ones.

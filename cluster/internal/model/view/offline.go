@@ -15,11 +15,11 @@ import (
 // SyncFirst says how a node that missed a change can return without harm. The
 // systemd unit of corosync does not start if the kernel was given nocluster. So
 // the node can get the new files before its corosync joins the others.
-func SyncFirst(node string) string {
+func SyncFirst(node string) howto.Remedy {
 	return howto.Join(
-		"Boot "+node+" with the kernel parameter nocluster, which prevents corosync from starting.",
-		howto.Step("Then copy the current configuration to the node", problem.ToolCommand("conf", "sync")),
-		"Finally, reboot "+node+" without that parameter.")
+		howto.Step("Boot "+node+" with the kernel parameter nocluster, which prevents corosync from starting"),
+		howto.Step("Then copy the current configuration to the node", howto.Tool("conf", "sync")),
+		howto.Step("Finally, reboot "+node+" without that parameter"))
 }
 
 // WarnOffline warns that a node which was not read does not get a change.
@@ -28,20 +28,20 @@ func (v *View) WarnOffline(ps *problem.Problems, n *Node) {
 	switch v.StateOf(n) {
 	case Member, Apart, Unreadable:
 		cause := NodeProblem(n.Name, n.Err)
-		update := howto.Step("Update the node's configuration before corosync is started on it again", problem.ToolCommand("conf", "sync"))
-		ps.Warn(problem.CodeOwed, n.Name, howto.Join(cause.Advice(), update),
+		update := howto.Step("Update the node's configuration before corosync is started on it again", howto.Tool("conf", "sync"))
+		ps.WarnWith(problem.CodeOwed, n.Name, howto.Join(cause.HowTo(), update),
 			"the node will be skipped and will keep its old corosync.conf: %s%s", cause.Message, danger)
 	case Stopped, Unreachable:
-		ps.Warn(problem.CodeOwed, n.Name, SyncFirst(n.Name),
+		ps.WarnWith(problem.CodeOwed, n.Name, SyncFirst(n.Name),
 			"the node is offline and will not receive the new corosync.conf; with the old file, corosync will exit or fail to rejoin%s", danger)
 	}
 }
 
 // HowToReach returns the remedy for a node that was not read. That is ifOffline, unless the node is evidently up.
-func (v *View) HowToReach(n *Node, ifOffline string) string {
+func (v *View) HowToReach(n *Node, ifOffline howto.Remedy) howto.Remedy {
 	switch v.StateOf(n) {
 	case Member, Apart, Unreadable:
-		return cmp.Or(NodeProblem(n.Name, n.Err).Advice(), "Restore SSH access to the node.")
+		return cmp.Or(NodeProblem(n.Name, n.Err).HowTo(), howto.Step("Restore SSH access to the node"))
 	case Stopped, Unreachable:
 	}
 	return ifOffline
@@ -53,8 +53,12 @@ func (v *View) MissingNodes() []string {
 }
 
 // HowToBringBack returns the remedy for nodes of the nodelist that a command needs as members. It is "" if there are none.
-func (v *View) HowToBringBack(names ...string) string {
-	var steps, stopped, outside, unread, offline []string
+func (v *View) HowToBringBack(names ...string) howto.Remedy {
+	var steps []howto.Remedy
+	var stopped []string
+	var outside []string
+	var unread []string
+	var offline []string
 	parts := Partitions(v)
 	for _, name := range names {
 		n := v.Node(name)
@@ -69,7 +73,7 @@ func (v *View) HowToBringBack(names ...string) string {
 			outside = append(outside, name)
 		case Stopped:
 			if v.IsNewMachine(n) {
-				steps = append(steps, v.NewMachine(n).Advice())
+				steps = append(steps, v.NewMachine(n).HowTo())
 			} else {
 				stopped = append(stopped, name)
 			}
@@ -80,17 +84,17 @@ func (v *View) HowToBringBack(names ...string) string {
 
 	if len(stopped) > 0 {
 		steps = append(steps, howto.Step("Start corosync on "+problem.NamesOrCount(stopped)+" first",
-			problem.ToolCommand(append([]string{"start"}, stopped...)...)))
+			howto.Tool(append([]string{"start"}, stopped...)...)))
 	}
 	if len(outside) > 0 {
 		isUp := text.SingularOrPlural(len(outside), " is up but has", " are up but have")
-		steps = append(steps, howto.Step("Find out why "+problem.NamesOrCount(outside)+isUp+" not joined", problem.ToolCommand("doctor")))
+		steps = append(steps, howto.Step("Find out why "+problem.NamesOrCount(outside)+isUp+" not joined", howto.Tool("doctor")))
 	}
 	if len(unread) > 0 {
-		steps = append(steps, "Restore SSH access to "+problem.NamesOrCount(unread)+" first.")
+		steps = append(steps, howto.Step("Restore SSH access to "+problem.NamesOrCount(unread)+" first"))
 	}
 	if len(offline) > 0 {
-		steps = append(steps, "Bring "+problem.NamesOrCount(offline)+" back online first.")
+		steps = append(steps, howto.Step("Bring "+problem.NamesOrCount(offline)+" back online first"))
 	}
 	return howto.Join(steps...)
 }

@@ -60,7 +60,7 @@ func TestANodeThatRunsApartWithAnOldFileIsToldHowToReturn(t *testing.T) {
 		t.Errorf("doctor, with an old key too:\n%s", clustertest.Describe(causes))
 	}
 	for _, command := range []string{"conf set", "conf sync"} {
-		if _, err := changing(t)[command](w.View(t)); err == nil || !strings.Contains(err.Error(), howto.OneLine(remedy)) {
+		if _, err := changing(t)[command](w.View(t)); err == nil || !strings.Contains(err.Error(), howto.Parse(remedy).OneLine()) {
 			t.Errorf("%s: %v", command, err)
 		}
 	}

@@ -175,24 +175,24 @@ func OutdatedApart(parts []*Partition) []*Node {
 }
 
 // HowToRejoin returns the remedy for the nodes of OutdatedApart, or "" if there are none.
-func HowToRejoin(parts []*Partition) string {
+func HowToRejoin(parts []*Partition) howto.Remedy {
 	names := NamesOf(OutdatedApart(parts))
 	if len(names) == 0 {
-		return ""
+		return howto.None
 	}
 	return howto.Join(
 		howto.Step("Stop corosync on "+problem.AndList(names)+", update its configuration, and start it again",
-			problem.ToolCommand(append([]string{"stop"}, names...)...),
-			problem.ToolCommand("conf", "sync"),
-			problem.ToolCommand(append([]string{"start"}, names...)...)),
-		"If the cluster is still split, check the network between the partitions.")
+			howto.Tool(append([]string{"stop"}, names...)...),
+			howto.Tool("conf", "sync"),
+			howto.Tool(append([]string{"start"}, names...)...)),
+		howto.If("If the cluster is still split, check the network between the partitions"))
 }
 
 // HowToEndSplit returns the remedy for a command that a split cluster refuses.
-func HowToEndSplit(parts []*Partition) string {
-	if remedy := HowToRejoin(parts); remedy != "" {
+func HowToEndSplit(parts []*Partition) howto.Remedy {
+	if remedy := HowToRejoin(parts); remedy != howto.None {
 		return remedy
 	}
-	return howto.Join("Fix the network between the partitions first.",
-		howto.Step("To see which nodes are in each partition, run", problem.ToolCommand("status")))
+	return howto.Join(howto.Step("Fix the network between the partitions first"),
+		howto.Step("To see which nodes are in each partition, run", howto.Tool("status")))
 }

@@ -37,8 +37,8 @@ func (v *View) CheckAsked(ps *problem.Problems) bool {
 		return true
 	}
 	member := conf.Nodes[0].Label()
-	remedy := "To manage the cluster, connect to one of its members, for example with -H " + member + "."
-	ps.Add(problem.CodeNoCluster, left.Name, remedy,
+	remedy := howto.Step("To manage the cluster, connect to one of its members, for example with -H " + member)
+	ps.AddWith(problem.CodeNoCluster, left.Name, remedy,
 		"no longer a cluster member: the node is missing from the nodelist on %s", problem.AndList(v.Names()))
 	return false
 }
@@ -78,8 +78,8 @@ func (v *View) CheckProvider(ps *problem.Problems) bool {
 	for _, n := range v.Nodes {
 		if IsActive(&n) && LacksProvider(&n) {
 			remedy := howto.Step("Enable votequorum (this restarts corosync on all nodes)",
-				problem.ToolCommand("conf", "set", "quorum.provider", "corosync_votequorum", "--restart"))
-			ps.Add(problem.CodeConfErrors, n.Name, remedy, "corosync is running without a quorum provider, so votes are not counted")
+				howto.Tool("conf", "set", "quorum.provider", "corosync_votequorum", "--restart"))
+			ps.AddWith(problem.CodeConfErrors, n.Name, remedy, "corosync is running without a quorum provider, so votes are not counted")
 			return false
 		}
 	}
@@ -108,9 +108,9 @@ func (v *View) CheckNodelist(ps *problem.Problems) bool {
 func (v *View) CheckNodeIDs(ps *problem.Problems) {
 	for _, n := range v.Conf.Config().Nodes {
 		if n.ID == 0 {
-			ps.Add(problem.CodeConfigInvalid, n.Label(),
-				howto.Join(howto.Step("Look up the current node id", problem.ToolCommand("status")),
-					"Then add it as nodeid to corosync.conf on all nodes and reload corosync."),
+			ps.AddWith(problem.CodeConfigInvalid, n.Label(),
+				howto.Join(howto.Step("Look up the current node id", howto.Tool("status")),
+					howto.Step("Then add it as nodeid to corosync.conf on all nodes and reload corosync")),
 				"the node has no nodeid in corosync.conf")
 		}
 	}
@@ -129,11 +129,11 @@ func (v *View) CheckNodeIDs(ps *problem.Problems) {
 func CheckOnePartition(v *View, ps *problem.Problems, parts []*Partition) bool {
 	switch len(parts) {
 	case 0:
-		ps.Add(problem.CodeNotQuorate, "", v.howToStartAll(), "corosync is not running on any reachable node")
+		ps.AddWith(problem.CodeNotQuorate, "", v.howToStartAll(), "corosync is not running on any reachable node")
 	case 1:
 		return true
 	default:
-		ps.Add(problem.CodePartition, "", HowToEndSplit(parts), "the cluster is split into %d partitions", len(parts))
+		ps.AddWith(problem.CodePartition, "", HowToEndSplit(parts), "the cluster is split into %d partitions", len(parts))
 	}
 	return false
 }
@@ -149,8 +149,8 @@ func (v *View) CheckAway(ps *problem.Problems, n *Node) {
 		p.Message = "this active member cannot be reached to update corosync.conf, so it would reload the old file: " + p.Message
 		*ps = append(*ps, p)
 	case v.Conf.ConfigVersion() == 0:
-		ps.Add(problem.CodeOwed, n.Name, howto.Join(v.HowToReach(n, "Bring the node back online first."),
-			`Alternatively, add "config_version: 1" to corosync.conf on all nodes and reload corosync.`),
+		ps.AddWith(problem.CodeOwed, n.Name, howto.Join(v.HowToReach(n, howto.Step("Bring the node back online first")),
+			howto.Or(`Alternatively, add "config_version: 1" to corosync.conf on all nodes and reload corosync`)),
 			"the node cannot be updated and could rejoin with an outdated corosync.conf; "+
 				"corosync cannot detect this because config_version is not set")
 	default:
@@ -200,7 +200,7 @@ func CheckIdle(ps *problem.Problems, f *node.Facts, name string) {
 			if e.Plan != nil {
 				command = e.Plan.Command
 			}
-			ps.Add(problem.CodeUnfinished, name, operation.HowToEndOperation(name, e.ID),
+			ps.AddWith(problem.CodeUnfinished, name, operation.RemedyToEnd(name, e.ID),
 				"operation %s was interrupted and must be resumed or undone%s", e.ID, text.OrNothing(": ", command))
 		}
 	}

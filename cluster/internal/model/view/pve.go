@@ -27,16 +27,16 @@ func (v *View) HintAtPmxcfs(p *problem.Problem) {
 	const restart = "systemctl restart pve-cluster"
 	const otherKeys = "To allow logins without pmxcfs, add your key to /root/.ssh/authorized_keys2."
 	if p.Code == problem.CodeAuth && offline {
-		p.SetRemedy(howto.Join(cause,
-			howto.Step("Unless you were separating the node manually, restart pmxcfs from the node's console", restart),
-			howto.Step("If you were separating the node, stop HA on it and start pmxcfs in local mode instead",
-				"systemctl stop pve-ha-lrm pve-ha-crm", "pmxcfs -l"),
-			howto.Step("Then check the cluster again", problem.ToolCommand("doctor")),
-			otherKeys))
+		p.SetHowTo(howto.Join(howto.Say(cause),
+			howto.If("Unless you were separating the node manually, restart pmxcfs from the node's console", howto.Shell(restart)),
+			howto.OrIf("If you were separating the node, stop HA on it and start pmxcfs in local mode instead",
+				howto.Shell("systemctl stop pve-ha-lrm pve-ha-crm"), howto.Shell("pmxcfs -l")),
+			howto.Step("Then check the cluster again", howto.Tool("doctor")),
+			howto.Say(otherKeys)))
 		return
 	}
-	p.SetRemedy(howto.Join(p.Advice(), cause,
-		howto.Step("If pmxcfs is not running, restart it from the node's console", restart), otherKeys))
+	p.SetHowTo(howto.Join(p.HowTo(), howto.Say(cause),
+		howto.If("If pmxcfs is not running, restart it from the node's console", howto.Shell(restart)), howto.Say(otherKeys)))
 }
 
 // WritableMembers returns the members on which /etc/pve can be written. If

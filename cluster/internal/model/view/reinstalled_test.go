@@ -8,7 +8,6 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/howto"
 )
 
 // remedyFor is what the admin is told to do about a node.
@@ -55,7 +54,7 @@ func TestALostKeyOfAClusterThatIsStoppedHasAWayOut(t *testing.T) {
 	w.Machine("n3").SetFile(cluster.KeyPath, "")
 	_, err := cluster.PlanStart(cluster.ServiceSpec{All: true}, clustertest.ReadFrom(t, w.Admin.Connect))
 	want := []string{"clusterctl conf sync --from n1"}
-	if got := cluster.ProblemsOf(err); len(got) != 1 || !slices.Equal(howto.Commands(got[0].Remedy), want) {
+	if got := cluster.ProblemsOf(err); len(got) != 1 || !slices.Equal(got[0].HowTo().Lines(), want) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -27,14 +27,14 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 		return problem.Problem{}, false
 	}
 
-	var remove string
+	var remove howto.Remedy
 	if unreachable := NamesOf(v.NodesIn(Unreachable)); len(unreachable) > 0 {
 		remove = howto.Step("Remove any node that has failed permanently",
-			problem.ToolCommand(append([]string{"delnode", "--offline"}, unreachable...)...))
+			howto.Tool(append([]string{"delnode", "--offline"}, unreachable...)...))
 	}
-	advise := func(restore string) string {
+	advise := func(restore howto.Remedy) howto.Remedy {
 		return howto.Join(
-			"Do not reload or restart corosync, and do not edit corosync.conf, until enough nodes are back for quorum.",
+			howto.Step("Do not reload or restart corosync, and do not edit corosync.conf, until enough nodes are back for quorum"),
 			restore, remove)
 	}
 	loss := "a reload would cause a loss of quorum"
@@ -44,12 +44,12 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 
 	if holder := v.SpareVoteHolder(); holder != nil && slices.Contains(parts[0].IDs, holder.Conf.ID) {
 		restore := howto.Step(fmt.Sprintf("When %s is back online, start it, which also removes the spare vote", absent[0]),
-			problem.ToolCommand("start", absent[0]))
-		return problem.New(problem.Warning, problem.CodeExpected, holder.Name, advise(restore),
+			howto.Tool("start", absent[0]))
+		return problem.NewWith(problem.Warning, problem.CodeExpected, holder.Name, advise(restore),
 			"the node is quorate without %s only because of a temporary spare vote; %s", absent[0], loss), true
 	}
-	restore := howto.Step("When the nodes are back, reset the expected votes", problem.ToolCommand("expected", fmt.Sprint(after.Expected)))
-	return problem.New(problem.Warning, problem.CodeExpected, "", advise(restore),
+	restore := howto.Step("When the nodes are back, reset the expected votes", howto.Tool("expected", fmt.Sprint(after.Expected)))
+	return problem.NewWith(problem.Warning, problem.CodeExpected, "", advise(restore),
 		"corosync currently expects %s, but corosync.conf specifies %d; %s", problem.CountOf(now.Expected, "vote"), after.Expected, loss), true
 }
 
@@ -72,8 +72,8 @@ func (v *View) WarnOfRollbackReload(ps *problem.Problems, p *node.Plan) {
 		return err == nil && now.Expected < conf.ExpectedVotes() && !reload.Count(now, conf, false, reload.Fewest).KeepsQuorum()
 	}
 	if slices.ContainsFunc(UndoActs(p), endsQuorum) {
-		ps.Warn(problem.CodeQuorum, "",
-			howto.Step("To regain quorum after a rollback, run", problem.ToolCommand("expected", fmt.Sprint(now.Expected))),
+		ps.WarnWith(problem.CodeQuorum, "",
+			howto.Step("To regain quorum after a rollback, run", howto.Tool("expected", fmt.Sprint(now.Expected))),
 			"rolling back this change resets the expected votes, which causes a loss of quorum")
 	}
 }

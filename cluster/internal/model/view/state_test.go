@@ -19,6 +19,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // absence is one way in which n3 fails to be a member that clusterctl can use.
@@ -258,7 +259,7 @@ func TestAReturnDoesNotForceQuorumBesideANodeThatIsUp(t *testing.T) {
 func TestWhatIfDoesNotStartANodeThatRunsApart(t *testing.T) {
 	v := (*view.View)(absences["apart"].viewOf(t, 3))
 	outcomes, err := whatif.Ask(t.Context(), v, nil, whatif.Options{}, whatif.Failure{Kind: whatif.Node, Nodes: []string{"n2"}})
-	if err != nil || !strings.Contains(outcomes[0].Remedy, problem.ToolCommand("doctor")) {
+	if err != nil || !strings.Contains(outcomes[0].Remedy, howto.Tool("doctor").String()) {
 		t.Errorf("%#v, %v", outcomes, err)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
@@ -75,18 +74,18 @@ func (v *View) haveDifferentKeys(nodes []*Node) bool {
 }
 
 // SyncCommand returns the form of conf sync that a quorate cluster accepts.
-func (v *View) SyncCommand() string { return syncFrom(v.SyncSource()) }
+func (v *View) SyncCommand() howto.Command { return syncFrom(v.SyncSource()) }
 
-func syncFrom(source *Node) string {
+func syncFrom(source *Node) howto.Command {
 	if source == nil {
-		return problem.ToolCommand("conf", "sync")
+		return howto.Tool("conf", "sync")
 	}
-	return problem.ToolCommand("conf", "sync", "--from", source.Name)
+	return howto.Tool("conf", "sync", "--from", source.Name)
 }
 
 // HowToSync returns the remedy that gives all nodes of a quorate cluster the same files.
 // what names those that differ, such as "authkey".
-func (v *View) HowToSync(what string) string {
+func (v *View) HowToSync(what string) howto.Remedy {
 	members, source := Partitions(v)[0].Seen, v.SyncSource()
 	sentence, keyHolder := "Copy the cluster's "+what+" to all nodes", members[0]
 	if source != nil {
@@ -109,13 +108,13 @@ func (v *View) runningWithOtherKey(holder *Node) []*Node {
 
 // whileStopped puts a remedy between the stop and the start of nodes with a wrong key. In a split brain it does not,
 // because the admin has to choose the side that stops.
-func (v *View) whileStopped(nodes []*Node, remedy string) string {
+func (v *View) whileStopped(nodes []*Node, remedy howto.Remedy) howto.Remedy {
 	if len(nodes) == 0 || v.QuorumState() == SplitBrain {
 		return remedy
 	}
 	names := NamesOf(nodes)
 	return howto.Join(
-		howto.Step("Stop corosync on the nodes that have the wrong authkey", problem.ToolCommand(append([]string{"stop"}, names...)...)),
+		howto.Step("Stop corosync on the nodes that have the wrong authkey", howto.Tool(append([]string{"stop"}, names...)...)),
 		remedy,
-		howto.Step("Then start corosync again", problem.ToolCommand(append([]string{"start"}, names...)...)))
+		howto.Step("Then start corosync again", howto.Tool(append([]string{"start"}, names...)...)))
 }

@@ -118,31 +118,31 @@ func (u Unloaded) SplitsCluster() bool {
 }
 
 // howToActivate returns the remedy: the least disruptive commands that activate all changes.
-func (u Unloaded) howToActivate(v *View) string {
-	undo := "If the change was not intended, revert it on every node."
+func (u Unloaded) howToActivate(v *View) howto.Remedy {
+	undo := howto.If("If the change was not intended, revert it on every node")
 	if u.IsOnlyKey() { // is_key_unloaded in script/files.sh compares the times of these files
-		undo = howto.Step("If the key has not actually changed, reset its timestamp on every node",
-			"touch -r /run/corosync.pid "+node.KeyPath)
+		undo = howto.If("If the key has not actually changed, reset its timestamp on every node",
+			howto.OnEvery("touch -r /run/corosync.pid "+node.KeyPath))
 	}
 	const reload = "Otherwise, apply the change with a reload"
-	var activate string
+	var activate howto.Remedy
 	switch {
 	case u.IsReloadable() && v.IsQuorate() && v.HaveOneFile():
-		activate = howto.Step(reload, v.SyncCommand())
+		activate = howto.Or(reload, v.SyncCommand())
 	case u.IsReloadable():
-		activate = howto.Step(reload, problem.ToolCommand("conf", "sync", "--from", u.Nodes[0]))
+		activate = howto.Or(reload, howto.Tool("conf", "sync", "--from", u.Nodes[0]))
 	case !u.SplitsCluster():
-		activate = howto.Step("Otherwise, apply the change with a rolling restart", problem.ToolCommand("restart", "--all"))
+		activate = howto.Or("Otherwise, apply the change with a rolling restart", howto.Tool("restart", "--all"))
 	default:
-		activate = howto.Step("Otherwise, apply the change by stopping and restarting the whole cluster",
-			problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all"))
+		activate = howto.Or("Otherwise, apply the change by stopping and restarting the whole cluster",
+			howto.Tool("stop", "--all"), howto.Tool("start", "--all"))
 	}
 	return howto.Join(undo, activate)
 }
 
 // AsProblem says what the nodes do not run. more continues the message.
 func (u Unloaded) AsProblem(v *View, more string) problem.Problem {
-	return problem.New(problem.Error, problem.CodeConfigPending, "", u.howToActivate(v),
+	return problem.NewWith(problem.Error, problem.CodeConfigPending, "", u.howToActivate(v),
 		"corosync on %s has not loaded a configuration change (%s)%s", problem.NamesOrCount(u.Nodes), u.Describe(), more)
 }
 

@@ -42,10 +42,10 @@ func (cs clients) questionsFor(ps *problem.Problems, hosts Hosts) []*question {
 	for _, name := range hosts.withDaemons() {
 		askers := cs.askers(name, hosts[name])
 		if len(askers) == 0 {
-			remedy := howto.Join("Make sure that ceph status works on at least one node.",
-				"It requires a quorum of monitors, the ceph-common package and the admin key.",
-				"With cephadm, only hosts with the _admin label have the admin key.")
-			ps.Add(problem.CodeCeph, name, remedy,
+			remedy := howto.Join(howto.Step("Make sure that ceph status works on at least one node"),
+				howto.Step("It requires a quorum of monitors, the ceph-common package and the admin key"),
+				howto.Step("With cephadm, only hosts with the _admin label have the admin key"))
+			ps.AddWith(problem.CodeCeph, name, remedy,
 				"cannot check whether this node is safe to stop, because no node can query Ceph: %s", cs.whyNoAsker(name))
 			continue
 		}
@@ -73,8 +73,8 @@ func (q *question) ask(ctx context.Context, c client) error {
 		q.answer.Add(problem.CodeCeph, q.about, "Wait until Ceph has recovered. See ceph health detail for more information.",
 			"Ceph reports that this node is not safe to stop: %s", no)
 	case !isYes:
-		q.answer.Add(problem.CodeCeph, q.about,
-			howto.Step("On "+q.asker+", check that Ceph has an active manager (OSD checks require one)", "ceph status"),
+		q.answer.AddWith(problem.CodeCeph, q.about,
+			howto.Step("On "+q.asker+", check that Ceph has an active manager (OSD checks require one)", howto.On(q.asker, "ceph status")),
 			"cannot determine whether Ceph considers this node safe to stop: %s", textOf(sec["unknown"]))
 	}
 	return nil
@@ -84,9 +84,9 @@ func (q *question) ask(ctx context.Context, c client) error {
 func WarnOfPowerOff(ps *problem.Problems, name string, h Host) {
 	if osds := strings.Join(ofKinds(h.Daemons, "osd"), " "); osds != "" {
 		remedy := howto.Join(
-			howto.Step("To prevent rebalancing, set noout from a Ceph admin node", "ceph osd set-group noout "+osds),
-			howto.Step("When the node is back, clear the flag", "ceph osd unset-group noout "+osds))
-		ps.Warn(problem.CodeCeph, name, remedy,
+			howto.Step("To prevent rebalancing, set noout from a Ceph admin node", howto.Manual("ceph osd set-group noout "+osds)),
+			howto.Step("When the node is back, clear the flag", howto.Manual("ceph osd unset-group noout "+osds)))
+		ps.WarnWith(problem.CodeCeph, name, remedy,
 			"Ceph will rebalance the data on this node's OSDs if it stays off longer than mon_osd_down_out_interval (default: 10 minutes)")
 	}
 }
@@ -96,22 +96,22 @@ func CheckRemoval(ps *problem.Problems, name string, h Host, force bool) {
 	if !h.HasDaemons() {
 		return
 	}
-	steps := []string{"Remove the Ceph daemons from the node first."}
+	steps := []howto.Remedy{howto.Step("Remove the Ceph daemons from the node first")}
 	if osds := ofKinds(h.Daemons, "osd"); len(osds) > 0 {
-		steps = append(steps, howto.Step("On the node, mark the OSDs out", "ceph osd out "+strings.Join(osds, " ")),
+		steps = append(steps, howto.Step("On the node, mark the OSDs out", howto.Shell("ceph osd out "+strings.Join(osds, " "))),
 			howto.Step("On the node, wait until ceph osd safe-to-destroy succeeds, then stop and destroy each OSD",
-				"pveceph osd destroy ID"))
+				howto.Shell("pveceph osd destroy ID")))
 	}
 	for _, daemon := range ofKinds(h.Daemons, "mon", "mds") {
 		kind, id, _ := strings.Cut(daemon, ".")
-		steps = append(steps, howto.Step("On the node, destroy the daemon "+daemon, "pveceph "+kind+" destroy "+id))
+		steps = append(steps, howto.Step("On the node, destroy the daemon "+daemon, howto.Shell("pveceph "+kind+" destroy "+id)))
 	}
-	steps = append(steps, howto.Step("On the node, destroy the Ceph manager if there is one", "pveceph mgr destroy ID"))
+	steps = append(steps, howto.Step("On the node, destroy the Ceph manager if there is one", howto.Shell("pveceph mgr destroy ID")))
 	if !force {
-		steps = append(steps, howto.Step("Alternatively, remove the node and leave the daemons running",
-			problem.ToolCommand("delnode", "--force", name)))
+		steps = append(steps, howto.Or("Alternatively, remove the node and leave the daemons running",
+			howto.Tool("delnode", "--force", name)))
 	}
-	ps.Report(force, problem.New(problem.Error, problem.CodeCeph, name, howto.Join(steps...),
+	ps.Report(force, problem.NewWith(problem.Error, problem.CodeCeph, name, howto.Join(steps...),
 		"these Ceph daemons would keep running on the node, but the cluster would no longer update their ceph.conf: %s",
 		problem.AndList(h.Daemons)))
 }

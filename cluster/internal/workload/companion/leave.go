@@ -13,25 +13,28 @@ import (
 )
 
 // LeftAfterDestroy lists what only the admin can do for the companions once these nodes are on their own.
-func LeftAfterDestroy(v *view.View, names []string) []string {
-	var left []string
+func LeftAfterDestroy(v *view.View, names []string) []howto.Remedy {
+	var left []howto.Remedy
 	if len(v.Names()) > 1 {
 		var disable []string
 		for _, id := range pve.AllSharedStorage(v) {
 			disable = append(disable, ssh.Quote("pvesm", "set", id, "--disable", "1"))
 		}
 		left = append(left,
-			howto.Step("Only one node may use shared storage from now on. Unmount and disable it on all other nodes", disable...))
+			howto.Step("Only one node may use shared storage from now on. Unmount and disable it on all other nodes",
+				howto.Each(howto.Manual, disable...)...))
 	}
 	if v.IsPVE() {
 		left = append(left, pve.LeftAfterDestroy(v, names)...)
 	}
 	if slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB }) {
-		left = append(left, "Pacemaker no longer runs any services. Use systemctl to enable the services that each node still needs.",
-			"The old Pacemaker configuration is saved in "+node.CIBPath+".bak.")
+		left = append(left,
+			howto.Step("Pacemaker no longer runs any services. Use systemctl to enable the services that each node still needs"),
+			howto.Step("The old Pacemaker configuration is saved in "+node.CIBPath+".bak"))
 	}
 	if v.HasDevice() {
-		left = append(left, fmt.Sprintf("If no other cluster uses corosync-qnetd on %s, stop it.", v.Conf.Config().Quorum.Device.Host))
+		left = append(left,
+			howto.If(fmt.Sprintf("If no other cluster uses corosync-qnetd on %s, stop it", v.Conf.Config().Quorum.Device.Host)))
 	}
 	return left
 }

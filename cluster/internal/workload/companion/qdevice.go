@@ -91,8 +91,8 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 	}
 	for _, n := range leaving {
 		if device.TieBreaker == fmt.Sprint(n.Conf.ID) {
-			ps.Add(problem.CodeDevice, n.Name,
-				howto.Step("Unset the tie breaker first", problem.ToolCommand("conf", "unset", "quorum.device.net.tie_breaker", "--restart")),
+			ps.AddWith(problem.CodeDevice, n.Name,
+				howto.Step("Unset the tie breaker first", howto.Tool("conf", "unset", "quorum.device.net.tie_breaker", "--restart")),
 				"the node is the quorum device's tie breaker (quorum.device.net.tie_breaker)")
 		}
 		if n.Facts == nil {
@@ -103,7 +103,7 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 	}
 	left := len(v.Names()) - len(leaving)
 	if left == 1 {
-		ps.Add(problem.CodeDevice, "", howto.Step("Remove the quorum device first", problem.ToolCommand("qdevice", "remove")),
+		ps.AddWith(problem.CodeDevice, "", howto.Step("Remove the quorum device first", howto.Tool("qdevice", "remove")),
 			"only one node would remain, and it would depend on the quorum device")
 		return
 	}
@@ -113,7 +113,7 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 // warnOfOddNodes warns that ffsplit gains nothing with an odd number of nodes.
 func warnOfOddNodes(ps *problem.Problems, device *corosyncconf.Device, nodes int) {
 	if device.Algorithm == "ffsplit" && nodes%2 == 1 {
-		ps.Warn(problem.CodeDevice, "", howto.Step("Add another node, or remove the quorum device", problem.ToolCommand("qdevice", "remove")),
+		ps.WarnWith(problem.CodeDevice, "", howto.Step("Add another node, or remove the quorum device", howto.Tool("qdevice", "remove")),
 			"a quorum device has no benefit with %d nodes; if the device goes down, "+
 				"the number of node failures that the cluster can tolerate drops by one", nodes)
 	}
@@ -148,8 +148,8 @@ func UnregisterDevice() node.Op { return op.UnregisterDevice(QdeviceUnit) }
 // CheckDevicePackage refuses a node without the daemon of a quorum device.
 func CheckDevicePackage(ps *problem.Problems, f *node.Facts) {
 	if !f.Units[QdeviceUnit].Loaded {
-		ps.Add(problem.CodeNotInstalled, f.Node,
-			howto.Step("On the node, install corosync-qdevice", machine.InstallHint(f.OS, "corosync-qdevice")),
+		ps.AddWith(problem.CodeNotInstalled, f.Node,
+			howto.Step("On the node, install corosync-qdevice", howto.Shell(machine.InstallHint(f.OS, "corosync-qdevice"))),
 			"corosync-qdevice is not installed")
 	}
 }

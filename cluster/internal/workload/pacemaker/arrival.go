@@ -161,12 +161,12 @@ func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, cha
 		i := slices.IndexFunc(change.Planned, func(m crm.Move) bool { return m.Resource == risk.Subject && len(m.From) > 0 })
 		if i < 0 || !site.Blocks(change.Planned[i:i+1]) || !risk.IsFault || site.LacksAgent(risk.Subject, risk.Node) {
 			if !accepted.Covers(risk.AcceptCode(), risk.Subject) {
-				ps.Warn(risk.Code, "", risk.Remedy, "%s", risk.Message)
+				ps.WarnWith(risk.Code, "", risk.Remedy, "%s", risk.Message)
 			}
 			continue
 		}
 		ban := view.CommandOnNode(x.on, ssh.Quote(change.Before.BanCommand(risk.Subject, risk.Node)...))
-		remedy := howto.Join(risk.Remedy, howto.Step("Alternatively, ban "+risk.Subject+" from "+risk.Node, ban))
+		remedy := howto.Join(risk.Remedy, howto.Or("Alternatively, ban "+risk.Subject+" from "+risk.Node, ban))
 		accepted.Refuse(&ps, risk.AcceptCode(), risk.Subject, "", remedy,
 			"Pacemaker would move %s to %s, but %s", risk.Subject, risk.Node, risk.Message)
 	}

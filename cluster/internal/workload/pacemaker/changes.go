@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -14,7 +15,7 @@ func AddChanges(e *risk.Effects, before, now *view.View) {
 	devices := was.IDsWhere(crm.Resource.IsFenceDevice)
 	for _, m := range crm.Moves(was, is) {
 		if m.Stranded {
-			e.AddStop(m.Resource, "", "")
+			e.AddStop(m.Resource, "", howto.None)
 		} else if !slices.Contains(devices, m.Resource) {
 			e.Moves = append(e.Moves, pairMoves(before, m)...)
 		}

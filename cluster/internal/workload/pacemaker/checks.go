@@ -38,7 +38,7 @@ func resourceList(ids []string) string {
 }
 
 // howToManage returns why resources on a node are unmanaged, and how to end that.
-func howToManage(n *view.Node) (why, remedy string) {
+func howToManage(n *view.Node) (why string, remedy howto.Remedy) {
 	switch self := n.Facts.Pacemaker.Member(n.Conf.ID); {
 	case n.Facts.Maintenance:
 		return "the cluster is in maintenance mode",
@@ -48,14 +48,15 @@ func howToManage(n *view.Node) (why, remedy string) {
 			howto.Step("Take the node out of maintenance mode first", view.CommandOnNode(n, "crm_attribute -N $(crm_node -n) -n maintenance -D"))
 	}
 	return "some resources on the node are unmanaged or in maintenance mode",
-		"First remove the is-managed or maintenance meta-attribute from these resources, using pcs resource manage or crm resource manage."
+		howto.Step("First remove the is-managed or maintenance meta-attribute from these resources, using pcs resource manage or crm resource manage")
 }
 
 // CheckQuorumLoss refuses to let a node lose quorum while Pacemaker, sbd or dlm could then have it fenced.
 func CheckQuorumLoss(ps *problem.Problems, n *view.Node) {
 	CheckSBDAndDLM(ps, n.Facts, n.Name)
 	if n.Facts.Fencing != node.FencingOff {
-		ps.Add(problem.CodeFence, n.Name, howto.Step("Stop Pacemaker on the node first", view.CommandOnNode(n, "systemctl stop pacemaker")),
+		ps.AddWith(problem.CodeFence, n.Name,
+			howto.Step("Stop Pacemaker on the node first", view.CommandOnNode(n, "systemctl stop pacemaker")),
 			"the node would lose quorum while Pacemaker is running, and fencing may be enabled")
 	}
 }
@@ -67,7 +68,7 @@ func CheckStop(ps *problem.Problems, n *view.Node) {
 			"cannot get Pacemaker status, so the effect on the node's resources is unknown")
 	}
 	if blocked := resourcesOn(n, func(r crm.Resource) bool { return r.Blocked && r.Failed }); len(blocked) > 0 {
-		ps.Add(problem.CodeUnmanaged, n.Name, howToCleanUp(n),
+		ps.AddWith(problem.CodeUnmanaged, n.Name, howToCleanUp(n),
 			"Pacemaker cannot shut down because the following resources have failed and are blocked: %s", resourceList(blocked))
 		return
 	}
@@ -77,7 +78,7 @@ func CheckStop(ps *problem.Problems, n *view.Node) {
 	}
 	why, remedy := howToManage(n)
 	if n.Facts.Units["sbd"].Running() {
-		ps.Add(problem.CodeFence, n.Name, remedy,
+		ps.AddWith(problem.CodeFence, n.Name, remedy,
 			"%s; sbd may reset the node if Pacemaker shuts down with %s still running", why, resourceList(unmanaged))
 		return
 	}
@@ -95,15 +96,15 @@ func CheckResourcesLeave(ps *problem.Problems, v *view.View, n *view.Node, force
 	CheckKnown(ps, n, "If you are sure that no resources are running on the node, use --force.")
 	if on := Contact(v); n.Facts.Pacemaker == nil && on != nil { // the others remember what it has left running
 		if unmanaged := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, isUnmanaged); len(unmanaged) > 0 {
-			ps.Add(problem.CodeUnmanaged, n.Name,
-				howto.Join(howto.Step("Start the cluster services on the node", problem.ToolCommand("start", n.Name)),
-					"Then put the resources back under Pacemaker's control before you remove the node."),
+			ps.AddWith(problem.CodeUnmanaged, n.Name,
+				howto.Join(howto.Step("Start the cluster services on the node", howto.Tool("start", n.Name)),
+					howto.Step("Then put the resources back under Pacemaker's control before you remove the node")),
 				"Pacemaker left %s running on this node; after the removal, a second copy could start on another node", resourceList(unmanaged))
 		}
 	}
 	if unmanaged := resourcesOn(n, isUnmanaged); len(unmanaged) > 0 {
 		why, remedy := howToManage(n)
-		ps.Add(problem.CodeUnmanaged, n.Name, remedy,
+		ps.AddWith(problem.CodeUnmanaged, n.Name, remedy,
 			"%s, so %s would keep running on this node; a second copy could start on another node", why, resourceList(unmanaged))
 	}
 }
@@ -161,13 +162,13 @@ func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 		}
 	}
 	if len(up) > 0 {
-		ps.Warn(problem.CodeFence, "", v.HowToBringBack(up...),
+		ps.WarnWith(problem.CodeFence, "", v.HowToBringBack(up...),
 			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum, unless Pacemaker there has joined by then "+
 				"(startup-fencing); resources may still be running there",
 			problem.AndList(up))
 	}
 	if len(stopped) > 0 {
-		ps.Warn(problem.CodeFence, "", howto.Step("To avoid this, start all nodes together", problem.ToolCommand("start", "--all")),
+		ps.WarnWith(problem.CodeFence, "", howto.Step("To avoid this, start all nodes together", howto.Tool("start", "--all")),
 			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum, because it cannot tell what is running on "+
 				"a node that has not joined (startup-fencing)",
 			problem.AndList(stopped))
@@ -185,9 +186,10 @@ func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 func CheckSkippedMember(ps *problem.Problems, v *view.View, n *view.Node) {
 	mayFence := func(f *node.Facts) bool { return f.Fencing != node.FencingOff || f.Units["sbd"].Running() }
 	if !n.IsRead() && v.StateOf(n).IsInPartition() && slices.ContainsFunc(v.ReachedFacts(), mayFence) {
-		ps.Add(problem.CodeFence, n.Name,
-			howto.Join("Restore SSH access to the node.",
-				howto.Step("Alternatively, stop the cluster services from the node's console first", "systemctl stop pacemaker corosync")),
+		ps.AddWith(problem.CodeFence, n.Name,
+			howto.Join(howto.Step("Restore SSH access to the node"),
+				howto.Or("Alternatively, stop the cluster services from the node's console first",
+					howto.Shell("systemctl stop pacemaker corosync"))),
 			"the node is unreachable but still a cluster member; it would lose quorum with resources running, and could be fenced or reset")
 	}
 }
@@ -196,14 +198,14 @@ func CheckSkippedMember(ps *problem.Problems, v *view.View, n *view.Node) {
 const howToAsk = "Make sure that crm_mon works on the node (it is provided by the pacemaker-cli-utils or pacemaker-cli package)."
 
 // howToCleanUp is the remedy for resources that have failed.
-func howToCleanUp(on *view.Node) string {
+func howToCleanUp(on *view.Node) howto.Remedy {
 	return howto.Step("Fix the cause, then clear the failures", view.CommandOnNode(on, "crm_resource --cleanup"))
 }
 
 // CheckKnown refuses what is safe only if the state of pacemaker on the node is known. otherwise is an alternative remedy.
 func CheckKnown(ps *problem.Problems, n *view.Node, otherwise string) {
 	if n.Facts.Fencing == node.FencingUnknown {
-		ps.Add(problem.CodeFence, n.Name, howto.Join(howToAsk, otherwise),
+		ps.AddWith(problem.CodeFence, n.Name, howto.Join(howto.Say(howToAsk), howto.Say(otherwise).AsAlternative("")),
 			"Pacemaker is running but not reporting its status; cannot tell which resources are active or whether fencing is enabled")
 	}
 }
@@ -212,17 +214,18 @@ func CheckKnown(ps *problem.Problems, n *view.Node, otherwise string) {
 // isAllAtRisk is set if all nodes may lose quorum. It returns false if it has refused.
 func CheckDisconnection(ps *problem.Problems, n *view.Node, isAllAtRisk bool) bool {
 	const addLink = "Add a second corosync link first."
-	remedy := howto.Join(addLink, howto.Step("Alternatively, stop the node before the change, and start it again afterwards",
-		problem.ToolCommand("stop", n.Name)))
+	remedy := howto.Join(howto.Say(addLink), howto.Or("Alternatively, stop the node before the change, and start it again afterwards",
+		howto.Tool("stop", n.Name)))
 	if isAllAtRisk { // net changes nothing in a cluster that is stopped
-		remedy = howto.Join(addLink, howto.Step("Alternatively, stop the cluster, change the network manually, and start the cluster again",
-			problem.ToolCommand("stop", "--all")))
+		remedy = howto.Join(howto.Say(addLink),
+			howto.Or("Alternatively, stop the cluster, change the network manually, and start the cluster again",
+				howto.Tool("stop", "--all")))
 	}
 	switch {
 	case n.Facts.Units["sbd"].Running():
-		ps.Add(problem.CodeFence, n.Name, remedy, "corosync may lose its only link, which could cause sbd to reset the node")
+		ps.AddWith(problem.CodeFence, n.Name, remedy, "corosync may lose its only link, which could cause sbd to reset the node")
 	case isAllAtRisk && n.Facts.Fencing != node.FencingOff:
-		ps.Add(problem.CodeFence, n.Name, remedy, "the node may lose quorum while Pacemaker is running, and fencing may be enabled")
+		ps.AddWith(problem.CodeFence, n.Name, remedy, "the node may lose quorum while Pacemaker is running, and fencing may be enabled")
 	default:
 		return true
 	}
@@ -236,7 +239,7 @@ func CheckDrain(ps *problem.Problems, n *view.Node) {
 	}
 	state := n.Facts.Pacemaker
 	if state == nil {
-		ps.Add(problem.CodePacemaker, n.Name, howto.Step("Check that crm_mon works on the node", "crm_mon -1"),
+		ps.AddWith(problem.CodePacemaker, n.Name, howto.Step("Check that crm_mon works on the node", howto.Shell("crm_mon -1")),
 			"cannot get resource status from Pacemaker")
 		return
 	}
@@ -248,8 +251,8 @@ func CheckDrain(ps *problem.Problems, n *view.Node) {
 	}
 	switch {
 	case state.Maintenance:
-		ps.Add(problem.CodeUnmanaged, n.Name,
-			howto.Step("First turn off maintenance mode by running this on any node", "crm_attribute -n maintenance-mode -D"),
+		ps.AddWith(problem.CodeUnmanaged, n.Name,
+			howto.Step("First turn off maintenance mode by running this on any node", howto.OnAny("crm_attribute -n maintenance-mode -D")),
 			"the cluster is in maintenance mode, so putting the node in standby would not move any resources")
 	case len(unmanaged) > 0:
 		ps.Add(problem.CodeUnmanaged, n.Name, "Put these resources back under Pacemaker's control, or stop them. See crm_mon -1 for details.",
@@ -265,14 +268,14 @@ func CheckRunsAsBefore(ps *problem.Problems, v *view.View, before *crm.Baseline)
 	}
 	on := Contact(v)
 	if on == nil || !HasJoined(on) {
-		ps.Add(problem.CodePacemaker, "", howToDiagnose(), "cannot get the current resource status from Pacemaker")
+		ps.AddWith(problem.CodePacemaker, "", howToDiagnose(), "cannot get the current resource status from Pacemaker")
 		return
 	}
 	if lost := before.ShortfallIn(on.Facts.Pacemaker); len(lost) > 0 {
-		ps.Add(problem.CodeResource, "", howToDiagnose(), "some resources have not fully recovered: %s", resourceList(lost))
+		ps.AddWith(problem.CodeResource, "", howToDiagnose(), "some resources have not fully recovered: %s", resourceList(lost))
 	}
 }
 
-func howToDiagnose() string {
-	return howto.Step("To find the cause, run", problem.ToolCommand("doctor"))
+func howToDiagnose() howto.Remedy {
+	return howto.Step("To find the cause, run", howto.Tool("doctor"))
 }

@@ -24,7 +24,7 @@ func (e Examination) Diagnose(ps *problem.Problems, v *view.View) {
 		diagnoseNoNode(ps, on)
 	}
 	for _, r := range e.unfenceable {
-		ps.Add(r.Code, r.Node, r.Remedy, "%s", r.Message)
+		ps.AddWith(r.Code, r.Node, r.Remedy, "%s", r.Message)
 	}
 	e.diagnoseSuccessors(ps)
 	e.diagnoseMoves(ps, on)
@@ -37,14 +37,15 @@ func (e Examination) reportStandby(ps *problem.Problems, v *view.View, on *view.
 	if names := slices.Sorted(maps.Keys(e.standbyBy)); len(names) > 0 {
 		message = fmt.Sprintf("all nodes are in standby, so no resources can run; "+
 			"PCMK_node_start_state=standby puts %s in standby every time Pacemaker starts", problem.NamesOrCount(names))
-		remedy = howto.Join(remedy, "To prevent this from happening again, remove PCMK_node_start_state from "+e.standbyBy[names[0]]+".")
+		remedy = howto.Join(remedy,
+			howto.Step("To prevent this from happening again, remove PCMK_node_start_state from "+e.standbyBy[names[0]]))
 	}
-	ps.Add(problem.CodeCannotRun, "", remedy, "%s", message)
+	ps.AddWith(problem.CodeCannotRun, "", remedy, "%s", message)
 }
 
 func (e Examination) diagnoseMoves(ps *problem.Problems, on *view.Node) {
 	if e.constraintsErr != nil {
-		ps.Warn(problem.CodeNoAnswer, on.Name,
+		ps.WarnWith(problem.CodeNoAnswer, on.Name,
 			howto.Step("To investigate, run the query manually", view.CommandOnNode(on, "cibadmin --query --scope constraints")),
 			"cannot check the Pacemaker constraints because cibadmin failed: %v", e.constraintsErr)
 	}
@@ -58,8 +59,8 @@ func (e Examination) diagnoseMoves(ps *problem.Problems, on *view.Node) {
 		if c.Node != "" {
 			where, clear = c.Node, append(clear, "--node", c.Node)
 		}
-		remedy := howto.Step("If the constraint is no longer needed, remove it (the resource may move as a result)",
+		remedy := howto.If("If the constraint is no longer needed, remove it (the resource may move as a result)",
 			view.CommandOnNode(on, ssh.Quote(clear...)))
-		ps.Warn(problem.CodeLeftMove, "", remedy, format, c.ID, c.Resource, where)
+		ps.WarnWith(problem.CodeLeftMove, "", remedy, format, c.ID, c.Resource, where)
 	}
 }

@@ -18,9 +18,9 @@ import (
 // CheckDisklessSBD refuses to stop corosync on a node if sbd would then reset one of those that keep running.
 func CheckDisklessSBD(ps *problem.Problems, v *view.View, n *view.Node) {
 	if reset := resetByStop(v, n); len(reset) > 0 {
-		ps.Add(problem.CodeFence, n.Name,
-			howto.Join(howto.Step("Bring any offline nodes back online, or add a quorum device", howto.Commands(AddDevice)...),
-				howto.Step("To stop the whole cluster instead, run", problem.ToolCommand("stop", "--all"))),
+		ps.AddWith(problem.CodeFence, n.Name,
+			howto.Join(howto.Step("Bring any offline nodes back online, or add a quorum device", AddDevice.Commands()...),
+				howto.Or("To stop the whole cluster instead, run", howto.Tool("stop", "--all"))),
 			"stopping corosync on this node would cause diskless sbd to reset %s", problem.AndList(reset))
 	}
 }
@@ -29,7 +29,7 @@ func CheckDisklessSBD(ps *problem.Problems, v *view.View, n *view.Node) {
 // stops it with corosync. It accepts a lock manager only if pacemaker stops it.
 func CheckCorosyncStop(ps *problem.Problems, n *view.Node) {
 	if sbd := n.Facts.Units["sbd"]; sbd.Running() && !sbd.Enabled {
-		ps.Warn(problem.CodeFence, n.Name, howto.Step("Enable sbd", view.CommandOnNode(n, "systemctl enable sbd")),
+		ps.WarnWith(problem.CodeFence, n.Name, howto.Step("Enable sbd", view.CommandOnNode(n, "systemctl enable sbd")),
 			"sbd is running but not enabled, so it will not start the next time corosync starts")
 	}
 	controllers := resourcesOn(n, crm.Resource.IsDLM)
@@ -42,9 +42,9 @@ func CheckCorosyncStop(ps *problem.Problems, n *view.Node) {
 func usesDLM(f *node.Facts) bool { return f.Units["dlm"].Running() || f.DLM }
 
 func refuseDLM(ps *problem.Problems, name string) {
-	ps.Add(problem.CodeFence, name,
-		howto.Join("Stop everything on the node that uses dlm, such as shared file systems and clustered LVM.",
-			howto.Step("Then stop dlm on the node (if Pacemaker manages dlm, stop Pacemaker instead)", "systemctl stop dlm")),
+	ps.AddWith(problem.CodeFence, name,
+		howto.Join(howto.Step("Stop everything on the node that uses dlm, such as shared file systems and clustered LVM"),
+			howto.Step("Then stop dlm on the node (if Pacemaker manages dlm, stop Pacemaker instead)", howto.Shell("systemctl stop dlm"))),
 		"the distributed lock manager (dlm) is in use")
 }
 
@@ -59,10 +59,10 @@ func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
 	users := activeMembersWith(v, usesDLM)
 	stopsAll := func(s risk.Stop) bool { return s.IsWholeCluster }
 	if len(users) > 0 && slices.ContainsFunc(conf.Nodes, hasMoved) && !slices.ContainsFunc(p.Stops, stopsAll) {
-		p.Notes.Warn(problem.CodeLeftToDo, "",
+		p.Notes.WarnWith(problem.CodeLeftToDo, "",
 			howto.Join(
-				howto.Step("Stop and start the whole cluster", problem.ToolCommand("stop", "--all"), problem.ToolCommand("start", "--all")),
-				"Until then, keep the old networks up and do not restart individual nodes."),
+				howto.Step("Stop and start the whole cluster", howto.Tool("stop", "--all"), howto.Tool("start", "--all")),
+				howto.Step("Until then, keep the old networks up and do not restart individual nodes")),
 			"the distributed lock manager (dlm) on %s will keep using the old links and addresses", problem.NamesOrCount(users))
 	}
 }
@@ -70,10 +70,10 @@ func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
 // WarnOfNewClusterName warns that what uses dlm has the name of the cluster on its disks.
 func WarnOfNewClusterName(ps *problem.Problems, v *view.View, name string) {
 	if len(activeMembersWith(v, usesDLM)) > 0 {
-		ps.Warn(problem.CodeResource, "",
-			howto.Join("First stop all GFS2 and OCFS2 file systems and shared volume groups.",
-				"Then change the cluster name stored on their disks to "+name+".",
-				"For GFS2, see the locktable option in tunegfs2(8)."),
+		ps.WarnWith(problem.CodeResource, "",
+			howto.Join(howto.Step("First stop all GFS2 and OCFS2 file systems and shared volume groups"),
+				howto.Step("Then change the cluster name stored on their disks to "+name),
+				howto.Step("For GFS2, see the locktable option in tunegfs2(8)")),
 			"dlm is running; GFS2, OCFS2 and shared volume groups store the cluster name on disk and will not start under a new name")
 	}
 }
@@ -83,8 +83,9 @@ func WarnOfNewClusterName(ps *problem.Problems, v *view.View, name string) {
 func WarnOfIdleSBD(ps *problem.Problems, nodes []*view.Node) {
 	idle := lists.Filter(nodes, func(n *view.Node) bool { return usesSBD(n.Facts) && !runsSBD(n.Facts) })
 	if len(idle) > 0 {
-		ps.Warn(problem.CodeFence, "",
-			howto.Step("If you do not intend to use sbd, disable it on each affected node first", "systemctl disable sbd"),
+		ps.WarnWith(problem.CodeFence, "",
+			howto.If("If you do not intend to use sbd, disable it on each affected node first",
+				howto.OnEach(view.NamesOf(idle), "systemctl disable sbd")...),
 			"sbd is enabled but not running on %s; "+
 				"when corosync restarts, sbd will either arm the watchdog or prevent corosync from starting",
 			problem.NamesOrCount(view.NamesOf(idle)))
@@ -123,8 +124,8 @@ func starvesWatchdog(v *view.View, size int, isQuorate bool) bool {
 // CheckSBDAndDLM refuses to stop corosync if sbd or dlm would then fence the node.
 func CheckSBDAndDLM(ps *problem.Problems, f *node.Facts, name string) {
 	if f.Units["sbd"].Running() {
-		ps.Add(problem.CodeFence, name,
-			howto.Step("Stop Pacemaker and then corosync manually on the node", "systemctl stop pacemaker corosync"),
+		ps.AddWith(problem.CodeFence, name,
+			howto.Step("Stop Pacemaker and then corosync manually on the node", howto.Shell("systemctl stop pacemaker corosync")),
 			"sbd is running and may reset the node (sbd can only be stopped together with corosync)")
 	}
 	if usesDLM(f) {
@@ -142,9 +143,9 @@ func HasDisklessSBD(f *node.Facts) bool {
 
 // Remedies for votes that sbd without a disk makes dangerous. UnsetTwoNode is a bare command.
 var (
-	AddDevice    = howto.Step("Add a quorum device", problem.ToolCommand("qdevice", "add", "HOST"))
-	UnsetTwoNode = problem.ToolCommand("conf", "unset", "quorum.two_node")
+	AddDevice    = howto.Step("Add a quorum device", howto.Tool("qdevice", "add", "HOST"))
+	UnsetTwoNode = howto.Tool("conf", "unset", "quorum.two_node")
 
-	SetTieBreaker = howto.Step("Alternatively, enable auto_tie_breaker (this requires stopping the whole cluster)",
-		problem.ToolCommand("conf", "set", "quorum.two_node", "0", "quorum.auto_tie_breaker", "1", "--restart"))
+	SetTieBreaker = howto.Or("Alternatively, enable auto_tie_breaker (this requires stopping the whole cluster)",
+		howto.Tool("conf", "set", "quorum.two_node", "0", "quorum.auto_tie_breaker", "1", "--restart"))
 )

@@ -34,28 +34,28 @@ func Diagnose(ps *problem.Problems, v *view.View) {
 
 // diagnoseDaemon examines pacemaker on a node that runs corosync. isUsed is set if it runs on some member.
 func diagnoseDaemon(ps *problem.Problems, n *view.Node, isUsed bool) {
-	f, start := n.Facts, problem.ToolCommand("start", n.Name)
+	f, start := n.Facts, howto.Tool("start", n.Name)
 	log := view.CommandOnNode(n, "journalctl -u pacemaker -n 50")
 	switch unit := f.Units["pacemaker"]; {
 	case unit.Active == "failed":
-		ps.Add(problem.CodePacemaker, n.Name, howto.Step("Fix the cause, then start Pacemaker", start),
+		ps.AddWith(problem.CodePacemaker, n.Name, howto.Step("Fix the cause, then start Pacemaker", start),
 			"%s", withLog(f, "Pacemaker has failed"))
 	case f.Holder != nil: // an operation may be restarting it
 	case unit.Active == "activating":
-		ps.Warn(problem.CodePacemaker, n.Name, howto.Step("If this persists, check the log", log),
+		ps.WarnWith(problem.CodePacemaker, n.Name, howto.If("If this persists, check the log", log),
 			"%s", withLog(f, "Pacemaker is still starting or is stuck in a restart loop"))
 	case !unit.Running():
 		if unit.Loaded && (isUsed && f.CIB || unit.Enabled) {
-			ps.Warn(problem.CodePacemaker, n.Name, howto.Step("Start Pacemaker", start),
+			ps.WarnWith(problem.CodePacemaker, n.Name, howto.Step("Start Pacemaker", start),
 				"Pacemaker is not running, so the node cannot host resources")
 		}
 	case f.PacemakerErr != nil:
-		ps.Warn(problem.CodePacemaker, n.Name,
+		ps.WarnWith(problem.CodePacemaker, n.Name,
 			howto.Step("Check that the Pacemaker command-line tools are installed and working", view.CommandOnNode(n, "crm_mon -1")),
 			"cannot get Pacemaker status: %v", f.PacemakerErr)
 	case f.Pacemaker != nil && !HasJoined(n):
-		ps.Warn(problem.CodePacemaker, n.Name,
-			howto.Step("Wait for Pacemaker to join, which takes about 20 seconds after startup", problem.ToolCommand("start", "--wait", n.Name)),
+		ps.WarnWith(problem.CodePacemaker, n.Name,
+			howto.Step("Wait for Pacemaker to join, which takes about 20 seconds after startup", howto.Tool("start", "--wait", n.Name)),
 			"Pacemaker is running but has not joined the cluster")
 	}
 }
@@ -77,18 +77,18 @@ func diagnoseFormerNodes(ps *problem.Problems, v *view.View, on *view.Node) {
 	for _, n := range on.Facts.Pacemaker.Nodes {
 		id, err := strconv.ParseUint(n.ID, 10, 32)
 		if err == nil && n.Type == "member" && !n.Online && !view.HasNodeID(v.Conf.Config().Nodes, node.ID(id)) {
-			ps.Warn(problem.CodePacemaker, "", howToForget(on, n),
+			ps.WarnWith(problem.CodePacemaker, "", howToForget(on, n),
 				"node id %d (%s) is not in corosync.conf, but Pacemaker still lists it and may fence it", id, n.Name)
 		}
 	}
 }
 
 // howToForget is the remedy for a former node. crm_node reports success even if a busy controller has missed its message.
-func howToForget(on *view.Node, former crm.Node) string {
+func howToForget(on *view.Node, former crm.Node) howto.Remedy {
 	return howto.Join(
-		howto.Step("If that node has been permanently removed and is not running any resources, delete it from Pacemaker",
+		howto.OrIf("If that node has been permanently removed and is not running any resources, delete it from Pacemaker",
 			view.CommandOnNode(on, "crm_node --force -R "+former.ID)),
-		"Repeat the command until crm_node -l no longer lists the node.")
+		howto.Step("Repeat the command until crm_node -l no longer lists the node"))
 }
 
 func diagnoseFencing(ps *problem.Problems, on *view.Node) {
@@ -99,11 +99,11 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 	for _, n := range s.Nodes {
 		hasFailed := func(e crm.FenceEvent) bool { return e.Target == n.Name && e.Status == "failed" }
 		if n.Unclean && slices.ContainsFunc(s.FenceEvents, hasFailed) {
-			ps.Add(problem.CodeCannotFence, "",
-				howto.Join("Fix the fence device.",
-					"Alternatively, power off "+n.Name+" manually.",
+			ps.AddWith(problem.CodeCannotFence, "",
+				howto.Join(howto.Step("Fix the fence device"),
+					howto.Or("Alternatively, power off "+n.Name+" manually"),
 					howto.Step("Only after the node is powered off, confirm the fencing from a cluster member",
-						"stonith_admin --confirm NODE")),
+						howto.OnAny("stonith_admin --confirm NODE"))),
 				"Pacemaker failed to fence %s and will not recover its resources until fencing succeeds", n.Name)
 		} else if n.Unclean {
 			ps.Warn(problem.CodeFenced, "", "", "%s is unclean; Pacemaker will not recover its resources until it has been fenced", n.Name)
@@ -113,14 +113,14 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 	if !slices.ContainsFunc(s.Resources, isService) || hasFenceDevice(s) {
 		return
 	}
-	remedy := "Configure a fence device, or fix the existing one, using pcs stonith or crm configure."
+	remedy := howto.Step("Configure a fence device, or fix the existing one, using pcs stonith or crm configure")
 	if on.Facts.NoWatchdogFencing {
 		remedy = howto.Join(remedy,
-			"Alternatively, use sbd for fencing by setting the cluster property "+WatchdogProperty(on.Facts)+" to twice SBD_WATCHDOG_TIMEOUT.")
+			howto.Or("Alternatively, use sbd for fencing by setting the cluster property "+WatchdogProperty(on.Facts)+" to twice SBD_WATCHDOG_TIMEOUT"))
 	} else if runsSBD(on.Facts) {
 		return
 	}
-	ps.Add(problem.CodeCannotFence, "", remedy,
+	ps.AddWith(problem.CodeCannotFence, "", remedy,
 		"fencing (STONITH) is enabled, but there is no working fence device; resources will not be recovered if a node fails")
 }
 
@@ -143,7 +143,7 @@ func diagnoseResources(ps *problem.Problems, on *view.Node) {
 	for _, id := range s.IDsWhere(func(r crm.Resource) bool { return isDown(s, r) }) {
 		i := slices.IndexFunc(s.Failures, func(f crm.Failure) bool { return f.Resource == id })
 		if i >= 0 { // otherwise its node is unclean
-			ps.Add(problem.CodeResource, "", howToCleanUp(on), "resource %s has not recovered: %s", id, s.Failures[i])
+			ps.AddWith(problem.CodeResource, "", howToCleanUp(on), "resource %s has not recovered: %s", id, s.Failures[i])
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/text"
 )
@@ -33,7 +34,7 @@ type Forecast struct {
 // Stranded is a resource, or its promoted role, for which there is no other node.
 type Stranded struct {
 	crm.Move
-	Remedy string
+	Remedy howto.Remedy
 	// LacksSuccessor is set for a promoted role that no other instance can take.
 	LacksSuccessor bool
 	// Lagging are the instances that could take that role if their scores allowed it.

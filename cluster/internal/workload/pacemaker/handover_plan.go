@@ -104,7 +104,7 @@ func (h Handover) uidgidFor(ps *problem.Problems, f *node.Facts) map[string][]by
 		comesWithPacemaker := q == question{"uid", "hacluster"} || q == question{"gid", "haclient"}
 		return !own.has(q) && (!comesWithPacemaker || !f.Units["pacemaker"].Loaded)
 	}
-	restart := problem.ToolCommand("restart", f.Node)
+	restart := howto.Tool("restart", f.Node)
 	given := map[string][]byte{}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		text, exists := own.uidgid[name]
@@ -112,11 +112,11 @@ func (h Handover) uidgidFor(ps *problem.Problems, f *node.Facts) map[string][]by
 		switch missing := slices.IndexFunc(accounts, isMissing); {
 		case exists && bytes.Equal(text, files[name]):
 		case exists:
-			ps.Warn(problem.CodeLeftToDo, f.Node,
-				howto.Step("If the files should match, copy the file from an existing member, then restart the cluster services", restart),
+			ps.WarnWith(problem.CodeLeftToDo, f.Node,
+				howto.If("If the files should match, copy the file from an existing member, then restart the cluster services", restart),
 				"%s/%s differs from the copy on the existing members and will not be replaced", uidgidDir, name)
 		case missing >= 0:
-			ps.Warn(problem.CodeLeftToDo, f.Node,
+			ps.WarnWith(problem.CodeLeftToDo, f.Node,
 				howto.Step("Create the user or group, copy the file from an existing member, then restart the cluster services", restart),
 				"%s/%s will not be copied: %s %q does not exist on this node, which would prevent corosync from starting",
 				uidgidDir, name, accounts[missing].kind, accounts[missing].name)
@@ -129,28 +129,28 @@ func (h Handover) uidgidFor(ps *problem.Problems, f *node.Facts) map[string][]by
 
 // noteLeftToDo names what pcs would also give a node, and what only the admin knows.
 func (h Handover) noteLeftToDo(ps *problem.Problems, f *node.Facts) {
-	note := func(applies func(inventory) bool, message, remedy string) {
+	note := func(applies func(inventory) bool, message string, remedy howto.Remedy) {
 		if i := slices.IndexFunc(h.members, applies); i >= 0 {
-			ps.Warn(problem.CodeLeftToDo, f.Node, remedy, "%s", message)
+			ps.WarnWith(problem.CodeLeftToDo, f.Node, remedy, "%s", message)
 		}
 	}
 	note(func(m inventory) bool { return m.usesPCS }, "the cluster uses pcs, but pcs is not yet authenticated to this node",
 		howto.Join(
 			howto.Step("Afterwards, set the hacluster password and start pcsd on the new node",
-				"passwd hacluster && systemctl enable --now pcsd"),
-			howto.Step("Then authenticate the node from an existing member", ssh.Quote("pcs", "host", "auth", f.Node))))
+				howto.Manual("passwd hacluster && systemctl enable --now pcsd")),
+			howto.Step("Then authenticate the node from an existing member", howto.Manual(ssh.Quote("pcs", "host", "auth", f.Node)))))
 	note(func(m inventory) bool { return m.usesBooth }, "the booth configuration will not be copied to this node",
-		howto.Step("Afterwards, copy /etc/booth to the node, or run this on an existing member", "pcs booth sync"))
+		howto.Step("Afterwards, copy /etc/booth to the node, or run this on an existing member", howto.OnAny("pcs booth sync")))
 	if slices.ContainsFunc(h.members, func(m inventory) bool { return m.facts.Fencing == node.FencingOn && !runsSBD(m.facts) }) {
 		*ps = append(*ps, fenceDeviceWarning(f.Node))
 	}
 	isMissing := func(path string) bool { return !slices.Contains(h.newNodes[f.Node].sbdDropIns, path) }
 	note(func(m inventory) bool { return runsSBD(m.facts) && slices.ContainsFunc(m.sbdDropIns, isMissing) },
 		"/etc/systemd/system/sbd.service.d will not be copied to this node; sbd needs it if SBD_DELAY_START sets a long delay",
-		howto.Step("Copy the directory to the node first, then run this on the node", "systemctl daemon-reload"))
+		howto.Step("Copy the directory to the node first, then run this on the node", howto.Shell("systemctl daemon-reload")))
 	note(func(m inventory) bool { return m.unusual != "" },
 		"files in "+uidgidDir+" with special characters in their names will not be copied to this node",
-		howto.Step("Afterwards, copy the files manually and restart the cluster services", problem.ToolCommand("restart", f.Node)))
+		howto.Step("Afterwards, copy the files manually and restart the cluster services", howto.Tool("restart", f.Node)))
 }
 
 // Steps returns the step that gives nodes their files, if they get any. It belongs after the step

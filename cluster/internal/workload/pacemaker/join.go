@@ -21,13 +21,13 @@ func CheckFounder(ps *problem.Problems, f *node.Facts) {
 	case f.PVE != nil:
 		ps.Add(problem.CodeBadOption, f.Node, "Omit --pacemaker.", "the node is running Proxmox VE, which has its own HA manager")
 	case !f.Units["pacemaker"].Loaded:
-		ps.Add(problem.CodeNotInstalled, f.Node, howToInstall(f, Unit), "Pacemaker is not installed")
+		ps.AddWith(problem.CodeNotInstalled, f.Node, howToInstall(f, Unit), "Pacemaker is not installed")
 	}
 }
 
 // howToInstall is the remedy for a package that a new node lacks.
-func howToInstall(f *node.Facts, pkg string) string {
-	return howto.Step("Use --prepare, or install the "+pkg+" package on the node manually", machine.InstallHint(f.OS, pkg))
+func howToInstall(f *node.Facts, pkg string) howto.Remedy {
+	return howto.Step("Use --prepare, or install the "+pkg+" package on the node manually", howto.Shell(machine.InstallHint(f.OS, pkg)))
 }
 
 // SetCIBAside has pacemaker start without a configuration on new nodes. When nodes meet, the
@@ -117,11 +117,11 @@ func warnOfMissingPacemaker(j *view.Joining, ps *problem.Problems) {
 		if f.Units["pacemaker"].Loaded {
 			continue
 		}
-		remedy := howto.Step("Install Pacemaker on the node", machine.InstallHint(f.OS, Unit))
+		remedy := howto.Step("Install Pacemaker on the node", howto.Shell(machine.InstallHint(f.OS, Unit)))
 		if j.Members != nil {
 			remedy = howToInstall(f, Unit)
 		}
-		ps.Warn(problem.CodeNotInstalled, f.Node, remedy, "Pacemaker is not installed, but the other nodes use it")
+		ps.WarnWith(problem.CodeNotInstalled, f.Node, remedy, "Pacemaker is not installed, but the other nodes use it")
 	}
 }
 

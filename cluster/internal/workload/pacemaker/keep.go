@@ -32,7 +32,8 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 	}
 	contact := Contact(v)
 	if contact == nil {
-		ps.Add(problem.CodePacemaker, "", howToDiagnose(), "cannot keep resources running: Pacemaker is not running on any cluster member")
+		ps.AddWith(problem.CodePacemaker, "", howToDiagnose(),
+			"cannot keep resources running: Pacemaker is not running on any cluster member")
 		return KeptResources{}, ps
 	}
 	state := contact.Facts.Pacemaker

@@ -21,7 +21,7 @@ func diagnoseStandstill(ps *problem.Problems, v *view.View, on *view.Node) {
 		return
 	}
 	if ids := s.IDsWhere(func(r crm.Resource) bool { return isWanted(s, r) }); len(ids) > 0 {
-		ps.Add(problem.CodeCannotRun, "", howToEndStandby(v, on), "no node can run %s: all nodes are in standby", resourceList(ids))
+		ps.AddWith(problem.CodeCannotRun, "", howToEndStandby(v, on), "no node can run %s: all nodes are in standby", resourceList(ids))
 	}
 }
 
@@ -38,12 +38,12 @@ func diagnoseNoNode(ps *problem.Problems, on *view.Node) {
 		return
 	}
 	slices.Sort(reasons)
-	ps.Warn(problem.CodeCannotRun, "",
-		howto.Join("Bring an eligible node back online, take a node out of standby, or remove a constraint.", howToShowScores(on)),
+	ps.WarnWith(problem.CodeCannotRun, "",
+		howto.Join(howto.Step("Bring an eligible node back online, take a node out of standby, or remove a constraint"), howToShowScores(on)),
 		"no node can run %s: %s", resourceList(ids), strings.Join(slices.Compact(reasons), "; "))
 }
 
-func howToShowScores(on *view.Node) string {
+func howToShowScores(on *view.Node) howto.Remedy {
 	return howto.Step("Check the placement scores for details", view.CommandOnNode(on, "crm_simulate --live-check --show-scores"))
 }
 
@@ -79,7 +79,7 @@ func isAllInStandby(s *crm.State) bool {
 }
 
 // howToEndStandby is the remedy for a cluster in which all nodes are in standby. The attribute may be permanent or transient.
-func howToEndStandby(v *view.View, on *view.Node) string {
+func howToEndStandby(v *view.View, on *view.Node) howto.Remedy {
 	var drained, names []string
 	for _, n := range v.Nodes {
 		if n.Conf == nil {
@@ -92,7 +92,7 @@ func howToEndStandby(v *view.View, on *view.Node) string {
 		}
 	}
 	if len(drained) > 0 {
-		return howto.Step("Take the drained nodes out of standby", problem.ToolCommand(append([]string{"undrain"}, drained...)...))
+		return howto.Step("Take the drained nodes out of standby", howto.Tool(append([]string{"undrain"}, drained...)...))
 	}
 	return howto.Step("Take the nodes out of standby", view.CommandOnNode(on,
 		"for n in "+ssh.Quote(names...)+"; do crm_attribute -N $n -n standby -l forever -D; crm_attribute -N $n -n standby -l reboot -D; done"))

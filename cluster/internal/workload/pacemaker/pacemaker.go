@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -71,10 +72,10 @@ func StatePaths(n *view.Node) []string {
 }
 
 // LeftAfterSeparation lists what only the admin can do once the node is on its own.
-func LeftAfterSeparation(n *view.Node) []string {
+func LeftAfterSeparation(n *view.Node) []howto.Remedy {
 	if n.Facts == nil || !n.Facts.Units["pacemaker"].Loaded {
 		return nil
 	}
-	return []string{"The services that Pacemaker managed on the node have been stopped. Use systemctl to enable any that you still need. " +
-		"The old Pacemaker configuration is saved as " + node.CIBPath + ".bak."}
+	return []howto.Remedy{howto.Step("The services that Pacemaker managed on the node have been stopped. Use systemctl to enable any that you still need. " +
+		"The old Pacemaker configuration is saved as " + node.CIBPath + ".bak")}
 }

@@ -31,7 +31,7 @@ func CheckPark(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 	names := view.NamesOf(nodes)
 	if !CanChangeCIB(v, names) {
 		if slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB }) {
-			ps.Warn(problem.CodeFence, "", howto.Step("To avoid this, start the cluster first", problem.ToolCommand("start", "--all", "--wait")),
+			ps.WarnWith(problem.CodeFence, "", howto.Step("To avoid this, start the cluster first", howto.Tool("start", "--all", "--wait")),
 				"cannot update the CIB because Pacemaker is not running on any other node; "+
 					"if fencing is enabled, Pacemaker will fence %s on startup",
 				problem.AndList(names))
@@ -42,8 +42,8 @@ func CheckPark(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 	for _, n := range lists.Filter(nodes, (*view.Node).IsRead) { // park refuses the others
 		left := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, func(crm.Resource) bool { return !Runs(n.Facts) })
 		if on.Facts.Pacemaker.Member(n.Conf.ID).Unclean || len(left) > 0 {
-			ps.Add(problem.CodeFence, n.Name,
-				howto.Step("Start the cluster services on the node first", problem.ToolCommand("start", "--wait", n.Name)),
+			ps.AddWith(problem.CodeFence, n.Name,
+				howto.Step("Start the cluster services on the node first", howto.Tool("start", "--wait", n.Name)),
 				"Pacemaker did not shut down cleanly, so resources may still be running on this node")
 		}
 	}

@@ -7,7 +7,6 @@ import (
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker/fencing"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -60,7 +59,7 @@ func (l *Losses) AddRecovery(e *risk.Effects, sides []risk.Side) {
 		return slices.ContainsFunc(others, func(s risk.Side) bool { return s.Has(m.From) })
 	}
 	if !l.state().Fencing && slices.ContainsFunc(e.Moves, leavesRunningNode) {
-		e.AddHarm(howToEnableFencing, "without fencing, resources may start elsewhere before the isolated node has stopped them")
+		e.AddHarm(howto.Say(howToEnableFencing), "without fencing, resources may start elsewhere before the isolated node has stopped them")
 	}
 }
 
@@ -68,9 +67,9 @@ func (l *Losses) AddRecovery(e *risk.Effects, sides []risk.Side) {
 func (l *Losses) isAnswered(e *risk.Effects) bool {
 	for _, name := range runningMembers(l.v, nil) {
 		if l.x == nil {
-			e.AddUnknown(howto.Join("Log in as root.", howToAsk), "Pacemaker is running but cannot be queried")
+			e.AddUnknown(howto.Join(howto.Step("Log in as root"), howto.Say(howToAsk)), "Pacemaker is running but cannot be queried")
 		} else if !view.IsAmong(l.x.members, name) {
-			e.AddUnknown(howto.Step("Wait for Pacemaker to join", problem.ToolCommand("start", "--wait", name)),
+			e.AddUnknown(howto.Step("Wait for Pacemaker to join", howto.Tool("start", "--wait", name)),
 				"Pacemaker on %s has not joined the cluster", name)
 		}
 	}
@@ -120,7 +119,8 @@ func (l *Losses) planTakeover(e *risk.Effects, s risk.Side) takeover {
 	transition, isKnown := l.transitions[l.lossOf(s)]
 	t := takeover{Side: s, transition: transition}
 	if !isKnown && len(lost) > 0 {
-		e.AddUnknown(howto.Step("Check that crm_simulate works on every node", "crm_simulate --live-check"), "crm_simulate failed")
+		e.AddUnknown(howto.Step("Check that crm_simulate works on every node", howto.OnEvery("crm_simulate --live-check")),
+			"crm_simulate failed")
 		t.obstacle = "cannot tell whether another node would take over"
 	}
 	hasWork := slices.ContainsFunc(state.Resources, func(r crm.Resource) bool { return r.IsActive() && r.Managed && !r.IsFenceDevice() })
@@ -168,7 +168,8 @@ func decideRace(e *risk.Effects, all []takeover) (left []takeover, isDecided boo
 	slices.SortFunc(fencers, func(a, b takeover) int { return cmp.Compare(a.most, b.most) })
 	first := fencers[0]
 	if slices.ContainsFunc(fencers[1:], func(t takeover) bool { return t.least < first.most+fencing.AgentTime }) {
-		e.AddUnknown(howto.Join(AddDevice, "Alternatively, set pcmk_delay_base on the fence device of the node that should survive."),
+		e.AddUnknown(howto.Join(AddDevice,
+			howto.Or("Alternatively, set pcmk_delay_base on the fence device of the node that should survive")),
 			"fence race: the partitions would try to fence each other; there is no guarantee which one survives, and both may be fenced")
 		return nil, false
 	}

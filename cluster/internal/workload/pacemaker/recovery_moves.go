@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker/failover"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -36,7 +37,7 @@ func (l *Losses) addMoves(e *risk.Effects, takeovers []takeover, after *crm.Stat
 		}
 	}
 	if len(twice) > 0 {
-		e.AddHarm(howToEnableFencing, "split brain: both partitions would run %s", resourceList(slices.Compact(twice)))
+		e.AddHarm(howto.Say(howToEnableFencing), "split brain: both partitions would run %s", resourceList(slices.Compact(twice)))
 	}
 	if l.targets.site != nil {
 		l.targets.site.AddEvidence(e)
@@ -85,7 +86,8 @@ func (l *Losses) addStop(e *risk.Effects, m crm.Move, takeovers []takeover, afte
 		reason, remedy := howToManage(l.x.on)
 		e.AddStop(m.Resource, reason, remedy)
 	case isUnmanaged:
-		e.AddStop(m.Resource, "the resource is unmanaged or in maintenance mode", "Put "+m.Resource+" back under Pacemaker's control.")
+		e.AddStop(m.Resource, "the resource is unmanaged or in maintenance mode",
+			howto.Step("Put "+m.Resource+" back under Pacemaker's control"))
 	default:
 		e.AddRisk(l.explainStop(m, takeovers[0].Side, after))
 	}
@@ -102,7 +104,7 @@ func (l *Losses) explainStop(m crm.Move, side risk.Side, after *crm.State) risk.
 	r := risk.Risk{
 		Code: problem.CodeResource, Subject: m.Resource, Resources: []string{m.Resource}, IsFault: why.isFault,
 		Message: strings.Join(why.reasons, "; "), IsByDesign: why.isByDesign(l.constraints.Pins),
-		Remedy: cmp.Or(why.remedy(), "Change the constraints to allow the resource to run on another node."),
+		Remedy: cmp.Or(why.remedy(), howto.Step("Change the constraints to allow the resource to run on another node")),
 	}
 	if m.Role == crm.Promoted {
 		r.Message = "no other node can take over the promoted role: " + r.Message

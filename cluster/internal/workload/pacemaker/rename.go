@@ -24,7 +24,7 @@ func NameOf(v *view.View, n *view.Node) string {
 func EditsForRename(ps *problem.Problems, v *view.View, n *view.Node, cib []byte, from, to string) crm.Renaming {
 	for _, other := range Contact(v).Facts.Pacemaker.Nodes {
 		if other.Name != NameOf(v, n) && (strings.EqualFold(other.Name, to) || strings.EqualFold(other.Name, from)) {
-			ps.Add(problem.CodeBadName, "", howToForget(Contact(v), other), "Pacemaker already has another node named %s", other.Name)
+			ps.AddWith(problem.CodeBadName, "", howToForget(Contact(v), other), "Pacemaker already has another node named %s", other.Name)
 		}
 	}
 	if strings.EqualFold(from, to) {
@@ -36,17 +36,19 @@ func EditsForRename(ps *problem.Problems, v *view.View, n *view.Node, cib []byte
 	}
 	r, err := crm.Rename(cib, from, to)
 	if err != nil {
-		ps.Add(problem.CodePacemaker, "", howto.Step("To inspect the CIB, run this on any node", "cibadmin --query"), "%v", err)
+		ps.AddWith(problem.CodePacemaker, "", howto.Step("To inspect the CIB, run this on any node", howto.OnAny("cibadmin --query")),
+			"%v", err)
 	}
 	for _, id := range r.Unmapped {
-		ps.Add(problem.CodeCannotFence, "",
-			howto.Step("First map each node to its plug by running this on any node", "pcs stonith update "+id+" pcmk_host_map='NODE:PLUG;...'"),
+		ps.AddWith(problem.CodeCannotFence, "",
+			howto.Step("First map each node to its plug by running this on any node",
+				howto.OnAny("pcs stonith update "+id+" pcmk_host_map='NODE:PLUG;...'")),
 			"fence device %s looks up plugs by node name and would not find %s", id, to)
 	}
 	if len(r.Claiming) > 0 && NameOf(v, n) != to {
-		ps.Add(problem.CodeCannotFence, "",
-			howto.Join("If "+to+" refers to a machine that was removed, delete the entry from pcmk_host_list and pcmk_host_map.",
-				"Otherwise, change the entry to "+from+"."),
+		ps.AddWith(problem.CodeCannotFence, "",
+			howto.Join(howto.If("If "+to+" refers to a machine that was removed, delete the entry from pcmk_host_list and pcmk_host_map"),
+				howto.Or("Otherwise, change the entry to "+from)),
 			"the following fence devices already list %s and could power off the wrong machine: %s", to, problem.AndList(r.Claiming))
 	}
 	if len(r.Devices) > 0 {
@@ -58,8 +60,8 @@ func EditsForRename(ps *problem.Problems, v *view.View, n *view.Node, cib []byte
 			problem.AndList(r.Unfencing))
 	}
 	for _, id := range r.Bans {
-		ps.Warn(problem.CodeLeftMove, "",
-			howto.Step("When the ban is no longer needed, delete it by running this on any node", "pcs constraint delete "+id),
+		ps.WarnWith(problem.CodeLeftMove, "",
+			howto.Step("When the ban is no longer needed, delete it by running this on any node", howto.OnAny("pcs constraint delete "+id)),
 			"constraint %s will keep the old node name in its id, so crm_resource --clear --node %s will not find it", id, to)
 	}
 	if NameOf(v, n) == from {
@@ -87,9 +89,9 @@ func warnOfFormerNames(ps *problem.Problems, s *crm.State, where string, names [
 	for _, name := range names {
 		isNode := slices.ContainsFunc(s.Nodes, func(n crm.Node) bool { return strings.EqualFold(n.Name, name) })
 		if !isNode {
-			ps.Warn(problem.CodeLeftover, "",
-				howto.Join(howto.Step("If "+name+" is a node's former name, update the references", problem.ToolCommand("rename", name, "NAME")),
-					"Otherwise, remove the "+where+" that refer to "+name+"."),
+			ps.WarnWith(problem.CodeLeftover, "",
+				howto.Join(howto.If("If "+name+" is a node's former name, update the references", howto.Tool("rename", name, "NAME")),
+					howto.Or("Otherwise, remove the "+where+" that refer to "+name)),
 				"some %s refer to %s, which is not a cluster node", where, name)
 		}
 	}

@@ -80,9 +80,9 @@ func (all SavedHandover) Decide(ps *problem.Problems, machines []*node.Facts) Ha
 		maps.Copy(files, h.Decide(ps, view.NewJoining(before, []*node.Facts{f})))
 		for _, disk := range node.ParseSBDSettings(string(files[f.Node].sbd)).Disks {
 			if header, exists := h.newNodes[f.Node].found[question{"disk", disk}]; exists && !strings.HasPrefix(header, sbdMagic) {
-				ps.Add(problem.CodeFence, f.Node,
-					howto.Step("If this is the correct disk and it contains no data, initialize it by running this on the node",
-						ssh.Quote("sbd", "-d", disk, "create")),
+				ps.AddWith(problem.CodeFence, f.Node,
+					howto.If("If this is the correct disk and it contains no data, initialize it by running this on the node",
+						howto.Shell(ssh.Quote("sbd", "-d", disk, "create"))),
 					"%s has no sbd header, so corosync would fail to start", disk)
 			}
 		}
@@ -104,7 +104,8 @@ func (all SavedHandover) HasDisklessSBD() bool {
 func RestoreSteps(p *node.Plan, a *backupfile.Archive, j *view.Joining, members []node.Member) []node.Step {
 	for _, f := range j.Facts {
 		if !f.Units[Unit].Loaded {
-			p.Notes.Add(problem.CodeNotInstalled, f.Node, howToInstall(f, Unit), "Pacemaker is not installed, but the backed-up cluster used it")
+			p.Notes.AddWith(problem.CodeNotInstalled, f.Node, howToInstall(f, Unit),
+				"Pacemaker is not installed, but the backed-up cluster used it")
 		}
 	}
 	wait := crm.Wait{IgnoresIncidents: true} // probes may fail, because agents and data may be missing
@@ -147,17 +148,18 @@ func noteAfterRestore(ps *problem.Problems, a *backupfile.Archive, names []strin
 	}
 	warnOfServiceSettings(ps, a)
 	if slices.Contains(a.Packages, "pcs") {
-		ps.Warn(problem.CodeAfterRestore, "",
+		ps.WarnWith(problem.CodeAfterRestore, "",
 			howto.Join(
-				howto.Step("Set the hacluster password and start pcsd on each node", "passwd hacluster && systemctl enable --now pcsd"),
+				howto.Step("Set the hacluster password and start pcsd on each node",
+					howto.Manual("passwd hacluster && systemctl enable --now pcsd")),
 				howto.Step("Then authenticate the nodes by running this on one of them",
-					ssh.Quote(append([]string{"pcs", "host", "auth"}, names...)...))),
+					howto.Manual(ssh.Quote(append([]string{"pcs", "host", "auth"}, names...)...)))),
 			"pcs is not yet authenticated to the new nodes")
 	}
-	ps.Warn(problem.CodeAfterRestore, "",
-		howto.Join("Restore the application data, and check that the fence devices point to the new machines.",
+	ps.WarnWith(problem.CodeAfterRestore, "",
+		howto.Join(howto.Step("Restore the application data, and check that the fence devices point to the new machines"),
 			howto.Step("Then, on any node, clear the failures and turn off maintenance mode",
-				"crm_resource --cleanup && crm_attribute --name maintenance-mode --delete")),
+				howto.OnAny("crm_resource --cleanup && crm_attribute --name maintenance-mode --delete"))),
 		"resources will remain stopped: in maintenance mode, Pacemaker does not start resources or fence nodes")
 }
 

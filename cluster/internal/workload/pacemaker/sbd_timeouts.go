@@ -74,10 +74,10 @@ func checkWatchdogTimeout(
 		return
 	}
 	enough := wholeSeconds(max(failover/2, longest))
-	ps.Warn(problem.CodeSBDTimeout, "",
-		howto.Join("Reduce totem.token or totem.token_coefficient.",
-			fmt.Sprintf("Alternatively, increase the cluster property %s to at least %d, "+
-				"then set SBD_WATCHDOG_TIMEOUT to %d on all nodes and restart them.", WatchdogProperty(f), 2*enough, enough)),
+	ps.WarnWith(problem.CodeSBDTimeout, "",
+		howto.Join(howto.Step("Reduce totem.token or totem.token_coefficient"),
+			howto.Or(fmt.Sprintf("Alternatively, increase the cluster property %s to at least %d, "+
+				"then set SBD_WATCHDOG_TIMEOUT to %d on all nodes and restart them", WatchdogProperty(f), 2*enough, enough))),
 		"the corosync token and consensus timeouts add up to %.1f s, more than twice the sbd watchdog timeout (%g s on %s); "+
 			"an isolated node may detect the failure too late for watchdog fencing to work",
 		failover.Seconds(), watchdog.Seconds(), f.Node)

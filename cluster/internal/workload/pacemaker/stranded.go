@@ -17,11 +17,12 @@ import (
 
 // explanation says why a resource cannot move, and what the admin can do about that.
 type explanation struct {
-	reasons, remedies []string
-	isLocked          bool
-	isFault           bool // a failure keeps it off a node
-	isCircumstantial  bool // a reason is the present state of a node, and not the configuration
-	lagging           []crm.Candidate
+	reasons          []string
+	remedies         []howto.Remedy
+	isLocked         bool
+	isFault          bool // a failure keeps it off a node
+	isCircumstantial bool // a reason is the present state of a node, and not the configuration
+	lagging          []crm.Candidate
 
 	on    *view.Node     // where the remedies run
 	site  *failover.Site // may be nil
@@ -45,28 +46,28 @@ func explainStranded(on *view.Node, site *failover.Site, m crm.Move, p crm.Phase
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(e.banned)) {
-		e.addConfigured("", "constraint %s bans the resource from %s", id, problem.AndList(e.banned[id]))
+		e.addConfigured(howto.None, "constraint %s bans the resource from %s", id, problem.AndList(e.banned[id]))
 	}
 	switch needed := slices.IndexFunc(c.Needs, e.lacksOther); {
 	case len(unexplained) == 0:
 	case c.HasShutdownLock && !p.IsStandby && m.Role != crm.Promoted: // Pacemaker never locks that role
 		e.reasons, e.remedies, e.isFault, e.isLocked = nil, nil, false, true
-		e.add("Put the node in standby to move the resource first. The reboot and stop --poweroff commands do this automatically.",
+		e.add(howto.Step("Put the node in standby to move the resource first. The reboot and stop --poweroff commands do this automatically"),
 			"shutdown-lock is enabled, so the resource stays locked to %s", problem.AndList(m.From))
 	case needed >= 0:
 		e.reasons, e.remedies, e.isFault = nil, nil, false
-		e.addConfigured("", "the resource has a dependency (constraint %s) on %s, which would also stop",
+		e.addConfigured(howto.None, "the resource has a dependency (constraint %s) on %s, which would also stop",
 			c.Needs[needed].ID, c.Needs[needed].Other)
 	case m.Role == crm.Promoted:
 		e.explainScores(unexplained)
 	case after.IsOptIn:
-		e.addConfigured("Add a location constraint that allows the resource to run on another node.",
+		e.addConfigured(howto.Step("Add a location constraint that allows the resource to run on another node"),
 			"symmetric-cluster is false, and no location constraint allows the resource to run on %s", problem.AndList(unexplained))
 	default:
 		e.add(howToShowScores(on), "the scheduler cannot place the resource on %s", problem.AndList(unexplained))
 	}
 	if len(e.reasons) == 0 {
-		e.addConfigured("", "there are no other nodes in the cluster")
+		e.addConfigured(howto.None, "there are no other nodes in the cluster")
 	}
 	if more := len(e.reasons) - mostReasons; more > 0 {
 		e.reasons = append(e.reasons[:mostReasons], "and "+problem.CountOf(more, "more reason"))
@@ -76,10 +77,10 @@ func explainStranded(on *view.Node, site *failover.Site, m crm.Move, p crm.Phase
 }
 
 // remedy returns the remedies as alternatives, because the resource needs only one other node.
-func (e *explanation) remedy() string {
+func (e *explanation) remedy() howto.Remedy {
 	remedies := slices.Clone(e.remedies)
 	for i := 1; i < len(remedies); i++ { // each begins with a verb
-		remedies[i] = "Alternatively, " + strings.ToLower(remedies[i][:1]) + remedies[i][1:]
+		remedies[i] = remedies[i].AsAlternative("Alternatively, ")
 	}
 	return howto.Join(remedies...)
 }
@@ -89,15 +90,15 @@ func (e *explanation) isByDesign(pins []string) bool {
 	return !e.isCircumstantial && len(lists.Without(slices.Collect(maps.Keys(e.banned)), pins)) == 0
 }
 
-func (e *explanation) add(remedy, format string, args ...any) {
+func (e *explanation) add(remedy howto.Remedy, format string, args ...any) {
 	e.isCircumstantial = true
 	e.addConfigured(remedy, format, args...)
 }
 
 // addConfigured adds a reason that the admin has set up.
-func (e *explanation) addConfigured(remedy, format string, args ...any) {
+func (e *explanation) addConfigured(remedy howto.Remedy, format string, args ...any) {
 	e.reasons = append(e.reasons, fmt.Sprintf(format, args...))
-	if remedy != "" && !slices.Contains(e.remedies, remedy) {
+	if remedy != howto.None && !slices.Contains(e.remedies, remedy) {
 		e.remedies = append(e.remedies, remedy)
 	}
 }
@@ -121,7 +122,7 @@ func (e *explanation) isCandidate(name string) bool {
 
 // explainNode adds why a node does not take the resource. It returns false if it finds no reason.
 func (e *explanation) explainNode(n crm.Node, c crm.Constraints) bool {
-	run := func(words ...string) string { return view.CommandOnNode(e.on, ssh.Quote(words...)) }
+	run := func(words ...string) howto.Command { return view.CommandOnNode(e.on, ssh.Quote(words...)) }
 	ban := slices.IndexFunc(e.after.Bans, func(b crm.Ban) bool {
 		return b.Node == n.Name && b.IsAbsolute() && slices.Contains(e.names, b.Resource) && (!b.IsPromotedOnly || e.move.Role != "")
 	})
@@ -130,12 +131,12 @@ func (e *explanation) explainNode(n crm.Node, c crm.Constraints) bool {
 		return slices.Contains(e.names, r.Resource) && e.runsWhere(r.Other, func(other crm.Resource) bool { return other.RunsOn(n.Name) })
 	})
 	exhausted := slices.IndexFunc(e.names, func(id string) bool { return e.site.HasReachedThreshold(id, n.Name) })
-	howToClearFailure := func(id string) string {
+	howToClearFailure := func(id string) howto.Remedy {
 		return howto.Step("Fix the cause, then clear the failure", run("crm_resource", "--cleanup", "--resource", id, "--node", n.Name))
 	}
 	switch {
 	case ban >= 0 && e.after.Bans[ban].IsFailedStart():
-		e.add("", "%s cannot start on %s", e.after.Bans[ban].Resource, n.Name)
+		e.add(howto.None, "%s cannot start on %s", e.after.Bans[ban].Resource, n.Name)
 	case ban >= 0 && strings.HasPrefix(e.after.Bans[ban].ID, "cli-"):
 		b := e.after.Bans[ban]
 		e.add(howto.Step("Remove the leftover constraint", run("crm_resource", "--clear", "--resource", b.Resource, "--node", n.Name)),
@@ -144,7 +145,7 @@ func (e *explanation) explainNode(n crm.Node, c crm.Constraints) bool {
 		id := e.after.Bans[ban].ID
 		e.banned[id] = append(e.banned[id], n.Name)
 	case !n.Online:
-		e.add(howto.Step("Start the cluster services on "+n.Name, problem.ToolCommand("start", n.Name)), "%s is offline", n.Name)
+		e.add(howto.Step("Start the cluster services on "+n.Name, howto.Tool("start", n.Name)), "%s is offline", n.Name)
 	case n.Standby:
 		e.add(howto.Step("Take "+n.Name+" out of standby", run("crm_standby", "--node", n.Name, "--delete")), "%s is in standby", n.Name)
 	case n.Maintenance:
@@ -152,7 +153,7 @@ func (e *explanation) explainNode(n crm.Node, c crm.Constraints) bool {
 			run("crm_attribute", "--node", n.Name, "--name", "maintenance", "--delete")),
 			"%s is in maintenance mode", n.Name)
 	case avoided >= 0: // this depends on where the other resource runs at the moment
-		e.add("", "constraint %s prevents the resource from running alongside %s on %s",
+		e.add(howto.None, "constraint %s prevents the resource from running alongside %s on %s",
 			c.Avoids[avoided].ID, c.Avoids[avoided].Other, n.Name)
 	case failure >= 0 && !e.isCandidate(n.Name): // an instance that runs has recovered from it
 		e.isFault = true

@@ -146,8 +146,8 @@ func DescribeWait(c crm.Candidate) string {
 }
 
 // HowToCatchUp is the remedy for an instance that cannot be promoted.
-var HowToCatchUp = howto.Join("Wait for the unpromoted instance to catch up, or fix replication.",
-	howto.Step("To see the promotion scores, run this on any node", "crm_mon -1 -A"))
+var HowToCatchUp = howto.Join(howto.Step("Wait for the unpromoted instance to catch up, or fix replication"),
+	howto.Step("To see the promotion scores, run this on any node", howto.OnAny("crm_mon -1 -A")))
 
 // findLostRoles asks the scheduler about each node that has a promoted resource, and returns the roles that no other node would take.
 func findLostRoles(ctx context.Context, v *view.View, members []*view.Node, nodes map[string]node.Node) []Stranded {
@@ -165,7 +165,7 @@ func findLostRoles(ctx context.Context, v *view.View, members []*view.Node, node
 
 func (e Examination) diagnoseSuccessors(ps *problem.Problems) {
 	for _, s := range e.lostRoles {
-		ps.Warn(problem.CodeNoSuccessor, "", s.Remedy,
+		ps.WarnWith(problem.CodeNoSuccessor, "", s.Remedy,
 			"%s is promoted on %s, and no other node could take over: %s", s.Resource, problem.AndList(s.From), s.Reason)
 	}
 }

@@ -89,7 +89,7 @@ const PowerOffNow = "systemctl poweroff --force"
 // shutdown after all fencing, so the stop would either hang, or end with both sides down.
 func CheckStopInSplitBrain(ps *problem.Problems, v *view.View, n *view.Node) {
 	if targets := FencingTargets(v, n); len(targets) > 0 && isDC(n) {
-		ps.Add(problem.CodeFence, n.Name, howto.Step("Power off the node instead", view.CommandOnNode(n, PowerOffNow)),
+		ps.AddWith(problem.CodeFence, n.Name, howto.Step("Power off the node instead", view.CommandOnNode(n, PowerOffNow)),
 			"Pacemaker will not shut down until it has fenced %s", problem.AndList(targets))
 	}
 }
@@ -110,10 +110,10 @@ func CheckStartFencing(ps *problem.Problems, v *view.View, n *view.Node) {
 	precaution := "reboot " + f.target + " if it has not booted since it failed, so that none of its resources is still running"
 	switch f.stage {
 	case fencingAwaitsQuorum:
-		ps.Warn(problem.CodeFenced, n.Name, f.howToConfirm("To avoid this, "+precaution),
+		ps.WarnWith(problem.CodeFenced, n.Name, f.howToConfirm("To avoid this, "+precaution),
 			"the node is unclean, so Pacemaker may fence it as soon as the cluster has quorum")
 	case fencingFailed:
-		ps.Warn(problem.CodeFenced, n.Name, f.howToConfirm("To avoid this, "+precaution),
+		ps.WarnWith(problem.CodeFenced, n.Name, f.howToConfirm("To avoid this, "+precaution),
 			"the node is unclean and fencing has failed; Pacemaker may try again until the node has joined")
 	case fencingNotDue, fencingDue, fencingPending:
 		f.refuse(ps, n.Name, precaution)
@@ -122,33 +122,34 @@ func CheckStartFencing(ps *problem.Problems, v *view.View, n *view.Node) {
 
 // refuse adds the problem of a node whose fencing is due. precaution is what makes it safe to confirm the fencing.
 func (f dueFencing) refuse(ps *problem.Problems, name, precaution string) {
-	fenceOrConfirm := func(first string) string {
-		return howto.Join(howto.Step(first, f.command("--reboot")), f.howToConfirm("Alternatively, "+precaution), "Then try again.")
+	fenceOrConfirm := func(first string) howto.Remedy {
+		return howto.Join(howto.Step(first, f.command("--reboot")), f.howToConfirm("Alternatively, "+precaution).AsAlternative(""),
+			howto.Step("Then try again"))
 	}
 
 	switch f.stage {
 	case fencingNotDue:
 	case fencingPending:
-		ps.Add(problem.CodeFenced, name,
+		ps.AddWith(problem.CodeFenced, name,
 			howto.Step("Try again when the fencing has finished and the node has booted. To check on the fencing, run",
 				f.command("--history")),
 			"Pacemaker is fencing this node, which would interrupt it while it joins the cluster")
 	case fencingDue:
-		ps.Add(problem.CodeFenced, name, fenceOrConfirm("Wait for Pacemaker to fence the node, or fence it now"),
+		ps.AddWith(problem.CodeFenced, name, fenceOrConfirm("Wait for Pacemaker to fence the node, or fence it now"),
 			"the node is unclean, so Pacemaker would fence it while it joins the cluster")
 	case fencingFailed:
-		ps.Add(problem.CodeFenced, name, fenceOrConfirm("Fix the fence device, and fence the node"),
+		ps.AddWith(problem.CodeFenced, name, fenceOrConfirm("Fix the fence device, and fence the node"),
 			"the node is unclean and fencing has failed; Pacemaker could try again while the node joins the cluster")
 	case fencingAwaitsQuorum:
-		ps.Add(problem.CodeFenced, name, howto.Join(f.howToConfirm("First, "+precaution), "Then try again."),
+		ps.AddWith(problem.CodeFenced, name, howto.Join(f.howToConfirm("First, "+precaution), howto.Step("Then try again")),
 			"the node is unclean, so Pacemaker could fence it as soon as the cluster has quorum")
 	}
 }
 
-func (f dueFencing) howToConfirm(precaution string) string {
+func (f dueFencing) howToConfirm(precaution string) howto.Remedy {
 	return howto.Step(precaution+". Only after that, confirm the fencing", f.command("--confirm"))
 }
 
-func (f dueFencing) command(option string) string {
+func (f dueFencing) command(option string) howto.Command {
 	return view.CommandOnNode(f.on, ssh.Quote("stonith_admin", option, f.target))
 }

@@ -2,6 +2,7 @@ package pve
 
 import (
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -11,7 +12,7 @@ func AddChanges(e *risk.Effects, before, now *view.View) {
 	for _, was := range ReadHA(before).Started() {
 		switch i := ha.findGuest(was.ID); {
 		case i < 0 || ha.Guests[i].State != "started":
-			e.AddStop(was.ID, "", "")
+			e.AddStop(was.ID, "", howto.None)
 		case ha.Guests[i].Node != was.Node:
 			e.Moves = append(e.Moves, risk.Move{ID: was.ID, From: was.Node, To: ha.Guests[i].Node})
 		}

@@ -24,7 +24,7 @@ func CheckDestroy(v *view.View, ps *problem.Problems) {
 		}
 		guests = append(guests, requestedOn(n.Facts.PVE, n.Name)...)
 		if ha.ignoresGuestsOf(n.Name) && n.Facts.Units[LrmUnit].Running() {
-			ps.Add(problem.CodeHADisarmed, n.Name, howto.Step("Arm HA first", view.CommandOnNode(&n, "ha-manager crm-command arm-ha")),
+			ps.AddWith(problem.CodeHADisarmed, n.Name, howto.Step("Arm HA first", view.CommandOnNode(&n, "ha-manager crm-command arm-ha")),
 				"pve-ha-lrm cannot be stopped because HA is disarmed and has not frozen the guests on this node")
 		}
 	}
@@ -52,9 +52,9 @@ func AllSharedStorage(v *view.View) []string {
 }
 
 // LeftAfterDestroy is LeftAfterSeparation for all nodes at once. Each has its own copy of the cluster's /etc/pve.
-func LeftAfterDestroy(v *view.View, names []string) []string {
-	left := []string{"HA is now disabled. On each node, empty /etc/pve/ha/resources.cfg before you start pve-ha-lrm and pve-ha-crm again. " +
-		"Otherwise, HA will start guests that belong to other nodes."}
+func LeftAfterDestroy(v *view.View, names []string) []howto.Remedy {
+	left := []howto.Remedy{howto.Step("HA is now disabled. On each node, empty /etc/pve/ha/resources.cfg before you start pve-ha-lrm and pve-ha-crm again. " +
+		"Otherwise, HA will start guests that belong to other nodes")}
 	if len(v.Names()) == 1 {
 		return left
 	}
@@ -66,10 +66,11 @@ func LeftAfterDestroy(v *view.View, names []string) []string {
 			}
 		}
 		left = append(left, howto.Join(
-			fmt.Sprintf("Node %s still has the configuration files of the other nodes' guests. Never start those guests on it.", name),
-			howto.Step(fmt.Sprintf("On %s, review the other nodes' directories and then delete them", name), ssh.Quote(remove...))))
+			howto.Step(fmt.Sprintf("Node %s still has the configuration files of the other nodes' guests. Never start those guests on it", name)),
+			howto.Step(fmt.Sprintf("On %s, review the other nodes' directories and then delete them", name),
+				howto.On(name, ssh.Quote(remove...)))))
 	}
 	return append(left,
-		"On each node, remove the cluster's jobs from /etc/pve/replication.cfg and /etc/pve/jobs.cfg, or they will keep running.",
-		"On each node, remove the other nodes' keys from /etc/pve/priv/authorized_keys to revoke their SSH access.")
+		howto.Step("On each node, remove the cluster's jobs from /etc/pve/replication.cfg and /etc/pve/jobs.cfg, or they will keep running"),
+		howto.Step("On each node, remove the other nodes' keys from /etc/pve/priv/authorized_keys to revoke their SSH access"))
 }

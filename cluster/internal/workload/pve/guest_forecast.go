@@ -131,13 +131,13 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) r
 	_, onTheWay := p.fitting(g, from, p.stopoversOfHA(g.ID, from, p.stop.Nodes), true)
 	if reasons = append(reasons, onTheWay...); len(reasons) > 0 {
 		p.Risks = append(p.Risks, risk.Risk{
-			Code: problem.CodeNotKnown, Subject: g.ID, IsUnknown: true, Remedy: "Use an HA rule to keep the guest off unsuitable nodes.",
+			Code: problem.CodeNotKnown, Subject: g.ID, IsUnknown: true, Remedy: howto.Step("Use an HA rule to keep the guest off unsuitable nodes"),
 			Message: fmt.Sprintf("HA may select a node that %s cannot migrate to: %s", g.ID, strings.Join(reasons, "; ")),
 		})
 	}
 	if i := slices.IndexFunc(g.Devices, Device.isLeftBehindByHA); i >= 0 {
 		p.Risks = append(p.Risks, risk.Risk{
-			Code: problem.CodeGuests, Subject: g.ID, Remedy: howToFreeOfDevice,
+			Code: problem.CodeGuests, Subject: g.ID, Remedy: howto.Say(howToFreeOfDevice),
 			Message: fmt.Sprintf("HA will migrate %s without its device %s", g.ID, g.Devices[i].Key),
 		})
 	}
@@ -272,8 +272,8 @@ func (s *Site) CheckTasks(nodes []string) (tasks, locks problem.Problems) {
 		}
 		for _, g := range h.Guests {
 			if goesDown && g.Lock != "" && len(h.Tasks) == 0 && !s.isArriving(g) {
-				locks.Add(problem.CodeGuests, name,
-					howto.Step("If no task is using the guest, unlock it", view.CommandOnNode(s.v.Node(name), howToUnlock(g))),
+				locks.AddWith(problem.CodeGuests, name,
+					howto.If("If no task is using the guest, unlock it", view.CommandOnNode(s.v.Node(name), howToUnlock(g))),
 					"%s is locked (%s) and cannot be migrated or shut down", g.ID, g.Lock)
 			}
 		}

@@ -54,8 +54,8 @@ func (s *Site) CheckGuestOptions(stop risk.Stop) (refusals problem.Problems) {
 	for _, name := range stop.Nodes {
 		for _, g := range s.Inventory[name].runningConfigs() {
 			if s.HA.findGuest(g.ID) >= 0 && slices.ContainsFunc(stop.Shutdown, g.isNamedBy) {
-				refusals.Add(problem.CodeHAGuest, name,
-					howto.Step("On the node, stop the guest through HA first", "ha-manager set "+g.ID+" --state stopped"),
+				refusals.AddWith(problem.CodeHAGuest, name,
+					howto.Step("On the node, stop the guest through HA first", howto.Shell("ha-manager set "+g.ID+" --state stopped")),
 					"--shutdown matches %s, but the guest is managed by HA and would be migrated instead", g.ID)
 			}
 		}
@@ -66,7 +66,7 @@ func (s *Site) CheckGuestOptions(stop risk.Stop) (refusals problem.Problems) {
 // checkTargetsOfHA refuses to let HA choose a node that --to leaves out.
 func (s *Site) checkTargetsOfHA(ps *problem.Problems, g risk.Guest, choices, to []string, accepted *risk.Accepted) {
 	if others := lists.Without(choices, s.v.Named(to)); len(to) > 0 && len(others) > 0 {
-		accepted.Refuse(ps, problem.CodeHAGuest, g.ID, g.From, "Use ha-manager migrate to move the guest first.",
+		accepted.Refuse(ps, problem.CodeHAGuest, g.ID, g.From, howto.Step("Use ha-manager migrate to move the guest first"),
 			"HA ignores --to and may migrate %s to %s", g.ID, problem.OrList(others))
 	}
 }

@@ -82,7 +82,7 @@ func (s *Site) findUnknowns(g RunningGuest, targets []string) *guestUnknowns {
 	d := &guestUnknowns{site: s, guest: g, from: cmp.Or(s.Inventory[g.node], &Host{}), targets: targets}
 	d.risks = unreadSettings.Unread("datacenter.cfg", s.datacenter.findUnread()...)
 	if !g.IsKnown {
-		d.add("Check that /etc/pve is accessible on "+g.node+".", "cannot read the configuration of %s", g.ID)
+		d.add(howto.Step("Check that /etc/pve is accessible on "+g.node), "cannot read the configuration of %s", g.ID)
 	}
 	d.checkSettings(g.GuestConfig)
 	for _, v := range g.Volumes {
@@ -93,7 +93,7 @@ func (s *Site) findUnknowns(g RunningGuest, targets []string) *guestUnknowns {
 	return d
 }
 
-func (d *guestUnknowns) add(remedy, format string, args ...any) {
+func (d *guestUnknowns) add(remedy howto.Remedy, format string, args ...any) {
 	d.risks = appendNewRisks(d.risks, []risk.Risk{{
 		Code: problem.CodeNotKnown, Subject: d.guest.ID, IsUnknown: true, Message: fmt.Sprintf(format, args...), Remedy: remedy,
 	}})
@@ -111,11 +111,12 @@ func (d *guestUnknowns) targetsWhere(isMatch func(*Host) bool) (names []string) 
 func (d *guestUnknowns) checkSettings(c GuestConfig) {
 	unread := unreadSettings.Unread(c.ID, c.unread...)
 	for i, r := range unread {
-		unread[i].Remedy = fmt.Sprintf("Check that the other nodes provide everything that %s requires.", r.Subject)
+		unread[i].Remedy = howto.Step(fmt.Sprintf("Check that the other nodes provide everything that %s requires", r.Subject))
 	}
 	d.risks = appendNewRisks(d.risks, unread)
 	if names := d.targetsWhere(func(h *Host) bool { return c.cpu.mayNotStart(d.from.cpu, h.cpu) }); len(names) > 0 {
-		d.add("Choose a CPU type and flags that all nodes support.", "the CPU settings of %s may require flags that are missing on %s",
+		d.add(howto.Step("Choose a CPU type and flags that all nodes support"),
+			"the CPU settings of %s may require flags that are missing on %s",
 			c.ID, text.ShortList(names))
 	}
 }
@@ -124,21 +125,22 @@ func (d *guestUnknowns) checkStorage(v Volume) {
 	id := d.guest.ID
 	st, isDefined := d.site.storages[v.Storage]
 	if !isDefined {
-		d.add("Add the storage again, or remove the volume from the guest.",
+		d.add(howto.Step("Add the storage again, or remove the volume from the guest"),
 			"%s uses volume %s, but its storage is not defined in storage.cfg", id, v.Name)
 		return
 	}
 	d.risks = appendNewRisks(d.risks, storageKinds.Unread(v.Storage, st.kind))
 	if len(st.content) > 0 && !slices.Contains(st.content, v.content) {
-		d.add("Enable the content type under Datacenter > Storage.",
+		d.add(howto.Step("Enable the content type under Datacenter > Storage"),
 			"%s requires content type %s, which is not enabled on storage %s", id, v.content, v.Storage)
 	}
 	if names := d.targetsWhere(func(h *Host) bool { return h.storageReports.isInactive(v.Storage) }); len(names) > 0 {
-		d.add(howto.Step("On each affected node, check the storage status", "pvesm status"),
+		d.add(howto.Step("On each affected node, check the storage status", howto.OnEach(names, "pvesm status")...),
 			"%s requires storage %s, which is not active on %s", id, v.Storage, text.ShortList(names))
 	}
 	if names := d.targetsWhere(func(h *Host) bool { return h.storageReports.areOld(h.now) }); len(names) > 0 && st.isShared {
-		d.add(howto.Step("On each affected node, check pvestatd and the storage status", "systemctl status pvestatd", "pvesm status"),
+		d.add(howto.Step("On each affected node, check pvestatd and the storage status", howto.Shell("systemctl status pvestatd"),
+			howto.Shell("pvesm status")).ForEach(names),
 			"%s requires storage %s, but pvestatd is not reporting its status on %s", id, v.Storage, text.ShortList(names))
 	}
 }
@@ -154,7 +156,7 @@ func (d *guestUnknowns) checkInheritedMTUs() {
 		names := d.targetsWhere(func(h *Host) bool { return h.mtus[nic.bridge] > 0 && h.mtus[nic.bridge] < d.from.mtus[nic.bridge] })
 		inherits := nic.bytes == 1 || nic.bytes == 0 && inheritsByDefault
 		if inherits && len(names) > 0 {
-			d.add("Set the same MTU for the bridge on all nodes.",
+			d.add(howto.Step("Set the same MTU for the bridge on all nodes"),
 				"%s may be using the MTU of bridge %s on this node, and that bridge has a smaller MTU on %s",
 				d.guest.ID, nic.bridge, text.ShortList(names))
 		}
@@ -171,7 +173,7 @@ func (d *guestUnknowns) checkColdStart() {
 		}
 	}
 	if i := slices.IndexFunc(g.Devices, Device.isContainerDevice); i >= 0 {
-		d.add("Check that the device exists on the other nodes.",
+		d.add(howto.Step("Check that the device exists on the other nodes"),
 			"%s can only start on a node that provides its device %s", g.ID, g.Devices[i].Key)
 	}
 	if g.pending == nil {
@@ -180,12 +182,12 @@ func (d *guestUnknowns) checkColdStart() {
 	const remedy = "Revert the pending change, or restart the guest to apply it."
 	d.checkSettings(*g.pending)
 	for _, device := range g.pending.Devices {
-		d.add(remedy, "a pending change will add device %s to %s at the next start", device.Key, g.ID)
+		d.add(howto.Say(remedy), "a pending change will add device %s to %s at the next start", device.Key, g.ID)
 	}
 	for _, name := range d.targets {
 		missing := d.site.WhatIsMissing(*g.pending, name)
 		if missing != "" && d.site.WhatIsMissing(g.GuestConfig, name) == "" {
-			d.add(remedy, "a pending change may prevent %s from starting: %s", g.ID, missing)
+			d.add(howto.Say(remedy), "a pending change may prevent %s from starting: %s", g.ID, missing)
 		}
 	}
 }

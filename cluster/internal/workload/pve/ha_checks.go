@@ -26,12 +26,12 @@ func isStopping(u node.Unit) bool { return u.Active == "deactivating" }
 // CheckHAWatchdog refuses an action that would make HA's watchdog reset the node.
 func CheckHAWatchdog(ps *problem.Problems, f *node.Facts, name string) {
 	remedy := howto.Join(
-		"Move all HA resources off the node (see ha-manager status).",
-		"Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards.")
+		howto.Step("Move all HA resources off the node (see ha-manager status)"),
+		howto.Or("Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards"))
 	lrm := f.Units[LrmUnit]
 	isReleased := f.PVE != nil && (f.PVE.LRM == lrmIdle || f.PVE.LRM == lrmMaintenance && !f.PVE.Watchdog)
 	if (lrm.Running() || isStopping(lrm)) && !isReleased {
-		ps.Add(problem.CodeFence, name, remedy, "pve-ha-lrm is running, so the HA watchdog would reset the node")
+		ps.AddWith(problem.CodeFence, name, remedy, "pve-ha-lrm is running, so the HA watchdog would reset the node")
 	}
 }
 
@@ -54,9 +54,9 @@ func CheckHAStop(v *view.View, ps *problem.Problems, n *view.Node) {
 	switch {
 	case !needsMaster:
 	case !p.Writable && view.IsActive(n) && f.SeenState().Quorate && hasMaster:
-		ps.Add(problem.CodeFence, n.Name, howto.Join(
-			"Wait a few seconds and try again.",
-			howto.Step("If the problem persists, restart pmxcfs on the node", "systemctl restart pve-cluster")),
+		ps.AddWith(problem.CodeFence, n.Name, howto.Join(
+			howto.Step("Wait a few seconds and try again"),
+			howto.If("If the problem persists, restart pmxcfs on the node", howto.Shell("systemctl restart pve-cluster"))),
 			"pve-ha-lrm cannot release the watchdog because /etc/pve is read-only: pmxcfs has not yet detected that corosync has quorum")
 	case !p.Writable || !v.IsQuorate() || !hasMaster:
 		ps.Add(problem.CodeFence, n.Name, "Restore quorum, and make sure that pve-ha-crm is running on at least one node.",
@@ -73,23 +73,24 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha HAState) bool {
 		ps.Report(false, stuckLRM(problem.Error, problem.CodeFence, n, ha))
 	case !f.Units[LrmUnit].Running():
 		if crm := f.Units[CrmUnit]; p.Watchdog && !crm.Running() && !isStopping(crm) {
-			ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, find out which process holds the watchdog", "journalctl -u watchdog-mux"),
+			ps.AddWith(problem.CodeFence, n.Name,
+				howto.Step("On the node, find out which process holds the watchdog", howto.Shell("journalctl -u watchdog-mux")),
 				"a process other than HA holds the watchdog (/run/watchdog-mux.active), so the node would be reset")
 		}
 	case ha.Err != nil:
-		ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", "ha-manager status"),
+		ps.AddWith(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", howto.Shell("ha-manager status")),
 			"pve-ha-lrm is running, but the HA status is unknown: %v", ha.Err)
 	case p.LRM == "" && p.Homes != nil && !p.Watchdog && len(ha.activeOn(n.Name)) == 0:
 		return true // the node has just joined; the idle pve-ha-lrm writes its first lrm_status after a few seconds of quorum
 	case p.LRM == "":
-		ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", "ha-manager status"),
+		ps.AddWith(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", howto.Shell("ha-manager status")),
 			"pve-ha-lrm is running, but its state is unknown; the watchdog may reset the node")
 	case p.LRM == lrmLost:
 		ps.Add(problem.CodeFence, n.Name, "Wait until pve-ha-lrm regains its lock or the node has been reset (see ha-manager status).",
 			"pve-ha-lrm has lost its lock; the watchdog is about to reset the node")
 	case ha.ignoresGuestsOf(n.Name) && !ha.IsChanging:
 	case len(pinned) > 0:
-		ps.Add(problem.CodeFence, n.Name, howToUnpin(n, pinned[0]),
+		ps.AddWith(problem.CodeFence, n.Name, howToUnpin(n, pinned[0]),
 			"pve-ha-lrm cannot stop in maintenance mode until all guests have left the node, and HA has found no target node for %s",
 			problem.AndList(GuestIDs(pinned)))
 	case p.LRM != lrmIdle && !isOnCourse(p):
@@ -107,15 +108,15 @@ func isOnCourse(p *node.PVE) bool {
 		slices.Contains([]string{"", lrmActive, lrmMaintenance, lrmDisarm}, p.LRMMode)
 }
 
-func howToUnpin(n *view.Node, g Guest) string {
+func howToUnpin(n *view.Node, g Guest) howto.Remedy {
 	return howto.Join(
-		"Change the guest's HA rules so that it can run on another node.",
-		howto.Step("Alternatively, stop the guest", view.CommandOnNode(n, "ha-manager set "+g.ID+" --state stopped")),
+		howto.Step("Change the guest's HA rules so that it can run on another node"),
+		howto.Or("Alternatively, stop the guest", view.CommandOnNode(n, "ha-manager set "+g.ID+" --state stopped")),
 		howto.Step("You can also disable maintenance mode", howToEndMaintenance(n, n.Name)))
 }
 
 // howToEndMaintenance returns the command that ends maintenance mode of a node. It runs on the node on.
-func howToEndMaintenance(on *view.Node, name string) string {
+func howToEndMaintenance(on *view.Node, name string) howto.Command {
 	return view.CommandOnNode(on, ssh.Quote("ha-manager", "crm-command", "node-maintenance", "disable", name))
 }
 
@@ -124,7 +125,7 @@ func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
 	for _, name := range nodesWithHA(j) {
 		n := j.All.Node(name)
 		if checkLRMCanStop(ps, n, haOf(n.Facts.PVE)) && n.Facts.PVE.LRM == lrmActive && !n.Facts.Units[CrmUnit].Running() {
-			ps.Add(problem.CodeFence, name, howto.Step("On the node, start pve-ha-crm", "systemctl start pve-ha-crm"),
+			ps.AddWith(problem.CodeFence, name, howto.Step("On the node, start pve-ha-crm", howto.Shell("systemctl start pve-ha-crm")),
 				"pve-ha-lrm cannot release the watchdog unless pve-ha-crm is running to freeze the guests")
 		}
 	}
@@ -133,10 +134,10 @@ func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
 	}
 	for _, f := range j.Facts {
 		if lrm := f.Units[LrmUnit]; f.PVE != nil && lrm.Loaded && !lrm.Enabled && !lrm.Masked {
-			ps.Warn(problem.CodeHAOff, f.Node,
+			ps.WarnWith(problem.CodeHAOff, f.Node,
 				howto.Join(
-					"Make sure that /etc/pve/ha/resources.cfg does not list any guests from a previous cluster.",
-					howto.Step("Then enable HA on the node", enableHA)),
+					howto.Step("Make sure that /etc/pve/ha/resources.cfg does not list any guests from a previous cluster"),
+					howto.Step("Then enable HA on the node", howto.Shell(enableHA))),
 				"HA is disabled (usually because the node has left a cluster) and will remain disabled")
 		}
 	}
@@ -147,11 +148,11 @@ const (
 	seeHAStatus = "See ha-manager status for details."
 )
 
-func howToArmFirst() string {
-	return howto.Step("On any cluster node, arm HA first", "ha-manager crm-command arm-ha")
+func howToArmFirst() howto.Remedy {
+	return howto.Step("On any cluster node, arm HA first", howto.OnAny("ha-manager crm-command arm-ha"))
 }
 
-func howToCheckHA(on *view.Node) string {
+func howToCheckHA(on *view.Node) howto.Remedy {
 	return howto.Step("Check the HA status", view.CommandOnNode(on, "ha-manager status"))
 }
 
@@ -170,36 +171,36 @@ func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 		}
 	}
 	if p.Homes == nil {
-		ps.Add(problem.CodeFence, n.Name,
-			howto.Step("On the node, find out why pmxcfs is unavailable, and fix that first", "systemctl status pve-cluster"),
+		ps.AddWith(problem.CodeFence, n.Name,
+			howto.Step("On the node, find out why pmxcfs is unavailable, and fix that first", howto.Shell("systemctl status pve-cluster")),
 			"cannot read /etc/pve to check whether the node has HA guests")
 		return
 	}
 	ha := haOf(p)
 	for _, g := range ha.Moving(n.Name) {
 		if g.Target == n.Name {
-			ps.Add(problem.CodeFence, n.Name,
+			ps.AddWith(problem.CodeFence, n.Name,
 				howto.Join(
-					"Wait for the migration to finish.",
-					howto.Step("On any cluster node, migrate the guest to another node", "ha-manager migrate "+g.ID+" NODE")),
+					howto.Step("Wait for the migration to finish"),
+					howto.Step("On any cluster node, migrate the guest to another node", howto.OnAny("ha-manager migrate "+g.ID+" NODE"))),
 				"HA is migrating %s to this node", g.ID)
 		}
 	}
 	for _, id := range requestedOn(p, n.Name) {
 		remedy := howto.Join(
-			howto.Step("On any cluster node, migrate the guest to another node", "ha-manager migrate "+id+" NODE"),
-			howto.Step("Alternatively, remove the guest from HA", "ha-manager remove "+id))
+			howto.Step("On any cluster node, migrate the guest to another node", howto.OnAny("ha-manager migrate "+id+" NODE")),
+			howto.Or("Alternatively, remove the guest from HA", howto.OnAny("ha-manager remove "+id)))
 		switch i := ha.findGuest(id); {
 		case ha.Disarm != "":
 			remedy = howto.Join(howToArmFirst(), remedy)
 		case i < 0:
 		case ha.Guests[i].IsFrozen():
-			remedy = howto.Join(howto.Step("First start the node, because HA cannot move a frozen guest", problem.ToolCommand("start", n.Name)),
+			remedy = howto.Join(howto.Step("First start the node, because HA cannot move a frozen guest", howto.Tool("start", n.Name)),
 				remedy)
 		case ha.isLeaving(ha.Guests[i]) && n.Facts.Units[LrmUnit].Running() && view.IsActive(n):
 			continue
 		}
-		ps.Add(problem.CodeFence, n.Name, remedy, "HA guest %s is still on this node", id)
+		ps.AddWith(problem.CodeFence, n.Name, remedy, "HA guest %s is still on this node", id)
 	}
 }
 
@@ -228,9 +229,9 @@ func requestedState(p *node.PVE, id string) string {
 
 // WarnOfHAStop warns that HA leaves the guests of stopped nodes alone.
 func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
-	start := problem.ToolCommand(append([]string{"start"}, nodes...)...)
+	start := howto.Tool(append([]string{"start"}, nodes...)...)
 	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) > 0 {
-		ps.Warn(problem.CodeUnmanaged, "", howto.Step("To resume HA later, run", start),
+		ps.WarnWith(problem.CodeUnmanaged, "", howto.Step("To resume HA later, run", start),
 			"guests on %s will be unprotected until HA is started again", problem.AndList(nodes))
 	}
 	on := haContact(v)
@@ -242,7 +243,7 @@ func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 	for _, name := range nodes {
 		// manager_status keeps the old node of a guest that was migrated by hand, until HA is armed.
 		if ids := slices.DeleteFunc(requestedOn(p, name), isOff); len(ids) > 0 {
-			ps.Warn(problem.CodeHADisarmed, name, howto.Step("Before you arm HA again, run", start),
+			ps.WarnWith(problem.CodeHADisarmed, name, howto.Step("Before you arm HA again, run", start),
 				"HA is disarmed and has not frozen %s; if you arm HA while corosync is stopped on this node, "+
 					"HA will start a second copy of each guest on another node",
 				problem.AndList(ids))
@@ -260,7 +261,7 @@ func CheckDrain(ps *problem.Problems, ha HAState, name string, stopped []string)
 	case ha.Err != nil:
 		ps.Add(problem.CodeHAGuest, name, seeHAStatus, "cannot determine the HA status: %v", ha.Err)
 	case ha.Disarm != "" && len(ha.Guests) > 0:
-		ps.Add(problem.CodeHADisarmed, name, howToArmFirst(),
+		ps.AddWith(problem.CodeHADisarmed, name, howToArmFirst(),
 			"HA is disarmed and will not migrate any guests")
 	case len(pinned) > 0:
 		ps.Add(problem.CodeHAGuest, name, "Shut down the affected guests, or change their HA rules.", "HA cannot move %s to another node",
@@ -283,9 +284,9 @@ func CheckRunsAsBefore(ps *problem.Problems, v *view.View, guests []string) {
 	})
 	switch {
 	case ha.Err != nil:
-		ps.Add(problem.CodeHAGuest, "", howToCheckHA(on), "cannot determine the HA status: %v", ha.Err)
+		ps.AddWith(problem.CodeHAGuest, "", howToCheckHA(on), "cannot determine the HA status: %v", ha.Err)
 	case len(down) > 0:
-		ps.Add(problem.CodeHAGuest, "", howto.Step("To find the cause, run", problem.ToolCommand("doctor")),
+		ps.AddWith(problem.CodeHAGuest, "", howto.Step("To find the cause, run", howto.Tool("doctor")),
 			"some HA guests are no longer running: %s", problem.AndList(GuestIDs(down)))
 	}
 }

@@ -34,7 +34,7 @@ func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest, accepted *risk.Ac
 		for _, job := range s.jobsOf(g.ID) {
 			risks = append(risks, job.unread...)
 			if fault := s.findJobFault(job, g.From); fault.Message != "" && slices.Contains(targets, job.target) {
-				ps.Warn(problem.CodeNoReplica, g.From, fault.Remedy, "%s may fail to migrate: %s", g.ID, fault.Message)
+				ps.WarnWith(problem.CodeNoReplica, g.From, fault.Remedy, "%s may fail to migrate: %s", g.ID, fault.Message)
 			}
 		}
 	}
@@ -49,7 +49,7 @@ func (s *Site) checkReplicasOfHA(ps *problem.Problems, g risk.Guest, choices []s
 	}
 	holders := problem.AndList(append([]string{g.From}, s.ReplicasOf(g.ID)...))
 	accepted.Refuse(ps, problem.CodeNoReplica, g.ID, g.From,
-		fmt.Sprintf("Replicate the guest to every possible target, or restrict it to %s with a strict HA rule or group.", holders),
+		howto.Step(fmt.Sprintf("Replicate the guest to every possible target, or restrict it to %s with a strict HA rule or group", holders)),
 		"HA may move %s to %s, where the guest has no replica; this can break replication", g.ID, problem.OrList(without))
 }
 
@@ -92,15 +92,17 @@ func (s *Site) returnsOfHA(nodes []string) (returns []haReturn) {
 
 func (s *Site) checkReturn(ps *problem.Problems, g Guest, name string, inventory Inventory) {
 	if reason := s.whatEndsReplication(g.ID, name); reason != "" && slices.ContainsFunc(s.jobsOf(g.ID), replicationJob.isActive) {
-		ps.Add(problem.CodeNoReplica, name, howto.Join(
-			"Add a replication job with target "+name+".",
-			howto.Step("Alternatively, temporarily disable the guest's replication jobs from any cluster node", "pvesr disable ID")),
+		ps.AddWith(problem.CodeNoReplica, name, howto.Join(
+			howto.Step("Add a replication job with target "+name),
+			howto.Or("Alternatively, temporarily disable the guest's replication jobs from any cluster node",
+				howto.OnAny("pvesr disable ID"))),
 			"HA may move %s to this node, which can break replication: %s", g.ID, reason)
 	}
 	if reason := inventory.WhyNotBack(g.ID, g.Node, name); reason != "" {
-		ps.Add(problem.CodeHAGuest, name, howto.Join(
-			"Use an HA rule to keep the guest off this node.",
-			howto.Step("Alternatively, temporarily stop the guest from any cluster node", "ha-manager set "+g.ID+" --state stopped")),
+		ps.AddWith(problem.CodeHAGuest, name, howto.Join(
+			howto.Step("Use an HA rule to keep the guest off this node"),
+			howto.Or("Alternatively, temporarily stop the guest from any cluster node",
+				howto.OnAny("ha-manager set "+g.ID+" --state stopped"))),
 			"HA may migrate %s to this node, where it could crash: %s", g.ID, reason)
 	}
 }
@@ -121,7 +123,7 @@ func (s *Site) crowdedOut(id string) risk.Risk {
 	return risk.Risk{
 		Code: problem.CodeNotKnown, Subject: id, IsUnknown: true,
 		Message: fmt.Sprintf("after the other guests have moved, %s may leave guest %s with no node to run on", rule, id),
-		Remedy:  howToRelax(rule),
+		Remedy:  howto.Say(howToRelax(rule)),
 	}
 }
 

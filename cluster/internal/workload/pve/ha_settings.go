@@ -120,7 +120,7 @@ func (s *Site) findUnread(ids []string) []risk.Risk {
 		risks = append(risks, risk.Risk{
 			Code: problem.CodeNotKnown, Subject: "ha-rules", IsUnknown: true,
 			Message: fmt.Sprintf("cannot determine the effect of the HA rules: %v", s.rules.err),
-			Remedy:  howto.Step("On any cluster node, review the HA rules", "ha-manager rules config"),
+			Remedy:  howto.Step("On any cluster node, review the HA rules", howto.OnAny("ha-manager rules config")),
 		})
 	}
 	isRead := map[string]bool{}
@@ -143,7 +143,7 @@ func (s *Site) findDroppedRules(ids []string) (flaws []risk.Risk) {
 			if reason != "" && !slices.ContainsFunc(flaws, func(r risk.Risk) bool { return r.Subject == e.id }) {
 				flaws = append(flaws, risk.Risk{
 					Code: problem.CodeHARule, Subject: e.id, Message: "HA ignores " + describeRule(e) + ": " + reason,
-					Remedy: "Change or remove the rule (see ha-manager rules config).",
+					Remedy: howto.Step("Change or remove the rule (see ha-manager rules config)"),
 				})
 			}
 		}

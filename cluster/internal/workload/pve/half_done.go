@@ -11,7 +11,7 @@ import (
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -361,12 +361,16 @@ func (h *HalfDone) addFirst(what, command string) {
 
 // JoinCommand returns the command with which a machine joins the cluster. It has an address, because the machine need not
 // resolve the members' names, and none of the flags of the present call.
-func JoinCommand(v *view.View, flags ...string) string {
+func JoinCommand(v *view.View, machine string, keepsGuests bool) howto.Command {
 	member := "MEMBER"
 	if n := clusterCopy(v); n != nil {
 		member = cmp.Or(n.Facts.PVE.Addresses[n.Name], n.Name)
 	}
-	return problem.Command{Args: append([]string{"join", member}, flags...)}.String()
+	words := []string{"join", member}
+	if keepsGuests {
+		words = append(words, "--keep-guests")
+	}
+	return howto.ToolOn(machine, words...)
 }
 
 // IsFormerMember reports whether a machine with an /etc/pve of its own still has the cluster's files or its certificate authority.

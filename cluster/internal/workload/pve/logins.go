@@ -101,8 +101,8 @@ type Fault struct {
 	Node     string // where it has to be fixed
 	Message  string
 	Evidence []string
-	Remedy   string // in words
-	Script   string // the command that fixes it on Node; "": there is none
+	Remedy   howto.Remedy // in words
+	Script   string       // the command that fixes it on Node; "": there is none
 
 	IsWarning bool
 }
@@ -123,47 +123,49 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 	switch {
 	case login.isNoisy:
 		f.Message = "root's shell prints extra output in non-interactive sessions"
-		f.Remedy = "Change /root/.bashrc so that it prints output only in interactive shells."
+		f.Remedy = howto.Step("Change /root/.bashrc so that it prints output only in interactive shells")
 	case isHostKey && target.has(noRSAHostKey):
 		f.Message = "the node has no RSA host key (the only type that Proxmox VE uses)"
-		f.Remedy = "Generate an RSA host key and store it in /etc/pve."
+		f.Remedy = howto.Step("Generate an RSA host key and store it in /etc/pve")
 		f.Script = "ssh-keygen -A && systemctl restart ssh && " + updateCerts
 	case isHostKey && !target.isKnown:
 		f.Message = "the node's SSH host key in /etc/pve is outdated, or another machine is using its address"
 		f.Script = updateCerts
 	case isHostKey && target.has(hostKeyUnlisted):
-		f.Message, f.Remedy = "the node's SSH host key in /etc/pve is outdated or missing", "Store the current host key in /etc/pve."
+		f.Message, f.Remedy = "the node's SSH host key in /etc/pve is outdated or missing",
+			howto.Step("Store the current host key in /etc/pve")
 		f.Script = updateCerts
 	case isHostKey:
 		f.Message = fmt.Sprintf("the SSH host key at %s does not match the key in /etc/pve", login.address)
-		f.Remedy = "Check that sshd uses /etc/ssh/ssh_host_rsa_key and that no other machine has this address."
+		f.Remedy = howto.Step("Check that sshd uses /etc/ssh/ssh_host_rsa_key and that no other machine has this address")
 	case isDenied && target.has(rootRefused):
-		f.Message, f.Remedy = rootRefusedMessage, howToAllowRoot
+		f.Message, f.Remedy = rootRefusedMessage, howto.Say(howToAllowRoot)
 	case isDenied && source.has(rootKeyUnlisted):
-		f.Node, f.Message, f.Remedy = from, "root's SSH key is not in /etc/pve/priv/authorized_keys", "Add the key to that file."
+		f.Node, f.Message, f.Remedy = from, "root's SSH key is not in /etc/pve/priv/authorized_keys", howto.Step("Add the key to that file")
 		f.Script = updateCerts
 	case isDenied && target.has(keysUnlinked):
-		f.Message, f.Remedy, f.Script = keysUnlinkedMessage, howToLinkKeys, linkKeys
+		f.Message, f.Remedy, f.Script = keysUnlinkedMessage, howto.Say(howToLinkKeys), linkKeys
 	case isDenied:
 		f.Message, f.Remedy = "sshd rejects root's SSH key", howToCheckSSHLog()
 	case strings.HasPrefix(login.message, "Connection reset"), strings.HasPrefix(login.message, "Connection closed"):
 		f.Message = "sshd closes connections from " + from
-		f.Remedy = howto.Join(howToCheckSSHLog(), "After failed logins, OpenSSH 9.8 and later may refuse connections for up to ten minutes.")
+		f.Remedy = howto.Join(howToCheckSSHLog(),
+			howto.Step("After failed logins, OpenSSH 9.8 and later may refuse connections for up to ten minutes"))
 	case dialled != nil && len(target.ports) > 0 && !slices.Contains(target.ports, dialled[1]):
 		wrongPort := explainWrongPort(from, login.address, dialled[1], target.ports[0])
 		wrongPort.Evidence = f.Evidence
 		return wrongPort
 	case dialled != nil:
 		f.Message = "sshd is unreachable at " + login.address
-		f.Remedy = "Check that sshd is running and that no firewall blocks TCP port " + dialled[1] + "."
+		f.Remedy = howto.Step("Check that sshd is running and that no firewall blocks TCP port " + dialled[1])
 	default:
-		f.Message, f.Remedy = "SSH login to "+login.address+" failed", "Try logging in manually with ssh -v to find the cause."
+		f.Message, f.Remedy = "SSH login to "+login.address+" failed", howto.Step("Try logging in manually with ssh -v to find the cause")
 	}
 	return f
 }
 
-func howToCheckSSHLog() string {
-	return howto.Step("On the node, check the sshd log for the cause", "journalctl -u ssh")
+func howToCheckSSHLog() howto.Remedy {
+	return howto.Step("On the node, check the sshd log for the cause", howto.Shell("journalctl -u ssh"))
 }
 
 // pvecm updatecerts replaces a regular file by the link, and keeps its keys. It leaves a link to another file alone.
@@ -185,7 +187,7 @@ func (inventory Inventory) whyNoLogin(from, to string) string {
 	if f.Script != "" {
 		return fmt.Sprintf("SSH login from %s to %s failed (%s: %s); to fix this, run `%s` on %[3]s", from, to, f.Node, f.Message, f.Script)
 	}
-	return fmt.Sprintf("SSH login from %s to %s failed (%s: %s. %s)", from, to, f.Node, f.Message, howto.OneLine(f.Remedy))
+	return fmt.Sprintf("SSH login from %s to %s failed (%s: %s. %s)", from, to, f.Node, f.Message, f.Remedy.OneLine())
 }
 
 // WarnOfRootLogin warns of new nodes to which the others will not be able to log in. pvecm changes sshd_config instead.

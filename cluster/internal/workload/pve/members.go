@@ -162,7 +162,7 @@ func (members Members) FindFaults(v *view.View) []Fault {
 // findUnusable finds what the node lacks. It leaves out what the remedy for an earlier fault repairs too.
 func (m *member) findUnusable(name string) (faults []Fault) {
 	add := func(message, remedy, command string, evidence ...string) {
-		faults = append(faults, Fault{Code: problem.CodeUnusable, Node: name, Message: message, Evidence: evidence, Remedy: remedy, Script: command})
+		faults = append(faults, Fault{Code: problem.CodeUnusable, Node: name, Message: message, Evidence: evidence, Remedy: howto.Say(remedy), Script: command})
 	}
 	if len(m.stopped) > 0 {
 		add("the web interface and API cannot manage this node without "+problem.AndList(m.stopped),
@@ -200,14 +200,14 @@ func (m *member) findUnconfigured(name string) (faults []Fault) {
 				"%s is running on this node, but its configuration belongs to %s, so that node could start a second copy of the guest",
 				id, home)
 			f.Remedy = howto.Join(
-				fmt.Sprintf("Make sure that this is the same guest, and that it is not running on %s.", home),
+				howto.Step(fmt.Sprintf("Make sure that this is the same guest, and that it is not running on %s", home)),
 				howto.Step("Only then, move the configuration file back by running this command on "+name,
-					ssh.Quote("mv", file, "/etc/pve/nodes/"+name+"/"+path.Base(path.Dir(file))+"/")))
+					howto.On(name, ssh.Quote("mv", file, "/etc/pve/nodes/"+name+"/"+path.Base(path.Dir(file))+"/"))))
 		} else {
 			f.Message = id + " is running without a configuration file, so it cannot be backed up, migrated or restarted"
 			f.Remedy = howto.Join(
-				fmt.Sprintf("Keep the guest running, and restore its configuration file to /etc/pve/nodes/%s from a backup.", name),
-				"If the node joined or rejoined the cluster after the guest started, its previous /etc/pve is saved under /var/lib/pve-cluster.")
+				howto.Step(fmt.Sprintf("Keep the guest running, and restore its configuration file to /etc/pve/nodes/%s from a backup", name)),
+				howto.If("If the node joined or rejoined the cluster after the guest started, its previous /etc/pve is saved under /var/lib/pve-cluster"))
 		}
 		faults = append(faults, f)
 	}

@@ -237,12 +237,12 @@ func pveWriter(v *view.View, ps *problem.Problems, write bool) *node.Facts {
 	case len(unknown) > 0 && (write || reads == nil):
 		*ps = append(*ps, unknown...)
 	case write:
-		ps.Add(problem.CodePmxcfs, "", howto.Join(
+		ps.AddWith(problem.CodePmxcfs, "", howto.Join(
 			howToCheckPmxcfs(),
-			howto.Step("Check that the cluster has quorum", problem.ToolCommand("status"))),
+			howto.Step("Check that the cluster has quorum", howto.Tool("status"))),
 			"%s is not writable on any node", node.PVEDatacenterPath)
 	case reads == nil:
-		ps.Add(problem.CodePmxcfs, "", howto.Join("Make sure that you are logged in as root.", howToCheckPmxcfs()),
+		ps.AddWith(problem.CodePmxcfs, "", howto.Join(howto.Step("Make sure that you are logged in as root"), howToCheckPmxcfs()),
 			"cannot read %s on any node", node.PVEDatacenterPath)
 	}
 	return reads
@@ -315,7 +315,7 @@ func (m Migration) warnOfOddities(ps *problem.Problems) {
 		if network := m.networkGiven(); network != "" {
 			set = append(set, "--network", network)
 		}
-		ps.Warn(problem.CodeMigration, "", howto.Step("Replace the invalid setting", problem.ToolCommand(set...)),
+		ps.WarnWith(problem.CodeMigration, "", howto.Step("Replace the invalid setting", howto.Tool(set...)),
 			"%s: Proxmox VE ignores %q: %v", node.PVEDatacenterPath, "migration: "+m.Text, m.Err)
 	}
 	switch {
@@ -324,8 +324,8 @@ func (m Migration) warnOfOddities(ps *problem.Problems) {
 		ps.Warn(problem.CodeMigration, "", "Remove the migration_unsecure line.",
 			"%s: migration_unsecure is ignored because migration is also set", node.PVEDatacenterPath)
 	default:
-		ps.Warn(problem.CodeMigration, "",
-			howto.Step("Switch to the current setting", problem.ToolCommand("pve", "migration", "set", "--type", m.Type)),
+		ps.WarnWith(problem.CodeMigration, "",
+			howto.Step("Switch to the current setting", howto.Tool("pve", "migration", "set", "--type", m.Type)),
 			"%s: migration_unsecure is a deprecated setting from Proxmox VE 4", node.PVEDatacenterPath)
 	}
 }

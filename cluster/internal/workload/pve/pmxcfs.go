@@ -43,12 +43,12 @@ func CheckWritable(ps *problem.Problems, v *view.View) {
 		}
 	}
 	if !writable && ps.Err() == nil {
-		ps.Add(problem.CodePmxcfs, "", howToCheckPmxcfs(), "%s is not writable on any node", node.PVEConfPath)
+		ps.AddWith(problem.CodePmxcfs, "", howToCheckPmxcfs(), "%s is not writable on any node", node.PVEConfPath)
 	}
 }
 
-func howToCheckPmxcfs() string {
-	return howto.Step("On each node, check the status of pmxcfs", "systemctl status pve-cluster")
+func howToCheckPmxcfs() howto.Remedy {
+	return howto.Step("On each node, check the status of pmxcfs", howto.OnEvery("systemctl status pve-cluster"))
 }
 
 // CheckConf checks that /etc/pve on a node is that of the cluster, and has the cluster's
@@ -59,7 +59,7 @@ func CheckConf(v *view.View, ps *problem.Problems, n *view.Node) bool {
 		return false
 	}
 	if n.Facts.Knows(node.PartPmxcfs) && p.Conf.Hash != node.Hash(v.Conf.Bytes()) {
-		ps.Add(problem.CodeConfigDrift, n.Name, howto.Step("Synchronize the configuration", v.SyncCommand()),
+		ps.AddWith(problem.CodeConfigDrift, n.Name, howto.Step("Synchronize the configuration", v.SyncCommand()),
 			"%s (version %d) differs from the cluster's configuration (version %d)", node.PVEConfPath, p.Version, v.Conf.ConfigVersion())
 		return false
 	}
@@ -73,15 +73,15 @@ func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 	}
 	for _, n := range v.Nodes {
 		if n.Facts != nil && n.Facts.HasLonePmxcfs() {
-			p.Notes.Warn(problem.CodePmxcfs, n.Name, howto.Step("To diagnose the problem, run", problem.ToolCommand("doctor")),
+			p.Notes.WarnWith(problem.CodePmxcfs, n.Name, howto.Step("To diagnose the problem, run", howto.Tool("doctor")),
 				"pmxcfs is not connected to the cluster, so the node does not receive changes to /etc/pve")
 		}
 	}
 	switch {
 	case !slices.ContainsFunc(v.ReachedFacts(), differs):
 	case !v.IsQuorate():
-		p.Notes.Warn(problem.CodePmxcfs, "",
-			howto.Step("Once quorum is restored, synchronize the configuration", problem.ToolCommand("conf", "sync")),
+		p.Notes.WarnWith(problem.CodePmxcfs, "",
+			howto.Step("Once quorum is restored, synchronize the configuration", howto.Tool("conf", "sync")),
 			"/etc/pve contains a different corosync.conf, which cannot be updated without quorum")
 	default:
 		p.Steps = append(p.Steps, PublishStep("publish", p.AddBlob(conf.Bytes()), "", v.WritableMembers()))
@@ -138,19 +138,20 @@ func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
 	if !f.PVE.CheckPmxcfs(ps, f.Node) || !f.PVE.Conf.Exists || slices.Contains(j.Rejoining, f.Node) {
 		return
 	}
-	remedy := "Remove the node from that cluster first."
+	remedy := howto.Step("Remove the node from that cluster first")
 	isLive := machine.LiveWith(f) > 0
 	if j.Members != nil && !isLive {
-		remedy = howto.Join(remedy, "If the node has already left, use --force to back up and replace its /etc/pve.")
+		remedy = howto.Join(remedy, howto.If("If the node has already left, use --force to back up and replace its /etc/pve"))
 	}
 	if !j.Force {
-		ps.Add(problem.CodeOtherCluster, f.Node, remedy, "the node already belongs to a Proxmox VE cluster (%s exists)", node.PVEConfPath)
+		ps.AddWith(problem.CodeOtherCluster, f.Node, remedy,
+			"the node already belongs to a Proxmox VE cluster (%s exists)", node.PVEConfPath)
 	}
 	switch {
 	case isLive: // that is reported already
 	case f.Runtime != nil && f.Runtime.Quorum.Quorate:
-		ps.Add(problem.CodeLiveMember, f.Node,
-			howto.Step("If that cluster is no longer needed, stop corosync on the node", "systemctl stop corosync"),
+		ps.AddWith(problem.CodeLiveMember, f.Node,
+			howto.If("If that cluster is no longer needed, stop corosync on the node", howto.Shell("systemctl stop corosync")),
 			"the node is running its own Proxmox VE cluster, which has quorum")
 	case j.Force:
 		ps.Warn(problem.CodeOtherCluster, f.Node, "",
@@ -166,18 +167,18 @@ func ExplainRefusedLogin(p *problem.Problem, plan *node.Plan) {
 		return (s.Do.HasOp(op.KindSwitchPmxcfs) || s.Do.HasOp(op.KindBeginPmxcfsStop)) && slices.Contains(s.Do.Nodes, p.Node)
 	}
 	if p.Code == problem.CodeAuth && slices.ContainsFunc(plan.Steps, stopsPmxcfs) {
-		p.Remedy = howto.Join(
-			"The operation may have left pmxcfs stopped, which makes root's authorized_keys in /etc/pve unavailable.",
-			howto.Step("At the node's console, start pmxcfs in local mode", "pmxcfs -l"),
-			"Then try again.")
+		p.SetHowTo(howto.Join(
+			howto.Step("The operation may have left pmxcfs stopped, which makes root's authorized_keys in /etc/pve unavailable"),
+			howto.Step("At the node's console, start pmxcfs in local mode", howto.Shell("pmxcfs -l")),
+			howto.Step("Then try again")))
 	}
 }
 
 // WarnOfDisable warns that corosync starts at boot on a node of Proxmox VE, even if it is disabled.
 func WarnOfDisable(ps *problem.Problems, n *view.Node) {
 	if n.Facts.PVE != nil {
-		ps.Warn(problem.CodeDisabled, n.Name,
-			howto.Step("To take the node out of the cluster until its next boot, run", problem.ToolCommand("stop", n.Name)),
+		ps.WarnWith(problem.CodeDisabled, n.Name,
+			howto.Step("To take the node out of the cluster until its next boot, run", howto.Tool("stop", n.Name)),
 			"corosync will still start at boot, because pve-cluster.service starts it on Proxmox VE")
 	}
 }
@@ -201,26 +202,27 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 // checkNoGuests refuses nodes that have guests. The cluster's /etc/pve replaces
 // that of a node that joins.
 func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts) {
-	keep := "To keep the guests, use --keep-guests with create, add or join."
+	keep := howto.Step("To keep the guests, use --keep-guests with create, add or join")
 	conflicts := lists.Filter(j.GuestConflicts, func(p problem.Problem) bool { return p.Node == f.Node })
 	if len(conflicts) > 0 {
-		keep = "To keep the guests, first resolve the node's other problems, and then use --keep-guests with create, add or join."
+		keep = howto.Step("To keep the guests, first resolve the node's other problems, and then use --keep-guests with create, add or join")
 	}
-	remedy := howto.Join(keep, "Alternatively, move the guests with backup and restore, or make this node the first node of the cluster.")
+	remedy := howto.Join(keep,
+		howto.Or("Alternatively, move the guests with backup and restore, or make this node the first node of the cluster"))
 	if moved := guestsMovedFrom(f, source); len(moved) > 0 {
 		conflicts = nil
 		remedy = howto.Join(
-			fmt.Sprintf("These guest IDs are now in use on other cluster nodes, possibly by the same guests: %s.", problem.AndList(moved)),
-			"Do not start those guests on this node.",
-			"If they are the same guests, run the doctor command on this node. It shows how to move their stale configuration files away.",
-			"Otherwise, back up all guests, reinstall the node, and restore only the guests that the cluster does not have, using free IDs.")
+			howto.Step(fmt.Sprintf("These guest IDs are now in use on other cluster nodes, possibly by the same guests: %s", problem.AndList(moved))),
+			howto.Step("Do not start those guests on this node"),
+			howto.If("If they are the same guests, run the doctor command on this node. It shows how to move their stale configuration files away"),
+			howto.Or("Otherwise, back up all guests, reinstall the node, and restore only the guests that the cluster does not have, using free IDs"))
 	}
 	guests := f.PVE.Guests
 	if j.Members != nil {
 		guests = guestsAtStake(f, source)
 	}
 	if len(guests) > 0 {
-		ps.Add(problem.CodeGuests, f.Node, remedy,
+		ps.AddWith(problem.CodeGuests, f.Node, remedy,
 			"the configuration of %s (%s) would be lost, because joining replaces the node's /etc/pve with the cluster's",
 			problem.CountOf(len(guests), "guest"), problem.AndList(guests))
 		*ps = append(*ps, conflicts...)
@@ -260,10 +262,10 @@ func warnOfLostKeys(ps *problem.Problems, f, member *node.Facts) {
 	}
 	if n := len(lost); n > 0 {
 		noun := text.SingularOrPlural(n, "the SSH key", "the SSH keys")
-		ps.Warn(problem.CodeLogin, f.Node,
+		ps.WarnWith(problem.CodeLogin, f.Node,
 			howto.Join(
-				fmt.Sprintf("Before the node joins, add %s to /etc/pve/%s on %s.", noun, node.PVEAuthorizedKeys, member.Node),
-				fmt.Sprintf("To grant access to this node only, add %s to its /root/.ssh/authorized_keys2 instead.", noun)),
+				howto.Step(fmt.Sprintf("Before the node joins, add %s to /etc/pve/%s on %s", noun, node.PVEAuthorizedKeys, member.Node)),
+				howto.Or(fmt.Sprintf("To grant access to this node only, add %s to its /root/.ssh/authorized_keys2 instead", noun))),
 			text.SingularOrPlural(n,
 				"the node's authorized_keys will be replaced with the cluster's, so the SSH key of %s will no longer be accepted",
 				"the node's authorized_keys will be replaced with the cluster's, so the SSH keys of %s will no longer be accepted"),

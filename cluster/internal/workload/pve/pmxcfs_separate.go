@@ -46,20 +46,20 @@ func sharedStorage(n *view.Node) []string {
 }
 
 // HowToDisableShared returns the remedy that disables the shared storages on the node, or "" if it has none.
-func HowToDisableShared(n *view.Node) string {
+func HowToDisableShared(n *view.Node) howto.Remedy {
 	var commands []string
 	for _, id := range sharedStorage(n) {
 		commands = append(commands, ssh.Quote("pvesm", "set", id, "--disable", "1"))
 	}
 	if len(commands) == 0 {
-		return ""
+		return howto.None
 	}
-	return howto.Step("On "+n.Name+", disable the shared storage", commands...)
+	return howto.Step("On "+n.Name+", disable the shared storage", howto.Each(howto.Shell, commands...)...).For(n.Name)
 }
 
 // LeftAfterSeparation lists what is left to do on Proxmox VE. The node's /etc/pve is a
 // copy of the cluster's, with everything that belongs to the other nodes.
-func LeftAfterSeparation(n *view.Node, v *view.View, isPurged bool) []string {
+func LeftAfterSeparation(n *view.Node, v *view.View, isPurged bool) []howto.Remedy {
 	if n.Facts == nil || n.Facts.PVE == nil {
 		return nil
 	}
@@ -69,23 +69,23 @@ func LeftAfterSeparation(n *view.Node, v *view.View, isPurged bool) []string {
 			dirs = append(dirs, "/etc/pve/nodes/"+name)
 		}
 	}
-	var left []string
+	var left []howto.Remedy
 	if guests := n.Facts.PVE.Guests; len(guests) > 0 {
 		left = append(left,
-			fmt.Sprintf("Both %s and the cluster now have the configuration of these guests: %s. "+
-				"Run each guest on one side only, and never let both sides use the same disks.", n.Name, problem.AndList(guests)),
-			fmt.Sprintf("In the cluster's /etc/pve/nodes/%s, delete the configuration files of the guests that stay on %[1]s.", n.Name))
+			howto.Step(fmt.Sprintf("Both %s and the cluster now have the configuration of these guests: %s. "+
+				"Run each guest on one side only, and never let both sides use the same disks", n.Name, problem.AndList(guests))),
+			howto.Step(fmt.Sprintf("In the cluster's /etc/pve/nodes/%s, delete the configuration files of the guests that stay on %[1]s", n.Name)))
 	}
 	left = append(left,
 		howto.Step(fmt.Sprintf("On %s, review the other nodes' directories and then delete them", n.Name),
-			ssh.Quote(append([]string{"rm", "-r"}, dirs...)...)),
-		fmt.Sprintf("On %s, remove the cluster's jobs from /etc/pve/replication.cfg and /etc/pve/jobs.cfg, or they will keep running.", n.Name),
-		fmt.Sprintf("On %s, HA is now disabled. Empty /etc/pve/ha/resources.cfg before you start pve-ha-lrm and pve-ha-crm again. "+
-			"Otherwise, HA will start guests that belong to other nodes.", n.Name),
-		fmt.Sprintf("On %s, remove the cluster's SSH keys from /etc/pve/priv/authorized_keys and /etc/pve/priv/known_hosts.", n.Name),
+			howto.On(n.Name, ssh.Quote(append([]string{"rm", "-r"}, dirs...)...))),
+		howto.Step(fmt.Sprintf("On %s, remove the cluster's jobs from /etc/pve/replication.cfg and /etc/pve/jobs.cfg, or they will keep running", n.Name)),
+		howto.Step(fmt.Sprintf("On %s, HA is now disabled. Empty /etc/pve/ha/resources.cfg before you start pve-ha-lrm and pve-ha-crm again. "+
+			"Otherwise, HA will start guests that belong to other nodes", n.Name)),
+		howto.Step(fmt.Sprintf("On %s, remove the cluster's SSH keys from /etc/pve/priv/authorized_keys and /etc/pve/priv/known_hosts", n.Name)),
 	)
 	if !isPurged {
-		left = append(left, howto.Step("Remove the SSH keys of "+n.Name+" from the cluster", problem.ToolCommand("delnode", "--purge", n.Name)))
+		left = append(left, howto.Step("Remove the SSH keys of "+n.Name+" from the cluster", howto.Tool("delnode", "--purge", n.Name)))
 	}
 	return left
 }

@@ -36,8 +36,9 @@ type Leftovers struct {
 
 // leaving is one thing in /etc/pve that is about such a node.
 type leaving struct {
-	node, message, remedy string
-	what                  string // how a purge names the thing that it removes; "": it does not remove it
+	node, message string
+	remedy        howto.Remedy
+	what          string // how a purge names the thing that it removes; "": it does not remove it
 }
 
 // FindLeftovers finds what /etc/pve has of nodes. It asks a node that stays. The result
@@ -54,7 +55,7 @@ func FindLeftovers(v *view.View, names []string) *Leftovers {
 	}
 	if l.pve == nil {
 		for _, name := range names {
-			l.noteRemaining(name, howto.Step("Once /etc/pve is readable again, purge the node", problem.ToolCommand("delnode", "--purge", name)),
+			l.noteRemaining(name, howto.Step("Once /etc/pve is readable again, purge the node", howto.Tool("delnode", "--purge", name)),
 				"cannot read /etc/pve, so the node's entries will remain there")
 		}
 		return l
@@ -120,12 +121,12 @@ func isAddressOfNode(v *view.View, name string) bool {
 
 // noteRemoval notes a thing that a purge removes. The remedy says how to remove
 // it without a purge.
-func (l *Leftovers) noteRemoval(node, what, remedy, format string, args ...any) {
+func (l *Leftovers) noteRemoval(node, what string, remedy howto.Remedy, format string, args ...any) {
 	l.found = append(l.found, leaving{node, fmt.Sprintf(format, args...), remedy, what})
 }
 
 // noteRemaining notes a thing that a purge leaves alone.
-func (l *Leftovers) noteRemaining(node, remedy, format string, args ...any) {
+func (l *Leftovers) noteRemaining(node string, remedy howto.Remedy, format string, args ...any) {
 	l.noteRemoval(node, "", remedy, format, args...)
 }
 
@@ -138,19 +139,20 @@ func (l *Leftovers) checkHome(name string) {
 	}
 	dir := "/etc/pve/nodes/" + name
 	if len(guests) == 0 {
-		l.noteRemoval(name, dir, howto.Step("Purge the node from /etc/pve", problem.ToolCommand("delnode", "--purge", name)),
+		l.noteRemoval(name, dir, howto.Step("Purge the node from /etc/pve", howto.Tool("delnode", "--purge", name)),
 			"Proxmox VE will keep showing the node until %s is removed", dir)
 		return
 	}
 	for _, file := range guests {
 		if !guestConf.MatchString(path.Base(file)) {
-			l.noteRemaining(name, howto.Step("On "+l.on+", review the file and then delete it", ssh.Quote("rm", dir+"/"+file)),
+			l.noteRemaining(name,
+				howto.Step("On "+l.on+", review the file and then delete it", howto.On(l.on, ssh.Quote("rm", dir+"/"+file))),
 				"%s is not a guest configuration file and will remain in %s", file, dir)
 			continue
 		}
 		l.noteGuest(name, file)
 	}
-	purge := problem.ToolCommand("delnode", "--purge", name)
+	purge := howto.Tool("delnode", "--purge", name)
 	if len(guestFiles(l.pve, name)) > 0 {
 		l.noteRemaining(name, howto.Step("After moving the guests to other nodes, purge the node", purge),
 			"%s cannot be removed while it contains guest configuration files", dir)
@@ -169,12 +171,12 @@ func (l *Leftovers) noteGuest(name, file string) {
 
 // howToRecover says how a guest in the directory of a former node gets to a member. That depends on HA, and inHA is
 // a clause about it, or "".
-func (l *Leftovers) howToRecover(name, file string) (remedy, inHA string) {
+func (l *Leftovers) howToRecover(name, file string) (remedy howto.Remedy, inHA string) {
 	id, ha := guestIDOf(file), l.ha
-	takeOver := func(command string) string {
+	takeOver := func(command string) howto.Remedy {
 		return howto.Join(
-			fmt.Sprintf("Make sure that the guest is no longer running on %s, and that its disks are accessible from %s.", name, l.on),
-			howto.Step("Only then, recover the guest by running this command on "+l.on, command))
+			howto.Step(fmt.Sprintf("Make sure that the guest is no longer running on %s, and that its disks are accessible from %s", name, l.on)),
+			howto.Step("Only then, recover the guest by running this command on "+l.on, howto.On(l.on, command)))
 	}
 	command := moveGuestCommand(file, name, l.on)
 	remedy = takeOver(command)
@@ -187,9 +189,9 @@ func (l *Leftovers) howToRecover(name, file string) (remedy, inHA string) {
 		remedy = takeOver(command + " && " + howToReset(l.pve, id, "ignored"))
 		inHA = fmt.Sprintf("HA will never recover %s because it is frozen", id)
 	case ha.Guests[i].Target != "":
-		remedy = fmt.Sprintf("Wait for HA to move the guest to %s (see ha-manager status).", ha.Guests[i].Target)
+		remedy = howto.Step(fmt.Sprintf("Wait for HA to move the guest to %s (see ha-manager status)", ha.Guests[i].Target))
 	case ha.Guests[i].isActive() && ha.Disarm == "":
-		remedy = "Wait up to three minutes for HA to recover the guest on another node (see ha-manager status)."
+		remedy = howto.Step("Wait up to three minutes for HA to recover the guest on another node (see ha-manager status)")
 	}
 	return remedy, inHA
 }
@@ -230,28 +232,28 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 			case len(rest) == 0:
 				l.noteRemaining(node,
 					howto.Step(fmt.Sprintf("On %s, remove the %s if it is no longer needed", l.on, list.noun),
-						fmt.Sprintf(list.remove, ssh.Quote(e.kind), ssh.Quote(e.id))),
+						howto.On(l.on, fmt.Sprintf(list.remove, ssh.Quote(e.kind), ssh.Quote(e.id)))),
 					"%s %s is restricted to this node", list.noun, e.id)
 			case len(splitNodeList(others)) != len(rest):
-				l.noteRemaining(node, "Remove the node from /etc/pve/"+file+" manually.",
+				l.noteRemaining(node, howto.Step("Remove the node from /etc/pve/"+file+" manually"),
 					"%s %s still lists this node (nodes %s)", list.noun, e.id, value)
 			default:
 				l.noteRemoval(node, "the node entry in "+list.noun+" "+e.id,
 					howto.Step(fmt.Sprintf("On %s, remove the node from the %s", l.on, list.noun),
-						fmt.Sprintf(list.set, ssh.Quote(e.kind), ssh.Quote(e.id), ssh.Quote(others))),
+						howto.On(l.on, fmt.Sprintf(list.set, ssh.Quote(e.kind), ssh.Quote(e.id), ssh.Quote(others)))),
 					"%s %s still lists this node", list.noun, e.id)
 				e.lines[at] = strings.Replace(e.lines[at], value, others, 1)
 			}
 		case file == "replication.cfg":
 			if _, target := e.value("target"); target == node {
 				l.noteRemoval(node, "replication job "+e.id,
-					howto.Step("On "+l.on+", delete the replication job", ssh.Quote("pvesr", "delete", e.id, "--force")),
+					howto.Step("On "+l.on+", delete the replication job", howto.On(l.on, ssh.Quote("pvesr", "delete", e.id, "--force"))),
 					"replication job %s still has this node as its target", e.id)
 				continue
 			}
 		case file == "jobs.cfg":
 			if _, of := e.value("node"); of == node {
-				l.noteRemaining(node, "Under Datacenter > Backup, assign the job to another node or remove it.",
+				l.noteRemaining(node, howto.Step("Under Datacenter > Backup, assign the job to another node or remove it"),
 					"job %s is restricted to this node", e.id)
 			}
 		}
@@ -291,8 +293,9 @@ func (l *Leftovers) knownHosts(file, node string) {
 	if hashed > 0 {
 		l.noteRemaining(node,
 			howto.Join(
-				howto.Step("On "+l.on+", remove the node's host key entries", ssh.Quote("ssh-keygen", "-f", "/etc/pve/"+file, "-R", node)),
-				"Repeat the command for each of the node's addresses, passing the address to -R."),
+				howto.Step("On "+l.on+", remove the node's host key entries",
+					howto.On(l.on, ssh.Quote("ssh-keygen", "-f", "/etc/pve/"+file, "-R", node))),
+				howto.Step("Repeat the command for each of the node's addresses, passing the address to -R")),
 			"/etc/pve/%s contains the node's host key under a hashed name (%s)", file, problem.CountOf(hashed, "line"))
 	}
 	l.removeLines(file, node, "the host keys in known_hosts", func(line string) bool {
@@ -313,7 +316,8 @@ func (l *Leftovers) authorizedKeys(file, node string) {
 		}
 	}
 	if options > 0 {
-		l.noteRemaining(node, fmt.Sprintf("Review the entries with options in /etc/pve/%s, and remove any that are no longer needed.", file),
+		l.noteRemaining(node,
+			howto.Step(fmt.Sprintf("Review the entries with options in /etc/pve/%s, and remove any that are no longer needed", file)),
 			"/etc/pve/%s may still authorize this node's key (%s with key options)", file, problem.CountOf(options, "line"))
 	}
 	l.removeLines(file, node, "root's key in authorized_keys", func(line string) bool {
@@ -347,7 +351,7 @@ func (l *Leftovers) removeLines(file, node, what string, out func(string) bool) 
 	}
 	if n > 0 {
 		l.noteRemoval(node, what,
-			fmt.Sprintf("Remove %s for %s from /etc/pve/%s.", text.SingularOrPlural(n, "the line", "the lines"), node, file),
+			howto.Step(fmt.Sprintf("Remove %s for %s from /etc/pve/%s", text.SingularOrPlural(n, "the line", "the lines"), node, file)),
 			"/etc/pve/%s still contains %s for this node", file, problem.CountOf(n, "line"))
 	}
 	l.files[file] = kept.String()
@@ -358,7 +362,7 @@ func (l *Leftovers) removeLines(file, node, what string, out func(string) bool) 
 func (l *Leftovers) WarnOfRemains(ps *problem.Problems, purge bool) {
 	for _, f := range l.found {
 		if f.what == "" || !purge {
-			ps.Warn(problem.CodeLeftover, f.node, f.remedy, "%s", f.message)
+			ps.WarnWith(problem.CodeLeftover, f.node, f.remedy, "%s", f.message)
 		}
 	}
 	for _, name := range l.names {

@@ -78,27 +78,27 @@ func FindResets(v *view.View, sides []risk.Side) (names []string) {
 }
 
 // addStoppedGuest adds a guest that stays down, under the code that ok-to-stop has for it.
-func (r *recovery) addStoppedGuest(id, reason, remedy string) {
+func (r *recovery) addStoppedGuest(id, reason string, remedy howto.Remedy) {
 	r.AddRisk(risk.Risk{Code: problem.CodeGuests, Subject: id, Resources: []string{id}, Message: reason, Remedy: remedy})
 }
 
 // addUnprotectedGuest is addStoppedGuest for a guest that the admin has not set up to fail over.
-func (r *recovery) addUnprotectedGuest(id, reason, remedy string) {
+func (r *recovery) addUnprotectedGuest(id, reason string, remedy howto.Remedy) {
 	r.AddRisk(risk.Risk{Code: problem.CodeGuests, Subject: id, Resources: []string{id}, Message: reason, Remedy: remedy, IsByDesign: true})
 }
 
-func (r *recovery) addGuestUnknown(id, remedy, format string, args ...any) {
+func (r *recovery) addGuestUnknown(id string, remedy howto.Remedy, format string, args ...any) {
 	r.AddRisk(risk.Risk{Code: problem.CodeNotKnown, Subject: id, IsUnknown: true, Message: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
 func (r *recovery) addUnknowns() {
 	if r.HA.Err != nil {
-		r.AddUnknown(seeHAStatus, "cannot determine the HA status: %v", r.HA.Err)
+		r.AddUnknown(howto.Say(seeHAStatus), "cannot determine the HA status: %v", r.HA.Err)
 	}
 	var ps problem.Problems
 	DiagnoseToken(&ps, r.v)
 	for _, p := range ps {
-		r.AddUnknown(p.Advice(), "%s", p.Message)
+		r.AddUnknown(p.HowTo(), "%s", p.Message)
 	}
 }
 
@@ -120,13 +120,13 @@ func (r *recovery) recoverAll(quorate []string) {
 			r.AddConsequence(id, "HA cannot recover guests without quorum")
 		case !hasMaster:
 			r.addStoppedGuest(id, "pve-ha-crm is not running on any other node",
-				howto.Step("On the other nodes, enable and start pve-ha-crm", "systemctl enable --now pve-ha-crm"))
+				howto.Step("On the other nodes, enable and start pve-ha-crm", howto.Manual("systemctl enable --now pve-ha-crm")))
 		case r.HA.Disarm != "":
-			r.addStoppedGuest(id, "HA is disarmed", howto.Step("On any cluster node, arm HA", "ha-manager crm-command arm-ha"))
+			r.addStoppedGuest(id, "HA is disarmed", howto.Step("On any cluster node, arm HA", howto.OnAny("ha-manager crm-command arm-ha")))
 		case r.HA.Guests[i].State != "started":
-			r.addStoppedGuest(id, "the guest's HA state is "+r.HA.Guests[i].State, seeHAStatus)
+			r.addStoppedGuest(id, "the guest's HA state is "+r.HA.Guests[i].State, howto.Say(seeHAStatus))
 		case !guests[id].IsKnown:
-			r.AddUnknown(seeHAStatus, "cannot read the configuration of %s", id)
+			r.AddUnknown(howto.Say(seeHAStatus), "cannot read the configuration of %s", id)
 		default:
 			recovered = append(recovered, id)
 			r.recoverGuest(guests[id], r.HA.Guests[i].Node)
@@ -145,19 +145,20 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 	switch {
 	case len(r.online) == 0:
 		r.addStoppedGuest(g.ID, "all other nodes are offline or in maintenance mode",
-			"Bring another node back into service (see ha-manager status).")
+			howto.Step("Bring another node back into service (see ha-manager status)"))
 		return
 	case !slices.Contains(r.lost, from):
-		r.addGuestUnknown(g.ID, seeHAStatus, "HA expects %s to be on %s, but the guest is running on another node", g.ID, from)
+		r.addGuestUnknown(g.ID, howto.Say(seeHAStatus), "HA expects %s to be on %s, but the guest is running on another node", g.ID, from)
 		return
 	case to == "":
 		rule := r.rules.describeRules(g.ID)
-		r.addStoppedGuest(g.ID, rule+" does not allow any other node to run the guest", howToRelax(rule))
+		r.addStoppedGuest(g.ID, rule+" does not allow any other node to run the guest", howto.Say(howToRelax(rule)))
 		return
 	case r.mayBeCrowdedOut(g.ID, r.lost, r.online): // lost nodes are fenced in any order
 		r.AddRisk(r.crowdedOut(g.ID))
 	case slices.ContainsFunc(r.rules.together[g.ID], func(id string) bool { return cmp.Or(r.targets[id], to) != to }):
-		r.addGuestUnknown(g.ID, "List all guests that must stay together in a single HA rule.", // HA does not merge all chains of rules
+		r.addGuestUnknown(g.ID,
+			howto.Step("List all guests that must stay together in a single HA rule"), // HA does not merge all chains of rules
 			"HA rules require %s to run with other guests, but HA will first start them on different nodes and may then migrate them", g.ID)
 	}
 	move := risk.Move{ID: g.ID, From: from, To: to, ReplicaSeconds: r.oldestReplica(g, from, []string{to})}
@@ -181,19 +182,19 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 		r.AddRisk(risk)
 	}
 	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping != "" }); i >= 0 {
-		r.addGuestUnknown(g.ID, "Check the mapping under Datacenter > Resource Mappings.",
+		r.addGuestUnknown(g.ID, howto.Step("Check the mapping under Datacenter > Resource Mappings"),
 			"%s requires a free device from resource mapping %s on %s", g.ID, g.Devices[i].Mapping, to)
 	}
 	if i := slices.IndexFunc(g.Devices, Device.isLeftBehindByHA); i >= 0 {
 		r.AddRisk(risk.Risk{
-			Code: problem.CodeGuests, Subject: g.ID, Remedy: howToFreeOfDevice,
+			Code: problem.CodeGuests, Subject: g.ID, Remedy: howto.Say(howToFreeOfDevice),
 			Message: fmt.Sprintf("%s will lose its local device %s", g.ID, g.Devices[i].Key),
 		})
 	}
 	if r.free[to] -= g.Needs; r.free[to] < 0 {
 		r.AddRisk(risk.Risk{
 			Code: problem.CodeGuests, Subject: to, Message: to + " does not have enough memory for the recovered guests",
-			Remedy: "Add memory or run fewer guests; HA does not check available memory.",
+			Remedy: howto.Step("Add memory or run fewer guests; HA does not check available memory"),
 		})
 	}
 	r.Moves, r.Delay = append(r.Moves, move), recoveryTime
@@ -220,20 +221,20 @@ func (r *recovery) guessByMemory(g RunningGuest, choices []string) string {
 const howToFreeOfDevice = "Use a resource mapping for the device, or remove the device from the guest."
 
 // whatKeepsDown returns why a guest cannot start on a node while its own is lost, or "".
-func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason, remedy string) {
+func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason string, remedy howto.Remedy) {
 	if missing := s.WhatIsMissing(g.GuestConfig, name); missing != "" {
-		return missing, "Provide the required storage, bridges and CPU on all nodes, or use an HA rule to keep the guest off that node."
+		return missing, howto.Step("Provide the required storage, bridges and CPU on all nodes, or use an HA rule to keep the guest off that node")
 	}
 	if s.isStoppedOn(name, LrmUnit) { // HA chooses such a node too, and freezes the guest there
 		return "pve-ha-lrm is not running on " + name,
-			howto.Step("On "+name+", enable and start pve-ha-lrm", "systemctl enable --now pve-ha-lrm")
+			howto.Step("On "+name+", enable and start pve-ha-lrm", howto.On(name, "systemctl enable --now pve-ha-lrm"))
 	}
 	for _, v := range s.LocalVolumes(g.GuestConfig) {
 		switch {
 		case v.InSnapshot || v.IsUnused:
 		case cloudInitDrive.MatchString(v.Name): // that drive is made anew at each start
 		case v.IsCD:
-			return "the guest uses local CD/DVD " + v.Name, "Eject the CD/DVD from the guest."
+			return "the guest uses local CD/DVD " + v.Name, howto.Step("Eject the CD/DVD from the guest")
 		default:
 			if reason, remedy := s.whyNoReplica(g.ID, v, name); reason != "" {
 				return reason, remedy
@@ -241,9 +242,9 @@ func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason, remedy string
 		}
 	}
 	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping == "" && !d.isLeftBehindByHA() }); i >= 0 {
-		return "the guest uses local device " + g.Devices[i].Key, howToFreeOfDevice
+		return "the guest uses local device " + g.Devices[i].Key, howto.Say(howToFreeOfDevice)
 	}
-	return "", ""
+	return "", howto.None
 }
 
 // isStoppedOn reports whether a node has answered that a unit does not run.

@@ -19,7 +19,7 @@ func (r *recovery) checkReplicas(g RunningGuest, from string, choices []string) 
 			r.AddRisk(fault)
 		}
 		if err := r.replicationOn(job.target).datasetsErr; err != nil {
-			r.addGuestUnknown(g.ID, howto.Step("On "+job.target+", check the ZFS pools", "zpool status"),
+			r.addGuestUnknown(g.ID, howto.Step("On "+job.target+", check the ZFS pools", howto.On(job.target, "zpool status")),
 				"cannot list the replicas on %s: %v", job.target, err)
 		}
 	}

@@ -12,11 +12,12 @@ import (
 // addUnmanagedGuest adds a guest outside HA whose node is lost. It recommends HA only if that would start the guest on one of
 // the quorate nodes, and would reset no survivor of another failure.
 func (r *recovery) addUnmanagedGuest(g RunningGuest, from string, quorate []string) {
-	var reasons, remedies []string
+	var reasons []string
+	var remedies []howto.Remedy
 	isSafe := canAffordHA(r.v)
 	if !isSafe {
 		reasons = append(reasons, "HA cannot be used safely with the current quorum configuration")
-		remedies = append(remedies, "Add a node or a quorum device.")
+		remedies = append(remedies, howto.Step("Add a node or a quorum device"))
 	}
 	targets := quorate
 	if len(targets) == 0 {
@@ -28,12 +29,13 @@ func (r *recovery) addUnmanagedGuest(g RunningGuest, from string, quorate []stri
 	switch {
 	case len(reasons) > 0:
 		r.addUnprotectedGuest(g.ID, "not managed by HA, and enabling HA would not help: "+strings.Join(reasons, "; "),
-			howto.Join(append(remedies, "Do not add the guest to HA until this is fixed.")...))
+			howto.Join(append(remedies, howto.Step("Do not add the guest to HA until this is fixed"))...))
 	case len(quorate) == 0:
-		r.addUnprotectedGuest(g.ID, "not managed by HA, and HA cannot recover guests without quorum anyway", "")
+		r.addUnprotectedGuest(g.ID, "not managed by HA, and HA cannot recover guests without quorum anyway", howto.None)
 	default:
 		r.addUnprotectedGuest(g.ID, "not managed by HA",
-			howto.Step("For each guest that must survive a node failure, enable HA from any cluster node", "ha-manager add ID"))
+			howto.Step("For each guest that must survive a node failure, enable HA from any cluster node",
+				howto.OnAny("ha-manager add ID")))
 	}
 }
 
@@ -55,7 +57,7 @@ func canAffordHA(v *view.View) bool {
 }
 
 // whatKeepsDownOnAll returns why a guest can start on none of the nodes that were read, or "".
-func (s *Site) whatKeepsDownOnAll(g RunningGuest, nodes []string) (reason, remedy string) {
+func (s *Site) whatKeepsDownOnAll(g RunningGuest, nodes []string) (reason string, remedy howto.Remedy) {
 	for _, name := range slices.Backward(nodes) {
 		if s.Inventory[name] == nil {
 			continue

@@ -114,7 +114,8 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 		})
 	}
 	if slices.Contains(edited, "replication.cfg") {
-		p.Notes.Warn(problem.CodeLeftToDo, "", howto.Step("After the rename, check the replication jobs on each node", "pvesr status"),
+		p.Notes.WarnWith(problem.CodeLeftToDo, "",
+			howto.Step("After the rename, check the replication jobs on each node", howto.OnEvery("pvesr status")),
 			"replication state is stored by node name, so jobs that replicate to %s may start with a full sync", to)
 	}
 	return r
@@ -127,14 +128,15 @@ func CheckRename(ps *problem.Problems, v *view.View, n *view.Node, busy, to stri
 			"Proxmox VE node names cannot contain dots")
 	}
 	if v.PVEMember() == nil {
-		ps.Add(problem.CodePmxcfs, "", howToCheckPmxcfs(), "cannot read /etc/pve on any node")
+		ps.AddWith(problem.CodePmxcfs, "", howToCheckPmxcfs(), "cannot read /etc/pve on any node")
 	}
 	if busy != "" {
-		ps.Add(problem.CodeGuests, n.Name, howto.Join("Wait for the tasks to finish.", "To remove a stale lock, use qm unlock or pct unlock."),
+		ps.AddWith(problem.CodeGuests, n.Name,
+			howto.Join(howto.Step("Wait for the tasks to finish"), howto.Step("To remove a stale lock, use qm unlock or pct unlock")),
 			"these guests are locked by a backup, migration or other task: %s", busy)
 	}
 	if ReadHA(v).Disarm != "" {
-		ps.Add(problem.CodeHADisarmed, "", howToArmFirst(), "cannot stop HA for the rename while it is disarmed")
+		ps.AddWith(problem.CodeHADisarmed, "", howToArmFirst(), "cannot stop HA for the rename while it is disarmed")
 	}
 	for _, m := range v.RunningMembers(nil) {
 		CheckHAStop(v, ps, v.Node(m.Name))
@@ -148,12 +150,12 @@ func WarnOfNewHome(ps *problem.Problems, v *view.View, n *view.Node, from, to st
 	}
 	shared := v.PVEMember().PVE
 	if _, exists := shared.Homes[to]; exists {
-		ps.Warn(problem.CodeLeftover, n.Name,
-			howto.Step("If the directory is left over from another machine, purge it first", problem.ToolCommand("delnode", "--purge", to)),
+		ps.WarnWith(problem.CodeLeftover, n.Name,
+			howto.If("If the directory is left over from another machine, purge it first", howto.Tool("delnode", "--purge", to)),
 			"/etc/pve/nodes/%s already exists; the node will take over the guests, keys, settings and firewall rules in that directory", to)
 	}
 	if hasFirewall && len(guestFiles(shared, from)) > 0 { // read_local_vm_config in Firewall.pm
-		ps.Warn(problem.CodeGuests, n.Name, howto.Step("To avoid this, drain the node first", problem.ToolCommand("drain", n.Name)),
+		ps.WarnWith(problem.CodeGuests, n.Name, howto.Step("To avoid this, drain the node first", howto.Tool("drain", n.Name)),
 			"guest firewall rules may be inactive during the rename, until the node has its new host name")
 	}
 }
@@ -198,15 +200,15 @@ func FindFormerNames(v *view.View) problem.Problems {
 		if slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return ownsName(n, name) }) || v.FindParked(name) != nil {
 			continue
 		}
-		removal := "If the node has left the cluster, remove its name from the listed files." // a purge does not edit mappings
+		removal := howto.If("If the node has left the cluster, remove its name from the listed files") // a purge does not edit mappings
 		if len(FormerNodes(v, []string{name})) > 0 {
-			removal = howto.Step("If the node has left the cluster, purge it", problem.ToolCommand("delnode", "--purge", name))
+			removal = howto.If("If the node has left the cluster, purge it", howto.Tool("delnode", "--purge", name))
 		}
-		remedy := howto.Join(howto.Step("If the node was renamed, update the references", problem.ToolCommand("rename", name, "NAME")), removal)
+		remedy := howto.Join(howto.If("If the node was renamed, update the references", howto.Tool("rename", name, "NAME")), removal)
 		if now := nodeOnceCalled(v, member.PVE, name); now != "" {
-			remedy = howto.Step("Finish renaming the node", problem.ToolCommand("rename", name, now))
+			remedy = howto.Step("Finish renaming the node", howto.Tool("rename", name, now))
 		}
-		ps.Warn(problem.CodeLeftover, "", remedy,
+		ps.WarnWith(problem.CodeLeftover, "", remedy,
 			"%s is not a cluster node, but /etc/pve still refers to it in %s", name, problem.AndList(places[name]))
 	}
 	return ps

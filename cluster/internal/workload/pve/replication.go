@@ -195,23 +195,24 @@ func (s *Site) isReplicable(v Volume) bool {
 }
 
 // whyNoReplica returns why a node has no copy of a local volume from which its guest could start, or "".
-func (s *Site) whyNoReplica(id string, v Volume, name string) (reason, remedy string) {
+func (s *Site) whyNoReplica(id string, v Volume, name string) (reason string, remedy howto.Remedy) {
 	job, exists := s.findJob(id, name)
 	if !exists || !job.isActive() || !s.isReplicable(v) {
 		return fmt.Sprintf("local disk %s is not replicated to %s", v.Name, name),
-			"Move the guest's disks to shared storage, or set up replication for them."
+			howto.Step("Move the guest's disks to shared storage, or set up replication for them")
 	}
 	dataset := s.replication.pools[v.Storage] + "/" + path.Base(strings.TrimPrefix(v.Name, v.Storage+":"))
 	if there := s.replicationOn(name); there.datasetsErr == nil && !there.datasets[dataset] {
 		return fmt.Sprintf("the replica of %s is missing on %s", v.Name, name), s.howToRunJob(job, s.HA.guest(id).Node)
 	}
-	return "", ""
+	return "", howto.None
 }
 
-func (s *Site) howToRunJob(job replicationJob, source string) string {
-	command := "pvesr run --id " + job.id + " --verbose"
+func (s *Site) howToRunJob(job replicationJob, source string) howto.Remedy {
+	script := "pvesr run --id " + job.id + " --verbose"
+	command := howto.On(source, script)
 	if n := s.v.Node(source); n != nil {
-		command = view.CommandOnNode(n, command)
+		command = view.CommandOnNode(n, script)
 	}
 	return howto.Step("Run the replication job, and fix any errors that it reports", command)
 }

@@ -57,10 +57,10 @@ func RestoreStep(p *node.Plan, a *backupfile.Archive, machines []*node.Facts) no
 			"the backup does not include Ceph monitors or OSDs")
 	}
 	if firewallOn.Match(files["firewall/cluster.fw"]) {
-		p.Notes.Warn(problem.CodeAfterRestore, "",
+		p.Notes.WarnWith(problem.CodeAfterRestore, "",
 			howto.Join(
-				howto.Step("If you are locked out, stop the firewall from the node's console", "pve-firewall stop"),
-				"Then correct the rules in /etc/pve/firewall."),
+				howto.If("If you are locked out, stop the firewall from the node's console", howto.Manual("pve-firewall stop")),
+				howto.Step("Then correct the rules in /etc/pve/firewall")),
 			"restoring the backup will enable the Proxmox VE firewall with rules for the old addresses")
 	}
 	holdGuests(&p.Notes, files, machines)
@@ -129,13 +129,14 @@ func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.
 		}
 		switch {
 		case !slices.ContainsFunc(machines, func(f *node.Facts) bool { return node.IsHostname(f.Hostname, home) }):
-			ps.Warn(problem.CodeAfterRestore, "", howto.Step("To see how to move the guests to another node, run", problem.ToolCommand("doctor")),
+			ps.WarnWith(problem.CodeAfterRestore, "",
+				howto.Step("To see how to move the guests to another node, run", howto.Tool("doctor")),
 				"the guests in /etc/pve/nodes/%s do not belong to any node and will not start at boot", home)
 		case commands != "":
-			ps.Warn(problem.CodeAfterRestore, home,
+			ps.WarnWith(problem.CodeAfterRestore, home,
 				howto.Join(
-					restoreDisksFirst,
-					howto.Step("Then re-enable onboot and start the guests on the node", commands+"pvenode startall")),
+					howto.Say(restoreDisksFirst),
+					howto.Step("Then re-enable onboot and start the guests on the node", howto.Shell(commands+"pvenode startall"))),
 				"the node's guests will remain stopped, and onboot will be set to 0")
 		default:
 			ps.Warn(problem.CodeAfterRestore, home, "On the node, restore the guests' disks, then start each guest with qm start or pct start.",
@@ -152,9 +153,9 @@ func holdHA(ps *problem.Problems, files map[string][]byte) {
 	}
 	files[held] = files[haResourcesFile]
 	delete(files, haResourcesFile)
-	ps.Warn(problem.CodeAfterRestore, "",
+	ps.WarnWith(problem.CodeAfterRestore, "",
 		howto.Join(
-			restoreDisksFirst,
-			howto.Step("Then re-enable HA from any cluster node", "mv /etc/pve/"+held+" /etc/pve/"+haResourcesFile)),
+			howto.Say(restoreDisksFirst),
+			howto.Step("Then re-enable HA from any cluster node", howto.OnAny("mv /etc/pve/"+held+" /etc/pve/"+haResourcesFile))),
 		"HA will not start any guests, because its resource list will be renamed to %s", held)
 }

@@ -36,11 +36,11 @@ func explainWrongPort(from, address, dialled, listening string) Fault {
 	f := Fault{Code: problem.CodeLogin, Node: from}
 	f.Message = fmt.Sprintf("root's ssh_config needs Port %s to reach sshd on other nodes, but ssh uses port %s", listening, dialled)
 	if dialled != defaultSSHPort { // ssh takes the first value that it finds, so a new block would not help
-		f.Remedy = fmt.Sprintf("In %s, set Port %s for the addresses of those nodes, above the line that sets port %s.",
-			rootSSHConfig, listening, dialled)
+		f.Remedy = howto.Step(fmt.Sprintf("In %s, set Port %s for the addresses of those nodes, above the line that sets port %s",
+			rootSSHConfig, listening, dialled))
 		return f
 	}
-	f.Remedy = "Set the port for the addresses of those nodes in " + rootSSHConfig + "."
+	f.Remedy = howto.Step("Set the port for the addresses of those nodes in " + rootSSHConfig)
 	f.Script = fmt.Sprintf(`printf '\nHost %s\n  Port %s\n' >>%s`, address, listening, rootSSHConfig)
 	return f
 }
@@ -111,9 +111,9 @@ func WarnOfSSHPorts(ctx context.Context, ps *problem.Problems, members *view.Vie
 		for _, message := range slices.Sorted(maps.Keys(faults)) {
 			f := faults[message]
 			if f.Script != "" {
-				f.Remedy = howto.Step("On "+f.Node+", set the port for the addresses of those nodes", f.Script)
+				f.Remedy = howto.Step("On "+f.Node+", set the port for the addresses of those nodes", howto.On(f.Node, f.Script))
 			}
-			ps.Warn(f.Code, f.Node, f.Remedy, "migration and replication will fail because %s", f.Message)
+			ps.WarnWith(f.Code, f.Node, f.Remedy, "migration and replication will fail because %s", f.Message)
 		}
 	}
 }

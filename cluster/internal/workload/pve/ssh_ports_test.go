@@ -11,7 +11,6 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -70,7 +69,7 @@ func TestAJoinWarnsOfTheWrongSSHPort(t *testing.T) {
 			var got []string
 			for _, p := range ps {
 				if p.Code == problem.CodeLogin && p.Severity == problem.Warning {
-					got = append(got, p.Node+" "+strings.Join(howto.Commands(p.Remedy), ""))
+					got = append(got, p.Node+" "+strings.Join(p.HowTo().Lines(), ""))
 				}
 			}
 			if !slices.Equal(got, tt.want) {

@@ -37,10 +37,10 @@ func checkNoStrayGuests(ps *problem.Problems, f, source *node.Facts) {
 			}
 		}
 		if len(ids) > 0 {
-			ps.Add(problem.CodeGuests, f.Node,
+			ps.AddWith(problem.CodeGuests, f.Node,
 				howto.Join(
-					"If the node was renamed, move the files to the directory for its new name, and use --keep-guests with create, add or join.",
-					"If the guests belong to another machine, move the directory out of /etc/pve."),
+					howto.If("If the node was renamed, move the files to the directory for its new name, and use --keep-guests with create, add or join"),
+					howto.If("If the guests belong to another machine, move the directory out of /etc/pve")),
 				"the configuration of %s (%s) in /etc/pve/nodes/%s would be lost, because joining replaces the node's /etc/pve with the cluster's",
 				problem.CountOf(len(ids), "guest"), problem.AndList(ids), name)
 		}
@@ -88,11 +88,12 @@ func FindStrayGuests(v *view.View) problem.Problems {
 			remedy, inHA := l.howToRecover(name, file)
 			if inHA == "" {
 				aside := ssh.Quote("mv", "--backup=numbered", "/etc/pve/nodes/"+name+"/"+file, "/root/")
-				remedy = howto.Join(remedy, howto.Step(
+				remedy = howto.Join(remedy, howto.OrIf(
 					"If the guest will stay on the removed node, move its configuration out of /etc/pve instead",
 					view.CommandOnNode(v.Node(l.on), aside)))
 			}
-			ps.Warn(problem.CodeLeftover, "", remedy, "guest %s is configured in /etc/pve/nodes/%s, which does not belong to any cluster node%s",
+			ps.WarnWith(problem.CodeLeftover, "", remedy,
+				"guest %s is configured in /etc/pve/nodes/%s, which does not belong to any cluster node%s",
 				guestNumber(file), name, text.OrNothing("; ", inHA))
 		}
 	}
@@ -115,8 +116,8 @@ func (l *Leftovers) WarnOfStranded(ps *problem.Problems, v *view.View) {
 		}
 		if len(ids) > 0 {
 			slices.SortFunc(ids, compareGuestIDs)
-			ps.Warn(problem.CodeGuests, name,
-				howto.Step("To keep the guests in the cluster, drain the node first", problem.ToolCommand("drain", name, "--stopped")),
+			ps.WarnWith(problem.CodeGuests, name,
+				howto.Step("To keep the guests in the cluster, drain the node first", howto.Tool("drain", name, "--stopped")),
 				"the cluster will no longer be able to start, stop or migrate the guests left on this node: %s", problem.AndList(ids))
 		}
 	}

@@ -33,7 +33,7 @@ func CheckTokenChange(ps *problem.Problems, v *view.View, conf *corosyncconf.Fil
 	if !v.IsPVE() || !outlastsWatchdog(t) || !v.SlowsFailover(conf) {
 		return
 	}
-	remedy := shorten(t).inWords()
+	remedy := howto.Say(shorten(t).inWords())
 	if t.Nodes > len(v.Conf.Config().Nodes) && len(joining) > 0 {
 		remedy = howto.Step("Shorten the timeouts first", shorten(t).asCommands()...)
 	}
@@ -44,14 +44,14 @@ func CheckTokenChange(ps *problem.Problems, v *view.View, conf *corosyncconf.Fil
 func CheckFirstToken(ps *problem.Problems, conf *corosyncconf.File, facts []*node.Facts) {
 	t := view.TimeoutsOf(conf, node.OldestRelease(facts))
 	if slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.PVE != nil }) && outlastsWatchdog(t) {
-		refuseTimeouts(ps, t, facts, shorten(t).inWords())
+		refuseTimeouts(ps, t, facts, howto.Say(shorten(t).inWords()))
 	}
 }
 
 // DiagnoseToken finds a cluster in which the loss of one node could make HA reset the others.
 func DiagnoseToken(ps *problem.Problems, v *view.View) {
 	if t := view.TimeoutsOf(v.Conf, v.Release()); outlastsWatchdog(t) && slices.ContainsFunc(v.ReachedFacts(), usesHA) {
-		ps.Warn(problem.CodeHATimeout, "", howto.Step("Shorten the timeouts", shorten(t).asCommands()...),
+		ps.WarnWith(problem.CodeHATimeout, "", howto.Step("Shorten the timeouts", shorten(t).asCommands()...),
 			"corosync's token and consensus timeouts add up to %s; if one node fails, the watchdogs may reset all other nodes",
 			describeTimeouts(t))
 	}
@@ -66,13 +66,13 @@ func usesHA(f *node.Facts) bool {
 	return p != nil && (p.Watchdog || !p.Mounted || len(parseEntries(p.Files[haResourcesFile])) > 0)
 }
 
-func refuseTimeouts(ps *problem.Problems, t view.Timeouts, facts []*node.Facts, remedy string) {
+func refuseTimeouts(ps *problem.Problems, t view.Timeouts, facts []*node.Facts, remedy howto.Remedy) {
 	if slices.ContainsFunc(facts, usesHA) {
-		ps.Add(problem.CodeHATimeout, "", remedy,
+		ps.AddWith(problem.CodeHATimeout, "", remedy,
 			"corosync's token and consensus timeouts would total %s; if one node fails, the watchdogs may reset all other nodes",
 			describeTimeouts(t))
 	} else {
-		ps.Warn(problem.CodeHATimeout, "", remedy,
+		ps.WarnWith(problem.CodeHATimeout, "", remedy,
 			"corosync's token and consensus timeouts would total %s; "+
 				"once HA is used, the failure of one node may cause the watchdogs to reset all other nodes",
 			describeTimeouts(t))
@@ -112,13 +112,13 @@ func shorten(t view.Timeouts) tokenRemedy {
 	return r
 }
 
-func (r tokenRemedy) asCommands() []string {
-	var commands []string
+func (r tokenRemedy) asCommands() []howto.Command {
+	var commands []howto.Command
 	if len(r.settings) > 0 {
-		commands = append(commands, problem.ToolCommand(append([]string{"conf", "set"}, r.settings...)...))
+		commands = append(commands, howto.Tool(append([]string{"conf", "set"}, r.settings...)...))
 	}
 	if r.dropsConsensus {
-		commands = append(commands, problem.ToolCommand("conf", "unset", "totem.consensus"))
+		commands = append(commands, howto.Tool("conf", "unset", "totem.consensus"))
 	}
 	return commands
 }

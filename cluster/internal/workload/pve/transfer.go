@@ -94,9 +94,9 @@ func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Fa
 	isRead := d.unread[f.Node] == nil && d.own[f.Node] != nil && d.cluster != nil
 	switch {
 	case f.PVE.Conf.Exists:
-		ps.Add(problem.CodeGuests, f.Node,
-			howto.Step("If the node has no peers or was removed from its cluster, first make it standalone by running this on the node",
-				HowToLeaveByHand(j.All)),
+		ps.AddWith(problem.CodeGuests, f.Node,
+			howto.If("If the node has no peers or was removed from its cluster, first make it standalone by running this on the node",
+				howto.Shell(HowToLeaveByHand(j.All))),
 			"--keep-guests requires a standalone node, but %s exists", node.PVEConfPath)
 	case !isRead:
 		ps.Add(problem.CodeGuests, f.Node, "Check that sqlite3 can read /var/lib/pve-cluster/config.db.",
@@ -198,12 +198,12 @@ func (e entry) withValue(key, value string) entry {
 	return entry{e.kind, e.id, lines}
 }
 
-func (t *transfer) refuse(remedy, format string, args ...any) {
-	t.ps.Add(problem.CodeGuests, t.machine.Node, remedy, format, args...)
+func (t *transfer) refuse(remedy howto.Remedy, format string, args ...any) {
+	t.ps.AddWith(problem.CodeGuests, t.machine.Node, remedy, format, args...)
 }
 
-func (t *transfer) warn(remedy, format string, args ...any) {
-	t.ps.Warn(problem.CodeGuests, t.machine.Node, remedy, format, args...)
+func (t *transfer) warn(remedy howto.Remedy, format string, args ...any) {
+	t.ps.WarnWith(problem.CodeGuests, t.machine.Node, remedy, format, args...)
 }
 
 // config reads the configuration of one of the machine's guests.
@@ -225,14 +225,14 @@ func (g guestFile) firewall() string { return "firewall/" + g.number + ".fw" }
 func (t *transfer) addGuest(g guestFile) {
 	if lock := t.config(g).Lock; lock != "" && lock != "suspended" {
 		t.refuse(howto.Join(
-			"Wait for the guest's task to finish.",
-			howto.Step("If no task is running, unlock the guest on the node", g.tool()+" unlock "+g.number)),
+			howto.Step("Wait for the guest's task to finish"),
+			howto.If("If no task is running, unlock the guest on the node", howto.Shell(g.tool()+" unlock "+g.number))),
 			"%s is locked (%s)", g.id, lock)
 	}
 	if _, isManaged := t.own.findEntry(haResourcesFile, g.number); isManaged {
 		t.refuse(howto.Join(
-			howto.Step("On the node, remove the guest from HA (the guest keeps running)", "ha-manager remove "+g.id),
-			"You can add the guest to HA again after the node has joined."),
+			howto.Step("On the node, remove the guest from HA (the guest keeps running)", howto.Shell("ha-manager remove "+g.id)),
+			howto.Step("You can add the guest to HA again after the node has joined")),
 			"%s is managed by HA on this node, and the node's HA configuration would be lost", g.id)
 	}
 	other, isTaken := t.cluster.guests()[g.number]
@@ -255,13 +255,13 @@ func (t *transfer) addGuest(g guestFile) {
 	t.copyFile(op.GuestFirewall, g.firewall(), g.number)
 }
 
-func (t *transfer) howToSetAside(file string) string {
-	return howto.Step("If the cluster's file is obsolete, move it out of /etc/pve on "+t.member,
-		fmt.Sprintf("mv --backup=numbered /etc/pve/%s /root/%s", file, path.Base(file)))
+func (t *transfer) howToSetAside(file string) howto.Remedy {
+	return howto.If("If the cluster's file is obsolete, move it out of /etc/pve on "+t.member,
+		howto.On(t.member, fmt.Sprintf("mv --backup=numbered /etc/pve/%s /root/%s", file, path.Base(file))))
 }
 
 // howToFreeID says how the admin gives a guest another id. Each guest is offered a different one.
-func (t *transfer) howToFreeID(g guestFile) string {
+func (t *transfer) howToFreeID(g guestFile) howto.Remedy {
 	*t.lastID++
 	free := strconv.Itoa(*t.lastID)
 	restore := "qmrestore ARCHIVE " + free
@@ -269,18 +269,19 @@ func (t *transfer) howToFreeID(g guestFile) string {
 		restore = "pct restore " + free + " ARCHIVE"
 	}
 	remedy := howto.Join(
-		"To give the guest a free ID, first shut it down.",
-		"Attach its unused disks and set backup=1 on all disks and mount points; otherwise, vzdump will skip them.",
-		howto.Step("On the node, back up the guest and restore it under the new ID", "vzdump "+g.number, restore+" --storage STORAGE"),
+		howto.Step("To give the guest a free ID, first shut it down"),
+		howto.Step("Attach its unused disks and set backup=1 on all disks and mount points; otherwise, vzdump will skip them"),
+		howto.Step("On the node, back up the guest and restore it under the new ID", howto.Shell("vzdump "+g.number),
+			howto.Shell(restore+" --storage STORAGE")),
 		howto.Step("Only after verifying that the copy contains all data, destroy the original guest on the node",
-			fmt.Sprintf("%s destroy %s --purge", g.tool(), g.number)),
-		"The copy has no snapshots and must be added to your backup jobs again.")
+			howto.Shell(fmt.Sprintf("%s destroy %s --purge", g.tool(), g.number))),
+		howto.Step("The copy has no snapshots and must be added to your backup jobs again"))
 	if t.own[caFile] != "" && t.own[caFile] == t.cluster[caFile] {
 		return howto.Join(
-			"The node used to be in this cluster, so this may be the same guest.",
-			howto.Step("If it is the same guest, make sure that it is stopped on the node, and then run this command on the node",
-				"mv /etc/pve/"+g.path+" /root/"),
-			"If the guests are different, change the ID as follows.",
+			howto.Step("The node used to be in this cluster, so this may be the same guest"),
+			howto.If("If it is the same guest, make sure that it is stopped on the node, and then run this command on the node",
+				howto.Shell("mv /etc/pve/"+g.path+" /root/")),
+			howto.If("If the guests are different, change the ID as follows"),
 			remedy)
 	}
 	return remedy
@@ -289,7 +290,7 @@ func (t *transfer) howToFreeID(g guestFile) string {
 // checkLeftovers refuses a guest that would inherit what the cluster has kept of a removed guest with its id.
 func (t *transfer) checkLeftovers(g guestFile) {
 	refuse := func(what, file string) {
-		t.refuse(fmt.Sprintf("On %s, remove the stale entry from /etc/pve/%s.", t.member, file),
+		t.refuse(howto.Step(fmt.Sprintf("On %s, remove the stale entry from /etc/pve/%s", t.member, file)),
 			"guest %s would inherit %s left over from a deleted guest with the same ID", g.id, what)
 	}
 	if _, exists := t.cluster.findEntry(haResourcesFile, g.number); exists {

@@ -38,18 +38,21 @@ func (t *transfer) checkFirewall() {
 	case len(enabled) == 0:
 	case own.isEnabled() && !theirs.isEnabled():
 		t.refuse(howto.Join(
-			howto.Step("On "+t.member+", check that the cluster's rules do not lock you out, then enable the firewall", setOption+" 1"),
-			howto.Step("If the guests do not need a firewall, disable it on "+t.machine.Node+" instead", setOption+" 0")),
+			howto.Step("On "+t.member+", check that the cluster's rules do not lock you out, then enable the firewall",
+				howto.On(t.member, setOption+" 1")),
+			howto.OrIf("If the guests do not need a firewall, disable it on "+t.machine.Node+" instead",
+				howto.On(t.machine.Node, setOption+" 0"))),
 			"the firewall protects %s now, but would stop doing so after the join because the cluster's firewall is disabled", guests)
 	case own.isEnabled() && t.usesNftables(t.own) != t.usesNftables(t.cluster): // running guests are wired for one of the two
 		t.refuse(howto.Join(
-			fmt.Sprintf("On %s, create the directory /etc/pve/nodes/%s and copy the joining node's host.fw into it.", t.member, t.home),
-			"If the joining node has no host.fw, make sure that there is no host.fw in that directory."),
+			howto.Step(fmt.Sprintf("On %s, create the directory /etc/pve/nodes/%s and copy the joining node's host.fw into it", t.member, t.home)),
+			howto.If("If the joining node has no host.fw, make sure that there is no host.fw in that directory")),
 			"the nftables option in %s would change, so the firewall might not protect %s until after a restart", t.hostFirewall(), guests)
 	case own.isEnabled():
-		t.warn("", "the firewall for %s may be inactive for a few seconds while pmxcfs restarts", guests)
+		t.warn(howto.None, "the firewall for %s may be inactive for a few seconds while pmxcfs restarts", guests)
 	case theirs.isEnabled():
-		t.warn("Review the guest firewall rules first.", "the firewall is enabled in the cluster, so the rules for %s will take effect", guests)
+		t.warn(howto.Step("Review the guest firewall rules first"),
+			"the firewall is enabled in the cluster, so the rules for %s will take effect", guests)
 	}
 }
 

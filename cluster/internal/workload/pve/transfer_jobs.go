@@ -35,14 +35,14 @@ func (t *transfer) addBackupJobs() {
 		restricted = append(restricted, t.addJob(job))
 	}
 	if len(restricted) > 0 {
-		t.warn("Before you migrate a guest, add it to a backup job that runs on the target node.",
+		t.warn(howto.Step("Before you migrate a guest, add it to a backup job that runs on the target node"),
 			"the node's backup jobs (%s) will be restricted to %s and will not cover guests that move to another node",
 			problem.AndList(restricted), t.home)
 	}
 
 	for _, s := range cronSettings(t.own[cronFile]) {
 		if s.Kind == kindJob {
-			t.refuse(fmt.Sprintf("Recreate the job in the node's web interface so that it is stored in %s, then remove the old job.", jobsFile),
+			t.refuse(howto.Step(fmt.Sprintf("Recreate the job in the node's web interface so that it is stored in %s, then remove the old job", jobsFile)),
 				"backup job %s would be lost", s.Name)
 		}
 	}
@@ -98,7 +98,7 @@ func (t *transfer) warnOfRetention(job entry) {
 	before, after := cmp.Or(own.text(key), keepAll), cmp.Or(theirs.text(key), keepAll)
 	if job.text(key) == "" && before != after && after != keepAll {
 		t.warn(howto.Step("To keep the current retention, first run this command on the node",
-			fmt.Sprintf("pvesh set /cluster/backup/%s --%s %s", job.id, key, before)),
+			howto.Shell(fmt.Sprintf("pvesh set /cluster/backup/%s --%s %s", job.id, key, before))),
 			"backup job %s will prune backups according to the cluster's retention settings for storage %s (%s)", job.id, id, after)
 	}
 }

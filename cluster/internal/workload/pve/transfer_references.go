@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // pveReference matches a path in /etc/pve, as in a guest's args or lxc.include.
@@ -70,7 +72,7 @@ func (t *transfer) refuseReference(g guestFile, what, file string) {
 	if strings.HasPrefix(file, "sdn/") {
 		remedy = "Create and apply the same SDN zone and VNet in the cluster, or connect the guest to a regular bridge."
 	}
-	t.refuse(remedy, "%s uses %s, which is missing or defined differently in the cluster", g.id, what)
+	t.refuse(howto.Say(remedy), "%s uses %s, which is missing or defined differently in the cluster", g.id, what)
 }
 
 // hasMapping reports whether a file of resource mappings maps an id on this machine. The head of a section is only its id.

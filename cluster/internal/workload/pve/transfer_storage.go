@@ -57,7 +57,7 @@ func (t *transfer) addStorage(id, content string) {
 		}
 	}
 	t.refuse(howto.Step("On "+t.member+", enable the required content types",
-		fmt.Sprintf("pvesm set %s --content %s", id, strings.Join(allowed, ","))),
+		howto.On(t.member, fmt.Sprintf("pvesm set %s --content %s", id, strings.Join(allowed, ",")))),
 		"the node's guests require content type %s on storage %s, but that type is not enabled in the cluster", content, id)
 	t.setClusterStorage(theirs.withValue("content", strings.Join(allowed, ","))) // one refusal is enough
 }
@@ -65,7 +65,7 @@ func (t *transfer) addStorage(id, content string) {
 // mergeStorage adds a storage for this machine alone, or lets the machine use the cluster's if that is the same.
 func (t *transfer) mergeStorage(own entry) {
 	if (own.kind == "rbd" || own.kind == "cephfs") && own.text("monhost") == "" && t.own["ceph.conf"] != t.cluster["ceph.conf"] {
-		t.refuse("Move the disks to another storage first.",
+		t.refuse(howto.Step("Move the disks to another storage first"),
 			"storage %s belongs to the node's own Ceph cluster, and that Ceph configuration would be lost", own.id)
 		return
 	}
@@ -82,7 +82,7 @@ func (t *transfer) mergeStorage(own entry) {
 		return
 	}
 	if isTrue(theirs.text("disable")) && !isTrue(own.text("disable")) {
-		t.refuse(howto.Step("On "+t.member+", enable the storage", fmt.Sprintf("pvesm set %s --disable 0", own.id)),
+		t.refuse(howto.Step("On "+t.member+", enable the storage", howto.On(t.member, fmt.Sprintf("pvesm set %s --disable 0", own.id))),
 			"the node's guests require storage %s, which is disabled in the cluster", own.id)
 	}
 	if !theirs.isForNode(t.home) {
@@ -163,9 +163,9 @@ func (t *transfer) addCredentials(own entry) {
 }
 
 // howToRenameStorage says how a storage of the machine gets a free name. Its volumes stay where they are.
-func (t *transfer) howToRenameStorage(own entry) string {
+func (t *transfer) howToRenameStorage(own entry) howto.Remedy {
 	if own.id == localStorage {
-		return "Use pvesm set local to configure the same options on the node and in the cluster; this storage cannot be renamed."
+		return howto.Step("Use pvesm set local to configure the same options on the node and in the cluster; this storage cannot be renamed")
 	}
 	name := own.id + "-" + t.home
 	pattern := regexp.QuoteMeta(own.id)
@@ -183,9 +183,9 @@ func (t *transfer) howToRenameStorage(own entry) string {
 	rename := fmt.Sprintf(`%ssed -i 's/^%s: %s$/%[2]s: %[4]s/' /etc/pve/storage.cfg && %[5]s %[6]s`, copies, own.kind, pattern, name, inGuests, files)
 	if slices.Contains(shareable, own.kind) && own.text("path") != "" {
 		return howto.Join(
-			"Shut down the guests that use the storage.",
-			howto.Step("On the node, rename the storage", rename),
-			fmt.Sprintf("Then set its path to /mnt/pve/%s in storage.cfg, and unmount %s.", name, own.text("path")))
+			howto.Step("Shut down the guests that use the storage"),
+			howto.Step("On the node, rename the storage", howto.Shell(rename)),
+			howto.Step(fmt.Sprintf("Then set its path to /mnt/pve/%s in storage.cfg, and unmount %s", name, own.text("path"))))
 	}
-	return howto.Step("On the node, rename the storage (guests can keep running)", rename)
+	return howto.Step("On the node, rename the storage (guests can keep running)", howto.Shell(rename))
 }

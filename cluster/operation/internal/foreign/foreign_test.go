@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation/internal/foreign"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -72,7 +73,7 @@ func TestAConflictHidesWirelessPasswords(t *testing.T) {
 		base := "iface wlan0 inet dhcp\n\twpa-key-mgmt WPA-PSK\n\t" + line + "\n"
 		change := foreign.Change{Path: node.InterfacesPath, Base: contentOf(base), JournalFile: op.JournalFile{Now: contentOf(base + "\tmtu 1400\n")}}
 
-		message := foreign.Rest{}.Refusals("id", []foreign.Conflict{{Change: change}}, "")[0].Message
+		message := foreign.Rest{}.Refusals("id", []foreign.Conflict{{Change: change}}, howto.None)[0].Message
 		if strings.Contains(message, "MADEUP") || !strings.Contains(message, "wpa-key-mgmt WPA-PSK") {
 			t.Errorf("%s: %s", line, message)
 		}

@@ -14,26 +14,26 @@ import (
 
 // Refusals returns a problem for each conflict, with a remedy that preserves the change. giveUp says how
 // to leave the operation half done.
-func (r Rest) Refusals(operation string, conflicts []Conflict, giveUp string) (ps problem.Problems) {
+func (r Rest) Refusals(operation string, conflicts []Conflict, giveUp howto.Remedy) (ps problem.Problems) {
 	for _, c := range conflicts {
-		ps.Add(problem.CodeChanged, c.Node, r.howToResolve(operation, c),
+		ps.AddWith(problem.CodeChanged, c.Node, r.howToResolve(operation, c),
 			"%s was modified outside this operation, and the change cannot be merged: %s%s", c.Path, c.Reason, c.diff())
 	}
-	ps.Warn(problem.CodeUnfinished, "", giveUp, "you can also keep all files as they are and leave the operation incomplete")
+	ps.WarnWith(problem.CodeUnfinished, "", giveUp, "you can also keep all files as they are and leave the operation incomplete")
 	return ps
 }
 
 // howToResolve returns the remedy for one conflict.
-func (r Rest) howToResolve(operation string, c Conflict) string {
+func (r Rest) howToResolve(operation string, c Conflict) howto.Remedy {
 	if c.Reason == lowerVersion {
 		return howto.Join(
-			howto.Step("Roll back the operation, which keeps the modified file", problem.ToolCommand("op", "undo", operation)),
-			"Then run the original command again.")
+			howto.Step("Roll back the operation, which keeps the modified file", howto.Tool("op", "undo", operation)),
+			howto.Step("Then run the original command again"))
 	}
 
-	force := problem.ToolCommand("op", "resume", "--force", operation)
+	force := howto.Tool("op", "resume", "--force", operation)
 	if r.Undoes {
-		force = problem.ToolCommand("op", "undo", "--force", operation)
+		force = howto.Tool("op", "undo", "--force", operation)
 	}
 	if c.Now.Hash == node.Absent {
 		return howto.Step("To continue and overwrite the change, run", force)
@@ -60,7 +60,7 @@ func (c Change) diff() string {
 }
 
 // howToRepeat says how to make a change again after it was overwritten.
-func (c Change) howToRepeat() string {
+func (c Change) howToRepeat() howto.Remedy {
 	const reapply = "Then reapply the change"
 	if c.Path != node.ConfPath && c.Path != node.PVEConfPath {
 		return howto.Step(reapply)
@@ -70,14 +70,14 @@ func (c Change) howToRepeat() string {
 		return s.Old+s.New == "" || s.Effect > corosyncconf.Reload || !strings.Contains(c.diff(), s.New)
 	}
 	if len(settings) == 0 || len(settings) > 3 || slices.ContainsFunc(settings, needsEditor) {
-		return howto.Step(reapply, problem.ToolCommand("conf", "edit"))
+		return howto.Step(reapply, howto.Tool("conf", "edit"))
 	}
-	var commands []string
+	var commands []howto.Command
 	for _, s := range settings {
 		if s.Kind == corosyncconf.Removed {
-			commands = append(commands, problem.ToolCommand("conf", "unset", s.Path))
+			commands = append(commands, howto.Tool("conf", "unset", s.Path))
 		} else {
-			commands = append(commands, problem.ToolCommand("conf", "set", s.Path, s.New))
+			commands = append(commands, howto.Tool("conf", "set", s.Path, s.New))
 		}
 	}
 	return howto.Step(reapply, commands...)

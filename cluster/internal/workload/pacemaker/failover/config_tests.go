@@ -161,8 +161,8 @@ func (c *comparison) checkConfig() {
 	}
 }
 
-func howToTestConfig(m *machine, result configResult) string {
-	return howto.Step("Test the configuration manually on "+m.name, result.name)
+func howToTestConfig(m *machine, result configResult) howto.Remedy {
+	return howto.Step("Test the configuration manually on "+m.name, howto.On(m.name, result.name))
 }
 
 func (c *comparison) addRejection(m *machine, result configResult) {
@@ -172,7 +172,8 @@ func (c *comparison) addRejection(m *machine, result configResult) {
 		return
 	}
 
-	c.add(c.effectOf(need{weight: required}), howto.Step("Fix the "+c.r.ID+" configuration on "+m.name+", then test it", result.name),
+	c.add(c.effectOf(need{weight: required}),
+		howto.Step("Fix the "+c.r.ID+" configuration on "+m.name+", then test it", howto.On(m.name, result.name)),
 		"%s failed on %s: %s", result.name, m.name, result.rejection)
 }
 

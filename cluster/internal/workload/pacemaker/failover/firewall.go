@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // firewall is what the rules of nft or iptables say about ports. It ignores their order and their other conditions, and
@@ -62,9 +64,9 @@ func (c *comparison) checkFirewall(l listener) {
 	switch here, there := c.here.firewall, c.there.firewall; {
 	case l.address.IsLoopback():
 	case there.err != nil:
-		c.add(unchecked, howToRetry, "failed to read the firewall rules: %v", there.err)
+		c.add(unchecked, howto.Say(howToRetry), "failed to read the firewall rules: %v", there.err)
 	case there.mayBlock(l) && !here.mayBlock(l) && !slices.ContainsFunc(c.resources, managesRules):
-		c.add(mayFail, fmt.Sprintf("Open %s port %s in the firewall on %s to match %s.", l.protocol, l.port, c.there.name, c.here.name),
+		c.add(mayFail, howto.Step(fmt.Sprintf("Open %s port %s in the firewall on %s to match %s", l.protocol, l.port, c.there.name, c.here.name)),
 			"the firewall may block %s port %s", l.protocol, l.port)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -23,7 +24,7 @@ func (s *Site) Fragile(c Change, gone []string) []risk.Risk {
 		switch {
 		case s.survivesCrash(r, c.Before) && !s.survivesCrash(r, c.After):
 			risks = append(risks, risk.Risk{
-				Code: problem.CodeOwnQuorum, Subject: r.ID, Resources: []string{r.ID}, Remedy: howToAddMembers(r), IsUnknown: s.votingOf(r) == ofAll,
+				Code: problem.CodeOwnQuorum, Subject: r.ID, Resources: []string{r.ID}, Remedy: howto.Say(howToAddMembers(r)), IsUnknown: s.votingOf(r) == ofAll,
 				Message: fmt.Sprintf("after this change, %s would lose its internal quorum if any one of its nodes (%s) failed",
 					r.ID, problem.AndList(is[r.ID])),
 			})
@@ -34,7 +35,7 @@ func (s *Site) Fragile(c Change, gone []string) []risk.Risk {
 	for _, n := range c.Before.Nodes {
 		if ids := alone[n.Name]; len(ids) > 0 {
 			risks = append(risks, risk.Risk{
-				Code: problem.CodeResource, Subject: ids[0], Resources: ids, Remedy: "Add a node that can take over, or change the constraints.",
+				Code: problem.CodeResource, Subject: ids[0], Resources: ids, Remedy: howto.Step("Add a node that can take over, or change the constraints"),
 				Message: fmt.Sprintf("after this change, no other node could run %s if %s failed", problem.AndList(ids), n.Name),
 			})
 		}

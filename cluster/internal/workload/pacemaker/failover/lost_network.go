@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -57,7 +58,7 @@ func (s *Site) NetworkRisks(addresses []string) (risks, flaws []risk.Risk) {
 		slices.Sort(used)
 		flaws = []risk.Risk{{
 			Code: problem.CodeNotSurvived, Subject: users[0], IsByDesign: true,
-			Remedy: "Make the network redundant, for example by bonding two NICs connected to different switches.",
+			Remedy: howto.Step("Make the network redundant, for example by bonding two NICs connected to different switches"),
 			Message: fmt.Sprintf("%s would keep running but lose contact with clients or peers on the failed network (floating IP: %s)",
 				problem.AndList(users), problem.NamesOrCount(slices.Compact(used))),
 		}}

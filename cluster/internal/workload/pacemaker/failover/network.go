@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 func (c *comparison) checkInterface(n need) {
@@ -24,7 +26,7 @@ func (c *comparison) checkInterface(n need) {
 }
 
 func (c *comparison) addLinkDown(name string) {
-	c.add(mayFail, "Bring up "+name+" on "+c.there.name+" and check the cable.", "interface %s has no link", name)
+	c.add(mayFail, howto.Step("Bring up "+name+" on "+c.there.name+" and check the cable"), "interface %s has no link", name)
 }
 
 func (c *comparison) checkHost(n need) {
@@ -32,7 +34,7 @@ func (c *comparison) checkHost(n need) {
 	switch {
 	case len(here) == 0 || c.floating[here[0]] != "":
 	case len(there) == 0:
-		c.add(mayFail, "Add "+n.name+" to DNS or to /etc/hosts on "+c.there.name+".", "cannot resolve host name %s", n.name)
+		c.add(mayFail, howto.Step("Add "+n.name+" to DNS or to /etc/hosts on "+c.there.name), "cannot resolve host name %s", n.name)
 	case slices.ContainsFunc(here, c.here.hasRoute) && !slices.ContainsFunc(there, c.there.hasRoute) && there[0].IsGlobalUnicast():
 		if !c.follows(networkAgents) && !c.bringsNetwork(there[0]) {
 			c.addMissing(need{}, "the route to "+n.name)
@@ -75,7 +77,7 @@ func (c *comparison) checkFloatingAddress() {
 	remedy := fmt.Sprintf("Give %s an address in that subnet, or change the ip, nic and cidr_netmask parameters of %s.", c.there.name, c.r.ID)
 	switch {
 	case c.there.addresses[a] != "" && !c.r.IsCloned:
-		c.add(mayFail, fmt.Sprintf("Remove %s from the network configuration on %s.", a, c.there.name),
+		c.add(mayFail, howto.Step(fmt.Sprintf("Remove %s from the network configuration on %s", a, c.there.name)),
 			"address %s is already assigned to %s", a, c.there.addresses[a])
 	case i >= 0:
 		if device := c.there.routes[i].device; !c.there.isUp[device] && c.here.isUp[c.here.addresses[a]] {
@@ -86,15 +88,16 @@ func (c *comparison) checkFloatingAddress() {
 		if nic == "" && c.r.Type == "IPaddr2" {
 			effect = failsAtOnce
 		}
-		c.add(effect, "Set the nic and cidr_netmask parameters of "+c.r.ID+".", "the route to %s is not in the main routing table", a)
+		c.add(effect, howto.Step("Set the nic and cidr_netmask parameters of "+c.r.ID),
+			"the route to %s is not in the main routing table", a)
 	case nic == "" && c.r.Type == "IPaddr2":
-		c.add(failsAtOnce, remedy, noNetwork, a)
+		c.add(failsAtOnce, howto.Say(remedy), noNetwork, a)
 	case nic == "":
-		c.add(fails, remedy, noNetwork, a)
+		c.add(fails, howto.Say(remedy), noNetwork, a)
 	case !isPinned:
-		c.add(fails, remedy, "interface %s has no address in the same subnet as %s", nic, a)
+		c.add(fails, howto.Say(remedy), "interface %s has no address in the same subnet as %s", nic, a)
 	case c.hasOwnAddressBeside(a):
-		c.add(mayFail, remedy, "interface %s has no address in the same subnet as %s", nic, a)
+		c.add(mayFail, howto.Say(remedy), "interface %s has no address in the same subnet as %s", nic, a)
 	}
 }
 
@@ -150,7 +153,7 @@ func (c *comparison) checkPorts() {
 			if own.protocol == "udp" || l.program == own.program && c.r.Class != "systemd" { // an agent may adopt the daemon
 				e = mayFail
 			}
-			c.add(e, fmt.Sprintf("Stop and disable the service that is listening on port %s on %s.", l.port, c.there.name),
+			c.add(e, howto.Step(fmt.Sprintf("Stop and disable the service that is listening on port %s on %s", l.port, c.there.name)),
 				"%s port %s is already in use by %s", l.protocol, l.port, holder)
 		}
 		c.checkFirewall(own)
@@ -180,11 +183,11 @@ func (c *comparison) checkBinding(a netip.Addr) {
 	switch {
 	case provider == nil && c.here.addresses[a] != "":
 		if names(func(b netip.Addr) bool { return b == a }) && !names(func(b netip.Addr) bool { return c.there.addresses[b] != "" }) {
-			c.add(mayFail, "Configure the service to listen on a floating IP address or on all addresses.",
+			c.add(mayFail, howto.Step("Configure the service to listen on a floating IP address or on all addresses"),
 				"the service listens on %s, which belongs to %s", a, c.here.name)
 		}
 	case c.here.bindsNonlocal && !c.there.bindsNonlocal && !slices.Contains(c.earlier, provider):
-		c.add(mayFail, fmt.Sprintf("Enable net.ipv4.ip_nonlocal_bind on %s to match %s.", c.there.name, c.here.name),
+		c.add(mayFail, howto.Step(fmt.Sprintf("Enable net.ipv4.ip_nonlocal_bind on %s to match %s", c.there.name, c.here.name)),
 			"the service may be unable to listen on %s because ip_nonlocal_bind is disabled", a)
 	}
 }

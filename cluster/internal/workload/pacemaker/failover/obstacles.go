@@ -14,9 +14,10 @@ import (
 
 // obstacle is a reason why a resource does not start on a node, or may not.
 type obstacle struct {
-	effect         effect
-	reason, remedy string
-	followUp       string // the last step, after the remedies of all obstacles on the node
+	effect   effect
+	reason   string
+	remedy   howto.Remedy
+	followUp howto.Remedy // the last step, after the remedies of all obstacles on the node
 }
 
 // howToRetry is the remedy for a check that could not be made.
@@ -47,7 +48,7 @@ func (s *Site) findObstacles(r *resource, there *machine) []obstacle {
 	c := comparison{Site: s, r: r, here: s.home(r), there: there}
 	for _, m := range []*machine{there, c.here} {
 		if m.err != nil {
-			c.add(unchecked, howToRetry, "%s: %v", m.name, m.err)
+			c.add(unchecked, howto.Say(howToRetry), "%s: %v", m.name, m.err)
 			return c.found
 		}
 	}
@@ -70,7 +71,7 @@ func (s *Site) findObstacles(r *resource, there *machine) []obstacle {
 	return c.found
 }
 
-func (c *comparison) add(e effect, remedy, format string, args ...any) {
+func (c *comparison) add(e effect, remedy howto.Remedy, format string, args ...any) {
 	if c.r.isImplicit { // no constraint can name it, so the scheduler cannot say what follows
 		e = min(e, mayFail)
 	}
@@ -86,7 +87,7 @@ func (c *comparison) add(e effect, remedy, format string, args ...any) {
 }
 
 func (c *comparison) addMissing(n need, what string) {
-	c.add(c.effectOf(n), fmt.Sprintf("Set up %s on %s to match %s.", what, c.there.name, c.here.name), "%s is missing", what)
+	c.add(c.effectOf(n), howto.Step(fmt.Sprintf("Set up %s on %s to match %s", what, c.there.name, c.here.name)), "%s is missing", what)
 }
 
 func (c *comparison) effectOf(n need) effect {
@@ -99,7 +100,7 @@ func (c *comparison) effectOf(n need) effect {
 	return mayFail
 }
 
-func (c *comparison) command(words ...string) string {
+func (c *comparison) command(words ...string) howto.Command {
 	return view.CommandOnNode(c.there.node, ssh.Quote(words...))
 }
 
@@ -182,9 +183,9 @@ func (c *comparison) checkThing(n need) {
 	switch err := cmp.Or(thereErr, hereErr); {
 	case isThere:
 	case err != nil:
-		c.add(unchecked, howToRetry, "failed to check for %s: %v", what, err)
+		c.add(unchecked, howto.Say(howToRetry), "failed to check for %s: %v", what, err)
 	case n.kind == aCondition && (isHere || !slices.Contains(c.needs[placed{c.r.ID, c.here.name}], n)):
-		c.add(c.effectOf(n), "Make sure that the condition is met on "+c.there.name+", or remove it from the unit.",
+		c.add(c.effectOf(n), howto.Step("Make sure that the condition is met on "+c.there.name+", or remove it from the unit"),
 			"unit condition %s is not met", n.name)
 	case isHere || n.weight == required:
 		c.addMissing(n, what)
@@ -196,7 +197,7 @@ func (c *comparison) checkUserID(n need) {
 	here, _, _ := strings.Cut(c.here.identity(n.name), "(")
 	there, _, _ := strings.Cut(c.there.identity(n.name), "(")
 	if here != "" && there != "" && here != there && c.follows(mountAgents) {
-		c.add(mayFail, "Give user "+n.name+" the same uid on all nodes.",
+		c.add(mayFail, howto.Step("Give user "+n.name+" the same uid on all nodes"),
 			"user %s may not own its files on shared storage because its uid differs (%s on %s, %s on %s)",
 			n.name, there, c.there.name, here, c.here.name)
 	}
@@ -226,7 +227,7 @@ func (c *comparison) checkUnit(n need) {
 // checkSums finds a difference that goes beyond comments, and the nodes' own names and addresses.
 func (c *comparison) checkSums(what string, here, there []string) {
 	if len(here) == 2 && len(there) == 2 && here[0] != there[0] && here[1] != there[1] {
-		c.add(differs, fmt.Sprintf("Compare %s on %s and %s.", what, c.here.name, c.there.name),
+		c.add(differs, howto.Step(fmt.Sprintf("Compare %s on %s and %s", what, c.here.name, c.there.name)),
 			"%s differs between %s and %s", what, c.here.name, c.there.name)
 	}
 }
@@ -236,15 +237,15 @@ func (c *comparison) checkAgent() {
 	file := c.r.agentPath()
 	switch here, there := c.here.agents[file], c.there.agents[file]; {
 	case here.isLate || there.isLate:
-		c.add(unchecked, howToRetry, "the meta-data action of %s timed out", file)
+		c.add(unchecked, howto.Say(howToRetry), "the meta-data action of %s timed out", file)
 	case there.err != nil && here.err == nil && len(c.found) == 0:
-		c.add(mayFail, "Install the resource agent's dependencies on "+c.there.name+".", "the meta-data action of %s failed", file)
+		c.add(mayFail, howto.Step("Install the resource agent's dependencies on "+c.there.name), "the meta-data action of %s failed", file)
 	}
 	if !c.layout.HasFailedProbe(c.r.ID, c.there.name) || c.r.Class == "systemd" || c.follows(mountAgents) || c.follows(storageAgents) {
 		return
 	}
 	if len(c.found) == 0 {
-		c.add(mayFail, howToInstallNeeds(c.r.ID, c.there.name), "%s", failedProbe)
+		c.add(mayFail, howto.Say(howToInstallNeeds(c.r.ID, c.there.name)), "%s", failedProbe)
 	}
 	for i := range c.found {
 		c.found[i].followUp = c.howToProbe(c.r.ID, c.there.name)
@@ -257,7 +258,7 @@ func howToInstallNeeds(id, node string) string {
 	return fmt.Sprintf("Install the software that %s requires on %s.", id, node)
 }
 
-func (s *Site) howToProbe(id, node string) string {
+func (s *Site) howToProbe(id, node string) howto.Remedy {
 	return howto.Step("Then probe the resource again",
 		view.CommandOnNode(s.on, ssh.Quote("crm_resource", "--refresh", "--resource", id, "--node", node)))
 }

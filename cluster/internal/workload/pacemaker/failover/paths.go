@@ -77,11 +77,11 @@ func (c *comparison) checkPath(n need) {
 	here, there := c.here.files[ownName], c.there.files[n.name]
 	switch {
 	case c.there.hangsOn(n.name) || c.here.hangsOn(ownName):
-		c.add(unchecked, "Fix the mount and try again.", "the file server for %s is not responding", n.name)
+		c.add(unchecked, howto.Step("Fix the mount and try again"), "the file server for %s is not responding", n.name)
 	case n.weight == created:
 	case n.weight == forbidden:
 		if there.exists() {
-			c.add(failsAtOnce, "Remove "+n.name+" on "+c.there.name+".", "the unit will not start while %s exists", n.name)
+			c.add(failsAtOnce, howto.Step("Remove "+n.name+" on "+c.there.name), "the unit will not start while %s exists", n.name)
 		}
 	case isOutput(n, here):
 		c.checkDirectoryOf(n, here)
@@ -89,14 +89,14 @@ func (c *comparison) checkPath(n need) {
 	case c.here.automountOf(ownName) != "" && (!there.exists() || there.isEmpty):
 		c.addMissing(need{}, "automount "+c.here.automountOf(ownName))
 	case here.spaced != "" && here.spacedSum != there.spacedSum && ownName == n.name:
-		c.add(mayFail, fmt.Sprintf("Compare %q on %s and %s.", here.spaced, c.here.name, c.there.name),
+		c.add(mayFail, howto.Step(fmt.Sprintf("Compare %q on %s and %s", here.spaced, c.here.name, c.there.name)),
 			"path %q is missing, or its contents differ between the nodes", here.spaced)
 	case !there.exists():
 		c.checkMissingPath(n, here)
 	case !there.isProgram() && (n.isProgram || here.isProgram() && n.parameter != "" && !isConfiguration(n.name)):
 		c.add(c.effectOf(n), howto.Step("Make the file executable", c.command("chmod", "+x", n.name)), "%s is not executable", n.name)
 	case c.providersOf(c.here, ownName) != nil:
-		c.add(mayFail, fmt.Sprintf("On %s, make %s a link to the shared storage, as it is on %s.", c.there.name, n.name, c.here.name),
+		c.add(mayFail, howto.Step(fmt.Sprintf("On %s, make %s a link to the shared storage, as it is on %s", c.there.name, n.name, c.here.name)),
 			"%s does not point to the shared storage", n.name)
 	case here.exists():
 		c.checkAccess(n.name, here, there)
@@ -114,7 +114,7 @@ func (c *comparison) checkMissingPath(n need, here file) {
 		return
 	}
 	if found := libvirtState.FindStringSubmatch(n.name); found != nil {
-		c.add(mayFail, fmt.Sprintf("Start %s on %s and enable autostart for it.", found[2], c.there.name),
+		c.add(mayFail, howto.Step(fmt.Sprintf("Start %s on %s and enable autostart for it", found[2], c.there.name)),
 			"libvirt %s %s is not active", found[1], found[2])
 		return
 	}
@@ -153,7 +153,7 @@ func (c *comparison) checkAccess(name string, here, there file) {
 			lost &= 0o4 // it is enough to read it
 		}
 		if user != "root" && lost != 0 {
-			c.add(mayFail, fmt.Sprintf("Change the owner and mode of %s on %s to match %s.", name, c.there.name, c.here.name),
+			c.add(mayFail, howto.Step(fmt.Sprintf("Change the owner and mode of %s on %s to match %s", name, c.there.name, c.here.name)),
 				"user %s is missing permissions for %s", user, name)
 		}
 	}
@@ -179,7 +179,7 @@ func (c *comparison) checkContent(n need, here, there file) {
 	case mounted.server != "" && !isMountedThere:
 		c.addMissing(need{}, "mount "+point)
 	case there.isEmpty && !here.isEmpty && !holdsState:
-		c.add(mayFail, fmt.Sprintf("Copy or mount the contents of %s on %s.", n.name, c.there.name), "%s is empty", n.name)
+		c.add(mayFail, howto.Step(fmt.Sprintf("Copy or mount the contents of %s on %s", n.name, c.there.name)), "%s is empty", n.name)
 	case c.counterpart(n) == n:
 		c.checkSums(n.name, here.sums, there.sums)
 	}
@@ -190,7 +190,7 @@ func (c *comparison) checkContent(n need, here, there file) {
 	}
 	for _, name := range here.includes {
 		if len(there.includes) < len(here.includes) && !slices.Contains(there.includes, name) && !c.isProvided(name) {
-			c.add(differs, "Copy "+name+" to "+c.there.name+".", "%s is missing (included by %s on %s)", name, n.name, c.here.name)
+			c.add(differs, howto.Step("Copy "+name+" to "+c.there.name), "%s is missing (included by %s on %s)", name, n.name, c.here.name)
 		}
 	}
 	for _, word := range here.mentions { // a node does not report a path of which it lacks even the first directory

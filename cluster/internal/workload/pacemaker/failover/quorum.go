@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -129,7 +130,7 @@ func (j *judge) judgeQuorum(r *resource) {
 		j.addUnknown(problem.CodeOwnQuorum, r.ID, howToAddMembers(r),
 			"%s would lose Galera quorum on %s, unless an arbitrator is running outside Pacemaker", r.ID, problem.AndList(j.is[r.ID]))
 	case 2*len(left) <= len(before):
-		j.add(r.ID, risk.Risk{Code: problem.CodeOwnQuorum, Remedy: howToAddMembers(r), Message: fmt.Sprintf(
+		j.add(r.ID, risk.Risk{Code: problem.CodeOwnQuorum, Remedy: howto.Say(howToAddMembers(r)), Message: fmt.Sprintf(
 			"%s would lose Galera quorum on %s: %d of %d members is not a majority", r.ID, problem.AndList(j.is[r.ID]), len(left), len(before))})
 	}
 }

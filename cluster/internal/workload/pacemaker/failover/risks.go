@@ -63,7 +63,7 @@ func (s *Site) Risks(c Change) (risks, flaws []risk.Risk) {
 	if s.err != nil {
 		return []risk.Risk{{
 			Code: problem.CodeNotKnown, Subject: "cib", IsUnknown: true,
-			Remedy:  howto.Step("Check that cibadmin works on "+s.on.Name, "cibadmin --query"),
+			Remedy:  howto.Step("Check that cibadmin works on "+s.on.Name, howto.On(s.on.Name, "cibadmin --query")),
 			Message: fmt.Sprintf("cannot determine resource requirements: failed to read the CIB on %s: %v", s.on.Name, s.err),
 		}}, nil
 	}
@@ -149,7 +149,7 @@ func (j *judge) add(id string, r risk.Risk) {
 }
 
 func (j *judge) addUnknown(code problem.Code, id, remedy, format string, args ...any) {
-	j.add(id, risk.Risk{Code: code, IsUnknown: true, Remedy: remedy, Message: fmt.Sprintf(format, args...)})
+	j.add(id, risk.Risk{Code: code, IsUnknown: true, Remedy: howto.Say(remedy), Message: fmt.Sprintf(format, args...)})
 }
 
 // mostObstacles keeps the message short for a node that lacks a whole package.
@@ -157,7 +157,8 @@ const mostObstacles = 3
 
 // describe makes one risk of the most certain obstacles on a node.
 func describe(id, node string, found []obstacle) risk.Risk {
-	var reasons, remedies []string
+	var reasons []string
+	var remedies []howto.Remedy
 	for _, o := range found[:min(len(found), mostObstacles)] {
 		if o.effect >= min(found[0].effect, fails) {
 			reasons, remedies = append(reasons, o.reason), append(remedies, o.remedy)
@@ -234,11 +235,11 @@ func (j *judge) judgeFailedStart(r *resource, node string, lost []string) {
 func (j *judge) judgeStart(r *resource, node string) {
 	found := j.obstacles[placed{r.ID, node}]
 	if j.machines[node] == nil && j.layout.HasFailedProbe(r.ID, node) { // nothing else is known of a remote node
-		found = []obstacle{{mayFail, failedProbe, howToInstallNeeds(r.ID, node), j.howToProbe(r.ID, node)}}
+		found = []obstacle{{mayFail, failedProbe, howto.Say(howToInstallNeeds(r.ID, node)), j.howToProbe(r.ID, node)}}
 	} else if j.machines[node] == nil && !r.IsCloned {
 		found = []obstacle{{
 			effect: unchecked, reason: "clusterctl does not log in to remote nodes",
-			remedy: "Test the failover by moving " + r.ID + " to " + node + ".",
+			remedy: howto.Step("Test the failover by moving " + r.ID + " to " + node),
 		}}
 	}
 	if len(found) > 0 {

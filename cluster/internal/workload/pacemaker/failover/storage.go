@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/internal/howto"
 	"clusterctl/internal/script"
 )
 
@@ -97,7 +98,7 @@ func (c *comparison) checkDisks() {
 		there, _ := c.there.mountOf(name)
 		there = cmp.Or(there, "/")
 		if state := c.there.unwritable[there]; state == "full" || state != "" && c.here.unwritable[cmp.Or(here, "/")] != state {
-			c.add(mayFail, fmt.Sprintf("Free some space in %s on %s, or repair the file system.", there, c.there.name),
+			c.add(mayFail, howto.Step(fmt.Sprintf("Free some space in %s on %s, or repair the file system", there, c.there.name)),
 				"file system %s is %s", there, state)
 		}
 	}

@@ -27,9 +27,9 @@ func (t trial) tryDevice(id, action string) attempt {
 	case d == nil && id == watchdogID, d != nil && d.kind == watchdog:
 		return t.tryWatchdog()
 	case d == nil:
-		return attempt{finding: found(fails, howToCorrect, "fence device %s does not exist", id)}
+		return attempt{finding: found(fails, howto.Say(howToCorrect), "fence device %s does not exist", id)}
 	case !d.isFor(t.Target):
-		return attempt{finding: found(fails, howToCorrect, "fence device %s is not configured to fence %s", id, t.Target)}
+		return attempt{finding: found(fails, howto.Say(howToCorrect), "fence device %s is not configured to fence %s", id, t.Target)}
 	}
 	a := attempt{
 		cuts:     d.kind != heuristic && !slices.Contains(idleActions, d.actionFor(action)),
@@ -44,7 +44,7 @@ func (t trial) tryDevice(id, action string) attempt {
 		a.finding = found(fails, t.howToAddDevice(), "%s uses the %s agent, which cannot fence an unresponsive node on its own", id, d.Agent)
 	case d.kind == bmc && t.IsUnpowered:
 		takes = silenceTime
-		a.finding = found(fails, "Add a second fencing level that works when the node has no power, such as a PDU or sbd.",
+		a.finding = found(fails, howto.Step("Add a second fencing level that works when the node has no power, such as a PDU or sbd"),
 			"the node's BMC would lose power as well")
 	default:
 		a.finding = worst(t.checkSettings(d, action, takes), t.checkAccess(d))
@@ -66,13 +66,13 @@ func (t trial) checkSettings(d *device, action string, takes time.Duration) find
 	timeout := cmp.Or(crm.ParseTime(d.get(name)), crm.ParseTime(t.property("timeout")), time.Minute)
 	switch takes += crm.ParseTime(d.get("delay")); {
 	case takes > timeout:
-		return found(fails, fmt.Sprintf("Increase stonith-timeout, or increase %s for %s.", name, d.ID),
+		return found(fails, howto.Step(fmt.Sprintf("Increase stonith-timeout, or increase %s for %s", name, d.ID)),
 			"%s takes at least %.0f s, but times out after %.0f s", d.ID, takes.Seconds(), timeout.Seconds())
 	case containsFold([]string{"user", "callback"}, d.get("privlvl")):
-		return found(fails, "Set privlvl=operator for "+d.ID+".",
+		return found(fails, howto.Step("Set privlvl=operator for "+d.ID),
 			"%s logs in with privlvl=%s, which does not permit power control", d.ID, d.get("privlvl"))
 	case d.kind == reservation && !t.config.HasUnfencing:
-		return found(isUnknown, "Set the meta-attribute provides=unfencing on "+d.ID+".",
+		return found(isUnknown, howto.Step("Set the meta-attribute provides=unfencing on "+d.ID),
 			"unfencing is not configured, so %s may have no SCSI key to remove", d.ID)
 	}
 	return finding{}
@@ -82,12 +82,12 @@ func (t trial) checkSettings(d *device, action string, takes time.Duration) find
 func (t trial) checkAccess(d *device) finding {
 	if t.hasFailed(d) {
 		cleanUp := howto.Step("Then clear the failure by running this on any node",
-			ssh.Quote("crm_resource", "--cleanup", "--resource", d.ID))
-		return found(fails, howto.Join(howToRepair(d), cleanUp), "fence device %s has failed", d.ID)
+			howto.OnAny(ssh.Quote("crm_resource", "--cleanup", "--resource", d.ID)))
+		return found(fails, howto.Join(howto.Say(howToRepair(d)), cleanUp), "fence device %s has failed", d.ID)
 	}
 	for _, member := range t.members {
 		if r := t.routeTo(d, member, t.Target); r.isLocal && !slices.Contains(t.Survivors, member) {
-			return found(fails, "Configure "+d.ID+" with the address of a device outside the cluster.",
+			return found(fails, howto.Step("Configure "+d.ID+" with the address of a device outside the cluster"),
 				"%s connects to %s, which belongs to cluster node %s", d.ID, d.addressFor(t.Target), member)
 		}
 	}
@@ -104,7 +104,7 @@ func (t trial) checkAccess(d *device) finding {
 		}
 	}
 	if len(able) == 0 {
-		return cmp.Or(obstacle, found(fails, "Enable "+d.ID+" and allow it to run on the other nodes.",
+		return cmp.Or(obstacle, found(fails, howto.Step("Enable "+d.ID+" and allow it to run on the other nodes"),
 			"none of the surviving nodes is allowed to use %s", d.ID))
 	}
 	return t.checkLogin(d, able)
@@ -118,7 +118,8 @@ func howToRepair(d *device) string {
 // checkUser checks that a member has what the device needs, and a route to it.
 func (s *Survey) checkUser(d *device, member, target string, cutAddresses []string) finding {
 	if _, err := s.answers[member]["registered"].Text(); err != nil {
-		return found(isUnknown, howto.Step("Check that stonith_admin works on "+member, "stonith_admin --list-registered"),
+		return found(isUnknown,
+			howto.Step("Check that stonith_admin works on "+member, howto.On(member, "stonith_admin --list-registered")),
 			"stonith_admin failed on %s: %v", member, err)
 	}
 	for _, need := range d.needs() {
@@ -127,12 +128,13 @@ func (s *Survey) checkUser(d *device, member, target string, cutAddresses []stri
 		switch _, err := answer.Text(); {
 		case err == nil:
 		case !exitedWith(answer, 1, 126, 127):
-			return found(isUnknown, fmt.Sprintf("Check %s manually on %s.", name, member),
+			return found(isUnknown, howto.Step(fmt.Sprintf("Check %s manually on %s", name, member)),
 				"failed to check for %s %s on %s: %v", what, name, member, err)
 		case what == "metadata":
-			return found(fails, "Install the dependencies of "+name+" on all nodes.", "fence agent %s fails to run on %s", name, member)
+			return found(fails, howto.Step("Install the dependencies of "+name+" on all nodes"),
+				"fence agent %s fails to run on %s", name, member)
 		default:
-			return found(fails, fmt.Sprintf("Make sure that %s is present on all nodes.", name),
+			return found(fails, howto.Step(fmt.Sprintf("Make sure that %s is present on all nodes", name)),
 				"fence device %s requires the %s %s, which is missing on %s", d.ID, what, name, member)
 		}
 	}
@@ -140,13 +142,13 @@ func (s *Survey) checkUser(d *device, member, target string, cutAddresses []stri
 	l := d.logins[target]
 	switch r := s.routeTo(d, member, target); {
 	case r.isMissing:
-		return found(fails, "Make sure that all nodes can resolve and reach the address of "+d.ID+".",
+		return found(fails, howto.Step("Make sure that all nodes can resolve and reach the address of "+d.ID),
 			"%s has no route to %s (fence device %s)", member, d.addressFor(target), d.ID)
 	case r.source != "" && slices.Contains(cutAddresses, r.source):
-		return found(fails, "Move the fence devices to a network that corosync does not depend on.",
+		return found(fails, howto.Step("Move the fence devices to a network that corosync does not depend on"),
 			"%s is accessed over the failed network", d.ID)
 	case l != nil && l.member != member && slices.ContainsFunc(s.state.Failures, failedToStart):
-		return found(fails, howToRepair(d), "%s failed to start on %s", d.ID, member)
+		return found(fails, howto.Say(howToRepair(d)), "%s failed to start on %s", d.ID, member)
 	}
 	return s.checkDisks(d, member)
 }
@@ -160,7 +162,7 @@ func (t trial) checkLogin(d *device, members []string) finding {
 	case d.kind == heuristic:
 		t.basis.AddUntested("fence heuristics")
 	case l != nil && l.result == wasRefused && l.action != "status" && slices.ContainsFunc(members, monitors):
-		return found(isUnknown, howToRepair(d), "the %s action of %s failed on %s, although its last monitor succeeded",
+		return found(isUnknown, howto.Say(howToRepair(d)), "the %s action of %s failed on %s, although its last monitor succeeded",
 			l.action, d.ID, l.member)
 	case l != nil && l.result == wasRefused:
 		return t.explainRefusal(d, l)
@@ -183,16 +185,17 @@ func (t trial) checkLogin(d *device, members []string) finding {
 	case l == nil && slices.ContainsFunc(d.users, monitors):
 		t.basis.AddUntested(checked + " from every node")
 	case l == nil:
-		return found(isUnknown, "Add a recurring monitor operation to "+d.ID+" with an interval of about one minute.",
+		return found(isUnknown, howto.Step("Add a recurring monitor operation to "+d.ID+" with an interval of about one minute"),
 			"clusterctl cannot test the login for fence device %s", d.ID)
 	case l.result == wasNotRun:
-		return found(isUnknown, "Make sure that cibadmin --query works on "+l.member+", and try again when no fencing action is pending.",
+		return found(isUnknown,
+			howto.Step("Make sure that cibadmin --query works on "+l.member+", and try again when no fencing action is pending"),
 			"could not test the login for fence device %s from %s", d.ID, l.member)
 	case l.result == wasSpared:
-		return found(isUnknown, "Fix the rejected login first.",
+		return found(isUnknown, howto.Step("Fix the rejected login first"),
 			"skipped the login test for %s because another login to the same address was rejected", d.ID)
 	default:
-		f := found(isUnknown, howto.Join(howToRepair(d), "If the device is just slow, increase --tool-timeout."),
+		f := found(isUnknown, howto.Join(howto.Say(howToRepair(d)), howto.If("If the device is just slow, increase --tool-timeout")),
 			"login to fence device %s from %s timed out", d.ID, l.member)
 		if d.isQuick() {
 			f.outcome = fails
@@ -205,8 +208,8 @@ func (t trial) checkLogin(d *device, members []string) finding {
 // explainRefusal is for a login that has failed. The action status also fails if the plug does not exist.
 func (t trial) explainRefusal(d *device, l *login) finding {
 	if l.action != "status" || d.kind == bmc {
-		return found(fails, howToRepair(d), "cannot log in to fence device %s from %s", d.ID, l.member)
+		return found(fails, howto.Say(howToRepair(d)), "cannot log in to fence device %s from %s", d.ID, l.member)
 	}
-	return found(fails, howToRepair(d), "cannot log in to fence device %s from %s, or plug %s does not exist",
+	return found(fails, howto.Say(howToRepair(d)), "cannot log in to fence device %s from %s, or plug %s does not exist",
 		d.ID, l.member, d.plugOf(t.Target))
 }

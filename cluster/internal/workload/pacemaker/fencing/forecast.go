@@ -44,11 +44,12 @@ const (
 
 // finding is an outcome with its cause. The zero value means that nothing is wrong.
 type finding struct {
-	outcome        outcome
-	reason, remedy string
+	outcome outcome
+	reason  string
+	remedy  howto.Remedy
 }
 
-func found(o outcome, remedy, format string, args ...any) finding {
+func found(o outcome, remedy howto.Remedy, format string, args ...any) finding {
 	return finding{o, fmt.Sprintf(format, args...), remedy}
 }
 
@@ -159,13 +160,14 @@ func (s *Survey) topologiesOf(target string) (all [][]crm.FenceLevel, err error)
 
 func (t trial) fence() attempt {
 	if t.err != nil {
-		return attempt{finding: found(isUnknown, howto.Step("Check that cibadmin works on "+t.cluster.Contact, "cibadmin --query"),
+		return attempt{finding: found(isUnknown,
+			howto.Step("Check that cibadmin works on "+t.cluster.Contact, howto.On(t.cluster.Contact, "cibadmin --query")),
 			"failed to read the CIB on %s: %v", t.cluster.Contact, t.err)}
 	}
 	t.basis.AddChecked("fencing levels")
 	topologies, err := t.topologiesOf(t.Target)
 	if err != nil {
-		return attempt{finding: found(isUnknown, "Rewrite the pattern as a POSIX extended regular expression.",
+		return attempt{finding: found(isUnknown, howto.Step("Rewrite the pattern as a POSIX extended regular expression"),
 			"invalid target-pattern in a fencing level: %v", err)}
 	}
 	if len(topologies) == 0 {
@@ -174,7 +176,7 @@ func (t trial) fence() attempt {
 	a := t.tryLevels(topologies[0])
 	for _, levels := range topologies[1:] {
 		if b := t.tryLevels(levels); (a.outcome < fails) != (b.outcome < fails) {
-			a.finding = found(isUnknown, "Define fencing levels that target "+t.Target+" by name.",
+			a.finding = found(isUnknown, howto.Step("Define fencing levels that target "+t.Target+" by name"),
 				"the node matches several fencing topologies by pattern or attribute, and Pacemaker uses only one of them: %s",
 				worst(a.finding, b.finding).reason)
 		} else {
@@ -232,21 +234,21 @@ func (t trial) tryAnyDevice() attempt {
 	}
 	a := inTurn(attempts)
 	if last := t.tryWatchdog(); a.outcome == fails && last.outcome == works {
-		last.finding = found(isUnknown, "Define fencing levels for "+t.Target+", with the watchdog device as the last level.",
+		last.finding = found(isUnknown, howto.Step("Define fencing levels for "+t.Target+", with the watchdog device as the last level"),
 			"%s; no fencing levels are defined, so Pacemaker will not fall back to the watchdog if fencing times out", a.reason)
 		return last
 	}
 	return a
 }
 
-func (t trial) howToAddDevice() string {
+func (t trial) howToAddDevice() howto.Remedy {
 	// The fencer of 3.0.0 ignores the devices if its own node was not in the CIB when they last changed.
 	if i := slices.IndexFunc(t.devices, func(d *device) bool { return d.isFor(t.Target) }); i >= 0 && t.state.IsAtLeast(3, 0) {
-		return howto.Join("Enable "+t.devices[i].ID+" and allow it to run on the other nodes.",
-			"If stonith_admin --list-registered still does not show the device on those nodes, restart Pacemaker on them.")
+		return howto.Join(howto.Step("Enable "+t.devices[i].ID+" and allow it to run on the other nodes"),
+			howto.If("If stonith_admin --list-registered still does not show the device on those nodes, restart Pacemaker on them"))
 	}
-	return howto.Join("Configure a fence device for "+t.Target+" that the other nodes are allowed to run.",
-		"Alternatively, add "+t.Target+" to the pcmk_host_list or pcmk_host_map of an existing device.")
+	return howto.Join(howto.Step("Configure a fence device for "+t.Target+" that the other nodes are allowed to run"),
+		howto.Or("Alternatively, add "+t.Target+" to the pcmk_host_list or pcmk_host_map of an existing device"))
 }
 
 // tryTogether uses the devices of a level, which must all succeed. For a reboot, several are all switched off, and then on.
@@ -269,7 +271,7 @@ func (t trial) tryTogether(ids []string) (all attempt) {
 		}
 	}
 	if !all.cuts {
-		all.finding = found(misfires, "Add a device whose action is reboot or off to the same fencing level.",
+		all.finding = found(misfires, howto.Step("Add a device whose action is reboot or off to the same fencing level"),
 			"%s would report success without actually fencing the node", problem.AndList(ids))
 	}
 	all.finding, all.staysOff = worst(all.finding, t.checkPowerCords(ids)), all.staysOff && !switchesOn

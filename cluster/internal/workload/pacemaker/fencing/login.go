@@ -159,8 +159,8 @@ func (s *Survey) readResult(l *login) {
 
 // checkIdle finds a fencing that is pending. A login might then take the only session of a device.
 func (s *Survey) checkIdle() finding {
-	remedy := howto.Join("Try again after fencing has completed.",
-		howto.Step("To see pending fencing actions, run this on any node", "stonith_admin --history '*' --verbose"))
+	remedy := howto.Join(howto.Step("Try again after fencing has completed"),
+		howto.Step("To see pending fencing actions, run this on any node", howto.OnAny("stonith_admin --history '*' --verbose")))
 	answer, wasAsked := s.answers[s.cluster.Contact]["pending"]
 	pending, err := answer.Text()
 	switch {

@@ -18,11 +18,11 @@ var reservationHolder = regexp.MustCompile(`(?i)\skey\s*=\s*0x`)
 // checkKeys checks that the disks of fence_scsi or fence_mpath are reserved, and have a member's key. The agents' monitors do
 // not look at that. Newer versions of fence_scsi register a lost key again when they fence.
 func (s *Survey) checkKeys(d *device, member string) finding {
-	remedy := howto.Step("To register the SCSI key for "+member+", run this on any node", "stonith_admin --unfence "+member)
+	remedy := howto.Step("To register the SCSI key for "+member+", run this on any node", howto.OnAny("stonith_admin --unfence "+member))
 	text, err := s.answers[member][d.keysQuestion()].Text()
 	disks := strings.Split(text, "own-key ")[1:]
 	if err != nil || len(disks) == 0 {
-		return found(isUnknown, howto.Join("Check the shared disks on "+member+".", remedy),
+		return found(isUnknown, howto.Join(howto.Step("Check the shared disks on "+member), remedy),
 			"cannot read the SCSI keys for %s on %s", d.ID, member)
 	}
 	for _, disk := range disks {

@@ -66,7 +66,8 @@ func (s *Survey) disksOf(d *device, member string) []string {
 func (s *Survey) checkDisks(d *device, member string) finding {
 	disks := s.disksOf(d, member)
 	if readable := len(s.headersOn(member, disks)); d.kind == poisonPill && 2*readable <= len(disks) {
-		return found(fails, howto.Step("Attach the sbd disks to "+member+", then test each disk from that node", "sbd -d DISK dump"),
+		return found(fails,
+			howto.Step("Attach the sbd disks to "+member+", then test each disk from that node", howto.On(member, "sbd -d DISK dump")),
 			"%s can read only %d of the %d sbd disks used by %s", member, readable, len(disks), d.ID)
 	}
 	return finding{}
@@ -98,7 +99,7 @@ func (t trial) checkPoisonPill(d *device) finding {
 		return f
 	}
 	if !slices.ContainsFunc(t.headersOn(t.Target, t.sbdOf(t.Target).Disks), func(h header) bool { return slices.Contains(written, h) }) {
-		return found(misfires, "Set SBD_DEVICE on all nodes to the disks that "+d.ID+" uses.",
+		return found(misfires, howto.Step("Set SBD_DEVICE on all nodes to the disks that "+d.ID+" uses"),
 			"sbd on %s is not watching any of the disks that %s uses", t.Target, d.ID)
 	}
 	return finding{}
@@ -112,13 +113,14 @@ func (t trial) checkReset(setting string, wait time.Duration) finding {
 	}
 	switch {
 	case t.cluster.Members[t.Target] == nil:
-		return found(isUnknown, "", "could not check sbd on the node")
+		return found(isUnknown, howto.None, "could not check sbd on the node")
 	case !t.runsSBD(t.Target):
-		return found(misfires, "Enable sbd on "+t.Target+", then restart corosync on that node.", "sbd is not running on %s", t.Target)
+		return found(misfires, howto.Step("Enable sbd on "+t.Target+", then restart corosync on that node"),
+			"sbd is not running on %s", t.Target)
 	case sbd.Watchdog == "/dev/null":
-		return found(misfires, "Set SBD_WATCHDOG_DEV on "+t.Target+".", "sbd on %s has no watchdog device", t.Target)
+		return found(misfires, howto.Step("Set SBD_WATCHDOG_DEV on "+t.Target), "sbd on %s has no watchdog device", t.Target)
 	case wait < sbd.WatchdogTimeout:
-		return found(misfires, "Set "+setting+" to twice the watchdog timeout.",
+		return found(misfires, howto.Step("Set "+setting+" to twice the watchdog timeout"),
 			"the node's watchdog timeout is %.0f s, but %s is only %.0f s", sbd.WatchdogTimeout.Seconds(), setting, wait.Seconds())
 	}
 	t.basis.AddChecked("sbd")
@@ -138,7 +140,8 @@ func (t trial) reliesOnWatchdog() bool {
 func (t trial) tryWatchdog() attempt {
 	const property = "stonith-watchdog-timeout"
 	if !t.reliesOnWatchdog() {
-		return attempt{finding: found(fails, "Run sbd on all nodes and set "+property+".", "watchdog fencing is not enabled for the node")}
+		return attempt{finding: found(fails, howto.Step("Run sbd on all nodes and set "+property),
+			"watchdog fencing is not enabled for the node")}
 	}
 	wait := cmp.Or(crm.ParseTime(t.property("watchdog-timeout")), 2*t.sbdOf(t.Survivors[0]).WatchdogTimeout) // if it is negative
 	return attempt{finding: t.checkReset(cmp.Or(t.state.WatchdogProperty, property), wait), least: wait, most: wait, cuts: true}

@@ -60,14 +60,15 @@ func (t trial) checkWiring(d *device) finding {
 	if owner := t.findOwner(d); owner == t.Target {
 		return finding{}
 	} else if owner != "" {
-		return found(misfires, remedy, "%s would fence %s instead", d.ID, owner)
+		return found(misfires, howto.Say(remedy), "%s would fence %s instead", d.ID, owner)
 	}
 	endpoint, plugs := t.endpointOf(d, t.Target), d.plugsOf(t.Target)
 	isOwn := func(plug string) bool { return slices.Contains(plugs, plug) }
 	for _, twin := range t.devices {
 		for _, member := range twin.targets {
 			if member != t.Target && slices.ContainsFunc(twin.plugsOf(member), isOwn) && t.endpointOf(twin, member) == endpoint {
-				return found(misfires, remedy, "the fencing settings for %s (device %s) and %s (device %s) would power off the same machine",
+				return found(misfires, howto.Say(remedy),
+					"the fencing settings for %s (device %s) and %s (device %s) would power off the same machine",
 					t.Target, d.ID, member, twin.ID)
 			}
 		}
@@ -100,7 +101,7 @@ func (t trial) checkPowerCords(ids []string) finding {
 	for _, d := range t.devices {
 		isSecond := d.kind == pdu && d.hostCheck() == staticList && d.isFor(t.Target) && len(d.users) > 0
 		if isSecond && !slices.Contains(switched, t.endpointOf(d, t.Target)) {
-			return found(mayMisfire, "Put all PDUs for "+t.Target+" in the same fencing level.",
+			return found(mayMisfire, howto.Step("Put all PDUs for "+t.Target+" in the same fencing level"),
 				"the node may still get power from %s while its outlet on %s is off", d.ID, ids[0])
 		}
 	}
@@ -172,7 +173,7 @@ func (d *device) needsPlugCheck(target string) bool {
 func (t trial) checkPlugs(d *device) finding {
 	const phrase = "fence device plugs"
 	l, check, remedy := d.logins[t.Target], d.plugChecks[t.Target], howToCorrectPlug(d)
-	isOff := found(misfires, remedy,
+	isOff := found(misfires, howto.Say(remedy),
 		"%s must be controlling the wrong machine: it reports that %s is powered off, but the node is running", d.ID, t.Target)
 	switch {
 	case l != nil && l.result == foundOff, check != nil && check.result == foundOff:
@@ -186,7 +187,7 @@ func (t trial) checkPlugs(d *device) finding {
 		t.basis.AddUntested(phrase)
 		return finding{}
 	case strings.TrimSpace(l.list) == "": // a cloud's agent succeeds in the wrong region, and without rights
-		return found(isUnknown, "Check the account's permissions and the region or filter configured for "+d.ID+".",
+		return found(isUnknown, howto.Step("Check the account's permissions and the region or filter configured for "+d.ID),
 			"%s does not list any plugs or machines", d.ID)
 	}
 	outlets := parseOutlets(l.list)
@@ -203,7 +204,7 @@ func (t trial) checkPlugs(d *device) finding {
 		default:
 			isLabel := func(member string) bool { return containsFold(outlets[i].names, member) }
 			if owner := slices.IndexFunc(t.members, isLabel); owner >= 0 && !isLabel(t.Target) {
-				return found(mayMisfire, howto.Join(remedy, "If the label is wrong, correct it on the device."),
+				return found(mayMisfire, howto.Join(howto.Say(remedy), howto.If("If the label is wrong, correct it on the device")),
 					"plug %s on %s is labeled %s", plug, d.ID, t.members[owner])
 			}
 			t.basis.AddChecked(phrase)
@@ -221,13 +222,13 @@ func (t trial) explainUnlistedPlug(d *device, plug string, isLabel bool) finding
 	check := d.plugChecks[t.Target]
 	switch {
 	case check != nil && check.result != wasRefused:
-		return found(isUnknown, "Try again. If the device is slow, increase --tool-timeout.",
+		return found(isUnknown, howto.Step("Try again. If the device is slow, increase --tool-timeout"),
 			"%s does not list plug %s and did not report its status", d.ID, plug)
 	case !isLabel:
-		return found(fails, howToCorrectPlug(d), "fence device %s has no plug %s", d.ID, plug)
+		return found(fails, howto.Say(howToCorrectPlug(d)), "fence device %s has no plug %s", d.ID, plug)
 	}
 
-	f := found(fails, fmt.Sprintf("Map %s to its plug id in the pcmk_host_map of %s.", t.Target, d.ID),
+	f := found(fails, howto.Step(fmt.Sprintf("Map %s to its plug id in the pcmk_host_map of %s", t.Target, d.ID)),
 		"%s lists %s only as a label, not as a plug id", d.ID, plug)
 	if check == nil {
 		f.outcome = isUnknown

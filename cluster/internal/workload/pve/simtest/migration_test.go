@@ -11,7 +11,6 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/internal/howto"
 )
 
 func TestMigrationIsSetOnEveryNode(t *testing.T) {
@@ -120,7 +119,7 @@ func TestMigrationThatIsLeftOutIsMended(t *testing.T) {
 		w := clustertest.WithPVE(t, 3, 3)
 		w.Machine("n1").SetShared("datacenter.cfg", text)
 		_, ps, err := w.View(t).Migration()
-		if err != nil || len(ps) == 0 || !slices.Equal(howto.Commands(ps[0].Remedy), []string{want}) {
+		if err != nil || len(ps) == 0 || !slices.Equal(ps[0].HowTo().Lines(), []string{want}) {
 			t.Errorf("%s: %v, %v", text, ps, err)
 		}
 	}

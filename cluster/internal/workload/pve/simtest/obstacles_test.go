@@ -12,7 +12,6 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 )
 
 func TestAJoinListsWhatKeepingTheGuestsWouldRunInto(t *testing.T) {
@@ -60,7 +59,7 @@ func TestMachinesAreOfferedDifferentGuestIDs(t *testing.T) {
 	ps, _ := checkJoin(t, machine("n1", "100"), machine("n2", "100"), machine("n3", "100", "101"))
 	var offered []string
 	for _, p := range ps.Errors() {
-		for _, command := range howto.Commands(p.Remedy) {
+		for _, command := range p.HowTo().Lines() {
 			if strings.HasPrefix(command, "qmrestore") {
 				offered = append(offered, strings.Fields(command)[2])
 			}

@@ -10,7 +10,6 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/howto"
 )
 
 // A file is put into /etc/pve when every node has it, so that nobody else reloads.
@@ -324,7 +323,7 @@ func TestPVEByItselfIsToldAndNotWrittenTo(t *testing.T) {
 	const local, unconnected = "pmxcfs is in local mode", "pmxcfs is not connected to the cluster"
 	alone := func(ps cluster.Problems, message string) bool {
 		return len(ps) == 1 && ps[0].Code == cluster.CodePmxcfs && ps[0].Node == "n1" && strings.Contains(ps[0].Message, message) &&
-			slices.Equal(howto.Commands(ps[0].Remedy), []string{"clusterctl doctor"})
+			slices.Equal(ps[0].HowTo().Lines(), []string{"clusterctl doctor"})
 	}
 	_, err := cluster.PlanConf(clustertest.SetPath(t, "totem.token", "5000"), w.View(t))
 	if !alone(cluster.ProblemsOf(err), local) {

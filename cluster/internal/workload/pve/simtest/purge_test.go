@@ -9,7 +9,6 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/internal/howto"
 )
 
 // shared are files in /etc/pve that name n3, and what is left of them without it.
@@ -41,7 +40,7 @@ func leftovers(ps cluster.Problems) []string {
 	var all []string
 	for _, p := range ps {
 		if p.Code == cluster.CodeLeftover {
-			all = append(all, p.Message+"; "+howto.OneLine(p.Remedy))
+			all = append(all, p.Message+"; "+p.HowTo().OneLine())
 		}
 	}
 	return all
