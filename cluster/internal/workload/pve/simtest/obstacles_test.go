@@ -29,7 +29,7 @@ func TestAJoinListsWhatKeepingTheGuestsWouldRunInto(t *testing.T) {
 				s := planner.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n4"}}, KeepGuests: keepsGuests}
 				_, err = planner.Add(planner.AddWithDatabases(s, pve.ReadForJoin(t.Context(), v, facts[1:], nodes)), v, facts[1:], clustertest.Key)
 			} else {
-				s := planner.CreateSpec(clustertest.Request("n3", "n4"))
+				s := clustertest.Request("n3", "n4")
 				s.KeepGuests = keepsGuests
 				_, err = planner.Create(planner.CreateWithDatabases(s, pve.ReadForJoin(t.Context(), nil, facts, nodes)), facts, clustertest.Key)
 			}
