@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"clusterctl/cluster/internal/access/connect"
@@ -103,36 +104,44 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 // It adds warnings of the risks that remain.
 func checkOpenOperation(ctx context.Context, t *Task, v *view.View, nodes map[string]node.Node) error {
 	o := t.Operation
-	rollback := o.Left(true)
-	undoActs := view.UndoActs(rollback)
-	acts := undoActs
-
-	if !t.Undoes {
-		if err := splitbrain.CheckReturnedNodes(v, t.Plan, o.ID); err != nil {
-			return err
-		}
-		acts = view.StepActs(t.Plan)
-	}
-	if mayRollBack := !t.Undoes && !t.Plan.Pauses && len(acts) > 0; mayRollBack {
-		if err := splitbrain.CheckPlan(ctx, v, rollback, undoActs, nodes).Err(); err != nil {
-			return err
-		}
-		acts = append(acts, undoActs...)
-	}
-	if err := t.checkSecondQuorum(ctx, v, nodes); err != nil {
-		return err
-	}
-
-	splitbrain.WarnOfRepair(v, t.Plan, undoActs)
-	verdict.WarnOfOpenOperation(&t.Plan.Notes, v, o, t.Undoes)
-
-	blobs, err := o.Blobs(ctx, nodes)
+	rollback, err := loadPlans(ctx, t, nodes)
 	if err != nil {
 		return err
 	}
-	rollback.Blobs = blobs
+
+	undoActs := view.UndoActs(rollback)
+	acts := undoActs
+	found := splitbrain.CheckPlan(ctx, v, rollback, undoActs, nodes)
+	if !t.Undoes {
+		acts = append(view.StepActs(t.Plan), undoActs...)
+		found = slices.Concat(splitbrain.CheckReturnedNodes(v, t.Plan, o.ID), found.Errors(),
+			splitbrain.CheckPlan(ctx, v, t.Plan, view.StepActs(t.Plan), nodes))
+	}
+	found = append(found, splitbrain.CheckOpenActs(v, rollback, acts)...)
+	if err := found.Err(); err != nil {
+		return err
+	}
+
+	t.Plan.Notes = append(t.Plan.Notes, found...)
+	splitbrain.WarnOfRepair(v, t.Plan, undoActs)
 	v.WarnOfRollbackReload(&t.Plan.Notes, rollback)
-	return splitbrain.CheckOpenActs(v, rollback, acts)
+	verdict.WarnOfOpenOperation(&t.Plan.Notes, v, o, t.Undoes)
+	return nil
+}
+
+// loadPlans reads the files of the task's plan from the journals. It returns a plan with the steps that may have to be undone.
+func loadPlans(ctx context.Context, t *Task, nodes map[string]node.Node) (rollback *node.Plan, err error) {
+	rollback = t.Operation.Left(true)
+	if rollback.Blobs, err = t.Operation.Blobs(ctx, nodes); err != nil || t.Undoes {
+		return rollback, err
+	}
+
+	t.Plan.Blobs = rollback.Blobs
+	rollback.Steps = slices.Concat(t.Plan.Steps, rollback.Steps) // any of the remaining steps may fail
+	if t.Plan.Pauses || len(t.Plan.Steps) == 0 {
+		rollback.Steps = nil
+	}
+	return rollback, nil
 }
 
 // findOperations is Connector.FindOperations with progress and warnings. The caller closes the nodes.

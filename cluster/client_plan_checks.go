@@ -66,11 +66,7 @@ func (t *Task) checkSecondQuorum(ctx context.Context, v *view.View, nodes map[st
 		return nil
 	}
 
-	acts := view.StepActs(t.Plan)
-	if t.Undoes {
-		acts = view.UndoActs(t.Plan)
-	}
-	found := splitbrain.CheckPlan(ctx, v, t.Plan, acts, nodes)
+	found := splitbrain.CheckPlan(ctx, v, t.Plan, view.StepActs(t.Plan), nodes)
 	if err := found.Err(); err != nil {
 		return err
 	}

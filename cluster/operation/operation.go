@@ -321,7 +321,7 @@ func (o *Operation) Left(undo bool) *node.Plan {
 		if o.Stood() == "" {
 			p.Quorum.After = p.Quorum.Before
 		}
-		for _, s := range stepsToUndo(whole, o.lastBegun()) {
+		for _, s := range stepsToUndo(whole, o.lastMaybeBegun()) {
 			p.Steps = append(p.Steps, wordedAsUndo(whole, s, ""))
 		}
 		return &p

@@ -107,10 +107,14 @@ func (rb *rollback) withoutNeededVoters(act node.Act, seen snapshot) node.Act {
 		}
 	}
 
-	needed := lists.Filter(act.Nodes, func(name string) bool { return slices.Contains(vital, ids[name]) })
+	hasUnknownNodes := rb.plan.Notes.HasCode(problem.CodeSecondQuorum, "")
+	needed := lists.Filter(act.Nodes, func(name string) bool {
+		mayHaveJoinedThem := hasUnknownNodes && seen.checkAnswered([]string{name}) != nil
+		return mayHaveJoinedThem || slices.Contains(vital, ids[name])
+	})
 	if len(needed) > 0 {
 		var ps problem.Problems
-		ps.Warn(problem.CodeQuorum, "", "", "leaving corosync running on %s, because the other members would otherwise lose quorum",
+		ps.Warn(problem.CodeQuorum, "", "", "leaving corosync running on %s, because the other members could otherwise lose quorum",
 			problem.NamesOrCount(needed))
 		rb.run.warnOf("warning: ", ps)
 	}

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
@@ -20,11 +21,11 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, acts []node.Act,
 		return nil
 	}
 
-	conf := v.EffectiveConfig()
-	if planned := view.PlannedConf(p); planned != nil && len(planned.Config().Nodes) == len(conf.Nodes) {
-		conf.Quorum = planned.Config().Quorum // the nodes may restart with other rules
+	conf, written := v.EffectiveConfig(), view.ConfWrittenBy(p, acts)
+	if written != nil && len(written.Config().Nodes) == len(conf.Nodes) { // the nodes may restart with other rules and votes
+		conf.Quorum, conf.Nodes = written.Config().Quorum, written.Config().Nodes
 	}
-	c := &planCheck{v: v, plan: p, ballot: newBallot(v, conf)}
+	c := &planCheck{v: v, plan: p, written: written, ballot: newBallot(v, conf)}
 	for _, act := range acts {
 		c.checkStart(act)
 	}
@@ -46,10 +47,11 @@ func WarnOfRepair(v *view.View, p *node.Plan, rollback []node.Act) {
 
 // planCheck is the state of CheckPlan.
 type planCheck struct {
-	v      *view.View
-	plan   *node.Plan
-	ballot *ballot
-	found  problem.Problems
+	v       *view.View
+	plan    *node.Plan
+	written *corosyncconf.File // nil: corosync.conf stays as it is
+	ballot  *ballot
+	found   problem.Problems
 
 	started   []*view.Node // corosync starts or restarts there
 	addsVotes bool         // it starts on a node on which it is stopped now
@@ -203,9 +205,12 @@ func (c *planCheck) rivalOf(n *view.Node) *view.Node {
 // warnOfUnknownNodes warns if a plan is safe only as long as the nodes that could not be read have no quorum. Even one node
 // has it if somebody has lowered the expected votes there.
 func (c *planCheck) warnOfUnknownNodes() {
-	unknown := view.NamesOf(c.v.NodesIn(view.Unreadable, view.Unreachable))
+	isUnknown := func(n *view.Node) bool { // a member can have quorum although the others in its partition have none
+		return !c.v.StateOf(n).IsKnown() || !n.IsRead() && !c.v.IsQuorate()
+	}
+	unknown := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Unreadable, view.Unreachable), isUnknown))
 	hasWarned := slices.Concat(c.plan.Notes, c.found).HasCode(problem.CodeSecondQuorum, "")
-	mayJoinUnknownNodes := c.addsVotes && c.v.IsQuorate()
+	mayJoinUnknownNodes := (c.addsVotes || slices.ContainsFunc(c.started, isUnknown)) && c.v.IsQuorate()
 	lowersBesideLiveNodes := c.plan.Quorum.After.Expected < c.plan.Quorum.Before.Expected && len(c.v.NodesIn(view.Unreadable)) > 0
 	isRisky := mayJoinUnknownNodes || lowersBesideLiveNodes || c.createsQuorum() || c.removesDevice()
 	if len(unknown) == 0 || hasWarned || !isRisky {
@@ -220,15 +225,14 @@ func (c *planCheck) warnOfUnknownNodes() {
 
 // removesDevice reports whether the plan gives up the quorum device, whose vote other nodes can then get.
 func (c *planCheck) removesDevice() bool {
-	planned := view.PlannedConf(c.plan)
-	return c.v.HasDevice() && planned != nil && planned.Config().Quorum.Device == nil
+	return c.v.HasDevice() && c.written != nil && c.written.Config().Quorum.Device == nil
 }
 
 // createsQuorum reports whether the plan may give quorum to a cluster in which no known partition has it.
 func (c *planCheck) createsQuorum() bool {
 	after := c.plan.Quorum.After
 	hasEnoughVotes := after.Votes > 0 && after.Votes >= after.Quorum
-	changesVotes := after != c.plan.Quorum.Before || view.PlannedConf(c.plan) != nil
+	changesVotes := after != c.plan.Quorum.Before || c.written != nil
 	return !c.v.IsQuorate() && (len(c.started) > 0 && c.mayReachQuorum() || hasEnoughVotes && changesVotes)
 }
 

@@ -19,7 +19,7 @@ import (
 
 // CheckOpenActs refuses acts of an open operation that would give a partition quorum while another has it, or gets it too.
 // p must have the Blobs of the acts.
-func CheckOpenActs(v *view.View, p *node.Plan, acts []node.Act) error {
+func CheckOpenActs(v *view.View, p *node.Plan, acts []node.Act) problem.Problems {
 	var quorate []string
 	var gaining *view.Partition
 	for _, part := range view.Partitions(v) {
@@ -73,7 +73,7 @@ func givesQuorum(v *view.View, p *node.Plan, act node.Act, part *view.Partition)
 
 // CheckReturnedNodes refuses to resume an operation that takes votes out of corosync.conf, if a node has returned that was
 // down when the plan was made.
-func CheckReturnedNodes(v *view.View, left *node.Plan, id string) error {
+func CheckReturnedNodes(v *view.View, left *node.Plan, id string) problem.Problems {
 	var reloading []string
 	for _, act := range view.StepActs(left) {
 		if op.TraitsOf(act.Ops...).Has(op.SpreadsConf) {

@@ -30,6 +30,8 @@ func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operat
 		} else if losers := losingDeviceVote(v, acts); len(losers) > 0 {
 			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s stop corosync-qdevice on %s, where quorum depends on its vote",
 				what, problem.NamesOrCount(view.NamesOf(losers)))
+		} else if raisesVotesTooFar(v, acts) {
+			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s raise the expected votes, which causes a loss of quorum", what)
 		}
 	}
 
@@ -70,6 +72,20 @@ func stoppedBy(nodes []*view.Node, p *node.Plan, acts []node.Act) []*view.Node {
 		}
 	}
 	return stopping
+}
+
+// raisesVotesTooFar reports whether an act makes a quorate partition expect more votes than it can have quorum with.
+func raisesVotesTooFar(v *view.View, acts []node.Act) bool {
+	for _, p := range view.QuoratePartitions(view.Partitions(v)) {
+		isTooMany := func(o node.Op) bool { return o.Kind == op.KindExpectVotes && p.QuorumStatus().Total <= int(o.N)/2 }
+		for _, act := range acts {
+			isAffected := slices.ContainsFunc(v.NamesIn(p), func(name string) bool { return slices.Contains(act.Nodes, name) })
+			if isAffected && slices.ContainsFunc(act.Ops, isTooMany) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // losingDeviceVote returns the nodes on which the acts stop corosync-qdevice, although they have no quorum without it.

@@ -40,10 +40,14 @@ func After(v *View, p *node.Plan, joining []*node.Facts) *View {
 }
 
 // PlannedConf returns the last corosync.conf that a plan puts in place, or nil.
-func PlannedConf(p *node.Plan) *corosyncconf.File {
-	for _, s := range slices.Backward(p.Steps) {
-		for _, o := range slices.Backward(s.Do.Ops) {
-			if installs(o, node.ConfPath) {
+func PlannedConf(p *node.Plan) *corosyncconf.File { return ConfWrittenBy(p, StepActs(p)) }
+
+// ConfWrittenBy returns the last corosync.conf that some acts of a plan put in place, or nil if there is none, or if the
+// plan lacks its Blobs.
+func ConfWrittenBy(p *node.Plan, acts []node.Act) *corosyncconf.File {
+	for _, act := range slices.Backward(acts) {
+		for _, o := range slices.Backward(act.Ops) {
+			if installs(o, node.ConfPath) && p.Blobs[o.Blob] != nil {
 				conf, _ := corosyncconf.Parse(node.ConfPath, p.Blobs[o.Blob]) // the planner has parsed it
 				return conf
 			}
