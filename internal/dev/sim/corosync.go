@@ -129,7 +129,7 @@ func (m *Machine) startCorosync() error {
 	}
 	c := &corosync{m: m, conf: conf, firstConf: conf, key: key, voters: map[uint32]*voter{}}
 	own, _ := conf.nodeNamed(m.nodelistName(conf))
-	c.id = own.ID
+	c.id, m.lastID = own.ID, own.ID
 	if m.id != 0 {
 		c.id = m.id
 	}

@@ -33,6 +33,7 @@ type Machine struct {
 	hostname string // if not its name
 	number   int
 	id       uint32          // if not that of its configuration
+	lastID   uint32          // with which corosync last started
 	version  cluster.Version // of corosync
 	up       bool
 	buried   bool   // it stays down

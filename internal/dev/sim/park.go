@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,11 +91,7 @@ func (sh *shell) opReleaseUnits(o cluster.Op) error {
 
 // opSetNodeType makes a node a remote one, which Pacemaker neither fences nor uses, or a member again once it has been seen.
 func (sh *shell) opSetNodeType(o cluster.Op) error {
-	hasID := func(m *Machine) bool {
-		own, isListed := sh.w.parseConfig(m.File(cluster.ConfPath)).nodeNamed(m.name)
-		return isListed && own.ID == o.N
-	}
-	i := slices.IndexFunc(sh.w.all, hasID)
+	i := slices.IndexFunc(sh.w.all, func(m *Machine) bool { return cmp.Or(m.lastID, uint32(m.number)) == o.N })
 	if i < 0 {
 		return fmt.Errorf("no node has the id %d", o.N)
 	}
