@@ -92,7 +92,11 @@ func diagnoseFeatureSets(ps *problem.Problems, v *view.View, on *view.Node) {
 		if n.Conf == nil {
 			continue
 		}
-		if set := parseFeatureSet(on.Facts.Pacemaker.Member(n.Conf.ID).FeatureSet); set != (featureSet{}) {
+		reported := on.Facts.Pacemaker.Member(n.Conf.ID).FeatureSet
+		if strings.HasPrefix(reported, "<") && n.IsRead() && n.Facts.Pacemaker != nil { // also if it has only just joined
+			reported = cmp.Or(n.Facts.Pacemaker.InstalledFeatureSet, reported)
+		}
+		if set := parseFeatureSet(reported); set != (featureSet{}) {
 			sets[set] = append(sets[set], n.Name)
 		}
 	}
