@@ -107,7 +107,8 @@ func (rb *rollback) withoutNeededVoters(act node.Act, seen snapshot) node.Act {
 		}
 	}
 
-	hasUnknownNodes := rb.plan.Notes.HasCode(problem.CodeSecondQuorum, "")
+	// Where one vote is enough, that warning is about the started node itself.
+	hasUnknownNodes := rb.plan.Notes.HasCode(problem.CodeSecondQuorum, "") && rb.plan.Quorum.After.Quorum > 1
 	needed := lists.Filter(act.Nodes, func(name string) bool {
 		mayHaveJoinedThem := hasUnknownNodes && seen.checkAnswered([]string{name}) != nil
 		return mayHaveJoinedThem || slices.Contains(vital, ids[name])

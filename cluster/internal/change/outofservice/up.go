@@ -66,8 +66,10 @@ func (b builder) startInTurn(nodes []string) []node.Step {
 		step := view.StartStep(b.stepID(fmt.Sprint("start-", i+1)), "corosync", []string{m.Name})
 		step.What += " and wait for it to join"
 		step.Stands = "corosync keeps running on the nodes that have joined"
-		step.Undo[0].Leave = []node.ID{m.ID}
-		step.Undo[0].Want = &node.Want{Members: members, Quorate: b.v.IsQuorate(), Deadline: b.Back.Deadline}
+		if len(members) > 0 { // without any, the rollback could never confirm that the stop is safe
+			step.Undo[0].Leave = []node.ID{m.ID}
+			step.Undo[0].Want = &node.Want{Members: members, Quorate: b.v.IsQuorate(), Deadline: b.Back.Deadline}
+		}
 
 		members = append(slices.Clone(members), m)
 		joined := *b.Back

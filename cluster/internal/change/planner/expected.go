@@ -68,13 +68,15 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		p.Notes.Warn(problem.CodeQuorum, "", "", "if %s has quorum because it expects fewer votes, it will lose quorum", problem.OrList(unread))
 	}
 
+	// corosync refuses the old number if a node has joined since, or if it would end quorum. The rollback then says so.
 	names := node.MemberNames(members)
+	undo := node.Act{Nodes: names, One: true, Ops: []node.Op{op.TryExpectVotes(status.Expected)}}
 	p.Steps = []node.Step{{
 		ID:    "expect",
 		What:  fmt.Sprintf("set expected votes to %d on %s", votes, problem.AndList(names)),
 		Class: node.ClassReload,
 		Do:    setExpectedAct(members, votes, after.Quorate),
-		Undo:  []node.Act{setExpectedAct(members, status.Expected, status.Quorate)},
+		Undo:  []node.Act{undo},
 	}}
 
 	if gainsQuorum {
@@ -162,14 +164,14 @@ func setExpectedAct(members []node.Member, votes int, quorate bool) node.Act {
 func refuseSecondQuorum(v *view.View, part *view.Partition, votes int) problem.Problems {
 	quorate, own := v.NamesIn(view.Partitions(v)[0]), view.NamesOf(part.Seen)
 	others, here := problem.NamesOrCount(quorate), problem.NamesOrCount(own)
-	switchSides := howto.Step("To continue on "+here+" instead, stop the whole cluster, keep the other nodes from starting at boot, "+
+	switchSides := howto.If("To continue on "+here+" instead, stop the whole cluster, keep the other nodes from starting at boot, "+
 		"and start only this partition",
 		howto.Tool("stop", "--all"),
 		howto.Tool(append([]string{"disable"}, quorate...)...),
 		howto.Tool(append([]string{"start"}, own...)...),
 		howto.Tool("-H", own[0], "expected", fmt.Sprint(votes)))
 	if v.IsPVE() { // its guests keep running without corosync
-		switchSides = howto.Step("To continue on " + here + " instead, power off " + others + ", and then run this command again")
+		switchSides = howto.If("To continue on " + here + " instead, power off " + others + ", and then run this command again")
 	}
 	remedy := howto.Join(
 		howto.Step("The cluster is still running on "+others+". To find out why "+here+" cannot join, run", howto.Tool("doctor")),
@@ -221,12 +223,12 @@ func warnOfOutsiders(ps *problem.Problems, v *view.View, part *view.Partition) {
 	}
 	if len(running) > 0 {
 		ps.WarnWith(problem.CodeSecondQuorum, "",
-			howto.Step("To avoid a split brain, stop corosync there", howto.Tool(append([]string{"stop"}, running...)...)),
+			howto.If("To avoid a split brain, stop corosync there", howto.Tool(append([]string{"stop"}, running...)...)),
 			"quorum will no longer require the votes of %s, where corosync is running in another partition", problem.NamesOrCount(running))
 	}
 	if len(stopped) > 0 {
 		ps.WarnWith(problem.CodeSecondQuorum, "",
-			howto.Step("To avoid a split brain, do not boot or start these nodes by hand while the network is down. Instead, run",
+			howto.If("To avoid a split brain, do not boot or start these nodes by hand while the network is down. Instead, run",
 				howto.Tool(append([]string{"start"}, stopped...)...)),
 			"quorum will no longer require the votes of %s, where corosync is stopped", problem.NamesOrCount(stopped))
 	}
