@@ -3,11 +3,9 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"clusterctl/cluster/internal/access/connect"
-	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
@@ -76,7 +74,7 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 	t.Plan = o.Left(t.Undoes)
 	t.attempt.Reopens = true
 	if v != nil {
-		if err := checkOpenOperation(ctx, t, v, nodes); err != nil {
+		if err := verdict.CheckOpenOperation(ctx, v, o, t.Undoes, t.Plan, nodes); err != nil {
 			return err
 		}
 	}
@@ -98,50 +96,6 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 		c.listLeftovers(ctx, o.Plan(), nodes)
 	}
 	return err
-}
-
-// checkOpenOperation refuses to end an operation if that could cause a split brain, now that the cluster has changed.
-// It adds warnings of the risks that remain.
-func checkOpenOperation(ctx context.Context, t *Task, v *view.View, nodes map[string]node.Node) error {
-	o := t.Operation
-	rollback, err := loadPlans(ctx, t, nodes)
-	if err != nil {
-		return err
-	}
-
-	undoActs := view.UndoActs(rollback)
-	acts := undoActs
-	found := splitbrain.CheckPlan(ctx, v, rollback, undoActs, nodes)
-	if !t.Undoes {
-		acts = append(view.StepActs(t.Plan), undoActs...)
-		found = slices.Concat(splitbrain.CheckReturnedNodes(v, t.Plan, o.ID), found.Errors(),
-			splitbrain.CheckPlan(ctx, v, t.Plan, view.StepActs(t.Plan), nodes))
-	}
-	found = append(found, splitbrain.CheckOpenActs(v, rollback, acts)...)
-	if err := found.Err(); err != nil {
-		return err
-	}
-
-	t.Plan.Notes = append(t.Plan.Notes, found...)
-	splitbrain.WarnOfRepair(v, t.Plan, undoActs)
-	v.WarnOfRollbackReload(&t.Plan.Notes, rollback)
-	verdict.WarnOfOpenOperation(&t.Plan.Notes, v, o, t.Undoes)
-	return nil
-}
-
-// loadPlans reads the files of the task's plan from the journals. It returns a plan with the steps that may have to be undone.
-func loadPlans(ctx context.Context, t *Task, nodes map[string]node.Node) (rollback *node.Plan, err error) {
-	rollback = t.Operation.Left(true)
-	if rollback.Blobs, err = t.Operation.Blobs(ctx, nodes); err != nil || t.Undoes {
-		return rollback, err
-	}
-
-	t.Plan.Blobs = rollback.Blobs
-	rollback.Steps = slices.Concat(t.Plan.Steps, rollback.Steps) // any of the remaining steps may fail
-	if t.Plan.Pauses || len(t.Plan.Steps) == 0 {
-		rollback.Steps = nil
-	}
-	return rollback, nil
 }
 
 // findOperations is Connector.FindOperations with progress and warnings. The caller closes the nodes.

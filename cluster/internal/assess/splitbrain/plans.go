@@ -32,6 +32,7 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, acts []node.Act,
 	c.checkLoneStarts(ctx, nodes)
 	c.warnOfUnknownNodes()
 	c.warnOfLoneRollback()
+	c.warnOfLoneBoot(acts)
 	return c.found
 }
 
@@ -111,14 +112,8 @@ func (c *planCheck) stopsCorosync(name string) bool {
 func (c *planCheck) refuseStart(starting []string) {
 	main := c.v.NamesIn(view.Partitions(c.v)[0])
 	outside := view.NamesOf(lists.Filter(c.v.NodesIn(view.Apart, view.Unreadable), (*view.Node).IsRead))
-	if len(outside) == 0 { // only the plan of an open operation starts too many nodes at once
-		var commands []howto.Command
-		for _, name := range starting {
-			commands = append(commands, view.CommandOnNode(c.v.Node(name), "systemctl start corosync"))
-		}
-		c.found.AddWith(problem.CodeSecondQuorum, "",
-			howto.Join(howto.Step("Start these nodes one at a time, and let each join before you start the next", commands...),
-				howto.Step("Then run this command again")),
+	if len(outside) == 0 { // start would take them in turn, so this is an add or an open operation
+		c.found.AddWith(problem.CodeSecondQuorum, "", c.howToStartInTurn(starting),
 			"starting %s together could cause a split brain: they have enough votes for quorum without %s",
 			problem.NamesOrCount(starting), problem.NamesOrCount(main))
 		return
@@ -130,6 +125,19 @@ func (c *planCheck) refuseStart(starting []string) {
 			howto.Or("Alternatively, stop corosync there first", howto.Tool(append([]string{"stop"}, outside...)...))),
 		"starting %s could cause a split brain: together with %s, there would be enough votes for quorum without %s",
 		problem.NamesOrCount(starting), problem.NamesOrCount(outside), problem.NamesOrCount(main))
+}
+
+func (c *planCheck) howToStartInTurn(starting []string) howto.Remedy {
+	if c.v.IsNewMachine(c.v.Node(starting[0])) {
+		return howto.Step("Add these nodes one at a time, beginning with "+starting[0], howto.Tool("add", starting[0]))
+	}
+
+	var commands []howto.Command
+	for _, name := range starting {
+		commands = append(commands, view.CommandOnNode(c.v.Node(name), "systemctl start corosync"))
+	}
+	return howto.Join(howto.Step("Start these nodes one at a time, and let each join before you start the next", commands...),
+		howto.Step("Then run this command again"))
 }
 
 // checkLoneStarts deals with nodes that have quorum by themselves, as with two_node if wait_for_all is off. No order of
@@ -179,9 +187,24 @@ func (c *planCheck) warnOfLoneRollback() {
 	}
 }
 
+// warnOfLoneBoot warns if a node that has quorum by itself is to start corosync at boot from now on.
+func (c *planCheck) warnOfLoneBoot(acts []node.Act) {
+	isEnabled := func(n *view.Node) bool {
+		enables := func(act node.Act) bool {
+			return slices.Contains(act.Nodes, n.Name) && slices.Contains(act.OpsFor(n.Name), op.EnableUnit("corosync"))
+		}
+		return c.ballot.hasQuorumAlone(n.Conf.ID) && slices.ContainsFunc(acts, enables)
+	}
+	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Stopped), isEnabled))
+	if len(lone) > 0 && c.ballot.conf.Quorum.TwoNode && !c.found.HasCode(problem.CodeSecondQuorum, "") {
+		c.found.WarnWith(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
+			"if %s boots while the cluster network is down, it has quorum by itself, which causes a split brain", problem.OrList(lone))
+	}
+}
+
 func (c *planCheck) howToAvoidLoneQuorum() howto.Remedy {
 	if q := c.ballot.conf.Quorum; q.TwoNode && !q.WaitForAll {
-		return howto.Step("To prevent this, enable wait_for_all", howto.Tool("conf", "set", "quorum.wait_for_all", "1", "--restart"))
+		return howto.If("To prevent this, enable wait_for_all", howto.Tool("conf", "set", "quorum.wait_for_all", "1", "--restart"))
 	}
 	return howto.Step("Make sure that the cluster network is working")
 }

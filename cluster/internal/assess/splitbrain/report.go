@@ -75,15 +75,23 @@ func howToStopSide(v *view.View, p *view.Partition) howto.Remedy {
 		work = "is running only corosync"
 	}
 
-	isUnlisted := func(n view.Node) bool { return n.Conf == nil && (n.Asked || view.IsActive(&n)) }
-	if len(guests) == 0 && slices.ContainsFunc(v.Nodes, isUnlisted) { // stop knows only the nodes of the nodelist
+	if len(guests) == 0 && !canStop(v) {
 		commands = onEachNode(p, "systemctl stop corosync")
 	}
 	if targets := pacemaker.FencingTargets(v, cmp.Or(pacemaker.Contact(side), p.Seen[0])); len(targets) > 0 {
 		work += ", and cannot shut down cleanly while it is trying to fence " + problem.AndList(targets)
 		commands = onEachNode(p, pacemaker.PowerOffNow)
 	}
-	return howto.Step(fmt.Sprintf("Partition %s %s. To stop it, run", where, work), commands...)
+	return howto.OrIf(fmt.Sprintf("Partition %s %s. To stop it, run", where, work), commands...) // only a person can choose
+}
+
+// canStop reports whether the command stop can end a split brain. It knows only the nodes of the nodelist, counts no vote of a
+// member that it cannot read, and does not run beside an open operation.
+func canStop(v *view.View) bool {
+	isUnlisted := func(n view.Node) bool { return n.Conf == nil && (n.Asked || view.IsActive(&n)) }
+	isUnread := func(n *view.Node) bool { return !n.IsRead() }
+	return !slices.ContainsFunc(v.Nodes, isUnlisted) && !slices.ContainsFunc(v.NodesIn(view.Member, view.Apart), isUnread) &&
+		len(v.Operations()) == 0
 }
 
 // listWork lists resources or guests. Of very many it shows only the first.

@@ -1,8 +1,10 @@
 package verdict
 
 import (
+	"context"
 	"slices"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/companion"
 	"clusterctl/cluster/node"
@@ -14,9 +16,54 @@ import (
 	"clusterctl/quorum"
 )
 
-// WarnOfOpenOperation warns if ending an open operation stops nodes that quorum depends on by now. The cluster may have
-// changed a lot since its plan was made.
-func WarnOfOpenOperation(ps *problem.Problems, v *view.View, o *operation.Operation, undoes bool) {
+// CheckOpenOperation refuses to resume or undo an operation if that could cause a split brain, and adds warnings of the other
+// risks to left, the plan with its remaining steps. The cluster may have changed a lot since the operation began.
+func CheckOpenOperation(
+	ctx context.Context, v *view.View, o *operation.Operation, undoes bool, left *node.Plan, nodes map[string]node.Node,
+) error {
+	blobs, err := o.Blobs(ctx, nodes)
+	if err != nil {
+		return err
+	}
+
+	rollback := possibleRollback(o, undoes, left)
+	rollback.Blobs = blobs
+	undoActs := view.UndoActs(rollback)
+	acts := undoActs
+	found := splitbrain.CheckPlan(ctx, v, rollback, undoActs, nodes)
+	if !undoes {
+		left.Blobs = blobs
+		acts = append(view.StepActs(left), undoActs...)
+		found = slices.Concat(splitbrain.CheckReturnedNodes(v, left, o.ID), found.Errors(),
+			splitbrain.CheckPlan(ctx, v, left, view.StepActs(left), nodes))
+	}
+	found = append(found, splitbrain.CheckOpenActs(v, rollback, acts)...)
+	if err := found.Err(); err != nil {
+		return err
+	}
+
+	left.Notes = append(left.Notes, found...)
+	splitbrain.WarnOfRepair(v, left, undoActs)
+	v.WarnOfRollbackReload(&left.Notes, rollback)
+	warnOfLostVotes(&left.Notes, v, o, undoes)
+	return nil
+}
+
+// possibleRollback returns a plan with the steps that may have to be undone while an operation is ended.
+func possibleRollback(o *operation.Operation, undoes bool, left *node.Plan) *node.Plan {
+	rollback := o.Left(true)
+	switch {
+	case undoes:
+	case left.Pauses || len(left.Steps) == 0:
+		rollback.Steps = nil
+	default: // any of the remaining steps may fail
+		rollback.Steps = slices.Concat(left.Steps, rollback.Steps)
+	}
+	return rollback
+}
+
+// warnOfLostVotes warns if ending an open operation takes away votes that quorum depends on by now.
+func warnOfLostVotes(ps *problem.Problems, v *view.View, o *operation.Operation, undoes bool) {
 	warn := func(acts []node.Act, remedy howto.Remedy, what string) {
 		unguarded := slices.DeleteFunc(slices.Clone(acts), func(act node.Act) bool { return isGuarded(v, act) })
 		stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), unguarded)
