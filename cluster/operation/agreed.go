@@ -98,6 +98,6 @@ func nodesWith(entries []nodeEntry) []string {
 func howToSetAside(id string, nodes []string) howto.Remedy {
 	move := fmt.Sprintf("mv %s/op/%s %s/%s.aside", node.JournalDir, id, node.JournalDir, id)
 	return howto.Join(
-		howto.Step("To abandon the operation, move its journal out of the way on "+problem.AndList(nodes), howto.OnEach(nodes, move)...),
+		howto.If("To abandon the operation, move its journal out of the way on "+problem.AndList(nodes), howto.OnEach(nodes, move)...),
 		howto.Step("Then check what still needs to be fixed", howto.Tool("doctor")))
 }

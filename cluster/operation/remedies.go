@@ -44,5 +44,5 @@ func howToUndrain(name string) howto.Remedy {
 }
 
 func howToStartRepaired(name string) howto.Remedy {
-	return howto.Step("Once the node is repaired and back online, start it", howto.Tool("start", name))
+	return howto.If("Once the node is repaired and back online, start it", howto.Tool("start", name))
 }

@@ -213,7 +213,7 @@ func (rb *rollback) describeLeftOut(step node.Step) string {
 }
 
 func (rb *rollback) howToRollBackLater(name string) howto.Remedy {
-	remedy := howto.Step("When the node is back online, finish the rollback", howto.Tool("op", "undo", rb.run.entry.ID))
+	remedy := howto.If("When the node is back online, finish the rollback", howto.Tool("op", "undo", rb.run.entry.ID))
 	was := rb.plan.Seen[name]
 	wasMember := was.Version > 0 || was.Baseline != nil && was.Baseline.IsInCluster
 	if wasMember {

@@ -131,7 +131,7 @@ func (rb *rollback) adviseIfUnjoined(name string, err error) error {
 	failed, ok := errors.AsType[*problem.NodeError](err)
 	isPacemakerError := ok && failed.Code == problem.CodePacemaker
 	if isPacemakerError && slices.Contains(rb.unjoined, name) {
-		return failed.With(howto.Step("Once the node has joined the cluster, retry the rollback", howto.Tool("op", "undo")))
+		return failed.With(howto.If("Once the node has joined the cluster, retry the rollback", howto.Tool("op", "undo")))
 	}
 	return err
 }

@@ -251,7 +251,7 @@ func (c *comparison) compareNode(name string) {
 	case c.leftOut[name]:
 		return // verifyAndClose reports it
 	case is.err != nil:
-		c.addTransient(name, howto.Step("When the node responds again, check the cluster", howto.Tool("doctor")),
+		c.addTransient(name, howto.If("When the node responds again, check the cluster", howto.Tool("doctor")),
 			"the state of the node is unknown: %s", problem.ProblemsOf(is.err)[0].Message)
 		return
 	}

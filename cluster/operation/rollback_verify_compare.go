@@ -137,7 +137,7 @@ func (c *comparison) nameNow(name string) string {
 // compareLoaded checks that corosync and pmxcfs have loaded the node's corosync.conf.
 func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 	was, is := before.Baseline, now.Baseline
-	sync := howto.Step("Once the cluster has quorum, synchronize the configuration", howto.Tool("conf", "sync"))
+	sync := howto.If("Once the cluster has quorum, synchronize the configuration", howto.Tool("conf", "sync"))
 
 	switch {
 	case was.IsLoaded && !is.IsLoaded:

@@ -156,7 +156,7 @@ func (rb *rollback) withSafeLateRestart(whole, remaining node.Act, seen snapshot
 			rb.run.warnWithRemedy(
 				fmt.Sprintf("warning: %s: not restarting corosync because that could cause a loss of quorum; "+
 					"the node may still be using the settings that were rolled back", s.other),
-				howto.Step("When the rollback has finished and both nodes are online, restart corosync",
+				howto.If("When the rollback has finished and both nodes are online, restart corosync",
 					howto.Tool("restart", s.other)))
 			remaining.Nodes = nil
 		}
@@ -202,7 +202,7 @@ func (rb *rollbackState) mayRestoreVotes(s shift, seen snapshot) bool {
 // howToExpect is the remedy for a node that expects other votes after a rollback than it did before.
 func (rb *rollbackState) howToExpect(votes int) howto.Remedy {
 	if len(shiftsUpTo(rb.plan, rb.last)) > 0 {
-		return howto.Step("Once both nodes are members, reload corosync on this node", howto.Shell("corosync-cfgtool -R"))
+		return howto.If("Once both nodes are members, reload corosync on this node", howto.Shell("corosync-cfgtool -R"))
 	}
 	return howto.Step("Restore the expected votes", howto.Tool("expected", fmt.Sprint(votes)))
 }

@@ -195,14 +195,25 @@ func (c Command) Placeholders() []string {
 // The beginnings of commands that change nothing.
 var (
 	readingTools = []string{"check", "conf check", "conf diff", "conf get", "conf history", "conf show", "doctor", "events", "help",
-		"net check", "net list", "nodes", "ok-to-stop", "op list", "op show", "qdevice status", "status", "whatif"}
-	readingScripts = []string{"cat", "ceph health", "ceph status", "cibadmin --query", "corosync -t", "crm_mon",
+		"link list", "net check", "net list", "nodes", "ok-to-stop", "op list", "op show", "qdevice status", "status", "whatif"}
+	readingScripts = []string{"cat", "ceph health", "ceph status", "cibadmin --query", "corosync -t", "corosync-qdevice-tool -s", "crm_mon",
 		"crm_simulate --live-check", "df", "du", "ha-manager rules config", "ha-manager status", "journalctl", "ls", "pvenode task list",
-		"pvesr status", "ssh-keygen -lf", "systemctl cat", "systemctl status"}
+		"pvesr status", "stonith_admin --history", "ssh-keygen -lf", "systemctl cat", "systemctl status"}
 )
 
 // IsReadOnly reports whether the command is known to only show something. Such a command repairs nothing.
 func (c Command) IsReadOnly() bool { return c.isReadOnly }
+
+// The commands that no script may run unasked, because they destroy something, cause an outage, override a check, or rely on
+// a machine being dead.
+var (
+	drasticTools   = regexp.MustCompile(`(^| )(delnode|destroy|separate|upgrade|stop --all|qdevice remove|--force)( |$)`)
+	drasticScripts = regexp.MustCompile(`(^| )(rm|destroy|poweroff|--confirm|--reboot)( |$)`)
+)
+
+func (c Command) isDrastic() bool {
+	return drasticTools.MatchString(strings.Join(c.ToolArgs(), " ")) || drasticScripts.MatchString(c.script)
+}
 
 func isReadingTool(args []string) bool {
 	if len(args) > 2 && (args[0] == "-H" || args[0] == "-c") {

@@ -64,6 +64,7 @@ func stepOf(item Item, sentence string, commands []Command) Remedy {
 	if len(commands) == 0 {
 		end = "."
 	}
+	item.IsConditional = item.IsConditional || slices.ContainsFunc(commands, Command.isDrastic)
 	item.Sentence, item.commands = withoutLineBreaks.Replace(sentence)+end, listOf(commands)
 	return Of(item)
 }
@@ -90,6 +91,27 @@ func Join(remedies ...Remedy) Remedy {
 
 // Items returns the steps.
 func (r Remedy) Items() []Item { return r.steps.slice() }
+
+// UsualWay returns the steps that always apply, up to the first alternative.
+func (r Remedy) UsualWay() []Item {
+	items := r.Items()
+	if len(items) == 0 {
+		return nil
+	}
+	if i := slices.IndexFunc(items[1:], func(item Item) bool { return item.IsAlternative }); i >= 0 {
+		items = items[:i+1]
+	}
+	return slices.DeleteFunc(items, func(item Item) bool { return item.IsConditional })
+}
+
+// PreferringLast returns the remedy with its last step as the usual way. A person may still choose the others.
+func (r Remedy) PreferringLast() Remedy {
+	items := r.Items()
+	for i := range items {
+		items[i].IsAlternative, items[i].IsConditional = false, i < len(items)-1
+	}
+	return Of(items...)
+}
 
 // Equal is ==, for go-cmp.
 func (r Remedy) Equal(other Remedy) bool { return r == other }

@@ -148,3 +148,18 @@ func TestARemedyThatIsAStringKeepsItsCommands(t *testing.T) {
 		t.Errorf("got %q, want %q", got, remedy)
 	}
 }
+
+func TestTheUsualWayHasNoAlternativeAndNothingDrastic(t *testing.T) {
+	remedy := howto.Join(
+		howto.Step("Start it", howto.Tool("start", "n3")),
+		howto.If("If it hangs, restart it", howto.Tool("restart", "n3")),
+		howto.Step("Remove it", howto.Tool("delnode", "--offline", "n3")),
+		howto.Step("Check", howto.Tool("status")),
+		howto.Or("Alternatively, park it", howto.Tool("park", "n3")),
+		howto.Step("Check again", howto.Tool("doctor")))
+
+	got := howto.Of(remedy.UsualWay()...).Lines()
+	if want := []string{"clusterctl start n3", "clusterctl status"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -153,7 +153,7 @@ func (r *nodeReader) checkCluster(conf *corosyncconf.File) error {
 
 func notClustered(facts []*node.Facts) error {
 	var ps problem.Problems
-	create := howto.Step("To create a new cluster, run", howto.Tool("create", "NAME", "NODE..."))
+	create := howto.If("To create a new cluster, run", howto.Tool("create", "NAME", "NODE..."))
 	for _, op := range operation.Operations(facts) {
 		remedy := howto.Step("List the open operations, using the same -H option", howto.Tool("op", "list"))
 		ps.AddWith(problem.CodeUnfinished, "", remedy, "operation %s is still open: %s", op.ID, op.Command)

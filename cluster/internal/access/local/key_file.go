@@ -44,7 +44,7 @@ func CheckKeyFile(path string, force bool) error {
 		return nil
 	}
 	remedy := howto.Join(howto.Step("Use --force to overwrite it. The old key will be kept as "+path+".bak"),
-		howto.Step("To change the key of a running cluster, run", howto.Tool("key", "rotate")))
+		howto.If("To change the key of a running cluster, run", howto.Tool("key", "rotate")))
 	ps.AddWith(problem.CodeKeyExists, "", remedy, "%s already exists", path)
 	return ps
 }

@@ -110,13 +110,13 @@ func (j *judge) howToMigrate(name string) howto.Remedy {
 	case j.evidence.IsDuringRun:
 		return howto.Step("Migrate the guests, or shut them down")
 	case j.stop.Drains() || j.stop.Purpose == risk.Shutdown:
-		return howto.Step("To keep the guests running, use --migrate")
+		return howto.If("To keep the guests running, use --migrate")
 	}
 	return howToDrain(name)
 }
 
 func howToDrain(name string) howto.Remedy {
-	return howto.Step("To keep the guests running, migrate them first", howto.Tool("drain", name))
+	return howto.If("To keep the guests running, migrate them first", howto.Tool("drain", name))
 }
 
 // checkGuestReturns returns a risk.UnsafeReturnError if an act would migrate VMs back to a processor on which they
@@ -142,9 +142,9 @@ func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes ma
 		guests = append(guests, move.Guest)
 		vmid := strings.TrimPrefix(move.Guest, "vm:")
 		remedy := howto.Join(
-			howto.Step(fmt.Sprintf("To move the VM back, shut it down and migrate it offline by running this on %s", act.Nodes[0]),
+			howto.If(fmt.Sprintf("To move the VM back, shut it down and migrate it offline by running this on %s", act.Nodes[0]),
 				howto.On(act.Nodes[0], fmt.Sprintf("qm shutdown %[1]s && qm migrate %[1]s %[2]s", vmid, move.To))),
-			howto.Step(fmt.Sprintf("Then start the VM on %s", move.To), howto.On(move.To, "qm start "+vmid)))
+			howto.If(fmt.Sprintf("Then start the VM on %s", move.To), howto.On(move.To, "qm start "+vmid)))
 		ps.AddWith(problem.CodeGuests, act.Nodes[0], remedy, "%s will stay on this node: %s", move.Guest, reason)
 	}
 

@@ -34,9 +34,9 @@ func (j *judge) howToSpareOneOfTwo(stopping []*view.Node) howto.Remedy {
 		return howto.None
 	}
 
-	reboot := howto.Step("To reboot "+name+" while the other node keeps quorum, run", howto.Tool("reboot", name))
+	reboot := howto.If("To reboot "+name+" while the other node keeps quorum, run", howto.Tool("reboot", name))
 	if j.stop.Purpose == risk.StayOff {
-		reboot = howto.Step("To restart corosync on "+name+" while the other node keeps quorum, run", howto.Tool("restart", name))
+		reboot = howto.If("To restart corosync on "+name+" while the other node keeps quorum, run", howto.Tool("restart", name))
 	}
-	return howto.Join(reboot, howto.Step("To take "+name+" out of service for longer, park it", howto.Tool("park", name)))
+	return howto.Join(reboot, howto.If("To take "+name+" out of service for longer, park it", howto.Tool("park", name)))
 }

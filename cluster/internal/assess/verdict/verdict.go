@@ -364,7 +364,7 @@ func (j *judge) judgeRejoining(n *view.Node) {
 	const message = "Pacemaker would be unable to rejoin: this node has feature set %s, but the remaining nodes have %s"
 	remedy := howto.Step("Upgrade the node", howto.Tool("upgrade", n.Name))
 	if j.evidence.IsDuringRun {
-		remedy = howto.Step("When this operation has finished, upgrade the node", howto.Tool("upgrade", n.Name))
+		remedy = howto.If("When this operation has finished, upgrade the node", howto.Tool("upgrade", n.Name))
 	}
 
 	if j.stop.ComesBack() {
@@ -533,11 +533,11 @@ func (j *judge) isForced(id string) bool {
 // It never suggests the --force of delnode or conf set, because that overrides other checks too.
 func (j *judge) howToForce() howto.Remedy {
 	if j.stop.Purpose == risk.Drain || j.stop.Purpose == risk.Park {
-		return howto.Step("To accept this risk, use --force")
+		return howto.If("To accept this risk, use --force")
 	}
 
 	forcedStop := howto.Tool(append([]string{"stop", "--force"}, j.stop.Nodes...)...)
-	return howto.Join(howto.Step("To accept this risk, first force a stop", forcedStop),
+	return howto.Join(howto.If("To accept this risk, first force a stop", forcedStop),
 		howto.Step("The restart, reboot and upgrade commands also accept --force directly"))
 }
 

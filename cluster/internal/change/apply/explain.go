@@ -31,7 +31,7 @@ func withFlagsExplained(ps problem.Problems, s desired.Step) problem.Problems {
 		if slices.ContainsFunc(strings.Fields(prose), isForeign) {
 			ps[i].SetHowTo(howto.Join(p.HowTo(),
 				howto.Step(fmt.Sprintf("The flags mentioned above belong to the `%s` command, not to `apply`", s.Kind)),
-				howto.Step("To use them, run that command yourself, then run `apply` again to make the remaining changes")))
+				howto.If("To use them, run that command yourself, then run `apply` again to make the remaining changes")))
 		}
 	}
 	return ps

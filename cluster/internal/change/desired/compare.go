@@ -226,7 +226,7 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 	}
 	if len(c.listed) == 0 && len(silent)+len(answering) > 0 { // two clusters may have the same name
 		remedy := howto.Join(howto.Step("Check that this is the right file, and that -H or -c selects the right cluster"),
-			howto.Step("To replace all nodes, first apply the file without --prune"))
+			howto.If("To replace all nodes, first apply the file without --prune"))
 		c.refusals.AddWith(problem.CodeOtherCluster, "", remedy,
 			"--prune would remove every node in the cluster (%s), because none of them is listed in the file",
 			problem.NamesOrCount(c.view.Names()))

@@ -110,7 +110,7 @@ func (r *reader) document(data []byte) *yaml.Node {
 		var doc yaml.Node
 		switch err := decoder.Decode(&doc); {
 		case errors.Is(err, io.EOF) && root == nil:
-			remedy := howto.Step("To generate a cluster file from a running cluster, run", howto.Tool("export"))
+			remedy := howto.If("To generate a cluster file from a running cluster, run", howto.Tool("export"))
 			r.refuseAt(start, remedy, "the file is empty")
 			return nil
 		case errors.Is(err, io.EOF):

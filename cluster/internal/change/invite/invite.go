@@ -154,7 +154,7 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 
 // addInsteadRemedy is the remedy if the members cannot host an invitation.
 func addInsteadRemedy() howto.Remedy {
-	return howto.Step("To add the new node without an invitation, run this command from your own machine", howto.Tool("add", "NODE"))
+	return howto.If("To add the new node without an invitation, run this command from your own machine", howto.Tool("add", "NODE"))
 }
 
 // Begin installs the invitation on the members, and returns the line to paste. p is the

@@ -273,7 +273,7 @@ func (c *nodeChange) checkFree(name string, kind interfaces.Kind, old *interface
 	case kind != interfaces.NIC:
 		return nil
 	case device == nil:
-		return c.refuse(howto.Step("To create an interface, use a name such as vmbr0 for a bridge, bond0 for a bond, or eno1.5 for a VLAN"),
+		return c.refuse(howto.If("To create an interface, use a name such as vmbr0 for a bridge, bond0 for a bond, or eno1.5 for a VLAN"),
 			"NIC %s does not exist", name)
 	case len(device.Addresses) > 0 || device.Master != "":
 		return fmt.Errorf("%s is already in use", name)

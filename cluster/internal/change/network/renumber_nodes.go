@@ -78,7 +78,7 @@ func (n *renumberedNode) checkUnread(v *view.View, ps *problem.Problems, rules [
 		a, _ := view.ResolveOn(v.ReachedFacts()[0], ring)
 		if isMatched(rules, a) {
 			remedy := howto.Join(howto.Step("Bring the node back online first"),
-				howto.Or("Alternatively, remove it from the cluster", howto.Tool("delnode", "--offline", n.Node)))
+				howto.OrIf("Alternatively, remove it from the cluster", howto.Tool("delnode", "--offline", n.Node)))
 			ps.AddWith(problem.CodeUnreachable, n.Node, v.HowToReach(n.view, remedy),
 				"the node is unreachable and would keep its old address %s", a)
 			return

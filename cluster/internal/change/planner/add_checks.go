@@ -167,7 +167,7 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 			howto.Join(
 				howToSeeStatus(),
 				howto.Step("Use --if-missing to accept an existing member that matches the request"),
-				howto.Step("To add another machine to this node's cluster, run this command on that machine", howto.Tool("join", f.Node)),
+				howto.If("To add another machine to this node's cluster, run this command on that machine", howto.Tool("join", f.Node)),
 			),
 			"already a member of cluster %s (node id %d)", name, n.ID)
 	default:

@@ -21,7 +21,7 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 	var leaving []*view.Node
 	for _, name := range s.Nodes {
 		if len(pve.FormerNodes(v, []string{name})) > 0 {
-			remedy := howto.Step("To delete the node's leftover data from the cluster, run", howto.Tool("delnode", "--purge", name))
+			remedy := howto.If("To delete the node's leftover data from the cluster, run", howto.Tool("delnode", "--purge", name))
 			ps.AddWith(problem.CodeNoSuchNode, name, remedy, "no such node (already removed from the cluster)")
 			continue
 		}
@@ -110,7 +110,7 @@ func checkSomeNodeStays(v *view.View, ps *problem.Problems, leaving []*view.Node
 	switch {
 	case len(leaving) == len(v.Names()):
 		destroy := howto.Tool("destroy", v.Conf.Config().Totem.ClusterName)
-		ps.AddWith(problem.CodeLast, "", howto.Step("To destroy the whole cluster, run", destroy),
+		ps.AddWith(problem.CodeLast, "", howto.If("To destroy the whole cluster, run", destroy),
 			"cannot remove the last node of a cluster")
 	case !slices.ContainsFunc(v.Nodes, staysAndAnswers):
 		ps.Add(problem.CodeLast, "", "Restore access to at least one of the remaining nodes first.",

@@ -60,7 +60,7 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 
 	for _, n := range view.ParkedIn(v.Conf) {
 		ps.WarnWith(problem.CodeParked, n.Label(),
-			howto.Step("To remove the node's cluster configuration too, separate it first", howto.Tool("separate", n.Label())),
+			howto.If("To remove the node's cluster configuration too, separate it first", howto.Tool("separate", n.Label())),
 			"the node is parked and will keep its cluster configuration")
 	}
 

@@ -27,8 +27,8 @@ var deviceIdentityPaths = []string{
 func checkDeviceChange(ps *problem.Problems, c corosyncconf.Change) {
 	if slices.Contains(deviceIdentityPaths, c.Path) {
 		remedy := howto.Join(
-			howto.Step("To remove the current quorum device, run", howto.Tool("qdevice", "remove")),
-			howto.Step("To add a new quorum device, run", howto.Tool("qdevice", "add", "HOST")),
+			howto.If("To remove the current quorum device, run", howto.Tool("qdevice", "remove")),
+			howto.If("To add a new quorum device, run", howto.Tool("qdevice", "add", "HOST")),
 		)
 		ps.AddWith(problem.CodeDevice, "", remedy,
 			"%s: a quorum device cannot be added, removed or replaced by editing corosync.conf", c.Words)

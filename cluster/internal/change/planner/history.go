@@ -175,14 +175,14 @@ func Restore(was *ConfVersion, s ConfSpec, v *view.View) (*node.Plan, error) {
 	then, now := describeNodes(old), describeNodes(v.Conf)
 	for _, n := range then {
 		if !slices.Contains(now, n) {
-			ps.AddWith(problem.CodeDifferent, "", howto.Step("Add the node to the cluster first", howto.Tool("add", n)),
+			ps.AddWith(problem.CodeDifferent, "", howto.Step("Add the node to the cluster first", howto.Tool("add", "NODE")),
 				"the selected version includes %s, which is not in the current configuration", n)
 		}
 	}
 
 	for _, n := range now {
 		if !slices.Contains(then, n) {
-			ps.AddWith(problem.CodeDifferent, "", howto.Step("Remove the node from the cluster first", howto.Tool("delnode", n)),
+			ps.AddWith(problem.CodeDifferent, "", howto.Step("Remove the node from the cluster first", howto.Tool("delnode", "NODE")),
 				"the selected version does not include %s, which is in the current configuration", n)
 		}
 	}

@@ -51,7 +51,7 @@ func planLinkAdd(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 		if slices.Contains(l.conf.Links(), s.Number) {
 			ps.AddWith(problem.CodeBadLink, "",
 				howto.Join(
-					howto.Step("To change the existing link, use", howto.Tool("link", "set", fmt.Sprint(s.Number))),
+					howto.If("To change the existing link, use", howto.Tool("link", "set", fmt.Sprint(s.Number))),
 					howToListLinks(),
 				),
 				"link %d already exists", s.Number)

@@ -88,7 +88,7 @@ func (l *linkPlan) pickAddress(
 		p := view.NodeProblem(n.Name, n.Err)
 		p.Message = "cannot determine the node's address: " + p.Message
 		p.SetHowTo(howto.Join(p.HowTo(),
-			howto.Step(fmt.Sprintf("To set the address manually, add %s to the command", addressFlag(n.Name)))))
+			howto.If(fmt.Sprintf("To set the address manually, add %s to the command", addressFlag(n.Name)))))
 		*ps = append(*ps, p)
 		return "", false
 	case s.picksAddresses():

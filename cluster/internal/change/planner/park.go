@@ -139,7 +139,7 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 	}
 	if len(nodes) > 0 && len(v.RunningMembers(view.NamesOf(nodes))) == 0 {
 		ps.AddWith(problem.CodeLast, "",
-			howto.Join(howto.Step("Start another node first"), howto.Step("To stop the whole cluster, run", howto.Tool("stop", "--all"))),
+			howto.Join(howto.Step("Start another node first"), howto.If("To stop the whole cluster, run", howto.Tool("stop", "--all"))),
 			"cannot park the last node that is running corosync")
 	}
 	return nodes

@@ -70,5 +70,5 @@ func howToListLinks() howto.Remedy {
 }
 
 func howToRenameLater(from, to string) howto.Remedy {
-	return howto.Step("When the node is back online, repeat the rename", howto.Tool("rename", from, to))
+	return howto.If("When the node is back online, repeat the rename", howto.Tool("rename", from, to))
 }

@@ -591,7 +591,7 @@ func warnOfNewNames(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 		hasBothNames := n != nil && n.Conf.Name != "" && is.Name != ""
 		if hasBothNames && is.Name != n.Conf.Name {
 			ps.WarnWith(problem.CodeHostname, n.Name,
-				howto.Step("To change the name everywhere, use rename (this also works after the edit)",
+				howto.If("To change the name everywhere, use rename (this also works after the edit)",
 					howto.Tool("rename", n.Name, is.Name)),
 				"this renames the node only in corosync.conf: %s", lost)
 		}

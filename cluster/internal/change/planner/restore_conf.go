@@ -40,7 +40,7 @@ func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 	// it may have survived, and its CIB or /etc/pve must not replace the restored one
 	for _, old := range view.ParkedIn(r.Backup.Conf) {
 		ps.WarnWith(problem.CodeAfterRestore, old.Label(),
-			howto.Step("Reinstall the node, then add it again", howto.Tool("add", old.Label())),
+			howto.If("Reinstall the node, then add it again", howto.Tool("add", old.Label())),
 			"the node will not be restored, because it was parked")
 		view.DropParked(v.Conf, old.Label())
 	}
@@ -49,7 +49,7 @@ func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 		n := v.ByID(old.ID)
 		if n == nil {
 			ps.WarnWith(problem.CodeAfterRestore, old.Label(),
-				howto.Step("Add the node once a replacement machine is available", howto.Tool("add", old.Label())),
+				howto.If("Add the node once a replacement machine is available", howto.Tool("add", old.Label())),
 				"the node will not be restored, because it was not specified")
 			err = errors.Join(err, v.Conf.RemoveNode(old.ID))
 			continue
@@ -89,7 +89,7 @@ func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 			err = errors.Join(err, l.writeLink(v.Conf, addrs))
 		case slices.Contains(old.Links(), link):
 			ps.WarnWith(problem.CodeAfterRestore, "",
-				howto.Step("To add the link later, run", howto.Tool("link", "add", strconv.Itoa(link), "CIDR")),
+				howto.If("To add the link later, run", howto.Tool("link", "add", strconv.Itoa(link), "CIDR")),
 				"link %d will not be restored: no addresses were specified, and none could be chosen unambiguously from the link's network",
 				link)
 			err = errors.Join(err, dropLink(v.Conf, link))
@@ -109,7 +109,7 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 	device := old.Quorum.Device
 	if device != nil && !r.HasArbiter() {
 		ps.WarnWith(problem.CodeAfterRestore, "",
-			howto.Step("To add a quorum device later, run", howto.Tool("qdevice", "add", "HOST", "--prepare")),
+			howto.If("To add a quorum device later, run", howto.Tool("qdevice", "add", "HOST", "--prepare")),
 			"the quorum device will not be restored: it requires two or more nodes and a reachable arbiter (%s) with corosync-qnetd",
 			device.Host)
 		err = unsetPath(f, "quorum.device")

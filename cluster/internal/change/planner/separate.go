@@ -71,8 +71,8 @@ func LeftToDoBy(name string, v *view.View, isPurged bool, complete problem.Compl
 		howto.Step(fmt.Sprintf("Delete %s.bak and %s.bak on the node when you no longer need them", node.ConfPath, node.KeyPath)),
 	)
 	left = append(left, howto.Join(
-		howto.Step("To create a new cluster from the node, run", howto.Tool("create", "NAME", n.Name)),
-		howto.Step("To add the node back to the cluster, run", howto.Tool("add", n.Name)),
+		howto.If("To create a new cluster from the node, run", howto.Tool("create", "NAME", n.Name)),
+		howto.If("To add the node back to the cluster, run", howto.Tool("add", n.Name)),
 	))
 	for i := range left {
 		left[i] = left[i].Completed(complete)

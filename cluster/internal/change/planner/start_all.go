@@ -30,8 +30,8 @@ func NotStarted(v *view.View) problem.Problems {
 	var ps problem.Problems
 	for _, n := range left {
 		if !n.IsRead() {
-			startLater := howto.Step("Once the node is reachable, start it", howto.Tool("start", "--all"))
-			ps.AddWith(problem.CodeAbsent, n.Name, howto.Join(v.HowToReach(n, howto.None), startLater),
+			startLater := howto.If("Once the node is reachable, start it", howto.Tool("start", "--all"))
+			ps.AddWith(problem.CodeAbsent, n.Name, howto.Join(v.HowToReach(n, howto.Step("Bring the node back online")), startLater),
 				"not started because the node is unreachable; %s", kept)
 		} else {
 			ps.AddWith(problem.CodeReinstalled, n.Name, v.NewMachine(n).HowTo(),

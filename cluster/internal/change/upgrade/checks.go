@@ -149,5 +149,5 @@ func howToChangeMajor(major int) howto.Remedy {
 	return howto.Join(howto.Step("Hold back the corosync package, or schedule downtime and upgrade as follows"), check,
 		howto.Step("Then stop the cluster", howto.Tool("stop", "--all")),
 		howto.Step("Upgrade the packages and update corosync.conf on every node"),
-		howto.Step("Finally, start the cluster", howto.Tool("start", "--all")))
+		howto.If("Finally, start the cluster", howto.Tool("start", "--all")))
 }

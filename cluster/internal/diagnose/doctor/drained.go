@@ -19,7 +19,7 @@ func (d *diagnosis) findDrainedNodes() {
 		if !n.Facts.IsDrained || n.Facts.IsDrainedByHand || !on.Facts.Pacemaker.Member(n.Conf.ID).Standby { // an admin may have ended it by hand
 			return
 		}
-		remedy := howto.Step("When maintenance is finished, bring the node back into service", howto.Tool("start", n.Name))
+		remedy := howto.If("When maintenance is finished, bring the node back into service", howto.Tool("start", n.Name))
 		if d.hasCode(problem.CodeUnfinished) {
 			remedy = howto.Join(howto.Step("First resume the unfinished operation", howto.Tool("op", "resume")),
 				howto.Or("Alternatively, roll it back", howto.Tool("op", "undo")))

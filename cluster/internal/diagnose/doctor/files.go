@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
 
@@ -194,7 +195,7 @@ func (d *diagnosis) findOtherVersions() {
 				has, text.OrNothing("; ", d.v.OldFileDanger())).
 				addEvidence(ended...).explaining(notThere...).explaining(problem.CodeConfigDrift))
 		case has > max(runs, d.v.Conf.ConfigVersion()):
-			keep := howto.If("If all nodes should use the changed file, copy it to them",
+			keep := howto.If("If all nodes should use the changed file of "+n.Name+", copy it to them",
 				howto.Tool("conf", "sync", "--from", n.Name))
 			sync(d.add(rankVersion, problem.CodeAhead, n, otherwise(keep, "Revert the change on this node."),
 				"the node has config_version %d, but the cluster has %d; after a full restart, corosync would exit on the other nodes",
@@ -205,10 +206,13 @@ func (d *diagnosis) findOtherVersions() {
 			if runs > has {
 				danger = text.OrNothing("; ", d.v.OldFileDanger())
 			}
+			difference := fmt.Sprintf("(version %d) differs from the cluster's (version %d)", has, d.v.Conf.ConfigVersion())
+			if has == d.v.Conf.ConfigVersion() {
+				difference = "differs from the cluster's, but not in config_version"
+			}
 			sync(d.add(rankVersion, problem.CodeConfigDrift, n,
 				howto.Step("Copy the cluster's corosync.conf to the node, then start corosync"),
-				"corosync is not running, and the node's corosync.conf (version %d) differs from the cluster's (version %d)%s",
-				has, d.v.Conf.ConfigVersion(), danger).
+				"corosync is not running, and the node's corosync.conf %s%s", difference, danger).
 				explaining(notThere...).explaining(problem.CodeConfigDrift))
 		}
 	})
@@ -232,8 +236,15 @@ func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
 	if len(pending) == 1 {
 		c.Node = pending[0]
 	}
-	c.explaining(problem.CodeConfigDrift).remedy = howto.Join(howto.Step("Manually revert the change on "+problem.AndList(pending)),
-		howto.Step("Copy the changed file to the other nodes only if all of them should use it",
+	revert := howto.Step("Manually revert the change on " + problem.AndList(pending))
+	hasFileInUse := func(n *view.Node) bool {
+		return view.IsActive(n) && n.Facts.Conf.File != nil && view.IsRunningOwnFile(n.Facts)
+	}
+	if others := lists.Filter(d.v.NodesIn(view.Member), hasFileInUse); len(others) > 0 {
+		revert = howto.If("To discard the change, copy the file that is in use", howto.Tool("conf", "sync", "--from", others[0].Name))
+	}
+	c.explaining(problem.CodeConfigDrift).remedy = howto.Join(revert,
+		howto.OrIf("Copy the changed file to the other nodes only if all of them should use it",
 			howto.Tool("conf", "sync", "--from", pending[0])))
 }
 

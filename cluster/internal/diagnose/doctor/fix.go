@@ -63,7 +63,7 @@ func (f fix) combinedWith(o fix) fix {
 func (f fix) command(v *view.View, other howto.Command) howto.Command {
 	switch f.verb {
 	case fixStart:
-		if !slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return n.Conf != nil && n.Facts != nil && !slices.Contains(f.nodes, n.Name) }) {
+		if !slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return n.Conf != nil && !slices.Contains(f.nodes, n.Name) }) {
 			return howto.Tool("start", "--all")
 		}
 		return howto.Tool(append([]string{"start"}, f.nodes...)...)
@@ -192,7 +192,7 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 		i := v.FindNode(c.Label())
 		if i < 0 || v.Nodes[i].Facts == nil {
 			ps.WarnWith(problem.CodeOwed, c.Label(),
-				howto.Step("Once the node is reachable, update its file before you start corosync on it",
+				howto.If("Once the node is reachable, update its file before you start corosync on it",
 					howto.Tool("conf", "sync")),
 				"the node is unreachable and will not receive the restored corosync.conf")
 			away = append(away, c.Label())

@@ -92,7 +92,7 @@ func (d *diagnosis) bothDirections(h pve.HalfDone) howto.Remedy {
 	switch {
 	case d.lacksOnlyHalfDone():
 		main := d.parts[0]
-		steps = append(steps, howto.Step("Restore quorum",
+		steps = append(steps, howto.If("Restore quorum",
 			howto.Tool("-H", main.Seen[0].Name, "expected", strconv.Itoa(main.QuorumStatus().Total))))
 	case !d.v.IsQuorate():
 		steps = append(steps, howto.Step("Restore quorum"))
@@ -120,7 +120,7 @@ func (d *diagnosis) wayIn(h pve.HalfDone, goal string) howto.Remedy {
 	case n.Facts == nil:
 		return onConsole(n, goal, pve.JoinCommand(d.v, n.Name, false))
 	case h.LacksOnlyCertificate:
-		return howto.Step("To "+goal+", run", view.CommandOnNode(n, pve.FinishJoin))
+		return howto.If("To "+goal+", run", view.CommandOnNode(n, pve.FinishJoin))
 	}
 
 	effect := "this replaces the node's /etc/pve with the cluster's"
@@ -130,10 +130,10 @@ func (d *diagnosis) wayIn(h pve.HalfDone, goal string) howto.Remedy {
 		add = append(add, "--keep-guests")
 	}
 	if n.Conf == nil { // without quorum, it can neither stop HA safely nor set its stale guests aside
-		return howto.Join(howto.Step(fmt.Sprintf("To %s, you must finish the removal first", goal)),
-			howto.Step(fmt.Sprintf("On %s, you can then rejoin the cluster (%s)", n.Name, effect), pve.JoinCommand(d.v, n.Name, keepsGuests)))
+		return howto.Join(howto.If(fmt.Sprintf("To %s, you must finish the removal first", goal)),
+			howto.If(fmt.Sprintf("On %s, you can then rejoin the cluster (%s)", n.Name, effect), pve.JoinCommand(d.v, n.Name, keepsGuests)))
 	}
-	return howto.Step(fmt.Sprintf("To %s, add the node again (%s)", goal, effect), howto.Tool(add...))
+	return howto.If(fmt.Sprintf("To %s, add the node again (%s)", goal, effect), howto.Tool(add...))
 }
 
 // wayOut is like wayIn, and says how the node becomes a machine of its own. It keeps its /etc/pve.
@@ -141,13 +141,13 @@ func (d *diagnosis) wayOut(h pve.HalfDone, goal string) howto.Remedy {
 	run := "To " + goal + ", run"
 	switch n := h.Node; {
 	case n.Conf == nil:
-		return howto.Step(run, view.CommandOnNode(n, pve.HowToLeaveByHand(d.v, h.StaleGuests...)))
+		return howto.If(run, view.CommandOnNode(n, pve.HowToLeaveByHand(d.v, h.StaleGuests...)))
 	case !n.IsRead():
 		return d.wayOutUnread(n, goal)
 	case h.Procedure == pve.Join:
-		return howto.Step(run, howto.Tool("delnode", n.Name, "--purge"))
+		return howto.If(run, howto.Tool("delnode", n.Name, "--purge"))
 	default:
-		return howto.Step(run, howto.Tool("separate", n.Name))
+		return howto.If(run, howto.Tool("separate", n.Name))
 	}
 }
 
@@ -156,11 +156,11 @@ func (d *diagnosis) wayOutUnread(n *view.Node, goal string) howto.Remedy {
 	lead := "To " + goal + ", run"
 	switch d.v.StateOf(n) {
 	case view.Member, view.Apart:
-		return howto.Step(fmt.Sprintf("To %s, first make the node a full member, and then remove it", goal),
+		return howto.If(fmt.Sprintf("To %s, first make the node a full member, and then remove it", goal),
 			howto.Tool("delnode", n.Name, "--purge"))
 	case view.Unreadable:
 		lead = "To " + goal + ", power off the node and then run"
 	case view.Stopped, view.Unreachable:
 	}
-	return howto.Step(lead, howto.Tool("delnode", n.Name, "--offline", "--purge"))
+	return howto.If(lead, howto.Tool("delnode", n.Name, "--offline", "--purge"))
 }

@@ -58,9 +58,13 @@ func (d *diagnosis) findOpenOperations() {
 				explaining(problem.CodeUnfinished, problem.CodeConfigDrift, problem.CodeConfigPending,
 					problem.CodeVersionDrift, problem.CodeKeyDrift, problem.CodeInactive)
 			c.nodes = o.Nodes
+			if len(d.parts) > 1 { // neither way can end until the nodes reach each other
+				c.rank = rankVersion
+			}
 			if away := slices.ContainsFunc(o.Nodes, func(name string) bool { n := d.v.Node(name); return n != nil && n.Facts == nil }); !away {
 				c.fixedByCommand(d.v, f)
 				c.leadToCommand(lead)
+				c.remedy = c.remedy.PreferringLast() // a script takes the way that --fix takes
 			}
 			for _, name := range o.Nodes {
 				if log := o.Logs()[name]; len(log) > 0 {
@@ -232,7 +236,7 @@ func (d *diagnosis) findUnitFaults() {
 		case view.IsActive(n) && n.Facts.Runtime.Err != nil && !view.LacksProvider(n):
 			remedy := howto.Join(howto.Step("On the node, check the corosync log for the cause",
 				howto.Shell("journalctl -n 50 _COMM=corosync")),
-				howto.Step("Restart corosync only if the other nodes have quorum without this one",
+				howto.If("Restart corosync only if the other nodes have quorum without this one",
 					view.CommandOnNode(n, "systemctl restart corosync")))
 			if deeper {
 				remedy = howto.Join(howto.Step("Fix the other problems on this node first, or corosync may not start again"), remedy)

@@ -67,17 +67,17 @@ func (d *diagnosis) findOverwrittenFiles() {
 	}
 	first := members[0]
 	has, runs := first.Facts.Conf.File.ConfigVersion(), first.Facts.SeenState().Version
-	useFile := howto.Step("To keep the file instead and discard the last change, copy the file to all nodes",
+	useFile := howto.OrIf("To keep the file instead and discard the last change, copy the file to all nodes",
 		howto.Tool("conf", "sync", "--from", first.Name))
-	keep := howto.Step(fmt.Sprintf("To keep the running configuration, add the change to the template in your configuration management tool. "+
+	keep := howto.If(fmt.Sprintf("To keep the running configuration, add the change to the template in your configuration management tool. "+
 		"Set config_version to %d in the template, then run the tool again", runs))
 	holder := slices.IndexFunc(d.v.Nodes, func(n view.Node) bool {
 		return n.Facts != nil && d.v.HasClusterFile(n.Facts) && d.v.Conf.ConfigVersion() == runs
 	})
 	if holder >= 0 {
 		keep = howto.Join(
-			howto.Step("To keep the running configuration, add the change to the template in your configuration management tool"),
-			howto.Step("Then restore the file", howto.Tool("conf", "sync", "--from", d.v.Nodes[holder].Name)))
+			howto.If("To keep the running configuration, add the change to the template in your configuration management tool"),
+			howto.If("Then restore the file", howto.Tool("conf", "sync", "--from", d.v.Nodes[holder].Name)))
 	} else if comment == "" {
 		keep = howto.Join(keep, howto.If("If you do not use configuration management, keep the file and then repeat the last change"))
 	}

@@ -122,7 +122,7 @@ func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, starta
 		return howto.Step("Restore communication with " + problem.AndList(apart) + ", where corosync is running in a separate partition")
 	}
 	if up := d.v.NodesIn(view.Unreadable); len(up) > 0 {
-		return howToPlace(up, startable)
+		return howToPlace(up)
 	}
 
 	lost := view.NamesOf(d.v.NodesIn(view.Unreachable))
@@ -133,29 +133,25 @@ func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, starta
 		remedy = howto.Step("Bring " + problem.OrList(lost) + " back online")
 	}
 	if d.v.HasDevice() && !node.HasDeviceVote(q) {
-		remedy = howto.Join(remedy, howto.Or("Alternatively, find out why the quorum device is not voting"))
+		remedy = howto.Join(remedy, howto.If("Alternatively, find out why the quorum device is not voting"))
 	}
 	last := d.howToForceQuorum(q)
 	if code == problem.CodeWaiting {
-		last = howto.Step("Only after that, cancel wait_for_all",
+		last = howto.If("Only after that, cancel wait_for_all",
 			view.CommandOnNode(d.parts[0].Seen[0], "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1"))
 	}
 	gone := lost
 	if len(gone) == 0 {
 		gone, _ = d.offlineNodes()
 	}
-	powerOff := fmt.Sprintf("If that is impossible, make sure that %s %s powered off, or you risk split brain and data loss.",
+	powerOff := fmt.Sprintf("If that is impossible, make sure that %s %s powered off, or you risk split brain and data loss",
 		problem.AndList(gone), text.SingularOrPlural(len(gone), "is", "are"))
-	return howto.Join(remedy, howto.Say(powerOff), last)
+	return howto.Join(remedy, howto.If(powerOff), last)
 }
 
 // howToPlace says what to do about nodes that are up, but whose partition is unknown.
-func howToPlace(up []*view.Node, startable []string) howto.Remedy {
+func howToPlace(up []*view.Node) howto.Remedy {
 	var steps []howto.Remedy
-	if len(startable) > 0 {
-		steps = append(steps, howto.Step("Start "+problem.AndList(startable)))
-	}
-
 	names := problem.AndList(view.NamesOf(up))
 	steps = append(steps, howto.Step(fmt.Sprintf("Fix the problem on %s, which %s up and may be in another partition",
 		names, text.SingularOrPlural(len(up), "is", "are"))))
@@ -174,10 +170,10 @@ func (d *diagnosis) howToForceQuorum(q quorum.Status) howto.Remedy {
 		least += d.conf.DeviceVotes()
 	}
 	if least == q.Total || q.Total > least/2 {
-		return howto.Step("Only after that, force quorum by lowering the expected votes", expect(least))
+		return howto.If("Only after that, force quorum by lowering the expected votes", expect(least))
 	}
 	return howto.Join(
-		howto.Step("Power off the arbiter too, and only then remove the quorum device",
+		howto.If("Power off the arbiter too, and only then remove the quorum device",
 			howto.Tool("-H", host, "qdevice", "remove", "--host-gone")),
 		howto.If("If the cluster still has no quorum, lower the expected votes", expect(q.Total)))
 }
@@ -268,6 +264,6 @@ func (d *diagnosis) splitAdvice() howto.Remedy {
 	if len(hashes) < 2 || !d.parts[0].IsQuorate() {
 		return howto.None
 	}
-	return howto.Step("Once the nodes are connected again, copy corosync.conf from the quorate partition",
+	return howto.If("Once the nodes are connected again, copy corosync.conf from the quorate partition",
 		howto.Tool("conf", "sync", "--from", d.parts[0].Seen[0].Name))
 }

@@ -23,5 +23,5 @@ func otherwise(specialCases howto.Remedy, usual string) howto.Remedy {
 	if specialCases == howto.None {
 		return howto.Say(usual)
 	}
-	return howto.Join(specialCases, howto.Say(usual).AsAlternative("Otherwise, "))
+	return howto.Join(specialCases, howto.Say(usual).AsAlternative("Otherwise, ")).PreferringLast()
 }

@@ -202,7 +202,7 @@ func (v *View) howToStartAll() howto.Remedy {
 // files differ: how to decide which node's file counts.
 func (v *View) WhoseFile() howto.Remedy {
 	const choose = "Compare corosync.conf on the nodes and decide which version to keep."
-	start := howto.Step("Then start the cluster", howto.Tool("start", "--all"))
+	start := howto.If("Then start the cluster", howto.Tool("start", "--all"))
 	newest := v.nodeWithNewestFile()
 	if newest == nil {
 		copyFile := howto.Step("Copy the file from the node that you chose", howto.Tool("conf", "sync", "--from", "NODE"))
@@ -210,7 +210,7 @@ func (v *View) WhoseFile() howto.Remedy {
 	}
 	sentence := fmt.Sprintf("The highest version is usually the latest. To keep version %d, copy it from %s",
 		newest.Facts.Conf.File.ConfigVersion(), newest.Name)
-	return howto.Join(howto.Say(choose), howto.Step(sentence, howto.Tool("conf", "sync", "--from", newest.Name)), start)
+	return howto.Join(howto.Say(choose), howto.If(sentence, howto.Tool("conf", "sync", "--from", newest.Name)), start)
 }
 
 // HaveOneFile reports whether all nodes that answer have the same corosync.conf.

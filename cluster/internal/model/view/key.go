@@ -135,7 +135,7 @@ func HowToReplaceKey(v *View) howto.Remedy {
 	if v.CheckRekeyable(&ps, nil); ps.HasCode(problem.CodeVersion, "") {
 		return ps[len(ps)-1].HowTo()
 	}
-	return howto.Step("When all nodes are online, rotate the key", howto.Tool("key", "rotate"))
+	return howto.If("When all nodes are online, rotate the key", howto.Tool("key", "rotate"))
 }
 
 // CheckRekeyable checks that the cluster can change its key while it runs. It
@@ -177,8 +177,8 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 	if old.Major > 0 {
 		remedy := howto.Join(
 			howto.Step("To replace the key, first stop the whole cluster", howto.Tool("stop", "--all")),
-			howto.Step("Generate a new key on "+first, howto.On(first, "corosync-keygen")),
-			howto.Step("Then copy the key to all nodes and start the cluster",
+			howto.If("Generate a new key on "+first, howto.On(first, "corosync-keygen")),
+			howto.If("Then copy the key to all nodes and start the cluster",
 				howto.Tool("conf", "sync", "--from", first), howto.Tool("start", "--all")))
 		ps.AddWith(problem.CodeVersion, "", remedy, "corosync %s cannot load a new key without a restart", old)
 	}

@@ -180,10 +180,16 @@ func HowToRejoin(parts []*Partition) howto.Remedy {
 	if len(names) == 0 {
 		return howto.None
 	}
+
+	sync := howto.Tool("conf", "sync")
+	hasOtherFile := func(n *Node) bool { return n.Facts.Conf.Hash != parts[0].Seen[0].Facts.Conf.Hash }
+	if !slices.ContainsFunc(OutdatedApart(parts), hasOtherFile) { // they have only missed the reload
+		sync = howto.NoCommand
+	}
 	return howto.Join(
 		howto.Step("Stop corosync on "+problem.AndList(names)+", update its configuration, and start it again",
 			howto.Tool(append([]string{"stop"}, names...)...),
-			howto.Tool("conf", "sync"),
+			sync,
 			howto.Tool(append([]string{"start"}, names...)...)),
 		howto.If("If the cluster is still split, check the network between the partitions"))
 }

@@ -43,12 +43,12 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 	}
 
 	if holder := v.SpareVoteHolder(); holder != nil && slices.Contains(parts[0].IDs, holder.Conf.ID) {
-		restore := howto.Step(fmt.Sprintf("When %s is back online, start it, which also removes the spare vote", absent[0]),
+		restore := howto.If(fmt.Sprintf("When %s is back online, start it, which also removes the spare vote", absent[0]),
 			howto.Tool("start", absent[0]))
 		return problem.NewWith(problem.Warning, problem.CodeExpected, holder.Name, advise(restore),
 			"the node is quorate without %s only because of a temporary spare vote; %s", absent[0], loss), true
 	}
-	restore := howto.Step("When the nodes are back, reset the expected votes", howto.Tool("expected", fmt.Sprint(after.Expected)))
+	restore := howto.If("When the nodes are back, reset the expected votes", howto.Tool("expected", fmt.Sprint(after.Expected)))
 	return problem.NewWith(problem.Warning, problem.CodeExpected, "", advise(restore),
 		"corosync currently expects %s, but corosync.conf specifies %d; %s", problem.CountOf(now.Expected, "vote"), after.Expected, loss), true
 }
@@ -73,7 +73,7 @@ func (v *View) WarnOfRollbackReload(ps *problem.Problems, p *node.Plan) {
 	}
 	if slices.ContainsFunc(UndoActs(p), endsQuorum) {
 		ps.WarnWith(problem.CodeQuorum, "",
-			howto.Step("To regain quorum after a rollback, run", howto.Tool("expected", fmt.Sprint(now.Expected))),
+			howto.If("To regain quorum after a rollback, run", howto.Tool("expected", fmt.Sprint(now.Expected))),
 			"rolling back this change resets the expected votes, which causes a loss of quorum")
 	}
 }

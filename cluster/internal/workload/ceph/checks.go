@@ -84,8 +84,8 @@ func (q *question) ask(ctx context.Context, c client) error {
 func WarnOfPowerOff(ps *problem.Problems, name string, h Host) {
 	if osds := strings.Join(ofKinds(h.Daemons, "osd"), " "); osds != "" {
 		remedy := howto.Join(
-			howto.Step("To prevent rebalancing, set noout from a Ceph admin node", howto.Manual("ceph osd set-group noout "+osds)),
-			howto.Step("When the node is back, clear the flag", howto.Manual("ceph osd unset-group noout "+osds)))
+			howto.If("To prevent rebalancing, set noout from a Ceph admin node", howto.Manual("ceph osd set-group noout "+osds)),
+			howto.If("When the node is back, clear the flag", howto.Manual("ceph osd unset-group noout "+osds)))
 		ps.WarnWith(problem.CodeCeph, name, remedy,
 			"Ceph will rebalance the data on this node's OSDs if it stays off longer than mon_osd_down_out_interval (default: 10 minutes)")
 	}

@@ -168,7 +168,7 @@ func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 			problem.AndList(up))
 	}
 	if len(stopped) > 0 {
-		ps.WarnWith(problem.CodeFence, "", howto.Step("To avoid this, start all nodes together", howto.Tool("start", "--all")),
+		ps.WarnWith(problem.CodeFence, "", howto.If("To avoid this, start all nodes together", howto.Tool("start", "--all")),
 			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum, because it cannot tell what is running on "+
 				"a node that has not joined (startup-fencing)",
 			problem.AndList(stopped))

@@ -38,7 +38,7 @@ func (e Examination) reportStandby(ps *problem.Problems, v *view.View, on *view.
 		message = fmt.Sprintf("all nodes are in standby, so no resources can run; "+
 			"PCMK_node_start_state=standby puts %s in standby every time Pacemaker starts", problem.NamesOrCount(names))
 		remedy = howto.Join(remedy,
-			howto.Step("To prevent this from happening again, remove PCMK_node_start_state from "+e.standbyBy[names[0]]))
+			howto.If("To prevent this from happening again, remove PCMK_node_start_state from "+e.standbyBy[names[0]]))
 	}
 	ps.AddWith(problem.CodeCannotRun, "", remedy, "%s", message)
 }

@@ -102,7 +102,7 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 			ps.AddWith(problem.CodeCannotFence, "",
 				howto.Join(howto.Step("Fix the fence device"),
 					howto.Or("Alternatively, power off "+n.Name+" manually"),
-					howto.Step("Only after the node is powered off, confirm the fencing from a cluster member",
+					howto.If("Only after the node is powered off, confirm the fencing from a cluster member",
 						howto.OnAny("stonith_admin --confirm NODE"))),
 				"Pacemaker failed to fence %s and will not recover its resources until fencing succeeds", n.Name)
 		} else if n.Unclean {

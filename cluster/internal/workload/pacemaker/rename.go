@@ -61,7 +61,7 @@ func EditsForRename(ps *problem.Problems, v *view.View, n *view.Node, cib []byte
 	}
 	for _, id := range r.Bans {
 		ps.WarnWith(problem.CodeLeftMove, "",
-			howto.Step("When the ban is no longer needed, delete it by running this on any node", howto.OnAny("pcs constraint delete "+id)),
+			howto.If("When the ban is no longer needed, delete it by running this on any node", howto.OnAny("pcs constraint delete "+id)),
 			"constraint %s will keep the old node name in its id, so crm_resource --clear --node %s will not find it", id, to)
 	}
 	if NameOf(v, n) == from {

@@ -231,7 +231,7 @@ func requestedState(p *node.PVE, id string) string {
 func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 	start := howto.Tool(append([]string{"start"}, nodes...)...)
 	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) > 0 {
-		ps.WarnWith(problem.CodeUnmanaged, "", howto.Step("To resume HA later, run", start),
+		ps.WarnWith(problem.CodeUnmanaged, "", howto.If("To resume HA later, run", start),
 			"guests on %s will be unprotected until HA is started again", problem.AndList(nodes))
 	}
 	on := haContact(v)

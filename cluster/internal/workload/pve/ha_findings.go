@@ -46,7 +46,7 @@ func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
 	}
 	if ha.Disarm != "" {
 		ps.WarnWith(problem.CodeHADisarmed, "",
-			howto.Step("Once all nodes have rejoined the cluster, arm HA", view.CommandOnNode(on, "ha-manager crm-command arm-ha")),
+			howto.If("Once all nodes have rejoined the cluster, arm HA", view.CommandOnNode(on, "ha-manager crm-command arm-ha")),
 			"HA is disarmed (%s) and will not fence nodes or recover guests", ha.Disarm)
 	}
 	if on.Facts.Holder != nil {
@@ -130,7 +130,7 @@ func howToAdopt(g Guest, on *view.Node) howto.Remedy {
 			commands = moveGuestCommand(file, g.Node, on.Name) + " && " + commands
 		}
 	}
-	return howto.Step("Once you are certain that the guest is no longer running on "+g.Node+", recover it", view.CommandOnNode(on, commands))
+	return howto.If("Once you are certain that the guest is no longer running on "+g.Node+", recover it", view.CommandOnNode(on, commands))
 }
 
 // FindHAPauses returns where an admin has paused HA: nodes in maintenance mode, and guests that stay frozen.
@@ -147,7 +147,7 @@ func FindHAPauses(v *view.View) problem.Problems {
 		}
 		if f := v.Node(name).Facts; ha.Nodes[name].WantsMaintenance && (f == nil || !f.IsDrainedByHand) {
 			ps.WarnWith(problem.CodeHAMaintenance, name,
-				howto.Step("When you have finished, disable maintenance mode", howToEndMaintenance(on, name)),
+				howto.If("When you have finished, disable maintenance mode", howToEndMaintenance(on, name)),
 				"the node is in HA maintenance mode (%s) and will not take over any guests", ha.DescribeDrain(name))
 		}
 		f := v.Node(name).Facts

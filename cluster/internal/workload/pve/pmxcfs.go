@@ -81,7 +81,7 @@ func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 	case !slices.ContainsFunc(v.ReachedFacts(), differs):
 	case !v.IsQuorate():
 		p.Notes.WarnWith(problem.CodePmxcfs, "",
-			howto.Step("Once quorum is restored, synchronize the configuration", howto.Tool("conf", "sync")),
+			howto.If("Once quorum is restored, synchronize the configuration", howto.Tool("conf", "sync")),
 			"/etc/pve contains a different corosync.conf, which cannot be updated without quorum")
 	default:
 		p.Steps = append(p.Steps, PublishStep("publish", p.AddBlob(conf.Bytes()), "", v.WritableMembers()))
@@ -178,7 +178,7 @@ func ExplainRefusedLogin(p *problem.Problem, plan *node.Plan) {
 func WarnOfDisable(ps *problem.Problems, n *view.Node) {
 	if n.Facts.PVE != nil {
 		ps.WarnWith(problem.CodeDisabled, n.Name,
-			howto.Step("To take the node out of the cluster until its next boot, run", howto.Tool("stop", n.Name)),
+			howto.If("To take the node out of the cluster until its next boot, run", howto.Tool("stop", n.Name)),
 			"corosync will still start at boot, because pve-cluster.service starts it on Proxmox VE")
 	}
 }
@@ -202,10 +202,10 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 // checkNoGuests refuses nodes that have guests. The cluster's /etc/pve replaces
 // that of a node that joins.
 func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts) {
-	keep := howto.Step("To keep the guests, use --keep-guests with create, add or join")
+	keep := howto.If("To keep the guests, use --keep-guests with create, add or join")
 	conflicts := lists.Filter(j.GuestConflicts, func(p problem.Problem) bool { return p.Node == f.Node })
 	if len(conflicts) > 0 {
-		keep = howto.Step("To keep the guests, first resolve the node's other problems, and then use --keep-guests with create, add or join")
+		keep = howto.If("To keep the guests, first resolve the node's other problems, and then use --keep-guests with create, add or join")
 	}
 	remedy := howto.Join(keep,
 		howto.Or("Alternatively, move the guests with backup and restore, or make this node the first node of the cluster"))

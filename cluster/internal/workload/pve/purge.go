@@ -55,7 +55,7 @@ func FindLeftovers(v *view.View, names []string) *Leftovers {
 	}
 	if l.pve == nil {
 		for _, name := range names {
-			l.noteRemaining(name, howto.Step("Once /etc/pve is readable again, purge the node", howto.Tool("delnode", "--purge", name)),
+			l.noteRemaining(name, howto.If("Once /etc/pve is readable again, purge the node", howto.Tool("delnode", "--purge", name)),
 				"cannot read /etc/pve, so the node's entries will remain there")
 		}
 		return l

@@ -132,7 +132,7 @@ func CheckRename(ps *problem.Problems, v *view.View, n *view.Node, busy, to stri
 	}
 	if busy != "" {
 		ps.AddWith(problem.CodeGuests, n.Name,
-			howto.Join(howto.Step("Wait for the tasks to finish"), howto.Step("To remove a stale lock, use qm unlock or pct unlock")),
+			howto.Join(howto.Step("Wait for the tasks to finish"), howto.If("To remove a stale lock, use qm unlock or pct unlock")),
 			"these guests are locked by a backup, migration or other task: %s", busy)
 	}
 	if ReadHA(v).Disarm != "" {
@@ -155,7 +155,7 @@ func WarnOfNewHome(ps *problem.Problems, v *view.View, n *view.Node, from, to st
 			"/etc/pve/nodes/%s already exists; the node will take over the guests, keys, settings and firewall rules in that directory", to)
 	}
 	if hasFirewall && len(guestFiles(shared, from)) > 0 { // read_local_vm_config in Firewall.pm
-		ps.WarnWith(problem.CodeGuests, n.Name, howto.Step("To avoid this, drain the node first", howto.Tool("drain", n.Name)),
+		ps.WarnWith(problem.CodeGuests, n.Name, howto.If("To avoid this, drain the node first", howto.Tool("drain", n.Name)),
 			"guest firewall rules may be inactive during the rename, until the node has its new host name")
 	}
 }

@@ -117,7 +117,7 @@ func (l *Leftovers) WarnOfStranded(ps *problem.Problems, v *view.View) {
 		if len(ids) > 0 {
 			slices.SortFunc(ids, compareGuestIDs)
 			ps.WarnWith(problem.CodeGuests, name,
-				howto.Step("To keep the guests in the cluster, drain the node first", howto.Tool("drain", name, "--stopped")),
+				howto.If("To keep the guests in the cluster, drain the node first", howto.Tool("drain", name, "--stopped")),
 				"the cluster will no longer be able to start, stop or migrate the guests left on this node: %s", problem.AndList(ids))
 		}
 	}

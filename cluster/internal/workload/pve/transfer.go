@@ -269,11 +269,11 @@ func (t *transfer) howToFreeID(g guestFile) howto.Remedy {
 		restore = "pct restore " + free + " ARCHIVE"
 	}
 	remedy := howto.Join(
-		howto.Step("To give the guest a free ID, first shut it down"),
+		howto.If("To give the guest a free ID, first shut it down"),
 		howto.Step("Attach its unused disks and set backup=1 on all disks and mount points; otherwise, vzdump will skip them"),
 		howto.Step("On the node, back up the guest and restore it under the new ID", howto.Shell("vzdump "+g.number),
 			howto.Shell(restore+" --storage STORAGE")),
-		howto.Step("Only after verifying that the copy contains all data, destroy the original guest on the node",
+		howto.If("Only after verifying that the copy contains all data, destroy the original guest on the node",
 			howto.Shell(fmt.Sprintf("%s destroy %s --purge", g.tool(), g.number))),
 		howto.Step("The copy has no snapshots and must be added to your backup jobs again"))
 	if t.own[caFile] != "" && t.own[caFile] == t.cluster[caFile] {

@@ -97,7 +97,7 @@ func (t *transfer) warnOfRetention(job entry) {
 	theirs, _ := t.cluster.findEntry(storageFile, id)
 	before, after := cmp.Or(own.text(key), keepAll), cmp.Or(theirs.text(key), keepAll)
 	if job.text(key) == "" && before != after && after != keepAll {
-		t.warn(howto.Step("To keep the current retention, first run this command on the node",
+		t.warn(howto.If("To keep the current retention, first run this command on the node",
 			howto.Shell(fmt.Sprintf("pvesh set /cluster/backup/%s --%s %s", job.id, key, before))),
 			"backup job %s will prune backups according to the cluster's retention settings for storage %s (%s)", job.id, id, after)
 	}

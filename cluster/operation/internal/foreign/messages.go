@@ -36,10 +36,10 @@ func (r Rest) howToResolve(operation string, c Conflict) howto.Remedy {
 		force = howto.Tool("op", "undo", "--force", operation)
 	}
 	if c.Now.Hash == node.Absent {
-		return howto.Step("To continue and overwrite the change, run", force)
+		return howto.If("To continue and overwrite the change, run", force)
 	}
 	backup := op.OverwrittenPath(operation, c.Path)
-	return howto.Join(howto.Step("To overwrite the change and save the modified file as "+backup+", run", force), c.howToRepeat())
+	return howto.Join(howto.If("To overwrite the change and save the modified file as "+backup+", run", force), c.howToRepeat())
 }
 
 // diff returns the lines that follow a message. Files that may have secrets are not shown.
@@ -63,14 +63,14 @@ func (c Change) diff() string {
 func (c Change) howToRepeat() howto.Remedy {
 	const reapply = "Then reapply the change"
 	if c.Path != node.ConfPath && c.Path != node.PVEConfPath {
-		return howto.Step(reapply)
+		return howto.If(reapply)
 	}
 	settings, _ := settingsBetween(c.Base.Text, c.Now.Text)
 	needsEditor := func(s corosyncconf.Change) bool {
 		return s.Old+s.New == "" || s.Effect > corosyncconf.Reload || !strings.Contains(c.diff(), s.New)
 	}
 	if len(settings) == 0 || len(settings) > 3 || slices.ContainsFunc(settings, needsEditor) {
-		return howto.Step(reapply, howto.Tool("conf", "edit"))
+		return howto.If(reapply, howto.Tool("conf", "edit"))
 	}
 	var commands []howto.Command
 	for _, s := range settings {
@@ -80,7 +80,7 @@ func (c Change) howToRepeat() howto.Remedy {
 			commands = append(commands, howto.Tool("conf", "set", s.Path, s.New))
 		}
 	}
-	return howto.Step(reapply, commands...)
+	return howto.If(reapply, commands...)
 }
 
 // Notes says what becomes of each changed file, once for all nodes.
