@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/access/connect"
 	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/change/advice"
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
@@ -35,6 +36,7 @@ func (c *Client) Look(ctx context.Context, seeds []node.PlanNode) (found *View, 
 func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (s *Status, err error) {
 	err = c.read(connect.WithBriefWait(ctx), seeds, askNodes, func(v *View, _ map[string]node.Node) error {
 		s = status.New(v.inner())
+		advice.NewChecker(v.inner(), nil).PointToDoctor(ctx, s.Problems)
 		s.Problems = c.withCommands(s.Problems)
 		return nil
 	})

@@ -77,8 +77,8 @@ func TestDoctorFixGoesOnAfterARefusal(t *testing.T) {
 	if !w.Machine("n3").Active("corosync") {
 		t.Error("the other cause was not mended")
 	}
-	if code != cli.ExitBad || strings.Count(said, "[config-drift]") != 2 ||
-		!strings.Contains(said, "warning: n4: this member is unreachable") {
+	if code != cli.ExitBad || !strings.Contains(said, "[config-drift]") || !strings.Contains(said, "[unreachable]") ||
+		strings.Contains(said, "clusterctl conf sync") {
 		t.Errorf("exit code %d, said\n%s", code, said)
 	}
 }

@@ -323,7 +323,7 @@ func (c *Cause) accountsFor(p problem.Problem) bool {
 
 // causeOfProblem makes a cause of a problem that no other cause explains.
 func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
-	c := &Cause{Code: p.Code, Severity: p.Severity, Node: p.Node, Message: p.Message, remedy: p.HowTo(), rank: rankNode}
+	c := &Cause{Code: p.Code, Severity: p.Severity, Node: p.Node, Message: p.Message, remedy: withoutDoctor(p.HowTo()), rank: rankNode}
 	if p.Node != "" {
 		c.nodes = []string{p.Node}
 	}

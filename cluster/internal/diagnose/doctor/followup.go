@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"clusterctl/cluster/internal/change/advice"
 	"clusterctl/cluster/internal/model/bootnet"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
@@ -45,7 +46,7 @@ func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, 
 		asked.lastChange = findChangeTo(ctx, nodes[members[0].Name], members[0].Facts.SeenState().Version)
 	}
 	wg.Wait()
-	return diagnose(v, asked)
+	return withObstacles(ctx, advice.NewChecker(v, nodes), diagnose(v, asked))
 }
 
 // findChangeTo returns the operation that activated a config_version, or nil if the node's journal

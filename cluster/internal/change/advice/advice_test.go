@@ -1,0 +1,74 @@
+package advice_test
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+)
+
+var seeds = []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
+
+// onBlockedSync runs a test on a cluster in which the stopped n3 has another file. conf sync is refused, because the members
+// would have to reload, and n2 cannot be reached.
+func onBlockedSync(t *testing.T, test func(*testing.T, *clustertest.World, *cluster.Client)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := clustertest.Running(t, 3, 3, nil)
+		w.Trouble = nil
+		w.Machine("n3").Stop("corosync")
+		clustertest.Replacing(w, "config_version: 1", "config_version: 2", "n1", "n2", "n3")
+		w.Machine("n2").Deaf = true
+		w.Settle()
+		test(t, w, &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}})
+	})
+}
+
+func offersSync(remedy howto.Remedy) bool {
+	return slices.ContainsFunc(remedy.Commands(), func(c howto.Command) bool { return slices.Contains(c.ToolArgs(), "sync") })
+}
+
+func TestStatusOffersACommandOnlyIfItWouldBeAccepted(t *testing.T) {
+	onBlockedSync(t, func(t *testing.T, w *clustertest.World, client *cluster.Client) {
+		for _, isBlocked := range []bool{true, false} {
+			w.Machine("n2").Deaf = isBlocked
+			s, err := client.Status(t.Context(), seeds)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return offersSync(p.HowTo()) }) == isBlocked {
+				t.Errorf("blocked: %v, and status says:\n%v", isBlocked, s.Problems)
+			}
+		}
+	})
+}
+
+func TestDoctorOffersACommandOnlyIfItWouldBeAccepted(t *testing.T) {
+	onBlockedSync(t, func(t *testing.T, w *clustertest.World, client *cluster.Client) {
+		for _, isBlocked := range []bool{true, false} {
+			w.Machine("n2").Deaf = isBlocked
+			causes, err := client.Diagnose(t.Context(), seeds)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if slices.ContainsFunc(causes, func(c cluster.Cause) bool { return offersSync(c.Steps) }) == isBlocked {
+				t.Errorf("blocked: %v, and doctor says:\n%+v", isBlocked, causes)
+			}
+		}
+	})
+}
+
+// The code of a refusal decides the exit code, so an obstacle of its advice must not add one.
+func TestARefusalKeepsItsCodeButNotAdviceThatWouldBeRefused(t *testing.T) {
+	onBlockedSync(t, func(t *testing.T, _ *clustertest.World, client *cluster.Client) {
+		_, err := client.Start(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n3"}})
+		ps := problem.ProblemsOf(err).Errors()
+		if len(ps) != 1 || ps[0].Code != problem.CodeConfigPending || offersSync(ps[0].HowTo()) {
+			t.Errorf("got %v", err)
+		}
+	})
+}

@@ -1,0 +1,58 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"clusterctl/cluster/internal/change/advice"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+)
+
+// withObstacles withholds each command that would be refused or find nothing to do. What stands in its way becomes a cause,
+// and comes before it.
+func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause) []Cause {
+	var all []Cause
+	for i, c := range causes {
+		answer := checker.Try(ctx, cmp.Or(c.command, firstChange(c.remedy)))
+		for _, p := range answer.Obstacles {
+			isSame := func(o Cause) bool { return o.Code == p.Code && (o.Node == p.Node || slices.Contains(o.nodes, p.Node)) }
+			if !slices.ContainsFunc(all, isSame) && !slices.ContainsFunc(causes[i:], isSame) {
+				all = append(all, causeOfObstacle(p, c.Severity, checker.Unblocked(ctx, p.HowTo())))
+			}
+		}
+
+		hasOthers := len(all) > 0 || i < len(causes)-1
+		switch {
+		case answer.IsUseless() && hasOthers:
+			c.fix, c.command, c.remedy = fix{}, howto.NoCommand, howto.Step("Fix the other problems first")
+		case c.command != howto.NoCommand && checker.Try(ctx, cmp.Or(c.remedy.Commands()...)).IsUseless(): // only that command works
+			c.remedy = howto.Step("To fix this, run the following command")
+		}
+		all = append(all, c.WithCommands(nil))
+	}
+	return all
+}
+
+// firstChange returns the first command on the usual way of a remedy that changes something. If the remedy lets the admin
+// choose a file instead, it returns the first choice. Other conditional commands are often meant for later.
+func firstChange(remedy howto.Remedy) howto.Command {
+	usual := slices.DeleteFunc(howto.Of(remedy.UsualWay()...).Commands(), howto.Command.IsReadOnly)
+	choices := lists.Filter(remedy.Commands(), func(c howto.Command) bool { return slices.Contains(c.ToolArgs(), "--from") })
+	return cmp.Or(append(usual, choices...)...)
+}
+
+// withoutDoctor drops the steps of a remedy from status that only say to run doctor.
+func withoutDoctor(remedy howto.Remedy) howto.Remedy {
+	pointsHere := func(item howto.Item) bool {
+		return !item.IsConditional && slices.Equal(item.Commands(), []howto.Command{howto.Tool("doctor")})
+	}
+	return cmp.Or(howto.Of(slices.DeleteFunc(remedy.Items(), pointsHere)...), remedy)
+}
+
+func causeOfObstacle(p problem.Problem, severity problem.Severity, remedy howto.Remedy) Cause {
+	c := Cause{Code: p.Code, Severity: severity, Node: p.Node, Message: p.Message, Evidence: []string{}, remedy: withoutDoctor(remedy)}
+	return c.WithCommands(nil)
+}
