@@ -204,17 +204,22 @@ func (c *conn) LookAtArbiter(context.Context) (*cluster.Arbiter, error) {
 
 func (c *conn) LookAtMember(ctx context.Context, _ string, _ int) (*cluster.DeviceMember, error) {
 	out, err := c.callMachine(ctx, "device", 0, func(sh *shell) (any, error) {
-		m := &cluster.DeviceMember{Reached: !sh.w.ArbiterDead}
-		if sh.m.File(cluster.CertificatePath) != "" {
-			m.Certificate, m.Valid, m.Authority = "prod", true, "the authority of q1"
-		}
-		if sh.m.Active(qdevice) {
-			m.Daemon = map[string]string{"State": "Connected"}
-		}
-		return m, sh.takeQuickStep()
+		return sh.m.deviceMember(), sh.takeQuickStep()
 	})
 	m, _ := out.(*cluster.DeviceMember)
 	return m, err
+}
+
+// deviceMember returns what the machine says of the quorum device.
+func (m *Machine) deviceMember() *cluster.DeviceMember {
+	d := &cluster.DeviceMember{Reached: !m.w.ArbiterDead}
+	if m.File(cluster.CertificatePath) != "" {
+		d.Certificate, d.Valid, d.Authority = "prod", true, "the authority of q1"
+	}
+	if m.Active(qdevice) {
+		d.Daemon = map[string]string{"State": "Connected"}
+	}
+	return d
 }
 
 // opInstallCertificate is `op_certify`: here the database is a file, with the request and its certificate.

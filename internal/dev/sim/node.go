@@ -32,6 +32,8 @@ type Admin struct {
 	cancel context.CancelCauseFunc
 	conns  []*conn
 	saw    map[string]truth // each machine as it was when the admin last read its facts, unless a step has run since
+
+	examines bool // the facts have the signs that doctor reads
 }
 
 // Admin returns an admin. The number tells admins apart.
@@ -367,7 +369,11 @@ func (c *conn) Facts(ctx context.Context, _ []string) (*cluster.Facts, error) {
 			return nil, err
 		}
 		c.a.saw[c.m.name] = c.m.readTruth()
-		return sh.m.Facts(), nil
+		f := sh.m.Facts()
+		if c.a.examines {
+			f.Signs = sh.m.Signs()
+		}
+		return f, nil
 	})
 	f, _ := out.(*cluster.Facts)
 	return f, err

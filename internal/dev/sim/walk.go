@@ -67,7 +67,7 @@ func isKnownMove(m Move) bool {
 	if len(m) > 2 && m.IsCommand() {
 		return parseCommand(m).kind != nil
 	}
-	return len(m) > 0 && findEvent(m[0]) != nil
+	return len(m) > 0 && (findEvent(m[0]) != nil || m[0] == followDoctor || m[0] == followRefusal)
 }
 
 // WalkOutcome is what became of a Walk. It ends with the first move that breaks a rule.
@@ -102,6 +102,9 @@ func (t Trouble) String() string { return string(t.Rule) + ": " + t.Detail }
 type WalkOptions struct {
 	Verbose bool // the Log has every call to a node
 	ForLab  bool // RandomWalk chooses only what real nodes without a workload can repeat
+
+	FollowsDoctor   bool // RandomWalk ends with an admin who follows the advice of doctor
+	FollowsRefusals bool // after some refusals, that admin follows their advice
 }
 
 // RandomWalk runs the walk of a seed. It chooses each move when its turn has come, to fit the state of the cluster.
@@ -115,10 +118,16 @@ func RandomWalk(t *testing.T, seed uint64, options WalkOptions) WalkOutcome {
 
 	walk := Walk{Cluster: pick(rng, clusters).Name, Seed: seed}
 	return runWalk(t, walk, options, func(w *walker) Move {
-		if len(w.o.Steps) == length {
+		c := chooser{w, rng}
+		switch done := len(w.o.Steps); {
+		case options.FollowsDoctor && done == length:
+			return Move{followDoctor}
+		case done >= length:
 			return nil
+		case options.FollowsRefusals && w.refused != nil && c.isOneIn(3):
+			return Move{followRefusal}
 		}
-		return chooser{w, rng}.nextMove()
+		return c.nextMove()
 	})
 }
 
@@ -162,6 +171,7 @@ type walker struct {
 	sides        int       // how many the network has had so far
 	interruption Fault     // befalls the next command, at a call to its host; without a Kind, nothing does
 	forecast     *forecast // what the previous move has predicted; nil: nothing
+	refused      Move      // the previous move, if it was a command that was refused
 }
 
 // runWalk makes the moves that next returns, until that is nil.
@@ -215,13 +225,21 @@ func (w *walker) makeMove(ctx context.Context, move Move) {
 	w.o.Walk.Moves = append(w.o.Walk.Moves, move)
 	w.withLock(func() { w.logLine("%s", move) })
 
-	predicted := w.forecast
-	w.forecast = nil
+	predicted, refused := w.forecast, w.refused
+	w.forecast, w.refused = nil, nil
 
 	var step WalkStep
-	if move.IsCommand() {
-		step.Problems = w.runCommand(ctx, parseCommand(move))
-	} else {
+	switch {
+	case move.IsCommand():
+		c := parseCommand(move)
+		if step.Problems = w.runCommand(ctx, c); c.wasRefused(step.Problems) {
+			w.refused = move
+		}
+	case move[0] == followDoctor:
+		w.newFollower().followDoctor(ctx)
+	case move[0] == followRefusal && refused != nil:
+		w.newFollower().followRefusal(ctx, refused, w.o.Steps[len(w.o.Steps)-1].Problems)
+	case move[0] != followRefusal:
 		w.withLock(func() { findEvent(move[0]).apply(w, move[1:]) })
 	}
 	if predicted != nil && slices.Equal(predicted.move, move) {

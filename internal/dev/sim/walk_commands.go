@@ -38,6 +38,7 @@ func commandKinds() []commandKind {
 		{name: "delnode", weight: 7, choose: chooser.nodesToRemove, run: runDelnode},
 		{name: "separate", weight: 1, choose: chooser.nodeAndForce, run: runSeparate},
 		{name: "conf set", weight: 5, choose: chooser.setting, run: runConfSet},
+		{name: "conf unset", run: runConfUnset}, // only on advice
 		{name: "conf sync", weight: 4, choose: chooser.syncSource, run: runConfSync},
 		{name: "key rotate", weight: 1, choose: none, run: runKeyRotate},
 		{name: "link remove", weight: 1, simOnly: true, choose: always("0", "1"), run: runLinkRemove},
@@ -101,13 +102,15 @@ func (c *invocation) seeds() []cluster.PlanNode { return nodeTargets(c.host) }
 
 // newKey returns a key that no earlier move has used.
 func (c *invocation) newKey() []byte {
-	return bytes.Repeat([]byte{byte(100 + len(c.w.o.Steps))}, cluster.KeySize)
+	return bytes.Repeat([]byte{byte(100 + c.w.o.Commands)}, cluster.KeySize)
 }
 
 // runCommand runs clusterctl with --yes, lets the cluster settle, and judges what has happened. It returns the errors.
 func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems {
 	admin := w.Admin(1 + len(w.o.Steps))
+	admin.examines = strings.HasPrefix(c.kind.name, "doctor")
 	c.w, c.client = w, admin.newClient()
+	c.client.Overwrite = c.has("--force")
 	c.client.SkipReachTest = false
 	c.client.Approve, c.client.Report = c.approve, c
 	answerScripts(c.client.Connector, answerForecastScripts)
@@ -231,6 +234,19 @@ func runConfSet(ctx context.Context, c *invocation) error {
 	return err
 }
 
+func runConfUnset(ctx context.Context, c *invocation) error {
+	path, err := corosyncconf.ParsePath(c.args[0])
+	if err != nil {
+		return err
+	}
+	unset := func(f *corosyncconf.File) error {
+		_, err := f.Unset(path)
+		return err
+	}
+	_, err = c.client.ChangeConf(ctx, c.seeds(), cluster.ConfSpec{What: "unset " + c.args[0], Edit: unset, Restart: c.has("--restart")})
+	return err
+}
+
 func runConfSync(ctx context.Context, c *invocation) error {
 	_, err := c.client.SyncConf(ctx, c.seeds(), cluster.SyncSpec{From: strings.Join(c.args, "")})
 	return err
@@ -295,12 +311,12 @@ func runDestroy(ctx context.Context, c *invocation) error {
 }
 
 func runUndo(ctx context.Context, c *invocation) error {
-	_, err := c.client.Undo(ctx, c.seeds(), "")
+	_, err := c.client.Undo(ctx, c.seeds(), strings.Join(c.args, ""))
 	return err
 }
 
 func runResume(ctx context.Context, c *invocation) error {
-	_, err := c.client.Resume(ctx, c.seeds(), "")
+	_, err := c.client.Resume(ctx, c.seeds(), strings.Join(c.args, ""))
 	return err
 }
 

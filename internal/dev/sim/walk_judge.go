@@ -27,6 +27,13 @@ const (
 	UselessRemedy      Rule = "the advice for a split brain does not end it"
 	Panic              Rule = "a command panics"
 	FalseReport        Rule = "a report is not true"
+
+	NoAdvice       Rule = "doctor has no advice that leads on"
+	RefusedAdvice  Rule = "a printed command is refused"
+	FailingAdvice  Rule = "a printed command fails without advice that leads on"
+	IdleAdvice     Rule = "a printed command changes nothing"
+	CircularAdvice Rule = "the advice comes round again"
+	UnknownAdvice  Rule = "the simulator cannot run a printed command"
 )
 
 // Excuse is a bad outcome that clusterctl cannot prevent. docs/safety.md has the reason for each.
@@ -41,11 +48,13 @@ const (
 	HiddenSide   Excuse = "a side of a split brain that clusterctl cannot read loses quorum, and it has warned"
 	FencingLoop  Excuse = "quorum changes because nodes were already fencing each other"
 	HiddenQuorum Excuse = "a report has no quorum, and names the unreachable nodes that have it"
+
+	HiddenCable Excuse = "a printed command is refused because of a cable that only its own test packets find"
 )
 
 // Excuses lists the accepted outcomes.
 func Excuses() []Excuse {
-	return []Excuse{HiddenNodes, LoneQuorum, AfterReset, RemovedNodes, HiddenSide, FencingLoop, HiddenQuorum}
+	return []Excuse{HiddenNodes, LoneQuorum, AfterReset, RemovedNodes, HiddenSide, FencingLoop, HiddenQuorum, HiddenCable}
 }
 
 func (w *walker) breaks(rule Rule, format string, args ...any) {
@@ -332,6 +341,12 @@ func (w *walker) readState() map[string]string {
 		own := m.Files()
 		own["has open operations"] = strings.Join(m.Open(), " ")
 		own["has started corosync"] = fmt.Sprint(m.starts)
+		if w.pacemaker != nil {
+			own["has in the CIB"] = fmt.Sprint(w.pacemaker.configs[m])
+		}
+		if m.pve != nil {
+			own["has in /etc/pve"] = m.Published()
+		}
 		for name, u := range m.units {
 			own[name] = fmt.Sprint(*u)
 		}

@@ -51,7 +51,13 @@ func (s *walkTotals) add(o sim.WalkOutcome) {
 	}
 }
 
-func TestRandomWalks(t *testing.T) {
+func TestRandomWalks(t *testing.T) { runWalks(t, sim.WalkOptions{}) }
+
+func TestAdviceOfDoctor(t *testing.T) { runWalks(t, sim.WalkOptions{FollowsDoctor: true}) }
+
+func TestAdviceOfRefusals(t *testing.T) { runWalks(t, sim.WalkOptions{FollowsRefusals: true}) }
+
+func runWalks(t *testing.T, options sim.WalkOptions) {
 	var mu sync.Mutex
 	totals := walkTotals{accepted: map[sim.Excuse]int{}}
 	next := *first
@@ -66,7 +72,7 @@ func TestRandomWalks(t *testing.T) {
 	for range runtime.GOMAXPROCS(0) {
 		wg.Go(func() {
 			for seed, ok := takeSeed(); ok; seed, ok = takeSeed() {
-				o := sim.RandomWalk(t, seed, sim.WalkOptions{})
+				o := sim.RandomWalk(t, seed, options)
 				mu.Lock()
 				totals.add(o)
 				mu.Unlock()

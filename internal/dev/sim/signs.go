@@ -1,0 +1,25 @@
+package sim
+
+import (
+	"fmt"
+	"net/netip"
+
+	"clusterctl/cluster"
+)
+
+// Signs returns what doctor reads on the machine in addition to its Facts. The key, the interfaces and the disks are sound.
+func (m *Machine) Signs() *cluster.Signs {
+	s := &cluster.Signs{Result: "success"}
+	if m.File(cluster.KeyPath) != "" {
+		s.KeyMode, s.KeyOwner, s.KeySize = "400", "root", cluster.KeySize
+	}
+	for n, a := range m.addrs[1:] {
+		s.Interfaces = append(s.Interfaces, cluster.Interface{
+			Name: fmt.Sprintf("eth%d", n), Up: true, Carrier: true, MTU: 1500, Addrs: []netip.Prefix{a},
+		})
+	}
+	if m.w.parseConfig(m.File(cluster.ConfPath)).Quorum.Device != nil {
+		s.Device = m.deviceMember()
+	}
+	return s
+}

@@ -1,0 +1,102 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
+)
+
+// chore is a repair that only a person can make. The admin makes it only if a problem with one of its codes says so.
+type chore struct {
+	what   string
+	codes  []problem.Code
+	isDue  func(*Machine) bool
+	repair func(*walker, *Machine)
+
+	isForAll bool // it does not matter which node the problem names
+}
+
+func chores() []chore {
+	with := func(codes ...problem.Code) []problem.Code { // without quorum, one remedy covers all missing nodes
+		return append(codes, problem.CodeNotQuorate, problem.CodeWaiting, problem.CodeOffline, problem.CodeQuorum)
+	}
+	return []chore{
+		{what: "power on", codes: with(problem.CodeUnreachable, problem.CodeAbsent), isDue: isOff, repair: func(_ *walker, m *Machine) { m.Boot() }},
+		{what: "let SSH reach", codes: with(problem.CodeUnreachable, problem.CodeAbsent),
+			isDue: func(m *Machine) bool { return m.Deaf }, repair: func(_ *walker, m *Machine) { m.Deaf = false }},
+		{what: "install the SSH key on", codes: with(problem.CodeAuth, problem.CodeAbsent),
+			isDue: func(m *Machine) bool { return m.refusesLogin }, repair: func(_ *walker, m *Machine) { m.refusesLogin = false }},
+		{what: "reinstall corosync's tools on", codes: with(problem.CodeNoAnswer, problem.CodeHung, problem.CodeNotFormed),
+			isDue: func(m *Machine) bool { return m.hasBrokenTools }, repair: func(_ *walker, m *Machine) { m.hasBrokenTools = false }},
+		{what: "repair the cables of", isForAll: true,
+			codes: with(problem.CodePartition, problem.CodeLinkDown, problem.CodeNotFormed, problem.CodeSecondQuorum, problem.CodeSplitBrain,
+				problem.CodePort),
+			isDue: isCutOff, repair: func(w *walker, _ *Machine) { w.heal(nil) }},
+		{what: "start the arbiter of", isForAll: true, codes: with(problem.CodeDevice, problem.CodeDeviceSilent),
+			isDue:  func(m *Machine) bool { return m.w.ArbiterDead },
+			repair: func(w *walker, _ *Machine) { setArbiterDead(false)(w, nil) }},
+	}
+}
+
+// doChore does what a step without a command asks for, and reports whether there was such a fault.
+func (f *follower) doChore(a advice, sentence string) bool {
+	hasActed := false
+	f.withLock(func() {
+		named := lists.Filter(f.all, func(m *Machine) bool {
+			return m.name == a.node || text.HasWord(a.message+" "+sentence, m.name)
+		})
+		for _, c := range chores() {
+			for _, m := range f.all {
+				isMeant := c.isForAll || len(named) == 0 || slices.Contains(named, m)
+				if slices.Contains(c.codes, a.code) && isMeant && c.isDue(m) {
+					f.logLine("  because of %s\n            %s %s", a, c.what, m.name)
+					c.repair(f.walker, m)
+					hasActed = true
+				}
+			}
+		}
+	})
+	if hasActed {
+		time.Sleep(2 * standingWindow) // not as long as settle, or nodes that fence each other would never be seen together
+		f.withLock(func() { f.logLine("    now %s", f.describeNodes()) })
+	}
+	return hasActed
+}
+
+// doChoresOf makes the first repair that the errors of a failed command ask for, and reports whether there was one.
+func (f *follower) doChoresOf(errs cluster.Problems) bool {
+	return slices.ContainsFunc(adviceOfProblems(errs), func(a advice) bool {
+		return a.remedy != howto.None && f.doChore(a, strings.Join(a.remedy.Sentences(), " "))
+	})
+}
+
+// runScript runs a printed line in the shell of a node.
+func (f *follower) runScript(command howto.Command) {
+	f.withLock(func() {
+		m, words := f.Machine(command.Node()), strings.Fields(command.Script())
+		switch {
+		case m == nil:
+			f.breaks(UnknownAdvice, "%s has no node", command)
+		case command.Script() == "systemctl start corosync":
+			startByHand(m)
+		case len(words) > 2 && words[0] == "systemctl" && words[1] == "stop" && slices.Contains(words, "corosync"):
+			stopByHand(m)
+		case command.Script() == "systemctl stop pacemaker":
+			m.afterWorkload(func() {})
+		case strings.Contains(command.Script(), "quorum.cancel_wait_for_all") && m.corosync != nil:
+			m.corosync.waiting = false
+			m.corosync.recalculateQuorum(false)
+		case command.Script() == "systemctl poweroff" || strings.Contains(command.Script(), "poweroff -"):
+			m.Crash()
+		default:
+			f.breaks(UnknownAdvice, "%s", command)
+		}
+	})
+	f.settle()
+}
