@@ -1,0 +1,209 @@
+//go:build linux && node
+
+package test
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// brokenState is a cluster of three nodes with more than one fault.
+type brokenState struct {
+	name   string
+	plant  func(*site)
+	person func(*site) // the repair or decision that a script cannot make; nil: there is none
+}
+
+const (
+	newKey      = "head -c 256 /dev/urandom >/etc/corosync/authkey; "
+	addComment  = "echo '# mine' >>" + conf + "; "
+	stopCleanly = "systemctl stop pacemaker corosync; "
+)
+
+func awaiting(what string) func(*site) { return func(s *site) { s.until(what) } }
+
+func plainStates() []brokenState {
+	return []brokenState{
+		{name: "forced quorum beside a newer file", plant: both(
+			sh("n2", stop), sh("n3", stop+bump), awaiting("1 nodes"), sh("n1", "corosync-quorumtool -e 1"))},
+		{name: "all stopped, one file edited", plant: both(onAll(stop), sh("n2", addComment))},
+		{name: "all stopped, one other key", plant: both(onAll(stop), sh("n3", newKey))},
+		{name: "masked node has missed a change", plant: both(
+			sh("n3", "systemctl mask --now corosync 2>/dev/null"), awaiting("n3 away"),
+			sh("n1", bump), sh("n2", bump), sh("n1", "corosync-cfgtool -R"))},
+		{name: "key deleted on a member, another node stopped", plant: both(sh("n2", "rm /etc/corosync/authkey"), sh("n3", stop))},
+		{name: "two different edits, not loaded", plant: both(sh("n1", bump+addComment), sh("n2", bump))},
+		{name: "split brain behind a firewall", person: sh("n3", stop), plant: both(
+			func(s *site) { try(s, s.Node("n3").Firewall(s.t.Context(), "udp dport 5405-5412 drop")) }, awaiting("n3 away"),
+			func(s *site) { s.await("n3 is alone", func() bool { return s.membersOf("n3").Nodes == 1 }) },
+			sh("n3", "corosync-quorumtool -e 1"))},
+		{name: "empty file on a stopped node", plant: sh("n3", stop+": >"+conf)},
+		{name: "one node hangs, another is stopped", plant: both(
+			sh("n3", stop), sh("n2", "systemctl kill --signal=STOP corosync"), awaiting("1 nodes"))},
+		{name: "interrupted delnode, then a member stopped", plant: both(
+			func(s *site) { s.killMidway("n3", "delnode", "n3") }, sh("n2", stop))},
+		{name: "interrupted restart, then all stopped", plant: both(func(s *site) { s.killMidway("n2", "restart", "n2") }, onAll(stop))},
+		{name: "files deleted on one node, another disabled", plant: both(
+			sh("n3", stop+"rm /etc/corosync/corosync.conf* /etc/corosync/authkey*"), sh("n2", "systemctl -q disable --now corosync"))},
+		{name: "one link down on each of two nodes", plant: both(
+			sh("n2", "ip link set link1 down"), sh("n3", "ip addr del 10.99.10.13/24 dev link0"), awaiting("link"))},
+		{name: "one node off, another restarted with a new key", person: power(true, "n3"), plant: both(
+			power(false, "n3"), sh("n2", stop+newKey+"systemctl start corosync"), awaiting("1 nodes"))},
+	}
+}
+
+func pacemakerStates() []brokenState {
+	return []brokenState{
+		{name: "Pacemaker stopped on one node, everything on another", plant: both(sh("n2", "systemctl stop pacemaker"), sh("n3", stopCleanly))},
+		{name: "all stopped, one file edited", plant: both(onAll("systemctl stop pacemaker"), onAll(stop), sh("n1", addComment))},
+		{name: "Pacemaker masked", plant: sh("n3", "systemctl mask --now pacemaker 2>/dev/null")},
+		{name: "votes lowered, stopped node has another key", plant: both(
+			sh("n3", stopCleanly+newKey), awaiting("n3 away"), sh("n1", "corosync-quorumtool -e 2"))},
+		{name: "interrupted restart, then a file edited", plant: both(
+			func(s *site) { s.killMidway("n2", "restart", "n2") }, sh("n3", addComment))},
+		{name: "no quorum, and a syntax error on a stopped node", plant: both(
+			sh("n3", stopCleanly+"echo 'token 5000' >>"+conf), sh("n2", stopCleanly), awaiting("1 nodes"))},
+	}
+}
+
+// A script that only runs the commands in the JSON of doctor repairs each state, or stops where a person is needed.
+//
+//suite:containers 200s
+func TestNodeAScriptFollowsTheAdvice(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
+	s.form()
+	for _, state := range plainStates() {
+		isRepaired := t.Run(state.name, func(t *testing.T) { state.isRepairedOn(&site{s.Lab, t, s.home}) })
+		if !isRepaired || len(s.status().Nodes) < 3 { // the advice may be to finish a removal
+			try(s, s.Reset(t.Context()))
+			s.form()
+		}
+	}
+}
+
+//suite:containers 300s
+func TestNodeAScriptFollowsTheAdviceWithPacemaker(t *testing.T) {
+	t.Parallel()
+	states := pacemakerStates()
+	for len(states) > 0 {
+		t.Run("in a new lab", func(t *testing.T) {
+			s := fencedSite(t, lab.Options{Nodes: 3, Links: 2})
+			for isRepaired := true; isRepaired && len(states) > 0; states = states[1:] {
+				isRepaired = t.Run(states[0].name, func(t *testing.T) {
+					s := &site{s.Lab, t, s.home}
+					states[0].isRepairedOn(s)
+					s.checkUnharmed()
+				})
+			}
+		})
+	}
+}
+
+// printedCause is what a script reads of a cause.
+type printedCause struct {
+	Code    problem.Code
+	Node    string
+	Message string
+	Steps   []struct {
+		Text                     string
+		Alternative, Conditional bool
+		Commands                 []printedCommand
+	}
+}
+
+type printedCommand struct {
+	Args         []string
+	On, Node     string
+	ReadOnly     bool `json:"read_only"`
+	Placeholders []string
+}
+
+// commands returns those of the usual way that a script can run.
+func (c printedCause) commands() []printedCommand {
+	var commands []printedCommand
+	for i, step := range c.Steps {
+		if step.Alternative && i > 0 {
+			break
+		}
+		for _, command := range step.Commands {
+			if !step.Conditional && !command.ReadOnly && len(command.Placeholders) == 0 && len(command.Args) > 0 {
+				commands = append(commands, command)
+			}
+		}
+	}
+	return commands
+}
+
+// printedCauses returns the causes that doctor finds, apart from those of a busy machine.
+func (s *site) printedCauses() []printedCause {
+	s.t.Helper()
+	r := s.ctl("doctor", "-o", "json", "--connect-timeout", "2s")
+	var doc struct{ Causes []printedCause }
+	if err := json.Unmarshal([]byte(r.out), &doc); err != nil {
+		s.t.Fatalf("doctor: %v", r)
+	}
+	return slices.DeleteFunc(doc.Causes, func(c printedCause) bool { return c.Code == problem.CodeUnscheduled })
+}
+
+// isRepairedOn plants the state, and follows the advice until doctor finds only what it found before.
+func (b brokenState) isRepairedOn(s *site) {
+	before := s.printedCauses()
+	wasThere := func(c printedCause) bool {
+		return slices.ContainsFunc(before, func(o printedCause) bool { return o.Code == c.Code && o.Message == c.Message })
+	}
+	b.plant(s)
+
+	const maxRounds = 8
+	for range maxRounds {
+		var causes []printedCause
+		isOffered := func(c printedCause) bool { return len(c.commands()) > 0 }
+		s.await("a command is offered, or links and members have come back", func() bool {
+			causes = slices.DeleteFunc(s.printedCauses(), wasThere)
+			return len(causes) == 0 || b.person != nil || slices.ContainsFunc(causes, isOffered)
+		})
+		if len(causes) == 0 {
+			s.goodStatus()
+			return
+		}
+
+		i := slices.IndexFunc(causes, isOffered)
+		if i < 0 {
+			s.t.Logf("a person is needed: %+v", causes)
+			b.person(s)
+			b.person = nil
+			continue
+		}
+		s.t.Logf("%s: %s %s", causes[i].Code, causes[i].Node, causes[i].Message)
+		for _, command := range causes[i].commands() {
+			s.runPrinted(command)
+		}
+	}
+	s.t.Fatalf("still broken after %d rounds", maxRounds)
+}
+
+func (s *site) runPrinted(c printedCommand) {
+	s.t.Helper()
+	s.t.Logf("  %s %s: %q", c.On, c.Node, c.Args)
+	line := c.Args[len(c.Args)-1]
+	switch c.On {
+	case "workstation":
+		r := s.ctl(append(c.Args[1:], "--yes")...)
+		isUndone := strings.Contains(r.err, "the rollback finished") // the state from before is gone if nodes were stopped by hand
+		if r.code != cli.ExitOK && !isUndone {
+			s.t.Fatal(r)
+		}
+	case "node":
+		s.on(c.Node, line)
+	case "any-node":
+		s.on("n1", line)
+	default:
+		s.onEach(line)
+	}
+}
