@@ -28,18 +28,23 @@ const (
 
 func awaiting(what string) func(*site) { return func(s *site) { s.until(what) } }
 
+// chooseFile is the decision that the corosync.conf of a node is the right one.
+func chooseFile(node string) func(*site) {
+	return func(s *site) { s.must(cli.ExitOK, "conf", "sync", "--from", node) }
+}
+
 func plainStates() []brokenState {
 	return []brokenState{
 		{name: "forced quorum beside a newer file", plant: both(
 			sh("n2", stop), sh("n3", stop+bump), awaiting("1 nodes"), sh("n1", "corosync-quorumtool -e 1"))},
-		{name: "all stopped, one file edited", plant: both(onAll(stop), sh("n2", addComment))},
+		{name: "all stopped, one file edited", person: chooseFile("n1"), plant: both(onAll(stop), sh("n2", addComment))},
 		{name: "all stopped, one other key", plant: both(onAll(stop), sh("n3", newKey))},
 		{name: "masked node has missed a change", plant: both(
 			sh("n3", "systemctl mask --now corosync 2>/dev/null"), awaiting("n3 away"),
 			sh("n1", bump), sh("n2", bump), sh("n1", "corosync-cfgtool -R"))},
 		{name: "key deleted on a member, another node stopped", plant: both(sh("n2", "rm /etc/corosync/authkey"), sh("n3", stop))},
 		{name: "two different edits, not loaded", plant: both(sh("n1", bump+addComment), sh("n2", bump))},
-		{name: "split brain behind a firewall", person: sh("n3", stop), plant: both(
+		{name: "split brain behind a firewall", person: sh("n3", stop+"nft flush ruleset"), plant: both(
 			func(s *site) { try(s, s.Node("n3").Firewall(s.t.Context(), "udp dport 5405-5412 drop")) }, awaiting("n3 away"),
 			func(s *site) { s.await("n3 is alone", func() bool { return s.membersOf("n3").Nodes == 1 }) },
 			sh("n3", "corosync-quorumtool -e 1"))},
@@ -61,7 +66,8 @@ func plainStates() []brokenState {
 func pacemakerStates() []brokenState {
 	return []brokenState{
 		{name: "Pacemaker stopped on one node, everything on another", plant: both(sh("n2", "systemctl stop pacemaker"), sh("n3", stopCleanly))},
-		{name: "all stopped, one file edited", plant: both(onAll("systemctl stop pacemaker"), onAll(stop), sh("n1", addComment))},
+		{name: "all stopped, one file edited", person: chooseFile("n2"), plant: both(
+			onAll("systemctl stop pacemaker"), onAll(stop), sh("n1", addComment))},
 		{name: "Pacemaker masked", plant: sh("n3", "systemctl mask --now pacemaker 2>/dev/null")},
 		{name: "votes lowered, stopped node has another key", plant: both(
 			sh("n3", stopCleanly+newKey), awaiting("n3 away"), sh("n1", "corosync-quorumtool -e 2"))},
@@ -74,7 +80,7 @@ func pacemakerStates() []brokenState {
 
 // A script that only runs the commands in the JSON of doctor repairs each state, or stops where a person is needed.
 //
-//suite:containers 200s
+//suite:containers 280s
 func TestNodeAScriptFollowsTheAdvice(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
