@@ -63,7 +63,7 @@ func Count(
 	return Votes{present, expected, quorum.Needed(expected, present, voters, twoNode)}
 }
 
-// keepsDeviceVote reports whether the arbiter goes on voting for so many members once they have loaded conf. With ffsplit,
+// keepsDeviceVote reports whether the arbiter keeps voting for so many members once they have loaded conf. With ffsplit,
 // they must be at least half of its nodes.
 func keepsDeviceVote(conf corosyncconf.Config, members int) bool {
 	return cmp.Or(conf.Quorum.Device.Algorithm, "ffsplit") != "ffsplit" || 2*members >= len(conf.Nodes)

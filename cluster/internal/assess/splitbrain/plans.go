@@ -29,6 +29,7 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, acts []node.Act,
 	for _, act := range acts {
 		c.checkStart(act)
 	}
+	c.checkRestartsApart()
 	c.checkLoneStarts(ctx, nodes)
 	c.warnOfUnknownNodes()
 	c.warnOfLoneRollback()
@@ -140,6 +141,26 @@ func (c *planCheck) howToStartInTurn(starting []string) howto.Remedy {
 		howto.Step("Then run this command again"))
 }
 
+// checkRestartsApart refuses to restart a node whose partition lacks quorum only because its expected votes were raised, while
+// another one has quorum. A restart resets the expected votes.
+func (c *planCheck) checkRestartsApart() {
+	configured := c.ballot.conf.ExpectedVotes()
+	for _, n := range c.started {
+		if c.v.StateOf(n) != view.Apart || !c.v.IsQuorate() || c.plan.StopsAll() {
+			continue
+		}
+
+		own := c.v.PartitionOf(n)
+		if q := own.QuorumStatus(); !q.Quorate && q.Expected > configured && q.Total > configured/2 {
+			c.found.AddWith(problem.CodeSecondQuorum, "",
+				howto.Step("Reconnect the nodes first. To find out why they have lost contact, run", howto.Tool("doctor")),
+				"restarting corosync on %s would cause a split brain: it resets the expected votes to %d, and %s has enough for that",
+				n.Name, configured, view.PlusList(c.v.NamesIn(own)))
+			return
+		}
+	}
+}
+
 // checkLoneStarts deals with nodes that have quorum by themselves, as with two_node if wait_for_all is off. No order of
 // steps avoids that such a node has its own quorum until it has joined. But it is not started if it cannot join.
 func (c *planCheck) checkLoneStarts(ctx context.Context, nodes map[string]node.Node) {
@@ -187,7 +208,7 @@ func (c *planCheck) warnOfLoneRollback() {
 	}
 }
 
-// warnOfLoneBoot warns if a node that has quorum by itself is to start corosync at boot from now on.
+// warnOfLoneBoot warns if a node that has quorum alone is to start corosync at boot from now on.
 func (c *planCheck) warnOfLoneBoot(acts []node.Act) {
 	isEnabled := func(n *view.Node) bool {
 		enables := func(act node.Act) bool {

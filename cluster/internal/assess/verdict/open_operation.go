@@ -16,8 +16,8 @@ import (
 	"clusterctl/quorum"
 )
 
-// CheckOpenOperation refuses to resume or undo an operation if that could cause a split brain, and adds warnings of the other
-// risks to left, the plan with its remaining steps. The cluster may have changed a lot since the operation began.
+// CheckOpenOperation refuses to resume or undo an operation if that could cause a split brain. It adds warnings of the other
+// risks to left, the plan with the remaining steps. The cluster may have changed a lot since the operation began.
 func CheckOpenOperation(
 	ctx context.Context, v *view.View, o *operation.Operation, undoes bool, left *node.Plan, nodes map[string]node.Node,
 ) error {

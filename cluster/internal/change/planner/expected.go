@@ -132,7 +132,13 @@ func checkExpectedVotes(
 	names := problem.AndList(node.MemberNames(members))
 	deviceVotes := view.VotingRules(conf).Device
 	least := votesOfMembers(conf, members) + deviceVotes
-	most := 2*status.Total - 1
+	fewest := status.Total // the quorum device may not vote on every member
+	for _, n := range part.Seen {
+		if q := n.Facts.Runtime.Quorum; q.Quorate {
+			fewest = min(fewest, q.Total)
+		}
+	}
+	most := max(2*fewest-1, status.Total)
 
 	switch {
 	case deviceVotes > 0 && votes < least:
@@ -145,7 +151,7 @@ func checkExpectedVotes(
 	case status.Quorate && votes > most:
 		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("Use a value from %d to %d.", status.Total, most),
 			"cannot set expected votes to %d: the partition with %s has only %s and would lose quorum",
-			votes, names, problem.CountOf(status.Total, "vote"))
+			votes, names, problem.CountOf(fewest, "vote"))
 	}
 }
 
