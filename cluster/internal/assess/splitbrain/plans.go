@@ -12,6 +12,7 @@ import (
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/text"
+	"clusterctl/quorum"
 )
 
 // CheckPlan returns an error if a plan could give a second partition quorum where that can be avoided, and warnings where it
@@ -30,6 +31,7 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, acts []node.Act,
 		c.checkStart(act)
 	}
 	c.checkRestartsApart()
+	c.checkStopsApart(acts)
 	c.checkLoneStarts(ctx, nodes)
 	c.warnOfUnknownNodes()
 	c.warnOfLoneRollback()
@@ -161,6 +163,33 @@ func (c *planCheck) checkRestartsApart() {
 	}
 }
 
+// checkStopsApart refuses to stop the members that keep a partition from having quorum beside another one. After a merge, quorum
+// follows the member that expects the most votes.
+func (c *planCheck) checkStopsApart(acts []node.Act) {
+	isStopped := func(n *view.Node) bool {
+		return slices.ContainsFunc(acts, func(act node.Act) bool {
+			return slices.Contains(act.Nodes, n.Name) && op.TraitsOf(act.OpsFor(n.Name)...).Has(op.StopsCorosync)
+		})
+	}
+	for _, p := range view.Partitions(c.v) {
+		staying := slices.DeleteFunc(slices.Clone(p.Seen), isStopped)
+		if p.IsQuorate() || !c.v.IsQuorate() || len(staying) == 0 || len(staying) == len(p.Seen) {
+			continue
+		}
+
+		left := quorum.Status{Total: c.ballot.votesOf(idsOf(c.v.AsMembers(view.NamesOf(staying))))}
+		for _, n := range staying {
+			left.Expected = max(left.Expected, n.Facts.Runtime.Quorum.Expected)
+		}
+		if left.Expected < c.ballot.conf.ExpectedVotesWith(0) && IsEnoughToExpect(c.ballot.conf, left, left.Expected) {
+			names := view.NamesOf(staying)
+			c.found.AddWith(problem.CodeSecondQuorum, "",
+				howto.Step("Stop "+problem.NamesOrCount(names)+" first", howto.Tool(append([]string{"stop"}, names...)...)),
+				"this stop could cause a split brain: %s would be left alone with lowered expected votes", view.PlusList(names))
+		}
+	}
+}
+
 // checkLoneStarts deals with nodes that have quorum by themselves, as with two_node if wait_for_all is off. No order of
 // steps avoids that such a node has its own quorum until it has joined. But it is not started if it cannot join.
 func (c *planCheck) checkLoneStarts(ctx context.Context, nodes map[string]node.Node) {
@@ -256,7 +285,8 @@ func (c *planCheck) warnOfUnknownNodes() {
 	hasWarned := slices.Concat(c.plan.Notes, c.found).HasCode(problem.CodeSecondQuorum, "")
 	mayJoinUnknownNodes := (c.addsVotes || slices.ContainsFunc(c.started, isUnknown)) && c.v.IsQuorate()
 	lowersBesideLiveNodes := c.plan.Quorum.After.Expected < c.plan.Quorum.Before.Expected && len(c.v.NodesIn(view.Unreadable)) > 0
-	isRisky := mayJoinUnknownNodes || lowersBesideLiveNodes || c.createsQuorum() || c.removesDevice()
+	isRisky := mayJoinUnknownNodes || lowersBesideLiveNodes || c.createsQuorum() || c.removesDevice() ||
+		c.plan.StopsAll() // its rollback starts the nodes again
 	if len(unknown) == 0 || hasWarned || !isRisky {
 		return
 	}

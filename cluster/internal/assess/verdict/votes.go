@@ -43,6 +43,12 @@ func partitionWithout(v *view.View, p *view.Partition, nodes []*view.Node) (afte
 	after = runtime.QuorumWithout(stopped...)
 	worstCase := runtime.QuorumWithout(append(unreachableIDs, stopped...)...)
 
+	for _, id := range stopped { // nodes leave one at a time, and a tie breaker may only decide for those that are left at the end
+		if first := runtime.QuorumWithout(id); worstCase.Quorate && !first.Quorate {
+			worstCase = first
+		}
+	}
+
 	losesQuorum := runtime.Quorum.Quorate && !worstCase.Quorate
 	if !losesQuorum {
 		return after, ""
