@@ -186,9 +186,9 @@ func (p *pacemakerCluster) stopSBD(m *Machine, isInOrder bool) {
 }
 
 // feedWatchdog is compute_status of sbd-pacemaker.c. Without a disk, sbd starves the watchdog of
-// a node that has had quorum and has lost it. With two_node it needs both nodes (sbd-cluster.c).
+// a node that has had quorum and has lost it. With two_node it needs both nodes, once it has seen them (sbd-cluster.c).
 func (p *pacemakerCluster) feedWatchdog(c *controller) {
-	isAlone := p.setup.sbd && c.m.corosync.twoNode && len(c.m.corosync.members) == 1
+	isAlone := p.setup.sbd && c.m.corosync.twoNode && len(c.m.corosync.members) == 1 && len(c.m.corosync.voters) > 1
 	switch {
 	case c.status.isQuorate && !isAlone:
 		c.hadQuorum, c.starvedFrom = true, 0

@@ -79,6 +79,7 @@ type invocation struct {
 	warnings []string         // those that were reported outside a plan, in order
 
 	hasFailed bool
+	undoes    bool // it rolls back an open operation
 }
 
 // parseCommand reads a move of the form -H HOST COMMAND ARGUMENT... The kind is nil for an unknown command.
@@ -165,6 +166,7 @@ func (c *invocation) run(ctx context.Context) error {
 func (c *invocation) approve(_ context.Context, t *cluster.Task) (bool, error) {
 	shortenDeadlines(t.Plan)
 	c.plans = append(c.plans, t.Plan)
+	c.undoes = c.undoes || t.Undoes
 	c.said = append(c.said, t.Plan.Notes...)
 	return true, nil
 }

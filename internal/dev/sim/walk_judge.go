@@ -311,7 +311,7 @@ func (w *commandWatch) end(c *invocation) {
 func (c *invocation) announcesLoss(p cluster.Problem) bool {
 	isAboutFailure := strings.Contains(p.Message, "whenever") || strings.HasSuffix(p.Message, " fails")
 	isAboutRollback := strings.Contains(p.Message, "rollback") || strings.Contains(p.Message, "rolling back")
-	return p.Code == problem.CodeQuorum && !isAboutFailure && (!isAboutRollback || c.hasFailed || c.kind.name == "op undo")
+	return p.Code == problem.CodeQuorum && !isAboutFailure && (!isAboutRollback || c.hasFailed || c.undoes)
 }
 
 // stopsCluster reports whether a plan stops the whole cluster, for which clusterctl asks.
