@@ -161,7 +161,8 @@ func (s snapshot) checkReloadQuorum(conf corosyncconf.Config, waits bool, nodes 
 			return planned // a rollback returns votes before it raises the expected votes
 		})
 		running, _ := s[name].rt.Cmap.Uint("totem.config_version")
-		if running == conf.Totem.ConfigVersion || votes.KeepsQuorum() {
+		changesNothing := running == conf.Totem.ConfigVersion && status.Expected >= conf.ExpectedVotesWith(0)
+		if changesNothing || votes.KeepsQuorum() {
 			keepers = append(keepers, status.Members)
 		} else {
 			refusals[name] = reloadRefusal(name, votes)

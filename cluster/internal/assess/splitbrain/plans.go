@@ -33,6 +33,7 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, acts []node.Act,
 	c.checkRestartsApart()
 	c.checkStopsApart(acts)
 	c.checkLoneStarts(ctx, nodes)
+	c.warnOfEndedTie()
 	c.warnOfUnknownNodes()
 	c.warnOfLoneRollback()
 	c.warnOfLoneBoot(acts)
@@ -237,13 +238,15 @@ func (c *planCheck) warnOfLoneRollback() {
 	}
 }
 
-// warnOfLoneBoot warns if a node that has quorum alone is to start corosync at boot from now on.
+// warnOfLoneBoot warns if a node that has quorum alone is to start corosync at boot from now on, or may be
+// fenced because a new file gives the other node quorum.
 func (c *planCheck) warnOfLoneBoot(acts []node.Act) {
 	isEnabled := func(n *view.Node) bool {
 		enables := func(act node.Act) bool {
 			return slices.Contains(act.Nodes, n.Name) && slices.Contains(act.OpsFor(n.Name), op.EnableUnit("corosync"))
 		}
-		return c.ballot.hasQuorumAlone(n.Conf.ID) && slices.ContainsFunc(acts, enables)
+		mayBeFenced := c.written != nil && !c.v.IsQuorate() && c.v.StateOf(n) == view.Stopped && n.Facts.Units["corosync"].Enabled
+		return c.ballot.hasQuorumAlone(n.Conf.ID) && (mayBeFenced || slices.ContainsFunc(acts, enables))
 	}
 	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Stopped), isEnabled))
 	if len(lone) > 0 && c.ballot.conf.Quorum.TwoNode && !c.found.HasCode(problem.CodeSecondQuorum, "") {
@@ -273,6 +276,17 @@ func (c *planCheck) rivalOf(n *view.Node) *view.Node {
 		}
 	}
 	return nil
+}
+
+// warnOfEndedTie warns if quorum rests on auto_tie_breaker, and one more vote would end the tie without being enough.
+func (c *planCheck) warnOfEndedTie() {
+	if !c.addsVotes || !c.v.IsQuorate() {
+		return
+	}
+	if q := view.Partitions(c.v)[0].QuorumStatus(); q.Total+1 < q.Quorum {
+		c.found.WarnWith(problem.CodeQuorum, "", howto.None,
+			"quorum rests on auto_tie_breaker, and may be lost until %s are present", problem.CountOf(q.Quorum, "vote"))
+	}
 }
 
 // warnOfUnknownNodes warns if a plan is safe only as long as the nodes that could not be read have no quorum. Even one node
