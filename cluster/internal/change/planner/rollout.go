@@ -163,13 +163,15 @@ func (r *rollout) checkFirstReload(what string, conf corosyncconf.Config) error 
 	var ps problem.Problems
 	main := view.Partitions(r.view)[0]
 	now := main.QuorumStatus()
+	endsTie := now.Total < now.Quorum && conf.ExpectedVotes() < now.Expected // quorum rests on auto_tie_breaker
 	switch votes := reload.Count(now, conf, false, reload.Fewest); {
 	case !votes.KeepsQuorum() && r.force && 2*votes.Present <= conf.ExpectedVotes(): // the command warns of a lasting loss
 	case !votes.KeepsQuorum() && !r.force:
 		ps.AddWith(problem.CodeQuorum, "", howToRegainVotes(r.view),
 			"cannot %s: the cluster could lose quorum during the reload (%d of %d votes, %d required)",
 			cmp.Or(what, "change corosync.conf"), votes.Present, votes.Expected, votes.Needed)
-	case !votes.KeepsQuorum(), votes.Present < main.StrictestRuntime().Quorum.Quorum && votes.Present < now.Total:
+	case !votes.KeepsQuorum(),
+		votes.Present < main.StrictestRuntime().Quorum.Quorum && (votes.Present < now.Total || endsTie):
 		r.plan.Notes.Warn(problem.CodeQuorum, "", "", "a node will lose quorum for a moment, until corosync has lowered the expected votes")
 	}
 	return ps.Err()
