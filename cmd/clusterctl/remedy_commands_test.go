@@ -28,10 +28,61 @@ const anyWord = "0"
 var firstWordAt = map[string]int{"howto.Tool": 0, "howto.ToolOn": 1, "proposal": 0, "a.printNextStep": 1}
 
 // nodeAt has the functions that make a problem, with the position of its node.
-var nodeAt = map[string]int{"AddWith": 1, "WarnWith": 1, "NewWith": 2, "Refuse": 3}
+var nodeAt = map[string]int{"AddWith": 1, "WarnWith": 1, "NewWith": 2, "Refuse": 3, "add": 2}
+
+func isNoNode(e ast.Expr) bool { return wordOf(e) == "" || types.ExprString(e) == "nil" }
 
 // declaration is a function or a variable in the source.
-type declaration struct{ ast.Decl }
+type declaration struct {
+	ast.Decl
+	pkg string
+
+	// needNode has the functions and variables whose remedy has a command for the node of its problem, as PACKAGE.NAME.
+	needNode map[string]bool
+}
+
+// results returns the expressions that a function returns as a remedy, or that a variable has, by name.
+func (d declaration) results() map[string][]ast.Expr {
+	results := map[string][]ast.Expr{}
+	f, isFunction := d.Decl.(*ast.FuncDecl)
+	isRemedy := func(field *ast.Field) bool { return strings.Contains(types.ExprString(field.Type), "howto.") }
+	for n := range ast.Preorder(d.Decl) {
+		switch n := n.(type) {
+		case *ast.ReturnStmt:
+			if isFunction && f.Type.Results != nil && slices.ContainsFunc(f.Type.Results.List, isRemedy) {
+				results[f.Name.Name] = append(results[f.Name.Name], n.Results...)
+			}
+		case *ast.ValueSpec:
+			if !isFunction {
+				results[n.Names[0].Name] = n.Values
+			}
+		}
+	}
+	return results
+}
+
+// declarationsOf returns the declarations of files, and follows howto.Shell through the functions that pass it on.
+func declarationsOf(files []*ast.File) []declaration {
+	needNode := map[string]bool{"howto.Shell": true}
+	var all []declaration
+	for _, file := range files {
+		for _, decl := range file.Decls {
+			all = append(all, declaration{decl, file.Name.Name, needNode})
+		}
+	}
+
+	for known := 0; known < len(needNode); {
+		known = len(needNode)
+		for _, d := range all {
+			for name, results := range d.results() {
+				if slices.ContainsFunc(results, func(e ast.Expr) bool { return d.usesShell(e) }) {
+					needNode[d.pkg+"."+name] = true
+				}
+			}
+		}
+	}
+	return all
+}
 
 // assignedTo returns the expressions that the declaration assigns to a name, in order.
 func (d declaration) assignedTo(name string) (values []ast.Expr) {
@@ -106,10 +157,10 @@ func (d declaration) usesShell(remedy ast.Expr, seen ...string) bool {
 	ast.Inspect(remedy, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.SelectorExpr:
-			found = found || types.ExprString(n) == "howto.Shell"
+			found = found || d.needNode[types.ExprString(n)] || d.needNode[d.pkg+"."+n.Sel.Name]
 			return false // also skips what For and ForEach have given a node
 		case *ast.Ident:
-			found = found || !slices.Contains(seen, n.Name) &&
+			found = found || d.needNode[d.pkg+"."+n.Name] || !slices.Contains(seen, n.Name) &&
 				slices.ContainsFunc(d.assignedTo(n.Name), func(e ast.Expr) bool { return d.usesShell(e, append(seen, n.Name)...) })
 		}
 		return true
@@ -141,17 +192,21 @@ func checkProposedWords(words []string) error {
 	return nil
 }
 
-// checkRemedies returns the faults of the remedies in a file, and the number of its clusterctl commands.
-func checkRemedies(t *testing.T, name string, source any) (faults []string, commands int) {
+// checkRemedies returns the faults of the remedies in files, and the number of their clusterctl commands.
+func checkRemedies(t *testing.T, sources map[string]string) (faults []string, commands int) {
 	t.Helper()
 	positions := token.NewFileSet()
-	file, err := parser.ParseFile(positions, name, source, parser.SkipObjectResolution)
-	if err != nil {
-		t.Fatal(err)
+	var files []*ast.File
+	for name, source := range sources {
+		file, err := parser.ParseFile(positions, name, source, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, file)
 	}
-	for _, decl := range file.Decls {
-		d := declaration{decl}
-		for n := range ast.Preorder(decl) {
+
+	for _, d := range declarationsOf(files) {
+		for n := range ast.Preorder(d.Decl) {
 			call, ok := n.(*ast.CallExpr)
 			if !ok {
 				continue
@@ -164,7 +219,7 @@ func checkRemedies(t *testing.T, name string, source any) (faults []string, comm
 				}
 			}
 			at, ok := nodeAt[function[strings.LastIndex(function, ".")+1:]]
-			if ok && at+1 < len(call.Args) && wordOf(call.Args[at]) == "" && d.usesShell(call.Args[at+1]) {
+			if ok && at+1 < len(call.Args) && isNoNode(call.Args[at]) && d.usesShell(call.Args[at+1]) {
 				faults = append(faults, fmt.Sprintf("%s: the remedy has a node's command, but no node", positions.Position(call.Pos())))
 			}
 		}
@@ -173,23 +228,24 @@ func checkRemedies(t *testing.T, name string, source any) (faults []string, comm
 }
 
 func TestEveryCommandOfARemedyCanBeRun(t *testing.T) {
-	top, total := os.DirFS("../.."), 0
+	top, sources := os.DirFS("../.."), map[string]string{}
 	for _, start := range []string{"cluster", "cmd/clusterctl", "internal", "ssh"} {
 		err := fs.WalkDir(top, start, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
 			}
 			source, err := fs.ReadFile(top, path)
-			faults, commands := checkRemedies(t, path, source)
-			total += commands
-			for _, fault := range faults {
-				t.Error(fault)
-			}
+			sources[path] = string(source)
 			return err
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
+	}
+
+	faults, total := checkRemedies(t, sources)
+	for _, fault := range faults {
+		t.Error(fault)
 	}
 	if t.Logf("%d commands", total); total < 400 {
 		t.Errorf("only %d commands were found", total)
@@ -206,8 +262,14 @@ func TestAWrongRemedyIsFound(t *testing.T) {
 		`words := []string{"stop", name}; words = append(words, "--hard"); proposal(words...)`,
 		`ps.AddWith(code, "", howto.Step("Run", howto.Shell("true")), "")`,
 		`remedy := howto.Step("Run", howto.Shell("true")); ps.WarnWith(code, "", howto.Join(remedy), "")`,
+		`ps.AddWith(code, "", b.Outer(), "")`,
+		`d.add(rank, code, nil, b.Outer(), "")`,
 	} {
-		if faults, _ := checkRemedies(t, "a.go", "package a; func f() {"+code+"}"); len(faults) != 1 {
+		sources := map[string]string{
+			"a.go": "package a; func f() {" + code + "}",
+			"b.go": `package b; func Outer() howto.Remedy { return inner }; var inner = howto.Step("Run", howto.Shell("true"))`,
+		}
+		if faults, _ := checkRemedies(t, sources); len(faults) != 1 {
 			t.Errorf("%s: got %q", code, faults)
 		}
 	}
