@@ -104,6 +104,39 @@ func (r Remedy) UsualWay() []Item {
 	return slices.DeleteFunc(items, func(item Item) bool { return item.IsConditional })
 }
 
+// Alternatives returns each way that begins with an alternative.
+func (r Remedy) Alternatives() []Remedy {
+	var ways []Remedy
+	items := r.Items()
+	for i, item := range slices.Backward(items) {
+		if item.IsAlternative {
+			ways = slices.Insert(ways, 0, Of(items[i:]...))
+			items = items[:i]
+		}
+	}
+	return ways
+}
+
+// FirstWay returns the steps before the first alternative.
+func (r Remedy) FirstWay() Remedy {
+	items := r.Items()
+	if i := slices.IndexFunc(items, func(item Item) bool { return item.IsAlternative }); i >= 0 {
+		items = items[:i]
+	}
+	return Of(items...)
+}
+
+// Combine is Join for remedies that are all needed. Their alternatives come last, so that no remedy becomes a part of
+// another's alternative.
+func Combine(remedies ...Remedy) Remedy {
+	var needed, others []Remedy
+	for _, r := range remedies {
+		needed = append(needed, r.FirstWay())
+		others = append(others, r.Alternatives()...)
+	}
+	return Join(append(needed, others...)...)
+}
+
 // PreferringLast returns the remedy with its last step as the usual way. A person may still choose the others.
 func (r Remedy) PreferringLast() Remedy {
 	items := r.Items()

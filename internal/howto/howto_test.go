@@ -163,3 +163,16 @@ func TestTheUsualWayHasNoAlternativeAndNothingDrastic(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestCombinedRemediesAreAllOnTheUsualWay(t *testing.T) {
+	start, sync := howto.Tool("start", "n1"), howto.Tool("conf", "sync")
+	other := howto.Join(howto.Or("Or stop", howto.Tool("stop", "n2")), howto.Step("Then look", howto.Tool("status")))
+	combined := howto.Combine(howto.Join(howto.Step("Start", start), other), howto.Step("Sync", sync))
+
+	if got := howto.Of(combined.UsualWay()...).Commands(); !slices.Equal(got, []howto.Command{start, sync}) {
+		t.Errorf("the usual way: %v", got)
+	}
+	if got := combined.Alternatives(); !slices.Equal(got, []howto.Remedy{other}) {
+		t.Errorf("the alternatives: %v", got)
+	}
+}
