@@ -99,7 +99,7 @@ unit:
 	GOGC=400 $(GO) test -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) ./...
 
 test-sim: ## the fixed sample of the simulator's schedules that CI runs
-	$(GO) test -vet=off ./internal/dev/sim -timeout 30m -run 'TestRandomSchedules|TestRandomWalks|AfterASplit|TestEverySingleFault|TestReleasedJournals' \
+	$(GO) test -vet=off ./internal/dev/sim -timeout 30m -run 'TestRandomSchedules|TestRandomWalks|TestAdviceOf|AfterASplit|TestEverySingleFault|TestReleasedJournals' \
 		-args -seeds 1000 -walks 500 -every-split 3 -every 397 -journals 1
 	$(GO) test -vet=off ./cluster/internal/assess/verdict -run TestEveryCommandObeysOKToStop -args -clusters 300
 
@@ -132,7 +132,7 @@ PAIRS ?= 2000
 CLUSTERS ?= 5000
 sim: ## many schedules of faults in the simulator
 	$(GO) test ./internal/dev/sim -run 'TestRandomSchedules|TestEverySingleFault' -v -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
-	$(GO) test ./internal/dev/sim -run 'TestRandomWalks|AfterASplit' -v -count=1 -timeout 0 -args -walks $(WALKS) -every-split 1
+	$(GO) test ./internal/dev/sim -run 'TestRandomWalks|TestAdviceOf|AfterASplit' -v -count=1 -timeout 0 -args -walks $(WALKS) -every-split 1
 	$(GO) test ./internal/dev/sim -run 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -count=1 -timeout 0 -args -pairs $(PAIRS)
 	$(GO) test ./cluster/internal/assess/verdict -run TestEveryCommandObeysOKToStop -count=1 -timeout 0 -args -clusters $(CLUSTERS)
 	$(GO) test ./internal/dev/sim -run TestWhatIfEqualsTheOutcome -v -count=1 -timeout 0 -args -forecasts $(CLUSTERS)

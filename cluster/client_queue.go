@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"clusterctl/cluster/internal/access/queue"
@@ -14,7 +13,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 )
 
 // attempt plans a change and carries it out. With waitAndConnect, it gets the cluster in t.View and the connected
@@ -96,25 +94,13 @@ func (c *Client) waitAndTry(ctx context.Context, q queueSpec, t *Task, try attem
 		} else if err := splitbrain.Find(t.View.inner()).Err(); err != nil {
 			return err
 		}
-		return t.withUsableAdvice(ctx, try(t, nodes), nodes)
-	}
-}
 
-// withUsableAdvice replaces the advice of a refusal where it would be refused in turn.
-func (t *Task) withUsableAdvice(ctx context.Context, err error, nodes map[string]node.Node) error {
-	refusals, isRefusal := err.(problem.Problems) //nolint:errorlint // a wrapper has more to say than the problems
-	if !isRefusal || t.attempt.IsPlanned {
-		return err
-	}
-
-	checker := advice.NewChecker(t.View.inner(), nodes)
-	refusals = slices.Clone(refusals)
-	for i, p := range refusals {
-		if remedy := checker.Unblocked(ctx, p.HowTo()); remedy != p.HowTo() {
-			refusals[i].SetHowTo(howto.Join(remedy, howto.Step("Then run this command again")))
+		err = try(t, nodes)
+		if err == nil || t.attempt.IsPlanned {
+			return err
 		}
+		return advice.NewChecker(t.View.inner(), nodes).WithUsableAdvice(ctx, err)
 	}
-	return refusals
 }
 
 // isRepeatable reports whether an attempt has failed without reaching its goal or leaving an operation open.

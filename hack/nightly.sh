@@ -25,6 +25,7 @@ seeds=10000
 part nodes "$go" run ./internal/dev/suite/run -night "$night" nightly
 part random-schedules simulate TestRandomSchedules -first $((night * seeds + 1)) -seeds $seeds
 part walks simulate TestRandomWalks -first $((night * seeds + 1)) -walks 5000
+part advice simulate TestAdviceOf -first $((night * seeds + 1)) -walks 1000
 # 31 nights have every single fault.
 part single-faults simulate TestEverySingleFault -first $((night % 31 + 31)) -every 31
 part forecasts simulate 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -first $((night * seeds + 1)) -pairs 200

@@ -48,6 +48,10 @@ func plainStates() []brokenState {
 			func(s *site) { try(s, s.Node("n3").Firewall(s.t.Context(), "udp dport 5405-5412 drop")) }, awaiting("n3 away"),
 			func(s *site) { s.await("n3 is alone", func() bool { return s.membersOf("n3").Nodes == 1 }) },
 			sh("n3", "corosync-quorumtool -e 1"))},
+		{name: "firewall on a stopped node", plant: both(sh("n3", stop), awaiting("n3 away"),
+			func(s *site) { try(s, s.Node("n3").Firewall(s.t.Context(), "udp dport 5405-5412 drop")) })},
+		{name: "a member runs a newer file, another node stopped", plant: both(
+			sh("n3", stop), awaiting("n3 away"), sh("n2", bump+"corosync-cfgtool -R"))},
 		{name: "empty file on a stopped node", plant: sh("n3", stop+": >"+conf)},
 		{name: "one node hangs, another is stopped", plant: both(
 			sh("n3", stop), sh("n2", "systemctl kill --signal=STOP corosync"), awaiting("1 nodes"))},

@@ -161,7 +161,8 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 		remaining := rb.remainingAct(id, act, seen)
 		remaining.Nodes = lists.Without(remaining.Nodes, done)
 		remaining = rb.withSafeLateRestart(act, remaining, seen)
-		remaining = rb.withoutNeededVoters(remaining, seen)
+		isUnconfirmed := rb.isReopened() && time.Now().After(deadline) && rb.checkVoterStop(act, remaining, seen) != nil
+		remaining = rb.withoutNeededVoters(remaining, seen, isUnconfirmed)
 		remaining, err := rb.withSafeDeviceStop(remaining, seen)
 		if err != nil {
 			return err
@@ -328,12 +329,27 @@ func (rb *rollback) awaitEffect(ctx context.Context, act node.Act) error {
 			return errRollbackTimeout
 		}
 
-		err := rb.run.await(ctx, rb.remainingWant(*act.Want, seen))
+		want := rb.remainingWant(*act.Want, seen)
+		err := rb.run.await(ctx, want)
+		if err != nil && want.Quorate && rb.isReopened() && rb.lacksOnlyQuorum(ctx, want) {
+			// Quorum may return only with a later act. Each act has its own guards, and the verification reports a lasting loss.
+			rb.noQuorum = true
+			return nil
+		}
+
 		hasLostMember := len(node.LostNodes(err)) > 0 || len(node.StoppedNodes(err)) > 0
 		if !hasLostMember || ctx.Err() != nil {
 			return err
 		}
 	}
+}
+
+// isReopened reports whether op undo or op resume runs the rollback, and not the command that began the operation.
+func (rb *rollbackState) isReopened() bool { return rb.logs != nil }
+
+func (rb *rollback) lacksOnlyQuorum(ctx context.Context, want node.Want) bool {
+	want.Quorate, want.Deadline = false, time.Second
+	return rb.run.await(ctx, want) == nil
 }
 
 // remainingWant returns the part of w that a rollback can wait for. It ignores links, because a link

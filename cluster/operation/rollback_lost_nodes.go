@@ -125,7 +125,7 @@ func (rb *rollbackState) checkLostNodes(seen snapshot) error {
 var lostQuorumRemedy = howto.Join(
 	howto.Step("Bring the node back online, then retry the rollback"),
 	howto.OrIf("If the node has failed permanently, the other nodes need quorum first. Start corosync on each of them",
-		howto.Manual("systemctl start corosync")),
+		howto.OnEvery("systemctl start corosync")),
 	howto.Step("Then check what else is needed", howto.Tool("doctor")))
 
 // mayLostNodeRun reports whether a node that is left out may still run as a member of the cluster.

@@ -71,7 +71,10 @@ func (rb *rollbackState) rejoinsStoppedNodes(act node.Act, seen snapshot) bool {
 
 // withoutNeededVoters leaves corosync running on the nodes that the operation has started, if other members have come to depend
 // on them for quorum. A node that joins can raise the expected votes, or become the tie breaker.
-func (rb *rollback) withoutNeededVoters(act node.Act, seen snapshot) node.Act {
+//
+// isUnconfirmed is set if the rollback has waited in vain for the votes that make the stop safe. Members that the plan does
+// not know cannot be asked, so a later op undo would fare no better.
+func (rb *rollback) withoutNeededVoters(act node.Act, seen snapshot, isUnconfirmed bool) node.Act {
 	if !slices.Equal(act.Ops, []node.Op{op.ResetUnit("corosync")}) {
 		return act
 	}
@@ -111,7 +114,7 @@ func (rb *rollback) withoutNeededVoters(act node.Act, seen snapshot) node.Act {
 	hasUnknownNodes := rb.plan.Notes.HasCode(problem.CodeSecondQuorum, "") && rb.plan.Quorum.After.Quorum > 1
 	needed := lists.Filter(act.Nodes, func(name string) bool {
 		mayHaveJoinedThem := hasUnknownNodes && seen.checkAnswered([]string{name}) != nil
-		return mayHaveJoinedThem || slices.Contains(vital, ids[name])
+		return isUnconfirmed || mayHaveJoinedThem || slices.Contains(vital, ids[name])
 	})
 	if len(needed) > 0 {
 		var ps problem.Problems

@@ -323,6 +323,8 @@ func (r *run) notFormed(n node.Node, waited time.Duration, missing condition) er
 			message += "\n    last lines of the corosync log:\n      " + strings.ReplaceAll(tail, "\n", "\n      ")
 		}
 	}
-	return &problem.NodeError{Node: n.Name(), Code: problem.CodeNotFormed, Err: errors.New(message),
-		Remedy: "Check that the nodes can reach each other on every link (UDP ports 5405 and up), and that no node is overloaded."}
+	remedy := howto.Join(
+		howto.Step("Check that the nodes can reach each other on every link (UDP ports 5405 and up), and that no node is overloaded"),
+		howToFindCause())
+	return (&problem.NodeError{Node: n.Name(), Code: problem.CodeNotFormed, Err: errors.New(message)}).With(remedy)
 }

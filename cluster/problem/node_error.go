@@ -47,5 +47,9 @@ func (e *NodeError) HowTo() howto.Remedy { return stepsOf(e.steps, e.Remedy) }
 func (e *NodeError) Advise(remedy string) *NodeError { return e.With(howto.Parse(remedy)) }
 
 func (e *NodeError) problem() Problem {
-	return NewWith(Error, cmp.Or(e.Code, CodeFailed), e.Node, e.HowTo(), "%s", e.text())
+	remedy := e.HowTo()
+	if remedy == howto.None && e.Code == CodeUnreachable {
+		remedy = howto.Step("Check that the node is reachable over SSH")
+	}
+	return NewWith(Error, cmp.Or(e.Code, CodeFailed), e.Node, remedy, "%s", e.text())
 }

@@ -127,6 +127,7 @@ func (a *app) describeUnfinished(open *operation.UnfinishedOpError) (outcome str
 	command := func(words ...string) howto.Command {
 		return a.completed(proposal(append([]string{"-H", open.Node, "op"}, words...)...))
 	}
+	diagnose := howto.If("If the cause is unclear, run", a.completed(proposal("-H", open.Node, "doctor")))
 
 	switch {
 	case open.NotRestored:
@@ -134,13 +135,15 @@ func (a *app) describeUnfinished(open *operation.UnfinishedOpError) (outcome str
 	case open.IsPaused:
 		return fmt.Sprintf("operation %s is paused", open.ID), howto.Join(
 			a.hooks.howToResume(command(append([]string{"resume"}, a.hooks.words()...)...)),
+			diagnose,
 			howto.Or("To end the operation instead, run", command("undo")),
 		)
 	case open.Undo != nil:
 		return fmt.Sprintf("operation %s failed and could not be fully rolled back", open.ID),
-			howto.Step("Fix the cause, then finish the rollback", command("undo"))
+			howto.Join(howto.Step("Fix the cause, then finish the rollback", command("undo")), diagnose)
 	}
-	return fmt.Sprintf("operation %s did not finish", open.ID), howto.Step("Fix the cause, then resume the operation", command("resume"))
+	return fmt.Sprintf("operation %s did not finish", open.ID),
+		howto.Join(howto.Step("Fix the cause, then resume the operation", command("resume")), diagnose)
 }
 
 // printErrorJSON prints the error document of -o json on stderr. next continues an unfinished operation.

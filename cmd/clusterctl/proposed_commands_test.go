@@ -221,6 +221,8 @@ func TestAPausedRunHasALineForEachCommand(t *testing.T) {
 	const want = `clusterctl: operation X is paused
   -> To continue the operation, run:
        clusterctl -H n1 -J gate --sudo op resume
+     If the cause is unclear, run:
+       clusterctl -H n1 -J gate --sudo doctor
      To end the operation instead, run:
        clusterctl -H n1 -J gate --sudo op undo
 `

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
 )
@@ -176,8 +177,18 @@ func (*arbiter) LookAtMember(context.Context, string, int) (*cluster.DeviceMembe
 }
 
 func (a *arbiter) LookAtArbiter(context.Context) (*cluster.Arbiter, error) {
+	a.w.mu.Lock()
+	defer a.w.mu.Unlock()
+
+	clients := map[node.ID]node.ArbiterClient{}
+	for _, m := range a.w.all {
+		if m.corosync != nil && m.Active(qdevice) {
+			clients[m.corosync.id] = node.ArbiterClient{Address: m.addrs[1].Addr().String()}
+		}
+	}
 	return &cluster.Arbiter{Facts: &cluster.Facts{Node: ArbiterName, Hostname: ArbiterName, Machine: "machine-" + ArbiterName},
-		Installed: true, Active: true, Version: "3.0.3", TLS: "Supported", Authority: "the authority of q1"}, nil
+		Installed: true, Active: true, Version: "3.0.3", TLS: "Supported", Authority: "the authority of q1",
+		Clusters: map[string]map[node.ID]node.ArbiterClient{"prod": clients}}, nil
 }
 
 // requestPath is where a node keeps a new key until its certificate is there.

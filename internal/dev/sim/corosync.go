@@ -106,7 +106,7 @@ func (m *Machine) configFault(c *config) string {
 // startCorosync starts corosync with the files that are there, or returns the reason why
 // it does not start.
 func (m *Machine) startCorosync() error {
-	if m.isHeld("corosync") {
+	if m.isHeld("corosync") || m.noClusterWith != "" {
 		return errHeld
 	}
 	text, ok := m.disk.readFile(cluster.ConfPath)

@@ -20,6 +20,12 @@ func answerForecastScripts(ctx context.Context, to *conn, command ssh.Command) (
 		records["connection"] = "0 0 192.0.2.1:40000 192.0.2.9:5403" // on a network of its own
 	case len(command.Args) > 0 && command.Args[0] == "put_fence_answers":
 		maps.Copy(records, nodetest.FenceAnswers(command.Args[1:], nodetest.FenceDevice("power", "fence_switch"), "power"))
+	case len(command.Args) > 0 && command.Args[0] == "put_placement":
+		records["constraints"] = "<constraints/>"
+	case len(command.Args) > 0 && command.Args[0] == "look_at_new_node": // it has the watchdog that sbd needs
+		for i := range command.Args[1:] {
+			records["answer:"+strconv.Itoa(i)] = ""
+		}
 	case len(command.Args) > 0 && command.Args[0] == "put_losses":
 		to.w.mu.Lock()
 		defer to.w.mu.Unlock()

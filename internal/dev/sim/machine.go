@@ -62,6 +62,7 @@ type Machine struct {
 	updates          int // of its packages
 	shutdowns        int // that clusterctl has requested, even if one was already under way
 	bootedAt, downAt time.Duration
+	noClusterWith    string        // the admin boots it with nocluster until it has another corosync.conf than this
 	resetAt          time.Duration // when Pacemaker or a watchdog last reset it; 0: never
 	wentDownFor      string        // the operation that has last rebooted it or switched it off
 	isGoingDown      bool          // systemd has been asked to reboot or to power off
@@ -281,6 +282,7 @@ func (m *Machine) Boot() {
 	for _, name := range sortedKeys(m.units) {
 		u := m.units[name]
 		switch u.active = "inactive"; {
+		case m.noClusterWith != "":
 		case name == "pve-cluster":
 			if m.corosync == nil && m.File(cluster.ConfPath) != "" { // its unit wants that of corosync, enabled or not
 				_ = m.startCorosync() // its state tells

@@ -51,18 +51,28 @@ func (a advice) usualWay() []howto.Item {
 	return a.remedy.UsualWay()
 }
 
+// onlyStartsNodes reports whether the usual way to regain quorum is a start. Its sentences then ask for no chore.
+func (a advice) onlyStartsNodes() bool {
+	starts := func(c howto.Command) bool { return slices.Contains(c.ToolArgs(), "start") }
+	return a.code == problem.CodeNotQuorate && slices.ContainsFunc(howto.Of(a.usualWay()...).Commands(), starts)
+}
+
 // follower is the admin at work.
 type follower struct {
 	*walker
 	host string
 	seen map[string]bool // each command that was run, with the state that it found
+
+	isWithDoctor bool
 }
 
 func (w *walker) newFollower() *follower { return &follower{walker: w, seen: map[string]bool{}} }
 
 // followDoctor follows the first advice of doctor that applies, again and again, until the cluster is healthy.
 func (f *follower) followDoctor(ctx context.Context) {
+	f.isWithDoctor = true
 	for range maxRounds {
+		f.endNoCluster()
 		var fault string
 		f.withLock(func() {
 			f.interruption = Fault{}
@@ -101,25 +111,63 @@ func (f *follower) askDoctor(ctx context.Context) []advice {
 	for _, c := range causes {
 		found = append(found, advice{c.Code, c.Node, c.Message, c.Steps})
 	}
+	f.withLock(func() { f.judgePlaces(found) })
 	return found
 }
 
 // followRefusal follows the advice with which a command was refused, and then repeats the command. It may stay refused if
-// there is nothing to do, because the message then says why the request is impossible.
+// the advice is to ask for something else, or if a healthy cluster refuses it too.
 func (f *follower) followRefusal(ctx context.Context, request Move, refusal cluster.Problems) {
 	f.host = request[1]
 	for range maxRounds {
-		if !f.followUsualWay(ctx, adviceOfProblems(refusal)) || len(f.o.Troubles) > 0 {
+		found := adviceOfProblems(refusal)
+		hasAdvice := slices.ContainsFunc(found, func(a advice) bool { return a.remedy != howto.None })
+		if !f.followUsualWay(ctx, found) {
+			if f.isHealthy() || hasAdvice && !slices.ContainsFunc(found, advice.pointsToDoctor) {
+				return
+			}
+			f.consultDoctor(ctx)
+		} else if f.isInBootLoop() {
+			f.consultDoctor(ctx)
+		}
+		if len(f.o.Troubles) > 0 {
 			return
 		}
 
 		f.withLock(func() { f.logLine("  again: %s", request) })
 		c := parseCommand(request)
-		if refusal = f.runCommand(ctx, c); !c.wasRefused(refusal) || len(f.o.Troubles) > 0 {
+		refusal = f.runCommand(ctx, c)
+		if len(refusal) == 0 && !hasAdvice {
+			f.fail(SilentRefusal, "%v", found)
+		}
+		if !c.wasRefused(refusal) || len(f.o.Troubles) > 0 {
 			return
 		}
 	}
 	f.fail(CircularAdvice, "%s is still refused after %d remedies", request, maxRounds)
+}
+
+func (a advice) pointsToDoctor() bool {
+	return slices.Contains(a.remedy.Commands(), howto.Tool("doctor"))
+}
+
+// consultDoctor lets another admin follow doctor.
+func (f *follower) consultDoctor(ctx context.Context) { f.newFollower().followDoctor(ctx) }
+
+// isInBootLoop reports whether the advice for a boot loop has sent the admin to doctor, or the host itself does not stay up.
+// Then clusterctl can say nothing about the cluster until another node is asked.
+func (f *follower) isInBootLoop() (is bool) {
+	f.withLock(func() {
+		hasNoCluster := slices.ContainsFunc(f.all, func(m *Machine) bool { return m.noClusterWith != "" })
+		is = hasNoCluster || !f.Machine(f.host).up && wasJustReset(f.Machine(f.host))
+	})
+	return is
+}
+
+func (f *follower) isHealthy() bool {
+	var fault string
+	f.withLock(func() { _, fault = f.findFault() })
+	return fault == ""
 }
 
 // followUsualWay follows the first remedy that has something to do, and reports whether there was one.
@@ -161,7 +209,7 @@ func (f *follower) follow(ctx context.Context, a advice, steps []howto.Item) boo
 		}
 
 		commands = slices.DeleteFunc(commands, howto.Command.IsReadOnly)
-		if len(commands) == 0 && f.doChore(a, item.Sentence) {
+		if len(commands) == 0 && !a.onlyStartsNodes() && f.doChore(a, item.Sentence) {
 			return true // the admin looks again before going on
 		}
 		for _, command := range commands {
@@ -180,9 +228,12 @@ func (f *follower) run(ctx context.Context, command howto.Command) bool {
 	var before map[string]string
 	f.withLock(func() { before = f.readState() })
 	key := fmt.Sprint(command.Node(), command, f.describeState(before))
-	if f.seen[key] {
+	if f.seen[key] && !f.isRestless() {
 		f.fail(CircularAdvice, "%s", command)
 		return false
+	}
+	if f.seen[key] {
+		f.withLock(func() { f.accept(OutdatedAdvice) })
 	}
 	f.seen[key] = true
 
@@ -200,14 +251,21 @@ func (f *follower) run(ctx context.Context, command howto.Command) bool {
 	if len(errs) > 0 {
 		var hasChanged bool
 		f.withLock(func() { hasChanged = !maps.Equal(before, f.readState()) })
-		if !f.doChoresOf(errs) && !hasChanged && !f.isRestless() && !f.followAny(ctx, adviceOfProblems(errs)) {
+		switch {
+		case f.doChoresOf(errs):
+		case !f.isWithDoctor && slices.ContainsFunc(adviceOfProblems(errs), advice.pointsToDoctor):
+			f.consultDoctor(ctx)
+		case hasChanged, f.isRestless(), f.followAny(ctx, adviceOfProblems(errs)):
+		case !f.isWithDoctor && slices.Contains(command.ToolArgs(), "op"): // the outcome of an unfinished operation points to doctor
+			f.consultDoctor(ctx)
+		default:
 			f.fail(FailingAdvice, "%s: %v", command, onOneLine(errs))
 		}
 		return false
 	}
 
 	f.withLock(func() {
-		if maps.Equal(before, f.readState()) {
+		if maps.Equal(before, f.readState()) && !slices.Contains(command.ToolArgs(), "--wait") {
 			f.breaks(IdleAdvice, "%s", command)
 		}
 	})
@@ -243,7 +301,9 @@ func (f *follower) runTool(ctx context.Context, args []string) cluster.Problems 
 		return p.Code == problem.CodePort || p.Code == problem.CodeSecondQuorum && p.Node != ""
 	}
 	switch {
-	case !c.wasRefused(errs) || f.isRestless():
+	case !c.wasRefused(errs):
+	case f.isRestless():
+		f.withLock(func() { f.accept(OutdatedAdvice) })
 	case isFoundByPackets(errs[0]):
 		f.withLock(func() { f.accept(HiddenCable) })
 	default:
@@ -267,7 +327,11 @@ func (w *walker) findFault() (host, fault string) {
 	var conf *config
 	for _, m := range w.all {
 		own := w.parseConfig(m.File(cluster.ConfPath))
-		if _, isListed := own.nodeNamed(m.name); isListed && (conf == nil || own.configVersion() > conf.configVersion()) {
+		_, isListed := own.nodeNamed(m.name)
+		if quorate := w.quoratePartitions(); isListed && len(quorate) == 1 { // it decides who is in the cluster
+			_, isListed = quorate[0][0].conf.nodeNamed(m.name)
+		}
+		if isListed && (conf == nil || own.configVersion() > conf.configVersion()) {
 			host, conf = m.name, own
 		}
 	}
@@ -290,7 +354,7 @@ func (w *walker) faultOf(m *Machine, conf *config) string {
 		return "is off"
 	case m.isHidden():
 		return "cannot be read"
-	case hasOpenOperation(m):
+	case hasBlockingOperation(m):
 		return "has an open operation"
 	case m.File(cluster.ConfPath) != conf.text:
 		return "has another file"
@@ -310,4 +374,18 @@ func (w *walker) faultOf(m *Machine, conf *config) string {
 		return "does not run Pacemaker"
 	}
 	return ""
+}
+
+// hasBlockingOperation leaves out operations that were interrupted before their first step. They keep no command from running.
+func hasBlockingOperation(m *Machine) bool {
+	return slices.ContainsFunc(m.Facts().Ops, cluster.Entry.Touched)
+}
+
+// judgePlaces checks that each command for a node says which node that is.
+func (w *walker) judgePlaces(found []advice) {
+	for _, a := range found {
+		if slices.ContainsFunc(a.remedy.Commands(), howto.Command.LacksNode) {
+			w.breaks(UnknownAdvice, "a command has no node: %s: %s", a, a.remedy.OneLine())
+		}
+	}
 }

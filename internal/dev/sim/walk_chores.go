@@ -19,7 +19,15 @@ type chore struct {
 	isDue  func(*Machine) bool
 	repair func(*walker, *Machine)
 
-	isForAll bool // it does not matter which node the problem names
+	word     string // the remedy must also have this word
+	isForAll bool   // it does not matter which node the problem names
+
+	isNamedInStep bool // only the machines whose addresses the step has are meant
+}
+
+func bootWithoutCluster(_ *walker, m *Machine) {
+	m.noClusterWith = m.File(cluster.ConfPath)
+	m.Boot()
 }
 
 func chores() []chore {
@@ -27,6 +35,10 @@ func chores() []chore {
 		return append(codes, problem.CodeNotQuorate, problem.CodeWaiting, problem.CodeOffline, problem.CodeQuorum)
 	}
 	return []chore{
+		{what: "boot without corosync:", codes: with(problem.CodeUnreachable, problem.CodeOwed), word: "nocluster",
+			isDue: func(m *Machine) bool { return !m.up && wasJustReset(m) }, repair: bootWithoutCluster},
+		{what: "power off the removed node", codes: []problem.Code{problem.CodeDevice}, word: "disable",
+			isDue: runsCorosync, repair: func(_ *walker, m *Machine) { m.Crash() }, isNamedInStep: true},
 		{what: "power on", codes: with(problem.CodeUnreachable, problem.CodeAbsent), isDue: isOff, repair: func(_ *walker, m *Machine) { m.Boot() }},
 		{what: "let SSH reach", codes: with(problem.CodeUnreachable, problem.CodeAbsent),
 			isDue: func(m *Machine) bool { return m.Deaf }, repair: func(_ *walker, m *Machine) { m.Deaf = false }},
@@ -44,6 +56,23 @@ func chores() []chore {
 	}
 }
 
+// endNoCluster reboots the machines that were booted with nocluster, once they have another corosync.conf.
+func (f *follower) endNoCluster() {
+	for _, m := range f.all {
+		var isUpdated bool
+		f.withLock(func() {
+			if isUpdated = m.noClusterWith != "" && m.noClusterWith != m.File(cluster.ConfPath); isUpdated {
+				m.noClusterWith = ""
+				m.Crash()
+				m.Boot()
+			}
+		})
+		if isUpdated {
+			f.settle()
+		}
+	}
+}
+
 // doChore does what a step without a command asks for, and reports whether there was such a fault.
 func (f *follower) doChore(a advice, sentence string) bool {
 	hasActed := false
@@ -54,7 +83,11 @@ func (f *follower) doChore(a advice, sentence string) bool {
 		for _, c := range chores() {
 			for _, m := range f.all {
 				isMeant := c.isForAll || len(named) == 0 || slices.Contains(named, m)
-				if slices.Contains(c.codes, a.code) && isMeant && c.isDue(m) {
+				if c.isNamedInStep {
+					isMeant = text.HasWord(sentence, m.addrs[1].Addr().String())
+				}
+				isAsked := slices.Contains(c.codes, a.code) && strings.Contains(a.remedy.String(), c.word)
+				if isAsked && isMeant && c.isDue(m) {
 					f.logLine("  because of %s\n            %s %s", a, c.what, m.name)
 					c.repair(f.walker, m)
 					hasActed = true
@@ -64,6 +97,9 @@ func (f *follower) doChore(a advice, sentence string) bool {
 	})
 	if hasActed {
 		time.Sleep(2 * standingWindow) // not as long as settle, or nodes that fence each other would never be seen together
+		if f.sc.resources != nil {
+			time.Sleep(resetTime + 7*time.Second) // a Pacemaker that has just started may fence, and its target boots
+		}
 		f.withLock(func() { f.logLine("    now %s", f.describeNodes()) })
 	}
 	return hasActed
@@ -80,13 +116,27 @@ func (f *follower) doChoresOf(errs cluster.Problems) bool {
 func (f *follower) runScript(command howto.Command) {
 	f.withLock(func() {
 		m, words := f.Machine(command.Node()), strings.Fields(command.Script())
+		if command.Place() == howto.AnyNode {
+			m = f.Machine(f.host)
+		}
 		switch {
 		case m == nil:
 			f.breaks(UnknownAdvice, "%s has no node", command)
 		case command.Script() == "systemctl start corosync":
 			startByHand(m)
+		case command.Script() == "systemctl start "+qdevice:
+			_ = m.Start(qdevice) // its state tells
+		case command.Script() == "systemctl disable --now corosync":
+			m.units["corosync"].enabled = false
+			stopByHand(m)
 		case len(words) > 2 && words[0] == "systemctl" && words[1] == "stop" && slices.Contains(words, "corosync"):
 			stopByHand(m)
+		case strings.HasPrefix(command.Script(), "stonith_admin --cleanup"):
+			f.pacemaker.clearFencingHistory()
+		case command.Script() == "corosync-cfgtool -R":
+			reloadByHand(m)
+		case command.Script() == "apt-get install sbd":
+			m.units["sbd"].loaded = true
 		case command.Script() == "systemctl stop pacemaker":
 			m.afterWorkload(func() {})
 		case strings.Contains(command.Script(), "quorum.cancel_wait_for_all") && m.corosync != nil:

@@ -134,6 +134,7 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 	w.withLock(func() {
 		w.faults = nil
 		w.logResult(c, err)
+		w.judgePlaces(adviceOfProblems(slices.Concat(c.said, cluster.ProblemsOf(err))))
 		if hasSplitBrain && !c.kind.isQuery && !admin.dead && ctx.Err() == nil {
 			c.judgeFirstWords(err)
 		}
@@ -191,7 +192,9 @@ func hasOpenOperation(m *Machine) bool { return m.up && len(m.Open()) > 0 }
 
 func service(call clientCall[cluster.ServiceSpec, *cluster.Task]) func(context.Context, *invocation) error {
 	return func(ctx context.Context, c *invocation) error {
-		_, err := call(c.client, ctx, c.seeds(), cluster.ServiceSpec{Nodes: c.args, All: c.has("--all"), Force: c.has("--force")})
+		_, err := call(c.client, ctx, c.seeds(), cluster.ServiceSpec{
+			Nodes: c.args, All: c.has("--all"), Force: c.has("--force"), Wait: c.has("--wait"),
+		})
 		return err
 	}
 }
@@ -290,10 +293,12 @@ func runApply(ctx context.Context, c *invocation) error {
 }
 
 func runDeviceAdd(ctx context.Context, c *invocation) error {
-	plan := func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error) {
-		return c.client.Connector.PlanDevice(ctx, deviceSpec("ffsplit"), v, nodes)
+	spec := deviceSpec("ffsplit")
+	if c.has("--algorithm") {
+		spec.Algorithm = c.args[1]
 	}
-	_, err := c.client.Change(ctx, c.seeds(), plan)
+	spec.IfMissing = c.has("--if-missing")
+	_, err := c.client.AddDevice(ctx, c.seeds(), spec)
 	return err
 }
 

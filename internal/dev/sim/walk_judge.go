@@ -29,6 +29,7 @@ const (
 	FalseReport        Rule = "a report is not true"
 
 	NoAdvice       Rule = "doctor has no advice that leads on"
+	SilentRefusal  Rule = "a refusal has no advice, although a repair ends it"
 	RefusedAdvice  Rule = "a printed command is refused"
 	FailingAdvice  Rule = "a printed command fails without advice that leads on"
 	IdleAdvice     Rule = "a printed command changes nothing"
@@ -49,12 +50,13 @@ const (
 	FencingLoop  Excuse = "quorum changes because nodes were already fencing each other"
 	HiddenQuorum Excuse = "a report has no quorum, and names the unreachable nodes that have it"
 
-	HiddenCable Excuse = "a printed command is refused because of a cable that only its own test packets find"
+	HiddenCable    Excuse = "a printed command is refused because of a cable that only its own test packets find"
+	OutdatedAdvice Excuse = "a printed command is refused or repeated shortly after a node was fenced or reset"
 )
 
 // Excuses lists the accepted outcomes.
 func Excuses() []Excuse {
-	return []Excuse{HiddenNodes, LoneQuorum, AfterReset, RemovedNodes, HiddenSide, FencingLoop, HiddenQuorum, HiddenCable}
+	return []Excuse{HiddenNodes, LoneQuorum, AfterReset, RemovedNodes, HiddenSide, FencingLoop, HiddenQuorum, HiddenCable, OutdatedAdvice}
 }
 
 func (w *walker) breaks(rule Rule, format string, args ...any) {
@@ -343,6 +345,7 @@ func (w *walker) readState() map[string]string {
 		own["has started corosync"] = fmt.Sprint(m.starts)
 		if w.pacemaker != nil {
 			own["has in the CIB"] = fmt.Sprint(w.pacemaker.configs[m])
+			own["has a fencing history"] = fmt.Sprint(w.pacemaker.remembersFencing())
 		}
 		if m.pve != nil {
 			own["has in /etc/pve"] = m.Published()

@@ -91,6 +91,9 @@ func runWalks(t *testing.T, options sim.WalkOptions) {
 	for _, excuse := range sim.Excuses() {
 		t.Logf("%6d accepted: %s", totals.accepted[excuse], excuse)
 	}
+	if excused := totals.accepted[sim.HiddenCable] + totals.accepted[sim.OutdatedAdvice]; excused > 2+totals.walks/50 {
+		t.Errorf("the advice was excused %d times", excused)
+	}
 	if totals.walks >= 40 && 2*totals.brokenCommands < totals.commands {
 		t.Error("less than half of the commands began on a broken cluster")
 	}

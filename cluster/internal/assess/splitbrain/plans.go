@@ -96,14 +96,9 @@ func (c *planCheck) checkStart(act node.Act) {
 func (c *planCheck) startsCorosync(act node.Act, name string) bool {
 	return slices.ContainsFunc(act.OpsFor(name), func(o node.Op) bool {
 		traits := op.TraitsOf(o)
-		isSkipped := traits.Has(op.OnlyIfItRan) && !ranCorosync(c.plan.Seen[name])
+		isSkipped := traits.Has(op.OnlyIfItRan) && !view.RanCorosync(c.plan.Seen[name])
 		return traits.Has(op.Reboots) || o.Unit == "corosync" && traits.Has(op.StartsUnit|op.RestartsUnit) && !isSkipped
 	})
-}
-
-// ranCorosync reports whether corosync ran on a node when a plan was made, even if it did not answer then.
-func ranCorosync(seen node.Seen) bool {
-	return seen.Active || seen.Baseline != nil && slices.Contains(seen.Baseline.Running, "corosync")
 }
 
 // stopsCorosync reports whether the plan, or its rollback, stops corosync on a node.
@@ -238,17 +233,21 @@ func (c *planCheck) warnOfLoneRollback() {
 	}
 }
 
-// warnOfLoneBoot warns if a node that has quorum alone is to start corosync at boot from now on, or may be
-// fenced because a new file gives the other node quorum.
+// warnOfLoneBoot warns if a plan may lead to the boot of a node that has quorum alone. The plan may enable corosync there.
+// It may also get the node fenced, by giving the other node quorum or work.
 func (c *planCheck) warnOfLoneBoot(acts []node.Act) {
+	wakesPacemaker := slices.ContainsFunc(acts, func(act node.Act) bool {
+		return act.HasOp(op.KindUndrain) || slices.Contains(act.Ops, op.StartUnit("pacemaker"))
+	})
+	mayFence := wakesPacemaker || c.written != nil && !c.v.IsQuorate()
 	isEnabled := func(n *view.Node) bool {
 		enables := func(act node.Act) bool {
 			return slices.Contains(act.Nodes, n.Name) && slices.Contains(act.OpsFor(n.Name), op.EnableUnit("corosync"))
 		}
-		mayBeFenced := c.written != nil && !c.v.IsQuorate() && c.v.StateOf(n) == view.Stopped && n.Facts.Units["corosync"].Enabled
+		mayBeFenced := mayFence && !c.v.StateOf(n).IsInPartition() && (!n.IsRead() || n.Facts.Units["corosync"].Enabled)
 		return c.ballot.hasQuorumAlone(n.Conf.ID) && (mayBeFenced || slices.ContainsFunc(acts, enables))
 	}
-	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Stopped), isEnabled))
+	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Stopped, view.Unreadable, view.Unreachable), isEnabled))
 	if len(lone) > 0 && c.ballot.conf.Quorum.TwoNode && !c.found.HasCode(problem.CodeSecondQuorum, "") {
 		c.found.WarnWith(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
 			"if %s boots while the cluster network is down, it has quorum by itself, which causes a split brain", problem.OrList(lone))

@@ -90,6 +90,11 @@ func howToStopSide(v *view.View, p *view.Partition) howto.Remedy {
 func canStop(v *view.View) bool {
 	isUnlisted := func(n view.Node) bool { return n.Conf == nil && (n.Asked || view.IsActive(&n)) }
 	isUnread := func(n *view.Node) bool { return !n.IsRead() }
+	for _, p := range view.Partitions(v) {
+		if len(v.NamesIn(p)) < len(p.IDs) {
+			return false
+		}
+	}
 	return !slices.ContainsFunc(v.Nodes, isUnlisted) && !slices.ContainsFunc(v.NodesIn(view.Member, view.Apart), isUnread) &&
 		len(v.Operations()) == 0
 }

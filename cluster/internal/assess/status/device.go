@@ -249,6 +249,9 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 	case d.State == "stopped":
 		return silently(howto.Step("Start the node's cluster services", howto.Tool("start", n.Name)),
 			"corosync-qdevice is not running")
+	case d.State == "connected" && arbiter != nil && len(strangersAt(v, arbiter)) > 0:
+		stranger := strangersAt(v, arbiter)[0]
+		return silently(stranger.HowTo(), "%s", stranger.Message)
 	case d.State == "connected":
 		return silently(howto.Step("Check that all nodes have the same corosync.conf", howto.Tool("status")),
 			"either %s has not decided yet, or it gave the vote to another partition", host)
@@ -265,8 +268,9 @@ func strangersAt(v *view.View, arbiter *node.Arbiter) problem.Problems {
 	clients := arbiter.Clusters[conf.Totem.ClusterName]
 	for _, id := range slices.Sorted(maps.Keys(clients)) {
 		if !view.HasNodeID(conf.Nodes, id) {
-			remedy := howto.Step("Stop and disable the cluster services on that machine",
-				howto.Manual("systemctl disable --now corosync-qdevice corosync"))
+			remedy := howto.Join(howto.Step("Find out which machine has the address "+clients[id].Address),
+				howto.If("If it was removed from this cluster, stop and disable its cluster services",
+					howto.Manual("systemctl disable --now corosync-qdevice corosync")))
 			ps.AddWith(problem.CodeDeviceSilent, "", remedy,
 				"a machine that is not in the nodelist (node id %d at %s) is connected to the arbiter as a member "+
 					"and can block the quorum device",

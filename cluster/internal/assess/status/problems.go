@@ -27,7 +27,7 @@ func findProblems(v *view.View, s *Status, conf corosyncconf.Config, names map[n
 	ps := splitbrain.Find(v)
 	diagnoseQuorum(&ps, v, s, parts)
 	if len(parts) > 1 {
-		diagnoseSplit(&ps, s, parts)
+		diagnoseSplit(&ps, v, s, parts)
 	}
 	if !v.CheckNodelist(&ps) {
 		return append(ps, v.WhyUnknown()...)
@@ -95,12 +95,12 @@ func diagnoseDevice(ps *problem.Problems, v *view.View) {
 }
 
 // diagnoseSplit reports a split: the nodes that answer have more than one membership.
-func diagnoseSplit(ps *problem.Problems, s *Status, parts []*view.Partition) {
+func diagnoseSplit(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
 	var texts []string
 	for _, p := range s.Partitions {
 		texts = append(texts, view.PlusList(p))
 	}
-	remedy := cmp.Or(view.HowToRejoin(parts), howto.Join(howto.Step("Check the network between the partitions"), runDoctor()))
+	remedy := cmp.Or(v.HowToRejoin(), howto.Join(howto.Step("Check the network between the partitions"), runDoctor()))
 	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {
 		var commands []howto.Command
 		for _, n := range gone {
@@ -274,9 +274,10 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 			}
 		}
 	}
-	if q := s.Quorum; q.Quorate && q.HighestExpected > 0 && q.ExpectedVotes < q.HighestExpected && !differByDeviceOnly(v, parts[0]) {
-		ps.Warn(problem.CodeExpected, "", "",
-			"the nodes disagree on the number of expected votes (%d and %d)", q.ExpectedVotes, q.HighestExpected)
+	highest := parts[0].HighestExpected()
+	if q := s.Quorum; q.Quorate && q.ExpectedVotes < highest && !differByDeviceOnly(v, parts[0]) {
+		ps.WarnWith(problem.CodeExpected, "", runDoctor(),
+			"the nodes disagree on the number of expected votes (%d and %d)", q.ExpectedVotes, highest)
 	}
 }
 

@@ -46,7 +46,29 @@ func CheckOpenOperation(
 	splitbrain.WarnOfRepair(v, left, undoActs)
 	v.WarnOfRollbackReload(&left.Notes, rollback)
 	warnOfLostVotes(&left.Notes, v, o, undoes)
+	warnOfEditedStarts(&left.Notes, v, rollback, acts)
 	return nil
+}
+
+// warnOfEditedStarts warns if corosync may start with a file that somebody has given a higher config_version since. A member
+// that has been alone since its own start exits when it meets that node.
+func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts []node.Act) {
+	members := v.NodesIn(view.Member)
+	if len(members) != 1 || !members[0].IsRead() || !v.IsQuorate() {
+		return
+	}
+
+	for _, n := range v.NodesIn(view.Stopped) {
+		conf := n.Facts.Conf
+		isAhead := conf.File != nil && p.Blobs[conf.Hash] == nil && conf.File.ConfigVersion() > members[0].Facts.SeenState().Version
+		starts := func(act node.Act) bool {
+			return slices.Contains(act.Nodes, n.Name) && op.TraitsOf(act.OpsFor(n.Name)...).Has(op.StartsUnit|op.OnlyIfItRan)
+		}
+		if isAhead && slices.ContainsFunc(acts, starts) {
+			ps.Warn(problem.CodeQuorum, n.Name, "To avoid this, revert the edit first.",
+				"corosync.conf was edited and has a higher config_version; if the node starts with it, corosync may exit on %s", members[0].Name)
+		}
+	}
 }
 
 // possibleRollback returns a plan with the steps that may have to be undone while an operation is ended.
@@ -111,7 +133,7 @@ func stoppedBy(nodes []*view.Node, p *node.Plan, acts []node.Act) []*view.Node {
 	for _, n := range nodes {
 		stopsNode := func(act node.Act) bool {
 			ops := act.OpsFor(n.Name)
-			stops := op.TraitsOf(ops...).Has(op.StopsCorosync) || slices.Contains(ops, op.ResetUnit("corosync")) && !p.Seen[n.Name].Active
+			stops := op.TraitsOf(ops...).Has(op.StopsCorosync) || slices.Contains(ops, op.ResetUnit("corosync")) && !view.RanCorosync(p.Seen[n.Name])
 			return stops && slices.Contains(act.Nodes, n.Name)
 		}
 		if slices.ContainsFunc(acts, stopsNode) {

@@ -400,6 +400,13 @@ func (j *judge) judgeDrain(n *view.Node) {
 	if leavesGuestsAlone(j.stop) && ha.Err == nil {
 		return
 	}
+	isDrainedByHA := !j.stop.IsWholeCluster && len(ha.Guests) > 0 && n.Facts.Units[pve.LrmUnit].Running()
+	if p := j.v.PartitionOf(n); isDrainedByHA && (p == nil || !p.IsQuorate()) {
+		remedy := howto.Join(howto.Step("To find out how to restore quorum, run", howto.Tool("doctor")),
+			howto.OrIf("If the node has to go down now, shut it down with its guests", view.CommandOnNode(n, "systemctl poweroff")))
+		j.Refusals.AddWith(problem.CodeNotQuorate, n.Name, remedy,
+			"HA cannot put the node in maintenance mode, because the node is not in a quorate partition")
+	}
 	j.check(func(ps *problem.Problems) { pve.CheckDrain(ps, ha, n.Name, j.stop.Nodes) })
 }
 
@@ -425,6 +432,7 @@ func (j *judge) judgeResources() {
 
 	if j.v.QuorumState() == view.SplitBrain { // the forecast is that of one side, which takes the other for offline
 		for _, n := range j.nodes {
+			pacemaker.WarnOfRivalFencing(&j.Warnings, j.v, n)
 			if ids := pacemaker.ServicesOn(n); len(ids) > 0 {
 				j.addOutage(ids, problem.CodeResource, n.Name, howto.None,
 					"%s will stop on this node; the other side of the split brain is left as it is", problem.AndList(ids))

@@ -5,19 +5,14 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 
-	"clusterctl/cluster/internal/assess/splitbrain"
-	"clusterctl/cluster/internal/assess/verdict"
-	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 )
 
 // Checker plans commands against one view of a cluster. It changes nothing.
@@ -25,18 +20,20 @@ type Checker struct {
 	v       *view.View
 	nodes   map[string]node.Node
 	answers map[string]Answer // by command line
+	canPlan bool
 }
 
 // NewChecker returns a Checker for a view and its connected nodes. If nodes is nil, it goes by the view alone, and does not plan
 // the commands that need more.
 func NewChecker(v *view.View, nodes map[string]node.Node) *Checker {
-	return &Checker{v: v, nodes: nodes, answers: map[string]Answer{}}
+	lacksRoot := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.UID != 0 }) // the facts are incomplete
+	return &Checker{v: v, nodes: nodes, answers: map[string]Answer{}, canPlan: v.Conf != nil && !lacksRoot}
 }
 
 // Answer is what a command would do. The zero Answer is also that of a command which a Checker cannot plan.
 type Answer struct {
 	Obstacles problem.Problems // it would be refused with these errors
-	IsIdle    bool             // it would find nothing to do, or wait for nodes that nobody starts
+	IsIdle    bool             // it would find nothing to do
 }
 
 // IsUseless reports whether the command would change nothing.
@@ -51,111 +48,30 @@ func FirstCommand(remedy howto.Remedy) howto.Command {
 	return way[0].Commands()[0]
 }
 
+// ChoosesFile reports whether a command decides which node has the right files. It is conditional because the admin must
+// make that choice. Other conditional commands are often meant for later.
+func ChoosesFile(command howto.Command) bool { return slices.Contains(command.ToolArgs(), "--from") }
+
 // Try plans a command.
 func (c *Checker) Try(ctx context.Context, command howto.Command) Answer {
 	args := command.ToolArgs()
-	lacksRoot := slices.ContainsFunc(c.v.ReachedFacts(), func(f *node.Facts) bool { return f.UID != 0 }) // the facts are incomplete
-	if len(args) < 2 || c.v.Conf == nil || lacksRoot || len(command.Placeholders()) > 0 {
+	if len(args) < 2 || !c.canPlan || len(command.Placeholders()) > 0 {
 		return Answer{}
 	}
 
 	line := strings.Join(args, " ")
 	answer, isKnown := c.answers[line]
 	if !isKnown {
-		answer = c.answer(ctx, args)
+		if r, ok := c.newRequest(args); ok {
+			answer = r.answer(ctx)
+		}
 		c.answers[line] = answer
 	}
 	return answer
 }
 
-func (c *Checker) answer(ctx context.Context, args []string) Answer {
-	if len(args) == 3 && args[0] == "op" && c.nodes != nil {
-		return c.answerForOperation(ctx, args[1], args[2])
-	}
-
-	p, err := c.plan(ctx, args)
-	if err == nil && p != nil {
-		err = splitbrain.CheckPlan(ctx, c.v, p, view.StepActs(p), c.nodes).Err()
-	}
-	return Answer{Obstacles: problem.ProblemsOf(err).Errors(), IsIdle: err == nil && p != nil && len(p.Steps) == 0}
-}
-
-// answerForOperation returns the Answer of op resume or op undo.
-func (c *Checker) answerForOperation(ctx context.Context, verb, id string) Answer {
-	for _, o := range c.v.Operations() {
-		if undoes := verb == "undo"; o.ID == id && o.Check() == nil && (undoes || verb == "resume") {
-			left := o.Left(undoes)
-			err := verdict.CheckOpenOperation(ctx, c.v, o, undoes, left, c.nodes)
-			return Answer{Obstacles: problem.ProblemsOf(err).Errors(), IsIdle: !undoes && o.State != operation.StateDone && c.awaitsStoppedNode(left)}
-		}
-	}
-	return Answer{}
-}
-
-// awaitsStoppedNode reports whether a step waits for a member that has stopped since the plan was made.
-func (c *Checker) awaitsStoppedNode(p *node.Plan) bool {
-	stopped := view.NamesOf(c.v.NodesIn(view.Stopped))
-	for _, act := range view.StepActs(p) {
-		if op.TraitsOf(act.Ops...).Has(op.StartsUnit | op.RestartsUnit | op.Reboots) {
-			stopped = lists.Without(stopped, act.Nodes)
-		}
-		isStopped := func(m node.Member) bool { return slices.Contains(stopped, m.Name) }
-		if act.Want != nil && slices.ContainsFunc(act.Want.Members, isStopped) {
-			return true
-		}
-	}
-	return false
-}
-
-// plan returns the plan of a command that repairs a cluster. It returns neither a plan nor an error for other commands.
-func (c *Checker) plan(ctx context.Context, args []string) (*node.Plan, error) {
-	names := lists.Without(args[1:], []string{"--all", "--force"})
-	service := planner.ServiceSpec{Nodes: names, All: slices.Contains(args, "--all"), Force: slices.Contains(args, "--force")}
-	isUnlisted := func(name string) bool { return c.v.ListedNode(name) == nil } // a new or a parked machine
-
-	isFlag := func(word string) bool { return strings.HasPrefix(word, "-") }
-
-	switch {
-	case args[0] != "conf" && slices.ContainsFunc(names, isFlag): // such as --wait, which has work to do without any step
-		return nil, nil
-	case args[0] == "start" && !slices.ContainsFunc(names, isUnlisted):
-		return planner.Start(service, c.v)
-	case args[0] == "stop":
-		return planner.Stop(service, c.v)
-	case args[0] == "restart":
-		return planner.Restart(service, c.v)
-	case args[0] == "undrain":
-		return planner.Undrain(service, c.v)
-	case args[0] == "enable":
-		return planner.Enable(service, c.v, true)
-	case args[0] == "expected":
-		votes, _ := strconv.Atoi(args[1])
-		return planner.Expected(votes, c.v)
-	case args[0] == "add" && c.nodes != nil && !service.Force && !slices.ContainsFunc(names, isUnlisted):
-		return planner.PlanReturn(ctx, names, c.v, c.nodes)
-	case slices.Equal(args, []string{"qdevice", "remove"}):
-		return planner.RemoveDevice(false, c.v)
-	case args[0] == "conf" && args[1] == "sync":
-		return c.planSync(ctx, planner.SyncSpec{From: strings.Join(lists.Without(args[2:], []string{"--from"}), "")})
-	}
-	return nil, nil
-}
-
-func (c *Checker) planSync(ctx context.Context, s planner.SyncSpec) (*node.Plan, error) {
-	if c.nodes == nil { // without the key, only a refusal is certain
-		_, err := planner.Sync(s, c.v, nil)
-		return nil, err
-	}
-
-	key, err := planner.SyncKey(ctx, s, c.v, c.nodes)
-	if err != nil {
-		return nil, err
-	}
-	return planner.Sync(s, c.v, key)
-}
-
 // Unblocked returns a remedy whose first command would be accepted. That is the given one, or else it names what stands in the
-// way of that command, and how to remove it.
+// way of that command, and how to remove it. It is howto.None if no way is left.
 func (c *Checker) Unblocked(ctx context.Context, remedy howto.Remedy) howto.Remedy {
 	return c.unblocked(ctx, remedy, nil)
 }
@@ -163,35 +79,116 @@ func (c *Checker) Unblocked(ctx context.Context, remedy howto.Remedy) howto.Reme
 // unblocked is Unblocked for the remedy of an obstacle. waiting are the commands that it holds up.
 func (c *Checker) unblocked(ctx context.Context, remedy howto.Remedy, waiting []howto.Command) howto.Remedy {
 	command := FirstCommand(remedy)
+	answer := c.Try(ctx, command)
+	if !answer.IsUseless() {
+		return remedy
+	}
 	if slices.Contains(waiting, command) { // the advice would go round in a circle
 		return howto.None
 	}
 
 	var steps []howto.Remedy
-	for _, obstacle := range c.Try(ctx, command).Obstacles {
-		if fix := c.unblocked(ctx, obstacle.HowTo(), append(waiting, command)); fix != howto.None {
+	for _, obstacle := range answer.Obstacles {
+		fix := c.unblocked(ctx, obstacle.HowTo(), append(waiting, command))
+		isOutdated := beginsWithChange(fix) && slices.ContainsFunc(steps, beginsWithChange) // it was planned for the cluster as it is
+		if fix == howto.None || isOutdated || slices.Contains(steps, withoutOwnFlags(fix)) {
+			continue
+		}
+		if fix == obstacle.HowTo() { // otherwise it has an obstacle of its own, which comes first
 			reason := obstacle.Message
 			if obstacle.Node != "" {
 				reason = obstacle.Node + ": " + obstacle.Message
 			}
-			steps = append(steps, howto.Step("Another problem must be fixed first ("+reason+")"), fix)
+			steps = append(steps, howto.Step("Another problem must be fixed first ("+reason+")"))
 		}
+		steps = append(steps, withoutOwnFlags(fix))
 	}
-	return cmp.Or(howto.Join(steps...), remedy)
+	return howto.Combine(append(steps, c.OtherWays(ctx, remedy))...)
 }
 
-// maxPlans is how many commands PointToDoctor plans, so that status stays fast if many nodes have a problem.
+func beginsWithChange(remedy howto.Remedy) bool {
+	command := FirstCommand(remedy)
+	return command.ToolArgs() != nil && !command.IsReadOnly()
+}
+
+// withoutOwnFlags drops the alternatives without a command from the remedy of an obstacle. They are about the command that
+// has met the obstacle, as in "use --force", and the admin has typed another one.
+func withoutOwnFlags(remedy howto.Remedy) howto.Remedy {
+	ways := lists.Filter(remedy.Alternatives(), func(way howto.Remedy) bool { return len(way.Commands()) > 0 })
+	return howto.Join(remedy.FirstWay(), howto.Join(ways...))
+}
+
+// OtherWays returns the alternatives of a remedy, except for those that begin with a useless command.
+func (c *Checker) OtherWays(ctx context.Context, remedy howto.Remedy) howto.Remedy {
+	return howto.Join(lists.Filter(remedy.Alternatives(), func(way howto.Remedy) bool {
+		first := way.Items()[0]
+		command := cmp.Or(first.Commands()...)
+		mayBeForLater := first.IsConditional && !ChoosesFile(command)
+		return mayBeForLater || !c.Try(ctx, command).IsUseless()
+	})...)
+}
+
+// WithUsableAlternatives returns a remedy without the alternatives that OtherWays leaves out. If the remedy has no usual way,
+// they are not optional, and say instead what stands in their way.
+func (c *Checker) WithUsableAlternatives(ctx context.Context, remedy howto.Remedy) howto.Remedy {
+	if len(remedy.FirstWay().UsualWay()) > 0 {
+		return howto.Join(remedy.FirstWay(), c.OtherWays(ctx, remedy))
+	}
+
+	ways := []howto.Remedy{remedy.FirstWay()}
+	for _, way := range remedy.Alternatives() {
+		if usable := c.Unblocked(ctx, way); usable != way {
+			way = cmp.Or(usable, howto.Step("Fix the other problems first")).AsAlternative("Otherwise, ")
+		}
+		ways = append(ways, way)
+	}
+	return howto.Join(ways...)
+}
+
+// WithUsableAdvice returns a refusal whose advice would not be refused in turn. Other errors stay as they are.
+func (c *Checker) WithUsableAdvice(ctx context.Context, err error) error {
+	refusals, isRefusal := err.(problem.Problems) //nolint:errorlint // a wrapper has more to say than the problems
+	if !isRefusal {
+		return err
+	}
+
+	refusals = slices.Clone(refusals)
+	for i, p := range refusals {
+		if p.Severity != problem.Error || p.HowTo() == howto.None || len(c.answers) >= maxPlans {
+			continue
+		}
+
+		remedy := c.Unblocked(ctx, p.HowTo())
+		switch {
+		case remedy == p.HowTo():
+			remedy = c.WithUsableAlternatives(ctx, remedy)
+		case remedy.FirstWay() == howto.None:
+			remedy = howto.Join(askDoctor(), remedy)
+		default:
+			remedy = howto.Join(remedy, howto.Step("Then run this command again"))
+		}
+		if remedy = pacemaker.WithBootLoopAdvice(c.v, p.Code, remedy); remedy != p.HowTo() {
+			refusals[i].SetHowTo(remedy)
+		}
+	}
+	return refusals
+}
+
+func askDoctor() howto.Remedy {
+	return howto.Step("To find out what to fix first, run", howto.Tool("doctor"))
+}
+
+// maxPlans limits the planning for status and for a refusal, so that they stay fast if many nodes have a problem.
 const maxPlans = 16
 
 // PointToDoctor replaces each remedy whose first command would change nothing.
 func (c *Checker) PointToDoctor(ctx context.Context, ps problem.Problems) {
 	for i, p := range ps {
-		command := FirstCommand(p.HowTo())
-		if command.ToolArgs() == nil || command.IsReadOnly() {
+		if !beginsWithChange(p.HowTo()) {
 			continue
 		}
-		if len(c.answers) >= maxPlans || c.Try(ctx, command).IsUseless() {
-			ps[i].SetHowTo(howto.Step("To find out what to fix first, run", howto.Tool("doctor")))
+		if len(c.answers) >= maxPlans || c.Try(ctx, FirstCommand(p.HowTo())).IsUseless() {
+			ps[i].SetHowTo(askDoctor())
 		}
 	}
 }

@@ -24,6 +24,7 @@ func (a arbiterAt) LookAtArbiter(ctx context.Context) (*node.Arbiter, error) {
 	q, err := a.DeviceMachine.LookAtArbiter(ctx)
 	if err == nil {
 		q.Facts.Addrs = []netip.Prefix{netip.MustParsePrefix(a.address + "/24")}
+		q.Clusters = nil // only its address can tell whether it is the arbiter
 	}
 	return q, err
 }

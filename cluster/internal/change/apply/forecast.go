@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/access/connect"
 	"clusterctl/cluster/internal/access/local"
 	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/change/advice"
 	"clusterctl/cluster/internal/change/desired"
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/change/prepare"
@@ -101,14 +102,22 @@ func Forecast(ctx context.Context, seeds []node.PlanNode, r Request) (*Result, e
 	case f.CheckOnly || err != nil:
 		return a, err
 	case len(c.Steps) == 0:
-		return a, f.File.Drift(f.view).Err()
+		return a, f.withUsableAdvice(ctx, f.File.Drift(f.view).Err())
 	}
 	f.File = f.File.KeepingDevice(f.view)
 	a.File = f.File
 	if a.Plans, err = f.planAll(ctx); err == nil && len(a.Plans) > 0 {
 		a.Diff = confDiff(f.found, f.view)
 	}
-	return a, err
+	return a, f.withUsableAdvice(ctx, err)
+}
+
+// withUsableAdvice plans the advice of a refusal for the cluster as it is, and not as it was forecast.
+func (f *forecaster) withUsableAdvice(ctx context.Context, err error) error {
+	if f.found == nil {
+		return err
+	}
+	return advice.NewChecker(f.found, f.nodes).WithUsableAdvice(ctx, err)
 }
 
 // maxRepeats is how often one step may be needed. Settings are changed again after a new quorum device.

@@ -54,7 +54,22 @@ func (b builder) startCorosync() []node.Step {
 		members.Links = nil
 		start.Do.Want = &members
 	}
+	start.Do.Want = b.beforeDevice(start.Do.Want)
 	return []node.Step{start}
+}
+
+// beforeDevice returns what can be awaited of w before corosync-qdevice has started.
+func (b builder) beforeDevice(w *node.Want) *node.Want {
+	if w == nil || !b.awaitsDeviceForQuorum(w) {
+		return w
+	}
+	joined := *w
+	joined.Quorate = false
+	return &joined
+}
+
+func (b builder) awaitsDeviceForQuorum(w *node.Want) bool {
+	return w.Quorate && len(w.Members) > 0 && len(b.deviceNodes()) > 0 && !b.pauses() && view.NeedsDeviceVotes(b.v.Conf.Config(), w.Members)
 }
 
 // startInTurn starts each node once the one before it has joined the main partition, so that the nodes cannot form a quorum
@@ -75,7 +90,7 @@ func (b builder) startInTurn(nodes []string) []node.Step {
 		joined := *b.Back
 		joined.Members = members
 		joined.Quorate = b.v.IsQuorate() || b.Back.Quorate && i == len(nodes)-1
-		step.Do.Want = &joined
+		step.Do.Want = b.beforeDevice(&joined)
 		steps = append(steps, step)
 	}
 	return steps
@@ -125,6 +140,9 @@ func (b builder) startDevice() []node.Step {
 	}
 	start := b.unitStep(name, companion.QdeviceUnit, nodes)
 	start.Do.Want = companion.WantDevice(b.v.AsMembers(nodes), b.Purpose == risk.Start || !b.v.HasDeviceVotes())
+	if b.Back != nil && b.awaitsDeviceForQuorum(b.Back) {
+		start.Do.Want.Members, start.Do.Want.Quorate = b.Back.Members, true
+	}
 	if b.CommitPoint != "" { // the nodes that got the vote may need it
 		start.Undo = nil
 	}

@@ -310,6 +310,7 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 
 	// The next change can do the waiting, unless a companion needs the membership first.
 	joined := a.roll.wantAfter(a.roll.conf)
+	a.deferQuorumToDevice(joined, companions)
 	joinedText := fmt.Sprintf("wait for %s to join", problem.AndList(names))
 	if votesFollow && len(companions) == 0 {
 		a.deferredWant = joined
@@ -334,6 +335,16 @@ func (a *adding) startCompanions() error {
 		a.planIdlePacemaker()
 	}
 	return nil
+}
+
+// deferQuorumToDevice moves the wait for quorum to the step that starts corosync-qdevice, if the new nodes need its votes.
+func (a *adding) deferQuorumToDevice(joined *node.Want, companions []node.Step) {
+	i := slices.IndexFunc(companions, func(s node.Step) bool { return s.Do.Want != nil && s.Do.Want.Device })
+	if i >= 0 && joined.Quorate && view.NeedsDeviceVotes(a.roll.conf.Config(), joined.Members) {
+		voted := companions[i].Do.Want
+		voted.Members, voted.Quorate = joined.Members, true
+		joined.Quorate = false
+	}
 }
 
 // handoverSteps returns the steps that give nodes what Pacemaker and sbd need. They follow filesStep.
@@ -418,6 +429,11 @@ func (a *adding) guardedStop(nodes []corosyncconf.Node, stop []node.Act) []node.
 // nodes, until an operation corrects that.
 func (a *adding) unlistWhileRunning(c confChange, nodes []corosyncconf.Node) []node.Act {
 	c.reloadBack.Want.Gone = idsOf(nodes)
+	if !a.v.HasDeviceVotes() && view.NeedsDeviceVotes(c.conf.Config(), a.roll.members) {
+		c.reloadBack.Want.Quorate = false // it returns with the next act
+		a.plan.Notes.WarnWith(problem.CodeQuorum, "", howto.Step("To find out why it is not voting, run", howto.Tool("qdevice", "status")),
+			"a rollback would cause a brief loss of quorum, because the quorum device is not voting on all members")
+	}
 	// Reload from the last member. That delays the exchange of expected votes until the new nodes have left.
 	slices.Reverse(c.reloadBack.Nodes)
 

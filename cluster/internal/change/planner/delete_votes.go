@@ -156,6 +156,9 @@ func (d *deleting) refuseFirstToLeave(n *view.Node) error {
 // runs. corosync ignores two_node there, and suspends auto_tie_breaker when one vote is left.
 func (d *deleting) refuseBesideTieBreaker(name string) error {
 	remedy := howToStopFirst(name)
+	if view.CountVoters(d.v.Conf.Config()) > 2 { // the other nodes that leave may need its vote
+		remedy = howto.Step("Remove the nodes one at a time")
+	}
 	if d.canForceQuorum() {
 		remedy = howto.Join(remedy, howto.Or("Alternatively, use --force to accept a brief loss of quorum"))
 	}

@@ -23,6 +23,9 @@ import (
 // last node that is left would lose quorum in between.
 func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
+	if hostGone && !v.IsQuorate() { // adding them again may need quorum first
+		v = v.WithoutNewMachines()
+	}
 	CheckReadyForChange(v, &ps, hostGone)
 	for i := range ps {
 		if ps[i].Code == problem.CodeNotQuorate {

@@ -54,7 +54,7 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 
 	p := v.NewPlan()
 	p.Quorum = node.QuorumRange{Before: before, Lowest: before, After: view.QuorumPoint(after)}
-	if status.Expected == votes {
+	if status.Expected == votes && part.HighestExpected() <= votes {
 		return p, nil
 	}
 
@@ -96,7 +96,7 @@ func checkPartition(ps *problem.Problems, v *view.View) *view.Partition {
 		return nil
 	}
 
-	part := choosePartition(ps, view.Partitions(v))
+	part := choosePartition(ps, v)
 	if part == nil {
 		return nil
 	}
@@ -242,11 +242,11 @@ func warnOfOutsiders(ps *problem.Problems, v *view.View, part *view.Partition) {
 
 // choosePartition returns the only partition, or that of the node that was
 // asked for.
-func choosePartition(ps *problem.Problems, parts []*view.Partition) *view.Partition {
+func choosePartition(ps *problem.Problems, v *view.View) *view.Partition {
+	parts := view.Partitions(v)
 	switch len(parts) {
 	case 0:
-		ps.AddWith(problem.CodeNoRunning, "", howto.Step("Start the cluster", howto.Tool("start", "--all")),
-			"corosync is not running on any reachable node")
+		ps.AddWith(problem.CodeNoRunning, "", v.HowToStartAll(), "corosync is not running on any reachable node")
 		return nil
 	case 1:
 		return parts[0]

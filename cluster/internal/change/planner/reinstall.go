@@ -60,6 +60,7 @@ func checkReturn(v *view.View, ps *problem.Problems) {
 	pve.CheckWritable(ps, v)
 	v.CheckSameKey(ps, v.Conf)
 	v.CheckNothingPending(ps)
+	view.CheckNoMemberAhead(ps, v, nil)
 }
 
 // checkQuorumForReturn requires one partition. It also requires quorum if nodes are unreachable or unreadable,

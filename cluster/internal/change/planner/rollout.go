@@ -155,7 +155,11 @@ func (r *rollout) plannedTally() quorum.Tally {
 // checkFirstReload refuses a reload that the executor would refuse. It would do so only after the new file is in place, and
 // the reload of the rollback would then end a quorum that rests on lowered expected votes.
 func (r *rollout) checkFirstReload(what string, conf corosyncconf.Config) error {
-	changesMembership := func(s node.Step) bool { return s.Class != node.ClassPrepare && s.Class != node.ClassSwitch }
+	wasMember := func(name string) bool { return slices.Contains(node.MemberNames(r.before), name) }
+	changesMembership := func(s node.Step) bool {
+		stopsOutsiders := s.Class == node.ClassStop && !slices.ContainsFunc(s.Do.Nodes, wasMember)
+		return s.Class != node.ClassPrepare && s.Class != node.ClassSwitch && !stopsOutsiders
+	}
 	if !r.quorate || slices.ContainsFunc(r.plan.Steps, changesMembership) || len(r.members) == 0 {
 		return nil
 	}

@@ -134,6 +134,10 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	}
 
 	after := voting.With(ids...).Tally()
+	if !v.IsQuorate() { // a node adopts lowered expected votes only from members that have quorum
+		voting.Expected = max(voting.Expected, conf.ExpectedVotesWith(0))
+	}
+	onStarted := voting.With(ids...).Tally()
 
 	p := v.NewPlan()
 	p.Notes = ps
@@ -149,10 +153,10 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 			problem.NamesOrCount(node.MemberNames(stopped)))
 	}
 	switch {
-	case len(stopped) > 0 && !after.Quorate:
+	case len(stopped) > 0 && !onStarted.Quorate:
 		p.Notes.WarnWith(problem.CodeQuorum, "", howToGainQuorum(v, stopped[0].Name, after.Votes),
 			"the cluster will not be quorate (%d of %d votes, %d required); missing nodes: %s",
-			after.Votes, after.Expected, after.Quorum, problem.AndList(v.NodesWithout(members)))
+			onStarted.Votes, onStarted.Expected, onStarted.Quorum, problem.AndList(v.NodesWithout(members)))
 	case len(stopped) == 0 && len(running) > 0 && !v.IsQuorate():
 		p.Notes.WarnWith(problem.CodeNotQuorate, "", howToGainQuorum(v, running[0].Name, before.Votes),
 			"corosync is running, but the cluster is not quorate (%d of %d votes present); missing nodes: %s",
@@ -163,7 +167,7 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(running, members...)))
 	}
 
-	p.Steps = startSteps(s, v, nodes, stopped, after.Quorate)
+	p.Steps = startSteps(s, v, nodes, stopped, onStarted.Quorate)
 	p.Steps = thenEndSpareVote(v, p.Steps, stopped)
 	return p, nil
 }

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -72,6 +73,7 @@ type syncing struct {
 	view   *view.View
 	parts  []*view.Partition
 	runs   []*view.Node    // members of the main partition: one for each different file that runs there
+	from   string          // a node that has the chosen file
 	nodes  []string        // nodes that are to have the files
 	confs  []string        // those of nodes whose corosync.conf is different
 	keys   []string        // those of nodes whose key is different
@@ -110,6 +112,7 @@ func (sy *syncing) mainPartition() *view.Partition {
 // it finds a problem.
 func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf.File {
 	if from != "" {
+		sy.from = from
 		return fileOf(sy.view, ps, from)
 	}
 
@@ -131,6 +134,7 @@ func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf
 	}
 
 	if len(sy.runs) == 1 {
+		sy.from = sy.runs[0].Name
 		return sy.runs[0].Facts.Conf.File
 	}
 	if sy.view.SyncSource() != nil {
@@ -281,7 +285,7 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 	separatedNodes := lists.Filter(sy.keys, func(name string) bool { return view.IsActive(sy.view.Node(name)) })
 	switch {
 	case len(sy.parts) > 1:
-		ps.AddWith(problem.CodePartition, "", view.HowToEndSplit(sy.parts),
+		ps.AddWith(problem.CodePartition, "", sy.view.HowToEndSplit(),
 			"the cluster is split into %d partitions with different configurations", len(sy.parts))
 	case len(separatedNodes) > 0:
 		ps.AddWith(problem.CodeKeyDrift, "",
@@ -443,8 +447,9 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 	after := r.votesAfter(is.Config(), r.members).Tally()
 	p.Quorum.After = view.QuorumPoint(after)
 	view.NoteLowest(r.plan, after)
-	if err := r.checkQuorumAfter("load this configuration on all members", after); err != nil {
-		return err
+	const what = "load this configuration on all members"
+	if err := cmp.Or(r.checkQuorumAfter(what, after), r.checkFirstReload(what, is.Config())); err != nil {
+		return sy.withColdSync(problem.ProblemsOf(err))
 	}
 
 	file, back := p.ConfFile(is), p.ConfFile(again)
@@ -475,6 +480,32 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 		p.Changes = sy.edits[0].Changes
 	}
 	return nil
+}
+
+// withColdSync adds a last resort to the refusal of a reload for lack of votes. The missing nodes may be unable to join
+// until the members have reloaded.
+func (sy *syncing) withColdSync(refusals problem.Problems) problem.Problems {
+	var reached []node.ID
+	for _, n := range lists.Filter(sy.view.NodesIn(view.Member, view.Apart, view.Stopped), (*view.Node).IsRead) {
+		reached = append(reached, n.Conf.ID)
+	}
+	conf := sy.view.EffectiveConfig()
+	cold := view.VotingRules(conf)
+	cold.Expected = conf.ExpectedVotes()
+	if len(reached) < len(conf.Nodes) && !cold.With(reached...).Tally().Quorate { // the outage would last
+		return refusals
+	}
+
+	copyFiles := howto.Tool("conf", "sync", "--from", sy.from)
+	if len(sy.confs)+len(sy.keys) == 0 {
+		copyFiles = howto.NoCommand
+	}
+	coldSync := howto.OrIf("If the missing nodes cannot join, restart the whole cluster with this configuration, which causes an outage",
+		howto.Tool("stop", "--all"), copyFiles, howto.Tool("start", "--all"))
+	for i, p := range refusals {
+		refusals[i].SetHowTo(howto.Join(p.HowTo(), coldSync))
+	}
+	return refusals
 }
 
 // SyncKey reads the authkey that all nodes are to have. It comes from the

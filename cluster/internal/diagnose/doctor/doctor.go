@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/change/advice"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -117,6 +119,9 @@ func diagnose(v *view.View, asked followUp) []Cause {
 	for i, c := range d.causes {
 		if v.QuorumState() == view.SplitBrain { // only the admin can choose a side
 			c.postponeFix()
+		}
+		if c.command == howto.NoCommand { // otherwise the remedy must end with the lead to that command
+			c.remedy = pacemaker.WithBootLoopAdvice(v, c.Code, c.remedy)
 		}
 		out[i] = c.WithCommands(nil)
 		out[i].Evidence = append([]string{}, withoutDuplicates(c.Evidence)...)
@@ -341,6 +346,9 @@ func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
 	case problem.CodeConfigDrift, problem.CodeConfigInvalid, problem.CodeKeyDrift, problem.CodeVersionDrift:
 		c.rank = rankVersion
 		d.fixBySync(c, d.v.Node(p.Node))
+		if other := advice.FirstCommand(c.remedy); c.command != howto.NoCommand && other != c.command && slices.Contains(other.ToolArgs(), "sync") {
+			c.remedy = howto.None // it has another source
+		}
 		c.leadToCommand("To synchronize the cluster's files, run the following command.")
 	case problem.CodeUnknownMember, problem.CodeConfigPending, problem.CodeEditedConfig:
 		c.rank = rankVersion

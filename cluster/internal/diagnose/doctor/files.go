@@ -155,7 +155,7 @@ func unsetCommand(file *corosyncconf.File, f corosyncconf.Finding) howto.Command
 
 // findOutdatedApart finds nodes that have missed a change, and run on their own.
 func (d *diagnosis) findOutdatedApart() {
-	remedy := view.HowToRejoin(d.parts)
+	remedy := d.v.HowToRejoin()
 	for _, n := range view.OutdatedApart(d.parts) {
 		d.add(rankVersion, problem.CodeBehind, n, remedy,
 			"the node missed a configuration change and is running config_version %d in a separate partition", n.Facts.SeenState().Version).
@@ -186,6 +186,8 @@ func (d *diagnosis) findOtherVersions() {
 				cause.remedy = d.v.WhoseFile()
 				cause.nodes = nil // corosync runs nowhere because it is undecided which file is right, so the cause is the cluster's
 				cause.explaining(problem.CodeNotQuorate, problem.CodeInactive, problem.CodeConfigDrift)
+			} else if !d.v.IsQuorate() && cause.Code != problem.CodeAhead && len(d.overwritten) == 0 {
+				cause.remedy = files.Problem(n).HowTo()
 			}
 		}
 		switch {

@@ -149,7 +149,7 @@ func (d *diagnosis) isPluggedIn(link int) bool {
 	return found
 }
 
-// findFirewalls finds packet filters that block links which are down.
+// findFirewalls finds packet filters that block links which are down, or would keep a stopped node from joining.
 func (d *diagnosis) findFirewalls() {
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
 		for _, f := range s.Filter {
@@ -160,7 +160,11 @@ func (d *diagnosis) findFirewalls() {
 				if known && s.OnLink(a) != nil {
 					device = s.OnLink(a).Name
 				}
-				if known && !f.AppliesTo(a) || !f.Blocks(p) || !d.hasLinkDown(n, link) && !d.keepsUnreachedOut(n, f, link, device) {
+				if known && !f.AppliesTo(a) || !f.Blocks(p) {
+					continue
+				}
+				wouldBlockStart := d.v.StateOf(n) == view.Stopped && !narrowingMatch.MatchString(f.RuleText()) && !d.mayBeOverridden(f)
+				if !d.hasLinkDown(n, link) && !d.keepsUnreachedOut(n, f, link, device) && !wouldBlockStart {
 					continue
 				}
 				way := "incoming"
@@ -213,6 +217,17 @@ func (d *diagnosis) keepsUnreachedOut(n *view.Node, f node.Filter, link int, dev
 		}
 		address, known := view.ResolveOn(n.Facts, peer.Conf.Addrs[link])
 		return isGeneral && isAlone || known && slices.Contains(words, address.String())
+	})
+}
+
+// mayBeOverridden reports whether a filter may be one that an earlier rule overrides: a connected member filters too, or
+// there is no such member to compare with.
+func (d *diagnosis) mayBeOverridden(f node.Filter) bool {
+	if len(d.parts) == 0 || len(d.parts[0].IDs) < 2 {
+		return true
+	}
+	return slices.ContainsFunc(d.parts[0].Seen, func(n *view.Node) bool {
+		return n.Facts.Signs == nil || slices.ContainsFunc(n.Facts.Signs.Filter, func(o node.Filter) bool { return o.Hook == f.Hook })
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/change/advice"
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/companion"
@@ -15,6 +16,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
 
@@ -46,9 +48,9 @@ func (d *diagnosis) findOpenOperations() {
 				explaining(problem.CodeRunning, problem.CodeConfigDrift, problem.CodeConfigPending, problem.CodeVersionDrift, problem.CodeKeyDrift)
 		case operation.StateBegun:
 		default:
-			f, lead := fix{verb: fixUndo, op: o}, "To roll back the operation, run the following command."
+			f, verb := fix{verb: fixUndo, op: o}, "roll back"
 			if o.State == operation.StateDone {
-				f.verb, lead = fixResume, "To finish the operation, run the following command."
+				f.verb, verb = fixResume, "finish"
 			}
 			c := d.add(rankOpen, problem.CodeUnfinished, nil, o.HowTo(), "operation %s is unfinished: it stopped at step %s", o.ID, o.Step)
 			if o.State == operation.StateDone {
@@ -61,9 +63,16 @@ func (d *diagnosis) findOpenOperations() {
 			if len(d.parts) > 1 { // neither way can end until the nodes reach each other
 				c.rank = rankVersion
 			}
-			if away := slices.ContainsFunc(o.Nodes, func(name string) bool { n := d.v.Node(name); return n != nil && n.Facts == nil }); !away {
+			if o.State == operation.StateDone && len(d.v.NodesIn(view.Unreachable, view.Unreadable)) > 0 { // those matter more
+				c.rank = rankRisk
+			}
+			away := lists.Filter(o.Nodes, func(name string) bool { n := d.v.Node(name); return n != nil && !n.IsRead() })
+			if len(away) > 0 && o.Check() == nil {
+				c.remedy = howto.Join(howto.Step("Restore access to "+problem.NamesOrCount(away)+" first, then run doctor again"),
+					howto.OrIf("If that is impossible, "+verb+" the operation on the other nodes", f.command(d.v, howto.NoCommand)))
+			} else if len(away) == 0 {
 				c.fixedByCommand(d.v, f)
-				c.leadToCommand(lead)
+				c.leadToCommand("To " + verb + " the operation, run the following command.")
 				c.remedy = c.remedy.PreferringLast() // a script takes the way that --fix takes
 			}
 			for _, name := range o.Nodes {
@@ -73,6 +82,10 @@ func (d *diagnosis) findOpenOperations() {
 			}
 		}
 	}
+}
+
+func (d *diagnosis) isRollbackOpen() bool {
+	return slices.ContainsFunc(d.v.Operations(), func(o *operation.Operation) bool { return o.State == operation.StateUndoing })
 }
 
 // hasCause reports whether a cause of that rank concerns the node.
@@ -308,7 +321,14 @@ func (d *diagnosis) findDeviceFaults() {
 			if p.Code == problem.CodeCertificate {
 				c.Code = p.Code
 			}
-			if c.remedy == status.RepairDeviceRemedy(d.v, d.asked.arbiter) {
+			switch {
+			case d.isRollbackOpen() && advice.FirstCommand(c.remedy) == howto.Tool("start", n.Name): // start would be refused
+				c.rank, c.remedy = rankRunning, howto.Step("Start corosync-qdevice, because the unfinished rollback may need its vote")
+				c.command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
+			case c.remedy != status.RepairDeviceRemedy(d.v, d.asked.arbiter):
+			case !slices.Contains(view.SyncedMembers(d.v), n): // what corosync runs there may have no device
+				c.remedy = fixOthersFirst()
+			default:
 				c.remedy = howto.Step("Get new certificates from the arbiter, and start the quorum device daemons")
 				c.command = status.RepairDeviceCommand(d.v, d.asked.arbiter)
 			}

@@ -16,31 +16,48 @@ import (
 func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause) []Cause {
 	var all []Cause
 	for i, c := range causes {
-		answer := checker.Try(ctx, cmp.Or(c.command, firstChange(c.remedy)))
+		command := cmp.Or(c.command, firstChange(c.remedy))
+		answer := checker.Try(ctx, command)
 		for _, p := range answer.Obstacles {
 			isSame := func(o Cause) bool { return o.Code == p.Code && (o.Node == p.Node || slices.Contains(o.nodes, p.Node)) }
 			if !slices.ContainsFunc(all, isSame) && !slices.ContainsFunc(causes[i:], isSame) {
-				all = append(all, causeOfObstacle(p, c.Severity, checker.Unblocked(ctx, p.HowTo())))
+				remedy := checker.Unblocked(ctx, p.HowTo())
+				if remedy.FirstWay() == howto.None && p.HowTo() != howto.None {
+					remedy = howto.Join(fixOthersFirst(), remedy)
+				}
+				all = append(all, causeOfObstacle(p, c.Severity, remedy))
 			}
 		}
 
 		hasOthers := len(all) > 0 || i < len(causes)-1
 		switch {
 		case answer.IsUseless() && hasOthers:
-			c.fix, c.command, c.remedy = fix{}, howto.NoCommand, howto.Step("Fix the other problems first")
+			c.withhold(howto.Join(fixOthersFirst(), checker.OtherWays(ctx, c.remedy)))
+		case answer.IsUseless():
+			c.withhold(cmp.Or(checker.Unblocked(ctx, howto.Step("Run", command)).FirstWay(),
+				howto.Step("clusterctl has no command that would help now. To collect the details for a bug report, run", howto.Tool("report", "FILE"))))
 		case c.command != howto.NoCommand && checker.Try(ctx, cmp.Or(c.remedy.Commands()...)).IsUseless(): // only that command works
 			c.remedy = howto.Step("To fix this, run the following command")
+		default:
+			c.remedy = checker.WithUsableAlternatives(ctx, c.remedy)
 		}
 		all = append(all, c.WithCommands(nil))
 	}
 	return all
 }
 
+func fixOthersFirst() howto.Remedy { return howto.Step("Fix the other problems first") }
+
+// withhold takes the command from a cause, and gives it another remedy.
+func (c *Cause) withhold(remedy howto.Remedy) {
+	c.fix, c.command, c.remedy = fix{}, howto.NoCommand, remedy
+}
+
 // firstChange returns the first command on the usual way of a remedy that changes something. If the remedy lets the admin
-// choose a file instead, it returns the first choice. Other conditional commands are often meant for later.
+// choose a file instead, it returns the first choice.
 func firstChange(remedy howto.Remedy) howto.Command {
 	usual := slices.DeleteFunc(howto.Of(remedy.UsualWay()...).Commands(), howto.Command.IsReadOnly)
-	choices := lists.Filter(remedy.Commands(), func(c howto.Command) bool { return slices.Contains(c.ToolArgs(), "--from") })
+	choices := lists.Filter(remedy.Commands(), advice.ChoosesFile)
 	return cmp.Or(append(usual, choices...)...)
 }
 

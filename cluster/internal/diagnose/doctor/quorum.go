@@ -135,6 +135,9 @@ func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, starta
 	if d.v.HasDevice() && !node.HasDeviceVote(q) {
 		remedy = howto.Join(remedy, howto.If("Alternatively, find out why the quorum device is not voting"))
 	}
+	if q.Total == 0 { // no number of expected votes gives it quorum
+		return remedy
+	}
 	last := d.howToForceQuorum(q)
 	if code == problem.CodeWaiting {
 		last = howto.If("Only after that, cancel wait_for_all",
@@ -184,7 +187,14 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 	if _, isAtRisk := d.v.ReloadRisk(); isAtRisk { // status has the warning
 		return
 	}
+	if d.status.Problems.HasCode(problem.CodeConfigPending, "") { // loading the file resets them
+		return
+	}
 	want := status.ExpectedBy(d.conf, q)
+	// A member that has restarted has forgotten that the expected votes were raised.
+	if highest := d.parts[0].HighestExpected(); highest > max(want, d.conf.ExpectedVotes()) {
+		q.Expected = highest
+	}
 	if d.conf.ExpectedVotes() == 0 || q.Expected == want || d.status.Cluster.ConfigVersion != d.v.Conf.ConfigVersion() {
 		return
 	}
@@ -200,7 +210,7 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 	} else {
 		c.remedy = howto.Join(
 			howto.Step("Wait until the other nodes are back. Resetting the expected votes now would cause loss of quorum or reduce fault tolerance"),
-			howto.Step("Then reset the expected votes", howto.Tool("expected", fmt.Sprint(want))))
+			howto.If("Then reset the expected votes", howto.Tool("expected", fmt.Sprint(want))))
 	}
 }
 
@@ -236,7 +246,7 @@ func (d *diagnosis) addWhereCut(c *Cause) {
 	if d.v.QuorumState() == view.SplitBrain {
 		c.remedy = howto.Join(howto.Step("End the split brain first"), c.remedy)
 	}
-	c.remedy = howto.Join(c.remedy, d.splitAdvice())
+	c.remedy = howto.Join(c.remedy, d.v.HowToStopDiverged())
 }
 
 // joinTime is how long a corosync that has just started may be alone in a sound cluster.
@@ -251,19 +261,4 @@ func (d *diagnosis) justStarted() []string {
 		}
 	})
 	return names
-}
-
-// splitAdvice says which files to keep after a split in which both sides were changed.
-func (d *diagnosis) splitAdvice() howto.Remedy {
-	hashes := map[string]bool{}
-	for _, p := range d.parts {
-		for _, n := range p.Seen {
-			hashes[n.Facts.Conf.Hash] = true
-		}
-	}
-	if len(hashes) < 2 || !d.parts[0].IsQuorate() {
-		return howto.None
-	}
-	return howto.If("Once the nodes are connected again, copy corosync.conf from the quorate partition",
-		howto.Tool("conf", "sync", "--from", d.parts[0].Seen[0].Name))
 }

@@ -186,10 +186,12 @@ func (v *View) nodeWithFileOfMost(version uint64) *Node {
 	return owners[0]
 }
 
-// howToStartAll returns the remedy for a cluster in which corosync runs nowhere. start refuses nodes with different files.
-func (v *View) howToStartAll() howto.Remedy {
+// HowToStartAll returns the remedy for a cluster in which corosync runs nowhere. start refuses nodes with different files.
+func (v *View) HowToStartAll() howto.Remedy {
 	start := howto.Step("Start the cluster", howto.Tool("start", "--all"))
-	switch {
+	switch up := v.NodesIn(Unreadable); {
+	case len(up) > 0: // the cluster may be running there
+		return v.HowToBringBack(NamesOf(up)...)
 	case !v.HaveOneFile():
 		return v.WhoseFile()
 	case v.NeedsKeyFile(v.Conf) && len(v.NamesByKey()) > 1:

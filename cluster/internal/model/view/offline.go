@@ -62,6 +62,10 @@ func (v *View) HowToBringBack(names ...string) howto.Remedy {
 	parts := Partitions(v)
 	for _, name := range names {
 		n := v.Node(name)
+		if isParked := n.Conf != nil && n.Conf.Index < 0; isParked { // it has no vote to bring
+			continue
+		}
+
 		switch stateIn(parts, n) {
 		case Member:
 			if n.IsRead() { // the command is about another partition

@@ -183,7 +183,7 @@ func (v *View) ParkedNodes(names []string) []*Node {
 
 // RefuseParked reports that a command is not for a parked node.
 func RefuseParked(ps *problem.Problems, name string) {
-	remedy := howto.Join(howto.Step("Return the node to service first", howto.Tool("start", name)),
+	remedy := howto.Join(howto.If("If the node is needed again, return it to service first", howto.Tool("start", name)),
 		howto.Or("Alternatively, remove it permanently", howto.Tool("delnode", name)))
 	ps.AddWith(problem.CodeParked, name, remedy, "the node is parked")
 }

@@ -71,6 +71,15 @@ func (p *Partition) StrictestRuntime() *node.Runtime {
 	return strictest
 }
 
+// HighestExpected returns the most votes that any member expects.
+func (p *Partition) HighestExpected() int {
+	highest := 0
+	for _, n := range p.Seen {
+		highest = max(highest, n.Facts.Runtime.Quorum.Expected, n.Facts.Runtime.Quorum.Highest)
+	}
+	return highest
+}
+
 // IsQuorate reports whether the partition has quorum.
 func (p *Partition) IsQuorate() bool { return p.QuorumStatus().Quorate }
 
@@ -175,7 +184,8 @@ func OutdatedApart(parts []*Partition) []*Node {
 }
 
 // HowToRejoin returns the remedy for the nodes of OutdatedApart, or "" if there are none.
-func HowToRejoin(parts []*Partition) howto.Remedy {
+func (v *View) HowToRejoin() howto.Remedy {
+	parts := Partitions(v)
 	names := NamesOf(OutdatedApart(parts))
 	if len(names) == 0 {
 		return howto.None
@@ -186,6 +196,11 @@ func HowToRejoin(parts []*Partition) howto.Remedy {
 	if !slices.ContainsFunc(OutdatedApart(parts), hasOtherFile) { // they have only missed the reload
 		sync = howto.NoCommand
 	}
+	if v.SyncSource() != nil { // the members need a reload, which has obstacles of its own
+		return howto.Join(
+			howto.Step("Stop corosync on "+problem.AndList(names), howto.Tool(append([]string{"stop"}, names...)...)),
+			howto.Step("The members disagree on the configuration too. To see how to continue, run", howto.Tool("doctor")))
+	}
 	return howto.Join(
 		howto.Step("Stop corosync on "+problem.AndList(names)+", update its configuration, and start it again",
 			howto.Tool(append([]string{"stop"}, names...)...),
@@ -195,10 +210,37 @@ func HowToRejoin(parts []*Partition) howto.Remedy {
 }
 
 // HowToEndSplit returns the remedy for a command that a split cluster refuses.
-func HowToEndSplit(parts []*Partition) howto.Remedy {
-	if remedy := HowToRejoin(parts); remedy != howto.None {
+func (v *View) HowToEndSplit() howto.Remedy {
+	if remedy := v.HowToRejoin(); remedy != howto.None {
 		return remedy
 	}
 	return howto.Join(howto.Step("Fix the network between the partitions first"),
-		howto.Step("To see which nodes are in each partition, run", howto.Tool("status")))
+		howto.Step("To see which nodes are in each partition, run", howto.Tool("status")), v.HowToStopDiverged())
+}
+
+// HowToStopDiverged returns an alternative for a split in which the partitions run different configurations, or else
+// howto.None. They may be unable to merge even over a sound network. The one with quorum stays, or else the newest.
+func (v *View) HowToStopDiverged() howto.Remedy {
+	parts := Partitions(v)
+	if len(parts) < 2 || v.QuorumState() == SplitBrain {
+		return howto.None
+	}
+
+	version := func(n *Node) uint64 { return n.Facts.SeenState().Version }
+	staying := parts[0]
+	if !staying.IsQuorate() {
+		staying = slices.MaxFunc(parts, func(a, b *Partition) int { return cmp.Compare(version(a.Seen[0]), version(b.Seen[0])) })
+	}
+
+	member := staying.Seen[0]
+	diverged := NamesOf(lists.Filter(v.NodesIn(Member, Apart), func(n *Node) bool {
+		return n.IsRead() && !staying.Has(n) && (n.Facts.Conf.Hash != member.Facts.Conf.Hash || version(n) != version(member))
+	}))
+	if len(diverged) == 0 {
+		return howto.None
+	}
+	stop := fmt.Sprintf("If the network is working, stop corosync on %s, where the configuration differs from that of %s",
+		problem.NamesOrCount(diverged), member.Name)
+	return howto.Join(howto.OrIf(stop, howto.Tool(append([]string{"stop"}, diverged...)...)),
+		howto.Step("Then, to see how to continue, run", howto.Tool("doctor")))
 }

@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"clusterctl/cluster/node"
@@ -108,4 +109,9 @@ func NoteUsedIDs(f *corosyncconf.File, highest node.ID, version uint64) node.Op 
 		highest = max(highest, n.ID)
 	}
 	return op.NoteUsedIDs(conf.Totem.ClusterName, highest, max(version, conf.Totem.ConfigVersion))
+}
+
+// RanCorosync reports whether corosync ran on a node when a plan was made, even if it did not answer then.
+func RanCorosync(seen node.Seen) bool {
+	return seen.Active || seen.Baseline != nil && slices.Contains(seen.Baseline.Running, "corosync")
 }

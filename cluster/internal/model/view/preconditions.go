@@ -129,11 +129,11 @@ func (v *View) CheckNodeIDs(ps *problem.Problems) {
 func CheckOnePartition(v *View, ps *problem.Problems, parts []*Partition) bool {
 	switch len(parts) {
 	case 0:
-		ps.AddWith(problem.CodeNotQuorate, "", v.howToStartAll(), "corosync is not running on any reachable node")
+		ps.AddWith(problem.CodeNotQuorate, "", v.HowToStartAll(), "corosync is not running on any reachable node")
 	case 1:
 		return true
 	default:
-		ps.AddWith(problem.CodePartition, "", HowToEndSplit(parts), "the cluster is split into %d partitions", len(parts))
+		ps.AddWith(problem.CodePartition, "", v.HowToEndSplit(), "the cluster is split into %d partitions", len(parts))
 	}
 	return false
 }

@@ -53,6 +53,18 @@ func (v *View) WithoutMachines(facts ...*node.Facts) *View {
 	return &rest
 }
 
+// WithoutNewMachines returns the view as if the reinstalled machines were switched off.
+func (v *View) WithoutNewMachines() *View {
+	rest := *v
+	rest.Nodes = slices.Clone(v.Nodes)
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; v.IsNewMachine(n) {
+			rest.Nodes[i].Facts, rest.Nodes[i].Err = nil, problem.Problems{v.NewMachine(n)}
+		}
+	}
+	return &rest
+}
+
 // IsSameMachine reports whether two readings are of one machine. The machine id alone proves
 // nothing: clones of one image share it.
 func IsSameMachine(a, b *node.Facts) bool {

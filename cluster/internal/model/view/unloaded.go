@@ -168,6 +168,8 @@ func CheckStartBeside(ps *problem.Problems, v *View, starting []string) {
 	if len(starting) == 0 || len(parts) == 0 {
 		return
 	}
+	CheckNoMemberAhead(ps, v, starting)
+
 	members := slices.DeleteFunc(SyncedMembers(v), func(n *Node) bool { return !slices.Contains(parts[0].Seen, n) })
 	for _, u := range FindUnloaded(v, members, v.Conf) {
 		if u.SplitsCluster() && (len(u.Nodes) > 1 || !slices.Equal(u.Nodes, starting)) {
@@ -176,6 +178,30 @@ func CheckStartBeside(ps *problem.Problems, v *View, starting []string) {
 		} else {
 			ps.Warn(problem.CodeConfigPending, "", "", "this will also apply a pending configuration change on %s (%s)",
 				problem.NamesOrCount(starting), u.Describe())
+		}
+	}
+}
+
+// CheckNoMemberAhead refuses to start nodes beside a member that runs a higher config_version than the cluster's file has.
+// corosync exits when it first meets such a member, unless its own file has no version (exec/cmap.c). Members that are
+// about to restart do not count.
+func CheckNoMemberAhead(ps *problem.Problems, v *View, restarting []string) {
+	version := v.Conf.ConfigVersion()
+	for _, n := range v.NodesIn(Member) {
+		var running uint64
+		if n.IsRead() && n.Facts.NoAnswer() == nil {
+			running = n.Facts.SeenState().Version
+		} else {
+			running = v.LastVersion(n.Conf.ID)
+		}
+
+		if version > 0 && running > version && !slices.Contains(restarting, n.Name) && !ps.HasCode(problem.CodeConfigPending, n.Name) {
+			remedy := v.howToSync()
+			if !n.IsRead() {
+				remedy = v.HowToReach(n, howto.None)
+			}
+			ps.AddWith(problem.CodeAhead, n.Name, remedy,
+				"this member is running config_version %d, so corosync would exit on any node that joins with version %d", running, version)
 		}
 	}
 }

@@ -134,3 +134,11 @@ func MemberVotes(q quorum.Status) int {
 	}
 	return votes
 }
+
+// NeedsDeviceVotes reports whether members may lack quorum without the quorum device. A node that has just started then
+// gets quorum only once its own corosync-qdevice runs.
+func NeedsDeviceVotes(conf corosyncconf.Config, members []node.Member) bool {
+	votes := VotesAfter(conf, members)
+	votes.Expected = conf.ExpectedVotes()
+	return conf.DeviceVotes() > 0 && !votes.Tally().Quorate
+}

@@ -149,3 +149,15 @@ var (
 	SetTieBreaker = howto.Or("Alternatively, enable auto_tie_breaker (this requires stopping the whole cluster)",
 		howto.Tool("conf", "set", "quorum.two_node", "0", "quorum.auto_tie_breaker", "1", "--restart"))
 )
+
+// WithBootLoopAdvice adds to the remedy for a missing node what to do if it does not stay up. corosync exits if it joins
+// with an outdated file, and sbd then resets the node before anybody can log in.
+func WithBootLoopAdvice(v *view.View, code problem.Code, remedy howto.Remedy) howto.Remedy {
+	aboutMissingNodes := []problem.Code{problem.CodeUnreachable, problem.CodeOffline, problem.CodeNotQuorate, problem.CodeQuorum}
+	if !slices.Contains(aboutMissingNodes, code) || !MembersRunSBD(v) || len(v.NodesIn(view.Unreachable)) == 0 {
+		return remedy
+	}
+	return howto.Combine(remedy,
+		howto.If("If sbd resets a node soon after each boot, boot it with the kernel parameter nocluster"),
+		howto.If("In that case, update its corosync.conf as doctor advises, and then reboot it without that parameter"))
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
@@ -152,4 +153,15 @@ func (f dueFencing) howToConfirm(precaution string) howto.Remedy {
 
 func (f dueFencing) command(option string) howto.Command {
 	return view.CommandOnNode(f.on, ssh.Quote("stonith_admin", option, f.target))
+}
+
+// WarnOfRivalFencing warns of the stop of a node in a split brain if the other side, which cannot see that stop, may fence it.
+func WarnOfRivalFencing(ps *problem.Problems, v *view.View, n *view.Node) {
+	mayFence := func(o *view.Node) bool { return Runs(o.Facts) && o.Facts.Fencing != node.FencingOff }
+	for _, p := range view.QuoratePartitions(view.Partitions(v)) {
+		if !p.Has(n) && slices.ContainsFunc(p.Seen, mayFence) {
+			ps.Warn(problem.CodeFence, n.Name, "To be safe, keep the node powered off until the network is repaired.",
+				"Pacemaker on %s may still fence this node, which could then boot into a split brain again", view.PlusList(v.NamesIn(p)))
+		}
+	}
 }

@@ -79,6 +79,8 @@ func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 	}
 	switch {
 	case !slices.ContainsFunc(v.ReachedFacts(), differs):
+	case v.IsQuorate() && !slices.ContainsFunc(view.Partitions(v)[0].Seen, func(n *view.Node) bool { return differs(n.Facts) }):
+		// The other nodes get the members' file when they join.
 	case !v.IsQuorate():
 		p.Notes.WarnWith(problem.CodePmxcfs, "",
 			howto.If("Once quorum is restored, synchronize the configuration", howto.Tool("conf", "sync")),
@@ -89,10 +91,18 @@ func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 }
 
 // HasNewerConf reports whether /etc/pve has another file whose version is not lower. pmxcfs
-// puts it in place of conf when it starts. With quorum /etc/pve gets conf before that.
+// puts it in place of conf when it starts. On quorate members, /etc/pve gets conf before that. But the database of another
+// node may replace theirs when it joins.
 func HasNewerConf(v *view.View, conf *corosyncconf.File) bool {
-	return !v.IsQuorate() && slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool {
-		return f.PVE != nil && f.PVE.Conf.Exists && f.PVE.Conf.Hash != node.Hash(conf.Bytes()) && f.PVE.Version >= conf.ConfigVersion()
+	return slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
+		f := n.Facts
+		if !n.IsRead() || f.PVE == nil || !f.PVE.Conf.Exists || f.PVE.Conf.Hash == node.Hash(conf.Bytes()) {
+			return false
+		}
+		if v.IsQuorate() {
+			return n.Conf != nil && v.StateOf(&n) != view.Member && f.PVE.Version > conf.ConfigVersion()
+		}
+		return f.PVE.Version >= conf.ConfigVersion()
 	})
 }
 
