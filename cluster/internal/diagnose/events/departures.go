@@ -224,7 +224,7 @@ func (a *analysis) byElimination(d departure) bool {
 	own, pause, hasLog := a.troubleOf(d.Node, d.Time, 0, 0), a.longPauseBefore(d), a.hasLog(d.Peer, d.Time)
 	switch {
 	case own != nil && own.cause == Network && d.Time.Sub(own.noticed).Abs() < slack:
-	case !hasLog && a.nicFaultBefore(d.Node, d) != nil, pause == nil && a.hasLostAll(d):
+	case !hasLog && a.isCutOffByNIC(d), pause == nil && a.hasLostAll(d):
 		a.cutOff(d.Node, d).noteDeparture(d)
 	case !hasLog && pause != nil:
 		pause.noticed = cmp.Or(pause.noticed, d.Time)
@@ -236,6 +236,17 @@ func (a *analysis) byElimination(d departure) bool {
 		a.add(f).addWitness(d)
 	}
 	return true
+}
+
+// isCutOffByNIC reports whether a fault of its own NIC has left the witness alone. A lost carrier does not show that
+// if a single peer is missing: on a direct cable, the carrier also goes when the peer loses power.
+func (a *analysis) isCutOffByNIC(d departure) bool {
+	fault := a.nicFaultBefore(d.Node, d)
+	members := a.own(d.Node, kindMembers, d.Time, earlier(d.Time.Add(a.detection()), d.rejoined)).first()
+	if fault == nil || members != nil && members.count > 1 {
+		return false
+	}
+	return fault.isLocalNICFault() || len(a.own(d.Node, kindLeft, d.Time.Add(-slack), d.Time.Add(slack))) > 1
 }
 
 // hasLostAll reports whether the witness has lost its links to several nodes at once and is alone, and none of them has a
@@ -322,6 +333,7 @@ func (a *analysis) guess(d departure) *finding {
 	default:
 		f.cause, f.what = Unknown, "{nodes} dropped out of the cluster{when}; the logs do not show why"
 		f.effects = []string{"Possible causes: a power failure, a reset, a hang, a corosync crash, or a network failure."}
+		f.cite(a.nicFaultBefore(d.Node, d))
 	}
 	f.cite(a.leavingLine(d), a.find(d.Node, kindLost, d.Peer, d.Time, d.Time.Add(slack)).first())
 	return f

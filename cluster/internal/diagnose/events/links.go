@@ -32,7 +32,7 @@ func (a *analysis) findLinkFailures() {
 		f.cite(e)
 	}
 	for _, f := range failures {
-		if a.locate(f, downs[f]); a.isFromFiles && !a.showsOnlyLinkFailed(f) {
+		if a.locate(f, downs[f]); a.isFromFiles && !a.showsOnlyLinkFailed(f, downs[f]) {
 			f.cause, f.advice = Unknown, howto.Say(adviceMoreLogs)
 			f.addEffect("The logs do not confirm that both nodes kept running. The cause may be a network fault, or a failed or stopped node.")
 		}
@@ -41,9 +41,13 @@ func (a *analysis) findLinkFailures() {
 }
 
 // showsOnlyLinkFailed reports whether files rule out that the node at the other end of a link has failed. knet logs the same for both.
-func (a *analysis) showsOnlyLinkFailed(f *finding) bool {
-	down := f.evidence[0]
-	if !f.end.IsZero() || down.Peer == "" || len(f.evidence) > 1 { // the other end, or a NIC, has logged too
+func (a *analysis) showsOnlyLinkFailed(f *finding, downs found) bool {
+	down := downs.first()
+	hasLostSeveral := slices.Equal(commonEnds(downs), []string{down.Node})
+	clearsPeer := func(e *entry) bool {
+		return e.Node == down.Peer || e.isLocalNICFault() || e.Kind == kindCarrierDown && hasLostSeveral
+	}
+	if !f.end.IsZero() || down.Peer == "" || slices.ContainsFunc(slices.Concat(downs, f.evidence), clearsPeer) {
 		return true
 	}
 	until := down.Time.Add(a.detection())
@@ -181,6 +185,11 @@ func (a *analysis) locate(f *finding, downs found) {
 // the driver takes the link down to reset the NIC.
 func (a *analysis) nicFault(node string, from, to time.Time) *entry {
 	return cmp.Or(a.own(node, kindNICHang, from, to).last(), a.own(node, kindCarrierDown, from, to).last())
+}
+
+// isLocalNICFault reports whether the event is a fault of a NIC that the other end of the cable cannot have caused.
+func (e *entry) isLocalNICFault() bool {
+	return e.Kind == kindNICHang || strings.Contains(e.Message, textNoAddress)
 }
 
 func describeNICFault(e *entry) string {

@@ -1,0 +1,37 @@
+package events
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// without removes the lines that contain one of the texts.
+func without(log string, texts ...string) string {
+	lines := slices.DeleteFunc(strings.Split(log, "\n"), func(line string) bool { return containsAny(line, texts...) })
+	return strings.Join(lines, "\n")
+}
+
+// excerpt is a log with the summary of its incidents, and a text that they contain.
+type excerpt struct{ name, log, want, says string }
+
+func expectExcerpts(t *testing.T, rows []excerpt) {
+	for _, row := range rows {
+		t.Run(row.name, func(t *testing.T) { expect(t, readText(t, row.log), row.want, row.says) })
+	}
+}
+
+func TestALostCarrierMayBeThePeersFault(t *testing.T) {
+	mesh := caseText(t, "mesh-peer-dies")
+	pair := strings.ReplaceAll(without(mesh, " n2 "), "[2]: 1 2", "[1]: 1")
+	hang := strings.NewReplacer("NIC Link is Down", "Detected Tx Unit Hang")
+	expectExcerpts(t, []excerpt{
+		{"both survivors", mesh, "unknown [node 3] ongoing", "n1 and n2 kept quorum"},
+		{"one survivor", without(mesh, " n2 "), "unknown [node 3] ongoing", "ens2f1"},
+		{"no list of members", without(mesh, "QUORUM"), "unknown [node 3] ongoing", ""},
+		{"only links", without(mesh, "QUORUM", "TOTEM", "no active"), "unknown [node 3] ongoing", ""},
+		{"two nodes", pair, "unknown [node 3] ongoing", "ens2f1"},
+		{"a hang is the node's own fault", hang.Replace(pair), "network [n1] ongoing", ""},
+		{"all peers are lost", strings.ReplaceAll(pair, ": 3\n", ": 2 3\n"), "network [n1] ongoing", ""},
+	})
+}
