@@ -35,3 +35,29 @@ func TestALostCarrierMayBeThePeersFault(t *testing.T) {
 		{"all peers are lost", strings.ReplaceAll(pair, ": 3\n", ": 2 3\n"), "network [n1] ongoing", ""},
 	})
 }
+
+func TestASplitBrainNeedsProof(t *testing.T) {
+	const quorate = `Mar 03 14:00:00 n1 corosync[1]: [QUORUM] This node is within the primary component and will provide service.
+Mar 03 14:00:00 n2 corosync[1]: [QUORUM] This node is within the primary component and will provide service.
+`
+	const split = `Mar 03 14:10:10 n1 corosync[1]: [TOTEM ] A new membership (1.51) was formed. Members left: 2
+Mar 03 14:10:10 n1 corosync[1]: [QUORUM] Members[1]: 1
+Mar 03 14:10:10 n2 corosync[1]: [TOTEM ] A new membership (2.51) was formed. Members left: 1
+Mar 03 14:10:10 n2 corosync[1]: [QUORUM] Members[1]: 2
+`
+	for name, row := range map[string]struct {
+		log  string
+		want bool
+	}{
+		"two partitions with quorum": {quorate + split, true},
+		"no line about quorum":       {split, false},
+		"quorum on one side":         {without(quorate, " n2 ") + split, false},
+		"the logs end too early":     {quorate + without(split, "Members["), false},
+		"one partition":              {quorate + caseText(t, "mesh-peer-dies"), false},
+	} {
+		h := readText(t, row.log)
+		if len(h.Incidents) != 1 || strings.Contains(h.Incidents[0].Message, effectSplitBrain) != row.want {
+			t.Errorf("%s: want split brain %t in %+v", name, row.want, h.Incidents)
+		}
+	}
+}

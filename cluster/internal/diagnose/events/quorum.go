@@ -130,8 +130,32 @@ func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
 	case len(stayed) > 0:
 		f.effects = append(f.effects, nameOthers(stayed)+" kept quorum.")
 	case f.what != whatPathCut && !f.isTrouble && f.cause == Network && len(f.nodes) > 1 && !slices.ContainsFunc(f.nodes, lacksQuorum):
-		f.effects = append(f.effects, "Each partition kept quorum. Without fencing, this is a split brain.")
+		if a.showsSplitBrain(f) {
+			f.effects = append(f.effects, effectSplitBrain)
+		} else {
+			f.effects = append(f.effects, "The logs do not show which nodes kept quorum.")
+		}
 	}
+}
+
+const effectSplitBrain = "Each partition kept quorum. Without fencing, this is a split brain."
+
+// showsSplitBrain reports whether the nodes of a finding have logged quorate memberships that have no node in common.
+func (a *analysis) showsSplitBrain(f *finding) bool {
+	var partitions [][]string
+	for _, node := range f.nodes {
+		members := a.own(node, kindMembers, f.noticed.Add(-slack), earlier(f.end, f.noticed.Add(joinTime))).first()
+		if members == nil || len(members.ids()) != members.count {
+			continue
+		}
+		settled := members.Time.Add(slack)
+		isKnown := !a.isFromFiles || a.isTwoNode || a.has(node, never, settled, kindQuorumGained) // an excerpt may omit such lines
+		if isKnown && a.isQuorate(node, settled) {
+			partitions = append(partitions, members.ids())
+		}
+	}
+	isInFirst := func(id string) bool { return slices.Contains(partitions[0], id) }
+	return slices.ContainsFunc(partitions, func(ids []string) bool { return !slices.ContainsFunc(ids, isInFirst) })
 }
 
 // withWaitsForAll adds the times in which wait_for_all withheld quorum for longer than the nodes need to start.

@@ -118,6 +118,7 @@ type cluster struct {
 	isPast  bool             // the logs go on after that
 
 	isRingByID bool // the token goes round in the order of the node ids, as with knet
+	isTwoNode  bool // each of the two nodes keeps quorum by itself
 
 	// isFromFiles is set if the logs were given as files. They may be excerpts, so silence in them proves nothing.
 	isFromFiles bool
@@ -126,6 +127,7 @@ type cluster struct {
 func clusterOf(conf corosyncconf.Config, logs []*nodeLog, now time.Time) *cluster {
 	c := &cluster{names: nodeNames{}, links: conf.Links(), gaps: map[string][]Gap{}, now: now}
 	c.token = time.Duration(max(conf.TokenTimeout(), 1000)) * time.Millisecond
+	c.isTwoNode = conf.Quorum.TwoNode && len(conf.Nodes) == 2
 	if conf.Quorum.Device != nil {
 		c.arbiter = printable(conf.Quorum.Device.Host)
 	}
