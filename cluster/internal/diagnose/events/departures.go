@@ -2,6 +2,7 @@ package events
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 )
@@ -77,6 +78,11 @@ func (f *finding) noteDeparture(d departure) {
 func (f *finding) addWitness(d departure) {
 	f.noteDeparture(d)
 	f.end = earlier(f.end, d.rejoined) // the witness may have been away itself when the node came back
+	if d.isImpliedByReturn() {
+		f.cite(d.tokenLost)
+		f.addEffect(fmt.Sprintf("%s rejoined at %s.", d.Peer, d.loggedAt().Format(time.TimeOnly)))
+		return
+	}
 	f.witnesses = append(f.witnesses, d.Node)
 }
 

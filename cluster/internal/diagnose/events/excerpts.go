@@ -1,6 +1,7 @@
 package events
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +33,9 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 	for _, e := range entries {
 		switch e.Kind {
 		case kindLeft, kindJoined:
+			if left := impliedDeparture(t, c.names, e); !left.IsZero() {
+				standIn(e, kindLeft, e.Peer).Time = left
+			}
 			isAway[lookup{node: e.Node, peer: e.Peer}] = e.Kind == kindLeft
 		case kindLost, kindSyncLeft:
 			standIn(e, kindLeft, e.Peer)
@@ -78,6 +82,36 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 	}
 	slices.SortStableFunc(all, func(a, b *entry) int { return a.Time.Compare(b.Time) })
 	return all
+}
+
+// impliedDeparture returns when a node that joins had left, if the log shows only that its link went down.
+// Otherwise it returns zero.
+func impliedDeparture(t timeline, names nodeNames, joined *entry) time.Time {
+	if joined.Kind != kindJoined {
+		return never
+	}
+	node, until := joined.Node, justBefore(joined.Time)
+	since := t.find(node, kindJoined, joined.Peer, never, until).last().at()
+	down := t.find(node, kindLinkDown, joined.Peer, since, until).last()
+	if down == nil || t.has(node, since, until, kindStart, kindBoot) || t.has(node, down.Time, until, kindPeerLost) {
+		return never
+	}
+	isPeer := func(id string) bool { return names.ofID(id) == joined.Peer }
+	if members := t.own(node, kindMembers, since, until).last(); members != nil && !slices.ContainsFunc(members.ids(), isPeer) {
+		return never
+	}
+	if lost := t.own(node, kindTokenLost, down.Time, earlier(until, down.Time.Add(noticeTime))).first(); lost != nil {
+		return lost.Time
+	}
+	if up := t.find(node, kindLinkUp, joined.Peer, down.Time, until).first(); joined.Time.Sub(cmp.Or(up, down).Time) > joinTime {
+		return never // the link failure may be an incident of its own
+	}
+	return down.Time
+}
+
+// isImpliedByReturn reports whether only the node's return shows the departure. Then the membership in between is unknown.
+func (d departure) isImpliedByReturn() bool {
+	return d.original != nil && d.original.Kind == kindJoined
 }
 
 // impliedFencings returns a stand-in for each fencing of which Proxmox VE's HA shows only the aftermath.

@@ -47,10 +47,14 @@ func (a *analysis) showsOnlyLinkFailed(f *finding, downs found) bool {
 	clearsPeer := func(e *entry) bool {
 		return e.Node == down.Peer || e.isLocalNICFault() || e.Kind == kindCarrierDown && hasLostSeveral
 	}
-	if !f.end.IsZero() || down.Peer == "" || slices.ContainsFunc(slices.Concat(downs, f.evidence), clearsPeer) {
+	if down.Peer == "" || slices.ContainsFunc(slices.Concat(downs, f.evidence), clearsPeer) {
 		return true
 	}
 	until := down.Time.Add(a.detection())
+	if !f.end.IsZero() { // after a lost token, only the next membership shows that the peer has stayed
+		lost := a.own(down.Node, kindTokenLost, down.Time, until).first()
+		return lost == nil || f.length < briefFailure || a.has(down.Node, lost.Time, lost.Time.Add(a.detection()), kindMembers)
+	}
 	best := a.find(down.Node, kindBestLink, down.Peer, down.Time, until).last()
 	hasOtherLink := best != nil && *best.Link != *down.Link && !a.has(down.Node, down.Time, until, kindNoLinks)
 	return (hasOtherLink || a.now.After(until)) && !a.has(down.Node, down.Time, until, kindTokenLost, kindQuorumLost)

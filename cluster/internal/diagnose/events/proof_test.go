@@ -61,3 +61,16 @@ Mar 03 14:10:10 n2 corosync[1]: [QUORUM] Members[1]: 2
 		}
 	}
 }
+
+func TestANodeThatJoinsHadLeft(t *testing.T) {
+	log := caseText(t, "left-and-rejoined")
+	const wasNoMember = "Mar 05 02:29:00 n1 corosync[1410]: [QUORUM] Members[2]: 1 3\n"
+	expectExcerpts(t, []excerpt{
+		{"the token loss is quoted", log, "unknown [node 2]", "Token has not been received"},
+		{"the return is quoted", without(log, "oken"), "unknown [node 2]", "Members joined"},
+		{"no line about the link's return", without(log, "is up"), "unknown [node 2]", ""},
+		{"the outcome of the token loss is missing", without(log, "joined"), "unknown [n1 node 2]", ""},
+		{"only the link failed", without(log, "TOTEM"), "link-down [n1 node 2]", ""},
+		{"it joins for the first time", wasNoMember + without(log, "oken"), "link-down [n1 node 2]", ""},
+	})
+}
