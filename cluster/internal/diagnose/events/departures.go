@@ -296,6 +296,20 @@ func (a *analysis) hasOutlived(d departure) bool {
 	return a.hasLog(d.Peer, from) && a.hasLog(d.Peer, d.Time)
 }
 
+// survivalOf returns a line that shows that a node kept running while a fault of its NIC made it drop out, or nil.
+// The line must come too soon for a reboot, which also brings a NIC back. fault may be nil.
+func (a *analysis) survivalOf(fault *entry, d departure) *entry {
+	if fault == nil {
+		return nil
+	}
+	until := d.Time.Add(a.detection())
+	wasBrief := a.has(d.Peer, fault.Time, fault.Time.Add(a.token), kindCarrierUp)
+	if wasBrief || a.has(d.Peer, fault.Time, until, kindLogEnd, kindBoot, kindStart) {
+		return nil
+	}
+	return a.own(d.Peer, anyone, d.Time, until).first()
+}
+
 // longPauseBefore returns the pause from which the witness has just woken up, if it cost the token, or nil.
 func (a *analysis) longPauseBefore(d departure) *finding {
 	return a.ofNode[d.Node].latest(d.Time, func(f *finding) bool {
@@ -316,6 +330,8 @@ func (a *analysis) guess(d departure) *finding {
 	from := d.began().Add(-a.detection())
 	lockup := a.own(d.Peer, kindStall, from, d.Time.Add(lockupTime)).withText(textLockup).first()
 	unfed := a.own(d.Peer, kindWatchdog, from, d.Time.Add(a.detection())).withText(unfedWarnings...).first()
+	nicFault := a.nicFaultBefore(d.Peer, d)
+	survival := a.survivalOf(nicFault, d)
 	f := &finding{nodes: []string{d.Peer}, start: d.began()}
 	f.cite(booted)
 	switch {
@@ -336,10 +352,14 @@ func (a *analysis) guess(d departure) *finding {
 	case booted != nil:
 		f.cause, f.what = Unknown, "{nodes} dropped out of the cluster{when} and rebooted; no log from before the reboot is available"
 		f.effects = []string{"Possible causes: a power failure, a reset, a kernel panic, a watchdog reset, or fencing after a network failure."}
+	case survival != nil:
+		f.cause, f.what = Network, whatCutOff
+		f.addEffect(describeNICFault(nicFault))
+		f.cite(nicFault, survival)
 	default:
 		f.cause, f.what = Unknown, "{nodes} dropped out of the cluster{when}; the logs do not show why"
 		f.effects = []string{"Possible causes: a power failure, a reset, a hang, a corosync crash, or a network failure."}
-		f.cite(a.nicFaultBefore(d.Node, d))
+		f.cite(nicFault, a.nicFaultBefore(d.Node, d))
 	}
 	f.cite(a.leavingLine(d), a.find(d.Node, kindLost, d.Peer, d.Time, d.Time.Add(slack)).first())
 	return f

@@ -44,3 +44,14 @@ func TestHostsThatDifferOnlyInTheirDomain(t *testing.T) {
 	text += "2026-03-02T09:14:25+00:00 pve.site-b.example corosync[9]: [QUORUM] Members[3]: 1 2 3\n"
 	expect(t, readText(t, text), "network [pve.site-a pve.site-c]", "pve.site-b could reach both")
 }
+
+func TestAHostWithOnlyKernelLines(t *testing.T) {
+	log := caseText(t, "nic-down-kernel-only/pasted")
+	h := readText(t, log)
+	expect(t, h, "unknown [node 2]", "")
+	if !strings.Contains(fmt.Sprint(h.Assumptions), "n2") {
+		t.Errorf("no note says that n2 was skipped: %q", h.Assumptions)
+	}
+	named := log + "Mar 07 16:02:57 n1 crmd[1]: notice: Node n2[2] - state is now member\n"
+	expect(t, readText(t, named), "network [n2]", "")
+}

@@ -74,3 +74,18 @@ func TestANodeThatJoinsHadLeft(t *testing.T) {
 		{"it joins for the first time", wasNoMember + without(log, "oken"), "link-down [n1 node 2]", ""},
 	})
 }
+
+func TestTheKernelShowsThatANodeWasCutOff(t *testing.T) {
+	b, err := ReadFiles(t.Context(), Files{Paths: []string{"testdata/cases/nic-down-kernel-only"}}, Spec{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect(t, b.History, "network [n2]", "definitely up")
+
+	log := caseText(t, "nic-down-kernel-only/pasted") + "Mar 07 16:02:57 n1 crmd[1]: notice: Node n2[2] - state is now member\n"
+	expectExcerpts(t, []excerpt{
+		{"no sign of life", without(log, "definitely up"), "unknown [n2]", "ens1f0"},
+		{"time enough for a reboot", strings.ReplaceAll(log, "16:02:5", "16:07:5"), "unknown [n2]", "ens1f0"},
+		{"the NIC was back at once", strings.ReplaceAll(log, "16:02:55", "16:02:41"), "unknown [n2]", "ens1f0"},
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
@@ -41,10 +42,44 @@ func groupByHost(sources []*Source, listed []corosyncconf.Node) (hosts map[strin
 		return s.isCluster || slices.ContainsFunc(listed, func(n corosyncconf.Node) bool { return node.SameHost(n.Label(), host) })
 	}
 	if !slices.ContainsFunc(sources, isNode) { // only the kernel or systemd has logged
-		isNode = func(s *Source) bool { return slices.ContainsFunc(s.Lines, func(l Line) bool { return l.Text != "" }) }
+		isNode = hasMessages
 	}
-	maps.DeleteFunc(hosts, func(_ string, own []*Source) bool { return !slices.ContainsFunc(own, isNode) })
+	mentioned := sync.OnceValue(func() []string { return mentionedNodes(sources) })
+	var skipped []string
+	for _, host := range slices.Sorted(maps.Keys(hosts)) {
+		isHost := func(name string) bool { return node.SameHost(name, host) }
+		if slices.ContainsFunc(hosts[host], isNode) || len(listed) == 0 && slices.ContainsFunc(mentioned(), isHost) {
+			continue
+		}
+		if slices.ContainsFunc(hosts[host], hasMessages) {
+			skipped = append(skipped, host)
+		}
+		delete(hosts, host)
+	}
+	if len(skipped) > 0 && len(listed) == 0 {
+		notes = append(notes, fmt.Sprintf("Hosts without cluster messages, such as %s, are assumed not to be nodes. "+
+			"If they are nodes, provide corosync.conf.", skipped[0]))
+	}
 	return hosts, notes
+}
+
+func hasMessages(s *Source) bool {
+	return slices.ContainsFunc(s.Lines, func(l Line) bool { return l.Text != "" })
+}
+
+var nodeMention = regexp.MustCompile(`(?i:node|peer|targeting) '?([A-Za-z][\w.-]*)`)
+
+// mentionedNodes returns the words that the logs of nodes use as the name of a node.
+func mentionedNodes(sources []*Source) []string {
+	var names []string
+	for _, s := range lists.Filter(sources, func(s *Source) bool { return s.isCluster }) {
+		for _, l := range s.Lines {
+			for _, m := range nodeMention.FindAllStringSubmatch(l.Text, -1) {
+				names = append(names, m[1])
+			}
+		}
+	}
+	return lists.SortedSet(names)
 }
 
 // fullName returns n1.example.com for n1, if the sorted names have it. A name that begins several full names stays as it is.
