@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
 
@@ -130,11 +131,36 @@ var adviceMeasure = howto.Step("Measure latency, packet loss and MTU between the
 
 func (c *cluster) remedy(f *finding) howto.Remedy {
 	withNodes := strings.NewReplacer("{nodes}", printable(problem.AndList(f.nodes)))
-	remedy := cmp.Or(f.nicAdvice(), f.advice, remedies[f.cause]).Reworded(withNodes.Replace).ForEach(f.nodes)
+	remedy := cmp.Or(f.nicAdvice(), f.advice, c.adviceForCause(f)).Reworded(withNodes.Replace).ForEach(f.nodes)
 	if f.end.IsZero() && !c.isFromFiles {
 		remedy = howto.Join(remedy, howto.Step("Diagnose the current state of the cluster", howto.Tool("doctor")))
 	}
 	return remedy
+}
+
+func (c *cluster) adviceForCause(f *finding) howto.Remedy {
+	if missing := c.withoutLog(f.nodes, f.start); f.cause == Unknown && len(missing) > 0 {
+		return howto.Step("Try again when the logs from " + printable(problem.AndList(missing)) +
+			" are available, or check the BMC or hypervisor event log")
+	}
+	return remedies[f.cause]
+}
+
+// adviceMoreLogs asks for the logs that are missing at a time.
+func (c *cluster) adviceMoreLogs(t time.Time) howto.Remedy {
+	const format = "Provide the logs from %s, including a few minutes before and after the incident."
+	switch missing := c.withoutLog(c.nodes, t); {
+	case len(missing) > 0:
+		return howto.Say(fmt.Sprintf(format, printable(nameOthers(missing))))
+	case len(c.nodes) == 1:
+		return howto.Say(fmt.Sprintf(format, "the other nodes"))
+	}
+	return howto.Step("Check the full system log on each node for the minutes before and after the incident")
+}
+
+// withoutLog returns those of the nodes whose log was not read for a time.
+func (c *cluster) withoutLog(nodes []string, t time.Time) []string {
+	return lists.Filter(nodes, func(node string) bool { return !c.isCovered(node, t) })
 }
 
 var adviceUnplanned = howto.Join(
@@ -171,7 +197,7 @@ var remedies = map[Cause]howto.Remedy{
 		howto.Step("Check corosync.conf for errors", howto.Tool("conf", "check")),
 		howto.Step("Synchronize corosync.conf and the authkey across all nodes", howto.Tool("conf", "sync"))),
 	Operation: howto.Step("No action is needed if this was planned"),
-	Unknown:   howto.Step("Try again when the logs from {nodes} are available, or check the BMC or hypervisor event log"),
+	Unknown:   howto.Step("Check the full system log on {nodes} for that time, and the BMC or hypervisor event log"),
 }
 
 // CanRecur reports whether the incident has a cause that stays when its effect has gone, such as a bad cable.

@@ -33,7 +33,7 @@ func (a *analysis) findLinkFailures() {
 	}
 	for _, f := range failures {
 		if a.locate(f, downs[f]); a.isFromFiles && !a.showsOnlyLinkFailed(f, downs[f]) {
-			f.cause, f.advice = Unknown, howto.Say(adviceMoreLogs)
+			f.cause, f.advice = Unknown, a.adviceMoreLogs(f.start)
 			f.addEffect("The logs do not confirm that both nodes kept running. The cause may be a network fault, or a failed or stopped node.")
 		}
 		a.others = append(a.others, f)

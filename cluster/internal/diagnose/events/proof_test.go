@@ -89,3 +89,21 @@ func TestTheKernelShowsThatANodeWasCutOff(t *testing.T) {
 		{"the NIC was back at once", strings.ReplaceAll(log, "16:02:55", "16:02:41"), "unknown [n2]", "ens1f0"},
 	})
 }
+
+func TestOnlyMissingLogsAreAskedFor(t *testing.T) {
+	const request = "Mar 09 11:20:32 n1 pacemaker-controld[1]: notice: Requesting fencing (reboot) of node n2\n"
+	const members = "Mar 09 11:20:30 n1 corosync[1]: [QUORUM] Members[2]: 1 2\n"
+	const failure = "Mar 09 11:20:32 n1 pacemaker-controld[1]: error: Something new\n"
+	onN2 := strings.NewReplacer(" n1 ", " n2 ").Replace
+	for log, want := range map[string]string{
+		request:                           "n2",
+		onN2(request):                     "",
+		members + failure:                 "node 2",
+		members + onN2(members) + failure: "",
+	} {
+		remedy := readText(t, log).Incidents[0].Remedy
+		if _, asked, isAsking := strings.Cut(remedy, "logs from "); isAsking != (want != "") || !strings.HasPrefix(asked, want) {
+			t.Errorf("%swant a request for the logs from %q, got %q", log, want, remedy)
+		}
+	}
+}

@@ -70,12 +70,9 @@ func (a *analysis) withSymptoms(all []*finding) []*finding {
 	return []*finding{f}
 }
 
-const adviceMoreLogs = "Provide the logs from all nodes, including a few minutes before and after the incident."
-
 // symptomsWithin returns a finding with the symptoms within a time span. Its start is zero if there are none.
 func (a *analysis) symptomsWithin(s Span) *finding {
-	f := &finding{cause: Unknown, what: "The logs show signs of trouble{when}, but not enough to determine what happened",
-		advice: howto.Say(adviceMoreLogs)}
+	f := &finding{cause: Unknown, what: "The logs show signs of trouble{when}, but not enough to determine what happened"}
 	var names []string
 	for _, symptom := range troubleSymptoms {
 		if list := a.symptomsOfKind(symptom.kind, s); len(list) > 0 {
@@ -85,6 +82,7 @@ func (a *analysis) symptomsWithin(s Span) *finding {
 			f.cite(list.first())
 		}
 	}
+	f.advice = a.adviceMoreLogs(cmp.Or(f.start, a.now))
 	switch first := found(f.evidence).first(); {
 	case first == nil:
 	case first.Kind == kindResourceFailed && first.detail != "":
