@@ -114,6 +114,9 @@ func (p *pattern) entries(e *entry, names nodeNames) []*entry {
 		}
 	}
 	e.Message = message + text[copied:]
+	if e.Kind == kindStopFailed { // the executor does not name its own node
+		e.Peer = cmp.Or(e.Peer, e.Node)
+	}
 	if p.fields.SubexpIndex("each") < 0 {
 		return []*entry{e}
 	}

@@ -33,11 +33,12 @@ const (
 var (
 	agents    = []string{logfile.AnyAgent}
 	coreDumps = []string{"systemd-coredump", "abrt-hook-ccpp"}
+	executor  = []string{"pacemaker-execd", "pacemaker-remoted", "lrmd", anyDaemon}
 	dlm       = []string{"dlm_controld"}
 	clients   = slices.Concat(daemons, pmxcfs, qdevice, sbd)
 
 	// withLevels are the programs that begin each message with its level.
-	withLevels = slices.Concat(daemons, sbd, pmxcfs, agents, []string{"pacemaker-execd", "pacemaker-remoted", "lrmd"})
+	withLevels = slices.Concat(daemons, sbd, pmxcfs, agents, executor)
 )
 
 const (
@@ -99,6 +100,9 @@ var filePatterns = []pattern{
 	{kindStopFailed, pacemaker, "_stop_0) on ", re(`\((?P<detail>\S+)_stop_0\) on (?P<name>\S+) failed`)},
 	{kindStopFailed, pacemaker, "_stop_0 on ", re(`\((?P<detail>\S+)_stop_0 on (?P<name>[^)]+)\): expected 'ok' but got`)},
 	{kindStopFailed, pacemaker, "_stop_0: ", re(`Operation (?P<detail>\S+)_stop_0: (?:Timed Out|unknown error) \(node=(?P<name>[^,]+)`)},
+	{kindStopFailed, executor, "_stop_0", re(`(?P<detail>\S+)_stop_0(?:\[\d+\]|:\d+ -| process \(PID \d+\)) (?:timed out|terminated with)`)},
+	{kindStopFailed, executor, " stop (call ", re(`(?P<detail>\S+) stop \(call [^)]+\) exited with status [1-9]`)},
+	{kindStopFailed, executor, " action:stop ", re(`rsc:(?P<detail>\S+) action:stop .*exit-code:[1-9]`)},
 	{kindResourceFailed, pacemaker, "Result of ", actionFailed},
 	{kindResourceFailed, pacemaker, " but got '", re(`(?P<detail>[^ (]*)_(?:start_0|promote_0|monitor_[1-9]\d*) on (?P<name>\w\S*)?`)},
 	{kindResourceFailed, pveHA, "unable to start service", nil},

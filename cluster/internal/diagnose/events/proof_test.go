@@ -107,3 +107,19 @@ func TestOnlyMissingLogsAreAskedFor(t *testing.T) {
 		}
 	}
 }
+
+func TestTheExecutorShowsAFailedStop(t *testing.T) {
+	log := caseText(t, "stop-times-out")
+	after := func(line string) string { return "Mar 09 11:20:31 " + line + "\n" + without(log, "execd") }
+	expectExcerpts(t, []excerpt{
+		{"timeout", log, "fenced [n2]", "resource pgdata "},
+		{"timeout in 1.1", after("n2 lrmd[1]: warning: pg_data_stop_0:40112 - timed out after 60000ms"), "fenced [n2]", "resource pg_data "},
+		{"signal", after("n2 pacemaker-execd[1]: warning: db_stop_0[7] terminated with signal 9"), "fenced [n2]", "resource db "},
+		{"error", after("n2 pacemaker-execd[1]: notice: db stop (call 5, PID 7) exited with status 1"), "fenced [n2]", "resource db "},
+		{"error in 1.1", after("n2 lrmd[1]: notice: finished - rsc:db action:stop call_id:5 pid:7 exit-code:1"), "fenced [n2]", "resource db "},
+		{"success", after("n2 pacemaker-execd[1]: notice: db stop (call 5, PID 7) exited with status 0"), "unknown [n2]", ""},
+		{"the agent's output", after("n2 lrmd[1]: notice: db_stop_0:7:stderr [ ping timed out ]"), "unknown [n2]", ""},
+		{"a monitor", strings.ReplaceAll(log, "stop_0", "monitor_10000"), "unknown [n2]", ""},
+		{"another node", strings.ReplaceAll(log, "n2 pacemaker-execd", "n1 pacemaker-execd"), "unknown [n2]", ""},
+	})
+}
