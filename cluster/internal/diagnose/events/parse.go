@@ -100,6 +100,9 @@ func (p *pattern) entries(e *entry, names nodeNames) []*entry {
 		if i == 0 || from < 0 {
 			continue
 		}
+		if group == "each" || group == "ids" {
+			to = endOfIDs(text, from, to)
+		}
 		value := text[from:to]
 		if group == "peer" || group == "each" || group == "ids" {
 			value = nodeID.ReplaceAllStringFunc(value, names.ofID)
@@ -128,6 +131,31 @@ func (p *pattern) entries(e *entry, names nodeNames) []*entry {
 		}
 	}
 	return all
+}
+
+var (
+	listLength = re(`\[(\d{1,5})\]:$`)
+
+	// otherNumber matches the beginning of a time, a date or an address.
+	otherNumber = re(`^ (?:0\d|\d+[:./-]\d)`)
+)
+
+// endOfIDs returns where the node ids end in text[from:to], which has a space before each number.
+// In a pasted line, other numbers may follow them.
+func endOfIDs(text string, from, to int) int {
+	numbers := strings.Fields(text[from:to])
+	if m := listLength.FindStringSubmatch(text[:from]); m != nil {
+		length, _ := strconv.Atoi(m[1])
+		numbers = numbers[:min(len(numbers), length)]
+	}
+	end := from
+	for _, number := range numbers {
+		if otherNumber.MatchString(text[end:]) {
+			break
+		}
+		end += len(" ") + len(number)
+	}
+	return end
 }
 
 func (e *entry) setField(group, value string, names nodeNames) {

@@ -123,3 +123,17 @@ func TestTheExecutorShowsAFailedStop(t *testing.T) {
 		{"another node", strings.ReplaceAll(log, "n2 pacemaker-execd", "n1 pacemaker-execd"), "unknown [n2]", ""},
 	})
 }
+
+func TestNumbersAfterALineAreNoNodeIDs(t *testing.T) {
+	expect(t, readText(t, caseText(t, "time-after-the-line")), "unknown [node 3] ongoing", "")
+	for _, line := range []string{
+		"[QUORUM] Sync left[1]: 3  11 seconds later",
+		"[TOTEM ] A new membership (1.5) was formed. Members left: 3  18:15",
+		"[TOTEM ] A new membership (1.5) was formed. Members left: 3  192.0.2.3",
+		"[TOTEM ] A new membership (1.5) was formed. Members left: 3.",
+		"[TOTEM ] Failed to receive the leave message. failed: 3  2026-03-11",
+		"[TOTEM ] Failed to receive the leave message. failed: 3  02 March",
+	} {
+		t.Run(line, func(t *testing.T) { expect(t, readLines(t, "corosync[1]: "+line), "unknown [node 3] ongoing", "") })
+	}
+}
