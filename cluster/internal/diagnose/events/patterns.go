@@ -75,6 +75,7 @@ const (
 	kindDisksLost   Kind = "sbd-majority-lost"
 	kindDaemonDied  Kind = "daemon-died"
 	kindActiveTwice Kind = "active-twice"
+	kindNoProvider  Kind = "no-quorum-provider"
 )
 
 // The programs that log, as SYSLOG_IDENTIFIER. Pacemaker 1.1 has other names than later versions.
@@ -227,6 +228,7 @@ var nodePatterns = append([]pattern{
 
 	{kindDaemonDied, manager, " terminated with signal ", re(`(?:\b[a-z-]+\[\d+\]|process [^:]+) terminated`)},
 	{kindDaemonDied, manager, "Child respawn count exceeded", nil},
+	{kindNoProvider, pacemaker, "Corosync quorum is not configured", nil},
 	{kindActiveTwice, pacemaker, " active on ", re(`(?i)resource (?P<detail>\S+) (?:\S+ )?(?:is|might be) active on \d+ nodes`)},
 
 	{kindStopFailed, pacemaker, "Result of stop operation for ", re(`for (?P<detail>\S+) on (?P<name>[^ :]+): (?:[Ee]rror|Timed|[1-9])`)},
@@ -320,7 +322,7 @@ func (p *pattern) isFlood() bool {
 	switch p.kind {
 	case kindBadKey, kindNICHang, kindRetransmit, kindMTU, kindCannotForm, kindRejected,
 		kindSyncHang, kindSlowDisk, kindUnreachable, kindMTUUnknown, kindDiskLost, kindDisksLost, kindActiveTwice,
-		kindClientLost, kindNoCorosync, kindResourceFailed:
+		kindClientLost, kindNoCorosync, kindResourceFailed, kindNoProvider:
 		return true
 	}
 	return p.isLastResort() || isPmxcfsFault(p.kind)

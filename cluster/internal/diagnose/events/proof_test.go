@@ -137,3 +137,13 @@ func TestNumbersAfterALineAreNoNodeIDs(t *testing.T) {
 		t.Run(line, func(t *testing.T) { expect(t, readLines(t, "corosync[1]: "+line), "unknown [node 3] ongoing", "") })
 	}
 }
+
+func TestPacemakerMissesTheQuorumProvider(t *testing.T) {
+	log := caseText(t, "no-quorum-provider")
+	const respawn = "Mar 13 09:00:13 n1 pacemakerd[1]: notice: Respawning failed child process: pacemaker-controld\n"
+	expectExcerpts(t, []excerpt{
+		{"one node", log, "config [n1]", "quorum.provider"},
+		{"also Pacemaker 1.1", log + strings.ReplaceAll(log, "n1 pacemaker-controld", "n2 crmd"), "config [n1 n2]", ""},
+		{"the controller exits for it", log + respawn, "config [n1]", ""},
+	})
+}

@@ -81,6 +81,12 @@ func explainsUnfedWatchdog(f *finding) bool {
 	return slices.Contains([]Cause{Watchdog, Fenced, Frozen, Reboot}, f.cause) || f.isFenced && f.cause != Unknown
 }
 
+const whatNoProvider = "Pacemaker could not run on {nodes}{when} because corosync.conf did not set quorum.provider"
+
+func explainsDeadDaemon(f *finding) bool {
+	return f.isOutage && f.cause != Fenced && f.cause != Unknown || f.what == whatNoProvider
+}
+
 // complaintTexts narrows a kind of which only some lines are a complaint.
 var complaintTexts = map[Kind][]string{
 	kindCarrierDown: {textNoAddress},
@@ -138,10 +144,13 @@ var complaints = []complaint{
 	{kindWatchdog, 1, Watchdog, true, "The watchdog on {nodes} was not fed{when}. If the watchdog times out, the node will be reset",
 		howto.None,
 		explainsUnfedWatchdog},
+	{kindNoProvider, 1, Config, true, whatNoProvider,
+		howto.Step("Set quorum.provider to corosync_votequorum in corosync.conf on all nodes, then restart corosync and Pacemaker"),
+		func(*finding) bool { return false }},
 	{kindDaemonDied, 1, Crashed, true, "A Pacemaker daemon crashed or was killed on {nodes}{when}",
 		howto.Join(howto.Step("Look for a core dump on {nodes}", howto.Shell("coredumpctl list")),
 			howto.Step("Check whether the OOM killer or a user killed the daemon, and see pacemaker.log for its last messages")),
-		func(f *finding) bool { return f.isOutage && f.cause != Fenced && f.cause != Unknown }},
+		explainsDeadDaemon},
 	{kindActiveTwice, 1, Unknown, false, "Pacemaker found the resource {detail} active on multiple nodes{when}",
 		howto.Join(howto.Step("Check the resource's data for corruption"),
 			howto.Step("Make sure that fencing works and that the resource is not started outside Pacemaker, for example by systemd at boot")),
