@@ -36,6 +36,8 @@ type finding struct {
 	isDropped    bool // it is part of another finding
 	noQuorum     time.Duration
 	repeats      []Span // of a series
+
+	hasLostArbiter bool // as an effect of its cause
 }
 
 // An incident has at most so many lines of evidence, and sentences on its effects.
@@ -118,6 +120,7 @@ func explain(c *cluster, entries []*entry) []*finding {
 	noQuorum := a.timesWithoutQuorum()
 	all = a.mergeSimultaneous(a.withDrills(a.withOperations(all)))
 	all = a.withTrouble(append(all, a.unexplainedTokenLosses(all)...))
+	all = a.mergeArbiterLosses(all)
 	if c.isFromFiles {
 		all = a.withSymptoms(a.withSilentClients(a.withWaitsForAll(all)))
 	}

@@ -260,6 +260,36 @@ func (a *analysis) findArbiterFailures() {
 	}
 }
 
+// unreachableTexts are in the complaints about an arbiter that a network failure can cause.
+var unreachableTexts = []string{"Can't connect", "Connect timeout", "echo reply"}
+
+// mergeArbiterLosses makes it an effect of a network failure that a single node lost the arbiter when its NIC failed.
+func (a *analysis) mergeArbiterLosses(all []*finding) []*finding {
+	sortByStart(all)
+	for _, loss := range all {
+		if loss.cause != Arbiter || len(loss.affected) != 1 || len(found(loss.evidence).withText(unreachableTexts...)) == 0 {
+			continue
+		}
+		node := loss.affected[0]
+		fault := a.nicFault(node, loss.start.Add(-retryTime), loss.start)
+		if fault == nil {
+			continue
+		}
+		loss.cite(fault)
+		up := a.own(node, kindCarrierUp, fault.Time, loss.end).last()
+		if up != nil && loss.end.Sub(up.Time) > retryTime { // the arbiter has a fault of its own
+			continue
+		}
+		near := a.findingsNear(all, Span{fault.Time, fault.Time})
+		if i := slices.IndexFunc(near, func(f *finding) bool { return isOfNetwork(f) && slices.Equal(f.nodes, loss.affected) }); i >= 0 {
+			near[i].absorb(loss)
+			near[i].addEffect(node + " then lost contact with the arbiter.")
+			near[i].hasLostArbiter, loss.isDropped = true, true
+		}
+	}
+	return slices.DeleteFunc(all, func(f *finding) bool { return f.isDropped })
+}
+
 // withSilentClients adds the nodes that corosync-qnetd has dropped. If another finding is near, that is its effect.
 func (a *analysis) withSilentClients(all []*finding) []*finding {
 	sortByStart(all)

@@ -147,3 +147,21 @@ func TestPacemakerMissesTheQuorumProvider(t *testing.T) {
 		{"the controller exits for it", log + respawn, "config [n1]", ""},
 	})
 }
+
+func TestAFailedNICExplainsALostArbiter(t *testing.T) {
+	log := caseText(t, "nic-hang-and-qdevice")
+	edited := func(from, to string) string { return strings.ReplaceAll(log, from, to) }
+	lost := without(log, "kernel")
+	const up = "Mar 15 21:44:10 n2 kernel: e1000e 0000:00:19.0 eth0: NIC Link is Up\n"
+	const members = "Mar 15 21:44:10 n1 corosync[1]: [QUORUM] Members[2]: 1 2\n"
+	stillLost := strings.ReplaceAll(lost, "44:09", "44:35") + strings.ReplaceAll(lost, "44:09", "45:00")
+	expectExcerpts(t, []excerpt{
+		{"a hang", log, "network [n2]", "qnetd host"},
+		{"a lost carrier is only quoted", edited("Detected Hardware Unit Hang:", "NIC Link is Down"), "arbiter [n2]", "eth0"},
+		{"another node's NIC", edited("n2 kernel", "n1 kernel") + members, "network [n1], arbiter [n2]", ""},
+		{"long before", edited("21:44:07", "21:30:00"), "network [n2], arbiter [n2]", ""},
+		{"a fault of the certificates", edited("Can't connect to qnetd host", "Can't init nss"), "network [n2], arbiter [n2]", ""},
+		{"other nodes lose it too", log + strings.ReplaceAll(lost, " n2 ", " n1 "), "network [n2], arbiter [n1 n2]", ""},
+		{"it outlasts the hang", log + up + stillLost, "network [n2], arbiter [n2]", ""},
+	})
+}

@@ -93,11 +93,12 @@ func (a *analysis) timesWithoutQuorum() []Span {
 // addQuorumEffect says what a finding meant for quorum.
 func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
 	const noise = 100 * time.Millisecond // nodes log the same change one after the other
-	if !f.isOutage && f.noticed.IsZero() && f.cause != Arbiter {
+	lacksArbiter := f.cause == Arbiter || f.hasLostArbiter
+	if !f.isOutage && f.noticed.IsZero() && !lacksArbiter {
 		return
 	}
 	end := cmp.Or(f.end, a.now)
-	if f.cause == Arbiter {
+	if lacksArbiter {
 		end = end.Add(retryTime)
 	} else if f.cause != Operation { // an outage lasts until the node is back, even if it was removed and added again
 		end = earlier(end, a.removalOf(f.nodes, Span{f.start, end}))
