@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // What people paste is often a few lines, without those on which the rules rely. Other lines stand in for them.
@@ -81,6 +82,37 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *entry) int { return a.Time.Compare(b.Time) })
+	return all
+}
+
+// withImpliedLinkUps adds the return of each failed link that knet chooses again. knet also names a best link when the last
+// one fails, so a choice at the time of a failure does not count.
+func withImpliedLinkUps(entries []*entry) []*entry {
+	type linkTo struct {
+		node, peer string
+		link       int
+	}
+	t := newTimeline(lists.Filter(entries, func(e *entry) bool { return e.Kind == kindLinkDown || e.Kind == kindNoLinks }))
+	isDown := map[linkTo]bool{}
+	all := make([]*entry, 0, len(entries))
+	for _, e := range entries {
+		all = append(all, e)
+		if e.Link == nil {
+			continue
+		}
+		switch key := (linkTo{e.Node, e.Peer, *e.Link}); e.Kind {
+		case kindLinkDown, kindLinkUp:
+			isDown[key] = e.Kind == kindLinkDown
+		case kindBestLink:
+			failure := cmp.Or(t.find(e.Node, kindLinkDown, e.Peer, e.Time.Add(-2*slack), e.Time).first(),
+				t.find(e.Node, kindNoLinks, e.Peer, e.Time, e.Time.Add(2*slack)).first())
+			if isDown[key] && failure == nil {
+				up := &entry{Event: e.Event, original: e}
+				up.Kind = kindLinkUp
+				all, isDown[key] = append(all, up), false
+			}
+		}
+	}
 	return all
 }
 

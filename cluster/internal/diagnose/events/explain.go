@@ -97,7 +97,7 @@ const slack = time.Second
 func explain(c *cluster, entries []*entry) []*finding {
 	a := &analysis{cluster: c, ofNode: map[string]byStart{}}
 	if c.isFromFiles {
-		entries = withStandIns(c, entries)
+		entries = withStandIns(c, withImpliedLinkUps(entries))
 	}
 	a.timeline = newTimeline(withoutDefaultRuns(c, entries))
 	a.findOperations()

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // without removes the lines that contain one of the texts.
@@ -163,5 +164,19 @@ func TestAFailedNICExplainsALostArbiter(t *testing.T) {
 		{"a fault of the certificates", edited("Can't connect to qnetd host", "Can't init nss"), "network [n2], arbiter [n2]", ""},
 		{"other nodes lose it too", log + strings.ReplaceAll(lost, " n2 ", " n1 "), "network [n2], arbiter [n1 n2]", ""},
 		{"it outlasts the hang", log + up + stillLost, "network [n2], arbiter [n2]", ""},
+	})
+}
+
+func TestALinkThatKnetChoosesIsUp(t *testing.T) {
+	log := caseText(t, "best-link-returns")
+	if end := readText(t, log).Incidents[0].End.Format(time.TimeOnly); end != "13:05:58" {
+		t.Errorf("the failure ended at %s", end)
+	}
+	const noLinks = "Mar 17 13:05:58 n1 corosync[1410]: [KNET  ] host: host: 2 has no active links\n"
+	expectExcerpts(t, []excerpt{
+		{"it returns", log, "link-down [n1 node 2]", ""},
+		{"no link is left", log + noLinks, "link-down [n1 node 2] ongoing", ""},
+		{"another peer", strings.ReplaceAll(log, "2 (passive) best link: 0", "3 (passive) best link: 0"), "link-down [n1 node 2] ongoing", ""},
+		{"chosen as it fails", strings.ReplaceAll(without(log, "best link: 1"), ":58", ":20"), "unknown [n1 node 2] ongoing", ""},
 	})
 }
