@@ -99,8 +99,10 @@ func explain(c *cluster, entries []*entry) []*finding {
 	if c.isFromFiles {
 		entries = withStandIns(c, withImpliedLinkUps(entries))
 	}
-	a.timeline = newTimeline(withoutDefaultRuns(c, entries))
+	entries = withoutDefaultRuns(c, entries)
+	a.timeline = newTimeline(entries)
 	a.findOperations()
+	a.forgetSingleMachines(entries)
 	for _, name := range c.nodes {
 		a.findOutages(name)
 		a.findPauses(name)
