@@ -165,6 +165,8 @@ func (c *checker) mergeLines() {
 			return true
 		case !ok || cause.Code == f.Code || f.Code.PVE():
 			return false
+		case f.Code == CodeUnencrypted && !bad[f.Line]: // corosync starts, so nothing else would reveal it
+			return false
 		case explainedCodes[cause.Code] == nil:
 			return cause.Col == f.Col
 		}

@@ -124,6 +124,9 @@ func (t *totemChecker) checkAuthkey(by *line) {
 		return
 	}
 	if here == nil || here.KeySize == nil {
+		if isMisreadPath(file) {
+			t.reportRefusal(CodeAuthkey, l, "cannot read the authkey file: "+whyMisread, "Specify only the path.")
+		}
 		return
 	}
 	if !path.IsAbs(file) {

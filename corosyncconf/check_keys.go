@@ -210,6 +210,16 @@ func withoutQuotes(value string) (text string, ok bool) {
 	return value[1:last], true
 }
 
+// whyMisread is the reason why corosync does not find a path for which isMisreadPath is true.
+const whyMisread = "the path includes a comment or quotes"
+
+// isMisreadPath reports whether a path includes a comment or an opening quote. Unless the machine
+// can be asked, such a path is assumed not to exist.
+func isMisreadPath(path string) bool {
+	_, hasComment := beforeComment(path)
+	return hasComment || strings.IndexAny(path, "\"'`") == 0
+}
+
 // describeIgnoredKey says that the given version of corosync ignores the key, and which versions know it.
 func describeIgnoredKey(k Key, path, release string) string {
 	if k.Until != 0 {

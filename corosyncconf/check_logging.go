@@ -164,6 +164,8 @@ func (g *loggingChecker) checkLogFile(path string) {
 		if err := here.AppendTo(absolutePath(s.text)); err != nil {
 			why = err.Error()
 		}
+	case isMisreadPath(s.text[:strings.LastIndexByte(s.text, '/')+1]): // corosync creates the file, but not its directory
+		why = whyMisread
 	}
 	if why != "" {
 		g.report(CodeLogFile, ByTest, g.sourceLine(s.line), fmt.Sprintf("corosync cannot log to %q: %s", s.text, why),

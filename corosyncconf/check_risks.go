@@ -168,14 +168,15 @@ func (c *checker) checkInterfaces() {
 	several := len(links) > 1
 	for _, s := range c.file.sectionsAt("totem.interface") {
 		link, said := c.linkNumber(s)
-		if first := seen[link]; first != nil && !said {
+		isKnown := link != unknownLink
+		if first := seen[link]; isKnown && first != nil && !said {
 			c.report(CodeInterfaceTwice, Accepted, s.open,
 				fmt.Sprintf("link %d already has an interface section on line %d; for duplicate keys, this section takes precedence",
 					link, first.Line()),
 				"Merge the two sections, or give each its own linknumber.")
 		}
 		seen[link] = s
-		if len(links) > 0 && !links[link] && c.isUselessWithoutLink(s) {
+		if isKnown && len(links) > 0 && !links[link] && c.isUselessWithoutLink(s) {
 			c.report(CodeInterfaceUnused, Accepted, s.open,
 				fmt.Sprintf("this section configures link %d, but no node has an address on that link", link),
 				"Remove the section, or give every node an address on the link.")
@@ -204,14 +205,21 @@ func (c *checker) checkBindAddress(s *Section) {
 	}
 }
 
+// unknownLink stands for a link number that is invalid.
+const unknownLink = -1
+
 // linkNumber returns the number of the section's link. said is true if a fault in that
 // number is reported elsewhere.
 func (c *checker) linkNumber(s *Section) (link int, said bool) {
 	keys := mergeSettings([]*Section{s})
+	key := "linknumber"
 	if c.target.Release == V24 {
-		return keys.numberOr("ringnumber", 0), false
+		key = "ringnumber"
 	}
-	return keys.numberOr("linknumber", 0), keys["ringnumber"] != "" && keys["linknumber"] == ""
+	if keys[key] == "" {
+		return 0, keys["ringnumber"] != ""
+	}
+	return keys.numberOr(key, unknownLink), false
 }
 
 // isUselessWithoutLink reports whether corosync ignores the section if no node has its

@@ -134,6 +134,9 @@ func (t *totemChecker) checkStateDir() {
 	err := "the path is empty"
 	if dir != "" {
 		if here == nil || here.EnterDir == nil {
+			if isMisreadPath(dir) {
+				t.reportRefusal(CodeStateDir, s.line, "corosync cannot use its state directory: "+whyMisread, "Specify only the path.")
+			}
 			return
 		}
 		why := here.EnterDir(absolutePath(dir))
