@@ -158,24 +158,30 @@ func (a *app) warnOfErrors(f *confFile, r corosyncconf.Release) {
 	}
 
 	findings := f.Check(corosyncconf.Target{Release: r})
-	format := "corosync will reject %s: %d:%d: %s"
+	format := "corosync will reject %s: %s"
 	i := slices.IndexFunc(findings, func(x corosyncconf.Finding) bool { return x.RefusedBy == corosyncconf.ByParser })
 	if i < 0 {
-		format = "corosync will ignore part of %s: %d:%d: %s"
+		format = "corosync will ignore part of %s: %s"
 		ignored := []corosyncconf.Code{corosyncconf.CodeSwallowed, corosyncconf.CodeLostSection, corosyncconf.CodeRingNumber}
 		i = slices.IndexFunc(findings, func(x corosyncconf.Finding) bool { return slices.Contains(ignored, x.Code) })
 	}
-	if i < 0 {
-		return
+	if i >= 0 {
+		a.warnOfFinding(f, r, format, findings[i])
 	}
+}
 
+// warnOfFinding prints a finding, and points to conf check. format takes the name of the file and the finding.
+func (a *app) warnOfFinding(f *confFile, r corosyncconf.Release, format string, finding corosyncconf.Finding) {
 	check := []string{"conf", "check", "--file", f.path}
 	if r != corosyncconf.V31 {
 		check = append(check, "--for", r.String())
 	}
-	first := findings[i]
+	message := finding.Message
+	if finding.Line > 0 {
+		message = fmt.Sprintf("%d:%d: %s", finding.Line, finding.Col, message)
+	}
 	a.printProblems(problem.Problems{problem.Problem{Severity: problem.Warning,
-		Message: fmt.Sprintf(format, f.displayName(), first.Line, first.Col, first.Message)}.With(howto.Step("For details, run", proposal(check...)))})
+		Message: fmt.Sprintf(format, f.displayName(), message)}.With(howto.Step("For details, run", proposal(check...)))})
 }
 
 // warnOfCorosync1 warns if a file for corosync 1 is read for release r.

@@ -271,6 +271,16 @@ func (a *app) warnOfUnfinishedConversion(f *confFile, after *corosyncconf.File, 
 	}
 }
 
+// warnIfStillRejected warns if corosync rejects a file both before and after an edit. New errors are reported with the edit.
+func (a *app) warnIfStillRejected(f *confFile, after *corosyncconf.File, r corosyncconf.Release) {
+	isRefusal := func(x corosyncconf.Finding) bool { return x.RefusedBy != corosyncconf.Accepted }
+	target := corosyncconf.Target{Release: r}
+	findings := after.Check(target)
+	if i := slices.IndexFunc(findings, isRefusal); i >= 0 && slices.ContainsFunc(f.Check(target), isRefusal) {
+		a.warnOfFinding(f, r, "corosync will reject %s: %s", findings[i])
+	}
+}
+
 // saveConf writes an edited file. With --dry-run it prints what would be written.
 func (a *app) saveConf(f *confFile, after *corosyncconf.File, r corosyncconf.Release) error {
 	if f.savedAs != "" && !bytes.Equal(after.Bytes(), f.Bytes()) {
@@ -278,6 +288,7 @@ func (a *app) saveConf(f *confFile, after *corosyncconf.File, r corosyncconf.Rel
 			Message: fmt.Sprintf("%s will be converted to UTF-8, because corosync cannot read %s", f.displayName(), f.savedAs)}})
 	}
 	a.warnOfUnfinishedConversion(f, after, r)
+	a.warnIfStillRejected(f, after, r)
 	if a.dryRun {
 		return a.printDryEdit(f, after, r)
 	}
@@ -290,6 +301,9 @@ func (a *app) saveConf(f *confFile, after *corosyncconf.File, r corosyncconf.Rel
 // applyToCopy returns a copy of the file with the changes.
 func (e *confEdit) applyToCopy(f *confFile, r corosyncconf.Release) (*corosyncconf.File, error) {
 	if i := slices.IndexFunc(f.errs, func(e *corosyncconf.Error) bool { return e.Code == corosyncconf.CodeSyntax }); i >= 0 && !e.force {
+		if err := f.checkCharacters(r); err != nil {
+			return nil, err
+		}
 		remedy := howto.Join(
 			howto.Step("Fix the syntax errors first. To list them, run", proposal("conf", "check", "--file", f.path)),
 			howto.Or("Alternatively, use --force to edit the file anyway"))
@@ -307,6 +321,17 @@ func (e *confEdit) applyToCopy(f *confFile, r corosyncconf.Release) (*corosyncco
 		}
 	}
 	return after, nil
+}
+
+// checkCharacters returns an error if corosync rejects the file for characters that an editor does not show.
+func (f *confFile) checkCharacters(r corosyncconf.Release) error {
+	for _, x := range f.Check(corosyncconf.Target{Release: r}) {
+		isHidden := x.Code == corosyncconf.CodeLineEnd || x.Code == corosyncconf.CodeInvisible
+		if isHidden && x.RefusedBy != corosyncconf.Accepted {
+			return confProblem(problem.CodeConfErrors, howto.Say(x.Remedy), "%s:%d:%d: %s", f.displayName(), x.Line, x.Col, x.Message)
+		}
+	}
+	return nil
 }
 
 // describeChanges returns the changes in words.
