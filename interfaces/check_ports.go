@@ -96,6 +96,23 @@ func (c *checker) checkPortKeywords() {
 	}
 }
 
+// checkPortPatterns reports patterns and lists that are read as the name of one port. On a node,
+// package cluster finds them among the missing ports.
+func (c *checker) checkPortPatterns() {
+	if !c.target.isPlainFile() || c.outline.isTemplate {
+		return
+	}
+	for _, e := range c.entries {
+		for _, name := range e.ports {
+			if strings.ContainsAny(name, "[*?,") && !strings.Contains(name, "$") {
+				c.report(CodePortMissing, e.portLine(), "List each port by name, separated by spaces.",
+					"%s: %s is not expanded, but read as the name of a single port", e.Name, quote(name)).
+					about(e.Name, name).errorIf(e.comesUp)
+			}
+		}
+	}
+}
+
 // checkBoot reports bridges, bonds and VLANs that do not come up at boot. That can be on purpose,
 // unless an auto line is in the wrong place, or the machine needs the interface to be reached.
 func (c *checker) checkBoot() {

@@ -16,6 +16,8 @@ const (
 	CodeTemplate Code = "template"
 	CodeEmpty    Code = "no-interfaces"
 	CodeNoStanza Code = "auto-without-iface"
+
+	codeSourceDir Code = "source-is-directory"
 )
 
 var readingCodes = []CodeInfo{
@@ -27,6 +29,7 @@ var readingCodes = []CodeInfo{
 	{CodeTemplate, Warning, "ifupdown2 treats a line as template code if Mako is installed"},
 	{CodeEmpty, Warning, "the file contains no interfaces and no source lines"},
 	{CodeNoStanza, Warning, "an auto line names an interface that has no iface stanza"},
+	{codeSourceDir, Warning, "a source line appears to name a directory, so none of the files in it are read"},
 }
 
 const remedyComment = "Move the comment to a separate line."
@@ -209,6 +212,18 @@ func (c *checker) checkEmpty() {
 	if !hasStanza && !c.outline.hasSources && len(c.Faults) == 0 {
 		c.report(CodeEmpty, 0, "Restore the file, unless another program manages the network.",
 			"the file contains no interfaces and no source lines")
+	}
+}
+
+// checkSources reports source lines that name a directory, as far as the name shows that.
+func (c *checker) checkSources() {
+	for _, source := range c.Sources {
+		path, _ := cutWord(source.Value)
+		isDirectory := strings.HasSuffix(path, "/") || strings.HasSuffix(path, ".d") && !strings.HasSuffix(path, "*.d")
+		if source.Name == "source" && isDirectory {
+			c.report(codeSourceDir, source.Line, fmt.Sprintf(`Replace the line with "source %s/*".`, shorten(strings.TrimRight(path, "/"))),
+				"%s appears to be a directory, and source does not read the files in a directory", quote(path)).about("", path)
+		}
 	}
 }
 

@@ -70,3 +70,24 @@ func TestOnlyTheProgramsOfTheNodeCount(t *testing.T) {
 		t.Errorf("Proxmox VE: -want +got:\n%s", diff)
 	}
 }
+
+func TestCheckFindsWhatIsNotExpanded(t *testing.T) {
+	const bridge = "auto x\niface x inet manual\n bridge-ports "
+	const bond = "auto bond0\niface bond0 inet manual\n bond-miimon 100\n bond-slaves "
+	for _, tt := range []struct{ text, want string }{
+		{"source /etc/network/interfaces.d", "1:1 warning source-is-directory"},
+		{"source parts/", "1:1 warning source-is-directory"},
+		{"source /etc/network/interfaces.d/*", ""},
+		{"source /etc/network/interfaces.d/eno1", ""},
+		{"source-directory interfaces.d", "1:1 warning refused ifupdown2"},
+		{bridge + "eno[2-4]", "3:2 error port-missing"},
+		{bridge + "eno1,eno2", "3:2 error port-missing"},
+		{bond + "eno*", "4:2 error port-missing"},
+		{bridge + "glob eno[2-4]", ""},
+		{bridge + "regex eno.*", ""},
+	} {
+		if got := strings.Join(findings(t, tt.text+"\n"), ", "); got != tt.want {
+			t.Errorf("%q: got %q, want %q", tt.text, got, tt.want)
+		}
+	}
+}

@@ -18,7 +18,8 @@ func CodeTable() []CodeInfo { return slices.Clone(codeTable) }
 
 var codeTable = slices.Concat(readingCodes, optionCodes, addressCodes, portCodes, routeCodes, machineCodes)
 
-// Codes of what only the machine shows. Package cluster finds these.
+// Codes of what only the machine shows. Package cluster finds these. Check reports
+// CodePortMissing only for a pattern that is read as a name.
 const (
 	CodeUnsupported Code = "unsupported"
 	CodePending     Code = "pending"

@@ -64,6 +64,7 @@ var textChecks = []func(*checker){
 	(*checker).checkRefused, (*checker).checkLoose, (*checker).checkDifferences, (*checker).checkUnreadPorts,
 	(*checker).checkTemplates, (*checker).checkEmpty, (*checker).checkAutoLines,
 	(*checker).checkValues, (*checker).checkSpelling, (*checker).checkStatic, (*checker).checkPortKeywords,
+	(*checker).checkSources, (*checker).checkPortPatterns,
 }
 
 // setupChecks are the subjects of Check that look at what one program sets up.
