@@ -91,3 +91,16 @@ func TestCheckFindsWhatIsNotExpanded(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheMissingAutoLineIsAdvised(t *testing.T) {
+	const alias = "\niface eno1:2 inet static\n address 198.51.100.20/24\n"
+	for above, missing := range map[string]string{
+		"auto eno1:2":                         `"auto eno1"`,
+		"auto eno1\niface eno1 inet manual\n": `"auto eno1:2"`,
+	} {
+		found := interfaces.Parse([]byte(above + alias)).Check(interfaces.Target{})
+		if len(found) != 1 || strings.Count(found[0].Remedy, `"auto `) != 1 || !strings.Contains(found[0].Remedy, missing) {
+			t.Errorf("%q: want only %s in %+v", above, missing, found)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package interfaces
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -20,12 +21,12 @@ const remedyPorts = "List the ports on a single bridge-ports or bond-slaves line
 // settings returns what a program makes of an interface. What has no order is sorted.
 func (e *entry) settings() []setting {
 	const once = "Set the option only once, and remove any blank lines and backslashes from the stanza."
-	auto := "not started at boot"
+	auto, autoRemedy := "not started at boot", e.autoRemedy()
 	if e.atBoot {
-		auto = "started at boot"
+		auto, autoRemedy = "started at boot", ""
 	}
 	all := []setting{
-		{"", auto, e.autoRemedy()},
+		{"", auto, autoRemedy},
 		{"method", asSet(e.Methods, ", "), "Specify the address family and method explicitly instead of using inherits."},
 		{"address", asSet(texts(e.Addresses), " "), "Specify one address per family, with a prefix length, such as 10.0.0.1/24."},
 		{"gateway", asSet(texts(e.Gateways), " "), once},
@@ -47,15 +48,13 @@ func (e *entry) settings() []setting {
 	return all
 }
 
-// autoRemedy says how to make all programs start the interface at boot.
+// autoRemedy says how to make the entry's program start the interface at boot.
 func (e *entry) autoRemedy() string {
 	name, device := shorten(e.Name), shorten(deviceName(e.Name))
-	if deviceName(e.Name) == e.Name {
+	if deviceName(e.Name) == e.Name || e.program != Ifupdown2 {
 		return fmt.Sprintf(`Add "auto %s" above the iface line.`, name)
 	}
-	return fmt.Sprintf(
-		`Add "auto %s" before this stanza for ifupdown2; that line can be in another file. Also add "auto %s" for the other programs.`,
-		device, name)
+	return fmt.Sprintf(`Add "auto %s" before this stanza for ifupdown2; that line can be in another file.`, device)
 }
 
 // asSet joins values in sorted order, each once.
@@ -91,6 +90,7 @@ func differences(ours, theirs *entry) []difference {
 	others := theirs.settings()
 	for k, s := range ours.settings() {
 		if s.value != others[k].value {
+			s.remedy = cmp.Or(s.remedy, others[k].remedy)
 			all = append(all, difference{s, fmt.Sprintf("%s is interpreted differently by %s (%s) and %s (%s)",
 				shorten(ours.Name), ours.program, s.inWords(), theirs.program, others[k].inWords())})
 		}
