@@ -47,6 +47,16 @@ func (r *reader) refuseConflict() bool {
 	return i >= 0
 }
 
+var codeFence = regexp.MustCompile("^\\s*(?:```|~~~)")
+
+// blameCodeFence replaces the mistakes if a file that cannot be parsed has a code fence of Markdown.
+func (r *reader) blameCodeFence() {
+	if i := slices.IndexFunc(strings.Split(string(r.source), "\n"), codeFence.MatchString); i >= 0 {
+		r.mistakes = []mistake{{place{r.name, i + 1, 1}, "found a Markdown code fence, which is not valid YAML",
+			howto.Step("Delete the fence lines and any text outside them")}}
+	}
+}
+
 // These match what Jinja, Helm, Terraform, ERB and envsubst fill in, and what Helm writes for a value that it lacks.
 var (
 	bracedPlaceholder = regexp.MustCompile(`\{\{|\{%|[$%]\{|<%|<no value>|<nil>`)

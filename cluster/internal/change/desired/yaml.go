@@ -117,6 +117,7 @@ func (r *reader) document(data []byte) *yaml.Node {
 			return root
 		case err != nil:
 			r.blameTemplates(func(int) bool { return true }) // the parser may stop lines after a placeholder
+			r.blameCodeFence()
 			if len(r.mistakes) == 0 {
 				r.refuseSyntax(err, text)
 			}
