@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/dev/sim"
 )
 
 func clientOf(w *clustertest.World) *cluster.Client {
@@ -46,9 +47,7 @@ func followAdvice(t *testing.T, c *cluster.Client, ps problem.Problems, code pro
 }
 
 func TestTheFirstAdviceMakesTheFilesEqual(t *testing.T) {
-	comment := func(w *clustertest.World, name string) {
-		w.WriteConf(w.Machine(name).File(node.ConfPath)+"# edited on "+name+"\n", name)
-	}
+	edit := func(w *clustertest.World, name string) { w.Machine(name).RunOwnSetting() }
 	otherKey := func(w *clustertest.World, name string) {
 		w.Machine(name).SetFile(node.KeyPath, strings.Repeat(name, 128))
 	}
@@ -57,20 +56,20 @@ func TestTheFirstAdviceMakesTheFilesEqual(t *testing.T) {
 		spoil   func(*clustertest.World)
 		code    problem.Code
 	}{
-		"one file of three": {3, func(w *clustertest.World) { comment(w, "n1") }, problem.CodeConfigDrift},
-		"one file of two":   {2, func(w *clustertest.World) { comment(w, "n2") }, problem.CodeConfigDrift},
-		"all files":         {3, func(w *clustertest.World) { comment(w, "n1"); comment(w, "n2") }, problem.CodeConfigDrift},
+		"one file of three": {3, func(w *clustertest.World) { edit(w, "n1") }, problem.CodeConfigDrift},
+		"one file of two":   {2, func(w *clustertest.World) { edit(w, "n2") }, problem.CodeConfigDrift},
+		"all files":         {3, func(w *clustertest.World) { edit(w, "n1"); edit(w, "n2") }, problem.CodeConfigDrift},
 		"the file of a stopped node": {3, func(w *clustertest.World) {
-			comment(w, "n3")
+			edit(w, "n3")
 			w.Machine("n3").Stop("corosync")
 		}, problem.CodeConfigDrift},
 		"most files, beyond a reload": {3, func(w *clustertest.World) {
 			w.WriteConf(strings.Replace(w.Machine("n1").File(node.ConfPath), "totem {", "totem {\n    netmtu: 1400", 1), "n1", "n2")
 		}, problem.CodeConfigDrift},
 		"the key of a member":    {3, func(w *clustertest.World) { otherKey(w, "n1") }, problem.CodeKeyDrift},
-		"a key and another file": {3, func(w *clustertest.World) { otherKey(w, "n3"); comment(w, "n2") }, problem.CodeKeyDrift},
-		"a file and another key": {3, func(w *clustertest.World) { otherKey(w, "n3"); comment(w, "n2") }, problem.CodeConfigDrift},
-		"both files of one node": {3, func(w *clustertest.World) { otherKey(w, "n3"); comment(w, "n3") }, problem.CodeConfigDrift},
+		"a key and another file": {3, func(w *clustertest.World) { otherKey(w, "n3"); edit(w, "n2") }, problem.CodeKeyDrift},
+		"a file and another key": {3, func(w *clustertest.World) { otherKey(w, "n3"); edit(w, "n2") }, problem.CodeConfigDrift},
+		"both files of one node": {3, func(w *clustertest.World) { otherKey(w, "n3"); edit(w, "n3") }, problem.CodeConfigDrift},
 		"the key of a lone node": {3, func(w *clustertest.World) {
 			w.Machine("n3").Stop("corosync")
 			otherKey(w, "n3")
@@ -110,11 +109,11 @@ func TestTheFirstAdviceMakesTheFilesEqual(t *testing.T) {
 func TestARefusedSyncNamesASource(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = nil
-	w.WriteConf(w.Machine("n1").File(node.ConfPath)+"# edited\n", "n1")
+	w.Machine("n1").RunOwnSetting()
 	c := clientOf(w)
 	_, err := c.SyncConf(t.Context(), fromN1, cluster.SyncSpec{})
 	followAdvice(t, c, problem.ProblemsOf(err), problem.CodeConfigDrift)
-	if strings.Contains(w.Machine("n1").File(node.ConfPath), "# edited") {
+	if strings.Contains(w.Machine("n1").File(node.ConfPath), sim.OwnSetting) {
 		t.Error("the file of the minority was kept")
 	}
 }
@@ -151,12 +150,12 @@ func TestTheFirstAdviceStartsAStoppedClusterWithDifferentFiles(t *testing.T) {
 		w.Trouble = nil
 		w.StopAll()
 		right := w.Machine("n2").File(path)
-		w.Machine("n1").SetFile(path, right+"# edited\n")
+		w.Machine("n1").SetFile(path, right+"system {\n\tsched_rr: no\n}\n")
 		c, change := clientOf(w), clustertest.SetPath(t, "totem.token", "7000")
 
 		_, err := c.ChangeConf(t.Context(), fromN1, change)
 		followAdvice(t, c, problem.ProblemsOf(err), problem.CodeNotQuorate)
-		if _, err := c.ChangeConf(t.Context(), fromN1, change); err != nil || strings.Contains(w.Machine("n1").File(path), "# edited") {
+		if _, err := c.ChangeConf(t.Context(), fromN1, change); err != nil || strings.Contains(w.Machine("n1").File(path), "sched_rr") {
 			t.Errorf("%s: the edit was kept, or: %v", path, err)
 		}
 	}

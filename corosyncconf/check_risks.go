@@ -137,19 +137,19 @@ func (c *checker) checkRiskyTimers() {
 	base, _ := parseInteger(key.DefaultIn(c.target.Release))
 	token := cmp.Or(totem.numberOr("token", 0), int(base)) + more*totem.numberOr("token_coefficient", 650)
 	if least := shortToken + more*shortCoefficient; token < least {
-		c.report(CodeShortToken, Accepted, c.nearestLine("totem", "token"),
+		c.reportShortfall(CodeShortToken, token, least, c.nearestLine("totem", "token"),
 			fmt.Sprintf("the token timeout of %d ms is too short for %d nodes; below %d ms, a busy node may be declared dead",
 				token, more+2, least),
 			"Remove token and token_coefficient to use the defaults.")
 	}
 	// corosync.conf(5): with fewer than three nodes, a shorter consensus is enough.
 	if consensus := totem.numberOr("consensus", 0); consensus > 0 && more > 0 && consensus*10 < token*12 {
-		c.report(CodeTimersMismatch, Accepted, c.effectiveLine("totem", "consensus"),
+		c.reportShortfall(CodeTimersMismatch, consensus*10, token*12, c.effectiveLine("totem", "consensus"),
 			fmt.Sprintf("consensus (%d ms) must be at least 1.2 times the token timeout (%d ms)", consensus, token),
 			"Remove consensus; corosync calculates it from the token timeout.")
 	}
 	if retransmit := totem.numberOr("token_retransmit", 0); retransmit >= token {
-		c.report(CodeTimersMismatch, Accepted, c.effectiveLine("totem", "token_retransmit"),
+		c.reportShortfall(CodeTimersMismatch, token, retransmit, c.effectiveLine("totem", "token_retransmit"),
 			fmt.Sprintf("token_retransmit (%d ms) must be less than the token timeout (%d ms), or a lost token is never resent in time",
 				retransmit, token),
 			"Remove token_retransmit; corosync calculates it from the token timeout.")

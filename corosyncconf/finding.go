@@ -39,6 +39,8 @@ type Finding struct {
 	RefusedBy Refusal
 
 	missing string // the missing key, if the finding is about one
+
+	shortfall float64 // by which factor a value misses its limit, if other settings determine that limit
 }
 
 // IsHint reports whether a Warning is only a hint, about something that many clusters do
@@ -152,6 +154,11 @@ func (c *checker) sourceLine(l *line) *line {
 		n = c.sourceLines[n-1]
 	}
 	return c.file.lines[n-1]
+}
+
+// reportShortfall is report for a value that should be at least as high as another.
+func (c *checker) reportShortfall(code Code, value, least int, l *line, message, remedy string) {
+	c.addFinding(l, Finding{Code: code, Message: message, Remedy: remedy, shortfall: float64(least) / float64(max(value, 1))})
 }
 
 // report adds a finding about a line. Its column is that of the value, if the line has

@@ -8,7 +8,7 @@ import "slices"
 // Two findings are the same if they are about the same place with the same content, even
 // if the line has moved. They are also the same if they have the same message. So an edit
 // that fixes only some faults is not blamed for the others, and a new fault is not
-// mistaken for an old one of its kind.
+// mistaken for an old one of its kind. A timeout that moves further from its limit counts as a new finding.
 func Worse(old, new *File, t Target) []Finding {
 	had := old.runChecks(t, 0).sortedFindings()
 	about, saying := map[subject][]int{}, map[subject][]int{}
@@ -35,7 +35,9 @@ func Worse(old, new *File, t Target) []Finding {
 		if slices.Contains(nodelistCodes, s.code) {
 			_, known[i] = about[s]
 		} else {
-			known[i] = take(about, s)
+			isMilder := func(k int) bool { return had[k].shortfall < found[i].shortfall }
+			hasGrown := found[i].shortfall > 0 && slices.ContainsFunc(about[s], isMilder)
+			known[i] = !hasGrown && take(about, s)
 		}
 	}
 	var worse []Finding

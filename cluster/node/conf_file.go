@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -15,6 +16,9 @@ type ConfFile struct {
 	Bytes []byte
 	File  *corosyncconf.File // never nil when Exists
 	Err   error              // why corosync would not accept the file
+
+	// SameAs is the hash of another node's file that differs from this one but means the same, or "".
+	SameAs string
 
 	config *corosyncconf.Config // parsed from File; nil if the file was not read from a node
 }
@@ -80,11 +84,15 @@ func ChooseReference(facts []*Facts) *corosyncconf.File {
 		if f.Conf.File == nil || f.Conf.Err != nil || f.Conf.IsDefault() {
 			continue
 		}
-		w := byHash[f.Conf.Hash]
+		hash := cmp.Or(f.Conf.SameAs, f.Conf.Hash)
+		w := byHash[hash]
 		if w == nil {
 			w = &weight{file: f.Conf.File, version: f.Conf.File.ConfigVersion()}
-			byHash[f.Conf.Hash] = w
+			byHash[hash] = w
 			order = append(order, w)
+		}
+		if hash == f.Conf.Hash {
+			w.file = f.Conf.File
 		}
 		w.nodes++
 		if f.Runtime != nil && f.Runtime.Quorum.Quorate {

@@ -22,6 +22,7 @@ import (
 type Facts struct {
 	Node     string // as the admin named it
 	Hostname string // uname -n
+	FQDN     string // hostname -f, if that has a domain; it is read only from machines that are to become nodes
 	Machine  string // machine id; clones of one image share it
 	OS       string // PRETTY_NAME of os-release
 	UID      int    // user id of the login, after sudo; changes need 0
@@ -206,6 +207,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	if _, read := sec["pvehomes"]; read && f.PVE != nil && f.PVE.Homes == nil { // there is no /etc/pve/nodes yet
 		f.PVE.Homes = map[string][]string{}
 	}
+	f.FQDN = parseFQDN(f.Hostname, text("fqdn"))
 	f.UID, _ = strconv.Atoi(text("uid"))
 	f.OS = osName(text("os"))
 	if secs, err := strconv.ParseFloat(text("clock"), 64); err == nil {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"regexp"
 	"strings"
 
 	"clusterctl/internal/hosts"
@@ -47,4 +48,15 @@ func SameLabel(a, b string) bool {
 	a, _, _ = strings.Cut(a, ".")
 	b, _, _ = strings.Cut(b, ".")
 	return strings.EqualFold(a, b)
+}
+
+var domainName = regexp.MustCompile(`^[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)+$`)
+
+// parseFQDN returns the canonical name that getent ahosts has printed for a host name, if it only adds a domain to it.
+func parseFQDN(hostname, answer string) string {
+	first, _, _ := strings.Cut(answer, "\n")
+	if fields := strings.Fields(first); len(fields) == 3 && domainName.MatchString(fields[2]) && IsHostname(fields[2], hostname) {
+		return fields[2]
+	}
+	return ""
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math"
 	"net/netip"
 	"slices"
 	"strings"
@@ -25,6 +26,14 @@ func NewIdentity(conf *corosyncconf.File, found []*Facts) Identity {
 	id := Identity{Conf: conf.Config(), hash: Hash(conf.Bytes())}
 	for _, f := range found {
 		if f.Conf.Hash == id.hash {
+			id.known = append(id.known, f)
+		}
+	}
+
+	// Two sites that were built from one template have equivalent files, so such a machine cannot vouch for itself.
+	exact := id
+	for _, f := range found {
+		if f.Conf.SameAs == id.hash && (len(exact.known) == 0 || exact.NodeOf(f) != nil) {
 			id.known = append(id.known, f)
 		}
 	}
@@ -106,7 +115,8 @@ func (id Identity) hasClusterFiles(f *Facts) bool {
 func (id Identity) SharesNode(f *Facts, nameIsEnough bool) bool {
 	return slices.ContainsFunc(f.Conf.ParsedConfig().Nodes, func(other corosyncconf.Node) bool {
 		return slices.ContainsFunc(id.Conf.Nodes, func(n corosyncconf.Node) bool {
-			if n.ID != other.ID {
+			isRecordedID := min(n.ID, other.ID) == 0 && max(n.ID, other.ID) > math.MaxUint16 // only one file has the derived id
+			if n.ID != other.ID && !isRecordedID {
 				return false
 			}
 			for _, ring := range n.Addrs {
@@ -116,7 +126,7 @@ func (id Identity) SharesNode(f *Facts, nameIsEnough bool) bool {
 					}
 				}
 			}
-			return nameIsEnough && n.Name != "" && n.Name == other.Name
+			return nameIsEnough && n.ID == other.ID && n.Name != "" && n.Name == other.Name
 		})
 	})
 }

@@ -154,6 +154,7 @@ func (o *createOptions) readSpec(args []string) error {
 			return fmt.Errorf("cannot determine the local hostname: %w", err)
 		}
 		s.Nodes = []cluster.NodeSpec{{Name: host, Links: map[int]string{}}}
+		s.MayHaveGrown = true
 	}
 
 	ps = append(ps, o.readPvecmOptions()...)

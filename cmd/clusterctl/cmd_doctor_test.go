@@ -26,7 +26,7 @@ func fixing(t *testing.T, answers string, plant func(*sim.World)) (w *sim.World,
 	if err := w.Form(text, strings.Repeat("k", cluster.MinKeySize), "n1", "n2", "n3", "n4"); err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n2").SetFile(cluster.ConfPath, "# mine\n"+text)
+	w.Machine("n2").RunOwnSetting()
 	w.Machine("n3").Stop("corosync")
 	w.Settle()
 	plant(w)
@@ -59,7 +59,7 @@ func fixing(t *testing.T, answers string, plant func(*sim.World)) (w *sim.World,
 // What the admin does not want mended is left, and the rest is asked for too.
 func TestDoctorFixGoesOnAfterANo(t *testing.T) {
 	w, code, said := fixing(t, "n\ny\n", func(*sim.World) {})
-	if !strings.HasPrefix(w.Machine("n2").File(cluster.ConfPath), "# mine") {
+	if !strings.Contains(w.Machine("n2").File(cluster.ConfPath), sim.OwnSetting) {
 		t.Error("the file was changed against the admin's will")
 	}
 	if !w.Machine("n3").Active("corosync") {

@@ -27,7 +27,7 @@ func (a *app) setHostnameRemedies(ps problem.Problems, conn *cluster.Connector, 
 	var corrected []int
 	for i, p := range ps {
 		at := slices.IndexFunc(nodes, func(n cluster.NodeSpec) bool { return n.Name == p.Node && n.Address == "" })
-		if p.Code != problem.CodeHostname || at < 0 {
+		if p.Code != problem.CodeHostname || at < 0 || len(p.HowTo().Commands()) > 0 {
 			continue
 		}
 

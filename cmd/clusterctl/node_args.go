@@ -24,7 +24,7 @@ settings:
   10.0.0.1, user@host[:port]  SSH destination; its hostname is the node name
   n1,ssh=[user@]host[:port]   SSH destination for n1 (default: the node name)
   n1,link0=10.0.0.1           address on link 0 (link0 to link7 are available)
-  n1,id=1,votes=1             node id and number of votes
+  n1,id=1,votes=1,name=main   node id, votes, and a name other than the hostname
 --link selects each node's address by network (CIDR) or by interface name.`
 
 const linkFlagUsage = "network for a link, as `[N=]CIDR` or an interface name; repeat for additional links"

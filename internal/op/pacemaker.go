@@ -1,6 +1,14 @@
 package op
 
-import "clusterctl/internal/crm"
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"clusterctl/internal/crm"
+)
 
 // The kinds of Op for Pacemaker.
 const (
@@ -9,6 +17,7 @@ const (
 	KindAwaitIdle      Kind = "idle"
 	KindSetMaintenance Kind = "maintain"
 	KindRestoreStandby Kind = "standby"
+	KindRenumberCIB    Kind = "cibids"
 )
 
 var pacemakerKinds = table{
@@ -17,6 +26,7 @@ var pacemakerKinds = table{
 	KindAwaitIdle:      {file: "pacemaker.sh", limit: moveLimit, checkName: checkWait, flags: WaitsForPacemaker},
 	KindSetMaintenance: {file: "pacemaker.sh"},
 	KindRestoreStandby: {file: "pacemaker.sh", flags: NeedsPacemaker},
+	KindRenumberCIB:    {file: "pacemaker.sh", checkName: checkIDPairs},
 }
 
 // ForgetNode makes pacemaker forget a node.
@@ -41,3 +51,21 @@ func SetMaintenance(isOn bool) Op { return Op{Kind: KindSetMaintenance, Name: on
 
 // RestoreStandby switches standby on or off, if PCMK_node_start_state has overridden it at Pacemaker's start.
 func RestoreStandby(isOn bool) Op { return Op{Kind: KindRestoreStandby, Name: onOrOff(isOn)} }
+
+// RenumberCIB replaces node ids in the CIB of a stopped Pacemaker. ids has the new id for each old one.
+func RenumberCIB(ids map[uint32]uint32) Op {
+	var pairs []string
+	for _, old := range slices.Sorted(maps.Keys(ids)) {
+		pairs = append(pairs, fmt.Sprintf("%d=%d", old, ids[old]))
+	}
+	return Op{Kind: KindRenumberCIB, Name: strings.Join(pairs, " ")}
+}
+
+var idPairs = regexp.MustCompile(`^[0-9]+=[0-9]+( [0-9]+=[0-9]+)*$`)
+
+func checkIDPairs(pairs string) error {
+	if !idPairs.MatchString(pairs) {
+		return fmt.Errorf("invalid node ids %q", pairs)
+	}
+	return nil
+}

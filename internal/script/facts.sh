@@ -66,7 +66,12 @@ put_machine() {
 }
 
 # resolve_with_ring_names NAME...: resolves the names, and the ring addresses in corosync.conf that are names.
+# A dot as the first name asks for the machine's own fully qualified name.
 resolve_with_ring_names() {
+  if [ "${1-}" = . ]; then
+    put fqdn 0 "$(exec timeout 2 getent ahosts "$HOSTNAME" 2>/dev/null)"
+    shift
+  fi
   local key value names=("$@")
   while read -r key value; do
     case $key:$value in

@@ -144,6 +144,9 @@ op_ids() { # remembers the highest node id and config_version of cluster $name, 
     old_id=0
     old_version=0
   fi
+  if [ "${old_id:-0}" -gt 65535 ]; then # older releases also remembered ids that were derived from addresses
+    old_id=0
+  fi
   new_id=$((n > ${old_id:-0} ? n : old_id))
   new_version=$((version > ${old_version:-0} ? version : old_version))
   [ "$new_id $new_version" != "$old_id $old_version" ] || return 0

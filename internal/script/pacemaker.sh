@@ -85,3 +85,22 @@ op_maintain() {
 maintenance_mode() { # OPTION... of crm_attribute
   timeout 30 crm_attribute --type=crm_config --name=maintenance-mode "$@"
 }
+
+op_cibids() { # replaces node ids in the CIB on disk; $name has OLD=NEW pairs
+  local pair edits=() cib=/var/lib/pacemaker/cib/cib.xml
+  [ -e "$cib" ] || return 0
+  if systemctl -q is-active pacemaker; then
+    fail 'cannot change the node ids in the CIB while Pacemaker is running'
+    return
+  fi
+  for pair in $name; do
+    edits+=(-e "s/(<node( [^>]*)? id=[\"'])${pair%=*}([\"'])/\\1${pair#*=}\\3/")
+  done
+  [ -e "$ENTRY/cib.xml" ] || cp -a "$cib" "$ENTRY/cib.xml" || return
+  cp -a "$cib" "$cib.tmp" || return
+  sed -E "${edits[@]}" "$cib" >"$cib.tmp" || return
+  rm -f "$cib.sig" || return # Pacemaker rejects a file with a wrong digest, but not one without
+  sync "${cib%/*}" || return
+  commit_file "$cib" || return
+  sync "${cib%/*}"
+}

@@ -280,13 +280,18 @@ func (w *World) Device(algorithm string, machines ...string) error {
 	for _, name := range machines {
 		m := w.machines[name]
 		m.SetFile(cluster.ConfPath, string(text))
-		m.SetFile(cluster.CertificatePath, "made by hand")
 		if m.pve != nil {
 			m.pve.db, m.pve.writes = string(text), 6
 		}
 	}
 	w.machines[machines[0]].Reload()
+	return w.StartDevice(machines...)
+}
+
+// StartDevice starts the quorum device that the machines have in their corosync.conf.
+func (w *World) StartDevice(machines ...string) error {
 	for _, name := range machines {
+		w.machines[name].SetFile(cluster.CertificatePath, "made by hand")
 		w.machines[name].Enable(qdevice)
 		if err := w.machines[name].Start(qdevice); err != nil {
 			return err

@@ -86,10 +86,15 @@ func (c *config) nodeNamed(name string) (corosyncconf.Node, bool) {
 
 func (c *config) configVersion() uint64 { return c.Totem.ConfigVersion }
 
+// keyFor returns the key that corosync on the machine would load with a configuration.
+func (m *Machine) keyFor(c *config) string {
+	return cmp.Or(c.cmap["totem.key"].Text, m.File(cluster.KeyPath))
+}
+
 // configFault returns the reason why corosync would not start on the machine with a
 // configuration, or "".
 func (m *Machine) configFault(c *config) string {
-	key, _ := m.disk.readFile(cluster.KeyPath)
+	key := m.keyFor(c)
 	switch _, listed := c.nodeNamed(m.nodelistName(c)); {
 	case c.err != nil:
 		return c.err.Error()
@@ -114,7 +119,7 @@ func (m *Machine) startCorosync() error {
 		return fmt.Errorf("Can't read file %s: No such file or directory", cluster.ConfPath) //nolint:staticcheck // corosync's words
 	}
 	conf := m.w.parseConfig(text)
-	key, _ := m.disk.readFile(cluster.KeyPath)
+	key := m.keyFor(conf)
 	if why := m.configFault(conf); why != "" {
 		m.units["corosync"].active = "failed"
 		return fmt.Errorf("%s", why)
@@ -554,7 +559,7 @@ func (c *corosync) rereadConfig(until *time.Duration) {
 		}
 		text, _ := c.m.disk.readFile(cluster.ConfPath)
 		conf := w.parseConfig(text)
-		key, _ := c.m.disk.readFile(cluster.KeyPath)
+		key := c.m.keyFor(conf)
 		c.failed, c.stuck = "", false
 		if conf.err != nil || text == "" {
 			c.failed, c.stuck = "parser error", true
@@ -659,7 +664,8 @@ func fillCmap(m quorum.Cmap, s *corosyncconf.Section, path string) {
 			nodes++
 		case "totem.interface":
 			number, _ := sub.Get("linknumber")
-			name += "." + cmp.Or(number, "0")
+			ring, _ := sub.Get("ringnumber")
+			name += "." + cmp.Or(number, ring, "0")
 		case "logging.logger_subsys":
 			subsys, _ := sub.Get("subsys")
 			name += "." + subsys

@@ -49,7 +49,7 @@ func (p *pacemakerCluster) planLoss(on *Machine, lost []string) string {
 			element, operation, name, inner)
 	}
 	for _, name := range lost {
-		if s.joined &^= setOf(p.w.machines[name]); !config.maintenance {
+		if s.joined &^= setOf(p.w.Machine(name)); !config.maintenance {
 			add("crm_event", "stonith", name, "")
 		}
 	}

@@ -239,3 +239,13 @@ func (p *player) judgeEdits(ctx context.Context) {
 		p.reportTrouble("conf sync --from %s: %v", from, err)
 	}
 }
+
+// OwnSetting is the option that RunOwnSetting adds.
+const OwnSetting = "max_messages"
+
+// RunOwnSetting makes corosync run a file that no other machine has, although its config_version stays the same.
+func (m *Machine) RunOwnSetting() {
+	edited := fmt.Sprintf("totem {\n\t%s: %d", OwnSetting, 20+m.number)
+	m.SetFile(cluster.ConfPath, strings.Replace(m.File(cluster.ConfPath), "totem {", edited, 1))
+	m.corosync.conf = m.w.parseConfig(m.File(cluster.ConfPath))
+}

@@ -25,6 +25,8 @@ type Machine struct {
 	refusesLogin   bool // its sshd answers, and rejects the admins' keys
 	hasBrokenTools bool // corosync's tools fail, although corosync may be running
 
+	otherNames OtherNames
+
 	astrayUntil time.Duration // until then its name leads to a namesake
 	alike       bool          // ... and so do its addresses
 
@@ -347,6 +349,10 @@ func (m *Machine) Facts() *cluster.Facts {
 		Addrs:    slices.Concat(m.addrs, m.fileAddresses()),
 		Resolved: map[string][]netip.Addr{m.name: {netip.MustParseAddr("127.0.1.1")}},
 		FreeKB:   map[string]int64{"/etc": 1 << 20, "/var/lib": 1 << 20},
+	}
+	f.FQDN = m.otherNames.FQDN
+	for name, address := range m.w.hosts {
+		f.Resolved[name] = []netip.Addr{address}
 	}
 	if m.pve != nil {
 		f.PVE = &cluster.PVE{Mounted: m.Active("pve-cluster"), Writable: m.canWritePVE(), Conf: cluster.FileState{Hash: cluster.Absent}}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -74,7 +75,7 @@ func (a *Admin) Connect(ctx context.Context, n cluster.PlanNode) (cluster.Node, 
 	if n.Name == ArbiterName && !a.w.ArbiterDead {
 		return &arbiter{w: a.w}, nil
 	}
-	m := a.w.machines[machineName(n.Name)]
+	m := a.w.Machine(n.Name)
 	away := &cluster.NodeError{Node: n.Name, Code: cluster.CodeUnreachable, Err: errors.New("no route"), Remedy: "Check that the node is reachable over SSH."}
 	if m == nil {
 		return nil, away
@@ -87,7 +88,7 @@ func (a *Admin) Connect(ctx context.Context, n cluster.PlanNode) (cluster.Node, 
 		case m.isAstray(n):
 			a.w.runAfter(a.w.drawTime(20*time.Millisecond, 90*time.Millisecond), func() { reply <- &namesake{a.w, m, m.alike} })
 		case a.canReach(m) && !m.lacksAddress(address):
-			a.w.runAfter(a.w.drawTime(20*time.Millisecond, 90*time.Millisecond), func() { reply <- a.openIf(m, address) })
+			a.w.runAfter(a.w.drawTime(20*time.Millisecond, 90*time.Millisecond), func() { reply <- a.openIf(m, n.Name, address) })
 		case !m.up, a.canReach(m):
 			a.w.runAfter(a.w.drawTime(2*time.Second, 3*time.Second), func() { reply <- nil })
 		default:
@@ -111,11 +112,14 @@ func (a *Admin) Connect(ctx context.Context, n cluster.PlanNode) (cluster.Node, 
 
 func (a *Admin) clientNumber(m *Machine) int { return 1000*a.number + m.number }
 
-func (a *Admin) openIf(m *Machine, address netip.Addr) cluster.Node {
+func (a *Admin) openIf(m *Machine, name string, address netip.Addr) cluster.Node {
 	if a.dead || !a.canReach(m) {
 		return nil
 	}
 	c := a.openConn(m)
+	if a.w.aliases[name] == m {
+		c.alias = name
+	}
 	if c.address = address; a.w.pacemaker != nil {
 		return pacemakerConn{c}
 	}
@@ -165,6 +169,8 @@ func (s *session) killNow() {
 
 // conn is an admin's connection to a machine: a cluster.Node.
 type conn struct {
+	alias string // the other name by which the machine was reached, or ""
+
 	a      *Admin
 	m      *Machine
 	w      *World
@@ -345,7 +351,7 @@ func (w *World) endUnheard(m *Machine) {
 	}
 }
 
-func (c *conn) Name() string    { return c.m.name }
+func (c *conn) Name() string    { return cmp.Or(c.alias, c.m.name) }
 func (c *conn) Address() string { return "root@" + c.m.name }
 
 func (c *conn) Close() error {
@@ -370,6 +376,7 @@ func (c *conn) Facts(ctx context.Context, _ []string) (*cluster.Facts, error) {
 		}
 		c.a.saw[c.m.name] = c.m.readTruth()
 		f := sh.m.Facts()
+		f.Node = c.Name()
 		if c.a.examines {
 			f.Signs = sh.m.Signs()
 		}

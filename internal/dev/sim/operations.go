@@ -220,6 +220,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindAdoptGuests:        (*shell).opNothing, // ... and only its lists lack receipts
 	op.KindCheckNoOtherGuests: (*shell).opCheckNoOtherGuests,
 	op.KindCheckGuestsAlive:   (*shell).opNothing, // no simulated guest crashes by itself
+	op.KindRenumberCIB:        (*shell).opNothing, // the simulated CIB knows machines, not ids
 	op.KindForgetHomes:        (*shell).opNothing, // no scenario removes a node whose guests are away
 	op.KindStopGuests:         (*shell).opStopGuests,
 	op.KindMigrateGuests:      (*shell).opMigrateGuests,

@@ -74,7 +74,7 @@ func (sh *shell) opForgetNode(o cluster.Op) error {
 		return errors.New("crm_node: Could not connect to controller")
 	}
 	if sh.w.pacemaker != nil {
-		return sh.forgetInCIB(sh.w.machines[op.NodeNameOf(o)])
+		return sh.forgetInCIB(sh.w.Machine(op.NodeNameOf(o)))
 	}
 	delete(sh.m.peers, o.N)
 	sh.m.learnNodes()

@@ -221,7 +221,7 @@ func (p *pacemakerCluster) describeCIB(config cibConfig, s *cibStatus) *crm.Stat
 		state.Resources = append(state.Resources, crm.Resource{ID: "power", Agent: "stonith:fence_ipmilan", Role: "Stopped"})
 	}
 	for _, f := range s.fencings {
-		event := crm.FenceEvent{Target: f.target.name, Action: "reboot", Status: f.status}
+		event := crm.FenceEvent{Target: f.target.nameIf(false), Action: "reboot", Status: f.status}
 		state.FenceEvents = append(state.FenceEvents, event)
 	}
 	return state

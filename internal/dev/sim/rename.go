@@ -111,7 +111,7 @@ func (m *Machine) nameIf(isRenamed bool) string {
 	if isRenamed {
 		return m.name + renamedSuffix
 	}
-	return m.name
+	return cmp.Or(m.otherNames.Node, m.name)
 }
 
 // homeIn returns the name of the directory that has the machine's guests, in the /etc/pve of another.

@@ -49,6 +49,8 @@ type Scenario struct {
 	hasParked bool            // the last machine is parked
 	isPair    bool            // two nodes must never both be able to have quorum alone
 	twoVotes  string          // the machine that has two votes
+
+	hasOthersFiles bool // of a walk: its seed chooses the style in which they are written
 }
 
 // HasWorkload reports whether HA guests or Pacemaker's resources run.

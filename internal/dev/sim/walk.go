@@ -103,6 +103,8 @@ type WalkOptions struct {
 	Verbose bool // the Log has every call to a node
 	ForLab  bool // RandomWalk chooses only what real nodes without a workload can repeat
 
+	HasOthersFiles bool // RandomWalk begins on a cluster that another tool wrote
+
 	FollowsDoctor   bool // RandomWalk ends with an admin who follows the advice of doctor
 	FollowsRefusals bool // after some refusals, that admin follows their advice
 }
@@ -110,7 +112,7 @@ type WalkOptions struct {
 // RandomWalk runs the walk of a seed. It chooses each move when its turn has come, to fit the state of the cluster.
 func RandomWalk(t *testing.T, seed uint64, options WalkOptions) WalkOutcome {
 	rng := rand.New(rand.NewPCG(seed, 0x3a1c))
-	clusters := walkClusters()
+	clusters := slices.DeleteFunc(walkClusters(), func(sc Scenario) bool { return sc.hasOthersFiles != options.HasOthersFiles })
 	if options.ForLab {
 		clusters = slices.DeleteFunc(clusters, func(sc Scenario) bool { return !sc.fitsLab() })
 	}
@@ -127,7 +129,7 @@ func RandomWalk(t *testing.T, seed uint64, options WalkOptions) WalkOutcome {
 		case options.FollowsRefusals && w.refused != nil && c.isOneIn(3):
 			return Move{followRefusal}
 		}
-		return c.nextMove()
+		return w.inStyle(c.nextMove())
 	})
 }
 
@@ -207,8 +209,7 @@ func newWalker(o *WalkOutcome, options WalkOptions) (*walker, error) {
 		}
 	}
 
-	founder := &player{World: w.World, sc: sc, o: &Outcome{}}
-	if err := founder.formCluster(); err != nil {
+	if err := w.formCluster(); err != nil {
 		return nil, err
 	}
 	w.startPacemaker(sc.resources, w.all[:sc.Members])
@@ -218,6 +219,16 @@ func newWalker(o *WalkOutcome, options WalkOptions) (*walker, error) {
 		w.logCallResult = w.logCall
 	}
 	return w, nil
+}
+
+func (w *walker) formCluster() error {
+	if w.sc.hasOthersFiles {
+		style := styleOf(w.o.Walk.Seed)
+		w.logLine("%s", style)
+		return w.FormInStyle(style, w.sc.Members)
+	}
+	founder := &player{World: w.World, sc: w.sc, o: &Outcome{}}
+	return founder.formCluster()
 }
 
 // makeMove makes one move, lets the cluster settle, and judges what has happened.
@@ -333,6 +344,9 @@ func walkClusters() []Scenario {
 		{Name: "three-pve", Members: 3, PVE: true},
 		{Name: "two-pve-device-ha", Members: 2, PVE: true, Device: "ffsplit", guests: &haSetup{guestsOn: "n1 n2"}},
 		{Name: "three-pve-ha", Members: 3, PVE: true, guests: &haSetup{guestsOn: "n1 n3"}},
+		{Name: "three-others", Members: 3, hasOthersFiles: true},
+		{Name: "four-others", Members: 4, hasOthersFiles: true},
+		{Name: "three-others-pacemaker", Members: 3, hasOthersFiles: true, resources: &pacemakerSetup{}},
 	}
 	for i := range all {
 		all[i].Machines = all[i].Members + 1

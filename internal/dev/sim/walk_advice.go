@@ -295,6 +295,10 @@ func (f *follower) runTool(ctx context.Context, args []string) cluster.Problems 
 		return nil
 	}
 
+	if c.kind.name == "start" && f.rebootWithCluster(c) {
+		return nil
+	}
+
 	errs := f.runCommand(ctx, c)
 	f.withLock(func() { f.logLine("    now %s", f.describeNodes()) })
 	isFoundByPackets := func(p cluster.Problem) bool {
@@ -356,7 +360,7 @@ func (w *walker) faultOf(m *Machine, conf *config) string {
 		return "cannot be read"
 	case hasBlockingOperation(m):
 		return "has an open operation"
-	case m.File(cluster.ConfPath) != conf.text:
+	case !w.parseConfig(m.File(cluster.ConfPath)).hasSettingsOf(conf):
 		return "has another file"
 	case c == nil:
 		return "is stopped"

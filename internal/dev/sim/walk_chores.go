@@ -58,19 +58,30 @@ func chores() []chore {
 
 // endNoCluster reboots the machines that were booted with nocluster, once they have another corosync.conf.
 func (f *follower) endNoCluster() {
-	for _, m := range f.all {
-		var isUpdated bool
-		f.withLock(func() {
-			if isUpdated = m.noClusterWith != "" && m.noClusterWith != m.File(cluster.ConfPath); isUpdated {
-				m.noClusterWith = ""
+	f.rebootWhere(func(m *Machine) bool { return m.noClusterWith != m.File(cluster.ConfPath) })
+}
+
+// rebootWithCluster takes the place of a start on machines that were booted with nocluster.
+// On a real node, start asks for this reboot.
+func (f *follower) rebootWithCluster(start *invocation) bool {
+	return f.rebootWhere(func(m *Machine) bool { return start.has("--all") || slices.Contains(start.args, m.name) })
+}
+
+// rebootWhere reboots some of the machines that were booted with nocluster, and reports whether there were any.
+func (f *follower) rebootWhere(is func(*Machine) bool) (hasActed bool) {
+	f.withLock(func() {
+		for _, m := range f.all {
+			if m.noClusterWith != "" && is(m) {
+				m.noClusterWith, hasActed = "", true
 				m.Crash()
 				m.Boot()
 			}
-		})
-		if isUpdated {
-			f.settle()
 		}
+	})
+	if hasActed {
+		f.settle()
 	}
+	return hasActed
 }
 
 // doChore does what a step without a command asks for, and reports whether there was such a fault.
@@ -78,7 +89,7 @@ func (f *follower) doChore(a advice, sentence string) bool {
 	hasActed := false
 	f.withLock(func() {
 		named := lists.Filter(f.all, func(m *Machine) bool {
-			return m.name == a.node || text.HasWord(a.message+" "+sentence, m.name)
+			return slices.ContainsFunc(m.allNames(), func(name string) bool { return text.HasWord(a.node+" "+a.message+" "+sentence, name) })
 		})
 		for _, c := range chores() {
 			for _, m := range f.all {

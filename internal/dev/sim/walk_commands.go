@@ -230,12 +230,20 @@ func runSeparate(ctx context.Context, c *invocation) error {
 }
 
 func runConfSet(ctx context.Context, c *invocation) error {
-	path, err := corosyncconf.ParsePath(c.args[0])
-	if err != nil {
-		return err
+	set := func(f *corosyncconf.File) error {
+		for pair := range slices.Chunk(c.args, 2) {
+			path, err := corosyncconf.ParsePath(pair[0])
+			if err == nil {
+				err = f.Set(path, pair[1])
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
 	}
-	set := func(f *corosyncconf.File) error { return f.Set(path, c.args[1]) }
-	_, err = c.client.ChangeConf(ctx, c.seeds(), cluster.ConfSpec{What: "set " + c.args[0], Edit: set, Restart: c.has("--restart")})
+	spec := cluster.ConfSpec{What: "set " + c.args[0], Edit: set, Restart: c.has("--restart"), FirstKey: c.newKey()}
+	_, err := c.client.ChangeConf(ctx, c.seeds(), spec)
 	return err
 }
 

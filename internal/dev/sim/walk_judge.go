@@ -243,11 +243,11 @@ func (w *commandWatch) excuseFor(a, b partition) Excuse {
 // wasUnlisted reports whether no member of other had a node of p in its corosync.conf, even before the command.
 func (w *commandWatch) wasUnlisted(p, other partition) bool {
 	return !slices.ContainsFunc(other, func(c *corosync) bool {
-		file, err := corosyncconf.Parse(cluster.ConfPath, []byte(w.before[c.m.name+" "+cluster.ConfPath]))
-		if err != nil || len(file.Config().Nodes) == 0 {
+		file := w.parseConfig(w.before[c.m.name+" "+cluster.ConfPath])
+		if file.err != nil || len(file.Nodes) == 0 {
 			return true
 		}
-		return slices.ContainsFunc(file.Config().Nodes, func(n corosyncconf.Node) bool {
+		return slices.ContainsFunc(file.Nodes, func(n corosyncconf.Node) bool {
 			return slices.ContainsFunc(p, func(member *corosync) bool { return member.id == n.ID })
 		})
 	})

@@ -152,7 +152,7 @@ func (c *invocation) judgeQuorum(s *cluster.Status) {
 
 	quorate := w.quoratePartitions()
 	isNamed := func(member *corosync) bool {
-		return !c.isKnownTo(member.m) || slices.ContainsFunc(s.Problems, func(p cluster.Problem) bool { return p.Node == member.m.name })
+		return !c.isKnownTo(member.m) || slices.ContainsFunc(s.Problems, func(p cluster.Problem) bool { return w.Machine(p.Node) == member.m })
 	}
 	switch {
 	case !q.Known, q.Quorate == (len(quorate) > 0):
@@ -241,7 +241,7 @@ func judgeOKToStop(ctx context.Context, c *invocation) error {
 
 		var staying []string
 		if visible := c.visibleQuorums(); len(visible) > 0 {
-			staying = lists.Without(visible[0].names(), c.args)
+			staying = lists.Without(visible[0].names(), c.w.machineNames(c.args))
 			staying = lists.Filter(staying, func(name string) bool { return hasQuorum(c.w.Machine(name)) })
 		}
 		if len(staying) == 0 {
@@ -265,7 +265,7 @@ func judgeWhatIf(ctx context.Context, c *invocation) error {
 		}
 		c.judgeSplitBrain(firstCode(cluster.ProblemsOf(refusal)))
 		if refusal == nil && len(f.Outcomes[0].Unknown) == 0 {
-			c.w.forecast = &forecast{move: append(Move{"crash"}, c.args...), command: c.kind.name, quorate: f.Outcomes[0].Quorate}
+			c.w.forecast = &forecast{move: append(Move{"crash"}, c.args...), command: c.kind.name, quorate: c.w.machineNames(f.Outcomes[0].Quorate)}
 		}
 	})
 	return refusal

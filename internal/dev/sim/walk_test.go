@@ -57,6 +57,10 @@ func TestAdviceOfDoctor(t *testing.T) { runWalks(t, sim.WalkOptions{FollowsDocto
 
 func TestAdviceOfRefusals(t *testing.T) { runWalks(t, sim.WalkOptions{FollowsRefusals: true}) }
 
+func TestRandomWalksOnOthersFiles(t *testing.T) {
+	runWalks(t, sim.WalkOptions{HasOthersFiles: true, FollowsDoctor: true})
+}
+
 func runWalks(t *testing.T, options sim.WalkOptions) {
 	var mu sync.Mutex
 	totals := walkTotals{accepted: map[sim.Excuse]int{}}

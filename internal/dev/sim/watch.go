@@ -317,7 +317,7 @@ func (w *World) checkVersion(m *Machine, c *config) {
 		w.watch.versions = map[string]string{}
 	}
 	key := versionKey(c.Totem.ClusterName, c.configVersion())
-	if other, ok := w.watch.versions[key]; ok && other != c.text {
+	if other, ok := w.watch.versions[key]; ok && other != c.text && (len(w.aliases) == 0 || !w.parseConfig(other).hasSettingsOf(c)) {
 		w.reportTrouble("%s has a corosync.conf of version %d that differs from another one of this version", m.name, c.configVersion())
 	}
 	w.watch.versions[key] = c.text

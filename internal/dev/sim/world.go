@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"container/heap"
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,7 +43,9 @@ type World struct {
 	idle   []*coroutine
 
 	machines         map[string]*Machine
-	all              []*Machine // by name
+	all              []*Machine            // by name
+	aliases          map[string]*Machine   // by their OtherNames
+	hosts            map[string]netip.Addr // what those resolve to
 	rings            int
 	faults           []*Fault
 	trace            *[]Call
@@ -113,7 +117,7 @@ func New(names ...string) *World {
 	w := &World{
 		rng: rand.New(rand.NewPCG(1, 2)), machines: map[string]*Machine{}, calls: map[string]int{}, Broken: map[Defect]bool{},
 		configs: map[string]*config{}, entries: map[string]*cluster.Entry{}, wake: make(chan struct{}, 1), ended: make(chan struct{}),
-		hashes: map[string]string{},
+		hashes: map[string]string{}, aliases: map[string]*Machine{}, hosts: map[string]netip.Addr{},
 	}
 	for i, name := range names {
 		m := newMachine(w, name, i+1)
@@ -153,7 +157,9 @@ func (w *World) Close() {
 }
 
 // Machine returns the machine of that name, or nil.
-func (w *World) Machine(name string) *Machine { return w.machines[machineName(name)] }
+func (w *World) Machine(name string) *Machine {
+	return cmp.Or(w.machines[machineName(name)], w.aliases[name])
+}
 
 // Machines returns all machines in order.
 func (w *World) Machines() []*Machine { return w.all }
@@ -327,7 +333,7 @@ func isCut(addr string, shown bool, ms ...*Machine) bool {
 // corosyncOn returns the corosync of the machine with that name, or nil if it does not
 // run.
 func (w *World) corosyncOn(name string) *corosync {
-	if m := w.machines[name]; m != nil {
+	if m := w.Machine(name); m != nil {
 		return m.corosync
 	}
 	return nil
@@ -340,10 +346,10 @@ func (w *World) parseConfig(text string) *config {
 		read := node.ParseConf(node.Section{Out: []byte(text)})
 		c = &config{text: text, asRead: read, err: read.Err, Config: read.File.Config(), cmap: quorum.Cmap{}}
 		c.links, c.Nodes = c.Links(), slices.Clone(c.Nodes)
-		for i, n := range c.Nodes {
-			c.Nodes[i].Name = machineName(n.Name)
-		}
 		fillCmap(c.cmap, read.File.Root(), "")
+		for i, n := range c.Nodes {
+			c.Nodes[i] = w.resolveEntry(n, c)
+		}
 		w.configs[text] = c
 	}
 	return c

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 )
@@ -12,6 +13,7 @@ import (
 // or nil.
 func (r *nodeReader) chooseConf() *corosyncconf.File {
 	facts := withoutParkedFiles(r.foundFacts())
+	view.MarkEquivalentFiles(facts)
 	conf := node.ChooseReference(facts)
 	runs := slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.Runtime != nil })
 	if r.Closely && (conf == nil || !runs) {

@@ -228,7 +228,7 @@ func AllFacts(ctx context.Context, nodes map[string]node.Node, names, hosts []st
 		index[n] = i
 	}
 	err := node.Each(names, func(name string) error {
-		f, err := nodes[name].Facts(ctx, hosts)
+		f, err := nodes[name].Facts(ctx, append([]string{ownFQDN}, hosts...))
 		if err != nil {
 			return FactsError(name, err)
 		}
@@ -258,3 +258,6 @@ func AddressOf(e ssh.Endpoint) string {
 
 // Answers returns what the nodes of the Connector share, for a node that is connected in another way.
 func (c *Connector) Answers() *node.AnswerCache { return &c.answers }
+
+// ownFQDN asks facts.sh for Facts.FQDN. Members are not asked, because a slow name server would delay every command.
+const ownFQDN = "."

@@ -30,7 +30,7 @@ func (r *nodeReader) followCluster(v *view.View, nodes map[string]node.Node, see
 		isSilent := !n.IsLoggedIn()
 		hasLeft := n.Conf == nil && (isSilent && isSettled || n.IsRead() && v.HasLeftCleanly(n.Facts))
 		if conn := nodes[n.Name]; hasLeft && conn != nil && v.FindByName(n.Name) < 0 {
-			node.HangUp(conn)
+			_ = conn.Close() // not HangUp: add may be using the same SSH connection
 			delete(nodes, n.Name)
 		}
 		if hasLeft {

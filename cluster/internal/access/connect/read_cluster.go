@@ -253,11 +253,9 @@ func (r *nodeReader) makeView(conf *corosyncconf.File) (*view.View, map[string]n
 			}
 			break
 		}
-		if cn.ID == 0 {
-			cn.ID = view.MadeID(&entry)
-		}
 		v.Nodes = append(v.Nodes, entry)
 	}
+	v.DeriveIDs()
 	for j, f := range r.found {
 		if used[j] {
 			continue

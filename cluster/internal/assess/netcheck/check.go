@@ -160,7 +160,11 @@ func OfCluster(s Spec, v *view.View) *Check {
 		case n.Facts == nil:
 			c.found = append(c.found, view.NodeProblem(n.Name, n.Err))
 		case n.Conf != nil && n.Conf.Name != "":
-			if !node.SameLabel(n.Facts.Hostname, n.Conf.Name) { // corosync needs no more than an equal first label
+			switch {
+			case node.SameLabel(n.Facts.Hostname, n.Conf.Name), v.NamesAreAliases(): // corosync needs no more than an equal first label
+			case n.Facts.Runtime != nil && !n.Facts.RunsDefault() && n.Facts.PVE == nil: // it may have been added with name=
+				c.found.Warn(problem.CodeHostname, n.Name, "", "the node name does not match the machine's host name %s", n.Facts.Hostname)
+			default:
 				machine.RefuseOtherName(&c.found, n.Facts, n.Conf.Name)
 			}
 			machine.CheckMachine(&c.found, n.Facts, n.Conf.Name)

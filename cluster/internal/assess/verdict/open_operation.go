@@ -46,13 +46,13 @@ func CheckOpenOperation(
 	splitbrain.WarnOfRepair(v, left, undoActs)
 	v.WarnOfRollbackReload(&left.Notes, rollback)
 	warnOfLostVotes(&left.Notes, v, o, undoes)
-	warnOfEditedStarts(&left.Notes, v, rollback, acts)
+	warnOfEditedStarts(&left.Notes, v, acts)
 	return nil
 }
 
 // warnOfEditedStarts warns if corosync may start with a file that somebody has given a higher config_version since. A member
 // that has been alone since its own start exits when it meets that node.
-func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts []node.Act) {
+func warnOfEditedStarts(ps *problem.Problems, v *view.View, acts []node.Act) {
 	members := v.NodesIn(view.Member)
 	if len(members) != 1 || !members[0].IsRead() || !v.IsQuorate() {
 		return
@@ -60,7 +60,7 @@ func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts [
 
 	for _, n := range v.NodesIn(view.Stopped) {
 		conf := n.Facts.Conf
-		isAhead := conf.File != nil && p.Blobs[conf.Hash] == nil && conf.File.ConfigVersion() > members[0].Facts.SeenState().Version
+		isAhead := conf.File != nil && conf.File.ConfigVersion() > members[0].Facts.SeenState().Version
 		starts := func(act node.Act) bool {
 			return slices.Contains(act.Nodes, n.Name) && op.TraitsOf(act.OpsFor(n.Name)...).Has(op.StartsUnit|op.OnlyIfItRan)
 		}
@@ -89,6 +89,7 @@ func warnOfLostVotes(ps *problem.Problems, v *view.View, o *operation.Operation,
 	warn := func(acts []node.Act, remedy howto.Remedy, what string) {
 		unguarded := slices.DeleteFunc(slices.Clone(acts), func(act node.Act) bool { return isGuarded(v, act) })
 		stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), unguarded)
+		all := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), acts)
 		unreadable := stoppedBy(v.NodesIn(view.Unreadable), o.Plan(), acts)
 		if _, loss := quorumWithout(v, stopping); len(stopping) > 0 && loss != "" {
 			ps.WarnWith(problem.CodeQuorum, "", remedy,
@@ -96,6 +97,9 @@ func warnOfLostVotes(ps *problem.Problems, v *view.View, o *operation.Operation,
 		} else if len(unreadable) > 0 {
 			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, where it may have quorum",
 				what, problem.NamesOrCount(view.NamesOf(unreadable)))
+		} else if unread := unreadBeside(v, all); len(unread) > 0 {
+			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, and %s may depend on that for quorum",
+				what, problem.NamesOrCount(view.NamesOf(all)), problem.NamesOrCount(view.NamesOf(unread)))
 		} else if losers := losingDeviceVote(v, acts); len(losers) > 0 {
 			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s stop corosync-qdevice on %s, where quorum depends on its vote",
 				what, problem.NamesOrCount(view.NamesOf(losers)))
@@ -115,6 +119,19 @@ func warnOfLostVotes(ps *problem.Problems, v *view.View, o *operation.Operation,
 	if !o.Plan().Pauses {
 		warn(view.UndoActs(rollback), howto.None, "if a step fails, the rollback will")
 	}
+}
+
+// unreadBeside returns the nodes that do not answer, and that share a partition without quorum with some of these. They have
+// quorum nevertheless if they expect fewer votes.
+func unreadBeside(v *view.View, nodes []*view.Node) []*view.Node {
+	var unread []*view.Node
+	for _, p := range view.Partitions(v) {
+		if !p.IsQuorate() && slices.ContainsFunc(nodes, p.Has) {
+			isUnread := func(n *view.Node) bool { return p.Has(n) && !slices.Contains(p.Seen, n) }
+			unread = append(unread, lists.Filter(v.NodesIn(view.Member, view.Apart), isUnread)...)
+		}
+	}
+	return unread
 }
 
 // isGuarded reports whether the executor counts the votes before an act stops nodes. It asks only the members that the

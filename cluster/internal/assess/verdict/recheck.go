@@ -209,11 +209,9 @@ func rereadCluster(ctx context.Context, p *node.Plan, nodes map[string]node.Node
 		if n.Facts == nil {
 			n.Err = errors.New("the node is not responding")
 		}
-		if entry.ID == 0 {
-			entry.ID = view.MadeID(&n)
-		}
 		v.Nodes = append(v.Nodes, n)
 	}
+	v.DeriveIDs()
 	return v, nil
 }
 

@@ -138,3 +138,13 @@ func awaitedAfterFullStop(v *view.View) []string {
 	}
 	return offline
 }
+
+// WarnOfUnlistedMembers warns if a stop leaves only removed nodes in a quorate partition. That is no reason to refuse it.
+func WarnOfUnlistedMembers(ps *problem.Problems, v *view.View, stopping []string) {
+	for _, p := range view.QuoratePartitions(view.Partitions(v)) {
+		if listed := v.NamesIn(p); len(listed) > 0 && len(listed) < len(p.IDs) && len(lists.Without(listed, stopping)) == 0 {
+			ps.Warn(problem.CodeQuorum, "", "", "members that are not in the nodelist may lose quorum when corosync stops on %s",
+				problem.NamesOrCount(listed))
+		}
+	}
+}

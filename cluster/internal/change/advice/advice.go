@@ -167,11 +167,16 @@ func (c *Checker) WithUsableAdvice(ctx context.Context, err error) error {
 		default:
 			remedy = howto.Join(remedy, howto.Step("Then run this command again"))
 		}
-		if remedy = pacemaker.WithBootLoopAdvice(c.v, p.Code, remedy); remedy != p.HowTo() {
+		if remedy = c.WithBootLoopAdvice(p.Code, remedy); remedy != p.HowTo() {
 			refusals[i].SetHowTo(remedy)
 		}
 	}
 	return refusals
+}
+
+// WithBootLoopAdvice is pacemaker.WithBootLoopAdvice for this cluster.
+func (c *Checker) WithBootLoopAdvice(code problem.Code, remedy howto.Remedy) howto.Remedy {
+	return pacemaker.WithBootLoopAdvice(c.v, code, remedy)
 }
 
 func askDoctor() howto.Remedy {

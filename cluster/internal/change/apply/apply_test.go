@@ -179,7 +179,7 @@ func TestAnotherCommentOnOneNodeIsNoDifference(t *testing.T) {
 	})
 	for _, checkOnly := range []bool{true, false} {
 		a, err := applyText(t, w, "cluster: prod", cluster.ApplySpec{CheckOnly: checkOnly})
-		if err != nil || len(a.Differences) > 0 || !a.Warnings.HasCode(problem.CodeConfigDrift, "n2") {
+		if err != nil || len(a.Differences) > 0 || len(a.Warnings) > 0 {
 			t.Errorf("%v: %+v", err, a)
 		}
 	}

@@ -37,6 +37,7 @@ type renumbering struct {
 // PlanRenumbering plans to give nodes new addresses. Everything moves while they have both, so nothing is interrupted.
 // confirm is how long a node waits for clusterctl before it rolls a change of its addresses back.
 func PlanRenumbering(s Renumbering, v *view.View, facts RenumberFacts, confirm time.Duration, accepted ...string) (*node.Plan, error) {
+	v = v.WithNodeIDs()
 	r := &renumbering{RenumberFacts: facts, v: v, confirm: confirm, moves: map[netip.Addr]netip.Addr{}, accepted: risk.NewAccepted(accepted...)}
 	r.rules, r.ps = s.parse()
 	if planner.CheckReadyForChange(v, &r.ps, false); r.ps.Err() != nil {

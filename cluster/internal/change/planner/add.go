@@ -68,7 +68,7 @@ func Add(s AddSpec, v *view.View, facts []*node.Facts, key []byte) (*node.Plan, 
 func AddWith(
 	s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover pacemaker.Handover,
 ) (*node.Plan, error) {
-	checked, notes, err := checkAdd(s, v, facts, handover)
+	checked, notes, err := checkAdd(s, v.WithNodeIDs(), facts, handover)
 	if err != nil {
 		return nil, err
 	}
@@ -270,6 +270,9 @@ func (a *adding) addEntries(f *corosyncconf.File, nodes []corosyncconf.Node, equ
 		if !equalVotes {
 			n.Votes = 0
 		}
+		if old := a.returningEntry(n); old != nil && old.Name == "" && n.Name == n.Addrs[0] {
+			n.Name = "" // it only stands for the address
+		}
 		if err := view.AddToNodelist(f, n); err != nil {
 			return err
 		}
@@ -360,6 +363,9 @@ func (a *adding) handoverSteps(nodes []corosyncconf.Node) []node.Step {
 // corosync then runs, and starts at boot, only if it did so before.
 func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 	conf := a.plan.ConfFile(a.roll.conf)
+	if a.roll.count == 0 { // the members keep their file
+		conf = a.plan.ConfFile(fileOnDisk(a.v))
+	}
 	names := view.LabelsOf(nodes)
 	withoutDatabase := lists.Filter(names, func(name string) bool { return !pve.HasOldDatabase(a.join, name) })
 	undo := slices.Concat(

@@ -2,7 +2,6 @@ package planner
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
 	"clusterctl/cluster/internal/model/machine"
@@ -34,6 +33,11 @@ func checkAdd(
 		return adding{}, nil, append(ps, checkOtherMachines(s, v, facts, handover, ps)...)
 	}
 
+	var machineProblems problem.Problems
+	for i, f := range facts {
+		machine.CheckName(&machineProblems, s.Nodes[i], f, v)
+	}
+
 	v = withoutListed(v.WithoutMachines(facts...), returning)
 	join := view.NewJoining(v, facts)
 	join.Force = s.Force
@@ -42,7 +46,6 @@ func checkAdd(
 	join.KeepsGuests = s.KeepGuests
 	join.Rejoining = rejoining
 
-	var machineProblems problem.Problems
 	s.checkMachines(&machineProblems, v, join)
 	handoverFiles := handover.Decide(&machineProblems, join)
 	nodes := PlaceAdded(s, &machineProblems, v, facts, returning)
@@ -217,7 +220,21 @@ func PlaceAdded(
 	})
 	machine.CheckEvenLinks(ps, append(staying, nodes...))
 	machine.CheckMTUs(ps, nodes, staying, all)
+	warnOfLowestID(ps, conf, nodes)
 	return nodes
+}
+
+// warnOfLowestID warns if a new node may become the tie breaker, as happens beside ids that were derived from addresses.
+func warnOfLowestID(ps *problem.Problems, conf corosyncconf.Config, added []corosyncconf.Node) {
+	if !conf.Quorum.AutoTieBreaker && conf.Quorum.Device == nil {
+		return
+	}
+	for _, n := range added {
+		if !slices.ContainsFunc(conf.Nodes, func(old corosyncconf.Node) bool { return old.ID <= n.ID }) {
+			ps.Warn(problem.CodeBadID, n.Name, "To prefer another node, set auto_tie_breaker_node or the quorum device's tie_breaker.",
+				"the node gets a lower id (%d) than all members; by default, the side with the lowest id wins an even split", n.ID)
+		}
+	}
 }
 
 // idPool assigns ids to new nodes. It reuses an id only if the admin asks for it.
@@ -251,7 +268,7 @@ func (pool *idPool) assign(ps *problem.Problems, n machine.NodeSpec) uint32 {
 	}
 
 	pool.highest++
-	if pool.highest > math.MaxUint16 {
+	if pool.highest > view.MaxKnetID {
 		ps.Add(problem.CodeBadID, n.Name, fmt.Sprintf("Specify an unused node id, as in %s,id=N.", n.Name),
 			"the next node id (%d) exceeds the maximum that corosync supports", pool.highest)
 	}

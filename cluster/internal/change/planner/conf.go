@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -60,6 +61,7 @@ func (s ConfSpec) apply(conf *corosyncconf.File, r corosyncconf.Release) (*coros
 // A change that makes the file worse than it was is refused. A plan without
 // steps means that the file has this content already.
 func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
+	v = v.WithNodeIDs()
 	rebuild := s.addsProvider(v)
 	if rebuild {
 		v = withStopped(v, v.Names())
@@ -107,6 +109,7 @@ type checkedEdit struct {
 	isSame  bool // wanted equals the present file
 	changes []corosyncconf.Change
 	effect  corosyncconf.Effect
+	newIDs  newIDs
 	notes   problem.Problems
 }
 
@@ -121,6 +124,9 @@ func (s ConfSpec) checkEdit(v *view.View, rebuild bool) (checkedEdit, error) {
 
 	release := node.OldestRelease(v.ReachedFacts())
 	wanted, err := s.apply(v.Conf, release)
+	if err == nil && s.Edit == nil { // the text may be from before the ids were recorded
+		err = v.WriteNodeIDs(wanted)
+	}
 	if err != nil {
 		ps.Add(problem.CodeBadOption, "", "", "%v", err)
 		return checkedEdit{}, ps
@@ -140,8 +146,12 @@ func (s ConfSpec) checkEdit(v *view.View, rebuild bool) (checkedEdit, error) {
 			"cannot change totem.keyfile: unable to verify that %s is identical on all nodes", keyFile)
 	}
 
-	checkNoWorse(v, &ps, wanted)
 	checkAddresses(v, &ps, wanted.Config())
+	edit.newIDs = chooseKnetIDs(&ps, v, wanted)
+	if err := edit.newIDs.writeTo(wanted); err != nil {
+		return edit, err
+	}
+	checkNoWorse(v, &ps, wanted)
 
 	edit.notes = ps
 	return edit, ps.Err()
@@ -151,15 +161,21 @@ func (s ConfSpec) checkEdit(v *view.View, rebuild bool) (checkedEdit, error) {
 func (s ConfSpec) beginRollout(v *view.View, edit checkedEdit, rollouts int) *rollout {
 	p := v.NewPlan()
 	p.Notes = edit.notes
-	if s.installsFirstKey(v, edit.wanted) {
-		planFirstKey(p, s.FirstKey)
+	switch {
+	case movesInlineKey(v, edit.wanted):
+		planKeyFile(p, "move the key from corosync.conf to the authkey file on all nodes", view.InlineKey(v.Conf))
+	case s.installsFirstKey(v, edit.wanted):
+		planKeyFile(p, "install a new authkey on all nodes", s.FirstKey)
 	}
 
 	r := newRollout(v, p, rollouts)
 	r.values = cmapValues(edit.changes)
+	r.newIDs = edit.newIDs
 	r.keepsResources = s.KeepResources
 	r.stopOptions.NoOutage = s.NoOutage
-	r.reloadsTwice = slices.ContainsFunc(edit.changes, func(c corosyncconf.Change) bool { return c.Twice })
+	if slices.ContainsFunc(edit.changes, func(c corosyncconf.Change) bool { return c.Twice }) {
+		r.reloads = 2
+	}
 	return r
 }
 
@@ -260,7 +276,7 @@ func (r *rollout) expectLinks(links []int) {
 
 // planReachTests plans a test of the network for each link whose addresses change.
 func (r *rollout) planReachTests(wanted corosyncconf.Config) {
-	for _, link := range movedLinks(r.conf.Config(), wanted) {
+	for _, link := range movedLinks(r.conf.Config(), wanted, r.newIDs) {
 		r.planReachTest(link, wanted)
 	}
 }
@@ -275,10 +291,10 @@ func andLinks(links []int) string {
 }
 
 // movedLinks returns the links on which a node gets another address.
-func movedLinks(old, wanted corosyncconf.Config) []int {
+func movedLinks(old, wanted corosyncconf.Config, ids newIDs) []int {
 	was := map[node.ID]map[int]string{}
 	for _, n := range old.Nodes {
-		was[n.ID] = n.Addrs
+		was[cmp.Or(ids[n.ID], n.ID)] = n.Addrs
 	}
 
 	var links []int

@@ -24,8 +24,18 @@ func (s ConfSpec) installsFirstKey(v *view.View, wanted *corosyncconf.File) bool
 	return len(keys) > 1 || len(keys[node.Absent]) > 0
 }
 
+// movesInlineKey reports whether a change removes the totem.key that is in use. The same key then becomes the authkey, so
+// that the reload separates nobody.
+func movesInlineKey(v *view.View, wanted *corosyncconf.File) bool {
+	isInUse := view.UsesInlineKey(v.Conf) && v.EffectiveConfig().Totem.Encrypted()
+	return isInUse && v.NeedsKeyFile(wanted) && wanted.Config().Totem.KeyFile == node.KeyPath
+}
+
 // checkKey checks that all nodes will have the same key after the change.
 func (s ConfSpec) checkKey(v *view.View, ps *problem.Problems, wanted *corosyncconf.File) {
+	if movesInlineKey(v, wanted) {
+		return
+	}
 	if !s.installsFirstKey(v, wanted) {
 		v.CheckSameKey(ps, wanted)
 		return
@@ -36,10 +46,10 @@ func (s ConfSpec) checkKey(v *view.View, ps *problem.Problems, wanted *corosyncc
 	}
 }
 
-// planFirstKey plans that all nodes get a key.
-func planFirstKey(p *node.Plan, key []byte) {
+// planKeyFile plans that all nodes get a key.
+func planKeyFile(p *node.Plan, what string, key []byte) {
 	p.Steps = append(p.Steps, node.Step{
-		ID: "key", What: "install a new authkey on all nodes", Class: node.ClassSwitch,
+		ID: "key", What: what, Class: node.ClassSwitch,
 		Do:   node.ActOn(p.NodeNames(), p.KeyFile(key).Put()),
 		Undo: []node.Act{node.ActOn(p.NodeNames(), op.RestoreFile(node.KeyPath))},
 	})

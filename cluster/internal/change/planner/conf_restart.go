@@ -118,10 +118,15 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 	s := outofservice.For(v, request)
 	// A node that restarted meanwhile runs the new version. It is stopped, so that the others do not join it.
 	undoOps := append(outofservice.StopUnitsOps(v), c.back.Put(), v.RememberIDs(c.old, r.top))
-	swap.Undo = outofservice.StopAgainActs(v, names, undoOps...)
+	renumber, undoRenumber := r.newIDs.cibOps(v)
+	swap.Do.Ops = append(swap.Do.Ops, renumber...)
+	swap.Undo = outofservice.StopAgainActs(v, names, append(undoOps, undoRenumber...)...)
 
 	started := view.InPhase(s.StartCorosync[0].What, append(s.StartCorosync, r.publishSteps(c.is.Hash, c.was.Hash)...)...)
-	p.Steps = slices.Concat(p.Steps, s.Down(), []node.Step{swap}, started, s.StartServices, s.StartHA)
+	up := slices.Concat(started, s.StartServices, s.StartHA)
+	r.newIDs.awaitIn(up)
+	p.Steps = slices.Concat(p.Steps, s.Down(), []node.Step{swap}, up)
+	r.members = r.newIDs.members(r.members)
 	r.conf = c.conf
 	r.restarted = names
 	return nil
@@ -158,6 +163,7 @@ func (r *rollout) planMaintenanceMode(v *view.View) error {
 	if err != nil {
 		return err
 	}
+	r.newIDs.awaitIn(kept.After)
 	r.plan.Steps = slices.Concat(kept.Before, kept.Idle, r.plan.Steps, kept.After)
 	return nil
 }

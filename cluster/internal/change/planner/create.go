@@ -36,6 +36,7 @@ type CreateSpec struct {
 
 	TokenCoefficient *int // ms; nil: corosync's default, or pvecm's on Proxmox VE
 
+	MayHaveGrown  bool // with IfMissing, the cluster may have more nodes than these
 	IsLinkModeSet bool // with IfMissing, the cluster must have this link mode even if it is the default
 
 	edit func(*corosyncconf.File) error // see WithEdit

@@ -144,6 +144,7 @@ func CheckFounders(s CreateSpec, ps *problem.Problems, facts []*node.Facts) (Cre
 	s = s.forCorosyncOf(ps, facts)
 	s.Wait = s.Wait || s.Pacemaker
 	for i, f := range facts {
+		machine.CheckName(ps, s.Nodes[i], f, nil)
 		checkNewNode(ps, f, s.Nodes[i].Name)
 		s.checkFree(ps, f)
 		if s.Pacemaker {

@@ -61,6 +61,7 @@ func Delete(s DeleteSpec, v *view.View) (*node.Plan, error) { return planRemoval
 // planRemoval is Delete. If separates is set, the nodes' cluster state is set aside too.
 // A refusal that advises adding or omitting --offline also lists what would be refused then.
 func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error) {
+	v = v.WithNodeIDs()
 	p, err := planRemovalAsAsked(s, v, separates)
 	refusals, isRefused := errors.AsType[problem.Problems](err)
 	if !isRefused || separates || !hasWrongOfflineFlag(s, v) {
@@ -105,6 +106,7 @@ func planRemovalAsAsked(s DeleteSpec, v *view.View, separates bool) (*node.Plan,
 			d.leaveCsync2,
 			d.removeStoppedNodes,
 			d.removeRunningNodes,
+			d.roll.unpinVotes,
 			d.roll.dropTwoNode(d.withKeyNote),
 			d.cleanUp,
 			d.changeKey,
@@ -391,14 +393,16 @@ func (d *deleting) beginUnlisting(nodes []*view.Node) (confChange, error) {
 	}
 	what := fmt.Sprintf("mark %s as parked", problem.AndList(view.NamesOf(nodes)))
 	return d.roll.beginEdit(what, func(f *corosyncconf.File) error {
-		return errors.Join(d.roll.unlist(f, nodes), d.parking.record(f, nodes))
+		return errors.Join(d.roll.unlist(f, nodes), d.roll.outlastStaleEntries(f, len(nodes)), d.parking.record(f, nodes))
 	})
 }
 
 // beginUnlisting begins the change that unlists nodes.
 func (r *rollout) beginUnlisting(nodes []*view.Node) (confChange, error) {
 	what := fmt.Sprintf("remove %s from the nodelist", problem.AndList(view.NamesOf(nodes)))
-	return r.beginEdit(what, func(f *corosyncconf.File) error { return r.unlist(f, nodes) })
+	return r.beginEdit(what, func(f *corosyncconf.File) error {
+		return errors.Join(r.unlist(f, nodes), r.outlastStaleEntries(f, len(nodes)))
+	})
 }
 
 // unlist takes nodes off the nodelist, or off the list of parked nodes. If they still had
@@ -481,12 +485,18 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 
 	format := "rename corosync.conf and the authkey to .bak on %s"
 	var moveState, restoreState []node.Op
-	if d.separates {
+	var paths []string
+	switch {
+	case d.separates:
 		format = "rename corosync.conf, the authkey and the cluster state files to .bak on %s"
-		for _, path := range statePaths(nodes[0]) {
-			moveState = append(moveState, op.MoveAside(path))
-			restoreState = append(restoreState, op.RestoreFile(path))
-		}
+		paths = statePaths(nodes[0])
+	case slices.ContainsFunc(nodes, func(n *view.Node) bool { return n.Facts.CIB }): // pcs refuses to add a machine that has one
+		format = "rename corosync.conf, the authkey and the CIB to .bak on %s"
+		paths = []string{node.CIBPath}
+	}
+	for _, path := range paths {
+		moveState = append(moveState, op.MoveAside(path))
+		restoreState = append(restoreState, op.RestoreFile(path))
 	}
 
 	names := view.NamesOf(nodes)

@@ -53,6 +53,7 @@ func (s DeviceSpec) Check() error {
 func AddDevice(
 	s DeviceSpec, v *view.View, arbiter *node.Arbiter, seen map[string]*node.DeviceMember,
 ) (*node.Plan, error) {
+	v = v.WithNodeIDs()
 	if v.HasDevice() && s.IfMissing {
 		return s.planMissing(v, arbiter, seen)
 	}

@@ -148,7 +148,9 @@ func (s DeviceSpec) checkNamesake(ps *problem.Problems, v *view.View, q *node.Ar
 	var strangers []string
 	for _, client := range q.Clusters[name] {
 		isClient := func(f *node.Facts) bool { return slices.Contains(view.AddressTexts(f), client.Address) }
-		if !slices.ContainsFunc(v.ReachedFacts(), isClient) {
+		listed := v.FindNode(client.Address)
+		isUnreadNode := v.HasDevice() && listed >= 0 && !v.Nodes[listed].IsRead()
+		if !slices.ContainsFunc(v.ReachedFacts(), isClient) && !isUnreadNode {
 			strangers = append(strangers, client.Address)
 		}
 	}

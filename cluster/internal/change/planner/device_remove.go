@@ -22,6 +22,7 @@ import (
 // The device leaves corosync.conf before its daemons are stopped. The other way round, the
 // last node that is left would lose quorum in between.
 func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
+	v = v.WithNodeIDs()
 	var ps problem.Problems
 	if hostGone && !v.IsQuorate() { // adding them again may need quorum first
 		v = v.WithoutNewMachines()

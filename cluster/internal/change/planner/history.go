@@ -165,8 +165,12 @@ func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
 // by the rules of Conf. restart allows changes that need a restart of
 // corosync.
 func Restore(was *ConfVersion, s ConfSpec, v *view.View) (*node.Plan, error) {
+	v = v.WithNodeIDs()
 	var ps problem.Problems
 	old, err := corosyncconf.Parse(node.ConfPath, was.Text)
+	if err == nil {
+		err = v.WriteNodeIDs(old)
+	}
 	if err != nil {
 		ps.Add(problem.CodeConfigInvalid, "", "Restore a different version.", "%v", err)
 		return nil, ps

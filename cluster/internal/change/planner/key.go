@@ -42,6 +42,7 @@ const rejoinTime = 20 * time.Second
 // own after the token timeout and the consensus timeout. The plan waits for the
 // member. Going back to the old key would separate the members once more.
 func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
+	v = v.WithNodeIDs()
 	ps := checkRotation(v)
 	if err := ps.Err(); err != nil {
 		return nil, err

@@ -222,7 +222,8 @@ func TestRotateRefuses(t *testing.T) {
 			"totem.keyfile is set to /etc/secret, but clusterctl can only rotate /etc/corosync/authkey; " +
 				"Replace the key manually on all nodes and reload corosync."},
 		{"a key in the configuration", everywhere("totem {", "totem {\n    key: 0123456789"), cluster.CodeKeyElsewhere,
-			"the key is stored inline in corosync.conf (totem.key); Move the key to /etc/corosync/authkey on every node first."},
+			"the key is stored inline in corosync.conf (totem.key); " +
+				"Move the key to /etc/corosync/authkey, then rotate it: clusterctl conf unset totem.key; clusterctl key rotate"},
 		{"a corosync that cannot", func(_ *clustertest.World, v *cluster.View) {
 			v.Nodes[1].Facts.Corosync = cluster.Version{Major: 3, Minor: 0, Patch: 4}
 		}, cluster.CodeVersion,
@@ -405,7 +406,7 @@ func TestAKeyFileIsReplacedOnlyWhenItWasSetAside(t *testing.T) {
 func TestStatusRemembersAKeyThatDelnodeCannotChange(t *testing.T) {
 	for option, c := range map[string]struct{ old, next, remedy string }{
 		"keyfile": {"/etc/corosync/own.key", "/etc/corosync/next.key", "rm " + cluster.OwedPath},
-		"key":     {strings.Repeat("a", 128), strings.Repeat("b", 128), "a new totem.key"},
+		"key":     {strings.Repeat("a", 128), strings.Repeat("b", 128), "conf unset totem.key"},
 	} {
 		t.Run(option, func(t *testing.T) {
 			w := clustertest.Running(t, 4, 4, func(f *corosyncconf.File) error { return f.Root().Section("totem").Set(option, c.old) })

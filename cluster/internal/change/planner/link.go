@@ -90,6 +90,7 @@ func planLinkAdd(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 // RemoveLink plans to remove a link from a running cluster. Another link must connect
 // all members meanwhile.
 func RemoveLink(s LinkChange, v *view.View) (*node.Plan, error) {
+	v = v.WithNodeIDs()
 	return planTwice(func(rollouts int) (*rollout, error) {
 		var ps problem.Problems
 		l := newLinkPlan(v, &ps, s, rollouts)
@@ -257,8 +258,11 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 	l.checkSettings(ps)
 	l.checkCluster(ps)
 
-	if l.hot {
+	if l.release != corosyncconf.V24 && !l.rebuild {
 		l.names = v.MovedNames()
+	}
+	if len(l.names) > 0 && s.picksAddresses() { // the others would otherwise seem to move
+		l.names = lists.AppendNew(l.names, v.UsedNames(s.Number)...)
 	}
 	if len(l.names) > 0 {
 		used, err := withUsedAddresses(v, l.names)

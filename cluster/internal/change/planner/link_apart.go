@@ -34,6 +34,7 @@ type linkPlanner func(s LinkChange, v *view.View, first []node.Step) (*node.Plan
 // planReunion calls plan for a change of addresses. Nodes that are cut off because of their
 // old addresses are stopped before the change, and started after it.
 func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, error) {
+	v = v.WithNodeIDs()
 	apart := separatedBy(v, s)
 	if len(apart) == 0 {
 		return plan(s, v, nil)
@@ -54,6 +55,7 @@ func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, erro
 	}
 
 	p.RelyOn(v.ReachedFacts()...)
+	expectCommonFile(v, p)
 	p.Steps = append(p.Steps, steps.Up()...)
 	return p, nil
 }

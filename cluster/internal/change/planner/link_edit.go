@@ -19,8 +19,9 @@ import (
 func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) error {
 	for _, n := range l.conf.Nodes {
 		if n.Name == "" {
-			node := l.v.Nodes[l.v.FindNode(n.Label())]
-			if !node.IsRead() {
+			node := *l.v.ByID(n.ID)
+			name := l.v.ServiceName(&node)
+			if name == "" {
 				var ps problem.Problems
 				ps.AddWith(problem.CodeConfigInvalid, n.Label(),
 					howto.Join(
@@ -31,7 +32,7 @@ func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) err
 					"multiple links require node names, but this node has no name in corosync.conf and is unreachable")
 				return ps
 			}
-			if err := setPath(f, node.Facts.Hostname, "nodelist.node[%d].name", n.ID); err != nil {
+			if err := setPath(f, name, "nodelist.node[%d].name", n.ID); err != nil {
 				return err
 			}
 		}

@@ -17,10 +17,13 @@ func (r *rollout) planUsedAddresses(conf *corosyncconf.File, moved []view.MovedN
 		names = append(names, fmt.Sprintf("%s -> %s", m.Name, m.Used))
 	}
 	slices.Sort(names)
+	const committed = "corosync.conf contains the addresses that corosync is using"
+	r.commitPoint = committed
 	if err := r.planReplacement("replace host names with the addresses in use ("+strings.Join(names, ", ")+")", conf); err != nil {
 		return err
 	}
-	r.addCommitPoint("corosync.conf contains the addresses that corosync is using")
+	r.addCommitPoint(committed)
+	r.commitPoint = ""
 	return nil
 }
 
@@ -29,6 +32,11 @@ func (r *rollout) planUsedAddresses(conf *corosyncconf.File, moved []view.MovedN
 func withUsedAddresses(v *view.View, moved []view.MovedName) (*view.View, error) {
 	conf := v.Conf.Clone()
 	for _, m := range moved {
+		if n := v.ByID(m.Node); n.Conf.Name == "" && m.Link == 0 { // Pacemaker has taken the node's name from here
+			if err := setPath(conf, v.ServiceName(n), "nodelist.node[%d].name", m.Node); err != nil {
+				return nil, err
+			}
+		}
 		if err := setPath(conf, m.Used.String(), "nodelist.node[%d].ring%d_addr", m.Node, m.Link); err != nil {
 			return nil, err
 		}

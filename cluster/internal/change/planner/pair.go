@@ -43,6 +43,8 @@ func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*
 		return m
 	}
 
+	v = v.WithNodeIDs()
+	expectCommonFile(v, p)
 	CheckReadyForChange(v, ps, false)
 	if ps.Err() != nil {
 		return m

@@ -35,6 +35,7 @@ type ParkSpec struct {
 // they keep their files, their entries move to another section of corosync.conf, and their services are
 // held in place of being disabled.
 func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
+	v = v.WithNodeIDs()
 	var ps problem.Problems
 	if !v.CheckAsked(&ps) {
 		return nil, ps
@@ -77,6 +78,7 @@ func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
 			d.parking.drain,
 			d.removeStoppedNodes,
 			d.removeRunningNodes,
+			d.roll.unpinVotes,
 			d.roll.dropTwoNode(),
 			d.parking.finish,
 		)

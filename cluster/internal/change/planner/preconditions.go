@@ -96,12 +96,8 @@ func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.Fi
 	files.CheckLoaded(ps, n)
 }
 
-// checkNewNode checks that a machine can become a node of a cluster, and that
-// it is the machine that name means.
+// checkNewNode checks that a machine can become a node of a cluster.
 func checkNewNode(ps *problem.Problems, f *node.Facts, name string) {
-	if !node.IsHostname(f.Hostname, name) {
-		machine.RefuseOtherName(ps, f, name)
-	}
 	machine.CheckMachine(ps, f, name)
 	if f.IsParked {
 		ps.AddWith(problem.CodeParked, name,

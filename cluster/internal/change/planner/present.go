@@ -43,7 +43,7 @@ func (s CreateSpec) checkSameCluster(ps *problem.Problems, facts []*node.Facts, 
 	differs := func(name string, remedy howto.Remedy, format string, args ...any) {
 		ps.AddWith(problem.CodeDifferent, name, remedy, format, args...)
 	}
-	files := view.FileJudge{Cluster: s.Name, Hash: first.Conf.Hash}
+	files := view.FileJudge{Cluster: s.Name, Hash: view.FileID(first)}
 	for _, f := range facts {
 		switch files.Verdict(f) {
 		case view.FileMissing, view.FileDefault, view.FileForeign:
@@ -77,8 +77,12 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 	var none problem.Problems
 	s = s.forCorosyncOf(&none, facts)
 	want := s.placeNodes(&none, facts)
+	isRequested := map[int]bool{} // by position in the nodelist
 	for i, n := range s.Nodes {
-		j := slices.IndexFunc(have.Nodes, func(h corosyncconf.Node) bool { return node.SameHost(h.Name, n.Name) })
+		j := slices.IndexFunc(have.Nodes, func(h corosyncconf.Node) bool {
+			return node.SameHost(h.Name, n.Name) || h.Name == "" && slices.Contains(view.AddressTexts(facts[i]), node.AddressKey(h.Addrs[0]))
+		})
+		isRequested[j] = true
 		if j < 0 {
 			differs(n.Name, howto.Step("Add the node to the cluster", howto.Tool("-H", first.Node, "add", n.Name)),
 				"not in the nodelist of the existing cluster")
@@ -93,9 +97,10 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 		}
 	}
 
-	for _, h := range have.Nodes {
-		if !slices.ContainsFunc(s.Nodes, func(n machine.NodeSpec) bool { return node.SameHost(h.Name, n.Name) }) {
-			differs(h.Label(), howto.None, "the node is in the existing cluster, but was not listed in the request")
+	for j, h := range have.Nodes {
+		if !isRequested[j] && !s.MayHaveGrown {
+			differs(h.Label(), howto.Step("List all of the cluster's nodes in the command"),
+				"the node is in the existing cluster, but was not listed in the request")
 		}
 	}
 
@@ -164,7 +169,7 @@ func addrList(addrs map[int]string) string {
 // ps reports the nodes that it has, but not as asked.
 func (s AddSpec) Present(v *view.View) (missing []machine.NodeSpec, ps problem.Problems) {
 	for _, asked := range s.Nodes {
-		n := v.ListedNode(asked.Name)
+		n := v.ListedNode(cmp.Or(asked.NodeName, asked.Name))
 		if n == nil || machine.IsUnnamed(asked) || isLocalNamesake(asked, n) || mayReturn(n, v) {
 			missing = append(missing, asked)
 			continue

@@ -155,7 +155,7 @@ func (a *adding) planUnlisting(nodes []corosyncconf.Node) error {
 	}
 
 	a.roll.planChange(c)
-	return nil
+	return a.roll.unpinVotes()
 }
 
 // isNumeric reports whether all addresses of a node are IP addresses and not
@@ -183,8 +183,14 @@ func listedAsBefore(nodes []corosyncconf.Node, returning []*corosyncconf.Node) [
 	return same
 }
 
-func (a *adding) isReturning(n corosyncconf.Node) bool {
-	return slices.ContainsFunc(a.returning, func(e *corosyncconf.Node) bool { return e != nil && e.ID == n.ID })
+func (a *adding) isReturning(n corosyncconf.Node) bool { return a.returningEntry(n) != nil }
+
+// returningEntry returns the entry that a node has in the nodelist already, or nil.
+func (a *adding) returningEntry(n corosyncconf.Node) *corosyncconf.Node {
+	if i := slices.IndexFunc(a.returning, func(e *corosyncconf.Node) bool { return e != nil && e.ID == n.ID }); i >= 0 {
+		return a.returning[i]
+	}
+	return nil
 }
 
 // PlanReturn plans that reinstalled machines join their cluster again.

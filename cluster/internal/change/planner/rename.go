@@ -49,6 +49,7 @@ type renaming struct {
 // and Proxmox VE. It leaves out what has the name already, so it also finishes a rename. A plan without
 // steps means that nothing is left. accepted has the words of --accept.
 func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (*node.Plan, error) {
+	v = v.WithNodeIDs()
 	n, from, err := s.subject(v)
 	if err != nil {
 		return nil, err

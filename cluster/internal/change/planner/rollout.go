@@ -50,10 +50,12 @@ type rollout struct {
 	joining []*node.Facts // the machines that become nodes
 
 	values         []node.CmapValue // what members must run with after each reload and start, except in a rollback
-	reloadsTwice   bool             // every reload is repeated, forward and back
+	reloads        int              // how often each reload is done, forward and back; 0: once
+	hasPinnedVotes bool             // see outlastStaleEntries
 	keepsResources bool             // pacemaker is in maintenance mode during restarts
 	stopOptions    risk.Options     // of restarts
 	isRolling      bool             // the nodes restart one after the other
+	newIDs         newIDs           // the node ids that change in a full restart
 	restarted      []string         // the nodes on which the steps so far restart corosync
 }
 
@@ -123,7 +125,7 @@ func planTwice(plan func(rollouts int) (*rollout, error)) (*node.Plan, error) {
 // finishPlan adds the diff, the quorum figures and the common warnings, and checks the final configuration.
 func (r *rollout) finishPlan() error {
 	p, v := r.plan, r.view
-	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), r.conf.Bytes())
+	r.planDiff()
 	p.Quorum.Before, _ = v.VotingNow(v.Conf.Config())
 	p.Quorum.After = view.QuorumPoint(r.plannedTally())
 
@@ -133,6 +135,7 @@ func (r *rollout) finishPlan() error {
 
 	var ps problem.Problems
 	checkWatchdogs(&ps, v, r.conf, r.joining)
+	r.checkUnversionedNodes(&ps)
 	if err := ps.Err(); err != nil {
 		return err
 	}

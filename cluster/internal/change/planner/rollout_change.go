@@ -21,6 +21,9 @@ type confChange struct {
 	old, conf, undo *corosyncconf.File // undo is old under a higher version
 	was, is, back   node.PlannedFile   // the same as files of the plan
 
+	replaces string // the hash of the nodes' file; "": each has the file with which the operation began
+	adoption string // see describeAdoption
+
 	stayed     []string // the members that the rollback keeps
 	reload     node.Act // makes the members load conf
 	reloadBack node.Act // makes those that stay load undo
@@ -150,7 +153,7 @@ func (r *rollout) stageStep(c confChange) node.Step {
 		ops = append(ops, c.back.Test())
 	}
 
-	ops = append(ops, c.is.Stage(c.was.Hash))
+	ops = append(ops, c.is.Stage(c.replaces))
 	what := "validate the new corosync.conf"
 	if c.what != "" {
 		what += ": " + c.what
@@ -174,15 +177,15 @@ func (r *rollout) stageStep(c confChange) node.Step {
 // runs by then.
 func (r *rollout) swapStep(c confChange) node.Step {
 	return node.Step{
-		ID: r.stepID("swap"), What: "install the new corosync.conf", Class: node.ClassSwitch, Phase: c.phase,
-		Do: node.ActOn(r.nodes, c.is.Swap(c.was.Hash), r.view.RememberIDs(c.conf, r.top)),
+		ID: r.stepID("swap"), What: "install the new corosync.conf" + c.adoption, Class: node.ClassSwitch, Phase: c.phase,
+		Do: node.ActOn(r.nodes, c.is.Swap(c.replaces), r.view.RememberIDs(c.conf, r.top)),
 	}
 }
 
 // undoSwap returns the acts that undo swap and reload. restore comes before the old file is installed.
 func (r *rollout) undoSwap(c confChange, restore ...node.Op) []node.Act {
 	if len(r.members) == 0 {
-		return append([]node.Act{node.ActOn(r.nodes, append(restore, c.is.TakeBack(c.was.Hash))...)}, c.undoLast...)
+		return append([]node.Act{node.ActOn(r.nodes, append(restore, c.is.TakeBack(c.replaces))...)}, c.undoLast...)
 	}
 
 	// After the swap a node that restarts runs the new version, before any reload. So the rollback
@@ -240,6 +243,12 @@ func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, 
 	c.was = r.plan.ConfFile(c.old)
 	c.is = r.plan.ConfFile(c.conf)
 	c.back = r.plan.ConfFile(c.undo)
+	if r.count > 1 || len(r.view.NodesWithEquivalentFile()) == 0 {
+		c.replaces = c.was.Hash
+	}
+	if r.count == 1 {
+		c.adoption = describeAdoption(r.view)
+	}
 	return c, nil
 }
 
@@ -269,10 +278,7 @@ func (r *rollout) withRollbackVersion(conf *corosyncconf.File) (*corosyncconf.Fi
 // hash conf. The operations in first come before the reload.
 func (r *rollout) reloadAct(members []node.Member, conf string, want *node.Want, first ...node.Op) node.Act {
 	_, waits := findWaitForAll(r.view)
-	reloads := []node.Op{op.ReloadConf()}
-	if r.reloadsTwice {
-		reloads = slices.Repeat(reloads, 2)
-	}
+	reloads := slices.Repeat([]node.Op{op.ReloadConf()}, max(1, r.reloads))
 	return node.Act{
 		Nodes: node.MemberNames(members),
 		One:   true,

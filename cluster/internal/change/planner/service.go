@@ -291,6 +291,7 @@ func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 
 	if len(request.Nodes) > 0 {
 		pve.WarnOfHAStop(&p.Notes, v, request.Nodes)
+		verdict.WarnOfUnlistedMembers(&p.Notes, v, request.Nodes)
 		p.Steps = outofservice.For(v, request).Down()
 	}
 	if v.QuorumState() == view.SplitBrain { // a rollback would bring it back

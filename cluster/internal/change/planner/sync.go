@@ -47,7 +47,7 @@ func Sync(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 	}
 
 	sy.chooseNodes(&ps, source, key)
-	newVotes{view: v, after: source.Config()}.check(&ps)
+	newVotes{view: v, after: sy.withIDs(source).Config()}.check(&ps)
 	checkWatchdogs(&ps, v, source, nil)
 	if err := ps.Err(); err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func Sync(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 
 	p := v.NewPlan()
 	p.Notes = ps
-	p.Quorum = v.UnchangedQuorum(source.Config())
+	p.Quorum = v.UnchangedQuorum(sy.withIDs(source).Config())
 	sy.planKey(p, key)
 	if sy.reload {
 		err = sy.planReload(p, source)
@@ -87,16 +87,27 @@ func newSyncing(v *view.View) *syncing {
 		return sy
 	}
 
-	for _, n := range sy.mainPartition().Seen {
-		c := n.Facts.Conf
+	for _, n := range view.WithoutUnversioned(sy.mainPartition().Seen) {
 		if !view.IsRunningOwnFile(n.Facts) {
 			continue
 		}
-		if !slices.ContainsFunc(sy.runs, func(f *view.Node) bool { return f.Facts.Conf.Hash == c.Hash }) {
+		switch i := slices.IndexFunc(sy.runs, func(o *view.Node) bool { return view.FileID(o.Facts) == view.FileID(n.Facts) }); {
+		case i < 0:
 			sy.runs = append(sy.runs, n)
+		case sy.runs[i].Facts.Conf.SameAs != "": // of equivalent files, the commonest is copied
+			sy.runs[i] = n
 		}
 	}
 	return sy
+}
+
+// withIDs returns a copy of a file that has the ids which corosync derives.
+func (sy *syncing) withIDs(f *corosyncconf.File) *corosyncconf.File {
+	with := f.Clone()
+	if sy.view.WriteNodeIDs(with) != nil {
+		return f
+	}
+	return with
 }
 
 // mainPartition returns the partition that speaks for the cluster, or nil if
@@ -161,7 +172,8 @@ func (sy *syncing) rivalsWithQuorum() (rivals []*view.Node) {
 	for _, p := range sy.parts[1:] {
 		for _, n := range p.Seen {
 			c := n.Facts.Conf
-			hasOtherFile := view.IsRunningOwnFile(n.Facts) && c.Hash != own.Hash && c.File.ConfigVersion() == own.File.ConfigVersion()
+			hasOtherFile := view.IsRunningOwnFile(n.Facts) && view.FileID(n.Facts) != view.FileID(sy.runs[0].Facts) &&
+				c.File.ConfigVersion() == own.File.ConfigVersion()
 			if hasOtherFile && p.IsQuorate() {
 				rivals = append(rivals, n)
 			}
@@ -200,7 +212,7 @@ func fileOf(v *view.View, ps *problem.Problems, name string) *corosyncconf.File 
 // prevents the sync.
 func (sy *syncing) chooseNodes(ps *problem.Problems, source *corosyncconf.File, key []byte) {
 	want := node.Hash(source.Bytes())
-	listed := source.Config().Nodes
+	listed := sy.withIDs(source).Config().Nodes
 	for i := range sy.view.Nodes {
 		n := &sy.view.Nodes[i]
 		isListed := n.Conf != nil && view.HasNodeID(listed, n.Conf.ID)
@@ -295,7 +307,7 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 	}
 
 	if len(sy.runs) == 1 { // it is known which file runs
-		for _, c := range corosyncconf.Compare(sy.runs[0].Facts.Conf.File, source, node.OldestRelease(sy.view.ReachedFacts())) {
+		for _, c := range corosyncconf.Compare(sy.withIDs(sy.runs[0].Facts.Conf.File), sy.withIDs(source), sy.view.Release()) {
 			if c.Effect > corosyncconf.Reload || c.Node {
 				ps.AddWith(problem.CodeNeedsRestart, "",
 					howto.Join(
@@ -333,7 +345,7 @@ func (sy *syncing) checkEdits(ps *problem.Problems) {
 
 	u := sy.edits[0]
 	if slices.ContainsFunc(u.Changes, func(c corosyncconf.Change) bool { return c.Node }) {
-		sy.view.CheckNodeIDs(ps)
+		sy.view.WithNodeIDs().CheckNodeIDs(ps)
 	}
 	if u.IsReloadable() {
 		return
@@ -427,6 +439,9 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 	v := sy.view
 	is, again := source.Clone(), source.Clone()
 	for i, f := range []*corosyncconf.File{is, again} {
+		if err := v.WriteNodeIDs(f); err != nil {
+			return err
+		}
 		if err := f.SetConfigVersion(max(v.HighestVersion(), source.ConfigVersion()) + 1 + uint64(i)); err != nil {
 			return fmt.Errorf("failed to edit corosync.conf: %w", err)
 		}

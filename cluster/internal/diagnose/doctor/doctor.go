@@ -46,18 +46,19 @@ type Cause struct {
 type rank int
 
 const (
-	rankSplitBrain rank = iota // it does more harm with every second, whatever has caused it
-	rankRunning                // an operation is running, or the login is not root: other faults may only seem to exist
-	rankOpen                   // an operation was interrupted
-	rankDisk                   // a file system is full or read-only
-	rankFile                   // corosync refuses its file, or has none
-	rankKey                    // corosync refuses its key, or the key differs
-	rankNetwork                // packets do not arrive
-	rankVersion                // files differ between nodes
-	rankHung                   // a service is stopped, hangs or has failed
-	rankQuorum                 // too few votes are present
-	rankNode                   // a node is missing
-	rankRisk                   // nothing is broken yet, but may be later
+	rankSplitBrain   rank = iota // it does more harm with every second, whatever has caused it
+	rankRunning                  // an operation is running, or the login is not root: other faults may only seem to exist
+	rankOpen                     // an operation was interrupted
+	rankDisk                     // a file system is full or read-only
+	rankFile                     // corosync refuses its file, or has none
+	rankKey                      // corosync refuses its key, or the key differs
+	rankNetwork                  // packets do not arrive
+	rankVersion                  // files differ between nodes
+	rankHung                     // a service is stopped, hangs or has failed
+	rankQuorum                   // too few votes are present
+	rankNode                     // a node is missing
+	rankPartialStart             // only some nodes can be started, and the missing ones may be running
+	rankRisk                     // nothing is broken yet, but may be later
 )
 
 // Diagnose finds out why a cluster is unhealthy. Its nodes must have been examined. The
@@ -299,12 +300,21 @@ func (d *diagnosis) absorbProblems() {
 	for _, p := range problems {
 		i := slices.IndexFunc(d.causes, func(c *Cause) bool { return c.accountsFor(p) })
 		switch {
-		case i < 0:
+		case i < 0, d.causes[i].isQuorumLoss() && d.isUnreadMember(p.Node): // its vote is present
 			d.causes = append(d.causes, d.causeOfProblem(p))
 		case !d.causes[i].hides:
 			d.causes[i].addEvidence(plainProblem(p))
 		}
 	}
+}
+
+func (c *Cause) isQuorumLoss() bool {
+	return c.Code == problem.CodeNotQuorate || c.Code == problem.CodeWaiting
+}
+
+func (d *diagnosis) isUnreadMember(name string) bool {
+	n := d.v.Node(name)
+	return n != nil && n.Conf != nil && !n.IsRead() && d.v.StateOf(n) == view.Member
 }
 
 func plainProblem(p problem.Problem) string {
@@ -367,7 +377,7 @@ func (d *diagnosis) fixBySync(c *Cause, n *view.Node) {
 		return
 	}
 	f := fix{verb: fixSync}
-	if slices.Contains(d.parts[0].Seen, n) && view.IsRunningOwnFile(n.Facts) && !d.v.HasClusterFile(n.Facts) {
+	if slices.Contains(view.WithoutUnversioned(d.parts[0].Seen), n) && view.IsRunningOwnFile(n.Facts) && !d.v.HasClusterFile(n.Facts) {
 		for _, o := range d.parts[0].Seen {
 			if d.v.HasClusterFile(o.Facts) && f.from == "" {
 				f.from = o.Name
@@ -388,7 +398,7 @@ func (d *diagnosis) fixBySync(c *Cause, n *view.Node) {
 func (d *diagnosis) hasFilesOfMost(n *view.Node) bool {
 	alike := 0
 	for _, m := range d.parts[0].Seen {
-		if m.Facts.Conf.Hash == n.Facts.Conf.Hash && m.Facts.Key.Hash == n.Facts.Key.Hash {
+		if view.FileID(m.Facts) == view.FileID(n.Facts) && m.Facts.Key.Hash == n.Facts.Key.Hash {
 			alike++
 		}
 	}

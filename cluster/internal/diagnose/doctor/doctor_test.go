@@ -78,7 +78,7 @@ var faults = []fault{
 	}}, code: cluster.CodeCorosync, node: "n3", shows: "exited while"},
 	{name: "a disk that is full", facts: map[string]func(*cluster.Facts){"n2": func(f *cluster.Facts) { f.FreeKB["/var/lib"] = 12 }},
 		code: cluster.CodeDiskFull, node: "n2", shows: "/var/lib has 12 KiB left"},
-	{name: "a file that differs", plant: func(w *clustertest.World) { clustertest.Replacing(w, "nodelist {", "# mine\nnodelist {", "n2") },
+	{name: "a file that differs", plant: func(w *clustertest.World) { w.Machine("n2").RunOwnSetting() },
 		code: cluster.CodeConfigDrift, node: "n2", command: "clusterctl conf sync --from n1"},
 	{name: "a file that is not there", plant: func(w *clustertest.World) {
 		w.Machine("n3").Stop("corosync")

@@ -24,7 +24,7 @@ func TestFixMendsWhatIsSafe(t *testing.T) {
 	}{
 		{"a stopped node", func(w *clustertest.World) { stop(w, "n3") }},
 		{"all stopped", func(w *clustertest.World) { stop(w, all...) }},
-		{"a file that differs", func(w *clustertest.World) { clustertest.Replacing(w, "nodelist {", "# mine\nnodelist {", "n2") }},
+		{"a file that differs", func(w *clustertest.World) { w.Machine("n2").RunOwnSetting() }},
 		{"a file that is gone", func(w *clustertest.World) { stop(w, "n3"); w.Machine("n3").SetFile(cluster.ConfPath, "") }},
 		{"a file that is ahead", func(w *clustertest.World) { clustertest.Replacing(w, "config_version: 1", "config_version: 7", "n3") }},
 		{"a file that is not reloaded", func(w *clustertest.World) { clustertest.Replacing(w, "config_version: 1", "config_version: 2", all...) }},

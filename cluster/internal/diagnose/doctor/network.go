@@ -292,7 +292,7 @@ func (d *diagnosis) findNameFaults() {
 					addEvidence(fmt.Sprintf("getent ahosts %s: %s", host, odd)).explaining(notThere...)
 			}
 		}
-		if n.Facts != nil && n.Conf.Name != "" && !node.SameLabel(n.Facts.Hostname, n.Conf.Name) {
+		if n.Facts != nil && n.Conf.Name != "" && !node.SameLabel(n.Facts.Hostname, n.Conf.Name) && !d.v.NamesAreAliases() {
 			d.addOtherHostname(n)
 		}
 	}

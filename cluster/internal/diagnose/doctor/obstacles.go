@@ -25,7 +25,7 @@ func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause)
 				if remedy.FirstWay() == howto.None && p.HowTo() != howto.None {
 					remedy = howto.Join(fixOthersFirst(), remedy)
 				}
-				all = append(all, causeOfObstacle(p, c.Severity, remedy))
+				all = append(all, causeOfObstacle(p, c.Severity, checker.WithBootLoopAdvice(p.Code, remedy)))
 			}
 		}
 

@@ -77,7 +77,7 @@ func (d *diagnosis) findColdCluster() {
 		explaining(problem.CodeNotQuorate, problem.CodeInactive)
 	c.fixedByCommand(d.v, fix{verb: fixStart, nodes: startable})
 	if len(startable) < len(d.v.Names()) {
-		c.rank = rankNode
+		c.rank = rankPartialStart
 	}
 }
 

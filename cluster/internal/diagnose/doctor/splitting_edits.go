@@ -48,9 +48,17 @@ func (d *diagnosis) addSplittingEdit(u view.Unloaded, others []string) {
 	first := d.v.Node(u.Nodes[0])
 	if !d.v.HasClusterFile(first.Facts) { // the edit is in the files of these nodes only
 		code = problem.CodeConfigDrift
+		sync := howto.Tool("conf", "sync")
+		if !d.v.IsQuorate() {
+			sync = howto.Tool("conf", "sync", "--from", others[0])
+		}
 		remedy = howto.Step("To undo the edit, stop the affected nodes, restore the cluster's file, and start them again",
 			howto.Tool(append([]string{"stop"}, u.Nodes...)...),
-			howto.Tool("conf", "sync"),
+			sync,
+			howto.Tool(append([]string{"start"}, u.Nodes...)...))
+	} else if d.v.IsQuorate() && !slices.ContainsFunc(u.Nodes, func(name string) bool { return d.parts[0].Has(d.v.Node(name)) }) {
+		remedy = howto.Step("Stop the affected nodes, and start them again with the cluster's file",
+			howto.Tool(append([]string{"stop"}, u.Nodes...)...),
 			howto.Tool(append([]string{"start"}, u.Nodes...)...))
 	}
 	c := d.add(rankFile, code, nil, remedy,

@@ -1,19 +1,23 @@
 package machine
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/ssh"
 )
 
 // OwnNames gives nodes the names that the machines have for themselves (uname
 // -n). The admin may have typed a name in another case, or without its domain.
 // But programs on a node compare its name with that in corosync.conf letter by
 // letter. A listed node keeps its name from the nodelist. A node that was given by its
-// address takes the machine's name, whatever that is.
+// address takes the machine's name, whatever that is. A new member's name is short or fully qualified like the others.
 //
 // The facts are those of the specs, in that order. nodes has the nodes by name.
 // v is nil for a new cluster.
@@ -29,6 +33,12 @@ func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node,
 				continue
 			}
 			name = ownName(f, f.Hostname, v)
+		}
+		if specs[i].NodeName != "" {
+			if !checkOtherName(&ps, specs[i], f, v) {
+				continue
+			}
+			name = specs[i].NodeName
 		}
 
 		if other, twice := owners[strings.ToLower(name)]; twice {
@@ -94,17 +104,81 @@ func checkMachineAtAddress(ps *problem.Problems, n NodeSpec, f *node.Facts, v *v
 // ownName returns the name that a machine gets in corosync.conf. Proxmox VE
 // uses the first label of the host name (pmxcfs.c, main).
 func ownName(f *node.Facts, typed string, v *view.View) string {
-	if !node.IsHostname(f.Hostname, typed) {
+	if !isOwnName(f, typed) {
 		return typed
 	}
 	if v != nil {
 		if n := v.ListedEntry(f); n != nil {
+			hasLostAddress := n.Name == "" && view.IsIP(n.Label()) && !slices.Contains(view.AddressTexts(f), node.AddressKey(n.Label()))
+			if hasLostAddress {
+				return cmp.Or(v.PacemakerName(n.ID), f.Hostname)
+			}
 			return n.Label()
 		}
 	}
-	if f.PVE != nil {
-		label, _, _ := strings.Cut(f.Hostname, ".")
+
+	switch label, _, _ := strings.Cut(f.Hostname, "."); {
+	case f.PVE != nil:
 		return label
+	case v != nil:
+		return v.NameInStyle(f)
+	case !node.IsHostname(f.Hostname, typed):
+		return f.FQDN
 	}
 	return f.Hostname
+}
+
+// isOwnName reports whether a name is the machine's host name, its first label or its fully qualified name.
+func isOwnName(f *node.Facts, name string) bool {
+	return node.IsHostname(f.Hostname, name) || f.FQDN != "" && strings.EqualFold(f.FQDN, name)
+}
+
+// checkOtherName reports whether a machine may get the name of its option name=.
+func checkOtherName(ps *problem.Problems, n NodeSpec, f *node.Facts, v *view.View) bool {
+	renamed := *f
+	renamed.Node = n.NodeName
+	var entry *corosyncconf.Node
+	if v != nil {
+		entry = v.ListedEntry(&renamed)
+	}
+
+	switch {
+	case n.Address == "" && !isOwnName(f, n.Name):
+		RefuseOtherName(ps, f, n.Name)
+	case f.PVE != nil:
+		ps.Add(problem.CodeBadNodeSpec, n.Name, "Omit name=, or change the host name first.",
+			"Proxmox VE requires the node name to match the host name")
+	case entry != nil && entry.Name != n.NodeName:
+		ps.Add(problem.CodeDifferent, n.Name, "Omit name=.", "the machine is already in the nodelist as %s", entry.Label())
+	case entry == nil && v != nil && (v.FindNode(n.NodeName) >= 0 || v.FindParked(n.NodeName) != nil):
+		ps.Add(problem.CodeExists, n.Name, "Choose a different name.", "another node is already called %s", n.NodeName)
+	default:
+		return true
+	}
+	return false
+}
+
+// CheckName refuses a machine that is not the one which the name of a node means. v is nil for a new cluster.
+func CheckName(ps *problem.Problems, n NodeSpec, f *node.Facts, v *view.View) {
+	if isOwnName(f, n.Name) || n.NodeName == n.Name {
+		return
+	}
+
+	var entry *corosyncconf.Node
+	if v != nil {
+		entry = v.ListedEntry(f)
+	}
+	switch {
+	case entry == nil:
+		RefuseOtherName(ps, f, n.Name)
+	case entry.Name == "" && view.IsIP(n.Name): // Pacemaker goes by the host name
+		if known := v.PacemakerName(entry.ID); known != "" && known != f.Hostname {
+			ps.AddWith(problem.CodeHostname, n.Name,
+				howto.If("If this is the reinstalled node, set its host name", howto.Shell(ssh.Quote("hostnamectl", "set-hostname", known))),
+				"the machine's host name is %s, but Pacemaker knows this node as %s", f.Hostname, known)
+		}
+	case node.SameHost(f.Hostname, n.Name):
+	case entry.Label() != n.Name, !v.HasLinkAddress(f, *entry), entry.Name != "" && !v.NamesAreAliases():
+		RefuseOtherName(ps, f, n.Name)
+	}
 }

@@ -31,6 +31,9 @@ type NodeSpec struct {
 	// AddressOption is how messages say that the command takes the node's
 	// address on linkN. If it is empty, they say linkN=ADDR or --link CIDR.
 	AddressOption string
+
+	// NodeName is the name that the node gets in place of the machine's own, or "".
+	NodeName string
 }
 
 // LinkSpec is one --link: the network or the interface from which each node's address is picked.
@@ -82,6 +85,11 @@ func ParseNode(arg string) (NodeSpec, problem.Problems) {
 			}
 		case key == "ssh":
 			n.SSH = value
+		case key == "name":
+			if !IsNodeName(value) || IsAddress(value) {
+				ps.Add(problem.CodeBadName, n.Name, "Use letters, digits, hyphens and dots, as in a host name.", "invalid node name %q", value)
+			}
+			n.NodeName = value
 		case key == "id":
 			id, err := ParseID(value)
 			if err != nil {
@@ -96,7 +104,7 @@ func ParseNode(arg string) (NodeSpec, problem.Problems) {
 			}
 			n.Votes = &v
 		default:
-			ps.Add(problem.CodeBadNodeSpec, n.Name, "Valid keys are ssh, id, votes, and link0 to link7 (or ring0_addr to ring7_addr).",
+			ps.Add(problem.CodeBadNodeSpec, n.Name, "Valid keys are ssh, name, id, votes, and link0 to link7 (or ring0_addr to ring7_addr).",
 				"unknown key %q", key)
 		}
 	}

@@ -30,7 +30,7 @@ func TestParseNodesRefuses(t *testing.T) {
 		want string
 	}{
 		{"an unknown key", "n1,color=red", cluster.CodeBadNodeSpec,
-			`n1: unknown key "color"; Valid keys are ssh, id, votes, and link0 to link7 (or ring0_addr to ring7_addr).`},
+			`n1: unknown key "color"; Valid keys are ssh, name, id, votes, and link0 to link7 (or ring0_addr to ring7_addr).`},
 		{"a key without value", "n1,id", cluster.CodeBadNodeSpec,
 			`n1: invalid node option "id"; Use the form key=value, for example link0=10.0.0.1.`},
 		{"the same name twice", "n1 n1", cluster.CodeDuplicate,

@@ -46,7 +46,7 @@ func (v *View) NewFileJudge() FileJudge {
 
 // HasClusterFile reports whether a node has the cluster's corosync.conf, whatever runs there.
 func (v *View) HasClusterFile(f *node.Facts) bool {
-	return f.Conf.Hash == node.Hash(v.Conf.Bytes()) && f.Conf.Err == nil
+	return FileID(f) == node.Hash(v.Conf.Bytes()) && f.Conf.Err == nil
 }
 
 // IsRunningOwnFile reports whether corosync runs the version of the node's own corosync.conf, which
@@ -60,7 +60,7 @@ func (j FileJudge) Verdict(f *node.Facts) fileVerdict {
 	switch c := f.Conf; {
 	case !f.Knows(node.PartConf):
 		return fileUnknown
-	case c.Hash == j.Hash && c.Err == nil:
+	case FileID(f) == j.Hash && c.Err == nil:
 		if seen := f.SeenState(); seen.Active && !f.RunsDefault() && seen.Version != j.version {
 			return FilePending
 		}
@@ -170,7 +170,7 @@ func (v *View) nodeWithNewestFile() *Node {
 	}
 	if slices.ContainsFunc(v.Nodes, func(n Node) bool {
 		return n.Conf != nil && n.Facts != nil && n.Facts.Conf.File != nil &&
-			n.Facts.Conf.Hash != newest.Facts.Conf.Hash && n.Facts.Conf.File.ConfigVersion() == newest.Facts.Conf.File.ConfigVersion()
+			FileID(n.Facts) != FileID(newest.Facts) && n.Facts.Conf.File.ConfigVersion() == newest.Facts.Conf.File.ConfigVersion()
 	}) {
 		return v.nodeWithFileOfMost(newest.Facts.Conf.File.ConfigVersion())
 	}
@@ -221,7 +221,7 @@ func (v *View) HaveOneFile() bool {
 	hashes := map[string]bool{}
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; n.Conf != nil && n.Facts != nil && n.Facts.Conf.Exists && !v.IsNewMachine(n) {
-			hashes[n.Facts.Conf.Hash] = true
+			hashes[FileID(n.Facts)] = true
 		}
 	}
 	return len(hashes) <= 1

@@ -108,12 +108,20 @@ func MarkOfOtherKey(conf *corosyncconf.File) string {
 	if file := conf.Config().Totem.KeyFile; file != node.KeyPath {
 		return node.Hash([]byte(file))
 	}
-	for _, totem := range conf.Root().Sections("totem") {
-		if key, isSet := totem.Get("key"); isSet {
-			return node.Hash([]byte(key))
-		}
+	if key := InlineKey(conf); key != nil {
+		return node.Hash(key)
 	}
 	return ""
+}
+
+// InlineKey returns the value of totem.key, or nil.
+func InlineKey(conf *corosyncconf.File) []byte {
+	for _, totem := range slices.Backward(conf.Root().Sections("totem")) {
+		if key, isSet := totem.Get("key"); isSet {
+			return []byte(key)
+		}
+	}
+	return nil
 }
 
 // HasKeyInConf reports whether corosync.conf itself contains the key, as
@@ -129,7 +137,7 @@ func HowToReplaceKey(v *View) howto.Remedy {
 			howto.Step("Then clear this warning on each node", howto.OnEvery("rm "+node.OwedPath)))
 	}
 	if v.HasKeyInConf() {
-		return howto.Step("Set a new totem.key in corosync.conf on all nodes and reload corosync")
+		return howto.Step("Move the key to "+node.KeyPath+", then rotate it", howto.Tool("conf", "unset", "totem.key"), howto.Tool("key", "rotate"))
 	}
 	var ps problem.Problems
 	if v.CheckRekeyable(&ps, nil); ps.HasCode(problem.CodeVersion, "") {
@@ -153,8 +161,7 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 			"totem.keyfile is set to %s, but clusterctl can only rotate %s", conf.Totem.KeyFile, node.KeyPath)
 		return nil
 	case v.HasKeyInConf():
-		ps.Add(problem.CodeKeyElsewhere, "", "Move the key to "+node.KeyPath+" on every node first.",
-			"the key is stored inline in corosync.conf (totem.key)")
+		ps.AddWith(problem.CodeKeyElsewhere, "", HowToReplaceKey(v), "the key is stored inline in corosync.conf (totem.key)")
 		return nil
 	}
 	var old node.Version // the oldest version that cannot change its key while it runs

@@ -1,9 +1,7 @@
 package view
 
 import (
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -13,39 +11,6 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 )
-
-// FindNode returns the index of the listed node with that name, id or link address, or -1 if there is none.
-// The name of a node, even a parked one, takes precedence over another node's link address.
-func (v *View) FindNode(name string) int {
-	if i := v.FindByName(name); i >= 0 {
-		return i
-	}
-	if found := v.nodesWithAddress(name); len(found) == 1 && v.parkedByName(name) == nil {
-		return found[0]
-	}
-	return -1
-}
-
-// FindByName is FindNode without link addresses. Use it for the name of a former node, which may live on as a ring name.
-func (v *View) FindByName(name string) int {
-	i := slices.IndexFunc(v.Nodes, func(n Node) bool { return n.Conf != nil && n.Name == name })
-	if i < 0 {
-		i = slices.IndexFunc(v.Nodes, func(n Node) bool { return n.Conf != nil && fmt.Sprint(n.Conf.ID) == name })
-	}
-	if i >= 0 {
-		return i
-	}
-	for j, n := range v.Nodes { // a name without its domain is enough if only one node has it
-		if n.Conf == nil || !node.IsHostname(n.Name, name) {
-			continue
-		}
-		if i >= 0 {
-			return -1
-		}
-		i = j
-	}
-	return i
-}
 
 // Node returns the node with that name; nil if there is none.
 func (v *View) Node(name string) *Node {
@@ -62,34 +27,6 @@ func (v *View) ByID(id node.ID) *Node {
 	for i := range v.Nodes {
 		if v.Nodes[i].Conf != nil && v.Nodes[i].Conf.ID == id {
 			return &v.Nodes[i]
-		}
-	}
-	return nil
-}
-
-// ListedNode returns the node that has the name in the nodelist, or on its machine if its
-// entry has no name. It returns nil if there is none.
-func (v *View) ListedNode(name string) *Node {
-	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		if n.Conf == nil {
-			continue
-		}
-		if node.SameHost(n.Conf.Name, name) || n.Conf.Name == "" && n.Facts != nil && node.IsHostname(n.Facts.Hostname, name) {
-			return n
-		}
-	}
-	return nil
-}
-
-// ListedEntry returns the nodelist entry that has the machine's name. An entry
-// without a name matches if its address on link 0 is one of the machine's. The
-// result is nil for a new node.
-func (v *View) ListedEntry(f *node.Facts) *corosyncconf.Node {
-	conf := v.EffectiveConfig()
-	for i, n := range conf.Nodes {
-		if n.Name != "" && node.SameHost(f.Hostname, n.Name) || n.Name == "" && slices.Contains(AddressTexts(f), node.AddressKey(n.Addrs[0])) {
-			return &conf.Nodes[i]
 		}
 	}
 	return nil
@@ -168,19 +105,6 @@ func HasNodeID(nodes []corosyncconf.Node, id node.ID) bool {
 // was reinstalled, it may run with the package's own file.
 func IsActive(n *Node) bool {
 	return n.Facts != nil && n.Facts.Runtime != nil && !n.Facts.RunsDefault()
-}
-
-// MadeID returns the node id of a node that has none in the file, as is possible
-// with udp and udpu. corosync makes the id from the node's IPv4 address on link 0.
-func MadeID(n *Node) node.ID {
-	if IsActive(n) {
-		return n.Facts.Runtime.Quorum.NodeID
-	}
-	if a, err := netip.ParseAddr(n.Conf.Addrs[0]); err == nil && a.Is4() {
-		b := a.As4()
-		return binary.BigEndian.Uint32(b[:])
-	}
-	return 0
 }
 
 // AddressOnLink is the address of the node on a link, as the node itself resolves it.

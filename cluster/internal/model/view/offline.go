@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"clusterctl/cluster/node"
@@ -32,6 +33,12 @@ func (v *View) WarnOffline(ps *problem.Problems, n *Node) {
 		ps.WarnWith(problem.CodeOwed, n.Name, howto.Join(cause.HowTo(), update),
 			"the node will be skipped and will keep its old corosync.conf: %s%s", cause.Message, danger)
 	case Stopped, Unreachable:
+		if v.LacksVersion(n) {
+			ps.WarnWith(problem.CodeOwed, n.Name, howto.If("When the node is back, update its configuration", howto.Tool("conf", "sync")),
+				"the node is offline and will not receive the new corosync.conf; its file has no config_version, "+
+					"so corosync will start with the old settings and rejoin if they allow it")
+			return
+		}
 		ps.WarnWith(problem.CodeOwed, n.Name, SyncFirst(n.Name),
 			"the node is offline and will not receive the new corosync.conf; with the old file, corosync will exit or fail to rejoin%s", danger)
 	}
@@ -128,6 +135,19 @@ func (v *View) LastVersion(id node.ID) uint64 {
 		}
 	}
 	return last
+}
+
+// LacksVersion reports whether an offline node had no config_version when it was last a member. corosync does not check
+// such a node when it joins.
+func (v *View) LacksVersion(away *Node) bool {
+	remembersZero := func(n Node) bool {
+		if !IsActive(&n) || n.Facts.Runtime.Err != nil {
+			return false
+		}
+		value, _ := n.Facts.Runtime.CmapValue(fmt.Sprintf("runtime.members.%d.config_version", away.Conf.ID))
+		return value.Text == "0"
+	}
+	return v.Conf.ConfigVersion() == 0 || slices.ContainsFunc(v.Nodes, remembersZero) && v.LastVersion(away.Conf.ID) == 0
 }
 
 // remembersOtherNode reports whether what a member remembers under the id of n is about an earlier node with that id.

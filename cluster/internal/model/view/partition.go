@@ -192,7 +192,7 @@ func (v *View) HowToRejoin() howto.Remedy {
 	}
 
 	sync := howto.Tool("conf", "sync")
-	hasOtherFile := func(n *Node) bool { return n.Facts.Conf.Hash != parts[0].Seen[0].Facts.Conf.Hash }
+	hasOtherFile := func(n *Node) bool { return FileID(n.Facts) != FileID(parts[0].Seen[0].Facts) }
 	if !slices.ContainsFunc(OutdatedApart(parts), hasOtherFile) { // they have only missed the reload
 		sync = howto.NoCommand
 	}
@@ -234,7 +234,7 @@ func (v *View) HowToStopDiverged() howto.Remedy {
 
 	member := staying.Seen[0]
 	diverged := NamesOf(lists.Filter(v.NodesIn(Member, Apart), func(n *Node) bool {
-		return n.IsRead() && !staying.Has(n) && (n.Facts.Conf.Hash != member.Facts.Conf.Hash || version(n) != version(member))
+		return n.IsRead() && !staying.Has(n) && (FileID(n.Facts) != FileID(member.Facts) || version(n) != version(member))
 	}))
 	if len(diverged) == 0 {
 		return howto.None

@@ -82,11 +82,9 @@ func (v *View) UsedIDs() node.UsedIDs {
 	if renamed {
 		used.RaiseTo(earlier)
 	}
-	for _, n := range v.Conf.Config().Nodes {
-		used.Highest = max(used.Highest, n.ID)
-	}
+	used.Highest = highestOwnID(used.Highest, v.Conf.Config().Nodes...)
 	for _, n := range ParkedIn(v.Conf) {
-		used.Highest = max(used.Highest, n.ID)
+		used.Highest = highestOwnID(used.Highest, n.Node)
 	}
 	return used
 }
@@ -105,9 +103,7 @@ func (v *View) RememberIDs(f *corosyncconf.File, version uint64) node.Op {
 // two contents, because an offline node could come back with the other one.
 func NoteUsedIDs(f *corosyncconf.File, highest node.ID, version uint64) node.Op {
 	conf := f.Config()
-	for _, n := range conf.Nodes {
-		highest = max(highest, n.ID)
-	}
+	highest = highestOwnID(highest, conf.Nodes...)
 	return op.NoteUsedIDs(conf.Totem.ClusterName, highest, max(version, conf.Totem.ConfigVersion))
 }
 

@@ -27,7 +27,7 @@ func (v *View) CheckAsked(ps *problem.Problems) bool {
 		n := &v.Nodes[i]
 		switch {
 		case !n.Asked || n.Facts == nil:
-		case n.Conf != nil || n.Facts.Conf.Hash == node.Hash(v.Conf.Bytes()):
+		case n.Conf != nil || FileID(n.Facts) == node.Hash(v.Conf.Bytes()):
 			return true // this is the cluster that was meant
 		default:
 			left = n
@@ -106,15 +106,20 @@ func (v *View) CheckNodelist(ps *problem.Problems) bool {
 
 // CheckNodeIDs checks that corosync.conf has the node id of every node and of every member.
 func (v *View) CheckNodeIDs(ps *problem.Problems) {
-	for _, n := range v.Conf.Config().Nodes {
-		if n.ID == 0 {
-			ps.AddWith(problem.CodeConfigInvalid, n.Label(),
-				howto.Join(howto.Step("Look up the current node id", howto.Tool("status")),
-					howto.Step("Then add it as nodeid to corosync.conf on all nodes and reload corosync")),
-				"the node has no nodeid in corosync.conf")
+	listed := v.EffectiveConfig().Nodes
+	for i, n := range v.Conf.Config().Nodes {
+		switch id := listed[i].ID; {
+		case n.ID != 0:
+		case v.wouldRename(listed[i]):
+			edit := fmt.Sprintf(`Set "nodeid: %d" and "name: %s" for it in corosync.conf on all nodes`, id, v.nameWithoutID(id))
+			ps.AddWith(problem.CodeConfigInvalid, n.Label(), howto.Step(edit),
+				"the node has no nodeid in corosync.conf, and adding one would change its name in Pacemaker from %s to %s",
+				v.nameWithoutID(id), nameInFile(n))
+		default:
+			ps.Add(problem.CodeConfigInvalid, n.Label(), "Start corosync on the node, or make its ring0_addr resolve to one IPv4 address.",
+				"the node has no nodeid in corosync.conf, and the id that corosync derives for it is unknown")
 		}
 	}
-	listed := v.EffectiveConfig().Nodes
 	for _, p := range Partitions(v) {
 		for _, id := range p.IDs {
 			if !HasNodeID(listed, id) {
@@ -148,11 +153,6 @@ func (v *View) CheckAway(ps *problem.Problems, n *Node) {
 		p := NodeProblem(n.Name, n.Err)
 		p.Message = "this active member cannot be reached to update corosync.conf, so it would reload the old file: " + p.Message
 		*ps = append(*ps, p)
-	case v.Conf.ConfigVersion() == 0:
-		ps.AddWith(problem.CodeOwed, n.Name, howto.Join(v.HowToReach(n, howto.Step("Bring the node back online first")),
-			howto.Or(`Alternatively, add "config_version: 1" to corosync.conf on all nodes and reload corosync`)),
-			"the node cannot be updated and could rejoin with an outdated corosync.conf; "+
-				"corosync cannot detect this because config_version is not set")
 	default:
 		v.WarnOffline(ps, n)
 	}

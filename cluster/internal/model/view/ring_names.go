@@ -29,7 +29,10 @@ func (v *View) MovedNames() []MovedName {
 	for _, n := range v.EffectiveConfig().Nodes {
 		for link, name := range n.Addrs {
 			for _, f := range v.ReachedFacts() {
-				if used, isOld := f.OldAddress(n.ID, link, name); isOld {
+				used, isOld := f.OldAddress(n.ID, link, name)
+				found, wasAsked := f.Resolved[name]
+				isLost := used.IsValid() && wasAsked && len(found) == 0 && f.Knows(node.PartNames)
+				if isOld || isLost {
 					all = append(all, MovedName{n.ID, link, name, used})
 					break
 				}
@@ -49,4 +52,19 @@ func (v *View) CheckRingNames(ps *problem.Problems) {
 				howto.Tool("link", "set", fmt.Sprint(m.Link), "--address", n.Name+"="+m.Used.String())),
 			"link %d: %s no longer resolves to %s, the address that corosync is using", m.Link, m.Name, m.Used)
 	}
+}
+
+// UsedNames returns all ring addresses of a link that are names, as far as a member shows the address behind them.
+func (v *View) UsedNames(link int) []MovedName {
+	var all []MovedName
+	for _, n := range v.EffectiveConfig().Nodes {
+		name := n.Addrs[link]
+		for _, f := range v.ReachedFacts() {
+			if used, _ := f.OldAddress(n.ID, link, name); name != "" && !IsIP(name) && used.IsValid() && !used.IsLoopback() {
+				all = append(all, MovedName{n.ID, link, name, used})
+				break
+			}
+		}
+	}
+	return all
 }

@@ -270,7 +270,7 @@ func TestAChangeWithoutConfigVersionNamesWhatKeepsANodeAway(t *testing.T) {
 		t.Fatal(err)
 	}
 	var ps problem.Problems
-	if v.CheckAway(&ps, v.Node("n3")); ps.Err() == nil || !advises(ps, causeRemedy) || advises(ps, "back online") {
+	if v.CheckAway(&ps, v.Node("n3")); !ps.HasCode(problem.CodeOwed, "n3") || !advises(ps, causeRemedy) || advises(ps, "back online") {
 		t.Error(ps)
 	}
 }

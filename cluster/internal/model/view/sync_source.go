@@ -22,7 +22,7 @@ func (v *View) SyncSource() *Node {
 	}
 
 	files := v.NewFileJudge()
-	sources := lists.Filter(members, func(n *Node) bool {
+	sources := lists.Filter(WithoutUnversioned(members), func(n *Node) bool {
 		isOwn := slices.Contains([]fileVerdict{fileInSync, FileDiffers, FilePending}, files.Verdict(n.Facts))
 		return n.Conf != nil && isOwn && FirstRefusal(n.Facts.Conf.File, n.Facts) == nil
 	})
@@ -48,6 +48,12 @@ func (v *View) SyncSource() *Node {
 	return preferred(sources, func(n *Node) bool { return v.HasClusterFile(n.Facts) })[0]
 }
 
+// WithoutUnversioned leaves out the members that run without a config_version, if others have one. They were offline when the
+// cluster got its first version, and corosync has let them rejoin with their old file.
+func WithoutUnversioned(members []*Node) []*Node {
+	return preferred(members, func(n *Node) bool { return n.Facts.SeenState().Version > 0 })
+}
+
 // preferred returns the nodes that have a property, or all of them if none has it.
 func preferred(nodes []*Node, has func(*Node) bool) []*Node {
 	if found := lists.Filter(nodes, has); len(found) > 0 {
@@ -64,8 +70,8 @@ func withCommonestKey(nodes []*Node) []*Node {
 
 // shareRunningFile reports whether exactly one of the members' files has the config_version that runs.
 func shareRunningFile(members []*Node) bool {
-	running := lists.Filter(members, func(n *Node) bool { return IsRunningOwnFile(n.Facts) })
-	return len(lists.GroupBy(running, func(n *Node) string { return n.Facts.Conf.Hash })) == 1
+	running := lists.Filter(WithoutUnversioned(members), func(n *Node) bool { return IsRunningOwnFile(n.Facts) })
+	return len(lists.GroupBy(running, func(n *Node) string { return FileID(n.Facts) })) == 1
 }
 
 func (v *View) haveDifferentKeys(nodes []*Node) bool {

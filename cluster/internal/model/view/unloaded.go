@@ -1,6 +1,7 @@
 package view
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -39,6 +40,9 @@ func FindUnloaded(v *View, nodes []*Node, file *corosyncconf.File) []Unloaded {
 			index[sum] = len(all)
 			db := cmap.Settings(n.Facts.Runtime.CmapValues())
 			changes := slices.DeleteFunc(corosyncconf.Unloaded(db, file, release), func(c corosyncconf.Change) bool {
+				if strings.HasSuffix(c.Path, "].nodeid") && c.Kind == corosyncconf.Added { // before 3.1.5, cmap lacks a derived id
+					return v.isDerivedID(c.New)
+				}
 				// A name for the same address changes nothing.
 				isOld := func(a netip.Addr) bool { return a.Unmap().String() == c.Old }
 				return strings.HasSuffix(c.Path, "_addr") && slices.ContainsFunc(n.Facts.Resolved[c.New], isOld)
@@ -169,6 +173,7 @@ func CheckStartBeside(ps *problem.Problems, v *View, starting []string) {
 		return
 	}
 	CheckNoMemberAhead(ps, v, starting)
+	checkNoLoneNodeBehind(ps, v, starting)
 
 	members := slices.DeleteFunc(SyncedMembers(v), func(n *Node) bool { return !slices.Contains(parts[0].Seen, n) })
 	for _, u := range FindUnloaded(v, members, v.Conf) {
@@ -202,6 +207,30 @@ func CheckNoMemberAhead(ps *problem.Problems, v *View, restarting []string) {
 			}
 			ps.AddWith(problem.CodeAhead, n.Name, remedy,
 				"this member is running config_version %d, so corosync would exit on any node that joins with version %d", running, version)
+		}
+	}
+}
+
+// checkNoLoneNodeBehind refuses to start nodes with a higher config_version than a node runs that has been alone since its
+// own start. corosync would exit on that node, and sbd would reset it.
+func checkNoLoneNodeBehind(ps *problem.Problems, v *View, starting []string) {
+	for _, n := range v.NodesIn(Member, Apart) {
+		if !n.IsRead() || n.Facts.NoAnswer() != nil || slices.Contains(starting, n.Name) || v.HasClusterFile(n.Facts) {
+			continue
+		}
+
+		hasMet := func(other Node) bool {
+			if other.Conf == nil || other.Name == n.Name {
+				return false
+			}
+			_, isKnown := n.Facts.Runtime.CmapValue(fmt.Sprintf("runtime.members.%d.status", other.Conf.ID))
+			return isKnown
+		}
+		running, version := n.Facts.SeenState().Version, v.Conf.ConfigVersion()
+		if running > 0 && running < version && n.Facts.Runtime.Quorum.Nodes == 1 && !slices.ContainsFunc(v.Nodes, hasMet) {
+			ps.AddWith(problem.CodeVersionDrift, n.Name,
+				howto.Step("Stop "+n.Name+" first, so that it can be updated", howto.Tool("stop", n.Name)),
+				"corosync is running config_version %d, and would exit when a node joins with version %d", running, version)
 		}
 	}
 }

@@ -1,11 +1,12 @@
 package view
 
 import (
+	"errors"
+
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"errors"
 )
 
 // View is a cluster as it was found: its configuration and its nodes.
@@ -102,6 +103,7 @@ func (v *View) EachReached(f func(name, address string)) {
 // FromFacts returns the view of machines that were read without looking for their cluster, or nil if none is in one.
 // The nodes keep the names of their facts.
 func FromFacts(facts []*node.Facts) *View {
+	MarkEquivalentFiles(facts)
 	conf := node.ChooseReference(facts)
 	if conf == nil {
 		return nil
@@ -127,11 +129,9 @@ func FromFacts(facts []*node.Facts) *View {
 		} else {
 			n.Err = &problem.NodeError{Node: n.Name, Code: problem.CodeUnreachable, Err: errors.New("the node was not read")}
 		}
-		if entry.ID == 0 {
-			entry.ID = MadeID(&n)
-		}
 		v.Nodes = append(v.Nodes, n)
 	}
+	v.DeriveIDs()
 	v.Nodes = append(v.Nodes, removed...)
 	return v
 }

@@ -129,7 +129,8 @@ func withNodes(s *crm.State, nodes []*view.Node) *crm.State {
 	known.Nodes = slices.Clone(s.Nodes)
 	for _, n := range nodes {
 		if s.Member(n.Conf.ID).Name == "" {
-			known.Nodes = append(known.Nodes, crm.Node{Name: n.Name, ID: strconv.FormatUint(uint64(n.Conf.ID), 10), Type: "member"})
+			id := strconv.FormatUint(uint64(n.Conf.ID), 10)
+			known.Nodes = append(known.Nodes, crm.Node{Name: view.JoiningServiceName(n.Facts), ID: id, Type: "member"})
 		}
 	}
 	return &known

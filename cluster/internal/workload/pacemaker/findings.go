@@ -44,6 +44,11 @@ func diagnoseDaemon(ps *problem.Problems, n *view.Node, isUsed bool) {
 	case unit.Active == "activating":
 		ps.WarnWith(problem.CodePacemaker, n.Name, howto.If("If this persists, check the log", log),
 			"%s", withLog(f, "Pacemaker is still starting or is stuck in a restart loop"))
+	case unit.Masked && !unit.Running():
+		if isUsed && f.CIB {
+			ps.WarnWith(problem.CodePacemaker, n.Name, howto.Step("Unmask the unit", view.CommandOnNode(n, "systemctl unmask pacemaker")),
+				"pacemaker.service is masked, so the node cannot host resources")
+		}
 	case !unit.Running():
 		if unit.Loaded && (isUsed && f.CIB || unit.Enabled) {
 			ps.WarnWith(problem.CodePacemaker, n.Name, howto.Step("Start Pacemaker", start),

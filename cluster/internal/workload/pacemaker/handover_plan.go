@@ -138,11 +138,11 @@ func (h Handover) noteLeftToDo(ps *problem.Problems, f *node.Facts) {
 		howto.Join(
 			howto.Step("Afterwards, set the hacluster password and start pcsd on the new node",
 				howto.Manual("passwd hacluster && systemctl enable --now pcsd")),
-			howto.Step("Then authenticate the node from an existing member", howto.Manual(ssh.Quote("pcs", "host", "auth", f.Node)))))
+			howto.Step("Then authenticate the node from an existing member", howto.Manual(ssh.Quote("pcs", "host", "auth", view.JoiningServiceName(f))))))
 	note(func(m inventory) bool { return m.usesBooth }, "the booth configuration will not be copied to this node",
 		howto.Step("Afterwards, copy /etc/booth to the node, or run this on an existing member", howto.OnAny("pcs booth sync")))
 	if slices.ContainsFunc(h.members, func(m inventory) bool { return m.facts.Fencing == node.FencingOn && !runsSBD(m.facts) }) {
-		*ps = append(*ps, fenceDeviceWarning(f.Node))
+		*ps = append(*ps, fenceDeviceWarning(view.JoiningServiceName(f)))
 	}
 	isMissing := func(path string) bool { return !slices.Contains(h.newNodes[f.Node].sbdDropIns, path) }
 	note(func(m inventory) bool { return runsSBD(m.facts) && slices.ContainsFunc(m.sbdDropIns, isMissing) },

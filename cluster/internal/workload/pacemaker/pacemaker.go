@@ -1,6 +1,7 @@
 package pacemaker
 
 import (
+	"cmp"
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
@@ -55,7 +56,7 @@ func Forget(v *view.View, gone []corosyncconf.Node) []node.Step {
 	}
 	forget := node.Act{Nodes: with, Soft: true}
 	for _, n := range gone {
-		forget.Ops = append(forget.Ops, op.ForgetNode(n.Label(), n.ID))
+		forget.Ops = append(forget.Ops, op.ForgetNode(cmp.Or(n.Name, v.PacemakerName(n.ID), n.Label()), n.ID))
 	}
 	return []node.Step{{
 		ID: "forget", What: "remove " + problem.AndList(view.LabelsOf(gone)) + " from Pacemaker (cannot be undone)",

@@ -130,7 +130,7 @@ func (i inventory) keepsWatchdog(theirs string) bool {
 // (create_sbd_config in pcs/lib/sbd.py): in the node's name, its watchdog and the paths of the disks.
 // A node keeps the disks of its own settings only if the member's do not work there.
 func adaptSBD(model, own inventory) string {
-	text := RenameInSBD(string(model.sbd), own.facts.Node, own.facts.Hostname)
+	text := RenameInSBD(string(model.sbd), view.JoiningServiceName(own.facts), own.facts.Hostname)
 	theirs, ours := model.facts.SBDSettings, own.facts.SBDSettings
 	if own.keepsWatchdog(theirs.Watchdog) {
 		text = setVariable(replaceOption(text, "-w", ours.Watchdog), "SBD_WATCHDOG_DEV", ours.Watchdog)
