@@ -75,8 +75,8 @@ func plantedFaults() []plantedFault {
 		{name: "disk full", plant: func(s *site) { try(s, s.Node("n5").FillDisk()) }, code: "disk-full", node: "n5",
 			mend: func(s *site) { try(s, s.Node("n5").FreeDisk()) }},
 
-		{name: "file differs", plant: sh("n5", "echo '# mine' >>"+conf), code: "config-drift", node: "n5"},
-		{name: "file differs on a node that was stopped", plant: on5("echo '# mine' >>" + conf), code: "config-drift", node: "n5"},
+		{name: "file differs", plant: sh("n5", "sed -i '/^totem {/a max_messages: 16' "+conf), code: "config-drift", node: "n5"},
+		{name: "file differs on a node that was stopped", plant: on5("sed -i '/^totem {/a max_messages: 16' " + conf), code: "config-drift", node: "n5"},
 		{name: "file ahead", plant: sh("n5", bump+bump), code: "node-ahead", node: "n5"},
 		{name: "file behind, version gate", plant: func(s *site) {
 			s.on("n5", stop+"cp "+conf+" /root/old")

@@ -25,7 +25,7 @@ func TestNodeFirstAdviceWorks(t *testing.T) {
 		s.on(name, "printf '%0256d' 7 >/etc/corosync/authkey; chmod 400 /etc/corosync/authkey")
 	}
 
-	s.on("n2", "echo '# edited' >>"+conf)
+	s.on("n2", "sed -i '/^totem {/a max_messages: 16' "+conf)
 	refusal := s.must(cli.ExitFailed, "add", "n3")
 	_, advice, hasAdvice := strings.Cut(refusal.err, "clusterctl ")
 	if !hasAdvice {

@@ -22,7 +22,7 @@ type brokenState struct {
 
 const (
 	newKey      = "head -c 256 /dev/urandom >/etc/corosync/authkey; "
-	addComment  = "echo '# mine' >>" + conf + "; "
+	addSetting  = "sed -i '/^totem {/a max_messages: 16' " + conf + "; "
 	stopCleanly = "systemctl stop pacemaker corosync; "
 )
 
@@ -37,13 +37,13 @@ func plainStates() []brokenState {
 	return []brokenState{
 		{name: "forced quorum beside a newer file", plant: both(
 			sh("n2", stop), sh("n3", stop+bump), awaiting("1 nodes"), sh("n1", "corosync-quorumtool -e 1"))},
-		{name: "all stopped, one file edited", person: chooseFile("n1"), plant: both(onAll(stop), sh("n2", addComment))},
+		{name: "all stopped, one file edited", person: chooseFile("n1"), plant: both(onAll(stop), sh("n2", addSetting))},
 		{name: "all stopped, one other key", plant: both(onAll(stop), sh("n3", newKey))},
 		{name: "masked node has missed a change", plant: both(
 			sh("n3", "systemctl mask --now corosync 2>/dev/null"), awaiting("n3 away"),
 			sh("n1", bump), sh("n2", bump), sh("n1", "corosync-cfgtool -R"))},
 		{name: "key deleted on a member, another node stopped", plant: both(sh("n2", "rm /etc/corosync/authkey"), sh("n3", stop))},
-		{name: "two different edits, not loaded", plant: both(sh("n1", bump+addComment), sh("n2", bump))},
+		{name: "two different edits, not loaded", plant: both(sh("n1", bump+addSetting), sh("n2", bump))},
 		{name: "split brain behind a firewall", person: sh("n3", stop+"nft flush ruleset"), plant: both(
 			func(s *site) { try(s, s.Node("n3").Firewall(s.t.Context(), "udp dport 5405-5412 drop")) }, awaiting("n3 away"),
 			func(s *site) { s.await("n3 is alone", func() bool { return s.membersOf("n3").Nodes == 1 }) },
@@ -71,12 +71,12 @@ func pacemakerStates() []brokenState {
 	return []brokenState{
 		{name: "Pacemaker stopped on one node, everything on another", plant: both(sh("n2", "systemctl stop pacemaker"), sh("n3", stopCleanly))},
 		{name: "all stopped, one file edited", person: chooseFile("n2"), plant: both(
-			onAll("systemctl stop pacemaker"), onAll(stop), sh("n1", addComment))},
+			onAll("systemctl stop pacemaker"), onAll(stop), sh("n1", addSetting))},
 		{name: "Pacemaker masked", plant: sh("n3", "systemctl mask --now pacemaker 2>/dev/null")},
 		{name: "votes lowered, stopped node has another key", plant: both(
 			sh("n3", stopCleanly+newKey), awaiting("n3 away"), sh("n1", "corosync-quorumtool -e 2"))},
 		{name: "interrupted restart, then a file edited", plant: both(
-			func(s *site) { s.killMidway("n2", "restart", "n2") }, sh("n3", addComment))},
+			func(s *site) { s.killMidway("n2", "restart", "n2") }, sh("n3", addSetting))},
 		{name: "no quorum, and a syntax error on a stopped node", plant: both(
 			sh("n3", stopCleanly+"echo 'token 5000' >>"+conf), sh("n2", stopCleanly), awaiting("1 nodes"))},
 	}

@@ -389,12 +389,12 @@ func TestNodeCreateAndStatus(t *testing.T) {
 		s.must(cli.ExitFailed, "stop", "n1", "n2") // would cost quorum
 		s.must(cli.ExitOK, "stop", "3")
 		s.must(cli.ExitBad, "status")
-		s.on("n3", "echo '# edited' >>/etc/corosync/corosync.conf")
+		s.on("n3", "sed -i '/^totem {/a max_messages: 16' /etc/corosync/corosync.conf")
 		r := s.must(cli.ExitFailed, "start", "n3")
 		if !strings.Contains(r.err, "n3: corosync.conf differs from the cluster's file, but not in config_version") {
 			s.t.Error(r)
 		}
-		s.on("n3", "sed -i '/# edited/d' /etc/corosync/corosync.conf")
+		s.on("n3", "sed -i '/max_messages: 16/d' /etc/corosync/corosync.conf")
 		s.must(cli.ExitOK, "start", "n3")
 		s.healthy()
 	})

@@ -104,7 +104,7 @@ func TestNodeTasksPage(t *testing.T) {
 
 	// After a power cut, a node has another file than the others.
 	try("clusterctl stop --all")
-	s.on("n2", "echo '# edited' >>/etc/corosync/corosync.conf")
+	s.on("n2", "sed -i '/^totem {/a max_messages: 16' /etc/corosync/corosync.conf")
 	try("clusterctl conf sync --from n1", "clusterctl start --all", "clusterctl status")
 
 	// Machines join and leave, and clusterctl is killed.
