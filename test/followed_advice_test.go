@@ -72,7 +72,7 @@ func pacemakerStates() []brokenState {
 		{name: "Pacemaker stopped on one node, everything on another", plant: both(sh("n2", "systemctl stop pacemaker"), sh("n3", stopCleanly))},
 		{name: "all stopped, one file edited", person: chooseFile("n2"), plant: both(
 			onAll("systemctl stop pacemaker"), onAll(stop), sh("n1", addSetting))},
-		{name: "Pacemaker masked", plant: sh("n3", "systemctl mask --now pacemaker 2>/dev/null")},
+		{name: "Pacemaker masked", plant: sh("n3", "systemctl stop pacemaker; systemctl mask pacemaker 2>/dev/null")},
 		{name: "votes lowered, stopped node has another key", plant: both(
 			sh("n3", stopCleanly+newKey), awaiting("n3 away"), sh("n1", "corosync-quorumtool -e 2"))},
 		{name: "interrupted restart, then a file edited", plant: both(

@@ -147,9 +147,9 @@ func (s *foreignSite) args(args ...string) []string {
 }
 
 // change runs a command during which the resources must do only what its plan says.
-func (s *foreignSite) change(args ...string) result {
+func (s *foreignSite) change(args ...string) {
 	s.t.Helper()
-	return s.asPredicted(s.args(append(args, "--yes")...)...)
+	s.asPredicted(s.args(append(args, "--yes")...)...)
 }
 
 // awaitOnline waits until Pacemaker has exactly these nodes under their usual names, and has nothing left to do.

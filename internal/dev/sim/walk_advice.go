@@ -57,6 +57,11 @@ func (a advice) onlyStartsNodes() bool {
 	return a.code == problem.CodeNotQuorate && slices.ContainsFunc(howto.Of(a.usualWay()...).Commands(), starts)
 }
 
+// asksToChooseFile reports whether a stopped cluster is to be started with a file that only a person can choose.
+func (a advice) asksToChooseFile() bool {
+	return slices.Equal(a.remedy.Lines(), []string{"clusterctl conf sync --from NODE", "clusterctl start --all"})
+}
+
 // follower is the admin at work.
 type follower struct {
 	*walker
@@ -179,6 +184,10 @@ func (f *follower) followUsualWay(ctx context.Context, found []advice) bool {
 // such as "If that is impossible".
 func (f *follower) followAny(ctx context.Context, found []advice) bool {
 	if f.followUsualWay(ctx, found) {
+		return true
+	}
+	if slices.ContainsFunc(found, advice.asksToChooseFile) { // the admin keeps the newest one
+		f.run(ctx, howto.Tool("conf", "sync", "--from", f.Machine(f.host).nameIf(false)))
 		return true
 	}
 	for _, isConditional := range []bool{false, true} {

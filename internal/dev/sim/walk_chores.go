@@ -86,6 +86,10 @@ func (f *follower) rebootWhere(is func(*Machine) bool) (hasActed bool) {
 
 // doChore does what a step without a command asks for, and reports whether there was such a fault.
 func (f *follower) doChore(a advice, sentence string) bool {
+	if a.code == problem.CodeUnreachable && a.node == ArbiterName {
+		a.code = problem.CodeDevice
+	}
+
 	hasActed := false
 	f.withLock(func() {
 		named := lists.Filter(f.all, func(m *Machine) bool {

@@ -288,7 +288,7 @@ func (w *commandWatch) end(c *invocation) {
 	losers := lists.Filter(w.losers, isInCluster) // the rollback of an add takes the new node out again
 	for _, p := range c.plans {
 		for _, stop := range p.Stops { // the admin has asked for these nodes to go
-			losers = lists.Without(losers, stop.Nodes)
+			losers = lists.Without(losers, w.machineNames(stop.Nodes))
 		}
 	}
 	switch {

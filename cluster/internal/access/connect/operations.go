@@ -89,7 +89,7 @@ func (c *Connector) FindOperations(ctx context.Context, seeds []node.PlanNode) (
 		Operations: operation.WithMembers(operation.Operations(r.foundFacts()), r.foundFacts()),
 		Nodes:      nodes,
 		Warnings:   warnings,
-		View:       view.FromFacts(withoutParkedFiles(r.foundFacts())),
+		View:       viewWithHeldNodes(r.foundFacts()),
 	}, nil
 }
 

@@ -73,6 +73,25 @@ func withoutParkedFiles(facts []*node.Facts) []*node.Facts {
 	return others
 }
 
+// viewWithHeldNodes is view.FromFacts without the files of parked machines. A node that an interrupted park has left in the
+// nodelist keeps its facts.
+func viewWithHeldNodes(facts []*node.Facts) *view.View {
+	others := withoutParkedFiles(facts)
+	v := view.FromFacts(others)
+	if v == nil {
+		return nil
+	}
+
+	id := node.NewIdentity(v.Conf, others)
+	for _, f := range lists.Without(facts, others) {
+		if entry := id.NodeOf(f); entry != nil && !v.Nodes[entry.Index].IsRead() {
+			n := &v.Nodes[entry.Index]
+			n.Name, n.Facts, n.Err = f.Node, f, nil
+		}
+	}
+	return v
+}
+
 // identityWithParked decides which node a machine is, among the listed and the parked ones.
 func identityWithParked(conf *corosyncconf.File, found []*node.Facts) node.Identity {
 	id := node.NewIdentity(conf, found)

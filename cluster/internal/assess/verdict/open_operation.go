@@ -46,13 +46,13 @@ func CheckOpenOperation(
 	splitbrain.WarnOfRepair(v, left, undoActs)
 	v.WarnOfRollbackReload(&left.Notes, rollback)
 	warnOfLostVotes(&left.Notes, v, o, undoes)
-	warnOfEditedStarts(&left.Notes, v, acts)
+	warnOfEditedStarts(&left.Notes, v, rollback, acts)
 	return nil
 }
 
 // warnOfEditedStarts warns if corosync may start with a file that somebody has given a higher config_version since. A member
 // that has been alone since its own start exits when it meets that node.
-func warnOfEditedStarts(ps *problem.Problems, v *view.View, acts []node.Act) {
+func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts []node.Act) {
 	members := v.NodesIn(view.Member)
 	if len(members) != 1 || !members[0].IsRead() || !v.IsQuorate() {
 		return
@@ -60,7 +60,7 @@ func warnOfEditedStarts(ps *problem.Problems, v *view.View, acts []node.Act) {
 
 	for _, n := range v.NodesIn(view.Stopped) {
 		conf := n.Facts.Conf
-		isAhead := conf.File != nil && conf.File.ConfigVersion() > members[0].Facts.SeenState().Version
+		isAhead := conf.File != nil && p.Blobs[conf.Hash] == nil && conf.File.ConfigVersion() > members[0].Facts.SeenState().Version
 		starts := func(act node.Act) bool {
 			return slices.Contains(act.Nodes, n.Name) && op.TraitsOf(act.OpsFor(n.Name)...).Has(op.StartsUnit|op.OnlyIfItRan)
 		}

@@ -352,6 +352,9 @@ func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
 		c.rank = rankRunning
 	case problem.CodeInactive:
 		d.fixByStart(c, d.v.Node(p.Node))
+		if len(d.parts) == 0 {
+			c.rank = rankPartialStart
+		}
 		c.leadToCommand("To start the node, run the following command.")
 	case problem.CodeConfigDrift, problem.CodeConfigInvalid, problem.CodeKeyDrift, problem.CodeVersionDrift:
 		c.rank = rankVersion

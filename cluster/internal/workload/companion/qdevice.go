@@ -69,7 +69,7 @@ func checkDeviceJoin(ps *problem.Problems, j *view.Joining) {
 		CheckDevicePackage(ps, f)
 	}
 	conf := j.Members.Conf.Config()
-	warnOfOddNodes(ps, conf.Quorum.Device, len(conf.Nodes)+len(j.Facts))
+	warnOfOddNodes(ps, conf.Quorum.Device, len(j.Members.Names())+len(j.Facts))
 }
 
 // CheckDeviceVotes refuses new nodes that are to have other than one vote in a cluster with
