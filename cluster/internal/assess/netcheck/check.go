@@ -162,7 +162,7 @@ func OfCluster(s Spec, v *view.View) *Check {
 		case n.Conf != nil && n.Conf.Name != "":
 			switch {
 			case node.SameLabel(n.Facts.Hostname, n.Conf.Name), v.NamesAreAliases(): // corosync needs no more than an equal first label
-			case n.Facts.Runtime != nil && !n.Facts.RunsDefault() && n.Facts.PVE == nil: // it may have been added with name=
+			case view.IsActive(&n) && n.Facts.PVE == nil: // it may have been added with name=
 				c.found.Warn(problem.CodeHostname, n.Name, "", "the node name does not match the machine's host name %s", n.Facts.Hostname)
 			default:
 				machine.RefuseOtherName(&c.found, n.Facts, n.Conf.Name)

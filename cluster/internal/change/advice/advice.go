@@ -70,8 +70,8 @@ func (c *Checker) Try(ctx context.Context, command howto.Command) Answer {
 	return answer
 }
 
-// Unblocked returns a remedy whose first command would be accepted. That is the given one, or else it names what stands in the
-// way of that command, and how to remove it. It is howto.None if no way is left.
+// Unblocked returns a remedy whose first command would be accepted. That is the given one, or else it names what blocks
+// that command, and how to fix it. It is howto.None if no way is left.
 func (c *Checker) Unblocked(ctx context.Context, remedy howto.Remedy) howto.Remedy {
 	return c.unblocked(ctx, remedy, nil)
 }
@@ -129,7 +129,7 @@ func (c *Checker) OtherWays(ctx context.Context, remedy howto.Remedy) howto.Reme
 }
 
 // WithUsableAlternatives returns a remedy without the alternatives that OtherWays leaves out. If the remedy has no usual way,
-// they are not optional, and say instead what stands in their way.
+// they are not optional, and say instead what blocks them.
 func (c *Checker) WithUsableAlternatives(ctx context.Context, remedy howto.Remedy) howto.Remedy {
 	if len(remedy.FirstWay().UsualWay()) > 0 {
 		return howto.Join(remedy.FirstWay(), c.OtherWays(ctx, remedy))

@@ -57,7 +57,7 @@ func (c *Checker) newRequest(words []string) (_ request, ok bool) {
 	return r, len(lists.Without(r.flags, plannedFlags)) == 0
 }
 
-func (r request) has(flag string) bool { return slices.Contains(r.flags, flag) }
+func (r request) hasFlag(flag string) bool { return slices.Contains(r.flags, flag) }
 
 func (r request) answer(ctx context.Context) Answer {
 	if r.name == "op resume" || r.name == "op undo" {
@@ -93,13 +93,13 @@ func (r request) plan(ctx context.Context) (*node.Plan, error) {
 		votes, _ := strconv.Atoi(r.args[0])
 		return planner.Expected(votes, r.v)
 	case "conf set", "conf unset":
-		return planner.Conf(planner.ConfSpec{Edit: r.editConf, Restart: r.has("--restart"), Force: r.has("--force"), FirstKey: anyKey}, r.v)
+		return planner.Conf(planner.ConfSpec{Edit: r.editConf, Restart: r.hasFlag("--restart"), Force: r.hasFlag("--force"), FirstKey: anyKey}, r.v)
 	case "conf sync":
 		return r.planSync(ctx)
 	case "key rotate":
 		return planner.RotateKey(anyKey, r.v)
 	case "qdevice remove":
-		return planner.RemoveDevice(r.has("--host-gone"), r.v)
+		return planner.RemoveDevice(r.hasFlag("--host-gone"), r.v)
 	}
 
 	if slices.ContainsFunc(r.args, func(name string) bool { return r.v.FindNode(name) < 0 }) {
@@ -110,7 +110,7 @@ func (r request) plan(ctx context.Context) (*node.Plan, error) {
 
 // planForNodes is plan for the commands whose arguments are nodes of the nodelist.
 func (r request) planForNodes(ctx context.Context) (*node.Plan, error) {
-	service := planner.ServiceSpec{Nodes: r.args, All: r.has("--all"), Force: r.has("--force")}
+	service := planner.ServiceSpec{Nodes: r.args, All: r.hasFlag("--all"), Force: r.hasFlag("--force")}
 	switch r.name {
 	case "start":
 		return planner.Start(service, r.v)
@@ -123,7 +123,7 @@ func (r request) planForNodes(ctx context.Context) (*node.Plan, error) {
 	case "enable", "disable":
 		return planner.Enable(service, r.v, r.name == "enable")
 	case "delnode":
-		return planner.Delete(planner.DeleteSpec{Nodes: r.args, Offline: r.has("--offline"), Force: service.Force, Purge: r.has("--purge")}, r.v)
+		return planner.Delete(planner.DeleteSpec{Nodes: r.args, Offline: r.hasFlag("--offline"), Force: service.Force, Purge: r.hasFlag("--purge")}, r.v)
 	case "add":
 		names := r.v.Named(r.args)
 		isUnread := func(name string) bool { return !r.v.Node(name).IsRead() }

@@ -36,6 +36,7 @@ type source struct {
 
 // Take returns the archive of the cluster v, and warnings of what it lacks. nodes has the connections.
 func Take(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]byte, problem.Problems, error) {
+	v = v.WithNodeIDs()
 	var ps problem.Problems
 	sources := findSources(&ps, v)
 	if err := ps.Err(); err != nil {
@@ -46,7 +47,7 @@ func Take(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]byte
 	if err != nil {
 		return nil, nil, err
 	}
-	files := map[string][]byte{backupfile.ConfName: v.WithNodeIDs().Conf.Bytes()}
+	files := map[string][]byte{backupfile.ConfName: v.Conf.Bytes()}
 	for _, s := range sources {
 		maps.Copy(files, s.files)
 		ps = append(ps, s.notes...)
@@ -78,7 +79,7 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 	if !v.CheckAsked(ps) || !v.CheckNodelist(ps) {
 		return nil
 	}
-	v.WithNodeIDs().CheckNodeIDs(ps)
+	v.CheckNodeIDs(ps)
 	var sources []*source
 	for i := range v.Nodes {
 		switch n := &v.Nodes[i]; {
@@ -185,7 +186,7 @@ func makeManifest(v *view.View, sources []*source) backupfile.Manifest {
 		m.ArbiterSSH = v.ArbiterTarget().Addresses
 	}
 	enabled := map[string]bool{}
-	for _, listed := range v.WithNodeIDs().Conf.Config().Nodes {
+	for _, listed := range v.Conf.Config().Nodes {
 		n := v.ByID(listed.ID)
 		saved := backupfile.Node{Name: n.Name, ID: listed.ID, SSH: n.Reach.Addresses, Links: map[int]netip.Prefix{}}
 		f := sources[0].Facts // a node that did not answer is most likely in the same networks

@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -294,7 +293,7 @@ func andLinks(links []int) string {
 func movedLinks(old, wanted corosyncconf.Config, ids newIDs) []int {
 	was := map[node.ID]map[int]string{}
 	for _, n := range old.Nodes {
-		was[cmp.Or(ids[n.ID], n.ID)] = n.Addrs
+		was[ids.renumberID(n.ID)] = n.Addrs
 	}
 
 	var links []int

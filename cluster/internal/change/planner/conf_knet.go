@@ -49,6 +49,9 @@ func chooseKnetIDs(ps *problem.Problems, v *view.View, wanted *corosyncconf.File
 
 // writeTo replaces the ids in a file, including those that choose a tie breaker.
 func (ids newIDs) writeTo(f *corosyncconf.File) error {
+	if len(ids) == 0 {
+		return nil
+	}
 	for _, s := range f.Settings() {
 		if !slices.Contains([]string{"nodeid", "auto_tie_breaker_node", "tie_breaker"}, s.Path.Name()) {
 			continue
@@ -70,10 +73,12 @@ func (ids newIDs) writeTo(f *corosyncconf.File) error {
 	return nil
 }
 
-func (ids newIDs) members(old []node.Member) []node.Member {
+func (ids newIDs) renumberID(old node.ID) node.ID { return cmp.Or(ids[old], old) }
+
+func (ids newIDs) renumberMembers(old []node.Member) []node.Member {
 	members := slices.Clone(old)
 	for i, m := range members {
-		members[i].ID = cmp.Or(ids[m.ID], m.ID)
+		members[i].ID = ids.renumberID(m.ID)
 	}
 	return members
 }
@@ -86,13 +91,13 @@ func (ids newIDs) awaitIn(steps []node.Step) {
 	for i, s := range steps {
 		if s.Do.Want != nil {
 			want := *s.Do.Want
-			want.Members = ids.members(want.Members)
+			want.Members = ids.renumberMembers(want.Members)
 			steps[i].Do.Want = &want
 		}
 		for j, o := range s.Do.Ops {
 			if wait, err := op.WaitOf(o); o.Kind == op.KindAwaitIdle && err == nil {
 				for k, old := range wait.Nodes {
-					wait.Nodes[k] = cmp.Or(ids[old], old)
+					wait.Nodes[k] = ids.renumberID(old)
 				}
 				s.Do.Ops[j] = op.AwaitIdle(wait).On(o.Node)
 			}

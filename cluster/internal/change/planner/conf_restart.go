@@ -126,7 +126,7 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 	up := slices.Concat(started, s.StartServices, s.StartHA)
 	r.newIDs.awaitIn(up)
 	p.Steps = slices.Concat(p.Steps, s.Down(), []node.Step{swap}, up)
-	r.members = r.newIDs.members(r.members)
+	r.members = r.newIDs.renumberMembers(r.members)
 	r.conf = c.conf
 	r.restarted = names
 	return nil

@@ -393,16 +393,14 @@ func (d *deleting) beginUnlisting(nodes []*view.Node) (confChange, error) {
 	}
 	what := fmt.Sprintf("mark %s as parked", problem.AndList(view.NamesOf(nodes)))
 	return d.roll.beginEdit(what, func(f *corosyncconf.File) error {
-		return errors.Join(d.roll.unlist(f, nodes), d.roll.outlastStaleEntries(f, len(nodes)), d.parking.record(f, nodes))
+		return errors.Join(d.roll.unlist(f, nodes), d.parking.record(f, nodes))
 	})
 }
 
 // beginUnlisting begins the change that unlists nodes.
 func (r *rollout) beginUnlisting(nodes []*view.Node) (confChange, error) {
 	what := fmt.Sprintf("remove %s from the nodelist", problem.AndList(view.NamesOf(nodes)))
-	return r.beginEdit(what, func(f *corosyncconf.File) error {
-		return errors.Join(r.unlist(f, nodes), r.outlastStaleEntries(f, len(nodes)))
-	})
+	return r.beginEdit(what, func(f *corosyncconf.File) error { return r.unlist(f, nodes) })
 }
 
 // unlist takes nodes off the nodelist, or off the list of parked nodes. If they still had
@@ -429,14 +427,18 @@ func (r *rollout) unlist(f *corosyncconf.File, nodes []*view.Node) error {
 		return err
 	}
 
+	var err error
 	now := f.Config()
 	switch n := view.CountVoters(now); {
 	case n == 2 && len(voting) > 0:
-		return r.setTwoNodeIfWanted(f)
+		err = r.setTwoNodeIfWanted(f)
 	case n != 2 && now.Quorum.TwoNode:
-		return f.SetTwoNode(false)
+		err = f.SetTwoNode(false)
 	}
-	return nil
+	if err != nil {
+		return err
+	}
+	return r.outlastStaleEntries(f, len(nodes))
 }
 
 func hasID(nodes []*view.Node, id node.ID) bool {

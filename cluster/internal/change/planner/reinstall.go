@@ -3,7 +3,6 @@ package planner
 import (
 	"context"
 	"maps"
-	"net/netip"
 	"slices"
 
 	"clusterctl/cluster/internal/model/machine"
@@ -162,7 +161,7 @@ func (a *adding) planUnlisting(nodes []corosyncconf.Node) error {
 // names.
 func isNumeric(n corosyncconf.Node) bool {
 	for _, addr := range n.Addrs {
-		if _, err := netip.ParseAddr(addr); err != nil {
+		if !view.IsIP(addr) {
 			return false
 		}
 	}

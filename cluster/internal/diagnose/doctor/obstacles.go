@@ -32,9 +32,9 @@ func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause)
 		hasOthers := len(all) > 0 || i < len(causes)-1
 		switch {
 		case answer.IsUseless() && hasOthers:
-			c.withhold(howto.Join(fixOthersFirst(), checker.OtherWays(ctx, c.remedy)))
+			c.withholdCommand(howto.Join(fixOthersFirst(), checker.OtherWays(ctx, c.remedy)))
 		case answer.IsUseless():
-			c.withhold(cmp.Or(checker.Unblocked(ctx, howto.Step("Run", command)).FirstWay(),
+			c.withholdCommand(cmp.Or(checker.Unblocked(ctx, howto.Step("Run", command)).FirstWay(),
 				howto.Step("clusterctl has no command that would help now. To collect the details for a bug report, run", howto.Tool("report", "FILE"))))
 		case c.command != howto.NoCommand && checker.Try(ctx, cmp.Or(c.remedy.Commands()...)).IsUseless(): // only that command works
 			c.remedy = howto.Step("To fix this, run the following command")
@@ -48,8 +48,8 @@ func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause)
 
 func fixOthersFirst() howto.Remedy { return howto.Step("Fix the other problems first") }
 
-// withhold takes the command from a cause, and gives it another remedy.
-func (c *Cause) withhold(remedy howto.Remedy) {
+// withholdCommand takes the command from a cause, and gives it another remedy.
+func (c *Cause) withholdCommand(remedy howto.Remedy) {
 	c.fix, c.command, c.remedy = fix{}, howto.NoCommand, remedy
 }
 

@@ -139,8 +139,11 @@ func (v *View) ListedEntry(f *node.Facts) *corosyncconf.Node {
 		},
 		func(n corosyncconf.Node) bool { return hasAliases && n.Name == f.Node },
 		func(n corosyncconf.Node) bool {
+			if n.Name != "" {
+				return false
+			}
 			name := cmp.Or(v.PacemakerName(n.ID), nameInFile(n))
-			return n.Name == "" && name != "" && node.SameHost(f.Hostname, name)
+			return name != "" && node.SameHost(f.Hostname, name)
 		},
 	} {
 		if i := slices.IndexFunc(conf.Nodes, matches); i >= 0 {

@@ -72,10 +72,13 @@ func (v *View) WithNodeIDs() *View {
 // WriteNodeIDs adds the ids of the listed nodes to those entries of a file that have none.
 func (v *View) WriteNodeIDs(f *corosyncconf.File) error {
 	for _, section := range f.Root().Section("nodelist").Sections("node") {
+		if _, hasID := section.Get("nodeid"); hasID {
+			continue
+		}
+
 		ring, _ := section.Get("ring0_addr")
-		_, hasID := section.Get("nodeid")
 		i := slices.IndexFunc(v.Nodes, func(n Node) bool { return n.Conf != nil && n.Conf.Addrs[0] == ring })
-		if hasID || i < 0 || v.Nodes[i].Conf.ID == 0 || v.wouldRename(*v.Nodes[i].Conf) {
+		if i < 0 || v.Nodes[i].Conf.ID == 0 || v.wouldRename(*v.Nodes[i].Conf) {
 			continue
 		}
 		if err := section.Set("nodeid", strconv.FormatUint(uint64(v.Nodes[i].Conf.ID), 10)); err != nil {
