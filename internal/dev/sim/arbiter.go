@@ -97,7 +97,7 @@ func (w *World) decideDeviceVotes(groups [][]*corosync, then func()) {
 
 // chooseGroup gives the vote to one of the memberships at most, as qnetd-algo-ffsplit.c and
 // qnetd-algo-lms.c do. With ffsplit that has at least half of the nodes, connected to the
-// arbiter or not. It decides nothing while the nodes have different lists.
+// arbiter or not. Unlike lms, ffsplit decides nothing while the nodes have different lists.
 func (w *World) chooseGroup(groups [][]*corosync) {
 	var best []*corosync
 	nodes := 0
@@ -113,12 +113,12 @@ func (w *World) chooseGroup(groups [][]*corosync) {
 		if len(clients) == 0 {
 			continue
 		}
+		ffsplit := clients[0].conf.Quorum.Device.Algorithm == "ffsplit"
 		if listed := len(clients[0].conf.Nodes); nodes == 0 {
 			nodes = listed
-		} else if nodes != listed {
+		} else if ffsplit && nodes != listed {
 			return
 		}
-		ffsplit := clients[0].conf.Quorum.Device.Algorithm == "ffsplit"
 		if ffsplit && 2*len(group) < nodes {
 			continue
 		}

@@ -371,3 +371,12 @@ func nameOf(m *Machine) string {
 	}
 	return m.name
 }
+
+// recoverByHand gives a machine the frozen guests that a command line names.
+func (h *haManager) recoverByHand(m *Machine, words []string) {
+	for _, g := range h.guests {
+		if slices.Contains(words, g.id) {
+			g.node, g.state = m, guestStarted
+		}
+	}
+}

@@ -88,6 +88,10 @@ func (f *follower) followDoctor(ctx context.Context) {
 		}
 
 		found := f.askDoctor(ctx)
+		if member := memberToAsk(found); member != "" {
+			f.host = member
+			found = f.askDoctor(ctx)
+		}
 		if f.options.Verbose {
 			f.withLock(func() {
 				for _, a := range found {
@@ -103,6 +107,16 @@ func (f *follower) followDoctor(ctx context.Context) {
 		}
 	}
 	f.fail(CircularAdvice, "the cluster is not healthy after %d remedies", maxRounds)
+}
+
+// memberToAsk returns the node to which doctor sends an admin who has connected to a removed one, or "".
+func memberToAsk(found []advice) string {
+	for _, a := range found {
+		if _, member, isNamed := strings.Cut(a.remedy.OneLine(), "with -H "); isNamed && a.code == problem.CodeNoCluster {
+			return strings.TrimSuffix(member, ".")
+		}
+	}
+	return ""
 }
 
 func (f *follower) askDoctor(ctx context.Context) []advice {

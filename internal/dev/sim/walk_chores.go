@@ -40,7 +40,7 @@ func chores() []chore {
 		{what: "power off the removed node", codes: []problem.Code{problem.CodeDevice}, word: "disable",
 			isDue: runsCorosync, repair: func(_ *walker, m *Machine) { m.Crash() }, isNamedInStep: true},
 		{what: "power on", codes: with(problem.CodeUnreachable, problem.CodeAbsent), isDue: isOff, repair: func(_ *walker, m *Machine) { m.Boot() }},
-		{what: "let SSH reach", codes: with(problem.CodeUnreachable, problem.CodeAbsent),
+		{what: "let SSH reach", codes: with(problem.CodeUnreachable, problem.CodeAbsent, problem.CodeLast),
 			isDue: func(m *Machine) bool { return m.Deaf }, repair: func(_ *walker, m *Machine) { m.Deaf = false }},
 		{what: "install the SSH key on", codes: with(problem.CodeAuth, problem.CodeAbsent),
 			isDue: func(m *Machine) bool { return m.refusesLogin }, repair: func(_ *walker, m *Machine) { m.refusesLogin = false }},
@@ -148,6 +148,8 @@ func (f *follower) runScript(command howto.Command) {
 			stopByHand(m)
 		case strings.HasPrefix(command.Script(), "stonith_admin --cleanup"):
 			f.pacemaker.clearFencingHistory()
+		case words[0] == "mv" && slices.Contains(words, "ha-manager"):
+			f.ha.recoverByHand(m, words)
 		case command.Script() == "corosync-cfgtool -R":
 			reloadByHand(m)
 		case command.Script() == "apt-get install sbd":

@@ -273,5 +273,6 @@ func (r *nodeReader) makeView(conf *corosyncconf.File) (*view.View, map[string]n
 		answered[f.Name] = f.Facts != nil
 		v.Nodes = append(v.Nodes, f)
 	}
+	node.EndedOperations(v.ReachedFacts()) // an operation that one node calls done blocks none of them
 	return v, conns
 }

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
@@ -45,6 +46,8 @@ func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, node
 	switch {
 	case powersOffParkedNodes: // they have already left the cluster
 		return askOnlyCeph(ctx, v, *s.Asks, nodes)
+	case s.Asks != nil && p.Pauses:
+		return withUndoFirst(r.recheckStop(ctx, v, p, *s.Asks, nodes))
 	case s.Asks != nil:
 		return r.recheckStop(ctx, v, p, *s.Asks, nodes)
 	case s.Compares != nil:
@@ -52,6 +55,29 @@ func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, node
 	default:
 		return checkGuestReturns(ctx, v, s.Do, nodes)
 	}
+}
+
+// withUndoFirst completes the remedies that change the cluster. The paused operation would block their commands.
+func withUndoFirst(err error) error {
+	refusals, isRefusal := err.(problem.Problems) //nolint:errorlint // the executor waits for a wrapped refusal to pass
+	if !isRefusal {
+		return err
+	}
+
+	isChange := func(c howto.Command) bool { return c.ToolArgs() != nil && !c.IsReadOnly() }
+	for i, p := range refusals {
+		steps := p.HowTo().Items()
+		at := slices.IndexFunc(steps, func(step howto.Item) bool { return slices.ContainsFunc(step.Commands(), isChange) })
+		if at < 0 {
+			continue
+		}
+
+		undo := howto.Step("Before you change the cluster, roll back the paused operation", howto.Tool("op", "undo")).Items()[0]
+		undo.IsAlternative, undo.IsConditional = steps[at].IsAlternative, steps[at].IsConditional
+		steps[at].IsAlternative = false
+		refusals[i].SetHowTo(howto.Of(slices.Insert(steps, at, undo)...))
+	}
+	return refusals
 }
 
 // checkRunsAsBefore reports the resources and guests that ran before the plan, and no longer do.

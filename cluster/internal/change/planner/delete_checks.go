@@ -103,9 +103,10 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving 
 	*ps = append(*ps, p)
 }
 
-// checkSomeNodeStays checks that at least one reachable node stays in the cluster.
+// checkSomeNodeStays checks that at least one reachable node, and at least one vote, stay in the cluster.
 func checkSomeNodeStays(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 	staysAndAnswers := func(n view.Node) bool { return n.Conf != nil && n.Facts != nil && !hasID(leaving, n.Conf.ID) }
+	staysAndVotes := func(n view.Node) bool { return n.Conf != nil && n.Conf.Votes > 0 && !hasID(leaving, n.Conf.ID) }
 
 	switch {
 	case len(leaving) == len(v.Names()):
@@ -115,6 +116,11 @@ func checkSomeNodeStays(v *view.View, ps *problem.Problems, leaving []*view.Node
 	case !slices.ContainsFunc(v.Nodes, staysAndAnswers):
 		ps.Add(problem.CodeLast, "", "Restore access to at least one of the remaining nodes first.",
 			"none of the remaining nodes is reachable")
+	case !slices.ContainsFunc(v.Nodes, staysAndVotes):
+		staying := v.Nodes[slices.IndexFunc(v.Nodes, staysAndAnswers)]
+		giveVote := howto.Tool("conf", "set", "nodelist.node["+staying.Name+"].quorum_votes", "1")
+		ps.AddWith(problem.CodeLast, "", howto.Step("First give one of them a vote", giveVote),
+			"none of the remaining nodes has a vote, so the cluster could never have quorum")
 	}
 }
 

@@ -324,8 +324,7 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 	}
 
 	for _, n := range sy.view.Nodes {
-		noAnswer := n.Facts.NoAnswer()
-		if noAnswer != nil && n.Conf != nil && sy.view.CountsMember(n.Conf.ID) {
+		if noAnswer := n.Facts.NoAnswer(); noAnswer != nil && n.Conf != nil { // it may have a partition of its own
 			*ps = append(*ps, *noAnswer)
 		}
 		if !n.IsRead() && sy.view.StateOf(&n).IsInPartition() {
