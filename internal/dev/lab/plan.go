@@ -131,8 +131,8 @@ func (o *Options) fillDefaults() error {
 		return fmt.Errorf("suite %q: the nodes can run %s", o.Suite, strings.Join(suites, " or "))
 	case !o.VM && slices.ContainsFunc(o.Packages, func(p string) bool { return p == "sbd" || p == "watchdog" }):
 		return errors.New("sbd and watchdog need nodes with their own kernel (--vm): in a container they could reset this machine")
-	case o.VM && (o.Layer != "" || o.Shared):
-		return errors.New("only containers can have a layer or a shared directory: leave out --vm")
+	case o.VM && o.Shared:
+		return errors.New("only containers can have a shared directory: leave out --vm")
 	case o.VM && o.Upgraded > 0:
 		return errors.New("only containers can run different Debian releases")
 	case len(o.Stock) > 0 && (!o.Bare || o.VM || len(o.Packages) > 0):

@@ -36,7 +36,7 @@ func TestImpossibleLabsAreRefused(t *testing.T) {
 		"more links than corosync has":        {lab.Options{Links: 9}, "9 links: a lab has 1 to 8"},
 		"option of apt as a package":          {lab.Options{Packages: []string{"-o=x"}}, `package "-o=x": no Debian package`},
 		"disk too small to boot":              {lab.Options{DiskMiB: 1}, "a disk of 1 MiB: a node needs 16 or more to boot"},
-		"layer of a virtual machine":          {lab.Options{VM: true, Layer: "tree"}, "only containers can have a layer"},
+		"shared directory of a VM":            {lab.Options{VM: true, Shared: true}, "only containers can have a shared directory"},
 		"sbd in a container":                  {lab.Options{Packages: []string{"sbd"}}, "could reset this machine"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -40,6 +40,14 @@ const kernelOptions = "root=/dev/nvme0n1 rootwait rw init=/usr/local/sbin/cluste
 // sharedDisk is the file of Options.SharedDisk, in the lab's directory.
 const sharedDisk = "shared.img"
 
+// vmSizes returns the sizes of a virtual machine. With a layer, there is room for Proxmox VE and its storages.
+func (o *Options) vmSizes() (memory, disk string) {
+	if o.Layer != "" {
+		return "2G", "8G"
+	}
+	return "768M", "2G"
+}
+
 // qemuCommand runs the node until it is powered off. After a reboot or a reset, the same qemu boots it again.
 func (n *Node) qemuCommand() (*exec.Cmd, error) {
 	khz, err := tscKHz()
@@ -49,8 +57,9 @@ func (n *Node) qemuCommand() (*exec.Cmd, error) {
 	if err := os.MkdirAll(string(n.payloadGroup()), 0o755); err != nil {
 		return nil, err
 	}
+	memory, _ := n.lab.options.vmSizes()
 	args := []string{
-		"-name", n.name, "-accel", "tcg,tb-size=256", "-cpu", "qemu64,-svm,+rdrand", "-m", "768",
+		"-name", n.name, "-accel", "tcg,tb-size=256", "-cpu", "qemu64,-svm,+rdrand", "-m", memory,
 		"-nodefaults", "-display", "none", "-serial", "stdio", "-qmp", "unix:" + n.monitorSocket() + ",server=on,wait=off",
 		"-kernel", "image/vmlinuz", "-append", fmt.Sprintf("%s tsc_early_khz=%d", kernelOptions, khz),
 		"-drive", "file=nodes/" + n.name + "/disk.img,format=raw,if=none,id=disk,cache=unsafe", "-device", "nvme,drive=disk,serial=1",

@@ -4,14 +4,19 @@ package lab
 
 import (
 	"context"
+	"fmt"
+	"io/fs"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 )
 
-// buildImage makes a directory with vmlinuz and disk.img from the trees base and extra in the lab's directory. Debian's
+// buildImage makes a directory with vmlinuz and disk.img from the lab's trees base, extra and layer. Debian's
 // cloud kernel has NVMe and ext4 built in, so it needs no initramfs. It is unpacked, since installing it would build one.
 const buildImage = prepareOverlay + `lower=base
 [ ! -e extra ] || lower=extra:base
+[ ! -e layer ] || lower=layer:$lower
 mount -t overlay -o lowerdir=$lower,upperdir=disk/upper,workdir=disk/work overlay disk/tree
 ` + updateApt + `apt-get -qq -y --no-install-recommends --download-only install kmod udev
 kernel=$(apt-cache depends linux-image-cloud-amd64 | sed -n 's/^ *Depends: \(linux-image-\)/\1/p')
@@ -26,7 +31,7 @@ cp -a "$(find disk/kernel -path "*/lib/modules/$version")" "$tree/usr/lib/module
 chroot "$tree" depmod "$version"
 rm -rf "$tree"/var/cache/apt/* "$tree"/var/lib/apt/lists/*
 printf %s "$1" | chroot "$tree" sh -e
-mke2fs -q -t ext4 -E lazy_itable_init=0 -N 65536 -J size=16 -d "$tree" "$half/disk.img" 2G
+mke2fs -q -t ext4 -E lazy_itable_init=0 -i 32768 -J size=16 -d "$tree" "$half/disk.img" "$2"
 umount disk/tree disk
 rmdir disk
 `
@@ -104,11 +109,36 @@ func (l *Lab) linkImage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	name := "vm-" + l.options.Suite + "-" + treeHash(filepath.Base(tree), buildImage, customizeImage)
+	layer, err := listLayer(l.options.Layer)
+	if err != nil {
+		return fmt.Errorf("read the layer: %w", err)
+	}
+	_, disk := l.options.vmSizes()
+	name := "vm-" + l.options.Suite + "-" + treeHash(filepath.Base(tree), layer, disk, buildImage, customizeImage)
 	return l.linkTree(ctx, "image", name, func(half string) (*exec.Cmd, error) {
 		l.options.Log("making a disk image with the kernel of Debian %s: once, about a minute", l.options.Suite)
-		return commandInGroup(ctx, l.commandGroup(), buildImage, l.dir, half, customizeImage), nil
+		return commandInGroup(ctx, l.commandGroup(), buildImage, l.dir, half, customizeImage, disk), nil
 	})
+}
+
+// listLayer describes the files of a layer, if there is one. An image holds a copy of them, and is stale once they change.
+func listLayer(dir string) (string, error) {
+	if dir == "" {
+		return "", nil
+	}
+	var list strings.Builder
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		info, err := entry.Info()
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(&list, name, info.Mode(), info.Size(), info.ModTime().UnixNano())
+		return nil
+	})
+	return list.String(), err
 }
 
 // copyImageScript gives a node a copy of the image, with the node's own files as an archive that its first boot unpacks.
