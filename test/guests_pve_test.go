@@ -96,14 +96,18 @@ func (s pveSite) startVM(node string, options ...string) counter {
 	return s.awaitCounting(node, 100)
 }
 
-// prepareVM writes the disk of a VM, and returns the command that creates and starts it.
-func (s pveSite) prepareVM(node string, id int, storage string, options ...string) string {
-	s.t.Helper()
+func counterDisk() []byte {
 	disk := make([]byte, 1<<20)
 	copy(disk, counterCode)
 	copy(disk[510:], []byte{0x55, 0xaa})
+	return disk
+}
+
+// prepareVM writes the disk of a VM, and returns the command that creates and starts it.
+func (s pveSite) prepareVM(node string, id int, storage string, options ...string) string {
+	s.t.Helper()
 	volume := fmt.Sprintf("%d/vm-%[1]d-disk-0.raw", id)
-	try(s.site, s.Node(node).WriteFile(storageDirs[storage]+"/images/"+volume, disk, 0o640))
+	try(s.site, s.Node(node).WriteFile(storageDirs[storage]+"/images/"+volume, counterDisk(), 0o640))
 	return fmt.Sprintf("qm create %d --kvm 0 --memory 48 --virtio0 %s:%s --boot order=virtio0 --net0 virtio,bridge=vmbr0 --start 1 %s",
 		id, storage, volume, strings.Join(options, " "))
 }
@@ -136,6 +140,8 @@ func (s pveSite) keptRunning(node string, before counter) {
 	}
 }
 
+const askCounter = `{"execute":"qmp_capabilities"}{"execute":"human-monitor-command","arguments":{"command-line":"xp /2wx 0x7e00"},"id":"xp"}`
+
 // readCounter asks QEMU for the memory of a VM. That takes milliseconds, where qm monitor takes a second.
 func readCounter(n *lab.Node, id int) (counter, error) {
 	c := counter{id: id}
@@ -147,8 +153,7 @@ func readCounter(n *lab.Node, id int) (counter, error) {
 	if err := qmp.SetDeadline(time.Now().Add(time.Minute)); err != nil {
 		return c, err
 	}
-	const ask = `{"execute":"qmp_capabilities"}{"execute":"human-monitor-command","arguments":{"command-line":"xp /2wx 0x7e00"},"id":"xp"}`
-	if _, err := fmt.Fprintln(qmp, ask); err != nil {
+	if _, err := fmt.Fprintln(qmp, askCounter); err != nil {
 		return c, err
 	}
 	for answers := json.NewDecoder(qmp); ; {

@@ -169,7 +169,7 @@ const (
 	ClassSwitch  = "switch"  // puts new files in place; nothing running reads them yet
 	ClassReload  = "reload"  // makes corosync read new files while it runs
 	ClassStart   = "start"   // starts corosync
-	ClassStop    = "stop"    // stops corosync
+	ClassStop    = "stop"    // stops corosync, or a guest
 )
 
 // Step is one change to the cluster. The next step begins when this one is done and

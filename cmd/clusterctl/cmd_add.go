@@ -26,8 +26,7 @@ type addOptions struct {
 
 // Help texts that several of create, add and join share.
 const (
-	keepGuestsUsage = "keep the guests of joining Proxmox VE nodes, with their storage and backup jobs"
-	forceJoinUsage  = "replace the files left over from a previous cluster (corosync.conf, authkey and /etc/pve) and keep copies; " +
+	forceJoinUsage = "replace the files left over from a previous cluster (corosync.conf, authkey and /etc/pve) and keep copies; " +
 		"nodes that are still active in a cluster cannot be added"
 	waitJoinUsage = "also wait for Pacemaker to come online, if the cluster uses it"
 
@@ -74,6 +73,8 @@ For compatibility, add behaves like join if you pass a pvecm option
   clusterctl add n4 --prepare
   # add a Proxmox VE host and keep its guests running
   clusterctl add n4 --keep-guests
+  # the same, with new IDs for the guests whose IDs are taken
+  clusterctl add n4 --keep-guests --guest-id auto
   # select the cluster through n1, and log in to the new node with sudo
   clusterctl -H n1 add n4,ssh=admin@10.0.0.4 --sudo
   # in a script that must be safe to run again
@@ -106,7 +107,7 @@ For compatibility, add behaves like join if you pass a pvecm option
 	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
 	f.BoolVar(&o.spec.Force, "force", false, forceJoinUsage)
 	f.BoolVar(&o.ifMissing, "if-missing", false, "succeed without changes if the nodes are already in the cluster as requested")
-	f.BoolVar(&o.spec.KeepGuests, "keep-guests", false, keepGuestsUsage)
+	addGuestFlags(c, &o.spec.KeepGuests, &o.spec.GuestIDs)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
 	f.BoolVar(&o.spec.Wait, "wait", false, waitJoinUsage)
@@ -121,6 +122,7 @@ func (o *addOptions) finishSpec(ps problem.Problems) error {
 
 	ps = append(ps, checkAddresses(o.spec.Nodes)...)
 	ps = append(ps, linkProblems...)
+	ps = append(ps, checkGuestIDs(o.spec.KeepGuests, o.spec.GuestIDs)...)
 	if len(ps) > 0 {
 		return ps
 	}
@@ -134,7 +136,8 @@ func (a *app) addNodes(ctx context.Context, conn *cluster.Connector, seeds []nod
 	defer cancel()
 
 	p := a.progress()
-	client := a.client(conn, p, a.askAboutOwnSettings) // it shows warnings, asks, and stops a dry run before any change
+	ask := a.joinQuestion(o.spec.KeepGuests, &o.spec.GuestIDs)
+	client := a.client(conn, p, ask) // it shows warnings, asks, and stops a dry run before any change
 	client.PrepareFirst = o.prepare
 	client.SkipReachTest = o.skipCheck
 	t, err := client.Add(ctx, seeds, o.spec, o.ifMissing)

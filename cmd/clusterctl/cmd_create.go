@@ -107,7 +107,7 @@ and --votes N.`,
 	f.BoolVar(&o.spec.Force, "force", false,
 		"replace an existing corosync.conf and authkey (they are renamed to .bak), unless the node is an active cluster member")
 	f.BoolVar(&o.spec.IfMissing, "if-missing", false, "succeed without changes if the cluster already exists as requested")
-	f.BoolVar(&o.spec.KeepGuests, "keep-guests", false, keepGuestsUsage)
+	addGuestFlags(c, &o.spec.KeepGuests, &o.spec.GuestIDs)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
 	o.addPvecmFlags(c)
@@ -159,6 +159,7 @@ func (o *createOptions) readSpec(args []string) error {
 
 	ps = append(ps, o.readPvecmOptions()...)
 	ps = append(ps, checkAddresses(s.Nodes)...)
+	ps = append(ps, checkGuestIDs(s.KeepGuests, s.GuestIDs)...)
 	ps = append(ps, s.Check()...)
 	if len(ps.Errors()) > 0 {
 		return ps
@@ -240,11 +241,12 @@ func (a *app) createCluster(ctx context.Context, o *createOptions) error {
 	}
 
 	p := a.progress()
+	ask := a.joinQuestion(spec.KeepGuests, &spec.GuestIDs)
 	client := a.client(conn, p, func(ctx context.Context, t *cluster.Task) error {
 		if err := a.checkNewName(ctx, conn, spec.Name, t); err != nil {
 			return err
 		}
-		return a.askAboutOwnSettings(ctx, t)
+		return ask(ctx, t)
 	})
 	client.PrepareFirst = o.prepare
 	client.SkipReachTest = o.skipCheck

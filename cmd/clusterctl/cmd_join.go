@@ -43,7 +43,7 @@ As in pvecm add, --ringN_addr ADDR is an alias for --linkN ADDR.`,
 	o.pvecm.addFlags(f, "link0", "link1", "nodeid", "votes")
 	f.BoolVar(&o.spec.Force, "force", false, forceJoinUsage)
 	f.BoolVar(&o.ifMissing, "if-missing", false, "succeed without changes if this machine is already in the cluster as requested")
-	f.BoolVar(&o.spec.KeepGuests, "keep-guests", false, keepGuestsUsage)
+	addGuestFlags(c, &o.spec.KeepGuests, &o.spec.GuestIDs)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
 	f.BoolVar(&o.spec.Wait, "wait", false, waitJoinUsage)

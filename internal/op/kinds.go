@@ -55,7 +55,7 @@ type table map[Kind]kindSpec
 var kinds = merge(
 	fileKinds, unitKinds, corosyncKinds, pacemakerKinds, parkKinds, pmxcfsKinds, haKinds, drillKinds, networkKinds,
 	proofKinds, packageKinds, firewallKinds, powerKinds, drainKinds, guestKinds, recoveryKinds, restoreKinds, renameKinds, cephKinds,
-	transferKinds, majorityKinds,
+	transferKinds, guestIDKinds, majorityKinds,
 )
 
 func merge(subjects ...table) table {

@@ -42,7 +42,8 @@ func EditCIB(edits, staleName string) Op {
 	return Op{Kind: KindEditCIB, Blob: edits, Name: staleName}
 }
 
-// NodeNameOf returns the name that SetHostname, CheckHostname, EditCIB, ForgetNode or PurgeNodeDirectory was given.
+// NodeNameOf returns the name that SetHostname, CheckHostname, EditCIB, ForgetNode, PurgeNodeDirectory or the Op of a
+// Transfer was given.
 func NodeNameOf(o Op) string { return o.Name }
 
 // MoveNodeDirectory gives the guests and files of /etc/pve/nodes/FROM to TO, also in HA's status. staying are files of

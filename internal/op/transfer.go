@@ -17,7 +17,7 @@ const (
 
 var transferKinds = table{
 	KindImportGuests:    {file: "transfer.sh", limit: 2 * pveLimit, checkName: checkNodeDirectory},
-	KindWithdrawGuests:  {file: "transfer.sh", limit: 2 * pveLimit, checkName: checkNodeDirectory, flags: NeedsQuorum},
+	KindWithdrawGuests:  {file: "transfer.sh", limit: 2 * pveLimit, checkName: checkNodeDirectory},
 	KindCheckTransfer:   {file: "transfer.sh", checkName: checkNodeDirectory},
 	KindSaveOwnGuests:   {file: "transfer.sh", checkName: checkNodeDirectory},
 	KindReturnOwnGuests: {file: "transfer.sh", checkName: checkNodeDirectory},
@@ -25,7 +25,8 @@ var transferKinds = table{
 
 // Each of these Ops takes the machine's directory in /etc/pve/nodes, and the hash of its encoded Transfer.
 
-// ImportGuests writes the files and entries of a Transfer into the cluster's /etc/pve. It overwrites nothing.
+// ImportGuests writes the files and entries of a Transfer into the cluster's /etc/pve. It overwrites nothing, except
+// for a ChangedList that is still as planned.
 func ImportGuests(home, hash string) Op { return Op{Kind: KindImportGuests, Name: home, Blob: hash} }
 
 // WithdrawGuests undoes ImportGuests, and removes what the machine has added by joining. It keeps copies in purged/ in JournalDir.
@@ -74,6 +75,9 @@ const (
 	Credential    TransferKind = "secret"   // File of storage ID is created with Text
 	NewEntry      TransferKind = "entry"    // File gets the section Text, whose name is ID
 	ExtendedEntry TransferKind = "extend"   // the section ID in File gets the machine in its list of nodes
+	NodeFile      TransferKind = "file"     // File, which has settings or a certificate of the machine, is created with Text
+	NewLines      TransferKind = "lines"    // File, which has users or their secrets, gets the lines of Text
+	ChangedList   TransferKind = "list"     // the section ID in File gets another list; Text is "KEY BEFORE AFTER", with - for none
 	NewDirectory  TransferKind = "home"     // the cluster lacks the machine's directory File
 	NewLoginKey   TransferKind = "key"      // the cluster lacks the machine's public key ID in File
 )

@@ -16,7 +16,8 @@ import (
 
 const (
 	guestPath    = "nodes/n3/qemu-server/100.conf"
-	nasEntry     = "nfs: nas\n\tserver s\n\tnodes n1,n2\n\n"
+	aliceLines   = "user:alice@pve:1:0::::::\nacl:1:/vms/100:alice@pve:PVEVMUser:\n"
+	oldStorage   = "lvmthin: thin\n\tvgname pve\n\nnfs: nas\n\tserver s\n\tnodes n1,n2\n\n"
 	tankEntry    = "dir: tank\n\tpath /srv/tank\n\tnodes n3\n"
 	nightlyEntry = "vzdump: nightly\n\tall 1\n\tnode n3\n"
 )
@@ -32,6 +33,9 @@ var transferOfN3 = op.Transfer{
 	{Kind: op.NewEntry, File: "storage.cfg", ID: "tank", Text: tankEntry},
 	{Kind: op.ExtendedEntry, File: "storage.cfg", ID: "nas"},
 	{Kind: op.NewEntry, File: "jobs.cfg", ID: "nightly", Text: nightlyEntry},
+	{Kind: op.ChangedList, File: "storage.cfg", ID: "thin", Text: "nodes - n1,n2"},
+	{Kind: op.NewLines, File: "user.cfg", ID: "-", Text: aliceLines},
+	{Kind: op.NodeFile, File: "priv/acme/default", ID: "-", Text: "account"},
 }
 
 // runTransfer runs commands of transfer.sh on a directory in place of /etc/pve. It returns their output, and the files.
@@ -75,7 +79,7 @@ cd /etc/pve || exit
 }
 
 func TestGuestsAreImportedAndWithdrawn(t *testing.T) {
-	before := map[string]string{"storage.cfg": nasEntry, "priv/authorized_keys": "ssh-rsa AAAAn1 root@n1\n"}
+	before := map[string]string{"storage.cfg": oldStorage, "priv/authorized_keys": "ssh-rsa AAAAn1 root@n1\n"}
 	const join = "op_importguests && echo cert >nodes/n3/pve-ssl.pem && echo 'ssh-rsa AAAAn3 root@n3' >>priv/authorized_keys"
 	for _, tt := range []struct {
 		name, commands, want string
@@ -83,18 +87,29 @@ func TestGuestsAreImportedAndWithdrawn(t *testing.T) {
 	}{
 		{"an import can be repeated", "op_importguests && op_importguests", "0\n", map[string]string{
 			guestPath: "memory: 48\n", "firewall/100.fw": "[RULES]\n", "priv/storage/tank.pw": "secret", "jobs.cfg": nightlyEntry,
-			"storage.cfg": strings.Replace(nasEntry, "n2", "n2,n3", 1) + "\n" + tankEntry,
+			"storage.cfg": strings.NewReplacer("n2", "n2,n3", " thin\n", " thin\n\tnodes n1,n2\n").Replace(oldStorage) + "\n" + tankEntry,
+			"user.cfg":    aliceLines, "priv/acme/default": "account",
 		}},
 		{"nothing is left", join + " && op_withdrawguests && op_withdrawguests", "0\n", nil},
 		{"nothing was imported", "op_withdrawguests", "0\n", nil},
 		{
 			"storage that was added meanwhile stays", join + ` && printf '\ndir: new\n\tpath /new\n' >>storage.cfg && op_withdrawguests`, "0\n",
-			map[string]string{"storage.cfg": nasEntry + "\ndir: new\n\tpath /new\n"},
+			map[string]string{"storage.cfg": oldStorage + "\ndir: new\n\tpath /new\n"},
 		},
 		{
 			"storage that another node uses by now stays", join + " && sed -i 's/nodes n3/nodes n1,n3/' storage.cfg && op_withdrawguests", "0\n",
-			map[string]string{"storage.cfg": nasEntry + "\n" + strings.Replace(tankEntry, "n3", "n1", 1), "priv/storage/tank.pw": "secret"},
+			map[string]string{"storage.cfg": oldStorage + "\n" + strings.Replace(tankEntry, "n3", "n1", 1), "priv/storage/tank.pw": "secret"},
 		},
+		{
+			"the entry that made the import fail stays",
+			`printf 'dir: tank\n\tpath /other\n\tnodes n3\n' >>storage.cfg; op_importguests || op_withdrawguests`, "tank remains",
+			map[string]string{"storage.cfg": oldStorage + "dir: tank\n\tpath /other\n\tnodes n3\n", "priv/storage/tank.pw": "secret"},
+		},
+		{
+			"a user of that name gets nothing", "echo user:alice@pve:0: >user.cfg; op_importguests || op_withdrawguests",
+			"user.cfg", map[string]string{"user.cfg": "user:alice@pve:0:\n"},
+		},
+		{"Proxmox VE has reordered a list", join + " && sed -i 's/nodes n1,n2$/nodes n2,n1/' storage.cfg && op_withdrawguests", "0\n", nil},
 		{
 			"the id was taken meanwhile",
 			"mkdir -p nodes/n1/lxc firewall && echo other | tee nodes/n1/lxc/100.conf >firewall/100.fw; op_importguests || op_withdrawguests",

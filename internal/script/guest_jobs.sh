@@ -75,13 +75,6 @@ print_start_order() { # GUEST: one without an order starts last
   print_setting "$1" startup | grep -oP '(^|,)(order=)?\K\d+' || echo 9999999999
 }
 
-print_guest_timeout() { # GUEST: in seconds; its own down= counts if that is longer. Journals of release 1.0.0 have none
-  {
-    grep -oP '(^| )timeout:\K\d+' <<<"$name" || echo 600
-    print_setting "$1" startup | grep -oP '\bdown=\K\d+'
-  } | sort -n | tail -n 1
-}
-
 # remember_guests JOBS: lists the guests that may get a receipt. One that is passed on for another node is remembered only until
 # the operation ends.
 remember_guests() {

@@ -33,6 +33,13 @@ print_setting() { # GUEST KEY: the sections of snapshots do not count
   timeout -s KILL 10 sed -n "/^\[/q; s/^$2: *//p" "/etc/pve/local/$(print_guest_file "$1")" 2>/dev/null
 }
 
+print_guest_timeout() { # GUEST: in seconds; its own down= counts if that is longer. Journals of release 1.0.0 have none
+  {
+    grep -oP '(^| )timeout:\K\d+' <<<"$name" || echo 600
+    print_setting "$1" startup | grep -oP '\bdown=\K\d+'
+  } | sort -n | tail -n 1
+}
+
 # is_guest_busy says no if the tasks cannot be read, so that nothing waits for ever. Call this before a guest is touched.
 check_tasks_readable() {
   list_guest_tasks >/dev/null

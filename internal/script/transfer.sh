@@ -23,7 +23,9 @@ is_transferable() { # KIND FILE
   source:* | home:"nodes/$name" | key:priv/authorized_keys) ;;
   own:"nodes/$name/"*.conf | guest:"nodes/$name/"*.conf | firewall:firewall/[0-9]*.fw) ;;
   secret:priv/storage/* | secret:priv/ceph/* | secret:priv/zfs/*) ;;
-  entry:storage.cfg | entry:jobs.cfg | extend:storage.cfg) ;;
+  entry:storage.cfg | entry:jobs.cfg | extend:storage.cfg | list:storage.cfg | list:jobs.cfg) ;;
+  file:"nodes/$name/"* | file:priv/acme/*) ;;
+  lines:user.cfg | lines:priv/shadow.cfg | lines:priv/token.cfg) ;;
   *) return 1 ;;
   esac
 }
@@ -67,7 +69,7 @@ while_writable() { # COMMAND...
 
 # edit_locked FILTER FILE ID TEXT: passes a file through a filter, under the lock of Proxmox VE's tools.
 edit_locked() {
-  local lock=/etc/pve/priv/lock/file-${2//./_}
+  local lock=/etc/pve/priv/lock/file-${2//[.\/]/_}
   retry_in_pve "$lock" while_writable try_to_edit "$lock" "$@"
 }
 
@@ -100,11 +102,36 @@ has_entry() { # FILE ID
   [ -e "/etc/pve/$1" ] && awk -v id="$2" '/^[^ \t#]+:/ && $2 == id { found = 1 } END { exit !found }' "/etc/pve/$1"
 }
 
+# print_options ID: a filter that prints a section in a form that survives a rewrite by Proxmox VE, which reorders keys and lists.
+# Each line has a key and one word of its value.
+print_options() {
+  awk -v id="$1" '
+    /^[^ \t#]+:/ { is_wanted = ($2 == id) }
+    is_wanted && NF > 0 && $1 !~ /^#/ {
+      gsub(/[,;]/, " ")
+      if (NF == 1) $2 = 1
+      for (i = 2; i <= NF; i++) print $1, $i
+    }' | sort -u
+}
+
+is_imported_entry() { # FILE ID TEXT: its nodes do not count, and Proxmox VE writes out the default content
+  local ignored='^(nodes?|content) '
+  [ "$(print_options "$2" <"/etc/pve/$1" | grep -vE "$ignored")" = "$(base64 -d <<<"$3" | print_options "$2" | grep -vE "$ignored")" ]
+}
+
+without_entry() { # FILE ID TEXT
+  if has_entry "$1" "$2" && is_imported_entry "$@"; then
+    copy_to_archive "$1" && without_node "$@"
+  else
+    cat
+  fi
+}
+
 with_entry() { # FILE ID TEXT
   local file=$1 id=$2 text=$3
   if ! has_entry "$file" "$id"; then
     awk '{ print } END { if (NR > 0) print "" }' && base64 -d <<<"$text"
-  elif [[ $(<"/etc/pve/$file") == *"$(base64 -d <<<"$text")"* ]]; then
+  elif is_imported_entry "$@" && print_options "$id" <"/etc/pve/$file" | grep -qxE "nodes? $name"; then
     cat
   else
     fail_as_changed "$id was added to /etc/pve/$file outside this operation"
@@ -146,18 +173,73 @@ edit_node_list() {
     END { flush() }'
 }
 
+with_new_list() { # FILE ID TEXT
+  local key before after
+  read -r key before after < <(base64 -d <<<"$3")
+  if has_list "$1" "$2" "$key" "$before" || has_list "$1" "$2" "$key" "$after"; then
+    set_list "$2" "$key" "$after"
+  else
+    fail_as_changed "$2 in /etc/pve/$1 was changed outside this operation"
+  fi
+}
+
+with_old_list() { # FILE ID TEXT
+  local key before after
+  read -r key before after < <(base64 -d <<<"$3")
+  if has_list "$1" "$2" "$key" "$after"; then
+    set_list "$2" "$key" "$before"
+  else
+    cat
+  fi
+}
+
+has_list() { # FILE ID KEY LIST
+  has_entry "$1" "$2" && [ "$(print_options "$2" <"/etc/pve/$1" | sed -n "s/^$3 //p")" = "$(tr , '\n' <<<"${4#-}" | sort -u)" ]
+}
+
+set_list() { # ID KEY LIST: a filter
+  awk -v id="$1" -v key="$2" -v list="$3" '
+    { is_head = /^[^ \t#]+:/ }
+    is_head { is_wanted = ($2 == id) }
+    !is_wanted || $1 != key { print }
+    is_head && is_wanted && list != "-" { print "\t" key " " list }'
+}
+
+# --- Lines of user.cfg, and of the files with passwords and tokens ---
+
+with_lines() { # FILE ID TEXT
+  awk -v file="$1" '
+    function subject(line, fields) {
+      split(line, fields, /[: ]/)
+      if (file != "user.cfg") return fields[1]
+      return fields[1] == "acl" ? line : fields[1] ":" fields[2]
+    }
+    !is_new { known[subject($0)] = $0 }
+    !is_new || !(subject($0) in known) { print; next }
+    known[subject($0)] != $0 { exit 1 }' - is_new=1 <(base64 -d <<<"$3") ||
+    fail_as_changed "a name that $name brings was added to /etc/pve/$1 outside this operation"
+}
+
+without_lines() { # FILE ID TEXT: the machine has them, so no copy is kept
+  grep -avxFf <(base64 -d <<<"$3")
+  [ $? -le 1 ]
+}
+
 # --- On a member ---
 
 # The guests come first. That reserves their ids, so that no other guest gets their firewall rules.
 op_importguests() {
   retry_in_pve '' while_writable create_guest_files || return
   each_item entry edit_locked with_entry || return
-  each_item extend edit_locked with_node
+  each_item extend edit_locked with_node || return
+  each_item list edit_locked with_new_list || return
+  each_item lines edit_locked with_lines
 }
 
 create_guest_files() {
   each_item guest create_guest || return
   each_item firewall create_pve_file || return
+  each_item file create_pve_file || return
   each_item secret create_pve_file
 }
 
@@ -179,12 +261,16 @@ create_pve_file() { # FILE ID TEXT
   fi
 }
 
-# What other people have begun to use stays: a guest on another node, and storage that they have given to more nodes.
+# What other people have begun to use stays: a guest on another node, storage that they have given to more nodes, and
+# any entry or user that they have changed.
 op_withdrawguests() {
   local archive=$JOURNAL/purged/${ENTRY##*/}
+  each_item lines edit_locked without_lines || return
   each_item extend edit_locked without_node || return
-  each_item entry edit_locked without_node || return
+  each_item entry edit_locked without_entry || return
   retry_in_pve '' while_writable remove_guest_files || return
+  each_item list edit_locked with_old_list || return
+  each_item entry warn_if_changed_entry || return
   each_item guest warn_if_in_cluster
 }
 
@@ -192,25 +278,33 @@ remove_guest_files() {
   each_item guest archive_pve_file || return
   each_item firewall remove_unused_firewall || return
   each_item secret remove_unused_secret || return
+  each_item file remove_unchanged_file || return
   each_item home remove_home || return
   each_item key filter_pve_file without_key
 }
 
 archive_pve_file() { # FILE: moves it from /etc/pve to the archive
-  local file=/etc/pve/$1 copy=$archive/withdrawn/$1
-  [ -e "$file" ] || return 0
+  [ -e "/etc/pve/$1" ] || return 0
+  copy_to_archive "$1" && rm "/etc/pve/$1"
+}
+
+copy_to_archive() { # FILE
+  local copy=$archive/withdrawn/$1
   mkdir -p "${copy%/*}" || return
-  cat "$file" >"$copy" || return
-  sync_tree "$archive" || return
-  rm "$file"
+  cp --backup=numbered "/etc/pve/$1" "$copy" || return
+  sync_tree "$archive"
 }
 
 remove_unused_firewall() { # FILE GUEST
   find_guest "$2" >/dev/null || archive_pve_file "$1"
 }
 
-remove_unused_secret() { # FILE STORAGE TEXT: the machine has it, so no copy is kept
-  if ! has_entry storage.cfg "$2" && base64 -d <<<"$3" | cmp -s - "/etc/pve/$1"; then
+remove_unused_secret() { # FILE STORAGE TEXT
+  has_entry storage.cfg "$2" || remove_unchanged_file "$@"
+}
+
+remove_unchanged_file() { # FILE ID TEXT: the machine has it, so no copy is kept
+  if base64 -d <<<"$3" | cmp -s - "/etc/pve/$1"; then
     rm "/etc/pve/$1"
   fi
 }
@@ -221,6 +315,12 @@ remove_home() { # DIRECTORY
 
 without_key() { # FILE KEY: a filter
   awk -v key="$2" '$2 != key'
+}
+
+warn_if_changed_entry() { # FILE ID TEXT
+  if has_entry "$1" "$2" && ! is_imported_entry "$@"; then
+    warn "$2 remains in /etc/pve/$1, because it was added or changed outside this operation"
+  fi
 }
 
 warn_if_in_cluster() { # FILE ID

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/internal/lists"
 )
 
 // The daemons of Proxmox VE's HA, and the times that pve-ha-manager 5.2 was seen to keep.
@@ -52,6 +53,7 @@ type haManager struct {
 	// areOwnersGentle keeps owners from starting guests and from moving running ones, which may pause a run.
 	areOwnersGentle bool
 
+	recoveredByHand      []string
 	hasOwnerStartedGuest bool // or has moved a running one
 	receipts             map[string]*receipt
 	units                map[*Machine]*migrationUnit
@@ -377,6 +379,7 @@ func (h *haManager) recoverByHand(m *Machine, words []string) {
 	for _, g := range h.guests {
 		if slices.Contains(words, g.id) {
 			g.node, g.state = m, guestStarted
+			h.recoveredByHand = lists.SortedSet(append(h.recoveredByHand, g.id))
 		}
 	}
 }

@@ -57,6 +57,7 @@ func (p *player) judgeCluster(ctx context.Context) {
 	}
 	p.oneKey(p.parseConfig(conf))
 	p.judgeNames(conf)
+	p.judgeUsedMachine(p.parseConfig(conf))
 	p.oneDatacenter()
 	p.judgeNoout()
 	p.judgeNetworks()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -49,6 +50,7 @@ type Machine struct {
 	units    map[string]*unit
 	corosync *corosync
 	pve      *pmxcfs         // nil: no machine of Proxmox VE
+	guests   *ownGuests      // nil: it has none of its own
 	osd      *osd            // nil: there is no Ceph
 	peers    map[uint32]bool // whom pacemaker knows
 	trial    *trial          // the new network that it tries; nil: none
@@ -357,6 +359,11 @@ func (m *Machine) Facts() *cluster.Facts {
 	if m.pve != nil {
 		f.PVE = &cluster.PVE{Mounted: m.Active("pve-cluster"), Writable: m.canWritePVE(), Conf: cluster.FileState{Hash: cluster.Absent}}
 		f.PVE.Files, f.PVE.Homes = m.pve.sharedFiles()
+		if m.guests != nil {
+			for _, file := range f.PVE.Homes[m.name] {
+				f.PVE.Guests = append(f.PVE.Guests, strings.TrimSuffix(path.Base(file), ".conf"))
+			}
+		}
 		if m.lacksHostsLine {
 			f.PVE.Addresses = map[string]string{m.name: m.addressIn(oldNetwork).String()}
 		}

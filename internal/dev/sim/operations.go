@@ -238,6 +238,8 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindLoadCIB: (*shell).opLoadCIB,
 	op.KindLoadPVE: (*shell).opLoadPVE,
 
+	op.KindChangeGuestID:   (*shell).opChangeGuestID,
+	op.KindRestoreGuestID:  (*shell).opRestoreGuestID,
 	op.KindImportGuests:    (*shell).opImportGuests,
 	op.KindWithdrawGuests:  (*shell).opWithdrawGuests,
 	op.KindCheckTransfer:   (*shell).opCheckTransfer,

@@ -2,14 +2,8 @@ package sim
 
 import (
 	"context"
-	"encoding/hex"
-	"fmt"
-	"maps"
-	"slices"
-	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/ssh"
 )
 
 // The sample of --keep-guests has the hashes of these files, so they must stay as they are.
@@ -23,7 +17,7 @@ const (
 func sampledGuestJoin(name string) Scenario {
 	var prepared *World
 	add := func(ctx context.Context, c *cluster.Client) error {
-		answerScripts(c.Connector, answerSampledScripts)
+		answerScripts(c.Connector, answerJoinScripts)
 		connect := c.Connector.Connect
 		c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
 			n, err := connect(ctx, target)
@@ -54,21 +48,4 @@ func (h sampledGuestHost) Facts(ctx context.Context, addresses []string) (*clust
 		f.PVE.Guests = []string{"100"}
 	}
 	return f, err
-}
-
-func answerSampledScripts(ctx context.Context, to *conn, c ssh.Command) ([]byte, error) {
-	if !slices.Equal(c.Args, []string{"print_pve"}) {
-		return []byte("end 0 0\n\n"), nil // the machines have no files for Pacemaker or sbd
-	}
-	out, err := to.callMachine(ctx, "read", time.Minute, func(sh *shell) (any, error) {
-		files := map[string]string{"nodes/": ""}
-		maps.Copy(files, sh.m.Database())
-		var rows []byte
-		for _, name := range slices.Sorted(maps.Keys(files)) {
-			rows = fmt.Appendf(rows, "%s|%s\n", hex.EncodeToString([]byte(name)), hex.EncodeToString([]byte(files[name])))
-		}
-		return rows, nil
-	})
-	rows, _ := out.([]byte)
-	return rows, err
 }

@@ -43,6 +43,7 @@ type Scenario struct {
 	renames   string          // the machine that gets another name
 	guests    *haSetup        // HA of Proxmox VE manages guests
 	resources *pacemakerSetup // Pacemaker manages resources
+	used      *usedSetup      // the last machine has its own guests and storage
 	backup    *backupSetup    // the command restores this backup
 	renumbers bool            // the machines have only the addresses that their interfaces files give them
 	cephKeys  string          // all machines have an OSD, and these can ask Ceph
@@ -148,6 +149,7 @@ func Scenarios() []Scenario {
 	all = append(all, parkScenarios()...)
 	all = append(all, pairScenarios()...)
 	all = append(all, pacemakerScenarios()...)
+	all = append(all, transferScenarios()...)
 	for _, s := range all {
 		switch s.Name {
 		case "add-2-3", "add-3-5", "delnode-3-2", "delnode-3-2-key", "delnode-5-2", "conf-set", "key-rotate", "link-set":

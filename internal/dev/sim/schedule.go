@@ -191,6 +191,7 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 		}
 	}
 	w.installFor(sc.backup)
+	w.useMachines(sc.used)
 	if sc.Network {
 		for i, m := range w.all {
 			m.SetFile(cluster.InterfacesPath, string(networkOf(i+1).File.Bytes()))

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -41,17 +42,20 @@ func (sh *shell) eachTransferItem(o cluster.Op, do func(op.TransferItem) error) 
 func (sh *shell) opImportGuests(o cluster.Op) error {
 	return sh.eachTransferItem(o, func(item op.TransferItem) error {
 		switch text := sh.m.Shared(item.File); item.Kind {
-		case op.GuestConfig, op.GuestFirewall, op.Credential:
+		case op.GuestConfig, op.GuestFirewall, op.Credential, op.NodeFile:
 			if text != "" && text != item.Text {
 				return fmt.Errorf("/etc/pve/%s was created outside this operation", item.File)
 			}
 			sh.m.SetShared(item.File, item.Text)
-		case op.NewEntry:
+		case op.NewEntry, op.NewLines:
 			if !strings.Contains(text, item.Text) {
 				sh.m.SetShared(item.File, text+"\n"+item.Text)
 			}
 		case op.ExtendedEntry:
-			return errors.New("the simulator does not edit lists of nodes")
+			sh.m.editList(item, "nodes", func(nodes []string) []string { return lists.SortedSet(append(nodes, op.NodeNameOf(o))) })
+		case op.ChangedList:
+			change := strings.Fields(item.Text)
+			sh.m.editList(item, change[0], func([]string) []string { return change[2:] })
 		}
 		return nil
 	})
@@ -60,13 +64,37 @@ func (sh *shell) opImportGuests(o cluster.Op) error {
 func (sh *shell) opWithdrawGuests(o cluster.Op) error {
 	return sh.eachTransferItem(o, func(item op.TransferItem) error {
 		switch item.Kind {
-		case op.GuestConfig, op.GuestFirewall, op.Credential:
+		case op.GuestConfig, op.GuestFirewall, op.Credential, op.NodeFile:
 			sh.m.SetShared(item.File, "")
-		case op.NewEntry:
+		case op.NewEntry, op.NewLines:
 			sh.m.SetShared(item.File, strings.Replace(sh.m.Shared(item.File), "\n"+item.Text, "", 1))
+		case op.ExtendedEntry:
+			sh.m.editList(item, "nodes", func(nodes []string) []string { return lists.Without(nodes, []string{op.NodeNameOf(o)}) })
+		case op.ChangedList:
+			change := strings.Fields(item.Text)
+			sh.m.editList(item, change[0], func([]string) []string { return lists.Without(change[1:2], []string{"-"}) })
 		}
 		return nil
 	})
+}
+
+// editList changes a list in the section of an item. In the simulator's files, it comes right after the head.
+func (m *Machine) editList(item op.TransferItem, key string, edit func([]string) []string) {
+	head := ": " + item.ID + "\n"
+	before, rest, exists := strings.Cut(m.Shared(item.File), head)
+	if !exists {
+		return
+	}
+
+	var words []string
+	if list, hasList := strings.CutPrefix(rest, "\t"+key+" "); hasList {
+		list, rest, _ = strings.Cut(list, "\n")
+		words = strings.Split(list, ",")
+	}
+	if words = edit(words); len(words) > 0 {
+		head += "\t" + key + " " + strings.Join(words, ",") + "\n"
+	}
+	m.SetShared(item.File, before+head+rest)
 }
 
 func (sh *shell) opCheckTransfer(o cluster.Op) error {

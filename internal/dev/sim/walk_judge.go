@@ -350,6 +350,9 @@ func (w *walker) readState() map[string]string {
 		if m.pve != nil {
 			own["has in /etc/pve"] = m.Published()
 		}
+		if w.ha != nil {
+			own["has recovered guests"] = fmt.Sprint(w.ha.recoveredByHand)
+		}
 		for name, u := range m.units {
 			own[name] = fmt.Sprint(*u)
 		}

@@ -26,7 +26,8 @@ type AddSpec struct {
 	Force bool // set the files of another cluster aside
 	Wait  bool // wait until pacemaker has joined on the nodes, too
 
-	KeepGuests bool // the machines bring their guests of Proxmox VE, with their storage and backup jobs
+	KeepGuests bool     // the machines bring their guests of Proxmox VE, with their storage and backup jobs
+	GuestIDs   []string // with KeepGuests, new ids for guests whose ids are taken: each is "OLD=NEW" or "auto"
 
 	databases pve.Databases // see AddWithDatabases
 }

@@ -44,6 +44,7 @@ func checkAdd(
 	join.Wait = s.Wait
 	join.OffAtBoot = unitsOffAtBoot(v.ReachedFacts())
 	join.KeepsGuests = s.KeepGuests
+	join.GuestIDs = s.GuestIDs
 	join.Rejoining = rejoining
 
 	s.checkMachines(&machineProblems, v, join)

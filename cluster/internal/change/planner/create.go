@@ -49,7 +49,8 @@ type CreateSpec struct {
 	Wait      bool // return when pacemaker has joined and is idle
 	Pacemaker bool // all nodes run pacemaker: it is required, started, enabled like corosync, and waited for
 
-	KeepGuests bool // all machines bring their guests of Proxmox VE, and not only the first
+	KeepGuests bool     // all machines bring their guests of Proxmox VE, and not only the first
+	GuestIDs   []string // with KeepGuests, new ids for guests whose ids are taken: each is "OLD=NEW" or "auto"
 }
 
 func (s CreateSpec) isEncrypted() bool { return s.CryptoCipher+s.CryptoHash != "nonenone" }

@@ -163,6 +163,7 @@ func CheckFounders(s CreateSpec, ps *problem.Problems, facts []*node.Facts) (Cre
 func (s CreateSpec) joining(facts []*node.Facts) *view.Joining {
 	j := view.NewJoining(nil, facts)
 	j.KeepsGuests = s.KeepGuests
+	j.GuestIDs = s.GuestIDs
 	return j
 }
 

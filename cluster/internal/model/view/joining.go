@@ -25,6 +25,7 @@ type Joining struct {
 	OffAtBoot []string // the units that the members do not start at boot, or that a new cluster must not
 
 	KeepsGuests bool       // the new nodes of Proxmox VE bring their guests
+	GuestIDs    []string   // the values of --guest-id
 	Transfers   []Transfer // what each of them brings
 
 	GuestConflicts problem.Problems // without KeepsGuests: why they could not bring their guests
@@ -36,6 +37,9 @@ type Transfer struct {
 	Home    string // its directory in /etc/pve/nodes
 	What    string // the description of the step
 	Content []byte // an encoded op.Transfer, which may have secrets
+
+	IsOnlyStorage bool          // the machine joins without --keep-guests
+	IDChanges     []op.IDChange // its guests that get another id first
 }
 
 // AddTransfers gives a plan the contents that the steps of the transfers name.

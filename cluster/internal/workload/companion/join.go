@@ -35,7 +35,8 @@ func BeforeJoin(ps *problem.Problems, j *view.Joining) []node.Step {
 	if j.IsUnparking { // the quorum device may have been added or replaced
 		return certifyNewNodes(j)
 	}
-	return slices.Concat(pve.ImportGuests(j), pve.StopHABeforeJoin(j), pve.StopOldDatabases(j), pacemaker.SetCIBAside(ps, j), certifyNewNodes(j))
+	return slices.Concat(pve.ChangeGuestIDs(j), pve.ImportGuests(j), pve.StopHABeforeJoin(j), pve.StopOldDatabases(j),
+		pacemaker.SetCIBAside(ps, j), certifyNewNodes(j))
 }
 
 // JoinCluster returns the steps once corosync runs with conf on some of the new nodes.

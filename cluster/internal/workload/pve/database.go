@@ -106,12 +106,30 @@ func (db Database) findEntry(file, id string) (e entry, exists bool) {
 	return entry{}, false
 }
 
+// setEntry replaces the section that has the id of changed.
+func (db Database) setEntry(file string, changed entry) {
+	text := ""
+	for _, e := range db.entries(file) {
+		if e.id == changed.id {
+			e = changed
+		}
+		text += strings.Join(e.lines, "") + "\n\n"
+	}
+	db[file] = text
+}
+
+func (db Database) guestConfig(g guestFile) *GuestConfig {
+	prefix := strings.TrimPrefix(g.path, "nodes/"+g.home+"/") + ":"
+	return parseGuestConfigs(prefix + strings.ReplaceAll(db[g.path], "\n", "\n"+prefix))[g.id]
+}
+
 const (
-	storageFile  = "storage.cfg"
-	jobsFile     = "jobs.cfg"
-	cronFile     = "vzdump.cron"
-	usersFile    = "user.cfg"
-	localStorage = "local"
+	replicationFile = "replication.cfg"
+	storageFile     = "storage.cfg"
+	jobsFile        = "jobs.cfg"
+	cronFile        = "vzdump.cron"
+	usersFile       = "user.cfg"
+	localStorage    = "local"
 
 	// implicitStorage is what Proxmox VE assumes if storage.cfg does not list local (Storage/Plugin.pm, parse_config).
 	implicitStorage = "dir: local\n\tpath /var/lib/vz\n\tcontent backup,images,iso,rootdir,snippets,vztmpl\n\tprune-backups keep-all=1\n"

@@ -255,17 +255,17 @@ const implicitUser = "user:root@pam:1:0"
 func accessSettings(text string) Settings {
 	var all Settings
 	for line := range strings.Lines(text) {
-		line = strings.TrimSpace(line)
-		if strings.TrimRight(line, ":") == implicitUser {
+		line = strings.TrimRight(strings.TrimSpace(line), ":") // pveum writes more empty fields than the installer
+		if line == implicitUser {
 			continue
 		}
-		fields := append(strings.Split(line, ":"), "", "", "")
+		fields := append(strings.Split(line, ":"), "", "", "", "")
 		s := Setting{Kind: fields[0], Name: fields[1], File: usersFile, content: line}
 		switch s.Kind {
 		case "":
 			continue
 		case kindUser:
-			s.isDefault = s.Name == "root@pam" // with the address for mail
+			s.isDefault = s.Name == rootUser // with the address for mail
 		case "group", "pool", "role":
 		case "token":
 			s.Kind = "API token"

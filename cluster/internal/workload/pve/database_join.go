@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
@@ -20,10 +21,13 @@ type Databases struct {
 	cluster Database
 	own     map[string]Database // by node
 	unread  map[string]error    // by node, why its database could not be compared
+
+	data   map[string]guestData     // by node: the machines that have guests, and the source of the cluster's database
+	places map[string]storagePlaces // by joining machine
 }
 
 // ReadForJoin reads the databases of machines that join the members. If members is nil, the first machine's
-// database becomes the cluster's. The cluster's is read only if a machine has something to lose.
+// database becomes the cluster's. The cluster's is read only if a machine has something to lose, or other storage.
 func ReadForJoin(ctx context.Context, members *view.View, machines []*node.Facts, nodes map[string]node.Node) Databases {
 	if len(machines) == 0 {
 		return Databases{}
@@ -33,7 +37,11 @@ func ReadForJoin(ctx context.Context, members *view.View, machines []*node.Facts
 		source, joining = members.WithoutMachines(machines...).PVEMember(), machines
 	}
 	d := readOwnDatabases(ctx, joining, nodes)
-	hasSettings := func(f *node.Facts) bool { return len(d.own[f.Node].MissingFrom(nil, f.Hostname)) > 0 }
+	hasSettings := func(f *node.Facts) bool {
+		own, isRead := d.own[f.Node]
+		hasOtherStorage := source != nil && source.PVE != nil && own[storageFile] != source.PVE.Files[storageFile]
+		return isRead && (hasOtherStorage || len(own.MissingFrom(nil, f.Hostname)) > 0)
+	}
 	if !slices.ContainsFunc(joining, hasSettings) {
 		return d
 	}
@@ -48,7 +56,36 @@ func ReadForJoin(ctx context.Context, members *view.View, machines []*node.Facts
 			d.unread[f.Node] = err
 		}
 	}
+	if err == nil {
+		d.readMachines(ctx, source, joining, nodes)
+	}
 	return d
+}
+
+// readMachines reads what the machines have outside their databases, where the databases show that it matters.
+func (d *Databases) readMachines(ctx context.Context, source *node.Facts, joining []*node.Facts, nodes map[string]node.Node) {
+	withGuests := lists.Filter(joining, func(f *node.Facts) bool { return len(d.own[f.Node].guests()) > 0 })
+	if len(withGuests) > 0 {
+		withGuests = append(withGuests, source)
+	}
+	d.data = readEach(withGuests, func(f *node.Facts) guestData { return readGuestData(ctx, nodes[f.Node]) })
+	d.places = readEach(joining, func(f *node.Facts) storagePlaces {
+		return lookForStorage(ctx, nodes[f.Node], d.cluster.storageUnknownTo(d.own[f.Node], f.Hostname))
+	})
+}
+
+// readEach reads the machines in parallel, and returns the answers by node.
+func readEach[T any](machines []*node.Facts, read func(*node.Facts) T) map[string]T {
+	var mu sync.Mutex
+	answers := map[string]T{}
+	_ = node.Each(machines, func(f *node.Facts) error { // each answer has its own error
+		answer := read(f)
+		mu.Lock()
+		defer mu.Unlock()
+		answers[f.Node] = answer
+		return nil
+	})
+	return answers
 }
 
 // ReadForRestore reads the databases that the /etc/pve of a backup replaces.

@@ -5,65 +5,118 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/guestid"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/internal/text"
 )
 
 // With --keep-guests, a member writes a machine's guests into the cluster's /etc/pve before the machine joins. The machine
 // then finds them there as soon as its pmxcfs has synchronized. Their processes are not involved.
 
+// merger is what the transfers of one join share.
+type merger struct {
+	member   string   // where remedies change the cluster's /etc/pve
+	allHomes []string // the nodes after the join
+
+	machines map[string]Database // by joining node
+	places   map[string]storagePlaces
+	ids      *idPool
+}
+
 // transfer works out what one machine brings into the cluster.
 type transfer struct {
+	*merger
 	ps      *problem.Problems
 	machine *node.Facts
 	home    string // its directory in /etc/pve/nodes
-	member  string // where remedies change the cluster's /etc/pve
+	data    guestData
 
-	own     Database
+	source  Database // the machine's, when it is about to be replaced
+	own     Database // the same, with the new guest ids also in jobs and permissions
 	cluster Database // with what this machine and earlier ones bring
 	guests  []guestFile
-	lastID  *int // the highest guest id that any machine has, or that was offered as a free one
 
-	items    op.Transfer
-	storages []string // those that were looked at
-	added    []string // the storage and jobs that the cluster gets
-	keptJobs []string // their names on the machine
+	idChanges []op.IDChange
+	items     op.Transfer
+	storages  []string // those that were looked at
+	added     []string // what the cluster gets besides the guests
+	changed   []string // what is done to the cluster's own entries
+	keptJobs  []string // their names on the machine
 }
 
-// CheckJoin warns of what the machines lose. If they keep their guests, it refuses conflicts and fills in j.Transfers.
+// CheckJoin warns of what the machines lose, and fills in j.Transfers. If they keep their guests, it refuses conflicts.
 func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
-	if !j.KeepsGuests || len(j.Facts) == 0 {
-		d.WarnOfLosses(ps, j.Facts)
+	request, err := guestid.Parse(j.GuestIDs)
+	switch {
+	case len(j.Facts) == 0:
 		return
-	}
-	if !j.All.IsPVE() {
+	case err != nil:
+		ps.Add(problem.CodeBadOption, "", "", "%v", err)
+		return
+	case j.KeepsGuests && !j.All.IsPVE():
 		ps.Add(problem.CodeLayout, "", "Omit --keep-guests.", "--keep-guests is only supported on Proxmox VE")
 		return
 	}
 
-	joining, member := j.Facts[1:], j.Facts[0].Node
+	m := &merger{member: j.Facts[0].Node, allHomes: homesAfter(j), machines: d.own, places: d.places, ids: d.newIDPool(request)}
+	joining := j.Facts[1:]
 	if j.Members != nil {
-		joining, member = j.Facts, cmp.Or(append(j.Members.WritableMembers(), "a member")...)
+		joining, m.member = j.Facts, cmp.Or(append(j.Members.WritableMembers(), "a member")...)
 	}
-	d.cluster = maps.Clone(d.cluster)
-	lastID := d.highestGuestID()
+
+	cluster := maps.Clone(d.cluster)
 	for _, f := range joining {
-		if f.PVE == nil || len(f.PVE.Guests) == 0 {
+		t := &transfer{
+			merger: m, ps: ps, machine: f, home: homeOf(f.Hostname), data: d.data[f.Node],
+			source: maps.Clone(d.own[f.Node]), own: maps.Clone(d.own[f.Node]), cluster: cluster,
+		}
+		switch {
+		case j.KeepsGuests && f.PVE != nil && len(f.PVE.Guests) > 0:
+			if d.canTransfer(ps, j, f) {
+				j.Transfers = append(j.Transfers, t.plan()...)
+			}
+		case !d.isRead(f):
 			d.WarnOfLosses(ps, []*node.Facts{f})
-		} else if d.canTransfer(ps, j, f) {
-			home, _, _ := strings.Cut(f.Hostname, ".")
-			t := &transfer{ps: ps, machine: f, home: home, member: member, own: d.own[f.Node], cluster: d.cluster, lastID: &lastID}
-			j.Transfers = append(j.Transfers, t.plan())
+		case j.KeepsGuests && !f.PVE.Conf.Exists:
+			j.Transfers = append(j.Transfers, t.plan()...)
+		default:
+			j.Transfers = append(j.Transfers, t.planStorage()...)
 		}
 	}
+	if ps.Err() == nil {
+		m.ids.checkAllApplied(ps)
+	}
+}
+
+// homeOf returns the name by which Proxmox VE knows a machine.
+func homeOf(hostname string) string {
+	home, _, _ := strings.Cut(hostname, ".")
+	return home
+}
+
+func homesAfter(j *view.Joining) []string {
+	var homes []string
+	for _, f := range j.Facts {
+		homes = append(homes, homeOf(f.Hostname))
+	}
+	if j.Members != nil {
+		for _, name := range j.Members.Names() {
+			homes = append(homes, homeOf(name))
+		}
+		for _, parked := range view.ParkedIn(j.Members.Conf) {
+			homes = append(homes, homeOf(parked.Label()))
+		}
+	}
+	return lists.SortedSet(homes)
 }
 
 // FindConflicts fills in j.GuestConflicts, so that a refusal which advises --keep-guests also lists what that would run into.
@@ -78,20 +131,13 @@ func (d Databases) FindConflicts(j *view.Joining) {
 	j.GuestConflicts = ps.Errors()
 }
 
-func (d Databases) highestGuestID() int {
-	highest := 0
-	for _, db := range append(slices.Collect(maps.Values(d.own)), d.cluster) {
-		for number := range db.guests() {
-			id, _ := strconv.Atoi(number) // it has only digits
-			highest = max(highest, id)
-		}
-	}
-	return highest
+func (d Databases) isRead(f *node.Facts) bool {
+	return d.unread[f.Node] == nil && d.own[f.Node] != nil && d.cluster != nil
 }
 
 // canTransfer reports whether a machine's guests can be compared with the cluster's. It also refuses a machine that is not standalone.
 func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Facts) bool {
-	isRead := d.unread[f.Node] == nil && d.own[f.Node] != nil && d.cluster != nil
+	isRead := d.isRead(f)
 	switch {
 	case f.PVE.Conf.Exists:
 		ps.AddWith(problem.CodeGuests, f.Node,
@@ -105,36 +151,77 @@ func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Fa
 	return isRead
 }
 
-func (t *transfer) plan() view.Transfer {
-	var ids []string
+// plan returns the transfer of --keep-guests, unless the machine has nothing to bring.
+func (t *transfer) plan() []view.Transfer {
 	for _, g := range t.own.guests() {
 		if g.home == t.home {
-			t.guests, ids = append(t.guests, g), append(ids, g.id)
+			t.guests = append(t.guests, g)
 		}
 	}
 	slices.SortFunc(t.guests, func(a, b guestFile) int { return compareGuestIDs(a.id, b.id) })
-	slices.SortFunc(ids, compareGuestIDs)
 
 	t.noteClusterBefore()
+	t.changeTakenIDs()
+	t.addNodeFiles()
 	for _, g := range t.guests {
+		t.checkGuest(g)
 		t.addGuest(g)
 		t.addStorageOf(g)
 		t.checkReferences(g)
 	}
 	t.checkFirewall()
 	t.addBackupJobs()
+	if !t.wasMember() { // it would bring back what the cluster has removed since
+		t.addSpareStorage(t.own.entries(storageFile))
+		t.addAccess()
+	}
+	t.restrictLocalStorage()
 	for _, file := range []string{storageFile, jobsFile, cronFile, clusterFirewall, t.hostFirewall()} {
 		t.relyOn(file)
 	}
+	return t.finish(false)
+}
 
-	isKept := func(s Setting) bool { return s.File == jobsFile && slices.Contains(t.keptJobs, s.Name) }
-	warnOfLost(t.ps, t.machine, slices.DeleteFunc(t.own.missingFrom(t.cluster, t.machine.Hostname), isKept).unlessDefaults())
-
-	what := fmt.Sprintf("copy %s from %s to the cluster", problem.AndList(ids), t.machine.Node)
-	if len(t.added) > 0 {
-		what += ", along with " + problem.AndList(t.added)
+// planStorage returns the transfer of a join without --keep-guests, unless the machine has the same local storage as the cluster.
+func (t *transfer) planStorage() []view.Transfer {
+	if !t.machine.PVE.Conf.Exists && !t.wasMember() { // otherwise the entries may be those of other machines
+		t.addSpareStorage(t.own.localStorageOf(t.home))
 	}
-	return view.Transfer{Node: t.machine.Node, Home: t.home, What: what, Content: t.items.Encode()}
+	t.restrictLocalStorage()
+	return t.finish(true)
+}
+
+// finish warns of what stays behind, and returns the transfer if it has anything to do.
+func (t *transfer) finish(isOnlyStorage bool) []view.Transfer {
+	isCovered := func(s Setting) bool {
+		isSecret := s.File == passwordsFile || s.File == tokensFile // its users and tokens are listed
+		return s.File == jobsFile && slices.Contains(t.keptJobs, s.Name) || isSecret && !isOnlyStorage
+	}
+	warnOfLost(t.ps, t.machine, slices.DeleteFunc(t.own.missingFrom(t.cluster, t.machine.Hostname), isCovered).unlessDefaults())
+
+	what := t.describe()
+	if what == "" {
+		return nil
+	}
+	return []view.Transfer{{
+		Node: t.machine.Node, Home: t.home, What: what, Content: t.items.Encode(), IsOnlyStorage: isOnlyStorage, IDChanges: t.idChanges,
+	}}
+}
+
+func (t *transfer) describe() string {
+	var ids, parts []string
+	for _, g := range t.guests {
+		ids = append(ids, g.id)
+	}
+
+	along := text.OrNothing(", along with ", problem.AndList(t.added))
+	if len(ids) == 0 {
+		ids, along = t.added, ""
+	}
+	if len(ids) > 0 {
+		parts = append(parts, fmt.Sprintf("copy %s from %s to the cluster%s", problem.AndList(ids), t.machine.Node, along))
+	}
+	return strings.Join(append(parts, t.changed...), "; ")
 }
 
 // noteClusterBefore records what a rollback must remove of the machine, and what it must leave.
@@ -160,8 +247,8 @@ func (t *transfer) addItem(kind op.TransferKind, file, id, text string) {
 // relyOn makes the join fail if the machine's file changes before its database is replaced.
 func (t *transfer) relyOn(file string) {
 	hash := node.Absent
-	if t.own.has(file) {
-		hash = node.Hash([]byte(t.own[file]))
+	if t.source.has(file) {
+		hash = node.Hash([]byte(t.source[file]))
 	}
 	t.addItem(op.SourceFile, file, hash, "")
 }
@@ -181,6 +268,13 @@ func (t *transfer) addEntry(file, kind string, e entry) {
 	t.addItem(op.NewEntry, file, e.id, text)
 	t.cluster[file] += "\n\n" + text
 	t.added = append(t.added, kind+" "+e.id)
+}
+
+// changeList gives a section of the cluster another list of nodes or guests.
+func (t *transfer) changeList(file string, e entry, key string, words []string) {
+	before, after := strings.Join(splitNodeList(e.text(key)), ","), strings.Join(words, ",")
+	t.addItem(op.ChangedList, file, e.id, key+" "+cmp.Or(before, "-")+" "+after)
+	t.cluster.setEntry(file, e.withValue(key, after))
 }
 
 // withValue returns the entry with a key set, or without the key if the value is "".
@@ -206,12 +300,6 @@ func (t *transfer) warn(remedy howto.Remedy, format string, args ...any) {
 	t.ps.WarnWith(problem.CodeGuests, t.machine.Node, remedy, format, args...)
 }
 
-// config reads the configuration of one of the machine's guests.
-func (t *transfer) config(g guestFile) *GuestConfig {
-	prefix := strings.TrimPrefix(g.path, "nodes/"+g.home+"/") + ":"
-	return parseGuestConfigs(prefix + strings.ReplaceAll(t.own[g.path], "\n", "\n"+prefix))[g.id]
-}
-
 func (g guestFile) tool() string {
 	if strings.HasPrefix(g.id, "ct:") {
 		return "pct"
@@ -221,9 +309,16 @@ func (g guestFile) tool() string {
 
 func (g guestFile) firewall() string { return "firewall/" + g.number + ".fw" }
 
-// addGuest adds the configuration of a guest, which includes its snapshots, and its firewall file.
-func (t *transfer) addGuest(g guestFile) {
-	if lock := t.config(g).Lock; lock != "" && lock != "suspended" {
+// spiceDisplay matches the configuration of a VM that has a SPICE console.
+var spiceDisplay = regexp.MustCompile(`(?m)^vga:.*\b(qxl|virtio)`)
+
+// checkGuest looks for what a guest cannot keep doing during a join.
+func (t *transfer) checkGuest(planned guestFile) {
+	g := t.asNow(planned)
+	if t.isRunning(planned) && spiceDisplay.MatchString(t.own[planned.path]) { // QEMU reads its certificate only when it starts
+		t.warn(howto.None, "the SPICE console of %s will not work until the guest is restarted or migrated after the join", g.id)
+	}
+	if lock := t.own.guestConfig(planned).Lock; lock != "" && lock != "suspended" {
 		t.refuse(howto.Join(
 			howto.Step("Wait for the guest's task to finish"),
 			howto.If("If no task is running, unlock the guest on the node", howto.Shell(g.tool()+" unlock "+g.number))),
@@ -235,13 +330,14 @@ func (t *transfer) addGuest(g guestFile) {
 			howto.Step("You can add the guest to HA again after the node has joined")),
 			"%s is managed by HA on this node, and the node's HA configuration would be lost", g.id)
 	}
+}
+
+// addGuest adds the configuration of a guest, which includes its snapshots, and its firewall file.
+func (t *transfer) addGuest(g guestFile) {
 	other, isTaken := t.cluster.guests()[g.number]
 	switch {
 	case !isTaken:
 		t.checkLeftovers(g)
-	case other.home != t.home:
-		t.refuse(t.howToFreeID(g), "guest ID %s is already in use on %s", g.number, other.home)
-		return
 	case other.path != g.path || t.cluster[other.path] != t.own[g.path]:
 		t.refuse(t.howToSetAside(other.path),
 			"the cluster has a different configuration for guest %s, left over from a previous node named %s", g.number, t.home)
@@ -260,33 +356,6 @@ func (t *transfer) howToSetAside(file string) howto.Remedy {
 		howto.On(t.member, fmt.Sprintf("mv --backup=numbered /etc/pve/%s /root/%s", file, path.Base(file))))
 }
 
-// howToFreeID says how the admin gives a guest another id. Each guest is offered a different one.
-func (t *transfer) howToFreeID(g guestFile) howto.Remedy {
-	*t.lastID++
-	free := strconv.Itoa(*t.lastID)
-	restore := "qmrestore ARCHIVE " + free
-	if g.tool() == "pct" {
-		restore = "pct restore " + free + " ARCHIVE"
-	}
-	remedy := howto.Join(
-		howto.If("To give the guest a free ID, first shut it down"),
-		howto.Step("Attach its unused disks and set backup=1 on all disks and mount points; otherwise, vzdump will skip them"),
-		howto.Step("On the node, back up the guest and restore it under the new ID", howto.Shell("vzdump "+g.number),
-			howto.Shell(restore+" --storage STORAGE")),
-		howto.If("Only after verifying that the copy contains all data, destroy the original guest on the node",
-			howto.Shell(fmt.Sprintf("%s destroy %s --purge", g.tool(), g.number))),
-		howto.Step("The copy has no snapshots and must be added to your backup jobs again"))
-	if t.own[caFile] != "" && t.own[caFile] == t.cluster[caFile] {
-		return howto.Join(
-			howto.Step("The node used to be in this cluster, so this may be the same guest"),
-			howto.If("If it is the same guest, make sure that it is stopped on the node, and then run this command on the node",
-				howto.Shell("mv /etc/pve/"+g.path+" /root/")),
-			howto.If("If the guests are different, change the ID as follows"),
-			remedy)
-	}
-	return remedy
-}
-
 // checkLeftovers refuses a guest that would inherit what the cluster has kept of a removed guest with its id.
 func (t *transfer) checkLeftovers(g guestFile) {
 	refuse := func(what, file string) {
@@ -296,12 +365,11 @@ func (t *transfer) checkLeftovers(g guestFile) {
 	if _, exists := t.cluster.findEntry(haResourcesFile, g.number); exists {
 		refuse("an HA resource", haResourcesFile)
 	}
-	const replicationFile = "replication.cfg"
 	if slices.ContainsFunc(t.cluster.entries(replicationFile), func(e entry) bool { return strings.HasPrefix(e.id, g.number+"-") }) {
 		refuse("a replication job", replicationFile)
 	}
-	if strings.Contains(t.cluster[usersFile], ":/vms/"+g.number+":") {
-		refuse("permissions", usersFile)
+	if slices.Contains(t.cluster.access().guestIDs(), g.number) {
+		refuse("permissions or a pool", usersFile)
 	}
 }
 
@@ -331,7 +399,7 @@ func importSteps(j *view.Joining, members []string) []node.Step {
 func transferOps(j *view.Joining, nodes []string, makeOp func(home, hash string) node.Op) []node.Op {
 	var ops []node.Op
 	for _, t := range j.Transfers {
-		if slices.Contains(nodes, t.Node) {
+		if slices.Contains(nodes, t.Node) && !t.IsOnlyStorage {
 			ops = append(ops, makeOp(t.Home, node.Hash(t.Content)).On(t.Node))
 		}
 	}

@@ -21,13 +21,13 @@ func (t *transfer) checkFirewall() {
 		rules := parseFirewallFile(t.own[g.firewall()])
 		needed := own.definitionsFor(rules)
 		if rules.isEnabled() {
-			enabled = append(enabled, g.id)
+			enabled = append(enabled, t.asNow(g).id)
 		}
 		if rules.isEnabled() && own.isEnabled() && len(own[blacklist]) > 0 {
 			needed = own.withDefinition(needed, blacklist)
 		}
 		for _, name := range needed {
-			if !theirs.defines(name) || !slices.EqualFunc(own.definition(name), theirs.definition(name), slices.Equal) {
+			if !own.definesLike(theirs, name) {
 				t.refuseReference(g, "firewall "+name, clusterFirewall)
 			}
 		}
@@ -80,6 +80,10 @@ func (f firewallFile) definition(name string) [][]string {
 }
 
 func (f firewallFile) defines(name string) bool { return f.definition(name) != nil }
+
+func (f firewallFile) definesLike(other firewallFile, name string) bool {
+	return other.defines(name) && slices.EqualFunc(f.definition(name), other.definition(name), slices.Equal)
+}
 
 // definitionsFor returns the definitions in cluster.fw that a guest's file needs, directly or through others.
 func (f firewallFile) definitionsFor(guest firewallFile) []string {

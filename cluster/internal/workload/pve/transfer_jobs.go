@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/op"
 )
 
 // addBackupJobs adds the jobs that back up the machine's guests, with their storage. A job is restricted to the machine.
@@ -22,14 +23,16 @@ func (t *transfer) addBackupJobs() {
 		jobs = append(jobs, job)
 		t.addStorage(cmp.Or(job.text("storage"), localStorage), "backup")
 		t.addStorage(option(job.text("fleecing"), "storage"), "images")
-		t.warnOfRetention(job)
 	}
 
+	clusterJobs := t.cluster.entries(jobsFile)
 	var restricted []string
 	for _, job := range jobs {
 		t.keptJobs = append(t.keptJobs, job.id)
 		theirs, isTaken := t.cluster.findEntry(jobsFile, job.id)
-		if isTaken && job.text("pool") == "" && maps.Equal(job.options(), theirs.options()) {
+		isSame := isTaken && maps.Equal(job.options(), theirs.options()) && t.retention(t.own, job) == t.retention(t.cluster, theirs)
+		if isSame && job.text("pool") == "" {
+			clusterJobs = slices.DeleteFunc(clusterJobs, func(e entry) bool { return e.id == job.id })
 			continue
 		}
 		restricted = append(restricted, t.addJob(job))
@@ -40,8 +43,23 @@ func (t *transfer) addBackupJobs() {
 			problem.AndList(restricted), t.home)
 	}
 
+	for _, job := range clusterJobs {
+		t.checkClusterJob(job)
+	}
+	t.checkCronJobs()
+}
+
+// checkCronJobs looks at the jobs of Proxmox VE 7.0 and older, which a join does not edit.
+func (t *transfer) checkCronJobs() {
+	for _, s := range cronSettings(t.cluster[cronFile]) {
+		isForAllNodes := strings.Contains(s.content, "--all") && !strings.Contains(s.content, "--node")
+		if s.Kind == kindJob && isForAllNodes && !strings.Contains(s.content, "#vzdump") && len(t.guests) > 0 {
+			t.refuse(howto.Step("Recreate the job in the cluster's web interface, then remove the old job"),
+				"the cluster's backup job %s would cover the node's guests, and might prune their backups", s.Name)
+		}
+	}
 	for _, s := range cronSettings(t.own[cronFile]) {
-		if s.Kind == kindJob {
+		if s.Kind == kindJob && len(t.guests) > 0 {
 			t.refuse(howto.Step(fmt.Sprintf("Recreate the job in the node's web interface so that it is stored in %s, then remove the old job", jobsFile)),
 				"backup job %s would be lost", s.Name)
 		}
@@ -50,8 +68,11 @@ func (t *transfer) addBackupJobs() {
 
 // addJob adds a job under a free name, and returns that name.
 func (t *transfer) addJob(job entry) string {
-	if job.text("pool") != "" || job.text("vmid") != "" { // the pool stays behind, and other ids may be those of the cluster's guests
+	if job.text("pool") != "" || job.text("vmid") != "" { // the pool may stay behind, and other ids may be those of the cluster's guests
 		job = job.withValue("vmid", strings.Join(t.guestsOfJob(job), ",")).withValue("pool", "")
+	}
+	if retention := t.retention(t.own, job); retention != t.retention(t.cluster, job) { // the cluster's storage has another default
+		job = job.withValue("prune-backups", retention)
 	}
 	job = job.withValue("node", t.home)
 	for slices.ContainsFunc(t.cluster.entries(jobsFile), func(e entry) bool { return e.id == job.id }) {
@@ -66,7 +87,7 @@ func (t *transfer) addJob(job entry) string {
 func (t *transfer) guestsOfJob(job entry) []string {
 	listed := splitNodeList(job.text("vmid"))
 	if pool := job.text("pool"); pool != "" {
-		listed = t.own.poolMembers(pool)
+		listed = t.own.access().listOf("pool", pool, poolGuests)
 	}
 	isForAll := job.text("pool")+job.text("vmid") == "" && (isTrue(job.text("all")) || job.text("exclude") != "")
 
@@ -79,26 +100,61 @@ func (t *transfer) guestsOfJob(job entry) []string {
 	return numbers
 }
 
-// poolMembers reads a line of user.cfg such as "pool:NAME:COMMENT:100,101:STORAGE:".
-func (db Database) poolMembers(pool string) []string {
-	for line := range strings.Lines(db[usersFile]) {
-		if fields := strings.Split(line, ":"); len(fields) > 3 && fields[0] == "pool" && fields[1] == pool {
-			return splitNodeList(fields[3])
-		}
+// checkClusterJob looks at a job of the cluster that will cover the machine's guests. vzdump prunes by storage and guest id,
+// whichever job has made the backups. So the guests are excluded from a job that would prune where the machine has backups.
+func (t *transfer) checkClusterJob(job entry) {
+	isResident := func(id string) bool {
+		return slices.ContainsFunc(t.items, func(item op.TransferItem) bool { return item.Kind == op.ResidentGuest && item.ID == id })
 	}
-	return nil
+	guests := slices.DeleteFunc(t.guestsOfJob(job), isResident)
+	if job.kind != "vzdump" || job.text("pool") != "" || cmp.Or(job.text("node"), t.home) != t.home || len(guests) == 0 {
+		return // checkLeftovers keeps the guests out of the cluster's pools
+	}
+
+	retention := t.retention(t.cluster, job)
+	prunes := retention != keepAll && isTrue(cmp.Or(job.text("remove"), "1")) && t.hasStorageOf(job)
+	switch names := problem.AndList(guests); {
+	case prunes && job.text("vmid") != "":
+		t.refuse(howto.Step("In the cluster's web interface, remove these IDs from the job"),
+			"the cluster's backup job %s still lists %s, and would prune the backups of the node's guests (%s)", job.id, names, retention)
+	case prunes:
+		t.changeList(jobsFile, job, "exclude", append(splitNodeList(job.text("exclude")), guests...))
+		t.changed = append(t.changed, "exclude them from backup job "+job.id)
+		t.warn(howto.If("If that retention suits these guests, include them in the job after the join"),
+			"the cluster's backup job %s will exclude %s, because it would prune their existing backups (%s)", job.id, names, retention)
+	case isTrue(cmp.Or(job.text("enabled"), "1")):
+		t.warn(howto.None, "the cluster's backup job %s will also cover %s", job.id, names)
+	}
 }
 
-// warnOfRetention warns if a job goes by the retention of its storage, and the cluster has another one there.
-func (t *transfer) warnOfRetention(job entry) {
-	const key, keepAll = "prune-backups", "keep-all=1"
-	id := cmp.Or(job.text("storage"), localStorage)
-	own, _ := t.own.findEntry(storageFile, id)
-	theirs, _ := t.cluster.findEntry(storageFile, id)
-	before, after := cmp.Or(own.text(key), keepAll), cmp.Or(theirs.text(key), keepAll)
-	if job.text(key) == "" && before != after && after != keepAll {
-		t.warn(howto.If("To keep the current retention, first run this command on the node",
-			howto.Shell(fmt.Sprintf("pvesh set /cluster/backup/%s --%s %s", job.id, key, before))),
-			"backup job %s will prune backups according to the cluster's retention settings for storage %s (%s)", job.id, id, after)
+// hasStorageOf reports whether the machine may have backups where a job of the cluster writes.
+func (t *transfer) hasStorageOf(job entry) bool {
+	target, exists := t.cluster.findEntry(storageFile, job.text("storage"))
+	if !exists || !target.isShared() { // it is on the machine itself, or its vzdump.conf decides
+		return true
+	}
+	return slices.ContainsFunc(t.own.entries(storageFile), func(own entry) bool {
+		isMountedByHand := own.kind == "dir" && own.id != localStorage
+		return isMountedByHand || own.withValue("server", "").isSamePlace(target.withValue("server", ""))
+	})
+}
+
+const keepAll = "keep-all=1"
+
+// retention returns which backups a job keeps when it runs on the machine with a database (VZDump.pm, new).
+func (t *transfer) retention(db Database, job entry) string {
+	storage, _ := db.findEntry(storageFile, cmp.Or(job.text("storage"), localStorage))
+	return cmp.Or(retentionIn(job.options()), retentionIn(storage.options()), t.data.retention, keepAll)
+}
+
+// retentionIn returns the retention that some options set, or "". Proxmox VE 8 converts maxfiles.
+func retentionIn(options map[string]string) string {
+	switch count := options["maxfiles"]; {
+	case options["prune-backups"] != "" || count == "":
+		return options["prune-backups"]
+	case count == "0":
+		return keepAll
+	default:
+		return "keep-last=" + count
 	}
 }

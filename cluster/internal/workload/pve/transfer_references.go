@@ -48,7 +48,10 @@ func (t *transfer) checkReferences(g guestFile) {
 		case "virtiofs":
 			checkMapping("directory", mainOption(value, "dirid"))
 		case "net":
-			checkEntry("SDN VNet", "sdn/vnets.cfg", option(value, "bridge"))
+			checkEntry("SDN VNet", vnetsFile, option(value, "bridge"))
+			if zone := t.changedZoneOf(option(value, "bridge")); zone != "" {
+				refuse("SDN zone "+zone, zonesFile)
+			}
 		case "cpu":
 			if model, isCustom := strings.CutPrefix(mainOption(value, "cputype"), "custom-"); isCustom {
 				checkEntry("CPU model", "virtual-guest/cpu-models.conf", model)
@@ -66,13 +69,30 @@ func (t *transfer) checkReferences(g guestFile) {
 	}
 }
 
+const (
+	vnetsFile = "sdn/vnets.cfg"
+	zonesFile = "sdn/zones.cfg"
+)
+
+// changedZoneOf returns the zone of a VNet if that has other options in the cluster, or leaves the machine out.
+func (t *transfer) changedZoneOf(bridge string) string {
+	vnet, _ := t.own.findEntry(vnetsFile, bridge)
+	own, exists := t.own.findEntry(zonesFile, vnet.text("zone"))
+	theirs, _ := t.cluster.findEntry(zonesFile, own.id)
+	isSame := maps.Equal(own.withValue("nodes", "").options(), theirs.withValue("nodes", "").options())
+	if !exists || isSame && theirs.isForNode(t.home) {
+		return ""
+	}
+	return own.id
+}
+
 func (t *transfer) refuseReference(g guestFile, what, file string) {
 	remedy := fmt.Sprintf("Copy the definition from the node's /etc/pve/%s to the same file on %s, or remove the reference from the guest.",
 		file, t.member)
 	if strings.HasPrefix(file, "sdn/") {
-		remedy = "Create and apply the same SDN zone and VNet in the cluster, or connect the guest to a regular bridge."
+		remedy = "Create and apply the same SDN zone and VNet in the cluster, with the node in the zone, or connect the guest to a regular bridge."
 	}
-	t.refuse(howto.Say(remedy), "%s uses %s, which is missing or defined differently in the cluster", g.id, what)
+	t.refuse(howto.Say(remedy), "%s uses %s, which is missing or defined differently in the cluster", t.asNow(g).id, what)
 }
 
 // hasMapping reports whether a file of resource mappings maps an id on this machine. The head of a section is only its id.

@@ -8,13 +8,15 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
 // addStorageOf adds the storage that a guest or one of its snapshots uses.
 func (t *transfer) addStorageOf(g guestFile) {
-	c := t.config(g)
+	c := t.own.guestConfig(g)
 	for _, v := range slices.Concat(c.Volumes, c.snippets) {
 		t.addStorage(v.Storage, v.content)
 	}
@@ -59,7 +61,7 @@ func (t *transfer) addStorage(id, content string) {
 	t.refuse(howto.Step("On "+t.member+", enable the required content types",
 		howto.On(t.member, fmt.Sprintf("pvesm set %s --content %s", id, strings.Join(allowed, ",")))),
 		"the node's guests require content type %s on storage %s, but that type is not enabled in the cluster", content, id)
-	t.setClusterStorage(theirs.withValue("content", strings.Join(allowed, ","))) // one refusal is enough
+	t.cluster.setEntry(storageFile, theirs.withValue("content", strings.Join(allowed, ","))) // one refusal is enough
 }
 
 // mergeStorage adds a storage for this machine alone, or lets the machine use the cluster's if that is the same.
@@ -71,13 +73,14 @@ func (t *transfer) mergeStorage(own entry) {
 	}
 	theirs, exists := t.cluster.findEntry(storageFile, own.id)
 	if !exists {
+		t.checkSecondName(own)
 		t.addCredentials(own)
 		t.addEntry(storageFile, kindStorage, own.withValue("nodes", t.home))
 		return
 	}
 
 	if differences := t.storageDifferences(own, theirs); len(differences) > 0 {
-		t.refuse(t.howToRenameStorage(own),
+		t.refuse(t.howToTellApart(own, theirs),
 			"the cluster already has a different storage named %s (differences: %s)", own.id, strings.Join(differences, ", "))
 		return
 	}
@@ -87,21 +90,88 @@ func (t *transfer) mergeStorage(own entry) {
 	}
 	if !theirs.isForNode(t.home) {
 		t.addItem(op.ExtendedEntry, storageFile, own.id, "")
-		t.setClusterStorage(theirs.withValue("nodes", theirs.text("nodes")+","+t.home))
+		t.cluster.setEntry(storageFile, theirs.withValue("nodes", theirs.text("nodes")+","+t.home))
 		t.added = append(t.added, kindStorage+" "+own.id)
 	}
 }
 
-// setClusterStorage replaces an entry in the forecast of the cluster's storage.cfg.
-func (t *transfer) setClusterStorage(changed entry) {
-	text := ""
-	for _, e := range t.cluster.entries(storageFile) {
-		if e.id == changed.id {
-			e = changed
+// addSpareStorage adds storage that no guest or job needs. It stays behind if it is in conflict with the cluster's.
+func (t *transfer) addSpareStorage(storages []entry) {
+	for _, own := range storages {
+		trial := *t
+		trial.ps, trial.cluster = &problem.Problems{}, maps.Clone(t.cluster)
+		if trial.addStorage(own.id, ""); trial.ps.Err() == nil {
+			t.addStorage(own.id, "")
 		}
-		text += strings.Join(e.lines, "") + "\n\n"
 	}
-	t.cluster[storageFile] = text
+}
+
+// restrictLocalStorage takes the machine off the cluster's local storage that it does not have.
+func (t *transfer) restrictLocalStorage() {
+	places := t.places[t.machine.Node]
+	for _, id := range places.missing {
+		e, _ := t.cluster.findEntry(storageFile, id)
+		nodes := splitNodeList(e.text("nodes"))
+		if len(nodes) == 0 {
+			nodes = t.allHomes
+		}
+
+		if nodes = lists.Without(nodes, []string{t.home}); len(nodes) > 0 {
+			t.changeList(storageFile, e, "nodes", nodes)
+			t.changed = append(t.changed, fmt.Sprintf("restrict storage %s to %s", id, problem.AndList(nodes)))
+		}
+	}
+
+	if len(places.unknown) > 0 {
+		t.ps.WarnWith(problem.CodeLocalStorage, t.machine.Node, howto.If("After the join, check the node's storage", howto.Tool("doctor")),
+			"cannot determine whether the node has the cluster's local storage %s", problem.AndList(places.unknown))
+	}
+}
+
+// isStorageOfOthers reports whether another joining machine has a storage of this name.
+func (t *transfer) isStorageOfOthers(id string) bool {
+	for name, db := range t.machines {
+		if _, exists := db.findEntry(storageFile, id); exists && name != t.machine.Node {
+			return true
+		}
+	}
+	return false
+}
+
+// checkSecondName refuses a storage that the cluster has under another name. qm rescan would list each disk on it once more,
+// as unused, and removing that entry would delete the disk.
+func (t *transfer) checkSecondName(own entry) {
+	for _, theirs := range t.cluster.entries(storageFile) {
+		mine, _ := t.own.findEntry(storageFile, theirs.id)
+		switch {
+		case mine.isSamePlace(theirs): // the machine has both names now
+		case !theirs.isShared() && !theirs.isForNode(t.home):
+		case own.kind == "pbs": // it has no disks, and each name may have its own key
+		case own.isSamePlace(theirs):
+			t.refuse(t.howToRenameStorage(own, theirs.id), "the node's storage %s is the same as the cluster's storage %s", own.id, theirs.id)
+		case own.withValue("server", "").isSamePlace(theirs.withValue("server", "")):
+			t.warn(howto.If("If both are the same server, first give the node's storage the cluster's name and server"),
+				"storage %s differs from the cluster's storage %s only in its server; two names for one storage can cause the loss of disks",
+				own.id, theirs.id)
+		}
+	}
+}
+
+// isSamePlace reports whether two entries have the same volumes, wherever they are mounted and whoever logs in.
+func (e entry) isSamePlace(other entry) bool {
+	if e.kind != other.kind {
+		return false
+	}
+	a, b := storageLocation(e), storageLocation(other)
+	ignored := []string{"shared", "mountpoint", "username", "domain"}
+	if slices.Contains(shareable, e.kind) {
+		ignored = append(ignored, "path")
+	}
+	for _, key := range ignored {
+		delete(a, key)
+		delete(b, key)
+	}
+	return maps.Equal(a, b)
 }
 
 // storageTuning lists the options that have no bearing on where a storage finds its volumes. Any other option has.
@@ -162,12 +232,25 @@ func (t *transfer) addCredentials(own entry) {
 	}
 }
 
-// howToRenameStorage says how a storage of the machine gets a free name. Its volumes stay where they are.
-func (t *transfer) howToRenameStorage(own entry) howto.Remedy {
+// howToTellApart returns the remedy for two entries of one name. A new name is wrong if they are one storage after all.
+func (t *transfer) howToTellApart(own, theirs entry) howto.Remedy {
+	rename := t.howToRenameStorage(own, own.id+"-"+t.home)
+	switch {
+	case own.isSamePlace(theirs) && own.kind != "pbs":
+		return howto.Step("Both are the same storage, so give it the cluster's options and credentials in the node's /etc/pve")
+	case own.text("server") != theirs.text("server") && own.withValue("server", theirs.text("server")).isSamePlace(theirs):
+		return howto.Join(
+			howto.If("If both are the same server, change it to "+theirs.text("server")+" in the node's /etc/pve/storage.cfg"),
+			rename.AsAlternative("Otherwise, "))
+	}
+	return rename
+}
+
+// howToRenameStorage says how a storage of the machine gets another name. Its volumes stay where they are.
+func (t *transfer) howToRenameStorage(own entry, name string) howto.Remedy {
 	if own.id == localStorage {
 		return howto.Step("Use pvesm set local to configure the same options on the node and in the cluster; this storage cannot be renamed")
 	}
-	name := own.id + "-" + t.home
 	pattern := regexp.QuoteMeta(own.id)
 	inGuests := fmt.Sprintf(`sed -i -E 's/([ =])%s:/\1%s:/g; s/(storage:?[ =])%[1]s(,|$)/\1%[2]s\2/'`, pattern, name)
 	files := "$(find /etc/pve/nodes/" + t.home + "/ -name '[0-9]*.conf')"
@@ -180,7 +263,8 @@ func (t *transfer) howToRenameStorage(own entry) howto.Remedy {
 			copies += fmt.Sprintf("cp /etc/pve/%s /etc/pve/%s/%s && ", file, path.Dir(file), name+strings.TrimPrefix(path.Base(file), own.id))
 		}
 	}
-	rename := fmt.Sprintf(`%ssed -i 's/^%s: %s$/%[2]s: %[4]s/' /etc/pve/storage.cfg && %[5]s %[6]s`, copies, own.kind, pattern, name, inGuests, files)
+	inStorage := fmt.Sprintf(`sed -i -E 's/^%s: %s$/%[1]s: %[3]s/; s/^(\s+base\s+)%[2]s:/\1%[3]s:/'`, own.kind, pattern, name)
+	rename := fmt.Sprintf("%s%s /etc/pve/storage.cfg && %s %s", copies, inStorage, inGuests, files)
 	if slices.Contains(shareable, own.kind) && own.text("path") != "" {
 		return howto.Join(
 			howto.Step("Shut down the guests that use the storage"),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -102,18 +103,28 @@ func TestWhatOnlyANodeHasIsListed(t *testing.T) {
 	}
 }
 
-// databaseNode answers as print_pve does. Without a database it fails.
+// databaseNode answers as print_pve does. Without a database it fails. For joining_look.sh, it answers with the
+// entries whose names begin with a question mark; by default, it has no volumes and every storage.
 type databaseNode struct {
 	node.Node
 	db pve.Database
 }
 
-func (n databaseNode) RunScript(context.Context, ssh.Command) ([]byte, error) {
+func (n databaseNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
 	if n.db == nil {
 		return nil, errors.New("sqlite3: not found")
 	}
 	var rows []byte
+	if c.Args[0] != "print_pve" {
+		for _, name := range []string{"running", "volumes", "vzdump", "storage:local-lvm", "storage:local-zfs", "end"} {
+			rows = fmt.Appendf(rows, "%s 0 %d\n%s\n", name, len(n.db["?"+name]), n.db["?"+name])
+		}
+		return rows, nil
+	}
 	for name, content := range n.db {
+		if strings.HasPrefix(name, "?") {
+			continue
+		}
 		rows = append(rows, hex.EncodeToString([]byte(name))+"|"+hex.EncodeToString([]byte(content))+"\n"...)
 	}
 	return rows, nil
@@ -133,6 +144,7 @@ func TestAJoinWarnsOfWhatIsLostOrUnknown(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			machines := []*node.Facts{{Node: "n1", Hostname: "n1", PVE: &node.PVE{}}, {Node: "n2", Hostname: "n2", PVE: &node.PVE{}}}
+			machines[0].PVE.Files = map[string]string{"storage.cfg": installedLocal + installedLVM}
 			nodes := map[string]node.Node{"n1": databaseNode{db: tt.cluster}, "n2": databaseNode{db: tt.own}}
 			var ps problem.Problems
 			pve.ReadForJoin(t.Context(), nil, machines, nodes).WarnOfLosses(&ps, machines)

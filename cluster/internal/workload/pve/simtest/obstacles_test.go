@@ -1,8 +1,8 @@
 package simtest
 
 import (
+	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"clusterctl/cluster"
@@ -59,13 +59,9 @@ func TestMachinesAreOfferedDifferentGuestIDs(t *testing.T) {
 	ps, _ := checkJoin(t, machine("n1", "100"), machine("n2", "100"), machine("n3", "100", "101"))
 	var offered []string
 	for _, p := range ps.Errors() {
-		for _, command := range p.HowTo().Lines() {
-			if strings.HasPrefix(command, "qmrestore") {
-				offered = append(offered, strings.Fields(command)[2])
-			}
-		}
+		offered = append(offered, regexp.MustCompile(`100=\d+`).FindString(p.Remedy))
 	}
-	if !slices.Equal(offered, []string{"102", "103"}) {
+	if !slices.Equal(offered, []string{"100=102", "100=103"}) {
 		t.Errorf("offered: %v", offered)
 	}
 }

@@ -28,6 +28,12 @@ const (
 // checkJoin decides the founding of a cluster in which the machines after the first keep their guests.
 func checkJoin(t *testing.T, databases ...pve.Database) (problem.Problems, []view.Transfer) {
 	t.Helper()
+	return checkJoinWith(t, view.Joining{KeepsGuests: true}, databases...)
+}
+
+// checkJoinWith is checkJoin with the flags of a request.
+func checkJoinWith(t *testing.T, request view.Joining, databases ...pve.Database) (problem.Problems, []view.Transfer) {
+	t.Helper()
 	var machines []*node.Facts
 	nodes := map[string]node.Node{}
 	for i, name := range clustertest.NodeNames(1, len(databases)) {
@@ -35,7 +41,7 @@ func checkJoin(t *testing.T, databases ...pve.Database) (problem.Problems, []vie
 		nodes[name] = databaseNode{db: databases[i]}
 	}
 	j := view.NewJoining(nil, machines)
-	j.KeepsGuests = true
+	j.KeepsGuests, j.GuestIDs = request.KeepsGuests, request.GuestIDs
 	var ps problem.Problems
 	pve.ReadForJoin(t.Context(), nil, machines, nodes).CheckJoin(&ps, j)
 	return ps, j.Transfers
@@ -50,9 +56,12 @@ func written(t *testing.T, transfer view.Transfer) map[string]string {
 	}
 	files := map[string]string{}
 	for _, item := range items {
-		if item.Kind == op.ExtendedEntry {
+		switch {
+		case item.Kind == op.ExtendedEntry:
 			files[item.File] += "+" + item.ID
-		} else if item.Text != "" {
+		case item.Kind == op.ChangedList:
+			files[item.File] += item.ID + " " + item.Text
+		case item.Text != "":
 			files[item.File] += item.Text
 		}
 	}
@@ -70,8 +79,9 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 		{name: "storage that the cluster has too", guest: "scsi0: local-lvm:vm-100-disk-0\nide2: local:iso/a.iso,media=cdrom\n"},
 		{
 			name: "storage that only a snapshot uses", guest: "parent: old\n\n[old]\nscsi0: tank:100/vm-100-disk-0.qcow2\n",
-			own:  pve.Database{"storage.cfg": installedLocal + tankStorage + nasStorage},
-			want: map[string]string{"storage.cfg": tankOfN2}, warning: "settings will be lost: storage nas",
+			own:     pve.Database{"storage.cfg": installedLocal + tankStorage + nasStorage},
+			cluster: pve.Database{"storage.cfg": installedLocal + "dir: nas\n\tpath /nas\n"},
+			want:    map[string]string{"storage.cfg": tankOfN2}, warning: "settings will be lost: storage nas",
 		},
 		{
 			name: "the storage of a hook script", guest: "hookscript: tank:snippets/hook.sh\n",
@@ -104,15 +114,49 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 			name:    "a job for a pool, whose name is taken",
 			own:     pve.Database{"user.cfg": "pool:web::100,555::\n", "jobs.cfg": "vzdump: daily\n\tpool web\n\nvzdump: other\n\tvmid 555\n"},
 			cluster: pve.Database{"jobs.cfg": "vzdump: daily\n\tall 1\n"},
-			want:    map[string]string{"jobs.cfg": "vzdump: daily-n2\n\tvmid 100\n\tnode n2\n"}, warning: "backup job other;",
+			want:    map[string]string{"jobs.cfg": "vzdump: daily-n2\n\tvmid 100\n\tnode n2\n", "user.cfg": "pool:web::100::\n"},
+			warning: "backup job other;",
 		},
 		{
 			name:    "a job that would keep fewer backups",
 			own:     pve.Database{"jobs.cfg": "vzdump: daily\n\tall 1\n"},
-			cluster: pve.Database{"storage.cfg": "dir: local\n\tpath /var/lib/vz\n\tprune-backups keep-last=1\n"},
-			want:    map[string]string{"jobs.cfg": "vzdump: daily\n\tall 1\n\tnode n2\n"},
-			warning: "retention settings for storage local (keep-last=1)",
+			cluster: pve.Database{"storage.cfg": installedLVM + "dir: local\n\tpath /var/lib/vz\n\tmaxfiles 1\n"},
+			want:    map[string]string{"jobs.cfg": "vzdump: daily\n\tall 1\n\tprune-backups keep-all=1\n\tnode n2\n"},
+			warning: "daily",
 		},
+		{
+			name:    "a job of the cluster that would prune the guest's backups",
+			cluster: pve.Database{"jobs.cfg": "vzdump: every\n\tall 1\n\texclude 555\n\tprune-backups keep-last=1\n"},
+			want:    map[string]string{"jobs.cfg": "every exclude 555 555,100"}, warning: "every",
+		},
+		{
+			name: "one that would do so because of the machine's vzdump.conf", own: pve.Database{"?vzdump": "maxfiles: 2\n"},
+			cluster: pve.Database{"jobs.cfg": "vzdump: every\n\tall 1\n"},
+			want:    map[string]string{"jobs.cfg": "every exclude - 100"}, warning: "keep-last=2",
+		},
+		{
+			name: "one that prunes where the machine has no backups", warning: "every",
+			cluster: pve.Database{
+				"storage.cfg": installedLocal + installedLVM + pbsStorage,
+				"jobs.cfg":    "vzdump: every\n\tall 1\n\tstorage pbs\n\tprune-backups keep-last=1\n",
+			},
+		},
+		{
+			name: "storage that nothing uses, and the node's own files",
+			own: pve.Database{
+				"storage.cfg": installedLocal + tankStorage, "nodes/n2/config": "acme: account=default\n", "priv/acme/default": "account",
+				"nodes/n2/pveproxy-ssl.pem": "certificate", "nodes/n2/pveproxy-ssl.key": "key", "nodes/n2/host.fw": firewallOn,
+			},
+			want: map[string]string{
+				"storage.cfg": tankOfN2, "nodes/n2/config": "acme: account=default\n", "priv/acme/default": "account",
+				"nodes/n2/pveproxy-ssl.pem": "certificate", "nodes/n2/pveproxy-ssl.key": "key", "nodes/n2/host.fw": firewallOn,
+			},
+		},
+		{
+			name: "host rules that would begin to apply", own: pve.Database{"nodes/n2/host.fw": "[RULES]\nIN DROP\n"},
+			cluster: pve.Database{"firewall/cluster.fw": firewallOn}, warning: "host.fw",
+		},
+		{name: "a SPICE console", guest: "vga: qxl\n", own: pve.Database{"?running": "vm:100"}, warning: "SPICE"},
 		{
 			name: "firewall rules that begin to apply",
 			own:  pve.Database{"firewall/100.fw": firewallOn}, cluster: pve.Database{"firewall/cluster.fw": firewallOn},
@@ -145,12 +189,30 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 		own, cluster pve.Database
 		want         string // "": it is accepted
 	}{
-		{name: "the id is taken", cluster: pve.Database{"nodes/n1/lxc/100.conf": "x"}, want: "qmrestore ARCHIVE 101"},
+		{name: "the id is taken", cluster: pve.Database{"nodes/n1/lxc/100.conf": "x"}, want: "--guest-id 100=101"},
 		{name: "the cluster has the same guest from before", cluster: pve.Database{vmFile: "memory: 48\n"}},
 		{name: "it has an older version", cluster: pve.Database{vmFile: "memory: 32\n"}, want: "left over from a previous node named n2"},
 		{name: "firewall rules of a removed guest", cluster: pve.Database{"firewall/100.fw": firewallOn}, want: "different firewall rules"},
 		{name: "an HA resource of a removed guest", cluster: pve.Database{"ha/resources.cfg": "vm: 100\n"}, want: "an HA resource"},
 		{name: "permissions of a removed guest", cluster: pve.Database{"user.cfg": "acl:1:/vms/100:bob@pve:X:\n"}, want: "permissions"},
+		{name: "the pool of a removed guest", cluster: pve.Database{"user.cfg": "pool:web::100::\n"}, want: "user.cfg"},
+		{
+			name: "the job of a removed guest", want: "keep-last=1",
+			cluster: pve.Database{"jobs.cfg": "vzdump: old\n\tvmid 100\n\tprune-backups keep-last=1\n"},
+		},
+		{
+			name: "one export under two names", guest: "scsi0: nas:100/vm-100-disk-0.raw\n", own: pve.Database{"storage.cfg": nasStorage},
+			cluster: pve.Database{"storage.cfg": strings.ReplaceAll(nasStorage, "nas", "synology")}, want: "s/^nfs: nas$/nfs: synology/",
+		},
+		{
+			name: "one server in two spellings", guest: "scsi0: nas:100/vm-100-disk-0.raw\n", own: pve.Database{"storage.cfg": nasStorage},
+			cluster: pve.Database{"storage.cfg": strings.ReplaceAll(nasStorage, "10.0.0.9", "filer")}, want: "filer",
+		},
+		{
+			name: "a zone without the node", guest: "net0: virtio,bridge=dmz\n", want: "SDN zone z",
+			own:     pve.Database{"sdn/vnets.cfg": "vnet: dmz\n\tzone z\n", "sdn/zones.cfg": "simple: z\n"},
+			cluster: pve.Database{"sdn/vnets.cfg": "vnet: dmz\n\tzone z\n", "sdn/zones.cfg": "simple: z\n\tnodes n1\n"},
+		},
 		{name: "a backup is running", guest: "lock: backup\n", want: "vm:100 is locked (backup)"},
 		{name: "it is under HA", own: pve.Database{"ha/resources.cfg": "vm: 100\n"}, want: "ha-manager remove vm:100"},
 		{name: "it hibernates", guest: "lock: suspended\n"},
@@ -199,7 +261,7 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 			own:  pve.Database{"firewall/100.fw": firewallOn, "firewall/cluster.fw": firewallOn}, want: "the firewall protects vm:100",
 		},
 		{
-			name: "nftables", cluster: pve.Database{"firewall/cluster.fw": firewallOn},
+			name: "nftables", cluster: pve.Database{"firewall/cluster.fw": firewallOn, "nodes/n2/host.fw": firewallOn},
 			own:  pve.Database{"firewall/100.fw": firewallOn, "firewall/cluster.fw": firewallOn, "nodes/n2/host.fw": "[OPTIONS]\nnftables: 1\n"},
 			want: "the nftables option",
 		},
@@ -296,5 +358,22 @@ func TestAFailedJoinLeavesTheGuestsOnTheMachineAlone(t *testing.T) {
 		if !maps.Equal(member.Database(), clusters) || !maps.Equal(machine.Database(), own) {
 			t.Errorf("after step %s, the cluster has %v, and n3 has %v", step.ID, member.Database(), machine.Database())
 		}
+	}
+}
+
+func TestEachNodeIsListedForTheLocalStorageThatItHas(t *testing.T) {
+	const zfsOfN2 = "zfspool: local-zfs\n\tpool rpool/data\n\tsparse\n\tcontent images,rootdir\n\tnodes n2\n"
+	onZFS := func(name, thinPool string) pve.Database {
+		return installed(name, pve.Database{"storage.cfg": installedLocal + installedZFS, "?storage:local-lvm": thinPool})
+	}
+
+	ps, transfers := checkJoinWith(t, view.Joining{}, installed("n1", nil), onZFS("n2", "missing"), installed("n3", nil), onZFS("n4", "found"))
+	got := map[string]string{}
+	for _, transfer := range transfers {
+		got[transfer.Node] = written(t, transfer)["storage.cfg"]
+	}
+	want := map[string]string{"n2": zfsOfN2 + "local-lvm nodes - n1,n3,n4", "n4": "+local-zfs"}
+	if diff := cmp.Diff(want, got); diff != "" || len(ps) > 0 {
+		t.Error(ps, diff)
 	}
 }

@@ -1,0 +1,93 @@
+package pve
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
+)
+
+// guestData is what a machine has of guests outside /etc/pve.
+type guestData struct {
+	err error // nothing else is known
+
+	running   []string // such as vm:100
+	volumes   []storedVolume
+	unread    []storedVolume // the kinds of volume that a storage did not list
+	retention string         // the default of its vzdump; "": none
+}
+
+// storedVolume is a disk or a backup that a storage lists.
+type storedVolume struct {
+	isBackup bool
+	guest    string // the number of its owner
+	storage  string
+	name     string // with the storage
+}
+
+// lookLimit allows for several storages that do not answer.
+const lookLimit = 5 * time.Minute
+
+// lookAtJoining calls a function of joining_look.sh.
+func lookAtJoining(ctx context.Context, n node.Node, args ...string) (map[string]node.Section, error) {
+	shell, hasShell := n.(script.Shell)
+	if !hasShell {
+		return nil, ErrNoShell
+	}
+	out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("joining-look"), Args: args, Timeout: lookLimit})
+	if err != nil {
+		return nil, err
+	}
+	return node.ParseSections(out)
+}
+
+func readGuestData(ctx context.Context, n node.Node) guestData {
+	sections, err := lookAtJoining(ctx, n, "look_at_guest_data")
+	if err != nil {
+		return guestData{err: err}
+	}
+
+	r := script.NewReader(sections)
+	data := guestData{running: strings.Fields(r.Text("running", "the list of running guests"))}
+	for line := range strings.Lines(r.Text("volumes", "the storage plugins")) {
+		data.addVolume(line)
+	}
+
+	defaults := map[string]string{}
+	for line := range strings.Lines(r.Text("vzdump", "/etc/vzdump.conf", 1)) {
+		key, value := splitGuestLine(line)
+		defaults[key] = value
+	}
+	data.retention = retentionIn(defaults)
+	data.err = r.Err()
+	return data
+}
+
+// addVolume reads a line of list_volumes in volumes.sh.
+func (d *guestData) addVolume(line string) {
+	words := strings.SplitN(strings.TrimSpace(line), " ", 3)
+	if len(words) < 3 {
+		return
+	}
+
+	storage, _, _ := strings.Cut(words[2], ":")
+	switch words[0] {
+	case "unread":
+		d.unread = append(d.unread, storedVolume{isBackup: words[1] == "backup", storage: storage})
+	case "disk", "backup", "protected":
+		d.volumes = append(d.volumes, storedVolume{isBackup: words[0] != "disk", guest: words[1], storage: storage, name: words[2]})
+	}
+}
+
+// volumesOf returns the names of a guest's backups, or of its disks.
+func (d guestData) volumesOf(guest string, isBackup bool) (names []string) {
+	for _, v := range d.volumes {
+		if v.guest == guest && v.isBackup == isBackup {
+			names = append(names, v.name)
+		}
+	}
+	return names
+}

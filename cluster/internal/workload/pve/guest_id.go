@@ -1,0 +1,247 @@
+package pve
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/guestid"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+)
+
+// A guest whose id is taken gets its new one while its machine is still standalone. The rest of the transfer is planned
+// from a forecast of the machine's database, so it need not know of the change.
+
+// idPool hands out the new ids of one join.
+type idPool struct {
+	request guestid.Request
+	lowest  int
+	isUsed  map[string]bool // by a guest, or by what a deleted guest has left, on any machine that was read
+	unread  error           // why other ids may be in use too
+	applied []string        // the old ids of the request that were needed
+}
+
+// firstGuestID is the lowest id that Proxmox VE accepts.
+const firstGuestID = 100
+
+func (d Databases) newIDPool(request guestid.Request) *idPool {
+	p := &idPool{request: request, lowest: firstGuestID, isUsed: map[string]bool{}}
+	for _, s := range datacenterSettings("", d.cluster[path.Base(node.PVEDatacenterPath)]) {
+		if s.Name == "next-id" {
+			p.lowest = max(p.lowest, parseCount(option(s.content, "lower")))
+		}
+	}
+
+	for _, db := range append(slices.Collect(maps.Values(d.own)), d.cluster) {
+		for _, id := range db.mentionedIDs() {
+			p.isUsed[id] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.data)) {
+		p.unread = cmp.Or(p.unread, node.WrapError(name, d.data[name].err))
+		for _, v := range d.data[name].volumes {
+			p.isUsed[v.guest] = true
+		}
+	}
+	return p
+}
+
+// takeFree returns the lowest id that is free, and that the request does not name.
+func (p *idPool) takeFree() string {
+	named := slices.Collect(maps.Values(p.request.NewIDs))
+	for ; ; p.lowest++ {
+		if id := strconv.Itoa(p.lowest); !p.isUsed[id] && !slices.Contains(named, id) {
+			p.isUsed[id] = true
+			return id
+		}
+	}
+}
+
+// checkAllApplied refuses an OLD=NEW that no guest needs, because it may be a typing error.
+func (p *idPool) checkAllApplied(ps *problem.Problems) {
+	for _, old := range lists.Without(slices.Sorted(maps.Keys(p.request.NewIDs)), p.applied) {
+		ps.Add(problem.CodeGuestID, "", "Omit this value.",
+			"--guest-id %s=%s: no joining machine has a guest %[1]s whose ID is taken", old, p.request.NewIDs[old])
+	}
+}
+
+// mentionedIDs returns the ids of the guests, and those for which a new guest would inherit something.
+func (db Database) mentionedIDs() (ids []string) {
+	for number, g := range db.guests() {
+		ids = append(ids, number)
+		for _, v := range db.guestConfig(g).Volumes {
+			ids = append(ids, guestid.Owner(v.Name))
+		}
+	}
+	for file := range db {
+		if name, isRules := strings.CutPrefix(file, "firewall/"); isRules {
+			ids = append(ids, strings.TrimSuffix(name, ".fw"))
+		}
+	}
+	for _, job := range db.entries(jobsFile) {
+		ids = append(ids, splitNodeList(job.text("vmid")+","+job.text("exclude"))...)
+	}
+	for _, e := range append(db.entries(haResourcesFile), db.entries(replicationFile)...) {
+		id, _, _ := strings.Cut(e.id, "-")
+		ids = append(ids, id)
+	}
+	return append(ids, db.access().guestIDs()...)
+}
+
+// changeTakenIDs gives the guests whose ids are taken new ones, or refuses them.
+func (t *transfer) changeTakenIDs() {
+	clusterGuests := t.cluster.guests()
+	for i, g := range t.guests {
+		other, isTaken := clusterGuests[g.number]
+		if !isTaken || other.home == t.home {
+			continue
+		}
+
+		newID, isNamed := t.ids.request.NewIDs[g.number]
+		t.ids.applied = append(t.ids.applied, g.number)
+		switch {
+		case isNamed && t.ids.isUsed[newID]:
+			t.refuseChange(g, howto.Step("Choose another ID, or use --guest-id auto"),
+				"a guest, a volume, a backup or a setting already has the ID %s", newID)
+			newID = t.ids.takeFree()
+		case isNamed:
+			t.ids.isUsed[newID] = true
+		default:
+			newID = t.ids.takeFree()
+		}
+
+		// A refused guest is planned with a free id too, so that all other obstacles show at once.
+		isPossible := t.checkIDChange(g, newID)
+		if isNamed || t.ids.request.IsAuto && !t.wasMember() {
+			t.announceIDChange(g, newID)
+		} else {
+			t.refuse(t.howToFreeID(g, newID, isPossible), "guest ID %s is already in use on %s", g.number, other.home)
+		}
+		t.guests[i] = t.forecastIDChange(g, newID)
+	}
+}
+
+func (t *transfer) wasMember() bool { return t.own[caFile] != "" && t.own[caFile] == t.cluster[caFile] }
+
+func (t *transfer) isRunning(g guestFile) bool { return slices.Contains(t.data.running, t.asNow(g).id) }
+
+// asNow returns a guest with the id that the admin knows it by.
+func (t *transfer) asNow(g guestFile) guestFile {
+	for _, c := range t.idChanges {
+		if c.New == g.number {
+			return g.withNumber(c.Old)
+		}
+	}
+	return g
+}
+
+func (g guestFile) withNumber(number string) guestFile {
+	g, _ = parseGuestPath(path.Dir(g.path) + "/" + number + ".conf")
+	return g
+}
+
+func (t *transfer) howToFreeID(g guestFile, free string, isPossible bool) howto.Remedy {
+	use := "use"
+	if !isPossible {
+		use = "first resolve its other problems, and then use"
+	}
+	if !t.wasMember() {
+		return howto.If(fmt.Sprintf("To give the guest a free ID, %s --keep-guests with --guest-id auto or --guest-id %s=%s. "+
+			"If the guest is running, this restarts it", use, g.number, free))
+	}
+	return howto.Join(
+		howto.Step("The node used to be in this cluster, so this may be the same guest"),
+		howto.If("If it is the same guest, make sure that it is stopped on the node, and then run this command on the node",
+			howto.Shell("mv /etc/pve/"+g.path+" /root/")),
+		howto.If(fmt.Sprintf("If the guests are different, %s --keep-guests with --guest-id %s=%s", use, g.number, free)))
+}
+
+func (t *transfer) announceIDChange(g guestFile, newID string) {
+	warn := func(remedy howto.Remedy, format string, args ...any) {
+		t.ps.WarnWith(problem.CodeGuestID, t.machine.Node, remedy, format, args...)
+	}
+
+	how := "will get the ID " + newID
+	if t.isRunning(g) {
+		how = "will be shut down and started again with the ID " + newID
+	}
+	warn(howto.Step("Update any scripts and monitoring that use the old ID"), "%s %s", g.id, how)
+
+	if backups := t.data.volumesOf(g.number, true); len(backups) > 0 {
+		warn(howto.Step("To restore one, enter "+newID+" as the target. Remove the protection when you no longer need them"),
+			"%s will keep the ID %s and will be marked as protected, so that no job prunes them as another guest's",
+			problem.CountOf(len(backups), "existing backup"), g.number)
+	}
+	if detached := lists.Without(t.data.volumesOf(g.number, false), t.ownVolumes(g)); len(detached) > 0 {
+		warn(howto.If("If they belong to this guest, first add them to its configuration on the node",
+			howto.Shell(g.tool()+" rescan --vmid "+g.number)),
+			"these volumes are not in the configuration of %s, so they will keep the old ID: %s", g.id, problem.AndList(detached))
+	}
+}
+
+// forecastIDChange changes the copies of the machine's database, and returns the guest with its new id.
+func (t *transfer) forecastIDChange(g guestFile, newID string) guestFile {
+	kind, _, _ := strings.Cut(g.id, ":")
+	t.idChanges = append(t.idChanges, op.IDChange{
+		Type: kind, Old: g.number, New: newID, Config: node.Hash([]byte(t.own[g.path])), IsRunning: t.isRunning(g),
+	})
+
+	moved := g.withNumber(newID)
+	for _, db := range []Database{t.own, t.source} {
+		db[moved.path] = strings.TrimRight(guestid.InConfig(db[g.path], g.number, newID), "\n") + "\n"
+		delete(db, g.path)
+		if db.has(g.firewall()) {
+			db[moved.firewall()] = db[g.firewall()]
+			delete(db, g.firewall())
+		}
+	}
+
+	// The machine's own jobs and permissions stay as they are, because the join replaces them.
+	for _, job := range t.own.entries(jobsFile) {
+		for _, key := range []string{"vmid", "exclude"} {
+			job = job.withValue(key, replaceInList(job.text(key), g.number, newID))
+		}
+		t.own.setEntry(jobsFile, job)
+	}
+	t.own[usersFile] = t.own.access().withGuestID(g.number, newID).String()
+	return moved
+}
+
+func replaceInList(list, old, replacement string) string {
+	words := splitNodeList(list)
+	if i := slices.Index(words, old); i >= 0 {
+		words[i] = replacement
+	}
+	return strings.Join(words, ",")
+}
+
+// ChangeGuestIDs returns a step for each guest that gets another id. A guest is down only during its own step.
+func ChangeGuestIDs(j *view.Joining) []node.Step {
+	var steps []node.Step
+	for _, t := range j.Transfers {
+		for _, c := range t.IDChanges {
+			step := node.Step{
+				ID:    "guest-id-" + c.New,
+				What:  fmt.Sprintf("change the ID of %s:%s on %s to %s", c.Type, c.Old, t.Node, c.New),
+				Class: node.ClassPrepare,
+				Do:    node.ActOn([]string{t.Node}, op.ChangeGuestID(c)),
+				Undo:  []node.Act{node.ActOn([]string{t.Node}, op.RestoreGuestID(c))},
+			}
+			if c.IsRunning {
+				step.What += " (the guest restarts)"
+				step.Class = node.ClassStop
+			}
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}

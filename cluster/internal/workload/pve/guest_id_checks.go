@@ -1,0 +1,132 @@
+package pve
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/guestid"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+)
+
+// checkIDChange refuses whatever keeps a guest from getting another id, and reports whether there was nothing.
+func (t *transfer) checkIDChange(g guestFile, newID string) bool {
+	before := len(*t.ps)
+	t.checkStorageAnswers(g)
+	t.checkSettingsSurvive(g)
+
+	renamed := maps.Clone(t.own)
+	renamed[g.path] = guestid.InConfig(t.own[g.path], g.number, newID)
+	for _, volume := range t.ownVolumes(g) {
+		if t.checkRenamable(g, volume, newID) {
+			t.checkNoOtherUse(g, volume, renamed)
+		}
+	}
+	return len(*t.ps) == before
+}
+
+func (t *transfer) refuseChange(g guestFile, remedy howto.Remedy, format string, args ...any) {
+	t.ps.AddWith(problem.CodeGuestID, t.machine.Node, remedy, "cannot change the ID of %s: %s", g.id, fmt.Sprintf(format, args...))
+}
+
+// ownVolumes returns the volumes of a guest and its snapshots that are named after it. Others keep their names.
+func (t *transfer) ownVolumes(g guestFile) []string {
+	var names []string
+	for _, v := range t.own.guestConfig(g).Volumes {
+		if v.Storage != "" && guestid.Owner(v.Name) == g.number {
+			names = append(names, v.Name)
+		}
+	}
+	return lists.SortedSet(names)
+}
+
+// checkStorageAnswers refuses a guest that may have volumes or backups which the plan does not know.
+func (t *transfer) checkStorageAnswers(g guestFile) {
+	remedy := howto.Step("Repair the storage, or disable it if it is no longer used. To see its state, run", howto.Shell("pvesm status"))
+	if t.ids.unread != nil {
+		t.refuseChange(g, remedy, "cannot list the volumes and backups: %v", t.ids.unread)
+	}
+
+	var silent []string
+	for _, unread := range t.data.unread {
+		isThere := func(volume string) bool { return strings.HasPrefix(volume, unread.storage+":") }
+		if unread.isBackup || slices.ContainsFunc(t.ownVolumes(g), isThere) {
+			silent = append(silent, unread.storage)
+		}
+	}
+	if len(silent) > 0 {
+		t.refuseChange(g, remedy, "cannot list the content of storage %s", problem.AndList(lists.SortedSet(silent)))
+	}
+}
+
+// pendingSection matches the settings that Proxmox VE applies when a guest stops or starts.
+var pendingSection = regexp.MustCompile(`(?im)^\[(pending|pve:pending|special:cloudinit)\]\n\w`)
+
+// checkSettingsSurvive refuses a guest that would come back with other settings than it has now.
+func (t *transfer) checkSettingsSurvive(g guestFile) {
+	config := t.own.guestConfig(g)
+	if config.Lock == "suspended" {
+		t.refuseChange(g, howto.Step("Resume the guest on the node", howto.Shell("qm start "+g.number)), "the guest is hibernated")
+	}
+	if t.isRunning(g) && pendingSection.MatchString(t.own[g.path]) {
+		t.refuseChange(g, howto.Step("Revert the changes, or apply them on the node", howto.Shell(g.tool()+" reboot "+g.number)),
+			"the restart would apply the guest's pending changes")
+	}
+
+	hasCloudInit := slices.ContainsFunc(config.Volumes, func(v Volume) bool { return cloudInitDrive.MatchString(v.Name) })
+	if hasCloudInit && config.Name == "" {
+		name := fmt.Sprintf("qm set %s --name VM%[1]s && qm cloudinit update %[1]s", g.number)
+		t.refuseChange(g, howto.Step("Give the guest its present host name on the node", howto.Shell(name)),
+			"the guest has no name, so cloud-init would change its host name and SSH host keys")
+	}
+}
+
+// checkRenamable refuses a volume of any kind on which a rename was not tested, and reports whether it passes.
+func (t *transfer) checkRenamable(g guestFile, volume, newID string) bool {
+	id, name, _ := strings.Cut(volume, ":")
+	storage, exists := t.own.findEntry(storageFile, id)
+	remedy := howto.Step("Move the volume to local storage of type dir, lvmthin or zfspool, or remove it from the guest")
+
+	var reason string
+	switch {
+	case !exists || isTrue(storage.text("disable")) || !storage.isForNode(t.home):
+		reason = "is on storage that the node cannot use"
+	case !slices.Contains([]string{"dir", "lvmthin", "zfspool"}, storage.kind):
+		reason = "is on storage of type " + storage.kind
+	case storage.isShared():
+		reason = "is on shared storage"
+	case storageOptions(storage)["snapshot-as-volume-chain"] == "1":
+		reason = "is on storage that keeps snapshots as volume chains"
+	case storage.kind == "dir" && strings.HasPrefix(path.Base(name), "base-"):
+		reason = "is a template's base image in a directory"
+		remedy = howto.Step("Make a full clone with a free ID, convert the clone to a template, and remove the original")
+	case strings.Contains(path.Base(name), "-"+newID+"-"): // a rollback could not tell its old name
+		reason = "already has " + newID + " in its name"
+	default:
+		return true
+	}
+	t.refuseChange(g, remedy, "volume %s %s", volume, reason)
+	return false
+}
+
+// checkNoOtherUse refuses a volume that a guest still names after the change: by its path, or as the base of a linked clone.
+func (t *transfer) checkNoOtherUse(g guestFile, volume string, renamed Database) {
+	_, name, _ := strings.Cut(volume, ":")
+	name = path.Base(name)
+	if !strings.Contains(name, "-"+g.number+"-") { // only its directory changes
+		name = g.number + "/" + name
+	}
+
+	mention := regexp.MustCompile(`(?m)^[^#\n].*[:/]` + regexp.QuoteMeta(name) + `\b`)
+	for _, user := range t.guests {
+		if mention.MatchString(renamed[user.path]) {
+			t.refuseChange(g, howto.Step("Remove that reference. If the guest is a linked clone, move its disk to another storage"),
+				"%s refers to volume %s in a way that cannot be updated", t.asNow(user).id, volume)
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package simtest
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster/internal/workload/pve"
+)
+
+func TestPermissionsReachOnlyWhatTheMachineBrings(t *testing.T) {
+	const alice, bob = "user:alice@pve:1:0::::::\n", "user:bob@pve:1:0::::::\n"
+	const isAdmin = "acl:1:/:alice@pve:Administrator:\n"
+	for _, tt := range []struct {
+		name, own, cluster, want string
+		files                    pve.Database
+	}{
+		{name: "an administrator", own: alice + isAdmin, want: alice + "acl:1:/vms/100:alice@pve:Administrator:\n"},
+		{name: "a permission that does not propagate", own: alice + "acl:0:/vms:alice@pve:Administrator:\n", want: alice},
+		{name: "the cluster has that user", own: alice + isAdmin + "token:alice@pve!a:0:0::\n", cluster: alice},
+		{name: "it has a deleted user's permission", own: alice, cluster: isAdmin},
+		{name: "a second factor", own: alice + isAdmin, files: pve.Database{"priv/tfa.cfg": `{"users":{"alice@pve":{}}}`}},
+		{name: "an unknown realm", own: "user:eve@ad:1:0:\n", files: pve.Database{"domains.cfg": "ad: ad\n\tserver1 dc\n"}},
+		{
+			name: "root's token", own: "token:root@pam!a:0:0::\n",
+			want: "token:root@pam!a:0:1::\nacl:1:/vms/100:root@pam!a:Administrator:\n",
+		},
+		{
+			name: "the cluster has that group", own: alice + "group:ops:alice@pve::\nacl:1:/:@ops:PVEAuditor:\n",
+			cluster: "group:ops:::\nacl:1:/:@ops:Administrator:\n", want: alice + "acl:1:/vms/100:alice@pve:PVEAuditor:\n",
+		},
+		{
+			name: "a member of a group is shut out through a pool",
+			own:  alice + bob + "group:ops:alice@pve,bob@pve::\npool:web::100:local:\nacl:1:/:@ops:PVEAdmin:\nacl:1:/pool/web:bob@pve:NoAccess:\n",
+			want: alice + bob + "group:ops:alice@pve,bob@pve::\npool:web::100::\nacl:1:/vms/100:@ops:PVEAdmin:\nacl:1:/vms/100:bob@pve:NoAccess:\n",
+		},
+		{
+			name: "a role has more privileges in the cluster", own: alice + "role:R:VM.Audit:\nacl:1:/:alice@pve:R:\n",
+			cluster: "role:R:VM.Allocate:\n", want: alice + "role:R-n2:VM.Audit:\nacl:1:/vms/100:alice@pve:R-n2:\n",
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			own := installed("n2", tt.files)
+			own[vmFile], own["user.cfg"], own["priv/shadow.cfg"] = "scsi0: local-lvm:vm-100-disk-0\n", tt.own, "alice:secret:\n"
+			ps, transfers := checkJoin(t, installed("n1", pve.Database{"user.cfg": tt.cluster}), own)
+			files := written(t, transfers[0])
+			if diff := cmp.Diff(tt.want, files["user.cfg"]); diff != "" || ps.Err() != nil {
+				t.Error(ps, diff)
+			}
+			if hasPassword := files["priv/shadow.cfg"] != ""; hasPassword != strings.Contains(tt.want, alice) {
+				t.Errorf("the password comes along: %v", hasPassword)
+			}
+			if strings.Contains(ps.Error()+transfers[0].What, "secret") {
+				t.Error("the plan shows the password")
+			}
+		})
+	}
+}

@@ -1,0 +1,105 @@
+package simtest
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/problem"
+)
+
+// joinWithTakenID decides a join in which both machines have guest 100.
+func joinWithTakenID(t *testing.T, ids string, cluster, own pve.Database) (problem.Problems, []view.Transfer) {
+	t.Helper()
+	cluster, own = installed("n1", cluster), installed("n2", own)
+	cluster["nodes/n1/qemu-server/100.conf"] = "memory: 32\n"
+	own[vmFile] = "memory: 48\n" + own[vmFile]
+	return checkJoinWith(t, view.Joining{KeepsGuests: true, GuestIDs: strings.Fields(ids)}, cluster, own)
+}
+
+func TestANewGuestIDInheritsNothing(t *testing.T) {
+	for name, leftover := range map[string]pve.Database{
+		"a guest":        {"nodes/n2/lxc/101.conf": "memory: 16\n"},
+		"a disk":         {"?volumes": "disk 101 local-lvm:vm-101-disk-0"},
+		"a backup":       {"?volumes": "protected 101 local:backup/vzdump-qemu-101-2026_01_01-00_00_00.vma"},
+		"firewall rules": {"firewall/101.fw": firewallOn},
+		"a permission":   {"user.cfg": "acl:1:/vms/101:bob@pve:PVEVMAdmin:\n"},
+		"a pool":         {"user.cfg": "pool:web::101::\n"},
+		"an exclusion":   {"jobs.cfg": "vzdump: j\n\tall 1\n\texclude 101\n"},
+		"an HA resource": {"ha/resources.cfg": "vm: 101\n"},
+		"replication":    {"replication.cfg": "local: 101-0\n"},
+	} {
+		for _, sides := range [][2]pve.Database{{leftover, nil}, {nil, leftover}} {
+			if ps, transfers := joinWithTakenID(t, "auto", sides[0], sides[1]); ps.Err() != nil || transfers[0].IDChanges[0].New != "102" {
+				t.Errorf("%s: %v %+v", name, ps, transfers[0].IDChanges)
+			}
+			if ps, _ := joinWithTakenID(t, "100=101", sides[0], sides[1]); !ps.Errors().HasCode(problem.CodeGuestID, "n2") {
+				t.Errorf("%s: %v", name, ps)
+			}
+		}
+	}
+}
+
+func TestSettingsFollowTheNewGuestID(t *testing.T) {
+	ps, transfers := joinWithTakenID(t, "100=500", nil, pve.Database{
+		vmFile: "scsi0: local-lvm:vm-100-disk-0\nscsi1: local-lvm:vm-9999-disk-0\n", "firewall/100.fw": "[RULES]\n", "?running": "vm:100",
+		"jobs.cfg": "vzdump: j\n\tvmid 100\n", "user.cfg": "user:bob@pam:1:0::::::\npool:web::100::\nacl:1:/vms/100:bob@pam:PVEVMUser:\n",
+	})
+	want := map[string]string{
+		"nodes/n2/qemu-server/500.conf": "memory: 48\nscsi0: local-lvm:vm-500-disk-0\nscsi1: local-lvm:vm-9999-disk-0\n",
+		"firewall/500.fw":               "[RULES]\n",
+		"jobs.cfg":                      "vzdump: j\n\tvmid 500\n\tnode n2\n",
+		"user.cfg":                      "user:bob@pam:1:0::::::\npool:web::500::\nacl:1:/vms/500:bob@pam:PVEVMUser:\n",
+	}
+	if diff := cmp.Diff(want, written(t, transfers[0])); diff != "" || ps.Err() != nil || ps.HasCode(problem.CodeOwnSettings, "n2") {
+		t.Error(ps, diff)
+	}
+	if !transfers[0].IDChanges[0].IsRunning {
+		t.Error("the plan does not know that the guest restarts")
+	}
+}
+
+func TestUntestedChangesOfAGuestIDAreRefused(t *testing.T) {
+	const onThin, onTank = "scsi0: local-lvm:vm-100-disk-0\n", "scsi0: tank:100/vm-100-disk-0.qcow2\n"
+	for name, tt := range map[string]struct {
+		own   pve.Database
+		named string
+	}{
+		"NFS":            {pve.Database{vmFile: "[old]\nscsi0: nas:100/a.raw\n", "storage.cfg": nasStorage}, "nas:100/a.raw"},
+		"shared storage": {pve.Database{vmFile: onTank, "storage.cfg": "dir: tank\n\tshared 1\n"}, "tank:100/"},
+		"volume chains":  {pve.Database{vmFile: onTank, "storage.cfg": "dir: tank\n\tsnapshot-as-volume-chain 1\n"}, "tank:100/"},
+		"no storage":     {pve.Database{vmFile: onTank}, "tank:100/"},
+		"a base file":    {pve.Database{vmFile: "scsi0: tank:100/base-100-disk-0.raw\n", "storage.cfg": tankStorage}, "base-100-disk-0"},
+		"a linked clone": {pve.Database{
+			vmFile: "scsi0: local-zfs:base-100-disk-0\n", "storage.cfg": installedZFS,
+			"nodes/n2/qemu-server/300.conf": "scsi0: local-zfs:base-100-disk-0/vm-300-disk-0\n",
+		}, "vm:300"},
+		"a disk of two guests": {pve.Database{vmFile: onThin, "nodes/n2/qemu-server/300.conf": onThin}, "vm:300"},
+		"a path":               {pve.Database{vmFile: onThin + "args: -hdb /dev/pve/vm-100-disk-0\n"}, "vm-100-disk-0"},
+		"hibernation":          {pve.Database{vmFile: "lock: suspended\n"}, "qm start 100"},
+		"pending changes":      {pve.Database{vmFile: "\n[PENDING]\ncores: 2\n", "?running": "vm:100"}, "qm reboot 100"},
+		"no host name":         {pve.Database{vmFile: "ide2: local-lvm:vm-100-cloudinit,media=cdrom\n"}, "--name VM100"},
+		"unknown backups":      {pve.Database{"?volumes": "unread backup nas"}, "nas"},
+	} {
+		ps, _ := joinWithTakenID(t, "auto", nil, tt.own)
+		if errs := ps.Errors(); len(errs) != 1 || !errs.HasCode(problem.CodeGuestID, "n2") || !strings.Contains(errs.Error(), tt.named) {
+			t.Errorf("%s: %v", name, errs)
+		}
+	}
+}
+
+func TestAGuestIDChangesOnlyAsAsked(t *testing.T) {
+	formerMember := pve.Database{"pve-root-ca.pem": "of n1"} // its guest may be the cluster's
+	if ps, _ := joinWithTakenID(t, "auto", nil, formerMember); ps.Err() == nil {
+		t.Error("auto has made a second guest of a former member's")
+	}
+	if ps, _ := joinWithTakenID(t, "100=500", nil, formerMember); ps.Err() != nil {
+		t.Error(ps)
+	}
+	if ps, _ := joinWithTakenID(t, "auto 110=500", nil, nil); ps.Err() == nil {
+		t.Error("the id of a guest that does not exist is accepted")
+	}
+}

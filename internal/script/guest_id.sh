@@ -1,0 +1,156 @@
+# The Ops that give a guest of a standalone Proxmox VE machine another id; see internal/op/guest_id.go.
+# Needs: guest_state.sh guests.sh transfer.sh volumes.sh
+
+# Files in the operation's directory say how far the change has got, so that it can continue or turn back from any point:
+#   guest-OLD.backups   the checks have passed; it lists the backups that the operation protects
+#   guest-OLD.ran       the guest was told to shut down, and has not been started since
+#   guest-OLD.renaming  the guest is locked, and each of its volumes and files may have either id
+
+op_changeguestid() {
+  local type old new progress
+  read_id_change
+  check_standalone || return
+  [ -e "$progress.backups" ] || begin_id_change || return
+  set_protection 1 || return
+  move_guest "$old" "$new"
+}
+
+op_restoreguestid() {
+  local type old new progress
+  read_id_change
+  [ -e "$progress.backups" ] || return 0
+  check_standalone || return
+  if [[ ! -e $(print_config_path "$old") && ! -e $(print_config_path "$new") ]]; then
+    warn "guest $new is no longer on this node, so it does not get the ID $old back"
+    return
+  fi
+  n=1 move_guest "$new" "$old" || return
+  set_protection 0 || warn "some backups of guest $old remain protected"
+}
+
+read_id_change() {
+  IFS=: read -r type old new <<<"$name"
+  progress=$ENTRY/guest-$old
+}
+
+check_standalone() { # in the cluster, the old id is another guest's
+  if ! is_pve_writable || [ -e /etc/pve/corosync.conf ]; then
+    fail "cannot change the ID of guest $old: the node's own /etc/pve is not available"
+  fi
+}
+
+print_config_path() { # ID
+  echo "/etc/pve/nodes/$(basename "$(readlink /etc/pve/local)")/$(print_guest_file "$type:$1")"
+}
+
+begin_id_change() {
+  local config volumes
+  config=$(print_config_path "$old")
+  has_digest "$config" "$base" || fail_as_changed "guest $old was changed after the plan was made" || return
+  volumes=$(list_volumes "$old" "$new") || return 1
+  if find_guest "$new" >/dev/null || [ -e "/etc/pve/firewall/$new.fw" ] || grep -q "^[a-z]* $new " <<<"$volumes"; then
+    fail_as_changed "guest ID $new came into use after the plan was made"
+    return
+  fi
+  if grep '^unread backup ' <<<"$volumes" >&2; then
+    fail "cannot list the backups of guest $old"
+    return
+  fi
+  write_lines "$progress.backups" "$(sed -n "s/^backup $old //p" <<<"$volumes")"
+}
+
+set_protection() { # 1|0
+  grep -q . "$progress.backups" || return 0
+  run_quietly protect_backups "$1" <"$progress.backups" || return 1
+}
+
+move_guest() { # FROM TO
+  local from=$1 to=$2 tool=qm config
+  [ "$type" = vm ] || tool=pct
+  config=$(print_config_path "$from")
+  if [ ! -e "$config" ]; then
+    config=$(print_config_path "$to")
+  elif find_guest "$to" >/dev/null; then
+    fail "cannot give guest $from the ID $to: another guest has it; remove that guest, then try again"
+    return
+  fi
+
+  if [[ $config == */$from.conf || -e $progress.renaming ]]; then
+    shut_down_and_lock "$(basename "$config" .conf)" || return
+    list_renamed_volumes | run_quietly rename_volumes || return 1
+    move_guest_files || return 1
+    forget_progress renaming || return
+  fi
+  start_if_it_ran
+}
+
+is_running() { # ID
+  is_listed "$type:$1" "$(list_running_guests)"
+}
+
+shut_down_and_lock() { # ID
+  local id=$1 lock=/var/lock/qemu-server/lock-$1.conf
+  [ "$type" = vm ] || lock=/run/lock/lxc/pve-config-$id.lock
+  if is_running "$id"; then
+    [ "$n" = 1 ] || fail_as_changed "guest $id was started after the plan was made" || return
+    write_lines "$progress.ran" '' || return
+    run_quietly "$tool" shutdown "$id" --forceStop 0 --timeout "$(print_guest_timeout "$type:$id")" </dev/null 8<&- || return 1
+  fi
+
+  # Under the lock of Proxmox VE's tools, nobody can start the guest between the check and the write.
+  (umask 022 && mkdir -p "${lock%/*}") || return
+  { flock -w 60 7 && lock_config "$id"; } 7>>"$lock"
+}
+
+lock_config() { # ID
+  local lock text
+  ! is_running "$1" || fail "guest $1 is still running" || return
+  lock=$(print_setting "$type:$1" lock)
+  [[ $lock != create || ! -e $progress.renaming ]] || return 0
+  [ -z "$lock" ] || fail "guest $1 is locked ($lock); wait for its task to finish, then try again" || return
+  text=$(<"$config") || return
+  write_lines "$progress.renaming" '' || return
+  printf 'lock: create\n%s\n' "$text" | write_pve_file "${config#/etc/pve/}"
+}
+
+# with_guest_id FROM TO: a filter that does the same as InConfig in internal/guestid.
+with_guest_id() {
+  local keys='^((ide|sata|scsi|virtio|efidisk|tpmstate|unused|mp)[0-9]+|rootfs|vmstate):'
+  local before='^([a-z0-9]+: *(file=|volume=)?[A-Za-z][A-Za-z0-9_.-]*:(([0-9]+/)?base[^/,]+/)?' rest='([^/,]+(,|$))'
+  sed -E "/$keys/ {
+    s#$before)$1/$rest#\1$2/\5#
+    s#$before($2/)?(vm|base|subvol|basevol)-)$1-$rest#\1$2-\7#
+  }"
+}
+
+list_renamed_volumes() { # prints both names of each volume, whichever of them the configuration has
+  local first_value='s/^[^:]*: *(file=|volume=)?//; s/[,[:space:]].*//'
+  paste <(with_guest_id "$to" "$from" <"$config" | sed -E "$first_value") \
+    <(with_guest_id "$from" "$to" <"$config" | sed -E "$first_value") |
+    awk '$1 != $2' | sort -u
+}
+
+move_guest_files() { # the last write unlocks the guest
+  local target text
+  target=$(print_config_path "$to")
+  [ ! -e "/etc/pve/firewall/$from.fw" ] || mv "/etc/pve/firewall/$from.fw" "/etc/pve/firewall/$to.fw" || return
+  [ "$config" = "$target" ] || mv "$config" "$target" || return
+  text=$(with_guest_id "$from" "$to" <"$target") || return
+  sed '/^lock: create$/d' <<<"$text" | write_pve_file "${target#/etc/pve/}"
+}
+
+start_if_it_ran() {
+  [ -e "$progress.ran" ] || return 0
+  if ! is_running "$to"; then
+    run_quietly "$tool" start "$to" </dev/null 8<&- || return 1
+    is_running "$to" || fail "guest $to has stopped again" || return
+  elif [ "$to" = "$old" ]; then
+    warn "guest $old is still running after a shutdown request; if it stops later, start it manually"
+  fi
+  forget_progress ran
+}
+
+forget_progress() { # ran|renaming: pmxcfs does not flush each write
+  sync /var/lib/pve-cluster/config.db* || return
+  rm "$progress.$1" && sync "$ENTRY"
+}
