@@ -173,7 +173,7 @@ const (
 	thinEntry = `lvmthin: local-lvm\n\tthinpool data\n\tvgname pve\n\tcontent rootdir,images\n`
 	zfsEntry  = `zfspool: local-zfs\n\tpool rpool/data\n\tsparse\n\tcontent images,rootdir\n`
 
-	listEnabledStorage = "pvesm status --enabled 2>/dev/null | awk 'NR > 1 { print $1 }'"
+	listEnabledStorage = `pvesm status 2>/dev/null | awk 'NR > 1 && $3 != "disabled" { print $1 }'`
 )
 
 func writeStorage(entry string) string {

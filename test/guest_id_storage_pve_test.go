@@ -145,7 +145,7 @@ END`, joining.renamer))
 	if sums(104) != sumsBefore {
 		t.Error("the rollback has not restored the disk")
 	}
-	s.onEach("pkill -CONT pvestatd; test $(pvesm status --enabled | awk 'NR > 1 { printf $3 }') = activeactive")
+	s.onEach("pkill -CONT pvestatd; test $(pvesm status | awk 'NR > 1 { print $3 }' | sort | paste -s -d ,) = active,active,disabled")
 	s.shows(cli.ExitOK, append([]string{"doctor"}, slow...)...)
 }
 

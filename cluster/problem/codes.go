@@ -67,7 +67,6 @@ const (
 	CodePmxcfs         Code = "pmxcfs"
 	CodeGuests         Code = "guests"
 	CodeGuestID        Code = "guest-id"
-	CodeLocalStorage   Code = "local-storage"
 	CodeOwnSettings    Code = "own-settings"
 	CodeLogin          Code = "login"
 	CodeLeftover       Code = "leftover"
@@ -273,7 +272,6 @@ func CodeTable() []CodeInfo {
 		{CodePmxcfs, Refused, "the Proxmox VE cluster file system (pmxcfs) is not running or is not writable"},
 		{CodeGuests, Refused, "guests on a Proxmox VE node would be shut down, cannot be migrated, or would lose their configuration"},
 		{CodeGuestID, Finding, "a guest of a joining Proxmox VE machine will get another ID, or cannot get one"},
-		{CodeLocalStorage, Finding, "local Proxmox VE storage is listed for a node that does not have it"},
 		{CodeOwnSettings, Finding, "a machine joining a Proxmox VE cluster will lose settings that exist only in its own /etc/pve"},
 		{CodeLogin, Refused, "SSH access to a Proxmox VE node is failing or would be lost, or an invitation cannot be used"},
 		{CodeLeftover, Refused, "/etc/pve still contains data from a removed node"},

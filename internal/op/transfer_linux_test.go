@@ -38,7 +38,7 @@ var transferOfN3 = op.Transfer{
 	{Kind: op.NodeFile, File: "priv/acme/default", ID: "-", Text: "account"},
 }
 
-// runTransfer runs commands of transfer.sh on a directory in place of /etc/pve. It returns their output, and the files.
+// runTransfer runs commands of transfer.sh and guest_id.sh on a directory in place of /etc/pve. It returns their output, and the files.
 func runTransfer(t *testing.T, files map[string]string, commands string) (string, map[string]string) {
 	t.Helper()
 	root := t.TempDir()
@@ -60,8 +60,8 @@ is_pve_mounted() { :; }; is_pve_writable() { :; }
 ENTRY=$JOURNAL/op/7 name=n3 blob=b BACKUP=/var/lib/pve-cluster/backup/clusterctl-7
 cd /etc/pve || exit
 `
-	code := strings.TrimSuffix(op.ScriptFor([]op.Op{op.ImportGuests("n3", "")}), "\"$@\"\n") + lead + "{ " + commands + "; } 2>&1; echo $?"
-	out := nodetest.RunScript(t, strings.NewReplacer("/etc/pve", root+"/etc/pve", "/var/lib", root+"/var/lib").Replace(code), nil)
+	code := strings.TrimSuffix(op.ScriptFor([]op.Op{op.ChangeGuestID(op.IDChange{})}), "\"$@\"\n") + lead + "{ " + commands + "; } 2>&1; echo $?"
+	out := nodetest.RunScript(t, strings.NewReplacer("/etc/pve", root+"/etc/pve", "/var/", root+"/var/").Replace(code), nil)
 
 	after, pve := map[string]string{}, os.DirFS(root+"/etc/pve")
 	err := fs.WalkDir(pve, ".", func(name string, d fs.DirEntry, err error) error {

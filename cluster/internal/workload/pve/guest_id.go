@@ -176,10 +176,10 @@ func (t *transfer) announceIDChange(g guestFile, newID string) {
 	}
 	warn(howto.Step("Update any scripts and monitoring that use the old ID"), "%s %s", g.id, how)
 
-	if backups := t.data.volumesOf(g.number, true); len(backups) > 0 {
+	if len(t.data.volumesOf(g.number, true)) > 0 {
 		warn(howto.Step("To restore one, enter "+newID+" as the target. Remove the protection when you no longer need them"),
-			"%s will keep the ID %s and will be marked as protected, so that no job prunes them as another guest's",
-			problem.CountOf(len(backups), "existing backup"), g.number)
+			"the existing backups of %s will keep the old ID and will be marked as protected, so that no job prunes them as another guest's",
+			g.id)
 	}
 	if detached := lists.Without(t.data.volumesOf(g.number, false), t.ownVolumes(g)); len(detached) > 0 {
 		warn(howto.If("If they belong to this guest, first add them to its configuration on the node",

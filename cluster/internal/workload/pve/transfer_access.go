@@ -180,7 +180,7 @@ func (a *accessTransfer) targets() (paths []string) {
 			paths = append(paths, "/storage/"+item.ID)
 		}
 	}
-	return paths
+	return lists.SortedSet(paths)
 }
 
 // addPermissions gives the groups their roles on a target, and then each user or token for whom that is not the right result.

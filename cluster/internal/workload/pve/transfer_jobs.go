@@ -119,7 +119,7 @@ func (t *transfer) checkClusterJob(job entry) {
 			"the cluster's backup job %s still lists %s, and would prune the backups of the node's guests (%s)", job.id, names, retention)
 	case prunes:
 		t.changeList(jobsFile, job, "exclude", append(splitNodeList(job.text("exclude")), guests...))
-		t.changed = append(t.changed, "exclude them from backup job "+job.id)
+		t.changed = append(t.changed, "exclude the guests from backup job "+job.id)
 		t.warn(howto.If("If that retention suits these guests, include them in the job after the join"),
 			"the cluster's backup job %s will exclude %s, because it would prune their existing backups (%s)", job.id, names, retention)
 	case isTrue(cmp.Or(job.text("enabled"), "1")):
