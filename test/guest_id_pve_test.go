@@ -92,7 +92,9 @@ func TestNodePVEGuestsGetFreeIDs(t *testing.T) {
 	const identity = "grep -E '^(net0|smbios1|vmgenid):' /etc/pve/local/qemu-server/"
 	before := s.on("n3", identity+"100.conf")
 
-	s.mentions(s.must(cli.ExitFailed, addWithGuests...), "--guest-id auto")
+	s.on("n3", "qm suspend 100 && echo 'ide2: local:iso/gone.iso,media=cdrom' >>/etc/pve/local/qemu-server/100.conf")
+	s.mentions(s.must(cli.ExitFailed, addWithGuests...), "--guest-id auto", "qm resume 100", "local:iso/gone.iso")
+	s.on("n3", "sed -i /^ide2:/d /etc/pve/local/qemu-server/100.conf && qm resume 100")
 	s.mentions(s.must(cli.ExitUsage, "-H", "n1", "add", "n3", "--keep-guests", "--guest-id", "auto"), "--yes")
 	s.shows(cli.ExitOK, append(addWithNewIDs, "--dry-run")...)
 

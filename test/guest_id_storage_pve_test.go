@@ -48,7 +48,8 @@ make_clone() { zfs snapshot "rpool/data/$1@__base__"; zfs clone "rpool/data/$1@_
 
 // makeGuests creates VM 100 with a snapshot, container 101, template 102, linked clone 103, a VM with the id $free, and a backup job.
 const makeGuests = `
-for volume in vm-100-disk-0 vm-100-disk-1 vm-100-disk-2 vm-100-state-memory base-102-disk-0 vm-$free-disk-0 base-9$free-disk-0; do
+for volume in vm-100-disk-0 vm-100-disk-1 vm-100-disk-2 vm-100-state-memory vm-103-disk-1 vm-103-cloudinit \
+  base-102-disk-0 vm-$free-disk-0 base-9$free-disk-0; do
   allocate $volume
 done
 make_clone base-9$free-disk-0 vm-103-disk-0
@@ -66,7 +67,7 @@ printf '%s\n' "efidisk0: $storage:vm-100-disk-1" "unused0: $storage:vm-100-disk-
 for id in 102 9$free; do
   printf '%s\n' 'template: 1' "virtio0: $storage:base-$id-disk-0" >$id.conf
 done
-echo "virtio0: $storage:$clone" >103.conf
+printf '%s\n' "ide2: $storage:vm-103-cloudinit,media=cdrom" 'name: clone' "tpmstate0: $storage:vm-103-disk-1" "virtio0: $storage:$clone" >103.conf
 printf '%s\n' 'arch: amd64' 'hostname: counter' 'memory: 32' 'ostype: unmanaged' "rootfs: $storage:$root,size=32M" >../lxc/101.conf
 printf 'vzdump: nightly\n\tschedule 02:00\n\tall 1\n\tprune-backups keep-last=2\n\tstorage local\n' >/etc/pve/jobs.cfg
 cd /

@@ -5,6 +5,7 @@
 #   guest-OLD.backups   the checks have passed; it lists the backups that the operation protects
 #   guest-OLD.ran       the guest was told to shut down, and has not been started since
 #   guest-OLD.renaming  the guest is locked, and each of its volumes and files may have either id
+#   guest-OLD.moved     its configuration may have the new id; without this file, a guest with that id is someone else's
 
 op_changeguestid() {
   local type old new progress
@@ -20,7 +21,7 @@ op_restoreguestid() {
   read_id_change
   [ -e "$progress.backups" ] || return 0
   check_standalone || return
-  if [[ ! -e $(print_config_path "$old") && ! -e $(print_config_path "$new") ]]; then
+  if [ ! -e "$(print_config_path "$(print_current_id)")" ]; then
     warn "guest $new is no longer on this node, so it does not get the ID $old back"
     return
   fi
@@ -43,8 +44,17 @@ print_config_path() { # ID
   echo "/etc/pve/nodes/$(basename "$(readlink /etc/pve/local)")/$(print_guest_file "$type:$1")"
 }
 
+print_current_id() {
+  if [[ -e $progress.moved && -e $(print_config_path "$new") ]]; then
+    echo "$new"
+  else
+    echo "$old"
+  fi
+}
+
 begin_id_change() {
-  local config volumes
+  local config volumes other_type='/(vzdump-lxc-|ct/)' # vzdump prunes each type by itself
+  [ "$type" = vm ] || other_type='/(vzdump-qemu-|vm/)'
   config=$(print_config_path "$old")
   has_digest "$config" "$base" || fail_as_changed "guest $old was changed after the plan was made" || return
   volumes=$(list_volumes "$old" "$new") || return 1
@@ -56,7 +66,7 @@ begin_id_change() {
     fail "cannot list the backups of guest $old"
     return
   fi
-  write_lines "$progress.backups" "$(sed -n "s/^backup $old //p" <<<"$volumes")"
+  write_lines "$progress.backups" "$(sed -n "s/^backup $old //p" <<<"$volumes" | grep -vE "$other_type")"
 }
 
 set_protection() { # 1|0
@@ -65,22 +75,22 @@ set_protection() { # 1|0
 }
 
 move_guest() { # FROM TO
-  local from=$1 to=$2 tool=qm config
+  local from=$1 to=$2 tool=qm current config
   [ "$type" = vm ] || tool=pct
-  config=$(print_config_path "$from")
-  if [ ! -e "$config" ]; then
-    config=$(print_config_path "$to")
-  elif find_guest "$to" >/dev/null; then
-    fail "cannot give guest $from the ID $to: another guest has it; remove that guest, then try again"
+  current=$(print_current_id)
+  config=$(print_config_path "$current")
+  if [ "$current" != "$to" ] && find_guest "$to" >/dev/null; then
+    fail "cannot give guest $from the ID $to, because a guest that was created during this operation has it"
     return
   fi
 
-  if [[ $config == */$from.conf || -e $progress.renaming ]]; then
-    shut_down_and_lock "$(basename "$config" .conf)" || return
+  if [[ $current != "$to" || -e $progress.renaming ]]; then
+    shut_down_and_lock "$current" && flush_database || return
     list_renamed_volumes | run_quietly rename_volumes || return 1
     move_guest_files || return 1
     forget_progress renaming || return
   fi
+  [ "$to" = "$new" ] || forget_progress moved || return
   start_if_it_ran
 }
 
@@ -133,24 +143,32 @@ list_renamed_volumes() { # prints both names of each volume, whichever of them t
 move_guest_files() { # the last write unlocks the guest
   local target text
   target=$(print_config_path "$to")
-  [ ! -e "/etc/pve/firewall/$from.fw" ] || mv "/etc/pve/firewall/$from.fw" "/etc/pve/firewall/$to.fw" || return
-  [ "$config" = "$target" ] || mv "$config" "$target" || return
+  if [ "$current" != "$to" ]; then
+    write_lines "$progress.moved" '' && mv "$config" "$target" || return
+  fi
+  if [ -e "/etc/pve/firewall/$from.fw" ] && ! find_guest "$from" >/dev/null; then
+    mv "/etc/pve/firewall/$from.fw" "/etc/pve/firewall/$to.fw" || return
+  fi
   text=$(with_guest_id "$from" "$to" <"$target") || return
   sed '/^lock: create$/d' <<<"$text" | write_pve_file "${target#/etc/pve/}"
 }
 
 start_if_it_ran() {
   [ -e "$progress.ran" ] || return 0
-  if ! is_running "$to"; then
-    run_quietly "$tool" start "$to" </dev/null 8<&- || return 1
-    is_running "$to" || fail "guest $to has stopped again" || return
-  elif [ "$to" = "$old" ]; then
-    warn "guest $old is still running after a shutdown request; if it stops later, start it manually"
+  if is_running "$to"; then
+    [ "$to" = "$new" ] || warn "guest $old is still running after a shutdown request; if it stops later, start it manually"
+  elif ! run_quietly "$tool" start "$to" </dev/null 8<&- || ! is_running "$to"; then
+    [ "$to" = "$new" ] || forget_progress ran # the admin is told once, and the next attempt completes the rollback
+    fail "guest $to was running before, but does not start"
+    return
   fi
   forget_progress ran
 }
 
-forget_progress() { # ran|renaming: pmxcfs does not flush each write
-  sync /var/lib/pve-cluster/config.db* || return
-  rm "$progress.$1" && sync "$ENTRY"
+flush_database() { # pmxcfs does not flush each write
+  sync /var/lib/pve-cluster/config.db*
+}
+
+forget_progress() { # ran|renaming|moved
+  flush_database && rm -f "$progress.$1" && sync "$ENTRY"
 }

@@ -3,7 +3,29 @@
 look_at_guest_data() {
   run running list_running_guests
   run volumes list_volumes
+  run paused list_halted_vms
+  run missing list_missing_files_of_guests
   file vzdump /etc/vzdump.conf
+}
+
+list_halted_vms() {
+  ask_vm_states | sed -En '/"running": *false/s/.*"(vm:[0-9]+)".*/\1/p'
+}
+
+list_missing_files_of_guests() { # a running guest would not start again without them
+  local needed
+  needed=$(list_files_of_running_guests)
+  [ -z "$needed" ] || list_missing_volumes <<<"$needed"
+}
+
+list_files_of_running_guests() { # prints each guest with its ISO images, snippets, host paths and bridges
+  local guest directory
+  for guest in $(list_running_guests); do
+    directory=lxc
+    [[ $guest == ct:* ]] || directory=qemu-server
+    sed -E '/^\[/q; /^#/d; /^net/s#.*bridge=([^,]+).*#net: /sys/class/net/\1#' "/etc/pve/local/$directory/${guest#*:}.conf" |
+      grep -oP '[\w.-]+:(iso|snippets)/[^,]+|^(net|(ide|sata|scsi|virtio|mp|dev)\d+): \K/[^,]+' | sed "s/^/$guest /"
+  done
 }
 
 # look_for_storage [ID TYPE PLACE]...: each record says "found" or "missing". It has a failure if a tool does not answer.

@@ -271,6 +271,7 @@ op_withdrawguests() {
   retry_in_pve '' while_writable remove_guest_files || return
   each_item list edit_locked with_old_list || return
   each_item entry warn_if_changed_entry || return
+  each_item lines warn_of_changed_logins || return
   each_item guest warn_if_in_cluster
 }
 
@@ -321,6 +322,14 @@ warn_if_changed_entry() { # FILE ID TEXT
   if has_entry "$1" "$2" && ! is_imported_entry "$@"; then
     warn "$2 remains in /etc/pve/$1, because it was added or changed outside this operation"
   fi
+}
+
+warn_of_changed_logins() { # FILE ID TEXT
+  local login
+  [ "$1" = user.cfg ] || return 0
+  while read -r login; do
+    ! grep -qsF -- "$login" /etc/pve/user.cfg || warn "$login remains in /etc/pve/user.cfg, because it was added or changed outside this operation"
+  done < <(base64 -d <<<"$3" | awk -F : '$1 == "user" || $1 == "token" { print $2 }')
 }
 
 warn_if_in_cluster() { # FILE ID

@@ -33,6 +33,15 @@ list_volumes() {
     }' "$@" </dev/null
 }
 
+list_missing_volumes() { # each line of standard input has a word, and a path or a volume that is a file
+  with_storage_plugins '
+    for my $line (<STDIN>) {
+      my ($name) = $line =~ / (.*)/;
+      my $path = $name =~ m{^/} ? $name : eval { PVE::Storage::activate_volumes($config, [$name]); PVE::Storage::path($config, $name) };
+      print $line if !$path || !-e $path;
+    }'
+}
+
 protect_backups() { # 1|0: standard input has a volume on each line
   with_storage_plugins '
     for my $volume (map { /(.+)/ } <STDIN>) {
@@ -45,6 +54,9 @@ protect_backups() { # 1|0: standard input has a volume on each line
 # The plugins refuse a new name that exists.
 rename_volumes() {
   with_storage_plugins '
+    # Outside a task, the ZFS plugin gives a rename only a few seconds.
+    *PVE::RPCEnvironment::is_worker = sub { 1 };
+
     sub name_and_owner { (PVE::Storage::parse_volname($config, shift))[1, 2] }
 
     sub rename_thin_snapshots {

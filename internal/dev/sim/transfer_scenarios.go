@@ -73,7 +73,7 @@ func (m *Machine) printDatabase() []byte {
 }
 
 func (m *Machine) printGuestData() []byte {
-	sections := map[string]string{"running": "", "volumes": "", "vzdump": "", "end": ""}
+	sections := map[string]string{"running": "", "paused": "", "missing": "", "volumes": "", "vzdump": "", "end": ""}
 	if m.guests != nil {
 		for _, number := range sortedKeys(m.guests.isRunning) {
 			sections["running"] += "vm:" + number + "\n"
@@ -97,6 +97,7 @@ func filesOfUsedCluster() map[string]string {
 func filesOfUsedMachine(m *Machine, vms []string) (files map[string]string, volumes []string) {
 	files = map[string]string{
 		"storage.cfg":                 "zfspool: local-zfs\n\tpool rpool/data\n\nnfs: nas\n\tserver nas\n",
+		"jobs.cfg":                    "vzdump: own\n\tall 1\n",
 		"user.cfg":                    "user:alice@pve:1:0::::::\nacl:1:/:alice@pve:Administrator:\n",
 		"nodes/" + m.name + "/config": "#notes\n",
 	}

@@ -32,6 +32,7 @@ const (
 	kindStorage  = "storage"
 	kindJob      = "backup job"
 	kindUser     = "user"
+	kindToken    = "API token"
 	kindFirewall = "firewall rules in"
 	kindFile     = "file"
 )
@@ -268,7 +269,7 @@ func accessSettings(text string) Settings {
 			s.isDefault = s.Name == rootUser // with the address for mail
 		case "group", "pool", "role":
 		case "token":
-			s.Kind = "API token"
+			s.Kind = kindToken
 		case "acl":
 			s.Kind, s.Name = "permission", fields[4]+" for "+fields[3]+" on "+fields[2]
 		default:

@@ -19,6 +19,7 @@ const CopyDir = "/var/lib/pve-cluster/backup/etc-pve/"
 // Databases are those of machines that join, and the one that replaces them. With the zero value, nothing is compared.
 type Databases struct {
 	cluster Database
+	source  string              // the node from which that was read
 	own     map[string]Database // by node
 	unread  map[string]error    // by node, why its database could not be compared
 
@@ -68,6 +69,7 @@ func (d *Databases) readMachines(ctx context.Context, source *node.Facts, joinin
 	if len(withGuests) > 0 {
 		withGuests = append(withGuests, source)
 	}
+	d.source = source.Node
 	d.data = readEach(withGuests, func(f *node.Facts) guestData { return readGuestData(ctx, nodes[f.Node]) })
 	d.places = readEach(joining, func(f *node.Facts) storagePlaces {
 		return lookForStorage(ctx, nodes[f.Node], d.cluster.storageUnknownTo(d.own[f.Node], f.Hostname))

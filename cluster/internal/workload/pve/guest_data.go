@@ -1,7 +1,9 @@
 package pve
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +17,8 @@ type guestData struct {
 	err error // nothing else is known
 
 	running   []string // such as vm:100
+	paused    []string
+	missing   map[string][]string // by running guest, the files that it names and that are gone
 	volumes   []storedVolume
 	unread    []storedVolume // the kinds of volume that a storage did not list
 	retention string         // the default of its vzdump; "": none
@@ -51,7 +55,15 @@ func readGuestData(ctx context.Context, n node.Node) guestData {
 	}
 
 	r := script.NewReader(sections)
-	data := guestData{running: strings.Fields(r.Text("running", "the list of running guests"))}
+	data := guestData{
+		running: strings.Fields(r.Text("running", "the list of running guests")),
+		paused:  strings.Fields(r.Text("paused", "QEMU")),
+		missing: map[string][]string{},
+	}
+	for line := range strings.Lines(r.Text("missing", "the storage plugins")) {
+		guest, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+		data.missing[guest] = append(data.missing[guest], file)
+	}
 	for line := range strings.Lines(r.Text("volumes", "the storage plugins")) {
 		data.addVolume(line)
 	}
@@ -90,4 +102,21 @@ func (d guestData) volumesOf(guest string, isBackup bool) (names []string) {
 		}
 	}
 	return names
+}
+
+// lacksDisk reports whether a storage has listed its disks without this one. The list may name a base image that the
+// configuration does not.
+func (d guestData) lacksDisk(volume string) bool {
+	storage, name, _ := strings.Cut(volume, ":")
+	isIt := func(v storedVolume) bool {
+		return v.name == volume || v.storage == storage && strings.HasSuffix(v.name, "/"+name)
+	}
+	return d.err == nil && !slices.Contains(d.unread, storedVolume{storage: storage}) && !slices.ContainsFunc(d.volumes, isIt)
+}
+
+// mayHaveBackups is false if a storage is known to have no backups of a guest. An empty storage stands for all.
+func (d guestData) mayHaveBackups(guest, storage string) bool {
+	return d.err != nil || slices.ContainsFunc(slices.Concat(d.volumes, d.unread), func(v storedVolume) bool {
+		return v.isBackup && cmp.Or(v.guest, guest) == guest && cmp.Or(storage, v.storage) == v.storage
+	})
 }

@@ -132,6 +132,9 @@ func (t *transfer) changeTakenIDs() {
 
 func (t *transfer) wasMember() bool { return t.own[caFile] != "" && t.own[caFile] == t.cluster[caFile] }
 
+// hasOldCopy reports whether the machine has left without a separation, so that its database is an old copy of the cluster's.
+func (t *transfer) hasOldCopy() bool { return t.wasMember() && t.cluster.has("nodes/"+t.home+"/") }
+
 func (t *transfer) isRunning(g guestFile) bool { return slices.Contains(t.data.running, t.asNow(g).id) }
 
 // asNow returns a guest with the id that the admin knows it by.
@@ -177,9 +180,13 @@ func (t *transfer) announceIDChange(g guestFile, newID string) {
 	warn(howto.Step("Update any scripts and monitoring that use the old ID"), "%s %s", g.id, how)
 
 	if len(t.data.volumesOf(g.number, true)) > 0 {
-		warn(howto.Step("To restore one, enter "+newID+" as the target. Remove the protection when you no longer need them"),
+		warn(howto.Step("Remove the protection when you no longer need them. On storage that both sides use, some may be the other guest's"),
 			"the existing backups of %s will keep the old ID and will be marked as protected, so that no job prunes them as another guest's",
 			g.id)
+	}
+	if t.memberData.mayHaveBackups(newID, "") {
+		warn(howto.Step("Check the cluster's storage", howto.On(t.member, "pvesm status")),
+			"cannot list all of the cluster's backups, so a deleted guest may have left some with the ID %s", newID)
 	}
 	if detached := lists.Without(t.data.volumesOf(g.number, false), t.ownVolumes(g)); len(detached) > 0 {
 		warn(howto.If("If they belong to this guest, first add them to its configuration on the node",

@@ -18,6 +18,7 @@ import (
 func (t *transfer) checkIDChange(g guestFile, newID string) bool {
 	before := len(*t.ps)
 	t.checkStorageAnswers(g)
+	t.checkCanRestart(g)
 	t.checkSettingsSurvive(g)
 
 	renamed := maps.Clone(t.own)
@@ -64,15 +65,25 @@ func (t *transfer) checkStorageAnswers(g guestFile) {
 	}
 }
 
+func (t *transfer) checkCanRestart(g guestFile) {
+	if t.own.guestConfig(g).Lock == "suspended" {
+		t.refuseChange(g, howto.Step("Resume the guest on the node", howto.Shell("qm start "+g.number)), "the guest is hibernated")
+	}
+	if slices.Contains(t.data.paused, g.id) {
+		t.refuseChange(g, howto.Step("Resume the guest on the node", howto.Shell("qm resume "+g.number)), "the guest is paused")
+	}
+	if missing := t.data.missing[g.id]; len(missing) > 0 {
+		t.refuseChange(g, howto.Step("Restore what is missing, or remove it from the guest's configuration"),
+			"the guest would not start again without %s", problem.AndList(missing))
+	}
+}
+
 // pendingSection matches the settings that Proxmox VE applies when a guest stops or starts.
 var pendingSection = regexp.MustCompile(`(?im)^\[(pending|pve:pending|special:cloudinit)\]\n\w`)
 
 // checkSettingsSurvive refuses a guest that would come back with other settings than it has now.
 func (t *transfer) checkSettingsSurvive(g guestFile) {
 	config := t.own.guestConfig(g)
-	if config.Lock == "suspended" {
-		t.refuseChange(g, howto.Step("Resume the guest on the node", howto.Shell("qm start "+g.number)), "the guest is hibernated")
-	}
 	if t.isRunning(g) && pendingSection.MatchString(t.own[g.path]) {
 		t.refuseChange(g, howto.Step("Revert the changes, or apply them on the node", howto.Shell(g.tool()+" reboot "+g.number)),
 			"the restart would apply the guest's pending changes")
@@ -107,6 +118,9 @@ func (t *transfer) checkRenamable(g guestFile, volume, newID string) bool {
 		remedy = howto.Step("Make a full clone with a free ID, convert the clone to a template, and remove the original")
 	case strings.Contains(path.Base(name), "-"+newID+"-"): // a rollback could not tell its old name
 		reason = "already has " + newID + " in its name"
+	case t.data.lacksDisk(volume) && !cloudInitDrive.MatchString(volume): // that one is created at the start
+		reason = "is not listed by its storage"
+		remedy = howto.Step("Enable disk images on the storage. If the volume no longer exists, remove it from the guest")
 	default:
 		return true
 	}

@@ -27,9 +27,10 @@ type merger struct {
 	member   string   // where remedies change the cluster's /etc/pve
 	allHomes []string // the nodes after the join
 
-	machines map[string]Database // by joining node
-	places   map[string]storagePlaces
-	ids      *idPool
+	machines   map[string]Database // by joining node
+	places     map[string]storagePlaces
+	memberData guestData
+	ids        *idPool
 }
 
 // transfer works out what one machine brings into the cluster.
@@ -50,7 +51,7 @@ type transfer struct {
 	storages  []string // those that were looked at
 	added     []string // what the cluster gets besides the guests
 	changed   []string // what is done to the cluster's own entries
-	keptJobs  []string // their names on the machine
+	adapted   []string // the keys of the settings that come along in another form
 }
 
 // CheckJoin warns of what the machines lose, and fills in j.Transfers. If they keep their guests, it refuses conflicts.
@@ -67,7 +68,10 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 		return
 	}
 
-	m := &merger{member: j.Facts[0].Node, allHomes: homesAfter(j), machines: d.own, places: d.places, ids: d.newIDPool(request)}
+	m := &merger{
+		member: j.Facts[0].Node, allHomes: homesAfter(j),
+		machines: d.own, places: d.places, memberData: d.data[d.source], ids: d.newIDPool(request),
+	}
 	joining := j.Facts[1:]
 	if j.Members != nil {
 		joining, m.member = j.Facts, cmp.Or(append(j.Members.WritableMembers(), "a member")...)
@@ -171,7 +175,7 @@ func (t *transfer) plan() []view.Transfer {
 	}
 	t.checkFirewall()
 	t.addBackupJobs()
-	if !t.wasMember() { // it would bring back what the cluster has removed since
+	if !t.hasOldCopy() { // it would bring back what the cluster has removed since
 		t.addSpareStorage(t.own.entries(storageFile))
 		t.addAccess()
 	}
@@ -184,7 +188,7 @@ func (t *transfer) plan() []view.Transfer {
 
 // planStorage returns the transfer of a join without --keep-guests, unless the machine has the same local storage as the cluster.
 func (t *transfer) planStorage() []view.Transfer {
-	if !t.machine.PVE.Conf.Exists && !t.wasMember() { // otherwise the entries may be those of other machines
+	if !t.machine.PVE.Conf.Exists && !t.hasOldCopy() { // otherwise the entries may be those of other machines
 		t.addSpareStorage(t.own.localStorageOf(t.home))
 	}
 	t.restrictLocalStorage()
@@ -195,7 +199,7 @@ func (t *transfer) planStorage() []view.Transfer {
 func (t *transfer) finish(isOnlyStorage bool) []view.Transfer {
 	isCovered := func(s Setting) bool {
 		isSecret := s.File == passwordsFile || s.File == tokensFile // its users and tokens are listed
-		return s.File == jobsFile && slices.Contains(t.keptJobs, s.Name) || isSecret && !isOnlyStorage
+		return slices.Contains(t.adapted, s.key()) || isSecret && !isOnlyStorage
 	}
 	warnOfLost(t.ps, t.machine, slices.DeleteFunc(t.own.missingFrom(t.cluster, t.machine.Hostname), isCovered).unlessDefaults())
 

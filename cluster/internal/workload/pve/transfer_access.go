@@ -51,7 +51,11 @@ func (t *transfer) addAccess() {
 	t.addLines(tokensFile, secretsOf(t.own[tokensFile], a.tokens...))
 	if logins := slices.Concat(a.users, a.tokens); len(logins) > 0 {
 		t.added = append(t.added, "its users")
-		t.warn(howto.None, "these users and API tokens will be able to log in to the cluster: %s; their permissions will be limited to %s",
+		remedy := howto.None
+		if slices.ContainsFunc(a.users, func(user string) bool { return strings.HasSuffix(user, "@pam") }) {
+			remedy = howto.Step("A pam user stands for the Linux account of that name on every node, so check who owns those accounts")
+		}
+		t.warn(remedy, "these users and API tokens will be able to log in to the cluster: %s; their permissions will be limited to %s",
 			problem.AndList(logins), cmp.Or(problem.AndList(targets), "nothing"))
 	}
 }
@@ -119,6 +123,7 @@ func (a *accessTransfer) addTokens() {
 			a.mine = append(a.mine, accessLine{"acl", "1", "/", l.name(), "Administrator"})
 		}
 		a.tokens = append(a.tokens, l.name())
+		a.adapted = append(a.adapted, Setting{Kind: kindToken, Name: l.name()}.key())
 		a.lines = append(a.lines, l)
 	}
 }

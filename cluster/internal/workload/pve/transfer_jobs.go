@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -28,7 +29,7 @@ func (t *transfer) addBackupJobs() {
 	clusterJobs := t.cluster.entries(jobsFile)
 	var restricted []string
 	for _, job := range jobs {
-		t.keptJobs = append(t.keptJobs, job.id)
+		t.adapted = append(t.adapted, Setting{Kind: kindJob, Name: job.id}.key())
 		theirs, isTaken := t.cluster.findEntry(jobsFile, job.id)
 		isSame := isTaken && maps.Equal(job.options(), theirs.options()) && t.retention(t.own, job) == t.retention(t.cluster, theirs)
 		if isSame && job.text("pool") == "" {
@@ -44,7 +45,7 @@ func (t *transfer) addBackupJobs() {
 	}
 
 	for _, job := range clusterJobs {
-		t.checkClusterJob(job)
+		t.checkClusterJob(job, jobs)
 	}
 	t.checkCronJobs()
 }
@@ -102,7 +103,7 @@ func (t *transfer) guestsOfJob(job entry) []string {
 
 // checkClusterJob looks at a job of the cluster that will cover the machine's guests. vzdump prunes by storage and guest id,
 // whichever job has made the backups. So the guests are excluded from a job that would prune where the machine has backups.
-func (t *transfer) checkClusterJob(job entry) {
+func (t *transfer) checkClusterJob(job entry, ownJobs []entry) {
 	isResident := func(id string) bool {
 		return slices.ContainsFunc(t.items, func(item op.TransferItem) bool { return item.Kind == op.ResidentGuest && item.ID == id })
 	}
@@ -112,19 +113,37 @@ func (t *transfer) checkClusterJob(job entry) {
 	}
 
 	retention := t.retention(t.cluster, job)
-	prunes := retention != keepAll && isTrue(cmp.Or(job.text("remove"), "1")) && t.hasStorageOf(job)
-	switch names := problem.AndList(guests); {
-	case prunes && job.text("vmid") != "":
+	if retention == keepAll && t.data.err != nil {
+		retention = "the node's vzdump.conf could not be read"
+	}
+	var atRisk []string
+	if retention != keepAll && isTrue(cmp.Or(job.text("remove"), "1")) {
+		atRisk = lists.Filter(guests, func(guest string) bool { return t.meetsOtherBackups(job, guest, ownJobs) })
+	}
+
+	switch names := problem.AndList(atRisk); {
+	case len(atRisk) == 0:
+	case job.text("vmid") != "":
 		t.refuse(howto.Step("In the cluster's web interface, remove these IDs from the job"),
 			"the cluster's backup job %s still lists %s, and would prune the backups of the node's guests (%s)", job.id, names, retention)
-	case prunes:
-		t.changeList(jobsFile, job, "exclude", append(splitNodeList(job.text("exclude")), guests...))
-		t.changed = append(t.changed, "exclude the guests from backup job "+job.id)
-		t.warn(howto.If("If that retention suits these guests, include them in the job after the join"),
-			"the cluster's backup job %s will exclude %s, because it would prune their existing backups (%s)", job.id, names, retention)
-	case isTrue(cmp.Or(job.text("enabled"), "1")):
-		t.warn(howto.None, "the cluster's backup job %s will also cover %s", job.id, names)
+	default:
+		t.changeList(jobsFile, job, "exclude", append(splitNodeList(job.text("exclude")), atRisk...))
+		t.changed = append(t.changed, "exclude "+names+" from backup job "+job.id)
+		t.warn(howto.Step("Check that another job covers these guests. If this retention suits them, include them after the join"),
+			"the cluster's backup job %s will exclude %s, because it would prune their other backups (%s)", job.id, names, retention)
 	}
+	if covered := lists.Without(guests, atRisk); len(covered) > 0 && isTrue(cmp.Or(job.text("enabled"), "1")) {
+		t.warn(howto.None, "the cluster's backup job %s will also cover %s", job.id, problem.AndList(covered))
+	}
+}
+
+// meetsOtherBackups reports whether a job of the cluster may find backups of a guest that it has not made, now or later.
+func (t *transfer) meetsOtherBackups(job entry, guest string, ownJobs []entry) bool {
+	if job.text("dumpdir") != "" || t.memberData.mayHaveBackups(guest, job.text("storage")) {
+		return true
+	}
+	hasOwnJob := slices.ContainsFunc(ownJobs, func(own entry) bool { return slices.Contains(t.guestsOfJob(own), guest) })
+	return t.hasStorageOf(job) && (hasOwnJob || t.data.mayHaveBackups(guest, ""))
 }
 
 // hasStorageOf reports whether the machine may have backups where a job of the cluster writes.

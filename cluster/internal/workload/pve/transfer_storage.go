@@ -95,12 +95,12 @@ func (t *transfer) mergeStorage(own entry) {
 	}
 }
 
-// addSpareStorage adds storage that no guest or job needs. It stays behind if it is in conflict with the cluster's.
+// addSpareStorage adds storage that no guest or job needs. It stays behind if it may be in conflict with the cluster's.
 func (t *transfer) addSpareStorage(storages []entry) {
 	for _, own := range storages {
 		trial := *t
 		trial.ps, trial.cluster = &problem.Problems{}, maps.Clone(t.cluster)
-		if trial.addStorage(own.id, ""); trial.ps.Err() == nil {
+		if trial.addStorage(own.id, ""); len(*trial.ps) == 0 {
 			t.addStorage(own.id, "")
 		}
 	}
@@ -128,14 +128,17 @@ func (t *transfer) restrictLocalStorage() {
 	}
 }
 
-// isStorageOfOthers reports whether another joining machine has a storage of this name.
+// isStorageOfOthers reports whether other nodes may have volumes on a storage that the machine brings. Servers have many
+// names, so any shared storage of the same type may be the same.
 func (t *transfer) isStorageOfOthers(id string) bool {
+	own, _ := t.own.findEntry(storageFile, id)
+	others := lists.Filter(t.cluster.entries(storageFile), func(e entry) bool { return e.text("nodes") != t.home })
 	for name, db := range t.machines {
-		if _, exists := db.findEntry(storageFile, id); exists && name != t.machine.Node {
-			return true
+		if name != t.machine.Node {
+			others = append(others, db.entries(storageFile)...)
 		}
 	}
-	return false
+	return slices.ContainsFunc(others, func(e entry) bool { return e.id == id || own.isShared() && e.isShared() && e.kind == own.kind })
 }
 
 // checkSecondName refuses a storage that the cluster has under another name. qm rescan would list each disk on it once more,
@@ -163,7 +166,7 @@ func (e entry) isSamePlace(other entry) bool {
 		return false
 	}
 	a, b := storageLocation(e), storageLocation(other)
-	ignored := []string{"shared", "mountpoint", "username", "domain"}
+	ignored := []string{"shared", "mountpoint", "username", "domain", "port", "encryption-key", "master-pubkey"}
 	if slices.Contains(shareable, e.kind) {
 		ignored = append(ignored, "path")
 	}
@@ -187,6 +190,11 @@ func storageLocation(e entry) map[string]string {
 	maps.DeleteFunc(options, func(key, _ string) bool { return slices.Contains(storageTuning, key) })
 	if slices.Contains(shareable, e.kind) {
 		delete(options, "shared")
+	}
+	for _, key := range []string{"path", "export", "subdir"} {
+		if options[key] != "" {
+			options[key] = path.Clean(options[key])
+		}
 	}
 	if options["mountpoint"] == "/"+options["pool"] {
 		delete(options, "mountpoint")

@@ -17,6 +17,7 @@ func joinWithTakenID(t *testing.T, ids string, cluster, own pve.Database) (probl
 	cluster, own = installed("n1", cluster), installed("n2", own)
 	cluster["nodes/n1/qemu-server/100.conf"] = "memory: 32\n"
 	own[vmFile] = "memory: 48\n" + own[vmFile]
+	own["?volumes"] += "\ndisk 100 local-lvm:vm-100-disk-0\ndisk 100 local-zfs:base-100-disk-0"
 	return checkJoinWith(t, view.Joining{KeepsGuests: true, GuestIDs: strings.Fields(ids)}, cluster, own)
 }
 
@@ -79,6 +80,9 @@ func TestUntestedChangesOfAGuestIDAreRefused(t *testing.T) {
 		}, "vm:300"},
 		"a disk of two guests": {pve.Database{vmFile: onThin, "nodes/n2/qemu-server/300.conf": onThin}, "vm:300"},
 		"a path":               {pve.Database{vmFile: onThin + "args: -hdb /dev/pve/vm-100-disk-0\n"}, "vm-100-disk-0"},
+		"an unlisted disk":     {pve.Database{vmFile: "unused0: local:100/a.raw\n"}, "local:100/a.raw"},
+		"a deleted image":      {pve.Database{"?missing": "vm:100 local:iso/a.iso"}, "local:iso/a.iso"},
+		"a pause":              {pve.Database{"?paused": "vm:100"}, "qm resume 100"},
 		"hibernation":          {pve.Database{vmFile: "lock: suspended\n"}, "qm start 100"},
 		"pending changes":      {pve.Database{vmFile: "\n[PENDING]\ncores: 2\n", "?running": "vm:100"}, "qm reboot 100"},
 		"no host name":         {pve.Database{vmFile: "ide2: local-lvm:vm-100-cloudinit,media=cdrom\n"}, "--name VM100"},

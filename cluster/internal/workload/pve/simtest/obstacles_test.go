@@ -19,6 +19,7 @@ func TestAJoinListsWhatKeepingTheGuestsWouldRunInto(t *testing.T) {
 		w := clustertest.WithPVE(t, 2, 4)
 		first := installed("n1", pve.Database{"nodes/n1/qemu-server/100.conf": "x", "storage.cfg": "dir: tank\n\tpath /tank\n"})
 		own := installed("n4", pve.Database{"nodes/n4/qemu-server/100.conf": "scsi0: tank:100/a.raw\n", "storage.cfg": tankStorage})
+		own["?volumes"] = "disk 100 tank:100/a.raw"
 		nodes := map[string]node.Node{"n1": databaseNode{db: first}, "n3": databaseNode{db: first}, "n4": databaseNode{db: own}}
 		v, facts := (*view.View)(w.View(t)), w.Facts()[2:]
 		facts[1].PVE.Guests = []string{"100"}

@@ -22,6 +22,7 @@ const (
 	vmFile      = "nodes/n2/qemu-server/100.conf"
 	tankStorage = "dir: tank\n\tpath /srv/tank\n\tcontent images,rootdir\n\n"
 	pbsStorage  = "pbs: pbs\n\tdatastore main\n\tserver 10.0.0.8\n\tcontent backup\n\n"
+	localBackup = "backup 100 local:backup/vzdump-qemu-100-2026_01_01-00_00_00.vma"
 	firewallOn  = "[OPTIONS]\nenable: 1\n\n"
 )
 
@@ -125,21 +126,33 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 			warning: "daily",
 		},
 		{
-			name:    "a job of the cluster that would prune the guest's backups",
+			name: "a job of the cluster that would prune the guest's backups", own: pve.Database{"?volumes": localBackup},
 			cluster: pve.Database{"jobs.cfg": "vzdump: every\n\tall 1\n\texclude 555\n\tprune-backups keep-last=1\n"},
 			want:    map[string]string{"jobs.cfg": "every exclude 555 555,100"}, warning: "every",
 		},
 		{
-			name: "one that would do so because of the machine's vzdump.conf", own: pve.Database{"?vzdump": "maxfiles: 2\n"},
+			name: "one that would do so because of the machine's vzdump.conf", own: pve.Database{"?volumes": localBackup, "?vzdump": "maxfiles: 2\n"},
 			cluster: pve.Database{"jobs.cfg": "vzdump: every\n\tall 1\n"},
 			want:    map[string]string{"jobs.cfg": "every exclude - 100"}, warning: "keep-last=2",
 		},
 		{
-			name: "one that prunes where the machine has no backups", warning: "every",
+			name: "one that prunes where the machine has no backups", own: pve.Database{"?volumes": localBackup}, warning: "every",
 			cluster: pve.Database{
 				"storage.cfg": installedLocal + installedLVM + pbsStorage,
 				"jobs.cfg":    "vzdump: every\n\tall 1\n\tstorage pbs\n\tprune-backups keep-last=1\n",
 			},
+		},
+		{
+			name: "one that sees them on a server that the machine knows by another name", warning: "every",
+			cluster: pve.Database{
+				"storage.cfg": installedLocal + installedLVM + pbsStorage, "?volumes": "backup 100 pbs:backup/vm/100/2026-01-01T00:00:00Z",
+				"jobs.cfg": "vzdump: every\n\tall 1\n\tstorage pbs\n\tprune-backups keep-last=1\n",
+			},
+			want: map[string]string{"jobs.cfg": "every exclude - 100"},
+		},
+		{
+			name: "unused storage that may be the cluster's", own: pve.Database{"storage.cfg": installedLocal + nasStorage},
+			cluster: pve.Database{"storage.cfg": installedLocal + "nfs: filer\n\texport /vms/\n\tserver filer\n"}, warning: "storage nas",
 		},
 		{
 			name: "storage that nothing uses, and the node's own files",
@@ -197,7 +210,7 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 		{name: "permissions of a removed guest", cluster: pve.Database{"user.cfg": "acl:1:/vms/100:bob@pve:X:\n"}, want: "permissions"},
 		{name: "the pool of a removed guest", cluster: pve.Database{"user.cfg": "pool:web::100::\n"}, want: "user.cfg"},
 		{
-			name: "the job of a removed guest", want: "keep-last=1",
+			name: "the job of a removed guest", own: pve.Database{"?volumes": localBackup}, want: "keep-last=1",
 			cluster: pve.Database{"jobs.cfg": "vzdump: old\n\tvmid 100\n\tprune-backups keep-last=1\n"},
 		},
 		{
