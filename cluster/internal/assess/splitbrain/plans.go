@@ -120,7 +120,8 @@ func (c *planCheck) refuseStart(starting []string) {
 
 	c.found.AddWith(problem.CodeSecondQuorum, "",
 		howto.Join(
-			howto.Step("Reconnect "+problem.NamesOrCount(outside)+" first. To find the cause, run", howto.Tool("doctor")),
+			howto.Step("Reconnect "+problem.NamesOrCount(outside)+" first"),
+			howto.Step("To find the cause, run", howto.Tool("doctor")),
 			howto.Or("Alternatively, stop corosync there first", howto.Tool(append([]string{"stop"}, outside...)...))),
 		"starting %s could cause a split brain: together with %s, there would be enough votes for quorum without %s",
 		problem.NamesOrCount(starting), problem.NamesOrCount(outside), problem.NamesOrCount(main))
@@ -189,9 +190,14 @@ func (c *planCheck) checkStopsApart(acts []node.Act) {
 // checkLoneStarts deals with nodes that have quorum by themselves, as with two_node if wait_for_all is off. No order of
 // steps avoids that such a node has its own quorum until it has joined. But it is not started if it cannot join.
 func (c *planCheck) checkLoneStarts(ctx context.Context, nodes map[string]node.Node) {
+	later := c.ballot
+	if c.written != nil { // the rollback of an add brings two_node back
+		later = newBallot(c.v, c.written.Config())
+	}
+
 	var lone []string
 	for _, n := range c.started {
-		if !c.ballot.hasQuorumAlone(n.Conf.ID) {
+		if !later.hasQuorumAlone(n.Conf.ID) && !c.ballot.hasQuorumAlone(n.Conf.ID) {
 			continue
 		}
 

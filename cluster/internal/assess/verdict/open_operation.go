@@ -21,6 +21,10 @@ import (
 func CheckOpenOperation(
 	ctx context.Context, v *view.View, o *operation.Operation, undoes bool, left *node.Plan, nodes map[string]node.Node,
 ) error {
+	if o.State == operation.StateDone && !undoes { // only the journals are closed, and some may have no blobs left
+		return nil
+	}
+
 	blobs, err := o.Blobs(ctx, nodes)
 	if err != nil {
 		return err

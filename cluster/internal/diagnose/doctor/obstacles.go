@@ -22,6 +22,9 @@ func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause)
 			isSame := func(o Cause) bool { return o.Code == p.Code && (o.Node == p.Node || slices.Contains(o.nodes, p.Node)) }
 			if !slices.ContainsFunc(all, isSame) && !slices.ContainsFunc(causes[i:], isSame) {
 				remedy := checker.Unblocked(ctx, p.HowTo())
+				if remedy == p.HowTo() {
+					remedy = checker.WithUsableAlternatives(ctx, remedy)
+				}
 				if remedy.FirstWay() == howto.None && p.HowTo() != howto.None {
 					remedy = howto.Join(fixOthersFirst(), remedy)
 				}

@@ -189,9 +189,12 @@ func (v *View) nodeWithFileOfMost(version uint64) *Node {
 // HowToStartAll returns the remedy for a cluster in which corosync runs nowhere. start refuses nodes with different files.
 func (v *View) HowToStartAll() howto.Remedy {
 	start := howto.Step("Start the cluster", howto.Tool("start", "--all"))
+	mayHaveFiles := func(n Node) bool { return n.Conf != nil && !v.IsNewMachine(&n) }
 	switch up := v.NodesIn(Unreadable); {
 	case len(up) > 0: // the cluster may be running there
 		return v.HowToBringBack(NamesOf(up)...)
+	case len(v.Names()) > 0 && !slices.ContainsFunc(v.Nodes, mayHaveFiles):
+		return howto.If("No member has the cluster's files any more. If you have a backup, restore it", howto.Tool("restore", "FILE"))
 	case !v.HaveOneFile():
 		return v.WhoseFile()
 	case v.NeedsKeyFile(v.Conf) && len(v.NamesByKey()) > 1:

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // NamesByKey are the nodes that were reached by the hash of their authkey, but for
@@ -71,13 +72,20 @@ func (v *View) HowToSyncKey() howto.Remedy {
 	return v.SyncFromMost()
 }
 
+// listsItself is false for a node whose own corosync.conf says that it is parked.
+func (v *View) listsItself(name string) bool {
+	n := v.Node(name)
+	isParked := func(e ParkedEntry) bool { return e.Label() == name }
+	return n.Facts.Conf.File == nil || !slices.ContainsFunc(ParkedIn(n.Facts.Conf.File), isParked)
+}
+
 // SyncFromMost is the remedy that gives all nodes the files of one that has the key
 // which most nodes have. Where no quorate partition uses a key, nothing else says which is right.
 func (v *View) SyncFromMost() howto.Remedy {
 	var most []string
 	keys := v.NamesByKey()
 	for _, hash := range slices.Sorted(maps.Keys(keys)) {
-		if names := keys[hash]; hash != node.Absent && len(names) > len(most) {
+		if names := lists.Filter(keys[hash], v.listsItself); hash != node.Absent && len(names) > len(most) {
 			most = names
 		}
 	}
