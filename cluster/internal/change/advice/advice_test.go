@@ -6,7 +6,9 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/internal/change/advice"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -71,4 +73,18 @@ func TestARefusalKeepsItsCodeButNotAdviceThatWouldBeRefused(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
+}
+
+func TestLinksAndWaitsArePlannedToo(t *testing.T) {
+	commands := []howto.Command{howto.Tool("link", "set", "0", "--network", "10.0.2.0/24"), howto.Tool("start", "--wait", "n3")}
+	check := func(t *testing.T, w *clustertest.World, isBlocked bool) {
+		checker := advice.NewChecker((*view.View)(w.View(t)), nil)
+		for _, command := range commands {
+			if answer := checker.Try(t.Context(), command); answer.IsUseless() != isBlocked {
+				t.Errorf("blocked: %v, and %s has the answer %+v", isBlocked, command, answer)
+			}
+		}
+	}
+	check(t, clustertest.Running(t, 3, 3, nil), false)
+	onBlockedSync(t, func(t *testing.T, w *clustertest.World, _ *cluster.Client) { check(t, w, true) })
 }

@@ -2,6 +2,7 @@ package advice
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,15 +23,17 @@ import (
 // request is a command of clusterctl with the cluster that it would find.
 type request struct {
 	name  string   // such as "start" or "conf sync"
-	args  []string // the value of --from counts as one
+	args  []string // the values of flags count too
 	flags []string
 
 	v     *view.View
 	nodes map[string]node.Node
 }
 
-// plannedFlags are the flags whose effect a request knows. Others, such as --wait, may give a command work without any step.
-var plannedFlags = []string{"--all", "--force", "--from", "--host-gone", "--offline", "--purge", "--restart"}
+// plannedFlags are the flags whose effect a request knows.
+var plannedFlags = []string{
+	"--address", "--all", "--force", "--from", "--host-gone", "--network", "--offline", "--purge", "--restart", "--wait",
+}
 
 // newRequest returns the request for the words after clusterctl. It fails if they are about another cluster, or have other flags.
 func (c *Checker) newRequest(words []string) (_ request, ok bool) {
@@ -48,7 +51,7 @@ func (c *Checker) newRequest(words []string) (_ request, ok bool) {
 	}
 
 	length := 1
-	if slices.Contains([]string{"conf", "key", "op", "qdevice"}, words[0]) {
+	if slices.Contains([]string{"conf", "key", "link", "op", "qdevice"}, words[0]) {
 		length = 2
 	}
 	r.name = strings.Join(words[:length], " ")
@@ -68,7 +71,7 @@ func (r request) answer(ctx context.Context) Answer {
 	if p == nil && err == nil {
 		return Answer{}
 	}
-	worksInSplitBrain := slices.Contains([]string{"stop", "enable", "disable", "conf sync"}, r.name)
+	worksInSplitBrain := slices.Contains([]string{"stop", "enable", "disable", "conf sync", "link set"}, r.name)
 	if found := splitbrain.Find(r.v); len(found) > 0 && !worksInSplitBrain {
 		return Answer{Obstacles: found}
 	}
@@ -81,7 +84,8 @@ func (r request) answer(ctx context.Context) Answer {
 		}
 		err = found.Err()
 	}
-	return Answer{Obstacles: r.v.RootCauses(problem.ProblemsOf(err)).Errors(), IsIdle: err == nil && len(p.Steps) == 0}
+	isIdle := err == nil && len(p.Steps) == 0 && !r.hasFlag("--wait")
+	return Answer{Obstacles: r.v.RootCauses(problem.ProblemsOf(err)).Errors(), IsIdle: isIdle}
 }
 
 // plan returns the plan of a command that repairs a cluster. It returns neither a plan nor an error for other commands, and
@@ -98,6 +102,11 @@ func (r request) plan(ctx context.Context) (*node.Plan, error) {
 		return r.planSync(ctx)
 	case "key rotate":
 		return planner.RotateKey(anyKey, r.v)
+	case "link set":
+		if r.hasFlag("--address") && len(r.v.NodesIn(view.Unreachable)) > 0 { // the command looks for them at the new addresses
+			return nil, nil
+		}
+		return planner.SetLink(r.linkChange(), r.v)
 	case "qdevice remove":
 		return planner.RemoveDevice(r.hasFlag("--host-gone"), r.v)
 	}
@@ -132,6 +141,20 @@ func (r request) planForNodes(ctx context.Context) (*node.Plan, error) {
 		}
 	}
 	return nil, nil
+}
+
+// linkChange reads the arguments of link set: its number, and then a network or NODE=ADDRESS.
+func (r request) linkChange() planner.LinkChange {
+	s := planner.LinkChange{Addrs: map[string]string{}, Restart: r.hasFlag("--restart")}
+	s.Number, _ = strconv.Atoi(r.args[0])
+	for _, value := range r.args[1:] {
+		if name, address, isAddress := strings.Cut(value, "="); isAddress {
+			s.Addrs[name] = address
+		} else {
+			s.Network, _ = netip.ParsePrefix(value) // the planner refuses a request without addresses
+		}
+	}
+	return s
 }
 
 // editConf makes the change of conf set or conf unset.
