@@ -4,6 +4,7 @@
 list_running_guests() { # paused ones too
   local file
   for file in /run/qemu-server/*.pid; do
+    [[ $file =~ /[0-9]+\.pid$ ]] || continue # the TPM and the storage daemon of a VM have pid files too
     if [ -s "$file" ] && [ -d "/proc/$(<"$file")" ]; then
       file=${file##*/}
       echo "vm:${file%.pid}"
