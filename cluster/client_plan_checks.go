@@ -75,7 +75,7 @@ func (t *Task) checkSecondQuorum(ctx context.Context, v *view.View, nodes map[st
 }
 
 // Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, or
-// corosync would be stopped and could not start again. It changes nothing. A Client calls it
+// corosync or pmxcfs would be stopped and could not start again. It changes nothing. A Client calls it
 // before Approve.
 func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error {
 	return machine.Preflight(ctx, t.Plan, t.View.inner(), t.Facts, nodes)

@@ -32,7 +32,7 @@ func (a *app) setHostnameRemedies(ps problem.Problems, conn *cluster.Connector, 
 		}
 
 		if v != nil && slices.ContainsFunc(v.Nodes, func(n cluster.ViewNode) bool { return n.Name == p.Node }) {
-			ps[i].SetHowTo(howto.If("If this is the reinstalled node, log in to it and set its hostname",
+			ps[i].SetHowTo(howto.If("If this is the reinstalled node, log in to it, correct its /etc/hosts and set its hostname",
 				howto.Shell("hostnamectl set-hostname "+ssh.Quote(p.Node))))
 		} else if replaceNodeName(args, p.Node, a.loginOf(conn, nodes[at])) {
 			corrected = append(corrected, i)

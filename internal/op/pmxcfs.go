@@ -20,11 +20,11 @@ const (
 var pmxcfsKinds = table{
 	KindPublishConf:        {file: "pmxcfs.sh", limit: pveLimit, flags: SpreadsConf | NeedsQuorum},
 	KindShareFile:          {file: "pmxcfs.sh", limit: pveLimit},
-	KindSwitchPmxcfs:       {file: "pmxcfs.sh", limit: pveLimit},
+	KindSwitchPmxcfs:       {file: "pmxcfs.sh", limit: pveLimit, flags: StopsPmxcfs},
 	KindBeginPmxcfsStop:    {file: "pmxcfs.sh", isRetired: true},
 	KindAwaitWritable:      {file: "pve.sh"},
 	KindPurgeNodeDirectory: {file: "pmxcfs.sh", checkName: checkNodeDirectory},
-	KindSetPVEAddress:      {file: "pve_address.sh", limit: pveLimit, checkName: checkAddress, flags: NeedsQuorum},
+	KindSetPVEAddress:      {file: "pve_address.sh", limit: pveLimit, checkName: checkAddress, flags: NeedsQuorum | StopsPmxcfs},
 }
 
 // PublishConf puts the node's own corosync.conf, which has this hash, into /etc/pve. It refuses if the file there is not old.

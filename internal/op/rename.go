@@ -19,7 +19,7 @@ const (
 )
 
 var renameKinds = table{
-	KindSetHostname:          {file: "rename.sh", limit: pveLimit, checkName: checkHostNames},
+	KindSetHostname:          {file: "rename.sh", limit: pveLimit, checkName: checkHostNames, flags: StopsPmxcfs},
 	KindCheckHostname:        {file: "rename.sh", checkName: checkHostNames, remedy: nameRemedy},
 	KindEditCIB:              {file: "rename.sh", limit: pveLimit, checkName: checkHostNames},
 	KindMoveNodeDirectory:    {file: "rename.sh", limit: pveLimit, checkName: checkRehoming},

@@ -18,6 +18,7 @@ const (
 	StopsUnit                     // it stops Op.Unit
 	RestartsUnit                  // it stops Pacemaker, and restarts Op.Unit
 	StopsManager                  // it stops what manages workloads: Pacemaker, or a service of Proxmox VE's HA
+	StopsPmxcfs                   // it may stop or restart pmxcfs
 
 	InstallsFile    // it puts Op.Blob in place as Op.Path, whatever was there
 	RestoresFile    // it gives Op.Path an earlier content

@@ -1,5 +1,5 @@
 # The Ops for pmxcfs and the files in /etc/pve.
-# Needs: pve.sh units.sh
+# Needs: pmxcfs_needs.sh pve.sh units.sh
 
 # --- Files in /etc/pve ---
 
@@ -127,7 +127,16 @@ try_to_purge() { # DIRECTORY ARCHIVE: copies the directory of a node into ARCHIV
 
 # --- pmxcfs ---
 
+# check_pmxcfs_can_start: repeats the check of the plan, which may be old by now. A rollback has to try in any case.
+check_pmxcfs_can_start() {
+  local obstacles
+  [ "$phase" = 'do' ] && is_pve_mounted || return 0
+  obstacles=$(list_pmxcfs_obstacles) || fail 'failed to check whether pmxcfs can start' || return
+  [ -z "$obstacles" ] || fail "pmxcfs could not start again: $(cut -d ' ' -f 2- <<<"$obstacles")"
+}
+
 op_pmxcfs() {
+  check_pmxcfs_can_start || return
   lend_login_keys
   case $name in
   stay) systemctl -q is-active pve-cluster || { stop_pmxcfs && start_pmxcfs; } ;;

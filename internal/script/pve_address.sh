@@ -4,6 +4,7 @@
 op_readdress() { # pmxcfs resolves the node's name only when it starts
   local deadline
   if ! has_pmxcfs_address; then
+    check_pmxcfs_can_start || return
     lend_login_keys
     stop_pmxcfs || return
     start_pmxcfs || return

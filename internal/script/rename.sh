@@ -11,6 +11,7 @@ op_hostname() { # an Op before it has written /etc/hostname
   fi
   is_pve || return 0
   if [ "$(timeout -s KILL 5 readlink /etc/pve/local)" != "nodes/${name%%.*}" ]; then
+    check_pmxcfs_can_start || return
     lend_login_keys
     stop_pmxcfs || return 1
     start_pmxcfs || return 1

@@ -26,6 +26,7 @@ op_loadcib() {
 
 op_loadpve() {
   local database=/var/lib/pve-cluster backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/}
+  check_pmxcfs_can_start || return
   lend_login_keys
   keep_readable_copy "$backup" || return
   stop_pmxcfs || return

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"clusterctl/cluster"
 	"clusterctl/ssh"
@@ -17,10 +18,13 @@ type scriptShell struct {
 	run scriptRunner
 }
 
-// RunScript runs the queue's script, and leaves all others to the runner.
+// RunScript answers the scripts that many commands share, and leaves all others to the runner.
 func (s scriptShell) RunScript(ctx context.Context, command ssh.Command) ([]byte, error) {
 	if command.Script == queueScript() {
 		return s.to.awaitOthers(ctx, command.Args)
+	}
+	if slices.Contains(command.Args, "list_pmxcfs_obstacles") { // a simulated pmxcfs can always start
+		return formatSections(map[string]string{"obstacles": "", "end": ""}), nil
 	}
 
 	return s.run(ctx, s.to, command)

@@ -179,7 +179,7 @@ func (n siteNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
 	if c.Script == script.Named("guests-look") && n.s.guestsErr != nil {
 		return nil, n.s.guestsErr
 	}
-	records := map[string]string{"guests": n.s.guests[n.Name()], "unit": "LoadState=loaded", "end": "", "yes": ""}
+	records := map[string]string{"guests": n.s.guests[n.Name()], "unit": "LoadState=loaded", "obstacles": "", "end": "", "yes": ""}
 	records["memory"], records["interfaces"] = "MemTotal: 9000000 kB\nMemAvailable: 8000000 kB", "vmbr0"
 	maps.Copy(records, n.s.sections[n.Name()])
 	if reason, hasCeph := n.s.cephRefusal[n.Name()]; hasCeph {

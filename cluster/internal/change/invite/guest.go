@@ -164,7 +164,7 @@ func CheckGuest(i *Invitation, p *node.Plan) error {
 		switch {
 		case !machine.IsNodeName(n.Name):
 			ps.AddWith(problem.CodeBadName, "",
-				howto.Step("Change the host name on the new machine", howto.Manual("hostnamectl set-hostname NAME")),
+				howto.Step("Change the host name on the new machine, also in its /etc/hosts", howto.Manual("hostnamectl set-hostname NAME")),
 				"invalid node name %q", n.Name)
 		case i.Node == "" && isListed:
 			ps.AddWith(problem.CodeExists, n.Name, howto.Step("Create an invitation for this node", howto.Tool("invite", n.Name)),

@@ -155,8 +155,7 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 	name := v.Conf.Config().Totem.ClusterName
 	switch {
 	case !v.HasOwnFile(f):
-		ps.AddWith(problem.CodeExists, f.Node,
-			howto.Step("Set a unique host name by running this command on the new machine", howto.Shell("hostnamectl set-hostname NAME")),
+		ps.AddWith(problem.CodeExists, f.Node, machine.HowToSetHostname(f),
 			"another machine with this name is already a running member of cluster %s (node id %d)", name, n.ID)
 	case f.PVE != nil && !f.PVE.Mounted:
 		ps.AddWith(problem.CodePmxcfs, f.Node,

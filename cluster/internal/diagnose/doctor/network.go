@@ -313,7 +313,7 @@ func (d *diagnosis) addOtherHostname(n *view.Node) {
 	if d.v.HasOwnHostname(n) {
 		rename = howto.If("If the machine should keep its new host name, rename the node", howto.Tool("rename", n.Name, own))
 	}
-	remedy := otherwise(rename, "Change the host name back to the name in corosync.conf.")
+	remedy := otherwise(rename, "Change the host name back to the name in corosync.conf, also in /etc/hosts.")
 	d.add(rankRisk, problem.CodeHostname, n, remedy, "the host name %s does not match the node name in corosync.conf", n.Facts.Hostname).
 		addEvidence("uname -n: " + n.Facts.Hostname).
 		asWarning().command = view.CommandOnNode(n, ssh.Quote("hostnamectl", "set-hostname", n.Conf.Name))

@@ -46,7 +46,7 @@ func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node,
 			if areBothNamed || view.IsSameMachine(f, facts[other]) {
 				ps.Add(problem.CodeDuplicate, from, "Specify each node only once.", "this is the same node as %s", typed[other])
 			} else {
-				ps.AddWith(problem.CodeExists, from, setHostnameRemedy, "host name %s is also used by %s", name, typed[other])
+				ps.AddWith(problem.CodeExists, from, HowToSetHostname(f), "host name %s is also used by %s", name, typed[other])
 			}
 			continue
 		}
@@ -68,12 +68,28 @@ func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node,
 	return ps
 }
 
-var setHostnameRemedy = howto.Step("Set a unique host name by running this on the machine", howto.Shell("hostnamectl set-hostname NAME"))
+// HowToSetHostname says how a machine that is in no cluster gets a unique host name.
+func HowToSetHostname(f *node.Facts) howto.Remedy {
+	remedy := howto.Join(
+		howto.Step("Set a unique host name by running this on the machine", howto.Shell("hostnamectl set-hostname NAME")),
+		howto.Step("Replace the old name in the machine's /etc/hosts"))
+	if f.PVE == nil {
+		return remedy
+	}
+
+	remedy = howto.Join(remedy, howto.Step("Reboot the machine, so that Proxmox VE uses the new name"))
+	if len(f.PVE.Guests) > 0 {
+		old, _, _ := strings.Cut(f.Hostname, ".")
+		remedy = howto.Join(remedy,
+			howto.Step("Move the files in qemu-server and lxc from /etc/pve/nodes/"+old+" to the same directories in /etc/pve/nodes/NAME"))
+	}
+	return remedy
+}
 
 // checkMachineAtAddress reports whether a machine may become a node under its host name, which the admin has not confirmed.
 func checkMachineAtAddress(ps *problem.Problems, n NodeSpec, f *node.Facts, v *view.View) bool {
 	if !IsNodeName(f.Hostname) || node.SameLabel(f.Hostname, "localhost") {
-		ps.AddWith(problem.CodeHostname, n.Name, setHostnameRemedy, "host name %q cannot be used as a node name", f.Hostname)
+		ps.AddWith(problem.CodeHostname, n.Name, HowToSetHostname(f), "host name %q cannot be used as a node name", f.Hostname)
 		return false
 	}
 
@@ -94,7 +110,7 @@ func checkMachineAtAddress(ps *problem.Problems, n NodeSpec, f *node.Facts, v *v
 			arg += ",ssh=" + n.SSH
 		}
 		replace := howto.If("If this machine is meant to replace "+listed.Label()+", add it by name", howto.Tool("add", arg))
-		ps.AddWith(problem.CodeExists, n.Name, howto.Join(setHostnameRemedy, replace),
+		ps.AddWith(problem.CodeExists, n.Name, howto.Join(HowToSetHostname(f), replace),
 			"the machine has the same host name as node %s, but different link addresses", listed.Label())
 		return false
 	}
@@ -174,7 +190,8 @@ func CheckName(ps *problem.Problems, n NodeSpec, f *node.Facts, v *view.View) {
 	case entry.Name == "" && view.IsIP(n.Name): // Pacemaker goes by the host name
 		if known := v.PacemakerName(entry.ID); known != "" && known != f.Hostname {
 			ps.AddWith(problem.CodeHostname, n.Name,
-				howto.If("If this is the reinstalled node, set its host name", howto.Shell(ssh.Quote("hostnamectl", "set-hostname", known))),
+				howto.If("If this is the reinstalled node, correct its /etc/hosts and set its host name",
+					howto.Shell(ssh.Quote("hostnamectl", "set-hostname", known))),
 				"the machine's host name is %s, but Pacemaker knows this node as %s", f.Hostname, known)
 		}
 	case node.SameHost(f.Hostname, n.Name):

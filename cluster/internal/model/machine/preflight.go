@@ -13,7 +13,7 @@ import (
 )
 
 // Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, a knet plugin is missing, or
-// corosync would be stopped and could not start again. It changes nothing. newcomers are the machines
+// corosync or pmxcfs would be stopped and could not start again. It changes nothing. newcomers are the machines
 // that become nodes. v is nil for a new cluster. Warnings become notes of the plan.
 func Preflight(ctx context.Context, p *node.Plan, v *view.View, newcomers []*node.Facts, nodes map[string]node.Node) error {
 	machines := reachedMachines(p, v, newcomers)
@@ -22,11 +22,12 @@ func Preflight(ctx context.Context, p *node.Plan, v *view.View, newcomers []*nod
 	for i, n := range machines {
 		onNode := func(script string) howto.Command { return view.CommandOnNode(&n, script) }
 		found[i] = p.CheckWritableWith(n.Facts, onNode)
-		if i >= len(newcomers) { // a machine that joins is no member yet, so its stop costs nothing
-			wg.Go(func() {
+		wg.Go(func() {
+			found[i] = append(found[i], checkPmxcfsRestart(ctx, p, nodes[n.Name], n.Facts)...)
+			if i >= len(newcomers) { // a machine that joins is no member yet, so a stop of its corosync costs nothing
 				found[i] = append(found[i], p.CheckRestartWith(ctx, nodes[n.Name], n.Facts, onNode)...)
-			})
-		}
+			}
+		})
 	}
 	wg.Wait()
 	found = append(found, CheckPlugins(p, v, newcomers))
