@@ -329,7 +329,12 @@ report_jobs() {
   return "$status"
 }
 
-print_reason() { # GUEST: the last line of the log says only "migration aborted"
-  local log=$MIGRATIONS/$1.log
-  { grep -E "ERROR|can't|cannot| \[[^]]+\] " "$log" || grep . "$log"; } | sed -E 's/^[0-9-]{10} [0-9:]{8} //' | tail -n 8
+# print_reason GUEST: the last line of the log says only "migration aborted". If the copy of a disk has failed, the errors
+# only name the command. What the target has answered comes before them, without a mark.
+print_reason() {
+  local log=$MIGRATIONS/$1.log errors="ERROR|can't|cannot| \[[^]]+\] "
+  {
+    grep -vE 'records (in|out)$|bytes .*copied' "$log" | grep -m 1 -B 6 'ERROR: storage migration' | grep -vE "$errors"
+    { grep -E "$errors" "$log" || grep . "$log"; } | tail -n 8
+  } | sed -E 's/^[0-9-]{10} [0-9:]{8} //'
 }

@@ -211,6 +211,9 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 	case len(roomy) == 0:
 		return "", fmt.Sprintf("no suitable node has %d MiB of free memory", g.Needs)
 	}
+	if active := lists.Filter(roomy, func(name string) bool { return p.hostOf(name).inactiveStorageOf(g) == "" }); len(active) > 0 {
+		roomy = active // otherwise MigrationRisks reports the storage
+	}
 	if best := lists.Without(roomy, lists.Without(roomy, p.preferred)); len(best) > 0 {
 		roomy = best
 	}

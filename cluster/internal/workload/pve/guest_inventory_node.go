@@ -76,6 +76,16 @@ func (r storageReports) isInactive(storage string) bool {
 	return false
 }
 
+// inactiveStorageOf returns a storage that a guest uses and that is inactive on the node, or "".
+func (h *Host) inactiveStorageOf(g RunningGuest) string {
+	for _, v := range g.Volumes {
+		if v.Storage != "" && h.storageReports.isInactive(v.Storage) {
+			return v.Storage
+		}
+	}
+	return ""
+}
+
 // areOld reports whether pvestatd has no recent round at all. It is stopped then, or hangs on a dead mount.
 func (r storageReports) areOld(now int64) bool {
 	const twoMinutes = 120

@@ -31,7 +31,7 @@ func (p *placement) placeStopped(from string, targets []string) {
 			left = append(left, c.ID)
 			continue
 		}
-		g := RunningGuest{GuestConfig: c, IsKnown: true}
+		g := asOffline(c, from)
 		target, reason := p.chooseOfflineTarget(g, from, targets)
 		if target == "" {
 			p.Uncertainties.Warn(problem.CodeGuests, from, "", "stopped guest %s will stay on the node: %s", c.ID, reason)
@@ -63,11 +63,24 @@ func (p *placement) chooseOfflineTarget(g RunningGuest, from string, targets []s
 	for name, free := range p.free {
 		offline.free[name] = max(free, 0)
 	}
-	g.HasClipboard = false
+	if planned := p.planned[g.ID].To; slices.Contains(targets, planned) { // a later check is about the plan's target
+		targets = []string{planned}
+	}
+	target, reason = offline.chooseTarget(g, from, targets)
+	if inactive := p.hostOf(target).inactiveStorageOf(g); inactive != "" { // it is no outage if a stopped guest stays
+		return "", "storage " + inactive + " is not active on " + target
+	}
+	return target, reason
+}
+
+// asOffline returns a stopped guest for the checks of a migration, without the settings that only hinder a live one.
+func asOffline(c GuestConfig, home string) RunningGuest {
+	g := RunningGuest{GuestConfig: c, IsKnown: true}
+	g.node, g.HasClipboard = home, false
 	if g.cpu.isHost() { // it takes whichever processor it starts on
 		g.cpu.kind = ""
 	}
-	return offline.chooseTarget(g, from, targets)
+	return g
 }
 
 func (s *Site) hasLinkedClones(template GuestConfig, h *Host) bool {

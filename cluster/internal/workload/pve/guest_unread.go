@@ -28,20 +28,19 @@ func (s *Site) MigrationRisks(fates []risk.Guest, stopping []string) (risks []ri
 	})
 	var changingVendor, noWayBack []string
 	for _, fate := range fates {
-		guests := cmp.Or(s.Inventory[fate.From], &Host{}).Guests
-		i := slices.IndexFunc(guests, func(g RunningGuest) bool { return g.ID == fate.ID })
-		if i < 0 || fate.Effect != risk.Live && fate.Effect != risk.Restarts {
+		g, isMigrating := s.migratingGuest(fate)
+		if !isMigrating {
 			continue
 		}
 		targets := []string{fate.To}
 		if fate.To == "" {
 			targets, _ = s.ChoicesOfHA(fate.ID, online)
 		}
-		d := s.findUnknowns(guests[i], targets)
-		if fate.Effect == risk.Restarts {
-			d.checkColdStart()
-		} else {
+		d := s.findUnknowns(g, targets)
+		if fate.Effect == risk.Live {
 			d.checkInheritedMTUs()
+		} else {
+			d.checkColdStart()
 		}
 		if fate.Effect == risk.Live && d.mayChangeVendor() {
 			changingVendor = append(changingVendor, fate.ID)
@@ -57,6 +56,18 @@ func (s *Site) MigrationRisks(fates []risk.Guest, stopping []string) (risks []ri
 			"%s may be migrated to a CPU from a different vendor, which Proxmox VE does not guarantee to work", text.ShortList(changingVendor))
 	}
 	return risks, warnings
+}
+
+// migratingGuest returns the guest of a fate that is a migration, whether the guest runs or not.
+func (s *Site) migratingGuest(fate risk.Guest) (g RunningGuest, isMigrating bool) {
+	from := cmp.Or(s.Inventory[fate.From], &Host{})
+	if i := slices.IndexFunc(from.Guests, func(g RunningGuest) bool { return g.ID == fate.ID }); i >= 0 {
+		return from.Guests[i], fate.Effect == risk.Live || fate.Effect == risk.Restarts
+	}
+	if i := slices.IndexFunc(from.Stopped, func(c GuestConfig) bool { return c.ID == fate.ID }); i >= 0 {
+		return asOffline(from.Stopped[i], fate.From), fate.Effect == risk.Offline
+	}
+	return RunningGuest{}, false
 }
 
 func appendNewRisks(risks, more []risk.Risk) []risk.Risk {

@@ -176,3 +176,30 @@ func FuzzGuestRisks(f *testing.F) {
 		}
 	})
 }
+
+func TestAStoppedGuestNeedsActiveStorageOnItsTarget(t *testing.T) {
+	n1 := running("vm:1\ntemplate: 1\nscsi0: tank:base-1-disk-0")
+	n1["guests"] = ""
+	s := siteOf(t, nil, n1, texts{"storage": "pve-storage-9.0/n2/local:1000:9:1"}, texts{"storage": "pve-storage-9.0/n3/tank:1000:9:1"})
+	stop := migrateN1
+	stop.Purpose, stop.Stopped = risk.Drain, true
+
+	guests := s.Place(stop, []string{"n2"}).Guests
+	if risks, _ := s.MigrationRisks(guests, stop.Nodes); len(guests) != 1 || guests[0].To != "n3" || len(risks) > 0 {
+		t.Errorf("with a choice: %v, %v", guests, risks)
+	}
+	stop.To = []string{"n2"}
+	if f := s.Forecast(stop, false); len(f.Guests) > 0 || len(f.Uncertainties) != 1 {
+		t.Errorf("without a choice: %+v", f)
+	}
+}
+
+func TestWhatIsNotKnownAboutAStoppedGuestIsReported(t *testing.T) {
+	n1 := running("vm:1\nscsi0: gone:vm-1-disk-0")
+	n1["guests"] = ""
+	s, stop := siteOf(t, nil, n1, nil), migrateN1
+	stop.Purpose, stop.Stopped = risk.Drain, true
+	if risks, _ := s.MigrationRisks(s.Place(stop, nil).Guests, stop.Nodes); len(risks) != 1 || risks[0].Subject != "vm:1" {
+		t.Errorf("got %v", risks)
+	}
+}
