@@ -60,6 +60,31 @@ is_still_running() { # GUEST: a migration may just have ended, and another proce
   [[ $1 == ct:* ]] || grep -qaF "$pid_file" "/proc/$(<"$pid_file")/cmdline"
 }
 
+# list_unreported_storage: prints the node's local storage that pvestatd has not found active in its last three rounds.
+# shellcheck disable=SC2016 # awk, not shell
+list_unreported_storage() {
+  [ -e /etc/pve/storage.cfg ] || return 0
+  timeout -s KILL "${tool_limit:-5}" awk -v node="${HOSTNAME%%.*}" -v now="$(date +%s)" '
+    FILENAME ~ /rrd$/ {
+      split($0, report, "[/:]")
+      if (report[1] ~ /storage/ && report[2] == node && report[4] + 30 > now) delete wanted[report[3]]
+      next
+    }
+    /^[a-z]+:/ { id = $2 }
+    /^(btrfs|dir|lvm|lvmthin|zfspool):/ && id != "local" { wanted[id] = 1 }
+    ($1 == "shared" || $1 == "disable") && $2 != "0" { delete wanted[id] }
+    $1 == "nodes" && ($0 " ") !~ ("[ \t,;]" node "[ \t,;]") { delete wanted[id] }
+    END { for (id in wanted) print id }' /etc/pve/storage.cfg /etc/pve/.rrd
+}
+
+ask_about_unreported_storage() { # pvesm takes a second, and without --storage it would wait for dead NFS servers
+  local ids id
+  ids=$(list_unreported_storage) || return
+  for id in $ids; do
+    timeout -s KILL 20 pvesm status --storage "$id" || return
+  done
+}
+
 # look_at_member NAME=ADDRESS...: the arguments are the logins to try.
 look_at_member() {
   run missing list_missing_files
@@ -67,6 +92,7 @@ look_at_member() {
   put_certificate
   run unconfigured list_unconfigured_guests
   run certified compgen -G '/etc/pve/nodes/*/pve-ssl.pem'
+  run storage ask_about_unreported_storage
   run ssh-faults list_ssh_faults
   try_logins "$@"
 }

@@ -33,6 +33,9 @@ type member struct {
 	unconfigured map[string]string // by running guest without a file on this node, the file that another node has
 	certified    []string          // the nodes that have a certificate in its /etc/pve
 
+	inactiveStorage []string // the local storage that is listed for the node, but does not work there
+	storageErr      error    // why that is not known
+
 	opensslErr           error  // why the certificate could not be checked
 	certificateErr       string // why the node's certificate is of no use
 	servesOldCertificate bool
@@ -82,6 +85,7 @@ func parseMember(out []byte, targets []string) *member {
 		m.certified = append(m.certified, path.Base(path.Dir(file)))
 	}
 	m.err = r.Err()
+	m.inactiveStorage, m.storageErr = parseInactiveStorage(sec)
 	if m.opensslErr = findOpenSSLFailure(sec); m.opensslErr == nil {
 		m.certificateErr = parseCertificate(sec)
 	}
@@ -142,7 +146,7 @@ func (members Members) FindFaults(v *view.View) []Fault {
 	var faults []Fault
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		m, f := members[name], v.Node(name).Facts
-		if err := cmp.Or(m.err, m.opensslErr); err != nil {
+		if err := cmp.Or(m.err, m.opensslErr, m.storageErr); err != nil {
 			faults = append(faults, Fault{
 				Code: problem.CodeNotKnown, Node: name, Message: "cannot determine whether Proxmox VE can use this node",
 				Evidence: []string{err.Error()}, IsWarning: true,
@@ -154,6 +158,7 @@ func (members Members) FindFaults(v *view.View) []Fault {
 		faults = append(faults, m.findUnconfigured(name)...)
 		if f.PVE.Writable && len(f.PVE.Peers) > 0 {
 			faults = append(faults, m.findUnusable(name)...)
+			faults = append(faults, members.findMissingStorage(v, name)...)
 		}
 	}
 	return members.addLoginFaults(faults)

@@ -103,3 +103,28 @@ func TestAStoppedDatabaseWithOwnGuestsIsNotStartedInTheCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingLocalStorageIsRestrictedToTheOtherNodes(t *testing.T) {
+	inactive, err := parseInactiveStorage(map[string]node.Section{
+		"storage": {Out: []byte("Name Type Status Total\ntank zfspool inactive 0\nName Type Status Total\nlocal dir active 9")},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	lacking := &member{inactiveStorage: inactive}
+	for command, members := range map[string]Members{
+		"pvesm set tank --nodes n1,n3": {"n2": lacking},
+		"pvesm set tank --nodes n1":    {"n2": lacking, "n3": lacking},
+		"pvesm set tank --disable 1":   {"n1": lacking, "n2": lacking, "n3": lacking},
+	} {
+		faults := members.FindFaults(siteOf(t, nil, nil, nil, nil).v)
+		if len(faults) != len(members) {
+			t.Errorf("%s: %+v", command, faults)
+		}
+		for _, f := range faults {
+			if f.Code != problem.CodeUnusable || f.Script != "" || !strings.HasSuffix(strings.Trim(f.Remedy.Lines()[0], "'"), command) {
+				t.Errorf("%s: %+v", command, f)
+			}
+		}
+	}
+}
