@@ -24,7 +24,8 @@ func managedPaths() []string {
 	for _, file := range []string{
 		"corosync.conf", "storage.cfg", "replication.cfg", "jobs.cfg", "ha/groups.cfg",
 		"ha/rules.cfg", "ha/resources.cfg", "priv/known_hosts", PVEAuthorizedKeys,
-		"mapping/usb.cfg", "mapping/pci.cfg", "mapping/directory.cfg", "sdn/zones.cfg", "sdn/controllers.cfg", "user.cfg", "vzdump.cron",
+		"mapping/usb.cfg", "mapping/pci.cfg", "mapping/directory.cfg", "sdn/zones.cfg", "sdn/controllers.cfg", "sdn/fabrics.cfg",
+		"user.cfg", "vzdump.cron",
 	} {
 		paths = append(paths, "/etc/pve/"+file)
 	}

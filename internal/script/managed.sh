@@ -19,7 +19,8 @@ check_managed_path() {
   /etc/pve/replication.cfg | /etc/pve/jobs.cfg) return 0 ;;
   /etc/pve/ha/groups.cfg | /etc/pve/ha/rules.cfg | /etc/pve/ha/resources.cfg) return 0 ;;
   /etc/pve/mapping/usb.cfg | /etc/pve/mapping/pci.cfg | /etc/pve/mapping/directory.cfg | /etc/hostname) return 0 ;;
-  /etc/pve/sdn/zones.cfg | /etc/pve/sdn/controllers.cfg | /etc/pve/user.cfg | /etc/pve/vzdump.cron) return 0 ;;
+  /etc/pve/sdn/zones.cfg | /etc/pve/sdn/controllers.cfg | /etc/pve/sdn/fabrics.cfg) return 0 ;;
+  /etc/pve/user.cfg | /etc/pve/vzdump.cron) return 0 ;;
   /etc/pve/priv/known_hosts | /etc/pve/priv/authorized_keys) return 0 ;;
   esac
   fail "file $1 is not managed by clusterctl: the plan or its journal is corrupt"

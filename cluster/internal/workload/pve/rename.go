@@ -27,6 +27,7 @@ var namePlaces = map[string]*regexp.Regexp{
 	"storage.cfg": nodesLine, "ha/groups.cfg": nodesLine, "ha/rules.cfg": nodesLine, "sdn/zones.cfg": nodesLine,
 	"replication.cfg": nodeLine, "jobs.cfg": nodeLine, "sdn/controllers.cfg": nodeLine,
 	"mapping/usb.cfg": mappedNode, "mapping/pci.cfg": mappedNode, "mapping/directory.cfg": mappedNode,
+	"sdn/fabrics.cfg":      regexp.MustCompile(`(?m)^(\w+_node:[ \t]*[^_\s]+_)(\S+)()`), // FABRIC_NODE
 	"vzdump.cron":          regexp.MustCompile(`( --?node )(\S+)()`),
 	"user.cfg":             regexp.MustCompile(`(?m)^(acl:\d:/nodes/)([^:/]+)([:/])`),
 	"priv/known_hosts":     regexp.MustCompile(`(?m)^()([^#@|\s]\S*)( )`),

@@ -23,6 +23,7 @@ func TestARenameReplacesOnlyNamesOfNodes(t *testing.T) {
 		"vzdump.cron":           "0 1 * * * root vzdump --node @ --storage n2\n",
 		"mapping/pci.cfg":       "gpu\n\tmap id=1:2,node=@,path=0000:01:00\n\tmap node=n22\n",
 		"mapping/directory.cfg": "n2\n\tmap node=@,path=/n2\n",
+		"sdn/fabrics.cfg":       "ospf_fabric: n2\n\tarea 0\n\nospf_node: n2_@\n\tip 10.8.0.2\n\nospf_node: n2_n22\n\tip 10.8.0.22\n",
 		"sdn/zones.cfg":         "evpn: z\n\texitnodes n1,@\n\texitnodes-primary @\n",
 		"user.cfg":              "acl:1:/nodes/@:n2:PVEAuditor:\nacl:1:/pool/n2:a:b:\n",
 		"priv/known_hosts":      "@ ssh-rsa AAAA\nn22 ssh-rsa BBBB\n",
