@@ -124,6 +124,9 @@ test_apache() {
   output=$(run_read_only "$program" -t "${arguments[@]}")
   status=$?
   ((status)) || return 0
+  if [[ $output =~ AH02291:[^\']*\'([^\']+) && -d ${BASH_REMATCH[1]} ]]; then
+    return 125 # the log directory is missing only from the copy of /var/log
+  fi
   print_rejection "$status" "$(sed -En '/AH00558|AH00557|AH00112|:warn\]/d; /:$/N; s/\n/ /; p; q' <<<"$output")"
 }
 
@@ -158,6 +161,7 @@ protect_file_systems() {
   (
     cd /var/log || exit
     mount -n -t tmpfs -o size=1m tmpfs /var/log || exit
-    find . -xdev -maxdepth 4 -type d -printf '/var/log/%P\0' | xargs -0 mkdir -p
+    find . -xdev -maxdepth 4 -type d -printf '/var/log/%P\0' | xargs -0 mkdir -p || exit
+    find . -xdev -maxdepth 4 -type l -xtype d -print0 | xargs -0 -r cp -P --parents -t /var/log
   )
 }

@@ -124,6 +124,8 @@ func TestAConfigurationTestGetsTheCommandOfItsUnit(t *testing.T) {
 		{"nginx", "-g daemon on; -c $CONFIG", "2026/01/01 10:00:00 [emerg] 7#7: bad $*", "1 bad -t -c /etc/b.cfg"},
 		{"nginx", "", "nginx: syntax is ok\nnginx: [emerg] Read-only file system", "0 "},
 		{"nginx", "", "", "125 "},
+		{"httpd", "", "AH02291: Cannot access directory '/var/' for main error log", "125 "},
+		{"httpd", "", "AH02291: Cannot access directory '/no/such/'", "1 AH02291: Cannot access directory '/no/such/'"},
 		{"httpd", "-DFOREGROUND -k start", "AH00558: no name\nAH00526: Syntax error:\nbad $*\nhush", "1 AH00526: Syntax error: bad -t -DFOREGROUND"},
 	} {
 		program := "/opt/" + tt.program
