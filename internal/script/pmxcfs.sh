@@ -183,7 +183,10 @@ restart_pmxcfs() {
   keep) [ -n "$has_conf" ] || in_local_mode cp "$ENTRY/blobs/$blob" /etc/pve/corosync.conf ;;
   esac || return
   start_pmxcfs || return
-  [ "$name" != back ] || warn_of_undone_files "$backup"
+  if [[ $name == back && ! -e /etc/pve/corosync.conf ]]; then # a member gets the cluster's files again
+    warn_of_undone_files "$backup"
+    reload_pve_api
+  fi
   case $name in
   back | alone) return 0 ;;
   esac
@@ -226,7 +229,6 @@ keep_undone_files() {
 
 warn_of_undone_files() { # BACKUP
   local copy=$1.undone file changed=()
-  [ ! -e /etc/pve/corosync.conf ] || return 0 # the node gets the cluster's files again
   for file in "$copy"/{*.cfg,firewall/*.fw,nodes/*/{qemu-server,lxc}/*.conf}; do
     if [ -s "$file" ] && ! cmp -s "$file" "/etc/pve/${file#"$copy/"}"; then
       changed+=("${file#"$copy/"}")
@@ -367,6 +369,10 @@ update_pve_certificates() {
     fail "pvecm updatecerts: ${output##*$'\n'}"
     return
   fi
+  reload_pve_api
+}
+
+reload_pve_api() { # pveproxy chooses its certificate when it starts
   systemctl -q try-reload-or-restart pvedaemon pveproxy 2>/dev/null
   return 0
 }
