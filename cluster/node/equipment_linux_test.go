@@ -31,7 +31,7 @@ func equipment(t *testing.T, b bare) *node.Equipment {
 	t.Helper()
 	dir := t.TempDir()
 	files := map[string]string{"/etc/os-release": b.release}
-	for _, name := range []string{"/etc/products.d/sle-ha.prod", "/etc/nftables.conf", "/etc/sysconfig/nftables.conf"} {
+	for _, name := range []string{"/etc/products.d/sle-ha.prod", "/etc/products.d/SLES_SAP.prod", "/etc/nftables.conf", "/etc/sysconfig/nftables.conf"} {
 		if text, ok := b.files[name]; ok {
 			files[name] = text
 		} else {
@@ -294,5 +294,12 @@ func TestPackageManagersAreRunSafely(t *testing.T) {
 		if string(out) != c.want {
 			t.Errorf("%s: exit code %s", name, out)
 		}
+	}
+}
+
+func TestSLESForSAPNeedsNoExtension(t *testing.T) {
+	sap := bare{release: "ID=\"sles\"\nVERSION_ID=\"16.0\"\n", files: map[string]string{"/etc/products.d/SLES_SAP.prod": ""}}
+	if what, _ := equipment(t, sap).MissingRepository(); what != "" {
+		t.Errorf("it needs the %s", what)
 	}
 }

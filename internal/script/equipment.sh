@@ -46,7 +46,7 @@ file os /etc/os-release
 if ((lacks_program)) && has_program dnf; then # the repository that has corosync is needed only to install it
   run repositories timeout 60 dnf -q repolist
 fi
-put_status extension test -e /etc/products.d/sle-ha.prod
+put_status extension test -e /etc/products.d/sle-ha.prod -o -e /etc/products.d/SLES_SAP.prod # SLES for SAP includes it
 run synchronized timeout 10 timedatectl show -p NTPSynchronized --value
 if selinuxenabled 2>/dev/null; then
   run labels timeout 60 restorecon -nrv /etc/corosync /var/lib/corosync
