@@ -6,6 +6,8 @@
 # shellcheck disable=SC2154 # shell.go sets _marker and _silence
 export LC_ALL=C PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin${PATH:+:$PATH}"
 unset BASH_ENV CDPATH TMOUT
+# Ubuntu's timeout is that of uutils, which notices the end of its command only every 100 ms.
+[ ! -x /usr/bin/gnutimeout ] || hash -p /usr/bin/gnutimeout timeout
 
 # _make_dir_in_run: sets _dir. It also writes 64 KiB, because a full tmpfs still takes a directory.
 _make_dir_in_run() {

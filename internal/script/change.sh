@@ -9,6 +9,7 @@
 # error has a warning.
 # Needs: journal.sh managed.sh replace.sh
 export LC_ALL=C
+[ ! -x /usr/bin/gnutimeout ] || hash -p /usr/bin/gnutimeout timeout # see ssh/loop.sh
 umask 077
 JOURNAL=/var/lib/clusterctl
 ENTRY= # the directory of the current operation, $JOURNAL/op/ID; the entry points set it

@@ -3,6 +3,7 @@
 # Bash does what it can without other programs, because each process costs time.
 # tool_limit is set only if the admin has chosen a timeout for tools, in seconds.
 export LC_ALL=C
+[ ! -x /usr/bin/gnutimeout ] || hash -p /usr/bin/gnutimeout timeout # see ssh/loop.sh
 
 # put NAME STATUS TEXT: prints a record.
 put() {
