@@ -8,7 +8,7 @@ const (
 
 var restoreKinds = table{
 	KindLoadCIB: {file: "restore.sh", limit: moveLimit},
-	KindLoadPVE: {file: "restore.sh", limit: 3 * pveLimit},
+	KindLoadPVE: {file: "restore.sh", limit: 3 * pveLimit, flags: StopsPmxcfs},
 }
 
 // LoadCIB replaces a directory by one that has only the content with this hash, as cib.xml.

@@ -162,7 +162,7 @@ func checkOtherName(ps *problem.Problems, n NodeSpec, f *node.Facts, v *view.Vie
 	case n.Address == "" && !isOwnName(f, n.Name):
 		RefuseOtherName(ps, f, n.Name)
 	case f.PVE != nil:
-		ps.Add(problem.CodeBadNodeSpec, n.Name, "Omit name=, or change the host name first.",
+		ps.Add(problem.CodeBadNodeSpec, n.Name, "Omit name=, or change the host name and /etc/hosts first.",
 			"Proxmox VE requires the node name to match the host name")
 	case entry != nil && entry.Name != n.NodeName:
 		ps.Add(problem.CodeDifferent, n.Name, "Omit name=.", "the machine is already in the nodelist as %s", entry.Label())
