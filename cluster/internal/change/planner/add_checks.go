@@ -133,6 +133,7 @@ func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *view.Jo
 		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true)
 	}
 
+	s.databases.CheckFormerMembers(ps, join)
 	s.databases.FindConflicts(join)
 	companion.CheckJoin(ps, join)
 	s.databases.CheckJoin(ps, join)

@@ -124,16 +124,18 @@ func (d *diagnosis) wayIn(h pve.HalfDone, goal string) howto.Remedy {
 	}
 
 	effect := "this replaces the node's /etc/pve with the cluster's"
-	add, keepsGuests := []string{"add", n.Name}, len(h.OwnGuests) > 0
+	add, keepsGuests := []string{"add", n.Name}, len(h.GuestsToKeep()) > 0
 	if keepsGuests {
-		effect += ", but keeps " + problem.AndList(h.OwnGuests)
+		effect += ", but keeps " + problem.AndList(h.GuestsToKeep())
 		add = append(add, "--keep-guests")
 	}
 	if n.Conf == nil { // without quorum, it can neither stop HA safely nor set its stale guests aside
 		return howto.Join(howto.If(fmt.Sprintf("To %s, you must finish the removal first", goal)),
+			h.Changed.HowToDropOutdated(d.v),
 			howto.If(fmt.Sprintf("On %s, you can then rejoin the cluster (%s)", n.Name, effect), pve.JoinCommand(d.v, n.Name, keepsGuests)))
 	}
-	return howto.If(fmt.Sprintf("To %s, add the node again (%s)", goal, effect), howto.Tool(add...))
+	return howto.Join(h.Changed.HowToDropOutdated(d.v),
+		howto.If(fmt.Sprintf("To %s, add the node again (%s)", goal, effect), howto.Tool(add...)))
 }
 
 // wayOut is like wayIn, and says how the node becomes a machine of its own. It keeps its /etc/pve.

@@ -43,11 +43,15 @@ type HalfDone struct {
 	OwnSettings Settings // all that only its own /etc/pve has
 	Unread      error    // why OwnSettings is not known
 
+	Changed     Divergence   // its guests that differ from the cluster's copies
 	StaleGuests []StaleGuest // only after a Removal
 
 	// FirstScript has to run on the node before it goes in either direction. "": there is none.
 	FirstScript, FirstWhat string
 }
+
+// GuestsToKeep returns the guests that a join without --keep-guests would lose or change.
+func (h *HalfDone) GuestsToKeep() []string { return slices.Concat(h.OwnGuests, h.Changed.Guests) }
 
 // StaleGuest is a guest that a removed node still has, although the cluster has its id on another node.
 type StaleGuest struct {
@@ -60,6 +64,7 @@ type Comparisons map[string]comparison
 
 type comparison struct {
 	settings  Settings
+	changed   Divergence
 	hasConf   bool     // its database has a corosync.conf
 	ownGuests []string // in its own directory, and either nowhere in the cluster, or running although another node has their id
 	runsOwn   bool     // one of them runs, so it is no stale copy of a guest that has been removed
@@ -139,6 +144,7 @@ func readRunningGuests(ctx context.Context, shell script.Shell) ([]string, error
 
 func compareDatabase(own, cluster Database, hostname string, running []string) comparison {
 	c := comparison{settings: own.MissingFrom(cluster, hostname), hasConf: own.has("corosync.conf"), ca: node.Hash([]byte(own[caFile]))}
+	c.changed = findDivergence(own, cluster, hostname)
 	theirs := cluster.guests()
 	for _, g := range own.guests() {
 		other, isTaken := theirs[g.number]
@@ -182,7 +188,7 @@ func FindHalfDone(v *view.View, members Members, compared Comparisons) []HalfDon
 		}
 		if h := j.judge(); h.Procedure != "" {
 			h.Node, h.OwnGuests, h.OwnSettings, h.Unread = n, j.ownGuests(), c.settings, c.err
-			h.HAGuests = requestedOn(j.cluster, n.Name)
+			h.HAGuests, h.Changed = requestedOn(j.cluster, n.Name), c.changed
 			j.addHAStop(&h)
 			j.addProtection(&h)
 			all = append(all, h)
@@ -344,7 +350,7 @@ func (j halfDoneJudge) addHAStop(h *HalfDone) {
 // --keep-guests needs that too.
 func (j halfDoneJudge) addProtection(h *HalfDone) {
 	hasConf := j.n.Facts != nil && j.n.Facts.PVE.Conf.Exists || j.database != nil && j.database.hasConf
-	if h.Procedure != Removal && len(h.OwnGuests) > 0 && hasConf && !h.LacksOnlyCertificate {
+	if h.Procedure != Removal && len(h.GuestsToKeep()) > 0 && hasConf && !h.LacksOnlyCertificate {
 		h.addFirst("prevent pmxcfs from rejoining the cluster at its next start", removeOwnConf)
 	}
 }
