@@ -42,9 +42,9 @@ This command asks for confirmation. Use --yes in scripts.
 WARNING: use --offline only if the unreachable nodes are powered off. They are
 not stopped, and they keep their cluster configuration.
 
-On Proxmox VE, HA is disabled and guests keep running. Each node keeps its own
-copy of /etc/pve that lists all guests, and shared storage is no longer
-protected by cluster locks.`,
+On Proxmox VE, HA is disabled and guests keep running. Each node keeps only its
+own guests and jobs, and moves the others' to /var/lib/clusterctl/separated.
+Shared storage is no longer protected by cluster locks.`,
 		Example: `  # preview the steps without making changes
   clusterctl destroy prod --dry-run
   # destroy the cluster that n1 belongs to, even though a node is down

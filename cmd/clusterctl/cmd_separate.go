@@ -22,6 +22,9 @@ This does everything that clusterctl delnode does. It also renames the node's
 corosync and Pacemaker state to .bak, so that the node behaves as if it had
 never been in a cluster.
 
+On Proxmox VE, the node and the cluster each keep only their own guests and
+jobs, and move the other side's to /var/lib/clusterctl/separated.
+
 Any remaining manual steps are listed at the end. Most importantly, the node and
 the cluster must not both keep using the same shared storage.
 

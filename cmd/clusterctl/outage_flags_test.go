@@ -114,17 +114,17 @@ func TestCommandsThatStopNodesShareTheirFlags(t *testing.T) {
 }
 
 func TestSeparateTakesTheFlagsOfDelnode(t *testing.T) {
-	const certificate = "nodes/n3/pve-ssl.pem"
 	for flags, isGiven := range map[string]bool{"": false, " --purge --keep-key": true} {
 		s := simulatedAdmin{t: t, w: threeNodes(t, " crypto_cipher: aes256\n crypto_hash: sha256\n", (*sim.Machine).Virtualize)}
 		n1 := s.w.Machine("n1")
-		n1.SetShared(certificate, "a certificate")
+		n1.SetShared(node.PVEAuthorizedKeys, "ssh-rsa AAAAn1 root@n1\nssh-rsa AAAAn3 root@n3\n")
 		key := n1.File(node.KeyPath)
 		out := s.expect(cli.ExitOK, "separate n3"+flags, "n3 is now a standalone machine")
 		if strings.Contains(out, "delnode --purge") == isGiven {
 			t.Errorf("%q: wrong advice on delnode --purge:\n%s", flags, out)
 		}
-		if isKept, isPurged := n1.File(node.KeyPath) == key, n1.Shared(certificate) == ""; isKept != isGiven || isPurged != isGiven {
+		isKept, isPurged := n1.File(node.KeyPath) == key, !strings.Contains(n1.Shared(node.PVEAuthorizedKeys), "root@n3")
+		if isKept != isGiven || isPurged != isGiven {
 			t.Errorf("%q: the key is kept: %v; /etc/pve is purged: %v", flags, isKept, isPurged)
 		}
 		s.expect(cli.ExitUsage, "separate n3 --purge", "no such node")

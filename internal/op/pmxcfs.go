@@ -3,6 +3,7 @@ package op
 import (
 	"fmt"
 	"net/netip"
+	"regexp"
 	"strings"
 )
 
@@ -14,6 +15,7 @@ const (
 	KindBeginPmxcfsStop    Kind = "unmount" // does not wait for the end
 	KindAwaitWritable      Kind = "writable"
 	KindPurgeNodeDirectory Kind = "purge"
+	KindSetAsideNodes      Kind = "disown"
 	KindSetPVEAddress      Kind = "readdress"
 )
 
@@ -24,6 +26,7 @@ var pmxcfsKinds = table{
 	KindBeginPmxcfsStop:    {file: "pmxcfs.sh", isRetired: true},
 	KindAwaitWritable:      {file: "pve.sh"},
 	KindPurgeNodeDirectory: {file: "pmxcfs.sh", checkName: checkNodeDirectory},
+	KindSetAsideNodes:      {file: "separation.sh", limit: pveLimit, checkName: checkNodeDirectories},
 	KindSetPVEAddress:      {file: "pve_address.sh", limit: pveLimit, checkName: checkAddress, flags: NeedsQuorum | StopsPmxcfs},
 }
 
@@ -73,6 +76,16 @@ func AwaitWritable() Op { return Op{Kind: KindAwaitWritable} }
 // PurgeNodeDirectory copies /etc/pve/nodes/NAME to purged/ in JournalDir, and removes it. It refuses if that has guests.
 func PurgeNodeDirectory(name string) Op { return Op{Kind: KindPurgeNodeDirectory, Name: name} }
 
+// SeparatedDir has, by operation, the files that SetAsideNodes has removed or changed.
+const SeparatedDir = JournalDir + "/separated"
+
+// SetAsideNodes takes nodes out of /etc/pve, with their guests and all entries that refer to either. It refuses
+// a node that uses this /etc/pve.
+func SetAsideNodes(names []string) Op { return Op{Kind: KindSetAsideNodes, Name: join(names)} }
+
+// NodesSetAsideBy returns the names of SetAsideNodes.
+func NodesSetAsideBy(o Op) []string { return strings.Fields(o.Name) }
+
 // SetPVEAddress gives pmxcfs and the node's certificate a management address. The node's name must resolve to it.
 func SetPVEAddress(address netip.Addr) Op {
 	return Op{Kind: KindSetPVEAddress, Name: address.String()}
@@ -88,6 +101,16 @@ func PVEAddressOf(o Op) netip.Addr {
 func checkNodeDirectory(name string) error {
 	if name == "" || strings.ContainsAny(name, "/.") {
 		return fmt.Errorf("invalid node name %q", name)
+	}
+	return nil
+}
+
+var nodeDirectories = regexp.MustCompile(`^\w[\w-]*( \w[\w-]*)*$`)
+
+// checkNodeDirectories refuses names that the shell would expand, or that would lead out of /etc/pve/nodes.
+func checkNodeDirectories(names string) error {
+	if !nodeDirectories.MatchString(names) {
+		return fmt.Errorf("invalid node names %q", names)
 	}
 	return nil
 }

@@ -37,12 +37,16 @@ op_publish() { # if the node has the file already, pmxcfs does not copy it, and 
 
 # The lock is that of the tools of Proxmox VE (Cluster.pm, cfs_lock). They change known_hosts and authorized_keys
 # without one (Setup.pm).
-op_share() {
-  local file=${path#/etc/pve/} lock
-  case $file in
-  ha/*) lock=/etc/pve/priv/lock/domain-ha ;;
-  *) lock=/etc/pve/priv/lock/file-${file//[.\/]/_} ;;
+print_lock_of() { # FILE, below /etc/pve
+  case $1 in
+  ha/*) echo /etc/pve/priv/lock/domain-ha ;;
+  *) echo "/etc/pve/priv/lock/file-${1//[.\/]/_}" ;;
   esac
+}
+
+op_share() {
+  local lock
+  lock=$(print_lock_of "${path#/etc/pve/}")
   retry_in_pve "$lock" try_to_share "$lock"
 }
 

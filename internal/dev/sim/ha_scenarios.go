@@ -54,6 +54,7 @@ func haScenarios() []Scenario {
 		ofTwo("stop", Stop("n2")), ofTwo("restart", restart), ofTwo("conf-set-rolling", ConfSet("totem", "link_mode", "active")),
 		ofTwo("upgrade", upgradeNodes("always", "n2")), with("upgrade", upgradeNodes("always", "n1"), haSetup{guestsOn: "n1 n3"}),
 		create, add, addTarget, stopAll, target, lateTarget,
+		with("separate", separate("n3"), haSetup{guestsOn: "n1", othersOn: "n1 n2"}),
 		with("stop", stop, haSetup{guestsOn: "n1 n3"}),
 		with("stop-migrating", stop, haSetup{guestsOn: "n1 n3", queued: away}),
 		with("stop-late-migration", stop, haSetup{guestsOn: "n1 n3", late: away}),

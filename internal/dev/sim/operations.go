@@ -177,6 +177,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindAwaitWritable:         (*shell).opAwaitWritable,
 	op.KindCheckWatchdogReleased: (*shell).opCheckWatchdogReleased,
 	op.KindPurgeNodeDirectory:    (*shell).opPurgeNodeDirectory,
+	op.KindSetAsideNodes:         (*shell).opSetAsideNodes,
 	op.KindAwaitHASettled:        (*shell).opAwaitHASettled,
 	op.KindCheckNoHAGuests:       (*shell).opCheckNoHAGuests,
 	op.KindBeginHAServiceStop:    (*shell).opBeginHAServiceStop,

@@ -90,7 +90,14 @@ func planRemovalAsAsked(s DeleteSpec, v *view.View, separates bool) (*node.Plan,
 		return nil, err
 	}
 
-	remains := warnOfRemoval(&notes, s, v, leaving, separates)
+	var sides pve.Sides
+	var remains *pve.Leftovers
+	if separates {
+		sides = pve.SidesOfSeparation(v, leaving[0])
+		remains = warnOfSeparation(&notes, s, v, leaving[0], sides)
+	} else {
+		remains = warnOfRemoval(&notes, s, v, leaving)
+	}
 
 	p, err := planTwice(func(rollouts int) (*rollout, error) {
 		p := v.NewPlan()
@@ -99,6 +106,7 @@ func planRemovalAsAsked(s DeleteSpec, v *view.View, separates bool) (*node.Plan,
 
 		d := newDeleting(s, v, p, leaving, rollouts)
 		d.separates = separates
+		d.sides = sides
 		d.remains = remains
 
 		return d.roll, planPhases(
@@ -162,6 +170,7 @@ type deleting struct {
 
 	key       keyAfterRemoval
 	separates bool // the state of corosync and its companions is set aside too
+	sides     pve.Sides
 	remains   *pve.Leftovers
 	parking   *parking // nil: the nodes leave for good
 }
@@ -272,6 +281,7 @@ func (d *deleting) cleanUp() error {
 	if len(d.roll.members) > 0 && d.roll.plannedTally().Quorate {
 		steps = append(steps, pve.ForgetReceipts(d.v, d.leaving(), d.roll.members[0].Name)...)
 	}
+	steps = append(steps, d.sides.ClusterSteps()...)
 	if d.spec.Purge {
 		steps = append(steps, d.remains.PlanPurgeStep(d.plan)...)
 	}
@@ -531,6 +541,7 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 		step.Undo = append(step.Undo, node.ActOn([]string{n.Name}, undo...))
 	}
 	d.roll.addSteps(step)
+	d.roll.addSteps(d.sides.StandaloneSteps()...)
 }
 
 // restoreConfOp returns the Op that gives a locked-out node a corosync.conf again. A node that ran

@@ -220,23 +220,31 @@ func checkRemoval(s DeleteSpec, v *view.View) ([]*view.Node, problem.Problems, e
 }
 
 // warnOfRemoval warns of what a removal leaves behind. It returns the nodes' data in /etc/pve, or nil.
-func warnOfRemoval(
-	ps *problem.Problems, s DeleteSpec, v *view.View, leaving []*view.Node, separates bool,
-) *pve.Leftovers {
-	if separates {
-		pve.WarnOfSharedStorage(ps, leaving[0])
-	}
-
+func warnOfRemoval(ps *problem.Problems, s DeleteSpec, v *view.View, leaving []*view.Node) *pve.Leftovers {
 	warnNotStopped(v, ps, leaving)
 
 	remains := pve.FindLeftovers(v, view.NamesOf(leaving))
-	if remains == nil {
-		return nil
-	}
-
-	remains.WarnOfRemains(ps, s.Purge)
-	if !separates {
+	if remains != nil {
+		remains.WarnOfRemains(ps, s.Purge)
 		remains.WarnOfStranded(ps, v)
+	}
+	return remains
+}
+
+// warnOfSeparation is warnOfRemoval for a node that takes its guests along.
+func warnOfSeparation(ps *problem.Problems, s DeleteSpec, v *view.View, n *view.Node, sides pve.Sides) *pve.Leftovers {
+	pve.WarnOfSharedStorage(ps, n)
+	sides.WarnOfDuplicates(ps)
+	warnNotStopped(v, ps, []*view.Node{n})
+
+	remains := pve.FindLeftovers(v, []string{n.Name})
+	switch {
+	case remains == nil:
+	case len(sides.ClusterSteps()) == 0:
+		remains.WarnOfRemains(ps, s.Purge)
+	case s.Purge:
+		remains.LimitToKeys()
+		remains.WarnOfRemains(ps, true)
 	}
 	return remains
 }

@@ -23,7 +23,7 @@ type DestroySpec struct {
 	Offline bool   // nodes that do not answer are dead, and are skipped
 }
 
-// destroyStepID names the last step of Destroy.
+// destroyStepID names the step of Destroy that takes the nodes apart.
 const destroyStepID = "destroy"
 
 // Destroy plans that a cluster is taken apart. Every node ends as after Separate. The error, if
@@ -80,6 +80,10 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	p.Stops = []risk.Stop{stop}
 	p.Quorum.Before, _ = v.VotingNow(v.EffectiveConfig())
 	p.Steps = append(planLastStop(v, stop), setAllAside(v, p, names))
+
+	sides := pve.SidesOfDestroy(v, names)
+	sides.WarnOfDuplicates(&p.Notes)
+	p.Steps = append(p.Steps, sides.StandaloneSteps()...)
 	return p, nil
 }
 

@@ -159,10 +159,7 @@ func TestDestroyOnProxmoxVE(t *testing.T) {
 			t.Errorf("%s: pmxcfs is not on its own, or HA is not off", m.Name())
 		}
 	}
-	left := strings.Join(r.LeftToDo, "\n")
-	for _, want := range []string{"pvesm set isos --disable 1", "rm -r /etc/pve/nodes/n1 /etc/pve/nodes/n3", "/etc/pve/ha/resources.cfg"} {
-		if !strings.Contains(left, want) {
-			t.Errorf("no %q in:\n%s", want, left)
-		}
+	if !slices.Equal(r.LeftSteps[0].Lines(), []string{"pvesm set isos --disable 1"}) {
+		t.Errorf("left to do: %q", r.LeftToDo)
 	}
 }

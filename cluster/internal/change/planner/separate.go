@@ -2,7 +2,6 @@ package planner
 
 import (
 	"fmt"
-	"slices"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
@@ -57,25 +56,32 @@ func LeftToDo(node string, v *view.View) []howto.Remedy {
 // LeftToDoBy is LeftToDo with completed commands. isPurged says that the node is gone from the cluster's /etc/pve.
 func LeftToDoBy(name string, v *view.View, isPurged bool, complete problem.CompleteCommand) []howto.Remedy {
 	n := &v.Nodes[v.FindNode(name)]
+	left := leftAfterSeparation(n)
+	if v.IsPVE() {
+		left = pve.LeftAfterSeparation(n, v, isPurged)
+	}
+	for i := range left {
+		left[i] = left[i].Completed(complete)
+	}
+	return left
+}
+
+// leftAfterSeparation is for a node without Proxmox VE, whose storage and services clusterctl does not know.
+func leftAfterSeparation(n *view.Node) []howto.Remedy {
 	left := []howto.Remedy{
 		howto.Join(
 			howto.Step("The node and the cluster must not both use the same shared storage"),
 			howto.Step("Give the node its own storage, then unmount and disable the shared storage on the node"),
-			pve.HowToDisableShared(n),
 		),
 	}
-	left = slices.Concat(left, pacemaker.LeftAfterSeparation(n), pve.LeftAfterSeparation(n, v, isPurged))
+	left = append(left, pacemaker.LeftAfterSeparation(n)...)
 	left = append(left,
 		howto.Step("Check which IP addresses and host names moved with the cluster's services, and update any clients that use them"),
 		howto.Step("Remove SSH access between the node and the cluster: check /root/.ssh/authorized_keys and /etc/hosts on both sides"),
 		howto.Step(fmt.Sprintf("Delete %s.bak and %s.bak on the node when you no longer need them", node.ConfPath, node.KeyPath)),
 	)
-	left = append(left, howto.Join(
+	return append(left, howto.Join(
 		howto.If("To create a new cluster from the node, run", howto.Tool("create", "NAME", n.Name)),
 		howto.If("To add the node back to the cluster, run", howto.Tool("add", n.Name)),
 	))
-	for i := range left {
-		left[i] = left[i].Completed(complete)
-	}
-	return left
 }

@@ -137,7 +137,6 @@ func TestSeparateOnProxmoxVE(t *testing.T) {
 	w.Machine("n1").SetShared("storage.cfg", "dir: local\n\tpath /var/lib/vz\n\nnfs: isos\n\tserver 10.9.9.9\n\nlvm: san\n\tshared\n\tnodes n1,n3\n\n"+
 		"rbd: off\n\tdisable\n\ncifs: others\n\tnodes\tn1,n2\n\nnfs: own\n\tnodes n3\n")
 	v := w.View(t)
-	v.Nodes[2].Facts.PVE.Guests = []string{"100"}
 	p, err := cluster.PlanSeparate("n3", clustertest.NewKey, v)
 	if err != nil {
 		t.Fatal(err)
@@ -152,14 +151,52 @@ func TestSeparateOnProxmoxVE(t *testing.T) {
 	if !strings.HasSuffix(left[0], "On n3, disable the shared storage:\n  pvesm set isos --disable 1\n  pvesm set san --disable 1") {
 		t.Errorf("first is: %s", left[0])
 	}
-	for _, want := range []string{"these guests: 100.",
-		"rm -r /etc/pve/nodes/n1 /etc/pve/nodes/n2", "/etc/pve/ha/resources.cfg", "clusterctl delnode --purge n3", "clusterctl add n3"} {
-		if !strings.Contains(strings.Join(left, "\n"), want) {
-			t.Errorf("no %q in:\n%s", want, strings.Join(left, "\n"))
-		}
+	if len(left) != 2 || !strings.HasSuffix(left[1], "clusterctl delnode --purge n3") {
+		t.Errorf("left to do: %q", left)
 	}
 	w.MustRun(t, p, nil)
 	if n3 := w.Machine("n3"); n3.Published() != "" || !n3.Active("pve-cluster") || n3.Active("pve-ha-crm") || n3.Enabled("pve-ha-crm") {
 		t.Errorf("n3: /etc/pve has %q; pve-cluster %v, HA %v", n3.Published(), n3.Active("pve-cluster"), n3.Active("pve-ha-crm"))
 	}
+}
+
+// withOneGuestEach returns a cluster of three in which node nN has guest 10N.
+func withOneGuestEach(t *testing.T) *clustertest.World {
+	t.Helper()
+	w := clustertest.WithPVE(t, 3, 3)
+	for _, m := range w.Machines() {
+		m.SetShared(guestFileOf(m.Name()), "memory: 48\n")
+	}
+	return w
+}
+
+func guestFileOf(name string) string { return "nodes/" + name + "/qemu-server/10" + name[1:] + ".conf" }
+
+// checkGuests takes, for each machine, the nodes whose guests it should have.
+func checkGuests(t *testing.T, w *clustertest.World, want map[string]string) {
+	t.Helper()
+	for name, homes := range want {
+		for _, home := range w.Machines() {
+			if has := w.Machine(name).Shared(guestFileOf(home.Name())) != ""; has != strings.Contains(homes, home.Name()) {
+				t.Errorf("%s has the guest of %s: %t", name, home.Name(), has)
+			}
+		}
+	}
+}
+
+func TestEachSideOfASeparationKeepsItsOwnGuests(t *testing.T) {
+	w := withOneGuestEach(t)
+	p, err := cluster.PlanSeparate("n3", clustertest.NewKey, w.View(t))
+	w.MustRun(t, p, err)
+	checkGuests(t, w, map[string]string{"n1": "n1 n2", "n2": "n1 n2", "n3": "n3"})
+	if p.Notes.HasCode(cluster.CodeLeftover, "n3") {
+		t.Errorf("notes: %v", p.Notes)
+	}
+}
+
+func TestDestroyKeepsTheGuestsOfADeadNode(t *testing.T) {
+	w := withOneGuestEach(t)
+	w.Lose("n3")
+	mustDestroy(t, w, "n1", cluster.DestroySpec{Name: "prod", Offline: true}, "n1", "n2")
+	checkGuests(t, w, map[string]string{"n1": "n1 n3", "n2": "n2 n3"})
 }

@@ -9,23 +9,15 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/howto"
-	"clusterctl/ssh"
 )
 
 // LeftAfterDestroy lists what only the admin can do for the companions once these nodes are on their own.
 func LeftAfterDestroy(v *view.View, names []string) []howto.Remedy {
 	var left []howto.Remedy
-	if len(v.Names()) > 1 {
-		var disable []string
-		for _, id := range pve.AllSharedStorage(v) {
-			disable = append(disable, ssh.Quote("pvesm", "set", id, "--disable", "1"))
-		}
-		left = append(left,
-			howto.Step("Only one node may use shared storage from now on. Unmount and disable it on all other nodes",
-				howto.Each(howto.Manual, disable...)...))
-	}
 	if v.IsPVE() {
-		left = append(left, pve.LeftAfterDestroy(v, names)...)
+		left = pve.LeftAfterDestroy(v, names)
+	} else if len(v.Names()) > 1 {
+		left = append(left, howto.Step("Only one node may use shared storage from now on. Unmount and disable it on all other nodes"))
 	}
 	if slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB }) {
 		left = append(left,

@@ -45,49 +45,30 @@ func sharedStorage(n *view.Node) []string {
 	return shared
 }
 
-// HowToDisableShared returns the remedy that disables the shared storages on the node, or "" if it has none.
-func HowToDisableShared(n *view.Node) howto.Remedy {
-	var commands []string
-	for _, id := range sharedStorage(n) {
-		commands = append(commands, ssh.Quote("pvesm", "set", id, "--disable", "1"))
+// howToEndSharing returns the step that disables shared storage, or none. where says on which machines its commands run.
+func howToEndSharing(ids []string, sentence string, where func(string) howto.Command) []howto.Remedy {
+	var commands []howto.Command
+	for _, id := range ids {
+		commands = append(commands, where(ssh.Quote("pvesm", "set", id, "--disable", "1")))
 	}
 	if len(commands) == 0 {
-		return howto.None
-	}
-	return howto.Step("On "+n.Name+", disable the shared storage", howto.Each(howto.Shell, commands...)...).For(n.Name)
-}
-
-// LeftAfterSeparation lists what is left to do on Proxmox VE. The node's /etc/pve is a
-// copy of the cluster's, with everything that belongs to the other nodes.
-func LeftAfterSeparation(n *view.Node, v *view.View, isPurged bool) []howto.Remedy {
-	if n.Facts == nil || n.Facts.PVE == nil {
 		return nil
 	}
-	var dirs []string
-	for _, name := range v.Names() {
-		if name != n.Name {
-			dirs = append(dirs, "/etc/pve/nodes/"+name)
-		}
-	}
-	var left []howto.Remedy
-	if guests := n.Facts.PVE.Guests; len(guests) > 0 {
-		left = append(left,
-			howto.Step(fmt.Sprintf("Both %s and the cluster now have the configuration of these guests: %s. "+
-				"Run each guest on one side only, and never let both sides use the same disks", n.Name, problem.AndList(guests))),
-			howto.Step(fmt.Sprintf("In the cluster's /etc/pve/nodes/%s, delete the configuration files of the guests that stay on %[1]s", n.Name)))
-	}
-	left = append(left,
-		howto.Step(fmt.Sprintf("On %s, review the other nodes' directories and then delete them", n.Name),
-			howto.On(n.Name, ssh.Quote(append([]string{"rm", "-r"}, dirs...)...))),
-		howto.Step(fmt.Sprintf("On %s, remove the cluster's jobs from /etc/pve/replication.cfg and /etc/pve/jobs.cfg, or they will keep running", n.Name)),
-		howto.Step(fmt.Sprintf("On %s, HA is now disabled. Empty /etc/pve/ha/resources.cfg before you start pve-ha-lrm and pve-ha-crm again. "+
-			"Otherwise, HA will start guests that belong to other nodes", n.Name)),
-		howto.Step(fmt.Sprintf("On %s, remove the cluster's SSH keys from /etc/pve/priv/authorized_keys and /etc/pve/priv/known_hosts", n.Name)),
-	)
+	return []howto.Remedy{howto.Step(sentence, commands...)}
+}
+
+// LeftAfterSeparation lists what only the admin can decide. That includes the SSH keys, with which the admin may log in.
+func LeftAfterSeparation(n *view.Node, v *view.View, isPurged bool) []howto.Remedy {
+	onNode := func(line string) howto.Command { return howto.On(n.Name, line) }
+	storage := howToEndSharing(sharedStorage(n),
+		"The node and the cluster must not both use the same shared storage. Give the node's guests their own storage. "+
+			"On "+n.Name+", disable the shared storage", onNode)
+
+	keys := howto.If(fmt.Sprintf("To revoke the cluster's SSH access to %s, remove its keys from /etc/pve/%s on %[1]s", n.Name, node.PVEAuthorizedKeys))
 	if !isPurged {
-		left = append(left, howto.Step("Remove the SSH keys of "+n.Name+" from the cluster", howto.Tool("delnode", "--purge", n.Name)))
+		keys = howto.Join(keys, howto.If("To revoke the node's SSH access to the cluster, run", howto.Tool("delnode", "--purge", n.Name)))
 	}
-	return left
+	return slices.Concat(storage, SidesOfSeparation(v, n).leftToDo(), []howto.Remedy{keys})
 }
 
 // LockOutOps returns the operations that take a node out of Proxmox VE's cluster, and their undo. They follow the

@@ -87,6 +87,19 @@ func (l *Leftovers) findOfNode(name string) {
 	}
 }
 
+// LimitToKeys forgets everything except the SSH keys, which are all that Sides.ClusterSteps leave.
+func (l *Leftovers) LimitToKeys() {
+	if l.pve == nil {
+		return
+	}
+	keyFiles := maps.Clone(l.pve.Files)
+	maps.DeleteFunc(keyFiles, func(file, _ string) bool { return path.Dir(file) != "priv" })
+	l.pve, l.files, l.found = &node.PVE{Files: keyFiles}, maps.Clone(keyFiles), nil
+	for _, name := range l.names {
+		l.findOfNode(name)
+	}
+}
+
 // FormerNodes returns those of names that are no longer nodes of the cluster,
 // but of which /etc/pve still has something.
 func FormerNodes(v *view.View, names []string) []string {

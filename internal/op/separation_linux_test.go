@@ -1,0 +1,95 @@
+package op_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
+)
+
+// separatedFiles has the cluster's files before and after n3 has left with its guests 103 and 203.
+var separatedFiles = map[string]struct{ before, after string }{
+	"corosync.conf":                 {"  name: n1\n  name: n33\n", "  name: n1\n  name: n33\n"},
+	"nodes/n1/qemu-server/101.conf": {"a", "a"},
+	"nodes/n3/qemu-server/103.conf": {"b", ""},
+	"nodes/n3/lxc/203.conf":         {"c", ""},
+	"firewall/101.fw":               {"d", "d"},
+	"firewall/103.fw":               {"e", ""},
+	"ha/manager_status":             {"{}", "{}"},
+	"ha/resources.cfg":              {"vm: 103\n\tstate ignored\n\nct: 203\n\nvm: 1030\n", "vm: 1030\n"},
+	"ha/rules.cfg": {
+		"node-affinity: a\n\tnodes n1\n\tresources ct:203\n\nnode-affinity: b\n\tnodes n1:2,n3:1\n\tresources vm:101,vm:103\n",
+		"node-affinity: b\n\tnodes n1:2\n\tresources vm:101\n",
+	},
+	"replication.cfg": {"local: 101-0\n\ttarget n3\n\nlocal: 103-0\n\ttarget n1\n\nlocal: 101-1\n\ttarget n33\n", "local: 101-1\n\ttarget n33\n"},
+	"jobs.cfg": {
+		"vzdump: a\n\tnode n3\n\nvzdump: b\n\tvmid 103,203\n\nvzdump: c\n\tvmid 101,103\n\nvzdump: d\n\texclude 103\n\tall 1\n",
+		"vzdump: c\n\tvmid 101\n\nvzdump: d\n\tall 1\n",
+	},
+	"storage.cfg": {
+		"dir: local\n\tnodes n3\n\nzfspool: z\n\tnodes n3\n\niscsi: n3\n\ttarget n3\n\tnodes n3,n33\n",
+		"dir: local\n\tnodes n3\n\niscsi: n3\n\ttarget n3\n\tnodes n33\n",
+	},
+	"mapping/usb.cfg": {"a\n\tmap id=1:2,node=n3\n\nb\n\tmap id=1:2,node=n3\n\tmap id=1:2,node=n1\n", "b\n\tmap id=1:2,node=n1\n"},
+	"user.cfg": {
+		"pool:p::101,103:local:\nacl:1:/vms/103:a@pve:R:\nacl:1:/nodes/n3:a@pve:R:\nacl:1:/vms/101:a@pve:R:\n",
+		"pool:p::101:local:\nacl:1:/vms/101:a@pve:R:\n",
+	},
+	"vzdump.cron": {
+		"0 1 * * * root vzdump 103 --quiet 1\n0 2 * * * root vzdump 101 103 102 --quiet 1\n" +
+			"0 3 * * * root vzdump --all 1 --node n3\n0 4 * * * root vzdump --exclude 103 --all 1\n",
+		"0 2 * * * root vzdump 101 102 --quiet 1\n0 4 * * * root vzdump --all 1\n",
+	},
+}
+
+// setAside runs the Op twice on separatedFiles. It returns the output, and a function that reads a file afterwards.
+func setAside(t *testing.T, name string) (output string, read func(path string) string) {
+	t.Helper()
+	root := t.TempDir()
+	for file, text := range separatedFiles {
+		path := root + "/etc/pve/" + file
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text.before), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	code := strings.TrimSuffix(op.ScriptFor([]op.Op{op.SetAsideNodes(nil)}), "\"$@\"\n") + `
+is_pve_writable() { :; }
+ENTRY=$JOURNAL/op/7 name=$1
+{ mkdir -p "$ENTRY" && op_disown && op_disown; } 2>&1
+echo $?`
+	out := nodetest.RunScript(t, strings.NewReplacer("/etc/pve", root+"/etc/pve", "/var/lib", root+"/var/lib").Replace(code), nil, name)
+	return string(out), func(path string) string {
+		text, _ := os.ReadFile(root + path) // a missing file counts as empty
+		return string(text)
+	}
+}
+
+func TestTheOtherSideIsSetAsideWithACopy(t *testing.T) {
+	output, read := setAside(t, "n3")
+	if output != "0\n" {
+		t.Fatal(output)
+	}
+	for file, want := range separatedFiles {
+		if got := read("/etc/pve/" + file); got != want.after {
+			t.Errorf("%s: got %q, want %q", file, got, want.after)
+		}
+		if saved := read(op.SeparatedDir + "/7/" + file); want.before != want.after && saved != want.before {
+			t.Errorf("the copy of %s: %q", file, saved)
+		}
+	}
+}
+
+func TestAMemberIsNotSetAside(t *testing.T) {
+	output, read := setAside(t, "n3 n1")
+	for file, want := range separatedFiles {
+		if read("/etc/pve/"+file) != want.before || output == "0\n" {
+			t.Errorf("%s: %s", file, output)
+		}
+	}
+}

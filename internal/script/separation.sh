@@ -1,0 +1,150 @@
+# The Op that takes the other side of a separation out of /etc/pve.
+# Needs: pmxcfs.sh pve.sh
+
+# op_disown: guests may have moved since the plan was made, so it goes by the directories of the nodes in $name.
+# Those are removed last, so that a repetition finds the same guests.
+op_disown() {
+  local archive=$JOURNAL/separated/${ENTRY##*/} guests guest home file lock
+  op_writable && check_other_side || return
+  guests=$(list_guests_of_other_side)
+  for file in ha/{resources,rules,groups}.cfg {replication,jobs,storage,user}.cfg vzdump.cron mapping/{usb,pci,directory}.cfg; do
+    [ -s "/etc/pve/$file" ] || continue
+    lock=$(print_lock_of "$file")
+    retry_in_pve "$lock" try_to_disown "$file" "$lock" || return
+  done
+  if [ ! -e /etc/pve/corosync.conf ]; then # HA is off, and must not act on the cluster's state when it starts
+    retry_in_pve '' move_to_archive ha/manager_status || return
+    retry_in_pve '' move_to_archive ha/crm_commands || return
+  fi
+  for guest in $guests; do
+    retry_in_pve '' move_to_archive "firewall/$guest.fw" || return
+  done
+  for home in $name; do
+    retry_in_pve '' move_to_archive "nodes/$home" || return
+  done
+}
+
+check_other_side() { # a node may have joined again while the operation was interrupted
+  local host home
+  host=$(uname -n) || return
+  for home in $name; do
+    if [[ $home == *[./]* || $home == "${host%%.*}" ]] || grep -qsxE "\s*name:\s*$home\s*" /etc/pve/corosync.conf; then
+      fail "cannot set aside the guests of $home, because that node uses this /etc/pve"
+      return
+    fi
+  done
+}
+
+list_guests_of_other_side() { # their numbers, on one line
+  local home file
+  for home in $name; do
+    for file in "/etc/pve/nodes/$home"/{qemu-server,lxc}/*.conf; do
+      [[ ! $file =~ /([0-9]+)\.conf$ ]] || printf '%s ' "${BASH_REMATCH[1]}"
+    done
+  done
+}
+
+copy_to_archive() { # PATH, below /etc/pve: an earlier copy gets a number
+  mkdir -p "$archive" || return
+  (cd /etc/pve && cp -r --parents --no-preserve=mode --backup=numbered "$1" "$archive") || return
+  sync_tree "$archive" && sync "${archive%/*}" "$JOURNAL"
+}
+
+move_to_archive() { # PATH, below /etc/pve
+  is_pve_writable || fail "cannot remove /etc/pve/$1: pmxcfs has no quorum or is not running" || return
+  [ -e "/etc/pve/$1" ] || return 0
+  copy_to_archive "$1" && rm -rf "/etc/pve/${1:?}"
+}
+
+try_to_disown() { # FILE LOCK
+  local status
+  is_pve_writable || fail "cannot write /etc/pve/$1: pmxcfs has no quorum or is not running" || return
+  take_pve_lock "$2" || return
+  disown_in_file "$1"
+  status=$?
+  rmdir "$2"
+  return "$status"
+}
+
+disown_in_file() { # FILE: the caller holds the lock
+  local file=/etc/pve/$1 edited=$ENTRY/disowned
+  case $1 in
+  user.cfg) filter_access "$file" ;;
+  vzdump.cron) filter_cron_jobs "$file" ;;
+  *) filter_sections "$file" ;;
+  esac >"$edited" || return
+  if ! cmp -s "$edited" "$file"; then
+    copy_to_archive "$1" || return
+    cat "$edited" >"$file.clusterctl" || return
+    mv -f "$file.clusterctl" "$file" || return
+  fi
+  rm -f "$edited"
+}
+
+# run_filter PROGRAM FILE: runs Perl on the whole text, in $_. %nodes and %guests are those of the other side. without()
+# takes them out of a list, whose items may look like n1, n1:2, 100 or vm:100.
+# shellcheck disable=SC2016 # Perl, not shell
+run_filter() {
+  NODES=$name GUESTS=$guests perl -e '
+    my %nodes = map { $_ => 1 } split " ", $ENV{NODES};
+    my %guests = map { ($_ => 1, "vm:$_" => 1, "ct:$_" => 1) } split " ", $ENV{GUESTS};
+    sub without {
+      my ($list, $gone) = @_;
+      my @all = split /[,;\s]+/, $list;
+      my @kept = grep { !$gone->{$_} && !$gone->{s/:\d+$//r} } @all;
+      return @kept == @all ? $list : join ",", @kept;
+    }
+    my $file = shift;
+    open my $input, "<", $file or die "$file: $!\n";
+    $_ = do { local $/; <$input> } // die "$file: $!\n";' -e "$1" "$2"
+}
+
+# filter_sections FILE: a section goes if one of its lists becomes empty, because it would then apply to everything.
+# shellcheck disable=SC2016 # Perl, not shell
+filter_sections() {
+  run_filter '
+    my $is_alone = !-e "/etc/pve/corosync.conf";
+    for (split /^(?=[^\s#])/m) {
+      my ($id) = /\A[^\s:#]+:\h*(\S+)/;
+      next if $file =~ /resources.cfg$/ && $guests{$id};
+      next if $file =~ /replication.cfg$/ && ($is_alone || $guests{$id =~ s/-\d+$//r});
+      next if $file =~ /(jobs|replication).cfg$/ && /^\h+(?:node|target)\h+(\S+)/m && $nodes{$1};
+
+      my $had_maps = /^\h+map\h/m;
+      s/^\h+map\h+(?:.*,)?node=([^,\s]+).*\n?/$nodes{$1} ? "" : $&/gme;
+      next if $had_maps && !/^\h+map\h/m;
+
+      my $is_on_every_node = $file =~ /storage.cfg$/ && $id eq "local";
+      s/^\h+nodes\h+\K(.*\S)/without($1, \%nodes)/me unless $is_on_every_node;
+      s/^\h+(?:vmid|exclude|resources)\h+\K(.*\S)/without($1, \%guests)/gme;
+      s/^\h+exclude\h+$ \n?//mx;
+      print unless /^\h+(nodes|vmid|resources)\h+$/m;
+    }' "$1"
+}
+
+# filter_access FILE: a new guest with a freed id must inherit neither permissions nor a pool.
+# shellcheck disable=SC2016 # Perl, not shell
+filter_access() {
+  run_filter '
+    for (split /^/m) {
+      next if m{^acl:\d:/vms/(\d+):} && $guests{$1};
+      next if m{^acl:\d:/nodes/([^:/]+)[:/]} && $nodes{$1};
+      s/^pool:[^:]*:[^:]*:\K([\d,]+)/without($1, \%guests)/e;
+      print;
+    }' "$1"
+}
+
+# shellcheck disable=SC2016 # Perl, not shell
+filter_cron_jobs() { # FILE: the backup jobs of Proxmox VE 7.0 and older
+  run_filter '
+    for (split /^/m) {
+      next if /vzdump.* --?node (\S+)/ && $nodes{$1};
+      if (/\bvzdump ([\d ]*\d)/) {
+        my $kept = without($1, \%guests) =~ tr/,/ /r or next;
+        s/\bvzdump \K[\d ]*\d/$kept/;
+      }
+      s/ --exclude \K([\d,]+)/without($1, \%guests)/e;
+      s/ --exclude (?=\s|\z)//;
+      print;
+    }' "$1"
+}
