@@ -28,7 +28,7 @@ done
 export SHELLCHECK_OPTS='--norc --format=gcc --exclude=SC2015,SC2317,SC2329'
 status=0
 shellcheck --shell=bash "$@" || status=1
-shellcheck hack/*.sh examples/*.sh || status=1
+shellcheck hack/*.sh examples/*.sh examples/*/*.sh || status=1
 shfmt -i 2 -ln bash -d "$sources"/*.sh ssh/loop.sh || status=1
-shfmt -i 2 -d hack/*.sh examples/*.sh || status=1
+shfmt -i 2 -d hack/*.sh examples/*.sh examples/*/*.sh || status=1
 exit "$status"
