@@ -1,0 +1,193 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+)
+
+//suite:pve 120s
+func TestNodePVENewMachine(t *testing.T) {
+	s := newPVESite(t, 2)
+	s.must(cli.ExitOK, "create", "prod", "n1", "--link", s.Net(0).String())
+
+	s.part("pmxcfs is not stopped if it could not start again", func(s pveSite) {
+		const sql = "sqlite3 -cmd '.dbconfig no_ckpt_on_close on' /var/lib/pve-cluster/config.db "
+		pid := s.on("n2", "pidof pmxcfs")
+		for plant, repair := range map[string]string{
+			"hostname renamed":                     "hostname n2",
+			"systemctl mask --runtime pve-cluster": "systemctl unmask --runtime pve-cluster",
+			"groupmod -n web www-data":             "groupmod -n www-data web",
+			sql + `"INSERT INTO tree VALUES (9999, 9998, 1, 0, 0, 8, 'lost', NULL)"`: sql + "'DELETE FROM tree WHERE inode = 9999'",
+		} {
+			s.on("n2", plant)
+			s.t.Log(s.refusesWith(cluster.CodePmxcfs, "add", "root@n2"))
+			s.on("n2", repair)
+		}
+		if s.on("n2", "pidof pmxcfs") != pid {
+			s.t.Error("pmxcfs was restarted")
+		}
+	})
+	s.step("the first-boot script joins", pveSite.runsFirstBootScript)
+	s.part("a VM with a TPM is no fault", func(s pveSite) {
+		s.on("n2", disklessVM(100)+" --tpmstate0 local:1,version=v2.0 --start 1 && test -s /run/qemu-server/100.swtpm.pid")
+		s.hasNoCauses()
+		s.on("n2", "qm stop 100")
+	})
+	s.part("doctor's advice keeps a change made in local mode", func(s pveSite) {
+		s.on("n2", "systemctl stop pve-cluster; pmxcfs -l >/dev/null 2>&1; qm set 100 --memory 32")
+		c := s.onlyCause(s.causesOn("n1"), "n2", "")
+		wayIn := slices.DeleteFunc(adviceIn(c.Remedy, "n1", "n2"), func(a advice) bool { return strings.Contains(a.line, " separate ") })
+		s.followAll(slices.Insert(wayIn, 0, advice{"n1", c.Command}), inward)
+		s.isPVECluster("n1", "n2")
+		s.on("n1", "grep -x 'memory: 32' /etc/pve/nodes/n2/qemu-server/100.conf")
+	})
+
+	const mount = "mkdir -p /srv/only && mount -t tmpfs tmpfs /srv/only"
+	drain := []string{"drain", "n1", "--stopped", "--with-local-disks", "--yes"}
+	s.on("n1", mount)
+	s.on("n1", `set -e
+pvesm add dir only --path /srv/only --content images --is_mountpoint 1
+`+disklessVM(101)+" --virtio0 only:0.001 --template 1")
+	s.part("a template is not sent to inactive storage", func(s pveSite) {
+		s.run(cli.ExitOK, drain...)
+		s.on("n1", "test -e /etc/pve/local/qemu-server/101.conf")
+		s.must(cli.ExitOK, "undrain", "n1")
+	})
+	s.part("doctor restricts storage to the nodes that have it", func(s pveSite) {
+		s.on("n1", `printf '\nlvmthin: local-lvm\n\tthinpool data\n\tvgname none\n\tnodes n2\n' >>/etc/pve/storage.cfg`)
+		causes := s.causesOn("n1")
+		for _, c := range causes {
+			if c.Code != problem.CodeUnusable || c.Node != "n2" {
+				s.t.Fatalf("got %+v", c)
+			}
+			s.followAll(adviceIn(c.Remedy, "n1", "n2"), inward)
+		}
+		s.on("n1", "grep -q 'nodes n1$' /etc/pve/storage.cfg && grep -q disable /etc/pve/storage.cfg")
+		s.hasNoCauses()
+	})
+	s.part("a pause names what the target has answered", func(s pveSite) {
+		s.on("n2", mount+" && pvesm set only --delete nodes")
+		s.await("pvestatd reports the storage", func() bool { return strings.Contains(s.on("n2", "cat /etc/pve/.rrd"), "/n2/only:") })
+		s.on("n2", "mount -o remount,bind,ro /srv/only")
+		s.mentions(s.run(cli.ExitPartial, drain...), "Read-only file system")
+	})
+}
+
+// runsFirstBootScript follows docs/automation.md, and runs the script twice in a unit, as the installer's hook would.
+func (s pveSite) runsFirstBootScript() {
+	s.on("n1", `cd /root && ssh-keygen -t ed25519 -N '' -f join_key &&
+echo "expiry-time=\"$(date -d tomorrow +%Y%m%d%H%M)\" $(cat join_key.pub)" >>/etc/pve/priv/authorized_keys`)
+	example, err := os.ReadFile("../examples/proxmox/first-boot.sh")
+	filled := strings.NewReplacer(
+		"MEMBER_ADDRESS", s.Node("n1").Addr(0).String(),
+		"MEMBER_HOST_KEY", strings.TrimSpace(s.on("n1", "cat /etc/ssh/ssh_host_ed25519_key.pub")),
+		"PRIVATE_JOIN_KEY", s.on("n1", "cat /root/join_key"),
+	).Replace(string(example))
+	try(s.site, err, s.Node("n2").WriteFile("/root/first-boot.sh", []byte(filled), 0o700))
+
+	s.on("n2", "rm /usr/local/bin/clusterctl")
+	for range 2 {
+		s.t.Log(s.on("n2", `systemd-run -q --wait -p RuntimeMaxSec=60 -p StandardOutput=truncate:/root/log /root/first-boot.sh ||
+{ cat /root/log >&2; exit 1; }; cat /root/log`))
+	}
+	s.isPVECluster("n1", "n2")
+}
+
+func (s pveSite) hasNoCauses() {
+	s.t.Helper()
+	if causes := s.causesOn("n1"); len(causes) > 0 {
+		s.t.Errorf("doctor finds %+v", causes)
+	}
+}
+
+//suite:pve 200s
+func TestNodePVEEachSideKeepsItsOwnGuests(t *testing.T) {
+	s := newPVESite(t, 2)
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())
+	s.on("n1", disklessVM(101))
+	s.on("n2", disklessVM(102)+" --hotplug 0 --start 1")
+	const showVM = "qm config 102 | grep -c ^virtio1; cat /run/qemu-server/102.pid"
+	var vm string
+
+	s.step("a plain join does not drop a new disk", func(s pveSite) {
+		s.must(cli.ExitOK, "delnode", "n2", "--yes")
+		s.on("n2", "qm set 102 --virtio1 local:0.001")
+		vm = s.on("n2", showVM)
+		p := s.refusesWith(cluster.CodeGuests, "add", "n2")
+		s.t.Log(p)
+		s.site.run(p.HowTo().Lines()[0])
+		s.must(cli.ExitOK, "add", "n2", "--keep-guests", "--yes")
+	})
+
+	s.on("n1", `set -e
+mkdir -p /var/lib/pve-manager/jobs /var/lock/pve-manager /etc/pve/firewall
+pvesh create /cluster/backup --id both --schedule 02:00 --vmid 101,102 --storage local
+printf 'local: 101-0\n\ttarget n2\n\nlocal: 102-0\n\ttarget n1\n' >/etc/pve/replication.cfg
+pveum group add ops
+for id in 101 102; do
+  ha-manager add vm:$id --state ignored
+  pveum acl modify /vms/$id --groups ops --roles PVEVMUser
+  echo '[RULES]' >/etc/pve/firewall/$id.fw
+done`)
+	separate := []string{"-H", "n1", "separate", "n2", "--yes"}
+	destroy := []string{"-H", "n1", "destroy", "prod", "--yes"}
+	for _, command := range [][]string{separate, destroy} {
+		s.step("a rollback of "+command[2], func(s pveSite) {
+			before := s.on("n1", showGuestFiles)
+			s.killAfter("own-guests", command...)
+			s.run(cli.ExitOK, "-H", "n1", "op", "undo", "--yes")
+			s.isPVECluster("n1", "n2")
+			for name, after := range s.readEach(showGuestFiles) {
+				if after != before {
+					s.t.Errorf("%s had\n%s\nand has\n%s", name, before, after)
+				}
+			}
+		})
+	}
+	s.step("separate", func(s pveSite) {
+		s.run(cli.ExitOK, separate...)
+		s.hasOnlyOwnGuests()
+		s.hasNoCauses()
+		s.on("n1", "grep -q 'vmid 101$' /etc/pve/jobs.cfg && grep -q 101 /etc/pve/ha/resources.cfg && test ! -s /etc/pve/replication.cfg")
+		s.must(cli.ExitOK, "delnode", "--purge", "n2", "--yes")
+	})
+	s.step("the node returns with its guest", func(s pveSite) {
+		s.on("n2", "ha-manager remove vm:102")
+		s.refusesWith(cluster.CodeGuests, "add", "n2")
+		s.run(cli.ExitOK, "add", "n2", "--keep-guests", "--yes")
+	})
+	s.step("destroy", func(s pveSite) {
+		s.onEach("rm -r /var/lib/clusterctl/separated")
+		s.run(cli.ExitOK, destroy...)
+		s.hasOnlyOwnGuests()
+	})
+	if now := s.on("n2", showVM); now != vm {
+		t.Errorf("the disks and the process of VM 102 were %q, and are %q", vm, now)
+	}
+}
+
+const showGuestFiles = `cd /etc/pve && ls nodes/*/qemu-server/* firewall/* && cat jobs.cfg replication.cfg user.cfg ha/resources.cfg`
+
+// hasOnlyOwnGuests checks that n1 has only guest 101 and n2 only 102, and that each has a copy of the other's.
+func (s pveSite) hasOnlyOwnGuests() {
+	s.t.Helper()
+	ids := []string{"101", "102"}
+	for _, name := range s.names() {
+		own, other := ids[0], ids[1]
+		if files := s.on(name, showGuestFiles); strings.Contains(files, other) || !strings.Contains(files, own+".conf") {
+			s.t.Errorf("%s has:\n%s", name, files)
+		}
+		s.on(name, fmt.Sprintf("grep -q memory /var/lib/clusterctl/separated/*/nodes/*/qemu-server/%s.conf", other))
+		s.on(name, "pvesh get /cluster/backup --output-format json | grep -q "+own)
+		slices.Reverse(ids)
+	}
+}
