@@ -69,7 +69,7 @@ for id in 102 9$free; do
 done
 printf '%s\n' "ide2: $storage:vm-103-cloudinit,media=cdrom" 'name: clone' "tpmstate0: $storage:vm-103-disk-1" "virtio0: $storage:$clone" >103.conf
 printf '%s\n' 'arch: amd64' 'hostname: counter' 'memory: 32' 'ostype: unmanaged' "rootfs: $storage:$root,size=32M" >../lxc/101.conf
-printf 'vzdump: nightly\n\tschedule 02:00\n\tall 1\n\tprune-backups keep-last=2\n\tstorage local\n' >/etc/pve/jobs.cfg
+printf 'vzdump: job%s\n\tschedule 02:00\n\tall 1\n\tprune-backups keep-last=2\n\tstorage local\n' $free >/etc/pve/jobs.cfg
 cd /
 qm snapshot 100 before
 qm start 100 --timeout 300

@@ -118,6 +118,7 @@ filter_sections() {
       s/^\h+nodes\h+\K(.*\S)/without($1, \%nodes)/me unless $is_on_every_node;
       s/^\h+(?:vmid|exclude|resources)\h+\K(.*\S)/without($1, \%guests)/gme;
       s/^\h+exclude\h+$ \n?//mx;
+      next if /\Aresource-affinity:/ && /^\h+resources\h+[^,\s]+$/m;
       print unless /^\h+(nodes|vmid|resources)\h+$/m;
     }' "$1"
 }

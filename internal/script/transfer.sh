@@ -69,7 +69,8 @@ while_writable() { # COMMAND...
 
 # edit_locked FILTER FILE ID TEXT: passes a file through a filter, under the lock of Proxmox VE's tools.
 edit_locked() {
-  local lock=/etc/pve/priv/lock/file-${2//[.\/]/_}
+  local lock
+  lock=$(print_lock_of "$2")
   retry_in_pve "$lock" while_writable try_to_edit "$lock" "$@"
 }
 
@@ -121,7 +122,7 @@ is_imported_entry() { # FILE ID TEXT: its nodes do not count, and Proxmox VE wri
 
 without_entry() { # FILE ID TEXT
   if has_entry "$1" "$2" && is_imported_entry "$@"; then
-    copy_to_archive "$1" && without_node "$@"
+    keep_withdrawn_copy "$1" && without_node "$@"
   else
     cat
   fi
@@ -286,10 +287,10 @@ remove_guest_files() {
 
 archive_pve_file() { # FILE: moves it from /etc/pve to the archive
   [ -e "/etc/pve/$1" ] || return 0
-  copy_to_archive "$1" && rm "/etc/pve/$1"
+  keep_withdrawn_copy "$1" && rm "/etc/pve/$1"
 }
 
-copy_to_archive() { # FILE
+keep_withdrawn_copy() { # FILE
   local copy=$archive/withdrawn/$1
   mkdir -p "${copy%/*}" || return
   cp --backup=numbered "/etc/pve/$1" "$copy" || return

@@ -142,7 +142,7 @@ func TestSeparateOnProxmoxVE(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = "n3: the node and the cluster would both use isos and san; " +
-		"guests with the same ID would use the same disk names and destroy each other's data; " +
+		"guests with the same ID would destroy each other's disks and prune each other's backups; " +
 		"First set up separate storage for the node, and move its guests' disks to that storage."
 	if len(p.Notes) == 0 || p.Notes[0].String() != want {
 		t.Errorf("got %v", p.Notes)

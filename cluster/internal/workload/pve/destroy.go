@@ -32,7 +32,7 @@ func CheckDestroy(v *view.View, ps *problem.Problems) {
 	}
 	if shared := allSharedStorage(v); len(shared) > 0 {
 		ps.Warn(problem.CodeSharedStore, "", "First set up separate storage for each node, and move its guests' disks to that storage.",
-			"the nodes would share %s without cluster-wide locking; guests with the same ID would use the same disk names and destroy data",
+			"the nodes would share %s without cluster-wide locking; guests with the same ID would destroy each other's disks and backups",
 			problem.AndList(shared))
 	}
 }

@@ -16,7 +16,7 @@ import (
 func WarnOfSharedStorage(ps *problem.Problems, n *view.Node) {
 	if shared := sharedStorage(n); len(shared) > 0 {
 		ps.Warn(problem.CodeSharedStore, n.Name, "First set up separate storage for the node, and move its guests' disks to that storage.",
-			"the node and the cluster would both use %s; guests with the same ID would use the same disk names and destroy each other's data",
+			"the node and the cluster would both use %s; guests with the same ID would destroy each other's disks and prune each other's backups",
 			problem.AndList(shared))
 	}
 }

@@ -52,18 +52,13 @@ func standaloneSide(n *view.Node) []side {
 	if !n.IsRead() || n.Facts.PVE == nil {
 		return nil
 	}
-	return []side{{on: n, homes: lists.SortedSet([]string{directoryOf(n.Name), directoryOf(n.Facts.Hostname)})}}
-}
-
-func directoryOf(name string) string {
-	label, _, _ := strings.Cut(name, ".")
-	return label
+	return []side{{on: n, homes: lists.SortedSet([]string{homeOf(n.Name), homeOf(n.Facts.Hostname)})}}
 }
 
 func (s Sides) otherHomes(own side) []string {
 	var homes []string
 	for _, name := range namesWithParked(s.v) {
-		homes = append(homes, directoryOf(name))
+		homes = append(homes, homeOf(name))
 	}
 	return lists.Without(lists.SortedSet(homes), own.homes)
 }
@@ -159,6 +154,10 @@ func (s Sides) leftToDo() []howto.Remedy {
 				"and remove its configuration and HA resource everywhere else", name, problem.AndList(orphaned))))
 		} else if !own.isCluster && len(requestedOn(p, name)) > 0 {
 			left = append(left, howto.If("If HA should manage the guests of "+name+" again, enable it there", howto.On(name, enableHA)))
+		}
+		if guests := own.guestsIn(own.homes...); !own.isCluster && len(guests) > 0 && len(sharedStorage(own.on)) > 0 {
+			left = append(left, howto.Step(fmt.Sprintf("The IDs of the guests on %s are now free on the other nodes. "+
+				"Before you reuse one, move or protect its disks and backups on %s", name, problem.AndList(sharedStorage(own.on)))))
 		}
 		replicated = append(replicated, own.replicatedElsewhere()...)
 	}

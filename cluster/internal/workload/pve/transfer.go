@@ -113,11 +113,8 @@ func homesAfter(j *view.Joining) []string {
 		homes = append(homes, homeOf(f.Hostname))
 	}
 	if j.Members != nil {
-		for _, name := range j.Members.Names() {
+		for _, name := range namesWithParked(j.Members) {
 			homes = append(homes, homeOf(name))
-		}
-		for _, parked := range view.ParkedIn(j.Members.Conf) {
-			homes = append(homes, homeOf(parked.Label()))
 		}
 	}
 	return lists.SortedSet(homes)
