@@ -22,8 +22,8 @@ const (
 var pmxcfsKinds = table{
 	KindPublishConf:        {file: "pmxcfs.sh", limit: pveLimit, flags: SpreadsConf | NeedsQuorum},
 	KindShareFile:          {file: "pmxcfs.sh", limit: pveLimit},
-	KindSwitchPmxcfs:       {file: "pmxcfs.sh", limit: pveLimit, flags: StopsPmxcfs},
-	KindBeginPmxcfsStop:    {file: "pmxcfs.sh", isRetired: true},
+	KindSwitchPmxcfs:       {file: "pmxcfs_service.sh", limit: pveLimit, flags: StopsPmxcfs},
+	KindBeginPmxcfsStop:    {file: "pmxcfs_service.sh", isRetired: true},
 	KindAwaitWritable:      {file: "pve.sh"},
 	KindPurgeNodeDirectory: {file: "pmxcfs.sh", checkName: checkNodeDirectory},
 	KindSetAsideNodes:      {file: "separation.sh", limit: pveLimit, checkName: checkNodeDirectories},

@@ -1,5 +1,5 @@
 # The Op that gives a node of Proxmox VE another management address.
-# Needs: json.sh pmxcfs.sh
+# Needs: json.sh pmxcfs_service.sh
 
 op_readdress() { # pmxcfs resolves the node's name only when it starts
   local deadline

@@ -1,5 +1,5 @@
 # The Ops of rename.
-# Needs: busy_guests.sh pmxcfs.sh pve.sh
+# Needs: busy_guests.sh pmxcfs.sh pmxcfs_service.sh pve.sh
 
 op_hostname() { # an Op before it has written /etc/hostname
   local daemon

@@ -52,7 +52,7 @@ func TestDoctorNamesALeftCopyOfRootsKeys(t *testing.T) {
 
 // The scripts that write and find the copy share no file, and the remedy is in Go.
 func TestTheCopyOfRootsKeysHasOneMark(t *testing.T) {
-	_, rest, _ := strings.Cut(script.Functions("pmxcfs.sh"), "\nLENT_MARK=")
+	_, rest, _ := strings.Cut(script.Functions("pmxcfs_service.sh"), "\nLENT_MARK=")
 	mark, _, _ := strings.Cut(rest, " ")
 	v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
 	v.Nodes[1].Facts.PVE.HasKeyCopy = true
