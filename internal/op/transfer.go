@@ -82,6 +82,9 @@ const (
 	NewLoginKey   TransferKind = "key"      // the cluster lacks the machine's public key ID in File
 )
 
+// ACMEDir has the accounts with which certificates are renewed. A NodeFile is either there or in the machine's directory.
+const ACMEDir = "priv/acme/"
+
 // Encode returns the content that the Ops read: a line for each item, with Text in base64.
 func (t Transfer) Encode() []byte {
 	var lines []byte

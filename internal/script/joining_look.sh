@@ -8,8 +8,8 @@ look_at_guest_data() {
   file vzdump /etc/vzdump.conf
 }
 
-list_halted_vms() {
-  ask_vm_states | sed -En '/"running": *false/s/.*"(vm:[0-9]+)".*/\1/p'
+list_halted_vms() { # [NUMBER]
+  ask_vm_states "$@" | sed -En '/"running": *false/s/.*"(vm:[0-9]+)".*/\1/p'
 }
 
 list_missing_files_of_guests() { # a running guest would not start again without them
@@ -39,7 +39,7 @@ look_for_storage() {
 find_place() { # TYPE PLACE
   local places
   places=$(list_places "$@") || return
-  if sed 's/^ *//' <<<"$places" | grep -qxF -- "$2"; then
+  if grep -qxF -e "$2" -e "  $2" <<<"$places"; then # LVM indents its lines
     echo found
   else
     echo missing

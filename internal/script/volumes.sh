@@ -1,6 +1,6 @@
 # Lists and renames volumes through the storage plugins of Proxmox VE. pvesm cannot rename, and needs a call for each storage.
-# shellcheck disable=SC2016 # Perl, not shell
 
+# shellcheck disable=SC2016 # Perl, not shell
 with_storage_plugins() { # PERL-CODE ARGUMENT...
   perl -Mstrict -MPVE::Cluster -MPVE::RPCEnvironment -MPVE::Storage -e '
     PVE::RPCEnvironment->setup_default_cli_env();
@@ -9,6 +9,7 @@ with_storage_plugins() { # PERL-CODE ARGUMENT...
 
 # list_volumes [GUEST-ID...]: prints "disk ID VOLUME", "backup ID VOLUME" or "protected ID VOLUME" for the volumes of these
 # guests, or of all. For enabled storage that does not answer, it prints "unread disk STORAGE" or "unread backup STORAGE".
+# shellcheck disable=SC2016 # Perl, not shell
 list_volumes() {
   with_storage_plugins '
     sub list_content {
@@ -33,6 +34,7 @@ list_volumes() {
     }' "$@" </dev/null
 }
 
+# shellcheck disable=SC2016 # Perl, not shell
 list_missing_volumes() { # each line of standard input has a word, and a path or a volume that is a file
   with_storage_plugins '
     for my $line (<STDIN>) {
@@ -42,6 +44,7 @@ list_missing_volumes() { # each line of standard input has a word, and a path or
     }'
 }
 
+# shellcheck disable=SC2016 # Perl, not shell
 protect_backups() { # 1|0: standard input has a volume on each line
   with_storage_plugins '
     for my $volume (map { /(.+)/ } <STDIN>) {
@@ -52,6 +55,7 @@ protect_backups() { # 1|0: standard input has a volume on each line
 
 # rename_volumes: each line of standard input has the old and the new name of a volume. It skips what is renamed already.
 # The plugins refuse a new name that exists.
+# shellcheck disable=SC2016 # Perl, not shell
 rename_volumes() {
   with_storage_plugins '
     # Outside a task, the ZFS plugin gives a rename only a few seconds.

@@ -13,7 +13,7 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// CopyDir is where a node has a copy of the files in /etc/pve once its database was replaced: see pmxcfs.sh.
+// CopyDir is where a node has a copy of the files in /etc/pve once its database was replaced: see pmxcfs_service.sh.
 const CopyDir = "/var/lib/pve-cluster/backup/etc-pve/"
 
 // Databases are those of machines that join, and the one that replaces them. With the zero value, nothing is compared.

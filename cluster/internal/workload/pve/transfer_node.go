@@ -16,9 +16,9 @@ func (t *transfer) addNodeFiles() {
 		t.addFiles("its host firewall rules", t.hostFirewall())
 	}
 
-	for _, file := range t.own.files() { // the certificate is renewed with them
-		if name, isACME := strings.CutPrefix(file, "priv/acme/"); isACME && storageID.MatchString(name) {
-			t.addFiles("ACME settings ("+name+")", file)
+	for _, file := range t.own.files() {
+		if name, isACME := strings.CutPrefix(file, op.ACMEDir); isACME && storageID.MatchString(name) {
+			t.addFiles(file, file)
 		}
 	}
 }
