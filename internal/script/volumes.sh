@@ -90,5 +90,5 @@ rename_volumes() {
         rmdir "$images/$old_id";
         PVE::Tools::run_command(["sync", grep { -d } $images, "$images/$old_id", "$images/$new_id"]);
       }
-    }'
+    }' >/dev/null
 }

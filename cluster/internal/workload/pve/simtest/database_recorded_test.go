@@ -2,14 +2,17 @@ package simtest
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pve"
 )
 
@@ -47,5 +50,37 @@ func TestRealGuestsAreTransferred(t *testing.T) {
 	want := []string{"firewall/100.fw", "jobs.cfg", "nodes/n2/lxc/200.conf", vmFile, "nodes/n2/qemu-server/900.conf", "storage.cfg"}
 	if diff := cmp.Diff(want, slices.Sorted(maps.Keys(written(t, transfers[0])))); diff != "" {
 		t.Error(diff)
+	}
+}
+
+// The samples are the guests, jobs and storage of TestNodePVEGuestIDsChangeOnLVMThin, with the answers of the real lvm2 and ZFS.
+func TestRealMachinesWithTheSameGuestIDsJoinInEitherOrder(t *testing.T) {
+	machine := func(name, layout string) pve.Database {
+		db := pve.Database{}
+		for file, text := range recordedDatabase(t, layout) {
+			db[strings.Replace(file, "NODE", name, 1)] = text
+		}
+		return installed(name, db)
+	}
+
+	for first, joining := range map[string]string{"lvm-thin": "zfs", "zfs": "lvm-thin"} {
+		ps, transfers := checkJoinWith(t, view.Joining{KeepsGuests: true, GuestIDs: []string{"auto"}}, machine("n1", first), machine("n2", joining))
+		if ps.Err() != nil {
+			t.Fatal(ps)
+		}
+
+		var changes []string
+		for _, c := range transfers[0].IDChanges {
+			changes = append(changes, fmt.Sprintf("%s=%s %v", c.Old, c.New, c.IsRunning))
+		}
+		if diff := cmp.Diff([]string{"100=104 true", "101=105 true", "102=106 false", "103=107 false"}, changes); diff != "" {
+			t.Error(joining, diff)
+		}
+
+		files := written(t, transfers[0])
+		hasOldVolume := regexp.MustCompile(`-10[0-3]-`).MatchString(fmt.Sprint(files))
+		if hasOldVolume || !strings.HasSuffix(files["storage.cfg"], "nodes - n1") || !strings.Contains(files["jobs.cfg"], "exclude - 104,") {
+			t.Errorf("%s brings %q", joining, files)
+		}
 	}
 }
