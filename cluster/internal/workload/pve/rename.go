@@ -83,6 +83,7 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 			Do:   onOne(op.MoveNodeDirectory(from, to, nil)), Undo: []node.Act{back},
 		}
 		if stop := StopAgainOps(v, members); len(stop) > 0 { // HA runs again on a node that has rebooted
+			move.Do = node.ActOn(members, append(slices.Clone(stop), move.Do.Ops[0].On(members[0]))...)
 			move.Undo = []node.Act{node.ActOn(members, stop...), back}
 		}
 		purge := node.Act{Nodes: members, One: true, Soft: true, Ops: []node.Op{op.PurgeNodeDirectory(from)}}
