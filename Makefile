@@ -66,6 +66,7 @@ test-workloads: setup ## node tests with databases, Ceph, dnf and zypper
 	$(SUITE) workloads
 
 test-pve: setup ## node tests with Proxmox VE (CLUSTERCTL_PVE_TREE)
+	sh hack/setup.sh kernel
 	$(SUITE) pve
 
 test-ci: setup ## what CI adds to test-nodes: a test of each command, and the main commands on Debian 13

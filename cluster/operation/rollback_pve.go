@@ -36,7 +36,7 @@ func skipTaskWaitWithoutQuorum(act node.Act, seen snapshot) node.Act {
 // tolerateReadOnlyPmxcfs lets a write to /etc/pve fail with a warning if no node of the act has
 // quorum. conf sync repeats it later.
 func tolerateReadOnlyPmxcfs(act node.Act, seen snapshot) node.Act {
-	if actHas(act, op.NeedsQuorum) && !seen.hasQuorum(act.Nodes...) {
+	if actHas(act, op.NeedsQuorum) && !slices.ContainsFunc(act.Ops, op.IsRequired) && !seen.hasQuorum(act.Nodes...) {
 		act.Soft = true
 	}
 	return act

@@ -4,6 +4,8 @@ import (
 	"encoding/base64"
 	"fmt"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // The kinds of Op by which a machine of Proxmox VE brings its guests into a cluster.
@@ -17,11 +19,14 @@ const (
 
 var transferKinds = table{
 	KindImportGuests:    {file: "transfer.sh", limit: 2 * pveLimit, checkName: checkNodeDirectory},
-	KindWithdrawGuests:  {file: "transfer.sh", limit: 2 * pveLimit, checkName: checkNodeDirectory},
+	KindWithdrawGuests:  {file: "transfer.sh", limit: 2 * pveLimit, checkName: checkNodeDirectory, flags: NeedsQuorum, remedy: withdrawRemedy},
 	KindCheckTransfer:   {file: "transfer.sh", checkName: checkNodeDirectory},
 	KindSaveOwnGuests:   {file: "transfer.sh", checkName: checkNodeDirectory},
 	KindReturnOwnGuests: {file: "transfer.sh", checkName: checkNodeDirectory},
 }
+
+var withdrawRemedy = howto.If("If the cluster has no quorum, bring back its missing members. " +
+	"If they have failed for good, lower the votes with pvecm expected")
 
 // Each of these Ops takes the machine's directory in /etc/pve/nodes, and the hash of its encoded Transfer.
 
@@ -33,6 +38,15 @@ func ImportGuests(home, hash string) Op { return Op{Kind: KindImportGuests, Name
 func WithdrawGuests(home, hash string) Op {
 	return Op{Kind: KindWithdrawGuests, Name: home, Blob: hash}
 }
+
+// Required returns a WithdrawGuests that a rollback must not skip for lack of quorum.
+func Required(withdraw Op) Op {
+	withdraw.N = 1
+	return withdraw
+}
+
+// IsRequired reports whether Required has made the Op.
+func IsRequired(o Op) bool { return o.Kind == KindWithdrawGuests && o.N == 1 }
 
 // CheckTransfer fails on the machine if its guests have changed since the Transfer was made.
 func CheckTransfer(home, hash string) Op { return Op{Kind: KindCheckTransfer, Name: home, Blob: hash} }

@@ -390,10 +390,23 @@ func importSteps(j *view.Joining, members []string) []node.Step {
 		steps = append(steps, node.Step{
 			ID: "guests-" + t.Node, What: t.What, Class: node.ClassPrepare,
 			Do:   node.Act{Nodes: members, One: true, Ops: []node.Op{op.ImportGuests(t.Home, hash)}},
-			Undo: []node.Act{{Nodes: members, One: true, Ops: []node.Op{op.WithdrawGuests(t.Home, hash)}}},
+			Undo: withdrawActs(j, members, op.WithdrawGuests(t.Home, hash)),
 		})
 	}
 	return steps
+}
+
+// withdrawActs need quorum, because nothing would remove the guests and users later. The first node of a new cluster is
+// the exception: it gets its whole database back.
+func withdrawActs(j *view.Joining, members []string, withdraw node.Op) []node.Act {
+	if j.Members == nil {
+		return []node.Act{{Nodes: members, One: true, Ops: []node.Op{withdraw}}}
+	}
+	return []node.Act{
+		{Nodes: members, Ops: []node.Op{op.StartUnitIfItRan("corosync")}, Soft: true},
+		// A late rollback leaves an act for one node to the others, and a single member has no others.
+		{Nodes: members, One: len(members) > 1, Ops: []node.Op{op.Required(withdraw)}},
+	}
 }
 
 // transferOps returns an Op for each of the nodes that brings guests.
