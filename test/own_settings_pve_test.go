@@ -3,11 +3,13 @@
 package test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
 )
 
 const copyDir = "/var/lib/pve-cluster/backup/etc-pve/"
@@ -47,4 +49,17 @@ test -s priv/pve-root-ca.key && test -z "$(find . ! -type l -perm /077)"`)
 			s.t.Error(r)
 		}
 	})
+}
+
+//suite:pve 45s
+func TestNodePVEDoctorIgnoresTheTimeBeforeTheCluster(t *testing.T) {
+	s := newPVESite(t, 2)
+	s.onEach("journalctl --sync")
+	s.each(func(n *lab.Node) error { return errors.Join(n.Kill(t.Context()), n.Boot(t.Context())) })
+	s.onEach("systemctl start pve-cluster pveproxy pvestatd pve-ha-lrm pve-ha-crm")
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())
+
+	if r := s.shows(cli.ExitOK, "doctor"); strings.Contains(r.out+r.err, "had no quorum") {
+		t.Error("doctor reports a power cut from before the cluster existed")
+	}
 }
