@@ -88,3 +88,23 @@ func TestLinksAndWaitsArePlannedToo(t *testing.T) {
 	check(t, clustertest.Running(t, 3, 3, nil), false)
 	onBlockedSync(t, func(t *testing.T, w *clustertest.World, _ *cluster.Client) { check(t, w, true) })
 }
+
+func TestCommandsForAnUnreadMachineMeetTheObstaclesOfTheCluster(t *testing.T) {
+	w := clustertest.Running(t, 4, 4, nil)
+	p, err := w.PlanDevice(t, nil)
+	w.MustRun(t, p, err)
+
+	for _, isBlocked := range []bool{false, true} {
+		v := (*view.View)(w.View(t))
+		clustertest.ListAsParked(t, v, "n5")
+		if isBlocked {
+			v.Node("n2").Facts.Holder = &node.Holder{Command: "key rotate"}
+		}
+		for _, command := range []howto.Command{howto.Tool("start", "n5"), howto.Tool("qdevice", "add", "q1", "--if-missing")} {
+			answer := advice.NewChecker(v, nil).Try(t.Context(), command)
+			if answer.IsUseless() != isBlocked || answer.Obstacles.HasCode(problem.CodeHeld, "n2") != isBlocked {
+				t.Errorf("blocked: %v, and %s has the answer %+v", isBlocked, command, answer)
+			}
+		}
+	}
+}

@@ -32,7 +32,8 @@ type request struct {
 
 // plannedFlags are the flags whose effect a request knows.
 var plannedFlags = []string{
-	"--address", "--all", "--force", "--from", "--host-gone", "--network", "--offline", "--purge", "--restart", "--wait",
+	"--address", "--algorithm", "--all", "--force", "--from", "--host-gone", "--if-missing", "--network", "--offline", "--prepare",
+	"--purge", "--restart", "--wait",
 }
 
 // newRequest returns the request for the words after clusterctl. It fails if they are about another cluster, or have other flags.
@@ -67,6 +68,10 @@ func (r request) answer(ctx context.Context) Answer {
 		return Answer{Obstacles: r.operationObstacles(ctx)}
 	}
 
+	if r.repairsDevice() || r.unparks() {
+		return Answer{Obstacles: r.clusterObstacles()}
+	}
+
 	p, err := r.plan(ctx)
 	if p == nil && err == nil {
 		return Answer{}
@@ -88,8 +93,36 @@ func (r request) answer(ctx context.Context) Answer {
 	return Answer{Obstacles: r.v.RootCauses(problem.ProblemsOf(err)).Errors(), IsIdle: isIdle}
 }
 
+func (r request) repairsDevice() bool {
+	return r.name == "qdevice add" && r.hasFlag("--if-missing") && r.v.HasDevice()
+}
+
+func (r request) unparks() bool {
+	return r.name == "start" && slices.ContainsFunc(r.args, func(name string) bool { return r.v.FindParked(name) != nil })
+}
+
+// clusterObstacles is for the commands whose plan needs an arbiter or a parked node, which the view has not read. It returns
+// why the cluster would refuse, whatever the state of that machine.
+func (r request) clusterObstacles() problem.Problems {
+	ps := splitbrain.Find(r.v)
+	if len(ps) > 0 {
+		return ps
+	}
+
+	if r.repairsDevice() {
+		for i := range r.v.Nodes {
+			if n := &r.v.Nodes[i]; n.Conf != nil && n.IsRead() {
+				view.CheckUsable(n, &ps)
+			}
+		}
+	} else {
+		planner.CheckReadyForChange(r.v, &ps, false)
+	}
+	return r.v.RootCauses(ps).Errors()
+}
+
 // plan returns the plan of a command that repairs a cluster. It returns neither a plan nor an error for other commands, and
-// for those that need a new or a parked machine.
+// for those that need a new machine.
 func (r request) plan(ctx context.Context) (*node.Plan, error) {
 	anyKey := make([]byte, node.KeySize)
 	switch r.name {
@@ -136,7 +169,8 @@ func (r request) planForNodes(ctx context.Context) (*node.Plan, error) {
 	case "add":
 		names := r.v.Named(r.args)
 		isUnread := func(name string) bool { return !r.v.Node(name).IsRead() }
-		if r.nodes != nil && !service.Force && !slices.ContainsFunc(names, isUnread) {
+		isPlain := !slices.ContainsFunc([]string{"--force", "--if-missing", "--prepare"}, r.hasFlag)
+		if r.nodes != nil && isPlain && !slices.ContainsFunc(names, isUnread) {
 			return planner.PlanReturn(ctx, names, r.v, r.nodes)
 		}
 	}
