@@ -168,7 +168,7 @@ func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node
 		return nil
 	}
 
-	if err := r.loadBlobs(ctx); err != nil {
+	if err := r.loadBlobs(ctx); err != nil && o.Left(true).NeedsBlobs() { // nodes that have done nothing may have discarded theirs
 		return err
 	}
 	last := o.lastMaybeBegun()

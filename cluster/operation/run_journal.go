@@ -27,7 +27,7 @@ func (r *run) begin(ctx context.Context) error {
 		paths, units := r.Entry.Plan.TouchedBy(name)
 		err = n.Begin(ctx, r.Entry, r.Entry.Plan.BlobsFor(name), paths, units, r.ended)
 		if u, ok := errors.AsType[*node.UnfinishedError](err); ok {
-			return (&problem.NodeError{Node: name, Code: problem.CodeUnfinished, Err: u}).With(RemedyToEnd(name, u.ID))
+			return blockedByUnfinished(name, u)
 		}
 		return node.WrapError(name, err)
 	})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -103,6 +104,27 @@ func (r *run) checkUnchanged(ctx context.Context) error {
 		}
 	}
 
+	if err := ps.Err(); err != nil {
+		return err
+	}
+
 	r.ended = node.EndedOperations(all)
-	return ps.Err()
+	return checkNoneUnfinished(facts)
+}
+
+// checkNoneUnfinished refuses if another operation was interrupted on any node. That node would refuse to begin, too. But by then,
+// the nodes that the interrupted operation has not changed yet would have discarded their entries of it.
+func checkNoneUnfinished(facts map[string]*node.Facts) error {
+	return node.Each(slices.Sorted(maps.Keys(facts)), func(name string) error {
+		for _, e := range facts[name].Ops {
+			if e.Touched() && e.Ended() == "" {
+				return blockedByUnfinished(name, &node.UnfinishedError{ID: e.ID})
+			}
+		}
+		return nil
+	})
+}
+
+func blockedByUnfinished(name string, err *node.UnfinishedError) error {
+	return (&problem.NodeError{Node: name, Code: problem.CodeUnfinished, Err: err}).With(RemedyToEnd(name, err.ID))
 }

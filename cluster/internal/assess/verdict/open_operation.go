@@ -26,7 +26,7 @@ func CheckOpenOperation(
 	}
 
 	blobs, err := o.Blobs(ctx, nodes)
-	if err != nil {
+	if err != nil && (!undoes || hasUsedBlobs(o)) {
 		return err
 	}
 
@@ -49,9 +49,20 @@ func CheckOpenOperation(
 	left.Notes = append(left.Notes, found...)
 	splitbrain.WarnOfRepair(v, left, undoActs)
 	v.WarnOfRollbackReload(&left.Notes, rollback)
+	if !undoes && v.ReloadEndsQuorum(left, view.StepActs(left)) {
+		left.Notes.Warn(problem.CodeQuorum, "", "", "the remaining steps will reset the expected votes, which may cause a loss of quorum")
+	}
 	warnOfLostVotes(&left.Notes, v, o, undoes)
 	warnOfEditedStarts(&left.Notes, v, rollback, acts)
 	return nil
+}
+
+// hasUsedBlobs reports whether any step that was begun has new file contents.
+func hasUsedBlobs(o *operation.Operation) bool {
+	steps := o.Plan().Steps
+	last := slices.IndexFunc(steps, func(s node.Step) bool { return s.ID == o.Step })
+	begun := node.Plan{Steps: steps[:last+1]}
+	return begun.NeedsBlobs()
 }
 
 // warnOfEditedStarts warns if corosync may start with a file that somebody has given a higher config_version since. A member

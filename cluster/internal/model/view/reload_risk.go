@@ -55,8 +55,18 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 
 // WarnOfRollbackReload warns if the rollback of a plan reloads corosync while quorum depends on lowered expected votes.
 func (v *View) WarnOfRollbackReload(ps *problem.Problems, p *node.Plan) {
+	if v.ReloadEndsQuorum(p, UndoActs(p)) {
+		now := Partitions(v)[0].QuorumStatus()
+		ps.WarnWith(problem.CodeQuorum, "",
+			howto.If("To regain quorum after a rollback, run", howto.Tool("expected", fmt.Sprint(now.Expected))),
+			"rolling back this change resets the expected votes, which causes a loss of quorum")
+	}
+}
+
+// ReloadEndsQuorum reports whether any of these acts of a plan reloads corosync while quorum depends on lowered expected votes.
+func (v *View) ReloadEndsQuorum(p *node.Plan, acts []node.Act) bool {
 	if !v.IsQuorate() {
-		return
+		return false
 	}
 
 	now := Partitions(v)[0].QuorumStatus()
@@ -71,11 +81,7 @@ func (v *View) WarnOfRollbackReload(ps *problem.Problems, p *node.Plan) {
 		conf, err := p.ConfigOf(act.Conf)
 		return err == nil && now.Expected < conf.ExpectedVotes() && !reload.Count(now, conf, false, reload.Fewest).KeepsQuorum()
 	}
-	if slices.ContainsFunc(UndoActs(p), endsQuorum) {
-		ps.WarnWith(problem.CodeQuorum, "",
-			howto.If("To regain quorum after a rollback, run", howto.Tool("expected", fmt.Sprint(now.Expected))),
-			"rolling back this change resets the expected votes, which causes a loss of quorum")
-	}
+	return slices.ContainsFunc(acts, endsQuorum)
 }
 
 func hasArmedWatchdog(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
