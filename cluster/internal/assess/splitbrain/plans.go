@@ -33,6 +33,7 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, acts []node.Act,
 	c.checkRestartsApart()
 	c.checkStopsApart(acts)
 	c.checkLoneStarts(ctx, nodes)
+	c.warnOfOlderSurvivor()
 	c.warnOfEndedTie()
 	c.warnOfUnknownNodes()
 	c.warnOfLoneRollback()
@@ -256,7 +257,7 @@ func (c *planCheck) warnOfLoneRollback() {
 }
 
 // warnOfLoneBoot warns if a plan may lead to the boot of a node that has quorum alone. The plan may enable corosync there.
-// It may also get the node fenced, by giving the other node quorum or work.
+// It may also get the node fenced, by giving the other node quorum or work. Or the node's watchdog is about to reset it.
 func (c *planCheck) warnOfLoneBoot(acts []node.Act) {
 	wakesPacemaker := slices.ContainsFunc(acts, func(act node.Act) bool {
 		return act.HasOp(op.KindUndrain) || slices.Contains(act.Ops, op.StartUnit("pacemaker"))
@@ -266,7 +267,8 @@ func (c *planCheck) warnOfLoneBoot(acts []node.Act) {
 		enables := func(act node.Act) bool {
 			return slices.Contains(act.Nodes, n.Name) && slices.Contains(act.OpsFor(n.Name), op.EnableUnit("corosync"))
 		}
-		mayBeFenced := mayFence && !c.v.StateOf(n).IsInPartition() && (!n.IsRead() || n.Facts.Units["corosync"].Enabled)
+		hasArmedWatchdog := n.IsRead() && n.Facts.PVE != nil && n.Facts.PVE.Watchdog
+		mayBeFenced := (mayFence || hasArmedWatchdog) && !c.v.StateOf(n).IsInPartition() && (!n.IsRead() || n.Facts.Units["corosync"].Enabled)
 		return c.ballot.hasQuorumAlone(n.Conf.ID) && (mayBeFenced || slices.ContainsFunc(acts, enables))
 	}
 	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Stopped, view.Unreadable, view.Unreachable), isEnabled))
@@ -297,6 +299,29 @@ func (c *planCheck) rivalOf(n *view.Node) *view.Node {
 		}
 	}
 	return nil
+}
+
+// warnOfOlderSurvivor warns if a plan ends a split brain in favour of a single node with a lower config_version. A node that has
+// been alone since its start exits when it meets a higher one.
+func (c *planCheck) warnOfOlderSurvivor() {
+	if c.v.QuorumState() != view.SplitBrain {
+		return
+	}
+
+	var staying []*view.Node
+	var newest uint64
+	for _, p := range view.QuoratePartitions(view.Partitions(c.v)) {
+		for _, n := range p.Seen {
+			newest = max(newest, n.Facts.SeenState().Version)
+			if !c.stopsCorosync(n.Name) {
+				staying = append(staying, n)
+			}
+		}
+	}
+	if len(staying) == 1 && staying[0].Facts.SeenState().Version < newest {
+		c.found.Warn(problem.CodeQuorum, staying[0].Name, "Do not repair the network until this command has finished.",
+			"corosync is running an older configuration, and may exit if it reaches the other partition")
+	}
 }
 
 // warnOfEndedTie warns if quorum rests on auto_tie_breaker, and one more vote would end the tie without being enough.
