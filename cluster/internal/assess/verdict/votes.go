@@ -139,12 +139,16 @@ func awaitedAfterFullStop(v *view.View) []string {
 	return offline
 }
 
-// WarnOfUnlistedMembers warns if a stop leaves only removed nodes in a quorate partition. That is no reason to refuse it.
+// WarnOfUnlistedMembers warns if a stop takes votes from removed nodes that are still members. They count the votes by their own
+// file, and may have quorum even if the rest of their partition has none. That is no reason to refuse the stop.
 func WarnOfUnlistedMembers(ps *problem.Problems, v *view.View, stopping []string) {
-	for _, p := range view.QuoratePartitions(view.Partitions(v)) {
-		if listed := v.NamesIn(p); len(listed) > 0 && len(listed) < len(p.IDs) && len(lists.Without(listed, stopping)) == 0 {
+	for _, p := range view.Partitions(v) {
+		listed := v.NamesIn(p)
+		staying := lists.Without(listed, stopping)
+		isCounted := p.IsQuorate() && len(staying) > 0 // see quorumWithout
+		if len(staying) < len(listed) && len(listed) < len(p.IDs) && !isCounted {
 			ps.Warn(problem.CodeQuorum, "", "", "members that are not in the nodelist may lose quorum when corosync stops on %s",
-				problem.NamesOrCount(listed))
+				problem.NamesOrCount(lists.Without(listed, staying)))
 		}
 	}
 }

@@ -137,9 +137,12 @@ func (v *View) howToSync() howto.Remedy {
 	return howto.Step("Copy corosync.conf from a node that has the correct file", howto.Tool("conf", "sync", "--from", "NODE"))
 }
 
-// runsWithoutRival reports whether a node runs its file in the only partition, and all other nodes are known to be stopped.
+// runsWithoutRival reports whether the file of a node runs in the only partition, and all other nodes are known to be stopped.
 func (v *View) runsWithoutRival(n *Node) bool {
-	return IsActive(n) && IsRunningOwnFile(n.Facts) && len(v.NodesIn(Apart, Unreadable, Unreachable)) == 0
+	runsFile := func(m *Node) bool {
+		return IsActive(m) && IsRunningOwnFile(m.Facts) && FileID(m.Facts) == FileID(n.Facts)
+	}
+	return slices.ContainsFunc(v.NodesIn(Member), runsFile) && len(v.NodesIn(Apart, Unreadable, Unreachable)) == 0
 }
 
 // NewestGoodNode returns a node with a corosync.conf that corosync accepts, if no
