@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
 
@@ -51,6 +52,10 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 		return err
 	}
 
+	if err := r.checkRestartsAfterReload(conf); err != nil {
+		return err
+	}
+
 	r.plan.Notes = append(r.plan.Notes, ps...)
 	r.restarted = view.NamesOf(nodes)
 	r.isRolling = true
@@ -58,6 +63,24 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 	r.addSteps(roll.stopHA...)
 	r.planChange(c)
 	r.addSteps(slices.Concat(roll.turns, roll.startHA)...)
+	return nil
+}
+
+// checkRestartsAfterReload refuses a rolling restart that is possible only with today's lowered expected votes. The reload
+// before the first restart resets them.
+func (r *rollout) checkRestartsAfterReload(conf *corosyncconf.File) error {
+	if !r.quorate || view.Partitions(r.view)[0].QuorumStatus().Expected >= r.view.EffectiveConfig().ExpectedVotes() {
+		return nil
+	}
+
+	for _, m := range r.members {
+		others := lists.Without(r.members, []node.Member{m})
+		if left := r.votesAfter(conf.Config(), others).Tally(); !left.Quorate {
+			return problem.Problems{problem.NewWith(problem.Error, problem.CodeQuorum, m.Name, howToRegainVotes(r.view),
+				"this change resets the expected votes, so restarting the node would cause a loss of quorum (%d of %d votes left, %d required)",
+				left.Votes, left.Expected, left.Quorum)}
+		}
+	}
 	return nil
 }
 
