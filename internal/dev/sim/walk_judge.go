@@ -229,6 +229,8 @@ func (w *commandWatch) excuseFor(a, b partition) Excuse {
 	for _, p := range [][2]partition{{a, b}, {b, a}} {
 		own, other := p[0], p[1]
 		switch {
+		case slices.ContainsFunc(own, isHidden) && !w.canBeFound(own):
+			return HiddenNodes
 		case !own.isVisible(), slices.ContainsFunc(own, isStarted) && slices.ContainsFunc(own, isHidden) && !slices.ContainsFunc(own, wasSeenQuorate):
 			return HiddenNodes
 		case len(own) == 1 && isStarted(own[0]) && slices.ContainsFunc(other, own[0].canReach): // it joins in a moment
@@ -238,6 +240,30 @@ func (w *commandWatch) excuseFor(a, b partition) Excuse {
 		}
 	}
 	return ""
+}
+
+// canBeFound reports whether the nodelists lead from the command's host to a readable member of a partition. The file of a
+// removed node lacks the members that were added since.
+func (w *commandWatch) canBeFound(p partition) bool {
+	found := w.machineNames([]string{w.host})
+	for i := 0; i < len(found); i++ {
+		m := w.Machine(found[i])
+		if !m.up || m.Deaf || m.refusesLogin {
+			continue
+		}
+		if slices.Contains(p, m.corosync) {
+			return true
+		}
+
+		for _, text := range []string{w.before[m.name+" "+cluster.ConfPath], m.File(cluster.ConfPath)} {
+			for _, other := range w.all {
+				if _, isListed := w.parseConfig(text).nodeNamed(other.name); isListed {
+					found = lists.AppendNew(found, other.name)
+				}
+			}
+		}
+	}
+	return false
 }
 
 // wasUnlisted reports whether no member of other had a node of p in its corosync.conf, even before the command.
