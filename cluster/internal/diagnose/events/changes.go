@@ -100,12 +100,24 @@ func (a *analysis) withOperations(all []*finding) []*finding {
 	})
 	for _, op := range causing {
 		if len(op.nodes) > 0 {
-			op.effects = slices.Insert(op.effects, 0, "This stopped corosync on "+problem.AndList(op.nodes)+".")
+			op.effects = slices.Insert(op.effects, 0, a.describeStops(op))
 		} else {
 			op.nodes = a.participantsOf(op)
 		}
 	}
 	return append(all, causing...)
+}
+
+// describeStops says whether an operation stopped running nodes, or only those that it had started, as a rollback does.
+func (a *analysis) describeStops(op *finding) string {
+	wasRunning := func(node string) bool {
+		stop := a.own(node, kindStop, op.start, op.end).first()
+		return stop == nil || !a.has(node, op.start, justBefore(stop.Time), kindStart)
+	}
+	if slices.ContainsFunc(op.nodes, wasRunning) {
+		return "This stopped corosync on " + problem.AndList(op.nodes) + "."
+	}
+	return "This started corosync on " + problem.AndList(op.nodes) + ", but then stopped it again."
 }
 
 const whatReload = "{nodes} triggered a reload of corosync.conf{when}"

@@ -109,3 +109,14 @@ func TestAReloadNamesOnlyTheNodesThatTookPart(t *testing.T) {
 		52 n1 clusterctl: operation x was done`)
 	expect(t, s.tell(Spec{}), "operation [n1 n2]", "reloaded")
 }
+
+func TestARolledBackStartDidNotStopARunningNode(t *testing.T) {
+	const began = "50 n3 clusterctl: operation x began: root@admin ran a command"
+	const stop = "\n51 n3 corosync: [MAIN  ] Node was shut down by a signal"
+	const rollback = `
+		52 n3 corosync: [TOTEM ] Initializing transport (Kronosnet).
+		95 n3 corosync: [MAIN  ] Node was shut down by a signal
+		97 n3 clusterctl: operation x was rolled back`
+	expect(t, newStory(began+rollback).tell(Spec{}), "operation [n3] ongoing", "started corosync")
+	expect(t, newStory(began+stop+rollback).tell(Spec{}), "operation [n3] ongoing", "stopped corosync")
+}
