@@ -14,12 +14,13 @@ import (
 )
 
 // asSeries makes one finding of those that repeat: a link that fails twice, or anything else three times.
-// What cost quorum, led to fencing or still lasts stays by itself.
+// What cost quorum, led to fencing or a split brain, or still lasts stays by itself.
 func asSeries(all []*finding) []*finding {
 	keyOf := func(f *finding) string { return f.what + "\n" + strings.Join(f.nodes, "\n") }
 	alike := map[string][]*finding{}
 	for _, f := range all {
-		if f.cause != Operation && f.noQuorum == 0 && !f.isFenced && !f.end.IsZero() {
+		isSerious := f.noQuorum > 0 || f.isFenced || f.isSplitBrain
+		if f.cause != Operation && !isSerious && !f.end.IsZero() {
 			alike[keyOf(f)] = append(alike[keyOf(f)], f)
 		}
 	}
@@ -132,6 +133,9 @@ var adviceMeasure = howto.Step("Measure latency, packet loss and MTU between the
 func (c *cluster) remedy(f *finding) howto.Remedy {
 	withNodes := strings.NewReplacer("{nodes}", printable(problem.AndList(f.nodes)))
 	remedy := cmp.Or(f.nicAdvice(), f.advice, c.adviceForCause(f)).Reworded(withNodes.Replace).ForEach(f.nodes)
+	if f.isSplitBrain {
+		remedy = howto.Join(adviceSplitBrain, remedy)
+	}
 	if f.end.IsZero() && !c.isFromFiles {
 		remedy = howto.Join(remedy, howto.Step("Diagnose the current state of the cluster", howto.Tool("doctor")))
 	}

@@ -31,6 +31,7 @@ type finding struct {
 	noticed      time.Time // when another node first dropped the node; zero: none did
 	witnesses    []string  // the nodes that dropped it
 	isFenced     bool
+	isSplitBrain bool
 	isTrouble    bool // nodes have complained again and again
 	failedStarts int
 	isDropped    bool // it is part of another finding
@@ -128,8 +129,10 @@ func explain(c *cluster, entries []*entry) []*finding {
 	}
 	sortByStart(all)
 	a.clearCausesNearCutLines(all)
+	splits := a.findSplitBrains()
 	for _, f := range all {
 		a.addQuorumEffect(f, noQuorum)
+		a.addSplitBrain(f, splits)
 	}
 	return all
 }
@@ -174,15 +177,19 @@ func (a *analysis) troubleOf(node string, t time.Time, before, after time.Durati
 // Such a corosync has quorum as soon as it starts, and has never met another node. A crash counts in any case.
 func withoutDefaultRuns(c *cluster, entries []*entry) []*entry {
 	runOf, started, isDefault := map[*entry]*entry{}, map[string]*entry{}, map[*entry]bool{}
-	isReal := map[*entry]bool{}
+	isReal, hasEnded := map[*entry]bool{}, map[*entry]bool{}
 	for _, e := range entries {
-		if e.Kind == kindStart {
+		// A start can fail before corosync logs that it is starting. That is a new run too.
+		isFailure := e.Kind == kindBadConfig || e.Kind == kindExit
+		if e.Kind == kindStart || isFailure && hasEnded[started[e.Node]] {
 			started[e.Node], isReal[e] = e, isReal[started[e.Node]]
 		}
 		run := started[e.Node]
 		switch {
 		case run == nil || e.op != "":
 			continue
+		case e.Kind == kindStop || e.Kind == kindLogEnd:
+			hasEnded[run] = true
 		case e.Kind == kindQuorumGained && e.Time.Sub(run.Time) < 2*time.Second:
 			isDefault[run] = len(c.nodes) > 1
 		case e.count > 1 || e.Kind == kindLeft || e.Kind == kindExit || e.Kind == kindLinkUp && !strings.Contains(e.Message, textResetMTU):

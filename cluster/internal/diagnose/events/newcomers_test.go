@@ -38,3 +38,26 @@ func TestTheTimeBeforeTheClusterIsLeftOut(t *testing.T) {
 		}
 	}
 }
+
+// failedStartLines has a stop of n2, a start that fails much later, and a start that succeeds.
+const failedStartLines = `
+	15 n2 corosync: [SERV  ] Unloading all Corosync service engines.
+	50 n2 corosync: [MAIN  ] parse error in config: No valid name found for local host
+	50 n2 systemd: corosync.service: Main process exited, code=exited, status=8/n/a
+	60 n2 corosync: [TOTEM ] Initializing transport (Kronosnet).
+	63 n2 corosync: [TOTEM ] A new membership (1.e) was formed. Members joined: 1 3
+	63 n2 corosync: [QUORUM] This node is within the primary component and will provide service.
+	63 n2 corosync: [QUORUM] Members[3]: 1 2 3`
+
+func TestAFailedStartIsNotPartOfTheDefaultRun(t *testing.T) {
+	const defaultRun = `
+		10 n2 corosync: [TOTEM ] Initializing transport (Kronosnet).
+		11 n2 corosync: [QUORUM] This node is within the primary component and will provide service.
+		11 n2 corosync: [TOTEM ] A new membership (1.5) was formed. Members joined: 1
+		11 n2 corosync: [QUORUM] Members[1]: 1`
+	expect(t, newStory(defaultRun+failedStartLines).tell(Spec{}), "config [n2]", "No valid name")
+}
+
+func TestAStopBeforeAFailedStartExplainsNoLaterDeparture(t *testing.T) {
+	expect(t, newStory(failedStartLines+cutOffLines).tell(Spec{}), "stopped [n2], config [n2], network [n3] ongoing", "")
+}

@@ -216,7 +216,7 @@ func (o *outages) cannotRun(e *entry, cause Cause, what string) *finding {
 	if !isRestart && !isAttempt {
 		f = o.begin(e, cause, what)
 		for _, before := range o.down {
-			before.end = e.Time
+			before.end, before.restarted = e.Time, e.Time
 		}
 	}
 	o.joining = slices.DeleteFunc(o.joining, func(j *finding) bool { return j == f })

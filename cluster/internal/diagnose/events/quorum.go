@@ -146,17 +146,11 @@ func (a *analysis) showsSplitBrain(f *finding) bool {
 	var partitions [][]string
 	for _, node := range f.nodes {
 		members := a.own(node, kindMembers, f.noticed.Add(-slack), earlier(f.end, f.noticed.Add(joinTime))).first()
-		if members == nil || len(members.ids()) != members.count {
-			continue
-		}
-		settled := members.Time.Add(slack)
-		isKnown := !a.isFromFiles || a.isTwoNode || a.has(node, never, settled, kindQuorumGained) // an excerpt may omit such lines
-		if isKnown && a.isQuorate(node, settled) {
+		if members != nil && a.provesQuorum(members, members.Time.Add(slack)) {
 			partitions = append(partitions, members.ids())
 		}
 	}
-	isInFirst := func(id string) bool { return slices.Contains(partitions[0], id) }
-	return slices.ContainsFunc(partitions, func(ids []string) bool { return !slices.ContainsFunc(ids, isInFirst) })
+	return slices.ContainsFunc(partitions, func(ids []string) bool { return areDisjoint(ids, partitions[0]) })
 }
 
 // withWaitsForAll adds the times in which wait_for_all withheld quorum for longer than the nodes need to start.

@@ -184,7 +184,7 @@ func (s Spec) events(entries []*entry) []Event {
 
 func (s Spec) findings(all []*finding) []*finding {
 	return slices.DeleteFunc(all, func(f *finding) bool {
-		isAsked := f.noQuorum > 0 || s.isAbout(f.nodes...) || s.isAbout(f.affected...)
+		isAsked := f.noQuorum > 0 || f.isSplitBrain || s.isAbout(f.nodes...) || s.isAbout(f.affected...)
 		return !isAsked || f.start.After(s.Until) || !f.end.IsZero() && f.end.Before(s.Since)
 	})
 }
