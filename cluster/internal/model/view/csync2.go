@@ -123,6 +123,7 @@ func (v *View) compareCsync2(nodes, gone []Node) problem.Problems {
 func csync2JoinRemedy(member, missing Node, path string) howto.Remedy {
 	return howto.Join(
 		howto.Say(fmt.Sprintf(`Add "host %s;" to %s on %s.`, missing.Facts.Hostname, path, member.Name)),
-		howto.Step(fmt.Sprintf("Copy that file and the csync2 key file to %s, and enable csync2.socket on %s", missing.Name, missing.Name)),
+		howto.Step(fmt.Sprintf(`Copy that file and the key file named in the group's "key" line to %s, and enable csync2.socket on %s`,
+			missing.Name, missing.Name)),
 		howto.Step("Then synchronize the files", CommandOnNode(&member, "csync2 -xv")))
 }
