@@ -64,8 +64,7 @@ func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view
 		ps.AddWith(problem.CodeNotQuorate, "", v.WhoseFile(),
 			"corosync is not running on any reachable node, and corosync.conf differs between the nodes")
 	case len(parts) == 0:
-		ps.AddWith(problem.CodeNotQuorate, "", howto.Step("Start the cluster", howto.Tool("start", "--all")),
-			"corosync is not running on any reachable node")
+		ps.AddWith(problem.CodeNotQuorate, "", v.HowToStartAll(), "corosync is not running on any reachable node")
 	case s.Quorum.Unknown:
 		ps.Add(problem.CodeNotQuorate, "", "Fix the errors on the other nodes first.",
 			"the partition with %s has no quorum, and the other nodes could not be queried", problem.AndList(s.Partitions[0]))

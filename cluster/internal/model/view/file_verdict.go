@@ -203,6 +203,12 @@ func (v *View) HowToStartAll() howto.Remedy {
 	case v.NeedsKeyFile(v.Conf) && len(v.NamesByKey()) > 1:
 		return howto.Join(v.SyncFromMost(), start)
 	}
+
+	q, away := v.Conf.Config().Quorum, NamesOf(v.NodesIn(Unreachable))
+	if q.TwoNode && !q.WaitForAll && len(away) == 1 { // each node has quorum by itself
+		return howto.Join(howto.Step("First restore SSH access to "+away[0]+", because the cluster may be running there"),
+			howto.OrIf("If that node is powered off, start the cluster without it", howto.Tool("start", "--all")))
+	}
 	return start
 }
 

@@ -153,7 +153,9 @@ var (
 // WithBootLoopAdvice adds to the remedy for a missing node what to do if it does not stay up. corosync exits if it joins
 // with an outdated file, and sbd then resets the node before anybody can log in.
 func WithBootLoopAdvice(v *view.View, code problem.Code, remedy howto.Remedy) howto.Remedy {
-	aboutMissingNodes := []problem.Code{problem.CodeUnreachable, problem.CodeOffline, problem.CodeNotQuorate, problem.CodeQuorum}
+	aboutMissingNodes := []problem.Code{
+		problem.CodeUnreachable, problem.CodeOffline, problem.CodeNotQuorate, problem.CodeQuorum, problem.CodeWaiting,
+	}
 	if !slices.Contains(aboutMissingNodes, code) || !MembersRunSBD(v) || len(v.NodesIn(view.Unreachable)) == 0 {
 		return remedy
 	}
