@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"net/netip"
@@ -153,8 +154,18 @@ func (id Identity) isOfOtherCluster(f *Facts) bool {
 		return false
 	}
 	otherKey := f.Key.wasRead() && id.hasKeys()
-	otherName := f.Conf.ParsedConfig().Totem.ClusterName != id.Conf.Totem.ClusterName
+	otherName := f.Conf.ParsedConfig().Totem.ClusterName != id.Conf.Totem.ClusterName && !id.mayHaveLostName(f)
 	return otherKey && otherName || (otherKey || otherName) && id.isMemberElsewhere(f)
+}
+
+// mayHaveLostName reports whether a stopped machine has a damaged corosync.conf that lacks the cluster's name, or ends
+// in the middle of it. Like an empty file, that is no sign of another cluster.
+func (id Identity) mayHaveLostName(f *Facts) bool {
+	if f.Conf.Err == nil || f.Runtime != nil {
+		return false
+	}
+	name := f.Conf.ParsedConfig().Totem.ClusterName
+	return strings.HasPrefix(id.Conf.Totem.ClusterName, name) && bytes.HasSuffix(f.Conf.Bytes, []byte(name))
 }
 
 // IsStranger reports whether a machine is in a cluster that never was this one. It

@@ -58,6 +58,11 @@ func TestWhichMachineIsTheNode(t *testing.T) {
 		text := strings.Replace(string(f.Conf.Bytes), "cluster_name: prod", "cluster_name: west", 1)
 		clustertest.Carrying(text)(f)
 	}
+	stopped := func(f *cluster.Facts) { f.Runtime = nil }
+	cutBeforeName := clustertest.Carrying("totem {\n")
+	cutInName := clustertest.Carrying("totem {\ncluster_name: pr")
+	cutInOtherName := clustertest.Carrying("totem {\ncluster_name: we")
+	cutAfterShorterName := clustertest.Carrying("totem {\ncluster_name: pr\n")
 	for _, tt := range []struct {
 		name   string
 		is     bool
@@ -71,6 +76,12 @@ func TestWhichMachineIsTheNode(t *testing.T) {
 		{"its key was lost and made anew", true, []func(*cluster.Facts){otherKey}},
 		{"it has missed that the cluster was renamed", true, []func(*cluster.Facts){renamed}},
 		{"the same address in another cluster", false, []func(*cluster.Facts){renamed, otherKey}},
+		{"another key, a file that ends before the name", true, []func(*cluster.Facts){stopped, cutBeforeName, otherKey}},
+		{"another key, a file that ends within the name", true, []func(*cluster.Facts){stopped, cutInName, otherKey}},
+		{"another key, a file that ends within another name", false, []func(*cluster.Facts){stopped, cutInOtherName, otherKey}},
+		{"another key, a file that ends after a shorter name", false, []func(*cluster.Facts){stopped, cutAfterShorterName, otherKey}},
+		{"running with another key and a truncated file", false, []func(*cluster.Facts){cutBeforeName, otherKey}},
+		{"another address and key, a truncated file", false, []func(*cluster.Facts){stopped, cutBeforeName, otherKey, otherAddress}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := clustertest.Running(t, 3, 3, nil)
