@@ -100,10 +100,30 @@ func (t *Task) rootCauses(err error) error {
 			machines.Nodes = append(machines.Nodes, view.Node{Name: f.Node, Facts: f})
 		}
 	}
-	if causes := machines.RootCauses(refusals); !slices.Equal(causes, refusals) {
+	if causes := machines.RootCauses(refusals, t.unaffectedMachines()...); !slices.Equal(causes, refusals) {
 		return causes
 	}
 	return err
+}
+
+// unaffectedMachines returns the new machines whose checks need nothing that is unreadable. A machine is checked against
+// the cluster, and against the name resolution and the /etc/pve of the other new machines.
+func (t *Task) unaffectedMachines() []string {
+	if t.View != nil && len(t.View.inner().WhyUnknown()) > 0 {
+		return nil
+	}
+
+	var names []string
+	for _, f := range t.Facts {
+		switch {
+		case f == nil:
+		case len(f.Unread()) == 0:
+			names = append(names, f.Node)
+		case !f.Knows(node.PartNames), f.PVE != nil:
+			return nil
+		}
+	}
+	return names
 }
 
 // readCluster connects to the cluster and reads it into the task.

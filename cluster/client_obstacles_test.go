@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -28,6 +29,40 @@ func TestAStoppedClusterHidesNoObstacleOfTheMachine(t *testing.T) {
 	_, err := clientOf(w).Add(t.Context(), fromN1, cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}}}, false)
 	if ps := problem.ProblemsOf(err); !ps.HasCode(problem.CodeNotQuorate, "") || !ps.HasCode(problem.CodeKeyExists, "n3") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// notRootNode is a machine on which the login is not root.
+type notRootNode struct{ node.Node }
+
+func (n notRootNode) Facts(ctx context.Context, names []string) (*node.Facts, error) {
+	f, err := n.Node.Facts(ctx, names)
+	if err == nil {
+		f.UID = 1000
+	}
+	return f, err
+}
+
+func TestALoginWithoutRootHidesNoObstacleOfAnotherMachine(t *testing.T) {
+	w := clustertest.Running(t, 2, 4, nil)
+	w.Machine("n3").SetFile(node.KeyPath, "old")
+	w.Machine("n4").SetFile(node.KeyPath, "old")
+	c := clientOf(w)
+	c.Connector.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+		n, err := w.Admin.Connect(ctx, target)
+		if err == nil && target.Name == "n4" {
+			n = notRootNode{n}
+		}
+		return n, err
+	}
+
+	_, createErr := c.Create(t.Context(), createSpec("n3", "n4"))
+	_, addErr := c.Add(t.Context(), fromN1, cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}, {Name: "n4"}}}, false)
+	for command, err := range map[string]error{"create": createErr, "add": addErr} {
+		ps := problem.ProblemsOf(err).Errors()
+		if len(ps) != 2 || !ps.HasCode(problem.CodeKeyExists, "n3") || !ps.HasCode(problem.CodeNotRoot, "n4") {
+			t.Errorf("%s: got %v", command, err)
+		}
 	}
 }
 

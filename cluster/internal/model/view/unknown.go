@@ -73,14 +73,14 @@ func CheckAnswered(ps *problem.Problems, v *View) bool {
 }
 
 // RootCauses returns what to report of a refusal. It replaces the findings that may rest on unknown state by the reasons
-// why that is unknown.
-func (v *View) RootCauses(refusals problem.Problems) problem.Problems {
+// why that is unknown. Findings about the unaffected machines are always kept.
+func (v *View) RootCauses(refusals problem.Problems, unaffected ...string) problem.Problems {
 	if refusals.Err() == nil || len(v.WhyUnknown()) == 0 {
 		return refusals
 	}
 
 	findings := refusals.Errors()
-	causes := lists.Filter(findings, func(p problem.Problem) bool { return !v.mayFollowFromGap(p) })
+	causes := lists.Filter(findings, func(p problem.Problem) bool { return slices.Contains(unaffected, p.Node) || !v.mayFollowFromGap(p) })
 	if len(causes) == len(findings) {
 		return refusals
 	}
