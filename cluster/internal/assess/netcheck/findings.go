@@ -294,6 +294,8 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 		"link %[1]d: round-trip time is %[3]s %[2]s (the limit is 5 ms)", t.slow, "ms")
 	say(problem.Warning, problem.CodeLatency, howto.Step("Use a dedicated network for corosync"),
 		"link %[1]d: round-trip time is %[3]s %[2]s (2 ms or less is recommended, and the limit is 5 ms)", t.slowish, "ms")
+	say(problem.Warning, problem.CodeLatency, howto.Step("Use a dedicated network for corosync"),
+		"link %[1]d: the 99th percentile of the round-trip time is %[3]s %[2]s (5 ms or less is recommended)", t.spiky, "ms")
 	say(wrongMTU, problem.CodeMTU, howto.Step("Set the same MTU on all interfaces and switches that the link uses"),
 		"link %[1]d: packets larger than %[3]s are dropped %[2]s, although the interfaces have a higher MTU", t.narrow, "bytes")
 	say(problem.Error, problem.CodeMulticast,
@@ -310,6 +312,7 @@ type linkTroubles struct {
 	leaky   []node.Trouble // some packets are lost
 	slow    []node.Trouble // a round trip takes longer than corosync bears
 	slowish []node.Trouble // a round trip takes longer than is good
+	spiky   []node.Trouble // the average is good, but some round trips take too long
 	narrow  []node.Trouble // packets as large as the interfaces send do not get through
 	deaf    []node.Trouble // multicast does not get through
 }
@@ -343,7 +346,7 @@ func (c *Check) troublesOf(l checkLink, mtus map[int][]string) linkTroubles {
 		case avg > goodRTT:
 			t.slowish = append(t.slowish, p.withValue(*p.RTTAvg))
 		case p99 > maxRTT:
-			t.slowish = append(t.slowish, p.withValue(*p.RTTP99))
+			t.spiky = append(t.spiky, p.withValue(*p.RTTP99))
 		}
 		if 0 < p.MTU && p.MTU < leastMTU(mtus, p.From, p.To) {
 			t.narrow = append(t.narrow, p.withValue(float64(p.MTU)))

@@ -120,7 +120,7 @@ func TestWhatACheckFinds(t *testing.T) {
 		{name: "a slow network", paths: on(1, func(p *cluster.Path) { p.RTTAvg = value(3) }, "n1-n2"),
 			want: []string{"warning latency n2: link 1: round-trip time is 3 ms from n1 to n2"}},
 		{name: "a network that is slow at times", paths: on(1, func(p *cluster.Path) { p.RTTP99 = value(6) }, "n1-n2"),
-			want: []string{"warning latency n2: round-trip time is 6 ms from n1 to n2"}},
+			want: []string{"warning latency n2: 99th percentile of the round-trip time is 6 ms from n1 to n2"}},
 		{name: "a switch that takes smaller packets", paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n3", "n3-n1"),
 			want: []string{"warning mtu n3: link 0: packets larger than 1400 bytes are dropped between n3 and n1 in both directions"}},
 		{name: "the same with udp, which does not find out", udp: true, paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n3"),
