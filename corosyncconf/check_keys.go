@@ -335,13 +335,14 @@ func isSection(path string) bool {
 // sectionsIn returns the names of the sections directly in the one with the path.
 func sectionsIn(path string) []string {
 	var names []string
-	for _, k := range keys {
-		rest := k.Section
-		if path != "" {
-			var ok bool
-			if rest, ok = strings.CutPrefix(k.Section, path+"."); !ok {
-				continue
-			}
+	prefix := ""
+	if path != "" {
+		prefix = path + "."
+	}
+	for i := range keys {
+		rest, isBelow := strings.CutPrefix(keys[i].Section, prefix)
+		if !isBelow {
+			continue
 		}
 		if name, _, _ := strings.Cut(rest, "."); !slices.Contains(names, name) {
 			names = append(names, name)

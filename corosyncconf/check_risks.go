@@ -216,8 +216,8 @@ func (c *checker) linkNumber(s *Section) (link int, said bool) {
 	if c.target.Release == V24 {
 		key = "ringnumber"
 	}
-	if keys[key] == "" {
-		return 0, keys["ringnumber"] != ""
+	if keys.text(key) == "" {
+		return 0, keys.text("ringnumber") != ""
 	}
 	return keys.numberOr(key, unknownLink), false
 }

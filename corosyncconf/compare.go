@@ -483,7 +483,7 @@ func (s side) defaultValue(id settingID, k Key, r Release) string {
 	switch {
 	case id.section == "totem" && id.key == "netmtu" && s.transport == "knet":
 		return ""
-	case id.section == "totem" && (id.key == "crypto_cipher" || id.key == "crypto_hash") && s.totem["secauth"] != "":
+	case id.section == "totem" && (id.key == "crypto_cipher" || id.key == "crypto_hash") && s.totem.text("secauth") != "":
 		return ""
 	case id.section == "totem" && id.key == "ip_version" && s.transport == "udp":
 		return "ipv4"

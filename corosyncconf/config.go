@@ -132,14 +132,14 @@ func (f *File) ConfigIn(r Release) Config {
 		Totem: Totem{
 			Version:       totem.numberOr("version", 0),
 			ConfigVersion: totem.configVersion(),
-			ClusterName:   totem["cluster_name"],
+			ClusterName:   totem.text("cluster_name"),
 			Transport:     totem.textOr("transport", "knet"),
-			IPVersion:     totem["ip_version"],
+			IPVersion:     totem.text("ip_version"),
 			LinkMode:      totem.textOr("link_mode", "passive"),
-			RRPMode:       totem["rrp_mode"],
-			Secauth:       totem["secauth"],
-			CryptoCipher:  totem["crypto_cipher"],
-			CryptoHash:    totem["crypto_hash"],
+			RRPMode:       totem.text("rrp_mode"),
+			Secauth:       totem.text("secauth"),
+			CryptoCipher:  totem.text("crypto_cipher"),
+			CryptoHash:    totem.text("crypto_hash"),
 			KeyFile:       totem.textOr("keyfile", "/etc/corosync/authkey"),
 			Token:         totem.numberOr("token", 0),
 
@@ -201,18 +201,15 @@ func (f *File) readInterfaces(r Release) []Interface {
 	for _, s := range f.sectionsAt("totem.interface") {
 		keys := mergeSettings([]*Section{s})
 		number := keys.numberOr(itemKey(r), 0)
-		if byNumber[number] == nil {
-			byNumber[number] = settings{}
-		}
-		maps.Copy(byNumber[number], keys)
+		byNumber[number] = append(byNumber[number], keys...)
 	}
 	var all []Interface
 	for _, number := range slices.Sorted(maps.Keys(byNumber)) {
 		keys := byNumber[number]
 		all = append(all, Interface{
 			Number:      number,
-			BindNetAddr: keys["bindnetaddr"],
-			McastAddr:   keys["mcastaddr"],
+			BindNetAddr: keys.text("bindnetaddr"),
+			McastAddr:   keys.text("mcastaddr"),
 			Port:        keys.numberOr("mcastport", 0),
 			Priority:    keys.numberOr("knet_link_priority", 0),
 		})
@@ -223,11 +220,11 @@ func (f *File) readInterfaces(r Release) []Interface {
 func (f *File) readQuorum() Quorum {
 	keys := f.settingsAt("quorum")
 	q := Quorum{
-		Provider:              keys["provider"],
+		Provider:              keys.text("provider"),
 		ExpectedVotes:         keys.numberOr("expected_votes", 0),
 		TwoNode:               keys.numberOr("two_node", 0) != 0,
 		AutoTieBreaker:        keys.numberOr("auto_tie_breaker", 0) != 0,
-		AutoTieBreakerNode:    keys["auto_tie_breaker_node"],
+		AutoTieBreakerNode:    keys.text("auto_tie_breaker_node"),
 		LastManStanding:       keys.numberOr("last_man_standing", 0) != 0,
 		ExpectedVotesTracking: keys.numberOr("expected_votes_tracking", 0) != 0,
 		AllowDownscale:        keys.numberOr("allow_downscale", 0) != 0,
@@ -236,15 +233,15 @@ func (f *File) readQuorum() Quorum {
 	if n := keys.numberOr("wait_for_all", -1); n >= 0 {
 		q.WaitForAll = n != 0
 	}
-	if device := f.settingsAt("quorum.device"); device["model"] != "" {
+	if device := f.settingsAt("quorum.device"); device.text("model") != "" {
 		net := f.settingsAt("quorum.device.net")
 		q.Device = &Device{
-			Model:      device["model"],
+			Model:      device.text("model"),
 			Votes:      device.numberOr("votes", -1),
-			Host:       net["host"],
+			Host:       net.text("host"),
 			Port:       net.numberOr("port", 5403),
 			Algorithm:  net.textOr("algorithm", "ffsplit"),
-			TieBreaker: net["tie_breaker"],
+			TieBreaker: net.text("tie_breaker"),
 			TLS:        net.textOr("tls", "on"),
 		}
 	}
@@ -343,38 +340,49 @@ func (c Config) Port(link int, r Release) int {
 // defaultPort is the port of link 0 if the file sets none.
 const defaultPort = 5405
 
-// settings has the values that corosync uses, by key.
-type settings map[string]string
+// settings has options in file order. Of those with the same key, corosync uses the last.
+// A section has so few that searching them costs less than filling a map.
+type settings []*line
 
 // mergeSettings returns the settings directly in sections that corosync merges.
 func mergeSettings(sections []*Section) settings {
-	m := settings{}
-	m.addFrom(sections) // a separate function, so that this one is inlined and the map can stay on the stack
-	return m
+	return make(settings, 0, 8).withOptionsOf(sections) // this function is inlined, so the slice can stay on the stack
 }
 
-func (m settings) addFrom(sections []*Section) {
+func (m settings) withOptionsOf(sections []*Section) settings {
 	for _, s := range sections {
 		for l := range s.directLines() {
 			if l.kind == option {
-				m[l.keyText()] = l.valueText()
+				m = append(m, l)
 			}
 		}
 	}
+	return m
 }
 
 // settingsAt returns the merged settings of all sections with the path.
 func (f *File) settingsAt(path string) settings { return mergeSettings(f.sectionsAt(path)) }
 
+func (m settings) lookup(key string) (value string, isSet bool) {
+	for _, l := range slices.Backward(m) {
+		if l.keyText() == key {
+			return l.valueText(), true
+		}
+	}
+	return "", false
+}
+
+func (m settings) text(key string) string { return m.textOr(key, "") }
+
 func (m settings) textOr(key, unset string) string {
-	if v, ok := m[key]; ok {
+	if v, ok := m.lookup(key); ok {
 		return v
 	}
 	return unset
 }
 
 func (m settings) numberOr(key string, unset int) int {
-	if n, ok := parseInteger(m[key]); ok && 0 <= n && n <= math.MaxUint32 {
+	if n, ok := parseInteger(m.text(key)); ok && 0 <= n && n <= math.MaxUint32 {
 		return int(n)
 	}
 	return unset
@@ -382,7 +390,7 @@ func (m settings) numberOr(key string, unset int) int {
 
 // configVersion returns the config_version of the totem section; 0 if it is not set.
 func (m settings) configVersion() uint64 {
-	v, _ := parseUnsigned(m["config_version"])
+	v, _ := parseUnsigned(m.text("config_version"))
 	return v
 }
 
@@ -393,14 +401,14 @@ func (m settings) linkNumber() int { return m.numberOr("linknumber", m.numberOr(
 func (m settings) toNode(index int) Node {
 	n := Node{
 		Index: index,
-		Name:  m["name"],
+		Name:  m.text("name"),
 		ID:    uint32(m.numberOr("nodeid", 0)),
 		Votes: m.numberOr("quorum_votes", 1),
 		Addrs: map[int]string{},
 	}
-	for key, addr := range m {
-		if link, ok := linkOfKey(key); ok {
-			n.Addrs[link] = addr
+	for _, l := range m {
+		if link, ok := linkOfKey(l.keyText()); ok {
+			n.Addrs[link] = l.valueText()
 		}
 	}
 	return n

@@ -13,7 +13,7 @@ func (f *File) IsForCorosync1() bool { return len(f.corosync1Lines()) > 0 }
 // corosync1Lines returns the lines that mark a file as one for corosync 1. Many files for
 // later releases still carry such lines, but they also have a nodelist or votequorum.
 func (f *File) corosync1Lines() []*line {
-	isNewer := len(f.sectionsAt("nodelist")) > 0 || f.settingsAt("quorum")["provider"] == "corosync_votequorum"
+	isNewer := len(f.sectionsAt("nodelist")) > 0 || f.settingsAt("quorum").text("provider") == "corosync_votequorum"
 	if isNewer || len(f.sectionsAt("totem")) == 0 {
 		return nil
 	}

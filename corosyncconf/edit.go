@@ -113,7 +113,7 @@ func (f *File) addNode(n Node) error {
 	if err := f.checkNode(n); err != nil {
 		return err
 	}
-	values := settings{"nodeid": strconv.FormatUint(uint64(n.ID), 10)}
+	values := map[string]string{"nodeid": strconv.FormatUint(uint64(n.ID), 10)}
 	order := []string{"nodeid"}
 	if n.Name != "" {
 		values["name"] = n.Name
@@ -176,7 +176,7 @@ func (f *File) addNodeSection() (added, made *Section, err error) {
 var errNoSection = errors.New("the required section cannot be added: either a closing brace is missing or a line would be too long")
 
 // setInOrder sets the keys that have a value, in the order given.
-func (s *Section) setInOrder(order []string, values settings) error {
+func (s *Section) setInOrder(order []string, values map[string]string) error {
 	for _, key := range order {
 		value, ok := values[key]
 		if _, done := s.Get(key); !ok || done {

@@ -106,7 +106,7 @@ func (c *checker) fitsCorosync3() bool {
 func (f *File) firstLineFor24() *line {
 	var first *line
 	nodes := len(f.nodeSections()) > 0
-	_, encrypts := f.settingsAt("totem")["crypto_cipher"]
+	_, encrypts := f.settingsAt("totem").lookup("crypto_cipher")
 	for _, s := range f.readableSections() {
 		for l := range s.directLines() {
 			if l.kind != option {

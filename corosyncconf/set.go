@@ -160,22 +160,22 @@ func (f *File) addSections(p KeyPath) (s, made *Section, err error) {
 }
 
 // selectingKeys returns the keys, with their values, by which p chooses a section.
-func (f *File) selectingKeys(p KeyPath) settings {
+func (f *File) selectingKeys(p KeyPath) map[string]string {
 	switch p.section {
 	case "totem.interface":
 		all := mergeSettings(f.sectionsAt(p.section))
-		if _, links := all["linknumber"]; f.editedFor == V24 || all["ringnumber"] != "" && !links {
-			return settings{"ringnumber": p.which}
+		if _, links := all.lookup("linknumber"); f.editedFor == V24 || all.text("ringnumber") != "" && !links {
+			return map[string]string{"ringnumber": p.which}
 		}
-		return settings{"linknumber": p.which}
+		return map[string]string{"linknumber": p.which}
 	case "logging.logger_subsys":
-		return settings{"subsys": p.which}
+		return map[string]string{"subsys": p.which}
 	case "logging.logging_daemon":
 		name, subsys, both := strings.Cut(p.which, ".")
 		if both {
-			return settings{"name": name, "subsys": subsys}
+			return map[string]string{"name": name, "subsys": subsys}
 		}
-		return settings{"name": name}
+		return map[string]string{"name": name}
 	}
 	return nil
 }

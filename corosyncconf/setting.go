@@ -191,13 +191,17 @@ func isList(section string) bool { return section == "uidgid" || section == "tot
 
 // effectiveSettings returns the lines whose values corosync uses, in file order.
 func (f *File) effectiveSettings() []effectiveSetting {
+	return effectiveSettingsIn(f.identifySections())
+}
+
+func effectiveSettingsIn(sections []identifiedSection) []effectiveSetting {
 	type id struct {
 		sectionID
 		key string
 	}
 	var all []effectiveSetting
 	index := map[id]int{}
-	for _, s := range f.identifySections() {
+	for _, s := range sections {
 		for l := range s.section.directLines() {
 			if l.kind != option || l.keyText() == "name" && s.section.path == "logging.logging_daemon" && s.path != s.section.path {
 				continue // the name only says that corosync itself is meant
@@ -223,7 +227,8 @@ func (f *File) effectiveSettings() []effectiveSetting {
 // effectiveSettingsAt returns the lines whose values corosync uses for a key. There may
 // be several only in a list.
 func (f *File) effectiveSettingsAt(at sectionID, key string) []effectiveSetting {
-	return slices.DeleteFunc(f.effectiveSettings(), func(s effectiveSetting) bool { return s.sectionID != at || s.line.keyText() != key })
+	sections := slices.DeleteFunc(f.identifySections(), func(s identifiedSection) bool { return s.sectionID != at })
+	return slices.DeleteFunc(effectiveSettingsIn(sections), func(s effectiveSetting) bool { return s.line.keyText() != key })
 }
 
 // findSections returns the sections that p means, in file order. If p is a key, they are

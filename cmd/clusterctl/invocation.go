@@ -50,7 +50,7 @@ var productWord = regexp.MustCompile(`(^|[\s(\x60])` + productName + `($|[^\w-])
 
 // withName returns text with the program's present name in place of productName.
 func (inv *invocation) withName(text string) string {
-	if inv.name() == productName {
+	if inv.name() == productName || !strings.Contains(text, productName) {
 		return text
 	}
 	return productWord.ReplaceAllString(text, "${1}"+inv.name()+"${2}")

@@ -21,6 +21,14 @@ const MaxSize = 128<<10 - 1
 // Named returns a file, such as "invite.sh", or a script that joined.txt makes of several files, such as "facts". It
 // panics if there is none.
 func Named(name string) string {
+	text, isKnown := namedScripts.Load(name)
+	if !isKnown {
+		text, _ = namedScripts.LoadOrStore(name, assemble(name))
+	}
+	return text.(string)
+}
+
+func assemble(name string) string {
 	for line := range strings.Lines(scriptFile("joined.txt")) {
 		if files, ok := strings.CutPrefix(line, name+" "); ok {
 			return join(strings.Fields(files))
@@ -29,8 +37,8 @@ func Named(name string) string {
 	return scriptFile(name)
 }
 
-// changes has the results of Change, so that hundreds of nodes share one text.
-var changes sync.Map
+// namedScripts and changes have the results of Named and Change, so that hundreds of nodes share one text.
+var namedScripts, changes sync.Map
 
 // Change returns the script that has change.sh, these files, and all that they need. Its first argument names the
 // function to call. Each step gets a script of its own, to keep the scripts small.

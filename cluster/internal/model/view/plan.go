@@ -67,7 +67,8 @@ func FormTime(n int) time.Duration { return 30*time.Second + time.Duration(n)*ti
 // cluster's name. If no node remembers anything under this cluster's name, the
 // cluster was renamed by hand. Then the numbers under other names count.
 func (v *View) UsedIDs() node.UsedIDs {
-	used := node.UsedIDs{Cluster: v.Conf.Config().Totem.ClusterName}
+	conf := v.Conf.Config()
+	used := node.UsedIDs{Cluster: conf.Totem.ClusterName}
 	renamed, earlier := true, node.UsedIDs{}
 	for _, n := range v.Nodes {
 		switch {
@@ -82,7 +83,7 @@ func (v *View) UsedIDs() node.UsedIDs {
 	if renamed {
 		used.RaiseTo(earlier)
 	}
-	used.Highest = highestOwnID(used.Highest, v.Conf.Config().Nodes...)
+	used.Highest = highestOwnID(used.Highest, conf.Nodes...)
 	for _, n := range ParkedIn(v.Conf) {
 		used.Highest = highestOwnID(used.Highest, n.Node)
 	}
