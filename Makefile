@@ -47,11 +47,15 @@ demo-pacemaker: setup build ## stop and start a node with Pacemaker and fencing 
 # SUITE_FLAGS='-v -run Park' runs some tests of a suite, and SUITE_FLAGS=-list lists them.
 SUITE = $(GO) run ./internal/dev/suite/run $(SUITE_FLAGS)
 
-# Compiling takes half of the time. Our packages compile a third faster without inlining, which pays only in corosyncconf.
+# Compiling takes half of the time, and is a third faster without inlining (-l). Inlining pays only where the tests spend
+# their time. A second thread (-c) pays only for the runtime, since all other packages wait for it.
+NOT_INLINED = clusterctl/... github.com/... go.yaml.in/... golang.org/x/sys/... golang.org/x/crypto/ssh/... \
+	archive/... crypto/x509/... database/... debug/... go/... internal/fuzz log/... net os/... runtime/pprof testing/... text/...
+test: GOFLAGS += '-gcflags=all=-dwarf=false -c=1' $(NOT_INLINED:%='-gcflags=%=-dwarf=false -c=1 -l') \
+	'-gcflags=clusterctl/corosyncconf=-dwarf=false -c=1' -gcflags=runtime=-dwarf=false
 # The compiler and most tests make much garbage and keep little, hence GOGC. lint runs go vet.
-test: GOFLAGS += '-gcflags=clusterctl/...=-dwarf=false -l' -gcflags=clusterctl/corosyncconf=-dwarf=false
 # Packages that mostly wait or take long begin first, and more packages run at once than there are processors.
-SLOW_TESTS = ./ssh ./internal/probe ./internal/script ./cluster/node ./internal/dev/sim ./cmd/clusterctl ./internal/op
+SLOW_TESTS = ./ssh ./internal/probe ./internal/pvekeys ./internal/script ./cluster/node ./internal/dev/sim ./cmd/clusterctl ./internal/op
 test: ## run the tests that need no lab and no root
 	sh hack/setup.sh unit
 	GOGC=400 $(GO) test -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(SLOW_TESTS) ./...
@@ -105,7 +109,7 @@ race: ## some unit tests with the race detector
 	CGO_ENABLED=1 $(GO) test -race ./ssh ./cluster ./cluster/node ./cluster/operation ./cluster/operation/simtest \
 		$(addprefix ./cluster/internal/,access/connect/... assess/netcheck/... model/machine workload/watch execute/...) \
 		$(addprefix ./cluster/internal/change/,apply invite prepare) \
-		$(addprefix ./cluster/internal/diagnose/,doctor events report)
+		$(addprefix ./cluster/internal/diagnose/,doctor/... events report)
 
 # What programs and scripts were written against: the Go API, commands, flags and JSON of the releases.
 api: ## check that what was released still works

@@ -1,6 +1,7 @@
-package doctor_test
+package simtest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,9 +13,12 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/diagnose/doctor"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/remote"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
 )
 
 func TestDoctorNamesTheFileSystem(t *testing.T) {
@@ -129,6 +133,19 @@ func TestDoctorsMTUWithoutIfupdown2(t *testing.T) {
 		`set "mtu 1500" for eth0 in /etc/network/interfaces`)
 }
 
+// pathsNode answers the script that reads routes and neighbours, and no other.
+type pathsNode struct {
+	node.Node
+	answer string
+}
+
+func (n pathsNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
+	if c.Script != script.Named("paths") {
+		return nil, remote.ErrNoShell
+	}
+	return []byte(n.answer), nil
+}
+
 // n1 does not reach n3, whose MAC address ends in 03.
 func TestDoctorReadsRoutesAndNeighbours(t *testing.T) {
 	const (
@@ -174,17 +191,21 @@ func TestDoctorReadsRoutesAndNeighbours(t *testing.T) {
 			if tt.code != cluster.CodePartition {
 				v.Nodes[2].Facts.Signs.Interfaces[0].MTU = 1400 // a mere warning must not come first
 			}
-			causes, err := doctor.DiagnoseWithPaths((*view.View)(v), "n1", nodetest.Section("route:0", 0, tt.route)+nodetest.Section("matches:0", 0, tt.matches)+
-				nodetest.Section("neighbours", 0, tt.neighbours)+nodetest.Section("end", 0, ""))
-			if err != nil {
-				t.Fatal(err)
-			}
+			answer := nodetest.Section("route:0", 0, tt.route) + nodetest.Section("matches:0", 0, tt.matches) +
+				nodetest.Section("neighbours", 0, tt.neighbours) + nodetest.Section("end", 0, "")
+			causes := doctor.Investigate(t.Context(), (*view.View)(v), map[string]node.Node{"n1": pathsNode{answer: answer}}, nil)
 			clustertest.WantCause(t, causes, tt.code, tt.command, tt.says)
 			if tt.code != cluster.CodePartition && strings.Contains(clustertest.Describe(causes), "No cause was found on the nodes") {
 				t.Errorf("got\n%s", clustertest.Describe(causes))
 			}
 		})
 	}
+}
+
+// causesWithArbiter asks doctor, given what the arbiter says, or the reason why it says nothing.
+func causesWithArbiter(t *testing.T, v *cluster.View, arbiter *node.Arbiter, err error) []doctor.Cause {
+	readArbiter := func(context.Context, node.PlanNode) (*node.Arbiter, error) { return arbiter, err }
+	return doctor.Investigate(t.Context(), (*view.View)(v), nil, readArbiter)
 }
 
 func TestDoctorNamesWhatTheArbiterHasLost(t *testing.T) {
@@ -221,11 +242,11 @@ func TestDoctorNamesWhatTheArbiterHasLost(t *testing.T) {
 				}
 			}
 			if tt.arbiter == nil {
-				clustertest.WantCause(t, doctor.DiagnoseWithArbiter((*view.View)(v), nil, errors.New("its host key has changed")), tt.code, tt.command, tt.says)
+				clustertest.WantCause(t, causesWithArbiter(t, v, nil, errors.New("its host key has changed")), tt.code, tt.command, tt.says)
 				return
 			}
 			tt.arbiter.Facts = &cluster.Facts{Machine: "another"}
-			clustertest.WantCause(t, doctor.DiagnoseWithArbiter((*view.View)(v), tt.arbiter, nil), tt.code, tt.command, tt.says)
+			clustertest.WantCause(t, causesWithArbiter(t, v, tt.arbiter, nil), tt.code, tt.command, tt.says)
 
 			tt.arbiter.Installed = true
 			spec := cluster.DeviceSpec{Host: cluster.PlanNode{Name: "q1"}, Address: "q1", Algorithm: "lms", TLS: "required", IfMissing: true}
