@@ -21,6 +21,7 @@ import (
 
 	gossh "golang.org/x/crypto/ssh"
 
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/ssh"
 	"clusterctl/ssh/sshtest"
 )
@@ -36,16 +37,14 @@ func newKeyFile(t *testing.T, name, passphrase string) (string, gossh.PublicKey)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var block *pem.Block
-	if passphrase == "" {
-		block, err = gossh.MarshalPrivateKey(private, "")
-	} else {
-		block, err = gossh.MarshalPrivateKeyWithPassphrase(private, "", []byte(passphrase))
-	}
+	block, err := gossh.MarshalPrivateKey(private, "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	write(t, name, string(pem.EncodeToMemory(block)))
+	if passphrase != "" {
+		nodetest.LockKey(t, name, passphrase)
+	}
 	return name, signer.PublicKey()
 }
 

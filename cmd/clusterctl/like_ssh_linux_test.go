@@ -20,6 +20,7 @@ import (
 	gossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/dev/termtest"
 	"clusterctl/ssh/sshtest"
 )
@@ -231,7 +232,7 @@ func writeLockedKey(t *testing.T, name string) gossh.PublicKey {
 	if err != nil {
 		t.Fatal(err)
 	}
-	block, err := gossh.MarshalPrivateKeyWithPassphrase(private, "", []byte("open"))
+	block, err := gossh.MarshalPrivateKey(private, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,6 +241,7 @@ func writeLockedKey(t *testing.T, name string) gossh.PublicKey {
 		t.Fatal(err)
 	}
 	writeFile(t, name, string(pem.EncodeToMemory(block)))
+	nodetest.LockKey(t, name, "open")
 	writeFile(t, name+".pub", string(gossh.MarshalAuthorizedKey(signer.PublicKey())))
 	return signer.PublicKey()
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"filippo.io/age"
+
 	"clusterctl/internal/backupfile"
 )
 
@@ -60,6 +62,7 @@ func TestSaveLosesOnlyWhatIsSuperseded(t *testing.T) {
 func TestSaveWithAPassphrase(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "prod.age")
 	recipients, _ := backupfile.ForPassphrase("secret")
+	recipients[0].(*age.ScryptRecipient).SetWorkFactor(2) // TestAPassphraseDecrypts has the real one
 	_, saveErr := recipients.Save(path, []byte("archive"), backupfile.Manifest{}.Tag(nil, true))
 	file, _ := os.ReadFile(path)
 	keys := backupfile.Keyring{Ask: func(string) (string, error) { return "secret", nil }}

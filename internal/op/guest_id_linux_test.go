@@ -10,8 +10,12 @@ import (
 
 // fakeGuest stands in for qm and the storage plugins. It keeps its state in files, and ends the script at its call number $last.
 const fakeGuest = `
-count() { echo >>"$ENTRY/calls"; [ "$(wc -l <"$ENTRY/calls")" != "$last" ] || kill -KILL "$script" "$BASHPID"; }
-sync() { :; }
+count() {
+  local calls
+  echo >>"$ENTRY/calls"
+  mapfile calls <"$ENTRY/calls"
+  [ "${#calls[@]}" != "$last" ] || kill -KILL "$script" "$BASHPID"
+}
 mv() { count; command mv "$@"; }
 qm() { count; if [ "$1" = start ]; then echo "vm:$2"; fi >running; count; }
 list_running_guests() { cat running; }

@@ -56,7 +56,7 @@ func runTransfer(t *testing.T, files map[string]string, commands string) (string
 	write("/var/lib/clusterctl/op/7/blobs/b", string(transferOfN3.Encode()))
 
 	const lead = `
-is_pve_mounted() { :; }; is_pve_writable() { :; }
+is_pve_mounted() { :; }; is_pve_writable() { :; }; sync() { :; }
 ENTRY=$JOURNAL/op/7 name=n3 blob=b BACKUP=/var/lib/pve-cluster/backup/clusterctl-7
 cd /etc/pve || exit
 `

@@ -67,7 +67,7 @@ func TestOnlyWhatClusterctlDidIsTakenBack(t *testing.T) {
 			code := script.Change("guest_ops.sh", "guest_jobs.sh", "guest_homes.sh") + string(standIns) + c.events + "\nsend n1 reviveguests any; print_result; true"
 			inDir := strings.NewReplacer("/etc/pve", dir+"/etc/pve", "/var/l", dir+"/var/l", "/run/", dir+"/run/")
 			cmd := exec.CommandContext(t.Context(), "bash", "-c", inDir.Replace(code), "bash", "true")
-			cmd.Dir = dir
+			cmd.Dir, cmd.Env = dir, append(os.Environ(), "LC_ALL=C") // as on a node
 			if out, err := cmd.CombinedOutput(); err != nil || string(out) != c.want+"\n" {
 				t.Errorf("got %q, %v; want %q", out, err, c.want)
 			}

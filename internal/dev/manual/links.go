@@ -29,6 +29,13 @@ func CheckLinks(t testing.TB, dir string) {
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("find the pages in %s: %v", dir, err)
 	}
+	anchorsOf := map[string]map[string]bool{}
+	hasHeading := func(page, heading string) bool {
+		if anchorsOf[page] == nil {
+			anchorsOf[page] = anchors(readPage(t, page))
+		}
+		return anchorsOf[page][heading]
+	}
 	for _, page := range pages {
 		for _, link := range mdLink.FindAllStringSubmatch(readPage(t, page), -1) {
 			if strings.Contains(link[1], "://") {
@@ -41,7 +48,7 @@ func CheckLinks(t testing.TB, dir string) {
 			}
 			if _, err := os.Stat(target); err != nil {
 				t.Errorf("%s: the link %s leads to no file", page, link[1])
-			} else if heading != "" && !anchors(readPage(t, target))[heading] {
+			} else if heading != "" && !hasHeading(target, heading) {
 				t.Errorf("%s: the link %s leads to no heading", page, link[1])
 			}
 		}

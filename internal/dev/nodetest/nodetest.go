@@ -19,7 +19,7 @@ func Section(name string, status int, out string) string {
 }
 
 // RunScript runs a script of a node on this machine and returns what it prints. Some of the
-// machine's commands are replaced by commands.
+// machine's commands are replaced by commands. The locale is the same as on a node.
 func RunScript(t *testing.T, script string, commands map[string]string, args ...string) []byte {
 	t.Helper()
 	dir := t.TempDir()
@@ -31,7 +31,7 @@ func RunScript(t *testing.T, script string, commands map[string]string, args ...
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", append([]string{"-c", script, "bash"}, args...)...)
-	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "ASKED="+filepath.Join(dir, "asked"))
+	cmd.Env = append(os.Environ(), "LC_ALL=C", "PATH="+dir+":"+os.Getenv("PATH"), "ASKED="+filepath.Join(dir, "asked"))
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatal(err)

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 func TestOneSessionOnEachOfManyNodes(t *testing.T) {
 	tool := filepath.Join(t.TempDir(), "clusterctl")
 	// A node that is silent for a second is also dialled through a jump host. On a slow machine, that happens to healthy nodes.
-	build := exec.Command("go", "build", "-ldflags=-X clusterctl/ssh.testPatience=1h", "-o", tool, "clusterctl/cmd/clusterctl")
+	build := exec.Command("go", "build", "-ldflags=-s -w -X clusterctl/ssh.testPatience=1h", "-o", tool, "clusterctl/cmd/clusterctl")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

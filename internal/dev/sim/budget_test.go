@@ -35,6 +35,7 @@ func budgets(t *testing.T) map[string][2]int {
 // What an operation asks of a node is what docs/dev/performance.md says, and no more
 // of one node of sixteen than of one of three.
 func TestOperationsKeepTheirBudgets(t *testing.T) {
+	t.Parallel()
 	allowed := budgets(t)
 	for name, less := range map[string]int{
 		"create": 2, // here no default configuration needs be stopped, and

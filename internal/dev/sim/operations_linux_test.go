@@ -47,6 +47,7 @@ const testOperation = "20260101-000000-test"
 // The schedules prove something about the scripts only if the simulator does what they do. An
 // interrupted step is done again, so the second run must end like the first.
 func TestFileOpsAgreeWithTheScriptAndCanBeRepeated(t *testing.T) {
+	t.Parallel()
 	cases, blobs := fileCases()
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {

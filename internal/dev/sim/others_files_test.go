@@ -21,6 +21,7 @@ import (
 var moreConfs = flag.String("confs", "", "a pattern of more corosync.conf files, to each of which a node is added")
 
 func TestANodeIsAddedToAndRemovedFromOthersFiles(t *testing.T) {
+	t.Parallel()
 	for _, style := range styles.Pairwise() {
 		t.Run(style.String(), func(t *testing.T) {
 			w := sim.New("n1", "n2", "n3", "n4")

@@ -10,6 +10,7 @@ import (
 
 // There are no faults here: the random schedules add those.
 func TestGuestsEndAsTheirOwnersWant(t *testing.T) {
+	t.Parallel()
 	count, completed := cmp.Or(*seeds, 4), 0
 	for i := range count {
 		s := sim.Schedule{Scenario: "pve-guests-owners", Seed: *first + i, Verb: []string{"undo", "resume"}[i/2%2]}

@@ -77,6 +77,7 @@ func traces(t *testing.T) map[string][]sim.Call {
 func TestWithoutFaultsAllGoesAsPlanned(t *testing.T) {
 	for _, sc := range sim.Scenarios() {
 		t.Run(sc.Name, func(t *testing.T) {
+			t.Parallel()
 			o := runWithoutFaults(t, sc)
 			fails(t, withoutFaults(sc), o)
 			if done := strings.HasSuffix(o.Log[0], ": <nil>"); done == sc.Refused {
@@ -228,6 +229,7 @@ func TestDefectsAreNoticed(t *testing.T) {
 
 // No scenario passes if its command only says that it has succeeded.
 func TestEachScenarioChecksItsEffect(t *testing.T) {
+	t.Parallel()
 	for _, sc := range sim.Scenarios() {
 		o := sim.Run(t, sim.Schedule{Scenario: sc.Name, Seed: 1, Verb: "undo", Broken: []sim.Defect{sim.NoSteps}})
 		if !sc.Refused && len(o.Troubles) == 0 {
@@ -266,6 +268,7 @@ func TestRandomSchedules(t *testing.T) {
 
 // A schedule happens in the same way each time.
 func TestASeedIsASchedule(t *testing.T) {
+	t.Parallel()
 	all := traces(t)
 	for seed := range uint64(40) {
 		s := sim.Random(seed, all)
@@ -278,6 +281,7 @@ func TestASeedIsASchedule(t *testing.T) {
 
 // Schedules that once went wrong.
 func TestRegressions(t *testing.T) {
+	t.Parallel()
 	answers := tally.New(t)
 	text, err := os.ReadFile("testdata/schedules.txt")
 	if err != nil {

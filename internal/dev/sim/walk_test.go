@@ -106,6 +106,7 @@ func runWalks(t *testing.T, options sim.WalkOptions) {
 
 // The line that a failure prints leads to the same walk.
 func TestAWalkCanBeReplayed(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(8) {
 		once := sim.RandomWalk(t, seed, sim.WalkOptions{})
 		walk, err := sim.ParseWalk(once.Walk.String())
@@ -120,6 +121,7 @@ func TestAWalkCanBeReplayed(t *testing.T) {
 
 // Walks that once went wrong.
 func TestWalkRegressions(t *testing.T) {
+	t.Parallel()
 	answers := tally.New(t)
 	text, err := os.ReadFile("testdata/walks.txt")
 	if err != nil {
@@ -162,6 +164,7 @@ func TestPlayWalk(t *testing.T) {
 
 // Only the two old nodes get two_node back, so it does not matter whether the new node has joined them.
 func TestAnAddToTwoNodesIsUndoneAlthoughTheNewNodeIsCutOff(t *testing.T) {
+	t.Parallel()
 	hasStarted := false
 	for call := 4; call < 30; call++ {
 		walk, err := sim.ParseWalk(fmt.Sprintf("two 1: interrupt %d; -H n1 add n3; split n3; -H n1 op undo", call))
@@ -183,6 +186,7 @@ func TestAnAddToTwoNodesIsUndoneAlthoughTheNewNodeIsCutOff(t *testing.T) {
 
 // Random walks seldom split a cluster while an operation is open, so this test tries each such case in turn.
 func TestAnOperationIsEndedAfterASplit(t *testing.T) {
+	t.Parallel()
 	commands := map[string][]string{
 		"two":           {"add n3", "delnode n2", "qdevice add q1", "conf set quorum.wait_for_all 0 --restart", "park n2"},
 		"two-device":    {"qdevice remove", "add n3", "delnode n2", "restart --all"},

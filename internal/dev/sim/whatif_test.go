@@ -145,6 +145,7 @@ func expect(before aftermath, o cluster.FailureOutcome) aftermath {
 }
 
 func TestWhatIfEqualsTheOutcome(t *testing.T) {
+	t.Parallel()
 	seen := map[string]int{}
 	for seed := range *forecasts {
 		synctest.Test(t, func(t *testing.T) {

@@ -6,8 +6,9 @@ echo n1 >running
 
 on() { # NODE
   node=$1 JOURNAL=$PWD/$1 ENTRY=$PWD/$1/op DISPLACED=$PWD/$1/displaced
-  mkdir -p "$ENTRY" "$1"/tasks/{{0..9},{A..F}}
+  [ -d "$ENTRY" ] || mkdir -p "$ENTRY" "$1"/tasks/{{0..9},{A..F}}
   : >>"$ENTRY/op.json"
+  [ ! /etc/pve/local -ef "/etc/pve/nodes/$1" ] || return 0
   ln -sfn "nodes/$1" /etc/pve/local
   ln -sfn "$PWD/$1/tasks" /var/log/pve/tasks
 }

@@ -310,41 +310,26 @@ func TestAClusterThatIsNotSettledIsNotChanged(t *testing.T) {
 // and quorum was there all the time.
 func TestAFailedChangeIsTakenBackWithoutCostingQuorum(t *testing.T) {
 	changes := []struct {
-		name string
-		make func(t *testing.T) (*clustertest.World, *cluster.Plan)
+		name              string
+		members, machines int
+		plan              func(*clustertest.World) (*cluster.Plan, error)
 	}{
-		{"add 1 to 2", func(t *testing.T) (*clustertest.World, *cluster.Plan) {
-			w := clustertest.Running(t, 1, 2, nil)
-			p, err := w.PlanAdd(t, "n2")
-			if err != nil {
-				t.Fatal(err)
-			}
-			return w, p
-		}},
-		{"add 2 to 5", func(t *testing.T) (*clustertest.World, *cluster.Plan) {
-			w := clustertest.Running(t, 2, 5, nil)
-			p, err := w.PlanAdd(t, "n3", "n4", "n5")
-			if err != nil {
-				t.Fatal(err)
-			}
-			return w, p
-		}},
-		{"delnode 5 to 2", func(t *testing.T) (*clustertest.World, *cluster.Plan) {
-			w := clustertest.Running(t, 5, 5, nil)
-			p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3", "n4", "n5"}}, w.View(t))
-			if err != nil {
-				t.Fatal(err)
-			}
-			return w, p
+		{"add 1 to 2", 1, 2, func(w *clustertest.World) (*cluster.Plan, error) { return w.PlanAdd(t, "n2") }},
+		{"add 2 to 5", 2, 5, func(w *clustertest.World) (*cluster.Plan, error) { return w.PlanAdd(t, "n3", "n4", "n5") }},
+		{"delnode 5 to 2", 5, 5, func(w *clustertest.World) (*cluster.Plan, error) {
+			return dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3", "n4", "n5"}}, w.View(t))
 		}},
 	}
 	for _, c := range changes {
-		_, plan := c.make(t)
+		plan, err := c.plan(clustertest.Running(t, c.members, c.machines, nil))
+		if err != nil {
+			t.Fatal(err)
+		}
 		for _, step := range plan.Steps {
 			for _, victim := range step.Do.Nodes {
 				for i, op := range step.Do.Ops {
 					t.Run(fmt.Sprintf("%s: %s of %s on %s", c.name, op.Kind, step.ID, victim), func(t *testing.T) {
-						w, p := c.make(t)
+						w := clustertest.Running(t, c.members, c.machines, nil)
 						before := w.State()
 						content := map[string]string{}
 						for _, b := range w.Machines() {
@@ -359,7 +344,7 @@ func TestAFailedChangeIsTakenBackWithoutCostingQuorum(t *testing.T) {
 							}
 							return nil
 						}
-						err := w.CarryOut(t, p)
+						err := w.CarryOut(t, new(*plan))
 						if !failed && err == nil {
 							return // one of several nodes was enough, and it was another
 						}
