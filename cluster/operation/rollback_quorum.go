@@ -106,7 +106,13 @@ func (rb *rollback) withoutNeededVoters(act node.Act, seen session.Snapshot, isU
 	var vital []node.ID // the members of the partitions that would lose quorum
 	for name, state := range seen {
 		status := seen.QuorumStatus(name)
-		if status.Quorate && slices.ContainsFunc(status.Members, mustKeepQuorum) && !state.Runtime.QuorumWithout(stopping...).Quorate {
+		if !status.Quorate || !slices.ContainsFunc(status.Members, mustKeepQuorum) {
+			continue
+		}
+
+		left := state.Runtime.QuorumWithout(stopping...)
+		mayLoseTie := left.Votes < left.Quorum && len(stopping) > 1 // another started node may yet join, and become the tie breaker
+		if !left.Quorate || mayLoseTie {
 			for _, m := range status.Members {
 				vital = append(vital, m.NodeID)
 			}
