@@ -89,7 +89,8 @@ func (r request) answer(ctx context.Context) Answer {
 		}
 		err = found.Err()
 	}
-	isIdle := err == nil && len(p.Steps) == 0 && !r.hasFlag("--wait")
+	waits := r.hasFlag("--wait") && len(view.Partitions(r.v)) > 0
+	isIdle := err == nil && len(p.Steps) == 0 && !waits
 	return Answer{Obstacles: r.v.RootCauses(problem.ProblemsOf(err)).Errors(), IsIdle: isIdle}
 }
 

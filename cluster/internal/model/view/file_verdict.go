@@ -204,9 +204,13 @@ func (v *View) HowToStartAll() howto.Remedy {
 		return howto.Join(v.SyncFromMost(), start)
 	}
 
-	q, away := v.Conf.Config().Quorum, NamesOf(v.NodesIn(Unreachable))
-	if q.TwoNode && !q.WaitForAll && len(away) == 1 { // each node has quorum by itself
-		return howto.Join(howto.Step("First restore SSH access to "+away[0]+", because the cluster may be running there"),
+	conf := v.Conf.Config()
+	away := lists.Filter(conf.Nodes, func(entry corosyncconf.Node) bool {
+		n := v.Node(entry.Label())
+		return n == nil || !n.IsRead() // a removal leaves its dead nodes out of the view
+	})
+	if conf.Quorum.TwoNode && !conf.Quorum.WaitForAll && len(away) == 1 { // each node has quorum by itself
+		return howto.Join(howto.Step("First restore SSH access to "+away[0].Label()+", because the cluster may be running there"),
 			howto.OrIf("If that node is powered off, start the cluster without it", howto.Tool("start", "--all")))
 	}
 	return start
