@@ -3,6 +3,7 @@
 package test
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -33,6 +34,36 @@ func chooseFile(node string) func(*site) {
 	return func(s *site) { s.must(cli.ExitOK, "conf", "sync", "--from", node) }
 }
 
+// dropOnN3 adds a chain to n3 that drops corosync's ports if the address in field is a peer's. The spare port of check stays open.
+func dropOnN3(hook, field string) func(*site) {
+	return sh("n3", "nft 'table inet x { chain "+hook+" { type filter hook "+hook+" priority 0; }; }; flush chain inet x "+hook+"; "+
+		"add rule inet x "+hook+" udp dport 5405-5406 ip "+field+" != { 10.99.10.13, 10.99.11.13 } drop'")
+}
+
+// checkFinds requires that check reports a problem of n3.
+func checkFinds(code problem.Code) func(*site) {
+	return func(s *site) {
+		if found := s.check(cli.ExitBad, "--quick").Findings; !found.HasCode(code, "n3") {
+			s.t.Fatalf("check does not report %s: %v", code, found)
+		}
+	}
+}
+
+// startBehindBrokenSwitch requires that the advice after the failed start leads to the fault, and then repairs the switch.
+func startBehindBrokenSwitch(s *site) {
+	lose := func(percent int) {
+		for link := range 2 {
+			try(s, s.Node("n3").Drop(s.t.Context(), link, percent))
+		}
+	}
+	lose(100)
+	defer lose(0)
+
+	s.mentions(s.shows(cli.ExitFailed, "start", "n3"), "clusterctl check")
+	s.mentions(s.shows(cli.ExitBad, "doctor"), "clusterctl check")
+	checkFinds(problem.CodePort)(s)
+}
+
 func plainStates() []brokenState {
 	return []brokenState{
 		{name: "forced quorum beside a newer file", plant: both(
@@ -50,6 +81,18 @@ func plainStates() []brokenState {
 			sh("n3", "corosync-quorumtool -e 1"))},
 		{name: "firewall on a stopped node", plant: both(sh("n3", stop), awaiting("n3 away"),
 			func(s *site) { try(s, s.Node("n3").Firewall(s.t.Context(), "udp dport 5405-5412 drop")) })},
+		{name: "firewall in both directions on a running node", plant: both(
+			dropOnN3("input", "saddr"), dropOnN3("output", "daddr"), awaiting("n3 away"),
+			func(s *site) { s.await("n3 is alone", func() bool { return s.membersOf("n3").Nodes == 1 }) }, checkFinds(problem.CodeFirewall))},
+		{name: "firewall in both directions on a stopped node", plant: both(sh("n3", stop), awaiting("n3 away"),
+			dropOnN3("input", "saddr"), dropOnN3("output", "daddr"), checkFinds(problem.CodeFirewall))},
+		{name: "outgoing firewall on a stopped node", plant: both(sh("n3", stop), awaiting("n3 away"),
+			dropOnN3("output", "daddr"), checkFinds(problem.CodeFirewall))},
+		{name: "stateful firewall that knet gets through", plant: both(sh("n3", stop), awaiting("n3 away"), func(s *site) {
+			try(s, s.Node("n3").Firewall(s.t.Context(), "ct state established accept", "udp dport 5405-5412 drop"))
+			s.t.Cleanup(func() { try(s, s.Node("n3").Firewall(context.WithoutCancel(s.t.Context()))) })
+		})},
+		{name: "start behind a broken switch", plant: both(sh("n3", stop), awaiting("n3 away"), startBehindBrokenSwitch)},
 		{name: "a member runs a newer file, another node stopped", plant: both(
 			sh("n3", stop), awaiting("n3 away"), sh("n2", bump+"corosync-cfgtool -R"))},
 		{name: "empty file on a stopped node", plant: sh("n3", stop+": >"+conf)},
@@ -84,7 +127,7 @@ func pacemakerStates() []brokenState {
 
 // A script that only runs the commands in the JSON of doctor repairs each state, or stops where a person is needed.
 //
-//suite:containers 280s
+//suite:containers 420s
 func TestNodeAScriptFollowsTheAdvice(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})

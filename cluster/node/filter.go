@@ -22,9 +22,13 @@ type Filter struct {
 	base    string     // the chain at the hook, from which jumps lead to Chain; "": Chain itself
 	way     []string   // the rules that a packet must match: those that lead to Chain, then Rule; nil: only Rule
 	accepts [][]string // like way, for each earlier rule that accepts packets
+
+	filterEntry
 }
 
-const policyDrop = "policy drop"
+type filterEntry = packetfilter.Entry
+
+const policyDrop = packetfilter.PolicyDrop
 
 var (
 	ports    = regexp.MustCompile(`(! )?(?:--|\b)[ds]?ports? (!= )?(\{[^}]*\}|\S+)`)
@@ -52,7 +56,7 @@ func ParseFilter(out string) []Filter {
 		if c.Hook == "" || c.Family == "arp" { // no UDP packet passes a table for ARP
 			continue
 		}
-		w := &filterWalk{chains: chains, base: c, left: 20000}
+		w := &filterWalk{chains: chains, base: c, entry: packetfilter.NewEntry(c, chains), left: 20000}
 		accepts := w.walkChain(c, nil, nil)
 		if c.Policy == "drop" {
 			w.addRule(c, policyDrop, nil, accepts)
@@ -82,6 +86,7 @@ func (f Filter) iptablesProgram() string { return cmp.Or(f.program, "iptables") 
 type filterWalk struct {
 	chains []*packetfilter.Chain
 	base   *packetfilter.Chain
+	entry  packetfilter.Entry
 	found  []Filter
 	left   int // how many more rules to look at; a limit for chains that jump to each other many times
 }
@@ -135,7 +140,7 @@ func (w *filterWalk) walkChain(c *packetfilter.Chain, via []string, accepts [][]
 func (w *filterWalk) addRule(c *packetfilter.Chain, rule string, way []string, accepts [][]string) {
 	w.found = append(w.found, Filter{
 		Family: c.Family, Table: c.Table, Chain: c.Name, Hook: w.base.Hook, Rule: rule,
-		program: c.Program, base: w.base.Name, way: way, accepts: accepts,
+		program: c.Program, base: w.base.Name, way: way, accepts: accepts, filterEntry: w.entry,
 	})
 }
 

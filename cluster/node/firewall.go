@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusterctl/internal/howto"
+	"clusterctl/internal/packetfilter"
 )
 
 // Opening says how to let UDP packets to some ports through a packet filter.
@@ -23,25 +24,32 @@ type Opening struct {
 // device is the interface by which they arrive or leave; "" stands for any.
 func (f Filter) OpeningFor(from, to int, device string) Opening {
 	switch {
+	case f.Table == "firewalld" && packetfilter.IsOutgoing(f.Hook): // zones only filter incoming packets
+		return openingWith(howto.Step(fmt.Sprintf("Allow %s/udp in the firewalld policy whose ingress zone is HOST", portRange(from, "-", to))))
 	case f.Table == "firewalld": // firewalld may not let other programs change its table
 		return openFirewalld(from, to, f.zoneOf(device))
 	case f.hasChainNamed("ufw-"):
-		return Opening{Commands: []string{fmt.Sprintf("ufw allow %s%s to any port %s proto udp",
-			f.ufwDirection(), onDevice(device), portRange(from, ":", to))}}
+		verb := "allow"
+		if strings.HasPrefix(f.Chain, "ufw-user-") { // the new rule must come before the admin's own
+			verb = "prepend allow"
+		}
+		return Opening{Commands: []string{fmt.Sprintf("ufw %s %s%s to any port %s proto udp",
+			verb, f.ufwDirection(), onDevice(device), portRange(from, ":", to))}}
 	case f.hasChainNamed("PVEFW-"): // pve-firewall writes its chains anew every few seconds
 		rule := fmt.Sprintf("%s ACCEPT -p udp -dport %s", strings.ToUpper(f.ufwDirection()), portRange(from, ":", to))
 		return openingWith(howto.Step(fmt.Sprintf("Add the line %q under [RULES] in /etc/pve/firewall/cluster.fw", rule)))
 	case f.Family == "":
 		return openingWith(howto.Join(
-			howto.Step("To make the new firewall rule persistent on Debian, run this on the node",
+			howto.If("To make the new firewall rule persistent on Debian, run this on the node",
 				howto.Shell("netfilter-persistent save")),
-			howto.Or("On Red Hat, run this instead", howto.Shell("service iptables save"))),
+			howto.If("On Red Hat, run this instead", howto.Shell("service iptables save"))),
 			fmt.Sprintf("%s -I %s -p udp --dport %s -j ACCEPT",
 				f.iptablesProgram(), cmp.Or(f.base, f.Chain), portRange(from, ":", to)))
 	}
 	rule := fmt.Sprintf("udp dport %s accept", portRange(from, "-", to))
-	return openingWith(howto.Step(fmt.Sprintf("To make the new firewall rule persistent, add %q to the same chain in /etc/nftables.conf", rule)),
-		fmt.Sprintf("nft insert rule %s %s %s %s", f.Family, f.Table, cmp.Or(f.base, f.Chain), rule))
+	table, chain := f.Family+" "+f.Table, cmp.Or(f.base, f.Chain)
+	persist := fmt.Sprintf("If table %s is loaded at boot, also add %q at the top of chain %s in the file that defines it", table, rule, chain)
+	return openingWith(howto.If(persist), fmt.Sprintf("nft insert rule %s %s %s", table, chain, rule))
 }
 
 func openingWith(byHand howto.Remedy, commands ...string) Opening {
@@ -110,7 +118,7 @@ func (f Filter) hasChainNamed(part string) bool {
 
 // ufwDirection is the direction of the packets, in ufw's words.
 func (f Filter) ufwDirection() string {
-	if f.Hook == "output" || f.Hook == "postrouting" {
+	if packetfilter.IsOutgoing(f.Hook) {
 		return "out"
 	}
 	return "in"

@@ -45,13 +45,17 @@ func TestPortsAreOpenedForGood(t *testing.T) {
 				"  firewall-cmd --permanent --zone=public --add-port=5500/udp"},
 		{"ufw", "-P INPUT DROP\n-N ufw-user-input\n-A INPUT -j ufw-user-input\n-A ufw-user-input -p tcp -m tcp --dport 22 -j ACCEPT\n", 5405, 5412, "eth1",
 			open + "ufw allow in on eth1 to any port 5405:5412 proto udp"},
+		{"ufw with a rule that denies", "-A OUTPUT -j ufw-user-output\n-A ufw-user-output -p udp -j DROP\n", 5405, 5412, "",
+			open + "ufw prepend allow out to any port 5405:5412 proto udp"},
+		{"firewalld, outgoing", "table inet firewalld {\nchain c {\ntype filter hook output priority 10;\ndrop\n}\n}", 5405, 5412, "",
+			"Allow 5405-5412/udp in the firewalld policy whose ingress zone is HOST."},
 		{"iptables", "-P INPUT DROP\n", 5405, 5412, "eth1",
 			open + "iptables -I INPUT -p udp --dport 5405:5412 -j ACCEPT\n" +
 				"To make the new firewall rule persistent on Debian, run this on the node:\n  netfilter-persistent save\n" +
 				"On Red Hat, run this instead:\n  service iptables save"},
 		{"nftables", "table inet fw {\n\tchain c {\n\t\ttype filter hook input priority filter; policy drop;\n\t}\n}\n", 5500, 5500, "",
 			open + "nft insert rule inet fw c udp dport 5500 accept\n" +
-				`To make the new firewall rule persistent, add "udp dport 5500 accept" to the same chain in /etc/nftables.conf.`},
+				`If table inet fw is loaded at boot, also add "udp dport 5500 accept" at the top of chain c in the file that defines it.`},
 		{"Proxmox VE's firewall", "-P INPUT ACCEPT\n-N PVEFW-INPUT\n-A INPUT -j PVEFW-INPUT\n-A PVEFW-INPUT -j DROP\n", 5405, 5412, "",
 			`Add the line "IN ACCEPT -p udp -dport 5405:5412" under [RULES] in /etc/pve/firewall/cluster.fw.`},
 	}

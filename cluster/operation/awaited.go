@@ -86,6 +86,8 @@ func awaitedState(plan *node.Plan, w node.Want, rt *node.Runtime) condition {
 	return condition{what: "the new settings to take effect", detail: reason}
 }
 
+const noLinkConnected = "no link is connected"
+
 // whyApart says what the links show about the nodes that have not joined, or returns "" if they show nothing.
 func whyApart(rt *node.Runtime, absent []node.Member) string {
 	var states []quorum.PeerState
@@ -99,7 +101,7 @@ func whyApart(rt *node.Runtime, absent []node.Member) string {
 	if !slices.Equal(states, []quorum.PeerState{quorum.Disconnected}) {
 		return ""
 	}
-	return "no link is connected"
+	return noLinkConnected
 }
 
 // awaitedConnection returns the condition for which w.MissingConnection has given a reason.

@@ -312,6 +312,11 @@ func (r *run) notFormed(n node.Node, waited time.Duration, missing condition) er
 	remedy := howto.Join(
 		howto.Step("Check that the nodes can reach each other on every link (UDP ports 5405 and up), and that no node is overloaded"),
 		session.HowToFindCause())
+	if missing.cause == noLinkConnected {
+		remedy = howto.Join(remedy,
+			howto.If("If doctor finds no cause on the nodes, test the network between them before you try again", howto.Tool("check")),
+			howto.If("If that test passes, look for a switch or firewall that drops only corosync's port, because running nodes are tested on a spare one"))
+	}
 	return (&problem.NodeError{Node: n.Name(), Code: problem.CodeNotFormed, Err: errors.New(message)}).With(remedy)
 }
 

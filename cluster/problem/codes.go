@@ -352,7 +352,7 @@ func CodeTable() []CodeInfo {
 		{CodeMasked, Finding, "the corosync unit is masked on a node and cannot be started"},
 		{CodeKeyMode, Finding, "the authkey is readable by users other than root"},
 		{CodeKeyMissing, Finding, "the authkey is missing or invalid on a node"},
-		{CodeFirewall, Finding, "a firewall is blocking corosync traffic to a node"},
+		{CodeFirewall, Finding, "a firewall is blocking corosync traffic to or from a node"},
 		{CodeIfaceDown, Finding, "the network interface that a node uses for a link is down"},
 		{CodeNoCarrier, Finding, "the network interface that a node uses for a link has no carrier (a cable or switch port problem)"},
 		{CodeNoAddr, Finding, "a node's link address from corosync.conf is not configured on that node"},

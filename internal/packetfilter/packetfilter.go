@@ -1,4 +1,4 @@
-// Package packetfilter parses the rules that nft and iptables list.
+// Package packetfilter parses the rules that nft and iptables list, and traces packets through them.
 package packetfilter
 
 import (
@@ -48,13 +48,15 @@ func Parse(out string) []*Chain {
 func parseNft(out string) []*Chain {
 	var all []*Chain
 	var at *Chain
-	family, table := "", ""
+	family, table, isDormant := "", "", false
 	for line := range strings.Lines(out) {
 		line = strings.TrimSpace(line)
 		fields := strings.Fields(line)
 		switch {
 		case len(fields) >= 3 && fields[0] == "table":
-			family, table = fields[1], fields[2]
+			family, table, isDormant = fields[1], fields[2], false
+		case isDormant, strings.HasPrefix(line, "flags dormant"): // the table sees no packets
+			isDormant = true
 		case len(fields) >= 2 && fields[0] == "chain":
 			at = &Chain{Family: family, Table: table, Name: fields[1]}
 			all = append(all, at)

@@ -53,6 +53,7 @@ func (c *Check) Result() *Result {
 	c.findDevices(&ps)
 	for _, l := range c.links {
 		c.findPaths(&ps, l)
+		c.findFirewalls(&ps, l)
 	}
 	c.findArbiter(&ps)
 	slices.SortStableFunc(ps, func(a, b problem.Problem) int { // errors first
@@ -269,15 +270,15 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 	t := c.troublesOf(l, mtus)
 	for _, g := range node.GroupTroubles(t.blocked) {
 		text := fmt.Sprintf("link %d: no UDP packets get through %s", l.number, g.Where)
-		fix := fmt.Sprintf("Allow UDP port %d in all firewalls between the nodes, and check the network connection.", l.port)
+		fix := howto.Step(fmt.Sprintf("Allow UDP port %d in all firewalls between the nodes, and check the network connection", l.port))
 		if s := c.surveys[g.Node]; s != nil {
 			if f := s.findBlocking(l.addrs[g.Node], t.blocked[0].Port); f != nil {
 				from, to := node.PortsToOpen(l.port)
 				text = fmt.Sprintf("%s (the node's firewall: %s)", text, f.RuleText())
-				fix = f.OpeningFor(from, to, s.on[l.addrs[g.Node]]).String()
+				fix = f.OpeningFor(from, to, s.on[l.addrs[g.Node]]).HowTo()
 			}
 		}
-		ps.Add(problem.CodePort, g.Node, fix, "%s", text)
+		ps.AddWith(problem.CodePort, g.Node, fix, "%s", text)
 	}
 	say := func(severity problem.Severity, code problem.Code, remedy howto.Remedy, format string, ts []node.Trouble, unit string) {
 		for _, g := range node.GroupTroubles(ts) {
@@ -302,6 +303,40 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 		howto.Join(howto.Step("Configure the switch to forward multicast. If it uses IGMP snooping, enable an IGMP querier"),
 			howto.Or("Alternatively, use the knet or udpu transport")),
 		"link %[1]d: %[3]s multicast packet loss %[2]s", t.deaf, "%")
+}
+
+// findFirewalls finds the rules that block a link's own port. Probes can miss them, because a running node is probed on a
+// spare port.
+func (c *Check) findFirewalls(ps *problem.Problems, l checkLink) {
+	type pair struct{ from, to string }
+	isOpen := map[pair]bool{}
+	for _, p := range c.paths {
+		if p.Link == l.number && p.Port == l.port {
+			isOpen[pair{p.From, p.To}] = p.PortOpen
+		}
+	}
+
+	from, to := node.PortsToOpen(l.port)
+	for _, name := range c.names {
+		s := c.surveys[name]
+		if s == nil || len(s.filter) == 0 {
+			continue
+		}
+		for _, peer := range c.names {
+			isMeasuredOpen := isOpen[pair{name, peer}] && isOpen[pair{peer, name}]
+			if isMeasuredOpen || c.connected(l.number, name, peer) {
+				continue
+			}
+			flow := machine.Flow{Own: l.addrs[name], Peer: l.addrs[peer], Port: l.port, Transport: c.transport, Interfaces: s.networks}
+			for _, f := range flow.BlockedBy(s.filter) {
+				found := problem.NewWith(problem.Error, problem.CodeFirewall, name, f.OpeningFor(from, to, s.on[flow.Own]).HowTo(),
+					"link %d: %s (%s)", l.number, machine.DescribeBlock(f, l.port), f.RuleText())
+				if !slices.ContainsFunc(*ps, func(p problem.Problem) bool { return p.Node == name && p.Remedy == found.Remedy }) {
+					*ps = append(*ps, found)
+				}
+			}
+		}
+	}
 }
 
 // linkTroubles are the paths of a link on which something is wrong.

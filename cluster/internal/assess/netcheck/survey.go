@@ -37,6 +37,7 @@ type Survey struct {
 	devices           map[string]device
 	stack             nic.Stack
 	on                map[netip.Addr]string // the interface that has an address
+	networks          []node.Interface      // one for each address, with only the name and that address
 	resolved          map[string][]netip.Addr
 	hasBrokenResolver bool                  // getent does not work, so resolved says nothing
 	libraries         map[string]string     // version by name: libqb, libknet
@@ -87,8 +88,10 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 	}
 	for f := range RowsOf(r.Text("addrs", "ip addr"), 2) {
 		for _, p := range node.ParseAddrs(strings.Join(f, " ")) {
+			name, _, _ := strings.Cut(f[1], "@")
+			s.networks = append(s.networks, node.Interface{Name: name, Addrs: []netip.Prefix{p}})
 			if s.on[p.Addr()] == "" { // a NIC comes before a bridge for guests that has its address too
-				s.on[p.Addr()], _, _ = strings.Cut(f[1], "@")
+				s.on[p.Addr()] = name
 			}
 			s.temporary[p.Addr()] = slices.Contains(f, "temporary")
 		}

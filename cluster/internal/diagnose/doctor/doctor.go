@@ -361,6 +361,7 @@ func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
 			c.rank = rankPartialStart
 		}
 		c.leadToCommand("To start the node, run the following command.")
+		d.addFailedJoin(c, d.v.Node(p.Node).Facts.Signs)
 	case problem.CodeConfigDrift, problem.CodeConfigInvalid, problem.CodeKeyDrift, problem.CodeVersionDrift:
 		c.rank = rankVersion
 		d.fixBySync(c, d.v.Node(p.Node))

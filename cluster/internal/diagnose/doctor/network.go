@@ -154,37 +154,88 @@ func (d *diagnosis) isPluggedIn(link int) bool {
 // findFirewalls finds packet filters that block links which are down, or would keep a stopped node from joining.
 func (d *diagnosis) findFirewalls() {
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
-		for _, f := range s.Filter {
-			for _, link := range d.conf.Links() {
-				p := node.LinkPort(d.conf, link)
-				a, known := view.AddressOnLink(n, link)
-				device := ""
-				if known && s.OnLink(a) != nil {
-					device = s.OnLink(a).Name
-				}
-				if known && !f.AppliesTo(a) || !f.Blocks(p) {
-					continue
-				}
-				wouldBlockStart := d.v.StateOf(n) == view.Stopped && !narrowingMatch.MatchString(f.RuleText()) && !d.mayBeOverridden(f)
-				if !d.hasLinkDown(n, link) && !d.keepsUnreachedOut(n, f, link, device) && !wouldBlockStart {
-					continue
-				}
-				way := "incoming"
-				if f.Hook == "output" || f.Hook == "postrouting" {
-					way = "outgoing"
-				}
-				from, to := node.PortsToOpen(p)
+		if len(s.Filter) == 0 {
+			return
+		}
+		var offered []howto.Remedy
+		for _, link := range d.conf.Links() {
+			device := ""
+			if a, known := view.AddressOnLink(n, link); known && s.OnLink(a) != nil {
+				device = s.OnLink(a).Name
+			}
+			filters := d.blockingFilters(n, link)
+			if len(filters) == 0 && len(offered) == 0 {
+				filters = d.firstSuspect(n, link, device)
+			}
+
+			port := node.LinkPort(d.conf, link)
+			from, to := node.PortsToOpen(port)
+			for _, f := range filters {
 				open := f.OpeningFor(from, to, device)
-				c := d.add(rankNetwork, problem.CodeFirewall, n, howToOpenPorts(open),
-					"the firewall blocks %s packets to UDP port %d", way, p).addEvidence(f.String()).
-					explaining(notThere...).explaining(problem.CodeNotQuorate)
+				if slices.Contains(offered, open.HowTo()) {
+					continue
+				}
+				offered = append(offered, open.HowTo())
+				c := d.add(rankNetwork, problem.CodeFirewall, n, howToOpenPorts(open), "%s", machine.DescribeBlock(f, port)).
+					addEvidence(f.String()).explaining(notThere...).explaining(problem.CodeNotQuorate)
 				if len(open.Commands) > 0 {
 					c.command = view.CommandOnNode(n, strings.Join(open.Commands, "; "))
 				}
-				return
 			}
 		}
 	})
+}
+
+// blockingFilters returns the filters that are certain to separate a node from a peer to which it is not connected.
+func (d *diagnosis) blockingFilters(n *view.Node, link int) []node.Filter {
+	connected := map[node.ID]bool{}
+	if view.IsActive(n) && n.Facts.Runtime.Err == nil {
+		stateTo := node.LinkStates(n.Facts.Runtime, link)
+		for _, m := range n.Facts.Runtime.Quorum.Members {
+			connected[m.NodeID] = stateTo(m.NodeID) != quorum.Disconnected
+		}
+	}
+
+	flow := machine.Flow{Port: node.LinkPort(d.conf, link), Transport: d.conf.Totem.Transport, Interfaces: n.Facts.Signs.Interfaces}
+	flow.Own, _ = view.AddressOnLink(n, link)
+	var filters []node.Filter
+	for _, peer := range d.conf.Nodes {
+		if !connected[peer.ID] {
+			flow.Peer, _ = view.ResolveOn(n.Facts, peer.Addrs[link])
+			filters = append(filters, flow.BlockedBy(n.Facts.Signs.Filter)...)
+		}
+	}
+	return filters
+}
+
+// firstSuspect returns at most one filter that may explain why a link of a running node is down.
+func (d *diagnosis) firstSuspect(n *view.Node, link int, device string) []node.Filter {
+	a, known := view.AddressOnLink(n, link)
+	for _, f := range n.Facts.Signs.Filter {
+		mayBlock := (!known || f.AppliesTo(a)) && f.Blocks(node.LinkPort(d.conf, link))
+		if mayBlock && (d.hasLinkDown(n, link) || d.keepsUnreachedOut(n, f, link, device)) {
+			return []node.Filter{f}
+		}
+	}
+	return nil
+}
+
+// addFailedJoin puts a network test before the advice to start a node that saw no other member during its last run.
+// The log cannot show whether the network has been repaired since, so the start is still offered.
+func (d *diagnosis) addFailedJoin(c *Cause, s *node.Signs) {
+	if s == nil || len(d.parts) == 0 {
+		return
+	}
+	alone := lastLogLines(s, "Members[1]:")
+	hadPeers := slices.ContainsFunc(s.Log, func(l node.LogLine) bool {
+		return strings.Contains(l.Text, "Members[") && !strings.Contains(l.Text, "Members[1]:")
+	})
+	isWholeRun := len(s.Log) > 0 && strings.HasPrefix(s.Log[0].Text, "Starting ")
+	if len(alone) > 0 && isWholeRun && !hadPeers {
+		c.addEvidence(alone...)
+		c.remedy = howto.Join(howto.Step("The node reached no other node during its last run. Unless you have fixed the cause, "+
+			"check the switches and firewalls between the nodes, and test the network first", howto.Tool("check")), c.remedy)
+	}
 }
 
 // howToOpenPorts returns the remedy for a firewall. The commands of the opening are printed below it.
@@ -219,17 +270,6 @@ func (d *diagnosis) keepsUnreachedOut(n *view.Node, f node.Filter, link int, dev
 		}
 		address, known := view.ResolveOn(n.Facts, peer.Conf.Addrs[link])
 		return isGeneral && isAlone || known && slices.Contains(words, address.String())
-	})
-}
-
-// mayBeOverridden reports whether a filter may be one that an earlier rule overrides: a connected member filters too, or
-// there is no such member to compare with.
-func (d *diagnosis) mayBeOverridden(f node.Filter) bool {
-	if len(d.parts) == 0 || len(d.parts[0].IDs) < 2 {
-		return true
-	}
-	return slices.ContainsFunc(d.parts[0].Seen, func(n *view.Node) bool {
-		return n.Facts.Signs == nil || slices.ContainsFunc(n.Facts.Signs.Filter, func(o node.Filter) bool { return o.Hook == f.Hook })
 	})
 }
 

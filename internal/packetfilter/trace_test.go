@@ -1,0 +1,70 @@
+package packetfilter_test
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/internal/packetfilter"
+)
+
+// nft returns a table whose first chain is at a hook. Semicolons separate lines.
+func nft(hook, policy, rules string) string {
+	return "table inet fw {\nchain c {\ntype filter hook " + hook + " priority filter; policy " + policy + ";\n" +
+		strings.ReplaceAll(rules, ";", "\n") + "\n}\n}\n"
+}
+
+func TestAPacketCountsAsDroppedOnlyIfThatIsCertain(t *testing.T) {
+	open := func(rules string) string { return nft("input", "accept", rules) }
+	closed := func(rules string) string { return nft("input", "drop", rules) }
+	packet := packetfilter.Packet{
+		From: netip.MustParseAddr("10.0.0.1"), To: netip.MustParseAddr("10.0.0.3"), Port: 5405, Device: "eth0", State: "new",
+	}
+	for _, tt := range []struct {
+		rules     string
+		isDropped bool
+	}{
+		{open("udp dport 5405 ip saddr != 10.0.0.3 drop # handle 3"), true},
+		{open("meta l4proto udp udp dport { 53, 5400-5410 } counter packets 1 bytes 9 reject with icmp port-unreachable"), true},
+		{open(`iifname "eth*" ip saddr 10.0.0.1-10.0.0.2 log prefix "no: " drop`), true},
+		{open("ip saddr 192.0.2.0/24 drop"), false},
+		{open("ip6 saddr != fd00::1 drop"), false},
+		{open("ip saddr @banned drop;ip saddr != @friends drop"), false},
+		{open("udp length 0-8 drop;udp sport 53 drop;limit rate over 9/second drop"), false},
+		{open("tcp dport 5405 drop;ct state invalid drop"), false},
+		{open(`iifname "wan" jump d;};chain d {;drop`), false},
+		{open(`iifname "eth0" jump d;};chain d {;drop`), true},
+		{open("goto d;drop;};chain d {"), false},
+		{open("jump d;drop;};chain d {;return;accept"), true},
+		{open("jump d;};chain d {;fib daddr type local return;drop"), false},
+		{closed(`iif "lo" accept;ct state established,related accept;tcp dport 22 accept;icmp type echo-request accept`), true},
+		{closed("ct status dnat accept;ip saddr 10.0.0.2 udp dport 5405 accept"), true},
+		{closed("ip saddr 10.0.0.0/24 udp dport 5405 accept"), false},
+		{closed("ip saddr @friends accept"), false},
+		{closed("ip saddr . udp dport { 10.0.0.1 . 5405 } accept"), false},
+		{closed("meta mark . iifname { 0x1 . \"eth0\" } accept"), false},
+		{closed("ip saddr & 255.0.0.0 == 10.0.0.0 accept"), false},
+		{closed("udp dport > 1024 accept"), false},
+		{closed("iifname vmap @zones"), false},
+		{closed("queue to 0"), false},
+		{closed("jump c"), false},
+		{nft("forward", "drop", ""), false},
+		{nft("output", "drop", ""), false},
+		{strings.Replace(closed(""), "inet", "ip6", 1), false},
+		{strings.Replace(closed(""), "{", "{\nflags dormant", 1), false},
+		{"-A INPUT ! -s 10.0.0.3/32 -i eth+ -p udp -m udp --dport 5404:5406 -j DROP", true},
+		{"-A INPUT ! -s 10.0.0.0/24 -p udp -m udp --dport 5405 -j DROP", false},
+		{"-A INPUT -m set --match-set banned src -j DROP", false},
+		{"-P INPUT DROP\n-A INPUT -p tcp -j ACCEPT\n-A INPUT -j LOG", true},
+		{"-P INPUT DROP\n-A INPUT -p udp -m multiport --dports 53,5405 -j ACCEPT", false},
+		{"-P INPUT DROP\n-A INPUT -j NFQUEUE --queue-num 0", false},
+		{"# rules of ip6tables-legacy\n-P INPUT DROP", false},
+	} {
+		chains := packetfilter.Parse(tt.rules)
+		drops := func(c *packetfilter.Chain) bool { return packet.Trace(packetfilter.NewEntry(c, chains)) != nil }
+		if got := slices.ContainsFunc(chains, drops); got != tt.isDropped {
+			t.Errorf("dropped is %v in\n%s", got, tt.rules)
+		}
+	}
+}
