@@ -196,10 +196,12 @@ func (v *View) HowToRejoin() howto.Remedy {
 	if !slices.ContainsFunc(OutdatedApart(parts), hasOtherFile) { // they have only missed the reload
 		sync = howto.NoCommand
 	}
-	if v.SyncSource() != nil { // the members need a reload, which has obstacles of its own
-		return howto.Join(
-			howto.Step("Stop corosync on "+problem.AndList(names), howto.Tool(append([]string{"stop"}, names...)...)),
-			howto.Step("The members disagree on the configuration too. To see how to continue, run", howto.Tool("doctor")))
+	stop := howto.Step("Stop corosync on "+problem.AndList(names), howto.Tool(append([]string{"stop"}, names...)...))
+	switch {
+	case v.SyncSource() != nil: // the members need a reload, which has obstacles of its own
+		return howto.Join(stop, howto.Step("The members disagree on the configuration too. To see how to continue, run", howto.Tool("doctor")))
+	case len(v.NodesIn(Unreadable)) > 0: // a start beside them may be refused
+		return howto.Join(stop, askDoctorAgain())
 	}
 	return howto.Join(
 		howto.Step("Stop corosync on "+problem.AndList(names)+", update its configuration, and start it again",
