@@ -320,7 +320,7 @@ func (c *planCheck) warnOfOlderSurvivor() {
 	}
 	if len(staying) == 1 && staying[0].Facts.SeenState().Version < newest {
 		c.found.Warn(problem.CodeQuorum, staying[0].Name, "Do not repair the network until this command has finished.",
-			"corosync is running an older configuration, and may exit if it reaches the other partition")
+			"corosync has a lower config_version than the other partition, and may exit if the two meet")
 	}
 }
 

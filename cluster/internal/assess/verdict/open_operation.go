@@ -26,7 +26,7 @@ func CheckOpenOperation(
 	}
 
 	blobs, err := o.Blobs(ctx, nodes)
-	if err != nil && (!undoes || hasUsedBlobs(o)) {
+	if err != nil && (!undoes || mayHaveUsedBlobs(o, nodes)) {
 		return err
 	}
 
@@ -57,8 +57,12 @@ func CheckOpenOperation(
 	return nil
 }
 
-// hasUsedBlobs reports whether any step that was begun has new file contents.
-func hasUsedBlobs(o *operation.Operation) bool {
+// mayHaveUsedBlobs reports whether a step with new file contents may have begun. A node that does not answer may be ahead.
+func mayHaveUsedBlobs(o *operation.Operation, nodes map[string]node.Node) bool {
+	if slices.ContainsFunc(o.Nodes, func(name string) bool { return nodes[name] == nil }) {
+		return true
+	}
+
 	steps := o.Plan().Steps
 	last := slices.IndexFunc(steps, func(s node.Step) bool { return s.ID == o.Step })
 	begun := node.Plan{Steps: steps[:last+1]}

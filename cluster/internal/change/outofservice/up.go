@@ -89,7 +89,8 @@ func (b builder) startInTurn(nodes []string) []node.Step {
 		members = append(slices.Clone(members), m)
 		joined := *b.Back
 		joined.Members = members
-		joined.Quorate = b.v.IsQuorate() || b.Back.Quorate && i == len(nodes)-1
+		sharesQuorum := b.v.IsQuorate() && !view.NeedsDeviceVotes(b.v.Conf.Config(), members) // the device may never vote on the node
+		joined.Quorate = sharesQuorum || b.Back.Quorate && i == len(nodes)-1
 		step.Do.Want = b.beforeDevice(&joined)
 		steps = append(steps, step)
 	}

@@ -93,6 +93,11 @@ func (v *View) HowToBringBack(names ...string) howto.Remedy {
 		}
 	}
 
+	hasOtherFile := func(name string) bool { return !v.HasClusterFile(v.Node(name).Facts) }
+	if len(steps) > 0 && slices.ContainsFunc(stopped, hasOtherFile) { // start would refuse, and only the first command is planned
+		outside, stopped = append(outside, stopped...), nil
+	}
+
 	if len(stopped) > 0 {
 		steps = append(steps, howto.Step("Start corosync on "+problem.NamesOrCount(stopped)+" first",
 			howto.Tool(append([]string{"start"}, stopped...)...)))

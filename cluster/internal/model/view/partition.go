@@ -152,12 +152,12 @@ func (v *View) RemainingPartition(stopping []string) *Partition {
 	return parts[0]
 }
 
-// RunningBeside is RunningMembers without the nodes that report another partition than p. A step can wait for these to
+// RunningBeside is RunningMembers without the nodes that are in another partition than p. A step can wait for these to
 // see each other. p may be nil if there is no partition.
 func (v *View) RunningBeside(p *Partition, but []string) []node.Member {
 	for _, other := range Partitions(v) {
 		if !slices.Equal(other.IDs, p.IDs) {
-			but = slices.Concat(but, NamesOf(other.Seen))
+			but = slices.Concat(but, NamesOf(other.Seen), lists.Without(v.NamesIn(other), v.NamesIn(p)))
 		}
 	}
 	return v.RunningMembers(but)
