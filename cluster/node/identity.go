@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,6 +22,7 @@ import (
 type Identity struct {
 	Conf  corosyncconf.Config
 	hash  string   // hash of the configuration
+	text  []byte   // of the configuration
 	known []*Facts // machines of the cluster, with which others are compared
 }
 
@@ -28,7 +30,8 @@ type Identity struct {
 // machines that have this file are the known ones. If no machine has it, all
 // machines in found are.
 func NewIdentity(conf *corosyncconf.File, found []*Facts) Identity {
-	id := Identity{Conf: conf.Config(), hash: Hash(conf.Bytes())}
+	text := conf.Bytes()
+	id := Identity{Conf: conf.Config(), hash: Hash(text), text: text}
 	for _, f := range found {
 		if f.Conf.Hash == id.hash {
 			id.known = append(id.known, f)
@@ -154,19 +157,22 @@ func (id Identity) isOfOtherCluster(f *Facts) bool {
 		return false
 	}
 	otherKey := f.Key.wasRead() && id.hasKeys()
-	otherName := f.Conf.ParsedConfig().Totem.ClusterName != id.Conf.Totem.ClusterName && !id.mayHaveLostName(f)
+	otherName := f.Conf.ParsedConfig().Totem.ClusterName != id.Conf.Totem.ClusterName && !id.isNodeWithTruncatedFile(f)
 	return otherKey && otherName || (otherKey || otherName) && id.isMemberElsewhere(f)
 }
 
-// mayHaveLostName reports whether a stopped machine has a damaged corosync.conf that lacks the cluster's name, or ends
-// in the middle of it. Like an empty file, that is no sign of another cluster.
-func (id Identity) mayHaveLostName(f *Facts) bool {
+// isNodeWithTruncatedFile reports whether a stopped machine has the beginning of the cluster's corosync.conf, apart from
+// config_version. The files of many clusters begin alike, so the machine also needs both the name and an address of one node.
+func (id Identity) isNodeWithTruncatedFile(f *Facts) bool {
 	if f.Conf.Err == nil || f.Runtime != nil {
 		return false
 	}
-	name := f.Conf.ParsedConfig().Totem.ClusterName
-	return strings.HasPrefix(id.Conf.Totem.ClusterName, name) && bytes.HasSuffix(f.Conf.Bytes, []byte(name))
+	withoutVersion := func(text []byte) []byte { return configVersionValue.ReplaceAll(text, []byte("$1")) }
+	isThisMachine := func(n corosyncconf.Node) bool { return IsHostname(f.Hostname, n.Label()) && id.hasRingAddress(f, n) }
+	return bytes.HasPrefix(withoutVersion(id.text), withoutVersion(f.Conf.Bytes)) && slices.ContainsFunc(id.Conf.Nodes, isThisMachine)
 }
+
+var configVersionValue = regexp.MustCompile(`(config_version:)[ \t]*\d*`)
 
 // IsStranger reports whether a machine is in a cluster that never was this one. It
 // is meant for machines that are not nodes of the cluster.

@@ -59,10 +59,21 @@ func TestWhichMachineIsTheNode(t *testing.T) {
 		clustertest.Carrying(text)(f)
 	}
 	stopped := func(f *cluster.Facts) { f.Runtime = nil }
-	cutBeforeName := clustertest.Carrying("totem {\n")
-	cutInName := clustertest.Carrying("totem {\ncluster_name: pr")
-	cutInOtherName := clustertest.Carrying("totem {\ncluster_name: we")
-	cutAfterShorterName := clustertest.Carrying("totem {\ncluster_name: pr\n")
+	cutAtName := func(rest string) func(*cluster.Facts) {
+		return func(f *cluster.Facts) {
+			head, _, _ := strings.Cut(string(f.Conf.Bytes), "cluster_name")
+			clustertest.Carrying(head + rest)(f)
+		}
+	}
+	cutBeforeName := cutAtName("")
+	cutInName := cutAtName("cluster_name: pr")
+	cutInOtherName := cutAtName("cluster_name: we")
+	cutAfterShorterName := cutAtName("cluster_name: pr\n")
+	noColon := cutAtName("cluster_name west\n}\n")
+	const westNodes = "nodelist {\nnode {\nname: west2\nnodeid: 2\nring0_addr: 10.0.0.2\n}\n"
+	cutBeforeTotem := clustertest.Carrying(westNodes)
+	noBrace := clustertest.Carrying(westNodes + "totem {\ncluster_name: west\n}\n")
+	otherHost := func(f *cluster.Facts) { f.Hostname = "west2" }
 	for _, tt := range []struct {
 		name   string
 		is     bool
@@ -80,6 +91,10 @@ func TestWhichMachineIsTheNode(t *testing.T) {
 		{"another key, a file that ends within the name", true, []func(*cluster.Facts){stopped, cutInName, otherKey}},
 		{"another key, a file that ends within another name", false, []func(*cluster.Facts){stopped, cutInOtherName, otherKey}},
 		{"another key, a file that ends after a shorter name", false, []func(*cluster.Facts){stopped, cutAfterShorterName, otherKey}},
+		{"another key, another name without a colon", false, []func(*cluster.Facts){stopped, noColon, otherKey}},
+		{"another key, another name after a missing brace", false, []func(*cluster.Facts){stopped, noBrace, otherKey}},
+		{"another key, another file that ends before totem", false, []func(*cluster.Facts){stopped, cutBeforeTotem, otherKey}},
+		{"another key and host name, a truncated file", false, []func(*cluster.Facts){stopped, cutBeforeName, otherKey, otherHost}},
 		{"running with another key and a truncated file", false, []func(*cluster.Facts){cutBeforeName, otherKey}},
 		{"another address and key, a truncated file", false, []func(*cluster.Facts){stopped, cutBeforeName, otherKey, otherAddress}},
 	} {
