@@ -88,6 +88,11 @@ func plainStates() []brokenState {
 			dropOnN3("input", "saddr"), dropOnN3("output", "daddr"), checkFinds(problem.CodeFirewall))},
 		{name: "outgoing firewall on a stopped node", plant: both(sh("n3", stop), awaiting("n3 away"),
 			dropOnN3("output", "daddr"), checkFinds(problem.CodeFirewall))},
+		{name: "firewall that blocks one peer", plant: both(sh("n3", stop), awaiting("n3 away"), func(s *site) {
+			try(s, s.Node("n3").Firewall(s.t.Context(), "tcp dport 23 jump { drop; }",
+				"ip saddr { 10.99.10.12, 10.99.11.12 } accept", "udp dport 5405-5406 drop"))
+			s.mentions(s.shows(cli.ExitBad, "doctor"), "ip saddr 10.99.10.11 udp")
+		})},
 		{name: "stateful firewall that knet gets through", plant: both(sh("n3", stop), awaiting("n3 away"), func(s *site) {
 			try(s, s.Node("n3").Firewall(s.t.Context(), "ct state established accept", "udp dport 5405-5412 drop"))
 			s.t.Cleanup(func() { try(s, s.Node("n3").Firewall(context.WithoutCancel(s.t.Context()))) })

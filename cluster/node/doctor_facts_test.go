@@ -181,6 +181,7 @@ func TestSignsOfAFirewall(t *testing.T) {
 		{"a policy", chain("input", "drop", "tcp dport 22 accept # handle 2"), true},
 		{"a policy with an exception", chain("input", "drop", "ct state established,related accept # handle 2", "udp dport 5405-5412 accept # handle 3"), false},
 		{"what is established does not help a start", chain("input", "drop", "ct state established,related accept # handle 2"), true},
+		{"all but invalid packets", chain("input", "drop", "ct state ! invalid accept # handle 2"), false},
 		{"invalid packets", chain("input", "accept", "ct state invalid drop # handle 2"), false},
 		{"a rule of iptables", "-P INPUT ACCEPT\n-A INPUT -p udp -m udp --dport 5404:5406 -j DROP", true},
 		{"a rule of iptables for another port", "-P INPUT ACCEPT\n-A INPUT -p udp -m multiport --dports 53,123 -j REJECT", false},
@@ -214,6 +215,9 @@ func TestSignsOfAFirewall(t *testing.T) {
 			s := examined(t, "filter", tt.rules)
 			if got := slices.ContainsFunc(s.Filter, func(f node.Filter) bool { return f.Blocks(5405) }); got != tt.blocks {
 				t.Errorf("blocks: %v; %+v", got, s.Filter)
+			}
+			if got := blocksOf(s.Filter, 5405, 1); (len(got) > 0) != tt.blocks {
+				t.Errorf("the trace finds %v", got)
 			}
 		})
 	}

@@ -24,16 +24,20 @@ type Filter struct {
 	accepts [][]string // like way, for each earlier rule that accepts packets
 
 	filterEntry
+	filterScope
 }
 
-type filterEntry = packetfilter.Entry
+type (
+	filterEntry = packetfilter.Entry
+	filterScope = packetfilter.Scope
+)
 
 const policyDrop = packetfilter.PolicyDrop
 
 var (
 	ports    = regexp.MustCompile(`(! )?(?:--|\b)[ds]?ports? (!= )?(\{[^}]*\}|\S+)`)
 	protocol = regexp.MustCompile(`(! )?(?:\bip protocol|\bl4proto|\bnexthdr|-p) (!= )?(\{[^}]*\}|\S+)`)
-	states   = regexp.MustCompile(`(! )?(?:\bct state|--ctstate|--state) (!= )?(\{[^}]*\}|\S+)`)
+	states   = regexp.MustCompile(`(! )?(?:\bct state|--ctstate|--state) (!=? )?(\{[^}]*\}|\S+)`)
 	headers  = regexp.MustCompile(`\b(?:tcp|sctp|dccp) (?:[ds]port|flags|option)\b|\bicmp(?:v6)? (?:type|code)\b|\b(?:esp|ah) spi\b`)
 
 	// Matches that no packet from node to node has: traffic of the machine itself,

@@ -30,7 +30,7 @@ func TestLegacyIptablesAreSeenBesideNft(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for network, want := range map[string]string{"10.0.0.0/24": "/etc/pve/firewall/cluster.fw", "fd00::/64": "ip6tables-legacy -I INPUT -p udp"} {
+	for network, want := range map[string]string{"10.0.0.0/24": "/etc/pve/local/host.fw", "fd00::/64": "ip6tables-legacy -I INPUT -p udp"} {
 		ports := node.Ports{Network: netip.MustParsePrefix(network), Protocol: "udp", From: 5405, To: 5412}
 		if f := e.BlockedBy(ports); f == nil || !strings.Contains(f.OpeningFor(5405, 5412, "").String(), want) {
 			t.Errorf("%s: want a remedy with %q for %v", network, want, f)

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 
 	"clusterctl/internal/howto"
 	"clusterctl/internal/packetfilter"
+	"clusterctl/internal/text"
 )
 
 // Opening says how to let UDP packets to some ports through a packet filter.
@@ -23,30 +25,39 @@ type Opening struct {
 // OpeningFor returns how to let UDP packets to the ports from..to through the filter.
 // device is the interface by which they arrive or leave; "" stands for any.
 func (f Filter) OpeningFor(from, to int, device string) Opening {
+	peers := packetfilter.PeersOf(f.filterScope)
+	list := joinAddresses(peers)
 	switch {
 	case f.Table == "firewalld" && packetfilter.IsOutgoing(f.Hook): // zones only filter incoming packets
-		return openingWith(howto.Step(fmt.Sprintf("Allow %s/udp in the firewalld policy whose ingress zone is HOST", portRange(from, "-", to))))
+		return openingWith(howto.Step(fmt.Sprintf("Allow %s/udp%s in the firewalld policy whose ingress zone is HOST",
+			portRange(from, "-", to), text.OrNothing(" to ", list))))
 	case f.Table == "firewalld": // firewalld may not let other programs change its table
-		return openFirewalld(from, to, f.zoneOf(device))
+		return openFirewalld(from, to, f.zoneOf(device), peers)
 	case f.hasChainNamed("ufw-"):
-		verb := "allow"
-		if strings.HasPrefix(f.Chain, "ufw-user-") { // the new rule must come before the admin's own
-			verb = "prepend allow"
-		}
-		return Opening{Commands: []string{fmt.Sprintf("ufw %s %s%s to any port %s proto udp",
-			verb, f.ufwDirection(), onDevice(device), portRange(from, ":", to))}}
-	case f.hasChainNamed("PVEFW-"): // pve-firewall writes its chains anew every few seconds
-		rule := fmt.Sprintf("%s ACCEPT -p udp -dport %s", strings.ToUpper(f.ufwDirection()), portRange(from, ":", to))
-		return openingWith(howto.Step(fmt.Sprintf("Add the line %q under [RULES] in /etc/pve/firewall/cluster.fw", rule)))
+		return f.openUfw(portRange(from, ":", to), device, peers)
+	case f.hasChainNamed("PVEFW-"): // pve-firewall writes its chains anew every few seconds, with host.fw before cluster.fw
+		rule := fmt.Sprintf("%s ACCEPT%s -p udp -dport %s",
+			f.byDirection("IN", "OUT"), text.OrNothing(f.byDirection(" -source ", " -dest "), list), portRange(from, ":", to))
+		return openingWith(howto.Step(fmt.Sprintf("Add the line %q as the first rule under [RULES] in /etc/pve/local/host.fw on the node", rule)))
 	case f.Family == "":
 		return openingWith(howto.Join(
 			howto.If("To make the new firewall rule persistent on Debian, run this on the node",
 				howto.Shell("netfilter-persistent save")),
 			howto.If("On Red Hat, run this instead", howto.Shell("service iptables save"))),
-			fmt.Sprintf("%s -I %s -p udp --dport %s -j ACCEPT",
-				f.iptablesProgram(), cmp.Or(f.base, f.Chain), portRange(from, ":", to)))
+			fmt.Sprintf("%s -I %s%s -p udp --dport %s -j ACCEPT",
+				f.iptablesProgram(), cmp.Or(f.base, f.Chain), text.OrNothing(f.byDirection(" -s ", " -d "), list), portRange(from, ":", to)))
 	}
 	rule := fmt.Sprintf("udp dport %s accept", portRange(from, "-", to))
+	if len(peers) > 0 {
+		family := "ip"
+		if peers[0].Is6() {
+			family = "ip6"
+		}
+		if len(peers) > 1 {
+			list = "{ " + list + " }"
+		}
+		rule = fmt.Sprintf("%s %s %s %s", family, f.byDirection("saddr", "daddr"), list, rule)
+	}
 	table, chain := f.Family+" "+f.Table, cmp.Or(f.base, f.Chain)
 	persist := fmt.Sprintf("If table %s is loaded at boot, also add %q at the top of chain %s in the file that defines it", table, rule, chain)
 	return openingWith(howto.If(persist), fmt.Sprintf("nft insert rule %s %s %s", table, chain, rule))
@@ -74,15 +85,48 @@ func (o Opening) HowTo() howto.Remedy {
 // openFirewalld opens ports at once, and a second time with --permanent. Otherwise
 // firewalld forgets them at the next boot. Its service high-availability has the ports 5404
 // to 5412.
-func openFirewalld(from, to int, zone string) Opening {
-	what := fmt.Sprintf("--add-port=%s/udp", portRange(from, "-", to))
-	if from >= 5404 && to <= 5412 {
-		what = "--add-service=high-availability"
+func openFirewalld(from, to int, zone string, peers []netip.Addr) Opening {
+	var o Opening
+	add := func(option string) {
+		options := text.OrNothing(" --zone=", zone) + " " + option
+		o.Commands = append(o.Commands, "firewall-cmd"+options, "firewall-cmd --permanent"+options)
 	}
-	if zone != "" {
-		what = "--zone=" + zone + " " + what
+	switch {
+	case len(peers) > 0:
+		for _, peer := range peers {
+			family := "ipv4"
+			if peer.Is6() {
+				family = "ipv6"
+			}
+			// The lowest priority puts the rule before those that drop packets.
+			add(fmt.Sprintf("--add-rich-rule='rule priority=-32768 family=%s source address=%s port port=%s protocol=udp accept'",
+				family, peer, portRange(from, "-", to)))
+		}
+	case from >= 5404 && to <= 5412:
+		add("--add-service=high-availability")
+	default:
+		add(fmt.Sprintf("--add-port=%s/udp", portRange(from, "-", to)))
 	}
-	return Opening{Commands: []string{"firewall-cmd " + what, "firewall-cmd --permanent " + what}}
+	return o
+}
+
+func (f Filter) openUfw(ports, device string, peers []netip.Addr) Opening {
+	verb := "allow"
+	if strings.HasPrefix(f.Chain, "ufw-user-") { // the new rule must come before the admin's own
+		verb = "prepend allow"
+	}
+	var o Opening
+	add := func(addresses string) {
+		o.Commands = append(o.Commands, fmt.Sprintf("ufw %s %s%s %s port %s proto udp",
+			verb, f.byDirection("in", "out"), onDevice(device), addresses, ports))
+	}
+	if len(peers) == 0 {
+		add("to any")
+	}
+	for _, peer := range peers {
+		add(f.byDirection("from "+peer.String()+" to any", "to "+peer.String()))
+	}
+	return o
 }
 
 // zoneRule matches the rule by which firewalld sends packets to the chain of a zone.
@@ -116,12 +160,20 @@ func (f Filter) hasChainNamed(part string) bool {
 	return strings.Contains(f.Chain, part) || has(f.way) || slices.ContainsFunc(f.accepts, has)
 }
 
-// ufwDirection is the direction of the packets, in ufw's words.
-func (f Filter) ufwDirection() string {
+// byDirection returns the text for the direction of the filter's packets.
+func (f Filter) byDirection(incoming, outgoing string) string {
 	if packetfilter.IsOutgoing(f.Hook) {
-		return "out"
+		return outgoing
 	}
-	return "in"
+	return incoming
+}
+
+func joinAddresses(addresses []netip.Addr) string {
+	var texts []string
+	for _, a := range addresses {
+		texts = append(texts, a.String())
+	}
+	return strings.Join(texts, ",")
 }
 
 func onDevice(device string) string {

@@ -315,7 +315,7 @@ func (r *run) notFormed(n node.Node, waited time.Duration, missing condition) er
 	if missing.cause == noLinkConnected {
 		remedy = howto.Join(remedy,
 			howto.If("If doctor finds no cause on the nodes, test the network between them before you try again", howto.Tool("check")),
-			howto.If("If that test passes, look for a switch or firewall that drops only corosync's port, because running nodes are tested on a spare one"))
+			howto.If("If that test passes, look for a switch or firewall that drops only corosync's port, because running nodes are tested on a spare port"))
 	}
 	return (&problem.NodeError{Node: n.Name(), Code: problem.CodeNotFormed, Err: errors.New(message)}).With(remedy)
 }

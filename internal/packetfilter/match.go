@@ -25,10 +25,10 @@ func answerOf(isMet bool) answer {
 var (
 	// The conditions that are modelled. The groups are the negation of iptables, the field, the negation of nft, and the values.
 	condition = regexp.MustCompile(`(?:^| )(! )?(ip6? [sd]addr|(?:udp|th) [sd]port|[io]if(?:name)?|ip protocol|ip6 nexthdr|meta l4proto|` +
-		`ct state|-[sdiop]|--[sd]ports?|--(?:ct)?state) (!= )?(\{[^}]*\}|\S+)`)
+		`ct state|-[sdiop]|--[sd]ports?|--(?:ct)?state) (!=? )?(\{[^}]*\}|\S+)`)
 
 	otherTraffic = regexp.MustCompile(`(?:^| )(?:(?:tcp|sctp|dccp) (?:[sd]port|flags)|icmp(?:v6)? type|ct status dnat) `)
-	operator     = regexp.MustCompile(` (?:[.&|^<>/]|[<>=]=|set|v?map) `)
+	operator     = regexp.MustCompile(` (?:[.&|^<>/]|[<>=]=|set|v?map|original|reply) `)
 	noCondition  = regexp.MustCompile(`\bcounter(?: packets \d+ bytes \d+)?|\blog\b|-m (?:udp|multiport|conntrack|state)\b`)
 	numericPorts = regexp.MustCompile(`^\d+(?:[-:]\d+)?$`)
 )

@@ -17,8 +17,9 @@ type Chain struct {
 }
 
 var (
-	chainHook = regexp.MustCompile(`type filter hook (\w+) .*?(?:policy (\w+);)?\s*$`)
-	handle    = regexp.MustCompile(` # handle \d+$`)
+	chainHook      = regexp.MustCompile(`type filter hook (\w+) .*?(?:policy (\w+);)?\s*$`)
+	anonymousChain = regexp.MustCompile(`\b(?:jump|goto) \{$`)
+	handle         = regexp.MustCompile(` # handle \d+$`)
 
 	// Parts of a rule that do not decide which packets it matches: comments, log prefixes,
 	// and the answer with which it rejects.
@@ -48,6 +49,7 @@ func Parse(out string) []*Chain {
 func parseNft(out string) []*Chain {
 	var all []*Chain
 	var at *Chain
+	var outer []*Chain // the chains around at, if that is anonymous
 	family, table, isDormant := "", "", false
 	for line := range strings.Lines(out) {
 		line = strings.TrimSpace(line)
@@ -60,9 +62,17 @@ func parseNft(out string) []*Chain {
 		case len(fields) >= 2 && fields[0] == "chain":
 			at = &Chain{Family: family, Table: table, Name: fields[1]}
 			all = append(all, at)
+		case strings.HasPrefix(line, "}") && len(outer) > 0:
+			at, outer = outer[len(outer)-1], outer[:len(outer)-1]
 		case line == "}":
 			at = nil
 		case at == nil:
+		case anonymousChain.MatchString(WithoutHandle(line)):
+			name := at.Name + "/anonymous-" + strconv.Itoa(len(at.Rules)+1)
+			at.Rules = append(at.Rules, strings.TrimSuffix(WithoutHandle(line), "{")+name)
+			outer = append(outer, at)
+			at = &Chain{Family: family, Table: table, Name: name}
+			all = append(all, at)
 		case chainHook.MatchString(line):
 			m := chainHook.FindStringSubmatch(line)
 			at.Hook, at.Policy = m[1], m[2]

@@ -90,6 +90,7 @@ type Check struct {
 // checkLink is a link to be measured.
 type checkLink struct {
 	number, port int
+	nodeCount    int                   // including the nodes that did not answer
 	addrs        map[string]netip.Addr // by node
 	group        netip.Addr            // the multicast group; the zero Addr: the link has none
 }
@@ -212,7 +213,7 @@ func (c *Check) addLinks(conf corosyncconf.Config, name func(corosyncconf.Node) 
 	}
 	for _, number := range conf.Links() {
 		conf.Totem.Transport = c.transport
-		l := checkLink{number: number, addrs: map[string]netip.Addr{}}
+		l := checkLink{number: number, nodeCount: len(conf.Nodes), addrs: map[string]netip.Addr{}}
 		l.port = node.LinkPort(conf, number)
 		for _, n := range conf.Nodes {
 			f := c.facts[name(n)]

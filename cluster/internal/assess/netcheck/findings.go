@@ -273,6 +273,12 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 		fix := howto.Step(fmt.Sprintf("Allow UDP port %d in all firewalls between the nodes, and check the network connection", l.port))
 		if s := c.surveys[g.Node]; s != nil {
 			if f := s.findBlocking(l.addrs[g.Node], t.blocked[0].Port); f != nil {
+				for _, b := range c.blockingFilters(l, g.Node) {
+					if b.Filter.Hook == f.Hook { // the trace also knows which peers are blocked
+						f = &b.Filter
+						break
+					}
+				}
 				from, to := node.PortsToOpen(l.port)
 				text = fmt.Sprintf("%s (the node's firewall: %s)", text, f.RuleText())
 				fix = f.OpeningFor(from, to, s.on[l.addrs[g.Node]]).HowTo()
@@ -308,6 +314,25 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 // findFirewalls finds the rules that block a link's own port. Probes can miss them, because a running node is probed on a
 // spare port.
 func (c *Check) findFirewalls(ps *problem.Problems, l checkLink) {
+	from, to := node.PortsToOpen(l.port)
+	for _, name := range c.names {
+		for _, b := range c.blockingFilters(l, name) {
+			opening := b.Filter.OpeningFor(from, to, c.surveys[name].on[l.addrs[name]])
+			found := problem.NewWith(problem.Error, problem.CodeFirewall, name, opening.HowTo(),
+				"link %d: %s (%s)", l.number, b.Describe(l.port), b.Filter.RuleText())
+			if !slices.ContainsFunc(*ps, func(p problem.Problem) bool { return p.Node == name && p.Remedy == found.Remedy }) {
+				*ps = append(*ps, found)
+			}
+		}
+	}
+}
+
+// blockingFilters returns the filters that are certain to separate a node from a peer. Peers that it was seen to reach are left out.
+func (c *Check) blockingFilters(l checkLink, name string) []machine.Block {
+	own := c.endpoint(l, name)
+	if len(own.Filters) == 0 || c.cluster != nil && machine.UsesSCTP(c.cluster.Conf, l.number) {
+		return nil
+	}
 	type pair struct{ from, to string }
 	isOpen := map[pair]bool{}
 	for _, p := range c.paths {
@@ -316,27 +341,22 @@ func (c *Check) findFirewalls(ps *problem.Problems, l checkLink) {
 		}
 	}
 
-	from, to := node.PortsToOpen(l.port)
-	for _, name := range c.names {
-		s := c.surveys[name]
-		if s == nil || len(s.filter) == 0 {
-			continue
-		}
-		for _, peer := range c.names {
-			isMeasuredOpen := isOpen[pair{name, peer}] && isOpen[pair{peer, name}]
-			if isMeasuredOpen || c.connected(l.number, name, peer) {
-				continue
-			}
-			flow := machine.Flow{Own: l.addrs[name], Peer: l.addrs[peer], Port: l.port, Transport: c.transport, Interfaces: s.networks}
-			for _, f := range flow.BlockedBy(s.filter) {
-				found := problem.NewWith(problem.Error, problem.CodeFirewall, name, f.OpeningFor(from, to, s.on[flow.Own]).HowTo(),
-					"link %d: %s (%s)", l.number, machine.DescribeBlock(f, l.port), f.RuleText())
-				if !slices.ContainsFunc(*ps, func(p problem.Problem) bool { return p.Node == name && p.Remedy == found.Remedy }) {
-					*ps = append(*ps, found)
-				}
-			}
+	var peers []machine.Endpoint
+	for _, peer := range c.names {
+		isMeasuredOpen := isOpen[pair{name, peer}] && isOpen[pair{peer, name}]
+		if !isMeasuredOpen && !c.connected(l.number, name, peer) {
+			peers = append(peers, c.endpoint(l, peer))
 		}
 	}
+	return machine.Traffic{Port: l.port, Transport: c.transport, PeerCount: l.nodeCount - 1}.BlockedBy(own, peers)
+}
+
+func (c *Check) endpoint(l checkLink, name string) machine.Endpoint {
+	e := machine.Endpoint{Name: name, Address: l.addrs[name]}
+	if s := c.surveys[name]; s != nil {
+		e.Interfaces, e.Filters = s.networks, s.filter
+	}
+	return e
 }
 
 // linkTroubles are the paths of a link on which something is wrong.

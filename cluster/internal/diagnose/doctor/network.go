@@ -163,21 +163,21 @@ func (d *diagnosis) findFirewalls() {
 			if a, known := view.AddressOnLink(n, link); known && s.OnLink(a) != nil {
 				device = s.OnLink(a).Name
 			}
-			filters := d.blockingFilters(n, link)
-			if len(filters) == 0 && len(offered) == 0 {
-				filters = d.firstSuspect(n, link, device)
+			blocks := d.blockingFilters(n, link)
+			if len(blocks) == 0 && len(offered) == 0 {
+				blocks = d.firstSuspect(n, link, device)
 			}
 
 			port := node.LinkPort(d.conf, link)
 			from, to := node.PortsToOpen(port)
-			for _, f := range filters {
-				open := f.OpeningFor(from, to, device)
+			for _, b := range blocks {
+				open := b.Filter.OpeningFor(from, to, device)
 				if slices.Contains(offered, open.HowTo()) {
 					continue
 				}
 				offered = append(offered, open.HowTo())
-				c := d.add(rankNetwork, problem.CodeFirewall, n, howToOpenPorts(open), "%s", machine.DescribeBlock(f, port)).
-					addEvidence(f.String()).explaining(notThere...).explaining(problem.CodeNotQuorate)
+				c := d.add(rankNetwork, problem.CodeFirewall, n, howToOpenPorts(open), "%s", b.Describe(port)).
+					addEvidence(b.Filter.String()).explaining(notThere...).explaining(problem.CodeNotQuorate)
 				if len(open.Commands) > 0 {
 					c.command = view.CommandOnNode(n, strings.Join(open.Commands, "; "))
 				}
@@ -187,7 +187,10 @@ func (d *diagnosis) findFirewalls() {
 }
 
 // blockingFilters returns the filters that are certain to separate a node from a peer to which it is not connected.
-func (d *diagnosis) blockingFilters(n *view.Node, link int) []node.Filter {
+func (d *diagnosis) blockingFilters(n *view.Node, link int) []machine.Block {
+	if machine.UsesSCTP(d.v.Conf, link) {
+		return nil
+	}
 	connected := map[node.ID]bool{}
 	if view.IsActive(n) && n.Facts.Runtime.Err == nil {
 		stateTo := node.LinkStates(n.Facts.Runtime, link)
@@ -196,25 +199,31 @@ func (d *diagnosis) blockingFilters(n *view.Node, link int) []node.Filter {
 		}
 	}
 
-	flow := machine.Flow{Port: node.LinkPort(d.conf, link), Transport: d.conf.Totem.Transport, Interfaces: n.Facts.Signs.Interfaces}
-	flow.Own, _ = view.AddressOnLink(n, link)
-	var filters []node.Filter
-	for _, peer := range d.conf.Nodes {
-		if !connected[peer.ID] {
-			flow.Peer, _ = view.ResolveOn(n.Facts, peer.Addrs[link])
-			filters = append(filters, flow.BlockedBy(n.Facts.Signs.Filter)...)
+	endpoint := func(of *view.Node) machine.Endpoint {
+		e := machine.Endpoint{Name: of.Name}
+		e.Address, _ = view.ResolveOn(n.Facts, of.Conf.Addrs[link])
+		if of.Facts != nil && of.Facts.Signs != nil {
+			e.Interfaces, e.Filters = of.Facts.Signs.Interfaces, of.Facts.Signs.Filter
+		}
+		return e
+	}
+	var peers []machine.Endpoint
+	for _, peer := range d.v.Nodes {
+		if peer.Conf != nil && !connected[peer.Conf.ID] {
+			peers = append(peers, endpoint(&peer))
 		}
 	}
-	return filters
+	traffic := machine.Traffic{Port: node.LinkPort(d.conf, link), Transport: d.conf.Totem.Transport, PeerCount: len(d.conf.Nodes) - 1}
+	return traffic.BlockedBy(endpoint(n), peers)
 }
 
 // firstSuspect returns at most one filter that may explain why a link of a running node is down.
-func (d *diagnosis) firstSuspect(n *view.Node, link int, device string) []node.Filter {
+func (d *diagnosis) firstSuspect(n *view.Node, link int, device string) []machine.Block {
 	a, known := view.AddressOnLink(n, link)
 	for _, f := range n.Facts.Signs.Filter {
 		mayBlock := (!known || f.AppliesTo(a)) && f.Blocks(node.LinkPort(d.conf, link))
 		if mayBlock && (d.hasLinkDown(n, link) || d.keepsUnreachedOut(n, f, link, device)) {
-			return []node.Filter{f}
+			return []machine.Block{{Filter: f}}
 		}
 	}
 	return nil

@@ -6,46 +6,95 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/packetfilter"
+	"clusterctl/internal/text"
 )
 
-// Flow is corosync's traffic between a node and one peer on one link.
-type Flow struct {
-	Own, Peer  netip.Addr
-	Port       int
-	Transport  string
-	Interfaces []node.Interface // of the node
+// Traffic is corosync's UDP traffic on one link.
+type Traffic struct {
+	Port      int
+	Transport string
+	PeerCount int // how many peers each node has
 }
 
-// BlockedBy returns those of the node's filters that are certain to block the flow, in either direction.
-func (f Flow) BlockedBy(filters []node.Filter) []node.Filter {
-	if !f.Own.IsValid() || !f.Peer.IsValid() || f.Own == f.Peer {
+// Endpoint is a node on one link. It has no interfaces or filters if the node was not examined.
+type Endpoint struct {
+	Name       string
+	Address    netip.Addr
+	Interfaces []node.Interface
+	Filters    []node.Filter
+}
+
+// Block is a filter that separates a node from peers.
+type Block struct {
+	Filter node.Filter // its opening is limited to Peers
+	Peers  []string    // nil: all
+}
+
+// UsesSCTP reports whether a link uses SCTP instead of UDP. conf may be nil.
+func UsesSCTP(conf *corosyncconf.File, link int) bool {
+	path := fmt.Sprintf("totem.interface[%d].knet_transport", link)
+	return conf != nil && slices.ContainsFunc(conf.Settings(), func(s corosyncconf.Setting) bool {
+		return s.Value == "sctp" && s.Path.String() == path
+	})
+}
+
+// BlockedBy returns those of a node's filters that are certain to block the traffic with one of the peers, in either direction.
+func (t Traffic) BlockedBy(own Endpoint, peers []Endpoint) []Block {
+	names, addresses := map[int][]string{}, map[int][]netip.Addr{} // by index of the filter
+	for _, peer := range peers {
+		for _, i := range t.separating(own, peer) {
+			names[i], addresses[i] = append(names[i], peer.Name), append(addresses[i], peer.Address)
+		}
+	}
+
+	var blocks []Block
+	for i, f := range own.Filters {
+		if names[i] == nil {
+			continue
+		}
+		block := Block{Filter: f}
+		if len(names[i]) < t.PeerCount {
+			block.Peers = names[i]
+			packetfilter.LimitTo(&block.Filter, addresses[i])
+		}
+		blocks = append(blocks, block)
+	}
+	return blocks
+}
+
+// separating returns the indexes of the node's filters that separate it from a peer.
+func (t Traffic) separating(own, peer Endpoint) []int {
+	if !own.Address.IsValid() || !peer.Address.IsValid() || own.Address == peer.Address {
 		return nil
 	}
-	incoming, outgoing := f.trace(filters, "new")
+	incoming, outgoing := t.trace(own, peer, "new")
 
-	// knet sends from the port on which it listens. If one direction is open, packets in the other one count as replies.
-	if isOneWay := (incoming == nil) != (outgoing == nil); isOneWay && f.Transport == "knet" {
-		incoming, outgoing = f.trace(filters, "established")
+	// knet sends from the port on which it listens. After a packet has passed, those in the other direction count as replies.
+	if isOneWay := (incoming == nil) != (outgoing == nil); isOneWay && t.Transport == "knet" {
+		if _, peerOutgoing := t.trace(peer, own, "new"); outgoing == nil || peerOutgoing == nil {
+			incoming, outgoing = t.trace(own, peer, "established")
+		}
 	}
 	return append(incoming, outgoing...)
 }
 
-func (f Flow) trace(filters []node.Filter, state string) (incoming, outgoing []node.Filter) {
-	in := packetfilter.Packet{From: f.Peer, To: f.Own, Port: f.Port, Device: f.device(), State: state}
-	if f.Transport == "knet" {
-		in.SourcePort = f.Port
+func (t Traffic) trace(own, peer Endpoint, state string) (incoming, outgoing []int) {
+	in := packetfilter.Packet{From: peer.Address, To: own.Address, Port: t.Port, Device: own.device(peer.Address), State: state}
+	if t.Transport == "knet" {
+		in.SourcePort = t.Port
 	}
 	out := in
-	out.From, out.To, out.IsOutgoing = f.Own, f.Peer, true
-	return droppingFilters(filters, in), droppingFilters(filters, out)
+	out.From, out.To, out.IsOutgoing = own.Address, peer.Address, true
+	return droppingFilters(own.Filters, in), droppingFilters(own.Filters, out)
 }
 
 // device returns the only interface in the peer's network. It returns "" if routes decide, as in a full mesh.
-func (f Flow) device() string {
-	direct := lists.Filter(f.Interfaces, func(i node.Interface) bool {
-		return slices.ContainsFunc(i.Addrs, func(p netip.Prefix) bool { return p.Contains(f.Peer) })
+func (e Endpoint) device(peer netip.Addr) string {
+	direct := lists.Filter(e.Interfaces, func(i node.Interface) bool {
+		return slices.ContainsFunc(i.Addrs, func(p netip.Prefix) bool { return p.Contains(peer) })
 	})
 	if len(direct) != 1 {
 		return ""
@@ -53,23 +102,27 @@ func (f Flow) device() string {
 	return direct[0].Name
 }
 
-func droppingFilters(filters []node.Filter, packet packetfilter.Packet) []node.Filter {
-	var dropping []node.Filter
-	entryOf := func(f node.Filter) packetfilter.Entry { return packetfilter.EntryOf(f) }
-	for _, group := range lists.GroupBy(filters, entryOf) {
-		if drop := packet.Trace(entryOf(group[0])); drop != nil {
-			isThatRule := func(f node.Filter) bool { return f.Chain == drop.Chain && f.Rule == drop.Rule }
-			dropping = append(dropping, lists.Filter(group, isThatRule)...)
+// droppingFilters returns the indexes of the filters that drop a packet.
+func droppingFilters(filters []node.Filter, packet packetfilter.Packet) []int {
+	var dropping []int
+	drops := map[packetfilter.Entry]*packetfilter.Drop{}
+	for i, f := range filters {
+		entry := packetfilter.EntryOf(f)
+		if _, isTraced := drops[entry]; !isTraced {
+			drops[entry] = packet.Trace(entry)
+		}
+		if drop := drops[entry]; drop != nil && f.Chain == drop.Chain && f.Rule == drop.Rule {
+			dropping = append(dropping, i)
 		}
 	}
 	return dropping
 }
 
-// DescribeBlock says which packets a filter blocks.
-func DescribeBlock(f node.Filter, port int) string {
-	direction := "incoming"
-	if packetfilter.IsOutgoing(f.Hook) {
-		direction = "outgoing"
+// Describe says which packets are blocked.
+func (b Block) Describe(port int) string {
+	peers := text.ShortList(b.Peers)
+	if packetfilter.IsOutgoing(b.Filter.Hook) {
+		return fmt.Sprintf("the firewall blocks outgoing packets to UDP port %d%s", port, text.OrNothing(" on ", peers))
 	}
-	return fmt.Sprintf("the firewall blocks %s packets to UDP port %d", direction, port)
+	return fmt.Sprintf("the firewall blocks incoming packets%s to UDP port %d", text.OrNothing(" from ", peers), port)
 }
