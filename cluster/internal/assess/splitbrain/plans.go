@@ -345,7 +345,8 @@ func (c *planCheck) warnOfUnknownNodes() {
 	hasWarned := slices.Concat(c.plan.Notes, c.found).HasCode(problem.CodeSecondQuorum, "")
 	mayJoinUnknownNodes := (c.addsVotes || slices.ContainsFunc(c.started, isUnknown)) && c.v.IsQuorate()
 	lowersBesideLiveNodes := c.plan.Quorum.After.Expected < c.plan.Quorum.Before.Expected && len(c.v.NodesIn(view.Unreadable)) > 0
-	isRisky := mayJoinUnknownNodes || lowersBesideLiveNodes || c.createsQuorum() || c.removesDevice() ||
+	mayHelpLiveNode := c.addsVotes && len(c.v.NodesIn(view.Unreadable)) > 0 && len(unknown) > 1 // its expected votes are not known
+	isRisky := mayJoinUnknownNodes || lowersBesideLiveNodes || mayHelpLiveNode || c.createsQuorum() || c.removesDevice() ||
 		c.plan.StopsAll() // its rollback starts the nodes again
 	if len(unknown) == 0 || hasWarned || !isRisky {
 		return

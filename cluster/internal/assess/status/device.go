@@ -125,7 +125,7 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 		s.Problems = append(s.Problems, p)
 		return s
 	}
-	s.Problems = append(s.Problems, strangersAt(v, arbiter)...)
+	s.Problems = append(s.Problems, StrangersAt(v, arbiter)...)
 	return s
 }
 
@@ -249,8 +249,8 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 	case d.State == "stopped":
 		return silently(howto.Step("Start the node's cluster services", howto.Tool("start", n.Name)),
 			"corosync-qdevice is not running")
-	case d.State == "connected" && arbiter != nil && len(strangersAt(v, arbiter)) > 0:
-		stranger := strangersAt(v, arbiter)[0]
+	case d.State == "connected" && arbiter != nil && len(StrangersAt(v, arbiter)) > 0:
+		stranger := StrangersAt(v, arbiter)[0]
 		return silently(stranger.HowTo(), "%s", stranger.Message)
 	case d.State == "connected":
 		return silently(howto.Step("Check that all nodes have the same corosync.conf", howto.Tool("status")),
@@ -260,9 +260,9 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 		"the corosync-qdevice state is %q", d.State)
 }
 
-// strangersAt warns of machines that are connected to the arbiter as nodes of the cluster,
+// StrangersAt warns of machines that are connected to the arbiter as nodes of the cluster,
 // and are not on its list. They can keep the device from voting.
-func strangersAt(v *view.View, arbiter *node.Arbiter) problem.Problems {
+func StrangersAt(v *view.View, arbiter *node.Arbiter) problem.Problems {
 	var ps problem.Problems
 	conf := v.EffectiveConfig()
 	clients := arbiter.Clusters[conf.Totem.ClusterName]

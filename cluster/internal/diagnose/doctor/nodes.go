@@ -299,6 +299,17 @@ func (d *diagnosis) fixByStart(c *Cause, n *view.Node) {
 	}
 }
 
+// runsClusterFile reports whether a member has loaded the cluster's file, apart from settings that may differ between members.
+func (d *diagnosis) runsClusterFile(n *view.Node) bool {
+	return slices.Contains(view.SyncedMembers(d.v), n) &&
+		!slices.ContainsFunc(view.FindUnloaded(d.v, []*view.Node{n}, d.v.Conf), view.Unloaded.SplitsCluster)
+}
+
+// mayStrangerHaveQuorum reports whether the cluster has no quorum, while a machine that it does not list is connected to the arbiter.
+func (d *diagnosis) mayStrangerHaveQuorum() bool {
+	return !d.v.IsQuorate() && d.asked.arbiter != nil && len(status.StrangersAt(d.v, d.asked.arbiter)) > 0
+}
+
 // findDeviceFaults finds a configured quorum device that does not run or does not vote.
 func (d *diagnosis) findDeviceFaults() {
 	if d.conf.Quorum.Device == nil {
@@ -329,7 +340,10 @@ func (d *diagnosis) findDeviceFaults() {
 				c.rank, c.remedy = rankRunning, howto.Step("Start corosync-qdevice, because the unfinished rollback may need its vote")
 				c.command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
 			case c.remedy != status.RepairDeviceRemedy(d.v, d.asked.arbiter):
-			case !slices.Contains(view.SyncedMembers(d.v), n): // what corosync runs there may have no device
+				if d.mayStrangerHaveQuorum() { // other repairs could create a second quorum
+					c.rank = rankStranger
+				}
+			case !d.runsClusterFile(n): // what corosync runs there may have no device
 				c.remedy = fixOthersFirst()
 			default:
 				c.remedy = howto.Step("Get new certificates from the arbiter, and start the quorum device daemons")
