@@ -49,6 +49,12 @@ func partitionWithout(v *view.View, p *view.Partition, nodes []*view.Node) (afte
 		}
 	}
 
+	staying := lists.Without(p.Seen, nodes)
+	hasQuorum := func(n *view.Node) bool { return n.Facts.Runtime.Quorum.Quorate }
+	if worstCase.Quorate && len(staying) > 0 && !slices.ContainsFunc(staying, hasQuorum) { // after a merge, members can disagree
+		worstCase = staying[0].Facts.Runtime.QuorumWithout(append(unreachableIDs, stopped...)...)
+	}
+
 	losesQuorum := runtime.Quorum.Quorate && !worstCase.Quorate
 	if !losesQuorum {
 		return after, ""
