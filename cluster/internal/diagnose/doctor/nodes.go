@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -115,11 +116,39 @@ func lastLogLines(s *node.Signs, texts ...string) []string {
 	return out
 }
 
+// findMissedRemoval reports whether a machine without cluster files was removed on purpose, while the nodes that still list it
+// were offline. If they have regained quorum since, their file counts.
+func (d *diagnosis) findMissedRemoval(n *view.Node) bool {
+	newest := d.v.NewestGoodNode()
+	if newest == nil || d.v.IsQuorate() {
+		return false
+	}
+
+	file := newest.Facts.Conf.File
+	isEntry := func(entry corosyncconf.Node) bool { return entry.ID == n.Conf.ID || entry.Label() == n.Conf.Label() }
+	if file.ConfigVersion() <= d.v.Conf.ConfigVersion() || slices.ContainsFunc(file.Config().Nodes, isEntry) {
+		return false
+	}
+
+	remedy := d.v.WhoseFile()
+	if running := view.NamesOf(d.v.NodesIn(view.Member, view.Apart)); len(running) > 0 {
+		remedy = howto.Step("Stop "+problem.NamesOrCount(running)+" first, so that corosync.conf can be updated",
+			howto.Tool(append([]string{"stop"}, running...)...))
+	}
+	d.add(rankFile, problem.CodeConfigDrift, n, remedy,
+		"the node was removed according to the newest corosync.conf (on %s), but other nodes have missed that change", newest.Name).
+		explaining(notThere...).explaining(problem.CodeReinstalled)
+	return true
+}
+
 // findReinstalled finds machines that were installed again and have nothing of the cluster.
 func (d *diagnosis) findReinstalled() {
 	for i := range d.v.Nodes {
 		n := &d.v.Nodes[i]
 		if !d.v.IsNewMachine(n) || slices.Contains(d.halfDone, n.Name) {
+			continue
+		}
+		if d.findMissedRemoval(n) {
 			continue
 		}
 		c := d.add(rankFile, problem.CodeReinstalled, n, howto.Step("Add the node to the cluster again. It will keep its node id"),
