@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Operations lists the open operations that the seeds and the nodes of their clusters know of.
@@ -67,13 +68,21 @@ func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode,
 
 // blameRefusedLogin corrects an error that calls a node unreachable which is up, and has refused the login.
 func blameRefusedLogin(err error, warnings problem.Problems) {
-	missing, ok := errors.AsType[*problem.NodeError](err)
-	if !ok || missing.Code != problem.CodeUnreachable {
-		return
-	}
+	missing, _ := errors.AsType[*problem.NodeError](err)
+	differences, _ := errors.AsType[problem.Problems](err)
 	for _, w := range warnings {
-		if w.Node == missing.Node && w.Code == problem.CodeAuth {
+		if w.Code != problem.CodeAuth {
+			continue
+		}
+
+		if missing != nil && missing.Node == w.Node && missing.Code == problem.CodeUnreachable {
 			missing.With(w.HowTo()).Code = w.Code
+		}
+		for i, p := range differences {
+			if p.Node == w.Node && p.Code == problem.CodeNotRestored {
+				differences[i].Message = "the node has refused the login, and was not rolled back"
+				differences[i].SetHowTo(howto.Join(w.HowTo(), howto.Step("Once the login works, run this command again")))
+			}
 		}
 	}
 }

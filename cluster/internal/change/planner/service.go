@@ -349,7 +349,7 @@ func BeginStop(s ServiceSpec, v *view.View, purpose risk.Purpose) (*node.Plan, o
 	return p, outofservice.Request{Stop: stop, Gone: gone}, nil
 }
 
-// warnOfUnreadQuorum warns if a stop affects nodes that may have quorum outside the known quorate partitions.
+// warnOfUnreadQuorum warns if a stop affects nodes that do not report their quorum. They may count the votes differently.
 func warnOfUnreadQuorum(ps *problem.Problems, v *view.View, stopping []string) {
 	mayLoseQuorum := func(n *view.Node) bool {
 		p := v.PartitionOf(n)
@@ -357,7 +357,8 @@ func warnOfUnreadQuorum(ps *problem.Problems, v *view.View, stopping []string) {
 			return slices.Contains(stopping, n.Name)
 		}
 		isAffected := slices.ContainsFunc(v.NamesIn(p), func(name string) bool { return slices.Contains(stopping, name) })
-		return isAffected && !p.IsQuorate() && !slices.Contains(p.Seen, n)
+		isCountedAsGone := p.IsQuorate() && (!n.IsRead() || slices.Contains(stopping, n.Name))
+		return isAffected && !isCountedAsGone && !slices.Contains(p.Seen, n)
 	}
 	if unsure := lists.Filter(v.NodesIn(view.Member, view.Apart, view.Unreadable), mayLoseQuorum); len(unsure) > 0 {
 		ps.Warn(problem.CodeQuorum, "", "", "cannot tell whether this stop takes quorum away from %s, whose state cannot be read",

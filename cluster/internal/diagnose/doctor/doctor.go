@@ -48,8 +48,8 @@ type rank int
 const (
 	rankSplitBrain   rank = iota // it does more harm with every second, whatever has caused it
 	rankRunning                  // an operation is running, or the login is not root: other faults may only seem to exist
-	rankOpen                     // an operation was interrupted
 	rankStranger                 // a removed node may have the vote of the quorum device
+	rankOpen                     // an operation was interrupted
 	rankDisk                     // a file system is full or read-only
 	rankFile                     // corosync refuses its file, or has none
 	rankKey                      // corosync refuses its key, or the key differs

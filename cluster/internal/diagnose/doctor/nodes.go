@@ -334,9 +334,9 @@ func (d *diagnosis) runsClusterFile(n *view.Node) bool {
 		!slices.ContainsFunc(view.FindUnloaded(d.v, []*view.Node{n}, d.v.Conf), view.Unloaded.SplitsCluster)
 }
 
-// mayStrangerHaveQuorum reports whether the cluster has no quorum, while a machine that it does not list is connected to the arbiter.
-func (d *diagnosis) mayStrangerHaveQuorum() bool {
-	return !d.v.IsQuorate() && d.asked.arbiter != nil && len(status.StrangersAt(d.v, d.asked.arbiter)) > 0
+// hasStranger reports whether a machine that the cluster does not list is connected to the arbiter.
+func (d *diagnosis) hasStranger() bool {
+	return d.asked.arbiter != nil && len(status.StrangersAt(d.v, d.asked.arbiter)) > 0
 }
 
 // findDeviceFaults finds a configured quorum device that does not run or does not vote.
@@ -369,7 +369,7 @@ func (d *diagnosis) findDeviceFaults() {
 				c.rank, c.remedy = rankRunning, howto.Step("Start corosync-qdevice, because the unfinished rollback may need its vote")
 				c.command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
 			case c.remedy != status.RepairDeviceRemedy(d.v, d.asked.arbiter):
-				if d.mayStrangerHaveQuorum() { // other repairs could create a second quorum
+				if d.hasStranger() { // other repairs could create a second quorum, or need the vote
 					c.rank = rankStranger
 				}
 			case !d.runsClusterFile(n): // what corosync runs there may have no device

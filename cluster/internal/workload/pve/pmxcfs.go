@@ -86,7 +86,11 @@ func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 			howto.If("Once quorum is restored, synchronize the configuration", howto.Tool("conf", "sync")),
 			"/etc/pve contains a different corosync.conf, which cannot be updated without quorum")
 	default:
-		p.Steps = append(p.Steps, PublishStep("publish", p.AddBlob(conf.Bytes()), "", v.WritableMembers()))
+		writers := v.WritableMembers()
+		if placed := lists.Without(writers, view.NamesOf(v.NodesIn(view.Unreadable))); len(placed) > 0 { // the others may be cut off
+			writers = placed
+		}
+		p.Steps = append(p.Steps, PublishStep("publish", p.AddBlob(conf.Bytes()), "", writers))
 	}
 }
 
