@@ -26,8 +26,13 @@ func CheckOpenOperation(
 	}
 
 	blobs, err := o.Blobs(ctx, nodes)
-	if err != nil && (!undoes || mayHaveUsedBlobs(o, nodes)) {
+	if err != nil && mayHaveUsedBlobs(o, nodes) {
 		return err
+	}
+	if err != nil && !undoes {
+		refusal := problem.ProblemsOf(err)
+		refusal[0].SetHowTo(howto.Step("Roll back the operation instead", howto.Tool("op", "undo", o.ID)))
+		return refusal
 	}
 
 	rollback := possibleRollback(o, undoes, left)

@@ -253,6 +253,9 @@ func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (si
 
 	sides = c.sides(&e, f, isArbiterLost)
 	if c.isUntouched(sides) {
+		if c.runtime.Quorum.Expected < c.conf.ExpectedVotesWith(0) { // a member that was not read may expect more votes
+			c.addUnknowns(&e, known)
+		}
 		return sides, e
 	}
 
