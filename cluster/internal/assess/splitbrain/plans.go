@@ -184,6 +184,9 @@ func (c *planCheck) checkStopsApart(acts []node.Act) {
 	}
 	for _, p := range view.Partitions(c.v) {
 		staying := slices.DeleteFunc(slices.Clone(p.Seen), isStopped)
+		if len(staying) == 0 && !c.plan.StopsAll() { // those that expect the fewest votes may be the last to stop
+			staying = lists.Filter(p.Seen, func(n *view.Node) bool { return n.Facts.Runtime.Quorum.Expected < p.HighestExpected() })
+		}
 		if p.IsQuorate() || !c.v.IsQuorate() || len(staying) == 0 || len(staying) == len(p.Seen) {
 			continue
 		}

@@ -25,6 +25,11 @@ func CheckOpenOperation(
 		return nil
 	}
 
+	removesVotes := !undoes && left.Quorum.After.Expected < left.Quorum.Before.Expected && left.NeedsBlobs()
+	if removesVotes && v.QuorumState() == view.SplitBrain { // it would fail, and its rollback would give both sides quorum again
+		return splitbrain.Find(v)
+	}
+
 	blobs, err := o.Blobs(ctx, nodes)
 	if err != nil && mayHaveUsedBlobs(o, nodes) {
 		return err
@@ -59,6 +64,9 @@ func CheckOpenOperation(
 	}
 	warnOfLostVotes(&left.Notes, v, o, undoes)
 	warnOfEditedStarts(&left.Notes, v, rollback, acts)
+	if undoes {
+		warnOfEarlyMembers(&left.Notes, v, rollback, undoActs)
+	}
 	return nil
 }
 
@@ -91,6 +99,24 @@ func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts [
 		if isAhead && slices.ContainsFunc(acts, starts) {
 			ps.Warn(problem.CodeQuorum, n.Name, "To avoid this, revert the edit first.",
 				"corosync.conf was edited and has a higher config_version; if the node starts with it, corosync may exit on %s", members[0].Name)
+		}
+	}
+}
+
+// warnOfEarlyMembers warns if somebody has started a new node before its add did. The rollback then takes it off the nodelist
+// while it is running.
+func warnOfEarlyMembers(ps *problem.Problems, v *view.View, p *node.Plan, acts []node.Act) {
+	for _, n := range v.NodesIn(view.Member) {
+		if was := p.Seen[n.Name].Baseline; was == nil || was.IsInCluster {
+			continue
+		}
+
+		unlisting := slices.IndexFunc(acts, func(act node.Act) bool {
+			conf, err := p.ConfigOf(act.Conf)
+			return act.Conf != "" && err == nil && !view.HasNodeID(conf.Nodes, n.Conf.ID)
+		})
+		if unlisting >= 0 && len(stoppedBy([]*view.Node{n}, p, acts[:unlisting])) == 0 {
+			ps.Warn(problem.CodeQuorum, n.Name, "", "corosync was started here in the meantime, and the rollback will take its quorum away")
 		}
 	}
 }

@@ -253,7 +253,7 @@ func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (si
 
 	sides = c.sides(&e, f, isArbiterLost)
 	if c.isUntouched(sides) {
-		if c.runtime.Quorum.Expected < c.conf.ExpectedVotesWith(0) { // a member that was not read may expect more votes
+		if 2*view.MemberVotes(c.runtime.Quorum) <= c.conf.ExpectedVotes() { // without a majority, the members can disagree on quorum
 			c.addUnknowns(&e, known)
 		}
 		return sides, e

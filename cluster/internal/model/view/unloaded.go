@@ -212,7 +212,7 @@ func CheckNoMemberAhead(ps *problem.Problems, v *View, restarting []string) {
 }
 
 // checkNoLoneNodeBehind refuses to start nodes with a higher config_version than a node runs that has been alone since its
-// own start. corosync would exit on that node, and sbd would reset it.
+// own start. corosync would exit on that node, and sbd would reset it. An outdated node that has joined a removed one is in the way too.
 func checkNoLoneNodeBehind(ps *problem.Problems, v *View, starting []string) {
 	for _, n := range v.NodesIn(Member, Apart) {
 		if !n.IsRead() || n.Facts.NoAnswer() != nil || slices.Contains(starting, n.Name) || v.HasClusterFile(n.Facts) {
@@ -227,10 +227,16 @@ func checkNoLoneNodeBehind(ps *problem.Problems, v *View, starting []string) {
 			return isKnown
 		}
 		running, version := n.Facts.SeenState().Version, v.Conf.ConfigVersion()
-		if running > 0 && running < version && n.Facts.Runtime.Quorum.Nodes == 1 && !slices.ContainsFunc(v.Nodes, hasMet) {
-			ps.AddWith(problem.CodeVersionDrift, n.Name,
-				howto.Step("Stop "+n.Name+" first, so that it can be updated", howto.Tool("stop", n.Name)),
+		own := v.PartitionOf(n)
+		stop := howto.Step("Stop "+n.Name+" first, so that it can be updated", howto.Tool("stop", n.Name))
+		switch {
+		case running == 0 || running >= version:
+		case n.Facts.Runtime.Quorum.Nodes == 1 && !slices.ContainsFunc(v.Nodes, hasMet):
+			ps.AddWith(problem.CodeVersionDrift, n.Name, stop,
 				"corosync is running config_version %d, and would exit when a node joins with version %d", running, version)
+		case !v.IsQuorate() && len(v.NamesIn(own)) < len(own.IDs):
+			ps.AddWith(problem.CodeVersionDrift, n.Name, stop,
+				"corosync is running config_version %d together with a removed node, so a node with version %d cannot join", running, version)
 		}
 	}
 }
