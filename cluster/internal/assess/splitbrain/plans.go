@@ -369,7 +369,8 @@ func (c *planCheck) removesDevice() bool {
 // createsQuorum reports whether the plan may give quorum to a cluster in which no known partition has it.
 func (c *planCheck) createsQuorum() bool {
 	after := c.plan.Quorum.After
-	hasEnoughVotes := after.Votes > 0 && after.Votes >= after.Quorum
+	mayWinTie := c.ballot.conf.Quorum.AutoTieBreaker && after.Votes == after.Expected/2
+	hasEnoughVotes := after.Votes > 0 && (after.Votes >= after.Quorum || mayWinTie)
 	changesVotes := after != c.plan.Quorum.Before || c.written != nil
 	return !c.v.IsQuorate() && (len(c.started) > 0 && c.mayReachQuorum() || hasEnoughVotes && changesVotes)
 }
