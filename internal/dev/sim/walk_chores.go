@@ -89,6 +89,9 @@ func (f *follower) rebootWhere(is func(*Machine) bool) (hasActed bool) {
 
 // doChore does what a step without a command asks for, and reports whether there was such a fault.
 func (f *follower) doChore(a advice, sentence string) bool {
+	if strings.HasPrefix(sentence, "Fix the other problems first") { // it asks for nothing itself
+		return false
+	}
 	if a.code == problem.CodeUnreachable && a.node == ArbiterName {
 		a.code = problem.CodeDevice
 	}
@@ -100,7 +103,7 @@ func (f *follower) doChore(a advice, sentence string) bool {
 		})
 		for _, c := range chores() {
 			for _, m := range f.all {
-				isMeant := c.isForAll || len(named) == 0 && !f.isRemovedAndOff(m) || slices.Contains(named, m)
+				isMeant := c.isForAll || len(named) == 0 || slices.Contains(named, m)
 				if c.isNamedInStep {
 					isMeant = text.HasWord(sentence, m.addrs[1].Addr().String())
 				}
@@ -121,13 +124,6 @@ func (f *follower) doChore(a advice, sentence string) bool {
 		f.withLock(func() { f.logLine("    now %s", f.describeNodes()) })
 	}
 	return hasActed
-}
-
-// isRemovedAndOff reports whether a machine is off, and not in the host's nodelist. Advice that names no node does not mean it.
-func (f *follower) isRemovedAndOff(m *Machine) bool {
-	conf := f.parseConfig(f.Machine(f.host).File(cluster.ConfPath))
-	_, isListed := conf.nodeNamed(m.name)
-	return !m.up && len(conf.Nodes) > 0 && !isListed
 }
 
 // doChoresOf makes the first repair that the errors of a failed command ask for, and reports whether there was one.

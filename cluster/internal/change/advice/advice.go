@@ -174,6 +174,25 @@ func (c *Checker) WithUsableAdvice(ctx context.Context, err error) error {
 	return refusals
 }
 
+// HowToReachMissing returns what a person can do for the missing votes while no command helps. It is howto.None for other problems.
+func (c *Checker) HowToReachMissing(code problem.Code) howto.Remedy {
+	if !slices.Contains([]problem.Code{problem.CodeNotQuorate, problem.CodeWaiting, problem.CodeQuorum}, code) {
+		return howto.None
+	}
+
+	var steps []howto.Remedy
+	if offline := view.NamesOf(c.v.NodesIn(view.Unreachable)); len(offline) > 0 {
+		steps = append(steps, howto.Step("Also bring "+problem.NamesOrCount(offline)+" back online"))
+	}
+	if apart := view.NamesOf(c.v.NodesIn(view.Apart)); len(apart) > 0 {
+		steps = append(steps, howto.Step("Also restore communication with "+problem.NamesOrCount(apart)))
+	}
+	for _, n := range c.v.NodesIn(view.Unreadable) {
+		steps = append(steps, howto.Step("Also fix the problem on "+n.Name+" ("+view.WhyUnplaced(n)+")"))
+	}
+	return c.WithBootLoopAdvice(code, howto.Join(steps...))
+}
+
 // WithBootLoopAdvice is pacemaker.WithBootLoopAdvice for this cluster.
 func (c *Checker) WithBootLoopAdvice(code problem.Code, remedy howto.Remedy) howto.Remedy {
 	return pacemaker.WithBootLoopAdvice(c.v, code, remedy)

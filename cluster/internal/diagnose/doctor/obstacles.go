@@ -26,7 +26,7 @@ func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause)
 					remedy = checker.WithUsableAlternatives(ctx, remedy)
 				}
 				if remedy.FirstWay() == howto.None && p.HowTo() != howto.None {
-					remedy = howto.Join(fixOthersFirst(), remedy)
+					remedy = howto.Join(fixOthersFirst(), checker.HowToReachMissing(p.Code), remedy)
 				}
 				all = append(all, causeOfObstacle(p, c.Severity, checker.WithBootLoopAdvice(p.Code, remedy)))
 			}
@@ -35,7 +35,7 @@ func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause)
 		hasOthers := len(all) > 0 || i < len(causes)-1
 		switch {
 		case answer.IsUseless() && hasOthers:
-			c.withholdCommand(howto.Join(fixOthersFirst(), checker.OtherWays(ctx, c.remedy)))
+			c.withholdCommand(howto.Join(fixOthersFirst(), checker.HowToReachMissing(c.Code), checker.OtherWays(ctx, c.remedy)))
 		case answer.IsUseless():
 			c.withholdCommand(cmp.Or(checker.Unblocked(ctx, howto.Step("Run", command)).FirstWay(),
 				howto.Step("clusterctl has no command that would help now. To collect the details for a bug report, run", howto.Tool("report", "FILE"))))
