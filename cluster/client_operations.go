@@ -62,12 +62,12 @@ func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode,
 		return err
 	}
 	err = c.endOperation(ctx, t, found.View, found.Nodes)
-	blameRefusedLogin(err, found.Warnings)
+	blameRefusedLogin(err, t.Operation.ID, found.Warnings)
 	return err
 }
 
 // blameRefusedLogin corrects an error that calls a node unreachable which is up, and has refused the login.
-func blameRefusedLogin(err error, warnings problem.Problems) {
+func blameRefusedLogin(err error, id string, warnings problem.Problems) {
 	missing, _ := errors.AsType[*problem.NodeError](err)
 	differences, _ := errors.AsType[problem.Problems](err)
 	for _, w := range warnings {
@@ -81,7 +81,7 @@ func blameRefusedLogin(err error, warnings problem.Problems) {
 		for i, p := range differences {
 			if p.Node == w.Node && p.Code == problem.CodeNotRestored {
 				differences[i].Message = "the node has refused the login, and was not rolled back"
-				differences[i].SetHowTo(howto.Join(w.HowTo(), howto.Step("Once the login works, run this command again")))
+				differences[i].SetHowTo(howto.Join(w.HowTo(), howto.If("Once the login works, finish the rollback", howto.Tool("op", "undo", id))))
 			}
 		}
 	}

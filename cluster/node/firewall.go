@@ -38,7 +38,9 @@ func (f Filter) OpeningFor(from, to int, device string) Opening {
 	case f.hasChainNamed("PVEFW-"): // pve-firewall writes its chains anew every few seconds, with host.fw before cluster.fw
 		rule := fmt.Sprintf("%s ACCEPT%s -p udp -dport %s",
 			f.byDirection("IN", "OUT"), text.OrNothing(f.byDirection(" -source ", " -dest "), list), portRange(from, ":", to))
-		return openingWith(howto.Step(fmt.Sprintf("Add the line %q as the first rule under [RULES] in /etc/pve/local/host.fw on the node", rule)))
+		return openingWith(howto.Join(
+			howto.Step(fmt.Sprintf("Add the line %q as the first rule under [RULES] in /etc/pve/local/host.fw on the node", rule)),
+			howto.If("If /etc/pve is read-only there, turn the firewall off with `pve-firewall stop` first, and start it again after the edit")))
 	case f.Family == "":
 		return openingWith(howto.Join(
 			howto.If("To make the new firewall rule persistent on Debian, run this on the node",

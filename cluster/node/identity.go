@@ -168,7 +168,7 @@ func (id Identity) isNodeWithTruncatedFile(f *Facts) bool {
 		return false
 	}
 	withoutVersion := func(text []byte) []byte { return configVersionValue.ReplaceAll(text, []byte("$1")) }
-	isThisMachine := func(n corosyncconf.Node) bool { return IsHostname(f.Hostname, n.Label()) && id.hasRingAddress(f, n) }
+	isThisMachine := func(n corosyncconf.Node) bool { return SameHost(f.Hostname, n.Label()) && id.hasRingAddress(f, n) }
 	return bytes.HasPrefix(withoutVersion(id.text), withoutVersion(f.Conf.Bytes)) && slices.ContainsFunc(id.Conf.Nodes, isThisMachine)
 }
 

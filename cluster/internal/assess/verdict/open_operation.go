@@ -73,7 +73,7 @@ func CheckOpenOperation(
 // mayHaveUsedBlobs reports whether a step with new file contents may have begun. A node that does not answer may be ahead.
 func mayHaveUsedBlobs(o *operation.Operation, nodes map[string]node.Node) bool {
 	if slices.ContainsFunc(o.Nodes, func(name string) bool { return nodes[name] == nil }) {
-		return true
+		return o.Left(true).NeedsBlobs()
 	}
 
 	steps := o.Plan().Steps
@@ -116,7 +116,8 @@ func warnOfEarlyMembers(ps *problem.Problems, v *view.View, p *node.Plan, acts [
 			return act.Conf != "" && err == nil && !view.HasNodeID(conf.Nodes, n.Conf.ID)
 		})
 		if unlisting >= 0 && len(stoppedBy([]*view.Node{n}, p, acts[:unlisting])) == 0 {
-			ps.Warn(problem.CodeQuorum, n.Name, "", "corosync was started here in the meantime, and the rollback will take its quorum away")
+			ps.Warn(problem.CodeQuorum, n.Name, "",
+				"corosync was started after the operation was interrupted; the node will lose quorum during the rollback")
 		}
 	}
 }

@@ -254,7 +254,7 @@ func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (si
 	sides = c.sides(&e, f, isArbiterLost)
 	if c.isUntouched(sides) {
 		if 2*view.MemberVotes(c.runtime.Quorum) <= c.conf.ExpectedVotes() { // without a majority, the members can disagree on quorum
-			c.addUnknowns(&e, known)
+			c.addUnknowns(&e, evidence{})
 		}
 		return sides, e
 	}

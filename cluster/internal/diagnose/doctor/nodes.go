@@ -132,8 +132,10 @@ func (d *diagnosis) findMissedRemoval(n *view.Node) bool {
 
 	remedy := d.v.WhoseFile()
 	if running := view.NamesOf(d.v.NodesIn(view.Member, view.Apart)); len(running) > 0 {
-		remedy = howto.Step("Stop "+problem.NamesOrCount(running)+" first, so that corosync.conf can be updated",
-			howto.Tool(append([]string{"stop"}, running...)...))
+		remedy = howto.Join(
+			howto.Step("Stop "+problem.NamesOrCount(running)+" so that corosync.conf can be updated, and then run doctor again",
+				howto.Tool(append([]string{"stop"}, running...)...)),
+			howto.OrIf("If the node was not meant to be removed, revert the change on "+newest.Name+" instead"))
 	}
 	d.add(rankFile, problem.CodeConfigDrift, n, remedy,
 		"the node was removed according to the newest corosync.conf (on %s), but other nodes have missed that change", newest.Name).
@@ -334,9 +336,10 @@ func (d *diagnosis) runsClusterFile(n *view.Node) bool {
 		!slices.ContainsFunc(view.FindUnloaded(d.v, []*view.Node{n}, d.v.Conf), view.Unloaded.SplitsCluster)
 }
 
-// hasStranger reports whether a machine that the cluster does not list is connected to the arbiter.
-func (d *diagnosis) hasStranger() bool {
-	return d.asked.arbiter != nil && len(status.StrangersAt(d.v, d.asked.arbiter)) > 0
+// blamesStranger reports whether a problem is due to a machine that is connected to the arbiter, but is not in the nodelist.
+func (d *diagnosis) blamesStranger(p problem.Problem) bool {
+	hasSameRemedy := func(stranger problem.Problem) bool { return stranger.HowTo() == p.HowTo() }
+	return d.asked.arbiter != nil && slices.ContainsFunc(status.StrangersAt(d.v, d.asked.arbiter), hasSameRemedy)
 }
 
 // findDeviceFaults finds a configured quorum device that does not run or does not vote.
@@ -368,10 +371,9 @@ func (d *diagnosis) findDeviceFaults() {
 			case d.isRollbackOpen() && advice.FirstCommand(c.remedy) == howto.Tool("start", n.Name): // start would be refused
 				c.rank, c.remedy = rankRunning, howto.Step("Start corosync-qdevice, because the unfinished rollback may need its vote")
 				c.command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
+			case d.blamesStranger(p): // other repairs could create a second quorum, or need the vote
+				c.rank = rankStranger
 			case c.remedy != status.RepairDeviceRemedy(d.v, d.asked.arbiter):
-				if d.hasStranger() { // other repairs could create a second quorum, or need the vote
-					c.rank = rankStranger
-				}
 			case !d.runsClusterFile(n): // what corosync runs there may have no device
 				c.remedy = fixOthersFirst()
 			default:

@@ -236,7 +236,8 @@ func checkNoLoneNodeBehind(ps *problem.Problems, v *View, starting []string) {
 				"corosync is running config_version %d, and would exit when a node joins with version %d", running, version)
 		case !v.IsQuorate() && len(v.NamesIn(own)) < len(own.IDs):
 			ps.AddWith(problem.CodeVersionDrift, n.Name, stop,
-				"corosync is running config_version %d together with a removed node, so a node with version %d cannot join", running, version)
+				"corosync is running config_version %d beside a member that is not in the nodelist, so a node with version %d cannot join",
+				running, version)
 		}
 	}
 }
