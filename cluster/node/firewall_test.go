@@ -88,7 +88,8 @@ func TestPortsAreOpenedForGood(t *testing.T) {
 			open + "nft insert rule inet fw c udp dport 5500 accept\n" +
 				`If table inet fw is loaded at boot, also add "udp dport 5500 accept" at the top of chain c in the file that defines it.`},
 		{"Proxmox VE's firewall", "-P INPUT ACCEPT\n-N PVEFW-INPUT\n-A INPUT -j PVEFW-INPUT\n-A PVEFW-INPUT -j DROP\n", 5405, 5412, "",
-			`Add the line "IN ACCEPT -p udp -dport 5405:5412" as the first rule under [RULES] in /etc/pve/local/host.fw on the node.`},
+			`Add the line "IN ACCEPT -p udp -dport 5405:5412" as the first rule under [RULES] in /etc/pve/local/host.fw on the node.` +
+				"\nIf /etc/pve is read-only there, turn the firewall off with `pve-firewall stop` first, and start it again after the edit."},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

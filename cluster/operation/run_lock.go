@@ -113,7 +113,7 @@ func (r *run) checkUnchanged(ctx context.Context) error {
 }
 
 // checkNoneUnfinished refuses if another operation was interrupted on any node. That node would refuse to begin, too. But by then,
-// the nodes that the interrupted operation has not changed yet would have discarded their entries of it.
+// the nodes that the interrupted operation has not changed yet would have discarded their journal entries.
 func checkNoneUnfinished(facts map[string]*node.Facts) error {
 	return node.Each(slices.Sorted(maps.Keys(facts)), func(name string) error {
 		for _, e := range facts[name].Ops {
