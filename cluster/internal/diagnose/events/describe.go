@@ -14,7 +14,7 @@ import (
 )
 
 // asSeries makes one finding of those that repeat: a link that fails twice, or anything else three times.
-// What cost quorum, led to fencing or a split brain, or still lasts stays by itself.
+// A finding is kept separate if it is ongoing, or if it led to a loss of quorum, fencing or a split brain.
 func asSeries(all []*finding) []*finding {
 	keyOf := func(f *finding) string { return f.what + "\n" + strings.Join(f.nodes, "\n") }
 	alike := map[string][]*finding{}
