@@ -369,8 +369,7 @@ func (c *planCheck) removesDevice() bool {
 // createsQuorum reports whether the plan may give quorum to a cluster in which no known partition has it.
 func (c *planCheck) createsQuorum() bool {
 	after := c.plan.Quorum.After
-	mayWinTie := c.ballot.conf.Quorum.AutoTieBreaker && after.Votes == after.Expected/2
-	hasEnoughVotes := after.Votes > 0 && (after.Votes >= after.Quorum || mayWinTie)
+	hasEnoughVotes := after.Votes > 0 && (after.Votes >= after.Quorum || mayWinTie(c.ballot.conf, after.Votes, after.Expected))
 	changesVotes := after != c.plan.Quorum.Before || c.written != nil
 	return !c.v.IsQuorate() && (len(c.started) > 0 && c.mayReachQuorum() || hasEnoughVotes && changesVotes)
 }

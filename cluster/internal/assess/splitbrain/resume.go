@@ -87,7 +87,7 @@ func CheckReturnedNodes(v *view.View, left *node.Plan, id string) problem.Proble
 	}
 
 	isRemoved := func(n *view.Node) bool {
-		return slices.ContainsFunc(loaded, func(conf corosyncconf.Config) bool { return !listsNode(conf, *n.Conf) })
+		return slices.ContainsFunc(loaded, func(conf corosyncconf.Config) bool { return !view.ListsNode(conf, *n.Conf) })
 	}
 	lowersVotes := left.Quorum.After.Expected < left.Quorum.Before.Expected
 	if len(reloading) == 0 || !lowersVotes && !slices.ContainsFunc(v.NodesIn(view.Member, view.Apart), isRemoved) {
@@ -113,10 +113,6 @@ func CheckReturnedNodes(v *view.View, left *node.Plan, id string) problem.Proble
 		"lowering the expected votes now could cause a split brain: the plan assumes that corosync is not running on %s",
 		problem.NamesOrCount(returned))
 	return ps
-}
-
-func listsNode(conf corosyncconf.Config, entry corosyncconf.Node) bool {
-	return slices.ContainsFunc(conf.Nodes, func(n corosyncconf.Node) bool { return n.Label() == entry.Label() || n.ID == entry.ID })
 }
 
 // unlistedMembers returns the members of a partition that corosync.conf no longer lists.

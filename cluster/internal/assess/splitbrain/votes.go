@@ -125,7 +125,12 @@ func (b *ballot) join(ids []node.ID) {
 // IsEnoughToExpect reports whether a partition has enough votes for quorum if it expects so many. It does not count on
 // wait_for_all, and assumes that the partition wins a tie.
 func IsEnoughToExpect(conf corosyncconf.Config, q quorum.Status, expected int) bool {
-	return q.Total > expected/2 || conf.Quorum.AutoTieBreaker && q.Total == expected/2 // corosync rounds down
+	return q.Total > expected/2 || mayWinTie(conf, q.Total, expected)
+}
+
+// mayWinTie reports whether auto_tie_breaker decides about the quorum of a partition with so many votes.
+func mayWinTie(conf corosyncconf.Config, votes, expected int) bool {
+	return conf.Quorum.AutoTieBreaker && votes == expected/2 // corosync rounds down
 }
 
 // MustStartInTurn reports whether stopped nodes have to start one at a time, and each has to join the main partition before

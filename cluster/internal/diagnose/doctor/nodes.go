@@ -15,7 +15,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -125,8 +124,7 @@ func (d *diagnosis) findMissedRemoval(n *view.Node) bool {
 	}
 
 	file := newest.Facts.Conf.File
-	isEntry := func(entry corosyncconf.Node) bool { return entry.ID == n.Conf.ID || entry.Label() == n.Conf.Label() }
-	if file.ConfigVersion() <= d.v.Conf.ConfigVersion() || slices.ContainsFunc(file.Config().Nodes, isEntry) {
+	if file.ConfigVersion() <= d.v.Conf.ConfigVersion() || view.ListsNode(file.Config(), *n.Conf) {
 		return false
 	}
 

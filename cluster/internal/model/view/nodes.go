@@ -218,3 +218,8 @@ func MemberTarget(n corosyncconf.Node) node.PlanNode {
 	}
 	return p
 }
+
+// ListsNode reports whether the nodelist has a node with the name or the id of entry.
+func ListsNode(conf corosyncconf.Config, entry corosyncconf.Node) bool {
+	return slices.ContainsFunc(conf.Nodes, func(n corosyncconf.Node) bool { return n.Label() == entry.Label() || n.ID == entry.ID })
+}
