@@ -52,7 +52,10 @@ func TestNodeTwoNodesBesideDisklessSBD(t *testing.T) {
 	if len(u.Asked) != 1 || !strings.Contains(s.conf("n1"), "device") {
 		t.Fatalf("--host-gone did not wait for a yes:\n%s", screen)
 	}
-	says(cli.ExitOK, "delnode --offline n2", "qdevice", "remove", "--host-gone")
+	removal := s.must(cli.ExitOK, "qdevice", "remove", "--host-gone")
+	if !strings.Contains(removal.err, "conf unset quorum.two_node") || strings.Contains(removal.err, "delnode --offline") {
+		t.Errorf("want advice for the return of n2, which is only stopped: %v", removal)
+	}
 	s.must(cli.ExitOK, "start", "n2")
 	s.sameQuorum("n1", "n2")
 	if !doctorObjects() {
