@@ -67,6 +67,8 @@ func TestNodeRenameWithFencing(t *testing.T) {
 	})
 	s.mentions(s.shows(cli.ExitFailed, "rename", "n3", "db3", "--yes"), "fence device fence looks up plugs by node name")
 	s.on("n1", "crm_resource --delete --resource fence --resource-type primitive\n"+namesInCIB)
+	// A name in a parameter is only a warning if the agent reads no OCF_RESKEY variable.
+	s.onEach(`sed -i 's/${OCF_RESKEY_CRM_meta_on_node:-$(uname -n)}/$(uname -n)/' /usr/lib/ocf/resource.d/lab/Note`)
 	s.on("n2", "echo 'resource r0 { on n3 { } }' >/etc/drbd.conf")
 	s.mentions(s.shows(cli.ExitOK, "rename", "n3", "db3", "--dry-run"), "/etc/drbd.conf", "node_list")
 	const configuration = "cibadmin -Q -o resources; cibadmin -Q -o constraints; cibadmin -Q -o fencing-topology; crm_node -l | sort"
