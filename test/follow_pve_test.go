@@ -87,7 +87,7 @@ func choose(all []advice, way direction) []advice {
 }
 
 // followDoctor runs doctor on the node at, and then what it prints for its first cause, until it finds nothing or the node
-// is in no cluster. It reports whether there was anything to do.
+// is in no cluster. It reports whether there was anything to do besides cleaning up.
 func (s pveSite) followDoctor(at, subject string, way direction) (hasActed bool) {
 	s.t.Helper()
 	const mostRounds = 5
@@ -96,8 +96,13 @@ func (s pveSite) followDoctor(at, subject string, way direction) (hasActed bool)
 		if len(causes) == 0 {
 			return hasActed
 		}
-		hasActed = true
 		c := causes[0]
+		if c.Code == cluster.CodeLeftover && strings.Contains(c.Remedy, "If the guest will stay on the removed node") {
+			// The removal is complete, so there is no direction to choose. The guest still runs on that node.
+			s.followAll(choose(adviceIn(c.Remedy, at, subject), outward), outward)
+			continue
+		}
+		hasActed = true
 		if s.Node(subject).State() == lab.Off && way == inward { // "Bring it back online"
 			try(s.site, s.Node(subject).Boot(s.t.Context()))
 			s.awaitWritable(subject)
