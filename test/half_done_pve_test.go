@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/script"
 )
 
 // manualStep is one step of a procedure in Proxmox VE's manual.
@@ -141,9 +142,10 @@ func (s pveSite) awaitWritable(name string) {
 
 // saveState saves all that makes the nodes a cluster.
 func (s pveSite) saveState() {
-	s.onEach(`mkdir -p /root/saved/var/lib/pve-cluster /var/lib/clusterctl
+	s.onEach(script.Functions("pmxcfs_database.sh") + `
+mkdir -p /root/saved/var/lib/pve-cluster /var/lib/clusterctl
 cp -a --parents /etc/corosync /var/lib/corosync /var/lib/clusterctl /root/.ssh /root/saved
-sqlite3 -readonly /var/lib/pve-cluster/config.db '.backup /root/saved/var/lib/pve-cluster/config.db'`)
+query_pmxcfs_database 30 '.backup /root/saved/var/lib/pve-cluster/config.db'`)
 }
 
 // restoreState takes less time than a new cluster. Guests keep running.

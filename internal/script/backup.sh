@@ -1,4 +1,5 @@
-# Reads what goes into a backup. The first argument names an entry point (put_files or print_pve). It needs handover.sh.
+# Reads what goes into a backup. The first argument names an entry point (put_files or print_pve).
+# It needs handover.sh and pmxcfs_database.sh.
 
 # put_files KEY-FILE: records the files of the node under their paths, and its CIB.
 put_files() {
@@ -22,11 +23,12 @@ put_files() {
 # print_pve: prints the name and the content of each entry of /etc/pve in hex. One query of the database of pmxcfs sees
 # one moment, which a walk through /etc/pve would not. Type 4 is a directory, and inode 0 is the root (database.c).
 print_pve() {
-  exec sqlite3 -batch -readonly -init /dev/null -cmd '.timeout 10000' /var/lib/pve-cluster/config.db "
+  query_pmxcfs_database 600 "
     WITH RECURSIVE entries(inode, type, path) AS (
       SELECT 0, 4, ''
       UNION ALL
       SELECT tree.inode, tree.type, path || name || CASE tree.type WHEN 4 THEN '/' ELSE '' END
       FROM entries JOIN tree ON tree.parent = entries.inode WHERE entries.type = 4 AND tree.inode != 0)
-    SELECT hex(path), hex(data) FROM entries JOIN tree USING (inode) WHERE inode != 0" </dev/null
+    SELECT hex(path), hex(data) FROM entries JOIN tree USING (inode) WHERE inode != 0"
+  exit # the answer has no sections, so end.sh must not run
 }

@@ -1,4 +1,5 @@
 # Finds out whether pmxcfs could start again, while it still runs (pmxcfs.c, main). Nothing is changed.
+# Needs: pmxcfs_database.sh
 
 # list_pmxcfs_obstacles: prints a keyword and a message for each. It fails if a tool gives no answer.
 # Do not reword the keywords: model/machine/pmxcfs.go chooses the remedies by them.
@@ -54,19 +55,22 @@ find_database_obstacles() {
     echo "space $directory has $((free)) KiB free, but needs $needed KiB"
     return
   fi
-  find_database_damage "$directory/config.db"
+  find_database_damage
 }
 
-# find_database_damage FILE: a running pmxcfs answers from memory. It checks the tree only when it loads it (database.c,
+# find_database_damage: a running pmxcfs answers from memory. It checks the tree only when it loads it (database.c,
 # bdb_backend_load_index). Type 4 is a directory, and type 8 is a file.
 find_database_damage() {
   local answer
   command -v sqlite3 >/dev/null || return 0
-  answer=$(timeout $((2 * limit)) sqlite3 -batch -readonly -init /dev/null -cmd ".timeout ${limit}000" "$1" "
+  answer=$(query_pmxcfs_database $((2 * limit)) "
     PRAGMA quick_check(1);
     SELECT 'duplicate name at inode ' || inode FROM tree GROUP BY parent, name HAVING count(*) > 1;
     SELECT 'no directory for inode ' || inode FROM tree WHERE parent != 0 AND parent NOT IN (SELECT inode FROM tree WHERE type = 4);
-    SELECT 'invalid inode ' || inode FROM tree WHERE type NOT IN (4, 8) OR type = 4 AND length(data) > 0" 2>&1 </dev/null)
-  [[ $? -lt 124 && $answer != *'database is locked'* ]] || return
-  [ "$answer" = ok ] || echo "database $1 is damaged (${answer##*$'\n'})"
+    SELECT 'invalid inode ' || inode FROM tree WHERE type NOT IN (4, 8) OR type = 4 AND length(data) > 0" 2>&1)
+  if [ $? -ge 124 ]; then
+    echo "$answer" >&2
+    return 1
+  fi
+  [ "$answer" = ok ] || echo "database /var/lib/pve-cluster/config.db is damaged (${answer##*$'\n'})"
 }

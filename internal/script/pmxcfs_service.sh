@@ -1,5 +1,5 @@
 # The Ops that stop and start pmxcfs, and replace its database.
-# Needs: pmxcfs.sh pmxcfs_needs.sh pve.sh units.sh
+# Needs: pmxcfs.sh pmxcfs_database.sh pmxcfs_needs.sh pve.sh units.sh
 
 # check_pmxcfs_can_start: repeats the check of the plan, which may be old by now. A rollback has to try in any case.
 check_pmxcfs_can_start() {
@@ -163,8 +163,7 @@ write_conf_while_running() {
   [[ -s $database/config.db && ! -e /etc/pve/corosync.conf ]] || return
   rm -rf "$backup.tmp" || return
   install -d -m 0700 "${backup%/*}" "$backup.tmp" || return
-  # Without -readonly, sqlite3 would delete the write-ahead log that pmxcfs still writes to.
-  sqlite3 -batch -readonly -init /dev/null "$database/config.db" ".backup '$backup.tmp/config.db'" 2>/dev/null </dev/null || return
+  query_pmxcfs_database 30 ".backup '$backup.tmp/config.db'" 2>/dev/null || return
   sync "$backup.tmp/config.db" "$backup.tmp" || return
   mv "$backup.tmp" "$backup" || return
   sync "${backup%/*}" || return

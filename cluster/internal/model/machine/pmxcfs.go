@@ -111,7 +111,7 @@ func (o pmxcfsObstacle) remedy(f *node.Facts) howto.Remedy {
 	case damagedDatabase:
 		return howto.Join(
 			howto.Step("On the node, copy /etc/pve while pmxcfs is still running", howto.Shell("cp -r /etc/pve /root/")),
-			howto.Step("Then repair the database with sqlite3, or restore it from a backup"))
+			howto.Step("Then stop HA and pmxcfs on the node, and repair the database with sqlite3 or restore it from a backup"))
 	}
 	return howto.None
 }

@@ -83,7 +83,7 @@ func (d Databases) CheckFormerMembers(ps *problem.Problems, j *view.Joining) {
 			continue
 		}
 		if err := d.unread[f.Node]; err != nil {
-			ps.Add(problem.CodeGuests, f.Node, "Check that sqlite3 can read /var/lib/pve-cluster/config.db.",
+			ps.Add(problem.CodeGuests, f.Node, "Check that sqlite3 is installed and that /run has free space.",
 				"cannot compare the node's guests with the cluster's copies: %v", err)
 		} else if changed := findDivergence(d.own[f.Node], d.cluster, f.Hostname); len(changed.Guests) > 0 {
 			ps.AddWith(problem.CodeGuests, f.Node, changed.howToRejoin(j.Members, f),

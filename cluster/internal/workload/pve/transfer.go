@@ -147,7 +147,7 @@ func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Fa
 				howto.Shell(HowToLeaveByHand(j.All))),
 			"--keep-guests requires a standalone node, but %s exists", node.PVEConfPath)
 	case !isRead:
-		ps.Add(problem.CodeGuests, f.Node, "Check that sqlite3 can read /var/lib/pve-cluster/config.db.",
+		ps.Add(problem.CodeGuests, f.Node, "Check that sqlite3 is installed and that /run has free space.",
 			"cannot compare the node's guests with the cluster's: %v", cmp.Or(d.unread[f.Node], remote.ErrNoShell))
 	}
 	return isRead
