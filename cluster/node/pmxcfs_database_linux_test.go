@@ -24,10 +24,11 @@ query_pmxcfs_database 30 SELECT 2>/dev/null || echo "status $?"
 		{"the log restarts", "echo new rows >config.db; echo new log >config.db-wal", "new rows\nnew log\n"},
 		{"pmxcfs exits", "echo new rows >config.db; rm -f config.db-wal", "new rows\n"},
 		{"the log keeps restarting", "echo $((++restarts)) >config.db-wal", "status 125\n"},
-		{"the disk is full", "false", "status 125\n"},
+		{"/run is full", "! mkdir tried", "rows\nlog\n"},
+		{"both places are full", "false", "status 125\n"},
 	} {
 		directory := pmxcfs(t, map[string]string{"config.db": "rows\n", "config.db-wal": "log\n"})
-		paths := strings.NewReplacer("/var/lib/pve-cluster", directory, "/run/", t.TempDir()+"/")
+		paths := strings.NewReplacer("/var/lib/pve-cluster", directory, " /run /var/tmp", " "+t.TempDir()+" "+t.TempDir())
 		code := paths.Replace(script.Functions("pmxcfs_database.sh") + imitations)
 		if got := string(nodetest.RunScript(t, code, tools, tt.meanwhile)); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)

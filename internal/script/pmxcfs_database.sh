@@ -7,31 +7,37 @@
 # query_pmxcfs_database SECONDS SQL: runs sqlite3 on a private copy. A status of 124 or more means that sqlite3 did not
 # run or did not finish.
 query_pmxcfs_database() {
-  local seconds=$1 sql=$2
+  local seconds=$1 sql=$2 parent copy='' error='cannot create a directory'
   (
-    private_directory=$(mktemp -d /run/clusterctl.XXXXXX 2>/dev/null || mktemp -d) || exit 125
-    trap 'rm -rf "$private_directory"' EXIT
-    snapshot_pmxcfs_database "$private_directory" || exit 125
-    timeout "$seconds" sqlite3 -batch -readonly -init /dev/null "$private_directory/config.db" "$sql" </dev/null
+    trap 'rm -rf "$copy"' EXIT
+    for parent in /run /var/tmp; do # either may be full
+      copy=$(mktemp -d "$parent/clusterctl.XXXXXX" 2>/dev/null) || continue
+      if error=$(snapshot_pmxcfs_database "$copy" 2>&1); then
+        timeout "$seconds" sqlite3 -batch -readonly -init /dev/null "$copy/config.db" "$sql" </dev/null
+        exit
+      fi
+      rm -rf "$copy"
+    done
+    echo "cannot copy the pmxcfs database to /run or /var/tmp: ${error##*$'\n'}" >&2
+    exit 125
   )
 }
 
 # snapshot_pmxcfs_database DIRECTORY: copies the database, and then its write-ahead log. The log has every page that
 # changed in the meantime, unless SQLite has restarted the log, which changes its header.
 snapshot_pmxcfs_database() {
-  local copy=$1 database=/var/lib/pve-cluster/config.db header error status
+  local copy=$1 database=/var/lib/pve-cluster/config.db header status
   for _ in {1..20}; do
     header=$(print_wal_header "$database")
     rm -f "$copy/config.db-wal" || return
     cp "$database" "$copy" || return
-    [ -z "$header" ] || error=$(cp "$database-wal" "$copy" 2>&1) # pmxcfs deletes the log when it exits
+    [ -z "$header" ] || cp "$database-wal" "$copy" # pmxcfs deletes the log when it exits
     status=$?
     if [ "$(print_wal_header "$database")" = "$header" ]; then
-      [ "$status" = 0 ] || echo "$error" >&2
       return "$status"
     fi
   done
-  echo "$database changes too quickly to be copied" >&2
+  echo 'it changes too quickly' >&2
   return 1
 }
 

@@ -69,8 +69,9 @@ find_database_damage() {
     SELECT 'no directory for inode ' || inode FROM tree WHERE parent != 0 AND parent NOT IN (SELECT inode FROM tree WHERE type = 4);
     SELECT 'invalid inode ' || inode FROM tree WHERE type NOT IN (4, 8) OR type = 4 AND length(data) > 0" 2>&1)
   if [ $? -ge 124 ]; then
-    echo "$answer" >&2
-    return 1
+    answer=${answer##*$'\n'}
+    echo "unchecked ${answer:-sqlite3 did not finish}"
+    return
   fi
   [ "$answer" = ok ] || echo "database /var/lib/pve-cluster/config.db is damaged (${answer##*$'\n'})"
 }

@@ -28,6 +28,7 @@ const (
 	readOnlyDatabase pmxcfsObstacle = "readonly"
 	fullDisk         pmxcfsObstacle = "space"
 	damagedDatabase  pmxcfsObstacle = "database"
+	unreadDatabase   pmxcfsObstacle = "unchecked"
 )
 
 // checkPmxcfsRestart refuses a plan that stops pmxcfs on a node where it could not start again.
@@ -47,7 +48,10 @@ func checkPmxcfsRestart(ctx context.Context, p *node.Plan, n node.Node, f *node.
 	var ps problem.Problems
 	for line := range strings.Lines(lines) {
 		keyword, message, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if obstacle := pmxcfsObstacle(keyword); !obstacle.endsWith(stops[0], f) {
+		switch obstacle := pmxcfsObstacle(keyword); {
+		case obstacle == unreadDatabase:
+			ps.AddWith(problem.CodePmxcfs, f.Node, obstacle.remedy(f), "failed to check whether pmxcfs can start: %s", message)
+		case !obstacle.endsWith(stops[0], f):
 			ps.AddWith(problem.CodePmxcfs, f.Node, obstacle.remedy(f), "pmxcfs would be stopped and could not start again: %s", message)
 		}
 	}
@@ -108,6 +112,8 @@ func (o pmxcfsObstacle) remedy(f *node.Facts) howto.Remedy {
 		return howto.Step("Check whether the file system is read-only or the file is immutable")
 	case fullDisk:
 		return howto.Step("Free up space on that file system")
+	case unreadDatabase:
+		return howto.Step("Check the node's disk and the free space in /run, and try again")
 	case damagedDatabase:
 		return howto.Join(
 			howto.Step("On the node, copy /etc/pve while pmxcfs is still running", howto.Shell("cp -r /etc/pve /root/")),

@@ -51,6 +51,7 @@ func TestPmxcfsIsStoppedOnlyIfItCanStartAgain(t *testing.T) {
 		{"a missing library", "ldd", "echo 'libfuse.so.2 => not found'", leave, true},
 		{"a full disk", "stat", "echo 0", leave, true},
 		{"a damaged database", "sqlite3", "echo ok; echo duplicate name at inode 7", leave, true},
+		{"a database that cannot be copied", "cp", "exit 1", leave, true},
 		{"a stop on another node", "getent", unresolved, leave.On("n2"), false},
 		{"a rename that could not be rolled back", "getent", unresolved, op.SetHostname("db1"), true},
 		{"a rename that was begun by hand", "getent", unresolved, op.SetHostname("n1"), false},
