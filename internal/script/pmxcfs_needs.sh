@@ -1,5 +1,5 @@
 # Finds out whether pmxcfs could start again, while it still runs (pmxcfs.c, main). Nothing is changed.
-# Needs: pmxcfs_database.sh
+# Needs: pmxcfs_database.sh pve.sh
 
 # list_pmxcfs_obstacles: prints a keyword and a message for each. It fails if a tool gives no answer.
 # Do not reword the keywords: model/machine/pmxcfs.go chooses the remedies by them.
