@@ -31,5 +31,5 @@ func TestNodePVEPmxcfsSurvivesReadsOfItsDatabase(t *testing.T) {
 		}
 	}
 	s.onEach("systemctl is-active writer")
-	s.onEach("! compgen -G '/run/clusterctl.*/config.db'")
+	s.onEach("! ls /run/clusterctl.*/config.db")
 }

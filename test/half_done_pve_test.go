@@ -11,6 +11,7 @@ import (
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/script"
+	"clusterctl/ssh"
 )
 
 // manualStep is one step of a procedure in Proxmox VE's manual.
@@ -82,7 +83,7 @@ printf '[Service]\nExecStartPre=\n' | install -D -m 644 /dev/stdin /etc/systemd/
 	checkGuests := func(s pveSite) {
 		s.on("n1", "grep memory /etc/pve/nodes/n2/qemu-server/100.conf && grep onboot /etc/pve/nodes/*/qemu-server/102.conf")
 		if s.Node("n3").State() != lab.Off {
-			s.on("n3", "! grep -s qmstart /var/log/pve/tasks/{active,index} && ! pgrep -f 'qemu-server/102[.]pid'")
+			s.on("n3", "! grep -s qmstart /var/log/pve/tasks/active /var/log/pve/tasks/index && ! pgrep -f 'qemu-server/102[.]pid'")
 			s.on("n3", "test -e /etc/pve/corosync.conf || test ! -e /etc/pve/local/qemu-server/102.conf")
 		}
 	}
@@ -142,10 +143,10 @@ func (s pveSite) awaitWritable(name string) {
 
 // saveState saves all that makes the nodes a cluster.
 func (s pveSite) saveState() {
-	s.onEach(script.Functions("pmxcfs_database.sh") + `
-mkdir -p /root/saved/var/lib/pve-cluster /var/lib/clusterctl
-cp -a --parents /etc/corosync /var/lib/corosync /var/lib/clusterctl /root/.ssh /root/saved
-query_pmxcfs_database 30 '.backup /root/saved/var/lib/pve-cluster/config.db'`)
+	s.onEach(`mkdir -p /root/saved/var/lib/pve-cluster /var/lib/clusterctl
+cp -a --parents /etc/corosync /var/lib/corosync /var/lib/clusterctl /root/.ssh /root/saved`)
+	const saveDatabase = "query_pmxcfs_database 30 '.backup /root/saved/var/lib/pve-cluster/config.db'"
+	s.onEach(ssh.Quote("bash", "-c", script.Functions("pmxcfs_database.sh")+saveDatabase))
 }
 
 // restoreState takes less time than a new cluster. Guests keep running.
