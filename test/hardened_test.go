@@ -109,7 +109,7 @@ func (s *site) keepsInlineKeyPrivate() {
 func (s *site) refusesMissingPlugins() {
 	const plugins = "cd /usr/lib/*/kronosnet && "
 	s.on("n2", plugins+"mv compress_zlib.so crypto_openssl.so /root")
-	s.on("n3", plugins+"rm compress_zlib.so && mkdir -p /var/lib/clusterctl/{op,done}")
+	s.on("n3", plugins+"rm compress_zlib.so && mkdir -p /var/lib/clusterctl/op /var/lib/clusterctl/done")
 	s.refusesUnchanged("conf set totem.knet_compression_model zlib", "n2", "compress_zlib.so", "libknet1")
 	s.refusesUnchanged("conf set totem.crypto_model openssl", "n2", "crypto_openssl.so")
 

@@ -21,7 +21,8 @@ echo '[OPTIONS]' >/etc/pve/nodes/n3/host.fw`
 func (s pveSite) hasForgotten(name string) {
 	s.t.Helper()
 	for _, node := range s.names() {
-		s.hasOutput(node, `grep -rlw `+name+` /etc/pve/* /etc/pve/.{members,vmlist} /etc/{hosts,hostname,corosync,ssh} /root/.ssh/*.pub |
+		s.hasOutput(node, `grep -rlw `+name+` /etc/pve/* /etc/pve/.members /etc/pve/.vmlist \
+  /etc/hosts /etc/hostname /etc/corosync /etc/ssh /root/.ssh/*.pub |
   grep -v -e '\.bak$' -e '^/etc/ssh/ssh_host_.*_key\.pub$'
 find /etc/pve /var/lib/rrdcached -name `+name+` -o -name '*_`+name+`_*'`, "")
 	}
