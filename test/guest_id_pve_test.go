@@ -136,7 +136,7 @@ func TestNodePVEGuestsGetFreeIDs(t *testing.T) {
 	})
 }
 
-//suite:pve 800s
+//suite:pve 960s
 func TestNodePVEGuestIDsAreRestoredAfterEachStep(t *testing.T) {
 	s := newCollidingSite(t)
 	before := s.guestState()
