@@ -83,7 +83,7 @@ printf '[Service]\nExecStartPre=\n' | install -D -m 644 /dev/stdin /etc/systemd/
 	checkGuests := func(s pveSite) {
 		s.on("n1", "grep memory /etc/pve/nodes/n2/qemu-server/100.conf && grep onboot /etc/pve/nodes/*/qemu-server/102.conf")
 		if s.Node("n3").State() != lab.Off {
-			s.on("n3", "! grep -s qmstart /var/log/pve/tasks/active /var/log/pve/tasks/index && ! pgrep -f 'qemu-server/102[.]pid'")
+			s.on("n3", "! grep -qs qmstart /var/log/pve/tasks/active /var/log/pve/tasks/index && ! pgrep -f 'qemu-server/102[.]pid'")
 			s.on("n3", "test -e /etc/pve/corosync.conf || test ! -e /etc/pve/local/qemu-server/102.conf")
 		}
 	}
