@@ -57,11 +57,25 @@ func TestNodePVENewMachine(t *testing.T) {
 	s.on("n1", `set -e
 pvesm add dir only --path /srv/only --content images --is_mountpoint 1
 `+disklessVM(101)+" --virtio0 only:0.001 --template 1")
-	s.part("a template is not sent to inactive storage", func(s pveSite) {
+	templateStays := func(s pveSite) {
 		s.run(cli.ExitOK, drain...)
 		s.on("n1", "test -e /etc/pve/local/qemu-server/101.conf")
 		s.must(cli.ExitOK, "undrain", "n1")
+	}
+	s.part("a template is not sent to inactive storage before pvestatd has reported", func(s pveSite) {
+		s.on("n2", "systemctl stop pvestatd && systemctl restart pve-cluster")
+		s.await("/etc/pve is writable", func() bool { return s.on("n2", "(touch /etc/pve/probe && rm /etc/pve/probe) 2>&1 || true") == "" })
+		s.on("n2", "! grep -q storage.*/n2/ /etc/pve/.rrd")
+		templateStays(s)
 	})
+	s.part("doctor activates no storage while pvestatd is stopped", func(s pveSite) {
+		s.on("n2", mount)
+		s.causesOn("n1")
+		s.on("n2", `created=$(ls /srv/only) && umount /srv/only && test -z "$created"`)
+	})
+	s.on("n2", "systemctl start pvestatd")
+	s.await("pvestatd reports", func() bool { return strings.Contains(s.on("n2", "cat /etc/pve/.rrd"), "/n2/local:") })
+	s.part("a template is not sent to inactive storage", templateStays)
 	s.part("doctor restricts storage to the nodes that have it", func(s pveSite) {
 		s.on("n1", `printf '\nlvmthin: local-lvm\n\tthinpool data\n\tvgname none\n\tnodes n2\n' >>/etc/pve/storage.cfg`)
 		causes := s.causesOn("n1")

@@ -77,12 +77,13 @@ list_unreported_storage() {
     END { for (id in wanted) print id }' /etc/pve/storage.cfg /etc/pve/.rrd
 }
 
-ask_about_unreported_storage() { # pvesm takes a second, and without --storage it would wait for dead NFS servers
-  local ids id
+# pvesm takes a second, and activates all storage, even with --storage. That is harmless only while pvestatd does the same.
+ask_about_unreported_storage() {
+  local ids table
   ids=$(list_unreported_storage) || return
-  for id in $ids; do
-    timeout -s KILL 20 pvesm status --storage "$id" || return
-  done
+  [ -n "$ids" ] && systemctl is-active --quiet pvestatd || return 0
+  table=$(timeout -s KILL 20 pvesm status) || return
+  awk -v ids=" ${ids//$'\n'/ } " 'index(ids, " " $1 " ")' <<<"$table"
 }
 
 # look_at_member NAME=ADDRESS...: the arguments are the logins to try.

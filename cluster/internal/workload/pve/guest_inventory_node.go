@@ -86,6 +86,12 @@ func (h *Host) inactiveStorageOf(g RunningGuest) string {
 	return ""
 }
 
+// isStorageUnreported reports whether a storage may be inactive without pvestatd showing it. Asking pvesm instead would activate it.
+func (h *Host) isStorageUnreported(storage string) bool {
+	const builtIn = "local" // a directory that every node has
+	return storage != "" && storage != builtIn && h.storageReports.areOld(h.now)
+}
+
 // areOld reports whether pvestatd has no recent round at all. It is stopped then, or hangs on a dead mount.
 func (r storageReports) areOld(now int64) bool {
 	const twoMinutes = 120

@@ -70,6 +70,11 @@ func (p *placement) chooseOfflineTarget(g RunningGuest, from string, targets []s
 	if inactive := p.hostOf(target).inactiveStorageOf(g); inactive != "" { // it is no outage if a stopped guest stays
 		return "", "storage " + inactive + " is not active on " + target
 	}
+	for _, v := range g.Volumes { // a migration would copy the disk even below a mount point on which nothing is mounted
+		if target != "" && !p.storages[v.Storage].isShared && p.hostOf(target).isStorageUnreported(v.Storage) {
+			return "", "pvestatd is not reporting the status of storage " + v.Storage + " on " + target
+		}
+	}
 	return target, reason
 }
 

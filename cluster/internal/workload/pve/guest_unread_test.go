@@ -60,6 +60,7 @@ func TestWhatIsNotKnownAboutAGuest(t *testing.T) {
 		{file: "vm:1\nscsi0: nas:a", n2: texts{"storage": ""}, want: "pvestatd is not reporting its status on n2"},
 		{file: "vm:1\nscsi0: nas:a", n2: texts{"storage": "pve-storage-9.0/n2/nas:990:9:1", "clock": "1200"},
 			want: "not reporting its status on n2"},
+		{file: "vm:1\nscsi0: tank:a", n2: texts{"storage": ""}, want: "pvestatd is not reporting its status on n2"},
 		{file: "vm:1\ncpu: custom-mine,flags=+hv-evmcs"},
 		{file: "vm:1\ncpu: Nehalem", n2: older},
 		{file: "vm:1\ncpu: Haswell", n2: older, want: "missing on n2"},
@@ -191,6 +192,16 @@ func TestAStoppedGuestNeedsActiveStorageOnItsTarget(t *testing.T) {
 	stop.To = []string{"n2"}
 	if f := s.Forecast(stop, false); len(f.Guests) > 0 || len(f.Uncertainties) != 1 {
 		t.Errorf("without a choice: %+v", f)
+	}
+}
+
+func TestAStoppedGuestIsNotCopiedToUnreportedStorage(t *testing.T) {
+	for storage, wantMoves := range map[string]int{"local": 1, "nas": 1, "tank": 0} {
+		n1, stop := running("vm:1\ntemplate: 1\nscsi0: "+storage+":base-1-disk-0"), migrateN1
+		n1["guests"], stop.Purpose, stop.Stopped = "", risk.Drain, true
+		if guests := siteOf(t, nil, n1, texts{"storage": ""}).Place(stop, nil).Guests; len(guests) != wantMoves {
+			t.Errorf("%s: got %+v", storage, guests)
+		}
 	}
 }
 
