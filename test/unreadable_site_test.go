@@ -156,7 +156,7 @@ var falseClaims = regexp.MustCompile(strings.Join([]string{
 	`separate partition`, `cut off from the cluster`, `/etc/\S+ (does not exist|is missing)`, `(\)|corosync\.conf) differs from the cluster`,
 	`differs from the copy`, `belongs to a different cluster`, `does not match the key`, `authkey differs between`, `NUL byte`,
 	`held by`, `locked by`, `(another|other|different) machine`, `has no address`, `no address specified`,
-	`(does not|could not|cannot) resolve`, `no unfinished operations`, `no incidents`,
+	`(does not|could not|cannot) resolve`, `no unfinished operations`, `no incidents`, `\b0 of \d+ votes`,
 	`^clusterctl_(quorate|members|votes_present|node_member|node_corosync_running|link_connected|qdevice_voting)\{.*\} 0$`,
 	`systemctl (re)?(start|stop)`, `clusterctl .*\b(start|stop|restart|sync|expected|delnode|rotate)\b`, `panic`,
 }, "|"))

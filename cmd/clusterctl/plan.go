@@ -216,6 +216,9 @@ func pointText(q node.QuorumPoint) string {
 	if q.Expected == 0 {
 		return "none"
 	}
+	if q.Quorum == 0 { // corosync is stopped everywhere, or could not be queried
+		return "no known members"
+	}
 	return fmt.Sprintf("%d of %d votes (%d needed)", q.Votes, q.Expected, q.Quorum)
 }
 

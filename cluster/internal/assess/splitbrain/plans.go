@@ -347,7 +347,9 @@ func (c *planCheck) warnOfUnknownNodes() {
 	unknown := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Unreadable, view.Unreachable), isUnknown))
 	hasWarned := slices.Concat(c.plan.Notes, c.found).HasCode(problem.CodeSecondQuorum, "")
 	mayJoinUnknownNodes := (c.addsVotes || slices.ContainsFunc(c.started, isUnknown)) && c.v.IsQuorate()
-	lowersBesideLiveNodes := c.plan.Quorum.After.Expected < c.plan.Quorum.Before.Expected && len(c.v.NodesIn(view.Unreadable)) > 0
+	leavesNoneRunning := c.plan.Quorum.After.Expected == 0 && len(lists.Filter(unknown, c.stopsCorosync)) == len(unknown)
+	lowersBesideLiveNodes := c.plan.Quorum.After.Expected < c.plan.Quorum.Before.Expected && !leavesNoneRunning &&
+		len(c.v.NodesIn(view.Unreadable)) > 0
 	mayHelpLiveNode := c.addsVotes && len(c.v.NodesIn(view.Unreadable)) > 0 && len(unknown) > 1 // its expected votes are not known
 	isRisky := mayJoinUnknownNodes || lowersBesideLiveNodes || mayHelpLiveNode || c.createsQuorum() || c.removesDevice() ||
 		c.plan.StopsAll() // its rollback starts the nodes again

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/assess/splitbrain"
+	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
@@ -402,4 +403,26 @@ func TestDelnodeDoesNotTakeANodeThatRefusesTheLoginForDead(t *testing.T) {
 			t.Errorf("with --offline: %v", err)
 		}
 	})
+}
+
+func TestDestroyWarnsOnlyOfUnreadableNodesThatItCannotStop(t *testing.T) {
+	for _, isSkipped := range []bool{false, true} {
+		w := clustertest.Running(t, 3, 3, nil)
+		w.Machine("n3").Deaf = isSkipped
+		v := (*view.View)(w.View(t))
+		for _, n := range v.Nodes {
+			if n.IsRead() {
+				n.Facts.Runtime = &node.Runtime{Err: errors.New("corosync-quorumtool is not installed")}
+			}
+		}
+
+		p, err := planner.Destroy(planner.DestroySpec{Name: "prod", Offline: isSkipped}, v)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ps := splitbrain.CheckPlan(t.Context(), v, p, view.StepActs(p), nil)
+		if ps.HasCode(problem.CodeSecondQuorum, "") != isSkipped {
+			t.Errorf("n3 is skipped: %v, got %v", isSkipped, ps)
+		}
+	}
 }
