@@ -22,10 +22,9 @@ simulate() {
 }
 
 seeds=10000
-part nodes "$go" run ./internal/dev/suite/run -night "$night" nightly
-part random-schedules simulate TestRandomSchedules -first $((night * seeds + 1)) -seeds $seeds
 part walks simulate TestRandomWalks -first $((night * seeds + 1)) -walks 5000
 part advice simulate TestAdviceOf -first $((night * seeds + 1)) -walks 1000
+part random-schedules simulate TestRandomSchedules -first $((night * seeds + 1)) -seeds $seeds
 # 31 nights have every single fault.
 part single-faults simulate TestEverySingleFault -first $((night % 31 + 31)) -every 31
 part forecasts simulate 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -first $((night * seeds + 1)) -pairs 200
@@ -34,6 +33,7 @@ part verdicts "$go" test -vet=off ./cluster/internal/assess/verdict -count=1 -ti
 # Some defects are harmless, so a small sample fails only if the tests have become much weaker.
 part mutation make mutate SEED="$night" N=20 MUTATE_FLAGS='-budget 1m -min 40'
 part fuzzing make fuzz FUZZTIME=10s
+part nodes "$go" run ./internal/dev/suite/run -night "$night" nightly
 
 if [ -n "$failed" ]; then
   echo "nightly: failed:$failed; repeat with: make test-nightly NIGHT=$night" >&2
