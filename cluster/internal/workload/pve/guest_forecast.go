@@ -211,7 +211,7 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 	case len(roomy) == 0:
 		return "", fmt.Sprintf("no suitable node has %d MiB of free memory", g.Needs)
 	}
-	if active := lists.Filter(roomy, func(name string) bool { return p.hostOf(name).inactiveStorageOf(g) == "" }); len(active) > 0 {
+	if active := lists.Filter(roomy, func(name string) bool { return p.whyStorageIsNotReady(g, name) == "" }); len(active) > 0 {
 		roomy = active // otherwise MigrationRisks reports the storage
 	}
 	if best := lists.Without(roomy, lists.Without(roomy, p.preferred)); len(best) > 0 {
@@ -220,6 +220,23 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 	target = p.roomiest(roomy)
 	p.free[target] -= g.Needs
 	return target, ""
+}
+
+// whyStorageIsNotReady returns why a node may be unable to take a guest's disks, or "".
+// A migration would copy a local disk even below a mount point on which nothing is mounted.
+func (p *placement) whyStorageIsNotReady(g RunningGuest, target string) string {
+	host := p.hostOf(target)
+	for _, v := range g.Volumes {
+		isShared := p.storages[v.Storage].isShared
+		switch {
+		case v.Storage == "":
+		case host.storageReports.isInactive(v.Storage):
+			return "storage " + v.Storage + " is not active on " + target
+		case !isShared && host.isStorageUnreported(v.Storage, isShared):
+			return "pvestatd is not reporting the status of storage " + v.Storage + " on " + target
+		}
+	}
+	return ""
 }
 
 // needsLocalDisks is the reason for a guest that only --with-local-disks would move.

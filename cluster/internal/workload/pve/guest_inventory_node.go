@@ -76,20 +76,10 @@ func (r storageReports) isInactive(storage string) bool {
 	return false
 }
 
-// inactiveStorageOf returns a storage that a guest uses and that is inactive on the node, or "".
-func (h *Host) inactiveStorageOf(g RunningGuest) string {
-	for _, v := range g.Volumes {
-		if v.Storage != "" && h.storageReports.isInactive(v.Storage) {
-			return v.Storage
-		}
-	}
-	return ""
-}
-
 // isStorageUnreported reports whether a storage may be inactive without pvestatd showing it. Asking pvesm instead would activate it.
-func (h *Host) isStorageUnreported(storage string) bool {
-	const builtIn = "local" // a directory that every node has
-	return storage != "" && storage != builtIn && h.storageReports.areOld(h.now)
+func (h *Host) isStorageUnreported(storage string, isShared bool) bool {
+	isOnEveryNode := storage == "local" && !isShared
+	return !isOnEveryNode && h.storageReports.areOld(h.now)
 }
 
 // areOld reports whether pvestatd has no recent round at all. It is stopped then, or hangs on a dead mount.

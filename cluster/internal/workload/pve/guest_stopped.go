@@ -67,15 +67,13 @@ func (p *placement) chooseOfflineTarget(g RunningGuest, from string, targets []s
 		targets = []string{planned}
 	}
 	target, reason = offline.chooseTarget(g, from, targets)
-	if inactive := p.hostOf(target).inactiveStorageOf(g); inactive != "" { // it is no outage if a stopped guest stays
-		return "", "storage " + inactive + " is not active on " + target
+	if target == "" {
+		return "", reason
 	}
-	for _, v := range g.Volumes { // a migration would copy the disk even below a mount point on which nothing is mounted
-		if target != "" && !p.storages[v.Storage].isShared && p.hostOf(target).isStorageUnreported(v.Storage) {
-			return "", "pvestatd is not reporting the status of storage " + v.Storage + " on " + target
-		}
+	if reason = p.whyStorageIsNotReady(g, target); reason != "" { // it is no outage if a stopped guest stays
+		return "", reason
 	}
-	return target, reason
+	return target, ""
 }
 
 // asOffline returns a stopped guest for the checks of a migration, without the settings that only hinder a live one.

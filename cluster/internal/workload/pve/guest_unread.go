@@ -149,7 +149,7 @@ func (d *guestUnknowns) checkStorage(v Volume) {
 		d.add(howto.Step("On each affected node, check the storage status", howto.OnEach(names, "pvesm status")...),
 			"%s requires storage %s, which is not active on %s", id, v.Storage, text.ShortList(names))
 	}
-	if names := d.targetsWhere(func(h *Host) bool { return h.isStorageUnreported(v.Storage) }); len(names) > 0 {
+	if names := d.targetsWhere(func(h *Host) bool { return h.isStorageUnreported(v.Storage, st.isShared) }); len(names) > 0 {
 		d.add(howto.Step("On each affected node, check pvestatd and the storage status", howto.Shell("systemctl status pvestatd"),
 			howto.Shell("pvesm status")).ForEach(names),
 			"%s requires storage %s, but pvestatd is not reporting its status on %s", id, v.Storage, text.ShortList(names))

@@ -205,6 +205,25 @@ func TestAStoppedGuestIsNotCopiedToUnreportedStorage(t *testing.T) {
 	}
 }
 
+func TestATargetThatReportsItsStorageIsPreferred(t *testing.T) {
+	n1, stop := running("vm:1\ntemplate: 1\nscsi0: tank:base-1-disk-0"), migrateN1
+	n1["guests"], stop.Purpose, stop.Stopped = "", risk.Drain, true
+	s := siteOf(t, nil, n1, texts{"storage": ""}, texts{"storage": "pve-storage-9.0/n3/tank:1000:9:1"})
+	if guests := s.Place(stop, []string{"n2"}).Guests; len(guests) != 1 || guests[0].To != "n3" {
+		t.Errorf("got %+v", guests)
+	}
+}
+
+func TestSharedStorageNamedLocalNeedsAReport(t *testing.T) {
+	files := texts{"storage.cfg": "dir: local\n\tpath /var/lib/vz\n\tcontent images\n\tshared 1\n"}
+	for reports, wantRisks := range map[string]int{"": 1, "pve-storage-9.0/n2/local:1000:9:1": 0} {
+		s := siteOf(t, files, running("vm:1\nscsi0: local:a"), texts{"storage": reports})
+		if risks, _ := s.MigrationRisks(s.Place(migrateN1, nil).Guests, migrateN1.Nodes); len(risks) != wantRisks {
+			t.Errorf("with the reports %q: got %+v", reports, risks)
+		}
+	}
+}
+
 func TestWhatIsNotKnownAboutAStoppedGuestIsReported(t *testing.T) {
 	n1 := running("vm:1\nscsi0: gone:vm-1-disk-0")
 	n1["guests"] = ""
