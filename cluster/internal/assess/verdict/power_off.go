@@ -24,6 +24,23 @@ func askBeforePowerOff(p *node.Plan, s risk.Stop, machines Machines) {
 	}
 }
 
+// checkReachedBeforePowerOff refuses to power off a machine that is not connected. It would seem to have no Ceph daemons, and
+// the executor could reach it again a moment later.
+func checkReachedBeforePowerOff(s node.Step, nodes map[string]node.Node) error {
+	if s.Asks == nil || !stopsMachines(*s.Asks) || !s.Do.HasOp(op.KindPowerOff) {
+		return nil
+	}
+
+	var ps problem.Problems
+	for _, name := range s.Do.Nodes {
+		if nodes[name] == nil {
+			ps.Add(problem.CodeUnreachable, name, "Check that the node is running and accepts SSH connections.",
+				"cannot check whether the node can be powered off safely: the connection was lost")
+		}
+	}
+	return ps.Err()
+}
+
 // askOnlyCeph returns why Ceph cannot do without the machines of a stop. They need not be in the nodelist.
 func askOnlyCeph(ctx context.Context, v *view.View, s risk.Stop, nodes map[string]node.Node) error {
 	machines, err := readMachines(ctx, v, []risk.Stop{s}, nodes)

@@ -37,6 +37,9 @@ type Rechecker struct {
 
 // Recheck works like the function Recheck, with the settings of r.
 func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error {
+	if err := checkReachedBeforePowerOff(s, nodes); err != nil {
+		return err
+	}
 	v, err := rereadCluster(ctx, p, nodes)
 	if err != nil {
 		return err
