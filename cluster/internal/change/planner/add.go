@@ -293,8 +293,8 @@ func (a *adding) addEntries(f *corosyncconf.File, nodes []corosyncconf.Node, equ
 func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFollow bool) {
 	names := view.LabelsOf(nodes)
 	for _, n := range nodes {
-		member := node.Member{Name: n.Name, ID: n.ID}
-		a.roll.nodes = append(slices.Clone(a.roll.nodes), n.Name)
+		member := node.Member{Name: n.Label(), ID: n.ID}
+		a.roll.nodes = append(slices.Clone(a.roll.nodes), member.Name)
 		a.roll.members = append(slices.Clone(a.roll.members), member)
 		a.join.Added = append(a.join.Added, member)
 	}

@@ -38,7 +38,7 @@ func (a *adding) countAffordable(nodes []corosyncconf.Node) (int, error) {
 	}
 
 	var ps problem.Problems
-	ps.AddWith(problem.CodeQuorum, nodes[0].Name, a.howToAfford(nodes[0]),
+	ps.AddWith(problem.CodeQuorum, nodes[0].Label(), a.howToAfford(nodes[0]),
 		"giving this node %s now would make the cluster lose quorum briefly", problem.CountOf(nodes[0].Votes, "vote"))
 	return 0, ps
 }
