@@ -14,6 +14,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
 	"clusterctl/internal/reload"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
@@ -161,8 +162,10 @@ func (r *rollout) plannedTally() quorum.Tally {
 func (r *rollout) checkFirstReload(what string, conf corosyncconf.Config) error {
 	wasMember := func(name string) bool { return slices.Contains(node.MemberNames(r.before), name) }
 	changesMembership := func(s node.Step) bool {
-		stopsOutsiders := s.Class == node.ClassStop && !slices.ContainsFunc(s.Do.Nodes, wasMember)
-		return s.Class != node.ClassPrepare && s.Class != node.ClassSwitch && !stopsOutsiders
+		if s.Class == node.ClassStop { // it may stop only Pacemaker, guests or outsiders
+			return slices.ContainsFunc(s.Do.Nodes, wasMember) && op.Means(op.StopsCorosync|op.StopsDevice, s.Do.Ops...)
+		}
+		return s.Class != node.ClassPrepare && s.Class != node.ClassSwitch
 	}
 	if !r.quorate || slices.ContainsFunc(r.plan.Steps, changesMembership) || len(r.members) == 0 {
 		return nil
