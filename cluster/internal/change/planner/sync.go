@@ -299,7 +299,7 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 	case len(sy.parts) > 1:
 		ps.AddWith(problem.CodePartition, "", sy.view.HowToEndSplit(),
 			"the cluster is split into %d partitions with different configurations", len(sy.parts))
-	case len(separatedNodes) > 0:
+	case len(separatedNodes) > 0 && (sy.view.NeedsKeyFile(sy.view.Conf) || sy.view.NeedsKeyFile(source)):
 		ps.AddWith(problem.CodeKeyDrift, "",
 			howto.Step("Stop corosync on "+problem.AndList(separatedNodes)+" first, then run this command again",
 				howto.Tool(append([]string{"stop"}, separatedNodes...)...)),
