@@ -135,6 +135,15 @@ func possibleRollback(o *operation.Operation, undoes bool, left *node.Plan) *nod
 	return rollback
 }
 
+// reloadedBy returns those of the nodes on which the acts make corosync load a file.
+func reloadedBy(nodes []*view.Node, acts []node.Act) []*view.Node {
+	return lists.Filter(nodes, func(n *view.Node) bool {
+		return slices.ContainsFunc(acts, func(act node.Act) bool {
+			return slices.Contains(act.Nodes, n.Name) && op.Means(op.SpreadsConf, act.OpsFor(n.Name)...)
+		})
+	})
+}
+
 // warnOfLostVotes warns if ending an open operation takes away votes that quorum depends on by now.
 func warnOfLostVotes(ps *problem.Problems, v *view.View, o *operation.Operation, undoes bool) {
 	warn := func(acts []node.Act, remedy howto.Remedy, what string) {
@@ -156,6 +165,9 @@ func warnOfLostVotes(ps *problem.Problems, v *view.View, o *operation.Operation,
 				what, problem.NamesOrCount(view.NamesOf(losers)))
 		} else if raisesVotesTooFar(v, acts) {
 			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s raise the expected votes, which causes a loss of quorum", what)
+		} else if reloaded := reloadedBy(v.NodesIn(view.Unreadable), acts); len(reloaded) > 0 {
+			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s reload corosync on %s, where the votes cannot be read, so quorum may be lost",
+				what, problem.NamesOrCount(view.NamesOf(reloaded)))
 		}
 	}
 
