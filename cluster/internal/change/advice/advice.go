@@ -90,7 +90,7 @@ func (c *Checker) unblocked(ctx context.Context, remedy howto.Remedy, waiting []
 	var steps []howto.Remedy
 	for _, obstacle := range answer.Obstacles {
 		fix := c.unblocked(ctx, obstacle.HowTo(), append(waiting, command))
-		isOutdated := beginsWithChange(fix) && slices.ContainsFunc(steps, beginsWithChange) // it was planned for the cluster as it is
+		isOutdated := makesChange(fix) && slices.ContainsFunc(steps, makesChange) // it was planned for the cluster as it is
 		if fix == howto.None || isOutdated || slices.Contains(steps, withoutOwnFlags(fix)) {
 			continue
 		}
@@ -106,9 +106,18 @@ func (c *Checker) unblocked(ctx context.Context, remedy howto.Remedy, waiting []
 	return howto.Combine(append(steps, c.OtherWays(ctx, remedy))...)
 }
 
-func beginsWithChange(remedy howto.Remedy) bool {
-	command := FirstCommand(remedy)
-	return command.ToolArgs() != nil && !command.IsReadOnly()
+func isChange(command howto.Command) bool { return command.ToolArgs() != nil && !command.IsReadOnly() }
+
+func beginsWithChange(remedy howto.Remedy) bool { return isChange(FirstCommand(remedy)) }
+
+// makesChange is beginsWithChange for a remedy that may first name an obstacle.
+func makesChange(remedy howto.Remedy) bool {
+	for _, step := range remedy.UsualWay() {
+		if commands := step.Commands(); len(commands) > 0 {
+			return isChange(commands[0])
+		}
+	}
+	return false
 }
 
 // withoutOwnFlags drops the alternatives without a command from the remedy of an obstacle. They are about the command that
