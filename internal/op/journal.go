@@ -4,7 +4,8 @@ package op
 // Raise it whenever an older clusterctl would accept a new plan, but carry it out wrongly.
 //
 // A plan of schema 2 relies on the executor to hold Pacemaker back until its node has joined the others.
-const JournalSchema = 2
+// A plan of schema 3 may transfer files, lines and lists to a Proxmox VE cluster, which older scripts would skip.
+const JournalSchema = 3
 
 // ParkedSection is the section of corosync.conf that has the nodelist entries of parked nodes.
 const ParkedSection = "clusterctl_parked"

@@ -38,7 +38,7 @@ func TestWhatIsDoneAgainIsWhatAllNodesSay(t *testing.T) {
 		{"one is another", []string{good, clustertest.EntryOf(`{"kind":"swap","path":"/etc/corosync/authkey"}`), good},
 			"n2: the recorded plan for operation " + clustertest.OpID + " differs"},
 		{"all are damaged", []string{"{", "", "nonsense"}, "n1, n2 and n3: the journal of operation " + clustertest.OpID + " is corrupt"},
-		{"of a newer clusterctl", []string{good, strings.Replace(strings.Replace(good, `"schema":1`, `"schema":3`, 1), `"steps":[`, `"steps":[7,`, 1)},
+		{"of a newer clusterctl", []string{good, strings.Replace(strings.Replace(good, `"schema":1`, `"schema":99`, 1), `"steps":[`, `"steps":[7,`, 1)},
 			"n2: operation " + clustertest.OpID + " was started by a newer version of clusterctl"},
 		{"another file", []string{clustertest.EntryOf(`{"kind":"put","path":"/root/.ssh/authorized_keys"}`)},
 			`"/root/.ssh/authorized_keys" is not managed by clusterctl`},

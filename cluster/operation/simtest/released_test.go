@@ -60,11 +60,12 @@ func decode[T any](t *testing.T, text []byte) (value T) {
 	return value
 }
 
-// The releases refuse every schema but 1. They would start Pacemaker without waiting for its node to join.
+// The releases up to 1.2.0 would carry out today's plans wrongly: see op.JournalSchema.
 func TestANewJournalHasASchemaThatTheReleasesRefuse(t *testing.T) {
 	w, p, _ := createIn(t)
 	clustertest.KillAtStep(t, w, p, "n1", p.Steps[0].ID)
-	if got := w.Machine("n1").Facts().Ops[0].Schema; got <= node.JournalSchema {
+	const newestThatTheyAccept = 2
+	if got := w.Machine("n1").Facts().Ops[0].Schema; got <= newestThatTheyAccept {
 		t.Errorf("its schema is %d", got)
 	}
 	if err := w.OnlyOperation(t).Check(); err != nil {
