@@ -6,7 +6,12 @@ check_pmxcfs_can_start() {
   local obstacles
   [ "$phase" = 'do' ] && is_pve_mounted || return 0
   obstacles=$(list_pmxcfs_obstacles) || fail 'failed to check whether pmxcfs can start' || return
-  [ -z "$obstacles" ] || fail "pmxcfs could not start again: $(cut -d ' ' -f 2- <<<"$obstacles")"
+  [ -n "$obstacles" ] || return 0
+  if grep -qv '^unchecked ' <<<"$obstacles"; then
+    fail "pmxcfs could not start again: $(cut -d ' ' -f 2- <<<"$obstacles")"
+  else
+    fail "failed to check whether pmxcfs can start: ${obstacles//unchecked /}"
+  fi
 }
 
 op_pmxcfs() {
