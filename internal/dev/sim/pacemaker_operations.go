@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -170,14 +171,14 @@ func (p *pacemakerCluster) addToFacts(m *Machine, f *cluster.Facts) {
 	}
 }
 
-// nodeID returns the node id in a machine's corosync.conf. Without one, it is the number of the machine.
+// nodeID returns the node id in a machine's corosync.conf. Without one, it is the last id, or the number of the machine.
 func (w *World) nodeID(m *Machine) int {
 	if text := m.File(cluster.ConfPath); text != "" {
 		if n, isListed := w.parseConfig(text).nodeNamed(m.name); isListed {
 			return int(n.ID)
 		}
 	}
-	return m.number
+	return cmp.Or(int(m.lastID), m.number)
 }
 
 // describeCIB is crm_mon.

@@ -165,6 +165,9 @@ func (c *invocation) run(ctx context.Context) error {
 }
 
 func (c *invocation) approve(_ context.Context, t *cluster.Task) (bool, error) {
+	if err := t.Plan.Check(); err != nil && len(t.Plan.Steps) > 0 {
+		c.w.withLock(func() { c.w.breaks(InvalidPlan, "%v", err) })
+	}
 	shortenDeadlines(t.Plan)
 	c.plans = append(c.plans, t.Plan)
 	c.undoes = c.undoes || t.Undoes
@@ -290,11 +293,25 @@ func runConfRestore(ctx context.Context, c *invocation) error {
 	return err
 }
 
+// wouldCreateSecondCluster reports whether a command names only machines outside the cluster. apply then creates a separate
+// cluster from them, as it should, but the rules of a Walk are about a single cluster.
+func (c *invocation) wouldCreateSecondCluster() (would bool) {
+	c.w.withLock(func() {
+		named := c.w.machineNames(append([]string{c.host}, c.args...))
+		nodes := lists.Filter(c.w.all, func(m *Machine) bool { return m.File(cluster.ConfPath) != "" })
+		would = len(nodes) > 0 && !slices.ContainsFunc(nodes, func(m *Machine) bool { return slices.Contains(named, m.name) })
+	})
+	return would
+}
+
 // runApply applies, with --prune, a cluster file that has the nodes which the arguments name.
 func runApply(ctx context.Context, c *invocation) error {
 	file, err := cluster.ParseFile("cluster.yaml", []byte("cluster: prod\nnodes:\n  "+strings.Join(c.args, ":\n  ")+":\n"))
 	if err != nil {
 		return err
+	}
+	if c.wouldCreateSecondCluster() {
+		return nil
 	}
 	_, err = c.client.Apply(ctx, c.seeds(), cluster.ApplySpec{File: file, Prune: true})
 	return err

@@ -26,6 +26,7 @@ const (
 	MissedSplitBrain   Rule = "a split brain is not reported first"
 	UselessRemedy      Rule = "the advice for a split brain does not end it"
 	Panic              Rule = "a command panics"
+	InvalidPlan        Rule = "a plan could be neither resumed nor undone"
 	FalseReport        Rule = "a report is not true"
 
 	NoAdvice       Rule = "doctor has no advice that leads on"
