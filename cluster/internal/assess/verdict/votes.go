@@ -37,6 +37,11 @@ func partitionWithout(v *view.View, p *view.Partition, nodes []*view.Node) (afte
 	for _, n := range nodes {
 		stopped = append(stopped, n.Conf.ID)
 	}
+	for _, n := range v.NodesIn(view.Stopped) { // the others may not have noticed yet
+		if slices.Contains(p.IDs, n.Conf.ID) {
+			stopped = lists.AppendNew(stopped, n.Conf.ID)
+		}
+	}
 	unreachableIDs, unreachableNames := unreachableMembers(v, p)
 
 	runtime := p.StrictestRuntime()
