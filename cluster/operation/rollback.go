@@ -193,7 +193,7 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 			return rb.awaitEffect(ctx, remaining)
 		}
 		if hasPermanentFailure(err) {
-			return err
+			return withStoppedVoters(err, act, seen)
 		}
 
 		// 5. Connections were lost. Try again on those nodes.
@@ -300,6 +300,9 @@ func (rb *rollbackState) checkClusterChange(act node.Act, seen session.Snapshot)
 // pauseWhileUnsafe pauses before an unsafe act is checked again. It returns reason if the rollback
 // has to stop instead.
 func (rb *rollback) pauseWhileUnsafe(ctx context.Context, reason error, deadline time.Time) error {
+	if errors.Is(reason, errStaleMembership) {
+		deadline = deadline.Add(rb.grace)
+	}
 	if time.Now().After(deadline) {
 		if !errors.Is(reason, errNoQuorum) {
 			return reason

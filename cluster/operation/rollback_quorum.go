@@ -216,6 +216,24 @@ func checkLinkLoss(s session.Snapshot, stay []int, members []node.Member) error 
 	return checkLinkRemoval(stay, members, s)
 }
 
+// withStoppedVoters names the nodes whose votes are missing, if an act that needs quorum has failed without it.
+func withStoppedVoters(err error, act node.Act, seen session.Snapshot) error {
+	if !op.Means(op.NeedsQuorum, act.Ops...) || seen.HasQuorum(act.Nodes...) {
+		return err
+	}
+
+	for _, name := range lists.Filter(act.Nodes, seen.IsStopped) {
+		stopped := &problem.NodeError{Node: name, Code: problem.CodeNotQuorate,
+			Err: errors.New("corosync is not running, and the rollback needs quorum")}
+		err = node.JoinErrors(err, stopped.With(howToStartAndUndo()))
+	}
+	return err
+}
+
+func howToStartAndUndo() howto.Remedy {
+	return howto.Join(howto.Step("Start corosync on the node", howto.Shell("systemctl start corosync")), session.ThenUndo())
+}
+
 // restartByHand is the remedy for a node on which a rollback cannot restart corosync itself.
 var restartByHand = howto.Join(
 	howto.Step("Make sure that the node will not be fenced, then restart corosync on it", howto.Shell("systemctl restart corosync")),

@@ -115,10 +115,21 @@ func (r *run) explainLostMajority(ctx context.Context, failed int, cause error) 
 	return node.JoinErrors(cause, lost)
 }
 
+// errStaleMembership is why a spare vote has to stay for now. Its holder would give it up, and then find itself alone.
+var errStaleMembership = errors.New("corosync has stopped on one node, but the other node still counts it as a member")
+
+func countsStoppedNode(seen session.Snapshot, pair []string) bool {
+	countsBoth := func(name string) bool { return len(seen.QuorumStatus(name).Members) > 1 }
+	return slices.ContainsFunc(pair, seen.IsStopped) && slices.ContainsFunc(pair, countsBoth)
+}
+
 // checkShifts refuses an act of a rollback that is not safe while a node may have a spare vote.
 func (rb *rollbackState) checkShifts(act node.Act, seen session.Snapshot) error {
 	if act.HasOp(op.KindDropSpareVote) && seen.SeesMember(rb.leftOutIDs()) {
 		return rb.checkLostNodes(seen) // sshd stops early in a shutdown, so that member may be about to leave
+	}
+	if act.HasOp(op.KindDropSpareVote) && countsStoppedNode(seen, act.Nodes) {
+		return errStaleMembership
 	}
 	if act.HasOp(op.KindReloadConf) {
 		return rb.checkSpareVoteReload(act, seen)
@@ -135,10 +146,13 @@ func (rb *rollbackState) checkShifts(act node.Act, seen session.Snapshot) error 
 	for _, s := range shifts {
 		hasFewerVotes := func(n corosyncconf.Node) bool { return n.ID == s.Holder && n.Votes < s.Votes }
 		if slices.ContainsFunc(conf.Nodes, hasFewerVotes) && !rb.mayRestoreVotes(s, seen) {
+			remedy := howto.Join(howto.Step("Bring both nodes back into the cluster"), session.ThenUndo())
+			if seen.IsStopped(s.other) {
+				remedy = howToStartAndUndo()
+			}
 			return (&problem.NodeError{Node: s.other, Code: problem.CodeQuorum,
 				Err: fmt.Errorf("this node cannot regain the majority of votes until both nodes are in the cluster; each node currently has %s",
-					problem.CountOf(s.Votes, "vote"))}).
-				With(howto.Join(howto.Step("Bring both nodes back into the cluster"), session.ThenUndo()))
+					problem.CountOf(s.Votes, "vote"))}).With(remedy)
 		}
 	}
 	return nil

@@ -433,6 +433,7 @@ func (p *player) playSchedule(ctx context.Context) {
 	for round := range 8 {
 		if round >= 2 {
 			p.Mend()
+			p.startCorosyncByHand()
 			p.startPacemakerByHand()
 			time.Sleep(200 * time.Second)
 		} else {
