@@ -67,6 +67,28 @@ func TestParkedNodesReturnAfterChanges(t *testing.T) {
 	}
 }
 
+func TestAParkedNodeNeedsANameIfItsFirstLinkIsGone(t *testing.T) {
+	p := newParkedCluster(t, 4, nil, "n4")
+	editRecord := func(edit func(record *corosyncconf.Section) error) {
+		editFile := func(f *corosyncconf.File) error { return edit(f.Root().Section("clusterctl_parked").Section("node")) }
+		p.must(p.c.ChangeConf(t.Context(), fromN1, cluster.ConfSpec{What: "edit", Edit: editFile}))
+	}
+	editRecord(func(record *corosyncconf.Section) error {
+		record.Unset("name")
+		return record.Set("ring0_addr", "n4")
+	})
+	p.must(p.c.RemoveLink(t.Context(), fromN1, cluster.LinkChange{Number: 0}))
+
+	before := p.conf()
+	if _, err := p.start("4"); !problem.ProblemsOf(err).HasCode(problem.CodeParked, "n4") || p.conf() != before {
+		t.Fatalf("got %v, want a refusal that changes nothing", err)
+	}
+
+	editRecord(func(record *corosyncconf.Section) error { return record.Set("name", "n4") })
+	p.must(p.start("4"))
+	p.SettledOn(t, clustertest.NodeNames(1, 4)...)
+}
+
 func TestAParkedNodeIsNoProblemAndIsNotWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newParkedCluster(t, 5, nil, "n4", "n5")

@@ -165,6 +165,10 @@ func placeParked(ps *problem.Problems, v *view.View, parked []*view.Node, facts 
 			))
 			*ps = append(*ps, p)
 		}
+		if was := v.FindParked(n.Name).Label(); len(found) == 0 && entry.Label() != was {
+			ps.AddWith(problem.CodeParked, n.Name, howToEditRecord("Give the node a name in the %s section"),
+				"the node has no name, and its first address would change to %s", entry.Label())
+		}
 		if view.NeedsEqualVotes(conf) {
 			entry.Votes = conf.Nodes[0].Votes
 		}
