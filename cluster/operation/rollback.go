@@ -193,7 +193,7 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 			return rb.awaitEffect(ctx, remaining)
 		}
 		if hasPermanentFailure(err) {
-			return withStoppedVoters(err, act, seen)
+			return rb.withStoppedVoters(err, act, seen)
 		}
 
 		// 5. Connections were lost. Try again on those nodes.
@@ -301,7 +301,7 @@ func (rb *rollbackState) checkClusterChange(act node.Act, seen session.Snapshot)
 // has to stop instead.
 func (rb *rollback) pauseWhileUnsafe(ctx context.Context, reason error, deadline time.Time) error {
 	if errors.Is(reason, errStaleMembership) {
-		deadline = deadline.Add(rb.grace)
+		deadline = deadline.Add(rb.grace + rb.run.MoreTime())
 	}
 	if time.Now().After(deadline) {
 		if !errors.Is(reason, errNoQuorum) {

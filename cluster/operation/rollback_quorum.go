@@ -217,12 +217,13 @@ func checkLinkLoss(s session.Snapshot, stay []int, members []node.Member) error 
 }
 
 // withStoppedVoters names the nodes whose votes are missing, if an act that needs quorum has failed without it.
-func withStoppedVoters(err error, act node.Act, seen session.Snapshot) error {
-	if !op.Means(op.NeedsQuorum, act.Ops...) || seen.HasQuorum(act.Nodes...) {
+func (rb *rollbackState) withStoppedVoters(err error, act node.Act, seen session.Snapshot) error {
+	if !op.Means(op.NeedsQuorum, act.Ops...) || seen.HasQuorum(act.Nodes...) || seen.CheckAnswered(act.Nodes) != nil {
 		return err
 	}
 
-	for _, name := range lists.Filter(act.Nodes, seen.IsStopped) {
+	isMissing := func(name string) bool { return seen.IsStopped(name) && rb.plan.Seen[name].Quorate }
+	for _, name := range lists.Filter(act.Nodes, isMissing) {
 		stopped := &problem.NodeError{Node: name, Code: problem.CodeNotQuorate,
 			Err: errors.New("corosync is not running, and the rollback needs quorum")}
 		err = node.JoinErrors(err, stopped.With(howToStartAndUndo()))

@@ -116,7 +116,7 @@ func (r *run) explainLostMajority(ctx context.Context, failed int, cause error) 
 }
 
 // errStaleMembership is why a spare vote has to stay for now. Its holder would give it up, and then find itself alone.
-var errStaleMembership = errors.New("corosync has stopped on one node, but the other node still counts it as a member")
+var errStaleMembership = errors.New("corosync has stopped, but the other node still counts this one as a member")
 
 func countsStoppedNode(seen session.Snapshot, pair []string) bool {
 	countsBoth := func(name string) bool { return len(seen.QuorumStatus(name).Members) > 1 }
@@ -129,7 +129,8 @@ func (rb *rollbackState) checkShifts(act node.Act, seen session.Snapshot) error 
 		return rb.checkLostNodes(seen) // sshd stops early in a shutdown, so that member may be about to leave
 	}
 	if act.HasOp(op.KindDropSpareVote) && countsStoppedNode(seen, act.Nodes) {
-		return errStaleMembership
+		stale := &problem.NodeError{Node: lists.Filter(act.Nodes, seen.IsStopped)[0], Code: problem.CodeQuorum, Err: errStaleMembership}
+		return stale.With(howto.Join(howto.Step("Wait for the membership to change"), session.ThenUndo()))
 	}
 	if act.HasOp(op.KindReloadConf) {
 		return rb.checkSpareVoteReload(act, seen)

@@ -19,7 +19,7 @@ func proposedNodes(text, command string) []string {
 	return strings.Fields(found[1])
 }
 
-// startCorosyncByHand follows the remedy of a rollback that cannot continue without a corosync which a fault has killed.
+// startCorosyncByHand follows the remedy of a rollback that cannot continue without a stopped corosync.
 func (p *player) startCorosyncByHand() {
 	if p.openOperations() == "" {
 		return
@@ -29,7 +29,7 @@ func (p *player) startCorosyncByHand() {
 	defer p.mu.Unlock()
 	for _, said := range p.reported {
 		isAdvised := proposes(said.Remedy, "systemctl start corosync") && proposes(said.Remedy, "clusterctl op undo")
-		if m := p.Machine(said.Node); isAdvised && m != nil && p.hasHadFault(m, Halt) {
+		if m := p.Machine(said.Node); isAdvised && m != nil && m.up {
 			_ = m.Start("corosync") // the next undo tells
 			p.wakeUp()
 		}

@@ -293,8 +293,8 @@ func runConfRestore(ctx context.Context, c *invocation) error {
 	return err
 }
 
-// wouldCreateSecondCluster reports whether a command names only machines outside the cluster. apply then creates a separate
-// cluster from them, as it should, but the rules of a Walk are about a single cluster.
+// wouldCreateSecondCluster reports whether a command names only machines without a corosync.conf. Nothing leads from them
+// to the cluster, even if it still lists them, so apply creates a separate one. The rules of a Walk are about a single cluster.
 func (c *invocation) wouldCreateSecondCluster() (would bool) {
 	c.w.withLock(func() {
 		named := c.w.machineNames(append([]string{c.host}, c.args...))
