@@ -118,11 +118,7 @@ api: ## check that what was released still works
 # Each fuzz target for FUZZTIME, one after the other: more than half an hour.
 FUZZTIME ?= 2m
 fuzz: ## fuzz every parser
-	for p in $$(grep -rl --include="*_test.go" "^func Fuzz" . | xargs -n1 dirname | sort -u); do \
-		for f in $$($(GO) test $$p -list '^Fuzz' | grep '^Fuzz'); do \
-			$(GO) test $$p -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) || exit 1; \
-		done; \
-	done
+	GO="$(GO)" sh hack/fuzz.sh $(FUZZTIME)
 
 # Random schedules of faults in the simulator, every single fault, random walks, random pairs of cluster files,
 # and random clusters in which the commands must agree with ok-to-stop.
