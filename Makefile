@@ -115,7 +115,7 @@ race: ## some unit tests with the race detector
 api: ## check that what was released still works
 	GO="$(GO)" sh hack/api.sh
 
-# Each fuzz target for FUZZTIME, one after the other: more than half an hour.
+# Each fuzz target for FUZZTIME, one after the other: about two hours.
 FUZZTIME ?= 2m
 fuzz: ## fuzz every parser
 	GO="$(GO)" sh hack/fuzz.sh $(FUZZTIME)
