@@ -6,7 +6,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 go=${GO:-go}
-releases='00212f6 313e1d1 6f25d21 1565fed1 dd148b14 80d20be8'
+releases='00212f6 313e1d1 6f25d21 1565fed1 dd148b14 80d20be8 831d96db'
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

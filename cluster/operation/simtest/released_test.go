@@ -15,11 +15,11 @@ import (
 	"clusterctl/internal/op"
 )
 
-// Each folder in ../testdata/journal has the op.json files that the commit of that name wrote on lab nodes.
+// Each folder in ../testdata/journal has the op.json files that the commit of that name wrote, on lab nodes or in the simulator.
 // From 1565fed1 on they come from the simulator, whose tests resume and undo them.
 func TestAReleasedJournalIsReadInFull(t *testing.T) {
 	var samples []string
-	counts := map[string]int{"00212f6": 2, "313e1d1": 5, "6f25d21": 4, "1565fed1": 14, "dd148b14": 14, "80d20be8": 17}
+	counts := map[string]int{"00212f6": 2, "313e1d1": 5, "6f25d21": 4, "1565fed1": 14, "dd148b14": 14, "80d20be8": 17, "831d96db": 22}
 	for release, count := range counts {
 		files, _ := filepath.Glob(filepath.Join("..", "testdata", "journal", release, "*.json"))
 		if len(files) != count {

@@ -24,6 +24,7 @@ var sampledScenarios = []string{
 	"add-2-3", "delnode-3-2-key", "conf-set", "net-add", "pacemaker-upgrade", "rename", "pacemaker-rename", "pve-rename",
 	"renumber", "renumber-pve-ha", "park-3-2", "pacemaker-park", "unpark-2-3", "drill",
 	"pve-pair-reboot", "pve-pair-guests-upgrade", "pve-add-with-guest",
+	"pve-add-other-storage", "pve-add-keep-guests", "pve-add-guest-id", "pve-guests-separate", "pacemaker-knet-ids",
 }
 
 var journals = flag.Int("journals", 7, "try one in so many released journals; make test-sim tries all")
@@ -104,13 +105,8 @@ func killAndEnd(t *testing.T, sample string) {
 
 // changeClient calls useOnly for a scenario, and changes the Client of its command.
 func changeClient(t *testing.T, name string, change func(*cluster.Client)) {
-	sc, isKnown := findScenario(name)
-	if name == "drill" {
-		spec := cluster.DrillSpec{Failure: []string{"link", "1"}, For: 20 * time.Second}
-		sc = Scenario{Name: name, Machines: 3, Members: 3, Plan: throughClient((*cluster.Client).Drill, spec)}
-	} else if name == "pve-add-with-guest" {
-		sc = sampledGuestJoin(name)
-	} else if !isKnown {
+	sc, isKnown := findSampledScenario(name)
+	if !isKnown {
 		t.Fatalf("no scenario %s", name)
 	}
 	command := sc.Plan
@@ -120,6 +116,54 @@ func changeClient(t *testing.T, name string, change func(*cluster.Client)) {
 	}
 	useOnly(t, sc)
 }
+
+// findSampledScenario is findScenario with the scenarios that exist only for their samples.
+func findSampledScenario(name string) (Scenario, bool) {
+	switch name {
+	case "drill":
+		spec := cluster.DrillSpec{Failure: []string{"link", "1"}, For: 20 * time.Second}
+		return Scenario{Name: name, Machines: 3, Members: 3, Plan: throughClient((*cluster.Client).Drill, spec)}, true
+	case "pve-add-with-guest":
+		return sampledGuestJoin(name), true
+	case "pacemaker-knet-ids":
+		return Scenario{
+			Name: name, Machines: 3, Members: 3, Stops: true, Plan: ConfSet("totem", "transport", "knet"),
+			conf: confWithHighIDs, resources: &pacemakerSetup{},
+		}, true
+	}
+	return findScenario(name)
+}
+
+// confWithHighIDs has node ids that knet does not support. A sample has its hash, so it must stay as it is.
+const confWithHighIDs = `totem {
+	version: 2
+	cluster_name: prod
+	config_version: 1
+	transport: udpu
+}
+
+nodelist {
+	node {
+		name: n1
+		nodeid: 167772161
+		ring0_addr: 10.0.0.1
+	}
+	node {
+		name: n2
+		nodeid: 167772162
+		ring0_addr: 10.0.0.2
+	}
+	node {
+		name: n3
+		nodeid: 167772163
+		ring0_addr: 10.0.0.3
+	}
+}
+
+quorum {
+	provider: corosync_votequorum
+}
+`
 
 // useOnly makes a scenario the only one until the test ends, which must not be parallel.
 func useOnly(t *testing.T, sc Scenario) {

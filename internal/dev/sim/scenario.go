@@ -50,6 +50,7 @@ type Scenario struct {
 	hasParked bool            // the last machine is parked
 	isPair    bool            // two nodes must never both be able to have quorum alone
 	twoVotes  string          // the machine that has two votes
+	conf      string          // the cluster's corosync.conf; "": the one that create writes
 
 	hasOthersFiles bool // of a walk: its seed chooses the style in which they are written
 }
@@ -235,6 +236,10 @@ func requestFor(names ...string) cluster.CreateSpec {
 
 // foundingConf returns the corosync.conf of a new cluster of these machines.
 func foundingConf(ms []*Machine, sc Scenario) (string, error) {
+	if sc.conf != "" {
+		return sc.conf, nil
+	}
+
 	var list []string
 	var facts []*cluster.Facts
 	for _, m := range ms {
