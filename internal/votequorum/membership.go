@@ -1,0 +1,127 @@
+package votequorum
+
+import (
+	"slices"
+
+	"clusterctl/internal/lists"
+)
+
+// This file has the events that change who is a member with whom.
+
+// Start starts corosync on those of the nodes that have a file and are not running. Each is alone until Join.
+func (s State) Start(ids ...ID) State {
+	s = s.clone()
+	for _, id := range ids {
+		m := s.edit(id)
+		if m.partition != 0 || m.file == nil || !m.file.Lists(id) {
+			continue
+		}
+
+		m.partition = id
+		m.readAtStart(m.file)
+		m.read(m.file, id, false)
+		m.recalculate(count{votes: m.votes, nodes: 1, lowest: id, highest: id, membership: []ID{id}}, false)
+		m.beginMembership(nil, []ID{id}, false)
+	}
+	return s
+}
+
+// Stop stops corosync on nodes, all in one change of the membership.
+func (s State) Stop(ids ...ID) []State { return s.regroup(ids, nil) }
+
+// Join makes those of the nodes that are running one partition. They leave their other members, so it also splits partitions.
+func (s State) Join(ids ...ID) []State {
+	return s.regroup(nil, lists.SortedSet(lists.Filter(ids, s.IsRunning)))
+}
+
+// regroup stops some nodes, and puts others into one partition. The members that they leave stay together.
+func (s State) regroup(stopping, joining []ID) []State {
+	isMoving := map[ID]bool{}
+	for _, id := range slices.Concat(stopping, joining) {
+		isMoving[id] = true
+	}
+
+	var groups [][]ID
+	if len(joining) > 0 {
+		groups = append(groups, joining)
+	}
+	previous := map[ID][]ID{} // by partition
+	for _, members := range s.Partitions() {
+		previous[members[0]] = members
+		if rest := lists.Filter(members, func(id ID) bool { return !isMoving[id] }); len(rest) > 0 {
+			groups = append(groups, rest)
+		}
+	}
+
+	s = s.clone()
+	for _, id := range stopping {
+		m := s.edit(id)
+		m.partition, m.daemon = 0, daemon{}
+	}
+
+	var results []State
+	for _, decided := range s.arbitrate(groups) {
+		states := []State{decided}
+		for _, members := range groups {
+			states = Then(states, func(next State) []State {
+				if slices.Equal(members, previous[s.machine(members[0]).partition]) {
+					return next.announceDevice(members)
+				}
+				return next.synchronize(members, previous)
+			})
+		}
+		results = append(results, states...)
+	}
+	return Distinct(results)
+}
+
+// synchronize forms a new membership: votequorum_sync_init, votequorum_sync_process and votequorum_sync_activate.
+func (s State) synchronize(members []ID, previous map[ID][]ID) []State {
+	r := s.roundOf(members)
+	r.isSync = true
+
+	staying := map[ID]int{} // by partition
+	for i := range r.actors {
+		staying[r.actors[i].partition] += len(r.actors[i].ids)
+	}
+	for i := range r.actors {
+		a := &r.actors[i]
+		a.beginMembership(previous[a.partition], members, staying[a.partition] < len(previous[a.partition]))
+	}
+
+	activate := func(rc *receiver) {
+		rc.recount(false)
+		if r.actors[rc.self].isQuorate && !rc.isQuorate && rc.dip == (Tally{}) {
+			rc.dip = rc.tally(rc.count())
+		}
+	}
+	return s.afterEach(r, r.playInEveryOrder((*receiver).receiveInfo, activate))
+}
+
+// separateUnlisted splits off the members that the loaded files no longer list.
+func (s State) separateUnlisted(members []ID) []State {
+	var files []*File
+	for _, id := range members {
+		files = lists.AppendNew(files, s.machine(id).loaded)
+	}
+
+	isUnlisted := func(id ID) bool { return slices.ContainsFunc(files, func(f *File) bool { return !f.Lists(id) }) }
+	return s.Join(lists.Filter(members, isUnlisted)...)
+}
+
+// EndWindow lets the window of last_man_standing pass on every node.
+func (s State) EndWindow() State {
+	if !slices.ContainsFunc(s.machines, func(m machine) bool { return m.hasOpenWindow }) {
+		return s
+	}
+
+	for _, members := range s.Partitions() {
+		r := s.roundOf(members)
+		s = s.after(r, r.play(func(rc *receiver) {
+			if rc.endWindow(rc.count()) {
+				rc.expectOfAll(rc.expected)
+			}
+		}))
+	}
+	return s
+}

@@ -1,0 +1,213 @@
+package votequorum
+
+import "slices"
+
+// A round is one exchange of messages in a membership. Totem delivers them to all members in the same order. That order
+// depends on where the token is, so a round is played once with each member sending first.
+type round struct {
+	membership []ID
+	actors     []actor
+	isSync     bool // a membership is forming, so corosync does not report changes of quorum yet
+}
+
+// actor is a member of a round. It may stand for several equal nodes, so that a large cluster costs no more than a small one.
+type actor struct {
+	actorState
+	ids []ID // sorted
+}
+
+// actorState is a member just before the messages of a round.
+type actorState struct {
+	daemon
+	partition ID  // it has heard only of the members that were in the same one
+	heard     int // the votes that those members count for it
+
+	// After a reload, it tells the others what has changed.
+	hasNewVotes, hasNewExpected bool
+}
+
+// soloists is how many equal nodes act on their own. The others of their kind act as one.
+const soloists = 3
+
+// newRound returns a round of members, which must be sorted.
+func newRound(members []ID, stateOf func(i int) actorState) *round {
+	r := &round{membership: members}
+	for i, id := range members {
+		state := stateOf(i)
+		kin, last := 0, -1
+		for j := range r.actors {
+			if r.actors[j].actorState == state {
+				kin, last = kin+1, j
+			}
+		}
+
+		if kin > soloists {
+			r.actors[last].ids = append(r.actors[last].ids, id)
+		} else {
+			r.actors = append(r.actors, actor{state, []ID{id}})
+		}
+	}
+	return r
+}
+
+// row is what a member knows of another one.
+type row struct {
+	nodeInfo
+	isMember bool
+}
+
+// receiver is a member that handles the messages of a round.
+type receiver struct {
+	daemon
+	round *round
+	self  int   // its index among the actors
+	rows  []row // by the index of the actor
+}
+
+// play lets each actor handle the same messages, and returns the daemons afterwards.
+func (r *round) play(handle func(*receiver)) []daemon {
+	daemons := make([]daemon, len(r.actors))
+	for i := range r.actors {
+		rc := r.receiver(i)
+		handle(rc)
+		daemons[i] = rc.finish()
+	}
+	return daemons
+}
+
+// playInEveryOrder is play for a round in which every actor sends. It returns each distinct result.
+func (r *round) playInEveryOrder(handle func(rc *receiver, sender int), end func(*receiver)) [][]daemon {
+	var results [][]daemon
+	for first := range r.actors {
+		daemons := r.play(func(rc *receiver) {
+			for i := range r.actors {
+				handle(rc, (first+i)%len(r.actors))
+			}
+			end(rc)
+		})
+		if !slices.ContainsFunc(results, func(other []daemon) bool { return slices.Equal(other, daemons) }) {
+			results = append(results, daemons)
+		}
+	}
+	return results
+}
+
+func (r *round) receiver(self int) *receiver {
+	own := &r.actors[self]
+	rc := &receiver{daemon: own.daemon, round: r, self: self, rows: make([]row, len(r.actors))}
+	for i := range r.actors {
+		other := &r.actors[i]
+		rc.rows[i] = row{other.told, other.partition == own.partition}
+		rc.rows[i].votes = other.heard
+		if !other.told.isQuorate {
+			rc.rows[i].expected = own.assumed
+		}
+	}
+	return rc
+}
+
+// finish returns the daemon with what it keeps of its rows.
+func (rc *receiver) finish() daemon {
+	rc.assumed = 0
+	for i, row := range rc.rows {
+		if row.isMember && !row.isQuorate && rc.hasOthersIn(i) {
+			rc.assumed = max(rc.assumed, row.expected)
+		}
+	}
+	if !rc.told.isQuorate {
+		rc.told.expected = 0 // nobody believes it
+	}
+	return rc.daemon
+}
+
+// hasOthersIn reports whether an actor stands for any node other than the receiver.
+func (rc *receiver) hasOthersIn(i int) bool { return i != rc.self || len(rc.round.actors[i].ids) > 1 }
+
+func (rc *receiver) count() count {
+	own := rc.round.actors[rc.self].ids[0]
+	c := count{votes: rc.votes, nodes: 1, lowest: own, highest: own, membership: rc.round.membership}
+	for i, row := range rc.rows {
+		if !row.isMember || !rc.hasOthersIn(i) {
+			continue
+		}
+
+		ids := rc.round.actors[i].ids
+		others := len(ids)
+		if i == rc.self {
+			others--
+		}
+		c.votes += others * row.votes
+		c.nodes += others
+		c.highestExpected = max(c.highestExpected, row.expected)
+		c.lowest, c.highest = min(c.lowest, ids[0]), max(c.highest, ids[len(ids)-1])
+	}
+	return c
+}
+
+func (rc *receiver) recount(mayDecrease bool) {
+	hadQuorum, c := rc.isQuorate, rc.count()
+	rc.recalculate(c, mayDecrease)
+	if hadQuorum && !rc.isQuorate && !rc.round.isSync && rc.dip == (Tally{}) {
+		rc.dip = rc.tally(c)
+	}
+}
+
+// receiveInfo is message_handler_req_exec_votequorum_nodeinfo.
+func (rc *receiver) receiveInfo(sender int) {
+	info, old := rc.round.actors[sender].info(), rc.rows[sender]
+	adoptsExpected := info.isQuorate && !rc.isQuorate
+	if adoptsExpected || info.isQuorate && sender == rc.self {
+		rc.expected = info.expected
+	}
+	if sender == rc.self {
+		rc.told = info
+	}
+
+	rc.rows[sender] = row{info, true}
+	if !info.isQuorate {
+		rc.rows[sender].expected = rc.expected
+	}
+	rc.lastManStanding = rc.lastManStanding && info.votes <= 1
+
+	if sender == rc.self || rc.rows[sender] != old {
+		rc.recount(adoptsExpected)
+	}
+	if info.isQuorate && !info.isWaiting {
+		rc.isWaiting = false
+	}
+}
+
+// receiveExpected is the message VOTEQUORUM_RECONFIG_PARAM_EXPECTED_VOTES.
+func (rc *receiver) receiveExpected(votes int) {
+	rc.expectOfAll(votes)
+	rc.recount(true)
+}
+
+// expectOfAll is update_node_expected_votes.
+func (rc *receiver) expectOfAll(votes int) {
+	rc.expected, rc.told.expected = votes, votes
+	for i := range rc.rows {
+		rc.rows[i].expected = votes
+	}
+}
+
+// receiveVotes is the message VOTEQUORUM_RECONFIG_PARAM_NODE_VOTES.
+func (rc *receiver) receiveVotes(member, votes int) {
+	rc.rows[member].votes = votes
+	if member == rc.self {
+		rc.votes, rc.told.votes = votes, votes
+	}
+	rc.recount(true)
+}
+
+// receiveReload handles the messages that a member sends once it has read its file (votequorum_refresh_config).
+func (rc *receiver) receiveReload(sender int) {
+	from := &rc.round.actors[sender]
+	rc.receiveInfo(sender)
+	if from.hasNewVotes {
+		rc.receiveVotes(sender, from.votes)
+	}
+	if from.hasNewExpected {
+		rc.receiveExpected(from.expected)
+	}
+}

@@ -1,0 +1,87 @@
+package votequorum
+
+import "slices"
+
+// This file has the events that change the votes of a membership.
+
+// Install gives nodes another corosync.conf, or none. A start or a reload reads it.
+func (s State) Install(f *File, ids ...ID) State {
+	s = s.clone()
+	for _, id := range ids {
+		s.edit(id).file = f
+	}
+	return s
+}
+
+// Reload makes every member in the partition of a node read its own file. rearms is set for versions of corosync in which
+// that makes wait_for_all apply again.
+func (s State) Reload(via ID, rearms bool) []State {
+	members := s.Members(via)
+	if members == nil {
+		return []State{s}
+	}
+
+	r := newRound(members, func(i int) actorState {
+		m := s.machine(members[i])
+		a := m.actorState()
+		if m.file != nil && m.file.Lists(m.id) { // otherwise the reload fails there
+			a.read(m.file, m.id, rearms)
+			a.hasNewVotes, a.hasNewExpected = a.votes != m.votes, a.expected != m.expected
+		}
+		return a
+	})
+	states := s.afterEach(r, r.playInEveryOrder((*receiver).receiveReload, func(*receiver) {}))
+	return Then(states, func(s State) []State { return s.separateUnlisted(members) })
+}
+
+// Expect is corosync-quorumtool -e. It reports false if corosync refuses: the votes must cover those that are present, and
+// must not cost quorum (message_handler_req_lib_votequorum_setexpected).
+func (s State) Expect(via ID, votes int) (State, bool) {
+	if !s.IsRunning(via) {
+		return s, false
+	}
+
+	asked := s.receiverAt(via)
+	needed, total := asked.quorumFor(asked.count(), votes)
+	if votes < total || asked.isQuorate && needed > total {
+		return s, false
+	}
+	return s.after(asked.round, asked.round.play(func(rc *receiver) { rc.receiveExpected(votes) })), true
+}
+
+// CancelWait sets quorum.cancel_wait_for_all on a node, which ends the wait in its partition.
+func (s State) CancelWait(via ID) State {
+	if !s.machine(via).isWaiting {
+		return s
+	}
+
+	r := s.roundOf(s.Members(via))
+	return s.after(r, r.play(func(rc *receiver) {
+		rc.isWaiting = false
+		rc.recount(false)
+	}))
+}
+
+// SetVotes is corosync-quorumtool -n MEMBER -v VOTES. It reports false if corosync refuses, because the partition would have
+// no majority afterwards (message_handler_req_lib_votequorum_setvotes).
+func (s State) SetVotes(via, member ID, votes int) (State, bool) {
+	members := s.Members(via)
+	if !slices.Contains(members, member) {
+		return s, false
+	}
+
+	asked := s.receiverAt(via)
+	c := asked.count()
+	c.votes += votes - s.machine(member).votes
+	needed, total := asked.quorumFor(c, max(asked.expected, c.highestExpected))
+	if needed < total/2 || needed > total {
+		return s, false
+	}
+
+	r := newRound(members, func(i int) actorState {
+		a := s.machine(members[i]).actorState()
+		a.hasNewVotes = members[i] == member // so it is an actor of its own
+		return a
+	})
+	return s.after(r, r.play(func(rc *receiver) { rc.receiveVotes(r.actorOf(member), votes) })), true
+}
