@@ -19,15 +19,15 @@ const (
 )
 
 var corosyncKinds = table{
-	KindReloadConf:         {file: "corosync.sh", flags: SpreadsConf},
-	KindExpectVotes:        {file: "corosync.sh"},
-	KindGiveVotes:          {file: "corosync.sh"},
+	KindReloadConf:         {file: "corosync.sh", flags: SpreadsConf, effect: Reloads},
+	KindExpectVotes:        {file: "corosync.sh", effect: SetsExpected},
+	KindGiveVotes:          {file: "corosync.sh", effect: SetsVotes},
 	KindCheckKeyReload:     {file: "corosync.sh"},
 	KindRetransmitAtOnce:   {file: "corosync.sh"},
-	KindRereadKey:          {file: "corosync.sh", flags: ChangesKey},
+	KindRereadKey:          {file: "corosync.sh", flags: ChangesKey, effect: Reloads},
 	KindReachAddresses:     {file: "reach.sh"},
 	KindInstallCertificate: {file: "qdevice.sh"},
-	KindUnregisterDevice:   {file: "qdevice.sh", flags: StopsUnit},
+	KindUnregisterDevice:   {file: "qdevice.sh", flags: StopsUnit, effect: EndsDevice},
 }
 
 // ReloadConf makes every member read its corosync.conf.

@@ -19,16 +19,16 @@ const (
 )
 
 var fileKinds = table{
-	KindPutFile:          {file: "file_ops.sh", flags: InstallsFile},
+	KindPutFile:          {file: "file_ops.sh", flags: InstallsFile, effect: ReplacesConf},
 	KindWriteFile:        {file: "file_ops.sh"},
 	KindStageFile:        {file: "file_ops.sh"},
 	KindUnstageFile:      {file: "file_ops.sh"},
 	KindCheckPendingFile: {file: "file_ops.sh"},
 	KindTestConf:         {file: "file_ops.sh"},
-	KindSwapFile:         {file: "file_ops.sh"},
-	KindRollBackFile:     {file: "file_ops.sh", flags: RestoresFile},
-	KindMoveAside:        {file: "file_ops.sh"},
-	KindRestoreFile:      {file: "file_ops.sh", flags: RestoresFile},
+	KindSwapFile:         {file: "file_ops.sh", effect: ReplacesConf},
+	KindRollBackFile:     {file: "file_ops.sh", flags: RestoresFile, effect: ReplacesConf},
+	KindMoveAside:        {file: "file_ops.sh", effect: RemovesConf},
+	KindRestoreFile:      {file: "file_ops.sh", flags: RestoresFile, effect: ReplacesConf},
 	KindNoteOldKey:       {file: "file_ops.sh"},
 	KindNoteUsedIDs:      {file: "file_ops.sh"},
 }

@@ -19,6 +19,7 @@ type kindSpec struct {
 
 	// What the executor must know: see Traits.
 	flags        Flag
+	effect       Effect // what it does to votequorum, unless its flags say that: see EffectOf
 	pendingLimit time.Duration
 	remedy       howto.Remedy
 	committed    string

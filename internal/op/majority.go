@@ -9,8 +9,8 @@ const (
 )
 
 var majorityKinds = table{
-	KindAddSpareVote:  {file: "majority.sh"},
-	KindDropSpareVote: {file: "majority.sh"},
+	KindAddSpareVote:  {file: "majority.sh", effect: AddsSpareVote},
+	KindDropSpareVote: {file: "majority.sh", effect: DropsSpareVote},
 }
 
 // SpareVote is one more vote for one of two nodes. Only the running corosync has it, so a restart or a reload ends it.

@@ -9,9 +9,9 @@ const (
 )
 
 var powerKinds = table{
-	KindReboot:        {file: "power.sh", flags: Reboots},
+	KindReboot:        {file: "power.sh", flags: Reboots, effect: RestartsCorosync},
 	KindCheckStaysUp:  {file: "power.sh"},
-	KindPowerOff:      {file: "power.sh", isIrreversible: true, flags: StaysOpen},
+	KindPowerOff:      {file: "power.sh", isIrreversible: true, flags: StaysOpen, effect: EndsCorosync},
 	KindStopAllGuests: {file: "power.sh", limit: moveLimit, isIrreversible: true},
 }
 

@@ -98,6 +98,12 @@ func (s State) IsRunning(id ID) bool { return s.machine(id).partition != 0 }
 // IsQuorate reports whether a node has quorum. The members of one partition can disagree on that.
 func (s State) IsQuorate(id ID) bool { return s.machine(id).isQuorate }
 
+// RunsDevice reports whether corosync-qdevice runs on a node.
+func (s State) RunsDevice(id ID) bool { return s.machine(id).runsDevice }
+
+// VotesOf returns the votes of a running node.
+func (s State) VotesOf(id ID) int { return s.machine(id).votes }
+
 // FileOf returns the corosync.conf of a node, or nil.
 func (s State) FileOf(id ID) *File { return s.machine(id).file }
 
@@ -120,9 +126,15 @@ func (s State) Members(id ID) []ID {
 // Partitions returns all memberships. Those with quorum come first, and larger ones before smaller ones.
 func (s State) Partitions() [][]ID {
 	var partitions [][]ID
+	position := map[ID]int{}
 	for i := range s.machines {
-		if m := &s.machines[i]; m.partition == m.id {
-			partitions = append(partitions, s.Members(m.id))
+		m := &s.machines[i]
+		if m.partition == m.id {
+			position[m.id] = len(partitions)
+			partitions = append(partitions, nil)
+		}
+		if at, isRunning := position[m.partition]; isRunning {
+			partitions[at] = append(partitions[at], m.id)
 		}
 	}
 

@@ -33,7 +33,7 @@ var layers = [][]string{
 	{"cluster/operation/..."},
 	{"cluster/internal/workload/watch"},
 	{"cluster/internal/execute/..."},
-	{"cluster/internal/remote"},
+	{"cluster/internal/remote", "cluster/internal/quorumcheck"},
 	{"cluster/node"},
 	{"internal/..."},
 	{"cluster/problem"},

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
@@ -85,13 +86,7 @@ func stateIn(parts []*Partition, n *Node) NodeState {
 }
 
 // isStopped reports whether a node has shown that corosync does not run there, or only with the package's own file.
-func isStopped(n *Node) bool {
-	if !n.IsRead() {
-		return false
-	}
-	mayRun := n.Facts.Runtime != nil || n.Facts.IsUnmanaged || n.Facts.Units["corosync"].Running()
-	return !mayRun || n.Facts.RunsDefault()
-}
+func isStopped(n *Node) bool { return n.IsRead() && quorumcheck.IsStopped(n.Facts) }
 
 // hasRefusedLogin reports whether a node has answered, but it or clusterctl has rejected the other's key.
 func hasRefusedLogin(n *Node) bool {

@@ -1,0 +1,62 @@
+package votequorum
+
+import (
+	"math"
+	"slices"
+
+	"clusterctl/internal/lists"
+)
+
+// AsInFile is the mostExpected of nodes whose expected votes have not been lowered.
+const AsInFile = math.MaxInt
+
+// AssumeSplitOff returns the states in which nodes that are not running form a partition of their own, as if the network had
+// separated them from a quorate cluster. They expect the votes of their files, but at most mostExpected.
+func (s State) AssumeSplitOff(ids []ID, mostExpected int) []State {
+	s = s.Start(ids...)
+	ids = lists.SortedSet(lists.Filter(ids, s.IsRunning))
+	if len(ids) == 0 {
+		return nil
+	}
+
+	if s.isArbiterDown { // it may be down only for the known nodes
+		s.isArbiterDown = false
+		for i := range s.machines {
+			s.machines[i].runsDevice = false
+		}
+	}
+
+	var listed []ID
+	for _, n := range s.machine(ids[0]).loaded.conf.Nodes {
+		listed = append(listed, n.ID)
+	}
+	for _, id := range ids {
+		m := s.edit(id)
+		m.expected = min(m.expected, mostExpected)
+		m.waitForAll, m.needed, m.isQuorate = false, 0, false
+		m.lowest, m.highest = slices.Min(listed), slices.Max(listed)
+		m.runsDevice = m.canUseDevice()
+	}
+
+	states := s.Join(ids...)
+	for i := range states {
+		states[i] = states[i].clone()
+		for _, id := range ids {
+			m := states[i].edit(id)
+			m.waitForAll = m.loaded.conf.Quorum.WaitForAll
+			m.isWaiting = m.waitForAll && !m.isQuorate
+		}
+	}
+	return states
+}
+
+// LowestExpected returns the fewest votes that any running node expects, or 0 if none is running.
+func (s State) LowestExpected() int {
+	lowest := 0
+	for i := range s.machines {
+		if m := &s.machines[i]; m.partition != 0 && (lowest == 0 || m.expected < lowest) {
+			lowest = m.expected
+		}
+	}
+	return lowest
+}
