@@ -22,7 +22,7 @@ func (s State) AssumeSplitOff(ids []ID, mostExpected int) []State {
 	if s.isArbiterDown { // it may be down only for the known nodes
 		s.isArbiterDown = false
 		for i := range s.machines {
-			s.machines[i].runsDevice = false
+			s.machines[i].client = client{}
 		}
 	}
 
@@ -35,7 +35,10 @@ func (s State) AssumeSplitOff(ids []ID, mostExpected int) []State {
 		m.expected = min(m.expected, mostExpected)
 		m.waitForAll, m.needed, m.isQuorate = false, 0, false
 		m.lowest, m.highest = slices.Min(listed), slices.Max(listed)
-		m.runsDevice = m.canUseDevice()
+		if s.canStartDevice(id) {
+			m.client = m.loaded.newClient()
+			m.standing = m.topStanding()
+		}
 	}
 
 	states := s.Join(ids...)

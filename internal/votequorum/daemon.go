@@ -24,8 +24,7 @@ type daemon struct {
 	before          history
 	hasOpenWindow   bool // the timer of last_man_standing is running
 
-	runsDevice    bool // corosync-qdevice is running
-	hasDeviceVote bool
+	client
 
 	dip Tally // the first moment without quorum since State.Settled
 }
@@ -73,9 +72,17 @@ func (d *daemon) readAtStart(f *File) {
 func (d *daemon) read(f *File, id ID, rearms bool) {
 	q := f.conf.Quorum
 	d.loaded = f
-	d.votes, d.expected, d.deviceVotes = f.votes[id], f.expected, f.conf.DeviceVotes()
 
-	d.twoNode = q.TwoNode && !(q.Device != nil && d.runsDevice)
+	d.twoNode, d.tieBreaker = q.TwoNode, d.firstTieBreaker
+	votes, nodeVotes, expected := f.votes[id], f.nodeVotes, f.expected
+	if !f.Lists(id) { // corosync then ignores the nodelist
+		if q.ExpectedVotes == 0 { // it keeps its votes, but it has already read two_node
+			return
+		}
+		votes, nodeVotes, expected = 1, 0, q.ExpectedVotes
+	}
+
+	d.twoNode = d.twoNode && !(q.Device != nil && d.runsDevice)
 	switch {
 	case rearms:
 		d.isWaiting = d.waitForAll
@@ -84,14 +91,14 @@ func (d *daemon) read(f *File, id ID, rearms bool) {
 		d.isWaiting = d.isWaiting && d.waitForAll
 	}
 
-	d.tieBreaker = d.firstTieBreaker
 	d.twoNode = d.twoNode && d.tieBreaker == ""
-	if f.nodeVotes%2 == 1 && !d.waitForAll {
+	if d.tieBreaker != "" && nodeVotes%2 == 1 && !d.waitForAll {
+		if d.lastManStanding { // corosync rejects that combination, and keeps its votes
+			return
+		}
 		d.tieBreaker = ""
 	}
-	if q.Device == nil { // corosync-qdevice exits
-		d.runsDevice, d.hasDeviceVote = false, false
-	}
+	d.votes, d.expected, d.deviceVotes = votes, expected, f.conf.DeviceVotes()
 }
 
 // count is what a daemon has heard of its members at one moment.

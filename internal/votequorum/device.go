@@ -1,82 +1,72 @@
 package votequorum
 
-import (
-	"slices"
+import "slices"
 
-	"clusterctl/internal/lists"
-)
-
-// This file has the quorum device. Each node counts the device's votes only if its own corosync-qdevice has got them from
+// This file has corosync-qdevice 3.0. Each node counts the device's votes only if its own corosync-qdevice has got them from
 // the arbiter.
+
+// client is corosync-qdevice on one node. A reload does not change its settings.
+type client struct {
+	runsDevice    bool
+	hasDeviceVote bool
+
+	isLMS    bool // otherwise the algorithm is ffsplit
+	standing standing
+
+	// With lms and wait_for_all, it keeps its vote without the arbiter, until the node loses quorum or its members change
+	// (qdevice_net_algo_lms_disconnected).
+	outlastsArbiter bool
+}
 
 // SetDevice starts or stops corosync-qdevice on nodes. It starts only where corosync runs with a device.
 func (s State) SetDevice(isRunning bool, ids ...ID) []State {
 	s = s.clone()
 	for _, id := range ids {
-		m := s.edit(id)
-		m.runsDevice = isRunning && m.canUseDevice()
+		switch m := s.edit(id); {
+		case !isRunning:
+			m.client = client{}
+		case !m.runsDevice && s.canStartDevice(id):
+			m.client = m.loaded.newClient()
+		}
 	}
 	return s.regroup(nil, nil)
 }
 
-// SetArbiter makes the arbiter reachable for all nodes, or for none.
-func (s State) SetArbiter(isUp bool) []State {
-	s.isArbiterDown = !isUp
-	return s.regroup(nil, nil)
+// canStartDevice is qdevice_can_operate, and qdevice_net_algo_ffsplit_init.
+func (s State) canStartDevice(id ID) bool {
+	m := s.machine(id)
+	if m.partition == 0 || m.loaded.conf.Quorum.Device == nil || m.twoNode || m.lastManStanding || m.tieBreaker != "" {
+		return false
+	}
+	return m.loaded.newClient().isLMS || s.hasSingleVotes(id)
 }
 
-// canUseDevice is qdevice_can_operate.
-func (m *machine) canUseDevice() bool {
-	return m.partition != 0 && m.loaded.conf.Quorum.Device != nil && !m.twoNode && !m.lastManStanding && m.tieBreaker == ""
-}
-
-// arbitrate returns a state for each decision that the arbiter can make between these partitions. The nodes have not told
-// their members yet.
-func (s State) arbitrate(partitions [][]ID) []State {
-	if !slices.ContainsFunc(s.machines, func(m machine) bool { return m.runsDevice || m.hasDeviceVote }) {
-		return []State{s}
-	}
-
-	winners := s.possibleWinners(partitions)
-	if len(winners) == 0 || s.isArbiterDown {
-		winners = [][]ID{nil}
-	}
-
-	var states []State
-	for _, winner := range winners {
-		next := s.clone()
-		for i := range next.machines {
-			m := &next.machines[i]
-			_, isWinner := slices.BinarySearch(winner, m.id)
-			m.hasDeviceVote = isWinner && m.runsDevice
-		}
-		states = append(states, next)
-	}
-	return states
-}
-
-// possibleWinners returns the partitions that may get the vote (qnetd-algo-ffsplit.c and qnetd-algo-lms.c). With ffsplit, a
-// partition needs at least half of the listed nodes. Which of several wins depends on heuristics and timing. But a partition
-// that has the vote keeps it as long as its members stay the same, unless ffsplit finds one with more connected nodes.
-func (s State) possibleWinners(partitions [][]ID) [][]ID {
-	clientsOf := func(members []ID) []ID {
-		return lists.Filter(members, func(id ID) bool { return s.machine(id).runsDevice })
-	}
-	isFFSplit := func(client ID) bool { return s.machine(client).loaded.conf.Quorum.Device.Algorithm == "ffsplit" }
-	eligible := lists.Filter(partitions, func(members []ID) bool {
-		clients := clientsOf(members)
-		return len(clients) > 0 && (!isFFSplit(clients[0]) || 2*len(members) >= len(s.machine(clients[0]).loaded.conf.Nodes))
-	})
-
-	for _, members := range eligible {
-		clients := clientsOf(members)
-		hasVote := slices.ContainsFunc(clients, func(id ID) bool { return s.machine(id).hasDeviceVote })
-		isOutnumbered := slices.ContainsFunc(eligible, func(other []ID) bool { return len(clientsOf(other)) > len(clients) })
-		if hasVote && slices.Equal(members, s.Members(members[0])) && !(isOutnumbered && isFFSplit(clients[0])) {
-			return [][]ID{members}
+// hasSingleVotes reports whether the device and each listed member of a node have one vote. Otherwise corosync-qdevice exits if
+// it uses ffsplit (check_vqinfo_validity). It also checks the votes that absent nodes had last, which the model forgets.
+func (s State) hasSingleVotes(id ID) bool {
+	own := s.machine(id)
+	for i := range s.machines {
+		if m := &s.machines[i]; m.votes != 1 && m.partition == own.partition && own.loaded.Lists(m.id) {
+			return false
 		}
 	}
-	return eligible
+	return own.deviceVotes == 1
+}
+
+// checkClient is hasSingleVotes during a round, after corosync-qdevice has been told of new expected votes.
+func (rc *receiver) checkClient() {
+	if !rc.runsDevice || rc.isLMS {
+		return
+	}
+
+	isValid := rc.deviceVotes == 1
+	for i, row := range rc.rows {
+		isValid = isValid && (row.votes == 1 || !row.isMember || !slices.ContainsFunc(rc.round.actors[i].ids, rc.loaded.Lists))
+	}
+	if !isValid {
+		rc.client = client{}
+		rc.recount(false)
+	}
 }
 
 // announceDevice lets the members of a partition tell each other that they have got or lost the device's vote.

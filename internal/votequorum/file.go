@@ -82,6 +82,13 @@ func (f *File) Lists(id ID) bool {
 	return isListed
 }
 
+// newClient returns a corosync-qdevice that has started with the file, which must have a device.
+func (f *File) newClient() client {
+	q := f.conf.Quorum
+	isLMS := q.Device.Algorithm == "lms"
+	return client{runsDevice: true, isLMS: isLMS, outlastsArbiter: isLMS && f.setsWaitForAll && q.WaitForAll}
+}
+
 // tieBreaker returns auto_tie_breaker_node, or "" if auto_tie_breaker is off.
 func (f *File) tieBreaker() string {
 	if !f.conf.Quorum.AutoTieBreaker {

@@ -59,12 +59,14 @@ func (s State) regroup(stopping, joining []ID) []State {
 		m.partition, m.daemon = 0, daemon{}
 	}
 
+	isNew := func(members []ID) bool { return !slices.Equal(members, previous[s.machine(members[0]).partition]) }
+
 	var results []State
-	for _, decided := range s.arbitrate(groups) {
+	for _, decided := range s.arbitrate(groups, isNew) {
 		states := []State{decided}
 		for _, members := range groups {
 			states = Then(states, func(next State) []State {
-				if slices.Equal(members, previous[s.machine(members[0]).partition]) {
+				if !isNew(members) {
 					return next.announceDevice(members)
 				}
 				return next.synchronize(members, previous)
@@ -95,7 +97,7 @@ func (s State) synchronize(members []ID, previous map[ID][]ID) []State {
 			rc.dip = rc.tally(rc.count())
 		}
 	}
-	return s.afterEach(r, r.playInEveryOrder((*receiver).receiveInfo, activate))
+	return s.afterEach(r, r.playInEveryOrder((*receiver).receiveState, activate))
 }
 
 // separateUnlisted splits off the members that the loaded files no longer list.

@@ -18,6 +18,10 @@ type Report struct {
 	// Cmap returns the value of a key, or "". The model falls back on File for keys that were not read.
 	Cmap       func(key string) string
 	RunsDevice bool // corosync-qdevice is running, although Status may not show it
+
+	// ReachesArbiter is set if corosync-qdevice is known to be connected. Otherwise a device that votes for nobody,
+	// although it could, is taken to have lost the arbiter.
+	ReachesArbiter bool
 }
 
 // Observe returns the state that nodes report. A member that has not reported is taken to be like one that has.
@@ -49,9 +53,17 @@ func Observe(reports []Report) State {
 		m.partition = lowest[m.partition]
 	}
 
-	hasVote := slices.ContainsFunc(s.machines, func(m machine) bool { return m.hasDeviceVote })
-	s.isArbiterDown = !hasVote && len(s.possibleWinners(s.Partitions())) > 0
+	s.isArbiterDown = s.missesDeviceVote() && !slices.ContainsFunc(reports, func(r Report) bool { return r.ReachesArbiter })
 	return s
+}
+
+// missesDeviceVote reports whether no partition has the device's vote, although the arbiter could give it to one.
+func (s State) missesDeviceVote() bool {
+	ballots := s.ballots(s.Partitions(), func([]ID) bool { return false })
+	if len(ballots) == 0 || slices.ContainsFunc(ballots, func(b ballot) bool { return b.hasVote }) {
+		return false
+	}
+	return s.usesLMS(ballots) || len(s.ffsplitWinners(ballots)) > 0
 }
 
 func membershipKey(status quorum.Status) string {
@@ -82,11 +94,8 @@ func (s *State) addReported(r Report, id, partition ID) {
 	row := status.Members[i]
 	d := daemon{
 		rules: r.rules(), votes: row.Votes, expected: status.Expected, needed: status.Quorum, isQuorate: status.Quorate,
-		hasDeviceVote: strings.HasPrefix(row.Qdevice, "A,V"),
+		client: r.client(row),
 	}
-	isConnected := strings.HasPrefix(row.Qdevice, "A,") || r.RunsDevice && id == status.NodeID
-	d.runsDevice = isConnected && r.File.conf.Quorum.Device != nil
-	d.hasDeviceVote = d.hasDeviceVote && d.runsDevice
 	d.isWaiting = d.waitForAll && !d.isQuorate && r.Cmap("runtime.votequorum.wait_for_all_status") != "0"
 	d.told = d.info()
 	if !d.isQuorate {
@@ -97,6 +106,24 @@ func (s *State) addReported(r Report, id, partition ID) {
 	}
 
 	*s.edit(id) = machine{id: id, file: r.File, partition: partition, daemon: d}
+}
+
+// client returns the corosync-qdevice of a member.
+func (r Report) client(member quorum.Member) client {
+	var c client
+	isKnownToRun := r.RunsDevice && member.NodeID == r.Status.NodeID
+	switch hasDevice := r.File.conf.Quorum.Device != nil; {
+	case hasDevice && (isKnownToRun || strings.HasPrefix(member.Qdevice, "A,")):
+		c = r.File.newClient()
+	case isKnownToRun: // it has outlasted the removal of the device, which it rarely does with ffsplit
+		c = client{runsDevice: true, isLMS: true}
+	default:
+		return client{}
+	}
+
+	c.hasDeviceVote = strings.HasPrefix(member.Qdevice, "A,V")
+	c.standing = c.topStanding()
+	return c
 }
 
 func (r Report) rules() rules {
@@ -127,6 +154,9 @@ func (r Report) recallTies(d *daemon) {
 	remembered := func(key string, ifQuorate ID) ID {
 		if id, err := strconv.ParseUint(r.Cmap("runtime.votequorum."+key), 10, 32); err == nil {
 			return ID(id)
+		}
+		if wasRead := r.Cmap("runtime.votequorum.this_node_id") != ""; wasRead { // so it has never had a majority
+			return 0
 		}
 		if d.isQuorate || r.Status.Total != d.expected/2 { // then nothing shows that it would lose a tie
 			return ifQuorate

@@ -24,6 +24,8 @@ type actorState struct {
 
 	// After a reload, it tells the others what has changed.
 	hasNewVotes, hasNewExpected bool
+
+	isSingledOut bool // the event concerns this node, so it is an actor of its own
 }
 
 // soloists is how many equal nodes act on their own. The others of their kind act as one.
@@ -62,6 +64,8 @@ type receiver struct {
 	round *round
 	self  int   // its index among the actors
 	rows  []row // by the index of the actor
+
+	notifiesClient bool // corosync-qdevice learns of new expected votes
 }
 
 // play lets each actor handle the same messages, and returns the daemons afterwards.
@@ -108,6 +112,10 @@ func (r *round) receiver(self int) *receiver {
 
 // finish returns the daemon with what it keeps of its rows.
 func (rc *receiver) finish() daemon {
+	if rc.notifiesClient {
+		rc.checkClient()
+	}
+
 	rc.assumed = 0
 	for i, row := range rc.rows {
 		if row.isMember && !row.isQuorate && rc.hasOthersIn(i) {
@@ -146,6 +154,7 @@ func (rc *receiver) count() count {
 
 func (rc *receiver) recount(mayDecrease bool) {
 	hadQuorum, c := rc.isQuorate, rc.count()
+	rc.notifiesClient = rc.notifiesClient || c.votes+rc.deviceVotes > rc.expected
 	rc.recalculate(c, mayDecrease)
 	if hadQuorum && !rc.isQuorate && !rc.round.isSync && rc.dip == (Tally{}) {
 		rc.dip = rc.tally(c)
@@ -177,9 +186,24 @@ func (rc *receiver) receiveInfo(sender int) {
 	}
 }
 
+// receiveState handles the two messages in which a member tells its own state and the votes of the quorum device.
+func (rc *receiver) receiveState(sender int) {
+	rc.receiveInfo(sender)
+
+	votes := rc.round.actors[sender].deviceVotes
+	if adopts := rc.rows[sender].isQuorate && !rc.isQuorate; !adopts {
+		votes = max(votes, rc.deviceVotes)
+	}
+	if votes != rc.deviceVotes {
+		rc.deviceVotes = votes
+		rc.recount(false)
+	}
+}
+
 // receiveExpected is the message VOTEQUORUM_RECONFIG_PARAM_EXPECTED_VOTES.
 func (rc *receiver) receiveExpected(votes int) {
 	rc.expectOfAll(votes)
+	rc.notifiesClient = true
 	rc.recount(true)
 }
 
@@ -203,7 +227,7 @@ func (rc *receiver) receiveVotes(member, votes int) {
 // receiveReload handles the messages that a member sends once it has read its file (votequorum_refresh_config).
 func (rc *receiver) receiveReload(sender int) {
 	from := &rc.round.actors[sender]
-	rc.receiveInfo(sender)
+	rc.receiveState(sender)
 	if from.hasNewVotes {
 		rc.receiveVotes(sender, from.votes)
 	}

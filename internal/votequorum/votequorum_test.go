@@ -64,6 +64,8 @@ func play(t *testing.T, votes, settings, events string) []votequorum.State {
 				return s.Reload(args[0], true)
 			case "stop-device":
 				return s.SetDevice(false, args...)
+			case "start-device":
+				return s.SetDevice(true, args...)
 			case "arbiter-down":
 				return s.SetArbiter(false)
 			case "start":
@@ -128,6 +130,8 @@ func TestWhoHasQuorum(t *testing.T) {
 		{"wait_for_all returns after a loss of quorum", "1 1 1", "wait_for_all: 1", "stop 2 3; start 2; join 1 2", ""},
 		{"a member with quorum ends the wait", "1 1 1", "wait_for_all: 1", "stop 3; join 1 2; start 3; join 1 2 3", "123"},
 		{"the wait can be canceled", "1 1 1", "wait_for_all: 1", "stop 1 2 3; start 1 2; join 1 2; cancel 1", "12"},
+		{"that also ends a spare vote", "1 1 1", "wait_for_all: 1", "join 1; votes 1 1 2; cancel 1", "23"},
+		{"and lowered expected votes", "1 1 1", "wait_for_all: 1", "join 1; expect 1 1; cancel 1", "23"},
 		{"an old corosync waits after a reload", "1 1 1", "wait_for_all: 1", "stop 3; old-reload 1", ""},
 		{"a new one does not", "1 1 1", "wait_for_all: 1", "stop 3; reload 1", "12"},
 
@@ -141,6 +145,7 @@ func TestWhoHasQuorum(t *testing.T) {
 		{"last_man_standing lowers the expected votes", "1 1 1 1 1", "last_man_standing: 1", "stop 4 5; window; stop 3", "12"},
 		{"but only after its window", "1 1 1 1 1", "last_man_standing: 1", "stop 4 5; stop 3", ""},
 		{"and not with unequal votes", "2 1 1 1", "last_man_standing: 1", "stop 4; window; stop 3; window; stop 2", ""},
+		{"with a tie breaker, a reload of odd votes is rejected", "1 1", "last_man_standing: 1, auto_tie_breaker: 1", "install 1 2; reload 1; join 1", "1"},
 
 		{"expected gives a survivor quorum", "1 1 1", "", "stop 2 3; settle; expect 1 1", "1"},
 		{"a node that joins adopts that", "1 1 1 1 1", "", "stop 2 3 4 5; settle; expect 1 1; start 2; join 1 2", "12"},
@@ -156,6 +161,7 @@ func TestWhoHasQuorum(t *testing.T) {
 		{"so can its removal", "1 1 1 1", "", "stop 3; install 1 1 1 0; reload 1", "1!2!4! or 124!"},
 		{"unless fewer are expected first", "1 1 1 1", "", "stop 3; install 1 1 1 0; expect 1 3; votes 1 4 0; reload 1", "124"},
 		{"an unlisted member becomes a partition", "1 1 1", "", "install 1 1 -; reload 1; settle", "12"},
+		{"and has quorum if the file has two_node", "1 1 1", "", "install 1 1 - with two_node: 1; reload 1; settle", "123"},
 
 		{"the device votes for one side", "1 1", ffsplit, "join 1", "1 or 2"},
 		{"the side with the vote keeps it", "1 1", ffsplit, "stop 2; start 2", "1"},
@@ -163,6 +169,16 @@ func TestWhoHasQuorum(t *testing.T) {
 		{"lms does not", "1 1 1", lms, "stop 2 3", "1"},
 		{"each node needs its own corosync-qdevice", "1 1 1", lms, "stop 3; stop-device 2", "1"},
 		{"and the arbiter", "1 1", ffsplit, "stop 2; arbiter-down", ""},
+		{"lms needs it too", "1 1 1", lms, "stop 3; arbiter-down", ""},
+		{"unless wait_for_all is set", "1 1 1", "wait_for_all: 1, " + lms, "stop 3; arbiter-down", "12"},
+		{"and the members stay the same", "1 1 1", "wait_for_all: 1, " + lms, "arbiter-down; stop 3", ""},
+		{"lms does not tell a loser that its rival has gone", "1 1", lms, "stop 2; start 2; start-device 2; stop 1", " or 2"},
+		{"lms turns a newcomer away", "1 1 1", lms, "stop 2 3; start 2 3; start-device 2 3; join 2 3", "1"},
+		{"lms outlasts the removal of the device", "1 1", lms, "install 1 1; reload 1; install 1 1 with " + lms + "; reload 1; stop 2; settle", "1"},
+		{"ffsplit does not", "1 1", ffsplit, "install 1 1; reload 1; install 1 1 with " + ffsplit + "; reload 1; stop 2", ""},
+		{"ffsplit ends when a node gets a second vote", "1 1", ffsplit, "votes 1 1 2; stop 2", ""},
+		{"ffsplit does not start beside a node without a vote", "1 1 1 0", ffsplit, "stop 3", ""},
+		{"a member learns the device's votes", "1 1", lms, "stop 2; install 1 1; start 2; join 1 2; stop 1; expect 2 1", ""},
 		{"the device's votes are always expected", "1 1", ffsplit, "stop 2; arbiter-down; expect 1 1", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -23,12 +23,10 @@ func (s State) Reload(via ID, rearms bool) []State {
 
 	r := newRound(members, func(i int) actorState {
 		m := s.machine(members[i])
-		a := m.actorState()
-		if m.file != nil && m.file.Lists(m.id) { // otherwise the reload fails there
-			a.read(m.file, m.id, rearms)
-			a.hasNewVotes, a.hasNewExpected = a.votes != m.votes, a.expected != m.expected
+		if m.file == nil { // the reload fails there
+			return m.actorState()
 		}
-		return a
+		return m.reading(m.file, rearms)
 	})
 	states := s.afterEach(r, r.playInEveryOrder((*receiver).receiveReload, func(*receiver) {}))
 	return Then(states, func(s State) []State { return s.separateUnlisted(members) })
@@ -49,17 +47,37 @@ func (s State) Expect(via ID, votes int) (State, bool) {
 	return s.after(asked.round, asked.round.play(func(rc *receiver) { rc.receiveExpected(votes) })), true
 }
 
-// CancelWait sets quorum.cancel_wait_for_all on a node, which ends the wait in its partition.
+// CancelWait sets quorum.cancel_wait_for_all on a node, which ends the wait in its partition. corosync resets the key, and
+// takes that for a change of its configuration. So the node first returns to the votes of the file that it has loaded
+// (votequorum_refresh_config).
 func (s State) CancelWait(via ID) State {
-	if !s.machine(via).isWaiting {
+	members := s.Members(via)
+	if members == nil {
 		return s
 	}
 
-	r := s.roundOf(s.Members(via))
+	r := newRound(members, func(i int) actorState {
+		m := s.machine(members[i])
+		if m.id != via {
+			return m.actorState()
+		}
+		a := m.reading(m.loaded, false)
+		a.isSingledOut = true
+		return a
+	})
 	return s.after(r, r.play(func(rc *receiver) {
+		rc.receiveReload(r.actorOf(via))
 		rc.isWaiting = false
 		rc.recount(false)
 	}))
+}
+
+// reading returns a member that has just read a file.
+func (m *machine) reading(f *File, rearms bool) actorState {
+	a := m.actorState()
+	a.read(f, m.id, rearms)
+	a.hasNewVotes, a.hasNewExpected = a.votes != m.votes, a.expected != m.expected
+	return a
 }
 
 // SetVotes is corosync-quorumtool -n MEMBER -v VOTES. It reports false if corosync refuses, because the partition would have
@@ -80,7 +98,7 @@ func (s State) SetVotes(via, member ID, votes int) (State, bool) {
 
 	r := newRound(members, func(i int) actorState {
 		a := s.machine(members[i]).actorState()
-		a.hasNewVotes = members[i] == member // so it is an actor of its own
+		a.isSingledOut = members[i] == member
 		return a
 	})
 	return s.after(r, r.play(func(rc *receiver) { rc.receiveVotes(r.actorOf(member), votes) })), true
