@@ -356,6 +356,7 @@ func (c *corosync) readQuorumConfig(runtime bool) {
 		c.waiting = c.waitForAll
 	} else if c.autoset {
 		c.waitForAll = c.twoNode
+		c.waiting = c.waiting && c.waitForAll
 	}
 	if c.conf.hasOddVotes() && !c.waitForAll {
 		c.tieBreaker = ""
@@ -408,41 +409,69 @@ func (c *corosync) receiveNodeInfo(info voter) {
 
 // expectAll is message_handler_req_exec_votequorum_reconfigure, expected votes.
 func (c *corosync) expectAll(votes int) {
+	c.updateExpected(votes)
+	c.recalculateQuorum(true)
+}
+
+// updateExpected is update_node_expected_votes.
+func (c *corosync) updateExpected(votes int) {
 	for _, v := range c.voters {
 		if v.member {
 			v.expected = votes
 		}
 	}
-	c.recalculateQuorum(true)
 }
 
-// recalculateQuorum is recalculate_quorum, calculate_quorum and are_we_quorate.
-func (c *corosync) recalculateQuorum(decrease bool) {
-	total, nodes, expected := 0, 0, 0
+// receiveVotes is message_handler_req_exec_votequorum_reconfigure, node votes. The node need not be a member any more.
+func (c *corosync) receiveVotes(id uint32, votes int) {
+	if v := c.voters[id]; v != nil {
+		v.votes = votes
+		c.recalculateQuorum(true)
+	}
+}
+
+// cancelWaiting sets quorum.cancel_wait_for_all, which reaches all members.
+func (c *corosync) cancelWaiting() {
+	c.sendInOrder(func(to *corosync) {
+		to.waiting = false
+		to.recalculateQuorum(false)
+	})
+}
+
+// calculateQuorum is calculate_quorum. If expected is 0, the highest expected votes of the members count.
+func (c *corosync) calculateQuorum(decrease bool, expected int) (needed, total int) {
+	nodes, highest := 0, 0
 	for _, v := range c.voters {
 		if v.member {
 			total += v.votes
+			highest = max(highest, v.expected)
 			nodes++
 		}
 	}
-	device := c.conf.deviceVotes() // expected, whether or not it votes
-	c.us.expected = max(c.us.expected, total+device)
-	if c.hasDeviceVote && device > 0 {
+	if device := c.conf.deviceVotes(); c.hasDeviceVote && device > 0 {
 		total += device
 		nodes++
 	}
-	for _, v := range c.voters {
-		if v.member {
-			expected = max(expected, v.expected)
-		}
-	}
-	needed := max((expected+2)/2, (total+2)/2)
+	needed = max((cmp.Or(expected, highest)+2)/2, (total+2)/2)
 	if !decrease {
 		needed = max(needed, c.quorum)
 	}
 	if c.twoNode && nodes <= 2 {
 		needed = 1
 	}
+	return needed, total
+}
+
+// recalculateQuorum is recalculate_quorum and are_we_quorate.
+func (c *corosync) recalculateQuorum(decrease bool) {
+	known := c.conf.deviceVotes() // expected, whether or not it votes
+	for _, v := range c.voters {
+		if v.member {
+			known += v.votes
+		}
+	}
+	c.us.expected = max(c.us.expected, known)
+	needed, total := c.calculateQuorum(decrease, 0)
 	c.quorum = needed
 	c.m.w.judgePair()
 	if c.waitForAll && c.waiting {
@@ -584,7 +613,7 @@ func (c *corosync) rereadConfig(until *time.Duration) {
 		if c.m.Active("pacemaker") {
 			c.m.learnNodes()
 		}
-		expected := c.us.expected
+		old := *c.us
 		if conf.Quorum.Device == nil && c.m.Active(qdevice) {
 			c.hasDeviceVote = false
 			c.m.units[qdevice].active = "failed"
@@ -593,13 +622,12 @@ func (c *corosync) rereadConfig(until *time.Duration) {
 		c.readQuorumConfig(true)
 		votes, expects := c.us.votes, c.us.expected
 		c.sendInOrder(func(to *corosync) { to.receiveNodeInfo(c.nodeInfo()) })
-		c.sendInOrder(func(to *corosync) {
-			if to.voters[c.id] != nil {
-				to.voters[c.id].votes = votes
-				to.recalculateQuorum(true)
+		c.sendInOrder(func(to *corosync) { // votequorum_refresh_config sends only what has changed
+			if votes != old.votes {
+				to.receiveVotes(c.id, votes)
 			}
 		})
-		if expects != expected {
+		if expects != old.expected {
 			c.sendInOrder(func(to *corosync) { to.expectAll(expects) })
 		}
 		w.reformAfter(w.tokenLost()) // those who do not list each other any more, or have another key, part
@@ -619,30 +647,30 @@ func (c *corosync) changesAddress(conf *config) bool {
 	return false
 }
 
-// setVotes is corosync-quorumtool -n ID -v VOTES.
-func (c *corosync) setVotes(id uint32, votes int) {
-	c.sendInOrder(func(to *corosync) {
-		if v := to.voters[id]; v != nil && v.member {
-			v.votes = votes
-			to.recalculateQuorum(true)
-		}
-	})
+// setVotes is corosync-quorumtool -n ID -v VOTES (message_handler_req_lib_votequorum_setvotes). It is refused unless
+// the members have enough votes for quorum afterwards. The node that is asked counts the new votes at once.
+func (c *corosync) setVotes(id uint32, votes int) error {
+	v := c.voters[id]
+	if v == nil {
+		return errors.New("corosync-quorumtool -v: CS_ERR_NAME_NOT_FOUND")
+	}
+
+	saved := v.votes
+	v.votes = votes
+	if needed, total := c.calculateQuorum(true, 0); needed < total/2 || needed > total {
+		v.votes = saved
+		return errors.New("corosync-quorumtool -v: CS_ERR_INVALID_PARAM")
+	}
+	c.sendInOrder(func(to *corosync) { to.receiveVotes(id, votes) })
+	return nil
 }
 
-// setExpected is corosync-quorumtool -e VOTES.
+// setExpected is corosync-quorumtool -e VOTES (message_handler_req_lib_votequorum_setexpected).
 func (c *corosync) setExpected(votes int) error {
-	total := 0
-	for _, v := range c.voters {
-		if v.member {
-			total += v.votes
-		}
-	}
-	if c.hasDeviceVote {
-		total += c.conf.deviceVotes()
-	}
-	if votes < total || c.quorate && (votes+2)/2 > total {
+	if needed, total := c.calculateQuorum(true, votes); votes < total || c.quorate && needed > total {
 		return fmt.Errorf("corosync-quorumtool -e %d: Invalid expected votes, CS_ERR_INVALID_PARAM", votes)
 	}
+	c.updateExpected(votes)
 	c.sendInOrder(func(to *corosync) { to.expectAll(votes) })
 	return nil
 }

@@ -455,7 +455,7 @@ func (sh *shell) opGiveVotes(o cluster.Op) error {
 		return err
 	}
 	if sh.m.corosync != nil {
-		sh.m.corosync.setVotes(member, votes)
+		_ = sh.m.corosync.setVotes(member, votes) // op_votes ignores a refusal
 	}
 	return nil
 }
@@ -467,10 +467,14 @@ func (sh *shell) opExpectVotes(o cluster.Op) error {
 	if sh.m.corosync == nil {
 		return errors.New("corosync-quorumtool -e: Cannot initialize QUORUM service")
 	}
-	if err := sh.m.corosync.setExpected(int(o.N)); !op.MayBeRefused(o) {
-		return err
+	err := sh.m.corosync.setExpected(int(o.N))
+	if err == nil && sh.m.corosync.waiting {
+		sh.m.corosync.cancelWaiting()
 	}
-	return nil
+	if op.MayBeRefused(o) {
+		return nil
+	}
+	return err
 }
 
 // opReachAddresses finds a machine by its number, which is in all of its addresses.

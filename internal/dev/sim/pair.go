@@ -132,7 +132,7 @@ func (sh *shell) opDropSpareVote(o cluster.Op) error {
 	return sh.opExpectVotes(op.ExpectVotes(2 * vote.Votes))
 }
 
-// setVotes is message_handler_req_lib_votequorum_setvotes. The node that is asked counts the new votes at once.
+// setVotes runs corosync-quorumtool -n ID -v VOTES.
 func (sh *shell) setVotes(id uint32, votes int) error {
 	if err := sh.takeStep(time.Millisecond, 10*time.Millisecond); err != nil {
 		return err
@@ -141,12 +141,9 @@ func (sh *shell) setVotes(id uint32, votes int) error {
 	if c == nil {
 		return errors.New("corosync-quorumtool -v: Cannot initialize QUORUM service")
 	}
-	own, other := sh.m.readPair(id)
-	if own == 0 || 2*(votes+other) <= c.us.expected {
-		return errors.New("corosync-quorumtool -v: CS_ERR_INVALID_PARAM")
+	if err := c.setVotes(id, votes); err != nil {
+		return err
 	}
-	c.findVoter(id).votes = votes
-	c.setVotes(id, votes)
 	sh.waitFor(5 * time.Millisecond) // the tool ends after the message has come round
 	return nil
 }

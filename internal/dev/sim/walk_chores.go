@@ -163,8 +163,7 @@ func (f *follower) runScript(command howto.Command) {
 		case command.Script() == "systemctl stop pacemaker":
 			m.afterWorkload(func() {})
 		case strings.Contains(command.Script(), "quorum.cancel_wait_for_all") && m.corosync != nil:
-			m.corosync.waiting = false
-			m.corosync.recalculateQuorum(false)
+			m.corosync.cancelWaiting()
 		case command.Script() == "systemctl poweroff" || strings.Contains(command.Script(), "poweroff -"):
 			m.Crash()
 		default:
