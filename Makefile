@@ -100,7 +100,7 @@ test-release: setup ## all checks and node tests; it takes hours, and continues 
 
 test-sim: ## the fixed sample of the simulator's schedules that CI runs
 	$(GO) test -vet=off ./internal/dev/sim -timeout 30m -run 'TestRandomSchedules|TestRandomWalks|TestAdviceOf|AfterASplit|TestEverySingleFault|TestReleasedJournals' \
-		-args -seeds 1000 -walks 500 -every-split 3 -every 397 -journals 1
+		-args -seeds 1000 -walks 500 -every-split 3 -every 397 -journals 1 $(SIM_FLAGS)
 	$(GO) test -vet=off ./cluster/internal/assess/verdict -run TestEveryCommandObeysOKToStop -args -clusters 300
 
 # Data races in what works on many nodes at once; a few minutes. The tests of ssh mostly wait, so they begin first.

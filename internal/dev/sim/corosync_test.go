@@ -18,11 +18,7 @@ func TestExpectedVotesAreRefusedOnlyIfQuorumWouldBeLost(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			walk, err := sim.ParseWalk(test.walk)
-			if err != nil {
-				t.Fatal(err)
-			}
-			steps := sim.RunWalk(t, walk, sim.WalkOptions{}).Steps
+			steps := sim.RunWalk(t, parseWalk(t, test.walk), sim.WalkOptions{}).Steps
 			if got := steps[len(steps)-1].Nodes["n1"].Quorum.Expected; got != test.want {
 				t.Errorf("n1 expects %d votes, want %d", got, test.want)
 			}

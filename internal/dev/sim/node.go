@@ -194,6 +194,8 @@ type call struct {
 	reply chan answer
 	sent  bool
 	fault []*Fault
+
+	inCommand int // in a walk: its number among the calls of its command
 }
 
 type answer struct {
@@ -242,6 +244,9 @@ func (k *call) beginCall() {
 	k.N = w.calls[k.Node]
 	w.calls[k.Node]++
 	k.fault = w.faultsOf(k)
+	if w.beforeCall != nil {
+		w.beforeCall(k)
+	}
 	w.runAfter(w.drawTime(100*time.Microsecond, 2*time.Millisecond), func() { k.startWhenArrived(w.now) })
 }
 

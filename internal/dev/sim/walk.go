@@ -23,7 +23,7 @@ type Walk struct {
 }
 
 // Move is one thing that happens in a Walk. If it begins with -H, it has the arguments of clusterctl: see
-// walk_commands.go. The other moves are in walk_events.go.
+// walk_commands.go. The other moves are in walk_events.go and walk_strikes.go.
 type Move []string
 
 // IsCommand reports whether the move runs clusterctl.
@@ -67,7 +67,7 @@ func isKnownMove(m Move) bool {
 	if len(m) > 2 && m.IsCommand() {
 		return parseCommand(m).kind != nil
 	}
-	return len(m) > 0 && (findEvent(m[0]) != nil || m[0] == followDoctor || m[0] == followRefusal)
+	return len(m) > 0 && (findEvent(m[0]) != nil || isKnownStrike(m) || m[0] == followDoctor || m[0] == followRefusal)
 }
 
 // WalkOutcome is what became of a Walk. It ends with the first move that breaks a rule.
@@ -81,7 +81,11 @@ type WalkOutcome struct {
 	BrokenCommands int            // those that began on a cluster with a fault
 	Accepted       map[Excuse]int // how often each accepted outcome has occurred
 
-	AnnouncedLosses int // the commands that took quorum away after a warning
+	AnnouncedLosses int                      // the commands that took quorum away after a warning
+	Warnings        map[Warning]WarningCount // of quorum, a second quorum and fencing
+	Refusals        []Refusal                // for quorum or a second quorum
+
+	namedMoments map[int][]string // by the index of a strike's move: the steps before and after which it has happened
 }
 
 // WalkStep is the result of one move, once the cluster has settled.
@@ -107,6 +111,8 @@ type WalkOptions struct {
 
 	FollowsDoctor   bool // RandomWalk ends with an admin who follows the advice of doctor
 	FollowsRefusals bool // after some refusals, that admin follows their advice
+
+	control *control // nil: this is no control run
 }
 
 // RandomWalk runs the walk of a seed. It chooses each move when its turn has come, to fit the state of the cluster.
@@ -144,19 +150,32 @@ func RunWalk(t *testing.T, walk Walk, options WalkOptions) WalkOutcome {
 }
 
 // Shrink returns the outcome of a shorter walk that breaks the same rule. No single move can be left out of it.
+// Where possible, a strike names a step, so that it keeps its meaning when the command gets more calls.
 func Shrink(t *testing.T, o WalkOutcome) WalkOutcome {
 	rule := o.Troubles[0].Rule
+	tryReplacing := func(i int, moves ...Move) bool {
+		walk := o.Walk
+		walk.Moves = slices.Replace(slices.Clone(walk.Moves), i, i+1, moves...)
+		tried := RunWalk(t, walk, WalkOptions{})
+		failsAlike := len(tried.Troubles) > 0 && tried.Troubles[0].Rule == rule
+		if failsAlike {
+			o = tried
+		}
+		return failsAlike
+	}
+
 	for isShorter := true; isShorter; {
 		isShorter = false
 		for i := len(o.Walk.Moves) - 2; i >= 0; i-- {
-			if i >= len(o.Walk.Moves) { // the walk now fails at an earlier move
-				continue
+			if i < len(o.Walk.Moves) && tryReplacing(i) { // the walk may now fail at an earlier move
+				isShorter = true
 			}
-
-			walk := o.Walk
-			walk.Moves = slices.Delete(slices.Clone(walk.Moves), i, i+1)
-			if tried := RunWalk(t, walk, WalkOptions{}); len(tried.Troubles) > 0 && tried.Troubles[0].Rule == rule {
-				o, isShorter = tried, true
+		}
+	}
+	for i := 0; i < len(o.Walk.Moves); i++ {
+		for _, moment := range o.namedMoments[i] {
+			if tryReplacing(i, append(Move{duringCommand, moment}, o.Walk.Moves[i][2:]...)) {
+				break
 			}
 		}
 	}
@@ -169,22 +188,35 @@ type walker struct {
 	sc      Scenario
 	options WalkOptions
 	o       *WalkOutcome
+	runner  *controlRunner
 
 	sides        int       // how many the network has had so far
 	interruption Fault     // befalls the next command, at a call to its host; without a Kind, nothing does
 	forecast     *forecast // what the previous move has predicted; nil: nothing
 	refused      Move      // the previous move, if it was a command that was refused
+	strikes      []*strike // happen during the next command
+
+	removedAlive    nodeSet   // see noteRemovedAlive
+	resetByCommands nodeSet   // the machines that the commands of this move have got fenced or reset
+	verdicts        []nodeSet // resetByCommands after each command
+}
+
+func (w *walker) isNextCommandDisturbed() bool {
+	return w.interruption.Kind != "" || len(w.strikes) > 0
 }
 
 // runWalk makes the moves that next returns, until that is nil.
 func runWalk(t *testing.T, walk Walk, options WalkOptions, next func(*walker) Move) WalkOutcome {
-	o := WalkOutcome{Walk: walk, Accepted: map[Excuse]int{}}
+	o := WalkOutcome{Walk: walk, Accepted: map[Excuse]int{}, Warnings: map[Warning]WarningCount{}, namedMoments: map[int][]string{}}
+	runner := startControlRunner(t)
+	defer close(runner.requests)
 	synctest.Test(t, func(t *testing.T) {
 		w, err := newWalker(&o, options)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer w.Close()
+		w.runner = runner
 
 		for len(o.Troubles) == 0 {
 			var move Move
@@ -237,26 +269,28 @@ func (w *walker) makeMove(ctx context.Context, move Move) {
 	w.withLock(func() { w.logLine("%s", move) })
 
 	predicted, refused := w.forecast, w.refused
-	w.forecast, w.refused = nil, nil
+	w.forecast, w.refused, w.resetByCommands = nil, nil, 0
 
 	var step WalkStep
 	switch {
 	case move.IsCommand():
 		c := parseCommand(move)
-		if step.Problems = w.runCommand(ctx, c); c.wasRefused(step.Problems) {
+		if step.Problems = w.runCommand(ctx, c); c.wasRefused(step.Problems) && !c.wasStruckAtCall() {
 			w.refused = move
 		}
 	case move[0] == followDoctor:
 		w.newFollower().followDoctor(ctx)
 	case move[0] == followRefusal && refused != nil:
 		w.newFollower().followRefusal(ctx, refused, w.o.Steps[len(w.o.Steps)-1].Problems)
+	case move[0] == duringCommand:
+		w.strikes = append(w.strikes, &strike{moment: move[1], event: move[2:], move: len(w.o.Steps)})
 	case move[0] != followRefusal:
-		w.withLock(func() { findEvent(move[0]).apply(w, move[1:]) })
+		w.withLock(func() { w.applyEvent(move) })
 	}
 	if predicted != nil && slices.Equal(predicted.move, move) {
 		w.judgeForecast(predicted)
 	}
-	if !move.IsCommand() {
+	if !move.IsCommand() && move[0] != duringCommand {
 		w.settle()
 	}
 
@@ -296,7 +330,7 @@ func (w *walker) logLine(format string, args ...any) {
 
 func (w *walker) logCall(k *call, err error) {
 	if k.What != "runtime" && k.What != "pacemaker" && k.What != "journal" {
-		w.logLine("        %s.%d %s: %v (%s)", k.Node, k.N, k.What, onOneLine(err), w.describeNodes())
+		w.logLine("        call %d, %s.%d %s: %v (%s)", k.inCommand, k.Node, k.N, k.What, onOneLine(err), w.describeNodes())
 	}
 }
 

@@ -80,7 +80,7 @@ func (f *follower) followDoctor(ctx context.Context) {
 		f.endNoCluster()
 		var fault string
 		f.withLock(func() {
-			f.interruption = Fault{}
+			f.interruption, f.strikes = Fault{}, nil
 			f.host, fault = f.findFault()
 		})
 		if fault == "" {
@@ -137,7 +137,7 @@ func (f *follower) askDoctor(ctx context.Context) []advice {
 // followRefusal follows the advice with which a command was refused, and then repeats the command. It may stay refused if
 // the advice is to ask for something else, or if a healthy cluster refuses it too.
 func (f *follower) followRefusal(ctx context.Context, request Move, refusal cluster.Problems) {
-	f.host = request[1]
+	f.host, f.strikes = request[1], nil
 	for range maxRounds {
 		found := adviceOfProblems(refusal)
 		hasAdvice := slices.ContainsFunc(found, func(a advice) bool { return a.remedy != howto.None })
@@ -217,8 +217,11 @@ func (f *follower) followAny(ctx context.Context, found []advice) bool {
 }
 
 // isRestless reports whether machines are resetting each other, so that any advice may be out of date when it is followed.
+// A machine does not count if the advice itself has got it reset.
 func (f *follower) isRestless() (is bool) {
-	f.withLock(func() { is = slices.ContainsFunc(f.all, wasJustReset) })
+	f.withLock(func() {
+		is = slices.ContainsFunc(f.all, func(m *Machine) bool { return wasJustReset(m) && !f.resetByCommands.has(m) })
+	})
 	return is
 }
 

@@ -67,6 +67,7 @@ func commandKinds() []commandKind {
 
 // invocation is one run of clusterctl in a Walk.
 type invocation struct {
+	move  Move
 	kind  *commandKind
 	host  string
 	args  []string
@@ -78,13 +79,21 @@ type invocation struct {
 	said     cluster.Problems // their warnings
 	warnings []string         // those that were reported outside a plan, in order
 
-	hasFailed bool
-	undoes    bool // it rolls back an open operation
+	watch    *commandWatch
+	control  *control // nil unless this is the command in which a control run differs
+	strikes  []*strike
+	calls    int    // how many it has made
+	lastStep string // the one that it has begun last, as a moment
+
+	endedAt         time.Duration
+	hasFailed       bool
+	undoes          bool // it rolls back an open operation
+	hidesSplitBrain bool // it could see a split brain at its end, and has not reported one
 }
 
 // parseCommand reads a move of the form -H HOST COMMAND ARGUMENT... The kind is nil for an unknown command.
 func parseCommand(m Move) *invocation {
-	c := &invocation{host: m[1]}
+	c := &invocation{move: m, host: m[1]}
 	kinds := commandKinds()
 	for i, k := range kinds {
 		if name := strings.Fields(k.name); len(m) >= 2+len(name) && slices.Equal(m[2:2+len(name)], name) {
@@ -116,6 +125,9 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 	c.client.Approve, c.client.Report = c.approve, c
 	answerScripts(c.client.Connector, answerForecastScripts)
 
+	if !c.kind.isQuery {
+		c.strikes, w.strikes = w.strikes, nil
+	}
 	if w.interruption.Kind != "" && !c.kind.isQuery {
 		w.interruption.Node = c.host
 		w.Schedule(w.interruption)
@@ -123,34 +135,64 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 	}
 	ctx = admin.Interruptible(ctx)
 
-	var watch *commandWatch
-	var hasSplitBrain bool
+	var hadSplitBrain bool
 	w.withLock(func() {
-		watch = w.beginWatch(c.host)
-		hasSplitBrain = c.canRead() && len(c.visibleQuorums()) > 1 && !watch.isRestless
+		w.countCommand()
+		if control := w.options.control; control != nil && control.command == w.o.Commands {
+			c.control = control
+		}
+		c.watch, w.beforeCall = w.beginWatch(c), c.beforeCall
+		hadSplitBrain = c.canRead() && len(c.visibleQuorums()) > 1 && !c.watch.isRestless
 	})
-	err := c.run(ctx)
-	c.hasFailed = err != nil
+	var err error
+	if c.control == nil || c.control.kind != withoutCommand {
+		err = c.run(ctx)
+	}
 	w.withLock(func() {
-		w.faults = nil
+		w.faults, w.beforeCall = nil, nil
+		if len(c.plans) == 0 && !c.kind.isQuery { // they wait for a command that does something
+			w.strikes = lists.Filter(c.strikes, func(s *strike) bool { return !s.hasStruck })
+		}
+		c.endedAt, c.hasFailed = w.now, err != nil
 		w.logResult(c, err)
-		w.judgePlaces(adviceOfProblems(slices.Concat(c.said, cluster.ProblemsOf(err))))
-		if hasSplitBrain && !c.kind.isQuery && !admin.dead && ctx.Err() == nil {
-			c.judgeFirstWords(err)
+		if isHeard := !c.kind.isQuery && !admin.dead && ctx.Err() == nil; isHeard {
+			c.judgeWords(err, hadSplitBrain)
 		}
-		if err != nil && len(c.plans) == 0 {
-			watch.judgeUnchanged()
+		w.judgePlaces(adviceOfProblems(slices.Concat(c.said, cluster.ProblemsOf(err))))
+		if err != nil && len(c.plans) == 0 && !c.wasStruckAtCall() {
+			c.watch.judgeUnchanged()
 		}
 	})
+	if c.control != nil {
+		c.endControl()
+		return nil
+	}
 
-	if len(c.plans) > 0 {
+	if len(c.plans) > 0 || c.wasStruckAtCall() {
 		w.settle()
 	}
 	if admin.dead {
 		time.Sleep(silence) // the nodes release its locks
 	}
-	w.withLock(func() { watch.end(c) })
-	return cluster.ProblemsOf(err).Errors()
+	errs := cluster.ProblemsOf(err).Errors()
+	w.withLock(func() {
+		w.afterEvent = nil
+		if control := w.options.control; control != nil {
+			w.resetByCommands = control.verdicts[w.o.Commands-1]
+			return
+		}
+		c.watch.end()
+		c.countRefusal(errs)
+		w.verdicts = append(w.verdicts, w.resetByCommands)
+	})
+	return errs
+}
+
+func (w *walker) countCommand() {
+	w.o.Commands++
+	if w.isBroken() {
+		w.o.BrokenCommands++
+	}
 }
 
 // run calls the Client. A panic fails the walk instead of the test, so that the walk can be shortened.
@@ -172,6 +214,8 @@ func (c *invocation) approve(_ context.Context, t *cluster.Task) (bool, error) {
 	c.plans = append(c.plans, t.Plan)
 	c.undoes = c.undoes || t.Undoes
 	c.said = append(c.said, t.Plan.Notes...)
+	c.noteRemovedAlive()
+	c.letAdminThink()
 	return true, nil
 }
 

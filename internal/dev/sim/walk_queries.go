@@ -83,18 +83,25 @@ func (c *invocation) judgeSplitBrain(first problem.Code) {
 	}
 }
 
-// judgeFirstWords checks that a command which changes the cluster begins with the split brain that it has found.
-func (c *invocation) judgeFirstWords(err error) {
-	isWarned := len(c.warnings) > 0 && strings.Contains(c.warnings[0], "split brain") // a Reporter gets no codes
-	if !isWarned && firstCode(cluster.ProblemsOf(err)) != problem.CodeSplitBrain {
+// judgeWords checks that a command which changes the cluster begins with the split brain that it has found. It also notes
+// whether the command leaves one unreported.
+func (c *invocation) judgeWords(err error, hadSplitBrain bool) {
+	reportsOne := func(warning string) bool { return strings.Contains(warning, "split brain") } // a Reporter gets no codes
+	isSplitBrain := func(p cluster.Problem) bool { return p.Code == problem.CodeSplitBrain }
+	errs := cluster.ProblemsOf(err)
+	isFirst := len(c.warnings) > 0 && reportsOne(c.warnings[0]) || firstCode(errs) == problem.CodeSplitBrain
+	if hadSplitBrain && !isFirst && !c.wasStruckAtCall() {
 		c.w.breaks(MissedSplitBrain, "%s begins with %q and %v", c.kind.name, c.warnings, onOneLine(err))
 	}
+
+	isReported := slices.ContainsFunc(c.warnings, reportsOne) || slices.ContainsFunc(errs, isSplitBrain)
+	c.hidesSplitBrain = !isReported && c.canRead() && len(c.visibleQuorums()) > 1
 }
 
 // canRead reports whether the host answers, and is in the cluster.
 func (c *invocation) canRead() bool {
 	host := c.w.Machine(c.host)
-	return hasConf(host) && !host.Deaf && !host.refusesLogin
+	return hasConf(host) && host.acceptsLogin()
 }
 
 func firstCode(ps cluster.Problems) problem.Code {
@@ -127,7 +134,7 @@ func judgeStatus(ctx context.Context, c *invocation) error {
 func (c *invocation) noteAdvice(s *cluster.Status) {
 	w := c.w
 	isObstacle := func(m *Machine) bool { return m.isHidden() || hasOpenOperation(m) || wasJustReset(m) }
-	if firstCode(s.Problems) != problem.CodeSplitBrain || slices.ContainsFunc(w.all, isObstacle) || w.interruption.Kind != "" {
+	if firstCode(s.Problems) != problem.CodeSplitBrain || slices.ContainsFunc(w.all, isObstacle) || w.isNextCommandDisturbed() {
 		return
 	}
 

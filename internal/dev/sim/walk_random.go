@@ -39,6 +39,10 @@ func (c chooser) nextMove() Move {
 		return append(Move{"-H", c.host(), "start"}, stopped...)
 	}
 
+	if !c.options.ForLab && len(c.strikes) == 0 && c.isOneIn(12) {
+		return c.strike()
+	}
+
 	type option struct {
 		name      string
 		isCommand bool

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -26,6 +27,32 @@ var (
 	everySplit = flag.Int("every-split", 23, "run one of so many splits during an open operation")
 )
 
+// readLines returns the lines of a file, without comments and empty lines.
+func readLines(t *testing.T, name string) []string {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var lines []string
+	for line := range strings.Lines(string(text)) {
+		line, _, _ = strings.Cut(line, "#")
+		if line = strings.TrimSpace(line); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+func parseWalk(t *testing.T, line string) sim.Walk {
+	t.Helper()
+	walk, err := sim.ParseWalk(line)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return walk
+}
+
 // reportWalk fails the test if a walk has broken a rule.
 func reportWalk(t *testing.T, o sim.WalkOutcome) {
 	t.Helper()
@@ -34,25 +61,7 @@ func reportWalk(t *testing.T, o sim.WalkOutcome) {
 	}
 }
 
-// walkTotals adds up the outcomes of walks.
-type walkTotals struct {
-	walks, failures, commands, brokenCommands int
-	announcedLosses                           int
-	accepted                                  map[sim.Excuse]int
-}
-
-func (s *walkTotals) add(o sim.WalkOutcome) {
-	s.walks++
-	s.failures += min(1, len(o.Troubles))
-	s.commands += o.Commands
-	s.brokenCommands += o.BrokenCommands
-	s.announcedLosses += o.AnnouncedLosses
-	for excuse, count := range o.Accepted {
-		s.accepted[excuse] += count
-	}
-}
-
-func TestRandomWalks(t *testing.T) { runWalks(t, sim.WalkOptions{}) }
+func TestRandomWalks(t *testing.T) { runWalks(t, sim.WalkOptions{}).checkBudgets(t) }
 
 func TestAdviceOfDoctor(t *testing.T) { runWalks(t, sim.WalkOptions{FollowsDoctor: true}) }
 
@@ -62,46 +71,39 @@ func TestRandomWalksOnOthersFiles(t *testing.T) {
 	runWalks(t, sim.WalkOptions{HasOthersFiles: true, FollowsDoctor: true})
 }
 
-func runWalks(t *testing.T, options sim.WalkOptions) {
+func runWalks(t *testing.T, options sim.WalkOptions) *walkTotals {
+	known := readKnownFailures(t)
 	var mu sync.Mutex
-	totals := walkTotals{accepted: map[sim.Excuse]int{}}
-	next := *first
-	takeSeed := func() (uint64, bool) {
+	totals := newWalkTotals()
+	inParallel(t, int(*walks), func(i int) (hasFailed bool) {
+		seed := *first + uint64(i)
+		o := sim.RandomWalk(t, seed, options)
 		mu.Lock()
-		defer mu.Unlock()
-		next++
-		return next - 1, next <= *first+*walks && totals.failures < *most
-	}
+		totals.add(o)
+		mu.Unlock()
+		return known.judge(t, fmt.Sprint(t.Name(), " ", seed), o)
+	})
 
+	t.Logf("%d walks from seed %d\n%s", totals.walks, *first, totals)
+	totals.checkSample(t)
+	return totals
+}
+
+// inParallel runs so many cases on all processors, and stops after some failures.
+func inParallel(t *testing.T, cases int, run func(i int) (hasFailed bool)) {
+	t.Helper()
 	var wg sync.WaitGroup
+	var next, failures atomic.Int64
 	for range runtime.GOMAXPROCS(0) {
 		wg.Go(func() {
-			for seed, ok := takeSeed(); ok; seed, ok = takeSeed() {
-				o := sim.RandomWalk(t, seed, options)
-				mu.Lock()
-				totals.add(o)
-				mu.Unlock()
-				if len(o.Troubles) > 0 && *shrinks {
-					o = sim.Shrink(t, o)
+			for i := int(next.Add(1) - 1); i < cases && int(failures.Load()) < *most; i = int(next.Add(1) - 1) {
+				if run(i) {
+					failures.Add(1)
 				}
-				reportWalk(t, o)
 			}
 		})
 	}
 	wg.Wait()
-
-	t.Logf("%d walks from seed %d, %d failed; %d of %d commands began on a broken cluster (%d%%)",
-		totals.walks, *first, totals.failures, totals.brokenCommands, totals.commands, 100*totals.brokenCommands/totals.commands)
-	t.Logf("%6d commands took quorum away after a warning", totals.announcedLosses)
-	for _, excuse := range sim.Excuses() {
-		t.Logf("%6d accepted: %s", totals.accepted[excuse], excuse)
-	}
-	if excused := totals.accepted[sim.HiddenCable] + totals.accepted[sim.OutdatedAdvice]; excused > 2+totals.walks/50 {
-		t.Errorf("the advice was excused %d times", excused)
-	}
-	if totals.walks >= 40 && 2*totals.brokenCommands < totals.commands {
-		t.Error("less than half of the commands began on a broken cluster")
-	}
 }
 
 // The line that a failure prints leads to the same walk.
@@ -123,19 +125,8 @@ func TestAWalkCanBeReplayed(t *testing.T) {
 func TestWalkRegressions(t *testing.T) {
 	t.Parallel()
 	answers := tally.New(t)
-	text, err := os.ReadFile("testdata/walks.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(text)) {
-		line, _, _ = strings.Cut(line, "#")
-		if strings.TrimSpace(line) == "" {
-			continue
-		}
-		walk, err := sim.ParseWalk(line)
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, line := range readLines(t, "testdata/walks.txt") {
+		walk := parseWalk(t, line)
 		o := sim.RunWalk(t, walk, sim.WalkOptions{})
 		reportWalk(t, o)
 		answers.Case(walk.String())
@@ -211,10 +202,6 @@ func TestAnOperationIsEndedAfterASplit(t *testing.T) {
 	}
 
 	for i := 0; i < len(lines); i += *everySplit {
-		walk, err := sim.ParseWalk(lines[i])
-		if err != nil {
-			t.Fatal(err)
-		}
-		reportWalk(t, sim.RunWalk(t, walk, sim.WalkOptions{}))
+		reportWalk(t, sim.RunWalk(t, parseWalk(t, lines[i]), sim.WalkOptions{}))
 	}
 }

@@ -25,6 +25,7 @@ type watch struct {
 	lost     time.Duration     // when a member was lost last
 	reload   time.Duration     // when a reload was asked for last, or carried out
 	asked    time.Duration     // ... when that was asked for
+	acted    time.Duration     // when somebody last asked for a change of votes or members
 	blind    time.Duration     // until then nobody could have known of a loss in time
 
 	edits  handEdits
@@ -132,7 +133,7 @@ func (w *World) noteLoss(m *Machine) {
 // noteReload notes that a reload was requested or, if a lost token delayed it, carried
 // out. From then on it happens even if a member is lost.
 func (w *World) noteReload(asked time.Duration) {
-	w.watch.asked = asked
+	w.watch.asked, w.watch.acted = asked, max(w.watch.acted, asked)
 	if w.watch.reload = w.now; asked-w.watch.lost < askedYet {
 		w.watch.blind = w.now + tokenYet
 	}
@@ -183,6 +184,7 @@ func (m *Machine) recentlyCut(asked time.Duration) bool {
 // agreed: then nobody has to be quorate. That may also be a rival's plan, which was made
 // while no other link connected all nodes.
 func (w *World) noteStop(m *Machine, asked time.Duration, nodes []string) {
+	w.watch.acted = max(w.watch.acted, asked)
 	if m.corosync.us.votes == 0 || w.watch.resting == nil {
 		return
 	}
@@ -338,7 +340,7 @@ func (w *World) noteExit(c *corosync, highest uint64) {
 // noteStart notes that clusterctl starts corosync. The file must be the cluster's: that of
 // the nodes which are quorate, and still are when all have noticed who is offline.
 func (w *World) noteStart(m *Machine) {
-	m.hasFailedSinceStart = false
+	m.hasFailedSinceStart, w.watch.acted = false, w.now
 	text := m.File(cluster.ConfPath)
 	own := w.parseConfig(text)
 	differs := ""

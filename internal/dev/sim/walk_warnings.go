@@ -1,0 +1,67 @@
+package sim
+
+import (
+	"regexp"
+	"slices"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+)
+
+// This file counts the warnings and refusals of a Walk, so that needless ones have a cost too.
+
+// Warning is a kind of warning.
+type Warning struct {
+	Code problem.Code
+	Text string // the message, with N for its names and numbers
+}
+
+// WarningCount counts commands.
+type WarningCount struct {
+	Printed  int // those that have printed the warning
+	CameTrue int // ... and were followed by the outcome of which it warns
+}
+
+// Refusal is a command that was refused because of quorum or a second quorum.
+type Refusal struct {
+	Command Move
+	Code    problem.Code
+	Move    int // the index of the move that has run it
+}
+
+// namesAndNumbers matches a list of nodes, addresses or numbers, all of which have a digit.
+var namesAndNumbers = regexp.MustCompile(`[\w.:-]*\d([\w.:-]*\w)?((, |\+| and | or )[\w.:-]*\d([\w.:-]*\w)?)*`)
+
+func (w *commandWatch) countWarnings() {
+	cameTrue := map[problem.Code]bool{
+		problem.CodeSecondQuorum: len(w.secondQuorums) > 0,
+		problem.CodeQuorum:       len(w.losers) > 0 || w.hasLostQuorum || !slices.ContainsFunc(w.all, hasQuorum),
+		problem.CodeFence:        len(w.reset) > 0,
+	}
+
+	var printed []Warning
+	for _, p := range w.command.said {
+		if _, isCounted := cameTrue[p.Code]; isCounted {
+			printed = lists.AppendNew(printed, Warning{p.Code, namesAndNumbers.ReplaceAllString(p.Message, "N")})
+		}
+	}
+	for _, warning := range printed {
+		count := w.o.Warnings[warning]
+		count.Printed++
+		if cameTrue[warning.Code] {
+			count.CameTrue++
+		}
+		w.o.Warnings[warning] = count
+	}
+}
+
+// countRefusal counts a command that was refused for no other reason than quorum or a second quorum.
+func (c *invocation) countRefusal(errs cluster.Problems) {
+	hasOtherReason := slices.ContainsFunc(errs, func(p cluster.Problem) bool {
+		return !slices.Contains([]problem.Code{problem.CodeQuorum, problem.CodeNotQuorate, problem.CodeSecondQuorum}, p.Code)
+	})
+	if c.wasRefused(errs) && !hasOtherReason {
+		c.w.o.Refusals = append(c.w.o.Refusals, Refusal{c.move, errs[0].Code, len(c.w.o.Steps)})
+	}
+}
