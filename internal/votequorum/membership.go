@@ -100,15 +100,15 @@ func (s State) synchronize(members []ID, previous map[ID][]ID) []State {
 	return s.afterEach(r, r.playInEveryOrder((*receiver).receiveState, activate))
 }
 
-// separateUnlisted splits off the members that the loaded files no longer list.
-func (s State) separateUnlisted(members []ID) []State {
+// unlistedAmong returns the members that one of their loaded files no longer lists.
+func (s State) unlistedAmong(members []ID) []ID {
 	var files []*File
 	for _, id := range members {
 		files = lists.AppendNew(files, s.machine(id).loaded)
 	}
 
 	isUnlisted := func(id ID) bool { return slices.ContainsFunc(files, func(f *File) bool { return !f.Lists(id) }) }
-	return s.Join(lists.Filter(members, isUnlisted)...)
+	return lists.Filter(members, isUnlisted)
 }
 
 // EndWindow lets the window of last_man_standing pass on every node.

@@ -148,7 +148,8 @@ func (r Report) rules() rules {
 	return inForce
 }
 
-// recallTies fills in what auto_tie_breaker remembers. corosync does not show the previous membership.
+// recallTies fills in what auto_tie_breaker remembers. corosync does not show the previous membership, so a node that
+// waits for all is taken to win the tie once its wait is canceled, although it may have lost it already.
 func (r Report) recallTies(d *daemon) {
 	members := memberIDs(r.Status)
 	remembered := func(key string, ifQuorate ID) ID {

@@ -161,7 +161,8 @@ func TestWhoHasQuorum(t *testing.T) {
 		{"so can its removal", "1 1 1 1", "", "stop 3; install 1 1 1 0; reload 1", "1!2!4! or 124!"},
 		{"unless fewer are expected first", "1 1 1 1", "", "stop 3; install 1 1 1 0; expect 1 3; votes 1 4 0; reload 1", "124"},
 		{"an unlisted member becomes a partition", "1 1 1", "", "install 1 1 -; reload 1; settle", "12"},
-		{"and has quorum if the file has two_node", "1 1 1", "", "install 1 1 - with two_node: 1; reload 1; settle", "123"},
+		{"its last messages may be lost", "1 1 1 1", lms, "arbiter-down; install 1 1 1 -; reload 4; settle", " or 123"},
+		{"it has quorum if the file has two_node", "1 1 1", "", "install 1 1 - with two_node: 1; reload 1; settle", "123"},
 
 		{"the device votes for one side", "1 1", ffsplit, "join 1", "1 or 2"},
 		{"the side with the vote keeps it", "1 1", ffsplit, "stop 2; start 2", "1"},

@@ -1,6 +1,10 @@
 package votequorum
 
-import "slices"
+import (
+	"slices"
+
+	"clusterctl/internal/lists"
+)
 
 // This file has the events that change the votes of a membership.
 
@@ -21,15 +25,41 @@ func (s State) Reload(via ID, rearms bool) []State {
 		return []State{s}
 	}
 
+	states := s.exchangeFiles(members, rearms, (*receiver).receiveReload)
+	unlisted := states[0].unlistedAmong(members)
+	if len(unlisted) == 0 || len(unlisted) == len(members) {
+		return Then(states, func(s State) []State { return s.regroup(nil, nil) }) // the arbiter may decide anew
+	}
+
+	// The members drop their links to an unlisted node. Their messages may arrive before that, only on their own side, or
+	// when the new memberships have formed.
+	states = append(states, s.exchangeFiles(members, rearms, func(rc *receiver, sender int) {
+		isUnlisted := func(actor int) bool { return slices.Contains(unlisted, rc.round.actors[actor].ids[0]) }
+		if isUnlisted(sender) == isUnlisted(rc.self) {
+			rc.receiveReload(sender)
+		}
+	})...)
+	states = Then(states, func(s State) []State { return s.Join(unlisted...) })
+
+	late := s.Join(unlisted...)
+	for _, side := range [][]ID{unlisted, lists.Without(members, unlisted)} {
+		late = Then(late, func(s State) []State { return s.Reload(side[0], rearms) })
+	}
+	return Distinct(append(states, late...))
+}
+
+// exchangeFiles lets members read their files, and tell each other what has changed.
+func (s State) exchangeFiles(members []ID, rearms bool, receive func(rc *receiver, sender int)) []State {
 	r := newRound(members, func(i int) actorState {
 		m := s.machine(members[i])
 		if m.file == nil { // the reload fails there
 			return m.actorState()
 		}
-		return m.reading(m.file, rearms)
+		a := m.reading(m.file, rearms)
+		a.isSingledOut = !m.file.Lists(m.id)
+		return a
 	})
-	states := s.afterEach(r, r.playInEveryOrder((*receiver).receiveReload, func(*receiver) {}))
-	return Then(states, func(s State) []State { return s.separateUnlisted(members) })
+	return s.afterEach(r, r.playInEveryOrder(receive, func(*receiver) {}))
 }
 
 // Expect is corosync-quorumtool -e. It reports false if corosync refuses: the votes must cover those that are present, and
