@@ -141,7 +141,8 @@ type IDChange struct {
 
 func (c IDChange) name() string { return c.Type + ":" + c.Old + ":" + c.New }
 
-// ChangeGuestID protects the guest's backups, shuts it down, renames its volumes and files, and starts it again if it ran.
+// ChangeGuestID protects the guest's backups and reserves the new id. It then shuts the guest down, renames its volumes and
+// files, and starts it again if it ran.
 func ChangeGuestID(c IDChange) Op {
 	o := Op{Kind: KindChangeGuestID, Name: c.name(), Base: c.Config}
 	if c.IsRunning {

@@ -6,6 +6,9 @@
 #   guest-OLD.ran       the guest was told to shut down, and has not been started since
 #   guest-OLD.renaming  the guest is locked, and each of its volumes and files may have either id
 #   guest-OLD.moved     its configuration may have the new id; without this file, a guest with that id is someone else's
+#
+# The id that the guest is about to get is reserved first, as qm create does it: with a locked configuration that has no settings.
+# Release 1.3.0 reserved nothing, so its operations may find that id in use at any point.
 
 op_changeguestid() {
   local type old new progress
@@ -17,11 +20,13 @@ op_changeguestid() {
 }
 
 op_restoreguestid() {
-  local type old new progress
+  local type old new progress current
   read_id_change
   [ -e "$progress.backups" ] || return 0
   check_standalone || return
-  if [ ! -e "$(print_config_path "$(print_current_id)")" ]; then
+  current=$(print_current_id) || return
+  if ! has_config "$current"; then
+    release_id "$old" && release_id "$new" || return
     warn "guest $new is no longer on this node, so it does not get the ID $old back"
     return
   fi
@@ -44,12 +49,56 @@ print_config_path() { # ID
   echo "/etc/pve/nodes/$(basename "$(readlink /etc/pve/local)")/$(print_guest_file "$type:$1")"
 }
 
+# print_current_id: around the move of the configuration, another guest may have either id. Ours is locked at that time.
 print_current_id() {
-  if [[ -e $progress.moved && -e $(print_config_path "$new") ]]; then
-    echo "$new"
-  else
+  if [ ! -e "$progress.moved" ] || ! has_config "$new"; then
     echo "$old"
+  elif [ ! -e "$progress.renaming" ] || ! has_create_lock "$old"; then
+    echo "$new"
+  elif ! has_create_lock "$new"; then
+    echo "$old"
+  else
+    fail "guests $old and $new are both locked (create); wait until the new guest has been created, then try again"
   fi
+}
+
+has_config() { # ID
+  [ -e "$(print_config_path "$1")" ] && ! is_reserved "$1"
+}
+
+has_create_lock() { # ID
+  has_config "$1" && [ "$(print_setting "$type:$1" lock)" = create ]
+}
+
+is_id_taken() { # ID
+  find_guest "$1" >/dev/null && ! is_reserved "$1"
+}
+
+print_reservation_note() { # Proxmox VE shows it as the guest's notes. It is read back, so do not reword it
+  echo "#Reserved by clusterctl for guest $old in operation ${ENTRY##*/}"
+}
+
+is_reserved() { # ID: someone may have unlocked the reservation. Once it has a setting, it is their guest
+  [ "$(grep -svxE '(lock: create)?' "$(print_config_path "$1")")" = "$(print_reservation_note)" ]
+}
+
+# with_config_lock ID COMMAND...: runs a command under the lock that Proxmox VE's tools take to create, change or start a guest.
+with_config_lock() {
+  local lock=/var/lock/qemu-server/lock-$1.conf
+  [ "$type" = vm ] || lock=/run/lock/lxc/pve-config-$1.lock
+  (umask 022 && mkdir -p "${lock%/*}") || return
+  {
+    flock -w 60 7 || fail "timed out after 60s waiting for the lock of guest $1" || return
+    "${@:2}"
+  } 7>>"$lock"
+}
+
+release_id() { # ID
+  ! is_reserved "$1" || with_config_lock "$1" remove_reservation "$1"
+}
+
+remove_reservation() { # ID
+  ! is_reserved "$1" || rm "$(print_config_path "$1")"
 }
 
 begin_id_change() {
@@ -75,44 +124,55 @@ set_protection() { # 1|0
 }
 
 move_guest() { # FROM TO
-  local from=$1 to=$2 tool=qm current config
+  local from=$1 to=$2 tool=qm current config target
   [ "$type" = vm ] || tool=pct
-  current=$(print_current_id)
+  current=$(print_current_id) || return
   config=$(print_config_path "$current")
-  if [ "$current" != "$to" ] && find_guest "$to" >/dev/null; then
-    fail "cannot give guest $from the ID $to, because a guest that was created during this operation has it"
-    return
-  fi
+  target=$(print_config_path "$to")
 
   if [[ $current != "$to" || -e $progress.renaming ]]; then
-    shut_down_and_lock "$current" && flush_database || return
+    reserve_target && shut_down_if_running "$current" || return
+    reserve_target || return # the shutdown may have taken minutes, and root can override a reservation
+    with_config_lock "$current" lock_config "$current" && flush_database || return
     list_renamed_volumes | run_quietly rename_volumes || return 1
     move_guest_files || return 1
     forget_progress renaming || return
   fi
   [ "$to" = "$new" ] || forget_progress moved || return
+  release_id "$from" || return
   start_if_it_ran
+}
+
+reserve_target() {
+  [ "$current" = "$to" ] || with_config_lock "$to" write_reservation
+}
+
+write_reservation() {
+  check_target_free || return
+  printf '%s\nlock: create\n' "$(print_reservation_note)" | write_pve_file "${target#/etc/pve/}"
+}
+
+check_target_free() {
+  local rules=/etc/pve/firewall/$to.fw
+  if is_id_taken "$to"; then
+    fail "cannot give guest $from the ID $to, because a guest that was created during this operation has it"
+  elif [[ -e $rules && (-e /etc/pve/firewall/$from.fw || ! -e $progress.renaming) ]]; then # otherwise they are the guest's own
+    fail "cannot give guest $from the ID $to, because $rules was created during this operation"
+  fi
 }
 
 is_running() { # ID
   is_listed "$type:$1" "$(list_running_guests)"
 }
 
-shut_down_and_lock() { # ID
-  local id=$1 lock=/var/lock/qemu-server/lock-$1.conf
-  [ "$type" = vm ] || lock=/run/lock/lxc/pve-config-$id.lock
-  if is_running "$id"; then
-    [ "$n" = 1 ] || fail_as_changed "guest $id was started after the plan was made" || return
-    write_lines "$progress.ran" '' || return
-    run_quietly "$tool" shutdown "$id" --forceStop 0 --timeout "$(print_guest_timeout "$type:$id")" </dev/null 8<&- || return 1
-  fi
-
-  # Under the lock of Proxmox VE's tools, nobody can start the guest between the check and the write.
-  (umask 022 && mkdir -p "${lock%/*}") || return
-  { flock -w 60 7 && lock_config "$id"; } 7>>"$lock"
+shut_down_if_running() { # ID
+  is_running "$1" || return 0
+  [ "$n" = 1 ] || fail_as_changed "guest $1 was started after the plan was made" || return
+  write_lines "$progress.ran" '' || return
+  run_quietly "$tool" shutdown "$1" --forceStop 0 --timeout "$(print_guest_timeout "$type:$1")" </dev/null 8<&- || return 1
 }
 
-lock_config() { # ID
+lock_config() { # ID: under the lock of the configuration, nobody can start the guest between the check and the write
   local lock text
   ! is_running "$1" || fail "guest $1 is still running" || return
   lock=$(print_setting "$type:$1" lock)
@@ -140,14 +200,16 @@ list_renamed_volumes() { # prints both names of each volume, whichever of them t
     awk '$1 != $2' | sort -u
 }
 
+replace_reservation() { # pmxcfs lets a rename overwrite a guest of the same node and type
+  check_target_free && write_lines "$progress.moved" '' && mv "$config" "$target"
+}
+
 move_guest_files() { # the last write unlocks the guest
-  local target text
-  target=$(print_config_path "$to")
-  if [ "$current" != "$to" ]; then
-    write_lines "$progress.moved" '' && mv "$config" "$target" || return
-  fi
-  if [ -e "/etc/pve/firewall/$from.fw" ] && ! find_guest "$from" >/dev/null; then
-    mv "/etc/pve/firewall/$from.fw" "/etc/pve/firewall/$to.fw" || return
+  local text rules=/etc/pve/firewall
+  [ "$current" = "$to" ] || with_config_lock "$to" replace_reservation || return
+  [ "$to" = "$new" ] || forget_progress moved || return # once the guest is unlocked, only this tells it from a new guest
+  if [[ -e $rules/$from.fw && ! -e $rules/$to.fw ]] && ! is_id_taken "$from"; then
+    mv "$rules/$from.fw" "$rules/$to.fw" || return
   fi
   text=$(with_guest_id "$from" "$to" <"$target") || return
   sed '/^lock: create$/d' <<<"$text" | write_pve_file "${target#/etc/pve/}"

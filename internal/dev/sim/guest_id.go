@@ -19,7 +19,13 @@ type ownGuests struct {
 }
 
 // idProgress stands for the files of guest_id.sh.
-type idProgress struct{ hasRun bool }
+type idProgress struct {
+	hasRun  bool
+	current string // the id of the guest's configuration
+}
+
+// reservedID is the configuration that keeps an id free for a guest.
+const reservedID = "lock: create\n"
 
 func (m *Machine) vmFile(number string) string {
 	return "nodes/" + m.name + "/qemu-server/" + number + ".conf"
@@ -32,7 +38,7 @@ func (sh *shell) opChangeGuestID(o cluster.Op) error {
 		if cluster.Hash([]byte(sh.m.Shared(sh.m.vmFile(c.Old)))) != c.Config {
 			return fmt.Errorf("guest %s was changed after the plan was made", c.Old)
 		}
-		sh.m.guests.progress[key] = &idProgress{}
+		sh.m.guests.progress[key] = &idProgress{current: c.Old}
 	}
 	return sh.moveGuest(sh.m.guests.progress[key], c.Old, c.New)
 }
@@ -53,8 +59,12 @@ func (sh *shell) moveGuest(progress *idProgress, from, to string) error {
 	}
 
 	var actions []func()
-	if config := m.Shared(m.vmFile(from)); config != "" {
+	if progress.current == from {
+		if other := m.Shared(m.vmFile(to)); other != "" && other != reservedID {
+			return fmt.Errorf("cannot give guest %s the ID %s, because another guest has it", from, to)
+		}
 		actions = append(actions, func() {
+			m.SetShared(m.vmFile(to), reservedID)
 			if guests.isRunning[from] {
 				progress.hasRun = true
 				guests.shutdowns[from]++
@@ -66,8 +76,12 @@ func (sh *shell) moveGuest(progress *idProgress, from, to string) error {
 		actions = append(actions, func() { guests.volumes[i] = strings.ReplaceAll(guests.volumes[i], "-"+from+"-", "-"+to+"-") })
 	}
 	actions = append(actions, func() {
-		if config := m.Shared(m.vmFile(from)); config != "" {
+		switch config := m.Shared(m.vmFile(from)); {
+		case progress.current == from:
 			m.SetShared(m.vmFile(to), guestid.InConfig(config, from, to))
+			m.SetShared(m.vmFile(from), "")
+			progress.current = to
+		case config == reservedID:
 			m.SetShared(m.vmFile(from), "")
 		}
 	}, func() {

@@ -69,11 +69,9 @@ func TestUntestedChangesOfAGuestIDAreRefused(t *testing.T) {
 		own   pve.Database
 		named string
 	}{
-		"NFS":            {pve.Database{vmFile: "[old]\nscsi0: nas:100/a.raw\n", "storage.cfg": nasStorage}, "nas:100/a.raw"},
-		"shared storage": {pve.Database{vmFile: onTank, "storage.cfg": "dir: tank\n\tshared 1\n"}, "tank:100/"},
-		"volume chains":  {pve.Database{vmFile: onTank, "storage.cfg": "dir: tank\n\tsnapshot-as-volume-chain 1\n"}, "tank:100/"},
-		"no storage":     {pve.Database{vmFile: onTank}, "tank:100/"},
-		"a base file":    {pve.Database{vmFile: "scsi0: tank:100/base-100-disk-0.raw\n", "storage.cfg": tankStorage}, "base-100-disk-0"},
+		"NFS":         {pve.Database{vmFile: "[old]\nscsi0: nas:100/a.raw\n", "storage.cfg": nasStorage}, "nas:100/a.raw"},
+		"no storage":  {pve.Database{vmFile: onTank}, "tank:100/"},
+		"a base file": {pve.Database{vmFile: "scsi0: tank:100/base-100-disk-0.raw\n", "storage.cfg": tankStorage}, "base-100-disk-0"},
 		"a linked clone": {pve.Database{
 			vmFile: "scsi0: local-zfs:base-100-disk-0\n", "storage.cfg": installedZFS,
 			"nodes/n2/qemu-server/300.conf": "scsi0: local-zfs:base-100-disk-0/vm-300-disk-0\n",
@@ -91,6 +89,18 @@ func TestUntestedChangesOfAGuestIDAreRefused(t *testing.T) {
 		ps, _ := joinWithTakenID(t, "auto", nil, tt.own)
 		if errs := ps.Errors(); len(errs) != 1 || !errs.HasCode(problem.CodeGuestID, "n2") || !strings.Contains(errs.Error(), tt.named) {
 			t.Errorf("%s: %v", name, errs)
+		}
+	}
+}
+
+func TestOneStorageOptionPreventsAChangeOfAGuestID(t *testing.T) {
+	const disk = "tank:100/vm-100-disk-0.qcow2"
+	for option, isRefused := range map[string]bool{"shared 0": false, "shared 1": true, "snapshot-as-volume-chain 1": true, "disable 1": true} {
+		ps, _ := joinWithTakenID(t, "auto", nil, pve.Database{
+			vmFile: "scsi0: " + disk + "\n", "?volumes": "disk 100 " + disk, "storage.cfg": "dir: tank\n\tpath /tank\n\t" + option + "\n",
+		})
+		if ps.Errors().HasCode(problem.CodeGuestID, "n2") != isRefused {
+			t.Errorf("%s: %v", option, ps)
 		}
 	}
 }
