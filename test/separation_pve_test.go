@@ -181,8 +181,10 @@ done`)
 	})
 	s.step("destroy", func(s pveSite) {
 		s.onEach("rm -r /var/lib/clusterctl/separated")
+		s.on("n1", "ha-manager set vm:101 --state disabled")
 		s.run(cli.ExitOK, destroy...)
 		s.hasOnlyOwnGuests()
+		s.on("n1", "qm start 101 && qm status 101 | grep running && qm stop 101 && qm status 101 | grep stopped")
 	})
 	if now := s.on("n2", showVM); now != vm {
 		t.Errorf("the disks and the process of VM 102 were %q, and are %q", vm, now)

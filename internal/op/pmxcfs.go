@@ -80,7 +80,7 @@ func PurgeNodeDirectory(name string) Op { return Op{Kind: KindPurgeNodeDirectory
 const SeparatedDir = JournalDir + "/separated"
 
 // SetAsideNodes takes nodes out of /etc/pve, with their guests and all entries that refer to either. It refuses
-// a node that uses this /etc/pve.
+// a node that uses this /etc/pve. On a standalone node, it also sets the remaining HA resources to ignored, and names may be empty.
 func SetAsideNodes(names []string) Op { return Op{Kind: KindSetAsideNodes, Name: join(names)} }
 
 // NodesSetAsideBy returns the names of SetAsideNodes.
@@ -109,7 +109,7 @@ var nodeDirectories = regexp.MustCompile(`^\w[\w-]*( \w[\w-]*)*$`)
 
 // checkNodeDirectories refuses names that the shell would expand, or that would lead out of /etc/pve/nodes.
 func checkNodeDirectories(names string) error {
-	if !nodeDirectories.MatchString(names) {
+	if names != "" && !nodeDirectories.MatchString(names) {
 		return fmt.Errorf("invalid node names %q", names)
 	}
 	return nil

@@ -3,6 +3,8 @@ package op_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,8 +12,10 @@ import (
 	"clusterctl/internal/op"
 )
 
+type beforeAndAfter struct{ before, after string }
+
 // separatedFiles has the cluster's files before and after n3 has left with its guests 103 and 203.
-var separatedFiles = map[string]struct{ before, after string }{
+var separatedFiles = map[string]beforeAndAfter{
 	"corosync.conf":                 {"  name: n1\n  name: n33\n", "  name: n1\n  name: n33\n"},
 	"nodes/n1/qemu-server/101.conf": {"a", "a"},
 	"nodes/n3/qemu-server/103.conf": {"b", ""},
@@ -45,11 +49,11 @@ var separatedFiles = map[string]struct{ before, after string }{
 	},
 }
 
-// setAside runs the Op twice on separatedFiles. It returns the output, and a function that reads a file afterwards.
-func setAside(t *testing.T, name string) (output string, read func(path string) string) {
+// setAside runs the Op twice. It returns the output, and a function that reads a file afterwards.
+func setAside(t *testing.T, name string, files map[string]beforeAndAfter) (output string, read func(path string) string) {
 	t.Helper()
 	root := t.TempDir()
-	for file, text := range separatedFiles {
+	for file, text := range files {
 		path := root + "/etc/pve/" + file
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)
@@ -71,7 +75,7 @@ echo $?`
 }
 
 func TestTheOtherSideIsSetAsideWithACopy(t *testing.T) {
-	output, read := setAside(t, "n3")
+	output, read := setAside(t, "n3", separatedFiles)
 	if output != "0\n" {
 		t.Fatal(output)
 	}
@@ -85,8 +89,44 @@ func TestTheOtherSideIsSetAsideWithACopy(t *testing.T) {
 	}
 }
 
+// Proxmox VE leaves every start and stop of a guest to HA unless its resource is ignored, even if HA is not running.
+func TestHAIgnoresTheGuestsOfAStandaloneNode(t *testing.T) {
+	resources := beforeAndAfter{
+		"# web\nvm: 101\n\tmax_restart 3\n\tstate started\n\nct: 102\n\nvm: 103\n\tstate disabled\n\n" +
+			"vm: 104\n\tcomment state started\n\tstate ignored\n\nvm: 105\n\tstate stopped\n\nvm: 106",
+		"# web\nvm: 101\n\tstate ignored\n\tmax_restart 3\n\nct: 102\n\tstate ignored\n\nvm: 103\n\tstate ignored\n\n" +
+			"vm: 104\n\tcomment state started\n\tstate ignored\n\nvm: 105\n\tstate ignored\n\nvm: 106\n\tstate ignored\n",
+	}
+	files := map[string]beforeAndAfter{
+		"ha/resources.cfg":           resources,
+		"local/qemu-server/101.conf": {before: "onboot: 1\n"},
+		"local/lxc/102.conf":         {before: "memory: 16\n\n[old]\nonboot: 1\n"},
+		"local/qemu-server/103.conf": {before: "onboot: 1\n"},
+		"local/qemu-server/104.conf": {before: "memory: 16\n"},
+		"local/qemu-server/105.conf": {before: "onboot: 0\n"},
+	}
+	for name, others := range map[string]string{"with other nodes": "n3", "the only node": ""} {
+		t.Run(name, func(t *testing.T) {
+			if err := op.Check(op.SetAsideNodes(strings.Fields(others))); err != nil {
+				t.Error(err)
+			}
+			output, read := setAside(t, others, files)
+			if got := read("/etc/pve/ha/resources.cfg"); got != resources.after || !strings.HasSuffix(output, "\n0\n") {
+				t.Errorf("got %q, want %q: %s", got, resources.after, output)
+			}
+			if saved := read(op.SeparatedDir + "/7/ha/resources.cfg"); saved != resources.before {
+				t.Errorf("the copy is %q", saved)
+			}
+			// Only for these two does onboot differ from what HA did at boot.
+			if named := regexp.MustCompile(`(vm|ct):\d+`).FindAllString(output, -1); !slices.Equal(named, []string{"ct:102", "vm:103"}) {
+				t.Errorf("the warnings name %v: %s", named, output)
+			}
+		})
+	}
+}
+
 func TestAMemberIsNotSetAside(t *testing.T) {
-	output, read := setAside(t, "n3 n1")
+	output, read := setAside(t, "n3 n1", separatedFiles)
 	for file, want := range separatedFiles {
 		if read("/etc/pve/"+file) != want.before || output == "0\n" {
 			t.Errorf("%s: %s", file, output)

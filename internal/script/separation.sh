@@ -1,5 +1,5 @@
 # The Op that takes the other side of a separation out of /etc/pve.
-# Needs: pmxcfs.sh pve.sh
+# Needs: guest_state.sh pmxcfs.sh pve.sh
 
 # op_disown: guests may have moved since the plan was made, so it goes by the directories of the nodes in $name.
 # Those are removed last, so that a repetition finds the same guests.
@@ -7,6 +7,7 @@ op_disown() {
   local archive=$JOURNAL/separated/${ENTRY##*/} guests guest home file lock
   op_writable && check_other_side || return
   guests=$(list_guests_of_other_side)
+  [ -e /etc/pve/corosync.conf ] || warn_of_onboot || return
   for file in ha/{resources,rules,groups}.cfg {replication,jobs,storage,user}.cfg vzdump.cron mapping/{usb,pci,directory}.cfg; do
     [ -s "/etc/pve/$file" ] || continue
     lock=$(print_lock_of "$file")
@@ -42,6 +43,36 @@ list_guests_of_other_side() { # their numbers, on one line
       [[ ! $file =~ /([0-9]+)\.conf$ ]] || printf '%s ' "${BASH_REMATCH[1]}"
     done
   done
+}
+
+# warn_of_onboot: HA has decided which of its guests start at boot. From now on, their onboot setting does.
+warn_of_onboot() {
+  local resources guest state tool
+  [ -s /etc/pve/ha/resources.cfg ] || return 0
+  resources=$(list_ha_resources) || return
+  while read -r guest state; do
+    [[ $state != ignored && -f /etc/pve/local/$(print_guest_file "$guest") ]] || continue
+    tool=qm
+    [[ $guest == vm:* ]] || tool=pct
+    case $state:$(print_setting "$guest" onboot) in
+    started:1 | enabled:1) ;;
+    started:* | enabled:*)
+      warn "$guest will no longer start at boot without HA; to change that, run: $tool set ${guest#*:} --onboot 1"
+      ;;
+    *:1)
+      warn "$guest will start at boot now that HA no longer keeps it stopped; to change that, run: $tool set ${guest#*:} --onboot 0"
+      ;;
+    esac
+  done <<<"$resources"
+}
+
+# shellcheck disable=SC2016 # Perl, not shell
+list_ha_resources() { # prints each guest and its requested state
+  run_filter '
+    for (split /^(?=[^\s#])/m) {
+      my ($type, $id) = /\A(vm|ct):\h*(\d+)/ or next;
+      print "$type:$id ", /^\h+state\h+(\S+)/m ? $1 : "started", "\n";
+    }' /etc/pve/ha/resources.cfg
 }
 
 copy_to_archive() { # PATH, below /etc/pve: an earlier copy gets a number
@@ -95,6 +126,8 @@ run_filter() {
 }
 
 # filter_sections FILE: a section goes if one of its lists becomes empty, because it would then apply to everything.
+# On a standalone node, HA is off. Proxmox VE would still leave each start and stop of a guest to HA, and skip the guest when the
+# node boots or shuts down, unless its resource is ignored (pve-ha-manager 5.2.0, vm_is_ha_managed in HA/Config.pm).
 # shellcheck disable=SC2016 # Perl, not shell
 filter_sections() {
   run_filter '
@@ -104,6 +137,11 @@ filter_sections() {
       next if $file =~ /resources.cfg$/ && $guests{$id};
       next if $file =~ /replication.cfg$/ && ($is_alone || $guests{$id =~ s/-\d+$//r});
       next if $file =~ /(jobs|replication).cfg$/ && /^\h+(?:node|target)\h+(\S+)/m && $nodes{$1};
+
+      if ($is_alone && $file =~ /resources.cfg$/ && $id && !/^\h+state\h+ignored\h*$/m) {
+        s/^\h+state\h.*\n?//gm;
+        s/\A.*\K\n?/\n\tstate ignored\n/;
+      }
 
       my $had_maps = /^\h+map\h/m;
       s/^\h+map\h+(?:.*,)?node=([^,\s]+).*\n?/$nodes{$1} ? "" : $&/gme;

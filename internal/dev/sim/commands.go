@@ -113,7 +113,8 @@ func removal(spec cluster.DeleteSpec) Command {
 
 // Destroy takes the cluster apart. With offline it skips machines that do not answer.
 func Destroy(offline bool) Command {
-	return expecting(throughClient((*cluster.Client).Destroy, cluster.DestroySpec{Name: "prod", Offline: offline}), haveLeft(nil))
+	destroy := throughClient((*cluster.Client).Destroy, cluster.DestroySpec{Name: "prod", Offline: offline})
+	return expecting(destroy, haveLeft(nil), controlOwnGuests())
 }
 
 // Start starts corosync on machines, or on all if none is named.

@@ -307,7 +307,9 @@ func (h *haManager) addToFacts(m *Machine, p *cluster.PVE) {
 	p.Files["ha/manager_status"], p.Files["ha/crm_commands"] = h.managerStatus(m), strings.Join(h.commands, "\n")
 	for _, g := range h.guests {
 		number := strings.TrimPrefix(g.id, "vm:")
-		p.Files["ha/resources.cfg"] += fmt.Sprintf("vm: %s\n\n", number)
+		if !m.ignores(g) {
+			p.Files[haResourcesFile] += fmt.Sprintf("vm: %s\n\n", number)
+		}
 		p.Homes[g.node.homeIn(m)] = append(p.Homes[g.node.homeIn(m)], "qemu-server/"+number+".conf")
 	}
 	for _, g := range h.others {

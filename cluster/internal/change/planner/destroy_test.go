@@ -163,3 +163,16 @@ func TestDestroyOnProxmoxVE(t *testing.T) {
 		t.Errorf("left to do: %q", r.LeftToDo)
 	}
 }
+
+// Proxmox VE leaves a guest to HA unless its resource is ignored. A single node has nothing else to set aside.
+func TestDestroyTakesTheGuestsOfASingleNodeFromHA(t *testing.T) {
+	for state, want := range map[string]bool{"started": true, "disabled": true, "ignored": false} {
+		w := clustertest.WithPVE(t, 1, 1)
+		w.Machine("n1").SetShared("nodes/n1/qemu-server/100.conf", "memory: 32\n")
+		w.Machine("n1").SetShared("ha/resources.cfg", "vm: 100\n\tstate "+state+"\n")
+		r := mustDestroy(t, w, "n1", destroyProd, "n1")
+		if got := slices.ContainsFunc(r.Plan.Steps, func(s cluster.Step) bool { return s.ID == "own-guests" }); got != want {
+			t.Errorf("%s: the step is planned: %v, want %v", state, got, want)
+		}
+	}
+}

@@ -27,8 +27,8 @@ func CheckDestroy(v *view.View, ps *problem.Problems) {
 		}
 	}
 	if len(guests) > 0 {
-		ps.Warn(problem.CodeUnmanaged, "", "", "HA will be disabled; these guests will stay on their nodes without HA protection: %s",
-			problem.AndList(guests))
+		ps.Warn(problem.CodeUnmanaged, "", "Set onboot for the guests that should start when their node boots.",
+			"HA will be disabled; these guests will stay on their nodes without HA protection: %s", problem.AndList(guests))
 	}
 	if shared := allSharedStorage(v); len(shared) > 0 {
 		ps.Warn(problem.CodeSharedStore, "", "First set up separate storage for each node, and move its guests' disks to that storage.",

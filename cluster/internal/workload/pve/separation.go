@@ -96,12 +96,23 @@ func (s Sides) orphanedHomes(own side) []string {
 func (s Sides) setAsideAct(isCluster bool) node.Act {
 	var act node.Act
 	for _, own := range s.sides {
-		if homes := lists.Without(s.otherHomes(own), s.orphanedHomes(own)); own.isCluster == isCluster && len(homes) > 0 {
+		homes := lists.Without(s.otherHomes(own), s.orphanedHomes(own))
+		if own.isCluster == isCluster && (len(homes) > 0 || own.hasResourcesToIgnore()) {
 			act.Nodes = append(act.Nodes, own.on.Name)
 			act.Ops = append(act.Ops, op.SetAsideNodes(homes).On(own.on.Name))
 		}
 	}
 	return act
+}
+
+// hasResourcesToIgnore reports whether the side loses HA, and has guests that Proxmox VE would leave to HA all the same.
+// That includes those whose state is disabled.
+func (own side) hasResourcesToIgnore() bool {
+	isManaged := func(e entry) bool {
+		isIt := func(file string) bool { return guestNumber(file) == e.id }
+		return e.text("state") != "ignored" && slices.ContainsFunc(own.guestsIn(own.homes...), isIt)
+	}
+	return !own.isCluster && slices.ContainsFunc(parseEntries(own.on.Facts.PVE.Files[haResourcesFile]), isManaged)
 }
 
 // StandaloneSteps follow the step with LockOutOps. They need no undo, because that of LockOutOps restores the whole database.
@@ -110,11 +121,16 @@ func (s Sides) StandaloneSteps() []node.Step {
 	if len(act.Ops) == 0 {
 		return nil
 	}
-	return []node.Step{{
-		ID: "own-guests", Class: node.ClassSwitch, Do: act,
-		What: fmt.Sprintf("on %s, move the other nodes' guests, jobs and settings from /etc/pve to %s",
-			problem.NamesOrCount(act.Nodes), op.SeparatedDir),
-	}}
+
+	var parts []string
+	if slices.ContainsFunc(act.Ops, func(o node.Op) bool { return len(op.NodesSetAsideBy(o)) > 0 }) {
+		parts = append(parts, "move the other nodes' guests, jobs and settings from /etc/pve to "+op.SeparatedDir)
+	}
+	if slices.ContainsFunc(s.sides, side.hasResourcesToIgnore) {
+		parts = append(parts, "set the HA resources to ignored")
+	}
+	what := fmt.Sprintf("on %s, %s", problem.NamesOrCount(act.Nodes), strings.Join(parts, ", and "))
+	return []node.Step{{ID: "own-guests", What: what, Class: node.ClassSwitch, Do: act}}
 }
 
 // ClusterSteps must follow the commit point of the removal. If a rollback brought the node back without the member
@@ -154,7 +170,7 @@ func (s Sides) leftToDo() []howto.Remedy {
 			left = append(left, howto.Step(fmt.Sprintf("On %s, /etc/pve/nodes still has the guests of %s. Decide where each of them will run, "+
 				"and remove its configuration and HA resource everywhere else", name, problem.AndList(orphaned))))
 		} else if !own.isCluster && len(requestedOn(p, name)) > 0 {
-			left = append(left, howto.If("If HA should manage the guests of "+name+" again, enable it there", howto.On(name, enableHA)))
+			left = append(left, howToResumeHA(p, name))
 		}
 		if guests := own.guestsIn(own.homes...); !own.isCluster && len(guests) > 0 && len(sharedStorage(own.on)) > 0 {
 			left = append(left, howto.Step(fmt.Sprintf("The IDs of the guests on %s are now free on the other nodes. "+
@@ -166,6 +182,15 @@ func (s Sides) leftToDo() []howto.Remedy {
 		left = append(left, howto.Step("Replication has ended, so delete these replicas when you no longer need them: "+problem.AndList(replicated)))
 	}
 	return left
+}
+
+// howToResumeHA gives the guests of a standalone node the states back that they had in the cluster.
+func howToResumeHA(p *node.PVE, name string) howto.Remedy {
+	commands := []howto.Command{howto.On(name, enableHA)}
+	for _, id := range requestedOn(p, name) {
+		commands = append(commands, howto.On(name, ssh.Quote("ha-manager", "set", id, "--state", requestedState(p, id))))
+	}
+	return howto.If("If HA should manage the guests of "+name+" again, enable it there and restore their states", commands...)
 }
 
 // replicatedElsewhere names the replicas that the side's guests have on other sides.
