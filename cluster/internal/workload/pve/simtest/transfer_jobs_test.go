@@ -1,0 +1,93 @@
+package simtest
+
+import (
+	"testing"
+
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/problem"
+)
+
+// A job for all guests takes whatever is on its node when it runs, and prunes by storage and guest id.
+func TestNoJobPrunesTheBackupsOfAGuestThatMigrates(t *testing.T) {
+	const (
+		keepTwo  = "\tprune-backups keep-last=2\n"
+		keepYear = "\tprune-backups keep-monthly=12\n"
+		toPBS    = "\tstorage pbs\n"
+		toLocal  = "\tstorage local\n"
+		toTank   = "\tstorage tank\n"
+		own      = "vzdump: own\n"
+		ownAll   = own + "\tall 1\n"
+		theirAll = "vzdump: theirs\n\tall 1\n"
+		onN1     = "\tnode n1\n"
+		onN2     = "\tnode n2\n"
+		asList   = "\tvmid 100\n" + onN2
+		excluded = "theirs exclude - 100"
+		backup   = "backup 100 pbs:backup/vm/100/2026-01-01T00:00:00Z"
+	)
+	withStorage := func(storage, jobs string) pve.Database {
+		return pve.Database{"storage.cfg": installedLocal + installedLVM + storage, "jobs.cfg": jobs}
+	}
+	withBackups := withStorage(pbsStorage, "")
+	withBackups["?volumes"] = backup
+
+	for _, tt := range []struct {
+		name         string
+		own, cluster pve.Database
+		want         string // what is written to jobs.cfg
+	}{
+		{
+			"the machine's job prunes storage of the cluster",
+			withStorage(pbsStorage, ownAll+toPBS+keepTwo), withStorage(pbsStorage, ""), own + toPBS + keepTwo + asList,
+		},
+		{
+			"it has only a list of exclusions",
+			withStorage(pbsStorage, own+"\texclude 555\n"+toPBS+keepTwo), withStorage(pbsStorage, ""), own + toPBS + keepTwo + asList,
+		},
+		{
+			"it prunes local storage on which the cluster keeps more",
+			withStorage("", ownAll+toLocal+keepTwo), withStorage("", theirAll+"\texclude 100\n"+toLocal+keepYear), own + toLocal + keepTwo + asList,
+		},
+		{
+			"it prunes a directory that may be mounted from the cluster's server",
+			withStorage(tankStorage, ownAll+toTank+keepTwo), withStorage(pbsStorage, "vzdump: theirs\n\tvmid 555\n"+toPBS),
+			own + toTank + keepTwo + asList,
+		},
+		{"vzdump.conf chooses its storage", withStorage("", ownAll+keepTwo), nil, own + keepTwo + asList},
+		{"it keeps everything", withStorage(pbsStorage, ownAll+toPBS), withStorage(pbsStorage, ""), ownAll + toPBS + onN2},
+		{
+			"it removes nothing", withStorage(pbsStorage, ownAll+toPBS+keepTwo+"\tremove 0\n"), withStorage(pbsStorage, ""),
+			ownAll + toPBS + keepTwo + "\tremove 0\n" + onN2,
+		},
+		{"only the machine has its storage", withStorage(pbsStorage, ownAll+toPBS+keepTwo), nil, ownAll + toPBS + keepTwo + onN2},
+		{
+			"the cluster keeps the same on local storage",
+			withStorage("", ownAll+toLocal+keepTwo), withStorage("", theirAll+"\texclude 100\n"+toLocal+keepTwo), ownAll + toLocal + keepTwo + onN2,
+		},
+
+		{"a job of another node prunes the machine's storage", withBackups, withStorage(pbsStorage, theirAll+toPBS+keepTwo+onN1), excluded},
+		{"that node's vzdump.conf decides what it keeps", withBackups, withStorage(pbsStorage, theirAll+toPBS+onN1), excluded},
+		{"that job keeps everything", withBackups, withStorage(pbsStorage, theirAll+toPBS+"\tprune-backups keep-all=1\n"+onN1), ""},
+		{"that job prunes its node's local storage", withBackups, withStorage(pbsStorage, theirAll+toLocal+keepTwo+onN1), ""},
+		{"the machine lacks that job's storage", pve.Database{"?volumes": localBackup}, withStorage(pbsStorage, theirAll+toPBS+keepTwo+onN1), ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			machine := installed("n2", tt.own)
+			machine[vmFile] = "memory: 48\n"
+			ps, transfers := checkJoin(t, installed("n1", tt.cluster), machine)
+			if ps.Err() != nil || ps.HasCode(problem.CodeGuests, "n2") != (tt.want != "") {
+				t.Fatalf("the problems are %v", ps)
+			}
+			if got := written(t, transfers[0])["jobs.cfg"]; got != tt.want {
+				t.Errorf("got %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestAnOldJobOfAnotherNodeIsWarnedOf(t *testing.T) {
+	cluster := installed("n1", pve.Database{"vzdump.cron": "0 2 * * 6 root vzdump --all 1 --node n1\n"})
+	ps, _ := checkJoin(t, cluster, installed("n2", pve.Database{vmFile: "memory: 48\n"}))
+	if ps.Err() != nil || !ps.HasCode(problem.CodeGuests, "n2") {
+		t.Errorf("the problems are %v", ps)
+	}
+}
