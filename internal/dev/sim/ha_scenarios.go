@@ -35,7 +35,8 @@ func haScenarios() []Scenario {
 	addTarget := with("add-target", Add("n4"), haSetup{guestsOn: "n1 n3", newcomer: "n4"})
 	add.Machines, addTarget.Machines = 4, 4
 	stopAll := with("conf-set-stop-all", ConfSet("totem", "netmtu", "1400"), haSetup{guestsOn: "n1 n3", othersOn: "n2"})
-	stopAll.Stops = true
+	destroy := with("destroy", Destroy(false), haSetup{guestsOn: "n1 n3"})
+	stopAll.Stops, destroy.Stops = true, true
 	target := with("delnode-target", Remove("n3"), haSetup{guestsOn: "n1", queued: towards})
 	lateTarget := with("delnode-late-target", Remove("n3"), haSetup{guestsOn: "n1", late: towards})
 	target.Refused, lateTarget.Refused = true, true
@@ -53,7 +54,7 @@ func haScenarios() []Scenario {
 		byHand, with("upgrade-migrate", upgradeNodes("always", "n3"), mixed),
 		ofTwo("stop", Stop("n2")), ofTwo("restart", restart), ofTwo("conf-set-rolling", ConfSet("totem", "link_mode", "active")),
 		ofTwo("upgrade", upgradeNodes("always", "n2")), with("upgrade", upgradeNodes("always", "n1"), haSetup{guestsOn: "n1 n3"}),
-		create, add, addTarget, stopAll, target, lateTarget,
+		create, add, addTarget, stopAll, target, lateTarget, destroy,
 		with("separate", separate("n3"), haSetup{guestsOn: "n1", othersOn: "n1 n2"}),
 		with("stop", stop, haSetup{guestsOn: "n1 n3"}),
 		with("stop-migrating", stop, haSetup{guestsOn: "n1 n3", queued: away}),
@@ -151,7 +152,7 @@ func (p *player) startHAByHand() {
 }
 
 // judgeGuests checks that in the end every guest is on a node of the cluster, and that HA watches
-// over it and runs it, unless HA is disarmed.
+// over it and runs it, unless HA is disarmed or the cluster was destroyed.
 func (p *player) judgeGuests(ctx context.Context) {
 	if p.sc.guests == nil || len(p.o.Troubles) > 0 {
 		return
@@ -169,6 +170,7 @@ func (p *player) judgeGuests(ctx context.Context) {
 	}
 	for _, g := range p.ha.guests {
 		switch {
+		case g.node.Published() == "" && g.node.ignores(g): // its machine is standalone, and HA has let go of it
 		case !p.ha.isInCluster(g.node):
 			p.Trouble(fmt.Sprintf("%s is left on %s, which is out of the cluster", g.id, g.node.name))
 		case p.ha.disarm == "" && (g.state != guestStarted || g.runsOn != g.node):
