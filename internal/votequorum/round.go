@@ -155,8 +155,9 @@ func (rc *receiver) count() count {
 func (rc *receiver) recount(mayDecrease bool) {
 	hadQuorum, c := rc.isQuorate, rc.count()
 	rc.notifiesClient = rc.notifiesClient || c.votes+rc.deviceVotes > rc.expected
+	isReported := !rc.round.isSync && !rc.isWaiting // are_we_quorate tells nobody that a reload has made it wait again
 	rc.recalculate(c, mayDecrease)
-	if hadQuorum && !rc.isQuorate && !rc.round.isSync && rc.dip == (Tally{}) {
+	if hadQuorum && !rc.isQuorate && isReported && rc.dip == (Tally{}) {
 		rc.dip = rc.tally(c)
 	}
 }
