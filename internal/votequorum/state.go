@@ -104,6 +104,9 @@ func (s State) RunsDevice(id ID) bool { return s.machine(id).runsDevice }
 // VotesOf returns the votes of a running node.
 func (s State) VotesOf(id ID) int { return s.machine(id).votes }
 
+// IsWaiting reports whether wait_for_all withholds quorum from a node.
+func (s State) IsWaiting(id ID) bool { return s.machine(id).isWaiting }
+
 // FileOf returns the corosync.conf of a node, or nil.
 func (s State) FileOf(id ID) *File { return s.machine(id).file }
 

@@ -146,7 +146,7 @@ func (pl *player) changeVotes(s votequorum.State, act node.Act, o node.Op, via n
 	case op.Reloads:
 		return s.Reload(via, act.Waits)
 	case op.SetsExpected:
-		if s, isAccepted = s.Expect(via, int(o.N)); isAccepted {
+		if s, isAccepted = s.Expect(via, int(o.N)); isAccepted && s.IsWaiting(via) {
 			s = s.CancelWait(via)
 		}
 		isAccepted = isAccepted || op.MayBeRefused(o)
