@@ -20,8 +20,10 @@ func (s State) Start(ids ...ID) State {
 		m.partition = id
 		m.readAtStart(m.file)
 		m.read(m.file, id, false)
-		m.recalculate(count{votes: m.votes, nodes: 1, lowest: id, highest: id, membership: []ID{id}}, false)
-		m.beginMembership(nil, []ID{id}, false)
+		alone := count{votes: m.votes, nodes: 1, lowest: id, highest: id, membership: []ID{id}}
+		m.recalculate(alone, false)
+		m.beginMembership(nil, alone.membership, false)
+		m.recalculate(alone, false)
 	}
 	return s
 }

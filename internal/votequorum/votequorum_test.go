@@ -140,6 +140,7 @@ func TestWhoHasQuorum(t *testing.T) {
 		{"the lowest id is that of the last majority", "1 1 1 1", "auto_tie_breaker: 1", "stop 1; join 3 4", ""},
 		{"the first listed node wins a tie", "1 1 1 1", "auto_tie_breaker: 1, auto_tie_breaker_node: 3 1", "join 1 2", "34"},
 		{"a cold start knows no lowest id", "1 1 1 1", "auto_tie_breaker: 1", "stop 1 2 3 4; start 1 2; join 1 2", ""},
+		{"but any listed node wins after a start", "1 1", "auto_tie_breaker: 1, auto_tie_breaker_node: 1 2", "stop 2; start 2", "12"},
 		{"odd votes suspend the tie breaker", "1 1 1", "auto_tie_breaker: 1", "stop 3; stop 2", ""},
 
 		{"last_man_standing lowers the expected votes", "1 1 1 1 1", "last_man_standing: 1", "stop 4 5; window; stop 3", "12"},
