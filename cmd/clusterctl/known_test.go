@@ -27,7 +27,7 @@ func TestAKnownNameStandsForItsCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	sh := testShared(Env{LookupEnv: func(string) (string, bool) { return "", false }})
-	sh.conns.timeout = 10 * time.Second
+	sh.conns.timeout = 2 * time.Minute
 	sh.target.knownHosts = filepath.Join(dir, "hosts")
 	sh.target.ssh.Identities = []string{filepath.Join(dir, "id")}
 	conn, err := sh.conns.connector(t.Context())

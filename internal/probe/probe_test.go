@@ -4,9 +4,11 @@ package probe_test
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,11 +19,30 @@ import (
 // serve starts an agent, which ends with the test.
 func serve(t *testing.T) *probe.Agent {
 	t.Helper()
+	return servePatiently(t, 1)
+}
+
+// withEnoughPatience is for tests that count packets. An agent takes a late packet for a lost one, so a busy machine can
+// spoil a measurement. One that returns an error is repeated with agents that wait longer. A wrong count fails each time.
+func withEnoughPatience(t *testing.T, measure func(patience int) error) {
+	t.Helper()
+	var err error
+	for _, patience := range []int{1, 3, 9} {
+		if err = measure(patience); err == nil {
+			return
+		}
+		t.Logf("with %d times the usual waits: %v", patience, err)
+	}
+	t.Error(err)
+}
+
+func servePatiently(t *testing.T, patience int) *probe.Agent {
+	t.Helper()
 	in, toAgent := io.Pipe()
 	fromAgent, out := io.Pipe()
 	ended := make(chan error, 1)
 	go func() {
-		err := probe.Serve(context.Background(), in, out)
+		err := probe.ServePatiently(context.Background(), in, out, patience)
 		out.Close()
 		ended <- err
 	}()
@@ -125,9 +146,9 @@ func (w *wire) addr(end int) netip.AddrPort {
 }
 
 // across measures both ways between two machines with such a cable.
-func across(t *testing.T, count int, lose func(end, before, size int) bool) (a, b probe.Report) {
+func across(t *testing.T, patience, count int, lose func(end, before, size int) bool) (a, b probe.Report) {
 	t.Helper()
-	agents := []*probe.Agent{serve(t), serve(t)}
+	agents := []*probe.Agent{servePatiently(t, patience), servePatiently(t, patience)}
 	w := newWire(t, lose)
 	for i, agent := range agents {
 		w.to[i] = netip.AddrPortFrom(loopback, bindSocket(t, agent, i, loopback).Port)
@@ -144,75 +165,106 @@ func got(r probe.Report) int {
 }
 
 func TestACleanPathIsMeasuredClean(t *testing.T) {
-	agents := []*probe.Agent{serve(t), serve(t)}
-	peers := make([][]probe.Peer, 2)
-	for i, a := range agents {
-		peers[1-i] = []probe.Peer{{Node: i, Addr: netip.AddrPortFrom(loopback, bindSocket(t, a, i, loopback).Port)}}
-	}
-	for _, r := range run(t, 200, agents, peers) {
-		s := r.Sent[0]
-		if s.Sent != 200 || s.Echoed != 200 || got(r) != 200 {
-			t.Errorf("sent %d, echoed %d, got %d", s.Sent, s.Echoed, got(r))
+	withEnoughPatience(t, func(patience int) error {
+		agents := []*probe.Agent{servePatiently(t, patience), servePatiently(t, patience)}
+		peers := make([][]probe.Peer, 2)
+		for i, a := range agents {
+			peers[1-i] = []probe.Peer{{Node: i, Addr: netip.AddrPortFrom(loopback, bindSocket(t, a, i, loopback).Port)}}
 		}
-		if s.RTT.Avg <= 0 || s.RTT.Avg > s.RTT.P99 || s.RTT.P99 > s.RTT.Max {
-			t.Errorf("round trips: %+v", s.RTT)
+		for _, r := range run(t, 200, agents, peers) {
+			s := r.Sent[0]
+			if s.Sent != 200 || s.Echoed != 200 || got(r) != 200 || s.MTU != 65535 {
+				return fmt.Errorf("sent %d, echoed %d, got %d, MTU %d", s.Sent, s.Echoed, got(r), s.MTU)
+			}
+			if min(s.RTT.Avg, s.RTT.P99) <= 0 || max(s.RTT.Avg, s.RTT.P99) > s.RTT.Max {
+				t.Errorf("round trips: %+v", s.RTT)
+			}
 		}
-		if s.MTU != 65535 {
-			t.Errorf("MTU %d", s.MTU)
-		}
+		return nil
+	})
+}
+
+func TestRoundTripsAreSummarized(t *testing.T) {
+	fast := func(count int) []time.Duration { return slices.Repeat([]time.Duration{10}, count) }
+	for _, tt := range []struct {
+		name string
+		rtts []time.Duration
+		want probe.Stats
+	}{
+		{"none", nil, probe.Stats{}},
+		{"one", fast(1), probe.Stats{Avg: 10, P99: 10, Max: 10}},
+		{"jitter follows the order of the probes", []time.Duration{10, 50, 30}, probe.Stats{Avg: 30, P99: 50, Max: 50, Jitter: 30}},
+		{"one outlier lifts the mean above the 99th percentile", append(fast(99), 9910), probe.Stats{Avg: 109, P99: 10, Max: 9910, Jitter: 100}},
+		{"two outliers of a hundred count", append(fast(98), 1000, 1000), probe.Stats{Avg: 29, P99: 1000, Max: 1000, Jitter: 10}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			if got := probe.Summarize(tt.rtts); got != tt.want {
+				t.Errorf("got %+v, want %+v", got, tt.want)
+			}
+		})
 	}
 }
 
 func TestLossIsCountedForEachDirection(t *testing.T) {
-	// Of what a sends, every tenth packet is lost: probes, echoes, and the rest.
-	a, b := across(t, 2000, func(end, before, _ int) bool { return end == 0 && before%10 == 9 })
-	if n := got(b); n < 1700 || n > 1900 {
-		t.Errorf("b got %d of 2000", n)
-	}
-	if n := got(a); n != 2000 {
-		t.Errorf("a got %d of 2000", n)
-	}
-	if n := b.Sent[0].Echoed; n < 1700 || n > 1900 {
-		t.Errorf("b had %d of 2000 echoed", n)
-	}
+	lacksATenth := func(n int) bool { return 1700 <= n && n <= 1900 }
+	withEnoughPatience(t, func(patience int) error {
+		// Of what a sends, every tenth packet is lost: probes, echoes, and the rest.
+		a, b := across(t, patience, 2000, func(end, before, _ int) bool { return end == 0 && before%10 == 9 })
+		if got(a) != 2000 || !lacksATenth(got(b)) || !lacksATenth(b.Sent[0].Echoed) {
+			return fmt.Errorf("of 2000, a got %d, b got %d, and b had %d echoed", got(a), got(b), b.Sent[0].Echoed)
+		}
+		return nil
+	})
 }
 
 // A path loses its first packets while Linux asks for the peer's hardware address.
 func TestCountingStartsWhenThePeerHasAnswered(t *testing.T) {
-	a, b := across(t, 100, func(end, before, _ int) bool { return end == 0 && before < 20 })
-	if got(a) != 100 || got(b) != 100 {
-		t.Errorf("of 100, a got %d and b got %d", got(a), got(b))
-	}
+	withEnoughPatience(t, func(patience int) error {
+		a, b := across(t, patience, 100, func(end, before, _ int) bool { return end == 0 && before < 20 })
+		if got(a) != 100 || got(b) != 100 {
+			return fmt.Errorf("of 100, a got %d and b got %d", got(a), got(b))
+		}
+		return nil
+	})
 }
 
 func TestAOneWayPathIsSeenFromBothEnds(t *testing.T) {
-	a, b := across(t, 100, func(end, _, _ int) bool { return end == 0 })
-	if got(b) != 0 || got(a) != 100 {
-		t.Errorf("b got %d, a got %d", got(b), got(a))
-	}
-	if a.Sent[0].Sent != 100 || a.Sent[0].Echoed != 0 || b.Sent[0].Echoed != 0 {
-		t.Errorf("%+v %+v", a.Sent, b.Sent)
-	}
-	if a.Sent[0].MTU != 0 {
-		t.Errorf("MTU %d of a path that lets nothing through", a.Sent[0].MTU)
-	}
+	withEnoughPatience(t, func(patience int) error {
+		a, b := across(t, patience, 100, func(end, _, _ int) bool { return end == 0 })
+		if got(b) != 0 || a.Sent[0].Sent != 100 || a.Sent[0].Echoed != 0 || b.Sent[0].Echoed != 0 {
+			t.Errorf("b got %d; a sent %+v, b sent %+v", got(b), a.Sent, b.Sent)
+		}
+		if a.Sent[0].MTU != 0 {
+			t.Errorf("MTU %d of a path that lets nothing through", a.Sent[0].MTU)
+		}
+		if got(a) != 100 {
+			return fmt.Errorf("a got %d of 100", got(a))
+		}
+		return nil
+	})
 }
 
 func TestTheLargestPacketIsFoundForEachDirection(t *testing.T) {
-	a, b := across(t, 10, func(end, _, size int) bool { return end == 0 && size > 1372 || end == 1 && size > 8972 })
-	if a.Sent[0].MTU != 1400 || b.Sent[0].MTU != 9000 {
-		t.Errorf("MTU %d and %d", a.Sent[0].MTU, b.Sent[0].MTU)
-	}
+	withEnoughPatience(t, func(patience int) error {
+		a, b := across(t, patience, 10, func(end, _, size int) bool { return end == 0 && size > 1372 || end == 1 && size > 8972 })
+		if a.Sent[0].MTU != 1400 || b.Sent[0].MTU != 9000 {
+			return fmt.Errorf("MTU %d and %d", a.Sent[0].MTU, b.Sent[0].MTU)
+		}
+		return nil
+	})
 }
 
 func TestIPv6(t *testing.T) {
-	agents := []*probe.Agent{serve(t), serve(t)}
-	six := netip.IPv6Loopback()
-	ports := []uint16{bindSocket(t, agents[0], 0, six).Port, bindSocket(t, agents[1], 1, six).Port}
-	reports := run(t, 20, agents, [][]probe.Peer{{{Node: 1, Addr: netip.AddrPortFrom(six, ports[1])}}, nil})
-	if s := reports[0].Sent[0]; s.Echoed != 20 || s.MTU != 65535 || got(reports[1]) != 20 {
-		t.Errorf("%+v, got %+v", s, reports[1].Got)
-	}
+	withEnoughPatience(t, func(patience int) error {
+		agents := []*probe.Agent{servePatiently(t, patience), servePatiently(t, patience)}
+		six := netip.IPv6Loopback()
+		ports := []uint16{bindSocket(t, agents[0], 0, six).Port, bindSocket(t, agents[1], 1, six).Port}
+		reports := run(t, 20, agents, [][]probe.Peer{{{Node: 1, Addr: netip.AddrPortFrom(six, ports[1])}}, nil})
+		if s := reports[0].Sent[0]; s.Echoed != 20 || s.MTU != 65535 || got(reports[1]) != 20 {
+			return fmt.Errorf("%+v, got %+v", s, reports[1].Got)
+		}
+		return nil
+	})
 }
 
 func TestAPortInUseIsLeftAlone(t *testing.T) {

@@ -25,6 +25,21 @@ import (
 // Serve runs an agent. It carries out the orders from in, and writes the answers to out.
 // It returns when in ends, when no order comes for half a minute, or when ctx ends.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
+	return serveWith(ctx, in, out, usualWaits())
+}
+
+// waits say how long an agent waits for packets before it counts them as lost.
+type waits struct {
+	firstAnswer time.Duration // Linux asks for a hardware address three times, a second apart
+	sizeAnswer  time.Duration // for each try of a packet size
+	lastEchoes  time.Duration
+}
+
+func usualWaits() waits {
+	return waits{firstAnswer: 2500 * time.Millisecond, sizeAnswer: 50 * time.Millisecond, lastEchoes: 300 * time.Millisecond}
+}
+
+func serveWith(ctx context.Context, in io.Reader, out io.Writer, w waits) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	orders, failed := make(chan order), make(chan error, 1)
@@ -72,7 +87,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 			switch {
 			case o.Task != nil:
 				a.closeEnds()
-				a = openEnds(*o.Task)
+				a = openEnds(*o.Task, w)
 				err = answers.Encode(answer{Bound: a.bound})
 			case o.Run != nil && a != nil:
 				go func() {
@@ -92,6 +107,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 // agent has the state of a running agent.
 type agent struct {
 	task  Task
+	waits waits
 	bound []Bound
 	ends  map[int]*end // by link
 
@@ -121,8 +137,8 @@ type path struct {
 }
 
 // openEnds opens all ends of a task. If one cannot be opened, its Bound has the reason.
-func openEnds(t Task) *agent {
-	a := &agent{task: t, ends: map[int]*end{}, multicast: map[int]int{}}
+func openEnds(t Task, w waits) *agent {
+	a := &agent{task: t, waits: w, ends: map[int]*end{}, multicast: map[int]int{}}
 	for _, e := range t.Ends {
 		b, opened := a.openEnd(e)
 		a.bound = append(a.bound, b)
@@ -381,11 +397,9 @@ func (a *agent) newHeader(kind byte, link int, seq int) header {
 }
 
 const (
-	joinTime   = 90 * time.Millisecond   // for switches to learn who has joined a multicast group
-	answerTime = 2500 * time.Millisecond // for a first answer; Linux asks for a hardware address three times, a second apart
-	linger     = 300 * time.Millisecond  // for the last echoes
-	tick       = time.Millisecond        // at least; what is due in it goes at once
-	maxBurst   = 64                      // packets that are caught up with after a pause
+	joinTime = 90 * time.Millisecond // for switches to learn who has joined a multicast group
+	tick     = time.Millisecond      // at least; what is due in it goes at once
+	maxBurst = 64                    // packets that are caught up with after a pause
 )
 
 // runProbes carries out a Run.
@@ -410,7 +424,7 @@ func (a *agent) runProbes(ctx context.Context, r Run) {
 	}
 	paths := a.paths
 	a.mu.Unlock()
-	awaitPeers(ctx, paths)
+	awaitPeers(ctx, paths, a.waits.firstAnswer)
 	if !sleepFor(ctx, joinTime) {
 		return
 	}
@@ -423,17 +437,17 @@ func (a *agent) runProbes(ctx context.Context, r Run) {
 		})
 	}
 	a.streamProbes(ctx, r, paths)
-	sleepFor(ctx, linger)
+	sleepFor(ctx, a.waits.lastEchoes)
 }
 
-// awaitPeers waits until every peer has answered a packet, or answerTime is over. Until Linux has
+// awaitPeers waits until every peer has answered a packet, or the limit is reached. Until Linux has
 // a peer's hardware address, it holds packets back or drops them. That must not count against the network.
-func awaitPeers(ctx context.Context, paths []*path) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+func awaitPeers(ctx context.Context, paths []*path, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	var waits sync.WaitGroup
+	var peers sync.WaitGroup
 	for _, p := range paths {
-		waits.Go(func() {
+		peers.Go(func() {
 			for !p.canPass(ctx, packetSize) {
 				if !sleepFor(ctx, tick) {
 					return
@@ -441,7 +455,7 @@ func awaitPeers(ctx context.Context, paths []*path) {
 			}
 		})
 	}
-	waits.Wait()
+	peers.Wait()
 }
 
 // streamProbes sends the probes to one path after the other, evenly spread over the time.
@@ -529,10 +543,7 @@ func (p *path) findMTU(ctx context.Context) int {
 
 // canPass reports whether a packet of the size reaches the peer.
 func (p *path) canPass(ctx context.Context, size int) bool {
-	const (
-		tries = 5
-		wait  = 50 * time.Millisecond
-	)
+	const tries = 5
 	head := 20 + 8
 	if !p.Addr.Addr().Is4() {
 		head = 40 + 8
@@ -541,7 +552,7 @@ func (p *path) canPass(ctx context.Context, size int) bool {
 		if err := p.end.sendPacket(p.end.a.newHeader(kindSize, p.Link, size), size-head, p.Addr); errors.Is(err, unix.EMSGSIZE) {
 			return false
 		}
-		late := time.NewTimer(wait)
+		late := time.NewTimer(p.end.a.waits.sizeAnswer)
 		for waiting := true; waiting; {
 			select {
 			case got := <-p.fits:

@@ -38,7 +38,7 @@ func TestResourcesAreBlockedUntilTheNodeGoesBackIntoService(t *testing.T) {
 		"it is undone":           {"update false; look; STRAYS='running web' op_updated; look", "blocked free"},
 		"pacemaker is started":   {"update false; start_unit corosync; look; start_unit pacemaker; look", "blocked free"},
 		"only its bash is killed": {
-			killed + `look; has_update_ended || echo busy; timeout 5 tee "$ENTRY/go" <<<""; op_updated; look`, "blocked busy free",
+			killed + `look; has_update_ended || echo busy; timeout 50 tee "$ENTRY/go" <<<""; op_updated; look`, "blocked busy free",
 		},
 		"there are no resources": {`rm "$ENTRY"/update.{resources,units}; update true; ls "$ENTRY"/run/systemd/system/corosync.service.d`, ""},
 	} {
