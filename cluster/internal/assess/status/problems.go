@@ -342,11 +342,7 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 		*ps = append(*ps, risk)
 	} else if parts := view.Partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {
 		q := parts[0].QuorumStatus()
-		most := ExpectedBy(conf, q)
-		if conf.Quorum.Device != nil { // corosync goes on expecting its vote beside those of nodes that have left
-			most = max(most, conf.ExpectedVotes())
-		}
-		if q.Expected < ExpectedBy(conf, q) || q.Expected > most {
+		if least, most := view.ExpectedRange(conf, q); q.Expected < least || q.Expected > most {
 			ps.Warn(problem.CodeExpected, "", "The next reload will restore the value from corosync.conf.",
 				"corosync currently expects %s, but corosync.conf specifies %d", problem.CountOf(q.Expected, "vote"), conf.ExpectedVotes())
 		}
@@ -411,14 +407,9 @@ func nodesByVersion[V cmp.Ordered](nodes map[V][]string) string {
 // differByDeviceOnly reports whether the members' expected votes differ as they normally do with a quorum device. A node that
 // starts while another one is down does not count the device's votes on top of the absent node's. Quorum follows the highest value.
 func differByDeviceOnly(v *view.View, part *view.Partition) bool {
-	conf, q := v.EffectiveConfig(), part.QuorumStatus()
-	return v.HasDevice() && q.Expected >= ExpectedBy(conf, q) && q.Highest <= conf.ExpectedVotes()
-}
-
-// ExpectedBy is the number of votes that corosync expects by its file while the members in
-// q are present. It is never less than the votes that are present.
-func ExpectedBy(conf corosyncconf.Config, q quorum.Status) int {
-	return max(conf.ExpectedVotesWith(view.MemberVotes(q)), q.Total)
+	q := part.QuorumStatus()
+	least, most := view.ExpectedRange(v.EffectiveConfig(), q)
+	return v.HasDevice() && q.Expected >= least && q.Highest <= most
 }
 
 // diagnoseLinks finds links that are down between members of one partition. It reports them

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster/internal/assess/status"
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
@@ -191,12 +190,13 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 	if d.status.Problems.HasCode(problem.CodeConfigPending, "") { // loading the file resets them
 		return
 	}
-	want := status.ExpectedBy(d.conf, q)
+	least, want := view.ExpectedRange(d.conf, q)
 	// A member that has restarted has forgotten that the expected votes were raised.
-	if highest := d.parts[0].HighestExpected(); highest > max(want, d.conf.ExpectedVotes()) {
+	if highest := d.parts[0].HighestExpected(); highest > want {
 		q.Expected = highest
 	}
-	if d.conf.ExpectedVotes() == 0 || q.Expected == want || d.status.Cluster.ConfigVersion != d.v.Conf.ConfigVersion() {
+	agreesWithFile := least <= q.Expected && q.Expected <= want
+	if d.conf.ExpectedVotes() == 0 || agreesWithFile || d.status.Cluster.ConfigVersion != d.v.Conf.ConfigVersion() {
 		return
 	}
 	c := d.add(rankRisk, problem.CodeExpected, nil,

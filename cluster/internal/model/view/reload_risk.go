@@ -48,9 +48,10 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 		return problem.NewWith(problem.Warning, problem.CodeExpected, holder.Name, advise(restore),
 			"the node is quorate without %s only because of a temporary spare vote; %s", absent[0], loss), true
 	}
-	restore := howto.If("When the nodes are back, reset the expected votes", howto.Tool("expected", fmt.Sprint(after.Expected)))
+	configured := conf.ExpectedVotes()
+	restore := howto.If("When the nodes are back, reset the expected votes", howto.Tool("expected", fmt.Sprint(configured)))
 	return problem.NewWith(problem.Warning, problem.CodeExpected, "", advise(restore),
-		"corosync currently expects %s, but corosync.conf specifies %d; %s", problem.CountOf(now.Expected, "vote"), after.Expected, loss), true
+		"corosync currently expects %s, but corosync.conf specifies %d; %s", problem.CountOf(now.Expected, "vote"), configured, loss), true
 }
 
 // WarnOfRollbackReload warns if the rollback of a plan reloads corosync while quorum depends on lowered expected votes.

@@ -54,6 +54,16 @@ func VotesOf(conf corosyncconf.Config, q quorum.Status) quorum.Votes {
 	return v
 }
 
+// ExpectedRange returns the expected votes that agree with conf while the members in q are present. most is the value with
+// all nodes, and the one to return to. least differs only with a quorum device: corosync adds its votes to those of the
+// members, so a node that starts or reloads while another one is down expects fewer votes than one that has seen it fail.
+//
+// Source: recalculate_quorum in exec/votequorum.c.
+func ExpectedRange(conf corosyncconf.Config, q quorum.Status) (least, most int) {
+	least = max(conf.ExpectedVotesWith(MemberVotes(q)), q.Total)
+	return least, max(least, conf.ExpectedVotes())
+}
+
 // VotingNow returns the votes of the main partition: first as figures, then as
 // a value to calculate with. Without any partition, no votes are present.
 func (v *View) VotingNow(conf corosyncconf.Config) (node.QuorumPoint, quorum.Votes) {

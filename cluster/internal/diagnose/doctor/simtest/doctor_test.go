@@ -496,6 +496,61 @@ func TestDoctorRaisesExpectedVotesOnlyWithTheNodes(t *testing.T) {
 	}
 }
 
+// With a quorum device, the survivor of a failure goes on expecting all votes, but a node that starts without its peer expects fewer.
+func TestDoctorAcceptsTheExpectedVotesOfAQuorumDevice(t *testing.T) {
+	for _, tt := range []struct {
+		name            string
+		nodes, expected int    // the last node is dead
+		want            string // the command; "" if there is no finding
+	}{
+		{"the survivor of two", 2, 3, ""},
+		{"one of two that has started alone", 2, 2, ""},
+		{"three survivors of four", 4, 5, ""},
+		{"three of four that have started without the last", 4, 4, ""},
+		{"more than the file has", 4, 6, "clusterctl expected 5"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w := clustertest.Running(t, tt.nodes, tt.nodes, nil)
+			p, err := w.PlanDevice(t, nil)
+			w.MustRun(t, p, err)
+			w.Trouble = nil
+			w.Lose(fmt.Sprintf("n%d", tt.nodes))
+			v := w.ExaminedView(t)
+			for _, n := range v.Nodes[:tt.nodes-1] {
+				q := &n.Facts.Runtime.Quorum
+				q.Expected, q.Highest, q.Quorum = tt.expected, tt.expected, tt.expected/2+1
+			}
+
+			causes := cluster.Diagnose(v)
+			i := slices.IndexFunc(causes, func(c cluster.Cause) bool { return c.Code == cluster.CodeExpected })
+			if isFound := i >= 0; isFound != (tt.want != "") || isFound && causes[i].Command != tt.want {
+				t.Errorf("want %q, got\n%s", tt.want, clustertest.Describe(causes))
+			}
+		})
+	}
+}
+
+// corosync refuses to expect fewer votes than the nodes and the quorum device have, so the advice must count them all.
+func TestTheResetOfLoweredExpectedVotesIncludesTheQuorumDevice(t *testing.T) {
+	w := clustertest.Running(t, 4, 4, nil)
+	p, err := w.PlanDevice(t, nil)
+	w.MustRun(t, p, err)
+	w.Trouble, w.ArbiterDead = nil, true
+	w.Lose("n3")
+	w.Lose("n4")
+	v := w.ExaminedView(t)
+	for _, n := range v.Nodes[:2] {
+		q := &n.Facts.Runtime.Quorum
+		q.Expected, q.Highest, q.Quorum, q.Quorate, q.Blocked = 3, 3, 2, true, false
+	}
+
+	causes := cluster.Diagnose(v)
+	i := slices.IndexFunc(causes, func(c cluster.Cause) bool { return c.Code == cluster.CodeExpected })
+	if i < 0 || !slices.Contains(causes[i].Steps.Lines(), "clusterctl expected 5") {
+		t.Errorf("got\n%s", clustertest.Describe(causes))
+	}
+}
+
 // A quorum device that does not vote is told beside what has nothing to do with
 // it, and not where something on the node or in the network explains it.
 func TestDoctorTellsOfTheDeviceBesideOtherThings(t *testing.T) {
