@@ -5,6 +5,7 @@ package splitbrain
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // Find returns one error if several partitions have quorum, and otherwise nothing. v may be nil.
@@ -48,18 +50,23 @@ func howToStopSide(v *view.View, p *view.Partition) howto.Remedy {
 	}
 	names := v.NamesIn(p)
 	where := view.PlusList(names)
-	if q, configured := p.QuorumStatus(), v.EffectiveConfig().ExpectedVotes(); q.Expected < configured {
+	q := p.QuorumStatus()
+	if least, configured := view.ExpectedRange(v.EffectiveConfig(), q); q.Expected < least {
 		where += fmt.Sprintf(" (expected votes lowered from %d to %d)", configured, q.Expected)
 	}
 
 	stop := append([]string{"stop"}, names...)
 	commands := []howto.Command{howto.Tool(stop...)}
 	var work string
-	guests, resources := guestsOn(side), resourcesOn(side)
+	unread := unreadMembers(v, p)
+	guests, resources := guestsOn(side, unread), resourcesOn(side)
+	withoutPmxcfs := view.NamesOf(lists.Filter(p.Seen, hasUnknownGuests))
+	mayRunGuests := len(guests) > 0 || len(withoutPmxcfs) > 0
 	switch {
-	case len(guests) > 0: // they would keep running without corosync
+	case len(guests) > 0:
 		work = "may be running the guests " + listWork(guests)
-		commands = onEachNode(p, "systemctl poweroff")
+	case mayRunGuests:
+		work = "may be running guests"
 	case slices.ContainsFunc(p.Seen, func(n *view.Node) bool { return len(pacemaker.PromotedOn(side, n)) > 0 }):
 		work = "is running " + listWork(resources)
 		commands = []howto.Command{howto.Tool(append(stop, "--force")...)} // no node on this side can take over
@@ -67,6 +74,10 @@ func howToStopSide(v *view.View, p *view.Partition) howto.Remedy {
 		work = "is running " + listWork(resources)
 	case slices.ContainsFunc(p.Seen, hasUnknownResources):
 		work = "may be running resources, but Pacemaker did not respond"
+	case len(unread) > 0 && v.IsPVE():
+		work = "may be running guests"
+	case len(unread) > 0:
+		work = "may be running services"
 	case v.IsPVE():
 		work = "has no guests"
 	case slices.ContainsFunc(v.ReachedFacts(), pacemaker.Runs):
@@ -75,14 +86,42 @@ func howToStopSide(v *view.View, p *view.Partition) howto.Remedy {
 		work = "is running only corosync"
 	}
 
-	if len(guests) == 0 && !canStop(v) {
+	switch {
+	case mayRunGuests: // they would keep running without corosync
+		commands = onEachNode(p, "systemctl poweroff")
+	case !canStop(v):
 		commands = onEachNode(p, "systemctl stop corosync")
 	}
 	if targets := pacemaker.FencingTargets(v, cmp.Or(pacemaker.Contact(side), p.Seen[0])); len(targets) > 0 {
 		work += ", and cannot shut down cleanly while it is trying to fence " + problem.AndList(targets)
 		commands = onEachNode(p, pacemaker.PowerOffNow)
 	}
-	return howto.OrIf(fmt.Sprintf("Partition %s %s. To stop it, run", where, work), commands...) // only a person can choose
+
+	sentences := []string{fmt.Sprintf("Partition %s %s", where, work)}
+	if len(withoutPmxcfs) > 0 {
+		sentences = append(sentences, "The guests in /etc/pve could not be read on "+listWork(withoutPmxcfs))
+	}
+	if len(unread) > 0 { // the commands leave them out
+		sentences = append(sentences, "What runs on "+listWork(unread)+" is unknown",
+			"To stop the partition, power off "+listWork(unread)+", and run")
+	} else {
+		sentences = append(sentences, "To stop it, run")
+	}
+	return howto.OrIf(strings.Join(sentences, ". "), commands...) // only a person can choose
+}
+
+// unreadMembers names the members of a partition that have not reported it themselves. One that is not in the nodelist has
+// only its id.
+func unreadMembers(v *view.View, p *view.Partition) []string {
+	unread := lists.Without(v.NamesIn(p), view.NamesOf(p.Seen))
+	for _, id := range p.IDs {
+		isListed := func(n view.Node) bool { return n.Conf != nil && n.Conf.ID == id }
+		hasReported := func(n *view.Node) bool { return n.Facts.Runtime.Quorum.NodeID == id }
+		if !slices.ContainsFunc(v.Nodes, isListed) && !slices.ContainsFunc(p.Seen, hasReported) {
+			unread = append(unread, fmt.Sprintf("node id %d", id))
+		}
+	}
+	return unread
 }
 
 // canStop reports whether the command stop can end a split brain. It knows only the nodes of the nodelist, counts no vote of a
@@ -99,7 +138,7 @@ func canStop(v *view.View) bool {
 		len(v.Operations()) == 0
 }
 
-// listWork lists resources or guests. Of very many it shows only the first.
+// listWork lists resources, guests or nodes. Of very many it shows only the first.
 func listWork(ids []string) string {
 	if most := 10; len(ids) > most {
 		ids = append(ids[:most-1:most-1], fmt.Sprintf("%d more", len(ids)-most+1))
@@ -114,6 +153,8 @@ func onEachNode(p *view.Partition, script string) []howto.Command {
 	}
 	return commands
 }
+
+func hasUnknownGuests(n *view.Node) bool { return n.Facts.PVE != nil && !n.Facts.PVE.Mounted }
 
 func hasUnknownResources(n *view.Node) bool {
 	return pacemaker.Runs(n.Facts) && n.Facts.Pacemaker == nil
@@ -133,19 +174,39 @@ func resourcesOn(side *view.View) []string {
 	})
 }
 
-// guestsOn returns the numbers of the guests that the nodes of one side have, by their own /etc/pve.
-func guestsOn(side *view.View) []string {
+// guestsOn returns the numbers of the guests that one side has by its own /etc/pve, including those of its unread members.
+func guestsOn(side *view.View, unread []string) []string {
 	var ids []string
-	ha := pve.ReadHA(side)
+	names := slices.Clone(unread)
 	for _, n := range side.Nodes {
-		if n.Facts.PVE != nil {
-			ids = append(ids, n.Facts.PVE.Guests...)
+		names = append(names, n.Name)
+		if n.Facts.PVE == nil {
+			continue
 		}
-		for _, g := range ha.GuestsOn(n.Name) {
+		ids = append(ids, n.Facts.PVE.Guests...)
+		for _, name := range unread {
+			ids = append(ids, guestNumbers(n.Facts.PVE.Homes[name])...)
+		}
+	}
+
+	ha := pve.ReadHA(side)
+	for _, name := range names {
+		for _, g := range ha.GuestsOn(name) {
 			_, number, _ := strings.Cut(g.ID, ":")
 			ids = append(ids, number)
 		}
 	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
+	return lists.SortedSet(ids)
+}
+
+// guestNumbers returns the numbers of the guests that have their configurations among the files of a node's directory.
+func guestNumbers(files []string) []string {
+	var numbers []string
+	for _, file := range files {
+		dir, base := path.Split(file)
+		if number, isConf := strings.CutSuffix(base, ".conf"); isConf && (dir == "qemu-server/" || dir == "lxc/") {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
 }

@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 )
 
 // site is a simulated cluster, and what clusterctl has told its admin.
@@ -369,6 +370,56 @@ func TestTheReportShowsWhatRunsOnEachSide(t *testing.T) {
 			t.Errorf("got %v, want %v", work, want)
 		}
 	})
+}
+
+// The admin chooses a side by this report, so a partition must not look idle because it could not be read.
+func TestTheReportCallsNoUnreadNodeIdle(t *testing.T) {
+	onlyCorosync := func(t *testing.T) *clustertest.World { return clustertest.Running(t, 3, 3, nil) }
+	withPacemaker := func(t *testing.T) *clustertest.World { return clustertest.WithPacemaker(t, 3, 3) }
+	withPVE := func(t *testing.T) *clustertest.World { return clustertest.WithPVE(t, 3, 3) }
+	loseN2 := func(v *view.View) { v.Node("n2").Facts, v.Node("n2").Err = nil, errors.New("no route") }
+	const stopN1, powerOffN1 = "ssh root@n1 systemctl stop corosync", "ssh root@n1 systemctl poweroff"
+
+	for _, tt := range []struct {
+		name    string
+		world   func(*testing.T) *clustertest.World
+		change  func(*view.View)
+		work    []string // what the report must name beside the partition's name
+		command string
+	}{
+		{"corosync alone", onlyCorosync, loseN2, []string{"n2"}, stopN1},
+		{"Pacemaker", withPacemaker, loseN2, []string{"n2"}, stopN1},
+		{"Proxmox VE", withPVE, loseN2, []string{"n2"}, stopN1},
+		{"another node knows the guests", withPVE, func(v *view.View) {
+			loseN2(v)
+			v.Node("n1").Facts.PVE.Homes = map[string][]string{"n2": {"qemu-server/100.conf", "config"}}
+		}, []string{"n2", "100"}, powerOffN1},
+		{"pmxcfs does not answer", withPVE, func(v *view.View) { v.Node("n2").Facts.PVE.Mounted = false }, []string{"n2"}, powerOffN1},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &site{World: tt.world(t)}
+				s.Trouble = nil
+				s.client = &cluster.Client{Connector: &cluster.Connector{Connect: s.Admin.Connect}, SkipReachTest: true}
+				s.cutOff("n3")
+				s.force(t, "n3", 1)
+				v := s.view(t)
+				tt.change(v)
+
+				items := splitbrain.Find(v)[0].HowTo().Items()
+				side := items[slices.IndexFunc(items, func(item howto.Item) bool { return strings.Contains(item.Sentence, "n1+n2") })]
+				_, work, _ := strings.Cut(side.Sentence, "n1+n2")
+				for _, word := range tt.work {
+					if !strings.Contains(work, word) {
+						t.Errorf("%s is missing: %s", word, side.Sentence)
+					}
+				}
+				if got := side.Lines()[0]; got != tt.command {
+					t.Errorf("the first command is %q, want %q", got, tt.command)
+				}
+			})
+		})
+	}
 }
 
 // Nodes answer at different moments, so one may still report the membership from before a node left.
