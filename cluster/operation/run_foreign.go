@@ -26,7 +26,9 @@ func (r *run) keepForeignChanges(ctx context.Context, rest foreign.Rest, names [
 	}
 
 	names = slices.Sorted(maps.Keys(files))
-	facts, err := session.FromEachNode(ctx, r.Session, names, func(n node.Node) (*node.Facts, error) { return n.Facts(ctx, nil) })
+	facts, err := session.FromEachNode(ctx, r.Session, names, func(_ string, n node.Node) (*node.Facts, error) {
+		return n.Facts(ctx, nil)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -44,8 +46,8 @@ func (r *run) keepForeignChanges(ctx context.Context, rest foreign.Rest, names [
 	maps.Copy(r.planned.Blobs, result.Blobs)
 	result.Plan.Blobs = r.planned.Blobs
 
-	_, err = session.FromEachNode(ctx, r.Session, names, func(n node.Node) (struct{}, error) {
-		return struct{}{}, journalOf(n).Amend(ctx, r.Entry.ID, result.Blobs, result.AcceptedOn(n.Name()))
+	_, err = session.FromEachNode(ctx, r.Session, names, func(name string, n node.Node) (struct{}, error) {
+		return struct{}{}, journalOf(n).Amend(ctx, r.Entry.ID, result.Blobs, result.AcceptedOn(name))
 	})
 	if err != nil {
 		return nil, err
@@ -69,9 +71,9 @@ func (r *run) noteStoppedNodes(facts map[string]*node.Facts) {
 // readFiles returns the files that the rest would replace, for the nodes that have any.
 func (r *run) readFiles(ctx context.Context, rest foreign.Rest, names []string) (map[string]op.JournalFiles, error) {
 	names = lists.Filter(names, func(name string) bool { return len(rest.Paths(name)) != 0 })
-	files, err := session.FromEachNode(ctx, r.Session, names, func(n node.Node) (op.JournalFiles, error) {
+	files, err := session.FromEachNode(ctx, r.Session, names, func(name string, n node.Node) (op.JournalFiles, error) {
 		if journal := journalOf(n); journal != nil {
-			return journal.ReadFiles(ctx, r.Entry.ID, rest.Paths(n.Name()))
+			return journal.ReadFiles(ctx, r.Entry.ID, rest.Paths(name))
 		}
 		return nil, nil // its Ops still refuse a file that they do not know
 	})

@@ -137,12 +137,15 @@ func (s *Session) ConnectedNodes(ctx context.Context, names ...string) map[strin
 	return nodes // the verdict does not count on a node that is missing
 }
 
-// FromEachNode asks nodes at once, and returns their answers by name.
-func FromEachNode[T any](ctx context.Context, s *Session, names []string, ask func(node.Node) (T, error)) (map[string]T, error) {
+// FromEachNode asks nodes at once, and returns their answers by name. ask gets the node's name in the plan, because the
+// connection may have been opened under another one.
+func FromEachNode[T any](
+	ctx context.Context, s *Session, names []string, ask func(name string, n node.Node) (T, error),
+) (map[string]T, error) {
 	return remote.Collect(names, func(name string) (answer T, err error) {
 		n, err := s.Node(ctx, name)
 		if err == nil {
-			answer, err = ask(n)
+			answer, err = ask(name, n)
 		}
 		return answer, node.WrapError(name, err)
 	})
