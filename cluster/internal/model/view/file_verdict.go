@@ -134,7 +134,35 @@ func (v *View) howToSync() howto.Remedy {
 	if n := v.nodeWithNewestFile(); n != nil && (len(Partitions(v)) == 0 || v.runsWithoutRival(n)) {
 		return howto.Step("Copy corosync.conf from "+n.Name+" to all nodes", howto.Tool("conf", "sync", "--from", n.Name))
 	}
+	if rivals := v.nodesWithRivalFiles(); len(rivals) > 1 {
+		return howToChooseFile(NamesOf(rivals))
+	}
 	return howto.Step("Copy corosync.conf from a node that has the correct file", howto.Tool("conf", "sync", "--from", "NODE"))
+}
+
+// howToChooseFile offers the file of each node. No choice is the usual way, so doctor says what blocks one instead of hiding it.
+func howToChooseFile(names []string) howto.Remedy {
+	syncFrom := func(name string) howto.Command { return howto.Tool("conf", "sync", "--from", name) }
+	first := fmt.Sprintf("Compare corosync.conf on %s. To keep the file of %s, run", problem.AndList(names), names[0])
+	choices := []howto.Remedy{howto.If(first, syncFrom(names[0]))}
+	for _, name := range names[1:] {
+		choices = append(choices, howto.OrIf("To keep the file of "+name+", run", syncFrom(name)))
+	}
+	return howto.Join(choices...)
+}
+
+// nodesWithRivalFiles returns one node for each usable corosync.conf that has the newest config_version.
+func (v *View) nodesWithRivalFiles() []*Node {
+	var rivals []*Node
+	newest := v.newestVersion()
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		hasSameFile := func(other *Node) bool { return FileID(other.Facts) == FileID(n.Facts) }
+		if n.IsRead() && !slices.ContainsFunc(rivals, hasSameFile) && v.hasGoodFile(n, newest) {
+			rivals = append(rivals, n)
+		}
+	}
+	return rivals
 }
 
 // runsWithoutRival reports whether the file of a node runs in the only partition, and all other nodes are known to be stopped.
@@ -151,17 +179,21 @@ func (v *View) runsWithoutRival(n *Node) bool {
 func (v *View) NewestGoodNode() *Node {
 	newest := v.newestVersion()
 	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		if n.Conf == nil || n.Facts == nil || n.Facts.Conf.Err != nil || !n.Facts.Conf.IsOfCluster() {
-			continue
-		}
-		file := n.Facts.Conf.File
-		if file.Config().Totem.ClusterName == v.Conf.Config().Totem.ClusterName &&
-			file.ConfigVersion() >= newest && FirstRefusal(file, n.Facts) == nil {
+		if n := &v.Nodes[i]; v.hasGoodFile(n, newest) {
 			return n
 		}
 	}
 	return nil
+}
+
+// hasGoodFile reports whether a node has a corosync.conf of this cluster that corosync accepts, with at least this version.
+func (v *View) hasGoodFile(n *Node, version uint64) bool {
+	if n.Conf == nil || n.Facts == nil || n.Facts.Conf.Err != nil || !n.Facts.Conf.IsOfCluster() {
+		return false
+	}
+	file := n.Facts.Conf.File
+	return file.Config().Totem.ClusterName == v.Conf.Config().Totem.ClusterName &&
+		file.ConfigVersion() >= version && FirstRefusal(file, n.Facts) == nil
 }
 
 // nodeWithNewestFile is NewestGoodNode. If another node has a different file of the same

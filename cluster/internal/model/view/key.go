@@ -151,6 +151,9 @@ func HowToReplaceKey(v *View) howto.Remedy {
 	if v.CheckRekeyable(&ps, nil); ps.HasCode(problem.CodeVersion, "") {
 		return ps[len(ps)-1].HowTo()
 	}
+	if len(v.NodesIn(Unreachable, Unreadable)) == 0 { // doctor withholds such a step if it would be refused
+		return howto.Step("Rotate the key", howto.Tool("key", "rotate"))
+	}
 	return howto.If("When all nodes are online, rotate the key", howto.Tool("key", "rotate"))
 }
 
