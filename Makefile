@@ -99,8 +99,8 @@ test-release: setup ## all checks and node tests; it takes hours, and continues 
 	$(SUITE) release
 
 test-sim: ## the fixed sample of the simulator's schedules that CI runs
-	$(GO) test -vet=off ./internal/dev/sim -timeout 30m -run 'TestRandomSchedules|TestRandomWalks|TestAdviceOf|AfterASplit|TestEverySingleFault|TestReleasedJournals' \
-		-args -seeds 1000 -walks 500 -every-split 3 -every 397 -journals 1 $(SIM_FLAGS)
+	$(GO) test -vet=off ./internal/dev/sim -timeout 30m -run 'TestRandomSchedules|TestRandomWalks|TestAdviceOf|AfterASplit|TestSweep|TestEverySingleFault|TestReleasedJournals' \
+		-args -seeds 1000 -walks 500 -every-split 3 -every 397 -journals 1 -every-case 601 $(SIM_FLAGS)
 	$(GO) test -vet=off ./cluster/internal/assess/verdict -run TestEveryCommandObeysOKToStop -args -clusters 300
 
 # Data races in what works on many nodes at once; a few minutes. The tests of ssh mostly wait, so they begin first.
@@ -120,7 +120,7 @@ FUZZTIME ?= 2m
 fuzz: ## fuzz every parser
 	GO="$(GO)" sh hack/fuzz.sh $(FUZZTIME)
 
-# Random schedules of faults in the simulator, every single fault, random walks, random pairs of cluster files,
+# Random schedules of faults in the simulator, every single fault, random walks, the sweep, random pairs of cluster files,
 # and random clusters in which the commands must agree with ok-to-stop.
 SEEDS ?= 100000
 WALKS ?= 20000
@@ -129,6 +129,7 @@ CLUSTERS ?= 5000
 sim: ## many schedules of faults in the simulator
 	$(GO) test ./internal/dev/sim -run 'TestRandomSchedules|TestEverySingleFault' -v -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
 	$(GO) test ./internal/dev/sim -run 'TestRandomWalks|TestAdviceOf|AfterASplit' -v -count=1 -timeout 0 -args -walks $(WALKS) -every-split 1
+	$(GO) test ./internal/dev/sim -run 'Sweep' -v -count=1 -timeout 0 -args -every-case 1
 	$(GO) test ./internal/dev/sim -run 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -count=1 -timeout 0 -args -pairs $(PAIRS)
 	$(GO) test ./cluster/internal/assess/verdict -run TestEveryCommandObeysOKToStop -count=1 -timeout 0 -args -clusters $(CLUSTERS)
 	$(GO) test ./internal/dev/sim -run TestWhatIfEqualsTheOutcome -v -count=1 -timeout 0 -args -forecasts $(CLUSTERS)

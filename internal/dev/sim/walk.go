@@ -53,6 +53,9 @@ func ParseWalk(line string) (Walk, error) {
 	}
 
 	w := Walk{Cluster: name, Seed: number}
+	if strings.TrimSpace(moves) == "" {
+		return w, nil
+	}
 	for text := range strings.SplitSeq(moves, ";") {
 		move := Move(strings.Fields(text))
 		if !isKnownMove(move) {
@@ -85,6 +88,7 @@ type WalkOutcome struct {
 	Warnings        map[Warning]WarningCount // of quorum, a second quorum and fencing
 	Refusals        []Refusal                // for quorum or a second quorum
 
+	moments      []string         // of the last command, if it had a plan: its question and its calls, without repeated polls
 	namedMoments map[int][]string // by the index of a strike's move: the steps before and after which it has happened
 }
 

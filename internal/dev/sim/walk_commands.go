@@ -79,11 +79,13 @@ type invocation struct {
 	said     cluster.Problems // their warnings
 	warnings []string         // those that were reported outside a plan, in order
 
-	watch    *commandWatch
-	control  *control // nil unless this is the command in which a control run differs
-	strikes  []*strike
-	calls    int    // how many it has made
-	lastStep string // the one that it has begun last, as a moment
+	watch     *commandWatch
+	control   *control // nil unless this is the command in which a control run differs
+	strikes   []*strike
+	calls     int               // how many it has made
+	lastStep  string            // the one that it has begun last, as a moment
+	lastCalls map[string]string // by node: what its last call was for
+	moments   []string          // see WalkOutcome
 
 	endedAt         time.Duration
 	hasFailed       bool
@@ -93,7 +95,7 @@ type invocation struct {
 
 // parseCommand reads a move of the form -H HOST COMMAND ARGUMENT... The kind is nil for an unknown command.
 func parseCommand(m Move) *invocation {
-	c := &invocation{move: m, host: m[1]}
+	c := &invocation{move: m, host: m[1], lastCalls: map[string]string{}}
 	kinds := commandKinds()
 	for i, k := range kinds {
 		if name := strings.Fields(k.name); len(m) >= 2+len(name) && slices.Equal(m[2:2+len(name)], name) {
@@ -152,6 +154,9 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 		w.faults, w.beforeCall = nil, nil
 		if len(c.plans) == 0 && !c.kind.isQuery { // they wait for a command that does something
 			w.strikes = lists.Filter(c.strikes, func(s *strike) bool { return !s.hasStruck })
+		}
+		if w.o.moments = nil; len(c.plans) > 0 {
+			w.o.moments = append([]string{atQuestion}, c.moments...)
 		}
 		c.endedAt, c.hasFailed = w.now, err != nil
 		w.logResult(c, err)

@@ -66,6 +66,10 @@ func (c *invocation) beforeCall(k *call) {
 	k.inCommand = c.calls
 	c.calls++
 	named := c.nameMoment(k)
+	if isPoll := k.What == "runtime" || k.What == "pacemaker"; !isPoll || c.lastCalls[k.Node] != k.What {
+		c.moments = append(c.moments, fmt.Sprint(k.inCommand))
+	}
+	c.lastCalls[k.Node] = k.What
 
 	for _, s := range c.strikes {
 		switch {

@@ -40,7 +40,7 @@ func (s *walkTotals) add(o sim.WalkOutcome) {
 		s.warnings[warning] = sim.WarningCount{Printed: sum.Printed + count.Printed, CameTrue: sum.CameTrue + count.CameTrue}
 	}
 	for _, refusal := range o.Refusals {
-		s.refusals[refusal.Code]++
+		s.refusals[refusal.Problems[0].Code]++
 	}
 }
 

@@ -25,9 +25,22 @@ type WarningCount struct {
 
 // Refusal is a command that was refused because of quorum or a second quorum.
 type Refusal struct {
-	Command Move
-	Code    problem.Code
-	Move    int // the index of the move that has run it
+	Command  Move
+	Problems cluster.Problems
+
+	Nodes         map[string]NodeState // all machines, by name
+	IsArbiterDead bool
+}
+
+// NodeState is what is true of a machine, whether or not clusterctl can read it.
+type NodeState struct {
+	IsUp     bool
+	IsUnread bool // it is up, but clusterctl cannot find out what corosync does there
+	Side     int  // machines of one side reach each other on the cluster networks
+
+	Conf        string           // its corosync.conf; "": it has none
+	RunningConf string           // the one that corosync has loaded
+	Runtime     *cluster.Runtime // nil: corosync is not running
 }
 
 // namesAndNumbers matches a list of nodes, addresses or numbers, all of which have a digit.
@@ -61,7 +74,13 @@ func (c *invocation) countRefusal(errs cluster.Problems) {
 	hasOtherReason := slices.ContainsFunc(errs, func(p cluster.Problem) bool {
 		return !slices.Contains([]problem.Code{problem.CodeQuorum, problem.CodeNotQuorate, problem.CodeSecondQuorum}, p.Code)
 	})
-	if c.wasRefused(errs) && !hasOtherReason {
-		c.w.o.Refusals = append(c.w.o.Refusals, Refusal{c.move, errs[0].Code, len(c.w.o.Steps)})
+	if !c.wasRefused(errs) || hasOtherReason {
+		return
 	}
+
+	refusal := Refusal{Command: c.move, Problems: errs, Nodes: map[string]NodeState{}, IsArbiterDead: c.w.ArbiterDead}
+	for _, m := range c.w.all {
+		refusal.Nodes[m.name] = NodeState{m.up, m.up && m.isHidden(), m.side, m.File(cluster.ConfPath), m.Running(), m.Runtime()}
+	}
+	c.w.o.Refusals = append(c.w.o.Refusals, refusal)
 }
