@@ -661,7 +661,7 @@ func (c *corosync) setVotes(id uint32, votes int) error {
 		v.votes = saved
 		return errors.New("corosync-quorumtool -v: CS_ERR_INVALID_PARAM")
 	}
-	c.m.w.watch.acted = c.m.w.now
+	c.m.w.noteAct()
 	c.sendInOrder(func(to *corosync) { to.receiveVotes(id, votes) })
 	return nil
 }
@@ -671,7 +671,7 @@ func (c *corosync) setExpected(votes int) error {
 	if needed, total := c.calculateQuorum(true, votes); votes < total || c.quorate && needed > total {
 		return fmt.Errorf("corosync-quorumtool -e %d: Invalid expected votes, CS_ERR_INVALID_PARAM", votes)
 	}
-	c.m.w.watch.acted = c.m.w.now
+	c.m.w.noteAct()
 	c.updateExpected(votes)
 	c.sendInOrder(func(to *corosync) { to.expectAll(votes) })
 	return nil

@@ -105,6 +105,9 @@ func (w *World) strikeFaults(k *call, sh *shell) error {
 		last := sh == nil && k.Points > 0
 		if !f.done && (f.Point == k.Points || last && f.Point > k.Points) {
 			f.done, f.hasStruck, f.overAt = true, true, w.now+f.duration()
+			if w.afterFault != nil {
+				w.afterFault(f)
+			}
 			if e := w.applyFault(f, k, sh); e != nil {
 				err = e
 			}

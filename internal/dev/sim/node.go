@@ -213,6 +213,11 @@ type Call struct {
 	Admin  int
 }
 
+// isStep reports whether the call carries out a step of a plan, or of its rollback.
+func (k *call) isStep() bool {
+	return strings.HasPrefix(k.What, "do ") || strings.HasPrefix(k.What, "undo ")
+}
+
 // callMachine runs a script on the machine.
 func (c *conn) callMachine(ctx context.Context, what string, limit time.Duration, do func(*shell) (any, error)) (any, error) {
 	k := &call{Call: Call{Node: c.m.name, What: what, Admin: c.a.number}, c: c, limit: limit, do: do, reply: make(chan answer, 1)}
@@ -244,6 +249,9 @@ func (k *call) beginCall() {
 	k.N = w.calls[k.Node]
 	w.calls[k.Node]++
 	k.fault = w.faultsOf(k)
+	if k.isStep() {
+		w.watch.stepSent = w.now
+	}
 	if w.beforeCall != nil {
 		w.beforeCall(k)
 	}

@@ -144,7 +144,9 @@ type Outcome struct {
 // only if the schedule cannot be run.
 func Run(t *testing.T, s Schedule) Outcome {
 	var o Outcome
-	synctest.Test(t, func(t *testing.T) { o = runSchedule(t, s) })
+	runner := startControlRunner(t)
+	defer close(runner.requests)
+	synctest.Test(t, func(t *testing.T) { o = runSchedule(t, s, runner) })
 	return o
 }
 
@@ -168,12 +170,14 @@ type player struct {
 	requests    map[string]*request         // by admin
 	powerOffs   map[string]node.Step        // by admin: the step that switches machines off
 
+	asWalk *invocation // see beginQuorumWatch
+
 	transcript transcript
 	reported   cluster.Problems // what the commands and the rollbacks have said
 	caughtUp   bool             // the machines that missed a command have got its files since
 }
 
-func runSchedule(t *testing.T, s Schedule) Outcome {
+func runSchedule(t *testing.T, s Schedule, runner *controlRunner) Outcome {
 	sc, ok := findScenario(s.Scenario)
 	if !ok {
 		t.Fatalf("no scenario %s", s.Scenario)
@@ -187,44 +191,9 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 			o.Log = append(o.Log, fmt.Sprintf("%8.3fs !!! %s", w.now.Seconds(), what))
 		}
 	}
-	if sc.PVE {
-		for _, m := range w.all {
-			m.Virtualize()
-		}
+	if err := p.setUp(); err != nil {
+		t.Fatal(err)
 	}
-	w.installFor(sc.backup)
-	w.useMachines(sc.used)
-	if sc.Network {
-		for i, m := range w.all {
-			m.SetFile(cluster.InterfacesPath, string(networkOf(i+1).File.Bytes()))
-			if sc.renumbers {
-				m.prepareRenumbering()
-			}
-			if sc.Waiting {
-				m.SetFile(cluster.PendingPath, pendingNetwork(i+1))
-			}
-		}
-	}
-	if sc.Members > 0 {
-		if err := p.formCluster(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if sc.HA {
-		for _, m := range w.all {
-			m.Guard()
-		}
-	}
-	w.Secret(string(clusterKey))
-	w.Secret(string(newKey))
-	w.watch.ends = []*config{} // nobody needs be quorate before Guard
-	w.startCeph(sc.cephKeys)
-	p.writeNames()
-	p.impairMachines()
-	w.startPacemaker(sc.resources, w.all[:sc.Members])
-	p.makeLastRemote()
-	w.Settle()
-	w.watch.losses, w.watch.isPair = 0, sc.isPair
 	for _, b := range s.Broken {
 		w.Broken[b] = true
 	}
@@ -240,97 +209,13 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 	w.Time(s.Seed)
 	defer w.Close()
 	w.startHA(sc.guests, s.Seed)
+	p.beginQuorumWatch(runner)
 	p.playSchedule(t.Context())
 	p.judgeGuests(t.Context())
 	p.judgeRestore()
 	p.judgeTranscript()
 	o.Took = w.Now()
 	return o
-}
-
-// formCluster makes the first machines a cluster, with the scenario's quorum device.
-func (p *player) formCluster() error {
-	members := nodeNames(p.sc.Members)
-	conf, err := foundingConfs.get(p.sc.Name, func() (string, error) { return foundingConf(p.all[:p.sc.Members], p.sc) })
-	if err == nil && p.sc.hasParked {
-		conf += parkedRecord(p.all[len(p.all)-1], p.sc.resources != nil)
-		p.parkLast(conf)
-	}
-	if err == nil {
-		err = p.Form(conf, string(clusterKey), members...)
-	}
-	if err == nil && p.sc.Device != "" {
-		err = p.Device(p.sc.Device, members...)
-		conf = p.all[0].File(cluster.ConfPath)
-	}
-	p.ArbiterDead = p.sc.Lone
-	if err == nil {
-		p.before, err = p.arrangeMachines(conf)
-	}
-	return err
-}
-
-// impairMachines gives the scenario's machines the faults that they have before the
-// command starts.
-func (p *player) impairMachines() {
-	for _, name := range p.sc.Dead {
-		p.Machine(name).Bury()
-	}
-	if p.sc.unlisted != "" {
-		p.Machine(p.sc.unlisted).lacksHostsLine = true
-		p.Machine(p.sc.unlisted).SetFile("/etc/hosts", "127.0.0.1 localhost\n")
-	}
-	if p.sc.Picky != "" {
-		p.Machine(p.sc.Picky).picky = true
-	}
-	if p.sc.Balks != "" {
-		p.Machine(p.sc.Balks).balks = true
-	}
-	if p.sc.Severed != "" {
-		p.Machine(p.sc.Severed).hasBadUpdate = true
-	}
-	for _, name := range p.sc.Deaf {
-		p.Machine(name).Deaf = true
-	}
-	if p.sc.Apart != "" {
-		p.Machine(p.sc.Apart).Side(1)
-	}
-}
-
-// arrangeMachines makes the machines differ as the scenario says. It returns the
-// configuration that the cluster runs.
-func (p *player) arrangeMachines(conf string) (string, error) {
-	name := cmp.Or(p.sc.Ahead, p.sc.Down)
-	if name == "" {
-		return conf, nil
-	}
-	f, err := corosyncconf.Parse("", []byte(conf))
-	if err == nil {
-		err = f.Root().Section("totem").Set("token", "7000")
-	}
-	if err == nil {
-		err = f.SetConfigVersion(2)
-	}
-	if err != nil {
-		return "", err
-	}
-	newer := string(f.Bytes())
-	if p.sc.Ahead != "" {
-		p.Machine(name).SetFile(cluster.ConfPath, newer)
-		return conf, nil
-	}
-	p.Machine(name).Stop("corosync")
-	p.Settle()
-	for _, m := range p.all[:p.sc.Members] {
-		if m.name != name {
-			m.SetFile(cluster.ConfPath, newer)
-			if m.pve != nil {
-				m.pve.db, m.pve.writes = newer, 6
-			}
-		}
-	}
-	p.all[0].Reload()
-	return newer, nil
 }
 
 // logCall logs a call.
@@ -431,6 +316,9 @@ func (p *player) playSchedule(ctx context.Context) {
 	p.mu.Unlock()
 
 	for round := range 8 {
+		if round == 2 {
+			p.endQuorumWatch()
+		}
 		if round >= 2 {
 			p.Mend()
 			p.startCorosyncByHand()
@@ -537,6 +425,7 @@ func (p *player) preparePlan(a *Admin, plan *cluster.Plan, main bool) {
 	p.rekeys = plan.Rekeys()
 	p.requests[a.name].plan = plan
 	p.pacemaker.notePlan(plan)
+	p.asWalk.notePlan(plan)
 	for _, m := range p.all[:p.sc.Members] {
 		if !slices.Contains(plan.NodeNames(), m.name) {
 			p.missed[m] = true

@@ -17,7 +17,7 @@ import (
 // A Walk is a cluster and a sequence of things that happen to it: commands, lasting faults, repairs and work by hand.
 // A Schedule disturbs one command on a healthy cluster. In a Walk, most commands find a cluster that is already broken.
 type Walk struct {
-	Cluster string // see walkClusters
+	Cluster string // see findWalkCluster
 	Seed    uint64 // decides how long everything takes
 	Moves   []Move
 }
@@ -211,11 +211,11 @@ func (w *walker) isNextCommandDisturbed() bool {
 
 // runWalk makes the moves that next returns, until that is nil.
 func runWalk(t *testing.T, walk Walk, options WalkOptions, next func(*walker) Move) WalkOutcome {
-	o := WalkOutcome{Walk: walk, Accepted: map[Excuse]int{}, Warnings: map[Warning]WarningCount{}, namedMoments: map[int][]string{}}
+	o := newWalkOutcome(walk)
 	runner := startControlRunner(t)
 	defer close(runner.requests)
 	synctest.Test(t, func(t *testing.T) {
-		w, err := newWalker(&o, options)
+		w, err := newWalker(o, options)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -231,40 +231,32 @@ func runWalk(t *testing.T, walk Walk, options WalkOptions, next func(*walker) Mo
 			w.makeMove(t.Context(), move)
 		}
 	})
-	return o
+	return *o
 }
 
-// newWalker sets up a healthy cluster. The caller closes its world.
+func newWalkOutcome(walk Walk) *WalkOutcome {
+	return &WalkOutcome{Walk: walk, Accepted: map[Excuse]int{}, Warnings: map[Warning]WarningCount{}, namedMoments: map[int][]string{}}
+}
+
+// newWalker sets up the cluster on which a walk begins. The caller closes its world.
 func newWalker(o *WalkOutcome, options WalkOptions) (*walker, error) {
 	sc, _ := findWalkCluster(o.Walk.Cluster)
 	w := &walker{World: New(nodeNames(sc.Machines)...), sc: sc, options: options, o: o}
 	w.keepsMachinesOff = true
-	if sc.PVE {
-		for _, m := range w.all {
-			m.Virtualize()
-		}
+	if sc.hasOthersFiles {
+		w.logLine("%s", styleOf(o.Walk.Seed))
 	}
 
-	if err := w.formCluster(); err != nil {
+	founder := &player{World: w.World, s: Schedule{Seed: o.Walk.Seed}, sc: sc}
+	if err := founder.setUp(); err != nil {
 		return nil, err
 	}
-	w.startPacemaker(sc.resources, w.all[:sc.Members])
 	w.Time(o.Walk.Seed)
 	w.startHA(sc.guests, o.Walk.Seed)
 	if options.Verbose {
 		w.logCallResult = w.logCall
 	}
 	return w, nil
-}
-
-func (w *walker) formCluster() error {
-	if w.sc.hasOthersFiles {
-		style := styleOf(w.o.Walk.Seed)
-		w.logLine("%s", style)
-		return w.FormInStyle(style, w.sc.Members)
-	}
-	founder := &player{World: w.World, sc: w.sc, o: &Outcome{}}
-	return founder.formCluster()
 }
 
 // makeMove makes one move, lets the cluster settle, and judges what has happened.
@@ -392,11 +384,12 @@ func walkClusters() []Scenario {
 	return all
 }
 
+// findWalkCluster finds one of walkClusters, or else the Scenario of a schedule.
 func findWalkCluster(name string) (Scenario, bool) {
 	all := walkClusters()
 	i := slices.IndexFunc(all, func(sc Scenario) bool { return sc.Name == name })
 	if i < 0 {
-		return Scenario{}, false
+		return findScenario(name)
 	}
 	return all[i], true
 }

@@ -24,6 +24,9 @@ type commandKind struct {
 	run    func(context.Context, *invocation) error
 }
 
+// scenarioCommand runs the command of the Scenario on which the walk has begun. Its host is always n1.
+const scenarioCommand = "scenario"
+
 func commandKinds() []commandKind {
 	none := always()
 	return []commandKind{
@@ -57,6 +60,7 @@ func commandKinds() []commandKind {
 		{name: "op undo", weight: 20, simOnly: true, choose: ifAny(hasOpenOperation), run: runUndo},
 		{name: "op resume", weight: 20, simOnly: true, choose: ifAny(hasOpenOperation), run: runResume},
 		{name: "doctor --fix", weight: 4, simOnly: true, choose: none, run: runFix},
+		{name: scenarioCommand, simOnly: true, run: runScenario},
 
 		{name: "status", weight: 8, isQuery: true, choose: none, run: judgeStatus}, // nodes prints a part of it
 		{name: "doctor", weight: 3, isQuery: true, simOnly: true, choose: none, run: judgeDoctor},
@@ -216,12 +220,16 @@ func (c *invocation) approve(_ context.Context, t *cluster.Task) (bool, error) {
 		c.w.withLock(func() { c.w.breaks(InvalidPlan, "%v", err) })
 	}
 	shortenDeadlines(t.Plan)
-	c.plans = append(c.plans, t.Plan)
+	c.notePlan(t.Plan)
 	c.undoes = c.undoes || t.Undoes
-	c.said = append(c.said, t.Plan.Notes...)
 	c.noteRemovedAlive()
 	c.letAdminThink()
 	return true, nil
+}
+
+func (c *invocation) notePlan(plan *cluster.Plan) {
+	c.plans = append(c.plans, plan)
+	c.said = append(c.said, plan.Notes...)
 }
 
 // Start is for operation.Reporter.
@@ -259,6 +267,8 @@ func rolling(call clientCall[cluster.RollingSpec, *cluster.Task]) func(context.C
 		return err
 	}
 }
+
+func runScenario(ctx context.Context, c *invocation) error { return c.w.sc.Plan(ctx, c.client) }
 
 func runExpected(ctx context.Context, c *invocation) error {
 	_, err := c.client.Expected(ctx, c.seeds(), number(c.args[0]))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"clusterctl/cluster"
 	"clusterctl/corosyncconf"
@@ -35,6 +36,7 @@ func eventKinds() []eventKind {
 		{name: "arbiter-down", weight: 3, simOnly: true, choose: chooser.ifArbiterRuns, apply: setArbiterDead(true)},
 		{name: "interrupt", weight: 4, simOnly: true, choose: chooser.callNumber, apply: strikeNext(Kill)},
 		{name: "ctrl-c", weight: 4, simOnly: true, choose: chooser.callNumber, apply: strikeNext(Interrupt)},
+		{name: "fault", simOnly: true, apply: (*walker).applyScheduleFault}, // only in control runs
 
 		// Repairs.
 		{name: "heal", weight: 6, choose: ifAny(isCutOff), apply: (*walker).heal},
@@ -87,6 +89,15 @@ func (w *walker) split(names []string) {
 	for _, name := range names {
 		w.Machine(name).Side(w.sides)
 	}
+}
+
+// applyScheduleFault makes a fault of a Schedule befall a machine. The arguments are KIND NODE TIME.
+func (w *walker) applyScheduleFault(args []string) {
+	lasts, err := time.ParseDuration(args[2])
+	if err != nil {
+		panic(err)
+	}
+	w.strikeMachine(&Fault{Kind: FaultKind(args[0]), For: lasts}, w.Machine(args[1]))
 }
 
 func (w *walker) unplug(args []string) { w.Machine(args[0]).Plug(false, number(args[1])) }

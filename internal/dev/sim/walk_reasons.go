@@ -38,6 +38,7 @@ func (w *commandWatch) reasonsFor(a, b partition) []reason {
 		case w.isUnseen(own) && !w.overridesRunningMajority(own):
 			found = append(found, reason{HiddenNodes, lists.Filter(own, func(c *corosync) bool { return c.m.isHidden() }).names()})
 		case isLoneStart && slices.ContainsFunc(other, own[0].canReach), // it joins in a moment
+			isLoneStart && own[0].m.name == w.sc.Severed,    // its update has cut it off
 			isLoneStart && w.hadSplitBrain && !w.isNew(own): // it is restarted with a new link
 			found = append(found, reason{LoneQuorum, own.names()})
 		}

@@ -90,7 +90,7 @@ func (c *invocation) nameMoment(k *call) []string {
 	if c.lastStep != "" && c.lastStep != step {
 		names = append(names, "after:"+c.lastStep)
 	}
-	if strings.HasPrefix(step, "do:") || strings.HasPrefix(step, "undo:") {
+	if k.isStep() {
 		c.lastStep, names = step, append([]string{step}, names...)
 	}
 	return names

@@ -25,7 +25,8 @@ type watch struct {
 	lost     time.Duration     // when a member was lost last
 	reload   time.Duration     // when a reload was asked for last, or carried out
 	asked    time.Duration     // ... when that was asked for
-	acted    time.Duration     // when somebody last asked for a change of votes or members
+	acted    time.Duration     // when clusterctl sent the last step that has changed votes or members
+	stepSent time.Duration     // when it sent its last step
 	blind    time.Duration     // until then nobody could have known of a loss in time
 
 	edits  handEdits
@@ -130,10 +131,14 @@ func (w *World) noteLoss(m *Machine) {
 	}
 }
 
+// noteAct notes that a step changes votes or members. A fault may have held it up since clusterctl sent it.
+func (w *World) noteAct() { w.watch.acted = w.watch.stepSent }
+
 // noteReload notes that a reload was requested or, if a lost token delayed it, carried
 // out. From then on it happens even if a member is lost.
 func (w *World) noteReload(asked time.Duration) {
-	w.watch.asked, w.watch.acted = asked, max(w.watch.acted, asked)
+	w.noteAct()
+	w.watch.asked = asked
 	if w.watch.reload = w.now; asked-w.watch.lost < askedYet {
 		w.watch.blind = w.now + tokenYet
 	}
@@ -184,7 +189,7 @@ func (m *Machine) recentlyCut(asked time.Duration) bool {
 // agreed: then nobody has to be quorate. That may also be a rival's plan, which was made
 // while no other link connected all nodes.
 func (w *World) noteStop(m *Machine, asked time.Duration, nodes []string) {
-	w.watch.acted = max(w.watch.acted, asked)
+	w.noteAct()
 	if m.corosync.us.votes == 0 || w.watch.resting == nil {
 		return
 	}
@@ -340,7 +345,8 @@ func (w *World) noteExit(c *corosync, highest uint64) {
 // noteStart notes that clusterctl starts corosync. The file must be the cluster's: that of
 // the nodes which are quorate, and still are when all have noticed who is offline.
 func (w *World) noteStart(m *Machine) {
-	m.hasFailedSinceStart, w.watch.acted = false, w.now
+	w.noteAct()
+	m.hasFailedSinceStart = false
 	text := m.File(cluster.ConfPath)
 	own := w.parseConfig(text)
 	differs := ""

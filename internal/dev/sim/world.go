@@ -55,9 +55,10 @@ type World struct {
 	entries          map[string]*cluster.Entry
 	rival            func()
 	logCallResult    func(*call, error)
-	beforeCall       func(*call) // may be nil
-	afterEvent       func()      // may be nil
-	keepsMachinesOff bool        // nobody switches a machine on after clusterctl has switched it off
+	beforeCall       func(*call)  // may be nil
+	afterFault       func(*Fault) // may be nil
+	afterEvent       func()       // may be nil
+	keepsMachinesOff bool         // nobody switches a machine on after clusterctl has switched it off
 	watch            watch
 	ha               *haManager        // nil: HA has no guests
 	pacemaker        *pacemakerCluster // nil: Pacemaker has no resources
