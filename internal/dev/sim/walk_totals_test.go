@@ -80,7 +80,7 @@ func (s *walkTotals) needlessWarnings(code problem.Code) int {
 // checkBudgets fails the test if random walks have too many needless warnings or refusals.
 func (s *walkTotals) checkBudgets(t *testing.T) {
 	t.Helper()
-	const slack = 20 // for small samples
+	const slack = 40 // one walk can repeat a warning many times, which counts in a small sample
 	budgets := []struct {
 		what                   string
 		count, per1000Commands int
