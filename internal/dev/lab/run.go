@@ -71,7 +71,7 @@ func commandInGroup(ctx context.Context, g group, script string, args ...string)
 func inProcessGroup(cmd *exec.Cmd) *exec.Cmd {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = time.Second
+	cmd.WaitDelay = 10 * time.Second // on a busy machine, even the output of a command that has ended may take seconds to read
 	return cmd
 }
 
