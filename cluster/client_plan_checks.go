@@ -66,7 +66,7 @@ func (t *Task) checkSecondQuorum(ctx context.Context, v *view.View, nodes map[st
 		return nil
 	}
 
-	found := splitbrain.CheckPlan(ctx, v, t.Plan, view.StepActs(t.Plan), nodes)
+	found := splitbrain.CheckPlan(ctx, v, t.Plan, nodes)
 	if err := found.Err(); err != nil {
 		return err
 	}

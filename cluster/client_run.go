@@ -212,6 +212,11 @@ func (c *Client) executor() *operation.Executor {
 // NewExecutor returns an Executor for the person and the machine that run this program.
 func NewExecutor(c *Connector, report operation.Reporter) *operation.Executor {
 	x := &operation.Executor{Connect: c.Node, Report: report, User: "unknown", Recheck: verdict.Recheck}
+	x.LookAround = func(ctx context.Context, p *node.Plan) []*node.Facts {
+		v, nodes, _ := c.inner().ReadCluster(ctx, p.Nodes) // without a view, the nodes stay unread
+		CloseAll(nodes)
+		return v.ReachedFacts()
+	}
 	x.Host, _ = os.Hostname()
 	if u, err := user.Current(); err == nil {
 		x.User = u.Username

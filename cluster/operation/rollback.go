@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/internal/execute/session"
 	"clusterctl/cluster/internal/execute/verify"
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/internal/workload/watch"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -152,6 +153,7 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 	var done []string // the nodes that have run the act
 	losses := 0
 	isManagerStopped := false
+	guard := &quorumGuard{run: rb.run}
 
 	for {
 		// 1. Read the nodes.
@@ -172,7 +174,13 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 		}
 
 		// 3. Wait until that is safe.
-		if reason := rb.checkAct(act, remaining, seen); reason != nil {
+		var now forecast
+		reason := rb.checkAct(act, remaining, seen)
+		if quorumcheck.ChangesVotes(remaining) {
+			now = guard.forecast(ctx, remaining, seen)
+			reason = cmp.Or(rb.run.checkSecondQuorum(ctx, now), reason)
+		}
+		if reason != nil {
 			if err := rb.pauseWhileUnsafe(ctx, reason, deadline); err != nil {
 				return err
 			}
@@ -188,6 +196,7 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 		}
 
 		// 4. Send it, and wait for its effect.
+		rb.warnOfLoneStarts(now)
 		err = rb.run.work.Send(ctx, step, rb.backward(seen))
 		if err == nil {
 			return rb.awaitEffect(ctx, remaining)

@@ -1,6 +1,8 @@
 package operation
 
 import (
+	"slices"
+
 	"clusterctl/cluster/internal/execute/session"
 	"clusterctl/cluster/node"
 )
@@ -24,10 +26,14 @@ func (r Rollback) decide() (*rollbackState, session.Snapshot) {
 	}
 	seen := session.Snapshot{}
 	for name, rt := range r.Answers {
-		seen[name] = session.Reply{Runtime: rt}
 		if rt == nil {
 			seen[name] = session.Reply{Err: session.NotRunning(name)}
+			continue
 		}
+
+		own := *rt
+		own.Quorum.NodeID = node.ID(slices.Index(r.Plan.NodeNames(), name) + 1)
+		seen[name] = session.Reply{Runtime: &own}
 	}
 	return u, seen
 }

@@ -3,9 +3,11 @@ package operation
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"clusterctl/cluster/internal/execute/session"
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -13,7 +15,6 @@ import (
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/poll"
-	"clusterctl/quorum"
 )
 
 // A rollback waits for a node that does not answer, and then leaves it out. The others are rolled back
@@ -156,30 +157,12 @@ func (rb *rollbackState) mayHaveQuorumElsewhere() bool {
 		}
 
 		hasConf = true
-		if rb.leftOutMayHaveQuorum(f.Config()) {
+		withDevice := !rb.plan.StopsAll() // otherwise one dead node would keep the whole cluster stopped
+		if quorumcheck.Observe(f, nil).CouldHaveQuorum(slices.Sorted(maps.Keys(rb.leftOut)), withDevice) {
 			return true
 		}
 	}
 	return !hasConf
-}
-
-// leftOutMayHaveQuorum is mayHaveQuorumElsewhere for one configuration. A quorum device may vote for
-// the nodes that are left out.
-func (rb *rollbackState) leftOutMayHaveQuorum(conf corosyncconf.Config) bool {
-	var votes, nodes int
-	for _, n := range conf.Nodes {
-		if rb.leftOut[n.Label()] {
-			votes += n.Votes
-			nodes++
-		}
-	}
-	if nodes > 0 && !rb.plan.StopsAll() { // otherwise one dead node would keep the whole cluster stopped
-		votes += conf.DeviceVotes()
-	}
-
-	needed := quorum.Needed(conf.ExpectedVotes(), votes, nodes, conf.Quorum.TwoNode)
-	mayWinTie := conf.Quorum.AutoTieBreaker && 2*votes >= conf.ExpectedVotes()
-	return votes > 0 && (votes >= needed || mayWinTie)
 }
 
 // areMembersLeftOut reports whether all of these nodes are left out, while a node that answers still
@@ -247,7 +230,7 @@ func (r *run) failedUndoError(ctx context.Context, err error, commitPoint string
 	}
 
 	cause := r.work.Explain(errors.New("the operation was interrupted"))
-	return r.unfinishedError(cause, err, commitPoint)
+	return r.unfinishedError(r.withSplitBrain(ctx, cause), err, commitPoint)
 }
 
 // isCausedByAbsence reports whether the absence of these nodes explains every problem in err.

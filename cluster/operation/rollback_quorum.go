@@ -6,13 +6,12 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/execute/session"
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
-	"clusterctl/internal/reload"
 	"clusterctl/quorum"
 )
 
@@ -21,13 +20,17 @@ import (
 // errNoQuorum is why an act has to wait although there is no quorum to lose.
 var errNoQuorum = errors.New("no node has quorum")
 
+// warnOfLoneStarts warns of a node that an undo act starts with a quorum of its own. A plan does not warn of what only its
+// rollback risks.
+func (rb *rollback) warnOfLoneStarts(f forecast) {
+	if starts := f.witnesses.LoneStarts(); len(starts) > 0 {
+		rb.run.WarnOf("warning: ", problem.Problems{quorumcheck.LoneStartWarning(starts, howto.None)})
+	}
+}
+
 // checkReload returns the reason why an act must not reload now, or nil.
 func (rb *rollbackState) checkReload(act node.Act, seen session.Snapshot) error {
-	conf, err := rb.plan.ConfigOf(act.Conf)
-	if err != nil {
-		return err
-	}
-	if err := checkReloadQuorum(seen, conf, act.Waits, act.Nodes, rb.leftOutIDs()); err != nil {
+	if err := rb.checkReloadQuorum(act, seen); err != nil {
 		return err
 	}
 	if seen.HasQuorum(act.Nodes...) {
@@ -54,7 +57,12 @@ func (rb *rollbackState) checkVoterStop(whole, remaining node.Act, seen session.
 	if stopsNewVoters(whole) && !costsVotes {
 		return nil
 	}
-	return checkVotesWithout(whole, seen)
+	return rb.checkQuorumKept(whole, seen)
+}
+
+// checkQuorumKept is the check that a step gets before it stops corosync or corosync-qdevice.
+func (rb *rollbackState) checkQuorumKept(act node.Act, seen session.Snapshot) error {
+	return cmp.Or(checkKeepersAnswer(act, seen), forecastOf(rb.plan, act, seen, nil).checkQuorumKept())
 }
 
 // stopsNewVoters reports whether an act stops voters for good, as the rollback of an add does.
@@ -82,48 +90,16 @@ func (rb *rollback) withoutNeededVoters(act node.Act, seen session.Snapshot, isU
 		return act
 	}
 
-	ids := map[string]node.ID{}
-	for _, m := range rb.plan.AwaitedMembers() { // a node whose tools fail cannot tell its id
-		ids[m.Name] = m.ID
+	f := forecastOf(rb.plan, node.ActOn(act.Nodes, op.StopUnit("corosync")), seen, nil)
+	var vital []string // the members of the partitions that depend on the nodes
+	for _, id := range f.IDsOf(rb.endangeredBy(f)) {
+		vital = lists.AppendNew(vital, f.NamesOf(f.State.Members(id))...)
 	}
 
-	var stopping, known, wereQuorate []node.ID
-	for name := range seen {
-		id := seen.QuorumStatus(name).NodeID
-		known, ids[name] = append(known, id), cmp.Or(id, ids[name])
-		if slices.Contains(act.Nodes, name) {
-			stopping = append(stopping, ids[name])
-		} else if rb.plan.Seen[name].Quorate {
-			wereQuorate = append(wereQuorate, ids[name])
-		}
-	}
-
-	// If no known node had quorum, then one that clusterctl cannot read may have had it.
-	mustKeepQuorum := func(m quorum.Member) bool {
-		isUnknown := !slices.Contains(known, m.NodeID) && !slices.Contains(stopping, m.NodeID)
-		return slices.Contains(wereQuorate, m.NodeID) || len(wereQuorate) == 0 && isUnknown
-	}
-	var vital []node.ID // the members of the partitions that would lose quorum
-	for name, state := range seen {
-		status := seen.QuorumStatus(name)
-		if !status.Quorate || !slices.ContainsFunc(status.Members, mustKeepQuorum) {
-			continue
-		}
-
-		left := state.Runtime.QuorumWithout(stopping...)
-		mayLoseTie := left.Votes < left.Quorum && len(stopping) > 1 // another started node may yet join, and become the tie breaker
-		if !left.Quorate || mayLoseTie {
-			for _, m := range status.Members {
-				vital = append(vital, m.NodeID)
-			}
-		}
-	}
-
-	// Where one vote is enough, that warning is about the started node itself.
-	hasUnknownNodes := rb.plan.Notes.HasCode(problem.CodeSecondQuorum, "") && rb.plan.Quorum.After.Quorum > 1
+	hasUnknownNodes := len(lists.Without(f.Unread(), rb.plan.NodeNames())) > 0
 	needed := lists.Filter(act.Nodes, func(name string) bool {
 		mayHaveJoinedThem := hasUnknownNodes && seen.CheckAnswered([]string{name}) != nil
-		return isUnconfirmed || mayHaveJoinedThem || slices.Contains(vital, ids[name])
+		return isUnconfirmed || mayHaveJoinedThem || slices.Contains(vital, name)
 	})
 	if len(needed) > 0 {
 		var ps problem.Problems
@@ -135,14 +111,37 @@ func (rb *rollback) withoutNeededVoters(act node.Act, seen session.Snapshot, isU
 	return act
 }
 
+// endangeredBy returns the nodes that the rollback of a start would harm. A node that has got quorum only through the start may
+// lose it again, unless a watchdog would then reset it, or the cluster has since had time to rely on it.
+func (rb *rollback) endangeredBy(stop forecast) []string {
+	keepers := lists.Filter(lists.Without(stop.Running(), stop.act.Nodes), func(name string) bool {
+		mayHaveHadQuorum := len(stop.seen.QuorumStatus(name).Members) == 0 && !rb.plan.WasQuorate()
+		return rb.plan.Seen[name].Quorate || mayHaveHadQuorum || rb.run.IsReopened() || rb.run.work.IsResetWithoutQuorum(name)
+	})
+
+	isResetWhenAlone := func(name string) bool { return rb.run.work.IsResetWhenAlone(name, stop.seen) }
+	endangered := slices.Concat(stop.losses(keepers).Nodes(), lists.Filter(stop.witnesses.Of(quorumcheck.IsLeftAlone).Nodes(), isResetWhenAlone))
+	if len(stop.act.Nodes) == 1 {
+		return endangered
+	}
+
+	// If quorum rests on a tie, a started node may yet join, and become the tie breaker.
+	after := stop.After(rb.plan, stop.act)[0]
+	restsOnTie := func(id node.ID) bool { return after.IsQuorate(id) && after.Tally(id).Votes < after.Tally(id).Quorum }
+	if slices.ContainsFunc(stop.IDsOf(keepers), restsOnTie) {
+		return append(endangered, stop.act.Nodes...)
+	}
+	return endangered
+}
+
 // withSafeDeviceStop refuses to stop corosync-qdevice while quorum needs its vote. If the act is
 // optional, it warns instead, and returns the act without the stop.
 func (rb *rollback) withSafeDeviceStop(act node.Act, seen session.Snapshot) (node.Act, error) {
-	if !stopsDeviceAlone(act) {
+	if !quorumcheck.StopsDeviceAlone(act) {
 		return act, nil
 	}
 
-	err := checkVotesWithoutDevice(rb.plan, act, seen)
+	err := rb.checkQuorumKept(act, seen)
 	if err == nil || !act.Soft {
 		return act, err
 	}
@@ -152,48 +151,14 @@ func (rb *rollback) withSafeDeviceStop(act node.Act, seen session.Snapshot) (nod
 	return act, nil
 }
 
-// checkReloadQuorum returns the reason why a reload of conf would cost quorum now, or nil.
-// nodes are those that could be asked for the reload, and away are members that keep
-// their old file.
-//
-// A membership may lose quorum only if another one keeps it: each half of a two_node
-// cluster has quorum, for example.
-func checkReloadQuorum(s session.Snapshot, conf corosyncconf.Config, waits bool, nodes []string, away []node.ID) error {
-	var keepers [][]quorum.Member // memberships that keep quorum
-	refusals := map[string]error{}
-	for _, name := range nodes {
-		status := s.QuorumStatus(name)
-		if !status.Quorate {
-			continue // it has no quorum to lose
-		}
-		votes := reload.Count(status, conf, waits, func(m quorum.Member, planned int) int {
-			if slices.Contains(away, m.NodeID) {
-				return min(m.Votes, planned)
-			}
-			return planned // a rollback returns votes before it raises the expected votes
-		})
-		running, _ := s[name].Runtime.Cmap.Uint("totem.config_version")
-		changesNothing := running == conf.Totem.ConfigVersion && status.Expected >= conf.ExpectedVotesWith(0)
-		if changesNothing || votes.KeepsQuorum() {
-			keepers = append(keepers, status.Members)
-		} else {
-			refusals[name] = reloadRefusal(name, votes)
-		}
-	}
-	for _, name := range nodes {
-		own := s.QuorumStatus(name).Members
-		isOtherPartition := func(others []quorum.Member) bool { return !haveCommonMember(own, others) }
-		if refusals[name] != nil && !slices.ContainsFunc(keepers, isOtherPartition) {
-			return refusals[name]
-		}
+// checkReloadQuorum returns why a reload would cost quorum now, or nil. A partition may lose quorum if another one has it:
+// each half of a two_node cluster does, for example. It is better that both lose it than that the split brain lasts.
+func (rb *rollbackState) checkReloadQuorum(act node.Act, seen session.Snapshot) error {
+	f := forecastOf(rb.plan, act, seen, nil)
+	if losses := f.losses(act.Nodes); len(losses) > 0 && len(f.QuoratePartitions()) < 2 {
+		return f.lossRefusal(losses[0].Nodes[0], losses[0].Tally)
 	}
 	return nil
-}
-
-func haveCommonMember(a, b []quorum.Member) bool {
-	return slices.ContainsFunc(a, func(m quorum.Member) bool {
-		return slices.ContainsFunc(b, func(o quorum.Member) bool { return o.NodeID == m.NodeID })
-	})
 }
 
 // checkLinkLoss returns why a rollback must not remove the links other than stay, or nil. Members that

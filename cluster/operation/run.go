@@ -38,6 +38,9 @@ type Executor struct {
 	// Recheck judges the cluster again for a step with Asks or Compares, or for one that migrates
 	// guests back. An error fails the step, and warnings only delay it. It may be nil.
 	Recheck func(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error
+	// LookAround reads the whole cluster again, and returns the facts of the nodes that answer. The Executor
+	// calls it if an act could cause a split brain with nodes that take no part in the plan. It may be nil.
+	LookAround func(ctx context.Context, p *node.Plan) []*node.Facts
 	// Overwrite lets Resume and Undo overwrite other people's changes that cannot be merged. The
 	// nodes keep copies.
 	Overwrite bool
@@ -209,7 +212,7 @@ func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) erro
 	if keepsNodeDrained || r.pausesForResume(failed, last) {
 		cause = r.work.Explain(cause)
 		cause = r.explainLostMajority(ctx, failed, cause)
-		return r.pausedError(step, cause)
+		return r.pausedError(step, r.withSplitBrain(ctx, cause))
 	}
 	if ctx.Err() != nil {
 		r.awaitInterrupted(ctx, step)
@@ -217,7 +220,7 @@ func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) erro
 
 	_, commitPoint := r.Entry.Plan.FirstToUndo(last)
 	if r.wouldStopNodesAfterFencing(last) {
-		return r.unfinishedError(r.work.Explain(cause), nil, commitPoint)
+		return r.unfinishedError(r.withSplitBrain(ctx, r.work.Explain(cause)), nil, commitPoint)
 	}
 
 	rollbackErr := r.rollBack(ctx, last, earlierRollback{})
@@ -225,7 +228,7 @@ func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) erro
 		return r.endedByOther()
 	}
 
-	cause = r.work.Explain(cause)
+	cause = r.withSplitBrain(ctx, r.work.Explain(cause))
 	if rollbackErr != nil {
 		return r.unfinishedError(cause, rollbackErr, commitPoint)
 	}

@@ -27,7 +27,7 @@ func (r *run) sendStep(ctx context.Context, step node.Step) error {
 		return r.sendToFirstReachable(ctx, step)
 	}
 
-	if err := r.guardAct(ctx, step.Do); err != nil {
+	if err := r.guardAct(ctx, step); err != nil {
 		return err
 	}
 	return r.work.Send(ctx, step, r.forward())
@@ -37,7 +37,7 @@ func (r *run) sendStep(ctx context.Context, step node.Step) error {
 func (r *run) sendToFirstReachable(ctx context.Context, step node.Step) error {
 	var err error
 	for _, name := range step.Do.Nodes {
-		if err := r.guardAct(ctx, step.Do); err != nil { // the previous attempt may have taken a while
+		if err := r.guardAct(ctx, step); err != nil { // the previous attempt may have taken a while
 			return err
 		}
 

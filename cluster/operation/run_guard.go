@@ -1,36 +1,28 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"clusterctl/cluster/internal/execute/session"
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
-	"clusterctl/internal/reload"
-	"clusterctl/quorum"
 )
 
-const bringMembersBack = "Bring the offline members back online."
-
-// guardAct refuses an act of a step that would cost quorum or the last link right now.
-func (r *run) guardAct(ctx context.Context, a node.Act) error {
+// guardAct refuses an act of a step that would cause a split brain, or cost quorum or the last link right now. Members may
+// have died or returned since the plan was made.
+func (r *run) guardAct(ctx context.Context, step node.Step) error {
+	steps, a := r.Entry.Plan.Steps, step.Do
+	guard := &quorumGuard{run: r, earlier: steps[:max(0, slices.IndexFunc(steps, func(s node.Step) bool { return s.ID == step.ID }))]}
 	return retryIfSlow(len(a.Nodes), func() error {
-		if err := r.guardReload(ctx, a); err != nil {
+		if err := guard.checkStep(ctx, a); err != nil {
 			return err
-		}
-		if err := r.guardStop(ctx, a); err != nil {
-			return err
-		}
-		if stopsDeviceAlone(a) {
-			seen := r.AskNodes(ctx, r.Names())
-			if err := checkVotesWithoutDevice(r.Entry.Plan, a, seen); err != nil {
-				return err
-			}
 		}
 		return r.guardLinks(ctx, a)
 	})
@@ -53,146 +45,82 @@ func retryIfSlow(members int, ask func() error) error {
 	return nil
 }
 
-// guardReload refuses a reload that would cost quorum right now. Members may have
-// died since the plan was made. Every member is asked, because corosync takes a
-// second or more to notice that one has died.
-func (r *run) guardReload(ctx context.Context, a node.Act) error {
-	if !a.NeedsQuorum() {
+// checkStep asks every node of the plan, because corosync takes a second or more to notice that a member has died.
+func (g *quorumGuard) checkStep(ctx context.Context, a node.Act) error {
+	r := g.run
+	if !needsQuorumCheck(r.Entry.Plan, a) {
 		return nil
 	}
-	conf, err := r.Entry.Plan.ConfigOf(a.Conf)
-	if err != nil {
+
+	read := session.RuntimeOf
+	if a.Conf != "" { // the plan has the file
+		read = r.VotesOf
+	}
+	seen := r.AskWith(ctx, r.Names(), read)
+	f := g.forecast(ctx, a, seen)
+	if err := checkKeepersAnswer(a, seen); err != nil {
+		return node.JoinErrors(f.checkQuorumKept(), err)
+	}
+	if err := cmp.Or(r.checkSecondQuorum(ctx, f), f.checkQuorumKept(), checkStillTogether(a, seen)); err != nil {
 		return err
 	}
-	return node.Each(a.Nodes, func(name string) error {
-		rt, err := r.ReadWith(ctx, name, r.VotesOf)
-		if err != nil {
-			return node.WrapError(name, err)
-		}
-		if rt.Err != nil {
-			return session.NoAnswer(name, rt.Err)
-		}
-		votes := reload.Count(rt.Quorum, conf, a.Waits, reload.Fewest)
-		if !votes.KeepsQuorum() {
-			return reloadRefusal(name, votes)
-		}
-		if !rt.Quorum.Quorate && len(rt.Quorum.Members) < len(a.Nodes) { // as two_node would
-			return &problem.NodeError{Node: name, Code: problem.CodeSecondQuorum, Remedy: bringMembersBack,
-				Err: errors.New("reloading corosync now could cause a split brain: the node has lost contact with the other members")}
-		}
-		return nil
-	})
-}
-
-func reloadRefusal(node string, v reload.Votes) error {
-	return &problem.NodeError{Node: node, Code: problem.CodeQuorum, Remedy: bringMembersBack,
-		Err: fmt.Errorf("reloading corosync now would cause a loss of quorum: %d of %d votes present, %d required",
-			v.Present, v.Expected, v.Needed)}
-}
-
-// guardStop refuses to stop nodes if quorum needs their votes right now. Members
-// may have died since the plan was made. The votes of a member that does not answer
-// do not count, because the others may not have noticed its loss yet.
-func (r *run) guardStop(ctx context.Context, a node.Act) error {
-	if !a.StopsVoters() {
-		return nil
-	}
-
-	seen := r.AskNodes(ctx, node.MemberNames(a.Want.Members))
-	if err := checkVotesWithout(a, seen); err != nil {
-		return err
-	}
-	if r.Entry.Plan.Pauses {
+	if a.StopsVoters() && r.Entry.Plan.Pauses {
 		return r.checkOthersUp(a.Want.Members, seen)
 	}
 	return nil
 }
 
-// checkVotesWithout returns why an act must not stop its nodes now, or nil. seen must include the
-// members of a.Want.
-func checkVotesWithout(a node.Act, seen session.Snapshot) error {
-	stays := map[node.ID]bool{}
-	var answers []*node.Runtime
-	stopped := 0
-	for _, m := range a.Want.Members {
-		switch rt := seen[m.Name].Runtime; {
-		case seen.IsStopped(m.Name):
-			stopped++
-		case rt != nil:
-			stays[m.ID] = !slices.Contains(a.Leave, m.ID)
-			if rt.Err == nil {
-				answers = append(answers, rt)
+// needsQuorumCheck reports whether the nodes must be read before a step. A stop of the whole cluster must not wait for a node that
+// hangs. A change of the key loads the same votes again, and must follow the new key file without delay.
+func needsQuorumCheck(plan *node.Plan, a node.Act) bool {
+	stopsWholeCluster := plan.StopsAll() && op.HasEffect(a.Ops, op.EndsCorosync)
+	isExempt := stopsWholeCluster || op.Means(op.ChangesKey, a.Ops...) || createsCluster(plan)
+	return quorumcheck.IsGuarded(a) || quorumcheck.ChangesVotes(a) && !isExempt
+}
+
+// createsCluster reports whether no node of a plan was in the cluster, so that there is no quorum to protect.
+func createsCluster(plan *node.Plan) bool {
+	for _, was := range plan.Seen {
+		if was.Baseline == nil || was.Baseline.IsInCluster {
+			return false
+		}
+	}
+	return len(plan.Seen) > 0
+}
+
+// checkKeepersAnswer refuses an act unless the nodes that must keep quorum have reported their votes. For a stop, one is enough.
+func checkKeepersAnswer(a node.Act, seen session.Snapshot) error {
+	if !a.StopsVoters() {
+		return node.Each(keepersOf(a), func(name string) error {
+			if !seen.IsRunning(name) && (a.NeedsQuorum() || !seen.IsStopped(name)) {
+				return node.WrapError(name, seen[name].Err)
 			}
-		}
+			return seen.CheckAnswered([]string{name})
+		})
 	}
 
-	var ps problem.Problems
-	areAllStopped := stopped > 0 && stopped == len(a.Want.Members)
-	if len(answers) == 0 && !areAllStopped {
-		ps.Add(problem.CodeQuorum, "", "Bring the other members back online.",
-			"stopping corosync now could cause a loss of quorum: no other member is responding")
-		return ps
+	members := node.MemberNames(a.Want.Members)
+	hasAnswered := func(name string) bool { return len(seen.QuorumStatus(name).Members) > 0 }
+	areAllStopped := len(members) > 0 && len(lists.Filter(members, seen.IsStopped)) == len(members)
+	if areAllStopped || slices.ContainsFunc(members, hasAnswered) {
+		return nil
 	}
-
-	isQuorate := func(rt *node.Runtime) bool { return rt.Quorum.Quorate }
-	for _, rt := range answers {
-		var gone []node.ID
-		for _, m := range rt.Quorum.Members {
-			if !stays[m.NodeID] {
-				gone = append(gone, m.NodeID)
-			}
-		}
-
-		losesNothing := len(gone) == 0 && slices.ContainsFunc(answers, isQuorate) // members can disagree on quorum
-		if left := rt.QuorumWithout(gone...); !left.Quorate && !losesNothing {
-			ps.Add(problem.CodeQuorum, "", bringMembersBack,
-				"stopping corosync now would cause a loss of quorum: %s", describeMissingVotes(left))
-			return ps
-		}
-	}
-	return nil
+	return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", "Bring the other members back online.",
+		"stopping corosync now could cause a loss of quorum: no other member is responding")}
 }
 
-// describeMissingVotes says why the members that would be left have no quorum.
-func describeMissingVotes(left quorum.Tally) string {
-	if left.Votes >= left.Quorum {
-		return fmt.Sprintf("%d of %d votes would remain, but wait_for_all still requires all of them", left.Votes, left.Expected)
-	}
-	return fmt.Sprintf("%d of %d votes would remain, %d required", left.Votes, left.Expected, left.Quorum)
-}
-
-// stopsDeviceAlone reports whether an act takes the vote of the quorum device from nodes that stay members.
-func stopsDeviceAlone(a node.Act) bool {
-	return op.Means(op.StopsDevice, a.Ops...) && !op.Means(op.StopsCorosync, a.Ops...)
-}
-
-// checkVotesWithoutDevice refuses an act for those of its nodes that need the quorum device now. A
-// node of the plan counts only if its corosync has answered, because the others may not have noticed
-// its loss yet.
-func checkVotesWithoutDevice(plan *node.Plan, a node.Act, seen session.Snapshot) error {
-	isLost := map[node.ID]bool{}
-	for _, m := range plan.AwaitedMembers() {
-		isLost[m.ID] = slices.Contains(plan.NodeNames(), m.Name) && len(seen.QuorumStatus(m.Name).Members) == 0
+// checkStillTogether refuses a reload that is meant for one quorate partition, if a node has dropped out of that. The node would
+// miss the reload. If it got one of its own, two_node could give it quorum.
+func checkStillTogether(a node.Act, seen session.Snapshot) error {
+	if !a.NeedsQuorum() {
+		return nil
 	}
 	return node.Each(a.Nodes, func(name string) error {
-		if !seen.IsRunning(name) && !seen.IsStopped(name) {
-			return node.WrapError(name, seen[name].Err)
+		if status := seen.QuorumStatus(name); status.Quorate || len(status.Members) >= len(a.Nodes) {
+			return nil
 		}
-
-		status := seen.QuorumStatus(name)
-		votes := 0
-		for _, m := range status.Members {
-			if !isLost[m.NodeID] {
-				votes += m.Votes
-			}
-		}
-		if !status.Quorate || votes >= status.Quorum {
-			return seen.CheckAnswered([]string{name})
-		}
-		return &problem.NodeError{Node: name, Code: problem.CodeQuorum,
-			Remedy: "Bring the offline members back online before restarting corosync-qdevice on this node.",
-			Err: fmt.Errorf("stopping corosync-qdevice now would cause a loss of quorum: %d of %d votes would remain, %d required",
-				votes, status.Expected, status.Quorum)}
+		return &problem.NodeError{Node: name, Code: problem.CodeQuorum, Remedy: bringMembersBack,
+			Err: errors.New("cannot reload corosync now: the node has lost contact with the other members")}
 	})
 }
 

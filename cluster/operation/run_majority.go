@@ -13,7 +13,6 @@ import (
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
-	"clusterctl/internal/reload"
 	"clusterctl/quorum"
 )
 
@@ -188,19 +187,11 @@ func (rb *rollbackState) checkSpareVoteReload(act node.Act, seen session.Snapsho
 		if len(members) != 1 || members[0].Votes <= s.Votes || isOutOfReach {
 			continue
 		}
-		conf, err := rb.plan.ConfigOf(act.Conf)
-		if err != nil {
-			return err
-		}
-		votes := reload.Count(seen.QuorumStatus(s.holder), conf, act.Waits, plannedVotes)
-		if !votes.KeepsQuorum() {
-			return reloadRefusal(s.holder, votes)
-		}
+		act.Nodes = []string{s.holder}
+		return rb.checkReloadQuorum(act, seen)
 	}
 	return nil
 }
-
-func plannedVotes(_ quorum.Member, planned int) int { return planned }
 
 // mayRestoreVotes reports whether the other node of a shift may get its majority back in corosync.conf. If the holder
 // still had its spare vote, both would have quorum alone.

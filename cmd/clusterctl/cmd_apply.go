@@ -16,6 +16,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 type applyOptions struct {
@@ -193,6 +194,8 @@ func (o *applyOptions) askToApply(ctx context.Context, conn *cluster.Connector, 
 			asking = append(asking, "stopping the whole cluster to "+p.What)
 		case strandedQuestion(p.Plan) != "" && o.prompt.canAsk("apply") == nil: // scripts are not asked
 			questions = append(questions, strandedQuestion(p.Plan))
+		case risksSplitBrain(p.Plan) && o.prompt.canAsk("apply") == nil:
+			questions = lists.AppendNew(questions, splitBrainQuestion)
 		}
 	}
 	if len(questions) == 0 {

@@ -23,6 +23,7 @@ type prompter struct {
 	ui  *console
 
 	yes, dryRun bool // with either, nothing needs confirmation
+	hasAsked    bool // the admin has confirmed the plan that is being approved
 }
 
 // canInteract reports whether questions can be asked.
@@ -55,7 +56,30 @@ func (prompt *prompter) askToContinue(ctx context.Context, question string) erro
 	if !ok {
 		return errDeclined
 	}
+	prompt.hasAsked = true
 	return nil
+}
+
+// confirmPlan asks the command's own question; ask may be nil. If a plan warns of a second quorum and nobody has confirmed it,
+// it asks about that, but only on a terminal.
+func (prompt *prompter) confirmPlan(ctx context.Context, t *cluster.Task, ask askFunc) error {
+	defer func() { prompt.hasAsked = false }()
+	if ask != nil {
+		if err := ask(ctx, t); err != nil {
+			return err
+		}
+	}
+
+	if !risksSplitBrain(t.Plan) || prompt.hasAsked || prompt.canAsk("") != nil {
+		return nil
+	}
+	return prompt.askToContinue(ctx, splitBrainQuestion)
+}
+
+const splitBrainQuestion = "This could cause a split brain. Continue?"
+
+func risksSplitBrain(p *node.Plan) bool {
+	return len(p.Steps) > 0 && p.Notes.HasCode(problem.CodeSecondQuorum, "")
 }
 
 var errDeclined = errors.New("canceled at the confirmation prompt")

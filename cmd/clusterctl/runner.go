@@ -123,10 +123,8 @@ func (runner *taskRunner) approvePlan(ctx context.Context, t *cluster.Task, p *c
 		}
 	}
 
-	if ask != nil {
-		if err := ask(ctx, t); err != nil {
-			return false, err
-		}
+	if err := runner.prompt.confirmPlan(ctx, t, ask); err != nil {
+		return false, err
 	}
 
 	if runner.dryRun {

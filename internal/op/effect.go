@@ -1,5 +1,7 @@
 package op
 
+import "slices"
+
 // Effect is what an Op does to votes and membership. Package quorumcheck plays it on the model of votequorum.
 type Effect int
 
@@ -52,5 +54,7 @@ func unitEffect(flags Flag, hasRun bool, start, stop, restart Effect) Effect {
 	return NoEffect
 }
 
-// ChangesVotes reports whether the effect can change who has quorum at once. A new file does so only once it is read.
-func (e Effect) ChangesVotes() bool { return e != NoEffect && e != ReplacesConf && e != RemovesConf }
+// HasEffect reports whether any of the operations can have one of the effects.
+func HasEffect(ops []Op, effects ...Effect) bool {
+	return slices.ContainsFunc(ops, func(o Op) bool { return slices.Contains(effects, EffectOf(o, true)) })
+}

@@ -71,3 +71,11 @@ func WithoutWord(text, word string) string {
 		return found
 	})
 }
+
+// PlusList joins the names in a partition: "n1+n2". Of very many names it shows only the first.
+func PlusList(names []string) string {
+	if most := 12; len(names) > most {
+		return fmt.Sprintf("%s+%d more", strings.Join(names[:most-4], "+"), len(names)-most+4)
+	}
+	return strings.Join(names, "+")
+}

@@ -35,6 +35,7 @@ func (s State) AssumeSplitOff(ids []ID, mostExpected int) []State {
 		m.expected = min(m.expected, mostExpected)
 		m.waitForAll, m.needed, m.isQuorate = false, 0, false
 		m.lowest, m.highest = slices.Min(listed), slices.Max(listed)
+		m.recalculate(count{votes: m.votes, nodes: 1, lowest: m.lowest, highest: m.highest, membership: []ID{id}}, true)
 		if s.canStartDevice(id) {
 			m.client = m.loaded.newClient()
 			m.standing = m.topStanding()

@@ -32,9 +32,22 @@ func (c *Cluster) After(p *node.Plan, acts ...node.Act) []votequorum.State {
 	return states
 }
 
-// ChangesVotes reports whether an act can change who has quorum.
+// ChangesVotes reports whether an act changes votes or membership. Even a stop can give quorum, by leaving a tie.
 func ChangesVotes(act node.Act) bool {
-	return len(act.Nodes) > 0 && slices.ContainsFunc(act.Ops, func(o node.Op) bool { return op.EffectOf(o, true).ChangesVotes() })
+	changesVotes := func(o node.Op) bool {
+		return !slices.Contains([]op.Effect{op.NoEffect, op.ReplacesConf, op.RemovesConf}, op.EffectOf(o, true))
+	}
+	return len(act.Nodes) > 0 && slices.ContainsFunc(act.Ops, changesVotes)
+}
+
+// IsGuarded reports whether the executor refuses an act if it costs quorum.
+func IsGuarded(act node.Act) bool {
+	return act.StopsVoters() || act.NeedsQuorum() || StopsDeviceAlone(act)
+}
+
+// StopsDeviceAlone reports whether an act takes the vote of the quorum device from nodes that stay members.
+func StopsDeviceAlone(a node.Act) bool {
+	return op.Means(op.StopsDevice, a.Ops...) && !op.Means(op.StopsCorosync, a.Ops...)
 }
 
 // world is one guess about the unread nodes, with the states that the acts so far can have led to.
@@ -45,15 +58,30 @@ type world struct {
 
 func (c *Cluster) worlds() []world {
 	worlds := []world{{Certain, []votequorum.State{c.State}}}
+	if disagreeing := c.assumeDisagreement(); !disagreeing.Equal(c.State) {
+		worlds = append(worlds, world{UnreadRunning, []votequorum.State{disagreeing}})
+	}
 	if len(c.unread) == 0 {
 		return worlds
 	}
 
-	running := c.State.AssumeSplitOff(c.unread, votequorum.AsInFile)
-	if lowest := c.State.LowestExpected(); lowest > 0 { // they may have left after the expected votes were lowered
-		running = votequorum.Distinct(append(running, c.State.AssumeSplitOff(c.unread, lowest)...))
+	unplaced := lists.Filter(c.unread, func(id node.ID) bool { return slices.Contains(c.silent, id) })
+	return append(worlds,
+		world{Unplaced, c.State.AssumeSplitOff(unplaced, votequorum.AsInFile)},
+		world{UnreadRunning, c.State.AssumeSplitOff(c.unread, votequorum.AsInFile)},
+		world{UnreadRunning | UnreadForced, c.State.AssumeSplitOff(c.unread, 1)})
+}
+
+// assumeDisagreement returns the state in which the members that have not reported expect as few votes as any other node.
+// After a merge, such a member can have quorum although the rest of its partition has none.
+func (c *Cluster) assumeDisagreement() votequorum.State {
+	s, lowest := c.State, c.State.LowestExpected()
+	for _, id := range c.IDsOf(c.Unheard()) {
+		if s.IsRunning(id) && !s.IsQuorate(id) && lowest < s.Tally(id).Expected {
+			s, _ = s.Expect(id, lowest)
+		}
 	}
-	return append(worlds, world{UnreadRunning, running}, world{UnreadRunning | UnreadForced, c.State.AssumeSplitOff(c.unread, 1)})
+	return s
 }
 
 func (c *Cluster) check(p *node.Plan, steps []node.Step, playsRollbacks bool) Witnesses {
@@ -186,12 +214,15 @@ func (pl *player) note(w Witness, s votequorum.State, nodes, others []node.ID) {
 		return
 	}
 
-	w.Step, w.Act, w.InRollback, w.Starting = pl.at.Step, pl.at.Act, pl.at.InRollback, pl.at.Starting
+	w.Step, w.Act, w.Starting = pl.at.Step, pl.at.Act, pl.at.Starting
+	w.InRollback, w.IsGuarded = pl.at.InRollback, pl.at.IsGuarded
 	w.Assumes |= pl.at.Assumes
 	w.Nodes, w.Others = pl.NamesOf(nodes), pl.NamesOf(others)
 	w.Tally = s.Tally(nodes[0])
 	if w.IsBrief {
 		w.Tally, _ = s.Dip(nodes[0])
+		w.IsUnavoidable = pl.isReloading && len(nodes) == 1 && len(s.Members(nodes[0])) == 1
+		w.IsGuarded = w.IsGuarded && !w.IsUnavoidable
 	}
 	pl.found = pl.found.with(w)
 }

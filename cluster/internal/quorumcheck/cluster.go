@@ -30,11 +30,13 @@ type Node struct {
 type Cluster struct {
 	State votequorum.State
 
-	conf   *votequorum.File // the cluster's
-	unread []node.ID        // they are in no known partition, and corosync may be running there
-	ids    map[string]node.ID
-	names  map[node.ID]string
-	files  map[string]*votequorum.File // by hash
+	reports []votequorum.Report
+	conf    *votequorum.File // the cluster's
+	unread  []node.ID        // they are in no known partition, and corosync may be running there
+	silent  []node.ID        // corosync runs there, but has not answered
+	ids     map[string]node.ID
+	names   map[node.ID]string
+	files   map[string]*votequorum.File // by hash
 }
 
 // Observe returns the cluster that nodes report. conf is its corosync.conf. The listed nodes that are not among nodes are unread.
@@ -44,7 +46,7 @@ func Observe(conf *corosyncconf.File, nodes []Node) *Cluster {
 	for i := range nodes {
 		n := &nodes[i]
 		if n.Runtime != nil && (n.Runtime.Err != nil || len(n.Runtime.Quorum.Members) == 0) {
-			n.Runtime = nil
+			n.Runtime, c.silent = nil, append(c.silent, n.ID)
 		}
 		if n.Runtime != nil {
 			n.ID = n.Runtime.Quorum.NodeID
@@ -70,6 +72,12 @@ func Observe(conf *corosyncconf.File, nodes []Node) *Cluster {
 	}
 
 	c.State = votequorum.Observe(reports)
+	c.reports = reports
+	for _, id := range slices.Concat(c.State.Partitions()...) {
+		if c.names[id] == "" { // it is no longer listed
+			c.addName(fmt.Sprint("node ", id), id)
+		}
+	}
 	for _, n := range c.conf.Config().Nodes {
 		if !c.State.IsRunning(n.ID) && !slices.Contains(stopped, n.ID) {
 			c.unread = append(c.unread, n.ID)
@@ -157,8 +165,21 @@ func (c *Cluster) plannedFile(p *node.Plan, hash string) *votequorum.File {
 	return c.files[hash]
 }
 
+// Running returns the nodes that are in a partition, even if only other nodes say so.
+func (c *Cluster) Running() []string { return c.NamesOf(slices.Concat(c.State.Partitions()...)) }
+
 // Unread returns the nodes on which corosync may be running outside the known partitions.
 func (c *Cluster) Unread() []string { return c.NamesOf(c.unread) }
+
+// Unheard returns the unread nodes, and the members of which only other nodes have reported.
+func (c *Cluster) Unheard() []string {
+	hasReported := map[node.ID]bool{}
+	for _, r := range c.reports {
+		hasReported[r.Status.NodeID] = true
+	}
+	members := lists.Filter(slices.Concat(c.State.Partitions()...), func(id node.ID) bool { return !hasReported[id] })
+	return c.NamesOf(slices.Concat(c.unread, members))
+}
 
 // Unmodelled returns the settings that make the witnesses unreliable, in any file that was read or played so far.
 func (c *Cluster) Unmodelled() []string {
@@ -173,11 +194,7 @@ func (c *Cluster) Unmodelled() []string {
 func (c *Cluster) NamesOf(ids []node.ID) []string {
 	var names []string
 	for _, id := range ids {
-		name, isKnown := c.names[id]
-		if !isKnown {
-			name = fmt.Sprint("node ", id)
-		}
-		names = append(names, name)
+		names = append(names, c.names[id])
 	}
 	return names
 }
@@ -193,17 +210,19 @@ func (c *Cluster) IDsOf(names []string) []node.ID {
 	return ids
 }
 
-// QuoratePartitions returns the names in each partition that has quorum.
+// QuoratePartitions returns the names in each partition that has quorum. The nodes answer at different moments, so one may still
+// count members that are in another partition by now. It then does not count, because it delivers no messages.
 func (c *Cluster) QuoratePartitions() [][]string {
 	var quorate [][]string
-	for _, members := range quoratePartitions(c.State) {
-		quorate = append(quorate, c.NamesOf(members))
+	for _, members := range lists.Filter(c.State.Partitions(), c.State.HasQuorum) {
+		isOutdated := func(r votequorum.Report) bool {
+			return slices.Contains(members, r.Status.NodeID) && len(r.Status.Members) > len(members)
+		}
+		if !slices.ContainsFunc(c.reports, isOutdated) {
+			quorate = append(quorate, c.NamesOf(members))
+		}
 	}
 	return quorate
-}
-
-func quoratePartitions(s votequorum.State) [][]node.ID {
-	return lists.Filter(s.Partitions(), s.HasQuorum)
 }
 
 // NodeOf returns what the facts of a node say.

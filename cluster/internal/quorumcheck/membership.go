@@ -97,7 +97,7 @@ func (pl *player) tryStrays(s votequorum.State, ids []node.ID) {
 
 func (pl *player) tryStray(s votequorum.State, first, some, second, rest []node.ID) {
 	isLone := func(members []node.ID) bool { return len(members) == 1 } // start has tried that, under a weaker assumption
-	if isLone(first) || len(first) == 0 {
+	if isLone(first) || !canMeet(s, some[0], first) {
 		return
 	}
 
@@ -107,12 +107,18 @@ func (pl *player) tryStray(s votequorum.State, first, some, second, rest []node.
 	}
 	for _, between := range s.Start(some...).Join(first...) {
 		pl.compare(s, between, assumes)
-		if members := slices.Concat(second, rest); len(rest) > 0 && !isLone(members) {
+		if members := slices.Concat(second, rest); len(rest) > 0 && !isLone(members) && canMeet(s, rest[0], members) {
 			for _, after := range between.Start(rest...).Join(members...) {
 				pl.compare(s, after, assumes)
 			}
 		}
 	}
+}
+
+// canMeet reports whether the file of a starting node lists these nodes. corosync does not connect to any other.
+func canMeet(s votequorum.State, starting node.ID, members []node.ID) bool {
+	file := s.FileOf(starting)
+	return !slices.ContainsFunc(members, func(id node.ID) bool { return !file.Lists(id) })
 }
 
 // subsets returns the non-empty subsets of a few nodes, and the prefixes of many.

@@ -19,8 +19,9 @@ type player struct {
 	stepIndex     map[string]int
 	ignoresStrays bool // every node that starts joins the partition meant
 
-	at    Witness // the act that is being played, and the assumptions of its world
-	found Witnesses
+	at          Witness // the act that is being played, and the assumptions of its world
+	isReloading bool    // that act reloads corosync
+	found       Witnesses
 }
 
 func (c *Cluster) newPlayer(p *node.Plan) *player {
@@ -45,6 +46,9 @@ func (pl *player) playAct(states []votequorum.State, act node.Act) []votequorum.
 		return states
 	}
 
+	isRollbackOfStart := slices.Equal(act.Ops, []node.Op{op.ResetUnit("corosync")}) // it leaves the nodes running that quorum needs
+	pl.isReloading = op.HasEffect(act.Ops, op.Reloads)
+	pl.at.IsGuarded = IsGuarded(act) || isRollbackOfStart
 	return votequorum.Then(states, func(before votequorum.State) []votequorum.State {
 		states := []votequorum.State{before}
 		var leaving []node.ID

@@ -33,6 +33,7 @@ const (
 
 	Unjoined      Assumption = 1 << iota // a node that starts has not joined any other yet
 	StartsApart                          // nodes that start reach each other, or another partition, but not the one meant
+	Unplaced                             // the nodes on which corosync runs without answering are a working partition
 	UnreadRunning                        // the unread nodes are running in a partition of their own
 	UnreadForced                         // and somebody has lowered the expected votes there
 )
@@ -45,12 +46,16 @@ type Witness struct {
 	Step       string // the id of the step; "" for acts without one
 	Act        int    // the index among the acts, or among the steps
 	InRollback bool
+	IsGuarded  bool // the executor refuses the act if it costs quorum
 
 	Nodes, Others []string
 	Starting      []string // the nodes that the act starts
 
 	Tally   votequorum.Tally // as the first of Nodes counts the votes
 	IsBrief bool             // quorum returns within the same act
+
+	// IsUnavoidable is set for a brief loss on a node that reloads alone. It counts its new votes before it lowers the quorum.
+	IsUnavoidable bool
 }
 
 // Witnesses are in the order of their acts.

@@ -43,7 +43,7 @@ func TestAGuardRefusesAnActThatIsUnsafeByNow(t *testing.T) {
 	}{
 		{
 			name:    "a reload that needs votes of which the others have not heard yet",
-			act:     node.Act{Conf: "four votes for n1"},
+			act:     node.Act{Conf: "four votes for n1", Ops: []node.Op{op.ReloadConf()}},
 			refusal: "reloading corosync now would cause a loss of quorum",
 		},
 		{
@@ -63,7 +63,10 @@ func TestAGuardRefusesAnActThatIsUnsafeByNow(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := clustertest.Running(t, 3, 3, nil)
 				guarded := node.Step{ID: "guarded", What: "guarded", Class: node.ClassStart, Do: tt.act}
-				guarded.Do.Nodes, guarded.Do.Ops = []string{"n1"}, []node.Op{op.StartUnit("corosync")}
+				guarded.Do.Nodes = all3
+				if guarded.Do.Ops == nil {
+					guarded.Do.Ops = []node.Op{op.StartUnit("corosync")}
+				}
 				plan := planOf(w, idleStep("first", "n2"), guarded)
 				plan.Blobs = map[string][]byte{"four votes for n1": confOf(4, 1, 1)}
 

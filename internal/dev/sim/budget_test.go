@@ -122,7 +122,7 @@ func TestOneNodeIsAskedWhileAllWait(t *testing.T) {
 				looks[c.Node]++
 			}
 		}
-		if looks["n1"] < 8 || looks["n2"] > 6 || looks["n3"] > 6 || looks["n4"] > 6 {
+		if looks["n1"] < 9 || looks["n2"] > 7 || looks["n3"] > 7 || looks["n4"] > 7 {
 			t.Errorf("looks at the nodes: %v", looks)
 		}
 	})

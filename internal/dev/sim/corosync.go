@@ -724,6 +724,11 @@ func (c *corosync) readRuntime() *cluster.Runtime {
 	if atomic && c.stuck || c.busy > c.m.w.now {
 		r.Cmap["config.totemconfig_reload_in_progress"] = number("u8", 1)
 	}
+	r.Cmap["runtime.votequorum.this_node_id"] = number("u32", uint64(c.id))
+	if c.lowest != 0 {
+		r.Cmap["runtime.votequorum.lowest_node_id"] = number("u32", uint64(c.lowest))
+		r.Cmap["runtime.votequorum.highest_node_id"] = number("u32", uint64(c.highest))
+	}
 	q := &r.Quorum
 	q.Blocked = !c.quorate
 	q.Provider, q.NodeID, q.Quorate, q.Quorum = "corosync_votequorum", c.id, c.shown && !q.Blocked, c.quorum

@@ -176,9 +176,9 @@ func TestDefectsAreNoticed(t *testing.T) {
 		// Two rivals are done when one that had planned before comes to lock.
 		sim.NoLook:   "conf-sync-down 1 undo, freeze n1 2.0 15s, rival n1 2.0 1s, rival n1 2.0 1s",
 		sim.NoTest:   "conf-set-picky 1 undo",
-		sim.NoKeep:   "add-2-3 1 undo, edit n1 10.0 50s",
+		sim.NoKeep:   "add-2-3 1 undo, edit n1 14.0 50s",
 		sim.NoReturn: "net-add-severs 1 undo",
-		sim.NoGuard:  "add-2-3 3 undo, die n1 12.2 1s", // right before n3 gets its vote
+		sim.NoGuard:  "add-2-3 1 undo, die n1 19.2 1s", // right before n3 gets its vote
 
 		sim.NoFailure: "conf-set-rolling-balks 1 undo",
 		sim.NoResume:  "conf-set 1 resume, kill n1 5.1 1s",
@@ -195,7 +195,7 @@ func TestDefectsAreNoticed(t *testing.T) {
 		sim.NoTaskWait:    "pve-guests-poweroff 1 undo",
 		sim.NoGuestStop:   "pve-guests-poweroff-all 1 undo",
 		sim.NoHAGuestStop: "pve-guests-poweroff-all 1 undo",
-		sim.NoReceipts:    "pve-guests-owners 2 undo",
+		sim.NoReceipts:    "pve-guests-owners 1 undo",
 		sim.NoNameCheck:   "pve-guests-rename-same 1 undo",
 	}
 	for _, d := range sim.Defects() {

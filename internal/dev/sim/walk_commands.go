@@ -128,7 +128,7 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 	c.w, c.client = w, admin.newClient()
 	c.client.Overwrite = c.has("--force")
 	c.client.SkipReachTest = false
-	c.client.Approve, c.client.Report = c.approve, c
+	c.client.Approve, c.client.Report, admin.report = c.approve, c, c
 	answerScripts(c.client.Connector, answerForecastScripts)
 
 	if !c.kind.isQuery {

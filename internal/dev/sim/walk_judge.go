@@ -135,6 +135,13 @@ func (w *commandWatch) judgeSecondQuorum(s secondQuorum) {
 // isExcused reports whether the command has given the warning that a reason calls for.
 func (w *commandWatch) isExcused(r reason) bool {
 	wasOnlyInterrupted := r.excuse == AfterReset && w.hadSplitBrain && w.command.hasWarnedOfReset(r.nodes...)
+	isNamedInRollback := func(warning string) bool { // only the executor knows whether a rollback comes to that
+		isNamed := func(name string) bool { return text.HasWord(warning, name) }
+		return strings.Contains(warning, "has quorum before it has joined") && slices.ContainsFunc(r.nodes, isNamed)
+	}
+	if r.excuse == LoneQuorum && slices.ContainsFunc(w.command.warnings, isNamedInRollback) {
+		return true
+	}
 	return !r.needsWarning() || wasOnlyInterrupted || w.command.hasWarned(r.nodes, problem.CodeSecondQuorum)
 }
 

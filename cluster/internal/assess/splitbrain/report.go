@@ -16,6 +16,7 @@ import (
 	"clusterctl/internal/crm"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
 )
 
 // Find returns one error if several partitions have quorum, and otherwise nothing. v may be nil.
@@ -28,7 +29,7 @@ func Find(v *view.View) problem.Problems {
 	remedy := []howto.Remedy{howto.Step("Stop all but one of these partitions now, because each may be writing to the same data")}
 	sides := view.QuoratePartitions(view.Partitions(v))
 	for _, p := range sides {
-		names = append(names, view.PlusList(v.NamesIn(p)))
+		names = append(names, text.PlusList(v.NamesIn(p)))
 	}
 	for _, p := range slices.Backward(sides) { // the smallest comes first
 		remedy = append(remedy, howToStopSide(v, p))
@@ -49,7 +50,7 @@ func howToStopSide(v *view.View, p *view.Partition) howto.Remedy {
 		side.Nodes = append(side.Nodes, *n)
 	}
 	names := v.NamesIn(p)
-	where := view.PlusList(names)
+	where := text.PlusList(names)
 	q := p.QuorumStatus()
 	if least, configured := view.ExpectedRange(v.EffectiveConfig(), q); q.Expected < least {
 		where += fmt.Sprintf(" (expected votes lowered from %d to %d)", configured, q.Expected)

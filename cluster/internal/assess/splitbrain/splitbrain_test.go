@@ -3,6 +3,7 @@ package splitbrain_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,7 +12,6 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/assess/splitbrain"
-	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
@@ -190,17 +190,6 @@ func TestStartIsRefusedIfTheNodeCouldCompleteAnotherPartition(t *testing.T) {
 			t.Errorf("the remedy has %q", commands)
 		}
 		s.wantQuorate(t, "n1")
-	})
-}
-
-func TestAStartWarnsOfNodesThatMayHaveQuorum(t *testing.T) {
-	onCluster(t, 3, func(t *testing.T, s *site) {
-		s.stopByHand("n2", "n3")
-		s.Machine("n1").Deaf = true
-		task, err := s.client.Start(t.Context(), seed("n2"), named("n2", "n3"))
-		if err != nil || !task.Plan.Notes.HasCode(problem.CodeSecondQuorum, "") {
-			t.Errorf("%v, %v", err, task.Plan.Notes)
-		}
 	})
 }
 
@@ -456,24 +445,35 @@ func TestDelnodeDoesNotTakeANodeThatRefusesTheLoginForDead(t *testing.T) {
 	})
 }
 
-func TestDestroyWarnsOnlyOfUnreadableNodesThatItCannotStop(t *testing.T) {
-	for _, isSkipped := range []bool{false, true} {
-		w := clustertest.Running(t, 3, 3, nil)
-		w.Machine("n3").Deaf = isSkipped
-		v := (*view.View)(w.View(t))
-		for _, n := range v.Nodes {
-			if n.IsRead() {
-				n.Facts.Runtime = &node.Runtime{Err: errors.New("corosync-quorumtool is not installed")}
+func TestAnUnreadNodeIsWarnedOfOnlyIfItCanHaveQuorumUnforced(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		nodes    int
+		prepare  func(*testing.T, *site)
+		command  func(*cluster.Client, context.Context, []node.PlanNode, cluster.ServiceSpec) (*cluster.Task, error)
+		spec     cluster.ServiceSpec
+		isWarned bool
+	}{
+		{"a start beside one dead node of five", 5, func(*testing.T, *site) {}, (*cluster.Client).Start, named("n2"), false},
+		{"a stop of all beside it", 5, func(*testing.T, *site) {}, (*cluster.Client).Stop, cluster.ServiceSpec{All: true}, false},
+		{"a start that gives quorum", 3, func(*testing.T, *site) {}, (*cluster.Client).Start, named("n2"), false},
+		{"a start beside a forced quorum", 3, func(t *testing.T, s *site) {
+			if _, err := s.client.Expected(t.Context(), seed("n1"), 1); err != nil {
+				t.Fatal(err)
 			}
-		}
+		}, (*cluster.Client).Start, named("n2"), true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			onCluster(t, tt.nodes, func(t *testing.T, s *site) {
+				s.Machine(fmt.Sprint("n", tt.nodes)).Crash()
+				s.stopByHand("n2")
+				tt.prepare(t, s)
 
-		p, err := planner.Destroy(planner.DestroySpec{Name: "prod", Offline: isSkipped}, v)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ps := splitbrain.CheckPlan(t.Context(), v, p, view.StepActs(p), nil)
-		if ps.HasCode(problem.CodeSecondQuorum, "") != isSkipped {
-			t.Errorf("n3 is skipped: %v, got %v", isSkipped, ps)
-		}
+				task, err := tt.command(s.client, t.Context(), seed("n1"), tt.spec)
+				if err != nil || task.Plan.Notes.HasCode(problem.CodeSecondQuorum, "") != tt.isWarned {
+					t.Errorf("%v, %v", err, task.Plan.Notes)
+				}
+			})
+		})
 	}
 }

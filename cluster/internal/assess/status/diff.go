@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/text"
 )
 
 // Changes describes what has changed in a cluster from one status to the next,
@@ -90,7 +90,7 @@ func splitText(s *Status) string {
 	}
 	var texts []string
 	for _, p := range s.Partitions {
-		texts = append(texts, view.PlusList(p))
+		texts = append(texts, text.PlusList(p))
 	}
 	return strings.Join(texts, " | ")
 }

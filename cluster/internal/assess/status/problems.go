@@ -97,7 +97,7 @@ func diagnoseDevice(ps *problem.Problems, v *view.View) {
 func diagnoseSplit(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
 	var texts []string
 	for _, p := range s.Partitions {
-		texts = append(texts, view.PlusList(p))
+		texts = append(texts, text.PlusList(p))
 	}
 	remedy := cmp.Or(v.HowToRejoin(), v.HowToStopAhead(), howto.Join(howto.Step("Check the network between the partitions"), runDoctor()))
 	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {

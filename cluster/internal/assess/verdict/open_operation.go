@@ -6,14 +6,13 @@ import (
 
 	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
-	"clusterctl/quorum"
 )
 
 // CheckOpenOperation refuses to resume or undo an operation if that could cause a split brain. It adds warnings of the other
@@ -41,33 +40,54 @@ func CheckOpenOperation(
 	}
 
 	rollback := possibleRollback(o, undoes, left)
-	rollback.Blobs = blobs
+	rollback.Blobs, left.Blobs = blobs, blobs
 	undoActs := view.UndoActs(rollback)
 	acts := undoActs
-	found := splitbrain.CheckPlan(ctx, v, rollback, undoActs, nodes)
-	if !undoes {
-		left.Blobs = blobs
+	var found problem.Problems
+	if undoes {
+		found = splitbrain.CheckPlan(ctx, v, asSteps(rollback, nodes), nodes)
+	} else {
 		acts = append(view.StepActs(left), undoActs...)
-		found = slices.Concat(splitbrain.CheckReturnedNodes(v, left, o.ID), found.Errors(),
-			splitbrain.CheckPlan(ctx, v, left, view.StepActs(left), nodes))
+		found = slices.Concat(splitbrain.CheckReturnedNodes(v, left, o.ID), splitbrain.CheckPlan(ctx, v, withBegunSteps(left, o), nodes))
 	}
-	found = append(found, splitbrain.CheckOpenActs(v, rollback, acts)...)
 	if err := found.Err(); err != nil {
 		return err
 	}
 
 	left.Notes = append(left.Notes, found...)
 	splitbrain.WarnOfRepair(v, left, undoActs)
-	v.WarnOfRollbackReload(&left.Notes, rollback)
-	if !undoes && v.ReloadEndsQuorum(left, view.StepActs(left)) {
-		left.Notes.Warn(problem.CodeQuorum, "", "", "the remaining steps will reset the expected votes, which may cause a loss of quorum")
-	}
-	warnOfLostVotes(&left.Notes, v, o, undoes)
 	warnOfEditedStarts(&left.Notes, v, rollback, acts)
 	if undoes {
 		warnOfEarlyMembers(&left.Notes, v, rollback, undoActs)
+		warnOfUnreadVotes(&left.Notes, v, rollback, undoActs, "the rollback will")
+		pacemaker.WarnOfRestartedManager(&left.Notes, v, asSteps(rollback, nodes))
+	} else {
+		warnOfUnreadVotes(&left.Notes, v, rollback, acts, "the remaining steps, or their rollback, will")
 	}
 	return nil
+}
+
+// asSteps returns a plan whose steps are the undo acts of a rollback, on the nodes that are connected.
+func asSteps(rollback *node.Plan, nodes map[string]node.Node) *node.Plan {
+	p := *rollback
+	p.Steps, p.Stops = nil, nil
+	for _, s := range rollback.Steps {
+		for _, act := range s.Undo {
+			act.Nodes = lists.Filter(act.Nodes, func(name string) bool { return nodes[name] != nil })
+			p.Steps = append(p.Steps, node.Step{ID: s.ID, What: s.What, Do: act})
+		}
+	}
+	return &p
+}
+
+// withBegunSteps returns the remaining steps of an operation. Their rollback also undoes the steps before them.
+func withBegunSteps(left *node.Plan, o *operation.Operation) *node.Plan {
+	p := *left
+	if len(p.Steps) > 0 && !p.Pauses {
+		p.Steps = slices.Clone(p.Steps)
+		p.Steps[0].Undo = slices.Concat(p.Steps[0].Undo, view.UndoActs(o.Left(true)))
+	}
+	return &p
 }
 
 // mayHaveUsedBlobs reports whether a step with new file contents may have begun. A node that does not answer may be ahead.
@@ -144,43 +164,18 @@ func reloadedBy(nodes []*view.Node, acts []node.Act) []*view.Node {
 	})
 }
 
-// warnOfLostVotes warns if ending an open operation takes away votes that quorum depends on by now.
-func warnOfLostVotes(ps *problem.Problems, v *view.View, o *operation.Operation, undoes bool) {
-	warn := func(acts []node.Act, remedy howto.Remedy, what string) {
-		unguarded := slices.DeleteFunc(slices.Clone(acts), func(act node.Act) bool { return isGuarded(v, act) })
-		stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), unguarded)
-		all := stoppedBy(v.NodesIn(view.Member, view.Apart), o.Plan(), acts)
-		unreadable := stoppedBy(v.NodesIn(view.Unreadable), o.Plan(), acts)
-		if _, loss := quorumWithout(v, stopping); len(stopping) > 0 && loss != "" {
-			ps.WarnWith(problem.CodeQuorum, "", remedy,
-				"%s stop corosync on %s, and %s", what, problem.NamesOrCount(view.NamesOf(stopping)), loss)
-		} else if len(unreadable) > 0 {
-			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, where it may have quorum",
-				what, problem.NamesOrCount(view.NamesOf(unreadable)))
-		} else if unread := unreadBeside(v, all); len(unread) > 0 {
-			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s stop corosync on %s, and %s may depend on that for quorum",
-				what, problem.NamesOrCount(view.NamesOf(all)), problem.NamesOrCount(view.NamesOf(unread)))
-		} else if losers := losingDeviceVote(v, acts); len(losers) > 0 {
-			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s stop corosync-qdevice on %s, where quorum depends on its vote",
-				what, problem.NamesOrCount(view.NamesOf(losers)))
-		} else if raisesVotesTooFar(v, acts) {
-			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s raise the expected votes, which causes a loss of quorum", what)
-		} else if reloaded := reloadedBy(v.NodesIn(view.Unreadable), acts); len(reloaded) > 0 {
-			ps.WarnWith(problem.CodeQuorum, "", remedy, "%s reload corosync on %s, where the votes cannot be read, so quorum may be lost",
-				what, problem.NamesOrCount(view.NamesOf(reloaded)))
-		}
-	}
-
-	rollback := o.Left(true)
-	if undoes {
-		warn(view.UndoActs(rollback), howto.Or("Alternatively, finish the operation", howto.Tool("op", "resume", o.ID)),
-			"the rollback will")
-		return
-	}
-	warn(view.StepActs(o.Left(false)), howto.Or("Alternatively, roll back the operation", howto.Tool("op", "undo", o.ID)),
-		"the remaining steps will")
-	if !o.Plan().Pauses {
-		warn(view.UndoActs(rollback), howto.None, "if a step fails, the rollback will")
+// warnOfUnreadVotes warns if ending an open operation may take quorum from nodes whose votes the checker does not know.
+func warnOfUnreadVotes(ps *problem.Problems, v *view.View, p *node.Plan, acts []node.Act, what string) {
+	stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), p, acts)
+	if unreadable := stoppedBy(v.NodesIn(view.Unreadable), p, acts); len(unreadable) > 0 {
+		ps.Warn(problem.CodeQuorum, "", "", "%s stop corosync on %s, where it may have quorum",
+			what, problem.NamesOrCount(view.NamesOf(unreadable)))
+	} else if unread := unreadBeside(v, stopping); len(unread) > 0 {
+		ps.Warn(problem.CodeQuorum, "", "", "%s stop corosync on %s, and %s may depend on that for quorum",
+			what, problem.NamesOrCount(view.NamesOf(stopping)), problem.NamesOrCount(view.NamesOf(unread)))
+	} else if reloaded := reloadedBy(v.NodesIn(view.Unreadable), acts); len(reloaded) > 0 {
+		ps.Warn(problem.CodeQuorum, "", "", "%s reload corosync on %s, where the votes cannot be read, so quorum may be lost",
+			what, problem.NamesOrCount(view.NamesOf(reloaded)))
 	}
 }
 
@@ -197,16 +192,6 @@ func unreadBeside(v *view.View, nodes []*view.Node) []*view.Node {
 	return unread
 }
 
-// isGuarded reports whether the executor counts the votes before an act stops nodes. It asks only the members that the
-// plan expected to stay.
-func isGuarded(v *view.View, act node.Act) bool {
-	staysMember := func(m node.Member) bool {
-		n := v.ByID(m.ID)
-		return n != nil && v.StateOf(n) == view.Member && !slices.Contains(act.Leave, m.ID)
-	}
-	return act.StopsVoters() && len(view.Partitions(v)) < 2 && slices.ContainsFunc(act.Want.Members, staysMember)
-}
-
 // stoppedBy returns those of the nodes on which the acts stop corosync.
 func stoppedBy(nodes []*view.Node, p *node.Plan, acts []node.Act) []*view.Node {
 	var stopping []*view.Node
@@ -221,35 +206,4 @@ func stoppedBy(nodes []*view.Node, p *node.Plan, acts []node.Act) []*view.Node {
 		}
 	}
 	return stopping
-}
-
-// raisesVotesTooFar reports whether an act makes a quorate partition expect more votes than it can have quorum with.
-func raisesVotesTooFar(v *view.View, acts []node.Act) bool {
-	for _, p := range view.QuoratePartitions(view.Partitions(v)) {
-		isTooMany := func(o node.Op) bool { return o.Kind == op.KindExpectVotes && p.QuorumStatus().Total <= int(o.N)/2 }
-		for _, act := range acts {
-			isAffected := slices.ContainsFunc(v.NamesIn(p), func(name string) bool { return slices.Contains(act.Nodes, name) })
-			if isAffected && slices.ContainsFunc(act.Ops, isTooMany) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// losingDeviceVote returns the nodes on which the acts stop corosync-qdevice, although they have no quorum without it.
-func losingDeviceVote(v *view.View, acts []node.Act) []*view.Node {
-	return lists.Filter(v.NodesIn(view.Member), func(n *view.Node) bool {
-		stopsDevice := func(act node.Act) bool {
-			ops := act.OpsFor(n.Name)
-			stops := slices.Contains(ops, op.ResetUnit(companion.QdeviceUnit)) || slices.Contains(ops, op.StopUnit(companion.QdeviceUnit))
-			return stops && slices.Contains(act.Nodes, n.Name)
-		}
-		return view.IsActive(n) && needsDeviceVote(n.Facts.Runtime.Quorum) && slices.ContainsFunc(acts, stopsDevice)
-	})
-}
-
-// needsDeviceVote reports whether a node has quorum, and the votes of the members alone would not be enough.
-func needsDeviceVote(q quorum.Status) bool {
-	return q.Quorate && node.HasDeviceVote(q) && view.MemberVotes(q) < q.Quorum
 }

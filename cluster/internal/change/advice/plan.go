@@ -81,7 +81,7 @@ func (r request) answer(ctx context.Context) Answer {
 		return Answer{Obstacles: found}
 	}
 	if err == nil && len(p.Steps) > 0 {
-		found := splitbrain.CheckPlan(ctx, r.v, p, view.StepActs(p), r.nodes)
+		found := splitbrain.CheckPlan(ctx, r.v, p, r.nodes)
 		for _, f := range r.v.ReachedFacts() {
 			if slices.Contains(p.NodeNames(), f.Node) { // the executor locks them all
 				view.CheckIdle(&found, f, f.Node)

@@ -4,16 +4,16 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/internal/text"
+	"clusterctl/quorum"
 )
 
 // Expected plans that a partition expects another number of votes. It is
@@ -34,22 +34,28 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	conf := v.EffectiveConfig()
 	checkAskedIsPlaced(&ps, v)
 	members := checkPartitionMembers(&ps, v, part)
-	checkExpectedVotes(&ps, v, votes, conf, part, members)
+
+	status, model := part.QuorumStatus(), v.QuorumModel()
+	act := setExpectedAct(members, votes, false)
+	act.Ops = expectOps(model, act, status)
+	witnesses := model.Check(&node.Plan{}, act).Assuming(quorumcheck.Certain)
+	checkExpectedVotes(&ps, v, votes, part, members, witnesses)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
 
-	status := part.QuorumStatus()
-	voting := view.VotesOf(conf, status)
-	voting.WaitForAll = slices.Contains(status.Flags, "WaitForAll") // a reload does not always apply what the file says
-	before := view.QuorumPoint(voting.Tally())
-	voting.Expected = votes
-	after := voting.Tally()
+	before := view.QuorumPoint(model.State.Tally(status.NodeID))
+	after := model.After(&node.Plan{}, act)[0].Tally(status.NodeID)
+	if after.Expected != votes && model.State.IsWaiting(status.NodeID) {
+		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("Use a value from %d to %d.", status.Total, max(status.Total, 2*status.Total-1)),
+			"cannot set expected votes to %d: corosync is waiting for all nodes, and would return to %d", votes, after.Expected)
+		return nil, ps
+	}
 
 	gainsQuorum := after.Quorate && !status.Quorate
 	isForced := votes < min(status.Expected, conf.ExpectedVotes()) // the next node that joins may give it quorum
-	if !status.Quorate && v.IsQuorate() && (gainsQuorum || isForced || splitbrain.IsEnoughToExpect(conf, status, votes)) {
-		return nil, refuseSecondQuorum(v, part, votesOfMembers(conf, members)+view.VotingRules(conf).Device)
+	if !status.Quorate && v.IsQuorate() && (gainsQuorum || isForced) {
+		return nil, refuseSecondQuorum(v, part, votesOfMembers(conf, members)+conf.DeviceVotes())
 	}
 
 	p := v.NewPlan()
@@ -70,17 +76,17 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 
 	// corosync refuses the old number if a node has joined since, or if it would end quorum. The rollback then says so.
 	names := node.MemberNames(members)
+	act.Want.Quorate = after.Quorate
 	undo := node.Act{Nodes: names, One: true, Ops: []node.Op{op.TryExpectVotes(status.Expected)}}
 	p.Steps = []node.Step{{
 		ID:    "expect",
 		What:  fmt.Sprintf("set expected votes to %d on %s", votes, problem.AndList(names)),
 		Class: node.ClassReload,
-		Do:    setExpectedAct(members, votes, after.Quorate),
+		Do:    act,
 		Undo:  []node.Act{undo},
 	}}
 
 	if gainsQuorum {
-		pacemaker.WarnOfGainedQuorum(&p.Notes, v, members)
 		// pmxcfs notices the quorum a moment later, and the next command may need it.
 		p.Steps = append(p.Steps, pve.AwaitWritable(v, "writable", names)...)
 	}
@@ -126,11 +132,11 @@ func checkPartitionMembers(ps *problem.Problems, v *view.View, part *view.Partit
 
 // checkExpectedVotes refuses a number of votes that votequorum would not accept.
 func checkExpectedVotes(
-	ps *problem.Problems, v *view.View, votes int, conf corosyncconf.Config, part *view.Partition, members []node.Member,
+	ps *problem.Problems, v *view.View, votes int, part *view.Partition, members []node.Member, witnesses quorumcheck.Witnesses,
 ) {
-	status := part.QuorumStatus()
+	status, conf := part.QuorumStatus(), v.EffectiveConfig()
 	names := problem.AndList(node.MemberNames(members))
-	deviceVotes := view.VotingRules(conf).Device
+	deviceVotes := conf.DeviceVotes()
 	least := votesOfMembers(conf, members) + deviceVotes
 	fewest := status.Total // the quorum device may not vote on every member
 	for _, n := range part.Seen {
@@ -148,7 +154,7 @@ func checkExpectedVotes(
 		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("Use a value of %d or higher.", status.Total),
 			"cannot set expected votes to %d: the partition with %s already has %s",
 			votes, names, problem.CountOf(status.Total, "vote"))
-	case status.Quorate && votes > most:
+	case len(witnesses.Of(quorumcheck.IsRefused))+len(witnesses.Of(quorumcheck.LosesQuorum)) > 0:
 		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("Use a value from %d to %d.", status.Total, most),
 			"cannot set expected votes to %d: the partition with %s has only %s and would lose quorum",
 			votes, names, problem.CountOf(fewest, "vote"))
@@ -163,6 +169,19 @@ func setExpectedAct(members []node.Member, votes int, quorate bool) node.Act {
 		Ops:   []node.Op{op.ExpectVotes(votes)},
 		Want:  &node.Want{Members: members, Expected: votes, Quorate: quorate, Deadline: view.FormTime(len(members))},
 	}
+}
+
+// expectOps returns the Ops of an act that sets the expected votes. Canceling wait_for_all makes corosync expect the votes of its
+// file again. So a partition that would still be waiting first expects only the votes that it has, which ends the wait.
+func expectOps(model *quorumcheck.Cluster, act node.Act, status quorum.Status) []node.Op {
+	inTurn := act
+	inTurn.Ops = append([]node.Op{op.TryExpectVotes(status.Total)}, act.Ops...)
+	for _, act := range []node.Act{act, inTurn} {
+		if model.After(&node.Plan{}, act)[0].Tally(status.NodeID).Expected == act.Want.Expected {
+			return act.Ops
+		}
+	}
+	return act.Ops
 }
 
 // refuseSecondQuorum returns the refusal to lower the expected votes of a partition while the main partition has quorum.
@@ -185,7 +204,7 @@ func refuseSecondQuorum(v *view.View, part *view.Partition, votes int) problem.P
 
 	var ps problem.Problems
 	ps.AddWith(problem.CodeSecondQuorum, "", remedy,
-		"lowering the expected votes of %s could cause a split brain: %s already has quorum", view.PlusList(own), view.PlusList(quorate))
+		"lowering the expected votes of %s could cause a split brain: %s already has quorum", text.PlusList(own), text.PlusList(quorate))
 	return ps
 }
 

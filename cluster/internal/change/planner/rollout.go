@@ -133,7 +133,6 @@ func (r *rollout) finishPlan() error {
 
 	v.WarnMixedVersions(p)
 	WarnOfManagedConf(p, v.Conf)
-	v.WarnOfRollbackReload(&p.Notes, p)
 
 	var ps problem.Problems
 	checkWatchdogs(&ps, v, r.conf, r.joining)

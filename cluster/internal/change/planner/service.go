@@ -164,7 +164,7 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 			before.Votes, before.Expected, text.OrNothing("; missing nodes: ", problem.AndList(v.NodesWithout(running))))
 	}
 
-	if after.Quorate {
+	if after.Quorate && v.IsQuorate() { // splitbrain.CheckPlan warns if the start gives quorum
 		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(running, members...)))
 	}
 

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/remote"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/quorum"
@@ -22,6 +23,9 @@ type Snapshot map[string]Reply
 type Reply struct {
 	Runtime *node.Runtime
 	Err     error
+
+	Conf     *corosyncconf.File // see AddConfs
+	ConfHash string
 }
 
 // AskNodes asks nodes what corosync reports there.
@@ -35,8 +39,33 @@ func (s *Session) AskWith(
 ) Snapshot {
 	return remote.CollectAll(nodes, func(name string) Reply {
 		rt, err := s.ReadWith(ctx, name, read)
-		return Reply{rt, err}
+		return Reply{Runtime: rt, Err: err}
 	})
+}
+
+// AddConfs adds to a snapshot the corosync.conf of those nodes that can be read.
+func (s *Session) AddConfs(ctx context.Context, seen Snapshot, nodes []string) {
+	read := func(_ string, n node.Node) (*node.Facts, error) { return n.Facts(ctx, nil) }
+	facts, _ := FromEachNode(ctx, s, nodes, read) // the act fails on a node that cannot be read
+	for name, f := range facts {
+		if f.Conf.IsOfCluster() {
+			seen.setConf(name, f.Conf.Hash, f.Conf.File)
+		}
+	}
+}
+
+// SetConf adds to a snapshot a corosync.conf that nodes are known to have.
+func (s Snapshot) SetConf(nodes []string, hash string, text []byte) {
+	f, _ := corosyncconf.Parse(node.ConfPath, text) // the nodes have tested it
+	for _, name := range nodes {
+		s.setConf(name, hash, f)
+	}
+}
+
+func (s Snapshot) setConf(name, hash string, f *corosyncconf.File) {
+	reply := s[name]
+	reply.Conf, reply.ConfHash = f, hash
+	s[name] = reply
 }
 
 // RuntimeOf reads what corosync reports on a node, or nil if it does not run for the

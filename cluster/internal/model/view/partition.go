@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -127,14 +126,6 @@ func (v *View) NamesIn(p *Partition) []string {
 		}
 	}
 	return names
-}
-
-// PlusList joins the names in a partition: "n1+n2". Of very many names it shows only the first.
-func PlusList(names []string) string {
-	if most := 12; len(names) > most {
-		return fmt.Sprintf("%s+%d more", strings.Join(names[:most-4], "+"), len(names)-most+4)
-	}
-	return strings.Join(names, "+")
 }
 
 // RemainingPartition returns the partition that carries on if these nodes stop: the main one, unless they end a split brain by

@@ -8,8 +8,6 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/op"
-	"clusterctl/internal/reload"
 	"clusterctl/quorum"
 )
 
@@ -52,37 +50,6 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 	restore := howto.If("When the nodes are back, reset the expected votes", howto.Tool("expected", fmt.Sprint(configured)))
 	return problem.NewWith(problem.Warning, problem.CodeExpected, "", advise(restore),
 		"corosync currently expects %s, but corosync.conf specifies %d; %s", problem.CountOf(now.Expected, "vote"), configured, loss), true
-}
-
-// WarnOfRollbackReload warns if the rollback of a plan reloads corosync while quorum depends on lowered expected votes.
-func (v *View) WarnOfRollbackReload(ps *problem.Problems, p *node.Plan) {
-	if v.ReloadEndsQuorum(p, UndoActs(p)) {
-		now := Partitions(v)[0].QuorumStatus()
-		ps.WarnWith(problem.CodeQuorum, "",
-			howto.If("To regain quorum after a rollback, run", howto.Tool("expected", fmt.Sprint(now.Expected))),
-			"rolling back this change resets the expected votes, which causes a loss of quorum")
-	}
-}
-
-// ReloadEndsQuorum reports whether any of these acts of a plan reloads corosync while quorum depends on lowered expected votes.
-func (v *View) ReloadEndsQuorum(p *node.Plan, acts []node.Act) bool {
-	if !v.IsQuorate() {
-		return false
-	}
-
-	now := Partitions(v)[0].QuorumStatus()
-	_, isLowered := v.ReloadRisk()
-	endsQuorum := func(act node.Act) bool {
-		switch {
-		case act.Conf == "": // pmxcfs reloads corosync when it gets a new file
-			return isLowered && op.Means(op.SpreadsConf, act.Ops...)
-		case act.NeedsQuorum(): // the executor counts the votes first
-			return false
-		}
-		conf, err := p.ConfigOf(act.Conf)
-		return err == nil && now.Expected < conf.ExpectedVotes() && !reload.Count(now, conf, false, reload.Fewest).KeepsQuorum()
-	}
-	return slices.ContainsFunc(acts, endsQuorum)
 }
 
 func hasArmedWatchdog(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }

@@ -142,7 +142,7 @@ func TestExpectedDoesNotTakeSilentNodesForDead(t *testing.T) {
 	v.Nodes[0].Facts.IsUnmanaged = true // that is no obstacle in an emergency
 	v.Nodes[0].Asked = true
 	plan, err := dryrun.Expected(1, v)
-	if err != nil || !mentions(plan.Notes, problem.CodeSecondQuorum, "n2 is up", "split brain") {
+	if !mentions(cluster.ProblemsOf(err).Errors(), problem.CodeSecondQuorum, "n2, n3") {
 		t.Errorf("with -H n1: %v, %v", plan, err)
 	}
 

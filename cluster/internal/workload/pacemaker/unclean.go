@@ -10,6 +10,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/text"
 	"clusterctl/ssh"
 )
 
@@ -161,7 +162,7 @@ func WarnOfRivalFencing(ps *problem.Problems, v *view.View, n *view.Node) {
 	for _, p := range view.QuoratePartitions(view.Partitions(v)) {
 		if !p.Has(n) && slices.ContainsFunc(p.Seen, mayFence) {
 			ps.Warn(problem.CodeFence, n.Name, "To be safe, keep the node powered off until the network is repaired.",
-				"Pacemaker on %s may still fence this node, which could then boot into a split brain again", view.PlusList(v.NamesIn(p)))
+				"Pacemaker on %s may still fence this node, which could then boot into a split brain again", text.PlusList(v.NamesIn(p)))
 		}
 	}
 }

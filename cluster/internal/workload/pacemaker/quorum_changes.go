@@ -1,0 +1,101 @@
+package pacemaker
+
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/quorumcheck"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+)
+
+// ForecastQuorumChanges warns of what Pacemaker and sbd do when a plan changes who has quorum. A partition that gains it
+// fences the nodes that it does not see. Diskless sbd resets a node that loses it, or that is left alone with two_node.
+func ForecastQuorumChanges(v *view.View, p *node.Plan, model *quorumcheck.Cluster, witnesses quorumcheck.Witnesses) problem.Problems {
+	var ps problem.Problems
+	var fenced, fencing []string
+	for _, w := range witnesses.Forward().Of(quorumcheck.GainsQuorum) {
+		if mayFence(v, p, w) {
+			fenced = lists.AppendNew(fenced, lists.Without(v.Names(), slices.Concat(w.Nodes, awaitedStarts(v, p, w)))...)
+			fencing = lists.AppendNew(fencing, w.Nodes...)
+		}
+	}
+	warnOfUnseen(&ps, v, fenced)
+
+	startsAtBoot := func(name string) bool { return !v.Node(name).IsRead() || v.Node(name).Facts.Units["corosync"].Enabled }
+	survivors := lists.Without(fencing, fenced)
+	if len(ps) > 0 && len(survivors) > 0 && model.CouldHaveQuorum(lists.Filter(fenced, startsAtBoot), true) {
+		ps[len(ps)-1].Message += "; if the cluster network is still down after the reboot, " + problem.NamesOrCount(survivors) +
+			" may be fenced in turn"
+	}
+
+	starved := witnesses.Of(quorumcheck.LosesQuorum)
+	if v.Conf.Config().Quorum.TwoNode {
+		starved = append(starved, witnesses.Of(quorumcheck.IsLeftAlone).Forward()...)
+	}
+	isWatched := func(name string) bool {
+		n := v.Node(name)
+		return n != nil && n.IsRead() && Runs(n.Facts) && HasDisklessSBD(n.Facts)
+	}
+	lasting := lists.Filter(starved, func(w quorumcheck.Witness) bool { return !w.IsBrief })
+	if reset := lists.Filter(lasting.Nodes(), isWatched); len(reset) > 0 {
+		ps.Warn(problem.CodeFence, "", "To avoid this, stop Pacemaker there first.",
+			"diskless sbd resets %s if this command leaves it without quorum or without the other node", problem.OrList(reset))
+	}
+	return ps
+}
+
+// mayFence reports whether Pacemaker runs in a partition that gains quorum, or is started there, and fencing may be enabled.
+func mayFence(v *view.View, p *node.Plan, w quorumcheck.Witness) bool {
+	return slices.ContainsFunc(w.Nodes, func(name string) bool {
+		n := v.Node(name)
+		if n == nil || !n.IsRead() {
+			return slices.ContainsFunc(v.ReachedFacts(), Runs)
+		}
+		if Runs(n.Facts) {
+			return n.Facts.Fencing != node.FencingOff
+		}
+
+		starts := func(s node.Step) bool {
+			return slices.Contains(s.Do.Nodes, name) && op.Means(op.StartsPacemaker, s.Do.Ops...)
+		}
+		return w.Assumes == quorumcheck.Certain && slices.ContainsFunc(p.Steps[w.Act:], starts)
+	})
+}
+
+// awaitedStarts returns the nodes that the plan starts before Pacemaker can miss them. There are none if Pacemaker is already
+// running in the partition, and the nodes do not join it.
+func awaitedStarts(v *view.View, p *node.Plan, w quorumcheck.Witness) []string {
+	var names []string
+	for _, s := range p.Steps[w.Act:] {
+		if op.HasEffect(s.Do.Ops, op.BeginsCorosync) {
+			names = append(names, s.Do.Nodes...)
+		}
+	}
+
+	runs := func(name string) bool {
+		return v.Node(name) != nil && v.Node(name).IsRead() && Runs(v.Node(name).Facts)
+	}
+	if w.Assumes != quorumcheck.Certain && len(view.Partitions(v)) > 1 && slices.ContainsFunc(w.Nodes, runs) {
+		return nil
+	}
+	return names
+}
+
+// WarnOfRestartedManager is WarnOfStartupFencing for a rollback that starts Pacemaker again where there is quorum already.
+func WarnOfRestartedManager(ps *problem.Problems, v *view.View, p *node.Plan) {
+	var restarted, started []string
+	for _, act := range view.StepActs(p) {
+		if op.Means(op.StartsPacemaker, act.Ops...) {
+			restarted = append(restarted, act.Nodes...)
+		}
+		if op.HasEffect(act.Ops, op.BeginsCorosync) {
+			started = append(started, act.Nodes...)
+		}
+	}
+	if len(restarted) > 0 && v.IsQuorate() && !slices.ContainsFunc(v.ReachedFacts(), Runs) {
+		warnOfUnseen(ps, v, lists.Without(v.Names(), slices.Concat(started, v.NamesIn(view.Partitions(v)[0]))))
+	}
+}
