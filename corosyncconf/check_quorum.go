@@ -341,7 +341,8 @@ func (c *checker) checkDeviceAlgorithm(d *Device) {
 				"Switch to the lms algorithm and remove quorum.device.votes, or remove the quorum device.")
 		}
 	case "lms":
-		if known && votes != c.sumVotes()-1 {
+		awaitsSecondNode := c.sumVotes() == 1 && votes == 1
+		if known && votes != c.sumVotes()-1 && !awaitsSecondNode {
 			c.report(CodeDeviceVotes, Accepted, at,
 				fmt.Sprintf("the lms algorithm requires quorum.device.votes to be %d (the total of the node votes minus one)",
 					c.sumVotes()-1), "Remove the votes line from the quorum.device section.")

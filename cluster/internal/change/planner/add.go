@@ -44,7 +44,7 @@ func (s AddSpec) Names() []string { return CreateSpec{Nodes: s.Nodes, Links: s.L
 // depends on a node that is not there. With last_man_standing all votes must be
 // equal at all times, so there the nodes are listed with their votes. Either
 // way, one reload adds only as many votes as the cluster can take without
-// losing quorum (see countAffordable).
+// losing quorum (see planVotes).
 //
 // These are the usual steps for one new node. A rollback undoes them from the last one up:
 //
@@ -186,10 +186,7 @@ func (a *adding) listInBatches(toList []corosyncconf.Node) error {
 	equalVotes := view.NeedsEqualVotes(a.v.Conf.Config())
 
 	for rest := toList; len(rest) > 0; {
-		size, err := a.nextBatchSize(rest, equalVotes)
-		if err != nil {
-			return err
-		}
+		size := a.nextBatchSize(rest, equalVotes)
 		if err := a.planBatch(rest[:size], equalVotes); err != nil {
 			return err
 		}
@@ -199,17 +196,20 @@ func (a *adding) listInBatches(toList []corosyncconf.Node) error {
 }
 
 // nextBatchSize returns how many of the nodes join together.
-func (a *adding) nextBatchSize(nodes []corosyncconf.Node, equalVotes bool) (int, error) {
+func (a *adding) nextBatchSize(nodes []corosyncconf.Node, equalVotes bool) int {
 	switch {
-	case a.v.HasDevice(): // its votes may change too, so the reload is checked as a whole
-		return 1, nil
+	case a.v.HasDevice():
+		return 1
 	case equalVotes:
-		return a.countAffordable(nodes)
+		return max(1, largestBatch(len(nodes), func(count int) bool {
+			listed, err := a.roll.edited(func(f *corosyncconf.File) error { return a.addEntries(f, nodes[:count], true) })
+			return err == nil && a.roll.keepsQuorumAtOnce(listed)
+		}))
 	case view.CountVoters(a.roll.conf.Config()) <= 2:
 		// two_node lets one of two nodes continue alone only while there are at most two members.
-		return 1, nil
+		return 1
 	default:
-		return len(nodes), nil
+		return len(nodes)
 	}
 }
 
@@ -224,11 +224,11 @@ func (a *adding) planBatch(nodes []corosyncconf.Node, equalVotes bool) error {
 		return nil
 	}
 
-	for rest := nodes; len(rest) > 0; {
-		count, err := a.countAffordable(rest)
-		if err != nil {
-			return err
-		}
+	for rest := nodes; hasVotes(rest); {
+		count := max(1, largestBatch(len(rest), func(count int) bool {
+			voting, err := a.withVotes(rest[:count])
+			return err == nil && a.roll.keepsQuorumAtOnce(voting)
+		}))
 		if err := a.planVotes(rest[:count]); err != nil {
 			return err
 		}

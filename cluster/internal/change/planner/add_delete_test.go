@@ -119,11 +119,9 @@ func TestNodesThatAreDownLeaveFirst(t *testing.T) {
 
 // What --force allows is done, though it costs quorum for a while.
 func TestForceIsNotHeldBackMidway(t *testing.T) {
-	w := clustertest.Running(t, 4, 4, nil)
+	w := clustertest.Running(t, 2, 2, clustertest.Setting("quorum.two_node=", "quorum.auto_tie_breaker=1"))
 	w.Trouble = nil
-	w.Machine("n4").Deaf = true
-	w.Machine("n4").Stop("corosync")
-	s := cluster.DeleteSpec{Nodes: []string{"n3"}}
+	s := cluster.DeleteSpec{Nodes: []string{"n2"}}
 	if _, err := dryrun.Delete(s, w.View(t)); !cluster.ProblemsOf(err).Has(cluster.Refused) {
 		t.Errorf("without --force: %v", err)
 	}
@@ -135,7 +133,7 @@ func TestForceIsNotHeldBackMidway(t *testing.T) {
 	if err := w.CarryOut(t, p); err != nil {
 		t.Fatal(err)
 	}
-	if listed := clustertest.Parsed(w.Machine("n1").File(cluster.ConfPath)).Nodes; len(listed) != 3 || !w.Machine("n1").Runtime().Quorum.Quorate {
+	if listed := clustertest.Parsed(w.Machine("n1").File(cluster.ConfPath)).Nodes; len(listed) != 1 || !w.Machine("n1").Runtime().Quorum.Quorate {
 		t.Errorf("%+v, %+v", listed, w.Machine("n1").Runtime().Quorum)
 	}
 }

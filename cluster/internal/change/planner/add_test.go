@@ -94,16 +94,6 @@ func TestLastManStandingKeepsVotesEqual(t *testing.T) {
 	w.SettledOn(t, clustertest.NodeNames(1, 8)...)
 }
 
-func TestAddToAClusterThatCannotCarryAnotherVoteIsRefused(t *testing.T) {
-	w := clustertest.Running(t, 3, 4, nil)
-	w.Machine("n3").Deaf = true
-	w.Machine("n3").Stop("corosync")
-	_, err := w.PlanAdd(t, "n4")
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeQuorum || !strings.Contains(ps[0].Remedy, "delnode --offline n3") {
-		t.Errorf("error: %v", err)
-	}
-}
-
 // A new node starts with more pings, and the last reload takes them away. An admin's own interval stays.
 func TestOnlyTheFirstConfigurationOfAnAddHasMorePings(t *testing.T) {
 	for own, want := range map[string][]int{"": {2, 0}, "700": {0, 0}} {

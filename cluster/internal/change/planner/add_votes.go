@@ -13,36 +13,6 @@ import (
 	"clusterctl/internal/text"
 )
 
-// countAffordable returns how many of the nodes can get their votes in one
-// reload without a loss of quorum. Each member expects the new votes as soon as
-// it has read its file, but hears of the other members' votes a moment later.
-// Until then the votes that are present must be enough for quorum. The error is
-// Problems if not even the first node can get its votes.
-func (a *adding) countAffordable(nodes []corosyncconf.Node) (int, error) {
-	conf := a.roll.conf.Config()
-	room := a.roll.votesAfter(conf, a.roll.members).Room()
-
-	count := 0
-	for count < len(nodes) && room >= nodes[count].Votes {
-		room -= nodes[count].Votes
-		count++
-	}
-
-	if count > 0 {
-		return count, nil
-	}
-
-	twoNodeKeepsQuorum := view.CountVoters(conf) == 1 && len(conf.Nodes) <= 2 && !conf.Quorum.AutoTieBreaker
-	if twoNodeKeepsQuorum {
-		return 1, nil
-	}
-
-	var ps problem.Problems
-	ps.AddWith(problem.CodeQuorum, nodes[0].Label(), a.howToAfford(nodes[0]),
-		"giving this node %s now would make the cluster lose quorum briefly", problem.CountOf(nodes[0].Votes, "vote"))
-	return 0, ps
-}
-
 // howToAfford returns the remedy for a node whose votes would cost quorum.
 func (a *adding) howToAfford(n corosyncconf.Node) howto.Remedy {
 	away := a.v.NodesWithout(a.roll.members)
@@ -60,41 +30,58 @@ func (a *adding) howToAfford(n corosyncconf.Node) howto.Remedy {
 				n.Name)),
 			howto.If("In that case, set the node's votes once the offline nodes are back", giveVotes))
 	}
-	return howto.Join(remedy, howToRemoveDead(a.v, away...))
+	return howto.Join(remedy, a.roll.howToRemoveDeadFirst())
 }
 
-// planVotes plans the reload that gives new members their votes.
+// planVotes plans the reload that gives new members their votes. A node with many votes may get them in several.
 func (a *adding) planVotes(nodes []corosyncconf.Node) error {
 	if !hasVotes(nodes) {
 		return nil
 	}
 
-	what := fmt.Sprintf(text.SingularOrPlural(len(nodes), "give %s its vote", "give %s their votes"), problem.AndList(view.LabelsOf(nodes)))
-	f := cmp.Or(a.withoutPings, a.roll.conf).Clone()
+	voting, err := a.withVotes(nodes)
+	if err != nil {
+		return err
+	}
 	a.withoutPings = nil
+
+	losses, err := a.roll.approachVotes(voting, a.withDeferredWait)
+	if err != nil {
+		return err
+	}
+	if len(losses) > 0 && losses[0].IsBrief {
+		return problem.Problems{problem.NewWith(problem.Error, problem.CodeQuorum, nodes[0].Label(), a.howToAfford(nodes[0]),
+			"giving this node %s now would make the cluster lose quorum briefly", problem.CountOf(nodes[0].Votes, "vote"))}
+	}
+
+	what := fmt.Sprintf(text.SingularOrPlural(len(nodes), "give %s its vote", "give %s their votes"), problem.AndList(view.LabelsOf(nodes)))
+	return a.roll.planReplacement(what, voting, a.withDeferredWait)
+}
+
+// withVotes returns the next configuration, in which new members have their votes.
+func (a *adding) withVotes(nodes []corosyncconf.Node) (*corosyncconf.File, error) {
+	f := cmp.Or(a.withoutPings, a.roll.conf).Clone()
 	before := f.Config()
 	for _, n := range nodes {
 		if err := setVotes(f, n, a.v.IsPVE()); err != nil {
-			return fmt.Errorf("failed to edit corosync.conf: %w", err)
+			return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
 		}
 	}
 
 	if err := a.settleVotes(f, nodes, before); err != nil {
-		return fmt.Errorf("failed to edit corosync.conf: %w", err)
+		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
 	}
+	return f, nil
+}
 
-	c, err := a.roll.beginChange(what, f)
-	if err != nil {
-		return err
-	}
-
+// withDeferredWait makes the first change after a start wait for the new nodes to join.
+func (a *adding) withDeferredWait(c confChange) confChange {
 	c.stageWant = a.deferredWant
 	c.stageWantText = a.deferredText
 	c.stagePhase = a.deferredPhase
 	a.deferredWant = nil
 	a.deferredPhase = ""
-	a.roll.planChange(c)
-	return nil
+	return c
 }
 
 func hasVotes(nodes []corosyncconf.Node) bool {
@@ -111,6 +98,10 @@ func (a *adding) settleVotes(f *corosyncconf.File, nodes []corosyncconf.Node, be
 
 	if err := addExpectedVotes(f, added); err != nil {
 		return err
+	}
+
+	if isLMSBesideOneNode(before) { // see keepDeviceVote
+		f.Root().Section("quorum").Section("device").Unset("votes")
 	}
 
 	wasPairOrSingle := before.Quorum.TwoNode || view.CountVoters(before) == 1

@@ -195,6 +195,10 @@ func (r *rollout) planActivation(
 	s ConfSpec, effect corosyncconf.Effect, changes []corosyncconf.Change, wanted *corosyncconf.File,
 ) error {
 	if effect < corosyncconf.FullRestart {
+		if _, err := r.approachVotes(wanted); err != nil { // the last change is refused if it is still too large
+			return err
+		}
+
 		err := r.prepareLinks(changes, wanted)
 		if err == nil {
 			if effect == corosyncconf.RollingRestart {

@@ -191,6 +191,7 @@ func newDeleting(s DeleteSpec, v *view.View, p *node.Plan, leaving []*view.Node,
 	// A leaving node that does not run corosync needs no new file.
 	d.roll.leaveOut(func(name string) bool { return view.IsAmong(d.down, name) })
 	d.roll.force = s.Force
+	d.roll.leaving = view.NamesOf(leaving)
 	if s.NewKey != nil {
 		d.key = checkRekey(v, &p.Notes, d.leaving())
 	}
@@ -220,7 +221,7 @@ func (d *deleting) removeRunningNodes() error {
 	final := d.roll.votesAfter(d.finalConf(), staying).Tally()
 	losesQuorum := d.v.IsQuorate() && !final.Quorate
 	if losesQuorum && !d.spec.Force {
-		return d.refuseForQuorum(final.Votes, final.Expected, final.Quorum)
+		return d.refuseForQuorum(final)
 	}
 
 	for rest := d.alive; len(rest) > 0; {
@@ -257,14 +258,14 @@ func (d *deleting) nextBatchSize(nodes []*view.Node) (int, error) {
 	}
 
 	// The nodes stop while they still have their votes.
-	size = min(size, d.maxStoppable(nodes))
+	size = largestBatch(size, func(count int) bool { return d.roll.tallyWithout(idsOfNodes(nodes[:count])...).Quorate })
 	switch {
 	case size > 0:
 		return size, nil
 	case d.spec.Force:
 		return len(nodes), nil
 	default:
-		return 0, d.refuseFirstToLeave(nodes[0])
+		return 0, d.refuseForQuorum(d.roll.tallyWithout(nodes[0].Conf.ID))
 	}
 }
 
@@ -328,7 +329,7 @@ func (d *deleting) finalConf() corosyncconf.Config {
 // planBatch plans that nodes which run corosync leave together. isLast is set if no others follow.
 func (d *deleting) planBatch(nodes []*view.Node, force, isLast bool) error {
 	if !view.NeedsEqualVotes(d.v.Conf.Config()) {
-		if err := d.takeVotes(nodes, force); err != nil {
+		if err := d.takeVotes(nodes); err != nil {
 			return err
 		}
 	}
@@ -433,7 +434,7 @@ func (r *rollout) unlist(f *corosyncconf.File, nodes []*view.Node) error {
 		}
 	}
 
-	if err := addExpectedVotes(f, voteChange(voting)); err != nil {
+	if err := errors.Join(addExpectedVotes(f, voteChange(voting)), keepDeviceVote(f)); err != nil {
 		return err
 	}
 
@@ -451,6 +452,20 @@ func (r *rollout) unlist(f *corosyncconf.File, nodes []*view.Node) error {
 	return r.outlastStaleEntries(f, len(nodes))
 }
 
+// keepDeviceVote gives an lms device one vote beside a single node. By default it would have none, and the node would lose
+// quorum during the reload. The next add removes the setting.
+func keepDeviceVote(f *corosyncconf.File) error {
+	conf := f.Config()
+	if !isLMSBesideOneNode(conf) || conf.DeviceVotes() > 0 {
+		return nil
+	}
+	return setPath(f, "1", "quorum.device.votes")
+}
+
+func isLMSBesideOneNode(conf corosyncconf.Config) bool {
+	return len(conf.Nodes) == 1 && conf.Quorum.Device != nil && conf.Quorum.Device.Algorithm == "lms"
+}
+
 func hasID(nodes []*view.Node, id node.ID) bool {
 	return slices.ContainsFunc(nodes, func(n *view.Node) bool { return n.Conf.ID == id })
 }
@@ -466,7 +481,7 @@ func (d *deleting) planStop(nodes []*view.Node, membersBefore []node.Member, for
 	returned.Members = membersBefore
 	returned.Gone = nil
 
-	left := d.tallyWithout(gone.Gone...)
+	left := d.roll.tallyWithout(gone.Gone...)
 	view.NoteLowest(d.plan, left)
 	if force && !left.Quorate {
 		gone.Quorate = false

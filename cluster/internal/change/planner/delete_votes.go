@@ -2,7 +2,6 @@ package planner
 
 import (
 	"fmt"
-	"slices"
 
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/model/view"
@@ -17,93 +16,24 @@ import (
 
 // How nodes that leave give up their votes without a loss of quorum.
 
-// maxStoppable returns how many of the nodes can be stopped at once, with their
-// votes, while the others keep quorum.
-func (d *deleting) maxStoppable(nodes []*view.Node) int {
-	var ids []node.ID
-	for i, n := range nodes {
-		ids = append(ids, n.Conf.ID)
-		if !d.tallyWithout(ids...).Quorate {
-			return i
-		}
-	}
-	return len(nodes)
-}
-
-// tallyWithout counts the votes at this point of the plan, after nodes have stopped. Expected votes that were
-// raised at runtime apply until the first reload.
-func (d *deleting) tallyWithout(ids ...node.ID) quorum.Tally {
-	conf := d.roll.conf.Config()
-	staying := lists.Filter(d.roll.members, func(m node.Member) bool { return !slices.Contains(ids, m.ID) })
-	planned := d.roll.votesAfter(conf, d.roll.members).Without(ids...).Tally()
-	if conf.Quorum.Device != nil { // its vote may depend on how many members are left
-		planned = d.roll.votesAfter(conf, staying).Tally()
-	}
-	if now, voting := d.v.VotingNow(conf); d.roll.count == 0 && now.Expected > planned.Expected {
-		return voting.Without(ids...).Tally()
-	}
-	return planned
-}
-
-// maxVoteless returns how many of the nodes can lose their votes in one reload. Unlike in a
-// stop, they stay members, and the reload may suspend auto_tie_breaker.
-func (d *deleting) maxVoteless(nodes []*view.Node) int {
-	tally := d.tallyWithout()
-	spare := tally.Votes - majorityOf(tally.Expected)
-
-	count := 0
-	for count < len(nodes) && spare >= nodes[count].Conf.Votes {
-		spare -= nodes[count].Conf.Votes
-		count++
-	}
-
-	rules := d.roll.conf.Config().Quorum
-	oneCanContinueAlone := d.isVotingPair() && (rules.TwoNode || rules.AutoTieBreaker)
-	if count == 0 && oneCanContinueAlone {
-		return 1
-	}
-	return count
-}
-
 // isVotingPair reports whether the cluster has two voters and two members at this point of the plan.
 func (d *deleting) isVotingPair() bool {
 	return view.CountVoters(d.roll.conf.Config()) == 2 && len(d.roll.members) == 2
 }
 
-// takeVotes plans that the leaving nodes lose their votes. One reload takes
-// only as many votes as leave quorum by the old expected votes. The reason is
-// that a member hears that votes are gone before it hears that the others
-// expect fewer.
-//
-// When one of two voters loses its vote, two_node keeps the other one quorate.
-// two_node is removed when the node has left the nodelist.
-func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
-	rest := lists.Filter(nodes, func(n *view.Node) bool { return n.Conf.Votes > 0 })
-
-	for len(rest) > 0 {
-		if d.reliesOnTieBreakerWithout(rest[0]) {
-			if !force {
-				return d.refuseBesideTieBreaker(rest[0].Name)
-			}
-			d.noteForcedRemoval(rest[:1])
-		}
-
-		count := d.maxVoteless(rest)
-		if count == 0 && d.isVotingPair() {
+// takeVotes plans that the leaving nodes lose their votes, as many at a time as a reload can take.
+func (d *deleting) takeVotes(nodes []*view.Node) error {
+	for rest := lists.Filter(nodes, func(n *view.Node) bool { return n.Conf.Votes > 0 }); len(rest) > 0; {
+		count := largestBatch(len(rest), func(count int) bool { return d.canSpareVotes(rest[:count]) })
+		if count == 0 && d.needsTwoNode() {
 			setTwoNode := func(f *corosyncconf.File) error { return f.SetTwoNode(true) }
 			if err := d.roll.planEdit("enable two_node so that one node can keep quorum alone", setTwoNode); err != nil {
 				return err
 			}
 			continue
 		}
-		if count == 0 {
-			if !force {
-				return d.refuseFirstToLeave(rest[0])
-			}
-			count = len(rest)
-			d.noteForcedRemoval(rest)
-		}
 
+		count = max(count, 1)
 		if err := d.planVoteRemoval(rest[:count]); err != nil {
 			return err
 		}
@@ -112,28 +42,45 @@ func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
 	return nil
 }
 
-// noteForcedRemoval notes the moment at which the members know that the nodes' votes are gone, but still expect them.
-func (d *deleting) noteForcedRemoval(nodes []*view.Node) {
-	during := d.tallyWithout()
-	during.Votes += voteChange(nodes)
-	during.Quorum = majorityOf(during.Expected)
-	view.NoteLowest(d.roll.plan, during)
+// canSpareVotes reports whether the other members have a majority by the present expected votes. A reload could take more
+// votes than that, but a member that failed in the middle of it would take quorum with it.
+func (d *deleting) canSpareVotes(nodes []*view.Node) bool {
+	left := d.roll.tallyWithout(idsOfNodes(nodes)...)
+	return !d.roll.quorate || left.Votes >= left.Quorum
 }
 
-// reliesOnTieBreakerWithout reports whether n is one of two voters, and the other would have quorum
-// only through auto_tie_breaker.
-func (d *deleting) reliesOnTieBreakerWithout(n *view.Node) bool {
-	conf := d.roll.conf.Config()
-	tally := d.roll.plannedTally()
-	return conf.Quorum.AutoTieBreaker && view.CountVoters(conf) == 2 && tally.Votes-n.Conf.Votes < tally.Quorum
+// needsTwoNode reports whether two_node has to keep one of two voters quorate while the other loses its vote.
+// It is removed when that node has left the nodelist.
+func (d *deleting) needsTwoNode() bool {
+	rules := d.roll.conf.Config().Quorum
+	return d.isVotingPair() && !rules.TwoNode && !rules.AutoTieBreaker
 }
 
-// planVoteRemoval plans the reload that takes the votes of nodes.
+// planVoteRemoval plans the reload that takes the votes of nodes. A node with many votes may lose them in several.
 func (d *deleting) planVoteRemoval(nodes []*view.Node) error {
-	format := text.SingularOrPlural(len(nodes), "remove the vote from %s", "remove the votes from %s")
-	what := fmt.Sprintf(format, problem.AndList(view.NamesOf(nodes)))
+	voteless, err := d.withoutVotes(nodes)
+	if err != nil {
+		return err
+	}
 
-	return d.roll.planEdit(what, func(f *corosyncconf.File) error {
+	losses, err := d.roll.approachVotes(voteless)
+	switch {
+	case err != nil:
+		return err
+	case len(losses) == 0 || d.spec.Force:
+	case d.isVotingPair() && d.roll.conf.Config().Quorum.AutoTieBreaker:
+		return d.refuseBesideTieBreaker(nodes[0].Name)
+	case losses[0].Tally.Votes < losses[0].Tally.Quorum: // otherwise wait_for_all is the cause
+		return d.refuseForQuorum(losses[0].Tally)
+	}
+
+	format := text.SingularOrPlural(len(nodes), "remove the vote from %s", "remove the votes from %s")
+	return d.roll.planReplacement(fmt.Sprintf(format, problem.AndList(view.NamesOf(nodes))), voteless)
+}
+
+// withoutVotes returns the next configuration, in which nodes have no votes.
+func (d *deleting) withoutVotes(nodes []*view.Node) (*corosyncconf.File, error) {
+	return d.roll.edited(func(f *corosyncconf.File) error {
 		for _, n := range nodes {
 			if err := f.SetNodeVotes(n.Conf.ID, 0); err != nil {
 				return err
@@ -144,12 +91,6 @@ func (d *deleting) planVoteRemoval(nodes []*view.Node) error {
 		}
 		return d.roll.setTwoNodeIfWanted(f)
 	})
-}
-
-// refuseFirstToLeave returns the error that quorum would be lost with the votes of n alone.
-func (d *deleting) refuseFirstToLeave(n *view.Node) error {
-	tally := d.tallyWithout()
-	return d.refuseForQuorum(tally.Votes-n.Conf.Votes, tally.Expected, majorityOf(tally.Expected))
 }
 
 // refuseBesideTieBreaker returns the error that one of two nodes cannot lose its vote while it
@@ -169,9 +110,6 @@ func (d *deleting) refuseBesideTieBreaker(name string) error {
 	return ps
 }
 
-// majorityOf returns the votes that quorum needs by the expected votes alone, without two_node.
-func majorityOf(expected int) int { return quorum.Needed(expected, 0, 0, false) }
-
 // voteChange returns by how much the expected votes change when the nodes
 // leave: 0 or less.
 func voteChange(nodes []*view.Node) int {
@@ -184,7 +122,7 @@ func voteChange(nodes []*view.Node) int {
 
 // refuseForQuorum returns the error that the remaining nodes would lose quorum,
 // and says what to do first.
-func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
+func (d *deleting) refuseForQuorum(left quorum.Tally) error {
 	leaving := view.NamesOf(d.leaving())
 	members := newRollout(d.v, &node.Plan{}, 0).members
 	away := lists.Without(d.v.NodesWithout(members), leaving)
@@ -196,7 +134,7 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 	if len(away) > 0 {
 		remedy = howToBringBack(d.v, away...)
 	}
-	if configured := d.roll.plannedTally().Expected; d.tallyWithout().Expected > configured {
+	if configured := d.roll.plannedTally().Expected; d.roll.tallyWithout().Expected > configured {
 		remedy = howto.Step("The expected votes have been raised. Reset them first", howto.Tool("expected", fmt.Sprint(configured)))
 	}
 	if d.canForceQuorum() {
@@ -207,7 +145,7 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 	var ps problem.Problems
 	ps.AddWith(problem.CodeQuorum, "", remedy,
 		"the cluster would lose quorum without %s (%d of %d votes left, %d required)",
-		problem.AndList(leaving), votes, expected, needed)
+		problem.AndList(leaving), left.Votes, left.Expected, left.Quorum)
 	return ps
 }
 

@@ -65,15 +65,20 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 
 // planNoDevice plans the steps of RemoveDevice.
 func (r *rollout) planNoDevice() error {
-	if err := r.planFewerDeviceVotes(); err != nil {
+	without, err := r.edited(r.dropDevice)
+	if err != nil {
 		return err
 	}
 
 	const removed = "the quorum device is removed"
+	r.commitPoint = removed // a single node could not return to the device: it would expect its vote before it has it
+	if _, err := r.approachVotes(without); err != nil {
+		return err
+	}
+
 	now := r.conf.Config()
 	present := votesOfMembers(now, r.members) + now.DeviceVotes()
-	r.commitPoint = removed // a single node could not return to the device: it would expect its vote before it has it
-	c, err := r.beginEdit("remove the quorum device", r.dropDevice)
+	c, err := r.beginChange("remove the quorum device", without)
 	if err != nil {
 		return err
 	}
@@ -123,39 +128,6 @@ func (r *rollout) dropDevice(f *corosyncconf.File) error {
 		return f.SetTwoNode(true)
 	}
 	return r.setTwoNodeIfWanted(f)
-}
-
-// planFewerDeviceVotes plans that the votes of the device go in steps, if they cannot all go
-// at once. When a member has read the new corosync.conf, it no longer counts the votes of
-// the device. But it hears a moment later that the others expect fewer votes.
-func (r *rollout) planFewerDeviceVotes() error {
-	now, voting := r.view.VotingNow(r.conf.Config())
-	nodes := votesOfMembers(r.conf.Config(), r.members)
-	expected := now.Expected
-	votes := voting.Device
-
-	mustKeepQuorum := r.quorate && r.device && len(r.members) > 1
-	for mustKeepQuorum && nodes < majorityOf(expected) {
-		if nodes+votes < expected {
-			r.planExpected(expected, nodes+votes)
-			expected = nodes + votes
-		}
-		fewer := max(0, majorityOf(expected)-nodes)
-		if fewer == 0 || fewer >= votes {
-			return nil
-		}
-
-		what := fmt.Sprintf("lower the quorum device's vote count to %d", fewer)
-		err := r.planEdit(what, func(f *corosyncconf.File) error {
-			return f.Root().Section("quorum").Section("device").Set("votes", fmt.Sprint(fewer))
-		})
-		if err != nil {
-			return err
-		}
-		votes = fewer
-		expected = r.conf.Config().ExpectedVotesWith(nodes)
-	}
-	return nil
 }
 
 // planExpected plans that the members expect this number of votes until the next reload. A rollback returns to

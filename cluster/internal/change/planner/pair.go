@@ -81,9 +81,8 @@ func (m *Majority) planEqualVotes(v *view.View, p *node.Plan, light *view.Node, 
 		return err
 	}
 
-	m.Before = p.Steps
-	p.Steps = nil
+	m.Before = slices.Clone(p.Steps)
 	err = r.planReplacement(fmt.Sprintf("reset the vote count of %s to %d", light.Name, light.Conf.Votes), v.Conf.Clone())
-	m.After = p.Steps
+	m.After = p.Steps[len(m.Before):]
 	return err
 }

@@ -52,10 +52,3 @@ func TestTheDeathOfTheNodeWithTheSpareVoteSaysHowToContinue(t *testing.T) {
 		wantTexts(t, w.CarryOut(t, p), "Bring n1 back online", "run this on n2", "pvecm expected 1", "op undo")
 	})
 }
-
-func TestAJoinWhileANodeIsOffNamesAWayThatKeepsIt(t *testing.T) {
-	w := clustertest.WithPVE(t, 3, 4)
-	w.Lose("n3")
-	_, err := w.PlanAdd(t, "n4")
-	wantTexts(t, err, "--votes 0", "n4,votes=0", "nodelist.node[n4].quorum_votes")
-}

@@ -1,22 +1,20 @@
 package planner
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
-	"clusterctl/internal/reload"
 	"clusterctl/internal/risk"
+	"clusterctl/internal/votequorum"
 	"clusterctl/quorum"
 )
 
@@ -50,6 +48,12 @@ type rollout struct {
 	count       int    // number of rollouts planned so far
 
 	joining []*node.Facts // the machines that become nodes
+	leaving []string      // the nodes that are removed or parked
+
+	// See forecast.
+	model  *quorumcheck.Cluster
+	states []votequorum.State
+	played int // the number of steps that have led to states
 
 	values         []node.CmapValue // what members must run with after each reload and start, except in a rollback
 	reloads        int              // how often each reload is done, forward and back; 0: once
@@ -156,66 +160,6 @@ func (r *rollout) plannedTally() quorum.Tally {
 	return r.votesAfter(r.conf.Config(), r.members).Tally()
 }
 
-// checkFirstReload refuses a reload that the executor would refuse. It would do so only after the new file is in place, and
-// the reload of the rollback would then end a quorum that rests on lowered expected votes.
-func (r *rollout) checkFirstReload(what string, conf corosyncconf.Config) error {
-	wasMember := func(name string) bool { return slices.Contains(node.MemberNames(r.before), name) }
-	changesMembership := func(s node.Step) bool {
-		if s.Class == node.ClassStop { // it may stop only Pacemaker, guests or outsiders
-			return slices.ContainsFunc(s.Do.Nodes, wasMember) && op.Means(op.StopsCorosync|op.StopsDevice, s.Do.Ops...)
-		}
-		return s.Class != node.ClassPrepare && s.Class != node.ClassSwitch
-	}
-	if !r.quorate || slices.ContainsFunc(r.plan.Steps, changesMembership) || len(r.members) == 0 {
-		return nil
-	}
-
-	var ps problem.Problems
-	main := view.Partitions(r.view)[0]
-	now := main.QuorumStatus()
-	endsTie := now.Total < now.Quorum && conf.ExpectedVotes() < now.Expected // quorum rests on auto_tie_breaker
-	switch votes := reload.Count(now, conf, false, reload.Fewest); {
-	case !votes.KeepsQuorum() && r.force && 2*votes.Present <= conf.ExpectedVotes(): // the command warns of a lasting loss
-	case !votes.KeepsQuorum() && !r.force:
-		ps.AddWith(problem.CodeQuorum, "", howToRegainVotes(r.view),
-			"cannot %s: the cluster could lose quorum during the reload (%d of %d votes, %d required)",
-			cmp.Or(what, "change corosync.conf"), votes.Present, votes.Expected, votes.Needed)
-	case !votes.KeepsQuorum(),
-		votes.Present < main.StrictestRuntime().Quorum.Quorum && (votes.Present < now.Total || endsTie):
-		r.plan.Notes.Warn(problem.CodeQuorum, "", "", "a node will lose quorum for a moment, until corosync has lowered the expected votes")
-	}
-	return ps.Err()
-}
-
-// checkQuorumAfter refuses a reload that would cost the cluster its quorum. now
-// counts the votes that are present as the new configuration does.
-func (r *rollout) checkQuorumAfter(what string, now quorum.Tally) error {
-	if !r.quorate || r.force {
-		return nil
-	}
-
-	var ps problem.Problems
-	what = cmp.Or(what, "change corosync.conf")
-	version, waits := findWaitForAll(r.view)
-	switch {
-	case !now.Quorate:
-		ps.AddWith(problem.CodeQuorum, "", howToRegainVotes(r.view),
-			"cannot %s: the cluster would lose quorum (%d of %d votes, %d required)", what, now.Votes, now.Expected, now.Quorum)
-	case waits && now.Votes < now.Expected:
-		remedy := howto.Step("Bring the offline nodes back online, remove them from the cluster, or upgrade corosync")
-		if len(r.members) == len(r.conf.Config().Nodes) { // it is the quorum device that does not vote yet
-			remedy = howto.Join(
-				howto.Step("Upgrade corosync"),
-				howto.Or("Alternatively, disable wait_for_all first", howto.Tool("conf", "set", "quorum.wait_for_all", "0", "--restart")),
-			)
-		}
-		ps.AddWith(problem.CodeQuorum, "", remedy,
-			"cannot %s without losing quorum: with wait_for_all, corosync %s requires all votes after a reload (%d of %d present)",
-			what, version, now.Votes, now.Expected)
-	}
-	return ps.Err()
-}
-
 // votesAfter returns the votes right after conf takes effect. A quorum device keeps its
 // vote in a reload, except that ffsplit votes only for a partition that has at least half of the listed nodes.
 func (r *rollout) votesAfter(conf corosyncconf.Config, members []node.Member) quorum.Votes {
@@ -316,15 +260,7 @@ func (r *rollout) dropTwoNode(extend ...func(confChange) confChange) func() erro
 		if !r.dropsTwoNode(r.conf.Config()) {
 			return nil
 		}
-		c, err := r.beginTwoNodeDrop()
-		if err != nil {
-			return err
-		}
-		for _, more := range extend {
-			c = more(c)
-		}
-		r.planChange(c)
-		return nil
+		return r.planEdit("disable two_node again", func(f *corosyncconf.File) error { return f.SetTwoNode(false) }, extend...)
 	}
 }
 

@@ -38,35 +38,45 @@ type confChange struct {
 	undoLast            []node.Act // and at the end
 }
 
-// planEdit edits the configuration and plans that the result takes effect.
-func (r *rollout) planEdit(what string, edit func(*corosyncconf.File) error) error {
-	c, err := r.beginEdit(what, edit)
+// planEdit is planReplacement with an edited copy of the configuration.
+func (r *rollout) planEdit(what string, edit func(*corosyncconf.File) error, extend ...func(confChange) confChange) error {
+	conf, err := r.edited(edit)
 	if err != nil {
 		return err
 	}
-
-	r.planChange(c)
-	return nil
+	return r.planReplacement(what, conf, extend...)
 }
 
-// planReplacement plans that conf takes effect under the next version.
-func (r *rollout) planReplacement(what string, conf *corosyncconf.File) error {
+// planReplacement plans that conf takes effect under the next version. The functions in extend can add to that change.
+func (r *rollout) planReplacement(what string, conf *corosyncconf.File, extend ...func(confChange) confChange) error {
 	c, err := r.beginChange(what, conf)
 	if err != nil {
 		return err
 	}
 
+	for _, more := range extend {
+		c = more(c)
+	}
 	r.planChange(c)
 	return nil
 }
 
 // beginEdit is beginChange with an edited copy of the configuration.
 func (r *rollout) beginEdit(what string, edit func(*corosyncconf.File) error) (confChange, error) {
-	conf := r.conf.Clone()
-	if err := edit(conf); err != nil {
-		return confChange{}, fmt.Errorf("failed to edit corosync.conf: %w", err)
+	conf, err := r.edited(edit)
+	if err != nil {
+		return confChange{}, err
 	}
 	return r.beginChange(what, conf)
+}
+
+// edited returns an edited copy of the configuration.
+func (r *rollout) edited(edit func(*corosyncconf.File) error) (*corosyncconf.File, error) {
+	conf := r.conf.Clone()
+	if err := edit(conf); err != nil {
+		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
+	}
+	return conf, nil
 }
 
 // beginChange makes conf the rollout's configuration, under the next version, unless that costs
@@ -77,21 +87,17 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 		return c, err
 	}
 
-	tally := r.votesAfter(c.conf.Config(), r.members).Tally()
-	if err := r.checkQuorumAfter(what, tally); err != nil {
+	chosen := r.chooseOrder(c.conf)
+	if err := r.checkOrder(what, chosen); err != nil {
 		return c, err
 	}
-	if err := r.checkFirstReload(what, c.conf.Config()); err != nil {
-		return c, err
-	}
-
-	view.NoteLowest(r.plan, tally)
+	view.NoteLowest(r.plan, r.votesAfter(c.conf.Config(), r.members).Tally())
 
 	// During the rollback, nodes that were added may be leaving already.
 	stayed := lists.Filter(r.members, func(m node.Member) bool { return slices.Contains(r.before, m) })
 	c.stayed = node.MemberNames(stayed)
-	c.reload = r.forwardReload(c)
-	c.reloadBack = r.rollbackReload(c, stayed)
+	c.reload = r.forwardReload(c, chosen.forward)
+	c.reloadBack = r.rollbackReload(c, stayed, chosen.back)
 
 	r.conf = c.conf
 	r.linksBefore = r.linksAfter
@@ -99,29 +105,27 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 }
 
 // forwardReload returns the act that makes the members load the new file of c.
-func (r *rollout) forwardReload(c confChange) node.Act {
+func (r *rollout) forwardReload(c confChange, first []node.Op) node.Act {
 	want := r.wantAfter(c.conf)
 	want.Cmap = r.values
 
-	act := r.reloadAct(r.members, c.is.Hash, want, expectFewer(c.old.Config(), c.conf.Config())...)
+	act := r.reloadAct(r.members, c.is.Hash, want, first...)
 	act.Carry = carryingLinks(r.members, r.linksBefore, r.linksAfter)
 	act.Force = r.force
 	return act
 }
 
 // rollbackReload returns the act that makes members load the rollback file of c.
-func (r *rollout) rollbackReload(c confChange, members []node.Member) node.Act {
+func (r *rollout) rollbackReload(c confChange, members []node.Member, first []node.Op) node.Act {
 	want := r.wantAfter(c.undo)
 	want.Members = members
 	want.Links = r.linksBefore
 
-	from, to := c.conf.Config(), c.undo.Config()
-	voteOps := append(regainOps(from, to), expectFewer(from, to)...)
-	act := r.reloadAct(members, c.back.Hash, want, voteOps...)
+	act := r.reloadAct(members, c.back.Hash, want, first...)
 	act.Carry = carryingLinks(members, r.linksAfter, r.linksBefore)
 
 	oldLinks := c.old.Config().Links()
-	returnsToOneLink := len(oldLinks) == 1 && len(from.Links()) > 1
+	returnsToOneLink := len(oldLinks) == 1 && len(c.conf.Config().Links()) > 1
 	if returnsToOneLink && len(members) > 1 {
 		act.Carry = oldLinks // even if that link was briefly down when the plan was made
 	}
@@ -282,7 +286,7 @@ func (r *rollout) reloadAct(members []node.Member, conf string, want *node.Want,
 	return node.Act{
 		Nodes: node.MemberNames(members),
 		One:   true,
-		Ops:   append(first, reloads...),
+		Ops:   slices.Concat(first, reloads),
 		Conf:  conf,
 		Waits: waits,
 		Want:  want,
@@ -297,31 +301,4 @@ func carryingLinks(members []node.Member, before, after []int) []int {
 		return nil
 	}
 	return kept
-}
-
-// regainOps returns the operations that give nodes their votes back, right
-// before a reload makes that permanent. Without them, each member would expect
-// these votes a moment before it counts them. If another member has died
-// meanwhile, that could cost quorum.
-func regainOps(from, to corosyncconf.Config) []node.Op {
-	var ops []node.Op
-	for _, n := range to.Nodes {
-		for _, old := range from.Nodes {
-			if old.ID == n.ID && n.Votes > old.Votes {
-				ops = append(ops, op.GiveVotes(n.ID, n.Votes))
-			}
-		}
-	}
-	return ops
-}
-
-// expectFewer returns the operation that makes members expect fewer votes, right before a
-// reload takes votes from the quorum device. Without it, each member would stop to count
-// these a moment before it expects fewer. Corosync refuses if all votes are present. Then
-// they are enough for quorum in any case.
-func expectFewer(from, to corosyncconf.Config) []node.Op {
-	if to.DeviceVotes() == 0 || to.DeviceVotes() >= from.DeviceVotes() {
-		return nil
-	}
-	return []node.Op{op.TryExpectVotes(to.ExpectedVotes())}
 }

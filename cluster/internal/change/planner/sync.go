@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -455,14 +454,15 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 		return err
 	}
 
-	do := r.reloadAct(r.members, "", r.wantAfter(is))
+	r.commitPoint = "the nodes have the same corosync.conf" // the undo of the reload finishes it
+	chosen := r.chooseOrder(is)
+	do := r.reloadAct(r.members, "", r.wantAfter(is), chosen.forward...)
 	do.Carry = carryingLinks(r.members, r.linksBefore, r.linksAfter)
 	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), is.Bytes())
 	after := r.votesAfter(is.Config(), r.members).Tally()
 	p.Quorum.After = view.QuorumPoint(after)
 	view.NoteLowest(r.plan, after)
-	const what = "load this configuration on all members"
-	if err := cmp.Or(r.checkQuorumAfter(what, after), r.checkFirstReload(what, is.Config())); err != nil {
+	if err := r.checkOrder("load this configuration on all members", chosen); err != nil {
 		return sy.withColdSync(problem.ProblemsOf(err))
 	}
 
@@ -486,7 +486,7 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 		Undo: append([]node.Act{
 			node.ActOn(sy.nodes, back.Put()),
 			node.ActOn(node.MemberNames(r.members), op.StartUnit("corosync")),
-			r.reloadAct(r.members, back.Hash, r.wantAfter(again)),
+			r.reloadAct(r.members, back.Hash, r.wantAfter(again), chosen.back...),
 		}, r.publishActs(back.Hash)...),
 	}
 	p.Steps = append(p.Steps, view.InPhase(phase, r.withPublish(reload, file.Hash, "")...)...)

@@ -364,11 +364,6 @@ func (r *rollout) dropsTwoNode(conf corosyncconf.Config) bool {
 	return conf.Quorum.TwoNode && !r.view.Conf.Config().Quorum.TwoNode && r.setupAfter(conf).avoidsTwoNode()
 }
 
-// beginTwoNodeDrop begins the change that removes such a two_node.
-func (r *rollout) beginTwoNodeDrop() (confChange, error) {
-	return r.beginEdit("disable two_node again", func(f *corosyncconf.File) error { return f.SetTwoNode(false) })
-}
-
 // thenEndSpareVote appends the removal of a leftover spare vote to the steps of a start, if both nodes are members by then.
 // It follows a commit point: a rollback would stop the other node, and the holder would no longer have quorum alone.
 func thenEndSpareVote(v *view.View, steps []node.Step, starting []node.Member) []node.Step {

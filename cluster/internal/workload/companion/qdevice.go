@@ -101,13 +101,21 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 				device.Host)
 		}
 	}
+
 	left := len(v.Names()) - len(leaving)
-	if left == 1 {
+	dependsOnDevice := v.HasDeviceVotes() && !slices.ContainsFunc(leaving, view.IsActive)
+	switch {
+	case left != 1:
+		warnOfOddNodes(ps, device, left)
+	case dependsOnDevice: // the removal takes nothing from it, and the device is ready for a successor
+		ps.WarnWith(problem.CodeDevice, "",
+			howto.Join(howto.Step("Add a second node", howto.Tool("add", "NODE")),
+				howto.Or("Alternatively, remove the quorum device", howto.Tool("qdevice", "remove"))),
+			"only one node will remain, and its quorum may still depend on the quorum device")
+	default:
 		ps.AddWith(problem.CodeDevice, "", howto.Step("Remove the quorum device first", howto.Tool("qdevice", "remove")),
 			"only one node would remain, and it would depend on the quorum device")
-		return
 	}
-	warnOfOddNodes(ps, device, left)
 }
 
 // warnOfOddNodes warns that ffsplit gains nothing with an odd number of nodes.
