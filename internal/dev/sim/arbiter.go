@@ -284,7 +284,15 @@ func (w *World) Device(algorithm string, machines ...string) error {
 			m.pve.db, m.pve.writes = string(text), 6
 		}
 	}
-	w.machines[machines[0]].Reload()
+
+	if first := w.machines[machines[0]]; len(machines) > 1 {
+		first.Reload()
+	} else { // a reload would cost a single node its quorum
+		first.Stop("corosync")
+		if err := first.Start("corosync"); err != nil {
+			return err
+		}
+	}
 	return w.StartDevice(machines...)
 }
 
