@@ -33,14 +33,11 @@ func TestNodePVEJoinWhileANodeIsOff(t *testing.T) {
 		mustOn(s, "n1", "stop n3")
 		try(s.site, s.Node("n3").CutAll(s.t.Context()))
 		join := fmt.Sprintf("join %s --link0 %s", s.letLogIn("n4"), s.Node("n4").Addr(1))
-		const giveVote = "conf set 'nodelist.node[n4].quorum_votes' 1"
-		s.mentions(result{out: ctlOn(s, "n4", join)}, "--votes 0", giveVote, "exit code 1")
-		mustOn(s, "n4", join+" --votes 0")
+		mustOn(s, "n4", join)
 
 		try(s.site, s.Node("n3").HealAll(s.t.Context()))
 		mustOn(s, "n1", "conf sync")
 		mustOn(s, "n1", "start n3")
-		mustOn(s, "n1", giveVote)
 		s.isPVECluster("n1", "n2", "n3", "n4")
 	})
 }

@@ -1,0 +1,71 @@
+//go:build linux && node
+
+package test
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// countsVotes checks the votes that corosync reports on each of the nodes.
+func (s *site) countsVotes(total, expected int, nodes ...string) {
+	s.t.Helper()
+	for name, own := range s.ownViews(nodes...) {
+		if q := own.quorum; q.Total != total || q.Expected != expected {
+			s.t.Errorf("%s counts %d of %d votes, want %d of %d", name, q.Total, q.Expected, total, expected)
+		}
+	}
+}
+
+// With n3 dead, the cluster has no vote to spare. A plain reload would cost quorum in both directions.
+//
+//suite:containers 40s ci
+func TestNodeAddAndRemoveBesideADeadNode(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 4, Links: 1})
+	s.must(cli.ExitOK, s.createOf("n1", "n2", "n3")...)
+	two := []string{"n1", "n2"}
+	s.lose("n3", two...)
+
+	s.change(two, "add", "n4", "--connect-timeout", "2s")
+	s.countsVotes(3, 4, "n1", "n2", "n4")
+
+	s.change(two, "delnode", "n4", "--connect-timeout", "2s")
+	s.countsVotes(2, 3, two...)
+}
+
+//suite:containers 60s
+func TestNodeADeadNodeBesideAQuorumDeviceIsReplaced(t *testing.T) {
+	t.Parallel()
+	for _, algorithm := range []string{"ffsplit", "lms"} {
+		t.Run(algorithm, func(t *testing.T) {
+			s := newSite(t, lab.Options{Nodes: 3, Links: 1, Arbiter: true})
+			s.must(cli.ExitOK, s.createOf("n1", "n2")...)
+			s.change([]string{"n1", "n2"}, "qdevice", "add", "q1", "--algorithm", algorithm)
+			s.lose("n2", "n1")
+
+			for _, cause := range s.causes("-H", "n1") {
+				if cause.Code == problem.CodeExpected {
+					t.Errorf("corosync expects the votes of the file, but doctor reports %+v", cause)
+				}
+			}
+			if algorithm == "ffsplit" { // it does not vote for one of three nodes
+				r := s.must(cli.ExitFailed, "-H", "n1", "add", "n3", "--connect-timeout", "2s")
+				if !strings.Contains(r.err, "delnode --offline n2") {
+					t.Errorf("the refusal does not show the way: %v", r)
+				}
+			}
+
+			survivor := []string{"n1"}
+			s.change(survivor, "delnode", "--offline", "n2", "--connect-timeout", "2s")
+			s.countsVotes(2, 2, "n1")
+			s.change(survivor, "add", "n3")
+			s.voting("n1", "n3")
+			s.lose("n1", "n3")
+		})
+	}
+}
