@@ -1,6 +1,7 @@
 #!/bin/sh
 # The life of a cluster, in a minute on five real nodes of a lab. It is created and grows, a node is cut off, is denied its
-# own quorum and returns, the cluster shrinks, and it gets quorum back when most of it is dead. `make demo` builds what it runs.
+# own quorum and returns, the cluster shrinks, a dead node is replaced, and the cluster gets quorum back when most of it is dead.
+# `make demo` builds what it runs.
 set -eu
 cd "$(dirname "$0")/.."
 . hack/demo-lib.sh
@@ -38,15 +39,23 @@ show 0 nodes
 heading "Remove two nodes; they give up their votes before they stop"
 show 0 delnode n4 n5
 
-heading "Cut the power to n2 and n3; n1 has no quorum until the expected votes are lowered"
-fault kill n2
+heading "Cut the power to n3, and add n4 while n3 is dead; the cluster keeps its quorum throughout"
 fault kill n3
+await 60 votes 2
+show 0 add n4 --connect-timeout 2s
+
+heading "Remove the dead node"
+show 0 delnode --offline n3 --yes --connect-timeout 2s
+
+heading "Cut the power to n2 and n4; n1 has no quorum until the expected votes are lowered"
+fault kill n2
+fault kill n4
 await 60 votes 1
 show 0 expected 1 --yes --connect-timeout 2s
 
-heading "Power n2 and n3 back on; corosync expects three votes again"
+heading "Power n2 and n4 back on; corosync expects three votes again"
 fault boot n2
-fault boot n3
+fault boot n4
 await 60 healthy
 show 0 status
 
