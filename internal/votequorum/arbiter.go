@@ -65,6 +65,10 @@ func (s State) arbitrate(partitions [][]ID, isNew func(members []ID) bool) []Sta
 
 // ballots returns the partitions in which corosync-qdevice runs.
 func (s State) ballots(partitions [][]ID, isNew func(members []ID) bool) []ballot {
+	if !slices.ContainsFunc(s.machines, func(m machine) bool { return m.runsDevice }) {
+		return nil
+	}
+
 	var ballots []ballot
 	for _, members := range partitions {
 		if clients := lists.Filter(members, s.RunsDevice); len(clients) > 0 {

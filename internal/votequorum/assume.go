@@ -21,8 +21,8 @@ func (s State) AssumeSplitOff(ids []ID, mostExpected int) []State {
 
 	if s.isArbiterDown { // it may be down only for the known nodes
 		s.isArbiterDown = false
-		for i := range s.machines {
-			s.machines[i].client = client{}
+		for _, m := range s.machines {
+			s.edit(m.id).client = client{}
 		}
 	}
 

@@ -72,7 +72,7 @@ func (rc *receiver) checkClient() {
 // announceDevice lets the members of a partition tell each other that they have got or lost the device's vote.
 func (s State) announceDevice(members []ID) []State {
 	hasNews := func(d *daemon) bool { return d.hasDeviceVote != d.told.hasDeviceVote }
-	if !slices.ContainsFunc(members, func(id ID) bool { return hasNews(&s.machine(id).daemon) }) {
+	if !slices.ContainsFunc(members, func(id ID) bool { return hasNews(s.machine(id).daemon) }) {
 		return []State{s}
 	}
 

@@ -10,13 +10,17 @@ import (
 
 // Start starts corosync on those of the nodes that have a file and are not running. Each is alone until Join.
 func (s State) Start(ids ...ID) State {
+	if !slices.ContainsFunc(ids, s.canStart) {
+		return s
+	}
+
 	s = s.clone()
 	for _, id := range ids {
-		m := s.edit(id)
-		if m.partition != 0 || m.file == nil || !m.file.Lists(id) {
+		if !s.canStart(id) {
 			continue
 		}
 
+		m := s.edit(id)
 		m.partition = id
 		m.readAtStart(m.file)
 		m.read(m.file, id, false)
@@ -28,20 +32,25 @@ func (s State) Start(ids ...ID) State {
 	return s
 }
 
+func (s State) canStart(id ID) bool {
+	m := s.machine(id)
+	return m.partition == 0 && m.file != nil && m.file.Lists(id)
+}
+
 // Stop stops corosync on nodes, all in one change of the membership.
 func (s State) Stop(ids ...ID) []State { return s.regroup(ids, nil) }
 
 // Join makes those of the nodes that are running one partition. They leave their other members, so it also splits partitions.
 func (s State) Join(ids ...ID) []State {
-	return s.regroup(nil, lists.SortedSet(lists.Filter(ids, s.IsRunning)))
+	ids = lists.Filter(ids, s.IsRunning)
+	slices.Sort(ids)
+	return s.regroup(nil, slices.Compact(ids))
 }
 
 // regroup stops some nodes, and puts others into one partition. The members that they leave stay together.
 func (s State) regroup(stopping, joining []ID) []State {
-	isMoving := map[ID]bool{}
-	for _, id := range slices.Concat(stopping, joining) {
-		isMoving[id] = true
-	}
+	moving := slices.Concat(stopping, joining)
+	slices.Sort(moving)
 
 	var groups [][]ID
 	if len(joining) > 0 {
@@ -50,15 +59,17 @@ func (s State) regroup(stopping, joining []ID) []State {
 	previous := map[ID][]ID{} // by partition
 	for _, members := range s.Partitions() {
 		previous[members[0]] = members
-		if rest := lists.Filter(members, func(id ID) bool { return !isMoving[id] }); len(rest) > 0 {
+		if rest := withoutSorted(members, moving); len(rest) > 0 {
 			groups = append(groups, rest)
 		}
 	}
 
-	s = s.clone()
+	if len(stopping) > 0 {
+		s = s.clone()
+	}
 	for _, id := range stopping {
-		m := s.edit(id)
-		m.partition, m.daemon = 0, daemon{}
+		m := s.entry(id)
+		m.partition, m.daemon = 0, &daemon{}
 	}
 
 	isNew := func(members []ID) bool { return !slices.Equal(members, previous[s.machine(members[0]).partition]) }
@@ -79,9 +90,26 @@ func (s State) regroup(stopping, joining []ID) []State {
 	return Distinct(results)
 }
 
+// withoutSorted is lists.Without for sorted lists, in linear time.
+func withoutSorted(ids, drop []ID) []ID {
+	return lists.Filter(ids, func(id ID) bool {
+		for len(drop) > 0 && drop[0] < id {
+			drop = drop[1:]
+		}
+		return len(drop) == 0 || drop[0] != id
+	})
+}
+
 // synchronize forms a new membership: votequorum_sync_init, votequorum_sync_process and votequorum_sync_activate.
 func (s State) synchronize(members []ID, previous map[ID][]ID) []State {
-	r := s.roundOf(members)
+	r := s.newRound(members, func(m *machine) actorState {
+		a := m.actorState()
+		if len(previous[m.partition]) == 1 { // nodes that were alone can be equal, although their partitions differ
+			a.partition = 0
+			a.beginMembership(previous[m.partition], members, false)
+		}
+		return a
+	}, always)
 	r.isSync = true
 
 	staying := map[ID]int{} // by partition
@@ -89,8 +117,9 @@ func (s State) synchronize(members []ID, previous map[ID][]ID) []State {
 		staying[r.actors[i].partition] += len(r.actors[i].ids)
 	}
 	for i := range r.actors {
-		a := &r.actors[i]
-		a.beginMembership(previous[a.partition], members, staying[a.partition] < len(previous[a.partition]))
+		if a := &r.actors[i]; a.partition != 0 {
+			a.beginMembership(previous[a.partition], members, staying[a.partition] < len(previous[a.partition]))
+		}
 	}
 
 	activate := func(rc *receiver) {

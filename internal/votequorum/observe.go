@@ -105,7 +105,7 @@ func (s *State) addReported(r Report, id, partition ID) {
 		r.recallTies(&d)
 	}
 
-	*s.edit(id) = machine{id: id, file: r.File, partition: partition, daemon: d}
+	*s.entry(id) = machine{id: id, file: r.File, partition: partition, daemon: &d}
 }
 
 // client returns the corosync-qdevice of a member.

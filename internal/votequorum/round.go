@@ -19,7 +19,7 @@ type actor struct {
 // actorState is a member just before the messages of a round.
 type actorState struct {
 	daemon
-	partition ID  // it has heard only of the members that were in the same one
+	partition ID  // it has heard only of the members that were in the same one; 0: it was alone
 	heard     int // the votes that those members count for it
 
 	// After a reload, it tells the others what has changed.
@@ -31,25 +31,48 @@ type actorState struct {
 // soloists is how many equal nodes act on their own. The others of their kind act as one.
 const soloists = 3
 
-// newRound returns a round of members, which must be sorted.
-func newRound(members []ID, stateOf func(i int) actorState) *round {
-	r := &round{membership: members}
-	for i, id := range members {
-		state := stateOf(i)
-		kin, last := 0, -1
-		for j := range r.actors {
-			if r.actors[j].actorState == state {
-				kin, last = kin+1, j
-			}
-		}
-
-		if kin > soloists {
-			r.actors[last].ids = append(r.actors[last].ids, id)
+// newRound returns a round of members, which must be sorted. To save time, stateOf is skipped for a member that is like the
+// previous one: they share the daemon and the partition, and isAlike reports that the event makes no difference between them.
+func (s State) newRound(members []ID, stateOf func(*machine) actorState, isAlike func(a, b *machine) bool) *round {
+	r := &round{membership: members, actors: make([]actor, 0, soloists+2)}
+	var previous *machine
+	var crowd *actor
+	for _, id := range members {
+		m := s.machine(id)
+		if crowd != nil && m.daemon == previous.daemon && m.partition == previous.partition && isAlike(m, previous) {
+			crowd.ids = append(crowd.ids, id)
 		} else {
-			r.actors = append(r.actors, actor{state, []ID{id}})
+			previous, crowd = m, r.add(id, stateOf(m))
 		}
 	}
 	return r
+}
+
+// roundOf returns a round of nodes as they are now.
+func (s State) roundOf(members []ID) *round {
+	return s.newRound(members, (*machine).actorState, always)
+}
+
+func always(_, _ *machine) bool { return true }
+
+// except is the isAlike of an event that concerns one node.
+func except(id ID) func(a, b *machine) bool {
+	return func(a, b *machine) bool { return a.id != id && b.id != id }
+}
+
+// add adds a member. It returns the actor that stands for the member and for others, or nil if the member acts on its own.
+func (r *round) add(id ID, state actorState) *actor {
+	kin := 0
+	for i := range r.actors {
+		if a := &r.actors[i]; a.actorState == state {
+			if kin++; kin > soloists {
+				a.ids = append(slices.Grow(a.ids, len(r.membership)), id)
+				return a
+			}
+		}
+	}
+	r.actors = append(r.actors, actor{state, []ID{id}})
+	return nil
 }
 
 // row is what a member knows of another one.
@@ -71,43 +94,51 @@ type receiver struct {
 // play lets each actor handle the same messages, and returns the daemons afterwards.
 func (r *round) play(handle func(*receiver)) []daemon {
 	daemons := make([]daemon, len(r.actors))
-	for i := range r.actors {
-		rc := r.receiver(i)
-		handle(rc)
-		daemons[i] = rc.finish()
-	}
+	r.newReceiver().playEach(daemons, handle)
 	return daemons
 }
 
 // playInEveryOrder is play for a round in which every actor sends. It returns each distinct result.
 func (r *round) playInEveryOrder(handle func(rc *receiver, sender int), end func(*receiver)) [][]daemon {
 	var results [][]daemon
+	rc, daemons := r.newReceiver(), make([]daemon, len(r.actors))
 	for first := range r.actors {
-		daemons := r.play(func(rc *receiver) {
+		rc.playEach(daemons, func(rc *receiver) {
 			for i := range r.actors {
 				handle(rc, (first+i)%len(r.actors))
 			}
 			end(rc)
 		})
 		if !slices.ContainsFunc(results, func(other []daemon) bool { return slices.Equal(other, daemons) }) {
-			results = append(results, daemons)
+			results = append(results, slices.Clone(daemons))
 		}
 	}
 	return results
 }
 
-func (r *round) receiver(self int) *receiver {
-	own := &r.actors[self]
-	rc := &receiver{daemon: own.daemon, round: r, self: self, rows: make([]row, len(r.actors))}
-	for i := range r.actors {
-		other := &r.actors[i]
-		rc.rows[i] = row{other.told, other.partition == own.partition}
+func (r *round) newReceiver() *receiver { return &receiver{round: r, rows: make([]row, len(r.actors))} }
+
+// playEach lets the receiver handle messages as each actor in turn, and stores the daemons afterwards.
+func (rc *receiver) playEach(daemons []daemon, handle func(*receiver)) {
+	for i := range daemons {
+		rc.become(i)
+		handle(rc)
+		daemons[i] = rc.finish()
+	}
+}
+
+// become makes the receiver an actor that has not handled any message yet.
+func (rc *receiver) become(self int) {
+	own := &rc.round.actors[self]
+	rc.daemon, rc.self, rc.notifiesClient = own.daemon, self, false
+	for i := range rc.rows {
+		other := &rc.round.actors[i]
+		rc.rows[i] = row{other.told, own.partition != 0 && other.partition == own.partition}
 		rc.rows[i].votes = other.heard
 		if !other.told.isQuorate {
 			rc.rows[i].expected = own.assumed
 		}
 	}
-	return rc
 }
 
 // finish returns the daemon with what it keeps of its rows.

@@ -28,14 +28,16 @@ type State struct {
 // machine is a node, whether or not corosync runs there.
 type machine struct {
 	id        ID
-	file      *File // its corosync.conf; nil: it has none
 	partition ID    // the lowest id among its members; 0: corosync is not running
-	daemon
+	file      *File // its corosync.conf; nil: it has none
+	*daemon         // shared between equal nodes and between states, so only edit may change it
 }
 
 // Equal reports whether two states are the same, and so have the same future.
 func (s State) Equal(other State) bool {
-	return s.isArbiterDown == other.isArbiterDown && slices.Equal(s.machines, other.machines)
+	return s.isArbiterDown == other.isArbiterDown && slices.EqualFunc(s.machines, other.machines, func(a, b machine) bool {
+		return a.id == b.id && a.partition == b.partition && a.file == b.file && (a.daemon == b.daemon || *a.daemon == *b.daemon)
+	})
 }
 
 // Distinct returns the states without repetitions.
@@ -64,7 +66,11 @@ func (s State) clone() State {
 }
 
 func (s State) search(id ID) (index int, isFound bool) {
-	low, high := 0, len(s.machines) // slices.BinarySearchFunc would copy each machine that it looks at
+	if i := id - 1; i < ID(len(s.machines)) && s.machines[i].id == id { // most clusters number their nodes from 1
+		return int(i), true
+	}
+
+	low, high := 0, len(s.machines) // slices.BinarySearchFunc would make a call for each machine that it looks at
 	for low < high {
 		if middle := (low + high) / 2; s.machines[middle].id < id {
 			low = middle + 1
@@ -80,20 +86,33 @@ func (s State) machine(id ID) *machine {
 	if i, isFound := s.search(id); isFound {
 		return &s.machines[i]
 	}
-	return &machine{id: id}
+	return &machine{id: id, daemon: &daemon{}}
 }
 
-// edit returns a node of a cloned state for changing, and adds it if it is unknown.
+// edit returns a node of a cloned state, with a daemon of its own that may be changed.
 func (s *State) edit(id ID) *machine {
+	m := s.entry(id)
+	own := *m.daemon
+	m.daemon = &own
+	return m
+}
+
+// entry returns a node of a cloned state, and adds it if it is unknown. Its daemon may be replaced, but not changed.
+func (s *State) entry(id ID) *machine {
 	i, isFound := s.search(id)
 	if !isFound {
-		s.machines = slices.Insert(s.machines, i, machine{id: id})
+		s.machines = slices.Insert(s.machines, i, machine{id: id, daemon: &daemon{}})
 	}
 	return &s.machines[i]
 }
 
 // IsRunning reports whether corosync runs on a node.
 func (s State) IsRunning(id ID) bool { return s.machine(id).partition != 0 }
+
+// AreTogether reports whether two nodes are members of the same partition.
+func (s State) AreTogether(a, b ID) bool {
+	return s.IsRunning(a) && s.machine(a).partition == s.machine(b).partition
+}
 
 // IsQuorate reports whether a node has quorum. The members of one partition can disagree on that.
 func (s State) IsQuorate(id ID) bool { return s.machine(id).isQuorate }
@@ -117,27 +136,21 @@ func (s State) Members(id ID) []ID {
 		return nil
 	}
 
-	var members []ID
+	members := make([]ID, 0, len(s.machines))
 	for i := range s.machines {
 		if m := &s.machines[i]; m.partition == partition {
 			members = append(members, m.id)
 		}
 	}
-	return members
+	return slices.Clip(members)
 }
 
 // Partitions returns all memberships. Those with quorum come first, and larger ones before smaller ones.
 func (s State) Partitions() [][]ID {
 	var partitions [][]ID
-	position := map[ID]int{}
-	for i := range s.machines {
-		m := &s.machines[i]
+	for _, m := range s.machines {
 		if m.partition == m.id {
-			position[m.id] = len(partitions)
-			partitions = append(partitions, nil)
-		}
-		if at, isRunning := position[m.partition]; isRunning {
-			partitions[at] = append(partitions[at], m.id)
+			partitions = append(partitions, s.Members(m.id))
 		}
 	}
 
@@ -179,24 +192,23 @@ func (s State) Settled() State {
 
 	s = s.clone()
 	for i := range s.machines {
-		s.machines[i].dip = Tally{}
+		if m := &s.machines[i]; m.dip != (Tally{}) {
+			s.edit(m.id).dip = Tally{}
+		}
 	}
 	return s
 }
 
-// roundOf returns a round of nodes as they are now.
-func (s State) roundOf(members []ID) *round {
-	return newRound(members, func(i int) actorState { return s.machine(members[i]).actorState() })
-}
-
 func (m *machine) actorState() actorState {
-	return actorState{daemon: m.daemon, partition: m.partition, heard: m.votes}
+	return actorState{daemon: *m.daemon, partition: m.partition, heard: m.votes}
 }
 
 // receiverAt returns a running node with what it knows of its members.
 func (s State) receiverAt(id ID) *receiver {
 	r := s.roundOf(s.Members(id))
-	return r.receiver(r.actorOf(id))
+	rc := r.newReceiver()
+	rc.become(r.actorOf(id))
+	return rc
 }
 
 func (r *round) actorOf(id ID) int {
@@ -208,8 +220,8 @@ func (s State) after(r *round, daemons []daemon) State {
 	s = s.clone()
 	for i := range r.actors {
 		for _, id := range r.actors[i].ids {
-			m := s.edit(id)
-			m.daemon, m.partition = daemons[i], r.membership[0]
+			m := s.entry(id)
+			m.daemon, m.partition = &daemons[i], r.membership[0]
 		}
 	}
 	return s

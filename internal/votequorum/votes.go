@@ -12,7 +12,7 @@ import (
 func (s State) Install(f *File, ids ...ID) State {
 	s = s.clone()
 	for _, id := range ids {
-		s.edit(id).file = f
+		s.entry(id).file = f
 	}
 	return s
 }
@@ -50,16 +50,25 @@ func (s State) Reload(via ID, rearms bool) []State {
 
 // exchangeFiles lets members read their files, and tell each other what has changed.
 func (s State) exchangeFiles(members []ID, rearms bool, receive func(rc *receiver, sender int)) []State {
-	r := newRound(members, func(i int) actorState {
-		m := s.machine(members[i])
+	r := s.newRound(members, func(m *machine) actorState {
 		if m.file == nil { // the reload fails there
 			return m.actorState()
 		}
 		a := m.reading(m.file, rearms)
 		a.isSingledOut = !m.file.Lists(m.id)
 		return a
-	})
+	}, readSameVotes)
 	return s.afterEach(r, r.playInEveryOrder(receive, func(*receiver) {}))
+}
+
+// readSameVotes reports whether two nodes have the same file, which lists both with the same votes.
+func readSameVotes(a, b *machine) bool {
+	if a.file == nil || a.file != b.file {
+		return false
+	}
+	votesOfA, listsA := a.file.votes[a.id]
+	votesOfB, listsB := a.file.votes[b.id]
+	return listsA && listsB && votesOfA == votesOfB
 }
 
 // Expect is corosync-quorumtool -e. It reports false if corosync refuses: the votes must cover those that are present, and
@@ -86,15 +95,14 @@ func (s State) CancelWait(via ID) State {
 		return s
 	}
 
-	r := newRound(members, func(i int) actorState {
-		m := s.machine(members[i])
+	r := s.newRound(members, func(m *machine) actorState {
 		if m.id != via {
 			return m.actorState()
 		}
 		a := m.reading(m.loaded, false)
 		a.isSingledOut = true
 		return a
-	})
+	}, except(via))
 	return s.after(r, r.play(func(rc *receiver) {
 		rc.receiveReload(r.actorOf(via))
 		rc.isWaiting = false
@@ -126,10 +134,10 @@ func (s State) SetVotes(via, member ID, votes int) (State, bool) {
 		return s, false
 	}
 
-	r := newRound(members, func(i int) actorState {
-		a := s.machine(members[i]).actorState()
-		a.isSingledOut = members[i] == member
+	r := s.newRound(members, func(m *machine) actorState {
+		a := m.actorState()
+		a.isSingledOut = m.id == member
 		return a
-	})
+	}, except(member))
 	return s.after(r, r.play(func(rc *receiver) { rc.receiveVotes(r.actorOf(member), votes) })), true
 }
