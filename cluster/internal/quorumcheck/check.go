@@ -177,7 +177,8 @@ func wereRivals(s votequorum.State, a, b []node.ID) bool {
 	if len(a) == 0 || len(b) == 0 {
 		return false
 	}
-	return len(lists.Without(slices.Concat(a, b), s.Members(a[0]))) > 0
+	isApart := func(id node.ID) bool { return !s.AreTogether(a[0], id) }
+	return slices.ContainsFunc(b, isApart) || slices.ContainsFunc(a, isApart)
 }
 
 // noteLosses notes the nodes that have lost quorum, or all their members, in an act.
@@ -186,11 +187,13 @@ func (pl *player) noteLosses(before, after votequorum.State, leaving []node.ID) 
 	for _, members := range after.Partitions() {
 		for _, id := range members {
 			_, hasDipped := after.Dip(id)
+			isQuorate := after.IsQuorate(id)
 			switch {
-			case slices.Contains(leaving, id) || !before.IsQuorate(id):
-			case !after.IsQuorate(id):
+			case isQuorate && !hasDipped:
+			case !before.IsQuorate(id) || slices.Contains(leaving, id):
+			case !isQuorate:
 				lasting = append(lasting, id)
-			case hasDipped:
+			default:
 				brief = append(brief, id)
 			}
 		}

@@ -201,7 +201,7 @@ func (c *Cluster) NamesOf(ids []node.ID) []string {
 
 // IDsOf returns the ids of those nodes that are known.
 func (c *Cluster) IDsOf(names []string) []node.ID {
-	var ids []node.ID
+	ids := slices.Grow([]node.ID(nil), len(names))
 	for _, name := range names {
 		if id := c.ids[name]; id != 0 {
 			ids = append(ids, id)

@@ -2,6 +2,7 @@ package quorumcheck
 
 import (
 	"slices"
+	"sort"
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/lists"
@@ -12,6 +13,9 @@ import (
 
 // fewNodes is up to how many nodes of one act are tried in every combination. More are taken in the order of the act.
 const fewNodes = 4
+
+// manyNodes is up to how many starting nodes are split at every position of the act.
+const manyNodes = 16
 
 // stop returns the states after nodes have stopped.
 func (pl *player) stop(s votequorum.State, ids []node.ID) []votequorum.State {
@@ -46,8 +50,9 @@ func (pl *player) restart(s votequorum.State, act node.Act, ids []node.ID) []vot
 // start returns the states after nodes have started, and have joined the partition that the act means. It also notes what
 // happens if they do not. Those states lead no further, because the plan waits for the nodes to join.
 func (pl *player) start(s votequorum.State, act node.Act, ids []node.ID) []votequorum.State {
+	ids = slices.DeleteFunc(slices.Clone(ids), s.IsRunning)
 	alone := s.Start(ids...)
-	ids = lists.Filter(ids, func(id node.ID) bool { return !s.IsRunning(id) && alone.IsRunning(id) })
+	ids = lists.Filter(ids, alone.IsRunning)
 	if len(ids) == 0 {
 		return []votequorum.State{s}
 	}
@@ -55,10 +60,13 @@ func (pl *player) start(s votequorum.State, act node.Act, ids []node.ID) []voteq
 	pl.at.Starting = pl.NamesOf(ids)
 	defer func() { pl.at.Starting = nil }()
 
-	states := pl.compared(s, alone.Join(slices.Concat(pl.meantPartition(s, act), ids)...))
-	pl.compare(s, alone, Unjoined)
+	meant := pl.meantPartition(s, act)
+	states := pl.compared(s, alone.Join(slices.Concat(meant, ids)...))
+	if alone.HasQuorum(ids) {
+		pl.compare(s, alone, Unjoined)
+	}
 	if !pl.ignoresStrays {
-		pl.tryStrays(s, ids)
+		pl.tryStrays(s, ids, meant)
 	}
 	return states
 }
@@ -81,38 +89,60 @@ func (pl *player) meantPartition(s votequorum.State, act node.Act) []node.ID {
 }
 
 // tryStrays lets some of the starting nodes join one partition, and the rest another. Either may be a new one.
-func (pl *player) tryStrays(s votequorum.State, ids []node.ID) {
-	partitions := append(s.Partitions(), nil)
-	for i, first := range partitions {
-		for j, second := range partitions {
-			if i == j && first != nil {
+func (pl *player) tryStrays(s votequorum.State, ids, meant []node.ID) {
+	assumes := StartsApart
+	if s.LowestExpected() == 0 { // no node is running, so there is no partition that they could have joined in turn
+		assumes = Unjoined
+	}
+
+	partitions := s.Partitions()
+	for i, first := range append(partitions, nil) {
+		seconds := append(slices.Concat(partitions[:i], partitions[min(i+1, len(partitions)):]), nil)
+		for _, some := range straysFor(s, first, ids) {
+			rest := lists.Without(ids, some)
+			if isAsMeant := len(rest) == 0 && slices.Equal(first, meant); isAsMeant {
 				continue
 			}
-			for _, some := range subsets(ids) {
-				pl.tryStray(s, slices.Concat(first, some), some, second, lists.Without(ids, some))
+			for _, between := range startAmong(s, first, some) {
+				pl.compare(s, between, assumes)
+				for _, second := range seconds {
+					for _, after := range startAmong(between, second, rest) {
+						pl.compare(s, after, assumes)
+					}
+				}
 			}
 		}
 	}
 }
 
-func (pl *player) tryStray(s votequorum.State, first, some, second, rest []node.ID) {
-	isLone := func(members []node.ID) bool { return len(members) == 1 } // start has tried that, under a weaker assumption
-	if isLone(first) || !canMeet(s, some[0], first) {
-		return
+// startAmong returns the states after nodes have started and joined a partition. There are none if they cannot meet it.
+// Nor are there any for a node that stays alone, because start has tried that under a weaker assumption.
+func startAmong(s votequorum.State, partition, ids []node.ID) []votequorum.State {
+	if len(ids) == 0 || len(partition)+len(ids) == 1 {
+		return nil
 	}
 
-	assumes := StartsApart
-	if s.LowestExpected() == 0 { // no node is running, so there is no partition that they could have joined in turn
-		assumes = Unjoined
+	members := slices.Concat(partition, ids)
+	if !canMeet(s, ids[0], members) {
+		return nil
 	}
-	for _, between := range s.Start(some...).Join(first...) {
-		pl.compare(s, between, assumes)
-		if members := slices.Concat(second, rest); len(rest) > 0 && !isLone(members) && canMeet(s, rest[0], members) {
-			for _, after := range between.Start(rest...).Join(members...) {
-				pl.compare(s, after, assumes)
-			}
-		}
+	return s.Start(ids...).Join(members...)
+}
+
+// straysFor returns the groups of starting nodes that are tried in a partition. Of many nodes, these are the shortest and
+// longest prefixes, and the first one that gives quorum, because it leaves the most votes for a second quorum.
+func straysFor(s votequorum.State, partition, ids []node.ID) [][]node.ID {
+	all := subsets(ids)
+	if len(ids) <= manyNodes {
+		return all
 	}
+
+	inner := all[2 : len(all)-2]
+	decisive := sort.Search(len(inner)-1, func(i int) bool {
+		members := slices.Concat(partition, inner[i])
+		return slices.ContainsFunc(s.Start(inner[i]...).Join(members...), func(s votequorum.State) bool { return s.HasQuorum(members) })
+	})
+	return slices.Concat(all[:2], inner[decisive:decisive+1], all[len(all)-2:])
 }
 
 // canMeet reports whether the file of a starting node lists these nodes. corosync does not connect to any other.

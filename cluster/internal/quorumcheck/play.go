@@ -34,7 +34,7 @@ func (c *Cluster) newPlayer(p *node.Plan) *player {
 
 // playAct returns the states after an act. Its nodes work in parallel, so each Op is played on all of them before the next.
 func (pl *player) playAct(states []votequorum.State, act node.Act) []votequorum.State {
-	if act.Want != nil {
+	if act.Want != nil && pl.at.Assumes == Certain { // that world comes first, and the others share its names
 		for _, m := range act.Want.Members {
 			if pl.ids[m.Name] == 0 {
 				pl.addName(m.Name, m.ID)
@@ -72,7 +72,13 @@ func (pl *player) playAct(states []votequorum.State, act node.Act) []votequorum.
 
 // groupByEffect groups the nodes that carry out an Op by its effect on them.
 func (pl *player) groupByEffect(act node.Act, o node.Op) [][]string {
-	names := lists.Filter(act.Nodes, func(name string) bool { return o.Node == "" || o.Node == name })
+	names := act.Nodes
+	if o.Node != "" {
+		names = lists.Filter(names, func(name string) bool { return name == o.Node })
+	}
+	if len(names) > 0 && op.EffectOf(o, true) == op.EffectOf(o, false) {
+		return [][]string{names}
+	}
 	return lists.GroupBy(names, func(name string) op.Effect { return pl.effectOn(name, o) })
 }
 
@@ -116,6 +122,10 @@ func (pl *player) compared(before votequorum.State, states []votequorum.State) [
 
 // install gives nodes the file of an Op. A file that is known neither from the plan nor from a node stays as it is.
 func (pl *player) install(s votequorum.State, o node.Op, names []string) votequorum.State {
+	if file := pl.plannedFile(pl.plan, o.Blob); o.Blob != "" && file != nil {
+		return s.Install(file, pl.IDsOf(names)...)
+	}
+
 	hashOf := func(name string) string { return cmp.Or(o.Blob, pl.plan.Seen[name].Conf) }
 	for _, names := range lists.GroupBy(names, hashOf) {
 		file := pl.plannedFile(pl.plan, hashOf(names[0]))
