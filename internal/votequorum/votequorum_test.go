@@ -44,14 +44,24 @@ func play(t *testing.T, votes, settings, events string) []votequorum.State {
 	}
 	states := votequorum.State{}.Install(newFile(t, votes, settings), all...).Start(all...).Join(all...)
 	states = votequorum.Then(states, func(s votequorum.State) []votequorum.State { return s.SetDevice(true, all...) })
+	return playFrom(t, states, all, events)
+}
 
+func idsOf(numbers string) []votequorum.ID {
+	var ids []votequorum.ID
+	for word := range strings.FieldsSeq(numbers) {
+		number, _ := strconv.Atoi(word)
+		ids = append(ids, votequorum.ID(number))
+	}
+	return ids
+}
+
+// playFrom is play from given states. An install reaches the nodes in all.
+func playFrom(t *testing.T, states []votequorum.State, all []votequorum.ID, events string) []votequorum.State {
+	t.Helper()
 	for event := range strings.SplitSeq(events, "; ") {
 		verb, rest, _ := strings.Cut(event, " ")
-		var args []votequorum.ID
-		for _, word := range strings.Fields(rest) {
-			number, _ := strconv.Atoi(word)
-			args = append(args, votequorum.ID(number))
-		}
+		args := idsOf(rest)
 		states = votequorum.Then(states, func(s votequorum.State) []votequorum.State {
 			switch verb {
 			case "stop":
