@@ -19,8 +19,11 @@ import (
 var corePackages = []string{
 	"./corosyncconf",
 	"./quorum",
+	"./internal/votequorum",
+	"./cluster/internal/quorumcheck",
 	"./cluster/internal/model/view",
 	"./cluster/internal/change/planner",
+	"./cluster/internal/assess/splitbrain",
 	"./cluster/internal/assess/status",
 	"./cluster/operation",
 	"./cluster/internal/execute/foreign",
@@ -30,7 +33,7 @@ var corePackages = []string{
 }
 
 const testedPackages = "./corosyncconf ./quorum ./cluster ./cluster/internal/... ./cluster/operation/... ./cmd/clusterctl " +
-	"./internal/dev/sim ./internal/dev/oracle"
+	"./internal/votequorum ./internal/dev/sim ./internal/dev/oracle"
 
 // An outcome is the first word of a defect's line in the report.
 type outcome string
