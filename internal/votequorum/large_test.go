@@ -60,6 +60,7 @@ func TestAnEventFindsItsNodeAmongEqualOnes(t *testing.T) {
 		{"votes go to one node", "", "votes 1 7 9; join 7", "7"},
 		{"a reload gives votes to one node", "", "install 1 1 1 1 1 1 9 1 1; reload 1; settle; join 7", "7"},
 		{"a reload drops one node", "", "install 1 1 1 1 1 1 - 1 1; reload 1; settle", "12345689"},
+		{"a reload fails on nodes without a file", "", "install 1 1 1 1 1 1 9 1 1; remove-file 2 3 4 5 6 7 8; reload 1; join 7; settle", ""},
 		{"a canceled wait resets one node", "", "votes 1 7 2; cancel 7; stop 1 2 3 4 5; settle", ""},
 		{"nodes that start together wait for the last", "wait_for_all: 1", "stop " + upTo9 + "; start " + upTo9 + "; join 1 2 3 4 5 6 7 8", ""},
 		{"and have quorum with it", "wait_for_all: 1", "stop " + upTo9 + "; start " + upTo9 + "; join " + upTo9, "123456789"},

@@ -83,6 +83,8 @@ func playFrom(t *testing.T, states []votequorum.State, all []votequorum.ID, even
 			case "install":
 				newVotes, newSettings, _ := strings.Cut(rest, " with ")
 				s = s.Install(newFile(t, newVotes, newSettings), all...)
+			case "remove-file":
+				s = s.Install(nil, args...)
 			case "expect":
 				s, _ = s.Expect(args[0], int(args[1]))
 			case "votes":
@@ -151,6 +153,7 @@ func TestWhoHasQuorum(t *testing.T) {
 		{"the first listed node wins a tie", "1 1 1 1", "auto_tie_breaker: 1, auto_tie_breaker_node: 3 1", "join 1 2", "34"},
 		{"a cold start knows no lowest id", "1 1 1 1", "auto_tie_breaker: 1", "stop 1 2 3 4; start 1 2; join 1 2", ""},
 		{"but any listed node wins after a start", "1 1", "auto_tie_breaker: 1, auto_tie_breaker_node: 1 2", "stop 2; start 2", "12"},
+		{"the tie breaker turns two_node off", "1 1", "two_node: 1, auto_tie_breaker: 1", "join 1", "1"},
 		{"odd votes suspend the tie breaker", "1 1 1", "auto_tie_breaker: 1", "stop 3; stop 2", ""},
 
 		{"last_man_standing lowers the expected votes", "1 1 1 1 1", "last_man_standing: 1", "stop 4 5; window; stop 3", "12"},
@@ -179,6 +182,7 @@ func TestWhoHasQuorum(t *testing.T) {
 		{"the side with the vote keeps it", "1 1", ffsplit, "stop 2; start 2", "1"},
 		{"ffsplit needs half of the nodes", "1 1 1 1", ffsplit, "stop 3 4; stop 2", ""},
 		{"lms does not", "1 1 1", lms, "stop 2 3", "1"},
+		{"lms votes for one side of a split", "1 1 1", lms, "join 1; settle", "1 or 23"},
 		{"each node needs its own corosync-qdevice", "1 1 1", lms, "stop 3; stop-device 2", "1"},
 		{"and the arbiter", "1 1", ffsplit, "stop 2; arbiter-down", ""},
 		{"lms needs it too", "1 1 1", lms, "stop 3; arbiter-down", ""},
@@ -196,6 +200,31 @@ func TestWhoHasQuorum(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			if got := describe(play(t, c.votes, c.settings, c.events)); got != c.want {
 				t.Errorf("after %q, quorum is on %q, want %q", c.events, got, c.want)
+			}
+		})
+	}
+}
+
+func TestHowANodeCountsTheVotes(t *testing.T) {
+	type tally = votequorum.Tally
+	for _, c := range []struct {
+		name, votes, settings, events string
+		want                          tally // on node 1
+	}{
+		{"a stopped node counts nothing", "1 1 1", "", "stop 1", tally{}},
+		{"absent nodes are expected", "2 1 1 1", "", "stop 3 4", tally{Votes: 3, Expected: 5, Quorum: 3, Quorate: true}},
+		{"the device counts", "1 1", ffsplit, "stop 2", tally{Votes: 2, Expected: 3, Quorum: 2, Quorate: true}},
+		{"two_node needs one vote", "1 1", "two_node: 1", "stop 2", tally{Votes: 1, Expected: 2, Quorum: 1, Quorate: true}},
+		{"last_man_standing expects fewer of every member", "1 1 1 1 1", "last_man_standing: 1", "stop 4 5; window",
+			tally{Votes: 3, Expected: 3, Quorum: 2, Quorate: true}},
+		{"more votes raise the expected ones", "1 1 1", "", "votes 2 3 3", tally{Votes: 5, Expected: 5, Quorum: 3, Quorate: true}},
+		{"a reload lowers both", "3 1 1", "", "install 1 1 1; reload 1", tally{Votes: 3, Expected: 3, Quorum: 2, Quorate: true}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			for _, s := range play(t, c.votes, c.settings, c.events) {
+				if got := s.Tally(1); got != c.want {
+					t.Errorf("after %q, got %+v, want %+v", c.events, got, c.want)
+				}
 			}
 		})
 	}

@@ -94,7 +94,7 @@ func TestWhoGetsASecondQuorum(t *testing.T) {
 
 // Not every split of many nodes is tried, but the one that matters must be.
 func TestASecondQuorumIsFoundAmongManyStartingNodes(t *testing.T) {
-	for _, size := range []int{6, 16, 18, 40} {
+	for _, size := range []int{6, 16, 18, 32, 40} {
 		for _, first := range []int{2, 3, size / 2, size - 3, size - 2} {
 			played := acts{
 				put(span(1, first), strings.Repeat("1 ", size)+fmt.Sprint("with expected_votes: ", 2*first-1)),
@@ -105,6 +105,16 @@ func TestASecondQuorumIsFoundAmongManyStartingNodes(t *testing.T) {
 			if len(found.Of(quorumcheck.SecondQuorum)) == 0 {
 				t.Errorf("no second quorum for a split of %d nodes after %d", size, first)
 			}
+		}
+	}
+}
+
+func TestEverySplitOfSixteenStartingNodesIsTried(t *testing.T) {
+	found := observe(t, strings.Repeat("1 ", 16), "stopped "+span(1, 16)).Check(planOf(), start(span(1, 16)))
+	for last := 9; last <= 16; last++ {
+		isOfPrefix := func(w quorumcheck.Witness) bool { return strings.Join(w.Nodes, " ") == span(1, last) }
+		if !slices.ContainsFunc(found.Of(quorumcheck.GainsQuorum), isOfPrefix) {
+			t.Errorf("the first %d nodes do not gain quorum", last)
 		}
 	}
 }
@@ -256,6 +266,20 @@ func TestRollbacksArePlayedAfterEachStep(t *testing.T) {
 				t.Errorf("got %q, want %q; forwards: %q", got, c.want, describe(found.Forward()))
 			}
 		})
+	}
+}
+
+func TestNodesThatARollbackStartsJoinTheirPartition(t *testing.T) {
+	p := planOf(step("expect", expect("n1", 1), start("n2 n3")))
+	if found := observe(t, "1 1 1", "n1 | stopped n2 n3").CheckPlan(p).Of(quorumcheck.SecondQuorum); len(found) > 0 {
+		t.Errorf("got %q, want none", describe(found))
+	}
+}
+
+func TestAFileThatThePlanLacksChangesNothing(t *testing.T) {
+	cluster := observe(t, "1 1", "n1 | stopped n2")
+	if got := outcome(cluster, cluster.After(planOf(), put("n2", "1 -"), start("n2"))); got != "n1 n2 with quorum" {
+		t.Errorf("got %q, want n2 to start with its old file", got)
 	}
 }
 

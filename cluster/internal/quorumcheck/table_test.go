@@ -2,6 +2,7 @@ package quorumcheck_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"clusterctl/cluster/internal/quorumcheck"
@@ -83,6 +84,13 @@ func TestLoneStartsNameTheirRivals(t *testing.T) {
 				t.Errorf("got %v, want %v", got, c.want)
 			}
 		})
+	}
+}
+
+func TestTheWarningOfLoneStartsNamesEachNode(t *testing.T) {
+	warning := quorumcheck.LoneStartWarning([]quorumcheck.LoneStart{{Node: "n2", Rival: "n1"}, {Node: "n3", Rival: "n1"}}, howto.Step("Wait"))
+	if !strings.Contains(warning.Message, "n2") || !strings.Contains(warning.Message, "n3") {
+		t.Errorf("got %q, want n2 and n3", warning.Message)
 	}
 }
 
