@@ -66,7 +66,8 @@ func TestAnEventFindsItsNodeAmongEqualOnes(t *testing.T) {
 		{"and have quorum with it", "wait_for_all: 1", "stop " + upTo9 + "; start " + upTo9 + "; join " + upTo9, "123456789"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := describe(play(t, nine, c.settings, c.events)); got != c.want {
+			// After the first reload, equal nodes share their daemon.
+			if got := describe(play(t, nine, c.settings, "reload 1; "+c.events)); got != c.want {
 				t.Errorf("after %q, quorum is on %q, want %q", c.events, got, c.want)
 			}
 		})

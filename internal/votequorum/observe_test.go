@@ -99,6 +99,13 @@ func TestObserveKeepsTheVotesInForce(t *testing.T) {
 	}
 }
 
+func TestObserveCountsADeviceThatTheFileNoLongerHas(t *testing.T) {
+	s := observe(newFile(t, "1 1", ""), sighting{members: "1 2", expected: 3, quorate: true, qdevice: "A,V,NMW", runsDevice: true})
+	if got := s.Tally(1).Votes; got != 3 {
+		t.Errorf("got %d votes, want 3", got)
+	}
+}
+
 // What Observe has inferred shows in the events that follow.
 func TestObserveInfersWhatDecidesLaterEvents(t *testing.T) {
 	const (

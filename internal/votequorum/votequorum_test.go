@@ -131,6 +131,7 @@ func TestWhoHasQuorum(t *testing.T) {
 		{"votes count, not nodes", "3 1 1", "", "join 1", "1"},
 		{"equal nodes of a large cluster all count", "1 1 1 1 1 1 1 1 1", "", "stop 1 2 3 4", "56789"},
 		{"a large cluster loses quorum at half", "1 1 1 1 1 1 1 1", "", "stop 1 2 3 4", ""},
+		{"a change of members is no dip", "1 1 1 1 1", "", "stop 4 5; start 4 5; join 1 4 5", "145"},
 		{"expected_votes overrides the nodelist", "1 1 1", "expected_votes: 5", "stop 3", ""},
 
 		{"two_node gives both sides quorum", "1 1", "two_node: 1", "join 1", "12"},
@@ -188,6 +189,7 @@ func TestWhoHasQuorum(t *testing.T) {
 		{"lms needs it too", "1 1 1", lms, "stop 3; arbiter-down", ""},
 		{"unless wait_for_all is set", "1 1 1", "wait_for_all: 1, " + lms, "stop 3; arbiter-down", "12"},
 		{"and the members stay the same", "1 1 1", "wait_for_all: 1, " + lms, "arbiter-down; stop 3", ""},
+		{"wait_for_all does not help ffsplit", "1 1", "wait_for_all: 1, " + ffsplit, "stop 2; arbiter-down", ""},
 		{"lms does not tell a loser that its rival has gone", "1 1", lms, "stop 2; start 2; start-device 2; stop 1", " or 2"},
 		{"lms turns a newcomer away", "1 1 1", lms, "stop 2 3; start 2 3; start-device 2 3; join 2 3", "1"},
 		{"lms outlasts the removal of the device", "1 1", lms, "install 1 1; reload 1; install 1 1 with " + lms + "; reload 1; stop 2; settle", "1"},
@@ -227,6 +229,23 @@ func TestHowANodeCountsTheVotes(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestStatesAreEqualIfTheirFutureIs(t *testing.T) {
+	s := play(t, "1 1 1", "", "stop 3")[0]
+	for name, c := range map[string]struct {
+		other votequorum.State
+		want  bool
+	}{
+		"the same file again":  {s.Install(s.FileOf(1), 1), true},
+		"no file":              {s.Install(nil, 1), false},
+		"another running node": {s.Start(3), false},
+		"no arbiter":           {s.SetArbiter(false)[0], false},
+	} {
+		if got := s.Equal(c.other); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
 	}
 }
 

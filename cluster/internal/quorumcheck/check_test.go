@@ -134,6 +134,7 @@ func TestWhoLosesQuorum(t *testing.T) {
 		{"a node without quorum has none to lose", "1 1 1 1", "n1 n2 | stopped n3 n4", acts{stop("n2")}, ""},
 		{"an Op can be for one node of its act", "1 1 1", "n1 n2 n3", acts{on("n2 n3", onlyOnN3), stop("n2")}, "n1"},
 		{"a restart costs it briefly", "1 1", "n1 n2", acts{restart("n2")}, "n1 beside n2 briefly"},
+		{"a node that restarts itself does not count", "1 1 with " + twoNode, "n1 | stopped n2", acts{restart("n1")}, ""},
 		{"the order of stops matters to a tie breaker", "1 1 1 1 with auto_tie_breaker: 1", "n1 n2 n3 n4", acts{stop("n1 n4")}, "n2 n3"},
 		{"the window of last_man_standing may not have passed", "1 1 1 1 with last_man_standing: 1", "n1 n2 n3 n4",
 			acts{stop("n4"), stop("n3")}, "n1 n2"},
