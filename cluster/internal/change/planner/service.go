@@ -264,6 +264,9 @@ func startSteps(s ServiceSpec, v *view.View, nodes []string, stopped []node.Memb
 	request.StartsInTurn = s.startsInTurn(v, stopped)
 	if s.All || s.Each {
 		request.CommitPoint = StartCommitPoint
+	} else if unseen := pacemaker.UnseenNodes(v, node.MemberNames(stopped)); len(unseen) == 1 && len(stopped) > 1 {
+		// The other nodes could bring quorum before this one has joined, and Pacemaker would fence it.
+		request.Nodes, request.StartsInTurn = append(unseen, lists.Without(nodes, unseen)...), true
 	}
 
 	up := outofservice.For(v, request)

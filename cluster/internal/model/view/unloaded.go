@@ -11,6 +11,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cmap"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
 
@@ -173,6 +174,7 @@ func CheckStartBeside(ps *problem.Problems, v *View, starting []string) {
 		return
 	}
 	CheckNoMemberAhead(ps, v, starting)
+	checkNoSilentNodeAhead(ps, v)
 	checkNoLoneNodeBehind(ps, v, starting)
 
 	members := slices.DeleteFunc(SyncedMembers(v), func(n *Node) bool { return !slices.Contains(parts[0].Seen, n) })
@@ -207,6 +209,20 @@ func CheckNoMemberAhead(ps *problem.Problems, v *View, restarting []string) {
 			}
 			ps.AddWith(problem.CodeAhead, n.Name, remedy,
 				"this member is running config_version %d, so corosync would exit on any node that joins with version %d", running, version)
+		}
+	}
+}
+
+// checkNoSilentNodeAhead is CheckNoMemberAhead for a node in no known partition, on which corosync runs but does not answer.
+// It may have loaded its file, and a node that starts may reach it.
+func checkNoSilentNodeAhead(ps *problem.Problems, v *View) {
+	version := v.Conf.ConfigVersion()
+	for _, n := range lists.Filter(v.NodesIn(Unreadable), (*Node).IsRead) {
+		silence, file := n.Facts.NoAnswer(), n.Facts.Conf.File
+		if silence != nil && file != nil && version > 0 && file.ConfigVersion() > version {
+			ps.AddWith(silence.Code, n.Name, silence.HowTo(),
+				"%s; it may be running config_version %d, so corosync could exit on any node that joins with version %d",
+				silence.Message, file.ConfigVersion(), version)
 		}
 	}
 }

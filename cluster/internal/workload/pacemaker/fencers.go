@@ -156,7 +156,8 @@ func WithBootLoopAdvice(v *view.View, code problem.Code, remedy howto.Remedy) ho
 	aboutMissingNodes := []problem.Code{
 		problem.CodeUnreachable, problem.CodeOffline, problem.CodeNotQuorate, problem.CodeQuorum, problem.CodeWaiting,
 	}
-	if !slices.Contains(aboutMissingNodes, code) || !MembersRunSBD(v) || len(v.NodesIn(view.Unreachable)) == 0 {
+	isMissing := len(v.NodesIn(view.Unreachable)) > 0 || code == problem.CodeUnreachable // it may have been reset while it was read
+	if !slices.Contains(aboutMissingNodes, code) || !MembersRunSBD(v) || !isMissing {
 		return remedy
 	}
 	return howto.Combine(remedy,

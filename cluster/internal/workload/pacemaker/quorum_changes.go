@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -31,6 +32,8 @@ func ForecastQuorumChanges(v *view.View, p *node.Plan, model *quorumcheck.Cluste
 			" may be fenced in turn"
 	}
 
+	warnOfLateStarters(&ps, v, witnesses)
+
 	starved := witnesses.Of(quorumcheck.LosesQuorum)
 	if v.Conf.Config().Quorum.TwoNode {
 		starved = append(starved, witnesses.Of(quorumcheck.IsLeftAlone).Forward()...)
@@ -45,6 +48,32 @@ func ForecastQuorumChanges(v *view.View, p *node.Plan, model *quorumcheck.Cluste
 			"diskless sbd resets %s if this command leaves it without quorum or without the other node", problem.OrList(reset))
 	}
 	return ps
+}
+
+// warnOfLateStarters warns of an unclean node that starts together with others. Those may give Pacemaker quorum before the node
+// has joined. CheckStartFencing covers the nodes that are fenced in any case.
+func warnOfLateStarters(ps *problem.Problems, v *view.View, witnesses quorumcheck.Witnesses) {
+	var late []string
+	for _, w := range witnesses.Forward().Of(quorumcheck.GainsQuorum) {
+		late = lists.AppendNew(late, lists.Without(w.Starting, w.Nodes)...)
+	}
+
+	for _, name := range UnseenNodes(v, late) {
+		ps.WarnWith(problem.CodeFenced, name, howto.Step("To avoid this, start this node first", howto.Tool("start", name)),
+			"the node is unclean, so Pacemaker may fence it if the other nodes bring quorum before it has joined")
+	}
+}
+
+// UnseenNodes returns those of the nodes that a Pacemaker without quorum will fence, unless they have joined when quorum returns.
+func UnseenNodes(v *view.View, names []string) []string {
+	on := Contact(v)
+	return lists.Filter(names, func(name string) bool {
+		n := v.Node(name)
+		if on == nil || n == nil || v.IsQuorate() || findDueFencing(v, *n.Conf).stage != fencingNotDue {
+			return false
+		}
+		return on.Facts.Pacemaker.Fencing && on.Facts.Pacemaker.Member(n.Conf.ID).Unclean
+	})
 }
 
 // mayFence reports whether Pacemaker runs in a partition that gains quorum, or is started there, and fencing may be enabled.
