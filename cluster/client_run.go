@@ -209,11 +209,14 @@ func (c *Client) executor() *operation.Executor {
 	return x
 }
 
+// lookTime is how long an operation waits for nodes that could not be reached when its plan was made.
+const lookTime = 5 * time.Second
+
 // NewExecutor returns an Executor for the person and the machine that run this program.
 func NewExecutor(c *Connector, report operation.Reporter) *operation.Executor {
 	x := &operation.Executor{Connect: c.Node, Report: report, User: "unknown", Recheck: verdict.Recheck}
 	x.LookAround = func(ctx context.Context, p *node.Plan) []*node.Facts {
-		v, nodes, _ := c.inner().ReadCluster(ctx, p.Nodes) // without a view, the nodes stay unread
+		v, nodes, _ := c.inner().ReadClusterWithin(ctx, p.Nodes, lookTime) // without a view, the nodes stay unread
 		CloseAll(nodes)
 		return v.ReachedFacts()
 	}

@@ -65,6 +65,9 @@ func forecastOf(plan *node.Plan, act node.Act, seen session.Snapshot, others []*
 	}
 
 	for _, n := range nodes {
+		if text, isPlanned := plan.Blobs[plan.Seen[n.Name].Conf]; conf == nil && isPlanned && act.Conf != "" { // only votes were read
+			conf, _ = corosyncconf.Parse(node.ConfPath, text)
+		}
 		conf = cmp.Or(conf, n.Conf)
 	}
 	for _, f := range others {
@@ -83,9 +86,6 @@ type quorumGuard struct {
 	hasLooked bool // for nodes outside the plan
 }
 
-// lookTime is how long the executor waits for nodes that could not be reached when the plan was made.
-const lookTime = 5 * time.Second
-
 // forecast plays an act. If a second quorum depends on nodes outside the plan, it looks whether they have returned.
 func (g *quorumGuard) forecast(ctx context.Context, act node.Act, seen session.Snapshot) forecast {
 	r, plan := g.run, g.run.Entry.Plan
@@ -99,8 +99,6 @@ func (g *quorumGuard) forecast(ctx context.Context, act node.Act, seen session.S
 		return f
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, lookTime)
-	defer cancel()
 	g.hasLooked = true
 	g.others = lists.Filter(r.executor.LookAround(ctx, plan), func(f *node.Facts) bool { return isOutside(f.Node) })
 	return forecastOf(plan, act, seen, g.others)
@@ -245,7 +243,7 @@ func (f forecast) lossRefusal(name string, left quorum.Tally) error {
 
 // withSplitBrain puts a split brain before the cause of a failure.
 func (r *run) withSplitBrain(ctx context.Context, cause error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 
 	seen := r.AskNodes(ctx, lists.Filter(r.Names(), func(name string) bool { return r.Connection(name) != nil }))

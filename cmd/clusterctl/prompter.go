@@ -63,7 +63,7 @@ func (prompt *prompter) askToContinue(ctx context.Context, question string) erro
 // confirmPlan asks the command's own question; ask may be nil. If a plan warns of a second quorum and nobody has confirmed it,
 // it asks about that, but only on a terminal.
 func (prompt *prompter) confirmPlan(ctx context.Context, t *cluster.Task, ask askFunc) error {
-	defer func() { prompt.hasAsked = false }()
+	prompt.hasAsked = false
 	if ask != nil {
 		if err := ask(ctx, t); err != nil {
 			return err

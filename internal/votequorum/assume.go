@@ -26,15 +26,18 @@ func (s State) AssumeSplitOff(ids []ID, mostExpected int) []State {
 		}
 	}
 
-	var listed []ID
-	for _, n := range s.machine(ids[0]).loaded.conf.Nodes {
-		listed = append(listed, n.ID)
+	// A tie is decided by the members of the last majority. Unless another node remembers them, these nodes may win it.
+	lowest, highest := ids[0], ids[len(ids)-1]
+	for i := range s.machines {
+		if m := &s.machines[i]; m.lowest != 0 && !slices.Contains(ids, m.id) {
+			lowest, highest = m.lowest, m.highest
+		}
 	}
 	for _, id := range ids {
 		m := s.edit(id)
 		m.expected = min(m.expected, mostExpected)
 		m.waitForAll, m.needed, m.isQuorate = false, 0, false
-		m.lowest, m.highest = slices.Min(listed), slices.Max(listed)
+		m.lowest, m.highest = lowest, highest
 		m.recalculate(count{votes: m.votes, nodes: 1, lowest: m.lowest, highest: m.highest, membership: []ID{id}}, true)
 		if s.canStartDevice(id) {
 			m.client = m.loaded.newClient()

@@ -65,10 +65,14 @@ func (c *Cluster) worlds() []world {
 		return worlds
 	}
 
+	running := c.State.AssumeSplitOff(c.unread, votequorum.AsInFile)
+	if lowest := c.State.LowestExpected(); lowest > 0 && len(c.QuoratePartitions()) == 0 {
+		running = append(running, c.State.AssumeSplitOff(c.unread, lowest)...) // they may have taken a lowered quorum with them
+	}
 	unplaced := lists.Filter(c.unread, func(id node.ID) bool { return slices.Contains(c.silent, id) })
 	return append(worlds,
 		world{Unplaced, c.State.AssumeSplitOff(unplaced, votequorum.AsInFile)},
-		world{UnreadRunning, c.State.AssumeSplitOff(c.unread, votequorum.AsInFile)},
+		world{UnreadRunning, votequorum.Distinct(running)},
 		world{UnreadRunning | UnreadForced, c.State.AssumeSplitOff(c.unread, 1)})
 }
 
@@ -221,6 +225,9 @@ func (pl *player) note(w Witness, s votequorum.State, nodes, others []node.ID) {
 	w.InRollback, w.IsGuarded = pl.at.InRollback, pl.at.IsGuarded
 	w.Assumes |= pl.at.Assumes
 	w.Nodes, w.Others = pl.NamesOf(nodes), pl.NamesOf(others)
+	if w.Kind == SecondQuorum && w.NeedsUnread() {
+		w.Unread = pl.Cluster.Unread()
+	}
 	w.Tally = s.Tally(nodes[0])
 	if w.IsBrief {
 		w.Tally, _ = s.Dip(nodes[0])

@@ -121,7 +121,7 @@ func (c *Cluster) fileOf(n Node) *votequorum.File {
 // loadedFile returns the file that corosync has loaded on a running node, or nil if only its votes were read.
 func (c *Cluster) loadedFile(n Node) *votequorum.File {
 	version, _ := n.Runtime.CmapValue("totem.config_version")
-	key := "loaded " + version.Text + " " + n.ConfHash
+	key := "loaded " + cmp.Or(version.Text, n.Name) + " " + n.ConfHash // without a version, any two nodes may differ
 	if c.files[key] == nil {
 		if f := LoadedConf(n.Runtime); f != nil {
 			c.files[key] = c.newFile(f)

@@ -50,9 +50,13 @@ func (w Witness) NeedsUnread() bool { return w.Assumes&UnreadRunning != 0 }
 
 // Refusal returns the error for a second quorum. change says what would cause it, as in "reloading corosync".
 func (w Witness) Refusal(change string) problem.Problem {
+	rivals := w.Nodes
+	if w.NeedsUnread() && len(w.Unread) > 0 {
+		rivals = w.Unread
+	}
 	remedy := howto.Join(
 		howto.Step("Reconnect the nodes first. To find out why they have lost contact, run", howto.Tool("check")),
-		howto.OrIf("If that is impossible, power off "+problem.NamesOrCount(w.Nodes)+", and run this command again"))
+		howto.OrIf("If that is impossible, power off "+problem.NamesOrCount(rivals)+", and run this command again"))
 	return problem.NewWith(problem.Error, problem.CodeSecondQuorum, "", remedy,
 		"%s could cause a split brain: %s and %s would each have quorum", change, text.PlusList(w.Others), text.PlusList(w.Nodes))
 }

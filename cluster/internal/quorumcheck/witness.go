@@ -1,6 +1,6 @@
 // Package quorumcheck plays the acts of a plan on the model of votequorum, and returns witnesses: who would get or lose quorum,
-// by which act, and under which assumptions. Planners ask it for a safe order, package splitbrain turns its witnesses into
-// refusals and warnings, and the executor asks it again before each act. It is pure, and decides nothing itself.
+// by which act, and under which assumptions. Planners ask it for a safe order, package splitbrain puts its witnesses into
+// words, and the executor asks it again before each act. It is pure.
 //
 // It does not cover the seconds before corosync notices a split, nor what fencing makes of a witness.
 package quorumcheck
@@ -49,6 +49,7 @@ type Witness struct {
 	IsGuarded  bool // the executor refuses the act if it costs quorum
 
 	Nodes, Others []string
+	Unread        []string // the nodes that it assumes to be running
 	Starting      []string // the nodes that the act starts
 
 	Tally   votequorum.Tally // as the first of Nodes counts the votes
