@@ -18,6 +18,8 @@ type quorumWatch struct {
 	since     time.Time
 	powerCuts []quorumChange
 	byHand    []period // in these, the test itself may cause a second quorum
+
+	mayLackQuorum bool // corosync does not start by itself on the nodes, so one may never have had quorum
 }
 
 type period struct{ from, to time.Time }
@@ -156,7 +158,7 @@ func (w *quorumWatch) changesOn(node string) []quorumChange {
 	}
 
 	// Each node starts with Debian's corosync.conf, and has quorum by itself.
-	if !slices.ContainsFunc(changes, func(c quorumChange) bool { return c.members != nil }) {
+	if !w.mayLackQuorum && !slices.ContainsFunc(changes, func(c quorumChange) bool { return c.members != nil }) {
 		t.Fatalf("%s: the journal has no quorum at all:\n%s", node, journal)
 	}
 	return changes
