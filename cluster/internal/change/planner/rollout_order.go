@@ -161,6 +161,12 @@ func (r *rollout) tryReload(states []votequorum.State, conf *corosyncconf.File, 
 	}
 	play(r.reloadAct(r.members, file.Hash, nil))
 	t.after = states
+
+	// The tie breaker decides by the previous membership, which corosync does not show. So a new tie counts as lost.
+	isTie := func(tally quorum.Tally) bool { return tally.Quorate && tally.Votes < tally.Quorum }
+	if after := lowestTally(t.after, r.members); isTie(after) && !isTie(lowestTally(t.before, r.members)) {
+		t.losses = append(t.losses, quorumcheck.Witness{Kind: quorumcheck.LosesQuorum, Tally: after})
+	}
 	return t
 }
 
@@ -172,7 +178,7 @@ func (r *rollout) isSafe(t trial) bool {
 // keepsQuorumAtOnce reports whether the members can load conf in the usual order. That leaves the most room for a failure.
 func (r *rollout) keepsQuorumAtOnce(conf *corosyncconf.File) bool {
 	usual := expectFewerDeviceVotes(r.conf.Config(), conf.Config())
-	return !r.quorate || len(r.tryReload(r.forecast(), conf, usual).losses) == 0
+	return !r.quorate || len(r.members) == 0 || len(r.tryReload(r.forecast(), conf, usual).losses) == 0
 }
 
 // forecast returns the states that the steps so far can lead to.
