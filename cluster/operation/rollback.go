@@ -198,6 +198,9 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 		// 4. Send it, and wait for its effect.
 		rb.warnOfLoneStarts(now)
 		err = rb.run.work.Send(ctx, step, rb.backward(seen))
+		if err == nil && rb.endsSplitBrain(now) {
+			return rb.awaitEachSide(ctx, remaining, seen)
+		}
 		if err == nil {
 			return rb.awaitEffect(ctx, remaining)
 		}

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 
@@ -12,6 +13,7 @@ import (
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/internal/votequorum"
 	"clusterctl/quorum"
 )
 
@@ -26,6 +28,37 @@ func (rb *rollback) warnOfLoneStarts(f forecast) {
 	if starts := f.witnesses.LoneStarts(); len(starts) > 0 {
 		rb.run.WarnOf("warning: ", problem.Problems{quorumcheck.LoneStartWarning(starts, howto.None)})
 	}
+}
+
+// endsSplitBrain reports whether there is a split brain that the rest of the rollback would end, as by disabling two_node again.
+func (rb *rollbackState) endsSplitBrain(now forecast) bool {
+	if now.Cluster == nil || len(now.QuoratePartitions()) < 2 {
+		return false
+	}
+
+	var acts []node.Act
+	for _, step := range stepsToUndo(rb.plan, rb.last) {
+		acts = append(acts, step.Undo...)
+	}
+	hasTwoQuorums := func(s votequorum.State) bool { return len(lists.Filter(s.Partitions(), s.HasQuorum)) > 1 }
+	return !slices.ContainsFunc(now.After(rb.plan, acts...), hasTwoQuorums)
+}
+
+// awaitEachSide is awaitEffect in such a split brain. Waiting for the sides to join would end the rollback too early.
+func (rb *rollback) awaitEachSide(ctx context.Context, act node.Act, seen session.Snapshot) error {
+	if act.Want == nil {
+		return nil
+	}
+
+	for _, side := range seen.GroupByMembership(node.MemberNames(act.Want.Members)) {
+		want := *act.Want
+		want.Members = lists.Filter(want.Members, func(m node.Member) bool { return slices.Contains(side, m.Name) })
+		want.Quorate = false
+		if err := rb.awaitEffect(ctx, node.Act{Want: &want}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkReload returns the reason why an act must not reload now, or nil.

@@ -54,6 +54,24 @@ func TestARollbackGivesNoSecondPartitionQuorum(t *testing.T) {
 	})
 }
 
+// delnode has enabled two_node on a pair, and the network splits while both nodes still have their votes.
+func TestARollbackEndsTheSplitBrainThatItsCommandHasAllowed(t *testing.T) {
+	for _, step := range []string{"stage-2", "swap-2"} {
+		synctest.Test(t, func(t *testing.T) {
+			w := clustertest.WithPVE(t, 2, 2)
+			w.Trouble = nil
+			w.Machine("n2").Fail = func(n cluster.Note, _ cluster.Op) error {
+				if n == (cluster.Note{Phase: cluster.Doing, Step: step}) {
+					w.Machine("n2").Side(1)
+				}
+				return nil
+			}
+			_, err := clientOf(w).Delete(t.Context(), seed("n1"), cluster.DeleteSpec{Nodes: []string{"n2"}, NewKey: clustertest.Key})
+			wantOneQuorum(t, w, err)
+		})
+	}
+}
+
 func TestResumeLooksAgainAfterTheQuestion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
