@@ -132,13 +132,14 @@ func (c *Cluster) loadedFile(n Node) *votequorum.File {
 
 // LoadedConf returns the nodelist and the quorum section that corosync has loaded, or nil if they were not read.
 func LoadedConf(rt *node.Runtime) *corosyncconf.File {
-	keys := map[string]string{}
+	keys, hasNodelist := map[string]string{}, false
 	for key, value := range rt.CmapValues() {
 		if strings.HasPrefix(key, "nodelist.") || strings.HasPrefix(key, "quorum.") {
 			keys[key] = value.Text
 		}
+		hasNodelist = hasNodelist || strings.HasPrefix(key, "nodelist.node.")
 	}
-	if len(keys) == 0 {
+	if !hasNodelist {
 		return nil
 	}
 	return corosyncconf.Running(keys, corosyncconf.V31) // all releases agree on these sections

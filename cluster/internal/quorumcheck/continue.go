@@ -1,6 +1,7 @@
 package quorumcheck
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/node"
@@ -28,7 +29,7 @@ func IsFragile(members []node.ID, before, during, after []votequorum.State) bool
 		return slices.ContainsFunc(during, doesHarm) && !slices.ContainsFunc(before, doesHarm) && !slices.ContainsFunc(after, doesHarm)
 	}
 
-	typical := typicalMembers(before[0], members)
+	typical := typicalMembers(slices.Concat(before, during, after), members)
 	for _, failed := range typical {
 		rest := lists.Without(members, []node.ID{failed})
 		lacksQuorum := func(s votequorum.State) bool { return !s.HasQuorum(rest) }
@@ -44,14 +45,23 @@ func IsFragile(members []node.ID, before, during, after []votequorum.State) bool
 	})
 }
 
-// typicalMembers returns a few members as they are. Of many, it returns the first and the last with each number of votes.
-func typicalMembers(s votequorum.State, members []node.ID) []node.ID {
+// typicalMembers returns a few members as they are. Of many, it returns the first and the last of those whose
+// votes are the same in all states.
+func typicalMembers(states []votequorum.State, members []node.ID) []node.ID {
 	if len(members) <= fewNodes {
 		return members
 	}
 
+	votesOf := func(id node.ID) string {
+		var votes []int
+		for _, s := range states {
+			votes = append(votes, s.VotesOf(id))
+		}
+		return fmt.Sprint(votes)
+	}
+
 	var typical []node.ID
-	for _, equals := range lists.GroupBy(members, s.VotesOf) {
+	for _, equals := range lists.GroupBy(members, votesOf) {
 		typical = lists.AppendNew(typical, equals[0], equals[len(equals)-1])
 	}
 	return typical
