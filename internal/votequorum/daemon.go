@@ -82,7 +82,7 @@ func (d *daemon) read(f *File, id ID, rearms bool) {
 		votes, nodeVotes, expected = 1, 0, q.ExpectedVotes
 	}
 
-	d.twoNode = d.twoNode && !(q.Device != nil && d.runsDevice)
+	d.twoNode = d.twoNode && (q.Device == nil || !d.runsDevice)
 	switch {
 	case rearms:
 		d.isWaiting = d.waitForAll

@@ -226,7 +226,7 @@ func (pl *player) note(w Witness, s votequorum.State, nodes, others []node.ID) {
 	w.Assumes |= pl.at.Assumes
 	w.Nodes, w.Others = pl.NamesOf(nodes), pl.NamesOf(others)
 	if w.Kind == SecondQuorum && w.NeedsUnread() {
-		w.Unread = pl.Cluster.Unread()
+		w.Unread = pl.Unread()
 	}
 	w.Tally = s.Tally(nodes[0])
 	if w.IsBrief {

@@ -29,7 +29,7 @@ func (c *planCheck) consequences() quorumcheck.Witnesses {
 				return !isStopped[name]
 			})
 		}
-		if len(w.Nodes) > 0 && !(w.IsGuarded && w.Kind == quorumcheck.LosesQuorum) {
+		if len(w.Nodes) > 0 && (!w.IsGuarded || w.Kind != quorumcheck.LosesQuorum) {
 			all = append(all, w)
 		}
 	}

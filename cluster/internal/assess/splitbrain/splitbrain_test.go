@@ -57,13 +57,13 @@ func (s *site) stopByHand(names ...string) {
 	s.Settle()
 }
 
-// force lowers the expected votes of a node while clusterctl cannot see the others.
-func (s *site) force(t *testing.T, name string, votes int) {
+// force lowers the expected votes of a node to 1 while clusterctl cannot see the others.
+func (s *site) force(t *testing.T, name string) {
 	t.Helper()
 	for _, m := range s.Machines() {
 		m.Deaf = m.Name() != name
 	}
-	if _, err := s.client.Expected(t.Context(), seed(name), votes); err != nil {
+	if _, err := s.client.Expected(t.Context(), seed(name), 1); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range s.Machines() {
@@ -153,7 +153,7 @@ func TestNodesStartInTurnBesideAForcedQuorum(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			onCluster(t, 3, func(t *testing.T, s *site) {
 				s.stopByHand("n2", "n3")
-				s.force(t, "n1", 1)
+				s.force(t, "n1")
 				s.cutOff(tt.cut...)
 
 				task, err := s.client.Start(t.Context(), seed("n1"), named("n2", "n3"))
@@ -183,7 +183,7 @@ func TestStartIsRefusedIfTheNodeCouldCompleteAnotherPartition(t *testing.T) {
 	onCluster(t, 3, func(t *testing.T, s *site) {
 		s.cutOff("n1")
 		s.stopByHand("n3")
-		s.force(t, "n1", 1)
+		s.force(t, "n1")
 
 		_, err := s.client.Start(t.Context(), seed("n1"), named("n3"))
 		if commands := wantFirst(t, err, problem.CodeSecondQuorum); !slices.Contains(commands, "clusterctl stop n2") {
@@ -208,7 +208,7 @@ func TestRestartSaysThatACutOffNodeStaysOut(t *testing.T) {
 func inSplitBrain(t *testing.T, test func(*testing.T, *site)) {
 	onCluster(t, 3, func(t *testing.T, s *site) {
 		s.cutOff("n3")
-		s.force(t, "n3", 1)
+		s.force(t, "n3")
 		s.wantQuorate(t, "n1", "n2", "n3")
 		s.warnings = nil
 		test(t, s)
@@ -391,7 +391,7 @@ func TestTheReportCallsNoUnreadNodeIdle(t *testing.T) {
 				s.Trouble = nil
 				s.client = &cluster.Client{Connector: &cluster.Connector{Connect: s.Admin.Connect}, SkipReachTest: true}
 				s.cutOff("n3")
-				s.force(t, "n3", 1)
+				s.force(t, "n3")
 				v := s.view(t)
 				tt.change(v)
 
