@@ -214,6 +214,15 @@ func lowestTally(states []votequorum.State, members []node.Member) quorum.Tally 
 	return slices.MinFunc(tallies, func(a, b quorum.Tally) int { return cmp.Compare(a.Votes-a.Quorum, b.Votes-b.Quorum) })
 }
 
+// isLastSpareVote reports whether the only member loses its spare vote, and has all votes afterwards. That costs quorum for
+// a moment in any order, but it is the only way to remove the other node of a pair if that died during a restart.
+func (r *rollout) isLastSpareVote(losses quorumcheck.Witnesses) bool {
+	if len(r.members) != 1 || r.model.State.VotesOf(r.members[0].ID) <= votesByID(r.conf.Config())[r.members[0].ID] {
+		return false
+	}
+	return !slices.ContainsFunc(losses, func(w quorumcheck.Witness) bool { return !w.IsBrief || w.Tally.Votes < w.Tally.Expected })
+}
+
 // checkOrder refuses a change that has no safe order, unless it is forced. what describes the change.
 func (r *rollout) checkOrder(what string, o order) error {
 	if len(o.losses) == 0 {
@@ -221,7 +230,7 @@ func (r *rollout) checkOrder(what string, o order) error {
 	}
 
 	loss := o.losses[0]
-	if r.force {
+	if r.force || r.isLastSpareVote(o.losses) {
 		view.NoteLowest(r.plan, loss.Tally)
 		if loss.IsBrief {
 			r.plan.Notes.Warn(problem.CodeQuorum, "", "", "a node will lose quorum for a moment, until corosync has lowered the expected votes")
