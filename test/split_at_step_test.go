@@ -88,7 +88,7 @@ func splitSideBySide(s *site, cases []splitCase) {
 // The network splits when delnode has enabled two_node, and is about to take the vote of n2. A rollback that returned the
 // vote would give both nodes quorum.
 //
-//suite:containers 60s ci
+//suite:containers 60s
 func TestNodeSplitDuringDelnodeFromAPair(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 1})
