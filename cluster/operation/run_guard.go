@@ -71,10 +71,11 @@ func (g *quorumGuard) checkStep(ctx context.Context, a node.Act) error {
 }
 
 // needsQuorumCheck reports whether the nodes must be read before a step. A stop of the whole cluster must not wait for a node that
-// hangs. A change of the key loads the same votes again, and must follow the new key file without delay.
+// hangs. A change of the key loads the same votes again, and must follow the new key file without delay. A power-off
+// must follow the verdict of the workloads without delay.
 func needsQuorumCheck(plan *node.Plan, a node.Act) bool {
 	stopsWholeCluster := plan.StopsAll() && op.HasEffect(a.Ops, op.EndsCorosync)
-	isExempt := stopsWholeCluster || op.Means(op.ChangesKey, a.Ops...) || createsCluster(plan)
+	isExempt := stopsWholeCluster || op.Means(op.ChangesKey, a.Ops...) || a.HasOp(op.KindPowerOff) || createsCluster(plan)
 	return quorumcheck.IsGuarded(a) || quorumcheck.ChangesVotes(a) && !isExempt
 }
 
