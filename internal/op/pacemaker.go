@@ -18,6 +18,7 @@ const (
 	KindSetMaintenance Kind = "maintain"
 	KindRestoreStandby Kind = "standby"
 	KindRenumberCIB    Kind = "cibids"
+	KindForgetOnDisk   Kind = "cibforget"
 )
 
 var pacemakerKinds = table{
@@ -27,10 +28,14 @@ var pacemakerKinds = table{
 	KindSetMaintenance: {file: "pacemaker.sh"},
 	KindRestoreStandby: {file: "pacemaker.sh", flags: NeedsPacemaker},
 	KindRenumberCIB:    {file: "pacemaker.sh", checkName: checkIDPairs},
+	KindForgetOnDisk:   {file: "pacemaker.sh", isIrreversible: true, committed: "the nodes are no longer in the cluster"},
 }
 
 // ForgetNode makes pacemaker forget a node.
 func ForgetNode(name string, id uint32) Op { return Op{Kind: KindForgetNode, Name: name, N: id} }
+
+// ForgetOnDisk is ForgetNode where Pacemaker is stopped. It edits the CIB's file.
+func ForgetOnDisk(name string, id uint32) Op { return Op{Kind: KindForgetOnDisk, Name: name, N: id} }
 
 // AwaitPacemaker waits until Pacemaker has joined the other nodes.
 func AwaitPacemaker() Op { return Op{Kind: KindAwaitPacemaker} }

@@ -96,9 +96,26 @@ op_cibids() { # replaces node ids in the CIB on disk; $name has OLD=NEW pairs
   for pair in $name; do
     edits+=(-e "s/(<node( [^>]*)? id=[\"'])${pair%=*}([\"'])/\\1${pair#*=}\\3/")
   done
-  [ -e "$ENTRY/cib.xml" ] || cp -a "$cib" "$ENTRY/cib.xml" || return
   cp -a "$cib" "$cib.tmp" || return
   sed -E "${edits[@]}" "$cib" >"$cib.tmp" || return
+  commit_cib "$cib"
+}
+
+op_cibforget() { # removes the node $name with the id $n from the CIB on disk
+  local cib=/var/lib/pacemaker/cib/cib.xml
+  if systemctl -q is-active pacemaker; then # somebody has started it since
+    op_forget
+    return
+  fi
+  grep -qsE "<node( [^>]*)? id=[\"']${n}[\"']" "$cib" || return 0
+  cp -a "$cib" "$cib.tmp" || return
+  CIB_file=$cib.tmp timeout 30 cibadmin --delete --xpath "/cib/configuration/nodes/node[@id='$n']" || return
+  commit_cib "$cib"
+}
+
+commit_cib() { # FILE: replaces the CIB of a stopped Pacemaker with FILE.tmp, and keeps a copy in the journal
+  local cib=$1
+  [ -e "$ENTRY/cib.xml" ] || cp -a "$cib" "$ENTRY/cib.xml" || return
   rm -f "$cib.sig" || return # Pacemaker rejects a file with a wrong digest, but not one without
   sync "${cib%/*}" || return
   commit_file "$cib" || return

@@ -166,6 +166,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindRetryResources:   (*shell).opNothing, // only lets Pacemaker start again what ran before
 
 	op.KindForgetNode:            (*shell).opForgetNode,
+	op.KindForgetOnDisk:          (*shell).opForgetOnDisk,
 	op.KindAwaitPacemaker:        withPacemaker((*shell).opAwaitPacemaker),
 	op.KindAwaitIdle:             (*shell).opNothing, // the executor has waited before it sends this
 	op.KindRestoreStandby:        withPacemaker((*shell).opRestoreStandby),

@@ -97,6 +97,23 @@ func (sh *shell) opRestoreStandby(o cluster.Op) error {
 	})
 }
 
+func (sh *shell) opForgetOnDisk(o cluster.Op) error {
+	if sh.m.Active(pacemakerUnit) {
+		return sh.opForgetNode(o)
+	}
+	if err := sh.takeQuickStep(); err != nil || sh.w.pacemaker == nil {
+		return err
+	}
+
+	gone := sh.w.Machine(op.NodeNameOf(o))
+	if config := sh.w.pacemaker.configs[sh.m]; config.nodes.has(gone) {
+		config.nodes &^= setOf(gone)
+		config.epoch++
+		sh.w.pacemaker.configs[sh.m] = config
+	}
+	return nil
+}
+
 // forgetInCIB is the part of crm_node -R that changes the CIB.
 func (sh *shell) forgetInCIB(gone *Machine) error {
 	if err := sh.changeCIB(func(config *cibConfig) { config.nodes &^= setOf(gone) }); err != nil {

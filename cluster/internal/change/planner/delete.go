@@ -278,7 +278,7 @@ func (d *deleting) cleanUp() error {
 		gone = append(gone, *n.Conf)
 	}
 
-	steps := pacemaker.Forget(d.v, gone)
+	steps := pacemaker.ForgetRemoved(d.v, gone)
 	if len(d.roll.members) > 0 && d.roll.plannedTally().Quorate {
 		steps = append(steps, pve.ForgetReceipts(d.v, d.leaving(), d.roll.members[0].Name)...)
 	}

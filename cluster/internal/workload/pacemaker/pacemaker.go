@@ -50,13 +50,30 @@ func runningMembers(v *view.View, gone []corosyncconf.Node) []string {
 // Forget makes pacemaker forget nodes. It has to do so on every node where it runs,
 // because some of its daemons remember nodes for themselves.
 func Forget(v *view.View, gone []corosyncconf.Node) []node.Step {
-	with := runningMembers(v, gone)
-	if len(with) == 0 {
+	return forgetOn(v, runningMembers(v, gone), gone, op.ForgetNode)
+}
+
+// ForgetRemoved is Forget for nodes that were members. If Pacemaker runs on none of the others, it edits their copies of the CIB.
+// The next start would otherwise fence the removed nodes.
+func ForgetRemoved(v *view.View, gone []corosyncconf.Node) []node.Step {
+	if steps := Forget(v, gone); len(steps) > 0 {
+		return steps
+	}
+
+	keepsCIB := func(name string) bool {
+		n := v.Node(name)
+		return n.IsRead() && n.Facts.CIB && !view.HasNodeID(gone, n.Conf.ID)
+	}
+	return forgetOn(v, lists.Filter(v.Names(), keepsCIB), gone, op.ForgetOnDisk)
+}
+
+func forgetOn(v *view.View, nodes []string, gone []corosyncconf.Node, forgetOp func(name string, id node.ID) node.Op) []node.Step {
+	if len(nodes) == 0 {
 		return nil
 	}
-	forget := node.Act{Nodes: with, Soft: true}
+	forget := node.Act{Nodes: nodes, Soft: true}
 	for _, n := range gone {
-		forget.Ops = append(forget.Ops, op.ForgetNode(cmp.Or(n.Name, v.PacemakerName(n.ID), n.Label()), n.ID))
+		forget.Ops = append(forget.Ops, forgetOp(cmp.Or(n.Name, v.PacemakerName(n.ID), n.Label()), n.ID))
 	}
 	return []node.Step{{
 		ID: "forget", What: "remove " + problem.AndList(view.LabelsOf(gone)) + " from Pacemaker (cannot be undone)",
