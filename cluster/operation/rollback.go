@@ -176,6 +176,7 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 		// 3. Wait until that is safe.
 		var now forecast
 		reason := rb.checkAct(act, remaining, seen)
+		remaining, isPartial := rb.losersFirst(remaining, seen)
 		if quorumcheck.ChangesVotes(remaining) {
 			now = guard.forecast(ctx, remaining, seen)
 			reason = cmp.Or(rb.run.checkSecondQuorum(ctx, now), reason)
@@ -198,6 +199,13 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 		// 4. Send it, and wait for its effect.
 		rb.warnOfLoneStarts(now)
 		err = rb.run.work.Send(ctx, step, rb.backward(seen))
+		if err == nil && isPartial {
+			if err := rb.awaitEachSide(ctx, remaining, seen); err != nil {
+				return err
+			}
+			done = append(done, remaining.Nodes...)
+			continue
+		}
 		if err == nil && rb.endsSplitBrain(now) {
 			return rb.awaitEachSide(ctx, remaining, seen)
 		}

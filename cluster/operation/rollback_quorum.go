@@ -40,11 +40,10 @@ func (rb *rollbackState) endsSplitBrain(now forecast) bool {
 	for _, step := range stepsToUndo(rb.plan, rb.last) {
 		acts = append(acts, step.Undo...)
 	}
-	hasTwoQuorums := func(s votequorum.State) bool { return len(lists.Filter(s.Partitions(), s.HasQuorum)) > 1 }
-	return !slices.ContainsFunc(now.After(rb.plan, acts...), hasTwoQuorums)
+	return !slices.ContainsFunc(now.After(rb.plan, acts...), votequorum.State.HasTwoQuorums)
 }
 
-// awaitEachSide is awaitEffect in such a split brain. Waiting for the sides to join would end the rollback too early.
+// awaitEachSide is awaitEffect for partitions that stay apart. Waiting for the sides to join would end the rollback too early.
 func (rb *rollback) awaitEachSide(ctx context.Context, act node.Act, seen session.Snapshot) error {
 	if act.Want == nil {
 		return nil
@@ -59,6 +58,28 @@ func (rb *rollback) awaitEachSide(ctx context.Context, act node.Act, seen sessio
 		}
 	}
 	return nil
+}
+
+// losersFirst limits an act that reaches several partitions to those that it leaves without quorum, if it gives another one quorum.
+// Otherwise both could have it for a moment. isPartial is set if the others have yet to follow.
+func (rb *rollbackState) losersFirst(act node.Act, seen session.Snapshot) (first node.Act, isPartial bool) {
+	if !act.One || len(act.Nodes) < 2 || !quorumcheck.ChangesVotes(act) {
+		return act, false
+	}
+
+	gaining := forecastOf(rb.plan, act, seen, nil).witnesses.Assuming(quorumcheck.Certain).Of(quorumcheck.GainsQuorum).Nodes()
+	first = act
+	first.Nodes = lists.Without(act.Nodes, gaining)
+	if len(first.Nodes) == 0 || len(first.Nodes) == len(act.Nodes) {
+		return act, false
+	}
+
+	if act.Want != nil {
+		want := *act.Want
+		want.Members = lists.Filter(want.Members, func(m node.Member) bool { return !slices.Contains(gaining, m.Name) })
+		first.Want = &want
+	}
+	return first, true
 }
 
 // checkReload returns the reason why an act must not reload now, or nil.
@@ -136,7 +157,7 @@ func (rb *rollback) withoutNeededVoters(act node.Act, seen session.Snapshot, isU
 	})
 	if len(needed) > 0 {
 		var ps problem.Problems
-		ps.Warn(problem.CodeQuorum, "", "", "leaving corosync running on %s, because the other members could otherwise lose quorum",
+		ps.Warn(problem.CodeQuorum, "", "", "leaving corosync running on %s, because a stop could cause a loss of quorum or a reset",
 			problem.NamesOrCount(needed))
 		rb.run.WarnOf("warning: ", ps)
 	}
@@ -154,13 +175,17 @@ func (rb *rollback) endangeredBy(stop forecast) []string {
 
 	isResetWhenAlone := func(name string) bool { return rb.run.work.IsResetWhenAlone(name, stop.seen) }
 	endangered := slices.Concat(stop.losses(keepers).Nodes(), lists.Filter(stop.witnesses.Of(quorumcheck.IsLeftAlone).Nodes(), isResetWhenAlone))
+	if len(stop.QuoratePartitions()) < 2 { // HA outlasts corosync, and arms its watchdog as soon as a started node has quorum
+		isArmed := func(name string) bool { return stop.seen.HasQuorum(name) && rb.run.work.IsResetWithoutQuorum(name) }
+		endangered = append(endangered, lists.Filter(stop.act.Nodes, isArmed)...)
+	}
 	if len(stop.act.Nodes) == 1 {
 		return endangered
 	}
 
 	// If quorum rests on a tie, a started node may yet join, and become the tie breaker.
 	after := stop.After(rb.plan, stop.act)[0]
-	restsOnTie := func(id node.ID) bool { return after.IsQuorate(id) && after.Tally(id).Votes < after.Tally(id).Quorum }
+	restsOnTie := func(id node.ID) bool { return votequorum.RestsOnTie(after.Tally(id)) }
 	if slices.ContainsFunc(stop.IDsOf(keepers), restsOnTie) {
 		return append(endangered, stop.act.Nodes...)
 	}

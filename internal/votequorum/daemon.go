@@ -26,7 +26,8 @@ type daemon struct {
 
 	client
 
-	dip Tally // the first moment without quorum since State.Settled
+	dip       Tally // the first moment without quorum since State.Settled
+	hasGained bool  // see State.HasGained
 }
 
 // rules are the settings in force. A reload changes only some of them.

@@ -191,6 +191,7 @@ func (rc *receiver) recount(mayDecrease bool) {
 	if hadQuorum && !rc.isQuorate && isReported && rc.dip == (Tally{}) {
 		rc.dip = rc.tally(c)
 	}
+	rc.hasGained = rc.hasGained || !hadQuorum && rc.isQuorate && !rc.round.isSync
 }
 
 // receiveInfo is message_handler_req_exec_votequorum_nodeinfo.

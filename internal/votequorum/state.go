@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"slices"
 
+	"clusterctl/internal/lists"
 	"clusterctl/quorum"
 )
 
@@ -167,6 +168,12 @@ func (s State) Partitions() [][]ID {
 // HasQuorum reports whether any of the nodes has quorum.
 func (s State) HasQuorum(ids []ID) bool { return slices.ContainsFunc(ids, s.IsQuorate) }
 
+// HasTwoQuorums reports whether there is a split brain.
+func (s State) HasTwoQuorums() bool { return len(lists.Filter(s.Partitions(), s.HasQuorum)) > 1 }
+
+// RestsOnTie reports whether a node with this tally has quorum only by the tie breaker.
+func RestsOnTie(t Tally) bool { return t.Quorate && t.Votes < t.Quorum }
+
 // Tally returns the votes as a node counts them. It is zero if corosync does not run there.
 func (s State) Tally(id ID) Tally {
 	members := s.Members(id)
@@ -184,16 +191,21 @@ func (s State) Dip(id ID) (tally Tally, hasDipped bool) {
 	return dip, dip != Tally{}
 }
 
-// Settled returns the state without its memory of dips.
+// HasGained reports whether a node has got quorum in a change of votes since Settled, even if it has lost it again.
+func (s State) HasGained(id ID) bool { return s.machine(id).hasGained }
+
+// Settled returns the state without its memory of dips and gains.
 func (s State) Settled() State {
-	if !slices.ContainsFunc(s.machines, func(m machine) bool { return m.dip != Tally{} }) {
+	remembers := func(m machine) bool { return m.hasGained || m.dip != Tally{} }
+	if !slices.ContainsFunc(s.machines, remembers) {
 		return s
 	}
 
 	s = s.clone()
-	for i := range s.machines {
-		if m := &s.machines[i]; m.dip != (Tally{}) {
-			s.edit(m.id).dip = Tally{}
+	for _, m := range s.machines {
+		if remembers(m) {
+			own := s.edit(m.id)
+			own.dip, own.hasGained = Tally{}, false
 		}
 	}
 	return s

@@ -66,14 +66,37 @@ func (c *Cluster) worlds() []world {
 	}
 
 	running := c.State.AssumeSplitOff(c.unread, votequorum.AsInFile)
-	if lowest := c.State.LowestExpected(); lowest > 0 && len(c.QuoratePartitions()) == 0 {
-		running = append(running, c.State.AssumeSplitOff(c.unread, lowest)...) // they may have taken a lowered quorum with them
+	if lowered := c.expectedByUnread(); lowered < c.conf.Config().ExpectedVotes() {
+		running = append(running, c.State.AssumeSplitOff(c.unread, lowered)...)
 	}
 	unplaced := lists.Filter(c.unread, func(id node.ID) bool { return slices.Contains(c.silent, id) })
+	if others := lists.Without(c.unread, unplaced); len(unplaced) > 0 && len(others) <= fewNodes {
+		for _, some := range subsets(others) { // a plan can stop the unplaced nodes, on which only a bare majority depends
+			running = append(running, c.State.AssumeSplitOff(slices.Concat(unplaced, some), votequorum.AsInFile)...)
+		}
+	}
 	return append(worlds,
 		world{Unplaced, c.State.AssumeSplitOff(unplaced, votequorum.AsInFile)},
 		world{UnreadRunning, votequorum.Distinct(running)},
 		world{UnreadRunning | UnreadForced, c.State.AssumeSplitOff(c.unread, 1)})
+}
+
+// expectedByUnread returns the fewest expected votes that the unread nodes may have taken with them when they left.
+func (c *Cluster) expectedByUnread() int {
+	partitions := c.State.Partitions()
+	if len(partitions) == 0 {
+		return votequorum.AsInFile
+	}
+
+	switch main := c.State.Tally(partitions[0][0]); {
+	case len(c.QuoratePartitions()) == 0:
+		return c.State.LowestExpected()
+	case main.Expected > main.Votes: // it may still expect them
+		return main.Expected
+	case c.conf.Config().Quorum.LastManStanding: // it has counted down, last when one of them left
+		return main.Votes + 1
+	}
+	return votequorum.AsInFile
 }
 
 // assumeDisagreement returns the state in which the members that have not reported expect as few votes as any other node.
@@ -153,11 +176,12 @@ func (r *rollbacks) hasBegunRequiredStep(act node.Act, last int) bool {
 // compare notes the witnesses of one change of state, apart from losses of quorum.
 func (pl *player) compare(before, after votequorum.State, assumes Assumption) {
 	partitions := after.Partitions()
-	quorate := lists.Filter(partitions, after.HasQuorum)
-	hadQuorum := func(id node.ID) bool { return before.IsQuorate(id) }
+	quorate := lists.Filter(partitions, func(members []node.ID) bool {
+		return after.HasQuorum(members) || slices.ContainsFunc(members, after.HasGained) // a moment is enough for a split brain
+	})
 
 	for i, own := range quorate {
-		if !slices.ContainsFunc(own, hadQuorum) {
+		if !before.HasQuorum(own) && after.HasQuorum(own) {
 			outside := slices.Concat(slices.Concat(partitions[:i], partitions[i+1:])...)
 			pl.note(Witness{Kind: GainsQuorum, Assumes: assumes}, after, own, outside)
 		}

@@ -38,11 +38,34 @@ func IsFragile(members []node.ID, before, during, after []votequorum.State) bool
 		}
 	}
 
-	hasTwoQuorums := func(s votequorum.State) bool { return len(lists.Filter(s.Partitions(), s.HasQuorum)) > 1 }
-	sides := append(subsets(typical), members[:len(members)/2])
-	return slices.ContainsFunc(sides, func(side []node.ID) bool {
-		return isNewHarm(func(s votequorum.State) bool { return slices.ContainsFunc(s.Join(side...), hasTwoQuorums) })
+	return slices.ContainsFunc(typicalSides(typical, members), func(side []node.ID) bool {
+		return isNewHarm(func(s votequorum.State) bool {
+			return slices.ContainsFunc(s.Join(side...), votequorum.State.HasTwoQuorums)
+		})
 	})
+}
+
+// HasDisjointQuorums reports whether some members have quorum by themselves only before a change, and the others only after it.
+// If the network splits between them just as the change is sent, it reaches one side, and both can have quorum.
+func HasDisjointQuorums(members []node.ID, before, after []votequorum.State) bool {
+	prevails := func(states []votequorum.State, side []node.ID) bool {
+		split := votequorum.Then(states, func(s votequorum.State) []votequorum.State { return s.Join(side...) })
+		return slices.ContainsFunc(split, func(s votequorum.State) bool { return s.HasQuorum(side) })
+	}
+	changesHands := func(from, to []node.ID) bool {
+		return prevails(before, from) && prevails(after, to) && !prevails(before, to) && !prevails(after, from)
+	}
+
+	typical := typicalMembers(slices.Concat(before, after), members)
+	return slices.ContainsFunc(typicalSides(typical, members), func(side []node.ID) bool {
+		rest := lists.Without(members, side)
+		return changesHands(side, rest) || changesHands(rest, side)
+	})
+}
+
+// typicalSides returns the groups of members that are split off in a trial.
+func typicalSides(typical, members []node.ID) [][]node.ID {
+	return append(subsets(typical), members[:len(members)/2])
 }
 
 // typicalMembers returns a few members as they are. Of many, it returns the first and the last of those whose

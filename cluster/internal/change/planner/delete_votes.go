@@ -24,16 +24,7 @@ func (d *deleting) isVotingPair() bool {
 // takeVotes plans that the leaving nodes lose their votes, as many at a time as a reload can take.
 func (d *deleting) takeVotes(nodes []*view.Node) error {
 	for rest := lists.Filter(nodes, func(n *view.Node) bool { return n.Conf.Votes > 0 }); len(rest) > 0; {
-		count := largestBatch(len(rest), func(count int) bool { return d.canSpareVotes(rest[:count]) })
-		if count == 0 && d.needsTwoNode() {
-			setTwoNode := func(f *corosyncconf.File) error { return f.SetTwoNode(true) }
-			if err := d.roll.planEdit("enable two_node so that one node can keep quorum alone", setTwoNode); err != nil {
-				return err
-			}
-			continue
-		}
-
-		count = max(count, 1)
+		count := max(1, largestBatch(len(rest), func(count int) bool { return d.canSpareVotes(rest[:count]) }))
 		if err := d.planVoteRemoval(rest[:count]); err != nil {
 			return err
 		}
@@ -49,11 +40,11 @@ func (d *deleting) canSpareVotes(nodes []*view.Node) bool {
 	return !d.roll.quorate || left.Votes >= left.Quorum
 }
 
-// needsTwoNode reports whether two_node has to keep one of two voters quorate while the other loses its vote.
-// It is removed when that node has left the nodelist.
-func (d *deleting) needsTwoNode() bool {
+// needsTwoNode reports whether two_node has to keep one of two voters quorate while the other loses its vote. The same reload
+// must do both, or a split in between would give both nodes quorum. It is removed when the node has left the nodelist.
+func (d *deleting) needsTwoNode(leaving []*view.Node) bool {
 	rules := d.roll.conf.Config().Quorum
-	return d.isVotingPair() && !rules.TwoNode && !rules.AutoTieBreaker
+	return d.isVotingPair() && !rules.TwoNode && !rules.AutoTieBreaker && !d.canSpareVotes(leaving)
 }
 
 // planVoteRemoval plans the reload that takes the votes of nodes. A node with many votes may lose them in several.
@@ -88,6 +79,9 @@ func (d *deleting) withoutVotes(nodes []*view.Node) (*corosyncconf.File, error) 
 		}
 		if err := addExpectedVotes(f, voteChange(nodes)); err != nil {
 			return err
+		}
+		if d.needsTwoNode(nodes) {
+			return f.SetTwoNode(true)
 		}
 		return d.roll.setTwoNodeIfWanted(f)
 	})

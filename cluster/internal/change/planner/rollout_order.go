@@ -163,8 +163,7 @@ func (r *rollout) tryReload(states []votequorum.State, conf *corosyncconf.File, 
 	t.after = states
 
 	// The tie breaker decides by the previous membership, which corosync does not show. So a new tie counts as lost.
-	isTie := func(tally quorum.Tally) bool { return tally.Quorate && tally.Votes < tally.Quorum }
-	if after := lowestTally(t.after, r.members); isTie(after) && !isTie(lowestTally(t.before, r.members)) {
+	if after := lowestTally(t.after, r.members); votequorum.RestsOnTie(after) && !votequorum.RestsOnTie(lowestTally(t.before, r.members)) {
 		t.losses = append(t.losses, quorumcheck.Witness{Kind: quorumcheck.LosesQuorum, Tally: after})
 	}
 	return t

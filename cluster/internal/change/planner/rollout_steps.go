@@ -2,11 +2,13 @@ package planner
 
 import (
 	"fmt"
+	"maps"
 	"sort"
 	"strconv"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/quorumcheck"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 )
 
@@ -25,13 +27,26 @@ func largestBatch(limit int, isSafe func(count int) bool) int {
 func (r *rollout) approachVotes(conf *corosyncconf.File, extend ...func(confChange) confChange) (quorumcheck.Witnesses, error) {
 	for {
 		losses := r.chooseOrder(conf).losses
-		if len(losses) == 0 || !losses[0].IsBrief {
+		isTooLarge := len(losses) > 0 && losses[0].IsBrief || len(losses) == 0 && r.movesMajority(conf)
+		if !isTooLarge {
 			return losses, nil
 		}
 		if hasMoved, err := r.planVoteStep(conf.Config(), extend); err != nil || !hasMoved {
 			return losses, err
 		}
 	}
+}
+
+// movesMajority reports whether a split during the reload of conf could leave the old majority on one side, and the new one on
+// the other. Smaller steps avoid that. Nodes that join or leave together are exempt, because each would need a reload of its own.
+func (r *rollout) movesMajority(conf *corosyncconf.File) bool {
+	isBatch := len(r.joining) > 1 || len(r.leaving) > 1
+	if !r.quorate || len(r.members) < 2 || isBatch || maps.Equal(votesByID(r.conf.Config()), votesByID(conf.Config())) {
+		return false
+	}
+
+	reload := r.tryReload(r.forecast(), conf, nil)
+	return quorumcheck.HasDisjointQuorums(r.model.IDsOf(node.MemberNames(r.members)), reload.before, reload.after)
 }
 
 // planVoteStep plans the longest safe step of the first voter that can make one.
@@ -46,7 +61,7 @@ func (r *rollout) planVoteStep(goal corosyncconf.Config, extend []func(confChang
 			if err := move.apply(f, distance); err != nil {
 				return false, fmt.Errorf("failed to edit corosync.conf: %w", err)
 			}
-			if len(r.chooseOrder(f).losses) == 0 {
+			if len(r.chooseOrder(f).losses) == 0 && !r.movesMajority(f) {
 				return true, r.planReplacement(move.describe(distance), f, extend...)
 			}
 		}
