@@ -7,11 +7,13 @@ import (
 	"os/user"
 	"time"
 
+	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/change/prepare"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 )
 
 // A phase is one part of a task, such as connecting or planning.
@@ -165,8 +167,24 @@ func (c *Client) approve(ctx context.Context, t *Task) (isApproved bool, err err
 	t.place.Briefly(func() { isApproved, err = c.Approve(ctx, t) })
 	if t.Plan != nil && time.Since(began) > forecastLifetime {
 		t.Plan.MovesNothing = false
+		if isApproved && err == nil {
+			err = c.checkStillAbsent(ctx, t)
+		}
 	}
-	return isApproved, err
+	return isApproved && err == nil, err
+}
+
+// checkStillAbsent refuses a plan that has warned of unread nodes, if one of them has started while the admin was thinking.
+func (c *Client) checkStillAbsent(ctx context.Context, t *Task) error {
+	if t.View == nil || !t.Plan.Notes.HasCode(problem.CodeSecondQuorum, "") {
+		return nil
+	}
+
+	unread := t.View.inner().QuorumModel().Unread()
+	if len(unread) == 0 {
+		return nil
+	}
+	return splitbrain.CheckStillAbsent(unread, c.executor().LookAround(ctx, t.Plan))
 }
 
 // executeTask runs the plan of a task, and records the outcome in the task.

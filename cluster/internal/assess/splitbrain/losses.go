@@ -15,12 +15,13 @@ import (
 
 // This file announces the losses of quorum that the checker has found. The planners refuse those that they can avoid.
 
-// consequences returns the witnesses that the executor will not prevent, and that need no unread node. It leaves out the nodes
-// that the plan stops anyway.
-func (c *planCheck) consequences() quorumcheck.Witnesses {
+// consequences returns the witnesses that the executor will not prevent, and that need no other assumptions than these. It leaves
+// out the nodes that the plan stops anyway.
+func (c *planCheck) consequences(allowed quorumcheck.Assumption) quorumcheck.Witnesses {
+	isSplitBrain := c.v.QuorumState() == view.SplitBrain // a rollback may then take quorum from a side
 	var all quorumcheck.Witnesses
 	isStopped := map[string]bool{}
-	for _, w := range c.witnesses.Assuming(quorumcheck.StartsApart) {
+	for _, w := range c.witnesses.Assuming(allowed) {
 		if w.Kind == quorumcheck.LosesQuorum || w.Kind == quorumcheck.IsLeftAlone {
 			w.Nodes = lists.Filter(w.Nodes, func(name string) bool {
 				if _, isKnown := isStopped[name]; !isKnown {
@@ -29,7 +30,8 @@ func (c *planCheck) consequences() quorumcheck.Witnesses {
 				return !isStopped[name]
 			})
 		}
-		if len(w.Nodes) > 0 && (!w.IsGuarded || w.Kind != quorumcheck.LosesQuorum) {
+		isPrevented := w.Kind == quorumcheck.LosesQuorum && w.IsGuarded && (!isSplitBrain || !w.InRollback)
+		if len(w.Nodes) > 0 && !isPrevented {
 			all = append(all, w)
 		}
 	}
@@ -38,6 +40,9 @@ func (c *planCheck) consequences() quorumcheck.Witnesses {
 
 // isTakenDown reports whether the admin has asked for a node to stop, or the node is not in the cluster yet.
 func (c *planCheck) isTakenDown(name string) bool {
+	if n := c.v.Node(name); n != nil && !n.IsRead() { // even a stop of the whole cluster skips it
+		return false
+	}
 	for _, stop := range c.plan.Stops {
 		if stop.IsWholeCluster || slices.Contains(stop.Nodes, name) && !c.plan.Pauses && len(c.plan.Stops) == 1 {
 			return true
@@ -49,7 +54,7 @@ func (c *planCheck) isTakenDown(name string) bool {
 
 // warnOfLosses warns of the first loss of quorum in the steps, and of the first in a rollback.
 func (c *planCheck) warnOfLosses() {
-	losses := c.consequences().Of(quorumcheck.LosesQuorum)
+	losses := c.consequences(quorumcheck.StartsApart).Of(quorumcheck.LosesQuorum)
 	if forward := losses.Forward(); len(forward) > 0 {
 		c.warnOfLoss(forward[0], "", c.plan.Steps[forward[0].Act].What)
 		return
@@ -70,7 +75,7 @@ func (c *planCheck) warnOfLosses() {
 func (c *planCheck) stopsLastQuorum() bool {
 	hasNoQuorum := func(s votequorum.State) bool { return !slices.ContainsFunc(s.Partitions(), s.HasQuorum) }
 	isGuarded := func(act node.Act) bool { return quorumcheck.IsGuarded(act) && !op.HasEffect(act.Ops, op.EndsCorosync) }
-	return c.plan.Stops == nil && !c.plan.StopsAll() && !hasNoQuorum(c.model.State) &&
+	return c.plan.Stops == nil && slices.ContainsFunc(c.model.Running(), c.stopsCorosync) && !c.plan.StopsAll() && !hasNoQuorum(c.model.State) &&
 		slices.ContainsFunc(c.model.After(c.plan, slices.DeleteFunc(view.StepActs(c.plan), isGuarded)...), hasNoQuorum)
 }
 

@@ -36,10 +36,12 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, nodes map[string
 	c.checkLoneStarts(ctx, nodes)
 	c.warnOfOlderSurvivor()
 	c.warnOfUnreadNodes()
-	c.warnOfLoneBoot()
+	fenced := pacemaker.ForecastFencing(v, p, model, c.consequences(quorumcheck.StartsApart))
+	c.warnOfLoneBoot(len(fenced) > 0)
 	c.warnOfUnmodelled()
 	c.warnOfLosses()
-	c.found = append(c.found, pacemaker.ForecastQuorumChanges(v, p, model, c.consequences())...)
+	c.found = append(c.found, fenced...)
+	c.warnOfResets()
 	return c.found
 }
 
@@ -135,17 +137,17 @@ func (c *planCheck) checkLoneStarts(ctx context.Context, nodes map[string]node.N
 
 // warnOfLoneBoot warns if a plan may lead to the boot of a node that has quorum alone. The plan may enable corosync there.
 // It may also get the node fenced, by giving the other node quorum or work. Or the node's watchdog is about to reset it.
-func (c *planCheck) warnOfLoneBoot() {
+func (c *planCheck) warnOfLoneBoot(isFencingForecast bool) {
 	acts := view.StepActs(c.plan)
 	wakesPacemaker := slices.ContainsFunc(acts, func(act node.Act) bool {
 		return act.HasOp(op.KindUndrain) || op.Means(op.StartsPacemaker, act.Ops...)
 	})
-	mayFence := wakesPacemaker || len(c.witnesses.Forward().Of(quorumcheck.GainsQuorum)) > 0 && slices.ContainsFunc(c.v.ReachedFacts(), pacemaker.Runs)
+	mayFence := wakesPacemaker || isFencingForecast
 	mayBoot := func(n *view.Node) bool {
 		enables := func(act node.Act) bool {
 			return slices.Contains(act.Nodes, n.Name) && slices.Contains(act.OpsFor(n.Name), op.EnableUnit("corosync"))
 		}
-		hasArmedWatchdog := n.IsRead() && n.Facts.PVE != nil && n.Facts.PVE.Watchdog
+		hasArmedWatchdog := n.IsRead() && hasArmedHA(n.Facts)
 		mayBeFenced := (mayFence || hasArmedWatchdog) && !c.v.StateOf(n).IsInPartition() && (!n.IsRead() || n.Facts.Units["corosync"].Enabled)
 		return !c.hasWarnedOf(n.Name) && quorumcheck.HasQuorumAlone(c.model.State, n.Conf.ID) && (mayBeFenced || slices.ContainsFunc(acts, enables))
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -14,7 +15,7 @@ import (
 	"clusterctl/internal/op"
 )
 
-// This file checks what is left of an open operation. The cluster may have changed a lot since its plan was made.
+// This file checks a plan that has had to wait, for an answer or for op resume. The cluster may have changed a lot since.
 
 // CheckReturnedNodes refuses to resume an operation that takes votes or nodes out of corosync.conf, if a node has returned that was
 // down when the plan was made.
@@ -68,4 +69,16 @@ func unlistedMembers(v *view.View, p *view.Partition) []string {
 		}
 	}
 	return names
+}
+
+// CheckStillAbsent refuses a plan that was made without the unread nodes, if the facts show that corosync runs on one of them.
+func CheckStillAbsent(unread []string, now []*node.Facts) error {
+	var ps problem.Problems
+	for _, f := range now {
+		if slices.Contains(unread, f.Node) && !quorumcheck.IsStopped(f) && f.Runtime != nil && f.Runtime.Err == nil {
+			ps.Add(problem.CodeSecondQuorum, f.Node, "Run the command again.",
+				"the node has returned since the plan was made, so the plan could cause a split brain")
+		}
+	}
+	return ps.Err()
 }

@@ -12,9 +12,9 @@ import (
 	"clusterctl/internal/op"
 )
 
-// ForecastQuorumChanges warns of what Pacemaker and sbd do when a plan changes who has quorum. A partition that gains it
-// fences the nodes that it does not see. Diskless sbd resets a node that loses it, or that is left alone with two_node.
-func ForecastQuorumChanges(v *view.View, p *node.Plan, model *quorumcheck.Cluster, witnesses quorumcheck.Witnesses) problem.Problems {
+// ForecastFencing warns of the nodes that Pacemaker fences because of a plan. It fences those that it has not seen, when its
+// partition gains quorum, and when it starts anew in one that has quorum.
+func ForecastFencing(v *view.View, p *node.Plan, model *quorumcheck.Cluster, witnesses quorumcheck.Witnesses) problem.Problems {
 	var ps problem.Problems
 	var fenced, fencing []string
 	for _, w := range witnesses.Forward().Of(quorumcheck.GainsQuorum) {
@@ -33,20 +33,7 @@ func ForecastQuorumChanges(v *view.View, p *node.Plan, model *quorumcheck.Cluste
 	}
 
 	warnOfLateStarters(&ps, v, witnesses)
-
-	starved := witnesses.Of(quorumcheck.LosesQuorum)
-	if v.Conf.Config().Quorum.TwoNode {
-		starved = append(starved, witnesses.Of(quorumcheck.IsLeftAlone).Forward()...)
-	}
-	isWatched := func(name string) bool {
-		n := v.Node(name)
-		return n != nil && n.IsRead() && Runs(n.Facts) && HasDisklessSBD(n.Facts)
-	}
-	lasting := lists.Filter(starved, func(w quorumcheck.Witness) bool { return !w.IsBrief })
-	if reset := lists.Filter(lasting.Nodes(), isWatched); len(reset) > 0 {
-		ps.Warn(problem.CodeFence, "", "To avoid this, stop Pacemaker there first.",
-			"diskless sbd resets %s if this command leaves it without quorum or without the other node", problem.OrList(reset))
-	}
+	warnOfRollback(&ps, v, p)
 	return ps
 }
 
@@ -90,8 +77,38 @@ func mayFence(v *view.View, p *node.Plan, w quorumcheck.Witness) bool {
 		starts := func(s node.Step) bool {
 			return slices.Contains(s.Do.Nodes, name) && op.Means(op.StartsPacemaker, s.Do.Ops...)
 		}
-		return w.Assumes == quorumcheck.Certain && slices.ContainsFunc(p.Steps[w.Act:], starts)
+		goesOn := w.Assumes == quorumcheck.Certain || len(w.Others) > 0 && p.Steps[w.Act].Do.Soft // start --all does not depend on every node
+		return goesOn && slices.ContainsFunc(p.Steps[w.Act:], starts)
 	})
+}
+
+// warnOfRollback warns if a plan stops Pacemaker on all members while nodes are away. Its rollback starts a Pacemaker that no longer
+// knows how those have left.
+func warnOfRollback(ps *problem.Problems, v *view.View, p *node.Plan) {
+	running := runningMembers(v, nil)
+	if len(running) == 0 || !v.IsQuorate() || v.Node(running[0]).Facts.Fencing == node.FencingOff {
+		return
+	}
+
+	away := lists.Without(v.Names(), v.NamesIn(view.Partitions(v)[0]))
+	stopsEverywhere := len(lists.Without(running, nodesWith(view.StepActs(p), op.StopsPacemaker))) == 0
+	startsOnlyInRollback := len(nodesWith(view.UndoActs(p), op.StartsPacemaker)) > 0 && len(nodesWith(view.StepActs(p), op.StartsPacemaker)) == 0
+	if len(away) > 0 && stopsEverywhere && startsOnlyInRollback {
+		ps.WarnWith(problem.CodeFence, "", howto.None,
+			"if this command fails or is interrupted, its rollback starts Pacemaker again, which then fences %s (startup-fencing)",
+			problem.AndList(away))
+	}
+}
+
+// nodesWith returns the nodes of those acts that have an Op with this meaning.
+func nodesWith(acts []node.Act, meaning op.Flag) []string {
+	var names []string
+	for _, act := range acts {
+		if op.Means(meaning, act.Ops...) {
+			names = append(names, act.Nodes...)
+		}
+	}
+	return names
 }
 
 // awaitedStarts returns the nodes that the plan starts before Pacemaker can miss them. There are none if Pacemaker is already
