@@ -143,6 +143,8 @@ func (c *corosync) deviceColumn(member *corosync) string {
 		return ""
 	case member.hasDeviceVote:
 		return "A,V,NMW"
+	case member.m.Active(qdevice):
+		return "A,NV,NMW"
 	}
 	return "NR"
 }

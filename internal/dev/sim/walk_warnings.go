@@ -41,6 +41,7 @@ type NodeState struct {
 	Conf        string           // its corosync.conf; "": it has none
 	RunningConf string           // the one that corosync has loaded
 	Runtime     *cluster.Runtime // nil: corosync is not running
+	RunsDevice  bool             // corosync-qdevice is running
 }
 
 // namesAndNumbers matches a list of nodes, addresses or numbers, all of which have a digit.
@@ -80,7 +81,9 @@ func (c *invocation) countRefusal(errs cluster.Problems) {
 
 	refusal := Refusal{Command: c.move, Problems: errs, Nodes: map[string]NodeState{}, IsArbiterDead: c.w.ArbiterDead}
 	for _, m := range c.w.all {
-		refusal.Nodes[m.name] = NodeState{m.up, m.up && m.isHidden(), m.side, m.File(cluster.ConfPath), m.Running(), m.Runtime()}
+		refusal.Nodes[m.name] = NodeState{
+			m.up, m.up && m.isHidden(), m.side, m.File(cluster.ConfPath), m.Running(), m.Runtime(), m.Active("corosync-qdevice"),
+		}
 	}
 	c.w.o.Refusals = append(c.w.o.Refusals, refusal)
 }
