@@ -87,8 +87,9 @@ func TestDeadAndLiveNodesAreRemovedSeparately(t *testing.T) {
 
 func TestDeleteAdvisesNoFlagThatFailsForAHiddenReason(t *testing.T) {
 	t.Run("--offline", func(t *testing.T) {
-		w := clustertest.Running(t, 3, 3, nil)
-		w.Lose("n3")
+		w := clustertest.Running(t, 5, 5, nil)
+		w.Lose("n4")
+		w.Lose("n5")
 		_, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, w.View(t))
 		if ps := problem.ProblemsOf(err); !ps.HasCode(problem.CodeOnline, "n2") || !ps.HasCode(problem.CodeQuorum, "") {
 			t.Errorf("got %v", err)

@@ -36,6 +36,28 @@ func TestNodeAddAndRemoveBesideADeadNode(t *testing.T) {
 
 	s.change(two, "delnode", "n4", "--connect-timeout", "2s")
 	s.countsVotes(2, 3, two...)
+
+	s.change([]string{"n1"}, "delnode", "n2", "--connect-timeout", "2s") // two_node comes with the reload that takes its vote
+	s.countsVotes(1, 2, "n1")
+}
+
+// A node that is still in the CIB would be fenced when Pacemaker starts.
+//
+//suite:containers 75s
+func TestNodeRemovedWhilePacemakerIsStopped(t *testing.T) {
+	t.Parallel()
+	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})
+	s.onEach("systemctl stop pacemaker")
+	s.must(cli.ExitOK, "-H", "n1", "delnode", "n3")
+	s.must(cli.ExitOK, "-H", "n1", "start", "--all", "--wait")
+
+	if nodes := s.on("n2", "cibadmin -Q -o nodes"); strings.Contains(nodes, `"n3"`) || !strings.Contains(nodes, `"n1"`) {
+		t.Errorf("the CIB has these nodes:\n%s", nodes)
+	}
+	if place := s.on("n1", "crm_resource --locate --quiet -r app"); strings.TrimSpace(place) == "" {
+		t.Error("app is not running")
+	}
+	s.checkUnharmed()
 }
 
 //suite:containers 60s

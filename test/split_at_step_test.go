@@ -27,7 +27,7 @@ type splitCase struct {
 
 	// The split gives both sides quorum even without the command.
 	isSplitBrainAnyway bool
-	// The command sets two_node, as its warning says. So it can end with two quorums, but must then report them if it fails.
+	// The command sets two_node, as its warning says. So it can end with two quorums, but must then report them.
 	setsTwoNode bool
 }
 
@@ -53,7 +53,7 @@ var (
 	}
 )
 
-// The network splits at each step of the commands that change votes, while SSH still reaches all nodes. No run ends with a
+// The network splits at each step of the commands that change votes, while SSH still reaches all nodes. No run has a
 // second quorum that the split alone would not have caused, unless the admin has asked for two_node.
 //
 //suite:containers 900s
@@ -85,14 +85,14 @@ func splitSideBySide(s *site, cases []splitCase) {
 	running.Wait()
 }
 
-// The network splits when delnode has enabled two_node, and is about to take the vote of n2. A rollback that returned the
+// The network splits when delnode is about to take the vote of n2, and to enable two_node. A rollback that returned the
 // vote would give both nodes quorum.
 //
 //suite:containers 60s
 func TestNodeSplitDuringDelnodeFromAPair(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 1})
-	delnodeFromPlainPair.splitAt(s, "reload-2", true)
+	delnodeFromPlainPair.splitAt(s, "reload-1", true)
 }
 
 func (c splitCase) splitAtEachStep(s *site) {
@@ -178,9 +178,14 @@ func (c splitCase) splitAt(s *site, step string, isNoticed bool) {
 	_ = run.cmd.Wait() // whether the command succeeds depends on the step
 
 	quorate := s.awaitSplit(side)
-	s.t.Logf("exit code %d; quorum on %v; second quorums meanwhile: %v", run.cmd.ProcessState.ExitCode(), quorate, watch.secondQuorums())
+	meanwhile := watch.secondQuorums()
+	s.t.Logf("exit code %d; quorum on %v; second quorums meanwhile: %v", run.cmd.ProcessState.ExitCode(), quorate, meanwhile)
+	if len(meanwhile) > 0 && !c.isSplitBrainAnyway && !c.setsTwoNode {
+		s.t.Errorf("both sides had quorum for a while\nclusterctl said:\n%s", &run.errs)
+	}
+
 	others := lists.Without(quorate, side)
-	isAsRequested := c.setsTwoNode && (run.cmd.ProcessState.Success() || strings.Contains(run.errs.String(), "each have quorum"))
+	isAsRequested := c.setsTwoNode && strings.Contains(run.errs.String(), "each have quorum")
 	if hasTwoQuorums := len(others) > 0 && len(others) < len(quorate); hasTwoQuorums && !c.isSplitBrainAnyway && !isAsRequested {
 		s.t.Errorf("both sides have quorum: %v\nclusterctl said:\n%s", s.readEach("corosync-quorumtool -s; true"), &run.errs)
 	}

@@ -25,7 +25,10 @@ var errNoQuorum = errors.New("no node has quorum")
 // warnOfLoneStarts warns of a node that an undo act starts with a quorum of its own. A plan does not warn of what only its
 // rollback risks.
 func (rb *rollback) warnOfLoneStarts(f forecast) {
-	if starts := f.witnesses.LoneStarts(); len(starts) > 0 {
+	if f.Cluster == nil { // the act changes no votes
+		return
+	}
+	if starts := f.witnesses().LoneStarts(); len(starts) > 0 {
 		rb.run.WarnOf("warning: ", problem.Problems{quorumcheck.LoneStartWarning(starts, howto.None)})
 	}
 }
@@ -67,10 +70,11 @@ func (rb *rollbackState) losersFirst(act node.Act, seen session.Snapshot) (first
 		return act, false
 	}
 
-	gaining := forecastOf(rb.plan, act, seen, nil).witnesses.Assuming(quorumcheck.Certain).Of(quorumcheck.GainsQuorum).Nodes()
+	f := forecastOf(rb.plan, act, seen, nil)
+	gaining := f.witnesses().Assuming(quorumcheck.Certain).Of(quorumcheck.GainsQuorum).Nodes()
 	first = act
 	first.Nodes = lists.Without(act.Nodes, gaining)
-	if len(first.Nodes) == 0 || len(first.Nodes) == len(act.Nodes) {
+	if len(first.Nodes) == 0 || len(first.Nodes) == len(act.Nodes) || slices.ContainsFunc(f.After(rb.plan, act), votequorum.State.HasTwoQuorums) {
 		return act, false
 	}
 
@@ -174,7 +178,7 @@ func (rb *rollback) endangeredBy(stop forecast) []string {
 	})
 
 	isResetWhenAlone := func(name string) bool { return rb.run.work.IsResetWhenAlone(name, stop.seen) }
-	endangered := slices.Concat(stop.losses(keepers).Nodes(), lists.Filter(stop.witnesses.Of(quorumcheck.IsLeftAlone).Nodes(), isResetWhenAlone))
+	endangered := slices.Concat(stop.losses(keepers).Nodes(), lists.Filter(stop.witnesses().Of(quorumcheck.IsLeftAlone).Nodes(), isResetWhenAlone))
 	if len(stop.QuoratePartitions()) < 2 { // HA outlasts corosync, and arms its watchdog as soon as a started node has quorum
 		isArmed := func(name string) bool { return stop.seen.HasQuorum(name) && rb.run.work.IsResetWithoutQuorum(name) }
 		endangered = append(endangered, lists.Filter(stop.act.Nodes, isArmed)...)
@@ -211,9 +215,14 @@ func (rb *rollback) withSafeDeviceStop(act node.Act, seen session.Snapshot) (nod
 
 // checkReloadQuorum returns why a reload would cost quorum now, or nil. A partition may lose quorum if another one has it:
 // each half of a two_node cluster does, for example. It is better that both lose it than that the split brain lasts.
+// The arbiter may also give its vote to another partition that reloads, which no waiting would change.
 func (rb *rollbackState) checkReloadQuorum(act node.Act, seen session.Snapshot) error {
 	f := forecastOf(rb.plan, act, seen, nil)
-	if losses := f.losses(act.Nodes); len(losses) > 0 && len(f.QuoratePartitions()) < 2 {
+	isArbitersChoice := func(w quorumcheck.Witness) bool {
+		heirs := lists.Filter(lists.Without(act.Nodes, w.Nodes), func(name string) bool { return slices.Contains(w.Others, name) })
+		return slices.ContainsFunc(f.IDsOf(heirs), func(id node.ID) bool { return f.State.RunsDevice(id) && !f.State.IsQuorate(id) })
+	}
+	if losses := slices.DeleteFunc(f.losses(act.Nodes), isArbitersChoice); len(losses) > 0 && len(f.QuoratePartitions()) < 2 {
 		return f.lossRefusal(losses[0].Nodes[0], losses[0].Tally)
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"clusterctl/cluster/internal/execute/session"
@@ -32,7 +33,7 @@ type forecast struct {
 	plan      *node.Plan
 	act       node.Act
 	seen      session.Snapshot
-	witnesses quorumcheck.Witnesses
+	witnesses func() quorumcheck.Witnesses // plays the act at its first call
 }
 
 // forecastOf plays an act on what the nodes have answered. others are nodes outside the plan.
@@ -75,7 +76,7 @@ func forecastOf(plan *node.Plan, act node.Act, seen session.Snapshot, others []*
 	}
 
 	c := quorumcheck.Observe(cmp.Or(conf, planned), nodes)
-	return forecast{c, plan, act, seen, c.Check(plan, act)}
+	return forecast{c, plan, act, seen, sync.OnceValue(func() quorumcheck.Witnesses { return c.Check(plan, act) })}
 }
 
 // quorumGuard makes the forecasts for one act, which may be checked several times.
@@ -129,22 +130,22 @@ func (g *quorumGuard) addConfs(ctx context.Context, seen session.Snapshot, names
 
 // dependsOnUnread reports whether a second quorum follows if the unread nodes are running.
 func (f forecast) dependsOnUnread() bool {
-	return slices.ContainsFunc(f.witnesses.Needing(quorumcheck.Warn), quorumcheck.Witness.NeedsUnread)
+	return slices.ContainsFunc(f.witnesses().Needing(quorumcheck.Warn), quorumcheck.Witness.NeedsUnread)
 }
 
 // checkSecondQuorum refuses an act that would give a second partition quorum. The admin has been warned of the nodes that
 // could not be read when the command began. A node that has fallen silent since is probably running.
 func (r *run) checkSecondQuorum(ctx context.Context, f forecast) error {
-	refusals := f.witnesses.Needing(quorumcheck.Refuse)
+	refusals := f.witnesses().Needing(quorumcheck.Refuse)
 	hasFallenSilent := func(name string) bool { return r.Entry.Plan.Seen[name].Active }
 	if !r.IsReopened() && slices.ContainsFunc(f.Unread(), hasFallenSilent) {
-		refusals = append(refusals, lists.Filter(f.witnesses.Needing(quorumcheck.Warn), quorumcheck.Witness.NeedsUnread)...)
+		refusals = append(refusals, lists.Filter(f.witnesses().Needing(quorumcheck.Warn), quorumcheck.Witness.NeedsUnread)...)
 	}
 	if len(refusals) > 0 {
 		return problem.Problems{refusals[0].Refusal(describeChange(f.act) + " now")}
 	}
 
-	for _, s := range f.witnesses.LoneStarts() {
+	for _, s := range f.witnesses().LoneStarts() {
 		id := f.IDsOf([]string{s.Node})[0]
 		if f.seen.IsStopped(s.Node) && remote.IsCutOff(ctx, f.State.FileOf(id).Config(), r.Connection(s.Rival), id) {
 			return problem.Problems{s.Refusal()}

@@ -261,24 +261,29 @@ func (r *run) awaitMost(ctx context.Context, w node.Want) error {
 
 	w.Members = running
 	err := r.await(ctx, w)
-	if err == nil || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return err
+	}
+	if err == nil {
+		r.work.WarnOfUnjoined(missing)
+		return nil
 	}
 
 	seen = r.AskNodes(ctx, node.MemberNames(running))
 	name, best := seen.BestPartition(running)
+	for _, m := range running {
+		if !session.HasMember(best, m.ID) {
+			missing = append(missing, m.Name)
+		}
+	}
 	if best.Quorate {
+		defer r.work.WarnOfUnjoined(missing)
 		return r.WarnInstead(ctx, err)
 	}
 	if name == "" || !w.Quorate {
 		return err
 	}
 
-	for _, m := range running {
-		if !session.HasMember(best, m.ID) {
-			missing = append(missing, m.Name)
-		}
-	}
 	var ps problem.Problems
 	ps.AddWith(problem.CodeNotQuorate, "", RemedyForQuorum(name, best.Total),
 		"the cluster is not quorate: %d of %d votes present, %d required; missing nodes: %s",

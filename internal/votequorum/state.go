@@ -121,6 +121,9 @@ func (s State) IsQuorate(id ID) bool { return s.machine(id).isQuorate }
 // RunsDevice reports whether corosync-qdevice runs on a node.
 func (s State) RunsDevice(id ID) bool { return s.machine(id).runsDevice }
 
+// HasDeviceVote reports whether a node counts the votes of the quorum device.
+func (s State) HasDeviceVote(id ID) bool { return s.machine(id).hasDeviceVote }
+
 // VotesOf returns the votes of a running node.
 func (s State) VotesOf(id ID) int { return s.machine(id).votes }
 

@@ -1,6 +1,7 @@
 package quorumcheck
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -88,4 +89,56 @@ func typicalMembers(states []votequorum.State, members []node.ID) []node.ID {
 		typical = lists.AppendNew(typical, equals[0], equals[len(equals)-1])
 	}
 	return typical
+}
+
+// WorstTally returns the votes that nodes count in the worst of the states. There must be a state and a node.
+func WorstTally(states []votequorum.State, ids []node.ID) votequorum.Tally {
+	var tallies []votequorum.Tally
+	for _, s := range states {
+		if i := slices.IndexFunc(ids, func(id node.ID) bool { return !s.IsQuorate(id) }); i >= 0 {
+			return s.Tally(ids[i])
+		}
+		tallies = append(tallies, s.Tally(ids[0]))
+	}
+	return slices.MinFunc(tallies, func(a, b votequorum.Tally) int { return cmp.Compare(a.Votes-a.Quorum, b.Votes-b.Quorum) })
+}
+
+// TallyWithout returns the votes that are left in a partition when some nodes stop, in the worst order. If they cost quorum
+// even for a moment, it returns the votes of that moment.
+func (c *Cluster) TallyWithout(partition, stopping []string) votequorum.Tally {
+	members := lists.Filter(c.IDsOf(partition), c.State.IsRunning)
+	staying := lists.Without(members, c.IDsOf(stopping))
+	switch {
+	case len(members) == 0:
+		return votequorum.Tally{}
+	case len(staying) == 0:
+		now := c.State.Tally(members[0])
+		return votequorum.Tally{Expected: now.Expected, Quorum: now.Quorum}
+	}
+
+	isAffected := len(staying) < len(members)
+	if c.State.HasQuorum(staying) { // after a merge, members can disagree
+		staying = lists.Filter(staying, c.State.IsQuorate)
+	}
+	if !isAffected {
+		return c.State.Tally(staying[0])
+	}
+
+	// A member that lacks the device's vote may be unable to reach the arbiter, so it is not taken to get the vote later.
+	states := []votequorum.State{c.State}
+	if voteless := lists.Filter(staying, func(id node.ID) bool { return c.State.RunsDevice(id) && !c.State.HasDeviceVote(id) }); len(voteless) > 0 {
+		states = c.State.SetDevice(false, voteless...)
+	}
+
+	pl := c.newPlayer(&node.Plan{})
+	states = votequorum.Then(states, func(s votequorum.State) []votequorum.State { return pl.stop(s, c.IDsOf(stopping)) })
+	worst := WorstTally(states, staying)
+	for _, s := range states {
+		for _, id := range staying {
+			if dip, hasDipped := s.Dip(id); hasDipped && worst.Quorate {
+				return dip
+			}
+		}
+	}
+	return worst
 }

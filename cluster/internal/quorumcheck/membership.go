@@ -188,3 +188,12 @@ func (c *Cluster) CouldHaveQuorum(names []string, withDevice bool) bool {
 	}
 	return slices.ContainsFunc(states, func(s votequorum.State) bool { return s.HasQuorum(ids) })
 }
+
+// HasQuorumAfterColdStart reports whether nodes get quorum if they start with the cluster's file, and all others are stopped.
+// withDevice says whether the arbiter may vote for them.
+func (c *Cluster) HasQuorumAfterColdStart(names []string, withDevice bool) bool {
+	ids := c.IDsOf(names)
+	states := votequorum.State{}.Install(c.conf, ids...).Start(ids...).Join(ids...)
+	states = votequorum.Then(states, func(s votequorum.State) []votequorum.State { return s.SetDevice(withDevice, ids...) })
+	return len(ids) > 0 && WorstTally(states, ids).Quorate
+}

@@ -104,7 +104,19 @@ func (c *invocation) hasWarned(nodes []string, codes ...problem.Code) bool {
 }
 
 func (c *invocation) hasWarnedOfReset(nodes ...string) bool {
-	return c.hasWarned(nodes, problem.CodeFence, problem.CodeFenced, problem.CodeWatchdog)
+	return c.hasWarned(nodes, problem.CodeFence, problem.CodeFenced, problem.CodeWatchdog) ||
+		c.hasWarnedMidway("starting Pacemaker without", nodes)
+}
+
+// hasWarnedMidway reports whether the executor has named one of the nodes in a warning with these words. It warns of what no
+// plan can know, such as whether a node will join, and its warnings have no code.
+func (c *invocation) hasWarnedMidway(words string, nodes []string) bool {
+	return slices.ContainsFunc(c.warnings, func(warning string) bool {
+		isNamed := func(name string) bool { return text.HasWord(warning, name) }
+		return strings.Contains(warning, words) && slices.ContainsFunc(nodes, func(node string) bool {
+			return slices.ContainsFunc(c.w.Machine(node).allNames(), isNamed)
+		})
+	})
 }
 
 // acceptAsUncaused accepts an outcome that the control run without the command has too.
@@ -135,11 +147,7 @@ func (w *commandWatch) judgeSecondQuorum(s secondQuorum) {
 // isExcused reports whether the command has given the warning that a reason calls for.
 func (w *commandWatch) isExcused(r reason) bool {
 	wasOnlyInterrupted := r.excuse == AfterReset && w.hadSplitBrain && w.command.hasWarnedOfReset(r.nodes...)
-	isNamedInRollback := func(warning string) bool { // only the executor knows whether a rollback comes to that
-		isNamed := func(name string) bool { return text.HasWord(warning, name) }
-		return strings.Contains(warning, "has quorum before it has joined") && slices.ContainsFunc(r.nodes, isNamed)
-	}
-	if r.excuse == LoneQuorum && slices.ContainsFunc(w.command.warnings, isNamedInRollback) {
+	if r.excuse == LoneQuorum && w.command.hasWarnedMidway("has quorum before it has joined", r.nodes) {
 		return true
 	}
 	return !r.needsWarning() || wasOnlyInterrupted || w.command.hasWarned(r.nodes, problem.CodeSecondQuorum)

@@ -73,10 +73,15 @@ func (c *planCheck) warnOfLosses() {
 // stopsLastQuorum reports whether what is left of an operation stops all nodes that have quorum by now. For a new plan,
 // package verdict checks that.
 func (c *planCheck) stopsLastQuorum() bool {
-	hasNoQuorum := func(s votequorum.State) bool { return !slices.ContainsFunc(s.Partitions(), s.HasQuorum) }
+	quorate := c.model.IDsOf(slices.Concat(c.model.QuoratePartitions()...))
+	if c.plan.Stops != nil || c.plan.StopsAll() || len(quorate) == 0 {
+		return false
+	}
+
 	isGuarded := func(act node.Act) bool { return quorumcheck.IsGuarded(act) && !op.HasEffect(act.Ops, op.EndsCorosync) }
-	return c.plan.Stops == nil && slices.ContainsFunc(c.model.Running(), c.stopsCorosync) && !c.plan.StopsAll() && !hasNoQuorum(c.model.State) &&
-		slices.ContainsFunc(c.model.After(c.plan, slices.DeleteFunc(view.StepActs(c.plan), isGuarded)...), hasNoQuorum)
+	return slices.ContainsFunc(c.model.After(c.plan, slices.DeleteFunc(view.StepActs(c.plan), isGuarded)...), func(s votequorum.State) bool {
+		return len(lists.Filter(quorate, s.IsRunning)) < len(quorate) && !slices.ContainsFunc(s.Partitions(), s.HasQuorum)
+	})
 }
 
 func (c *planCheck) warnOfLoss(w quorumcheck.Witness, condition, step string) {

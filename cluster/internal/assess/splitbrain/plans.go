@@ -36,7 +36,7 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, nodes map[string
 	c.checkLoneStarts(ctx, nodes)
 	c.warnOfOlderSurvivor()
 	c.warnOfUnreadNodes()
-	fenced := pacemaker.ForecastFencing(v, p, model, c.consequences(quorumcheck.StartsApart))
+	fenced := pacemaker.ForecastFencing(v, p, model, c.consequences(quorumcheck.StartsApart|quorumcheck.UnreadRunning))
 	c.warnOfLoneBoot(len(fenced) > 0)
 	c.warnOfUnmodelled()
 	c.warnOfLosses()

@@ -106,7 +106,7 @@ func mayHaveUsedBlobs(o *operation.Operation, nodes map[string]node.Node) bool {
 // that has been alone since its own start exits when it meets that node.
 func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts []node.Act) {
 	members := v.NodesIn(view.Member)
-	if len(members) != 1 || !members[0].IsRead() || !v.IsQuorate() {
+	if len(members) != 1 || !members[0].IsRead() {
 		return
 	}
 
@@ -119,6 +119,9 @@ func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts [
 		if isAhead && slices.ContainsFunc(acts, starts) {
 			ps.Warn(problem.CodeQuorum, n.Name, "To avoid this, revert the edit first.",
 				"corosync.conf was edited and has a higher config_version; if the node starts with it, corosync may exit on %s", members[0].Name)
+			if pacemaker.Runs(members[0].Facts) {
+				ps.Warn(problem.CodeFence, members[0].Name, "", "if corosync exits while Pacemaker is running, the node may be fenced or reset")
+			}
 		}
 	}
 }

@@ -33,55 +33,19 @@ func quorumWithout(v *view.View, nodes []*view.Node) (after quorum.Tally, loss s
 
 // partitionWithout is quorumWithout for one partition.
 func partitionWithout(v *view.View, p *view.Partition, nodes []*view.Node) (after quorum.Tally, loss string) {
-	var stopped []node.ID
-	for _, n := range nodes {
-		stopped = append(stopped, n.Conf.ID)
-	}
-	for _, n := range v.NodesIn(view.Stopped) { // the others may not have noticed yet
-		if slices.Contains(p.IDs, n.Conf.ID) {
-			stopped = lists.AppendNew(stopped, n.Conf.ID)
-		}
-	}
-	unreachableIDs, unreachableNames := unreachableMembers(v, p)
+	model := v.QuorumModel()
+	members, stopping := model.NamesOf(p.IDs), view.NamesOf(nodes)
+	after = model.TallyWithout(members, stopping)
 
-	runtime := p.StrictestRuntime()
-	after = runtime.QuorumWithout(stopped...)
-	worstCase := runtime.QuorumWithout(append(unreachableIDs, stopped...)...)
-
-	for _, id := range stopped { // nodes leave one at a time, and a tie breaker may only decide for those that are left at the end
-		if first := runtime.QuorumWithout(id); worstCase.Quorate && !first.Quorate {
-			worstCase = first
-		}
+	worstCase, loss := after, "the cluster would lose quorum"
+	if unreachable := lists.Filter(v.NamesIn(p), func(name string) bool { return !v.Node(name).IsRead() }); len(unreachable) > 0 {
+		worstCase = model.TallyWithout(members, slices.Concat(stopping, unreachable))
+		loss = fmt.Sprintf("the cluster could lose quorum, because %s cannot be reached", problem.AndList(unreachable))
 	}
-
-	staying := lists.Without(p.Seen, nodes)
-	hasQuorum := func(n *view.Node) bool { return n.Facts.Runtime.Quorum.Quorate }
-	if worstCase.Quorate && len(staying) > 0 && !slices.ContainsFunc(staying, hasQuorum) { // after a merge, members can disagree
-		worstCase = staying[0].Facts.Runtime.QuorumWithout(append(unreachableIDs, stopped...)...)
-	}
-
-	losesQuorum := runtime.Quorum.Quorate && !worstCase.Quorate
-	if !losesQuorum {
+	if !p.IsQuorate() || worstCase.Quorate {
 		return after, ""
 	}
-
-	loss = "the cluster would lose quorum"
-	if len(unreachableNames) > 0 {
-		loss = fmt.Sprintf("the cluster could lose quorum, because %s cannot be reached", problem.AndList(unreachableNames))
-	}
-	return after, fmt.Sprintf("%s (%d of %d votes left, %d required)",
-		loss, worstCase.Votes, worstCase.Expected, worstCase.Quorum)
-}
-
-// unreachableMembers returns the nodes that a partition counts as members, but that have not answered.
-func unreachableMembers(v *view.View, p *view.Partition) (ids []node.ID, names []string) {
-	for _, n := range v.Nodes {
-		if !n.IsRead() && p.Has(&n) {
-			ids = append(ids, n.Conf.ID)
-			names = append(names, n.Name)
-		}
-	}
-	return ids, names
+	return after, fmt.Sprintf("%s (%d of %d votes left, %d required)", loss, worstCase.Votes, worstCase.Expected, worstCase.Quorum)
 }
 
 // howToRegainDeviceVote returns the remedy if the nodes that stay lack only the vote of the quorum device, and else "".
@@ -91,11 +55,7 @@ func howToRegainDeviceVote(v *view.View, stopping []*view.Node) howto.Remedy {
 	}
 
 	staying := v.RunningMembers(view.NamesOf(stopping))
-	votes := view.VotesAfter(v.EffectiveConfig(), staying)
-	for i := range votes.Nodes {
-		votes.Nodes[i].Device = true
-	}
-	if len(staying) == 0 || !votes.Tally().Quorate {
+	if !v.QuorumModel().CouldHaveQuorum(node.MemberNames(staying), true) {
 		return howto.None
 	}
 
@@ -135,16 +95,7 @@ func awaitedAfterFullStop(v *view.View) []string {
 		}
 	}
 	offline := v.NodesWithout(members)
-	if len(offline) == 0 || !v.IsQuorate() {
-		return nil
-	}
-
-	votes := view.VotesAfter(v.EffectiveConfig(), members)
-	votes.Quorate = false
-	for i := range votes.Nodes {
-		votes.Nodes[i].Device = v.HasDeviceVotes()
-	}
-	if votes.Tally().Quorate {
+	if len(offline) == 0 || !v.IsQuorate() || v.QuorumModel().HasQuorumAfterColdStart(node.MemberNames(members), v.HasDeviceVotes()) {
 		return nil
 	}
 	return offline

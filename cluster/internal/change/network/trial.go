@@ -145,7 +145,7 @@ func groupChanges(changes []*nodeChange) [][]*nodeChange {
 // links are those that connect all members.
 func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nodeChange, links []int) (atRisk []string) {
 	conf := v.EffectiveConfig()
-	_, voting := v.VotingNow(conf)
+	model := v.QuorumModel()
 	members, isAllAtRisk := v.RunningMembers(nil), false
 	for _, c := range changes {
 		switch {
@@ -161,7 +161,7 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 			continue
 		}
 		atRisk = append(atRisk, c.Node)
-		left := voting.Without(c.view.Conf.ID).Tally()
+		left := model.TallyWithout(node.MemberNames(members), []string{c.Node})
 		view.NoteLowest(p, left)
 		if !left.Quorate {
 			isAllAtRisk = true

@@ -217,15 +217,6 @@ func TestPresentIsAMemberWithItsVote(t *testing.T) {
 }
 
 func TestDeleteRefuses(t *testing.T) {
-	down := func(names ...string) func(*clustertest.World) {
-		return func(w *clustertest.World) {
-			w.Trouble = nil
-			for _, n := range names {
-				w.Machine(n).Deaf = true
-				w.Machine(n).Stop("corosync")
-			}
-		}
-	}
 	tests := []struct {
 		name string
 		edit func(*clustertest.World)
@@ -237,10 +228,6 @@ func TestDeleteRefuses(t *testing.T) {
 			"n9: no such node; Check the node name. The cluster consists of n1, n2 and n3."},
 		{"the last node", nil, cluster.DeleteSpec{Nodes: []string{"n1", "n2", "n3"}}, cluster.CodeLast,
 			"cannot remove the last node of a cluster; To destroy the whole cluster, run: clusterctl destroy prod"},
-		{"what costs quorum", down("n3"), cluster.DeleteSpec{Nodes: []string{"n2"}}, cluster.CodeQuorum,
-			"the cluster would lose quorum without n2 (1 of 2 votes left, 2 required); Bring n3 back online first. " +
-				"If n3 has failed permanently, remove it: clusterctl delnode --offline n3; Use --force to continue anyway; " +
-				"the cluster may then have no quorum until more nodes are online."},
 		{"when no node that stays can be reached", func(w *clustertest.World) { w.Machine("n2").Deaf, w.Machine("n3").Deaf = true, true }, cluster.DeleteSpec{Nodes: []string{"n1"}, Force: true}, cluster.CodeLast,
 			"none of the remaining nodes is reachable; Restore access to at least one of the remaining nodes first."},
 		{"a node that is apart", func(w *clustertest.World) { w.Trouble = nil; w.Machine("n3").Side(3) }, cluster.DeleteSpec{Nodes: []string{"n3"}}, cluster.CodePartition,
@@ -464,4 +451,29 @@ func TestALocalNamesakeOfAMemberIsMissing(t *testing.T) {
 			t.Errorf("%s: missing %v, problems %v", address, missing, ps)
 		}
 	}
+}
+
+func TestDeleteBesideDeadNodesNeedsQuorumAfterwards(t *testing.T) {
+	n2 := cluster.DeleteSpec{Nodes: []string{"n2"}}
+	t.Run("one of two is enough with two_node", func(t *testing.T) {
+		w := clustertest.Running(t, 3, 3, nil)
+		w.Lose("n3")
+		p, err := dryrun.Delete(n2, w.View(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if lowest := p.Quorum.Lowest; lowest.Votes < lowest.Quorum {
+			t.Errorf("quorum is lost: %+v", lowest)
+		}
+	})
+	t.Run("two of four are not", func(t *testing.T) {
+		w := clustertest.Running(t, 5, 5, nil)
+		w.Lose("n4")
+		w.Lose("n5")
+		_, err := dryrun.Delete(n2, w.View(t))
+		ps := cluster.ProblemsOf(err).Errors()
+		if len(ps) != 1 || ps[0].Code != cluster.CodeQuorum || !slices.Contains(ps[0].HowTo().Lines(), "clusterctl delnode --offline n4 n5") {
+			t.Errorf("got %v", err)
+		}
+	})
 }

@@ -107,6 +107,9 @@ func (a *adding) settleVotes(f *corosyncconf.File, nodes []corosyncconf.Node, be
 	wasPairOrSingle := before.Quorum.TwoNode || view.CountVoters(before) == 1
 	hasTieBreaker := before.Quorum.AutoTieBreaker || before.Quorum.Device != nil
 	needsTwoNode := view.CountVoters(f.Config()) == 2 && wasPairOrSingle && !hasTieBreaker
+	if endsWithoutIt := len(a.roll.joining) == 1 && !before.Quorum.TwoNode && a.v.IsPVE(); endsWithoutIt {
+		needsTwoNode = false // a split would give both nodes quorum; chooseOrder gives the vote at runtime instead
+	}
 	if needsTwoNode != before.Quorum.TwoNode {
 		return f.SetTwoNode(needsTwoNode)
 	}

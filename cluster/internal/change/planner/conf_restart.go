@@ -12,7 +12,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
 
@@ -73,10 +72,9 @@ func (r *rollout) checkRestartsAfterReload(conf *corosyncconf.File) error {
 		return nil
 	}
 
-	next := conf.Config()
+	reloaded := r.tryReload(r.forecast(), conf, nil).after
 	for _, m := range r.members {
-		others := lists.Without(r.members, []node.Member{m})
-		if left := r.votesAfter(next, others).Tally(); !left.Quorate {
+		if left := r.tallyAfterStop(reloaded, m.ID); !left.Quorate {
 			return problem.Problems{problem.NewWith(problem.Error, problem.CodeQuorum, m.Name, howToRegainVotes(r.view),
 				"this change resets the expected votes, so restarting the node would cause a loss of quorum (%d of %d votes left, %d required)",
 				left.Votes, left.Expected, left.Quorum)}

@@ -322,7 +322,8 @@ func (d *deleting) finalConf() corosyncconf.Config {
 			conf.Quorum.ExpectedVotes -= n.Conf.Votes
 		}
 	}
-	conf.Quorum.TwoNode = len(conf.Nodes) <= 2 && conf.Quorum.TwoNode && !d.roll.dropsTwoNode(d.roll.conf.Config())
+	keepsTwoNode := len(conf.Nodes) <= 2 && conf.Quorum.TwoNode && !d.roll.dropsTwoNode(d.roll.conf.Config())
+	conf.Quorum.TwoNode = keepsTwoNode || voteChange(d.alive) < 0 && d.roll.setupAfter(conf).wantsTwoNode(conf)
 	return conf
 }
 

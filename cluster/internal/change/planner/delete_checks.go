@@ -44,10 +44,27 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 		checkOfflineFlag(v, ps, n, leaving, s.Offline)
 	}
 
+	if s.Offline && !s.Force {
+		checkNoRivalLeft(v, ps, leaving)
+	}
 	if len(leaving) > 0 {
 		checkSomeNodeStays(v, ps, leaving)
 	}
 	return leaving
+}
+
+// checkNoRivalLeft refuses to remove nodes as dead if one of them is up, and they could have quorum by themselves. No later command
+// would see that split brain. A machine with another host key has been reinstalled, and is harmless.
+func checkNoRivalLeft(v *view.View, ps *problem.Problems, leaving []*view.Node) {
+	unread := lists.Filter(leaving, func(n *view.Node) bool { return !n.IsRead() })
+	for _, n := range unread {
+		isUp := v.StateOf(n) == view.Unreadable && view.NodeProblem(n.Name, n.Err).Code != problem.CodeHostKey
+		if isUp && v.QuorumModel().CouldHaveQuorum(view.NamesOf(unread), false) {
+			ps.AddWith(problem.CodeSecondQuorum, n.Name,
+				howto.Join(howto.Step("Power off the node first"), howto.OrIf("If you know that corosync is stopped there, use --force")),
+				"the node is up, and could keep running as a second cluster with a quorum of its own")
+		}
+	}
 }
 
 // hasWrongOfflineFlag reports whether all leaving nodes need the opposite of s.Offline.

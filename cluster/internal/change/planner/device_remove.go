@@ -107,9 +107,13 @@ func (r *rollout) planNoDevice() error {
 	}
 
 	r.addCommitPoint(removed)
+	stop := off
+	if r.conf.Config().Quorum.TwoNode && len(r.members) == 2 { // a split now gives both nodes quorum, which the command must report
+		stop.Want = r.wantMembers()
+	}
 	r.addSteps(node.Step{
 		ID: "undevice", What: "stop corosync-qdevice and rename its keys and certificates to .bak", Class: node.ClassSwitch,
-		Do: off, Undo: []node.Act{off}, // what is begun is finished, since the device is gone
+		Do: stop, Undo: []node.Act{off}, // what is begun is finished, since the device is gone
 	})
 	return nil
 }

@@ -221,7 +221,7 @@ func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, 
 		return c, err
 	}
 
-	rollbackTo := c.old
+	rollbackTo := r.rollbackTarget(c.conf.Config())
 	if r.commitPoint != "" {
 		rollbackTo = c.conf
 	}
@@ -229,17 +229,6 @@ func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, 
 	c.undo, err = r.withRollbackVersion(rollbackTo)
 	if err != nil {
 		return c, err
-	}
-
-	old := c.old.Config()
-	addsSecondVoter := view.CountVoters(old) == 1 && c.conf.Config().Quorum.TwoNode && !old.Quorum.TwoNode
-	if r.count > 0 && addsSecondVoter {
-		// Undoing this takes the vote of the second of two voters while it is
-		// still a member. Meanwhile two_node keeps the first one quorate.
-		// Undoing the rollout before this one removes two_node again.
-		if err := c.undo.SetTwoNode(true); err != nil {
-			return c, fmt.Errorf("failed to edit corosync.conf: %w", err)
-		}
 	}
 
 	r.back--
@@ -254,6 +243,25 @@ func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, 
 		c.adoption = describeAdoption(r.view)
 	}
 	return c, nil
+}
+
+// rollbackTarget returns the configuration to which the rollback of the next one returns.
+//
+// If that takes the vote of a new node that is the second of two voters, two_node keeps the first one quorate meanwhile.
+// The rollback of the change before removes it again.
+func (r *rollout) rollbackTarget(next corosyncconf.Config) *corosyncconf.File {
+	old := r.conf.Config()
+	addsSecondVoter := view.CountVoters(old) == 1 && view.CountVoters(next) == 2 && lacksTieBreaker(next)
+	isFirstChange := r.conf == r.view.Conf
+	if isFirstChange || !addsSecondVoter || old.Quorum.TwoNode || len(old.Nodes) == 1 && !next.Quorum.TwoNode {
+		return r.conf
+	}
+
+	target := r.conf.Clone()
+	if target.SetTwoNode(true) != nil {
+		return r.conf // the checker then finds that this rollback costs quorum
+	}
+	return target
 }
 
 // withNextVersion returns conf with the next version.

@@ -65,16 +65,17 @@ func (r *rollout) chooseRollback(forward trial, loaded corosyncconf.Config, forw
 		return forwardOps, true
 	}
 
-	old := r.conf.Config()
+	target := r.rollbackTarget(loaded)
+	old := target.Config()
 	usual := usualRollbackOps(loaded, old)
 	states := votequorum.Distinct(slices.Concat(forward.before, forward.during, forward.after))
-	back := r.tryReload(states, r.conf, usual)
+	back := r.tryReload(states, target, usual)
 	if len(back.losses) == 0 && (len(forwardOps) == 0 || r.isSafe(back)) {
 		return usual, true
 	}
 
 	for _, ops := range r.runtimeChanges(forward.after, loaded, old) {
-		if r.isSafe(r.tryReload(states, r.conf, ops)) {
+		if r.isSafe(r.tryReload(states, target, ops)) {
 			return ops, true
 		}
 	}
@@ -193,33 +194,32 @@ func (r *rollout) forecast() []votequorum.State {
 
 // tallyWithout returns the votes that the other members count if nodes stop as the next step.
 func (r *rollout) tallyWithout(ids ...node.ID) quorum.Tally {
+	return r.tallyAfterStop(r.forecast(), ids...)
+}
+
+func (r *rollout) tallyAfterStop(states []votequorum.State, ids ...node.ID) quorum.Tally {
 	staying := lists.Filter(r.members, func(m node.Member) bool { return !slices.Contains(ids, m.ID) })
 	if len(staying) == 0 {
 		return r.votesAfter(r.conf.Config(), nil).Tally()
 	}
-	return lowestTally(votequorum.Then(r.forecast(), func(s votequorum.State) []votequorum.State { return s.Stop(ids...) }), staying)
+	return lowestTally(votequorum.Then(states, func(s votequorum.State) []votequorum.State { return s.Stop(ids...) }), staying)
 }
 
 // lowestTally returns the votes that members count in the worst of the states.
 func lowestTally(states []votequorum.State, members []node.Member) quorum.Tally {
-	var tallies []quorum.Tally
-	for _, s := range states {
-		i := slices.IndexFunc(members, func(m node.Member) bool { return !s.IsQuorate(m.ID) })
-		if i >= 0 {
-			return s.Tally(members[i].ID)
-		}
-		tallies = append(tallies, s.Tally(members[0].ID))
+	ids := make([]node.ID, len(members))
+	for i, m := range members {
+		ids[i] = m.ID
 	}
-	return slices.MinFunc(tallies, func(a, b quorum.Tally) int { return cmp.Compare(a.Votes-a.Quorum, b.Votes-b.Quorum) })
+	return quorumcheck.WorstTally(states, ids)
 }
 
-// isLastSpareVote reports whether the only member loses its spare vote, and has all votes afterwards. That costs quorum for
-// a moment in any order, but it is the only way to remove the other node of a pair if that died during a restart.
+// isLastSpareVote reports whether the only member loses its spare vote, which costs quorum for a moment in any order. That is
+// the only way to remove the other node of a pair if it died during a restart.
 func (r *rollout) isLastSpareVote(losses quorumcheck.Witnesses) bool {
-	if len(r.members) != 1 || r.model.State.VotesOf(r.members[0].ID) <= votesByID(r.conf.Config())[r.members[0].ID] {
-		return false
-	}
-	return !slices.ContainsFunc(losses, func(w quorumcheck.Witness) bool { return !w.IsBrief || w.Tally.Votes < w.Tally.Expected })
+	isAvoidable := func(w quorumcheck.Witness) bool { return !w.IsUnavoidable || w.Tally.Votes < w.Tally.Expected }
+	holder := r.members[0].ID
+	return !slices.ContainsFunc(losses, isAvoidable) && r.model.State.VotesOf(holder) > votesByID(r.conf.Config())[holder]
 }
 
 // checkOrder refuses a change that has no safe order, unless it is forced. what describes the change.

@@ -104,9 +104,10 @@ func TestSeparateRefuses(t *testing.T) {
 			defer func() { w.Machine("n3").Deaf = false }()
 			return w.View(t)
 		}, cluster.CodeFailed},
-		{"when another one is away", "n3", func() *cluster.View {
-			w := clustertest.Running(t, 3, 3, nil)
+		{"when too many others are away", "n3", func() *cluster.View {
+			w := clustertest.Running(t, 5, 5, nil)
 			w.Trouble = nil
+			w.Die("n4")
 			w.Die("n2")
 			return w.View(t)
 		}, cluster.CodeQuorum},

@@ -499,14 +499,8 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 // withColdSync adds a last resort to the refusal of a reload for lack of votes. The missing nodes may be unable to join
 // until the members have reloaded.
 func (sy *syncing) withColdSync(refusals problem.Problems) problem.Problems {
-	var reached []node.ID
-	for _, n := range lists.Filter(sy.view.NodesIn(view.Member, view.Apart, view.Stopped), (*view.Node).IsRead) {
-		reached = append(reached, n.Conf.ID)
-	}
-	conf := sy.view.EffectiveConfig()
-	cold := view.VotingRules(conf)
-	cold.Expected = conf.ExpectedVotes()
-	if len(reached) < len(conf.Nodes) && !cold.With(reached...).Tally().Quorate { // the outage would last
+	reached := view.NamesOf(lists.Filter(sy.view.NodesIn(view.Member, view.Apart, view.Stopped), (*view.Node).IsRead))
+	if len(reached) < len(sy.view.Names()) && !sy.view.QuorumModel().HasQuorumAfterColdStart(reached, false) { // the outage would last
 		return refusals
 	}
 

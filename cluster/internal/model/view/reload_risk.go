@@ -6,9 +6,8 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
-	"clusterctl/quorum"
+	"clusterctl/internal/votequorum"
 )
 
 // ReloadRisk returns a warning if quorum depends on votes or expected votes that were set at runtime. A reload replaces
@@ -18,10 +17,9 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 	if len(parts) == 0 || !parts[0].IsQuorate() || conf.ExpectedVotes() == 0 {
 		return problem.Problem{}, false
 	}
-	now := VotesOf(conf, parts[0].QuorumStatus())
-	after := votesAfterReload(conf, now)
+	now := parts[0].QuorumStatus()
 	absent := v.namesOutside(parts[0].IDs)
-	if len(absent) == 0 || !now.Tally().Quorate || after.Tally().Quorate {
+	if len(absent) == 0 || v.survivesReload(parts[0]) {
 		return problem.Problem{}, false
 	}
 
@@ -54,18 +52,11 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 
 func hasArmedWatchdog(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
 
-// votesAfterReload returns the votes of the same members after they have loaded conf again.
-func votesAfterReload(conf corosyncconf.Config, now quorum.Votes) quorum.Votes {
-	after, present := now, 0
-	after.Nodes = slices.Clone(now.Nodes)
-	for i, n := range conf.Nodes { // VotesOf lists them first
-		after.Nodes[i].Votes = n.Votes
-		if after.Nodes[i].Present {
-			present += n.Votes
-		}
-	}
-	after.Expected = conf.ExpectedVotesWith(present)
-	return after
+// survivesReload reports whether a partition has quorum once its members have loaded their files again.
+func (v *View) survivesReload(p *Partition) bool {
+	hasQuorum := func(s votequorum.State) bool { return s.HasQuorum(p.IDs) }
+	now := v.QuorumModel().State
+	return !hasQuorum(now) || slices.ContainsFunc(now.Reload(p.QuorumStatus().NodeID, false), hasQuorum)
 }
 
 // namesOutside returns the listed nodes that have none of these ids.

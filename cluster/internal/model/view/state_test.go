@@ -96,7 +96,7 @@ func TestOnlyAnUnreachableNodeIsTakenForDead(t *testing.T) {
 		"conf set":   {"nocluster", changing(t)["conf set"]},
 		"conf sync":  {"nocluster", changing(t)["conf sync"]},
 		"key rotate": {"delnode --offline n3", changing(t)["key rotate"]},
-		"delnode":    {"delnode --offline n3", changing(t)["delnode"]},
+		"delnode":    {"nocluster", changing(t)["delnode"]},
 		"park": {"Power on", func(v *cluster.View) (*cluster.Plan, error) {
 			return planner.Park(planner.ParkSpec{Nodes: []string{"n3"}}, (*view.View)(v), nil)
 		}},

@@ -16,9 +16,11 @@ import (
 // partition gains quorum, and when it starts anew in one that has quorum.
 func ForecastFencing(v *view.View, p *node.Plan, model *quorumcheck.Cluster, witnesses quorumcheck.Witnesses) problem.Problems {
 	var ps problem.Problems
-	var fenced, fencing []string
+	var fenced, fencing, strays []string
 	for _, w := range witnesses.Forward().Of(quorumcheck.GainsQuorum) {
-		if mayFence(v, p, w) {
+		if w.NeedsUnread() {
+			strays = lists.AppendNew(strays, lists.Without(w.Starting, w.Nodes)...)
+		} else if mayFence(v, p, w) {
 			fenced = lists.AppendNew(fenced, lists.Without(v.Names(), slices.Concat(w.Nodes, awaitedStarts(v, p, w)))...)
 			fencing = lists.AppendNew(fencing, w.Nodes...)
 		}
@@ -30,9 +32,11 @@ func ForecastFencing(v *view.View, p *node.Plan, model *quorumcheck.Cluster, wit
 	if len(ps) > 0 && len(survivors) > 0 && model.CouldHaveQuorum(lists.Filter(fenced, startsAtBoot), true) {
 		ps[len(ps)-1].Message += "; if the cluster network is still down after the reboot, " + problem.NamesOrCount(survivors) +
 			" may be fenced in turn"
+	} else if len(ps) > 0 && len(strays) > 0 {
+		ps[len(ps)-1].Message += "; if Pacemaker is running there, it may fence " + problem.OrList(lists.SortedSet(strays)) + " instead"
 	}
 
-	warnOfLateStarters(&ps, v, witnesses)
+	warnOfLateStarters(&ps, v, witnesses.Assuming(quorumcheck.StartsApart))
 	warnOfRollback(&ps, v, p)
 	return ps
 }
@@ -77,8 +81,7 @@ func mayFence(v *view.View, p *node.Plan, w quorumcheck.Witness) bool {
 		starts := func(s node.Step) bool {
 			return slices.Contains(s.Do.Nodes, name) && op.Means(op.StartsPacemaker, s.Do.Ops...)
 		}
-		goesOn := w.Assumes == quorumcheck.Certain || len(w.Others) > 0 && p.Steps[w.Act].Do.Soft // start --all does not depend on every node
-		return goesOn && slices.ContainsFunc(p.Steps[w.Act:], starts)
+		return w.Assumes == quorumcheck.Certain && slices.ContainsFunc(p.Steps[w.Act:], starts)
 	})
 }
 

@@ -61,14 +61,9 @@ func ReviveActs(v *view.View, nodes []string, isSoft bool) []node.Act {
 
 // CouldActAlone reports whether Pacemaker, if it started on a node that does not see the other members, would fence them.
 func CouldActAlone(v *view.View, n *view.Node) bool {
-	var others []node.ID
-	for _, m := range v.RunningMembers([]string{n.Name}) {
-		others = append(others, m.ID)
-	}
 	f := n.Facts
-	if len(others) == 0 || f.Runtime == nil {
+	if len(v.RunningMembers([]string{n.Name})) == 0 || f.Runtime == nil {
 		return false
 	}
-	hasQuorum := !slices.Contains(f.Runtime.Quorum.Flags, "WaitForAll") && f.Runtime.QuorumWithout(others...).Quorate
-	return hasQuorum || f.Pacemaker != nil && f.Pacemaker.ActsWithoutQuorum
+	return v.QuorumModel().HasQuorumAfterColdStart([]string{n.Name}, true) || f.Pacemaker != nil && f.Pacemaker.ActsWithoutQuorum
 }

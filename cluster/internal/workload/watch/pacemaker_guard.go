@@ -68,6 +68,20 @@ func (p *pacemaker) send(ctx context.Context, step node.Step, next Sender) error
 	return node.JoinErrors(err, send(rest))
 }
 
+// WarnOfUnjoined warns that a plan goes on to start Pacemaker without some of the nodes that it has started. The plan could not
+// know of them, and a new Pacemaker waits for its dc-deadtime before it fences.
+func (w *Watch) WarnOfUnjoined(missing []string) {
+	startsIt := func(s node.Step) bool { return slices.ContainsFunc(s.Do.Ops, startsPacemaker) }
+	if len(missing) == 0 || !slices.ContainsFunc(w.Entry.Plan.Steps, startsIt) {
+		return
+	}
+
+	var ps problem.Problems
+	ps.Warn(problem.CodeFence, "", "", "starting Pacemaker without %s; if fencing is enabled, it fences the nodes that have not joined",
+		problem.AndList(missing))
+	w.WarnOf("warning: ", ps)
+}
+
 func startsPacemaker(o node.Op) bool { return op.Means(op.StartsPacemaker, o) }
 
 func withAct(step node.Step, act node.Act) node.Step {
