@@ -9,9 +9,12 @@ import "testing"
 //
 //suite:pve 900s
 func TestNodePVEPairSplitAtEachStep(t *testing.T) {
-	cases := []splitCase{delnodeFromPlainPair, addToPlainPair}
-	for i := range cases {
-		cases[i].setUp, cases[i].isPVE = nil, true
+	var cases []splitCase
+	for _, c := range []splitCase{delnodeFromPlainPair, addToPlainPair} {
+		c.setUp, c.isPVE, c.turns = nil, true, 2
+		for c.turn = range c.turns {
+			cases = append(cases, c)
+		}
 	}
 	splitSideBySide(newPVESite(t, nodesFor(cases)).site, cases)
 }

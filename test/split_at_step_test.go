@@ -16,14 +16,15 @@ import (
 
 // splitCase is a command during which the network splits. In its commands, $1 to $3 stand for the nodes.
 type splitCase struct {
-	name       string
-	nodes      int
-	members    int      // the first nodes form the cluster
-	setUp      []string // commands that follow create
-	command    string
-	cutOff     string // the node that the split separates from the others
-	hasArbiter bool
-	isPVE      bool
+	name        string
+	nodes       int
+	members     int      // the first nodes form the cluster
+	setUp       []string // commands that follow create
+	command     string
+	cutOff      string // the node that the split separates from the others
+	hasArbiter  bool
+	isPVE       bool
+	turn, turns int // several clusters can take turns at the steps; 0 turns: this one has all
 
 	// The split gives both sides quorum even without the command.
 	isSplitBrainAnyway bool
@@ -96,7 +97,10 @@ func TestNodeSplitDuringDelnodeFromAPair(t *testing.T) {
 }
 
 func (c splitCase) splitAtEachStep(s *site) {
-	for _, step := range c.steps(s) {
+	for i, step := range c.steps(s) {
+		if i%max(c.turns, 1) != c.turn {
+			continue
+		}
 		s.part(step, func(s *site) { c.splitAt(s, step, true) })
 		if strings.HasPrefix(step, "reload") { // it then reaches only one side
 			s.part(step+" unnoticed", func(s *site) { c.splitAt(s, step, false) })

@@ -22,8 +22,8 @@ import (
 // errNoQuorum is why an act has to wait although there is no quorum to lose.
 var errNoQuorum = errors.New("no node has quorum")
 
-// warnOfLoneStarts warns of a node that an undo act starts with a quorum of its own. A plan does not warn of what only its
-// rollback risks.
+// warnOfLoneStarts warns of a node that an undo act starts with a quorum of its own. A plan does not warn of a second quorum
+// that only its rollback risks.
 func (rb *rollback) warnOfLoneStarts(f forecast) {
 	if f.Cluster == nil { // the act changes no votes
 		return

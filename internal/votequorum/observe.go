@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/internal/lists"
 	"clusterctl/quorum"
 )
 
@@ -29,7 +28,7 @@ type Report struct {
 // The nodes' files are those of the reports; Install gives them others.
 func Observe(reports []Report) State {
 	var s State
-	groups := lists.GroupBy(reports, func(r Report) string { return membershipKey(r.Status) })
+	groups := groupByMembership(reports)
 	for _, group := range groups {
 		for _, r := range group {
 			s.addReported(r, r.Status.NodeID, group[0].Status.NodeID)
@@ -66,12 +65,30 @@ func (s State) missesDeviceVote() bool {
 	return s.usesLMS(ballots) || len(s.ffsplitWinners(ballots)) > 0
 }
 
-func membershipKey(status quorum.Status) string {
-	var key []byte
-	for _, id := range memberIDs(status) {
-		key = append(strconv.AppendUint(key, uint64(id), 10), ' ')
+// groupByMembership puts the reports together that have the same members.
+func groupByMembership(reports []Report) [][]Report {
+	var groups [][]Report
+	for _, r := range reports {
+		i := slices.IndexFunc(groups, func(group []Report) bool { return haveSameMembers(group[0].Status, r.Status) })
+		if i < 0 {
+			i, groups = len(groups), append(groups, nil)
+		}
+		groups[i] = append(groups[i], r)
 	}
-	return string(key)
+	return groups
+}
+
+// haveSameMembers sorts only if it must, because 384 nodes report 384 members each.
+func haveSameMembers(a, b quorum.Status) bool {
+	if len(a.Members) != len(b.Members) {
+		return false
+	}
+	for i := range a.Members {
+		if a.Members[i].NodeID != b.Members[i].NodeID {
+			return slices.Equal(memberIDs(a), memberIDs(b))
+		}
+	}
+	return true
 }
 
 func memberIDs(status quorum.Status) []ID {

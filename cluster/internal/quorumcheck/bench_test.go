@@ -115,3 +115,14 @@ func BenchmarkCheckPlan(b *testing.B) {
 		}
 	}
 }
+
+// BenchmarkTallyWithout measures the question of the verdict, which a rolling run asks for each node.
+func BenchmarkTallyWithout(b *testing.B) {
+	conf, all := parse(b, confText(strings.Repeat("1 ", mostNodes))), span(1, mostNodes)
+	nodes := nodesOf(conf, all)
+	for b.Loop() {
+		if !quorumcheck.Observe(conf, nodes).TallyWithout(strings.Fields(all), []string{"n7"}).Quorate {
+			b.Fatal("quorum is lost")
+		}
+	}
+}

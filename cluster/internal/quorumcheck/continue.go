@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/lists"
@@ -57,8 +58,13 @@ func HasDisjointQuorums(members []node.ID, before, after []votequorum.State) boo
 		return prevails(before, from) && prevails(after, to) && !prevails(before, to) && !prevails(after, from)
 	}
 
+	// The likeliest side is the smallest new majority of those who gain most.
+	gain := func(id node.ID) int { return after[0].VotesOf(id) - before[0].VotesOf(id) }
+	winners := slices.SortedStableFunc(slices.Values(members), func(a, b node.ID) int { return cmp.Compare(gain(b), gain(a)) })
+	winners = winners[:sort.Search(len(winners), func(count int) bool { return prevails(after, winners[:count]) })]
+
 	typical := typicalMembers(slices.Concat(before, after), members)
-	return slices.ContainsFunc(typicalSides(typical, members), func(side []node.ID) bool {
+	return slices.ContainsFunc(append(typicalSides(typical, members), winners), func(side []node.ID) bool {
 		rest := lists.Without(members, side)
 		return changesHands(side, rest) || changesHands(rest, side)
 	})

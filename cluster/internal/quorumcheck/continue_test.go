@@ -43,3 +43,84 @@ func TestAChangeIsFragileOnlyIfItAddsARisk(t *testing.T) {
 		})
 	}
 }
+
+func TestALargeChangeOfVotesHasDisjointQuorums(t *testing.T) {
+	for _, c := range []struct {
+		from, to string
+		want     bool
+	}{
+		{"1 1 1", "2 1 1", false},
+		{"2 1 1", "3 1 1", false},
+		{"1 1 1", "3 1 1", true},
+		{"1 1 3", "1 1 1", true},
+		{"1 1 1 1 1 1 1 1 1", "1 1 1 1 1 1 1 1 2", false},
+		{"1 1 1 1 1 1 1 1 1", "1 1 1 1 1 1 1 1 3", true},
+		{"1 1 1 1 1 1 1 1 3", "1 1 1 1 1 1 1 1 1", true},
+		{"1 1 with " + twoNode, "1 0 with " + twoNode, false}, // a split gives both quorum without the change
+		{"2 1", "1 1 with " + twoNode, false},                 // or after it
+	} {
+		names := span(1, len(parse(t, confText(c.from)).Config().Nodes))
+		cluster := observe(t, c.from, names)
+		change := acts{put(names, c.to), reload("n1")}
+		before, after := []votequorum.State{cluster.State}, cluster.After(planFor(change), change...)
+		if got := quorumcheck.HasDisjointQuorums(cluster.IDsOf(strings.Fields(names)), before, after); got != c.want {
+			t.Errorf("from %q to %q: got %t, want %t", c.from, c.to, got, c.want)
+		}
+	}
+}
+
+func TestTallyWithout(t *testing.T) {
+	for _, c := range []struct {
+		name, conf, layout, stopping string
+		want                         votequorum.Tally
+	}{
+		{"a vote to spare", "1 1 1", "n1 n2 n3", "n3", votequorum.Tally{Votes: 2, Expected: 3, Quorum: 2, Quorate: true}},
+		{"none to spare", "1 1 1", "n1 n2 n3", "n2 n3", votequorum.Tally{Votes: 1, Expected: 3, Quorum: 2}},
+		{"nobody stays", "1 1 1", "n1 n2 n3", "n1 n2 n3", votequorum.Tally{Expected: 3, Quorum: 2}},
+		{"another partition", "1 1 1", "n1 n2 | n3", "n3", votequorum.Tally{Votes: 2, Expected: 3, Quorum: 2, Quorate: true}},
+		{"no partition", "1 1 1", "stopped n1 n2 n3", "n3", votequorum.Tally{}},
+		{
+			"the device votes", "1 1 with " + strings.Replace(ffsplit, "votes: 1, ", "", 1), "n1 n2", "n2",
+			votequorum.Tally{Votes: 2, Expected: 3, Quorum: 2, Quorate: true},
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			partition, _, _ := strings.Cut(c.layout, "|")
+			if got := observe(t, c.conf, c.layout).TallyWithout(strings.Fields(partition), strings.Fields(c.stopping)); got != c.want {
+				t.Errorf("got %+v, want %+v", got, c.want)
+			}
+		})
+	}
+}
+
+func TestAColdStartAppliesTheFileAgain(t *testing.T) {
+	for _, c := range []struct {
+		conf, starting   string
+		withDevice, want bool
+	}{
+		{"1 1 1", "n1 n2", false, true},
+		{"1 1 1", "n1", false, false},
+		{"1 1 1", "", false, false},
+		{"1 1 with " + twoNode, "n1", false, false},
+		{"1 1 with " + neverWait, "n1", false, true},
+		{"1 1 with " + ffsplit, "n1", false, false},
+		{"1 1 with " + ffsplit, "n1", true, true},
+	} {
+		if got := observe(t, c.conf, "n1 n2").HasQuorumAfterColdStart(strings.Fields(c.starting), c.withDevice); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
+
+// n2 lowers the quorum before it hears that n3 has lost its vote.
+func TestQuorumForAMomentIsASecondQuorum(t *testing.T) {
+	change := acts{put("n1 n2 n3", "2 1 0"), reload("n1"), reload("n2")}
+	if found := observe(t, "2 1 1", "n1 | n2 n3").Check(planFor(change), change...); len(found.Needing(quorumcheck.Refuse)) == 0 {
+		t.Errorf("the winner reloads first: got %+v", found)
+	}
+
+	change[1], change[2] = change[2], change[1]
+	if found := observe(t, "2 1 1", "n1 | n2 n3").Check(planFor(change), change...); len(found.Of(quorumcheck.SecondQuorum)) > 0 {
+		t.Errorf("the loser reloads first: got %+v", found)
+	}
+}

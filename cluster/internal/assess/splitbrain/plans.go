@@ -147,7 +147,7 @@ func (c *planCheck) warnOfLoneBoot(isFencingForecast bool) {
 		enables := func(act node.Act) bool {
 			return slices.Contains(act.Nodes, n.Name) && slices.Contains(act.OpsFor(n.Name), op.EnableUnit("corosync"))
 		}
-		hasArmedWatchdog := n.IsRead() && hasArmedHA(n.Facts)
+		hasArmedWatchdog := n.IsRead() && view.HasArmedWatchdog(n.Facts)
 		mayBeFenced := (mayFence || hasArmedWatchdog) && !c.v.StateOf(n).IsInPartition() && (!n.IsRead() || n.Facts.Units["corosync"].Enabled)
 		return !c.hasWarnedOf(n.Name) && quorumcheck.HasQuorumAlone(c.model.State, n.Conf.ID) && (mayBeFenced || slices.ContainsFunc(acts, enables))
 	}

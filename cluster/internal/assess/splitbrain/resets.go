@@ -3,6 +3,7 @@ package splitbrain
 import (
 	"slices"
 
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
@@ -21,7 +22,7 @@ func (c *planCheck) warnOfResets() {
 		}
 	}
 
-	if reset := c.watchedBy(hasArmedHA, starved); len(reset) > 0 {
+	if reset := c.watchedBy(view.HasArmedWatchdog, starved); len(reset) > 0 {
 		c.found.Warn(problem.CodeFence, "", "To avoid this, stop pve-ha-lrm and pve-ha-crm there first.",
 			"the HA watchdog resets %s if this command leaves it without quorum", problem.OrList(reset))
 	}
@@ -44,7 +45,5 @@ func (c *planCheck) watchedBy(isArmed func(*node.Facts) bool, names []string) []
 		return slices.ContainsFunc(c.v.ReachedFacts(), isArmed)
 	})
 }
-
-func hasArmedHA(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
 
 func hasArmedSBD(f *node.Facts) bool { return pacemaker.Runs(f) && pacemaker.HasDisklessSBD(f) }

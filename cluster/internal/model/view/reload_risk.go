@@ -34,7 +34,7 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 			restore, remove)
 	}
 	loss := "a reload would cause a loss of quorum"
-	if slices.ContainsFunc(v.ReachedFacts(), hasArmedWatchdog) {
+	if slices.ContainsFunc(v.ReachedFacts(), HasArmedWatchdog) {
 		loss += " and a reset by HA"
 	}
 
@@ -50,7 +50,8 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 		"corosync currently expects %s, but corosync.conf specifies %d; %s", problem.CountOf(now.Expected, "vote"), configured, loss), true
 }
 
-func hasArmedWatchdog(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
+// HasArmedWatchdog reports whether Proxmox VE's HA resets a node that stays without quorum.
+func HasArmedWatchdog(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
 
 // survivesReload reports whether a partition has quorum once its members have loaded their files again.
 func (v *View) survivesReload(p *Partition) bool {
