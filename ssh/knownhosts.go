@@ -230,17 +230,13 @@ func (h knownHosts) changedKey(name string, key gossh.PublicKey) error {
 
 // learnKey says how to make key known.
 func (e Endpoint) learnKey(key gossh.PublicKey) howto.Remedy {
-	kind := strings.TrimPrefix(key.Type(), "ssh-")
-	if strings.HasPrefix(kind, "ecdsa-") {
-		kind = "ecdsa"
-	}
 	file := "known_hosts"
 	if len(e.UserKnownHostsFiles) > 0 {
 		file = e.UserKnownHostsFiles[0]
 	}
 	line := e.hostNames()[0] + " " + strings.TrimSpace(string(gossh.MarshalAuthorizedKey(key)))
 	return howto.Join(
-		howto.Step("Verify the fingerprint by running this on the host", howto.Shell("ssh-keygen -lf /etc/ssh/ssh_host_"+kind+"_key.pub")),
+		howto.Step("Verify the fingerprint by running this on the host", howto.Shell(fingerprintCommand(key))),
 		howto.If("If it matches, use --accept-new-host-keys, or add the key on this machine",
 			howto.Local("echo "+Quote(line)+" >> "+Quote(file))))
 }
@@ -392,4 +388,13 @@ func (d *Dialer) verifyHostIP(e Endpoint, address net.Addr, key gossh.PublicKey)
 		return &remedyError{fmt.Errorf("CheckHostIP failed for %s: %w", tcp.IP, changed.error), changed.remedy}
 	}
 	return err
+}
+
+// fingerprintCommand returns the command that prints the fingerprint of a host's key of this type.
+func fingerprintCommand(key gossh.PublicKey) string {
+	if certificate, isCertificate := key.(*gossh.Certificate); isCertificate {
+		key = certificate.Key
+	}
+	kind, _, _ := strings.Cut(strings.TrimPrefix(key.Type(), "ssh-"), "-")
+	return "ssh-keygen -lf /etc/ssh/ssh_host_" + kind + "_key.pub"
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/internal/lists"
+
 	gossh "golang.org/x/crypto/ssh"
 )
 
@@ -104,8 +106,9 @@ func (d *Dialer) askAboutHosts() {
 // newHostsQuestion names each key once, with all names under which its host is dialled.
 func newHostsQuestion(hosts []*newHost) string {
 	names := map[string][]string{}
-	var keys []string
+	var keys, commands []string
 	for _, host := range hosts {
+		commands = lists.AppendNew(commands, fingerprintCommand(host.key))
 		key := describeKey(host.key)
 		if names[key] == nil {
 			keys = append(keys, key)
@@ -117,7 +120,7 @@ func newHostsQuestion(hosts []*newHost) string {
 	for _, key := range keys {
 		fmt.Fprintf(&b, "  %s: %s\n", strings.Join(names[key], ", "), key)
 	}
-	b.WriteString("To verify a fingerprint, run this on the host:\n  ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub\n")
+	b.WriteString("To verify a fingerprint, run this on the host:\n  " + strings.Join(commands, "\n  ") + "\n")
 	b.WriteString("Trust these keys? [y/N] ")
 	return b.String()
 }
