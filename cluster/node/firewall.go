@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -131,26 +130,10 @@ func (f Filter) openUfw(ports, device string, peers []netip.Addr) Opening {
 	return o
 }
 
-// zoneRule matches the rule by which firewalld sends packets to the chain of a zone.
-var zoneRule = regexp.MustCompile(`^(?:iifname "([^"]+)" )?goto filter_IN_([A-Za-z0-9_-]+)$`)
-
-// zoneOf is the firewalld zone of an interface; "" stands for the default zone. The zone is
-// part of the rules that accept packets.
+// zoneOf is the firewalld zone of the packets that arrive by an interface; "" stands for the default zone.
 func (f Filter) zoneOf(device string) string {
-	rest := ""
-	for _, way := range f.accepts {
-		for _, rule := range way {
-			m := zoneRule.FindStringSubmatch(rule)
-			switch {
-			case m == nil || strings.HasPrefix(m[2], "policy_"):
-			case device != "" && m[1] == device:
-				return m[2]
-			case m[1] == "":
-				rest = m[2]
-			}
-		}
-	}
-	return rest
+	peer := packetfilter.SampleOf(f.filterScope)
+	return packetfilter.Packet{From: peer, To: peer, Device: device}.Zone(packetfilter.EntryOf(f))
 }
 
 // hasChainNamed reports whether the name of a chain contains part. It looks at the filter's

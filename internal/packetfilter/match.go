@@ -24,12 +24,12 @@ func answerOf(isMet bool) answer {
 
 var (
 	// The conditions that are modelled. The groups are the negation of iptables, the field, the negation of nft, and the values.
-	condition = regexp.MustCompile(`(?:^| )(! )?(ip6? [sd]addr|(?:udp|th) [sd]port|[io]if(?:name)?|ip protocol|ip6 nexthdr|meta l4proto|` +
+	condition = regexp.MustCompile(`(?:^| )(! )?(ip6? [sd]addr|(?:udp|th) [sd]port|[io]if(?:name)?|ip protocol|ip6 nexthdr|meta (?:l4|nf)proto|` +
 		`ct state|-[sdiop]|--[sd]ports?|--(?:ct)?state) (!=? )?(\{[^}]*\}|\S+)`)
 
 	otherTraffic = regexp.MustCompile(`(?:^| )(?:(?:tcp|sctp|dccp) (?:[sd]port|flags)|icmp(?:v6)? type|ct status dnat) `)
-	operator     = regexp.MustCompile(` (?:[.&|^<>/]|[<>=]=|set|v?map|original|reply) `)
-	noCondition  = regexp.MustCompile(`\bcounter(?: packets \d+ bytes \d+)?|\blog\b|-m (?:udp|multiport|conntrack|state)\b`)
+	operator     = regexp.MustCompile(` (?:[.&|^<>/]|[<>=]=|set|v?map|original|reply) |(?:^| )(?:fib |(?:add|update|delete) @|meter )`)
+	noCondition  = regexp.MustCompile(`\bcounter(?: packets \d+ bytes \d+)?|\blog\b(?: +level \w+)?|-m (?:udp|multiport|conntrack|state)\b`)
 	numericPorts = regexp.MustCompile(`^\d+(?:[-:]\d+)?$`)
 )
 
@@ -86,8 +86,10 @@ func (p Packet) hasValue(field, value string) answer {
 		return min(answerOf(p.IsOutgoing), matchDevice(value, p.Device))
 	case "ip protocol", "ip6 nexthdr", "meta l4proto", "-p":
 		return answerOf(value == "udp" || value == "17")
+	case "meta nfproto":
+		return answerOf(p.To.Is6() == (value == "ipv6"))
 	case "ct state", "--ctstate", "--state":
-		if !strings.EqualFold(value, "untracked") { // that depends on other chains
+		if p.State != "" && !strings.EqualFold(value, "untracked") { // that depends on other chains
 			return answerOf(strings.EqualFold(value, p.State))
 		}
 	}

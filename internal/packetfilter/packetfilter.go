@@ -14,17 +14,20 @@ type Chain struct {
 	Family, Table, Name string // for iptables only Name is set
 	Hook, Policy        string // in lower case; set only for a chain at a hook
 	Rules               []string
+
+	precedesTracking bool // its priority is so high that packets have no connection state yet
 }
 
 var (
 	chainHook      = regexp.MustCompile(`type filter hook (\w+) .*?(?:policy (\w+);)?\s*$`)
+	earlyPriority  = regexp.MustCompile(`hook (?:prerouting|output) priority (?:raw\b|-(?:[2-9]\d\d|\d{4,}))`)
 	anonymousChain = regexp.MustCompile(`\b(?:jump|goto) \{$`)
 	handle         = regexp.MustCompile(` # handle \d+$`)
 
 	// Parts of a rule that do not decide which packets it matches: comments, log prefixes,
 	// and the answer with which it rejects.
 	remarks = regexp.MustCompile(`(?:-m comment )?(?:--)?\b(?:log-)?(?:comment|prefix) (?:"(?:[^"\\]|\\.)*"|\S+)|\bwith icmp.*|--reject-with \S+|^-A \S+ `)
-	verdict = regexp.MustCompile(`\b(accept|drop|reject|return)\b|\b(?:jump|goto) ([^\s,}]+)|-[jg] (\S+)`)
+	verdict = regexp.MustCompile(`(?:^| )(accept|drop|reject|return)(?:$|[ ,;])|\b(?:jump|goto) ([^\s,}]+)|-[jg] (\S+)`)
 	vmap    = regexp.MustCompile(`^(.*?) vmap \{ (.*) \}`)
 )
 
@@ -76,6 +79,7 @@ func parseNft(out string) []*Chain {
 		case chainHook.MatchString(line):
 			m := chainHook.FindStringSubmatch(line)
 			at.Hook, at.Policy = m[1], m[2]
+			at.precedesTracking = earlyPriority.MatchString(line)
 		default:
 			at.Rules = append(at.Rules, line)
 		}

@@ -3,6 +3,7 @@ package packetfilter
 import (
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -16,7 +17,7 @@ type Packet struct {
 	Port       int
 	IsOutgoing bool
 	Device     string // the interface by which it arrives or leaves; "": unknown
-	State      string // in connection tracking: new or established
+	State      string // in connection tracking: new or established; "": unknown
 }
 
 // Entry is a chain at a hook, with the rule set that it belongs to. It exports nothing, so that a released type can embed
@@ -42,6 +43,10 @@ func (p Packet) Trace(e Entry) *Drop {
 	if e.hooked == nil || !p.enters(e.hooked) {
 		return nil
 	}
+	if e.hooked.precedesTracking || slices.ContainsFunc(*e.chains, p.mayBeUntrackedBy) {
+		p.State = ""
+	}
+
 	t := tracer{packet: p, chains: *e.chains, fates: map[*Chain]fate{}}
 	f := t.follow(e.hooked)
 	switch {
@@ -53,6 +58,13 @@ func (p Packet) Trace(e Entry) *Drop {
 		return &Drop{e.hooked.Name, PolicyDrop}
 	}
 	return nil
+}
+
+var noTrack = regexp.MustCompile(`(?i)\bnotrack\b`)
+
+// mayBeUntrackedBy reports whether a chain may exempt the packet from connection tracking.
+func (p Packet) mayBeUntrackedBy(c *Chain) bool {
+	return slices.ContainsFunc(c.Rules, func(rule string) bool { return noTrack.MatchString(rule) && p.matches(WithoutHandle(rule)) != no })
 }
 
 // IsOutgoing reports whether a hook sees the packets that the machine sends.
@@ -143,4 +155,29 @@ func (t tracer) jump(from *Chain, target string) fate {
 		return t.fates[c]
 	}
 	return fate{mayReturn: true}
+}
+
+// zoneChain matches the chain of a zone of firewalld.
+var zoneChain = regexp.MustCompile(`^filter_IN_([A-Za-z0-9_-]+)$`)
+
+// Zone returns the zone of firewalld that gets the packet, or "" if that is not known. firewalld chooses it by the source
+// address or the interface, in filter_INPUT_ZONES or, since version 2, in filter_INPUT_POLICIES.
+func (p Packet) Zone(e Entry) string {
+	if e.chains == nil {
+		return ""
+	}
+
+	for _, c := range *e.chains {
+		if c.Table != "firewalld" || !strings.HasPrefix(c.Name, "filter_INPUT_") {
+			continue
+		}
+		for _, rule := range c.Rules {
+			_, target := Verdict(rule)
+			m := zoneChain.FindStringSubmatch(target)
+			if m != nil && !strings.HasPrefix(m[1], "policy_") && p.matches(WithoutHandle(rule)) == yes {
+				return m[1]
+			}
+		}
+	}
+	return ""
 }

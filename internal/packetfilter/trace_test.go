@@ -1,6 +1,7 @@
 package packetfilter_test
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -54,6 +55,15 @@ func TestAPacketCountsAsDroppedOnlyIfThatIsCertain(t *testing.T) {
 		{closed("ct state ! new,invalid accept"), true},
 		{closed("ct original ip saddr 10.0.0.3 accept"), false},
 		{closed("ct reply ip daddr 10.0.0.1 accept"), false},
+		{closed("add @seen { ip saddr } accept"), false},
+		{closed("fib saddr oif exists accept"), false},
+		{closed("ip saddr @never-drop accept"), false},
+		{open("ct state new drop;};chain raw {;udp dport 5405 notrack"), false},
+		{open("ct state new drop;};chain raw {;udp dport 53 notrack"), true},
+		{strings.Replace(nft("prerouting", "accept", "ct state new drop"), "priority filter", "priority raw", 1), false},
+		{open("meta nfproto ipv4 udp dport 5405 drop"), true},
+		{open("meta nfproto ipv6 udp dport 5405 drop"), false},
+		{open(`udp dport 5405 log prefix "no" level warn drop`), true},
 		{closed("queue to 0"), false},
 		{closed("jump c"), false},
 		{nft("forward", "drop", ""), false},
@@ -72,6 +82,26 @@ func TestAPacketCountsAsDroppedOnlyIfThatIsCertain(t *testing.T) {
 		drops := func(c *packetfilter.Chain) bool { return packet.Trace(packetfilter.NewEntry(c, chains)) != nil }
 		if got := slices.ContainsFunc(chains, drops); got != tt.isDropped {
 			t.Errorf("dropped is %v in\n%s", got, tt.rules)
+		}
+	}
+}
+
+func TestTheZoneIsChosenBySourceOrInterface(t *testing.T) {
+	for version, format := range map[string]string{
+		"filter_INPUT_ZONES":    "%s goto filter_IN_%s # handle 7\n",
+		"filter_INPUT_POLICIES": "%[1]s jump filter_IN_policy_allow-host-ipv6\n%[1]s jump filter_IN_%s\n%[1]s reject\n",
+	} {
+		chains := packetfilter.Parse("table inet firewalld {\nchain " + version + " {\n" + fmt.Sprintf(format, "ip saddr 10.0.1.0/24", "work") +
+			fmt.Sprintf(format, `iifname "eth1"`, "internal") + fmt.Sprintf(format, "", "public") + "}\n}\n")
+		for _, c := range []struct{ from, device, zone string }{
+			{"10.0.1.1", "eth1", "work"},
+			{"10.0.0.1", "eth1", "internal"},
+			{"10.0.0.1", "eth0", "public"},
+		} {
+			packet := packetfilter.Packet{From: netip.MustParseAddr(c.from), Device: c.device}
+			if zone := packet.Zone(packetfilter.NewEntry(chains[0], chains)); zone != c.zone {
+				t.Errorf("%s, %+v: got %q", version, c, zone)
+			}
 		}
 	}
 }

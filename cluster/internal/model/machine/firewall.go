@@ -56,6 +56,7 @@ func (t Traffic) BlockedBy(own Endpoint, peers []Endpoint) []Block {
 			continue
 		}
 		block := Block{Filter: f}
+		packetfilter.SetSample(&block.Filter, addresses[i][0])
 		if len(names[i]) < t.PeerCount {
 			block.Peers = names[i]
 			packetfilter.LimitTo(&block.Filter, addresses[i])
