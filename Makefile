@@ -137,9 +137,12 @@ sim: ## many schedules of faults in the simulator
 	$(GO) test ./internal/dev/sim -run TestWhatIfEqualsTheOutcome -v -count=1 -timeout 0 -args -forecasts $(CLUSTERS)
 
 # How many of some sixty faults, planted on real nodes, doctor names first; test-long plants
-# six of them.
+# six of them. Then BREAKAGES random breakages from SEED on, which a script repairs as doctor says.
+BREAKAGES ?= 40
 faults: setup ## plant faults on nodes, and ask doctor
 	CLUSTERCTL_ROUNDS=1 $(GO) test -tags node -count=1 -parallel 3 -timeout 60m -run TestNodeDoctorNamesPlantedFaults -v ./test
+	$(GO) test -tags node -count=1 -parallel 3 -timeout 0 -run TestNodeDoctorRepairsDrawnBreakages -v ./test \
+		-breakages $(BREAKAGES) -first-breakage $(or $(SEED),1)
 
 lint: ## run go vet, golangci-lint, ShellCheck and shfmt
 	sh hack/setup.sh lint

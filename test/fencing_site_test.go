@@ -21,11 +21,20 @@ const shopUnit = "[Service]\nExecStart=/usr/bin/python3 -m http.server --directo
 
 // startWithBMCs makes a cluster in which each node has a fence_ipmilan device with an hourly monitor. The resource shop prefers n3.
 func startWithBMCs(ctx context.Context, l *lab.Lab) (map[string]*lab.BMC, error) {
+	bmcs, cib, err := prepareShop(ctx, l)
+	if err != nil {
+		return nil, err
+	}
+	return bmcs, trialCluster{pacemaker: true}.startWith(ctx, l, cib)
+}
+
+// prepareShop starts the BMCs and installs the shop. It returns the CIB that uses them.
+func prepareShop(ctx context.Context, l *lab.Lab) (map[string]*lab.BMC, string, error) {
 	bmcs, resources := map[string]*lab.BMC{}, `<primitive id="shop" class="systemd" type="shop"/>`
 	for _, n := range l.Nodes() {
 		b, err := n.StartBMC(ctx)
 		if err = errors.Join(err, n.WriteFile("/etc/systemd/system/shop.service", []byte(shopUnit), 0o644)); err != nil {
-			return nil, err
+			return nil, "", err
 		}
 		bmcs[n.Name()] = b
 		device := nodetest.FenceDevice("bmc-"+n.Name(), "fence_ipmilan", append(b.Parameters(), "pcmk_reboot_timeout=15")...)
@@ -36,7 +45,7 @@ func startWithBMCs(ctx context.Context, l *lab.Lab) (map[string]*lab.BMC, error)
 <cluster_property_set id="options">` + attribute("dc-deadtime", "2s") + `</cluster_property_set></crm_config><nodes/>
 <resources>` + resources + `</resources><constraints><rsc_location id="shop-prefers" rsc="shop" node="n3" score="100"/></constraints>
 <fencing-topology/></configuration><status/></cib>`
-	return bmcs, trialCluster{pacemaker: true}.startWith(ctx, l, cib)
+	return bmcs, cib, nil
 }
 
 // bmcSite is a cluster of startWithBMCs.

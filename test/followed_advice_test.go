@@ -169,11 +169,14 @@ type printedCause struct {
 	Code    problem.Code
 	Node    string
 	Message string
-	Steps   []struct {
-		Text                     string
-		Alternative, Conditional bool
-		Commands                 []printedCommand
-	}
+	Remedy  string
+	Steps   []printedStep
+}
+
+type printedStep struct {
+	Text                     string
+	Alternative, Conditional bool
+	Commands                 []printedCommand
 }
 
 type printedCommand struct {

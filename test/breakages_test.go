@@ -1,0 +1,122 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"strings"
+)
+
+// This file lists the ways in which a drawn case breaks its cluster. They come from the procedures of other tools, from the
+// files that the daemons open, and from the firewalls' defaults. None comes from a rule of doctor.
+
+// breakage is one class of faults. Its plant draws the details.
+type breakage struct {
+	name   string
+	codes  string // one of these must be the code of the first cause
+	fits   func(drawnCluster) bool
+	plant  func(*drawnCase)
+	person func(*drawnCase) // what no command can do; nil: nothing
+
+	isLatent bool // it shows only when a node restarts
+}
+
+func anyCluster(drawnCluster) bool      { return true }
+func withoutPVE(c drawnCluster) bool    { return c.workload != pveWorkload }
+func withPVE(c drawnCluster) bool       { return c.workload == pveWorkload }
+func withDevice(c drawnCluster) bool    { return c.hasDevice }
+func withNames(c drawnCluster) bool     { return c.usesNames }
+func withKnet(c drawnCluster) bool      { return !c.usesUDPU }
+func withUDPU(c drawnCluster) bool      { return c.usesUDPU }
+func withAddresses(c drawnCluster) bool { return !c.usesNames }
+
+func onVictim(script string) func(*drawnCase) {
+	return func(c *drawnCase) { c.on(c.victim, c.fillIn(script)) }
+}
+
+func onVictims(script string) func(*drawnCase) {
+	return func(c *drawnCase) {
+		for _, name := range c.victims {
+			c.on(name, c.fillIn(script))
+		}
+	}
+}
+
+func onArbiter(script string) func(*drawnCase) { return func(c *drawnCase) { c.on("q1", script) } }
+
+// fillIn puts the victim's name and ring address into a script.
+func (c *drawnCase) fillIn(script string) string {
+	return strings.NewReplacer("VICTIM", c.victim, "ADDRESS", c.Node(c.victim).Addr(0).String()).Replace(script)
+}
+
+// nftRule loads a rule now and at each boot.
+func nftRule(hook, rule string) string {
+	return fmt.Sprintf(`echo 'table inet site { chain %[1]s { type filter hook %[1]s priority 0; %[2]s; }; }' >/etc/nftables.conf
+systemctl -q enable nftables; nft -f /etc/nftables.conf`, hook, rule)
+}
+
+func halfDoneProcedures() []breakage {
+	return []breakage{
+		{name: "a new key on one node", codes: "key-drift", fits: withKnet, isLatent: true, plant: onVictim("corosync-keygen")},
+		{name: "an edit that missed one node", codes: "node-behind config-drift", fits: withoutPVE, isLatent: true, plant: func(c *drawnCase) {
+			for _, name := range c.others() {
+				c.on(name, bump+addSetting)
+			}
+			c.on(c.others()[0], "corosync-cfgtool -R")
+		}},
+		{name: "an edit on one node", codes: "node-ahead config-drift", fits: anyCluster, isLatent: true, plant: onVictim(bump + addSetting)},
+		{name: "a new address that is not in the file", codes: "address-missing", fits: withAddresses,
+			plant: onVictim("ip addr del ADDRESS/24 dev link0; ip addr add 10.99.10.77/24 dev link0")},
+		{name: "a new address that is only in one file", codes: "config-drift local-node node-ahead config-invalid", fits: withAddresses,
+			isLatent: true, plant: onVictim("sed -i s/ADDRESS/10.99.10.77/ " + conf)},
+		{name: "a removal that only destroyed the node", codes: "reinstalled", fits: withoutPVE,
+			plant: onVictim("systemctl -q disable --now pacemaker corosync-qdevice 2>/dev/null || true; systemctl -q disable --now corosync; " +
+				"rm -rf /etc/corosync/corosync.conf* /etc/corosync/authkey* /var/lib/pacemaker/cib/* /var/lib/clusterctl")},
+		{name: "a separation that only stopped the services", codes: "half-done pmxcfs", fits: withPVE,
+			plant: onVictim("systemctl stop pve-cluster corosync")},
+		{name: "a quorum device that does not start at boot", codes: "quorum-device device-silent", fits: withDevice,
+			plant: onVictims("systemctl -q disable --now corosync-qdevice")},
+	}
+}
+
+func damagedFiles() []breakage {
+	return []breakage{
+		{name: "no corosync.conf", codes: "config-invalid half-done", fits: anyCluster, isLatent: true, plant: onVictim("rm " + conf)},
+		{name: "a truncated corosync.conf", codes: "syntax config-invalid", fits: anyCluster, isLatent: true,
+			plant: onVictim("truncate -s 150 " + conf)},
+		{name: "no authkey", codes: "key-missing", fits: withKnet, isLatent: true, plant: onVictims("rm /etc/corosync/authkey")},
+		{name: "no state directory", codes: "corosync-failed", fits: anyCluster, isLatent: true,
+			plant: onVictims("rm -rf /var/lib/corosync /var/log/corosync")},
+		{name: "a damaged uidgid file", codes: "syntax config-invalid corosync-failed", fits: anyCluster, isLatent: true,
+			plant:  onVictims("mkdir -p /etc/corosync/uidgid.d; printf 'uidgid {\\nuid: gone\\n}\\n' >/etc/corosync/uidgid.d/app"),
+			person: onVictims("rm -f /etc/corosync/uidgid.d/app")},
+		{name: "the own name on 127.0.1.1", codes: "loopback", fits: withNames, isLatent: true,
+			plant: onVictims(`sed -i "1i 127.0.1.1 $(uname -n)" /etc/hosts`)},
+		{name: "a peer missing from /etc/hosts", codes: "unresolvable", fits: withNames, isLatent: true, plant: func(c *drawnCase) {
+			c.on(c.victim, "sed -i '/ "+c.others()[0]+"$/d' /etc/hosts")
+		}},
+		{name: "a stale address in /etc/hosts", codes: "names-differ", fits: withNames, isLatent: true, plant: func(c *drawnCase) {
+			c.on(c.victim, "sed -i s/"+c.Node(c.others()[0]).Addr(0).String()+"/10.99.10.78/ /etc/hosts")
+		}},
+		{name: "no certificates of the device", codes: "quorum-device device-silent certificate", fits: withDevice, isLatent: true,
+			plant: onVictims("rm -r /etc/corosync/qdevice/net/nssdb")},
+		{name: "a reinstalled arbiter", codes: "quorum-device device-silent certificate", fits: withDevice,
+			plant: onArbiter("rm -r /etc/corosync/qnetd/nssdb; corosync-qnetd-certutil -i -G; chown -R coroqnetd /etc/corosync/qnetd; " +
+				"systemctl restart corosync-qnetd")},
+	}
+}
+
+func packetFilters() []breakage {
+	const ufw = "ufw allow ssh; ufw --force enable; "
+	return []breakage{
+		{name: "firewalld with its defaults", codes: "firewall", fits: withUDPU, plant: onVictims("systemctl -q enable --now firewalld")},
+		{name: "firewalld with a zone for the ring", codes: "firewall", fits: withUDPU,
+			plant: onVictims("firewall-offline-cmd --zone=internal --add-interface=link0; systemctl -q enable --now firewalld")},
+		{name: "ufw with its defaults", codes: "firewall", fits: withUDPU, plant: onVictims(ufw)},
+		{name: "ufw on the arbiter", codes: "firewall quorum-device device-silent", fits: withDevice,
+			plant: onArbiter(ufw + "systemctl restart corosync-qnetd")},
+		{name: "nftables for incoming packets", codes: "firewall", fits: anyCluster, plant: onVictims(nftRule("input", "udp dport 5405 drop"))},
+		{name: "nftables for outgoing packets", codes: "firewall", fits: anyCluster, plant: onVictims(nftRule("output", "meta l4proto udp oifname link0 drop"))},
+		{name: "nftables for large packets", codes: "firewall mtu", fits: withUDPU, plant: onVictim(nftRule("input", "udp length > 1000 drop"))},
+	}
+}
