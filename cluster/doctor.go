@@ -6,12 +6,14 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/internal/assess/status"
 	"clusterctl/cluster/internal/assess/whatif"
 	"clusterctl/cluster/internal/diagnose/doctor"
 	"clusterctl/cluster/internal/diagnose/events"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -36,6 +38,9 @@ func (c *Client) Diagnose(ctx context.Context, seeds []node.PlanNode) ([]Cause, 
 
 // Diagnosis is what is wrong with a cluster now, and what may go wrong again.
 type Diagnosis struct {
+	Impact []Impact     // what is down for a client
+	Repair howto.Remedy // one sequence of steps for the causes that are errors
+
 	Causes    []Cause    // the most likely first
 	Incidents []Incident // of the last 24 hours, if they are still going on, or are over and can come back
 
@@ -47,6 +52,9 @@ type Diagnosis struct {
 	// Basis says what the forecast of the other failures rests on, and what was not tested.
 	Basis string
 }
+
+// Impact is something that is down for a client of the cluster, such as a resource or a guest.
+type Impact = status.Impact
 
 // logTimeout is how long DiagnoseWithPast waits for the logs.
 const logTimeout = 2 * time.Second
@@ -144,12 +152,13 @@ func (c *Client) fixNext(
 	}
 	defer CloseAll(e.nodes)
 
-	i := slices.IndexFunc(e.causes, func(cause Cause) bool { return cause.Fixable() && !tried[causeKey(cause)] })
+	fixes := e.repair.Fixes(e.view.inner(), e.causes)
+	i := slices.IndexFunc(fixes, func(cause Cause) bool { return cause.Fixable() && !tried[causeKey(cause)] })
 	if i < 0 {
 		return fixRound{final: e.conclude(ctx)}, nil
 	}
 
-	cause := &e.causes[i]
+	cause := &fixes[i]
 	if hooks.Begin != nil {
 		hooks.Begin(*cause)
 	}
@@ -166,6 +175,7 @@ type examination struct {
 	view   *View
 	nodes  map[string]node.Node
 	causes []Cause
+	repair doctor.Repair
 }
 
 // examine reads the cluster in full detail, and finds the causes of its problems. The caller closes the nodes.
@@ -184,6 +194,7 @@ func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examina
 
 	e.view.inner().EachReached(c.noteReached)
 	e.causes = doctor.Investigate(ctx, e.view.inner(), e.nodes, conn.inner().ReadArbiter)
+	e.repair = doctor.PlanRepair(ctx, e.view.inner(), e.nodes, e.causes)
 	return e, nil
 }
 
@@ -208,7 +219,13 @@ func (e *examination) conclude(ctx context.Context) *Diagnosis {
 	outlook := e.forecastFailures(ctx)
 	uncertain := e.client.withCommands(outlook.Uncertainties)
 	limits := e.client.withCommands(outlook.Limits)
+	repair := e.repair.Steps()
+	if i := slices.IndexFunc(e.causes, func(c Cause) bool { return c.Severity == problem.Error }); i >= 0 && repair == howto.None {
+		repair = e.causes[i].WithCommands(nil).Steps // the forecast has found it
+	}
 	return &Diagnosis{
+		Impact: doctor.FindImpact(e.view.inner(), e.causes),
+		Repair: repair.Completed(e.client.complete),
 		Causes: e.completedCauses(),
 		Notes:  slices.Concat(uncertain, limits),
 		Limits: limits,

@@ -16,8 +16,7 @@ import (
 func (s *site) doctorSaysHealthy() result {
 	s.t.Helper()
 	r := s.shows(cli.ExitOK, "doctor")
-	text, _, _ := strings.Cut(r.out, "\nRecent incidents that may recur") // a busy machine causes incidents
-	lines := strings.Split(strings.TrimSpace(text), "\n")
+	lines := strings.Split(strings.TrimSpace(r.out), "\n")
 	if lines[0] != "the cluster is healthy" || len(lines) > 8 {
 		s.t.Errorf("want a short, healthy diagnosis: %v", r)
 	}

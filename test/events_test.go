@@ -76,7 +76,7 @@ func TestNodeEvents(t *testing.T) {
 	s.await("events --follow reads n3 again", func() bool { return strings.Contains(followed(), "power-or-reset  n3") })
 	endFollowing()
 	manual.Check(t, "docs/logs.md", "clusterctl events", s.ctl("events").out)
-	s.await("doctor mentions what can come back", func() bool { return strings.Contains(s.ctl("doctor").out, "incidents that may recur") })
+	s.await("doctor mentions what can come back", func() bool { return strings.Contains(s.ctl("doctor", "-v").out, "incidents that may recur") })
 
 	try(s, s.Node("n2").Clock(t.Context(), time.Minute))
 	s.onEach("systemctl stop corosync")

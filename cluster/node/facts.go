@@ -37,6 +37,7 @@ type Facts struct {
 	Key      FileState
 	Units    map[string]Unit
 	Addrs    []netip.Prefix          // addresses of all interfaces that are up, including loopback
+	Filter   []Filter                // the rules that keep packets away; read only while corosync runs with udpu
 	MTUs     map[netip.Addr]int      // the MTU of the interface that has an address
 	NICs     map[netip.Addr][]string // the NICs below the interface that has an address
 	Devices  map[string][]netip.Addr // the addresses of each interface that is up, without loopback and link-local ones
@@ -274,6 +275,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	f.Holder = parseHolder(sec["holder"].uncheckedBytes())
 	_, f.HostsInvitations = sec["invitations"]
 	_, f.HasNetworkManager = sec["network-manager"]
+	f.Filter = ParseFilter(sec["udpu-filter"].Unchecked()) // doctor reads the rules again, and reports a tool that fails
 	f.KnetPlugins = knet.Installed(text("knet-plugins"))
 	f.Csync2 = parseCsync2(sec)
 	f.Signs = parseSymptoms(sec)

@@ -165,6 +165,7 @@ const (
 	CodeKeyMode     Code = "key-readable"
 	CodeKeyMissing  Code = "key-missing"
 	CodeFirewall    Code = "firewall"
+	CodeUndelivered Code = "undelivered"
 	CodeIfaceDown   Code = "interface-down"
 	CodeNoCarrier   Code = "no-carrier"
 	CodeNoAddr      Code = "address-missing"
@@ -353,6 +354,7 @@ func CodeTable() []CodeInfo {
 		{CodeKeyMode, Finding, "the authkey is readable by users other than root"},
 		{CodeKeyMissing, Finding, "the authkey is missing or invalid on a node"},
 		{CodeFirewall, Finding, "a firewall is blocking corosync traffic to or from a node"},
+		{CodeUndelivered, Finding, "the nodes are members, but corosync does not deliver their messages"},
 		{CodeIfaceDown, Finding, "the network interface that a node uses for a link is down"},
 		{CodeNoCarrier, Finding, "the network interface that a node uses for a link has no carrier (a cable or switch port problem)"},
 		{CodeNoAddr, Finding, "a node's link address from corosync.conf is not configured on that node"},

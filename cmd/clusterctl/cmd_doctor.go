@@ -30,10 +30,10 @@ func doctorCmd(sh *shared) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "doctor",
 		Short: "Diagnose cluster problems and suggest fixes",
-		Long: `Examine every node and list the likely causes of any problems, most likely
-first. Each cause is shown with its evidence and a command that fixes it. If the
-only fix is dangerous, the risk is explained instead. doctor works even if
-corosync is not running on any node.
+		Long: `Examine every node, and show what is down, why, and how to repair it. If the
+repair needs a decision or is dangerous, each cause is shown with its own remedy
+instead, most likely first. Use -v to see all findings and evidence. doctor
+works even if corosync is not running on any node.
 
 The first line of the output says whether the cluster is healthy, needs
 attention, or is broken.
@@ -45,14 +45,18 @@ limitations, such as a single link or a pinned resource, are marked "limit" and
 listed last.
 
 Incidents from the last 24 hours, such as retransmits or a flapping link, are
-listed if they are ongoing or may recur. See clusterctl events for details.
+listed if they are ongoing, and with -v if they may recur. See clusterctl events
+for details.
 
 With --fix, the safe fixes are applied one at a time, and you are asked to
 confirm each one (use --yes in scripts). If a fix fails, earlier fixes are kept.
 --fix can:
   - start or restart nodes, and enable corosync at boot
   - add reinstalled nodes back to the cluster
-  - copy the cluster's corosync.conf to a node
+  - copy the cluster's corosync.conf and authkey to a node, and first stop that
+    node if it is running without quorum
+  - open corosync's ports in firewalld, ufw or nftables
+  - correct the nodes' ring addresses in /etc/hosts
   - restore the last working corosync.conf on all nodes, if the current file
     prevents all of them from starting
   - resume or roll back an unfinished operation
@@ -105,6 +109,7 @@ func (o *doctorOptions) printDiagnosis(d *cluster.Diagnosis) error {
 
 func newDoctorDocument(d *cluster.Diagnosis) doctorDocument {
 	doc := doctorDocument{Health: headlineOf(d).health, Causes: d.Causes, Basis: d.Basis, Incidents: d.Incidents}
+	doc.Impact, doc.Repair = append([]cluster.Impact{}, d.Impact...), d.Repair
 	for _, note := range d.Notes {
 		doc.Notes = append(doc.Notes, noteJSON{Problem: note, IsLimit: slices.Contains(d.Limits, note)})
 	}
@@ -118,6 +123,12 @@ func (o *doctorOptions) printDiagnosisText(d *cluster.Diagnosis) error {
 		return err
 	}
 
+	printImpact(o.ui, d.Impact)
+	if !o.ui.verbose {
+		d = withoutDetails(d)
+	}
+	d = printRepair(o.ui, d)
+
 	findings := rankFindings(o.ui, d)
 	for _, c := range findings {
 		fmt.Fprintln(o.ui.Out)
@@ -125,7 +136,7 @@ func (o *doctorOptions) printDiagnosisText(d *cluster.Diagnosis) error {
 	}
 	printRecurring(o.ui, d.Incidents)
 
-	showsBasis := d.Basis != "" && (len(d.Causes) == 0 || o.runner.skipsFenceTest)
+	showsBasis := d.Basis != "" && (len(d.Causes) == 0 && o.ui.verbose || o.runner.skipsFenceTest)
 	if len(findings)+len(d.Incidents) > 0 && (showsBasis || len(d.Limits) > 0) {
 		fmt.Fprintln(o.ui.Out)
 	}

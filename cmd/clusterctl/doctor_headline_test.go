@@ -19,7 +19,7 @@ func TestDoctorRanksWhatItPrints(t *testing.T) {
 	doubt := problem.New(problem.Warning, problem.CodeCannotFailOver, "", "plug it in", "no carrier")
 	limit := problem.New(problem.Warning, problem.CodePowerLoss, "", "buy a PDU", "only BMCs")
 	const (
-		basis      = "failover checked: votes\n"
+		basis      = ""
 		doubtLines = "\ncheck    no carrier [cannot-fail-over]\n         -> plug it in\n"
 		limitLines = "limit    only BMCs [power-loss]\n         -> See clusterctl whatif for details and remedies.\n"
 	)

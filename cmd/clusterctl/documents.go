@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // The documents that -o json prints. Fields are only ever added: testdata/released-json.txt has those
@@ -102,7 +103,9 @@ type nodesDocument struct {
 // doctorDocument is the result of doctor.
 type doctorDocument struct {
 	Health    health             `json:"health"`
+	Impact    []cluster.Impact   `json:"impact"`
 	Causes    []cluster.Cause    `json:"causes"`
+	Repair    howto.Remedy       `json:"repair"`
 	Notes     []noteJSON         `json:"notes,omitempty"`
 	Basis     string             `json:"basis,omitempty"`
 	Incidents []cluster.Incident `json:"incidents,omitempty"`

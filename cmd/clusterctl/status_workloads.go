@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/lists"
 )
 
 // printPacemaker prints Pacemaker's state in a few lines, however many resources it has.
@@ -43,9 +44,14 @@ func printPacemaker(ui *console, status *cluster.Status) {
 		field(state, byState[state]...)
 	}
 
-	started := s.IDsWhere(crm.Resource.IsActive)
-	stopped := s.IDsWhere(func(r crm.Resource) bool { return !r.IsActive() && !slices.Contains(started, r.ID) })
-	field("Resources", fmt.Sprintf("%d started, %d stopped", len(started), len(stopped)))
+	started, active := s.IDsWhere(s.IsRunning), s.IDsWhere(crm.Resource.IsActive)
+	stopped := s.IDsWhere(func(r crm.Resource) bool { return !slices.Contains(active, r.ID) })
+	counts, lost := fmt.Sprintf("%d started, %d stopped", len(started), len(stopped)), lists.Without(active, started)
+	if len(lost) > 0 {
+		counts += fmt.Sprintf(", %d on lost nodes", len(lost))
+	}
+	field("Resources", counts)
+	field("On lost nodes", lost...)
 	field("Promoted", describePromoted(s)...)
 	field("Unpromoted", describeCandidates(s)...)
 	field("Stopped", stopped...)
@@ -85,7 +91,7 @@ func pacemakerNodesByState(status *cluster.Status) map[string][]string {
 func describePromoted(s *crm.State) []string {
 	var texts []string
 	for _, r := range s.Resources {
-		if r.Role == crm.Promoted && r.IsActive() {
+		if r.Role == crm.Promoted && s.IsRunning(r) {
 			texts = append(texts, r.ID+" on "+r.Nodes[0])
 		}
 	}

@@ -150,6 +150,14 @@ func (s *State) NodesInService() []string {
 	return names
 }
 
+// IsRunning reports whether a resource is active on a node that is not lost. Pacemaker lists it as started until that is fenced.
+func (s *State) IsRunning(r Resource) bool {
+	isLost := func(name string) bool {
+		return slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Name == name && n.Unclean && !n.Online })
+	}
+	return r.IsActive() && len(slices.DeleteFunc(slices.Clone(r.Nodes), isLost)) > 0
+}
+
 // IDsWhere returns the ids of the resources for which is returns true, each once.
 func (s *State) IDsWhere(is func(Resource) bool) []string {
 	var ids []string

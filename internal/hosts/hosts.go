@@ -55,6 +55,49 @@ func ReplaceName(text []byte, from, to string, own []netip.Addr) []byte {
 	})
 }
 
+// SetAddress makes a name resolve to an address. It takes the name from the lines with a loopback address, or with another
+// address of the same family. A line that has no other name becomes a comment.
+func SetAddress(text []byte, name string, address netip.Addr) []byte {
+	var out strings.Builder
+	isListed := false
+	for line := range strings.Lines(string(text)) {
+		for _, e := range Entries([]byte(line)) {
+			switch {
+			case !e.HasName(name):
+			case e.Address == address:
+				isListed = true
+			case e.Address.IsLoopback() || e.Address.Is4() == address.Is4():
+				line = withoutName(line, name)
+			}
+		}
+		out.WriteString(line)
+	}
+
+	if !isListed {
+		if len(text) > 0 && text[len(text)-1] != '\n' {
+			out.WriteString("\n")
+		}
+		out.WriteString(address.String() + " " + name + "\n")
+	}
+	return []byte(out.String())
+}
+
+var spacedField = regexp.MustCompile(`[ \t\r\v\f]+[^ \t\r\n\v\f]+`)
+
+func withoutName(line, name string) string {
+	data, _, _ := strings.Cut(line, "#")
+	rest := spacedField.ReplaceAllStringFunc(data, func(word string) string {
+		if strings.EqualFold(strings.TrimSpace(word), name) {
+			return ""
+		}
+		return word
+	})
+	if len(Entries([]byte(rest))) == 0 {
+		return "# " + line
+	}
+	return rest + line[len(data):]
+}
+
 var field = regexp.MustCompile(`[^ \t\r\n\v\f]+`)
 
 // editEntries calls edit for each entry, and returns the text with the fields that it has changed. edit must keep the

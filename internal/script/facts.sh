@@ -137,6 +137,15 @@ put_conf() {
   fi
 }
 
+# put_filter_for_udpu: with that transport, a firewall can drop all messages of a node that stays a member.
+put_filter_for_udpu() {
+  local text=''
+  IFS= read -r -d '' text 2>/dev/null </etc/corosync/corosync.conf
+  if [[ $text == *udpu* && $EUID == 0 ]] && active corosync; then
+    filter udpu-filter
+  fi
+}
+
 # put_addresses: records the output of the tool "addrs", and the MTU of each interface in it.
 put_addresses() {
   local tool_output line device mtu mtus='' IFS=$'\n'
@@ -200,3 +209,4 @@ else
   put_pacemaker_features
 fi
 put_conf
+put_filter_for_udpu

@@ -169,7 +169,7 @@ resolve() {
   fi
 }
 
-# filter: records the rules of the packet filters. nft does not list those of the legacy iptables, which Proxmox VE's
+# filter [SECTION]: records the packet filters. nft does not list those of the legacy iptables, which Proxmox VE's
 # firewall uses. The status is 124 if any tool timed out: then rules may be missing.
 filter() {
   local limit=${tool_limit:-5} rules='' status=0 family program
@@ -189,5 +189,5 @@ filter() {
     rules+=$(timeout "$limit" "$program" -w -S 2>/dev/null </dev/null)
     [ $? != 124 ] || status=124
   done
-  put filter "$status" "$rules"
+  put "${1:-filter}" "$status" "$rules"
 }

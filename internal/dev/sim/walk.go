@@ -70,7 +70,7 @@ func isKnownMove(m Move) bool {
 	if len(m) > 2 && m.IsCommand() {
 		return parseCommand(m).kind != nil
 	}
-	return len(m) > 0 && (findEvent(m[0]) != nil || isKnownStrike(m) || m[0] == followDoctor || m[0] == followRefusal)
+	return len(m) > 0 && (findEvent(m[0]) != nil || isKnownStrike(m) || slices.Contains([]string{followDoctor, followRefusal, followRepair}, m[0]))
 }
 
 // WalkOutcome is what became of a Walk. It ends with the first move that breaks a rule.
@@ -84,6 +84,7 @@ type WalkOutcome struct {
 	BrokenCommands int            // those that began on a cluster with a fault
 	Accepted       map[Excuse]int // how often each accepted outcome has occurred
 
+	Repairs         int                      // those that doctor has planned, and that have run to their end
 	AnnouncedLosses int                      // the commands that took quorum away after a warning
 	Warnings        map[Warning]WarningCount // of quorum, a second quorum and fencing
 	Refusals        []Refusal                // for quorum or a second quorum
@@ -114,6 +115,7 @@ type WalkOptions struct {
 	HasOthersFiles bool // RandomWalk begins on a cluster that another tool wrote
 
 	FollowsDoctor   bool // RandomWalk ends with an admin who follows the advice of doctor
+	FollowsRepairs  bool // now and then, a script runs the repair that doctor has planned
 	FollowsRefusals bool // after some refusals, that admin follows their advice
 
 	control *control // nil: this is no control run
@@ -136,6 +138,8 @@ func RandomWalk(t *testing.T, seed uint64, options WalkOptions) WalkOutcome {
 			return Move{followDoctor}
 		case done >= length:
 			return nil
+		case options.FollowsRepairs && c.isOneIn(4):
+			return Move{followRepair}
 		case options.FollowsRefusals && w.refused != nil && c.isOneIn(3):
 			return Move{followRefusal}
 		}
@@ -276,6 +280,8 @@ func (w *walker) makeMove(ctx context.Context, move Move) {
 		}
 	case move[0] == followDoctor:
 		w.newFollower().followDoctor(ctx)
+	case move[0] == followRepair:
+		w.newFollower().followRepair(ctx)
 	case move[0] == followRefusal && refused != nil:
 		w.newFollower().followRefusal(ctx, refused, w.o.Steps[len(w.o.Steps)-1].Problems)
 	case move[0] == duringCommand:

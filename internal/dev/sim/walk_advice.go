@@ -119,12 +119,17 @@ func memberToAsk(found []advice) string {
 	return ""
 }
 
-func (f *follower) askDoctor(ctx context.Context) []advice {
+// examiner returns a client that can run doctor.
+func (f *follower) examiner() *cluster.Client {
 	admin := f.Admin(1 + len(f.o.Steps))
 	admin.examines = true
 	client := admin.newClient()
 	answerScripts(client.Connector, answerForecastScripts)
-	causes, err := client.Diagnose(ctx, nodeTargets(f.host))
+	return client
+}
+
+func (f *follower) askDoctor(ctx context.Context) []advice {
+	causes, err := f.examiner().Diagnose(ctx, nodeTargets(f.host))
 
 	found := adviceOfProblems(cluster.ProblemsOf(err))
 	for _, c := range causes {

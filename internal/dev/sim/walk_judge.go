@@ -39,6 +39,8 @@ const (
 	IdleAdvice     Rule = "a printed command changes nothing"
 	CircularAdvice Rule = "the advice comes round again"
 	UnknownAdvice  Rule = "the simulator cannot run a printed command"
+
+	IncompleteRepair Rule = "a cause outlasts the repair that covers it"
 )
 
 // Excuse is a bad outcome that clusterctl cannot prevent. docs/safety.md has the reason for each.

@@ -67,6 +67,13 @@ func TestAdviceOfDoctor(t *testing.T) { runWalks(t, sim.WalkOptions{FollowsDocto
 
 func TestAdviceOfRefusals(t *testing.T) { runWalks(t, sim.WalkOptions{FollowsRefusals: true}) }
 
+func TestAdviceOfRepairs(t *testing.T) {
+	totals := runWalks(t, sim.WalkOptions{FollowsRepairs: true})
+	if t.Logf("%d repairs", totals.repairs); totals.repairs < totals.walks/10 {
+		t.Errorf("doctor has planned only %d repairs in %d walks", totals.repairs, totals.walks)
+	}
+}
+
 func TestRandomWalksOnOthersFiles(t *testing.T) {
 	runWalks(t, sim.WalkOptions{HasOthersFiles: true, FollowsDoctor: true})
 }

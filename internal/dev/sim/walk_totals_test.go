@@ -15,7 +15,7 @@ import (
 // walkTotals adds up the outcomes of walks.
 type walkTotals struct {
 	walks, failures, commands, brokenCommands int
-	announcedLosses                           int
+	announcedLosses, repairs                  int
 
 	accepted map[sim.Excuse]int
 	warnings map[sim.Warning]sim.WarningCount
@@ -32,6 +32,7 @@ func (s *walkTotals) add(o sim.WalkOutcome) {
 	s.commands += o.Commands
 	s.brokenCommands += o.BrokenCommands
 	s.announcedLosses += o.AnnouncedLosses
+	s.repairs += o.Repairs
 	for excuse, count := range o.Accepted {
 		s.accepted[excuse] += count
 	}

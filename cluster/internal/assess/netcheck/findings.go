@@ -344,7 +344,7 @@ func (c *Check) blockingFilters(l checkLink, name string) []machine.Block {
 	var peers []machine.Endpoint
 	for _, peer := range c.names {
 		isMeasuredOpen := isOpen[pair{name, peer}] && isOpen[pair{peer, name}]
-		if !isMeasuredOpen && !c.connected(l.number, name, peer) {
+		if !isMeasuredOpen && !c.connected(l.number, name, peer) || !machine.MembershipProvesDelivery(c.transport) {
 			peers = append(peers, c.endpoint(l, peer))
 		}
 	}

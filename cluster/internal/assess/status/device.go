@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // Device is the state of a quorum device. Its JSON is that of `qdevice status -o json`.
@@ -243,6 +244,11 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 				"(clusterctl cannot log in to check: %s)", host, login.Message)
 	case m != nil && !m.Reached && arbiter != nil && !arbiter.Active && !arbiter.NoUnit:
 		return silently(repair, "corosync-qnetd is not running on %s", host)
+	case m != nil && !m.Reached && arbiter != nil && arbiter.Active && !arbiter.NoUnit:
+		openPort := howto.Tool(lists.AppendNew(RepairDeviceCommand(v, arbiter).ToolArgs(), "--prepare")...)
+		return silently(howto.Join(howto.Step("Open its TCP port in the arbiter's firewall", openPort),
+			howto.If("If that does not help, check the network between the node and the arbiter")),
+			"the node cannot reach corosync-qnetd, which is running on %s", host)
 	case m != nil && !m.Reached:
 		return silently(howto.Step(fmt.Sprintf("Check that corosync-qnetd is running on %s and that its TCP port is open", host)),
 			"the node cannot reach corosync-qnetd on %s", host)

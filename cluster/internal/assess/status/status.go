@@ -166,6 +166,9 @@ func New(v *view.View) *Status {
 	for _, n := range view.ParkedIn(v.Conf) {
 		s.Nodes = append(s.Nodes, Node{Name: n.Label(), ID: n.ID, Parked: true, Corosync: "unknown", Links: []Link{}})
 	}
+	if diagnoseDelivery(&s.Problems, v, conf) {
+		s.Quorum.Survives = 0
+	}
 	s.addHA(v)
 	if s.Quorum.Survives > 0 {
 		s.Quorum.Caveat = cmp.Or(pacemaker.FindCaveat(v), pve.FindCaveat(v))

@@ -34,6 +34,7 @@ func NewChecker(v *view.View, nodes map[string]node.Node) *Checker {
 type Answer struct {
 	Obstacles problem.Problems // it would be refused with these errors
 	IsIdle    bool             // it would find nothing to do
+	Plan      *node.Plan       // nil if there is none
 }
 
 // IsUseless reports whether the command would change nothing.

@@ -91,7 +91,7 @@ func (r request) answer(ctx context.Context) Answer {
 	}
 	waits := r.hasFlag("--wait") && len(view.Partitions(r.v)) > 0
 	isIdle := err == nil && len(p.Steps) == 0 && !waits
-	return Answer{Obstacles: r.v.RootCauses(problem.ProblemsOf(err)).Errors(), IsIdle: isIdle}
+	return Answer{Obstacles: r.v.RootCauses(problem.ProblemsOf(err)).Errors(), IsIdle: isIdle, Plan: p}
 }
 
 func (r request) repairsDevice() bool {

@@ -204,7 +204,7 @@ func ringPorts(conf corosyncconf.Config, f *node.Facts) []node.Ports {
 			all = append(all, p)
 		}
 	}
-	i := slices.IndexFunc(conf.Nodes, func(n corosyncconf.Node) bool { return n.Name == f.Node })
+	i := slices.IndexFunc(conf.Nodes, func(n corosyncconf.Node) bool { return n.Label() == f.Node })
 	if i < 0 {
 		return nil
 	}
@@ -217,7 +217,7 @@ func ringPorts(conf corosyncconf.Config, f *node.Facts) []node.Ports {
 			}
 		}
 		for _, n := range conf.Nodes { // those in networks of their own
-			if a, err := netip.ParseAddr(n.Addrs[link]); err == nil && n.Name != f.Node && !own.Contains(a) {
+			if a, err := netip.ParseAddr(n.Addrs[link]); err == nil && n.Label() != f.Node && !own.Contains(a) {
 				add(netip.PrefixFrom(a, a.BitLen()), link)
 			}
 		}

@@ -3,13 +3,16 @@ package doctor
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
+	"strings"
 
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -133,4 +136,29 @@ func (d *diagnosis) explainSharedMemory(c *Cause, n *view.Node) {
 			c.Message += "; the other nodes still count it as a member"
 		}
 	}
+}
+
+// missingDirectory matches what corosync says if the directory of its state or of its log file does not exist.
+var missingDirectory = regexp.MustCompile(`(?:state directory (/\S+)\.|open logfile '(/[^']+)/[^'/]+' for reason:) No such file`)
+
+// findMissingDirectories finds directories without which corosync exits. It does not create them.
+func (d *diagnosis) findMissingDirectories() {
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		m := missingDirectory.FindStringSubmatch(strings.Join(s.Test, "\n"))
+		if m == nil {
+			return
+		}
+
+		directories := []string{m[1] + m[2]}
+		for _, fs := range s.FileSystems { // corosync names only the first that it misses
+			if fs.IsForLog {
+				directories = lists.AppendNew(directories, fs.Directory)
+			}
+		}
+		c := d.add(rankDisk, problem.CodeCorosync, n, howto.Step("Create the directory, then start corosync"),
+			"corosync cannot start, because %s does not exist", directories[0]).
+			addEvidence(d.testOutput(s)...).explaining(notThere...).explaining(problem.CodeNotQuorate)
+		c.command = view.CommandOnNode(n, ssh.Quote(append([]string{"mkdir", "-p"}, directories...)...))
+		c.step = howto.Step("Create the directory", c.command)
+	})
 }

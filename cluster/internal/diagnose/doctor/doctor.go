@@ -33,6 +33,10 @@ type Cause struct {
 	// Steps is Remedy as data, and also has Command.
 	Steps howto.Remedy `json:"steps"`
 
+	// IsRepaired is set if the repair of the diagnosis ends the cause, and IsConsequence if it also follows from another cause.
+	IsRepaired    bool `json:"-"`
+	IsConsequence bool `json:"-"`
+
 	remedy   howto.Remedy  // becomes Remedy
 	command  howto.Command // becomes Command
 	rank     rank
@@ -40,6 +44,10 @@ type Cause struct {
 	explains []problem.Code // the codes of problems that follow from it, on these nodes and in the whole cluster
 	hides    bool           // those problems would mislead, so they do not become evidence
 	fix      fix
+
+	step       howto.Remedy // what the repair does about a fault of a machine, if remedy and command do not serve
+	role       role
+	isObstacle bool // it only keeps the command of another cause from running
 }
 
 // rank orders causes. A cause that may lead to others comes before them.
@@ -69,7 +77,9 @@ const (
 func Diagnose(v *view.View) []Cause { return diagnose(v, followUp{}) }
 
 func diagnose(v *view.View, asked followUp) []Cause {
-	d := &diagnosis{v: v, asked: asked, conf: v.EffectiveConfig(), status: status.New(v), parts: view.Partitions(v)}
+	wrongNames := findWrongNames(v)
+	v = withRightNames(v, wrongNames)
+	d := &diagnosis{v: v, asked: asked, wrongNames: wrongNames, conf: v.EffectiveConfig(), status: status.New(v), parts: view.Partitions(v)}
 
 	// If one fault can lead to another, the underlying fault is listed first. For example, a full disk comes before an
 	// invalid corosync.conf.
@@ -80,6 +90,8 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findHeldNodes,
 		(*diagnosis).findOpenOperations,
 		(*diagnosis).findFullDisks,
+		(*diagnosis).findMissingDirectories,
+		(*diagnosis).addWrongNames,
 		(*diagnosis).findKeyFaults,
 		(*diagnosis).findBadFiles,
 		(*diagnosis).findMissingPlugins,
@@ -87,6 +99,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findPathFaults,
 		(*diagnosis).findFirewalls,
 		(*diagnosis).findInterfaceFaults,
+		(*diagnosis).findStalledRing,
 		(*diagnosis).findNameFaults,
 		(*diagnosis).findOldAddresses,
 		(*diagnosis).findBootFaults,
@@ -163,8 +176,9 @@ type diagnosis struct {
 
 	mendable *problem.Problems // the errors with which PlanMend refuses; nil: not tried yet
 
-	overwritten []string // members whose corosync.conf was overwritten; while there are any, --fix chooses no file
-	halfDone    []string // see findHalfDone
+	wrongNames  []wrongName // v has them corrected
+	overwritten []string    // members whose corosync.conf was overwritten; while there are any, --fix chooses no file
+	halfDone    []string    // see findHalfDone
 
 	isSplitByEdit bool // see findSplittingEdits
 }
@@ -273,7 +287,8 @@ func (c *Cause) hasSameSteps(o *Cause) bool {
 
 // canShareCommand reports whether one command line serves both causes. Scripts run Cause.Command, so it is never a list.
 func (c *Cause) canShareCommand(o *Cause) bool {
-	return c.command.String() == o.command.String() || c.fix.verb != fixNothing || o.fix.verb != fixNothing
+	isOwnCommand := func(c *Cause) bool { return c.fix.verb != fixNothing && c.command.Script() == "" }
+	return c.command.String() == o.command.String() || isOwnCommand(c) || isOwnCommand(o)
 }
 
 // combineCauses adds the nodes, evidence and remedies of equal causes to the first, and returns it.

@@ -50,7 +50,7 @@ func (d *diagnosis) findBadFiles() {
 			}
 		}
 		if len(s.Test) > 0 && !refused && n.Facts.Corosync.Major > 0 && n.Facts.Key.Exists &&
-			n.Facts.UID == 0 && !d.hasCause(rankDisk, n) && !d.hasCause(rankKey, n) {
+			n.Facts.UID == 0 && !d.hasCause(rankDisk, n) && !d.hasCause(rankKey, n) && !d.hasWrongName(n) {
 			d.addRefusedFile(n, problem.CodeConfigInvalid, s.Test[0],
 				howto.Step("On the node, check the file for errors", howto.Shell("corosync -t"))).
 				addEvidence(d.testOutput(s)...).leadToRepair()

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/internal/change/outofservice"
 	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/change/prepare"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
@@ -32,17 +33,20 @@ type fix struct {
 type fixVerb int
 
 const (
-	fixNothing fixVerb = iota
-	fixStart           // start nodes
-	fixRestart         // restart nodes
-	fixSync            // conf sync
-	fixEnable          // start corosync at boot
-	fixKeyMode         // make the key readable for root only
-	fixMend            // put the last corosync.conf that corosync accepts on all nodes
-	fixExpect          // set the expected votes to those of the file
-	fixAdd             // add a reinstalled machine again
-	fixUndo            // op undo
-	fixResume          // op resume
+	fixNothing  fixVerb = iota
+	fixStart            // start nodes
+	fixRestart          // restart nodes
+	fixSync             // conf sync
+	fixEnable           // start corosync at boot
+	fixKeyMode          // make the key readable for root only
+	fixMend             // put the last corosync.conf that corosync accepts on all nodes
+	fixExpect           // set the expected votes to those of the file
+	fixAdd              // add a reinstalled machine again
+	fixUndo             // op undo
+	fixResume           // op resume
+	fixStop             // stop nodes that have no quorum
+	fixHosts            // correct the ring addresses in /etc/hosts
+	fixFirewall         // open corosync's ports
 )
 
 // combinedWith returns a fix for the nodes of both. Both must be of one kind, or one must
@@ -78,7 +82,9 @@ func (f fix) command(v *view.View, other howto.Command) howto.Command {
 		return howto.Tool(append([]string{"add"}, f.nodes...)...)
 	case fixEnable:
 		return howto.Tool(append([]string{"enable"}, f.nodes...)...)
-	case fixMend, fixKeyMode:
+	case fixStop:
+		return howto.Tool(append([]string{"stop"}, f.nodes...)...)
+	case fixMend, fixKeyMode, fixHosts:
 		return howto.Tool("doctor", "--fix")
 	case fixExpect:
 		return howto.Tool("expected", fmt.Sprint(f.votes))
@@ -128,6 +134,12 @@ func PlanFix(ctx context.Context, c *Cause, v *view.View, nodes map[string]node.
 		return planKeyMode(f.nodes, v)
 	case fixMend:
 		return PlanMend(v)
+	case fixStop:
+		return planner.Stop(planner.ServiceSpec{Nodes: f.nodes}, v)
+	case fixHosts:
+		return planHosts(ctx, v, nodes)
+	case fixFirewall:
+		return prepare.PlanOpenPorts(ctx, v, nodes, f.nodes)
 	}
 	return nil, fmt.Errorf("%s cannot be fixed automatically", c.Code)
 }

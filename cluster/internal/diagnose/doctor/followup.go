@@ -41,7 +41,7 @@ func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, 
 	wg.Go(func() { asked.members = pve.ExamineMembers(ctx, v, nodes) })
 	wg.Go(func() { asked.databases = pve.CompareDatabases(ctx, v, nodes) })
 	asked.bootNetworks = bootnet.Read(ctx, v.Nodes, nodes)
-	asked.paths = readLostPaths(ctx, v, nodes)
+	asked.paths = readLostPaths(ctx, withRightNames(v, findWrongNames(v)), nodes)
 	if members, _ := overwrittenMembers(v); len(members) > 0 && nodes[members[0].Name] != nil {
 		asked.lastChange = findChangeTo(ctx, nodes[members[0].Name], members[0].Facts.SeenState().Version)
 	}

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/packetfilter"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
 	"clusterctl/ssh"
@@ -177,13 +178,27 @@ func (d *diagnosis) findFirewalls() {
 				}
 				offered = append(offered, open.HowTo())
 				c := d.add(rankNetwork, problem.CodeFirewall, n, howToOpenPorts(open), "%s", b.Describe(port)).
-					addEvidence(b.Filter.String()).explaining(notThere...).explaining(problem.CodeNotQuorate)
-				if len(open.Commands) > 0 {
-					c.command = view.CommandOnNode(n, strings.Join(open.Commands, "; "))
-				}
+					addEvidence(b.Filter.String()).explaining(notThere...).explaining(problem.CodeNotQuorate, problem.CodeUndelivered)
+				c.opensPorts(n, open, b.Filter)
 			}
 		}
 	})
+}
+
+// opensPorts gives a cause the commands of an opening. --fix can do the same for incoming packets.
+func (c *Cause) opensPorts(n *view.Node, open node.Opening, filter node.Filter) {
+	if len(open.Commands) == 0 {
+		return
+	}
+
+	c.command = view.CommandOnNode(n, strings.Join(open.Commands, "; "))
+	onNode := func(script string) howto.Command { return view.CommandOnNode(n, script) }
+	commands := howto.Each(onNode, open.Commands...)
+	open.Commands = nil
+	c.step = howto.Join(howto.Step("Open corosync's ports", commands...), open.HowTo().ForEach(c.nodes))
+	if !packetfilter.IsOutgoing(filter.Hook) {
+		c.fix = fix{verb: fixFirewall, nodes: []string{n.Name}}
+	}
 }
 
 // blockingFilters returns the filters that are certain to separate a node from a peer to which it is not connected.
@@ -192,29 +207,20 @@ func (d *diagnosis) blockingFilters(n *view.Node, link int) []machine.Block {
 		return nil
 	}
 	connected := map[node.ID]bool{}
-	if view.IsActive(n) && n.Facts.Runtime.Err == nil {
+	if view.IsActive(n) && n.Facts.Runtime.Err == nil && machine.MembershipProvesDelivery(d.conf.Totem.Transport) {
 		stateTo := node.LinkStates(n.Facts.Runtime, link)
 		for _, m := range n.Facts.Runtime.Quorum.Members {
 			connected[m.NodeID] = stateTo(m.NodeID) != quorum.Disconnected
 		}
 	}
 
-	endpoint := func(of *view.Node) machine.Endpoint {
-		e := machine.Endpoint{Name: of.Name}
-		e.Address, _ = view.ResolveOn(n.Facts, of.Conf.Addrs[link])
-		if of.Facts != nil && of.Facts.Signs != nil {
-			e.Interfaces, e.Filters = of.Facts.Signs.Interfaces, of.Facts.Signs.Filter
-		}
-		return e
-	}
-	var peers []machine.Endpoint
-	for _, peer := range d.v.Nodes {
+	var peers []*view.Node
+	for i, peer := range d.v.Nodes {
 		if peer.Conf != nil && !connected[peer.Conf.ID] {
-			peers = append(peers, endpoint(&peer))
+			peers = append(peers, &d.v.Nodes[i])
 		}
 	}
-	traffic := machine.Traffic{Port: node.LinkPort(d.conf, link), Transport: d.conf.Totem.Transport, PeerCount: len(d.conf.Nodes) - 1}
-	return traffic.BlockedBy(endpoint(n), peers)
+	return machine.BlocksBetween(d.conf, link, n, peers)
 }
 
 // firstSuspect returns at most one filter that may explain why a link of a running node is down.

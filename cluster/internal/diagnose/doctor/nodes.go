@@ -168,12 +168,13 @@ func (d *diagnosis) findKeyFaults() {
 		return
 	}
 	outdated, odd, keys := view.OutdatedApart(d.parts), status.NamesWithOddKey(d.v), d.v.NamesByKey()
+	hasKey := func(f *node.Facts) bool { return f.Key.Exists || !f.Knows(node.PartKey) }
+	isLostEverywhere := len(d.v.NodesIn(view.Stopped)) == len(d.v.Names()) && !slices.ContainsFunc(d.v.ReachedFacts(), hasKey) && d.v.HaveOneFile()
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
 		f := n.Facts
-		if f.PVE != nil {
-			return
+		if f.PVE == nil { // pvecm itself leaves the key readable
+			d.findReadableKey(n, s)
 		}
-		d.findReadableKey(n, s)
 		if slices.Contains(outdated, n) { // the remedy of findOutdatedApart brings the key too
 			return
 		}
@@ -183,6 +184,9 @@ func (d *diagnosis) findKeyFaults() {
 		}
 		const remedy = "Copy the cluster's authkey to the node."
 		switch {
+		case isLostEverywhere:
+			d.add(rankKey, problem.CodeKeyMissing, n, d.howToMakeKey(), "%s is missing", node.KeyPath).
+				explaining(notThere...).explaining(problem.CodeNotQuorate)
 		case !f.Key.Exists:
 			bad(problem.CodeKeyMissing, remedy, "%s is missing", node.KeyPath)
 		case s.KeyMode != "" && s.KeySize < node.MinKeySize && f.Corosync.Major >= 3:
@@ -194,13 +198,20 @@ func (d *diagnosis) findKeyFaults() {
 				message = "corosync cannot communicate with the other nodes because the authkey does not match theirs"
 			}
 			bad(problem.CodeKeyDrift, remedy, "%s", message)
-			d.causes[len(d.causes)-1].addEvidence("sha256 " + f.Key.Hash[:12] + "... on " + n.Name).
+			d.causes[len(d.causes)-1].addEvidence(fmt.Sprintf("sha256 %.12s... on %s", f.Key.Hash, n.Name)).
 				addEvidence(lastLogLines(s, "igest does not match", "invalid digest")...)
 		}
 		if len(keys[f.Key.Hash]) > 1 {
 			d.findUnusedKey(n, s)
 		}
 	})
+}
+
+// howToMakeKey is the remedy for a stopped cluster in which no node has a key.
+func (d *diagnosis) howToMakeKey() howto.Remedy {
+	first := d.v.NodesIn(view.Stopped)[0]
+	return howto.Step("Generate a new key, copy it to the other nodes, and start the cluster",
+		view.CommandOnNode(first, "corosync-keygen"), howto.Tool("conf", "sync", "--from", first.Name), howto.Tool("start", "--all"))
 }
 
 // findUnusedKey finds that corosync on a node was started before the node got its present
@@ -243,7 +254,8 @@ func seesNobodyElse(n *view.Node) bool {
 func (d *diagnosis) findUnitFaults() {
 	d.eachPartlyExamined(func(n *view.Node, s *node.Signs) {
 		u := n.Facts.Units["corosync"]
-		deeper := d.hasCause(rankFile, n) || d.hasCause(rankKey, n) || d.hasCause(rankVersion, n) || d.hasCause(rankDisk, n)
+		deeper := d.hasCause(rankFile, n) || d.hasCause(rankKey, n) || d.hasCause(rankVersion, n) || d.hasCause(rankDisk, n) ||
+			d.hasWrongName(n)
 		switch {
 		case n.Facts.IsUnmanaged: // status reports it; the unit fails as long as that process runs
 		case u.Masked:

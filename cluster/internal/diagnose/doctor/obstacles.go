@@ -74,5 +74,6 @@ func withoutDoctor(remedy howto.Remedy) howto.Remedy {
 
 func causeOfObstacle(p problem.Problem, severity problem.Severity, remedy howto.Remedy) Cause {
 	c := Cause{Code: p.Code, Severity: severity, Node: p.Node, Message: p.Message, Evidence: []string{}, remedy: withoutDoctor(remedy)}
+	c.isObstacle = true
 	return c.WithCommands(nil)
 }

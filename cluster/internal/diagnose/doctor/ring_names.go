@@ -30,7 +30,7 @@ func (d *diagnosis) oldAddress(of corosyncconf.Node, link int) {
 	var users, evidence []string
 	var address netip.Addr
 	d.eachExamined(func(n *view.Node, _ *node.Signs) {
-		if used, isOld := n.Facts.OldAddress(of.ID, link, name); isOld && view.IsActive(n) {
+		if used, isOld := n.Facts.OldAddress(of.ID, link, name); isOld && view.IsActive(n) && !d.hasWrongName(n) {
 			users, address = append(users, n.Name), n.Facts.Resolved[name][0].Unmap()
 			evidence = append(evidence, fmt.Sprintf("corosync on %s is using %s", n.Name, used))
 		}

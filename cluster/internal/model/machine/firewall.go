@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
@@ -126,4 +127,30 @@ func (b Block) Describe(port int) string {
 		return fmt.Sprintf("the firewall blocks outgoing packets to UDP port %d%s", port, text.OrNothing(" on ", peers))
 	}
 	return fmt.Sprintf("the firewall blocks incoming packets%s to UDP port %d", text.OrNothing(" from ", peers), port)
+}
+
+// MembershipProvesDelivery is false for udpu. It sends the token from the port on which it listens, so a stateful firewall
+// takes that for a reply. Messages come from other ports, and are dropped.
+func MembershipProvesDelivery(transport string) bool { return transport != "udpu" }
+
+// BlocksBetween is BlockedBy for the nodes of a cluster. n must have been read.
+func BlocksBetween(conf corosyncconf.Config, link int, n *view.Node, peers []*view.Node) []Block {
+	endpoint := func(of *view.Node) Endpoint {
+		e := Endpoint{Name: of.Name}
+		e.Address, _ = view.ResolveOn(n.Facts, of.Conf.Addrs[link])
+		switch f := of.Facts; {
+		case f != nil && f.Signs != nil:
+			e.Interfaces, e.Filters = f.Signs.Interfaces, f.Signs.Filter
+		case f != nil:
+			e.Filters = f.Filter
+		}
+		return e
+	}
+
+	endpoints := make([]Endpoint, len(peers))
+	for i, peer := range peers {
+		endpoints[i] = endpoint(peer)
+	}
+	traffic := Traffic{Port: node.LinkPort(conf, link), Transport: conf.Totem.Transport, PeerCount: len(conf.Nodes) - 1}
+	return traffic.BlockedBy(endpoint(n), endpoints)
 }

@@ -39,6 +39,22 @@ func After(v *View, p *node.Plan, joining []*node.Facts) *View {
 	return after
 }
 
+// AfterStop is After for a plan that stops whole partitions. The other nodes stay as they are, even if they are split.
+func AfterStop(v *View, p *node.Plan) *View {
+	after := &View{Conf: v.Conf, Nodes: slices.Clone(v.Nodes), Parked: v.Parked}
+	for i, n := range after.Nodes {
+		if n.Facts == nil {
+			continue
+		}
+		f := factsAfter(n.Facts, p, n.Facts.Conf)
+		if !f.Units["corosync"].Running() {
+			f.Runtime, f.Pacemaker, f.KeyUnloaded = nil, nil, false
+		}
+		after.Nodes[i].Facts = f
+	}
+	return after
+}
+
 // PlannedConf returns the last corosync.conf that a plan puts in place, or nil.
 func PlannedConf(p *node.Plan) *corosyncconf.File { return ConfWrittenBy(p, StepActs(p)) }
 

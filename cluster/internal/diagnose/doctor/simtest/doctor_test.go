@@ -102,17 +102,17 @@ var faults = []fault{
 		clustertest.Replacing(w, "ring0_addr: 10.0.0.3", "ring0_addr: n3.lan", "n1", "n2", "n3")
 	}, facts: map[string]func(*cluster.Facts){
 		"n1": clustertest.Resolving("n3.lan", "10.0.0.3"), "n2": clustertest.Resolving("n3.lan", "10.0.0.3"), "n3": clustertest.Resolving("n3.lan"),
-	}, code: "unresolvable", node: "n3", shows: "ring0_addr: n3.lan"},
+	}, code: "unresolvable", node: "n3", command: "clusterctl doctor --fix", shows: "10.0.0.3"},
 	{name: "a name that means something else on one node", plant: func(w *clustertest.World) {
 		clustertest.Replacing(w, "ring0_addr: 10.0.0.3", "ring0_addr: n3.lan", "n1", "n2", "n3")
 	}, facts: map[string]func(*cluster.Facts){
 		"n1": clustertest.Resolving("n3.lan", "10.0.0.3"), "n2": clustertest.Resolving("n3.lan", "10.0.0.99"), "n3": clustertest.Resolving("n3.lan", "10.0.0.3"),
-	}, code: cluster.CodeNames, node: "n2", shows: "10.0.0.99"},
+	}, code: cluster.CodeNames, node: "n2", command: "clusterctl doctor --fix", shows: "10.0.0.99"},
 	{name: "a name that means loopback", plant: func(w *clustertest.World) {
 		clustertest.Replacing(w, "ring0_addr: 10.0.0.3", "ring0_addr: n3", "n1", "n2", "n3")
 	}, facts: map[string]func(*cluster.Facts){
 		"n1": clustertest.Resolving("n3", "10.0.0.3"), "n2": clustertest.Resolving("n3", "10.0.0.3"), "n3": clustertest.Resolving("n3", "127.0.1.1"),
-	}, code: cluster.CodeLoopback, node: "n3"},
+	}, code: cluster.CodeLoopback, node: "n3", command: "clusterctl doctor --fix"},
 	{name: "a machine with another name", facts: map[string]func(*cluster.Facts){"n2": func(f *cluster.Facts) { f.Hostname = "web" }},
 		code: cluster.CodeHostname, node: "n2", command: "ssh root@n2 hostnamectl set-hostname n2"},
 	{name: "a key that differs", plant: func(w *clustertest.World) {

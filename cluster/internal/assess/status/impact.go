@@ -1,0 +1,118 @@
+package status
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/crm"
+)
+
+// Impact is something that is down for a client of the cluster.
+type Impact struct {
+	Kind    string `json:"kind"` // one of the kinds below
+	ID      string `json:"id"`   // of a resource or guest
+	Node    string `json:"node"` // "": it concerns no single node
+	Message string `json:"message"`
+}
+
+// The kinds of Impact.
+const (
+	ImpactQuorum   = "quorum"
+	ImpactMessages = "messages"
+	ImpactResource = "resource"
+	ImpactGuest    = "guest"
+	ImpactPmxcfs   = "pmxcfs"
+)
+
+// UndeliveredImpact is the impact of a membership that delivers no messages.
+func UndeliveredImpact() Impact {
+	return Impact{Kind: ImpactMessages, Message: "corosync delivers no messages, so the services that use it hang"}
+}
+
+// FindImpact returns what is known to be down. What could not be read is not listed.
+func FindImpact(v *view.View) []Impact {
+	s := New(v)
+	var impact []Impact
+	if s.Quorum.Known && !s.Quorum.Quorate {
+		impact = append(impact, Impact{Kind: ImpactQuorum, Message: "no reachable node has quorum"})
+	}
+	if slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return p.Code == problem.CodeUndelivered }) {
+		impact = append(impact, UndeliveredImpact())
+	}
+	return slices.Concat(impact, resourceImpact(s.Pacemaker), guestImpact(v, s.HA), pmxcfsImpact(s))
+}
+
+func resourceImpact(state *crm.State) []Impact {
+	if state == nil {
+		return nil
+	}
+
+	var impact []Impact
+	listed := map[string]bool{}
+	for _, id := range state.IDsWhere(state.IsRunning) {
+		listed[id] = true
+	}
+	for _, r := range state.Resources {
+		if listed[r.ID] || r.Disabled || r.IsFenceDevice() || !r.Managed && !r.IsActive() {
+			continue
+		}
+
+		down := Impact{Kind: ImpactResource, ID: r.ID, Message: "resource " + r.ID + " is not running"}
+		if r.IsActive() {
+			down.Node = r.Nodes[0]
+			down.Message = fmt.Sprintf("resource %s was running on %s, which is lost and has not been fenced", r.ID, down.Node)
+		}
+		impact, listed[r.ID] = append(impact, down), true
+	}
+	return impact
+}
+
+// guestImpact lists the guests of nodes that are offline, and those that HA has given up.
+func guestImpact(v *view.View, ha *HA) []Impact {
+	down := map[string]Impact{}
+	for _, member := range v.NodesIn(view.Member) {
+		if !member.IsRead() || member.Facts.PVE == nil {
+			continue
+		}
+		for _, dead := range v.NodesIn(view.Unreachable) {
+			for _, file := range member.Facts.PVE.Homes[dead.Name] {
+				if id, isGuest := guestOfFile(file); isGuest {
+					down[id] = Impact{ImpactGuest, id, dead.Name, fmt.Sprintf("guest %s is on %s, which is offline", id, dead.Name)}
+				}
+			}
+		}
+	}
+	if ha != nil {
+		for _, g := range ha.Guests {
+			if g.State == "error" {
+				down[g.ID] = Impact{ImpactGuest, g.ID, g.Node, "guest " + g.ID + " has failed, and HA has given up on it"}
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(down), func(a, b Impact) int { return strings.Compare(a.ID, b.ID) })
+}
+
+// guestOfFile turns qemu-server/100.conf into vm:100.
+func guestOfFile(file string) (id string, isGuest bool) {
+	number, isGuest := strings.CutSuffix(path.Base(file), ".conf")
+	if path.Dir(file) == "lxc" {
+		return "ct:" + number, isGuest
+	}
+	return "vm:" + number, isGuest
+}
+
+func pmxcfsImpact(s *Status) []Impact {
+	var impact []Impact
+	for _, n := range s.Nodes {
+		if n.Pmxcfs != nil && !n.Incomplete && !n.Pmxcfs.Quorate {
+			impact = append(impact, Impact{Kind: ImpactPmxcfs, Node: n.Name,
+				Message: "/etc/pve cannot be written on " + n.Name + ", so no guest can start there"})
+		}
+	}
+	return impact
+}

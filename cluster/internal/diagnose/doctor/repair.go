@@ -1,0 +1,261 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/change/advice"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+)
+
+// This file plans the repair. It does not string the causes' remedies together, because each of those is meant for the cluster
+// as it is now. It leads every node to the same goal instead, and plans each command on the forecast of the one before.
+
+// Repair is one sequence of steps towards a healthy cluster.
+type Repair struct {
+	steps []repairStep
+
+	// IsPlanned is false if the repair is only the remedy of the first cause, such as a decision that the admin must make.
+	IsPlanned    bool
+	leavesErrors bool
+}
+
+type repairStep struct {
+	remedy howto.Remedy
+	fix    fix // zero: doctor --fix cannot take this step
+}
+
+// Steps returns the repair for an admin or a script. A step that has no command but doctor --fix includes the ones after it.
+func (r Repair) Steps() howto.Remedy {
+	var all []howto.Remedy
+	isDoneByFix := false
+	for _, s := range r.steps {
+		if isDoneByFix = isDoneByFix && s.fix.verb != fixNothing; !isDoneByFix {
+			all = append(all, s.remedy)
+		}
+		isDoneByFix = isDoneByFix || slices.Contains(s.remedy.Commands(), howto.Tool("doctor", "--fix"))
+	}
+	if r.IsPlanned && r.leavesErrors {
+		all = append(all, howto.Step("Then check what is left", howto.Tool("doctor")))
+	}
+	return howto.Join(all...)
+}
+
+// Fixes returns what doctor --fix tries, in order: the next step of the repair, and then the causes' own fixes. It leaves out
+// those that would come after a step for a person.
+func (r Repair) Fixes(v *view.View, causes []Cause) []Cause {
+	if !r.IsPlanned {
+		return causes
+	}
+
+	next := r.steps[0]
+	if next.fix.verb == fixNothing {
+		return lists.Filter(causes, func(c Cause) bool { return !c.IsRepaired })
+	}
+
+	step := causes[slices.IndexFunc(causes, func(c Cause) bool { return c.IsRepaired })]
+	if command := next.fix.command(v, step.command); command != step.command || next.fix.verb != step.fix.verb {
+		step.remedy, _ = next.remedy.WithoutLast(command)
+		step.fix, step.command = next.fix, command
+	}
+	return append([]Cause{step.WithCommands(nil)}, causes...)
+}
+
+// repairing is the state of PlanRepair.
+type repairing struct {
+	Repair
+	v      *view.View // the forecast after the steps so far
+	nodes  map[string]node.Node
+	causes []Cause
+	source *view.Node // the node whose files the others get
+}
+
+// PlanRepair returns the repair of the causes that Investigate has found, and notes in each whether the repair covers it.
+// It never stops a node that has quorum.
+func PlanRepair(ctx context.Context, v *view.View, nodes map[string]node.Node, causes []Cause) Repair {
+	first := slices.IndexFunc(causes, Cause.needsRepair)
+	if first < 0 {
+		return Repair{}
+	}
+
+	r := &repairing{v: withRightNames(v, findWrongNames(v)), nodes: nodes, causes: causes}
+	if r.IsPlanned = r.plan(ctx); !r.IsPlanned {
+		return Repair{steps: []repairStep{{remedy: causes[first].Steps}}}
+	}
+
+	r.markCauses()
+	return r.Repair
+}
+
+// plan reports whether it has found steps that the planners accept.
+func (r *repairing) plan(ctx context.Context) bool {
+	if r.source = r.chooseSource(); r.source == nil {
+		return false
+	}
+	for i, c := range r.causes {
+		r.causes[i].role = r.roleOf(c)
+	}
+	if r.needsDecision() || !slices.ContainsFunc(r.causes, r.covers) {
+		return false
+	}
+	return r.stopStrays(ctx) && r.mendMachines() && r.syncFiles(ctx) && r.startNodes(ctx) && len(r.steps) > 0
+}
+
+// needsRepair is false for a risk. Its remedy may stop the cluster, and can wait.
+func (c Cause) needsRepair() bool {
+	return c.Severity == problem.Error || c.Code == problem.CodePacemaker
+}
+
+// needsDecision reports whether a cause stands in the way that the repair knows nothing about, or whether nodes that cannot be
+// read may be the real cluster.
+func (r *repairing) needsDecision() bool {
+	isInTheWay := func(c Cause) bool { return c.needsRepair() && c.rank < rankQuorum && c.role == unrelated }
+	hasUnknownNodes := len(r.v.NodesIn(view.Unreadable)) > 0 || len(r.v.NodesIn(view.Unreachable)) > 0 && !r.v.IsQuorate()
+	return hasUnknownNodes || len(r.v.Operations()) > 0 || slices.ContainsFunc(r.causes, isInTheWay)
+}
+
+// stopStrays stops the nodes that run apart, with a file, a key or an address that only a restart changes.
+func (r *repairing) stopStrays(ctx context.Context) bool {
+	strays := view.NamesOf(lists.Filter(r.v.NodesIn(view.Member, view.Apart), r.isStray))
+	return len(strays) == 0 || r.addFix(ctx, "Stop "+problem.NamesOrCount(strays)+", which cannot join without a restart",
+		fix{verb: fixStop, nodes: strays})
+}
+
+func (r *repairing) isStray(n *view.Node) bool {
+	partition := r.v.PartitionOf(n)
+	if !n.IsRead() || partition.IsQuorate() {
+		return false
+	}
+
+	hasLoadedFault := func(c Cause) bool {
+		return slices.Contains(c.nodes, n.Name) && (c.fix.verb == fixHosts || c.fix.verb == fixRestart || c.Code == problem.CodeOldAddress)
+	}
+	differs := !r.hasFilesOfSource(n) || !view.IsRunningOwnFile(n.Facts)
+	return differs && !partition.Has(r.source) || slices.ContainsFunc(r.causes, hasLoadedFault)
+}
+
+// mendMachines takes the steps for the faults of machines and networks. The nodes that still run then find each other.
+func (r *repairing) mendMachines() bool {
+	faults := lists.Filter(r.causes, func(c Cause) bool { return c.role == ofMachine })
+	for _, alike := range lists.GroupBy(faults, func(c Cause) string { return c.asStep().Outline("") }) {
+		step := repairStep{}
+		var remedies []howto.Remedy
+		for _, c := range alike {
+			remedies, step.fix = append(remedies, c.asStep()), step.fix.combinedWith(c.fix)
+		}
+		step.remedy = howto.Merge(remedies...)
+		r.steps = append(r.steps, step)
+	}
+
+	if len(view.Partitions(r.v)) < 2 {
+		return true
+	}
+	r.v = view.After(r.v, &node.Plan{}, nil)
+	return slices.ContainsFunc(faults, func(c Cause) bool { return c.rank == rankNetwork }) // otherwise they stay apart
+}
+
+// asStep returns the remedy of a cause with its command in its place.
+func (c Cause) asStep() howto.Remedy {
+	if c.step != howto.None {
+		return c.step
+	}
+	items := c.remedy.Items()
+	if c.command == howto.NoCommand || len(items) == 0 {
+		return c.Steps
+	}
+	last := len(items) - 1
+	return howto.Join(howto.Of(items[:last]...), howto.Step(strings.TrimRight(items[last].Sentence, ".:"), c.command))
+}
+
+func (r *repairing) syncFiles(ctx context.Context) bool {
+	odd := lists.Filter(r.readNodes(), func(n *view.Node) bool { return !r.hasFilesOfSource(n) })
+	if len(odd) == 0 {
+		return true
+	}
+
+	sync := fix{verb: fixSync, from: r.source.Name}
+	if i := slices.IndexFunc(r.causes, func(c Cause) bool { return c.fix.verb == fixSync }); i >= 0 && r.causes[i].fix.from == "" {
+		sync.from = "" // the quorate partition decides
+	}
+	return r.addFix(ctx, "Give "+problem.NamesOrCount(view.NamesOf(odd))+" the files of "+r.source.Name+
+		". Those that are replaced are kept as .bak", sync)
+}
+
+// startNodes starts corosync, and what runs beside it, wherever any of that is stopped.
+func (r *repairing) startNodes(ctx context.Context) bool {
+	lacksService := func(n *view.Node) bool {
+		return !view.IsActive(n) || slices.ContainsFunc(r.causes, func(c Cause) bool {
+			return slices.Contains(c.remedy.Commands(), howto.Tool("start", n.Name))
+		})
+	}
+	names := view.NamesOf(lists.Filter(r.readNodes(), lacksService))
+	return len(names) == 0 || r.addFix(ctx, "Start "+problem.NamesOrCount(names), fix{verb: fixStart, nodes: names})
+}
+
+// addFix adds a command and forecasts its outcome. It reports false if the command would be refused, or would do nothing.
+func (r *repairing) addFix(ctx context.Context, sentence string, f fix) bool {
+	command := f.command(r.v, howto.NoCommand)
+	answer := advice.NewChecker(r.v, r.nodes).Try(ctx, command)
+	if answer.IsUseless() || answer.Plan == nil {
+		return false
+	}
+
+	r.steps = append(r.steps, repairStep{howto.Step(sentence, command), f})
+	if f.verb == fixStop { // the other partitions stay as they are
+		r.v = view.AfterStop(r.v, answer.Plan)
+	} else {
+		r.v = view.After(r.v, answer.Plan, nil)
+	}
+	return true
+}
+
+func (r *repairing) readNodes() []*view.Node {
+	return lists.Filter(r.v.NodesIn(view.Member, view.Apart, view.Stopped), (*view.Node).IsRead)
+}
+
+func (r *repairing) hasFilesOfSource(n *view.Node) bool { return haveSameFiles(r.v, n, r.source) }
+
+func haveSameFiles(v *view.View, a, b *view.Node) bool {
+	return view.FileID(a.Facts) == view.FileID(b.Facts) && (a.Facts.Key.Hash == b.Facts.Key.Hash || !v.NeedsKeyFile(v.Conf))
+}
+
+// chooseSource returns the node whose corosync.conf and key are right, or nil if only the admin can tell. Any key will do, so it
+// prefers one that needs few changes.
+func (r *repairing) chooseSource() *view.Node {
+	all := r.readNodes()
+	isSound := func(n *view.Node) bool {
+		isBroken := func(c Cause) bool {
+			return slices.Contains(c.nodes, n.Name) && (c.rank == rankFile || c.Code == problem.CodeKeyMissing)
+		}
+		return n.Facts.Conf.File != nil && !slices.ContainsFunc(r.causes, isBroken)
+	}
+	sound := lists.Filter(all, isSound)
+	candidates := lists.Filter(sound, func(n *view.Node) bool {
+		isInUse := view.IsActive(n) && view.IsRunningOwnFile(n.Facts) && r.v.StateOf(n) == view.Member
+		return r.v.HasClusterFile(n.Facts) && (isInUse || !r.v.IsQuorate())
+	})
+	if len(candidates) == 0 {
+		return nil
+	}
+
+	byKey := lists.GroupBy(candidates, func(n *view.Node) string { return n.Facts.Key.Hash })
+	running := func(nodes []*view.Node) int { return len(lists.Filter(nodes, view.IsActive)) }
+	source := slices.MaxFunc(byKey, func(a, b []*view.Node) int { return cmp.Or(running(a)-running(b), len(a)-len(b)) })[0]
+
+	isRival := func(n *view.Node) bool {
+		if r.v.IsQuorate() { // a member's other file or key may be an edit that is meant for all
+			return r.v.StateOf(n) == view.Member && !haveSameFiles(r.v, n, source)
+		}
+		return !r.v.HasClusterFile(n.Facts) && n.Facts.Conf.File.ConfigVersion() >= r.v.Conf.ConfigVersion()
+	}
+	if slices.ContainsFunc(sound, isRival) {
+		return nil
+	}
+	return source
+}

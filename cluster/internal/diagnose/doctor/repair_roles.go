@@ -1,0 +1,82 @@
+package doctor
+
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+)
+
+// role is what a cause means for the repair.
+type role int
+
+const (
+	unrelated role = iota // the repair does not end it
+	ofMachine             // a fault of a machine or a network, whose own remedy is a step of the repair
+	ofFiles               // a node lacks the cluster's corosync.conf or key
+	ofAbsence             // a service is not running, or nodes miss each other; any other cause can lead to that
+)
+
+var (
+	machineCodes = []problem.Code{problem.CodeFirewall, problem.CodeIfaceDown, problem.CodeRoute}
+	absenceCodes = []problem.Code{
+		problem.CodeNotQuorate, problem.CodeWaiting, problem.CodeInactive, problem.CodeCorosync, problem.CodePartition,
+	}
+)
+
+func (r *repairing) roleOf(c Cause) role {
+	all := func(is func(*view.Node) bool) bool {
+		return !slices.ContainsFunc(c.nodes, func(name string) bool { n := r.v.Node(name); return n == nil || !n.IsRead() || !is(n) })
+	}
+	isAbsent := func(n *view.Node) bool {
+		return !r.v.IsQuorate() || r.v.StateOf(n) != view.Member || !n.Facts.Units["corosync-qdevice"].Running()
+	}
+
+	advises := func(verb string) bool {
+		return slices.ContainsFunc(c.remedy.Commands(), func(command howto.Command) bool { return slices.Contains(command.ToolArgs(), verb) })
+	}
+
+	switch {
+	case c.Code == problem.CodeInactive && advises("check"): // its last start has failed, so another one may too
+		return unrelated
+	case c.Code == problem.CodePacemaker && advises("start"), c.Code == problem.CodeFenced && !r.v.IsQuorate():
+		return ofAbsence
+	case c.isObstacle, slices.Contains(absenceCodes, c.Code) && c.step == howto.None && all((*view.Node).IsRead):
+		return ofAbsence
+	case c.step != howto.None, slices.Contains(machineCodes, c.Code) && c.Severity == problem.Error:
+		return ofMachine
+	case c.Code == problem.CodeDevice && c.command == howto.NoCommand && len(c.nodes) > 0 && all(isAbsent):
+		return ofAbsence
+	case c.Code == problem.CodeOldAddress && !r.v.IsQuorate():
+		return ofAbsence
+	case c.isAboutFiles() && slices.ContainsFunc(r.readNodes(), func(n *view.Node) bool {
+		return !r.hasFilesOfSource(n) && (len(c.nodes) == 0 || slices.Contains(c.nodes, n.Name))
+	}):
+		return ofFiles
+	}
+	return unrelated
+}
+
+// isAboutFiles reports whether a copy of the cluster's files can end a cause.
+func (c Cause) isAboutFiles() bool {
+	needsMore := slices.Contains([]problem.Code{problem.CodeReinstalled, problem.CodeNotInstalled, problem.CodeUnknownMember}, c.Code)
+	return (c.rank == rankFile || c.rank == rankKey || c.rank == rankVersion) && !needsMore
+}
+
+// covers reports whether the repair ends a cause. It does nothing about the nodes that it cannot reach.
+func (r *repairing) covers(c Cause) bool {
+	mayBeAboutThem := c.role == ofAbsence && len(c.nodes) == 0 && len(r.readNodes()) < len(r.v.Names())
+	return c.role != unrelated && !mayBeAboutThem
+}
+
+// markCauses notes which causes the repair ends, and which of those only follow from another.
+func (r *repairing) markCauses() {
+	hasRoot := slices.ContainsFunc(r.causes, func(c Cause) bool { return c.role == ofMachine || c.role == ofFiles })
+	for i := range r.causes {
+		c := &r.causes[i]
+		c.IsRepaired = r.covers(*c)
+		c.IsConsequence = c.IsRepaired && c.role == ofAbsence && hasRoot
+		r.leavesErrors = r.leavesErrors || !c.IsRepaired && c.Severity == problem.Error
+	}
+}

@@ -1,0 +1,136 @@
+package simtest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/diagnose/doctor"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
+)
+
+func TestTheRepairHasAllCommandsInOrder(t *testing.T) {
+	withOtherKey := func(w *clustertest.World) {
+		stopN3(w)
+		w.Machine("n3").SetFile(cluster.KeyPath, strings.Repeat("x", cluster.MinKeySize))
+		if err := w.Machine("n3").Start("corosync"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		name  string
+		isPVE bool
+		plant func(*clustertest.World)
+		want  []string // nil: there is nothing to do, or the admin must decide
+	}{
+		{"healthy", false, func(*clustertest.World) {}, nil},
+		{"a stopped node", false, stopN3, []string{"start n3"}},
+		{"another key", false, withOtherKey, []string{"stop n3", "conf sync", "start n3"}},
+		{"another key on Proxmox VE", true, withOtherKey, []string{"stop n3", "conf sync", "start n3"}},
+		{"a damaged file without quorum", false, func(w *clustertest.World) {
+			stopN3(w)
+			w.Machine("n2").Stop("corosync")
+			clustertest.Replacing(w, "nodelist {", "nodelist\n{", "n3")
+		}, []string{"conf sync --from n1", "start n2 n3"}},
+		{"a newer file without quorum", false, func(w *clustertest.World) {
+			stopN3(w)
+			w.Machine("n2").Stop("corosync")
+			clustertest.Replacing(w, "config_version: ", "config_version: 7", "n3")
+		}, nil},
+		{"a split without a known cause", false, func(w *clustertest.World) { w.Machine("n3").Side(1) }, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := clustertest.Running(t, 3, 3, nil)
+			if c.isPVE {
+				w = clustertest.WithPVE(t, 3, 3)
+			}
+			w.Trouble = nil
+			c.plant(w)
+			w.Settle()
+
+			v := (*view.View)(w.ExaminedView(t))
+			causes := doctor.Diagnose(v)
+			var got []string
+			if repair := doctor.PlanRepair(t.Context(), v, w.Nodes(), causes); repair.IsPlanned {
+				for _, command := range howto.Of(repair.Steps().UsualWay()...).Commands() {
+					got = append(got, strings.Join(command.ToolArgs(), " "))
+				}
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("got %q, want %q for\n%s", got, c.want, clustertest.Describe(causes))
+			}
+		})
+	}
+}
+
+func TestOnlyAMessageThatStaysMissingIsAStall(t *testing.T) {
+	for _, c := range []struct {
+		name, oldest string // the oldest missing message in each second
+		ago          time.Duration
+		want         bool
+	}{
+		{"the same one", "17 17 17 17 17 17 17", 0, true},
+		{"a lossy network", "17 17 17 2a 2a 3b 3b", 0, false},
+		{"not for long", "17 17", 0, false},
+		{"it is over", "17 17 17 17 17 17 17", time.Minute, false},
+	} {
+		v := fault{facts: map[string]func(*cluster.Facts){"n1": func(f *cluster.Facts) {
+			oldest := strings.Fields(c.oldest)
+			for i, message := range oldest {
+				at := f.Clock.Add(-c.ago - time.Duration(len(oldest)-i)*time.Second)
+				f.Signs.Log = append(f.Signs.Log, cluster.LogLine{At: at, Text: "[TOTEM ] Retransmit List: " + message + " ff"})
+			}
+		}}}.patient(t)
+		impact := doctor.FindImpact((*view.View)(v), cluster.Diagnose(v))
+		if got := slices.Contains(impact, status.UndeliveredImpact()); got != c.want {
+			t.Errorf("%s: the impact is %v", c.name, impact)
+		}
+	}
+}
+
+func TestAStatefulFirewallStopsOnlyTheMessagesOfUDPU(t *testing.T) {
+	for transport, want := range map[string]bool{"udpu": true, "knet": false} {
+		v := (*view.View)(fault{}.patient(t))
+		if err := v.Conf.Root().Section("totem").Set("transport", transport); err != nil {
+			t.Fatal(err)
+		}
+		v.Node("n2").Facts.Signs = nil // status does not read them
+		v.Node("n2").Facts.Filter = node.ParseFilter("-P INPUT DROP\n-A INPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT\n")
+		if s := status.New(v); s.Problems.HasCode(problem.CodeUndelivered, "n2") != want || (s.Quorum.Survives == 0) != want {
+			t.Errorf("%s: survives %d with %v", transport, s.Quorum.Survives, s.Problems)
+		}
+	}
+}
+
+func TestTheImpactNamesTheWorkOfALostNode(t *testing.T) {
+	w := clustertest.WithPVE(t, 3, 3)
+	w.Lose("n3")
+	v := (*view.View)(w.ExaminedView(t))
+	n1 := v.Node("n1").Facts
+	n1.PVE.Homes = map[string][]string{"n1": {"qemu-server/100.conf"}, "n3": {"lxc/101.conf", "qemu-server/102.conf"}}
+	n1.Pacemaker = &crm.State{
+		Nodes: []crm.Node{{Name: "n1", ID: "1", Online: true}, {Name: "n3", ID: "3", Unclean: true}},
+		Resources: []crm.Resource{
+			{ID: "served", Role: "Started", Nodes: []string{"n1"}, Managed: true},
+			{ID: "lost", Role: "Started", Nodes: []string{"n3"}, Managed: true},
+			{ID: "stopped", Role: "Stopped", Managed: true},
+			{ID: "disabled", Role: "Stopped", Managed: true, Disabled: true},
+		},
+	}
+
+	var got []string
+	for _, down := range status.FindImpact(v) {
+		got = append(got, down.ID)
+	}
+	if want := []string{"lost", "stopped", "ct:101", "vm:102"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

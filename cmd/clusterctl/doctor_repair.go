@@ -1,0 +1,70 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+)
+
+// This file prints the first part of doctor's report: what is down, why, and the repair.
+
+// Without -v, these limits keep the report of one fault on one screen.
+const (
+	briefImpact   = 4
+	briefEvidence = 2
+)
+
+func printImpact(ui *console, impact []cluster.Impact) {
+	shown := impact
+	if !ui.verbose && len(impact) > briefImpact {
+		shown = impact[:briefImpact-1]
+	}
+	for _, down := range shown {
+		fmt.Fprint(ui.Out, ui.Paragraph(ui.Style(cli.Bad, "down")+"     ", down.Message))
+	}
+	if more := len(impact) - len(shown); more > 0 {
+		fmt.Fprintf(ui.Out, "%s... and %d more (use -v to see all)\n", findingIndent, more)
+	}
+}
+
+func isRepaired(c cluster.Cause) bool { return c.IsRepaired }
+
+// withoutDetails leaves out the incidents that are over. If there is a repair, it also leaves out what can wait until after it.
+func withoutDetails(full *cluster.Diagnosis) *cluster.Diagnosis {
+	d := *full
+	d.Incidents = slices.DeleteFunc(slices.Clone(d.Incidents), isOver)
+	if slices.ContainsFunc(d.Causes, func(c cluster.Cause) bool { return c.IsRepaired && c.Severity == problem.Error }) {
+		d.Causes = lists.Filter(d.Causes, func(c cluster.Cause) bool { return !c.IsConsequence && c.Severity == problem.Error })
+		d.Notes, d.Limits, d.Incidents = nil, nil, nil
+	}
+	return &d
+}
+
+// printRepair prints the causes that the repair ends, and then its steps. It returns the diagnosis without those causes.
+func printRepair(ui *console, d *cluster.Diagnosis) *cluster.Diagnosis {
+	repaired := lists.Filter(d.Causes, isRepaired)
+	if len(repaired) == 0 || d.Repair == howto.None {
+		return d
+	}
+
+	for i := range repaired {
+		repaired[i].Steps, repaired[i].Command = howto.None, ""
+	}
+	fmt.Fprintln(ui.Out)
+	for _, c := range foldCauses(ui, repaired) {
+		if !ui.verbose {
+			c.Evidence = c.Evidence[:min(len(c.Evidence), briefEvidence)]
+		}
+		printCause(ui, ui.Out, c)
+	}
+	fmt.Fprint(ui.Out, "\nTo repair the cluster:\n", ui.Remedy("  ", d.Repair))
+
+	rest := *d
+	rest.Causes = slices.DeleteFunc(slices.Clone(d.Causes), isRepaired)
+	return &rest
+}

@@ -1,0 +1,77 @@
+//go:build linux && node
+
+package test
+
+import (
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+)
+
+// isFixed requires that doctor names a cause first and on one screen, and that --fix then serves the client.
+func (c *drawnCase) isFixed(code problem.Code) {
+	c.t.Helper()
+	if d := c.diagnose(); len(d.Causes) == 0 || d.Causes[0].Code != code {
+		c.t.Errorf("the first cause is not %s", code)
+	}
+
+	rows := 0
+	for line := range strings.Lines(c.shows(cli.ExitBad, "doctor").out) {
+		rows += (len(line) + 79) / 80
+	}
+	if rows > 24 {
+		c.t.Errorf("doctor needs %d rows of 80 columns", rows)
+	}
+
+	if r := c.ctl("doctor", "--fix", "--yes"); !c.becomes(2*time.Minute, c.isWhole) {
+		c.t.Errorf("the cluster is not whole: %v\n%v", r, c.ctl("doctor"))
+	}
+}
+
+// firewalld lets the token of udpu pass, but not the messages. The ring's NIC is not in the default zone.
+//
+//suite:containers 60s
+func TestNodeAFirewallThatLetsTheTokenPass(t *testing.T) {
+	t.Parallel()
+	c := &drawnCase{drawnCluster: drawnCluster{workload: plainWorkload, suite: "trixie", size: 2, usesUDPU: true}}
+	c.build(t)
+	c.onEach("firewall-offline-cmd --zone=internal --add-interface=link0; systemctl -q enable --now firewalld")
+	c.await("the client is not served", func() bool { return !c.isWhole() })
+
+	if st := c.status(); !st.Problems.HasCode(problem.CodeUndelivered, "n1") || st.Quorum.Survives > 0 {
+		t.Errorf("status: %+v", st)
+	}
+	if found := c.check(cli.ExitBad, "--quick").Findings; !found.HasCode(problem.CodeFirewall, "n1") {
+		t.Errorf("check: %v", found)
+	}
+	c.mentions(c.ctl("doctor"), "--zone=internal")
+	c.isFixed(problem.CodeFirewall)
+	c.goodStatus()
+}
+
+// Debian's installer maps the host name to 127.0.1.1, which corosync takes for the ring address at its next start.
+//
+//suite:containers 90s
+func TestNodeRingNamesOnLoopback(t *testing.T) {
+	t.Parallel()
+	const loopback = `sed -i "1i 127.0.1.1 $(uname -n)" /etc/hosts`
+	c := &drawnCase{drawnCluster: drawnCluster{workload: pacemakerWorkload, suite: "bookworm", size: 2, usesNames: true}, victim: "n2"}
+	c.build(t)
+
+	before := c.readEach("pidof corosync")
+	c.on("n2", loopback)
+	c.isFixed(problem.CodeLoopback)
+	if now := c.readEach("pidof corosync"); !maps.Equal(now, before) || strings.Contains(c.on("n2", "getent ahosts n2"), "127.0.1.1") {
+		t.Errorf("corosync was restarted (%v, then %v), or the name is still wrong", before, now)
+	}
+
+	c.breakage.plant, c.victims, c.restarted = onVictims(loopback), c.names(), c.names()
+	if !c.breakIt() {
+		t.Fatal("the nodes find each other")
+	}
+	c.isFixed(problem.CodeLoopback)
+}
