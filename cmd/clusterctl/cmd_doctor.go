@@ -124,8 +124,9 @@ func (o *doctorOptions) printDiagnosisText(d *cluster.Diagnosis) error {
 	}
 
 	printImpact(o.ui, d.Impact)
+	hidden := 0
 	if !o.ui.verbose {
-		d = withoutDetails(d)
+		d, hidden = withoutDetails(d)
 	}
 	d = printRepair(o.ui, d)
 
@@ -144,6 +145,9 @@ func (o *doctorOptions) printDiagnosisText(d *cluster.Diagnosis) error {
 		fmt.Fprint(o.ui.Out, o.ui.Paragraph("", "failover "+d.Basis))
 	}
 	printLimits(o.ui, d.Limits)
+	if hidden > 0 {
+		fmt.Fprintf(o.ui.Out, "\n%s not shown (use -v to see all findings)\n", problem.CountOf(hidden, "warning"))
+	}
 	return nil
 }
 

@@ -34,15 +34,18 @@ func printImpact(ui *console, impact []cluster.Impact) {
 
 func isRepaired(c cluster.Cause) bool { return c.IsRepaired }
 
-// withoutDetails leaves out the incidents that are over. If there is a repair, it also leaves out what can wait until after it.
-func withoutDetails(full *cluster.Diagnosis) *cluster.Diagnosis {
+// withoutDetails leaves out the incidents that are over. If there is a repair, it also leaves out what follows from its causes,
+// and counts the warnings in place of showing them.
+func withoutDetails(full *cluster.Diagnosis) (brief *cluster.Diagnosis, warnings int) {
 	d := *full
 	d.Incidents = slices.DeleteFunc(slices.Clone(d.Incidents), isOver)
 	if slices.ContainsFunc(d.Causes, func(c cluster.Cause) bool { return c.IsRepaired && c.Severity == problem.Error }) {
-		d.Causes = lists.Filter(d.Causes, func(c cluster.Cause) bool { return !c.IsConsequence && c.Severity == problem.Error })
+		roots := lists.Filter(d.Causes, func(c cluster.Cause) bool { return !c.IsConsequence })
+		d.Causes = lists.Filter(roots, func(c cluster.Cause) bool { return c.Severity == problem.Error })
+		warnings = len(roots) - len(d.Causes)
 		d.Notes, d.Limits, d.Incidents = nil, nil, nil
 	}
-	return &d
+	return &d, warnings
 }
 
 // printRepair prints the causes that the repair ends, and then its steps. It returns the diagnosis without those causes.

@@ -59,7 +59,7 @@ func ReplaceName(text []byte, from, to string, own []netip.Addr) []byte {
 // address of the same family. A line that has no other name becomes a comment.
 func SetAddress(text []byte, name string, address netip.Addr) []byte {
 	var out strings.Builder
-	isListed := false
+	isListed, names := false, name
 	for line := range strings.Lines(string(text)) {
 		for _, e := range Entries([]byte(line)) {
 			switch {
@@ -68,16 +68,19 @@ func SetAddress(text []byte, name string, address netip.Addr) []byte {
 				isListed = true
 			case e.Address.IsLoopback() || e.Address.Is4() == address.Is4():
 				line = withoutName(line, name)
+				if strings.HasPrefix(Key(e.Names[0]), Key(name)+".") { // hostname -f prints the first name of the line
+					line, names = withoutName(line, e.Names[0]), e.Names[0]+" "+name
+				}
 			}
 		}
 		out.WriteString(line)
 	}
 
-	if !isListed {
+	if !isListed || names != name {
 		if len(text) > 0 && text[len(text)-1] != '\n' {
 			out.WriteString("\n")
 		}
-		out.WriteString(address.String() + " " + name + "\n")
+		out.WriteString(address.String() + " " + names + "\n")
 	}
 	return []byte(out.String())
 }

@@ -65,7 +65,7 @@ func TestSetAddress(t *testing.T) {
 		"127.0.1.1\tn1\n10.0.0.1 n1\n":        "# 127.0.1.1\tn1\n10.0.0.1 n1\n",
 		"127.0.0.1 localhost N1 # own\r\n":    "127.0.0.1 localhost # own\r\n10.0.0.1 n1\n",
 		"::1 n1 ip6-localhost\nfd00::1 n1":    "::1 ip6-localhost\nfd00::1 n1\n10.0.0.1 n1\n",
-		"10.0.0.9 n1.lan n1\n10.0.0.10 n10\n": "10.0.0.9 n1.lan\n10.0.0.10 n10\n10.0.0.1 n1\n",
+		"10.0.0.9 n1.lan n1\n10.0.0.10 n10\n": "# 10.0.0.9 n1.lan\n10.0.0.10 n10\n10.0.0.1 n1.lan n1\n",
 		"":                                    "10.0.0.1 n1\n",
 	} {
 		if got := string(hosts.SetAddress([]byte(text), "n1", netip.MustParseAddr("10.0.0.1"))); got != want {

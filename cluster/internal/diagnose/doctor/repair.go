@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/internal/change/advice"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -47,16 +48,19 @@ func (r Repair) Steps() howto.Remedy {
 	return howto.Join(all...)
 }
 
-// Fixes returns what doctor --fix tries, in order: the next step of the repair, and then the causes' own fixes. It leaves out
-// those that would come after a step for a person.
+// Fixes returns what doctor --fix tries, in order: the next step of the repair, unless that is one for a person, and then
+// the fixes of the causes that the repair does not cover.
 func (r Repair) Fixes(v *view.View, causes []Cause) []Cause {
+	// Nodes that meet again can end each other's corosync, so only the repair knows when a firewall may open.
+	others := lists.Filter(causes, func(c Cause) bool { return c.fix.verb != fixFirewall })
 	if !r.IsPlanned {
-		return causes
+		return others
 	}
 
 	next := r.steps[0]
+	others = slices.DeleteFunc(others, func(c Cause) bool { return c.IsRepaired })
 	if next.fix.verb == fixNothing {
-		return lists.Filter(causes, func(c Cause) bool { return !c.IsRepaired })
+		return others
 	}
 
 	step := causes[slices.IndexFunc(causes, func(c Cause) bool { return c.IsRepaired })]
@@ -64,7 +68,7 @@ func (r Repair) Fixes(v *view.View, causes []Cause) []Cause {
 		step.remedy, _ = next.remedy.WithoutLast(command)
 		step.fix, step.command = next.fix, command
 	}
-	return append([]Cause{step.WithCommands(nil)}, causes...)
+	return append([]Cause{step.WithCommands(nil)}, others...)
 }
 
 // repairing is the state of PlanRepair.
@@ -77,7 +81,7 @@ type repairing struct {
 }
 
 // PlanRepair returns the repair of the causes that Investigate has found, and notes in each whether the repair covers it.
-// It never stops a node that has quorum.
+// It never stops a node that has quorum or runs a resource.
 func PlanRepair(ctx context.Context, v *view.View, nodes map[string]node.Node, causes []Cause) Repair {
 	first := slices.IndexFunc(causes, Cause.needsRepair)
 	if first < 0 {
@@ -122,9 +126,19 @@ func (r *repairing) needsDecision() bool {
 
 // stopStrays stops the nodes that run apart, with a file, a key or an address that only a restart changes.
 func (r *repairing) stopStrays(ctx context.Context) bool {
-	strays := view.NamesOf(lists.Filter(r.v.NodesIn(view.Member, view.Apart), r.isStray))
-	return len(strays) == 0 || r.addFix(ctx, "Stop "+problem.NamesOrCount(strays)+", which cannot join without a restart",
-		fix{verb: fixStop, nodes: strays})
+	strays := lists.Filter(r.v.NodesIn(view.Member, view.Apart), r.isStray)
+	if slices.ContainsFunc(strays, mayRunResources) {
+		return false
+	}
+
+	names := view.NamesOf(strays)
+	return len(names) == 0 ||
+		r.addFix(ctx, "Stop "+problem.NamesOrCount(names)+", which cannot join without a restart", fix{verb: fixStop, nodes: names})
+}
+
+// mayRunResources is true even without quorum, if no-quorum-policy is ignore or freeze.
+func mayRunResources(n *view.Node) bool {
+	return pacemaker.Runs(n.Facts) && (n.Facts.Pacemaker == nil || len(pacemaker.ServicesOn(n)) > 0)
 }
 
 func (r *repairing) isStray(n *view.Node) bool {
@@ -191,7 +205,7 @@ func (r *repairing) syncFiles(ctx context.Context) bool {
 func (r *repairing) startNodes(ctx context.Context) bool {
 	lacksService := func(n *view.Node) bool {
 		return !view.IsActive(n) || slices.ContainsFunc(r.causes, func(c Cause) bool {
-			return slices.Contains(c.remedy.Commands(), howto.Tool("start", n.Name))
+			return c.role == ofAbsence && slices.Contains(c.remedy.Commands(), howto.Tool("start", n.Name))
 		})
 	}
 	names := view.NamesOf(lists.Filter(r.readNodes(), lacksService))
@@ -235,8 +249,7 @@ func (r *repairing) chooseSource() *view.Node {
 		}
 		return n.Facts.Conf.File != nil && !slices.ContainsFunc(r.causes, isBroken)
 	}
-	sound := lists.Filter(all, isSound)
-	candidates := lists.Filter(sound, func(n *view.Node) bool {
+	candidates := lists.Filter(lists.Filter(all, isSound), func(n *view.Node) bool {
 		isInUse := view.IsActive(n) && view.IsRunningOwnFile(n.Facts) && r.v.StateOf(n) == view.Member
 		return r.v.HasClusterFile(n.Facts) && (isInUse || !r.v.IsQuorate())
 	})
@@ -249,12 +262,18 @@ func (r *repairing) chooseSource() *view.Node {
 	source := slices.MaxFunc(byKey, func(a, b []*view.Node) int { return cmp.Or(running(a)-running(b), len(a)-len(b)) })[0]
 
 	isRival := func(n *view.Node) bool {
+		if n.Facts.Conf.File == nil || n.Facts.Conf.Err != nil {
+			return false
+		}
+		if n.Facts.Conf.File.ConfigVersion() > r.v.Conf.ConfigVersion() {
+			return true
+		}
 		if r.v.IsQuorate() { // a member's other file or key may be an edit that is meant for all
 			return r.v.StateOf(n) == view.Member && !haveSameFiles(r.v, n, source)
 		}
-		return !r.v.HasClusterFile(n.Facts) && n.Facts.Conf.File.ConfigVersion() >= r.v.Conf.ConfigVersion()
+		return isSound(n) && !r.v.HasClusterFile(n.Facts) && n.Facts.Conf.File.ConfigVersion() == r.v.Conf.ConfigVersion()
 	}
-	if slices.ContainsFunc(sound, isRival) {
+	if slices.ContainsFunc(all, isRival) {
 		return nil
 	}
 	return source

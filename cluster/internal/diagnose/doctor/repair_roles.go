@@ -40,9 +40,9 @@ func (r *repairing) roleOf(c Cause) role {
 	switch {
 	case c.Code == problem.CodeInactive && advises("check"): // its last start has failed, so another one may too
 		return unrelated
-	case c.Code == problem.CodePacemaker && advises("start"), c.Code == problem.CodeFenced && !r.v.IsQuorate():
-		return ofAbsence
-	case c.isObstacle, slices.Contains(absenceCodes, c.Code) && c.step == howto.None && all((*view.Node).IsRead):
+	case c.Code == problem.CodePacemaker && advises("--wait"), c.Code == problem.CodeFenced && !r.v.IsQuorate():
+		return ofAbsence // a Pacemaker that has failed, or was stopped, is left to the admin
+	case c.isObstacle && c.Code == problem.CodeNoRunning, slices.Contains(absenceCodes, c.Code) && c.step == howto.None && all((*view.Node).IsRead):
 		return ofAbsence
 	case c.step != howto.None, slices.Contains(machineCodes, c.Code) && c.Severity == problem.Error:
 		return ofMachine

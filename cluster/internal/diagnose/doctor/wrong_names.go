@@ -56,19 +56,24 @@ func checkName(owner *view.Node, link int, nodes []*view.Node) []wrongName {
 		}
 	}
 
-	// Any other address may be one to which the node is about to move.
+	used, _ := owner.Facts.OldAddress(owner.Conf.ID, link, name)
 	isLoopbackEverywhere := len(right) == 0 && !slices.ContainsFunc(wrong, func(w wrongName) bool { return !w.got.IsLoopback() })
-	if used, _ := owner.Facts.OldAddress(owner.Conf.ID, link, name); isLoopbackEverywhere && isOwn(used) {
-		right = append(right, used)
-	}
-	if len(right) != 1 {
+	isOnlyOwnersWord := len(wrong) == len(nodes)-1 && !slices.ContainsFunc(wrong, func(w wrongName) bool { return w.on == owner.Name })
+	switch {
+	case isOwn(used) && (isLoopbackEverywhere || slices.Equal(right, []netip.Addr{used})):
+		return expecting(wrong, used)
+	case isOwn(used), len(right) != 1, isOnlyOwnersWord: // the node may be moving, or the name may lead to another of its networks
 		return nil
 	}
+	return expecting(wrong, right[0])
+}
 
+// expecting gives wrong names their right address. It drops those that resolve to the other IP version, which corosync may ignore.
+func expecting(wrong []wrongName, right netip.Addr) []wrongName {
 	for i := range wrong {
-		wrong[i].right = right[0]
+		wrong[i].right = right
 	}
-	return wrong
+	return slices.DeleteFunc(wrong, func(w wrongName) bool { return w.got.IsValid() && w.got.Is4() != right.Is4() })
 }
 
 // withRightNames returns the cluster as it is once the names are corrected. The other rules look at that, so that they do not
