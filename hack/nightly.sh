@@ -34,6 +34,8 @@ part verdicts "$go" test -vet=off ./cluster/internal/assess/verdict -count=1 -ti
 part mutation make mutate SEED="$night" N=20 MUTATE_FLAGS='-budget 1m -min 40'
 part fuzzing make fuzz FUZZTIME=10s
 part nodes "$go" run ./internal/dev/suite/run -night "$night" nightly
+part breakages "$go" test -vet=off -tags node ./test -count=1 -parallel 2 -timeout 1h -run TestNodeDoctorRepairsDrawnBreakages \
+  -args -breakages 4 -first-breakage $((night * 10))
 
 if [ -n "$failed" ]; then
   echo "nightly: failed:$failed; repeat with: make test-nightly NIGHT=$night" >&2
