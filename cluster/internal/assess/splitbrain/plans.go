@@ -149,7 +149,9 @@ func (c *planCheck) warnOfLoneBoot(isFencingForecast bool) {
 		}
 		hasArmedWatchdog := n.IsRead() && view.HasArmedWatchdog(n.Facts)
 		mayBeFenced := (mayFence || hasArmedWatchdog) && !c.v.StateOf(n).IsInPartition() && (!n.IsRead() || n.Facts.Units["corosync"].Enabled)
-		return !c.hasWarnedOf(n.Name) && quorumcheck.HasQuorumAlone(c.model.State, n.Conf.ID) && (mayBeFenced || slices.ContainsFunc(acts, enables))
+		hasQuorumAlone := quorumcheck.HasQuorumAlone(c.model.State, n.Conf.ID) ||
+			len(c.v.Names()) > 1 && c.model.HasQuorumAfterColdStart([]string{n.Name}, false) // the plan may bring its file up to date
+		return !c.hasWarnedOf(n.Name) && hasQuorumAlone && (mayBeFenced || slices.ContainsFunc(acts, enables))
 	}
 	if !c.v.Conf.Config().Quorum.TwoNode {
 		return
