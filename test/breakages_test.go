@@ -107,11 +107,13 @@ func damagedFiles() []breakage {
 }
 
 func packetFilters() []breakage {
-	const ufw = "ufw allow ssh; ufw --force enable; "
+	// The admin has thought of the shop's port, but not of corosync's.
+	const ufw = "ufw allow ssh; ufw allow 8080/tcp; ufw --force enable; "
+	const firewalld = "firewall-offline-cmd --add-port=8080/tcp; systemctl -q enable --now firewalld"
 	return []breakage{
-		{name: "firewalld with its defaults", codes: "firewall", fits: withUDPU, plant: onVictims("systemctl -q enable --now firewalld")},
+		{name: "firewalld with its defaults", codes: "firewall", fits: withUDPU, plant: onVictims(firewalld)},
 		{name: "firewalld with a zone for the ring", codes: "firewall", fits: withUDPU,
-			plant: onVictims("firewall-offline-cmd --zone=internal --add-interface=link0; systemctl -q enable --now firewalld")},
+			plant: onVictims("firewall-offline-cmd --zone=internal --add-interface=link0 --add-port=8080/tcp; " + firewalld)},
 		{name: "ufw with its defaults", codes: "firewall", fits: withUDPU, plant: onVictims(ufw)},
 		{name: "ufw on the arbiter", codes: "firewall quorum-device device-silent", fits: withDevice,
 			plant: onArbiter(ufw + "systemctl restart corosync-qnetd")},

@@ -127,7 +127,7 @@ func diagnoseOperations(ps *problem.Problems, v *view.View) {
 		} else if op.State != operation.StateBegun && op.Step == "" {
 			ps.AddWith(problem.CodeUnfinished, "", op.HowTo(), "operation %s was interrupted (%s)", op.ID, by)
 		} else if op.State != operation.StateBegun {
-			ps.AddWith(problem.CodeUnfinished, "", op.HowTo(), "operation %s was interrupted at step %s (%s)", op.ID, op.Step, by)
+			ps.AddWith(problem.CodeUnfinished, "", op.HowTo(), "operation %s %s at step %s (%s)", op.ID, view.HowItStopped(op.Plan()), op.Step, by)
 		}
 	}
 }
@@ -281,7 +281,7 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 }
 
 // NamesWithOddKey returns the nodes whose authkey is not that of the majority. Nodes that have missed
-// a change do not count for a majority.
+// a change, or that have no key, do not count for a majority.
 func NamesWithOddKey(v *view.View) []string {
 	keys := v.NamesByKey()
 	if len(keys) < 2 {
@@ -291,7 +291,7 @@ func NamesWithOddKey(v *view.View) []string {
 	counts, total := map[string]int{}, 0
 	for hash, names := range keys {
 		for _, name := range names {
-			if !slices.Contains(outdated, name) {
+			if !slices.Contains(outdated, name) && v.Node(name).Facts.Key.Exists {
 				counts[hash]++
 				total++
 			}

@@ -78,6 +78,9 @@ type repairing struct {
 	nodes  map[string]node.Node
 	causes []Cause
 	source *view.Node // the node whose files the others get
+
+	// A Pacemaker that waits for quorum fences the node that brings it. Nodes that start together are not fenced.
+	wouldBeFenced, restartsAll bool
 }
 
 // PlanRepair returns the repair of the causes that Investigate has found, and notes in each whether the repair covers it.
@@ -88,8 +91,14 @@ func PlanRepair(ctx context.Context, v *view.View, nodes map[string]node.Node, c
 		return Repair{}
 	}
 
-	r := &repairing{v: withRightNames(v, findWrongNames(v)), nodes: nodes, causes: causes}
-	if r.IsPlanned = r.plan(ctx); !r.IsPlanned {
+	v = withRightNames(v, findWrongNames(v))
+	r := &repairing{v: v, nodes: nodes, causes: causes}
+	r.IsPlanned = r.plan(ctx)
+	if r.wouldBeFenced && !v.IsQuorate() {
+		r = &repairing{v: v, nodes: nodes, causes: causes, restartsAll: true}
+		r.IsPlanned = r.plan(ctx)
+	}
+	if !r.IsPlanned {
 		return Repair{steps: []repairStep{{remedy: causes[first].Steps}}}
 	}
 
@@ -132,8 +141,11 @@ func (r *repairing) stopStrays(ctx context.Context) bool {
 	}
 
 	names := view.NamesOf(strays)
-	return len(names) == 0 ||
-		r.addFix(ctx, "Stop "+problem.NamesOrCount(names)+", which cannot join without a restart", fix{verb: fixStop, nodes: names})
+	why := ", which cannot join without a restart"
+	if r.restartsAll {
+		why = ", so that all nodes start together and none is fenced"
+	}
+	return len(names) == 0 || r.addFix(ctx, "Stop "+problem.NamesOrCount(names)+why, fix{verb: fixStop, nodes: names})
 }
 
 // mayRunResources is true even without quorum, if no-quorum-policy is ignore or freeze.
@@ -151,7 +163,7 @@ func (r *repairing) isStray(n *view.Node) bool {
 		return slices.Contains(c.nodes, n.Name) && (c.fix.verb == fixHosts || c.fix.verb == fixRestart || c.Code == problem.CodeOldAddress)
 	}
 	differs := !r.hasFilesOfSource(n) || !view.IsRunningOwnFile(n.Facts)
-	return differs && !partition.Has(r.source) || slices.ContainsFunc(r.causes, hasLoadedFault)
+	return r.restartsAll || differs && !partition.Has(r.source) || slices.ContainsFunc(r.causes, hasLoadedFault)
 }
 
 // mendMachines takes the steps for the faults of machines and networks. The nodes that still run then find each other.
@@ -217,6 +229,7 @@ func (r *repairing) addFix(ctx context.Context, sentence string, f fix) bool {
 	command := f.command(r.v, howto.NoCommand)
 	answer := advice.NewChecker(r.v, r.nodes).Try(ctx, command)
 	if answer.IsUseless() || answer.Plan == nil {
+		r.wouldBeFenced = slices.ContainsFunc(answer.Obstacles, func(p problem.Problem) bool { return p.Code == problem.CodeFenced })
 		return false
 	}
 

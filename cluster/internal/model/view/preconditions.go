@@ -201,7 +201,15 @@ func CheckIdle(ps *problem.Problems, f *node.Facts, name string) {
 				command = e.Plan.Command
 			}
 			ps.AddWith(problem.CodeUnfinished, name, operation.RemedyToEnd(name, e.ID),
-				"operation %s was interrupted and must be resumed or undone%s", e.ID, text.OrNothing(": ", command))
+				"operation %s %s and must be resumed or undone%s", e.ID, HowItStopped(e.Plan), text.OrNothing(": ", command))
 		}
 	}
+}
+
+// HowItStopped says why an operation with this plan is open although no command works on it. The plan may be nil.
+func HowItStopped(p *node.Plan) string {
+	if p != nil && p.Pauses {
+		return "is paused"
+	}
+	return "was interrupted"
 }

@@ -134,3 +134,16 @@ func TestTheImpactNamesTheWorkOfALostNode(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestTheOnlyKeyOfAPairIsTheRightOne(t *testing.T) {
+	w := clustertest.Running(t, 2, 2, nil)
+	w.Machine("n2").Stop("corosync")
+	w.Machine("n2").SetFile(cluster.KeyPath, "")
+	w.Settle()
+
+	v := (*view.View)(w.ExaminedView(t))
+	causes := doctor.Diagnose(v)
+	if !doctor.PlanRepair(t.Context(), v, w.Nodes(), causes).IsPlanned || causes[0].Code != problem.CodeKeyMissing {
+		t.Errorf("the missing key is not the first cause, or has no repair:\n%s", clustertest.Describe(causes))
+	}
+}
