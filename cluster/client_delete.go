@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/access/local"
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -112,8 +113,11 @@ func (r *removeRun) includeParked(ctx context.Context) error {
 	return nil
 }
 
-func (r *removeRun) plan(context.Context) (err error) {
-	r.task.Plan, err = r.makePlan(r.task.View.inner())
+func (r *removeRun) plan(ctx context.Context) (err error) {
+	v := r.task.View.inner()
+	if r.task.Plan, err = r.makePlan(v); err == nil {
+		pacemaker.WarnOfReferences(ctx, &r.task.Plan.Notes, v, r.nodes, r.names)
+	}
 	return err
 }
 

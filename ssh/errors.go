@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"syscall"
 
 	"clusterctl/internal/howto"
 )
@@ -156,6 +157,9 @@ func (e *DialError) remedyForCause() howto.Remedy {
 		return howto.Step("Check the host name, or specify an IP address instead (-H 10.0.0.1, or n1,ssh=10.0.0.1 for a new node)")
 	case StageTCP, StageHandshake:
 		remedy := howto.Step("Check that the host is up, that sshd is running, and that no firewall blocks the connection")
+		if strings.HasSuffix(e.Address, ":22") && errors.Is(e.Err, syscall.ECONNREFUSED) {
+			remedy = howto.Join(remedy, howto.If("If sshd listens on another port, set Port for the host in ~/.ssh/config"))
+		}
 		if i := slices.IndexFunc(e.Others, func(other *DialError) bool { return errors.Is(other, errNoForwarding) }); i >= 0 {
 			jump := e.Others[i].via
 			remedy = howto.Join(remedy, howto.If("If the host is only reachable through "+jump+", TCP forwarding must be enabled on "+jump),

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
 )
 
 // isFixed requires that doctor names a cause first and on one screen, and that --fix then serves the client.
@@ -74,4 +75,47 @@ func TestNodeRingNamesOnLoopback(t *testing.T) {
 		t.Fatal("the nodes find each other")
 	}
 	c.isFixed(problem.CodeLoopback)
+}
+
+// The printed commands take a separated node out of the constraints and fence devices.
+//
+//suite:containers 75s
+func TestNodeWhatASeparatedNodeLeavesInTheCIB(t *testing.T) {
+	t.Parallel()
+	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})
+	s.on("n1", `pcs resource delete db && pcs stonith create own fence_note pcmk_host_list=n3 --force &&
+pcs stonith create shared fence_note pcmk_host_list=n1,n2,n3 --force && pcs stonith level add 1 n3 own && crm_resource --wait`)
+	s.mentions(s.shows(cli.ExitOK, "-H", "n1", "separate", "n3", "--yes"), "app-prefers-n3")
+
+	for _, cause := range s.causes("-H", "n1") {
+		if cause.Code == problem.CodeLeftover {
+			for line := range strings.Lines(cause.Remedy) {
+				if line = strings.TrimSpace(line); strings.HasPrefix(line, "cibadmin ") || strings.HasPrefix(line, "crm_resource ") {
+					s.on("n1", line)
+				}
+			}
+		}
+	}
+	if cib := s.on("n1", "cibadmin -Q -o configuration"); strings.Contains(cib, "n3") {
+		t.Errorf("the CIB still names the node:\n%s", cib)
+	}
+	s.await("the shared device can fence n2", func() bool { return strings.Contains(s.on("n1", "stonith_admin --list n2"), "shared") })
+	s.mentions(s.ctl("-H", "n3", "doctor", "-o", "json"), string(problem.CodeNoCluster))
+}
+
+// After a boot with different keys, each Pacemaker waits for quorum, and would then fence the other node.
+//
+//suite:containers 100s
+func TestNodeAPairThatBootsWithTwoKeys(t *testing.T) {
+	t.Parallel()
+	c := &drawnCase{drawnCluster: drawnCluster{workload: pacemakerWorkload, suite: "bookworm", size: 2}, victim: "n2"}
+	c.build(t)
+	c.breakage.plant, c.restarted = onVictim("corosync-keygen"), c.names()
+	if !c.breakIt() {
+		t.Fatal("the nodes find each other")
+	}
+
+	c.onEach("touch /run/not-fenced")
+	c.isFixed(problem.CodeKeyDrift)
+	c.onEach("test -e /run/not-fenced")
 }

@@ -140,7 +140,7 @@ func TestNodeFenceTestIsHarmless(t *testing.T) {
 	})
 	s.step("levels for a former name", func(s bmcSite) {
 		s.setLevels("old3", "bmc-n3")
-		s.mentions(s.ctl("doctor"), "fencing levels refer to old3")
+		s.mentions(s.ctl("doctor"), "old3 is not a cluster node")
 	})
 	s.step("no login while a fencing is pending", func(s bmcSite) {
 		s.on("n1", "systemd-run -q stonith_admin --reboot n3 --delay 600")

@@ -103,7 +103,7 @@ func TestNodeRenameWithFencing(t *testing.T) {
 		s.mentions(s.shows(cli.ExitOK, "conf", "set", "nodelist.node[n2].name", "db2", "--restart", "--dry-run"), "rename n2 db2")
 		s.shows(cli.ExitOK, "rename", "n2", "db2", "--yes")
 		s.on("n1", `cibadmin --modify --xml-text '<rsc_location id="location-app-n2--INFINITY" node="n2"/>'`)
-		s.mentions(s.ctl("doctor"), "location constraints refer to n2, which is not a cluster node")
+		s.mentions(s.ctl("doctor"), "n2 is not a cluster node")
 		s.shows(cli.ExitOK, "rename", "n2", "db2", "--yes")
 		s.hasOutput("n1", `cibadmin -Q -o constraints | grep -c 'node="db2"'`, "1")
 		s.checkUnharmed()

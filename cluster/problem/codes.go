@@ -275,7 +275,7 @@ func CodeTable() []CodeInfo {
 		{CodeGuestID, Finding, "a guest of a joining Proxmox VE machine will get another ID, or cannot get one"},
 		{CodeOwnSettings, Finding, "a machine joining a Proxmox VE cluster will lose settings that exist only in its own /etc/pve"},
 		{CodeLogin, Refused, "SSH access to a Proxmox VE node is failing or would be lost, or an invitation cannot be used"},
-		{CodeLeftover, Refused, "/etc/pve still contains data from a removed node"},
+		{CodeLeftover, Refused, "/etc/pve or the CIB still contains data from a removed node"},
 		{CodeMigration, Refused, "the migration settings in the Proxmox VE datacenter.cfg are invalid, obsolete or would not work"},
 		{CodeSharedStore, Refused, "a separated node would still share storage with the cluster"},
 		{CodeUnusable, Finding, "a member is missing files, storage, a valid certificate or a service that Proxmox VE requires"},

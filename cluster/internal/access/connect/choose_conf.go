@@ -94,17 +94,22 @@ func newestRefused(facts []*node.Facts) *corosyncconf.File {
 }
 
 // newestKept is the newest earlier corosync.conf that a node keeps; nil if no node keeps
-// any.
+// any. A machine that has neither the file nor its key has left the cluster.
 func newestKept(facts []*node.Facts) *corosyncconf.File {
 	for _, f := range facts {
 		if f.Signs == nil {
 			continue
 		}
 		for _, text := range f.Signs.Kept {
-			if c := node.ParseConf(node.Section{Out: text}); c.Err == nil && !c.IsDefault() {
+			if c := node.ParseConf(node.Section{Out: text}); c.Err == nil && !c.IsDefault() && !hasLeft(f, c.File) {
 				return c.File
 			}
 		}
 	}
 	return nil
+}
+
+func hasLeft(f *node.Facts, kept *corosyncconf.File) bool {
+	alone := view.View{Nodes: []view.Node{{Name: f.Node, Facts: f}}}
+	return (!f.Conf.Exists || f.Conf.IsDefault()) && !f.Key.Exists && alone.NeedsKeyFile(kept)
 }

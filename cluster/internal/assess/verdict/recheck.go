@@ -54,7 +54,7 @@ func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, node
 	case s.Asks != nil:
 		return r.recheckStop(ctx, v, p, *s.Asks, nodes)
 	case s.Compares != nil:
-		return checkRunsAsBefore(v, p, s)
+		return r.checkRunsAsBefore(v, p, s)
 	default:
 		return checkGuestReturns(ctx, v, s.Do, nodes)
 	}
@@ -84,7 +84,14 @@ func withUndoFirst(err error) error {
 }
 
 // checkRunsAsBefore reports the resources and guests that ran before the plan, and no longer do.
-func checkRunsAsBefore(v *view.View, p *node.Plan, s node.Step) error {
+func (r *Rechecker) checkRunsAsBefore(v *view.View, p *node.Plan, s node.Step) error {
+	var stopped problem.Problems
+	pacemaker.WarnOfStoppedSince(&stopped, v, p.Pacemaker)
+	pve.WarnOfStoppedSince(&stopped, v, s.Compares.Guests)
+	for _, warning := range stopped {
+		r.warnOnce(p, warning)
+	}
+
 	var ps problem.Problems
 	pacemaker.CheckRunsAsBefore(&ps, v, p.Pacemaker)
 	pve.CheckRunsAsBefore(&ps, v, s.Compares.Guests)

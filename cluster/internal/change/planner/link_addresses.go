@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -152,7 +153,19 @@ func (l *linkPlan) inNetwork(ps *problem.Problems, n view.Node) (string, bool) {
 	}
 	spec := machine.NodeSpec{Name: n.Name, AddressOption: addressFlag(n.Name)}
 	a, found := machine.PickAddresses(spec, ps, []machine.LinkSpec{l.linkSpec()}, n.Facts, nil)[l.Number]
+	if len(machine.OnLink(n.Facts, l.linkSpec())) == 0 {
+		refusal := &(*ps)[len(*ps)-1]
+		refusal.SetHowTo(howto.Join(refusal.HowTo(), l.howToAddAddresses()))
+	}
 	return a, found
+}
+
+func (l *linkPlan) howToAddAddresses() howto.Remedy {
+	network := "CIDR"
+	if l.Network.IsValid() {
+		network = l.Network.String()
+	}
+	return howto.If("To give an unused NIC an address on each node, run", howto.Tool("net", "add", cmp.Or(l.Interface, "INTERFACE"), network))
 }
 
 // addressFlag is the flag that gives link add and link set a node's address.

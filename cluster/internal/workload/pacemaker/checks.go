@@ -260,6 +260,18 @@ func CheckDrain(ps *problem.Problems, n *view.Node) {
 	}
 }
 
+// WarnOfStoppedSince warns of resources that ran in the baseline, and that an admin has disabled. CheckRunsAsBefore accepts them.
+func WarnOfStoppedSince(ps *problem.Problems, v *view.View, before *crm.Baseline) {
+	on := Contact(v)
+	if before == nil || on == nil || !HasJoined(on) {
+		return
+	}
+	if off := on.Facts.Pacemaker.IDsWhere(func(r crm.Resource) bool { return r.Disabled && before.Running[r.ID] > 0 }); len(off) > 0 {
+		ps.Warn(problem.CodeResource, "", "To start them again, use pcs resource enable or crm resource start.",
+			"some resources were disabled during the operation, and are still stopped: %s", resourceList(off))
+	}
+}
+
 // CheckRunsAsBefore finds resources that ran in the baseline, and have fewer instances now or no promoted one.
 // It leaves out those that were disabled or deleted since, unless they have failed.
 func CheckRunsAsBefore(ps *problem.Problems, v *view.View, before *crm.Baseline) {

@@ -21,14 +21,13 @@ import (
 
 // Examination is what doctor asks Pacemaker beyond the facts. The zero value means that nothing was asked.
 type Examination struct {
-	moves      []crm.ManualMove
-	pinned     []string          // the nodes that location constraints name
-	withLevels []string          // those that fencing levels name
-	standbyBy  map[string]string // by node, the file in which PCMK_node_start_state is standby
-	lostRoles  []Stranded        // the promoted roles that have no successor
+	moves     []crm.ManualMove
+	placement []byte            // the constraints, the fencing levels and the fence devices; those come last, since the others refer to them
+	standbyBy map[string]string // by node, the file in which PCMK_node_start_state is standby
+	lostRoles []Stranded        // the promoted roles that have no successor
 
 	unfenceable    []risk.Risk // of the nodes that are down
-	constraintsErr error       // why moves and pinned are not known
+	constraintsErr error       // why the constraints are not known
 }
 
 // Examine asks the members on which Pacemaker has joined. It changes nothing.
@@ -94,10 +93,9 @@ func (x *examiner) readPlacement(ctx context.Context) {
 	}
 	answers := x.ask(ctx, "put_placement", asked)
 	constraints, err := answers[x.on.Name]["constraints"].Text()
-	parsed, _ := crm.ParseConstraints([]byte(constraints), "") // the text is empty if cibadmin has failed, which err says
-	x.moves, x.pinned = parsed.ManualMoves, crm.NodesNamedIn([]byte(constraints))
-	levels := answers[x.on.Name]["levels"].Unchecked() // cibadmin fails if there are none
-	x.withLevels = crm.NodesNamedIn([]byte(levels))
+	parsed, _ := crm.ParseConstraints([]byte(constraints), "")                                      // the text is empty if cibadmin has failed, which err says
+	fencing := answers[x.on.Name]["levels"].Unchecked() + answers[x.on.Name]["devices"].Unchecked() // cibadmin fails if there are none
+	x.moves, x.placement = parsed.ManualMoves, []byte("<cib>"+constraints+fencing+"</cib>")
 	x.constraintsErr, x.standbyBy = err, map[string]string{}
 	for name, sec := range answers {
 		// This only explains a finding. grep fails as a rule, since a node has just one of the two files.
@@ -136,7 +134,7 @@ func (e Examination) Diagnose(ps *problem.Problems, v *view.View) {
 	}
 	e.diagnoseSuccessors(ps)
 	e.diagnoseMoves(ps, on)
-	e.diagnoseFormerNames(ps, on)
+	e.diagnoseFormerNames(ps, v, on)
 	diagnoseFeatureSets(ps, v, on)
 }
 

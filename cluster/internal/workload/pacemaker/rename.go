@@ -1,7 +1,6 @@
 package pacemaker
 
 import (
-	"slices"
 	"strings"
 
 	"clusterctl/cluster/internal/model/view"
@@ -77,22 +76,4 @@ func RenameInSBD(settings, name, hostname string) string {
 		return addOption(settings, "-n "+name)
 	}
 	return replaceOption(settings, "-n", name)
-}
-
-// diagnoseFormerNames finds constraints and fencing levels for nodes that Pacemaker does not have. They have no effect.
-func (e Examination) diagnoseFormerNames(ps *problem.Problems, on *view.Node) {
-	warnOfFormerNames(ps, on.Facts.Pacemaker, "location constraints", e.pinned)
-	warnOfFormerNames(ps, on.Facts.Pacemaker, "fencing levels", e.withLevels)
-}
-
-func warnOfFormerNames(ps *problem.Problems, s *crm.State, where string, names []string) {
-	for _, name := range names {
-		isNode := slices.ContainsFunc(s.Nodes, func(n crm.Node) bool { return strings.EqualFold(n.Name, name) })
-		if !isNode {
-			ps.WarnWith(problem.CodeLeftover, "",
-				howto.Join(howto.If("If "+name+" is a node's former name, update the references", howto.Tool("rename", name, "NAME")),
-					howto.Or("Otherwise, remove the "+where+" that refer to "+name)),
-				"some %s refer to %s, which is not a cluster node", where, name)
-		}
-	}
 }

@@ -272,6 +272,18 @@ func CheckDrain(ps *problem.Problems, ha HAState, name string, stopped []string)
 	}
 }
 
+// WarnOfStoppedSince warns of those of the HA guests that an admin has stopped. CheckRunsAsBefore accepts them.
+func WarnOfStoppedSince(ps *problem.Problems, v *view.View, guests []string) {
+	on := haContact(v)
+	for _, id := range guests {
+		if on != nil && slices.Contains([]string{"stopped", "disabled"}, requestedState(on.Facts.PVE, id)) {
+			ps.WarnWith(problem.CodeHAGuest, "",
+				howto.If("To start it again, run", view.CommandOnNode(on, ssh.Quote("ha-manager", "set", id, "--state", "started"))),
+				"%s was stopped during the operation, and is still off", id)
+		}
+	}
+}
+
 // CheckRunsAsBefore finds those of the HA guests that are down although they are to run.
 func CheckRunsAsBefore(ps *problem.Problems, v *view.View, guests []string) {
 	ha, on := ReadHA(v), haContact(v)

@@ -39,6 +39,7 @@ type leaving struct {
 	node, message string
 	remedy        howto.Remedy
 	what          string // how a purge names the thing that it removes; "": it does not remove it
+	isSetting     bool   // it is an entry in a configuration file
 }
 
 // FindLeftovers finds what /etc/pve has of nodes. It asks a node that stays. The result
@@ -82,7 +83,11 @@ func (l *Leftovers) findOfNode(name string) {
 		case node.PVEAuthorizedKeys:
 			l.authorizedKeys(file, name)
 		default:
+			first := len(l.found)
 			l.removeFromEntries(file, name)
+			for i := first; i < len(l.found); i++ {
+				l.found[i].isSetting = true
+			}
 		}
 	}
 }
@@ -126,6 +131,27 @@ func FormerNodes(v *view.View, names []string) []string {
 	return left
 }
 
+// howToForget says how the name of a former node gets out of /etc/pve. It offers a purge only if that would remove something.
+func howToForget(v *view.View, name string) howto.Remedy {
+	steps := []howto.Remedy{howto.If("If the node has left the cluster, remove its name from the listed files")}
+	if len(FormerNodes(v, []string{name})) == 0 {
+		return steps[0]
+	}
+
+	for _, f := range FindLeftovers(v, []string{name}).found {
+		if f.what != "" {
+			return howto.If("If the node has left the cluster, purge it", howto.Tool("delnode", "--purge", name))
+		}
+		if f.isSetting {
+			for _, item := range f.remedy.Items() {
+				item.IsConditional = true
+				steps = append(steps, howto.Of(item))
+			}
+		}
+	}
+	return howto.Join(steps...)
+}
+
 // isAddressOfNode reports whether name is a link address of a present node. known_hosts has lines for those too.
 func isAddressOfNode(v *view.View, name string) bool {
 	_, err := netip.ParseAddr(name)
@@ -135,7 +161,7 @@ func isAddressOfNode(v *view.View, name string) bool {
 // noteRemoval notes a thing that a purge removes. The remedy says how to remove
 // it without a purge.
 func (l *Leftovers) noteRemoval(node, what string, remedy howto.Remedy, format string, args ...any) {
-	l.found = append(l.found, leaving{node, fmt.Sprintf(format, args...), remedy, what})
+	l.found = append(l.found, leaving{node: node, message: fmt.Sprintf(format, args...), remedy: remedy, what: what})
 }
 
 // noteRemaining notes a thing that a purge leaves alone.

@@ -202,10 +202,7 @@ func FindFormerNames(v *view.View) problem.Problems {
 		if slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return ownsName(n, name) }) || v.FindParked(name) != nil {
 			continue
 		}
-		removal := howto.If("If the node has left the cluster, remove its name from the listed files") // a purge does not edit mappings
-		if len(FormerNodes(v, []string{name})) > 0 {
-			removal = howto.If("If the node has left the cluster, purge it", howto.Tool("delnode", "--purge", name))
-		}
+		removal := howToForget(v, name)
 		remedy := howto.Join(howto.If("If the node was renamed, update the references", howto.Tool("rename", name, "NAME")), removal)
 		if now := nodeOnceCalled(v, member.PVE, name); now != "" {
 			remedy = howto.Step("Finish renaming the node", howto.Tool("rename", name, now))

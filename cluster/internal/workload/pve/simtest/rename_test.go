@@ -2,6 +2,8 @@ package simtest
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -132,5 +134,33 @@ func TestTheNameOfAParkedNodeIsNoFormerName(t *testing.T) {
 	}
 	if ps := pve.FindFormerNames(v); len(ps) > 0 {
 		t.Error(ps)
+	}
+}
+
+func TestAPurgeIsOfferedOnlyIfItRemovesSomething(t *testing.T) {
+	for nodes, want := range map[string][]string{"n1,n4": {"--purge"}, "n4": {"pvesm remove fast"}} {
+		v := (*view.View)(clustertest.WithPVE(t, 3, 3).ExaminedView(t))
+		for _, f := range v.ReachedFacts() {
+			f.PVE.Files["storage.cfg"] = "dir: fast\n\tpath /fast\n\tnodes " + nodes + "\n"
+			f.PVE.Files["replication.cfg"] = "local: 100-0\n\ttarget n1\n\tsource n4\n"
+		}
+		commands := fmt.Sprint(pve.FindFormerNames(v)[0].HowTo().Commands())
+		for _, command := range []string{"--purge", "pvesm remove fast"} {
+			if strings.Contains(commands, command) != slices.Contains(want, command) {
+				t.Errorf("storage on %s: got %s, want %q", nodes, commands, want)
+			}
+		}
+	}
+}
+
+func TestAGuestThatWasStoppedDuringARunIsNamed(t *testing.T) {
+	v := (*view.View)(clustertest.WithPVE(t, 3, 3).ExaminedView(t))
+	for _, f := range v.ReachedFacts() {
+		f.PVE.Files["ha/resources.cfg"] = "vm: 100\n\tstate started\n\nvm: 200\n\tstate stopped\n\nvm: 300\n\tstate stopped\n"
+	}
+	var ps problem.Problems
+	pve.WarnOfStoppedSince(&ps, v, []string{"vm:100", "vm:200"})
+	if len(ps) != 1 || !strings.Contains(ps[0].Remedy, "ha-manager set vm:200 --state started") {
+		t.Errorf("got %+v", ps)
 	}
 }
