@@ -84,7 +84,8 @@ func TestNodeWhatASeparatedNodeLeavesInTheCIB(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})
 	s.on("n1", `pcs resource delete db && pcs stonith create own fence_note pcmk_host_list=n3 --force &&
-pcs stonith create shared fence_note pcmk_host_list=n1,n2,n3 --force && pcs stonith level add 1 n3 own && crm_resource --wait`)
+pcs stonith create shared fence_note pcmk_host_list=n1,n2,n3 --force && pcs stonith level add 1 n3 own &&
+pcs constraint location own prefers n1 && crm_resource --wait`)
 	s.mentions(s.shows(cli.ExitOK, "-H", "n1", "separate", "n3", "--yes"), "app-prefers-n3")
 
 	for _, cause := range s.causes("-H", "n1") {

@@ -40,7 +40,7 @@ func ReferencesTo(cib []byte, nodes ...string) []NodeReference {
 		case tag == "fencing-level" && namesNode(e):
 			found = append(found, NodeReference{InFencingLevel, id, e.deletion()})
 		case tag == "primitive" && e.get("class") == "stonith":
-			if removal := e.removalFromDevice(isNode); removal != nil {
+			if removal := e.removalFromDevice(&root, isNode); removal != nil {
 				found = append(found, NodeReference{InFenceDevice, id, removal})
 			}
 		}
@@ -53,7 +53,7 @@ func (e *cibTree) deletion() [][]string {
 }
 
 // removalFromDevice deletes a device that has no other nodes, because one without a list may be tried for any node.
-func (e *cibTree) removalFromDevice(isNode func(string) bool) (commands [][]string) {
+func (e *cibTree) removalFromDevice(root *cibTree, isNode func(string) bool) (commands [][]string) {
 	itemsOf := map[string]*regexp.Regexp{"pcmk_host_list": listItem, "pcmk_host_map": mapItem}
 	hasOtherNodes := false
 	for _, p := range e.all() {
@@ -76,8 +76,15 @@ func (e *cibTree) removalFromDevice(isNode func(string) bool) (commands [][]stri
 		}
 	}
 
-	if commands != nil && !hasOtherNodes {
-		return e.deletion()
+	if commands == nil || hasOtherNodes {
+		return commands
 	}
-	return commands
+
+	var constraints [][]string // the CIB would be invalid with them
+	for _, c := range root.all() {
+		if c.get("rsc") == e.get("id") && !isNode(c.get("node")) {
+			constraints = append(constraints, c.deletion()...)
+		}
+	}
+	return append(constraints, e.deletion()...)
 }

@@ -11,7 +11,7 @@ import (
 func TestReferencesToARemovedNode(t *testing.T) {
 	const cib = `<cib>
 <rsc_location id="plain" node="N3"/>
-<rsc_location id="other" node="n30"/>
+<rsc_location id="other" rsc="own" node="n30"/>
 <rsc_location id="ruled"><rule><expression attribute="#uname" operation="ne" value="n3"/></rule></rsc_location>
 <fencing-level id="level" target="n3"/>
 <primitive id="own" class="stonith"><nvpair name="pcmk_host_list" value="n3"/></primitive>
@@ -25,7 +25,7 @@ func TestReferencesToARemovedNode(t *testing.T) {
 		`plain [[cibadmin --delete --xml-text <rsc_location id="plain"/>]]`,
 		`ruled []`,
 		`level [[cibadmin --delete --xml-text <fencing-level id="level"/>]]`,
-		`own [[cibadmin --delete --xml-text <primitive id="own"/>]]`,
+		`own [[cibadmin --delete --xml-text <rsc_location id="other"/>] [cibadmin --delete --xml-text <primitive id="own"/>]]`,
 		`shared [[crm_resource --resource shared --set-parameter pcmk_host_map --parameter-value n1:1,2;n2=n3]]`,
 		`asked [[cibadmin --delete --xml-text <nvpair id="map"/>]]`,
 	}

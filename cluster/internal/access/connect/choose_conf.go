@@ -111,5 +111,5 @@ func newestKept(facts []*node.Facts) *corosyncconf.File {
 
 func hasLeft(f *node.Facts, kept *corosyncconf.File) bool {
 	alone := view.View{Nodes: []view.Node{{Name: f.Node, Facts: f}}}
-	return (!f.Conf.Exists || f.Conf.IsDefault()) && !f.Key.Exists && alone.NeedsKeyFile(kept)
+	return (!f.Conf.Exists || f.Conf.IsDefault()) && f.Knows(node.PartKey) && !f.Key.Exists && alone.NeedsKeyFile(kept)
 }

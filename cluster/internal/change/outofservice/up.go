@@ -370,7 +370,7 @@ func SteadySteps(v *view.View, r Request, healthyFor time.Duration) []node.Step 
 // CompareSteps end a rolling run. They fail unless the resources and HA guests that ran before run again.
 func CompareSteps(v *view.View) []node.Step {
 	step := node.Step{
-		ID: "compare", What: "check that all previously running workloads are back up", Class: node.ClassPrepare, Compares: &risk.Work{},
+		ID: "compare", What: "compare the workloads with those that ran before", Class: node.ClassPrepare, Compares: &risk.Work{},
 	}
 	on, guests := pacemaker.Contact(v), pve.GuestIDs(pve.ReadHA(v).Started())
 	switch members := node.MemberNames(v.RunningMembers(nil)); {

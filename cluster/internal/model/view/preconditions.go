@@ -209,7 +209,7 @@ func CheckIdle(ps *problem.Problems, f *node.Facts, name string) {
 // HowItStopped says why an operation with this plan is open although no command works on it. The plan may be nil.
 func HowItStopped(p *node.Plan) string {
 	if p != nil && p.Pauses {
-		return "is paused"
+		return "has stopped" // it may have paused by itself
 	}
 	return "was interrupted"
 }

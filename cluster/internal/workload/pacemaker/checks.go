@@ -266,7 +266,8 @@ func WarnOfStoppedSince(ps *problem.Problems, v *view.View, before *crm.Baseline
 	if before == nil || on == nil || !HasJoined(on) {
 		return
 	}
-	if off := on.Facts.Pacemaker.IDsWhere(func(r crm.Resource) bool { return r.Disabled && before.Running[r.ID] > 0 }); len(off) > 0 {
+	isOff := func(r crm.Resource) bool { return r.Disabled && !r.IsActive() && before.Running[r.ID] > 0 }
+	if off := on.Facts.Pacemaker.IDsWhere(isOff); len(off) > 0 {
 		ps.Warn(problem.CodeResource, "", "To start them again, use pcs resource enable or crm resource start.",
 			"some resources were disabled during the operation, and are still stopped: %s", resourceList(off))
 	}

@@ -11,8 +11,12 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/text"
 	"clusterctl/ssh"
 )
+
+// saveCIB keeps a copy that only root can read, since fence devices have passwords.
+const saveCIB = `cibadmin --query >"$(mktemp /root/cib-XXXXXX.xml)"`
 
 // WarnOfReferences warns of what the CIB will still say about nodes after their removal.
 func WarnOfReferences(ctx context.Context, ps *problem.Problems, v *view.View, nodes map[string]node.Node, leaving []string) {
@@ -28,25 +32,36 @@ func WarnOfReferences(ctx context.Context, ps *problem.Problems, v *view.View, n
 		}
 	}
 	x.readPlacement(ctx)
-	if places, remedy := x.referencesTo("After the removal, run this on any node, unless a successor gets the same name", names...); places != "" {
+	if x.constraintsErr != nil {
+		ps.WarnWith(problem.CodeLeftover, "", howto.Step("After the removal, run", howto.Tool("doctor")),
+			"cannot determine whether Pacemaker's configuration refers to %s: %v", problem.OrList(names), x.constraintsErr)
+		return
+	}
+
+	const lead = "After the removal, delete the references on any node, unless a successor gets the same name"
+	if places, remedy := x.referencesTo(lead, names...); places != "" {
 		ps.WarnWith(problem.CodeLeftover, "", remedy, "Pacemaker's configuration will still refer to %s in %s", problem.OrList(names), places)
 	}
 }
 
 // diagnoseFormerNames finds constraints and fencing levels for nodes that Pacemaker does not have. They have no effect.
 func (e Examination) diagnoseFormerNames(ps *problem.Problems, v *view.View, on *view.Node) {
-	for _, name := range crm.NodesNamedIn(e.placement) {
+	former := slices.DeleteFunc(crm.NodesNamedIn(e.placement), func(name string) bool {
 		isNode := slices.ContainsFunc(on.Facts.Pacemaker.Nodes, func(n crm.Node) bool { return strings.EqualFold(n.Name, name) })
-		if isNode || v.FindParked(name) != nil {
-			continue
-		}
-
-		if places, removal := e.referencesTo("If the node was removed, run this on any node", name); places != "" {
-			ps.WarnWith(problem.CodeLeftover, "",
-				howto.Join(removal, howto.OrIf("If it was renamed, update the references", howto.Tool("rename", name, "NAME"))),
-				"%s is not a cluster node, but Pacemaker's configuration refers to it in %s", name, places)
-		}
+		return isNode || v.FindParked(name) != nil
+	})
+	places, removal := e.referencesTo("Only after a removal, delete the references on any node", former...)
+	if places == "" {
+		return
 	}
+
+	var renames []howto.Command
+	for _, name := range former {
+		renames = append(renames, howto.Tool("rename", name, "NAME"))
+	}
+	ps.WarnWith(problem.CodeLeftover, "", howto.Join(removal, howto.OrIf("If a node was renamed, update them instead", renames...)),
+		"%s %s, but Pacemaker's configuration has references in %s", problem.AndList(former),
+		text.SingularOrPlural(len(former), "is not a cluster node", "are not cluster nodes"), places)
 }
 
 // referencesTo lists the places that name nodes, and says how to remove the names. lead introduces the commands.
@@ -64,7 +79,7 @@ func (e Examination) referencesTo(lead string, names ...string) (places string, 
 	}
 
 	if len(commands) > 0 {
-		removal = howto.If(lead, commands...)
+		removal = howto.If(lead, append([]howto.Command{howto.OnAny(saveCIB)}, commands...)...)
 	}
 	if len(withRules) > 0 {
 		removal = howto.Join(removal, howto.Step("Review the rules in "+problem.AndList(withRules)))

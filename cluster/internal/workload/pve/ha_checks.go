@@ -279,7 +279,7 @@ func WarnOfStoppedSince(ps *problem.Problems, v *view.View, guests []string) {
 		if on != nil && slices.Contains([]string{"stopped", "disabled"}, requestedState(on.Facts.PVE, id)) {
 			ps.WarnWith(problem.CodeHAGuest, "",
 				howto.If("To start it again, run", view.CommandOnNode(on, ssh.Quote("ha-manager", "set", id, "--state", "started"))),
-				"%s was stopped during the operation, and is still off", id)
+				"%s was stopped during the operation, and HA will not start it again", id)
 		}
 	}
 }
