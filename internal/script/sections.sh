@@ -171,6 +171,7 @@ resolve() {
 
 # filter [SECTION]: records the packet filters. nft does not list those of the legacy iptables, which Proxmox VE's
 # firewall uses. The status is 124 if any tool timed out: then rules may be missing.
+# shellcheck disable=SC2120 # the argument is optional
 filter() {
   local limit=${tool_limit:-5} rules='' status=0 family program
   if has_program nft; then
