@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"regexp"
-	"slices"
 	"strings"
 
 	"clusterctl/internal/packetfilter"
@@ -18,10 +16,9 @@ type Filter struct {
 	Hook                 string // input, output, prerouting, ...
 	Rule                 string // with its handle in nftables; for a chain its policy
 
-	program string     // iptables-legacy or ip6tables-legacy; "": nft or iptables
-	base    string     // the chain at the hook, from which jumps lead to Chain; "": Chain itself
-	way     []string   // the rules that a packet must match: those that lead to Chain, then Rule; nil: only Rule
-	accepts [][]string // like way, for each earlier rule that accepts packets
+	program string                // iptables-legacy or ip6tables-legacy; "": nft or iptables
+	base    string                // the chain at the hook, from which jumps lead to Chain; "": Chain itself
+	chains  []*packetfilter.Chain // those that base leads to
 
 	filterEntry
 	filterScope
@@ -34,22 +31,6 @@ type (
 
 const policyDrop = packetfilter.PolicyDrop
 
-var (
-	ports    = regexp.MustCompile(`(! )?(?:--|\b)[ds]?ports? (!= )?(\{[^}]*\}|\S+)`)
-	protocol = regexp.MustCompile(`(! )?(?:\bip protocol|\bl4proto|\bnexthdr|-p) (!= )?(\{[^}]*\}|\S+)`)
-	states   = regexp.MustCompile(`(! )?(?:\bct state|--ctstate|--state) (!=? )?(\{[^}]*\}|\S+)`)
-	headers  = regexp.MustCompile(`\b(?:tcp|sctp|dccp) (?:[ds]port|flags|option)\b|\bicmp(?:v6)? (?:type|code)\b|\b(?:esp|ah) spi\b`)
-
-	// Matches that no packet from node to node has: traffic of the machine itself,
-	// broadcast and multicast, redirected flows, and addresses that firewalld shuts out
-	// (RFC 3964).
-	foreign = regexp.MustCompile(`(?:name|if) "?lo\b|(?:^|[^!] )-[io] lo |addr 127\.|-[sd] 127\.|addr ::1 |` +
-		`type "?(?i:broadcast|multicast|anycast)\b|\bct status\b|--ctstatus|\b2002::/24`)
-
-	// Matches that cannot be judged from the rules alone.
-	uncertain = regexp.MustCompile(`@\w|\bxt[ _]|\b(?:mark|limit|hashlimit|connlimit|recent|meter|count|fib|rpfilter|addrtype|pkttype|set|owner|socket)\b`)
-)
-
 // ParseFilter reads `nft -a list ruleset`, or `iptables -S` if there is no nft. The rules of the
 // legacy iptables may follow, after a line "# rules of PROGRAM". It returns what drops or rejects
 // packets in chains at a hook, and in those that they jump to.
@@ -60,13 +41,13 @@ func ParseFilter(out string) []Filter {
 		if c.Hook == "" || c.Family == "arp" { // no UDP packet passes a table for ARP
 			continue
 		}
-		w := &filterWalk{chains: chains, base: c, entry: packetfilter.NewEntry(c, chains), left: 20000}
-		accepts := w.walkChain(c, nil, nil)
-		if c.Policy == "drop" {
-			w.addRule(c, policyDrop, nil, accepts)
-		}
-		if w.left > 0 { // otherwise it is unknown which packets are accepted
-			all = append(all, w.found...)
+		entry := packetfilter.NewEntry(c, chains)
+		reachable := packetfilter.Reachable(entry)
+		for _, drop := range packetfilter.Drops(entry) {
+			all = append(all, Filter{
+				Family: c.Family, Table: c.Table, Chain: drop.Chain, Hook: c.Hook, Rule: drop.Rule,
+				program: c.Program, base: c.Name, chains: reachable, filterEntry: entry,
+			})
 		}
 	}
 	return all
@@ -86,103 +67,19 @@ func (f Filter) AppliesTo(a netip.Addr) bool {
 // iptablesProgram returns the program that has the rule, if that is not nft.
 func (f Filter) iptablesProgram() string { return cmp.Or(f.program, "iptables") }
 
-// filterWalk follows the rules from the chain at a hook.
-type filterWalk struct {
-	chains []*packetfilter.Chain
-	base   *packetfilter.Chain
-	entry  packetfilter.Entry
-	found  []Filter
-	left   int // how many more rules to look at; a limit for chains that jump to each other many times
-}
-
-// deepest is how many jumps may follow each other. The kernel allows 16 with nftables
-// (NFT_JUMP_STACK_SIZE).
-const deepest = 64
-
-// walkChain goes through the rules of a chain and adds what drops packets to found. via has
-// the rules that lead to the chain, accepts those by which packets were accepted earlier.
-// It returns accepts with the chain's own accepting rules added.
-func (w *filterWalk) walkChain(c *packetfilter.Chain, via []string, accepts [][]string) [][]string {
-	if len(via) > deepest {
-		w.left = 0
-		return accepts
-	}
-	var returns [][]string // rules by which packets leave only this chain
-	before := func() [][]string {
-		if len(returns) == 0 {
-			return slices.Clip(accepts)
-		}
-		return slices.Concat(accepts, returns)
-	}
-	for _, line := range c.Rules {
-		if w.left--; w.left <= 0 {
-			break
-		}
-		for _, r := range packetfilter.Expand(line) {
-			way := append(slices.Clip(via), r)
-			switch does, to := packetfilter.Verdict(r); does {
-			case "accept":
-				accepts = append(accepts, way)
-			case "return":
-				returns = append(returns, way)
-			case "drop", "reject":
-				w.addRule(c, line, way, before())
-			default:
-				for _, next := range w.chains {
-					isInSameTable := next.Program == c.Program && next.Family == c.Family && next.Table == c.Table
-					if isInSameTable && next.Name == to {
-						so := before()
-						accepts = append(accepts, w.walkChain(next, way, so)[len(so):]...)
-					}
-				}
-			}
-		}
-	}
-	return accepts
-}
-
-func (w *filterWalk) addRule(c *packetfilter.Chain, rule string, way []string, accepts [][]string) {
-	w.found = append(w.found, Filter{
-		Family: c.Family, Table: c.Table, Chain: c.Name, Hook: w.base.Hook, Rule: rule,
-		program: c.Program, base: w.base.Name, way: way, accepts: accepts, filterEntry: w.entry,
-	})
-}
-
 // Blocks reports whether the filter blocks UDP packets to a port. It looks at protocol and
 // port. If a rule has other conditions, such as an address, Blocks assumes that some
 // packets meet them. If a condition cannot be judged, it assumes that packets pass.
 func (f Filter) Blocks(port int) bool {
-	if f.Hook != "input" && f.Hook != "output" && f.Hook != "prerouting" && f.Hook != "postrouting" {
-		return false
-	}
-	all := func(way []string) bool {
-		return !slices.ContainsFunc(way, func(r string) bool { return !concernsPort(r, port) })
-	}
-	way := f.way
-	if way == nil && f.Rule != policyDrop {
-		way = packetfilter.Expand(f.Rule)
-	}
-	return all(way) && !slices.ContainsFunc(way, uncertain.MatchString) && !slices.ContainsFunc(f.accepts, all)
+	return f.mayDrop(packetfilter.Packet{SourcePort: port, Port: port, IsOutgoing: packetfilter.IsOutgoing(f.Hook), State: "new"})
 }
 
-// concernsPort reports whether a rule can match a UDP packet to a port. The packet comes from
-// another node, and belongs to no flow that the filter knows.
-func concernsPort(rule string, port int) bool {
-	if foreign.MatchString(rule) || headers.MatchString(rule) {
-		return false
+func (f Filter) mayDrop(p packetfilter.Packet) bool {
+	entry, rule := f.filterEntry, packetfilter.Drop{Chain: f.Chain, Rule: f.Rule}
+	if f.chains == nil { // another program has made the Filter
+		entry = packetfilter.SingleRule(f.Family, f.Hook, rule)
 	}
-	matches := func(field *regexp.Regexp, ours func(value string) bool) bool {
-		for _, m := range field.FindAllStringSubmatch(rule, -1) {
-			not := m[1]+m[2] != ""
-			if !strings.HasPrefix(m[3], "@") && slices.ContainsFunc(packetfilter.Elements(m[3]), ours) == not {
-				return false
-			}
-		}
-		return true
-	}
-	return matches(protocol, func(p string) bool { return slices.Contains([]string{"udp", "17", "all", "0"}, p) }) &&
-		matches(states, func(s string) bool { return slices.Contains([]string{"new", "untracked"}, strings.ToLower(s)) }) &&
-		matches(ports, func(p string) bool { return packetfilter.HasPort(p, port) })
+	return p.MayBeDroppedBy(entry, rule)
 }
 
 // String is the filter as it is shown in evidence.

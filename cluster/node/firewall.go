@@ -136,13 +136,10 @@ func (f Filter) zoneOf(device string) string {
 	return packetfilter.Packet{From: peer, To: peer, Device: device}.Zone(packetfilter.EntryOf(f))
 }
 
-// hasChainNamed reports whether the name of a chain contains part. It looks at the filter's
-// own chain, and at those that its rules and the accepting rules before it jump to.
+// hasChainNamed reports whether the name of a chain contains part. It looks at all chains that the filter's hook leads to.
 func (f Filter) hasChainNamed(part string) bool {
-	has := func(way []string) bool {
-		return slices.ContainsFunc(way, func(rule string) bool { return strings.Contains(rule, part) })
-	}
-	return strings.Contains(f.Chain, part) || has(f.way) || slices.ContainsFunc(f.accepts, has)
+	hasPart := func(c *packetfilter.Chain) bool { return strings.Contains(c.Name, part) }
+	return strings.Contains(f.Chain, part) || slices.ContainsFunc(f.chains, hasPart)
 }
 
 // byDirection returns the text for the direction of the filter's packets.

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/internal/packetfilter"
 )
 
 // Ports are ports that the machines of a network must reach.
@@ -215,20 +216,11 @@ func (e *Equipment) openFilter(p Ports) Change {
 // blockingFilters returns what keeps packets from the network away from the ports. A rule
 // that accepts packets only from elsewhere, or from some interface, does not help.
 func (e *Equipment) blockingFilters(p Ports) []Filter {
-	ruleset := e.ruleset
-	if p.Protocol == "tcp" { // Blocks looks at UDP
-		ruleset = strings.NewReplacer("tcp", "udp", "udp", "tcp").Replace(ruleset)
-	}
-	var blocking []Filter
-	for _, f := range ParseFilter(ruleset) {
-		f.accepts = lists.Filter(f.accepts, func(way []string) bool {
-			return !slices.ContainsFunc(way, func(rule string) bool {
-				return strings.Contains(rule, "saddr") && !strings.Contains(rule, "saddr "+p.source()+" ") || strings.Contains(rule, "iif")
-			})
-		})
-		if f.Hook == "input" && f.AppliesTo(p.Network.Addr()) && f.Blocks(p.From) {
-			blocking = append(blocking, f)
-		}
-	}
-	return blocking
+	fromAnyone := packetfilter.Packet{IsTCP: p.Protocol == "tcp", Port: p.From, State: "new"}
+	fromNetwork := fromAnyone
+	fromNetwork.From, fromNetwork.Device = p.Network.Masked().Addr(), "an unnamed interface"
+
+	return lists.Filter(ParseFilter(e.ruleset), func(f Filter) bool {
+		return f.Hook == "input" && f.AppliesTo(p.Network.Addr()) && (f.mayDrop(fromAnyone) || f.mayDrop(fromNetwork))
+	})
 }

@@ -1,19 +1,24 @@
 package packetfilter
 
 import (
+	"cmp"
+	"maps"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // PolicyDrop stands for a rule where the policy of a chain drops a packet.
 const PolicyDrop = "policy drop"
 
-// Packet is a unicast UDP packet between this machine and another one.
+// Packet is a unicast packet between this machine and another one.
 type Packet struct {
-	From, To   netip.Addr
-	SourcePort int // 0: unknown
+	From, To   netip.Addr // zero: that of any node
+	IsTCP      bool       // otherwise UDP
+	MTU        int        // the packet nearly fills this size; 0: its length is unknown
+	SourcePort int        // 0: unknown
 	Port       int
 	IsOutgoing bool
 	Device     string // the interface by which it arrives or leaves; "": unknown
@@ -25,10 +30,11 @@ type Packet struct {
 type Entry struct {
 	hooked *Chain
 	chains *[]*Chain // a pointer keeps entries comparable
+	fates  *sync.Map // by Packet
 }
 
 // NewEntry returns the entry for one of the chains.
-func NewEntry(hooked *Chain, chains []*Chain) Entry { return Entry{hooked, &chains} }
+func NewEntry(hooked *Chain, chains []*Chain) Entry { return Entry{hooked, &chains, &sync.Map{}} }
 
 // EntryOf returns the Entry that a value embeds.
 func EntryOf(holder interface{ embedded() Entry }) Entry { return holder.embedded() }
@@ -40,8 +46,16 @@ type Drop struct{ Chain, Rule string }
 
 // Trace returns the rule that drops the packet, or nil if the packet may get through.
 func (p Packet) Trace(e Entry) *Drop {
+	if f := p.fateAt(e); !f.mayPass && !f.mayReturn {
+		return f.drop
+	}
+	return nil
+}
+
+// fateAt returns what may become of the packet in the chain at a hook, including its policy.
+func (p Packet) fateAt(e Entry) fate {
 	if e.hooked == nil || !p.enters(e.hooked) {
-		return nil
+		return fate{mayPass: true}
 	}
 	if e.hooked.precedesTracking || slices.ContainsFunc(*e.chains, p.mayBeUntrackedBy) {
 		p.State = ""
@@ -49,15 +63,11 @@ func (p Packet) Trace(e Entry) *Drop {
 
 	t := tracer{packet: p, chains: *e.chains, fates: map[*Chain]fate{}}
 	f := t.follow(e.hooked)
-	switch {
-	case f.mayPass:
-		return nil
-	case !f.mayReturn:
-		return f.drop
-	case e.hooked.Policy == "drop":
-		return &Drop{e.hooked.Name, PolicyDrop}
+	if !f.mayPass && f.mayReturn && e.hooked.Policy == "drop" {
+		f.mayReturn, f.drop = false, &Drop{e.hooked.Name, PolicyDrop}
+		f.suspects[*f.drop] = true
 	}
-	return nil
+	return f
 }
 
 var noTrack = regexp.MustCompile(`(?i)\bnotrack\b`)
@@ -71,27 +81,32 @@ func (p Packet) mayBeUntrackedBy(c *Chain) bool {
 func IsOutgoing(hook string) bool { return hook == "output" || hook == "postrouting" }
 
 func (p Packet) enters(c *Chain) bool {
-	seesFamily := c.Family == "inet" || c.Family == p.family()
-	if c.Family == "" {
-		seesFamily = strings.HasPrefix(c.Program, "ip6") == p.To.Is6()
+	family := c.Family
+	if family == "" {
+		family, _, _ = strings.Cut(cmp.Or(c.Program, "iptables"), "tables")
 	}
+	seesFamily := family == "inet" || p.hasFamily(family) != no
 	if p.IsOutgoing {
 		return seesFamily && IsOutgoing(c.Hook)
 	}
 	return seesFamily && (c.Hook == "input" || c.Hook == "prerouting")
 }
 
-func (p Packet) family() string {
-	if p.To.Is6() {
-		return "ip6"
+func (p Packet) hasFamily(family string) answer {
+	switch a := cmp.Or(p.To, p.From); {
+	case family != "ip" && family != "ip6":
+		return no
+	case a.IsValid():
+		return answerOf(a.Is6() == (family == "ip6"))
 	}
-	return "ip"
+	return forSome
 }
 
 // fate is what may become of a packet in a chain. If it can neither pass nor return, drop is set.
 type fate struct {
 	mayPass, mayReturn bool
 	drop               *Drop
+	suspects           map[Drop]bool // see MayBeDroppedBy
 }
 
 type tracer struct {
@@ -106,7 +121,7 @@ var (
 )
 
 func (t tracer) follow(c *Chain) fate {
-	mayReturn := false
+	all := fate{suspects: map[Drop]bool{}}
 	for _, line := range c.Rules {
 		for _, rule := range Expand(line) {
 			match := t.packet.matches(rule)
@@ -114,47 +129,56 @@ func (t tracer) follow(c *Chain) fate {
 				continue
 			}
 
-			var f fate
-			switch does, to := Verdict(rule); {
-			case does == "accept", hiddenVerdict.MatchString(rule):
-				f.mayPass = true
-			case does == "drop", does == "reject":
-				f.drop = &Drop{c.Name, line}
-			case does == "return":
-				f.mayReturn = true
-			default:
-				f = t.jump(c, to)
-				if f.mayReturn && !goTo.MatchString(rule) {
-					continue
-				}
+			f, continues := t.apply(c, line, rule)
+			if match >= forSome && !all.mayReturn {
+				maps.Copy(all.suspects, f.suspects)
+			}
+			if f.mayPass {
+				return fate{mayPass: true, suspects: all.suspects}
+			}
+			if continues {
+				continue
 			}
 
-			if f.mayPass {
-				return f
-			}
-			mayReturn = mayReturn || f.mayReturn
+			all.mayReturn = all.mayReturn || f.mayReturn
 			if match == yes {
-				return fate{mayReturn: mayReturn, drop: f.drop}
+				all.drop = f.drop
+				return all
 			}
 		}
 	}
-	return fate{mayReturn: true}
+	all.mayReturn = true
+	return all
 }
 
-// jump follows another chain of the same table. A target that is no chain, such as LOG, returns the packet.
-func (t tracer) jump(from *Chain, target string) fate {
-	for _, c := range t.chains {
-		isInSameTable := c.Program == from.Program && c.Family == from.Family && c.Table == from.Table
-		if !isInSameTable || c.Name != target {
-			continue
-		}
-		if _, isKnown := t.fates[c]; !isKnown {
-			t.fates[c] = fate{mayPass: true} // ends a loop of jumps
-			t.fates[c] = t.follow(c)
-		}
-		return t.fates[c]
+// apply returns what a rule does with a packet that matches, and whether the packet may continue with the next rule.
+func (t tracer) apply(c *Chain, line, rule string) (_ fate, continues bool) {
+	does, to := Verdict(rule)
+	switch {
+	case does == "accept", hiddenVerdict.MatchString(rule):
+		return fate{mayPass: true}, false
+	case does == "drop", does == "reject":
+		drop := Drop{c.Name, line}
+		return fate{drop: &drop, suspects: map[Drop]bool{drop: true}}, false
+	case does == "return":
+		return fate{mayReturn: true}, false
 	}
-	return fate{mayReturn: true}
+
+	f := t.jump(c, to)
+	return f, f.mayReturn && !goTo.MatchString(rule)
+}
+
+// jump follows another chain of the same table.
+func (t tracer) jump(from *Chain, target string) fate {
+	c := findTarget(t.chains, from, target)
+	if c == nil {
+		return fate{mayReturn: true}
+	}
+	if _, isKnown := t.fates[c]; !isKnown {
+		t.fates[c] = fate{mayPass: true} // ends a loop of jumps
+		t.fates[c] = t.follow(c)
+	}
+	return t.fates[c]
 }
 
 // zoneChain matches the chain of a zone of firewalld.

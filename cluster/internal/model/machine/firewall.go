@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strconv"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
@@ -18,6 +19,7 @@ type Traffic struct {
 	Port      int
 	Transport string
 	PeerCount int // how many peers each node has
+	MTU       int // totem.netmtu; 0: unknown
 }
 
 // Endpoint is a node on one link. It has no interfaces or filters if the node was not examined.
@@ -87,6 +89,8 @@ func (t Traffic) trace(own, peer Endpoint, state string) (incoming, outgoing []i
 	in := packetfilter.Packet{From: peer.Address, To: own.Address, Port: t.Port, Device: own.device(peer.Address), State: state}
 	if t.Transport == "knet" {
 		in.SourcePort = t.Port
+	} else { // only knet adapts its packets to the path
+		in.MTU = t.MTU
 	}
 	out := in
 	out.From, out.To, out.IsOutgoing = own.Address, peer.Address, true
@@ -152,5 +156,20 @@ func BlocksBetween(conf corosyncconf.Config, link int, n *view.Node, peers []*vi
 		endpoints[i] = endpoint(peer)
 	}
 	traffic := Traffic{Port: node.LinkPort(conf, link), Transport: conf.Totem.Transport, PeerCount: len(conf.Nodes) - 1}
+	traffic.MTU = netMTU(n.Facts.Conf.File)
 	return traffic.BlockedBy(endpoint(n), endpoints)
+}
+
+// netMTU returns the size of corosync's largest packets, or 0 without a file.
+func netMTU(conf *corosyncconf.File) int {
+	if conf == nil {
+		return 0
+	}
+	mtu := 1500
+	for _, s := range conf.Settings() {
+		if s.Path.Name() == "netmtu" {
+			mtu, _ = strconv.Atoi(s.Value)
+		}
+	}
+	return mtu
 }

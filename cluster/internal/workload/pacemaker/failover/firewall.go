@@ -2,13 +2,10 @@ package failover
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"clusterctl/internal/howto"
-	"clusterctl/internal/lists"
 	"clusterctl/internal/packetfilter"
 )
 
@@ -18,41 +15,11 @@ type firewall struct {
 	err    error
 }
 
-var (
-	destinationPorts = regexp.MustCompile(`dports? (\{[^}]*\}|\S+)`)
-	dropsEverything  = regexp.MustCompile(`^-A INPUT -j (DROP|REJECT)\b|^(counter packets \d+ bytes \d+ )?(drop|reject)\b`)
-)
-
-// mayBlock reports whether something drops packets to a port, and no rule accepts any. It ignores the order of the rules
-// and their other conditions, so it is only good for comparing two nodes.
+// mayBlock reports whether the firewall drops the packets of all clients to a port, in at least one IP version.
 func (f firewall) mayBlock(l listener) bool {
-	drops := false
-	for _, c := range f.chains {
-		if c.Hook == "input" && c.Policy == "drop" || slices.ContainsFunc(c.Rules, dropsEverything.MatchString) {
-			drops = true
-		}
-		for _, line := range c.Rules {
-			for _, rule := range lists.Filter(packetfilter.Expand(line), l.isNamedBy) {
-				switch does, _ := packetfilter.Verdict(rule); does {
-				case "accept":
-					return false
-				case "drop", "reject":
-					drops = true
-				}
-			}
-		}
-	}
-	return drops
-}
-
-// isNamedBy reports whether a firewall rule names the listener's protocol and port.
-func (l listener) isNamedBy(rule string) bool {
-	ports := destinationPorts.FindStringSubmatch(rule)
-	if ports == nil || !strings.Contains(rule, l.protocol) {
-		return false
-	}
-	port, _ := strconv.Atoi(l.port)
-	return slices.ContainsFunc(packetfilter.Elements(ports[1]), func(element string) bool { return packetfilter.HasPort(element, port) })
+	packet := packetfilter.Packet{IsTCP: l.protocol == "tcp", State: "new"}
+	packet.Port, _ = strconv.Atoi(l.port)
+	return slices.ContainsFunc(f.chains, func(c *packetfilter.Chain) bool { return packet.Trace(packetfilter.NewEntry(c, f.chains)) != nil })
 }
 
 // checkFirewall finds a port that is open only on the present node.

@@ -140,11 +140,11 @@ func TestRisks(t *testing.T) {
 			"tcp port 80 is already in use"},
 		"a closed port": {scene{resources: web, n1: listens("*:80", "web.service"), n2: records{"filter": "-P INPUT DROP"}},
 			"may block tcp port 80"},
-		"a dropped port": {scene{resources: web, n1: listens("*:80", "web.service"), n2: records{"filter": "chain c {\ntcp dport 80 drop # handle 2"}},
+		"a dropped port": {scene{resources: web, n1: listens("*:80", "web.service"), n2: records{"filter": inputChain + "tcp dport 80 drop # handle 2"}},
 			"may block tcp port 80"},
-		"a port that is open for UDP": {scene{resources: web, n1: listens("*:80", "web.service"), n2: records{"filter": "chain c {\nudp dport 80 accept\nreject"}},
+		"a port that is open for UDP": {scene{resources: web, n1: listens("*:80", "web.service"), n2: records{"filter": inputChain + "udp dport 80 accept\nreject"}},
 			"may block tcp port 80"},
-		"an open port":       {scene{resources: web, n1: listens("*:80", "web.service"), n2: records{"filter": "chain c {\ntcp dport { 22, 79-81 } accept\nreject"}}, ""},
+		"an open port":       {scene{resources: web, n1: listens("*:80", "web.service"), n2: records{"filter": inputChain + "tcp dport { 22, 79-81 } accept\nreject"}}, ""},
 		"on another address": {scene{resources: web, n1: listens("127.0.0.2:80", "web.service"), n2: listens("127.0.0.1:80", "a.service")}, ""},
 		"the old node's address": {scene{resources: web, all: records{"units": "Arguments=192.0.2.1"}, n1: listens("192.0.2.1:80", "web.service")},
 			"belongs to n1"},
@@ -287,3 +287,5 @@ func FuzzAnswers(f *testing.F) {
 		site.Fragile(change, change.Off)
 	})
 }
+
+const inputChain = "table inet t {\nchain c {\ntype filter hook input priority 0;\n"
