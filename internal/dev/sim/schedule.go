@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"clusterctl/cluster"
@@ -144,9 +143,14 @@ type Outcome struct {
 // only if the schedule cannot be run.
 func Run(t *testing.T, s Schedule) Outcome {
 	var o Outcome
-	runner := startControlRunner(t)
-	defer close(runner.requests)
-	synctest.Test(t, func(t *testing.T) { o = runSchedule(t, s, runner) })
+	trouble := func(w *World, what string) {
+		if !slices.Contains(o.Troubles, what) {
+			o.Troubles = append(o.Troubles, what)
+			o.Log = append(o.Log, fmt.Sprintf("%8.3fs !!! %s", w.now.Seconds(), what))
+		}
+	}
+	walk := Walk{Cluster: s.Scenario, Seed: s.Seed, Moves: []Move{{"-H", "n1", scenarioCommand}}}
+	drive(t, newWalkOutcome(walk), trouble, func(t *testing.T, w *walker) { w.runSchedule(t.Context(), s, &o) })
 	return o
 }
 
@@ -177,23 +181,10 @@ type player struct {
 	caughtUp   bool             // the machines that missed a command have got its files since
 }
 
-func runSchedule(t *testing.T, s Schedule, runner *controlRunner) Outcome {
-	sc, ok := findScenario(s.Scenario)
-	if !ok {
-		t.Fatalf("no scenario %s", s.Scenario)
-	}
-	o := Outcome{}
-	w := New(nodeNames(sc.Machines)...)
-	p := &player{World: w, s: s, sc: sc, o: &o, rng: rand.New(rand.NewPCG(s.Seed, 0xadd))}
-	w.Trouble = func(what string) {
-		if !slices.Contains(o.Troubles, what) {
-			o.Troubles = append(o.Troubles, what)
-			o.Log = append(o.Log, fmt.Sprintf("%8.3fs !!! %s", w.now.Seconds(), what))
-		}
-	}
-	if err := p.setUp(); err != nil {
-		t.Fatal(err)
-	}
+// runSchedule runs the walk's only command with the faults of a schedule. Since the cluster begins healthy and all faults end,
+// it can also judge the final state.
+func (w *walker) runSchedule(ctx context.Context, s Schedule, o *Outcome) {
+	p := &player{World: w.World, s: s, sc: w.sc, o: o, before: w.firstConf, rng: rand.New(rand.NewPCG(s.Seed, 0xadd))}
 	for _, b := range s.Broken {
 		w.Broken[b] = true
 	}
@@ -206,16 +197,12 @@ func runSchedule(t *testing.T, s Schedule, runner *controlRunner) Outcome {
 	if s.Verbose {
 		w.logCallResult = p.logCall
 	}
-	w.Time(s.Seed)
-	defer w.Close()
-	w.startHA(sc.guests, s.Seed)
-	p.beginQuorumWatch(runner)
-	p.playSchedule(t.Context())
-	p.judgeGuests(t.Context())
+	p.beginQuorumWatch(w)
+	p.playSchedule(ctx)
+	p.judgeGuests(ctx)
 	p.judgeRestore()
 	p.judgeTranscript()
 	o.Took = w.Now()
-	return o
 }
 
 // logCall logs a call.

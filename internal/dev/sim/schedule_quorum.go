@@ -6,12 +6,9 @@ import "slices"
 // the faults are mended is one command, and the faults of machines and networks are its strikes. The control runs are walks.
 
 // beginQuorumWatch begins to watch for second quorums.
-func (p *player) beginQuorumWatch(runner *controlRunner) {
-	command := Move{"-H", "n1", scenarioCommand}
-	o := newWalkOutcome(Walk{Cluster: p.sc.Name, Seed: p.s.Seed, Moves: []Move{command}})
-	o.Commands = 1
-	c := parseCommand(command)
-	c.w = &walker{World: p.World, sc: p.sc, o: o, runner: runner}
+func (p *player) beginQuorumWatch(w *walker) {
+	c := parseCommand(w.o.Walk.Moves[0])
+	c.w, w.o.Commands = w, 1
 
 	p.mu.Lock()
 	defer p.mu.Unlock()

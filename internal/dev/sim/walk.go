@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"clusterctl/cluster"
@@ -198,6 +197,8 @@ type walker struct {
 	o       *WalkOutcome
 	runner  *controlRunner
 
+	firstConf string // the corosync.conf with which the cluster was built
+
 	sides        int       // how many the network has had so far
 	interruption Fault     // befalls the next command, at a call to its host; without a Kind, nothing does
 	forecast     *forecast // what the previous move has predicted; nil: nothing
@@ -216,15 +217,14 @@ func (w *walker) isNextCommandDisturbed() bool {
 // runWalk makes the moves that next returns, until that is nil.
 func runWalk(t *testing.T, walk Walk, options WalkOptions, next func(*walker) Move) WalkOutcome {
 	o := newWalkOutcome(walk)
-	runner := startControlRunner(t)
-	defer close(runner.requests)
-	synctest.Test(t, func(t *testing.T) {
-		w, err := newWalker(o, options)
-		if err != nil {
-			t.Fatal(err)
+	drive(t, o, nil, func(t *testing.T, w *walker) {
+		w.options, w.keepsMachinesOff = options, true
+		if w.sc.hasOthersFiles {
+			w.logLine("%s", styleOf(o.Walk.Seed))
 		}
-		defer w.Close()
-		w.runner = runner
+		if options.Verbose {
+			w.logCallResult = w.logCall
+		}
 
 		for len(o.Troubles) == 0 {
 			var move Move
@@ -240,27 +240,6 @@ func runWalk(t *testing.T, walk Walk, options WalkOptions, next func(*walker) Mo
 
 func newWalkOutcome(walk Walk) *WalkOutcome {
 	return &WalkOutcome{Walk: walk, Accepted: map[Excuse]int{}, Warnings: map[Warning]WarningCount{}, namedMoments: map[int][]string{}}
-}
-
-// newWalker sets up the cluster on which a walk begins. The caller closes its world.
-func newWalker(o *WalkOutcome, options WalkOptions) (*walker, error) {
-	sc, _ := findWalkCluster(o.Walk.Cluster)
-	w := &walker{World: New(nodeNames(sc.Machines)...), sc: sc, options: options, o: o}
-	w.keepsMachinesOff = true
-	if sc.hasOthersFiles {
-		w.logLine("%s", styleOf(o.Walk.Seed))
-	}
-
-	founder := &player{World: w.World, s: Schedule{Seed: o.Walk.Seed}, sc: sc}
-	if err := founder.setUp(); err != nil {
-		return nil, err
-	}
-	w.Time(o.Walk.Seed)
-	w.startHA(sc.guests, o.Walk.Seed)
-	if options.Verbose {
-		w.logCallResult = w.logCall
-	}
-	return w, nil
 }
 
 // makeMove makes one move, lets the cluster settle, and judges what has happened.
