@@ -44,7 +44,13 @@ func NewShellNode(name, address string, host ssh.Host, shell *ssh.Shell, answers
 
 func (n *shellNode) Name() string    { return n.name }
 func (n *shellNode) Address() string { return n.address }
-func (n *shellNode) Close() error    { return n.shell.Close() }
+
+func (n *shellNode) Close() error {
+	if n.shell == nil { // a script.Interceptor answers for the node
+		return nil
+	}
+	return n.shell.Close()
+}
 
 // StartProgram starts a script that takes input while it runs. It does not use the shell.
 func (n *shellNode) StartProgram(ctx context.Context, code string, args ...string) (*ssh.Program, error) {
@@ -53,7 +59,7 @@ func (n *shellNode) StartProgram(ctx context.Context, code string, args ...strin
 
 // RunScript runs a script. It fails if the script does.
 func (n *shellNode) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
-	res, err := n.shell.Run(ctx, withToolLimit(ctx, c))
+	res, err := script.Intercept(ctx, n.name, c, func() (ssh.Result, error) { return n.shell.Run(ctx, withToolLimit(ctx, c)) })
 	if err != nil {
 		if lost, ok := errors.AsType[*ssh.LostError](err); ok {
 			if lost.Sent {

@@ -1,0 +1,157 @@
+// Package recording saves what real nodes answer to clusterctl's scripts, and replays it without nodes.
+package recording
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
+)
+
+// recordedScripts are those whose answers have no secrets. A script is known by its name, so a recording survives edits to it.
+var recordedScripts = []string{"examine", "facts", "paths", "device-look", "pve-member", "knock", "knet-plugins"}
+
+// keyCall stands for the script that reads the authkey.
+const keyCall = "authkey"
+
+// Recording is what the nodes of one cluster have answered, and what a test has found to be right for it.
+type Recording struct {
+	Source string     // how the cluster was built and broken
+	Seeds  []string   // the nodes that clusterctl was told of
+	Codes  []string   // one of these is the planted cause
+	Repair [][]string // the commands that have repaired the real cluster
+	Calls  []Call
+
+	mu sync.Mutex
+}
+
+// Call is the answer to one script.
+type Call struct {
+	Node, Script string
+	Args         []string
+	Status       int
+	Output       string
+}
+
+func newCall(name string, c ssh.Command) (_ Call, isRecorded bool) {
+	if c.Script == script.Named("read_file.sh") && slices.Equal(c.Args, []string{node.KeyPath}) {
+		return Call{Node: name, Script: keyCall}, true
+	}
+	i := slices.IndexFunc(recordedScripts, func(known string) bool { return script.Named(known) == c.Script })
+	if i < 0 {
+		return Call{}, false
+	}
+	return Call{Node: name, Script: recordedScripts[i], Args: c.Args}, true
+}
+
+// Record returns a context in which the answers of nodes are added to the recording.
+func (r *Recording) Record(ctx context.Context) context.Context {
+	return script.WithInterceptor(ctx, func(name string, c ssh.Command, run func() (ssh.Result, error)) (ssh.Result, error) {
+		result, err := run()
+		if call, isRecorded := newCall(name, c); isRecorded && err == nil {
+			call.Status, call.Output = result.Status, string(result.Stdout)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.Calls = append(r.Calls, call)
+		}
+		return result, err
+	})
+}
+
+// Replay returns a client whose nodes answer from the recording, if it is called with the returned context. A script that was
+// not recorded fails, and a node without answers is unreachable.
+func (r *Recording) Replay(ctx context.Context) (*cluster.Client, context.Context) {
+	answers := &node.AnswerCache{}
+	connect := func(_ context.Context, n node.PlanNode) (node.Node, error) {
+		if !slices.ContainsFunc(r.Calls, func(c Call) bool { return c.Node == n.Name }) {
+			return nil, &cluster.NodeError{Node: n.Name, Code: cluster.CodeUnreachable, Err: errors.New("the node was not recorded")}
+		}
+		return node.NewShellNode(n.Name, n.Name, nil, nil, answers), nil
+	}
+	return &cluster.Client{Connector: &cluster.Connector{Connect: connect}}, script.WithInterceptor(ctx, r.answer)
+}
+
+// answer prefers a call with the same arguments. Those of a later release may differ.
+func (r *Recording) answer(name string, c ssh.Command, _ func() (ssh.Result, error)) (ssh.Result, error) {
+	asked, _ := newCall(name, c)
+	result := ssh.Result{Status: 127, Stderr: []byte("the script was not recorded")}
+	for _, call := range r.Calls {
+		if call.Node == asked.Node && call.Script == asked.Script {
+			result = ssh.Result{Status: call.Status, Stdout: []byte(call.Output)}
+			if slices.Equal(call.Args, asked.Args) {
+				break
+			}
+		}
+	}
+	return result, nil
+}
+
+// SeedNodes returns the Seeds as a client takes them.
+func (r *Recording) SeedNodes() []node.PlanNode {
+	var seeds []node.PlanNode
+	for _, name := range r.Seeds {
+		seeds = append(seeds, node.PlanNode{Name: name, Addresses: []string{name}})
+	}
+	return seeds
+}
+
+// Save writes the recording as compressed JSON, with stand-ins for the authkeys.
+func (r *Recording) Save(path string) error {
+	r.replaceKeys()
+	var file bytes.Buffer
+	zipped := gzip.NewWriter(&file)
+	if err := errors.Join(json.NewEncoder(zipped).Encode(r), zipped.Close()); err != nil {
+		return fmt.Errorf("encode %s: %w", path, err)
+	}
+	return os.WriteFile(path, file.Bytes(), 0o644)
+}
+
+// replaceKeys also replaces the keys' hashes in the facts, so that equal keys stay equal.
+func (r *Recording) replaceKeys() {
+	standIns := map[string]string{}
+	var hashes []string
+	for i, call := range r.Calls {
+		if call.Script != keyCall || call.Status != 0 {
+			continue
+		}
+		if _, isKnown := standIns[call.Output]; !isKnown {
+			standIns[call.Output] = strings.Repeat(string(rune('a'+len(standIns))), len(call.Output))
+			hashes = append(hashes, node.Hash([]byte(call.Output)), node.Hash([]byte(standIns[call.Output])))
+		}
+		r.Calls[i].Output = standIns[call.Output]
+	}
+
+	replacer := strings.NewReplacer(hashes...)
+	for i, call := range r.Calls {
+		r.Calls[i].Output = replacer.Replace(call.Output)
+	}
+}
+
+// Load reads what Save has written.
+func Load(path string) (*Recording, error) {
+	file, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+
+	r := &Recording{}
+	zipped, err := gzip.NewReader(bytes.NewReader(file))
+	if err == nil {
+		err = json.NewDecoder(zipped).Decode(r)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("decode %s: %w", path, err)
+	}
+	return r, nil
+}
