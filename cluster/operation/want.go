@@ -31,6 +31,8 @@ const (
 	pollAll   = time.Second     // the first pause between two questions to all members
 	pollRest  = 8 * time.Second // the longest pause between two questions to all members
 	softLinks = 6 * time.Second // how long to wait for links that may stay down, in addition to Runtime.LinkTime
+
+	restartTime = 5 * time.Second // how long to wait for a corosync that has exited; only systemd could start it again
 )
 
 // await waits until every member of w that takes part sees the state that w
@@ -211,6 +213,8 @@ func (a *awaiting) pollMember(ctx context.Context, m node.Member) error {
 	case err != nil: // the wait has timed out, so the previous answer counts
 	case rt == nil && a.Later:
 		return session.NotRunning(m.Name)
+	case rt == nil && missing == notStarted() && time.Since(a.began) > restartTime && !a.reboots():
+		return a.notFormed(n, time.Since(a.began).Round(time.Second), missing)
 	default:
 		missing, isWaived = a.judgeAnswer(m, rt)
 	}
@@ -224,6 +228,11 @@ func (a *awaiting) pollMember(ctx context.Context, m node.Member) error {
 		a.answers[m.Name] = rt.QuorumOnly()
 	}
 	return nil
+}
+
+// reboots reports whether corosync may still be waiting for the rest of a node's boot.
+func (a *awaiting) reboots() bool {
+	return slices.ContainsFunc(a.Entry.Plan.Steps, func(s node.Step) bool { return op.Means(op.Reboots, s.Do.Ops...) })
 }
 
 // judgeAnswer returns what a member does not see yet, or the zero condition. If an optional link stays down, it warns

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"clusterctl/cluster/internal/execute/session"
@@ -23,6 +24,8 @@ import (
 const (
 	joinLimit  = 3 * time.Minute  // the first election takes dc-deadtime, 20 s by default
 	fenceLimit = 30 * time.Second // for the other nodes to report the fencing of a node that is lost
+
+	membersCheckDelay = 5 * time.Second // most nodes have joined by then, and need no check
 )
 
 // awaitIdle waits until the nodes of w have joined and Pacemaker is idle. It asks the DC only after it
@@ -34,6 +37,7 @@ func (p *pacemaker) awaitIdle(
 	wait := &idleWait{pacemaker: p, name: name, wait: w, busyAt: time.Now()}
 	explain := p.ExplainChanges()
 
+	checkMembers := sync.OnceValue(func() error { return p.checkCanJoin(ctx, name, w) })
 	haveJustJoined := false
 	pause := func(waited time.Duration) time.Duration {
 		if haveJustJoined { // then the DC is asked at once
@@ -50,6 +54,9 @@ func (p *pacemaker) awaitIdle(
 		var look node.PacemakerLook
 		if look, err = reader.LookAtPacemaker(ctx, askedDC); err == nil {
 			awaited, err = wait.judgePoll(look)
+		}
+		if err == nil && awaited != "" && wait.dc == "" && time.Since(began) > membersCheckDelay {
+			err = checkMembers()
 		}
 		if err != nil || awaited == "" {
 			return poll.Final
@@ -70,6 +77,21 @@ func (p *pacemaker) awaitIdle(
 	}
 	return cmp.Or(ctx.Err(),
 		pacemakerError(name, waitRemedy(w), "timed out after %s waiting for %s", time.Since(began).Round(time.Second), awaited))
+}
+
+// checkCanJoin returns an error if an awaited node is no member of corosync, because its Pacemaker cannot join then.
+// A rollback keeps waiting, since it has no other way.
+func (p *pacemaker) checkCanJoin(ctx context.Context, name string, w crm.Wait) error {
+	if p.recovery != nil || w.IgnoresIncidents || len(w.Nodes) == 0 {
+		return nil
+	}
+
+	if rt, err := p.ReadRuntime(ctx, name); err == nil && rt.Err == nil {
+		if absent := lists.Filter(w.Nodes, func(id node.ID) bool { return !session.HasMember(rt.Quorum, id) }); len(absent) > 0 {
+			return pacemakerError(name, session.HowToFindCause(), "node id %d cannot join Pacemaker, because it is not a corosync member", absent[0])
+		}
+	}
+	return nil
 }
 
 // idleWait is the state of one call of awaitIdle.
