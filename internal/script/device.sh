@@ -62,19 +62,36 @@ start_qnetd() {
   fi
 }
 
+# let_qnetd_read: on Debian, the daemon has a user of its own, but a new or restored database belongs to root.
+let_qnetd_read() {
+  local user file
+  user=$(systemctl show -p User --value corosync-qnetd 2>/dev/null)
+  [ -n "$user" ] || return 0
+  for file in "$qnetd_database" "$qnetd_database"/*.db; do
+    if [ "$(stat -c %U "$file")" != "$user" ]; then
+      chgrp "$(id -g "$user")" "$file" || return
+      chmod g=rX "$file" || return
+    fi
+  done
+}
+
+# lacks_authority: a damaged database counts only once the daemon has stopped, because other clusters may still be using it.
+lacks_authority() {
+  compgen -G "$qnetd_database/cert*.db" >/dev/null || return 0
+  ! qnetd_runs && [[ $(certutil -L -d "$qnetd_database" 2>&1 </dev/null) =~ SEC_ERROR_(BAD|LEGACY)_DATABASE ]]
+}
+
 # make_authority: creates the database of corosync-qnetd, with a new certificate authority.
 make_authority() {
-  local output user
+  local output
+  if compgen -G "$qnetd_database/*.db" >/dev/null; then # what is left of a damaged one
+    mv --backup=numbered -T "$qnetd_database" "$qnetd_database.bak" || return
+  fi
   if ! output=$(corosync-qnetd-certutil -i 2>&1 </dev/null); then
     fail "corosync-qnetd-certutil -i: $output"
     return
   fi
-  # The database gets the owner of its directory. On Debian that is root, and the daemon could not read it.
-  user=$(systemctl show -p User --value corosync-qnetd 2>/dev/null)
-  if [ -n "$user" ] && [ "$(stat -c %U "$qnetd_database")" != "$user" ]; then
-    chgrp "$(id -g "$user")" "$qnetd_database" "$qnetd_database"/*.db || return
-    chmod -R g-w "$qnetd_database" || return
-  fi
+  let_qnetd_read || return
   # A daemon that uses TLS would go on presenting the certificate that it read when it started.
   if timeout 5 corosync-qnetd-tool -s 2>/dev/null | grep -Eq '^TLS:[[:space:]]*(Supported|Required)'; then
     systemctl stop corosync-qnetd
@@ -90,10 +107,11 @@ authority() {
   fi
   mkdir -p "$qnetd_dir" || return
   lock_qnetd || return
-  if ! compgen -G "$qnetd_database/cert*.db" >/dev/null; then
+  if lacks_authority; then
     make_authority || return
   fi
   if ! qnetd_runs; then
+    let_qnetd_read || return
     start_qnetd || return
   fi
   certutil -L -d "$qnetd_database" -n "$ca_name" -a
