@@ -111,3 +111,13 @@ func parseNICs(addrs, links string) map[netip.Addr][]string {
 	}
 	return found
 }
+
+// lastAddress returns the highest address of a network.
+func lastAddress(network netip.Prefix) netip.Addr {
+	octets := network.Addr().AsSlice()
+	for bit := max(0, network.Bits()); bit < 8*len(octets); bit++ {
+		octets[bit/8] |= 0x80 >> (bit % 8)
+	}
+	last, _ := netip.AddrFromSlice(octets)
+	return last
+}

@@ -217,10 +217,12 @@ func (e *Equipment) openFilter(p Ports) Change {
 // that accepts packets only from elsewhere, or from some interface, does not help.
 func (e *Equipment) blockingFilters(p Ports) []Filter {
 	fromAnyone := packetfilter.Packet{IsTCP: p.Protocol == "tcp", Port: p.From, State: "new"}
-	fromNetwork := fromAnyone
-	fromNetwork.From, fromNetwork.Device = p.Network.Masked().Addr(), "an unnamed interface"
+	fromFirst := fromAnyone
+	fromFirst.From, fromFirst.NeedsCertainAccept = p.Network.Masked().Addr(), true
+	fromLast := fromFirst
+	fromLast.From = lastAddress(p.Network)
 
 	return lists.Filter(ParseFilter(e.ruleset), func(f Filter) bool {
-		return f.Hook == "input" && f.AppliesTo(p.Network.Addr()) && (f.mayDrop(fromAnyone) || f.mayDrop(fromNetwork))
+		return f.Hook == "input" && f.AppliesTo(p.Network.Addr()) && (f.mayDrop(fromAnyone) || f.mayDrop(fromFirst) || f.mayDrop(fromLast))
 	})
 }

@@ -23,6 +23,9 @@ type Packet struct {
 	IsOutgoing bool
 	Device     string // the interface by which it arrives or leaves; "": unknown
 	State      string // in connection tracking: new or established; "": unknown
+
+	// NeedsCertainAccept is for the question whether a port is open. A rule that may not match then accepts nothing.
+	NeedsCertainAccept bool
 }
 
 // Entry is a chain at a hook, with the rule set that it belongs to. It exports nothing, so that a released type can embed
@@ -133,7 +136,7 @@ func (t tracer) follow(c *Chain) fate {
 			if match >= forSome && !all.mayReturn {
 				maps.Copy(all.suspects, f.suspects)
 			}
-			if f.mayPass {
+			if f.mayPass && (match == yes || !t.packet.NeedsCertainAccept) {
 				return fate{mayPass: true, suspects: all.suspects}
 			}
 			if continues {

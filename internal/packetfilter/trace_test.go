@@ -105,3 +105,31 @@ func TestTheZoneIsChosenBySourceOrInterface(t *testing.T) {
 		}
 	}
 }
+
+func TestARuleForLargePacketsNeedsTheirSize(t *testing.T) {
+	for _, rules := range []string{nft("input", "accept", "udp length > 1000 drop"), "-A INPUT -p udp -m length --length 1001:65535 -j DROP"} {
+		chains := packetfilter.Parse(rules)
+		for mtu, want := range map[int]bool{0: false, 900: false, 1500: true} {
+			if got := (packetfilter.Packet{Port: 5405, MTU: mtu}).Trace(packetfilter.NewEntry(chains[0], chains)); (got != nil) != want {
+				t.Errorf("MTU %d: got %v for\n%s", mtu, got, rules)
+			}
+		}
+	}
+}
+
+func TestOnlyARuleThatIsUnderstoodIsASuspect(t *testing.T) {
+	for rule, want := range map[string]bool{
+		"ip saddr 10.0.0.1 drop":    true,
+		"ip saddr != 10.0.0.1 drop": true,
+		`iifname "eth1" drop`:       true,
+		"ip saddr 127.0.0.0/8 drop": false,
+		"ip ttl 1 drop":             false,
+		"ip dscp cs1 drop":          false,
+		"tcp dport 5405 drop":       false,
+	} {
+		drop := packetfilter.Drop{Chain: "c", Rule: rule}
+		if got := (packetfilter.Packet{Port: 5405}).MayBeDroppedBy(packetfilter.SingleRule("inet", "input", drop), drop); got != want {
+			t.Errorf("%s: got %v", rule, got)
+		}
+	}
+}

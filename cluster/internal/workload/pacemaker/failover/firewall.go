@@ -15,11 +15,20 @@ type firewall struct {
 	err    error
 }
 
-// mayBlock reports whether the firewall drops the packets of all clients to a port, in at least one IP version.
-func (f firewall) mayBlock(l listener) bool {
-	packet := packetfilter.Packet{IsTCP: l.protocol == "tcp", State: "new"}
-	packet.Port, _ = strconv.Atoi(l.port)
-	return slices.ContainsFunc(f.chains, func(c *packetfilter.Chain) bool { return packet.Trace(packetfilter.NewEntry(c, f.chains)) != nil })
+func (f firewall) drops(p packetfilter.Packet) bool {
+	return slices.ContainsFunc(f.chains, func(c *packetfilter.Chain) bool { return p.Trace(packetfilter.NewEntry(c, f.chains)) != nil })
+}
+
+// isStricterThan reports whether a port is open for all clients, or for any, only in the other firewall.
+func (f firewall) isStricterThan(other firewall, l listener) bool {
+	port, _ := strconv.Atoi(l.port)
+	for _, isForAll := range []bool{true, false} {
+		p := packetfilter.Packet{IsTCP: l.protocol == "tcp", Port: port, State: "new", NeedsCertainAccept: isForAll}
+		if f.drops(p) && !other.drops(p) {
+			return true
+		}
+	}
+	return false
 }
 
 // checkFirewall finds a port that is open only on the present node.
@@ -29,7 +38,7 @@ func (c *comparison) checkFirewall(l listener) {
 	case l.address.IsLoopback():
 	case there.err != nil:
 		c.add(unchecked, howto.Say(howToRetry), "failed to read the firewall rules: %v", there.err)
-	case there.mayBlock(l) && !here.mayBlock(l) && !slices.ContainsFunc(c.resources, managesRules):
+	case there.isStricterThan(here, l) && !slices.ContainsFunc(c.resources, managesRules):
 		c.add(mayFail, howto.Step(fmt.Sprintf("Open %s port %s in the firewall on %s to match %s", l.protocol, l.port, c.there.name, c.here.name)),
 			"the firewall may block %s port %s", l.protocol, l.port)
 	}

@@ -142,6 +142,8 @@ func TestRisks(t *testing.T) {
 			"may block tcp port 80"},
 		"a dropped port": {scene{resources: web, n1: listens("*:80", "web.service"), n2: records{"filter": inputChain + "tcp dport 80 drop # handle 2"}},
 			"may block tcp port 80"},
+		"a port that is open on one NIC": {scene{resources: web, n1: listens("*:80", "web.service"), n2: records{"filter": inputChain + "iifname eth1 accept\nreject"}},
+			"may block tcp port 80"},
 		"a port that is open for UDP": {scene{resources: web, n1: listens("*:80", "web.service"), n2: records{"filter": inputChain + "udp dport 80 accept\nreject"}},
 			"may block tcp port 80"},
 		"an open port":       {scene{resources: web, n1: listens("*:80", "web.service"), n2: records{"filter": inputChain + "tcp dport { 22, 79-81 } accept\nreject"}}, ""},
