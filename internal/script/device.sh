@@ -78,6 +78,7 @@ let_qnetd_read() {
 # lacks_authority: a damaged database counts only once the daemon has stopped, because other clusters may still be using it.
 lacks_authority() {
   compgen -G "$qnetd_database/cert*.db" >/dev/null || return 0
+  [ ! -e "$qnetd_database/cert8.db" ] || return 1 # the old format, which can be converted
   ! qnetd_runs && [[ $(certutil -L -d "$qnetd_database" 2>&1 </dev/null) =~ SEC_ERROR_(BAD|LEGACY)_DATABASE ]]
 }
 
