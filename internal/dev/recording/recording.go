@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -106,8 +107,13 @@ func (r *Recording) SeedNodes() []node.PlanNode {
 	return seeds
 }
 
+var inlineKey = regexp.MustCompile(`(?m)^\s*key\s*:|^totem\.key `)
+
 // Save writes the recording as compressed JSON, with stand-ins for the authkeys.
 func (r *Recording) Save(path string) error {
+	if slices.ContainsFunc(r.Calls, func(c Call) bool { return inlineKey.MatchString(c.Output) }) {
+		return errors.New("cannot record a cluster that has its key in corosync.conf")
+	}
 	r.replaceKeys()
 	var file bytes.Buffer
 	zipped := gzip.NewWriter(&file)
