@@ -76,6 +76,8 @@ type Task struct {
 
 	// Forecasts say what Upgrade or Reboot does to each node, in the order of their turns.
 	Forecasts []NodeForecast
+	// Later is a forecast of the plans with which Fix continues. They are for showing only.
+	Later []*node.Plan
 
 	place   *queue.Place // nil if the task does not wait for others
 	attempt queue.Attempt

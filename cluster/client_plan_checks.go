@@ -60,13 +60,13 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	return err
 }
 
-// checkSecondQuorum refuses a plan that could cause a split brain, or adds warnings to it. v is nil for a new cluster.
+// checkSecondQuorum refuses a plan that would hang or could cause a split brain, or adds warnings to it. v is nil for a new cluster.
 func (t *Task) checkSecondQuorum(ctx context.Context, v *view.View, nodes map[string]node.Node) error {
 	if v == nil {
 		return nil
 	}
 
-	found := splitbrain.CheckPlan(ctx, v, t.Plan, nodes)
+	found := append(machine.CheckDelivery(v, t.Plan), splitbrain.CheckPlan(ctx, v, t.Plan, nodes)...)
 	if err := found.Err(); err != nil {
 		return err
 	}

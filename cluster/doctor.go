@@ -162,6 +162,9 @@ func (c *Client) fixNext(
 	if hooks.Begin != nil {
 		hooks.Begin(*cause)
 	}
+	if i == 0 { // the repair comes first
+		t.Later = e.repair.LaterPlans(ctx, e.nodes)
+	}
 	canContinue, err := e.fix(ctx, t, cause)
 	return fixRound{cause: cause, canContinue: canContinue}, err
 }

@@ -27,9 +27,13 @@ type Signs struct {
 	KeyOwner   string
 	KeySize    int
 	KeyTime    time.Time     // when the authkey was changed
+	HostsTime  time.Time     // when /etc/hosts was changed; zero: unknown
 	Kept       [][]byte      // earlier contents of corosync.conf, newest first
 	Device     *DeviceMember // what the node says of the quorum device; nil: there is none
 	BondFaults []BondFault
+
+	ForeignCIBFiles  []string // the files of the CIB that belong to neither the user nor the group of Pacemaker
+	HasSkippedGuests bool     // the unit that starts the guests of Proxmox VE at boot has failed
 
 	FailedTools []string // why some symptoms are missing, such as "df: the tool timed out"
 	AutoUpdater string   // the program that would update corosync unattended; "": there is none
@@ -114,6 +118,11 @@ func parseSymptoms(sec map[string]Section) *Signs {
 	if now, cerr := strconv.ParseFloat(strings.TrimSpace(sec["clock"].Unchecked()), 64); err == nil && cerr == nil {
 		s.Started = time.Unix(int64(now)-int64(age), 0)
 	}
+	if changed, err := strconv.ParseInt(sec["hoststime"].Unchecked(), 10, 64); err == nil {
+		s.HostsTime = time.Unix(changed, 0)
+	}
+	s.ForeignCIBFiles = append(s.ForeignCIBFiles, strings.Fields(sec["foreigncib"].Unchecked())...)
+	s.HasSkippedGuests = sec["bootguests"].Unchecked() == "failed"
 	var noJournal []int
 	if failure := sec["log"].failure; failure == nil || failure.stderr == "" || strings.Contains(failure.stderr, "No journal files") {
 		noJournal = []int{1}

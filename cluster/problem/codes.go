@@ -279,7 +279,7 @@ func CodeTable() []CodeInfo {
 		{CodeMigration, Refused, "the migration settings in the Proxmox VE datacenter.cfg are invalid, obsolete or would not work"},
 		{CodeSharedStore, Refused, "a separated node would still share storage with the cluster"},
 		{CodeUnusable, Finding, "a member is missing files, storage, a valid certificate or a service that Proxmox VE requires"},
-		{CodeHalfDone, Finding, "a manual join, removal or separation of a Proxmox VE node was not completed"},
+		{CodeHalfDone, Finding, "a manual join, removal or separation of a node was not completed"},
 		{CodeHAOff, Finding, "Proxmox VE HA is stopped or disabled on a node where it is expected to run"},
 		{CodeHADisarmed, Finding, "Proxmox VE HA is disarmed, so it will not fence nodes or recover guests"},
 		{CodeHAMaintenance, Finding, "a Proxmox VE node is in HA maintenance mode"},

@@ -55,6 +55,7 @@ confirm each one (use --yes in scripts). If a fix fails, earlier fixes are kept.
   - add reinstalled nodes back to the cluster
   - copy the cluster's corosync.conf and authkey to a node, and first stop that
     node if it is running without quorum
+  - finish adding a node that only some members list
   - open corosync's ports in firewalld, ufw or nftables
   - correct the nodes' ring addresses in /etc/hosts
   - restore the last working corosync.conf on all nodes, if the current file
@@ -204,7 +205,7 @@ func printCause(ui *console, w io.Writer, c cluster.Cause) {
 	}
 }
 
-// errPlanPrinted ends doctor --fix --dry-run after the first plan. Later ones would depend on its result.
+// errPlanPrinted ends doctor --fix --dry-run once the plans are printed.
 var errPlanPrinted = errors.New("the plan was printed")
 
 // fixCall returns the call of doctor --fix. It prints each cause with its plan, and asks. That

@@ -89,6 +89,10 @@ func printStatus(ui *console, s *cluster.Status) error {
 	if s.Quorum.QuoratePartitions > 1 { // the first problem has the details
 		fmt.Fprintf(w, "%s\n\n", ui.Style(cli.Bad, cli.Clean(s.Problems[0].Message)))
 	}
+	if len(s.Impact) > 0 {
+		printImpact(ui, s.Impact)
+		fmt.Fprintln(w)
+	}
 	printClusterInformation(w, s)
 	fmt.Fprintln(w)
 	printQuorumInformation(ui, w, s)

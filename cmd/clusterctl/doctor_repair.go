@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -34,12 +35,12 @@ func printImpact(ui *console, impact []cluster.Impact) {
 
 func isRepaired(c cluster.Cause) bool { return c.IsRepaired }
 
-// withoutDetails leaves out the incidents that are over. If there is a repair, it also leaves out what follows from its causes,
+// withoutDetails leaves out the incidents that are over. If the cluster is broken, it also leaves out what follows from its causes,
 // and counts the warnings in place of showing them.
 func withoutDetails(full *cluster.Diagnosis) (brief *cluster.Diagnosis, warnings int) {
 	d := *full
 	d.Incidents = slices.DeleteFunc(slices.Clone(d.Incidents), isOver)
-	if slices.ContainsFunc(d.Causes, func(c cluster.Cause) bool { return c.IsRepaired && c.Severity == problem.Error }) {
+	if slices.ContainsFunc(d.Causes, isFault) && (d.Basis == "" || slices.ContainsFunc(d.Causes, isRepaired)) {
 		roots := lists.Filter(d.Causes, func(c cluster.Cause) bool { return !c.IsConsequence })
 		d.Causes = lists.Filter(roots, func(c cluster.Cause) bool { return c.Severity == problem.Error })
 		warnings = len(roots) - len(d.Causes)
@@ -70,4 +71,22 @@ func printRepair(ui *console, d *cluster.Diagnosis) *cluster.Diagnosis {
 	rest := *d
 	rest.Causes = slices.DeleteFunc(slices.Clone(d.Causes), isRepaired)
 	return &rest
+}
+
+// printRepairPlans prints all plans of doctor --fix --dry-run.
+func (ui *console) printRepairPlans(t *cluster.Task) error {
+	if ui.json() {
+		doc := planDocument{Plan: *ui.planJSON(t.Plan)}
+		for _, p := range t.Later {
+			doc.Later = append(doc.Later, *ui.planJSON(p))
+		}
+		return ui.printJSON(doc)
+	}
+
+	err := ui.printPlan(t.Plan)
+	for _, p := range t.Later {
+		fmt.Fprintln(ui.Out)
+		err = cmp.Or(err, ui.printPlan(p))
+	}
+	return err
 }

@@ -26,6 +26,7 @@ type confShowDocument struct {
 
 // planDocument is the result of every command that changes something, with --dry-run.
 type planDocument struct {
+	Later  []planJSON    `json:"later,omitempty"` // only doctor --fix
 	Plan   planJSON      `json:"plan"`
 	Schema schemaVersion `json:"schema"`
 }

@@ -225,6 +225,8 @@ func pointText(q node.QuorumPoint) string {
 // printTask prints what a task would do, for --dry-run.
 func (ui *console) printTask(t *cluster.Task) error {
 	switch {
+	case len(t.Later) > 0:
+		return ui.printRepairPlans(t)
 	case t.Forecasts == nil:
 	case ui.json():
 		return cli.JSON(ui.Out,

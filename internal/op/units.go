@@ -42,6 +42,9 @@ func StopAndDisableWith(unit string, others []string) Op {
 	return Op{Kind: KindStopUnit, Unit: unit, Name: strings.Join(append([]string{"off"}, others...), " ")}
 }
 
+// KillCorosync ends corosync, and Pacemaker with it, without waiting for messages. Older releases stop it cleanly instead.
+func KillCorosync() Op { return Op{Kind: KindStopUnit, Unit: "corosync", Name: "kill"} }
+
 // UnitsDisabledBy returns the units whose start at boot a stop disables.
 func UnitsDisabledBy(o Op) []string {
 	how, others, _ := strings.Cut(o.Name, " ")

@@ -92,8 +92,32 @@ op_stop() {
   read -r -a words <<<"$name"
   case ${words[0]-} in
   off | leave) stop_and_disable "$unit" "${words[@]:1}" ;; # older journals have "leave"
+  kill) kill_corosync ;;
   *) stop_unit "$unit" ;;
   esac
+}
+
+is_watchdog_armed() {
+  local pid
+  pid=$(systemctl show -p MainPID corosync)
+  is_unit_up sbd || [ -e /run/watchdog-mux.active ] || [[ $(readlink "/proc/${pid#*=}"/fd/*) == */dev/watchdog* ]]
+}
+
+kill_corosync() {
+  local unit
+  if is_watchdog_armed || is_unit_up dlm; then
+    fail 'cannot kill corosync, because a watchdog or dlm depends on it; power the node off instead'
+    return
+  fi
+
+  note_dependents corosync
+  systemctl stop --no-block corosync # first, so that systemd restarts nothing
+  for unit in pacemaker corosync-qdevice corosync; do
+    systemctl kill -s KILL "$unit" 2>/dev/null
+  done
+  systemctl stop corosync || return
+  systemctl reset-failed pacemaker corosync-qdevice corosync 2>/dev/null
+  return 0
 }
 
 stop_and_disable() { # UNIT OTHER-UNIT...: stops the first one, and disables all

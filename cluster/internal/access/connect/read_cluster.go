@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -44,27 +45,11 @@ func (c *Connector) ReadClusterWithin(ctx context.Context, seeds []node.PlanNode
 	// The nodelist of a seed may be out of date. So the nodes that a newer one adds are
 	// asked too.
 	for range 2 {
-		conf := r.chooseConf()
-		if conf == nil {
+		if conf := r.chooseConf(); conf == nil || !r.askListed(ctx, seeds, conf) {
 			break
 		}
-		var more []node.PlanNode
-		id := node.NewIdentity(conf, r.foundFacts())
-		known := r.alreadyAsked(id)
-		for _, n := range id.Conf.Nodes {
-			if !known(n) {
-				more = append(more, r.loginLike(seeds, r.withPVEAddress(r.memberTarget(n))))
-			}
-		}
-		if len(more) == 0 {
-			break
-		}
-		r.askAll(ctx, more, func(target node.PlanNode, f *node.Facts) bool {
-			n := id.NodeOf(f)
-			return n != nil && n.Label() == target.Name
-		})
 	}
-	conf := r.chooseConf()
+	conf := cmp.Or(r.findHalfAdded(ctx, seeds), r.chooseConf())
 	if conf == nil {
 		r.closeAll()
 		return nil, nil, notClustered(facts)
@@ -78,6 +63,27 @@ func (c *Connector) ReadClusterWithin(ctx context.Context, seeds []node.PlanNode
 	v.Parked = parked
 	r.followCluster(v, nodes, asked)
 	return v, nodes, nil
+}
+
+// askListed reads the nodes of a nodelist that were not asked yet, and reports whether there were any.
+func (r *nodeReader) askListed(ctx context.Context, seeds []node.PlanNode, conf *corosyncconf.File) bool {
+	var more []node.PlanNode
+	id := node.NewIdentity(conf, r.foundFacts())
+	known := r.alreadyAsked(id)
+	for _, n := range id.Conf.Nodes {
+		if !known(n) {
+			more = append(more, r.loginLike(seeds, r.withPVEAddress(r.memberTarget(n))))
+		}
+	}
+	if len(more) == 0 {
+		return false
+	}
+
+	r.askAll(ctx, more, func(target node.PlanNode, f *node.Facts) bool {
+		n := id.NodeOf(f)
+		return n != nil && n.Label() == target.Name
+	})
+	return true
 }
 
 // withPVEAddress adds the management address that a member has in Proxmox VE, if it is dialled from another node.

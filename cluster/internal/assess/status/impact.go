@@ -35,8 +35,9 @@ func UndeliveredImpact() Impact {
 }
 
 // FindImpact returns what is known to be down. What could not be read is not listed.
-func FindImpact(v *view.View) []Impact {
-	s := New(v)
+func FindImpact(v *view.View) []Impact { return New(v).findImpact(v) }
+
+func (s *Status) findImpact(v *view.View) []Impact {
 	var impact []Impact
 	if s.Quorum.Known && !s.Quorum.Quorate {
 		impact = append(impact, Impact{Kind: ImpactQuorum, Message: "no reachable node has quorum"})

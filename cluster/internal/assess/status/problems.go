@@ -46,7 +46,7 @@ func findProblems(v *view.View, s *Status, conf corosyncconf.Config, names map[n
 	diagnoseLinks(&ps, v, s)
 	diagnoseDevice(&ps, v)
 	diagnoseOperations(&ps, v)
-	return v.MergeNotRoot(ps)
+	return v.MergeNotRoot(withHalfAdded(ps, v))
 }
 
 // runDoctor returns the remedy for a problem whose cause status does not look for.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
@@ -25,6 +26,7 @@ type Status struct {
 	Nodes      []Node           `json:"nodes"`
 	Partitions [][]string       `json:"partitions"`
 	Problems   problem.Problems `json:"problems"`
+	Impact     []Impact         `json:"impact,omitempty"` // what is down for a client
 
 	HA *HA `json:"ha,omitempty"` // nil: not Proxmox VE, or its HA was never used
 
@@ -166,8 +168,8 @@ func New(v *view.View) *Status {
 	for _, n := range view.ParkedIn(v.Conf) {
 		s.Nodes = append(s.Nodes, Node{Name: n.Label(), ID: n.ID, Parked: true, Corosync: "unknown", Links: []Link{}})
 	}
-	if diagnoseDelivery(&s.Problems, v, conf) {
-		s.Quorum.Survives = 0
+	if stalls := machine.FindUndelivered(v); len(stalls) > 0 {
+		s.Problems, s.Quorum.Survives = append(s.Problems, stalls...), 0
 	}
 	s.addHA(v)
 	if s.Quorum.Survives > 0 {
@@ -176,6 +178,9 @@ func New(v *view.View) *Status {
 	pacemaker.Diagnose(&s.Problems, v)
 	if on := pacemaker.Contact(v); on != nil {
 		s.Pacemaker = on.Facts.Pacemaker
+	}
+	if len(s.Problems) > 0 { // otherwise, what is stopped is so by the admin's rules
+		s.Impact = s.findImpact(v)
 	}
 	return s
 }

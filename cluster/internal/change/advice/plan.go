@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -81,7 +82,7 @@ func (r request) answer(ctx context.Context) Answer {
 		return Answer{Obstacles: found}
 	}
 	if err == nil && len(p.Steps) > 0 {
-		found := splitbrain.CheckPlan(ctx, r.v, p, r.nodes)
+		found := append(machine.CheckDelivery(r.v, p), splitbrain.CheckPlan(ctx, r.v, p, r.nodes)...)
 		for _, f := range r.v.ReachedFacts() {
 			if slices.Contains(p.NodeNames(), f.Node) { // the executor locks them all
 				view.CheckIdle(&found, f, f.Node)

@@ -306,8 +306,9 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 	}
 
 	if len(sy.runs) == 1 { // it is known which file runs
+		halfAdded, _ := sy.view.HalfAdded()
 		for _, c := range corosyncconf.Compare(sy.withIDs(sy.runs[0].Facts.Conf.File), sy.withIDs(source), sy.view.Release()) {
-			if c.Effect > corosyncconf.Reload || c.Node {
+			if c.Effect > corosyncconf.Reload || c.Node && len(halfAdded) == 0 {
 				ps.AddWith(problem.CodeNeedsRestart, "",
 					howto.Join(
 						howto.Step("To revert the file, synchronize without --from", howto.Tool("conf", "sync")),

@@ -15,7 +15,6 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/secret"
-	"clusterctl/internal/text"
 )
 
 // Cause is one thing to fix in an unhealthy cluster, with its evidence. Its JSON is that of
@@ -45,9 +44,12 @@ type Cause struct {
 	hides    bool           // those problems would mislead, so they do not become evidence
 	fix      fix
 
-	step       howto.Remedy // what the repair does about a fault of a machine, if remedy and command do not serve
-	role       role
-	isObstacle bool // it only keeps the command of another cause from running
+	step             howto.Remedy // what the repair does about a fault of a machine, if remedy and command do not serve
+	preferred        howto.Remedy // of several ways in remedy, one that discards nothing
+	role             role
+	hasFailedJoin    bool // the node reached no other during its last run
+	needsPersonFirst bool // the commands of remedy work only after its first step
+	isObstacle       bool // it only keeps the command of another cause from running
 }
 
 // rank orders causes. A cause that may lead to others comes before them.
@@ -99,24 +101,30 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findPathFaults,
 		(*diagnosis).findFirewalls,
 		(*diagnosis).findInterfaceFaults,
-		(*diagnosis).findStalledRing,
 		(*diagnosis).findNameFaults,
 		(*diagnosis).findOldAddresses,
+		(*diagnosis).findStuckNodes,
+		(*diagnosis).findStalledRing,
 		(*diagnosis).findBootFaults,
 		(*diagnosis).findSplittingEdits,
 		(*diagnosis).findOutdatedApart,
 		(*diagnosis).findOtherVersions,
 		(*diagnosis).findUnitFaults,
 		(*diagnosis).findPmxcfsFaults,
+		(*diagnosis).findLockedOutNodes,
+		(*diagnosis).findUnstartedGuests,
 		(*diagnosis).findUnusableMembers,
 		(*diagnosis).findHAPauses,
 		(*diagnosis).findFormerNames,
 		(*diagnosis).findStrayGuests,
 		(*diagnosis).findDrainedNodes,
+		(*diagnosis).findUnreadableCIBs,
 		(*diagnosis).findPacemakerFaults,
 		(*diagnosis).findLeftKeyCopies,
 		(*diagnosis).findDeviceFaults,
+		(*diagnosis).findStaleLookups,
 		(*diagnosis).findQuorumLoss,
+		(*diagnosis).findHalfAdded,
 		(*diagnosis).findClockFaults,
 		(*diagnosis).findWatchdogTimeouts,
 		(*diagnosis).findRisks,
@@ -319,7 +327,8 @@ func (d *diagnosis) absorbProblems() {
 		problems = slices.Concat(problems[1:], problems[:1])
 	}
 	for _, p := range problems {
-		i := slices.IndexFunc(d.causes, func(c *Cause) bool { return c.accountsFor(p) })
+		concerned := d.nodesOf(p)
+		i := slices.IndexFunc(d.causes, func(c *Cause) bool { return c.accountsFor(p.Code, concerned) })
 		switch {
 		case i < 0, d.causes[i].isQuorumLoss() && d.isUnreadMember(p.Node): // its vote is present
 			d.causes = append(d.causes, d.causeOfProblem(p))
@@ -346,15 +355,22 @@ func plainProblem(p problem.Problem) string {
 	return "status: " + text
 }
 
-// accountsFor reports whether a problem follows from the cause. Its code must be one that the
-// cause explains. If the cause concerns certain nodes, the problem must be on one of them,
-// mention one, or concern the whole cluster.
-func (c *Cause) accountsFor(p problem.Problem) bool {
-	if !slices.Contains(c.explains, p.Code) {
-		return false
+// accountsFor reports whether a problem of some nodes follows from the cause. Its code must be one that the cause explains.
+// Unless one of them concerns the whole cluster, they must have a node in common.
+func (c *Cause) accountsFor(code problem.Code, nodes []string) bool {
+	hasCause := func(name string) bool { return slices.Contains(c.nodes, name) }
+	return slices.Contains(c.explains, code) && (len(nodes) == 0 || len(c.nodes) == 0 || slices.ContainsFunc(nodes, hasCause))
+}
+
+// nodesOf returns the nodes that a problem concerns. A link that is down has two ends.
+func (d *diagnosis) nodesOf(p problem.Problem) []string {
+	switch {
+	case p.Node == "":
+		return nil
+	case p.Code == problem.CodeLinkDown:
+		return append(d.status.CutOffFrom(p.Node), p.Node)
 	}
-	return p.Node == "" || len(c.nodes) == 0 || slices.Contains(c.nodes, p.Node) ||
-		slices.ContainsFunc(c.nodes, func(n string) bool { return text.HasWord(p.Message, n) })
+	return []string{p.Node}
 }
 
 // causeOfProblem makes a cause of a problem that no other cause explains.
@@ -443,4 +459,9 @@ func withoutDuplicates(lines []string) []string {
 // hasCode reports whether a rule has found a cause with this code so far.
 func (d *diagnosis) hasCode(code problem.Code) bool {
 	return slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.Code == code })
+}
+
+// hasNetworkCause reports whether a rule has found an error so far that keeps nodes from reaching each other.
+func (d *diagnosis) hasNetworkCause() bool {
+	return slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.rank <= rankVersion && c.Severity == problem.Error })
 }

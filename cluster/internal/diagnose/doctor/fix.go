@@ -47,6 +47,7 @@ const (
 	fixStop             // stop nodes that have no quorum
 	fixHosts            // correct the ring addresses in /etc/hosts
 	fixFirewall         // open corosync's ports
+	fixKill             // end a corosync that cannot stop cleanly
 )
 
 // combinedWith returns a fix for the nodes of both. Both must be of one kind, or one must
@@ -63,8 +64,17 @@ func (f fix) combinedWith(o fix) fix {
 	return f
 }
 
+// isOnlyInDoctor reports whether no other command does the same as the fix.
+func (f fix) isOnlyInDoctor() bool {
+	return slices.Contains([]fixVerb{fixMend, fixKeyMode, fixHosts, fixKill}, f.verb)
+}
+
 // command is the command line that does the same as the fix. It is other if there is none.
 func (f fix) command(v *view.View, other howto.Command) howto.Command {
+	if f.isOnlyInDoctor() {
+		return howto.Tool("doctor", "--fix")
+	}
+
 	switch f.verb {
 	case fixStart:
 		if !slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return n.Conf != nil && !slices.Contains(f.nodes, n.Name) }) {
@@ -84,8 +94,6 @@ func (f fix) command(v *view.View, other howto.Command) howto.Command {
 		return howto.Tool(append([]string{"enable"}, f.nodes...)...)
 	case fixStop:
 		return howto.Tool(append([]string{"stop"}, f.nodes...)...)
-	case fixMend, fixKeyMode, fixHosts:
-		return howto.Tool("doctor", "--fix")
 	case fixExpect:
 		return howto.Tool("expected", fmt.Sprint(f.votes))
 	case fixUndo:
@@ -136,6 +144,8 @@ func PlanFix(ctx context.Context, c *Cause, v *view.View, nodes map[string]node.
 		return PlanMend(v)
 	case fixStop:
 		return planner.Stop(planner.ServiceSpec{Nodes: f.nodes}, v)
+	case fixKill:
+		return planKill(f.nodes, v), nil
 	case fixHosts:
 		return planHosts(ctx, v, nodes)
 	case fixFirewall:

@@ -52,6 +52,7 @@ func (d *diagnosis) findHalfDone() {
 		if h.FirstScript != "" {
 			c.command = view.CommandOnNode(h.Node, h.FirstScript)
 		}
+		c.preferred = d.harmlessWayIn(h)
 		if h.Unread != nil {
 			c.addEvidence("failed to compare the node's /etc/pve with the cluster's: " + h.Unread.Error())
 		} else if len(h.OwnSettings) > 0 {
@@ -91,9 +92,7 @@ func (d *diagnosis) bothDirections(h pve.HalfDone) howto.Remedy {
 
 	switch {
 	case d.lacksOnlyHalfDone():
-		main := d.parts[0]
-		steps = append(steps, howto.If("Restore quorum",
-			howto.Tool("-H", main.Seen[0].Name, "expected", strconv.Itoa(main.QuorumStatus().Total))))
+		steps = append(steps, howto.If("Restore quorum", d.expectPresentVotes()))
 	case !d.v.IsQuorate():
 		steps = append(steps, howto.Step("Restore quorum"))
 	}
@@ -109,6 +108,31 @@ func (d *diagnosis) bothDirections(h pve.HalfDone) howto.Remedy {
 		steps = append(steps, howto.Step("Run the following command before any of the commands above"))
 	}
 	return howto.Join(steps...)
+}
+
+// harmlessWayIn returns the steps that make a listed node a full member, or howto.None if they would discard something.
+func (d *diagnosis) harmlessWayIn(h pve.HalfDone) howto.Remedy {
+	n := h.Node
+	hasOwnState := len(h.OwnSettings)+len(h.GuestsToKeep())+len(h.HAGuests) > 0 || h.Changed.HowToDropOutdated(d.v) != howto.None
+	if n.Conf == nil || !n.IsRead() || h.FirstScript != "" || h.Unread != nil || hasOwnState {
+		return howto.None
+	}
+
+	add := howto.Step("Make "+n.Name+" a full member. Its /etc/pve has nothing that the cluster lacks", howto.Tool("add", n.Name))
+	switch {
+	case h.LacksOnlyCertificate:
+		return howto.Step("Finish the join", view.CommandOnNode(n, pve.FinishJoin))
+	case d.v.IsQuorate():
+		return add
+	case d.lacksOnlyHalfDone() && len(d.halfDone) == 1 && d.v.StateOf(n) == view.Stopped:
+		return howto.Join(howto.Step("Restore quorum", d.expectPresentVotes()), add)
+	}
+	return howto.None
+}
+
+func (d *diagnosis) expectPresentVotes() howto.Command {
+	main := d.parts[0]
+	return howto.Tool("-H", main.Seen[0].Name, "expected", strconv.Itoa(main.QuorumStatus().Total))
 }
 
 // wayIn says how the node becomes a full member. goal is what that achieves, such as "finish the join".

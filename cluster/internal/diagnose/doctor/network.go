@@ -247,7 +247,7 @@ func (d *diagnosis) addFailedJoin(c *Cause, s *node.Signs) {
 	})
 	isWholeRun := len(s.Log) > 0 && strings.HasPrefix(s.Log[0].Text, "Starting ")
 	if len(alone) > 0 && isWholeRun && !hadPeers {
-		c.addEvidence(alone...)
+		c.addEvidence(alone...).hasFailedJoin = true
 		c.remedy = howto.Join(howto.Step("The node reached no other node during its last run. Unless you have fixed the cause, "+
 			"check the switches and firewalls between the nodes, and test the network first", howto.Tool("check")), c.remedy)
 	}

@@ -16,6 +16,11 @@ import (
 func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause) []Cause {
 	var all []Cause
 	for i, c := range causes {
+		if c.needsPersonFirst {
+			all = append(all, c)
+			continue
+		}
+
 		command := cmp.Or(c.command, firstChange(c.remedy))
 		answer := checker.Try(ctx, command)
 		for _, p := range answer.Obstacles {

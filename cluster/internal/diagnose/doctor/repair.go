@@ -3,11 +3,13 @@ package doctor
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"clusterctl/cluster/internal/change/advice"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -29,7 +31,8 @@ type Repair struct {
 
 type repairStep struct {
 	remedy howto.Remedy
-	fix    fix // zero: doctor --fix cannot take this step
+	fix    fix        // zero: doctor --fix cannot take this step
+	before *view.View // the forecast on which it is planned
 }
 
 // Steps returns the repair for an admin or a script. A step that has no command but doctor --fix includes the ones after it.
@@ -40,7 +43,7 @@ func (r Repair) Steps() howto.Remedy {
 		if isDoneByFix = isDoneByFix && s.fix.verb != fixNothing; !isDoneByFix {
 			all = append(all, s.remedy)
 		}
-		isDoneByFix = isDoneByFix || slices.Contains(s.remedy.Commands(), howto.Tool("doctor", "--fix"))
+		isDoneByFix = isDoneByFix || s.fix.isOnlyInDoctor()
 	}
 	if r.IsPlanned && r.leavesErrors {
 		all = append(all, howto.Step("Then check what is left", howto.Tool("doctor")))
@@ -71,6 +74,19 @@ func (r Repair) Fixes(v *view.View, causes []Cause) []Cause {
 	return append([]Cause{step.WithCommands(nil)}, others...)
 }
 
+// LaterPlans returns the plans that doctor --fix is expected to run after the first, up to a step for a person.
+func (r Repair) LaterPlans(ctx context.Context, nodes map[string]node.Node) []*node.Plan {
+	var plans []*node.Plan
+	for i := 1; i < len(r.steps) && r.steps[0].fix.verb != fixNothing; i++ {
+		p, err := PlanFix(ctx, &Cause{fix: r.steps[i].fix}, r.steps[i].before, nodes)
+		if err != nil {
+			break
+		}
+		plans = append(plans, p)
+	}
+	return plans
+}
+
 // repairing is the state of PlanRepair.
 type repairing struct {
 	Repair
@@ -99,7 +115,7 @@ func PlanRepair(ctx context.Context, v *view.View, nodes map[string]node.Node, c
 		r.IsPlanned = r.plan(ctx)
 	}
 	if !r.IsPlanned {
-		return Repair{steps: []repairStep{{remedy: causes[first].Steps}}}
+		return Repair{steps: []repairStep{{remedy: cmp.Or(causes[first].preferred, causes[first].Steps)}}}
 	}
 
 	r.markCauses()
@@ -117,7 +133,7 @@ func (r *repairing) plan(ctx context.Context) bool {
 	if r.needsDecision() || !slices.ContainsFunc(r.causes, r.covers) {
 		return false
 	}
-	return r.stopStrays(ctx) && r.mendMachines() && r.syncFiles(ctx) && r.startNodes(ctx) && len(r.steps) > 0
+	return r.killHalfAdded() && r.stopStrays(ctx) && r.mendMachines() && r.syncFiles(ctx) && r.startNodes(ctx) && len(r.steps) > 0
 }
 
 // needsRepair is false for a risk. Its remedy may stop the cluster, and can wait.
@@ -131,6 +147,25 @@ func (r *repairing) needsDecision() bool {
 	isInTheWay := func(c Cause) bool { return c.needsRepair() && c.rank < rankQuorum && c.role == unrelated }
 	hasUnknownNodes := len(r.v.NodesIn(view.Unreadable)) > 0 || len(r.v.NodesIn(view.Unreachable)) > 0 && !r.v.IsQuorate()
 	return hasUnknownNodes || len(r.v.Operations()) > 0 || slices.ContainsFunc(r.causes, isInTheWay)
+}
+
+// killHalfAdded ends corosync on new nodes that only some members accept. As long as it runs, the members cannot reload.
+func (r *repairing) killHalfAdded() bool {
+	added, _ := r.v.HalfAdded()
+	running := lists.Filter(added, view.IsActive)
+	if len(running) == 0 {
+		return true
+	}
+	if slices.ContainsFunc(running, func(n *view.Node) bool { return n.Facts.Runtime.Quorum.Quorate || !canBeKilled(n) }) {
+		return false
+	}
+
+	kill := fix{verb: fixKill, nodes: view.NamesOf(running)}
+	sentence := fmt.Sprintf("Kill corosync on %[1]s, give all nodes the corosync.conf of %[2]s, and start %[1]s again",
+		problem.AndList(kill.nodes), r.source.Name)
+	r.steps = append(r.steps, repairStep{howto.Step(sentence, kill.command(r.v, howto.NoCommand)), kill, r.v})
+	r.v = view.AfterStop(r.v, planKill(kill.nodes, r.v))
+	return true
 }
 
 // stopStrays stops the nodes that run apart, with a file, a key or an address that only a restart changes.
@@ -170,7 +205,7 @@ func (r *repairing) isStray(n *view.Node) bool {
 func (r *repairing) mendMachines() bool {
 	faults := lists.Filter(r.causes, func(c Cause) bool { return c.role == ofMachine })
 	for _, alike := range lists.GroupBy(faults, func(c Cause) string { return c.asStep().Outline("") }) {
-		step := repairStep{}
+		step := repairStep{before: r.v}
 		var remedies []howto.Remedy
 		for _, c := range alike {
 			remedies, step.fix = append(remedies, c.asStep()), step.fix.combinedWith(c.fix)
@@ -216,9 +251,7 @@ func (r *repairing) syncFiles(ctx context.Context) bool {
 // startNodes starts corosync, and what runs beside it, wherever any of that is stopped.
 func (r *repairing) startNodes(ctx context.Context) bool {
 	lacksService := func(n *view.Node) bool {
-		return !view.IsActive(n) || slices.ContainsFunc(r.causes, func(c Cause) bool {
-			return c.role == ofAbsence && slices.Contains(c.remedy.Commands(), howto.Tool("start", n.Name))
-		})
+		return !view.IsActive(n) || r.v.HasDevice() && !n.Facts.Units[companion.QdeviceUnit].Running()
 	}
 	names := view.NamesOf(lists.Filter(r.readNodes(), lacksService))
 	return len(names) == 0 || r.addFix(ctx, "Start "+problem.NamesOrCount(names), fix{verb: fixStart, nodes: names})
@@ -233,7 +266,7 @@ func (r *repairing) addFix(ctx context.Context, sentence string, f fix) bool {
 		return false
 	}
 
-	r.steps = append(r.steps, repairStep{howto.Step(sentence, command), f})
+	r.steps = append(r.steps, repairStep{howto.Step(sentence, command), f, r.v})
 	if f.verb == fixStop { // the other partitions stay as they are
 		r.v = view.AfterStop(r.v, answer.Plan)
 	} else {
@@ -255,6 +288,10 @@ func haveSameFiles(v *view.View, a, b *view.Node) bool {
 // chooseSource returns the node whose corosync.conf and key are right, or nil if only the admin can tell. Any key will do, so it
 // prefers one that needs few changes.
 func (r *repairing) chooseSource() *view.Node {
+	if _, source := r.v.HalfAdded(); source != nil {
+		return source
+	}
+
 	all := r.readNodes()
 	isSound := func(n *view.Node) bool {
 		isBroken := func(c Cause) bool {

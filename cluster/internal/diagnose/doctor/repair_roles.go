@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
@@ -33,14 +34,14 @@ func (r *repairing) roleOf(c Cause) role {
 		return !r.v.IsQuorate() || r.v.StateOf(n) != view.Member || !n.Facts.Units["corosync-qdevice"].Running()
 	}
 
-	advises := func(verb string) bool {
-		return slices.ContainsFunc(c.remedy.Commands(), func(command howto.Command) bool { return slices.Contains(command.ToolArgs(), verb) })
+	isJoining := func(n *view.Node) bool {
+		return pacemaker.Runs(n.Facts) && n.Facts.Pacemaker != nil && !pacemaker.HasJoined(n)
 	}
 
 	switch {
-	case c.Code == problem.CodeInactive && advises("check"): // its last start has failed, so another one may too
+	case c.hasFailedJoin: // another start may fail too
 		return unrelated
-	case c.Code == problem.CodePacemaker && advises("--wait"), c.Code == problem.CodeFenced && !r.v.IsQuorate():
+	case c.Code == problem.CodePacemaker && len(c.nodes) > 0 && all(isJoining), c.Code == problem.CodeFenced && !r.v.IsQuorate():
 		return ofAbsence // a Pacemaker that has failed, or was stopped, is left to the admin
 	case c.isObstacle && c.Code == problem.CodeNoRunning, slices.Contains(absenceCodes, c.Code) && c.step == howto.None && all((*view.Node).IsRead):
 		return ofAbsence

@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 
 	"clusterctl/cluster/internal/change/planner"
@@ -10,7 +11,10 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/hosts"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+	"clusterctl/quorum"
 )
 
 // findOldAddresses finds nodes whose corosync uses an address that a name in the nodelist no
@@ -51,4 +55,47 @@ func (d *diagnosis) oldAddress(of corosyncconf.Node, link int) {
 	cause.remedy = howto.Join(howto.Step("Do not restart these nodes, because the cluster would lose quorum"),
 		howto.Step("Instead, replace the name with the IP address in corosync.conf, which does not require a restart"))
 	cause.command = howto.Tool("link", "set", strconv.Itoa(link), "--address", of.Label()+"="+address.String())
+}
+
+// findStaleLookups finds a node that has never reached a running peer, and whose /etc/hosts has changed since corosync
+// resolved that peer's name. corosync does not show the address that it uses for a node which it has not met.
+func (d *diagnosis) findStaleLookups() {
+	if len(d.parts) < 2 || d.hasNetworkCause() {
+		return
+	}
+
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		if !view.IsActive(n) || n.Facts.Runtime.Err != nil || s.Started.IsZero() || !s.HostsTime.After(s.Started) {
+			return
+		}
+		unmet := lists.Filter(d.v.NodesIn(view.Member, view.Apart), func(peer *view.Node) bool {
+			return !view.HasMet(n.Facts, peer.Conf.ID) && len(n.Facts.Resolved[peer.Conf.Addrs[0]]) > 0 && !d.v.PartitionOf(n).Has(peer)
+		})
+		if len(unmet) == 0 {
+			return
+		}
+
+		d.add(rankNetwork, problem.CodeOldAddress, n, d.howToResolveAgain(n, unmet),
+			"corosync may be using an old address for %s: %s has changed since it started",
+			problem.NamesOrCount(view.NamesOf(unmet)), hosts.Path).explaining(notThere...).explaining(problem.CodeNotQuorate)
+	})
+}
+
+// howToResolveAgain restarts a node with quorum only if its peers reach the unmet nodes, which can then take its place.
+func (d *diagnosis) howToResolveAgain(n *view.Node, unmet []*view.Node) howto.Remedy {
+	start := howto.Tool("start", n.Name)
+	if !n.Facts.Runtime.Quorum.Quorate {
+		return howto.Step("Restart corosync on the node", howto.Tool("stop", n.Name), start)
+	}
+
+	missesOne := func(peer *view.Node) bool {
+		stateTo := node.LinkStates(peer.Facts.Runtime, 0)
+		return peer != n && slices.ContainsFunc(unmet, func(u *view.Node) bool { return stateTo(u.Conf.ID) != quorum.Connected })
+	}
+	stop := howto.Tool("stop", n.Name, "--force")
+	if seen := d.v.PartitionOf(n).Seen; len(seen) == 1 || slices.ContainsFunc(seen, missesOne) {
+		return howto.Join(howto.Step("Test the network first", howto.Tool("check")),
+			howto.If("If it works, restart corosync on the node, which may stop services", stop, start))
+	}
+	return howto.Step("Restart corosync on the node. Services may stop until the other nodes have regained quorum", stop, start)
 }

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/ssh"
 )
 
 // findPacemakerFaults adds what the examination of Pacemaker has found. --fix leaves all of it to the admin, because
@@ -21,6 +22,23 @@ func (d *diagnosis) findPacemakerFaults() {
 		}
 		d.causes = append(d.causes, c)
 	}
+}
+
+// findUnreadableCIBs finds a CIB that Pacemaker may not open, for example because root has restored it from a backup.
+func (d *diagnosis) findUnreadableCIBs() {
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		if len(s.ForeignCIBFiles) == 0 || !n.Facts.CIB {
+			return
+		}
+
+		chown := view.CommandOnNode(n, ssh.Quote(append([]string{"chown", "hacluster:haclient"}, s.ForeignCIBFiles...)...))
+		c := d.add(rankHung, problem.CodePacemaker, n, howto.Step("Correct the owner", chown),
+			"Pacemaker cannot open %s, because it does not belong to hacluster", s.ForeignCIBFiles[0])
+		if n.Facts.PacemakerErr != nil {
+			restart := howto.Step("Restart Pacemaker on the node", view.CommandOnNode(n, "systemctl restart pacemaker"))
+			c.explaining(problem.CodePacemaker).remedy = howto.Join(c.remedy, restart)
+		}
+	})
 }
 
 // findWatchdogTimeouts finds timeouts of sbd and of Proxmox VE's HA that are too short for corosync's token timeout.

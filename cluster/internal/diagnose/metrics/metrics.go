@@ -27,6 +27,7 @@ type Reading struct {
 func Text(r Reading) string {
 	e := &exposition{cluster: r.Status.Cluster.Name}
 	e.addOutcome(r.At, true, r.Status.Problems)
+	e.addImpact(r.Status.Impact)
 	e.addQuorum(r.Status)
 	e.addNodes(r.Status)
 	e.addLinks(r.Links)
@@ -55,6 +56,13 @@ func (e *exposition) addOutcome(at time.Time, isUp bool, ps problem.Problems) {
 	for _, p := range ps {
 		code, severity := string(p.Code), string(p.Severity)
 		problems.addCount(counts[[2]string{code, severity}], "code", code, "severity", severity)
+	}
+}
+
+func (e *exposition) addImpact(impact []status.Impact) {
+	down := e.metric("service_down", "Something that is down for clients, such as a resource or a guest. The value is always 1.")
+	for _, i := range impact {
+		down.add(1, "kind", i.Kind, "id", i.ID, "node", i.Node)
 	}
 }
 

@@ -49,6 +49,7 @@ func AfterStop(v *View, p *node.Plan) *View {
 		f := factsAfter(n.Facts, p, n.Facts.Conf)
 		if !f.Units["corosync"].Running() {
 			f.Runtime, f.Pacemaker, f.KeyUnloaded = nil, nil, false
+			forecastUnit(f, op.StopUnit("pacemaker")) // its unit requires corosync's
 		}
 		after.Nodes[i].Facts = f
 	}

@@ -204,6 +204,9 @@ func (v *View) HowToRejoin() howto.Remedy {
 
 // HowToEndSplit returns the remedy for a command that a split cluster refuses.
 func (v *View) HowToEndSplit() howto.Remedy {
+	if added, _ := v.HalfAdded(); len(added) > 0 {
+		return howto.Step("Finish the addition of "+problem.AndList(NamesOf(added))+" first. To see how, run", howto.Tool("doctor"))
+	}
 	if remedy := v.HowToRejoin(); remedy != howto.None {
 		return remedy
 	}
@@ -274,4 +277,11 @@ func (v *View) stopCommands(nodes []*Node) []howto.Command {
 
 func askDoctorAgain() howto.Remedy {
 	return howto.Step("Then, to see how to continue, run", howto.Tool("doctor"))
+}
+
+// HasMet reports whether a node id has been a member at any time since corosync started on a machine. corosync must be running.
+func HasMet(f *node.Facts, id node.ID) bool {
+	_, isKnown := f.Runtime.CmapValue(fmt.Sprintf("runtime.members.%d.status", id))
+	_, isKnownTo24 := f.Runtime.CmapValue(fmt.Sprintf("runtime.totem.pg.mrp.srp.members.%d.status", id))
+	return isKnown || isKnownTo24
 }

@@ -11,7 +11,7 @@ import (
 // HasSettledNodelist reports whether the nodelist is known to be current: the only quorate partition runs it, and no
 // operation is changing it.
 func (v *View) HasSettledNodelist() bool {
-	if v.QuorumState() != OneQuorum || slices.ContainsFunc(v.ReachedFacts(), isInOperation) {
+	if v.QuorumState() != OneQuorum || slices.ContainsFunc(v.ReachedFacts(), isInOperation) || FindLongerNodelist(v.ReachedFacts()) != nil {
 		return false
 	}
 	main := Partitions(v)[0]

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -236,11 +235,7 @@ func checkNoLoneNodeBehind(ps *problem.Problems, v *View, starting []string) {
 		}
 
 		hasMet := func(other Node) bool {
-			if other.Conf == nil || other.Name == n.Name {
-				return false
-			}
-			_, isKnown := n.Facts.Runtime.CmapValue(fmt.Sprintf("runtime.members.%d.status", other.Conf.ID))
-			return isKnown
+			return other.Conf != nil && other.Name != n.Name && HasMet(n.Facts, other.Conf.ID)
 		}
 		running, version := n.Facts.SeenState().Version, v.Conf.ConfigVersion()
 		own := v.PartitionOf(n)

@@ -1,0 +1,100 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/op"
+)
+
+// This file is about nodes on which corosync cannot complete a membership. A clean stop needs messages, so it would hang.
+
+// findHalfAdded turns an incomplete addition into the one cause of its symptoms, which the rules before it have found.
+// The remedy is for the admin, in case no repair can be planned.
+func (d *diagnosis) findHalfAdded() {
+	added, source := d.v.HalfAdded()
+	if len(added) == 0 || len(d.overwritten) > 0 {
+		return
+	}
+
+	d.causes = slices.DeleteFunc(d.causes, func(c *Cause) bool {
+		return status.FollowsFromHalfAdded(c.Code) || c.Code == problem.CodeUndelivered
+	})
+	for _, p := range d.status.Problems {
+		if p.Code != problem.CodeHalfDone {
+			continue
+		}
+		remedy := howto.Step("Give all members the file that lists "+p.Node, howto.Tool("conf", "sync", "--from", source.Name))
+		if view.IsActive(d.v.Node(p.Node)) {
+			remedy = howto.Join(howto.Step("Power off "+p.Node+", because a clean stop would hang"), remedy,
+				howto.Step("Power it on again, and see what is left", howto.Tool("doctor")))
+		}
+		c := d.add(rankFile, p.Code, nil, remedy, "%s", p.Message).
+			explaining(notThere...).explaining(p.Code, problem.CodeUndelivered, problem.CodeNotQuorate)
+		c.Node, c.hides, c.needsPersonFirst = p.Node, true, view.IsActive(d.v.Node(p.Node))
+	}
+}
+
+// findStuckNodes finds a corosync that still reports members which have dropped it long ago. That happens with udpu after
+// the node has lost its address for a while.
+func (d *diagnosis) findStuckNodes() {
+	if len(d.parts) < 2 || d.hasNetworkCause() {
+		return
+	}
+
+	for _, own := range d.parts {
+		n := own.Seen[0]
+		hasDroppedIt := func(p *view.Partition) bool {
+			return !p.Has(n) && own.Has(p.Seen[0]) && isSettled(p.Seen[0].Facts) && isSettled(n.Facts)
+		}
+		if len(own.Seen) > 1 || n.Conf == nil || !slices.ContainsFunc(d.parts, hasDroppedIt) {
+			continue
+		}
+
+		c := d.add(rankHung, problem.CodeHung, n, howto.Step("Reset the node, because a clean stop would hang"),
+			"corosync is stuck in a membership that the other nodes have left").explaining(notThere...)
+		if canBeKilled(n) && !pacemaker.Runs(n.Facts) { // its CIB is stuck too, and may lack a resource
+			c.remedy = howto.Step("Kill corosync on the node, and start it again")
+			c.fixedByCommand(d.v, fix{verb: fixKill, nodes: []string{n.Name}})
+		}
+	}
+}
+
+// isSettled reports whether a node has had its membership for so long that all others must have noticed.
+func isSettled(f *node.Facts) bool {
+	if f.Signs == nil {
+		return false
+	}
+	for _, line := range slices.Backward(f.Signs.Log) {
+		if strings.Contains(line.Text, " Members[") {
+			return f.Clock.Sub(line.At) > joinTime+f.Runtime.MoreTime()
+		}
+	}
+	return len(f.Signs.Log) > 0 // other lines have pushed it out
+}
+
+// canBeKilled reports whether the sudden end of corosync on a node takes no work down, and lets no watchdog expire.
+// The node checks corosync's own watchdog before the kill.
+func canBeKilled(n *view.Node) bool {
+	f := n.Facts
+	hasWatchdog := f.Units["sbd"].Running() || f.PVE != nil && f.PVE.Watchdog
+	return len(f.Unread()) == 0 && !hasWatchdog && !f.DLM && !f.Units["dlm"].Running() && !mayRunResources(n)
+}
+
+// planKill plans the end of corosync on nodes for which canBeKilled is true.
+func planKill(names []string, v *view.View) *node.Plan {
+	p := v.NewPlan()
+	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
+	p.Steps = []node.Step{{
+		ID: "kill", What: "kill the cluster services on " + problem.AndList(names), Class: node.ClassStop,
+		Do:     node.ActOn(names, op.KillCorosync()),
+		Stands: "the killed services are not started again",
+	}}
+	return p
+}
