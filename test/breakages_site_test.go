@@ -36,6 +36,7 @@ type drawnCase struct {
 	*site
 	drawnCluster
 	breakage breakage
+	rng      *rand.Rand // for the details of the breakage
 
 	victim    string
 	victims   []string // for a breakage that can hit all nodes: the victim, or all
@@ -45,8 +46,8 @@ type drawnCase struct {
 // drawCase returns the case of a seed. Every fourth seed has Proxmox VE.
 func drawCase(seed int) *drawnCase {
 	rng := rand.New(rand.NewPCG(uint64(seed), 0xb4ea))
-	all := slices.Concat(halfDoneProcedures(), damagedFiles(), packetFilters())
-	c := &drawnCase{}
+	all := allBreakages()
+	c := &drawnCase{rng: rng}
 	for c.breakage.fits == nil || !c.breakage.fits(c.drawnCluster) {
 		c.breakage = all[rng.IntN(len(all))]
 		for range 20 { // so a breakage that needs a rare cluster is as likely as any other
@@ -81,6 +82,9 @@ func (c *drawnCase) String() string {
 	return fmt.Sprintf("%s; victim %s of %v; restart %v; %+v", c.breakage.name, c.victim, c.victims, c.restarted, c.drawnCluster)
 }
 
+// names returns the nodes with which the cluster is built.
+func (c *drawnCase) names() []string { return c.site.names()[:c.size] }
+
 func (c *drawnCase) others() []string { return lists.Without(c.names(), []string{c.victim}) }
 
 // build boots the nodes, and makes a cluster that serves its client.
@@ -95,9 +99,15 @@ func (c *drawnCase) build(t *testing.T) {
 	default:
 		o.Packages = append(o.Packages, "firewalld", "netbase")
 	}
+	if c.breakage.needsTools {
+		o.Packages = append(o.Packages, "crmsh", "pcs")
+	}
+	if c.breakage.needsSpare {
+		o.Nodes++
+	}
 	c.site = newSite(t, o)
-	for _, name := range append(c.names(), "q1") {
-		c.on(name, `systemctl -q disable --now firewalld || true
+	for _, name := range append(c.site.names(), "q1") {
+		c.on(name, `for unit in firewalld pcsd pcsd-ruby; do ! systemctl -q is-enabled $unit || systemctl -q disable --now $unit; done
 systemctl -q disable pacemaker && systemctl kill -s KILL pacemaker && systemctl stop pacemaker; rm -f /var/lib/pacemaker/cib/*`)
 	}
 
@@ -135,8 +145,9 @@ func (c *drawnCase) startWorkload() {
 	case pacemakerWorkload:
 		_, cib, err := prepareShop(c.t.Context(), c.Lab)
 		try(c.site, err)
-		cib = lab.ListInCIB(c.Nodes(), strings.Replace(cib, `node="n3"`, `node="n1"`, 1))
-		c.onEach("cd /var/lib/pacemaker/cib && echo '" + cib + "' >cib.xml && chown hacluster:haclient cib.xml; systemctl -q enable --now pacemaker")
+		cib = lab.ListInCIB(c.Nodes()[:c.size], strings.Replace(cib, `node="n3"`, `node="n1"`, 1))
+		members := &site{c.Part(c.names()...), c.t, c.home}
+		members.onEach("cd /var/lib/pacemaker/cib && echo '" + cib + "' >cib.xml && chown hacluster:haclient cib.xml; systemctl -q enable --now pacemaker")
 	}
 }
 
@@ -168,14 +179,20 @@ func (c *drawnCase) isServed() bool {
 	case pveWorkload:
 		return c.succeeds(c.victim, "kill -0 $(cat /run/qemu-server/100.pid)")
 	case pacemakerWorkload:
-		return bmcSite{site: c.site}.servesShop(c.names()...)
+		return bmcSite{site: c.site}.servesShop(c.site.names()...)
 	}
 	return slices.ContainsFunc(c.names(), func(name string) bool { return c.succeeds(name, "corosync-quorumtool -s | grep 'Quorate: *Yes'") })
 }
 
 // isWhole reports whether the client is served, and every node has all votes and delivers the messages of the others.
 func (c *drawnCase) isWhole() bool {
-	votes := c.size
+	listed := c.site.names()
+	if c.breakage.needsTools { // a repair may finish the procedure or take it back
+		listed = lists.Filter(listed, func(name string) bool {
+			return slices.ContainsFunc(c.names(), func(on string) bool { return c.succeeds(on, "corosync-cmapctl nodelist | grep '= "+name+"$'") })
+		})
+	}
+	votes := len(listed)
 	if c.hasDevice {
 		votes++
 	}
@@ -187,7 +204,7 @@ func (c *drawnCase) isWhole() bool {
 		script += `timeout 3 cibadmin -Q --xpath "//node_state[@uname='$(uname -n)'][@join='member']" || exit 1` + "\n"
 	}
 	fails := func(name string) bool { return !c.succeeds(name, script+cpgClient) }
-	return !slices.ContainsFunc(slices.Concat(c.others(), c.names()), fails) && c.isServed()
+	return !slices.ContainsFunc(slices.Concat(c.others(), listed), fails) && c.isServed()
 }
 
 // becomes reports whether a condition holds within some time.

@@ -4,6 +4,7 @@ package test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -18,7 +19,13 @@ type breakage struct {
 	plant  func(*drawnCase)
 	person func(*drawnCase) // what no command can do; nil: nothing
 
-	isLatent bool // it shows only when a node restarts
+	isLatent   bool // it shows only when a node restarts
+	needsTools bool // pcs and crmsh
+	needsSpare bool // one more machine, which is not in the cluster
+}
+
+func allBreakages() []breakage {
+	return slices.Concat(halfDoneProcedures(), interruptedProcedures(), damagedFiles(), openedFiles(), packetFilters())
 }
 
 func anyCluster(drawnCluster) bool      { return true }
@@ -79,10 +86,11 @@ func halfDoneProcedures() []breakage {
 	}
 }
 
+// damagedFiles leaves corosync.conf alone on Proxmox VE, where pmxcfs restores it at each boot.
 func damagedFiles() []breakage {
 	return []breakage{
-		{name: "no corosync.conf", codes: "config-invalid half-done", fits: anyCluster, isLatent: true, plant: onVictim("rm " + conf)},
-		{name: "a truncated corosync.conf", codes: "syntax config-invalid", fits: anyCluster, isLatent: true,
+		{name: "no corosync.conf", codes: "config-invalid half-done", fits: withoutPVE, isLatent: true, plant: onVictim("rm " + conf)},
+		{name: "a truncated corosync.conf", codes: "syntax config-invalid", fits: withoutPVE, isLatent: true,
 			plant: onVictim("truncate -s 150 " + conf)},
 		{name: "no authkey", codes: "key-missing", fits: withKnet, isLatent: true, plant: onVictims("rm /etc/corosync/authkey")},
 		{name: "no state directory", codes: "corosync-failed", fits: anyCluster, isLatent: true,

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,7 @@ import (
 var (
 	breakageCount = flag.Int("breakages", 3, "how many breakages are drawn for doctor")
 	firstBreakage = flag.Int("first-breakage", 1, "the seed of the first of them")
+	onlyBreakages = flag.String("each-breakage", "", "draw one case of each class whose name matches this regular expression")
 )
 
 const (
@@ -39,12 +41,8 @@ func TestNodeDoctorRepairsDrawnBreakages(t *testing.T) {
 	var broken, right int
 	var times []time.Duration
 	t.Run("seed", func(t *testing.T) {
-		for seed, drawn := *firstBreakage, 0; drawn < *breakageCount; seed++ {
+		for _, seed := range drawSeeds() {
 			c := drawCase(seed)
-			if c.workload == pveWorkload && os.Getenv("CLUSTERCTL_PVE_TREE") == "" {
-				continue
-			}
-			drawn++
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				t.Parallel()
 				t.Log(c)
@@ -76,6 +74,20 @@ func TestNodeDoctorRepairsDrawnBreakages(t *testing.T) {
 	t.Logf("the median repair took %v", times[len(times)/2].Round(time.Second))
 }
 
+// drawSeeds returns the seeds that the flags ask for.
+func drawSeeds() []int {
+	var seeds []int
+	wanted, seen := regexp.MustCompile(*onlyBreakages), map[string]bool{}
+	for seed := *firstBreakage; len(seeds) < *breakageCount && seed < *firstBreakage+10000; seed++ {
+		c := drawCase(seed)
+		canRun := c.workload != pveWorkload || os.Getenv("CLUSTERCTL_PVE_TREE") != ""
+		if name := c.breakage.name; canRun && (*onlyBreakages == "" || wanted.MatchString(name) && !seen[name]) {
+			seeds, seen[name] = append(seeds, seed), true
+		}
+	}
+	return seeds
+}
+
 // printedDiagnosis is what a script reads of doctor.
 type printedDiagnosis struct {
 	Causes []printedCause
@@ -105,9 +117,14 @@ func (c *drawnCase) followDoctor() bool {
 		}
 		tried = append(tried, fmt.Sprint(commands))
 
+		if round == 0 {
+			c.record(commands)
+			c.checkFitsScreen()
+		}
 		if c.breakage.person != nil && len(d.Causes) > 0 {
 			c.breakage.person(c)
 		}
+		c.restoreLogins(d)
 		if !c.runAll(commands) {
 			break
 		}
@@ -122,6 +139,17 @@ func (c *drawnCase) followDoctor() bool {
 		c.t.Error("not repaired")
 	}
 	return isWhole
+}
+
+// restoreLogins goes to the console of a node if doctor says that it needs a key outside pmxcfs.
+func (c *drawnCase) restoreLogins(d printedDiagnosis) {
+	const keys = "/root/.ssh/authorized_keys2"
+	for _, cause := range d.Causes {
+		if n := c.Node(cause.Node); n != nil && strings.Contains(cause.Remedy, keys) {
+			key, err := exec.Command("ssh-keygen", "-y", "-f", c.Home()+"/.ssh/id_ed25519").Output()
+			try(c.site, err, n.WriteFile(keys, key, 0o600))
+		}
+	}
 }
 
 func (c *drawnCase) diagnose() printedDiagnosis {

@@ -3,11 +3,15 @@
 package test
 
 import (
+	"cmp"
 	"maps"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
@@ -16,20 +20,29 @@ import (
 // isFixed requires that doctor names a cause first and on one screen, and that --fix then serves the client.
 func (c *drawnCase) isFixed(code problem.Code) {
 	c.t.Helper()
-	if d := c.diagnose(); len(d.Causes) == 0 || d.Causes[0].Code != code {
+	d := c.diagnose()
+	if c.breakage.name != "" {
+		c.record(printedCause{Steps: d.Repair}.commands())
+	}
+	if len(d.Causes) == 0 || d.Causes[0].Code != code {
 		c.t.Errorf("the first cause is not %s", code)
 	}
 
-	rows := 0
-	for line := range strings.Lines(c.shows(cli.ExitBad, "doctor").out) {
+	c.checkFitsScreen()
+	c.t.Log(c.ctl("doctor", "--fix", "--yes"))
+	if !c.becomes(2*time.Minute, c.isWhole) {
+		c.t.Errorf("the cluster is not whole: %v", c.ctl("doctor"))
+	}
+}
+
+func (c *drawnCase) checkFitsScreen() {
+	c.t.Helper()
+	rows, report := 0, c.ctl("doctor", "--connect-timeout", "2s").out
+	for line := range strings.Lines(report) {
 		rows += (len(line) + 79) / 80
 	}
 	if rows > 24 {
-		c.t.Errorf("doctor needs %d rows of 80 columns", rows)
-	}
-
-	if r := c.ctl("doctor", "--fix", "--yes"); !c.becomes(2*time.Minute, c.isWhole) {
-		c.t.Errorf("the cluster is not whole: %v\n%v", r, c.ctl("doctor"))
+		c.t.Errorf("doctor needs %d rows of 80 columns:\n%s", rows, report)
 	}
 }
 
@@ -119,4 +132,81 @@ func TestNodeAPairThatBootsWithTwoKeys(t *testing.T) {
 	c.onEach("touch /run/not-fenced")
 	c.isFixed(problem.CodeKeyDrift)
 	c.onEach("test -e /run/not-fenced")
+}
+
+// A node that only one member lists stalls the ring. The service keeps running while the addition is finished.
+//
+//suite:containers 90s
+func TestNodeAHalfAddedNode(t *testing.T) {
+	t.Parallel()
+	c := &drawnCase{drawnCluster: drawnCluster{workload: pacemakerWorkload, suite: "bookworm", size: 3}, victim: "n1"}
+	c.breakage = breakageNamed("an addition with crmsh")
+	c.build(t)
+	const shop = "systemctl show -P InvocationID shop"
+	before := c.on("n1", shop)
+	for _, step := range halfAddition() {
+		step(c)
+	}
+	c.await("the ring stalls", func() bool { return !c.succeeds("n2", cpgClient) })
+
+	c.mentions(c.must(cli.ExitFailed, "stop", "--all", "--yes", "-o", "json"), string(problem.CodeUndelivered))
+	c.shows(cli.ExitBad, "doctor")
+	c.mentions(c.must(cli.ExitOK, "doctor", "--fix", "--dry-run", "-o", "json"), `"later"`)
+	c.isFixed(problem.CodeHalfDone)
+	if now := c.on("n1", shop); now != before || c.status().Quorum.Nodes != 4 {
+		t.Errorf("the service was restarted (%s, then %s), or n4 has not joined", before, now)
+	}
+}
+
+// The report of a healthy cluster is short. The resources of a dead node that cannot be fenced do not count as started.
+//
+//suite:containers 50s
+func TestNodeTheWorkOfAnUnfencedNodeIsDown(t *testing.T) {
+	t.Parallel()
+	c := &drawnCase{drawnCluster: drawnCluster{workload: pacemakerWorkload, suite: "bookworm", size: 2}, victim: "n1"}
+	c.build(t)
+	c.on("n1", "crm_resource --wait")
+	report := c.shows(cli.ExitOK, "doctor").out
+	if head, _, _ := strings.Cut(report, "limit "); strings.Count(head, "\n") > 2 {
+		t.Errorf("the report of a healthy cluster is long:\n%s", report)
+	}
+
+	c.on("n2", nftRule("output", "meta l4proto udp udp dport != 5405 reject"))
+	try(c.site, c.Node("n1").Kill(t.Context()))
+	c.await("the shop is reported as down", func() bool {
+		return slices.ContainsFunc(c.status().Impact, func(i cluster.Impact) bool { return i.ID == "shop" && i.Node == "n1" })
+	})
+	c.shows(cli.ExitBad, "status")
+	c.mentions(c.ctl("status", "-o", "prometheus"), `id="shop"`)
+}
+
+func breakageNamed(name string) breakage {
+	all := allBreakages()
+	return all[slices.IndexFunc(all, func(b breakage) bool { return b.name == name })]
+}
+
+// Draws have found these. A seed would not keep them, because it stands for another case whenever a class is added.
+//
+//suite:containers 200s
+func TestNodeDoctorRepairsRareBreakages(t *testing.T) {
+	for i, rare := range []struct {
+		name      string
+		cluster   drawnCluster
+		restarted []string
+	}{
+		{"nftables for large packets", drawnCluster{workload: plainWorkload, suite: "bookworm", size: 2, usesUDPU: true}, []string{"n1"}},
+		{"a stale address in /etc/hosts", drawnCluster{workload: pacemakerWorkload, suite: "trixie", size: 3, usesNames: true}, []string{"n3"}},
+		{"a new address that is not in the file", drawnCluster{workload: plainWorkload, suite: "trixie", size: 3, usesUDPU: true}, nil},
+	} {
+		t.Run(strconv.Itoa(i), func(t *testing.T) {
+			t.Parallel()
+			c := &drawnCase{drawnCluster: rare.cluster, breakage: breakageNamed(rare.name), restarted: rare.restarted}
+			c.victim = cmp.Or(append(rare.restarted, "n1")...)
+			t.Log(c)
+			if c.build(t); !c.breakIt() {
+				t.Fatal("it breaks nothing")
+			}
+			c.followDoctor()
+		})
+	}
 }
