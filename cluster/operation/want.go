@@ -49,6 +49,7 @@ func (r *run) await(ctx context.Context, w node.Want) error {
 func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.Runtime, error) {
 	names := r.Names()
 	a := &awaiting{run: r, Want: w, began: time.Now(), answers: map[string]*node.Runtime{}, unseen: map[string]condition{}}
+	a.stoppedAt = map[string]time.Time{}
 	left := lists.Filter(w.Members, func(m node.Member) bool {
 		return slices.Contains(names, m.Name) // the others were already offline before the operation
 	})
@@ -70,7 +71,9 @@ func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.R
 		if err != nil {
 			return node.WrapError(m.Name, err)
 		}
-		return r.notFormed(n, waited, cmp.Or(a.unseen[m.Name], unanswered()))
+		missing := cmp.Or(a.unseen[m.Name], unanswered())
+		message := fmt.Sprintf("timed out after %s waiting for %s%s", op.ShortDuration(waited), missing, text.OrNothing(": ", missing.cause))
+		return r.notFormed(n, message, missing)
 	})
 }
 
@@ -155,6 +158,8 @@ type awaiting struct {
 	more    time.Duration            // time beyond the deadline, because the cluster has longer timeouts
 	answers map[string]*node.Runtime // answers of members that see the wanted state, by name
 	unseen  map[string]condition     // what each member does not see yet, by name; zero: it sees everything
+
+	stoppedAt map[string]time.Time // when corosync was first seen stopped, by name
 }
 
 // whatIsMissing returns the waiting line, or "". It names the condition that most members are waiting for.
@@ -213,8 +218,8 @@ func (a *awaiting) pollMember(ctx context.Context, m node.Member) error {
 	case err != nil: // the wait has timed out, so the previous answer counts
 	case rt == nil && a.Later:
 		return session.NotRunning(m.Name)
-	case rt == nil && missing == notStarted() && time.Since(a.began) > restartTime && !a.reboots():
-		return a.notFormed(n, time.Since(a.began).Round(time.Second), missing)
+	case a.noteStopped(m.Name, rt == nil) > restartTime && !a.reboots():
+		return a.notFormed(n, "corosync has exited", notStarted())
 	default:
 		missing, isWaived = a.judgeAnswer(m, rt)
 	}
@@ -228,6 +233,20 @@ func (a *awaiting) pollMember(ctx context.Context, m node.Member) error {
 		a.answers[m.Name] = rt.QuorumOnly()
 	}
 	return nil
+}
+
+// noteStopped records whether corosync is stopped on a member, and returns for how long it has been seen like that.
+func (a *awaiting) noteStopped(name string, isStopped bool) time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !isStopped {
+		delete(a.stoppedAt, name)
+		return 0
+	}
+	if _, isKnown := a.stoppedAt[name]; !isKnown {
+		a.stoppedAt[name] = time.Now()
+	}
+	return time.Since(a.stoppedAt[name])
 }
 
 // reboots reports whether corosync may still be waiting for the rest of a node's boot.
@@ -313,9 +332,7 @@ func RemedyForQuorum(host string, votes int) howto.Remedy {
 
 // notFormed returns the error for a Want that was not met in time. It includes the end of corosync's journal unless
 // the Reporter declines that. If corosync has exited, it always does, because only the journal says why.
-func (r *run) notFormed(n node.Node, waited time.Duration, missing condition) error {
-	message := fmt.Sprintf("timed out after %s waiting for %s%s", op.ShortDuration(waited), missing, text.OrNothing(": ", missing.cause))
-
+func (r *run) notFormed(n node.Node, message string, missing condition) error {
 	if r.ShowsLogs() || missing == notStarted() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
