@@ -94,6 +94,8 @@ type Arbiter struct {
 	TLS       string // Supported, Unsupported or Required; "": it does not run
 	Authority string // the certificate with which it signs; "": it has none yet
 	Clusters  map[string]map[ID]ArbiterClient
+
+	HasDatabase bool // files of a certificate database exist, even if they are damaged
 }
 
 // ArbiterClient is a node that is connected to corosync-qnetd.
@@ -203,6 +205,7 @@ func parseArbiter(sec map[string]Section) *Arbiter {
 		Installed: sec["installed"].status == 0, Active: sec["active"].status == 0,
 		Authority: strings.TrimSpace(sec["authority"].Unchecked()), Clusters: ParseClients(sec["clusters"].Unchecked()),
 	}
+	q.HasDatabase = sec["database"].Unchecked() != ""
 	q.TLS, _, _ = strings.Cut(parseLabels(sec["summary"].Unchecked())["TLS"], " ")
 	q.Active = q.Active || q.TLS != "" // it answers
 	q.NoUnit = q.Installed && strings.TrimSpace(sec["unit"].Unchecked()) != "loaded"

@@ -31,4 +31,5 @@ look_arbiter() {
   run summary timeout 5 corosync-qnetd-tool -s
   run clusters timeout 5 corosync-qnetd-tool -lv
   run authority certutil -L -d /etc/corosync/qnetd/nssdb -n 'QNet CA' -a
+  run database compgen -G '/etc/corosync/qnetd/nssdb/*.db'
 }

@@ -134,6 +134,10 @@ func (s DeviceSpec) checkQnetdStart(ps *problem.Problems, q *node.Arbiter) {
 				howto.Or("Alternatively, stop corosync-qnetd; all clusters that use it will then need new certificates"),
 			),
 			"corosync-qnetd is still running, but its certificate authority is missing from the certificate database")
+	case q.Authority == "" && q.HasDatabase:
+		ps.WarnWith(problem.CodeDevice, host,
+			howto.If("If other clusters use this arbiter, restore /etc/corosync/qnetd/nssdb from a backup, or they will need new certificates"),
+			"the certificate database of corosync-qnetd is damaged; it will be kept as nssdb.bak, and a new one will be created")
 	case q.Authority == "":
 		ps.Warn(problem.CodeDevice, host, "", "corosync-qnetd has no certificates yet; they will be created")
 	case !q.Active:
