@@ -136,10 +136,11 @@ func (f Filter) zoneOf(device string) string {
 	return packetfilter.Packet{From: peer, To: peer, Device: device}.Zone(packetfilter.EntryOf(f))
 }
 
-// hasChainNamed reports whether the name of a chain contains part. It looks at all chains that the filter's hook leads to.
+// hasChainNamed reports whether the filter belongs to the program whose chains have part in their names. A policy belongs to
+// any program whose rules come before it.
 func (f Filter) hasChainNamed(part string) bool {
-	hasPart := func(c *packetfilter.Chain) bool { return strings.Contains(c.Name, part) }
-	return strings.Contains(f.Chain, part) || slices.ContainsFunc(f.chains, hasPart)
+	isInUse := func(c *packetfilter.Chain) bool { return strings.Contains(c.Name, part) && len(c.Rules) > 0 }
+	return strings.Contains(f.Chain, part) || f.Rule == policyDrop && slices.ContainsFunc(f.chains, isInUse)
 }
 
 // byDirection returns the text for the direction of the filter's packets.
