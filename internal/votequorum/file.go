@@ -37,12 +37,7 @@ var settings = risk.Settings{
 
 // NewFile returns what votequorum reads from f. conf is the meaning of f, and must have an id for every node.
 func NewFile(f *corosyncconf.File, conf corosyncconf.Config) *File {
-	file := &File{conf: conf, votes: map[ID]int{}, expected: conf.ExpectedVotesWith(0)}
-	for _, n := range conf.Nodes {
-		file.votes[n.ID] = n.Votes
-		file.nodeVotes += n.Votes
-	}
-
+	file := FileWith(conf)
 	for _, section := range f.Root().Sections("quorum") {
 		for _, o := range optionsBelow(section, "") {
 			file.setsWaitForAll = file.setsWaitForAll || o.Key == "wait_for_all"
@@ -55,6 +50,23 @@ func NewFile(f *corosyncconf.File, conf corosyncconf.Config) *File {
 		file.unmodelled = append(file.unmodelled, "quorum.device.net.algorithm")
 	}
 	return file
+}
+
+// FileWith is NewFile for a file whose text is not at hand. It takes wait_for_all to follow two_node, and knows of no other settings.
+func FileWith(conf corosyncconf.Config) *File {
+	file := &File{conf: conf, votes: map[ID]int{}, expected: conf.ExpectedVotesWith(0)}
+	for _, n := range conf.Nodes {
+		file.votes[n.ID] = n.Votes
+		file.nodeVotes += n.Votes
+	}
+	return file
+}
+
+// QuorumAtStart returns the votes that a node requires when it starts alone with conf.
+func QuorumAtStart(conf corosyncconf.Config) int {
+	d := daemon{rules: rules{twoNode: conf.Quorum.TwoNode && !conf.Quorum.AutoTieBreaker}}
+	needed, _ := d.quorumFor(count{}, conf.ExpectedVotesWith(0))
+	return needed
 }
 
 // optionsBelow returns the options of a section and of its subsections, with their paths as keys.

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/op"
+	"clusterctl/quorum"
 )
 
 const mostNodes = 384
@@ -123,6 +124,26 @@ func BenchmarkTallyWithout(b *testing.B) {
 	for b.Loop() {
 		if !quorumcheck.Observe(conf, nodes).TallyWithout(strings.Fields(all), []string{"n7"}).Quorate {
 			b.Fatal("quorum is lost")
+		}
+	}
+}
+
+// BenchmarkCountSurvivable measures what status asks. The file has no config_version, like those that pcs writes.
+func BenchmarkCountSurvivable(b *testing.B) {
+	conf, all := parse(b, confText(strings.Repeat("1 ", mostNodes))), span(1, mostNodes)
+	loaded := quorum.Cmap{"quorum.provider": {Text: "corosync_votequorum"}}
+	for i := range mostNodes {
+		loaded[fmt.Sprintf("nodelist.node.%d.nodeid", i)] = quorum.Value{Text: fmt.Sprint(i + 1)}
+		loaded[fmt.Sprintf("nodelist.node.%d.name", i)] = quorum.Value{Text: fmt.Sprint("n", i+1)}
+	}
+	nodes := nodesOf(conf, all)
+	for _, n := range nodes {
+		n.Runtime.Cmap = loaded
+	}
+
+	for b.Loop() {
+		if got := quorumcheck.Observe(conf, nodes).PartitionOf(idsOf(all)).CountSurvivable(); got != (mostNodes-1)/2 {
+			b.Fatalf("survives %d failures", got)
 		}
 	}
 }

@@ -3,7 +3,7 @@ package quorumcheck
 import (
 	"cmp"
 	"fmt"
-	"math"
+	"hash/fnv"
 	"slices"
 	"strings"
 
@@ -121,7 +121,11 @@ func (c *Cluster) fileOf(n Node) *votequorum.File {
 // loadedFile returns the file that corosync has loaded on a running node, or nil if only its votes were read.
 func (c *Cluster) loadedFile(n Node) *votequorum.File {
 	version, _ := n.Runtime.CmapValue("totem.config_version")
-	key := "loaded " + cmp.Or(version.Text, n.Name) + " " + n.ConfHash // without a version, any two nodes may differ
+	if version.Text == "" { // equal nodes must share a file, or the model could not treat them as one
+		version.Text = digestOfVotingKeys(n.Runtime)
+	}
+
+	key := "loaded " + version.Text + " " + n.ConfHash
 	if c.files[key] == nil {
 		if f := LoadedConf(n.Runtime); f != nil {
 			c.files[key] = c.newFile(f)
@@ -130,11 +134,28 @@ func (c *Cluster) loadedFile(n Node) *votequorum.File {
 	return c.files[key]
 }
 
+func isVotingKey(key string) bool {
+	return strings.HasPrefix(key, "nodelist.node.") || strings.HasPrefix(key, "quorum.")
+}
+
+// digestOfVotingKeys returns a text that is the same for nodes which have loaded the same nodelist and quorum section.
+func digestOfVotingKeys(rt *node.Runtime) string {
+	var sum uint64
+	for key, value := range rt.CmapValues() {
+		if isVotingKey(key) {
+			digest := fnv.New64a()
+			digest.Write([]byte(key + "=" + value.Text))
+			sum += digest.Sum64() // the keys come in any order
+		}
+	}
+	return fmt.Sprintf("digest %x", sum)
+}
+
 // LoadedConf returns the nodelist and the quorum section that corosync has loaded, or nil if they were not read.
 func LoadedConf(rt *node.Runtime) *corosyncconf.File {
 	keys, hasNodelist := map[string]string{}, false
 	for key, value := range rt.CmapValues() {
-		if strings.HasPrefix(key, "nodelist.") || strings.HasPrefix(key, "quorum.") {
+		if isVotingKey(key) {
 			keys[key] = value.Text
 		}
 		hasNodelist = hasNodelist || strings.HasPrefix(key, "nodelist.node.")
@@ -150,7 +171,7 @@ func (c *Cluster) newFile(f *corosyncconf.File) *votequorum.File {
 	conf := f.Config()
 	for i := range conf.Nodes {
 		n := &conf.Nodes[i]
-		n.ID = cmp.Or(n.ID, c.ids[n.Label()], math.MaxUint32-node.ID(i))
+		n.ID = cmp.Or(n.ID, c.ids[n.Label()], standInID(i))
 		c.addName(n.Label(), n.ID)
 	}
 	return votequorum.NewFile(f, conf)

@@ -130,12 +130,7 @@ func (c *Cluster) TallyWithout(partition, stopping []string) votequorum.Tally {
 		return c.State.Tally(staying[0])
 	}
 
-	// A member that lacks the device's vote may be unable to reach the arbiter, so it is not taken to get the vote later.
-	states := []votequorum.State{c.State}
-	if voteless := lists.Filter(staying, func(id node.ID) bool { return c.State.RunsDevice(id) && !c.State.HasDeviceVote(id) }); len(voteless) > 0 {
-		states = c.State.SetDevice(false, voteless...)
-	}
-
+	states := c.PartitionOf(staying).withoutVotelessClients().states
 	pl := c.newPlayer(&node.Plan{})
 	states = votequorum.Then(states, func(s votequorum.State) []votequorum.State { return pl.stop(s, c.IDsOf(stopping)) })
 	worst := WorstTally(states, staying)

@@ -84,17 +84,13 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 	s := &Device{Schema: 1, State: deviceState(v), Nodes: []DeviceNode{}, Problems: problem.Problems{}}
 	s.Problems = append(s.Problems, splitbrain.Find(v)...)
 	conf := v.EffectiveConfig()
-	_, voting := v.VotingNow(conf)
-	s.Survives = view.CountSurvivable(voting)
-	for i := range voting.Nodes {
-		voting.Nodes[i].Device = false
-	}
-	s.SurvivesWithoutHost = view.CountSurvivable(voting)
+	main := v.MainInModel()
+	s.Survives, s.SurvivesWithoutHost = main.CountSurvivableNodes(), main.WithoutDevice().CountSurvivableNodes()
 	d := conf.Quorum.Device
 	if d == nil {
 		return s
 	}
-	s.Host, s.Address, s.Model, s.Algorithm, s.Votes, s.TLS = d.Host, d.Host, d.Model, d.Algorithm, view.VotingRules(conf).Device, d.TLS
+	s.Host, s.Address, s.Model, s.Algorithm, s.Votes, s.TLS = d.Host, d.Host, d.Model, d.Algorithm, conf.DeviceVotes(), d.TLS
 	if arbiter != nil {
 		s.Host = arbiter.Facts.Hostname
 		s.Arbiter = DeviceArbiter{Reachable: true, Version: arbiter.Version, Clusters: len(arbiter.Clusters)}

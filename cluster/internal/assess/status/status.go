@@ -141,7 +141,8 @@ func New(v *view.View) *Status {
 	var main *view.Partition
 	if len(parts) > 0 {
 		main = parts[0]
-		s.Quorum = quorumView(main, conf)
+		s.Quorum = quorumView(main)
+		s.Quorum.Survives = v.QuorumModel().PartitionOf(main.IDs).CountSurvivable()
 	} else {
 		all := view.WholeQuorum(conf)
 		s.Quorum = Quorum{Provider: conf.Quorum.Provider, ExpectedVotes: all.Expected, Quorum: all.Quorum, Flags: []string{}}
@@ -150,7 +151,7 @@ func New(v *view.View) *Status {
 	s.Quorum.Unknown = v.QuorumState() == view.UnknownQuorum
 	s.Quorum.Known = !s.Quorum.Unknown
 	if d := conf.Quorum.Device; d != nil {
-		s.Quorum.Device = &DeviceSummary{d.Host, d.Algorithm, view.VotingRules(conf).Device, deviceState(v)}
+		s.Quorum.Device = &DeviceSummary{d.Host, d.Algorithm, conf.DeviceVotes(), deviceState(v)}
 	}
 	for i := range v.Nodes {
 		node := newNode(&v.Nodes[i], conf, names, main)
@@ -200,12 +201,12 @@ func nameOf(id node.ID, names map[node.ID]string) string {
 	return fmt.Sprintf("node id %d", id)
 }
 
-func quorumView(p *view.Partition, conf corosyncconf.Config) Quorum {
+func quorumView(p *view.Partition) Quorum {
 	q := p.QuorumStatus()
 	return Quorum{
 		Quorate: q.Quorate, Provider: q.Provider, Nodes: q.Nodes, NodeID: q.NodeID, RingID: q.RingID,
 		ExpectedVotes: q.Expected, HighestExpected: q.Highest, TotalVotes: q.Total, Quorum: q.Quorum,
-		Survives: view.VotesOf(conf, q).Survives(), Flags: append([]string{}, q.Flags...),
+		Flags: append([]string{}, q.Flags...),
 	}
 }
 

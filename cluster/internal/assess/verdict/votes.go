@@ -18,7 +18,7 @@ import (
 func quorumWithout(v *view.View, nodes []*view.Node) (after quorum.Tally, loss string) {
 	remaining := v.RemainingPartition(view.NamesOf(nodes))
 	if remaining == nil {
-		return view.VotingRules(v.EffectiveConfig()).Tally(), ""
+		return view.TallyWith(v.EffectiveConfig(), nil), ""
 	}
 
 	after, loss = partitionWithout(v, remaining, nodes)

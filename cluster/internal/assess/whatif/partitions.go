@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
@@ -17,6 +18,8 @@ type cluster struct {
 	v       *view.View
 	conf    corosyncconf.Config
 	runtime *node.Runtime
+	model   quorumcheck.Partition
+	ids     []node.ID // of all members, including those that are no longer listed
 	members []*view.Node
 	down    map[*view.Node]map[*view.Node]linkSet // the links that a member has lost to another one already
 	routes  map[string]route                      // to the arbiter, by node
@@ -35,6 +38,8 @@ func newCluster(v *view.View) *cluster {
 		v:       v,
 		conf:    v.EffectiveConfig(),
 		runtime: main.StrictestRuntime(),
+		model:   v.QuorumModel().PartitionOf(main.IDs),
+		ids:     main.IDs,
 		down:    map[*view.Node]map[*view.Node]linkSet{},
 	}
 
@@ -212,20 +217,16 @@ func (f Failure) cutAddresses(nodes []*view.Node) []string {
 	return addresses
 }
 
-// tally counts the votes of a group as the verdict on a stop does. The quorum device votes only on the nodes in voters.
+// tally counts the votes of a group. The quorum device votes only on the nodes in voters.
 func (c *cluster) tally(group, voters []*view.Node) quorum.Tally {
-	runtime := *c.runtime
-	runtime.Quorum.Members = slices.Clone(runtime.Quorum.Members)
+	gone := lists.Without(c.ids, idsOf(group))
+	return c.model.WithDeviceOnlyOn(idsOf(voters)...).Without(gone...).Tally()
+}
 
-	var gone []node.ID
-	for i, m := range runtime.Quorum.Members {
-		isMember := func(n *view.Node) bool { return n.Conf.ID == m.NodeID }
-		if !slices.ContainsFunc(group, isMember) {
-			gone = append(gone, m.NodeID)
-		}
-		if !slices.ContainsFunc(voters, isMember) {
-			runtime.Quorum.Members[i].Qdevice = ""
-		}
+func idsOf(nodes []*view.Node) []node.ID {
+	ids := make([]node.ID, len(nodes))
+	for i, n := range nodes {
+		ids[i] = n.Conf.ID
 	}
-	return runtime.QuorumWithout(gone...)
+	return ids
 }

@@ -245,8 +245,8 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 // movableVotes returns how many votes one reload can add or take. A member hears of the others'
 // new votes and expected votes at different moments, and must have quorum in between.
 func (c *Comparison) movableVotes() (mayGain, mayLose int) {
-	now, voting := c.view.VotingNow(c.config)
-	return max(1, voting.Room()), max(1, now.Votes-now.Expected/2-1)
+	now := c.view.VotingNow(c.config)
+	return max(1, 2*now.Votes-1-now.Expected), max(1, now.Votes-now.Expected/2-1)
 }
 
 // takeLeaversVotes returns the step that brings the nodes of a removal closer to one vote each.

@@ -187,11 +187,8 @@ func (r *renumbering) planRemoving() (steps []node.Step) {
 
 // checkDeviceRestart refuses to restart the daemon of the quorum device while quorum needs its vote.
 func (r *renumbering) checkDeviceRestart(n *renumberedNode) {
-	votes := view.VotesAfter(r.v.EffectiveConfig(), r.v.RunningMembers(nil))
-	for i := range votes.Nodes {
-		votes.Nodes[i].Device = false
-	}
-	if view.NoteLowest(r.plan, votes.Tally()); !votes.Tally().Quorate {
+	without := view.TallyWith(r.v.EffectiveConfig(), r.v.RunningMembers(nil))
+	if view.NoteLowest(r.plan, without); !without.Quorate {
 		r.ps.Add(problem.CodeQuorum, n.Node, "Bring the missing nodes back online first.",
 			"the node would lose quorum while it reconnects to the arbiter")
 	}

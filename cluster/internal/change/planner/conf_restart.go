@@ -110,7 +110,7 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 
 	p := r.plan
 	p.Notes = append(p.Notes, ps...)
-	now, _ := v.VotingNow(c.old.Config())
+	now := v.VotingNow(c.old.Config())
 	p.Quorum.Lowest = node.QuorumPoint{Votes: 0, Expected: now.Expected, Quorum: now.Quorum}
 
 	names := node.MemberNames(r.members)

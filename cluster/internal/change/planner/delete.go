@@ -218,7 +218,7 @@ func (d *deleting) removeStoppedNodes() error {
 // removeRunningNodes removes the nodes that run corosync, normally all at once.
 func (d *deleting) removeRunningNodes() error {
 	staying := lists.Filter(d.roll.members, func(m node.Member) bool { return !view.IsAmong(d.alive, m.Name) })
-	final := d.roll.votesAfter(d.finalConf(), staying).Tally()
+	final := d.roll.tallyWith(d.finalConf(), staying)
 	losesQuorum := d.v.IsQuorate() && !final.Quorate
 	if losesQuorum && !d.spec.Force {
 		return d.refuseForQuorum(final)

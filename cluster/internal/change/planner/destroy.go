@@ -78,7 +78,7 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	p := v.NewPlan()
 	p.Notes = ps
 	p.Stops = []risk.Stop{stop}
-	p.Quorum.Before, _ = v.VotingNow(v.EffectiveConfig())
+	p.Quorum.Before = v.VotingNow(v.EffectiveConfig())
 	p.Steps = append(planLastStop(v, stop), setAllAside(v, p, names))
 
 	sides := pve.SidesOfDestroy(v, names)

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/internal/assess/status"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/internal/workload/companion"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -309,8 +310,8 @@ func (s DeviceSpec) writeDevice(f *corosyncconf.File) error {
 // noteDeviceUse says what a quorum device is good for, where that may surprise.
 func (r *rollout) noteDeviceUse() {
 	conf := r.conf.Config()
-	with := view.CountSurvivable(r.votesAfter(conf, r.members))
-	without := view.CountSurvivable(view.VotesAfter(conf, r.members))
+	partition := quorumcheck.AssumePartition(conf, r.members)
+	with, without := partition.CountSurvivableNodes(), partition.WithoutDevice().CountSurvivableNodes()
 	if without == 0 {
 		r.plan.Notes.Warn(problem.CodeDevice, "", "",
 			"with the quorum device, the cluster can tolerate the loss of %s, but only while the arbiter is up", problem.CountOf(with, "node"))

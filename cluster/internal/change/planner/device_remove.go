@@ -128,7 +128,7 @@ func (r *rollout) dropDevice(f *corosyncconf.File) error {
 	}
 	conf := f.Config()
 	survivor, _ := LoneSurvivor(r.view, conf)
-	if survivor != nil && lacksTieBreaker(conf) && !view.VotesAfter(conf, r.members).Tally().Quorate {
+	if survivor != nil && lacksTieBreaker(conf) && !view.TallyWith(conf, r.members).Quorate {
 		return f.SetTwoNode(true)
 	}
 	return r.setTwoNodeIfWanted(f)

@@ -51,7 +51,7 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 		return err
 	}
 
-	now := view.VotesAfter(r.conf.Config(), r.members).Tally()
+	now := view.TallyWith(r.conf.Config(), r.members)
 	if r.quorate && !now.Quorate {
 		var ps problem.Problems
 		ps.AddWith(problem.CodeQuorum, "", howToRegainVotes(r.view),

@@ -196,7 +196,7 @@ func withAllRunning(v *view.View, conf corosyncconf.Config) (*view.View, []node.
 	}
 
 	running := withFacts(v, stopped, func(f *node.Facts) { f.Runtime = &node.Runtime{} })
-	if !conf.Quorum.WaitForAll && view.VotesAfter(conf, members).Tally().Quorate {
+	if !conf.Quorum.WaitForAll && view.TallyWith(conf, members).Quorate {
 		running.Nodes = slices.DeleteFunc(running.Nodes, func(n view.Node) bool { return n.Facts == nil })
 	}
 	return running, members

@@ -76,7 +76,7 @@ func newRollout(v *view.View, p *node.Plan, steps int) *rollout {
 		quorate: v.IsQuorate(),
 		device:  v.HasDeviceVotes(),
 	}
-	p.Quorum.Lowest, _ = v.VotingNow(v.Conf.Config())
+	p.Quorum.Lowest = v.VotingNow(v.Conf.Config())
 	r.back = r.version + uint64(2*steps)
 	r.top = r.back
 	for _, n := range v.Nodes {
@@ -132,7 +132,7 @@ func planTwice(plan func(rollouts int) (*rollout, error)) (*node.Plan, error) {
 func (r *rollout) finishPlan() error {
 	p, v := r.plan, r.view
 	r.planDiff()
-	p.Quorum.Before, _ = v.VotingNow(v.Conf.Config())
+	p.Quorum.Before = v.VotingNow(v.Conf.Config())
 	p.Quorum.After = view.QuorumPoint(r.plannedTally())
 
 	v.WarnMixedVersions(p)
@@ -156,20 +156,14 @@ func (r *rollout) finishPlan() error {
 }
 
 // plannedTally counts the votes at this point of the plan.
-func (r *rollout) plannedTally() quorum.Tally {
-	return r.votesAfter(r.conf.Config(), r.members).Tally()
-}
+func (r *rollout) plannedTally() quorum.Tally { return r.tallyWith(r.conf.Config(), r.members) }
 
-// votesAfter returns the votes right after conf takes effect. A quorum device keeps its
-// vote in a reload, except that ffsplit votes only for a partition that has at least half of the listed nodes.
-func (r *rollout) votesAfter(conf corosyncconf.Config, members []node.Member) quorum.Votes {
-	v := view.VotesAfter(conf, members)
-	device := conf.Quorum.Device
-	isWithdrawn := device != nil && device.Algorithm == "ffsplit" && 2*len(members) < len(conf.Nodes)
-	for i := range v.Nodes {
-		v.Nodes[i].Device = r.device && !isWithdrawn
+// tallyWith returns the votes that members count right after they have loaded conf.
+func (r *rollout) tallyWith(conf corosyncconf.Config, members []node.Member) quorum.Tally {
+	if !r.device {
+		return view.TallyWith(conf, members)
 	}
-	return v
+	return quorumcheck.AssumePartition(conf, members).Tally()
 }
 
 // addExpectedVotes adds votes, which may be negative, to quorum.expected_votes.
@@ -199,7 +193,7 @@ func (r *rollout) leaveOut(goes func(name string) bool) {
 func (r *rollout) wantAfter(conf *corosyncconf.File) *node.Want {
 	return &node.Want{
 		Members: slices.Clone(r.members), Links: r.linksAfter, Version: conf.ConfigVersion(),
-		Quorate:  r.quorate && r.votesAfter(conf.Config(), r.members).Tally().Quorate,
+		Quorate:  r.quorate && r.tallyWith(conf.Config(), r.members).Quorate,
 		Deadline: view.FormTime(len(r.members)),
 	}
 }

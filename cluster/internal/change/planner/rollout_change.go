@@ -91,7 +91,7 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 	if err := r.checkOrder(what, chosen); err != nil {
 		return c, err
 	}
-	view.NoteLowest(r.plan, r.votesAfter(c.conf.Config(), r.members).Tally())
+	view.NoteLowest(r.plan, r.tallyWith(c.conf.Config(), r.members))
 
 	// During the rollback, nodes that were added may be leaving already.
 	stayed := lists.Filter(r.members, func(m node.Member) bool { return slices.Contains(r.before, m) })

@@ -200,7 +200,7 @@ func (r *rollout) tallyWithout(ids ...node.ID) quorum.Tally {
 func (r *rollout) tallyAfterStop(states []votequorum.State, ids ...node.ID) quorum.Tally {
 	staying := lists.Filter(r.members, func(m node.Member) bool { return !slices.Contains(ids, m.ID) })
 	if len(staying) == 0 {
-		return r.votesAfter(r.conf.Config(), nil).Tally()
+		return r.tallyWith(r.conf.Config(), nil)
 	}
 	return lowestTally(votequorum.Then(states, func(s votequorum.State) []votequorum.State { return s.Stop(ids...) }), staying)
 }

@@ -28,7 +28,7 @@ func (r *rollout) outlastStaleEntries(f *corosyncconf.File, removed int) error {
 	r.reloads = reloadsToDropStaleEntries
 
 	conf := f.Config()
-	tally := r.votesAfter(conf, r.members).Tally()
+	tally := r.tallyWith(conf, r.members)
 	if 2*tally.Votes > tally.Expected+removed || !tally.Quorate || conf.Quorum.ExpectedVotes > 0 || conf.Quorum.Device != nil {
 		return nil
 	}

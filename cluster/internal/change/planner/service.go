@@ -128,17 +128,8 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		return nil, err
 	}
 
-	before, voting := v.VotingNow(conf)
-	var ids []node.ID
-	for _, m := range stopped {
-		ids = append(ids, m.ID)
-	}
-
-	after := voting.With(ids...).Tally()
-	if !v.IsQuorate() { // a node adopts lowered expected votes only from members that have quorum
-		voting.Expected = max(voting.Expected, conf.ExpectedVotesWith(0))
-	}
-	onStarted := voting.With(ids...).Tally()
+	before := v.VotingNow(conf)
+	after, onStarted := v.QuorumModel().TallyAfterStart(v.MainIDs(), node.MemberNames(stopped))
 
 	p := v.NewPlan()
 	p.Notes = ps
@@ -339,7 +330,7 @@ func BeginStop(s ServiceSpec, v *view.View, purpose risk.Purpose) (*node.Plan, o
 		warnOfUnreadQuorum(&p.Notes, v, running)
 	}
 	p.Stops = []risk.Stop{stop}
-	p.Quorum.Before, _ = v.VotingNow(conf)
+	p.Quorum.Before = v.VotingNow(conf)
 	p.Quorum.Lowest = view.QuorumPoint(after)
 	p.Quorum.After = view.QuorumPoint(after)
 	stop.Nodes = running

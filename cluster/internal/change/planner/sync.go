@@ -460,7 +460,7 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 	do := r.reloadAct(r.members, "", r.wantAfter(is), chosen.forward...)
 	do.Carry = carryingLinks(r.members, r.linksBefore, r.linksAfter)
 	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), is.Bytes())
-	after := r.votesAfter(is.Config(), r.members).Tally()
+	after := r.tallyWith(is.Config(), r.members)
 	p.Quorum.After = view.QuorumPoint(after)
 	view.NoteLowest(r.plan, after)
 	if err := r.checkOrder("load this configuration on all members", chosen); err != nil {

@@ -232,7 +232,7 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	p.Notes = ps
 	planner.WarnOfManagedConf(p, v.Conf)
 	conf := good.Config()
-	t := view.VotesAfter(conf, members).Tally()
+	t := view.TallyWith(conf, members)
 	p.Quorum = node.QuorumRange{
 		Before: node.QuorumPoint{Expected: t.Expected, Quorum: t.Quorum},
 		Lowest: node.QuorumPoint{Expected: t.Expected, Quorum: t.Quorum}, After: view.QuorumPoint(t),
@@ -265,7 +265,7 @@ func howToSpreadRepairedFile() howto.Remedy {
 // be running without them. Then the new file would have a higher version than the running
 // one.
 func mayRun(ps *problem.Problems, conf corosyncconf.Config, away []string) {
-	have, all := 0, view.VotingRules(conf).Device
+	have, all := 0, conf.DeviceVotes()
 	for _, n := range conf.Nodes {
 		if all += n.Votes; !slices.Contains(away, n.Label()) {
 			have += n.Votes

@@ -203,10 +203,8 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 		howto.Step("Reset the expected votes to the configured value. The next corosync reload would also reset them"),
 		"corosync currently expects %d votes, but corosync.conf specifies %d", q.Expected, want).
 		addEvidence(fmt.Sprintf("corosync-quorumtool: Expected votes: %d", q.Expected)).explaining(problem.CodeExpected).asWarning()
-	now := view.VotesOf(d.conf, q)
-	then := now
-	then.Expected = want
-	if want >= q.Total && want <= 2*q.Total-1 && then.Survives() >= now.Survives() {
+	now := d.v.MainInModel()
+	if then, isAccepted := now.Expecting(want); isAccepted && then.Tally().Quorate && then.CountSurvivable() >= now.CountSurvivable() {
 		c.fixedByCommand(d.v, fix{verb: fixExpect, votes: want})
 	} else {
 		c.remedy = howto.Join(

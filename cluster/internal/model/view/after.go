@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/op"
@@ -172,19 +173,23 @@ func (v *View) forecastRuntimes(before *View, p *node.Plan) {
 }
 
 func forecastQuorum(config corosyncconf.Config, members []node.Member, hasDeviceVote bool) quorum.Status {
-	votes := VotesAfter(config, members)
 	s := quorum.Status{Provider: config.Quorum.Provider, Nodes: len(members)}
-	for i, n := range votes.Nodes {
-		if votes.Nodes[i].Device = hasDeviceVote; !n.Present {
+	for _, n := range config.Nodes {
+		if !slices.ContainsFunc(members, func(m node.Member) bool { return m.ID == n.ID }) {
 			continue
 		}
-		m := quorum.Member{NodeID: n.ID, Votes: n.Votes, Name: config.Nodes[i].Label()}
+		m := quorum.Member{NodeID: n.ID, Votes: n.Votes, Name: n.Label()}
 		if hasDeviceVote {
 			m.Qdevice = "A,V,NMW"
 		}
 		s.Members = append(s.Members, m)
 	}
-	t, q := votes.Tally(), config.Quorum
+
+	partition := quorumcheck.AssumePartition(config, members)
+	if !hasDeviceVote {
+		partition = partition.WithoutDevice()
+	}
+	t, q := partition.Tally(), config.Quorum
 	s.Quorate, s.Blocked, s.Total, s.Expected, s.Highest, s.Quorum = t.Quorate, !t.Quorate, t.Votes, t.Expected, t.Expected, t.Quorum
 	flags := map[string]bool{
 		"Quorate": t.Quorate, "2Node": q.TwoNode && !q.AutoTieBreaker, "WaitForAll": q.WaitForAll, "LastManStanding": q.LastManStanding,
@@ -231,4 +236,24 @@ func (v *View) forecastPmxcfs(pve node.PVE, members []node.Member, isQuorate boo
 		pve.Peers = append(pve.Peers, node.PVEPeer{Name: name, Online: slices.Contains(node.MemberNames(members), name)})
 	}
 	return &pve
+}
+
+// WithOpenFirewalls returns the view in which the firewalls of some nodes drop nothing.
+func WithOpenFirewalls(v *View, names []string) *View {
+	after := &View{Conf: v.Conf, Nodes: slices.Clone(v.Nodes), Parked: v.Parked}
+	for i, n := range after.Nodes {
+		if !n.IsRead() || !slices.Contains(names, n.Name) {
+			continue
+		}
+
+		f := *n.Facts
+		f.Filter = nil
+		if f.Signs != nil {
+			signs := *f.Signs
+			signs.Filter = nil
+			f.Signs = &signs
+		}
+		after.Nodes[i].Facts = &f
+	}
+	return after
 }

@@ -2,6 +2,7 @@ package view
 
 import (
 	"clusterctl/cluster/internal/quorumcheck"
+	"clusterctl/cluster/node"
 )
 
 // QuorumModel returns what votequorum knows on each node, as the state from which the checker plays acts.
@@ -19,4 +20,15 @@ func (v *View) QuorumModel() *quorumcheck.Cluster {
 		nodes = append(nodes, known)
 	}
 	return quorumcheck.Observe(v.Conf, nodes)
+}
+
+// MainInModel returns the main partition as the model sees it. It has no members if there is no partition.
+func (v *View) MainInModel() quorumcheck.Partition { return v.QuorumModel().PartitionOf(v.MainIDs()) }
+
+// MainIDs returns the ids of the members of the main partition, or nil if there is none.
+func (v *View) MainIDs() []node.ID {
+	if parts := Partitions(v); len(parts) > 0 {
+		return parts[0].IDs
+	}
+	return nil
 }

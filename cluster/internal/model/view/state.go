@@ -136,7 +136,7 @@ func mayCountVotes(n *Node) bool { return !n.IsRead() || n.Facts.NoAnswer() != n
 // mayHaveQuorum reports whether nodes have enough votes for quorum. Half is enough with two_node or a tie breaker.
 func (v *View) mayHaveQuorum(nodes []*Node) bool {
 	conf := v.EffectiveConfig()
-	votes := VotingRules(conf).Device
+	votes := conf.DeviceVotes()
 	for _, n := range nodes {
 		votes += n.Conf.Votes
 	}

@@ -1,57 +1,15 @@
 package view
 
 import (
-	"cmp"
-	"slices"
-	"strings"
-
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 )
 
-// VotingRules returns the votes and voting rules of conf, with no node present.
-func VotingRules(conf corosyncconf.Config) quorum.Votes {
-	v := quorum.Votes{TwoNode: conf.Quorum.TwoNode, WaitForAll: conf.Quorum.WaitForAll, LastManStanding: conf.Quorum.LastManStanding}
-	if conf.Quorum.AutoTieBreaker {
-		v.AutoTieBreaker = cmp.Or(conf.Quorum.AutoTieBreakerNode, "lowest")
-	}
-	v.Device = conf.DeviceVotes()
-	for _, n := range conf.Nodes {
-		v.Nodes = append(v.Nodes, quorum.Voter{ID: n.ID, Votes: n.Votes})
-	}
-	return v
-}
-
-// VotesAfter returns the votes right after conf takes effect, if members are present and
-// quorate.
-func VotesAfter(conf corosyncconf.Config, members []node.Member) quorum.Votes {
-	v := VotingRules(conf)
-	present := 0
-	for i, n := range v.Nodes {
-		if slices.ContainsFunc(members, func(m node.Member) bool { return m.ID == n.ID }) {
-			v.Nodes[i].Present = true
-			present += n.Votes
-		}
-	}
-	v.Expected, v.Quorate = conf.ExpectedVotesWith(present), true
-	return v
-}
-
-// VotesOf returns the votes as a node reports them, with the voting rules of conf.
-func VotesOf(conf corosyncconf.Config, q quorum.Status) quorum.Votes {
-	v := VotingRules(conf)
-	v.Expected, v.Quorate = q.Expected, q.Quorate
-	for _, m := range q.Members {
-		i := slices.IndexFunc(v.Nodes, func(n quorum.Voter) bool { return n.ID == m.NodeID })
-		if i < 0 {
-			v.Nodes = append(v.Nodes, quorum.Voter{ID: m.NodeID})
-			i = len(v.Nodes) - 1
-		}
-		v.Nodes[i].Present, v.Nodes[i].Votes = true, m.Votes
-		v.Nodes[i].Device = strings.HasPrefix(m.Qdevice, "A,V")
-	}
-	return v
+// TallyWith returns the votes that members count right after they have loaded conf, without those of a quorum device.
+func TallyWith(conf corosyncconf.Config, members []node.Member) quorum.Tally {
+	return quorumcheck.AssumePartition(conf, members).WithoutDevice().Tally()
 }
 
 // ExpectedRange returns the expected votes that agree with conf while the members in q are present. most is the value with
@@ -64,21 +22,19 @@ func ExpectedRange(conf corosyncconf.Config, q quorum.Status) (least, most int) 
 	return least, max(least, conf.ExpectedVotes())
 }
 
-// VotingNow returns the votes of the main partition: first as figures, then as
-// a value to calculate with. Without any partition, no votes are present.
-func (v *View) VotingNow(conf corosyncconf.Config) (node.QuorumPoint, quorum.Votes) {
+// VotingNow returns the votes of the main partition. Without any partition, no votes are present.
+func (v *View) VotingNow(conf corosyncconf.Config) node.QuorumPoint {
 	parts := Partitions(v)
 	if len(parts) == 0 {
-		votes := VotesOf(conf, quorum.Status{})
-		return node.QuorumPoint{Expected: conf.ExpectedVotes()}, votes
+		return node.QuorumPoint{Expected: conf.ExpectedVotes()}
 	}
-	votes := VotesOf(conf, parts[0].QuorumStatus())
-	return QuorumPoint(votes.Tally()), votes
+	q := parts[0].QuorumStatus()
+	return node.QuorumPoint{Votes: q.Total, Expected: q.Expected, Quorum: q.Quorum}
 }
 
 // UnchangedQuorum returns the quorum range of a plan that changes no votes.
 func (v *View) UnchangedQuorum(conf corosyncconf.Config) node.QuorumRange {
-	now, _ := v.VotingNow(conf)
+	now := v.VotingNow(conf)
 	return node.QuorumRange{Before: now, Lowest: now, After: now}
 }
 
@@ -95,21 +51,6 @@ func WholeQuorum(c corosyncconf.Config) node.QuorumPoint {
 	}
 	return node.QuorumPoint{Votes: votes, Expected: c.ExpectedVotes(),
 		Quorum: quorum.Needed(c.ExpectedVotes(), votes, len(c.Nodes), c.Quorum.TwoNode)}
-}
-
-// CountSurvivable returns how many nodes may fail one after the other before the rest
-// loses quorum. The quorum device stays as it is.
-func CountSurvivable(v quorum.Votes) int {
-	failures := -1
-	for v.Tally().Quorate {
-		failures++
-		i := slices.IndexFunc(v.Nodes, func(n quorum.Voter) bool { return n.Present && n.Votes > 0 })
-		if i < 0 {
-			break
-		}
-		v = v.Without(v.Nodes[i].ID)
-	}
-	return max(0, failures)
 }
 
 // NeedsEqualVotes reports whether nodes must come and go with their votes. Neither
@@ -148,7 +89,9 @@ func MemberVotes(q quorum.Status) int {
 // NeedsDeviceVotes reports whether members may lack quorum without the quorum device. A node that has just started then
 // gets quorum only once its own corosync-qdevice runs.
 func NeedsDeviceVotes(conf corosyncconf.Config, members []node.Member) bool {
-	votes := VotesAfter(conf, members)
-	votes.Expected = conf.ExpectedVotes()
-	return conf.DeviceVotes() > 0 && !votes.Tally().Quorate
+	if conf.DeviceVotes() == 0 {
+		return false
+	}
+	conf.Quorum.ExpectedVotes = conf.ExpectedVotes() // the members may have seen all nodes
+	return !TallyWith(conf, members).Quorate
 }

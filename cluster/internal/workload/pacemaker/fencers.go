@@ -3,6 +3,7 @@ package pacemaker
 import (
 	"maps"
 	"slices"
+	"sync"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
@@ -96,6 +97,7 @@ func WarnOfIdleSBD(ps *problem.Problems, nodes []*view.Node) {
 // quorum, or one is left alone with two_node.
 func resetByStop(v *view.View, stopped *view.Node) []string {
 	var names []string
+	model := sync.OnceValue(v.QuorumModel)
 	for _, n := range v.Nodes {
 		if n.Name == stopped.Name || !view.IsActive(&n) || !n.Facts.Units["sbd"].Running() || !HasDisklessSBD(n.Facts) {
 			continue
@@ -109,7 +111,8 @@ func resetByStop(v *view.View, stopped *view.Node) []string {
 		if !isPair && !stopped.Facts.Units["sbd"].Running() {
 			continue // the planners count the votes
 		}
-		if starvesWatchdog(v, len(rt.Quorum.Members)-1, rt.QuorumWithout(stopped.Conf.ID).Quorate) {
+		left := model().TallyWithout(v.NamesIn(v.PartitionOf(&n)), []string{stopped.Name})
+		if starvesWatchdog(v, len(rt.Quorum.Members)-1, left.Quorate) {
 			names = append(names, n.Name)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/quorumcheck"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -365,17 +367,11 @@ func (r *recovery) addUnmanagedGuest(g RunningGuest, from string, quorate []stri
 // survivors, or with two_node, HA starts the same guests on both sides of a split.
 func canAffordHA(v *view.View) bool {
 	conf := v.EffectiveConfig()
-	votes := view.VotingRules(conf)
-	votes.Quorate = true
-	for i := range votes.Nodes {
-		votes.Nodes[i].Present, votes.Nodes[i].Device = true, true
-	}
+	var all []node.Member
 	for _, n := range conf.Nodes {
-		if !votes.Without(n.ID).Tally().Quorate {
-			return false
-		}
+		all = append(all, node.Member{Name: n.Label(), ID: n.ID})
 	}
-	return !conf.Quorum.TwoNode
+	return !conf.Quorum.TwoNode && quorumcheck.AssumePartition(conf, all).CountSurvivableNodes() > 0
 }
 
 // whatKeepsDownOnAll returns why a guest can start on none of the nodes that were read, or "".
