@@ -27,13 +27,13 @@ type Signs struct {
 	KeyOwner   string
 	KeySize    int
 	KeyTime    time.Time     // when the authkey was changed
+	ConfTime   time.Time     // when corosync.conf was changed; zero: unknown
 	HostsTime  time.Time     // when /etc/hosts was changed; zero: unknown
 	Kept       [][]byte      // earlier contents of corosync.conf, newest first
 	Device     *DeviceMember // what the node says of the quorum device; nil: there is none
 	BondFaults []BondFault
 
-	ForeignCIBFiles  []string // the files of the CIB that belong to neither the user nor the group of Pacemaker
-	HasSkippedGuests bool     // the unit that starts the guests of Proxmox VE at boot has failed
+	ForeignCIBFiles []string // the files of the CIB that belong to neither the user nor the group of Pacemaker
 
 	FailedTools []string // why some symptoms are missing, such as "df: the tool timed out"
 	AutoUpdater string   // the program that would update corosync unattended; "": there is none
@@ -118,11 +118,8 @@ func parseSymptoms(sec map[string]Section) *Signs {
 	if now, cerr := strconv.ParseFloat(strings.TrimSpace(sec["clock"].Unchecked()), 64); err == nil && cerr == nil {
 		s.Started = time.Unix(int64(now)-int64(age), 0)
 	}
-	if changed, err := strconv.ParseInt(sec["hoststime"].Unchecked(), 10, 64); err == nil {
-		s.HostsTime = time.Unix(changed, 0)
-	}
+	s.ConfTime, s.HostsTime = parseFileTime(sec["conftime"]), parseFileTime(sec["hoststime"])
 	s.ForeignCIBFiles = append(s.ForeignCIBFiles, strings.Fields(sec["foreigncib"].Unchecked())...)
-	s.HasSkippedGuests = sec["bootguests"].Unchecked() == "failed"
 	var noJournal []int
 	if failure := sec["log"].failure; failure == nil || failure.stderr == "" || strings.Contains(failure.stderr, "No journal files") {
 		noJournal = []int{1}
@@ -245,4 +242,13 @@ func (s *Signs) OnLink(a netip.Addr) *Interface {
 		}
 	}
 	return nil
+}
+
+// parseFileTime reads the output of stat -c %Y. It returns the zero time if the file is missing.
+func parseFileTime(s Section) time.Time {
+	seconds, err := strconv.ParseInt(s.Unchecked(), 10, 64)
+	if err != nil {
+		return time.Time{}
+	}
+	return time.Unix(seconds, 0)
 }

@@ -105,13 +105,11 @@ filter
 if [ -e /etc/corosync/authkey ]; then
   run_tool keystat stat -Lc '%a %U %s %Y' /etc/corosync/authkey
 fi
+run conftime stat -Lc %Y /etc/corosync/corosync.conf
 run hoststime stat -Lc %Y /etc/hosts
 if [ -d /var/lib/pacemaker/cib ]; then
   run foreigncib find -H /var/lib/pacemaker/cib -maxdepth 1 \( -name cib -o -name cib.xml -o -name cib.xml.sig \) \
     ! -type l ! -user hacluster ! -group haclient
-fi
-if [ -x /usr/bin/pmxcfs ]; then
-  run bootguests timeout "$tool_limit" systemctl is-failed pve-guests.service
 fi
 if has_program ifup; then
   file interfacesfile /etc/network/interfaces

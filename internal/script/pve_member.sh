@@ -54,6 +54,21 @@ list_unconfigured_guests() {
   done
 }
 
+# list_skipped_guests: prints the guests with onboot that are not running, if their start at boot has failed.
+list_skipped_guests() {
+  local file id kind running
+  systemctl is-failed --quiet pve-guests.service || return 0
+  running=$(list_running_guests)
+  for file in /etc/pve/local/{qemu-server,lxc}/*.conf; do
+    id=${file##*/}
+    kind=vm
+    [[ $file != */lxc/* ]] || kind=ct
+    if sed '/^\[/q' "$file" 2>/dev/null | grep -qx 'onboot: 1' && ! grep -qx "$kind:${id%.conf}" <<<"$running"; then
+      echo "$kind:${id%.conf}"
+    fi
+  done
+}
+
 is_still_running() { # GUEST: a migration may just have ended, and another process may have the id in an old pid file
   local pid_file=/run/qemu-server/${1#*:}.pid
   list_running_guests | grep -qx "$1" || return
@@ -88,6 +103,7 @@ ask_about_unreported_storage() {
 
 # look_at_member NAME=ADDRESS...: the arguments are the logins to try.
 look_at_member() {
+  run skipped list_skipped_guests
   run missing list_missing_files
   run stopped list_stopped_services
   put_certificate

@@ -41,6 +41,7 @@ type Cause struct {
 	rank     rank
 	nodes    []string       // the nodes that have the cause; none: the whole cluster
 	explains []problem.Code // the codes of problems that follow from it, on these nodes and in the whole cluster
+	cutsOff  []string       // other nodes, which clusterctl cannot reach because of it
 	hides    bool           // those problems would mislead, so they do not become evidence
 	fix      fix
 
@@ -112,7 +113,6 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findUnitFaults,
 		(*diagnosis).findPmxcfsFaults,
 		(*diagnosis).findLockedOutNodes,
-		(*diagnosis).findUnstartedGuests,
 		(*diagnosis).findUnusableMembers,
 		(*diagnosis).findHAPauses,
 		(*diagnosis).findFormerNames,
@@ -358,6 +358,10 @@ func plainProblem(p problem.Problem) string {
 // accountsFor reports whether a problem of some nodes follows from the cause. Its code must be one that the cause explains.
 // Unless one of them concerns the whole cluster, they must have a node in common.
 func (c *Cause) accountsFor(code problem.Code, nodes []string) bool {
+	if code == problem.CodeUnreachable && len(nodes) > 0 && slices.Contains(c.cutsOff, nodes[0]) {
+		return true
+	}
+
 	hasCause := func(name string) bool { return slices.Contains(c.nodes, name) }
 	return slices.Contains(c.explains, code) && (len(nodes) == 0 || len(c.nodes) == 0 || slices.ContainsFunc(nodes, hasCause))
 }

@@ -119,8 +119,12 @@ func (o Outlook) WithFaults(causes []Cause) []Cause {
 
 // spoilsForecast reports whether the cluster is changing, or is broken below its resources. Tools may hang then.
 func (c Cause) spoilsForecast() bool {
-	aboutResources := []problem.Code{
+	return c.rank <= rankOpen || c.rank < rankRisk && c.Severity == problem.Error && !c.isAboutResources()
+}
+
+// isAboutResources reports whether a cause concerns what Pacemaker runs, including its fence devices.
+func (c Cause) isAboutResources() bool {
+	return slices.Contains([]problem.Code{
 		problem.CodeResource, problem.CodeCannotFence, problem.CodeCannotRun, problem.CodeNoSuccessor, problem.CodeUnmanaged,
-	}
-	return c.rank <= rankOpen || c.rank < rankRisk && c.Severity == problem.Error && !slices.Contains(aboutResources, c.Code)
+	}, c.Code)
 }

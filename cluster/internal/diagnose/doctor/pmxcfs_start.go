@@ -61,14 +61,3 @@ func (d *diagnosis) explainFailedPmxcfs(c *Cause, n *view.Node) {
 		}
 	}
 }
-
-// findUnstartedGuests finds nodes that have skipped the start of their guests, as they do if they boot without pmxcfs.
-func (d *diagnosis) findUnstartedGuests() {
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
-		if p := n.Facts.PVE; p != nil && p.Writable && s.HasSkippedGuests {
-			start := view.CommandOnNode(n, "pvenode startall && systemctl reset-failed pve-guests")
-			d.add(rankNode, problem.CodeGuests, n, howto.Step("Start the guests that have onboot set", start),
-				"pve-guests.service has failed, so the guests were not started at boot")
-		}
-	})
-}

@@ -160,6 +160,9 @@ func (d *diagnosis) findUnusableMembers() {
 		if f.IsWarning {
 			c.asWarning().rank = rankRisk
 		}
+		if n.Local {
+			c.cutsOff = f.Unreachable
+		}
 		switch {
 		case f.Script == "":
 		case n.Facts == nil: // clusterctl cannot log in either

@@ -214,6 +214,11 @@ func (r *repairing) mendMachines() bool {
 		r.steps = append(r.steps, step)
 	}
 
+	for _, c := range faults {
+		if c.Code == problem.CodeFirewall {
+			r.v = view.WithOpenFirewalls(r.v, c.nodes)
+		}
+	}
 	if len(view.Partitions(r.v)) < 2 {
 		return true
 	}
@@ -289,6 +294,9 @@ func haveSameFiles(v *view.View, a, b *view.Node) bool {
 // prefers one that needs few changes.
 func (r *repairing) chooseSource() *view.Node {
 	if _, source := r.v.HalfAdded(); source != nil {
+		if findLaterEdit(r.v, source) != nil {
+			return nil
+		}
 		return source
 	}
 

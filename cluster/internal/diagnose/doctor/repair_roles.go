@@ -77,7 +77,7 @@ func (r *repairing) markCauses() {
 	for i := range r.causes {
 		c := &r.causes[i]
 		c.IsRepaired = r.covers(*c)
-		c.IsConsequence = c.IsRepaired && c.role == ofAbsence && hasRoot
+		c.IsConsequence = c.IsRepaired && c.role == ofAbsence && hasRoot || hasRoot && c.isAboutResources()
 		r.leavesErrors = r.leavesErrors || !c.IsRepaired && c.Severity == problem.Error
 	}
 }

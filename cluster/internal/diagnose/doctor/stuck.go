@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -30,15 +31,49 @@ func (d *diagnosis) findHalfAdded() {
 		if p.Code != problem.CodeHalfDone {
 			continue
 		}
-		remedy := howto.Step("Give all members the file that lists "+p.Node, howto.Tool("conf", "sync", "--from", source.Name))
-		if view.IsActive(d.v.Node(p.Node)) {
-			remedy = howto.Join(howto.Step("Power off "+p.Node+", because a clean stop would hang"), remedy,
-				howto.Step("Power it on again, and see what is left", howto.Tool("doctor")))
+		n := d.v.Node(p.Node)
+		stallsRing := view.IsActive(n) && view.HasLoadedNode(source, n.Conf.ID)
+		remedy := howToFinishAddition(n, source, stallsRing)
+		if later := findLaterEdit(d.v, source); later != nil {
+			remedy = howto.Join(
+				howto.Step(fmt.Sprintf("Decide whether %s belongs to the cluster. The file on %s, which does not list it, is newer", n.Name, later.Name)),
+				howto.Step("If "+n.Name+" is running, power it off"),
+				howto.If("To keep the node, copy the file that lists it", howto.Tool("conf", "sync", "--from", source.Name)),
+				howto.If("If the node was removed, leave it off and copy the other file", howto.Tool("conf", "sync", "--from", later.Name)))
 		}
 		c := d.add(rankFile, p.Code, nil, remedy, "%s", p.Message).
 			explaining(notThere...).explaining(p.Code, problem.CodeUndelivered, problem.CodeNotQuorate)
-		c.Node, c.hides, c.needsPersonFirst = p.Node, true, view.IsActive(d.v.Node(p.Node))
+		c.Node, c.hides, c.needsPersonFirst = p.Node, true, view.IsActive(n)
 	}
+}
+
+func howToFinishAddition(added, source *view.Node, stallsRing bool) howto.Remedy {
+	sync := howto.Step("Give all members the file that lists "+added.Name, howto.Tool("conf", "sync", "--from", source.Name))
+	switch {
+	case stallsRing:
+		return howto.Join(howto.Step("Power off "+added.Name+", because a clean stop would hang"), sync,
+			howto.Step("Power it on again, and see what is left", howto.Tool("doctor")))
+	case view.IsActive(added):
+		return howto.Join(howto.Step("Stop the new node", howto.Tool("stop", added.Name)), sync,
+			howto.Step("Start the new node again", howto.Tool("start", added.Name)))
+	}
+	return sync
+}
+
+// findLaterEdit returns a node whose corosync.conf has the version of source's, but other content and a later time. A removal
+// that has missed source looks just like an addition that has reached only source, except for that time.
+func findLaterEdit(v *view.View, source *view.Node) *view.Node {
+	own := source.Facts
+	for _, n := range v.NodesIn(view.Member, view.Apart) {
+		if !n.IsRead() || n.Facts.Signs == nil || own.Signs == nil || view.FileID(n.Facts) == view.FileID(own) {
+			continue
+		}
+		hasSameVersion := n.Facts.Conf.File != nil && n.Facts.Conf.File.ConfigVersion() == own.Conf.File.ConfigVersion()
+		if hasSameVersion && n.Facts.Signs.ConfTime.After(own.Signs.ConfTime) {
+			return n
+		}
+	}
+	return nil
 }
 
 // findStuckNodes finds a corosync that still reports members which have dropped it long ago. That happens with udpu after

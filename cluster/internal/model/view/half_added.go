@@ -31,7 +31,7 @@ func FindLongerNodelist(facts []*node.Facts) *LongerNodelist {
 
 	for i, holders := range byFile {
 		for _, holder := range holders {
-			if extra := findExtraNodes(holder, byFile[1-i][0]); len(extra) > 0 {
+			if extra := findExtraNodes(holder, byFile[1-i]); len(extra) > 0 {
 				return &LongerNodelist{holder, extra}
 			}
 		}
@@ -39,21 +39,24 @@ func FindLongerNodelist(facts []*node.Facts) *LongerNodelist {
 	return nil
 }
 
-// findExtraNodes returns the nodes that only the first of two peers lists, and that the second has never met. A former member
-// is rather being removed.
-func findExtraNodes(holder, other *node.Facts) []corosyncconf.Node {
+// findExtraNodes returns the nodes that only holder lists, and that the others have never met. A former member is rather
+// being removed.
+func findExtraNodes(holder *node.Facts, others []*node.Facts) []corosyncconf.Node {
+	other := others[0]
 	longer, shorter := holder.Conf.ParsedConfig(), other.Conf.ParsedConfig()
 	id, members := holder.Runtime.Quorum.NodeID, other.SeenState().Members
 	isCurrent := longer.Totem.ConfigVersion >= shorter.Totem.ConfigVersion
 	if !slices.Contains(members, id) { // if the holder is ahead, the other node has only missed a change
-		isCurrent = longer.Totem.ConfigVersion == shorter.Totem.ConfigVersion && !holder.Runtime.Quorum.Quorate
+		isOutvoted := other.Runtime.Quorum.Quorate && !holder.Runtime.Quorum.Quorate
+		isCurrent = isOutvoted && longer.Totem.ConfigVersion == shorter.Totem.ConfigVersion
 	}
 	if !isCurrent || len(longer.Nodes) <= len(shorter.Nodes) || !HasNodeID(shorter.Nodes, id) {
 		return nil
 	}
 
 	extra := lists.Filter(longer.Nodes, func(n corosyncconf.Node) bool {
-		return n.ID != 0 && !HasNodeID(shorter.Nodes, n.ID) && !slices.Contains(members, n.ID) && !HasMet(other, n.ID)
+		hasMet := func(f *node.Facts) bool { return HasMet(f, n.ID) }
+		return n.ID != 0 && !HasNodeID(shorter.Nodes, n.ID) && !slices.Contains(members, n.ID) && !slices.ContainsFunc(others, hasMet)
 	})
 	if len(shorter.Nodes)+len(extra) != len(longer.Nodes) {
 		return nil

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/howto"
+	"clusterctl/ssh"
 )
 
 // Diagnose finds a pacemaker that has failed, has not joined, cannot fence or knows a former node,
@@ -108,7 +109,7 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 				howto.Join(howto.Step("Fix the fence device"),
 					howto.Or("Alternatively, power off "+n.Name+" manually"),
 					howto.If("Only after the node is powered off, confirm the fencing from a cluster member",
-						howto.OnAny("stonith_admin --confirm NODE"))),
+						howto.OnAny(ssh.Quote("stonith_admin", "--confirm", n.Name)))),
 				"Pacemaker failed to fence %s and will not recover its resources until fencing succeeds", n.Name)
 		} else if n.Unclean {
 			ps.Warn(problem.CodeFenced, "", "", "%s is unclean; Pacemaker will not recover its resources until it has been fenced", n.Name)

@@ -104,6 +104,8 @@ type Fault struct {
 	Remedy   howto.Remedy // in words
 	Script   string       // the command that fixes it on Node; "": there is none
 
+	Unreachable []string // the nodes that clusterctl, if it runs on Node, cannot reach for the same reason
+
 	IsWarning bool
 }
 
@@ -120,6 +122,10 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 	isHostKey := strings.Contains(login.message, "Host key verification failed")
 	isDenied := strings.Contains(login.message, "Permission denied")
 	dialled := failedPort.FindStringSubmatch(login.message)
+	isRefusedByUnread := !target.isKnown && strings.Contains(login.message, "Connection refused")
+	if isRefusedByUnread { // the nodes of a cluster usually have the same port
+		target.ports = source.ports
+	}
 	switch {
 	case login.isNoisy:
 		f.Message = "root's shell prints extra output in non-interactive sessions"
@@ -154,6 +160,9 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 	case dialled != nil && len(target.ports) > 0 && !slices.Contains(target.ports, dialled[1]):
 		wrongPort := explainWrongPort(from, login.address, dialled[1], target.ports[0])
 		wrongPort.Evidence = f.Evidence
+		if isRefusedByUnread {
+			wrongPort.Unreachable = []string{login.node}
+		}
 		return wrongPort
 	case dialled != nil:
 		f.Message = "sshd is unreachable at " + login.address

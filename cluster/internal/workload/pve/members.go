@@ -29,6 +29,7 @@ type Members map[string]*member
 type member struct {
 	err          error // why the rest is not known
 	ssh          sshState
+	skipped      []string          // guests that were not started at boot
 	missing      []string          // paths
 	stopped      []string          // units
 	unconfigured map[string]string // by running guest without a file on this node, the file that another node has
@@ -69,6 +70,7 @@ func parseMember(out []byte, targets []string) *member {
 	}
 	r := script.NewReader(sec)
 	m := &member{ssh: parseSSHState(sec, targets), unconfigured: map[string]string{}, servesOldCertificate: r.Has("old-certificate")}
+	m.skipped = strings.Fields(r.Optional("skipped", "list the guests with onboot"))
 	m.missing = strings.Fields(r.Text("missing", "check for missing files"))
 	m.stopped = strings.Fields(r.Text("stopped", "systemctl"))
 	for line := range strings.Lines(r.Text("unconfigured", "list guests")) {
@@ -168,6 +170,11 @@ func (m *member) findUnusable(name string) (faults []Fault) {
 			text.SingularOrPlural(len(m.stopped), "Start the stopped service.", "Start the stopped services."),
 			ssh.Quote(append([]string{"systemctl", "start"}, m.stopped...)...))
 	}
+	if len(m.skipped) > 0 {
+		add("pve-guests.service has failed, so these guests were not started at boot: "+problem.AndList(m.skipped),
+			"Start the guests that have onboot set.", "pvenode startall && systemctl reset-failed pve-guests")
+		faults[len(faults)-1].Code = problem.CodeGuests
+	}
 	switch {
 	case len(m.missing) > 0:
 		command := updateCerts
@@ -233,6 +240,7 @@ func (members Members) addLoginFaults(faults []Fault) []Fault {
 				faults[i].Evidence = append(faults[i].Evidence, f.Evidence...)
 				if faults[i].Message == f.Message {
 					faults[i].addScript(f.Script)
+					faults[i].Unreachable = append(faults[i].Unreachable, f.Unreachable...)
 				}
 			}
 		}

@@ -3,12 +3,47 @@ package simtest
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/diagnose/doctor"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
+
+// A removal that has missed n1 leaves the same files as an addition that has reached only n1.
+func TestANodeIsNotAddedAgainIfTheShorterFileIsNewer(t *testing.T) {
+	for _, isRemoval := range []bool{false, true} {
+		v := (*view.View)(halfAdded(t).ExaminedView(t))
+		for _, f := range v.ReachedFacts() {
+			f.Signs.ConfTime = time.Unix(1e9, 0)
+			if hasShorterFile := f.Node == "n2" || f.Node == "n3"; hasShorterFile == isRemoval {
+				f.Signs.ConfTime = time.Unix(2e9, 0)
+			}
+		}
+
+		causes := doctor.Diagnose(v)
+		repair := doctor.PlanRepair(t.Context(), v, nil, causes)
+		hasCommands := len(howto.Of(repair.Steps().UsualWay()...).Commands()) > 0
+		if causes[0].Code != problem.CodeHalfDone || hasCommands == isRemoval {
+			t.Errorf("removal %v: the cause is %s, and the repair:\n%s", isRemoval, causes[0].Code, repair.Steps())
+		}
+	}
+}
+
+// halfAdded returns three nodes of which only n1 lists n4. That has the files of n1.
+func halfAdded(t *testing.T) *clustertest.World {
+	w := clustertest.Running(t, 3, 4, nil)
+	w.Trouble = nil
+	clustertest.Replacing(w, "nodelist {", "nodelist {\nnode {\nname: n4\nnodeid: 4\nring0_addr: 10.0.0.4\nring1_addr: 10.0.1.4\n}", "n1")
+	for _, path := range []string{cluster.ConfPath, cluster.KeyPath} {
+		w.Machine("n4").SetFile(path, w.Machine("n1").File(path))
+	}
+	return w
+}
 
 // Only n1 lists n4. That is an incomplete addition only if n4 has both files, and if the others have no newer one.
 func TestOnlyAPreparedNodeIsHalfAdded(t *testing.T) {
@@ -28,12 +63,7 @@ func TestOnlyAPreparedNodeIsHalfAdded(t *testing.T) {
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := clustertest.Running(t, 3, 4, nil)
-			w.Trouble = nil
-			clustertest.Replacing(w, "nodelist {", "nodelist {\nnode {\nname: n4\nnodeid: 4\nring0_addr: 10.0.0.4\nring1_addr: 10.0.1.4\n}", "n1")
-			for _, path := range []string{cluster.ConfPath, cluster.KeyPath} {
-				w.Machine("n4").SetFile(path, w.Machine("n1").File(path))
-			}
+			w := halfAdded(t)
 			c.change(w)
 
 			client := &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}}
