@@ -85,6 +85,10 @@ func (r *Recording) Replay(ctx context.Context) (*cluster.Client, context.Contex
 
 // answer prefers a call with the same arguments. Those of a later release may differ.
 func (r *Recording) answer(name string, c ssh.Command, _ func() (ssh.Result, error)) (ssh.Result, error) {
+	if c.Script == script.Named("handover") { // its answer has Pacemaker's key, so in a replay the nodes have no such files
+		return ssh.Result{Stdout: []byte("end 0 0\n\n")}, nil
+	}
+
 	asked, _ := newCall(name, c)
 	result := ssh.Result{Status: 127, Stderr: []byte("the script was not recorded")}
 	for _, call := range r.Calls {
