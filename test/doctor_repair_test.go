@@ -197,6 +197,7 @@ func TestNodeDoctorRepairsRareBreakages(t *testing.T) {
 		{"nftables for large packets", drawnCluster{workload: plainWorkload, suite: "bookworm", size: 2, usesUDPU: true}, []string{"n1"}},
 		{"a stale address in /etc/hosts", drawnCluster{workload: pacemakerWorkload, suite: "trixie", size: 3, usesNames: true}, []string{"n3"}},
 		{"a new address that is not in the file", drawnCluster{workload: plainWorkload, suite: "trixie", size: 3, usesUDPU: true}, nil},
+		{"a new address that is not in the file", drawnCluster{workload: pacemakerWorkload, suite: "bookworm", size: 2, usesUDPU: true}, []string{"n2", "n1"}},
 	} {
 		t.Run(strconv.Itoa(i), func(t *testing.T) {
 			t.Parallel()

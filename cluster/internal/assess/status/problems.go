@@ -281,7 +281,7 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 }
 
 // NamesWithOddKey returns the nodes whose authkey is not that of the majority. Nodes that have missed
-// a change, or that have no key, do not count for a majority.
+// a change, or that have no usable key, do not count for a majority.
 func NamesWithOddKey(v *view.View) []string {
 	keys := v.NamesByKey()
 	if len(keys) < 2 {
@@ -291,7 +291,7 @@ func NamesWithOddKey(v *view.View) []string {
 	counts, total := map[string]int{}, 0
 	for hash, names := range keys {
 		for _, name := range names {
-			if !slices.Contains(outdated, name) && v.Node(name).Facts.Key.Exists {
+			if !slices.Contains(outdated, name) && hasUsableKey(v.Node(name).Facts) {
 				counts[hash]++
 				total++
 			}
@@ -304,6 +304,12 @@ func NamesWithOddKey(v *view.View) []string {
 		}
 	}
 	return odd
+}
+
+// hasUsableKey is false for a key that is missing, or is known to be too short.
+func hasUsableKey(f *node.Facts) bool {
+	isTooShort := f.Signs != nil && f.Signs.KeyMode != "" && f.Signs.KeySize < node.MinKeySize
+	return f.Key.Exists && !isTooShort
 }
 
 // diagnoseConfig finds files that differ between nodes, and files that differ from the

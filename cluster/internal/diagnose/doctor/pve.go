@@ -63,10 +63,14 @@ func (d *diagnosis) findPmxcfsFaults() {
 			}
 		case d.hasOtherFileInPVE([]string{n.Name}): // findOtherVersions reports the local file
 		case local.File != nil && p.Version < local.File.ConfigVersion():
-			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, howto.None,
+			c := tells(d.add(rankVersion, problem.CodeConfigDrift, n, howto.None,
 				"the local corosync.conf (version %d) is newer than the copy in /etc/pve (version %d), "+
 					"so changes made in Proxmox VE will not reach this node",
-				local.File.ConfigVersion(), p.Version), "local corosync.conf is newer"))
+				local.File.ConfigVersion(), p.Version), "local corosync.conf is newer")
+			doAllAgree := len(d.v.ReachedFacts()) == len(d.v.Names()) && d.v.HaveOneFile()
+			if d.fixByPublishing(c); !d.v.IsQuorate() && doAllAgree { // pmxcfs leaves the newer files alone, so the nodes can start
+				c.rank, c.remedy = rankNode, howto.If("Once the cluster has quorum, update /etc/pve", howto.Tool("conf", "sync"))
+			}
 		default:
 			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, howto.None,
 				"%s (version %d) differs from the cluster's configuration (version %d), and may overwrite it when pmxcfs starts",

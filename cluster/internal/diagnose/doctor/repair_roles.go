@@ -47,6 +47,8 @@ func (r *repairing) roleOf(c Cause) role {
 		return ofAbsence
 	case c.step != howto.None, slices.Contains(machineCodes, c.Code) && c.Severity == problem.Error:
 		return ofMachine
+	case c.Code == problem.CodeNoAddr && c.command != howto.NoCommand:
+		return ofMachine
 	case c.Code == problem.CodeDevice && c.command == howto.NoCommand && len(c.nodes) > 0 && all(isAbsent):
 		return ofAbsence
 	case c.Code == problem.CodeOldAddress && !r.v.IsQuorate():
@@ -79,5 +81,14 @@ func (r *repairing) markCauses() {
 		c.IsRepaired = r.covers(*c)
 		c.IsConsequence = c.IsRepaired && c.role == ofAbsence && hasRoot || hasRoot && c.isAboutResources()
 		r.leavesErrors = r.leavesErrors || !c.IsRepaired && c.Severity == problem.Error
+	}
+}
+
+// markWhatFollows is markCauses if the repair is the remedy of one cause. A later cause follows from it if it has nothing else to offer.
+func markWhatFollows(root Cause, later []Cause) {
+	for i := range later {
+		c := &later[i]
+		isSameFault := c.Node != "" && c.Node == root.Node && c.Steps == root.Steps
+		c.IsConsequence = isSameFault || c.remedy == fixOthersFirst()
 	}
 }

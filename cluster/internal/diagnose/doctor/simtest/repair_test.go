@@ -45,6 +45,13 @@ func TestTheRepairHasAllCommandsInOrder(t *testing.T) {
 			w.Machine("n2").Stop("corosync")
 			clustertest.Replacing(w, "config_version: ", "config_version: 7", "n3")
 		}, nil},
+		{"newer files than in /etc/pve, without quorum", true, func(w *clustertest.World) {
+			w.StopAll()
+			clustertest.Replacing(w, "config_version: ", "config_version: 7", "n1", "n2", "n3")
+			if err := w.Machine("n3").Start("corosync"); err != nil {
+				t.Fatal(err)
+			}
+		}, []string{"start n1 n2", "doctor"}},
 		{"a split without a known cause", false, func(w *clustertest.World) { w.Machine("n3").Side(1) }, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
