@@ -111,5 +111,6 @@ look_at_member() {
   run certified compgen -G '/etc/pve/nodes/*/pve-ssl.pem'
   run storage ask_about_unreported_storage
   run ssh-faults list_ssh_faults
+  run ssh-ports list_sshd_ports
   try_logins "$@"
 }
