@@ -48,6 +48,7 @@ type Cause struct {
 	step             howto.Remedy // what the repair does about a fault of a machine, if remedy and command do not serve
 	preferred        howto.Remedy // of several ways in remedy, one that discards nothing
 	role             role
+	knownRole        role // set by a rule that knows the role, whatever the state of the cluster
 	hasFailedJoin    bool // the node reached no other during its last run
 	needsPersonFirst bool // the commands of remedy work only after its first step
 	isObstacle       bool // it only keeps the command of another cause from running
@@ -162,7 +163,7 @@ func (c *Cause) postponeFix() {
 	if c.command != howto.NoCommand {
 		c.remedy = howto.Step("End the split brain first. Then, to see how to fix this, run", howto.Tool("doctor"))
 	}
-	c.fix, c.command = fix{}, howto.NoCommand
+	c.fix, c.command, c.knownRole = fix{}, howto.NoCommand, unrelated
 }
 
 // WithCommands returns the cause with all commands in it completed.

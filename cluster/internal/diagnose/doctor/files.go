@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
+	"clusterctl/ssh"
 )
 
 // findBadFiles finds faults in corosync.conf: those for which corosync refuses the file,
@@ -51,6 +53,10 @@ func (d *diagnosis) findBadFiles() {
 		}
 		if len(s.Test) > 0 && !refused && n.Facts.Corosync.Major > 0 && n.Facts.Key.Exists &&
 			n.Facts.UID == 0 && !d.hasCause(rankDisk, n) && !d.hasCause(rankKey, n) && !d.hasWrongName(n) {
+			if file := uidgidFile.FindString(s.Test[0]); file != "" {
+				d.addRefusedUIDGID(n, file, s.Test[0])
+				return
+			}
 			d.addRefusedFile(n, problem.CodeConfigInvalid, s.Test[0],
 				howto.Step("On the node, check the file for errors", howto.Shell("corosync -t"))).
 				addEvidence(d.testOutput(s)...).leadToRepair()
@@ -96,6 +102,16 @@ func (d *diagnosis) addRefusedFile(n *view.Node, code problem.Code, message stri
 		d.fixBySync(c, n)
 	}
 	return c
+}
+
+var uidgidFile = regexp.MustCompile(`/etc/corosync/uidgid\.d/[^\s:]+`)
+
+// addRefusedUIDGID adds the cause that corosync does not start because of a file in uidgid.d. No copy of corosync.conf helps then.
+func (d *diagnosis) addRefusedUIDGID(n *view.Node, file, message string) {
+	remedy := howto.Join(howto.Step("Correct "+file+", or create the user or group that it names"),
+		howto.If("If no program needs the file, move it away", view.CommandOnNode(n, ssh.Quote("mv", "--backup=numbered", file, "/root/"))))
+	c := d.add(rankDisk, problem.CodeConfigInvalid, n, remedy, "%s", message).explaining(notThere...).explaining(problem.CodeNotQuorate)
+	c.knownRole = ofMachine
 }
 
 // leadToRepair ends the remedy for a refused file with what its command does.

@@ -58,7 +58,7 @@ func fixOthersFirst() howto.Remedy { return howto.Step("Fix the other problems f
 
 // withholdCommand takes the command from a cause, and gives it another remedy.
 func (c *Cause) withholdCommand(remedy howto.Remedy) {
-	c.fix, c.command, c.remedy = fix{}, howto.NoCommand, remedy
+	c.fix, c.command, c.remedy, c.knownRole = fix{}, howto.NoCommand, remedy, unrelated
 }
 
 // firstChange returns the first command on the usual way of a remedy that changes something. If the remedy lets the admin

@@ -173,6 +173,9 @@ func (d *diagnosis) findUnusableMembers() {
 			c.explaining(problem.CodeHostKey).remedy = onConsole(n, "fix the problem", howto.On(n.Name, f.Script))
 		default:
 			c.command = view.CommandOnNode(n, f.Script)
+			if !f.IsWarning {
+				c.knownRole = ofMember
+			}
 		}
 	}
 }

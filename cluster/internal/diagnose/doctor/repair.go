@@ -134,7 +134,9 @@ func (r *repairing) plan(ctx context.Context) bool {
 	if r.needsDecision() || !slices.ContainsFunc(r.causes, r.covers) {
 		return false
 	}
-	return r.killHalfAdded() && r.stopStrays(ctx) && r.mendMachines() && r.syncFiles(ctx) && r.startNodes(ctx) && len(r.steps) > 0
+	isPlanned := r.killHalfAdded() && r.stopStrays(ctx) && r.mendMachines() && r.syncFiles(ctx) && r.startNodes(ctx)
+	r.addRemedies(ofMember)
+	return isPlanned && len(r.steps) > 0
 }
 
 // needsRepair is false for a risk. Its remedy may stop the cluster, and can wait.
@@ -204,17 +206,7 @@ func (r *repairing) isStray(n *view.Node) bool {
 
 // mendMachines takes the steps for the faults of machines and networks. The nodes that still run then find each other.
 func (r *repairing) mendMachines() bool {
-	faults := lists.Filter(r.causes, func(c Cause) bool { return c.role == ofMachine })
-	for _, alike := range lists.GroupBy(faults, func(c Cause) string { return c.asStep().Outline("") }) {
-		step := repairStep{before: r.v}
-		var remedies []howto.Remedy
-		for _, c := range alike {
-			remedies, step.fix = append(remedies, c.asStep()), step.fix.combinedWith(c.fix)
-		}
-		step.remedy = howto.Merge(remedies...)
-		r.steps = append(r.steps, step)
-	}
-
+	faults := r.addRemedies(ofMachine)
 	for _, c := range faults {
 		if c.Code == problem.CodeFirewall {
 			r.v = view.WithOpenFirewalls(r.v, c.nodes)
@@ -225,6 +217,21 @@ func (r *repairing) mendMachines() bool {
 	}
 	r.v = view.After(r.v, &node.Plan{}, nil)
 	return slices.ContainsFunc(faults, func(c Cause) bool { return c.rank == rankNetwork }) // otherwise they stay apart
+}
+
+// addRemedies makes steps of the remedies of the causes that have a role, and returns those causes.
+func (r *repairing) addRemedies(of role) []Cause {
+	faults := lists.Filter(r.causes, func(c Cause) bool { return c.role == of })
+	for _, alike := range lists.GroupBy(faults, func(c Cause) string { return c.asStep().Outline("") }) {
+		step := repairStep{before: r.v}
+		var remedies []howto.Remedy
+		for _, c := range alike {
+			remedies, step.fix = append(remedies, c.asStep()), step.fix.combinedWith(c.fix)
+		}
+		step.remedy = howto.Merge(remedies...)
+		r.steps = append(r.steps, step)
+	}
+	return faults
 }
 
 // asStep returns the remedy of a cause with its command in its place.

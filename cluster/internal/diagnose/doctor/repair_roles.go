@@ -17,6 +17,7 @@ const (
 	ofMachine             // a fault of a machine or a network, whose own remedy is a step of the repair
 	ofFiles               // a node lacks the cluster's corosync.conf or key
 	ofAbsence             // a service is not running, or nodes miss each other; any other cause can lead to that
+	ofMember              // a fault of a member that keeps no node from joining; its own command ends the repair
 )
 
 var (
@@ -39,6 +40,8 @@ func (r *repairing) roleOf(c Cause) role {
 	}
 
 	switch {
+	case c.knownRole != unrelated:
+		return c.knownRole
 	case c.hasFailedJoin: // another start may fail too
 		return unrelated
 	case c.Code == problem.CodePacemaker && len(c.nodes) > 0 && all(isJoining), c.Code == problem.CodeFenced && !r.v.IsQuorate():
