@@ -60,7 +60,7 @@ func interruptedProcedures() []breakage {
 			plant: stoppedAfterAny(1, onVictim("pcs cluster destroy --force"), onOther("crm corosync del-node ADDRESS"), onOther(reloadAll))},
 		{name: "a new host name", codes: "hostname local-node pmxcfs", fits: withPVE, isLatent: true,
 			plant: onVictim("echo renamed >/etc/hostname; hostname renamed; systemctl restart pve-cluster || true")},
-		{name: "a separation by the manual", codes: "half-done pmxcfs", fits: withPVE, plant: stoppedAfterAny(2,
+		{name: "a separation by the manual", codes: "half-done pmxcfs", fits: withPVE, readsSecrets: true, plant: stoppedAfterAny(2,
 			onVictim("systemctl stop pve-cluster corosync"), onVictim("pmxcfs -l >/dev/null 2>&1"), onVictim("rm /etc/pve/corosync.conf"),
 			onVictim("rm -r /etc/corosync/*"), onVictim("pkill -x pmxcfs; pidwait -x pmxcfs; systemctl start pve-cluster"))},
 	}

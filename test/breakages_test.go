@@ -22,6 +22,8 @@ type breakage struct {
 	isLatent   bool // it shows only when a node restarts
 	needsTools bool // pcs and crmsh
 	needsSpare bool // one more machine, which is not in the cluster
+
+	readsSecrets bool // doctor compares the databases of pmxcfs, so the case cannot be recorded
 }
 
 func allBreakages() []breakage {
@@ -79,7 +81,7 @@ func halfDoneProcedures() []breakage {
 		{name: "a removal that only destroyed the node", codes: "reinstalled", fits: withoutPVE,
 			plant: onVictim("systemctl -q disable --now pacemaker corosync-qdevice 2>/dev/null || true; systemctl -q disable --now corosync; " +
 				"rm -rf /etc/corosync/corosync.conf* /etc/corosync/authkey* /var/lib/pacemaker/cib/* /var/lib/clusterctl")},
-		{name: "a separation that only stopped the services", codes: "half-done pmxcfs", fits: withPVE,
+		{name: "a separation that only stopped the services", codes: "half-done pmxcfs", fits: withPVE, readsSecrets: true,
 			plant: onVictim("systemctl stop pve-cluster corosync")},
 		{name: "a quorum device that does not start at boot", codes: "quorum-device device-silent", fits: withDevice,
 			plant: onVictims("systemctl -q disable --now corosync-qdevice")},

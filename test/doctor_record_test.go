@@ -22,7 +22,7 @@ var recorder = sync.OnceValues(func() (string, error) {
 
 // record saves what the nodes answer now, with doctor's repair, if the case goes on to succeed.
 func (c *drawnCase) record(repair []printedCommand) {
-	if *recordTo == "" {
+	if *recordTo == "" || c.breakage.readsSecrets {
 		return
 	}
 
