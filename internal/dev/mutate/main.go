@@ -29,6 +29,7 @@ var corePackages = []string{
 	"./cluster/internal/execute/foreign",
 	"./cluster/internal/execute/session",
 	"./cluster/internal/execute/verify",
+	"./cluster/internal/workload/pve",
 	"./cluster/internal/workload/watch",
 }
 
