@@ -21,6 +21,7 @@ mv() { count; command mv "$@"; }
 qm() { count; if [ "$1" = start ]; then echo "vm:$2"; fi >running; count; }
 list_running_guests() { cat running; }
 list_volumes() { echo 'backup 100 old'; }
+list_rename_obstacles() { :; }
 protect_backups() { echo "$1" >protected; }
 rename_volumes() { while read -r old new; do [ ! -e "$old" ] || mv "$old" "$new"; done; }
 ln -s nodes/n3 local
@@ -66,6 +67,7 @@ qm() {
 }
 list_running_guests() { cat running; }
 list_volumes() { :; }
+list_rename_obstacles() { awk '$1 !~ /^thin:/ { print "volume " $1 " is on storage that this node cannot use" }'; }
 rename_volumes() {
   while read -r old new; do
     [ ! -e "$old" ] || { [ ! -e "$new" ] && mv "$old" "$new"; } || return
@@ -183,4 +185,21 @@ func TestAChangeOfAGuestIDByRelease130CanBeFinished(t *testing.T) {
 			"sed -i 1d local/qemu-server/105.conf && op_restoreguestid"
 		checkIDChange(t, beforeMove+commands, runningGuest("100", newGuestPath, newGuestConfig))
 	})
+}
+
+// After an interrupted join, the guest may have got a volume on storage that only the cluster has.
+func TestNoGuestIsShutDownForARollbackThatCannotSucceed(t *testing.T) {
+	for name, line := range map[string]string{
+		"a disk":          "scsi1: ceph:vm-105-disk-0",
+		"a detached disk": "unused0: ceph:vm-105-disk-0",
+		"an ISO image":    "ide2: cephfs:iso/a.iso,media=cdrom",
+	} {
+		t.Run(name, func(t *testing.T) {
+			refused := "op_changeguestid; echo '" + line + "' >>local/qemu-server/105.conf; ! op_restoreguestid"
+			want := runningGuest("105")
+			want[newGuestPath] += line + "\n"
+			checkIDChange(t, refused, want)
+			checkIDChange(t, refused+" && sed -i /ceph/d local/qemu-server/105.conf && op_restoreguestid", runningGuest("100"))
+		})
+	}
 }

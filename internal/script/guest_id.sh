@@ -131,6 +131,7 @@ move_guest() { # FROM TO
   target=$(print_config_path "$to")
 
   if [[ $current != "$to" || -e $progress.renaming ]]; then
+    [ -e "$progress.renaming" ] || check_volumes || return
     reserve_target && shut_down_if_running "$current" || return
     reserve_target || return # the shutdown may have taken minutes, and root can override a reservation
     with_config_lock "$current" lock_config "$current" && flush_database || return
@@ -141,6 +142,24 @@ move_guest() { # FROM TO
   [ "$to" = "$new" ] || forget_progress moved || return
   release_id "$from" || return
   start_if_it_ran
+}
+
+# check_volumes: repeats the checks of the plan before the guest is shut down. It may have got other volumes since then,
+# even on storage that only the cluster has.
+check_volumes() {
+  local volumes obstacles
+  volumes=$(
+    list_renamed_volumes
+    ! is_running "$current" || list_attached_volumes
+  )
+  [ -n "$volumes" ] || return 0
+  obstacles=$(list_rename_obstacles <<<"$volumes") || fail "cannot check the volumes of guest $current" || return
+  [ -z "$obstacles" ] ||
+    fail "cannot give guest $from the ID $to: ${obstacles//$'\n'/; }; repair that, or remove the volume from $config, then try again"
+}
+
+list_attached_volumes() { # those that the guest needs in order to start
+  sed -En '/^\[/q; s/^((ide|sata|scsi|virtio|efidisk|tpmstate|mp)[0-9]+|rootfs): *(file=|volume=)?([A-Za-z][^:,]*:[^,]+).*/\4/p' "$config"
 }
 
 reserve_target() {

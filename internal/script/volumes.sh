@@ -53,8 +53,44 @@ protect_backups() { # 1|0: standard input has a volume on each line
     }' "$1"
 }
 
+# list_rename_obstacles: prints why rename_volumes would fail, or do what was never tested. It takes the same input. A line with
+# only one name stands for a volume whose storage merely has to be available. See checkRenamable in pve/guest_id_checks.go.
+# shellcheck disable=SC2016 # Perl, not shell
+list_rename_obstacles() {
+  with_storage_plugins '
+    sub is_listed {
+      my ($volume) = @_;
+      my ($name, $owner) = (PVE::Storage::parse_volname($config, $volume))[1, 2];
+      my $storage = PVE::Storage::parse_volume_id($volume);
+      my $volumes = PVE::Storage::vdisk_list($config, $storage, $owner)->{$storage};
+      return grep { (PVE::Storage::parse_volname($config, $_->{volid}))[1] eq $name } @$volumes;
+    }
+
+    sub find_obstacle {
+      my ($old, $new) = @_;
+      my $storage = PVE::Storage::parse_volume_id($old);
+      my $options = eval { PVE::Storage::storage_check_enabled($config, $storage) };
+      return "is on storage that this node cannot use" if !$options;
+      return "" if !$new;
+      return "is on storage of type $options->{type}" if $options->{type} !~ /^(dir|lvmthin|zfspool)$/;
+      return "is on shared storage" if $options->{shared};
+      return "is on storage that keeps snapshots as volume chains" if $options->{"snapshot-as-volume-chain"};
+      return "cannot be renamed, because $new exists" if is_listed($new);
+      return "is not listed by its storage" if $old !~ /-cloudinit\b/ && !is_listed($old);
+      return "";
+    }
+
+    my %seen;
+    for my $line (<STDIN>) {
+      my ($old, $new) = split " ", $line;
+      next if $seen{$old}++;
+      my $obstacle = find_obstacle($old, $new);
+      print "volume $old $obstacle\n" if $obstacle;
+    }'
+}
+
 # rename_volumes: each line of standard input has the old and the new name of a volume. It skips what is renamed already.
-# The plugins refuse a new name that exists.
+# The plugins refuse a new name that exists. A volume that has neither name is an error, because its storage may not be mounted.
 # shellcheck disable=SC2016 # Perl, not shell
 rename_volumes() {
   with_storage_plugins '
@@ -82,6 +118,9 @@ rename_volumes() {
       $listed{$storage} //= PVE::Storage::vdisk_list($config, $storage, $old_id)->{$storage};
       if (grep { (name_and_owner($_->{volid}))[0] eq $old_name } @{ $listed{$storage} }) {
         PVE::Storage::rename_volume($config, $old, $new_id, $new_name);
+      } elsif ($old_name !~ /-cloudinit\b/) {
+        my $renamed = PVE::Storage::vdisk_list($config, $storage, $new_id)->{$storage};
+        grep { (name_and_owner($_->{volid}))[0] eq $new_name } @$renamed or die "storage $storage lists neither $old_name nor $new_name\n";
       }
       if ($options->{type} eq "lvmthin") {
         rename_thin_snapshots($options->{vgname}, $old_name, $new_name);
