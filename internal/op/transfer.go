@@ -32,7 +32,7 @@ var withdrawRemedy = howto.If("If the cluster has no quorum, bring back its miss
 // Each of these Ops takes the machine's directory in /etc/pve/nodes, and the hash of its encoded Transfer.
 
 // ImportGuests writes the files and entries of a Transfer into the cluster's /etc/pve. It overwrites nothing, except
-// for a ChangedList that is still as planned.
+// for a ChangedList that is still as planned, and an OldLoginKey.
 func ImportGuests(home, hash string) Op { return Op{Kind: KindImportGuests, Name: home, Blob: hash} }
 
 // WithdrawGuests undoes ImportGuests, and removes what the machine has added by joining. It keeps copies in purged/ in JournalDir.
@@ -90,6 +90,8 @@ const (
 	NodeFile      TransferKind = "file"     // File, which has settings or a certificate of the machine, is created with Text
 	NewLines      TransferKind = "lines"    // File, which has users or their secrets, gets the lines of Text
 	ChangedList   TransferKind = "list"     // the section ID in File gets another list; Text is "KEY BEFORE AFTER", with - for none
+	OldLoginKey   TransferKind = "oldkey"   // the line Text, with the key ID of the machine's earlier installation, is removed from File
+	RenamedEntry  TransferKind = "renamed"  // the machine's guests know the cluster's storage Text by the name ID
 	NewDirectory  TransferKind = "home"     // the cluster lacks the machine's directory File
 	NewLoginKey   TransferKind = "key"      // the cluster lacks the machine's public key ID in File
 )
@@ -119,6 +121,24 @@ func DecodeTransfer(content string) (Transfer, error) {
 	}
 	return t, nil
 }
+
+// The kinds of Op that make a machine standalone before it brings its guests.
+const (
+	KindDissolve Kind = "dissolve"
+	KindRefound  Kind = "refound"
+)
+
+var dissolveKinds = table{
+	KindDissolve: {file: "dissolve.sh", limit: pveLimit, flags: StopsPmxcfs},
+	KindRefound:  {file: "dissolve.sh", limit: pveLimit, flags: StopsPmxcfs},
+}
+
+// Dissolve moves corosync.conf and HA's resources and state out of /etc/pve, and restarts pmxcfs outside its cluster. It refuses
+// a cluster of several nodes, and an ha/resources.cfg that does not have the hash resources. HA must be stopped.
+func Dissolve(resources string) Op { return Op{Kind: KindDissolve, Base: resources} }
+
+// Refound undoes Dissolve, and waits until /etc/pve is writable. corosync must be running as before, and HA must be stopped.
+func Refound() Op { return Op{Kind: KindRefound} }
 
 // The kinds of Op that give a guest of a standalone machine another id.
 const (

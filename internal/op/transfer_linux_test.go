@@ -38,7 +38,7 @@ var transferOfN3 = op.Transfer{
 	{Kind: op.NodeFile, File: "priv/acme/default", ID: "-", Text: "account"},
 }
 
-// runTransfer runs commands of transfer.sh and guest_id.sh on a directory in place of /etc/pve. It returns their output, and the files.
+// runTransfer runs commands of transfer.sh, guest_id.sh and dissolve.sh on a directory in place of /etc/pve. It returns their output, and the files.
 func runTransfer(t *testing.T, files map[string]string, commands string) (string, map[string]string) {
 	t.Helper()
 	root := t.TempDir()
@@ -60,7 +60,7 @@ is_pve_mounted() { :; }; is_pve_writable() { :; }; sync() { :; }
 ENTRY=$JOURNAL/op/7 name=n3 blob=b BACKUP=/var/lib/pve-cluster/backup/clusterctl-7
 cd /etc/pve || exit
 `
-	code := strings.TrimSuffix(op.ScriptFor([]op.Op{op.ChangeGuestID(op.IDChange{})}), "\"$@\"\n") + lead + "{ " + commands + "; } 2>&1; echo $?"
+	code := strings.TrimSuffix(op.ScriptFor([]op.Op{op.ChangeGuestID(op.IDChange{}), op.Refound()}), "\"$@\"\n") + lead + "{ " + commands + "; } 2>&1; echo $?"
 	out := nodetest.RunScript(t, strings.NewReplacer("/etc/pve", root+"/etc/pve", "/var/", root+"/var/").Replace(code), nil)
 
 	after, pve := map[string]string{}, os.DirFS(root+"/etc/pve")
@@ -163,6 +163,91 @@ func TestAMachineLosesNothingThatWasDoneWithItsGuests(t *testing.T) {
 			out, after := runTransfer(t, map[string]string{guestPath: "old\n"}, tt.commands)
 			if !strings.Contains(out, tt.want) || after[guestPath] != tt.guest {
 				t.Errorf("it printed %q, want %q; the guest has %q, want %q", out, tt.want, after[guestPath], tt.guest)
+			}
+		})
+	}
+}
+
+// withItems returns the command that replaces the transfer of runTransfer.
+func withItems(items ...op.TransferItem) string {
+	return "printf %s '" + string(op.Transfer(items).Encode()) + `' >"$ENTRY/blobs/b"; `
+}
+
+func TestEachKindOfItemIsImportedAndWithdrawn(t *testing.T) {
+	const otherJob, oldKey = "vzdump: other\n\tall 1\n\tnode n1\n\tstorage nas\n", "ssh-rsa AAAAold root@n3\n"
+	const ownJob, otherKey = "vzdump: own\n\tvmid 100\n", "ssh-rsa AAAAn1 root@n1\n"
+	for _, tt := range []struct {
+		name          string
+		item          op.TransferItem
+		before, after string
+	}{
+		{"a job for every node", op.TransferItem{Kind: op.NewEntry, File: "jobs.cfg", ID: "own", Text: ownJob}, otherJob, otherJob + "\n" + ownJob},
+		{
+			"an HA resource without options", op.TransferItem{Kind: op.NewEntry, File: "ha/resources.cfg", ID: "100", Text: "vm: 100\n"},
+			"vm: 1000\n", "vm: 1000\n\nvm: 100\n",
+		},
+		{
+			"a content type", op.TransferItem{Kind: op.ChangedList, File: "storage.cfg", ID: "nas", Text: "content iso iso,backup"},
+			"nfs: nas\n\tserver s\n\tcontent iso\n", "nfs: nas\n\tserver s\n\tcontent iso,backup\n",
+		},
+		{
+			"an old key", op.TransferItem{Kind: op.OldLoginKey, File: "priv/authorized_keys", ID: "AAAAold", Text: oldKey},
+			otherKey + oldKey, otherKey,
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			const imported = "op_importguests && op_importguests"
+			for commands, want := range map[string]string{imported: tt.after, imported + " && op_withdrawguests && op_withdrawguests": tt.before} {
+				out, after := runTransfer(t, map[string]string{tt.item.File: tt.before}, withItems(tt.item)+commands)
+				if out != "0\n" || after[tt.item.File] != want {
+					t.Errorf("%s printed %q, and left %q, want %q", commands, out, after[tt.item.File], want)
+				}
+			}
+		})
+	}
+}
+
+func TestAGuestThatReturnsGetsItsOwnStorageNameBack(t *testing.T) {
+	const config = "#NAME: notes\ncicustom: user=NAME:snippets/a,meta=NAME:snippets/b\nscsi0: NAME:100/a.raw\nscsi1: my-filer:1\nvmstatestorage: NAME\n"
+	inCluster := strings.ReplaceAll(config, "NAME", "filer")
+	commands := withItems(
+		op.TransferItem{Kind: op.OwnGuest, File: guestPath, ID: "100"},
+		op.TransferItem{Kind: op.RenamedEntry, File: "storage.cfg", ID: "nas", Text: "filer"},
+	) + `mkdir -p "$BACKUP" && touch corosync.conf && op_saveguests && rm corosync.conf && op_returnguests`
+
+	out, after := runTransfer(t, map[string]string{guestPath: inCluster}, commands)
+	if want := strings.ReplaceAll(strings.Replace(config, "NAME", "filer", 1), "NAME", "nas"); after[guestPath] != want {
+		t.Errorf("got %q, want %q\n%s", after[guestPath], want, out)
+	}
+}
+
+func TestAOneNodeClusterIsDissolvedAndFoundedAgain(t *testing.T) {
+	const lead = `
+check_pmxcfs_can_start() { :; }; lend_login_keys() { :; }; take_login_keys_back() { :; }
+stop_pmxcfs() { :; }; start_pmxcfs() { :; }; in_local_mode() { "$@"; }
+read_digest base ha/resources.cfg
+`
+	const oneNode = "nodelist {\n  node {\n    nodeid: 1\n  }\n}\n"
+	before := map[string]string{"corosync.conf": oneNode, "ha/resources.cfg": "vm: 100\n", "ha/manager_status": "{}", guestPath: "old\n"}
+	with := func(file, text string) map[string]string {
+		files := maps.Clone(before)
+		files[file] = text
+		return files
+	}
+	for _, tt := range []struct {
+		name, commands string
+		want           map[string]string
+	}{
+		{"it can be repeated", "op_dissolve && op_dissolve", map[string]string{guestPath: "old\n"}},
+		{"a guest keeps its changes", "op_dissolve && echo new >" + guestPath + " && op_refound && op_refound", with(guestPath, "new\n")},
+		{"nothing was dissolved", "op_refound", before},
+		{"a node has joined", "echo 'nodeid: 2' >>corosync.conf; ! op_dissolve", with("corosync.conf", oneNode+"nodeid: 2\n")},
+		{"HA has another guest", "echo 'vm: 101' >ha/resources.cfg; ! op_dissolve", with("ha/resources.cfg", "vm: 101\n")},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			out, after := runTransfer(t, before, lead+tt.commands)
+			if diff := cmp.Diff(tt.want, after); diff != "" || !strings.HasSuffix(out, "0\n") {
+				t.Errorf("%s\n%s", out, diff)
 			}
 		})
 	}

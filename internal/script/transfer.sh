@@ -20,10 +20,11 @@ each_item() {
 is_transferable() { # KIND FILE
   [[ $2 != *..* ]] || return
   case $1:$2 in
-  source:* | home:"nodes/$name" | key:priv/authorized_keys) ;;
+  source:* | home:"nodes/$name" | key:priv/authorized_keys | oldkey:priv/authorized_keys) ;;
   own:"nodes/$name/"*.conf | guest:"nodes/$name/"*.conf | firewall:firewall/[0-9]*.fw) ;;
   secret:priv/storage/* | secret:priv/ceph/* | secret:priv/zfs/*) ;;
   entry:storage.cfg | entry:jobs.cfg | extend:storage.cfg | list:storage.cfg | list:jobs.cfg) ;;
+  entry:ha/resources.cfg | entry:replication.cfg | renamed:storage.cfg) ;;
   file:"nodes/$name/"* | file:priv/acme/*) ;;
   lines:user.cfg | lines:priv/shadow.cfg | lines:priv/token.cfg) ;;
   *) return 1 ;;
@@ -110,11 +111,17 @@ is_imported_entry() { # FILE ID TEXT: its nodes do not count, and Proxmox VE wri
   [ "$(print_options "$2" <"/etc/pve/$1" | grep -vE "$ignored")" = "$(base64 -d <<<"$3" | print_options "$2" | grep -vE "$ignored")" ]
 }
 
+is_for_one_node() { # TEXT
+  base64 -d <<<"$1" | grep -qE '^\s+nodes?\s'
+}
+
 without_entry() { # FILE ID TEXT
-  if has_entry "$1" "$2" && is_imported_entry "$@"; then
+  if ! has_entry "$1" "$2" || ! is_imported_entry "$@"; then
+    cat
+  elif is_for_one_node "$3"; then
     keep_withdrawn_copy "$1" && without_node "$@"
   else
-    cat
+    keep_withdrawn_copy "$1" && edit_node_list "$2" drop
   fi
 }
 
@@ -122,7 +129,7 @@ with_entry() { # FILE ID TEXT
   local file=$1 id=$2 text=$3
   if ! has_entry "$file" "$id"; then
     awk '{ print } END { if (NR > 0) print "" }' && base64 -d <<<"$text"
-  elif is_imported_entry "$@" && print_options "$id" <"/etc/pve/$file" | grep -qxE "nodes? $name"; then
+  elif is_imported_entry "$@" && { ! is_for_one_node "$text" || print_options "$id" <"/etc/pve/$file" | grep -qxE "nodes? $name"; }; then
     cat
   else
     fail_as_changed "$id was added to /etc/pve/$file outside this operation"
@@ -141,11 +148,11 @@ without_node() { # FILE ID
   edit_node_list "$2" remove
 }
 
-# edit_node_list ID add|remove: a filter. A section that has no node left is removed, with the empty line before it.
+# edit_node_list ID add|remove|drop: a filter. A section that is dropped or has no node left is removed, with the empty line before it.
 edit_node_list() {
   awk -v id="$1" -v action="$2" -v node="$name" '
     function flush() {
-      if (!is_dropped) printf "%s", section
+      if (!is_dropped && !(is_wanted && action == "drop")) printf "%s", section
       section = ""
       is_dropped = is_wanted = 0
     }
@@ -168,7 +175,7 @@ with_new_list() { # FILE ID TEXT
   local key before after
   read -r key before after < <(base64 -d <<<"$3")
   if has_list "$1" "$2" "$key" "$before" || has_list "$1" "$2" "$key" "$after"; then
-    set_list "$2" "$key" "$after"
+    set_list "$1" "$2" "$key" "$after"
   else
     fail_as_changed "$2 in /etc/pve/$1 was changed outside this operation"
   fi
@@ -178,7 +185,7 @@ with_old_list() { # FILE ID TEXT
   local key before after
   read -r key before after < <(base64 -d <<<"$3")
   if has_list "$1" "$2" "$key" "$after"; then
-    set_list "$2" "$key" "$before"
+    set_list "$1" "$2" "$key" "$before"
   else
     cat
   fi
@@ -188,12 +195,14 @@ has_list() { # FILE ID KEY LIST
   has_entry "$1" "$2" && [ "$(print_options "$2" <"/etc/pve/$1" | sed -n "s/^$3 //p")" = "$(tr , '\n' <<<"${4#-}" | sort -u)" ]
 }
 
-set_list() { # ID KEY LIST: a filter
-  awk -v id="$1" -v key="$2" -v list="$3" '
+set_list() { # FILE ID KEY LIST: a filter. A key that exists keeps its place
+  local is_new=0
+  ! has_list "$1" "$2" "$3" - || is_new=1
+  awk -v id="$2" -v key="$3" -v list="$4" -v is_new="$is_new" '
     { is_head = /^[^ \t#]+:/ }
     is_head { is_wanted = ($2 == id) }
     !is_wanted || $1 != key { print }
-    is_head && is_wanted && list != "-" { print "\t" key " " list }'
+    is_wanted && (is_new ? is_head : $1 == key) && list != "-" { print "\t" key " " list }'
 }
 
 # --- Lines of user.cfg, and of the files with passwords and tokens ---
@@ -224,7 +233,17 @@ op_importguests() {
   each_item entry edit_locked with_entry || return
   each_item extend edit_locked with_node || return
   each_item list edit_locked with_new_list || return
-  each_item lines edit_locked with_lines
+  each_item lines edit_locked with_lines || return
+  each_item oldkey edit_locked without_old_key
+}
+
+without_old_key() { # FILE KEY: a filter
+  ! grep -qsF -- "$2" "/etc/pve/$1" || archive=$JOURNAL/purged/${ENTRY##*/} keep_withdrawn_copy "$1" || return
+  without_key "$@"
+}
+
+with_old_key() { # FILE KEY TEXT: a filter
+  awk -v key="$2" '{ print } $2 == key { found = 1 } END { exit !found }' || base64 -d <<<"$3"
 }
 
 create_guest_files() {
@@ -256,6 +275,7 @@ create_pve_file() { # FILE ID TEXT
 # any entry or user that they have changed.
 op_withdrawguests() {
   local archive=$JOURNAL/purged/${ENTRY##*/}
+  each_item oldkey edit_locked with_old_key || return
   each_item lines edit_locked without_lines || return
   each_item extend edit_locked without_node || return
   each_item entry edit_locked without_entry || return
@@ -414,12 +434,23 @@ save_guest() { # FILE ID
   if [ -e "$file" ]; then
     rm -f "$saved/$id".{fw,moved} || return
     [ ! -e "/etc/pve/firewall/$id.fw" ] || cat "/etc/pve/firewall/$id.fw" >"$saved/$id.fw" || return
-    cat "$file" >"$saved/$id.tmp" && mv "$saved/$id.tmp" "$saved/$id.conf"
+    cat "$file" >"$saved/$id.tmp" || return
+    each_item renamed restore_storage_name "$saved/$id.tmp" || return
+    mv "$saved/$id.tmp" "$saved/$id.conf"
   elif find_guest "$id" >/dev/null; then # without quorum, it cannot be migrated back
     : >"$saved/$id.moved"
   else
     warn "guest $id is missing from /etc/pve, so its old configuration will be restored; delete it if you destroyed the guest"
   fi
+}
+
+# restore_storage_name CONFIG FILE OWN-NAME CLUSTER-NAME-IN-BASE64: the reverse of withStorageName in pve/transfer_names.go.
+restore_storage_name() {
+  local config=$1 own=$3 theirs
+  local keys='^((ide|sata|scsi|virtio|efidisk|tpmstate|unused|mp)[0-9]+|rootfs|cdrom|vmstate|hookscript|cicustom):'
+  theirs=$(base64 -d <<<"$4") || return
+  theirs=${theirs//./\\.}
+  sed -E -i "/$keys/s/([ =])$theirs:/\1$own:/g; s/^(vmstatestorage: *)$theirs\$/\1$own/" "$config"
 }
 
 op_returnguests() {

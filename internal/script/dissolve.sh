@@ -1,0 +1,61 @@
+# The Ops that make a Proxmox VE machine standalone and free of HA, before it brings its guests into a cluster.
+# Needs: pmxcfs_service.sh transfer.sh
+
+# The files are moved to a directory beside the backups of the database. The database itself is not replaced, so whatever
+# happens to the guests between op_dissolve and op_refound is kept.
+DISSOLVED_FILES=(corosync.conf ha/resources.cfg ha/manager_status ha/crm_commands)
+
+op_dissolve() {
+  local copy=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/}.dissolved
+  [ -e "$copy" ] || copy_dissolved_files || return
+  edit_own_database remove_dissolved_files
+}
+
+op_refound() {
+  local copy=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/}.dissolved
+  [ -e "$copy" ] || return 0
+  edit_own_database return_dissolved_files || return
+  op_writable
+}
+
+copy_dissolved_files() {
+  local file
+  is_pve_mounted || fail "pmxcfs is not running" || return
+  if [ -e /etc/pve/corosync.conf ] && [ "$(grep -cE '^\s*nodeid\s*:' /etc/pve/corosync.conf)" -gt 1 ]; then
+    fail_as_changed "another node has joined this node's cluster after the plan was made"
+    return
+  fi
+  check_source ha/resources.cfg "$base" && check_pmxcfs_can_start || return
+
+  rm -rf "$copy.tmp" || return
+  install -d -m 0700 "${copy%/*}" "$copy.tmp" "$copy.tmp/ha" || return
+  for file in "${DISSOLVED_FILES[@]}"; do
+    [ ! -e "/etc/pve/$file" ] || cat "/etc/pve/$file" >"$copy.tmp/$file" || return
+  done
+  sync_tree "$copy.tmp" && mv "$copy.tmp" "$copy" && sync "${copy%/*}"
+}
+
+remove_dissolved_files() {
+  rm -f "${DISSOLVED_FILES[@]/#//etc/pve/}"
+}
+
+return_dissolved_files() { # a file that someone has written since stays
+  local file
+  for file in "${DISSOLVED_FILES[@]}"; do
+    if [[ -e $copy/$file && ! -s /etc/pve/$file ]]; then
+      write_pve_file "$file" <"$copy/$file" || return
+    fi
+  done
+}
+
+# edit_own_database COMMAND...: pmxcfs decides when it starts whether it belongs to a cluster, so a change of corosync.conf
+# needs a restart.
+edit_own_database() {
+  if [ ! -e "$copy/corosync.conf" ]; then
+    while_writable "$@"
+    return
+  fi
+  lend_login_keys
+  stop_pmxcfs && in_local_mode "$@" && start_pmxcfs || return
+  take_login_keys_back
+}
