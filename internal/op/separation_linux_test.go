@@ -28,7 +28,10 @@ var separatedFiles = map[string]beforeAndAfter{
 		"node-affinity: a\n\tnodes n1\n\tresources ct:203\n\nnode-affinity: b\n\tnodes n1:2,n3:1\n\tresources vm:101,vm:103\n",
 		"node-affinity: b\n\tnodes n1:2\n\tresources vm:101\n",
 	},
-	"replication.cfg": {"local: 101-0\n\ttarget n3\n\nlocal: 103-0\n\ttarget n1\n\nlocal: 101-1\n\ttarget n33\n", "local: 101-1\n\ttarget n33\n"},
+	"replication.cfg": {
+		"local: 101-0\n\ttarget n3\n\nlocal: 103-0\n\ttarget n1\n\nlocal: 101-1\n\ttarget n33\n",
+		"local: 101-0\n\tremove_job local\n\ttarget n3\n\nlocal: 101-1\n\ttarget n33\n",
+	},
 	"jobs.cfg": {
 		"vzdump: a\n\tnode n3\n\nvzdump: b\n\tvmid 103,203\n\nvzdump: c\n\tvmid 101,103\n\nvzdump: d\n\texclude 103\n\tall 1\n",
 		"vzdump: c\n\tvmid 101\n\nvzdump: d\n\tall 1\n",

@@ -126,6 +126,7 @@ run_filter() {
 }
 
 # filter_sections FILE: a section goes if one of its lists becomes empty, because it would then apply to everything.
+# A job that replicates to the other side is left for Proxmox VE to remove: see endedReplication in pve/replication_end.go.
 # On a standalone node, HA is off. Proxmox VE would still leave each start and stop of a guest to HA, and skip the guest when the
 # node boots or shuts down, unless its resource is ignored (pve-ha-manager 5.2.0, vm_is_ha_managed in HA/Config.pm).
 # shellcheck disable=SC2016 # Perl, not shell
@@ -136,7 +137,12 @@ filter_sections() {
       my ($id) = /\A[^\s:#]+:\h*(\S+)/;
       next if $file =~ /resources.cfg$/ && $guests{$id};
       next if $file =~ /replication.cfg$/ && ($is_alone || $guests{$id =~ s/-\d+$//r});
-      next if $file =~ /(jobs|replication).cfg$/ && /^\h+(?:node|target)\h+(\S+)/m && $nodes{$1};
+      next if $file =~ /jobs.cfg$/ && /^\h+node\h+(\S+)/m && $nodes{$1};
+
+      if ($file =~ /replication.cfg$/ && /^\h+target\h+(\S+)/m && $nodes{$1}) {
+        s/^\h+remove_job\h.*\n?//gm;
+        s/\A.*\K\n?/\n\tremove_job local\n/;
+      }
 
       if ($is_alone && $file =~ /resources.cfg$/ && $id && !/^\h+state\h+ignored\h*$/m) {
         s/^\h+state\h.*\n?//gm;

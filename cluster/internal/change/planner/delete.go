@@ -282,7 +282,7 @@ func (d *deleting) cleanUp() error {
 	if len(d.roll.members) > 0 && d.roll.plannedTally().Quorate {
 		steps = append(steps, pve.ForgetReceipts(d.v, d.leaving(), d.roll.members[0].Name)...)
 	}
-	steps = append(steps, d.sides.ClusterSteps()...)
+	steps = slices.Concat(steps, d.sides.ClusterSteps(), d.sides.EndReplicationSteps(d.plan))
 	if d.spec.Purge {
 		steps = append(steps, d.remains.PlanPurgeStep(d.plan)...)
 	}

@@ -83,7 +83,7 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 
 	sides := pve.SidesOfDestroy(v, names)
 	sides.WarnOfDuplicates(&p.Notes)
-	p.Steps = append(p.Steps, sides.StandaloneSteps()...)
+	p.Steps = slices.Concat(p.Steps, sides.StandaloneSteps(), sides.EndReplicationSteps(p))
 	return p, nil
 }
 

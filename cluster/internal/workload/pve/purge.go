@@ -284,12 +284,22 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 				e.lines[at] = strings.Replace(e.lines[at], value, others, 1)
 			}
 		case file == "replication.cfg":
-			if _, target := e.value("target"); target == node {
-				l.noteRemoval(node, "replication job "+e.id,
-					howto.Step("On "+l.on+", delete the replication job", howto.On(l.on, ssh.Quote("pvesr", "delete", e.id, "--force"))),
-					"replication job %s still has this node as its target", e.id)
+			if e.text("target") != node || isEndedReplication(e) {
+				break
+			}
+			hasGuest := replicates(e, l.stayingGuests())
+			option := "--force"
+			if hasGuest {
+				option = "--keep"
+			}
+			l.noteRemoval(node, "replication job "+e.id,
+				howto.Step("On "+l.on+", delete the replication job", howto.On(l.on, ssh.Quote("pvesr", "delete", e.id, option))),
+				"replication job %s still has this node as its target", e.id)
+			if !hasGuest {
 				continue
 			}
+			e = endedReplication(e)
+			e.lines = append(e.lines, "\n")
 		case file == "jobs.cfg":
 			if _, of := e.value("node"); of == node {
 				l.noteRemaining(node, howto.Step("Under Datacenter > Backup, assign the job to another node or remove it"),
@@ -299,6 +309,16 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 		text.WriteString(strings.Join(e.lines, ""))
 	}
 	l.files[file] = text.String()
+}
+
+// stayingGuests returns the files of the guests on the nodes that do not leave.
+func (l *Leftovers) stayingGuests() (files []string) {
+	for home := range l.pve.Homes {
+		if !slices.Contains(l.names, home) {
+			files = append(files, guestFiles(l.pve, home)...)
+		}
+	}
+	return files
 }
 
 // knownHosts removes the host keys of a node. These are the keys under its

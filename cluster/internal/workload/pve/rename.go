@@ -184,7 +184,11 @@ func FindFormerNames(v *view.View) problem.Problems {
 	}
 	places := map[string][]string{}
 	for _, file := range FilesWithNames() {
-		for _, m := range namePlaces[file].FindAllStringSubmatch(member.PVE.Files[file], -1) {
+		content := member.PVE.Files[file]
+		if file == replicationFile {
+			content = withoutEndedReplication(content)
+		}
+		for _, m := range namePlaces[file].FindAllStringSubmatch(content, -1) {
 			for _, item := range splitNodeList(m[2]) {
 				if name := itemNode(item); !strings.HasPrefix(file, "priv/") && !slices.Contains(places[name], file) {
 					places[name] = append(places[name], file)

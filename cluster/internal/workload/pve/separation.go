@@ -198,8 +198,7 @@ func (own side) replicatedElsewhere() (replicas []string) {
 	guests := own.guestsIn(own.homes...)
 	for _, job := range parseEntries(own.on.Facts.PVE.Files["replication.cfg"]) {
 		number, _, _ := strings.Cut(job.id, "-")
-		isOwn := slices.ContainsFunc(guests, func(file string) bool { return guestNumber(file) == number })
-		if target := job.text("target"); isOwn && !slices.Contains(own.homes, target) {
+		if target := job.text("target"); replicates(job, guests) && !slices.Contains(own.homes, target) {
 			replicas = append(replicas, "guest "+number+" on "+target)
 		}
 	}

@@ -266,10 +266,14 @@ func (t *transfer) copyFile(kind op.TransferKind, file, owner string) {
 
 // addEntry appends a section to a file of the cluster.
 func (t *transfer) addEntry(file, kind string, e entry) {
-	text := strings.TrimRight(strings.Join(e.lines, ""), " \t\n") + "\n"
-	t.addItem(op.NewEntry, file, e.id, text)
-	t.cluster[file] += "\n\n" + text
+	item := newEntryItem(file, e)
+	t.items = append(t.items, item)
+	t.cluster[file] += "\n\n" + item.Text
 	t.added = append(t.added, kind+" "+e.id)
+}
+
+func newEntryItem(file string, e entry) op.TransferItem {
+	return op.TransferItem{Kind: op.NewEntry, File: file, ID: e.id, Text: strings.TrimRight(strings.Join(e.lines, ""), " \t\n") + "\n"}
 }
 
 // changeList gives a section of the cluster another list of nodes or guests.
