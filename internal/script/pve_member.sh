@@ -110,6 +110,7 @@ look_at_member() {
   run unconfigured list_unconfigured_guests
   run certified compgen -G '/etc/pve/nodes/*/pve-ssl.pem'
   run storage ask_about_unreported_storage
+  run lost-disks list_lost_disks
   run ssh-faults list_ssh_faults
   run ssh-ports list_sshd_ports
   try_logins "$@"

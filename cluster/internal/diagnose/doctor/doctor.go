@@ -115,6 +115,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findPmxcfsFaults,
 		(*diagnosis).findLockedOutNodes,
 		(*diagnosis).findUnusableMembers,
+		(*diagnosis).findLostGuestDisks,
 		(*diagnosis).findHAPauses,
 		(*diagnosis).findFormerNames,
 		(*diagnosis).findStrayGuests,

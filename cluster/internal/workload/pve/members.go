@@ -38,6 +38,9 @@ type member struct {
 	inactiveStorage []string // the local storage that is listed for the node, but does not work there
 	storageErr      error    // why that is not known
 
+	lostDisks []lostDisk
+	disksErr  error // why they are not known
+
 	opensslErr           error  // why the certificate could not be checked
 	certificateErr       string // why the node's certificate is of no use
 	servesOldCertificate bool
@@ -82,6 +85,7 @@ func parseMember(out []byte, targets []string) *member {
 	}
 	m.err = r.Err()
 	m.inactiveStorage, m.storageErr = parseInactiveStorage(sec)
+	m.lostDisks, m.disksErr = parseLostDisks(sec)
 	if m.opensslErr = findOpenSSLFailure(sec); m.opensslErr == nil {
 		m.certificateErr = parseCertificate(sec)
 	}
@@ -142,7 +146,7 @@ func (members Members) FindFaults(v *view.View) []Fault {
 	var faults []Fault
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		m, f := members[name], v.Node(name).Facts
-		if err := cmp.Or(m.err, m.opensslErr, m.storageErr); err != nil {
+		if err := cmp.Or(m.err, m.opensslErr, m.storageErr, m.disksErr); err != nil {
 			faults = append(faults, Fault{
 				Code: problem.CodeNotKnown, Node: name, Message: "cannot determine whether Proxmox VE can use this node",
 				Evidence: []string{err.Error()}, IsWarning: true,

@@ -1,0 +1,15 @@
+package doctor
+
+import "clusterctl/cluster/problem"
+
+// findLostGuestDisks finds guests of Proxmox VE whose local disks are gone.
+func (d *diagnosis) findLostGuestDisks() {
+	if d.hasCode(problem.CodeRunning) || d.hasCode(problem.CodeUnfinished) { // the operation may be moving guests
+		return
+	}
+	for _, f := range d.asked.members.FindLostDisks() {
+		if n := d.v.ListedNode(f.Node); n != nil {
+			d.add(rankNode, f.Code, n, f.Remedy, "%s", f.Message)
+		}
+	}
+}
