@@ -6,6 +6,7 @@ look_at_guest_data() {
   run paused list_halted_vms
   run missing list_missing_files_of_guests
   file vzdump /etc/vzdump.conf
+  run release perl -MPVE::pvecfg -e 'print PVE::pvecfg::release()'
 }
 
 list_halted_vms() { # [NUMBER]

@@ -17,12 +17,15 @@ import (
 type guestData struct {
 	err error // nothing else is known
 
-	running   []string // such as vm:100
-	paused    []string
-	missing   map[string][]string // by running guest, the files that it names and that are gone
-	volumes   []storedVolume
-	unread    []storedVolume // the kinds of volume that a storage did not list
-	retention string         // the default of its vzdump; "": none
+	running []string // such as vm:100
+	paused  []string
+	missing map[string][]string // by running guest, the files that it names and that are gone
+	volumes []storedVolume
+	unread  []storedVolume // the kinds of volume that a storage did not list
+
+	release    int    // the major release of Proxmox VE; 0: not known
+	vzdumpConf string // the settings in /etc/vzdump.conf
+	retention  string // the default of its vzdump; "": none
 }
 
 // storedVolume is a disk or a backup that a storage lists.
@@ -61,15 +64,25 @@ func readGuestData(ctx context.Context, n node.Node) guestData {
 		data.addVolume(line)
 	}
 
+	// Unchecked: without the release, every option counts that some release knows.
+	major, _, _ := strings.Cut(sections["release"].Unchecked(), ".")
+	data.release = parseCount(major)
+
 	defaults := map[string]string{}
 	for line := range strings.Lines(r.Text("vzdump", "/etc/vzdump.conf", 1)) {
 		key, value := splitGuestLine(line)
-		defaults[key] = value
+		if key != "" && !strings.HasPrefix(key, "#") && (key != "maxfiles" || !data.ignoresMaxfiles()) {
+			defaults[key] = value
+			data.vzdumpConf += line
+		}
 	}
 	data.retention = retentionIn(defaults)
 	data.err = r.Err()
 	return data
 }
+
+// ignoresMaxfiles reports whether the release has dropped that old form of retention (pve-manager 9.0).
+func (d guestData) ignoresMaxfiles() bool { return d.release >= 9 }
 
 // addVolume reads a line of list_volumes in volumes.sh.
 func (d *guestData) addVolume(line string) {

@@ -181,7 +181,8 @@ func (t *transfer) announceIDChange(g guestFile, newID string) {
 
 	if len(t.data.volumesOf(g.number, true)) > 0 {
 		warn(howto.Step("Remove the protection when you no longer need them. On storage that both sides use, some may be the other guest's"),
-			"the existing backups of %s will keep the old ID and will be marked as protected, so that no job prunes them as another guest's",
+			"the existing backups of %s will keep the old ID and will be marked as protected, so that no job prunes them as another guest's; "+
+				"whoever may restore that guest from the same storage can restore them too",
 			g.id)
 	}
 	if t.memberData.mayHaveBackups(newID, "") {

@@ -6,6 +6,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"clusterctl/cluster/problem"
@@ -20,6 +21,7 @@ func (t *transfer) checkIDChange(g guestFile, newID string) bool {
 	t.checkStorageAnswers(g)
 	t.checkCanRestart(g)
 	t.checkSettingsSurvive(g)
+	t.checkCanProtect(g)
 
 	renamed := maps.Clone(t.own)
 	renamed[g.path] = guestid.InConfig(t.own[g.path], g.number, newID)
@@ -62,6 +64,24 @@ func (t *transfer) checkStorageAnswers(g guestFile) {
 	}
 	if len(silent) > 0 {
 		t.refuseChange(g, remedy, "cannot list the content of storage %s", problem.AndList(lists.SortedSet(silent)))
+	}
+}
+
+// checkCanProtect refuses a guest that has more backups than a storage lets it protect (Storage.pm, update_volume_attribute).
+func (t *transfer) checkCanProtect(g guestFile) {
+	otherType := regexp.MustCompile(`/(vzdump-lxc-|ct/)`) // as in begin_id_change in guest_id.sh
+	if g.tool() == "pct" {
+		otherType = regexp.MustCompile(`/(vzdump-qemu-|vm/)`)
+	}
+	for _, storage := range t.own.entries(storageFile) {
+		backups := lists.Filter(t.data.volumesOf(g.number, true), func(volume string) bool {
+			return strings.HasPrefix(volume, storage.id+":") && !otherType.MatchString(volume)
+		})
+		if limit, err := strconv.Atoi(storage.text("max-protected-backups")); err == nil && limit >= 0 && len(backups) > limit {
+			raise := fmt.Sprintf("pvesm set %s --max-protected-backups %d", storage.id, len(backups))
+			t.refuseChange(g, howto.Step("Raise the limit on the node", howto.Shell(raise)),
+				"its %s on storage %s must be protected, but the limit is %d", problem.CountOf(len(backups), "backup"), storage.id, limit)
+		}
 	}
 }
 
@@ -128,7 +148,8 @@ func (t *transfer) checkRenamable(g guestFile, volume, newID string) bool {
 	return false
 }
 
-// checkNoOtherUse refuses a volume that a guest still names after the change: by its path, or as the base of a linked clone.
+// checkNoOtherUse refuses a volume that a guest or a storage still names after the change: by its path, or as the base of a
+// linked clone.
 func (t *transfer) checkNoOtherUse(g guestFile, volume string, renamed Database) {
 	_, name, _ := strings.Cut(volume, ":")
 	name = path.Base(name)
@@ -137,6 +158,12 @@ func (t *transfer) checkNoOtherUse(g guestFile, volume string, renamed Database)
 	}
 
 	mention := regexp.MustCompile(`(?m)^[^#\n].*[:/]` + regexp.QuoteMeta(name) + `\b`)
+	for _, storage := range t.own.entries(storageFile) {
+		if mention.MatchString(strings.Join(storage.lines, "")) {
+			t.refuseChange(g, howto.Step("Move that storage's data out of the volume, or remove the storage"),
+				"storage %s is inside volume %s, whose path would change", storage.id, volume)
+		}
+	}
 	for _, user := range t.guests {
 		if mention.MatchString(renamed[user.path]) {
 			t.refuseChange(g, howto.Step("Remove that reference. If the guest is a linked clone, move its disk to another storage"),

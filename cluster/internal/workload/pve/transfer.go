@@ -162,8 +162,10 @@ func (t *transfer) plan() []view.Transfer {
 	}
 	slices.SortFunc(t.guests, func(a, b guestFile) int { return compareGuestIDs(a.id, b.id) })
 
+	t.compareReleases()
 	t.noteClusterBefore()
 	t.changeTakenIDs()
+	t.checkBorrowedDisks()
 	t.addNodeFiles()
 	for _, g := range t.guests {
 		t.checkGuest(g)
@@ -224,6 +226,62 @@ func (t *transfer) describe() string {
 		parts = append(parts, fmt.Sprintf("copy %s from %s to the cluster%s", problem.AndList(ids), t.machine.Node, along))
 	}
 	return strings.Join(append(parts, t.changed...), "; ")
+}
+
+var maxfilesLine = regexp.MustCompile(`(?m)^[ \t]+maxfiles[ \t].*\n?`)
+
+// compareReleases warns of different major releases, and takes maxfiles out of the forecasts where it has no effect.
+func (t *transfer) compareReleases() {
+	own, theirs := t.data.release, t.memberData.release
+	if own != theirs && own > 0 && theirs > 0 {
+		t.ps.Warn(problem.CodeVersion, t.machine.Node, "Upgrade the older side first.",
+			"the node runs Proxmox VE %d and the cluster runs %d; each drops the storage and job options that it does not know", own, theirs)
+	}
+	for _, file := range []string{jobsFile, storageFile} {
+		if t.data.ignoresMaxfiles() && t.own.has(file) {
+			t.own[file] = maxfilesLine.ReplaceAllString(t.own[file], "")
+		}
+		if t.data.ignoresMaxfiles() && t.memberData.ignoresMaxfiles() && t.cluster.has(file) {
+			t.cluster[file] = maxfilesLine.ReplaceAllString(t.cluster[file], "")
+		}
+	}
+}
+
+// checkBorrowedDisks refuses a disk that is named after a guest of the other side. Destroying that guest with its
+// unreferenced disks goes by the name (QemuServer.pm, destroy_vm).
+func (t *transfer) checkBorrowedDisks() {
+	refuse := func(user, volume, owner string) {
+		t.refuse(howto.Step("Move the disk to another storage, which gives it the ID of the guest that uses it"),
+			"%s uses volume %s, which would be deleted along with %s", user, volume, owner)
+	}
+	theirs, own := t.cluster.guests(), t.own.guests()
+	for _, g := range t.guests {
+		for _, volume := range t.own.borrowedDisks(g) {
+			number := guestid.Owner(volume)
+			isGivenUp := slices.ContainsFunc(t.idChanges, func(c op.IDChange) bool { return c.Old == number }) // checkNoOtherUse refuses that
+			if owner, exists := theirs[number]; exists && owner.home != t.home && !isGivenUp {
+				refuse(t.asNow(g).id, volume, "the cluster's "+owner.id)
+			}
+		}
+	}
+	for _, number := range slices.Sorted(maps.Keys(theirs)) {
+		for _, volume := range t.cluster.borrowedDisks(theirs[number]) {
+			owner := own[guestid.Owner(volume)]
+			if _, isKnown := theirs[owner.number]; owner.home == t.home && !isKnown {
+				refuse("the cluster's "+theirs[number].id, volume, "the node's "+t.asNow(owner).id)
+			}
+		}
+	}
+}
+
+// borrowedDisks returns the volumes of a guest that are named after another guest.
+func (db Database) borrowedDisks(g guestFile) (names []string) {
+	for _, v := range db.guestConfig(g).Volumes {
+		if owner := guestid.Owner(v.Name); v.Storage != "" && owner != "" && owner != g.number {
+			names = append(names, v.Name)
+		}
+	}
+	return lists.SortedSet(names)
 }
 
 // noteClusterBefore records what a rollback must remove of the machine, and what it must leave.

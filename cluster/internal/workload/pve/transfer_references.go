@@ -49,6 +49,11 @@ func (t *transfer) checkReferences(g guestFile) {
 			checkMapping("directory", mainOption(value, "dirid"))
 		case "net":
 			checkEntry("SDN VNet", vnetsFile, option(value, "bridge"))
+			for _, subnet := range t.own.entries(subnetsFile) { // it has the gateway and the range for DHCP
+				if subnet.text("vnet") == option(value, "bridge") {
+					checkEntry("SDN subnet", subnetsFile, subnet.id)
+				}
+			}
 			if zone := t.changedZoneOf(option(value, "bridge")); zone != "" {
 				refuse("SDN zone "+zone, zonesFile)
 			}
@@ -70,8 +75,9 @@ func (t *transfer) checkReferences(g guestFile) {
 }
 
 const (
-	vnetsFile = "sdn/vnets.cfg"
-	zonesFile = "sdn/zones.cfg"
+	vnetsFile   = "sdn/vnets.cfg"
+	subnetsFile = "sdn/subnets.cfg"
+	zonesFile   = "sdn/zones.cfg"
 )
 
 // changedZoneOf returns the zone of a VNet if that has other options in the cluster, or leaves the machine out.
@@ -90,7 +96,7 @@ func (t *transfer) refuseReference(g guestFile, what, file string) {
 	remedy := fmt.Sprintf("Copy the definition from the node's /etc/pve/%s to the same file on %s, or remove the reference from the guest.",
 		file, t.member)
 	if strings.HasPrefix(file, "sdn/") {
-		remedy = "Create and apply the same SDN zone and VNet in the cluster, with the node in the zone, or connect the guest to a regular bridge."
+		remedy = "Create and apply the same SDN zone, VNet and subnets in the cluster, with the node in the zone, or connect the guest to a regular bridge."
 	}
 	t.refuse(howto.Say(remedy), "%s uses %s, which is missing or defined differently in the cluster", t.asNow(g).id, what)
 }

@@ -116,7 +116,7 @@ func (n databaseNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error
 	}
 	var rows []byte
 	if c.Args[0] != "print_pve" {
-		for _, name := range []string{"running", "paused", "missing", "volumes", "vzdump", "storage:local-lvm", "storage:local-zfs", "end"} {
+		for _, name := range []string{"running", "paused", "missing", "volumes", "vzdump", "release", "storage:local-lvm", "storage:local-zfs", "end"} {
 			rows = fmt.Appendf(rows, "%s 0 %d\n%s\n", name, len(n.db["?"+name]), n.db["?"+name])
 		}
 		return rows, nil

@@ -84,7 +84,13 @@ func TestUntestedChangesOfAGuestIDAreRefused(t *testing.T) {
 		"hibernation":          {pve.Database{vmFile: "lock: suspended\n"}, "qm start 100"},
 		"pending changes":      {pve.Database{vmFile: "\n[PENDING]\ncores: 2\n", "?running": "vm:100"}, "qm reboot 100"},
 		"no host name":         {pve.Database{vmFile: "ide2: local-lvm:vm-100-cloudinit,media=cdrom\n"}, "--name VM100"},
-		"unknown backups":      {pve.Database{"?volumes": "unread backup nas"}, "nas"},
+		"storage inside a volume": {pve.Database{
+			vmFile: onThin, "storage.cfg": installedLVM + "dir: inner\n\tpath /rpool/vm-100-disk-0/share\n",
+		}, "inner"},
+		"too many backups to protect": {pve.Database{
+			"?volumes": localBackup, "storage.cfg": "dir: local\n\tpath /var/lib/vz\n\tmax-protected-backups 0\n",
+		}, "--max-protected-backups 1"},
+		"unknown backups": {pve.Database{"?volumes": "unread backup nas"}, "nas"},
 	} {
 		ps, _ := joinWithTakenID(t, "auto", nil, tt.own)
 		if errs := ps.Errors(); len(errs) != 1 || !errs.HasCode(problem.CodeGuestID, "n2") || !strings.Contains(errs.Error(), tt.named) {

@@ -169,6 +169,12 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 			name: "host rules that would begin to apply", own: pve.Database{"nodes/n2/host.fw": "[RULES]\nIN DROP\n"},
 			cluster: pve.Database{"firewall/cluster.fw": firewallOn}, warning: "host.fw",
 		},
+		{
+			name: "maxfiles on a release that ignores it", cluster: pve.Database{"?release": "9.1"},
+			own:  pve.Database{"?release": "9.1", "?vzdump": "maxfiles: 1\n", "jobs.cfg": "vzdump: j\n\tvmid 100\n\tstorage local\n\tmaxfiles 2\n"},
+			want: map[string]string{"jobs.cfg": "vzdump: j\n\tstorage local\n\tvmid 100\n\tprune-backups keep-all=1\n"},
+		},
+		{name: "another release", own: pve.Database{"?release": "8.4"}, cluster: pve.Database{"?release": "9.1"}, warning: "Proxmox VE 8"},
 		{name: "a SPICE console", guest: "vga: qxl\n", own: pve.Database{"?running": "vm:100"}, warning: "SPICE"},
 		{
 			name: "firewall rules that begin to apply",
@@ -225,6 +231,19 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 			name: "a zone without the node", guest: "net0: virtio,bridge=dmz\n", want: "SDN zone z",
 			own:     pve.Database{"sdn/vnets.cfg": "vnet: dmz\n\tzone z\n", "sdn/zones.cfg": "simple: z\n"},
 			cluster: pve.Database{"sdn/vnets.cfg": "vnet: dmz\n\tzone z\n", "sdn/zones.cfg": "simple: z\n\tnodes n1\n"},
+		},
+		{
+			name: "a subnet with another gateway", guest: "net0: virtio,bridge=dmz\n", want: "SDN subnet z-10.1.0.0-24",
+			own:     pve.Database{"sdn/subnets.cfg": "subnet: z-10.1.0.0-24\n\tvnet dmz\n\tgateway 10.1.0.1\n"},
+			cluster: pve.Database{"sdn/subnets.cfg": "subnet: z-10.1.0.0-24\n\tvnet dmz\n\tgateway 10.1.0.254\n"},
+		},
+		{
+			name: "a disk that is named after a guest of the cluster", guest: "scsi0: local-lvm:vm-200-disk-0\n",
+			cluster: pve.Database{"nodes/n1/qemu-server/200.conf": "memory: 48\n"}, want: "vm-200-disk-0",
+		},
+		{
+			name:    "a disk of the cluster that is named after the guest",
+			cluster: pve.Database{"nodes/n1/qemu-server/200.conf": "scsi0: local-lvm:vm-100-disk-0\n"}, want: "vm-100-disk-0",
 		},
 		{name: "a backup is running", guest: "lock: backup\n", want: "vm:100 is locked (backup)"},
 		{name: "it is under HA", own: pve.Database{"ha/resources.cfg": "vm: 100\n"}, want: "ha-manager remove vm:100"},
