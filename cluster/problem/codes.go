@@ -67,6 +67,8 @@ const (
 	CodePmxcfs         Code = "pmxcfs"
 	CodeGuests         Code = "guests"
 	CodeGuestID        Code = "guest-id"
+	CodeGuestBackups   Code = "guest-backups"
+	CodeGuestRights    Code = "guest-rights"
 	CodeOwnSettings    Code = "own-settings"
 	CodeLogin          Code = "login"
 	CodeLeftover       Code = "leftover"
@@ -273,6 +275,8 @@ func CodeTable() []CodeInfo {
 		{CodePmxcfs, Refused, "the Proxmox VE cluster file system (pmxcfs) is not running or is not writable"},
 		{CodeGuests, Refused, "guests on a Proxmox VE node would be shut down, cannot be migrated, or would lose their configuration"},
 		{CodeGuestID, Finding, "a guest of a joining Proxmox VE machine will get another ID, or cannot get one"},
+		{CodeGuestBackups, Finding, "a Proxmox VE guest will not be backed up on some nodes, or its backups may be pruned more than before"},
+		{CodeGuestRights, Finding, "users or API tokens will gain rights to Proxmox VE guests or their disks"},
 		{CodeOwnSettings, Finding, "a machine joining a Proxmox VE cluster will lose settings that exist only in its own /etc/pve"},
 		{CodeLogin, Refused, "SSH access to a Proxmox VE node is failing or would be lost, or an invitation cannot be used"},
 		{CodeLeftover, Refused, "/etc/pve or the CIB still contains data from a removed node"},

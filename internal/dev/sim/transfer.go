@@ -72,29 +72,31 @@ func (sh *shell) opWithdrawGuests(o cluster.Op) error {
 			sh.m.editList(item, "nodes", func(nodes []string) []string { return lists.Without(nodes, []string{op.NodeNameOf(o)}) })
 		case op.ChangedList:
 			change := strings.Fields(item.Text)
-			sh.m.editList(item, change[0], func([]string) []string { return lists.Without(change[1:2], []string{"-"}) })
+			sh.m.editList(item, change[0], func([]string) []string { return change[1:2] })
 		}
 		return nil
 	})
 }
 
-// editList changes a list in the section of an item. In the simulator's files, it comes right after the head.
+// editList changes a list in the section of an item. A new key comes right after the head.
 func (m *Machine) editList(item op.TransferItem, key string, edit func([]string) []string) {
 	head := ": " + item.ID + "\n"
 	before, rest, exists := strings.Cut(m.Shared(item.File), head)
 	if !exists {
 		return
 	}
+	before += head
 
 	var words []string
-	if list, hasList := strings.CutPrefix(rest, "\t"+key+" "); hasList {
+	if options, list, hasList := strings.Cut(rest, "\t"+key+" "); hasList && !strings.Contains(options, "\n\n") {
+		before += options
 		list, rest, _ = strings.Cut(list, "\n")
 		words = strings.Split(list, ",")
 	}
-	if words = edit(words); len(words) > 0 {
-		head += "\t" + key + " " + strings.Join(words, ",") + "\n"
+	if words = lists.Without(edit(words), []string{"-"}); len(words) > 0 {
+		before += "\t" + key + " " + strings.Join(words, ",") + "\n"
 	}
-	m.SetShared(item.File, before+head+rest)
+	m.SetShared(item.File, before+rest)
 }
 
 func (sh *shell) opCheckTransfer(o cluster.Op) error {

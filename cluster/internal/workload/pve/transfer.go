@@ -27,11 +27,14 @@ import (
 type merger struct {
 	member   string   // where remedies change the cluster's /etc/pve
 	allHomes []string // the nodes after the join
+	oldHomes []string // those whose /etc/pve the cluster keeps
 
 	machines   map[string]Database // by joining node
 	places     map[string]storagePlaces
 	memberData guestData
 	ids        *idPool
+
+	origins []origin // the machines that bring guests
 }
 
 // transfer works out what one machine brings into the cluster.
@@ -52,6 +55,7 @@ type transfer struct {
 	storages  []string // those that were looked at
 	added     []string // what the cluster gets besides the guests
 	changed   []string // what is done to the cluster's own entries
+	subjects  []string // the users and tokens that come along
 	adapted   []string // the keys of the settings that come along in another form
 }
 
@@ -78,6 +82,11 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 		joining, m.member = j.Facts, cmp.Or(append(j.Members.WritableMembers(), "a member")...)
 	}
 
+	m.oldHomes = m.allHomes
+	for _, f := range joining {
+		m.oldHomes = lists.Without(m.oldHomes, []string{homeOf(f.Hostname)})
+	}
+
 	cluster := maps.Clone(d.cluster)
 	for _, f := range joining {
 		t := &transfer{
@@ -99,6 +108,7 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 	}
 	if ps.Err() == nil {
 		m.ids.checkAllApplied(ps)
+		m.warnOfHarm(ps, d.cluster, cluster)
 	}
 }
 
@@ -166,6 +176,7 @@ func (t *transfer) plan() []view.Transfer {
 	t.noteClusterBefore()
 	t.changeTakenIDs()
 	t.checkBorrowedDisks()
+	t.adoptStorageNames()
 	t.addNodeFiles()
 	for _, g := range t.guests {
 		t.checkGuest(g)
@@ -183,6 +194,7 @@ func (t *transfer) plan() []view.Transfer {
 	for _, file := range []string{storageFile, jobsFile, cronFile, clusterFirewall, t.hostFirewall()} {
 		t.relyOn(file)
 	}
+	t.noteOrigin()
 	return t.finish(false)
 }
 
@@ -199,7 +211,7 @@ func (t *transfer) planStorage() []view.Transfer {
 func (t *transfer) finish(isOnlyStorage bool) []view.Transfer {
 	isCovered := func(s Setting) bool {
 		isSecret := s.File == passwordsFile || s.File == tokensFile // its users and tokens are listed
-		return slices.Contains(t.adapted, s.key()) || isSecret && !isOnlyStorage
+		return slices.Contains(t.adapted, s.key()) || s.Kind == kindStorage && t.keepsStorage(s.Name) || isSecret && !isOnlyStorage
 	}
 	warnOfLost(t.ps, t.machine, slices.DeleteFunc(t.own.missingFrom(t.cluster, t.machine.Hostname), isCovered).unlessDefaults())
 
@@ -334,11 +346,26 @@ func newEntryItem(file string, e entry) op.TransferItem {
 	return op.TransferItem{Kind: op.NewEntry, File: file, ID: e.id, Text: strings.TrimRight(strings.Join(e.lines, ""), " \t\n") + "\n"}
 }
 
-// changeList gives a section of the cluster another list of nodes or guests.
+// changeList gives a section of the cluster another list, such as of nodes or guests. An empty list removes the key.
+// A key has one item however often it changes, so that the Op can be repeated.
 func (t *transfer) changeList(file string, e entry, key string, words []string) {
-	before, after := strings.Join(splitNodeList(e.text(key)), ","), strings.Join(words, ",")
-	t.addItem(op.ChangedList, file, e.id, key+" "+cmp.Or(before, "-")+" "+after)
+	e, _ = t.cluster.findEntry(file, e.id)
+	before, after := cmp.Or(strings.Join(splitNodeList(e.text(key)), ","), "-"), strings.Join(words, ",")
 	t.cluster.setEntry(file, e.withValue(key, after))
+
+	isEarlier := func(item op.TransferItem) bool {
+		return item.Kind == op.ChangedList && item.File == file && item.ID == e.id && strings.HasPrefix(item.Text, key+" ")
+	}
+	if i := slices.IndexFunc(t.items, isEarlier); i >= 0 {
+		before = strings.Fields(t.items[i].Text)[1]
+		t.items = slices.Delete(slices.Clone(t.items), i, i+1)
+	}
+	t.addItem(op.ChangedList, file, e.id, key+" "+before+" "+cmp.Or(after, "-"))
+}
+
+// withID returns the entry under another name.
+func (e entry) withID(id string) entry {
+	return entry{e.kind, id, slices.Concat([]string{e.kind + ": " + id + "\n"}, e.lines[1:])}
 }
 
 // withValue returns the entry with a key set, or without the key if the value is "".

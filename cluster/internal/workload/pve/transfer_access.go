@@ -49,14 +49,15 @@ func (t *transfer) addAccess() {
 	t.addLines(usersFile, a.lines.String())
 	t.addLines(passwordsFile, secretsOf(t.own[passwordsFile], a.passwordNames()...))
 	t.addLines(tokensFile, secretsOf(t.own[tokensFile], a.tokens...))
-	if logins := slices.Concat(a.users, a.tokens); len(logins) > 0 {
+	t.subjects = slices.Concat(a.users, a.tokens)
+	if len(t.subjects) > 0 {
 		t.added = append(t.added, "its users")
 		remedy := howto.None
 		if slices.ContainsFunc(a.users, func(user string) bool { return strings.HasSuffix(user, "@pam") }) {
 			remedy = howto.Step("A pam user stands for the Linux account of that name on every node, so check who owns those accounts")
 		}
 		t.warn(remedy, "these users and API tokens will be able to log in to the cluster: %s; their permissions will be limited to %s",
-			problem.AndList(logins), cmp.Or(problem.AndList(targets), "nothing"))
+			problem.AndList(t.subjects), cmp.Or(problem.AndList(targets), "nothing"))
 	}
 }
 

@@ -13,8 +13,8 @@ import (
 	"clusterctl/internal/op"
 )
 
-// addBackupJobs adds the jobs that back up the machine's guests, with their storage. A job is restricted to the machine.
-// Otherwise it would take in the cluster's guests, or run on nodes that lack its storage.
+// addBackupJobs makes sure that the machine's guests keep their backups. A job that the cluster has too is merged with that one.
+// Any other job is added, with its storage.
 func (t *transfer) addBackupJobs() {
 	var jobs []entry
 	for _, job := range t.own.entries(jobsFile) {
@@ -25,29 +25,75 @@ func (t *transfer) addBackupJobs() {
 		t.addStorage(cmp.Or(job.text("storage"), localStorage), "backup")
 		t.addStorage(option(job.text("fleecing"), "storage"), "images")
 	}
+	t.pinClusterRetention()
 
 	clusterJobs := t.cluster.entries(jobsFile)
-	var restricted []string
+	merged := map[string][]string{} // by job of the cluster, the guests that it takes over
 	for _, job := range jobs {
 		t.adapted = append(t.adapted, Setting{Kind: kindJob, Name: job.id}.key())
-		theirs, isTaken := t.cluster.findEntry(jobsFile, job.id)
-		isSame := isTaken && maps.Equal(job.options(), theirs.options()) && t.retention(t.own, job) == t.retention(t.cluster, theirs)
-		if isSame && job.text("pool") == "" {
-			clusterJobs = slices.DeleteFunc(clusterJobs, func(e entry) bool { return e.id == job.id })
+		i := slices.IndexFunc(clusterJobs, func(theirs entry) bool { return t.canReplace(theirs, job) })
+		if i < 0 {
+			t.addJob(job)
 			continue
 		}
-		restricted = append(restricted, t.addJob(job))
-	}
-	if len(restricted) > 0 {
-		t.warn(howto.Step("Before you migrate a guest, add it to a backup job that runs on the target node"),
-			"the node's backup jobs (%s) will be restricted to %s and will not cover guests that move to another node",
-			problem.AndList(restricted), t.home)
+		merged[clusterJobs[i].id] = append(merged[clusterJobs[i].id], t.guestsOfJob(job)...)
+		t.mergeJob(job, clusterJobs[i])
 	}
 
-	for _, job := range clusterJobs {
-		t.checkClusterJob(job, jobs)
+	for _, listed := range clusterJobs {
+		job, _ := t.cluster.findEntry(jobsFile, listed.id)
+		t.checkClusterJob(job, jobs, merged[job.id])
 	}
 	t.checkCronJobs()
+}
+
+// pinClusterRetention keeps the machine's vzdump.conf from pruning the backups of the cluster's guests. That is possible only
+// if the cluster has one node, because each node has its own vzdump.conf.
+func (t *transfer) pinClusterRetention() {
+	theirs := cmp.Or(t.memberData.retention, keepAll)
+	if len(t.oldHomes) != 1 || t.memberData.err != nil || slices.Contains([]string{"", keepAll, theirs}, t.data.retention) {
+		return
+	}
+	for _, job := range t.cluster.entries(jobsFile) {
+		if job.kind == "vzdump" && t.cluster.retentionOf(job) == "" {
+			t.changeList(jobsFile, job, "prune-backups", splitNodeList(theirs))
+			t.changed = append(t.changed, fmt.Sprintf("set the retention of backup job %s to its present default (%s)", job.id, theirs))
+		}
+	}
+}
+
+// canReplace reports whether a job of the cluster makes the same backups of the machine's guests as one of the machine.
+func (t *transfer) canReplace(theirs, own entry) bool {
+	retention := t.retention(t.own, own)
+	keepsAsMuch := retention == t.retention(t.cluster, theirs) && retention == t.retentionOnMembers(theirs)
+	coversAll := theirs.text("pool") == "" && len(lists.Without(t.guestsOfJob(own), t.guestsOfJob(theirs))) == 0
+	runsHere := cmp.Or(theirs.text("node"), t.home) == t.home || t.isBoundToOnlyNode(theirs)
+	return keepsAsMuch && coversAll && runsHere && maps.Equal(jobMethod(own), jobMethod(theirs))
+}
+
+// isBoundToOnlyNode reports whether a job's restriction to a node has had no effect so far.
+func (t *transfer) isBoundToOnlyNode(job entry) bool {
+	return slices.Equal(t.oldHomes, []string{job.text("node")})
+}
+
+// jobMethod returns the options that say when, how and where a job makes backups.
+func jobMethod(job entry) map[string]string {
+	options := map[string]string{"enabled": "1", "mode": "snapshot", "remove": "1", "repeat-missed": "0"}
+	maps.Copy(options, job.options())
+	for _, key := range []string{"comment", "all", "vmid", "exclude", "pool", "node", "prune-backups", "maxfiles"} {
+		delete(options, key)
+	}
+	return options
+}
+
+func (t *transfer) mergeJob(own, theirs entry) {
+	if now, _ := t.cluster.findEntry(jobsFile, theirs.id); t.isBoundToOnlyNode(now) {
+		t.changeList(jobsFile, now, "node", nil)
+		t.changed = append(t.changed, "run backup job "+theirs.id+" on all nodes")
+	}
+	if own.id != theirs.id {
+		t.changed = append(t.changed, fmt.Sprintf("replace backup job %s with the cluster's equal job %s", own.id, theirs.id))
+	}
 }
 
 // checkCronJobs looks at the jobs of Proxmox VE 7.0 and older, which a join does not edit.
@@ -71,27 +117,62 @@ func (t *transfer) checkCronJobs() {
 	}
 }
 
-// addJob adds a job under a free name, and returns that name.
-func (t *transfer) addJob(job entry) string {
+// addJob adds a job of the machine. If the job can run on other nodes, it gets a list of its guests and follows them there.
+// Otherwise it is restricted to the machine.
+func (t *transfer) addJob(job entry) {
+	guests := t.guestsOfJob(job)
 	isForAll := job.text("pool")+job.text("vmid") == ""
-	endangersOthers := isForAll && t.mayPruneOthers(job)
-	if !isForAll || endangersOthers { // a pool may stay behind, and other ids may be those of the cluster's guests
-		job = job.withValue("vmid", strings.Join(t.guestsOfJob(job), ",")).withValue("pool", "").withValue("all", "").withValue("exclude", "")
-	}
-	if retention := t.retention(t.own, job); retention != t.retention(t.cluster, job) { // the cluster's storage has another default
+	canTakeNewGuests := isForAll && !t.mayPruneOthers(job)
+	canFollow := t.canRunElsewhere(job)
+
+	retention := t.retention(t.own, job)
+	if retention != t.retention(t.cluster, job) || canFollow && t.cluster.retentionOf(job) == "" { // the defaults may differ
 		job = job.withValue("prune-backups", retention)
 	}
-	job = job.withValue("node", t.home)
-	for slices.ContainsFunc(t.cluster.entries(jobsFile), func(e entry) bool { return e.id == job.id }) {
-		job.id += "-" + t.home
+	if canTakeNewGuests && !canFollow {
+		t.addJobEntry(job.withValue("node", t.home))
+		return
 	}
-	job.lines[0] = job.kind + ": " + job.id + "\n"
-	t.addEntry(jobsFile, kindJob, job)
-	if endangersOthers {
+
+	// A pool may stay behind, and other ids may be those of the cluster's guests.
+	listed := job.withValue("vmid", strings.Join(guests, ",")).withValue("pool", "").withValue("all", "").withValue("exclude", "")
+	listed = listed.withValue("node", "").withValue("prune-backups", job.text("prune-backups"))
+	if !canFollow {
+		listed = listed.withValue("node", t.home)
+	}
+	id := t.addJobEntry(listed)
+
+	switch {
+	case !isForAll || t.clusterCoversNewGuests():
+	case canTakeNewGuests:
+		excluded := strings.Join(append(splitNodeList(job.text("exclude")), guests...), ",")
+		t.addJobEntry(job.withID(job.id+"-new").withValue("exclude", excluded).withValue("node", t.home))
+	default:
 		t.warn(howto.Step("Add new guests to the job when you create them"),
-			"backup job %s will cover only the node's present guests, because it could prune the backups of guests that move to the node", job.id)
+			"backup job %s will cover only the node's present guests, because it could prune the backups of guests that move to the node", id)
 	}
+}
+
+// addJobEntry adds a job under a free name, and returns that name.
+func (t *transfer) addJobEntry(job entry) string {
+	for slices.ContainsFunc(t.cluster.entries(jobsFile), func(e entry) bool { return e.id == job.id }) {
+		job = job.withID(job.id + "-" + t.home)
+	}
+	t.addEntry(jobsFile, kindJob, job)
 	return job.id
+}
+
+// canRunElsewhere reports whether a job needs nothing that only the machine has. Shared storage may get more nodes later.
+func (t *transfer) canRunElsewhere(job entry) bool {
+	storage, exists := t.cluster.findEntry(storageFile, job.text("storage"))
+	isOnOthers := storage.isShared() || slices.ContainsFunc(lists.Without(t.allHomes, []string{t.home}), storage.isForNode)
+	return exists && isOnOthers && job.text("script")+job.text("tmpdir") == ""
+}
+
+// clusterCoversNewGuests reports whether a job of the cluster will back up a guest that is created on the machine.
+func (t *transfer) clusterCoversNewGuests() bool {
+	const newGuest = "new"
+	return len(estate{db: t.cluster}.backupsOf(newGuest, t.home)) > 0
 }
 
 // mayPruneOthers reports whether a job of the machine could delete backups of a guest that comes from another node.
@@ -125,17 +206,11 @@ func removesBackups(job entry) bool { return isTrue(cmp.Or(job.text("remove"), "
 // mayBeMountedByHand reports whether a storage is a directory that may be on a server, although its entry does not say so.
 func (e entry) mayBeMountedByHand() bool { return e.kind == "dir" && e.id != localStorage }
 
-// guestsOfJob returns the numbers of the machine's guests that a job backs up (VZDump.pm, get_included_guests).
+// guestsOfJob returns the numbers of the machine's guests that a job backs up.
 func (t *transfer) guestsOfJob(job entry) []string {
-	listed := splitNodeList(job.text("vmid"))
-	if pool := job.text("pool"); pool != "" {
-		listed = t.own.access().listOf("pool", pool, poolGuests)
-	}
-	isForAll := job.text("pool")+job.text("vmid") == "" && (isTrue(job.text("all")) || job.text("exclude") != "")
-
 	var numbers []string
 	for _, g := range t.guests {
-		if slices.Contains(listed, g.number) || isForAll && !slices.Contains(splitNodeList(job.text("exclude")), g.number) {
+		if t.own.selects(job, g.number) {
 			numbers = append(numbers, g.number)
 		}
 	}
@@ -144,25 +219,28 @@ func (t *transfer) guestsOfJob(job entry) []string {
 
 // checkClusterJob looks at a job of the cluster that covers the machine's guests, at once or when they move to the job's node.
 // vzdump prunes by storage and guest id, whichever job has made the backups. So the guests are excluded from a job that would
-// prune where the machine has backups.
-func (t *transfer) checkClusterJob(job entry, ownJobs []entry) {
+// prune where the machine has backups, except for those whose own job was merged with it.
+func (t *transfer) checkClusterJob(job entry, ownJobs []entry, merged []string) {
 	isResident := func(id string) bool {
 		return slices.ContainsFunc(t.items, func(item op.TransferItem) bool { return item.Kind == op.ResidentGuest && item.ID == id })
 	}
-	guests := slices.DeleteFunc(t.guestsOfJob(job), isResident)
+	guests := slices.DeleteFunc(lists.Without(t.guestsOfJob(job), merged), isResident)
 	if job.kind != "vzdump" || job.text("pool") != "" || len(guests) == 0 {
 		return // checkLeftovers keeps the guests out of the cluster's pools
 	}
 
 	runsElsewhere := cmp.Or(job.text("node"), t.home) != t.home
 	retention := t.retention(t.cluster, job)
+	hasSameStorage := func(own entry) bool { return own.text("storage") == job.text("storage") }
 	switch {
-	case runsElsewhere && t.writesToOwnDisk(job):
+	case runsElsewhere && t.writesToOwnDisk(job) && !slices.ContainsFunc(ownJobs, hasSameStorage):
 		return
 	case runsElsewhere:
 		retention = cmp.Or(t.cluster.retentionOf(job), "depending on the vzdump.conf of "+job.text("node"))
 	case retention == keepAll && t.data.err != nil:
 		retention = "the node's vzdump.conf could not be read"
+	case retention == keepAll:
+		retention = t.retentionOnMembers(job)
 	}
 	var atRisk []string
 	if retention != keepAll && removesBackups(job) {
@@ -219,6 +297,11 @@ func (t *transfer) retention(db Database, job entry) string {
 	return cmp.Or(db.retentionOf(job), t.data.retention, keepAll)
 }
 
+// retentionOnMembers returns which backups a job of the cluster keeps on the member that was asked.
+func (t *transfer) retentionOnMembers(job entry) string {
+	return cmp.Or(t.cluster.retentionOf(job), t.memberData.retention, keepAll)
+}
+
 // retentionOf returns the retention that a job or its storage sets. Without one, the vzdump.conf of the job's node decides.
 func (db Database) retentionOf(job entry) string {
 	storage, _ := db.findEntry(storageFile, cmp.Or(job.text("storage"), localStorage))
@@ -229,7 +312,7 @@ func (db Database) retentionOf(job entry) string {
 func retentionIn(options map[string]string) string {
 	switch count := options["maxfiles"]; {
 	case options["prune-backups"] != "" || count == "":
-		return options["prune-backups"]
+		return strings.Join(lists.SortedSet(splitNodeList(options["prune-backups"])), ",")
 	case count == "0":
 		return keepAll
 	default:

@@ -49,19 +49,22 @@ func (t *transfer) addStorage(id, content string) {
 
 	theirs, exists := t.cluster.findEntry(storageFile, id)
 	allowed := splitNodeList(theirs.text("content"))
-	isDropped := slices.Contains(splitNodeList(own.text("content")), content) && len(allowed) > 0 && !slices.Contains(allowed, content)
-	if !exists || !isDropped || len(t.storageDifferences(own, theirs)) > 0 {
+	if !exists || len(allowed) == 0 || len(t.storageDifferences(own, theirs)) > 0 {
 		return
 	}
-	for _, needed := range splitNodeList(own.text("content")) {
-		if !slices.Contains(allowed, needed) {
-			allowed = append(allowed, needed)
-		}
+	if slices.Contains(splitNodeList(own.text("content")), content) && !slices.Contains(allowed, content) {
+		t.changeList(storageFile, theirs, "content", append(allowed, content))
+		t.changed = append(t.changed, fmt.Sprintf("allow content type %s on storage %s", content, id))
 	}
-	t.refuse(howto.Step("On "+t.member+", enable the required content types",
-		howto.On(t.member, fmt.Sprintf("pvesm set %s --content %s", id, strings.Join(allowed, ",")))),
-		"the node's guests require content type %s on storage %s, but that type is not enabled in the cluster", content, id)
-	t.cluster.setEntry(storageFile, theirs.withValue("content", strings.Join(allowed, ","))) // one refusal is enough
+}
+
+// keepsStorage reports whether the cluster's entry of a storage differs from the machine's only by allowing more content.
+func (t *transfer) keepsStorage(id string) bool {
+	own, _ := t.own.findEntry(storageFile, id)
+	theirs, exists := t.cluster.findEntry(storageFile, id)
+	dropped := lists.Without(splitNodeList(own.text("content")), splitNodeList(theirs.text("content")))
+	return exists && theirs.isForNode(t.home) && len(dropped) == 0 &&
+		storageContent(own.withValue("content", "")) == storageContent(theirs.withValue("content", ""))
 }
 
 // mergeStorage adds a storage for this machine alone, or lets the machine use the cluster's if that is the same.
@@ -139,25 +142,6 @@ func (t *transfer) isStorageOfOthers(id string) bool {
 		}
 	}
 	return slices.ContainsFunc(others, func(e entry) bool { return e.id == id || own.isShared() && e.isShared() && e.kind == own.kind })
-}
-
-// checkSecondName refuses a storage that the cluster has under another name. qm rescan would list each disk on it once more,
-// as unused, and removing that entry would delete the disk.
-func (t *transfer) checkSecondName(own entry) {
-	for _, theirs := range t.cluster.entries(storageFile) {
-		mine, _ := t.own.findEntry(storageFile, theirs.id)
-		switch {
-		case mine.isSamePlace(theirs): // the machine has both names now
-		case !theirs.isShared() && !theirs.isForNode(t.home):
-		case own.kind == "pbs": // it has no disks, and each name may have its own key
-		case own.isSamePlace(theirs):
-			t.refuse(t.howToRenameStorage(own, theirs.id), "the node's storage %s is the same as the cluster's storage %s", own.id, theirs.id)
-		case own.withValue("server", "").isSamePlace(theirs.withValue("server", "")):
-			t.warn(howto.If("If both are the same server, first give the node's storage the cluster's name and server"),
-				"storage %s differs from the cluster's storage %s only in its server; two names for one storage can cause the loss of disks",
-				own.id, theirs.id)
-		}
-	}
 }
 
 // isSamePlace reports whether two entries have the same volumes, wherever they are mounted and whoever logs in.
