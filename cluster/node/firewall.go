@@ -32,7 +32,7 @@ func (f Filter) OpeningFor(from, to int, device string) Opening {
 			portRange(from, "-", to), text.OrNothing(" to ", list))))
 	case f.Table == "firewalld": // firewalld may not let other programs change its table
 		return openFirewalld(from, to, f.zoneOf(device), peers)
-	case f.hasChainNamed("ufw-"):
+	case f.hasChainNamed("ufw-"), f.hasChainNamed("ufw6-"):
 		return f.openUfw(portRange(from, ":", to), device, peers)
 	case f.hasChainNamed("PVEFW-"): // pve-firewall writes its chains anew every few seconds, with host.fw before cluster.fw
 		rule := fmt.Sprintf("%s ACCEPT%s -p udp -dport %s",
@@ -113,7 +113,7 @@ func openFirewalld(from, to int, zone string, peers []netip.Addr) Opening {
 
 func (f Filter) openUfw(ports, device string, peers []netip.Addr) Opening {
 	verb := "allow"
-	if strings.HasPrefix(f.Chain, "ufw-user-") { // the new rule must come before the admin's own
+	if strings.HasPrefix(f.Chain, "ufw-user-") || strings.HasPrefix(f.Chain, "ufw6-user-") { // the new rule must come before the admin's own
 		verb = "prepend allow"
 	}
 	var o Opening

@@ -28,6 +28,7 @@ func TestAnOpeningIsLimitedToTheBlockedPeers(t *testing.T) {
 		{nft("firewalld", "output"), "5405/udp to 10.0.0.1"},
 		{"-P OUTPUT DROP", "iptables -I OUTPUT -d 10.0.0.1 -p udp"},
 		{"-A INPUT -j ufw-user-input\n-A ufw-user-input -j DROP", "ufw prepend allow in from 10.0.0.1 to any port 5405"},
+		{"-A INPUT -j ufw6-user-input\n-A ufw6-user-input -j DROP", "ufw prepend allow in from"},
 		{"-A OUTPUT -j ufw-user-output\n-A ufw-user-output -j DROP", "ufw prepend allow out to 10.0.0.1 port 5405"},
 		{"-A INPUT -j PVEFW-INPUT\n-A PVEFW-INPUT -j DROP", "IN ACCEPT -source 10.0.0.1 -p udp"},
 	} {
