@@ -242,6 +242,8 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 
 	op.KindChangeGuestID:   (*shell).opChangeGuestID,
 	op.KindRestoreGuestID:  (*shell).opRestoreGuestID,
+	op.KindDissolve:        (*shell).opDissolve,
+	op.KindRefound:         (*shell).opRefound,
 	op.KindImportGuests:    (*shell).opImportGuests,
 	op.KindWithdrawGuests:  (*shell).opWithdrawGuests,
 	op.KindCheckTransfer:   (*shell).opCheckTransfer,

@@ -24,12 +24,14 @@ type pmxcfs struct {
 	files  map[string]string // what else is in it, of the files that a node reads
 	saved  map[string]pmxcfs
 
+	dissolved map[string]dissolvedFiles // by operation
+
 	nodeName string // the host name when it started, if not the machine's name
 }
 
 // Virtualize makes a machine a node of Proxmox VE, in no cluster.
 func (m *Machine) Virtualize() {
-	m.pve = &pmxcfs{writes: 1, saved: map[string]pmxcfs{}} // it has a database
+	m.pve = &pmxcfs{writes: 1, saved: map[string]pmxcfs{}, dissolved: map[string]dissolvedFiles{}} // it has a database
 	for _, name := range []string{"pve-cluster", "pve-ha-lrm", "pve-ha-crm"} {
 		m.units[name] = &unit{active: "active", enabled: true, loaded: true}
 	}

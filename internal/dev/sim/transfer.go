@@ -51,6 +51,8 @@ func (sh *shell) opImportGuests(o cluster.Op) error {
 			if !strings.Contains(text, item.Text) {
 				sh.m.SetShared(item.File, text+"\n"+item.Text)
 			}
+		case op.OldLoginKey:
+			sh.m.SetShared(item.File, strings.Replace(text, item.Text, "", 1))
 		case op.ExtendedEntry:
 			sh.m.editList(item, "nodes", func(nodes []string) []string { return lists.SortedSet(append(nodes, op.NodeNameOf(o))) })
 		case op.ChangedList:
@@ -68,6 +70,8 @@ func (sh *shell) opWithdrawGuests(o cluster.Op) error {
 			sh.m.SetShared(item.File, "")
 		case op.NewEntry, op.NewLines:
 			sh.m.SetShared(item.File, strings.Replace(sh.m.Shared(item.File), "\n"+item.Text, "", 1))
+		case op.OldLoginKey:
+			sh.m.SetShared(item.File, strings.Replace(sh.m.Shared(item.File), item.Text, "", 1)+item.Text)
 		case op.ExtendedEntry:
 			sh.m.editList(item, "nodes", func(nodes []string) []string { return lists.Without(nodes, []string{op.NodeNameOf(o)}) })
 		case op.ChangedList:
@@ -116,3 +120,47 @@ func (sh *shell) opCheckTransfer(o cluster.Op) error {
 }
 
 func (sh *shell) opKeepOwnGuests(cluster.Op) error { return sh.takeQuickStep() }
+
+// dissolvedFiles are what Dissolve has moved out of /etc/pve.
+type dissolvedFiles struct{ conf, resources string }
+
+func (sh *shell) opDissolve(cluster.Op) error {
+	p := sh.m.pve
+	if _, hasBegun := p.dissolved[sh.entry.id]; !hasBegun {
+		if len(sh.m.pvePeers()) > 1 {
+			return errors.New("another node has joined this node's cluster after the plan was made")
+		}
+		p.dissolved[sh.entry.id] = dissolvedFiles{conf: p.db, resources: sh.m.Shared(haResourcesFile)}
+	}
+	return sh.editOwnDatabase(dissolvedFiles{})
+}
+
+func (sh *shell) opRefound(o cluster.Op) error {
+	files, hasBegun := sh.m.pve.dissolved[sh.entry.id]
+	if !hasBegun {
+		return nil
+	}
+	if err := sh.editOwnDatabase(files); err != nil {
+		return err
+	}
+	return sh.opAwaitWritable(o)
+}
+
+// editOwnDatabase is edit_own_database. It always restarts pmxcfs.
+func (sh *shell) editOwnDatabase(files dissolvedFiles) error {
+	m := sh.m
+	for _, act := range []func(){
+		func() { m.units["pve-cluster"].active = "inactive" },
+		func() {
+			m.pve.db = files.conf
+			m.SetShared(haResourcesFile, files.resources)
+		},
+		m.startPmxcfs,
+	} {
+		if err := sh.takeQuickStep(); err != nil {
+			return err
+		}
+		act()
+	}
+	return nil
+}

@@ -158,6 +158,7 @@ func (a *adding) clearMachines() error {
 	}
 
 	a.roll.addSteps(a.handoverFiles.FirstSteps()...)
+	a.roll.addSteps(pve.DissolveSteps(a.join)...)
 	a.roll.addSteps(planDefaultStop(running)...)
 	a.roll.addSteps(companion.BeforeJoin(&a.plan.Notes, a.join)...)
 	return nil

@@ -125,8 +125,8 @@ func findReturningNodes(v *view.View, facts []*node.Facts) (entries []*corosyncc
 func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *view.Joining) {
 	facts := join.Facts
 	for i, f := range facts {
-		checkNewNode(ps, f, s.Nodes[i].Name)
-		if slices.Contains(join.Rejoining, f.Node) {
+		checkNewNode(ps, f, s.Nodes[i].Name, join)
+		if slices.Contains(join.Rejoining, f.Node) || join.Dissolves(f) {
 			continue
 		}
 		// a key on the machine belongs to another cluster, even if this cluster has none

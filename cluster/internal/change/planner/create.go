@@ -109,7 +109,7 @@ func beginCreate(s CreateSpec, facts []*node.Facts) (founding, error) {
 	p.Quorum.After = view.WholeQuorum(conf.Config())
 
 	f := newFounding(s, p, conf, nodes, facts)
-	f.join.Transfers = join.Transfers
+	f.join.KeepsGuests, f.join.Transfers, f.join.Arrivals = join.KeepsGuests, join.Transfers, join.Arrivals
 	join.AddTransfers(p)
 	return f, nil
 }
@@ -146,7 +146,7 @@ func newFounding(
 
 // clearMachines stops what runs on the machines, and prepares the companions.
 func (f founding) clearMachines() []node.Step {
-	return append(planDefaultStop(f.running), companion.BeforeJoin(&f.plan.Notes, f.join)...)
+	return slices.Concat(pve.DissolveSteps(f.join), planDefaultStop(f.running), companion.BeforeJoin(&f.plan.Notes, f.join))
 }
 
 // planDefaultStop returns the step that stops corosync and its companions on nodes that

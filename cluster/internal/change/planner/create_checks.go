@@ -143,16 +143,18 @@ func Founding(check netcheck.Spec, facts []*node.Facts) netcheck.Founding {
 func CheckFounders(s CreateSpec, ps *problem.Problems, facts []*node.Facts) (CreateSpec, []corosyncconf.Node) {
 	s = s.forCorosyncOf(ps, facts)
 	s.Wait = s.Wait || s.Pacemaker
+	join := s.joining(facts)
 	for i, f := range facts {
 		machine.CheckName(ps, s.Nodes[i], f, nil)
-		checkNewNode(ps, f, s.Nodes[i].Name)
-		s.checkFree(ps, f)
+		checkNewNode(ps, f, s.Nodes[i].Name, join)
+		if !join.Dissolves(f) {
+			s.checkFree(ps, f)
+		}
 		if s.Pacemaker {
 			pacemaker.CheckFounder(ps, f)
 		}
 	}
 
-	join := s.joining(facts)
 	s.databases.FindConflicts(join)
 	companion.CheckJoin(ps, join)
 	machine.CheckSideBySide(ps, facts)

@@ -97,7 +97,7 @@ func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.Fi
 }
 
 // checkNewNode checks that a machine can become a node of a cluster.
-func checkNewNode(ps *problem.Problems, f *node.Facts, name string) {
+func checkNewNode(ps *problem.Problems, f *node.Facts, name string, join *view.Joining) {
 	machine.CheckMachine(ps, f, name)
 	if f.IsParked {
 		ps.AddWith(problem.CodeParked, name,
@@ -105,6 +105,8 @@ func checkNewNode(ps *problem.Problems, f *node.Facts, name string) {
 				howto.Shell("rm /etc/systemd/system/*.d/clusterctl-parked.conf")),
 			"the node is parked, which prevents corosync from starting")
 	}
-	companion.CheckDefaultStop(ps, f, name)
+	if !join.Dissolves(f) { // the plan stops HA first
+		companion.CheckDefaultStop(ps, f, name)
+	}
 	view.CheckIdle(ps, f, name)
 }

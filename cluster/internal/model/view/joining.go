@@ -27,6 +27,7 @@ type Joining struct {
 	KeepsGuests bool       // the new nodes of Proxmox VE bring their guests
 	GuestIDs    []string   // the values of --guest-id
 	Transfers   []Transfer // what each of them brings
+	Arrivals    []Transfer // what is written for each of them once it has joined
 
 	GuestConflicts problem.Problems // without KeepsGuests: why they could not bring their guests
 }
@@ -40,11 +41,33 @@ type Transfer struct {
 
 	IsOnlyStorage bool          // the machine joins without --keep-guests
 	IDChanges     []op.IDChange // its guests that get another id first
+	HAGuests      []string      // the guests that an arrival puts under HA, such as vm:100
+}
+
+// Dissolves reports whether a machine leaves a Proxmox VE cluster of which it is the only node, in order to bring its guests.
+// Without KeepsGuests, a machine that has guests is refused for their sake, and its cluster is no further obstacle.
+func (j *Joining) Dissolves(f *node.Facts) bool {
+	if !j.ReplacesDatabaseOf(f) || !f.PVE.Conf.Exists || slices.Contains(j.Rejoining, f.Node) {
+		return false
+	}
+	isAlone := f.PVE.Writable && len(f.PVE.Peers) == 1 && f.Conf.IsOfCluster() && f.PVE.Conf.Hash == f.Conf.Hash &&
+		len(f.Conf.ParsedConfig().Nodes) == 1 && len(ParkedIn(f.Conf.File)) == 0 && f.Conf.ParsedConfig().Quorum.Device == nil
+	return isAlone && (j.KeepsGuests || len(f.PVE.Guests) > 0 && !j.Force && !j.wasMember(f))
+}
+
+// wasMember reports whether a machine has the cluster's certificate authority, so that the cluster may still have its guests.
+func (j *Joining) wasMember(f *node.Facts) bool {
+	return j.Members != nil && j.Members.PVEMember() != nil && j.Members.PVEMember().PVE.CA == f.PVE.CA && f.PVE.CA != ""
+}
+
+// ReplacesDatabaseOf reports whether a machine gets another /etc/pve. The first node of a new cluster keeps its own.
+func (j *Joining) ReplacesDatabaseOf(f *node.Facts) bool {
+	return f.PVE != nil && (j.Members != nil || f.Node != j.Facts[0].Node)
 }
 
 // AddTransfers gives a plan the contents that the steps of the transfers name.
 func (j *Joining) AddTransfers(p *node.Plan) {
-	for _, t := range j.Transfers {
+	for _, t := range slices.Concat(j.Transfers, j.Arrivals) {
 		p.AddBlob(t.Content)
 	}
 }

@@ -35,6 +35,8 @@ const (
 	kindToken    = "API token"
 	kindFirewall = "firewall rules in"
 	kindFile     = "file"
+
+	kindHAResource = "HA resource"
 )
 
 // MissingFrom returns what the node with this host name loses if the cluster's database replaces db.
@@ -222,7 +224,7 @@ func (db Database) entrySettings(file string) Settings {
 	for _, e := range db.entries(file) {
 		s := Setting{Kind: e.kind + " job", Name: e.id, File: file, content: joinOptions(e.options())}
 		if file == haResourcesFile {
-			s.Kind, s.Name = "HA resource", e.kind+":"+e.id
+			s.Kind, s.Name = kindHAResource, e.kind+":"+e.id
 		} else if e.kind == "vzdump" {
 			s.Kind = kindJob
 		}

@@ -94,8 +94,13 @@ func nodesToStopHAOn(j *view.Joining) []string {
 	return names
 }
 
-// StopHABeforeJoin stops HA on the new nodes, if it is in use on one of them.
-func StopHABeforeJoin(j *view.Joining) []node.Step { return StopHA(j.All, nodesToStopHAOn(j), nil) }
+// StopHABeforeJoin stops HA on the new nodes, if it is in use on one of them. DissolveSteps may have done that.
+func StopHABeforeJoin(j *view.Joining) []node.Step {
+	if len(machinesToDissolve(j)) > 0 {
+		return nil
+	}
+	return StopHA(j.All, nodesToStopHAOn(j), nil)
+}
 
 // StartHAAfterJoin starts HA on the new nodes, as it runs on the members. A rollback stops it only where there is no
 // guest: once HA is stopped, a guest cannot move away.
@@ -131,12 +136,17 @@ func LeaveIfVacantAct(j *view.Joining, nodes []string, ops ...node.Op) node.Act 
 	return node.ActOn(nodes, slices.Concat(vacant, ops)...)
 }
 
-// stillVacantOps returns the operation that fails if new nodes have HA guests, except those that a reinstalled node had.
+// stillVacantOps returns the operation that fails if new nodes have HA guests, except those that they have brought, or
+// that a reinstalled node had.
 func stillVacantOps(j *view.Joining, nodes []string) []node.Op {
 	if j.Members == nil || !j.Members.IsPVE() {
 		return nil
 	}
-	return []node.Op{vacantExcept(guestsWhere(ReadHA(j.Members).Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) }))}
+	own := GuestIDs(guestsWhere(ReadHA(j.Members).Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) }))
+	for _, arrival := range j.Arrivals {
+		own = append(own, arrival.HAGuests...)
+	}
+	return []node.Op{op.CheckNoHAGuests(own)}
 }
 
 // stopHAInUseOps returns the operations that stop HA on new nodes if it is in use. A node may have rebooted since StopHABeforeJoin.

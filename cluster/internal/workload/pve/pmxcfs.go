@@ -152,6 +152,12 @@ func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
 	if !f.PVE.CheckPmxcfs(ps, f.Node) || !f.PVE.Conf.Exists || slices.Contains(j.Rejoining, f.Node) {
 		return
 	}
+	if j.Dissolves(f) {
+		if j.KeepsGuests { // otherwise checkNoGuests refuses the node
+			ps.Warn(problem.CodeOtherCluster, f.Node, "", "cluster %s, which has only this node, will be dissolved", f.Conf.ClusterName())
+		}
+		return
+	}
 	remedy := howto.Step("Remove the node from that cluster first")
 	isLive := machine.LiveWith(f) > 0
 	if j.Members != nil && !isLive {
@@ -290,8 +296,9 @@ func warnOfLostKeys(ps *problem.Problems, f, member *node.Facts) {
 // HasOldDatabase reports whether pmxcfs of a new node has the database of an old cluster. That includes a former member
 // which returns to guests that the cluster still has for it.
 func HasOldDatabase(j *view.Joining, node string) bool {
-	p := j.All.Node(node).Facts.PVE
-	return p != nil && (p.Conf.Exists || j.Members != nil && !j.KeepsGuests && len(p.Guests) > 0)
+	f := j.All.Node(node).Facts
+	p := f.PVE
+	return p != nil && !j.Dissolves(f) && (p.Conf.Exists || j.Members != nil && !j.KeepsGuests && len(p.Guests) > 0)
 }
 
 // StopOldDatabases ends pmxcfs on nodes that have the database of an old cluster. With it pmxcfs

@@ -52,6 +52,7 @@ type transfer struct {
 
 	idChanges []op.IDChange
 	items     op.Transfer
+	resources []entry  // what HA gets once the machine has joined
 	storages  []string // those that were looked at
 	added     []string // what the cluster gets besides the guests
 	changed   []string // what is done to the cluster's own entries
@@ -59,7 +60,8 @@ type transfer struct {
 	adapted   []string // the keys of the settings that come along in another form
 }
 
-// CheckJoin warns of what the machines lose, and fills in j.Transfers. If they keep their guests, it refuses conflicts.
+// CheckJoin warns of what the machines lose, and fills in j.Transfers and j.Arrivals. If they keep their guests, it refuses
+// conflicts.
 func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 	request, err := guestid.Parse(j.GuestIDs)
 	switch {
@@ -100,11 +102,12 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 			}
 		case !d.isRead(f):
 			d.WarnOfLosses(ps, []*node.Facts{f})
-		case j.KeepsGuests && !f.PVE.Conf.Exists:
+		case j.KeepsGuests && (!f.PVE.Conf.Exists || j.Dissolves(f)):
 			j.Transfers = append(j.Transfers, t.plan()...)
 		default:
 			j.Transfers = append(j.Transfers, t.planStorage()...)
 		}
+		j.Arrivals = append(j.Arrivals, t.planArrival(j.Members)...)
 	}
 	if ps.Err() == nil {
 		m.ids.checkAllApplied(ps)
@@ -151,7 +154,7 @@ func (d Databases) isRead(f *node.Facts) bool {
 func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Facts) bool {
 	isRead := d.isRead(f)
 	switch {
-	case f.PVE.Conf.Exists:
+	case f.PVE.Conf.Exists && !j.Dissolves(f):
 		ps.AddWith(problem.CodeGuests, f.Node,
 			howto.If("If the node has no peers or was removed from its cluster, first make it standalone by running this on the node",
 				howto.Shell(HowToLeaveByHand(j.All))),
@@ -181,9 +184,11 @@ func (t *transfer) plan() []view.Transfer {
 	for _, g := range t.guests {
 		t.checkGuest(g)
 		t.addGuest(g)
+		t.addHAResource(g)
 		t.addStorageOf(g)
 		t.checkReferences(g)
 	}
+	t.warnOfHAOnPair()
 	t.checkFirewall()
 	t.addBackupJobs()
 	if !t.hasOldCopy() { // it would bring back what the cluster has removed since
@@ -414,12 +419,6 @@ func (t *transfer) checkGuest(planned guestFile) {
 			howto.Step("Wait for the guest's task to finish"),
 			howto.If("If no task is running, unlock the guest on the node", howto.Shell(g.tool()+" unlock "+g.number))),
 			"%s is locked (%s)", g.id, lock)
-	}
-	if _, isManaged := t.own.findEntry(haResourcesFile, g.number); isManaged {
-		t.refuse(howto.Join(
-			howto.Step("On the node, remove the guest from HA (the guest keeps running)", howto.Shell("ha-manager remove "+g.id)),
-			howto.Step("You can add the guest to HA again after the node has joined")),
-			"%s is managed by HA on this node, and the node's HA configuration would be lost", g.id)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/problem"
 )
 
 func TestPermissionsReachOnlyWhatTheMachineBrings(t *testing.T) {
@@ -55,5 +56,24 @@ func TestPermissionsReachOnlyWhatTheMachineBrings(t *testing.T) {
 				t.Error("the plan shows the password")
 			}
 		})
+	}
+}
+
+// The users of a machine that has joined earlier have roles on the storage that it brought.
+func TestWhoeverGainsTheDisksOfALaterMachineIsNamed(t *testing.T) {
+	const alice = "user:alice@pve:1:0::::::\n"
+	for access, isNamed := range map[string]bool{
+		alice + "acl:1:/storage/local-zfs:alice@pve:Administrator:\n":                          true,
+		alice + "pool:web:::local-zfs:\nacl:1:/pool/web:alice@pve:PVEDatastoreAdmin:\n":        true,
+		alice + "role:R:Datastore.Allocate:\nacl:1:/storage/local-zfs:alice@pve:R:\n":          true,
+		"token:root@pam!a:0:1::\nacl:1:/storage/local-zfs:root@pam!a:Administrator:\n":         true,
+		alice + "acl:1:/storage/local-zfs:alice@pve:PVEDatastoreUser:\n":                       false,
+		alice + "acl:1:/storage/local:alice@pve:Administrator:\nacl:1:/vms/200:alice@pve:R:\n": false,
+	} {
+		cluster := installed("n1", pve.Database{"storage.cfg": strings.Replace(installedZFS, "\n", "\n\tnodes n1\n", 1), "user.cfg": access})
+		ps, _ := checkJoin(t, cluster, installed("n2", pve.Database{"storage.cfg": installedZFS, vmFile: "scsi0: local-zfs:vm-100-disk-0\n"}))
+		if ps.Err() != nil || ps.HasCode(problem.CodeGuestRights, "") != isNamed {
+			t.Errorf("%s: %v", access, ps)
+		}
 	}
 }

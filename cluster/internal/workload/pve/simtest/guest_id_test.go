@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
 
@@ -60,6 +61,25 @@ func TestSettingsFollowTheNewGuestID(t *testing.T) {
 	}
 	if !transfers[0].IDChanges[0].IsRunning {
 		t.Error("the plan does not know that the guest restarts")
+	}
+}
+
+func TestHAFollowsTheNewGuestID(t *testing.T) {
+	machines := []*node.Facts{{Node: "n1", Hostname: "n1", PVE: &node.PVE{}}, {Node: "n2", Hostname: "n2", PVE: &node.PVE{Guests: []string{"100"}}}}
+	nodes := map[string]node.Node{
+		"n1": databaseNode{db: installed("n1", pve.Database{"nodes/n1/lxc/100.conf": "memory: 32\n"})},
+		"n2": databaseNode{db: installed("n2", pve.Database{vmFile: "memory: 48\n", "ha/resources.cfg": "vm: 100\n\tgroup own\n\tstate stopped\n"})},
+	}
+	j := view.NewJoining(nil, machines)
+	j.KeepsGuests, j.GuestIDs = true, []string{"100=500"}
+	var ps problem.Problems
+	pve.ReadForJoin(t.Context(), nil, machines, nodes).CheckJoin(&ps, j)
+
+	if got, want := written(t, j.Arrivals[0])["ha/resources.cfg"], "vm: 500\n\tstate stopped\n"; got != want || ps.Err() != nil {
+		t.Errorf("got %q, want %q: %v", got, want, ps)
+	}
+	if !ps.HasCode(problem.CodeFence, "n2") || ps.HasCode(problem.CodeOwnSettings, "n2") {
+		t.Errorf("the warnings are %v", ps)
 	}
 }
 

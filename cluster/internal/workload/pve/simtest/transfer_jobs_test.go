@@ -20,7 +20,10 @@ func TestNoJobPrunesTheBackupsOfAGuestThatMigrates(t *testing.T) {
 		theirAll = "vzdump: theirs\n\tall 1\n"
 		onN1     = "\tnode n1\n"
 		onN2     = "\tnode n2\n"
-		asList   = "\tvmid 100\n" + onN2
+		asList   = "\tvmid 100\n"
+		forNew   = "vzdump: own-new\n\tall 1\n"
+		keepAll  = "\tprune-backups keep-all=1\n"
+		notOwn   = "\texclude 100\n" + onN2
 		excluded = "theirs exclude - 100"
 		backup   = "backup 100 pbs:backup/vm/100/2026-01-01T00:00:00Z"
 	)
@@ -37,31 +40,34 @@ func TestNoJobPrunesTheBackupsOfAGuestThatMigrates(t *testing.T) {
 	}{
 		{
 			"the machine's job prunes storage of the cluster",
-			withStorage(pbsStorage, ownAll+toPBS+keepTwo), withStorage(pbsStorage, ""), own + toPBS + keepTwo + asList,
+			withStorage(pbsStorage, ownAll+toPBS+keepTwo), withStorage(pbsStorage, ""), own + toPBS + asList + keepTwo,
 		},
 		{
 			"it has only a list of exclusions",
-			withStorage(pbsStorage, own+"\texclude 555\n"+toPBS+keepTwo), withStorage(pbsStorage, ""), own + toPBS + keepTwo + asList,
+			withStorage(pbsStorage, own+"\texclude 555\n"+toPBS+keepTwo), withStorage(pbsStorage, ""), own + toPBS + asList + keepTwo,
 		},
 		{
 			"it prunes local storage on which the cluster keeps more",
-			withStorage("", ownAll+toLocal+keepTwo), withStorage("", theirAll+"\texclude 100\n"+toLocal+keepYear), own + toLocal + keepTwo + asList,
+			withStorage("", ownAll+toLocal+keepTwo), withStorage("", theirAll+"\texclude 100\n"+toLocal+keepYear), own + toLocal + asList + keepTwo,
 		},
 		{
 			"it prunes a directory that may be mounted from the cluster's server",
 			withStorage(tankStorage, ownAll+toTank+keepTwo), withStorage(pbsStorage, "vzdump: theirs\n\tvmid 555\n"+toPBS),
-			own + toTank + keepTwo + asList,
+			own + toTank + asList + keepTwo + onN2,
 		},
-		{"vzdump.conf chooses its storage", withStorage("", ownAll+keepTwo), nil, own + keepTwo + asList},
-		{"it keeps everything", withStorage(pbsStorage, ownAll+toPBS), withStorage(pbsStorage, ""), ownAll + toPBS + onN2},
+		{"vzdump.conf chooses its storage", withStorage("", ownAll+keepTwo), nil, own + asList + keepTwo + onN2},
+		{
+			"it keeps everything", withStorage(pbsStorage, ownAll+toPBS), withStorage(pbsStorage, ""),
+			own + toPBS + asList + keepAll + forNew + toPBS + keepAll + notOwn,
+		},
 		{
 			"it removes nothing", withStorage(pbsStorage, ownAll+toPBS+keepTwo+"\tremove 0\n"), withStorage(pbsStorage, ""),
-			ownAll + toPBS + keepTwo + "\tremove 0\n" + onN2,
+			own + toPBS + "\tremove 0\n" + asList + keepTwo + forNew + toPBS + keepTwo + "\tremove 0\n" + notOwn,
 		},
-		{"only the machine has its storage", withStorage(pbsStorage, ownAll+toPBS+keepTwo), nil, ownAll + toPBS + keepTwo + onN2},
+		{"only the machine has its directory", withStorage(tankStorage, ownAll+toTank+keepTwo), nil, ownAll + toTank + keepTwo + onN2},
 		{
 			"the cluster keeps the same on local storage",
-			withStorage("", ownAll+toLocal+keepTwo), withStorage("", theirAll+"\texclude 100\n"+toLocal+keepTwo), ownAll + toLocal + keepTwo + onN2,
+			withStorage("", ownAll+toLocal+keepTwo), withStorage("", theirAll+"\texclude 100\n"+toLocal+keepTwo), own + toLocal + asList + keepTwo,
 		},
 
 		{"a job of another node prunes the machine's storage", withBackups, withStorage(pbsStorage, theirAll+toPBS+keepTwo+onN1), excluded},
@@ -74,7 +80,7 @@ func TestNoJobPrunesTheBackupsOfAGuestThatMigrates(t *testing.T) {
 			machine := installed("n2", tt.own)
 			machine[vmFile] = "memory: 48\n"
 			ps, transfers := checkJoin(t, installed("n1", tt.cluster), machine)
-			if ps.Err() != nil || ps.HasCode(problem.CodeGuests, "n2") != (tt.want != "") {
+			if ps.Err() != nil || tt.want == excluded && !ps.HasCode(problem.CodeGuests, "n2") {
 				t.Fatalf("the problems are %v", ps)
 			}
 			if got := written(t, transfers[0])["jobs.cfg"]; got != tt.want {

@@ -19,11 +19,12 @@ import (
 )
 
 const (
-	vmFile      = "nodes/n2/qemu-server/100.conf"
-	tankStorage = "dir: tank\n\tpath /srv/tank\n\tcontent images,rootdir\n\n"
-	pbsStorage  = "pbs: pbs\n\tdatastore main\n\tserver 10.0.0.8\n\tcontent backup\n\n"
-	localBackup = "backup 100 local:backup/vzdump-qemu-100-2026_01_01-00_00_00.vma"
-	firewallOn  = "[OPTIONS]\nenable: 1\n\n"
+	vmFile       = "nodes/n2/qemu-server/100.conf"
+	tankStorage  = "dir: tank\n\tpath /srv/tank\n\tcontent images,rootdir\n\n"
+	pbsStorage   = "pbs: pbs\n\tdatastore main\n\tserver 10.0.0.8\n\tcontent backup\n\n"
+	filerStorage = "nfs: filer\n\texport /vms\n\tpath /mnt/pve/filer\n\tserver 10.0.0.9\n\tcontent backup\n\n"
+	localBackup  = "backup 100 local:backup/vzdump-qemu-100-2026_01_01-00_00_00.vma"
+	firewallOn   = "[OPTIONS]\nenable: 1\n\n"
 )
 
 // checkJoin decides the founding of a cluster in which the machines after the first keep their guests.
@@ -62,6 +63,7 @@ func written(t *testing.T, transfer view.Transfer) map[string]string {
 			files[item.File] += "+" + item.ID
 		case item.Kind == op.ChangedList:
 			files[item.File] += item.ID + " " + item.Text
+		case item.Kind == op.RenamedEntry:
 		case item.Text != "":
 			files[item.File] += item.Text
 		}
@@ -107,9 +109,11 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 			},
 			want: map[string]string{
 				"storage.cfg": strings.TrimSuffix(pbsStorage, "\n") + "\tnodes n2\n", "priv/storage/pbs.pw": "secret",
-				"priv/storage/pbs.enc": "key", "jobs.cfg": "vzdump: daily\n\tall 1\n\tstorage pbs\n\tnode n2\n",
+				"priv/storage/pbs.enc": "key",
+				"jobs.cfg": "vzdump: daily\n\tstorage pbs\n\tvmid 100\n\tprune-backups keep-all=1\n" +
+					"vzdump: daily-new\n\tall 1\n\tstorage pbs\n\tprune-backups keep-all=1\n\texclude 100\n\tnode n2\n",
 			},
-			warning: "will not cover guests that move to another node",
+			warning: "vm:100 on n1",
 		},
 		{
 			name:    "a job for a pool, whose name is taken",
@@ -123,7 +127,7 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 			own:     pve.Database{"jobs.cfg": "vzdump: daily\n\tall 1\n"},
 			cluster: pve.Database{"storage.cfg": installedLVM + "dir: local\n\tpath /var/lib/vz\n\tmaxfiles 1\n"},
 			want:    map[string]string{"jobs.cfg": "vzdump: daily\n\tall 1\n\tprune-backups keep-all=1\n\tnode n2\n"},
-			warning: "daily",
+			warning: "vm:100 on n1",
 		},
 		{
 			name: "a job of the cluster that would prune the guest's backups", own: pve.Database{"?volumes": localBackup},
@@ -133,7 +137,17 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 		{
 			name: "one that would do so because of the machine's vzdump.conf", own: pve.Database{"?volumes": localBackup, "?vzdump": "maxfiles: 2\n"},
 			cluster: pve.Database{"jobs.cfg": "vzdump: every\n\tall 1\n"},
+			want:    map[string]string{"jobs.cfg": "every prune-backups - keep-all=1"}, warning: "every",
+		},
+		{
+			name: "one that would do so because of the member's", own: pve.Database{"?volumes": localBackup},
+			cluster: pve.Database{"jobs.cfg": "vzdump: every\n\tall 1\n", "?vzdump": "maxfiles: 2\n"},
 			want:    map[string]string{"jobs.cfg": "every exclude - 100"}, warning: "keep-last=2",
+		},
+		{
+			name: "two content types that the cluster does not allow", guest: "scsi0: local:100/a.raw\nhookscript: local:snippets/a\n",
+			own:  pve.Database{"storage.cfg": "dir: local\n\tpath /var/lib/vz\n\tcontent images,snippets\n"},
+			want: map[string]string{"storage.cfg": "local content iso,vztmpl,backup,import iso,vztmpl,backup,import,images,snippets"},
 		},
 		{
 			name: "one that prunes where the machine has no backups", own: pve.Database{"?volumes": localBackup}, warning: "every",
@@ -202,7 +216,8 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 	const onTank, usesGroup = "scsi0: tank:100/vm-100-disk-0.raw\n", "[RULES]\nGROUP web\n"
 	const group = "[group web]\nIN ACCEPT -source +dc/admins\n\n[IPSET admins]\nboss\n\n[ALIASES]\nboss "
 	const usb = "stick\n\tmap id=1234:5678,node="
-	withTank := pve.Database{"storage.cfg": tankStorage}
+	const chains = "\n\tsnapshot-as-volume-chain 1\n"
+	withTank, withFiler := pve.Database{"storage.cfg": tankStorage}, pve.Database{"storage.cfg": filerStorage}
 	for _, tt := range []struct {
 		name, guest  string
 		own, cluster pve.Database
@@ -220,8 +235,25 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 			cluster: pve.Database{"jobs.cfg": "vzdump: old\n\tvmid 100\n\tprune-backups keep-last=1\n"},
 		},
 		{
-			name: "one export under two names", guest: "scsi0: nas:100/vm-100-disk-0.raw\n", own: pve.Database{"storage.cfg": nasStorage},
-			cluster: pve.Database{"storage.cfg": strings.ReplaceAll(nasStorage, "nas", "synology")}, want: "s/^nfs: nas$/nfs: synology/",
+			name: "the mount point of a storage that has another name", guest: "scsi0: nas:100/a.raw\nargs: -hdb /mnt/pve/nas/b.raw\n",
+			own: pve.Database{"storage.cfg": nasStorage}, cluster: withFiler, want: "vm:100 uses the mount point /mnt/pve/nas",
+		},
+		{
+			name: "its old name in vzdump.conf", guest: "scsi0: nas:100/a.raw\n",
+			own: pve.Database{"storage.cfg": nasStorage, "?vzdump": "storage: nas\n"}, cluster: withFiler, want: "vzdump.conf",
+		},
+		{
+			name: "its new name is taken", guest: "scsi0: nas:100/a.raw\n",
+			own: pve.Database{"storage.cfg": nasStorage + "dir: filer\n\tpath /srv\n"}, cluster: withFiler, want: "s/^dir: filer$/dir: filer-n2/",
+		},
+		{
+			name: "its credentials differ", guest: "scsi0: nas:100/a.raw\n",
+			own: pve.Database{"storage.cfg": nasStorage, "priv/storage/nas.pw": "mine"}, cluster: withFiler, want: "credentials",
+		},
+		{
+			name: "a running guest has volume chains on it", guest: "scsi0: nas:100/a.qcow2\n", want: "qm shutdown 100",
+			own:     pve.Database{"storage.cfg": strings.Replace(nasStorage, "\n", chains, 1), "?running": "vm:100"},
+			cluster: pve.Database{"storage.cfg": strings.Replace(filerStorage, "\n", chains, 1)},
 		},
 		{
 			name: "one server in two spellings", guest: "scsi0: nas:100/vm-100-disk-0.raw\n", own: pve.Database{"storage.cfg": nasStorage},
@@ -246,7 +278,7 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 			cluster: pve.Database{"nodes/n1/qemu-server/200.conf": "scsi0: local-lvm:vm-100-disk-0\n"}, want: "vm-100-disk-0",
 		},
 		{name: "a backup is running", guest: "lock: backup\n", want: "vm:100 is locked (backup)"},
-		{name: "it is under HA", own: pve.Database{"ha/resources.cfg": "vm: 100\n"}, want: "ha-manager remove vm:100"},
+		{name: "it is under HA", own: pve.Database{"ha/resources.cfg": "vm: 100\n"}},
 		{name: "it hibernates", guest: "lock: suspended\n"},
 		{
 			name: "another path", guest: onTank, own: withTank,
@@ -264,10 +296,6 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 			name: "another encryption key", cluster: pve.Database{"storage.cfg": pbsStorage},
 			own:  pve.Database{"storage.cfg": pbsStorage, "priv/storage/pbs.enc": "key", "jobs.cfg": "vzdump: j\n\tall 1\n\tstorage pbs\n"},
 			want: "cp /etc/pve/priv/storage/pbs.enc /etc/pve/priv/storage/pbs-n2.enc && sed",
-		},
-		{
-			name: "disks on local", guest: "scsi0: local:100/vm-100-disk-0.raw\n", own: pve.Database{"storage.cfg": ""},
-			want: "pvesm set local --content iso,vztmpl,backup,import,images,rootdir,snippets",
 		},
 		{
 			name: "its own Ceph", guest: "scsi0: pool:vm-100-disk-0\n",
@@ -407,5 +435,34 @@ func TestEachNodeIsListedForTheLocalStorageThatItHas(t *testing.T) {
 	want := map[string]string{"n2": zfsOfN2 + "local-lvm nodes - n1,n3,n4", "n4": "+local-zfs"}
 	if diff := cmp.Diff(want, got); diff != "" || len(ps) > 0 {
 		t.Error(ps, diff)
+	}
+}
+
+func TestOneStorageAndOneJobRemainOfEqualOnes(t *testing.T) {
+	const job = "\n\tschedule 02:00\n\tall 1\n\tprune-backups keep-last=3\n\tstorage "
+	for name, tt := range map[string]struct{ node, want string }{
+		"the cluster's job runs on all nodes": {},
+		"it is bound to the only node":        {"\tnode n1\n", "theirs node n1 -"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := installed("n1", pve.Database{
+				"storage.cfg": installedLocal + filerStorage, "jobs.cfg": "vzdump: theirs" + job + "filer\n" + tt.node,
+				"nodes/n1/lxc/200.conf": "memory: 48\n", "?volumes": "backup 100 filer:backup/vzdump-qemu-100-2026_01_01-00_00_00.vma",
+			})
+			machine := installed("n2", pve.Database{
+				"storage.cfg": installedLocal + nasStorage, "jobs.cfg": "vzdump: own" + job + "nas\n\tenabled 1\n", "?running": "vm:100",
+				vmFile: "#on nas: a\nscsi0: nas:100/a.raw\nvmstatestorage: nas\n\n[old]\nscsi0: file=nas:100/a.raw\n",
+			})
+			want := map[string]string{
+				vmFile:        "#on nas: a\nscsi0: filer:100/a.raw\nvmstatestorage: filer\n\n[old]\nscsi0: file=filer:100/a.raw\n",
+				"storage.cfg": "filer content backup backup,images", "jobs.cfg": tt.want,
+			}
+			maps.DeleteFunc(want, func(_, text string) bool { return text == "" })
+
+			ps, transfers := checkJoin(t, cluster, machine)
+			if diff := cmp.Diff(want, written(t, transfers[0])); diff != "" || len(ps) != 1 || ps.Err() != nil {
+				t.Error(ps, diff)
+			}
+		})
 	}
 }

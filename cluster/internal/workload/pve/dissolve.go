@@ -1,0 +1,53 @@
+package pve
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+)
+
+// machinesToDissolve returns the joining machines that are a cluster of their own, or that have guests under HA. Proxmox VE
+// leaves each start and stop of such a guest to HA, which is stopped during the join.
+func machinesToDissolve(j *view.Joining) []*node.Facts {
+	isManaged := func(e entry) bool { return e.kind != "" && e.text("state") != "ignored" }
+	return lists.Filter(j.Facts, func(f *node.Facts) bool {
+		if !j.KeepsGuests || !j.ReplacesDatabaseOf(f) {
+			return false
+		}
+		return j.Dissolves(f) || !f.PVE.Conf.Exists && slices.ContainsFunc(parseEntries(f.PVE.Files[haResourcesFile]), isManaged)
+	})
+}
+
+// DissolveSteps turn those machines into standalone ones without HA, so that the rest of the join need not know of either.
+// They come first: HA cannot stop, and the undo cannot end, without the machine's own corosync.
+func DissolveSteps(j *view.Joining) []node.Step {
+	machines := machinesToDissolve(j)
+	if len(machines) == 0 {
+		return nil
+	}
+
+	steps := StopHA(j.All, nodesToStopHAOn(j), nil)
+	for _, f := range machines {
+		what := "take the guests of " + f.Node + " out of HA"
+		if j.Dissolves(f) {
+			what = fmt.Sprintf("dissolve cluster %s on %s", f.Conf.ClusterName(), f.Node)
+		}
+		resources := node.Absent
+		if text, exists := f.PVE.Files[haResourcesFile]; exists {
+			resources = node.Hash([]byte(text))
+		}
+
+		on := []string{f.Node}
+		stopHA := StopFirstOps(j, on) // it runs again after a reboot, and after the rollback of later steps
+		steps = append(steps, node.Step{
+			ID: "dissolve-" + f.Node, What: what + " (the guests keep running)", Class: node.ClassStop,
+			Do:   node.ActOn(on, append(stopHAInUseOps(j, on), op.Dissolve(resources))...),
+			Undo: append([]node.Act{node.ActOn(on, append(stopHA, op.Refound())...)}, RestartActs(j, on)...),
+		})
+	}
+	return steps
+}

@@ -1,0 +1,124 @@
+package simtest
+
+import (
+	"errors"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+const ownResource = "vm: 100\n\tmax_restart 3\n"
+
+// withOwnCluster returns a cluster of n1 and n2, and the machine n3, which is a cluster by itself and has a guest under HA.
+func withOwnCluster(t *testing.T) *clustertest.World {
+	t.Helper()
+	w := clustertest.WithPVE(t, 2, 3)
+	w.Trouble = nil // the judge knows of only one cluster
+	facts := clustertest.Machine(3)
+	facts.PVE = &cluster.PVE{Mounted: true, Writable: true}
+	request := clustertest.Request("n3")
+	request.Name = "own"
+	conf := clustertest.NewConf(t, clustertest.PlanOf(t, request, []*cluster.Facts{facts}))
+	if err := w.Form(string(conf.Bytes()), strings.Repeat("k", len(clustertest.Key)), "n3"); err != nil {
+		t.Fatal(err)
+	}
+
+	w.Machine("n1").SetShared("storage.cfg", installedLocal)
+	w.Machine("n3").SetShared("nodes/n3/qemu-server/100.conf", "memory: 48\n")
+	w.Machine("n3").SetShared("ha/resources.cfg", ownResource)
+	return w
+}
+
+func planAddOfN3(t *testing.T, w *clustertest.World, keepsGuests bool) (*node.Plan, error) {
+	t.Helper()
+	v, facts := (*view.View)(w.View(t)), w.Facts()[2:]
+	facts[0].PVE.Guests = []string{"100"}
+	nodes := map[string]node.Node{"n1": databaseNode{db: w.Machine("n1").Database()}, "n3": databaseNode{db: w.Machine("n3").Database()}}
+	s := planner.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}}, KeepGuests: keepsGuests}
+	return planner.Add(planner.AddWithDatabases(s, pve.ReadForJoin(t.Context(), v, facts, nodes)), v, facts, clustertest.Key)
+}
+
+func TestAOneNodeClusterJoinsOrIsRestored(t *testing.T) {
+	for failing := 0; ; failing++ {
+		w := withOwnCluster(t)
+		member, machine := w.Machine("n1"), w.Machine("n3")
+		clusters, own, ownConf := member.Database(), machine.Database(), machine.Published()
+		p, err := planAddOfN3(t, w, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if failing == len(p.Steps) {
+			w.MustRun(t, p, nil)
+			w.SettledOn(t, "n1", "n2", "n3")
+			if !strings.Contains(member.Shared("ha/resources.cfg"), ownResource) {
+				t.Errorf("after the join, the cluster has %v", member.Database())
+			}
+			return
+		}
+
+		step := p.Steps[failing]
+		for _, m := range w.Machines() {
+			m.Fail = func(note cluster.Note, _ cluster.Op) error {
+				if note.Phase == node.Doing && note.Step == step.ID {
+					return errors.New("planted")
+				}
+				return nil
+			}
+		}
+		err = w.CarryOut(t, p)
+		if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone && !step.Do.Soft {
+			t.Fatalf("step %s was not rolled back: %v", step.ID, err)
+		} else if !isUndone {
+			continue
+		}
+		if !maps.Equal(member.Database(), clusters) || !maps.Equal(machine.Database(), own) || machine.Published() != ownConf {
+			t.Errorf("after step %s, the cluster has %v, and n3 has %v", step.ID, member.Database(), machine.Database())
+		}
+		if rt := machine.Runtime(); rt == nil || !rt.Quorum.Quorate {
+			t.Errorf("after step %s, the cluster of n3 has no quorum", step.ID)
+		}
+	}
+}
+
+func TestAOneNodeClusterIsRefusedOnlyForItsGuests(t *testing.T) {
+	_, err := planAddOfN3(t, withOwnCluster(t), false)
+	if refusals := problem.ProblemsOf(err).Errors(); len(refusals) != 1 || !refusals.HasCode(problem.CodeGuests, "n3") {
+		t.Errorf("got %v", refusals)
+	}
+}
+
+func TestOnlyTheOldKeyOfAReinstalledNodeIsRevoked(t *testing.T) {
+	const kept = "ssh-rsa AAAAn1 root@n1\nssh-rsa AAAAadmin root@laptop\nssh-rsa AAAAnew root@n2\n" + "ssh-rsa AAAAn1 root@n2\n" // n1 is a clone
+	w := clustertest.WithPVE(t, 1, 2)
+	v, facts := (*view.View)(w.View(t)), w.Facts()[1:]
+	member := v.Node("n1").Facts.PVE
+	member.Key, facts[0].PVE.Key = "AAAAn1", "AAAAnew"
+	member.Files[node.PVEAuthorizedKeys] = kept + "ssh-rsa AAAAold root@n2\n"
+
+	for wasNode, want := range map[bool][]string{false: nil, true: {"ssh-rsa AAAAold root@n2\n"}} {
+		delete(member.Homes, "n2")
+		if wasNode {
+			member.Homes["n2"] = nil
+		}
+		j := view.NewJoining(v, facts)
+		pve.Databases{}.CheckJoin(&problem.Problems{}, j)
+
+		var revoked []string
+		for _, arrival := range j.Arrivals {
+			revoked = append(revoked, written(t, arrival)[node.PVEAuthorizedKeys])
+		}
+		if diff := cmp.Diff(want, revoked); diff != "" {
+			t.Error(diff)
+		}
+	}
+}

@@ -1,0 +1,158 @@
+//go:build linux && node
+
+package test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// idsIn returns a field of each object in a list of Proxmox VE's API.
+func (s pveSite) idsIn(path, field string) (ids []string) {
+	s.t.Helper()
+	var objects []map[string]any
+	try(s.site, json.Unmarshal([]byte(s.on("n1", "pvesh get "+path+" --output-format json")), &objects))
+	for _, object := range objects {
+		ids = append(ids, fmt.Sprint(object[field]))
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// runBackupJobs runs the node's backup jobs as pvescheduler does when they are due.
+const runBackupJobs = `perl -MPVE::Jobs -MPVE::API2::VZDump -e '
+PVE::RPCEnvironment->setup_default_cli_env();
+for my $job (values %{ PVE::Cluster::cfs_read_file("jobs.cfg")->{ids} }) {
+  delete @$job{qw(type id schedule enabled comment)};
+  $job->{"prune-backups"} = PVE::JSONSchema::print_property_string($job->{"prune-backups"}, "prune-backups");
+  PVE::API2::VZDump->vzdump($job);
+}'`
+
+// Both machines have the same job for all guests, and know its storage under different names. Only the container is
+// backed up, because a VM's backup needs Proxmox's own QEMU.
+//
+//suite:pve 200s
+func TestNodePVEEqualStorageAndJobsBecomeOne(t *testing.T) {
+	s := newPVESite(t, 2)
+	s.onEach("ip link add vmbr0 up type bridge && mkdir -p /var/lib/pve-manager/jobs")
+	const addJob = `pvesm add dir %s --path ` + lab.SharedDir + ` --shared 1 --content %s &&
+pvesh create /cluster/backup --id to-%[1]s --schedule 02:00 --all 1 --exclude 100 --mode stop --storage %[1]s --prune-backups keep-last=3`
+	s.on("n1", fmt.Sprintf(addJob, "nas", "backup"))
+	s.on("n2", fmt.Sprintf(addJob, sharedStorage, "backup,images,rootdir"))
+	vm := s.startVM("n2")
+	s.startContainer("n2")
+	s.on("n2", runBackupJobs)
+	backups := func() []string {
+		return strings.Fields(s.on("n1", "ls "+lab.SharedDir+"/dump/vzdump-lxc-200-*.tar"))
+	}
+	before := backups()
+	create := []string{"create", "prod", "n1", "n2", "--link", s.Net(1).String(), "--keep-guests"}
+
+	s.step("a rollback restores the old name", func(s pveSite) {
+		const show = "cd /etc/pve && cat storage.cfg jobs.cfg && find nodes -name '[12]00.conf' -exec cat {} + | sort"
+		own := s.readEach(show)
+		s.killAfter("pmxcfs-others", create...)
+		s.must(cli.ExitOK, "-H", "n1", "--yes", "op", "undo")
+		if diff := cmp.Diff(own, s.readEach(show)); diff != "" {
+			s.t.Errorf("/etc/pve (-before +after):\n%s", diff)
+		}
+	})
+	s.step("one run leaves one storage and one job", func(s pveSite) {
+		s.t.Log(s.must(cli.ExitOK, create...))
+		s.keptRunning("n2", vm)
+		got := slices.Concat(s.idsIn("/storage", "storage"), s.idsIn("/cluster/backup", "id"))
+		if want := []string{"local", "nas", "to-nas"}; !slices.Equal(got, want) {
+			s.t.Errorf("got %v, want %v", got, want)
+		}
+	})
+	s.step("the guest is backed up after a move", func(s pveSite) {
+		s.on("n2", "qm disk resize 100 virtio0 +1M")
+		s.must(cli.ExitOK, "--yes", "drain", "n2")
+		s.keptRunning("n1", vm)
+		s.on("n1", runBackupJobs)
+		if after := backups(); len(after) != len(before)+1 || after[0] != before[0] {
+			s.t.Errorf("the backups were %v, and are %v", before, after)
+		}
+	})
+}
+
+// The machine has run pvecm create, and has a guest under HA whose id is taken.
+//
+//suite:pve 300s
+func TestNodePVEJoinDissolvesAOneNodeCluster(t *testing.T) {
+	s := newPVESite(t, 2)
+	s.must(cli.ExitOK, "create", "prod", "n1", "--link", s.Net(1).String())
+	s.on("n1", "echo 'memory: 48' >/etc/pve/local/qemu-server/100.conf")
+	s.on("n2", fmt.Sprintf("ip link add vmbr0 up type bridge && pvecm create own --link0 %s", s.Node("n2").Addr(1)))
+	s.awaitWritable("n2")
+	s.on("n2", "pvesm add dir tank --path "+storageDirs["tank"]+" --content images")
+	s.on("n2", s.prepareVM("n2", 100, "tank")+" && ha-manager add vm:100 --max_restart 3")
+	awaitManaged := func(s pveSite, id int) {
+		s.await(fmt.Sprintf("HA manages VM %d", id), func() bool {
+			status := s.on("n2", "ha-manager status")
+			return strings.Contains(status, fmt.Sprintf("service vm:%d (n2, started)", id)) && strings.Contains(status, "lrm n2 (active")
+		})
+		s.awaitCounting("n2", id)
+		s.hasOutput("n2", "ha-manager config | tr -d '\\t' | grep -E '^vm|max_restart' | paste -s -d ' '", fmt.Sprintf("vm:%d max_restart 3", id))
+	}
+	awaitManaged(s, 100)
+	flags := []string{"--yes", "--keep-guests", "--guest-id", "auto"}
+
+	s.step("a rollback restores the cluster", func(s pveSite) {
+		s.killAfter("arrival-n2", append([]string{"-H", "n1", "add", "n2"}, flags...)...)
+		s.t.Log(s.must(cli.ExitOK, "-H", "n1", "--yes", "op", "undo"))
+		s.on("n2", "pvecm status | grep -E '^Name: +own$'")
+		s.on("n1", "! grep -s . /etc/pve/ha/resources.cfg")
+		awaitManaged(s, 100)
+	})
+	s.step("one run joins", func(s pveSite) {
+		join := []string{"join", s.letLogIn("n2"), "--link0", s.Node("n2").Addr(1).String()}
+		s.t.Log(s.mustOn("n2", cli.ExitOK, append(join, flags...)...))
+		s.isPVECluster("n1", "n2")
+		awaitManaged(s, 101)
+	})
+}
+
+// reinstallPVE leaves the node with the database, the root key and the local storage of a new installation.
+const reinstallPVE = `set -e
+keys=$(grep -v ' root@n[0-9]$' /etc/pve/priv/authorized_keys)
+systemctl stop pve-ha-lrm pve-ha-crm corosync pve-cluster
+rm -rf /etc/corosync/* /var/lib/corosync/* /var/lib/pve-cluster/* /var/lib/clusterctl /root/.ssh/id_rsa* /var/lib/vz/images/*
+systemctl start pve-cluster pve-ha-crm pve-ha-lrm
+pvecm updatecerts
+echo "$keys" >>/etc/pve/priv/authorized_keys`
+
+//suite:pve 120s
+func TestNodePVEAReinstalledNodeHasLostItsDisksAndItsKey(t *testing.T) {
+	s := newPVESite(t, 2)
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())
+	s.on("n1", "qm create 100 --kvm 0 --memory 48 --onboot 1 --virtio0 local:0.001")
+	s.on("n2", "qm create 200 --kvm 0 --memory 48 --virtio0 local:0.001")
+	const printKey = "cut -d ' ' -f 2 /root/.ssh/id_rsa.pub"
+	oldKey := strings.TrimSpace(s.on("n1", printKey))
+
+	s.on("n1", reinstallPVE)
+	s.t.Log(s.must(cli.ExitOK, "-H", "n2", "--yes", "add", "n1"))
+	s.isPVECluster("n2", "n1")
+	if keys := s.on("n2", "cat /etc/pve/priv/authorized_keys"); strings.Contains(keys, oldKey) || !strings.Contains(keys, s.on("n1", printKey)[:100]) {
+		t.Errorf("the old key is %s, and the cluster authorizes:\n%s", oldKey, keys)
+	}
+
+	t.Log(s.must(cli.ExitBad, "-H", "n2", "doctor"))
+	causes := slices.DeleteFunc(s.causesOn("n2"), func(c cluster.Cause) bool { return c.Code != problem.CodeGuests })
+	if len(causes) != 1 || causes[0].Node != "n1" || !strings.Contains(causes[0].Message, "vm:100") {
+		t.Errorf("got %+v", causes)
+	}
+	s.on("n1", "qm destroy 100")
+	s.must(cli.ExitOK, "-H", "n2", "doctor")
+}
