@@ -16,6 +16,7 @@ import (
 // and warnings, and what is not known.
 func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest, accepted *risk.Accepted) (ps problem.Problems, risks []risk.Risk) {
 	var managed []string
+	var harms []harm
 	online := s.onlineWithout(stop.Nodes)
 	for _, g := range guests {
 		if g.Effect == risk.Stuck || g.Effect == risk.ShutDown {
@@ -28,6 +29,9 @@ func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest, accepted *risk.Ac
 			s.checkReplicasOfHA(&ps, g, append(s.stopoversOfHA(g.ID, g.From, stop.Nodes), targets...), accepted)
 			s.checkTargetsOfHA(&ps, g, targets, stop.To, accepted)
 		}
+		if member := s.v.PVEMember(); member != nil {
+			harms = append(harms, findHarmOfMove(member.PVE.Files, g, targets)...)
+		}
 		if g.IsHA && s.mayBeCrowdedOut(g.ID, stop.Nodes, online) {
 			risks = append(risks, s.crowdedOut(g.ID))
 		}
@@ -38,6 +42,7 @@ func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest, accepted *risk.Ac
 			}
 		}
 	}
+	reportHarm(&ps, harms)
 	return ps, append(risks, s.findUnread(managed)...)
 }
 

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/risk"
 )
 
 // Whatever changes /etc/pve or moves a guest keeps three rules:
@@ -183,6 +184,23 @@ func (m *merger) warnOfHarm(ps *problem.Problems, before, after Database) {
 		found = append(found, findAccessHarm(machine, joined)...)
 	}
 	reportHarm(ps, found)
+}
+
+// findHarmOfMove checks the first rule for a guest that moves to one of some nodes. The facts have neither the pools nor
+// the nodes' vzdump.conf, so it says nothing where a job for a pool could matter.
+func findHarmOfMove(files map[string]string, g risk.Guest, targets []string) (found []harm) {
+	cluster := estate{db: files, homes: []string{homeOf(g.From)}}
+	var homes []string
+	for _, target := range lists.Without(targets, []string{""}) {
+		mayCover := func(job entry) bool {
+			return job.text("pool") != "" && cmp.Or(job.text("node"), homeOf(target)) == homeOf(target)
+		}
+		if !slices.ContainsFunc(cluster.db.entries(jobsFile), mayCover) {
+			homes = append(homes, homeOf(target))
+		}
+	}
+	_, number, _ := strings.Cut(g.ID, ":")
+	return findBackupHarm(cluster, cluster, guestFile{id: g.ID, number: number, home: homeOf(g.From)}, homes)
 }
 
 func reportHarm(ps *problem.Problems, found []harm) {
