@@ -197,7 +197,7 @@ func (t *transfer) mayPruneOthers(job entry) bool {
 		if target.isShared() {
 			return storage.mayBeMountedByHand()
 		}
-		return target.id == storage.id && theirs.text("node") == "" && t.retention(t.cluster, theirs) != retention
+		return target.id == storage.id && t.retention(t.cluster, theirs) != retention
 	})
 }
 

@@ -79,7 +79,7 @@ func TestRealMachinesWithTheSameGuestIDsJoinInEitherOrder(t *testing.T) {
 
 		files := written(t, transfers[0])
 		hasOldVolume := regexp.MustCompile(`-10[0-3]-`).MatchString(fmt.Sprint(files))
-		if hasOldVolume || !strings.HasSuffix(files["storage.cfg"], "nodes - n1") || !strings.Contains(files["jobs.cfg"], "exclude - 104,") {
+		if hasOldVolume || !strings.HasSuffix(files["storage.cfg"], "nodes - n1") || files["jobs.cfg"] != "" { // their jobs are equal
 			t.Errorf("%s brings %q", joining, files)
 		}
 	}

@@ -118,7 +118,7 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 		{
 			name:    "a job for a pool, whose name is taken",
 			own:     pve.Database{"user.cfg": "pool:web::100,555::\n", "jobs.cfg": "vzdump: daily\n\tpool web\n\nvzdump: other\n\tvmid 555\n"},
-			cluster: pve.Database{"jobs.cfg": "vzdump: daily\n\tall 1\n"},
+			cluster: pve.Database{"jobs.cfg": "vzdump: daily\n\tall 1\n\tschedule sat\n"},
 			want:    map[string]string{"jobs.cfg": "vzdump: daily-n2\n\tvmid 100\n\tnode n2\n", "user.cfg": "pool:web::100::\n"},
 			warning: "backup job other;",
 		},
