@@ -176,7 +176,6 @@ done`)
 		s.must(cli.ExitOK, "delnode", "--purge", "n2", "--yes")
 	})
 	s.step("the node returns with its guest", func(s pveSite) {
-		s.on("n2", "ha-manager remove vm:102")
 		s.refusesWith(cluster.CodeGuests, "add", "n2")
 		s.run(cli.ExitOK, "add", "n2", "--keep-guests", "--yes")
 	})

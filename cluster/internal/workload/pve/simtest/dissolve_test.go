@@ -59,8 +59,7 @@ func TestAOneNodeClusterJoinsOrIsRestored(t *testing.T) {
 		}
 		if failing == len(p.Steps) {
 			w.MustRun(t, p, nil)
-			w.SettledOn(t, "n1", "n2", "n3")
-			if !strings.Contains(member.Shared("ha/resources.cfg"), ownResource) {
+			if machine.Published() != member.Published() || !strings.Contains(member.Shared("ha/resources.cfg"), ownResource) {
 				t.Errorf("after the join, the cluster has %v", member.Database())
 			}
 			return

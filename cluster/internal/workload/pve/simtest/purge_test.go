@@ -222,6 +222,22 @@ func TestPurgeLeavesWhatIsBesideGuests(t *testing.T) {
 	}
 }
 
+// A job that was simply deleted would leave a snapshot that keeps its guest from rolling back.
+func TestPurgeLetsProxmoxRemoveTheReplicationOfAGuestThatStays(t *testing.T) {
+	const job, other = "local: 101-0\n\ttarget n3\n", "\nlocal: 101-1\n\ttarget n2\n"
+	w := left(t)
+	w.Machine("n1").SetShared("replication.cfg", job+other)
+	spec := cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}
+	p, err := dryrun.Delete(spec, w.View(t))
+	w.MustRun(t, p, err)
+	if got, want := w.Machine("n1").Shared("replication.cfg"), job+"\tremove_job local\n"+other; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if p, err = dryrun.Delete(spec, w.View(t)); err != nil || len(p.Steps) > 0 {
+		t.Errorf("a second purge has more to do: %v, %v", p, err)
+	}
+}
+
 // What fails says what stands, and the rest is as it was.
 func TestPurgeOfANodeThatLeftFails(t *testing.T) {
 	w := left(t)
