@@ -30,12 +30,12 @@ func (s pveSite) idsIn(path, field string) (ids []string) {
 }
 
 // runBackupJobs runs the node's backup jobs as pvescheduler does when they are due.
-const runBackupJobs = `perl -MPVE::Jobs -MPVE::API2::VZDump -e '
+const runBackupJobs = `perl -MPVE::Jobs -e '
 PVE::RPCEnvironment->setup_default_cli_env();
-for my $job (values %{ PVE::Cluster::cfs_read_file("jobs.cfg")->{ids} }) {
-  delete @$job{qw(type id schedule enabled comment)};
-  $job->{"prune-backups"} = PVE::JSONSchema::print_property_string($job->{"prune-backups"}, "prune-backups");
-  PVE::API2::VZDump->vzdump($job);
+my $jobs = PVE::Cluster::cfs_read_file("jobs.cfg")->{ids};
+for my $id (sort keys %$jobs) {
+  delete $jobs->{$id}{schedule};
+  PVE::Jobs::VZDump->run($jobs->{$id}, $id);
 }'`
 
 // Both machines have the same job for all guests, and know its storage under different names. Only the container is
@@ -44,7 +44,7 @@ for my $job (values %{ PVE::Cluster::cfs_read_file("jobs.cfg")->{ids} }) {
 //suite:pve 200s
 func TestNodePVEEqualStorageAndJobsBecomeOne(t *testing.T) {
 	s := newPVESite(t, 2)
-	s.onEach("ip link add vmbr0 up type bridge && mkdir -p /var/lib/pve-manager/jobs")
+	s.onEach("ip link add vmbr0 up type bridge && mkdir -p /var/lib/pve-manager/jobs /var/lock/pve-manager")
 	const addJob = `pvesm add dir %s --path ` + lab.SharedDir + ` --shared 1 --content %s &&
 pvesh create /cluster/backup --id to-%[1]s --schedule 02:00 --all 1 --exclude 100 --mode stop --storage %[1]s --prune-backups keep-last=3`
 	s.on("n1", fmt.Sprintf(addJob, "nas", "backup"))
@@ -142,6 +142,7 @@ func TestNodePVEAReinstalledNodeHasLostItsDisksAndItsKey(t *testing.T) {
 	oldKey := strings.TrimSpace(s.on("n1", printKey))
 
 	s.on("n1", reinstallPVE)
+	s.must(cli.ExitOK, "-H", "n2", "--yes", "expected", "1")
 	s.t.Log(s.must(cli.ExitOK, "-H", "n2", "--yes", "add", "n1"))
 	s.isPVECluster("n2", "n1")
 	if keys := s.on("n2", "cat /etc/pve/priv/authorized_keys"); strings.Contains(keys, oldKey) || !strings.Contains(keys, s.on("n1", printKey)[:100]) {

@@ -12,7 +12,7 @@ import (
 )
 
 // An arrival is the part of a transfer that has to wait until the machine has joined. Before that, HA would recover the
-// machine's guests on other nodes, and the survivor of a pair has no quorum to write anything.
+// machine's guests on other nodes. An old key is revoked only once its successor works.
 
 // addHAResource notes that a guest is to be under HA in the cluster as it is now. The machine's HA groups and rules stay behind.
 func (t *transfer) addHAResource(g guestFile) {
