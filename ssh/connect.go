@@ -123,7 +123,7 @@ func (d *Dialer) dialRoute(ctx context.Context, name string, route []Endpoint) (
 		if stage == StageAuth {
 			address = e.User + "@" + address
 		}
-		failure := &DialError{Target: name, Address: address, Stage: stage, Err: err}
+		failure := &DialError{Target: name, Address: address, Stage: stage, Err: err, isProxied: via == nil && e.ProxyCommand != ""}
 		if via != nil {
 			failure.via = via.name
 		}

@@ -48,6 +48,7 @@ type DialError struct {
 	Err     error
 	Others  []*DialError // the other attempts to reach the target, which say less about the cause
 
+	isProxied bool       // a ProxyCommand was the transport, so the handshake may have begun without the host
 	via       string     // the jump host from which Address was dialled, or ""
 	preferred *DialError // the failed connection to a preferred address, if the host at Address may be another machine
 }
@@ -133,6 +134,23 @@ func (e *DialError) Unwrap() []error {
 		errs = append(errs, other)
 	}
 	return errs
+}
+
+// HasAnswered reports whether a host has answered at any of the addresses, if only by refusing the connection.
+func (e *DialError) HasAnswered() bool {
+	switch e.Stage {
+	case StageHostKey, StageAuth, StageShell:
+		return true
+	case StageHandshake:
+		if !e.isProxied {
+			return true
+		}
+	case StageTCP:
+		if errors.Is(e.Err, syscall.ECONNREFUSED) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(e.Others, (*DialError).HasAnswered)
 }
 
 // Remedy says what to do about it, in full sentences with their commands on indented lines. It is "" when there is nothing to
