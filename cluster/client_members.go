@@ -72,13 +72,37 @@ func (c *Client) RemoveDevice(ctx context.Context, seeds []node.PlanNode, hostGo
 }
 
 // Drain moves resources and guests away from nodes, until Undrain. The nodes stay members. Guests that cannot move are shut down.
+//
+// With s.Offline, it recovers the guests of failed Proxmox VE nodes instead. It refuses if such a node responds, but only the caller
+// can make sure that the node is powered off.
 func (c *Client) Drain(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+	if s.Offline {
+		return c.drainOffline(ctx, seeds, s)
+	}
 	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 		guests, err := pve.ReadInventory(ctx, v.inner(), nodes)
 		if err != nil {
 			return nil, err
 		}
 		return planner.Drain(s, v.inner(), guests)
+	})
+}
+
+func (c *Client) drainOffline(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+	dial := func(ctx context.Context, target node.PlanNode) error {
+		n, err := c.Connector.Node(ctx, target)
+		if err == nil {
+			node.HangUp(n)
+		}
+		return err
+	}
+
+	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+		lost, err := planner.ReadLostNodes(ctx, s, v.inner(), nodes, dial)
+		if err != nil {
+			return nil, err
+		}
+		return planner.DrainOffline(s, v.inner(), lost)
 	})
 }
 

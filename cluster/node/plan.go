@@ -49,6 +49,9 @@ type Plan struct {
 	// Stops lists the nodes that go out of service, in order. A Client asks their workloads about them.
 	Stops []risk.Stop `json:"-"`
 
+	// Recoveries say what becomes of the guests of failed Proxmox VE nodes, for the admin to read.
+	Recoveries []risk.Recovery `json:"-"`
+
 	// Outages are the service outages that a Client has announced. It is nil if no forecast was made.
 	Outages *risk.Outages `json:"outages,omitempty"`
 

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"net/netip"
 	"path"
 	"regexp"
@@ -37,6 +38,9 @@ type PVE struct {
 	Guests    []string  // ids of the virtual machines and containers that are configured on the node
 	Displaced []string  // guests such as vm:101 that ran there before clusterctl moved them away or shut them down
 	Peers     []PVEPeer // the nodes of the cluster as pmxcfs knows them, sorted by name
+
+	Recovered []string            // guests that were recovered on other nodes while this one was down, and that undrain brings back
+	Onboot    map[string][]string // by offline node, the configuration files of the guests that start at boot
 
 	Addresses map[string]string // the management address of each peer, at which Proxmox VE logs in to it
 	CA        string            // the hash of the certificate authority, which each cluster has for itself; "" if there is none
@@ -104,15 +108,18 @@ func parsePVE(sec map[string]Section) *PVE {
 	p.Watchdog = asked && watchdog.status == 0
 	var members struct {
 		Nodelist map[string]struct {
+			ID     ID
 			Online int
 			IP     string
 		}
+		Nodename string
 	}
 	if json.Unmarshal(sec["pvemembers"].uncheckedBytes(), &members) == nil {
 		for name, n := range members.Nodelist {
 			p.Peers = append(p.Peers, PVEPeer{name, n.Online == 1})
 			p.noteAddress(name, n.IP)
 		}
+		p.Recovered = parseRecovered(sec["pverecovered"].Unchecked(), members.Nodelist[members.Nodename].ID)
 	}
 	lent, asked := sec["pvelent"]
 	p.HasKeyCopy = asked && lent.status == 0
@@ -127,6 +134,17 @@ func parsePVE(sec map[string]Section) *PVE {
 	}
 	slices.SortFunc(p.Peers, func(a, b PVEPeer) int { return strings.Compare(a.Name, b.Name) })
 	return p
+}
+
+// parseRecovered returns the guests of one node from the paths of the records of script/lost_ops.sh.
+func parseRecovered(paths string, id ID) []string {
+	var guests []string
+	for file := range strings.FieldsSeq(paths) {
+		if guest, isOwn := strings.CutPrefix(path.Base(file), fmt.Sprintf("recovered-%d-", id)); isOwn {
+			guests = append(guests, guest)
+		}
+	}
+	return guests
 }
 
 // noteAddress notes the management address of a peer, if it is an IP address.
@@ -161,6 +179,13 @@ func (p *PVE) parseTree(sec map[string]Section) {
 		} else if name != "" {
 			p.Homes[name] = nil
 		}
+	}
+	for line := range strings.FieldsSeq(sec["pveonboot"].Unchecked()) {
+		name, file, _ := strings.Cut(line, "/")
+		if p.Onboot == nil {
+			p.Onboot = map[string][]string{}
+		}
+		p.Onboot[name] = append(p.Onboot[name], file)
 	}
 }
 

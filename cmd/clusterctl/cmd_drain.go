@@ -45,11 +45,20 @@ even after a reboot, until you run clusterctl undrain.
 If a resource or guest cannot be moved and would be stopped, the command asks
 for confirmation. Use --yes in scripts.
 
+With --offline, the command recovers the guests of a Proxmox VE node that has
+failed. Guests outside HA move to nodes that have their disks, and those with
+onboot are started. The node must be powered off, and the cluster must have
+quorum. The command always asks for confirmation, and refuses if the node
+responds. Guests that have only a replica elsewhere need --from-replica, because
+they lose all changes made since the last replication.
+
 ` + forceSuccessorHelp,
 		Example: `  # preview where resources and guests would move
   clusterctl drain n2 --dry-run
   # drain a node, including guests with local disks
-  clusterctl drain n2 --with-local-disks`,
+  clusterctl drain n2 --with-local-disks
+  # recover the guests of a Proxmox VE node that has failed
+  clusterctl drain n2 --offline`,
 		Args:              args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: sh.target.completeNodes(-1),
 		RunE:              o.runDrain,
@@ -60,11 +69,19 @@ for confirmation. Use --yes in scripts.
 	addParallelFlag(c, &o.spec.Parallel)
 	addGuestMoveFlags(sh.target, c, &o.spec.GuestOptions)
 	addStoppedFlag(c, &o.spec.GuestOptions)
+	c.Flags().BoolVar(&o.spec.Offline, "offline", false, "recover the guests of a node that has failed and is powered off")
+	c.Flags().BoolVar(&o.spec.FromReplica, "from-replica", false, "with --offline, also recover guests from their replicas, losing later changes")
 	return c
 }
 
 func (o *drainOptions) runDrain(c *cobra.Command, names []string) error {
 	o.spec.Nodes = names
+	switch {
+	case o.spec.Offline:
+		return o.runOffline(c)
+	case o.spec.FromReplica:
+		return usageText("--from-replica requires --offline")
+	}
 	return o.changeDrain(c, "drain", (*cluster.Client).Drain)
 }
 
@@ -114,7 +131,11 @@ another tool put them into that state.
 
 Guests that clusterctl drain migrated away are migrated back, and guests that it
 shut down are started again. Guests that have since been stopped, moved or
-replaced by someone else are reported and left unchanged.`,
+replaced by someone else are reported and left unchanged.
+
+Guests that clusterctl drain --offline recovered are migrated back too. If they
+were recovered from a replica, the node's own disks are first saved under new
+names.`,
 		Example: `  # return a node to service after maintenance
   clusterctl undrain n2`,
 		Args:              args(cobra.MinimumNArgs(1)),

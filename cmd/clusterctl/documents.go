@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/risk"
 )
 
 // The documents that -o json prints. Fields are only ever added: testdata/released-json.txt has those
@@ -44,6 +45,15 @@ type nodesChangeDocument struct {
 	Cluster string        `json:"cluster"`
 	Nodes   []string      `json:"nodes"`
 	Schema  schemaVersion `json:"schema"`
+}
+
+// drainDocument is a nodesChangeDocument with the guests of drain --offline.
+type drainDocument struct {
+	Changed    bool            `json:"changed"`
+	Cluster    string          `json:"cluster"`
+	Nodes      []string        `json:"nodes"`
+	Recoveries []risk.Recovery `json:"recoveries,omitempty"`
+	Schema     schemaVersion   `json:"schema"`
 }
 
 // delnodeDocument is the result of delnode.

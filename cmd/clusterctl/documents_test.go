@@ -36,7 +36,7 @@ var documents = map[string]any{
 	"destroy":            destroyDocument{},
 	"disable":            nodesChangeDocument{},
 	"doctor":             doctorDocument{},
-	"drain":              nodesChangeDocument{},
+	"drain":              drainDocument{},
 	"enable":             nodesChangeDocument{},
 	"events":             eventsDocument{},
 	"expected":           expectedDocument{},

@@ -180,7 +180,8 @@ func flagGroupsOf(c *cobra.Command) []flagGroup {
 
 	safety := flagGroup{"Safety flags", []string{"no-outage", "accept", "skip-check", "force"}}
 	guests := flagGroup{
-		"Proxmox VE guest flags", []string{"migrate", "to", "with-local-disks", "stopped", "parallel", "shutdown", "guest-timeout"},
+		"Proxmox VE guest flags",
+		[]string{"migrate", "to", "with-local-disks", "stopped", "parallel", "shutdown", "guest-timeout", "offline", "from-replica"},
 	}
 	switch commandPath(c) {
 	case "create":

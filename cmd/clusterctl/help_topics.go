@@ -214,6 +214,7 @@ cluster and changed. The other fields are:
   rename                      node (the new name)
   start, stop, restart, enable, disable, drain, undrain, park, key rotate
                               nodes
+  drain --offline             nodes, recoveries
   upgrade, reboot             nodes, forecast
   expected                    quorum
   apply                       differences, plans, diff, warnings

@@ -155,7 +155,9 @@ func (ui *console) printQuorum(w io.Writer, indent string, q node.QuorumRange) {
 }
 
 // workLines lists what happens to resources and guests.
-func workLines(p *node.Plan) []string { return append(resourceLines(p.Resources), guestLines(p)...) }
+func workLines(p *node.Plan) []string {
+	return slices.Concat(resourceLines(p.Resources), guestLines(p), recoveryLines(p))
+}
 
 // resourceLines lists what happens to Pacemaker's resources, under a heading for each moment.
 func resourceLines(moves []crm.Move) []string {
@@ -176,8 +178,9 @@ type planJSON struct {
 	Steps    []stepJSON       `json:"steps"`
 	Warnings problem.Problems `json:"warnings"`
 
-	Resources []crm.Move   `json:"resources,omitempty"`
-	Guests    []risk.Guest `json:"guests,omitempty"`
+	Resources  []crm.Move      `json:"resources,omitempty"`
+	Guests     []risk.Guest    `json:"guests,omitempty"`
+	Recoveries []risk.Recovery `json:"recoveries,omitempty"`
 }
 
 type stepJSON struct {
@@ -195,13 +198,14 @@ func (ui *console) planJSON(p *node.Plan) *planJSON {
 		steps = append(steps, stepJSON{s.ID, s.Do.Nodes, s.What, s.Class, s.PhaseName()})
 	}
 	return &planJSON{
-		Steps:     steps,
-		Diff:      p.Diff,
-		Quorum:    p.Quorum,
-		Warnings:  p.Notes.WithCommands(ui.complete),
-		Changes:   changesJSON(p.Changes),
-		Resources: p.Resources,
-		Guests:    plannedGuests(p),
+		Steps:      steps,
+		Diff:       p.Diff,
+		Quorum:     p.Quorum,
+		Warnings:   p.Notes.WithCommands(ui.complete),
+		Changes:    changesJSON(p.Changes),
+		Resources:  p.Resources,
+		Guests:     plannedGuests(p),
+		Recoveries: p.Recoveries,
 	}
 }
 

@@ -56,7 +56,7 @@ type table map[Kind]kindSpec
 var kinds = merge(
 	fileKinds, unitKinds, corosyncKinds, pacemakerKinds, parkKinds, pmxcfsKinds, haKinds, drillKinds, networkKinds,
 	proofKinds, packageKinds, firewallKinds, powerKinds, drainKinds, guestKinds, recoveryKinds, restoreKinds, renameKinds, cephKinds,
-	transferKinds, guestIDKinds, dissolveKinds, majorityKinds,
+	transferKinds, guestIDKinds, dissolveKinds, majorityKinds, lostNodeKinds,
 )
 
 func merge(subjects ...table) table {

@@ -35,13 +35,31 @@ put_pve_files() {
     ha/{manager_status,crm_commands} priv/{known_hosts,authorized_keys}; do
     file "pve:$name" "/etc/pve/$name"
   done
+  put pverecovered 0 "$(printf '%s\n' /etc/pve/priv/clusterctl/recovered-*)"
   file pveca /etc/pve/pve-root-ca.pem
   if [ -e /etc/pve/nodes ]; then
     cd /etc/pve/nodes || return
     put pvehomes 0 "$(printf '%s\n' */ */{qemu-server,lxc}/*)"
+    put_onboot_guests
   else # pvecm updatecerts creates it
     put pvehomes 0 ''
   fi
+}
+
+# put_onboot_guests: records the guests of offline nodes that start at boot. It is a part of put_pve_files.
+# shellcheck disable=SC2016 # awk, not shell
+put_onboot_guests() {
+  local line files=() offline='"([^"]+)": *\{[^}]*"online": *0'
+  while read -r line; do
+    [[ ! $line =~ $offline ]] || files+=("${BASH_REMATCH[1]}"/{qemu-server,lxc}/*.conf)
+  done </etc/pve/.members
+  [ "${#files[@]}" != 0 ] || return 0
+  put pveonboot 0 "$(awk '
+    FNR == 1 { is_current = 1 }
+    /^\[/ { is_current = 0 }
+    is_current && tolower($0) ~ /^onboot: *(1|on|yes|true)/ { onboot[FILENAME] }
+    is_current && tolower($0) ~ /^template: *(1|on|yes|true)/ { template[FILENAME] }
+    END { for (file in onboot) if (!(file in template)) print file }' "${files[@]}")"
 }
 
 put_pmxcfs() {
@@ -55,7 +73,7 @@ put_pmxcfs() {
   run_on_pmxcfs pvelrm cat "$home/lrm_status"
   run_on_pmxcfs pvemembers cat /etc/pve/.members
   run_on_pmxcfs pveguests ls "$home/qemu-server" "$home/lxc"
-  if ask_pmxcfs bash -c "$(declare -f put file put_pve_files); put_pve_files"; then
+  if ask_pmxcfs bash -c "$(declare -f put file put_pve_files put_onboot_guests); put_pve_files"; then
     printf '%s' "$pmxcfs_output"
   else
     put pvefiles "$pmxcfs_status" ''

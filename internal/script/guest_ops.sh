@@ -49,13 +49,6 @@ op_adoptguests() {
   adopt_displaced
 }
 
-adopt_displaced() {
-  [ -e "$DISPLACED" ] || return 0
-  ! grep -qx receipts "$DISPLACED" || return 0
-  op_writable && read_nodes && adopt_guests "$DISPLACED" || return 1
-  add_lines "$DISPLACED" receipts || return 1
-}
-
 op_onlyguests() {
   local guests running allowed=$name
   if is_listed for-reboot "$name" && needs_reboot; then

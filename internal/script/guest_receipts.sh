@@ -8,8 +8,9 @@
 #   running, paused, stopped   as its owner had it
 #   shutdown                   clusterctl has shut it down, with one task
 #   due                        it must run, but a migration may have left it stopped or paused
+#   any                        it was recovered from a lost node and not started, so its owner may start it
 #
-# Needs: guest_state.sh ha.sh json.sh
+# Needs: guest_state.sh ha.sh json.sh pve.sh
 
 RECEIPTS=/etc/pve/priv/clusterctl
 # The guests that this node may want back. Without the word "receipts", release 1.0.0 has written the file, and there are none.
@@ -115,7 +116,7 @@ find_local_change() { # GUEST: the tasks show what was changed, and then changed
   elif grep -qE '^(q|vz)migrate ok' <<<"$tasks"; then
     echo moved
   elif ! is_owed_a_start; then
-    [ "$state" = "$receipt_state" ] || echo "differs $state"
+    [[ $receipt_state == "$state" || $receipt_state == any ]] || echo "differs $state"
   elif [ "$state" = running ]; then
     return
   elif [ "$(grep -cE '^(qm|vz)(stop|shutdown|suspend|pause)' <<<"$tasks")" -gt "$own_stops" ]; then
@@ -151,6 +152,13 @@ add_lines() { # FILE LINES
 
 list_guests_in() { # FILE
   grep -sxE '(vm|ct):[0-9]+' "$1"
+}
+
+adopt_displaced() {
+  [ -e "$DISPLACED" ] || return 0
+  ! grep -qx receipts "$DISPLACED" || return 0
+  op_writable && read_nodes && adopt_guests "$DISPLACED" || return 1
+  add_lines "$DISPLACED" receipts || return 1
 }
 
 # adopt_guests FILE: writes receipts for the guests in a list of release 1.0.0, which says only that they ran on this node.

@@ -1,10 +1,15 @@
 # Reads the guests of a node of Proxmox VE, and what the node offers to guests of other nodes.
 
-print_guest_configurations() { # each line begins with its file. Descriptions and cloud-init's secrets stay on the node
-  cd /etc/pve/local || return
+# print_guest_configurations DIRECTORY: each line begins with its file. Descriptions and cloud-init's secrets stay on the node.
+print_guest_configurations() {
+  cd "/etc/pve/$1" || return
   shopt -s nullglob
   grep -sHvE '^(#|cipassword|sshkeys|$)' /dev/null {qemu-server,lxc}/*.conf
   return 0
+}
+
+read_guest_configurations() { # DIRECTORY: pmxcfs may hang
+  timeout -s KILL 30 bash -c "$(declare -f print_guest_configurations); print_guest_configurations \"\$1\"" bash "$1"
 }
 
 # list_vm_processes: prints as JSON each VM's id, the KiB that it uses, and the version of its machine type. Without
@@ -69,7 +74,7 @@ look_at_guests() { # NAME=ADDRESS...: the logins to try
   run vm-states ask_vm_states
   run tasks list_guest_tasks
   run processes list_vm_processes
-  run configurations timeout -s KILL 30 bash -c "$(declare -f print_guest_configurations); print_guest_configurations"
+  run configurations read_guest_configurations local
   run container-memory print_container_memory
   run mapped ask_about_mapped_devices
   run shared-kinds ask_shared_storage_kinds

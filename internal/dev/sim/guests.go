@@ -21,7 +21,7 @@ const (
 	byHandPath    = drainedPath + "-by-hand"
 )
 
-// plainGuest is a guest outside HA. It has no onboot.
+// plainGuest is a guest outside HA. It has onboot only if its machine is dead from the beginning.
 type plainGuest struct {
 	id         string
 	home, node *Machine
@@ -38,6 +38,7 @@ type receipt struct {
 	guest       *plainGuest
 	home, place *Machine
 	isShutDown  bool
+	isRecovery  bool // its home was down, and so does not list it
 	isOverruled bool // a task of the owner has ended what clusterctl had to take back
 }
 
@@ -64,7 +65,7 @@ func (h *haManager) addPlainGuests(names string) {
 	for i, name := range strings.Fields(names) {
 		name, isTied := strings.CutSuffix(name, "!")
 		m := h.w.machines[name]
-		h.others = append(h.others, &plainGuest{id: fmt.Sprintf("vm:%d", 201+i), home: m, node: m, isTied: isTied, isRunning: true})
+		h.others = append(h.others, &plainGuest{id: fmt.Sprintf("vm:%d", 201+i), home: m, node: m, isTied: isTied, isRunning: !m.buried, hasDied: m.buried})
 	}
 }
 
@@ -77,6 +78,18 @@ func (h *haManager) plainGuestsOn(m *Machine) []*plainGuest {
 }
 
 func (g *plainGuest) file() string { return "qemu-server/" + strings.TrimPrefix(g.id, "vm:") + ".conf" }
+
+// configuration returns the guest's file as print_guest_configurations prints it.
+func (g *plainGuest) configuration() string {
+	lines := g.file() + ":memory: 512\n"
+	if g.isTied {
+		lines += g.file() + ":hostpci0: 01:00.0\n"
+	}
+	if g.home != nil && g.home.buried {
+		lines += g.file() + ":onboot: 1\n"
+	}
+	return lines
+}
 
 // endPlainGuests ends the guests of a machine that goes down.
 func (h *haManager) endPlainGuests(m *Machine) {
@@ -100,10 +113,7 @@ func (h *haManager) describeGuests(m *Machine, sections map[string]string) {
 	sections["memory"], sections["qemu"] = "MemTotal: 9000000 kB\nMemAvailable: 8000000 kB", "10.0"
 	sections["clock"], sections["storage"] = "1", "pve-storage-9.0/"+m.name+"/local:1:9:1"
 	for _, g := range h.plainGuestsOn(m) {
-		sections["configurations"] += g.file() + ":memory: 512\n"
-		if g.isTied {
-			sections["configurations"] += g.file() + ":hostpci0: 01:00.0\n"
-		}
+		sections["configurations"] += g.configuration()
 		if g.isRunning {
 			sections["guests"] += g.id + "\n"
 		}

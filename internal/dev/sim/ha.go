@@ -315,7 +315,7 @@ func (h *haManager) addToFacts(m *Machine, p *cluster.PVE) {
 	for _, g := range h.others {
 		p.Homes[g.node.name] = append(p.Homes[g.node.name], g.file())
 	}
-	p.Displaced = strings.Fields(m.File(displacedPath))
+	p.Displaced, p.Recovered = strings.Fields(m.File(displacedPath)), h.recoveredFrom(m)
 	n := h.nodes[m]
 	p.LRM = "wait_for_agent_lock"
 	switch {

@@ -49,6 +49,8 @@ func haScenarios() []Scenario {
 	busy := haSetup{guestsOn: "n1", othersOn: "n1 n2", backupOn: "n3"}
 	byHand := with("drain", Drain("n3"), mixed)
 	byHand.drains = true
+	offline := with("drain-offline", DrainOffline("n3"), haSetup{guestsOn: "n1 n3", othersOn: "n1 n3 n3 n3 n3!"})
+	offline.Dead = []string{"n3"}
 	return []Scenario{
 		with("owners", rebootAll(), haSetup{guestsOn: "n1", othersOn: "n1 n1 n2 n2! n3 n3!", hasOwners: true}),
 		byHand, with("upgrade-migrate", upgradeNodes("always", "n3"), mixed),
@@ -68,6 +70,7 @@ func haScenarios() []Scenario {
 		with("delnode-idle", Remove("n3"), haSetup{guestsOn: "n1 n2"}),
 		with("delnode-draining", Remove("n3"), haSetup{guestsOn: "n1 n3", queued: drain}),
 		with("conf-set-rolling-backup", ConfSet("totem", "link_mode", "active"), busy), with("delnode-backup", Remove("n3"), busy),
+		offline,
 	}
 }
 
@@ -84,7 +87,11 @@ func (w *World) startHA(setup *haSetup, seed uint64) {
 	}
 	for i, name := range strings.Fields(setup.guestsOn) {
 		m := w.machines[name]
-		h.guests = append(h.guests, &haGuest{id: fmt.Sprintf("vm:%d", 101+i), state: guestStarted, node: m, runsOn: m})
+		g := &haGuest{id: fmt.Sprintf("vm:%d", 101+i), state: guestStarted, node: m}
+		if !m.buried {
+			g.runsOn = m
+		}
+		h.guests = append(h.guests, g)
 	}
 	h.backupOn, h.backupEnd, h.isFullPowerOff = w.machines[setup.backupOn], w.now+backupTime, setup.isFullPowerOff
 	h.addPlainGuests(setup.othersOn)
@@ -113,7 +120,7 @@ func (h *haManager) judgeReset(m *Machine) {
 }
 
 func (h *haManager) judgeRecovery(g *haGuest) {
-	if !h.w.wasStruck(g.node) && !h.nodes[g.node].wasReset {
+	if !h.w.wasStruck(g.node) && !h.nodes[g.node].wasReset && !g.node.buried {
 		h.w.reportTrouble("HA takes %s away from %s, which has not failed", g.id, g.node.name)
 	}
 }

@@ -230,6 +230,13 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindRunNotedGuests:     (*shell).opRunNotedGuests,
 	op.KindMarkDrained:        (*shell).opMarkDrained,
 
+	op.KindCheckNodeDown:   (*shell).opCheckNodeDown,
+	op.KindRecoverGuest:    (*shell).opRecoverGuest,
+	op.KindRevertRecovery:  (*shell).opRevertRecovery,
+	op.KindAwaitHARecovery: (*shell).opAwaitHARecovery,
+	op.KindClaimRecovered:  (*shell).opClaimRecovered,
+	op.KindForgetRecovered: (*shell).opForgetRecovered,
+
 	op.KindConfineFailure: withPacemaker((*shell).opConfineFailure),
 	op.KindReclaimGuest:   (*shell).opNothing, // touches only a guest that is down already, in the state error
 

@@ -40,6 +40,7 @@ func answerUpgradeScripts(_ context.Context, to *conn, c ssh.Command) ([]byte, e
 	if m := to.m; m.w.pacemaker == nil {
 		m.w.mu.Lock()
 		m.w.ha.describeGuests(m, sections)
+		m.w.ha.describeLostNodes(m, c.Args, sections)
 		m.describeCeph(c.Args, sections)
 		m.w.mu.Unlock()
 	}

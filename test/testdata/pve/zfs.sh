@@ -29,6 +29,13 @@ list*name,guid,creation*)
   ;;
 list*name,volsize,origin,type,refquota*) find tank -name 'vm-*' ! -name '*@*' -printf '%p\t%s\t-\tvolume\t-\n' ;;
 'list -H -o name -t volume,filesystem') find tank ! -name '*[@.]*' ;;
+'list -H -o name -t snapshot') find tank -name '*@*' ;;
+rename*)
+  require "$2"
+  for file in "$2" "$2"@*; do
+    mv "$file" "$name${file#"$2"}"
+  done
+  ;;
 send*) echo "${name#*@}" && cat "$name" ;;
 recv*)
   if [ -e tank/.full ]; then

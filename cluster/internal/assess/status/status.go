@@ -275,7 +275,7 @@ func isDrained(v *view.View, n *view.Node) bool {
 	case f.Pacemaker != nil:
 		return (f.IsDrained || f.IsDrainedByHand) && pacemaker.IsInStandby(n)
 	case f.PVE != nil:
-		return f.IsDrainedByHand || len(f.PVE.Displaced) > 0 || f.IsDrained && pve.ReadHA(v).IsInMaintenance(n.Name)
+		return f.IsDrainedByHand || len(pve.WantedBack(f)) > 0 || f.IsDrained && pve.ReadHA(v).IsInMaintenance(n.Name)
 	}
 	return n.Facts.IsDrainedByHand
 }

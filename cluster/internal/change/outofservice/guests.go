@@ -174,10 +174,26 @@ func (b builder) returnActs() []node.Act {
 // changed stays as it is. One on a node that does not answer waits for the next undrain.
 func (b builder) returnDisplaced() []node.Step {
 	n := b.v.Node(b.Nodes[0])
-	if n.Facts.PVE == nil || len(n.Facts.PVE.Displaced) == 0 {
+	if !pve.WantsGuestsBack(n) {
 		return nil
 	}
-	away, stayed := pve.Displaced(b.v, n), n.Facts.PVE.Displaced
+	return b.returnGuests(n.Facts.PVE.Displaced)
+}
+
+// returnAllGuests is returnDisplaced, and includes the guests that were recovered while the node was down.
+func (b builder) returnAllGuests() []node.Step {
+	f := b.v.Node(b.Nodes[0]).Facts
+	if f.PVE == nil || len(f.PVE.Recovered) == 0 {
+		return b.returnDisplaced()
+	}
+
+	claim := b.step("claim", node.ClassPrepare, "prepare %s for the return of its recovered guests", op.ClaimRecovered(f.PVE.Recovered))
+	forget := b.step("recovered", node.ClassPrepare, "finish the recovery of the guests of %s", op.ForgetRecovered(f.PVE.Recovered))
+	return slices.Concat([]node.Step{claim}, b.returnGuests(pve.WantedBack(f)), []node.Step{forget})
+}
+
+func (b builder) returnGuests(wanted []string) []node.Step {
+	away, stayed := pve.Displaced(b.v, b.v.Node(b.Nodes[0]), wanted), wanted
 	for _, name := range slices.Sorted(maps.Keys(away)) {
 		stayed = lists.Without(stayed, away[name])
 		if b.v.FindByName(name) < 0 || b.v.Node(name).Facts == nil {

@@ -311,7 +311,7 @@ func (b builder) endAnyDrain() []node.Step {
 	if n.Facts.IsDrainedByHand {
 		steps = append(steps, b.step("mark", node.ClassPrepare, "mark %s as back in service", op.MarkDrained(false)))
 	}
-	steps = slices.Concat(steps, b.returnDisplaced(), wait)
+	steps = slices.Concat(steps, b.returnAllGuests(), wait)
 	for i := range steps {
 		steps[i].Stands = "the drain has ended"
 	}

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -64,6 +65,13 @@ func beginDrain(
 	}
 
 	for _, n := range chosen {
+		if purpose == risk.Drain && v.StateOf(n) == view.Unreachable && pve.HasUnmanagedGuestsOn(v, n.Name) {
+			offline := view.NodeProblem(n.Name, n.Err)
+			offline.SetHowTo(howto.Join(offline.HowTo(), pve.HowToRecoverGuests(n.Name)))
+			*ps = append(*ps, offline)
+			continue
+		}
+
 		isUsable := view.CheckUsable(n, ps)
 		if isUsable && !view.IsActive(n) {
 			ps.AddWith(problem.CodeInactive, n.Name, howToStartFirst(n.Name), "corosync is not running")

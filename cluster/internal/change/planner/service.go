@@ -37,6 +37,9 @@ type ServiceSpec struct {
 	WithLocalDisks bool // with Migrate, and for Drain: also those whose disks have to be copied
 	Parallel       int  // the number of migrations at a time; 0 means what datacenter.cfg allows
 	risk.GuestOptions
+
+	Offline     bool // for Drain: the nodes of Proxmox VE are powered off, and their guests are recovered on the others
+	FromReplica bool // with Offline: also the guests that have only a replica, and lose their latest writes
 }
 
 // stopOf returns the stop of nodes that a request asks for.

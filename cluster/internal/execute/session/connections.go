@@ -99,6 +99,18 @@ func (s *Session) reconnect(ctx context.Context, planned node.PlanNode) (node.No
 	}
 }
 
+// Dial connects to a machine that takes no part in the run, and closes the connection again.
+func (s *Session) Dial(ctx context.Context, target node.PlanNode) error {
+	if s.options.Connect == nil {
+		return errors.New("cannot connect to other machines")
+	}
+	n, err := s.options.Connect(ctx, target)
+	if err == nil {
+		node.HangUp(n)
+	}
+	return err
+}
+
 // Close ends the connections that the run made itself. That releases their locks.
 func (s *Session) Close() {
 	s.mu.Lock()

@@ -25,6 +25,7 @@ type GuestConfig struct {
 
 	HasHugePages bool
 	IsTemplate   bool
+	StartsAtBoot bool
 	HasClipboard bool // that of VNC
 
 	cpu      virtualCPU
@@ -147,6 +148,8 @@ func (c *GuestConfig) set(key, value string) {
 		c.Tags = strings.FieldsFunc(strings.ToLower(value), func(r rune) bool { return strings.ContainsRune(";, ", r) })
 	case key == "template":
 		c.IsTemplate = isTrue(value)
+	case key == "onboot":
+		c.StartsAtBoot = isTrue(value)
 	case key == "lock":
 		c.Lock = value
 	case key == "memory":

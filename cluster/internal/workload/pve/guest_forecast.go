@@ -66,13 +66,18 @@ type placement struct {
 // that a small change does not pause the run.
 const reservedShare = 20
 
-func (s *Site) forecast(stop risk.Stop, preferred []string, planned map[string]risk.Guest) Forecast {
-	p := placement{Site: s, stop: stop, preferred: preferred, planned: planned, free: map[string]int{}}
+func (s *Site) newPlacement(stop risk.Stop, preferred []string, planned map[string]risk.Guest) *placement {
+	p := &placement{Site: s, stop: stop, preferred: preferred, planned: planned, free: map[string]int{}}
 	for name, h := range s.Inventory {
 		if p.free[name] = h.FreeMemory; planned == nil {
 			p.free[name] -= h.TotalMemory / reservedShare
 		}
 	}
+	return p
+}
+
+func (s *Site) forecast(stop risk.Stop, preferred []string, planned map[string]risk.Guest) Forecast {
+	p := s.newPlacement(stop, preferred, planned)
 	for _, name := range stop.Nodes { // HA does not ask us, so its guests get their memory first
 		p.placeHAGuests(name)
 	}
@@ -153,9 +158,7 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) r
 func (p *placement) placeOthers(from string) {
 	guests := lists.Filter(p.hostOf(from).Guests, func(g RunningGuest) bool { return p.HA.findGuest(g.ID) < 0 })
 	slices.SortStableFunc(guests, func(a, b RunningGuest) int { return cmp.Compare(b.Needs, a.Needs) })
-	targets := slices.DeleteFunc(p.v.WritableMembers(), func(name string) bool {
-		return slices.Contains(p.stop.Nodes, name) || isOutOfService(p.v.Node(name), p.HA) || !p.isAllowedTarget(name)
-	})
+	targets := p.availableTargets()
 	for _, g := range guests {
 		fate, reason := p.moving(g, from), ""
 		fate.IsRequested = p.isShutdownRequested(g)
@@ -168,6 +171,21 @@ func (p *placement) placeOthers(from string) {
 		p.Guests = append(p.Guests, fate)
 	}
 	p.placeStopped(from, targets)
+}
+
+// availableTargets returns the nodes that may get guests outside HA.
+func (p *placement) availableTargets() []string {
+	return slices.DeleteFunc(p.v.WritableMembers(), func(name string) bool {
+		return slices.Contains(p.stop.Nodes, name) || isOutOfService(p.v.Node(name), p.HA) || !p.isAllowedTarget(name)
+	})
+}
+
+// whyNoTargets returns the reason if there are no availableTargets.
+func (p *placement) whyNoTargets() string {
+	if len(p.stop.To) > 0 {
+		return "none of the nodes specified with --to is available as a target"
+	}
+	return "no other node is in service"
 }
 
 // isOutOfService reports whether a node is to get no guests. It must have answered.
@@ -202,24 +220,27 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 	fit, reasons := p.fitting(g, from, targets, false)
 	roomy := lists.Filter(fit, func(name string) bool { return p.free[name] >= g.Needs })
 	switch {
-	case len(targets) == 0 && len(p.stop.To) > 0:
-		return "", "none of the nodes specified with --to is available as a target"
 	case len(targets) == 0:
-		return "", "no other node is in service"
+		return "", p.whyNoTargets()
 	case len(fit) == 0:
 		return "", strings.Join(reasons, "; ")
 	case len(roomy) == 0:
 		return "", fmt.Sprintf("no suitable node has %d MiB of free memory", g.Needs)
 	}
+	return p.takeRoom(g, roomy), ""
+}
+
+// takeRoom chooses the best of the nodes that can take a guest, and reserves its memory there.
+func (p *placement) takeRoom(g RunningGuest, roomy []string) string {
 	if active := lists.Filter(roomy, func(name string) bool { return p.whyStorageIsNotReady(g, name) == "" }); len(active) > 0 {
 		roomy = active // otherwise MigrationRisks reports the storage
 	}
 	if best := lists.Without(roomy, lists.Without(roomy, p.preferred)); len(best) > 0 {
 		roomy = best
 	}
-	target = p.roomiest(roomy)
+	target := p.roomiest(roomy)
 	p.free[target] -= g.Needs
-	return target, ""
+	return target
 }
 
 // whyStorageIsNotReady returns why a node may be unable to take a guest's disks, or "".
@@ -333,14 +354,14 @@ func HasGuests(v *view.View) bool {
 	return false
 }
 
-// Displaced returns the guests that an earlier drain has moved away from a node, by the node that has them now.
-func Displaced(v *view.View, n *view.Node) map[string][]string {
+// Displaced returns the guests that are away from a node that wants them back, by the node that has them now.
+func Displaced(v *view.View, n *view.Node, wanted []string) map[string][]string {
 	on := haContact(v)
-	if on == nil || n.Facts.PVE == nil {
+	if on == nil {
 		return nil
 	}
 	away, homes, ha := map[string][]string{}, homesOf(on.Facts.PVE), ReadHA(v)
-	for _, id := range ha.Unmanaged(n.Facts.PVE.Displaced) {
+	for _, id := range ha.Unmanaged(wanted) {
 		if home := homes[id]; home != "" && home != n.Name {
 			away[home] = append(away[home], id)
 		}
@@ -351,6 +372,6 @@ func Displaced(v *view.View, n *view.Node) map[string][]string {
 // IsDisplacedFromOther reports whether a guest belongs to another node than this one, from which a drain has moved it.
 func IsDisplacedFromOther(v *view.View, name, id string) bool {
 	return slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
-		return n.Name != name && n.Facts != nil && n.Facts.PVE != nil && slices.Contains(n.Facts.PVE.Displaced, id)
+		return n.Name != name && slices.Contains(WantedBack(n.Facts), id)
 	})
 }

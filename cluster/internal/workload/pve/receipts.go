@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -14,10 +15,18 @@ func WantsGuestsBack(n *view.Node) bool {
 	return n.Facts != nil && n.Facts.PVE != nil && len(n.Facts.PVE.Displaced) > 0
 }
 
+// WantedBack returns the guests that undrain gives back to a node, including those recovered while it was down. f may be nil.
+func WantedBack(f *node.Facts) []string {
+	if f == nil || f.PVE == nil {
+		return nil
+	}
+	return lists.AppendNew(slices.Clone(f.PVE.Displaced), f.PVE.Recovered...)
+}
+
 // ForgetReceipts returns the step in which a member drops the receipts of nodes that have left, or nil if they have none.
 // A node that does not answer may have some.
 func ForgetReceipts(v *view.View, gone []*view.Node, member string) []node.Step {
-	mayHaveReceipts := func(n *view.Node) bool { return n.Facts == nil || WantsGuestsBack(n) }
+	mayHaveReceipts := func(n *view.Node) bool { return n.Facts == nil || len(WantedBack(n.Facts)) > 0 }
 	if !v.IsPVE() || !slices.ContainsFunc(gone, mayHaveReceipts) {
 		return nil
 	}
@@ -27,8 +36,8 @@ func ForgetReceipts(v *view.View, gone []*view.Node, member string) []node.Step 
 	}
 	var stillListed []string
 	for _, f := range v.ReachedFacts() {
-		if f.PVE != nil && !view.IsAmong(gone, f.Node) {
-			stillListed = append(stillListed, f.PVE.Displaced...)
+		if !view.IsAmong(gone, f.Node) {
+			stillListed = append(stillListed, WantedBack(f)...)
 		}
 	}
 	return []node.Step{{

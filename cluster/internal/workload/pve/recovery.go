@@ -231,22 +231,25 @@ func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason string, remedy
 		return "pve-ha-lrm is not running on " + name,
 			howto.Step("On "+name+", enable and start pve-ha-lrm", howto.On(name, "systemctl enable --now pve-ha-lrm"))
 	}
-	for _, v := range s.LocalVolumes(g.GuestConfig) {
-		switch {
-		case v.InSnapshot || v.IsUnused:
-		case cloudInitDrive.MatchString(v.Name): // that drive is made anew at each start
-		case v.IsCD:
+	for _, v := range s.neededLocalVolumes(g.GuestConfig) {
+		if v.IsCD {
 			return "the guest uses local CD/DVD " + v.Name, howto.Step("Eject the CD/DVD from the guest")
-		default:
-			if reason, remedy := s.whyNoReplica(g.ID, v, name); reason != "" {
-				return reason, remedy
-			}
+		}
+		if reason, remedy := s.whyNoReplica(g.ID, v, name); reason != "" {
+			return reason, remedy
 		}
 	}
 	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping == "" && !d.isLeftBehindByHA() }); i >= 0 {
 		return "the guest uses local device " + g.Devices[i].Key, howto.Say(howToFreeOfDevice)
 	}
 	return "", howto.None
+}
+
+// neededLocalVolumes returns the local volumes without which a guest does not start. Cloud-init's drive is recreated at each start.
+func (s *Site) neededLocalVolumes(c GuestConfig) []Volume {
+	return lists.Filter(s.LocalVolumes(c), func(v Volume) bool {
+		return !v.InSnapshot && !v.IsUnused && !cloudInitDrive.MatchString(v.Name)
+	})
 }
 
 // isStoppedOn reports whether a node has answered that a unit does not run.

@@ -27,7 +27,8 @@ type replication struct {
 
 // replicationJob is an entry of replication.cfg.
 type replicationJob struct {
-	id, guestNumber, target    string
+	id, guestNumber            string
+	source, target             string
 	longestPause               time.Duration // between two runs; 0: not known
 	isDisabled, isBeingRemoved bool
 	unread                     []risk.Risk
@@ -43,7 +44,7 @@ func parseReplication(p *node.PVE) replication {
 	for _, e := range parseEntries(p.Files["replication.cfg"]) {
 		if m := jobID.FindStringSubmatch(e.id); m != nil {
 			r.jobs[m[1]] = append(r.jobs[m[1]], replicationJob{
-				id: e.id, guestNumber: m[1], target: e.text("target"), isDisabled: isTrue(e.text("disable")),
+				id: e.id, guestNumber: m[1], source: e.text("source"), target: e.text("target"), isDisabled: isTrue(e.text("disable")),
 				isBeingRemoved: e.text("remove_job") != "", unread: replicationSettings.unread("replication job "+e.id, e.options()),
 				longestPause: longestPause(e.text("schedule")),
 			})
@@ -194,6 +195,11 @@ func (s *Site) isReplicable(v Volume) bool {
 	return isZFS && !v.SkipsReplication && !v.IsCD
 }
 
+// datasetOf returns the ZFS dataset of a volume that isReplicable.
+func (s *Site) datasetOf(v Volume) string {
+	return s.replication.pools[v.Storage] + "/" + path.Base(strings.TrimPrefix(v.Name, v.Storage+":"))
+}
+
 // whyNoReplica returns why a node has no copy of a local volume from which its guest could start, or "".
 func (s *Site) whyNoReplica(id string, v Volume, name string) (reason string, remedy howto.Remedy) {
 	job, exists := s.findJob(id, name)
@@ -201,8 +207,7 @@ func (s *Site) whyNoReplica(id string, v Volume, name string) (reason string, re
 		return fmt.Sprintf("local disk %s is not replicated to %s", v.Name, name),
 			howto.Step("Move the guest's disks to shared storage, or set up replication for them")
 	}
-	dataset := s.replication.pools[v.Storage] + "/" + path.Base(strings.TrimPrefix(v.Name, v.Storage+":"))
-	if there := s.replicationOn(name); there.datasetsErr == nil && !there.datasets[dataset] {
+	if there := s.replicationOn(name); there.datasetsErr == nil && !there.datasets[s.datasetOf(v)] {
 		return fmt.Sprintf("the replica of %s is missing on %s", v.Name, name), s.howToRunJob(job, s.HA.guest(id).Node)
 	}
 	return "", howto.None

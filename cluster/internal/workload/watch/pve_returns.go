@@ -19,6 +19,10 @@ import (
 // send checks the guests that an act would bring back. If they must stay away, or could not be checked, a rollback leaves them
 // where they run. The undrain command brings them back later.
 func (v *pve) send(ctx context.Context, step node.Step, next Sender) error {
+	if step.Do.HasOp(op.KindCheckNodeDown) {
+		return v.checkNodesDown(ctx, step, next)
+	}
+
 	act, refusal := v.withSafeReturns(ctx, step.Do)
 	switch {
 	case refusal == nil:
