@@ -2,12 +2,11 @@ package status
 
 import (
 	"fmt"
-	"maps"
-	"path"
 	"slices"
 	"strings"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 )
@@ -45,7 +44,7 @@ func (s *Status) findImpact(v *view.View) []Impact {
 	if slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return p.Code == problem.CodeUndelivered }) {
 		impact = append(impact, UndeliveredImpact())
 	}
-	return slices.Concat(impact, resourceImpact(s.Pacemaker), guestImpact(v, s.HA), pmxcfsImpact(s))
+	return slices.Concat(impact, resourceImpact(s.Pacemaker), guestImpact(v), pmxcfsImpact(s))
 }
 
 func resourceImpact(state *crm.State) []Impact {
@@ -73,38 +72,21 @@ func resourceImpact(state *crm.State) []Impact {
 	return impact
 }
 
-// guestImpact lists the guests of nodes that are offline, and those that HA has given up.
-func guestImpact(v *view.View, ha *HA) []Impact {
-	down := map[string]Impact{}
-	for _, member := range v.NodesIn(view.Member) {
-		if !member.IsRead() || member.Facts.PVE == nil {
-			continue
-		}
-		for _, dead := range v.NodesIn(view.Unreachable) {
-			for _, file := range member.Facts.PVE.Homes[dead.Name] {
-				if id, isGuest := guestOfFile(file); isGuest {
-					down[id] = Impact{ImpactGuest, id, dead.Name, fmt.Sprintf("guest %s is on %s, which is offline", id, dead.Name)}
-				}
-			}
+// guestImpact lists the guests that should be running on nodes that are offline, and those that HA has given up.
+func guestImpact(v *view.View) []Impact {
+	var impact []Impact
+	for _, dead := range v.NodesIn(view.Unreachable) {
+		for _, id := range pve.GuestsMeantToRun(v, dead.Name) {
+			impact = append(impact, Impact{ImpactGuest, id, dead.Name, fmt.Sprintf("guest %s is on %s, which is offline", id, dead.Name)})
 		}
 	}
-	if ha != nil {
-		for _, g := range ha.Guests {
-			if g.State == "error" {
-				down[g.ID] = Impact{ImpactGuest, g.ID, g.Node, "guest " + g.ID + " has failed, and HA has given up on it"}
-			}
+	for _, g := range pve.ReadHA(v).Guests {
+		if g.State == "error" {
+			impact = append(impact, Impact{ImpactGuest, g.ID, g.Node, "guest " + g.ID + " has failed, and HA has given up on it"})
 		}
 	}
-	return slices.SortedFunc(maps.Values(down), func(a, b Impact) int { return strings.Compare(a.ID, b.ID) })
-}
-
-// guestOfFile turns qemu-server/100.conf into vm:100.
-func guestOfFile(file string) (id string, isGuest bool) {
-	number, isGuest := strings.CutSuffix(path.Base(file), ".conf")
-	if path.Dir(file) == "lxc" {
-		return "ct:" + number, isGuest
-	}
-	return "vm:" + number, isGuest
+	slices.SortFunc(impact, func(a, b Impact) int { return strings.Compare(a.ID, b.ID) })
+	return impact
 }
 
 func pmxcfsImpact(s *Status) []Impact {

@@ -233,6 +233,9 @@ func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
 		if !v.IsQuorate() {
 			remove = "If the node has failed permanently, make sure that the cluster has quorum, and then remove the node"
 		}
+		if v.IsQuorate() && pve.HasUnmanagedGuestsOn(v, n.Name) {
+			p.SetHowTo(howto.Join(p.HowTo(), pve.HowToRecoverGuests(n.Name)))
+		}
 		p.SetHowTo(howto.Join(p.HowTo(), howto.OrIf(remove, howto.Tool("delnode", "--offline", n.Name))))
 	}
 	return p

@@ -144,6 +144,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 	d.mergeCauses()
 	slices.SortStableFunc(d.causes, func(a, b *Cause) int { return cmp.Compare(a.rank, b.rank) })
 	d.absorbProblems()
+	d.addLostGuests()
 	slices.SortStableFunc(d.causes, func(a, b *Cause) int { return cmp.Compare(a.rank, b.rank) })
 	out := make([]Cause, len(d.causes))
 	for i, c := range d.causes {

@@ -24,6 +24,7 @@ type followUp struct {
 	pacemaker    pacemaker.Examination
 	members      pve.Members
 	databases    pve.Comparisons
+	lostGuests   []pve.RecoveredGuest
 	bootNetworks map[string]bootnet.Config // by node
 }
 
@@ -40,6 +41,7 @@ func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, 
 	wg.Go(func() { asked.pacemaker = pacemaker.Examine(ctx, v, nodes) })
 	wg.Go(func() { asked.members = pve.ExamineMembers(ctx, v, nodes) })
 	wg.Go(func() { asked.databases = pve.CompareDatabases(ctx, v, nodes) })
+	wg.Go(func() { asked.lostGuests = readLostGuests(ctx, v, nodes) })
 	asked.bootNetworks = bootnet.Read(ctx, v.Nodes, nodes)
 	asked.paths = readLostPaths(ctx, withRightNames(v, findWrongNames(v)), nodes)
 	if members, _ := overwrittenMembers(v); len(members) > 0 && nodes[members[0].Name] != nil {

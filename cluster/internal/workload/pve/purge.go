@@ -29,6 +29,7 @@ type Leftovers struct {
 	on    string    // the name of that node
 	ha    HAState
 	names []string
+	up    []string          // the nodes that have answered
 	files map[string]string // the new contents of pve.Files
 	keys  map[string]string // the public key of root on each node, as far as it is known
 	found []leaving
@@ -63,7 +64,7 @@ func FindLeftovers(v *view.View, names []string) *Leftovers {
 	}
 	for _, f := range v.ReachedFacts() {
 		if f.PVE != nil {
-			l.keys[f.Node] = f.PVE.Key
+			l.keys[f.Node], l.up = f.PVE.Key, append(l.up, f.Node)
 		}
 	}
 	for _, name := range names {
@@ -218,9 +219,16 @@ func (l *Leftovers) howToRecover(name, file string) (remedy howto.Remedy, inHA s
 			howto.Step("Only then, recover the guest by running this command on "+l.on, howto.On(l.on, command)))
 	}
 	command := moveGuestCommand(file, name, l.on)
-	remedy = takeOver(command)
 	if slices.ContainsFunc(parseEntries(l.files[haResourcesFile]), func(e entry) bool { return e.kind+":"+e.id == id }) {
 		inHA = "the guest is managed by HA as " + id
+	}
+	switch {
+	case slices.Contains(l.up, name): // drain --offline would refuse
+		remedy = takeOver(command)
+	case inHA != "" && requestedState(l.pve, id) != "ignored":
+		remedy = howToRecoverWithoutHA(l.pve, id, name)
+	default:
+		remedy = HowToRecoverGuests(name)
 	}
 	switch i := ha.findGuest(id); {
 	case i < 0:

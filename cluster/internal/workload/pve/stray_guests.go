@@ -88,7 +88,9 @@ func FindStrayGuests(v *view.View) problem.Problems {
 			remedy, inHA := l.howToRecover(name, file)
 			if inHA == "" {
 				aside := ssh.Quote("mv", "--backup=numbered", "/etc/pve/nodes/"+name+"/"+file, "/root/")
-				remedy = howto.Join(remedy, howto.OrIf(
+				renamed := howto.OrIf("If "+name+" is a former host name of "+l.on+", move the configuration to its directory",
+					view.CommandOnNode(v.Node(l.on), moveGuestCommand(file, name, l.on)))
+				remedy = howto.Join(remedy, renamed, howto.OrIf(
 					"If the guest will stay on the removed node, move its configuration out of /etc/pve instead",
 					view.CommandOnNode(v.Node(l.on), aside)))
 			}

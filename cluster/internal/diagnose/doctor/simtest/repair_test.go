@@ -122,7 +122,9 @@ func TestTheImpactNamesTheWorkOfALostNode(t *testing.T) {
 	w.Lose("n3")
 	v := (*view.View)(w.ExaminedView(t))
 	n1 := v.Node("n1").Facts
-	n1.PVE.Homes = map[string][]string{"n1": {"qemu-server/100.conf"}, "n3": {"lxc/101.conf", "qemu-server/102.conf"}}
+	n1.PVE.Homes = map[string][]string{"n1": {"qemu-server/100.conf"}, "n3": {"lxc/101.conf", "qemu-server/102.conf", "qemu-server/103.conf"}}
+	n1.PVE.Onboot = map[string][]string{"n3": {"lxc/101.conf"}}
+	n1.PVE.Files["ha/manager_status"] = `{"service_status":{"vm:102":{"node":"n3","state":"started"}}}`
 	n1.Pacemaker = &crm.State{
 		Nodes: []crm.Node{{Name: "n1", ID: "1", Online: true}, {Name: "n3", ID: "3", Unclean: true}},
 		Resources: []crm.Resource{

@@ -1,0 +1,218 @@
+//go:build linux && node
+
+package test
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/risk"
+)
+
+// hasGuests checks which node has the file of each VM, and that only these VMs have a process, each on that node alone.
+func (s pveSite) hasGuests(members []string, homes map[int]string, running ...int) {
+	s.t.Helper()
+	want := map[string]bool{}
+	for _, id := range running {
+		want[fmt.Sprintf("%s %d", homes[id], id)] = true
+	}
+	got := map[string]bool{}
+	for _, name := range members {
+		for id := range strings.FieldsSeq(s.on(name, `pgrep -af 'qemu-server/[0-9]+[.]pid' | grep -oP 'qemu-server/\K\d+(?=[.]pid)' || true`)) {
+			got[name+" "+id] = true
+		}
+	}
+	if !maps.Equal(got, want) {
+		s.t.Errorf("these VMs are running: %v, want %v", got, want)
+	}
+	for id, name := range homes {
+		s.hasOutput(members[0], fmt.Sprintf("ls /etc/pve/nodes/*/qemu-server/%d.conf | cut -d / -f 5", id), name)
+	}
+}
+
+// recoveryWays returns how a plan of drain --offline sorts the guests.
+func (s pveSite) recoveryWays(args ...string) map[string]risk.RecoveryWay {
+	s.t.Helper()
+	var doc struct {
+		Plan struct{ Recoveries []risk.Recovery }
+	}
+	out := s.must(cli.ExitOK, append([]string{"drain", "--offline", "--dry-run", "-o", "json"}, args...)...)
+	try(s.site, json.Unmarshal([]byte(out.out), &doc))
+	ways := map[string]risk.RecoveryWay{}
+	for _, g := range doc.Plan.Recoveries {
+		ways[g.ID] = g.Way
+	}
+	return ways
+}
+
+// powerFail also unplugs the node, because the network stack of a container that was killed keeps answering.
+func (s pveSite) powerFail(name string) {
+	s.t.Helper()
+	try(s.site, s.Node(name).Kill(s.t.Context()))
+	try(s.site, s.Node(name).CutAll(s.t.Context()))
+}
+
+func (s pveSite) awaitOffline(name string) {
+	s.t.Helper()
+	s.await("pmxcfs misses "+name, func() bool {
+		return s.on("n1", fmt.Sprintf(`grep -c '"%s".*"online": 0' /etc/pve/.members; true`, name)) != "0\n"
+	})
+}
+
+// VM 100 is managed by HA, 101 is on shared storage, 102 is replicated to n2, and 103 has a local disk. 104 is stopped.
+//
+//suite:pve 360s
+func TestNodePVEGuestsOfADeadNodeAreRecovered(t *testing.T) {
+	s := newGuestSite(t, nil).pveSite
+	s.prepareForReplication()
+	s.on("n3", strings.Join([]string{
+		"set -e", s.prepareVM("n3", 100, sharedStorage), "ha-manager add vm:100",
+		s.prepareVM("n3", 101, sharedStorage, "--onboot 1"),
+		s.prepareVM("n3", 102, sharedStorage, "--onboot 1 --virtio1 tank:0.001"),
+		s.prepareVM("n3", 103, localStorage, "--onboot 1"), disklessVM(104),
+		"pvesr create-local-job 102-0 n2", "pvesr run --id 102-0", "echo newer | dd of=/tank/vm-102-disk-0 conv=notrunc",
+	}, "\n"))
+	s.awaitHA("vm:100", "n3", "started")
+	survivors, all := []string{"n1", "n2"}, s.names()
+
+	s.mentions(s.run(cli.ExitFailed, "--yes", "drain", "n3", "--offline"), "cluster member")
+	s.powerFail("n3")
+	s.awaitOffline("n3")
+
+	s.mentions(s.run(cli.ExitBad, "doctor", "-v"), "vm:100 will be recovered by HA", "vm:101 can run on",
+		"vm:102 can run on n2 from a replica", "vm:103 cannot run elsewhere", "drain n3 --offline")
+	want := map[string]risk.RecoveryWay{
+		"vm:100": risk.ByHA, "vm:101": risk.OnShared, "vm:102": risk.NotRecovered, "vm:103": risk.NotRecovered, "vm:104": risk.OnShared,
+	}
+	if got := s.recoveryWays("n3"); !maps.Equal(got, want) {
+		t.Errorf("without --from-replica: got %v, want %v", got, want)
+	}
+
+	s.mentions(s.run(cli.ExitOK, "--yes", "drain", "n3", "--offline", "--from-replica", "--to", "n2"), "not recovered: vm:103")
+	homes := map[int]string{100: "n1", 101: "n2", 102: "n2", 103: "n3", 104: "n2"}
+	homes[100] = strings.TrimSpace(s.on("n1", "ls /etc/pve/nodes/*/qemu-server/100.conf | cut -d / -f 5"))
+	s.hasGuests(survivors, homes, 100, 101, 102)
+	recovered := []counter{s.awaitCounting("n2", 101), s.awaitCounting("n2", 102)}
+
+	try(s.site, s.Node("n3").HealAll(t.Context()))
+	try(s.site, s.Node("n3").Boot(t.Context()))
+	s.await("n3 has started its guests", func() bool { return s.on("n3", "systemctl is-active pve-guests; true") == "active\n" })
+	s.hasGuests(all, homes, 100, 101, 102, 103)
+	s.on("n3", "mkdir -p /dev/zvol && ln -sfn /tank /dev/zvol/tank")
+	s.on("n2", "pvesr run && pvesr status") // a round of the scheduler, which reverses the job
+	s.on("n3", "grep -q newer /tank/vm-102-disk-0")
+
+	s.on("n2", "qm start 104")
+	s.run(cli.ExitOK, "undrain", "n3")
+	for _, vm := range recovered {
+		s.keptRunning("n3", vm)
+	}
+	homes[101], homes[102], homes[104] = "n3", "n3", "n3"
+	s.hasGuests(all, homes, 100, 101, 102, 103, 104)
+	s.on("n3", "grep -q newer /tank/before-recovery-*-vm-102-disk-0 && ! grep -q newer /tank/vm-102-disk-0")
+	s.on("n3", "! grep -E 'disable( 1)?$' /etc/pve/replication.cfg && test -z \"$(ls /etc/pve/priv/clusterctl)\"")
+	s.remembersNoGuests()
+}
+
+// holdMove makes the move of a VM's file wait until /run/struck exists, and then fail.
+const holdMove = `cat >/usr/local/bin/mv <<'END'
+#!/bin/sh
+case "$*" in *qemu-server/%d.conf)
+	[ -e /run/struck ] || { touch /run/held; until [ -e /run/struck ]; do sleep 0.1; done; exit 1; } ;;
+esac
+exec /bin/mv "$@"
+END
+chmod 755 /usr/local/bin/mv
+rm -f /run/held /run/struck`
+
+// killWhileRecovering kills drain --offline when n2 is about to take over a VM.
+func (s pveSite) killWhileRecovering(id int) {
+	s.t.Helper()
+	s.on("n2", fmt.Sprintf(holdMove, id))
+	awaitMove := func() error {
+		s.await("the move", func() bool { return s.on("n2", "ls /run/held 2>/dev/null; true") != "" })
+		return nil
+	}
+	s.midway("n2", awaitMove, []os.Signal{os.Kill}, "--yes", "drain", "n3", "--offline", "--to", "n2")
+}
+
+//suite:pve 240s
+func TestNodePVEOnlyGuestsThatAreDownAreRecovered(t *testing.T) {
+	s := newGuestSite(t, nil).pveSite
+	s.on("n3", disklessVM(100)+" --onboot 1 --start 1 && "+disklessVM(101)+" --onboot 1 --start 1")
+	survivors, atHome := []string{"n1", "n2"}, map[int]string{100: "n3", 101: "n3"}
+	isRefused := func(s pveSite) {
+		s.t.Helper()
+		s.mentions(s.run(cli.ExitFailed, "--yes", "-o", "json", "drain", "n3", "--offline"), `"not-offline"`)
+		s.hasGuests(s.names(), atHome, 100, 101)
+	}
+
+	s.step("cut off from corosync", func(s pveSite) {
+		try(s.site, s.Node("n3").Cut(s.t.Context(), 1))
+		s.awaitOffline("n3")
+		isRefused(s)
+	})
+	s.step("a firewall leaves only ARP", func(s pveSite) {
+		s.on("n3", `nft 'table inet silent { chain in { type filter hook input priority 0; iifname != lo drop; }; }'`)
+		isRefused(s)
+	})
+	s.step("undo", func(s pveSite) {
+		s.powerFail("n3")
+		s.killWhileRecovering(101)
+		s.hasGuests(survivors, map[int]string{100: "n2", 101: "n3"})
+		s.run(cli.ExitOK, "--yes", "op", "undo")
+		s.hasGuests(survivors, atHome)
+		s.hasOutput("n1", "ls /etc/pve/priv/clusterctl", "")
+	})
+	s.step("resume", func(s pveSite) {
+		s.killWhileRecovering(101)
+		s.run(cli.ExitOK, "--yes", "op", "resume")
+		s.hasGuests(survivors, map[int]string{100: "n2", 101: "n2"}, 100, 101)
+	})
+	s.step("two of three are dead, and then removed", func(s pveSite) {
+		s.powerFail("n2")
+		s.await("n1 has no quorum", func() bool { return s.on("n1", "stat -c %a /etc/pve/local") == "555\n" })
+		s.mentions(s.run(cli.ExitFailed, "--yes", "-o", "json", "drain", "n2", "--offline"), `"not-quorate"`)
+		s.run(cli.ExitOK, "--yes", "expected", "1")
+		s.mentions(s.run(cli.ExitBad, "doctor"), "guest vm:100 is on n2", "vm:101 can run on n1", "drain n2 --offline")
+		s.mentions(s.run(cli.ExitOK, "--yes", "delnode", "--offline", "n2", "n3"), "drain n2 --offline")
+		s.run(cli.ExitOK, "--yes", "drain", "n2", "--offline")
+		s.hasGuests([]string{"n1"}, map[int]string{100: "n1", 101: "n1"}, 100, 101)
+		s.hasOutput("n1", "ls /etc/pve/priv/clusterctl", "")
+	})
+}
+
+// TestBenchPVERecovery compares drain --offline with the start of the same guests by Proxmox VE. It judges no time.
+func TestBenchPVERecovery(t *testing.T) {
+	const guests = 20
+	s := newGuestSite(t, nil).pveSite
+	s.on("n3", fmt.Sprintf(`%s --onboot 1
+cd /etc/pve/local/qemu-server
+for id in $(seq 101 %d); do grep -v '^smbios1\|^vmgenid' 100.conf >$id.conf; done`, disklessVM(100), 100+guests-1))
+	s.powerFail("n3")
+	s.awaitOffline("n3")
+	onSurvivors := func(script string) time.Duration {
+		began := time.Now()
+		s.each(func(n *lab.Node) (err error) {
+			if n.Name() != "n3" {
+				_, err = n.Run(t.Context(), script)
+			}
+			return err
+		})
+		return elapsed(began)
+	}
+
+	began := time.Now()
+	s.run(cli.ExitOK, "--yes", "drain", "n3", "--offline")
+	recovery := elapsed(began)
+	onSurvivors(`for file in /run/qemu-server/*.pid; do pid=$(cat $file); kill $pid; tail --pid $pid -s 0.1 -f /dev/null; done
+while pgrep -f 'qm [c]leanup' >/dev/null; do sleep 0.2; done`)
+	t.Logf("recovery of %d VMs: %v; their start by pvenode startall: %v", guests, recovery, onSurvivors("pvenode startall"))
+}
