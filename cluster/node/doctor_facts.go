@@ -246,7 +246,7 @@ func (s *Signs) OnLink(a netip.Addr) *Interface {
 
 // parseFileTime reads the output of stat -c %Y. It returns the zero time if the file is missing.
 func parseFileTime(s Section) time.Time {
-	seconds, err := strconv.ParseInt(s.Unchecked(), 10, 64)
+	seconds, err := strconv.ParseInt(s.Unchecked(), 10, 64) // a time that is not known is no evidence
 	if err != nil {
 		return time.Time{}
 	}

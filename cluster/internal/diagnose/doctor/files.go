@@ -104,7 +104,7 @@ func (d *diagnosis) addRefusedFile(n *view.Node, code problem.Code, message stri
 	return c
 }
 
-var uidgidFile = regexp.MustCompile(`/etc/corosync/uidgid\.d/[^\s:]+`)
+var uidgidFile = regexp.MustCompile(regexp.QuoteMeta("/etc/corosync/uidgid.d/") + `[^\s:]+`)
 
 // addRefusedUIDGID adds the cause that corosync does not start because of a file in uidgid.d. No copy of corosync.conf helps then.
 func (d *diagnosis) addRefusedUIDGID(n *view.Node, file, message string) {
