@@ -109,7 +109,9 @@ func TestNodePVEJoinDissolvesAOneNodeCluster(t *testing.T) {
 	flags := []string{"--yes", "--keep-guests", "--guest-id", "auto"}
 
 	s.step("a rollback restores the cluster", func(s pveSite) {
-		s.killAfter("arrival-n2", append([]string{"-H", "n1", "add", "n2"}, flags...)...)
+		add := append([]string{"-H", "n1", "add", "n2"}, flags...)
+		steps := s.stepsOf(add...)
+		s.killAfter(steps[slices.Index(steps, "arrival-n2")-1], add...) // the arrival commits the join
 		s.t.Log(s.must(cli.ExitOK, "-H", "n1", "--yes", "op", "undo"))
 		s.on("n2", "pvecm status | grep -E '^Name: +own$'")
 		s.on("n1", "! grep -s . /etc/pve/ha/resources.cfg")

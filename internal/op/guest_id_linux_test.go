@@ -203,3 +203,17 @@ func TestNoGuestIsShutDownForARollbackThatCannotSucceed(t *testing.T) {
 		})
 	}
 }
+
+func TestAnISOImageWithASpaceInItsNameIsNoObstacle(t *testing.T) {
+	const line = "ide2: local:iso/Win 11.iso,media=cdrom"
+	// A second word on a line is the new name of a volume.
+	const attach = `list_rename_obstacles() { awk '$1 ~ /:iso/ && NF > 1'; }
+echo '` + line + `' >>local/qemu-server/100.conf
+read_digest base local/qemu-server/100.conf
+`
+	for id, commands := range map[string]string{"105": "op_changeguestid", "100": "op_changeguestid && op_restoreguestid"} {
+		want := runningGuest(id)
+		want["nodes/n3/qemu-server/"+id+".conf"] += line + "\n"
+		checkIDChange(t, attach+commands, want)
+	}
+}

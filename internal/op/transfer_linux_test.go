@@ -207,6 +207,42 @@ func TestEachKindOfItemIsImportedAndWithdrawn(t *testing.T) {
 	}
 }
 
+func TestARollbackKeepsWhatARemainingGuestNeeds(t *testing.T) {
+	const (
+		nas      = "nfs: nas\n\tcontent "
+		theirJob = "vzdump: theirs\n\tall 1\n"
+		ownJob   = "vzdump: own\n\tstorage nas\n\tvmid 100,101\n"
+	)
+	imported := withItems(
+		op.TransferItem{Kind: op.GuestConfig, File: guestPath, ID: "100", Text: "scsi0: nas:100/vm-100-disk-0.raw\n"},
+		op.TransferItem{Kind: op.NewEntry, File: "jobs.cfg", ID: "own", Text: ownJob},
+		op.TransferItem{Kind: op.ChangedList, File: "jobs.cfg", ID: "theirs", Text: "exclude - 100,101"},
+		op.TransferItem{Kind: op.ChangedList, File: "storage.cfg", ID: "nas", Text: "content iso iso,images,rootdir,snippets,backup"},
+	) + "op_importguests && mkdir -p nodes/n1/{lxc,qemu-server} && "
+	for _, tt := range []struct{ name, meanwhile, content, jobs, warning string }{
+		{"nothing stays", "echo 'ide2: nas:iso/a.iso' >nodes/n1/qemu-server/200.conf", "iso", theirJob, ""},
+		{
+			"the guest has migrated", "mv " + guestPath + " nodes/n1/qemu-server",
+			"iso,images,backup", "vzdump: theirs\n\texclude 100\n\tall 1\n\n" + ownJob, "backup job own remains",
+		},
+		{
+			"a new container uses the storage", `printf 'rootfs: nas:200/a.raw\nhookscript: nas:snippets/a\n' >nodes/n1/lxc/200.conf`,
+			"iso,rootdir,snippets", theirJob, "content rootdir",
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			before := map[string]string{"storage.cfg": nas + "iso\n", "jobs.cfg": theirJob}
+			out, after := runTransfer(t, before, imported+tt.meanwhile+" && op_withdrawguests && op_withdrawguests")
+			if after["storage.cfg"] != nas+tt.content+"\n" || after["jobs.cfg"] != tt.jobs {
+				t.Errorf("it left %q", after)
+			}
+			if !strings.Contains(out, tt.warning) || (tt.warning == "") != (out == "0\n") {
+				t.Errorf("it printed %q, want %q", out, tt.warning)
+			}
+		})
+	}
+}
+
 func TestAGuestThatReturnsGetsItsOwnStorageNameBack(t *testing.T) {
 	const config = "#NAME: notes\ncicustom: user=NAME:snippets/a,meta=NAME:snippets/b\nscsi0: NAME:100/a.raw\nscsi1: my-filer:1\nvmstatestorage: NAME\n"
 	inCluster := strings.ReplaceAll(config, "NAME", "filer")

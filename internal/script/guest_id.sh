@@ -158,8 +158,8 @@ check_volumes() {
     fail "cannot give guest $from the ID $to: ${obstacles//$'\n'/; }; repair that, or remove the volume from $config, then try again"
 }
 
-list_attached_volumes() { # those that the guest needs in order to start
-  sed -En '/^\[/q; s/^((ide|sata|scsi|virtio|efidisk|tpmstate|mp)[0-9]+|rootfs): *(file=|volume=)?([A-Za-z][^:,]*:[^,]+).*/\4/p' "$config"
+list_attached_volumes() { # those that the guest needs in order to start. A name ends at a space, because only its storage matters
+  sed -En '/^\[/q; s/^((ide|sata|scsi|virtio|efidisk|tpmstate|mp)[0-9]+|rootfs): *(file=|volume=)?([A-Za-z][^:,]*:[^, ]+).*/\4/p' "$config"
 }
 
 reserve_target() {

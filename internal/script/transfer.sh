@@ -115,8 +115,25 @@ is_for_one_node() { # TEXT
   base64 -d <<<"$1" | grep -qE '^\s+nodes?\s'
 }
 
+# is_needed_job FILE ID TEXT: it runs on all nodes, still has its storage, and lists a guest that stays in the cluster.
+is_needed_job() {
+  local options guest
+  [ "$1" = jobs.cfg ] && ! is_for_one_node "$3" || return
+  options=$(base64 -d <<<"$3" | print_options "$2")
+  has_entry storage.cfg "$(sed -n 's/^storage //p' <<<"$options")" || return
+  while read -r guest; do
+    ! is_on_other_node "$guest" || return 0
+  done < <(sed -n 's/^vmid //p' <<<"$options")
+  return 1
+}
+
+is_on_other_node() { # GUEST
+  local found
+  found=$(find_guest "$1") && [[ $found != "/etc/pve/nodes/$name/"* ]]
+}
+
 without_entry() { # FILE ID TEXT
-  if ! has_entry "$1" "$2" || ! is_imported_entry "$@"; then
+  if ! has_entry "$1" "$2" || ! is_imported_entry "$@" || is_needed_job "$@"; then
     cat
   elif is_for_one_node "$3"; then
     keep_withdrawn_copy "$1" && without_node "$@"
@@ -182,13 +199,46 @@ with_new_list() { # FILE ID TEXT
 }
 
 with_old_list() { # FILE ID TEXT
-  local key before after
+  local key before after needed
   read -r key before after < <(base64 -d <<<"$3")
-  if has_list "$1" "$2" "$key" "$after"; then
-    set_list "$1" "$2" "$key" "$before"
-  else
+  if ! has_list "$1" "$2" "$key" "$after"; then
     cat
+    return
   fi
+  needed=$(list_needed_words "$@" </dev/null | paste -s -d ,)
+  if [ -z "$needed" ]; then
+    set_list "$1" "$2" "$key" "$before"
+  elif [[ $before == - || $before == none ]]; then
+    set_list "$1" "$2" "$key" "$needed"
+  else
+    set_list "$1" "$2" "$key" "$before,$needed"
+  fi
+}
+
+# list_needed_words FILE ID TEXT: prints what the import has added to a list, and what a guest or a job still depends on.
+list_needed_words() {
+  local key before after word
+  read -r key before after < <(base64 -d <<<"$3")
+  for word in ${after//,/ }; do
+    [[ ,$before, != *",$word,"* ]] || continue
+    case $key in
+    content) is_content_in_use "$2" "$word" || continue ;;
+    exclude) is_on_other_node "$word" || continue ;; # the job would prune its backups
+    *) continue ;;
+    esac
+    echo "$word"
+  done
+}
+
+is_content_in_use() { # STORAGE TYPE
+  local storage=${1//./\\.}
+  local volume="^[a-z][a-z0-9]*:(.*[ =])?$storage:"
+  case $2 in
+  backup) grep -qsE "^\s+storage\s+$storage\s*$" /etc/pve/jobs.cfg ;;
+  images) grep -qsE "$volume([0-9]+/|vm-|base-)|^vmstatestorage: *$storage$" /etc/pve/nodes/*/qemu-server/*.conf ;;
+  rootdir) grep -qsE "$volume([0-9]+/|vm-|base|subvol-)" /etc/pve/nodes/*/lxc/*.conf ;;
+  *) grep -qsE "$volume$2/" /etc/pve/nodes/*/{qemu-server,lxc}/*.conf ;;
+  esac
 }
 
 has_list() { # FILE ID KEY LIST
@@ -272,7 +322,7 @@ create_pve_file() { # FILE ID TEXT
 }
 
 # What other people have begun to use stays: a guest on another node, storage that they have given to more nodes, and
-# any entry or user that they have changed.
+# any entry or user that they have changed. So do the backup jobs and content types that a remaining guest needs.
 op_withdrawguests() {
   local archive=$JOURNAL/purged/${ENTRY##*/}
   each_item oldkey edit_locked with_old_key || return
@@ -281,7 +331,8 @@ op_withdrawguests() {
   each_item entry edit_locked without_entry || return
   retry_in_pve '' while_writable remove_guest_files || return
   each_item list edit_locked with_old_list || return
-  each_item entry warn_if_changed_entry || return
+  each_item entry warn_if_kept_entry || return
+  each_item list warn_of_kept_words || return
   each_item lines warn_of_changed_logins || return
   each_item guest warn_if_in_cluster
 }
@@ -329,10 +380,24 @@ without_key() { # FILE KEY: a filter
   awk -v key="$2" '$2 != key'
 }
 
-warn_if_changed_entry() { # FILE ID TEXT
-  if has_entry "$1" "$2" && ! is_imported_entry "$@"; then
+warn_if_kept_entry() { # FILE ID TEXT
+  has_entry "$1" "$2" || return 0
+  if ! is_imported_entry "$@"; then
     warn "$2 remains in /etc/pve/$1, because it was added or changed outside this operation"
+  elif is_needed_job "$@"; then
+    warn "backup job $2 remains in /etc/pve/$1, because it covers a guest that stays in the cluster; remove the other guests from it"
   fi
+}
+
+warn_of_kept_words() { # FILE ID TEXT
+  local key word
+  has_entry "$1" "$2" || return 0
+  read -r key _ < <(base64 -d <<<"$3")
+  for word in $(list_needed_words "$@"); do
+    if [[ $'\n'$(print_options "$2" <"/etc/pve/$1")$'\n' == *$'\n'"$key $word"$'\n'* ]]; then
+      warn "$2 keeps \"$key $word\" in /etc/pve/$1, because a guest or a backup job in the cluster depends on it"
+    fi
+  done
 }
 
 warn_of_changed_logins() { # FILE ID TEXT

@@ -56,7 +56,7 @@ func (s AddSpec) Names() []string { return CreateSpec{Nodes: s.Nodes, Links: s.L
 //	start    corosync starts on the new node                     stop it
 //	         stage, swap and reload again give the node its vote
 //
-// planListing plans the first five, and undoListing the undo of swap and start. No step is a commit point.
+// planListing plans the first five, and undoListing the undo of swap and start. None of them is a commit point.
 // testdata/plans.txt shows the plan with all its Ops.
 //
 // A listed node that was reinstalled keeps its node id and its votes. If its
@@ -333,6 +333,7 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 // startCompanions plans that the companions start on the new nodes, now and at boot, as on the members.
 func (a *adding) startCompanions() error {
 	a.roll.addSteps(companion.AfterJoin(&a.plan.Notes, a.join)...)
+	a.plan.Steps = pve.ThenArrive(a.join, a.plan.Steps)
 	if a.v.HasDevice() && slices.Contains(a.join.OffAtBoot, companion.QdeviceUnit) {
 		warnOfDisabledDevice(&a.plan.Notes, node.MemberNames(a.join.Added))
 	}

@@ -239,5 +239,5 @@ func (f founding) startCompanions() []node.Step {
 	}
 
 	steps := companion.JoinCluster(f.join, f.names, "", f.plan.ConfFile(f.conf))
-	return append(steps, companion.AfterJoin(&f.plan.Notes, f.join)...)
+	return pve.ThenArrive(f.join, append(steps, companion.AfterJoin(&f.plan.Notes, f.join)...))
 }

@@ -51,7 +51,7 @@ func JoinCluster(j *view.Joining, nodes []string, id string, conf node.PlannedFi
 
 // AfterJoin returns the steps when all new nodes have joined.
 func AfterJoin(ps *problem.Problems, j *view.Joining) []node.Step {
-	return slices.Concat(pacemaker.StartOnNewNodes(ps, j), pve.StartHAAfterJoin(j), pve.ArrivalSteps(j))
+	return slices.Concat(pacemaker.StartOnNewNodes(ps, j), pve.StartHAAfterJoin(j))
 }
 
 // LeftAfterDestroy lists what only the admin can do for the companions once these nodes are on their own.

@@ -136,16 +136,12 @@ func LeaveIfVacantAct(j *view.Joining, nodes []string, ops ...node.Op) node.Act 
 	return node.ActOn(nodes, slices.Concat(vacant, ops)...)
 }
 
-// stillVacantOps returns the operation that fails if new nodes have HA guests, except those that they have brought, or
-// that a reinstalled node had.
+// stillVacantOps returns the operation that fails if new nodes have HA guests, except those that a reinstalled node had.
 func stillVacantOps(j *view.Joining, nodes []string) []node.Op {
 	if j.Members == nil || !j.Members.IsPVE() {
 		return nil
 	}
 	own := GuestIDs(guestsWhere(ReadHA(j.Members).Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) }))
-	for _, arrival := range j.Arrivals {
-		own = append(own, arrival.HAGuests...)
-	}
 	return []node.Op{op.CheckNoHAGuests(own)}
 }
 

@@ -57,7 +57,7 @@ func (e estate) backupsOf(number, home string) (runs []backupRun) {
 		if !runsThere || !e.db.selects(job, number) || !e.hasStorageFor(job, home) {
 			continue
 		}
-		run := backupRun{job: job.id, storage: cmp.Or(job.text("storage"), job.text("dumpdir"), localStorage), retention: keepAll}
+		run := backupRun{job: job.id, storage: targetOf(job), retention: keepAll}
 		if removesBackups(job) {
 			run.retention = cmp.Or(e.db.retentionOf(job), e.retentions[home], keepAll)
 		}

@@ -90,6 +90,7 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 	}
 
 	cluster := maps.Clone(d.cluster)
+	var transfers []*transfer
 	for _, f := range joining {
 		t := &transfer{
 			merger: m, ps: ps, machine: f, home: homeOf(f.Hostname), data: d.data[f.Node],
@@ -108,10 +109,14 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 			j.Transfers = append(j.Transfers, t.planStorage()...)
 		}
 		j.Arrivals = append(j.Arrivals, t.planArrival(j.Members)...)
+		transfers = append(transfers, t)
 	}
 	if ps.Err() == nil {
 		m.ids.checkAllApplied(ps)
 		m.warnOfHarm(ps, d.cluster, cluster)
+		for _, t := range transfers {
+			t.warnOfStrandedDisks()
+		}
 	}
 }
 
@@ -188,7 +193,6 @@ func (t *transfer) plan() []view.Transfer {
 		t.addStorageOf(g)
 		t.checkReferences(g)
 	}
-	t.warnOfHAOnPair()
 	t.checkFirewall()
 	t.addBackupJobs()
 	if !t.hasOldCopy() { // it would bring back what the cluster has removed since
@@ -264,28 +268,35 @@ func (t *transfer) compareReleases() {
 	}
 }
 
-// checkBorrowedDisks refuses a disk that is named after a guest of the other side. Destroying that guest with its
-// unreferenced disks goes by the name (QemuServer.pm, destroy_vm).
+// checkBorrowedDisks looks for disks that are named after a guest of the other side. Destroying that guest with its
+// unreferenced disks goes by the name (QemuServer.pm, destroy_vm). It reaches a local disk only on the same node.
 func (t *transfer) checkBorrowedDisks() {
-	refuse := func(user, volume, owner string) {
-		t.refuse(howto.Step("Move the disk to another storage, which gives it the ID of the guest that uses it"),
-			"%s uses volume %s, which would be deleted along with %s", user, volume, owner)
+	report := func(db Database, user, volume, owner string, isOnSameNode bool) {
+		remedy := howto.Step("Move the disk to another storage, which gives it the ID of the guest that uses it")
+		id, _, _ := strings.Cut(volume, ":")
+		if storage, _ := db.findEntry(storageFile, id); isOnSameNode || storage.isShared() {
+			t.refuse(remedy, "%s uses volume %s, which would be deleted along with %s", user, volume, owner)
+			return
+		}
+		t.warn(remedy, "%s uses volume %s, which could be deleted along with %s once both are on the same node", user, volume, owner)
 	}
 	theirs, own := t.cluster.guests(), t.own.guests()
+	isOldCopy := func(g guestFile) bool { return g.home == t.home && own[g.number].home == t.home }
 	for _, g := range t.guests {
 		for _, volume := range t.own.borrowedDisks(g) {
 			number := guestid.Owner(volume)
 			isGivenUp := slices.ContainsFunc(t.idChanges, func(c op.IDChange) bool { return c.Old == number }) // checkNoOtherUse refuses that
-			if owner, exists := theirs[number]; exists && owner.home != t.home && !isGivenUp {
-				refuse(t.asNow(g).id, volume, "the cluster's "+owner.id)
+			if owner, exists := theirs[number]; exists && !isOldCopy(owner) && !isGivenUp {
+				report(t.own, t.asNow(g).id, volume, "the cluster's "+owner.id, owner.home == t.home)
 			}
 		}
 	}
 	for _, number := range slices.Sorted(maps.Keys(theirs)) {
-		for _, volume := range t.cluster.borrowedDisks(theirs[number]) {
+		user := theirs[number]
+		for _, volume := range t.cluster.borrowedDisks(user) {
 			owner := own[guestid.Owner(volume)]
 			if _, isKnown := theirs[owner.number]; owner.home == t.home && !isKnown {
-				refuse("the cluster's "+theirs[number].id, volume, "the node's "+t.asNow(owner).id)
+				report(t.cluster, "the cluster's "+user.id, volume, "the node's "+t.asNow(owner).id, user.home == t.home)
 			}
 		}
 	}

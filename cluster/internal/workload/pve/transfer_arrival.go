@@ -1,6 +1,7 @@
 package pve
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -8,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -34,13 +36,38 @@ func (t *transfer) haGuests() (ids []string) {
 	return ids
 }
 
-func (t *transfer) warnOfHAOnPair() {
-	if guests := t.haGuests(); len(guests) > 0 && len(t.allHomes) == 2 {
-		t.ps.WarnWith(problem.CodeFence, t.machine.Node,
-			howto.If("After the join, add a third node or a quorum device", howto.Tool("qdevice", "add", "HOST")),
-			"HA will manage %s in a cluster of two nodes; if one node fails, the other loses quorum and may be reset by its watchdog",
-			problem.AndList(guests))
+// warnOfStrandedDisks names the guests that HA could recover on a node without their disks. A later machine may be added
+// to a storage, so this needs the transfers of all machines.
+func (t *transfer) warnOfStrandedDisks() {
+	managed := t.haGuests()
+	for _, g := range t.guests {
+		if !slices.Contains(managed, g.id) {
+			continue
+		}
+		volumes := t.cluster.guestConfig(g).Volumes
+		without := lists.Filter(lists.Without(t.allHomes, []string{t.home}), func(home string) bool {
+			return slices.ContainsFunc(volumes, func(v Volume) bool { return !v.IsCD && !t.cluster.sharesWith(v, home) })
+		})
+		if len(without) > 0 {
+			t.warn(howto.Step("After the join, restrict the guest to its node", howto.On(t.machine.Node, t.pinCommand(g))),
+				"if the node fails, HA may move %s to a node that cannot reach its disks (%s)", g.id, problem.AndList(without))
+		}
 	}
+}
+
+// sharesWith reports whether a node can use a volume of a guest on another node.
+func (db Database) sharesWith(v Volume, home string) bool {
+	storage, exists := db.findEntry(storageFile, v.Storage)
+	return v.IsShared || exists && storage.isShared() && storage.isForNode(home)
+}
+
+// pinCommand returns the command that keeps HA from moving a guest. Proxmox VE 9 has replaced HA groups with rules.
+func (t *transfer) pinCommand(g guestFile) string {
+	name := "pin-" + g.number
+	if release := t.memberData.release; release > 0 && release < 9 {
+		return fmt.Sprintf("ha-manager groupadd %s --nodes %s --restricted 1 && ha-manager set %s --group %[1]s", name, t.home, g.id)
+	}
+	return fmt.Sprintf("ha-manager rules add node-affinity %s --resources %s --nodes %s --strict 1", name, g.id, t.home)
 }
 
 // planArrival returns the arrival of the machine, unless it has nothing to do. members is nil in a new cluster.
@@ -67,31 +94,35 @@ func (t *transfer) planArrival(members *view.View) []view.Transfer {
 }
 
 // findOldKeys returns the keys that the cluster authorizes under the name of an earlier node like the machine, and that no node has.
+// Proxmox VE adds only root's RSA key. If the cluster has the machine's present one, the machine may not have been reinstalled.
 func (t *transfer) findOldKeys(members *view.View) (items op.Transfer) {
 	if members == nil || members.PVEMember() == nil || t.machine.PVE == nil || t.machine.PVE.Key == "" {
 		return nil
 	}
 	cluster := members.PVEMember().PVE
-	if _, wasNode := cluster.Homes[t.home]; !wasNode {
+	if _, wasNode := cluster.Homes[t.home]; !wasNode || strings.Contains(cluster.Files[node.PVEAuthorizedKeys], t.machine.PVE.Key) {
 		return nil
 	}
 
 	for line := range strings.Lines(cluster.Files[node.PVEAuthorizedKeys]) {
 		words := strings.Fields(line)
-		if len(words) != 3 || !isKeyType(words[0]) || words[2] != "root@"+t.home && words[2] != "root@"+t.machine.Hostname {
+		if len(words) != 3 || words[0] != "ssh-rsa" || words[2] != "root@"+t.home && words[2] != "root@"+t.machine.Hostname {
 			continue
 		}
 		hasKey := func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Key == words[1] }
-		if !hasKey(t.machine) && !slices.ContainsFunc(members.ReachedFacts(), hasKey) {
+		if !slices.ContainsFunc(members.ReachedFacts(), hasKey) {
 			items = append(items, op.TransferItem{Kind: op.OldLoginKey, File: node.PVEAuthorizedKeys, ID: words[1], Text: strings.Join(words, " ") + "\n"})
 		}
 	}
 	return items
 }
 
-// ArrivalSteps return the steps that write the arrivals. They come last.
-func ArrivalSteps(j *view.Joining) []node.Step {
-	var steps []node.Step
+// ThenArrive appends the steps that write the arrivals to those of a join. If HA gets guests, the join is committed first.
+// HA then arms the watchdogs, also on the members, so a rollback that costs quorum would reset nodes.
+func ThenArrive(j *view.Joining, steps []node.Step) []node.Step {
+	if slices.ContainsFunc(j.Arrivals, func(t view.Transfer) bool { return len(t.HAGuests) > 0 }) {
+		steps = view.ThenCommit("the nodes have joined with their guests", steps...)
+	}
 	for _, t := range j.Arrivals {
 		hash, on := node.Hash(t.Content), []string{t.Node}
 		steps = append(steps, node.Step{

@@ -71,9 +71,11 @@ func (t *transfer) canReplace(theirs, own entry) bool {
 	return keepsAsMuch && coversAll && runsHere && maps.Equal(jobMethod(own), jobMethod(theirs))
 }
 
-// isBoundToOnlyNode reports whether a job's restriction to a node has had no effect so far.
+// isBoundToOnlyNode reports whether a job's restriction to a node has had no effect so far. It has an effect once an
+// earlier machine has brought guests, because their backups were checked against the restricted job.
 func (t *transfer) isBoundToOnlyNode(job entry) bool {
-	return slices.Equal(t.oldHomes, []string{job.text("node")})
+	hasGuests := func(earlier origin) bool { return len(earlier.guests) > 0 }
+	return slices.Equal(t.oldHomes, []string{job.text("node")}) && !slices.ContainsFunc(t.origins, hasGuests)
 }
 
 // jobMethod returns the options that say when, how and where a job makes backups.
@@ -143,7 +145,7 @@ func (t *transfer) addJob(job entry) {
 	id := t.addJobEntry(listed)
 
 	switch {
-	case !isForAll || t.clusterCoversNewGuests():
+	case !isForAll || t.clusterCoversNewGuests(targetOf(job)):
 	case canTakeNewGuests:
 		excluded := strings.Join(append(splitNodeList(job.text("exclude")), guests...), ",")
 		t.addJobEntry(job.withID(job.id+"-new").withValue("exclude", excluded).withValue("node", t.home))
@@ -169,10 +171,21 @@ func (t *transfer) canRunElsewhere(job entry) bool {
 	return exists && isOnOthers && job.text("script")+job.text("tmpdir") == ""
 }
 
-// clusterCoversNewGuests reports whether a job of the cluster will back up a guest that is created on the machine.
-func (t *transfer) clusterCoversNewGuests() bool {
+// clusterCoversNewGuests reports whether a job of the cluster will back up a guest that is created on the machine to a
+// storage. The machine's own jobs do not stand in for each other.
+func (t *transfer) clusterCoversNewGuests(storage string) bool {
 	const newGuest = "new"
-	return len(estate{db: t.cluster}.backupsOf(newGuest, t.home)) > 0
+	return slices.ContainsFunc(estate{db: t.cluster}.backupsOf(newGuest, t.home), func(run backupRun) bool {
+		addsJob := func(item op.TransferItem) bool {
+			return item.Kind == op.NewEntry && item.File == jobsFile && item.ID == run.job
+		}
+		return run.storage == storage && !slices.ContainsFunc(t.items, addsJob)
+	})
+}
+
+// targetOf returns the storage or the directory to which a job writes.
+func targetOf(job entry) string {
+	return cmp.Or(job.text("storage"), job.text("dumpdir"), localStorage)
 }
 
 // mayPruneOthers reports whether a job of the machine could delete backups of a guest that comes from another node.

@@ -53,7 +53,7 @@ func (t *transfer) addStorage(id, content string) {
 		return
 	}
 	if slices.Contains(splitNodeList(own.text("content")), content) && !slices.Contains(allowed, content) {
-		t.changeList(storageFile, theirs, "content", append(allowed, content))
+		t.changeList(storageFile, theirs, "content", append(lists.Without(allowed, []string{"none"}), content))
 		t.changed = append(t.changed, fmt.Sprintf("allow content type %s on storage %s", content, id))
 	}
 }

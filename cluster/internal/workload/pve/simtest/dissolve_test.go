@@ -75,6 +75,13 @@ func TestAOneNodeClusterJoinsOrIsRestored(t *testing.T) {
 			}
 		}
 		err = w.CarryOut(t, p)
+		if step.ID == "arrival-n3" { // HA may have armed the watchdogs, so the join stays
+			hasJoined := machine.Published() == member.Published() && member.Shared("nodes/n3/qemu-server/100.conf") != ""
+			if err == nil || !hasJoined || member.Shared("ha/resources.cfg") != "" {
+				t.Errorf("after %v, the cluster has %v", err, member.Database())
+			}
+			continue
+		}
 		if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone && !step.Do.Soft {
 			t.Fatalf("step %s was not rolled back: %v", step.ID, err)
 		} else if !isUndone {
@@ -96,17 +103,51 @@ func TestAOneNodeClusterIsRefusedOnlyForItsGuests(t *testing.T) {
 	}
 }
 
+func TestAGuestThatHACannotRecoverElsewhereIsNamed(t *testing.T) {
+	const onNAS, onLVM = "scsi0: nas:100/a.raw\nide2: local:iso/a.iso,media=cdrom\n", "scsi0: local-lvm:vm-100-disk-0\n"
+	const rule = "ha-manager rules add node-affinity pin-100 --resources vm:100 --nodes n2 --strict 1"
+	const group = "ha-manager groupadd pin-100 --nodes n2 --restricted 1 && ha-manager set vm:100 --group pin-100"
+	for _, tt := range []struct{ name, guest, resource, clusterStorage, release, want string }{
+		{"a local disk", onLVM, ownResource, nasStorage, "9.1", rule},
+		{"a release without rules", onLVM, ownResource, nasStorage, "8.4", group},
+		{"shared storage that only the machine has", onNAS, ownResource, "", "9.1", rule},
+		{"shared storage of all nodes", onNAS, ownResource, nasStorage, "9.1", ""},
+		{"HA ignores the guest", onLVM, "vm: 100\n\tstate ignored\n", nasStorage, "9.1", ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			const storage = installedLocal + installedLVM
+			ps, _ := checkJoin(t,
+				installed("n1", pve.Database{"storage.cfg": storage + tt.clusterStorage, "?release": tt.release}),
+				installed("n2", pve.Database{
+					"storage.cfg": storage + nasStorage, "?release": tt.release, vmFile: tt.guest, "ha/resources.cfg": tt.resource,
+				}))
+			if ps.Err() != nil || (tt.want == "") != (len(ps) == 0) || !strings.Contains(ps.Error(), tt.want) {
+				t.Errorf("got %v, want %q", ps, tt.want)
+			}
+		})
+	}
+}
+
 func TestOnlyTheOldKeyOfAReinstalledNodeIsRevoked(t *testing.T) {
-	const kept = "ssh-rsa AAAAn1 root@n1\nssh-rsa AAAAadmin root@laptop\nssh-rsa AAAAnew root@n2\n" + "ssh-rsa AAAAn1 root@n2\n" // n1 is a clone
+	const kept = "ssh-rsa AAAAn1 root@n1\nssh-rsa AAAAadmin root@laptop\nssh-ed25519 AAAAown root@n2\n" + "ssh-rsa AAAAn1 root@n2\n" // n1 is a clone
+	const oldKey = "ssh-rsa AAAAold root@n2\n"
 	w := clustertest.WithPVE(t, 1, 2)
 	v, facts := (*view.View)(w.View(t)), w.Facts()[1:]
 	member := v.Node("n1").Facts.PVE
 	member.Key, facts[0].PVE.Key = "AAAAn1", "AAAAnew"
-	member.Files[node.PVEAuthorizedKeys] = kept + "ssh-rsa AAAAold root@n2\n"
 
-	for wasNode, want := range map[bool][]string{false: nil, true: {"ssh-rsa AAAAold root@n2\n"}} {
+	for _, tt := range []struct {
+		name, keys string
+		wasNode    bool
+		want       []string
+	}{
+		{"a new name", kept + oldKey, false, nil},
+		{"a reinstalled node", kept + oldKey, true, []string{oldKey}},
+		{"a node that returns as it was", kept + oldKey + "ssh-rsa AAAAnew root@n2\n", true, nil},
+	} {
+		member.Files[node.PVEAuthorizedKeys] = tt.keys
 		delete(member.Homes, "n2")
-		if wasNode {
+		if tt.wasNode {
 			member.Homes["n2"] = nil
 		}
 		j := view.NewJoining(v, facts)
@@ -116,8 +157,8 @@ func TestOnlyTheOldKeyOfAReinstalledNodeIsRevoked(t *testing.T) {
 		for _, arrival := range j.Arrivals {
 			revoked = append(revoked, written(t, arrival)[node.PVEAuthorizedKeys])
 		}
-		if diff := cmp.Diff(want, revoked); diff != "" {
-			t.Error(diff)
+		if diff := cmp.Diff(tt.want, revoked); diff != "" {
+			t.Errorf("%s: %s", tt.name, diff)
 		}
 	}
 }

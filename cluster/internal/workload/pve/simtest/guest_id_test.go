@@ -78,7 +78,7 @@ func TestHAFollowsTheNewGuestID(t *testing.T) {
 	if got, want := written(t, j.Arrivals[0])["ha/resources.cfg"], "vm: 500\n\tstate stopped\n"; got != want || ps.Err() != nil {
 		t.Errorf("got %q, want %q: %v", got, want, ps)
 	}
-	if !ps.HasCode(problem.CodeFence, "n2") || ps.HasCode(problem.CodeOwnSettings, "n2") {
+	if ps.HasCode(problem.CodeOwnSettings, "n2") {
 		t.Errorf("the warnings are %v", ps)
 	}
 }

@@ -1,6 +1,9 @@
 package simtest
 
 import (
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"clusterctl/cluster/internal/workload/pve"
@@ -95,5 +98,43 @@ func TestAnOldJobOfAnotherNodeIsWarnedOf(t *testing.T) {
 	ps, _ := checkJoin(t, cluster, installed("n2", pve.Database{vmFile: "memory: 48\n"}))
 	if ps.Err() != nil || !ps.HasCode(problem.CodeGuests, "n2") {
 		t.Errorf("the problems are %v", ps)
+	}
+}
+
+func TestAMergedJobDoesNotReachTheGuestsOfAnEarlierMachine(t *testing.T) {
+	const job = "vzdump: daily\n\tall 1\n\tstorage local\n\tprune-backups keep-last=3\n"
+	ps, transfers := checkJoin(t,
+		installed("n1", pve.Database{"jobs.cfg": job + "\tnode n1\n"}),
+		installed("n2", pve.Database{vmFile: "memory: 48\n", "?volumes": localBackup}),
+		installed("n3", pve.Database{"nodes/n3/qemu-server/300.conf": "memory: 48\n", "jobs.cfg": job}))
+	if ps.Err() != nil {
+		t.Fatal(ps)
+	}
+	if got := written(t, transfers[1])["jobs.cfg"]; strings.Contains(got, "daily node n1 -") || !strings.Contains(got, "\tvmid 300\n") {
+		t.Errorf("n3 writes %q", got)
+	}
+}
+
+func TestEachJobForAllGuestsCoversNewOnes(t *testing.T) {
+	job := func(id, storage string) string {
+		return "vzdump: " + id + "\n\tall 1\n\tschedule " + id + "\n\tstorage " + storage + "\n\n"
+	}
+	const storage = installedLocal + pbsStorage
+	for _, tt := range []struct {
+		name, own, cluster string
+		want               []string
+	}{
+		{"two storages", job("sat", "pbs") + job("sun", "local"), "", []string{"sat-new", "sun-new"}},
+		{"two schedules", job("sat", "pbs") + job("sun", "pbs"), "", []string{"sat-new", "sun-new"}},
+		{"the cluster covers one storage", job("sat", "pbs") + job("sun", "local"), job("mon", "pbs"), []string{"sun-new"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			_, transfers := checkJoin(t,
+				installed("n1", pve.Database{"storage.cfg": storage, "jobs.cfg": tt.cluster}),
+				installed("n2", pve.Database{"storage.cfg": storage, "jobs.cfg": tt.own, vmFile: "memory: 48\n"}))
+			if got := regexp.MustCompile(`\w+-new`).FindAllString(written(t, transfers[0])["jobs.cfg"], -1); !slices.Equal(got, tt.want) {
+				t.Errorf("got %v, want %v", got, tt.want)
+			}
+		})
 	}
 }

@@ -188,6 +188,20 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 			own:  pve.Database{"?release": "9.1", "?vzdump": "maxfiles: 1\n", "jobs.cfg": "vzdump: j\n\tvmid 100\n\tstorage local\n\tmaxfiles 2\n"},
 			want: map[string]string{"jobs.cfg": "vzdump: j\n\tstorage local\n\tvmid 100\n\tprune-backups keep-all=1\n"},
 		},
+		{
+			name: "a storage that the cluster allows no content on", guest: "scsi0: tank:100/a.raw\n",
+			own:     pve.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent images\n"},
+			cluster: pve.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent none\n"},
+			want:    map[string]string{"storage.cfg": "tank content none images"},
+		},
+		{
+			name: "a local disk that is named after a guest of another node", guest: "scsi0: local-lvm:vm-200-disk-0\n",
+			cluster: pve.Database{"nodes/n1/qemu-server/200.conf": "memory: 48\n"}, warning: "vm-200-disk-0",
+		},
+		{
+			name:    "a local disk of another node that is named after the guest",
+			cluster: pve.Database{"nodes/n1/qemu-server/200.conf": "scsi0: local-lvm:vm-100-disk-0\n"}, warning: "vm-100-disk-0",
+		},
 		{name: "another release", own: pve.Database{"?release": "8.4"}, cluster: pve.Database{"?release": "9.1"}, warning: "Proxmox VE 8"},
 		{name: "a SPICE console", guest: "vga: qxl\n", own: pve.Database{"?running": "vm:100"}, warning: "SPICE"},
 		{
@@ -270,12 +284,17 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 			cluster: pve.Database{"sdn/subnets.cfg": "subnet: z-10.1.0.0-24\n\tvnet dmz\n\tgateway 10.1.0.254\n"},
 		},
 		{
-			name: "a disk that is named after a guest of the cluster", guest: "scsi0: local-lvm:vm-200-disk-0\n",
+			name: "a shared disk that is named after a guest of the cluster", guest: "scsi0: nas:200/vm-200-disk-0.raw\n",
+			own:     pve.Database{"storage.cfg": nasStorage},
 			cluster: pve.Database{"nodes/n1/qemu-server/200.conf": "memory: 48\n"}, want: "vm-200-disk-0",
 		},
 		{
-			name:    "a disk of the cluster that is named after the guest",
-			cluster: pve.Database{"nodes/n1/qemu-server/200.conf": "scsi0: local-lvm:vm-100-disk-0\n"}, want: "vm-100-disk-0",
+			name: "a local disk that is named after a guest on the same node", guest: "scsi0: local-lvm:vm-200-disk-0\n",
+			cluster: pve.Database{"nodes/n2/qemu-server/200.conf": "memory: 48\n"}, want: "vm-200-disk-0",
+		},
+		{
+			name: "a shared disk of the cluster that is named after the guest", want: "vm-100-disk-0",
+			cluster: pve.Database{"storage.cfg": nasStorage, "nodes/n1/qemu-server/200.conf": "scsi0: nas:100/vm-100-disk-0.raw\n"},
 		},
 		{name: "a backup is running", guest: "lock: backup\n", want: "vm:100 is locked (backup)"},
 		{name: "it is under HA", own: pve.Database{"ha/resources.cfg": "vm: 100\n"}},
