@@ -122,7 +122,7 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 	isHostKey := strings.Contains(login.message, "Host key verification failed")
 	isDenied := strings.Contains(login.message, "Permission denied")
 	dialled := failedPort.FindStringSubmatch(login.message)
-	isRefusedByUnread := !target.isKnown && strings.Contains(login.message, "Connection refused")
+	isRefusedByUnread := !target.isKnown && len(target.ports) == 0 && strings.Contains(login.message, "Connection refused")
 	if isRefusedByUnread { // the nodes of a cluster usually have the same port
 		target.ports = source.ports
 	}
