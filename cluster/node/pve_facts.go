@@ -41,6 +41,9 @@ type PVE struct {
 
 	Recovered []string            // guests that were recovered on other nodes while this one was down, and that undrain brings back
 	Onboot    map[string][]string // by offline node, the configuration files of the guests that start at boot
+	Templates map[string][]string // by offline node, the configuration files of the templates
+
+	RecoveredByNode map[ID][]string // Recovered of every node
 
 	Addresses map[string]string // the management address of each peer, at which Proxmox VE logs in to it
 	CA        string            // the hash of the certificate authority, which each cluster has for itself; "" if there is none
@@ -119,7 +122,8 @@ func parsePVE(sec map[string]Section) *PVE {
 			p.Peers = append(p.Peers, PVEPeer{name, n.Online == 1})
 			p.noteAddress(name, n.IP)
 		}
-		p.Recovered = parseRecovered(sec["pverecovered"].Unchecked(), members.Nodelist[members.Nodename].ID)
+		p.RecoveredByNode = parseRecovered(sec["pverecovered"].Unchecked())
+		p.Recovered = p.RecoveredByNode[members.Nodelist[members.Nodename].ID]
 	}
 	lent, asked := sec["pvelent"]
 	p.HasKeyCopy = asked && lent.status == 0
@@ -136,13 +140,19 @@ func parsePVE(sec map[string]Section) *PVE {
 	return p
 }
 
-// parseRecovered returns the guests of one node from the paths of the records of script/lost_ops.sh.
-func parseRecovered(paths string, id ID) []string {
-	var guests []string
+// parseRecovered returns the guests of each node from the paths of the records of script/lost_ops.sh.
+func parseRecovered(paths string) map[ID][]string {
+	var guests map[ID][]string
 	for file := range strings.FieldsSeq(paths) {
-		if guest, isOwn := strings.CutPrefix(path.Base(file), fmt.Sprintf("recovered-%d-", id)); isOwn {
-			guests = append(guests, guest)
+		var id ID
+		var guest string
+		if _, err := fmt.Sscanf(path.Base(file), "recovered-%d-%s", &id, &guest); err != nil {
+			continue
 		}
+		if guests == nil {
+			guests = map[ID][]string{}
+		}
+		guests[id] = append(guests[id], guest)
 	}
 	return guests
 }
@@ -180,13 +190,20 @@ func (p *PVE) parseTree(sec map[string]Section) {
 			p.Homes[name] = nil
 		}
 	}
-	for line := range strings.FieldsSeq(sec["pveonboot"].Unchecked()) {
+	p.Onboot, p.Templates = filesByNode(sec["pveonboot"].Unchecked()), filesByNode(sec["pvetemplates"].Unchecked())
+}
+
+// filesByNode groups paths that are relative to /etc/pve/nodes.
+func filesByNode(paths string) map[string][]string {
+	var files map[string][]string
+	for line := range strings.FieldsSeq(paths) {
 		name, file, _ := strings.Cut(line, "/")
-		if p.Onboot == nil {
-			p.Onboot = map[string][]string{}
+		if files == nil {
+			files = map[string][]string{}
 		}
-		p.Onboot[name] = append(p.Onboot[name], file)
+		files[name] = append(files[name], file)
 	}
+	return files
 }
 
 // HasLonePmxcfs reports whether pmxcfs runs alone although corosync runs. A

@@ -110,6 +110,9 @@ func timeoutWords(timeout time.Duration) []string {
 // RunGuests unlocks, resumes or starts those of the guests that are down because of clusterctl.
 func RunGuests(guests []string) Op { return Op{Kind: KindRunGuests, Name: join(guests)} }
 
+// RunAllGuests is RunGuests, and fails unless all of the guests then run on the node, whatever the reason.
+func RunAllGuests(guests []string) Op { return RunGuests(append([]string{"all"}, guests...)) }
+
 // CheckGuestsAlive fails, once for each, for migrated guests that have gone down without a task.
 func CheckGuestsAlive(guests []string) Op { return Op{Kind: KindCheckGuestsAlive, Name: join(guests)} }
 

@@ -46,7 +46,7 @@ put_pve_files() {
   fi
 }
 
-# put_onboot_guests: records the guests of offline nodes that start at boot. It is a part of put_pve_files.
+# put_onboot_guests: records the guests of offline nodes that start at boot, and their templates. It is a part of put_pve_files.
 # shellcheck disable=SC2016 # awk, not shell
 put_onboot_guests() {
   local line files=() offline='"([^"]+)": *\{[^}]*"online": *0'
@@ -60,6 +60,7 @@ put_onboot_guests() {
     is_current && tolower($0) ~ /^onboot: *(1|on|yes|true)/ { onboot[FILENAME] }
     is_current && tolower($0) ~ /^template: *(1|on|yes|true)/ { template[FILENAME] }
     END { for (file in onboot) if (!(file in template)) print file }' "${files[@]}")"
+  put pvetemplates 0 "$(grep -liE '^template: *(1|on|yes|true)' "${files[@]}")"
 }
 
 put_pmxcfs() {

@@ -204,6 +204,7 @@ shut_down_guest() { # GUEST
 migrate_guest() { # GUEST NODE
   local change state
   is_ours_to_handle "$1" || return 0
+  check_no_newer_data "$1" "$2" || return
   state=$(print_guest_state "$1")
   if is_listed back "$name"; then
     is_wanted_by "$(print_node_id "$2")" || return 0
@@ -227,6 +228,12 @@ migrate_guest() { # GUEST NODE
     [ -z "$change" ] || fail "$change" || return # the job is newer than the plan
   fi
   migrate_with_receipt "$1" "$2" "$state"
+}
+
+check_no_newer_data() { # GUEST NODE: a migration runs even a disabled replication job, which overwrites the node's disks
+  local record
+  record=$(list_records_with_datasets "$(print_node_id "$2")" "$1") || return
+  [ -z "$record" ] || fail "the migration would overwrite the data that $1 left on $2 when that node failed; run clusterctl undrain $2 first"
 }
 
 # shellcheck disable=SC2016 # awk, not shell

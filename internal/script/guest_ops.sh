@@ -76,7 +76,11 @@ list_ha_guests_here() {
 # --- After they have arrived ---
 
 op_runguests() {
-  run_guests "$name"
+  local down
+  run_guests "$name" || return
+  is_listed all "$name" || return 0
+  down=$(drop_listed "$name" "all $(list_running_guests)")
+  [ -z "$down" ] || fail "these guests were changed outside this operation, and are not running on this node: $(on_one_line "$down")"
 }
 
 # op_aliveguests: a crash looks like a shutdown from inside, so the guest is not started, and the admin is told once.

@@ -68,6 +68,20 @@ drop_receipt() { # GUEST
   rm -f "$RECEIPTS/$1"
 }
 
+print_record_path() { # NODE-ID GUEST: the record of a recovery; see lost_ops.sh
+  echo "$RECEIPTS/recovered-$1-$2"
+}
+
+# shellcheck disable=SC2016 # for the inner shell
+list_records_with_datasets() { # NODE-ID GUEST: NODE-ID may be a pattern
+  timeout -s KILL 20 bash -ec '
+    for file in $1; do
+      [ ! -e "$file" ] || awk "NF > 2 { print FILENAME }" "$file"
+    done
+    [ -e /etc/pve/local ]' bash "$(print_record_path "$1" "$2")" ||
+    fail "cannot read $RECEIPTS (see systemctl status pve-cluster)"
+}
+
 is_wanted_by() { # NODE-ID
   [[ ,$receipt_homes, == *",$1,"* ]]
 }

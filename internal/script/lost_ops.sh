@@ -2,13 +2,15 @@
 #
 # The lost node cannot list the guests that it wants back. So each has a record beside its receipt until undrain, with these words:
 #
-#   TIME JOB DATASET...
+#   TIME JOBS DATASET...
 #
-# JOB is the replication job that was disabled, or a dash. The datasets are the lost node's own copies of the replicated disks.
+# JOBS are the replication jobs that were disabled, with commas, or a dash. The datasets are the lost node's own copies of the
+# replicated disks. They are listed until they have been set aside.
 # Needs: guest_receipts.sh guest_state.sh guests.sh ha.sh json.sh lost_probe.sh pve.sh
 
-print_record_path() { # NODE-ID GUEST
-  echo "$RECEIPTS/recovered-$1-$2"
+write_record() { # PATH WORDS: an empty record would protect nothing, so it is replaced in one step
+  local new=$RECEIPTS/new-${1##*/}
+  echo "$2" >"$new" && mv "$new" "$1"
 }
 
 list_online_nodes() {
@@ -68,7 +70,7 @@ op_recoverguest() {
   own_id=$n claim_guest "$guest"
   write_receipt "$guest" "$own_id" "$state" "$receipt_homes" || return 1
   if [ "$n" != 0 ]; then
-    printf '%(%s)T %s %s\n' -1 "$job" "$datasets" >"$(print_record_path "$n" "$guest")" || return 1
+    write_record "$(print_record_path "$n" "$guest")" "$(date +%s) $job $datasets" || return 1
   fi
   check_not_member "$lost" || return
   move_guest_file "$guest" "$lost" "$ha_node" || return 1
@@ -132,7 +134,7 @@ op_awaitrecovery() {
 
 # shellcheck disable=SC2016 # Perl, not shell
 describe_ha_recovery() { # prints those of the guests in $name that HA has yet to start
-  local online status guest state node running_flag awaited=''
+  local online status guest state node running_flag awaited=$name stopped=''
   online=$(list_online_nodes) || return
   status=$(print_ha_file /etc/pve/ha/manager_status) || fail "cannot read /etc/pve/ha (see systemctl status pve-cluster)" || return
   status=$(json_rows 'my $all = $_->{service_status}; map { [$_, @{$all->{$_}}{qw(state node running)}] } sort keys %$all' <<<"$status")
@@ -140,35 +142,46 @@ describe_ha_recovery() { # prints those of the guests in $name that HA has yet t
     is_listed "$guest" "$name" || continue
     case $state in
     error) fail "HA failed to start $guest on $node" || return ;;
-    stopped | request_stop) ;; # its owner has asked for that
-    *) [[ $state == started && $running_flag == 1 ]] && is_listed "$node" "$online" || awaited+=" $guest" ;;
+    stopped | request_stop) stopped+=" $guest" ;;
+    started)
+      [ "$running_flag" = 1 ] || continue
+      is_listed "$node" "$online" || continue
+      ;;
+    *) continue ;;
     esac
+    awaited=$(drop_listed "$awaited" "$guest")
   done <<<"$status"
-  [ -z "$awaited" ] || echo "HA has not started$awaited yet"
+  if [ -n "$awaited" ]; then
+    echo "HA has not started $(on_one_line "$awaited") yet"
+  elif [ -n "$stopped" ]; then
+    fail "HA did not start these guests, because they were stopped outside this operation:$stopped"
+  fi
 }
 
 # --- When it has returned ---
 
 op_claimrecovered() {
-  local guest record since datasets dataset
+  local guest record since jobs datasets dataset
   op_writable && adopt_displaced && read_nodes || return 1
   for guest in $name; do
     record=$(print_record_path "$own_id" "$guest")
     [ -e "$record" ] || continue
-    read -r since _ datasets <"$record" && read_guest "$guest" || return 1
+    read -r since jobs datasets <"$record" && read_guest "$guest" || return 1
     if [ "$guest_node" != "$ha_node" ]; then # otherwise the disks are in use again
       for dataset in $datasets; do
         set_dataset_aside "$guest" "$dataset" "$since" || return 1
       done
     fi
+    write_record "$record" "$since $jobs" || return 1
   done
   add_lines "$DISPLACED" "receipts"$'\n'"${name// /$'\n'}" || return 1
 }
 
 # set_dataset_aside GUEST DATASET TIME: Proxmox VE ignores the new name, so the next replication sends the whole disk.
+# The base volume of a template keeps its name: it never changes, and linked clones depend on it.
 set_dataset_aside() {
   local datasets kept
-  [[ $2 =~ ^[[:alnum:]].*/(vm|subvol|base|basevol)-${1#*:}-[^/]+$ && $3 =~ ^[0-9]+$ ]] || return 0
+  [[ $2 =~ ^[[:alnum:]].*/(vm|subvol)-${1#*:}-[^/]+$ && $3 =~ ^[0-9]+$ ]] || return 0
   kept=${2%/*}/before-recovery-$3-${2##*/}
   datasets=$(timeout -s KILL 60 zfs list -H -o name -t volume,filesystem) || return
   is_listed "${2%/*}" "$datasets" || fail "cannot save the old disks of $1: ZFS dataset ${2%/*} is not available (see zpool status)" || return
@@ -181,11 +194,30 @@ set_dataset_aside() {
 
 # op_forgetrecovered: comes after the migrations, because a job that is running would make them fail.
 op_forgetrecovered() {
-  local guest record job
+  local guest record jobs
   op_writable && read_nodes || return 1
   for guest in $name; do
     record=$(print_record_path "$own_id" "$guest")
     [ -e "$record" ] || continue
-    read -r _ job _ <"$record" && switch_replication_job enable "$job" && rm -f "$record" || return 1
+    read -r _ jobs _ <"$record" && release_jobs "$guest" "$jobs" && rm -f "$record" || return 1
   done
+}
+
+# release_jobs GUEST JOBS: enables the jobs. If a second failed node has newer data of the guest, its record takes them over instead.
+release_jobs() {
+  local other job since jobs datasets
+  [ "$2" != - ] || return 0
+  other=$(list_records_with_datasets '*' "$1") || return
+  other=$(grep -m 1 -vxF "$(print_record_path "$own_id" "$1")" <<<"$other")
+  if [ -z "$other" ]; then
+    for job in ${2//,/ }; do
+      switch_replication_job enable "$job" || return
+    done
+    return
+  fi
+
+  read -r since jobs datasets <"$other" || return
+  jobs=$(tr , '\n' <<<"$jobs,$2" | grep -vx -e - | sort -u | paste -s -d ,)
+  write_record "$other" "$since $jobs $datasets" || return
+  warn "replication job $2 will stay disabled until you undrain the other node from which $1 was recovered"
 }

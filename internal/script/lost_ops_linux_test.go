@@ -37,6 +37,10 @@ func TestTheRecoveryOfAGuest(t *testing.T) {
 		back    = "send n2 migrate 'vm:100=n1 back'; send n1 reviveguests any; send_op n1 forgetrecovered vm:100; "
 		result  = "print_result; cat job 2>/dev/null; "
 		located = "print_result | head -n 1; "
+		quietly = "exec 2>/dev/null; "
+		// n3 has failed too, and has newer data of the guest.
+		second  = "echo '5 - tank/vm-100-disk-0' >$RECEIPTS/recovered-3-vm:100; "
+		awaitHA = quietly + "print_ha_file() { :; }; json_rows() { echo \"$rows\"; }; name=vm:100 describe_ha_recovery; echo $?"
 	)
 	for name, c := range map[string]struct{ events, want string }{
 		"each step can be repeated": {take + take + start + start + located + "cat job", "running on n2\ndisable"},
@@ -57,8 +61,23 @@ func TestTheRecoveryOfAGuest(t *testing.T) {
 			"tank\ntank/before-recovery--vm--disk-\ntank/vm--disk-"},
 		"a disk that is in use again is not renamed": {
 			take + "on n2; qm migrate 100 n1; " + claim + "cat datasets", "tank\ntank/vm-100-disk-0"},
-		"the pool is not imported":  {take + ": >datasets; " + claim + "echo $?", "1"},
-		"the node has been removed": {take + start + "send n2 forgethomes 1; " + result, "running on n2\ndisable"},
+		"no migration overwrites the newer disk": {
+			quietly + take + start + "send n2 migrate 'vm:100=n1 away'; send n2 migrate 'vm:100=n1 back'; " + located, "running on n2"},
+		"the disk of a template is not renamed": {
+			"echo tank/base-100-disk-0 >>datasets; send_op n2 recoverguest 'vm:100 n1 any 100-0 tank/base-100-disk-0'; " + claim + "tail -n 1 datasets",
+			"tank/base-100-disk-0"},
+		"a second failure keeps the job disabled": {
+			quietly + take + start + second + claim + "{ " + back + "} >/dev/null; cat job $RECEIPTS/recovered-*", "disable\n5 100-0 tank/vm-100-disk-0"},
+		"the second undrain enables the job": {
+			quietly + take + start + second + claim + "{ " + back + "send_op n3 claimrecovered vm:100; send_op n3 forgetrecovered vm:100; } >/dev/null; cat job",
+			"enable"},
+		"all guests have started":    {take + "send_op n2 runguests 'all vm:100'; echo $?", "0"},
+		"a guest has been skipped":   {quietly + "send_op n2 runguests 'all vm:100'; echo $?", "1"},
+		"HA has started the guest":   {"rows='vm:100 started n2 1'; " + awaitHA, "0"},
+		"HA has stopped the guest":   {"rows='vm:100 stopped n2 -'; " + awaitHA, "1"},
+		"HA does not list the guest": {"rows=''; " + awaitHA, "HA has not started vm:100 yet\n0"},
+		"the pool is not imported":   {take + ": >datasets; " + claim + "echo $?", "1"},
+		"the node has been removed":  {take + start + "send n2 forgethomes 1; " + result, "running on n2\ndisable"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

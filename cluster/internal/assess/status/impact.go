@@ -72,12 +72,15 @@ func resourceImpact(state *crm.State) []Impact {
 	return impact
 }
 
-// guestImpact lists the guests that should be running on nodes that are offline, and those that HA has given up.
+// guestImpact lists the guests that may have been running on nodes that are offline, and those that HA has given up.
 func guestImpact(v *view.View) []Impact {
 	var impact []Impact
 	for _, dead := range v.NodesIn(view.Unreachable) {
 		for _, id := range pve.GuestsMeantToRun(v, dead.Name) {
 			impact = append(impact, Impact{ImpactGuest, id, dead.Name, fmt.Sprintf("guest %s is on %s, which is offline", id, dead.Name)})
+		}
+		for _, id := range pve.GuestsThatMayHaveRun(v, dead.Name) {
+			impact = append(impact, Impact{ImpactGuest, id, dead.Name, fmt.Sprintf("guest %s may have been running on %s, which is offline", id, dead.Name)})
 		}
 	}
 	for _, g := range pve.ReadHA(v).Guests {

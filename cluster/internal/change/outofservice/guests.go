@@ -171,13 +171,14 @@ func (b builder) returnActs() []node.Act {
 }
 
 // returnDisplaced brings back the guests that an earlier operation has moved away or shut down. One that someone else has
-// changed stays as it is. One on a node that does not answer waits for the next undrain.
+// changed stays as it is. One on a node that does not answer waits for the next undrain. So does one that was
+// recovered, because only undrain saves the disks that its migration would overwrite.
 func (b builder) returnDisplaced() []node.Step {
 	n := b.v.Node(b.Nodes[0])
 	if !pve.WantsGuestsBack(n) {
 		return nil
 	}
-	return b.returnGuests(n.Facts.PVE.Displaced)
+	return b.returnGuests(lists.Without(n.Facts.PVE.Displaced, pve.RecoveredFrom(b.v, n.Name)))
 }
 
 // returnAllGuests is returnDisplaced, and includes the guests that were recovered while the node was down.

@@ -198,6 +198,7 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost pve.LostNode, moved
 	if v.Node(lost.Name) != nil {
 		remedy = howto.Join(
 			howto.Step("Replication to "+lost.Name+" will be disabled, so that the newer data on its disks is not overwritten when it returns"),
+			howto.Step("Until you run undrain, a manual or HA migration to "+lost.Name+" will overwrite that data"),
 			howto.If("When the node is back, save those disks under new names, move the guests back and resume replication",
 				howto.Tool("undrain", lost.Name)))
 	}
@@ -208,7 +209,12 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost pve.LostNode, moved
 // warnOfReturnWithQuorum warns if the absent nodes need nobody else to start guests, as after clusterctl expected.
 func warnOfReturnWithQuorum(ps *problem.Problems, v *view.View) {
 	absent := view.NamesOf(v.NodesIn(view.Unreachable))
-	if len(absent) > 1 && v.QuorumModel().CouldHaveQuorum(absent, false) {
+	switch {
+	case len(absent) == 0 || !v.QuorumModel().HasQuorumAfterColdStart(absent, false):
+	case len(absent) == 1:
+		ps.Warn(problem.CodeGuests, absent[0], "Keep the node powered off until you are sure that it can reach the other nodes.",
+			"the node has quorum on its own when it boots, and would start the same guests if it cannot reach the other nodes")
+	default:
 		ps.Warn(problem.CodeGuests, "", "Keep all of these nodes powered off. Later, boot one at a time, and wait for it to join.",
 			"%s have enough votes for a quorum of their own, and would start the same guests if they cannot reach the other nodes",
 			problem.AndList(absent))
@@ -267,7 +273,7 @@ func planGuestStarts(moved []pve.RecoveredGuest) []node.Step {
 
 	start := node.Act{Nodes: slices.Sorted(maps.Keys(ids))}
 	for _, name := range start.Nodes {
-		start.Ops = append(start.Ops, op.RunGuests(ids[name]).On(name))
+		start.Ops = append(start.Ops, op.RunAllGuests(ids[name]).On(name))
 	}
 	return []node.Step{{ID: "run", What: "start the guests on " + problem.AndList(start.Nodes), Class: node.ClassPrepare, Do: start}}
 }

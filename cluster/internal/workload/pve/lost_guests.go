@@ -182,7 +182,7 @@ func (p lostPlacement) useReplica(fate *RecoveredGuest, g RunningGuest) {
 			fate.Datasets = lists.AppendNew(fate.Datasets, p.datasetOf(v))
 		}
 	}
-	if job, _ := p.findJobBetween(g, fate.To); job.isActive() {
+	if job := p.findJobToLostNode(g, fate.To); job.isActive() {
 		fate.Job = job.id
 	}
 }
@@ -264,6 +264,16 @@ func (p lostPlacement) findJobBetween(g RunningGuest, name string) (replicationJ
 		return job, true
 	}
 	return p.findJob(g.ID, name)
+}
+
+// findJobToLostNode returns the job that would overwrite the lost node's disks once a guest is on its target. Proxmox VE reverses
+// the job to that target, unless it has already reversed another one during a recovery that was undone (ReplicationState.pm, job_status).
+func (p lostPlacement) findJobToLostNode(g RunningGuest, target string) replicationJob {
+	job, exists := p.findJob(g.ID, g.node)
+	if !exists {
+		job, _ = p.findJob(g.ID, target)
+	}
+	return job
 }
 
 // BackupJobsOn returns the backup jobs that run only on a node, and so do not cover the guests that leave it.

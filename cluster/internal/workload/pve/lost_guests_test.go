@@ -134,3 +134,23 @@ func TestTheCertificateHasTheManagementAddressOfALostNode(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestTheJobToTheLostNodeIsDisabledAfterAnUndoneRecovery(t *testing.T) {
+	jobs := texts{"replication.cfg": "local: 1-0\n\ttarget n3\n\tsource n1\n\nlocal: 1-1\n\ttarget n2\n\tsource n1"}
+	g := lostN3(t, jobs, nil, texts{"snapshots": "tank/vm-1-disk-0@__replicate_1-1_9__"},
+		"vm:1\nscsi0: tank:vm-1-disk-0").PlaceGuests(RecoveryOptions{FromReplica: true})[0]
+	if g.To != "n2" || g.Job != "1-0" {
+		t.Errorf("got %+v", g)
+	}
+}
+
+func TestARecoveredGuestDoesNotMigrateToItsOldNode(t *testing.T) {
+	const guest = "vm:1\nscsi0: tank:vm-1-disk-0"
+	for _, recovered := range [][]string{nil, {"vm:1"}} {
+		s := siteOf(t, texts{"replication.cfg": "local: 1-0\n\ttarget n3\n\tdisable 1"}, running(guest), nil, nil)
+		s.v.Node("n3").Facts.PVE.Recovered = recovered
+		if g := s.Forecast(migrateN1, false).Guests[0]; (g.To == "n3") != (recovered == nil) {
+			t.Errorf("recovered %v: got %+v", recovered, g)
+		}
+	}
+}

@@ -81,6 +81,23 @@ func GuestsMeantToRun(v *view.View, name string) []string {
 	return ids
 }
 
+// GuestsThatMayHaveRun returns the guests of an offline node that have neither onboot nor HA, except for templates.
+func GuestsThatMayHaveRun(v *view.View, name string) []string {
+	member := v.PVEMember()
+	if member == nil {
+		return nil
+	}
+
+	var ids []string
+	ha := haOf(member.PVE)
+	for _, file := range lists.Without(guestFiles(member.PVE, name), slices.Concat(member.PVE.Onboot[name], member.PVE.Templates[name])) {
+		if id := guestIDOf(file); ha.findGuest(id) < 0 {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 // ReadLostNodes asks the members about the guests of lost nodes. At least one member must have /etc/pve.
 func ReadLostNodes(ctx context.Context, v *view.View, nodes map[string]node.Node, names []string) (*LostNodes, error) {
 	inventory, err := ReadInventoryForFailures(ctx, v, nodes)

@@ -23,6 +23,24 @@ func WantedBack(f *node.Facts) []string {
 	return lists.AppendNew(slices.Clone(f.PVE.Displaced), f.PVE.Recovered...)
 }
 
+// RecoveredFrom returns the guests that were recovered while a node was down. It also asks a member, because the node's own
+// /etc/pve is out of date until the node has rejoined.
+func RecoveredFrom(v *view.View, name string) []string {
+	n := v.Node(name)
+	if n == nil {
+		return nil
+	}
+
+	var ids []string
+	if n.Facts != nil && n.Facts.PVE != nil {
+		ids = slices.Clone(n.Facts.PVE.Recovered)
+	}
+	if member := v.PVEMember(); member != nil && n.Conf != nil {
+		ids = lists.AppendNew(ids, member.PVE.RecoveredByNode[n.Conf.ID]...)
+	}
+	return ids
+}
+
 // ForgetReceipts returns the step in which a member drops the receipts of nodes that have left, or nil if they have none.
 // A node that does not answer may have some.
 func ForgetReceipts(v *view.View, gone []*view.Node, member string) []node.Step {

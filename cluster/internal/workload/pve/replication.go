@@ -178,7 +178,9 @@ func (s *Site) whatEndsReplication(id, name string) string {
 // HA forces its migrations, so checkReplicasOfHA judges those.
 func (s *Site) whatReplicationForbids(g RunningGuest, name string, isHA bool) string {
 	job, _ := s.findJob(g.ID, name)
-	switch {
+	switch reason := s.whatAwaitsUndrain(g.ID, name); {
+	case reason != "":
+		return reason
 	case job.isBeingRemoved:
 		return fmt.Sprintf("the guest's replication job to %s is being removed", name)
 	case isHA:
@@ -187,6 +189,15 @@ func (s *Site) whatReplicationForbids(g RunningGuest, name string, isHA bool) st
 		return "the guest's replication jobs are being removed"
 	}
 	return s.whatEndsReplication(g.ID, name)
+}
+
+// whatAwaitsUndrain returns why a guest must not migrate to the node from which it was recovered, or "".
+// The migration would run the disabled job, and overwrite the newer data on that node.
+func (s *Site) whatAwaitsUndrain(id, name string) string {
+	if !slices.Contains(RecoveredFrom(s.v, name), id) {
+		return ""
+	}
+	return fmt.Sprintf("the guest was recovered from %s, so run clusterctl undrain %[1]s first", name)
 }
 
 // isReplicable reports whether jobs copy a volume.

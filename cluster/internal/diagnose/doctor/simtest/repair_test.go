@@ -123,6 +123,8 @@ func TestTheImpactNamesTheWorkOfALostNode(t *testing.T) {
 	v := (*view.View)(w.ExaminedView(t))
 	n1 := v.Node("n1").Facts
 	n1.PVE.Homes = map[string][]string{"n1": {"qemu-server/100.conf"}, "n3": {"lxc/101.conf", "qemu-server/102.conf", "qemu-server/103.conf"}}
+	n1.PVE.Homes["n3"] = append(n1.PVE.Homes["n3"], "qemu-server/104.conf")
+	n1.PVE.Templates = map[string][]string{"n3": {"qemu-server/104.conf"}}
 	n1.PVE.Onboot = map[string][]string{"n3": {"lxc/101.conf"}}
 	n1.PVE.Files["ha/manager_status"] = `{"service_status":{"vm:102":{"node":"n3","state":"started"}}}`
 	n1.Pacemaker = &crm.State{
@@ -139,7 +141,7 @@ func TestTheImpactNamesTheWorkOfALostNode(t *testing.T) {
 	for _, down := range status.FindImpact(v) {
 		got = append(got, down.ID)
 	}
-	if want := []string{"lost", "stopped", "ct:101", "vm:102"}; !slices.Equal(got, want) {
+	if want := []string{"lost", "stopped", "ct:101", "vm:102", "vm:103"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

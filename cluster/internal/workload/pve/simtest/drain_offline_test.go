@@ -2,13 +2,17 @@ package simtest
 
 import (
 	"errors"
+	"slices"
 	"syscall"
 	"testing"
 
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/clustertest/dryrun"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -51,5 +55,29 @@ func TestDrainOfflineRefusesANodeThatMayRunItsGuests(t *testing.T) {
 				t.Errorf("got %v, want %s", err, c.want)
 			}
 		})
+	}
+}
+
+func TestStartLeavesARecoveredGuestWhereItIs(t *testing.T) {
+	for _, recovered := range [][]string{nil, {"vm:100"}} {
+		w := clustertest.WithPVE(t, 3, 3)
+		for _, m := range w.Machines() {
+			m.SetShared("nodes/n1/qemu-server/100.conf", "memory: 512")
+		}
+		w.Machine("n3").Stop("corosync")
+		w.Settle()
+		v := w.View(t)
+		v.Nodes[2].Facts.PVE.Displaced = []string{"vm:100"}
+		for _, member := range v.Nodes[:2] { // n3 has not seen the record yet
+			member.Facts.PVE.RecoveredByNode = map[node.ID][]string{3: recovered}
+		}
+
+		p, err := dryrun.Start(planner.ServiceSpec{Nodes: []string{"n3"}}, v)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if migrates := slices.ContainsFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindMigrateGuests) }); migrates != (recovered == nil) {
+			t.Errorf("recovered %v: steps %+v", recovered, p.Steps)
+		}
 	}
 }

@@ -1,0 +1,4 @@
+package planner
+
+// WarnOfReturnWithQuorum needs only a view, unlike DrainOffline.
+var WarnOfReturnWithQuorum = warnOfReturnWithQuorum
