@@ -1,5 +1,5 @@
 # The Ops that give a guest of a standalone Proxmox VE machine another id; see internal/op/transfer.go.
-# Needs: guest_state.sh guests.sh transfer.sh volumes.sh
+# Needs: guest_state.sh guests.sh pve.sh pve_files.sh volumes.sh
 
 # Files in the operation's directory say how far the change has got, so that it can continue or turn back from any point:
 #   guest-OLD.backups   the checks have passed; it lists the backups that the operation protects

@@ -1,5 +1,5 @@
 # The Ops by which a machine of Proxmox VE brings its guests into a cluster.
-# Needs: pmxcfs.sh pve.sh units.sh
+# Needs: pmxcfs.sh pve.sh pve_files.sh units.sh
 
 # In all of them, name is the machine's directory in /etc/pve/nodes. The blob has the items that op/transfer.go describes.
 
@@ -31,11 +31,6 @@ is_transferable() { # KIND FILE
   esac
 }
 
-# find_guest ID: prints the path of a guest's configuration on any node, or fails.
-find_guest() {
-  compgen -G "/etc/pve/nodes/*/qemu-server/$1.conf" || compgen -G "/etc/pve/nodes/*/lxc/$1.conf"
-}
-
 # find_unlisted_guest KINDS: prints the id of a guest in the machine's directory that is no item of these kinds, or fails.
 find_unlisted_guest() {
   local file
@@ -45,16 +40,6 @@ find_unlisted_guest() {
       return
     fi
   done
-  return 1
-}
-
-# write_pve_file FILE: replaces a file below /etc/pve with standard input. pmxcfs refuses a guest whose id is in use.
-write_pve_file() {
-  local target=/etc/pve/$1
-  local draft=$target.tmp.$$
-  [ -d "${target%/*}" ] || mkdir -p "${target%/*}" || return
-  cat >"$draft" && mv -f "$draft" "$target" && return
-  rm -f "$draft"
   return 1
 }
 
