@@ -34,6 +34,8 @@ type Recording struct {
 	Repair [][]string // the commands that have repaired the real cluster
 	Calls  []Call
 
+	LockedOut []string `json:",omitempty"` // the nodes that have refused the login
+
 	mu sync.Mutex
 }
 
@@ -75,6 +77,9 @@ func (r *Recording) Record(ctx context.Context) context.Context {
 func (r *Recording) Replay(ctx context.Context) (*cluster.Client, context.Context) {
 	answers := &node.AnswerCache{}
 	connect := func(_ context.Context, n node.PlanNode) (node.Node, error) {
+		if slices.Contains(r.LockedOut, n.Name) {
+			return nil, &cluster.NodeError{Node: n.Name, Code: cluster.CodeAuth, Err: errors.New("the node refuses the login")}
+		}
 		if !slices.ContainsFunc(r.Calls, func(c Call) bool { return c.Node == n.Name }) {
 			return nil, &cluster.NodeError{Node: n.Name, Code: cluster.CodeUnreachable, Err: errors.New("the node was not recorded")}
 		}

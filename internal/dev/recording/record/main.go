@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/dev/recording"
 	"clusterctl/ssh"
 )
@@ -35,6 +36,15 @@ func run(args []string) error {
 	client := cluster.Client{Connector: &cluster.Connector{Dialer: dialer}, SkipFenceTest: true}
 	if _, err := client.Diagnose(r.Record(context.Background()), r.SeedNodes()); err != nil {
 		return err
+	}
+
+	for _, seed := range r.SeedNodes() {
+		n, err := client.Connector.Node(context.Background(), seed)
+		if err == nil {
+			n.Close()
+		} else if problem.ProblemsOf(err).HasCode(problem.CodeAuth, seed.Name) {
+			r.LockedOut = append(r.LockedOut, seed.Name)
+		}
 	}
 	return r.Save(args[0])
 }
