@@ -56,12 +56,12 @@ func (r Recovery) Describe() string {
 
 // DescribeProspect says in one line where the guest could run.
 func (r Recovery) DescribeProspect() string {
-	switch {
-	case r.Way == OnShared:
+	switch r.Way {
+	case OnShared:
 		return fmt.Sprintf("%s can run on %s: its disks are shared", r.ID, r.To)
-	case r.Way == FromReplica:
+	case FromReplica:
 		return fmt.Sprintf("%s can run on %s from a replica that is %s old", r.ID, r.To, DescribeAge(r.ReplicaSeconds))
-	case r.Way == NotRecovered:
+	case NotRecovered:
 		return fmt.Sprintf("%s cannot run elsewhere: %s", r.ID, r.Reason)
 	}
 	return Recovery{ID: r.ID, Way: r.Way, Starts: r.Starts, Reason: r.Reason}.Describe()
