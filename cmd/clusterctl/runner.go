@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -173,24 +171,18 @@ func (runner *taskRunner) isTimeout(err error) bool {
 	return hasExpired && (errors.Is(err, timeoutError{runner.timeout}) || errors.Is(err, context.DeadlineExceeded))
 }
 
-// withTimeoutProblem returns the problems of err, one of which has the code "timeout". A general problem that already
-// reports the timeout gets that code, so that nothing is said twice.
+// withTimeoutProblem returns the problems of err, one of which has the code "timeout". An error's own cause is its first
+// problem. If that has neither a node nor a code, it becomes the timeout, so that nothing is said twice.
 func (runner *taskRunner) withTimeoutProblem(problems problem.Problems, err error) problem.Problems {
-	message := timeoutError{runner.timeout}.Error()
-	i := slices.IndexFunc(problems, func(p problem.Problem) bool {
-		isGeneral := p.Node == "" && p.Code == problem.CodeFailed
-		return isGeneral && (strings.Contains(p.Message, message) || p.Message == context.DeadlineExceeded.Error())
-	})
-	if i < 0 {
-		i = len(problems)
-		problems = append(problems, problem.Problem{Severity: problem.Error})
+	expired := timeoutError{runner.timeout}
+	timeout := &problems[0]
+	if timeout.Node != "" || timeout.Code != problem.CodeFailed {
+		problems = append(problems, problem.Problem{Severity: problem.Error, Message: expired.Error()})
+		timeout = &problems[len(problems)-1]
+	} else if !errors.Is(err, expired) { // it only says "context deadline exceeded"
+		timeout.Message = expired.Error()
 	}
-
-	timeout := &problems[i]
 	timeout.Code = problem.CodeTimeout
-	if !strings.Contains(timeout.Message, message) {
-		timeout.Message = message
-	}
 
 	_, isUnfinished := errors.AsType[*operation.UnfinishedOpError](err)
 	canBeRepeated := !isUnfinished && operation.Stood(err) == ""
