@@ -137,11 +137,14 @@ func (r *taskRun) approve(ctx context.Context) error {
 }
 
 // execute changes the nodes. If a step fails, the executor has tried the rollback by the time this returns.
-func (r *taskRun) execute(ctx context.Context) error {
+func (r *taskRun) execute(ctx context.Context) (err error) {
 	if r.preparation != nil {
-		return r.prepareAndExecute(ctx)
+		err = r.prepareAndExecute(ctx)
+	} else {
+		err = r.client.executeTask(ctx, r.task, r.nodes)
 	}
-	return r.client.executeTask(ctx, r.task, r.nodes)
+	r.client.listImpact(ctx, r.task)
+	return err
 }
 
 // forecastLifetime is how long the executor may rely on a forecast that nothing moves. Other admins keep working while

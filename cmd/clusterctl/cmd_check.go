@@ -120,6 +120,11 @@ func probeCmd(sh *shared) *cobra.Command {
 
 // printFitness prints tables that fit 80 columns, and what was found.
 func printFitness(ui *console, f *cluster.Fitness) error {
+	if len(f.Impact) > 0 {
+		printImpact(ui, f.Impact)
+		fmt.Fprintln(ui.Out)
+	}
+
 	links := map[int][]cluster.Path{}
 	var numbers []int
 	for _, p := range f.Paths {

@@ -35,6 +35,8 @@ type Result struct {
 	Findings problem.Problems `json:"findings"`
 
 	Arbiter []ArbiterPath `json:"arbiter,omitempty"` // nil: the cluster has no quorum device
+
+	Impact []status.Impact `json:"impact,omitempty"` // what is down for a client of the cluster
 }
 
 // Path is a link from one node to another. A value that could not be measured is nil, or 0
@@ -82,6 +84,7 @@ type Check struct {
 	// connected reports whether corosync on one node sees another one on a link.
 	connected func(link int, from, to string) bool
 
+	impact  []status.Impact
 	paths   []Path
 	arbiter []ArbiterPath
 	found   problem.Problems
@@ -182,6 +185,7 @@ func OfCluster(s Spec, v *view.View) *Check {
 	}
 	c.addLinks(conf, func(n corosyncconf.Node) string { return labels[n.Index] })
 	status := status.New(v)
+	c.impact = status.Impact
 	c.connected = func(link int, from, to string) bool {
 		for _, n := range status.Nodes {
 			for _, l := range n.Links {

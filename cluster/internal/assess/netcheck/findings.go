@@ -59,7 +59,7 @@ func (c *Check) Result() *Result {
 	slices.SortStableFunc(ps, func(a, b problem.Problem) int { // errors first
 		return strings.Compare(string(a.Severity), string(b.Severity))
 	})
-	f := &Result{Schema: 1, Fit: ps.Err() == nil, Paths: c.paths, Arbiter: c.arbiter, Findings: ps}
+	f := &Result{Schema: 1, Fit: ps.Err() == nil, Paths: c.paths, Arbiter: c.arbiter, Findings: ps, Impact: c.impact}
 	if f.Paths == nil {
 		f.Paths = []Path{}
 	}
