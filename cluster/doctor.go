@@ -22,7 +22,8 @@ import (
 // v must have been read Closely, and nodes are its connected nodes. No fence device logs in.
 func (c *Connector) Diagnose(ctx context.Context, v *View, nodes map[string]node.Node) []Cause {
 	causes := doctor.Investigate(ctx, v.inner(), nodes, c.inner().ReadArbiter)
-	return doctor.ForecastFailures(ctx, v.inner(), nodes, causes, whatif.Options{SkipsFenceTest: true}).WithFaults(causes)
+	outlook := doctor.ForecastFailures(ctx, v.inner(), nodes, causes, whatif.Options{SkipsFenceTest: true})
+	return doctor.ForOutput(outlook.WithFaults(causes), nil)
 }
 
 // Diagnose examines the cluster and returns what is wrong with it, the most likely cause first.
@@ -33,7 +34,7 @@ func (c *Client) Diagnose(ctx context.Context, seeds []node.PlanNode) ([]Cause, 
 	}
 	defer CloseAll(e.nodes)
 	e.forecastFailures(ctx)
-	return e.completedCauses(), context.Cause(ctx)
+	return doctor.ForOutput(e.causes, c.complete), context.Cause(ctx)
 }
 
 // Diagnosis is what is wrong with a cluster now, and what may go wrong again.
@@ -152,7 +153,7 @@ func (c *Client) fixNext(
 	}
 	defer CloseAll(e.nodes)
 
-	fixes := e.repair.Fixes(e.view.inner(), e.causes)
+	fixes := doctor.ForOutput(e.repair.Fixes(e.view.inner(), e.causes), nil)
 	i := slices.IndexFunc(fixes, func(cause Cause) bool { return cause.Fixable() && !tried[causeKey(cause)] })
 	if i < 0 {
 		return fixRound{final: e.conclude(ctx)}, nil
@@ -177,7 +178,7 @@ type examination struct {
 	client Client // with the Connector that has read the cluster
 	view   *View
 	nodes  map[string]node.Node
-	causes []Cause
+	causes []doctor.RootCause
 	repair doctor.Repair
 }
 
@@ -223,24 +224,17 @@ func (e *examination) conclude(ctx context.Context) *Diagnosis {
 	uncertain := e.client.withCommands(outlook.Uncertainties)
 	limits := e.client.withCommands(outlook.Limits)
 	repair := e.repair.Steps()
-	if i := slices.IndexFunc(e.causes, func(c Cause) bool { return c.Severity == problem.Error }); i >= 0 && repair == howto.None {
-		repair = e.causes[i].WithCommands(nil).Steps // the forecast has found it
+	if i := slices.IndexFunc(e.causes, func(c doctor.RootCause) bool { return c.Severity == problem.Error }); i >= 0 && repair == howto.None {
+		repair = e.causes[i].Steps() // the forecast has found it
 	}
 	return &Diagnosis{
 		Impact: doctor.FindImpact(e.view.inner(), e.causes),
 		Repair: repair.Completed(e.client.complete),
-		Causes: e.completedCauses(),
+		Causes: doctor.ForOutput(e.causes, e.client.complete),
 		Notes:  slices.Concat(uncertain, limits),
 		Limits: limits,
 		Basis:  whatif.Basis(outlook.Outcomes),
 	}
-}
-
-func (e *examination) completedCauses() []Cause {
-	for i, cause := range e.causes {
-		e.causes[i] = cause.WithCommands(e.client.complete)
-	}
-	return e.causes
 }
 
 // fix fixes one cause if that is approved. After an error, canContinue says whether other causes

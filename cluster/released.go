@@ -485,7 +485,7 @@ func PlanIPv6(s IPv6Change, v *View, networks []NodeNetwork) (*Plan, error) {
 }
 
 // Deprecated: use Client.Diagnose.
-func Diagnose(v *View) []Cause { return doctor.Diagnose(v.inner()) }
+func Diagnose(v *View) []Cause { return doctor.ForOutput(doctor.Diagnose(v.inner()), nil) }
 
 // Deprecated: use Client.Fix.
 func PlanFix(ctx context.Context, c *Cause, v *View, nodes map[string]Node) (*Plan, error) {

@@ -84,9 +84,7 @@ func (c *Client) renderReport(f report.Findings, anonymize bool) (*ReportPage, e
 func (e *examination) findings(ctx context.Context, s ReportSpec, outlook doctor.Outlook) report.Findings {
 	v := e.view.inner()
 	f := report.Findings{At: time.Now(), Version: s.Version, View: v, Status: status.New(v), Logins: e.logins()}
-	for _, cause := range e.causes {
-		f.Causes = append(f.Causes, cause.WithCommands(report.PlainCommand))
-	}
+	f.Causes = doctor.ForOutput(e.causes, report.PlainCommand)
 	f.NeedsChecking = len(outlook.Uncertainties) > 0
 
 	note := func(what string, err error) {

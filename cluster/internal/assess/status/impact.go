@@ -5,9 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 )
 
@@ -34,24 +35,21 @@ func UndeliveredImpact() Impact {
 }
 
 // FindImpact returns what is known to be down. What could not be read is not listed.
-func FindImpact(v *view.View) []Impact { return New(v).findImpact(v) }
-
-func (s *Status) findImpact(v *view.View) []Impact {
+func FindImpact(v *view.View) []Impact {
 	var impact []Impact
-	if s.Quorum.Known && !s.Quorum.Quorate {
+	if v.QuorumState() != view.UnknownQuorum && !v.IsQuorate() {
 		impact = append(impact, Impact{Kind: ImpactQuorum, Message: "no reachable node has quorum"})
 	}
-	if slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return p.Code == problem.CodeUndelivered }) {
+	if len(machine.FindUndelivered(v)) > 0 {
 		impact = append(impact, UndeliveredImpact())
 	}
-	return slices.Concat(impact, resourceImpact(s.Pacemaker), guestImpact(v), pmxcfsImpact(s))
+	if on := pacemaker.Contact(v); on != nil && on.Facts.Pacemaker != nil {
+		impact = append(impact, resourceImpact(on.Facts.Pacemaker)...)
+	}
+	return slices.Concat(impact, guestImpact(v), pmxcfsImpact(v))
 }
 
 func resourceImpact(state *crm.State) []Impact {
-	if state == nil {
-		return nil
-	}
-
 	var impact []Impact
 	listed := map[string]bool{}
 	for _, id := range state.IDsWhere(state.IsRunning) {
@@ -92,10 +90,11 @@ func guestImpact(v *view.View) []Impact {
 	return impact
 }
 
-func pmxcfsImpact(s *Status) []Impact {
+func pmxcfsImpact(v *view.View) []Impact {
 	var impact []Impact
-	for _, n := range s.Nodes {
-		if n.Pmxcfs != nil && !n.Incomplete && !n.Pmxcfs.Quorate {
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if f := n.Facts; f != nil && f.PVE != nil && !f.PVE.Writable && len(view.WhyUnknown(n)) == 0 {
 			impact = append(impact, Impact{Kind: ImpactPmxcfs, Node: n.Name,
 				Message: "/etc/pve cannot be written on " + n.Name + ", so no guest can start there"})
 		}

@@ -8,8 +8,6 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/remote"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/lists"
-	"clusterctl/quorum"
 )
 
 // LinkInfo is a link, or ring, of a cluster as all of its nodes see it.
@@ -89,20 +87,4 @@ func linksOf(v *view.View, stats map[string][]node.LinkStat) []LinkInfo {
 		all = append(all, info)
 	}
 	return all
-}
-
-// CutOffFrom returns the members of a node's partition to which one of its links is down, in either direction.
-func (s *Status) CutOffFrom(name string) []string {
-	var peers []string
-	down := quorum.Disconnected.String()
-	for _, n := range s.Nodes {
-		for _, l := range n.Links {
-			if n.Name == name {
-				peers = append(peers, l.Peers.In(down)...)
-			} else if l.Peers.State(name) == down {
-				peers = append(peers, n.Name)
-			}
-		}
-	}
-	return lists.Filter(peers, func(peer string) bool { return s.areTogether(name, peer) })
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"clusterctl/cluster/internal/assess/finding"
 	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
@@ -18,19 +19,17 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
-	"clusterctl/quorum"
 )
 
-// findProblems finds faults. It leaves out those that another problem explains: if a node
-// is down, its links are down too.
-func findProblems(v *view.View, s *Status, conf corosyncconf.Config, names map[node.ID]string, parts []*view.Partition) problem.Problems {
+// findCorosyncFaults leaves out the faults that another one explains: if a node is down, its links are down too.
+func findCorosyncFaults(v *view.View, s *Status, conf corosyncconf.Config, names map[node.ID]string, parts []*view.Partition) []finding.Finding {
 	ps := splitbrain.Find(v)
 	diagnoseQuorum(&ps, v, s, parts)
 	if len(parts) > 1 {
 		diagnoseSplit(&ps, v, s, parts)
 	}
 	if !v.CheckNodelist(&ps) {
-		return append(ps, v.WhyUnknown()...)
+		return finding.OfAll(append(ps, v.WhyUnknown()...))
 	}
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; view.IsActive(n) && n.Facts.Runtime.Err != nil && view.LacksProvider(n) {
@@ -43,10 +42,11 @@ func findProblems(v *view.View, s *Status, conf corosyncconf.Config, names map[n
 	}
 	diagnoseMembers(&ps, v, s, names, parts)
 	diagnoseConfig(&ps, v, s, conf)
-	diagnoseLinks(&ps, v, s)
-	diagnoseDevice(&ps, v)
-	diagnoseOperations(&ps, v)
-	return v.MergeNotRoot(withHalfAdded(ps, v))
+
+	var later problem.Problems
+	diagnoseDevice(&later, v)
+	diagnoseOperations(&later, v)
+	return withHalfAdded(slices.Concat(finding.OfAll(v.MergeNotRoot(ps)), findDownLinks(v, s), finding.OfAll(later)), v)
 }
 
 // runDoctor returns the remedy for a problem whose cause status does not look for.
@@ -419,86 +419,4 @@ func differByDeviceOnly(v *view.View, part *view.Partition) bool {
 	q := part.QuorumStatus()
 	least, most := view.ExpectedRange(v.EffectiveConfig(), q)
 	return v.HasDevice() && q.Expected >= least && q.Highest <= most
-}
-
-// diagnoseLinks finds links that are down between members of one partition. It reports them
-// by node, starting with the node that has most of them. So a node that is cut off is one
-// problem, and not one for each of its peers.
-func diagnoseLinks(ps *problem.Problems, v *view.View, s *Status) {
-	conf := v.EffectiveConfig()
-	listed := map[string]bool{}
-	for _, n := range s.Nodes {
-		listed[n.Name] = true
-	}
-	for _, link := range conf.Links() {
-		if faulty := faultyOn(v, link); len(faulty) > 0 {
-			ps.AddWith(problem.CodeLinkDown, "",
-				howto.Join(howto.Step("Check the network and firewall for this ring. Once it works again, corosync re-enables it automatically"),
-					howto.Step("To re-enable the ring manually, run this on a member", howto.OnAny("corosync-cfgtool -r"))),
-				"ring %d is marked faulty on %s and is not in use", link, problem.AndList(faulty))
-			continue
-		}
-		down := map[string]map[string]bool{} // by node: the nodes that it does not reach, or that do not reach it
-		note := func(name, other string) {
-			if down[name] == nil {
-				down[name] = map[string]bool{}
-			}
-			down[name][other] = true
-		}
-		seen := map[string]Peers{}
-		for _, n := range s.Nodes {
-			for _, l := range n.Links {
-				if l.Number == link {
-					seen[n.Name] = l.Peers
-				}
-			}
-		}
-		for _, n := range s.Nodes {
-			for _, other := range seen[n.Name].In(quorum.Disconnected.String()) {
-				if listed[other] && s.areTogether(n.Name, other) {
-					note(n.Name, other)
-					note(other, n.Name)
-				}
-			}
-		}
-		for len(down) > 0 {
-			names := slices.Sorted(maps.Keys(down))
-			worst := slices.MaxFunc(names, func(a, b string) int { return len(down[a]) - len(down[b]) })
-			peers := slices.Sorted(maps.Keys(down[worst]))
-			message := fmt.Sprintf("link %d to %s is down", link, problem.AndList(peers))
-			if len(peers) == 1 {
-				for _, pair := range [][2]string{{worst, peers[0]}, {peers[0], worst}} {
-					if seen[pair[0]].State(pair[1]) == quorum.Connected.String() {
-						message = fmt.Sprintf("link %d to %s is down, although %s reports it as connected", link, peers[0], pair[0])
-					}
-				}
-			}
-			ps.Add(problem.CodeLinkDown, worst, fmt.Sprintf("Check the network and the firewall (UDP port %d).", node.LinkPort(conf, link)),
-				"%s", message)
-			for _, p := range peers {
-				delete(down[p], worst)
-				if len(down[p]) == 0 {
-					delete(down, p)
-				}
-			}
-			delete(down, worst)
-		}
-	}
-}
-
-// faultyOn lists the nodes on which corosync 2 has marked a ring faulty. All nodes mark it
-// if a single node is cut off from it.
-func faultyOn(v *view.View, ring int) []string {
-	var names []string
-	for _, n := range v.Nodes {
-		if view.IsActive(&n) && slices.ContainsFunc(n.Facts.Runtime.Links.Links, func(l quorum.Link) bool { return l.Number == ring && l.Faulty }) {
-			names = append(names, n.Name)
-		}
-	}
-	return names
-}
-
-// areTogether reports whether both nodes are in one partition.
-func (s *Status) areTogether(a, b string) bool {
-	return slices.ContainsFunc(s.Partitions, func(p []string) bool { return slices.Contains(p, a) && slices.Contains(p, b) })
 }

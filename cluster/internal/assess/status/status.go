@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/cluster/internal/assess/finding"
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
@@ -123,8 +124,14 @@ type Link struct {
 
 // New makes the Status of a View.
 func New(v *view.View) *Status {
+	s, _ := Diagnose(v)
+	return s
+}
+
+// Diagnose runs the rules that need only the facts, and returns their findings beside the Status. doctor adds the other rules.
+func Diagnose(v *view.View) (*Status, []finding.Finding) {
 	conf := v.EffectiveConfig()
-	s := &Status{Schema: 1, Partitions: [][]string{}, Problems: problem.Problems{}}
+	s := &Status{Schema: 1, Partitions: [][]string{}}
 	s.Cluster = Cluster{
 		Name: conf.Totem.ClusterName, Layout: "corosync", Transport: conf.Totem.Transport,
 		Links: len(conf.Links()),
@@ -142,7 +149,7 @@ func New(v *view.View) *Status {
 	if len(parts) > 0 {
 		main = parts[0]
 		s.Quorum = quorumView(main)
-		s.Quorum.Survives = v.QuorumModel().PartitionOf(main.IDs).CountSurvivable()
+		s.Quorum.Survives = v.MainInModel().CountSurvivable()
 	} else {
 		all := view.WholeQuorum(conf)
 		s.Quorum = Quorum{Provider: conf.Quorum.Provider, ExpectedVotes: all.Expected, Quorum: all.Quorum, Flags: []string{}}
@@ -165,25 +172,32 @@ func New(v *view.View) *Status {
 	for _, n := range s.Nodes {
 		s.Cluster.ConfigVersion = max(s.Cluster.ConfigVersion, n.ConfigVersionRunning)
 	}
-	s.Problems = append(s.Problems, findProblems(v, s, conf, names, parts)...)
+	found := findCorosyncFaults(v, s, conf, names, parts)
 	for _, n := range view.ParkedIn(v.Conf) {
 		s.Nodes = append(s.Nodes, Node{Name: n.Label(), ID: n.ID, Parked: true, Corosync: "unknown", Links: []Link{}})
 	}
-	if stalls := machine.FindUndelivered(v); len(stalls) > 0 {
-		s.Problems, s.Quorum.Survives = append(s.Problems, stalls...), 0
+
+	ofClients := machine.FindUndelivered(v)
+	if len(ofClients) > 0 {
+		s.Quorum.Survives = 0
 	}
-	s.addHA(v)
+	ha := pve.ReadHA(v)
+	s.addHA(v, ha)
+	pve.DiagnoseHA(&ofClients, v, ha)
 	if s.Quorum.Survives > 0 {
 		s.Quorum.Caveat = cmp.Or(pacemaker.FindCaveat(v), pve.FindCaveat(v))
 	}
-	pacemaker.Diagnose(&s.Problems, v)
+	pacemaker.Diagnose(&ofClients, v)
 	if on := pacemaker.Contact(v); on != nil {
 		s.Pacemaker = on.Facts.Pacemaker
 	}
-	if len(s.Problems) > 0 { // otherwise, what is stopped is so by the admin's rules
-		s.Impact = s.findImpact(v)
+
+	found = append(found, finding.OfAll(ofClients)...)
+	s.Problems = finding.AsProblems(found)
+	if len(found) > 0 { // otherwise, what is stopped is so by the admin's rules
+		s.Impact = FindImpact(v)
 	}
-	return s
+	return s, found
 }
 
 func idNames(ids []node.ID, names map[node.ID]string) []string {
@@ -298,10 +312,8 @@ type HANode struct {
 	Drain string `json:"-"` // how far they have moved, in words
 }
 
-// addHA adds the state of HA and its problems, if this is Proxmox VE.
-func (s *Status) addHA(v *view.View) {
-	ha := pve.ReadHA(v)
-	pve.DiagnoseHA(&s.Problems, v, ha)
+// addHA adds the state of HA, if this is Proxmox VE.
+func (s *Status) addHA(v *view.View, ha pve.HAState) {
 	if ha.Master == "" {
 		return
 	}

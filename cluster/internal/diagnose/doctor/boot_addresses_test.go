@@ -10,7 +10,7 @@ import (
 
 func TestDoctorTakesTheWordOfRebootForAnUnsavedAddress(t *testing.T) {
 	for words, want := range map[string]int{"": 3, "address-at-boot:n1": 2, "address-at-boot:n2": 3, "address-at-boot,firewall": 1} {
-		causes := []doctor.Cause{
+		causes := []doctor.RootCause{
 			doctor.CauseOn(problem.CodeFirewall, "n1"),
 			doctor.CauseOn(problem.CodeAddressAtBoot, "n1"),
 			doctor.CauseOn(problem.CodeAddressAtBoot, "n2", "n3"),

@@ -52,13 +52,13 @@ func findStall(log []node.LogLine, now time.Time) (last node.LogLine, isStalled 
 }
 
 // FindImpact is status.FindImpact with what only the logs show. Without any cause, what is stopped is so by the admin's rules.
-func FindImpact(v *view.View, causes []Cause) []status.Impact {
+func FindImpact(v *view.View, causes []RootCause) []status.Impact {
 	if len(causes) == 0 {
 		return nil
 	}
 
 	impact := status.FindImpact(v)
-	if slices.ContainsFunc(causes, func(c Cause) bool { return c.Code == problem.CodeUndelivered }) {
+	if slices.ContainsFunc(causes, func(c RootCause) bool { return c.Code == problem.CodeUndelivered }) {
 		return lists.AppendNew([]status.Impact{status.UndeliveredImpact()}, impact...)
 	}
 	return impact

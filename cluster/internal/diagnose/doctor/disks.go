@@ -75,7 +75,7 @@ func (d *diagnosis) findFullDisks() {
 }
 
 // addUnusableDisk adds the cause for one file system.
-func (d *diagnosis) addUnusableDisk(n *view.Node, fs node.FileSystem) *Cause {
+func (d *diagnosis) addUnusableDisk(n *view.Node, fs node.FileSystem) *RootCause {
 	largest := func(options ...string) howto.Command {
 		du := slices.Concat([]string{"du", "-ax"}, options, []string{fs.Mount})
 		return view.CommandOnNode(n, ssh.Quote(du...)+" | sort -n | tail")
@@ -86,7 +86,7 @@ func (d *diagnosis) addUnusableDisk(n *view.Node, fs node.FileSystem) *Cause {
 		caution = "Do not delete the qb-* files in /dev/shm, and do not stop corosync."
 	}
 
-	var c *Cause
+	var c *RootCause
 	switch {
 	case fs.ReadOnly:
 		remedy := howto.Join(howto.Step("Check dmesg on the node for disk errors, and use lsattr -d to check for the immutable flag"),
@@ -122,7 +122,7 @@ func (d *diagnosis) addUnusableDisk(n *view.Node, fs node.FileSystem) *Cause {
 
 // explainSharedMemory says what a lack of shared memory does to a node. corosync goes on voting, and
 // the programs that are connected keep their connection.
-func (d *diagnosis) explainSharedMemory(c *Cause, n *view.Node) {
+func (d *diagnosis) explainSharedMemory(c *RootCause, n *view.Node) {
 	c.explaining(problem.CodeNoAnswer)
 	if len(d.parts) == 0 {
 		c.explaining(problem.CodeNotQuorate)

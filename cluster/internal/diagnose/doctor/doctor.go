@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/assess/finding"
 	"clusterctl/cluster/internal/assess/status"
 	"clusterctl/cluster/internal/change/advice"
 	"clusterctl/cluster/internal/model/view"
@@ -17,33 +18,16 @@ import (
 	"clusterctl/internal/secret"
 )
 
-// Cause is one thing to fix in an unhealthy cluster, with its evidence. Its JSON is that of
-// `doctor -o json`. Code is one of problem.CodeTable or, if the content of corosync.conf is the
-// cause, one of corosyncconf's.
-type Cause struct {
-	Code     problem.Code     `json:"code"`
-	Severity problem.Severity `json:"severity"`
-	Node     string           `json:"node"` // "": the cause concerns several nodes, or the whole cluster
-	Message  string           `json:"message"`
-	Evidence []string         `json:"evidence"` // log lines and other observations
-	Remedy   string           `json:"remedy"`   // in words
-	Command  string           `json:"command"`  // a command line that fixes it without risk to quorum or data; "": there is none
-
-	// Steps is Remedy as data, and also has Command.
-	Steps howto.Remedy `json:"steps"`
+// RootCause is a finding that no other one explains, with what repairs it.
+type RootCause struct {
+	finding.Finding
 
 	// IsRepaired is set if the repair of the diagnosis ends the cause, and IsConsequence if it also follows from another cause.
-	IsRepaired    bool `json:"-"`
-	IsConsequence bool `json:"-"`
+	IsRepaired, IsConsequence bool
 
-	remedy   howto.Remedy  // becomes Remedy
-	command  howto.Command // becomes Command
-	rank     rank
-	nodes    []string       // the nodes that have the cause; none: the whole cluster
-	explains []problem.Code // the codes of problems that follow from it, on these nodes and in the whole cluster
-	cutsOff  []string       // other nodes, which clusterctl cannot reach because of it
-	hides    bool           // those problems would mislead, so they do not become evidence
-	fix      fix
+	command howto.Command // it fixes the cause without risk to quorum or data, and the remedy leads up to it
+	fix     fix
+	rank    rank
 
 	step             howto.Remedy // what the repair does about a fault of a machine, if remedy and command do not serve
 	preferred        howto.Remedy // of several ways in remedy, one that discards nothing
@@ -76,14 +60,15 @@ const (
 )
 
 // Diagnose finds out why a cluster is unhealthy. Its nodes must have been examined. The
-// most likely cause comes first. Problems that follow from a cause become its evidence. The
+// most likely cause comes first. Findings that follow from a cause become its evidence. The
 // result is empty if nothing is wrong.
-func Diagnose(v *view.View) []Cause { return diagnose(v, followUp{}) }
+func Diagnose(v *view.View) []RootCause { return diagnose(v, followUp{}) }
 
-func diagnose(v *view.View, asked followUp) []Cause {
+func diagnose(v *view.View, asked followUp) []RootCause {
 	wrongNames := findWrongNames(v)
 	v = withRightNames(v, wrongNames)
-	d := &diagnosis{v: v, asked: asked, wrongNames: wrongNames, conf: v.EffectiveConfig(), status: status.New(v), parts: view.Partitions(v)}
+	d := &diagnosis{v: v, asked: asked, wrongNames: wrongNames, conf: v.EffectiveConfig(), parts: view.Partitions(v)}
+	d.status, d.symptoms = status.Diagnose(v)
 
 	// If one fault can lead to another, the underlying fault is listed first. For example, a full disk comes before an
 	// invalid corosync.conf.
@@ -142,38 +127,33 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		rule(d)
 	}
 	d.mergeCauses()
-	slices.SortStableFunc(d.causes, func(a, b *Cause) int { return cmp.Compare(a.rank, b.rank) })
-	d.absorbProblems()
+	slices.SortStableFunc(d.causes, func(a, b *RootCause) int { return cmp.Compare(a.rank, b.rank) })
+	d.absorbSymptoms()
 	d.addLostGuests()
-	slices.SortStableFunc(d.causes, func(a, b *Cause) int { return cmp.Compare(a.rank, b.rank) })
-	out := make([]Cause, len(d.causes))
+	slices.SortStableFunc(d.causes, func(a, b *RootCause) int { return cmp.Compare(a.rank, b.rank) })
+	out := make([]RootCause, len(d.causes))
 	for i, c := range d.causes {
 		if v.QuorumState() == view.SplitBrain { // only the admin can choose a side
 			c.postponeFix()
 		}
 		if c.command == howto.NoCommand { // otherwise the remedy must end with the lead to that command
-			c.remedy = pacemaker.WithBootLoopAdvice(v, c.Code, c.remedy)
+			c.Remedy = pacemaker.WithBootLoopAdvice(v, c.Code, c.Remedy)
 		}
-		out[i] = c.WithCommands(nil)
-		out[i].Evidence = append([]string{}, withoutDuplicates(c.Evidence)...)
+		out[i] = *c
 	}
 	return out
 }
 
 // postponeFix withholds the command of a cause during a split brain, and with it the remedy that leads up to the command.
-func (c *Cause) postponeFix() {
+func (c *RootCause) postponeFix() {
 	if c.command != howto.NoCommand {
-		c.remedy = howto.Step("End the split brain first. Then, to see how to fix this, run", howto.Tool("doctor"))
+		c.Remedy = howto.Step("End the split brain first. Then, to see how to fix this, run", howto.Tool("doctor"))
 	}
 	c.fix, c.command, c.knownRole = fix{}, howto.NoCommand, unrelated
 }
 
-// WithCommands returns the cause with all commands in it completed.
-func (c Cause) WithCommands(complete problem.CompleteCommand) Cause {
-	c.Steps = c.remedy.LeadingTo(c.command).ForEach(c.nodes).Completed(complete)
-	c.Remedy, c.Command = c.Steps.String(), c.command.Completed(complete).String()
-	return c
-}
+// Steps returns the remedy of the cause, with its command.
+func (c RootCause) Steps() howto.Remedy { return c.Remedy.LeadingTo(c.command).ForEach(c.Nodes) }
 
 // diagnosis is the state of Diagnose. Each rule is a method, and each file has the rules of
 // one subject.
@@ -183,7 +163,9 @@ type diagnosis struct {
 	conf   corosyncconf.Config
 	status *status.Status
 	parts  []*view.Partition
-	causes []*Cause
+
+	symptoms []finding.Finding // what the rules of status have found
+	causes   []*RootCause
 
 	mendable *problem.Problems // the errors with which PlanMend refuses; nil: not tried yet
 
@@ -195,16 +177,17 @@ type diagnosis struct {
 }
 
 // add adds a cause for a node. If n is nil, the cause concerns the whole cluster.
-func (d *diagnosis) add(r rank, code problem.Code, n *view.Node, remedy howto.Remedy, format string, args ...any) *Cause {
-	c := &Cause{Code: code, Severity: problem.Error, Message: fmt.Sprintf(format, args...), remedy: remedy, rank: r}
+func (d *diagnosis) add(r rank, code problem.Code, n *view.Node, remedy howto.Remedy, format string, args ...any) *RootCause {
+	found := finding.Finding{Code: code, Severity: problem.Error, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+	c := &RootCause{Finding: found, rank: r}
 	if n != nil {
-		c.Node, c.nodes = n.Name, []string{n.Name}
+		c.Node, c.Nodes = n.Name, []string{n.Name}
 	}
 	d.causes = append(d.causes, c)
 	return c
 }
 
-func (c *Cause) addEvidence(lines ...string) *Cause {
+func (c *RootCause) addEvidence(lines ...string) *RootCause {
 	for _, l := range lines {
 		if l, _, _ = strings.Cut(l, "\n"); l != "" {
 			c.Evidence = append(c.Evidence, secret.InLog(l))
@@ -213,18 +196,18 @@ func (c *Cause) addEvidence(lines ...string) *Cause {
 	return c
 }
 
-func (c *Cause) explaining(codes ...problem.Code) *Cause {
-	c.explains = append(c.explains, codes...)
+func (c *RootCause) explaining(codes ...problem.Code) *RootCause {
+	c.Explains = append(c.Explains, codes...)
 	return c
 }
 
 // fixedBy sets what --fix does about the cause, and the command for it.
-func (c *Cause) fixedBy(f fix, command howto.Command) *Cause {
+func (c *RootCause) fixedBy(f fix, command howto.Command) *RootCause {
 	c.fix, c.command = f, command
 	return c
 }
 
-func (c *Cause) asWarning() *Cause {
+func (c *RootCause) asWarning() *RootCause {
 	c.Severity = problem.Warning
 	return c
 }
@@ -256,17 +239,17 @@ func (d *diagnosis) eachPartlyExamined(f func(*view.Node, *node.Signs)) {
 // mergeCauses merges equal causes of several nodes into one.
 func (d *diagnosis) mergeCauses() {
 	for _, c := range d.causes {
-		if c.Node != "" || len(c.nodes) == 0 {
-			c.remedy = c.remedy.For(c.Node)
+		if c.Node != "" || len(c.Nodes) == 0 {
+			c.Remedy = c.Remedy.For(c.Node)
 		}
 	}
-	var all []*Cause
+	var all []*RootCause
 	for _, alike := range groupCauses(d.causes) {
 		all = append(all, combineCauses(d.v, alike))
 	}
 	for _, c := range all {
-		if n := len(c.nodes); n > 1 && n < len(d.v.Names()) {
-			c.Message = "on " + problem.AndList(c.nodes) + ": " + c.Message
+		if n := len(c.Nodes); n > 1 && n < len(d.v.Names()) {
+			c.Message = "on " + problem.AndList(c.Nodes) + ": " + c.Message
 		} else if n > 1 {
 			c.Message = "on all nodes: " + c.Message
 		}
@@ -276,14 +259,14 @@ func (d *diagnosis) mergeCauses() {
 
 // groupCauses puts equal causes together, in the order of their first occurrence. Causes that call for different steps
 // stay apart, because the reader could not tell which node a step or a warning is meant for.
-func groupCauses(causes []*Cause) (groups [][]*Cause) {
+func groupCauses(causes []*RootCause) (groups [][]*RootCause) {
 	for _, c := range causes {
-		i := slices.IndexFunc(groups, func(group []*Cause) bool {
+		i := slices.IndexFunc(groups, func(group []*RootCause) bool {
 			o := group[0]
 			return o.Code == c.Code && o.Message == c.Message && o.rank == c.rank && o.hasSameSteps(c) && o.canShareCommand(c)
 		})
 		if i < 0 {
-			groups = append(groups, []*Cause{c})
+			groups = append(groups, []*RootCause{c})
 		} else {
 			groups[i] = append(groups[i], c)
 		}
@@ -292,56 +275,55 @@ func groupCauses(causes []*Cause) (groups [][]*Cause) {
 }
 
 // hasSameSteps reports whether two remedies differ only in their commands and in the name of their node.
-func (c *Cause) hasSameSteps(o *Cause) bool {
-	return c.remedy.Outline("") == o.remedy.Outline("") || c.remedy.Outline(c.Node) == o.remedy.Outline(o.Node)
+func (c *RootCause) hasSameSteps(o *RootCause) bool {
+	return c.Remedy.Outline("") == o.Remedy.Outline("") || c.Remedy.Outline(c.Node) == o.Remedy.Outline(o.Node)
 }
 
 // canShareCommand reports whether one command line serves both causes. Scripts run Cause.Command, so it is never a list.
-func (c *Cause) canShareCommand(o *Cause) bool {
-	isOwnCommand := func(c *Cause) bool { return c.fix.verb != fixNothing && c.command.Script() == "" }
+func (c *RootCause) canShareCommand(o *RootCause) bool {
+	isOwnCommand := func(c *RootCause) bool { return c.fix.verb != fixNothing && c.command.Script() == "" }
 	return c.command.String() == o.command.String() || isOwnCommand(c) || isOwnCommand(o)
 }
 
 // combineCauses adds the nodes, evidence and remedies of equal causes to the first, and returns it.
-func combineCauses(v *view.View, alike []*Cause) *Cause {
+func combineCauses(v *view.View, alike []*RootCause) *RootCause {
 	first := alike[0]
 	if len(alike) == 1 {
 		return first
 	}
 
-	remedies := []howto.Remedy{first.remedy}
+	remedies := []howto.Remedy{first.Remedy}
 	for _, c := range alike[1:] {
-		first.nodes = append(first.nodes, c.nodes...)
+		first.Nodes = append(first.Nodes, c.Nodes...)
 		first.Evidence = append(first.Evidence, c.Evidence...)
 		first.fix = first.fix.combinedWith(c.fix)
-		remedies = append(remedies, c.remedy)
+		remedies = append(remedies, c.Remedy)
 	}
 	first.Node = ""
-	first.remedy = howto.Merge(remedies...)
+	first.Remedy = howto.Merge(remedies...)
 	first.command = first.fix.command(v, first.command)
 	return first
 }
 
-// absorbProblems adds each problem that status finds to the evidence of the first cause
-// that explains it. If no cause does, the problem becomes a cause of its own.
-func (d *diagnosis) absorbProblems() {
-	problems := d.status.Problems
-	if d.status.Quorum.Unknown && len(problems) > 0 && problems[0].Code == problem.CodeNotQuorate { // it only points to the others
-		problems = slices.Concat(problems[1:], problems[:1])
+// absorbSymptoms adds each finding of status to the evidence of the first cause that leads to it.
+// If no cause does, the finding becomes a cause of its own.
+func (d *diagnosis) absorbSymptoms() {
+	symptoms := d.symptoms
+	if d.status.Quorum.Unknown && len(symptoms) > 0 && symptoms[0].Code == problem.CodeNotQuorate { // it only points to the others
+		symptoms = slices.Concat(symptoms[1:], symptoms[:1])
 	}
-	for _, p := range problems {
-		concerned := d.nodesOf(p)
-		i := slices.IndexFunc(d.causes, func(c *Cause) bool { return c.accountsFor(p.Code, concerned) })
+	for _, f := range symptoms {
+		i := slices.IndexFunc(d.causes, func(c *RootCause) bool { return c.LeadsTo(f) })
 		switch {
-		case i < 0, d.causes[i].isQuorumLoss() && d.isUnreadMember(p.Node): // its vote is present
-			d.causes = append(d.causes, d.causeOfProblem(p))
-		case !d.causes[i].hides:
-			d.causes[i].addEvidence(plainProblem(p))
+		case i < 0, d.causes[i].isQuorumLoss() && d.isUnreadMember(f.Node): // its vote is present
+			d.causes = append(d.causes, d.asRoot(f))
+		case !d.causes[i].Hides:
+			d.causes[i].addEvidence(asEvidence(f))
 		}
 	}
 }
 
-func (c *Cause) isQuorumLoss() bool {
+func (c *RootCause) isQuorumLoss() bool {
 	return c.Code == problem.CodeNotQuorate || c.Code == problem.CodeWaiting
 }
 
@@ -350,43 +332,19 @@ func (d *diagnosis) isUnreadMember(name string) bool {
 	return n != nil && n.Conf != nil && !n.IsRead() && d.v.StateOf(n) == view.Member
 }
 
-func plainProblem(p problem.Problem) string {
-	text := p.Message
-	if p.Node != "" {
-		text = p.Node + ": " + text
+func asEvidence(f finding.Finding) string {
+	text := f.Message
+	if f.Node != "" {
+		text = f.Node + ": " + text
 	}
 	return "status: " + text
 }
 
-// accountsFor reports whether a problem of some nodes follows from the cause. Its code must be one that the cause explains.
-// Unless one of them concerns the whole cluster, they must have a node in common.
-func (c *Cause) accountsFor(code problem.Code, nodes []string) bool {
-	if code == problem.CodeUnreachable && len(nodes) > 0 && slices.Contains(c.cutsOff, nodes[0]) {
-		return true
-	}
-
-	hasCause := func(name string) bool { return slices.Contains(c.nodes, name) }
-	return slices.Contains(c.explains, code) && (len(nodes) == 0 || len(c.nodes) == 0 || slices.ContainsFunc(nodes, hasCause))
-}
-
-// nodesOf returns the nodes that a problem concerns. A link that is down has two ends.
-func (d *diagnosis) nodesOf(p problem.Problem) []string {
-	switch {
-	case p.Node == "":
-		return nil
-	case p.Code == problem.CodeLinkDown:
-		return append(d.status.CutOffFrom(p.Node), p.Node)
-	}
-	return []string{p.Node}
-}
-
-// causeOfProblem makes a cause of a problem that no other cause explains.
-func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
-	c := &Cause{Code: p.Code, Severity: p.Severity, Node: p.Node, Message: p.Message, remedy: withoutDoctor(p.HowTo()), rank: rankNode}
-	if p.Node != "" {
-		c.nodes = []string{p.Node}
-	}
-	switch p.Code {
+// asRoot makes a cause of a finding that no other cause explains.
+func (d *diagnosis) asRoot(f finding.Finding) *RootCause {
+	c := &RootCause{Finding: f, rank: rankNode}
+	c.Remedy = withoutDoctor(f.Remedy)
+	switch f.Code {
 	case problem.CodeSplitBrain:
 		c.rank = rankSplitBrain
 	case problem.CodePartition, problem.CodeLinkDown:
@@ -395,23 +353,23 @@ func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
 	case problem.CodeNotRoot:
 		c.rank = rankRunning
 	case problem.CodeInactive:
-		d.fixByStart(c, d.v.Node(p.Node))
+		d.fixByStart(c, d.v.Node(f.Node))
 		if len(d.parts) == 0 {
 			c.rank = rankPartialStart
 		}
 		c.leadToCommand("To start the node, run the following command.")
-		d.addFailedJoin(c, d.v.Node(p.Node).Facts.Signs)
+		d.addFailedJoin(c, d.v.Node(f.Node).Facts.Signs)
 	case problem.CodeConfigDrift, problem.CodeConfigInvalid, problem.CodeKeyDrift, problem.CodeVersionDrift:
 		c.rank = rankVersion
-		d.fixBySync(c, d.v.Node(p.Node))
-		if other := advice.FirstCommand(c.remedy); c.command != howto.NoCommand && other != c.command && slices.Contains(other.ToolArgs(), "sync") {
-			c.remedy = howto.None // it has another source
+		d.fixBySync(c, d.v.Node(f.Node))
+		if other := advice.FirstCommand(c.Remedy); c.command != howto.NoCommand && other != c.command && slices.Contains(other.ToolArgs(), "sync") {
+			c.Remedy = howto.None // it has another source
 		}
 		c.leadToCommand("To synchronize the cluster's files, run the following command.")
 	case problem.CodeUnknownMember, problem.CodeConfigPending, problem.CodeEditedConfig:
 		c.rank = rankVersion
 	}
-	if p.Severity == problem.Warning {
+	if f.Severity == problem.Warning {
 		c.rank = rankRisk
 	}
 	return c
@@ -420,7 +378,7 @@ func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
 // fixBySync makes --fix give a node, or all nodes, the file that the quorate partition
 // runs. If a member has a different file under the same version, the file that most nodes
 // have is used.
-func (d *diagnosis) fixBySync(c *Cause, n *view.Node) {
+func (d *diagnosis) fixBySync(c *RootCause, n *view.Node) {
 	if len(d.parts) == 0 || !d.parts[0].IsQuorate() || len(d.overwritten) > 0 {
 		return
 	}
@@ -434,7 +392,7 @@ func (d *diagnosis) fixBySync(c *Cause, n *view.Node) {
 	}
 	if source := d.v.SyncSource(); source != nil && f.from == "" {
 		if !d.hasFilesOfMost(source) { // only the admin can say which files are right
-			c.remedy = d.v.HowToSync("files")
+			c.Remedy = d.v.HowToSync("files")
 			return
 		}
 		f.from = source.Name
@@ -453,22 +411,12 @@ func (d *diagnosis) hasFilesOfMost(n *view.Node) bool {
 	return 2*alike > len(d.parts[0].IDs)
 }
 
-func withoutDuplicates(lines []string) []string {
-	var out []string
-	for _, l := range lines {
-		if !slices.Contains(out, l) {
-			out = append(out, l)
-		}
-	}
-	return out
-}
-
 // hasCode reports whether a rule has found a cause with this code so far.
 func (d *diagnosis) hasCode(code problem.Code) bool {
-	return slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.Code == code })
+	return slices.ContainsFunc(d.causes, func(c *RootCause) bool { return c.Code == code })
 }
 
 // hasNetworkCause reports whether a rule has found an error so far that keeps nodes from reaching each other.
 func (d *diagnosis) hasNetworkCause() bool {
-	return slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.rank <= rankVersion && c.Severity == problem.Error })
+	return slices.ContainsFunc(d.causes, func(c *RootCause) bool { return c.rank <= rankVersion && c.Severity == problem.Error })
 }

@@ -1,12 +1,15 @@
 package doctor
 
 import (
+	"clusterctl/cluster/internal/assess/finding"
 	"clusterctl/cluster/internal/assess/whatif"
 	"clusterctl/cluster/problem"
 )
 
 // CauseOn returns a cause that some nodes have.
-func CauseOn(code problem.Code, nodes ...string) Cause { return Cause{Code: code, nodes: nodes} }
+func CauseOn(code problem.Code, nodes ...string) RootCause {
+	return RootCause{Finding: finding.Finding{Code: code, Nodes: nodes}}
+}
 
 // OutlookOf sorts the weaknesses of a cluster with so many links.
 func OutlookOf(links int, all ...whatif.Weakness) Outlook {

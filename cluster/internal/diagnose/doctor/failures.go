@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/internal/assess/finding"
 	"clusterctl/cluster/internal/assess/whatif"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
@@ -19,7 +20,7 @@ import (
 // Outlook is what doctor learns from the forecast of every single failure.
 type Outlook struct {
 	Outcomes      []whatif.Outcome // nil: there is no forecast
-	Faults        []Cause
+	Faults        []RootCause
 	Uncertainties problem.Problems // what has to be checked before a failover can be trusted, the most definite first
 	Limits        problem.Problems // the failures that the cluster is not built to survive, one for each kind
 }
@@ -28,9 +29,9 @@ type Outlook struct {
 const forecastLimit = 2 * time.Minute
 
 // ForecastFailures asks whatif, unless one of the causes that were found so far has to be repaired first.
-func ForecastFailures(ctx context.Context, v *view.View, nodes map[string]node.Node, causes []Cause, options whatif.Options) Outlook {
+func ForecastFailures(ctx context.Context, v *view.View, nodes map[string]node.Node, causes []RootCause, options whatif.Options) Outlook {
 	var o Outlook
-	if slices.ContainsFunc(causes, Cause.spoilsForecast) {
+	if slices.ContainsFunc(causes, RootCause.spoilsForecast) {
 		if v.IsQuorate() && pacemaker.Contact(v) != nil {
 			o.Uncertainties.Warn(problem.CodeNotKnown, "", "",
 				"fence device logins and failover cannot be checked until the other problems are fixed")
@@ -50,11 +51,13 @@ func ForecastFailures(ctx context.Context, v *view.View, nodes map[string]node.N
 
 // addWeaknesses sorts weaknesses into faults, uncertainties and limits of the design.
 // A weakness that is not known to be a limit counts as an uncertainty.
-func (o *Outlook) addWeaknesses(all []whatif.Weakness, causes []Cause) {
+func (o *Outlook) addWeaknesses(all []whatif.Weakness, causes []RootCause) {
 	link := onlyLink(o.Outcomes)
 	var uncertain, ofOnlyLink, limits []whatif.Weakness
 	for _, w := range all {
-		isFound := func(c Cause) bool { return c.Code == w.Code && w.Code == problem.CodeCannotFence && c.Node == w.Node }
+		isFound := func(c RootCause) bool {
+			return c.Code == w.Code && w.Code == problem.CodeCannotFence && c.Node == w.Node
+		}
 		switch {
 		case slices.ContainsFunc(causes, isFound):
 		case w.IsFault:
@@ -93,12 +96,12 @@ func vagueness(w whatif.Weakness) int {
 	return 1
 }
 
-func faultOf(w whatif.Weakness) Cause {
-	return Cause{
+func faultOf(w whatif.Weakness) RootCause {
+	return RootCause{rank: rankRisk, Finding: finding.Finding{
 		Code: cmp.Or(w.Code, problem.CodeNotSurvived), Severity: problem.Error, Node: w.Node, Message: w.Describe(),
 		Evidence: []string{"affected whatif scenarios: " + text.ShortList(w.Failures)},
-		remedy:   w.Remedy.For(w.Node), rank: rankRisk,
-	}.WithCommands(nil)
+		Remedy:   w.Remedy.For(w.Node),
+	}}
 }
 
 func noteOf(w whatif.Weakness, message string) problem.Problem {
@@ -109,8 +112,8 @@ func noteOf(w whatif.Weakness, message string) problem.Problem {
 func whereItShows(w whatif.Weakness) string { return " (whatif: " + text.ShortList(w.Failures) + ")" }
 
 // WithFaults returns causes together with the outlook's faults. Those come before the warnings about what may break later.
-func (o Outlook) WithFaults(causes []Cause) []Cause {
-	i := slices.IndexFunc(causes, func(c Cause) bool { return c.rank == rankRisk && c.Severity != problem.Error })
+func (o Outlook) WithFaults(causes []RootCause) []RootCause {
+	i := slices.IndexFunc(causes, func(c RootCause) bool { return c.rank == rankRisk && c.Severity != problem.Error })
 	if i < 0 {
 		i = len(causes)
 	}
@@ -118,12 +121,12 @@ func (o Outlook) WithFaults(causes []Cause) []Cause {
 }
 
 // spoilsForecast reports whether the cluster is changing, or is broken below its resources. Tools may hang then.
-func (c Cause) spoilsForecast() bool {
+func (c RootCause) spoilsForecast() bool {
 	return c.rank <= rankOpen || c.rank < rankRisk && c.Severity == problem.Error && !c.isAboutResources()
 }
 
 // isAboutResources reports whether a cause concerns what Pacemaker runs, including its fence devices.
-func (c Cause) isAboutResources() bool {
+func (c RootCause) isAboutResources() bool {
 	return slices.Contains([]problem.Code{
 		problem.CodeResource, problem.CodeCannotFence, problem.CodeCannotRun, problem.CodeNoSuccessor, problem.CodeUnmanaged,
 	}, c.Code)

@@ -77,7 +77,7 @@ func (d *diagnosis) findHarmfulSettings() {
 			explaining(problem.CodeExpected, problem.CodeNotQuorate)
 		c.command = unsetCommand(d.v.Conf, f)
 		if missing := (problem.Problems{}); !d.v.CheckProvider(&missing) && f.Code == corosyncconf.CodeNoQuorum {
-			c.remedy = missing[0].HowTo()
+			c.Remedy = missing[0].HowTo()
 		}
 		c.leadToCommand(leadToUnset)
 		if len(d.parts) == 0 {
@@ -87,7 +87,7 @@ func (d *diagnosis) findHarmfulSettings() {
 }
 
 // addRefusedFile adds the cause that corosync does not start with the file of a node.
-func (d *diagnosis) addRefusedFile(n *view.Node, code problem.Code, message string, remedy howto.Remedy) *Cause {
+func (d *diagnosis) addRefusedFile(n *view.Node, code problem.Code, message string, remedy howto.Remedy) *RootCause {
 	c := d.add(rankFile, code, n, remedy, "%s", message).explaining(notThere...).
 		explaining(problem.CodeConfigInvalid, problem.CodeConfigDrift, problem.CodeConfigPending, problem.CodeEditedConfig)
 	switch {
@@ -115,7 +115,7 @@ func (d *diagnosis) addRefusedUIDGID(n *view.Node, file, message string) {
 }
 
 // leadToRepair ends the remedy for a refused file with what its command does.
-func (c *Cause) leadToRepair() {
+func (c *RootCause) leadToRepair() {
 	if c.fix.verb == fixMend {
 		c.leadToCommand("To restore the last working corosync.conf on all nodes and start them, run the following command.")
 	} else {
@@ -125,7 +125,7 @@ func (c *Cause) leadToRepair() {
 
 // fixByLastGoodFile makes --fix put the last good file on all nodes, if PlanMend allows it.
 // If it is refused because offline nodes may be running, the remedy says what to do.
-func (d *diagnosis) fixByLastGoodFile(c *Cause) {
+func (d *diagnosis) fixByLastGoodFile(c *RootCause) {
 	if d.mendable == nil {
 		_, err := PlanMend(d.v)
 		ps := problem.ProblemsOf(err).Errors()
@@ -136,7 +136,7 @@ func (d *diagnosis) fixByLastGoodFile(c *Cause) {
 	}
 	for _, p := range *d.mendable {
 		if p.Code == problem.CodeAhead {
-			c.remedy = howto.Join(c.remedy, howto.Step("The file cannot be restored with --fix yet, because "+p.Message), p.HowTo())
+			c.Remedy = howto.Join(c.Remedy, howto.Step("The file cannot be restored with --fix yet, because "+p.Message), p.HowTo())
 		}
 	}
 }
@@ -197,13 +197,13 @@ func (d *diagnosis) findOtherVersions() {
 		}
 		has := n.Facts.Conf.File.ConfigVersion()
 		ended := lastLogLines(s, "different than my config version")
-		sync := func(cause *Cause) {
+		sync := func(cause *RootCause) {
 			if d.fixBySync(cause, n); len(d.parts) == 0 {
-				cause.remedy = d.v.WhoseFile()
-				cause.nodes = nil // corosync runs nowhere because it is undecided which file is right, so the cause is the cluster's
+				cause.Remedy = d.v.WhoseFile()
+				cause.Nodes = nil // corosync runs nowhere because it is undecided which file is right, so the cause is the cluster's
 				cause.explaining(problem.CodeNotQuorate, problem.CodeInactive, problem.CodeConfigDrift)
 			} else if !d.v.IsQuorate() && cause.Code != problem.CodeAhead && len(d.overwritten) == 0 {
-				cause.remedy = files.Problem(n).HowTo()
+				cause.Remedy = files.Problem(n).HowTo()
 			}
 		}
 		switch {
@@ -246,7 +246,7 @@ func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
 		"corosync.conf is at version %d on %s, but corosync is still using version %d",
 		d.v.Conf.ConfigVersion(), problem.AndList(pending), runs).
 		explaining(problem.CodeConfigPending)
-	c.nodes = pending
+	c.Nodes = pending
 	if 2*len(pending) > len(d.v.Names()) && !d.hasOtherFileInPVE(pending) {
 		c.fixedByCommand(d.v, fix{verb: fixSync, from: pending[0]})
 		return
@@ -261,7 +261,7 @@ func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
 	if others := lists.Filter(d.v.NodesIn(view.Member), hasFileInUse); len(others) > 0 {
 		revert = howto.If("To discard the change, copy the file that is in use", howto.Tool("conf", "sync", "--from", others[0].Name))
 	}
-	c.explaining(problem.CodeConfigDrift).remedy = howto.Join(revert,
+	c.explaining(problem.CodeConfigDrift).Remedy = howto.Join(revert,
 		howto.OrIf("Copy the changed file to the other nodes only if all of them should use it",
 			howto.Tool("conf", "sync", "--from", pending[0])))
 }

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -105,21 +106,18 @@ func (f fix) command(v *view.View, other howto.Command) howto.Command {
 }
 
 // fixedByCommand is fixedBy with the command line of the fix itself.
-func (c *Cause) fixedByCommand(v *view.View, f fix) { c.fixedBy(f, f.command(v, howto.NoCommand)) }
-
-// Fixable reports whether doctor --fix does something about the cause.
-func (c *Cause) Fixable() bool { return c.fix.verb != fixNothing }
-
-// Operation returns the open operation that must be ended to fix the cause, and whether to
-// undo or to resume it. It is nil if a plan fixes the cause.
-func (c *Cause) Operation() (o *operation.Operation, undo bool) {
-	return c.fix.op, c.fix.verb == fixUndo
-}
+func (c *RootCause) fixedByCommand(v *view.View, f fix) { c.fixedBy(f, f.command(v, howto.NoCommand)) }
 
 // PlanFix plans the fix of a cause that Diagnose found in v. nodes are the connected nodes
 // of v.
 func PlanFix(ctx context.Context, c *Cause, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
-	f := c.fix
+	if !c.Fixable() {
+		return nil, fmt.Errorf("%s cannot be fixed automatically", c.Code)
+	}
+	return c.root.fix.plan(ctx, v, nodes)
+}
+
+func (f fix) plan(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
 	switch f.verb {
 	case fixStart:
 		return planner.Start(planner.ServiceSpec{Nodes: f.nodes, Each: !v.IsQuorate()}, v)
@@ -151,7 +149,7 @@ func PlanFix(ctx context.Context, c *Cause, v *view.View, nodes map[string]node.
 	case fixFirewall:
 		return prepare.PlanOpenPorts(ctx, v, nodes, f.nodes)
 	}
-	return nil, fmt.Errorf("%s cannot be fixed automatically", c.Code)
+	return nil, errors.New("this step has no plan")
 }
 
 // planKeyMode plans to make the key readable for root only.

@@ -32,7 +32,7 @@ type followUp struct {
 type arbiterReader func(ctx context.Context, host node.PlanNode) (*node.Arbiter, error)
 
 // Investigate asks the follow-up questions that the symptoms call for, and then finds the causes.
-func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, readArbiter arbiterReader) []Cause {
+func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, readArbiter arbiterReader) []RootCause {
 	var asked followUp
 	var wg sync.WaitGroup
 	if v.HasDevice() && !v.HasDeviceVotes() {

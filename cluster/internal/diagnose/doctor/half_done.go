@@ -39,7 +39,7 @@ func (d *diagnosis) findHalfDone() {
 				describeStale(h.StaleGuests), text.SingularOrPlural(len(h.StaleGuests), "that guest now belongs", "those guests now belong"))
 		}
 		c := d.add(rankHung, problem.CodeHalfDone, h.Node, d.bothDirections(h), "%s", message)
-		c.explains, c.hides = slices.Clone(ofHalfDoneNode), true
+		c.Explains, c.Hides = slices.Clone(ofHalfDoneNode), true
 		if h.Procedure == pve.Join { // what the members remember of its id is about an earlier node
 			c.explaining(problem.CodeOwed)
 		}

@@ -69,9 +69,9 @@ func merge(all []whatif.Weakness) whatif.Weakness {
 	merged := all[0]
 	merged.Resources, merged.Failures, merged.Accept = nil, nil, nil
 	for _, w := range all {
-		merged.Resources = withoutDuplicates(append(merged.Resources, w.Resources...))
-		merged.Failures = withoutDuplicates(append(merged.Failures, w.Failures...))
-		merged.Accept = withoutDuplicates(append(merged.Accept, w.Accept...))
+		merged.Resources = lists.AppendNew(slices.Clip(merged.Resources), w.Resources...)
+		merged.Failures = lists.AppendNew(slices.Clip(merged.Failures), w.Failures...)
+		merged.Accept = lists.AppendNew(slices.Clip(merged.Accept), w.Accept...)
 	}
 
 	if slices.ContainsFunc(all, func(w whatif.Weakness) bool { return len(w.Accept) == 0 }) {

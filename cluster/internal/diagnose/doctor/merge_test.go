@@ -4,27 +4,29 @@ import (
 	"slices"
 	"testing"
 
+	"clusterctl/cluster/internal/assess/finding"
 	"clusterctl/internal/howto"
 )
 
-func causeWith(node, remedy, command string) *Cause {
-	return &Cause{Node: node, nodes: []string{node}, Message: "it is broken", remedy: howto.Parse(remedy), command: howto.Shell(command)}
+func causeWith(node, remedy, command string) *RootCause {
+	found := finding.Finding{Node: node, Nodes: []string{node}, Message: "it is broken", Remedy: howto.Parse(remedy)}
+	return &RootCause{Finding: found, command: howto.Shell(command)}
 }
 
 func TestAMergedCauseHasTheRemediesAndCommandsOfAllNodes(t *testing.T) {
 	for _, test := range []struct {
 		name            string
-		causes          []*Cause
+		causes          []*RootCause
 		remedy, command string
 	}{
 		{"commands in the remedy",
-			[]*Cause{causeWith("n1", howto.Step("Look", howto.Shell("ssh n1 df")).String(), ""), causeWith("n2", howto.Step("Look", howto.Shell("ssh n2 df")).String(), "")},
+			[]*RootCause{causeWith("n1", howto.Step("Look", howto.Shell("ssh n1 df")).String(), ""), causeWith("n2", howto.Step("Look", howto.Shell("ssh n2 df")).String(), "")},
 			"Look:\n  ssh n1 df\n  ssh n2 df", ""},
 		{"one command for all nodes",
-			[]*Cause{causeWith("n1", "Repair.", "repair"), causeWith("n2", "Repair.", "repair")},
+			[]*RootCause{causeWith("n1", "Repair.", "repair"), causeWith("n2", "Repair.", "repair")},
 			"Repair.", "repair"},
 		{"sentences that name the node",
-			[]*Cause{causeWith("n1", "Check n1.", ""), causeWith("n2", "Check n2.", "")},
+			[]*RootCause{causeWith("n1", "Check n1.", ""), causeWith("n2", "Check n2.", "")},
 			"Check n1.\nCheck n2.", ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -33,7 +35,7 @@ func TestAMergedCauseHasTheRemediesAndCommandsOfAllNodes(t *testing.T) {
 				t.Fatalf("got %d causes, want 1", len(groups))
 			}
 			c := combineCauses(nil, groups[0])
-			if c.remedy.String() != test.remedy || c.command.String() != test.command || c.Node != "" || !slices.Equal(c.nodes, []string{"n1", "n2"}) {
+			if c.Remedy.String() != test.remedy || c.command.String() != test.command || c.Node != "" || !slices.Equal(c.Nodes, []string{"n1", "n2"}) {
 				t.Errorf("got %+v", *c)
 			}
 		})
@@ -41,7 +43,7 @@ func TestAMergedCauseHasTheRemediesAndCommandsOfAllNodes(t *testing.T) {
 }
 
 func TestAWarningForOneNodeKeepsItsCauseApart(t *testing.T) {
-	groups := groupCauses([]*Cause{
+	groups := groupCauses([]*RootCause{
 		causeWith("n1", "Restart pmxcfs.", ""),
 		causeWith("n2", "If files were changed, do not restart pmxcfs.\nOtherwise, restart pmxcfs.", ""),
 		causeWith("n3", "Restart pmxcfs.", ""),
@@ -52,7 +54,7 @@ func TestAWarningForOneNodeKeepsItsCauseApart(t *testing.T) {
 }
 
 func TestCausesWithDifferentCommandsStayApart(t *testing.T) {
-	groups := groupCauses([]*Cause{causeWith("n1", "Unmask.", "ssh n1 unmask"), causeWith("n2", "Unmask.", "ssh n2 unmask")})
+	groups := groupCauses([]*RootCause{causeWith("n1", "Unmask.", "ssh n1 unmask"), causeWith("n2", "Unmask.", "ssh n2 unmask")})
 	if len(groups) != 2 {
 		t.Errorf("got %d causes, want one for each command", len(groups))
 	}

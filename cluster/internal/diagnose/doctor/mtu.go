@@ -86,11 +86,11 @@ func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 	}
 	switch {
 	case i.configured == nil:
-		c.remedy = howto.Join(c.remedy,
+		c.Remedy = howto.Join(c.Remedy,
 			howto.Step("The following command lasts only until the next reboot, so also set the MTU in the node's network configuration"))
 	case i.configuredMTU() == want:
 	case !n.Facts.Signs.HasIfupdown2: // net set would refuse
-		c.remedy = howto.Join(c.remedy, howto.Say(fmt.Sprintf(
+		c.Remedy = howto.Join(c.Remedy, howto.Say(fmt.Sprintf(
 			`The following command lasts only until the next reboot, so also set "mtu %d" for %s in %s.`,
 			want, name, network.InterfacesPath)))
 	default:
@@ -98,7 +98,7 @@ func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 		if !slices.ContainsFunc(d.v.ConnectedLinks(d.v.RunningMembers(nil)), func(other int) bool { return other != link }) {
 			change := howto.Step("Change the MTU, but note that this may briefly disconnect the node, because no other link is up",
 				c.command)
-			c.remedy, c.command = howto.Join(c.remedy, change), howto.NoCommand
+			c.Remedy, c.command = howto.Join(c.Remedy, change), howto.NoCommand
 		}
 	}
 }

@@ -46,8 +46,8 @@ func (d *diagnosis) findInterfaceFaults() {
 		code problem.Code
 		node string
 	}
-	said := map[key]*Cause{}
-	add := func(code problem.Code, n *view.Node, link int, remedy howto.Remedy, format string, args ...any) *Cause {
+	said := map[key]*RootCause{}
+	add := func(code problem.Code, n *view.Node, link int, remedy howto.Remedy, format string, args ...any) *RootCause {
 		text := fmt.Sprintf("link %d: ", link) + fmt.Sprintf(format, args...)
 		if c := said[key{code, n.Name}]; c != nil { // the same fault on another link
 			c.Message += "; " + text
@@ -186,7 +186,7 @@ func (d *diagnosis) findFirewalls() {
 }
 
 // opensPorts gives a cause the commands of an opening. --fix can do the same for incoming packets.
-func (c *Cause) opensPorts(n *view.Node, open node.Opening, filter node.Filter) {
+func (c *RootCause) opensPorts(n *view.Node, open node.Opening, filter node.Filter) {
 	if len(open.Commands) == 0 {
 		return
 	}
@@ -195,7 +195,7 @@ func (c *Cause) opensPorts(n *view.Node, open node.Opening, filter node.Filter) 
 	onNode := func(script string) howto.Command { return view.CommandOnNode(n, script) }
 	commands := howto.Each(onNode, open.Commands...)
 	open.Commands = nil
-	c.step = howto.Join(howto.Step("Open corosync's ports", commands...), open.HowTo().ForEach(c.nodes))
+	c.step = howto.Join(howto.Step("Open corosync's ports", commands...), open.HowTo().ForEach(c.Nodes))
 	if !packetfilter.IsOutgoing(filter.Hook) {
 		c.fix = fix{verb: fixFirewall, nodes: []string{n.Name}}
 	}
@@ -237,7 +237,7 @@ func (d *diagnosis) firstSuspect(n *view.Node, link int, device string) []machin
 
 // addFailedJoin puts a network test before the advice to start a node that saw no other member during its last run.
 // The log cannot show whether the network has been repaired since, so the start is still offered.
-func (d *diagnosis) addFailedJoin(c *Cause, s *node.Signs) {
+func (d *diagnosis) addFailedJoin(c *RootCause, s *node.Signs) {
 	if s == nil || len(d.parts) == 0 {
 		return
 	}
@@ -248,8 +248,8 @@ func (d *diagnosis) addFailedJoin(c *Cause, s *node.Signs) {
 	isWholeRun := len(s.Log) > 0 && strings.HasPrefix(s.Log[0].Text, "Starting ")
 	if len(alone) > 0 && isWholeRun && !hadPeers {
 		c.addEvidence(alone...).hasFailedJoin = true
-		c.remedy = howto.Join(howto.Step("The node reached no other node during its last run. Unless you have fixed the cause, "+
-			"check the switches and firewalls between the nodes, and test the network first", howto.Tool("check")), c.remedy)
+		c.Remedy = howto.Join(howto.Step("The node reached no other node during its last run. Unless you have fixed the cause, "+
+			"check the switches and firewalls between the nodes, and test the network first", howto.Tool("check")), c.Remedy)
 	}
 }
 
@@ -357,8 +357,8 @@ func (d *diagnosis) findNameFaults() {
 
 // addOtherHostname adds the cause that a machine's own name is not the one in corosync.conf.
 func (d *diagnosis) addOtherHostname(n *view.Node) {
-	if slices.ContainsFunc(d.causes, func(c *Cause) bool {
-		return c.Code == problem.Code(corosyncconf.CodeLocalNode) && slices.Contains(c.nodes, n.Name)
+	if slices.ContainsFunc(d.causes, func(c *RootCause) bool {
+		return c.Code == problem.Code(corosyncconf.CodeLocalNode) && slices.Contains(c.Nodes, n.Name)
 	}) {
 		return
 	}
@@ -410,9 +410,9 @@ func (d *diagnosis) findUnsavedAddresses() {
 }
 
 // WithoutAccepted leaves out the unsaved addresses that the admin has accepted, with the words that reboot takes for them.
-func WithoutAccepted(causes []Cause, accepted *risk.Accepted) []Cause {
-	return slices.DeleteFunc(causes, func(c Cause) bool {
+func WithoutAccepted(causes []RootCause, accepted *risk.Accepted) []RootCause {
+	return slices.DeleteFunc(causes, func(c RootCause) bool {
 		isOpen := func(name string) bool { return !accepted.Covers(c.Code, name) }
-		return c.Code == problem.CodeAddressAtBoot && !slices.ContainsFunc(c.nodes, isOpen)
+		return c.Code == problem.CodeAddressAtBoot && !slices.ContainsFunc(c.Nodes, isOpen)
 	})
 }

@@ -59,7 +59,7 @@ func (d *diagnosis) findOpenOperations() {
 			c.addEvidence(what).
 				explaining(problem.CodeUnfinished, problem.CodeConfigDrift, problem.CodeConfigPending,
 					problem.CodeVersionDrift, problem.CodeKeyDrift, problem.CodeInactive)
-			c.nodes = o.Nodes
+			c.Nodes = o.Nodes
 			if len(d.parts) > 1 { // neither way can end until the nodes reach each other
 				c.rank = rankVersion
 			}
@@ -68,12 +68,12 @@ func (d *diagnosis) findOpenOperations() {
 			}
 			away := lists.Filter(o.Nodes, func(name string) bool { n := d.v.Node(name); return n != nil && !n.IsRead() })
 			if len(away) > 0 && o.Check() == nil {
-				c.remedy = howto.Join(howto.Step("Restore access to "+problem.NamesOrCount(away)+" first, then run doctor again"),
+				c.Remedy = howto.Join(howto.Step("Restore access to "+problem.NamesOrCount(away)+" first, then run doctor again"),
 					howto.OrIf("If that is impossible, "+verb+" the operation on the other nodes", f.command(d.v, howto.NoCommand)))
 			} else if len(away) == 0 {
 				c.fixedByCommand(d.v, f)
 				c.leadToCommand("To " + verb + " the operation, run the following command.")
-				c.remedy = c.remedy.PreferringLast() // a script takes the way that --fix takes
+				c.Remedy = c.Remedy.PreferringLast() // a script takes the way that --fix takes
 			}
 			for _, name := range o.Nodes {
 				if log := o.Logs()[name]; len(log) > 0 {
@@ -90,7 +90,7 @@ func (d *diagnosis) isRollbackOpen() bool {
 
 // hasCause reports whether a cause of that rank concerns the node.
 func (d *diagnosis) hasCause(r rank, n *view.Node) bool {
-	return slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.rank == r && slices.Contains(c.nodes, n.Name) })
+	return slices.ContainsFunc(d.causes, func(c *RootCause) bool { return c.rank == r && slices.Contains(c.Nodes, n.Name) })
 }
 
 // testOutput returns the first lines of corosync -t as evidence, at most three.
@@ -224,7 +224,7 @@ func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
 			addEvidence("corosync was started at "+started.UTC().Format(time.RFC3339),
 				node.KeyPath+" was modified at "+s.KeyTime.UTC().Format(time.RFC3339)).explaining(notThere...)
 		if n.Facts.Runtime.Quorum.Quorate { // with two_node, each of two nodes is quorate
-			c.remedy = howto.Join(
+			c.Remedy = howto.Join(
 				howto.Step("Both partitions have quorum. First make sure that this node's services are also running elsewhere, or can be stopped"),
 				howto.Step("Then stop and start corosync on the node", howto.Tool("stop", n.Name), howto.Tool("start", n.Name)))
 		} else {
@@ -334,7 +334,7 @@ func (d *diagnosis) findBootFaults() {
 }
 
 // fixByStart makes --fix start a node, if the node has the cluster's file.
-func (d *diagnosis) fixByStart(c *Cause, n *view.Node) {
+func (d *diagnosis) fixByStart(c *RootCause, n *view.Node) {
 	if d.v.HasClusterFile(n.Facts) && !d.hasOutdatedClusterFile() {
 		c.fixedByCommand(d.v, fix{verb: fixStart, nodes: []string{n.Name}})
 	}
@@ -378,16 +378,16 @@ func (d *diagnosis) findDeviceFaults() {
 				c.Code = p.Code
 			}
 			switch {
-			case d.isRollbackOpen() && advice.FirstCommand(c.remedy) == howto.Tool("start", n.Name): // start would be refused
-				c.rank, c.remedy = rankRunning, howto.Step("Start corosync-qdevice, because the unfinished rollback may need its vote")
+			case d.isRollbackOpen() && advice.FirstCommand(c.Remedy) == howto.Tool("start", n.Name): // start would be refused
+				c.rank, c.Remedy = rankRunning, howto.Step("Start corosync-qdevice, because the unfinished rollback may need its vote")
 				c.command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
 			case d.blamesStranger(p): // other repairs could create a second quorum, or need the vote
 				c.rank = rankStranger
-			case c.remedy != status.RepairDeviceRemedy(d.v, d.asked.arbiter):
+			case c.Remedy != status.RepairDeviceRemedy(d.v, d.asked.arbiter):
 			case !d.runsClusterFile(n): // what corosync runs there may have no device
-				c.remedy = fixOthersFirst()
+				c.Remedy = fixOthersFirst()
 			default:
-				c.remedy = howto.Step("Get new certificates from the arbiter, and start the quorum device daemons")
+				c.Remedy = howto.Step("Get new certificates from the arbiter, and start the quorum device daemons")
 				c.command = status.RepairDeviceCommand(d.v, d.asked.arbiter)
 			}
 		}
@@ -397,11 +397,11 @@ func (d *diagnosis) findDeviceFaults() {
 	}
 	for _, m := range d.parts[0].QuorumStatus().Members {
 		n := d.v.ByID(m.NodeID)
-		explained := slices.ContainsFunc(d.causes, func(c *Cause) bool {
-			if n != nil && slices.Contains(c.nodes, n.Name) {
+		explained := slices.ContainsFunc(d.causes, func(c *RootCause) bool {
+			if n != nil && slices.Contains(c.Nodes, n.Name) {
 				return c.rank <= rankHung
 			}
-			return len(c.nodes) == 0 && (c.rank == rankRunning || c.rank == rankNetwork)
+			return len(c.Nodes) == 0 && (c.rank == rankRunning || c.rank == rankNetwork)
 		})
 		if !strings.HasPrefix(m.Qdevice, "A,V") && !explained {
 			d.add(rankHung, problem.CodeDevice, n,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"clusterctl/cluster/internal/assess/finding"
 	"clusterctl/cluster/internal/change/advice"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -13,18 +14,20 @@ import (
 
 // withObstacles withholds each command that would be refused or find nothing to do. What stands in its way becomes a cause,
 // and comes before it.
-func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause) []Cause {
-	var all []Cause
+func withObstacles(ctx context.Context, checker *advice.Checker, causes []RootCause) []RootCause {
+	var all []RootCause
 	for i, c := range causes {
 		if c.needsPersonFirst {
 			all = append(all, c)
 			continue
 		}
 
-		command := cmp.Or(c.command, firstChange(c.remedy))
+		command := cmp.Or(c.command, firstChange(c.Remedy))
 		answer := checker.Try(ctx, command)
 		for _, p := range answer.Obstacles {
-			isSame := func(o Cause) bool { return o.Code == p.Code && (o.Node == p.Node || slices.Contains(o.nodes, p.Node)) }
+			isSame := func(o RootCause) bool {
+				return o.Code == p.Code && (o.Node == p.Node || slices.Contains(o.Nodes, p.Node))
+			}
 			if !slices.ContainsFunc(all, isSame) && !slices.ContainsFunc(causes[i:], isSame) {
 				remedy := checker.Unblocked(ctx, p.HowTo())
 				if remedy == p.HowTo() {
@@ -40,16 +43,16 @@ func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause)
 		hasOthers := len(all) > 0 || i < len(causes)-1
 		switch {
 		case answer.IsUseless() && hasOthers:
-			c.withholdCommand(howto.Join(fixOthersFirst(), checker.HowToReachMissing(c.Code), checker.OtherWays(ctx, c.remedy)))
+			c.withholdCommand(howto.Join(fixOthersFirst(), checker.HowToReachMissing(c.Code), checker.OtherWays(ctx, c.Remedy)))
 		case answer.IsUseless():
 			c.withholdCommand(cmp.Or(checker.Unblocked(ctx, howto.Step("Run", command)).FirstWay(),
 				howto.Step("clusterctl has no command that would help now. To collect the details for a bug report, run", howto.Tool("report", "FILE"))))
-		case c.command != howto.NoCommand && checker.Try(ctx, cmp.Or(c.remedy.Commands()...)).IsUseless(): // only that command works
-			c.remedy = howto.Step("To fix this, run the following command")
+		case c.command != howto.NoCommand && checker.Try(ctx, cmp.Or(c.Remedy.Commands()...)).IsUseless(): // only that command works
+			c.Remedy = howto.Step("To fix this, run the following command")
 		default:
-			c.remedy = checker.WithUsableAlternatives(ctx, c.remedy)
+			c.Remedy = checker.WithUsableAlternatives(ctx, c.Remedy)
 		}
-		all = append(all, c.WithCommands(nil))
+		all = append(all, c)
 	}
 	return all
 }
@@ -57,8 +60,8 @@ func withObstacles(ctx context.Context, checker *advice.Checker, causes []Cause)
 func fixOthersFirst() howto.Remedy { return howto.Step("Fix the other problems first") }
 
 // withholdCommand takes the command from a cause, and gives it another remedy.
-func (c *Cause) withholdCommand(remedy howto.Remedy) {
-	c.fix, c.command, c.remedy, c.knownRole = fix{}, howto.NoCommand, remedy, unrelated
+func (c *RootCause) withholdCommand(remedy howto.Remedy) {
+	c.fix, c.command, c.Remedy, c.knownRole = fix{}, howto.NoCommand, remedy, unrelated
 }
 
 // firstChange returns the first command on the usual way of a remedy that changes something. If the remedy lets the admin
@@ -77,8 +80,7 @@ func withoutDoctor(remedy howto.Remedy) howto.Remedy {
 	return cmp.Or(howto.Of(slices.DeleteFunc(remedy.Items(), pointsHere)...), remedy)
 }
 
-func causeOfObstacle(p problem.Problem, severity problem.Severity, remedy howto.Remedy) Cause {
-	c := Cause{Code: p.Code, Severity: severity, Node: p.Node, Message: p.Message, Evidence: []string{}, remedy: withoutDoctor(remedy)}
-	c.isObstacle = true
-	return c.WithCommands(nil)
+func causeOfObstacle(p problem.Problem, severity problem.Severity, remedy howto.Remedy) RootCause {
+	found := finding.Finding{Code: p.Code, Severity: severity, Node: p.Node, Message: p.Message, Remedy: withoutDoctor(remedy)}
+	return RootCause{Finding: found, isObstacle: true}
 }

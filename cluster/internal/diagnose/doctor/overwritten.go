@@ -86,7 +86,7 @@ func (d *diagnosis) findOverwrittenFiles() {
 		"corosync.conf was overwritten on %s, possibly by configuration management: the file is version %d, but corosync is using %s",
 		problem.AndList(d.overwritten), has, runningText(has, runs)).explaining(problem.CodeConfigPending, problem.CodeConfigDrift)
 	if hasRunningCopy(d.v) {
-		c.nodes = slices.Clone(d.overwritten)
+		c.Nodes = slices.Clone(d.overwritten)
 	}
 	if len(members) == 1 {
 		c.Node = first.Name

@@ -195,7 +195,7 @@ func hasAddress(i node.Interface, a netip.Addr) bool {
 
 // findWrongRoute finds that packets to the peer are discarded, or leave the wrong way. own is the
 // interface with the node's address.
-func (d *diagnosis) findWrongRoute(p *peerPath, own *node.Interface) *Cause {
+func (d *diagnosis) findWrongRoute(p *peerPath, own *node.Interface) *RootCause {
 	network, device, gateway := networkOf(own, p.source), p.chosen.value("dev"), p.chosen.value("via")
 	// In a full mesh, several interfaces have the address. With a routing daemon, only the loopback has it.
 	isOwnDevice := network.IsSingleIP() || slices.ContainsFunc(p.from.Facts.Signs.Interfaces, func(i node.Interface) bool {
@@ -273,7 +273,7 @@ func (p *peerPath) routeRepair(device string, network netip.Prefix) []string {
 
 // findWrongNeighbour finds that the node has a MAC address for the peer that is not the peer's.
 // A duplicate IP address shows this way.
-func (d *diagnosis) findWrongNeighbour(p *peerPath) *Cause {
+func (d *diagnosis) findWrongNeighbour(p *peerPath) *RootCause {
 	device := p.chosen.value("dev")
 	at := slices.IndexFunc(p.neighbours, func(l ipLine) bool { return l[0] == p.target.String() && l.value("dev") == device })
 	if at < 0 || p.chosen.value("via") != "" || p.neighbours[at].value("lladdr") == "" {

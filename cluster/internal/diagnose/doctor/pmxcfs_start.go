@@ -33,7 +33,7 @@ const replaceDatabase = `cd /var/lib/pve-cluster && mv config.db* "$(mktemp -d d
 const restartPmxcfs = "systemctl reset-failed pve-cluster && systemctl restart pve-cluster"
 
 // explainFailedPmxcfs replaces the advice to restart pmxcfs where that would fail again.
-func (d *diagnosis) explainFailedPmxcfs(c *Cause, n *view.Node) {
+func (d *diagnosis) explainFailedPmxcfs(c *RootCause, n *view.Node) {
 	if n.Facts.Units["pve-cluster"].Active != "failed" || !view.IsActive(n) {
 		return
 	}
@@ -46,17 +46,17 @@ func (d *diagnosis) explainFailedPmxcfs(c *Cause, n *view.Node) {
 	case n.Conf.Name != "" && !node.SameLabel(n.Facts.Hostname, n.Conf.Name):
 		c.Message, c.Evidence = "pmxcfs cannot start, because the host name was changed to "+n.Facts.Hostname, nil
 		script := ssh.Quote("hostnamectl", "set-hostname", n.Conf.Name)
-		c.remedy = howto.Step("Restore the host name, and then run doctor again")
+		c.Remedy = howto.Step("Restore the host name, and then run doctor again")
 		if d.asked.databases.WhatARestartRisks(n.Name) == "" {
-			c.remedy = howto.Step("Restore the host name, and start pmxcfs")
+			c.Remedy = howto.Step("Restore the host name, and start pmxcfs")
 			script += " && " + restartPmxcfs
 		}
 		c.explaining(problem.CodeHostname).command = view.CommandOnNode(n, script)
 	case len(damage) > 0:
 		c.Message, c.Evidence, c.command = "pmxcfs cannot start, because its database is damaged", nil, howto.NoCommand
-		c.addEvidence(damage...).remedy = howto.Step("Get pmxcfs working on the other nodes first, or restore its database from a backup")
+		c.addEvidence(damage...).Remedy = howto.Step("Get pmxcfs working on the other nodes first, or restore its database from a backup")
 		if hasGoodCopy && d.v.StateOf(n) == view.Member && d.v.HasClusterFile(n.Facts) {
-			c.remedy = howto.Step("Move the database aside, so that pmxcfs copies /etc/pve from the other nodes")
+			c.Remedy = howto.Step("Move the database aside, so that pmxcfs copies /etc/pve from the other nodes")
 			c.command = view.CommandOnNode(n, replaceDatabase)
 		}
 	}

@@ -20,7 +20,7 @@ func (d *diagnosis) findPmxcfsFaults() {
 			return
 		}
 		runs := view.IsActive(n) && n.Facts.Runtime.Err == nil
-		tells := func(c *Cause, texts ...string) *Cause {
+		tells := func(c *RootCause, texts ...string) *RootCause {
 			return c.explaining(problem.CodePmxcfs, problem.CodeConfigDrift).addEvidence(lastLogLines(&node.Signs{Log: s.PVELog}, texts...)...)
 		}
 		switch {
@@ -45,7 +45,7 @@ func (d *diagnosis) findPmxcfsFaults() {
 				separation = howto.If("If you stopped pmxcfs to separate the node from the cluster, finish the separation",
 					howto.Tool("separate", n.Name))
 			}
-			c.remedy = otherwise(howto.Join(localChanges, separation),
+			c.Remedy = otherwise(howto.Join(localChanges, separation),
 				"Restart pmxcfs, and check journalctl -u pve-cluster if it fails again.")
 			d.explainFailedPmxcfs(c, n)
 		case !runs:
@@ -69,7 +69,7 @@ func (d *diagnosis) findPmxcfsFaults() {
 				local.File.ConfigVersion(), p.Version), "local corosync.conf is newer")
 			doAllAgree := len(d.v.ReachedFacts()) == len(d.v.Names()) && d.v.HaveOneFile()
 			if d.fixByPublishing(c); !d.v.IsQuorate() && doAllAgree { // pmxcfs leaves the newer files alone, so the nodes can start
-				c.rank, c.remedy = rankNode, howto.If("Once the cluster has quorum, update /etc/pve", howto.Tool("conf", "sync"))
+				c.rank, c.Remedy = rankNode, howto.If("Once the cluster has quorum, update /etc/pve", howto.Tool("conf", "sync"))
 			}
 		default:
 			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, howto.None,
@@ -97,13 +97,13 @@ func (d *diagnosis) howToShareAgain(n *view.Node) howto.Remedy {
 
 // fixByPublishing makes --fix put the configuration that the cluster runs into /etc/pve.
 // Without quorum, the remedy says how to get there.
-func (d *diagnosis) fixByPublishing(c *Cause) {
+func (d *diagnosis) fixByPublishing(c *RootCause) {
 	if d.v.IsQuorate() {
-		c.remedy = howto.Step("Copy the running configuration to /etc/pve")
+		c.Remedy = howto.Step("Copy the running configuration to /etc/pve")
 		d.fixBySync(c, nil)
 		return
 	}
-	c.remedy = howto.Join(
+	c.Remedy = howto.Join(
 		howto.Step("/etc/pve cannot be updated without quorum"),
 		howto.Step("First copy corosync.conf to all nodes from a node that has the correct file",
 			howto.Tool("conf", "sync", "--from", "NODE")),
@@ -165,12 +165,12 @@ func (d *diagnosis) findUnusableMembers() {
 			c.asWarning().rank = rankRisk
 		}
 		if n.Local {
-			c.cutsOff = f.Unreachable
+			c.CutsOff = f.Unreachable
 		}
 		switch {
 		case f.Script == "":
 		case n.Facts == nil: // clusterctl cannot log in either
-			c.explaining(problem.CodeHostKey).remedy = onConsole(n, "fix the problem", howto.On(n.Name, f.Script))
+			c.explaining(problem.CodeHostKey).Remedy = onConsole(n, "fix the problem", howto.On(n.Name, f.Script))
 		default:
 			c.command = view.CommandOnNode(n, f.Script)
 			if !f.IsWarning {

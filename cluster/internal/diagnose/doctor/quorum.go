@@ -68,7 +68,7 @@ func (d *diagnosis) findQuorumLoss() {
 // findColdCluster finds that corosync runs nowhere, and that a start is all that is needed.
 func (d *diagnosis) findColdCluster() {
 	_, startable := d.offlineNodes()
-	differ := slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.rank == rankVersion })
+	differ := slices.ContainsFunc(d.causes, func(c *RootCause) bool { return c.rank == rankVersion })
 	if len(startable) == 0 || differ { // first it must be settled which files are right
 		return
 	}
@@ -108,7 +108,7 @@ func (d *diagnosis) canDeeperFixGiveQuorum(q quorum.Status) bool {
 		if n.Conf == nil || slices.Contains(d.parts[0].IDs, n.Conf.ID) {
 			continue
 		}
-		if slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.rank < rankQuorum && slices.Contains(c.nodes, n.Name) }) {
+		if slices.ContainsFunc(d.causes, func(c *RootCause) bool { return c.rank < rankQuorum && slices.Contains(c.Nodes, n.Name) }) {
 			votes += n.Conf.Votes
 		}
 	}
@@ -207,7 +207,7 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 	if then, isAccepted := now.Expecting(want); isAccepted && then.Tally().Quorate && then.CountSurvivable() >= now.CountSurvivable() {
 		c.fixedByCommand(d.v, fix{verb: fixExpect, votes: want})
 	} else {
-		c.remedy = howto.Join(
+		c.Remedy = howto.Join(
 			howto.Step("Wait until the other nodes are back. Resetting the expected votes now would cause loss of quorum or reduce fault tolerance"),
 			howto.If("Then reset the expected votes", howto.Tool("expected", fmt.Sprint(want))))
 	}
@@ -215,7 +215,7 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 
 // addWhereCut adds evidence to a cause: the nodes between which packets do not arrive. For a
 // split it also sets the remedy.
-func (d *diagnosis) addWhereCut(c *Cause) {
+func (d *diagnosis) addWhereCut(c *RootCause) {
 	for _, s := range d.status.Nodes {
 		for _, l := range s.Links {
 			var down []string
@@ -233,19 +233,19 @@ func (d *diagnosis) addWhereCut(c *Cause) {
 	if c.Code != problem.CodePartition {
 		return
 	}
-	c.remedy = howto.Step("No cause was found on the nodes, so check the switches and any firewalls between them")
+	c.Remedy = howto.Step("No cause was found on the nodes, so check the switches and any firewalls between them")
 	if names := d.justStarted(); len(names) > 0 {
-		c.remedy = howto.Join(
+		c.Remedy = howto.Join(
 			howto.Step("Run doctor again in a few seconds: corosync has just started on "+problem.AndList(names)+" and may still be joining"),
 			howto.If("If the cluster is still split, check the switches and any firewalls between the nodes"))
 	}
 	if small := d.status.Partitions[len(d.status.Partitions)-1]; len(small) == 1 {
-		c.Node, c.nodes = small[0], small
+		c.Node, c.Nodes = small[0], small
 	}
 	if d.v.QuorumState() == view.SplitBrain {
-		c.remedy = howto.Join(howto.Step("End the split brain first"), c.remedy)
+		c.Remedy = howto.Join(howto.Step("End the split brain first"), c.Remedy)
 	}
-	c.remedy = d.v.WithStopOfDiverged(c.remedy)
+	c.Remedy = d.v.WithStopOfDiverged(c.Remedy)
 }
 
 // findAheadApart finds a partition that must stop before the cause of the split is repaired.

@@ -6,16 +6,16 @@ import (
 
 // leadToCommand makes a remedy from another package end with a sentence for the cause's command, which is printed
 // below it. If the remedy already ends with that command, it keeps its own sentence, so the command appears once.
-func (c *Cause) leadToCommand(sentence string) {
+func (c *RootCause) leadToCommand(sentence string) {
 	if c.command == howto.NoCommand {
 		return
 	}
 
-	remedy, wasLast := c.remedy.WithoutLast(c.command)
+	remedy, wasLast := c.Remedy.WithoutLast(c.command)
 	if !wasLast {
 		remedy = howto.Join(remedy, howto.Say(sentence))
 	}
-	c.remedy = remedy
+	c.Remedy = remedy
 }
 
 // otherwise returns a remedy that lists the special cases, if there are any, and ends with the usual fix.

@@ -3,6 +3,7 @@ package doctor
 import (
 	"testing"
 
+	"clusterctl/cluster/internal/assess/finding"
 	"clusterctl/internal/howto"
 )
 
@@ -14,10 +15,10 @@ func TestARemedyLeadsToTheCommand(t *testing.T) {
 		{"the same command last", "Wait.\nStart it:\n  start", "start", "Wait.\nStart it."},
 		{"the same command earlier", "Start it:\n  start\nWait.", "start", "Start it:\n  start\nWait.\nLead."},
 	} {
-		c := Cause{remedy: howto.Parse(test.remedy), command: howto.Shell(test.command)}
+		c := RootCause{Finding: finding.Finding{Remedy: howto.Parse(test.remedy)}, command: howto.Shell(test.command)}
 		c.leadToCommand("Lead.")
-		if c.remedy.String() != test.want {
-			t.Errorf("%s: got %q, want %q", test.name, c.remedy.String(), test.want)
+		if c.Remedy.String() != test.want {
+			t.Errorf("%s: got %q, want %q", test.name, c.Remedy.String(), test.want)
 		}
 	}
 }

@@ -53,32 +53,32 @@ func (r Repair) Steps() howto.Remedy {
 
 // Fixes returns what doctor --fix tries, in order: the next step of the repair, unless that is one for a person, and then
 // the fixes of the causes that the repair does not cover.
-func (r Repair) Fixes(v *view.View, causes []Cause) []Cause {
+func (r Repair) Fixes(v *view.View, causes []RootCause) []RootCause {
 	// Nodes that meet again can end each other's corosync, so only the repair knows when a firewall may open.
-	others := lists.Filter(causes, func(c Cause) bool { return c.fix.verb != fixFirewall })
+	others := lists.Filter(causes, func(c RootCause) bool { return c.fix.verb != fixFirewall })
 	if !r.IsPlanned {
 		return others
 	}
 
 	next := r.steps[0]
-	others = slices.DeleteFunc(others, func(c Cause) bool { return c.IsRepaired })
+	others = slices.DeleteFunc(others, func(c RootCause) bool { return c.IsRepaired })
 	if next.fix.verb == fixNothing {
 		return others
 	}
 
-	step := causes[slices.IndexFunc(causes, func(c Cause) bool { return c.IsRepaired })]
+	step := causes[slices.IndexFunc(causes, func(c RootCause) bool { return c.IsRepaired })]
 	if command := next.fix.command(v, step.command); command != step.command || next.fix.verb != step.fix.verb {
-		step.remedy, _ = next.remedy.WithoutLast(command)
+		step.Remedy, _ = next.remedy.WithoutLast(command)
 		step.fix, step.command = next.fix, command
 	}
-	return append([]Cause{step.WithCommands(nil)}, others...)
+	return append([]RootCause{step}, others...)
 }
 
 // LaterPlans returns the plans that doctor --fix is expected to run after the first, up to a step for a person.
 func (r Repair) LaterPlans(ctx context.Context, nodes map[string]node.Node) []*node.Plan {
 	var plans []*node.Plan
 	for i := 1; i < len(r.steps) && r.steps[0].fix.verb != fixNothing; i++ {
-		p, err := PlanFix(ctx, &Cause{fix: r.steps[i].fix}, r.steps[i].before, nodes)
+		p, err := r.steps[i].fix.plan(ctx, r.steps[i].before, nodes)
 		if err != nil {
 			break
 		}
@@ -92,7 +92,7 @@ type repairing struct {
 	Repair
 	v      *view.View // the forecast after the steps so far
 	nodes  map[string]node.Node
-	causes []Cause
+	causes []RootCause
 	source *view.Node // the node whose files the others get
 
 	// A Pacemaker that waits for quorum fences the node that brings it. Nodes that start together are not fenced.
@@ -101,8 +101,8 @@ type repairing struct {
 
 // PlanRepair returns the repair of the causes that Investigate has found, and notes in each whether the repair covers it.
 // It never stops a node that has quorum or runs a resource.
-func PlanRepair(ctx context.Context, v *view.View, nodes map[string]node.Node, causes []Cause) Repair {
-	first := slices.IndexFunc(causes, Cause.needsRepair)
+func PlanRepair(ctx context.Context, v *view.View, nodes map[string]node.Node, causes []RootCause) Repair {
+	first := slices.IndexFunc(causes, RootCause.needsRepair)
 	if first < 0 {
 		return Repair{}
 	}
@@ -116,7 +116,7 @@ func PlanRepair(ctx context.Context, v *view.View, nodes map[string]node.Node, c
 	}
 	if !r.IsPlanned {
 		markWhatFollows(causes[first], causes[first+1:])
-		return Repair{steps: []repairStep{{remedy: cmp.Or(causes[first].preferred, causes[first].Steps)}}}
+		return Repair{steps: []repairStep{{remedy: cmp.Or(causes[first].preferred, causes[first].Steps())}}}
 	}
 
 	r.markCauses()
@@ -140,14 +140,14 @@ func (r *repairing) plan(ctx context.Context) bool {
 }
 
 // needsRepair is false for a risk. Its remedy may stop the cluster, and can wait.
-func (c Cause) needsRepair() bool {
+func (c RootCause) needsRepair() bool {
 	return c.Severity == problem.Error || c.Code == problem.CodePacemaker
 }
 
 // needsDecision reports whether a cause stands in the way that the repair knows nothing about, or whether nodes that cannot be
 // read may be the real cluster.
 func (r *repairing) needsDecision() bool {
-	isInTheWay := func(c Cause) bool { return c.needsRepair() && c.rank < rankQuorum && c.role == unrelated }
+	isInTheWay := func(c RootCause) bool { return c.needsRepair() && c.rank < rankQuorum && c.role == unrelated }
 	hasUnknownNodes := len(r.v.NodesIn(view.Unreadable)) > 0 || len(r.v.NodesIn(view.Unreachable)) > 0 && !r.v.IsQuorate()
 	return hasUnknownNodes || len(r.v.Operations()) > 0 || slices.ContainsFunc(r.causes, isInTheWay)
 }
@@ -197,8 +197,8 @@ func (r *repairing) isStray(n *view.Node) bool {
 		return false
 	}
 
-	hasLoadedFault := func(c Cause) bool {
-		return slices.Contains(c.nodes, n.Name) && (c.fix.verb == fixHosts || c.fix.verb == fixRestart || c.Code == problem.CodeOldAddress)
+	hasLoadedFault := func(c RootCause) bool {
+		return slices.Contains(c.Nodes, n.Name) && (c.fix.verb == fixHosts || c.fix.verb == fixRestart || c.Code == problem.CodeOldAddress)
 	}
 	differs := !r.hasFilesOfSource(n) || !view.IsRunningOwnFile(n.Facts)
 	return r.restartsAll || differs && !partition.Has(r.source) || slices.ContainsFunc(r.causes, hasLoadedFault)
@@ -209,20 +209,20 @@ func (r *repairing) mendMachines() bool {
 	faults := r.addRemedies(ofMachine)
 	for _, c := range faults {
 		if c.Code == problem.CodeFirewall {
-			r.v = view.WithOpenFirewalls(r.v, c.nodes)
+			r.v = view.WithOpenFirewalls(r.v, c.Nodes)
 		}
 	}
 	if len(view.Partitions(r.v)) < 2 {
 		return true
 	}
 	r.v = view.After(r.v, &node.Plan{}, nil)
-	return slices.ContainsFunc(faults, func(c Cause) bool { return c.rank == rankNetwork }) // otherwise they stay apart
+	return slices.ContainsFunc(faults, func(c RootCause) bool { return c.rank == rankNetwork }) // otherwise they stay apart
 }
 
 // addRemedies makes steps of the remedies of the causes that have a role, and returns those causes.
-func (r *repairing) addRemedies(of role) []Cause {
-	faults := lists.Filter(r.causes, func(c Cause) bool { return c.role == of })
-	for _, alike := range lists.GroupBy(faults, func(c Cause) string { return c.asStep().Outline("") }) {
+func (r *repairing) addRemedies(of role) []RootCause {
+	faults := lists.Filter(r.causes, func(c RootCause) bool { return c.role == of })
+	for _, alike := range lists.GroupBy(faults, func(c RootCause) string { return c.asStep().Outline("") }) {
 		step := repairStep{before: r.v}
 		var remedies []howto.Remedy
 		for _, c := range alike {
@@ -235,13 +235,13 @@ func (r *repairing) addRemedies(of role) []Cause {
 }
 
 // asStep returns the remedy of a cause with its command in its place.
-func (c Cause) asStep() howto.Remedy {
+func (c RootCause) asStep() howto.Remedy {
 	if c.step != howto.None {
 		return c.step
 	}
-	items := c.remedy.Items()
+	items := c.Remedy.Items()
 	if c.command == howto.NoCommand || len(items) == 0 {
-		return c.Steps
+		return c.Steps()
 	}
 	last := len(items) - 1
 	return howto.Join(howto.Of(items[:last]...), howto.Step(strings.TrimRight(items[last].Sentence, ".:"), c.command))
@@ -254,7 +254,7 @@ func (r *repairing) syncFiles(ctx context.Context) bool {
 	}
 
 	sync := fix{verb: fixSync, from: r.source.Name}
-	if i := slices.IndexFunc(r.causes, func(c Cause) bool { return c.fix.verb == fixSync }); i >= 0 && r.causes[i].fix.from == "" {
+	if i := slices.IndexFunc(r.causes, func(c RootCause) bool { return c.fix.verb == fixSync }); i >= 0 && r.causes[i].fix.from == "" {
 		sync.from = "" // the quorate partition decides
 	}
 	return r.addFix(ctx, "Give "+problem.NamesOrCount(view.NamesOf(odd))+" the files of "+r.source.Name+
@@ -310,8 +310,8 @@ func (r *repairing) chooseSource() *view.Node {
 
 	all := r.readNodes()
 	isSound := func(n *view.Node) bool {
-		isBroken := func(c Cause) bool {
-			return slices.Contains(c.nodes, n.Name) && (c.rank == rankFile || c.Code == problem.CodeKeyMissing)
+		isBroken := func(c RootCause) bool {
+			return slices.Contains(c.Nodes, n.Name) && (c.rank == rankFile || c.Code == problem.CodeKeyMissing)
 		}
 		return n.Facts.Conf.File != nil && !slices.ContainsFunc(r.causes, isBroken)
 	}

@@ -27,9 +27,9 @@ var (
 	}
 )
 
-func (r *repairing) roleOf(c Cause) role {
+func (r *repairing) roleOf(c RootCause) role {
 	all := func(is func(*view.Node) bool) bool {
-		return !slices.ContainsFunc(c.nodes, func(name string) bool { n := r.v.Node(name); return n == nil || !n.IsRead() || !is(n) })
+		return !slices.ContainsFunc(c.Nodes, func(name string) bool { n := r.v.Node(name); return n == nil || !n.IsRead() || !is(n) })
 	}
 	isAbsent := func(n *view.Node) bool {
 		return !r.v.IsQuorate() || r.v.StateOf(n) != view.Member || !n.Facts.Units["corosync-qdevice"].Running()
@@ -44,7 +44,7 @@ func (r *repairing) roleOf(c Cause) role {
 		return c.knownRole
 	case c.hasFailedJoin: // another start may fail too
 		return unrelated
-	case c.Code == problem.CodePacemaker && len(c.nodes) > 0 && all(isJoining), c.Code == problem.CodeFenced && !r.v.IsQuorate():
+	case c.Code == problem.CodePacemaker && len(c.Nodes) > 0 && all(isJoining), c.Code == problem.CodeFenced && !r.v.IsQuorate():
 		return ofAbsence // a Pacemaker that has failed, or was stopped, is left to the admin
 	case c.isObstacle && c.Code == problem.CodeNoRunning, slices.Contains(absenceCodes, c.Code) && c.step == howto.None && all((*view.Node).IsRead):
 		return ofAbsence
@@ -52,12 +52,12 @@ func (r *repairing) roleOf(c Cause) role {
 		return ofMachine
 	case c.Code == problem.CodeNoAddr && c.command != howto.NoCommand:
 		return ofMachine
-	case c.Code == problem.CodeDevice && c.command == howto.NoCommand && len(c.nodes) > 0 && all(isAbsent):
+	case c.Code == problem.CodeDevice && c.command == howto.NoCommand && len(c.Nodes) > 0 && all(isAbsent):
 		return ofAbsence
 	case c.Code == problem.CodeOldAddress && !r.v.IsQuorate():
 		return ofAbsence
 	case c.isAboutFiles() && slices.ContainsFunc(r.readNodes(), func(n *view.Node) bool {
-		return !r.hasFilesOfSource(n) && (len(c.nodes) == 0 || slices.Contains(c.nodes, n.Name))
+		return !r.hasFilesOfSource(n) && (len(c.Nodes) == 0 || slices.Contains(c.Nodes, n.Name))
 	}):
 		return ofFiles
 	}
@@ -65,20 +65,20 @@ func (r *repairing) roleOf(c Cause) role {
 }
 
 // isAboutFiles reports whether a copy of the cluster's files can end a cause.
-func (c Cause) isAboutFiles() bool {
+func (c RootCause) isAboutFiles() bool {
 	needsMore := slices.Contains([]problem.Code{problem.CodeReinstalled, problem.CodeNotInstalled, problem.CodeUnknownMember}, c.Code)
 	return (c.rank == rankFile || c.rank == rankKey || c.rank == rankVersion) && !needsMore
 }
 
 // covers reports whether the repair ends a cause. It does nothing about the nodes that it cannot reach.
-func (r *repairing) covers(c Cause) bool {
-	mayBeAboutThem := c.role == ofAbsence && len(c.nodes) == 0 && len(r.readNodes()) < len(r.v.Names())
+func (r *repairing) covers(c RootCause) bool {
+	mayBeAboutThem := c.role == ofAbsence && len(c.Nodes) == 0 && len(r.readNodes()) < len(r.v.Names())
 	return c.role != unrelated && !mayBeAboutThem
 }
 
 // markCauses notes which causes the repair ends, and which of those only follow from another.
 func (r *repairing) markCauses() {
-	hasRoot := slices.ContainsFunc(r.causes, func(c Cause) bool { return c.role == ofMachine || c.role == ofFiles })
+	hasRoot := slices.ContainsFunc(r.causes, func(c RootCause) bool { return c.role == ofMachine || c.role == ofFiles })
 	for i := range r.causes {
 		c := &r.causes[i]
 		c.IsRepaired = r.covers(*c)
@@ -88,10 +88,10 @@ func (r *repairing) markCauses() {
 }
 
 // markWhatFollows is markCauses if the repair is the remedy of one cause. A later cause follows from it if it has nothing else to offer.
-func markWhatFollows(root Cause, later []Cause) {
+func markWhatFollows(root RootCause, later []RootCause) {
 	for i := range later {
 		c := &later[i]
-		isSameFault := c.Node != "" && c.Node == root.Node && c.Steps == root.Steps
-		c.IsConsequence = isSameFault || c.remedy == fixOthersFirst()
+		isSameFault := c.Node != "" && c.Node == root.Node && c.Steps() == root.Steps()
+		c.IsConsequence = isSameFault || c.Remedy == fixOthersFirst()
 	}
 }

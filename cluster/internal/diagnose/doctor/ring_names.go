@@ -45,14 +45,14 @@ func (d *diagnosis) oldAddress(of corosyncconf.Node, link int) {
 	cause := d.add(rankNetwork, problem.CodeOldAddress, nil, howto.Step("Restart corosync on the affected nodes, one at a time"),
 		"%s now resolves to %s, but corosync is still using the old address", name, address).
 		addEvidence(evidence...).explaining(notThere...).explaining(problem.CodeNotQuorate)
-	if cause.nodes = users; len(users) == 1 {
+	if cause.Nodes = users; len(users) == 1 {
 		cause.Node = users[0]
 	}
 	if _, err := planner.Restart(planner.ServiceSpec{Nodes: users}, d.v); err == nil {
 		cause.fixedByCommand(d.v, fix{verb: fixRestart, nodes: users})
 		return
 	}
-	cause.remedy = howto.Join(howto.Step("Do not restart these nodes, because the cluster would lose quorum"),
+	cause.Remedy = howto.Join(howto.Step("Do not restart these nodes, because the cluster would lose quorum"),
 		howto.Step("Instead, replace the name with the IP address in corosync.conf, which does not require a restart"))
 	cause.command = howto.Tool("link", "set", strconv.Itoa(link), "--address", of.Label()+"="+address.String())
 }

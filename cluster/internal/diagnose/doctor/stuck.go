@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/assess/status"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
@@ -24,13 +23,12 @@ func (d *diagnosis) findHalfAdded() {
 		return
 	}
 
-	d.causes = slices.DeleteFunc(d.causes, func(c *Cause) bool {
-		return status.FollowsFromHalfAdded(c.Code) || c.Code == problem.CodeUndelivered
-	})
-	for _, p := range d.status.Problems {
+	for _, p := range d.symptoms {
 		if p.Code != problem.CodeHalfDone {
 			continue
 		}
+		d.causes = slices.DeleteFunc(d.causes, func(c *RootCause) bool { return p.LeadsTo(c.Finding) || c.Code == problem.CodeUndelivered })
+
 		n := d.v.Node(p.Node)
 		stallsRing := view.IsActive(n) && view.HasLoadedNode(source, n.Conf.ID)
 		remedy := howToFinishAddition(n, source, stallsRing)
@@ -43,7 +41,7 @@ func (d *diagnosis) findHalfAdded() {
 		}
 		c := d.add(rankFile, p.Code, nil, remedy, "%s", p.Message).
 			explaining(notThere...).explaining(p.Code, problem.CodeUndelivered, problem.CodeNotQuorate)
-		c.Node, c.hides, c.needsPersonFirst = p.Node, true, view.IsActive(n)
+		c.Node, c.Hides, c.needsPersonFirst = p.Node, true, view.IsActive(n)
 	}
 }
 
@@ -95,7 +93,7 @@ func (d *diagnosis) findStuckNodes() {
 		c := d.add(rankHung, problem.CodeHung, n, howto.Step("Reset the node, because a clean stop would hang"),
 			"corosync is stuck in a membership that the other nodes have left").explaining(notThere...)
 		if canBeKilled(n) && !pacemaker.Runs(n.Facts) { // its CIB is stuck too, and may lack a resource
-			c.remedy = howto.Step("Kill corosync on the node, and start it again")
+			c.Remedy = howto.Step("Kill corosync on the node, and start it again")
 			c.fixedByCommand(d.v, fix{verb: fixKill, nodes: []string{n.Name}})
 		}
 	}

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"clusterctl/cluster/internal/assess/finding"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
@@ -16,7 +17,7 @@ func (d *diagnosis) findPacemakerFaults() {
 	var found problem.Problems
 	d.asked.pacemaker.Diagnose(&found, d.v)
 	for _, p := range found {
-		c := d.causeOfProblem(p)
+		c := d.asRoot(finding.Of(p))
 		if p.Code == problem.CodeCannotRun {
 			c.explaining(p.Code)
 		}
@@ -36,7 +37,7 @@ func (d *diagnosis) findUnreadableCIBs() {
 			"Pacemaker cannot open %s, because it does not belong to hacluster", s.ForeignCIBFiles[0])
 		if n.Facts.PacemakerErr != nil {
 			restart := howto.Step("Restart Pacemaker on the node", view.CommandOnNode(n, "systemctl restart pacemaker"))
-			c.explaining(problem.CodePacemaker).remedy = howto.Join(c.remedy, restart)
+			c.explaining(problem.CodePacemaker).Remedy = howto.Join(c.Remedy, restart)
 		}
 	})
 }

@@ -193,7 +193,8 @@ func TestDoctorReadsRoutesAndNeighbours(t *testing.T) {
 			}
 			answer := nodetest.Section("route:0", 0, tt.route) + nodetest.Section("matches:0", 0, tt.matches) +
 				nodetest.Section("neighbours", 0, tt.neighbours) + nodetest.Section("end", 0, "")
-			causes := doctor.Investigate(t.Context(), (*view.View)(v), map[string]node.Node{"n1": pathsNode{answer: answer}}, nil)
+			nodes := map[string]node.Node{"n1": pathsNode{answer: answer}}
+			causes := doctor.ForOutput(doctor.Investigate(t.Context(), (*view.View)(v), nodes, nil), nil)
 			clustertest.WantCause(t, causes, tt.code, tt.command, tt.says)
 			if tt.code != cluster.CodePartition && strings.Contains(clustertest.Describe(causes), "No cause was found on the nodes") {
 				t.Errorf("got\n%s", clustertest.Describe(causes))
@@ -205,7 +206,7 @@ func TestDoctorReadsRoutesAndNeighbours(t *testing.T) {
 // causesWithArbiter asks doctor, given what the arbiter says, or the reason why it says nothing.
 func causesWithArbiter(t *testing.T, v *cluster.View, arbiter *node.Arbiter, err error) []doctor.Cause {
 	readArbiter := func(context.Context, node.PlanNode) (*node.Arbiter, error) { return arbiter, err }
-	return doctor.Investigate(t.Context(), (*view.View)(v), nil, readArbiter)
+	return doctor.ForOutput(doctor.Investigate(t.Context(), (*view.View)(v), nil, readArbiter), nil)
 }
 
 func TestDoctorNamesWhatTheArbiterHasLost(t *testing.T) {

@@ -72,7 +72,7 @@ func TestTheRepairHasAllCommandsInOrder(t *testing.T) {
 				}
 			}
 			if !slices.Equal(got, c.want) {
-				t.Errorf("got %q, want %q for\n%s", got, c.want, clustertest.Describe(causes))
+				t.Errorf("got %q, want %q for\n%s", got, c.want, clustertest.Describe(doctor.ForOutput(causes, nil)))
 			}
 		})
 	}
@@ -96,7 +96,7 @@ func TestOnlyAMessageThatStaysMissingIsAStall(t *testing.T) {
 				f.Signs.Log = append(f.Signs.Log, cluster.LogLine{At: at, Text: "[TOTEM ] Retransmit List: " + message + " ff"})
 			}
 		}}}.patient(t)
-		impact := doctor.FindImpact((*view.View)(v), cluster.Diagnose(v))
+		impact := doctor.FindImpact((*view.View)(v), doctor.Diagnose((*view.View)(v)))
 		if got := slices.Contains(impact, status.UndeliveredImpact()); got != c.want {
 			t.Errorf("%s: the impact is %v", c.name, impact)
 		}
@@ -155,6 +155,6 @@ func TestTheOnlyKeyOfAPairIsTheRightOne(t *testing.T) {
 	v := (*view.View)(w.ExaminedView(t))
 	causes := doctor.Diagnose(v)
 	if !doctor.PlanRepair(t.Context(), v, w.Nodes(), causes).IsPlanned || causes[0].Code != problem.CodeKeyMissing {
-		t.Errorf("the missing key is not the first cause, or has no repair:\n%s", clustertest.Describe(causes))
+		t.Errorf("the missing key is not the first cause, or has no repair:\n%s", clustertest.Describe(doctor.ForOutput(causes, nil)))
 	}
 }

@@ -50,7 +50,7 @@ func investigate(t *testing.T, s stubs, edit func(*cluster.Facts)) []doctor.Caus
 				"[[ $3 != fencing-topology ]] && echo '<constraints>" + s.constraints + "</constraints>'",
 		}}
 	}
-	return doctor.Investigate(t.Context(), v, nodes, nil)
+	return doctor.ForOutput(doctor.Investigate(t.Context(), v, nodes, nil), nil)
 }
 
 func summarize(causes []doctor.Cause) string {
