@@ -152,6 +152,20 @@ func TestNodePVEAReinstalledNodeHasLostItsDisksAndItsKey(t *testing.T) {
 	}
 
 	t.Log(s.must(cli.ExitBad, "-H", "n2", "doctor"))
+	var diagnosis struct{ Impact []cluster.Impact }
+	try(s.site, json.Unmarshal([]byte(s.ctl("-H", "n2", "doctor", "-o", "json").out), &diagnosis))
+	if len(diagnosis.Impact) != 1 || diagnosis.Impact[0].ID != "vm:100" {
+		t.Errorf("doctor's impact is %v", diagnosis.Impact)
+	}
+
+	// status does not look at disks, but sees that a start has failed. VM 200 has no onboot.
+	s.on("n1", "! qm start 100")
+	s.on("n2", "qm set 200 --args -no-such-option && ! qm start 200")
+	if impact := s.status("-H", "n2").Impact; len(impact) != 1 || impact[0].ID != "vm:100" {
+		t.Errorf("status's impact is %v", impact)
+	}
+	t.Log(s.must(cli.ExitOK, "-H", "n2", "conf", "set", "totem.token", "4000"))
+
 	causes := slices.DeleteFunc(s.causesOn("n2"), func(c cluster.Cause) bool { return c.Code != problem.CodeGuests })
 	if len(causes) != 1 || causes[0].Node != "n1" || !strings.Contains(causes[0].Message, "vm:100") {
 		t.Errorf("got %+v", causes)

@@ -41,6 +41,7 @@ put_pve_files() {
     cd /etc/pve/nodes || return
     put pvehomes 0 "$(printf '%s\n' */ */{qemu-server,lxc}/*)"
     put_onboot_guests
+    put_failed_starts
   else # pvecm updatecerts creates it
     put pvehomes 0 ''
   fi
@@ -63,6 +64,36 @@ put_onboot_guests() {
   put pvetemplates 0 "$(grep -liE '^template: *(1|on|yes|true)' "${files[@]}")"
 }
 
+# put_failed_starts: records the node's guests with onboot that are not running, and whose last task was a start that failed.
+# A guest that somebody has shut down is not among them. It is a part of put_pve_files.
+# shellcheck disable=SC2016 # awk, not shell
+put_failed_starts() {
+  local guest number config logs=(/var/log/pve/tasks/inde[x] /var/log/pve/tasks/index.[1]) failed=()
+  [ "${#logs[@]}" != 0 ] || return 0
+  while read -r guest; do
+    number=${guest#*:}
+    if [[ $guest == vm:* ]]; then
+      config=/etc/pve/local/qemu-server/$number.conf
+      [ ! -s "/run/qemu-server/$number.pid" ] || [ ! -d "/proc/$(<"/run/qemu-server/$number.pid")" ] || continue
+    else
+      config=/etc/pve/local/lxc/$number.conf
+      ! grep -q "@/var/lib/lxc/$number/command" /proc/net/unix || continue
+    fi
+    if sed '/^\[/q' "$config" | grep -qiE '^onboot: *(1|on|yes|true)'; then
+      failed+=("$guest")
+    fi
+  done < <(awk -F : '
+    # UPID:NODE:PID:PSTART:STARTTIME:TYPE:ID:USER: ENDTIME STATUS
+    $6 ~ /^(qm|vz)(start|stop|shutdown|suspend|m?igrate|restore|create|destroy)$/ && $7 ~ /^[0-9]+$/ {
+      guest = ($6 ~ /^qm/ ? "vm:" : "ct:") $7
+      if ("x" $5 < began[guest]) next
+      began[guest] = "x" $5
+      has_failed[guest] = $6 ~ /start$/ && $9 !~ /^ [0-9A-F]+ (OK$|WARNINGS$)/
+    }
+    END { for (guest in has_failed) if (has_failed[guest]) print guest }' "${logs[@]}")
+  put pvefailed 0 "${failed[*]}"
+}
+
 put_pmxcfs() {
   local host home
   run_on_pmxcfs pvelocal stat -c %a /etc/pve/local || return
@@ -74,7 +105,7 @@ put_pmxcfs() {
   run_on_pmxcfs pvelrm cat "$home/lrm_status"
   run_on_pmxcfs pvemembers cat /etc/pve/.members
   run_on_pmxcfs pveguests ls "$home/qemu-server" "$home/lxc"
-  if ask_pmxcfs bash -c "$(declare -f put file put_pve_files put_onboot_guests); put_pve_files"; then
+  if ask_pmxcfs bash -c "$(declare -f put file put_pve_files put_onboot_guests put_failed_starts); put_pve_files"; then
     printf '%s' "$pmxcfs_output"
   else
     put pvefiles "$pmxcfs_status" ''

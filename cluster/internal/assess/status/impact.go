@@ -34,6 +34,11 @@ func UndeliveredImpact() Impact {
 	return Impact{Kind: ImpactMessages, Message: "corosync delivers no messages, so the services that use it hang"}
 }
 
+// StoppedGuestImpact is the impact of a guest that has not started, or cannot start, on a node that is up.
+func StoppedGuestImpact(id, node string) Impact {
+	return Impact{Kind: ImpactGuest, ID: id, Node: node, Message: "guest " + id + " is not running on " + node}
+}
+
 // FindImpact returns what is known to be down. What could not be read is not listed.
 func FindImpact(v *view.View) []Impact {
 	var impact []Impact
@@ -70,7 +75,8 @@ func resourceImpact(state *crm.State) []Impact {
 	return impact
 }
 
-// guestImpact lists the guests that may have been running on nodes that are offline, and those that HA has given up.
+// guestImpact lists the guests that may have been running on nodes that are offline, those that have failed to start,
+// and those that HA has given up.
 func guestImpact(v *view.View) []Impact {
 	var impact []Impact
 	for _, dead := range v.NodesIn(view.Unreachable) {
@@ -79,6 +85,11 @@ func guestImpact(v *view.View) []Impact {
 		}
 		for _, id := range pve.GuestsThatMayHaveRun(v, dead.Name) {
 			impact = append(impact, Impact{ImpactGuest, id, dead.Name, fmt.Sprintf("guest %s may have been running on %s, which is offline", id, dead.Name)})
+		}
+	}
+	for i := range v.Nodes {
+		for _, id := range pve.GuestsThatFailedToStart(&v.Nodes[i]) {
+			impact = append(impact, StoppedGuestImpact(id, v.Nodes[i].Name))
 		}
 	}
 	for _, g := range pve.ReadHA(v).Guests {

@@ -9,12 +9,14 @@ import (
 	"clusterctl/cluster/internal/assess/finding"
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/text"
 	"clusterctl/quorum"
 )
 
@@ -146,10 +148,11 @@ func Diagnose(v *view.View) (*Status, []finding.Finding) {
 		s.Partitions = append(s.Partitions, idNames(p.IDs, names))
 	}
 	var main *view.Partition
+	var model *quorumcheck.Cluster
 	if len(parts) > 0 {
-		main = parts[0]
+		main, model = parts[0], v.QuorumModel()
 		s.Quorum = quorumView(main)
-		s.Quorum.Survives = v.MainInModel().CountSurvivable()
+		s.Quorum.Survives = model.PartitionOf(main.IDs).CountSurvivable()
 	} else {
 		all := view.WholeQuorum(conf)
 		s.Quorum = Quorum{Provider: conf.Quorum.Provider, ExpectedVotes: all.Expected, Quorum: all.Quorum, Flags: []string{}}
@@ -184,8 +187,9 @@ func Diagnose(v *view.View) (*Status, []finding.Finding) {
 	ha := pve.ReadHA(v)
 	s.addHA(v, ha)
 	pve.DiagnoseHA(&ofClients, v, ha)
+	pve.DiagnoseFailedStarts(&ofClients, v)
 	if s.Quorum.Survives > 0 {
-		s.Quorum.Caveat = cmp.Or(pacemaker.FindCaveat(v), pve.FindCaveat(v))
+		s.Quorum.Caveat = cmp.Or(describeUnmodelled(model), pacemaker.FindCaveat(v), pve.FindCaveat(v))
 	}
 	pacemaker.Diagnose(&ofClients, v)
 	if on := pacemaker.Contact(v); on != nil {
@@ -198,6 +202,11 @@ func Diagnose(v *view.View) (*Status, []finding.Finding) {
 		s.Impact = FindImpact(v)
 	}
 	return s, found
+}
+
+// describeUnmodelled returns the caveat for settings of quorum that the count of survivable failures ignores, or "".
+func describeUnmodelled(model *quorumcheck.Cluster) string {
+	return text.OrNothing("clusterctl does not know the effect of ", problem.AndList(model.Unmodelled()))
 }
 
 func idNames(ids []node.ID, names map[node.ID]string) []string {

@@ -10,7 +10,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/lists"
 )
 
 // retransmitList matches the line with which corosync asks for lost messages. The group is the oldest of them.
@@ -30,7 +29,7 @@ func (d *diagnosis) findStalledRing() {
 	if len(evidence) > 0 && !d.hasCode(problem.CodeFirewall) {
 		remedy := howto.Step("Look for a firewall or an MTU that lets only some packets pass. To test the network, run", howto.Tool("check"))
 		d.add(rankNetwork, problem.CodeUndelivered, nil, remedy, "the nodes are members, but corosync cannot deliver their messages").
-			addEvidence(evidence...)
+			addEvidence(evidence...).impact = []status.Impact{status.UndeliveredImpact()}
 	}
 }
 
@@ -49,17 +48,4 @@ func findStall(log []node.LogLine, now time.Time) (last node.LogLine, isStalled 
 		}
 	}
 	return last, false
-}
-
-// FindImpact is status.FindImpact with what only the logs show. Without any cause, what is stopped is so by the admin's rules.
-func FindImpact(v *view.View, causes []RootCause) []status.Impact {
-	if len(causes) == 0 {
-		return nil
-	}
-
-	impact := status.FindImpact(v)
-	if slices.ContainsFunc(causes, func(c RootCause) bool { return c.Code == problem.CodeUndelivered }) {
-		return lists.AppendNew([]status.Impact{status.UndeliveredImpact()}, impact...)
-	}
-	return impact
 }

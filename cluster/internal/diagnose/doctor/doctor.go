@@ -28,6 +28,7 @@ type RootCause struct {
 	command howto.Command // it fixes the cause without risk to quorum or data, and the remedy leads up to it
 	fix     fix
 	rank    rank
+	impact  []status.Impact // what it takes down, as far as the facts alone do not show that
 
 	step             howto.Remedy // what the repair does about a fault of a machine, if remedy and command do not serve
 	preferred        howto.Remedy // of several ways in remedy, one that discards nothing
@@ -296,6 +297,7 @@ func combineCauses(v *view.View, alike []*RootCause) *RootCause {
 	for _, c := range alike[1:] {
 		first.Nodes = append(first.Nodes, c.Nodes...)
 		first.Evidence = append(first.Evidence, c.Evidence...)
+		first.impact = append(first.impact, c.impact...)
 		first.fix = first.fix.combinedWith(c.fix)
 		remedies = append(remedies, c.Remedy)
 	}

@@ -9,7 +9,7 @@ func (d *diagnosis) findLostGuestDisks() {
 	}
 	for _, f := range d.asked.members.FindLostDisks() {
 		if n := d.v.ListedNode(f.Node); n != nil {
-			d.add(rankNode, f.Code, n, f.Remedy, "%s", f.Message)
+			d.add(rankNode, f.Code, n, f.Remedy, "%s", f.Message).addGuestsDown(f)
 		}
 	}
 }

@@ -161,6 +161,7 @@ func (d *diagnosis) findUnusableMembers() {
 			continue
 		}
 		c := d.add(rankNode, f.Code, n, f.Remedy, "%s", f.Message).addEvidence(f.Evidence...)
+		c.addGuestsDown(f)
 		if f.IsWarning {
 			c.asWarning().rank = rankRisk
 		}

@@ -105,6 +105,7 @@ type Fault struct {
 	Script   string       // the command that fixes it on Node; "": there is none
 
 	Unreachable []string // the nodes that clusterctl, if it runs on Node, cannot reach for the same reason
+	Down        []string // the guests of Node that do not run for this reason
 
 	IsWarning bool
 }

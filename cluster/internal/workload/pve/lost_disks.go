@@ -51,7 +51,7 @@ func describeLostDisks(name string, disks []lostDisk) Fault {
 	}
 
 	guest := disks[0].guest
-	f := Fault{Code: problem.CodeGuests, Node: name}
+	f := Fault{Code: problem.CodeGuests, Node: name, Down: []string{guest}}
 	if len(missing) == 0 {
 		f.Message = fmt.Sprintf("%s cannot start, because the node cannot use the storage of %s", guest, problem.AndList(unavailable))
 		f.Remedy = howto.Join(

@@ -177,7 +177,7 @@ func (m *member) findUnusable(name string) (faults []Fault) {
 	if len(m.skipped) > 0 {
 		add("pve-guests.service has failed, so these guests were not started at boot: "+problem.AndList(m.skipped),
 			"Start the guests that have onboot set.", "pvenode startall && systemctl reset-failed pve-guests")
-		faults[len(faults)-1].Code = problem.CodeGuests
+		faults[len(faults)-1].Code, faults[len(faults)-1].Down = problem.CodeGuests, m.skipped
 	}
 	switch {
 	case len(m.missing) > 0:

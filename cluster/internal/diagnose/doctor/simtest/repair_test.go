@@ -146,6 +146,30 @@ func TestTheImpactNamesTheWorkOfALostNode(t *testing.T) {
 	}
 }
 
+func TestAGuestThatFailedToStartIsDownUnlessHAManagesIt(t *testing.T) {
+	v := (*view.View)(clustertest.WithPVE(t, 3, 3).View(t))
+	n2 := v.Node("n2").Facts.PVE
+	n2.FailedToStart = []string{"ct:101", "vm:102"}
+	n2.Files["ha/manager_status"] = `{"service_status":{"vm:102":{"node":"n2","state":"stopped"}}}`
+
+	s := status.New(v)
+	if len(s.Impact) != 1 || s.Impact[0].ID != "ct:101" || !s.Problems.HasCode(problem.CodeGuests, "n2") {
+		t.Errorf("the impact is %v, and the problems are %v", s.Impact, s.Problems)
+	}
+}
+
+func TestAnUnknownSettingOfQuorumQualifiesWhatStatusTolerates(t *testing.T) {
+	for value, hasCaveat := range map[string]bool{"0": false, "1": true} {
+		v := (*view.View)(clustertest.Running(t, 3, 3, nil).View(t))
+		if err := v.Conf.Root().Section("quorum").Set("new_feature", value); err != nil {
+			t.Fatal(err)
+		}
+		if q := status.New(v).Quorum; q.Survives != 1 || strings.Contains(q.Caveat, "quorum.new_feature") != hasCaveat {
+			t.Errorf("new_feature: %s: got %+v", value, q)
+		}
+	}
+}
+
 func TestTheOnlyKeyOfAPairIsTheRightOne(t *testing.T) {
 	w := clustertest.Running(t, 2, 2, nil)
 	w.Machine("n2").Stop("corosync")
