@@ -172,14 +172,15 @@ func (runner *taskRunner) isTimeout(err error) bool {
 }
 
 // withTimeoutProblem returns the problems of err, one of which has the code "timeout". An error's own cause is its first
-// problem. If that has neither a node nor a code, it becomes the timeout, so that nothing is said twice.
+// problem. If that reports only the timeout, it gets the code, so that nothing is said twice.
 func (runner *taskRunner) withTimeoutProblem(problems problem.Problems, err error) problem.Problems {
 	expired := timeoutError{runner.timeout}
 	timeout := &problems[0]
-	if timeout.Node != "" || timeout.Code != problem.CodeFailed {
+	isBare := timeout.Message == context.DeadlineExceeded.Error()
+	if timeout.Node != "" || timeout.Code != problem.CodeFailed || !isBare && !errors.Is(err, expired) {
 		problems = append(problems, problem.Problem{Severity: problem.Error, Message: expired.Error()})
 		timeout = &problems[len(problems)-1]
-	} else if !errors.Is(err, expired) { // it only says "context deadline exceeded"
+	} else if isBare {
 		timeout.Message = expired.Error()
 	}
 	timeout.Code = problem.CodeTimeout

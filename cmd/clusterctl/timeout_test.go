@@ -49,6 +49,7 @@ func TestAnExpiredTimeoutIsReportedOnceWithItsCode(t *testing.T) {
 			&operation.UnfinishedOpError{Cause: cause, Undo: errors.New("no space left on device")},
 			[]problem.Code{problem.CodeTimeout, problem.CodeFailed}, "",
 		},
+		"of a step": {fmt.Errorf("cannot read the journal: %w", ctx.Err()), []problem.Code{problem.CodeFailed, problem.CodeTimeout}, tryAgain},
 		"late node": {
 			&problem.NodeError{Node: "n3", Code: problem.CodeUnreachable, Err: cause},
 			[]problem.Code{problem.CodeUnreachable, problem.CodeTimeout}, tryAgain,
