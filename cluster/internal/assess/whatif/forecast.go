@@ -421,7 +421,7 @@ func (c *cluster) howToKeepQuorum(f Failure) howto.Remedy {
 
 	switch {
 	case f.Kind == Link && len(c.conf.Links()) == 1:
-		return AddSecondLink
+		return AddSecondLink(c.conf.Links()[0])
 	case f.Kind == Link:
 		return howto.Step("Check the state of the other links, and repair them", howto.Tool("link", "list"))
 	case len(c.v.NodesIn(view.Apart, view.Unreadable)) > 0: // a start would not help them
@@ -453,8 +453,14 @@ func (c *cluster) inOrder(names []string) []string {
 // orEmpty makes a list [] in JSON, and never null.
 func orEmpty[T any](list []T) []T { return append([]T{}, list...) }
 
-// AddSecondLink is the remedy for the failure of a cluster's only link.
-var AddSecondLink = howto.Step("Add a second link", howto.Tool("link", "add", "N", "CIDR"))
+// AddSecondLink returns the remedy for the failure of a cluster's only link, which has the given number.
+func AddSecondLink(only int) howto.Remedy {
+	free := "1"
+	if only != 0 {
+		free = "0"
+	}
+	return howto.Step("Add a second link", howto.Tool("link", "add", free, "CIDR"))
+}
 
 // WithCommands returns the outcome with the commands of its remedy completed.
 func (o Outcome) WithCommands(complete problem.CompleteCommand) Outcome {

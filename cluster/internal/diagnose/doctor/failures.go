@@ -62,7 +62,7 @@ func (o *Outlook) addWeaknesses(all []whatif.Weakness, causes []RootCause) {
 		case slices.ContainsFunc(causes, isFound):
 		case w.IsFault:
 			o.Faults = append(o.Faults, faultOf(w))
-		case slices.Equal(w.Failures, []string{link}):
+		case link != nil && slices.Equal(w.Failures, []string{link.String()}):
 			ofOnlyLink = append(ofOnlyLink, w)
 		case w.IsLimit():
 			limits = append(limits, w)
@@ -78,7 +78,7 @@ func (o *Outlook) addWeaknesses(all []whatif.Weakness, causes []RootCause) {
 
 	o.Limits = summarizeLimits(limits)
 	if len(ofOnlyLink) > 0 {
-		o.Limits = append(o.Limits, summarizeOnlyLink(ofOnlyLink))
+		o.Limits = append(o.Limits, summarizeOnlyLink(*link.Link, ofOnlyLink))
 	}
 }
 

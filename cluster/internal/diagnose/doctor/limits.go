@@ -11,27 +11,20 @@ import (
 	"clusterctl/internal/text"
 )
 
-// onlyLink returns the failure of the cluster's link as whatif names it, or "" if there are several links.
-func onlyLink(outcomes []whatif.Outcome) string {
-	var links []string
-	for _, o := range outcomes {
-		if o.Kind == whatif.Link {
-			links = append(links, o.String())
-		}
-	}
+// onlyLink returns the failure of the cluster's link, or nil if there are several links.
+func onlyLink(outcomes []whatif.Outcome) *whatif.Failure {
+	links := lists.Filter(outcomes, func(o whatif.Outcome) bool { return o.Kind == whatif.Link })
 	if len(links) != 1 {
-		return ""
+		return nil
 	}
-	return links[0]
+	return &links[0].Failure
 }
 
 // summarizeOnlyLink makes one limit of all that happens when the only link fails. It names the first weakness, because
 // the others follow from that: two partitions that cannot fence each other also both keep quorum.
-func summarizeOnlyLink(all []whatif.Weakness) problem.Problem {
+func summarizeOnlyLink(link int, all []whatif.Weakness) problem.Problem {
 	limit := merge(all)
-	if !slices.Contains(limit.Remedy.Items(), whatif.AddSecondLink.Items()[0]) {
-		limit.Remedy = howto.Join(whatif.AddSecondLink, limit.Remedy)
-	}
+	limit.Remedy = howto.Of(lists.AppendNew(whatif.AddSecondLink(link).Items(), limit.Remedy.Items()...)...)
 	return noteOf(limit, "if the only link fails: "+all[0].Describe())
 }
 
