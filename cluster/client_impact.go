@@ -17,64 +17,69 @@ import (
 )
 
 // listImpact ends a change to a broken cluster with what is still down, so that success is not mistaken for health.
-// A cluster on which nothing was down is not read again: the executor has watched its work.
-func (c *Client) listImpact(ctx context.Context, t *Task) {
-	if !t.Done || t.View == nil {
+// A cluster on which nothing was down is not read again: the executor has watched its work. old may be nil.
+func (c *Client) listImpact(ctx context.Context, t *Task, old *view.View) {
+	if !t.Done || old == nil {
 		return
 	}
 
 	// Pacemaker does not say what is down until it has quorum and is idle.
-	before := status.FindImpact(t.View.inner())
+	before := status.CertainImpact(status.New(old).Impact)
 	isSettled := slices.ContainsFunc(view.StepActs(t.Plan), func(a node.Act) bool { return op.Means(op.AwaitsIdle, a.Ops...) })
-	isWork := func(i Impact) bool { return i.Kind != status.ImpactQuorum }
-	if !slices.ContainsFunc(before, func(i Impact) bool { return isSettled || isWork(i) }) {
+	if !slices.ContainsFunc(before, func(i Impact) bool { return isSettled || i.Kind != status.ImpactQuorum }) {
 		return
 	}
 
-	down := lists.Filter(c.readImpact(ctx, t), func(i Impact) bool {
-		wasDown := slices.ContainsFunc(before, func(old Impact) bool { return old.Kind == i.Kind && old.ID == i.ID })
+	end := c.startReading("check what is still down")
+	after := c.readImpact(ctx, t.Plan, old)
+	end(nil)
+
+	down := lists.Filter(status.CertainImpact(after), func(i Impact) bool {
+		wasDown := slices.ContainsFunc(before, func(was Impact) bool { return was.Kind == i.Kind && was.ID == i.ID })
 		return wasDown || isSettled
 	})
-	if len(down) == 0 {
-		return
+	if len(down) > 0 {
+		c.warn(problem.Problem{Message: "still down: " + describeImpact(down)}.
+			With(howto.Step("To see the cause and the repair, run", howto.Tool("doctor"))))
 	}
-
-	var messages []string
-	for _, i := range down {
-		messages = append(messages, i.Message)
-	}
-	c.warn(problem.NewWith(problem.Warning, problem.CodeFailed, "", howto.Step("To see the cause and the repair, run", howto.Tool("doctor")),
-		"still down: %s", describeImpact(messages)))
 }
 
 // mostImpact is how many things that are down a warning names.
 const mostImpact = 4
 
-func describeImpact(messages []string) string {
-	named := strings.Join(messages[:min(len(messages), mostImpact)], "; ")
-	if more := len(messages) - mostImpact; more > 0 {
-		return fmt.Sprintf("%s; and %d more", named, more)
+func describeImpact(down []Impact) string {
+	var messages []string
+	for _, i := range down[:min(len(down), mostImpact)] {
+		messages = append(messages, i.Message)
 	}
-	return named
+	if more := len(down) - mostImpact; more > 0 {
+		messages = append(messages, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(messages, "; ")
 }
 
-// readImpact returns what is down after a task. It is nil if the task has left no node running, or if none answers.
-func (c *Client) readImpact(ctx context.Context, t *Task) []Impact {
-	before := t.View.inner()
+// readImpact returns what is down after a plan. It is nil if the plan has stopped the cluster, or if no node answers.
+func (c *Client) readImpact(ctx context.Context, p *node.Plan, old *view.View) []Impact {
 	var seeds []node.PlanNode
-	for _, n := range view.After(before, t.Plan, t.Facts).NodesIn(view.Member) {
-		if i := slices.IndexFunc(t.Plan.Nodes, func(p node.PlanNode) bool { return p.Name == n.Name }); i >= 0 {
-			seeds = append(seeds, t.Plan.Nodes[i].AfterChange())
+	for _, target := range p.Nodes {
+		if target.MovesTo.IsValid() {
+			target = target.AfterChange()
+		}
+		if n := old.Node(target.Name); n != nil && n.IsRead() {
+			seeds = append(seeds, target)
 		}
 	}
-	if len(seeds) == 0 {
-		return nil
-	}
 
-	v, nodes, err := c.Connector.inner().ReadClusterWithin(connect.WithBriefWait(ctx), seeds, lookTime)
+	conn := c.Connector.inner().Fresh()
+	connect.OnMemberChanges(conn, nil) // the command itself updates a saved cluster
+	v, nodes, err := conn.ReadClusterWithin(connect.WithBriefWait(ctx), seeds, lookTime)
 	if err != nil {
 		return nil
 	}
 	defer CloseAll(nodes)
+
+	if len(view.Partitions(v)) == 0 {
+		return nil
+	}
 	return status.New(v).Impact
 }

@@ -14,7 +14,8 @@ func TestAChangeEndsWithWhatIsStillDown(t *testing.T) {
 			w := clustertest.WithPVE(t, 3, 3)
 			w.Trouble = nil
 			for _, m := range w.Machines() {
-				m.SetShared("nodes/"+host+"/qemu-server/100.conf", "onboot: 1")
+				m.SetShared("nodes/"+host+"/qemu-server/100.conf", "memory: 512")
+				m.SetShared("ha/manager_status", `{"service_status":{"vm:100":{"node":"`+host+`","state":"started"}}}`)
 			}
 			w.Lose("n2", "n3")
 

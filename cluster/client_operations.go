@@ -63,6 +63,7 @@ func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode,
 	}
 	err = c.endOperation(ctx, t, found.View, found.Nodes)
 	blameRefusedLogin(err, t.Operation.ID, found.Warnings)
+	c.listImpact(ctx, t, found.View)
 	return err
 }
 

@@ -143,7 +143,7 @@ func (r *taskRun) execute(ctx context.Context) (err error) {
 	} else {
 		err = r.client.executeTask(ctx, r.task, r.nodes)
 	}
-	r.client.listImpact(ctx, r.task)
+	r.client.listImpact(ctx, r.task, r.task.View.inner())
 	return err
 }
 

@@ -164,7 +164,9 @@ func TestNodePVEAReinstalledNodeHasLostItsDisksAndItsKey(t *testing.T) {
 	if impact := s.status("-H", "n2").Impact; len(impact) != 1 || impact[0].ID != "vm:100" {
 		t.Errorf("status's impact is %v", impact)
 	}
-	t.Log(s.must(cli.ExitOK, "-H", "n2", "conf", "set", "totem.token", "4000"))
+	if r := s.must(cli.ExitOK, "-H", "n2", "conf", "set", "totem.token", "4000"); !strings.Contains(fmt.Sprint(r), "vm:100") {
+		t.Errorf("the change does not name the guest that is still down:\n%v", r)
+	}
 
 	causes := slices.DeleteFunc(s.causesOn("n2"), func(c cluster.Cause) bool { return c.Code != problem.CodeGuests })
 	if len(causes) != 1 || causes[0].Node != "n1" || !strings.Contains(causes[0].Message, "vm:100") {

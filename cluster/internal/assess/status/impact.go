@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/lists"
 )
 
 // Impact is something that is down for a client of the cluster.
@@ -18,6 +19,13 @@ type Impact struct {
 	ID      string `json:"id"`   // of a resource or guest
 	Node    string `json:"node"` // "": it concerns no single node
 	Message string `json:"message"`
+
+	isUncertain bool // it may have been off before its node was lost
+}
+
+// CertainImpact returns what is known to be down, and is meant to run.
+func CertainImpact(all []Impact) []Impact {
+	return lists.Filter(all, func(i Impact) bool { return !i.isUncertain })
 }
 
 // The kinds of Impact.
@@ -36,10 +44,14 @@ func UndeliveredImpact() Impact {
 
 // StoppedGuestImpact is the impact of a guest that has not started, or cannot start, on a node that is up.
 func StoppedGuestImpact(id, node string) Impact {
-	return Impact{Kind: ImpactGuest, ID: id, Node: node, Message: "guest " + id + " is not running on " + node}
+	return guestDown(id, node, "is not running on "+node)
 }
 
-// FindImpact returns what is known to be down. What could not be read is not listed.
+func guestDown(id, node, what string) Impact {
+	return Impact{Kind: ImpactGuest, ID: id, Node: node, Message: "guest " + id + " " + what}
+}
+
+// FindImpact returns what is down, as far as the facts show. What could not be read is not listed.
 func FindImpact(v *view.View) []Impact {
 	var impact []Impact
 	if v.QuorumState() != view.UnknownQuorum && !v.IsQuorate() {
@@ -81,10 +93,12 @@ func guestImpact(v *view.View) []Impact {
 	var impact []Impact
 	for _, dead := range v.NodesIn(view.Unreachable) {
 		for _, id := range pve.GuestsMeantToRun(v, dead.Name) {
-			impact = append(impact, Impact{ImpactGuest, id, dead.Name, fmt.Sprintf("guest %s is on %s, which is offline", id, dead.Name)})
+			impact = append(impact, guestDown(id, dead.Name, "is on "+dead.Name+", which is offline"))
 		}
 		for _, id := range pve.GuestsThatMayHaveRun(v, dead.Name) {
-			impact = append(impact, Impact{ImpactGuest, id, dead.Name, fmt.Sprintf("guest %s may have been running on %s, which is offline", id, dead.Name)})
+			down := guestDown(id, dead.Name, "may have been running on "+dead.Name+", which is offline")
+			down.isUncertain = true
+			impact = append(impact, down)
 		}
 	}
 	for i := range v.Nodes {
@@ -94,7 +108,7 @@ func guestImpact(v *view.View) []Impact {
 	}
 	for _, g := range pve.ReadHA(v).Guests {
 		if g.State == "error" {
-			impact = append(impact, Impact{ImpactGuest, g.ID, g.Node, "guest " + g.ID + " has failed, and HA has given up on it"})
+			impact = append(impact, guestDown(g.ID, g.Node, "has failed, and HA has given up on it"))
 		}
 	}
 	slices.SortFunc(impact, func(a, b Impact) int { return strings.Compare(a.ID, b.ID) })

@@ -61,7 +61,7 @@ func (e *exposition) addOutcome(at time.Time, isUp bool, ps problem.Problems) {
 
 func (e *exposition) addImpact(impact []status.Impact) {
 	down := e.metric("service_down", "Something that is down for clients, such as a resource or a guest. The value is always 1.")
-	for _, i := range impact {
+	for _, i := range status.CertainImpact(impact) {
 		down.add(1, "kind", i.Kind, "id", i.ID, "node", i.Node)
 	}
 }

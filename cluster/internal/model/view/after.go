@@ -1,6 +1,8 @@
 package view
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -82,7 +84,11 @@ func installs(o node.Op, path string) bool {
 func nodeBefore(v *View, p *node.Plan, joining []*node.Facts, entry corosyncconf.Node) Node {
 	i := slices.IndexFunc(joining, func(f *node.Facts) bool { return f.Node == entry.Label() })
 	if i < 0 {
-		return *v.ByID(entry.ID)
+		// A file that is copied as it is may have no ids, or a node that the view lacks.
+		if n := cmp.Or(v.ByID(entry.ID), v.Node(entry.Label())); n != nil {
+			return *n
+		}
+		return Node{Reach: MemberTarget(entry), Err: errors.New("the node has not been read")}
 	}
 	n := Node{Facts: joining[i], Reach: MemberTarget(entry)}
 	if at := slices.Index(p.NodeNames(), entry.Label()); at >= 0 {
