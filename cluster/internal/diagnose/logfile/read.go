@@ -29,7 +29,7 @@ type Files struct {
 	named      []string           // the paths that the user has named, with slashes
 }
 
-// fileLimits are stated in docs/dev/log-files.md. Only a file made for that purpose unpacks to 500 times its size.
+// fileLimits are stated in docs/logs.md. Only a file made for that purpose unpacks to 500 times its size.
 var fileLimits = unpack.Limits{Bytes: 20 << 30, Files: 200_000, Depth: 8, Ratio: 500, Allowance: 256 << 20}
 
 // A file that the user has named is a paste if it has fewer bytes than PasteSize. Logs of more than MaxHosts are refused.
