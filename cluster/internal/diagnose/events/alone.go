@@ -27,9 +27,13 @@ func (a *analysis) explainLoneRuns() {
 		run.end = earlier(run.end, a.find(anyone, kindJoined, run.started.Node, run.started.Time, never).first().at())
 		return cmp.Or(run.end, a.now).Sub(run.started.Time) < a.aloneTime()
 	})
+	runsOf := map[string][]*loneRun{}
+	for _, run := range a.loneRuns {
+		runsOf[run.started.Node] = append(runsOf[run.started.Node], run)
+	}
 	var lone []*finding
 	for _, run := range a.loneRuns {
-		if f := a.explainLoneRun(run); f != nil {
+		if f := a.explainLoneRun(run, runsOf); f != nil {
 			lone = append(lone, f)
 		}
 	}
@@ -45,7 +49,7 @@ func (a *analysis) explainLoneRuns() {
 	}
 }
 
-func (a *analysis) explainLoneRun(run *loneRun) *finding {
+func (a *analysis) explainLoneRun(run *loneRun, runsOf map[string][]*loneRun) *finding {
 	node, started := run.started.Node, run.started.Time
 	alone := a.own(node, kindMembers, started, run.end).first()
 	isKnown := a.ofNode[node].latest(started, func(f *finding) bool { return f.cause == Network && f.lastsAt(started) }) != nil
@@ -57,7 +61,10 @@ func (a *analysis) explainLoneRun(run *loneRun) *finding {
 	hasOtherLogs := false
 	for _, other := range a.nodes {
 		if other != node && a.has(other, never, never, anyone) {
-			f.start, hasOtherLogs = earlier(f.start, a.missedSince(run, other)), true
+			f.start, hasOtherLogs = earlier(f.start, a.missedSince(run, other, runsOf[other])), true
+		}
+		if f.start.Equal(started) { // it cannot have begun earlier
+			break
 		}
 	}
 	if !hasOtherLogs && a.isFromFiles && !a.isQuorate(node, cmp.Or(run.end, a.now)) {
@@ -81,7 +88,7 @@ func (a *analysis) explainLoneRun(run *loneRun) *finding {
 }
 
 // missedSince returns from when on a lone node should have met another, or zero if it should not.
-func (a *analysis) missedSince(run *loneRun, other string) time.Time {
+func (a *analysis) missedSince(run *loneRun, other string, runsOfOther []*loneRun) time.Time {
 	from, to := run.started.Time, cmp.Or(run.end, a.now)
 	if !a.isRunning(other, from) {
 		if from = a.own(other, kindStart, from, to).first().at(); from.IsZero() {
@@ -90,8 +97,8 @@ func (a *analysis) missedSince(run *loneRun, other string) time.Time {
 	}
 	to = earlier(to, a.firstOf(other, from, to, kindStop, kindExit, kindLogEnd))
 	// The other node is the one at fault if it stays alone when this one has found company.
-	staysAlone := slices.ContainsFunc(a.loneRuns, func(o *loneRun) bool {
-		return o.started.Node == other && o.started.Time.Before(to) && cmp.Or(o.end, a.now).Sub(to) > a.aloneTime()
+	staysAlone := slices.ContainsFunc(runsOfOther, func(o *loneRun) bool {
+		return o.started.Time.Before(to) && cmp.Or(o.end, a.now).Sub(to) > a.aloneTime()
 	})
 	if to.Sub(from) < a.aloneTime() || staysAlone || a.troubleOf(other, from.Add(a.aloneTime()), 0, 0) != nil {
 		return never

@@ -113,7 +113,9 @@ func TestOtherDamageToTheSameLog(t *testing.T) {
 
 func TestLinesOfSystemctlStatusAreCut(t *testing.T) {
 	h := readLines(t, `corosync[1]: [KNET  ] link: host: 2 link: 0 is down
-		corosync[1]: [TOTEM ] Token has not been rece...4237 ms`)
+		corosync[1]: [TOTEM ] Token has not been rece...4237 ms
+		corosync[1]: [TOTEM ] A processor failed, for...sensus.
+		corosync[1]: [TOTEM ] A new membership (1.5) ...left: 2`)
 	if len(h.Incidents) != 1 || h.Incidents[0].Cause != Unknown || !strings.Contains(fmt.Sprint(h.Assumptions), "are truncated") {
 		t.Errorf("got %v and %v", h.Incidents, h.Assumptions)
 	}
@@ -187,7 +189,8 @@ func TestLinesThatAreCutWithoutAMark(t *testing.T) {
 	inZone(t, "UTC")
 	for _, name := range []string{"fenced-by-hand", "fence-device-fails", "node-without-a-name", "quorum-never-returns"} {
 		text := caseText(t, name)
-		sound := readText(t, text)
+		sound := readArchive(t, map[string]string{"log": text}).History // its events name all hosts
+		sound.Incidents = readText(t, text).Incidents
 		for width := 80; width <= 110; width++ {
 			cut := re(fmt.Sprintf(`(?m)^(.{%d}).+`, width)).ReplaceAllString(text, "$1")
 			if fault := compareDamaged(sound, readText(t, cut), "are truncated"); fault != "" {

@@ -29,9 +29,9 @@ type clock struct {
 func parseAll(cl *cluster, logs []*nodeLog) []*entry {
 	logged := map[string][]time.Time{}
 	var clocks []*clock
-	arrivals := findArrivals(logs, cl.names)
+	eras := findEras(logs, cl.names)
 	for _, l := range logs {
-		c := &clock{skew: l.skew, entries: parseAround(arrivals, l, cl.names)}
+		c := &clock{skew: l.skew, entries: parseByEra(eras, l)}
 		clocks = append(clocks, c)
 		c.findRings()
 		for ring, t := range c.rings {
@@ -73,7 +73,7 @@ func (c *clock) findRings() {
 		if e.Kind == kindStart || e.Kind == kindMembers {
 			hasJustStarted = e.Kind == kindStart
 		}
-		if ids := e.ids(); hasJustStarted && len(ids) == 1 && strings.HasPrefix(e.ring, ids[0]+".") {
+		if hasJustStarted && len(e.ids) == 1 && strings.HasPrefix(e.ring, e.ids[0]+".") {
 			continue
 		}
 

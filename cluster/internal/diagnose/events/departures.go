@@ -53,7 +53,7 @@ func (a *analysis) explainDepartures() {
 	for _, e := range a.all(kindLeft) {
 		open = append(open, a.newDeparture(e))
 	}
-	for _, rule := range []func(departure) bool{a.byOwnLog, a.byWitnessPause, a.byBrokenPath, a.bySplit, a.byReset, a.byElimination} {
+	for _, rule := range []func(departure) bool{a.byOwnLog, a.byWitnessPause, a.byBrokenPath, a.bySplit, a.byOwnNIC, a.byReset, a.byElimination} {
 		open = slices.DeleteFunc(open, rule)
 	}
 	for name, list := range a.ofNode {
@@ -177,7 +177,7 @@ func (a *analysis) strength(node string, from, to time.Time) int {
 	if left := a.own(node, kindLeft, from, from.Add(slack)).first(); left != nil && len(memberships) == 0 {
 		// The membership was gone again before it was synchronized, and only then are its members logged.
 		before := cmp.Or(a.own(node, kindMembers, never, from).last(), &entry{count: len(a.nodes)})
-		if best = max(before.count-len(left.ids()), 1); 2*best > len(a.nodes) && a.isQuorate(node, left.Time) {
+		if best = max(before.count-len(left.ids), 1); 2*best > len(a.nodes) && a.isQuorate(node, left.Time) {
 			best += quorate
 		}
 	}
@@ -193,6 +193,23 @@ func (a *analysis) strength(node string, from, to time.Time) int {
 		best = max(best, rating)
 	}
 	return best
+}
+
+// byOwnNIC explains a departure by a NIC of the node that had just failed, even if the node logs nothing more.
+func (a *analysis) byOwnNIC(d departure) bool {
+	fault := a.nicFaultBefore(d.Peer, d)
+	if fault == nil || a.isOrderly(d) || a.poweroffBefore(d.began()) != nil || a.isCutOffByNIC(d) {
+		return false
+	}
+	wasBrief := a.has(d.Peer, fault.Time, fault.Time.Add(a.token), kindCarrierUp)
+	isConsequence := a.has(d.Peer, d.began().Add(-a.detection()), fault.Time, kindBoot, kindStall)
+	if wasBrief || isConsequence {
+		return false
+	}
+	f := a.cutOff(d.Peer, d)
+	f.start = earlier(f.start, fault.Time) // before the end of its log
+	f.addWitness(d)
+	return true
 }
 
 // byReset explains a departure by a log that had ended by then, unless the machine has outlived its corosync.
@@ -231,7 +248,10 @@ func (a *analysis) byElimination(d departure) bool {
 	switch {
 	case own != nil && own.cause == Network && d.Time.Sub(own.noticed).Abs() < slack:
 	case !hasLog && a.isCutOffByNIC(d), pause == nil && a.hasLostAll(d):
-		a.cutOff(d.Node, d).noteDeparture(d)
+		f := a.cutOff(d.Node, d)
+		if f.noteDeparture(d); a.nicFaultBefore(d.Node, d) == nil {
+			f.addEffect(describeOnlyWitness(d.Node))
+		}
 	case !hasLog && pause != nil:
 		pause.noticed = cmp.Or(pause.noticed, d.Time)
 		pause.extendTo(d.rejoined)
@@ -261,8 +281,8 @@ func (a *analysis) hasLostAll(d departure) bool {
 	members := a.own(d.Node, kindMembers, d.Time, d.Time.Add(a.detection())).first()
 	isAbrupt := d.tokenLost != nil || a.own(d.Node, kindLost, d.Time, d.Time.Add(slack)).first() != nil ||
 		a.own(d.Node, kindLinkDown, a.windowBefore(d), d.Time).first() != nil
-	return a.isFromFiles && isAbrupt && members != nil && members.count == 1 && len(d.ids()) > 1 && !a.isOrderly(d) &&
-		!slices.ContainsFunc(d.ids(), func(id string) bool { return a.hasLog(a.names.ofID(id), d.Time) })
+	return a.isFromFiles && isAbrupt && members != nil && members.count == 1 && len(d.ids) > 1 && !a.isOrderly(d) &&
+		!slices.ContainsFunc(d.ids, func(id string) bool { return a.hasLog(a.names.ofID(id), d.Time) })
 }
 
 // isOrderly reports whether a node announced that it was leaving, as corosync does when it is stopped.
@@ -296,20 +316,6 @@ func (a *analysis) hasOutlived(d departure) bool {
 	return a.hasLog(d.Peer, from) && a.hasLog(d.Peer, d.Time)
 }
 
-// survivalOf returns a line that shows that a node kept running while a fault of its NIC made it drop out, or nil.
-// The line must come too soon for a reboot, which also brings a NIC back. fault may be nil.
-func (a *analysis) survivalOf(fault *entry, d departure) *entry {
-	if fault == nil {
-		return nil
-	}
-	until := d.Time.Add(a.detection())
-	wasBrief := a.has(d.Peer, fault.Time, fault.Time.Add(a.token), kindCarrierUp)
-	if wasBrief || a.has(d.Peer, fault.Time, until, kindLogEnd, kindBoot, kindStart) {
-		return nil
-	}
-	return a.own(d.Peer, anyone, d.Time, until).first()
-}
-
 // longPauseBefore returns the pause from which the witness has just woken up, if it cost the token, or nil.
 func (a *analysis) longPauseBefore(d departure) *finding {
 	return a.ofNode[d.Node].latest(d.Time, func(f *finding) bool {
@@ -330,8 +336,6 @@ func (a *analysis) guess(d departure) *finding {
 	from := d.began().Add(-a.detection())
 	lockup := a.own(d.Peer, kindStall, from, d.Time.Add(lockupTime)).withText(textLockup).first()
 	unfed := a.own(d.Peer, kindWatchdog, from, d.Time.Add(a.detection())).withText(unfedWarnings...).first()
-	nicFault := a.nicFaultBefore(d.Peer, d)
-	survival := a.survivalOf(nicFault, d)
 	f := &finding{nodes: []string{d.Peer}, start: d.began()}
 	f.cite(booted)
 	switch {
@@ -352,14 +356,10 @@ func (a *analysis) guess(d departure) *finding {
 	case booted != nil:
 		f.cause, f.what = Unknown, "{nodes} dropped out of the cluster{when} and rebooted; no log from before the reboot is available"
 		f.effects = []string{"Possible causes: a power failure, a reset, a kernel panic, a watchdog reset, or fencing after a network failure."}
-	case survival != nil:
-		f.cause, f.what = Network, whatCutOff
-		f.addEffect(describeNICFault(nicFault))
-		f.cite(nicFault, survival)
 	default:
 		f.cause, f.what = Unknown, "{nodes} dropped out of the cluster{when}; the logs do not show why"
 		f.effects = []string{"Possible causes: a power failure, a reset, a hang, a corosync crash, or a network failure."}
-		f.cite(nicFault, a.nicFaultBefore(d.Node, d))
+		f.cite(a.nicFaultBefore(d.Peer, d), a.nicFaultBefore(d.Node, d))
 	}
 	f.cite(a.leavingLine(d), a.find(d.Node, kindLost, d.Peer, d.Time, d.Time.Add(slack)).first())
 	return f

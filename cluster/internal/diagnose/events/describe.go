@@ -171,6 +171,11 @@ var adviceUnplanned = howto.Join(
 	howto.If("If this was not planned, check the login history on {nodes}", howto.Shell("last")),
 	howto.Step("Also check whether a package update caused it"))
 
+var (
+	adviceCoreDump = howto.Step("Look for a core dump on {nodes}", howto.Shell("coredumpctl list corosync"))
+	adviceUpdate   = howto.Step("Update corosync and knet")
+)
+
 const adviceSeparateLinks = "For redundancy, configure corosync links on separate networks."
 
 var remedies = map[Cause]howto.Remedy{
@@ -179,10 +184,7 @@ var remedies = map[Cause]howto.Remedy{
 	Frozen: howto.Join(
 		howto.Step("Find out why {nodes} stalled. Common causes are swapping, high load, and VM snapshots, backups or migrations"),
 		howto.If("If such pauses are unavoidable, increase totem.token so that it exceeds the longest pause")),
-	Crashed: howto.Join(
-		howto.Step("Look for a core dump on {nodes}", howto.Shell("coredumpctl list corosync")),
-		howto.Step("Check whether a user or another process killed corosync"),
-		howto.Step("Update corosync and knet")),
+	Crashed: howto.Join(adviceCoreDump, howto.Step("Check whether a user or another process killed corosync"), adviceUpdate),
 	Stopped: adviceUnplanned,
 	Reboot:  adviceUnplanned,
 	PowerOrReset: howto.Join(

@@ -23,7 +23,7 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 	members := map[string]*entry{}
 	standIn := func(e *entry, kind Kind, peer string) *entry {
 		key := lookup{node: e.Node, peer: peer}
-		added := &entry{Event: e.Event, idList: e.idList, original: e}
+		added := &entry{Event: e.Event, ids: e.ids, original: e}
 		added.Kind, added.Peer = kind, peer
 		isNews := peer != e.Node && isAway[key] != (kind == kindLeft)
 		if isNews && t.find(e.Node, kind, peer, e.Time.Add(-noticeTime), e.Time.Add(2*slack)).first() == nil {
@@ -68,10 +68,11 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 		case kindStart, kindBoot:
 			delete(members, e.Node)
 		case kindMembers:
-			for _, id := range missingIDs(members[e.Node], e) {
-				standIn(e, kindLeft, c.names.ofID(id)).idList = strings.Join(missingIDs(members[e.Node], e), " ")
+			missing := missingIDs(members[e.Node], e)
+			for _, id := range missing {
+				standIn(e, kindLeft, c.names.ofID(id)).ids = missing
 			}
-			for _, id := range e.ids() {
+			for _, id := range e.ids {
 				standIn(e, kindJoined, c.names.ofID(id))
 			}
 			members[e.Node] = e
@@ -129,7 +130,7 @@ func impliedDeparture(t timeline, names nodeNames, joined *entry) time.Time {
 		return never
 	}
 	isPeer := func(id string) bool { return names.ofID(id) == joined.Peer }
-	if members := t.own(node, kindMembers, since, until).last(); members != nil && !slices.ContainsFunc(members.ids(), isPeer) {
+	if members := t.own(node, kindMembers, since, until).last(); members != nil && !slices.ContainsFunc(members.ids, isPeer) {
 		return never
 	}
 	if lost := t.own(node, kindTokenLost, down.Time, earlier(until, down.Time.Add(noticeTime))).first(); lost != nil {
@@ -178,11 +179,14 @@ func finalLinkDown(t timeline, noLinks *entry) *entry {
 
 // missingIDs returns the members of one list that the next does not have. before may be nil.
 func missingIDs(before, after *entry) []string {
-	if before == nil || len(after.ids()) != after.count { // the line may be cut short
+	if before == nil || len(after.ids) != after.count { // the line may be cut short
 		return nil
 	}
-	remaining := after.ids()
-	return slices.DeleteFunc(before.ids(), func(id string) bool { return slices.Contains(remaining, id) })
+	remains := map[string]bool{}
+	for _, id := range after.ids {
+		remains[id] = true
+	}
+	return lists.Filter(before.ids, func(id string) bool { return !remains[id] })
 }
 
 // exitFor returns systemd's line about the end of corosync for a last word of corosync itself, or nil if that is not needed.

@@ -79,8 +79,9 @@ func makeBundle(read *logfile.Files, s Spec, readUntil time.Time, isUndated bool
 	c := clusterOf(conf, logs, earlier(whole.End, readUntil))
 	c.names, c.isFromFiles, c.isPast = names, true, c.now.Before(whole.End)
 	entries := parseAll(c, logs)
-	notes = slices.Concat(notes, guesses, c.settleToken(entries, read.Conf != nil))
-	c.addNodesWithoutLog(entries, whole)
+	lines := slices.CompactFunc(slices.Clone(entries), areOfOneList)
+	notes = slices.Concat(notes, guesses, c.settleToken(lines, read.Conf != nil))
+	c.addNodesWithoutLog(lines, whole)
 	for i, name := range s.Nodes {
 		s.Nodes = slices.Clone(s.Nodes)
 		if s.Nodes[i] = c.nodeCalled(name); s.Nodes[i] == "" {
@@ -102,6 +103,11 @@ func makeBundle(read *logfile.Files, s Spec, readUntil time.Time, isUndated bool
 		h.Assumptions = append(h.Assumptions, printable(note))
 	}
 	return &Bundle{h, read.Conf}, nil
+}
+
+// areOfOneList reports whether two events stand for different nodes in the same list of ids.
+func areOfOneList(a, b *entry) bool {
+	return len(a.ids) > 0 && a.Kind == b.Kind && a.Node == b.Node && a.Time.Equal(b.Time) && a.Message == b.Message
 }
 
 // gapsOf returns what the log of a host lacks of the time that all logs cover.
@@ -130,7 +136,7 @@ func (c *cluster) addNodesWithoutLog(entries []*entry, whole Span) {
 		named[name] = true
 	}
 	for _, e := range entries {
-		for _, id := range e.ids() {
+		for _, id := range e.ids {
 			named[c.names.ofID(id)], hasIDs[e.Node] = true, true
 		}
 	}

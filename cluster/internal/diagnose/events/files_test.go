@@ -276,8 +276,8 @@ func TestExcerpts(t *testing.T) {
 		{"a reset while a membership forms", "\n00:00 a corosync[1]: [TOTEM ] A processor failed, forming new configuration." + boots,
 			"unknown [a] ongoing", "the likely cause is a watchdog reset"},
 		{"no times", "[MAIN  ] Corosync main process was not scheduled for 9402.1 ms", "frozen [this node]", "9.4 s"},
-		{"too little", "\n00:00 a pmxcfs[1]: [status] notice: node lost quorum", "unknown []", "not enough to determine"},
-		{"a single retransmit", "\n00:00 a corosync[1]: [TOTEM ] Retransmit List: 1a 1b", "unknown []", "The symptoms include retransmits."},
+		{"too little", "\n00:00 a pmxcfs[1]: [status] notice: node lost quorum", "unknown []", "a logged warnings"},
+		{"a single retransmit", "\n00:00 a corosync[1]: [TOTEM ] Retransmit List: 1a 1b", "unknown []", "a logged retransmits"},
 		{"a healthy start", runs, "", ""},
 	} {
 		t.Run(row.name, func(t *testing.T) {
@@ -347,7 +347,7 @@ func TestTheSearcherFindsEachPatternAtEachPosition(t *testing.T) {
 	for _, p := range patterns {
 		for indent := 0; indent < 2*searchStep && !p.isFrom(logfile.OwnProgram); indent++ {
 			r := logfile.Record{Program: []byte(p.programs[0]), Message: []byte(strings.Repeat("x", indent) + p.text)}
-			if filter.Select(r, false) == nil && !p.isFalseAlarm(r) {
+			if filter.Select(r) == nil && !p.isFalseAlarm(r) {
 				t.Errorf("%q is not found after %d bytes", p.text, indent)
 			}
 		}

@@ -27,65 +27,65 @@ type idClues struct {
 	proven   []string       // the ids with which it was alone and then met others. It may have been added again with a new one
 	events   timeline
 	id       string // "": it is not known yet
+
+	rating    int      // of the free ids that fit the host best
+	choices   int      // how many have that rating
+	otherEnds []string // see noteLostLinks
+}
+
+// idSearch gives ids to hosts, one host at a time. Each step changes only what depends on the id that was taken.
+type idSearch struct {
+	names nodeNames
+	ids   []string // all that occur, the lowest first
+	taken map[string]bool
+	open  []*idClues
 }
 
 // identifyNodes names the logs after their nodes, and returns the names of all ids that are known. It also returns what was guessed.
 func identifyNodes(logs []*nodeLog, listed []corosyncconf.Node) (nodeNames, []string) {
-	names, ids := nodeNames{}, map[string]bool{}
-	var open []*idClues
+	names, isNamed, ids := nodeNames{}, map[string]bool{}, map[string]bool{}
+	var all []*idClues
 	for _, n := range listed {
 		if n.ID != 0 {
-			names[strconv.FormatUint(uint64(n.ID), 10)] = printable(n.Label())
+			name := printable(n.Label())
+			names[strconv.FormatUint(uint64(n.ID), 10)], isNamed[name] = name, true
 		}
 	}
+	ps := newParser(nil)
 	for _, l := range logs {
-		c := cluesOf(l, parse(l.node, l.lines, nil), ids)
-		open = append(open, c)
-		learnNames(c.events, l.node, names)
+		c := cluesOf(l, ps.parse(l.node, l.lines), ids)
+		all = append(all, c)
+		learnNames(c.events, l.node, names, isNamed)
 	}
-	for _, c := range open {
+	for _, c := range all {
 		for _, id := range c.proven {
-			names[id] = cmp.Or(names[id], names.ofHost(c.log.node))
+			if names[id] == "" {
+				names[id] = names.ofHost(c.log.node)
+			}
 		}
 	}
-	all, taken := slices.Clone(open), map[string]bool{}
-	open = slices.DeleteFunc(open, func(c *idClues) bool {
-		for _, id := range slices.Sorted(maps.Keys(names)) {
-			if !taken[id] && node.SameHost(names[id], c.log.node) {
-				c.log.node, c.id, taken[id] = names[id], id, true
-			}
-		}
-		return c.id != ""
-	})
+	s, troubles := newIDSearch(all, names, ids), troublesByID(all)
 	var guesses, undecided, notes []string
-	for len(open) > 0 {
-		best := map[*idClues][]string{}
-		for _, c := range open {
-			best[c] = c.likelyIDs(ids, taken, names)
-		}
-		next := slices.MinFunc(open, func(a, b *idClues) int { return cmp.Compare(len(best[a]), len(best[b])) })
-		if len(best[next]) > 1 {
-			if c, id := byLostLinks(open, all, best); c != nil {
-				next, best[c] = c, []string{id}
-			}
-		}
-		open = slices.DeleteFunc(open, func(c *idClues) bool { return c == next })
-		if len(best[next]) == 0 {
+	for len(s.open) > 0 {
+		next, best := s.takeNextHost()
+		if len(best) == 0 {
 			continue
 		}
-		byNumber := slices.Index(best[next], trailingNumber(next.log.node))
-		if byNumber < 0 && !areInterchangeable(best[next], all) {
+		// If no log shows more trouble with one of the ids than with another, a guess among them blames nobody.
+		isDifferent := func(id string) bool { return !slices.Equal(troubles[id], troubles[best[0]]) }
+		byNumber := slices.Index(best, trailingNumber(next.log.node))
+		if byNumber < 0 && slices.ContainsFunc(best, isDifferent) {
 			undecided = append(undecided, next.log.node)
 			continue
 		}
-		id := best[next][max(byNumber, 0)]
-		if len(best[next]) > 1 || names[id] != "" {
+		id := best[max(byNumber, 0)]
+		if len(best) > 1 || names[id] != "" {
 			guesses = append(guesses, fmt.Sprintf("%s is assumed to be node %s", next.log.node, id))
 		}
-		if next.log.node == logfile.UnnamedHost && len(best[next]) == 1 {
+		if next.log.node == logfile.UnnamedHost && len(best) == 1 {
 			next.log.node = cmp.Or(names[id], logfile.UnnamedHost)
 		}
-		names[id], next.id, taken[id] = next.log.node, id, true
+		s.assign(next, id)
 	}
 	if len(guesses) > 0 {
 		notes = append(notes, problem.AndList(guesses)+". The log files do not confirm this.")
@@ -97,53 +97,147 @@ func identifyNodes(logs []*nodeLog, listed []corosyncconf.Node) (nodeNames, []st
 	return names, notes
 }
 
-// byLostLinks returns a host and its id, if the other end of a link shows it: node 3 loses host 1 while zeus loses host 3.
-// Otherwise it returns nil. best has the likely ids of the open hosts.
-func byLostLinks(open, all []*idClues, best map[*idClues][]string) (*idClues, string) {
-	fitting, claims := map[*idClues][]string{}, map[string]int{}
-	for _, c := range open {
-		fitting[c] = slices.DeleteFunc(c.idsAtOtherEnds(all), func(id string) bool { return !slices.Contains(best[c], id) })
-		for _, id := range fitting[c] {
-			claims[id]++
+// newIDSearch begins with the hosts whose name already has an id.
+func newIDSearch(all []*idClues, names nodeNames, ids map[string]bool) *idSearch {
+	s := &idSearch{names: names, ids: slices.SortedFunc(maps.Keys(ids), compareIDs), taken: map[string]bool{}}
+	named := slices.Sorted(maps.Keys(names))
+	for _, c := range all {
+		for _, id := range named {
+			if !s.taken[id] && node.SameHost(names[id], c.log.node) {
+				c.log.node, c.id, s.taken[id] = names[id], id, true
+			}
 		}
 	}
-	for _, c := range open {
-		if len(fitting[c]) == 1 && claims[fitting[c][0]] == 1 {
-			return c, fitting[c][0]
+	s.open = lists.Filter(all, func(c *idClues) bool { return c.id == "" })
+	for _, c := range all {
+		if c.id == "" {
+			s.rank(c)
+		} else {
+			s.noteLostLinks(c)
+		}
+	}
+	return s
+}
+
+// rate returns how well an id fits a host, or 0 if it does not. An id that has another name needs a clue in its favour.
+func (s *idSearch) rate(c *idClues, id string) int {
+	number, _ := strconv.Atoi(id)
+	switch score := c.score[id]; {
+	case s.taken[id] || number < c.lowestID || score < (c.lists+1)/2:
+		return 0
+	case s.names[id] == "":
+		return 2*score + 1
+	default:
+		return 2 * score
+	}
+}
+
+// rank finds out how well the best ids fit a host, and how many they are.
+func (s *idSearch) rank(c *idClues) {
+	c.rating, c.choices = 0, 0
+	for _, id := range s.ids {
+		if rating := s.rate(c, id); rating > c.rating {
+			c.rating, c.choices = rating, 1
+		} else if rating > 0 && rating == c.rating {
+			c.choices++
+		}
+	}
+}
+
+func (s *idSearch) isLikely(c *idClues, id string) bool {
+	return c.rating > 0 && s.rate(c, id) == c.rating
+}
+
+// takeNextHost removes the open host that has the fewest likely ids. It returns that host and those ids, the lowest first.
+func (s *idSearch) takeNextHost() (next *idClues, best []string) {
+	next = slices.MinFunc(s.open, func(a, b *idClues) int { return cmp.Compare(a.choices, b.choices) })
+	if next.choices > 1 {
+		if c, id := s.byLostLinks(); c != nil {
+			next, best = c, []string{id}
+		}
+	}
+	if best == nil {
+		best = lists.Filter(s.ids, func(id string) bool { return s.isLikely(next, id) })
+	}
+	s.open = slices.DeleteFunc(s.open, func(c *idClues) bool { return c == next })
+	return next, best
+}
+
+// assign gives an id to a host that is no longer open.
+func (s *idSearch) assign(host *idClues, id string) {
+	for _, c := range s.open {
+		if s.isLikely(c, id) {
+			c.choices--
+		}
+	}
+	s.names[id], host.id, s.taken[id] = host.log.node, id, true
+	for _, c := range s.open {
+		if c.choices == 0 && c.rating > 0 {
+			s.rank(c)
+		}
+	}
+	s.noteLostLinks(host)
+}
+
+// noteLostLinks gives each open host the ids to which a known node lost a link, while the host lost its link to that node.
+func (s *idSearch) noteLostLinks(known *idClues) {
+	const maxExamined, bothEndsNotice = 16, 5 * time.Second
+	peer := idPrefix + known.id
+	for _, c := range s.open {
+		downs := c.events.find(anyone, kindLinkDown, peer, never, never)
+		for _, down := range downs[:min(len(downs), maxExamined)] {
+			backs := known.events.own(anyone, kindLinkDown, down.Time.Add(-bothEndsNotice), down.Time.Add(bothEndsNotice))
+			if len(backs) > maxExamined { // so many failures point to no single node
+				continue
+			}
+			for _, back := range backs {
+				if id, hasID := strings.CutPrefix(back.Peer, idPrefix); hasID && *back.Link == *down.Link {
+					c.otherEnds = lists.AppendNew(c.otherEnds, id)
+				}
+			}
+		}
+	}
+}
+
+// byLostLinks returns a host and its id, if the other end of a link shows it: node 3 loses host 1 while zeus loses host 3.
+// Otherwise it returns nil.
+func (s *idSearch) byLostLinks() (*idClues, string) {
+	claims := map[string]int{}
+	for _, c := range s.open {
+		for _, id := range c.otherEnds {
+			if s.isLikely(c, id) {
+				claims[id]++
+			}
+		}
+	}
+	for _, c := range s.open {
+		fitting := lists.Filter(c.otherEnds, func(id string) bool { return s.isLikely(c, id) })
+		if len(fitting) == 1 && claims[fitting[0]] == 1 {
+			return c, fitting[0]
 		}
 	}
 	return nil, ""
 }
 
-// idsAtOtherEnds returns the ids to which known nodes lost a link, while the host lost its link to those nodes.
-func (c *idClues) idsAtOtherEnds(all []*idClues) []string {
-	const maxExamined, bothEndsNotice = 16, 5 * time.Second
-	var ids []string
-	for _, peer := range all {
-		downs := c.events.find(anyone, kindLinkDown, idPrefix+peer.id, never, never)
-		for _, down := range downs[:min(len(downs), maxExamined)] {
-			for _, back := range peer.events.own(anyone, kindLinkDown, down.Time.Add(-bothEndsNotice), down.Time.Add(bothEndsNotice)) {
-				if *back.Link == *down.Link {
-					ids = append(ids, strings.TrimPrefix(back.Peer, idPrefix))
+// mention is a line in which a host has logged trouble with another node.
+type mention struct {
+	host *idClues
+	kind Kind
+}
+
+// troublesByID returns the mentions of each id, always in the same order.
+func troublesByID(all []*idClues) map[string][]mention {
+	troubles := map[string][]mention{}
+	for _, c := range all {
+		for _, kind := range []Kind{kindLeft, kindLost, kindSyncLeft, kindLeaving, kindLinkDown, kindMTU, kindUnreachable, kindReload} {
+			for _, e := range c.events.all(kind) {
+				if id, hasID := strings.CutPrefix(e.Peer, idPrefix); hasID {
+					troubles[id] = append(troubles[id], mention{c, kind})
 				}
 			}
 		}
 	}
-	return lists.SortedSet(ids)
-}
-
-// areInterchangeable reports whether no log shows more trouble with one of the ids than with another. Then a guess
-// among them blames nobody.
-func areInterchangeable(ids []string, all []*idClues) bool {
-	for _, c := range all {
-		for _, kind := range []Kind{kindLeft, kindLost, kindSyncLeft, kindLeaving, kindLinkDown, kindMTU, kindUnreachable, kindReload} {
-			count := func(id string) int { return len(c.events.find(anyone, kind, idPrefix+id, never, never)) }
-			if slices.ContainsFunc(ids[1:], func(id string) bool { return count(id) != count(ids[0]) }) {
-				return false
-			}
-		}
-	}
-	return true
+	return troubles
 }
 
 // cluesOf reads the events of a host, whose peers are still called "node 2". It adds the ids that occur to ids.
@@ -162,19 +256,19 @@ func cluesOf(l *nodeLog, entries []*entry, ids map[string]bool) *idClues {
 			isStarting, alone = true, ""
 		case e.Kind == kindMembers:
 			if c.lists++; e.count == 1 {
-				alone = strings.TrimSpace(e.idList)
-			} else if slices.Contains(e.ids(), alone) && !slices.Contains(c.proven, alone) {
+				alone = strings.Join(e.ids, " ")
+			} else if slices.Contains(e.ids, alone) && !slices.Contains(c.proven, alone) {
 				c.proven = append(c.proven, alone)
 			}
-			for _, member := range e.ids() {
+			for _, member := range e.ids {
 				ids[member] = true
 				c.score[member]++
 			}
 		case !hasID, e.Kind == kindNoLinks, e.Kind == kindBestLink: // knet also logs these of the node itself
-		case e.Kind == kindJoined && isStarting && len(e.ids()) == 1: // the first membership has only the node itself
+		case e.Kind == kindJoined && isStarting && len(e.ids) == 1: // the first membership has only the node itself
 			c.score[id] += sure
 			ids[id], isStarting = true, false
-		case e.Kind == kindJoined && len(e.ids()) == 1 && id == lowest, strings.Contains(e.Message, textResetMTU),
+		case e.Kind == kindJoined && len(e.ids) == 1 && id == lowest, e.Kind == kindLinkUp && strings.Contains(e.Message, textResetMTU),
 			e.Kind == kindLeaving, e.Kind == kindReload: // these also name the node itself
 			ids[id] = true
 		default:
@@ -185,27 +279,6 @@ func cluesOf(l *nodeLog, entries []*entry, ids map[string]bool) *idClues {
 	return c
 }
 
-// likelyIDs returns the ids that fit the host best, the lowest first. An id that has another name needs a clue in its favour.
-func (c *idClues) likelyIDs(ids, taken map[string]bool, names nodeNames) []string {
-	var best []string
-	for id := range ids {
-		number, _ := strconv.Atoi(id)
-		score := c.score[id]
-		switch {
-		case taken[id] || number < c.lowestID || score < (c.lists+1)/2 || names[id] != "" && score == 0:
-		case len(best) == 0 || score > c.score[best[0]]:
-			best = []string{id}
-		case score == c.score[best[0]]:
-			best = append(best, id)
-		}
-	}
-	if unnamed := lists.Filter(best, func(id string) bool { return names[id] == "" }); len(unnamed) > 0 {
-		best = unnamed
-	}
-	slices.SortFunc(best, compareIDs)
-	return best
-}
-
 // trailingNumber returns the 2 of pve02.example.com.
 func trailingNumber(host string) string {
 	label, _, _ := strings.Cut(host, ".")
@@ -213,17 +286,18 @@ func trailingNumber(host string) string {
 }
 
 // learnNames adds the names that a cluster manager has logged: with their ids, or just after corosync dropped a single node.
-func learnNames(t timeline, host string, names nodeNames) {
+// isNamed has the values of names.
+func learnNames(t timeline, host string, names nodeNames, isNamed map[string]bool) {
 	for _, e := range t.own(host, anyone, never, never) {
 		if e.Kind != kindPeerLost && e.Kind != kindPeerMember && e.Kind != kindFenceRequest {
 			continue
 		}
 		id := e.peerID()
-		if id == "" && e.Kind != kindPeerMember && !slices.Contains(slices.Collect(maps.Values(names)), e.Peer) {
+		if id == "" && e.Kind != kindPeerMember && !isNamed[e.Peer] {
 			id = onlyMissingID(t, e)
 		}
 		if id != "" && names[id] == "" && e.Peer != names.ofID(id) && len(names) < logfile.MaxHosts {
-			names[id] = e.Peer
+			names[id], isNamed[e.Peer] = e.Peer, true
 		}
 	}
 }

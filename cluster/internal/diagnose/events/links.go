@@ -160,9 +160,12 @@ func (a *analysis) isLinkExplained(down *entry, up time.Time) bool {
 }
 
 // locate finds the node at which a link has failed: the only one whose NIC has a fault, or the only one that all
-// broken paths lead to.
+// broken paths lead to. corosync 2 names no path. Each node marks the whole ring as faulty, wherever it is broken.
 func (a *analysis) locate(f *finding, downs found) {
-	ends, hubs := downs.nodesAndPeers(), commonEnds(downs)
+	ends, hubs, isRing := downs.nodesAndPeers(), commonEnds(downs), downs.first().Peer == ""
+	if isRing {
+		ends = a.nodes
+	}
 	var nicFaults []*entry
 	for _, node := range ends {
 		if e := a.nicFault(node, f.start.Add(-a.token-slack), f.start.Add(slack)); e != nil {
@@ -170,19 +173,28 @@ func (a *analysis) locate(f *finding, downs found) {
 			f.cite(e)
 		}
 	}
-	f.nodes, f.affected = ends, ends
-	if len(nicFaults) == 1 {
+	f.affected, f.what = ends, fmt.Sprintf("Link %d on {nodes} went down{when}", *f.link)
+	suspects := "{nodes}"
+	switch {
+	case len(nicFaults) == 1:
 		f.nodes = []string{nicFaults[0].Node}
 		f.addEffect(describeNICFault(nicFaults[0]))
-	} else if len(hubs) == 1 {
-		f.nodes = hubs
+	case isRing:
+		f.what, suspects = fmt.Sprintf("Link %d was marked as faulty{when}, and the fault may be at any node", *f.link), "every node"
+	case len(hubs) == 1:
+		if f.nodes = hubs; slices.Equal(downs.loggers(), hubs) && len(a.withoutLog(ends, f.start)) >= len(ends)-1 {
+			f.addEffect(describeOnlyWitness(hubs[0]))
+		}
+	default:
+		f.nodes, f.what = ends, fmt.Sprintf("Link %d between {nodes} went down{when}", *f.link)
 	}
-	f.what = fmt.Sprintf("Link %d between {nodes} went down{when}", *f.link)
-	if len(f.nodes) == 1 {
-		f.what = fmt.Sprintf("Link %d on {nodes} went down{when}", *f.link)
-	}
-	f.advice = howto.Join(howto.Step(fmt.Sprintf("Check the NIC, cable and switch port for link %d on {nodes}", *f.link)), adviceMeasure)
+	f.advice = howto.Join(howto.Step(fmt.Sprintf("Check the NIC, cable and switch port for link %d on %s", *f.link, suspects)), adviceMeasure)
 	f.setLength()
+}
+
+// describeOnlyWitness says how little it proves that a node has lost all others, if their logs are missing.
+func describeOnlyWitness(node string) string {
+	return "Only the log of " + node + " shows this, so the fault may also be at the other nodes or in a shared switch."
 }
 
 // nicFault returns the last line of a node about a NIC that hung or lost its link, or nil. A hang comes first, since

@@ -54,8 +54,8 @@ func TestRingsOfCorosync2(t *testing.T) {
 		100 n1 corosync: [TOTEM ] Marking ringid 1 interface 10.0.1.1 FAULTY
 		100 n2 corosync: [TOTEM ] Marking seqid 812 ringid 1 interface 10.0.1.2 FAULTY
 		900 lab plant: end`
-	expect(t, newStory(faulty).tell(Spec{}), "link-down [n1 n2] ongoing", "Link 1 between n1 and n2 went down")
+	expect(t, newStory(faulty).tell(Spec{}), "link-down [] ongoing", "Link 1 was marked as faulty")
 	expect(t, newStory(faulty+`
 		120 n1 corosync: [TOTEM ] Automatically recovered ring 1
-		120 n2 corosync: [TOTEM ] Automatically recovered ring 1`).tell(Spec{}), "link-down [n1 n2]", "for 20.0 s")
+		120 n2 corosync: [TOTEM ] Automatically recovered ring 1`).tell(Spec{}), "link-down []", "for 20.0 s")
 }

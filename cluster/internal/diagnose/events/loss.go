@@ -140,7 +140,8 @@ func isStuck(retransmits found) bool {
 // lossyNodes returns the node whose packets were lost, if the logs convict one. That is the node to which all links
 // lead that went down. Or else it is the only one that asked for retransmits, which loggers have logged.
 func (a *analysis) lossyNodes(ep *episode, loggers []string) []string {
-	if ends := commonEnds(a.own(anyone, kindLinkDown, ep.Start.Add(-a.token), ep.End.Add(a.detection()))); len(ends) == 1 {
+	downs := a.own(anyone, kindLinkDown, ep.Start.Add(-a.token), ep.End.Add(a.detection()))
+	if ends := commonEnds(downs.where(func(e *entry) bool { return e.Peer != "" })); len(ends) == 1 { // a faulty ring has no ends
 		return ends
 	}
 	// A node writes the messages that it misses into the token. The next node in the ring logs them, and sends them again.
@@ -159,7 +160,7 @@ func (a *analysis) lossyNodes(ep *episode, loggers []string) []string {
 func (a *analysis) ringOf(node string, s Span) []string {
 	var ids []string
 	if members := a.own(node, kindMembers, never, s.End).last(); members != nil {
-		ids = members.ids()
+		ids = members.ids
 	} else if a.isRingByID {
 		ids = slices.SortedFunc(maps.Keys(a.names), compareIDs)
 	}

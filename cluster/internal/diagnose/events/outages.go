@@ -170,13 +170,25 @@ func (o *outages) exit(e *entry) {
 			howto.Step("To protect corosync from the OOM killer, set OOMScoreAdjust=-1000 in its systemd unit"))
 		f.cite(kill)
 	default:
-		o.begin(e, Crashed, "corosync crashed on {nodes}{when} ("+describeExit(e.detail)+")").cite(o.lastError(e))
+		f := o.begin(e, Crashed, "corosync crashed on {nodes}{when} ("+describeExit(e.detail)+")")
+		if f.cite(o.lastError(e)); o.abortBefore(e) != nil {
+			f.advice = howto.Join(adviceCoreDump, adviceUpdate)
+		}
 	}
 }
 
-// lastError returns the error that corosync has logged just before it exited, or nil.
+// lastError returns the line that best shows why corosync has exited, or nil.
 func (o *outages) lastError(exit *entry) *entry {
-	return o.own(o.node, kindError, exit.Time.Add(-2*slack), exit.Time).where(func(e *entry) bool { return e.program == corosync[0] }).first()
+	logged := o.own(o.node, kindError, exit.Time.Add(-2*slack), exit.Time)
+	return cmp.Or(o.abortBefore(exit), logged.where(func(e *entry) bool { return e.program == corosync[0] }).first())
+}
+
+// abortBefore returns the line about a fault within corosync, such as a failed assertion or a segfault, or nil. A core dump
+// does not show that, since a signal from another process leaves one too.
+func (o *outages) abortBefore(exit *entry) *entry {
+	return o.own(o.node, kindAborted, exit.Time.Add(-restartTime), exit.Time.Add(slack)).where(func(e *entry) bool {
+		return e.detail == "" || slices.Contains([]string{"segfault", "general protection", "trap"}, e.detail)
+	}).first()
 }
 
 func containsAny(text string, parts ...string) bool {

@@ -2,8 +2,6 @@ package events
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,7 +30,7 @@ type entry struct {
 	count   int           // of members
 	repeats int           // see line
 	length  time.Duration // of a pause or a flood
-	idList  string        // the ids of the members, or of all nodes that joined or left with Peer
+	ids     []string      // the ids of the members, or of all nodes that joined or left with Peer
 	ring    string        // the id of a new membership
 	op      string        // the id of an operation
 	detail  string
@@ -42,50 +40,56 @@ type entry struct {
 	original *entry
 }
 
-func (e *entry) ids() []string { return strings.Fields(e.idList) }
-
 // loggedAt returns the time of the line. A stand-in may have an earlier one.
 func (e *entry) loggedAt() time.Time { return cmp.Or(e.original, e).Time }
 
 // echoTime is the time within which the same line counts once. With to_stderr, the journal has each line twice.
 const echoTime = 100 * time.Millisecond
 
+// parser turns lines into events. It remembers its lookups, since the logs of all nodes need the same ones.
+type parser struct {
+	names     nodeNames
+	ofHost    map[string]string
+	ofProgram map[string][]pattern
+}
+
+func newParser(names nodeNames) *parser {
+	return &parser{names, map[string]string{}, map[string][]pattern{}}
+}
+
 // parse returns the events in the log of a node. It ignores lines that match no pattern.
-func parse(nodeName string, lines []line, names nodeNames) []*entry {
+func (ps *parser) parse(nodeName string, lines []line) []*entry {
 	var entries []*entry
-	lastSeen, ofProgram := map[string]time.Time{}, map[string][]pattern{}
+	lastSeen := map[string]time.Time{}
 	for _, l := range lines {
-		program, text := l.Program, logfile.MessageOf(l.Text)
+		text := logfile.MessageOf(l.Text)
 		last, isSeen := lastSeen[text]
 		isEcho := isSeen && l.Time.Sub(last).Abs() < echoTime
 		lastSeen[text] = l.Time
 		if l.Program == "" && logfile.Subsystem.MatchString(text) {
 			l.Program = corosync[0]
 		}
-		if ofProgram[l.Program] == nil {
-			ofProgram[l.Program] = lists.Filter(patterns, func(p pattern) bool { return p.isFrom(l.Program) })
+		if ps.ofProgram[l.Program] == nil {
+			ps.ofProgram[l.Program] = lists.Filter(patterns, func(p pattern) bool { return p.isFrom(l.Program) })
 		}
 		before := len(entries)
-		for _, p := range ofProgram[l.Program] {
+		for _, p := range ps.ofProgram[l.Program] {
 			if p.isLastResort() && (isEcho || len(entries) > before) {
 				break
 			}
 			isMatch := strings.Contains(text, p.text) || p.kind == kindError && strings.Contains(l.Text, p.text) // text has no level
-			if isMatch && (!isEcho || p.isFlood()) {
+			if isMatch && (!isEcho || p.isFlood()) && !p.isOverruledByLevel(l.Text) {
 				e := &entry{Event: Event{Time: l.Time, Node: nodeName, Kind: p.kind, Message: text}}
 				e.program, e.repeats, e.length = l.Program, l.Repeats, l.Lasts
-				entries = append(entries, p.entries(e, names)...)
+				entries = append(entries, p.entries(e, ps)...)
 			}
-		}
-		if l.IsPasted && !isEcho && len(entries) == before && isOdd(program, l.Text) {
-			entries = append(entries, &entry{Event: Event{Time: l.Time, Node: nodeName, Kind: kindWarning, Message: text}, program: l.Program})
 		}
 	}
 	return entries
 }
 
 // entries returns the events of a line that contains p.text. Their message has names in place of node ids.
-func (p *pattern) entries(e *entry, names nodeNames) []*entry {
+func (p *pattern) entries(e *entry, ps *parser) []*entry {
 	if p.fields == nil {
 		return []*entry{e}
 	}
@@ -105,14 +109,14 @@ func (p *pattern) entries(e *entry, names nodeNames) []*entry {
 		}
 		value := text[from:to]
 		if group == "peer" || group == "each" || group == "ids" {
-			value = nodeID.ReplaceAllStringFunc(value, names.ofID)
+			value = nodeID.ReplaceAllStringFunc(value, ps.names.ofID)
 			message = appendName(message+text[copied:from], value)
 			copied = to
 		}
 		if group == "each" || group == "ids" && e.Kind == kindMembers {
-			e.idList = text[from:to]
+			e.ids = strings.Fields(text[from:to])
 		}
-		if e.setField(group, value, names); group == "name" && e.Peer == "" {
+		if e.setField(group, value, ps); group == "name" && e.Peer == "" {
 			return nil
 		}
 	}
@@ -124,9 +128,9 @@ func (p *pattern) entries(e *entry, names nodeNames) []*entry {
 		return []*entry{e}
 	}
 	var all []*entry
-	for _, id := range e.ids() {
+	for _, id := range e.ids {
 		one := *e
-		if one.Peer = names.ofID(id); one.Peer != one.Node {
+		if one.Peer = ps.names.ofID(id); one.Peer != one.Node {
 			all = append(all, &one)
 		}
 	}
@@ -158,16 +162,19 @@ func endOfIDs(text string, from, to int) int {
 	return end
 }
 
-func (e *entry) setField(group, value string, names nodeNames) {
+func (e *entry) setField(group, value string, ps *parser) {
 	number, _ := strconv.Atoi(value) // the patterns take only digits where a number is used
 	switch group {
 	case "peer":
 		e.Peer = value
 	case "name":
 		if host := hostName.FindString(value); host != "" && host != "null" { // Pacemaker logs (null) until it learns the name
-			e.Peer = names.ofHost(host)
+			if ps.ofHost[host] == "" {
+				ps.ofHost[host] = ps.names.ofHost(host)
+			}
+			e.Peer = ps.ofHost[host]
 		} else if id := e.peerID(); id != "" {
-			e.Peer = names.ofID(id)
+			e.Peer = ps.names.ofID(id)
 		}
 	case "link":
 		e.Link = new(number)
@@ -220,9 +227,13 @@ func (e *entry) peerID() string {
 
 // ofHost returns the name of the node that another program calls host.
 func (n nodeNames) ofHost(host string) string {
-	alike := slices.DeleteFunc(slices.Collect(maps.Values(n)), func(name string) bool { return !node.SameHost(name, host) })
-	if len(alike) == 0 || slices.Contains(alike, host) {
-		return host
+	alike := ""
+	for _, name := range n {
+		if name == host {
+			return host
+		} else if node.SameHost(name, host) {
+			alike = min(cmp.Or(alike, name), name)
+		}
 	}
-	return slices.Min(alike)
+	return cmp.Or(alike, host)
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster/internal/diagnose/logfile"
 	"clusterctl/internal/lists"
 )
 
@@ -24,7 +23,7 @@ func inEachForm(t *testing.T, lines, want string) {
 	})
 }
 
-func TestAPasteThatSoundsLikeTroubleIsAnIncident(t *testing.T) {
+func TestAPastedErrorIsAnIncident(t *testing.T) {
 	for _, line := range []string{
 		"pacemaker-controld[1]: error: No connection to the scheduler",
 		"pacemaker-fenced[1]: notice: Couldn't find anyone to fence (off) b with any device",
@@ -32,7 +31,6 @@ func TestAPasteThatSoundsLikeTroubleIsAnIncident(t *testing.T) {
 		"pmxcfs[1]: [dcdb] crit: received write while not quorate - trigger resync",
 		"pvescheduler[1]: cfs-lock 'file-jobs_cfg' error: no quorum!",
 		"pve-ha-crm[1]: recover service 'vm:100' from fenced node 'c' to node 'b'",
-		"corosync[1]: [KNET  ] rx: Packet has an incorrect checksum",
 		"corosync[1]: [QB    ] couldn't create file for mmap",
 		"corosync[1]: [TOTEM ] A new membership (1.9) was formed. Members",
 		"sbd[1]: warning: Servant for /dev/sdb (pid: 7) has terminated",
@@ -53,11 +51,6 @@ func TestAHealthyPasteIsNoIncident(t *testing.T) {
 		pacemaker-controld[1]: notice: Transition 1 (Complete=2, Pending=0, Fired=0, Skipped=0, Incomplete=0): Complete
 		pacemaker-schedulerd[1]: notice: Watchdog will be used via SBD if fencing is required
 		sshd[1]: Connection reset by 10.0.0.9`, "")
-}
-
-func TestALongLogIsNotReadLikeAPaste(t *testing.T) {
-	const line = "Mar  2 09:00:00 a corosync[1]: [QUORUM] Members[2]: 1 2\nMar  2 09:00:00 a pvesr[1]: trying to acquire a lock\n"
-	expect(t, readText(t, strings.Repeat(line, logfile.PasteSize/len(line)+1)), "", "")
 }
 
 func TestAPasteConvictsOnlyByWhatItShows(t *testing.T) {
@@ -111,7 +104,7 @@ func TestAPasteOfSeveralHostsWhoseTimesAreNotUnderstood(t *testing.T) {
 		17:30:00 b corosync[1]: [TOTEM ] Process pause detected for 9400 ms`), "frozen [b], unknown [b] ongoing", "")
 }
 
-func TestAnOddLineMakesNoHostANode(t *testing.T) {
+func TestAnotherProgramMakesNoHostANode(t *testing.T) {
 	expect(t, readText(t, `Mar  2 09:00:00 a corosync[1]: [TOTEM ] A new membership (1.5) was formed. Members left: 2
 Mar  2 09:00:00 a corosync[1]: [QUORUM] Members[1]: 1
 Mar  2 09:00:01 monitor nagios[1]: the cluster is down`), "unknown [node 2] ongoing", "")

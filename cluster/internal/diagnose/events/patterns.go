@@ -331,8 +331,25 @@ func (p *pattern) isFlood() bool {
 // isLastResort reports whether the pattern counts only for a line that no other pattern understands.
 func (p *pattern) isLastResort() bool { return p.kind == kindError || p.kind == kindWarning }
 
-// isVague reports whether any program might log the text, such as "error: " or "Unable to ".
-func (p *pattern) isVague() bool { return p.isLastResort() && len(p.text) <= len("Failure to ") }
+// isVague reports whether any program might log the text, such as "error: ".
+func (p *pattern) isVague() bool { return p.isLastResort() && len(p.text) <= len("unable to ") }
+
+var (
+	// level matches the level of a message. Pacemaker, sbd, pmxcfs and the agents put a colon after it, and corosync its tag.
+	level = re(`(?i)(?:^|[\s:\])])(?:emerg|crit|error|warn|warning|(notice|info|debug|trace))(?:: | +\[)`)
+
+	// leadingLevel matches a message of the cluster that was pasted without the name of its program.
+	leadingLevel = re(`^ *(?:\[[a-z_]+\] )?(?:emerg|crit|error|warning|ERROR|WARN): `)
+)
+
+// isOverruledByLevel reports whether the pattern would only call a line an error or a warning, and the line has a lower level.
+func (p *pattern) isOverruledByLevel(text string) bool {
+	if p.kind != kindError && !p.isVague() {
+		return false
+	}
+	m := level.FindStringSubmatch(text)
+	return m != nil && m[1] != ""
+}
 
 // isPersistent reports whether each such line counts, but a fault that lasts makes a flood of them.
 func (p *pattern) isPersistent() bool { return p.kind == kindArbiterLost || p.kind == kindTokenLate }
@@ -340,9 +357,11 @@ func (p *pattern) isPersistent() bool { return p.kind == kindArbiterLost || p.ki
 // fileClass says how such lines are kept when files are read.
 func (p *pattern) fileClass() *logfile.Class {
 	isOfSystem := slices.Contains([]string{kernel[0], systemd[0], logind[0], syslog[0]}, p.programs[0])
+	namesService := containsAny(p.text, "corosync", "Corosync", "pacemaker", "Pacemaker") || slices.Contains(startFailures, p.kind)
 	return &logfile.Class{
-		IsOfCluster:  !isOfSystem && p.kind != kindClientGone || containsAny(p.text, "corosync", "Corosync", "pacemaker", "Pacemaker"),
+		IsOfCluster:  !isOfSystem && p.kind != kindClientGone || namesService,
 		IsFlood:      p.isFlood(),
+		IsVaried:     p.isLastResort(),
 		IsPersistent: p.isPersistent(),
 		IsDistinct:   slices.Contains([]Kind{kindLinkDown, kindLinkUp, kindMembers}, p.kind),
 		IsNeeded:     slices.Contains([]Kind{kindStart, kindJoined, kindLeft, kindQuorumGained}, p.kind), // or failures would never end

@@ -25,6 +25,10 @@ const (
 	kindClientGone     Kind = "arbiter-client-gone"
 	kindDeviceFailed   Kind = "fence-device-failed" // the target
 	kindAfterFence     Kind = "after-fence"         // the node that a line calls fenced
+	kindSeesQuorum     Kind = "quorum-seen"         // by a client of corosync
+	kindNoPmxcfs       Kind = "pmxcfs-start-failed"
+	kindNoPacemaker    Kind = "pacemaker-start-failed"
+	kindNoSBD          Kind = "sbd-start-failed"
 	kindLineCut        Kind = "line-cut"
 	kindError          Kind = "error"
 	kindWarning        Kind = "warning"
@@ -34,6 +38,7 @@ var (
 	agents    = []string{logfile.AnyAgent}
 	coreDumps = []string{"systemd-coredump", "abrt-hook-ccpp"}
 	executor  = []string{"pacemaker-execd", "pacemaker-remoted", "lrmd", anyDaemon}
+	pveJobs   = []string{"pvescheduler", "pvesr"}
 	dlm       = []string{"dlm_controld"}
 	clients   = slices.Concat(daemons, pmxcfs, qdevice, sbd)
 
@@ -52,6 +57,8 @@ var filePatterns = []pattern{
 	{kindNoLinks, corosync, " has no active links", re(`host: (?P<peer>\d+) has no`)},
 	{kindBestLink, corosync, " best link: ", re(`host: (?P<peer>\d+) \S+ best link: (?P<link>\d)`)},
 	{kindWaiting, corosync, "Waiting for all cluster members", re(`members(?:\. Current votes: (?P<detail>.*))?`)},
+	{kindSeesQuorum, pmxcfs, "node has quorum", nil},
+	{kindSeesQuorum, daemons, "Quorum acquired", nil},
 	{kindLineCut, ownLines, logfile.TextLineCut, nil},
 	{kindPeerLost, daemons, "state is now lost", peerState},
 	{kindPeerLost, pacemaker, "Stonith/shutdown of ", re(`of (?:node )?(?P<name>\S+) (?:was )?not`)},
@@ -119,6 +126,12 @@ var filePatterns = []pattern{
 	{kindNoArbiter, qnetd, "Can't open NSS DB directory", nil},
 	{kindNoArbiter, systemd, "Failed to start Corosync Qdevice Network", nil},
 	{kindNoArbiter, systemd, "Failed to start corosync-qnetd.service", nil},
+	{kindNoPmxcfs, systemd, "Failed to start pve-cluster.service", nil},
+	{kindNoPmxcfs, systemd, "Failed to start The Proxmox VE cluster filesystem", nil},
+	{kindNoPacemaker, systemd, "Failed to start pacemaker.service", nil},
+	{kindNoPacemaker, systemd, "Failed to start Pacemaker High Availability", nil},
+	{kindNoSBD, systemd, "Failed to start sbd.service", nil},
+	{kindNoSBD, systemd, "Failed to start Shared-storage based fencing", nil},
 	{kindRefused, qnetd, "Sending error reply", nil},
 	{kindRefused, qnetd, "Unhandled error when reading from client", nil},
 	{kindSilentClient, qnetd, "doesn't sent any message", re(`(?:Client (?P<detail>\S+) )?doesn't .* message(?: during (?P<ms>\d{1,9})ms)?`)},
@@ -142,6 +155,7 @@ var filePatterns = []pattern{
 	{kindError, corosync, "Can't initialize ", nil},
 	{kindError, corosync, "Could not initialize ", nil},
 	{kindError, corosync, "failed to initialize", nil},
+	{kindError, corosync, " initialization failed", nil},
 	{kindError, corosync, "failed to load for reason", nil},
 	{kindError, corosync, "Corosync Executive couldn't ", nil},
 	{kindError, corosync, "Required directory not present", nil},
@@ -160,6 +174,16 @@ var filePatterns = []pattern{
 	{kindError, corosync, "Received too big message", nil},
 	{kindError, corosync, "refusing new connections", nil},
 	{kindError, corosync, "(corosync): [FAILED]", nil},
+	{kindError, corosync, "couldn't create file for mmap", nil},
+
+	// These are libc's texts for a system call that has failed. A healthy corosync logs "Operation not permitted" in a container.
+	{kindError, corosync, "No space left on device", logfile.Subsystem},
+	{kindError, corosync, "Too many open files", logfile.Subsystem},
+	{kindError, corosync, "Cannot allocate memory", logfile.Subsystem},
+	{kindError, corosync, "No buffer space available", logfile.Subsystem},
+	{kindError, corosync, "Resource temporarily unavailable", logfile.Subsystem},
+	{kindError, corosync, "Permission denied", logfile.Subsystem},
+
 	{kindError, qdevice, "Algorithm returned error", nil},
 	{kindError, qdevice, "Failed to initialize the ", nil},
 	{kindError, qdevice, "Lost connection with heuristics worker", nil},
@@ -173,7 +197,6 @@ var filePatterns = []pattern{
 	{kindError, dlm, "stateful merge", nil},
 	{kindError, dlm, "fence request ", nil},
 	{kindError, dlm, " wait for fencing", nil},
-	{kindError, systemd, "Failed to start Pacemaker", nil},
 	{kindError, systemd, "Dependency failed for Pacemaker", nil},
 	{kindError, systemd, "Dependency failed for Corosync", nil},
 	{kindError, systemd, "corosync.service", unitFailed},
@@ -203,33 +226,16 @@ var filePatterns = []pattern{
 	{kindWarning, corosync, "Denied connection", nil},
 	{kindWarning, corosync, "Unknown node -> we will not deliver", nil},
 	{kindWarning, corosync, "downlist left_list: ", re(`list: [1-9]`)},
-	{kindWarning, sbd, "health check: UNHEALTHY", nil},
-	{kindWarning, daemons, "uorum lost", nil},
-	{kindWarning, pacemaker, " is unclean", nil},
-	{kindWarning, pacemaker, " for STONITH", nil},
+	{kindWarning, daemons, "quorum lost", nil},
 	{kindWarning, pacemaker, "Requesting peer fencing", nil},
 	{kindWarning, pacemaker, " fencing operation (", nil},
 	{kindWarning, pacemaker, "Initiating remote operation ", nil},
+	{kindWarning, pacemaker, "find anyone to fence", nil},
 	{kindWarning, pacemaker, "High CPU load detected", nil},
 	{kindWarning, pmxcfs, "node lost quorum", nil},
+	{kindWarning, pveJobs, "error: no quorum!", nil},
 	{kindWarning, pveHA, "loop take too long", nil},
 	{kindWarning, pveHA, "=> wait_for_quorum", re(`change (?:slave|master|lost_manager_lock) =>`)},
-
-	// corosync and knet have hundreds of rare errors. Nearly all have one of these words.
-	{kindWarning, corosync, "Unable to ", logfile.Subsystem},
-	{kindWarning, corosync, "unable to ", logfile.Subsystem},
-	{kindWarning, corosync, "Could not ", logfile.Subsystem},
-	{kindWarning, corosync, "Couldn't ", logfile.Subsystem},
-	{kindWarning, corosync, "Cannot ", logfile.Subsystem},
-	{kindWarning, corosync, "cannot ", logfile.Subsystem},
-	{kindWarning, corosync, "Can't ", logfile.Subsystem},
-	{kindWarning, corosync, "can't ", logfile.Subsystem},
-	{kindWarning, corosync, "Failed to ", logfile.Subsystem},
-	{kindWarning, corosync, "Failure to ", logfile.Subsystem},
-	{kindWarning, corosync, " failed", logfile.Subsystem},
-	{kindWarning, corosync, "Ignoring ", logfile.Subsystem},
-	{kindWarning, corosync, "Discarding", logfile.Subsystem},
-	{kindWarning, corosync, " error :", logfile.Subsystem},
 
 	{kindWarning, withLevels, "warning: ", nil},
 	{kindWarning, withLevels, "WARNING: ", nil},

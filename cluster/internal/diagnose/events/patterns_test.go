@@ -69,38 +69,47 @@ func TestLinesThatConvict(t *testing.T) {
 	}
 }
 
-func TestLinesThatMeanTroubleButConvictNobody(t *testing.T) {
-	for _, line := range []string{
-		"corosync[1]: [KNET  ] pmtud: Aborting PMTUD process: Too many attempts. MTU might have changed during discovery.",
+func TestLinesThatMeanTroubleButShowNoCause(t *testing.T) {
+	local := []string{
 		"corosync[1]: [KNET  ] udp: Unable to bind listener socket: Cannot assign requested address",
 		"corosync[1]: [TOTEM ] knet_handle_new failed: File name too long (36)",
-		"corosync[1]: [TOTEM ] Received mcast message is too short...  ignoring.",
-		"corosync[1]: [TOTEM ] A processor failed, forming new configuration.",
-		"corosync[1]: [VOTEQ ] Waiting for all cluster members. Current votes: 1 expected_votes: 2",
 		"corosync[1]: error   [CMAP  ] A message that a later version adds",
 		"corosync[1]: [KNET  ] nsscrypto: NSS DB initialization failed (err -8023)",
 		"corosync-qdevice[1]: Can't dispatch votequorum messages",
 		"pacemakerd[1]: error: Connection to the CPG API failed: Library error (2)",
 		"pacemaker-controld[1]: crit: Lost fencer connection (will attempt to reconnect)",
-		"pacemaker-controld[1]: notice: Result of monitor operation for db on a: not running",
-		"pacemaker-execd[1]: warning: db_monitor_10000[7] timed out after 20000ms",
-		"pengine[1]: error: Resource db is active on 2 nodes (attempting recovery)",
-		"pengine[1]: warning: Forcing db away from a after 3 failures (max=3)",
 		"IPaddr2(vip)[7]: ERROR: Unable to find nic or netmask.",
 		"sbd[1]: error: Cannot open watchdog device '/dev/watchdog'",
 		"pmxcfs[1]: [dcdb] crit: serious internal error - stop cluster connection",
-		"pve-ha-lrm[1]: unable to start service vm:100",
-		"pve-ha-crm[1]: status change slave => wait_for_quorum",
 		"systemd[1]: corosync.service: start operation timed out. Terminating.",
 		"systemd[1]: corosync.service: control process exited, code=exited status=1",
 		"corosync[1]: Starting Corosync Cluster Engine (corosync): [FAILED]",
+	}
+	witnessed := []string{
+		"corosync[1]: [KNET  ] pmtud: Aborting PMTUD process: Too many attempts. MTU might have changed during discovery.",
+		"corosync[1]: [TOTEM ] Received mcast message is too short...  ignoring.",
+		"corosync[1]: [TOTEM ] A processor failed, forming new configuration.",
+		"corosync[1]: [VOTEQ ] Waiting for all cluster members. Current votes: 1 expected_votes: 2",
+		"pacemaker-controld[1]: notice: Result of monitor operation for db on a: not running",
+		"pacemaker-execd[1]: warning: db_monitor_10000[7] timed out after 20000ms",
+		"pengine[1]: error: Resource db is active on 2 nodes (attempting recovery)",
+		"pengine[1]: warning: Node b is unclean",
+		"pengine[1]: warning: Scheduling Node b for STONITH",
+		"crmd[1]: warning: Quorum lost",
+		"sbd[1]: warning: pcmk health check: UNHEALTHY",
+		"pengine[1]: warning: Forcing db away from a after 3 failures (max=3)",
+		"pve-ha-lrm[1]: unable to start service vm:100",
+		"pve-ha-crm[1]: status change slave => wait_for_quorum",
 		"crmd[1]: notice: Executing reboot fencing operation (5) on b (timeout=60000)",
 		"stonith-ng[1]: notice: Initiating remote operation reboot for b: 1f (0)",
-	} {
-		t.Run(line, func(t *testing.T) {
-			_, message, _ := strings.Cut(line, ": ")
-			expect(t, readLines(t, line), "unknown []", logfile.MessageOf(message))
-		})
+	}
+	for want, lines := range map[string][]string{"unknown [a]": local, "unknown []": witnessed} {
+		for _, line := range lines {
+			t.Run(line, func(t *testing.T) {
+				_, message, _ := strings.Cut(line, ": ")
+				expect(t, readLines(t, line), want, logfile.MessageOf(message))
+			})
+		}
 	}
 }
 
@@ -119,7 +128,7 @@ func TestAnErrorIsAnIncidentUnlessAnotherIsNear(t *testing.T) {
 	const pause = "Mar  2 09:00:00 a corosync[1]: [MAIN  ] Corosync main process was not scheduled for 2000.0 ms\n"
 	const failure = ":00 a crmd[1]: error: Could not recover from internal error\n"
 	expect(t, readText(t, pause+"Mar  2 09:01"+failure), "frozen [a]", "")
-	expect(t, readText(t, pause+"Mar  2 15:00"+failure), "frozen [a], unknown []", "internal error")
+	expect(t, readText(t, pause+"Mar  2 15:00"+failure), "frozen [a], unknown [a]", "internal error")
 }
 
 func TestAFloodOfWarningsHidesNoOtherLine(t *testing.T) {
@@ -131,7 +140,7 @@ func TestAHarmlessLineDoesNotStandForAFailure(t *testing.T) {
 	expect(t, readLines(t, `pacemaker-controld[1]: notice: Result of monitor operation for ip on a: ok
 		pacemaker-controld[1]: notice: Result of monitor operation for db on a: not running`), "unknown []", "db on a")
 	expect(t, readLines(t, `systemd[1]: Starting corosync.service - Corosync Cluster Engine...
-		systemd[1]: corosync.service: Start request repeated too quickly.`), "unknown []", "too quickly")
+		systemd[1]: corosync.service: Start request repeated too quickly.`), "unknown [a]", "too quickly")
 }
 
 func TestALogThatEndsWithTheLastLinkShowsNoLinkFailure(t *testing.T) {

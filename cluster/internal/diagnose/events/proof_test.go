@@ -81,12 +81,12 @@ func TestTheKernelShowsThatANodeWasCutOff(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	expect(t, b.History, "network [n2]", "definitely up")
+	expect(t, b.History, "network [n2]", "ens1f0")
 
 	log := caseText(t, "nic-down-kernel-only/pasted") + "Mar 07 16:02:57 n1 crmd[1]: notice: Node n2[2] - state is now member\n"
 	expectExcerpts(t, []excerpt{
-		{"no sign of life", without(log, "definitely up"), "unknown [n2]", "ens1f0"},
-		{"time enough for a reboot", strings.ReplaceAll(log, "16:02:5", "16:07:5"), "unknown [n2]", "ens1f0"},
+		{"no sign of life", without(log, "definitely up"), "network [n2]", "ens1f0"},
+		{"time enough for a reboot", strings.ReplaceAll(log, "16:02:5", "16:07:5"), "network [n2]", "ens1f0"},
 		{"the NIC was back at once", strings.ReplaceAll(log, "16:02:55", "16:02:41"), "unknown [n2]", "ens1f0"},
 	})
 }
@@ -94,13 +94,15 @@ func TestTheKernelShowsThatANodeWasCutOff(t *testing.T) {
 func TestOnlyMissingLogsAreAskedFor(t *testing.T) {
 	const request = "Mar 09 11:20:32 n1 pacemaker-controld[1]: notice: Requesting fencing (reboot) of node n2\n"
 	const members = "Mar 09 11:20:30 n1 corosync[1]: [QUORUM] Members[2]: 1 2\n"
-	const failure = "Mar 09 11:20:32 n1 pacemaker-controld[1]: error: Something new\n"
+	const failure = "Mar 09 11:20:32 n1 pacemaker-controld[1]: warning: Quorum lost\n"
+	const ownError = "Mar 09 11:20:32 n1 pacemaker-controld[1]: error: Something new\n"
 	onN2 := strings.NewReplacer(" n1 ", " n2 ").Replace
 	for log, want := range map[string]string{
 		request:                           "n2",
 		onN2(request):                     "",
 		members + failure:                 "node 2",
 		members + onN2(members) + failure: "",
+		members + ownError:                "",
 	} {
 		remedy := readText(t, log).Incidents[0].Remedy
 		if _, asked, isAsking := strings.Cut(remedy, "logs from "); isAsking != (want != "") || !strings.HasPrefix(asked, want) {

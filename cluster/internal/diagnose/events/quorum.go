@@ -147,7 +147,7 @@ func (a *analysis) showsSplitBrain(f *finding) bool {
 	for _, node := range f.nodes {
 		members := a.own(node, kindMembers, f.noticed.Add(-slack), earlier(f.end, f.noticed.Add(joinTime))).first()
 		if members != nil && a.provesQuorum(members, members.Time.Add(slack)) {
-			partitions = append(partitions, members.ids())
+			partitions = append(partitions, members.ids)
 		}
 	}
 	return slices.ContainsFunc(partitions, func(ids []string) bool { return areDisjoint(ids, partitions[0]) })

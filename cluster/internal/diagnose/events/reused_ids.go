@@ -21,9 +21,10 @@ type arrival struct {
 // findArrivals returns the arrivals in the logs, oldest first. A node that was removed and added again keeps its history.
 func findArrivals(logs []*nodeLog, names nodeNames) []arrival {
 	var changes []*entry
+	ps := newParser(names)
 	for _, l := range logs {
 		lines := lists.Filter(l.lines, func(one line) bool { return slices.Contains(pvecm, one.Program) })
-		changes = append(changes, parse(l.node, lines, names)...)
+		changes = append(changes, ps.parse(l.node, lines)...)
 	}
 	slices.SortStableFunc(changes, func(a, b *entry) int { return a.Time.Compare(b.Time) })
 	var arrivals []arrival
@@ -37,20 +38,34 @@ func findArrivals(logs []*nodeLog, names nodeNames) []arrival {
 	return arrivals
 }
 
-// parseAround is parse, but does not give an id the name of a node that had not arrived yet.
-func parseAround(arrivals []arrival, l *nodeLog, names nodeNames) []*entry {
+// era is the time until an arrival. Its parser does not give an id the name of a node that had not arrived yet.
+type era struct {
+	*parser
+	end time.Time // zero: it is the last
+}
+
+// findEras returns the eras of the logs, oldest first.
+func findEras(logs []*nodeLog, names nodeNames) []era {
+	eras := []era{{parser: newParser(names)}}
+	for _, next := range slices.Backward(findArrivals(logs, names)) {
+		names = maps.Clone(names)
+		maps.DeleteFunc(names, func(_, name string) bool { return node.SameHost(next.name, name) })
+		eras = append(eras, era{newParser(names), next.at})
+	}
+	slices.Reverse(eras)
+	return eras
+}
+
+// parseByEra returns the events in the log of a node.
+func parseByEra(eras []era, l *nodeLog) []*entry {
 	var entries []*entry
 	rest := l.lines
-	for i, next := range arrivals {
-		earlierNames := maps.Clone(names)
-		maps.DeleteFunc(earlierNames, func(_, name string) bool {
-			return slices.ContainsFunc(arrivals[i:], func(a arrival) bool { return node.SameHost(a.name, name) })
-		})
-		end := slices.IndexFunc(rest, func(one line) bool { return !one.Time.Before(next.at) })
+	for _, era := range eras {
+		end := slices.IndexFunc(rest, func(one line) bool { return !era.end.IsZero() && !one.Time.Before(era.end) })
 		if end < 0 {
 			end = len(rest)
 		}
-		entries, rest = append(entries, parse(l.node, rest[:end], earlierNames)...), rest[end:]
+		entries, rest = append(entries, era.parse(l.node, rest[:end])...), rest[end:]
 	}
-	return append(entries, parse(l.node, rest, names)...)
+	return entries
 }

@@ -13,7 +13,6 @@ import (
 type searcher struct {
 	slots      [1 << 16]uint16 // by hash: an index into candidates, or 0
 	candidates [][]candidate
-	odd        logfile.Class // see isOdd
 }
 
 // candidate is a pattern whose text has the four bytes at an offset.
@@ -29,7 +28,7 @@ func hashGroup(b []byte) uint16 { return uint16(binary.LittleEndian.Uint32(b) * 
 
 // newFileFilter returns the filter that selects the lines of the patterns in files.
 func newFileFilter() logfile.Filter {
-	s := &searcher{candidates: make([][]candidate, 1), odd: logfile.Class{IsFlood: true}}
+	s := &searcher{candidates: make([][]candidate, 1)}
 	for i := range patterns {
 		class := patterns[i].fileClass()
 		for offset := 0; offset < searchStep && !patterns[i].isFrom(logfile.OwnProgram); offset++ {
@@ -40,11 +39,12 @@ func newFileFilter() logfile.Filter {
 			s.candidates[*slot] = append(s.candidates[*slot], candidate{&patterns[i], class, offset})
 		}
 	}
-	return logfile.Filter{Select: s.find, Rate: s.rate, Programs: slices.Concat(corosync, qdevice, qnetd, withLevels, pveHA, kernel, systemd)}
+	return logfile.Filter{Select: s.find, Rate: s.rate, Daemons: slices.Concat(corosync, daemons, executor, pmxcfs),
+		Programs: slices.Concat(corosync, qdevice, qnetd, withLevels, pveHA, kernel, systemd)}
 }
 
 // find returns the class of a pattern of the record's program whose text is in its message, or nil.
-func (s *searcher) find(r logfile.Record, isPasted bool) *logfile.Class {
+func (s *searcher) find(r logfile.Record) *logfile.Class {
 	var lastResort candidate
 	text := r.Message
 	for at := 0; at+groupSize <= len(text); at += searchStep {
@@ -66,15 +66,12 @@ func (s *searcher) find(r logfile.Record, isPasted bool) *logfile.Class {
 			}
 		}
 	}
-	if lastResort.class == nil && isPasted && isOdd(string(r.Program), string(text)) {
-		return &s.odd
-	}
 	return lastResort.class
 }
 
 // rate returns how much the patterns understand of a record: one for each that matches, and one for each field.
 func (s *searcher) rate(r logfile.Record) (count int) {
-	if s.find(r, false) == nil {
+	if s.find(r) == nil {
 		return 0
 	}
 	text := logfile.MessageOf(string(r.Message))
@@ -96,5 +93,8 @@ func (p *pattern) isFalseAlarm(r logfile.Record) bool {
 	if !needsFields {
 		return false
 	}
-	return p.isVague() && !r.IsAttributed() || p.fields != nil && !p.fields.Match(r.Message)
+	if p.isVague() && !r.IsAttributed() && !leadingLevel.Match(r.Message) {
+		return true
+	}
+	return p.fields != nil && !p.fields.Match(r.Message) || p.isOverruledByLevel(string(r.Message))
 }

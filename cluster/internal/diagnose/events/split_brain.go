@@ -31,13 +31,13 @@ func (a *analysis) findSplitBrains() []splitBrain {
 		}
 		newer := partition{e, a.endOfPartition(e)}
 		current = slices.DeleteFunc(current, func(p partition) bool { return !p.end.After(e.Time) })
-		if i := slices.IndexFunc(current, func(p partition) bool { return p.idList == e.idList }); i >= 0 {
+		if i := slices.IndexFunc(current, func(p partition) bool { return slices.Equal(p.ids, e.ids) }); i >= 0 {
 			current[i].end = later(current[i].end, newer.end)
 			continue
 		}
 		for _, older := range current {
 			end := earlier(older.end, newer.end)
-			if end.Sub(e.Time) > a.clockTolerance(older.Node, newer.Node, end) && areDisjoint(older.ids(), newer.ids()) {
+			if end.Sub(e.Time) > a.clockTolerance(older.Node, newer.Node, end) && areDisjoint(older.ids, newer.ids) {
 				splits = append(splits, splitBrain{Span{e.Time, end}, older, newer})
 			}
 		}
@@ -49,7 +49,7 @@ func (a *analysis) findSplitBrains() []splitBrain {
 // provesQuorum reports whether a list of members is complete, and its node is known to have had quorum at t.
 func (a *analysis) provesQuorum(members *entry, t time.Time) bool {
 	isKnown := !a.isFromFiles || a.isTwoNode || a.has(members.Node, never, t, kindQuorumGained) // an excerpt may omit such lines
-	return isKnown && len(members.ids()) == members.count && a.isQuorate(members.Node, t)
+	return isKnown && len(members.ids) == members.count && a.isQuorate(members.Node, t)
 }
 
 // isDoubtfulMinority reports whether the members are no majority, and the log does not clearly show that they gained quorum.
@@ -120,7 +120,7 @@ func (a *analysis) addSplitBrain(f *finding, splits []splitBrain) {
 
 func (a *analysis) membersOf(p partition) []string {
 	var names []string
-	for _, id := range p.ids() {
+	for _, id := range p.ids {
 		names = append(names, a.names.ofID(id))
 	}
 	return names

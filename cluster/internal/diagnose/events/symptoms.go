@@ -12,24 +12,40 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// troubleSymptoms are the events that an admin would ask about, the most significant first. A serious one is an incident unless
-// another incident is near. The others count only in logs that have no incident at all.
-var troubleSymptoms = []struct {
+// symptom is a kind of event that an admin would ask about.
+type symptom struct {
 	kind      Kind
 	name      string
-	isSerious bool
-}{
-	{kindWatchdog, "a watchdog warning", true}, {kindSBDUnhealthy, "an sbd health warning", false},
-	{kindStopFailed, "a resource that failed to stop", true}, {kindFenceRequest, "a fencing request", true},
-	{kindClientLost, "lost connections to corosync", true}, {kindBadConfig, "a configuration error", true},
-	{kindResourceFailed, "a resource failure", true}, {kindQuorumLost, "a loss of quorum", false},
-	{kindSyncHang, "pmxcfs retries", false}, {kindTokenLate, "a delayed token", false}, {kindRetransmit, "retransmits", false},
-	{kindMTUUnknown, "failed path MTU discovery", false}, {kindUnreachable, "an unreachable node", false},
-	{kindNoLinks, "a node with no active links", false}, {kindCarrierDown, "a NIC that lost its link", false},
-	{kindSelfFence, "Pacemaker waiting for a node to self-fence", false}, {kindRecovered, "an HA guest recovery", false},
-	{kindOutOfMemory, "an OOM kill", false}, {kindStall, "a kernel stall", false},
-	{kindNoCorosync, "failed attempts to connect to corosync", true}, {kindDeviceFailed, "a fence device failure", true},
-	{kindWaiting, "corosync waiting for all nodes to join", false}, {kindError, "errors", true}, {kindWarning, "warnings", false},
+	isSerious bool // it is an incident unless another is near. The others count only in logs that have no incident at all
+	isLocal   bool // it is about the node that logs it. Of the others, that node is only a witness
+}
+
+// troubleSymptoms has the most significant first.
+var troubleSymptoms = []symptom{
+	{kindWatchdog, "a watchdog warning", true, true},
+	{kindSBDUnhealthy, "an sbd health warning", false, false},
+	{kindStopFailed, "a resource that failed to stop", true, false},
+	{kindFenceRequest, "a fencing request", true, false},
+	{kindClientLost, "lost connections to corosync", true, true},
+	{kindBadConfig, "a configuration error", true, true},
+	{kindResourceFailed, "a resource failure", true, false},
+	{kindQuorumLost, "a loss of quorum", false, false},
+	{kindSyncHang, "pmxcfs retries", false, false},
+	{kindTokenLate, "a delayed token", false, false},
+	{kindRetransmit, "retransmits", false, false},
+	{kindMTUUnknown, "failed path MTU discovery", false, false},
+	{kindUnreachable, "an unreachable node", false, false},
+	{kindNoLinks, "a node with no active links", false, false},
+	{kindCarrierDown, "a NIC that lost its link", false, true},
+	{kindSelfFence, "a wait for a node to self-fence", false, false},
+	{kindRecovered, "an HA guest recovery", false, false},
+	{kindOutOfMemory, "an OOM kill", false, true},
+	{kindStall, "a kernel stall", false, true},
+	{kindNoCorosync, "failed attempts to connect to corosync", true, true},
+	{kindDeviceFailed, "a fence device failure", true, false},
+	{kindWaiting, "a wait for all nodes to join", false, false},
+	{kindError, "errors that clusterctl does not recognize", true, true},
+	{kindWarning, "warnings", false, false},
 }
 
 // withSymptoms adds what log files show of trouble, but no rule explains.
@@ -41,11 +57,14 @@ func (a *analysis) withSymptoms(all []*finding) []*finding {
 			f.what = "The token was lost{when}, but the logs do not show any node leaving"
 			f.effects = []string{"Possible causes: a failed or stalled node, packet loss, network congestion, or an MTU mismatch."}
 		}
+		if f.cause == Unknown || f.cause == Crashed && f.isTrouble {
+			a.citeOwnErrors(f)
+		}
 	}
 	var serious []*entry
 	for _, symptom := range troubleSymptoms {
 		if symptom.isSerious {
-			serious = append(serious, a.symptomsOfKind(symptom.kind, Span{})...)
+			serious = append(serious, a.symptomsOfKind(anyone, symptom.kind, Span{})...)
 		}
 	}
 	var added []*finding
@@ -60,6 +79,7 @@ func (a *analysis) withSymptoms(all []*finding) []*finding {
 	}
 	f := a.symptomsWithin(Span{})
 	if joined := a.all(kindJoined).last(); joined != nil && a.own(anyone, kindMembers, joined.Time.Add(-slack), never).first() == nil {
+		f.what = cmp.Or(f.what, joined.Node+" logged a new membership{when}")
 		f.start, f.end = earlier(f.start, joined.Time), later(f.end, joined.Time)
 		f.addEffect("The logs end before the new membership finished synchronizing.")
 		f.cite(joined)
@@ -70,61 +90,98 @@ func (a *analysis) withSymptoms(all []*finding) []*finding {
 	return []*finding{f}
 }
 
-// symptomsWithin returns a finding with the symptoms within a time span. Its start is zero if there are none.
-func (a *analysis) symptomsWithin(s Span) *finding {
-	f := &finding{cause: Unknown, what: "The logs show signs of trouble{when}, but not enough to determine what happened"}
-	var names []string
-	for _, symptom := range troubleSymptoms {
-		if list := a.symptomsOfKind(symptom.kind, s); len(list) > 0 {
-			names = append(names, symptom.name)
-			f.start, f.end = earlier(f.start, list.first().Time), later(f.end, list.last().Time)
-			f.affected = lists.SortedSet(append(f.affected, list.loggers()...))
-			f.cite(list.first())
+// citeOwnErrors quotes the errors that the nodes of a finding logged as it began. They may show the cause that no rule knows.
+func (a *analysis) citeOwnErrors(f *finding) {
+	for _, node := range f.nodes {
+		for _, kind := range []Kind{kindNoCorosync, kindError} {
+			f.cite(a.symptomsOfKind(node, kind, Span{f.start.Add(-a.detection()), f.start.Add(slack)})...)
 		}
 	}
-	f.advice = a.adviceMoreLogs(cmp.Or(f.start, a.now))
-	switch first := found(f.evidence).first(); {
-	case first == nil:
+}
+
+// symptomsWithin returns a finding with the symptoms within a time span. Its start is zero if there are none.
+func (a *analysis) symptomsWithin(s Span) *finding {
+	f := &finding{cause: Unknown, advice: a.adviceMoreLogs(a.now)}
+	var others []string
+	for _, symptom := range troubleSymptoms {
+		list := a.symptomsOfKind(anyone, symptom.kind, s)
+		if len(list) == 0 {
+			continue
+		}
+		f.start, f.end = earlier(f.start, list.first().Time), later(f.end, list.last().Time)
+		f.affected = lists.SortedSet(append(f.affected, list.loggers()...))
+		if f.cite(list.first()); f.what == "" {
+			a.describeSymptom(f, symptom, list)
+		} else if symptom.kind != kindWarning {
+			others = append(others, symptom.name)
+		}
+	}
+	f.cite(a.symptomsOfKind(anyone, kindError, s)...)
+	if first := found(f.evidence).first(); first != nil && first.Kind == kindResourceFailed && first.detail != "" {
+		f.addRecovery(a.startsBeside(cmp.Or(first.Peer, first.Node), first.Time, f.end.Add(recoveryTime)))
+	}
+	if len(others) > 0 {
+		f.addEffect("The logs also show " + problem.AndList(others) + ".")
+	}
+	if a.has(anyone, s.Start, s.End, kindRetransmit) {
+		f.addEffect("Occasional retransmits are normal, but frequent ones indicate packet loss, network congestion or an overloaded node.")
+	}
+	return f
+}
+
+// describeSymptom words a finding after its most significant symptom. Other nodes' logs cannot explain a local one.
+func (a *analysis) describeSymptom(f *finding, symptom symptom, list found) {
+	first, loggers := list.first(), list.loggers()
+	if symptom.isLocal {
+		f.nodes = loggers
+	}
+	switch {
 	case first.Kind == kindResourceFailed && first.detail != "":
 		where := cmp.Or(first.Peer, first.Node)
 		f.what = "The resource " + first.detail + " failed on " + where + "{when}"
 		f.advice = howto.Join(howto.Step(fmt.Sprintf("Check the log for resource %s on %s", first.detail, where)),
 			howto.Step("After fixing the problem, clear the failure on any cluster node", howto.OnAny("crm_resource --cleanup")))
-		f.addRecovery(a.startsBeside(where, first.Time, f.end.Add(recoveryTime)))
 	case first.Kind == kindNoCorosync:
 		client := "Pacemaker"
 		if first.program == pmxcfs[0] {
 			client = pmxcfs[0]
 		}
 		f.what = client + " on {nodes} could not connect to corosync{when}"
-		f.nodes = a.symptomsOfKind(first.Kind, s).loggers()
-		f.evidence = found(f.evidence).where(func(e *entry) bool { return e.Kind != kindWarning })
 		f.advice = howto.Step("Check the log on {nodes} to see whether corosync was running", howto.Shell("journalctl -u corosync"))
+	case symptom.isLocal:
+		f.what = "{nodes} logged " + symptom.name + "{when}"
+		f.advice = howto.Step("Start from the quoted lines, and check the full system log on {nodes} for that time")
 	default:
-		f.addEffect("The symptoms include " + problem.AndList(names) + ".")
-		names = nil
+		f.what = nameOthers(loggers) + " logged " + symptom.name + "{when}, but the logs do not show why"
+		f.advice = a.adviceMoreLogs(first.Time)
 	}
-	if names = slices.DeleteFunc(names, func(name string) bool { return name == "warnings" }); len(names) > 1 {
-		f.addEffect("The logs also show " + problem.AndList(names[1:]) + ".")
-	}
-	if len(a.symptomsOfKind(kindRetransmit, s)) > 0 {
-		f.addEffect("Occasional retransmits are normal, but frequent ones indicate packet loss, network congestion or an overloaded node.")
-	}
-	return f
 }
 
 // symptomsOfKind returns the events of a kind within a time, without those that a successful start brings with it.
-func (a *analysis) symptomsOfKind(kind Kind, s Span) found {
-	return lists.Filter(a.own(anyone, kind, s.Start, s.End), func(e *entry) bool {
-		isUsual := slices.Contains([]Kind{kindNoLinks, kindQuorumLost, kindWaiting, kindNoCorosync, kindWarning}, kind) ||
-			kind == kindError && e.program == pmxcfs[0]
-		return !isUsual || !a.isJoining(e.Node, e.Time)
-	})
+func (a *analysis) symptomsOfKind(node string, kind Kind, s Span) found {
+	return a.own(node, kind, s.Start, s.End).where(func(e *entry) bool { return !a.isPartOfStart(e) })
 }
 
-// isJoining reports whether corosync was starting on a node at about a time, and then met other nodes.
-func (a *analysis) isJoining(node string, t time.Time) bool {
-	started := a.own(node, kindStart, t.Add(-joinTime), t.Add(restartTime)).last().at()
-	members := a.own(node, kindMembers, started, started.Add(joinTime)).last()
-	return members != nil && members.count > 1
+// isPartOfStart reports whether a line is usual while corosync starts, and that start has succeeded.
+func (a *analysis) isPartOfStart(e *entry) bool {
+	switch {
+	case e.Kind == kindError && e.program != pmxcfs[0]: // after a real error, corosync does not go on to set up its transport
+		return e.program == corosync[0] && a.has(e.Node, e.Time, e.Time.Add(2*slack), kindStart)
+	case !slices.Contains([]Kind{kindNoLinks, kindWaiting, kindQuorumLost, kindNoCorosync, kindError, kindWarning}, e.Kind):
+		return false
+	case (e.Kind == kindNoLinks || e.Kind == kindWaiting) && a.gainsQuorumAfter(e.Node, e.Time): // an excerpt may lack the start
+		return true
+	}
+	from, to := e.Time.Add(-joinTime), e.Time.Add(restartTime)
+	start := cmp.Or(a.own(e.Node, kindStart, from, to).last(), a.own(e.Node, kindNoCorosync, from, to).last())
+	if start == nil {
+		return false
+	}
+	members := a.own(e.Node, kindMembers, start.Time, start.Time.Add(joinTime)).last()
+	return members != nil && members.count > 1 || a.gainsQuorumAfter(e.Node, start.Time)
+}
+
+// gainsQuorumAfter reports whether a node got quorum soon after a time.
+func (a *analysis) gainsQuorumAfter(node string, t time.Time) bool {
+	return a.has(node, t, t.Add(joinTime), kindQuorumGained, kindSeesQuorum)
 }

@@ -94,8 +94,10 @@ var complaintTexts = map[Kind][]string{
 }
 
 var (
+	startFailures = []Kind{kindNoPmxcfs, kindNoPacemaker, kindNoSBD}
+
 	// localKinds are about one machine, so a finding about another does not explain them.
-	localKinds = []Kind{kindCarrierDown, kindDiskLost, kindDisksLost, kindWatchdog, kindDaemonDied}
+	localKinds = append([]Kind{kindCarrierDown, kindDiskLost, kindDisksLost, kindWatchdog, kindDaemonDied}, startFailures...)
 
 	// momentaryKinds are not repeated while a fault lasts, so a recent line does not show that it still does.
 	momentaryKinds = []Kind{kindCarrierDown, kindDaemonDied, kindActiveTwice}
@@ -151,6 +153,9 @@ var complaints = []complaint{
 		howto.Join(howto.Step("Look for a core dump on {nodes}", howto.Shell("coredumpctl list")),
 			howto.Step("Check whether the OOM killer or a user killed the daemon, and see pacemaker.log for its last messages")),
 		explainsDeadDaemon},
+	failedStart(kindNoPmxcfs, "pmxcfs", "pve-cluster"),
+	failedStart(kindNoPacemaker, "Pacemaker", "pacemaker"),
+	failedStart(kindNoSBD, "sbd", "sbd"),
 	{kindActiveTwice, 1, Unknown, false, "Pacemaker found the resource {detail} active on multiple nodes{when}",
 		howto.Join(howto.Step("Check the resource's data for corruption"),
 			howto.Step("Make sure that fencing works and that the resource is not started outside Pacemaker, for example by systemd at boot")),
@@ -159,6 +164,13 @@ var complaints = []complaint{
 		"corosync on {witnesses} did not accept messages from pmxcfs{when} because a new membership had not finished synchronizing",
 		adviceMeasure, isAny},
 	{kindTokenLate, 3, Unknown, false, "The token arrived late on {witnesses}{when}", adviceMeasure, isAny},
+}
+
+// failedStart returns the complaint of systemd about a service. A fault on the same node at that time is the reason.
+func failedStart(kind Kind, program, unit string) complaint {
+	return complaint{kind, 1, Crashed, true, program + " failed to start on {nodes}{when}",
+		howto.Step("Check the log on {nodes} for the reason", howto.Shell("journalctl -u "+unit)),
+		func(f *finding) bool { return f.cause == Crashed || f.cause == Config && f.what != whatReload }}
 }
 
 // withTrouble adds what nodes have complained about, whether or not a node failed afterwards.

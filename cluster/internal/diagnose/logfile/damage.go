@@ -41,7 +41,7 @@ func (c *Collection) damageNotes() (notes []string) {
 	return notes
 }
 
-// maxUTF16Size is stated in docs/dev/log-files.md. Such a file is decoded in memory.
+// maxUTF16Size is stated in docs/logs.md. Such a file is decoded in memory.
 const maxUTF16Size = 8 << 20
 
 // asUTF8 decodes a file that begins with the byte order mark of UTF-16, as those that PowerShell writes do.
@@ -142,8 +142,8 @@ func cutLastStamp(text []byte) (at stamp, rest []byte, ok bool) {
 // closingMarks are put around a line, so one before it has its match after it.
 const closingMarks = "\"`*|“”"
 
-// cutEnd matches a message that a pager, an editor or systemctl has cut. Its group lacks the cut word, which may be half of a name.
-var cutEnd = regexp.MustCompile(`^([^<]* )?(?:(?:[^ <=-]?|[^ <]{2,})[>$] *|[^ <]*\w(?:\.\.\.|…)\w.*)$`)
+// cutEnd matches a message that a pager or an editor has cut. Its group lacks the cut word, which may be half of a name.
+var cutEnd = regexp.MustCompile(`^([^<]* )?(?:[^ <=-]?|[^ <]{2,})[>$] *$`)
 
 // cutWidth returns the width at which the lines of a text are cut, or 0. That shows even without a mark: three different
 // messages are hardly ever the widest together, unless they are wrapped and go on in the next line.

@@ -21,7 +21,9 @@ import (
 func groupByHost(sources []*Source, listed []corosyncconf.Node) (hosts map[string][]*Source, notes []string) {
 	near, ofFile := newNeighbours(sources), map[string]string{}
 	isOnlyLog := !slices.ContainsFunc(sources, func(s *Source) bool { return s.path != sources[0].path })
-	sources = slices.DeleteFunc(sources, func(s *Source) bool { return s.Host == "" && len(s.Lines) == 0 })
+	if len(sources) > 1 { // a single log without relevant lines is a healthy one
+		sources = slices.DeleteFunc(sources, func(s *Source) bool { return s.Host == "" && len(s.Lines) == 0 })
+	}
 	var keys []string
 	for _, s := range sources {
 		if s.Host == "" && ofFile[s.path] == "" {

@@ -14,13 +14,12 @@ import (
 
 // Line is a line of a log.
 type Line struct {
-	Time     time.Time
-	Program  string // "": the line names none
-	Text     string
-	Repeats  int           // how many more lines of a flood it stands for
-	Lasts    time.Duration // until the last of those
-	IsPasted bool          // see PasteSize
-	tally    *tally
+	Time    time.Time
+	Program string // "": the line names none
+	Text    string
+	Repeats int           // how many more lines of a flood it stands for
+	Lasts   time.Duration // until the last of those
+	tally   *tally
 }
 
 // OwnProgram marks the lines that no log has, but that clusterctl adds.
@@ -44,15 +43,17 @@ func OwnLine(t time.Time, text string) Line { return Line{Time: t, Program: OwnP
 
 // Filter says which lines matter.
 type Filter struct {
-	Programs []string                             // these are recognized even without a process id
-	Select   func(r Record, isPasted bool) *Class // nil: the line does not matter
-	Rate     func(Record) int                     // how much of a line is understood; 0: nothing
+	Programs []string            // these are recognized even without a process id
+	Daemons  []string            // a host on which one of these logs is a node, even if none of its lines matters
+	Select   func(Record) *Class // nil: the line does not matter
+	Rate     func(Record) int    // how much of a line is understood; 0: nothing
 }
 
 // Class says how the lines of one message are kept.
 type Class struct {
 	IsOfCluster  bool // only nodes log it
 	IsFlood      bool // it is logged again and again while a fault lasts, so a few lines stand for all
+	IsVaried     bool // its lines say different things, so the first few of a flood are all kept
 	IsPersistent bool // it is a flood after MostPersistent lines
 	IsDistinct   bool // each text counts as a message of its own, so that a link that flaps does not push out the others
 	IsNeeded     bool // other lines mislead without it, so it is dropped only with them

@@ -25,9 +25,12 @@ func (f *Filter) parseRecord(text []byte) Record {
 	c := cursor(text)
 	first := c.word()
 	if len(first) > 2 && first[0] == '[' && isDigit(first[1]) {
-		r := Record{host: c.word(), Program: bytes.TrimSuffix(c.word(), []byte(":"))}
-		if r.Message = c; bytes.HasPrefix(r.Program, []byte("corosync")) && !bytes.Contains(r.Program, []byte("-")) {
-			r.Program = r.Program[:len("corosync")] // corosync 2 puts no space before the level
+		host := c.word()
+		rest := c
+		r := Record{host: host, Program: bytes.TrimSuffix(c.word(), []byte(":"))}
+		r.Message = c
+		if level, ok := bytes.CutPrefix(r.Program, []byte("corosync")); ok && len(level) > 0 && !bytes.Contains(level, []byte("-")) {
+			r.Program, r.Message = rest[:len("corosync")], rest[len("corosync"):] // corosync 2 puts no space before the level
 		}
 		return r
 	}

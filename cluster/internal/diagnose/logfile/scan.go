@@ -193,20 +193,25 @@ func (s *scanner) addHeldLine() {
 	}
 }
 
-// CorosyncTags is an expression for the tags with which corosync begins its messages.
-const CorosyncTags = `\[(?:MAIN|TOTEM|KNET|QUORUM|VOTEQ|SERV|CMAP|CFG|CPG|QB|WD|CLM) *\] `
+// corosyncTags is an expression for the tags with which corosync begins its messages.
+const corosyncTags = `\[(?:MAIN|TOTEM|KNET|QUORUM|VOTEQ|SERV|CMAP|CFG|CPG|QB|WD|CLM) *\] `
 
-var corosyncWords = regexp.MustCompile(CorosyncTags + `|parse error in config`)
+var corosyncWords = regexp.MustCompile(corosyncTags + `|parse error in config`)
 
 // classOf returns nil if a line does not matter.
 func (s *scanner) classOf(r *Record) *Class {
 	if s.isPaste && !s.filter.isKnown(r.Program) && corosyncWords.Match(r.Message) { // a script or a container ran corosync
 		r.Program = nil
 	}
-	if class := s.filter.Select(*r, s.isPaste); class != nil && (!s.isFound || r.IsAttributed()) {
+	if class := s.filter.Select(*r); class != nil && (!s.isFound || r.IsAttributed()) {
 		return class
 	}
 	return nil
+}
+
+// isFromDaemon reports whether a daemon of the cluster has logged a line, whether or not the line matters.
+func (s *scanner) isFromDaemon(r Record) bool {
+	return slices.Contains(s.filter.Daemons, string(r.Program)) || len(r.Program) == 0 && !s.isFound && corosyncWords.Match(r.Message)
 }
 
 // significantLength is how many bytes of a message say what it is about. The rest is advice and details.
@@ -220,6 +225,7 @@ func (s *scanner) add(at stamp, r Record) {
 	if source == nil {
 		return
 	}
+	source.isCluster = source.isCluster || s.isFromDaemon(r)
 	source.advanceTo(at, s.notAfter)
 	t := source.step.End
 	if s.latest = Later(s.latest, t); source.Host != "" && len(source.Lines) == 0 && !at.hasZone && isClockChange(s.latest.Sub(t)) {
@@ -232,7 +238,7 @@ func (s *scanner) add(at stamp, r Record) {
 		s.keepLine(source, damageClass, OwnLine(source.step.Start, "")) // setYearAndZone has to see the step
 		s.keepLine(source, damageClass, OwnLine(t, ""))
 	}
-	if (s.isPaste || bytes.ContainsAny(r.Message[max(0, len(r.Message)-3):], ">$")) && s.filter.isKnown(r.Program) && cutEnd.Match(r.Message) {
+	if bytes.ContainsAny(r.Message[max(0, len(r.Message)-3):], ">$") && s.filter.isKnown(r.Program) && cutEnd.Match(r.Message) {
 		s.noteDamage(noteCut, s.path)
 		if r.Message = cutEnd.ReplaceAll(r.Message, []byte("$1>")); len(r.Message) < significantLength {
 			s.keepLine(source, damageClass, OwnLine(t, TextLineCut))
@@ -240,7 +246,7 @@ func (s *scanner) add(at stamp, r Record) {
 	}
 	if class := s.classOf(&r); class != nil && (at.isMadeUp || !source.extendsFlood(class, t)) {
 		text := string(r.Message[:min(len(r.Message), maxLine)])
-		s.keepLine(source, class, Line{Time: t, Program: string(r.Program), Text: text, IsPasted: s.isPaste})
+		s.keepLine(source, class, Line{Time: t, Program: string(r.Program), Text: text})
 	}
 }
 

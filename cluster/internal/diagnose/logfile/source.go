@@ -40,6 +40,7 @@ type flood struct {
 	*Class
 	began, sampled, last time.Time
 	index                int // of that line
+	kept                 int // lines since it began
 }
 
 const (
@@ -48,6 +49,9 @@ const (
 
 	// MostPersistent is how many lines are read before they count as a flood: see Class, and script/events.sh.
 	MostPersistent = 500
+
+	// variedLines is how many lines of a flood are all kept if its class IsVaried.
+	variedLines = 6
 
 	// bootSilence is the least time that a boot takes. For as long, services may log before the kernel's first line is written.
 	bootSilence = 5 * time.Second
@@ -105,14 +109,15 @@ func (s *Source) extendsFlood(class *Class, at time.Time) bool {
 		i, s.floods = len(s.floods), append(s.floods, flood{Class: class})
 	}
 	f := &s.floods[i]
+	needsLines := class.IsVaried && f.kept < variedLines
 	if pause := at.Sub(f.last); pause > FloodPause || pause < -time.Second {
-		f.began = at
-	} else if lasts := at.Sub(f.sampled); lasts < max(10*time.Second, f.sampled.Sub(f.began)) {
+		f.began, f.kept = at, 0
+	} else if lasts := at.Sub(f.sampled); lasts < max(10*time.Second, f.sampled.Sub(f.began)) && !needsLines {
 		f.last, s.Lines[f.index].Lasts = at, max(lasts, 0)
 		s.Lines[f.index].Repeats++
 		return true
 	}
-	f.sampled, f.last, f.index = at, at, len(s.Lines)
+	f.sampled, f.last, f.index, f.kept = at, at, len(s.Lines), f.kept+1
 	return false
 }
 
