@@ -137,7 +137,7 @@ func (a *analysis) bySplit(d departure) bool {
 	return true
 }
 
-const whatCutOff = "{nodes} kept running but {was} cut off by a network failure{when}"
+const whatCutOff = "{nodes} {was} cut off by a network failure{when}"
 
 // cutOff returns the finding in which a node was cut off at the time of a departure.
 func (a *analysis) cutOff(node string, d departure) *finding {
@@ -249,7 +249,8 @@ func (a *analysis) byElimination(d departure) bool {
 	case own != nil && own.cause == Network && d.Time.Sub(own.noticed).Abs() < slack:
 	case !hasLog && a.isCutOffByNIC(d), pause == nil && a.hasLostAll(d):
 		f := a.cutOff(d.Node, d)
-		if f.noteDeparture(d); a.nicFaultBefore(d.Node, d) == nil {
+		f.noteDeparture(d)
+		if a.nicFaultBefore(d.Node, d) == nil {
 			f.addEffect(describeOnlyWitness(d.Node))
 		}
 	case !hasLog && pause != nil:

@@ -48,13 +48,14 @@ const (
 )
 
 // cite adds events to the evidence: one of each kind, or two if they are from different nodes. Each unrecognized
-// error counts as a kind of its own. It ignores nil.
+// message counts as a kind of its own. It ignores nil.
 func (f *finding) cite(entries ...*entry) {
 	for _, e := range entries {
 		if e == nil || len(f.evidence) >= maxEvidence {
 			continue
 		}
-		alike := lists.Filter(f.evidence, func(o *entry) bool { return o.Kind == e.Kind && (e.Kind != kindError || o.Message == e.Message) })
+		isUnique := e.Kind == kindError || e.Kind == kindUnrecognized
+		alike := lists.Filter(f.evidence, func(o *entry) bool { return o.Kind == e.Kind && (!isUnique || o.Message == e.Message) })
 		if len(alike) == 0 || len(alike) == 1 && alike[0].Node != e.Node && e.Kind != kindLeft {
 			f.evidence = append(f.evidence, e)
 		}

@@ -99,6 +99,9 @@ func makeBundle(read *logfile.Files, s Spec, readUntil time.Time, isUndated bool
 		}
 	}
 	h.Until = later(h.Since, h.Until)
+	if len(h.Incidents) == 0 {
+		notes = append(notes, noteUnrecognized(entries, s)...)
+	}
 	for _, note := range notes {
 		h.Assumptions = append(h.Assumptions, printable(note))
 	}

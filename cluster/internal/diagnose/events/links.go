@@ -182,7 +182,9 @@ func (a *analysis) locate(f *finding, downs found) {
 	case isRing:
 		f.what, suspects = fmt.Sprintf("Link %d was marked as faulty{when}, and the fault may be at any node", *f.link), "every node"
 	case len(hubs) == 1:
-		if f.nodes = hubs; slices.Equal(downs.loggers(), hubs) && len(a.withoutLog(ends, f.start)) >= len(ends)-1 {
+		f.nodes = hubs
+		lacksOtherLogs := len(a.withoutLog(ends, f.start)) >= len(ends)-1
+		if lacksOtherLogs && slices.Equal(downs.loggers(), hubs) {
 			f.addEffect(describeOnlyWitness(hubs[0]))
 		}
 	default:

@@ -171,7 +171,8 @@ func (o *outages) exit(e *entry) {
 		f.cite(kill)
 	default:
 		f := o.begin(e, Crashed, "corosync crashed on {nodes}{when} ("+describeExit(e.detail)+")")
-		if f.cite(o.lastError(e)); o.abortBefore(e) != nil {
+		f.cite(o.lastError(e))
+		if o.abortBefore(e) != nil {
 			f.advice = howto.Join(adviceCoreDump, adviceUpdate)
 		}
 	}
@@ -179,8 +180,9 @@ func (o *outages) exit(e *entry) {
 
 // lastError returns the line that best shows why corosync has exited, or nil.
 func (o *outages) lastError(exit *entry) *entry {
-	logged := o.own(o.node, kindError, exit.Time.Add(-2*slack), exit.Time)
-	return cmp.Or(o.abortBefore(exit), logged.where(func(e *entry) bool { return e.program == corosync[0] }).first())
+	from := exit.Time.Add(-2 * slack)
+	logged := o.own(o.node, kindError, from, exit.Time).where(func(e *entry) bool { return e.program == corosync[0] })
+	return cmp.Or(o.abortBefore(exit), logged.first(), o.own(o.node, kindUnrecognized, from, exit.Time).last())
 }
 
 // abortBefore returns the line about a fault within corosync, such as a failed assertion or a segfault, or nil. A core dump

@@ -57,7 +57,7 @@ func newParser(names nodeNames) *parser {
 	return &parser{names, map[string]string{}, map[string][]pattern{}}
 }
 
-// parse returns the events in the log of a node. It ignores lines that match no pattern.
+// parse returns the events in the log of a node. It ignores lines that match no pattern, but see isUnrecognized.
 func (ps *parser) parse(nodeName string, lines []line) []*entry {
 	var entries []*entry
 	lastSeen := map[string]time.Time{}
@@ -72,17 +72,23 @@ func (ps *parser) parse(nodeName string, lines []line) []*entry {
 		if ps.ofProgram[l.Program] == nil {
 			ps.ofProgram[l.Program] = lists.Filter(patterns, func(p pattern) bool { return p.isFrom(l.Program) })
 		}
-		before := len(entries)
+		newEntry := func(kind Kind) *entry {
+			return &entry{Event: Event{Time: l.Time, Node: nodeName, Kind: kind, Message: text},
+				program: l.Program, repeats: l.Repeats, length: l.Lasts}
+		}
+		before, hasPattern := len(entries), false
 		for _, p := range ps.ofProgram[l.Program] {
 			if p.isLastResort() && (isEcho || len(entries) > before) {
 				break
 			}
 			isMatch := strings.Contains(text, p.text) || p.kind == kindError && strings.Contains(l.Text, p.text) // text has no level
+			hasPattern = hasPattern || isMatch
 			if isMatch && (!isEcho || p.isFlood()) && !p.isOverruledByLevel(l.Text) {
-				e := &entry{Event: Event{Time: l.Time, Node: nodeName, Kind: p.kind, Message: text}}
-				e.program, e.repeats, e.length = l.Program, l.Repeats, l.Lasts
-				entries = append(entries, p.entries(e, ps)...)
+				entries = append(entries, p.entries(newEntry(p.kind), ps)...)
 			}
+		}
+		if !hasPattern && !isEcho && l.Program == corosync[0] && isUnrecognized(l.Text) {
+			entries = append(entries, newEntry(kindUnrecognized))
 		}
 	}
 	return entries

@@ -258,8 +258,8 @@ var nodePatterns = append([]pattern{
 	{kindCarrierDown, kernel, "Link is down", nil},
 	{kindCarrierDown, kernel, "link status definitely down", nil},
 	{kindCarrierDown, kernel, ": Link down", nil},
-	{kindCarrierDown, kernel, ": Link Down", nil},
-	{kindCarrierUp, kernel, ": Link Up", nil},
+	{kindCarrierDown, kernel, ": Link Down", re(`[^)]: Link Down`)}, // not that of a PCIe slot: "Slot(4): Link Down"
+	{kindCarrierUp, kernel, ": Link Up", re(`[^)]: Link Up`)},
 	{kindCarrierUp, kernel, "Link is Up", nil},
 	{kindCarrierUp, kernel, "Link is up", nil},
 	{kindCarrierUp, kernel, "link status definitely up", nil},
@@ -322,7 +322,7 @@ func (p *pattern) isFlood() bool {
 	switch p.kind {
 	case kindBadKey, kindNICHang, kindRetransmit, kindMTU, kindCannotForm, kindRejected,
 		kindSyncHang, kindSlowDisk, kindUnreachable, kindMTUUnknown, kindDiskLost, kindDisksLost, kindActiveTwice,
-		kindClientLost, kindNoCorosync, kindResourceFailed, kindNoProvider:
+		kindClientLost, kindNoCorosync, kindResourceFailed, kindNoProvider, kindAwaitsFence:
 		return true
 	}
 	return p.isLastResort() || isPmxcfsFault(p.kind)
@@ -344,9 +344,11 @@ var (
 
 // isOverruledByLevel reports whether the pattern would only call a line an error or a warning, and the line has a lower level.
 func (p *pattern) isOverruledByLevel(text string) bool {
-	if p.kind != kindError && !p.isVague() {
-		return false
-	}
+	return (p.kind == kindError || p.isVague()) && hasLowLevel(text)
+}
+
+// hasLowLevel reports whether a line has a level, and it is below that of a warning.
+func hasLowLevel(text string) bool {
 	m := level.FindStringSubmatch(text)
 	return m != nil && m[1] != ""
 }

@@ -25,13 +25,15 @@ const (
 	kindClientGone     Kind = "arbiter-client-gone"
 	kindDeviceFailed   Kind = "fence-device-failed" // the target
 	kindAfterFence     Kind = "after-fence"         // the node that a line calls fenced
-	kindSeesQuorum     Kind = "quorum-seen"         // by a client of corosync
+	kindAwaitsFence    Kind = "fence-wait"
+	kindSeesQuorum     Kind = "quorum-seen" // by a client of corosync
 	kindNoPmxcfs       Kind = "pmxcfs-start-failed"
 	kindNoPacemaker    Kind = "pacemaker-start-failed"
 	kindNoSBD          Kind = "sbd-start-failed"
 	kindLineCut        Kind = "line-cut"
 	kindError          Kind = "error"
 	kindWarning        Kind = "warning"
+	kindUnrecognized   Kind = "unrecognized" // see isUnrecognized
 )
 
 var (
@@ -97,6 +99,9 @@ var filePatterns = []pattern{
 	{kindAfterFence, pveHA, "from 'fence' => 'unknown'", re(`node '(?P<name>[^']+)'`)},
 	{kindAfterFence, pveHA, "to previous failed and fenced node", re(`node '(?P<name>[^']+)'`)},
 	{kindAfterFence, pveHA, "no recovery node found", re(`service '(?P<detail>[^']+)' from fenced node '(?P<name>[^']+)'`)},
+	{kindAwaitsFence, pveHA, "' to 'fence'", nil},
+	{kindAwaitsFence, dlm, "fence request ", nil},
+	{kindAwaitsFence, dlm, " wait for fencing", nil},
 	{kindFenceFailed, pacemaker, "Operation 'reboot' targeting ", fenceFailure},
 	{kindFenceFailed, pacemaker, "Operation 'off' targeting ", fenceFailure},
 	{kindFenceFailed, pacemaker, "Operation reboot of ", fenceFailure},
@@ -191,12 +196,9 @@ var filePatterns = []pattern{
 	{kindError, slices.Concat(qdevice, qnetd), "Can't ", nil},
 	{kindError, pveHA, "got unexpected error", nil},
 	{kindError, pveHA, "node needs to be fenced", nil},
-	{kindError, pveHA, "' to 'fence'", nil},
 	{kindError, pveHA, "unable to ", nil},
 	{kindError, pveHA, "lost lock 'ha_", nil},
 	{kindError, dlm, "stateful merge", nil},
-	{kindError, dlm, "fence request ", nil},
-	{kindError, dlm, " wait for fencing", nil},
 	{kindError, systemd, "Dependency failed for Pacemaker", nil},
 	{kindError, systemd, "Dependency failed for Corosync", nil},
 	{kindError, systemd, "corosync.service", unitFailed},

@@ -13,6 +13,8 @@ import (
 type searcher struct {
 	slots      [1 << 16]uint16 // by hash: an index into candidates, or 0
 	candidates [][]candidate
+
+	unrecognized logfile.Class // see isUnrecognized
 }
 
 // candidate is a pattern whose text has the four bytes at an offset.
@@ -28,7 +30,7 @@ func hashGroup(b []byte) uint16 { return uint16(binary.LittleEndian.Uint32(b) * 
 
 // newFileFilter returns the filter that selects the lines of the patterns in files.
 func newFileFilter() logfile.Filter {
-	s := &searcher{candidates: make([][]candidate, 1)}
+	s := &searcher{candidates: make([][]candidate, 1), unrecognized: logfile.Class{IsFlood: true, IsVaried: true}}
 	for i := range patterns {
 		class := patterns[i].fileClass()
 		for offset := 0; offset < searchStep && !patterns[i].isFrom(logfile.OwnProgram); offset++ {
@@ -43,7 +45,8 @@ func newFileFilter() logfile.Filter {
 		Programs: slices.Concat(corosync, qdevice, qnetd, withLevels, pveHA, kernel, systemd)}
 }
 
-// find returns the class of a pattern of the record's program whose text is in its message, or nil.
+// find returns the class of a pattern of the record's program whose text is in its message, or nil. It also
+// keeps corosync's unrecognized lines.
 func (s *searcher) find(r logfile.Record) *logfile.Class {
 	var lastResort candidate
 	text := r.Message
@@ -65,6 +68,10 @@ func (s *searcher) find(r logfile.Record) *logfile.Class {
 				lastResort = c
 			}
 		}
+	}
+	mayBeOfCorosync := len(r.Program) == 0 || string(r.Program) == corosync[0]
+	if lastResort.class == nil && mayBeOfCorosync && isUnrecognized(string(text)) {
+		return &s.unrecognized
 	}
 	return lastResort.class
 }

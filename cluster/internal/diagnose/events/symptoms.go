@@ -26,6 +26,7 @@ var troubleSymptoms = []symptom{
 	{kindSBDUnhealthy, "an sbd health warning", false, false},
 	{kindStopFailed, "a resource that failed to stop", true, false},
 	{kindFenceRequest, "a fencing request", true, false},
+	{kindAwaitsFence, "a wait for a node to be fenced", true, false},
 	{kindClientLost, "lost connections to corosync", true, true},
 	{kindBadConfig, "a configuration error", true, true},
 	{kindResourceFailed, "a resource failure", true, false},
@@ -58,7 +59,7 @@ func (a *analysis) withSymptoms(all []*finding) []*finding {
 			f.effects = []string{"Possible causes: a failed or stalled node, packet loss, network congestion, or an MTU mismatch."}
 		}
 		if f.cause == Unknown || f.cause == Crashed && f.isTrouble {
-			a.citeOwnErrors(f)
+			a.citeErrors(f)
 		}
 	}
 	var serious []*entry
@@ -69,8 +70,7 @@ func (a *analysis) withSymptoms(all []*finding) []*finding {
 	}
 	var added []*finding
 	for _, ep := range episodesOf(logfile.FloodPause, serious) {
-		// Errors also lead up to a failure, and come with the recovery from it.
-		if len(a.findingsNear(all, Span{ep.Start.Add(-recoveryTime), ep.End.Add(joinTime)})) == 0 {
+		if !a.isExplained(ep, all) {
 			added = append(added, a.symptomsWithin(Span{ep.Start.Add(-joinTime), ep.End.Add(joinTime)}))
 		}
 	}
@@ -90,12 +90,34 @@ func (a *analysis) withSymptoms(all []*finding) []*finding {
 	return []*finding{f}
 }
 
-// citeOwnErrors quotes the errors that the nodes of a finding logged as it began. They may show the cause that no rule knows.
-func (a *analysis) citeOwnErrors(f *finding) {
-	for _, node := range f.nodes {
-		for _, kind := range []Kind{kindNoCorosync, kindError} {
-			f.cite(a.symptomsOfKind(node, kind, Span{f.start.Add(-a.detection()), f.start.Add(slack)})...)
+// isExplained reports whether errors belong to one of the findings. They also lead up to a failure, and come with the recovery.
+func (a *analysis) isExplained(ep *episode, all byStart) bool {
+	near, loggers := Span{ep.Start.Add(-recoveryTime), ep.End.Add(joinTime)}, ep.entries.loggers()
+	return slices.ContainsFunc(a.findingsNear(all, near), func(f *finding) bool {
+		isInvolved := func(node string) bool { return slices.Contains(f.nodes, node) || slices.Contains(f.affected, node) }
+		switch {
+		case f.cause == LinkDown: // corosync went on over another link
+			return false
+		case slices.ContainsFunc(loggers, isInvolved):
+			return true
+		case f.cause == Frozen && f.noticed.IsZero(): // the other nodes did not miss the node
+			return false
 		}
+		return slices.ContainsFunc([]time.Time{f.start, f.noticed, f.end}, near.has) // a node may stay away for days
+	})
+}
+
+// citeErrors quotes the errors that were logged as a finding began, first those of its nodes. They may show the cause that
+// no rule knows.
+func (a *analysis) citeErrors(f *finding) {
+	s, nodes := Span{f.start.Add(-a.detection()), f.start.Add(slack)}, f.nodes
+	if f.cause == Unknown {
+		nodes = append(slices.Clone(nodes), anyone)
+	}
+	for _, node := range nodes {
+		f.cite(a.symptomsOfKind(node, kindNoCorosync, s)...)
+		f.cite(a.symptomsOfKind(node, kindError, s)...)
+		f.cite(lastUnrecognized(a.symptomsOfKind(node, kindUnrecognized, s))...)
 	}
 }
 
@@ -110,13 +132,17 @@ func (a *analysis) symptomsWithin(s Span) *finding {
 		}
 		f.start, f.end = earlier(f.start, list.first().Time), later(f.end, list.last().Time)
 		f.affected = lists.SortedSet(append(f.affected, list.loggers()...))
-		if f.cite(list.first()); f.what == "" {
+		f.cite(list.first())
+		if f.what == "" {
 			a.describeSymptom(f, symptom, list)
 		} else if symptom.kind != kindWarning {
 			others = append(others, symptom.name)
 		}
 	}
 	f.cite(a.symptomsOfKind(anyone, kindError, s)...)
+	if !f.start.IsZero() {
+		a.citeErrors(f)
+	}
 	if first := found(f.evidence).first(); first != nil && first.Kind == kindResourceFailed && first.detail != "" {
 		f.addRecovery(a.startsBeside(cmp.Or(first.Peer, first.Node), first.Time, f.end.Add(recoveryTime)))
 	}
@@ -164,21 +190,34 @@ func (a *analysis) symptomsOfKind(node string, kind Kind, s Span) found {
 
 // isPartOfStart reports whether a line is usual while corosync starts, and that start has succeeded.
 func (a *analysis) isPartOfStart(e *entry) bool {
-	switch {
-	case e.Kind == kindError && e.program != pmxcfs[0]: // after a real error, corosync does not go on to set up its transport
+	switch e.Kind {
+	case kindError, kindUnrecognized:
+		if e.program == pmxcfs[0] { // it starts before corosync
+			return a.succeedsInStart(e, e.Time)
+		}
+		// After a real error, corosync does not go on to set up its transport.
 		return e.program == corosync[0] && a.has(e.Node, e.Time, e.Time.Add(2*slack), kindStart)
-	case !slices.Contains([]Kind{kindNoLinks, kindWaiting, kindQuorumLost, kindNoCorosync, kindError, kindWarning}, e.Kind):
-		return false
-	case (e.Kind == kindNoLinks || e.Kind == kindWaiting) && a.gainsQuorumAfter(e.Node, e.Time): // an excerpt may lack the start
-		return true
+	case kindQuorumLost:
+		return a.succeedsInStart(e, e.Time)
+	case kindNoLinks, kindWaiting: // an excerpt may lack the start
+		return a.gainsQuorumAfter(e.Node, e.Time) || a.succeedsInStart(e, never)
+	case kindNoCorosync, kindWarning:
+		return a.succeedsInStart(e, never)
 	}
+	return false
+}
+
+// succeedsInStart reports whether a line is close to a start of its node that led to quorum or to a membership with other nodes.
+// A success before notBefore does not count.
+func (a *analysis) succeedsInStart(e *entry, notBefore time.Time) bool {
 	from, to := e.Time.Add(-joinTime), e.Time.Add(restartTime)
 	start := cmp.Or(a.own(e.Node, kindStart, from, to).last(), a.own(e.Node, kindNoCorosync, from, to).last())
 	if start == nil {
 		return false
 	}
-	members := a.own(e.Node, kindMembers, start.Time, start.Time.Add(joinTime)).last()
-	return members != nil && members.count > 1 || a.gainsQuorumAfter(e.Node, start.Time)
+	since := later(start.Time, notBefore)
+	members := a.own(e.Node, kindMembers, since, start.Time.Add(joinTime)).last()
+	return members != nil && members.count > 1 || a.gainsQuorumAfter(e.Node, since)
 }
 
 // gainsQuorumAfter reports whether a node got quorum soon after a time.

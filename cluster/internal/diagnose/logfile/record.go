@@ -156,8 +156,25 @@ func parseJSONRecord(text []byte) (s stamp, r Record, bootID []byte, ok bool) {
 		r.Program = jsonString(text, `"_COMM"`)
 	}
 	r.Program = programName(r.Program, jsonString(text, `"_PID"`))
+	if string(r.Program) == "corosync" {
+		r.Message = withLevel(r.Message, string(jsonString(text, `"PRIORITY"`)))
+	}
 	s = stampOf(time.UnixMicro(micros))
 	return s, r, jsonString(text, `"_BOOT_ID"`), s.isValid()
+}
+
+// levelOfPriority has the levels of corosync.log for syslog's priorities. The three above an error count as errors.
+var levelOfPriority = map[string]string{
+	"0": "error", "1": "error", "2": "error", "3": "error", "4": "warning", "5": "notice", "6": "info", "7": "debug",
+}
+
+// withLevel puts the level before the tag of a message of corosync, as in corosync.log. Other programs put it there themselves.
+func withLevel(message []byte, priority string) []byte {
+	tagged := bytes.TrimLeft(message, " ")
+	if level := levelOfPriority[priority]; level != "" && isSubsystem(tagged) {
+		return append([]byte(level+" "), tagged...)
+	}
+	return message
 }
 
 // jsonString returns the value of a key in a flat object, or nothing if that is no string. Decoding all of each line would

@@ -193,10 +193,10 @@ func (s *scanner) addHeldLine() {
 	}
 }
 
-// corosyncTags is an expression for the tags with which corosync begins its messages.
-const corosyncTags = `\[(?:MAIN|TOTEM|KNET|QUORUM|VOTEQ|SERV|CMAP|CFG|CPG|QB|WD|CLM) *\] `
+// CorosyncTag matches the tags that corosync is known to have. Subsystem also matches another program's "[INFO] ".
+var CorosyncTag = regexp.MustCompile(`\[(?:MAIN|TOTEM|KNET|QUORUM|VOTEQ|SERV|CMAP|CFG|CPG|QB|WD|CLM) *\] `)
 
-var corosyncWords = regexp.MustCompile(corosyncTags + `|parse error in config`)
+var corosyncWords = regexp.MustCompile(CorosyncTag.String() + `|parse error in config`)
 
 // classOf returns nil if a line does not matter.
 func (s *scanner) classOf(r *Record) *Class {
