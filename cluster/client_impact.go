@@ -81,5 +81,8 @@ func (c *Client) readImpact(ctx context.Context, p *node.Plan, old *view.View) [
 	if len(view.Partitions(v)) == 0 {
 		return nil
 	}
+	for _, f := range v.ReachedFacts() {
+		f.Holder = nil // it is this command, and status leaves a node alone while it is being changed
+	}
 	return status.New(v).Impact
 }
