@@ -128,8 +128,9 @@ func qdeviceRemoveCmd(sh *shared) *cobra.Command {
 		Short:   "Remove the quorum device",
 		Long: `Remove the quorum device from the cluster. The arbiter is not contacted, so this
 works even if the arbiter or some nodes are down. The device cannot be removed
-if the remaining votes are not enough for quorum. Its keys and certificates are
-kept as .bak on each node.
+if the remaining votes are not enough for quorum, or if diskless sbd would then
+reset the only running node of two. Its keys and certificates are kept as .bak
+on each node.
 
 If the arbiter has failed permanently and the cluster has lost quorum as a
 result, use --host-gone to remove the device anyway.

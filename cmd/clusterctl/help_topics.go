@@ -281,7 +281,7 @@ node joins, its /etc/pve is replaced with the cluster's. If it has guests, use
 
 Do not set two_node: in a split brain, HA would start guests on both nodes.
 
-See also proxmox.md, guests.md and from-pvecm-pcs.md in the manual.
+See also proxmox.md, guests.md and existing-clusters.md in the manual.
 ` + whereManualIs
 
 const pacemakerTopic = `clusterctl starts and stops Pacemaker and corosync in the correct order, and
@@ -296,7 +296,7 @@ shows in advance which resources will move. Configure resources with pcs or crm.
   upgrade without an outage        clusterctl upgrade --no-outage
   read about fencing               clusterctl help fencing
 
-See also pacemaker.md, upgrades.md and from-pvecm-pcs.md in the manual.
+See also pacemaker.md, upgrades.md and existing-clusters.md in the manual.
 ` + whereManualIs
 
 const fencingTopic = `Fencing (STONITH) ensures that a lost node is powered off before its workload is
