@@ -268,6 +268,7 @@ func (f plantedFault) score(s *site) bool {
 	}
 	if f.name == "firewall on a link" {
 		printed := s.ctl("doctor").out
+		manual.Check(s.t, "README.md", "clusterctl doctor", printed)
 		manual.Check(s.t, "docs/troubleshooting.md", "clusterctl doctor", printed)
 	}
 	if f.by && first.Command != "" {

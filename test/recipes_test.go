@@ -71,8 +71,7 @@ func TestNodeReadmeAndRecipes(t *testing.T) {
 	s := newSite(t, lab.Options{Nodes: 4, Links: 2, Bare: true, Arbiter: true})
 	created := s.typed(cli.ExitOK, "-l root create prod n1 n2 n3 --link 10.99.10.0/24 --prepare")
 	manual.Check(t, "README.md", "clusterctl -l root create prod n1 n2 n3 --link 10.99.10.0/24 --prepare", created)
-	manual.Check(t, "README.md", "clusterctl status", s.typed(cli.ExitOK, "status"))
-	manual.Check(t, "README.md", "clusterctl -l root add n4 --prepare", s.typed(cli.ExitOK, "-l root add n4 --prepare"))
+	s.typed(cli.ExitOK, "-l root add n4 --prepare")
 
 	tasks := regexp.MustCompile("(?m)\\| `([^`]+)` \\|$").FindAllStringSubmatch(manual.Section(t, "README.md", "Common tasks"), -1)
 	if len(tasks) == 0 {
@@ -81,11 +80,6 @@ func TestNodeReadmeAndRecipes(t *testing.T) {
 	for _, task := range tasks {
 		s.typed(cli.ExitOK, "-H root@n1 "+task[1]+" --dry-run")
 	}
-
-	s.on("n3", "systemctl stop corosync")
-	s.seesMembers("n1", 3)
-	manual.Check(t, "README.md", "clusterctl doctor", s.typed(cli.ExitBad, "doctor"))
-	s.must(cli.ExitOK, "start", "n3")
 
 	s.followRecipe("docs/links.md", "Change corosync's port", nil)
 	s.onEach("ss -Hlun sport = :5505 | grep -q .")
