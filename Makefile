@@ -142,7 +142,7 @@ BREAKAGES ?= 40
 faults: setup ## plant faults on nodes, and ask doctor
 	CLUSTERCTL_ROUNDS=1 $(GO) test -tags node -count=1 -parallel 3 -timeout 60m -run TestNodeDoctorNamesPlantedFaults -v ./test
 	$(GO) test -tags node -count=1 -parallel 3 -timeout 0 -run TestNodeDoctorRepairsDrawnBreakages -v ./test \
-		-breakages $(BREAKAGES) -first-breakage $(or $(SEED),1)
+		-breakages $(BREAKAGES) -first-breakage $(or $(SEED),2000)
 
 recordings: setup ## record one real cluster for each class of breakage, which make test replays
 	$(GO) test -tags node -count=1 -parallel 3 -timeout 0 -run TestNodeDoctorRepairsDrawnBreakages -v ./test \

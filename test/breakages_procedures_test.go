@@ -15,9 +15,7 @@ func stoppedAfterAny(least int, steps ...func(*drawnCase)) func(*drawnCase) {
 	return func(c *drawnCase) {
 		count := least + c.rng.IntN(len(steps)-least+1)
 		c.t.Logf("the procedure stops after step %d", count)
-		for _, step := range steps[:count] {
-			step(c)
-		}
+		inOrder(steps[:count]...)(c)
 	}
 }
 
@@ -54,9 +52,10 @@ func interruptedProcedures() []breakage {
 	canAdd := func(c drawnCluster) bool { return withCrmsh(c) && withKnet(c) }
 	canRemove := func(c drawnCluster) bool { return withCrmsh(c) && withUDPU(c) } // del-node knows no other transport
 	return []breakage{
-		{name: "an addition with crmsh", codes: "half-done", fits: canAdd, needsTools: true, needsSpare: true,
+		{name: "an addition with crmsh", codes: "half-done", fits: canAdd, isProcedure: true, needsTools: true, needsSpare: true,
 			plant: stoppedAfterAny(4, halfAddition()...)},
-		{name: "a removal with pcs and crmsh", codes: "reinstalled config-drift half-done", fits: canRemove, needsTools: true,
+		{name: "a removal with pcs and crmsh", codes: "reinstalled config-drift half-done", fits: canRemove,
+			isProcedure: true, needsTools: true,
 			plant: stoppedAfterAny(1, onVictim("pcs cluster destroy --force"), onOther("crm corosync del-node ADDRESS"), onOther(reloadAll))},
 		{name: "a new host name", codes: "hostname local-node pmxcfs", fits: withPVE, isLatent: true,
 			plant: onVictim("echo renamed >/etc/hostname; hostname renamed; systemctl restart pve-cluster || true")},
@@ -73,7 +72,6 @@ func openedFiles() []breakage {
 		missing    = "rm -r %s"
 		cutShort   = "truncate -s 100 %s"
 		unreadable = "chown -R root: %[1]s; chmod -R go= %[1]s"
-		device     = "quorum-device device-silent certificate"
 	)
 	withPacemaker := func(c drawnCluster) bool { return c.workload == pacemakerWorkload }
 	onArbiterWithRestart := func(script string) func(*drawnCase) {
@@ -89,8 +87,8 @@ func openedFiles() []breakage {
 		damages     []string
 	}{
 		{"/etc/corosync/authkey", "key-missing", withKnet, onVictims, []string{cutShort}},
-		{"/etc/corosync/qdevice/net/nssdb/key4.db", device, withDevice, onVictims, []string{missing, cutShort}},
-		{"/etc/corosync/qnetd/nssdb/cert9.db", device, withDevice, onArbiterWithRestart, []string{missing, cutShort, unreadable}},
+		{"/etc/corosync/qdevice/net/nssdb/key4.db", deviceCodes, withDevice, onVictims, []string{missing, cutShort}},
+		{"/etc/corosync/qnetd/nssdb/cert9.db", deviceCodes, withDevice, onArbiterWithRestart, []string{missing, cutShort, unreadable}},
 		{"/var/lib/pacemaker/cib/cib.xml", "pacemaker", withPacemaker, onVictim, []string{unreadable}},
 		{"/var/lib/pve-cluster/config.db", "pmxcfs", withPVE, onVictimWithoutPmxcfs, []string{cutShort}},
 	} {

@@ -46,7 +46,7 @@ type drawnCase struct {
 // drawCase returns the case of a seed. Every fourth seed has Proxmox VE.
 func drawCase(seed int) *drawnCase {
 	rng := rand.New(rand.NewPCG(uint64(seed), 0xb4ea))
-	all := allBreakages()
+	all := lists.Filter(allBreakages(), func(b breakage) bool { return b.firstSeed <= seed })
 	c := &drawnCase{rng: rng}
 	for c.breakage.fits == nil || !c.breakage.fits(c.drawnCluster) {
 		c.breakage = all[rng.IntN(len(all))]
@@ -105,6 +105,9 @@ func (c *drawnCase) build(t *testing.T) {
 	if c.breakage.needsSpare {
 		o.Nodes++
 	}
+	if c.breakage.needsNetwork {
+		o.Links++
+	}
 	c.site = newSite(t, o)
 	for _, name := range append(c.site.names(), "q1") {
 		c.on(name, `for unit in firewalld pcsd pcsd-ruby; do ! systemctl -q is-enabled $unit || systemctl -q disable --now $unit; done
@@ -115,7 +118,7 @@ systemctl -q disable pacemaker && systemctl kill -s KILL pacemaker && systemctl 
 		c.on("q1", "id coroqnetd || { useradd --system --user-group coroqnetd && chown -R coroqnetd: /etc/corosync/qnetd; }")
 	}
 
-	create := append(c.createOf(c.names()...), "--token", "3000", "--yes")
+	create := append([]string{"create", "prod", "--link", c.Net(0).String(), "--token", "3000", "--yes"}, c.names()...)
 	if c.usesUDPU {
 		create = append(create, "--transport", "udpu")
 	}
@@ -186,14 +189,14 @@ func (c *drawnCase) isServed() bool {
 
 // isWhole reports whether the client is served, and every node has all votes and delivers the messages of the others.
 func (c *drawnCase) isWhole() bool {
-	listed := c.site.names()
-	if c.breakage.needsTools { // a repair may finish the procedure or take it back
-		listed = lists.Filter(listed, func(name string) bool {
-			return slices.ContainsFunc(c.names(), func(on string) bool { return c.succeeds(on, "corosync-cmapctl nodelist | grep '= "+name+"$'") })
-		})
+	listed, hasDevice := c.site.names(), c.hasDevice
+	if c.breakage.isProcedure {
+		loaded := c.loadedSettings()
+		listed = lists.Filter(listed, func(name string) bool { return strings.Contains(loaded, "= "+name+"\n") })
+		hasDevice = strings.Contains(loaded, "quorum.device.model")
 	}
 	votes := len(listed)
-	if c.hasDevice {
+	if hasDevice {
 		votes++
 	}
 	script := fmt.Sprintf("corosync-quorumtool -s | grep 'Total votes: *%d$' || exit 1\n", votes)
@@ -201,10 +204,22 @@ func (c *drawnCase) isWhole() bool {
 	case pveWorkload:
 		script += "test -e /etc/pve/.members && date | timeout -s KILL 3 tee /etc/pve/client-$(uname -n) || exit 1\n"
 	case pacemakerWorkload:
-		script += `timeout 3 cibadmin -Q --xpath "//node_state[@uname='$(uname -n)'][@join='member']" || exit 1` + "\n"
+		script += `timeout 3 cibadmin -Q --xpath "//node_state[@uname='$(timeout 3 crm_node -n)'][@join='member']" || exit 1` + "\n"
 	}
 	fails := func(name string) bool { return !c.succeeds(name, script+cpgClient) }
 	return !slices.ContainsFunc(slices.Concat(c.others(), listed), fails) && c.isServed()
+}
+
+// loadedSettings returns the nodelists and quorum devices of all nodes on which corosync runs.
+func (c *drawnCase) loadedSettings() string {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 10*time.Second)
+	defer cancel()
+	var all strings.Builder
+	for _, name := range c.names() {
+		settings, _ := c.Node(name).Run(ctx, "corosync-cmapctl nodelist quorum.device") // it may be stopped or fenced
+		all.WriteString(settings)
+	}
+	return all.String()
 }
 
 // becomes reports whether a condition holds within some time.

@@ -19,15 +19,19 @@ type breakage struct {
 	plant  func(*drawnCase)
 	person func(*drawnCase) // what no command can do; nil: nothing
 
-	isLatent   bool // it shows only when a node restarts
-	needsTools bool // pcs and crmsh
-	needsSpare bool // one more machine, which is not in the cluster
+	firstSeed int // lower seeds do not draw it, so that they keep their cases
+
+	isLatent     bool // it shows only when a node restarts
+	isProcedure  bool // a repair may finish it or take it back
+	needsTools   bool // pcs and crmsh
+	needsSpare   bool // one more machine, which is not in the cluster
+	needsNetwork bool // one more network, which the cluster does not use
 
 	readsSecrets bool // doctor compares the databases of pmxcfs, so the case cannot be recorded
 }
 
 func allBreakages() []breakage {
-	return slices.Concat(halfDoneProcedures(), interruptedProcedures(), damagedFiles(), openedFiles(), packetFilters())
+	return slices.Concat(halfDoneProcedures(), interruptedProcedures(), damagedFiles(), openedFiles(), packetFilters(), toolProcedures())
 }
 
 func anyCluster(drawnCluster) bool      { return true }

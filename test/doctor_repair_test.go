@@ -185,7 +185,7 @@ func breakageNamed(name string) breakage {
 	return all[slices.IndexFunc(all, func(b breakage) bool { return b.name == name })]
 }
 
-// Draws have found these. A seed would not keep them, because it stands for another case whenever a class is added.
+// Draws have found these. A seed would not keep them, because it stands for another case whenever a class changes.
 //
 //suite:containers 200s
 func TestNodeDoctorRepairsRareBreakages(t *testing.T) {
