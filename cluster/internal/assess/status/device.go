@@ -101,10 +101,10 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 			continue
 		}
 		if len(view.WhyUnknown(n)) > 0 {
-			s.Nodes = append(s.Nodes, DeviceOnNode(n, nil, arbiter))
+			s.Nodes = append(s.Nodes, DeviceOnNode(v, n, nil, arbiter))
 			continue
 		}
-		state := DeviceOnNode(n, seen[n.Name], arbiter)
+		state := DeviceOnNode(v, n, seen[n.Name], arbiter)
 		s.Nodes = append(s.Nodes, state)
 		if m := seen[n.Name]; m != nil && m.ToolErr != nil && (state.State == "unknown" || state.Certificate == "unknown") {
 			s.Problems.Warn(problem.CodeNoAnswer, n.Name, "Install or repair the tool that failed.",
@@ -127,7 +127,7 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 }
 
 // DeviceOnNode returns what a node says of the device. m is nil if it was not asked.
-func DeviceOnNode(n *view.Node, m *node.DeviceMember, arbiter *node.Arbiter) DeviceNode {
+func DeviceOnNode(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *node.Arbiter) DeviceNode {
 	d := DeviceNode{Name: n.Name, State: "unknown", Certificate: "unknown"}
 	if view.IsActive(n) {
 		q := n.Facts.Runtime.Quorum
@@ -152,7 +152,7 @@ func DeviceOnNode(n *view.Node, m *node.DeviceMember, arbiter *node.Arbiter) Dev
 	case m.Certificate == "" && m.ToolErr != nil && n.Facts.Certified:
 	case m.Certificate == "":
 		d.Certificate = "missing"
-	case !m.Valid:
+	case !m.Valid, !d.Voting && isForOtherCluster(v, m):
 		d.Certificate = "invalid"
 	case hasOtherAuthority(arbiter, m):
 		d.Certificate = "foreign"
@@ -160,6 +160,19 @@ func DeviceOnNode(n *view.Node, m *node.DeviceMember, arbiter *node.Arbiter) Dev
 		d.Certificate = "valid"
 	}
 	return d
+}
+
+// isForOtherCluster reports whether a node's certificate has a former name of the cluster. While a member still runs with that
+// name, a new certificate would do harm: the arbiter would see two clusters, and give each its vote.
+func isForOtherCluster(v *view.View, m *node.DeviceMember) bool {
+	stillUsesIt := func(f *node.Facts) bool {
+		if f.Runtime == nil {
+			return false
+		}
+		name, _ := f.Runtime.CmapValue("totem.cluster_name")
+		return name.Text == m.Certificate
+	}
+	return m.Certificate != v.EffectiveConfig().Totem.ClusterName && !slices.ContainsFunc(v.ReachedFacts(), stillUsesIt)
 }
 
 // hasOtherAuthority reports whether the arbiter has lost the certificate authority that a node
@@ -210,7 +223,7 @@ func RepairDeviceRemedy(v *view.View, arbiter *node.Arbiter) howto.Remedy {
 // DeviceProblem says why the device does not vote on a node. arbiter is nil if it was not asked
 // or does not answer, and arbiterErr is the reason.
 func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *node.Arbiter, arbiterErr error) problem.Problem {
-	conf, d := v.Conf.Config().Quorum.Device, DeviceOnNode(n, m, arbiter)
+	conf, d := v.Conf.Config().Quorum.Device, DeviceOnNode(v, n, m, arbiter)
 	host, repair := conf.Host, RepairDeviceRemedy(v, arbiter)
 	const silent = "the quorum device is not voting: "
 	silently := func(remedy howto.Remedy, format string, args ...any) problem.Problem {

@@ -117,7 +117,7 @@ func (s DeviceSpec) planMissing(
 			continue
 		}
 
-		state := status.DeviceOnNode(n, seen[n.Name], arbiter)
+		state := status.DeviceOnNode(v, n, seen[n.Name], arbiter)
 		// corosync-qnetd is started when it is asked for certificates.
 		awaitsQnetd := !arbiter.Active && seen[n.Name] != nil && !seen[n.Name].Reached
 		if d.TLS != "off" && state.Certificate != "valid" || awaitsQnetd {

@@ -91,6 +91,7 @@ func diagnose(v *view.View, asked followUp) []RootCause {
 		(*diagnosis).findInterfaceFaults,
 		(*diagnosis).findNameFaults,
 		(*diagnosis).findOldAddresses,
+		(*diagnosis).findHalfRestarted,
 		(*diagnosis).findStuckNodes,
 		(*diagnosis).findStalledRing,
 		(*diagnosis).findBootFaults,
@@ -174,7 +175,8 @@ type diagnosis struct {
 	overwritten []string    // members whose corosync.conf was overwritten; while there are any, --fix chooses no file
 	halfDone    []string    // see findHalfDone
 
-	isSplitByEdit bool // see findSplittingEdits
+	isSplitByEdit   bool // see findSplittingEdits
+	isHalfRestarted bool // see findHalfRestarted
 }
 
 // add adds a cause for a node. If n is nil, the cause concerns the whole cluster.

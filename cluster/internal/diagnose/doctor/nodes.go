@@ -383,6 +383,8 @@ func (d *diagnosis) findDeviceFaults() {
 				c.command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
 			case d.blamesStranger(p): // other repairs could create a second quorum, or need the vote
 				c.rank = rankStranger
+			case d.isHalfRestarted:
+				c.Remedy = fixOthersFirst()
 			case c.Remedy != status.RepairDeviceRemedy(d.v, d.asked.arbiter):
 			case !d.runsClusterFile(n): // what corosync runs there may have no device
 				c.Remedy = fixOthersFirst()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -32,12 +33,14 @@ const replaceDatabase = `cd /var/lib/pve-cluster && mv config.db* "$(mktemp -d d
 // After five failures in a row, systemd refuses to start the unit for a while.
 const restartPmxcfs = "systemctl reset-failed pve-cluster && systemctl restart pve-cluster"
 
-// explainFailedPmxcfs replaces the advice to restart pmxcfs where that would fail again.
-func (d *diagnosis) explainFailedPmxcfs(c *RootCause, n *view.Node) {
+// explainFailedPmxcfs replaces the advice to restart pmxcfs where that would fail again. localChanges is the way out for an
+// admin who has changed files with pmxcfs -l.
+func (d *diagnosis) explainFailedPmxcfs(c *RootCause, n *view.Node, localChanges howto.Remedy) {
 	if n.Facts.Units["pve-cluster"].Active != "failed" || !view.IsActive(n) {
 		return
 	}
 
+	c.command = view.CommandOnNode(n, restartPmxcfs)
 	log := &node.Signs{Log: n.Facts.Signs.PVELog}
 	hasGoodCopy := slices.ContainsFunc(d.v.NodesIn(view.Member), func(m *view.Node) bool {
 		return m.IsRead() && m.Facts.PVE != nil && m.Facts.PVE.Writable && !m.Facts.HasLonePmxcfs()
@@ -45,13 +48,9 @@ func (d *diagnosis) explainFailedPmxcfs(c *RootCause, n *view.Node) {
 	switch damage := lastLogLines(log, "database disk image is malformed", "file is not a database"); {
 	case n.Conf.Name != "" && !node.SameLabel(n.Facts.Hostname, n.Conf.Name):
 		c.Message, c.Evidence = "pmxcfs cannot start, because the host name was changed to "+n.Facts.Hostname, nil
-		script := ssh.Quote("hostnamectl", "set-hostname", n.Conf.Name)
-		c.Remedy = howto.Step("Restore the host name, and then run doctor again")
-		if d.asked.databases.WhatARestartRisks(n.Name) == "" {
-			c.Remedy = howto.Step("Restore the host name, and start pmxcfs")
-			script += " && " + restartPmxcfs
-		}
-		c.explaining(problem.CodeHostname).command = view.CommandOnNode(n, script)
+		c.Remedy = otherwise(localChanges, "Restore the host name, and start pmxcfs.")
+		restore := ssh.Quote("hostnamectl", "set-hostname", n.Conf.Name)
+		c.explaining(problem.CodeHostname).command = view.CommandOnNode(n, restore+" && "+restartPmxcfs)
 	case len(damage) > 0:
 		c.Message, c.Evidence, c.command = "pmxcfs cannot start, because its database is damaged", nil, howto.NoCommand
 		c.addEvidence(damage...).Remedy = howto.Step("Get pmxcfs working on the other nodes first, or restore its database from a backup")
@@ -60,4 +59,16 @@ func (d *diagnosis) explainFailedPmxcfs(c *RootCause, n *view.Node) {
 			c.command = view.CommandOnNode(n, replaceDatabase)
 		}
 	}
+	if c.command != howto.NoCommand && d.v.IsQuorate() && d.v.StateOf(n) == view.Member {
+		c.preferred = howto.Join(c.Steps(), d.howToStartDependents(n))
+	}
+}
+
+// howToStartDependents starts what has failed without pmxcfs. systemd does not try again.
+func (d *diagnosis) howToStartDependents(n *view.Node) howto.Remedy {
+	startHA := howto.NoCommand
+	if pve.IsHAOff(d.v, n.Facts) {
+		startHA = howto.Tool("start", n.Name)
+	}
+	return howto.Step("Start what has failed without pmxcfs", view.CommandOnNode(n, pve.ResumeBoot), startHA)
 }

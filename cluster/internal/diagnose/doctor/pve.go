@@ -47,7 +47,7 @@ func (d *diagnosis) findPmxcfsFaults() {
 			}
 			c.Remedy = otherwise(howto.Join(localChanges, separation),
 				"Restart pmxcfs, and check journalctl -u pve-cluster if it fails again.")
-			d.explainFailedPmxcfs(c, n)
+			d.explainFailedPmxcfs(c, n, localChanges)
 		case !runs:
 		case n.Facts.HasLonePmxcfs(): // no other node has shown the cluster's /etc/pve, or this would be half done
 			tells(d.add(rankHung, problem.CodePmxcfs, n, d.howToShareAgain(n),

@@ -133,6 +133,13 @@ func (members Members) hasNeverJoined(source, name string) bool {
 // FinishJoin is what pvecm add does last.
 const FinishJoin = updateCerts + " --force && systemctl reload-or-restart pvedaemon pveproxy"
 
+const startSkippedGuests = "pvenode startall && systemctl reset-failed pve-guests"
+
+// ResumeBoot starts the services and guests that a boot without pmxcfs has left out. updatecerts waits until /etc/pve accepts
+// changes, so no guest starts from an outdated copy.
+const ResumeBoot = updateCerts + " && systemctl start pvedaemon pveproxy pvestatd && " +
+	"if systemctl -q is-failed pve-guests; then " + startSkippedGuests + "; fi"
+
 const renewCertificate = "cp --backup=numbered /etc/pve/local/pve-ssl.pem /root/ && " + FinishJoin
 
 var isCertificateFile = regexp.MustCompile(`pve-ssl|pve-root-ca`)
@@ -176,7 +183,7 @@ func (m *member) findUnusable(name string) (faults []Fault) {
 	}
 	if len(m.skipped) > 0 {
 		add("pve-guests.service has failed, so these guests were not started at boot: "+problem.AndList(m.skipped),
-			"Start the guests that have onboot set.", "pvenode startall && systemctl reset-failed pve-guests")
+			"Start the guests that have onboot set.", startSkippedGuests)
 		faults[len(faults)-1].Code, faults[len(faults)-1].Down = problem.CodeGuests, m.skipped
 	}
 	switch {

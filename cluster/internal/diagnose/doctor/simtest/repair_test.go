@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/diagnose/doctor"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
@@ -180,5 +181,19 @@ func TestTheOnlyKeyOfAPairIsTheRightOne(t *testing.T) {
 	causes := doctor.Diagnose(v)
 	if !doctor.PlanRepair(t.Context(), v, w.Nodes(), causes).IsPlanned || causes[0].Code != problem.CodeKeyMissing {
 		t.Errorf("the missing key is not the first cause, or has no repair:\n%s", clustertest.Describe(doctor.ForOutput(causes, nil)))
+	}
+}
+
+func TestTheRepairOfPmxcfsStartsWhatHasFailedWithoutIt(t *testing.T) {
+	w := clustertest.WithPVE(t, 3, 3)
+	v := (*view.View)(w.ExaminedView(t))
+	f := v.Node("n2").Facts
+	f.Hostname, f.PVE = "renamed", &node.PVE{}
+	f.Units["pve-cluster"] = node.Unit{Loaded: true, Enabled: true, Active: "failed"}
+	f.Units[pve.LrmUnit] = node.Unit{Loaded: true, Enabled: true, Active: "failed"}
+
+	got, _ := repairOf(t, w, v)
+	if len(got) != 3 || !strings.HasPrefix(got[0], "hostnamectl set-hostname n2 && ") || got[1] != pve.ResumeBoot || got[2] != "start n2" {
+		t.Errorf("got %q", got)
 	}
 }

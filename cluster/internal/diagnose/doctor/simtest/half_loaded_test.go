@@ -1,0 +1,125 @@
+package simtest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/diagnose/doctor"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/crm"
+	"clusterctl/quorum"
+)
+
+// repairOf returns the commands of the repair, without its alternatives, and the code of the first cause.
+func repairOf(t *testing.T, w *clustertest.World, v *view.View) (commands []string, first problem.Code) {
+	t.Helper()
+	noArbiter := func(context.Context, cluster.PlanNode) (*cluster.Arbiter, error) { return nil, errors.New("no route") }
+	causes := doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter)
+	t.Log(clustertest.Describe(doctor.ForOutput(causes, nil)))
+	repair := doctor.PlanRepair(t.Context(), v, w.Nodes(), causes).Steps()
+	t.Log(repair)
+	for _, command := range repair.FirstWay().Commands() {
+		commands = append(commands, cmp.Or(command.Script(), strings.Join(command.ToolArgs(), " ")))
+	}
+	return commands, causes[0].Code
+}
+
+// moveAndRestart moves link 0 to another network in all files, and restarts corosync on some nodes.
+func moveAndRestart(t *testing.T, w *clustertest.World, restarted ...string) *view.View {
+	t.Helper()
+	w.Trouble = nil
+	clustertest.Replacing(w, "config_version: ", "config_version: 7", "n1", "n2", "n3")
+	for _, address := range w.Addresses(0) {
+		clustertest.Replacing(w, address, strings.Replace(address, "10.0.0.", "10.0.2.", 1), "n1", "n2", "n3")
+	}
+	for _, name := range restarted {
+		w.Machine(name).Stop("corosync")
+		if err := w.Machine(name).Start("corosync"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.Settle()
+
+	v := (*view.View)(w.ExaminedView(t))
+	for _, f := range v.ReachedFacts() {
+		f.Signs.Interfaces[0].Addrs = append(f.Signs.Interfaces[0].Addrs, f.Addrs[3])
+	}
+	return v
+}
+
+// runsWithName makes a node's corosync show a cluster name. With knet, it stays a member whatever that is.
+func runsWithName(n *view.Node, name string) {
+	n.Facts.Runtime.Cmap["totem.cluster_name"] = quorum.Value{Type: "str", Text: name}
+}
+
+func wantRepair(t *testing.T, w *clustertest.World, v *view.View, want ...string) {
+	t.Helper()
+	if got, first := repairOf(t, w, v); first != problem.CodeConfigPending || !slices.Equal(got, want) {
+		t.Errorf("got %s and %q, want %q", first, got, want)
+	}
+}
+
+func TestTheLastNodeIsRestartedWithAnEdit(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	wantRepair(t, w, moveAndRestart(t, w, "n1", "n2"), "stop n3", "start n3")
+}
+
+func TestProxmoxVEIsRestartedAsAWholeWithAnEdit(t *testing.T) {
+	w := clustertest.WithPVE(t, 3, 3)
+	v := moveAndRestart(t, w, "n1")
+	for _, n := range v.Nodes { // the edit was made in /etc/pve
+		n.Facts.PVE.Conf.Hash, n.Facts.PVE.Version = n.Facts.Conf.Hash, v.Conf.ConfigVersion()
+	}
+	wantRepair(t, w, v, "stop --all", "start --all")
+}
+
+func TestAnEditIsTakenBackWhereResourcesRun(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 2, 2)
+	if err := w.Device("ffsplit", "n1", "n2"); err != nil {
+		t.Fatal(err)
+	}
+	clustertest.Replacing(w, "cluster_name: prod", "cluster_name: shop", "n1", "n2")
+	v := (*view.View)(w.ExaminedView(t))
+	runsWithName(v.Node("n2"), "shop")
+	for _, n := range v.Nodes {
+		n.Facts.Runtime.Quorum.Members[1].Qdevice = "A,NV,NMW"
+	}
+	wantRepair(t, w, v, "conf set totem.cluster_name prod --restart --keep-resources")
+}
+
+// With certificates for both names, the arbiter would give its vote to each node.
+func TestACertificateIsRenewedOnlyWhenNoNodeRunsWithItsName(t *testing.T) {
+	w := clustertest.Running(t, 2, 2, nil)
+	clustertest.Replacing(w, "cluster_name: prod", "cluster_name: shop", "n1", "n2")
+	v := (*view.View)(w.ExaminedView(t))
+	for i, want := range []string{"valid", "invalid"} {
+		runsWithName(&v.Nodes[i], "shop")
+		got := status.DeviceOnNode(v, v.Node("n1"), &cluster.DeviceMember{Certificate: "prod", Valid: true}, nil)
+		if got.Certificate != want {
+			t.Errorf("after the restart of %s, the certificate is %s, want %s", v.Nodes[i].Name, got.Certificate, want)
+		}
+	}
+}
+
+// A reload would leave Pacemaker with the wrong name.
+func TestANodeThatRunsUnderAnotherNameIsRestarted(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 3, 3)
+	clustertest.Replacing(w, "name: n2", "name: renamed", "n2")
+	v := (*view.View)(w.ExaminedView(t))
+	f := v.Node("n2").Facts
+	f.Pacemaker = &crm.State{}
+	f.Runtime.Cmap["nodelist.local_node_pos"] = quorum.Value{Type: "u32", Text: "1"}
+	f.Runtime.Cmap["nodelist.node.1.name"] = quorum.Value{Type: "str", Text: "renamed"}
+
+	if got, _ := repairOf(t, w, v); !slices.Equal(got, []string{"stop n2", "conf sync", "start n2"}) {
+		t.Errorf("got %q", got)
+	}
+}
