@@ -84,6 +84,7 @@ func (c *checker) checkValues() {
 				c.report(CodeBadValue, o.Line, remedyComment,
 					"%s: end-of-line comments are not supported, so the value of %s is read as %s",
 					e.Name, o.Name, quote(o.Value)).about(e.Name, o.Name).errorIf(c.isBrokenByComment(o))
+				c.proposeText(o.Line, withoutComment)
 			case hasRule && !rule.isValid(o.Value):
 				c.report(CodeBadValue, o.Line, fmt.Sprintf("Set %s to %s.", o.Name, rule.takes),
 					"%s: invalid %s value %s", e.Name, o.Name, quote(o.Value)).
@@ -116,6 +117,7 @@ func (c *checker) checkSpelling() {
 			if meant := meantOption(o.Name); meant != "" && c.owners[o.Line] == e {
 				c.report(CodeUnknownOption, o.Line, fmt.Sprintf("Change the option to %s, unless a hook script uses it.", meant),
 					"%s: unknown option %s is ignored; did you mean %s?", e.Name, quote(o.Name), meant).about(e.Name, o.Name)
+				c.proposeWord(o.Line, meant)
 			}
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusterctl/internal/lists"
 )
 
 // Codes of faults in bridges, bonds and VLANs.
@@ -23,6 +25,8 @@ const (
 	CodeVLANBlocked Code = "vlan-not-allowed"
 	CodeMTU         Code = "port-mtu"
 	CodeName        Code = "interface-name"
+
+	codeBondMTU Code = "bond-mtu"
 )
 
 var portCodes = []CodeInfo{
@@ -35,6 +39,7 @@ var portCodes = []CodeInfo{
 	{CodeVLANPlace, Warning, "a VLAN is on a bridge that is not VLAN-aware"},
 	{CodeVLANBlocked, Warning, "the node's own VLAN is not in bridge-vids, so its traffic does not reach the bridge ports"},
 	{CodeMTU, Bad, "an interface has a larger MTU than one of its ports or its parent interface"},
+	{codeBondMTU, Warning, "a bond has a smaller MTU than one of its ports, and overrides it"},
 	{CodeName, Bad, "an interface name is too long, or Proxmox VE does not recognize it as a bond name"},
 }
 
@@ -63,14 +68,22 @@ func (c *checker) checkPortAddress(port, master *entry) {
 	isRouted := func(p netip.Prefix) bool { return !p.Addr().IsLinkLocalUnicast() }
 	switch {
 	case slices.ContainsFunc(port.Addresses, isRouted):
-		c.report(CodePortAddress, port.lineOf("address"), "Move the address to "+shorten(master.Name)+".",
+		c.report(CodePortAddress, port.lineOf("address"),
+			fmt.Sprintf("Move the address to %s, and use the manual method for %s.", shorten(master.Name), shorten(port.Name)),
 			"%s is a port of %s and should not have its own address", port.Name, master.Name).
 			about(port.Name, master.Name).errorIf(isInEffect)
+		c.propose(func(f *File) {
+			iface, address := &f.lines[port.Line-1], &f.lines[port.lineOf("address")-1]
+			moved := address.text
+			iface.text, address.text = strings.Replace(iface.text, "static", "manual", 1), "#"
+			f.insertLines(master.Line, moved)
+		})
 	case port.usesDHCP:
 		c.report(CodePortAddress, port.Line,
 			fmt.Sprintf("Change the method from dhcp to manual. If you need DHCP, enable it on %s instead.", shorten(master.Name)),
 			"%s is a port of %s and should not use DHCP", port.Name, master.Name).about(port.Name, master.Name).
 			errorIf(isInEffect && !master.usesDHCP) // if the master asks too, the machine gets its address there
+		c.proposeText(port.Line, func(text string) string { return strings.Replace(text, "dhcp", "manual", 1) })
 	}
 }
 
@@ -134,6 +147,7 @@ func (c *checker) checkBoot() {
 			c.report(CodeNotAuto, e.Line, fmt.Sprintf(`Add "auto %s" above the iface line.`, shorten(e.Name)),
 				"%s will not come up at boot", e.Name).
 				about(e.Name, "").errorIf(isMeant[e.Name] || isNeeded)
+			c.proposeLine(e.Line, "auto "+e.Name)
 		}
 	}
 }
@@ -226,6 +240,32 @@ func (c *checker) checkMTU() {
 					e.Name, e.mtu, lower.Name, mtu).about(e.Name, lower.Name).errorIf(!isRaised)
 			}
 		}
+	}
+}
+
+// checkBondMTU reports bonds that lower the MTU of their ports. It leaves out those that checkMTU has named.
+func (c *checker) checkBondMTU() {
+	isNamed := map[string]bool{}
+	for _, f := range c.findings {
+		if f.Code == CodeMTU {
+			isNamed[f.Subject] = true
+		}
+	}
+	known := map[*entry]int{}
+	for _, e := range c.entries {
+		if e.Kind != Bond || e.isOVS() || isNamed[e.Name] {
+			continue
+		}
+		mtu := c.effectiveMTU(e, known)
+		ports := lists.Filter(c.below(e), func(port *entry) bool { return port.mtu > mtu })
+		if len(ports) == 0 {
+			continue
+		}
+		port := slices.MinFunc(ports, func(a, b *entry) int { return cmp.Compare(a.mtu, b.mtu) })
+		c.report(codeBondMTU, e.lineOf("mtu"),
+			fmt.Sprintf(`Set "mtu %d" on %s, if the switches and the other nodes use that MTU.`, port.mtu, shorten(e.Name)),
+			"%s and its ports run with MTU %d, because the bond overrides the MTU %d of %s",
+			e.Name, mtu, port.mtu, port.Name).about(e.Name, "")
 	}
 }
 

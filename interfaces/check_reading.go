@@ -69,15 +69,21 @@ func (c *checker) reportRefusal(p Program, fault Fault, isByBoth bool) *Finding 
 	text, hasComment := cutComment(strings.TrimLeft(c.file.lines[fault.Line-1].text, blanks))
 	words := append(strings.Fields(text), "", "", "")
 	message, remedy := fault.Message, "Correct or remove the line."
+	change := func(string) string { return "" }
+	if words[0] == "iface" { // without the line, its options would belong to another interface
+		remedy, change = "Correct the line.", nil
+	}
 	switch {
 	case words[0] == "iface" && words[3] == "" && hasComment:
 		message, remedy = "comments are not allowed at the end of an iface line", remedyComment
+		change = withoutComment
 	case isByBoth:
 	case p == Ifupdown:
 		message = "ifupdown rejects the file: " + message
 	case words[0] == "source-directory":
 		message, remedy = "ifupdown2 3.0 does not support source-directory",
 			fmt.Sprintf(`Replace the line with "source %s/*".`, shorten(strings.TrimRight(words[1], "/")))
+		change = nil
 	case newerSyntax.MatchString(text):
 		message, remedy = "ifupdown2 3.0 does not support the auto method", `Use "inet6 manual" and let the kernel handle SLAAC.`
 	case words[0] == "iface":
@@ -88,7 +94,11 @@ func (c *checker) reportRefusal(p Program, fault Fault, isByBoth bool) *Finding 
 	if !isByBoth && c.target.isPlainFile() {
 		remedy = fmt.Sprintf("%s This is only necessary if the machine uses %s.", remedy, p)
 	}
-	return c.report(CodeRefused, fault.Line, remedy, "%s", message).about("", strings.Join(strings.Fields(text), " "))
+	f := c.report(CodeRefused, fault.Line, remedy, "%s", message).about("", strings.Join(strings.Fields(text), " "))
+	if change != nil {
+		c.proposeText(fault.Line, change)
+	}
+	return f
 }
 
 // checkLoose reports lines that belong to no interface for Proxmox VE: the first one of each
@@ -161,6 +171,9 @@ func (c *checker) checkDifferences() {
 					f := c.report(CodeDiffers, e.lineOf(d.name), d.remedy, "").about(e.Name, d.name)
 					f.Message = d.message
 					f.errorIf(!c.target.isPlainFile())
+					if d.name == "" { // only one program starts it at boot
+						c.proposeLine(e.Line, "auto "+e.Name)
+					}
 				}
 			}
 		}

@@ -51,12 +51,13 @@ func (t Target) isPlainFile() bool { return len(t.Programs) == 0 }
 // checker gathers findings. The checks are its methods, and each file has those of one
 // subject.
 type checker struct {
-	file     *File
-	target   Target
-	outline  *outline
-	setups   []*setup // of the programs in the target
-	*setup            // of the program that configures the interfaces
-	findings []Finding
+	file      *File
+	target    Target
+	outline   *outline
+	setups    []*setup // of the programs in the target
+	*setup             // of the program that configures the interfaces
+	findings  []Finding
+	proposals []proposal
 }
 
 // textChecks are the subjects of Check that look at all programs.
@@ -71,7 +72,7 @@ var textChecks = []func(*checker){
 var setupChecks = []func(*checker){
 	(*checker).checkAddresses, (*checker).checkHostParts, (*checker).checkGateways,
 	(*checker).checkPorts, (*checker).checkBoot, (*checker).checkNames, (*checker).checkBonds, (*checker).checkBridges,
-	(*checker).checkVLANs, (*checker).checkBridgeVLANs, (*checker).checkMTU,
+	(*checker).checkVLANs, (*checker).checkBridgeVLANs, (*checker).checkMTU, (*checker).checkBondMTU,
 	(*checker).checkCommands, (*checker).checkForwarding,
 }
 
@@ -82,17 +83,8 @@ const mostFindings = 1000
 // Check returns one finding for each fault in the file, in the order of the lines. Of a great
 // many findings it returns the first, and errors before warnings.
 func (f *File) Check(t Target) []Finding {
-	c := &checker{file: f, target: t}
-	if c.checkEncoding() {
-		return c.findings
-	}
-	c.readSetups()
-	c.run(textChecks)
-	first := len(c.findings)
-	c.run(setupChecks)
-	if t.isPlainFile() {
-		c.keepSharedErrors(c.findings[first:])
-	}
+	c := f.runChecks(t)
+	c.tryProposals()
 	byLine := func(a, b Finding) int { return cmp.Compare(a.Line, b.Line) }
 	if len(c.findings) > mostFindings {
 		slices.SortStableFunc(c.findings, func(a, b Finding) int {
@@ -102,6 +94,21 @@ func (f *File) Check(t Target) []Finding {
 	}
 	slices.SortStableFunc(c.findings, byLine)
 	return c.findings
+}
+
+func (f *File) runChecks(t Target) *checker {
+	c := &checker{file: f, target: t}
+	if c.checkEncoding() {
+		return c
+	}
+	c.readSetups()
+	c.run(textChecks)
+	first := len(c.findings)
+	c.run(setupChecks)
+	if t.isPlainFile() {
+		c.keepSharedErrors(c.findings[first:])
+	}
+	return c
 }
 
 func (c *checker) run(checks []func(*checker)) {
