@@ -23,9 +23,10 @@ type SBDSettings struct {
 func ParseSBDSettings(text string) SBDSettings {
 	settings := parseSettings(text)
 	value := func(name string) string { return strings.Trim(settings[name], "\"' \t") }
-	s := SBDSettings{Watchdog: value("SBD_WATCHDOG_DEV"), WatchdogTimeout: crm.ParseTime(value("SBD_WATCHDOG_TIMEOUT"))}
+	s := SBDSettings{Watchdog: value("SBD_WATCHDOG_DEV")}
+	s.WatchdogTimeout, _ = crm.ParseTime(value("SBD_WATCHDOG_TIMEOUT"))
 	if delay := value("SBD_DELAY_START"); delay != "1" { // that means yes
-		s.StartDelay = crm.ParseTime(delay)
+		s.StartDelay, _ = crm.ParseTime(delay)
 	}
 	for options := strings.Fields(value("SBD_OPTS")); len(options) > 0; options = options[1:] {
 		flag, argument := options[0], ""
@@ -40,7 +41,7 @@ func ParseSBDSettings(text string) SBDSettings {
 		case "-w":
 			s.Watchdog = argument
 		case "-1":
-			s.WatchdogTimeout = crm.ParseTime(argument)
+			s.WatchdogTimeout, _ = crm.ParseTime(argument)
 		}
 	}
 	if len(s.Disks) == 0 {

@@ -139,12 +139,12 @@ func rankOfSet(set *cibTree) int {
 	return score
 }
 
-// shortestMonitor leaves out each monitor that might not run, or whose failure might not show.
+// shortestMonitor leaves out each monitor that might not run, whose interval is unknown, or whose failure might not show.
 func shortestMonitor(primitive *cibTree) (shortest time.Duration) {
 	for _, op := range primitive.all() {
 		isPlain := len(op.Children) == 0 && op.get("role") != "Stopped" && op.get("on-fail") != "ignore" &&
 			cmp.Or(op.get("enabled"), "true") == "true"
-		if interval := ParseTime(op.get("interval")); op.get("name") == "monitor" && isPlain && interval > 0 {
+		if interval, _ := ParseTime(op.get("interval")); op.get("name") == "monitor" && isPlain && interval > 0 {
 			shortest = min(cmp.Or(shortest, interval), interval)
 		}
 	}
@@ -153,26 +153,20 @@ func shortestMonitor(primitive *cibTree) (shortest time.Duration) {
 
 // Delay returns how long the device waits before it fences a target, at least and at most. pcmk_delay_max limits the sum of
 // the fixed and the random delay, and delay is the agent's own (schedule_stonith_command in fenced_commands.c).
-func (d FenceDevice) Delay(target string) (least, most time.Duration) {
+func (d FenceDevice) Delay(target string) (least, most time.Duration, isKnown bool) {
 	base := d.Parameters.Get("pcmk_delay_base")
-	least = ParseTime(base)
-	for entry := range strings.FieldsFuncSeq(base, func(r rune) bool { return r == ';' || r == ' ' }) {
-		if node, delay, _ := strings.Cut(entry, ":"); strings.EqualFold(node, target) {
-			least = ParseTime(delay)
+	if strings.Contains(base, ":") { // a delay for each node
+		entries := strings.FieldsFunc(base, func(r rune) bool { return r == ';' || r == ' ' })
+		base = ""
+		for _, entry := range entries {
+			if node, delay, _ := strings.Cut(entry, ":"); strings.EqualFold(node, target) {
+				base = delay
+			}
 		}
 	}
-	if most = ParseTime(d.Parameters.Get("pcmk_delay_max")); most == 0 {
-		most = least
-	}
-	own := ParseTime(d.Parameters.Get("delay"))
-	return min(least, most) + own, most + own
-}
-
-// ParseTime reads seconds, or a number with a unit. It returns 0 for anything else.
-func ParseTime(text string) time.Duration {
-	if _, err := strconv.Atoi(text); err == nil {
-		text += "s"
-	}
-	d, _ := time.ParseDuration(strings.NewReplacer("sec", "s", "min", "m").Replace(text))
-	return max(d, 0)
+	least, knowsLeast := ParseTime(base)
+	most, knowsMost := ParseTime(d.Parameters.Get("pcmk_delay_max"))
+	own, knowsOwn := ParseTime(d.Parameters.Get("delay"))
+	most = cmp.Or(most, least)
+	return min(least, most) + own, most + own, knowsLeast && knowsMost && knowsOwn
 }

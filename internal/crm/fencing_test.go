@@ -21,11 +21,12 @@ const someFencing = `<configuration><crm_config>
 
 func TestParseFencingFollowsPrecedenceAndReferences(t *testing.T) {
 	f, err := crm.ParseFencing([]byte(someFencing))
-	got := fmt.Sprint(crm.ParseTime(f.Properties.Get("stonith-timeout")), f.Levels)
+	timeout, _ := crm.ParseTime(f.Properties.Get("stonith-timeout"))
+	got := fmt.Sprint(timeout, f.Levels)
 	for _, d := range f.Devices {
 		got += fmt.Sprint("; ", d.Agent, " ", d.Monitor)
 		for _, target := range []string{"n1", "n3"} {
-			least, most := d.Delay(target)
+			least, most, _ := d.Delay(target)
 			got += fmt.Sprint(" ", least, "-", most)
 		}
 	}
@@ -40,7 +41,7 @@ func FuzzParseFencing(f *testing.F) {
 	f.Fuzz(func(t *testing.T, cib string) {
 		config, _ := crm.ParseFencing([]byte(cib))
 		for _, d := range config.Devices {
-			if least, most := d.Delay("n1"); most-least < 0 {
+			if least, most, _ := d.Delay("n1"); most-least < 0 {
 				t.Errorf("at least %v, and at most %v", least, most)
 			}
 		}

@@ -35,10 +35,10 @@ func (t trial) tryDevice(id, action string) attempt {
 		cuts:     d.kind != heuristic && !slices.Contains(idleActions, d.actionFor(action)),
 		staysOff: d.kind != heuristic && d.kind != reservation && strings.HasSuffix(d.actionFor(cmp.Or(t.property("action"), "reboot")), "off"),
 	}
-	takes := AgentTime + crm.ParseTime(d.get("power_wait")) + t.messageWait(d)
+	takes := AgentTime + timeOf(d.get("power_wait")) + t.messageWait(d)
 	switch {
 	case d.kind == crashDump:
-		takes = cmp.Or(crm.ParseTime(d.get("timeout")), time.Minute)
+		takes = cmp.Or(timeOf(d.get("timeout")), time.Minute)
 		a.finding = found(fails, t.howToAddDevice(), "%s only waits for a crash dump and cannot power off the node", id)
 	case d.kind == unreliable:
 		a.finding = found(fails, t.howToAddDevice(), "%s uses the %s agent, which cannot fence an unresponsive node on its own", id, d.Agent)
@@ -55,7 +55,7 @@ func (t trial) tryDevice(id, action string) attempt {
 	if d.kind == other {
 		t.basis.AddUntested("fence devices that depend on the failed node")
 	}
-	least, most := d.Delay(t.Target)
+	least, most, _ := d.Delay(t.Target) // d.unread reports a delay that is unknown
 	a.least, a.most = least+takes, most+takes
 	return a
 }
@@ -63,8 +63,8 @@ func (t trial) tryDevice(id, action string) attempt {
 // checkSettings finds what lets a login succeed, and fencing fail. The fencer adds its own delays to the timeout, but not the agent's.
 func (t trial) checkSettings(d *device, action string, takes time.Duration) finding {
 	name := "pcmk_" + action + "_timeout"
-	timeout := cmp.Or(crm.ParseTime(d.get(name)), crm.ParseTime(t.property("timeout")), time.Minute)
-	switch takes += crm.ParseTime(d.get("delay")); {
+	timeout := cmp.Or(timeOf(d.get(name)), timeOf(t.property("timeout")), time.Minute)
+	switch takes += timeOf(d.get("delay")); {
 	case takes > timeout:
 		return found(fails, howto.Step(fmt.Sprintf("Increase stonith-timeout, or increase %s for %s", name, d.ID)),
 			"%s takes at least %.0f s, but times out after %.0f s", d.ID, takes.Seconds(), timeout.Seconds())

@@ -35,16 +35,16 @@ func (all Devices) Lists(target string) bool {
 // Staggers reports whether a delay keeps two nodes from fencing each other at the same moment.
 func (all Devices) Staggers(a, b string) bool {
 	config := all.survey.config
-	if config.HasPriorities && crm.ParseTime(config.Properties.Get("priority-fencing-delay")) > 0 {
+	if config.HasPriorities && timeOf(config.Properties.Get("priority-fencing-delay")) > 0 {
 		return true
 	}
 
 	for _, forA := range all.survey.devices {
 		for _, forB := range all.survey.devices {
-			leastA, mostA := forA.Delay(a)
-			leastB, mostB := forB.Delay(b)
+			leastA, mostA, knowsA := forA.Delay(a)
+			leastB, mostB, knowsB := forB.Delay(b)
 			isRandom := leastA < mostA || leastB < mostB
-			if forA.isFor(a) && forB.isFor(b) && (isRandom || leastA != leastB) {
+			if knowsA && knowsB && forA.isFor(a) && forB.isFor(b) && (isRandom || leastA != leastB) {
 				return true
 			}
 		}

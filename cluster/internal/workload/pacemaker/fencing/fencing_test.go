@@ -272,6 +272,9 @@ func TestForecast(t *testing.T) {
 		{"a declared parameter", pdu("a", "ssl=1"), nil, yes, ""},
 		{"an unread parameter", bmc("3", "pcmk_new=1"), nil, unread, "pcmk_new"},
 		{"an unread value", bmc("3", "pcmk_reboot_action=diag"), nil, unread, "the value of"},
+		{"a delay in hours", bmc("3", "delay=1hr"), nil, fault, "times out after 60 s"},
+		{"an unread delay", bmc("3", "pcmk_delay_base=n1:5s;n3:soon"), nil, unread, "pcmk_delay_base"},
+		{"an unread timeout", bmc("3") + property("stonith-timeout=1d"), nil, unread, "stonith-timeout"},
 		{"an unread property", bmc("3") + property("fencing-new=1"), nil, unread, "fencing-new"},
 		{"a rule", strings.Replace(bmc("3"), "<nvpair", "<rule/><nvpair", 1), nil, unread, "the rule for"},
 	} {
@@ -363,6 +366,7 @@ func TestWhatTheConfigurationSettles(t *testing.T) {
 		{name: "no CIB", cib: pdu("a", "pcmk_delay_max=15"), edit: answers("configuration", 124, "")},
 		{name: "a random delay", cib: pdu("a", "pcmk_delay_max=15"), lists: true, staggers: true},
 		{name: "a delay for one", cib: bmc("1", "pcmk_delay_base=5") + bmc("2"), staggers: true},
+		{name: "an unread delay for the other", cib: bmc("1", "pcmk_delay_base=5") + bmc("2", "pcmk_delay_base=five")},
 		{name: "the same delay for both", cib: pdu("a", "pcmk_delay_base=5"), lists: true},
 		{name: "a delay for the third", cib: bmc("1") + bmc("2") + bmc("3", "pcmk_delay_max=15"), lists: true},
 		{name: "priorities", cib: property("priority-fencing-delay=15") + priority, staggers: true},

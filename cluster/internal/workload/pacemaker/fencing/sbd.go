@@ -37,7 +37,7 @@ func parseHeader(text string) header {
 	for _, line := range headerLine.FindAllStringSubmatch(text, -1) {
 		values[line[1]] = line[2]
 	}
-	return header{values["UUID"], crm.ParseTime(values["(watchdog)"]), crm.ParseTime(values["(msgwait)"])}
+	return header{values["UUID"], timeOf(values["(watchdog)"]), timeOf(values["(msgwait)"])}
 }
 
 // headersOn returns the headers of those disks that a member can read.
@@ -143,6 +143,6 @@ func (t trial) tryWatchdog() attempt {
 		return attempt{finding: found(fails, howto.Step("Run sbd on all nodes and set "+property),
 			"watchdog fencing is not enabled for the node")}
 	}
-	wait := cmp.Or(crm.ParseTime(t.property("watchdog-timeout")), 2*t.sbdOf(t.Survivors[0]).WatchdogTimeout) // if it is negative
+	wait := cmp.Or(timeOf(t.property("watchdog-timeout")), 2*t.sbdOf(t.Survivors[0]).WatchdogTimeout) // if it is negative
 	return attempt{finding: t.checkReset(cmp.Or(t.state.WatchdogProperty, property), wait), least: wait, most: wait, cuts: true}
 }

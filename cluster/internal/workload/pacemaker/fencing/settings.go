@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"clusterctl/internal/crm"
 	"clusterctl/internal/risk"
@@ -124,8 +125,30 @@ func hasUnreadValue(p crm.Pair) bool {
 		return p.Name != "pcmk_"+value+"_action"
 	case "type", "mode": // of the two agents that are called fence_dummy
 		return value == "fail" || value == "random"
+	case "stonith-watchdog-timeout", "fencing-watchdog-timeout": // a negative value stands for twice the timeout of sbd
+		return isUnknownTime(strings.TrimPrefix(p.Value, "-"))
+	case "stonith-timeout", "fencing-timeout", "priority-fencing-delay", "pcmk_reboot_timeout", "pcmk_off_timeout", "pcmk_delay_max",
+		"delay", "power_wait", "timeout":
+		return isUnknownTime(p.Value)
+	case "pcmk_delay_base":
+		return slices.ContainsFunc(strings.Split(nodeOfDelay.ReplaceAllString(p.Value, ";"), ";"), isUnknownTime)
 	}
 	return isIdleSwitch(p.Name)
+}
+
+// nodeOfDelay matches what precedes each delay in a list such as "n1:5s;n2:0".
+var nodeOfDelay = regexp.MustCompile(`[; ]*[^:; ]+:`)
+
+func isUnknownTime(text string) bool {
+	_, isKnown := crm.ParseTime(text)
+	return !isKnown
+}
+
+// timeOf returns 0 for a duration that is not set or unknown. A setting with an unknown one is unread, so the forecast is
+// unknown too.
+func timeOf(text string) time.Duration {
+	d, _ := crm.ParseTime(text)
+	return d
 }
 
 // isIdleSwitch reports whether a parameter makes an agent print a text, and report success.
