@@ -28,6 +28,8 @@ func TestAdviceFitsTheRestOfTheFile(t *testing.T) {
 		"the numbers differ":       {plain, []string{"ringnumber: 0", "ringnumber: 1"}, "ringnumber: Remove the line", "Replace"},
 		"both numbers in 2.4":      {corosyncconf.Target{Release: corosyncconf.V24}, nil, remove, "with ringnumber"},
 		"rrp_mode and link_mode":   {plain, []string{"secauth", "rrp_mode: passive\n  secauth"}, remove, "with link_mode"},
+		"a misspelt rrp_mode":      {plain, []string{"secauth", "rrp_mode: activ\n  secauth"}, remove, "with link_mode"},
+		"a misspelt key and value": {plain, []string{"secauth", "tokn: 5s\n  secauth"}, `not "5s"`, "Check the file again"},
 		"votes and quorum_votes":   {plain, []string{"nodeid: 1", "nodeid: 1\n    votes: 1"}, "sets quorum_votes", "to quorum_votes"},
 	} {
 		text := strings.NewReplacer(c.edits...).Replace(string(caseFile(t, "two-proxmox-nodes.conf").Bytes()))

@@ -90,7 +90,7 @@ func (c *checker) keepFirst(isCause func(Finding) bool, remedy string) {
 	by := c.firstRefusal().by
 	all := c.sortedFindings()
 	first := all[max(slices.IndexFunc(all, isCause), 0)]
-	first.Remedy = remedy
+	first.Remedy, first.proposals = remedy, nil
 	if by != Accepted {
 		first.markRefused(by)
 	}

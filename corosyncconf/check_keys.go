@@ -68,12 +68,14 @@ func (c *checker) checkSectionKeys(s *Section) {
 		// What is within an unknown section is reported with it.
 		isParkedList := s.path == "clusterctl_parked" // clusterctl keeps the entries of parked nodes there
 		if !isParkedList && (s.parent.path == "" || isSection(s.parent.path)) {
-			remedy := remedySpelling(s.Name(), sectionsIn(s.parent.path), "section")
+			remedy, edits := remedySpelling(s.open, sectionsIn(s.parent.path), "section")
 			if s.isMisplacedTopSection() {
 				remedy = fmt.Sprintf("Close the %s section above this line; %s must be a top-level section.", hideSecret(s.parent.Name()),
 					s.Name())
+				edits = nil
 			}
-			c.report(CodeUnknownSection, Accepted, s.open, fmt.Sprintf("unknown section %s; corosync ignores it", quote(s.path)), remedy)
+			c.report(CodeUnknownSection, Accepted, s.open, fmt.Sprintf("unknown section %s; corosync ignores it", quote(s.path)), remedy).
+				proposes(edits...)
 		}
 		return
 	}
@@ -101,30 +103,32 @@ func (c *checker) reportUnknownKey(s *Section, l *line) {
 	if link, ok := ringKey(key); ok && s.path == "nodelist.node" && link < maxLinks {
 		c.reportKey(CodeUnknownKey, l,
 			fmt.Sprintf("corosync treats %s as %s, but other tools do not recognize this spelling", key, linkKey(int(link))),
-			fmt.Sprintf("Rename the key to %s.", linkKey(int(link))))
+			fmt.Sprintf("Rename the key to %s.", linkKey(int(link)))).proposes(renaming(l, linkKey(int(link))))
 		return
 	}
 	here := keysIn(s.path)
-	remedy := remedySpelling(key, here, "line")
+	remedy, edits := remedySpelling(l, here, "line")
 	longer := slices.IndexFunc(here, func(name string) bool { return strings.HasSuffix(name, "_"+key) })
 	elsewhere := slices.IndexFunc(keys, func(k Key) bool { return k.hasName(key) })
 	switch {
 	case longer >= 0 && s.effectiveLine(here[longer]) != nil:
-		remedy = fmt.Sprintf("Remove the line; the section already sets %s.", here[longer])
+		remedy, edits = fmt.Sprintf("Remove the line; the section already sets %s.", here[longer]), nil
 	case longer >= 0:
-		remedy = fmt.Sprintf("Rename the key to %s.", here[longer])
+		remedy, edits = fmt.Sprintf("Rename the key to %s.", here[longer]), []proposal{renaming(l, here[longer])}
 	case elsewhere >= 0:
-		remedy = fmt.Sprintf("Move the line to the %s section.", keys[elsewhere].Section)
+		home := keys[elsewhere].Section
+		remedy, edits = fmt.Sprintf("Move the line to the %s section.", home), []proposal{moving(l, home)}
 	}
-	c.reportKey(CodeUnknownKey, l, fmt.Sprintf("unknown key %s; corosync ignores it", quote(joinPath(s.path, key))), remedy)
+	c.reportKey(CodeUnknownKey, l, fmt.Sprintf("unknown key %s; corosync ignores it", quote(joinPath(s.path, key))), remedy).
+		proposes(edits...)
 }
 
 // remedySpelling suggests a similar word from words. Otherwise the advice is to remove the part: "line" or "section".
-func remedySpelling(word string, words []string, part string) string {
-	if meant := text.ClosestWord(word, words); meant != "" {
-		return fmt.Sprintf("Did you mean %s? If not, remove the %s.", meant, part)
+func remedySpelling(l *line, words []string, part string) (string, []proposal) {
+	if meant := text.ClosestWord(l.keyText(), words); meant != "" {
+		return fmt.Sprintf("Did you mean %s? If not, remove the %s.", meant, part), []proposal{renaming(l, meant)}
 	}
-	return fmt.Sprintf("Remove the %s.", part)
+	return fmt.Sprintf("Remove the %s.", part), nil
 }
 
 // checkKey reports on a line for a known key.
@@ -139,17 +143,19 @@ func (c *checker) checkKey(s *Section, k Key, l *line) {
 		if k.From != nil {
 			of = c.version.String()
 		}
-		c.reportKey(CodeKeyRelease, l, describeIgnoredKey(k, path, of), c.remedyRelease(s, k, value))
+		remedy, edit := c.remedyRelease(s, l)
+		c.reportKey(CodeKeyRelease, l, describeIgnoredKey(k, path, of), remedy).proposes(edit)
 		return
 	}
 	if k.Transports != nil && c.transport != "" && !slices.Contains(k.Transports, c.transport) {
 		c.reportKey(CodeKeyTransport, l,
 			fmt.Sprintf("%s has no effect with the %s transport; it applies only to %s", path, c.transport,
 				strings.Join(k.Transports, " and ")),
-			"Remove the line, or change the transport.")
+			"Remove the line, or change the transport.").proposes(removingLine(l))
 	}
 	text, commented := beforeComment(value)
 	bare, quoted := withoutQuotes(value)
+	uncommenting, unquoting := changingValue(l, text), changingValue(l, bare)
 	if isSecretKey(l.keyText()) {
 		value, text, bare = Hidden, Hidden, Hidden
 	}
@@ -157,16 +163,16 @@ func (c *checker) checkKey(s *Section, k Key, l *line) {
 	case commented:
 		c.report(CodeTrailing, Accepted, l,
 			fmt.Sprintf("corosync does not support trailing comments, so it reads the value of %s as %s", path, quote(value)),
-			fmt.Sprintf("Move the comment to its own line, leaving only %s as the value.", quote(text)))
+			fmt.Sprintf("Move the comment to its own line, leaving only %s as the value.", quote(text))).proposes(uncommenting)
 		return
 	case quoted && k.Name != "exec_*":
 		c.report(CodeQuotes, Accepted, l, fmt.Sprintf("corosync treats the quotes as part of the value of %s", path),
-			fmt.Sprintf("Remove the quotes around %s.", bare))
+			fmt.Sprintf("Remove the quotes around %s.", bare)).proposes(unquoting)
 		return
 	}
 	if want := k.acceptedInsteadOf(value, c.target.Release); want != "" {
 		c.report(CodeValueRange, Accepted, l, fmt.Sprintf("invalid value %s for %s; expected %s", quote(value), path, want),
-			"Correct the value, or remove the line.")
+			"Correct the value, or remove the line.").proposes(removingLine(l))
 	}
 }
 
@@ -182,11 +188,11 @@ func (c *checker) checkRingNumber(s *Section, l *line) {
 		c.report(CodeRingNumber, Accepted, l, "corosync 3 ignores ringnumber and uses linknumber, which specifies a different link",
 			"Remove the line, and check that linknumber is correct.")
 	case isZero:
-		c.report(CodeKeyRelease, Accepted, l, ignored, `Replace the line with "linknumber: 0".`)
+		c.report(CodeKeyRelease, Accepted, l, ignored, `Replace the line with "linknumber: 0".`).proposes(renaming(l, "linknumber"))
 	default:
 		c.report(CodeRingNumber, Accepted, l,
 			"corosync 3 ignores ringnumber, so this section applies to link 0 and overrides other settings for that link",
-			"Replace ringnumber with linknumber.")
+			"Replace ringnumber with linknumber.").proposes(renaming(l, "linknumber"))
 	}
 }
 
@@ -232,14 +238,15 @@ func describeIgnoredKey(k Key, path, release string) string {
 	return fmt.Sprintf("corosync %s ignores %s, which was added in %s", release, path, since)
 }
 
-func (c *checker) remedyRelease(s *Section, k Key, value string) string {
-	switch {
-	case k.Name == "linknumber" && s.effectiveLine("ringnumber") == nil:
-		return "Replace linknumber with ringnumber."
-	case k.Name == "rrp_mode" && value != "none" && c.transport == "knet" && s.effectiveLine("link_mode") == nil:
-		return "Replace rrp_mode with link_mode, which also accepts active and passive."
+func (c *checker) remedyRelease(s *Section, l *line) (string, proposal) {
+	isLinkMode := l.valueText() == "active" || l.valueText() == "passive"
+	switch key := l.keyText(); {
+	case key == "linknumber" && s.effectiveLine("ringnumber") == nil:
+		return "Replace linknumber with ringnumber.", renaming(l, "ringnumber")
+	case key == "rrp_mode" && isLinkMode && c.transport == "knet" && s.effectiveLine("link_mode") == nil:
+		return "Replace rrp_mode with link_mode, which also accepts active and passive.", renaming(l, "link_mode")
 	}
-	return "Remove the line."
+	return "Remove the line.", removingLine(l)
 }
 
 // firstVersions names the versions that the key came with: "3.1.6 and 2.4.6".
@@ -322,7 +329,7 @@ func (c *checker) checkRepeatedKeys(s *Section, seen map[string]*line) {
 		if idle != nil {
 			c.reportKey(CodeRepeatedKey, idle,
 				fmt.Sprintf("%s is set more than once; corosync uses the value on line %d", joinPath(s.path, l.keyText()), counts.num),
-				"Remove the duplicate line.")
+				"Remove the duplicate line.").proposes(removingLine(idle))
 		}
 	}
 }

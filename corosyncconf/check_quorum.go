@@ -65,7 +65,7 @@ func (c *checker) checkQuorum() {
 		if c.effectiveLine("quorum", "provider") == nil && len(c.conf.Nodes) != 1 {
 			c.report(CodeNoQuorum, Accepted, c.nearestLine("quorum", "provider"),
 				"no quorum provider is configured; if the network is partitioned, every partition will keep running (split brain)",
-				`Add "provider: corosync_votequorum" to the quorum section.`)
+				`Add "provider: corosync_votequorum" to the quorum section.`).proposes(adding("quorum", "provider: corosync_votequorum"))
 		}
 		return
 	}
@@ -81,7 +81,7 @@ func (c *checker) checkQuorum() {
 		if !q.WaitForAll {
 			c.report(CodeStanding, Accepted, at,
 				"last_man_standing is set without wait_for_all, so nodes that start in an isolated partition can gain quorum (split brain)",
-				`Add "wait_for_all: 1" to the quorum section.`)
+				`Add "wait_for_all: 1" to the quorum section.`).proposes(adding("quorum", "wait_for_all: 1"))
 		}
 	}
 	if q.AllowDownscale {
@@ -116,7 +116,8 @@ func (c *checker) checkTwoNode() {
 	switch voters := c.countVoters(); {
 	case q.AutoTieBreaker && c.tieBreakerKind() != noTieBreaker:
 		c.report(CodeTwoNodeBreaker, Accepted, at, "two_node is ignored because auto_tie_breaker is also set",
-			"Remove either two_node or auto_tie_breaker.")
+			"Remove either two_node or auto_tie_breaker.").proposes(
+			removingKeys("quorum", "two_node"), removingKeys("quorum", "auto_tie_breaker"))
 	case voters > 2:
 		c.report(CodeTwoNode, Accepted, at,
 			fmt.Sprintf("two_node is set with %d voting nodes, so any partition of one or two nodes can be quorate, which risks split brain",
@@ -147,7 +148,8 @@ func (c *checker) checkTieBreaker() {
 		switch missing := c.firstUnlistedID(ids); {
 		case !q.AutoTieBreaker:
 			c.report(CodeTieBreakerNode, Accepted, at, "auto_tie_breaker_node has no effect unless auto_tie_breaker is enabled",
-				`Add "auto_tie_breaker: 1" to the quorum section, or remove auto_tie_breaker_node.`)
+				`Add "auto_tie_breaker: 1" to the quorum section, or remove auto_tie_breaker_node.`).proposes(
+				adding("quorum", "auto_tie_breaker: 1"))
 		case kind == noTieBreaker:
 			c.report(CodeTieBreakerNode, Accepted, at,
 				fmt.Sprintf("invalid auto_tie_breaker_node %q; corosync will disable auto_tie_breaker", at.valueText()),
@@ -165,7 +167,8 @@ func (c *checker) checkTieBreaker() {
 	if c.hasOddTieBreaker() && !q.LastManStanding {
 		c.report(CodeTieBreakerOdd, Accepted, c.effectiveLine("quorum", "auto_tie_breaker"),
 			"corosync will disable auto_tie_breaker because the number of votes is odd and wait_for_all is not set",
-			`Add "wait_for_all: 1" to the quorum section, or remove auto_tie_breaker.`)
+			`Add "wait_for_all: 1" to the quorum section, or remove auto_tie_breaker.`).proposes(
+			adding("quorum", "wait_for_all: 1"), removingKeys("quorum", "auto_tie_breaker"))
 	}
 }
 
@@ -214,15 +217,15 @@ func (c *checker) checkExpectedVotes() {
 	case total < quorum || q.WaitForAll && total < expected:
 		c.report(CodeNeverQuorate, Accepted, at,
 			fmt.Sprintf("expected_votes is %d, but the votes add up to only %d, so the cluster can never reach quorum", expected, total),
-			"Remove expected_votes; corosync calculates it from the nodelist.")
+			"Remove expected_votes; corosync calculates it from the nodelist.").proposes(removingKeys("quorum", "expected_votes"))
 	case !q.TwoNode && 2*quorum <= total:
 		c.report(CodeExpectedLow, Accepted, at,
 			fmt.Sprintf("expected_votes is %d, but the votes add up to %d; a quorum of %d allows two partitions to be quorate (split brain)",
 				expected, total, quorum),
-			"Remove expected_votes; corosync calculates it from the nodelist.")
+			"Remove expected_votes; corosync calculates it from the nodelist.").proposes(removingKeys("quorum", "expected_votes"))
 	case expected != total:
 		c.report(CodeExpectedVotes, Accepted, at, fmt.Sprintf("expected_votes is %d, but the votes add up to %d", expected, total),
-			"Remove expected_votes; corosync calculates it from the nodelist.")
+			"Remove expected_votes; corosync calculates it from the nodelist.").proposes(removingKeys("quorum", "expected_votes"))
 	}
 	for _, n := range nodes {
 		if n.Votes == 0 && total > 0 {
@@ -267,19 +270,21 @@ func (c *checker) checkOneFailure(total, quorum int) {
 // checkDevice reports settings that corosync-qdevice refuses, or with which it cannot work
 // (corosync-qdevice 3.0.4: qdevice-net-instance.c, qdevice-net-algo-ffsplit.c).
 func (c *checker) checkDevice() {
-	incomplete := func(at *line, fault, remedy string) {
-		c.report(CodeDevice, Accepted, at, fmt.Sprintf("%s; corosync-qdevice will not start, so the device will not vote", fault), remedy)
+	incomplete := func(at *line, fault, remedy string) *Finding {
+		return c.report(CodeDevice, Accepted, at,
+			fmt.Sprintf("%s; corosync-qdevice will not start, so the device will not vote", fault), remedy)
 	}
 	d := c.conf.Quorum.Device
 	if d == nil {
 		if sections := c.file.sectionsAt("quorum.device"); len(sections) > 0 {
-			incomplete(sections[0].open, "quorum.device.model is missing", `Add "model: net" to the device section, or remove the section.`)
+			incomplete(sections[0].open, "quorum.device.model is missing", `Add "model: net" to the device section, or remove the section.`).proposes(
+				adding("quorum.device", "model: net"))
 		}
 		return
 	}
 	if d.Model != "net" {
 		incomplete(c.effectiveLine("quorum.device", "model"), fmt.Sprintf("unknown quorum device model %q", d.Model),
-			`Set "model: net", or remove the device section.`)
+			`Set "model: net", or remove the device section.`).proposes(adding("quorum.device", "model: net"))
 		return
 	}
 	if d.Host == "" {

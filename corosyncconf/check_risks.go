@@ -72,7 +72,7 @@ func (c *checker) checkClusterIdentity() {
 	if c.target.Release == V31 && (c.transport == "udp" || c.transport == "udpu") {
 		c.report(CodeOldTransport, Accepted, c.effectiveLine("totem", "transport"),
 			fmt.Sprintf("the %s transport is deprecated; it supports only one link and no encryption", c.transport),
-			"Switch to the knet transport.")
+			"Switch to the knet transport.").proposes(adding("totem", "transport: knet"))
 	}
 }
 
@@ -95,12 +95,16 @@ func (c *checker) checkEncryption() {
 		at = c.nearestLine("totem", "secauth")
 	}
 	const remedy = `Generate a key with corosync-keygen, then set "crypto_cipher: aes256" and "crypto_hash: sha256".`
+	encrypting := adding("totem", "crypto_cipher: aes256", "crypto_hash: sha256")
+	if c.effectiveLine("totem", "keyfile") == nil && c.effectiveLine("totem", "key") == nil {
+		encrypting.handled = CodeAuthkey
+	}
 	switch {
 	case slices.Contains(c.target.buildFeatures(), enforcesEncryption) && (hash == "none" || cipher == "none"): // crypto reports this case
 	case hash == "none":
 		c.report(CodeUnencrypted, Accepted, at,
 			"cluster traffic is not encrypted or authenticated; anyone who can reach the corosync port can read it and join the cluster",
-			remedy)
+			remedy).proposes(encrypting)
 	case cipher == "none":
 		c.report(CodeUnencrypted, Accepted, at, "cluster traffic is not encrypted; anyone with access to the network can read it",
 			`Set "crypto_cipher: aes256" in the totem section.`)
@@ -140,7 +144,7 @@ func (c *checker) checkRiskyTimers() {
 		c.reportShortfall(CodeShortToken, token, least, c.nearestLine("totem", "token"),
 			fmt.Sprintf("the token timeout of %d ms is too short for %d nodes; below %d ms, a busy node may be declared dead",
 				token, more+2, least),
-			"Remove token and token_coefficient to use the defaults.")
+			"Remove token and token_coefficient to use the defaults.").proposes(removingKeys("totem", "token", "token_coefficient"))
 	}
 	// corosync.conf(5): with fewer than three nodes, a shorter consensus is enough.
 	if consensus := totem.numberOr("consensus", 0); consensus > 0 && more > 0 && consensus*10 < token*12 {
@@ -240,7 +244,7 @@ func (c *checker) checkKnetInterface(s *Section, several bool) {
 		switch n, _ := parseInteger(l.valueText()); {
 		case several && mode != "passive":
 			c.report(CodeLinkPriority, Accepted, l, fmt.Sprintf("knet_link_priority has no effect when link_mode is %s", mode),
-				`Remove the line, or set "link_mode: passive" in the totem section.`)
+				`Remove the line, or set "link_mode: passive" in the totem section.`).proposes(adding("totem", "link_mode: passive"))
 		case n == 0 && l.valueText() != "":
 			c.report(CodeLinkPriority, Accepted, l, "a knet_link_priority of 0 is treated as 1",
 				"Set the priority to 1, or give the other links a higher priority.")
@@ -272,6 +276,6 @@ func (c *checker) checkLogFileUse() {
 			"Set logfile to the path of the log file.")
 	case on == nil && named:
 		c.report(CodeLogfile, Accepted, file, "logfile has no effect unless to_logfile is enabled",
-			`Set "to_logfile: yes", or remove the logfile line.`)
+			`Set "to_logfile: yes", or remove the logfile line.`).proposes(adding("logging", "to_logfile: yes"))
 	}
 }

@@ -119,8 +119,8 @@ func (t *totemChecker) reportRefusal(code Code, l *line, message, remedy string)
 	t.report(code, ByTest, t.sourceLine(l), message, remedy)
 }
 
-func (t *totemChecker) reportIgnored(l *line, message, remedy string) {
-	t.reportKey(CodeIgnored, t.sourceLine(l), message, remedy)
+func (t *totemChecker) reportIgnored(l *line, message, remedy string) *Finding {
+	return t.reportKey(CodeIgnored, t.sourceLine(l), message, remedy)
 }
 
 // checkStateDir checks the directory that corosync changes to (main.c).
@@ -171,7 +171,8 @@ func (t *totemChecker) checkIgnoredKeys() {
 		t.reportIgnored(s.line, "totem.nodeid is ignored; node ids are taken from the nodelist", "Remove the line.")
 	}
 	if s, ok := t.textAt("totem.interface.0.bindnetaddr"); ok && ring0 {
-		t.reportIgnored(s.line, "bindnetaddr is ignored because the file has a nodelist", "Remove the line.")
+		t.reportIgnored(s.line, "bindnetaddr is ignored because the file has a nodelist", "Remove the line.").
+			proposes(removingLine(t.sourceLine(s.line)))
 	}
 	for p := range t.keysUnder("totem.interface.") {
 		if strings.HasSuffix(p, ".member.0") {

@@ -41,6 +41,8 @@ type Finding struct {
 	missing string // the missing key, if the finding is about one
 
 	shortfall float64 // by which factor a value misses its limit, if other settings determine that limit
+
+	proposals *[]proposal // until they have been tried; a pointer keeps Finding comparable
 }
 
 // IsHint reports whether a Warning is only a hint, about something that many clusters do
@@ -78,7 +80,8 @@ func (f *File) Check(t Target) []Finding {
 	}
 	c := f.runChecks(t, mostFindings)
 	c.keepCauses()
-	return c.sortedFindings()
+	findings := c.sortedFindings()
+	return f.tryProposals(t, findings, findings)
 }
 
 // runChecks makes all checks. It keeps up to most findings of a kind; 0 keeps all.
@@ -157,33 +160,34 @@ func (c *checker) sourceLine(l *line) *line {
 }
 
 // reportShortfall is report for a value that should be at least as high as another.
-func (c *checker) reportShortfall(code Code, value, least int, l *line, message, remedy string) {
-	c.addFinding(l, Finding{Code: code, Message: message, Remedy: remedy, shortfall: float64(least) / float64(max(value, 1))})
+func (c *checker) reportShortfall(code Code, value, least int, l *line, message, remedy string) *Finding {
+	return c.addFinding(l, Finding{Code: code, Message: message, Remedy: remedy, shortfall: float64(least) / float64(max(value, 1))})
 }
 
 // report adds a finding about a line. Its column is that of the value, if the line has
 // one. A nil line means the whole file.
-func (c *checker) report(code Code, by Refusal, l *line, message, remedy string) {
-	c.addFinding(l, Finding{Code: code, Message: message, Remedy: remedy, RefusedBy: by})
+func (c *checker) report(code Code, by Refusal, l *line, message, remedy string) *Finding {
+	return c.addFinding(l, Finding{Code: code, Message: message, Remedy: remedy, RefusedBy: by})
 }
 
 // reportKey adds a finding about the key of a line, not the value. corosync accepts the
 // file.
-func (c *checker) reportKey(code Code, l *line, message, remedy string) {
-	c.reportAt(code, Accepted, l, 0, message, remedy)
+func (c *checker) reportKey(code Code, l *line, message, remedy string) *Finding {
+	return c.reportAt(code, Accepted, l, 0, message, remedy)
 }
 
 // reportAt adds a finding at a column; 0 is the beginning of the line's text.
-func (c *checker) reportAt(code Code, by Refusal, l *line, col int, message, remedy string) {
+func (c *checker) reportAt(code Code, by Refusal, l *line, col int, message, remedy string) *Finding {
 	if l != nil && col == 0 {
 		col = len(l.indent()) + 1
 	}
-	c.addFinding(l, Finding{Code: code, Col: col, Message: message, Remedy: remedy, RefusedBy: by})
+	return c.addFinding(l, Finding{Code: code, Col: col, Message: message, Remedy: remedy, RefusedBy: by})
 }
 
 // addFinding adds a finding about a line. Without a column it is at the value, if the
 // line has one. The severity is that of the code, but Bad if the file is refused.
-func (c *checker) addFinding(l *line, f Finding) {
+// It returns nil if there are too many findings to keep this one.
+func (c *checker) addFinding(l *line, f Finding) *Finding {
 	switch {
 	case l == nil:
 	case f.Col > 0:
@@ -203,9 +207,10 @@ func (c *checker) addFinding(l *line, f Finding) {
 	class := findingKind{f.Severity, f.RefusedBy}
 	c.counts[class]++
 	if c.maxPerKind > 0 && c.counts[class] > c.maxPerKind {
-		return
+		return nil
 	}
 	c.findings = append(c.findings, f)
+	return &c.findings[len(c.findings)-1]
 }
 
 // findingKind is the kind by which findings are counted.

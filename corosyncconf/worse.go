@@ -46,7 +46,7 @@ func Worse(old, new *File, t Target) []Finding {
 			worse = append(worse, f)
 		}
 	}
-	return worse
+	return new.tryProposals(t, worse, found)
 }
 
 // subject identifies a finding without its line number.
