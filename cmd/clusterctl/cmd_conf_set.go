@@ -312,6 +312,9 @@ func (o *confEditOptions) saveConf(f *confFile, after *corosyncconf.File, r coro
 
 // applyToCopy returns a copy of the file with the changes.
 func (o *confEditOptions) applyToCopy(f *confFile, r corosyncconf.Release) (*corosyncconf.File, error) {
+	if err := f.checkIsConf(r); err != nil {
+		return nil, err
+	}
 	if i := slices.IndexFunc(f.errs, func(e *corosyncconf.Error) bool { return e.Code == corosyncconf.CodeSyntax }); i >= 0 && !o.force {
 		if err := f.checkCharacters(r); err != nil {
 			return nil, err
@@ -333,6 +336,25 @@ func (o *confEditOptions) applyToCopy(f *confFile, r corosyncconf.Release) (*cor
 		}
 	}
 	return after, nil
+}
+
+// checkIsConf returns an error if the file has some text, but none of corosync's sections. --force does not override that:
+// it would add a section to a log, a key or the settings of another program.
+func (f *confFile) checkIsConf(r corosyncconf.Release) error {
+	for _, key := range corosyncconf.Keys() {
+		if name, _, _ := strings.Cut(key.Section, "."); name != "" && f.Root().Section(name) != nil {
+			return nil
+		}
+	}
+	if err := f.checkCharacters(r); err != nil {
+		return err
+	}
+	isEmpty := func(x corosyncconf.Finding) bool { return x.Code == corosyncconf.CodeEmpty }
+	if slices.ContainsFunc(f.Check(corosyncconf.Target{Release: r}), isEmpty) {
+		return nil
+	}
+	return confProblem(problem.CodeConfFile, howto.Step("Check that you specified the correct file"),
+		"%s does not look like a corosync.conf: it has no totem section, nor any other that corosync reads", f.displayName())
 }
 
 // checkCharacters returns an error if corosync rejects the file for characters that an editor does not show.
