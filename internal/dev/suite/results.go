@@ -11,13 +11,14 @@ import (
 	"strings"
 )
 
-// Results is a file with the results of the tests and checks of one source tree, one line for each run.
+// Results is a file with the results of the tests and checks of one source tree, one line for each run. The line
+// also has the pages of the manual that the run has read.
 type Results struct {
 	Path string
 	// Verify, if set, is called before each result is recorded. If it fails, the result is dropped.
 	Verify func() error
 
-	passed []string
+	passes map[string][]Pages // by name
 }
 
 // OpenResults reads the results of a source tree in a directory. There need not be any yet.
@@ -25,24 +26,27 @@ func OpenResults(dir, tree string) (*Results, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	r := &Results{Path: filepath.Join(dir, tree+".txt")}
+	r := &Results{Path: filepath.Join(dir, tree+".txt"), passes: map[string][]Pages{}}
 	content, err := os.ReadFile(r.Path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	for line := range strings.Lines(string(content)) {
-		if name, isPass := strings.CutPrefix(line, "ok   "); isPass {
-			r.passed = append(r.passed, strings.TrimSuffix(name, "\n"))
+		if rest, isPass := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "ok   "); isPass {
+			name, read, _ := strings.Cut(rest, "\t")
+			r.passes[name] = append(r.passes[name], strings.Fields(read))
 		}
 	}
 	return r, nil
 }
 
-// HasPassed reports whether a test or check had passed when the results were opened.
-func (r *Results) HasPassed(name string) bool { return slices.Contains(r.passed, name) }
+// HasPassed reports whether a test or check had passed when the results were opened, with the pages of this manual.
+func (r *Results) HasPassed(name string, manual Pages) bool {
+	return slices.ContainsFunc(r.passes[name], manual.includes)
+}
 
 // Add records a result. It is safe for concurrent use.
-func (r *Results) Add(name string, hasPassed bool) error {
+func (r *Results) Add(name string, hasPassed bool, read Pages) error {
 	if r.Verify != nil {
 		if err := r.Verify(); err != nil {
 			return err
@@ -57,12 +61,12 @@ func (r *Results) Add(name string, hasPassed bool) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(file, "%-4s %s\n", result, name)
+	_, err = fmt.Fprintf(file, "%-4s %s\t%s\n", result, name, strings.Join(read, " "))
 	return errors.Join(err, file.Close())
 }
 
-// SourceTree returns git's id for the files of a work tree as they are now, whether they are committed or not. For a clean
-// work tree, that is the output of "git rev-parse HEAD^{tree}".
+// SourceTree returns git's id for the files of a work tree as they are now, whether they are committed or not. It leaves
+// out the manual.
 func SourceTree(dir string) (string, error) {
 	scratch, err := os.MkdirTemp("", "clusterctl-index")
 	if err != nil {
@@ -70,7 +74,9 @@ func SourceTree(dir string) (string, error) {
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
 
-	cmd := exec.Command("sh", "-c", "git read-tree HEAD && git add --all && git write-tree")
+	const script = `git read-tree HEAD && git add --all && git rm -qrf --cached --ignore-unmatch -- "$@" && git write-tree`
+	cmd := exec.Command("sh", "-c", script, "sh")
+	cmd.Args = append(cmd.Args, manualPaths...)
 	cmd.Dir = dir
 	cmd.Env = append(cmd.Environ(), "GIT_INDEX_FILE="+filepath.Join(scratch, "index"))
 	cmd.Stderr = os.Stderr

@@ -47,10 +47,7 @@ func (r *Runner) runAtOnce(ctx context.Context, count int, tests []Test) {
 		}
 		running.Go(func() {
 			began := time.Now()
-			output, err := r.runOne(ctx, t)
-			if r.Results != nil && ctx.Err() == nil { // an interrupted test has no result
-				err = errors.Join(err, r.Results.Add(t.String(), err == nil))
-			}
+			output, err := r.runAndRecord(ctx, t)
 			r.report(t, time.Since(began), output, err)
 			<-slots
 		})
@@ -58,9 +55,33 @@ func (r *Runner) runAtOnce(ctx context.Context, count int, tests []Test) {
 	running.Wait()
 }
 
+// runAndRecord records the result of a test with the pages that it has opened, as they were when it began.
+func (r *Runner) runAndRecord(ctx context.Context, t Test) ([]byte, error) {
+	if r.Results == nil {
+		return r.runOne(ctx, t)
+	}
+	manual, err := ReadManual(".")
+	if err != nil {
+		return nil, err
+	}
+	log, err := os.CreateTemp("", "clusterctl-opened")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _, _ = log.Close(), os.Remove(log.Name()) }()
+
+	output, testErr := r.runOne(ctx, t, "-test.testlogfile="+log.Name())
+	if ctx.Err() != nil { // an interrupted test has no result
+		return output, testErr
+	}
+	read, err := manual.openedIn(log, t.Dir)
+	testErr = errors.Join(testErr, err)
+	return output, errors.Join(testErr, r.Results.Add(t.String(), testErr == nil, read))
+}
+
 var skipLine = regexp.MustCompile(`(?m)^ *--- SKIP: `)
 
-func (r *Runner) runOne(ctx context.Context, t Test) ([]byte, error) {
+func (r *Runner) runOne(ctx context.Context, t Test, flags ...string) ([]byte, error) {
 	record, err := os.CreateTemp("", "clusterctl-record")
 	if err != nil {
 		return nil, err
@@ -69,6 +90,7 @@ func (r *Runner) runOne(ctx context.Context, t Test) ([]byte, error) {
 
 	cmd := exec.CommandContext(ctx, r.Binaries[t.Dir],
 		"-test.run=^"+t.Name+"$", "-test.v", "-test.parallel=1", "-test.timeout="+r.Timeout.String())
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Dir, cmd.WaitDelay = t.Dir, time.Minute
 	cmd.Env = append(cmd.Environ(), recordVariable+"="+record.Name())
 	if t.Debian != "" {

@@ -17,6 +17,11 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	fmt.Println(output)
+	for _, arg := range os.Args {
+		if log, isLog := strings.CutPrefix(arg, "-test.testlogfile="); isLog {
+			_ = os.WriteFile(log, []byte("# test log\n"), 0o644)
+		}
+	}
 	if suite.Record(strings.Fields(os.Getenv("SUITE_TEST_COMMAND"))...) != nil || strings.Contains(output, "panic") {
 		os.Exit(1)
 	}
@@ -82,7 +87,7 @@ func TestOnlyAPassIsRememberedAndOnlyForItsTree(t *testing.T) {
 		test suite.Test
 		want bool
 	}{{"old", passes, true}, {"old", fails, false}, {"old", elsewhere, false}, {"new", passes, false}} {
-		if got := open(tt.tree).HasPassed(tt.test.String()); got != tt.want {
+		if got := open(tt.tree).HasPassed(tt.test.String(), nil); got != tt.want {
 			t.Errorf("%v has passed on tree %s: %t", tt.test, tt.tree, got)
 		}
 	}

@@ -109,8 +109,9 @@ func buildAndRun(ctx context.Context, runner *suite.Runner, tests []suite.Test) 
 		if runner.Binaries[t.Dir] != "" {
 			continue
 		}
-		runner.Binaries[t.Dir] = filepath.Join(dir, t.Dir+".test")
-		if err := runGo(ctx, "test", "-c", "-tags=node", "-ldflags=-s -w", "-o", runner.Binaries[t.Dir], "./"+t.Dir); err != nil {
+		binary := filepath.Join(dir, t.Dir+".test")
+		runner.Binaries[t.Dir] = binary
+		if err := runGo(ctx, "test", "-c", "-vet=off", "-tags=node", "-ldflags=-s -w", "-o", binary, "./"+t.Dir); err != nil {
 			return err
 		}
 	}

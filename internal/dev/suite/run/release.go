@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"clusterctl/internal/dev/suite"
 	"clusterctl/internal/lists"
@@ -33,16 +35,20 @@ func runRelease(ctx context.Context, runner *suite.Runner, tests []suite.Test, i
 	if err != nil {
 		return err
 	}
+	manual, err := suite.ReadManual(".")
+	if err != nil {
+		return err
+	}
 	results.Verify = func() error { return checkUnchanged(tree) }
 	runner.Results = results
 
-	pending := lists.Filter(tests, func(t suite.Test) bool { return !results.HasPassed(t.String()) })
+	pending := lists.Filter(tests, func(t suite.Test) bool { return !results.HasPassed(t.String(), manual) })
 	fmt.Printf("release: %d of them have passed on source tree %.12s; the results are in %s\n", len(tests)-len(pending), tree, results.Path)
 
 	var failures []error
 	if isWhole {
 		for _, target := range releaseChecks {
-			failures = append(failures, runCheck(ctx, results, target))
+			failures = append(failures, runCheck(ctx, results, target, manual))
 		}
 	}
 	if len(pending) > 0 && ctx.Err() == nil {
@@ -55,16 +61,19 @@ func runRelease(ctx context.Context, runner *suite.Runner, tests []suite.Test, i
 	if err := errors.Join(failures...); err != nil {
 		return err
 	}
+	if now, err := suite.ReadManual("."); err != nil || !slices.Equal(now, manual) {
+		return cmp.Or(err, errors.New("release: the manual changed during the run; run the same command again to repeat its tests"))
+	}
 	if isWhole {
 		fmt.Printf("release: everything has passed on source tree %s\n", tree)
 	}
 	return nil
 }
 
-// runCheck runs a make target unless it has passed.
-func runCheck(ctx context.Context, results *suite.Results, target string) error {
+// runCheck runs a make target unless it has passed. The unit tests check the whole manual.
+func runCheck(ctx context.Context, results *suite.Results, target string, manual suite.Pages) error {
 	name := "make " + target
-	if results.HasPassed(name) || ctx.Err() != nil {
+	if results.HasPassed(name, manual) || ctx.Err() != nil {
 		return nil
 	}
 
@@ -78,7 +87,11 @@ func runCheck(ctx context.Context, results *suite.Results, target string) error 
 	if err != nil {
 		err = fmt.Errorf("%s: %w", name, err)
 	}
-	return errors.Join(err, results.Add(name, err == nil))
+	var read suite.Pages
+	if target == "test" {
+		read = manual.Whole()
+	}
+	return errors.Join(err, results.Add(name, err == nil, read))
 }
 
 // checkUnchanged fails if the sources are no longer those for which the results are recorded.
