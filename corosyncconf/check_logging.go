@@ -137,8 +137,9 @@ func (g *loggingChecker) checkDestination(path string) {
 	g.checkOneOf(path+".debug", []string{"on", "off", "trace"})
 	for _, key := range []struct{ old, now string }{{"to_file", "to_logfile"}, {"syslog_level", "syslog_priority"}} {
 		if s, ok := g.textAt(path + "." + key.old); ok {
-			g.report(CodeObsolete, Accepted, g.sourceLine(s.line), fmt.Sprintf("%s is deprecated in favor of %s", key.old, key.now),
-				fmt.Sprintf("Rename the key to %s.", key.now))
+			at := g.sourceLine(s.line)
+			g.report(CodeObsolete, Accepted, at, fmt.Sprintf("%s is deprecated in favor of %s", key.old, key.now),
+				fmt.Sprintf("Rename the key to %s.", key.now)).proposes(renaming(at, key.now))
 		}
 	}
 	g.checkLogFile(path + ".logfile")

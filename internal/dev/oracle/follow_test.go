@@ -107,7 +107,7 @@ func (d *draft) removeKeys(m []string) bool {
 func (d *draft) removeSection() bool {
 	var open []int
 	for i, line := range d.lines {
-		switch text := strings.TrimSpace(line); {
+		switch text := strings.TrimSpace(strings.ReplaceAll(line, "\xa0", " ")); {
 		case strings.HasPrefix(text, "#"):
 		case strings.HasSuffix(text, "{"):
 			open = append(open, i)
