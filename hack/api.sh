@@ -2,16 +2,18 @@
 # What was written against a released commit keeps working: the exported Go API of every package
 # outside internal, the commands, and the flags and JSON fields of each. They may grow, but not
 # shrink. A type may move to another package if an alias stays.
+#
+#   api.sh               checks that
+#   api.sh add COMMIT    adds a release to hack/released.txt
+#
 # shellcheck disable=SC2086 # commands are lists of words
 set -eu
 cd "$(dirname "$0")/.."
 go=${GO:-go}
-releases='00212f6 313e1d1 6f25d21 1565fed1 dd148b14 80d20be8 831d96db'
+released=hack/released.txt
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-"$go" build -o "$work/api" ./hack/api
-"$go" build -trimpath -buildvcs=false -o "$work/clusterctl" ./cmd/clusterctl
 
 # has_go_api: compiles and runs a program that uses all that the release in $old exports.
 has_go_api() (
@@ -30,42 +32,60 @@ commands() {
   "$old/bin/clusterctl" "$@" --help | grep -q -e '\[command\]' -e '^  clusterctl.* COMMAND$' || return 0
   for word in $(words "$old/bin/clusterctl" __complete "$@" ''); do (commands "$@" "$word"); done
 }
-# flags PROGRAM: prints each released command with each flag that it has in the program.
+# flags PROGRAM: prints each command from standard input with each flag that it has in the program.
 flags() {
   while read -r command; do
     "$1" $command --help 2>/dev/null | grep -q -e "^  clusterctl $command" -e "^  clusterctl ${command% *} .*|${command#* }" || continue
     words "$1" __complete $command - | sed "s/^/clusterctl $command /"
-  done <"$old/commands"
+  done
 }
 
-broken=0
-for release in $releases; do
-  git cat-file -e "$release^{commit}" 2>/dev/null || {
-    echo "api: commit $release is not in this clone: git fetch --unshallow" >&2
+# unpack_release COMMIT: puts the source of a release into the directory $old.
+unpack_release() {
+  git cat-file -e "$1^{commit}" 2>/dev/null || {
+    echo "api: commit $1 is not in this clone: git fetch --unshallow" >&2
     exit 1
   }
-  old=$work/$release
+  old=$work/$1
   mkdir "$old"
-  git archive "$release" | tar -x -C "$old"
+  git archive "$1" | tar -x -C "$old"
+}
+
+if [ "${1-}" = add ]; then
+  unpack_release "$2"
+  (cd "$old" && "$go" build -trimpath -buildvcs=false -o bin/clusterctl ./cmd/clusterctl) # its help has the name of its file
+  commands | flags "$old/bin/clusterctl" | LC_ALL=C sort -u >"$work/promised"
+  grep -qx 'clusterctl conf set --file' "$work/promised" || {
+    echo "api: the released flags were not found" >&2
+    exit 1
+  }
+  grep -vxFf "$released" "$work/promised" >"$work/new" || true
+  echo "release $2" | cat - "$work/new" >>"$released"
+  exit
+fi
+
+"$go" build -o "$work/api" ./hack/api
+"$go" build -trimpath -buildvcs=false -o "$work/clusterctl" ./cmd/clusterctl
+
+broken=0
+releases=$(sed -n 's/^release //p' "$released")
+for release in $releases; do
+  unpack_release "$release"
   if ! has_go_api; then
     echo "the Go API is not compatible with commit $release any more"
     broken=1
   fi
-  (cd "$old" && "$go" build -trimpath -buildvcs=false -o bin/clusterctl ./cmd/clusterctl) # its help has the name of its file
-  commands >"$old/commands"
-  flags "$old/bin/clusterctl" | sort -u >"$old/promised"
-  flags "$work/clusterctl" >"$old/kept"
-  grep -qx 'clusterctl conf set --file' "$old/promised" || {
-    echo "api: the released flags were not found" >&2
-    exit 1
-  }
-  if grep -vxFf "$old/kept" "$old/promised"; then
-    echo "commit $release had the commands or flags above, and they are gone"
-    broken=1
-  fi
 done
+
+grep '^clusterctl ' "$released" >"$work/promised"
+sed 's/^clusterctl //; s/ [^ ]*$//' "$work/promised" | sort -u | flags "$work/clusterctl" >"$work/kept"
+if grep -vxFf "$work/kept" "$work/promised"; then
+  echo "a release had the commands or flags above, and they are gone"
+  broken=1
+fi
 # The JSON fields of the releases are in the testdata of these packages.
-"$go" test ./cmd/clusterctl ./cluster/internal/diagnose/report ./cluster/internal/change/desired -run 'HasItsReleasedJSONFields$' || broken=1
+"$go" test -vet=off ./cmd/clusterctl ./cluster/internal/diagnose/report ./cluster/internal/change/desired \
+  -run 'HasItsReleasedJSONFields$' || broken=1
 # Completion offers neither aliases nor the hidden flags of pvecm.
 while IFS=: read -r typed meant; do
   [ "$("$work/clusterctl" $typed --help)" = "$("$work/clusterctl" $meant --help)" ] || {
