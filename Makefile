@@ -10,12 +10,15 @@ export GOFLAGS := $(GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 .PHONY: build test demo test-nodes lint install
 .PHONY: help setup demo-pacemaker race api fuzz sim faults recordings oracle cross packages docs clean
 .PHONY: test-sim test-ci test-nightly test-release test-containers test-vms test-workloads test-pve test-long
-.PHONY: bench scale
+.PHONY: bench scale check-go
 
-build: ## build bin/clusterctl and bin/clusterlab
+build: check-go ## build bin/clusterctl and bin/clusterlab
 	$(BUILD) -o bin/clusterctl ./cmd/clusterctl
 	$(BUILD) -o bin/clusterlab ./cmd/clusterlab
 	@rm -f bin/clusterctl-linux-*.gz
+
+check-go:
+	@GO="$(GO)" sh hack/check-go.sh
 
 FIRST_TARGETS = build test demo test-nodes lint install
 help:
@@ -51,12 +54,14 @@ SUITE = $(GO) run ./internal/dev/suite/run $(SUITE_FLAGS)
 # their time. A second thread (-c) pays only for the runtime, since all other packages wait for it.
 NOT_INLINED = clusterctl/... github.com/... go.yaml.in/... golang.org/x/sys/... golang.org/x/crypto/ssh/... \
 	archive/... crypto/x509/... database/... debug/... go/... internal/fuzz log/... net os/... runtime/pprof testing/... text/...
-test: GOFLAGS += '-gcflags=all=-dwarf=false -c=1' $(NOT_INLINED:%='-gcflags=%=-dwarf=false -c=1 -l') \
+TEST_GCFLAGS ?= '-gcflags=all=-dwarf=false -c=1' $(NOT_INLINED:%='-gcflags=%=-dwarf=false -c=1 -l') \
 	'-gcflags=clusterctl/corosyncconf=-dwarf=false -c=1' -gcflags=runtime=-dwarf=false
-# The compiler and most tests make much garbage and keep little, hence GOGC. lint runs go vet.
+# Where make lint runs too, TEST_GCFLAGS= is faster: the linter needs all tests compiled with the ordinary flags.
+test: GOFLAGS += $(TEST_GCFLAGS)
+# The compiler and most tests make much garbage and keep little, hence GOGC. make lint has the checks of go vet.
 # Packages that mostly wait or take long begin first, and more packages run at once than there are processors.
 SLOW_TESTS = ./ssh ./internal/probe ./internal/pvekeys ./internal/script ./cluster/node ./internal/dev/sim ./cmd/clusterctl ./internal/op
-test: ## run the tests that need no lab and no root
+test: check-go ## run the tests that need no lab and no root
 	sh hack/setup.sh unit
 	GOGC=400 $(GO) test -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(SLOW_TESTS) ./...
 	@echo "All tests without a lab have passed. To test on real nodes, run as root: make test-nodes"
@@ -107,7 +112,7 @@ test-sim: ## the fixed sample of the simulator's schedules that CI runs
 # Data races in what works on many nodes at once; a few minutes. The tests of ssh mostly wait, so they begin first.
 race: ## some unit tests with the race detector
 	sh hack/setup.sh race
-	CGO_ENABLED=1 $(GO) test -race ./ssh ./cluster ./cluster/node ./cluster/operation ./cluster/operation/simtest \
+	CGO_ENABLED=1 $(GO) test -vet=off -race ./ssh ./cluster ./cluster/node ./cluster/operation ./cluster/operation/simtest \
 		$(addprefix ./cluster/internal/,access/connect/... assess/netcheck/... model/machine workload/watch execute/...) \
 		$(addprefix ./cluster/internal/change/,apply invite prepare) \
 		$(addprefix ./cluster/internal/diagnose/,doctor/... events report)
@@ -148,10 +153,9 @@ recordings: setup ## record one real cluster for each class of breakage, which m
 	$(GO) test -tags node -count=1 -parallel 3 -timeout 0 -run TestNodeDoctorRepairsDrawnBreakages -v ./test \
 		-breakages 1000 -each-breakage '$(or $(CLASS),.)' -record '$(CURDIR)/testdata/recordings'
 
-lint: ## run go vet, golangci-lint, ShellCheck and shfmt
+lint: ## run golangci-lint, which includes go vet, and ShellCheck and shfmt
 	sh hack/setup.sh lint
 	sh hack/lint-scripts.sh
-	$(GO) vet -tags node ./...
 	$(LINT) run ./...
 
 # docs/dev/performance.md has the results.
