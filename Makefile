@@ -58,7 +58,7 @@ TEST_GCFLAGS ?= '-gcflags=all=-dwarf=false -c=1' $(NOT_INLINED:%='-gcflags=%=-dw
 	'-gcflags=clusterctl/corosyncconf=-dwarf=false -c=1' -gcflags=runtime=-dwarf=false
 # Where make lint runs too, TEST_GCFLAGS= is faster: the linter needs all tests compiled with the ordinary flags.
 test: GOFLAGS += $(TEST_GCFLAGS)
-# The compiler and most tests make much garbage and keep little, hence GOGC. make lint has the checks of go vet.
+# The compiler and most tests make much garbage and keep little, hence GOGC. lint runs go vet.
 # Packages that mostly wait or take long begin first, and more packages run at once than there are processors.
 SLOW_TESTS = ./ssh ./internal/probe ./internal/pvekeys ./internal/script ./cluster/node ./internal/dev/sim ./cmd/clusterctl ./internal/op
 test: check-go ## run the tests that need no lab and no root
@@ -153,9 +153,10 @@ recordings: setup ## record one real cluster for each class of breakage, which m
 	$(GO) test -tags node -count=1 -parallel 3 -timeout 0 -run TestNodeDoctorRepairsDrawnBreakages -v ./test \
 		-breakages 1000 -each-breakage '$(or $(CLASS),.)' -record '$(CURDIR)/testdata/recordings'
 
-lint: ## run golangci-lint, which includes go vet, and ShellCheck and shfmt
+lint: ## run go vet, golangci-lint, ShellCheck and shfmt
 	sh hack/setup.sh lint
 	sh hack/lint-scripts.sh
+	$(GO) vet -tags node ./...
 	$(LINT) run ./...
 
 # docs/dev/performance.md has the results.
