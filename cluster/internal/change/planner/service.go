@@ -189,6 +189,11 @@ func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []stri
 		if !pacemaker.Runs(n.Facts) {
 			pacemaker.CheckFeatureSet(ps, v, n.Facts)
 		}
+		if s.Wait && pacemaker.RunsUnderOtherName(n) {
+			ps.AddWith(problem.CodePacemaker, n.Name,
+				howto.Step("Stop the node, and start it again", howto.Tool("stop", n.Name), howto.Tool("start", n.Name)),
+				"Pacemaker cannot join, because it was started under another node name")
+		}
 
 		nodes = append(nodes, n.Name)
 		if !view.IsActive(n) {

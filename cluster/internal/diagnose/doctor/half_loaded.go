@@ -67,7 +67,7 @@ func (d *diagnosis) howToEndRestarts(u view.Unloaded) howto.Remedy {
 func (d *diagnosis) findSplittingEdits() {
 	isCut := func(p problem.Problem) bool { return p.Code == problem.CodePartition || p.Code == problem.CodeLinkDown }
 	hasCut := slices.ContainsFunc(d.status.Problems, isCut)
-	misnamed := view.NamesOf(lists.Filter(d.v.NodesIn(view.Member), runsUnderOtherName))
+	misnamed := view.NamesOf(lists.Filter(d.v.NodesIn(view.Member), pacemaker.RunsUnderOtherName))
 	if !hasCut && len(misnamed) == 0 || len(d.v.Operations()) > 0 || len(d.overwritten) > 0 || d.isHalfRestarted {
 		return
 	}
@@ -86,17 +86,6 @@ func (d *diagnosis) findSplittingEdits() {
 			d.addSplittingEdit(u, others)
 		}
 	}
-}
-
-// runsUnderOtherName reports whether Pacemaker was started on a node whose corosync has another name for it than the cluster's file.
-// It cannot join then, and a reload does not change its name.
-func runsUnderOtherName(n *view.Node) bool {
-	if !n.IsRead() || !pacemaker.Runs(n.Facts) || pacemaker.HasJoined(n) || n.Facts.Runtime == nil {
-		return false
-	}
-	position, _ := n.Facts.Runtime.CmapValue("nodelist.local_node_pos")
-	name, isKnown := n.Facts.Runtime.CmapValue("nodelist.node." + position.Text + ".name")
-	return isKnown && name.Text != n.Conf.Name
 }
 
 // cutsNodesOff reports whether two nodes cannot talk, at least on one link, if only one of them has a change.

@@ -37,6 +37,17 @@ func HasJoined(n *view.Node) bool {
 	return n.Conf != nil && n.Facts != nil && n.Facts.Pacemaker != nil && n.Facts.Pacemaker.HasJoined(n.Conf.ID)
 }
 
+// RunsUnderOtherName reports whether Pacemaker was started on a node whose corosync has another name for it than the cluster's file.
+// It cannot join then, and a reload does not change its name.
+func RunsUnderOtherName(n *view.Node) bool {
+	if !n.IsRead() || !Runs(n.Facts) || HasJoined(n) || n.Facts.Runtime == nil {
+		return false
+	}
+	position, _ := n.Facts.Runtime.CmapValue("nodelist.local_node_pos")
+	name, isKnown := n.Facts.Runtime.CmapValue("nodelist.node." + position.Text + ".name")
+	return isKnown && name.Text != n.Conf.Name
+}
+
 func isDC(n *view.Node) bool { return HasJoined(n) && pacemakerName(n) == n.Facts.Pacemaker.DC }
 
 // pacemakerName returns the name that pacemaker has for a node on which it answers.

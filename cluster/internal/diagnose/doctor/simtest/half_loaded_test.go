@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/diagnose/doctor"
 	"clusterctl/cluster/internal/model/view"
@@ -121,5 +122,9 @@ func TestANodeThatRunsUnderAnotherNameIsRestarted(t *testing.T) {
 
 	if got, _ := repairOf(t, w, v); !slices.Equal(got, []string{"stop n2", "conf sync", "start n2"}) {
 		t.Errorf("got %q", got)
+	}
+	_, err := planner.Start(planner.ServiceSpec{Nodes: []string{"n2"}, Wait: true}, v)
+	if !problem.ProblemsOf(err).HasCode(problem.CodePacemaker, "n2") {
+		t.Errorf("start --wait would wait in vain: %v", err)
 	}
 }
