@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/access/local"
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/ceph"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -117,6 +118,7 @@ func (r *removeRun) plan(ctx context.Context) (err error) {
 	v := r.task.View.inner()
 	if r.task.Plan, err = r.makePlan(v); err == nil {
 		pacemaker.WarnOfReferences(ctx, &r.task.Plan.Notes, v, r.nodes, r.names)
+		ceph.WarnOfRemoval(ctx, &r.task.Plan.Notes, v, r.nodes, v.Named(r.names))
 	}
 	return err
 }

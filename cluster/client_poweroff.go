@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
 )
 
 // PowerOff moves the work away from nodes, stops them, and switches them off when the call
@@ -21,7 +22,10 @@ import (
 //
 // With s.All it stops the whole cluster. If that is refused or fails, the reasons become warnings, and the nodes
 // stop their workloads and switch off by themselves. With s.Within they are off after that time, which does not
-// count the time that Approve takes. Nothing cancels that after Approve, not even the end of ctx.
+// count the time that Approve takes. Nothing cancels that after Approve, not even the end of ctx. If another call has
+// begun such a power-off, this one only adds its own time limit to it.
+//
+// Ceph gets the flag noout until its OSDs are back. The nodes of its monitors go down after the others, and s.Last after all.
 //
 // A member that is not reached is not switched off, which is an error. Without s.Within, a refusal is then final.
 func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
@@ -37,6 +41,8 @@ func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s ServiceS
 		return c.powerOffAll(ctx, seeds, s)
 	case s.Within > 0:
 		ps.Add(problem.CodeBadOption, "", "", "--within requires --all")
+	case s.Last != "":
+		ps.Add(problem.CodeBadOption, "", "", "--last requires --all")
 	default:
 		return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 			return planPowerOff(ctx, v.inner(), nodes, s)
@@ -47,7 +53,7 @@ func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s ServiceS
 
 func planPowerOff(ctx context.Context, v *view.View, nodes map[string]node.Node, s ServiceSpec) (*node.Plan, error) {
 	chosen, surveys, err := surveyForStop(ctx, v, nodes, s, "stop")
-	if err == nil && !s.All {
+	if err == nil {
 		err = surveys.AskGuests(ctx, v, nodes)
 	}
 	if err != nil {
@@ -86,19 +92,21 @@ func (c *Client) tryPowerOffAll(ctx context.Context, seeds []node.PlanNode, s Se
 		return t, err
 	}
 
-	refusal := c.planInTime(ctx, t, nodes, s)
+	surveys, refusal := c.planInTime(ctx, t, nodes, s, chosen)
 	if ctx.Err() != nil {
 		return t, ctx.Err()
 	}
 
+	order := upgrade.NewOrder(s, t.View.inner(), chosen, surveys)
 	unreached := upgrade.MembersLeftOn(t.View.inner(), chosen)
 	leftOn := unreached.Err()
 	if refusal != nil {
 		if leftOn != nil && s.Within == 0 {
 			return t, refusal
 		}
-		t.Plan = upgrade.LastResort(t.View.inner(), chosen, refusal)
+		t.Plan = upgrade.LastResort(t.View.inner(), chosen, order, refusal)
 	}
+	t.Plan.Notes = append(t.Plan.Notes, order.Notes...)
 	t.Plan.Notes = append(t.Plan.Notes, upgrade.DeadlineNotes(start, s.Within)...)
 	for _, p := range unreached { // the admin must know before the question
 		t.Plan.Notes.Report(true, p)
@@ -115,13 +123,19 @@ func (c *Client) tryPowerOffAll(ctx context.Context, seeds []node.PlanNode, s Se
 		client:  c,
 		start:   start.Add(time.Since(asked)), // the time for the question does not count
 		within:  s.Within,
+		order:   order.Machines(),
 		nodes:   maps.Clone(nodes),
 		names:   lastStep.Do.Nodes,
 		targets: t.Plan.Nodes,
 	}
-	if refusal != nil {
+	switch {
+	case off.armOrJoin(ctx):
+		c.warn(problem.New(problem.Warning, problem.CodeRunning, "", "",
+			"the cluster is already being powered off; that shutdown continues, and the earlier deadline applies"))
+		err = off.armRemaining(ctx)
+	case refusal != nil:
 		err = off.takeOverNow(ctx)
-	} else {
+	default:
 		err = c.tryPlannedPowerOff(ctx, t, nodes, off)
 	}
 
@@ -138,6 +152,7 @@ func (c *Client) tryPowerOffAll(ctx context.Context, seeds []node.PlanNode, s Se
 func chooseForPowerOff(s ServiceSpec, v *view.View) ([]*view.Node, error) {
 	var ps problem.Problems
 	chosen := planner.ChooseNodes(s, &ps, v, "stop")
+	upgrade.CheckLast(&ps, s, v)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
@@ -150,21 +165,27 @@ func chooseForPowerOff(s ServiceSpec, v *view.View) ([]*view.Node, error) {
 }
 
 // planInTime makes and checks the plan of a task. No timer runs yet, so a node that hangs must not hold that up.
-func (c *Client) planInTime(ctx context.Context, t *Task, nodes map[string]node.Node, s ServiceSpec) (err error) {
+// It returns the surveys of the nodes that have answered, also if the plan is refused.
+func (c *Client) planInTime(
+	ctx context.Context, t *Task, nodes map[string]node.Node, s ServiceSpec, chosen []*view.Node,
+) (upgrade.Surveys, error) {
 	if s.Within > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, s.Within/4)
 		defer cancel()
 	}
 
-	t.Plan, err = planPowerOff(ctx, t.View.inner(), nodes, s)
+	surveys, err := upgrade.Read(ctx, chosen, nodes, "stop")
+	if err == nil {
+		t.Plan, err = upgrade.PowerOff(s, t.View.inner(), chosen, surveys)
+	}
 	if err == nil {
 		err = c.checkPlan(ctx, t, nodes)
 	}
 	if ctx.Err() != nil {
-		return errOutOfTime
+		return surveys, errOutOfTime
 	}
-	return err
+	return surveys, err
 }
 
 // tryPlannedPowerOff carries out the plan of a task, and hands over to the nodes if that fails.
@@ -173,12 +194,10 @@ func (c *Client) tryPlannedPowerOff(ctx context.Context, t *Task, nodes map[stri
 	planCtx := ctx
 	stopWatching := func() bool { return true }
 	if off.within > 0 {
-		deadline := upgrade.NewDeadline(off.start, off.within)
-		off.warnOf(off.arm(ctx, deadline, off.names))
 		t.Plan.Pauses = true // a rollback would start again what is about to be switched off
 
 		var cancel context.CancelFunc
-		planCtx, cancel = context.WithDeadlineCause(ctx, deadline.TakeOver.Add(-time.Second), errOutOfTime) // timers round down
+		planCtx, cancel = context.WithDeadlineCause(ctx, off.deadline().TakeOver.Add(-time.Second), errOutOfTime) // timers round down
 		defer cancel()
 		stopWatching = context.AfterFunc(planCtx, func() { _ = handOver() }) // the executor may take a while to return
 	}
@@ -206,18 +225,45 @@ type powerOffTimers struct {
 	client  *Client
 	start   time.Time
 	within  time.Duration
+	order   op.Order
 	names   []string
 	targets []node.PlanNode
 	nodes   map[string]node.Node
-	armed   sync.Map // has the names of the nodes on which a timer runs
+	armed   sync.Map // has the names of the nodes on which a timer runs, and whether another call had started one there
+}
+
+func (p *powerOffTimers) deadline() upgrade.Deadline {
+	d := upgrade.NewDeadline(p.start, p.within)
+	d.Order = p.order
+	return d
+}
+
+// armOrJoin starts the timers of a power-off that has a time limit. It reports whether another call leads the power-off. Of
+// several calls at once, that is the one which was first on the first node.
+func (p *powerOffTimers) armOrJoin(ctx context.Context) (hasJoined bool) {
+	if p.within == 0 {
+		return false
+	}
+	p.warnOf(p.arm(ctx, p.deadline(), p.names))
+	for _, name := range p.names {
+		if hadTimer, isArmed := p.armed.Load(name); isArmed {
+			return hadTimer.(bool)
+		}
+	}
+	return false
+}
+
+// armRemaining tries again on the nodes that have no timer.
+func (p *powerOffTimers) armRemaining(ctx context.Context) error {
+	return p.arm(ctx, p.deadline(), lists.Filter(p.names, func(name string) bool { return !p.isArmed(name) }))
 }
 
 // arm starts a timer on nodes. It fails for those that are left without any, and warns of those that keep an earlier one.
 func (p *powerOffTimers) arm(ctx context.Context, d upgrade.Deadline, names []string) error {
 	return node.Each(names, func(name string) error {
-		err := node.WrapError(name, d.Arm(context.WithoutCancel(ctx), p.nodes[name]))
-		if err == nil {
-			p.armed.Store(name, true)
+		hadTimer, err := d.Arm(context.WithoutCancel(ctx), p.nodes[name])
+		if err = node.WrapError(name, err); err == nil {
+			p.armed.Store(name, hadTimer)
 		} else if p.isArmed(name) {
 			p.warnOf(err)
 			return nil
@@ -250,20 +296,18 @@ func (p *powerOffTimers) handOver(ctx context.Context) error {
 
 	isArmedButLost := func(name string) bool { return reached[name] == nil && p.isArmed(name) }
 	if slices.ContainsFunc(p.names, isArmedButLost) {
-		d := upgrade.NewDeadline(p.start, p.within)
 		p.warnOf(err)
 		p.client.warn(problem.New(problem.Warning, problem.CodeUnreachable, "", "",
 			"could not reconnect to all nodes; each node will begin shutting itself down in %s, as originally scheduled",
-			max(0, time.Until(d.TakeOver)).Round(time.Second)))
-		unarmed := lists.Filter(p.names, func(name string) bool { return !p.isArmed(name) })
-		return p.arm(ctx, d, unarmed)
+			max(0, time.Until(p.deadline().TakeOver)).Round(time.Second)))
+		return p.armRemaining(ctx)
 	}
 	return p.takeOverNow(ctx)
 }
 
 // takeOverNow starts a timer on each node that makes it take over at once.
 func (p *powerOffTimers) takeOverNow(ctx context.Context) error {
-	d := upgrade.NewDeadline(p.start, p.within)
+	d := p.deadline()
 	d.TakeOver = time.Now()
 	return p.arm(ctx, d, p.names)
 }

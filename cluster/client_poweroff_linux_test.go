@@ -29,6 +29,8 @@ type powerOffRig struct {
 	breaks   map[string]int // how often the connections to a node have broken
 	noTimer  string         // the node that cannot start a timer
 	hanging  string         // the node to which connecting takes for ever
+	isLate   bool           // another call has started timers already
+	order    []string       // as the latest timer was given it
 }
 
 func newPowerOffRig(t *testing.T) *powerOffRig {
@@ -100,7 +102,11 @@ func (n timerNode) StartProgram(ctx context.Context, _ string, args ...string) (
 		timer += ", forced"
 	}
 	n.rig.timers[n.Name()] = append(n.rig.timers[n.Name()], timer)
+	n.rig.order = args[5:]
 	n.rig.mu.Unlock()
+	if n.rig.isLate {
+		return ssh.Local(n.Name(), false).Program(ctx, "echo joined")
+	}
 	return ssh.Local(n.Name(), false).Program(ctx, "echo armed")
 }
 
@@ -132,7 +138,7 @@ func TestTheNodesTakeOverAPowerOffThatCannotBeFinished(t *testing.T) {
 		{name: "the plan works", within: time.Hour, plan: succeeds, want: []string{"later, forced"}},
 		{name: "the plan fails", within: time.Hour, plan: fails, want: []string{"later, forced", "now, forced"}},
 		{name: "the plan hangs", within: time.Hour, plan: hangs, want: []string{"later, forced", "now, forced"}},
-		{name: "the plan is refused", within: time.Hour, plan: succeeds, isRefused: true, want: []string{"now, forced"}},
+		{name: "the plan is refused", within: time.Hour, plan: succeeds, isRefused: true, want: []string{"later, forced", "now, forced"}},
 		{name: "there is no time for the plan", within: 10 * time.Second, plan: hangs, want: []string{"now, forced", "now, forced"}},
 		{name: "Ctrl-C", within: time.Hour, plan: isInterrupted, want: []string{"later, forced", "now, forced"}},
 		{name: "no limit", plan: succeeds},
@@ -190,7 +196,7 @@ func TestTheNodesTakeOverAPowerOffTogether(t *testing.T) {
 }
 
 func TestAPowerOffFailsForAMachineThatStaysOn(t *testing.T) {
-	now, later := []string{"now, forced"}, []string{"later, forced"}
+	now, later := []string{"later, forced", "now, forced"}, []string{"later, forced"}
 	isDeaf := func(r *powerOffRig) { r.world.Machine("n4").Deaf = true }
 	for _, tt := range []struct {
 		name      string
@@ -222,11 +228,61 @@ func TestAPowerOffFailsForAMachineThatStaysOn(t *testing.T) {
 	}
 }
 
+func TestASecondCallJoinsThePowerOffThatIsUnderWay(t *testing.T) {
+	for name, isRefused := range map[string]bool{"its plan would work": false, "its plan is refused": true} {
+		runInBubble(t, name, func(t *testing.T, r *powerOffRig) {
+			if r.isLate = true; isRefused {
+				r.refusePlan()
+			}
+			r.Execute = func(context.Context, *node.Plan, map[string]node.Node) error {
+				t.Error("the second call runs its plan")
+				return nil
+			}
+			if task, err := r.powerOff(t.Context(), time.Hour); err != nil || !task.Done {
+				t.Errorf("done: %v; error: %v", task.Done, err)
+			}
+			r.checkTimers(t, []string{"later, forced"}, "n1", "n2", "n3", "n4")
+		})
+	}
+}
+
+func TestTheTimersKnowWhichMachineGoesDownLast(t *testing.T) {
+	for _, tt := range []struct {
+		name, last string
+		spoil      func(*powerOffRig)
+		want       string // the rank and the first address of each machine
+		code       problem.Code
+	}{
+		{name: "none", want: "0,10.0.0.1 0,10.0.0.2 0,10.0.0.3 0,10.0.0.4"},
+		{name: "by name", last: "n2", want: "0,10.0.0.1 0,10.0.0.3 0,10.0.0.4 2,10.0.0.2"},
+		{name: "the plan is refused", last: "2", spoil: (*powerOffRig).refusePlan, want: "0,10.0.0.1 0,10.0.0.3 0,10.0.0.4 2,10.0.0.2"},
+		{name: "it is dead", last: "n4", spoil: func(r *powerOffRig) { r.world.Lose("n4") }, want: "0,10.0.0.1 0,10.0.0.2 0,10.0.0.3"},
+		{name: "it is no node", last: "n9", code: problem.CodeNoSuchNode},
+	} {
+		runInBubble(t, tt.name, func(t *testing.T, r *powerOffRig) {
+			if tt.spoil != nil {
+				tt.spoil(r)
+			}
+			_, err := r.PowerOff(t.Context(), fromN1, cluster.ServiceSpec{All: true, Within: time.Hour, Last: tt.last})
+			if tt.code == "" && err != nil || tt.code != "" && !problem.ProblemsOf(err).HasCode(tt.code, tt.last) {
+				t.Errorf("got %v", err)
+			}
+			var got []string
+			for _, machine := range r.order {
+				got = append(got, strings.Join(strings.Split(machine, ",")[:2], ","))
+			}
+			if strings.Join(got, " ") != tt.want {
+				t.Errorf("got the order %q, want %q", r.order, tt.want)
+			}
+		})
+	}
+}
+
 func TestThePlanOfAPowerOffNamesItsDeadline(t *testing.T) {
 	for within, want := range map[time.Duration][]string{
 		0:               nil,
-		5 * time.Minute: {"anything that is still running after 4m50s will be killed"},
-		12 * time.Second: {
+		5 * time.Minute: {"anything that is still running after 4m40s will be killed"},
+		14 * time.Second: {
 			"anything that is still running after 2s will be killed", "there is not enough time left to stop the workloads cleanly",
 		},
 	} {

@@ -16,7 +16,7 @@ import (
 // Two copies need min_size 1, or no OSD could ever stop.
 const cephConf = `[global]
 fsid = 6f1c2a9e-41d7-4b53-9c08-2e7d5a3b8f10
-mon_host = 10.99.10.11, 10.99.10.12, 10.99.10.13
+mon_host = %s
 public_network = 10.99.10.0/24
 auth_allow_insecure_global_id_reclaim = false
 osd_pool_default_size = 2
@@ -36,10 +36,10 @@ ceph-authtool -C ceph.client.admin.keyring -g -n client.admin \
   --cap mon 'allow *' --cap osd 'allow *' --cap mgr 'allow *' --cap mds 'allow *'
 ceph-authtool -C mon.keyring -g -n mon. --cap mon 'allow *' --import-keyring ceph.client.admin.keyring`
 
-// startMonitor, like the scripts below, follows Ceph's "Manual Deployment".
-const startMonitor = `set -e; me=$(hostname); systemctl -q mask --now ceph-crash
-monmaptool --create --fsid "$(ceph-conf fsid)" --enable-all-features $(for i in 1 2 3; do
-  echo "--addv n$i [v2:10.99.10.1$i:3300,v1:10.99.10.1$i:6789]"; done) /tmp/monmap
+// startMonitor, like the scripts below, follows Ceph's "Manual Deployment". Node nI has the address 10.99.10.1I.
+const startMonitor = `set -e; me=$(hostname)
+monmaptool --create --fsid "$(ceph-conf fsid)" --enable-all-features $(for ip in $(ceph-conf mon_host); do
+  echo "--addv n${ip##*.1} [v2:$ip:3300,v1:$ip:6789]"; done) /tmp/monmap
 ceph-mon --mkfs -i $me --monmap /tmp/monmap --keyring /etc/ceph/mon.keyring
 chown -R ceph: /var/lib/ceph /var/log/ceph; systemctl -q enable --now ceph-mon@$me`
 
@@ -69,14 +69,26 @@ func newCephSite(t *testing.T) cephSite {
 	all := newSite(t, lab.Options{Nodes: 4, Links: 1, DiskMiB: 1024, Packages: []string{"ceph-mon", "ceph-mgr", "ceph-osd", "ceph-mds"}})
 	s := cephSite{&site{all.Part("n1", "n2", "n3"), t, all.home}, all.Node("n4")}
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(0).String(), "--token", "5000") // Ceph starts with a burst
+	s.installCeph(all, "n1", "n2", "n3")
+	return s
+}
 
-	all.each(func(n *lab.Node) error { return n.WriteFile("/etc/ceph/ceph.conf", []byte(cephConf), 0o644) })
+// installCeph gives each node of the cluster an OSD, and some of them a monitor. All machines become clients.
+func (s cephSite) installCeph(all *site, monitors ...string) {
+	s.t.Helper()
+	var addresses []string
+	for _, name := range monitors {
+		addresses = append(addresses, s.Node(name).Addr(0).String())
+	}
+	conf := fmt.Appendf(nil, cephConf, strings.Join(addresses, " "))
+	all.each(func(n *lab.Node) error { return n.WriteFile("/etc/ceph/ceph.conf", conf, 0o644) })
 	s.on("n1", makeCephKeys)
 	for _, file := range []string{"/etc/ceph/ceph.client.admin.keyring", "/etc/ceph/mon.keyring"} {
 		keys := []byte(s.on("n1", "cat "+file))
 		all.each(func(n *lab.Node) error { return n.WriteFile(file, keys, 0o600) })
 	}
-	s.onEach(startMonitor)
+	s.onEach("systemctl -q mask --now ceph-crash")
+	(&site{s.Part(monitors...), s.t, s.home}).onEach(startMonitor)
 	for _, name := range []string{"n1", "n2"} {
 		s.on(name, startCephDaemon("mgr", "osd 'allow *' mds 'allow *'"))
 	}
@@ -86,7 +98,6 @@ func newCephSite(t *testing.T) cephSite {
 	s.ceph("osd pool application enable data test")
 	s.awaitClean()
 	s.ceph("config set mon mon_osd_down_out_interval 5") // an OSD is also down while it is made
-	return s
 }
 
 // ceph runs the program ceph on the client.

@@ -23,9 +23,9 @@ type guestSite struct {
 }
 
 // newGuestSite starts VMs on their nodes. None has onboot.
-func newGuestSite(t *testing.T, homes map[int]string) guestSite {
+func newGuestSite(t *testing.T, homes map[int]string, packages ...string) guestSite {
 	t.Helper()
-	s := guestSite{newPVESite(t, 3), homes, map[int]counter{}}
+	s := guestSite{newPVESite(t, 3, packages...), homes, map[int]counter{}}
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
 	s.prepareForGuests()
 	commands := map[string]string{}

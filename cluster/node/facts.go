@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -72,6 +73,10 @@ type Facts struct {
 
 	SBDSettings       SBDSettings // sbd's defaults if there are none
 	NoWatchdogFencing bool        // sbd runs, and pacemaker has no stonith-watchdog-timeout
+
+	HoldsNoout bool     // a power-off has set Ceph's noout flag, and a unit on this node waits to clear it
+	DownOSDs   []string // the OSDs that this unit waits for, such as osd.3
+	CephFault  string   // why Ceph does not answer it
 
 	KeyUnloaded bool // the authkey was written after corosync last read it
 
@@ -268,6 +273,9 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	f.DrainedBy = text("drained")
 	_, f.IsDrainedByHand = sec["drained-by-hand"]
 	_, f.IsParked = sec["parked"]
+	_, f.HoldsNoout = sec["noout-down"]
+	f.CephFault = text("noout-fault")
+	f.DownOSDs = slices.Collect(strings.FieldsSeq(text("noout-down")))
 	certified, asked := sec["certified"]
 	f.Certified = asked && certified.status == 0
 	f.SBDSettings = ParseSBDSettings(text("sbd"))

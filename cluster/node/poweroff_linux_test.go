@@ -9,10 +9,11 @@ import (
 	"clusterctl/internal/script"
 )
 
-// runPowerOff runs shell code with the functions of poweroff.sh. dir takes the place of /etc/pve and of the journal.
+// runPowerOff runs shell code with the functions of poweroff.sh. dir takes the place of the directories that these use.
 func runPowerOff(t *testing.T, dir, code string) string {
 	t.Helper()
-	source := strings.NewReplacer("/etc/pve", dir, node.JournalDir, dir).Replace(script.Change("poweroff.sh"))
+	source := strings.NewReplacer("/etc/pve", dir, node.JournalDir, dir, "/run/clusterctl-", dir+"/", "/etc/systemd/system", dir+"/units",
+		"/usr/lib/systemd", dir, "/proc/mounts", dir+"/mounts").Replace(script.Change("poweroff.sh"))
 	stubs := map[string]string{"systemctl": "exit 1", "systemd-run": "exit 1", "poweroff": "exit 1", "sync": ""}
 	return string(nodetest.RunScript(t, source, stubs, "eval", "cd "+dir+alreadyDecoded+code))
 }
@@ -55,7 +56,7 @@ func TestAPowerOffEnablesPacemakerAgainWhereAnUpgradeHasDisabledIt(t *testing.T)
 }
 
 func TestAForcedPowerOffDisarmsSbdBeforeItFreezesPacemaker(t *testing.T) {
-	got := runPowerOff(t, t.TempDir(), `timeout() { echo "${*:4}"; }; sleep() { :; }; poweroff() { :; }; force_poweroff`)
+	got := runPowerOff(t, t.TempDir(), `timeout() { echo "${*:4}"; }; sleep() { :; }; poweroff() { :; }; force_poweroff 0`)
 	if !strings.Contains(got, "--signal=TERM sbd\nsystemctl kill --signal=STOP pacemaker\n") {
 		t.Errorf("got %q", got)
 	}

@@ -129,6 +129,7 @@ const (
 	CodePackages       Code = "packages"
 	CodeNewRelease     Code = "new-release"
 	CodeCeph           Code = "ceph"
+	CodeCephNoout      Code = "ceph-noout"
 	CodeNetwork        Code = "network"
 
 	CodeUnreachable Code = "unreachable"
@@ -300,6 +301,7 @@ func CodeTable() []CodeInfo {
 		{CodeCannotFence, Finding, "fencing is enabled, but a node has no working fence device, or Pacemaker failed to fence a node"},
 		{CodeCannotRun, Finding, "all nodes are in standby, or a Pacemaker resource is not allowed to run on any node"},
 		{CodeLeftMove, Finding, "a cli-ban or cli-prefer constraint is left over from moving a resource"},
+		{CodeCephNoout, Finding, "the noout flag from a power-off is still set, because Ceph is not completely back"},
 		{CodeDrained, Finding, "a node was left in standby by upgrade, reboot or stop --poweroff"},
 		{CodePacemaker, Refused, "Pacemaker has failed, is not responding, has not joined the cluster, or still lists a removed node"},
 		{CodeResource, Refused, "a Pacemaker resource has failed, or the effect on a resource cannot be predicted"},

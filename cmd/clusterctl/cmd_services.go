@@ -47,7 +47,8 @@ machine. A node whose corosync.conf differs from the cluster's is not started.
 Use --all to start the whole cluster, for example after a power outage. If a
 node fails to start, the other nodes are still started and keep running, and the
 failures are listed at the end. The exit code is 0 only if all nodes are running
-and the cluster is quorate.
+and the cluster is quorate. If stop --all --poweroff has set Ceph's noout flag,
+--all also waits up to two minutes for the OSDs.
 
 To bring back a parked node, specify it by name; --all skips parked nodes. The
 node receives the current corosync.conf and authkey, rejoins, and then gets its
@@ -98,7 +99,9 @@ asks for confirmation. Use --yes in scripts.
 --all --poweroff is intended for UPS shutdown scripts. Every reachable node is
 powered off by the --within deadline, forcibly if necessary, regardless of any
 other activity in the cluster. Once confirmed, this cannot be canceled with
-Ctrl-C, unless --within is 0.
+Ctrl-C, unless --within is 0. Several calls at once become one shutdown. Ceph
+gets the noout flag until its OSDs are back, and the nodes with its monitors go
+down after the others. The --last node goes down after all of them.
 
 ` + forceSuccessorHelp + `
 
@@ -110,8 +113,8 @@ which can leave a migrating VM paused.`,
   clusterctl stop --all
   # drain a node and power it off; start takes it out of standby again
   clusterctl stop n3 --poweroff
-  # in a UPS script, power off all nodes within three minutes
-  clusterctl stop --all --poweroff --yes --within 3m`,
+  # in a UPS script, power off all nodes within three minutes, n1 last
+  clusterctl stop --all --poweroff --yes --within 3m --last n1`,
 		ValidArgsFunction: sh.target.completeNodes(-1),
 		RunE:              o.runStop,
 	}
@@ -123,6 +126,9 @@ which can leave a migrating VM paused.`,
 	addGuestMoveFlags(sh.target, c, &o.spec.GuestOptions)
 	c.Flags().DurationVar(&o.spec.Within, "within", 5*time.Minute,
 		"with --all --poweroff, power off all nodes within this `DURATION`; 0 means no limit")
+	c.Flags().StringVar(&o.spec.Last, "last", "",
+		"with --all --poweroff, power off this `NODE` last, because it switches the UPS off (default: this machine)")
+	completeFlag(c, "last", sh.target.completeNodes(-1))
 	c.Flags().BoolVar(&o.spec.All, "all", false, "stop all nodes in the cluster")
 	return c
 }
@@ -130,8 +136,10 @@ which can leave a migrating VM paused.`,
 func (o *serviceOptions) runStop(c *cobra.Command, args []string) error {
 	o.spec.Nodes = args
 	if !o.powerOff || !o.spec.All {
-		if c.Flags().Changed("within") {
-			return usage(c, errors.New("--within requires --all and --poweroff"))
+		for _, name := range []string{"within", "last"} {
+			if c.Flags().Changed(name) {
+				return usage(c, errors.New("--"+name+" requires --all and --poweroff"))
+			}
 		}
 		o.spec.Within = 0
 	}
@@ -307,15 +315,16 @@ func (o *serviceOptions) changeServices(c *cobra.Command, call changeCall[cluste
 	if o.ui.json() {
 		return o.ui.printJSON(nodesChangeDocument{Cluster: t.Plan.Cluster, Nodes: nodes, Changed: t.Done})
 	}
-	if !t.Done {
+	if !t.Done || len(nodes) == 0 {
 		return o.ui.printf("nothing to %s\n", verb)
 	}
 	past := map[string]string{"start": "started", "stop": "stopped", "restart": "restarted", "enable": "enabled", "disable": "disabled"}[verb]
 	return o.ui.printf("%s: %s\n", past, o.ui.nodeList(nodes, ", "))
 }
 
-// isClusterWide reports whether a step waits for Proxmox VE's tasks or for Pacemaker, or sets Pacemaker's mode. That
+// isClusterWide reports whether a step waits for Proxmox VE's tasks, Ceph or Pacemaker, or sets Pacemaker's mode. That
 // changes no node's services.
 func isClusterWide(s node.Step) bool {
-	return s.Do.HasOp(op.KindAwaitTasks) || s.Do.One && (s.Do.HasOp(op.KindAwaitIdle) || s.Do.HasOp(op.KindSetMaintenance))
+	isWait := s.Do.HasOp(op.KindAwaitTasks) || s.Do.HasOp(op.KindReleaseOSDs)
+	return isWait || s.Do.One && (s.Do.HasOp(op.KindAwaitIdle) || s.Do.HasOp(op.KindSetMaintenance))
 }

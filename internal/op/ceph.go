@@ -19,6 +19,8 @@ const (
 	KindAwaitCephDaemons  Kind = "cephback"
 	KindAwaitCephClean    Kind = "cephclean"
 	KindWarnOfOldCeph     Kind = "cephold"
+	KindHoldOSDs          Kind = "holdosds"
+	KindReleaseOSDs       Kind = "releaseosds"
 )
 
 var cephKinds = table{
@@ -35,6 +37,11 @@ var cephKinds = table{
 	},
 	KindAwaitCephClean: {file: "ceph_ops.sh", pendingLimit: cephLimit, remedy: cephRemedy},
 	KindWarnOfOldCeph:  {file: "ceph_ops.sh"},
+	KindHoldOSDs:       {file: "ceph_noout.sh"},
+	KindReleaseOSDs: {
+		file: "ceph_noout.sh", pendingLimit: osdStartLimit,
+		remedy: howto.Step("The flag is cleared automatically when all OSDs are back. To see what is missing, run", howto.Tool("status")),
+	},
 }
 
 var cephRemedy = howto.Step("Check the health of Ceph on any Ceph node", howto.Shell("ceph health detail"))
@@ -63,6 +70,12 @@ func AwaitCephClean(degraded uint32) Op { return Op{Kind: KindAwaitCephClean, N:
 
 // WarnOfOldCeph warns of daemons on this node whose program an update has replaced.
 func WarnOfOldCeph() Op { return Op{Kind: KindWarnOfOldCeph} }
+
+// HoldOSDs sets noout for all OSDs before the whole cluster is powered off. After the next boot the node clears the flag by itself.
+func HoldOSDs() Op { return Op{Kind: KindHoldOSDs} }
+
+// ReleaseOSDs waits until the flag of HoldOSDs is cleared, which happens when all OSDs are up.
+func ReleaseOSDs() Op { return Op{Kind: KindReleaseOSDs} }
 
 // DaemonsOf returns the daemons that the constructor of an Op was given.
 func DaemonsOf(o Op) []string { return strings.Fields(o.Name) }

@@ -48,6 +48,7 @@ const (
 	updateLimit    = 4 * time.Hour    // the package manager is never ended; the run only stops waiting for it
 	migrationLimit = 24 * time.Hour   // local disks are copied
 	cephLimit      = 30 * time.Minute // Ceph recovers what was written while a node was down
+	osdStartLimit  = 2 * time.Minute  // the OSDs of machines that have booted
 )
 
 type table map[Kind]kindSpec

@@ -19,6 +19,20 @@ look_at_access() {
   put_answer fsid print_fsid
 }
 
+# look_at_removal [all]: with "all", Ceph also says which daemons each host has. A node that is only a client does not ask.
+look_at_removal() {
+  local daemons
+  daemons=$(list_ceph_daemons)
+  put ceph-daemons 0 "$daemons"
+  if [[ -n $daemons && -n ${1-} ]]; then
+    put_answer hosts print_hosts
+  fi
+}
+
+print_hosts() {
+  ask_ceph node ls --format json && echo "$ceph_answer"
+}
+
 look_at_stop() { # DAEMON...
   put_answer yes can_ceph_spare "$@"
 }

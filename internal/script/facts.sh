@@ -189,6 +189,10 @@ file keyowed /var/lib/clusterctl/keyowed
 [ ! -e /var/lib/clusterctl/drained ] || put drained 0 "$(</var/lib/clusterctl/drained)"
 [ ! -e /var/lib/clusterctl/drained-by-hand ] || put drained-by-hand 0 ''
 [ ! -e /var/lib/clusterctl/displaced ] || file displaced /var/lib/clusterctl/displaced
+if [ -e /var/lib/clusterctl/noout ]; then
+  file noout-down /run/clusterctl-noout/down
+  file noout-fault /run/clusterctl-noout/fault
+fi
 ! glob_matches /etc/systemd/system/*.service.d/clusterctl-parked.conf || put parked 0 ''
 ! glob_matches /var/lib/clusterctl/invite/*/key || put invitations 0 ''
 if [ -d /run/NetworkManager ] || glob_matches /etc/netplan/*.yaml; then

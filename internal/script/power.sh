@@ -1,5 +1,5 @@
 # The Ops that reboot a node, or switch it off.
-# Needs: ceph_ops.sh dependents.sh drain.sh guests.sh units.sh updates.sh
+# Needs: ceph_ops.sh dependents.sh drain.sh guests.sh poweroff_order.sh units.sh updates.sh
 
 op_reboot() { # succeeds only in another boot than the one that it has noted, or if no reboot is needed
   local boot_id reason noted_id=''
@@ -40,7 +40,9 @@ op_staysup() {
   fi
 }
 
-op_poweroff() { # only in the boot that it has noted: a node that has been switched on again stays on
+# op_poweroff: only in the boot that it has noted: a node that has been switched on again stays on. For the whole cluster,
+# the name has the order.
+op_poweroff() {
   local boot_id noted_id=''
   read -r boot_id </proc/sys/kernel/random/boot_id || return 1
   { read -r noted_id <"$ENTRY/boot"; } 2>/dev/null
@@ -53,7 +55,12 @@ op_poweroff() { # only in the boot that it has noted: a node that has been switc
     check_guests_unchanged || return 1
   fi
   write_lines "$ENTRY/boot" "$boot_id" || return 1
-  after_disconnect poweroff || return 1
+  if [ -z "$name" ]; then
+    after_disconnect poweroff || return 1
+  else
+    # shellcheck disable=SC2086 # a list of words
+    power_off_in_order $name || return 1
+  fi
 }
 
 op_stopall() { # what pve-guests.service does at a shutdown. That unit refuses to be stopped by hand

@@ -1,53 +1,97 @@
 # What a node does by itself for stop --all --poweroff. It needs neither clusterctl nor the node's lock, and uses the
 # functions of the Ops. All times are seconds from the call of arm_poweroff.
-# Needs: ceph_ops.sh ha.sh power.sh pve.sh units.sh
+# Needs: ceph_noout.sh ceph_ops.sh ha.sh power.sh poweroff_order.sh program.sh pve.sh units.sh
 
-# arm_poweroff TAKE-OVER SHUT-DOWN FORCE: starts a unit that runs await_poweroff. FORCE is "never" without a time limit.
-# Each call has its own unit, so the earliest time counts.
+# arm_poweroff TAKE-OVER SHUT-DOWN FORCE TURN MACHINE...: starts a unit that runs await_poweroff. FORCE is "never" without a
+# time limit. TURN is the time between two ranks once they are late. Each call has its own unit, so the earliest time counts.
+# It prints "armed" for the first call since the boot, and "joined" for the others.
 arm_poweroff() {
   local script
+  note_order "${@:5}" || return
   script=$(mktemp /run/clusterctl-deadline-XXXXXX) || return
-  {
-    # shellcheck disable=SC2090 # HA_SHUTDOWN is only copied
-    declare -p JOURNAL UPDATE_UNIT HA_MOVING HA_ACTIVE HA_SHUTDOWN
-    declare -f
-    echo 'await_poweroff "$@"'
-  } >"$script" || return
+  print_program await_poweroff >"$script" || return
   # Without the default dependencies, the unit outlasts a shutdown that hangs.
   systemd-run --quiet --collect --unit="${script##*/}" --description='clusterctl stop --all --poweroff' \
-    -p DefaultDependencies=no /bin/bash "$script" "$@" || return
+    -p DefaultDependencies=no -p SyslogIdentifier=clusterctl /bin/bash "$script" "${@:1:4}" || return
   systemctl stop clusterctl-reboot 2>/dev/null # the machine would come back without the unit
-  echo armed
+  if mkdir "$POWEROFF_STATE/armed" 2>/dev/null || [ ! -d "$POWEROFF_STATE/armed" ]; then
+    echo armed
+  else
+    echo joined
+  fi
 }
 
-await_poweroff() { # TAKE-OVER SHUT-DOWN FORCE: the main process of the unit
-  local take_over=$1 shut_down=$2 force=$3
-  export LC_ALL=C
+await_poweroff() { # TAKE-OVER SHUT-DOWN FORCE TURN: the main process of the unit
+  local take_over=$1 shut_down=$2 force=$3 turn=$4
+  for_earlier_machines find_probe &
+  stop_releasing_osds &
   # sbd resets a node that loses quorum while it has resources, so the others stay with it to the end.
   if [ "$force" != never ] && is_unit_up sbd; then
     shut_down=$force
   fi
-  { sleep "$take_over" && shut_down_in_order $((shut_down - take_over)); } &
+  { sleep "$take_over" && shut_down_in_order "$shut_down" "$force" "$turn"; } &
   if [ "$force" = never ]; then
     wait
   else
     sleep "$force"
-    force_poweroff
+    force_poweroff "$turn"
   fi
 }
 
-shut_down_in_order() { # SECONDS: how long the workloads of all nodes have to stop
-  local deadline=$((SECONDS + $1))
+# shut_down_in_order SHUT-DOWN FORCE TURN: has the order of the plan. The workloads of all nodes have until SHUT-DOWN to stop.
+shut_down_in_order() {
+  local shut_down=$1 force=$2 turn=$3 stopping
   echo "stopping the workloads"
-  end_rolling_operations
-  stop_workloads &
+  stop_once &
+  stopping=$!
   sleep 2 # the other nodes begin at about the same time
-  while [ -n "$(jobs -pr)" ] || has_cluster_workloads || is_unit_up "$UPDATE_UNIT"; do
-    [ "$SECONDS" -lt "$deadline" ] || break
+  if [ -n "$(list_ceph_daemons)" ]; then
+    await_workloads "$stopping" $((shut_down - NOOUT_SECONDS))
+    prepare_ceph "$shut_down"
+  fi
+  if await_workloads "$stopping" "$shut_down" && is_unit_up sbd; then
+    systemctl stop --no-block corosync # and with it sbd, because this node may be left alone
+  fi
+  end_rolling_operations # another clusterctl may have begun a power-off meanwhile
+
+  if [ "$force" = never ]; then
+    shut_down_in_turn $((SECONDS + POWEROFF_WAIT))
+  elif is_last_machine; then
+    shut_down_in_turn $((force + POWEROFF_WAIT)) # if another machine hangs, force_poweroff ends this one after it
+  else
+    shut_down_in_turn $((shut_down + 2 * turn))
+  fi
+}
+
+# stop_once: stops the workloads, unless the unit of another call has done so.
+stop_once() (
+  flock 7
+  [ ! -e "$POWEROFF_STATE/stopped" ] || exit 0
+  end_rolling_operations 7<&-
+  stop_workloads 7<&-
+  wait
+  : >"$POWEROFF_STATE/stopped"
+) 7>"$POWEROFF_STATE/stopping"
+
+await_workloads() { # PID TIME: waits for the process and for the workloads of all nodes, and fails at that time
+  while kill -0 "$1" 2>/dev/null || has_cluster_workloads || is_unit_up "$UPDATE_UNIT"; do
+    [ "$SECONDS" -lt "$2" ] || return 1
     sleep 0.5
   done
-  echo "shutting down"
-  systemctl poweroff --ignore-inhibitors
+}
+
+# prepare_ceph TIME: is op_holdosds, but ends at that time. A node that cannot set the flag gives the others time to do so,
+# because they may need its monitor.
+prepare_ceph() {
+  local deadline=$((SECONDS + NOOUT_SECONDS))
+  [ "$deadline" -le "$1" ] || deadline=$1
+  run_until "$deadline" unmount_ceph
+  if run_until "$deadline" hold_osds; then
+    echo "noout is set"
+  else
+    echo "cannot set noout from this node"
+    [ "$SECONDS" -ge "$deadline" ] || sleep $((deadline - SECONDS))
+  fi
 }
 
 # end_rolling_operations: ends an open upgrade, reboot or power-off. A clusterctl that still runs it does no further
@@ -97,18 +141,40 @@ has_cluster_workloads() { # on any member
   fi
 }
 
-# force_poweroff: takes at most about ten seconds. All nodes begin it at the same time. Their Pacemakers are frozen
-# first, so that none of them fences a node that is a moment ahead.
+# force_poweroff TURN: takes at most about ten seconds, and a turn for each rank. All nodes begin it at the same time. Their
+# Pacemakers are frozen first, so that none of them fences a node that is a moment ahead.
 force_poweroff() {
+  local rank
   echo "time limit reached; forcing power-off"
   trap '' TERM HUP # the first --force sends these to all processes
+  if ! mkdir "$POWEROFF_STATE/forced" && [ -d "$POWEROFF_STATE/forced" ]; then
+    sleep $((10 + 2 * $1)) # the unit of another call is at work
+  fi 2>/dev/null
   # On SIGTERM sbd disarms its watchdog, which would reset the node once Pacemaker is frozen.
   timeout -s KILL 1 systemctl kill --kill-who=main --signal=TERM sbd 2>/dev/null
   timeout -s KILL 1 systemctl kill --signal=STOP pacemaker 2>/dev/null
   sleep 2
+  rank=$(print_own_rank)
+  await_turn $((SECONDS + rank * $1))
   timeout -s KILL 1 systemctl kill --signal=KILL pacemaker 2>/dev/null
   timeout -s KILL 1 systemctl poweroff --force
   sync -f / /var &
-  sleep 4
+  if [ "$rank" = "$POWEROFF_LAST" ]; then
+    run_shutdown_hooks
+  else
+    sleep 4
+  fi
   poweroff --force --force --no-sync # a full sync would hang on a file server that is off already
+}
+
+# run_shutdown_hooks: does what systemd does at the very end, and poweroff --force --force skips. NUT's hook tells the UPS
+# to switch off and on again. Without that the machines would stay off if the mains returned before the battery is empty.
+run_shutdown_hooks() {
+  local hook directory=/usr/lib/systemd/system-shutdown
+  [ -d "$directory" ] || directory=/lib/systemd/system-shutdown
+  sleep 2 # the other processes exit, and with them the driver that holds the UPS
+  for hook in "$directory"/*; do
+    [ ! -x "$hook" ] || timeout -s KILL 5 "$hook" poweroff &
+  done
+  sleep 5
 }

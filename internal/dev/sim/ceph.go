@@ -26,6 +26,8 @@ type osd struct {
 	name     string
 	hasKey   bool // the machine can ask Ceph
 	hasNoout bool
+
+	hasNooutUnit, runsNooutUnit bool // it clears the flag of a power-off
 }
 
 // cephScenarios take machines down that have OSDs. With cephadm, only the first machine can ask Ceph.
@@ -40,6 +42,10 @@ func cephScenarios() []Scenario {
 		with("cephadm-upgrade", "n1", upgradeNodes("always", "n3")),
 		with("ceph-poweroff", "n1 n2 n3", powerOff("n3")),
 		with("ceph-park-poweroff", "n1 n2 n3", park),
+		{
+			Name: "ceph-poweroff-all", Machines: 3, Members: 3, Stops: true, Plan: powerOffAll("n1"), cephKeys: "n1 n2",
+			shutdown: &shutdownSetup{monitor: "n2", last: "n1"},
+		},
 	}
 }
 
@@ -88,6 +94,9 @@ func (m *Machine) describeCeph(args []string, sections map[string]string) {
 		return
 	}
 	sections["ceph-daemons"], sections["ceph-fsids"] = m.osd.name, cephFSID
+	if m.w.shutdown != nil && m.w.shutdown.monitor == m.name {
+		sections["ceph-daemons"] += "\nmon." + m.name
+	}
 	if !m.osd.hasKey {
 		sections["unknown"] = errNoCephKey.Error()
 		return
@@ -204,10 +213,46 @@ func (sh *shell) switchNoout(isOn bool) error {
 	return nil
 }
 
+func (sh *shell) opHoldOSDs(cluster.Op) error {
+	sh.m.osd.runsNooutUnit = false
+	if err := sh.askCeph(); err != nil {
+		return err
+	}
+	sh.m.osd.hasNooutUnit, sh.w.holdsOSDs = true, true
+	return nil
+}
+
+func (sh *shell) opReleaseOSDs(cluster.Op) error {
+	sh.m.osd.runsNooutUnit = sh.m.osd.hasNooutUnit
+	sh.w.releaseOSDs()
+	if !sh.waitUntil(10*time.Second, func() bool { return !sh.m.osd.hasNooutUnit }) {
+		return node.ErrPending
+	}
+	return nil
+}
+
+// startNooutUnit is part of a boot. The units of all machines look again when the machine's OSD has started.
+func (m *Machine) startNooutUnit() {
+	if m.w.shutdown != nil {
+		m.osd.runsNooutUnit = m.osd.hasNooutUnit
+		m.w.runAfter(osdStartTime, m.w.releaseOSDs)
+	}
+}
+
+// releaseOSDs is `release_osds` on all machines that run it.
+func (w *World) releaseOSDs() {
+	isAnyDown := slices.ContainsFunc(w.all, func(m *Machine) bool { return !m.hasBeenUpFor(osdStartTime) })
+	for _, m := range w.all {
+		if m.up && m.osd.runsNooutUnit && !isAnyDown {
+			w.holdsOSDs, m.osd.hasNooutUnit, m.osd.runsNooutUnit = false, false, false
+		}
+	}
+}
+
 // judgeCephStop reports a machine that clusterctl takes down while another copy is missing. Nobody can know of a loss after
 // the step was sent, or just before that.
 func (m *Machine) judgeCephStop(asked time.Duration) {
-	if m.osd == nil {
+	if m.osd == nil || m.w.shutdown != nil {
 		return
 	}
 	for _, other := range m.w.all {
@@ -227,6 +272,10 @@ func (p *player) wasToldToClearNoout(m *Machine) bool {
 
 // judgeNoout reports a flag that is left without the admin's knowledge, because Ceph would never replace that OSD.
 func (p *player) judgeNoout() {
+	isInStatus := func(m *Machine) bool { return m.osd.hasNooutUnit }
+	if p.holdsOSDs && (!p.hasHadFault(nil) || !slices.ContainsFunc(p.all, isInStatus)) {
+		p.Trouble("the noout flag of the power-off is left")
+	}
 	for _, m := range p.all {
 		if m.osd != nil && m.osd.hasNoout && !p.wasToldToClearNoout(m) {
 			p.Trouble("noout is left on " + m.osd.name)

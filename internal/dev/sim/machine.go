@@ -282,6 +282,7 @@ func (m *Machine) Boot() {
 	}
 	m.up, m.boots, m.isGoingDown, m.afterUnlock = true, m.boots+1, false, nil
 	m.bootedAt = m.w.now
+	m.startNooutUnit()
 	m.isBlocked, m.hostname = false, strings.TrimSpace(m.File(hostnamePath))
 	for _, name := range sortedKeys(m.units) {
 		u := m.units[name]

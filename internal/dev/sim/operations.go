@@ -214,6 +214,8 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindClearNoout:        withCeph((*shell).opClearNoout),
 	op.KindAwaitCephDaemons:  withCeph((*shell).opAwaitCephDaemons),
 	op.KindAwaitCephClean:    withCeph((*shell).opAwaitCephClean),
+	op.KindHoldOSDs:          withCeph((*shell).opHoldOSDs),
+	op.KindReleaseOSDs:       withCeph((*shell).opReleaseOSDs),
 	op.KindWarnOfOldCeph:     (*shell).opNothing, // only warns
 
 	op.KindCheckNoNewGuests:   (*shell).opCheckNoOtherGuests,

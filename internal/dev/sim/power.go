@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // What script/power.sh does. The timers of poweroff.sh, with which nodes take over from a failed plan, are not simulated.
@@ -23,6 +25,21 @@ func powerOff(names ...string) Command {
 	spec := cluster.ServiceSpec{Nodes: names, All: len(names) == 0, Migrate: len(names) > 0}
 	return expecting(withScripts(throughClient((*cluster.Client).PowerOff, spec)), areGoingDown(names))
 }
+
+// powerOffAll switches all machines off, and one of them last.
+func powerOffAll(last string) Command {
+	spec := cluster.ServiceSpec{All: true, Last: last}
+	return expecting(withScripts(throughClient((*cluster.Client).PowerOff, spec)), areGoingDown(nil))
+}
+
+// shutdownSetup names the machines that must go down after the others.
+type shutdownSetup struct {
+	monitor string // it has Ceph's monitor
+	last    string // it switches the UPS off
+}
+
+// turnLimit is POWEROFF_WAIT.
+const turnLimit = 10 * time.Minute
 
 func powerScenarios() []Scenario {
 	guests := &haSetup{guestsOn: "n1 n3", othersOn: "n3 n3!", isFullPowerOff: true}
@@ -61,21 +78,71 @@ func (sh *shell) opReboot(cluster.Op) error {
 	if m.osd != nil && !m.osd.hasNoout {
 		m.w.reportTrouble("%s is rebooted without noout", m.name)
 	}
-	return cmp.Or(sh.goDownAfterUnlock(3*time.Second, 10*time.Second), node.ErrPending)
+	return cmp.Or(sh.goDownAfterUnlock(nil, 3*time.Second, 10*time.Second), node.ErrPending)
 }
 
-func (sh *shell) opPowerOff(cluster.Op) error {
+func (sh *shell) opPowerOff(o cluster.Op) error {
 	if sh.hasBootedSinceNote() {
 		return sh.takeQuickStep()
 	}
-	if sh.w.keepsMachinesOff {
-		return sh.goDownAfterUnlock(forever, forever+time.Second)
+	order, err := op.OrderOf(o)
+	if err != nil {
+		return err
 	}
-	return sh.goDownAfterUnlock(offTime, offTime+time.Second)
+	if sh.w.keepsMachinesOff {
+		return sh.goDownAfterUnlock(order, forever, forever+time.Second)
+	}
+	return sh.goDownAfterUnlock(order, offTime, offTime+time.Second)
+}
+
+// rankIn returns the rank of a machine, if the order has it.
+func (m *Machine) rankIn(order op.Order) (rank op.Rank, isListed bool) {
+	for _, listed := range order {
+		if slices.ContainsFunc(m.addrs, func(own netip.Prefix) bool { return own.Addr() == listed.Addresses[0] }) {
+			return listed.Rank, true
+		}
+	}
+	return op.RankFirst, false
+}
+
+// inTurn is `await_turn`: it runs a function when the machines of lower ranks have been off since a time.
+func (m *Machine) inTurn(order op.Order, since time.Duration, do func()) {
+	own, _ := m.rankIn(order)
+	isAwaited := func(other *Machine) bool {
+		rank, isListed := other.rankIn(order)
+		return isListed && rank < own && other.up && other.downAt < since
+	}
+	if m.w.Broken[NoPowerOrder] || m.w.now >= since+turnLimit || !slices.ContainsFunc(m.w.all, isAwaited) {
+		do()
+		return
+	}
+	boot := m.boots
+	m.w.runAfter(time.Second, func() {
+		if m.up && m.boots == boot {
+			m.inTurn(order, since, do)
+		}
+	})
+}
+
+// judgeTurn reports a machine that goes down before Ceph has the flag, or before a machine that must go first.
+func (m *Machine) judgeTurn() {
+	setup := m.w.shutdown
+	if setup == nil || m.w.hasHadFault(nil) {
+		return
+	}
+	if !m.w.holdsOSDs {
+		m.w.reportTrouble("%s is powered off without noout", m.name)
+	}
+	late := []string{setup.monitor, setup.last}
+	for _, other := range m.w.all {
+		if other.up && slices.Index(late, other.name) < slices.Index(late, m.name) {
+			m.w.reportTrouble("%s is powered off before %s", m.name, other.name)
+		}
+	}
 }
 
 // goDownAfterUnlock notes the boot, and is `after_disconnect`. The machine stays off for a time between least and most.
-func (sh *shell) goDownAfterUnlock(least, most time.Duration) error {
+func (sh *shell) goDownAfterUnlock(order op.Order, least, most time.Duration) error {
 	m, id, asked, nodes := sh.m, sh.entry.id, sh.began, sh.nodes
 	if file, boot := sh.bootRecord(); m.File(file) == "" {
 		if err := sh.replaceFile(file, boot); err != nil {
@@ -90,6 +157,7 @@ func (sh *shell) goDownAfterUnlock(least, most time.Duration) error {
 			m.w.noteStop(m, asked, nodes)
 		}
 		m.judgeCephStop(asked)
+		m.judgeTurn()
 		m.wentDownFor = id
 		m.shutDown()
 		m.w.runAfter(m.w.drawTime(least, most), m.Boot)
@@ -98,7 +166,7 @@ func (sh *shell) goDownAfterUnlock(least, most time.Duration) error {
 	if !m.isGoingDown {
 		m.afterUnlock = func() {
 			m.isGoingDown = true
-			m.afterWorkload(goDown)
+			m.inTurn(order, asked, func() { m.afterWorkload(goDown) })
 		}
 	}
 	return nil

@@ -47,6 +47,7 @@ type Scenario struct {
 	backup    *backupSetup    // the command restores this backup
 	renumbers bool            // the machines have only the addresses that their interfaces files give them
 	cephKeys  string          // all machines have an OSD, and these can ask Ceph
+	shutdown  *shutdownSetup  // the command powers all machines off in an order
 	hasParked bool            // the last machine is parked
 	isPair    bool            // two nodes must never both be able to have quorum alone
 	twoVotes  string          // the machine that has two votes

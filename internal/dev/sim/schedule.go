@@ -321,6 +321,9 @@ func (p *player) playSchedule(ctx context.Context) {
 	if len(p.powerOffs) > 0 { // a shell that hangs delays the power-off, and so the boot
 		time.Sleep(offTime)
 	}
+	if p.shutdown != nil { // a machine may wait in vain for another one
+		time.Sleep(turnLimit + osdStartTime)
+	}
 	p.judgeStillInEffect()
 	p.judgeEdits(ctx)
 	if odd := cmp.Or(p.sc.Ahead, p.sc.Down); odd != "" && p.openOperations() == "" && (!p.done || p.missed[p.Machine(odd)]) {
@@ -445,7 +448,7 @@ func shortenDeadlines(p *cluster.Plan) {
 
 // leftOutBy has the defects that take all Ops of a kind out of a plan.
 var leftOutBy = map[op.Kind]Defect{
-	op.KindSetNoout: NoNoout, op.KindClearNoout: NoNooutEnd, op.KindAwaitTasks: NoTaskWait,
+	op.KindSetNoout: NoNoout, op.KindHoldOSDs: NoNoout, op.KindClearNoout: NoNooutEnd, op.KindAwaitTasks: NoTaskWait,
 	op.KindStopAllGuests: NoGuestStop, op.KindStopFrozenGuests: NoHAGuestStop,
 }
 

@@ -44,6 +44,7 @@ func (p *player) setUp() error {
 	w.Secret(string(newKey))
 	w.watch.ends = []*config{} // nobody needs be quorate before Guard
 	w.startCeph(sc.cephKeys)
+	w.shutdown = sc.shutdown
 	p.writeNames()
 	p.impairMachines()
 	w.startPacemaker(sc.resources, w.all[:sc.Members])

@@ -192,6 +192,7 @@ func TestDefectsAreNoticed(t *testing.T) {
 		sim.NoCephWait:    "ceph-upgrade 1 undo",
 		sim.NoNoout:       "ceph-upgrade 1 undo",
 		sim.NoNooutEnd:    "cephadm-upgrade 1 undo",
+		sim.NoPowerOrder:  "ceph-poweroff-all 1 undo",
 		sim.NoTaskWait:    "pve-guests-poweroff 1 undo",
 		sim.NoGuestStop:   "pve-guests-poweroff-all 1 undo",
 		sim.NoHAGuestStop: "pve-guests-poweroff-all 1 undo",

@@ -59,9 +59,13 @@ type World struct {
 	afterFault       func(*Fault) // may be nil
 	afterEvent       func()       // may be nil
 	keepsMachinesOff bool         // nobody switches a machine on after clusterctl has switched it off
-	watch            watch
-	ha               *haManager        // nil: HA has no guests
-	pacemaker        *pacemakerCluster // nil: Pacemaker has no resources
+
+	shutdown  *shutdownSetup // nil: the machines may go down in any order
+	holdsOSDs bool           // a power-off has set noout for all OSDs
+
+	watch     watch
+	ha        *haManager        // nil: HA has no guests
+	pacemaker *pacemakerCluster // nil: Pacemaker has no resources
 }
 
 // Defect is something that can be broken on purpose.
@@ -99,6 +103,7 @@ const (
 	NoCephWait    Defect = "nobody waits until Ceph has recovered"
 	NoNoout       Defect = "noout is not set"
 	NoNooutEnd    Defect = "noout is not cleared"
+	NoPowerOrder  Defect = "the machines of a power-off do not wait for each other"
 	NoTaskWait    Defect = "nobody waits for a backup"
 	NoGuestStop   Defect = "guests outside HA are not shut down before a power-off"
 	NoHAGuestStop Defect = "HA guests are not shut down before a power-off"
@@ -111,7 +116,7 @@ func Defects() []Defect {
 	return []Defect{NoFileSync, NoFolderSync, NoJournalSync, NoJournal, NoLock, NoBackup, OpenKey,
 		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn, NoKeep, NoSteps, NoFailure, NoResume, NoQueue,
 		NoStopOrder, NoMaintenance, NoUndrain, NoFencing,
-		NoCephWait, NoNoout, NoNooutEnd, NoTaskWait, NoGuestStop, NoHAGuestStop, NoReceipts, NoNameCheck}
+		NoCephWait, NoNoout, NoNooutEnd, NoPowerOrder, NoTaskWait, NoGuestStop, NoHAGuestStop, NoReceipts, NoNameCheck}
 }
 
 // New returns a world of machines without a cluster, for plain tests.

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/quorumcheck"
+	"clusterctl/cluster/internal/workload/ceph"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
@@ -192,6 +193,7 @@ func Diagnose(v *view.View) (*Status, []finding.Finding) {
 		s.Quorum.Caveat = cmp.Or(describeUnmodelled(model), pacemaker.FindCaveat(v), pve.FindCaveat(v))
 	}
 	pacemaker.Diagnose(&ofClients, v)
+	ofClients = append(ofClients, ceph.FindHeldOSDs(v)...)
 	if on := pacemaker.Contact(v); on != nil {
 		s.Pacemaker = on.Facts.Pacemaker
 	}

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/change/outofservice"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/ceph"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
@@ -30,6 +31,7 @@ type ServiceSpec struct {
 	Force         bool // for the same: go ahead although a promoted resource has no successor
 
 	Within time.Duration // for PowerOff with All: the machines are off after this time; 0: no limit
+	Last   string        // for the same: the node that goes down after all others; "": this machine, if it is a node
 
 	PromoteTimeout time.Duration // for Restart: how long to wait for a promoted resource's successor; 0 means 30 minutes
 
@@ -164,6 +166,9 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 
 	p.Steps = startSteps(s, v, nodes, stopped, onStarted.Quorate)
 	p.Steps = thenEndSpareVote(v, p.Steps, stopped)
+	if wait := ceph.AwaitRelease(v, nodes); s.All && len(wait) > 0 {
+		p.Steps = append(view.ThenCommit(StartCommitPoint, p.Steps...), wait...)
+	}
 	return p, nil
 }
 

@@ -24,10 +24,14 @@ type Deadline struct {
 	TakeOver time.Time // each node stops its workloads, and shuts down when all nodes have done that
 	ShutDown time.Time // each node shuts down, whatever still runs
 	Force    time.Time // each node kills what is left, and switches off; zero: never
+
+	Turn  time.Duration // how long a machine waits for each rank before its own, once the shutdown is late
+	Order op.Order
 }
 
 const (
 	forceTime    = 10 * time.Second // what force_poweroff takes
+	turnTime     = 5 * time.Second  // from the moment at which a machine forces its power-off until it is off
 	shutdownTime = 30 * time.Second // less than the minute after which Proxmox VE resets a node without quorum
 	stopTime     = 30 * time.Minute // the limit of Pacemaker's unit
 	minStopTime  = 5 * time.Second  // no workload stops in less
@@ -39,9 +43,10 @@ func NewDeadline(start time.Time, within time.Duration) Deadline {
 	if within == 0 {
 		return Deadline{TakeOver: start, ShutDown: start.Add(stopTime)}
 	}
-	force := max(0, within-forceTime)
+	turn := min(turnTime, within/12).Truncate(time.Second)
+	force := max(0, within-forceTime-time.Duration(op.RankLast)*turn)
 	shutDown := force - min(shutdownTime, force/3)
-	return Deadline{TakeOver: start.Add(shutDown * 2 / 3), ShutDown: start.Add(shutDown), Force: start.Add(force)}
+	return Deadline{TakeOver: start.Add(shutDown * 2 / 3), ShutDown: start.Add(shutDown), Force: start.Add(force), Turn: turn}
 }
 
 // ConnectLimit returns how long a power-off waits for a node to answer; 0: there is no limit. It is never so short
@@ -85,10 +90,11 @@ func MembersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
 }
 
 // Arm makes a node keep the deadline without clusterctl. It takes no lock, and does not wait for a script that runs there.
-func (d Deadline) Arm(ctx context.Context, n node.Node) error {
+// It reports whether the node had a timer already.
+func (d Deadline) Arm(ctx context.Context, n node.Node) (hasJoined bool, err error) {
 	host, ok := n.(script.Programs)
 	if !ok {
-		return errors.New("cannot run the power-off timer on this node")
+		return false, errors.New("cannot run the power-off timer on this node")
 	}
 	ctx, cancel := context.WithTimeout(ctx, armLimit)
 	defer cancel()
@@ -96,15 +102,18 @@ func (d Deadline) Arm(ctx context.Context, n node.Node) error {
 	if !d.Force.IsZero() {
 		force = secondsUntil(d.Force)
 	}
-	p, err := host.StartProgram(ctx, script.Change("poweroff.sh"), "arm_poweroff", secondsUntil(d.TakeOver), secondsUntil(d.ShutDown), force)
+	args := []string{"arm_poweroff", secondsUntil(d.TakeOver), secondsUntil(d.ShutDown), force, strconv.Itoa(int(d.Turn / time.Second))}
+	p, err := host.StartProgram(ctx, script.Change("poweroff.sh"), append(args, d.Order.Words()...)...)
 	if err != nil {
-		return fmt.Errorf("failed to start the power-off timer: %w", err)
+		return false, fmt.Errorf("failed to start the power-off timer: %w", err)
 	}
 	context.AfterFunc(ctx, func() { _ = p.Close() })
-	if out, _ := io.ReadAll(p); strings.TrimSpace(string(out)) != "armed" {
-		return fmt.Errorf("failed to start the power-off timer: %s", cmp.Or(strings.TrimSpace(p.Stderr()), "no response"))
+	out, _ := io.ReadAll(p)
+	answer := strings.TrimSpace(string(out))
+	if answer != "armed" && answer != "joined" {
+		return false, fmt.Errorf("failed to start the power-off timer: %s", cmp.Or(strings.TrimSpace(p.Stderr()), "no response"))
 	}
-	return nil
+	return answer == "joined", nil
 }
 
 // secondsUntil is relative, because the clocks of the nodes may be wrong.
@@ -112,7 +121,7 @@ func secondsUntil(t time.Time) string { return strconv.Itoa(max(0, int(time.Unti
 
 // LastResort returns what is shown in place of the plan of PowerOff, if that was refused. The nodes carry it out
 // by themselves.
-func LastResort(v *view.View, chosen []*view.Node, refusal error) *node.Plan {
+func LastResort(v *view.View, chosen []*view.Node, order Order, refusal error) *node.Plan {
 	plan := v.NewPlan()
 	plan.Notes = WhyNodesTakeOver(refusal)
 	var names []string
@@ -127,8 +136,8 @@ func LastResort(v *view.View, chosen []*view.Node, refusal error) *node.Plan {
 	plan.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	plan.Quorum.Lowest.Votes, plan.Quorum.After.Votes = 0, 0
 	plan.Steps = []node.Step{{
-		ID: "poweroff", What: "stop the workloads and power off " + problem.AndList(names), Class: node.ClassStop,
-		Do: node.ActOn(names, op.PowerOff()),
+		ID: "poweroff", What: "stop the workloads and power off " + order.describe(), Class: node.ClassStop,
+		Do: node.ActOn(names, op.PowerOffInOrder(order.Machines())),
 	}}
 	return plan
 }

@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/internal/change/outofservice"
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/ceph"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -45,6 +46,11 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 		}
 		plan.Steps = slices.Concat(migrations, shutDownGuests(v, names, surveys), down.StopHA, shutDownHAGuests(&plan.Notes, v, names),
 			down.StopHAAgain, down.StopPacemaker, down.StopCorosync)
+	}
+	if s.All {
+		order := NewOrder(s, v, chosen, surveys)
+		off.What, off.Do.Ops[len(off.Do.Ops)-1] = "power off "+order.describe(), op.PowerOffInOrder(order.Machines())
+		plan.Steps = append(plan.Steps, ceph.HoldSteps(surveys.cephHosts())...)
 	}
 	plan.Steps = append(plan.Steps, view.ThenCommit("the machines are being powered off", off)...)
 	return plan, nil

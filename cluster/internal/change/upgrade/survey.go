@@ -50,17 +50,21 @@ func (all Surveys) AskCeph(ctx context.Context, v *view.View, nodes map[string]n
 	for _, name := range v.NewPlan().NodeNames() {
 		listed[name] = nodes[name]
 	}
-	hosts := ceph.Hosts{}
-	for name, s := range all {
-		hosts[name] = s.Ceph
-	}
-	states, err := ceph.ReadStates(ctx, hosts, listed)
+	states, err := ceph.ReadStates(ctx, all.cephHosts(), listed)
 	for name, state := range states {
 		s := all[name]
 		s.CephState = state
 		all[name] = s
 	}
 	return err
+}
+
+func (all Surveys) cephHosts() ceph.Hosts {
+	hosts := ceph.Hosts{}
+	for name, s := range all {
+		hosts[name] = s.Ceph
+	}
+	return hosts
 }
 
 // AskGuests adds the guests of Proxmox VE, and the nodes that can take them. Read does not ask, because a power-off

@@ -47,6 +47,9 @@ func parseDaemons(out []byte) []string {
 // HasDaemons reports whether the node has daemons of Ceph.
 func (h Host) HasDaemons() bool { return len(h.Daemons) > 0 }
 
+// HasMonitor reports whether one of them is a monitor.
+func (h Host) HasMonitor() bool { return len(ofKinds(h.Daemons, "mon")) > 0 }
+
 // AtRisk returns the daemons that Ceph must be able to do without. A metadata server is among them only if the machine may go down.
 func (h Host) AtRisk(sparesMachine bool) Host {
 	if sparesMachine {

@@ -1,0 +1,109 @@
+package upgrade
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+)
+
+// Order is the order in which a power-off of the whole cluster takes the machines down.
+type Order struct {
+	Notes problem.Problems // why the machine of --last is not part of it
+
+	ranks [op.RankLast + 1][]*view.Node
+}
+
+// CheckLast refuses a --last that names no node.
+func CheckLast(ps *problem.Problems, s planner.ServiceSpec, v *view.View) {
+	if s.Last != "" && v.FindNode(s.Last) < 0 && v.FindParked(s.Last) == nil {
+		v.RefuseUnknownNode(ps, s.Last)
+	}
+}
+
+// NewOrder ranks the chosen nodes that were reached. A node without a survey counts as one without a monitor.
+func NewOrder(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys Surveys) Order {
+	isLast := func(n *view.Node) bool { return n.Local }
+	if s.Last != "" {
+		i := v.FindNode(s.Last)
+		isLast = func(n *view.Node) bool { return i >= 0 && n.Name == v.Nodes[i].Name }
+	}
+
+	var o Order
+	for _, n := range chosen {
+		rank := op.RankFirst
+		switch {
+		case n.Facts == nil:
+			continue
+		case isLast(n):
+			rank = op.RankLast
+		case surveys[n.Name].Ceph.HasMonitor():
+			rank = op.RankMonitor
+		}
+		o.ranks[rank] = append(o.ranks[rank], n)
+	}
+
+	if s.Last != "" && len(o.ranks[op.RankLast]) == 0 {
+		o.Notes.Warn(problem.CodeAbsent, s.Last, "", "the node is parked or unreachable, so it cannot be powered off last")
+	}
+	return o
+}
+
+// Machines returns the order for the nodes.
+func (o Order) Machines() op.Order {
+	var machines op.Order
+	for rank, nodes := range o.ranks {
+		for _, n := range nodes {
+			if addresses := probeAddresses(n); len(addresses) > 0 {
+				machines = append(machines, op.RankedMachine{Rank: op.Rank(rank), Addresses: addresses})
+			}
+		}
+	}
+	return machines
+}
+
+// probeAddresses returns addresses that stay with a machine until it is off: those of its links, and its address in Proxmox VE,
+// whose firewall allows SSH only there. Other addresses may belong to a resource, so they serve only if it has none of these.
+func probeAddresses(n *view.Node) []netip.Addr {
+	var own, addresses []netip.Addr
+	for _, prefix := range n.Facts.Addrs {
+		if prefix.Addr().IsGlobalUnicast() {
+			own = append(own, prefix.Addr())
+		}
+	}
+
+	var texts []string
+	for _, link := range slices.Sorted(maps.Keys(n.Conf.Addrs)) {
+		texts = append(texts, n.Conf.Addrs[link])
+	}
+	if n.Facts.PVE != nil {
+		texts = append(texts, n.Facts.PVE.Addresses[n.Name])
+	}
+	for _, text := range texts {
+		if address, isKnown := view.ResolveOn(n.Facts, text); isKnown && slices.Contains(own, address) {
+			addresses = lists.AppendNew(addresses, address)
+		}
+	}
+
+	if len(addresses) == 0 {
+		return own[:min(1, len(own))]
+	}
+	return addresses
+}
+
+// describe returns words such as "n2 and n3, then n1".
+func (o Order) describe() string {
+	var groups []string
+	for _, nodes := range o.ranks {
+		if len(nodes) > 0 {
+			groups = append(groups, problem.AndList(view.NamesOf(nodes)))
+		}
+	}
+	return strings.Join(groups, ", then ")
+}
