@@ -28,6 +28,7 @@ mon_tick_interval = 1
 mgr_stats_period = 1
 mgr_initial_modules =
 bluestore_block_size = 1073741824
+osd_mclock_skip_benchmark = true
 osd_memory_target = 939524096
 `
 

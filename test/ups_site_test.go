@@ -58,7 +58,7 @@ func newSiteForUPS(t *testing.T, o lab.Options) *site {
 	t.Helper()
 	s := newSite(t, o)
 	s.onEach(`systemctl kill -s KILL pacemaker; systemctl stop pacemaker corosync; rm -f /var/lib/pacemaker/cib/*`)
-	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(0).String(), "--token", "5000")
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(0).String(), "--token", "5000", "--no-start")
 	s.startWithNotes()
 	s.must(cli.ExitOK, "enable", "--all")
 	return s
@@ -79,7 +79,7 @@ func (s *site) monitorUPS(name, role string) {
 // installUPSHook puts the script of the examples on all nodes. Releases that do not know --last run it without that flag.
 func (s *site) installUPSHook(within time.Duration) {
 	s.t.Helper()
-	hook := strings.Replace(readFile(s.t, examples+"nut/ups-shutdown.sh"), "within=3m", "within="+within.String(), 1)
+	hook := strings.Replace(readFile(s.t, examples+"nut/ups-shutdown.sh"), "seconds=180", fmt.Sprint("seconds=", within.Seconds()), 1)
 	if !strings.Contains(s.must(cli.ExitOK, "stop", "--help").out, "--last") {
 		hook = strings.Replace(hook, `--last "$ups_node"`, "", 1)
 	}

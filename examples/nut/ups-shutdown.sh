@@ -1,21 +1,29 @@
-#!/bin/sh
+#!/bin/bash
 # Shuts the whole cluster down when NUT reports a low battery. See docs/shutdown.md.
 #
-# Install this file as /usr/local/sbin/ups-shutdown on each node that runs upsmon, and put this line into upsmon.conf:
+# Install this file as /usr/local/sbin/ups-shutdown on each machine that runs upsmon, and put this line into upsmon.conf:
 #   SHUTDOWNCMD "/usr/local/sbin/ups-shutdown"
 # To check it without shutting anything down, run: ups-shutdown --dry-run
 
 ups_node=n1 # the node that the UPS is connected to, where upsmon is the primary
-within=3m   # the battery must last a minute longer than this
+seconds=180 # the deadline; the battery must last a minute longer
 
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-set -- stop --all --poweroff --yes --within "$within" --last "$ups_node" "$@"
+command=(clusterctl stop --all --poweroff --yes --within "${seconds}s" --last "$ups_node")
 
-case $* in
-*--dry-run*) exec clusterctl "$@" ;;
-esac
+if [ "$1" = --dry-run ]; then
+  exec "${command[@]}" --dry-run
+elif [ $# -gt 0 ]; then
+  echo "usage: $0 [--dry-run]" >&2
+  exit 64
+fi
 
-clusterctl "$@" 2>&1 | logger -t ups-shutdown
+"${command[@]}" 2>&1 | logger -t ups-shutdown
+status=${PIPESTATUS[0]}
 
-# If clusterctl has not started this node's timer, shut down as NUT would without it.
-systemctl -q is-active 'clusterctl-deadline-*' || systemctl poweroff
+# The timer that clusterctl has started powers this machine off in its turn.
+systemctl -q is-active 'clusterctl-deadline-*' && exit 0
+
+# There is no timer if clusterctl has failed, or if this machine is parked or is not a node.
+[ "$status" != 0 ] || sleep "$seconds"
+systemctl poweroff
