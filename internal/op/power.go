@@ -19,7 +19,7 @@ var powerKinds = table{
 	KindReboot:        {file: "power.sh", flags: Reboots, effect: RestartsCorosync},
 	KindCheckStaysUp:  {file: "power.sh"},
 	KindPowerOff:      {file: "power.sh", isIrreversible: true, flags: StaysOpen, effect: EndsCorosync, checkName: checkOrder},
-	KindStopAllGuests: {file: "power.sh", limit: moveLimit, isIrreversible: true},
+	KindStopAllGuests: {file: "all_guests.sh", limit: moveLimit, isIrreversible: true},
 }
 
 // Reboot reboots the node once for each operation. The node has so many seconds to come back.

@@ -63,17 +63,6 @@ op_poweroff() {
   fi
 }
 
-op_stopall() { # what pve-guests.service does at a shutdown. That unit refuses to be stopped by hand
-  local deadline=$((SECONDS + 10))
-  # Shortly after a boot, it would go on starting guests. During startall-onboot-delay, the first signal only ends the delay.
-  while [[ $(systemctl is-active pve-guests) == activating && $SECONDS -lt $deadline ]]; do
-    systemctl kill pve-guests
-    sleep 2 # a signal to pvesh while it exits would fail the unit
-  done
-  vzdump -stop >/dev/null 2>&1 </dev/null
-  run_quietly pvesh --nooutput create /nodes/localhost/stopall || return 1
-}
-
 # after_disconnect VERB: runs systemctl VERB when clusterctl has released the lock. By then the journal is written.
 after_disconnect() {
   is_unit_up "clusterctl-$1" && return

@@ -1,6 +1,6 @@
 # What a node does by itself for stop --all --poweroff. It needs neither clusterctl nor the node's lock, and uses the
 # functions of the Ops. All times are seconds from the call of arm_poweroff.
-# Needs: ceph_noout.sh ceph_ops.sh ha.sh power.sh poweroff_order.sh program.sh pve.sh units.sh
+# Needs: all_guests.sh ceph_noout.sh ceph_ops.sh ha.sh poweroff_order.sh program.sh pve.sh units.sh
 
 # arm_poweroff TAKE-OVER SHUT-DOWN FORCE TURN MACHINE...: starts a unit that runs await_poweroff. FORCE is "never" without a
 # time limit. TURN is the time between two ranks once they are late. Each call has its own unit, so the earliest time counts.

@@ -4,7 +4,7 @@
 # script, and the constants that those of a power-off need.
 print_program() {
   echo 'export LC_ALL=C'
-  declare -p JOURNAL "${!CEPH_DATA@}" "${!HA_@}" "${!NOOUT_@}" "${!POWEROFF_@}" "${!UPDATE_UNIT@}"
+  declare -p JOURNAL "${!CEPH_@}" "${!HA_@}" "${!NOOUT_@}" "${!POWEROFF_@}" "${!UPDATE_@}"
   declare -f
   echo "$1 \"\$@\""
 }

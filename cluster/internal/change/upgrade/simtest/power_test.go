@@ -130,7 +130,7 @@ func TestAPowerOffEndsTheStartOfGuestsAlsoDuringItsDelay(t *testing.T) {
 		"systemctl": `if [ "$1" = kill ]; then printf x >>"$ASKED"; elif grep -qs xx "$ASKED"; then echo failed; else echo activating; fi`,
 		"vzdump":    "", "pvesh": "",
 	}
-	got := nodetest.RunScript(t, script.Change("upgrade.sh", "power.sh"), stubs, "eval", "op_stopall && systemctl is-active pve-guests")
+	got := nodetest.RunScript(t, script.Change("all_guests.sh"), stubs, "eval", "op_stopall && systemctl is-active pve-guests")
 	if string(got) != "failed\n" {
 		t.Errorf("got %q", got)
 	}
