@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/lists"
 )
 
 var nutPackages = []string{"nut-client", "nut-server"}
@@ -42,7 +43,7 @@ timeout 90 sh -c 'until upsc ups ups.status 2>/dev/null; do sleep 0.2; done'`
 
 // startUPSMonitor takes the role of upsmon. It polls more often than by default, and waits less before its command.
 const startUPSMonitor = `set -e; cd /etc/nut
-grep -q netserver nut.conf || echo MODE=netclient >nut.conf
+grep -qx MODE=netserver nut.conf || echo MODE=netclient >nut.conf
 cat >upsmon.conf <<END
 MONITOR ups@` + upsNode + ` 1 %[1]s secret %[1]s
 POWERDOWNFLAG /etc/killpower
@@ -76,6 +77,11 @@ func (s *site) monitorUPS(name, role string) {
 	s.on(name, fmt.Sprintf(startUPSMonitor, role))
 }
 
+func (s *site) runsUPSMonitor(name string) bool {
+	conf, _ := s.Node(name).ReadFile("/etc/nut/upsmon.conf")
+	return strings.HasPrefix(string(conf), "MONITOR ")
+}
+
 // installUPSHook puts the script of the examples on all nodes. Releases that do not know --last run it without that flag.
 func (s *site) installUPSHook(within time.Duration) {
 	s.t.Helper()
@@ -99,7 +105,10 @@ type outage struct {
 func (s *site) failMains(battery time.Duration) outage {
 	s.t.Helper()
 	running := slices.DeleteFunc(s.names(), func(name string) bool { return s.Node(name).State() == lab.Off })
-	s.await("upsmon is connected", func() bool { return s.on(upsNode, "upsc -c ups 2>/dev/null; true") != "" })
+	monitors := lists.Filter(running, s.runsUPSMonitor)
+	s.await("each upsmon is connected", func() bool {
+		return len(strings.Fields(s.on(upsNode, "upsc -c ups 2>/dev/null; true"))) == len(monitors)
+	})
 	s.on(upsNode, "rm -f "+upsCommand+"; echo 'ups.status: OB LB' >"+upsState)
 	o := outage{began: time.Now(), off: map[string]time.Time{}}
 
