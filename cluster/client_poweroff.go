@@ -246,8 +246,8 @@ func (p *powerOffTimers) armOrJoin(ctx context.Context) (hasJoined bool) {
 	}
 	p.warnOf(p.arm(ctx, p.deadline(), p.names))
 	for _, name := range p.names {
-		if hadTimer, isArmed := p.armed.Load(name); isArmed {
-			return hadTimer.(bool)
+		if answer, isArmed := p.armed.Load(name); isArmed {
+			return answer.(bool)
 		}
 	}
 	return false
@@ -261,9 +261,9 @@ func (p *powerOffTimers) armRemaining(ctx context.Context) error {
 // arm starts a timer on nodes. It fails for those that are left without any, and warns of those that keep an earlier one.
 func (p *powerOffTimers) arm(ctx context.Context, d upgrade.Deadline, names []string) error {
 	return node.Each(names, func(name string) error {
-		hadTimer, err := d.Arm(context.WithoutCancel(ctx), p.nodes[name])
+		hasJoined, err := d.Arm(context.WithoutCancel(ctx), p.nodes[name])
 		if err = node.WrapError(name, err); err == nil {
-			p.armed.Store(name, hadTimer)
+			p.armed.Store(name, hasJoined)
 		} else if p.isArmed(name) {
 			p.warnOf(err)
 			return nil

@@ -250,22 +250,25 @@ func TestTheTimersKnowWhichMachineGoesDownLast(t *testing.T) {
 	for _, tt := range []struct {
 		name, last string
 		spoil      func(*powerOffRig)
-		want       string // the rank and the first address of each machine
-		code       problem.Code
+		want       string       // the rank and the first address of each machine
+		code       problem.Code // of a warning
 	}{
 		{name: "none", want: "0,10.0.0.1 0,10.0.0.2 0,10.0.0.3 0,10.0.0.4"},
 		{name: "by name", last: "n2", want: "0,10.0.0.1 0,10.0.0.3 0,10.0.0.4 2,10.0.0.2"},
 		{name: "the plan is refused", last: "2", spoil: (*powerOffRig).refusePlan, want: "0,10.0.0.1 0,10.0.0.3 0,10.0.0.4 2,10.0.0.2"},
 		{name: "it is dead", last: "n4", spoil: func(r *powerOffRig) { r.world.Lose("n4") }, want: "0,10.0.0.1 0,10.0.0.2 0,10.0.0.3"},
-		{name: "it is no node", last: "n9", code: problem.CodeNoSuchNode},
+		{name: "it is no node", last: "n9", want: "0,10.0.0.1 0,10.0.0.2 0,10.0.0.3 0,10.0.0.4", code: problem.CodeNoSuchNode},
 	} {
 		runInBubble(t, tt.name, func(t *testing.T, r *powerOffRig) {
 			if tt.spoil != nil {
 				tt.spoil(r)
 			}
-			_, err := r.PowerOff(t.Context(), fromN1, cluster.ServiceSpec{All: true, Within: time.Hour, Last: tt.last})
-			if tt.code == "" && err != nil || tt.code != "" && !problem.ProblemsOf(err).HasCode(tt.code, tt.last) {
-				t.Errorf("got %v", err)
+			task, err := r.PowerOff(t.Context(), fromN1, cluster.ServiceSpec{All: true, Within: time.Hour, Last: tt.last})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if tt.code != "" && !task.Plan.Notes.HasCode(tt.code, tt.last) {
+				t.Errorf("warnings: %v", task.Plan.Notes)
 			}
 			var got []string
 			for _, machine := range r.order {

@@ -88,7 +88,8 @@ func (s cephSite) installCeph(all *site, monitors ...string) {
 		keys := []byte(s.on("n1", "cat "+file))
 		all.each(func(n *lab.Node) error { return n.WriteFile(file, keys, 0o600) })
 	}
-	s.onEach("systemctl -q mask --now ceph-crash")
+	// In a container a daemon often has the same pid after a boot, and Ceph 16 then takes it for the one from before.
+	s.onEach("systemctl -q mask --now ceph-crash; echo CEPH_USE_RANDOM_NONCE=1 >>/etc/default/ceph")
 	(&site{s.Part(monitors...), s.t, s.home}).onEach(startMonitor)
 	for _, name := range []string{"n1", "n2"} {
 		s.on(name, startCephDaemon("mgr", "osd 'allow *' mds 'allow *'"))

@@ -185,20 +185,18 @@ func (s *site) runOnBattery(within time.Duration, groups ...string) outage {
 // logShutdown logs what NUT, clusterctl and its units on the nodes have said.
 func (s *site) logShutdown(o outage) {
 	s.t.Helper()
+	since := o.began.UTC().Format("Jan 02 15:04:05")
 	for name := range o.off {
 		journal, err := s.Node(name).Journal(s.t.Context())
 		try(s, err)
 		var lines []string
 		for line := range strings.Lines(journal) {
-			if strings.HasPrefix(line, "-- Boot") {
-				lines = nil
-			}
 			isOurs := func(tag string) bool { return strings.Contains(line, " "+name+" "+tag+"[") }
-			if slices.ContainsFunc([]string{"ups-shutdown", "clusterctl"}, isOurs) {
+			if line >= since && slices.ContainsFunc([]string{"ups-shutdown", "clusterctl"}, isOurs) {
 				lines = append(lines, line)
 			}
 		}
-		s.t.Logf("%s:\n%s", name, strings.Join(lines[max(0, len(lines)-60):], ""))
+		s.t.Logf("%s:\n%s", name, strings.Join(lines, ""))
 	}
 }
 

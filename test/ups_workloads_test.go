@@ -248,8 +248,7 @@ func TestNodeWorkloadPowerCutOnDebian13(t *testing.T) {
 	s.powerCut("a resource does not stop", func(s cephUPSSite) {
 		s.on("n3", "touch /run/hang-db")
 		o := s.runOnBattery(100*time.Second, "n2 n3", "n1")
-		s.checkStoppedCleanly("app", "writer")
-		s.checkNooutBetween(o, "app", "writer")
+		s.checkNooutBetween(o) // while db hangs, Pacemaker may not get to the other resources
 		s.restoreMains()
 		s.checkRecovered("")
 	})

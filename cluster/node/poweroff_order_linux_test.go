@@ -15,11 +15,13 @@ systemctl() { [ "$1" = is-active ] || echo "systemctl $*"; }
 func TestAMachineWaitsOnlyForThoseThatGoDownBeforeIt(t *testing.T) {
 	const list = `note() { echo "$2"; }; for_earlier_machines note | sort | xargs`
 	for name, tt := range map[string]struct{ calls, want string }{
-		"it is first":         {"note_order 0,10.0.0.2 0,10.0.0.20 2,10.0.0.1", ""},
-		"it has a monitor":    {"note_order 0,10.0.0.3 1,10.0.0.2 1,10.0.0.4 2,10.0.0.1", "10.0.0.3"},
-		"it is last":          {"note_order 0,10.0.0.20 1,10.0.0.3 2,10.0.0.2", "10.0.0.20 10.0.0.3"},
-		"two calls disagree":  {"note_order 0,10.0.0.2 0,10.0.0.3 2,10.0.0.1; note_order 0,10.0.0.1 0,10.0.0.3 2,10.0.0.2", "10.0.0.3"},
-		"a call reached less": {"note_order 0,10.0.0.3 2,10.0.0.2; note_order 0,10.0.0.2", "10.0.0.3"},
+		"it is first":             {"note_order 0,10.0.0.2 0,10.0.0.20 2,10.0.0.1", ""},
+		"it has a monitor":        {"note_order 0,10.0.0.3 1,10.0.0.2 1,10.0.0.4 2,10.0.0.1", "10.0.0.3"},
+		"it is last":              {"note_order 0,10.0.0.20 1,10.0.0.3 2,10.0.0.2", "10.0.0.20 10.0.0.3"},
+		"two calls disagree":      {"note_order 0,10.0.0.2 0,10.0.0.3 2,10.0.0.1; note_order 0,10.0.0.1 0,10.0.0.3 2,10.0.0.2", "10.0.0.3"},
+		"it is the caller":        {"note_order 0,10.0.0.2 1,10.0.0.3 3,10.0.0.2", "10.0.0.3"},
+		"a name beats the caller": {"note_order 0,10.0.0.2 0,10.0.0.3 3,10.0.0.2; note_order 2,10.0.0.1", ""},
+		"a call reached less":     {"note_order 0,10.0.0.3 2,10.0.0.2; note_order 0,10.0.0.2", "10.0.0.3"},
 	} {
 		if got := strings.TrimSpace(runPowerOff(t, t.TempDir(), onMachine2+tt.calls+"\n"+list)); got != tt.want {
 			t.Errorf("%s: it waits for %q, want %q", name, got, tt.want)
@@ -61,7 +63,7 @@ func TestOnlyTheLastMachineRunsTheShutdownHooksWhenItIsForcedOff(t *testing.T) {
 	for rank, want := range map[string]string{"1": "off\n", "2": "hook poweroff\noff\n"} {
 		code := onMachine2 + "note_order " + rank + `,10.0.0.2
 mkdir system-shutdown; printf '#!/bin/sh\necho "hook $1"\n' >system-shutdown/nut; chmod +x system-shutdown/nut
-sleep() { wait; } 2>/dev/null; await_turn() { :; }; poweroff() { echo off; }; force_poweroff 0 | tail -n +2`
+sleep() { :; }; await_turn() { :; }; poweroff() { echo off; }; force_poweroff 0 | tail -n +2`
 		if got := runPowerOff(t, t.TempDir(), code); got != want {
 			t.Errorf("rank %s: got %q, want %q", rank, got, want)
 		}
@@ -77,8 +79,8 @@ timeout() {
   'osd tree') printf '%s\n' 'ID  CLASS  WEIGHT  TYPE NAME     STATUS' '-5            0  root ssd' '-1            1  root default' \
     '-3            1      host n1' ' 1    hdd     1          osd.1   up' ;;
   'config-key dump'*) echo "{$keys}" ;;
-  'tell osd.2 version') [ -z "$is_stale" ] ;;
-  tell*) ;;
+  'tell osd.2 status') echo "{ \"state\": \"${state:-active}\" }" ;;
+  tell*) echo '{"state":"active"}' ;;
   *) echo "${*:3:3}" "${6%%set by*}" | xargs >>log ;;
   esac
 }
@@ -100,7 +102,7 @@ func TestTheFlagIsClearedWhenAllOSDsAreBack(t *testing.T) {
 		"all are up":                      {`osds=$(osd 2 1 1)`, clears},
 		"one is down":                     {`osds=$(osd 2 0 1)`, "osd.2"},
 		"one is down, and marked out":     {`osds=$(osd 2 0 0)`, clears},
-		"one is up only in the map":       {`osds=$(osd 2 1 1) is_stale=yes`, "osd.2"},
+		"one is up only in the map":       {`osds=$(osd 2 1 1) state=booting`, "osd.2"},
 		"the admin has cleared the flag":  {`osds=$(osd 2 0 1) flags=`, forgets},
 		"the flag belongs to the admin":   {`osds=$(osd 2 1 1) keys=`, ""},
 		"only a host has the flag by now": {`osds=$(osd 2 1 1) flags='"default":["noin"],"n1":["noout"]'`, forgets},

@@ -19,11 +19,11 @@ elif [ $# -gt 0 ]; then
 fi
 
 "${command[@]}" 2>&1 | logger -t ups-shutdown
-status=${PIPESTATUS[0]}
 
 # The timer that clusterctl has started powers this machine off in its turn.
 systemctl -q is-active 'clusterctl-deadline-*' && exit 0
 
-# There is no timer if clusterctl has failed, or if this machine is parked or is not a node.
-[ "$status" != 0 ] || sleep "$seconds"
+# There is no timer if clusterctl has failed, or if this machine is parked or is not a node. Nodes may still be shutting
+# down, so the UPS must not be switched off before the deadline.
+sleep $((seconds > SECONDS ? seconds - SECONDS : 0))
 systemctl poweroff

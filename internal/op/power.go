@@ -45,6 +45,10 @@ const (
 	RankFirst   Rank = iota
 	RankMonitor      // it has a monitor of Ceph
 	RankLast         // it switches the UPS off
+
+	// RankCaller is a second entry for the machine on which clusterctl runs. It counts as RankLast, unless any of the calls that
+	// overlap has named a machine for that rank.
+	RankCaller
 )
 
 // RankedMachine is a machine in an Order.
@@ -75,7 +79,7 @@ func OrderOf(o Op) (Order, error) {
 	for word := range strings.FieldsSeq(o.Name) {
 		fields := strings.Split(word, ",")
 		rank, err := strconv.ParseUint(fields[0], 10, 8)
-		if err != nil || Rank(rank) > RankLast || len(fields) < 2 {
+		if err != nil || Rank(rank) > RankCaller || len(fields) < 2 {
 			return nil, fmt.Errorf("invalid machine %q in the order of a power-off", word)
 		}
 		m := RankedMachine{Rank: Rank(rank)}

@@ -11,17 +11,16 @@ NOOUT_SECONDS=15                  # how long a power-off waits for Ceph
 
 op_holdosds() {
   local reason
-  unmount_ceph 2>/dev/null # a file system that is still in use is left to the machine's shutdown
   if ! reason=$(run_until $((SECONDS + NOOUT_SECONDS)) hold_osds); then
     fail "cannot set noout from this node (one node that can query Ceph is enough): ${reason:-timed out after ${NOOUT_SECONDS}s}"
   fi
 }
 
-# op_releaseosds: waits until the unit has done its work.
+# op_releaseosds: waits until the unit has done its work. A rollback does not, because the services are still stopped.
 op_releaseosds() {
   [ -e "$NOOUT_PROGRAM" ] || return 0
   systemctl start --no-block "$NOOUT_UNIT" 2>/dev/null # it may just have removed itself
-  await_ceph is_noout_released
+  [ "${phase-}" != 'do' ] || await_ceph is_noout_released
 }
 
 is_noout_released() { # prints the reason if it is not
@@ -34,13 +33,6 @@ is_noout_released() { # prints the reason if it is not
     echo 'noout stays set until all OSDs have responded'
   fi
   return 1
-}
-
-# unmount_ceph: the kernel's client would hang the shutdown once the monitors are off.
-unmount_ceph() {
-  grep -q '^[^ ]* [^ ]* ceph ' /proc/mounts || return 0
-  timeout 5 systemctl kill pvestatd 2>/dev/null # it would mount them again
-  timeout -s KILL 5 umount -a -t ceph
 }
 
 # hold_osds: sets the flag, or prints why it cannot. Several nodes may run it at once.
@@ -84,22 +76,22 @@ has_noout() { # ROOT OSD-MAP
   [[ ${flags%%]*} == *'"noout"'* ]]
 }
 
-install_noout_unit() {
+install_noout_unit() (
   local units=/etc/systemd/system
-  [ ! -e "$units/multi-user.target.wants/$NOOUT_UNIT" ] || [ ! -e "$NOOUT_PROGRAM" ] || return 0
   mkdir -p "$JOURNAL" || return
+  exec 7<"$JOURNAL"
+  flock 7 # the timers of several calls may get here at once
+  [ ! -e "$units/multi-user.target.wants/$NOOUT_UNIT" ] || [ ! -e "$NOOUT_PROGRAM" ] || return 0
   print_program release_osds >"$NOOUT_PROGRAM.tmp" || return
   commit_file "$NOOUT_PROGRAM" || return
-  (
-    umask 022
-    mkdir -p "$units/multi-user.target.wants" || exit
-    write_lines "$units/$NOOUT_UNIT" \
-      '[Unit]' "Description=clusterctl: clear Ceph's noout flag when all OSDs are back" \
-      '[Service]' "ExecStart=/bin/bash $NOOUT_PROGRAM" SyslogIdentifier=clusterctl Restart=on-failure RestartSec=10
-  ) || return
+  umask 022
+  mkdir -p "$units/multi-user.target.wants" || return
+  write_lines "$units/$NOOUT_UNIT" \
+    '[Unit]' "Description=clusterctl: clear Ceph's noout flag when all OSDs are back" \
+    '[Service]' "ExecStart=/bin/bash $NOOUT_PROGRAM" SyslogIdentifier=clusterctl Restart=on-failure RestartSec=10 || return
   ln -sf "../$NOOUT_UNIT" "$units/multi-user.target.wants/" || return
   sync "$JOURNAL" "$units/multi-user.target.wants"
-}
+)
 
 release_osds() { # the main process of the unit
   local reason units=/etc/systemd/system
@@ -136,7 +128,7 @@ try_to_release_osds() {
 }
 
 # list_missing_osds OSD-MAP: prints the OSDs that are in, and not up. After a power-off the map can show an OSD as up for
-# 15 minutes although it has not started, so each must also answer.
+# 15 minutes although it has not started, so each must also say itself that it is active.
 list_missing_osds() {
   local id osds
   osds=$(grep -oP '"osd":\K\d+,"uuid":"[^"]*","up":\d,"in":1' <<<"$1")
@@ -145,7 +137,8 @@ list_missing_osds() {
     return
   fi
   while IFS=, read -r id _; do
-    if [ -n "$id" ] && ! ask_ceph tell "osd.$id" version >/dev/null; then
+    [ -n "$id" ] || continue
+    if ! ask_ceph tell "osd.$id" status >/dev/null || [[ ${ceph_answer// /} != *'"state":"active"'* ]]; then
       echo "osd.$id"
       return
     fi

@@ -45,8 +45,9 @@ shut_down_in_order() {
   stop_once &
   stopping=$!
   sleep 2 # the other nodes begin at about the same time
+  await_workloads "$stopping" $((shut_down - NOOUT_SECONDS))
+  unmount_ceph
   if [ -n "$(list_ceph_daemons)" ]; then
-    await_workloads "$stopping" $((shut_down - NOOUT_SECONDS))
     prepare_ceph "$shut_down"
   fi
   if await_workloads "$stopping" "$shut_down" && is_unit_up sbd; then
@@ -85,7 +86,6 @@ await_workloads() { # PID TIME: waits for the process and for the workloads of a
 prepare_ceph() {
   local deadline=$((SECONDS + NOOUT_SECONDS))
   [ "$deadline" -le "$1" ] || deadline=$1
-  run_until "$deadline" unmount_ceph
   if run_until "$deadline" hold_osds; then
     echo "noout is set"
   else
@@ -155,7 +155,7 @@ force_poweroff() {
   timeout -s KILL 1 systemctl kill --signal=STOP pacemaker 2>/dev/null
   sleep 2
   rank=$(print_own_rank)
-  await_turn $((SECONDS + rank * $1))
+  [ "$rank" = 0 ] || await_turn $((SECONDS + rank * $1))
   timeout -s KILL 1 systemctl kill --signal=KILL pacemaker 2>/dev/null
   timeout -s KILL 1 systemctl poweroff --force
   sync -f / /var &
@@ -170,11 +170,13 @@ force_poweroff() {
 # run_shutdown_hooks: does what systemd does at the very end, and poweroff --force --force skips. NUT's hook tells the UPS
 # to switch off and on again. Without that the machines would stay off if the mains returned before the battery is empty.
 run_shutdown_hooks() {
-  local hook directory=/usr/lib/systemd/system-shutdown
+  local hook hooks=() directory=/usr/lib/systemd/system-shutdown
   [ -d "$directory" ] || directory=/lib/systemd/system-shutdown
   sleep 2 # the other processes exit, and with them the driver that holds the UPS
   for hook in "$directory"/*; do
     [ ! -x "$hook" ] || timeout -s KILL 5 "$hook" poweroff &
+    hooks+=($!)
   done
-  sleep 5
+  sleep 2 # for the sync, as on the other machines
+  wait "${hooks[@]}"
 }

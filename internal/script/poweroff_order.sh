@@ -4,6 +4,7 @@
 
 POWEROFF_STATE=/run/clusterctl-shutdown
 POWEROFF_LAST=2    # the rank of the machine that switches the UPS off
+POWEROFF_CALLER=3  # the same for a machine on which clusterctl runs, unless any call has named the last one
 POWEROFF_WAIT=600  # how long a machine waits for the others if there is no deadline
 POWEROFF_GUESS=30  # how long a machine is given that has never answered, for each rank between it and this one
 POWEROFF_UPSMON=25 # upsmon's HOSTSYNC, FINALDELAY and POLLFREQALERT, by default
@@ -16,7 +17,12 @@ note_order() {
 }
 
 list_ranks() { # prints each machine once, as RANK ADDRESS...
-  sort -t , -k 1,1nr "$POWEROFF_STATE/order" 2>/dev/null | awk -F , 'NF > 1 && !seen[$2]++ { gsub(",", " "); print }'
+  local callers="s/^$POWEROFF_CALLER,/$POWEROFF_LAST,/"
+  if grep -qs "^$POWEROFF_LAST," "$POWEROFF_STATE/order"; then
+    callers="/^$POWEROFF_CALLER,/d"
+  fi
+  sed "$callers" "$POWEROFF_STATE/order" 2>/dev/null | sort -t , -k 1,1nr |
+    awk -F , 'NF > 1 && !seen[$2]++ { gsub(",", " "); print }'
 }
 
 print_own_rank() {
@@ -115,11 +121,20 @@ await_power_down_flag() {
   done
 }
 
+# unmount_ceph: the kernel's client would hang the shutdown once the monitors are off. A file system that is still
+# in use stays mounted.
+unmount_ceph() {
+  grep -q '^[^ ]* [^ ]* ceph ' /proc/mounts || return 0
+  timeout 5 systemctl kill pvestatd 2>/dev/null # it would mount them again
+  timeout -s KILL 5 umount -a -t ceph 2>/dev/null
+}
+
 # power_off_in_order MACHINE...: is after_disconnect for the whole cluster.
 power_off_in_order() {
   note_order "$@" || return
   is_unit_up clusterctl-poweroff && return
   for_earlier_machines find_probe
+  unmount_ceph
   print_program power_off_after_disconnect >"$POWEROFF_STATE/poweroff" || return
   systemd-run --quiet --collect --unit=clusterctl-poweroff -p SyslogIdentifier=clusterctl \
     flock "$JOURNAL/lock" /bin/bash "$POWEROFF_STATE/poweroff"

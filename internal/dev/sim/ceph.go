@@ -225,7 +225,7 @@ func (sh *shell) opHoldOSDs(cluster.Op) error {
 func (sh *shell) opReleaseOSDs(cluster.Op) error {
 	sh.m.osd.runsNooutUnit = sh.m.osd.hasNooutUnit
 	sh.w.releaseOSDs()
-	if !sh.waitUntil(10*time.Second, func() bool { return !sh.m.osd.hasNooutUnit }) {
+	if sh.phase == cluster.Doing && !sh.waitUntil(10*time.Second, func() bool { return !sh.m.osd.hasNooutUnit }) {
 		return node.ErrPending
 	}
 	return nil

@@ -17,42 +17,52 @@ import (
 type Order struct {
 	Notes problem.Problems // why the machine of --last is not part of it
 
-	ranks [op.RankLast + 1][]*view.Node
+	ranks [op.RankCaller + 1][]*view.Node
 }
 
-// CheckLast refuses a --last that names no node.
+// CheckLast refuses a --last that names no node. With a time limit it does not: a UPS hook that still has the old name of a node
+// must shut the cluster down all the same.
 func CheckLast(ps *problem.Problems, s planner.ServiceSpec, v *view.View) {
-	if s.Last != "" && v.FindNode(s.Last) < 0 && v.FindParked(s.Last) == nil {
+	if s.Within == 0 && s.Last != "" && v.FindNode(s.Last) < 0 {
 		v.RefuseUnknownNode(ps, s.Last)
 	}
 }
 
 // NewOrder ranks the chosen nodes that were reached. A node without a survey counts as one without a monitor.
 func NewOrder(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys Surveys) Order {
-	isLast := func(n *view.Node) bool { return n.Local }
-	if s.Last != "" {
-		i := v.FindNode(s.Last)
-		isLast = func(n *view.Node) bool { return i >= 0 && n.Name == v.Nodes[i].Name }
-	}
-
 	var o Order
-	for _, n := range chosen {
+	last := o.findLast(s, v)
+	for _, n := range lists.Filter(chosen, func(n *view.Node) bool { return n.Facts != nil }) {
 		rank := op.RankFirst
 		switch {
-		case n.Facts == nil:
-			continue
-		case isLast(n):
+		case n.Name == last:
 			rank = op.RankLast
 		case surveys[n.Name].Ceph.HasMonitor():
 			rank = op.RankMonitor
 		}
 		o.ranks[rank] = append(o.ranks[rank], n)
-	}
-
-	if s.Last != "" && len(o.ranks[op.RankLast]) == 0 {
-		o.Notes.Warn(problem.CodeAbsent, s.Last, "", "the node is parked or unreachable, so it cannot be powered off last")
+		if n.Local && last == "" {
+			o.ranks[op.RankCaller] = append(o.ranks[op.RankCaller], n)
+		}
 	}
 	return o
+}
+
+// findLast returns the node that --last names, or "". It notes why a name cannot be used.
+func (o *Order) findLast(s planner.ServiceSpec, v *view.View) string {
+	if s.Last == "" {
+		return ""
+	}
+	switch i := v.FindNode(s.Last); {
+	case i >= 0 && v.Nodes[i].Facts != nil:
+		return v.Nodes[i].Name
+	case i >= 0 || v.FindParked(s.Last) != nil:
+		o.Notes.Warn(problem.CodeAbsent, s.Last, "", "ignoring --last, because the node is parked or unreachable")
+	default:
+		o.Notes.Warn(problem.CodeNoSuchNode, s.Last, "Check the node name. The cluster consists of "+problem.AndList(v.Names())+".",
+			"ignoring --last, because there is no such node")
+	}
+	return ""
 }
 
 // Machines returns the order for the nodes.
@@ -100,9 +110,13 @@ func probeAddresses(n *view.Node) []netip.Addr {
 // describe returns words such as "n2 and n3, then n1".
 func (o Order) describe() string {
 	var groups []string
-	for _, nodes := range o.ranks {
-		if len(nodes) > 0 {
-			groups = append(groups, problem.AndList(view.NamesOf(nodes)))
+	for rank, nodes := range o.ranks {
+		names := view.NamesOf(nodes)
+		if op.Rank(rank) != op.RankCaller {
+			names = lists.Without(names, view.NamesOf(o.ranks[op.RankCaller]))
+		}
+		if len(names) > 0 {
+			groups = append(groups, problem.AndList(names))
 		}
 	}
 	return strings.Join(groups, ", then ")

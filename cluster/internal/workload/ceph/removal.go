@@ -110,20 +110,19 @@ func howToRetire(h Host, isRunning bool) howto.Remedy {
 			howto.Step("Repeat this check until it succeeds, which requires enough hosts for all copies",
 				howto.Manual("ceph osd safe-to-destroy "+ids)))
 	}
+	for _, monitor := range ofKinds(h.Daemons, "mon") { // before it stops, which could cost the monitors their quorum
+		steps = append(steps, howto.Step("Remove the monitor", howto.Manual("ceph mon remove "+strings.TrimPrefix(monitor, "mon."))))
+	}
 	if isRunning {
 		steps = append(steps, howto.Step("Stop Ceph on the node itself", howto.Shell("systemctl disable --now ceph.target")))
 	}
 
-	var commands []string
-	for _, daemon := range ofKinds(h.Daemons, "mon", "osd") {
-		if kind, id, _ := strings.Cut(daemon, "."); kind == "mon" {
-			commands = slices.Insert(commands, 0, "ceph mon remove "+id)
-		} else {
-			commands = append(commands, "ceph osd purge "+id+" --yes-i-really-mean-it")
-		}
+	var purges []string
+	for _, osd := range osds {
+		purges = append(purges, "ceph osd purge "+strings.TrimPrefix(osd, "osd.")+" --yes-i-really-mean-it")
 	}
-	if len(commands) > 0 {
-		steps = append(steps, howto.Step("Remove the daemons from Ceph", howto.Each(howto.Manual, commands...)...))
+	if len(purges) > 0 {
+		steps = append(steps, howto.Step("Remove the OSDs", howto.Each(howto.Manual, purges...)...))
 	}
 	return howto.Join(steps...)
 }
