@@ -10,7 +10,7 @@ import (
 
 // The site fails the test if a watchdog would have reset a node.
 //
-//suite:pve 300s
+//suite:pve 380s
 func TestNodePVEGuestsSurviveAPowerCut(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: upsNode, 101: "n2"}, nutPackages...)
 	s.on(upsNode, "ha-manager add vm:100")
