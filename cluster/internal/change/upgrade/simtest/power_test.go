@@ -59,7 +59,8 @@ func TestHAGuestsShutDownAfterHAHasStoppedAndBeforeCorosync(t *testing.T) {
 	want := []string{
 		"stopall on n1,n2,n3", "quiet pve-ha-lrm on n1,n2,n3",
 		"quiet pve-ha-lrm on n1,n2,n3", "quiet pve-ha-crm on n1,n2,n3", "stopha on n1,n2,n3", // a node may have rebooted
-		"quiet pve-ha-lrm on n1,n2,n3", "quiet pve-ha-crm on n1,n2,n3", "stop corosync on n1,n2,n3", "poweroff on n1,n2,n3",
+		"quiet pve-ha-lrm on n1,n2,n3", "quiet pve-ha-crm on n1,n2,n3", "stop corosync on n1,n2,n3",
+		"poweroff 0,10.0.0.1,10.0.1.1 0,10.0.0.2,10.0.1.2 0,10.0.0.3,10.0.1.3 on n1,n2,n3",
 	}
 	if !slices.Equal(order, want) || len(p.Notes) > 0 {
 		t.Errorf("got %q with the warnings %v", order, p.Notes)
