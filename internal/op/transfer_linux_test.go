@@ -176,6 +176,8 @@ func withItems(items ...op.TransferItem) string {
 func TestEachKindOfItemIsImportedAndWithdrawn(t *testing.T) {
 	const otherJob, oldKey = "vzdump: other\n\tall 1\n\tnode n1\n\tstorage nas\n", "ssh-rsa AAAAold root@n3\n"
 	const ownJob, otherKey = "vzdump: own\n\tvmid 100\n", "ssh-rsa AAAAn1 root@n1\n"
+	const pin, group = "node-affinity: pin-100\n\tnodes n3\n\tresources vm:100\n\tstrict 1\n", "group: pin-100\n\tnodes n3\n\trestricted 1\n"
+	const otherRule = "node-affinity: other\n\tnodes n1\n\tresources vm:200\n"
 	for _, tt := range []struct {
 		name          string
 		item          op.TransferItem
@@ -186,6 +188,11 @@ func TestEachKindOfItemIsImportedAndWithdrawn(t *testing.T) {
 			"an HA resource without options", op.TransferItem{Kind: op.NewEntry, File: "ha/resources.cfg", ID: "100", Text: "vm: 100\n"},
 			"vm: 1000\n", "vm: 1000\n\nvm: 100\n",
 		},
+		{
+			"an HA rule", op.TransferItem{Kind: op.NewEntry, File: "ha/rules.cfg", ID: "pin-100", Text: pin},
+			otherRule, otherRule + "\n" + pin,
+		},
+		{"the first HA group", op.TransferItem{Kind: op.NewEntry, File: "ha/groups.cfg", ID: "pin-100", Text: group}, "", group},
 		{
 			"a content type", op.TransferItem{Kind: op.ChangedList, File: "storage.cfg", ID: "nas", Text: "content iso iso,backup"},
 			"nfs: nas\n\tserver s\n\tcontent iso\n", "nfs: nas\n\tserver s\n\tcontent iso,backup\n",

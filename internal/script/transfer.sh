@@ -24,7 +24,8 @@ is_transferable() { # KIND FILE
   own:"nodes/$name/"*.conf | guest:"nodes/$name/"*.conf | firewall:firewall/[0-9]*.fw) ;;
   secret:priv/storage/* | secret:priv/ceph/* | secret:priv/zfs/*) ;;
   entry:storage.cfg | entry:jobs.cfg | extend:storage.cfg | list:storage.cfg | list:jobs.cfg) ;;
-  entry:ha/resources.cfg | entry:replication.cfg | renamed:storage.cfg) ;;
+  entry:ha/resources.cfg | entry:ha/rules.cfg | entry:ha/groups.cfg) ;;
+  entry:replication.cfg | renamed:storage.cfg) ;;
   file:"nodes/$name/"* | file:priv/acme/*) ;;
   lines:user.cfg | lines:priv/shadow.cfg | lines:priv/token.cfg) ;;
   *) return 1 ;;

@@ -108,15 +108,14 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 		default:
 			j.Transfers = append(j.Transfers, t.planStorage()...)
 		}
-		j.Arrivals = append(j.Arrivals, t.planArrival(j.Members)...)
 		transfers = append(transfers, t)
+	}
+	for _, t := range transfers {
+		j.Arrivals = append(j.Arrivals, t.planArrival(j.Members)...)
 	}
 	if ps.Err() == nil {
 		m.ids.checkAllApplied(ps)
 		m.warnOfHarm(ps, d.cluster, cluster)
-		for _, t := range transfers {
-			t.warnOfStrandedDisks()
-		}
 	}
 }
 
@@ -465,6 +464,9 @@ func (t *transfer) checkLeftovers(g guestFile) {
 	}
 	if _, exists := t.cluster.findEntry(haResourcesFile, g.number); exists {
 		refuse("an HA resource", haResourcesFile)
+	}
+	if slices.ContainsFunc(t.cluster.entries(haRulesFile), func(e entry) bool { return slices.Contains(splitNodeList(e.text("resources")), g.id) }) {
+		refuse("an HA rule", haRulesFile)
 	}
 	if slices.ContainsFunc(t.cluster.entries(replicationFile), func(e entry) bool { return strings.HasPrefix(e.id, g.number+"-") }) {
 		refuse("a replication job", replicationFile)

@@ -8,7 +8,6 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -36,23 +35,14 @@ func (t *transfer) haGuests() (ids []string) {
 	return ids
 }
 
-// warnOfStrandedDisks names the guests that HA could recover on a node without their disks. A later machine may be added
-// to a storage, so this needs the transfers of all machines.
-func (t *transfer) warnOfStrandedDisks() {
-	managed := t.haGuests()
-	for _, g := range t.guests {
-		if !slices.Contains(managed, g.id) {
-			continue
-		}
-		volumes := t.cluster.guestConfig(g).Volumes
-		without := lists.Filter(lists.Without(t.allHomes, []string{t.home}), func(home string) bool {
-			return slices.ContainsFunc(volumes, func(v Volume) bool { return !v.IsCD && !t.cluster.sharesWith(v, home) })
-		})
-		if len(without) > 0 {
-			t.warn(howto.Step("After the join, restrict the guest to its node", howto.On(t.machine.Node, t.pinCommand(g))),
-				"if the node fails, HA may move %s to a node that cannot reach its disks (%s)", g.id, problem.AndList(without))
-		}
+// isTiedToMachine reports whether HA could recover a guest on a node that lacks its disks or devices.
+func (t *transfer) isTiedToMachine(g guestFile) bool {
+	c := t.cluster.guestConfig(g)
+	lacksDisk := func(home string) bool {
+		return slices.ContainsFunc(c.Volumes, func(v Volume) bool { return !v.IsCD && !v.IsUnused && !t.cluster.sharesWith(v, home) })
 	}
+	needsDevice := slices.ContainsFunc(c.Devices, func(d Device) bool { return d.Mapping == "" && !d.isLeftBehindByHA() })
+	return needsDevice || slices.ContainsFunc(lists.Without(t.allHomes, []string{t.home}), lacksDisk)
 }
 
 // sharesWith reports whether a node can use a volume of a guest on another node.
@@ -61,26 +51,51 @@ func (db Database) sharesWith(v Volume, home string) bool {
 	return v.IsShared || exists && storage.isShared() && storage.isForNode(home)
 }
 
-// pinCommand returns the command that keeps HA from moving a guest. Proxmox VE 9 has replaced HA groups with rules.
-func (t *transfer) pinCommand(g guestFile) string {
-	name := "pin-" + g.number
-	if release := t.memberData.release; release > 0 && release < 9 {
-		return fmt.Sprintf("ha-manager groupadd %s --nodes %s --restricted 1 && ha-manager set %s --group %[1]s", name, t.home, g.id)
+// usesHARules reports whether all nodes are known to follow HA rules. Proxmox VE 9 also follows the groups of earlier releases,
+// until it has converted them.
+func (t *transfer) usesHARules() bool {
+	return min(t.data.release, t.memberData.release) >= 9 && len(t.cluster.entries(haGroupsFile)) == 0
+}
+
+// pin returns the items that give HA a resource which may run only on the machine. The restriction comes first.
+func (t *transfer) pin(resource entry) op.Transfer {
+	name := "pin-" + resource.id
+	isTaken := func(e entry) bool { return e.id == name }
+	for slices.ContainsFunc(slices.Concat(t.cluster.entries(haRulesFile), t.cluster.entries(haGroupsFile)), isTaken) {
+		name += "-" + t.home
 	}
-	return fmt.Sprintf("ha-manager rules add node-affinity %s --resources %s --nodes %s --strict 1", name, g.id, t.home)
+
+	newEntry := func(kind string) entry {
+		return entry{kind, name, []string{kind + ": " + name + "\n"}}.withValue("nodes", t.home)
+	}
+	if t.usesHARules() {
+		rule := newEntry("node-affinity").withValue("resources", resource.kind+":"+resource.id).withValue("strict", "1")
+		return op.Transfer{newEntryItem(haRulesFile, rule), newEntryItem(haResourcesFile, resource)}
+	}
+	group := newEntry("group").withValue("restricted", "1")
+	return op.Transfer{newEntryItem(haGroupsFile, group), newEntryItem(haResourcesFile, resource.withValue("group", name))}
 }
 
 // planArrival returns the arrival of the machine, unless it has nothing to do. members is nil in a new cluster.
+// A later machine may be added to a storage, so this needs the transfers of all machines.
 func (t *transfer) planArrival(members *view.View) []view.Transfer {
 	var items op.Transfer
-	var parts []string
+	var parts, pinned []string
 	for _, resource := range t.resources {
-		items = append(items, newEntryItem(haResourcesFile, resource))
+		g := t.own.guests()[resource.id]
+		if slices.Contains(t.haGuests(), g.id) && t.isTiedToMachine(g) {
+			items, pinned = append(items, t.pin(resource)...), append(pinned, g.id)
+		} else {
+			items = append(items, newEntryItem(haResourcesFile, resource))
+		}
 	}
 	if guests := t.haGuests(); len(guests) > 0 {
 		parts = append(parts, "put "+problem.AndList(guests)+" under HA again")
 	} else if len(items) > 0 {
 		parts = append(parts, "copy the ignored HA resources of "+t.machine.Node+" to the cluster")
+	}
+	if len(pinned) > 0 {
+		parts = append(parts, fmt.Sprintf("restrict %s to %s, because other nodes lack the disks or devices", problem.AndList(pinned), t.home))
 	}
 
 	if keys := t.findOldKeys(members); len(keys) > 0 {

@@ -103,28 +103,41 @@ func TestAOneNodeClusterIsRefusedOnlyForItsGuests(t *testing.T) {
 	}
 }
 
-func TestAGuestThatHACannotRecoverElsewhereIsNamed(t *testing.T) {
+func TestAGuestThatHACannotRecoverElsewhereIsRestrictedToItsNode(t *testing.T) {
 	const onNAS, onLVM = "scsi0: nas:100/a.raw\nide2: local:iso/a.iso,media=cdrom\n", "scsi0: local-lvm:vm-100-disk-0\n"
-	const rule = "ha-manager rules add node-affinity pin-100 --resources vm:100 --nodes n2 --strict 1"
-	const group = "ha-manager groupadd pin-100 --nodes n2 --restricted 1 && ha-manager set vm:100 --group pin-100"
-	for _, tt := range []struct{ name, guest, resource, clusterStorage, release, want string }{
-		{"a local disk", onLVM, ownResource, nasStorage, "9.1", rule},
-		{"a release without rules", onLVM, ownResource, nasStorage, "8.4", group},
-		{"shared storage that only the machine has", onNAS, ownResource, "", "9.1", rule},
-		{"shared storage of all nodes", onNAS, ownResource, nasStorage, "9.1", ""},
-		{"HA ignores the guest", onLVM, "vm: 100\n\tstate ignored\n", nasStorage, "9.1", ""},
+	const resources, rules, groups, ignored = "ha/resources.cfg", "ha/rules.cfg", "ha/groups.cfg", "vm: 100\n\tstate ignored\n"
+	byRule := map[string]string{resources: ownResource, rules: "node-affinity: pin-100\n\tnodes n2\n\tresources vm:100\n\tstrict 1\n"}
+	byGroup := func(name string) map[string]string {
+		return map[string]string{resources: ownResource + "\tgroup " + name + "\n", groups: "group: " + name + "\n\tnodes n2\n\trestricted 1\n"}
+	}
+	for _, tt := range []struct {
+		name, guest, resource, clusterStorage, clusterGroups, release string
+		want                                                          map[string]string
+	}{
+		{"a local disk", onLVM, ownResource, nasStorage, "", "9.1", byRule},
+		{"a device", onNAS + "hostpci0: 01:00.0\n", ownResource, nasStorage, "", "9.1", byRule},
+		{"a release without rules", onLVM, ownResource, nasStorage, "", "8.4", byGroup("pin-100")},
+		{"groups that are yet to be converted", onLVM, ownResource, nasStorage, "group: pin-100\n\tnodes n1\n", "9.1", byGroup("pin-100-n2")},
+		{"shared storage that only the machine has", onNAS, ownResource, "", "", "9.1", byRule},
+		{"shared storage of all nodes", onNAS, ownResource, nasStorage, "", "9.1", map[string]string{resources: ownResource}},
+		{"HA ignores the guest", onLVM, ignored, nasStorage, "", "9.1", map[string]string{resources: ignored}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			const storage = installedLocal + installedLVM
-			ps, _ := checkJoin(t,
-				installed("n1", pve.Database{"storage.cfg": storage + tt.clusterStorage, "?release": tt.release}),
-				installed("n2", pve.Database{
-					"storage.cfg": storage + nasStorage, "?release": tt.release, vmFile: tt.guest, "ha/resources.cfg": tt.resource,
-				}))
-			if ps.Err() != nil || (tt.want == "") != (len(ps) == 0) || !strings.Contains(ps.Error(), tt.want) {
-				t.Errorf("got %v, want %q", ps, tt.want)
+			ps, j := checkedJoining(t, view.Joining{KeepsGuests: true},
+				installed("n1", pve.Database{"storage.cfg": storage + tt.clusterStorage, groups: tt.clusterGroups, "?release": tt.release}),
+				installed("n2", pve.Database{"storage.cfg": storage + nasStorage, "?release": tt.release, vmFile: tt.guest, resources: tt.resource}))
+			if diff := cmp.Diff(tt.want, written(t, j.Arrivals[0])); diff != "" || len(ps) > 0 {
+				t.Error(ps, diff)
 			}
 		})
+	}
+}
+
+func TestAGuestDoesNotInheritAnHARule(t *testing.T) {
+	cluster := installed("n1", pve.Database{"ha/rules.cfg": "node-affinity: old\n\tnodes n1\n\tresources vm:100,vm:101\n"})
+	if ps, _ := checkJoin(t, cluster, installed("n2", pve.Database{vmFile: "memory: 48\n"})); !ps.Errors().HasCode(problem.CodeGuests, "n2") {
+		t.Errorf("got %v", ps)
 	}
 }
 

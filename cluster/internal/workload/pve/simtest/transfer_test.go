@@ -36,6 +36,12 @@ func checkJoin(t *testing.T, databases ...pve.Database) (problem.Problems, []vie
 // checkJoinWith is checkJoin with the flags of a request.
 func checkJoinWith(t *testing.T, request view.Joining, databases ...pve.Database) (problem.Problems, []view.Transfer) {
 	t.Helper()
+	ps, j := checkedJoining(t, request, databases...)
+	return ps, j.Transfers
+}
+
+func checkedJoining(t *testing.T, request view.Joining, databases ...pve.Database) (problem.Problems, *view.Joining) {
+	t.Helper()
 	var machines []*node.Facts
 	nodes := map[string]node.Node{}
 	for i, name := range clustertest.NodeNames(1, len(databases)) {
@@ -46,7 +52,7 @@ func checkJoinWith(t *testing.T, request view.Joining, databases ...pve.Database
 	j.KeepsGuests, j.GuestIDs = request.KeepsGuests, request.GuestIDs
 	var ps problem.Problems
 	pve.ReadForJoin(t.Context(), nil, machines, nodes).CheckJoin(&ps, j)
-	return ps, j.Transfers
+	return ps, j
 }
 
 // written returns what a transfer writes into the cluster's /etc/pve.
