@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/ceph"
 	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -31,7 +32,7 @@ type Removal struct {
 // unless s.KeepKey is set. It is no error if only the change of the key fails: the nodes stay
 // out, and the result has Warnings.
 func (c *Client) Delete(ctx context.Context, seeds []node.PlanNode, s DeleteSpec) (*Removal, error) {
-	return c.remove(ctx, seeds, s.Nodes, func(v *view.View) (_ *node.Plan, err error) {
+	return c.remove(ctx, seeds, removeRun{names: s.Nodes, makePlan: func(v *view.View) (_ *node.Plan, err error) {
 		if s.KeepKey {
 			s.NewKey = nil
 			return planner.Delete(s, v)
@@ -40,7 +41,7 @@ func (c *Client) Delete(ctx context.Context, seeds []node.PlanNode, s DeleteSpec
 			return nil, err
 		}
 		return planner.Delete(s, v)
-	})
+	}})
 }
 
 // Separate removes a node as Delete does, and sets aside what it remembers of the cluster.
@@ -53,13 +54,13 @@ type SeparateSpec = planner.SeparateSpec
 
 // SeparateWith is Separate with options.
 func (c *Client) SeparateWith(ctx context.Context, seeds []node.PlanNode, s SeparateSpec) (*Removal, error) {
-	r, err := c.remove(ctx, seeds, []string{s.Node}, func(v *view.View) (*node.Plan, error) {
+	r, err := c.remove(ctx, seeds, removeRun{names: []string{s.Node}, separates: true, makePlan: func(v *view.View) (*node.Plan, error) {
 		key, err := NewKey(node.KeySize)
 		if err != nil {
 			return nil, err
 		}
 		return planner.Separate(s, key, v)
-	})
+	}})
 	if r.Done || r.Committed {
 		r.LeftSteps = planner.LeftToDoBy(r.Nodes[0], r.View.inner(), s.Purge && r.Done, c.complete)
 		r.LeftToDo = textsOf(r.LeftSteps)
@@ -68,15 +69,16 @@ func (c *Client) SeparateWith(ctx context.Context, seeds []node.PlanNode, s Sepa
 }
 
 // remove runs a plan by which nodes leave, and describes its outcome.
-func (c *Client) remove(ctx context.Context, seeds []node.PlanNode, names []string, makePlan viewPlanner) (*Removal, error) {
+func (c *Client) remove(ctx context.Context, seeds []node.PlanNode, request removeRun) (*Removal, error) {
 	t, err := c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) error {
-		r := &removeRun{taskRun: taskRun{client: c, task: t, nodes: nodes}, names: names, makePlan: makePlan}
+		r := request
+		r.taskRun = taskRun{client: c, task: t, nodes: nodes}
 		return r.run(ctx)
 	})
 
 	removal := &Removal{Task: t, KeyChanged: t.Done && t.Plan.Rekeys()}
 	if t.Plan != nil {
-		removal.Nodes = t.View.Named(names)
+		removal.Nodes = t.View.Named(request.names)
 	}
 
 	removal.Warnings = failedKeyChange(ctx, t.Plan, err)
@@ -89,14 +91,16 @@ func (c *Client) remove(ctx context.Context, seeds []node.PlanNode, names []stri
 // removeRun is one attempt to remove nodes.
 type removeRun struct {
 	taskRun
-	names    []string
-	makePlan viewPlanner
+	names     []string
+	separates bool // the one node keeps its guests
+	makePlan  viewPlanner
 }
 
 func (r *removeRun) run(ctx context.Context) error {
 	return runPhases(ctx,
 		r.includeParked,
 		r.plan,
+		r.checkGuests,
 		r.check,
 		r.approve,
 		r.execute, // rolls back to the last commit point if a step fails
@@ -121,6 +125,18 @@ func (r *removeRun) plan(ctx context.Context) (err error) {
 		ceph.WarnOfRemoval(ctx, &r.task.Plan.Notes, v, r.nodes, v.Named(r.names))
 	}
 	return err
+}
+
+// checkGuests warns of the guests of Proxmox VE that would lose their backups, their disks or their privacy.
+func (r *removeRun) checkGuests(ctx context.Context) error {
+	v, notes := r.task.View.inner(), &r.task.Plan.Notes
+	names := v.Named(r.names)
+	if !r.separates {
+		pve.WarnOfHarmOfRemoval(ctx, notes, v, r.nodes, names)
+	} else if n := v.Node(names[0]); n != nil {
+		pve.SidesOfSeparation(v, n).WarnOfHarm(ctx, notes, r.nodes)
+	}
+	return nil
 }
 
 // failedKeyChange returns err as warnings if the nodes have left, and only the later steps that change the key were

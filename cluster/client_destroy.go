@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/model/machine"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
@@ -18,7 +18,13 @@ type DestroySpec = planner.DestroySpec
 // Destroy takes a cluster apart. It stops all nodes, and leaves each as Separate does. The Nodes
 // of the result are those that it has cleaned up.
 func (c *Client) Destroy(ctx context.Context, seeds []node.PlanNode, s DestroySpec) (*Removal, error) {
-	t, err := c.changeDespiteSplitBrain(ctx, seeds, byView(func(v *view.View) (*node.Plan, error) { return planner.Destroy(s, v) }))
+	t, err := c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+		p, err := planner.Destroy(s, v.inner())
+		if err == nil {
+			pve.SidesOfDestroy(v.inner(), p.NodeNames()).WarnOfHarm(ctx, &p.Notes, nodes)
+		}
+		return p, err
+	})
 	r := &Removal{Task: t}
 	if t.Done {
 		r.Nodes = t.Plan.NodeNames()

@@ -7,6 +7,8 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Expected tells the partition of the seeds how many votes to expect.
@@ -97,13 +99,33 @@ func (c *Client) drainOffline(ctx context.Context, seeds []node.PlanNode, s Serv
 		return err
 	}
 
-	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-		lost, err := planner.ReadLostNodes(ctx, s, v.inner(), nodes, dial)
+	return c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) error {
+		lost, err := planner.ReadLostNodes(ctx, s, t.View.inner(), nodes, dial)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		return planner.DrainOffline(s, v.inner(), lost)
+		if t.Plan, err = planner.DrainOffline(s, t.View.inner(), lost); err != nil {
+			return err
+		}
+
+		err = c.checkAndExecute(ctx, t, nodes)
+		if t.Done {
+			c.confirmRecoveries(ctx, t, nodes)
+		}
+		return err
 	})
+}
+
+// confirmRecoveries replaces the forecast in the plan with what has become of the guests.
+func (c *Client) confirmRecoveries(ctx context.Context, t *Task, nodes map[string]node.Node) {
+	member := t.View.inner().PVEMember().Node
+	f, err := nodes[member].Facts(ctx, nil)
+	if err != nil || f.PVE == nil || f.PVE.Homes == nil {
+		c.warn(problem.NewWith(problem.Warning, problem.CodeNotKnown, member, howto.Step("Check the cluster", howto.Tool("doctor")),
+			"cannot read /etc/pve to confirm that the guests have moved"))
+		return
+	}
+	t.Plan.Recoveries = pve.ConfirmRecoveries(t.Plan.Recoveries, f.PVE)
 }
 
 // Undrain ends the standby or the maintenance mode of nodes, whoever has begun it, and brings their guests back.

@@ -67,9 +67,20 @@ print_container_memory() { # in bytes, with cgroup v2 or v1
   grep -sHE '^total_(rss|shmem|swap) ' /sys/fs/cgroup/memory/lxc/[0-9]*/memory.stat
 }
 
+print_optional_pve_file() { # NAME SED-SCRIPT: a missing file counts as an empty one
+  timeout -s KILL 10 find /etc/pve/ -maxdepth 1 -name "$1" -exec sed -E "$2" {} +
+}
+
+look_at_jobs_and_rights() { # what the facts lack to tell which jobs cover a guest, and who may use it
+  look_at_vzdump
+  run cron-jobs print_optional_pve_file vzdump.cron '/^#/d'
+  run access print_optional_pve_file user.cfg 's/^(user:[^:]*):.*/\1:/' # the rest of such a line may have a second factor
+}
+
 look_at_guests() { # NAME=ADDRESS...: the logins to try
   look_at_logins "$@"
   look_at_ha
+  look_at_jobs_and_rights
   run guests list_running_guests
   run vm-states ask_vm_states
   run tasks list_guest_tasks

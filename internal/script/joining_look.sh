@@ -5,8 +5,7 @@ look_at_guest_data() {
   run volumes list_volumes
   run paused list_halted_vms
   run missing list_missing_files_of_guests
-  file vzdump /etc/vzdump.conf
-  run release perl -MPVE::pvecfg -e 'print PVE::pvecfg::release()'
+  look_at_vzdump
 }
 
 list_halted_vms() { # [NUMBER]

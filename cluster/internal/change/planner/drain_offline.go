@@ -154,6 +154,7 @@ func DrainOffline(s ServiceSpec, v *view.View, lost *pve.LostNodes) (*node.Plan,
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+	lost.WarnOfHarm(&ps, fates)
 
 	p := v.NewPlan()
 	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
@@ -184,10 +185,6 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost pve.LostNode, moved
 	if len(lost.Addresses) == 0 {
 		ps.Warn(problem.CodeNotKnown, lost.Name, "Make sure that the node is powered off.",
 			"the members cannot check that the node is down, because its addresses are unknown")
-	}
-	for _, job := range pve.BackupJobsOn(v, lost.Name) {
-		ps.Warn(problem.CodeGuests, lost.Name, "Under Datacenter > Backup, let the job run on all nodes.",
-			"backup job %s is restricted to this node, and will not cover the recovered guests", job)
 	}
 
 	replicated := pve.RecoveredIDs(lists.Filter(moved, func(g pve.RecoveredGuest) bool { return g.Way == risk.FromReplica }))

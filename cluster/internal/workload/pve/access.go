@@ -120,6 +120,19 @@ func (a access) withGuestID(old, newID string) access {
 	return a
 }
 
+// withoutGuest returns the lines without the permissions on a guest, and without its place in a pool.
+func (a access) withoutGuest(id string) (rest access) {
+	for _, l := range a {
+		switch {
+		case l.kind() == "pool":
+			rest = append(rest, l.with(poolGuests, lists.Without(l.list(poolGuests), []string{id})...))
+		case l.kind() != "acl" || l[aclPath] != "/vms/"+id:
+			rest = append(rest, l)
+		}
+	}
+	return rest
+}
+
 // noAccess is the role that overrides all others.
 const noAccess = "NoAccess"
 

@@ -23,9 +23,7 @@ type guestData struct {
 	volumes []storedVolume
 	unread  []storedVolume // the kinds of volume that a storage did not list
 
-	release    int    // the major release of Proxmox VE; 0: not known
-	vzdumpConf string // the settings in /etc/vzdump.conf
-	retention  string // the default of its vzdump; "": none
+	vzdumpDefaults
 }
 
 // storedVolume is a disk or a backup that a storage lists.
@@ -64,25 +62,10 @@ func readGuestData(ctx context.Context, n node.Node) guestData {
 		data.addVolume(line)
 	}
 
-	// Unchecked: without the release, every option counts that some release knows.
-	major, _, _ := strings.Cut(sections["release"].Unchecked(), ".")
-	data.release = parseCount(major)
-
-	defaults := map[string]string{}
-	for line := range strings.Lines(r.Text("vzdump", "/etc/vzdump.conf", 1)) {
-		key, value := splitGuestLine(line)
-		if key != "" && !strings.HasPrefix(key, "#") && (key != "maxfiles" || !data.ignoresMaxfiles()) {
-			defaults[key] = value
-			data.vzdumpConf += line
-		}
-	}
-	data.retention = retentionIn(defaults)
-	data.err = r.Err()
+	data.vzdumpDefaults, err = parseVzdumpDefaults(sections)
+	data.err = cmp.Or(r.Err(), err)
 	return data
 }
-
-// ignoresMaxfiles reports whether the release has dropped that old form of retention (pve-manager 9.0).
-func (d guestData) ignoresMaxfiles() bool { return d.release >= 9 }
 
 // addVolume reads a line of list_volumes in volumes.sh.
 func (d *guestData) addVolume(line string) {

@@ -45,6 +45,10 @@ type Host struct {
 	ha          haAnswer
 	replication replicationState
 	ssh         sshState
+
+	vzdump   vzdumpDefaults
+	cronJobs string // vzdump.cron
+	access   string // user.cfg, with only the names of the users
 }
 
 // RunningGuest is a guest that runs on a node.
@@ -209,6 +213,9 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 		h.Tasks = append(h.Tasks, Task{Kind: f[0], Number: strings.TrimPrefix(f[1], "-"), Target: strings.TrimPrefix(f[2], "-")})
 	}
 	h.ha, h.replication = parseHAAnswer(sec), parseReplicationState(sec)
+	h.cronJobs, h.access = r.Optional("cron-jobs", "read "+cronFile), r.Optional("access", "read "+usersFile)
+	vzdump, vzdumpErr := parseVzdumpDefaults(sec)
+	h.vzdump = vzdump
 	processes, processesErr := decodeByGuest[vmProcess](text("processes"))
 	states, statesErr := decodeByGuest[vmState](text("vm-states"))
 	configs := parseGuestConfigs(files)
@@ -230,7 +237,7 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 	}
 	slices.SortFunc(h.Guests, func(a, b RunningGuest) int { return compareGuestIDs(a.ID, b.ID) })
 	h.Stopped = stoppedAmong(configs, h.Guests)
-	return h, cmp.Or(r.Err(), processesErr, statesErr)
+	return h, cmp.Or(r.Err(), vzdumpErr, processesErr, statesErr)
 }
 
 // compareGuestIDs orders guests by their numbers, as Proxmox VE lists them.

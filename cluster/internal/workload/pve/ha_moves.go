@@ -17,7 +17,7 @@ import (
 func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest, accepted *risk.Accepted) (ps problem.Problems, risks []risk.Risk) {
 	var managed []string
 	var harms []harm
-	online := s.onlineWithout(stop.Nodes)
+	online, cluster := s.onlineWithout(stop.Nodes), s.estateOn(s.v.PVEMember())
 	for _, g := range guests {
 		if g.Effect == risk.Stuck || g.Effect == risk.ShutDown {
 			continue
@@ -29,9 +29,7 @@ func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest, accepted *risk.Ac
 			s.checkReplicasOfHA(&ps, g, append(s.stopoversOfHA(g.ID, g.From, stop.Nodes), targets...), accepted)
 			s.checkTargetsOfHA(&ps, g, targets, stop.To, accepted)
 		}
-		if member := s.v.PVEMember(); member != nil {
-			harms = append(harms, findHarmOfMove(member.PVE.Files, g, targets)...)
-		}
+		harms = append(harms, cluster.findHarmOfMove(guestAt(g.ID, g.From), targets)...)
 		if g.IsHA && s.mayBeCrowdedOut(g.ID, stop.Nodes, online) {
 			risks = append(risks, s.crowdedOut(g.ID))
 		}

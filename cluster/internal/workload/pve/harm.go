@@ -2,14 +2,12 @@ package pve
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/risk"
 )
 
 // Whatever changes /etc/pve or moves a guest keeps three rules:
@@ -18,9 +16,9 @@ import (
 //  2. Nobody has rights to more guests or disks than before.
 //  3. Every guest can still be started, stopped and rolled back to its snapshots with Proxmox VE's own tools.
 //
-// The planners keep the first two where they can. This file compares /etc/pve before and after, independently of how they
-// did it, and names the guests for which a rule is broken. A plan that would break the third rule is refused: see addStorage and
-// checkReferences. endedReplication and hasResourcesToIgnore keep it when nodes leave.
+// The planners keep these rules where they can. This file compares /etc/pve before and after, independently of how they did it,
+// and names the guests for which a rule is broken. harm_changes.go applies it to each join, move, separation and removal.
+// endedReplication and hasResourcesToIgnore keep the part of the third rule that is about replication and HA.
 
 // estate is one /etc/pve, with what its nodes add to it.
 type estate struct {
@@ -29,15 +27,14 @@ type estate struct {
 	retentions map[string]string // by node, the default in its vzdump.conf
 }
 
-// origin is an estate before a change, with the guests that come from it.
-type origin struct {
-	estate
-	guests   []guestFile
-	subjects []string // its users and tokens that exist after the change
-}
-
 // backupRun is what a job does for a guest on one node.
 type backupRun struct{ job, storage, retention string }
+
+// backupJobs returns the enabled backup jobs.
+func (db Database) backupJobs() []entry {
+	isEnabled := func(job entry) bool { return job.kind == "vzdump" && isTrue(cmp.Or(job.text("enabled"), "1")) }
+	return append(lists.Filter(db.entries(jobsFile), isEnabled), cronJobs(db[cronFile])...)
+}
 
 // selects reports whether a job includes a guest, on the nodes on which it runs (VZDump.pm, get_included_guests).
 func (db Database) selects(job entry, number string) bool {
@@ -52,9 +49,8 @@ func (db Database) selects(job entry, number string) bool {
 
 // backupsOf returns the backups that are made of a guest while it is on a node.
 func (e estate) backupsOf(number, home string) (runs []backupRun) {
-	for _, job := range e.db.entries(jobsFile) {
-		runsThere := job.kind == "vzdump" && isTrue(cmp.Or(job.text("enabled"), "1")) && cmp.Or(job.text("node"), home) == home
-		if !runsThere || !e.db.selects(job, number) || !e.hasStorageFor(job, home) {
+	for _, job := range e.db.backupJobs() {
+		if cmp.Or(job.text("node"), home) != home || !e.db.selects(job, number) || !e.hasStorageFor(job, home) {
 			continue
 		}
 		run := backupRun{job: job.id, storage: targetOf(job), retention: keepAll}
@@ -68,12 +64,14 @@ func (e estate) backupsOf(number, home string) (runs []backupRun) {
 
 // hasStorageFor reports whether a node can use the storage that a job names.
 func (e estate) hasStorageFor(job entry, home string) bool {
-	isUsable := func(id string) bool {
-		storage, exists := e.db.findEntry(storageFile, id)
-		return id == "" || exists && storage.isForNode(home) && !isTrue(storage.text("disable"))
-	}
 	fleecing := job.text("fleecing")
-	return isUsable(job.text("storage")) && (!isTrue(mainOption(fleecing, "enabled")) || isUsable(option(fleecing, "storage")))
+	return e.canUse(job.text("storage"), home) && (!isTrue(mainOption(fleecing, "enabled")) || e.canUse(option(fleecing, "storage"), home))
+}
+
+// canUse reports whether a storage is enabled on a node. An empty id stands for a path, which needs no storage.
+func (e estate) canUse(id, home string) bool {
+	storage, exists := e.db.findEntry(storageFile, id)
+	return id == "" || exists && storage.isForNode(home) && !isTrue(storage.text("disable"))
 }
 
 // harm is a broken rule. Equal ones are reported together.
@@ -81,7 +79,8 @@ type harm struct {
 	guest string
 	kind  harmKind
 	where string // the nodes, the job or the storage
-	who   string // the users and tokens, or the job's retention
+	who   string // the users and tokens, the job's retention, or the node that lacks the storage
+	when  string // a condition that follows the message, or ""
 }
 
 type harmKind int
@@ -91,6 +90,7 @@ const (
 	prunedMore
 	guestExposed
 	disksExposed
+	unstartable
 )
 
 // findBackupHarm checks the first rule for a guest on some nodes.
@@ -121,90 +121,66 @@ func findBackupHarm(before, after estate, g guestFile, homes []string) (found []
 	return found
 }
 
-// findAccessHarm checks the second rule for the guests of an origin. Its own users and tokens get no more than they had:
-// see accessTransfer. A stranger gains nothing if the origin has given the same roles to the same name.
-func findAccessHarm(from origin, after estate) (found []harm) {
-	was, is := from.db.access(), after.db.access()
-	strangers := lists.Without(is.subjects(), from.subjects)
-	gainers := func(target string, matters func(role string) bool) []string {
-		return lists.Filter(strangers, func(subject string) bool {
-			return slices.ContainsFunc(lists.Without(is.effectiveRoles(subject, target), was.effectiveRoles(subject, target)), matters)
-		})
-	}
+// findGainers returns those of the subjects that get a role on a path, if that role matters.
+func findGainers(was, is access, subjects []string, target string, matters func(role string) bool) []string {
+	return lists.Filter(subjects, func(subject string) bool {
+		return slices.ContainsFunc(lists.Without(is.effectiveRoles(subject, target), was.effectiveRoles(subject, target)), matters)
+	})
+}
 
-	for _, g := range from.guests {
-		onGuest := gainers("/vms/"+g.number, func(role string) bool { return role != noAccess })
-		if len(onGuest) > 0 {
-			found = append(found, harm{guest: g.id, kind: guestExposed, who: problem.AndList(onGuest)})
-		}
-		for _, v := range from.db.guestConfig(g).Volumes {
-			if v.Storage == "" || v.IsCD {
-				continue
-			}
-			if onDisks := lists.Without(gainers("/storage/"+v.Storage, is.controlsVolumes), onGuest); len(onDisks) > 0 {
-				found = lists.AppendNew(found, harm{guest: g.id, kind: disksExposed, where: v.Storage, who: problem.AndList(onDisks)})
-			}
+func grantsAccess(role string) bool { return role != noAccess }
+
+// findAccessHarm checks the second rule for a guest that meets other users and tokens. A stranger gains nothing if the guest's
+// own side has given the same roles to the same name.
+func findAccessHarm(was, is access, strangers []string, g guestFile, volumes []Volume) (found []harm) {
+	onGuest := findGainers(was, is, strangers, "/vms/"+g.number, grantsAccess)
+	if len(onGuest) > 0 {
+		found = append(found, harm{guest: g.id, kind: guestExposed, who: problem.AndList(onGuest)})
+	}
+	for _, storage := range storagesOfDisks(volumes) {
+		if onDisks := lists.Without(findGainers(was, is, strangers, "/storage/"+storage, is.controlsVolumes), onGuest); len(onDisks) > 0 {
+			found = append(found, harm{guest: g.id, kind: disksExposed, where: storage, who: problem.AndList(onDisks)})
 		}
 	}
 	return found
 }
 
-// noteOrigin records the machine as it was, but with the ids and storage names that it has in the cluster.
-func (t *transfer) noteOrigin() {
-	own := estate{db: t.own, homes: []string{t.home}, retentions: map[string]string{t.home: t.data.retention}}
-	t.origins = append(t.origins, origin{estate: own, guests: t.guests, subjects: t.subjects})
+// findHarmOfFreedID checks the second rule for a guest that has left, but whose disks a side can still reach. A role on the guest's
+// ID reaches those disks together with any role on their storage (Storage.pm, check_volume_access).
+func findHarmOfFreedID(was, is access, g guestFile, storages []string) (found []harm) {
+	gainers := findGainers(was, is, is.subjects(), "/vms/"+g.number, grantsAccess)
+	for _, storage := range storages {
+		onDisks := lists.Filter(gainers, func(subject string) bool {
+			return slices.ContainsFunc(is.effectiveRoles(subject, "/storage/"+storage), grantsAccess)
+		})
+		if len(onDisks) > 0 {
+			found = append(found, harm{guest: g.id, kind: disksExposed, where: storage, who: problem.AndList(onDisks)})
+		}
+	}
+	return found
 }
 
-// warnOfHarm checks the rules for the guests of all sides of a join.
-func (m *merger) warnOfHarm(ps *problem.Problems, before, after Database) {
-	if len(m.origins) == 0 {
-		return
-	}
-
-	retentions := map[string]string{}
-	for _, home := range m.oldHomes {
-		retentions[home] = m.memberData.retention
-	}
-	cluster := origin{estate: estate{db: before, homes: m.oldHomes, retentions: retentions}, subjects: before.access().subjects()}
-	cluster.guests = slices.SortedFunc(maps.Values(before.guests()), func(a, b guestFile) int { return compareGuestIDs(a.id, b.id) })
-	for _, machine := range m.origins {
-		maps.Copy(retentions, machine.retentions)
-	}
-
-	joined := estate{db: after, homes: m.allHomes, retentions: retentions}
-	var found []harm
-	for _, g := range cluster.guests { // a gap on the cluster's own nodes is not new
-		found = append(found, findBackupHarm(cluster.estate, joined, g, lists.Without(m.allHomes, m.oldHomes))...)
-	}
-	found = append(found, findAccessHarm(cluster, joined)...)
-	for _, machine := range m.origins {
-		for _, g := range machine.guests {
-			found = append(found, findBackupHarm(machine.estate, joined, g, m.allHomes)...)
+func storagesOfDisks(volumes []Volume) (ids []string) {
+	for _, v := range volumes {
+		if v.Storage != "" && !v.IsCD {
+			ids = lists.AppendNew(ids, v.Storage)
 		}
-		found = append(found, findAccessHarm(machine, joined)...)
 	}
-	reportHarm(ps, found)
+	return ids
 }
 
-// findHarmOfMove checks the first rule for a guest that moves to one of some nodes. The facts have neither the pools nor
-// the nodes' vzdump.conf, so it says nothing where a job for a pool could matter.
-func findHarmOfMove(files map[string]string, g risk.Guest, targets []string) (found []harm) {
-	cluster := estate{db: files, homes: []string{homeOf(g.From)}}
-	var homes []string
-	for _, target := range lists.Without(targets, []string{""}) {
-		mayCover := func(job entry) bool {
-			return job.text("pool") != "" && cmp.Or(job.text("node"), homeOf(target)) == homeOf(target)
-		}
-		if !slices.ContainsFunc(cluster.db.entries(jobsFile), mayCover) {
-			homes = append(homes, homeOf(target))
+// findStartHarm checks the third rule for a guest that stays on its node. The volumes include those of its snapshots.
+func findStartHarm(before, after estate, g guestFile, volumes []Volume) (found []harm) {
+	for _, v := range volumes {
+		if !v.IsUnused && before.canUse(v.Storage, g.home) && !after.canUse(v.Storage, g.home) {
+			found = lists.AppendNew(found, harm{guest: g.id, kind: unstartable, where: v.Storage, who: g.home})
 		}
 	}
-	_, number, _ := strings.Cut(g.ID, ":")
-	return findBackupHarm(cluster, cluster, guestFile{id: g.ID, number: number, home: homeOf(g.From)}, homes)
+	return found
 }
 
 func reportHarm(ps *problem.Problems, found []harm) {
-	withoutGuest := func(h harm) harm { return harm{kind: h.kind, where: h.where, who: h.who} }
+	withoutGuest := func(h harm) harm { return harm{kind: h.kind, where: h.where, who: h.who, when: h.when} }
 	for _, group := range lists.GroupBy(found, withoutGuest) {
 		var ids []string
 		for _, h := range group {
@@ -214,8 +190,8 @@ func reportHarm(ps *problem.Problems, found []harm) {
 
 		switch h := group[0]; h.kind {
 		case uncovered:
-			ps.WarnWith(problem.CodeGuestBackups, "", howto.Step("Let a backup job and its storage cover these guests on every node"),
-				"no backup job will cover %s on %s", guests, h.where)
+			ps.WarnWith(problem.CodeGuestBackups, "", howto.Step("Let a backup job and its storage cover these guests wherever they run"),
+				"no backup job will cover %s on %s%s", guests, h.where, h.when)
 		case prunedMore:
 			ps.WarnWith(problem.CodeGuestBackups, "", howto.Step("Set the retention in the job itself, or exclude these guests from it"),
 				"backup job %s may prune the backups of %s with another retention than before (%s)", h.where, guests, h.who)
@@ -225,6 +201,9 @@ func reportHarm(ps *problem.Problems, found []harm) {
 		case disksExposed:
 			ps.WarnWith(problem.CodeGuestRights, "", howto.If("To prevent that, first remove their roles on the storage (see pveum acl list)"),
 				"%s will be able to attach and delete the disks of %s on storage %s", h.who, guests, h.where)
+		case unstartable:
+			ps.WarnWith(problem.CodeGuests, "", howto.Step("First move the volumes of these guests to storage that stays on their node"),
+				"%s will lack storage %s on %s%s", guests, h.where, h.who, h.when)
 		}
 	}
 }
@@ -248,8 +227,13 @@ func (a access) effectiveRoles(subject, target string) []string {
 	return a.rolesOn(subject, target)
 }
 
-// controlsVolumes reports whether a role on a storage reaches every volume on it (Storage.pm, check_volume_access).
+// storageAdminRoles are the built-in roles that have Datastore.Allocate.
+var storageAdminRoles = []string{"Administrator", "PVEAdmin", "PVEDatastoreAdmin"}
+
+// controlsVolumes reports whether a role on a storage reaches every volume on it (Storage.pm, check_volume_access),
+// or can grant such a role.
 func (a access) controlsVolumes(role string) bool {
-	return slices.Contains([]string{"Administrator", "PVEAdmin", "PVEDatastoreAdmin"}, role) ||
-		slices.Contains(a.listOf("role", role, rolePrivileges), "Datastore.Allocate")
+	privileges := a.listOf("role", role, rolePrivileges)
+	return slices.Contains(storageAdminRoles, role) ||
+		slices.Contains(privileges, "Datastore.Allocate") || slices.Contains(privileges, "Permissions.Modify")
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -276,15 +275,18 @@ func (p lostPlacement) findJobToLostNode(g RunningGuest, target string) replicat
 	return job
 }
 
-// BackupJobsOn returns the backup jobs that run only on a node, and so do not cover the guests that leave it.
-func BackupJobsOn(v *view.View, name string) []string {
-	var ids []string
-	for _, e := range sectionsOf(v.PVEMember().PVE.Files["jobs.cfg"]) {
-		if e.kind == "vzdump" && e.text("node") == name && isTrue(cmp.Or(e.text("enabled"), "1")) {
-			ids = append(ids, e.id)
+// ConfirmRecoveries corrects the forecast of a finished plan by a member's /etc/pve. Other people may have got in its way.
+func ConfirmRecoveries(planned []risk.Recovery, after *node.PVE) []risk.Recovery {
+	homes := homesOf(after)
+	confirmed := slices.Clone(planned)
+	for i, g := range planned {
+		if g.IsMoved() && homes[g.ID] != g.To {
+			confirmed[i] = risk.Recovery{
+				ID: g.ID, Name: g.Name, From: g.From, Way: risk.NotRecovered, Reason: "it was changed outside this operation",
+			}
 		}
 	}
-	return ids
+	return confirmed
 }
 
 // HowToRecoverGuests offers drain --offline for a node that has failed, or has been removed.
