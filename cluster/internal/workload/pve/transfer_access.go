@@ -24,7 +24,7 @@ const (
 // or mentions stays behind, because it may stand for someone else there.
 //
 // No permission is copied. One on / or on a pool would reach the cluster's guests or nodes, so each subject gets the roles
-// that it has now on each of the machine's guests and storages.
+// that it has now on each of the machine's guests and storages. rolesToGrant has the exception.
 type accessTransfer struct {
 	*transfer
 	mine, theirs access
@@ -32,6 +32,7 @@ type accessTransfer struct {
 
 	users, tokens, groups []string
 	roleNames             map[string]string // the roles that have another name in the cluster
+	narrowed              []string          // the subjects that get less on a storage than they had
 }
 
 func (t *transfer) addAccess() {
@@ -58,6 +59,11 @@ func (t *transfer) addAccess() {
 		}
 		t.warn(remedy, "these users and API tokens will be able to log in to the cluster: %s; their permissions will be limited to %s",
 			problem.AndList(t.subjects), cmp.Or(problem.AndList(targets), "nothing"))
+	}
+	if len(a.narrowed) > 0 {
+		t.warn(howto.If("If they should manage the disks of all nodes on that storage, grant their roles again after the join"),
+			"%s will lose the roles that control all volumes of a storage, and keep access only to those of their own guests",
+			problem.AndList(a.narrowed))
 	}
 }
 
@@ -189,13 +195,35 @@ func (a *accessTransfer) targets() (paths []string) {
 	return lists.SortedSet(paths)
 }
 
+// storageUserRole is built in. It has Datastore.AllocateSpace and Datastore.Audit, which reach only the volumes of the user's guests.
+const storageUserRole = "PVEDatastoreUser"
+
+// rolesToGrant returns a subject's roles on a target, but none that controls all volumes of a storage. The path of a storage has
+// no node in it, so such a role would reach the disks of a machine that joins later, and of every guest that moves there.
+func (a *accessTransfer) rolesToGrant(subject, target string) (roles []string) {
+	for _, role := range a.mine.rolesOn(subject, target) {
+		privileges := a.mine.listOf("role", role, rolePrivileges)
+		canUseStorage := len(lists.Without([]string{"Datastore.AllocateSpace", "Datastore.Audit"}, privileges)) == 0
+		if path.Dir(target) != "/storage" || !a.mine.controlsVolumes(role) {
+			roles = append(roles, role)
+			continue
+		}
+
+		a.narrowed = lists.AppendNew(a.narrowed, subject)
+		if canUseStorage || slices.Contains(storageAdminRoles, role) {
+			roles = append(roles, storageUserRole)
+		}
+	}
+	return roles
+}
+
 // addPermissions gives the groups their roles on a target, and then each user or token for whom that is not the right result.
 // The lines have the form in which Proxmox VE rewrites them, so that a rollback finds them.
 func (a *accessTransfer) addPermissions(target string) {
 	granted := a.lines.ofKind("group")
 	for _, subject := range slices.Concat(a.groups, a.users, a.tokens) {
 		var roles []string
-		for _, role := range a.mine.rolesOn(subject, target) {
+		for _, role := range a.rolesToGrant(subject, target) {
 			roles = append(roles, cmp.Or(a.roleNames[role], role))
 		}
 

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -59,7 +60,35 @@ func TestPermissionsReachOnlyWhatTheMachineBrings(t *testing.T) {
 	}
 }
 
-// The users of a machine that has joined earlier have roles on the storage that it brought.
+func TestImportedUsersDoNotGainTheDisksOfALaterMachine(t *testing.T) {
+	const alice, onZFS = "user:alice@pve:1:0::::::\n", "scsi0: local-zfs:vm-100-disk-0\n"
+	for access, wantRole := range map[string]string{
+		alice + "acl:1:/:alice@pve:Administrator:\n":                                                                "PVEDatastoreUser",
+		"token:root@pam!a:0:0::\n":                                                                                  "PVEDatastoreUser",
+		alice + "pool:web:::local-zfs:\nacl:1:/pool/web:alice@pve:PVEDatastoreAdmin:\n":                             "PVEDatastoreUser",
+		alice + "role:R:Datastore.Allocate,Datastore.AllocateSpace,Datastore.Audit:\nacl:1:/storage:alice@pve:R:\n": "PVEDatastoreUser",
+		alice + "role:R:Permissions.Modify:\nacl:1:/storage:alice@pve:R:\n":                                         "",
+		alice + "acl:1:/storage:alice@pve:PVEAuditor:\n":                                                            "PVEAuditor",
+	} {
+		_, first := checkJoin(t, installed("n1", nil), installed("n2", pve.Database{"storage.cfg": installedZFS, vmFile: onZFS, "user.cfg": access}))
+		files := written(t, first[0])
+		role := ""
+		if match := regexp.MustCompile(`acl:1:/storage/local-zfs:[^:]*:(.*):`).FindStringSubmatch(files["user.cfg"]); match != nil {
+			role = match[1]
+		}
+		if role != wantRole {
+			t.Errorf("%s: the cluster gets %s", access, files["user.cfg"])
+		}
+
+		cluster := installed("n1", pve.Database{"storage.cfg": strings.Replace(installedZFS, "\n", "\n\tnodes n1\n", 1), "user.cfg": files["user.cfg"]})
+		later := pve.Database{"storage.cfg": installedZFS, "nodes/n2/qemu-server/200.conf": strings.ReplaceAll(onZFS, "100", "200")}
+		if ps, _ := checkJoin(t, cluster, installed("n2", later)); ps.Err() != nil || ps.HasCode(problem.CodeGuestRights, "") {
+			t.Errorf("%s: %v", access, ps)
+		}
+	}
+}
+
+// The cluster's own users may have roles on a storage that the machine has too.
 func TestWhoeverGainsTheDisksOfALaterMachineIsNamed(t *testing.T) {
 	const alice = "user:alice@pve:1:0::::::\n"
 	for access, isNamed := range map[string]bool{
