@@ -54,7 +54,6 @@ func newCollidingSite(t *testing.T) collidingSite {
 	s.on("n1", `set -e
 cd /etc/pve/local
 echo 'memory: 48' | tee qemu-server/100.conf qemu-server/101.conf qemu-server/102.conf lxc/200.conf
-mkdir -p /var/lib/pve-manager/jobs
 pvesh create /cluster/backup --id all --schedule 02:00 --all 1 --storage local --prune-backups keep-last=1`)
 	s.useMachine("n3")
 	s.on("n3", moreGuestData)

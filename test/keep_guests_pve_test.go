@@ -34,7 +34,7 @@ func (s pveSite) useMachine(name string) usedMachine {
 	s.startContainer(name, "--rootfs tank:0")
 	s.on(name, `set -e
 qm create 900 --kvm 0 --memory 48 --virtio0 tank:0.001,format=qcow2 --template 1
-mkdir -p /var/lib/pve-manager/jobs /etc/pve/firewall
+mkdir -p /etc/pve/firewall
 printf '[OPTIONS]\nenable: 1\n\n[RULES]\nIN SSH(ACCEPT)\n' >/etc/pve/firewall/100.fw
 pvesh create /cluster/backup --id nightly --schedule 02:00 --all 1 --storage tank`)
 	return usedMachine{name, s.awaitCounting(name, 100), s.guestPIDs(name)}
@@ -80,8 +80,16 @@ chmod 755 /usr/local/bin/sync`
 // killAfter runs clusterctl, kills it when a node has done a step, and waits until the nodes are unlocked.
 func (s pveSite) killAfter(step string, args ...string) {
 	s.t.Helper()
+	s.killAfterOn(s.names(), step, args...)
+}
+
+// killAfterOn is killAfter while only some nodes are up.
+func (s pveSite) killAfterOn(names []string, step string, args ...string) {
+	s.t.Helper()
 	const hold = lab.SharedDir + "/hold"
-	s.onEach(holdingSync)
+	for _, name := range names {
+		s.on(name, holdingSync)
+	}
 	s.on("n1", "echo "+step+" >"+hold)
 	r := s.background(args...)
 	_, err := s.Node("n1").Run(s.t.Context(), "timeout 90 sh -c 'until [ -e "+hold+".reached ]; do sleep 0.05; done'")
@@ -90,7 +98,9 @@ func (s pveSite) killAfter(step string, args ...string) {
 		s.t.Fatalf("step %s was not reached:\n%s", step, &r.errs)
 	}
 	s.on("n1", "rm "+hold)
-	s.onEach("flock -w 90 /var/lib/clusterctl/lock rm -f /usr/local/bin/sync " + hold + ".reached")
+	for _, name := range names {
+		s.on(name, "flock -w 90 /var/lib/clusterctl/lock rm -f /usr/local/bin/sync "+hold+".reached")
+	}
 }
 
 // hasJoinedWithGuests checks that the guests still run, and that all nodes know them.

@@ -143,7 +143,7 @@ func TestNodePVEEachSideKeepsItsOwnGuests(t *testing.T) {
 	})
 
 	s.on("n1", `set -e
-mkdir -p /var/lib/pve-manager/jobs /var/lock/pve-manager /etc/pve/firewall
+mkdir -p /etc/pve/firewall
 pvesh create /cluster/backup --id both --schedule 02:00 --vmid 101,102 --storage local
 printf 'local: 101-0\n\ttarget n2\n\nlocal: 102-0\n\ttarget n1\n' >/etc/pve/replication.cfg
 pveum group add ops

@@ -26,6 +26,7 @@ func newPVESite(t *testing.T, nodes int, packages ...string) pveSite {
 	o := lab.Options{Nodes: nodes, Links: 2, Suite: "trixie", Packages: packages, Layer: pveTree(t), Shared: true, DiskMiB: 512}
 	s := pveSite{newSite(t, o)}
 	s.onEach(`systemctl is-active pve-cluster pve-ha-lrm pve-ha-crm pvestatd watchdog-recorder | grep -vx active && exit 1
+mkdir -p /var/lib/pve-manager/jobs /var/lock/pve-manager # as pvescheduler does
 sed -i "/localhost/b; / $(uname -n)\$/!d" /etc/hosts`)
 	s.each(func(n *lab.Node) error { return n.CopyIn(tool, "/usr/local/bin/clusterctl") })
 	t.Cleanup(func() {
