@@ -2,9 +2,7 @@ package simtest
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
-	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,8 +11,8 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/dev/randompve"
 	"clusterctl/internal/op"
-	"clusterctl/internal/text"
 )
 
 // The judge in this file shares no code with package pve. It applies a transfer to the cluster's files, and reads the result
@@ -57,7 +55,7 @@ var guestFile = regexp.MustCompile(`/(\d+)\.conf$`)
 func datacenterOf(node string, db pve.Database) *datacenter {
 	d := &datacenter{
 		storages: parseSections(db["storage.cfg"]), jobs: parseSections(db["jobs.cfg"]), access: db["user.cfg"],
-		guests: map[string]string{}, defaults: map[string]string{node: strings.TrimPrefix(db["?vzdump"], "prune-backups: ")},
+		guests: map[string]string{}, defaults: map[string]string{node: strings.TrimSpace(strings.TrimPrefix(db["?vzdump"], "prune-backups: "))},
 	}
 	for file, config := range db {
 		if match := guestFile.FindStringSubmatch(file); match != nil {
@@ -120,11 +118,14 @@ func (d *datacenter) backups(guest, node string) map[string][]string {
 	return retentions
 }
 
-// hasRole reports whether a user has a role on a path. The random machines have only permissions that propagate.
-func (d *datacenter) hasRole(user, path string) bool {
+// isAdmin reports whether a user is an administrator of a path. The random machines have only permissions that propagate.
+func (d *datacenter) isAdmin(user, path string) bool {
 	for line := range strings.Lines(d.access) {
 		f := strings.Split(line, ":")
-		if f[0] == "acl" && strings.HasPrefix(path+"/", strings.TrimSuffix(f[2], "/")+"/") && slices.Contains(strings.Split(f[3], ","), user) {
+		if f[0] != "acl" || f[4] != "Administrator" {
+			continue
+		}
+		if strings.HasPrefix(path+"/", strings.TrimSuffix(f[2], "/")+"/") && slices.Contains(strings.Split(f[3], ","), user) {
 			return true
 		}
 	}
@@ -137,58 +138,17 @@ func storageOfDisk(config string) string {
 }
 
 func (d *datacenter) reaches(user, guest string) bool {
-	return d.hasRole(user, "/vms/"+guest) || d.hasRole(user, "/storage/"+storageOfDisk(d.guests[guest]))
+	return d.isAdmin(user, "/vms/"+guest) || d.isAdmin(user, "/storage/"+storageOfDisk(d.guests[guest]))
 }
 
-var randomUsers = []string{"alice@pve", "bob@pve", "carol@pve"}
-
-// randomMachine returns the database of a standalone machine with some guests, storage, jobs and users.
-func randomMachine(r *rand.Rand, node string) pve.Database {
-	pick := func(choices ...string) string { return choices[r.IntN(len(choices))] }
-	option := func(key string, values ...string) string { return text.OrNothing("\t"+key+" ", pick(values...)) + "\n" }
-	retentions := []string{"", "", "keep-last=2", "keep-monthly=12"}
-
-	nas := pick("nas", "filer")
-	db := pve.Database{"?vzdump": text.OrNothing("prune-backups: ", pick("", "", "", "keep-last=1"))}
-	db["storage.cfg"] = "dir: local\n\tpath /var/lib/vz\n" + option("content", "backup", "backup,images") +
-		"zfspool: tank\n\tpool tank\n\tcontent images\n" + option("nodes", "", node) +
-		"nfs: " + nas + "\n\tserver s\n\tpath /mnt/pve/" + nas + "\n\texport /" + pick("all", "all", "all", nas+node) + "\n" +
-		option("content", "backup", "images", "backup,images") + option("nodes", "", "", node) + option("prune-backups", retentions...)
-	storagesFor := func(content string) (ids []string) {
-		for _, s := range parseSections(db["storage.cfg"]) {
-			if slices.Contains(s.list("content"), content) {
-				ids = append(ids, s["id"])
-			}
-		}
-		return ids
+// databaseOf adds what databaseNode needs to answer for the machine.
+func databaseOf(m randompve.Machine) pve.Database {
+	db := installed(m.Name, m.Files)
+	db["?vzdump"] = m.VzdumpConf
+	for _, disk := range m.Disks {
+		db["?volumes"] += "disk " + disk.Guest + " " + disk.Volume + "\n"
 	}
-
-	var guests []string
-	for _, offset := range r.Perm(8)[:1+r.IntN(3)] {
-		guest := fmt.Sprint(100 + offset)
-		volume := fmt.Sprintf("%s:%s/vm-%[2]s-disk-0.raw", pick(storagesFor("images")...), guest)
-		guests = append(guests, guest)
-		db["nodes/"+node+"/qemu-server/"+guest+".conf"] = "scsi0: " + strings.Replace(volume, "tank:"+guest+"/", "tank:", 1) + "\n"
-		db["?volumes"] += "disk " + guest + " " + strings.Replace(volume, "tank:"+guest+"/", "tank:", 1) + "\n"
-	}
-	for _, id := range []string{"daily", "backup-" + node}[:r.IntN(3)] {
-		db["jobs.cfg"] += "vzdump: " + id + "\n" + option("schedule", "02:00", "02:00", "sat") + option("storage", storagesFor("backup")...) +
-			pick("\tall 1\n", "\tall 1\n", "\tall 1\n\texclude "+pick(guests...)+"\n", "\tvmid "+pick(guests...)+"\n", "\tpool web\n") +
-			option("node", "", "", node) + option("prune-backups", retentions...) + option("enabled", "", "", "", "1", "0")
-	}
-	for _, file := range []string{"storage.cfg", "jobs.cfg"} { // an empty line ends a section
-		db[file] = regexp.MustCompile(`\n+`).ReplaceAllString(db[file], "\n")
-		db[file] = regexp.MustCompile(`\n(\w)`).ReplaceAllString(db[file], "\n\n$1")
-	}
-
-	db["user.cfg"] = "pool:web::" + pick(guests...) + "::\n"
-	for _, user := range randomUsers {
-		if r.IntN(2) == 0 {
-			path := pick("/", "/vms", "/vms/"+pick(guests...), "/storage/tank", "/storage/"+nas)
-			db["user.cfg"] += "user:" + user + ":1:0::::::\nacl:1:" + path + ":" + user + ":Administrator:\n"
-		}
-	}
-	return installed(node, db)
+	return db
 }
 
 // joinedPair is the outcome of one join.
@@ -234,7 +194,7 @@ func (p joinedPair) judgeGuest(before *datacenter, home, old, guest string) {
 		}
 	}
 
-	for _, user := range randomUsers {
+	for _, user := range randompve.Users {
 		if p.after.reaches(user, guest) && !before.reaches(user, old) {
 			p.mustBeNamed(problem.CodeGuestRights, "vm:"+guest, user)
 		}
@@ -250,8 +210,8 @@ func TestAJoinOfRandomPairsDoesNoHarm(t *testing.T) {
 	const pairs = 500
 	joined, named := 0, map[problem.Code]int{}
 	for seed := uint64(0); joined < pairs; seed++ {
-		r := rand.New(rand.NewPCG(seed, 0))
-		first, second := randomMachine(r, "n1"), randomMachine(r, "n2")
+		pair := randompve.Draw(seed)
+		first, second := databaseOf(pair[0]), databaseOf(pair[1])
 		ps, transfers := checkJoinWith(t, view.Joining{KeepsGuests: true, GuestIDs: []string{"auto"}}, first, second)
 		if ps.Err() != nil {
 			if seed > 2*pairs {
