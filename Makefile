@@ -8,7 +8,7 @@ export CGO_ENABLED := 0
 export GOFLAGS := $(GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 
 .PHONY: build test demo test-nodes lint install
-.PHONY: help setup demo-pacemaker race api fuzz sim faults recordings oracle cross packages docs clean
+.PHONY: help setup demo-pacemaker race api fuzz sim faults recordings recordings-pve oracle cross packages docs clean
 .PHONY: test-sim test-ci test-nightly test-release test-containers test-vms test-workloads test-pve test-long
 .PHONY: bench scale check-go
 
@@ -152,6 +152,10 @@ faults: setup ## plant faults on nodes, and ask doctor
 recordings: setup ## record one real cluster for each class of breakage, which make test replays
 	$(GO) test -tags node -count=1 -parallel 3 -timeout 0 -run TestNodeDoctorRepairsDrawnBreakages -v ./test \
 		-breakages 1000 -each-breakage '$(or $(CLASS),.)' -record '$(CURDIR)/testdata/recordings'
+
+recordings-pve: setup ## record what Proxmox VE answers to the main commands; needs CLUSTERCTL_PVE_TREE
+	$(GO) test -tags node -count=1 -timeout 0 -v ./test -record '$(CURDIR)/testdata/recordings' \
+		-run 'TestNodePVE(EqualStorageAndJobsBecomeOne|JoinDissolvesAOneNodeCluster|OnlyGuestsThatAreDownAreRecovered)'
 
 lint: ## run go vet, golangci-lint, ShellCheck and shfmt
 	sh hack/setup.sh lint

@@ -13,7 +13,7 @@ import (
 	"clusterctl/internal/dev/recording"
 )
 
-var recordTo = flag.String("record", "", "the directory in which the drawn cases that go right are saved for make test")
+var recordTo = flag.String("record", "", "the directory in which scenes, and the drawn cases that go right, are saved for make test")
 
 var recorder = sync.OnceValues(func() (string, error) {
 	program := filepath.Join(filepath.Dir(tool), "record")
@@ -45,4 +45,19 @@ func (c *drawnCase) record(repair []printedCommand) {
 			try(c.site, r.Save(filepath.Join(*recordTo, name+".json.gz")))
 		}
 	})
+}
+
+// recordScene saves what the nodes answer now to the commands of a scene.
+func (s *site) recordScene(scene recording.Scene) {
+	s.t.Helper()
+	if *recordTo == "" {
+		return
+	}
+
+	program, err := recorder()
+	try(s, err)
+	file := filepath.Join(*recordTo, "pve", string(scene)+".json.gz")
+	out, err := s.Command(s.t.Context(), program, "-scene", string(scene), file).CombinedOutput()
+	s.t.Logf("%s:\n%s", scene, out)
+	try(s, err)
 }

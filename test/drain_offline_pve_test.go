@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/recording"
 	"clusterctl/internal/risk"
 )
 
@@ -177,15 +178,61 @@ func TestNodePVEOnlyGuestsThatAreDownAreRecovered(t *testing.T) {
 		s.hasGuests(survivors, map[int]string{100: "n2", 101: "n2"}, 100, 101)
 	})
 	s.step("two of three are dead, and then removed", func(s pveSite) {
+		s.on("n2", `set -e
+cd /etc/pve/local/qemu-server
+printf 'onboot: 1\nvirtio0: local:102/vm-102-disk-0.raw\n' >102.conf
+echo 'virtio0: `+sharedStorage+`:103/vm-103-disk-0.raw' >103.conf # it needs KVM, which containers lack
+echo '0 2 * * 6 root vzdump 100 --node n2' >>/etc/pve/vzdump.cron`)
 		s.powerFail("n2")
 		s.await("n1 has no quorum", func() bool { return s.on("n1", "stat -c %a /etc/pve/local") == "555\n" })
 		s.mentions(s.run(cli.ExitFailed, "--yes", "-o", "json", "drain", "n2", "--offline"), `"not-quorate"`)
 		s.run(cli.ExitOK, "--yes", "expected", "1")
-		s.mentions(s.run(cli.ExitBad, "doctor"), "guest vm:100 is on n2", "vm:101 can run on n1", "drain n2 --offline")
+		s.recordScene(recording.DeadNodes)
+		s.mentions(s.run(cli.ExitBad, "doctor", "-v"), "vm:100", "vm:101 can run on n1", "vm:102 cannot run elsewhere", "drain n2 --offline")
 		s.mentions(s.run(cli.ExitOK, "--yes", "delnode", "--offline", "n2", "n3"), "drain n2 --offline")
-		s.run(cli.ExitOK, "--yes", "drain", "n2", "--offline")
-		s.hasGuests([]string{"n1"}, map[int]string{100: "n1", 101: "n1"}, 100, 101)
+		s.mentions(s.run(cli.ExitOK, "--yes", "drain", "n2", "--offline"), "no backup job will cover vm:100 on n1")
+		s.hasGuests([]string{"n1"}, map[int]string{100: "n1", 101: "n1", 102: "n2", 103: "n2"}, 100, 101)
 		s.hasOutput("n1", "ls /etc/pve/priv/clusterctl", "")
+	})
+}
+
+// VM 100 starts at boot, and 101 does not.
+//
+//suite:pve 240s
+func TestNodePVERecoveryIsKilledAfterEachStep(t *testing.T) {
+	s := newGuestSite(t, nil).pveSite
+	s.on("n3", fmt.Sprintf("%s --onboot 1 --virtio0 %s:0.001 && %s", disklessVM(100), sharedStorage, disklessVM(101)))
+	s.powerFail("n3")
+	s.awaitOffline("n3")
+	survivors := []string{"n1", "n2"}
+	atHome, moved := map[int]string{100: "n3", 101: "n3"}, map[int]string{100: "n2", 101: "n2"}
+	drain := []string{"--yes", "drain", "n3", "--offline", "--to", "n2"}
+	steps := s.stepsOf(drain...)
+
+	for _, step := range steps {
+		s.step("undo after "+step, func(s pveSite) {
+			s.killAfterOn(survivors, step, drain...)
+			s.t.Log(s.ctl("--yes", "op", "undo"))
+			if step == "run" { // a guest that has started stays where it is
+				s.hasGuests(survivors, moved, 100)
+			} else {
+				s.hasGuests(survivors, atHome)
+			}
+			s.on("n2", "test -s "+lab.SharedDir+"/images/100/vm-100-disk-0.raw")
+			s.on("n2", `set -e
+test ! -e /run/qemu-server/100.pid || qm stop 100
+find /etc/pve/nodes/n2/qemu-server -name '10[01].conf' -exec mv -t /etc/pve/nodes/n3/qemu-server {} +
+rm -f /etc/pve/priv/clusterctl/*`)
+		})
+	}
+	s.step("resumed after each step", func(s pveSite) {
+		command := drain
+		for _, step := range steps {
+			s.killAfterOn(survivors, step, command...)
+			command = []string{"--yes", "op", "resume"}
+		}
+		s.run(cli.ExitOK, command...)
+		s.hasGuests(survivors, moved, 100)
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/recording"
 )
 
 // idsIn returns a field of each object in a list of Proxmox VE's API.
@@ -44,7 +45,7 @@ for my $id (sort keys %$jobs) {
 //suite:pve 200s
 func TestNodePVEEqualStorageAndJobsBecomeOne(t *testing.T) {
 	s := newPVESite(t, 2)
-	s.onEach("ip link add vmbr0 up type bridge && mkdir -p /var/lib/pve-manager/jobs /var/lock/pve-manager")
+	s.onEach("ip link add vmbr0 up type bridge")
 	const addJob = `pvesm add dir %s --path ` + lab.SharedDir + ` --shared 1 --content %s &&
 pvesh create /cluster/backup --id to-%[1]s --schedule 02:00 --all 1 --exclude 100 --mode stop --storage %[1]s --prune-backups keep-last=3`
 	s.on("n1", fmt.Sprintf(addJob, "nas", "backup"))
@@ -57,6 +58,7 @@ pvesh create /cluster/backup --id to-%[1]s --schedule 02:00 --all 1 --exclude 10
 	}
 	before := backups()
 	create := []string{"create", "prod", "n1", "n2", "--link", s.Net(1).String(), "--keep-guests"}
+	s.recordScene(recording.EqualJobs)
 
 	s.step("a rollback restores the old name", func(s pveSite) {
 		const show = "cd /etc/pve && cat storage.cfg jobs.cfg && find nodes -name '[12]00.conf' -exec cat {} + | sort"
@@ -76,6 +78,7 @@ pvesh create /cluster/backup --id to-%[1]s --schedule 02:00 --all 1 --exclude 10
 		}
 	})
 	s.step("the guest is backed up after a move", func(s pveSite) {
+		s.recordScene(recording.RunningGuests)
 		s.on("n2", "qm disk resize 100 virtio0 +1M")
 		s.must(cli.ExitOK, "--yes", "drain", "n2")
 		s.keptRunning("n1", vm)
@@ -106,6 +109,7 @@ func TestNodePVEJoinDissolvesAOneNodeCluster(t *testing.T) {
 		s.hasOutput("n2", "ha-manager config | tr -d '\\t' | grep -E '^vm|max_restart' | paste -s -d ' '", fmt.Sprintf("vm:%d max_restart 3", id))
 	}
 	awaitManaged(s, 100)
+	s.recordScene(recording.OneNodeCluster)
 	flags := []string{"--yes", "--keep-guests", "--guest-id", "auto"}
 
 	s.step("a rollback restores the cluster", func(s pveSite) {
@@ -122,6 +126,8 @@ func TestNodePVEJoinDissolvesAOneNodeCluster(t *testing.T) {
 		s.t.Log(s.mustOn("n2", cli.ExitOK, append(join, flags...)...))
 		s.isPVECluster("n1", "n2")
 		awaitManaged(s, 101)
+		s.mentions(result{out: s.on("n1", "pvesh get /cluster/ha/rules/pin-101 --output-format json")},
+			`"nodes":"n2"`, `"resources":"vm:101"`, `"strict":1`)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,15 +17,24 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/hosts"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
 
 // recordedScripts are those whose answers have no secrets. A script is known by its name, so a recording survives edits to it.
-var recordedScripts = []string{"examine", "facts", "paths", "device-look", "pve-member", "knock", "knet-plugins"}
+var recordedScripts = []string{
+	"examine", "facts", "paths", "device-look", "pve-member", "knock", "knet-plugins",
+	"guests-look", "joining-look", "pmxcfs-needs", "startable", "boot-network", "upgrade-look", "ceph-look", "relied", "runtime",
+}
 
-// keyCall stands for the script that reads the authkey.
-const keyCall = "authkey"
+// These calls share their scripts with others that must not be recorded.
+const (
+	keyCall      = "authkey"
+	hostsCall    = "hosts"
+	databaseCall = "pmxcfs" // it reads all of /etc/pve
+)
 
 // Recording is what the nodes of one cluster have answered, and what a test has found to be right for it.
 type Recording struct {
@@ -48,14 +58,27 @@ type Call struct {
 }
 
 func newCall(name string, c ssh.Command) (_ Call, isRecorded bool) {
-	if c.Script == script.Named("read_file.sh") && slices.Equal(c.Args, []string{node.KeyPath}) {
-		return Call{Node: name, Script: keyCall}, true
+	is := func(file, arg string) bool {
+		return c.Script == script.Named(file) && slices.Equal(c.Args, []string{arg})
 	}
+	switch {
+	case is("read_file.sh", node.KeyPath):
+		return Call{Node: name, Script: keyCall}, true
+	case is("read_file.sh", hosts.Path):
+		return Call{Node: name, Script: hostsCall}, true
+	case is("backup", "print_pve"):
+		return Call{Node: name, Script: databaseCall}, true
+	}
+
 	i := slices.IndexFunc(recordedScripts, func(known string) bool { return script.Named(known) == c.Script })
 	if i < 0 {
 		return Call{}, false
 	}
 	return Call{Node: name, Script: recordedScripts[i], Args: c.Args}, true
+}
+
+func (c Call) isRepetitionOf(other Call) bool {
+	return c.Node == other.Node && c.Script == other.Script && slices.Equal(c.Args, other.Args)
 }
 
 // Record returns a context in which the answers of nodes are added to the recording.
@@ -66,7 +89,9 @@ func (r *Recording) Record(ctx context.Context) context.Context {
 			call.Status, call.Output = result.Status, string(result.Stdout)
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			r.Calls = append(r.Calls, call)
+			if !slices.ContainsFunc(r.Calls, call.isRepetitionOf) {
+				r.Calls = append(r.Calls, call)
+			}
 		}
 		return result, err
 	})
@@ -88,7 +113,7 @@ func (r *Recording) Replay(ctx context.Context) (*cluster.Client, context.Contex
 	return &cluster.Client{Connector: &cluster.Connector{Connect: connect}}, script.WithInterceptor(ctx, r.answer)
 }
 
-// answer prefers a call with the same arguments. Those of a later release may differ.
+// answer prefers the call that begins with most of the same arguments. Those of a later release may differ.
 func (r *Recording) answer(name string, c ssh.Command, _ func() (ssh.Result, error)) (ssh.Result, error) {
 	if c.Script == script.Named("handover") { // its answer has Pacemaker's key, so in a replay the nodes have no such files
 		return ssh.Result{Stdout: []byte("end 0 0\n\n")}, nil
@@ -96,15 +121,27 @@ func (r *Recording) answer(name string, c ssh.Command, _ func() (ssh.Result, err
 
 	asked, _ := newCall(name, c)
 	result := ssh.Result{Status: 127, Stderr: []byte("the script was not recorded")}
+	best := 0
 	for _, call := range r.Calls {
-		if call.Node == asked.Node && call.Script == asked.Script {
-			result = ssh.Result{Status: call.Status, Stdout: []byte(call.Output)}
-			if slices.Equal(call.Args, asked.Args) {
-				break
-			}
+		if call.Node != asked.Node || call.Script != asked.Script {
+			continue
+		}
+		if call.isRepetitionOf(asked) {
+			return ssh.Result{Status: call.Status, Stdout: []byte(call.Output)}, nil
+		}
+		if common := countCommon(call.Args, asked.Args); common >= best {
+			result, best = ssh.Result{Status: call.Status, Stdout: []byte(call.Output)}, common
 		}
 	}
 	return result, nil
+}
+
+// countCommon returns the length of the common prefix.
+func countCommon(a, b []string) (n int) {
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return n
 }
 
 // SeedNodes returns the Seeds as a client takes them.
@@ -118,12 +155,16 @@ func (r *Recording) SeedNodes() []node.PlanNode {
 
 var inlineKey = regexp.MustCompile(`(?m)^\s*key\s*:|^totem\.key `)
 
-// Save writes the recording as compressed JSON, with stand-ins for the authkeys.
+// Save writes the recording as compressed JSON, with stand-ins for the authkeys and for the secrets in /etc/pve.
 func (r *Recording) Save(path string) error {
 	if slices.ContainsFunc(r.Calls, func(c Call) bool { return inlineKey.MatchString(c.Output) }) {
 		return errors.New("cannot record a cluster that has its key in corosync.conf")
 	}
 	r.replaceKeys()
+	if err := r.replacePVESecrets(); err != nil {
+		return err
+	}
+
 	var file bytes.Buffer
 	zipped := gzip.NewWriter(&file)
 	if err := errors.Join(json.NewEncoder(zipped).Encode(r), zipped.Close()); err != nil {
@@ -151,6 +192,36 @@ func (r *Recording) replaceKeys() {
 	for i, call := range r.Calls {
 		r.Calls[i].Output = replacer.Replace(call.Output)
 	}
+}
+
+// publicPVEFile matches the files in /etc/pve that a recording may have. Any other file may hold a secret.
+var publicPVEFile = regexp.MustCompile(`^((storage|jobs|user|replication|datacenter)\.cfg|corosync\.conf|vzdump\.cron|pve-root-ca\.pem|` +
+	`ha/.*|firewall/.*|priv/authorized_keys|nodes/[^/]+/(qemu-server|lxc)/\d+\.conf)$`)
+
+// replacePVESecrets numbers the contents of the other files, so that equal ones stay equal.
+func (r *Recording) replacePVESecrets() error {
+	var secrets []string
+	for i, call := range r.Calls {
+		if call.Script != databaseCall {
+			continue
+		}
+
+		var rows strings.Builder
+		for row := range strings.Lines(call.Output) {
+			hexName, content, _ := strings.Cut(strings.TrimSpace(row), "|")
+			name, err := hex.DecodeString(hexName)
+			if err != nil {
+				return fmt.Errorf("%s: invalid row in the pmxcfs database", call.Node)
+			}
+			if content != "" && !publicPVEFile.Match(name) {
+				secrets = lists.AppendNew(secrets, content)
+				content = hex.EncodeToString(fmt.Appendf(nil, "stand-in %d\n", slices.Index(secrets, content)))
+			}
+			rows.WriteString(hexName + "|" + content + "\n")
+		}
+		r.Calls[i].Output = rows.String()
+	}
+	return nil
 }
 
 // Load reads what Save has written.
