@@ -50,7 +50,7 @@ op_nodedown() {
 # op_recoverguest: the configuration moves last, and in one rename. So a guest that is on this node needs nothing more.
 # shellcheck disable=SC2154 # read_nodes and read_guest set the variables
 op_recoverguest() {
-  local guest lost state job datasets
+  local guest lost state job datasets dataset
   read -r guest lost state job datasets <<<"$name"
   [ -n "${own_id-}" ] || { op_writable && read_nodes; } || return 1
   read_guest "$guest" || return 1
@@ -72,9 +72,23 @@ op_recoverguest() {
   if [ "$n" != 0 ]; then
     write_record "$(print_record_path "$n" "$guest")" "$(date +%s) $job $datasets" || return 1
   fi
+  for dataset in $datasets; do
+    end_interrupted_replication "$dataset" || return
+  done
   check_not_member "$lost" || return
   move_guest_file "$guest" "$lost" "$ha_node" || return 1
   clear_backup_lock "$guest"
+}
+
+# end_interrupted_replication DATASET: if the node has failed during a replication, the receiver hangs until TCP gives up, which
+# takes hours. Proxmox VE then rolls the replica back, even under a running guest (ZFSPoolPlugin.pm, volume_import).
+end_interrupted_replication() {
+  local deadline=$((SECONDS + 60))
+  while pgrep -f "/pvesm import [^ ]+[:/]${1##*/} " >/dev/null; do
+    [ "$SECONDS" -lt "$deadline" ] || fail "timed out after 60s waiting for the interrupted replication of $1 to end" || return
+    pkill -f "^zfs recv .* $1\$"
+    sleep 0.2
+  done
 }
 
 print_receipt() { # follows read_guest, and prints nothing without a receipt

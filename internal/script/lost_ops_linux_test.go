@@ -20,6 +20,8 @@ list_answering_addresses() { cat answers 2>/dev/null; }
 pvesr() { echo "$1" >job; }
 timeout() { if [ "$4" = zfs ]; then cat datasets; else command timeout "$@"; fi; }
 zfs() { sed -i "s|^$2\$|$3|" datasets; }
+pgrep() { grep -qsE "$2" importer; }
+pkill() { ! grep -qE "$2" receiver || { rm importer; print_result | head -n 1; }; }
 send_op() { (on "$1" && name=$3 phase=do n=1 "op_$2"); }
 `
 
@@ -39,8 +41,9 @@ func TestTheRecoveryOfAGuest(t *testing.T) {
 		located = "print_result | head -n 1; "
 		quietly = "exec 2>/dev/null; "
 		// n3 has failed too, and has newer data of the guest.
-		second  = "echo '5 - tank/vm-100-disk-0' >$RECEIPTS/recovered-3-vm:100; "
-		awaitHA = quietly + "print_ha_file() { :; }; json_rows() { echo \"$rows\"; }; name=vm:100 describe_ha_recovery; echo $?"
+		second    = "echo '5 - tank/vm-100-disk-0' >$RECEIPTS/recovered-3-vm:100; "
+		receiving = "echo 'perl /usr/sbin/pvesm import tank:vm-100-disk-0 zfs -' >importer; echo 'zfs recv -F -- tank/vm-100-disk-0' >receiver; "
+		awaitHA   = quietly + "print_ha_file() { :; }; json_rows() { echo \"$rows\"; }; name=vm:100 describe_ha_recovery; echo $?"
 	)
 	for name, c := range map[string]struct{ events, want string }{
 		"each step can be repeated": {take + take + start + start + located + "cat job", "running on n2\ndisable"},
@@ -50,6 +53,9 @@ func TestTheRecoveryOfAGuest(t *testing.T) {
 			"vm:100 was not returned to n1: it has been started or changed since it was recovered\nstopped on n2\ndisable"},
 		"the node has rejoined": {"echo n1 >>online; " + take + revert + result,
 			"n1 has rejoined the cluster, so its guests may be running\nstopped on n1\nenable"},
+		"an interrupted replication ends before the guest moves": {receiving + take + located, "stopped on n1\nstopped on n2"},
+		"a replication that does not end": {
+			quietly + receiving + "pkill() { SECONDS=$((SECONDS + 40)); }; " + take + "echo $?; " + located, "1\nstopped on n1"},
 		"somebody else was faster": {"mv /etc/pve/nodes/n1/qemu-server/* /etc/pve/nodes/n3/qemu-server; " + take + start + result,
 			"vm:100 was skipped: it was moved or destroyed outside this operation\nstopped on n3"},
 		"the node answers":       {"echo '192.0.2.1 (ping)' >answers; send_op n2 nodedown 'n1 192.0.2.1' 2>/dev/null; echo $?", "1"},
