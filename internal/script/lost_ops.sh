@@ -50,7 +50,7 @@ op_nodedown() {
 # op_recoverguest: the configuration moves last, and in one rename. So a guest that is on this node needs nothing more.
 # shellcheck disable=SC2154 # read_nodes and read_guest set the variables
 op_recoverguest() {
-  local guest lost state job datasets dataset
+  local guest lost state job datasets
   read -r guest lost state job datasets <<<"$name"
   [ -n "${own_id-}" ] || { op_writable && read_nodes; } || return 1
   read_guest "$guest" || return 1
@@ -72,21 +72,29 @@ op_recoverguest() {
   if [ "$n" != 0 ]; then
     write_record "$(print_record_path "$n" "$guest")" "$(date +%s) $job $datasets" || return 1
   fi
-  for dataset in $datasets; do
-    end_interrupted_replication "$dataset" || return
-  done
+  end_interrupted_replication "$lost" "$datasets" || return
   check_not_member "$lost" || return
   move_guest_file "$guest" "$lost" "$ha_node" || return 1
   clear_backup_lock "$guest"
 }
 
-# end_interrupted_replication DATASET: if the node has failed during a replication, the receiver hangs until TCP gives up, which
-# takes hours. Proxmox VE then rolls the replica back, even under a running guest (ZFSPoolPlugin.pm, volume_import).
+# end_interrupted_replication NODE DATASETS: if the node has failed during a replication, the receiver hangs until TCP gives up,
+# which takes hours. Proxmox VE then rolls the replica back, even under a running guest (ZFSPoolPlugin.pm, volume_import).
 end_interrupted_replication() {
-  local deadline=$((SECONDS + 60))
-  while pgrep -f "/pvesm import [^ ]+[:/]${1##*/} " >/dev/null; do
-    [ "$SECONDS" -lt "$deadline" ] || fail "timed out after 60s waiting for the interrupted replication of $1 to end" || return
-    pkill -f "^zfs recv .* $1\$"
+  local deadline=$((SECONDS + 60)) dataset disks=
+  for dataset in $2; do
+    disks+=${disks:+|}${dataset##*/}
+  done
+  while [ -n "$disks" ]; do
+    pgrep -f "/pvesm import [^ ]+[:/]($disks) " >/dev/null
+    case $? in
+    0) ;;
+    1) return 0 ;;
+    *) fail "cannot look for an interrupted replication of $2" || return ;;
+    esac
+    [ "$SECONDS" -lt "$deadline" ] || fail "timed out after 60s waiting for the interrupted replication of $2 to end" || return
+    check_not_member "$1" || return
+    pkill -f "^zfs recv .* (${2// /|})\$"
     sleep 0.2
   done
 }

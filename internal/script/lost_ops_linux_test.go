@@ -20,7 +20,7 @@ list_answering_addresses() { cat answers 2>/dev/null; }
 pvesr() { echo "$1" >job; }
 timeout() { if [ "$4" = zfs ]; then cat datasets; else command timeout "$@"; fi; }
 zfs() { sed -i "s|^$2\$|$3|" datasets; }
-pgrep() { grep -qsE "$2" importer; }
+pgrep() { [ -e importer ] && grep -qsE "$2" importer; }
 pkill() { ! grep -qE "$2" receiver || { rm importer; print_result | head -n 1; }; }
 send_op() { (on "$1" && name=$3 phase=do n=1 "op_$2"); }
 `
@@ -54,6 +54,7 @@ func TestTheRecoveryOfAGuest(t *testing.T) {
 		"the node has rejoined": {"echo n1 >>online; " + take + revert + result,
 			"n1 has rejoined the cluster, so its guests may be running\nstopped on n1\nenable"},
 		"an interrupted replication ends before the guest moves": {receiving + take + located, "stopped on n1\nstopped on n2"},
+		"no way to look for one":                                 {quietly + "pgrep() { return 127; }; " + take + "echo $?; " + located, "1\nstopped on n1"},
 		"a replication that does not end": {
 			quietly + receiving + "pkill() { SECONDS=$((SECONDS + 40)); }; " + take + "echo $?; " + located, "1\nstopped on n1"},
 		"somebody else was faster": {"mv /etc/pve/nodes/n1/qemu-server/* /etc/pve/nodes/n3/qemu-server; " + take + start + result,
