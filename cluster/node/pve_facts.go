@@ -46,6 +46,7 @@ type PVE struct {
 	RecoveredByNode map[ID][]string // Recovered of every node
 
 	FailedToStart []string // guests such as vm:101 that have onboot, and are down because their last start has failed
+	SkippedAtBoot []string // the same, but the node has not tried to start them since it booted
 
 	Addresses map[string]string // the management address of each peer, at which Proxmox VE logs in to it
 	CA        string            // the hash of the certificate authority, which each cluster has for itself; "" if there is none
@@ -194,6 +195,7 @@ func (p *PVE) parseTree(sec map[string]Section) {
 	}
 	p.Onboot, p.Templates = filesByNode(sec["pveonboot"].Unchecked()), filesByNode(sec["pvetemplates"].Unchecked())
 	p.FailedToStart = slices.Sorted(strings.FieldsSeq(sec["pvefailed"].Unchecked()))
+	p.SkippedAtBoot = slices.Sorted(strings.FieldsSeq(sec["pveskipped"].Unchecked()))
 }
 
 // filesByNode groups paths that are relative to /etc/pve/nodes.

@@ -41,57 +41,94 @@ put_pve_files() {
     cd /etc/pve/nodes || return
     put pvehomes 0 "$(printf '%s\n' */ */{qemu-server,lxc}/*)"
     put_onboot_guests
-    put_failed_starts
+    put_missed_starts
   else # pvecm updatecerts creates it
     put pvehomes 0 ''
   fi
 }
 
 # put_onboot_guests: records the guests of offline nodes that start at boot, and their templates. It is a part of put_pve_files.
-# shellcheck disable=SC2016 # awk, not shell
 put_onboot_guests() {
   local line files=() offline='"([^"]+)": *\{[^}]*"online": *0'
   while read -r line; do
     [[ ! $line =~ $offline ]] || files+=("${BASH_REMATCH[1]}"/{qemu-server,lxc}/*.conf)
   done </etc/pve/.members
   [ "${#files[@]}" != 0 ] || return 0
-  put pveonboot 0 "$(awk '
+  put pveonboot 0 "$(list_onboot_files "${files[@]}")"
+  put pvetemplates 0 "$(grep -liE '^template: *(1|on|yes|true)' "${files[@]}")"
+}
+
+# shellcheck disable=SC2016 # awk, not shell
+list_onboot_files() { # CONFIG...
+  awk '
     FNR == 1 { is_current = 1 }
     /^\[/ { is_current = 0 }
     is_current && tolower($0) ~ /^onboot: *(1|on|yes|true)/ { onboot[FILENAME] }
     is_current && tolower($0) ~ /^template: *(1|on|yes|true)/ { template[FILENAME] }
-    END { for (file in onboot) if (!(file in template)) print file }' "${files[@]}")"
-  put pvetemplates 0 "$(grep -liE '^template: *(1|on|yes|true)' "${files[@]}")"
+    END { for (file in onboot) if (!(file in template)) print file }' "$@"
 }
 
-# put_failed_starts: records the node's guests with onboot that are not running, and whose last task was a start that failed.
-# A guest that somebody has shut down is not among them. It is a part of put_pve_files.
-# shellcheck disable=SC2016 # awk, not shell
-put_failed_starts() {
-  local guest number config logs=(/var/log/pve/tasks/inde[x] /var/log/pve/tasks/index.[1]) failed=()
-  [ "${#logs[@]}" != 0 ] || return 0
-  while read -r guest; do
-    number=${guest#*:}
-    if [[ $guest == vm:* ]]; then
-      config=/etc/pve/local/qemu-server/$number.conf
-      [ ! -s "/run/qemu-server/$number.pid" ] || [ ! -d "/proc/$(<"/run/qemu-server/$number.pid")" ] || continue
-    else
-      config=/etc/pve/local/lxc/$number.conf
-      ! grep -q "@/var/lib/lxc/$number/command" /proc/net/unix || continue
+list_stopped_guest_files() {
+  local file number pid_file sockets
+  sockets=$(</proc/net/unix)
+  for file in /etc/pve/local/{qemu-server,lxc}/*.conf; do
+    number=${file##*/}
+    number=${number%.conf}
+    pid_file=/run/qemu-server/$number.pid
+    if [ -s "$pid_file" ] && [ -d "/proc/$(<"$pid_file")" ]; then
+      continue
     fi
-    if sed '/^\[/q' "$config" | grep -qiE '^onboot: *(1|on|yes|true)'; then
+    [[ $sockets == *"@/var/lib/lxc/$number/command"* ]] || echo "$file"
+  done
+}
+
+# list_last_tasks: prints each guest's number, when it was last started, stopped or created (in hexadecimal), and 1 if that was
+# a start that failed. A line of the log is UPID:NODE:PID:PSTART:STARTTIME:TYPE:ID:USER: ENDTIME STATUS.
+# shellcheck disable=SC2016 # awk, not shell
+list_last_tasks() {
+  awk -F : '
+    $6 ~ /^(qm|vz)(start|stop|shutdown|suspend|m?igrate|restore|create|destroy)$/ && $7 ~ /^[0-9]+$/ && $5 ~ /^[0-9A-F]+$/ {
+      if (("0x" $5) < began[$7]) next
+      began[$7] = "0x" $5
+      has_failed[$7] = $6 ~ /start$/ && $9 !~ /^ [0-9A-F]+ (OK|WARNINGS)$/
+    }
+    END { for (id in began) print id, began[id], has_failed[id] }' /dev/null /var/log/pve/tasks/inde[x] /var/log/pve/tasks/index.[1]
+}
+
+# put_missed_starts: records the node's guests with onboot that are not running, unless somebody may have stopped them. Either
+# their last start has failed, or they are older than the boot and have had no task since. It is a part of put_pve_files.
+put_missed_starts() {
+  local files unit boot=0 changed file number guest time has_failed failed=() skipped=()
+  local -A began=() has_last_failed=()
+  mapfile -t files < <(list_stopped_guest_files)
+  [ "${#files[@]}" = 0 ] || mapfile -t files < <(list_onboot_files "${files[@]}")
+  [ "${#files[@]}" != 0 ] || return 0
+
+  while read -r number time has_failed; do
+    began[$number]=$((time))
+    has_last_failed[$number]=$has_failed
+  done < <(list_last_tasks)
+  unit=$(systemctl show --timestamp=unix -p ActiveState -p InactiveExitTimestamp pve-guests.service)
+  if [[ $unit =~ ActiveState=(active|failed) && $unit =~ Timestamp=@([0-9]+) ]]; then
+    boot=${BASH_REMATCH[1]}
+  fi
+  if [ -e /var/log/pve/tasks/index.1 ] && [ "$(stat -c %Y /var/log/pve/tasks/index.1)" -ge "$boot" ]; then
+    boot=0 # the log may have lost tasks since
+  fi
+
+  while read -r changed file; do
+    number=${file##*/}
+    number=${number%.conf}
+    guest=vm:$number
+    [[ $file != */lxc/* ]] || guest=ct:$number
+    if [ "$changed" -lt "$boot" ] && [ "${began[$number]-0}" -lt "$boot" ]; then
+      skipped+=("$guest")
+    elif [ "${has_last_failed[$number]-}" = 1 ]; then
       failed+=("$guest")
     fi
-  done < <(awk -F : '
-    # UPID:NODE:PID:PSTART:STARTTIME:TYPE:ID:USER: ENDTIME STATUS
-    $6 ~ /^(qm|vz)(start|stop|shutdown|suspend|m?igrate|restore|create|destroy)$/ && $7 ~ /^[0-9]+$/ {
-      guest = ($6 ~ /^qm/ ? "vm:" : "ct:") $7
-      if ("x" $5 < began[guest]) next
-      began[guest] = "x" $5
-      has_failed[guest] = $6 ~ /start$/ && $9 !~ /^ [0-9A-F]+ (OK$|WARNINGS$)/
-    }
-    END { for (guest in has_failed) if (has_failed[guest]) print guest }' "${logs[@]}")
+  done < <(stat -c '%Y %n' "${files[@]}")
   put pvefailed 0 "${failed[*]}"
+  put pveskipped 0 "${skipped[*]}"
 }
 
 put_pmxcfs() {
@@ -105,7 +142,8 @@ put_pmxcfs() {
   run_on_pmxcfs pvelrm cat "$home/lrm_status"
   run_on_pmxcfs pvemembers cat /etc/pve/.members
   run_on_pmxcfs pveguests ls "$home/qemu-server" "$home/lxc"
-  if ask_pmxcfs bash -c "$(declare -f put file put_pve_files put_onboot_guests put_failed_starts); put_pve_files"; then
+  if ask_pmxcfs bash -c "$(declare -f put file put_pve_files put_onboot_guests put_missed_starts \
+    list_onboot_files list_stopped_guest_files list_last_tasks); put_pve_files"; then
     printf '%s' "$pmxcfs_output"
   else
     put pvefiles "$pmxcfs_status" ''

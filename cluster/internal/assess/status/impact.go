@@ -87,7 +87,7 @@ func resourceImpact(state *crm.State) []Impact {
 	return impact
 }
 
-// guestImpact lists the guests that may have been running on nodes that are offline, those that have failed to start,
+// guestImpact lists the guests that may have been running on nodes that are offline, those that have not started,
 // and those that HA has given up.
 func guestImpact(v *view.View) []Impact {
 	var impact []Impact
@@ -102,8 +102,13 @@ func guestImpact(v *view.View) []Impact {
 		}
 	}
 	for i := range v.Nodes {
-		for _, id := range pve.GuestsThatFailedToStart(&v.Nodes[i]) {
-			impact = append(impact, StoppedGuestImpact(id, v.Nodes[i].Name))
+		n := &v.Nodes[i]
+		stopped := pve.GuestsThatMissedTheirStart(n)
+		if v.IsNewMachine(n) {
+			stopped = pve.GuestsMeantToRun(v, n.Name)
+		}
+		for _, id := range stopped {
+			impact = append(impact, StoppedGuestImpact(id, n.Name))
 		}
 	}
 	for _, g := range pve.ReadHA(v).Guests {

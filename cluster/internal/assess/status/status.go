@@ -188,7 +188,7 @@ func Diagnose(v *view.View) (*Status, []finding.Finding) {
 	ha := pve.ReadHA(v)
 	s.addHA(v, ha)
 	pve.DiagnoseHA(&ofClients, v, ha)
-	pve.DiagnoseFailedStarts(&ofClients, v)
+	pve.DiagnoseMissedStarts(&ofClients, v)
 	if s.Quorum.Survives > 0 {
 		s.Quorum.Caveat = cmp.Or(describeUnmodelled(model), pacemaker.FindCaveat(v), pve.FindCaveat(v))
 	}

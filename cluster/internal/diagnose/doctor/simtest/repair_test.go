@@ -159,6 +159,17 @@ func TestAGuestThatFailedToStartIsDownUnlessHAManagesIt(t *testing.T) {
 	}
 }
 
+func TestTheRepairStartsAGuestThatTheBootHasSkipped(t *testing.T) {
+	w := clustertest.WithPVE(t, 3, 3)
+	v := (*view.View)(w.ExaminedView(t))
+	v.Node("n2").Facts.PVE.SkippedAtBoot = []string{"ct:101"}
+
+	steps := doctor.PlanRepair(t.Context(), v, w.Nodes(), doctor.Diagnose(v)).Steps()
+	if commands := howto.Of(steps.UsualWay()...).Commands(); len(commands) != 1 || commands[0].Script() != "pct start 101" {
+		t.Errorf("got the repair:\n%s", steps)
+	}
+}
+
 func TestAnUnknownSettingOfQuorumQualifiesWhatStatusTolerates(t *testing.T) {
 	for value, hasCaveat := range map[string]bool{"0": false, "1": true} {
 		v := (*view.View)(clustertest.Running(t, 3, 3, nil).View(t))
