@@ -173,6 +173,28 @@ func withItems(items ...op.TransferItem) string {
 	return "printf %s '" + string(op.Transfer(items).Encode()) + `' >"$ENTRY/blobs/b"; `
 }
 
+func TestAPinIsWithdrawnOnlyAfterItsResource(t *testing.T) {
+	const resources, resource = "ha/resources.cfg", "vm: 100\n\tstate started\n"
+	for file, pin := range map[string]string{
+		"ha/rules.cfg":  "node-affinity: pin-100\n\tnodes n3\n\tresources vm:100\n\tstrict 1\n",
+		"ha/groups.cfg": "group: pin-100\n\tnodes n3\n\trestricted 1\n",
+	} {
+		items := withItems(
+			op.TransferItem{Kind: op.NewEntry, File: file, ID: "pin-100", Text: pin},
+			op.TransferItem{Kind: op.NewEntry, File: resources, ID: "100", Text: resource})
+		for change, want := range map[string]map[string]string{
+			"true":                                   {},
+			"sed -i s/started/stopped/ " + resources: {file: pin, resources: "vm: 100\n\tstate stopped\n"},
+			"sed -i s/n3/n2,n3/ " + file:             {file: strings.Replace(pin, "n3", "n2,n3", 1)},
+		} {
+			out, after := runTransfer(t, map[string]string{resources: ""}, items+"op_importguests && "+change+" && op_withdrawguests")
+			if diff := cmp.Diff(want, after); diff != "" || strings.Contains(out, "pin-100") != (len(want) > 0) {
+				t.Errorf("%s: it printed %q\n%s", change, out, diff)
+			}
+		}
+	}
+}
+
 func TestEachKindOfItemIsImportedAndWithdrawn(t *testing.T) {
 	const otherJob, oldKey = "vzdump: other\n\tall 1\n\tnode n1\n\tstorage nas\n", "ssh-rsa AAAAold root@n3\n"
 	const ownJob, otherKey = "vzdump: own\n\tvmid 100\n", "ssh-rsa AAAAn1 root@n1\n"

@@ -118,8 +118,23 @@ is_on_other_node() { # GUEST
   found=$(find_guest "$1") && [[ $found != "/etc/pve/nodes/$name/"* ]]
 }
 
+is_pin() { # FILE
+  [[ $1 == ha/rules.cfg || $1 == ha/groups.cfg ]]
+}
+
+# is_needed_pin FILE ID TEXT: its guest is still under HA, or it has other nodes by now. ID is pin-GUEST or pin-GUEST-NODE.
+is_needed_pin() {
+  local guest=${2#pin-}
+  is_pin "$1" || return
+  has_entry ha/resources.cfg "${guest%%-*}" || ! has_list "$1" "$2" nodes "$name"
+}
+
+withdraw_pin() { # FILE ID TEXT
+  ! is_pin "$1" || edit_locked without_entry "$@"
+}
+
 without_entry() { # FILE ID TEXT
-  if ! has_entry "$1" "$2" || ! is_imported_entry "$@" || is_needed_job "$@"; then
+  if ! has_entry "$1" "$2" || ! is_imported_entry "$@" || is_needed_job "$@" || is_needed_pin "$@"; then
     cat
   elif is_for_one_node "$3"; then
     keep_withdrawn_copy "$1" && without_node "$@"
@@ -315,6 +330,7 @@ op_withdrawguests() {
   each_item lines edit_locked without_lines || return
   each_item extend edit_locked without_node || return
   each_item entry edit_locked without_entry || return
+  each_item entry withdraw_pin || return # it was needed until its resource was gone
   retry_in_pve '' while_writable remove_guest_files || return
   each_item list edit_locked with_old_list || return
   each_item entry warn_if_kept_entry || return
@@ -372,6 +388,8 @@ warn_if_kept_entry() { # FILE ID TEXT
     warn "$2 remains in /etc/pve/$1, because it was added or changed outside this operation"
   elif is_needed_job "$@"; then
     warn "backup job $2 remains in /etc/pve/$1, because it covers a guest that stays in the cluster; remove the other guests from it"
+  elif is_needed_pin "$@"; then
+    warn "$2 remains in /etc/pve/$1, because its guest is still under HA or its nodes were changed"
   fi
 }
 
