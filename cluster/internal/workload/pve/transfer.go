@@ -465,8 +465,11 @@ func (t *transfer) checkLeftovers(g guestFile) {
 	if _, exists := t.cluster.findEntry(haResourcesFile, g.number); exists {
 		refuse("an HA resource", haResourcesFile)
 	}
-	if slices.ContainsFunc(t.cluster.entries(haRulesFile), func(e entry) bool { return slices.Contains(splitNodeList(e.text("resources")), g.id) }) {
-		refuse("an HA rule", haRulesFile)
+	for _, rule := range t.cluster.entries(haRulesFile) {
+		if slices.Contains(splitNodeList(rule.text("resources")), g.id) {
+			t.refuse(howto.Step(fmt.Sprintf("On %s, remove %s from HA rule %s, or delete the rule if it has no other guest", t.member, g.id, rule.id)),
+				"guest %s would inherit an HA rule left over from a deleted guest with the same ID", g.id)
+		}
 	}
 	if slices.ContainsFunc(t.cluster.entries(replicationFile), func(e entry) bool { return strings.HasPrefix(e.id, g.number+"-") }) {
 		refuse("a replication job", replicationFile)

@@ -33,6 +33,7 @@ type accessTransfer struct {
 	users, tokens, groups []string
 	roleNames             map[string]string // the roles that have another name in the cluster
 	narrowed              []string          // the subjects that get less on a storage than they had
+	notNarrowed           []string          // those that keep control of all its volumes
 }
 
 func (t *transfer) addAccess() {
@@ -64,6 +65,11 @@ func (t *transfer) addAccess() {
 		t.warn(howto.If("If they should manage the disks of all nodes on that storage, grant their roles again after the join"),
 			"%s will lose the roles that control all volumes of a storage, and keep access only to those of their own guests",
 			problem.AndList(a.narrowed))
+	}
+	if len(a.notNarrowed) > 0 {
+		t.warn(howto.If("If they need only the disks of their own guests, remove Datastore.Allocate and Permissions.Modify from those roles"),
+			"%s will keep custom roles that control all volumes of a storage, including those of guests that use it later",
+			problem.AndList(a.notNarrowed))
 	}
 }
 
@@ -198,20 +204,20 @@ func (a *accessTransfer) targets() (paths []string) {
 // storageUserRole is built in. It has Datastore.AllocateSpace and Datastore.Audit, which reach only the volumes of the user's guests.
 const storageUserRole = "PVEDatastoreUser"
 
-// rolesToGrant returns a subject's roles on a target, but none that controls all volumes of a storage. The path of a storage has
-// no node in it, so such a role would reach the disks of a machine that joins later, and of every guest that moves there.
+// rolesToGrant returns a subject's roles on a target, and narrows those that control all volumes of a storage. The path of a storage
+// has no node in it, so such a role would reach the disks of a machine that joins later, and of every guest that moves there.
+// A role stays as it is if storageUserRole would add a privilege to it.
 func (a *accessTransfer) rolesToGrant(subject, target string) (roles []string) {
 	for _, role := range a.mine.rolesOn(subject, target) {
 		privileges := a.mine.listOf("role", role, rolePrivileges)
 		canUseStorage := len(lists.Without([]string{"Datastore.AllocateSpace", "Datastore.Audit"}, privileges)) == 0
-		if path.Dir(target) != "/storage" || !a.mine.controlsVolumes(role) {
+		switch {
+		case path.Dir(target) != "/storage" || !a.mine.controlsVolumes(role):
 			roles = append(roles, role)
-			continue
-		}
-
-		a.narrowed = lists.AppendNew(a.narrowed, subject)
-		if canUseStorage || slices.Contains(storageAdminRoles, role) {
-			roles = append(roles, storageUserRole)
+		case canUseStorage || slices.Contains(storageAdminRoles, role):
+			roles, a.narrowed = append(roles, storageUserRole), lists.AppendNew(a.narrowed, subject)
+		default:
+			roles, a.notNarrowed = append(roles, role), lists.AppendNew(a.notNarrowed, subject)
 		}
 	}
 	return roles

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -35,14 +36,16 @@ func (t *transfer) haGuests() (ids []string) {
 	return ids
 }
 
-// isTiedToMachine reports whether HA could recover a guest on a node that lacks its disks or devices.
-func (t *transfer) isTiedToMachine(g guestFile) bool {
+// homesFor returns the nodes that have a guest's disks and devices.
+func (t *transfer) homesFor(g guestFile) []string {
 	c := t.cluster.guestConfig(g)
-	lacksDisk := func(home string) bool {
-		return slices.ContainsFunc(c.Volumes, func(v Volume) bool { return !v.IsCD && !v.IsUnused && !t.cluster.sharesWith(v, home) })
+	if slices.ContainsFunc(c.Devices, func(d Device) bool { return d.Mapping == "" && !d.isLeftBehindByHA() }) {
+		return []string{t.home}
 	}
-	needsDevice := slices.ContainsFunc(c.Devices, func(d Device) bool { return d.Mapping == "" && !d.isLeftBehindByHA() })
-	return needsDevice || slices.ContainsFunc(lists.Without(t.allHomes, []string{t.home}), lacksDisk)
+	return lists.Filter(t.allHomes, func(home string) bool {
+		isMissing := func(v Volume) bool { return !v.IsCD && !v.IsUnused && !t.cluster.sharesWith(v, home) }
+		return home == t.home || !slices.ContainsFunc(c.Volumes, isMissing)
+	})
 }
 
 // sharesWith reports whether a node can use a volume of a guest on another node.
@@ -51,8 +54,8 @@ func (db Database) sharesWith(v Volume, home string) bool {
 	return v.IsShared || exists && storage.isShared() && storage.isForNode(home)
 }
 
-// usesHARules reports whether all nodes are known to follow HA rules. Proxmox VE 9 also follows the groups of earlier releases,
-// until it has converted them.
+// usesHARules reports whether the machine and the member that was read follow HA rules. Proxmox VE 9 also follows the groups
+// of earlier releases, until it has converted them.
 func (t *transfer) usesHARules() bool {
 	return min(t.data.release, t.memberData.release) >= 9 && len(t.cluster.entries(haGroupsFile)) == 0
 }
@@ -83,9 +86,16 @@ func (t *transfer) planArrival(members *view.View) []view.Transfer {
 	var parts, pinned []string
 	for _, resource := range t.resources {
 		g := t.own.guests()[resource.id]
-		if slices.Contains(t.haGuests(), g.id) && t.isTiedToMachine(g) {
+		homes := t.homesFor(g)
+		others := lists.Without(t.allHomes, homes)
+		switch {
+		case len(others) == 0 || !slices.Contains(t.haGuests(), g.id):
+			items = append(items, newEntryItem(haResourcesFile, resource))
+		case len(homes) == 1:
 			items, pinned = append(items, t.pin(resource)...), append(pinned, g.id)
-		} else {
+		default: // a pin would prevent a recovery that can work
+			t.warn(howto.Step("After the join, restrict the guest to "+problem.AndList(homes)+" with an HA rule or group"),
+				"if the node fails, HA may move %s to a node that cannot reach its disks (%s)", g.id, problem.AndList(others))
 			items = append(items, newEntryItem(haResourcesFile, resource))
 		}
 	}
@@ -96,6 +106,10 @@ func (t *transfer) planArrival(members *view.View) []view.Transfer {
 	}
 	if len(pinned) > 0 {
 		parts = append(parts, fmt.Sprintf("restrict %s to %s, because other nodes lack the disks or devices", problem.AndList(pinned), t.home))
+		if t.usesHARules() && len(t.allHomes) > 2 { // the releases of only two nodes were compared
+			t.warn(howto.If("If any node still runs Proxmox VE 8, upgrade it before the join"),
+				"an HA rule will restrict %s to %s, but it has no effect while the HA master runs Proxmox VE 8", problem.AndList(pinned), t.home)
+		}
 	}
 
 	if keys := t.findOldKeys(members); len(keys) > 0 {

@@ -67,7 +67,6 @@ func TestImportedUsersDoNotGainTheDisksOfALaterMachine(t *testing.T) {
 		"token:root@pam!a:0:0::\n":                                                                                  "PVEDatastoreUser",
 		alice + "pool:web:::local-zfs:\nacl:1:/pool/web:alice@pve:PVEDatastoreAdmin:\n":                             "PVEDatastoreUser",
 		alice + "role:R:Datastore.Allocate,Datastore.AllocateSpace,Datastore.Audit:\nacl:1:/storage:alice@pve:R:\n": "PVEDatastoreUser",
-		alice + "role:R:Permissions.Modify:\nacl:1:/storage:alice@pve:R:\n":                                         "",
 		alice + "acl:1:/storage:alice@pve:PVEAuditor:\n":                                                            "PVEAuditor",
 	} {
 		_, first := checkJoin(t, installed("n1", nil), installed("n2", pve.Database{"storage.cfg": installedZFS, vmFile: onZFS, "user.cfg": access}))
@@ -84,6 +83,22 @@ func TestImportedUsersDoNotGainTheDisksOfALaterMachine(t *testing.T) {
 		later := pve.Database{"storage.cfg": installedZFS, "nodes/n2/qemu-server/200.conf": strings.ReplaceAll(onZFS, "100", "200")}
 		if ps, _ := checkJoin(t, cluster, installed("n2", later)); ps.Err() != nil || ps.HasCode(problem.CodeGuestRights, "") {
 			t.Errorf("%s: %v", access, ps)
+		}
+	}
+}
+
+func TestARoleThatCannotBeNarrowedIsKeptWithAWarning(t *testing.T) {
+	join := func(privileges string) (problem.Problems, string) {
+		access := "user:alice@pve:1:0::::::\nrole:R:" + privileges + ":\nacl:1:/storage:alice@pve:R:\n"
+		machine := pve.Database{"storage.cfg": installedZFS, vmFile: "scsi0: local-zfs:vm-100-disk-0\n", "user.cfg": access}
+		ps, transfers := checkJoin(t, installed("n1", nil), installed("n2", machine))
+		return ps, written(t, transfers[0])["user.cfg"]
+	}
+	usual, _ := join("Datastore.AllocateSpace")
+	for _, privileges := range []string{"Datastore.Allocate,Datastore.AllocateSpace", "Permissions.Modify"} {
+		ps, users := join(privileges)
+		if ps.Err() != nil || len(ps) != len(usual)+1 || !strings.Contains(users, "acl:1:/storage/local-zfs:alice@pve:R:") {
+			t.Errorf("%s: got %v, and the cluster gets %s", privileges, ps, users)
 		}
 	}
 }

@@ -134,6 +134,28 @@ func TestAGuestThatHACannotRecoverElsewhereIsRestrictedToItsNode(t *testing.T) {
 	}
 }
 
+func TestAnUncertainRestrictionIsAWarning(t *testing.T) {
+	const storage = installedLocal + installedLVM
+	for _, tt := range []struct {
+		name, guest string
+		isPinned    bool
+	}{
+		{"one of two other nodes has the disk", "scsi0: nas:100/a.raw\n", false},
+		{"a third node may ignore rules", "scsi0: local-lvm:vm-100-disk-0\n", true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			ps, j := checkedJoining(t, view.Joining{KeepsGuests: true},
+				installed("n1", pve.Database{"storage.cfg": storage + strings.Replace(nasStorage, "\n", "\n\tnodes n1\n", 1), "?release": "9.1"}),
+				installed("n2", pve.Database{"storage.cfg": storage + nasStorage, "?release": "9.1", vmFile: tt.guest, "ha/resources.cfg": ownResource}),
+				installed("n3", pve.Database{"storage.cfg": storage, "?release": "8.4"}))
+			files := written(t, j.Arrivals[0])
+			if _, isPinned := files["ha/rules.cfg"]; isPinned != tt.isPinned || ps.Err() != nil || !ps.HasCode(problem.CodeGuests, "n2") {
+				t.Error(ps, files)
+			}
+		})
+	}
+}
+
 func TestAGuestDoesNotInheritAnHARule(t *testing.T) {
 	cluster := installed("n1", pve.Database{"ha/rules.cfg": "node-affinity: old\n\tnodes n1\n\tresources vm:100,vm:101\n"})
 	if ps, _ := checkJoin(t, cluster, installed("n2", pve.Database{vmFile: "memory: 48\n"})); !ps.Errors().HasCode(problem.CodeGuests, "n2") {
