@@ -112,9 +112,10 @@ put_missed_starts() {
   if [[ $unit =~ ActiveState=(active|failed) && $unit =~ Timestamp=@([0-9]+) ]]; then
     boot=${BASH_REMATCH[1]}
   fi
-  if [ -e /var/log/pve/tasks/index.1 ] && [ "$(stat -c %Y /var/log/pve/tasks/index.1)" -ge "$boot" ]; then
-    boot=0 # the log may have lost tasks since
-  fi
+  # Since the boot, the log may have lost tasks, or HA may have let go of a guest that it kept stopped.
+  for file in /var/log/pve/tasks/index.1 /etc/pve/ha/resources.cfg; do
+    [ ! -e "$file" ] || [ "$(stat -c %Y "$file")" -lt "$boot" ] || boot=0
+  done
 
   while read -r changed file; do
     number=${file##*/}

@@ -194,10 +194,8 @@ func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []stri
 		if !pacemaker.Runs(n.Facts) {
 			pacemaker.CheckFeatureSet(ps, v, n.Facts)
 		}
-		if s.Wait && pacemaker.RunsUnderOtherName(n) {
-			ps.AddWith(problem.CodePacemaker, n.Name,
-				howto.Step("Stop the node, and start it again", howto.Tool("stop", n.Name), howto.Tool("start", n.Name)),
-				"Pacemaker cannot join, because it was started under another node name")
+		if s.Wait {
+			pacemaker.CheckCanJoin(ps, n)
 		}
 
 		nodes = append(nodes, n.Name)
@@ -294,6 +292,14 @@ const StartCommitPoint = "any services that started successfully keep running"
 func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	p, request, err := BeginStop(s, v, risk.StayOff)
 	if err != nil {
+		return nil, err
+	}
+
+	var stuck problem.Problems
+	for _, name := range request.Nodes {
+		pacemaker.CheckCanJoin(&stuck, v.Node(name))
+	}
+	if err := stuck.Err(); err != nil {
 		return nil, err
 	}
 

@@ -70,5 +70,5 @@ func (d *diagnosis) howToStartDependents(n *view.Node) howto.Remedy {
 	if pve.IsHAOff(d.v, n.Facts) {
 		startHA = howto.Tool("start", n.Name)
 	}
-	return howto.Step("Start what has failed without pmxcfs", view.CommandOnNode(n, pve.ResumeBoot), startHA)
+	return howto.Step("Start what has failed without pmxcfs, including all guests that have onboot set", view.CommandOnNode(n, pve.ResumeBoot), startHA)
 }

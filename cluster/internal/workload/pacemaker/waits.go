@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
@@ -46,6 +47,14 @@ func RunsUnderOtherName(n *view.Node) bool {
 	position, _ := n.Facts.Runtime.CmapValue("nodelist.local_node_pos")
 	name, isKnown := n.Facts.Runtime.CmapValue("nodelist.node." + position.Text + ".name")
 	return isKnown && name.Text != n.Conf.Name
+}
+
+// CheckCanJoin refuses to wait for a Pacemaker that runs under another name. It can neither join nor stop cleanly.
+func CheckCanJoin(ps *problem.Problems, n *view.Node) {
+	if RunsUnderOtherName(n) {
+		ps.AddWith(problem.CodePacemaker, n.Name, howto.Step("To see the repair, run", howto.Tool("doctor")),
+			"Pacemaker can neither join nor stop, because it was started under another node name")
+	}
 }
 
 func isDC(n *view.Node) bool { return HasJoined(n) && pacemakerName(n) == n.Facts.Pacemaker.DC }

@@ -26,7 +26,7 @@ func withoutHAGuests(n *view.Node, ids []string) []string {
 		return nil
 	}
 	ha := haOf(n.Facts.PVE)
-	return lists.Filter(ids, func(id string) bool { return ha.guest(id).State == "" })
+	return lists.Filter(ids, func(id string) bool { return ha.Err == nil && ha.guest(id).State == "" })
 }
 
 // DiagnoseMissedStarts reports the guests of GuestsThatMissedTheirStart. Without quorum no guest starts, so they are left out then.
@@ -38,7 +38,9 @@ func DiagnoseMissedStarts(ps *problem.Problems, v *view.View) {
 		}
 
 		if ids := withoutHAGuests(n, n.Facts.PVE.SkippedAtBoot); len(ids) > 0 {
-			ps.AddWith(problem.CodeGuests, n.Name, howto.Step("Start the guests that have onboot set", startCommands(n, ids)...),
+			remedy := howto.Join(howto.Step("Start the guests that have onboot set, as a reboot would", startCommands(n, ids)...),
+				howto.OrIf("If a copy of a guest runs elsewhere, turn off its onboot option instead"))
+			ps.AddWith(problem.CodeGuests, n.Name, remedy,
 				"%s should run, but the node has not started %s since it booted",
 				problem.AndList(ids), text.SingularOrPlural(len(ids), "it", "them"))
 		}

@@ -120,8 +120,11 @@ func TestANodeThatRunsUnderAnotherNameIsRestarted(t *testing.T) {
 	f.Runtime.Cmap["nodelist.local_node_pos"] = quorum.Value{Type: "u32", Text: "1"}
 	f.Runtime.Cmap["nodelist.node.1.name"] = quorum.Value{Type: "str", Text: "renamed"}
 
-	if got, _ := repairOf(t, w, v); !slices.Equal(got, []string{"stop n2", "conf sync", "start n2"}) {
+	if got, _ := repairOf(t, w, v); !slices.Equal(got, []string{"doctor --fix"}) {
 		t.Errorf("got %q", got)
+	}
+	if _, err := planner.Stop(planner.ServiceSpec{Nodes: []string{"n2"}}, v); !problem.ProblemsOf(err).HasCode(problem.CodePacemaker, "n2") {
+		t.Errorf("stop would wait in vain: %v", err)
 	}
 	_, err := planner.Start(planner.ServiceSpec{Nodes: []string{"n2"}, Wait: true}, v)
 	if !problem.ProblemsOf(err).HasCode(problem.CodePacemaker, "n2") {
