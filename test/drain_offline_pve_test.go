@@ -60,10 +60,10 @@ func (s pveSite) powerFail(name string) {
 	try(s.site, s.Node(name).CutAll(s.t.Context()))
 }
 
-func (s pveSite) awaitOffline(name string) {
+func (s pveSite) awaitN3Offline() {
 	s.t.Helper()
-	s.await("pmxcfs misses "+name, func() bool {
-		return s.on("n1", fmt.Sprintf(`grep -c '"%s".*"online": 0' /etc/pve/.members; true`, name)) != "0\n"
+	s.await("pmxcfs misses n3", func() bool {
+		return s.on("n1", `grep -c '"n3".*"online": 0' /etc/pve/.members; true`) != "0\n"
 	})
 }
 
@@ -85,7 +85,7 @@ func TestNodePVEGuestsOfADeadNodeAreRecovered(t *testing.T) {
 
 	s.mentions(s.run(cli.ExitFailed, "--yes", "drain", "n3", "--offline"), "cluster member")
 	s.powerFail("n3")
-	s.awaitOffline("n3")
+	s.awaitN3Offline()
 
 	s.mentions(s.run(cli.ExitBad, "doctor", "-v"), "vm:100 will be recovered by HA", "vm:101 can run on",
 		"vm:102 can run on n2 from a replica", "vm:103 cannot run elsewhere", "drain n3 --offline")
@@ -157,7 +157,7 @@ func TestNodePVEOnlyGuestsThatAreDownAreRecovered(t *testing.T) {
 
 	s.step("cut off from corosync", func(s pveSite) {
 		try(s.site, s.Node("n3").Cut(s.t.Context(), 1))
-		s.awaitOffline("n3")
+		s.awaitN3Offline()
 		isRefused(s)
 	})
 	s.step("a firewall leaves only ARP", func(s pveSite) {
@@ -203,7 +203,7 @@ func TestNodePVERecoveryIsKilledAfterEachStep(t *testing.T) {
 	s := newGuestSite(t, nil).pveSite
 	s.on("n3", fmt.Sprintf("%s --onboot 1 --virtio0 %s:0.001 && %s", disklessVM(100), sharedStorage, disklessVM(101)))
 	s.powerFail("n3")
-	s.awaitOffline("n3")
+	s.awaitN3Offline()
 	survivors := []string{"n1", "n2"}
 	atHome, moved := map[int]string{100: "n3", 101: "n3"}, map[int]string{100: "n2", 101: "n2"}
 	drain := []string{"--yes", "drain", "n3", "--offline", "--to", "n2"}
@@ -244,7 +244,7 @@ func TestBenchPVERecovery(t *testing.T) {
 cd /etc/pve/local/qemu-server
 for id in $(seq 101 %d); do grep -v '^smbios1\|^vmgenid' 100.conf >$id.conf; done`, disklessVM(100), 100+guests-1))
 	s.powerFail("n3")
-	s.awaitOffline("n3")
+	s.awaitN3Offline()
 	onSurvivors := func(script string) time.Duration {
 		began := time.Now()
 		s.each(func(n *lab.Node) (err error) {
