@@ -42,7 +42,7 @@ chmod +x /usr/local/bin/systemctl`
 
 // Without wait_for_all, a corosync that systemd starts as a dependency has quorum alone, and its Pacemaker fences the other node.
 //
-//suite:containers 60s ci
+//suite:containers 60s
 func TestNodePacemakerDoesNotPullInCorosync(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 2, Links: 1})
