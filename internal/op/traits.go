@@ -129,6 +129,8 @@ func (o Op) flags() Flag {
 		flags |= RestoresConf
 	case o.Kind == KindWithdrawGuests && o.N == 1: // see Required
 		flags |= MustSucceed
+	case o.Kind == KindImportGuests && o.N == 1: // see HandToHA
+		flags |= StaysOpen
 	}
 	return flags
 }

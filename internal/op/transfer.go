@@ -35,6 +35,10 @@ var withdrawRemedy = howto.If("If the cluster has no quorum, bring back its miss
 // for a ChangedList that is still as planned, and an OldLoginKey.
 func ImportGuests(home, hash string) Op { return Op{Kind: KindImportGuests, Name: home, Blob: hash} }
 
+// HandToHA is an ImportGuests at the end of a join that puts guests under HA. If it fails, the operation stays open,
+// because only its journal still has the HA resources.
+func HandToHA(home, hash string) Op { return Op{Kind: KindImportGuests, Name: home, Blob: hash, N: 1} }
+
 // WithdrawGuests undoes ImportGuests, and removes what the machine has added by joining. It keeps copies in purged/ in JournalDir.
 func WithdrawGuests(home, hash string) Op {
 	return Op{Kind: KindWithdrawGuests, Name: home, Blob: hash}

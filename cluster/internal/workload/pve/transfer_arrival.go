@@ -149,14 +149,23 @@ func (t *transfer) findOldKeys(members *view.View) (items op.Transfer) {
 // ThenArrive appends the steps that write the arrivals to those of a join. If HA gets guests, the join is committed first.
 // HA then arms the watchdogs, also on the members, so a rollback that costs quorum would reset nodes.
 func ThenArrive(j *view.Joining, steps []node.Step) []node.Step {
-	if slices.ContainsFunc(j.Arrivals, func(t view.Transfer) bool { return len(t.HAGuests) > 0 }) {
-		steps = view.ThenCommit("the nodes have joined with their guests", steps...)
+	var haGuests []string
+	for _, t := range j.Arrivals {
+		haGuests = append(haGuests, t.HAGuests...)
 	}
+	if len(haGuests) > 0 {
+		steps = view.ThenCommit("the nodes have joined with their guests, except for the HA resources of "+problem.AndList(haGuests), steps...)
+	}
+
 	for _, t := range j.Arrivals {
 		hash, on := node.Hash(t.Content), []string{t.Node}
+		write := op.ImportGuests(t.Home, hash)
+		if len(haGuests) > 0 {
+			write = op.HandToHA(t.Home, hash)
+		}
 		steps = append(steps, node.Step{
 			ID: "arrival-" + t.Node, What: t.What, Class: node.ClassPrepare,
-			Do:   node.ActOn(on, op.ImportGuests(t.Home, hash)),
+			Do:   node.ActOn(on, write),
 			Undo: []node.Act{{Nodes: slices.Concat(on, writersBefore(j)), One: true, Ops: []node.Op{op.WithdrawGuests(t.Home, hash)}}},
 		})
 	}

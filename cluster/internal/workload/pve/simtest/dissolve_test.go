@@ -77,7 +77,8 @@ func TestAOneNodeClusterJoinsOrIsRestored(t *testing.T) {
 		err = w.CarryOut(t, p)
 		if step.ID == "arrival-n3" { // HA may have armed the watchdogs, so the join stays
 			hasJoined := machine.Published() == member.Published() && member.Shared("nodes/n3/qemu-server/100.conf") != ""
-			if err == nil || !hasJoined || member.Shared("ha/resources.cfg") != "" {
+			_, isOpen := errors.AsType[*cluster.UnfinishedOpError](err)
+			if !isOpen || !hasJoined || member.Shared("ha/resources.cfg") != "" {
 				t.Errorf("after %v, the cluster has %v", err, member.Database())
 			}
 			continue
