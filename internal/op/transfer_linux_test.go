@@ -195,6 +195,17 @@ func TestAPinIsWithdrawnOnlyAfterItsResource(t *testing.T) {
 	}
 }
 
+func TestAGuestThatTheAdminHasPutUnderHAKeepsItsSettings(t *testing.T) {
+	items := withItems(
+		op.TransferItem{Kind: op.NewEntry, File: "ha/rules.cfg", ID: "pin-100", Text: "node-affinity: pin-100\n\tnodes n3\n\tresources vm:100\n"},
+		op.TransferItem{Kind: op.NewEntry, File: "ha/resources.cfg", ID: "100", Text: "vm: 100\n\tstate started\n"})
+	before := map[string]string{"ha/resources.cfg": "vm: 100\n\tmax_restart 5\n"}
+	out, after := runTransfer(t, before, items+"op_importguests")
+	if diff := cmp.Diff(before, after); diff != "" || !strings.HasSuffix(out, "0\n") {
+		t.Errorf("%s\n%s", out, diff)
+	}
+}
+
 func TestEachKindOfItemIsImportedAndWithdrawn(t *testing.T) {
 	const otherJob, oldKey = "vzdump: other\n\tall 1\n\tnode n1\n\tstorage nas\n", "ssh-rsa AAAAold root@n3\n"
 	const ownJob, otherKey = "vzdump: own\n\tvmid 100\n", "ssh-rsa AAAAn1 root@n1\n"
@@ -305,6 +316,10 @@ read_digest base ha/resources.cfg
 	}{
 		{"it can be repeated", "op_dissolve && op_dissolve", map[string]string{guestPath: "old\n"}},
 		{"a guest keeps its changes", "op_dissolve && echo new >" + guestPath + " && op_refound && op_refound", with(guestPath, "new\n")},
+		{
+			"a guest is put under HA in between", "op_dissolve && echo 'vm: 101' >ha/resources.cfg && op_refound && op_refound",
+			with("ha/resources.cfg", "vm: 101\n\nvm: 100\n"),
+		},
 		{"nothing was dissolved", "op_refound", before},
 		{"a node has joined", "echo 'nodeid: 2' >>corosync.conf; ! op_dissolve", with("corosync.conf", oneNode+"nodeid: 2\n")},
 		{"HA has another guest", "echo 'vm: 101' >ha/resources.cfg; ! op_dissolve", with("ha/resources.cfg", "vm: 101\n")},

@@ -46,6 +46,21 @@ return_dissolved_files() { # a file that someone has written since stays
       write_pve_file "$file" <"$copy/$file" || return
     fi
   done
+  [ ! -s "$copy/ha/resources.cfg" ] || filter_pve_file with_saved_sections ha/resources.cfg
+}
+
+with_saved_sections() { # FILE: a filter that appends the sections that only the copy has
+  awk '
+    !is_copy {
+      if (/^[^ \t#]+:/) known[$2] = 1
+      print
+      next
+    }
+    /^[^ \t#]+:/ {
+      is_missing = !($2 in known)
+      if (is_missing) print ""
+    }
+    is_missing && NF > 0' - is_copy=1 "$copy/$1"
 }
 
 # edit_own_database COMMAND...: pmxcfs decides when it starts whether it belongs to a cluster, so a change of corosync.conf

@@ -143,9 +143,21 @@ without_entry() { # FILE ID TEXT
   fi
 }
 
+# is_left_to_admin FILE ID TEXT: the guest of an HA resource or a pin is under HA already, with settings that must stay.
+is_left_to_admin() {
+  local guest=${2#pin-}
+  guest=${guest%%-*}
+  [[ $1 == ha/* ]] && has_entry ha/resources.cfg "$guest" || return
+  if is_pin "$1" && ! has_entry "$1" "$2"; then
+    warn "guest $guest is under HA already, and was not restricted to $name"
+  fi
+}
+
 with_entry() { # FILE ID TEXT
   local file=$1 id=$2 text=$3
-  if ! has_entry "$file" "$id"; then
+  if is_left_to_admin "$@"; then
+    cat
+  elif ! has_entry "$file" "$id"; then
     awk '{ print } END { if (NR > 0) print "" }' && base64 -d <<<"$text"
   elif is_imported_entry "$@" && { ! is_for_one_node "$text" || print_options "$id" <"/etc/pve/$file" | grep -qxE "nodes? $name"; }; then
     cat
