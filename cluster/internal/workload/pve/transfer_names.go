@@ -66,8 +66,7 @@ func (t *transfer) findNameObstacle(own, theirs entry) (obstacle string, remedy 
 	trial := *t
 	trial.own = maps.Clone(t.own)
 	if differences := trial.storageDifferences(trial.renameStorage(own, theirs), theirs); len(differences) > 0 {
-		return "the entries differ in " + problem.AndList(differences),
-			howto.Step("Give the storage the cluster's options and credentials in the node's /etc/pve")
+		return "the entries differ in " + problem.AndList(differences), howToAlign(own, theirs)
 	}
 	if regexp.MustCompile(`(?m)(^storage:\s*|storage=)` + regexp.QuoteMeta(own.id) + `\s*(,|$)`).MatchString(t.data.vzdumpConf) {
 		return "/etc/vzdump.conf uses the old name", howto.Step("Choose the storage in each backup job, and remove it from that file")

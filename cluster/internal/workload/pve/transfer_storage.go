@@ -151,6 +151,7 @@ func (e entry) isSamePlace(other entry) bool {
 	}
 	a, b := storageLocation(e), storageLocation(other)
 	ignored := []string{"shared", "mountpoint", "username", "domain", "port", "encryption-key", "master-pubkey"}
+	ignored = append(ignored, layoutOptions...)
 	if slices.Contains(shareable, e.kind) {
 		ignored = append(ignored, "path")
 	}
@@ -159,6 +160,19 @@ func (e entry) isSamePlace(other entry) bool {
 		delete(b, key)
 	}
 	return maps.Equal(a, b)
+}
+
+// layoutOptions say how a storage arranges its volumes. If one is changed, Proxmox VE no longer finds the existing
+// volumes or their snapshots.
+var layoutOptions = []string{"snapshot-as-volume-chain", "content-dirs"}
+
+// howToAlign returns the remedy for two entries of one storage that have different options.
+func howToAlign(own, theirs entry) howto.Remedy {
+	a, b := storageOptions(own), storageOptions(theirs)
+	if slices.ContainsFunc(layoutOptions, func(key string) bool { return a[key] != b[key] }) {
+		return howto.Step("Both are the same storage with different layouts, so move the node's disks off it, and remove it from the node")
+	}
+	return howto.Step("Both are the same storage, so give it the cluster's options and credentials in the node's /etc/pve")
 }
 
 // storageTuning lists the options that have no bearing on where a storage finds its volumes. Any other option has.
@@ -229,7 +243,7 @@ func (t *transfer) howToTellApart(own, theirs entry) howto.Remedy {
 	rename := t.howToRenameStorage(own, own.id+"-"+t.home)
 	switch {
 	case own.isSamePlace(theirs) && own.kind != "pbs":
-		return howto.Step("Both are the same storage, so give it the cluster's options and credentials in the node's /etc/pve")
+		return howToAlign(own, theirs)
 	case own.text("server") != theirs.text("server") && own.withValue("server", theirs.text("server")).isSamePlace(theirs):
 		return howto.Join(
 			howto.If("If both are the same server, change it to "+theirs.text("server")+" in the node's /etc/pve/storage.cfg"),

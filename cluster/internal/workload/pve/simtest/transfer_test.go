@@ -276,6 +276,10 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 			cluster: pve.Database{"storage.cfg": strings.Replace(filerStorage, "\n", chains, 1)},
 		},
 		{
+			name: "only one of its names has volume chains", guest: "scsi0: nas:100/a.qcow2\n", want: "snapshot-as-volume-chain",
+			own: pve.Database{"storage.cfg": strings.Replace(nasStorage, "\n", chains, 1)}, cluster: withFiler,
+		},
+		{
 			name: "one server in two spellings", guest: "scsi0: nas:100/vm-100-disk-0.raw\n", own: pve.Database{"storage.cfg": nasStorage},
 			cluster: pve.Database{"storage.cfg": strings.ReplaceAll(nasStorage, "10.0.0.9", "filer")}, want: "filer",
 		},
