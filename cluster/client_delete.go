@@ -7,9 +7,7 @@ import (
 	"clusterctl/cluster/internal/access/local"
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/internal/workload/ceph"
-	"clusterctl/cluster/internal/workload/pacemaker"
-	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/internal/workload/companion"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -100,7 +98,6 @@ func (r *removeRun) run(ctx context.Context) error {
 	return runPhases(ctx,
 		r.includeParked,
 		r.plan,
-		r.checkGuests,
 		r.check,
 		r.approve,
 		r.execute, // rolls back to the last commit point if a step fails
@@ -120,21 +117,13 @@ func (r *removeRun) includeParked(ctx context.Context) error {
 
 func (r *removeRun) plan(ctx context.Context) (err error) {
 	v := r.task.View.inner()
-	if r.task.Plan, err = r.makePlan(v); err == nil {
-		pacemaker.WarnOfReferences(ctx, &r.task.Plan.Notes, v, r.nodes, r.names)
-		ceph.WarnOfRemoval(ctx, &r.task.Plan.Notes, v, r.nodes, v.Named(r.names))
+	if r.task.Plan, err = r.makePlan(v); err != nil {
+		return err
 	}
-	return err
-}
-
-// checkGuests warns of the guests of Proxmox VE that would lose their backups, their disks or their privacy.
-func (r *removeRun) checkGuests(ctx context.Context) error {
-	v, notes := r.task.View.inner(), &r.task.Plan.Notes
-	names := v.Named(r.names)
-	if !r.separates {
-		pve.WarnOfHarmOfRemoval(ctx, notes, v, r.nodes, names)
-	} else if n := v.Node(names[0]); n != nil {
-		pve.SidesOfSeparation(v, n).WarnOfHarm(ctx, notes, r.nodes)
+	if r.separates {
+		companion.WarnOfSeparation(ctx, &r.task.Plan.Notes, v, r.nodes, r.names[0])
+	} else {
+		companion.WarnOfRemoval(ctx, &r.task.Plan.Notes, v, r.nodes, r.names)
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/op"
+	"clusterctl/ssh"
 )
 
 func clientIn(w *clustertest.World) *cluster.Client {
@@ -147,6 +148,30 @@ func TestPruneSaysThatANodeIsNotStopped(t *testing.T) {
 		t.Fatalf("%v: %+v", err, a)
 	}
 	w.SettledOn(t, "n1", "n2", "n4")
+}
+
+// osdHost is a node that reports an OSD to every script.
+type osdHost struct{ node.Node }
+
+func (osdHost) RunScript(context.Context, ssh.Command) ([]byte, error) {
+	return []byte("ceph-daemons 0 5\nosd.3\nend 0 0\n\n"), nil
+}
+
+func TestPruneWarnsAsDelnodeDoes(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	c := clientIn(w)
+	c.Connector.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+		n, err := w.Admin.Connect(ctx, target)
+		return osdHost{n}, err
+	}
+	file, err := cluster.ParseFile("f", []byte("cluster: prod\nnodes: {n1: , n2: }"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	a, err := c.Apply(t.Context(), seedN1, cluster.ApplySpec{File: file, Prune: true, Review: onlyShow})
+	if err != nil || len(a.Plans) != 1 || !a.Plans[0].Plan.Notes.HasCode(problem.CodeCeph, "n3") {
+		t.Errorf("%v: %+v", err, a)
+	}
 }
 
 func TestPruneKeepsAMemberThatOnlySSHDoesNotReach(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/internal/change/prepare"
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
@@ -191,9 +192,7 @@ func (f *forecaster) plan(ctx context.Context, p *Plan, c *desired.Comparison) (
 	case desired.AddNodes:
 		err = f.planAdd(ctx, p, c)
 	case desired.RemoveNodes:
-		if s.Delete.NewKey, err = local.NewKey(node.KeySize); err == nil {
-			p.Plan, err = planner.Delete(s.Delete, f.view)
-		}
+		p.Plan, err = f.planDelete(ctx, s.Delete)
 	case desired.AddLink:
 		p.Plan, err = planner.AddLink(s.Link, f.view)
 	case desired.SetLink:
@@ -311,6 +310,16 @@ func (f *forecaster) planAdd(ctx context.Context, p *Plan, c *desired.Comparison
 		}
 	}
 	return nil
+}
+
+func (f *forecaster) planDelete(ctx context.Context, s planner.DeleteSpec) (plan *node.Plan, err error) {
+	if s.NewKey, err = local.NewKey(node.KeySize); err != nil {
+		return nil, err
+	}
+	if plan, err = planner.Delete(s, f.view); err == nil {
+		companion.WarnOfRemoval(ctx, &plan.Notes, f.view, f.nodes, s.Nodes)
+	}
+	return plan, err
 }
 
 // planJoining makes the plan by which the newcomers become nodes. With PrepareFirst, it is made as
