@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/change/outofservice"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -27,6 +28,7 @@ import (
 // NodeSetup is what runs on the voting nodes, as far as it matters when they lose each other.
 type NodeSetup struct {
 	pve         bool // Proxmox VE's HA assumes that a node without quorum is fenced
+	pveHA       bool // that HA is in use, so the watchdog resets a node without quorum
 	disklessSBD bool // the watchdog resets a node without quorum, and with two_node one that is left alone
 	fencingOn   bool // Pacemaker reports that fencing is enabled
 	FencingOff  bool // Pacemaker reports that it is disabled
@@ -38,6 +40,7 @@ func setupOf(facts []*node.Facts) NodeSetup {
 		isManaging := f.Units["pacemaker"].Active == "active" && !f.Maintenance
 
 		s.pve = s.pve || f.PVE != nil
+		s.pveHA = s.pveHA || pve.UsesHA(f)
 		s.disklessSBD = s.disklessSBD || pacemaker.HasDisklessSBD(f)
 		s.fencingOn = s.fencingOn || f.Fencing == node.FencingOn
 		s.FencingOff = s.FencingOff || f.Fencing == node.FencingOff && isManaging
@@ -58,6 +61,7 @@ func VoterSetup(v *view.View, conf corosyncconf.Config, joining ...*node.Facts) 
 	s, added := setupOf(facts), setupOf(joining)
 	s.disklessSBD = s.disklessSBD || added.disklessSBD // a new node gets Pacemaker's settings from the members
 	s.pve = v.IsPVE()
+	s.pveHA = s.pveHA || added.pveHA
 	return s
 }
 
@@ -100,6 +104,7 @@ const (
 	RiskSplitBrain            // two_node without fencing
 	RiskGuestsTwice           // two_node on Proxmox VE
 	RiskBothNeeded            // two nodes of Proxmox VE without two_node
+	RiskHAReset               // the same with HA in use
 	RiskTwoNodeReset          // two_node beside sbd without a disk
 	RiskLastReset             // two nodes beside such an sbd, without two_node
 	RiskWinnerNeeded          // the same with auto_tie_breaker
@@ -123,6 +128,8 @@ func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
 	case !isPair || q.AutoTieBreaker:
 	case s.pve && q.TwoNode:
 		return RiskGuestsTwice
+	case s.pveHA && canTie(conf):
+		return RiskHAReset
 	case s.pve && canTie(conf):
 		return RiskBothNeeded
 	case q.TwoNode && !s.fencingOn:
@@ -148,6 +155,10 @@ func (r VoteRisk) Warning() problem.Problem {
 	case RiskBothNeeded:
 		code = problem.CodeQuorum
 		message = "with only two nodes, the cluster loses quorum whenever either node is offline"
+		remedy = howto.Join(howto.Step("Add a third node"), howToAddDeviceInstead())
+	case RiskHAReset:
+		code = problem.CodeQuorum
+		message = "with only two nodes, the cluster loses quorum whenever either node is offline, and HA's watchdog then resets the surviving node"
 		remedy = howto.Join(howto.Step("Add a third node"), howToAddDeviceInstead())
 	case RiskTwoNodeReset:
 		message = "with two_node and diskless sbd, the watchdog resets the surviving node when the other node fails"

@@ -37,6 +37,7 @@ var (
 	stoppedSBDHosts = hostKind{name: "stopped sbd without a disk", edit: func(f *cluster.Facts) { f.Units["sbd"] = stoppedUnit }}
 	unusedSBDHosts  = hostKind{name: "sbd only installed", edit: func(f *cluster.Facts) { f.Units["sbd"] = cluster.Unit{Loaded: true} }}
 	pveHosts        = hostKind{name: "Proxmox VE", isPVE: true, edit: func(*cluster.Facts) {}}
+	haHosts         = hostKind{name: "Proxmox VE with HA", isPVE: true, edit: func(f *cluster.Facts) { f.PVE.Watchdog = true }}
 )
 
 func withFencing(f *cluster.Facts) { f.Units["pacemaker"], f.Fencing = runningUnit, cluster.FencingOn }
@@ -259,6 +260,17 @@ func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
 	}
 }
 
+func TestTwoNodesWithHAWarnOfTheWatchdog(t *testing.T) {
+	for name, plan := range map[string]planOn{
+		"add": addingTo(1), "delnode": deletingFrom(3, cluster.DeleteSpec{Nodes: []string{"n3"}}), "qdevice remove": removingDevice(false),
+	} {
+		p, err := plan(t, haHosts)
+		if got := outcomeOf(t, p, err); !strings.Contains(got, "reset") {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}
+
 // An operation can be interrupted after any step, so no file on the way has two_node either.
 func TestTwoNodeIsNotSetOnTheWayWhereItDoesHarm(t *testing.T) {
 	for _, k := range []hostKind{disklessHosts, pveHosts} {
@@ -373,7 +385,6 @@ func voteFindings(v *cluster.View) string {
 }
 
 func TestDoctorFindsVotesThatOneFailureDefeats(t *testing.T) {
-	haHosts := hostKind{name: "Proxmox VE with HA", isPVE: true, edit: func(f *cluster.Facts) { f.PVE.Watchdog = true }}
 	for _, tt := range []struct {
 		kind                   hostKind
 		twoNode, without, four string

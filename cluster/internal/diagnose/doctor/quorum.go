@@ -282,7 +282,7 @@ func (d *diagnosis) findVoteRisks() {
 	risk := setup.RiskOf(conf)
 	severity := problem.Warning
 	switch risk {
-	case planner.NoVoteRisk, planner.RiskBothNeeded, planner.RiskWinnerNeeded:
+	case planner.NoVoteRisk, planner.RiskBothNeeded, planner.RiskHAReset, planner.RiskWinnerNeeded:
 		return
 	case planner.RiskSplitBrain:
 		if !setup.FencingOff {
