@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -196,44 +197,64 @@ echo '0 2 * * 6 root vzdump 100 --node n2' >>/etc/pve/vzdump.cron`)
 	})
 }
 
-// VM 100 starts at boot, and 101 does not.
+// VM 100 starts at boot, and 101 does not. 102 is replicated to n2, and 103 is managed by HA.
 //
-//suite:pve 240s
+//suite:pve 420s
 func TestNodePVERecoveryIsKilledAfterEachStep(t *testing.T) {
 	s := newGuestSite(t, nil).pveSite
-	s.on("n3", fmt.Sprintf("%s --onboot 1 --virtio0 %s:0.001 && %s", disklessVM(100), sharedStorage, disklessVM(101)))
+	s.prepareForReplication()
+	s.on("n3", strings.Join([]string{
+		"set -e", disklessVM(100) + " --onboot 1 --virtio0 " + sharedStorage + ":0.001", disklessVM(101),
+		disklessVM(102) + " --onboot 1 --virtio0 tank:0.001", "pvesr create-local-job 102-0 n2", "pvesr run --id 102-0",
+		disklessVM(103), "ha-manager add vm:103", "ha-manager rules add node-affinity near --resources vm:103 --nodes n3:2,n1:1",
+	}, "\n"))
+	s.awaitHA("vm:103", "n3", "started")
+	s.on("n2", "cp /etc/pve/replication.cfg /root")
 	s.powerFail("n3")
 	s.awaitN3Offline()
-	survivors := []string{"n1", "n2"}
-	atHome, moved := map[int]string{100: "n3", 101: "n3"}, map[int]string{100: "n2", 101: "n2"}
-	drain := []string{"--yes", "drain", "n3", "--offline", "--to", "n2"}
-	steps := s.stepsOf(drain...)
 
-	for _, step := range steps {
-		s.step("undo after "+step, func(s pveSite) {
-			s.killAfterOn(survivors, step, drain...)
-			s.t.Log(s.ctl("--yes", "op", "undo"))
-			if step == "run" { // a guest that has started stays where it is
-				s.hasGuests(survivors, moved, 100)
-			} else {
-				s.hasGuests(survivors, atHome)
-			}
-			s.on("n2", "test -s "+lab.SharedDir+"/images/100/vm-100-disk-0.raw")
-			s.on("n2", `set -e
-test ! -e /run/qemu-server/100.pid || qm stop 100
-find /etc/pve/nodes/n2/qemu-server -name '10[01].conf' -exec mv -t /etc/pve/nodes/n3/qemu-server {} +
+	survivors := []string{"n1", "n2"}
+	atHome, moved := map[int]string{100: "n3", 101: "n3", 102: "n3", 103: "n1"}, map[int]string{100: "n2", 101: "n2", 102: "n2", 103: "n1"}
+	drain := []string{"--yes", "drain", "n3", "--offline", "--from-replica", "--to", "n2"}
+	checkDisksAndReset := func(s pveSite) {
+		s.on("n2", "test -s "+lab.SharedDir+"/images/100/vm-100-disk-0.raw && test -s /tank/vm-102-disk-0")
+		s.on("n2", `set -e
+for id in 100 102; do test ! -e /run/qemu-server/$id.pid || qm stop $id; done
+find /etc/pve/nodes/n2/qemu-server -name '10[012].conf' -exec mv -t /etc/pve/nodes/n3/qemu-server {} +
+cp /root/replication.cfg /etc/pve/replication.cfg
 rm -f /etc/pve/priv/clusterctl/*`)
-		})
 	}
+
+	// This comes first, because HA recovers its guest only once.
 	s.step("resumed after each step", func(s pveSite) {
-		command := drain
+		command, steps := drain, s.stepsOf(drain...)
+		if !slices.Contains(steps, "ha") {
+			s.t.Fatalf("the plan does not wait for HA: %v", steps)
+		}
 		for _, step := range steps {
+			if step == "ha" {
+				s.awaitHA("vm:103", "n1", "started") // that takes longer than killAfterOn waits
+			}
 			s.killAfterOn(survivors, step, command...)
 			command = []string{"--yes", "op", "resume"}
 		}
 		s.run(cli.ExitOK, command...)
-		s.hasGuests(survivors, moved, 100)
+		s.hasGuests(survivors, moved, 100, 102, 103)
+		checkDisksAndReset(s)
 	})
+	for _, step := range s.stepsOf(drain...) {
+		s.step("undo after "+step, func(s pveSite) {
+			s.killAfterOn(survivors, step, drain...)
+			s.t.Log(s.ctl("--yes", "op", "undo"))
+			if step == "run" { // a guest that has started stays where it is
+				s.hasGuests(survivors, moved, 100, 102, 103)
+			} else {
+				s.hasGuests(survivors, atHome, 103)
+				s.on("n2", "diff /root/replication.cfg /etc/pve/replication.cfg")
+			}
+			checkDisksAndReset(s)
+		})
+	}
 }
 
 // TestBenchPVERecovery compares drain --offline with the start of the same guests by Proxmox VE. It judges no time.

@@ -39,6 +39,10 @@ for my $id (sort keys %$jobs) {
   PVE::Jobs::VZDump->run($jobs->{$id}, $id);
 }'`
 
+// addBackupJob takes the name and the content types of a new shared storage, and adds a job that backs guests up to it.
+const addBackupJob = `pvesm add dir %s --path ` + lab.SharedDir + ` --shared 1 --content %s &&
+pvesh create /cluster/backup --id to-%[1]s --schedule 02:00 --all 1 --exclude 100 --mode stop --storage %[1]s --prune-backups keep-last=3`
+
 // Both machines have the same job for all guests, and know its storage under different names. Only the container is
 // backed up, because a VM's backup needs Proxmox's own QEMU.
 //
@@ -46,10 +50,8 @@ for my $id (sort keys %$jobs) {
 func TestNodePVEEqualStorageAndJobsBecomeOne(t *testing.T) {
 	s := newPVESite(t, 2)
 	s.onEach("ip link add vmbr0 up type bridge")
-	const addJob = `pvesm add dir %s --path ` + lab.SharedDir + ` --shared 1 --content %s &&
-pvesh create /cluster/backup --id to-%[1]s --schedule 02:00 --all 1 --exclude 100 --mode stop --storage %[1]s --prune-backups keep-last=3`
-	s.on("n1", fmt.Sprintf(addJob, "nas", "backup"))
-	s.on("n2", fmt.Sprintf(addJob, sharedStorage, "backup,images,rootdir"))
+	s.on("n1", fmt.Sprintf(addBackupJob, "nas", "backup"))
+	s.on("n2", fmt.Sprintf(addBackupJob, sharedStorage, "backup,images,rootdir"))
 	vm := s.startVM("n2")
 	s.startContainer("n2")
 	s.on("n2", runBackupJobs)
@@ -89,10 +91,9 @@ pvesh create /cluster/backup --id to-%[1]s --schedule 02:00 --all 1 --exclude 10
 	})
 }
 
-// The machine has run pvecm create, and has a guest under HA whose id is taken.
-//
-//suite:pve 300s
-func TestNodePVEJoinDissolvesAOneNodeCluster(t *testing.T) {
+// newOneNodeClusterSite has the cluster prod on n1. n2 has run pvecm create, and has a guest under HA whose id is taken.
+func newOneNodeClusterSite(t *testing.T) pveSite {
+	t.Helper()
 	s := newPVESite(t, 2)
 	s.must(cli.ExitOK, "create", "prod", "n1", "--link", s.Net(1).String())
 	s.on("n1", "echo 'memory: 48' >/etc/pve/local/qemu-server/100.conf")
@@ -100,15 +101,24 @@ func TestNodePVEJoinDissolvesAOneNodeCluster(t *testing.T) {
 	s.awaitWritable("n2")
 	s.on("n2", "pvesm add dir tank --path "+storageDirs["tank"]+" --content images")
 	s.on("n2", s.prepareVM("n2", 100, "tank")+" && ha-manager add vm:100 --max_restart 3")
-	awaitManaged := func(s pveSite, id int) {
-		s.await(fmt.Sprintf("HA manages VM %d", id), func() bool {
-			status := s.on("n2", "ha-manager status")
-			return strings.Contains(status, fmt.Sprintf("service vm:%d (n2, started)", id)) && strings.Contains(status, "lrm n2 (active")
-		})
-		s.awaitCounting("n2", id)
-		s.hasOutput("n2", "ha-manager config | tr -d '\\t' | grep -E '^vm|max_restart' | paste -s -d ' '", fmt.Sprintf("vm:%d max_restart 3", id))
-	}
-	awaitManaged(s, 100)
+	s.awaitManaged(100)
+	return s
+}
+
+// awaitManaged waits until HA runs the guest of newOneNodeClusterSite under this id, with its settings.
+func (s pveSite) awaitManaged(id int) {
+	s.t.Helper()
+	s.await(fmt.Sprintf("HA manages VM %d", id), func() bool {
+		status := s.on("n2", "ha-manager status")
+		return strings.Contains(status, fmt.Sprintf("service vm:%d (n2, started)", id)) && strings.Contains(status, "lrm n2 (active")
+	})
+	s.awaitCounting("n2", id)
+	s.hasOutput("n2", "ha-manager config | tr -d '\\t' | grep -E '^vm|max_restart' | paste -s -d ' '", fmt.Sprintf("vm:%d max_restart 3", id))
+}
+
+//suite:pve 300s
+func TestNodePVEJoinDissolvesAOneNodeCluster(t *testing.T) {
+	s := newOneNodeClusterSite(t)
 	s.recordScene(recording.OneNodeCluster)
 	flags := []string{"--yes", "--keep-guests", "--guest-id", "auto"}
 
@@ -119,15 +129,57 @@ func TestNodePVEJoinDissolvesAOneNodeCluster(t *testing.T) {
 		s.t.Log(s.must(cli.ExitOK, "-H", "n1", "--yes", "op", "undo"))
 		s.on("n2", "pvecm status | grep -E '^Name: +own$'")
 		s.on("n1", "! grep -s . /etc/pve/ha/resources.cfg")
-		awaitManaged(s, 100)
+		s.awaitManaged(100)
 	})
 	s.step("one run joins", func(s pveSite) {
 		join := []string{"join", s.letLogIn("n2"), "--link0", s.Node("n2").Addr(1).String()}
 		s.t.Log(s.mustOn("n2", cli.ExitOK, append(join, flags...)...))
 		s.isPVECluster("n1", "n2")
-		awaitManaged(s, 101)
+		s.awaitManaged(101)
 		s.mentions(result{out: s.on("n1", "pvesh get /cluster/ha/rules/pin-101 --output-format json")},
 			`"nodes":"n2"`, `"resources":"vm:101"`, `"strict":1`)
+	})
+}
+
+// The join also merges a storage and a backup job. VM 300 runs on that storage throughout.
+//
+//suite:pve 1200s
+func TestNodePVEAJoinInOneRunIsKilledAfterEachStep(t *testing.T) {
+	s := newOneNodeClusterSite(t)
+	s.on("n1", fmt.Sprintf(addBackupJob, "nas", "backup"))
+	s.on("n2", fmt.Sprintf(addBackupJob, sharedStorage, "backup,images"))
+	s.on("n2", s.prepareVM("n2", 300, sharedStorage))
+	bystander := s.awaitCounting("n2", 300)
+	add := []string{"-H", "n1", "--yes", "add", "n2", "--keep-guests", "--guest-id", "auto"}
+	steps := s.stepsOf(add...)
+
+	show := `cd /etc/pve && grep -s cluster_name corosync.conf; cat storage.cfg jobs.cfg
+{ grep -rs . nodes/*/qemu-server ha/resources.cfg ha/rules.cfg; find ` + storageDirs["tank"] + ` -name '*.raw'; } 2>/dev/null | sort`
+	before := s.readEach(show)
+	for _, step := range steps[:slices.Index(steps, "arrival-n2")] { // the arrival commits the join
+		s.step("undo after "+step, func(s pveSite) {
+			s.killAfter(step, add...)
+			s.must(cli.ExitOK, "-H", "n1", "--yes", "op", "undo")
+			s.awaitManaged(100)
+			if diff := cmp.Diff(before, s.readEach(show)); diff != "" {
+				s.t.Errorf("(-before +after):\n%s", diff)
+			}
+			s.keptRunning("n2", bystander)
+		})
+	}
+	s.step("resumed after each step", func(s pveSite) {
+		command := add
+		for _, step := range steps {
+			s.killAfter(step, command...)
+			command = []string{"-H", "n1", "--yes", "op", "resume"}
+		}
+		s.must(cli.ExitOK, command...)
+		s.isPVECluster("n1", "n2")
+		s.awaitManaged(101)
+		s.keptRunning("n2", bystander)
+		s.hasOutput("n1", "cd /etc/pve/nodes && ls */qemu-server/*", "n1/qemu-server/100.conf n2/qemu-server/101.conf n2/qemu-server/300.conf")
+		s.hasOutput("n2", "grep -ho '^virtio0: [^,]*' /etc/pve/local/qemu-server/* | cut -d ' ' -f 2",
+			"tank:101/vm-101-disk-0.raw nas:300/vm-300-disk-0.raw")
 	})
 }
 
