@@ -73,7 +73,7 @@ func withSlip(r *rand.Rand, text string) string {
 	lines := strings.Split(text, "\n")
 	k := r.IntN(len(lines))
 	word, rest, _ := strings.Cut(strings.TrimSpace(lines[k]), " ")
-	added := []string{"mtu 9000", "mtuu 9k", "addres 10.0.0.300/24", "gatway 10.0.0.1", "bridge-stp on", "bond_mod lacp", "source parts/"}
+	added := []string{"mtu 9000", "mtuu 9k", "addresx 10.0.0.300/24", "gatway 10.0.0.1", "bridge-stp on", "bond_mod lacp", "source parts/"}
 	slips := []string{"", lines[k] + " # why", word + "x " + rest, lines[k] + "\n" + added[r.IntN(len(added))]}
 	lines[k] = slips[r.IntN(len(slips))]
 	return strings.Join(lines, "\n")
