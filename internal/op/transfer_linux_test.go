@@ -200,7 +200,7 @@ func TestAGuestThatTheAdminHasPutUnderHAKeepsItsSettings(t *testing.T) {
 		op.TransferItem{Kind: op.NewEntry, File: "ha/rules.cfg", ID: "pin-100", Text: "node-affinity: pin-100\n\tnodes n3\n\tresources vm:100\n"},
 		op.TransferItem{Kind: op.NewEntry, File: "ha/resources.cfg", ID: "100", Text: "vm: 100\n\tstate started\n"})
 	before := map[string]string{"ha/resources.cfg": "vm: 100\n\tmax_restart 5\n"}
-	out, after := runTransfer(t, before, items+"op_importguests")
+	out, after := runTransfer(t, before, items+`op_importguests && [ "$HAS_WARNED" = yes ]`)
 	if diff := cmp.Diff(before, after); diff != "" || !strings.HasSuffix(out, "0\n") {
 		t.Errorf("%s\n%s", out, diff)
 	}
@@ -319,6 +319,10 @@ read_digest base ha/resources.cfg
 		{
 			"a guest is put under HA in between", "op_dissolve && echo 'vm: 101' >ha/resources.cfg && op_refound && op_refound",
 			with("ha/resources.cfg", "vm: 101\n\nvm: 100\n"),
+		},
+		{
+			"a guest leaves HA afterwards", "op_dissolve && op_refound && echo 'vm: 101' >ha/resources.cfg && op_refound",
+			with("ha/resources.cfg", "vm: 101\n"),
 		},
 		{"nothing was dissolved", "op_refound", before},
 		{"a node has joined", "echo 'nodeid: 2' >>corosync.conf; ! op_dissolve", with("corosync.conf", oneNode+"nodeid: 2\n")},

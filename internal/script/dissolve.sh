@@ -36,6 +36,7 @@ copy_dissolved_files() {
 }
 
 remove_dissolved_files() {
+  touch "$copy/removed" && sync "$copy" || return
   rm -f "${DISSOLVED_FILES[@]/#//etc/pve/}"
 }
 
@@ -46,7 +47,12 @@ return_dissolved_files() { # a file that someone has written since stays
       write_pve_file "$file" <"$copy/$file" || return
     fi
   done
-  [ ! -s "$copy/ha/resources.cfg" ] || filter_pve_file with_saved_sections ha/resources.cfg
+
+  # Only once: a resource that is missing after that was removed by the admin.
+  if [[ -e $copy/removed && -s $copy/ha/resources.cfg ]]; then
+    filter_pve_file with_saved_sections ha/resources.cfg || return
+  fi
+  rm -f "$copy/removed"
 }
 
 with_saved_sections() { # FILE: a filter that appends the sections that only the copy has

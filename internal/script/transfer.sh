@@ -146,10 +146,13 @@ without_entry() { # FILE ID TEXT
 # is_left_to_admin FILE ID TEXT: the guest of an HA resource or a pin is under HA already, with settings that must stay.
 is_left_to_admin() {
   local guest=${2#pin-}
-  guest=${guest%%-*}
-  [[ $1 == ha/* ]] && has_entry ha/resources.cfg "$guest" || return
+  [[ $1 == ha/* ]] && has_entry ha/resources.cfg "${guest%%-*}"
+}
+
+warn_if_missing_pin() { # FILE ID TEXT
+  local guest=${2#pin-}
   if is_pin "$1" && ! has_entry "$1" "$2"; then
-    warn "guest $guest is under HA already, and was not restricted to $name"
+    warn "guest ${guest%%-*} was under HA already, so it was not restricted to $name, which has its disks or devices"
   fi
 }
 
@@ -294,6 +297,7 @@ without_lines() { # FILE ID TEXT: the machine has them, so no copy is kept
 op_importguests() {
   retry_in_pve '' while_writable create_guest_files || return
   each_item entry edit_locked with_entry || return
+  each_item entry warn_if_missing_pin || return
   each_item extend edit_locked with_node || return
   each_item list edit_locked with_new_list || return
   each_item lines edit_locked with_lines || return
