@@ -158,7 +158,7 @@ func (r VoteRisk) Warning() problem.Problem {
 		remedy = howto.Join(howto.Step("Add a third node"), howToAddDeviceInstead())
 	case RiskHAReset:
 		code = problem.CodeQuorum
-		message = "with only two nodes, the cluster loses quorum whenever either node is offline, and HA's watchdog then resets the surviving node"
+		message = "with only two nodes, the cluster loses quorum whenever either node is offline, and an active HA then resets the surviving node"
 		remedy = howto.Join(howto.Step("Add a third node"), howToAddDeviceInstead())
 	case RiskTwoNodeReset:
 		message = "with two_node and diskless sbd, the watchdog resets the surviving node when the other node fails"
