@@ -197,7 +197,7 @@ func storageOptions(e entry) map[string]string {
 	for key, value := range options {
 		options[key] = cmp.Or(value, "1")
 	}
-	for _, offByDefault := range []string{"shared", "disable"} {
+	for _, offByDefault := range []string{"shared", "disable", "snapshot-as-volume-chain"} {
 		if !isTrue(options[offByDefault]) {
 			delete(options, offByDefault)
 		}

@@ -1,6 +1,7 @@
 package pve
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -151,7 +152,9 @@ func (e entry) isSamePlace(other entry) bool {
 	}
 	a, b := storageLocation(e), storageLocation(other)
 	ignored := []string{"shared", "mountpoint", "username", "domain", "port", "encryption-key", "master-pubkey"}
-	ignored = append(ignored, layoutOptions...)
+	if directory := e.diskDirectory(); directory != "" && directory == other.diskDirectory() {
+		ignored = append(ignored, "content-dirs", "snapshot-as-volume-chain") // each would list the other's disks
+	}
 	if slices.Contains(shareable, e.kind) {
 		ignored = append(ignored, "path")
 	}
@@ -162,15 +165,30 @@ func (e entry) isSamePlace(other entry) bool {
 	return maps.Equal(a, b)
 }
 
-// layoutOptions say how a storage arranges its volumes. If one is changed, Proxmox VE no longer finds the existing
-// volumes or their snapshots.
-var layoutOptions = []string{"snapshot-as-volume-chain", "content-dirs"}
+// diskDirectory returns the subdirectory in which a storage keeps the disks of guests, or "" if it takes none.
+func (e entry) diskDirectory() string {
+	content := splitNodeList(cmp.Or(e.text("content"), "images"))
+	if !slices.Contains(content, "images") && !slices.Contains(content, "rootdir") {
+		return ""
+	}
+	for _, override := range splitNodeList(e.text("content-dirs")) {
+		if directory, isForDisks := strings.CutPrefix(override, "images="); isForDisks {
+			return path.Clean(directory)
+		}
+	}
+	return "images"
+}
+
+// differsInChains reports whether only one of two entries keeps snapshots as volume chains. Proxmox VE cannot change that
+// option, because it would no longer find the existing snapshots.
+func (e entry) differsInChains(other entry) bool {
+	return storageOptions(e)["snapshot-as-volume-chain"] != storageOptions(other)["snapshot-as-volume-chain"]
+}
 
 // howToAlign returns the remedy for two entries of one storage that have different options.
 func howToAlign(own, theirs entry) howto.Remedy {
-	a, b := storageOptions(own), storageOptions(theirs)
-	if slices.ContainsFunc(layoutOptions, func(key string) bool { return a[key] != b[key] }) {
-		return howto.Step("Both are the same storage with different layouts, so move the node's disks off it, and remove it from the node")
+	if own.differsInChains(theirs) {
+		return howto.Step("Both are the same storage with different kinds of snapshots, so move the node's disks off it, and remove it from the node")
 	}
 	return howto.Step("Both are the same storage, so give it the cluster's options and credentials in the node's /etc/pve")
 }
@@ -242,6 +260,7 @@ func (t *transfer) addCredentials(own entry) {
 func (t *transfer) howToTellApart(own, theirs entry) howto.Remedy {
 	rename := t.howToRenameStorage(own, own.id+"-"+t.home)
 	switch {
+	case own.differsInChains(theirs) && !own.isShared() && !theirs.isShared(): // each has its own disks
 	case own.isSamePlace(theirs) && own.kind != "pbs":
 		return howToAlign(own, theirs)
 	case own.text("server") != theirs.text("server") && own.withValue("server", theirs.text("server")).isSamePlace(theirs):

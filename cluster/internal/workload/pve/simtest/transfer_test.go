@@ -237,6 +237,7 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 	const group = "[group web]\nIN ACCEPT -source +dc/admins\n\n[IPSET admins]\nboss\n\n[ALIASES]\nboss "
 	const usb = "stick\n\tmap id=1234:5678,node="
 	const chains = "\n\tsnapshot-as-volume-chain 1\n"
+	withDisksOnFiler := pve.Database{"storage.cfg": strings.Replace(filerStorage, "content backup", "content images", 1)}
 	withTank, withFiler := pve.Database{"storage.cfg": tankStorage}, pve.Database{"storage.cfg": filerStorage}
 	for _, tt := range []struct {
 		name, guest  string
@@ -277,7 +278,11 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 		},
 		{
 			name: "only one of its names has volume chains", guest: "scsi0: nas:100/a.qcow2\n", want: "snapshot-as-volume-chain",
-			own: pve.Database{"storage.cfg": strings.Replace(nasStorage, "\n", chains, 1)}, cluster: withFiler,
+			own: pve.Database{"storage.cfg": strings.Replace(nasStorage, "\n", chains, 1)}, cluster: withDisksOnFiler,
+		},
+		{
+			name: "only one of its names has a directory for backups", guest: "scsi0: nas:100/a.raw\n", want: "content-dirs",
+			own: pve.Database{"storage.cfg": strings.Replace(nasStorage, "\n", "\n\tcontent-dirs backup=own\n", 1)}, cluster: withDisksOnFiler,
 		},
 		{
 			name: "one server in two spellings", guest: "scsi0: nas:100/vm-100-disk-0.raw\n", own: pve.Database{"storage.cfg": nasStorage},
