@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"clusterctl/cluster/internal/access/connect"
 	"clusterctl/cluster/internal/assess/verdict"
@@ -13,11 +15,13 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/op"
+	"clusterctl/internal/poll"
 )
 
 // Operations lists the open operations that the seeds and the nodes of their clusters know of.
 func (c *Client) Operations(ctx context.Context, seeds []node.PlanNode) ([]*operation.Operation, error) {
-	found, err := c.findOperations(ctx, seeds)
+	found, err := c.findOperations(ctx, seeds, 0)
 	CloseAll(found.Nodes)
 	return found.Operations, err
 }
@@ -45,7 +49,11 @@ func (c *Client) Undo(ctx context.Context, seeds []node.PlanNode, id string) (*T
 }
 
 func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode, id string) error {
-	found, err := c.findOperations(ctx, seeds)
+	patience := view.JoinTime
+	if t.Undoes {
+		patience = 0
+	}
+	found, err := c.findOperations(ctx, seeds, patience)
 	if err != nil {
 		return err
 	}
@@ -125,9 +133,15 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 }
 
 // findOperations is Connector.FindOperations with progress and warnings. The caller closes the nodes.
-func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode) (connect.FoundOperations, error) {
+// A node that an operation has just started gets some time to join, because until then the cluster looks split.
+func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode, patience time.Duration) (connect.FoundOperations, error) {
 	end := c.start("check for open operations")
+	deadline := time.Now().Add(patience)
 	found, err := c.Connector.inner().FindOperations(ctx, seeds)
+	for err == nil && isAwaitingJoin(found) && time.Now().Before(deadline) && poll.Sleep(ctx, time.Second) {
+		CloseAll(found.Nodes)
+		found, err = c.Connector.inner().FindOperations(ctx, seeds)
+	}
 	end(err)
 
 	c.warnOfSplitBrain(found.View)
@@ -138,6 +152,17 @@ func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode) (con
 		c.warn(w)
 	}
 	return found, err
+}
+
+// isAwaitingJoin reports whether an operation was interrupted in a start of corosync, and the nodes have not met yet.
+func isAwaitingJoin(found connect.FoundOperations) bool {
+	if found.View == nil || len(found.View.NodesIn(view.Apart)) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(found.Operations, func(o *operation.Operation) bool {
+		left := o.Left(false).Steps
+		return len(left) > 0 && left[0].ID == o.Step && op.HasEffect(left[0].Do.Ops, op.BeginsCorosync)
+	})
 }
 
 // pickOperation chooses among the open operations: see Client.Operation.

@@ -220,3 +220,40 @@ func TestResumeDoesNotReportSuccessAfterTheDeadline(t *testing.T) {
 		}
 	})
 }
+
+func TestResumeGivesAStartedNodeTimeToJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := clustertest.WithPVE(t, 1, 2)
+		p, err := w.PlanAdd(t, "n2")
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.Machine("n2").Side(1)
+		w.DieAt("n2", node.Note{Phase: node.Doing, Step: "start-1"})
+		if w.CarryOut(t, p) == nil {
+			t.Fatal("the add was not interrupted")
+		}
+		w.NewAdmin()
+		if err := w.Machine("n2").Start("corosync"); err != nil {
+			t.Fatal(err)
+		}
+
+		joinsAt := time.Now().Add(3 * time.Second)
+		connect := func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+			if target.Name == "n1" && time.Now().After(joinsAt) {
+				w.Machine("n2").Side(0)
+			}
+			return w.Admin.Connect(ctx, target)
+		}
+		c := &cluster.Client{Connector: &cluster.Connector{Connect: connect}}
+		if _, err := c.Resume(t.Context(), fromN1, ""); err != nil {
+			t.Fatal(err)
+		}
+		if open := w.Open(); len(open) > 0 {
+			t.Errorf("still open on %v", open)
+		}
+		if q := w.Machine("n2").Runtime().Quorum; !q.Quorate || len(q.Members) != 2 {
+			t.Errorf("n2 has not joined: %+v", q)
+		}
+	})
+}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/model/view"
@@ -255,14 +254,11 @@ func (d *diagnosis) findAheadApart() {
 	}
 }
 
-// joinTime is how long a corosync that has just started may be alone in a sound cluster.
-const joinTime = 10 * time.Second
-
 // justStarted returns the nodes on which corosync may not have had the time to join.
 func (d *diagnosis) justStarted() []string {
 	var names []string
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
-		if !s.Started.IsZero() && n.Facts.Clock.Sub(s.Started) < joinTime {
+		if !s.Started.IsZero() && n.Facts.Clock.Sub(s.Started) < view.JoinTime {
 			names = append(names, n.Name)
 		}
 	})

@@ -106,7 +106,7 @@ func isSettled(f *node.Facts) bool {
 	}
 	for _, line := range slices.Backward(f.Signs.Log) {
 		if strings.Contains(line.Text, " Members[") {
-			return f.Clock.Sub(line.At) > joinTime+f.Runtime.MoreTime()
+			return f.Clock.Sub(line.At) > view.JoinTime+f.Runtime.MoreTime()
 		}
 	}
 	return len(f.Signs.Log) > 0 // other lines have pushed it out

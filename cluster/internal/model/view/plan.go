@@ -56,6 +56,9 @@ func StartStep(id, unit string, nodes []string) node.Step {
 	}
 }
 
+// JoinTime is how long a corosync that has just started may be alone in a sound cluster.
+const JoinTime = 10 * time.Second
+
 // FormTime returns how long a step waits for n nodes to form a membership. If corosync runs with
 // long timeouts, the executor adds Runtime.MoreTime.
 func FormTime(n int) time.Duration { return 30*time.Second + time.Duration(n)*time.Second }
