@@ -44,10 +44,13 @@ func Parse(values []string) (Request, error) {
 	return r, nil
 }
 
-// beforeVolume matches a line of a guest's configuration up to the volume's own name: the key, the storage, and the base
-// image of a linked clone.
-const beforeVolume = `(?m)^((?:(?:ide|sata|scsi|virtio|efidisk|tpmstate|unused|mp)\d+|rootfs|vmstate): *` +
-	`(?:file=|volume=)?[A-Za-z][\w.-]*:(?:(?:\d+/)?base[^/,\n]+/)?`
+// These match the start of a line in a guest's configuration, and leave a group open.
+const (
+	beforeStorage = `(?m)^((?:(?:ide|sata|scsi|virtio|efidisk|tpmstate|unused|mp)\d+|rootfs|vmstate): *(?:file=|volume=)?`
+
+	// beforeVolume adds what precedes the volume's own name: the storage, and the base image of a linked clone.
+	beforeVolume = beforeStorage + `[A-Za-z][\w.-]*:(?:(?:\d+/)?base[^/,\n]+/)?`
+)
 
 // InConfig returns a guest's configuration with the names that its volumes have under another id. with_guest_id in
 // guest_id.sh does the same on the node.
@@ -59,6 +62,24 @@ func InConfig(config, from, to string) string {
 	config = directory.ReplaceAllString(config, "${1}"+to+"/${2}")
 	return name.ReplaceAllString(config, "${1}"+to+"-${2}")
 }
+
+// InClone returns the configuration of a linked clone once its base, a volume of template from, has the id to. On ZFS, a clone's
+// volumes are called STORAGE:BASE/VOLUME. with_base_volume in guest_id.sh does the same on the node.
+func InClone(config, base, from, to string) string {
+	storage, name, _ := strings.Cut(WithoutBase(base), ":")
+	kind, rest, _ := strings.Cut(name, "-"+from+"-")
+	if kind != "base" && kind != "basevol" {
+		return config
+	}
+
+	reference := regexp.MustCompile(beforeStorage + regexp.QuoteMeta(storage+":"+kind) + `-)` + from + `(-` + regexp.QuoteMeta(rest) + `/)`)
+	return reference.ReplaceAllString(config, "${1}"+to+"${2}")
+}
+
+var baseImage = regexp.MustCompile(`^([^:]+:)(?:\d+/)?base[^/]+/`)
+
+// WithoutBase returns the name of a volume without the base image that precedes it in a linked clone.
+func WithoutBase(volume string) string { return baseImage.ReplaceAllString(volume, "${1}") }
 
 var (
 	ownerOfFile = regexp.MustCompile(`(?:^|/)(\d+)/[^/]+$`)

@@ -37,6 +37,34 @@ func TestOnlyTheGuestsOwnVolumesAreRenamed(t *testing.T) {
 	}
 }
 
+// clone has ID where the id of its template must change along with the volumes in bases, and 100 where it must not.
+const clone = `#scsi0: local-zfs:base-100-disk-0/vm-300-disk-0
+mp0: volume=tank.1:basevol-ID-disk-1/subvol-300-disk-1,mp=/srv
+mp1: tank-1:basevol-100-disk-1/subvol-300-disk-1,mp=/opt
+scsi0: local-zfs:base-ID-disk-0/vm-300-disk-0,size=8G
+scsi1: local-zfs:base-100-disk-01/vm-300-disk-1
+scsi2: other-local-zfs:base-100-disk-0/vm-300-disk-0
+scsi3: local-zfs:base-100-disk-0
+unused0: local-zfs:base-ID-disk-0/base-300-disk-2
+
+[before]
+scsi0: file=local-zfs:base-ID-disk-0/vm-300-disk-0
+`
+
+var bases = []string{"local-zfs:base-100-disk-0", "tank.1:basevol-90-disk-0/basevol-100-disk-1"}
+
+func cloneOf(id string) string { return strings.ReplaceAll(clone, "ID", id) }
+
+func TestACloneFollowsOnlyTheVolumesThatAreRenamed(t *testing.T) {
+	got := cloneOf("100")
+	for _, base := range bases {
+		got = guestid.InClone(got, base, "100", "205")
+	}
+	if got != cloneOf("205") {
+		t.Error(got)
+	}
+}
+
 func TestBadRequestsAreRefused(t *testing.T) {
 	for _, values := range []string{"100", "99=200", "100=0200", "100=100", "100=200 101=200", "100=200 200=300", "100=1000000000", "Auto"} {
 		if _, err := guestid.Parse(strings.Fields(values)); err == nil {

@@ -166,7 +166,7 @@ type IDChange struct {
 func (c IDChange) name() string { return c.Type + ":" + c.Old + ":" + c.New }
 
 // ChangeGuestID protects the guest's backups and reserves the new id. It then shuts the guest down, renames its volumes and
-// files, and starts it again if it ran.
+// files, updates its linked clones, and starts it again if it ran.
 func ChangeGuestID(c IDChange) Op {
 	o := Op{Kind: KindChangeGuestID, Name: c.name(), Base: c.Config}
 	if c.IsRunning {

@@ -1,6 +1,7 @@
 package op_test
 
 import (
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -334,5 +335,45 @@ read_digest base ha/resources.cfg
 				t.Errorf("%s\n%s", out, diff)
 			}
 		})
+	}
+}
+
+// templateStandIns let template 900 become 500. The write to /etc/pve with the number $writes fails.
+const templateStandIns = `
+ln -s nodes/n3 local
+name=vm:900:500 n=0
+read_digest base nodes/n3/qemu-server/900.conf
+list_volumes() { :; }; list_rename_obstacles() { :; }; rename_volumes() { cat >/dev/null; }; list_running_guests() { echo ct:301; }
+with_config_lock() { "${@:2}"; }
+eval "real_$(declare -f write_pve_file)"
+write_pve_file() {
+  echo >>"$ENTRY/writes"
+  [ "$(wc -l <"$ENTRY/writes")" != "$writes" ] && real_write_pve_file "$@"
+}
+`
+
+func TestLinkedClonesFollowTheirTemplateFromAnyPoint(t *testing.T) {
+	files := func(id string) map[string]string {
+		return map[string]string{
+			"nodes/n3/qemu-server/" + id + ".conf": "scsi0: tank:base-" + id + "-disk-0\nscsi1: tank:base-" + id + "-disk-1\ntemplate: 1\n",
+			"nodes/n3/qemu-server/300.conf": "unused0: tank:base-" + id + "-disk-0/vm-300-disk-0\n\n" +
+				"[before]\nscsi1: tank:base-" + id + "-disk-1/vm-300-disk-1\n",
+			"nodes/n3/lxc/301.conf": "mp0: tank:base-" + id + "-disk-0/vm-301-disk-0,mp=/srv\n",
+			"nodes/n3/lxc/302.conf": "#tank:base-900-disk-0/\n\n",
+		}
+	}
+	const writes = 7 // two reservations, the lock, three references and the template
+	for failing := 1; failing <= writes+1; failing++ {
+		interrupted := fmt.Sprintf("%swrites=%d; op_changeguestid; echo $?; writes=0; ", templateStandIns, failing)
+		wantOut := "1\n0\n"
+		if failing > writes {
+			wantOut = "0\n0\n"
+		}
+		for ending, id := range map[string]string{"op_changeguestid": "500", "op_restoreguestid && op_restoreguestid": "900"} {
+			out, after := runTransfer(t, files("900"), interrupted+ending+" && rm local")
+			if diff := cmp.Diff(files(id), after); diff != "" || out != wantOut {
+				t.Errorf("write %d fails, then %s: it printed %q\n%s", failing, ending, out, diff)
+			}
+		}
 	}
 }

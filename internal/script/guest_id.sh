@@ -4,7 +4,7 @@
 # Files in the operation's directory say how far the change has got, so that it can continue or turn back from any point:
 #   guest-OLD.backups   the checks have passed; it lists the backups that the operation protects
 #   guest-OLD.ran       the guest was told to shut down, and has not been started since
-#   guest-OLD.renaming  the guest is locked, and each of its volumes and files may have either id
+#   guest-OLD.renaming  the guest is locked, and each of its volumes and files may have either id, also where a linked clone names it
 #   guest-OLD.moved     its configuration may have the new id; without this file, a guest with that id is someone else's
 #
 # The id that the guest is about to get is reserved first, as qm create does it: with a locked configuration that has no settings.
@@ -136,6 +136,7 @@ move_guest() { # FROM TO
     reserve_target || return # the shutdown may have taken minutes, and root can override a reservation
     with_config_lock "$current" lock_config "$current" && flush_database || return
     list_renamed_volumes | run_quietly rename_volumes || return 1
+    update_linked_clones || return 1
     move_guest_files || return 1
     forget_progress renaming || return
   fi
@@ -202,11 +203,12 @@ lock_config() { # ID: under the lock of the configuration, nobody can start the 
   printf 'lock: create\n%s\n' "$text" | write_pve_file "${config#/etc/pve/}"
 }
 
+VOLUME_KEYS='^((ide|sata|scsi|virtio|efidisk|tpmstate|unused|mp)[0-9]+|rootfs|vmstate):'
+
 # with_guest_id FROM TO: a filter that does the same as InConfig in internal/guestid.
 with_guest_id() {
-  local keys='^((ide|sata|scsi|virtio|efidisk|tpmstate|unused|mp)[0-9]+|rootfs|vmstate):'
   local before='^([a-z0-9]+: *(file=|volume=)?[A-Za-z][A-Za-z0-9_.-]*:(([0-9]+/)?base[^/,]+/)?' rest='([^/,]+(,|$))'
-  sed -E "/$keys/ {
+  sed -E "/$VOLUME_KEYS/ {
     s#$before)$1/$rest#\1$2/\5#
     s#$before($2/)?(vm|base|subvol|basevol)-)$1-$rest#\1$2-\7#
   }"
@@ -217,6 +219,48 @@ list_renamed_volumes() { # prints both names of each volume, whichever of them t
   paste <(with_guest_id "$to" "$from" <"$config" | sed -E "$first_value") \
     <(with_guest_id "$from" "$to" <"$config" | sed -E "$first_value") |
     awk '$1 != $2' | sort -u
+}
+
+# update_linked_clones: the clones may keep running. The path of a volume does not contain its base, and zfs rename unmounts only
+# the dataset that it renames (libzfs_dataset.c, zfs_rename). The template is locked, so it gets no more clones.
+update_linked_clones() {
+  local volume renamed files file
+  while read -r volume renamed; do
+    volume=$(print_as_base "$volume")
+    [[ ${volume#*:} == base* ]] || continue
+    files=$(grep -rlF --include='[0-9]*.conf' -e "$volume/" "${config%/*/*}")
+    [ "$?" -le 1 ] || fail "cannot look for the linked clones of guest $from" || return
+    for file in $files; do
+      update_linked_clone "$file" "$volume" "$(print_as_base "$renamed")" || return
+    done
+  done < <(list_renamed_volumes)
+}
+
+print_as_base() { # VOLUME: a template may be a linked clone itself, and its clones leave out that part of the name
+  local volume_name=${1#*:}
+  echo "${1%%:*}:${volume_name##*/}"
+}
+
+update_linked_clone() { # FILE OLD-BASE NEW-BASE
+  local type=vm
+  [[ $1 != */lxc/* ]] || type=ct
+  with_config_lock "$(basename "$1" .conf)" replace_base_volume "$@"
+}
+
+replace_base_volume() { # FILE OLD-BASE NEW-BASE: the clone may have been destroyed before we got its lock
+  local text updated
+  [ -e "$1" ] || return 0
+  text=$(<"$1") && updated=$(with_base_volume "$2" "$3" <<<"$text") || return
+  [ "$updated" = "$text" ] || write_pve_file "${1#/etc/pve/}" <<<"$updated"
+}
+
+# with_base_volume OLD NEW: a filter that does the same as InClone in internal/guestid.
+with_base_volume() {
+  local line before="$VOLUME_KEYS *(file=|volume=)?"
+  while IFS= read -r line; do
+    [[ ! $line =~ $before"$1/" ]] || line=${line/"$1/"/"$2/"}
+    printf '%s\n' "$line"
+  done
 }
 
 replace_reservation() { # pmxcfs lets a rename overwrite a guest of the same node and type

@@ -75,6 +75,11 @@ func (sh *shell) moveGuest(progress *idProgress, from, to string) error {
 	for i := range guests.volumes {
 		actions = append(actions, func() { guests.volumes[i] = strings.ReplaceAll(guests.volumes[i], "-"+from+"-", "-"+to+"-") })
 	}
+	for _, base := range guests.volumes {
+		if strings.Contains(base, ":base-") {
+			actions = append(actions, func() { m.updateLinkedClones(strings.ReplaceAll(base, "-"+to+"-", "-"+from+"-"), from, to) })
+		}
+	}
 	actions = append(actions, func() {
 		switch config := m.Shared(m.vmFile(from)); {
 		case progress.current == from:
@@ -97,4 +102,12 @@ func (sh *shell) moveGuest(progress *idProgress, from, to string) error {
 		act()
 	}
 	return nil
+}
+
+func (m *Machine) updateLinkedClones(base, from, to string) {
+	for _, file := range sortedKeys(m.pve.files) {
+		if config := guestid.InClone(m.Shared(file), base, from, to); config != m.Shared(file) {
+			m.SetShared(file, config)
+		}
+	}
 }

@@ -16,8 +16,16 @@ import (
 
 // usedSetup is a cluster on LVM-thin that has VM 100, and a last machine on ZFS that joins it.
 type usedSetup struct {
-	vms      []string // of that machine; each runs and has two disks
-	vmsAfter []string // their ids in the cluster
+	vms         []string // of that machine; each has two disks
+	vmsAfter    []string // their ids in the cluster
+	hasTemplate bool     // the first VM is a template, and the others are its linked clones
+}
+
+func (s *usedSetup) runningAmong(vms []string) []string {
+	if s.hasTemplate {
+		return vms[1:]
+	}
+	return vms
 }
 
 func transferScenarios() []Scenario {
@@ -31,6 +39,11 @@ func transferScenarios() []Scenario {
 		{
 			Name: "pve-add-guest-id", Machines: 2, Members: 1, PVE: true,
 			used: &usedSetup{vms: []string{"100", "200"}, vmsAfter: []string{"101", "200"}},
+			Plan: addUsed("n2", cluster.AddSpec{KeepGuests: true, GuestIDs: []string{guestid.Auto}}),
+		},
+		{
+			Name: "pve-add-linked-clone", Machines: 2, Members: 1, PVE: true,
+			used: &usedSetup{vms: []string{"100", "200"}, vmsAfter: []string{"101", "200"}, hasTemplate: true},
 			Plan: addUsed("n2", cluster.AddSpec{KeepGuests: true, GuestIDs: []string{guestid.Auto}}),
 		},
 	}
@@ -93,17 +106,24 @@ func filesOfUsedCluster() map[string]string {
 	}
 }
 
-// filesOfUsedMachine returns the machine's /etc/pve if its VMs have these ids, and their volumes.
-func filesOfUsedMachine(m *Machine, vms []string) (files map[string]string, volumes []string) {
+// machineFiles returns the machine's /etc/pve if its VMs have these ids, and their volumes.
+func (s *usedSetup) machineFiles(m *Machine, vms []string) (files map[string]string, volumes []string) {
 	files = map[string]string{
 		"storage.cfg":                 "zfspool: local-zfs\n\tpool rpool/data\n\nnfs: nas\n\tserver nas\n",
 		"jobs.cfg":                    "vzdump: own\n\tall 1\n",
 		"user.cfg":                    "user:alice@pve:1:0::::::\nacl:1:/:alice@pve:Administrator:\n",
 		"nodes/" + m.name + "/config": "#notes\n",
 	}
-	for _, number := range vms {
+	for i, number := range vms {
 		for disk := range 2 {
-			volume := fmt.Sprintf("local-zfs:vm-%s-disk-%d", number, disk)
+			name := fmt.Sprintf("vm-%s-disk-%d", number, disk)
+			switch base := fmt.Sprintf("base-%s-disk-%d", vms[0], disk); {
+			case s.hasTemplate && i == 0:
+				name = base
+			case s.hasTemplate:
+				name = base + "/" + name
+			}
+			volume := "local-zfs:" + name
 			files[m.vmFile(number)] += fmt.Sprintf("scsi%d: %s\n", disk, volume)
 			volumes = append(volumes, volume)
 		}
@@ -121,8 +141,8 @@ func (w *World) useMachines(setup *usedSetup) {
 	}
 	last := w.all[len(w.all)-1]
 	last.guests = &ownGuests{isRunning: map[string]bool{}, shutdowns: map[string]int{}, progress: map[string]*idProgress{}}
-	last.pve.files, last.guests.volumes = filesOfUsedMachine(last, setup.vms)
-	for _, number := range setup.vms {
+	last.pve.files, last.guests.volumes = setup.machineFiles(last, setup.vms)
+	for _, number := range setup.runningAmong(setup.vms) {
 		last.guests.isRunning[number] = true
 	}
 }
@@ -139,8 +159,9 @@ func (p *player) judgeUsedMachine(conf *config) {
 	if hasJoined {
 		vms = p.sc.used.vmsAfter
 	}
-	files, volumes := filesOfUsedMachine(m, vms)
-	if !slices.Equal(m.guests.volumes, volumes) || !slices.Equal(sortedKeys(m.guests.isRunning), vms) || m.guests.shutdowns["200"] > 0 {
+	files, volumes := p.sc.used.machineFiles(m, vms)
+	running := p.sc.used.runningAmong(vms)
+	if !slices.Equal(m.guests.volumes, volumes) || !slices.Equal(sortedKeys(m.guests.isRunning), running) || m.guests.shutdowns["200"] > 0 {
 		p.Trouble(fmt.Sprintf("%s should have the guests %v, and has %+v", m.name, vms, *m.guests))
 	}
 

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/internal/remote"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/guestid"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -94,12 +95,10 @@ func (d guestData) volumesOf(guest string, isBackup bool) (names []string) {
 }
 
 // lacksDisk reports whether a storage has listed its disks without this one. The list may name a base image that the
-// configuration does not.
+// configuration does not, or name it by the id that its template has had so far.
 func (d guestData) lacksDisk(volume string) bool {
-	storage, name, _ := strings.Cut(volume, ":")
-	isIt := func(v storedVolume) bool {
-		return v.name == volume || v.storage == storage && strings.HasSuffix(v.name, "/"+name)
-	}
+	storage, _, _ := strings.Cut(volume, ":")
+	isIt := func(v storedVolume) bool { return guestid.WithoutBase(v.name) == guestid.WithoutBase(volume) }
 	return d.err == nil && !slices.Contains(d.unread, storedVolume{storage: storage}) && !slices.ContainsFunc(d.volumes, isIt)
 }
 

@@ -177,6 +177,9 @@ func (t *transfer) announceIDChange(g guestFile, newID string) {
 	if t.isRunning(g) {
 		how = "will be shut down and started again with the ID " + newID
 	}
+	if clones := t.updatedClones(g, newID); len(clones) > 0 {
+		how += fmt.Sprintf("; this also updates the configuration of %s, without a restart", problem.CountOf(len(clones), "linked clone"))
+	}
 	warn(howto.Step("Update any scripts and monitoring that use the old ID"), "%s %s", g.id, how)
 
 	if len(t.data.volumesOf(g.number, true)) > 0 {
@@ -189,12 +192,40 @@ func (t *transfer) announceIDChange(g guestFile, newID string) {
 		warn(howto.Step("Check the cluster's storage", howto.On(t.member, "pvesm status")),
 			"cannot list all of the cluster's backups, so a deleted guest may have left some with the ID %s", newID)
 	}
-	if detached := lists.Without(t.data.volumesOf(g.number, false), t.ownVolumes(g)); len(detached) > 0 {
+	if detached := t.detachedVolumes(g); len(detached) > 0 {
 		warn(howto.If("If they belong to this guest, first add them to its configuration on the node",
 			howto.Shell(g.tool()+" rescan --vmid "+g.number)),
 			"these volumes are not in the configuration of %s, so they will keep the old ID: %s", g.id, problem.AndList(detached))
 	}
 }
+
+// detachedVolumes returns the disks that are named after a guest, but are not in its configuration.
+func (t *transfer) detachedVolumes(g guestFile) []string {
+	isAttached := map[string]bool{}
+	for _, volume := range t.ownVolumes(g) {
+		isAttached[guestid.WithoutBase(volume)] = true
+	}
+	return lists.Filter(t.data.volumesOf(g.number, false), func(volume string) bool { return !isAttached[guestid.WithoutBase(volume)] })
+}
+
+// updatedClones returns the configurations that change along with the id of a template, because they name its volumes as their base.
+func (t *transfer) updatedClones(template guestFile, newID string) Database {
+	clones := Database{}
+	volumes := t.ownVolumes(template)
+	for _, g := range t.guests {
+		config := t.own[g.path]
+		for _, volume := range volumes {
+			config = guestid.InClone(config, volume, template.number, newID)
+		}
+		if config != t.own[g.path] {
+			clones[g.path] = asRewritten(config)
+		}
+	}
+	return clones
+}
+
+// asRewritten returns a configuration as guest_id.sh writes it.
+func asRewritten(config string) string { return strings.TrimRight(config, "\n") + "\n" }
 
 // forecastIDChange changes the copies of the machine's database, and returns the guest with its new id.
 func (t *transfer) forecastIDChange(g guestFile, newID string) guestFile {
@@ -203,9 +234,10 @@ func (t *transfer) forecastIDChange(g guestFile, newID string) guestFile {
 		Type: kind, Old: g.number, New: newID, Config: node.Hash([]byte(t.own[g.path])), IsRunning: t.isRunning(g),
 	})
 
-	moved := g.withNumber(newID)
+	moved, clones := g.withNumber(newID), t.updatedClones(g, newID)
 	for _, db := range []Database{t.own, t.source} {
-		db[moved.path] = strings.TrimRight(guestid.InConfig(db[g.path], g.number, newID), "\n") + "\n"
+		maps.Copy(db, clones)
+		db[moved.path] = asRewritten(guestid.InConfig(db[g.path], g.number, newID))
 		delete(db, g.path)
 		if db.has(g.firewall()) {
 			db[moved.firewall()] = db[g.firewall()]

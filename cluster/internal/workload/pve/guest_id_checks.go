@@ -24,6 +24,7 @@ func (t *transfer) checkIDChange(g guestFile, newID string) bool {
 	t.checkCanProtect(g)
 
 	renamed := maps.Clone(t.own)
+	maps.Copy(renamed, t.updatedClones(g, newID))
 	renamed[g.path] = guestid.InConfig(t.own[g.path], g.number, newID)
 	for _, volume := range t.ownVolumes(g) {
 		if t.checkRenamable(g, volume, newID) {
@@ -148,8 +149,7 @@ func (t *transfer) checkRenamable(g guestFile, volume, newID string) bool {
 	return false
 }
 
-// checkNoOtherUse refuses a volume that a guest or a storage still names after the change: by its path, or as the base of a
-// linked clone.
+// checkNoOtherUse refuses a volume that a guest or a storage still names after the change, for example by its path.
 func (t *transfer) checkNoOtherUse(g guestFile, volume string, renamed Database) {
 	_, name, _ := strings.Cut(volume, ":")
 	name = path.Base(name)
@@ -166,7 +166,7 @@ func (t *transfer) checkNoOtherUse(g guestFile, volume string, renamed Database)
 	}
 	for _, user := range t.guests {
 		if mention.MatchString(renamed[user.path]) {
-			t.refuseChange(g, howto.Step("Remove that reference. If the guest is a linked clone, move its disk to another storage"),
+			t.refuseChange(g, howto.Step("Remove that reference"),
 				"%s refers to volume %s in a way that cannot be updated", t.asNow(user).id, volume)
 		}
 	}

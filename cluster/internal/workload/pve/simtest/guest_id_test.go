@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // joinWithTakenID decides a join in which both machines have guest 100.
@@ -64,6 +65,53 @@ func TestSettingsFollowTheNewGuestID(t *testing.T) {
 	}
 }
 
+// One clone gets a new id before its template, one after it, and one keeps its id.
+func TestLinkedClonesFollowTheirTemplate(t *testing.T) {
+	cloneOf := func(template, id string) string {
+		volume := "local-zfs:base-" + template + "-disk-0/vm-" + id
+		return "scsi0: " + volume + "-disk-0\nunused0: " + volume + "-disk-1\n\n[before]\nscsi0: " + volume + "-disk-0\n"
+	}
+	const dir = "nodes/n2/qemu-server/"
+	cluster := pve.Database{}
+	own := pve.Database{"storage.cfg": installedZFS, "?running": "vm:300", "?volumes": "disk 150 local-zfs:base-150-disk-0"}
+	for _, id := range []string{"100", "150", "200"} {
+		cluster["nodes/n1/qemu-server/"+id+".conf"] = "memory: 32\n"
+	}
+	own[dir+"150.conf"] = "scsi0: local-zfs:base-150-disk-0\ntemplate: 1\n"
+	for _, id := range []string{"100", "200", "300"} {
+		own[dir+id+".conf"] = cloneOf("150", id)
+		for _, disk := range []string{"-disk-0", "-disk-1"} {
+			own["?volumes"] += "\ndisk " + id + " local-zfs:base-150-disk-0/vm-" + id + disk
+		}
+	}
+
+	join := view.Joining{KeepsGuests: true, GuestIDs: []string{"auto"}}
+	ps, transfers := checkJoinWith(t, join, installed("n1", cluster), installed("n2", own))
+	if ps.Err() != nil || strings.Contains(ps.Error(), "qm rescan") {
+		t.Fatal(ps)
+	}
+	got := written(t, transfers[0])
+	delete(got, "storage.cfg")
+	want := map[string]string{
+		dir + "101.conf": cloneOf("102", "101"),
+		dir + "102.conf": "scsi0: local-zfs:base-102-disk-0\ntemplate: 1\n",
+		dir + "103.conf": cloneOf("102", "103"),
+		dir + "300.conf": cloneOf("102", "300"),
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+
+	wantChanges := []op.IDChange{
+		{Type: "vm", Old: "100", New: "101", Config: node.Hash([]byte(cloneOf("150", "100")))},
+		{Type: "vm", Old: "150", New: "102", Config: node.Hash([]byte(own[dir+"150.conf"]))},
+		{Type: "vm", Old: "200", New: "103", Config: node.Hash([]byte(cloneOf("102", "200")))},
+	}
+	if diff := cmp.Diff(wantChanges, transfers[0].IDChanges); diff != "" {
+		t.Error(diff)
+	}
+}
+
 func TestHAFollowsTheNewGuestID(t *testing.T) {
 	machines := []*node.Facts{{Node: "n1", Hostname: "n1", PVE: &node.PVE{}}, {Node: "n2", Hostname: "n2", PVE: &node.PVE{Guests: []string{"100"}}}}
 	nodes := map[string]node.Node{
@@ -92,9 +140,9 @@ func TestUntestedChangesOfAGuestIDAreRefused(t *testing.T) {
 		"NFS":         {pve.Database{vmFile: "[old]\nscsi0: nas:100/a.raw\n", "storage.cfg": nasStorage}, "nas:100/a.raw"},
 		"no storage":  {pve.Database{vmFile: onTank}, "tank:100/"},
 		"a base file": {pve.Database{vmFile: "scsi0: tank:100/base-100-disk-0.raw\n", "storage.cfg": tankStorage}, "base-100-disk-0"},
-		"a linked clone": {pve.Database{
-			vmFile: "scsi0: local-zfs:base-100-disk-0\n", "storage.cfg": installedZFS,
-			"nodes/n2/qemu-server/300.conf": "scsi0: local-zfs:base-100-disk-0/vm-300-disk-0\n",
+		"a linked clone through another name of the pool": {pve.Database{
+			vmFile: "scsi0: local-zfs:base-100-disk-0\n", "storage.cfg": installedZFS + "\nzfspool: alias\n\tpool rpool/data\n",
+			"nodes/n2/qemu-server/300.conf": "scsi0: alias:base-100-disk-0/vm-300-disk-0\n",
 		}, "vm:300"},
 		"a disk of two guests": {pve.Database{vmFile: onThin, "nodes/n2/qemu-server/300.conf": onThin}, "vm:300"},
 		"a path":               {pve.Database{vmFile: onThin + "args: -hdb /dev/pve/vm-100-disk-0\n"}, "vm-100-disk-0"},
