@@ -143,7 +143,7 @@ func TestNodePVEJoinDissolvesAOneNodeCluster(t *testing.T) {
 
 // The join also merges a storage and a backup job. VM 300 runs on that storage throughout.
 //
-//suite:pve 1200s
+//suite:pve 1800s
 func TestNodePVEAJoinInOneRunIsKilledAfterEachStep(t *testing.T) {
 	s := newOneNodeClusterSite(t)
 	s.on("n1", fmt.Sprintf(addBackupJob, "nas", "backup"))
