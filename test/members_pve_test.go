@@ -146,7 +146,10 @@ func TestNodePVEMisleadingFaults(t *testing.T) {
 		s.await("n1 is alone", func() bool {
 			return strings.Contains(s.on("n1", "corosync-quorumtool -s || true"), "Total votes:      1")
 		})
-		c := s.onlyCause(s.causesOn("n1"), "", "edited without increasing config_version")
+		c := s.onlyCause(s.causesOn("n1"), "", old+" -> "+moved)
+		if c.Code != cluster.CodeConfigPending {
+			s.t.Errorf("the cause has the code %s", c.Code)
+		}
 		s.followAll(adviceIn(c.Remedy, "n1", ""), inward)
 		s.isPVECluster("n1", "n2")
 	})
