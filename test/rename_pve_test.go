@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"clusterctl/cluster"
 	"clusterctl/internal/cli"
 )
 
@@ -91,7 +92,11 @@ cat /etc/hosts /etc/pve/{storage,user,mapping/usb}.cfg; grep -o 'root@.*' /etc/p
 	s.step("only the host name has changed", func(s pveSite) {
 		s.on("n3", "sed -i 's/n3/pve3/' /etc/hosts /etc/hostname && hostname pve3 && systemctl restart pve-cluster pve-ha-lrm pve-ha-crm")
 		s.await("/etc/pve can be written", func() bool { return s.on("n3", "stat -c %a /etc/pve/local") == "755\n" })
-		s.mentions(s.ctl("doctor"), "rename n3 pve3")
+		if c := s.onlyCause(s.causesOn("n1"), "n3", "pve3"); c.Code != cluster.CodeHostname {
+			s.t.Errorf("the cause has the code %s", c.Code)
+		}
+		s.mentions(s.shows(cli.ExitBad, "doctor"), "rename n3 pve3")
+		s.shows(cli.ExitOK, "rename", "n3", "pve3", "--dry-run")
 		s.mentions(s.shows(cli.ExitOK, "conf", "set", "nodelist.node[n3].name", "pve3", "--restart", "--dry-run"), "only in corosync.conf")
 	})
 	s.step("doctor names what is left, and rename finishes", func(s pveSite) {

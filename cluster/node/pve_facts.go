@@ -48,6 +48,8 @@ type PVE struct {
 	FailedToStart []string // guests such as vm:101 that have onboot, and are down because their last start has failed
 	SkippedAtBoot []string // the same, but the node has not tried to start them since it booted
 
+	Nodename string // the host name at the start of pmxcfs, which selects the node's directory; "" if it is not known
+
 	Addresses map[string]string // the management address of each peer, at which Proxmox VE logs in to it
 	CA        string            // the hash of the certificate authority, which each cluster has for itself; "" if there is none
 
@@ -125,6 +127,7 @@ func parsePVE(sec map[string]Section) *PVE {
 			p.Peers = append(p.Peers, PVEPeer{name, n.Online == 1})
 			p.noteAddress(name, n.IP)
 		}
+		p.Nodename = members.Nodename
 		p.RecoveredByNode = parseRecovered(sec["pverecovered"].Unchecked())
 		p.Recovered = p.RecoveredByNode[members.Nodelist[members.Nodename].ID]
 	}

@@ -101,6 +101,7 @@ func diagnose(v *view.View, asked followUp) []RootCause {
 		(*diagnosis).findUnitFaults,
 		(*diagnosis).findPmxcfsFaults,
 		(*diagnosis).findLockedOutNodes,
+		(*diagnosis).findRenamedPmxcfs,
 		(*diagnosis).findUnusableMembers,
 		(*diagnosis).findLostGuestDisks,
 		(*diagnosis).findHAPauses,
