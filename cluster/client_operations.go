@@ -61,6 +61,9 @@ func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode,
 	if isPastDeadline(ctx) { // a node that has not answered yet may have an open operation
 		return errLatePlan
 	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 
 	t.Operation, err = pickOperation(found.Operations, id)
 	if t.Operation == nil { // none is open, or err says why none was picked

@@ -221,23 +221,46 @@ func TestResumeDoesNotReportSuccessAfterTheDeadline(t *testing.T) {
 	})
 }
 
+// interruptedAsN2Starts returns an add that was killed when corosync had started on n2. n2 has not met n1 yet.
+func interruptedAsN2Starts(t *testing.T) *clustertest.World {
+	t.Helper()
+	w := clustertest.WithPVE(t, 1, 2)
+	p, err := w.PlanAdd(t, "n2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Machine("n2").Side(1)
+	w.DieAt("n2", node.Note{Phase: node.Doing, Step: "start-1"})
+	if w.CarryOut(t, p) == nil {
+		t.Fatal("the add was not interrupted")
+	}
+	w.NewAdmin()
+	if err := w.Machine("n2").Start("corosync"); err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+func TestResumeCanBeInterruptedWhileANodeJoins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := interruptedAsN2Starts(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		time.AfterFunc(2500*time.Millisecond, cancel)
+
+		c := &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}}
+		if _, err := c.Resume(ctx, fromN1, ""); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v", err)
+		}
+		if len(w.Open()) == 0 {
+			t.Error("the operation has ended")
+		}
+	})
+}
+
 func TestResumeGivesAStartedNodeTimeToJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := clustertest.WithPVE(t, 1, 2)
-		p, err := w.PlanAdd(t, "n2")
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.Machine("n2").Side(1)
-		w.DieAt("n2", node.Note{Phase: node.Doing, Step: "start-1"})
-		if w.CarryOut(t, p) == nil {
-			t.Fatal("the add was not interrupted")
-		}
-		w.NewAdmin()
-		if err := w.Machine("n2").Start("corosync"); err != nil {
-			t.Fatal(err)
-		}
-
+		w := interruptedAsN2Starts(t)
 		joinsAt := time.Now().Add(3 * time.Second)
 		connect := func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 			if target.Name == "n1" && time.Now().After(joinsAt) {
