@@ -103,7 +103,10 @@ cat /etc/hosts /etc/pve/{storage,user,mapping/usb}.cfg; grep -o 'root@.*' /etc/p
 		s.on("n1", `cd /etc/pve && sed 's/name: n3/name: pve3/; s/config_version: .*/config_version: 20/' corosync.conf >corosync.conf.new &&
 mv corosync.conf.new corosync.conf`)
 		s.onEach("timeout 30 sh -c 'until grep -q pve3 /etc/pve/.members; do sleep 0.2; done'")
-		s.mentions(s.shows(cli.ExitBad, "doctor"), "mapping/usb.cfg, storage.cfg and nodes/n3", "Finish renaming the node", "rename n3 pve3")
+		if causes := s.causesOn("n1"); len(causes) == 0 || causes[0].Code != cluster.CodeHostname {
+			s.t.Errorf("got %+v", causes)
+		}
+		s.mentions(s.shows(cli.ExitBad, "doctor", "-v"), "mapping/usb.cfg, storage.cfg and nodes/n3", "Finish renaming the node", "rename n3 pve3")
 		s.shows(cli.ExitOK, "rename", "n3", "pve3", "--yes")
 		s.keptRunning("n3", vm)
 		s.hasForgotten("n3")

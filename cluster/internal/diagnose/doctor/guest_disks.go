@@ -1,6 +1,9 @@
 package doctor
 
-import "clusterctl/cluster/problem"
+import (
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/problem"
+)
 
 // findLostGuestDisks finds guests of Proxmox VE whose local disks are gone.
 func (d *diagnosis) findLostGuestDisks() {
@@ -8,7 +11,7 @@ func (d *diagnosis) findLostGuestDisks() {
 		return
 	}
 	for _, f := range d.asked.members.FindLostDisks() {
-		if n := d.v.ListedNode(f.Node); n != nil {
+		if n := d.v.ListedNode(f.Node); n != nil && !pve.RunsUnderOtherName(n) {
 			d.add(rankNode, f.Code, n, f.Remedy, "%s", f.Message).addGuestsDown(f)
 		}
 	}

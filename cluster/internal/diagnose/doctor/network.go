@@ -357,8 +357,8 @@ func (d *diagnosis) findNameFaults() {
 
 // addOtherHostname adds the cause that a machine's own name is not the one in corosync.conf.
 func (d *diagnosis) addOtherHostname(n *view.Node) {
-	if hasRenamedPmxcfs(n) || slices.ContainsFunc(d.causes, func(c *RootCause) bool {
-		return c.Code == problem.Code(corosyncconf.CodeLocalNode) && slices.Contains(c.Nodes, n.Name)
+	if slices.ContainsFunc(d.causes, func(c *RootCause) bool {
+		return (c.Code == problem.Code(corosyncconf.CodeLocalNode) || c.Code == problem.CodeHostname) && slices.Contains(c.Nodes, n.Name)
 	}) {
 		return
 	}

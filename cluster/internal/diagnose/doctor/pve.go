@@ -157,7 +157,7 @@ func (d *diagnosis) findUnusableMembers() {
 	}
 	for _, f := range d.asked.members.FindFaults(d.v) {
 		n := d.v.ListedNode(f.Node)
-		if n == nil || hasRenamedPmxcfs(n) || slices.Contains(d.halfDone, n.Name) && f.Code != problem.CodeGuests {
+		if n == nil || slices.Contains(d.halfDone, n.Name) && f.Code != problem.CodeGuests {
 			continue
 		}
 		c := d.add(rankNode, f.Code, n, f.Remedy, "%s", f.Message).addEvidence(f.Evidence...)

@@ -197,6 +197,7 @@ func (p *pseudonyms) learnFacts(f *node.Facts) {
 		for _, peer := range f.PVE.Peers {
 			p.learnHost("node", peer.Name)
 		}
+		p.learnHost("host", f.PVE.Nodename)
 	}
 }
 

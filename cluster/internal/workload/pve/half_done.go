@@ -179,7 +179,8 @@ func FindHalfDone(v *view.View, members Members, compared Comparisons) []HalfDon
 		}
 		c, wasCompared := compared[n.Name]
 		j := halfDoneJudge{v: v, n: n, cluster: source.Facts.PVE}
-		j.hasNeverJoined = members.hasNeverJoined(source.Name, n.Name) && len(guestFiles(j.cluster, n.Name)) == 0
+		j.hasNeverJoined = members.hasNeverJoined(source.Name, n.Name) && len(guestFiles(j.cluster, n.Name)) == 0 &&
+			FormerHome(v, n) == ""
 		if wasCompared && c.err == nil {
 			j.database = &c
 		}

@@ -162,6 +162,9 @@ func (members Members) FindFaults(v *view.View) []Fault {
 		if m.err != nil {
 			continue
 		}
+		if home := FormerHome(v, v.Node(name)); home != "" {
+			m = m.withoutFaultsOfRename(home)
+		}
 		faults = append(faults, m.findUnconfigured(name)...)
 		if f.PVE.Writable && len(f.PVE.Peers) > 0 {
 			faults = append(faults, m.findUnusable(name)...)
