@@ -3,6 +3,8 @@
 package test
 
 import (
+	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -103,8 +105,11 @@ cat /etc/hosts /etc/pve/{storage,user,mapping/usb}.cfg; grep -o 'root@.*' /etc/p
 		s.on("n1", `cd /etc/pve && sed 's/name: n3/name: pve3/; s/config_version: .*/config_version: 20/' corosync.conf >corosync.conf.new &&
 mv corosync.conf.new corosync.conf`)
 		s.onEach("timeout 30 sh -c 'until grep -q pve3 /etc/pve/.members; do sleep 0.2; done'")
-		if causes := s.causesOn("n1"); len(causes) == 0 || causes[0].Code != cluster.CodeHostname {
-			s.t.Errorf("got %+v", causes)
+		var found struct{ Causes []cluster.Cause }
+		try(s.site, json.Unmarshal([]byte(s.ctl("doctor", "-o", "json").out), &found))
+		errs := slices.DeleteFunc(found.Causes, func(c cluster.Cause) bool { return c.Severity != cluster.Error })
+		if len(errs) != 1 || errs[0].Code != cluster.CodeHostname {
+			s.t.Errorf("got %+v", errs)
 		}
 		s.mentions(s.shows(cli.ExitBad, "doctor", "-v"), "mapping/usb.cfg, storage.cfg and nodes/n3", "Finish renaming the node", "rename n3 pve3")
 		s.shows(cli.ExitOK, "rename", "n3", "pve3", "--yes")

@@ -171,7 +171,10 @@ func (members Members) FindFaults(v *view.View) []Fault {
 			faults = append(faults, members.findMissingStorage(v, name)...)
 		}
 	}
-	return members.addLoginFaults(faults)
+	return slices.DeleteFunc(members.addLoginFaults(faults), func(f Fault) bool { // a renamed node's host key is in its former home
+		n := v.ListedNode(f.Node)
+		return f.Script == updateCerts && n != nil && FormerHome(v, n) != ""
+	})
 }
 
 // findUnusable finds what the node lacks. It leaves out what the remedy for an earlier fault repairs too.
