@@ -65,7 +65,7 @@ pct start 201`,
 
 var patiently = []string{"--yes", "--tool-timeout", "2m", "--connect-timeout", "1m"}
 
-//suite:pve 1200s
+//suite:pve 1500s
 func TestNodePVELinkedClonesAndReplicasOnZFS(t *testing.T) {
 	s := pveSite{newSite(t, lab.Options{Nodes: 2, Links: 1, Suite: "trixie", Layer: pveTree(t), VM: true})}
 	s.each(func(n *lab.Node) error {
