@@ -22,7 +22,7 @@ func TestFactsOfProxmoxVE(t *testing.T) {
 	}
 	want := &node.PVE{Mounted: true, Conf: node.FileState{Exists: true, Hash: node.Hash([]byte(conf))}, Version: 7,
 		Datacenter: []byte("keyboard: de\n\n"), Guests: []string{"101", "100"}, Peers: []node.PVEPeer{{Name: "n1", Online: true}, {Name: "n2"}},
-		Addresses: map[string]string{"n1": "10.0.0.1"}, CA: node.Hash([]byte("certificate"))}
+		Nodename: "n1", Addresses: map[string]string{"n1": "10.0.0.1"}, CA: node.Hash([]byte("certificate"))}
 	if diff := cmp.Diff(want, f.PVE); diff != "" {
 		t.Error(diff)
 	}
