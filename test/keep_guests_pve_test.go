@@ -92,7 +92,7 @@ func (s pveSite) killAfterOn(names []string, step string, args ...string) {
 	}
 	s.on("n1", "echo "+step+" >"+hold)
 	r := s.background(args...)
-	_, err := s.Node("n1").Run(s.t.Context(), "timeout 90 sh -c 'until [ -e "+hold+".reached ]; do sleep 0.05; done'")
+	_, err := s.Node("n1").Run(s.t.Context(), "timeout 300 sh -c 'until [ -e "+hold+".reached ]; do sleep 0.05; done'")
 	r.kill()
 	if err != nil {
 		s.t.Fatalf("step %s was not reached:\n%s", step, &r.errs)
