@@ -11,8 +11,8 @@ import (
 	"clusterctl/cluster/problem"
 )
 
-// WarnOfRemoval warns of what the removal of nodes leaves behind in Pacemaker and Ceph, and of the guests of Proxmox VE
-// that would lose their backups, their disks or their privacy.
+// WarnOfRemoval warns of what the removal of nodes leaves behind in Pacemaker and Ceph. On Proxmox VE, it names the guests
+// that would lose their backups or disks, or that more users could access.
 func WarnOfRemoval(ctx context.Context, ps *problem.Problems, v *view.View, nodes map[string]node.Node, leaving []string) {
 	warnOfLeftovers(ctx, ps, v, nodes, leaving)
 	pve.WarnOfHarmOfRemoval(ctx, ps, v, nodes, v.Named(leaving))

@@ -41,9 +41,11 @@ func FormerHome(v *view.View, n *view.Node) string {
 		return "" // only corosync.conf has a new name
 	}
 
+	if hasLocalGuests {
+		return ""
+	}
 	for _, name := range slices.Sorted(maps.Keys(p.Homes)) {
-		isOwned := slices.ContainsFunc(v.Nodes, func(o view.Node) bool { return ownsName(o, name) }) || v.FindParked(name) != nil
-		if !hasLocalGuests && len(p.Homes[name]) > 0 && !isOwned && nodeOnceCalled(v, p, name) == n.Facts.Node {
+		if len(p.Homes[name]) > 0 && !isNameInUse(v, name) && nodeOnceCalled(v, p, name) == n.Facts.Node {
 			return name
 		}
 	}

@@ -203,7 +203,7 @@ func FindFormerNames(v *view.View) problem.Problems {
 	}
 	var ps problem.Problems
 	for _, name := range slices.Sorted(maps.Keys(places)) {
-		if slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return ownsName(n, name) }) || v.FindParked(name) != nil {
+		if isNameInUse(v, name) {
 			continue
 		}
 		removal := howToForget(v, name)
@@ -215,6 +215,11 @@ func FindFormerNames(v *view.View) problem.Problems {
 			"%s is not a cluster node, but /etc/pve still refers to it in %s", name, problem.AndList(places[name]))
 	}
 	return ps
+}
+
+// isNameInUse reports whether a name belongs to a node of the cluster, including the parked ones.
+func isNameInUse(v *view.View, name string) bool {
+	return slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return ownsName(n, name) }) || v.FindParked(name) != nil
 }
 
 // ownsName reports whether a node has a name in corosync.conf, or as its host name.
