@@ -70,17 +70,22 @@ func (a *analysis) poweroffBefore(t time.Time) *finding {
 	})
 }
 
+// isOrderly reports whether somebody has stopped or rebooted the nodes on purpose.
+func (f *finding) isOrderly() bool {
+	return f.cause == Stopped || f.cause == Reboot || f.cause == Operation
+}
+
 // withOperations puts orderly stops, reboots and reloads down to the operation in which they happened. An operation
 // that did none of these is no incident.
 func (a *analysis) withOperations(all []*finding) []*finding {
 	var causing []*finding
 	copies := map[*finding]*finding{} // the operations keep their times for operationAt
 	all = slices.DeleteFunc(all, func(f *finding) bool {
-		op, isOrderly := a.operationAt(f.start), f.cause == Stopped || f.cause == Reboot
-		if op == nil && isOrderly { // a machine begins to power off when the operation has ended
+		op := a.operationAt(f.start)
+		if op == nil && f.isOrderly() { // a machine begins to power off when the operation has ended
 			op = a.poweroffBefore(f.start)
 		}
-		if op == nil || !isOrderly && f.what != whatReload {
+		if op == nil || !f.isOrderly() && f.what != whatReload {
 			return false
 		}
 		if f.isOutage && f.noticed.IsZero() && takesInNodes(op.command) {

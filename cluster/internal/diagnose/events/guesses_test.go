@@ -80,6 +80,11 @@ func TestAHealthyBootIsNoIncident(t *testing.T) {
 		container = `2026-03-09T07:00:12+00:00 oak corosync[1002]: [MAIN  ] Could not lock memory of service: Cannot allocate memory (12)
 2026-03-09T07:00:12+00:00 oak corosync[1002]: [TOTEM ] Initializing transport (Kronosnet).
 `
+		slowNIC = `2026-03-09T07:00:05+00:00 oak kernel: r8169 0000:02:00.0 enp2s0: Link is Down
+2026-03-09T07:00:08+00:00 oak kernel: r8169 0000:02:00.0 enp2s0: Link is Up - 1Gbps/Full
+`
+		earlyHA = "2026-03-09T07:00:14+00:00 oak pve-ha-lrm[1200]: unable to write lrm status file - Permission denied\n"
+		linkUp  = "2026-03-09T07:00:15"
 	)
 	expectExcerpts(t, []excerpt{
 		{"all lines", log, "", ""},
@@ -87,6 +92,9 @@ func TestAHealthyBootIsNoIncident(t *testing.T) {
 		{"only pmxcfs", without(log, "corosync"), "", ""},
 		{"a longer file", padded(kernel + log), "", ""},
 		{"a container", container + without(log, "pmxcfs", "systemd"), "", ""},
+		{"a NIC that reports no link at first", slowNIC + log, "", ""},
+		{"HA starts before quorum", strings.Replace(log, linkUp, earlyHA+linkUp, 1), "", ""},
+		{"HA fails after the start", log + strings.Replace(earlyHA, "07:00:14", "07:00:19", 1), "unknown [oak]", ""},
 		{"corosync never starts", without(log, "corosync", "has quorum"), "unknown [oak]", "quorum_initialize"},
 		{"corosync starts an hour late", strings.ReplaceAll(log, "07:00:11", "06:00:11"), "unknown [oak]", "quorum_initialize"},
 		{"no link comes up", without(log, "pmxcfs", "07:00:15", "07:00:16"), "unknown []", "no active links"},
@@ -167,6 +175,35 @@ func TestUnknownErrorsAreQuotedWithTheirNode(t *testing.T) {
 	droppedOut := readText(t, `Mar 09 14:20:01 b pacemaker-controld[7]: error: Something new
 Mar 09 14:20:05 a pacemaker-controld[7]: notice: Node b state is now lost`)
 	expectQuotes(t, onlyIncident(t, droppedOut, "unknown [b] ongoing"), "Something new")
+}
+
+func TestARoutineChangeDoesNotHideErrors(t *testing.T) {
+	shm := caseText(t, "shm-is-full")
+	const (
+		reload = "2026-03-09T14:21:20+00:00 elm corosync[7]: [CFG   ] Config reload requested by node 1\n"
+		stop   = `2026-03-09T14:21:20+00:00 elm corosync[7]: [CFG   ] Node 3 was shut down by sysadmin
+2026-03-09T14:21:20+00:00 elm corosync[7]: [TOTEM ] A new membership (1.5) was formed. Members left: 3
+2026-03-09T14:21:20+00:00 elm corosync[7]: [QUORUM] Members[2]: 1 2
+`
+	)
+	for _, log := range []string{shm + reload, strings.ReplaceAll(reload, "14:21:20", "14:20:20") + shm, shm + stop} {
+		h := readText(t, log)
+		k := slices.IndexFunc(h.Incidents, func(i Incident) bool { return i.Cause == Unknown && slices.Equal(i.Nodes, []string{"elm"}) })
+		if k < 0 {
+			t.Fatalf("%sgot %q", log, summary(h))
+		}
+		expectQuotes(t, h.Incidents[k], "couldn't allocate file")
+	}
+}
+
+func TestAWitnessIsNotTheNodeThatItNames(t *testing.T) {
+	const at = "2026-03-09T14:20:00+00:00 elm corosync[7]: [CFG   ] "
+	for _, line := range []string{"Config reload requested by node 7", "Node 7 was shut down by sysadmin"} {
+		h := readText(t, at+line)
+		if len(h.Incidents) != 1 || !slices.Equal(h.Incidents[0].Nodes, []string{"node 7"}) {
+			t.Errorf("%s: got %q", line, summary(h))
+		}
+	}
 }
 
 func TestACrashQuotesItsReason(t *testing.T) {

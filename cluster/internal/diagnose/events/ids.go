@@ -265,12 +265,12 @@ func cluesOf(l *nodeLog, entries []*entry, ids map[string]bool) *idClues {
 				c.score[member]++
 			}
 		case !hasID, e.Kind == kindNoLinks, e.Kind == kindBestLink: // knet also logs these of the node itself
+		case e.Kind == kindLeaving, e.Kind == kindReload: // every member logs these
 		case e.Kind == kindJoined && isStarting && len(e.ids) == 1: // the first membership has only the node itself
 			c.score[id] += sure
 			ids[id], isStarting = true, false
-		case e.Kind == kindJoined && len(e.ids) == 1 && id == lowest, e.Kind == kindLinkUp && strings.Contains(e.Message, textResetMTU),
-			e.Kind == kindLeaving, e.Kind == kindReload: // these also name the node itself
-			ids[id] = true
+		case e.Kind == kindJoined && len(e.ids) == 1 && id == lowest, e.Kind == kindLinkUp && strings.Contains(e.Message, textResetMTU):
+			ids[id] = true // these also name the node itself
 		default:
 			c.score[id] += unlikely
 			ids[id], isStarting = true, isStarting && e.Kind != kindJoined

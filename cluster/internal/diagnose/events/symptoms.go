@@ -98,6 +98,10 @@ func (a *analysis) isExplained(ep *episode, all byStart) bool {
 		switch {
 		case f.cause == LinkDown: // corosync went on over another link
 			return false
+		case f.what == whatReload:
+			return false
+		case f.isOrderly() && ep.Start.Before(f.start.Add(-slack)): // errors do not lead up to what an admin does
+			return false
 		case slices.ContainsFunc(loggers, isInvolved):
 			return true
 		case f.cause == Frozen && f.noticed.IsZero(): // the other nodes did not miss the node
@@ -192,12 +196,12 @@ func (a *analysis) symptomsOfKind(node string, kind Kind, s Span) found {
 func (a *analysis) isPartOfStart(e *entry) bool {
 	switch e.Kind {
 	case kindError, kindUnrecognized:
-		if e.program == pmxcfs[0] { // it starts before corosync
+		if e.program == pmxcfs[0] || slices.Contains(pveHA, e.program) { // they do not wait for quorum
 			return a.succeedsInStart(e, e.Time)
 		}
 		// After a real error, corosync does not go on to set up its transport.
 		return e.program == corosync[0] && a.has(e.Node, e.Time, e.Time.Add(2*slack), kindStart)
-	case kindQuorumLost:
+	case kindQuorumLost, kindCarrierDown:
 		return a.succeedsInStart(e, e.Time)
 	case kindNoLinks, kindWaiting: // an excerpt may lack the start
 		return a.gainsQuorumAfter(e.Node, e.Time) || a.succeedsInStart(e, never)
