@@ -338,13 +338,22 @@ func (o *confEditOptions) applyToCopy(f *confFile, r corosyncconf.Release) (*cor
 	return after, nil
 }
 
-// checkIsConf returns an error if the file has some text, but none of corosync's sections. --force does not override that:
+// hasCorosyncSettings reports whether the file has a section that only corosync uses, or one of corosync's keys. Other
+// programs also have sections such as logging.
+func (f *confFile) hasCorosyncSettings() bool {
+	hasSection := func(name string) bool { return f.Root().Section(name) != nil }
+	hasKey := func(key corosyncconf.Key) bool {
+		section := f.Root().Section(key.Section)
+		return section != nil && slices.ContainsFunc(section.Options(), func(o corosyncconf.Option) bool { return o.Key == key.Name })
+	}
+	return hasSection("totem") || hasSection("nodelist") || hasSection("quorum") || slices.ContainsFunc(corosyncconf.Keys(), hasKey)
+}
+
+// checkIsConf returns an error if the file has some text, but none of corosync's settings. --force does not override that:
 // it would add a section to a log, a key or the settings of another program.
 func (f *confFile) checkIsConf(r corosyncconf.Release) error {
-	for _, key := range corosyncconf.Keys() {
-		if name, _, _ := strings.Cut(key.Section, "."); name != "" && f.Root().Section(name) != nil {
-			return nil
-		}
+	if f.hasCorosyncSettings() {
+		return nil
 	}
 	if err := f.checkCharacters(r); err != nil {
 		return err
@@ -354,7 +363,7 @@ func (f *confFile) checkIsConf(r corosyncconf.Release) error {
 		return nil
 	}
 	return confProblem(problem.CodeConfFile, howto.Step("Check that you specified the correct file"),
-		"%s does not look like a corosync.conf: it has no totem section, nor any other that corosync reads", f.displayName())
+		"%s does not look like a corosync.conf: it has no totem section, nor any setting that corosync reads", f.displayName())
 }
 
 // checkCharacters returns an error if corosync rejects the file for characters that an editor does not show.
