@@ -59,13 +59,50 @@ var instructions = map[string]func(d *draft, match []string){
 		bridge, _, _ := strings.Cut(d.name, ".")
 		d.add(bridge, m[1])
 	},
-	`^Move the address to (\S+), and use the manual method`: func(d *draft, m []string) {
-		address := d.lines[d.cursor]
-		d.replace(`.+`, "#")
-		d.cursor = d.stanza(d.name)
-		d.replace("static", "manual")
-		d.add(m[1], address)
-	},
+	movesAddress: moveAddress,
+}
+
+const movesAddress = `^Move the address to (\S+), with any netmask and gateway. Use the manual method for \S+( and the static method)?`
+
+func moveAddress(d *draft, m []string) {
+	d.cursor = d.stanza(d.name)
+	d.replace("static", "manual")
+	isAddress, endsStanza := regexp.MustCompile(`^\s*(address|netmask|gateway)\s`), regexp.MustCompile(`^\s*iface\s`)
+	var moved []string
+	for d.cursor++; d.cursor < len(d.lines) && !endsStanza.MatchString(d.lines[d.cursor]); d.cursor++ {
+		if isAddress.MatchString(d.lines[d.cursor]) {
+			moved = append(moved, d.lines[d.cursor])
+			d.replace(`.+`, "#")
+		}
+	}
+	d.cursor = 0 // if the master has no stanza
+	d.cursor = d.stanza(m[1])
+	if m[2] != "" {
+		d.replace("manual", "static")
+	}
+	d.lines = slices.Insert(d.lines, d.cursor+1, moved...)
+}
+
+func TestAnAddressThatIsMovedToItsBridgeWorksAsBefore(t *testing.T) {
+	text := "auto a\niface a inet static\n address 192.0.2.11\n netmask 255.255.255.0\n gateway 192.0.2.1\n" + manual("x", "bridge-ports a")
+	findings := interfaces.Parse([]byte(text)).Check(interfaces.Target{})
+	if len(findings) != 1 || findings[0].Code != interfaces.CodePortAddress {
+		t.Fatalf("got %v", findings)
+	}
+	d := &draft{strings.Split(text, "\n"), findings[0].Line - 1, findings[0].Interface}
+	moveAddress(d, regexp.MustCompile(movesAddress).FindStringSubmatch(findings[0].Remedy))
+
+	after := interfaces.Parse([]byte(strings.Join(d.lines, "\n")))
+	if findings := after.Check(interfaces.Target{}); len(findings) > 0 {
+		t.Errorf("got %v", findings)
+	}
+	for _, program := range []interfaces.Program{interfaces.Ifupdown, interfaces.Ifupdown2} {
+		all := after.Read(program).Interfaces()
+		bridge := all[slices.IndexFunc(all, func(i interfaces.Interface) bool { return i.Name == "x" })]
+		if got := fmt.Sprint(bridge.Addresses, bridge.Gateways); got != "[192.0.2.11/24] [192.0.2.1]" {
+			t.Errorf("%v: the bridge has %s", program, got)
+		}
+	}
 }
 
 // withSlip returns a file with one change that an admin might make by mistake.

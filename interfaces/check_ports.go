@@ -68,16 +68,15 @@ func (c *checker) checkPortAddress(port, master *entry) {
 	isRouted := func(p netip.Prefix) bool { return !p.Addr().IsLinkLocalUnicast() }
 	switch {
 	case slices.ContainsFunc(port.Addresses, isRouted):
-		c.report(CodePortAddress, port.lineOf("address"),
-			fmt.Sprintf("Move the address to %s, and use the manual method for %s.", shorten(master.Name), shorten(port.Name)),
+		remedy := fmt.Sprintf("Move the address to %s, with any netmask and gateway. Use the manual method for %s",
+			shorten(master.Name), shorten(port.Name))
+		if len(master.Addresses) == 0 && !master.usesDHCP {
+			remedy += ", and the static method for " + shorten(master.Name)
+		}
+		c.report(CodePortAddress, port.lineOf("address"), remedy+".",
 			"%s is a port of %s and should not have its own address", port.Name, master.Name).
 			about(port.Name, master.Name).errorIf(isInEffect)
-		c.propose(func(f *File) {
-			iface, address := &f.lines[port.Line-1], &f.lines[port.lineOf("address")-1]
-			moved := address.text
-			iface.text, address.text = strings.Replace(iface.text, "static", "manual", 1), "#"
-			f.insertLines(master.Line, moved)
-		})
+		c.propose(func(f *File) { f.moveAddress(port, master) })
 	case port.usesDHCP:
 		c.report(CodePortAddress, port.Line,
 			fmt.Sprintf("Change the method from dhcp to manual. If you need DHCP, enable it on %s instead.", shorten(master.Name)),
@@ -85,6 +84,25 @@ func (c *checker) checkPortAddress(port, master *entry) {
 			errorIf(isInEffect && !master.usesDHCP) // if the master asks too, the machine gets its address there
 		c.proposeText(port.Line, func(text string) string { return strings.Replace(text, "dhcp", "manual", 1) })
 	}
+}
+
+// moveAddress follows the remedy for a port that has an address.
+func (f *File) moveAddress(port, master *entry) {
+	var moved []string
+	for _, option := range []string{"address", "netmask", "gateway"} {
+		if port.has(option) {
+			l := &f.lines[port.lineOf(option)-1]
+			moved = append(moved, l.text)
+			l.text = "#"
+		}
+	}
+	from := &f.lines[port.Line-1]
+	from.text = strings.Replace(from.text, "static", "manual", 1)
+	if master.Line > 0 && len(master.Addresses) == 0 {
+		to := &f.lines[master.Line-1]
+		to.text = strings.Replace(to.text, "manual", "static", 1)
+	}
+	f.insertLines(master.Line, moved...)
 }
 
 // portLine returns the line that names the ports.
