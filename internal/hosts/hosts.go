@@ -127,6 +127,12 @@ func editEntries(text []byte, edit func(*Entry)) []byte {
 	return []byte(out.String())
 }
 
+// FirstLabel returns a host name without its domain.
+func FirstLabel(name string) string {
+	label, _, _ := strings.Cut(name, ".")
+	return label
+}
+
 // Key returns a text that is equal for two spellings of one IP address,
 // or of one name.
 func Key(s string) string {

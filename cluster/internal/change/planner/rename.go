@@ -181,7 +181,7 @@ func (r *renaming) check() {
 	hasOldOrNewName := node.IsHostname(own, r.from) || node.IsHostname(own, r.to)
 	if v.IsPVE() && !hasOldOrNewName {
 		ps.AddWith(problem.CodeHostname, n.Name,
-			howto.Step("Finish the earlier rename first", howto.Tool("rename", n.Name, firstLabel(own))),
+			howto.Step("Finish the earlier rename first", howto.Tool("rename", n.Name, hosts.FirstLabel(own))),
 			"the host name is %s, which matches neither the old nor the new node name", own)
 	}
 	if v.IsPVE() && ps.Err() == nil {
@@ -192,13 +192,13 @@ func (r *renaming) check() {
 
 // formerNames returns the names that the machine no longer has afterwards, without their domains.
 func (r *renaming) formerNames() []string {
-	names := []string{firstLabel(r.from), firstLabel(r.n.Conf.Name)}
+	names := []string{hosts.FirstLabel(r.from), hosts.FirstLabel(r.n.Conf.Name)}
 	if r.v.HasOwnHostname(r.n) {
-		names = append(names, firstLabel(r.n.Facts.Hostname))
+		names = append(names, hosts.FirstLabel(r.n.Facts.Hostname))
 	}
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
-		return name == "" || name == firstLabel(r.to)
+		return name == "" || name == hosts.FirstLabel(r.to)
 	})
 }
 
@@ -293,7 +293,7 @@ func (r *renaming) withNewName(text []byte, own []netip.Addr) []byte {
 		text = hosts.ReplaceName(text, r.from, r.to, own)
 	}
 	for _, former := range r.formerNames() {
-		text = hosts.ReplaceName(text, former, firstLabel(r.to), own)
+		text = hosts.ReplaceName(text, former, hosts.FirstLabel(r.to), own)
 	}
 	return text
 }
@@ -304,7 +304,7 @@ func (r *renaming) checkHostsFile(on string, old, edited []byte) {
 	before := hosts.Entries(old)
 	for i, e := range hosts.Entries(edited) {
 		isOwn := e.Address.IsLoopback() || node.HasAddress(r.n.Facts, e.Address)
-		if e.HasName(r.to) && !isOwn && !before[i].HasName(r.to) && !before[i].HasName(firstLabel(r.n.Name)) {
+		if e.HasName(r.to) && !isOwn && !before[i].HasName(r.to) && !before[i].HasName(hosts.FirstLabel(r.n.Name)) {
 			r.problems.Add(problem.CodeNames, on,
 				"Remove the outdated line from the file.", "%s maps %s to %s, which is not an address of %s",
 				hosts.Path, before[i].Names[0], e.Address, r.n.Name)
@@ -335,7 +335,7 @@ func (r *renaming) hostname() string {
 	switch {
 	case hasDomain && !strings.Contains(r.to, "."):
 		return r.to + "." + domain
-	case !hasDomain && present == firstLabel(r.to): // corosync accepts the short name
+	case !hasDomain && present == hosts.FirstLabel(r.to): // corosync accepts the short name
 		return present
 	default:
 		return r.to

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/hosts"
 	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
@@ -145,7 +146,7 @@ func (r *renaming) newNameFor(old string) string {
 	if strings.EqualFold(old, r.from) {
 		return r.to
 	}
-	return firstLabel(r.to) + strings.TrimPrefix(old, firstLabel(old))
+	return hosts.FirstLabel(r.to) + strings.TrimPrefix(old, hosts.FirstLabel(old))
 }
 
 // checkPAF refuses a node on which PostgreSQL has the old name as its application_name. Under any other

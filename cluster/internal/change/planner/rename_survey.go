@@ -18,6 +18,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/hosts"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -83,7 +84,7 @@ func (s RenameSpec) subject(v *view.View) (n *view.Node, from string, err error)
 		from = name
 	}
 	if from == "" || from == s.Name && v.IsPVE() {
-		from = firstLabel(n.Facts.Hostname)
+		from = hosts.FirstLabel(n.Facts.Hostname)
 	}
 	return n, from, nil
 }
@@ -93,11 +94,6 @@ func (s RenameSpec) subject(v *view.View) (n *view.Node, from string, err error)
 func (s RenameSpec) isFormerName(v *view.View) bool {
 	isName := machine.IsNodeName(s.Node) && !machine.IsAddress(s.Node)
 	return isName && v.FindByName(s.Node) < 0 && slices.Contains(v.Names(), s.Name)
-}
-
-func firstLabel(name string) string {
-	label, _, _ := strings.Cut(name, ".")
-	return label
 }
 
 // SurveyNames reads what Rename needs to know. It changes nothing.
@@ -117,7 +113,7 @@ func SurveyNames(ctx context.Context, s RenameSpec, v *view.View, nodes map[stri
 	}
 
 	survey.Nodes, err = remote.Collect(v.Names(), func(name string) (remote.Sections, error) {
-		return read(name, "look_at_names", firstLabel(from), s.Name)
+		return read(name, "look_at_names", hosts.FirstLabel(from), s.Name)
 	})
 	if err != nil {
 		return survey, err
@@ -179,7 +175,7 @@ func ParseNameAnswer(out []byte) (map[string]node.Section, error) {
 func (r *renaming) query() search.Query {
 	names := r.formerNames()
 	if len(names) == 0 && r.from != r.to {
-		return search.Query{firstLabel(r.from)}
+		return search.Query{hosts.FirstLabel(r.from)}
 	}
 	return names
 }

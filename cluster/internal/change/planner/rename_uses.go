@@ -104,7 +104,7 @@ func hasOneOf(matches []search.Match, names []string) bool {
 }
 
 func (r *renaming) hasNewName(text string) bool {
-	return slices.ContainsFunc(search.Query{firstLabel(r.to)}.Find(text), func(m search.Match) bool {
+	return slices.ContainsFunc(search.Query{hosts.FirstLabel(r.to)}.Find(text), func(m search.Match) bool {
 		return !m.IsPart
 	})
 }
