@@ -103,7 +103,7 @@ func guestImpact(v *view.View) []Impact {
 	}
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		stopped := pve.GuestsThatMissedTheirStart(n)
+		stopped := pve.GuestsThatMissedTheirStart(v, n)
 		if v.IsNewMachine(n) {
 			stopped = pve.GuestsMeantToRun(v, n.Name)
 		}

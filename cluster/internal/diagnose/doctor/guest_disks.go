@@ -11,7 +11,7 @@ func (d *diagnosis) findLostGuestDisks() {
 		return
 	}
 	for _, f := range d.asked.members.FindLostDisks() {
-		if n := d.v.ListedNode(f.Node); n != nil && !pve.RunsUnderOtherName(n) {
+		if n := d.v.ListedNode(f.Node); n != nil && !pve.MayShowOtherGuests(d.v, n) {
 			d.add(rankNode, f.Code, n, f.Remedy, "%s", f.Message).addGuestsDown(f)
 		}
 	}

@@ -6,23 +6,27 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/internal/hosts"
 )
 
 // This file is about nodes that were renamed by hand. pmxcfs takes the node's directory in /etc/pve/nodes from the host name.
 
 // RunsUnderOtherName reports whether pmxcfs was started under another name than the node has in corosync.conf.
-// The guests in /etc/pve/local may then be those of another node.
 func RunsUnderOtherName(n *view.Node) bool {
-	return hasKnownNames(n) && n.Facts.PVE.Nodename != listedName(n)
+	return hasKnownNames(n) && n.Facts.PVE.Nodename != hosts.FirstLabel(n.Conf.Name)
+}
+
+// MayShowOtherGuests reports whether the guests in /etc/pve/local may be those of another node.
+func MayShowOtherGuests(v *view.View, n *view.Node) bool {
+	if !RunsUnderOtherName(n) {
+		return false
+	}
+	isNamesake := func(other view.Node) bool { return other.Name != n.Name && ownsName(other, n.Facts.PVE.Nodename) }
+	return FormerHome(v, n) != "" || slices.ContainsFunc(v.Nodes, isNamesake)
 }
 
 func hasKnownNames(n *view.Node) bool {
 	return n.Conf != nil && n.Conf.Name != "" && n.Facts != nil && n.Facts.PVE != nil && n.Facts.PVE.Nodename != ""
-}
-
-func listedName(n *view.Node) string {
-	name, _, _ := strings.Cut(n.Conf.Name, ".")
-	return name
 }
 
 // FormerHome returns the directory that has a node's guests and settings, if its pmxcfs uses another one. Otherwise it returns "".
@@ -34,9 +38,10 @@ func FormerHome(v *view.View, n *view.Node) string {
 	hasLocalGuests := len(p.Homes[p.Nodename]) > 0
 
 	if RunsUnderOtherName(n) {
-		guests, exists := p.Homes[listedName(n)]
+		listed := hosts.FirstLabel(n.Conf.Name)
+		guests, exists := p.Homes[listed]
 		if exists && (len(guests) > 0 || !hasLocalGuests || v.ListedNode(p.Nodename) != nil) {
-			return listedName(n)
+			return listed
 		}
 		return "" // only corosync.conf has a new name
 	}

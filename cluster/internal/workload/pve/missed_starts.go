@@ -13,8 +13,8 @@ import (
 )
 
 // GuestsThatMissedTheirStart returns the guests of a node that have onboot, and are down although nobody has stopped them.
-func GuestsThatMissedTheirStart(n *view.Node) []string {
-	if n.Facts == nil || n.Facts.PVE == nil || RunsUnderOtherName(n) {
+func GuestsThatMissedTheirStart(v *view.View, n *view.Node) []string {
+	if n.Facts == nil || n.Facts.PVE == nil || MayShowOtherGuests(v, n) {
 		return nil
 	}
 	return withoutHAGuests(n, slices.Concat(n.Facts.PVE.SkippedAtBoot, n.Facts.PVE.FailedToStart))
@@ -33,7 +33,7 @@ func withoutHAGuests(n *view.Node, ids []string) []string {
 func DiagnoseMissedStarts(ps *problem.Problems, v *view.View) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		if n.Facts == nil || n.Facts.PVE == nil || !n.Facts.PVE.Writable || n.Facts.Holder != nil || RunsUnderOtherName(n) {
+		if n.Facts == nil || n.Facts.PVE == nil || !n.Facts.PVE.Writable || n.Facts.Holder != nil || MayShowOtherGuests(v, n) {
 			continue
 		}
 

@@ -9,6 +9,19 @@ import (
 	"clusterctl/cluster/node"
 )
 
+func TestANewNameInCorosyncConfDoesNotHideAStoppedGuest(t *testing.T) {
+	v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
+	for _, f := range v.ReachedFacts() {
+		f.PVE.Homes = map[string][]string{"n1": nil, "n2": nil, "old3": {"qemu-server/300.conf"}}
+	}
+	f := v.Nodes[2].Facts
+	f.Hostname, f.PVE.Nodename, f.PVE.SkippedAtBoot = "old3", "old3", []string{"vm:300"}
+
+	if all := clustertest.Describe(cluster.Diagnose(v)); !strings.Contains(all, "qm start 300") {
+		t.Errorf("got\n%s", all)
+	}
+}
+
 func TestDoctorFindsARenameThatWasBegunByHand(t *testing.T) {
 	for name, tt := range map[string]struct {
 		hostname, pmxcfs string
