@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
@@ -37,9 +38,8 @@ func TestNodeGrowToFiveAndShrinkToOne(t *testing.T) {
 		s := &site{s.Lab, t, s.home}
 		s.must(cli.ExitUsage, "-H", "n1", "expected", "3")           // nobody to ask
 		s.must(cli.ExitFailed, "-H", "n1", "expected", "1", "--yes") // fewer than there are
-		s.must(cli.ExitFailed, "-H", "n1", "expected", "4", "--yes") // quorum would be lost
-		s.must(cli.ExitOK, "-H", "n1", "expected", "3", "--yes")
-		if st := s.status("-H", "n1"); st.Quorum.ExpectedVotes != 3 {
+		s.must(cli.ExitOK, "-H", "n1", "expected", "4", "--yes")     // two_node still needs only one vote
+		if st := s.status("-H", "n1"); st.Quorum.ExpectedVotes != 4 || !st.Quorum.Quorate {
 			t.Errorf("quorum: %+v", st.Quorum)
 		}
 		s.must(cli.ExitOK, "-H", "n1", "expected", "2", "--yes")
@@ -55,6 +55,7 @@ func TestNodeGrowToFiveAndShrinkToOne(t *testing.T) {
 		}
 		s.must(cli.ExitFailed, "-H", "n1", "add", "n3")
 	})
+	s.refusesWith(problem.CodeQuorum, "-H", "n1", "expected", "6")
 }
 
 // failedAdds checks that an add of n4 that fails leaves the old nodes with their old bytes
