@@ -115,7 +115,7 @@ func PlanRepair(ctx context.Context, v *view.View, nodes map[string]node.Node, c
 		r.IsPlanned = r.plan(ctx)
 	}
 	if !r.IsPlanned {
-		markWhatFollows(causes[first], causes[first+1:])
+		markWhatFollows(&causes[first], causes[first+1:])
 		return Repair{steps: []repairStep{{remedy: cmp.Or(causes[first].preferred, causes[first].Steps())}}}
 	}
 

@@ -88,10 +88,13 @@ func (r *repairing) markCauses() {
 }
 
 // markWhatFollows is markCauses if the repair is the remedy of one cause. A later cause follows from it if it has nothing else to offer.
-func markWhatFollows(root RootCause, later []RootCause) {
+func markWhatFollows(root *RootCause, later []RootCause) {
 	for i := range later {
 		c := &later[i]
 		isSameFault := c.Node != "" && c.Node == root.Node && c.Steps() == root.Steps()
 		c.IsConsequence = isSameFault || c.Remedy == fixOthersFirst()
+		if isSameFault && c.Code == root.Code { // such as a second missing file
+			root.addEvidence("also: " + c.Message)
+		}
 	}
 }

@@ -208,3 +208,26 @@ func TestTheRepairOfPmxcfsStartsWhatHasFailedWithoutIt(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestFaultsWithOneRemedyAreAllNamed(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, clustertest.SetPath(t, "totem.knet_compression_model", "zlib").Edit)
+	v := (*view.View)(w.ExaminedView(t))
+	for _, n := range v.Nodes {
+		n.Facts.KnetPlugins = "libknet crypto_nss.so compress_zlib.so\n"
+	}
+	v.Nodes[1].Facts.KnetPlugins = "libknet crypto_openssl.so\n"
+
+	causes := doctor.Diagnose(v)
+	doctor.PlanRepair(t.Context(), v, w.Nodes(), causes)
+	var shown []string
+	for _, c := range causes {
+		if !c.IsConsequence {
+			shown = append(append(shown, c.Message), c.Evidence...)
+		}
+	}
+	for _, plugin := range []string{"crypto_nss.so", "compress_zlib.so"} {
+		if !strings.Contains(strings.Join(shown, "\n"), plugin) {
+			t.Errorf("%s is not named in %q", plugin, shown)
+		}
+	}
+}
