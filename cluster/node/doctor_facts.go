@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -115,7 +116,8 @@ func parseSymptoms(sec map[string]Section) *Signs {
 		s.Stopped = s.Stopped || strings.HasPrefix(line, "State:\tT")
 	}
 	age, err := strconv.Atoi(strings.TrimSpace(sec["age"].Unchecked()))
-	if now, cerr := strconv.ParseFloat(strings.TrimSpace(sec["clock"].Unchecked()), 64); err == nil && cerr == nil {
+	clock := cmp.Or(sec["ageclock"].Unchecked(), sec["clock"].Unchecked())
+	if now, cerr := strconv.ParseFloat(strings.TrimSpace(clock), 64); err == nil && cerr == nil {
 		s.Started = time.Unix(int64(now)-int64(age), 0)
 	}
 	s.ConfTime, s.HostsTime = parseFileTime(sec["conftime"]), parseFileTime(sec["hoststime"])

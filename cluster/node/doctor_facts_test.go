@@ -246,3 +246,9 @@ func TestSignsOfFileSystems(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
+
+func TestASlowToolDoesNotMoveTheStartOfCorosync(t *testing.T) {
+	if s := examined(t, "clock", "1000.5", "age", "60", "ageclock", "1005"); s.Started.Unix() != 945 {
+		t.Errorf("started at %d", s.Started.Unix())
+	}
+}
