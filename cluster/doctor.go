@@ -123,7 +123,7 @@ func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks)
 			continue
 		}
 
-		tried[causeKey(*round.cause)] = true
+		tried[doctor.FixKey(*round.cause)] = true
 		if err == nil {
 			continue
 		}
@@ -154,7 +154,7 @@ func (c *Client) fixNext(
 	defer CloseAll(e.nodes)
 
 	fixes := doctor.ForOutput(e.repair.Fixes(e.view.inner(), e.causes), nil)
-	i := slices.IndexFunc(fixes, func(cause Cause) bool { return cause.Fixable() && !tried[causeKey(cause)] })
+	i := slices.IndexFunc(fixes, func(cause Cause) bool { return cause.Fixable() && !tried[doctor.FixKey(cause)] })
 	if i < 0 {
 		return fixRound{final: e.conclude(ctx)}, nil
 	}
@@ -169,9 +169,6 @@ func (c *Client) fixNext(
 	canContinue, err := e.fix(ctx, t, cause)
 	return fixRound{cause: cause, canContinue: canContinue}, err
 }
-
-// causeKey identifies a cause across examinations.
-func causeKey(cause Cause) string { return string(cause.Code) + cause.Command }
 
 // examination is the result of reading a cluster in full detail.
 type examination struct {

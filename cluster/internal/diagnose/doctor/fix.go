@@ -108,6 +108,11 @@ func (f fix) command(v *view.View, other howto.Command) howto.Command {
 // fixedByCommand is fixedBy with the command line of the fix itself.
 func (c *RootCause) fixedByCommand(v *view.View, f fix) { c.fixedBy(f, f.command(v, howto.NoCommand)) }
 
+// FixKey identifies the fix of a cause across examinations. Several steps for one cause can have the command doctor --fix.
+func FixKey(c Cause) string {
+	return fmt.Sprintf("%s %d %s", c.Code, c.root.fix.verb, c.Command)
+}
+
 // PlanFix plans the fix of a cause that Diagnose found in v. nodes are the connected nodes
 // of v.
 func PlanFix(ctx context.Context, c *Cause, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
