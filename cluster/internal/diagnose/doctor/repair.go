@@ -163,12 +163,16 @@ func (r *repairing) killHalfAdded() bool {
 		return false
 	}
 
-	kill := fix{verb: fixKill, nodes: view.NamesOf(running)}
-	sentence := fmt.Sprintf("Kill corosync on %[1]s, give all nodes the corosync.conf of %[2]s, and start %[1]s again",
-		problem.AndList(kill.nodes), r.source.Name)
-	r.steps = append(r.steps, repairStep{howto.Step(sentence, kill.command(r.v, howto.NoCommand)), kill, r.v})
-	r.v = view.AfterStop(r.v, planKill(kill.nodes, r.v))
+	names := view.NamesOf(running)
+	r.addKill(fmt.Sprintf("Kill corosync on %[1]s, give all nodes the corosync.conf of %[2]s, and start %[1]s again",
+		problem.AndList(names), r.source.Name), names)
 	return true
+}
+
+func (r *repairing) addKill(sentence string, names []string) {
+	kill := fix{verb: fixKill, nodes: names}
+	r.steps = append(r.steps, repairStep{howto.Step(sentence, kill.command(r.v, howto.NoCommand)), kill, r.v})
+	r.v = view.AfterStop(r.v, planKill(names, r.v))
 }
 
 // stopStrays stops the nodes that run apart, with a file, a key or an address that only a restart changes.
@@ -178,7 +182,16 @@ func (r *repairing) stopStrays(ctx context.Context) bool {
 		return false
 	}
 
-	names := view.NamesOf(strays)
+	// A clean stop waits for Pacemaker's election, which begins again with each membership.
+	mayHang := func(n *view.Node) bool {
+		return pacemaker.Runs(n.Facts) && (!pacemaker.HasJoined(n) || keepsReforming(n.Facts)) && canBeKilled(n)
+	}
+	stuck := view.NamesOf(lists.Filter(strays, mayHang))
+	if len(stuck) > 0 {
+		r.addKill("Kill the idle cluster services on "+problem.NamesOrCount(stuck)+", whose clean stop could hang, and repair the cluster", stuck)
+	}
+
+	names := lists.Without(view.NamesOf(strays), stuck)
 	why := ", which cannot join without a restart"
 	if r.restartsAll {
 		why = ", so that all nodes start together and none is fenced"

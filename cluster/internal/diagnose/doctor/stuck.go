@@ -112,6 +112,20 @@ func isSettled(f *node.Facts) bool {
 	return len(f.Signs.Log) > 0 // other lines have pushed it out
 }
 
+// keepsReforming reports whether a node has just formed the same membership again. It does so for as long as it hears a
+// node that it cannot join.
+func keepsReforming(f *node.Facts) bool {
+	if f.Signs == nil {
+		return false
+	}
+	for _, line := range slices.Backward(f.Signs.Log) {
+		if _, changes, isFormed := strings.Cut(line.Text, "was formed. Members"); isFormed {
+			return strings.TrimSpace(changes) == "" && f.Clock.Sub(line.At) <= view.JoinTime+f.Runtime.MoreTime()
+		}
+	}
+	return false
+}
+
 // canBeKilled reports whether the sudden end of corosync on a node takes no work down, and lets no watchdog expire.
 // The node checks corosync's own watchdog before the kill.
 func canBeKilled(n *view.Node) bool {

@@ -131,3 +131,30 @@ func TestANodeThatRunsUnderAnotherNameIsRestarted(t *testing.T) {
 		t.Errorf("start --wait would wait in vain: %v", err)
 	}
 }
+
+func TestAStrayWhoseStopCouldHangIsKilled(t *testing.T) {
+	for _, tt := range []struct{ dc, changes, want string }{
+		{"n3", " joined: 3", "stop n3"},
+		{"n3", "", "doctor --fix"},
+		{"", " joined: 3", "doctor --fix"},
+	} {
+		w := clustertest.WithPacemaker(t, 3, 3)
+		w.Trouble = nil
+		n3 := w.Machine("n3")
+		n3.Stop("pacemaker")
+		n3.Stop("corosync")
+		n3.SetFile(cluster.KeyPath, strings.Repeat("k", 256))
+		if err := errors.Join(n3.Start("corosync"), n3.Start("pacemaker")); err != nil {
+			t.Fatal(err)
+		}
+		w.Settle()
+		v := (*view.View)(w.ExaminedView(t))
+		f := v.Node("n3").Facts
+		f.Pacemaker = &crm.State{DC: tt.dc, Nodes: []crm.Node{{Name: "n3", ID: "3", Type: "member", Online: true}}}
+		f.Signs.Log = []cluster.LogLine{{At: f.Clock, Text: "[TOTEM ] A new membership (3.7f) was formed. Members" + tt.changes}}
+
+		if got, _ := repairOf(t, w, v); len(got) == 0 || got[0] != tt.want {
+			t.Errorf("%+v: got %q", tt, got)
+		}
+	}
+}
