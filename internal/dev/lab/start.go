@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"clusterctl/internal/dev/suite"
 )
 
 // testPrefix begins the names of the labs that Start makes.
@@ -52,7 +54,7 @@ func (l *Lab) keepJournals(ctx context.Context, t testing.TB) {
 			t.Logf("%s: save journal: %v", n.name, err)
 		}
 		lines := strings.SplitAfter(journal, "\n")
-		t.Logf("%s is %s; the end of its journal:\n%s", n.name, n.State(), strings.Join(lines[max(0, len(lines)-last):], ""))
+		t.Logf("%s is %s; %s\n%s", n.name, n.State(), suite.JournalHeading, strings.Join(lines[max(0, len(lines)-last):], ""))
 	}
 }
 

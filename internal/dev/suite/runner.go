@@ -25,13 +25,15 @@ type Runner struct {
 
 	mu     sync.Mutex
 	failed []string
+	recaps strings.Builder
 }
 
-// Run runs all tests, even if some fail. Its error names those.
+// Run runs all tests, even if some fail. It repeats the last messages of those, and its error names them.
 func (r *Runner) Run(ctx context.Context, tests []Test) error {
 	r.runAtOnce(ctx, labs, lists.Filter(tests, func(t Test) bool { return !t.IsAlone }))
 	r.runAtOnce(ctx, 1, lists.Filter(tests, func(t Test) bool { return t.IsAlone }))
 	if len(r.failed) > 0 {
+		fmt.Fprint(r.Out, r.recaps.String())
 		return fmt.Errorf("%d of %d tests failed: %s", len(r.failed), len(tests), strings.Join(r.failed, ", "))
 	}
 	return ctx.Err()
@@ -122,6 +124,7 @@ func (r *Runner) report(t Test, took time.Duration, output []byte, err error) {
 	line := fmt.Sprintf("%4.0fs  %v  (declared: %.0fs)", took.Seconds(), t, t.Duration.Seconds())
 	if err != nil {
 		r.failed = append(r.failed, t.Name)
+		r.recaps.WriteString(recap(string(output)))
 		fmt.Fprintf(r.Out, "FAIL %s: %v\n", line, err)
 		return
 	}

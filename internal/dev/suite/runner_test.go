@@ -59,6 +59,42 @@ func TestRunnerPassesOnlyWhatRanAsDeclared(t *testing.T) {
 	}
 }
 
+func TestTheLogEndsWithWhyATestFailed(t *testing.T) {
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("SUITE_TEST_OUTPUT", `=== RUN   TestA
+=== RUN   TestA/bad
+    a_test.go:1: an earlier error
+        with details
+=== RUN   TestA/good
+    a_test.go:2: a sibling
+=== NAME  TestA/bad
+    a_test.go:3: the last error
+        with its output
+    start.go:4: n1 is running; `+suite.JournalHeading+`
+        a login
+=== NAME  TestA/good
+    a_test.go:5: the sibling again
+--- FAIL: TestA (1s)
+    --- FAIL: TestA/bad (1s)
+    --- PASS: TestA/good (1s)`)
+	var out strings.Builder
+	runner := suite.Runner{Binaries: map[string]string{".": self}, Out: &out}
+	if err := runner.Run(t.Context(), []suite.Test{{Name: "TestA", Dir: "."}}); err == nil {
+		t.Fatal("TestA has passed")
+	}
+	const want = `TestA/bad:
+    a_test.go:1: an earlier error
+    a_test.go:3: the last error
+        with its output
+`
+	if !strings.HasSuffix(out.String(), want) {
+		t.Errorf("want the log to end with\n%sgot:\n%s", want, &out)
+	}
+}
+
 func TestOnlyAPassIsRememberedAndOnlyForItsTree(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
