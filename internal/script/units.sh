@@ -113,7 +113,8 @@ kill_corosync() {
   note_dependents corosync
   systemctl stop --no-block corosync # first, so that systemd restarts nothing
   for unit in pacemaker corosync-qdevice corosync; do
-    systemctl kill -s KILL "$unit" 2>/dev/null
+    # A Pacemaker that was stopped in maintenance mode has left its resources in the unit's control group.
+    ! is_unit_up "$unit" || systemctl kill -s KILL "$unit" 2>/dev/null
   done
   systemctl stop corosync || return
   systemctl reset-failed pacemaker corosync-qdevice corosync 2>/dev/null

@@ -110,7 +110,7 @@ func (c *RootCause) fixedByCommand(v *view.View, f fix) { c.fixedBy(f, f.command
 
 // FixKey identifies the fix of a cause across examinations. Several steps for one cause can have the command doctor --fix.
 func FixKey(c Cause) string {
-	return fmt.Sprintf("%s %d %s", c.Code, c.root.fix.verb, c.Command)
+	return fmt.Sprintf("%s %d %v %s", c.Code, c.root.fix.verb, c.root.fix.nodes, c.Command)
 }
 
 // PlanFix plans the fix of a cause that Diagnose found in v. nodes are the connected nodes

@@ -159,7 +159,7 @@ func (r *repairing) killHalfAdded() bool {
 	if len(running) == 0 {
 		return true
 	}
-	if slices.ContainsFunc(running, func(n *view.Node) bool { return n.Facts.Runtime.Quorum.Quorate || !canBeKilled(n) }) {
+	if slices.ContainsFunc(running, func(n *view.Node) bool { return n.Facts.Runtime.Quorum.Quorate || !canBeKilled(r.v, n) }) {
 		return false
 	}
 
@@ -184,11 +184,15 @@ func (r *repairing) stopStrays(ctx context.Context) bool {
 
 	// A clean stop waits for Pacemaker's election, which begins again with each membership.
 	mayHang := func(n *view.Node) bool {
-		return pacemaker.Runs(n.Facts) && (!pacemaker.HasJoined(n) || keepsReforming(n.Facts)) && canBeKilled(n)
+		return pacemaker.Runs(n.Facts) && (!pacemaker.HasJoined(n) || keepsReforming(n.Facts)) && canBeKilled(r.v, n)
 	}
 	stuck := view.NamesOf(lists.Filter(strays, mayHang))
 	if len(stuck) > 0 {
-		r.addKill("Kill the idle cluster services on "+problem.NamesOrCount(stuck)+", whose clean stop could hang, and repair the cluster", stuck)
+		sentence := "Kill the idle cluster services on " + problem.NamesOrCount(stuck) + ", whose clean stop could hang, and repair the cluster"
+		if sync := r.describeSync(); sync != "" { // the same command takes that step, so it is not listed
+			sentence += ". This will give " + sync
+		}
+		r.addKill(sentence, stuck)
 	}
 
 	names := lists.Without(view.NamesOf(strays), stuck)
@@ -260,9 +264,18 @@ func (c RootCause) asStep() howto.Remedy {
 	return howto.Join(howto.Of(items[:last]...), howto.Step(strings.TrimRight(items[last].Sentence, ".:"), c.command))
 }
 
-func (r *repairing) syncFiles(ctx context.Context) bool {
+// describeSync says which nodes get which files, or returns "" if all have the right ones.
+func (r *repairing) describeSync() string {
 	odd := lists.Filter(r.readNodes(), func(n *view.Node) bool { return !r.hasFilesOfSource(n) })
 	if len(odd) == 0 {
+		return ""
+	}
+	return problem.NamesOrCount(view.NamesOf(odd)) + " the files of " + r.source.Name + ". Those that are replaced are kept as .bak"
+}
+
+func (r *repairing) syncFiles(ctx context.Context) bool {
+	description := r.describeSync()
+	if description == "" {
 		return true
 	}
 
@@ -270,8 +283,7 @@ func (r *repairing) syncFiles(ctx context.Context) bool {
 	if i := slices.IndexFunc(r.causes, func(c RootCause) bool { return c.fix.verb == fixSync }); i >= 0 && r.causes[i].fix.from == "" {
 		sync.from = "" // the quorate partition decides
 	}
-	return r.addFix(ctx, "Give "+problem.NamesOrCount(view.NamesOf(odd))+" the files of "+r.source.Name+
-		". Those that are replaced are kept as .bak", sync)
+	return r.addFix(ctx, "Give "+description, sync)
 }
 
 // startNodes starts corosync, and what runs beside it, wherever any of that is stopped.

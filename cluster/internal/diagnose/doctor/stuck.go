@@ -92,7 +92,7 @@ func (d *diagnosis) findStuckNodes() {
 
 		c := d.add(rankHung, problem.CodeHung, n, howto.Step("Reset the node, because a clean stop would hang"),
 			"corosync is stuck in a membership that the other nodes have left").explaining(notThere...)
-		if canBeKilled(n) && !pacemaker.Runs(n.Facts) { // its CIB is stuck too, and may lack a resource
+		if canBeKilled(d.v, n) && !pacemaker.Runs(n.Facts) { // its CIB is stuck too, and may lack a resource
 			c.Remedy = howto.Step("Kill corosync on the node, and start it again")
 			c.fixedByCommand(d.v, fix{verb: fixKill, nodes: []string{n.Name}})
 		}
@@ -128,10 +128,11 @@ func keepsReforming(f *node.Facts) bool {
 
 // canBeKilled reports whether the sudden end of corosync on a node takes no work down, and lets no watchdog expire.
 // The node checks corosync's own watchdog before the kill.
-func canBeKilled(n *view.Node) bool {
+func canBeKilled(v *view.View, n *view.Node) bool {
 	f := n.Facts
 	hasWatchdog := f.Units["sbd"].Running() || f.PVE != nil && f.PVE.Watchdog
-	return len(f.Unread()) == 0 && !hasWatchdog && !f.DLM && !f.Units["dlm"].Running() && !mayRunResources(n)
+	isIdle := !mayRunResources(n) && !pacemaker.MayHaveUnlistedServices(v, n)
+	return len(f.Unread()) == 0 && !hasWatchdog && !f.DLM && !f.Units["dlm"].Running() && isIdle
 }
 
 // planKill plans the end of corosync on nodes for which canBeKilled is true.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/assess/status"
@@ -132,29 +133,80 @@ func TestANodeThatRunsUnderAnotherNameIsRestarted(t *testing.T) {
 	}
 }
 
-func TestAStrayWhoseStopCouldHangIsKilled(t *testing.T) {
-	for _, tt := range []struct{ dc, changes, want string }{
-		{"n3", " joined: 3", "stop n3"},
-		{"n3", "", "doctor --fix"},
-		{"", " joined: 3", "doctor --fix"},
-	} {
-		w := clustertest.WithPacemaker(t, 3, 3)
-		w.Trouble = nil
-		n3 := w.Machine("n3")
-		n3.Stop("pacemaker")
-		n3.Stop("corosync")
-		n3.SetFile(cluster.KeyPath, strings.Repeat("k", 256))
-		if err := errors.Join(n3.Start("corosync"), n3.Start("pacemaker")); err != nil {
-			t.Fatal(err)
-		}
-		w.Settle()
-		v := (*view.View)(w.ExaminedView(t))
-		f := v.Node("n3").Facts
-		f.Pacemaker = &crm.State{DC: tt.dc, Nodes: []crm.Node{{Name: "n3", ID: "3", Type: "member", Online: true}}}
-		f.Signs.Log = []cluster.LogLine{{At: f.Clock, Text: "[TOTEM ] A new membership (3.7f) was formed. Members" + tt.changes}}
+// strayWithOtherKey returns a cluster in which one node runs alone with an idle Pacemaker, and has just formed its membership again.
+func strayWithOtherKey(t *testing.T, id string) (*clustertest.World, *view.View) {
+	t.Helper()
+	w := clustertest.WithPacemaker(t, 3, 3)
+	w.Trouble = nil
+	name := "n" + id
+	stray := w.Machine(name)
+	stray.Stop("pacemaker")
+	stray.Stop("corosync")
+	stray.SetFile(cluster.KeyPath, strings.Repeat("k", 256))
+	if err := errors.Join(stray.Start("corosync"), stray.Start("pacemaker")); err != nil {
+		t.Fatal(err)
+	}
+	w.Settle()
+	v := (*view.View)(w.ExaminedView(t))
+	f := v.Node(name).Facts
+	f.Pacemaker = &crm.State{DC: name, Nodes: []crm.Node{{Name: name, ID: id, Type: "member", Online: true}}}
+	f.Signs.Log = []cluster.LogLine{{At: f.Clock, Text: "[TOTEM ] A new membership (3.7f) was formed. Members"}}
+	return w, v
+}
 
-		if got, _ := repairOf(t, w, v); len(got) == 0 || got[0] != tt.want {
-			t.Errorf("%+v: got %q", tt, got)
-		}
+// nextFix returns what doctor --fix would do first.
+func nextFix(t *testing.T, w *clustertest.World, v *view.View) (key string, kills bool) {
+	t.Helper()
+	noArbiter := func(context.Context, cluster.PlanNode) (*cluster.Arbiter, error) { return nil, errors.New("no route") }
+	causes := doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter)
+	next := doctor.ForOutput(doctor.PlanRepair(t.Context(), v, w.Nodes(), causes).Fixes(v, causes), nil)[0]
+	plan, err := doctor.PlanFix(t.Context(), &next, v, w.Nodes())
+	return doctor.FixKey(next), err == nil && plan.Steps[0].ID == "kill"
+}
+
+func TestAStrayIsKilledOnlyIfItIsIdleAndItsStopCouldHang(t *testing.T) {
+	db := crm.Resource{ID: "db", Agent: "ocf:heartbeat:pgsql", Role: "Stopped"}
+	for _, tt := range []struct {
+		name     string
+		change   func(stray, member *cluster.Facts)
+		isKilled bool
+	}{
+		{"it keeps forming memberships", func(_, _ *cluster.Facts) {}, true},
+		{"it has no DC", func(f, _ *cluster.Facts) { f.Pacemaker.DC, f.Signs.Log = "", nil }, true},
+		{"its membership has changed", func(f, _ *cluster.Facts) { f.Signs.Log[0].Text += " joined: 3" }, false},
+		{"its membership is old", func(f, _ *cluster.Facts) { f.Signs.Log[0].At = f.Clock.Add(-time.Hour) }, false},
+		{"it uses dlm", func(f, _ *cluster.Facts) { f.DLM = true }, false},
+		{"it runs sbd", func(f, _ *cluster.Facts) { f.Units["sbd"] = f.Units["corosync"] }, false},
+		{"it needs no quorum", func(f, _ *cluster.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, false},
+		{"the cluster is in maintenance", func(f, _ *cluster.Facts) { f.Pacemaker.Maintenance = true }, false},
+		{"the node is in maintenance", func(f, _ *cluster.Facts) { f.Pacemaker.Nodes[0].Maintenance = true }, false},
+		{"a resource is unmanaged", func(f, _ *cluster.Facts) { f.Pacemaker.Resources = []crm.Resource{db} }, false},
+		{"a member lists a resource on it", func(_, f *cluster.Facts) {
+			running := db
+			running.Role, running.Nodes, running.Managed = "Started", []string{"n3"}, true
+			f.Pacemaker = &crm.State{
+				DC: "n1", Resources: []crm.Resource{running},
+				Nodes: []crm.Node{{Name: "n1", ID: "1", Type: "member", Online: true}, {Name: "n3", ID: "3", Type: "member"}},
+			}
+		}, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w, v := strayWithOtherKey(t, "3")
+			tt.change(v.Node("n3").Facts, v.Node("n1").Facts)
+			if _, kills := nextFix(t, w, v); kills != tt.isKilled {
+				t.Errorf("killed: %t", kills)
+			}
+		})
+	}
+}
+
+// doctor --fix tries each key once, so a step that has the key of an earlier one would be left out.
+func TestTheStepsOfOneCauseHaveTheirOwnKeys(t *testing.T) {
+	w, v := strayWithOtherKey(t, "3")
+	killOfOne, _ := nextFix(t, w, v)
+
+	w, v = strayWithOtherKey(t, "2")
+	if killOfAnother, kills := nextFix(t, w, v); !kills || killOfAnother == killOfOne {
+		t.Errorf("the kills of two nodes have the keys %q and %q", killOfOne, killOfAnother)
 	}
 }
