@@ -38,6 +38,9 @@ func recap(output string) string {
 		failed = append(failed, match[1])
 	}
 	messages := parseMessages(output)
+	if len(failed) == 0 && len(messages) > 0 { // a timeout or a panic has ended the process
+		failed = []string{messages[len(messages)-1].test}
+	}
 
 	var text strings.Builder
 	for _, test := range failed {
