@@ -25,8 +25,9 @@ lost = sum(pool.read(f"object-{i}") != str(i).encode() for i in range(count))
 print(count, lost, longest)`
 
 // slowDisks makes an OSD take longer to start than Ceph waits for it, as the reboot of a real server may.
+// Ceph's 5 s begin when it notices that the OSD is down, which is late if a monitor restarts too.
 const slowDisks = `mkdir -p /etc/systemd/system/ceph-osd@.service.d
-printf '[Service]\nExecStartPre=/bin/sleep 15\n' >/etc/systemd/system/ceph-osd@.service.d/slow.conf; systemctl daemon-reload`
+printf '[Service]\nExecStartPre=/bin/sleep 30\n' >/etc/systemd/system/ceph-osd@.service.d/slow.conf; systemctl daemon-reload`
 
 // replaceOSDProgram does to the file what an update of the package does.
 const replaceOSDProgram = "cp -p /usr/bin/ceph-osd /usr/bin/ceph-osd.new; mv /usr/bin/ceph-osd.new /usr/bin/ceph-osd"
@@ -38,7 +39,7 @@ func (s cephSite) offerCephUpdate() {
 	}
 }
 
-//suite:workloads 290s
+//suite:workloads 350s
 func TestNodeWorkloadCephServesDuringAnUpgrade(t *testing.T) {
 	s := newCephSite(t)
 	s.offerCephUpdate()
