@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
 )
@@ -123,10 +124,11 @@ func (s *site) refusesTypo(file, line, message string) {
 
 func (s *site) omitsSettledFencingWarnings() {
 	for _, line := range []string{"add n3 --wait", "delnode n3 --keep-key"} {
-		r := s.shows(cli.ExitOK, strings.Fields(line)...)
-		if strings.Contains(r.err, "fence device") || strings.Contains(r.err, "fence race") {
-			s.t.Errorf("a needless warning: %v", r)
+		args := strings.Fields(line)
+		if warnings := s.plannedWarnings(args...); warnings.HasCode(problem.CodeLeftToDo, "n3") || warnings.HasCode(problem.CodeTwoNode, "") {
+			s.t.Errorf("%s: a needless warning: %v", line, warnings)
 		}
+		s.shows(cli.ExitOK, args...)
 	}
 }
 

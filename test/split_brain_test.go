@@ -135,16 +135,21 @@ func (s *site) refusesWith(code cluster.Code, args ...string) cluster.Problem {
 	return p
 }
 
-// plansWarning checks that the plan of a command has a warning.
-func (s *site) plansWarning(code cluster.Code, node string, args ...string) {
+func (s *site) plannedWarnings(args ...string) cluster.Problems {
 	s.t.Helper()
 	var document struct {
 		Plan struct{ Warnings cluster.Problems }
 	}
 	r := s.must(cli.ExitOK, append(args, "--dry-run", "-o", "json")...)
 	try(s, json.Unmarshal([]byte(r.out), &document))
-	if !document.Plan.Warnings.HasCode(code, node) {
-		s.t.Errorf("%v: want the warning %s: %v", args, code, r)
+	return document.Plan.Warnings
+}
+
+// plansWarning checks that the plan of a command has a warning.
+func (s *site) plansWarning(code cluster.Code, node string, args ...string) {
+	s.t.Helper()
+	if warnings := s.plannedWarnings(args...); !warnings.HasCode(code, node) {
+		s.t.Errorf("%v: want the warning %s: %v", args, code, warnings)
 	}
 }
 
