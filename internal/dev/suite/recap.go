@@ -31,8 +31,8 @@ type message struct {
 	lines []string
 }
 
-// recap returns the last messages of each failed test that has no failed subtest.
-func recap(output string) string {
+// summarizeFailures returns the last messages of each failed test that has no failed subtest.
+func summarizeFailures(output string) string {
 	var failed []string
 	for _, match := range failLine.FindAllStringSubmatch(output, -1) {
 		failed = append(failed, match[1])

@@ -124,7 +124,7 @@ func (r *Runner) report(t Test, took time.Duration, output []byte, err error) {
 	line := fmt.Sprintf("%4.0fs  %v  (declared: %.0fs)", took.Seconds(), t, t.Duration.Seconds())
 	if err != nil {
 		r.failed = append(r.failed, t.Name)
-		r.recaps.WriteString(recap(string(output)))
+		r.recaps.WriteString(summarizeFailures(string(output)))
 		fmt.Fprintf(r.Out, "FAIL %s: %v\n", line, err)
 		return
 	}
