@@ -134,6 +134,7 @@ func TestNodePVEMisleadingFaults(t *testing.T) {
 		if causes := s.causesOn("n1"); len(causes) == 0 || causes[0].Code != cluster.CodeFirewall || causes[0].Node != "n1" {
 			s.t.Errorf("got %+v", causes)
 		}
+		s.await("n1's pmxcfs is up to date", func() bool { return s.on("n1", pmxcfsIsUpToDate+"; echo $?") == "0\n" })
 		s.on("n1", "nft delete table inet own")
 		s.await("pvecm add has ended", func() bool { return s.on("n2", "systemctl is-active join || true") != "active\n" })
 	})

@@ -76,17 +76,19 @@ func (s pveSite) letLogIn(from string) string {
 	return address
 }
 
-// pvecmAdd makes a node join the cluster of n1 with Proxmox's own tool. Its link 0 is the lab's link 1.
+// pmxcfsIsUpToDate is a command that succeeds when a node may join.
 //
 // pvecm takes quorum from a single node, whose pmxcfs may then leave its group for some seconds. A node that joins meanwhile
-// finds an empty database, and replaces the cluster's CA. So its corosync starts only when n1's pmxcfs is up to date.
+// finds an empty database, and replaces the cluster's CA.
+const pmxcfsIsUpToDate = `journalctl -o cat -u pve-cluster | grep -E '^.dcdb. (crit|.*up to date)' | tail -n 1 | grep -q 'up to date'`
+
+// pvecmAdd makes a node join the cluster of n1 with Proxmox's own tool. Its link 0 is the lab's link 1.
+// Its corosync starts only when n1's pmxcfs is up to date.
 func (s pveSite) pvecmAdd(name string) {
 	s.t.Helper()
 	const dropIn = "/run/systemd/system/corosync.service.d/wait.conf"
 	member := s.letLogIn(name)
-	s.on("n1", `cat >/root/await-pmxcfs <<'EOF'
-until journalctl -o cat -u pve-cluster | grep -E '^.dcdb. (crit|.*up to date)' | tail -n 1 | grep -q 'up to date'; do sleep 0.2; done
-EOF`)
+	try(s.site, s.Node("n1").WriteFile("/root/await-pmxcfs", []byte("until "+pmxcfsIsUpToDate+"; do sleep 0.2; done\n"), 0o600))
 	s.on(name, fmt.Sprintf(`printf '[Service]\nExecStartPre=/usr/bin/ssh root@%s sh await-pmxcfs\n' | install -D -m 644 /dev/stdin %s
 systemctl daemon-reload`, member, dropIn))
 	s.on(name, fmt.Sprintf("pvecm add %s --use_ssh --link0 %s", member, s.Node(name).Addr(1)))
