@@ -42,9 +42,6 @@ func TestNodePVEHARules(t *testing.T) {
 		s.awaitHA("vm:100", "n1", "started")
 		s.awaitHA("vm:101", "n1", "started")
 		s.awaitHA("vm:102", "n1", "stopped")
-		s.on("n1", "echo 'ha: shutdown_policy=migrate' >>/etc/pve/datacenter.cfg")
-		s.run(cli.ExitOK, "ok-to-stop", "n1")
-		s.on("n1", ": >/etc/pve/datacenter.cfg")
 		s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n1"), "shutdown_policy=conditional", "vm:100 and vm:101", "drain n1")
 		s.on("n1", "systemd-run -q --on-active=1 --timer-property=AccuracySec=1 systemctl reboot")
 		s.awaitHA("vm:100", "n1", "freeze")
@@ -52,6 +49,13 @@ func TestNodePVEHARules(t *testing.T) {
 		if s.awaitCounting("n1", 100).boot == s.vms[100].boot {
 			s.t.Error("the VM has kept running")
 		}
+
+		// This comes after the reboot, because HA would go by the policy that it has read in its last round.
+		s.awaitHA("vm:101", "n1", "started")
+		s.awaitHA("vm:102", "n1", "stopped")
+		s.on("n1", "echo 'ha: shutdown_policy=migrate' >>/etc/pve/datacenter.cfg")
+		s.run(cli.ExitOK, "ok-to-stop", "n1")
+		s.on("n1", ": >/etc/pve/datacenter.cfg")
 	})
 	s.part("a guest inherits the rule of a stopped one, and guests outside HA count as load", func(s guestSite) {
 		s.on("n1", `set -e

@@ -39,6 +39,12 @@ func newGuestSite(t *testing.T, homes map[int]string, packages ...string) guestS
 	for id, name := range homes {
 		s.vms[id] = s.awaitCounting(name, id)
 	}
+
+	for _, name := range s.names() { // until then, no guest may move there
+		s.await("pvestatd reports the shared storage on "+name, func() bool {
+			return strings.Contains(s.on(name, "cat /etc/pve/.rrd"), "/"+name+"/"+sharedStorage+":")
+		})
+	}
 	return s
 }
 
@@ -165,6 +171,12 @@ func TestNodePVEMigrationsSurviveClusterctl(t *testing.T) {
 	resume, undo := []string{"op", "resume"}, []string{"op", "undo"}
 	random := rand.New(rand.NewPCG(1, 0))
 
+	// The kills must come before the end, so their times depend on how fast this machine migrates.
+	began := time.Now()
+	s.run(cli.ExitOK, append([]string{"--yes"}, drain...)...)
+	window := time.Since(began) * 6 / 10
+	s.run(cli.ExitOK, append([]string{"--yes"}, undrain...)...)
+
 	for _, round := range []struct {
 		name   string
 		killed [][]string // each continues the one before
@@ -179,7 +191,7 @@ func TestNodePVEMigrationsSurviveClusterctl(t *testing.T) {
 	} {
 		s.part(round.name, func(s guestSite) {
 			for _, args := range round.killed {
-				after := time.Duration(random.Int64N(int64(16*time.Second))) / time.Duration(len(round.killed))
+				after := time.Duration(random.Int64N(int64(window))) / time.Duration(len(round.killed))
 				pveSite{s.elsewhere()}.killWhileMigrating(after, append([]string{"--yes", "-H", "n2"}, args...)...)
 			}
 			pveSite{s.elsewhere()}.run(cli.ExitOK, append([]string{"--yes", "-H", "n3"}, round.then...)...)
