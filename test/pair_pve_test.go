@@ -216,6 +216,7 @@ func TestNodePVEPairLosesANode(t *testing.T) {
 		s.mentions(r, "this node holds the majority of votes but is unreachable", giveQuorum)
 		s.mentions(s.ctl("-H", "n2", "--yes", "op", "resume"), giveQuorum)
 		s.on("n2", giveQuorum)
+		s.awaitWritable("n2")
 		undo := s.ctl("-H", "n2", "--yes", "op", "undo")
 		s.t.Log(undo)
 		s.mentions(undo, "delnode --offline n1")
