@@ -152,7 +152,13 @@ func TestNodeAHalfAddedNode(t *testing.T) {
 	c.mentions(c.must(cli.ExitFailed, "stop", "--all", "--yes", "-o", "json"), string(problem.CodeUndelivered))
 	c.shows(cli.ExitBad, "doctor")
 	c.mentions(c.must(cli.ExitOK, "doctor", "--fix", "--dry-run", "-o", "json"), `"later"`)
+
+	// Like a resource that an earlier Pacemaker has left running, this process is in Pacemaker's control group.
+	leftOver := strings.TrimSpace(c.on("n4", `setsid sleep infinity >/dev/null 2>&1 &
+echo $! | tee "/sys/fs/cgroup$(systemctl show -P ControlGroup pacemaker)/cgroup.procs"`))
+	daemon := strings.TrimSpace(c.on("n4", "pidof pacemaker-execd"))
 	c.isFixed(problem.CodeHalfDone)
+	c.on("n4", "test -e /proc/"+leftOver+" && test ! -e /proc/"+daemon)
 	if now := c.on("n1", shop); now != before || c.status().Quorum.Nodes != 4 {
 		t.Errorf("the service was restarted (%s, then %s), or n4 has not joined", before, now)
 	}

@@ -55,8 +55,8 @@ confirm each one (use --yes in scripts). If a fix fails, earlier fixes are kept.
   - add reinstalled nodes back to the cluster
   - copy the cluster's corosync.conf and authkey to a node, and first stop that
     node if it is running without quorum
-  - kill the cluster services on a node that has neither quorum nor resources,
-    if a clean stop could hang
+  - kill the cluster services on a node that runs no resources, if a clean stop
+    could hang and no other node loses quorum
   - finish adding a node that only some members list
   - open corosync's ports in firewalld, ufw or nftables
   - correct the nodes' ring addresses in /etc/hosts

@@ -103,8 +103,17 @@ is_watchdog_armed() {
   is_unit_up sbd || [ -e /run/watchdog-mux.active ] || [[ $(readlink "/proc/${pid#*=}"/fd/*) == */dev/watchdog* ]]
 }
 
+# kill_pacemaker spares the other processes in the unit's control group. They are resources that an earlier Pacemaker
+# has left running, and that this one has not probed yet. The short names are those of Pacemaker 1.1.
+kill_pacemaker() {
+  local pid
+  systemctl kill --kill-who=main -s KILL pacemaker # first, so that it restarts nothing
+  for pid in $(pgrep -x 'pacemaker-.*|cib|stonithd|lrmd|attrd|pengine|crmd'); do
+    ! grep -q '/pacemaker\.service$' "/proc/$pid/cgroup" || kill -s KILL "$pid"
+  done
+}
+
 kill_corosync() {
-  local unit
   if is_watchdog_armed || is_unit_up dlm; then
     fail 'cannot kill corosync, because a watchdog or dlm depends on it; power the node off instead'
     return
@@ -112,10 +121,9 @@ kill_corosync() {
 
   note_dependents corosync
   systemctl stop --no-block corosync # first, so that systemd restarts nothing
-  for unit in pacemaker corosync-qdevice corosync; do
-    # A Pacemaker that was stopped in maintenance mode has left its resources in the unit's control group.
-    ! is_unit_up "$unit" || systemctl kill -s KILL "$unit" 2>/dev/null
-  done
+  kill_pacemaker 2>/dev/null
+  systemctl kill -s KILL corosync-qdevice 2>/dev/null
+  systemctl kill -s KILL corosync 2>/dev/null
   systemctl stop corosync || return
   systemctl reset-failed pacemaker corosync-qdevice corosync 2>/dev/null
   return 0

@@ -127,7 +127,7 @@ func (d *diagnosis) addSplittingEdit(u view.Unloaded, others []string) {
 
 // fixByKill replaces a clean stop, for which a Pacemaker that cannot join would wait in vain.
 func (d *diagnosis) fixByKill(c *RootCause, names []string) {
-	c.Remedy = howto.Step("Restore the cluster's corosync.conf on " + problem.AndList(names) + ", and reset the node. A clean stop would hang")
+	c.Remedy = howto.Step("Restore the cluster's corosync.conf on " + problem.AndList(names) + ", and reset the node. " + whyReset)
 	isSafe := !slices.ContainsFunc(names, func(name string) bool { return !canBeKilled(d.v, d.v.Node(name)) })
 	if isSafe && view.AfterStop(d.v, planKill(names, d.v)).IsQuorate() {
 		c.Remedy = howto.Step("Kill the cluster services on " + problem.AndList(names) + ", restore the cluster's file, and start them again")

@@ -100,7 +100,7 @@ type repairing struct {
 }
 
 // PlanRepair returns the repair of the causes that Investigate has found, and notes in each whether the repair covers it.
-// It never stops a node that has quorum or runs a resource.
+// It never stops a node that runs a resource, and one that has quorum only through fixByKill.
 func PlanRepair(ctx context.Context, v *view.View, nodes map[string]node.Node, causes []RootCause) Repair {
 	first := slices.IndexFunc(causes, RootCause.needsRepair)
 	if first < 0 {
@@ -196,11 +196,29 @@ func (r *repairing) stopStrays(ctx context.Context) bool {
 	}
 
 	names := lists.Without(view.NamesOf(strays), stuck)
+	if len(names) == 0 {
+		return true
+	}
 	why := ", which cannot join without a restart"
 	if r.restartsAll {
 		why = ", so that all nodes start together and none is fenced"
 	}
-	return len(names) == 0 || r.addFix(ctx, "Stop "+problem.NamesOrCount(names)+why, fix{verb: fixStop, nodes: names})
+	sentence, stop := "Stop "+problem.NamesOrCount(names)+why, fix{verb: fixStop, nodes: names}
+
+	unsettled := lists.Filter(names, func(name string) bool {
+		f := r.v.Node(name).Facts
+		return pacemaker.Runs(f) && keepsReforming(f)
+	})
+	if len(unsettled) == 0 {
+		return r.addFix(ctx, sentence, stop)
+	}
+
+	sentence += ". If the stop hangs, disconnect " + problem.NamesOrCount(unsettled) + " from the other nodes until it has finished"
+	if !r.addFix(ctx, sentence, stop) {
+		return false
+	}
+	r.steps[len(r.steps)-1].fix = fix{} // a person has to watch it
+	return true
 }
 
 // mayRunResources is true even without quorum, if no-quorum-policy is ignore or freeze.

@@ -15,6 +15,8 @@ import (
 
 // This file is about nodes on which corosync cannot complete a membership. A clean stop needs messages, so it would hang.
 
+const whyReset = "That ends any services that still run there, but a clean stop would hang"
+
 // findHalfAdded turns an incomplete addition into the one cause of its symptoms, which the rules before it have found.
 // The remedy is for the admin, in case no repair can be planned.
 func (d *diagnosis) findHalfAdded() {
@@ -90,7 +92,7 @@ func (d *diagnosis) findStuckNodes() {
 			continue
 		}
 
-		c := d.add(rankHung, problem.CodeHung, n, howto.Step("Reset the node, because a clean stop would hang"),
+		c := d.add(rankHung, problem.CodeHung, n, howto.Step("Reset the node. "+whyReset),
 			"corosync is stuck in a membership that the other nodes have left").explaining(notThere...)
 		if canBeKilled(d.v, n) && !pacemaker.Runs(n.Facts) { // its CIB is stuck too, and may lack a resource
 			c.Remedy = howto.Step("Kill corosync on the node, and start it again")

@@ -26,23 +26,16 @@ func ServicesOn(n *view.Node) []string {
 	return resourcesOn(n, func(crm.Resource) bool { return true })
 }
 
-// MayHaveUnlistedServices reports whether resources may run on a node, or start there at any moment, although its own
-// Pacemaker lists none. A Pacemaker that has not joined has not probed what an earlier one has left running.
+// MayHaveUnlistedServices reports whether Pacemaker may be in charge of resources on a node, or start some at any moment,
+// although it lists none. It is not asked while it shuts down, and has not probed anything before it has joined.
 func MayHaveUnlistedServices(v *view.View, n *view.Node) bool {
 	own := n.Facts.Pacemaker
 	if own == nil || n.Conf == nil {
-		return Runs(n.Facts)
+		return Runs(n.Facts) || n.Facts.Units["pacemaker"].Active == "deactivating"
 	}
 
-	isLeftAlone := func(r crm.Resource) bool { return !r.IsFenceDevice() && isUnmanaged(r) }
-	if own.ActsWithoutQuorum || own.Maintenance || own.Member(n.Conf.ID).Maintenance || slices.ContainsFunc(own.Resources, isLeftAlone) {
-		return true
-	}
-	return slices.ContainsFunc(v.ReachedFacts(), func(peer *node.Facts) bool {
-		return peer.Pacemaker != nil && slices.ContainsFunc(peer.Pacemaker.Resources, func(r crm.Resource) bool {
-			return !r.IsFenceDevice() && r.RunsOn(peer.Pacemaker.Member(n.Conf.ID).Name)
-		})
-	})
+	remembersServices := func(peer *node.Facts) bool { return len(ServicesOn(&view.Node{Conf: n.Conf, Facts: peer})) > 0 }
+	return own.ActsWithoutQuorum || slices.ContainsFunc(v.ReachedFacts(), remembersServices)
 }
 
 func isUnmanaged(r crm.Resource) bool { return !r.Managed }

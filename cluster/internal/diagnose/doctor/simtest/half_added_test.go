@@ -34,6 +34,23 @@ func TestANodeIsNotAddedAgainIfTheShorterFileIsNewer(t *testing.T) {
 	}
 }
 
+// Nothing tells which resources a Pacemaker still has while it shuts down.
+func TestANodeIsNotKilledWhilePacemakerShutsDown(t *testing.T) {
+	for state, wantKill := range map[string]bool{"inactive": true, "deactivating": false} {
+		w := halfAdded(t)
+		if err := w.Machine("n4").Start("corosync"); err != nil {
+			t.Fatal(err)
+		}
+		w.Settle()
+		v := (*view.View)(w.ExaminedView(t))
+		v.Node("n4").Facts.Units["pacemaker"] = node.Unit{Loaded: true, Active: state}
+
+		if _, step := nextFix(t, w, v); (step == "kill") != wantKill {
+			t.Errorf("Pacemaker is %s, and the first step is %q", state, step)
+		}
+	}
+}
+
 // halfAdded returns three nodes of which only n1 lists n4. That has the files of n1.
 func halfAdded(t *testing.T) *clustertest.World {
 	w := clustertest.Running(t, 3, 4, nil)

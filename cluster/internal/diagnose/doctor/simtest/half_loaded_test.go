@@ -20,10 +20,13 @@ import (
 	"clusterctl/quorum"
 )
 
+func noArbiter(context.Context, cluster.PlanNode) (*cluster.Arbiter, error) {
+	return nil, errors.New("no route")
+}
+
 // repairOf returns the commands of the repair, without its alternatives, and the code of the first cause.
 func repairOf(t *testing.T, w *clustertest.World, v *view.View) (commands []string, first problem.Code) {
 	t.Helper()
-	noArbiter := func(context.Context, cluster.PlanNode) (*cluster.Arbiter, error) { return nil, errors.New("no route") }
 	causes := doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter)
 	t.Log(clustertest.Describe(doctor.ForOutput(causes, nil)))
 	repair := doctor.PlanRepair(t.Context(), v, w.Nodes(), causes).Steps()
@@ -154,33 +157,35 @@ func strayWithOtherKey(t *testing.T, id string) (*clustertest.World, *view.View)
 	return w, v
 }
 
-// nextFix returns what doctor --fix would do first.
-func nextFix(t *testing.T, w *clustertest.World, v *view.View) (key string, kills bool) {
+// nextFix returns what doctor --fix would do first, and the id of its first step. Both are empty if it does nothing.
+func nextFix(t *testing.T, w *clustertest.World, v *view.View) (key, step string) {
 	t.Helper()
-	noArbiter := func(context.Context, cluster.PlanNode) (*cluster.Arbiter, error) { return nil, errors.New("no route") }
 	causes := doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter)
-	next := doctor.ForOutput(doctor.PlanRepair(t.Context(), v, w.Nodes(), causes).Fixes(v, causes), nil)[0]
-	plan, err := doctor.PlanFix(t.Context(), &next, v, w.Nodes())
-	return doctor.FixKey(next), err == nil && plan.Steps[0].ID == "kill"
+	for _, next := range doctor.ForOutput(doctor.PlanRepair(t.Context(), v, w.Nodes(), causes).Fixes(v, causes), nil) {
+		if plan, err := doctor.PlanFix(t.Context(), &next, v, w.Nodes()); err == nil && len(plan.Steps) > 0 {
+			return doctor.FixKey(next), plan.Steps[0].ID
+		}
+	}
+	return "", ""
 }
 
 func TestAStrayIsKilledOnlyIfItIsIdleAndItsStopCouldHang(t *testing.T) {
+	const killed, stopped, getsKey, leftToAPerson = "kill", "pacemaker", "key", "" // the ids of first steps
 	db := crm.Resource{ID: "db", Agent: "ocf:heartbeat:pgsql", Role: "Stopped"}
 	for _, tt := range []struct {
-		name     string
-		change   func(stray, member *cluster.Facts)
-		isKilled bool
+		name   string
+		change func(stray, member *cluster.Facts)
+		want   string
 	}{
-		{"it keeps forming memberships", func(_, _ *cluster.Facts) {}, true},
-		{"it has no DC", func(f, _ *cluster.Facts) { f.Pacemaker.DC, f.Signs.Log = "", nil }, true},
-		{"its membership has changed", func(f, _ *cluster.Facts) { f.Signs.Log[0].Text += " joined: 3" }, false},
-		{"its membership is old", func(f, _ *cluster.Facts) { f.Signs.Log[0].At = f.Clock.Add(-time.Hour) }, false},
-		{"it uses dlm", func(f, _ *cluster.Facts) { f.DLM = true }, false},
-		{"it runs sbd", func(f, _ *cluster.Facts) { f.Units["sbd"] = f.Units["corosync"] }, false},
-		{"it needs no quorum", func(f, _ *cluster.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, false},
-		{"the cluster is in maintenance", func(f, _ *cluster.Facts) { f.Pacemaker.Maintenance = true }, false},
-		{"the node is in maintenance", func(f, _ *cluster.Facts) { f.Pacemaker.Nodes[0].Maintenance = true }, false},
-		{"a resource is unmanaged", func(f, _ *cluster.Facts) { f.Pacemaker.Resources = []crm.Resource{db} }, false},
+		{"it keeps forming memberships", func(_, _ *cluster.Facts) {}, killed},
+		{"it has no DC", func(f, _ *cluster.Facts) { f.Pacemaker.DC, f.Signs.Log = "", nil }, killed},
+		{"the cluster is in maintenance", func(f, _ *cluster.Facts) { f.Pacemaker.Maintenance = true }, killed},
+		{"a resource is unmanaged", func(f, _ *cluster.Facts) { f.Pacemaker.Resources = []crm.Resource{db} }, killed},
+		{"its membership has changed", func(f, _ *cluster.Facts) { f.Signs.Log[0].Text += " joined: 3" }, stopped},
+		{"its membership is old", func(f, _ *cluster.Facts) { f.Signs.Log[0].At = f.Clock.Add(-time.Hour) }, stopped},
+		{"it uses dlm", func(f, _ *cluster.Facts) { f.DLM = true }, getsKey},
+		{"it runs sbd", func(f, _ *cluster.Facts) { f.Units["sbd"] = f.Units["corosync"] }, leftToAPerson},
+		{"it needs no quorum", func(f, _ *cluster.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, leftToAPerson},
 		{"a member lists a resource on it", func(_, f *cluster.Facts) {
 			running := db
 			running.Role, running.Nodes, running.Managed = "Started", []string{"n3"}, true
@@ -188,13 +193,16 @@ func TestAStrayIsKilledOnlyIfItIsIdleAndItsStopCouldHang(t *testing.T) {
 				DC: "n1", Resources: []crm.Resource{running},
 				Nodes: []crm.Node{{Name: "n1", ID: "1", Type: "member", Online: true}, {Name: "n3", ID: "3", Type: "member"}},
 			}
-		}, false},
+		}, leftToAPerson},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w, v := strayWithOtherKey(t, "3")
 			tt.change(v.Node("n3").Facts, v.Node("n1").Facts)
-			if _, kills := nextFix(t, w, v); kills != tt.isKilled {
-				t.Errorf("killed: %t", kills)
+			if _, step := nextFix(t, w, v); step != tt.want {
+				t.Errorf("the first step is %q, want %q", step, tt.want)
+			}
+			if commands, _ := repairOf(t, w, v); tt.want == leftToAPerson && !slices.Contains(commands, "stop n3") {
+				t.Errorf("the repair is %q", commands)
 			}
 		})
 	}
@@ -206,7 +214,7 @@ func TestTheStepsOfOneCauseHaveTheirOwnKeys(t *testing.T) {
 	killOfOne, _ := nextFix(t, w, v)
 
 	w, v = strayWithOtherKey(t, "2")
-	if killOfAnother, kills := nextFix(t, w, v); !kills || killOfAnother == killOfOne {
+	if killOfAnother, step := nextFix(t, w, v); step != "kill" || killOfAnother == killOfOne {
 		t.Errorf("the kills of two nodes have the keys %q and %q", killOfOne, killOfAnother)
 	}
 }
