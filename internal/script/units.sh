@@ -106,10 +106,15 @@ is_watchdog_armed() {
 # kill_pacemaker spares the other processes in the unit's control group. They are resources that an earlier Pacemaker
 # has left running, and that this one has not probed yet. The short names are those of Pacemaker 1.1.
 kill_pacemaker() {
-  local pid
+  local process program
   systemctl kill --kill-who=main -s KILL pacemaker # first, so that it restarts nothing
-  for pid in $(pgrep -x 'pacemaker-.*|cib|stonithd|lrmd|attrd|pengine|crmd'); do
-    ! grep -q '/pacemaker\.service$' "/proc/$pid/cgroup" || kill -s KILL "$pid"
+  for process in /proc/[0-9]*; do
+    read -r program <"$process/comm" || continue
+    case $program in
+    pacemaker-* | cib | stonithd | lrmd | attrd | pengine | crmd)
+      ! grep -q '/pacemaker\.service$' "$process/cgroup" || kill -s KILL "${process#/proc/}"
+      ;;
+    esac
   done
 }
 

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
 )
 
 // This file plans the repair. It does not string the causes' remedies together, because each of those is meant for the cluster
@@ -187,37 +188,39 @@ func (r *repairing) stopStrays(ctx context.Context) bool {
 		return pacemaker.Runs(n.Facts) && (!pacemaker.HasJoined(n) || keepsReforming(n.Facts)) && canBeKilled(r.v, n)
 	}
 	stuck := view.NamesOf(lists.Filter(strays, mayHang))
+	names := lists.Without(view.NamesOf(strays), stuck)
+	unsettled := lists.Filter(names, func(name string) bool {
+		f := r.v.Node(name).Facts
+		return (pacemaker.Runs(f) || pacemaker.IsStopping(f)) && keepsReforming(f)
+	})
+
 	if len(stuck) > 0 {
-		sentence := "Kill the idle cluster services on " + problem.NamesOrCount(stuck) + ", whose clean stop could hang, and repair the cluster"
-		if sync := r.describeSync(); sync != "" { // the same command takes that step, so it is not listed
-			sentence += ". This will give " + sync
+		sentence := "Kill the idle cluster services on " + problem.NamesOrCount(stuck) + ", whose clean stop could hang"
+		if len(unsettled) == 0 { // the same command takes the later steps, so they are not listed
+			sentence += ", and repair the cluster" + text.OrNothing(". This will give ", r.describeSync())
 		}
 		r.addKill(sentence, stuck)
 	}
+	return len(names) == 0 || r.addStop(ctx, names, unsettled)
+}
 
-	names := lists.Without(view.NamesOf(strays), stuck)
-	if len(names) == 0 {
-		return true
-	}
+// addStop adds the clean stop of strays. If some of them are unsettled, it may hang, and is left to a person.
+func (r *repairing) addStop(ctx context.Context, names, unsettled []string) bool {
 	why := ", which cannot join without a restart"
 	if r.restartsAll {
 		why = ", so that all nodes start together and none is fenced"
 	}
 	sentence, stop := "Stop "+problem.NamesOrCount(names)+why, fix{verb: fixStop, nodes: names}
-
-	unsettled := lists.Filter(names, func(name string) bool {
-		f := r.v.Node(name).Facts
-		return pacemaker.Runs(f) && keepsReforming(f)
-	})
 	if len(unsettled) == 0 {
 		return r.addFix(ctx, sentence, stop)
 	}
 
-	sentence += ". If the stop hangs, disconnect " + problem.NamesOrCount(unsettled) + " from the other nodes until it has finished"
+	sentence += ". If the stop hangs, block corosync's ports on " + problem.NamesOrCount(unsettled) +
+		" until it has finished, but leave SSH and storage connected"
 	if !r.addFix(ctx, sentence, stop) {
 		return false
 	}
-	r.steps[len(r.steps)-1].fix = fix{} // a person has to watch it
+	r.steps[len(r.steps)-1].fix = fix{}
 	return true
 }
 

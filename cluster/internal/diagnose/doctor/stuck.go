@@ -51,7 +51,7 @@ func howToFinishAddition(added, source *view.Node, stallsRing bool) howto.Remedy
 	sync := howto.Step("Give all members the file that lists "+added.Name, howto.Tool("conf", "sync", "--from", source.Name))
 	switch {
 	case stallsRing:
-		return howto.Join(howto.Step("Power off "+added.Name+", because a clean stop would hang"), sync,
+		return howto.Join(howto.Step("Power off "+added.Name+". "+whyReset), sync,
 			howto.Step("Power it on again, and see what is left", howto.Tool("doctor")))
 	case view.IsActive(added):
 		return howto.Join(howto.Step("Stop the new node", howto.Tool("stop", added.Name)), sync,

@@ -27,11 +27,11 @@ func ServicesOn(n *view.Node) []string {
 }
 
 // MayHaveUnlistedServices reports whether Pacemaker may be in charge of resources on a node, or start some at any moment,
-// although it lists none. It is not asked while it shuts down, and has not probed anything before it has joined.
+// although it lists none. A Pacemaker that has not joined has not probed what an earlier one has left running.
 func MayHaveUnlistedServices(v *view.View, n *view.Node) bool {
 	own := n.Facts.Pacemaker
 	if own == nil || n.Conf == nil {
-		return Runs(n.Facts) || n.Facts.Units["pacemaker"].Active == "deactivating"
+		return Runs(n.Facts) || IsStopping(n.Facts)
 	}
 
 	remembersServices := func(peer *node.Facts) bool { return len(ServicesOn(&view.Node{Conf: n.Conf, Facts: peer})) > 0 }

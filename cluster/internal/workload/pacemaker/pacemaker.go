@@ -16,6 +16,9 @@ import (
 // Runs reports whether Pacemaker runs on a machine.
 func Runs(f *node.Facts) bool { return f.Units["pacemaker"].Running() }
 
+// IsStopping reports whether Pacemaker is shutting down on a node. It is not asked for its status then.
+func IsStopping(f *node.Facts) bool { return f.Units["pacemaker"].Active == "deactivating" }
+
 // RunningOn returns those of the nodes on which pacemaker runs.
 func RunningOn(v *view.View, nodes []string) []string {
 	return lists.Filter(nodes, func(name string) bool { return Runs(v.Node(name).Facts) })

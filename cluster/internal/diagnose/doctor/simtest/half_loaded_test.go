@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/diagnose/doctor"
 	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/quorum"
@@ -186,6 +187,9 @@ func TestAStrayIsKilledOnlyIfItIsIdleAndItsStopCouldHang(t *testing.T) {
 		{"it uses dlm", func(f, _ *cluster.Facts) { f.DLM = true }, getsKey},
 		{"it runs sbd", func(f, _ *cluster.Facts) { f.Units["sbd"] = f.Units["corosync"] }, leftToAPerson},
 		{"it needs no quorum", func(f, _ *cluster.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, leftToAPerson},
+		{"its Pacemaker is shutting down", func(f, _ *cluster.Facts) {
+			f.Pacemaker, f.Units["pacemaker"] = nil, node.Unit{Loaded: true, Active: "deactivating"}
+		}, leftToAPerson},
 		{"a member lists a resource on it", func(_, f *cluster.Facts) {
 			running := db
 			running.Role, running.Nodes, running.Managed = "Started", []string{"n3"}, true
