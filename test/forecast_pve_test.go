@@ -110,11 +110,19 @@ echo hookscript: shared:snippets/hook >>`+file)
 		s.awaitStarts("n1", 2)
 	})
 	s.part("a reboot waits for a migration to its node", func(s guestSite) {
+		const task = "task qmigrate 100 is still running"
+		s.on("n1", `cat >/mnt/shared/snippets/hook <<'END'
+#!/bin/sh
+while [ "$2" = post-start ] && [ -e /run/hold ]; do sleep 0.2; done
+END
+echo hookscript: shared:snippets/hook >>`+file)
+		s.on("n3", "touch /run/hold")
 		s.on("n1", "systemd-run -q qm migrate 100 n3 --online --with-local-disks")
-		s.await("the task", func() bool {
-			return strings.Contains(s.ctl("ok-to-stop", "n3").out, "task qmigrate 100 is still running")
-		})
-		s.mentions(s.run(cli.ExitPartial, "--yes", "reboot", "n3"), "task qmigrate 100 is still running", "vm:100")
+		s.await("the task", func() bool { return strings.Contains(s.ctl("ok-to-stop", "n3").out, task) })
+
+		reboot := s.awaitMessage(task, "--yes", "reboot", "n3")
+		s.on("n3", "rm /run/hold")
+		reboot.wantEnd(s.t, cli.ExitPartial, "vm:100")
 		s.run(cli.ExitOK, "--yes", "op", "undo")
 		s.keptRunning("n3", s.vms[100])
 		s.on("n3", "qm migrate 100 n1 --online --with-local-disks")

@@ -172,8 +172,9 @@ func TestNodePVEMigrationsSurviveClusterctl(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 
 	// The kills must come before the end, so their times depend on how fast this machine migrates.
+	trial := s.awaitMessage("set up guest tracking", append([]string{"--yes"}, drain...)...)
 	began := time.Now()
-	s.run(cli.ExitOK, append([]string{"--yes"}, drain...)...)
+	trial.wantEnd(t, cli.ExitOK, "migrate guests away")
 	window := time.Since(began) * 6 / 10
 	s.run(cli.ExitOK, append([]string{"--yes"}, undrain...)...)
 

@@ -86,6 +86,23 @@ func (s *site) awaitWaiting(forWhom string, cmd *exec.Cmd) waitingRun {
 	return waitingRun{cmd, messages}
 }
 
+// awaitMessage starts clusterctl, and returns when it has printed a text.
+func (s *site) awaitMessage(text string, args ...string) waitingRun {
+	s.t.Helper()
+	cmd := s.command(s.t.Context(), args...)
+	pipe, err := cmd.StderrPipe()
+	try(s, err, cmd.Start())
+
+	messages := bufio.NewReader(pipe)
+	for said := ""; !strings.Contains(said, text); {
+		line, err := messages.ReadString('\n')
+		if said += line; err != nil {
+			s.t.Fatalf("%v has ended without %q:\n%s", args, text, said)
+		}
+	}
+	return waitingRun{cmd, messages}
+}
+
 func (w waitingRun) wantEnd(t *testing.T, code int, text string) {
 	t.Helper()
 	said, _ := io.ReadAll(w.messages)
