@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/cli"
 )
 
 // This file lists the ways in which a drawn case breaks its cluster. They come from the procedures of other tools, from the
@@ -111,7 +113,7 @@ func damagedFiles() []breakage {
 		}},
 		{name: "a stale address in /etc/hosts", codes: "names-differ", fits: withNames, isLatent: true, plant: func(c *drawnCase) {
 			c.on(c.victim, "sed -i s/"+c.Node(c.others()[0]).Addr(0).String()+"/10.99.10.78/ /etc/hosts")
-		}},
+		}, person: restartAllIfAdvised},
 		{name: "no certificates of the device", codes: "quorum-device device-silent certificate", fits: withDevice, isLatent: true,
 			plant: onVictims("rm -r /etc/corosync/qdevice/net/nssdb")},
 		{name: "a reinstalled arbiter", codes: "quorum-device device-silent certificate", fits: withDevice,
@@ -134,5 +136,14 @@ func packetFilters() []breakage {
 		{name: "nftables for incoming packets", codes: "firewall", fits: anyCluster, plant: onVictims(nftRule("input", "udp dport 5405 drop"))},
 		{name: "nftables for outgoing packets", codes: "firewall", fits: anyCluster, plant: onVictims(nftRule("output", "meta l4proto udp oifname link0 drop"))},
 		{name: "nftables for large packets", codes: "firewall mtu", fits: withUDPU, plant: onVictim(nftRule("input", "udp length > 1000 drop"))},
+	}
+}
+
+// restartAllIfAdvised is needed if the ring has kept the victim and left out a healthy node. Only a person decides to stop
+// a whole cluster.
+func restartAllIfAdvised(c *drawnCase) {
+	if strings.Contains(c.ctl("doctor").out, "stop --all") {
+		c.must(cli.ExitOK, "stop", "--all", "--yes")
+		c.must(cli.ExitOK, "start", "--all", "--yes")
 	}
 }

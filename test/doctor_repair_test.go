@@ -90,6 +90,25 @@ func TestNodeRingNamesOnLoopback(t *testing.T) {
 	c.isFixed(problem.CodeLoopback)
 }
 
+// The node that has a wrong address for n1 is needed for quorum, so it cannot be restarted alone.
+//
+//suite:containers 100s
+func TestNodeAStaleAddressKeepsAHealthyNodeOut(t *testing.T) {
+	t.Parallel()
+	c := &drawnCase{drawnCluster: drawnCluster{workload: pacemakerWorkload, suite: "trixie", size: 3, usesNames: true}, victim: "n3"}
+	c.breakage = breakageNamed("a stale address in /etc/hosts")
+	c.build(t)
+
+	c.on("n1", "systemctl stop pacemaker corosync")
+	c.on("n3", "systemctl stop pacemaker corosync")
+	c.breakage.plant(c)
+	c.on("n3", "systemctl start pacemaker")
+	c.await("n2 and n3 serve the client", c.isServed)
+	c.on("n1", "systemctl start pacemaker")
+	c.await("n1 has elected itself", func() bool { return c.succeeds("n1", "crm_mon -1 | grep -q 'DC: n1 .*WITHOUT quorum'") })
+	c.followDoctor()
+}
+
 // The printed commands take a separated node out of the constraints and fence devices.
 //
 //suite:containers 75s

@@ -81,21 +81,22 @@ func (d *diagnosis) findStaleLookups() {
 	})
 }
 
-// howToResolveAgain restarts a node with quorum only if its peers reach the unmet nodes, which can then take its place.
+// howToResolveAgain restarts a node, or the whole cluster if the others have no quorum without that node. If the peers
+// of a node with quorum do not reach the unmet nodes either, the network may be at fault instead.
 func (d *diagnosis) howToResolveAgain(n *view.Node, unmet []*view.Node) howto.Remedy {
-	start := howto.Tool("start", n.Name)
-	if !n.Facts.Runtime.Quorum.Quorate {
-		return howto.Step("Restart corosync on the node", howto.Tool("stop", n.Name), start)
+	what, target := "corosync on the node", n.Name
+	if _, err := planner.Stop(planner.ServiceSpec{Nodes: []string{n.Name}}, d.v); problem.ProblemsOf(err).HasCode(problem.CodeQuorum, "") {
+		what, target = "the whole cluster, because it has no quorum without this node. That stops all services", "--all"
 	}
+	stop, start := howto.Tool("stop", target), howto.Tool("start", target)
 
 	missesOne := func(peer *view.Node) bool {
 		stateTo := node.LinkStates(peer.Facts.Runtime, 0)
 		return peer != n && slices.ContainsFunc(unmet, func(u *view.Node) bool { return stateTo(u.Conf.ID) != quorum.Connected })
 	}
-	stop := howto.Tool("stop", n.Name, "--force")
-	if seen := d.v.PartitionOf(n).Seen; len(seen) == 1 || slices.ContainsFunc(seen, missesOne) {
-		return howto.Join(howto.Step("Test the network first", howto.Tool("check")),
-			howto.If("If it works, restart corosync on the node, which may stop services", stop, start))
+	seen := d.v.PartitionOf(n).Seen
+	if n.Facts.Runtime.Quorum.Quorate && (len(seen) == 1 || slices.ContainsFunc(seen, missesOne)) {
+		return howto.Join(howto.Step("Test the network first", howto.Tool("check")), howto.If("If it works, restart "+what, stop, start))
 	}
-	return howto.Step("Restart corosync on the node. Services may stop until the other nodes have regained quorum", stop, start)
+	return howto.Step("Restart "+what, stop, start)
 }
