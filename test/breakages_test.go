@@ -3,11 +3,10 @@
 package test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
-
-	"clusterctl/internal/cli"
 )
 
 // This file lists the ways in which a drawn case breaks its cluster. They come from the procedures of other tools, from the
@@ -142,8 +141,18 @@ func packetFilters() []breakage {
 // restartAllIfAdvised is needed if the ring has kept the victim and left out a healthy node. Only a person decides to stop
 // a whole cluster.
 func restartAllIfAdvised(c *drawnCase) {
-	if strings.Contains(c.ctl("doctor").out, "stop --all") {
-		c.must(cli.ExitOK, "stop", "--all", "--yes")
-		c.must(cli.ExitOK, "start", "--all", "--yes")
+	for _, step := range c.diagnose().Repair {
+		if !slices.ContainsFunc(step.Commands, func(command printedCommand) bool { return slices.Contains(command.Args, "--all") }) {
+			continue
+		}
+
+		for _, command := range step.Commands { // runAll would count the outage as harm
+			ctx, cancel := context.WithTimeout(c.t.Context(), slowestCommand)
+			output, err := c.tryPrinted(ctx, command)
+			cancel()
+			if err != nil {
+				c.t.Fatalf("failed command: %v\n%s", err, output)
+			}
+		}
 	}
 }

@@ -84,11 +84,13 @@ func (d *diagnosis) findStaleLookups() {
 // howToResolveAgain restarts a node, or the whole cluster if the others have no quorum without that node. If the peers
 // of a node with quorum do not reach the unmet nodes either, the network may be at fault instead.
 func (d *diagnosis) howToResolveAgain(n *view.Node, unmet []*view.Node) howto.Remedy {
-	what, target := "corosync on the node", n.Name
+	what, restart := "corosync on the node", []howto.Command{howto.Tool("stop", n.Name), howto.Tool("start", n.Name)}
 	if _, err := planner.Stop(planner.ServiceSpec{Nodes: []string{n.Name}}, d.v); problem.ProblemsOf(err).HasCode(problem.CodeQuorum, "") {
-		what, target = "the whole cluster, because it has no quorum without this node. That stops all services", "--all"
+		// As long as the unmet nodes try to join, the ring forms again and again, and Pacemaker cannot stop.
+		stopUnmet := howto.Tool(append([]string{"stop"}, view.NamesOf(unmet)...)...)
+		what = "the whole cluster, because it has no quorum without this node. That stops all services"
+		restart = []howto.Command{stopUnmet, howto.Tool("stop", "--all"), howto.Tool("start", "--all")}
 	}
-	stop, start := howto.Tool("stop", target), howto.Tool("start", target)
 
 	missesOne := func(peer *view.Node) bool {
 		stateTo := node.LinkStates(peer.Facts.Runtime, 0)
@@ -96,7 +98,7 @@ func (d *diagnosis) howToResolveAgain(n *view.Node, unmet []*view.Node) howto.Re
 	}
 	seen := d.v.PartitionOf(n).Seen
 	if n.Facts.Runtime.Quorum.Quorate && (len(seen) == 1 || slices.ContainsFunc(seen, missesOne)) {
-		return howto.Join(howto.Step("Test the network first", howto.Tool("check")), howto.If("If it works, restart "+what, stop, start))
+		return howto.Join(howto.Step("Test the network first", howto.Tool("check")), howto.If("If it works, restart "+what, restart...))
 	}
-	return howto.Step("Restart "+what, stop, start)
+	return howto.Step("Restart "+what, restart...)
 }
