@@ -165,6 +165,9 @@ func (u Unit) Running() bool {
 	return u.Active == "active" || u.Active == "activating" || u.Active == "reloading"
 }
 
+// Stopping reports whether the unit was told to stop, and has not finished yet.
+func (u Unit) Stopping() bool { return u.Active == "deactivating" }
+
 // MayRunCorosync reports whether corosync runs, or may be started again at any moment.
 // corosync-qdevice fails when corosync ends. systemd then restarts it, and corosync with it.
 func (f *Facts) MayRunCorosync() bool {

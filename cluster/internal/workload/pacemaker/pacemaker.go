@@ -17,7 +17,7 @@ import (
 func Runs(f *node.Facts) bool { return f.Units["pacemaker"].Running() }
 
 // IsStopping reports whether Pacemaker is shutting down on a node. It is not asked for its status then.
-func IsStopping(f *node.Facts) bool { return f.Units["pacemaker"].Active == "deactivating" }
+func IsStopping(f *node.Facts) bool { return f.Units["pacemaker"].Stopping() }
 
 // RunningOn returns those of the nodes on which pacemaker runs.
 func RunningOn(v *view.View, nodes []string) []string {

@@ -20,9 +20,6 @@ const (
 	lrmDisarm      = "disarm"
 )
 
-// isStopping reports whether a unit was told to stop, and still runs.
-func isStopping(u node.Unit) bool { return u.Active == "deactivating" }
-
 // CheckHAWatchdog refuses an action that would make HA's watchdog reset the node.
 func CheckHAWatchdog(ps *problem.Problems, f *node.Facts, name string) {
 	remedy := howto.Join(
@@ -30,7 +27,7 @@ func CheckHAWatchdog(ps *problem.Problems, f *node.Facts, name string) {
 		howto.Or("Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards"))
 	lrm := f.Units[LrmUnit]
 	isReleased := f.PVE != nil && (f.PVE.LRM == lrmIdle || f.PVE.LRM == lrmMaintenance && !f.PVE.Watchdog)
-	if (lrm.Running() || isStopping(lrm)) && !isReleased {
+	if (lrm.Running() || lrm.Stopping()) && !isReleased {
 		ps.AddWith(problem.CodeFence, name, remedy, "pve-ha-lrm is running, so the HA watchdog would reset the node")
 	}
 }
@@ -69,10 +66,10 @@ func CheckHAStop(v *view.View, ps *problem.Problems, n *view.Node) {
 func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha HAState) bool {
 	f, p := n.Facts, n.Facts.PVE
 	switch pinned := ha.Pinned(n.Name); {
-	case isStopping(f.Units[LrmUnit]):
+	case f.Units[LrmUnit].Stopping():
 		ps.Report(false, stuckLRM(problem.Error, problem.CodeFence, n, ha))
 	case !f.Units[LrmUnit].Running():
-		if crm := f.Units[CrmUnit]; p.Watchdog && !crm.Running() && !isStopping(crm) {
+		if crm := f.Units[CrmUnit]; p.Watchdog && !crm.Running() && !crm.Stopping() {
 			ps.AddWith(problem.CodeFence, n.Name,
 				howto.Step("On the node, find out which process holds the watchdog", howto.Shell("journalctl -u watchdog-mux")),
 				"a process other than HA holds the watchdog (/run/watchdog-mux.active), so the node would be reset")

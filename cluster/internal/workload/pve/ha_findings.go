@@ -13,7 +13,7 @@ import (
 
 // HAResets warns that HA's watchdog is about to reset a node that is without quorum.
 func HAResets(ps *problem.Problems, f *node.Facts, name string) {
-	runs := func(unit string) bool { return f.Units[unit].Running() || isStopping(f.Units[unit]) }
+	runs := func(unit string) bool { return f.Units[unit].Running() || f.Units[unit].Stopping() }
 	if p := f.PVE; p == nil || !p.Watchdog || f.SeenState().Quorate || !runs(LrmUnit) && !runs(CrmUnit) {
 		return
 	}
@@ -29,7 +29,7 @@ func HAResets(ps *problem.Problems, f *node.Facts, name string) {
 func IsHAOff(v *view.View, f *node.Facts) bool {
 	off := func(unit string) bool {
 		u := f.Units[unit]
-		return u.Loaded && !u.Running() && !isStopping(u) && startsAtBoot(v, unit)
+		return u.Loaded && !u.Running() && !u.Stopping() && startsAtBoot(v, unit)
 	}
 	return f.PVE != nil && (off(LrmUnit) || off(CrmUnit))
 }
@@ -88,7 +88,7 @@ func haContact(v *view.View) *view.Node {
 // diagnoseLRM finds a pve-ha-lrm that does not exit, or that is disabled on all nodes although HA has guests.
 func diagnoseLRM(ps *problem.Problems, v *view.View, n *view.Node, ha HAState) {
 	switch lrm := n.Facts.Units[LrmUnit]; {
-	case isStopping(lrm):
+	case lrm.Stopping():
 		*ps = append(*ps, stuckLRM(problem.Warning, problem.CodeHAGuest, n, ha))
 	case lrm.Loaded && !lrm.Running() && !startsAtBoot(v, LrmUnit):
 		if ids := requestedOn(n.Facts.PVE, n.Name); len(ids) > 0 {
