@@ -183,44 +183,33 @@ func (r *repairing) stopStrays(ctx context.Context) bool {
 		return false
 	}
 
-	// A clean stop waits for Pacemaker's election, which begins again with each membership.
-	mayHang := func(n *view.Node) bool {
-		return pacemaker.Runs(n.Facts) && (!pacemaker.HasJoined(n) || keepsReforming(n.Facts)) && canBeKilled(r.v, n)
-	}
-	stuck := view.NamesOf(lists.Filter(strays, mayHang))
-	names := lists.Without(view.NamesOf(strays), stuck)
-	unsettled := lists.Filter(names, func(name string) bool {
-		f := r.v.Node(name).Facts
-		return (pacemaker.Runs(f) || pacemaker.IsStopping(f)) && keepsReforming(f)
-	})
+	needsKill := func(n *view.Node) bool { return pacemaker.Runs(n.Facts) && stopMayHang(n) && canBeKilled(r.v, n) }
+	stuck := view.NamesOf(lists.Filter(strays, needsKill))
+	others := slices.DeleteFunc(strays, needsKill)
 
 	if len(stuck) > 0 {
 		sentence := "Kill the idle cluster services on " + problem.NamesOrCount(stuck) + ", whose clean stop could hang"
-		if len(unsettled) == 0 { // the same command takes the later steps, so they are not listed
+		if !slices.ContainsFunc(others, stopMayHang) { // the same command takes the later steps, so they are not listed
 			sentence += ", and repair the cluster" + text.OrNothing(". This will give ", r.describeSync())
 		}
 		r.addKill(sentence, stuck)
 	}
-	return len(names) == 0 || r.addStop(ctx, names, unsettled)
+	return len(others) == 0 || r.addStop(ctx, others)
 }
 
-// addStop adds the clean stop of strays. If some of them are unsettled, it may hang, and is left to a person.
-func (r *repairing) addStop(ctx context.Context, names, unsettled []string) bool {
+// addStop adds the clean stop of strays. If it may hang, it is left to a person.
+func (r *repairing) addStop(ctx context.Context, strays []*view.Node) bool {
 	why := ", which cannot join without a restart"
 	if r.restartsAll {
 		why = ", so that all nodes start together and none is fenced"
 	}
-	sentence, stop := "Stop "+problem.NamesOrCount(names)+why, fix{verb: fixStop, nodes: names}
-	if len(unsettled) == 0 {
-		return r.addFix(ctx, sentence, stop)
-	}
-
-	sentence += ". If the stop hangs, block corosync's ports on " + problem.NamesOrCount(unsettled) +
-		" until it has finished, but leave SSH and storage connected"
-	if !r.addFix(ctx, sentence, stop) {
+	names := view.NamesOf(strays)
+	if !r.addFix(ctx, "Stop "+problem.NamesOrCount(names)+why+ifStopHangs(strays), fix{verb: fixStop, nodes: names}) {
 		return false
 	}
-	r.steps[len(r.steps)-1].fix = fix{}
+	if slices.ContainsFunc(strays, stopMayHang) {
+		r.steps[len(r.steps)-1].fix = fix{}
+	}
 	return true
 }
 

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -126,6 +127,24 @@ func keepsReforming(f *node.Facts) bool {
 		}
 	}
 	return false
+}
+
+// stopMayHang reports whether a clean stop would have to wait for Pacemaker's election, which begins again with each membership.
+func stopMayHang(n *view.Node) bool {
+	if pacemaker.IsStopping(n.Facts) {
+		return keepsReforming(n.Facts)
+	}
+	return pacemaker.Runs(n.Facts) && (!pacemaker.HasJoined(n) || keepsReforming(n.Facts))
+}
+
+// ifStopHangs continues the sentence of a step that stops nodes. It returns "" if their stop will not hang.
+func ifStopHangs(nodes []*view.Node) string {
+	unsettled := view.NamesOf(lists.Filter(nodes, stopMayHang))
+	if len(unsettled) == 0 {
+		return ""
+	}
+	return ". If the stop hangs, block corosync's ports on " + problem.NamesOrCount(unsettled) +
+		" until it has finished, but leave SSH and storage connected"
 }
 
 // canBeKilled reports whether the sudden end of corosync on a node takes no work down, and lets no watchdog expire.

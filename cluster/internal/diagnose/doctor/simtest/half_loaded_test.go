@@ -186,6 +186,9 @@ func TestAStrayIsKilledOnlyIfItIsIdleAndItsStopCouldHang(t *testing.T) {
 		{"its membership is old", func(f, _ *cluster.Facts) { f.Signs.Log[0].At = f.Clock.Add(-time.Hour) }, stopped},
 		{"it uses dlm", func(f, _ *cluster.Facts) { f.DLM = true }, getsKey},
 		{"it runs sbd", func(f, _ *cluster.Facts) { f.Units["sbd"] = f.Units["corosync"] }, leftToAPerson},
+		{"it runs sbd, and has no DC", func(f, _ *cluster.Facts) {
+			f.Units["sbd"], f.Pacemaker.DC, f.Signs.Log = f.Units["corosync"], "", nil
+		}, leftToAPerson},
 		{"it needs no quorum", func(f, _ *cluster.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, leftToAPerson},
 		{"its Pacemaker is shutting down", func(f, _ *cluster.Facts) {
 			f.Pacemaker, f.Units["pacemaker"] = nil, node.Unit{Loaded: true, Active: "deactivating"}
