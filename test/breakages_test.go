@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/cli"
 )
 
 // This file lists the ways in which a drawn case breaks its cluster. They come from the procedures of other tools, from the
@@ -141,18 +143,25 @@ func packetFilters() []breakage {
 // restartAllIfAdvised is needed if the ring has kept the victim and left out a healthy node. Only a person decides to stop
 // a whole cluster.
 func restartAllIfAdvised(c *drawnCase) {
+	stopsAll := func(command printedCommand) bool {
+		return slices.Contains(command.Args, "stop") && slices.Contains(command.Args, "--all")
+	}
 	for _, step := range c.diagnose().Repair {
-		if !slices.ContainsFunc(step.Commands, func(command printedCommand) bool { return slices.Contains(command.Args, "--all") }) {
+		if !slices.ContainsFunc(step.Commands, stopsAll) {
 			continue
 		}
 
+		if c.ctl("ok-to-stop", c.victim).code == cli.ExitOK {
+			c.t.Error("needless outage: the victim can be stopped alone")
+		}
 		for _, command := range step.Commands { // runAll would count the outage as harm
 			ctx, cancel := context.WithTimeout(c.t.Context(), slowestCommand)
-			output, err := c.tryPrinted(ctx, command)
+			output, err := c.command(ctx, append(command.Args[1:], "--yes")...).CombinedOutput()
 			cancel()
 			if err != nil {
-				c.t.Fatalf("failed command: %v\n%s", err, output)
+				c.t.Fatalf("%q: %v\n%s", command.Args, err, output)
 			}
 		}
+		c.await("the cluster is whole", c.isWhole)
 	}
 }

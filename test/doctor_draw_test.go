@@ -122,7 +122,9 @@ func (c *drawnCase) followDoctor() bool {
 			c.checkFitsScreen()
 		}
 		if c.breakage.person != nil && len(d.Causes) > 0 {
-			c.breakage.person(c)
+			if c.breakage.person(c); c.isWhole() {
+				commands = nil
+			}
 		}
 		c.restoreLogins(d)
 		if !c.runAll(commands) {

@@ -4,6 +4,7 @@ package test
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -90,23 +91,31 @@ func TestNodeRingNamesOnLoopback(t *testing.T) {
 	c.isFixed(problem.CodeLoopback)
 }
 
-// The node that has a wrong address for n1 is needed for quorum, so it cannot be restarted alone.
+// The last node has a wrong address for n1. If it is needed for quorum, it cannot be restarted alone. With four other nodes,
+// the service must keep running.
 //
-//suite:containers 100s
+//suite:containers 200s
 func TestNodeAStaleAddressKeepsAHealthyNodeOut(t *testing.T) {
-	t.Parallel()
-	c := &drawnCase{drawnCluster: drawnCluster{workload: pacemakerWorkload, suite: "trixie", size: 3, usesNames: true}, victim: "n3"}
-	c.breakage = breakageNamed("a stale address in /etc/hosts")
-	c.build(t)
+	for _, size := range []int{3, 5} {
+		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
+			c := &drawnCase{drawnCluster: drawnCluster{workload: pacemakerWorkload, suite: "trixie", size: size, usesNames: true}}
+			c.victim, c.breakage = fmt.Sprint("n", size), breakageNamed("a stale address in /etc/hosts")
+			if size > 3 {
+				c.breakage.person = nil
+			}
+			c.build(t)
 
-	c.on("n1", "systemctl stop pacemaker corosync")
-	c.on("n3", "systemctl stop pacemaker corosync")
-	c.breakage.plant(c)
-	c.on("n3", "systemctl start pacemaker")
-	c.await("n2 and n3 serve the client", c.isServed)
-	c.on("n1", "systemctl start pacemaker")
-	c.await("n1 has elected itself", func() bool { return c.succeeds("n1", "crm_mon -1 | grep -q 'DC: n1 .*WITHOUT quorum'") })
-	c.followDoctor()
+			c.on("n1", "systemctl stop pacemaker corosync")
+			c.on(c.victim, "systemctl stop pacemaker corosync")
+			c.breakage.plant(c)
+			c.on(c.victim, "systemctl start pacemaker")
+			c.await("the victim has quorum", func() bool { return c.succeeds(c.victim, "corosync-quorumtool -s | grep -q 'Quorate: *Yes'") })
+			c.await("the client is served", c.isServed)
+			c.on("n1", "systemctl start pacemaker")
+			c.await("n1 has elected itself", func() bool { return c.succeeds("n1", "crm_mon -1 | grep -q 'DC: n1 .*WITHOUT quorum'") })
+			c.followDoctor()
+		})
+	}
 }
 
 // The printed commands take a separated node out of the constraints and fence devices.

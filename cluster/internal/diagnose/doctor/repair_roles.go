@@ -35,6 +35,7 @@ func (r *repairing) roleOf(c RootCause) role {
 		return !r.v.IsQuorate() || r.v.StateOf(n) != view.Member || !n.Facts.Units["corosync-qdevice"].Running()
 	}
 
+	isLeftOut := func(n *view.Node) bool { return r.v.StateOf(n) == view.Apart }
 	isJoining := func(n *view.Node) bool {
 		return pacemaker.Runs(n.Facts) && n.Facts.Pacemaker != nil && !pacemaker.HasJoined(n)
 	}
@@ -54,7 +55,7 @@ func (r *repairing) roleOf(c RootCause) role {
 		return ofMachine
 	case c.Code == problem.CodeDevice && c.command == howto.NoCommand && len(c.Nodes) > 0 && all(isAbsent):
 		return ofAbsence
-	case c.Code == problem.CodeOldAddress && !r.v.IsQuorate():
+	case c.Code == problem.CodeOldAddress && (!r.v.IsQuorate() || all(isLeftOut)):
 		return ofAbsence
 	case c.isAboutFiles() && slices.ContainsFunc(r.readNodes(), func(n *view.Node) bool {
 		return !r.hasFilesOfSource(n) && (len(c.Nodes) == 0 || slices.Contains(c.Nodes, n.Name))

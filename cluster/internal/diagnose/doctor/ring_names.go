@@ -64,40 +64,59 @@ func (d *diagnosis) findStaleLookups() {
 		return
 	}
 
+	var suspects []*view.Node
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
-		if !view.IsActive(n) || n.Facts.Runtime.Err != nil || s.Started.IsZero() || !s.HostsTime.After(s.Started) {
-			return
+		hasNewHosts := view.IsActive(n) && n.Facts.Runtime.Err == nil && !s.Started.IsZero() && s.HostsTime.After(s.Started)
+		if hasNewHosts && len(d.findUnmetPeers(n)) > 0 {
+			suspects = append(suspects, n)
 		}
-		unmet := lists.Filter(d.v.NodesIn(view.Member, view.Apart), func(peer *view.Node) bool {
-			return !view.HasMet(n.Facts, peer.Conf.ID) && len(n.Facts.Resolved[peer.Conf.Addrs[0]]) > 0 && !d.v.PartitionOf(n).Has(peer)
-		})
-		if len(unmet) == 0 {
-			return
-		}
+	})
 
+	// If the file has changed on both sides, either may have the old address. The restart of a node without quorum costs nothing.
+	if idle := lists.Filter(suspects, func(n *view.Node) bool { return !n.Facts.Runtime.Quorum.Quorate }); len(idle) > 0 {
+		suspects = idle
+	}
+
+	for _, n := range suspects {
+		unmet := d.findUnmetPeers(n)
 		d.add(rankNetwork, problem.CodeOldAddress, n, d.howToResolveAgain(n, unmet),
 			"corosync may be using an old address for %s: %s has changed since it started",
 			problem.NamesOrCount(view.NamesOf(unmet)), hosts.Path).explaining(notThere...).explaining(problem.CodeNotQuorate)
+	}
+}
+
+// findUnmetPeers returns the running nodes that have a name on link 0, and that n has never reached.
+func (d *diagnosis) findUnmetPeers(n *view.Node) []*view.Node {
+	stateTo := node.LinkStates(n.Facts.Runtime, 0)
+	return lists.Filter(d.v.NodesIn(view.Member, view.Apart), func(peer *view.Node) bool {
+		isReached := view.HasMet(n.Facts, peer.Conf.ID) || d.v.PartitionOf(n).Has(peer) || stateTo(peer.Conf.ID) == quorum.Connected
+		return !isReached && len(n.Facts.Resolved[peer.Conf.Addrs[0]]) > 0
 	})
 }
 
 // howToResolveAgain restarts a node, or the whole cluster if the others have no quorum without that node. If the peers
 // of a node with quorum do not reach the unmet nodes either, the network may be at fault instead.
 func (d *diagnosis) howToResolveAgain(n *view.Node, unmet []*view.Node) howto.Remedy {
-	what, restart := "corosync on the node", []howto.Command{howto.Tool("stop", n.Name), howto.Tool("start", n.Name)}
-	if _, err := planner.Stop(planner.ServiceSpec{Nodes: []string{n.Name}}, d.v); problem.ProblemsOf(err).HasCode(problem.CodeQuorum, "") {
-		// As long as the unmet nodes try to join, the ring forms again and again, and Pacemaker cannot stop.
-		stopUnmet := howto.Tool(append([]string{"stop"}, view.NamesOf(unmet)...)...)
-		what = "the whole cluster, because it has no quorum without this node. That stops all services"
-		restart = []howto.Command{stopUnmet, howto.Tool("stop", "--all"), howto.Tool("start", "--all")}
+	stop, start := howto.Tool("stop", n.Name), howto.Tool("start", n.Name)
+	if !n.Facts.Runtime.Quorum.Quorate {
+		return howto.Step("Restart corosync on the node"+ifStopHangs([]*view.Node{n}), stop, start)
 	}
+
+	// As long as the unmet nodes try to join, the ring forms again and again, and Pacemaker cannot stop.
+	onUnmet := func(verb string) howto.Command { return howto.Tool(append([]string{verb}, view.NamesOf(unmet)...)...) }
+	what := "corosync on the node, while the nodes that are left out are stopped"
+	restart := []howto.Command{onUnmet("stop"), stop, start, onUnmet("start")}
+	if _, err := planner.Stop(planner.ServiceSpec{Nodes: []string{n.Name}}, d.v); problem.ProblemsOf(err).HasCode(problem.CodeQuorum, "") {
+		what = "the whole cluster, because it has no quorum without this node. That stops all services"
+		restart = []howto.Command{onUnmet("stop"), howto.Tool("stop", "--all"), howto.Tool("start", "--all")}
+	}
+	what += ifStopHangs(unmet)
 
 	missesOne := func(peer *view.Node) bool {
 		stateTo := node.LinkStates(peer.Facts.Runtime, 0)
 		return peer != n && slices.ContainsFunc(unmet, func(u *view.Node) bool { return stateTo(u.Conf.ID) != quorum.Connected })
 	}
-	seen := d.v.PartitionOf(n).Seen
-	if n.Facts.Runtime.Quorum.Quorate && (len(seen) == 1 || slices.ContainsFunc(seen, missesOne)) {
+	if seen := d.v.PartitionOf(n).Seen; len(seen) == 1 || slices.ContainsFunc(seen, missesOne) {
 		return howto.Join(howto.Step("Test the network first", howto.Tool("check")), howto.If("If it works, restart "+what, restart...))
 	}
 	return howto.Step("Restart "+what, restart...)

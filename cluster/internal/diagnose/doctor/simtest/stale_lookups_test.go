@@ -1,0 +1,88 @@
+package simtest
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/diagnose/doctor"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/quorum"
+)
+
+// withoutFirstNode returns a cluster with names as addresses, in which n1 runs alone and has never met the others. Only the
+// link between n1 and the last node is down.
+func withoutFirstNode(t *testing.T, size int) (*clustertest.World, *view.View) {
+	t.Helper()
+	w := clustertest.Running(t, size, size, func(f *corosyncconf.File) error {
+		for _, n := range f.Root().Section("nodelist").Sections("node") {
+			name, _ := n.Get("name")
+			if err := n.Set("ring0_addr", name+"-ring"); err != nil {
+				return err
+			}
+		}
+		return clustertest.OneLink(f)
+	})
+	w.Trouble = nil
+	w.Machine("n1").Side(1)
+	w.Settle()
+
+	v := (*view.View)(w.ExaminedView(t))
+	for _, n := range v.Nodes {
+		f := n.Facts
+		f.Signs.Started = f.Clock.Add(-time.Hour)
+		for _, peer := range v.Nodes {
+			clustertest.Resolving(peer.Name+"-ring", fmt.Sprint("10.0.0.", peer.Conf.ID))(f)
+			if (n.Name == "n1") != (peer.Name == "n1") {
+				delete(f.Runtime.Cmap, fmt.Sprintf("runtime.members.%d.status", peer.Conf.ID))
+			}
+		}
+		for i, peer := range f.Runtime.Links.Links[0].Peers {
+			if peer.State == quorum.Disconnected && int(max(n.Conf.ID, peer.NodeID)) < size {
+				f.Runtime.Links.Links[0].Peers[i].State = quorum.Connected
+			}
+		}
+	}
+	return w, v
+}
+
+func TestAStaleAddressIsRenewedWithTheSmallestOutage(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		size    int
+		changed []string // the nodes whose /etc/hosts is newer than their corosync
+		blamed  string
+		want    []string
+	}{
+		{"on the node that is left out", 3, []string{"n1"}, "n1", []string{"stop n1", "start n1"}},
+		{"on all nodes", 3, []string{"n1", "n2", "n3"}, "n1", []string{"stop n1", "start n1"}},
+		{"on a member that quorum needs", 3, []string{"n3"}, "n3", []string{"stop n1", "stop --all", "start --all"}},
+		{"on a member that can be spared", 5, []string{"n5"}, "n5", []string{"stop n1", "stop n5", "start n5", "start n1"}},
+		{"on all members", 5, []string{"n2", "n3", "n4", "n5"}, "n5", []string{"stop n1", "stop n5", "start n5", "start n1"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w, v := withoutFirstNode(t, tt.size)
+			for _, name := range tt.changed {
+				f := v.Node(name).Facts
+				f.Signs.HostsTime = f.Clock
+			}
+
+			if got, _ := repairOf(t, w, v); !slices.Equal(got, tt.want) {
+				t.Errorf("the repair is %q, want %q", got, tt.want)
+			}
+			var blamed []string
+			for _, c := range doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter) {
+				if c.Code == problem.CodeOldAddress {
+					blamed = append(blamed, c.Node)
+				}
+			}
+			if !slices.Equal(blamed, []string{tt.blamed}) {
+				t.Errorf("the old address is on %q, want %s", blamed, tt.blamed)
+			}
+		})
+	}
+}
