@@ -13,20 +13,21 @@ const (
 	sampledStorage   = "dir: tank\n\tpath /srv/tank\n\tcontent images,rootdir\n\n"
 )
 
-// sampledGuestJoin is the scenario in which n3 joins with a guest and its storage.
-func sampledGuestJoin(name string) Scenario {
-	var prepared *World
+// sampledGuestJoin is the scenario in which n3 joins with a guest and its storage. haResources may be empty.
+func sampledGuestJoin(name, haResources string) Scenario {
+	addGuest := func(w *World) {
+		w.Machine("n3").SetShared("storage.cfg", sampledStorage)
+		w.Machine("n3").SetShared(sampledGuestFile, sampledGuest)
+		if haResources != "" {
+			w.Machine("n3").SetShared(haResourcesFile, haResources)
+		}
+	}
 	add := func(ctx context.Context, c *cluster.Client) error {
 		answerScripts(c.Connector, answerJoinScripts)
 		connect := c.Connector.Connect
 		c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
 			n, err := connect(ctx, target)
 			if shell, ok := n.(scriptConn); ok && target.Name == "n3" {
-				if w := shell.world(); w != prepared {
-					prepared = w
-					w.Machine("n3").SetShared("storage.cfg", sampledStorage)
-					w.Machine("n3").SetShared(sampledGuestFile, sampledGuest)
-				}
 				return sampledGuestHost{shell}, err
 			}
 			return n, err
@@ -36,7 +37,7 @@ func sampledGuestJoin(name string) Scenario {
 		_, err := c.Add(ctx, nodeTargets("n1"), cluster.AddSpec{Nodes: request.Nodes, Links: request.Links, KeepGuests: true}, false)
 		return err
 	}
-	return Scenario{Name: name, Machines: 3, Members: 2, PVE: true, Plan: expecting(add, areListed(true, []string{"n3"}))}
+	return Scenario{Name: name, Machines: 3, Members: 2, PVE: true, Plan: expecting(preparing(addGuest, add), areListed(true, []string{"n3"}))}
 }
 
 // sampledGuestHost is a connection to n3 that lists its guest.

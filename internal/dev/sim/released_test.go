@@ -25,6 +25,7 @@ var sampledScenarios = []string{
 	"renumber", "renumber-pve-ha", "park-3-2", "pacemaker-park", "unpark-2-3", "drill",
 	"pve-pair-reboot", "pve-pair-guests-upgrade", "pve-add-with-guest",
 	"pve-add-other-storage", "pve-add-keep-guests", "pve-add-guest-id", "pve-guests-separate", "pacemaker-knet-ids",
+	"pve-guests-drain-offline", "pve-add-with-ha-guest", "ceph-poweroff-all", "pacemaker-stopped-delnode",
 }
 
 var journals = flag.Int("journals", 7, "try one in so many released journals; make test-sim tries all")
@@ -124,14 +125,40 @@ func findSampledScenario(name string) (Scenario, bool) {
 		spec := cluster.DrillSpec{Failure: []string{"link", "1"}, For: 20 * time.Second}
 		return Scenario{Name: name, Machines: 3, Members: 3, Plan: throughClient((*cluster.Client).Drill, spec)}, true
 	case "pve-add-with-guest":
-		return sampledGuestJoin(name), true
+		return sampledGuestJoin(name, ""), true
+	case "pve-add-with-ha-guest":
+		return sampledGuestJoin(name, "vm: 100\n\n"), true
 	case "pacemaker-knet-ids":
 		return Scenario{
 			Name: name, Machines: 3, Members: 3, Stops: true, Plan: ConfSet("totem", "transport", "knet"),
 			conf: confWithHighIDs, resources: &pacemakerSetup{},
 		}, true
+	case "pacemaker-stopped-delnode":
+		leaveCIB := func(w *World) {
+			for _, m := range w.all {
+				m.SetFile(cluster.CIBPath, "resources")
+			}
+		}
+		return Scenario{Name: name, Machines: 3, Members: 3, Plan: preparing(leaveCIB, Remove("n3"))}, true
 	}
 	return findScenario(name)
+}
+
+// preparing changes each world once, before a command reads it.
+func preparing(prepare func(*World), command Command) Command {
+	var prepared *World
+	return func(ctx context.Context, c *cluster.Client) error {
+		connect := c.Connector.Connect
+		c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
+			n, err := connect(ctx, target)
+			if simulated, ok := n.(interface{ world() *World }); ok && simulated.world() != prepared {
+				prepared = simulated.world()
+				prepare(prepared)
+			}
+			return n, err
+		}
+		return command(ctx, c)
+	}
 }
 
 // confWithHighIDs has node ids that knet does not support. A sample has its hash, so it must stay as it is.
