@@ -106,6 +106,17 @@ func checkIDChange(t *testing.T, commands string, want map[string]string) {
 	}
 }
 
+func TestARollbackShutsDownAGuestThatIsStillBooting(t *testing.T) {
+	const missTwoRequests = `
+list_tasks_since() { echo 'qmstart ok'; }
+on_shutdown() {
+  echo >>"$ENTRY/requests"
+  [ "$(wc -l <"$ENTRY/requests")" -gt 2 ] || ! echo vm:105 >running
+}
+`
+	checkIDChange(t, "op_changeguestid"+missTwoRequests+"op_restoreguestid", runningGuest("100"))
+}
+
 const newGuestPath, newGuestConfig = "nodes/n3/qemu-server/105.conf", "name: new\n"
 
 // Proxmox VE offers the lowest free id for a new guest, as --guest-id auto does.

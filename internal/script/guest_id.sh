@@ -189,7 +189,21 @@ shut_down_if_running() { # ID
   is_running "$1" || return 0
   [ "$n" = 1 ] || fail_as_changed "guest $1 was started after the plan was made" || return
   write_lines "$progress.ran" '' || return
-  run_quietly "$tool" shutdown "$1" --forceStop 0 --timeout "$(print_guest_timeout "$type:$1")" </dev/null 8<&- || return 1
+  shut_down_if_booting "$1"
+  ! is_running "$1" || request_shutdown "$1" "$(print_guest_timeout "$type:$1")"
+}
+
+# shut_down_if_booting ID: a guest misses the request early in its boot, which is when a rollback finds it. So a guest that was
+# started in the last two minutes is asked up to four times.
+shut_down_if_booting() {
+  for _ in 1 2 3 4; do
+    [[ $(list_tasks_since "$type:$1" $(($(date +%s) - 120))) == *start* ]] && is_running "$1" || return 0
+    request_shutdown "$1" 30 2>/dev/null
+  done
+}
+
+request_shutdown() { # ID SECONDS
+  run_quietly "$tool" shutdown "$1" --forceStop 0 --timeout "$2" </dev/null 8<&- || return 1
 }
 
 lock_config() { # ID: under the lock of the configuration, nobody can start the guest between the check and the write
