@@ -41,6 +41,8 @@ type drawnCase struct {
 	victim    string
 	victims   []string // for a breakage that can hit all nodes: the victim, or all
 	restarted []string
+
+	hasRestartedAll bool
 }
 
 // drawCase returns the case of a seed. Every fourth seed has Proxmox VE.

@@ -163,5 +163,6 @@ func restartAllIfAdvised(c *drawnCase) {
 			}
 		}
 		c.await("the cluster is whole", c.isWhole)
+		c.hasRestartedAll = true
 	}
 }

@@ -122,9 +122,10 @@ func (c *drawnCase) followDoctor() bool {
 			c.checkFitsScreen()
 		}
 		if c.breakage.person != nil && len(d.Causes) > 0 {
-			if c.breakage.person(c); c.isWhole() {
-				commands = nil
-			}
+			c.breakage.person(c)
+		}
+		if c.hasRestartedAll { // a person has run the printed commands
+			commands, c.hasRestartedAll = nil, false
 		}
 		c.restoreLogins(d)
 		if !c.runAll(commands) {

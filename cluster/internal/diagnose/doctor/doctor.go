@@ -30,8 +30,9 @@ type RootCause struct {
 	rank    rank
 	impact  []status.Impact // what it takes down, as far as the facts alone do not show that
 
-	step             howto.Remedy // what the repair does about a fault of a machine, if remedy and command do not serve
-	preferred        howto.Remedy // of several ways in remedy, one that discards nothing
+	step             howto.Remedy  // what the repair does about a fault of a machine, if remedy and command do not serve
+	preferred        howto.Remedy  // of several ways in remedy, one that discards nothing
+	decisive         howto.Command // the command of remedy that may be refused, if it is not the first
 	role             role
 	knownRole        role // set by a rule that knows the role, whatever the state of the cluster
 	hasFailedJoin    bool // the node reached no other during its last run

@@ -22,7 +22,7 @@ func withObstacles(ctx context.Context, checker *advice.Checker, causes []RootCa
 			continue
 		}
 
-		command := cmp.Or(c.command, firstChange(c.Remedy))
+		command := cmp.Or(c.command, c.decisive, firstChange(c.Remedy))
 		answer := checker.Try(ctx, command)
 		for _, p := range answer.Obstacles {
 			isSame := func(o RootCause) bool {

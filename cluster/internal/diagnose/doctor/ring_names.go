@@ -60,7 +60,7 @@ func (d *diagnosis) oldAddress(of corosyncconf.Node, link int) {
 // findStaleLookups finds a node that has never reached a running peer, and whose /etc/hosts has changed since corosync
 // resolved that peer's name. corosync does not show the address that it uses for a node which it has not met.
 func (d *diagnosis) findStaleLookups() {
-	if len(d.parts) < 2 || d.hasNetworkCause() {
+	if len(d.parts) < 2 || d.hasNetworkCause() || d.v.QuorumState() == view.SplitBrain {
 		return
 	}
 
@@ -72,16 +72,31 @@ func (d *diagnosis) findStaleLookups() {
 		}
 	})
 
-	// If the file has changed on both sides, either may have the old address. The restart of a node without quorum costs nothing.
-	if idle := lists.Filter(suspects, func(n *view.Node) bool { return !n.Facts.Runtime.Quorum.Quorate }); len(idle) > 0 {
-		suspects = idle
+	blame := func(n *view.Node, remedy howto.Remedy) *RootCause {
+		return d.add(rankNetwork, problem.CodeOldAddress, n, remedy,
+			"corosync may be using an old address for %s: %s has changed since it started",
+			problem.NamesOrCount(view.NamesOf(d.findUnmetPeers(n))), hosts.Path).explaining(notThere...).explaining(problem.CodeNotQuorate)
 	}
 
-	for _, n := range suspects {
-		unmet := d.findUnmetPeers(n)
-		d.add(rankNetwork, problem.CodeOldAddress, n, d.howToResolveAgain(n, unmet),
-			"corosync may be using an old address for %s: %s has changed since it started",
-			problem.NamesOrCount(view.NamesOf(unmet)), hosts.Path).explaining(notThere...).explaining(problem.CodeNotQuorate)
+	hasQuorum := func(n *view.Node) bool { return n.Facts.Runtime.Quorum.Quorate }
+	members, idle := lists.Filter(suspects, hasQuorum), slices.DeleteFunc(slices.Clone(suspects), hasQuorum)
+	if len(idle) == 0 && len(members) > 0 {
+		restart := d.planMemberRestart(members)
+		for _, n := range members {
+			blame(n, d.howToRestartMembers(members, restart)).decisive = restart.decisive
+		}
+		return
+	}
+
+	// If the file has changed on both sides, either may have the old address. The restart of a node without quorum costs nothing.
+	fallback := howto.If("If it still cannot join, test the network", howto.Tool("check"))
+	if len(members) > 0 {
+		restart := d.planMemberRestart(members)
+		fallback = howto.Join(fallback, howto.If("If the network works, restart "+restart.what, restart.commands...))
+	}
+	for _, n := range idle {
+		restart := howto.Step("Restart corosync on the node"+ifStopHangs([]*view.Node{n}), howto.Tool("stop", n.Name), howto.Tool("start", n.Name))
+		blame(n, howto.Join(restart, fallback))
 	}
 }
 
@@ -94,30 +109,58 @@ func (d *diagnosis) findUnmetPeers(n *view.Node) []*view.Node {
 	})
 }
 
-// howToResolveAgain restarts a node, or the whole cluster if the others have no quorum without that node. If the peers
-// of a node with quorum do not reach the unmet nodes either, the network may be at fault instead.
-func (d *diagnosis) howToResolveAgain(n *view.Node, unmet []*view.Node) howto.Remedy {
-	stop, start := howto.Tool("stop", n.Name), howto.Tool("start", n.Name)
-	if !n.Facts.Runtime.Quorum.Quorate {
-		return howto.Step("Restart corosync on the node"+ifStopHangs([]*view.Node{n}), stop, start)
-	}
+// memberRestart makes members with quorum resolve the names of their peers again.
+type memberRestart struct {
+	unmet    []*view.Node // the nodes that the members keep out
+	what     string       // what is restarted, in words
+	commands []howto.Command
+	decisive howto.Command // the first of the commands that stops a member
+}
 
-	// As long as the unmet nodes try to join, the ring forms again and again, and Pacemaker cannot stop.
+// planMemberRestart restarts the members one at a time, or the whole cluster if it has no quorum without one of them.
+// The unmet nodes are stopped meanwhile. As long as they try to join, the ring forms again and again, and Pacemaker cannot stop.
+func (d *diagnosis) planMemberRestart(members []*view.Node) memberRestart {
+	var unmet []*view.Node
+	var inTurn []howto.Command
+	for _, n := range members {
+		unmet = lists.AppendNew(unmet, d.findUnmetPeers(n)...)
+		inTurn = append(inTurn, howto.Tool("stop", n.Name), howto.Tool("start", n.Name))
+	}
 	onUnmet := func(verb string) howto.Command { return howto.Tool(append([]string{verb}, view.NamesOf(unmet)...)...) }
-	what := "corosync on the node, while the nodes that are left out are stopped"
-	restart := []howto.Command{onUnmet("stop"), stop, start, onUnmet("start")}
-	if _, err := planner.Stop(planner.ServiceSpec{Nodes: []string{n.Name}}, d.v); problem.ProblemsOf(err).HasCode(problem.CodeQuorum, "") {
-		what = "the whole cluster, because it has no quorum without this node. That stops all services"
-		restart = []howto.Command{onUnmet("stop"), howto.Tool("stop", "--all"), howto.Tool("start", "--all")}
-	}
-	what += ifStopHangs(unmet)
 
+	isNeededForQuorum := func(n *view.Node) bool {
+		_, err := planner.Stop(planner.ServiceSpec{Nodes: []string{n.Name}}, d.v)
+		return problem.ProblemsOf(err).HasCode(problem.CodeQuorum, "")
+	}
+	if i := slices.IndexFunc(members, isNeededForQuorum); i >= 0 {
+		stopAll := howto.Tool("stop", "--all")
+		return memberRestart{
+			unmet:    unmet,
+			what:     "the whole cluster, because it has no quorum without " + members[i].Name + ". That stops all services" + ifStopHangs(unmet),
+			commands: []howto.Command{onUnmet("stop"), stopAll, howto.Tool("start", "--all")},
+			decisive: stopAll,
+		}
+	}
+
+	names := problem.NamesOrCount(view.NamesOf(members))
+	return memberRestart{
+		unmet:    unmet,
+		what:     "corosync on " + names + ", while the nodes that are left out are stopped" + ifStopHangs(unmet),
+		commands: slices.Concat([]howto.Command{onUnmet("stop")}, inTurn, []howto.Command{onUnmet("start")}),
+		decisive: inTurn[0],
+	}
+}
+
+// howToRestartMembers begins with a test of the network, unless another member shows that the unmet nodes can be reached.
+func (d *diagnosis) howToRestartMembers(members []*view.Node, restart memberRestart) howto.Remedy {
 	missesOne := func(peer *view.Node) bool {
 		stateTo := node.LinkStates(peer.Facts.Runtime, 0)
-		return peer != n && slices.ContainsFunc(unmet, func(u *view.Node) bool { return stateTo(u.Conf.ID) != quorum.Connected })
+		return slices.ContainsFunc(restart.unmet, func(u *view.Node) bool { return stateTo(u.Conf.ID) != quorum.Connected })
 	}
-	if seen := d.v.PartitionOf(n).Seen; len(seen) == 1 || slices.ContainsFunc(seen, missesOne) {
-		return howto.Join(howto.Step("Test the network first", howto.Tool("check")), howto.If("If it works, restart "+what, restart...))
+	others := lists.Filter(d.v.PartitionOf(members[0]).Seen, func(peer *view.Node) bool { return !slices.Contains(members, peer) })
+	if len(others) == 0 || slices.ContainsFunc(others, missesOne) {
+		return howto.Join(howto.Step("Test the network first", howto.Tool("check")),
+			howto.If("If it works, restart "+restart.what, restart.commands...))
 	}
-	return howto.Step("Restart "+what, restart...)
+	return howto.Step("Restart "+restart.what, restart.commands...)
 }

@@ -11,12 +11,13 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/quorum"
 )
 
-// withoutFirstNode returns a cluster with names as addresses, in which n1 runs alone and has never met the others. Only the
-// link between n1 and the last node is down.
-func withoutFirstNode(t *testing.T, size int) (*clustertest.World, *view.View) {
+// withoutFirstNode returns a cluster with names as addresses, in which n1 runs alone and has never met the others. The links
+// between n1 and the last nodes are down. cut is their number.
+func withoutFirstNode(t *testing.T, size, cut int) (*clustertest.World, *view.View) {
 	t.Helper()
 	w := clustertest.Running(t, size, size, func(f *corosyncconf.File) error {
 		for _, n := range f.Root().Section("nodelist").Sections("node") {
@@ -42,12 +43,19 @@ func withoutFirstNode(t *testing.T, size int) (*clustertest.World, *view.View) {
 			}
 		}
 		for i, peer := range f.Runtime.Links.Links[0].Peers {
-			if peer.State == quorum.Disconnected && int(max(n.Conf.ID, peer.NodeID)) < size {
+			if peer.State == quorum.Disconnected && int(max(n.Conf.ID, peer.NodeID)) <= size-cut {
 				f.Runtime.Links.Links[0].Peers[i].State = quorum.Connected
 			}
 		}
 	}
 	return w, v
+}
+
+func touchHosts(v *view.View, names ...string) {
+	for _, name := range names {
+		f := v.Node(name).Facts
+		f.Signs.HostsTime = f.Clock
+	}
 }
 
 func TestAStaleAddressIsRenewedWithTheSmallestOutage(t *testing.T) {
@@ -65,11 +73,8 @@ func TestAStaleAddressIsRenewedWithTheSmallestOutage(t *testing.T) {
 		{"on all members", 5, []string{"n2", "n3", "n4", "n5"}, "n5", []string{"stop n1", "stop n5", "start n5", "start n1"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w, v := withoutFirstNode(t, tt.size)
-			for _, name := range tt.changed {
-				f := v.Node(name).Facts
-				f.Signs.HostsTime = f.Clock
-			}
+			w, v := withoutFirstNode(t, tt.size, 1)
+			touchHosts(v, tt.changed...)
 
 			if got, _ := repairOf(t, w, v); !slices.Equal(got, tt.want) {
 				t.Errorf("the repair is %q, want %q", got, tt.want)
@@ -84,5 +89,38 @@ func TestAStaleAddressIsRenewedWithTheSmallestOutage(t *testing.T) {
 				t.Errorf("the old address is on %q, want %s", blamed, tt.blamed)
 			}
 		})
+	}
+}
+
+// Until the last of them has been restarted, n1 could not join.
+func TestANodeStaysStoppedUntilAllMembersHaveItsAddress(t *testing.T) {
+	w, v := withoutFirstNode(t, 5, 2)
+	touchHosts(v, "n4", "n5")
+
+	want := []string{"stop n1", "stop n4", "start n4", "stop n5", "start n5", "start n1"}
+	if got, _ := repairOf(t, w, v); !slices.Equal(got, want) {
+		t.Errorf("the repair is %q, want %q", got, want)
+	}
+}
+
+func TestAMemberThatMayHaveTheStaleAddressIsTheNextToTry(t *testing.T) {
+	w, v := withoutFirstNode(t, 5, 1)
+	touchHosts(v, "n1", "n5")
+
+	cause := doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter)[0]
+	if cause.Node != "n1" || !slices.Contains(cause.Remedy.Commands(), howto.Tool("stop", "n5")) {
+		t.Errorf("the first cause is on %s, with the remedy %v", cause.Node, cause.Remedy)
+	}
+}
+
+func TestAStaleAddressDoesNotChooseTheSideOfASplitBrain(t *testing.T) {
+	w, v := withoutFirstNode(t, 3, 2)
+	touchHosts(v, "n1")
+	v.Node("n1").Facts.Runtime.Quorum.Quorate = true
+
+	causes := doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter)
+	isOldAddress := func(c doctor.RootCause) bool { return c.Code == problem.CodeOldAddress }
+	if causes[0].Code != problem.CodeSplitBrain || slices.ContainsFunc(causes, isOldAddress) {
+		t.Errorf("the causes are:\n%s", clustertest.Describe(doctor.ForOutput(causes, nil)))
 	}
 }
