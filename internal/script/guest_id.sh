@@ -190,7 +190,8 @@ shut_down_if_running() { # ID
   [ "$n" = 1 ] || fail_as_changed "guest $1 was started after the plan was made" || return
   write_lines "$progress.ran" '' || return
   shut_down_if_booting "$1"
-  ! is_running "$1" || request_shutdown "$1" "$(print_guest_timeout "$type:$1")"
+  ! is_running "$1" || request_shutdown "$1" "$(print_guest_timeout "$type:$1")" && return
+  [ "$type" = ct ] && ! is_running "$1" # pct fails if an earlier request has just taken effect
 }
 
 # shut_down_if_booting ID: a guest misses the request early in its boot, which is when a rollback finds it. So a guest that was
