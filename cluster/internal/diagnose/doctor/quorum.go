@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 	"clusterctl/quorum"
 )
@@ -153,14 +154,26 @@ func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, starta
 
 // howToPlace says what to do about nodes that are up, but whose partition is unknown.
 func howToPlace(up []*view.Node) howto.Remedy {
-	var steps []howto.Remedy
 	names := problem.AndList(view.NamesOf(up))
+	isStarting := func(n *view.Node) bool {
+		return n.IsRead() && n.Facts.Runtime == nil && n.Facts.Units["corosync"].Active == "activating"
+	}
+	if len(lists.Filter(up, isStarting)) == len(up) {
+		return howto.Join(howToAwaitJoin(view.NamesOf(up)),
+			howto.If("If corosync is still starting then, read its log", view.CommandOnNode(up[0], "journalctl -u corosync -n 50")))
+	}
+
+	var steps []howto.Remedy
 	steps = append(steps, howto.Step(fmt.Sprintf("Fix the problem on %s, which %s up and may be in another partition",
 		names, text.SingularOrPlural(len(up), "is", "are"))))
 	if !up[0].IsRead() {
 		steps = append(steps, view.NodeProblem(up[0].Name, up[0].Err).HowTo())
 	}
 	return howto.Join(append(steps, howto.If("If that is impossible, power off "+names+" and run doctor again"))...)
+}
+
+func howToAwaitJoin(names []string) howto.Remedy {
+	return howto.Step("Run doctor again in a few seconds: corosync has just started on " + problem.AndList(names) + " and may still be joining")
 }
 
 // howToForceQuorum returns the steps that give the main partition quorum. corosync expects the votes of a quorum device
@@ -235,7 +248,7 @@ func (d *diagnosis) addWhereCut(c *RootCause) {
 	c.Remedy = howto.Step("No cause was found on the nodes, so check the switches and any firewalls between them")
 	if names := d.justStarted(); len(names) > 0 {
 		c.Remedy = howto.Join(
-			howto.Step("Run doctor again in a few seconds: corosync has just started on "+problem.AndList(names)+" and may still be joining"),
+			howToAwaitJoin(names),
 			howto.If("If the cluster is still split, check the switches and any firewalls between the nodes"))
 	}
 	if small := d.status.Partitions[len(d.status.Partitions)-1]; len(small) == 1 {

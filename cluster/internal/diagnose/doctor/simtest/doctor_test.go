@@ -605,6 +605,22 @@ func TestDoctorMovesALinkWhoseNetworkIsGone(t *testing.T) {
 	}
 }
 
+// Restarting pmxcfs also starts corosync, but returns before that has answered.
+func TestDoctorWaitsForACorosyncThatIsStarting(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	w.Trouble = nil
+	w.Machine("n2").Stop("corosync")
+	w.Machine("n3").Stop("corosync")
+	w.Settle()
+	v := w.ExaminedView(t)
+	v.Nodes[2].Facts.Units["corosync"] = cluster.Unit{Loaded: true, Active: "activating"}
+
+	causes := cluster.Diagnose(v)
+	if c := causes[0]; c.Code != cluster.CodeNotQuorate || !strings.Contains(c.Remedy, "journalctl") || strings.Contains(c.Remedy, "power") {
+		t.Errorf("the causes are:\n%s", clustertest.Describe(causes))
+	}
+}
+
 func TestDoctorCountsTheVoteOfADeadArbiter(t *testing.T) {
 	const removal = "Power off the arbiter too, and only then remove the quorum device:\n  clusterctl -H n1 qdevice remove --host-gone"
 	for _, tt := range []struct {
