@@ -30,9 +30,10 @@ type RootCause struct {
 	rank    rank
 	impact  []status.Impact // what it takes down, as far as the facts alone do not show that
 
-	step             howto.Remedy  // what the repair does about a fault of a machine, if remedy and command do not serve
-	preferred        howto.Remedy  // of several ways in remedy, one that discards nothing
-	decisive         howto.Command // the command of remedy that may be refused, if it is not the first
+	step             howto.Remedy    // what the repair does about a fault of a machine, if remedy and command do not serve
+	preferred        howto.Remedy    // of several ways in remedy, one that discards nothing
+	fallback         howto.Remedy    // what to try if the repair does not end the cause
+	laterCommands    []howto.Command // commands of remedy that follow the first, and must not be refused either
 	role             role
 	knownRole        role // set by a rule that knows the role, whatever the state of the cluster
 	hasFailedJoin    bool // the node reached no other during its last run

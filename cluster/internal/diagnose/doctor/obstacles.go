@@ -22,8 +22,13 @@ func withObstacles(ctx context.Context, checker *advice.Checker, causes []RootCa
 			continue
 		}
 
-		command := cmp.Or(c.command, c.decisive, firstChange(c.Remedy))
+		command := cmp.Or(c.command, firstChange(c.Remedy))
 		answer := checker.Try(ctx, command)
+		for _, later := range c.laterCommands {
+			if !answer.IsUseless() {
+				command, answer = later, checker.Try(ctx, later)
+			}
+		}
 		for _, p := range answer.Obstacles {
 			isSame := func(o RootCause) bool {
 				return o.Code == p.Code && (o.Node == p.Node || slices.Contains(o.Nodes, p.Node))

@@ -28,6 +28,7 @@ type Repair struct {
 	// IsPlanned is false if the repair is only the remedy of the first cause, such as a decision that the admin must make.
 	IsPlanned    bool
 	leavesErrors bool
+	fallback     howto.Remedy // what to try if the steps do not help
 }
 
 type repairStep struct {
@@ -46,6 +47,7 @@ func (r Repair) Steps() howto.Remedy {
 		}
 		isDoneByFix = isDoneByFix || s.fix.isOnlyInDoctor()
 	}
+	all = append(all, r.fallback)
 	if r.IsPlanned && r.leavesErrors {
 		all = append(all, howto.Step("Then check what is left", howto.Tool("doctor")))
 	}
@@ -121,6 +123,9 @@ func PlanRepair(ctx context.Context, v *view.View, nodes map[string]node.Node, c
 	}
 
 	r.markCauses()
+	for _, c := range causes {
+		r.fallback = cmp.Or(r.fallback, c.fallback)
+	}
 	return r.Repair
 }
 

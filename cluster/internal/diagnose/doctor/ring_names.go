@@ -60,7 +60,7 @@ func (d *diagnosis) oldAddress(of corosyncconf.Node, link int) {
 // findStaleLookups finds a node that has never reached a running peer, and whose /etc/hosts has changed since corosync
 // resolved that peer's name. corosync does not show the address that it uses for a node which it has not met.
 func (d *diagnosis) findStaleLookups() {
-	if len(d.parts) < 2 || d.hasNetworkCause() || d.v.QuorumState() == view.SplitBrain {
+	if len(d.parts) < 2 || d.hasNetworkCause() {
 		return
 	}
 
@@ -80,24 +80,33 @@ func (d *diagnosis) findStaleLookups() {
 
 	hasQuorum := func(n *view.Node) bool { return n.Facts.Runtime.Quorum.Quorate }
 	members, idle := lists.Filter(suspects, hasQuorum), slices.DeleteFunc(slices.Clone(suspects), hasQuorum)
-	if len(idle) == 0 && len(members) > 0 {
+	switch {
+	case d.v.QuorumState() == view.SplitBrain:
+		for _, n := range suspects {
+			blame(n, howto.Step("End the split brain first. If this node keeps running, restart corosync on it before you start the others"))
+		}
+	case len(idle) > 0: // either side may have the old address, but the restart of a node without quorum costs nothing
+		fallback := howToTryMembers(members)
+		for _, n := range idle {
+			restart := howto.Step("Restart corosync on the node"+ifStopHangs([]*view.Node{n}),
+				howto.Tool("stop", n.Name), howto.Tool("start", n.Name))
+			blame(n, howto.Join(restart, fallback)).fallback = fallback
+		}
+	case len(members) > 0:
 		restart := d.planMemberRestart(members)
 		for _, n := range members {
-			blame(n, d.howToRestartMembers(members, restart)).decisive = restart.decisive
+			blame(n, d.howToRestartMembers(members, restart)).laterCommands = restart.stops
 		}
-		return
 	}
+}
 
-	// If the file has changed on both sides, either may have the old address. The restart of a node without quorum costs nothing.
-	fallback := howto.If("If it still cannot join, test the network", howto.Tool("check"))
-	if len(members) > 0 {
-		restart := d.planMemberRestart(members)
-		fallback = howto.Join(fallback, howto.If("If the network works, restart "+restart.what, restart.commands...))
+// howToTryMembers has no commands, because a script must not restart a member on a guess.
+func howToTryMembers(members []*view.Node) howto.Remedy {
+	if len(members) == 0 {
+		return howto.None
 	}
-	for _, n := range idle {
-		restart := howto.Step("Restart corosync on the node"+ifStopHangs([]*view.Node{n}), howto.Tool("stop", n.Name), howto.Tool("start", n.Name))
-		blame(n, howto.Join(restart, fallback))
-	}
+	return howto.If("If a node still cannot join, leave it stopped, and restart corosync on " +
+		problem.NamesOrCount(view.NamesOf(members)) + ", where " + hosts.Path + " has changed too")
 }
 
 // findUnmetPeers returns the running nodes that have a name on link 0, and that n has never reached.
@@ -114,16 +123,17 @@ type memberRestart struct {
 	unmet    []*view.Node // the nodes that the members keep out
 	what     string       // what is restarted, in words
 	commands []howto.Command
-	decisive howto.Command // the first of the commands that stops a member
+	stops    []howto.Command // the commands that stop members
 }
 
 // planMemberRestart restarts the members one at a time, or the whole cluster if it has no quorum without one of them.
 // The unmet nodes are stopped meanwhile. As long as they try to join, the ring forms again and again, and Pacemaker cannot stop.
 func (d *diagnosis) planMemberRestart(members []*view.Node) memberRestart {
 	var unmet []*view.Node
-	var inTurn []howto.Command
+	var inTurn, stops []howto.Command
 	for _, n := range members {
 		unmet = lists.AppendNew(unmet, d.findUnmetPeers(n)...)
+		stops = append(stops, howto.Tool("stop", n.Name))
 		inTurn = append(inTurn, howto.Tool("stop", n.Name), howto.Tool("start", n.Name))
 	}
 	onUnmet := func(verb string) howto.Command { return howto.Tool(append([]string{verb}, view.NamesOf(unmet)...)...) }
@@ -138,7 +148,7 @@ func (d *diagnosis) planMemberRestart(members []*view.Node) memberRestart {
 			unmet:    unmet,
 			what:     "the whole cluster, because it has no quorum without " + members[i].Name + ". That stops all services" + ifStopHangs(unmet),
 			commands: []howto.Command{onUnmet("stop"), stopAll, howto.Tool("start", "--all")},
-			decisive: stopAll,
+			stops:    []howto.Command{stopAll},
 		}
 	}
 
@@ -147,7 +157,7 @@ func (d *diagnosis) planMemberRestart(members []*view.Node) memberRestart {
 		unmet:    unmet,
 		what:     "corosync on " + names + ", while the nodes that are left out are stopped" + ifStopHangs(unmet),
 		commands: slices.Concat([]howto.Command{onUnmet("stop")}, inTurn, []howto.Command{onUnmet("start")}),
-		decisive: inTurn[0],
+		stops:    stops,
 	}
 }
 

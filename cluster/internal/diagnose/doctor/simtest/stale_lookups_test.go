@@ -3,6 +3,7 @@ package simtest
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -107,9 +108,20 @@ func TestAMemberThatMayHaveTheStaleAddressIsTheNextToTry(t *testing.T) {
 	w, v := withoutFirstNode(t, 5, 1)
 	touchHosts(v, "n1", "n5")
 
-	cause := doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter)[0]
-	if cause.Node != "n1" || !slices.Contains(cause.Remedy.Commands(), howto.Tool("stop", "n5")) {
-		t.Errorf("the first cause is on %s, with the remedy %v", cause.Node, cause.Remedy)
+	causes := doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter)
+	steps := doctor.PlanRepair(t.Context(), v, w.Nodes(), causes).Steps().Items()
+	if last := steps[len(steps)-1]; !last.IsConditional || !strings.Contains(fmt.Sprint(howto.Of(last)), "n5") || len(last.Commands()) > 0 {
+		t.Errorf("the repair is:\n%v", howto.Of(steps...))
+	}
+}
+
+func TestNoNodeIsStoppedForAMemberThatCannotBeRestarted(t *testing.T) {
+	w, v := withoutFirstNode(t, 5, 2)
+	touchHosts(v, "n4", "n5")
+	v.Node("n5").Facts.DLM = true
+
+	if got, _ := repairOf(t, w, v); slices.Contains(got, "stop n1") {
+		t.Errorf("the repair is %q", got)
 	}
 }
 
@@ -119,8 +131,10 @@ func TestAStaleAddressDoesNotChooseTheSideOfASplitBrain(t *testing.T) {
 	v.Node("n1").Facts.Runtime.Quorum.Quorate = true
 
 	causes := doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter)
-	isOldAddress := func(c doctor.RootCause) bool { return c.Code == problem.CodeOldAddress }
-	if causes[0].Code != problem.CodeSplitBrain || slices.ContainsFunc(causes, isOldAddress) {
+	isOnlyNamed := func(c doctor.RootCause) bool {
+		return c.Code == problem.CodeOldAddress && len(c.Remedy.Commands()) == 0
+	}
+	if causes[0].Code != problem.CodeSplitBrain || !slices.ContainsFunc(causes, isOnlyNamed) {
 		t.Errorf("the causes are:\n%s", clustertest.Describe(doctor.ForOutput(causes, nil)))
 	}
 }
