@@ -122,7 +122,9 @@ func recoverFromRealReplica(s pveSite) {
 	}
 
 	s.on("n1", `printf 'local: 400-0\n\ttarget n2\n\tsource n1\n' >/etc/pve/replication.cfg && pvesr run --id 400-0 --verbose`)
-	s.on("n1", "head -c 8M /dev/urandom >"+root+`/newer && printf '\trate 0.01\n' >>/etc/pve/replication.cfg && zpool sync && sync`)
+
+	// At 1 MB/s, the lowest rate that Proxmox VE accepts, the transfer takes 25 s.
+	s.on("n1", "head -c 24M /dev/urandom >"+root+`/newer && printf '\trate 1\n' >>/etc/pve/replication.cfg && zpool sync && sync`)
 	s.on("n1", "systemd-run pvesr run --id 400-0")
 	s.on("n2", `timeout 600 sh -c 'until zfs list rpool/data/subvol-400-disk-0/%recv >/dev/null 2>&1; do sleep 1; done'`)
 	try(s.site, s.Node("n1").Kill(s.t.Context()))
@@ -145,6 +147,6 @@ func recoverFromRealReplica(s pveSite) {
 	hasContainer("n1", "1")
 	hasContainer("n2", "0")
 	s.on("n1", "test -e "+root+"/recovered && test ! -e "+root+"/newer")
-	s.hasOutput("n1", "stat -c %s /rpool/data/before-recovery-*-subvol-400-disk-0/newer", "8388608")
+	s.hasOutput("n1", "stat -c %s /rpool/data/before-recovery-*-subvol-400-disk-0/newer", "25165824")
 	s.on("n1", `! grep -E 'disable( 1)?$' /etc/pve/replication.cfg && test -z "$(ls /etc/pve/priv/clusterctl)"`)
 }
