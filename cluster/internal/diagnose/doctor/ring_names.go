@@ -83,10 +83,11 @@ func (d *diagnosis) findStaleLookups() {
 	switch {
 	case d.v.QuorumState() == view.SplitBrain:
 		for _, n := range suspects {
-			blame(n, howto.Step("End the split brain first. If this node keeps running, restart corosync on it before you start the others"))
+			blame(n, howto.Step("End the split brain first. If this node keeps running, restart corosync on it before you start the others. "+
+				"If the cluster has no quorum without it, restart the whole cluster instead, which stops all services"))
 		}
 	case len(idle) > 0: // either side may have the old address, but the restart of a node without quorum costs nothing
-		fallback := howToTryMembers(members)
+		fallback := d.howToTryMembers(members)
 		for _, n := range idle {
 			restart := howto.Step("Restart corosync on the node"+ifStopHangs([]*view.Node{n}),
 				howto.Tool("stop", n.Name), howto.Tool("start", n.Name))
@@ -101,12 +102,13 @@ func (d *diagnosis) findStaleLookups() {
 }
 
 // howToTryMembers has no commands, because a script must not restart a member on a guess.
-func howToTryMembers(members []*view.Node) howto.Remedy {
+func (d *diagnosis) howToTryMembers(members []*view.Node) howto.Remedy {
 	if len(members) == 0 {
 		return howto.None
 	}
-	return howto.If("If a node still cannot join, leave it stopped, and restart corosync on " +
-		problem.NamesOrCount(view.NamesOf(members)) + ", where " + hosts.Path + " has changed too")
+	return howto.If("If a node still cannot join although the network works, the old address may be on " +
+		problem.NamesOrCount(view.NamesOf(members)) + ", where " + hosts.Path + " has changed too. " +
+		"In that case, restart " + d.planMemberRestart(members).what)
 }
 
 // findUnmetPeers returns the running nodes that have a name on link 0, and that n has never reached.
@@ -123,7 +125,7 @@ type memberRestart struct {
 	unmet    []*view.Node // the nodes that the members keep out
 	what     string       // what is restarted, in words
 	commands []howto.Command
-	stops    []howto.Command // the commands that stop members
+	stops    []howto.Command // the commands that stop nodes
 }
 
 // planMemberRestart restarts the members one at a time, or the whole cluster if it has no quorum without one of them.
@@ -145,19 +147,23 @@ func (d *diagnosis) planMemberRestart(members []*view.Node) memberRestart {
 	if i := slices.IndexFunc(members, isNeededForQuorum); i >= 0 {
 		stopAll := howto.Tool("stop", "--all")
 		return memberRestart{
-			unmet:    unmet,
-			what:     "the whole cluster, because it has no quorum without " + members[i].Name + ". That stops all services" + ifStopHangs(unmet),
+			unmet: unmet,
+			what: "the whole cluster, because it has no quorum without " + members[i].Name +
+				". That stops all services. Stop the nodes that are left out first" + ifStopHangs(unmet),
 			commands: []howto.Command{onUnmet("stop"), stopAll, howto.Tool("start", "--all")},
-			stops:    []howto.Command{stopAll},
+			stops:    []howto.Command{onUnmet("stop"), stopAll},
 		}
 	}
 
 	names := problem.NamesOrCount(view.NamesOf(members))
+	if len(members) > 1 {
+		names += ", one at a time"
+	}
 	return memberRestart{
 		unmet:    unmet,
 		what:     "corosync on " + names + ", while the nodes that are left out are stopped" + ifStopHangs(unmet),
 		commands: slices.Concat([]howto.Command{onUnmet("stop")}, inTurn, []howto.Command{onUnmet("start")}),
-		stops:    stops,
+		stops:    append([]howto.Command{onUnmet("stop")}, stops...),
 	}
 }
 

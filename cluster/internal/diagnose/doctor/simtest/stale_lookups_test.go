@@ -115,6 +115,31 @@ func TestAMemberThatMayHaveTheStaleAddressIsTheNextToTry(t *testing.T) {
 	}
 }
 
+// Without a command there is no refusal, so the advice itself has to name the outage.
+func TestTheNextMemberToTryIsNotRestartedAloneIfQuorumNeedsIt(t *testing.T) {
+	for size, wantsOutage := range map[int]bool{3: true, 5: false} {
+		w, v := withoutFirstNode(t, size, 1)
+		touchHosts(v, "n1", fmt.Sprint("n", size))
+
+		remedy := doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter)[0].Remedy
+		if strings.Contains(fmt.Sprint(remedy), "whole cluster") != wantsOutage {
+			t.Errorf("with %d nodes, the remedy is:\n%v", size, remedy)
+		}
+	}
+}
+
+func TestNoMemberIsRestartedForANodeThatCannotBeStopped(t *testing.T) {
+	w, v := withoutFirstNode(t, 5, 4)
+	touchHosts(v, "n2", "n3", "n4", "n5")
+	v.Node("n1").Facts.DLM = true
+
+	for _, c := range doctor.Investigate(t.Context(), v, w.Nodes(), noArbiter) {
+		if c.Code == problem.CodeOldAddress && slices.Contains(c.Remedy.Commands(), howto.Tool("stop", "n1")) {
+			t.Errorf("the remedy on %s is:\n%v", c.Node, c.Remedy)
+		}
+	}
+}
+
 func TestNoNodeIsStoppedForAMemberThatCannotBeRestarted(t *testing.T) {
 	w, v := withoutFirstNode(t, 5, 2)
 	touchHosts(v, "n4", "n5")
