@@ -106,6 +106,32 @@ pcs constraint colocation add ip with app && pcs resource enable ip`)
 	}
 }
 
+//suite:containers 70s
+func TestNodeANodeLeavesRightAfterItHasJoined(t *testing.T) {
+	t.Parallel()
+	s := arrivalSite(t)
+	s.on("n1", "crm_attribute --name transition-delay --update 2s") // the first probes come later than usual
+	const startedAt = "systemctl show -p ActiveEnterTimestampMonotonic greeter"
+	before := s.on("n1", startedAt)
+
+	for _, add := range [][]string{{"add", "n3", "--wait"}, {"add", "n3"}} {
+		since := strings.TrimSpace(s.on("n3", "date '+%F %T.%6N'"))
+		s.must(cli.ExitOK, add...)
+		s.must(cli.ExitOK, "delnode", "n3", "--keep-key")
+
+		log := s.on("n3", "journalctl -q -o cat -u pacemaker --since '"+since+"'")
+		probed, stopped := strings.Index(log, "Result of probe operation"), strings.Index(log, "Shutting down Pacemaker")
+		if probed < 0 || probed > stopped {
+			t.Errorf("%v: Pacemaker was stopped before it was probed:\n%s", add, log)
+		}
+	}
+
+	if after := s.on("n1", startedAt); after != before {
+		t.Errorf("the service was restarted: %s, then %s", before, after)
+	}
+	s.checkUnharmed()
+}
+
 //suite:containers 180s
 func TestNodeAServiceFailsOnANodeThatReturns(t *testing.T) {
 	t.Parallel()

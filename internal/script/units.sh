@@ -87,8 +87,28 @@ op_start() { # the name "member" is in older journals, in which a later step sta
   [ "$name" = member ] || start_unit "$unit"
 }
 
+# await_first_probes: the DC probes the resources on a node soon after it has joined. If the node is shutting down by then,
+# it may leave without an answer, and the DC restarts those resources on the other nodes when the probes time out.
+# It does not wait for an election, after which Pacemaker could start resources or fence.
+await_first_probes() {
+  local id dc began=$SECONDS
+  id=$(corosync-cmapctl -g runtime.votequorum.this_node_id) || return 0
+  while [ $((SECONDS - began)) -lt 20 ]; do
+    ! timeout 2 cibadmin -Q --xpath "//node_state[@id='${id##* }']//lrm_rsc_op" >/dev/null || return 0
+    if dc=$(timeout 2 crmadmin --dc_lookup); then
+      [[ $(timeout 2 crmadmin --status="${dc##* }" 2>&1) != *S_IDLE* ]] || return 0
+    elif [ $((SECONDS - began)) -ge 3 ]; then
+      return 0
+    fi
+    sleep 0.2
+  done
+} 2>/dev/null </dev/null
+
 op_stop() {
   local words
+  if [ "$unit" = pacemaker ] && command -v crmadmin >/dev/null && systemctl -q is-active pacemaker; then
+    while_connected await_first_probes || return
+  fi
   read -r -a words <<<"$name"
   case ${words[0]-} in
   off | leave) stop_and_disable "$unit" "${words[@]:1}" ;; # older journals have "leave"
