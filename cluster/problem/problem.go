@@ -30,6 +30,8 @@ type Problem struct {
 
 	// Steps is Remedy as data. Read it with HowTo and set it with SetHowTo, which keep the two in step.
 	Steps howto.Remedy `json:"steps,omitzero"`
+	// Harm is set if a plan with this problem needs the admin's consent.
+	Harm Harm `json:"accept,omitempty"`
 }
 
 // New makes a problem with the message that format and args give.

@@ -11,17 +11,9 @@ import (
 	"clusterctl/ssh"
 )
 
-// AcceptWord returns the word that covers one subject of a code, or all of them if subject is "".
-func AcceptWord(code problem.Code, subject string) string {
-	if subject == "" {
-		return string(code)
-	}
-	return string(code) + ":" + strings.ReplaceAll(subject, ",", "%2C") // commas separate words
-}
-
 // AcceptFlag returns --accept with an AcceptWord, ready to paste into a shell.
 func AcceptFlag(code problem.Code, subject string) string {
-	return "--accept " + ssh.Quote(AcceptWord(code, subject))
+	return "--accept " + ssh.Quote(problem.AcceptWord(code, subject))
 }
 
 // mostSubjects is how many subjects of one code OfferAccept lists. For more, it offers the code.
@@ -71,7 +63,7 @@ func NewAccepted(texts ...string) *Accepted {
 // Covers reports whether the admin has accepted a subject, or its whole code.
 func (l *Accepted) Covers(code problem.Code, subject string) bool {
 	isCovered := false
-	for _, word := range []string{AcceptWord(code, ""), AcceptWord(code, subject)} {
+	for _, word := range []string{problem.AcceptWord(code, ""), problem.AcceptWord(code, subject)} {
 		if l != nil && slices.Contains(l.words, word) {
 			l.used[word], isCovered = true, true
 		}

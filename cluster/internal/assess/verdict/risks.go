@@ -54,7 +54,7 @@ func (o Outage) acceptCode() problem.Code {
 func (o Outage) acceptWords() []string {
 	var words []string
 	for _, subject := range o.subjects() {
-		words = append(words, risk.AcceptWord(o.acceptCode(), subject))
+		words = append(words, problem.AcceptWord(o.acceptCode(), subject))
 	}
 	return words
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 	"clusterctl/internal/text"
@@ -19,7 +20,7 @@ func acceptWords(risks []risk.Risk) []string {
 		if r.Code == "" {
 			return []string{}
 		}
-		words = append(words, risk.AcceptWord(r.AcceptCode(), r.Subject))
+		words = append(words, problem.AcceptWord(r.AcceptCode(), r.Subject))
 	}
 	slices.Sort(words)
 	return orEmpty(slices.Compact(words))

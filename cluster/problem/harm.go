@@ -1,0 +1,48 @@
+package problem
+
+import (
+	"strings"
+
+	"clusterctl/internal/howto"
+)
+
+// Harm marks a warning that a plan may run only with the admin's consent: lost data, a second quorum, a guest or
+// resource that runs twice or stays down, the reset of a running node, or exposed access.
+// Its value is the argument of --accept that gives this consent.
+type Harm string
+
+// Words returns one word for each subject of the harm.
+func (h Harm) Words() []string {
+	if h == "" {
+		return nil
+	}
+	return strings.Split(string(h), ",")
+}
+
+// AcceptWord returns the word for --accept that covers one subject of a code, or all of them if subject is "".
+func AcceptWord(code Code, subject string) string {
+	if subject == "" {
+		return string(code)
+	}
+	return string(code) + ":" + strings.ReplaceAll(subject, ",", "%2C") // commas separate words
+}
+
+// AsHarm returns the problem as a warning that needs consent for each subject, such as a node, guest or resource.
+// Without subjects, only the code itself accepts it.
+func (p Problem) AsHarm(subjects ...string) Problem {
+	if len(subjects) == 0 {
+		subjects = []string{""}
+	}
+
+	words := make([]string, len(subjects))
+	for i, subject := range subjects {
+		words[i] = AcceptWord(p.Code, subject)
+	}
+	p.Severity, p.Harm = Warning, Harm(strings.Join(words, ","))
+	return p
+}
+
+// AddHarm appends a warning that needs consent for each subject. The remedy says how to avoid the harm.
+func (ps *Problems) AddHarm(code Code, subjects []string, node string, remedy howto.Remedy, format string, args ...any) {
+	*ps = append(*ps, NewWith(Warning, code, node, remedy, format, args...).AsHarm(subjects...))
+}
