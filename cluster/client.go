@@ -37,6 +37,9 @@ type Client struct {
 	Complete problem.CompleteCommand
 	// Reached is called with the address at which a node was reached. It may be nil.
 	Reached func(name, address string)
+	// LeftUndone is called when a call has succeeded, but could do only a part of its job. It gets the warnings
+	// that name the rest: see problem.Problem.AsUndone. It may be nil.
+	LeftUndone func(problem.Problems)
 
 	// Changing, if set, wraps every change of machines that Execute does not carry out.
 	// It must call change once.
@@ -189,6 +192,13 @@ func (c *Client) warn(p problem.Problem) {
 	}
 	finding := problem.Problem{Node: p.Node, Message: p.Message}
 	howto.Warn(c.reporter(), "warning: "+finding.String(), p.HowTo())
+}
+
+// reportUndone passes the warnings that name an undone part of the job to LeftUndone.
+func (c *Client) reportUndone(warnings problem.Problems) {
+	if undone := warnings.Undone(); len(undone) > 0 && c.LeftUndone != nil {
+		c.LeftUndone(undone)
+	}
 }
 
 // silentReporter reports nothing.

@@ -35,6 +35,7 @@ func (c *Client) Backup(ctx context.Context, seeds []node.PlanNode) (archive []b
 	end := c.start("read the cluster's files")
 	archive, warnings, err = backup.Take(ctx, t.View.inner(), nodes)
 	end(err)
+	c.reportUndone(warnings)
 	return archive, warnings, err
 }
 

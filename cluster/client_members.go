@@ -125,7 +125,14 @@ func (c *Client) confirmRecoveries(ctx context.Context, t *Task, nodes map[strin
 			"cannot read /etc/pve to confirm that the guests have moved"))
 		return
 	}
-	t.Plan.Recoveries = pve.ConfirmRecoveries(t.Plan.Recoveries, f.PVE)
+
+	planned := t.Plan.Recoveries
+	t.Plan.Recoveries = pve.ConfirmRecoveries(planned, f.PVE)
+	for i, g := range t.Plan.Recoveries {
+		if g != planned[i] {
+			t.Plan.Notes.AddUndone(problem.CodeGuests, g.From, howto.None, "%s was not recovered: %s", g.ID, g.Reason)
+		}
+	}
 }
 
 // Undrain ends the standby or the maintenance mode of nodes, whoever has begun it, and brings their guests back.

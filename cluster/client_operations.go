@@ -131,6 +131,7 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 	hasResumedSteps := t.Done && !t.Undoes && len(t.Plan.Steps) > 0
 	if hasResumedSteps {
 		c.listLeftovers(ctx, o.Plan(), nodes)
+		c.reportUndone(o.Plan().Notes)
 	}
 	return err
 }

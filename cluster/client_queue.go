@@ -64,6 +64,9 @@ func (c *Client) queued(ctx context.Context, q queueSpec, try attempt) (*Task, e
 		if err != nil && committed != "" {
 			err = withCommitted(err, cmp.Or(operation.Stood(err), committed))
 		}
+		if err == nil && t.Plan != nil && (t.Done || len(t.Plan.Steps) == 0) {
+			c.reportUndone(t.Plan.Notes)
+		}
 		return t, err
 	}
 }

@@ -10,11 +10,15 @@ import (
 	"clusterctl/internal/cli"
 )
 
-// backUp saves the cluster of n1 for the admin's SSH key, and returns the file. The output must have the warnings.
-func (s *site) backUp(warnings ...string) string {
+// backUp saves the cluster of n1 for the admin's SSH key, and returns the file. The output must name what is left out.
+func (s *site) backUp(leftOut ...string) string {
 	s.t.Helper()
+	code := cli.ExitOK
+	if len(leftOut) > 0 {
+		code = cli.ExitBad
+	}
 	file := filepath.Join(s.t.TempDir(), "prod.age")
-	s.mentions(s.must(cli.ExitOK, "-H", "n1", "backup", file, "--recipient", s.home+"/.ssh/id_ed25519.pub"), warnings...)
+	s.mentions(s.must(code, "-H", "n1", "backup", file, "--recipient", s.home+"/.ssh/id_ed25519.pub"), leftOut...)
 	return file
 }
 

@@ -97,7 +97,7 @@ func TestNodePVEGuestsOfADeadNodeAreRecovered(t *testing.T) {
 		t.Errorf("without --from-replica: got %v, want %v", got, want)
 	}
 
-	s.mentions(s.run(cli.ExitOK, "--yes", "drain", "n3", "--offline", "--from-replica", "--to", "n2"), "not recovered: vm:103")
+	s.mentions(s.run(cli.ExitBad, "--yes", "drain", "n3", "--offline", "--from-replica", "--to", "n2"), "not recovered: vm:103")
 	homes := map[int]string{100: "n1", 101: "n2", 102: "n2", 103: "n3", 104: "n2"}
 	homes[100] = strings.TrimSpace(s.on("n1", "ls /etc/pve/nodes/*/qemu-server/100.conf | cut -d / -f 5"))
 	s.hasGuests(survivors, homes, 100, 101, 102)
@@ -191,7 +191,7 @@ echo '0 2 * * 6 root vzdump 100 --node n2' >>/etc/pve/vzdump.cron`)
 		s.recordScene(recording.DeadNodes)
 		s.mentions(s.run(cli.ExitBad, "doctor", "-v"), "vm:100", "vm:101 can run on n1", "vm:102 cannot run elsewhere", "drain n2 --offline")
 		s.mentions(s.run(cli.ExitOK, "--yes", "delnode", "--offline", "n2", "n3"), "drain n2 --offline")
-		s.mentions(s.run(cli.ExitOK, "--yes", "drain", "n2", "--offline"), "no backup job will cover vm:100 on n1")
+		s.mentions(s.run(cli.ExitBad, "--yes", "drain", "n2", "--offline"), "no backup job will cover vm:100 on n1")
 		s.hasGuests([]string{"n1"}, map[int]string{100: "n1", 101: "n1", 102: "n2", 103: "n2"}, 100, 101)
 		s.hasOutput("n1", "ls /etc/pve/priv/clusterctl", "")
 	})

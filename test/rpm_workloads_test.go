@@ -94,7 +94,7 @@ func checkRPMUpgrades(t *testing.T, m rpmManager) {
 	s.on("n2", "mv /srv/rpm /srv/away")
 	says(cli.ExitFailed, upgrade, "cannot check for updates")
 	s.on("n2", "mv /srv/away /srv/rpm")
-	says(cli.ExitOK, upgrade, "some package lists could not be refreshed", "nothing to upgrade")
+	says(cli.ExitBad, upgrade, "some package lists could not be refreshed", "nothing to upgrade")
 	s.on("n2", "rm "+m.repositories+"/gone.repo")
 
 	t.Log("a new release")

@@ -32,6 +32,8 @@ type Problem struct {
 	Steps howto.Remedy `json:"steps,omitzero"`
 	// Harm is set if a plan with this problem needs the admin's consent.
 	Harm Harm `json:"accept,omitempty"`
+	// IsUndone is set if the problem names a part of the job that the command leaves undone.
+	IsUndone bool `json:"undone,omitempty"`
 }
 
 // New makes a problem with the message that format and args give.

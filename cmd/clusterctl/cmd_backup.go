@@ -55,7 +55,8 @@ with a public key; otherwise you are prompted for a passphrase. An existing FILE
 is replaced only if the backup succeeds, and the previous version is kept as a
 .bak file.
 
-No changes are made on the nodes. Unreachable nodes are skipped with a warning.`,
+No changes are made on the nodes. If a node is unreachable or the cluster has no
+quorum, the backup is still written, but the exit code is 3.`,
 		Example: `  # encrypt with your SSH key; there is no prompt, so this works in cron
   clusterctl backup prod.age --recipient /root/.ssh/id_ed25519.pub
   # encrypt with a passphrase

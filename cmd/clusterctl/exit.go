@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
 
@@ -60,8 +62,37 @@ func exitCode(ctx context.Context, err error) int {
 	return cli.ExitFailed
 }
 
-// reportError prints what went wrong and returns the exit code.
+// noteUndone is the Client's LeftUndone.
+func (runner *taskRunner) noteUndone(undone problem.Problems) {
+	if !runner.dryRun {
+		runner.undone = lists.AppendNew(runner.undone, undone...)
+	}
+}
+
+// reportUndone ends a command that has printed its result, but has done only a part of its job. The remedies were
+// printed with the warnings.
+func (runner *taskRunner) reportUndone() int {
+	const outcome = "the job is incomplete"
+	undone := runner.undone.WithCommands(runner.ui.complete)
+	if runner.ui.json() {
+		printErrorJSON(runner.ui, undone, cli.ExitBad, outcome, howto.None, undone)
+		return cli.ExitBad
+	}
+
+	fmt.Fprintln(runner.ui.Err, runner.inv.name()+": "+outcome+":")
+	for _, p := range runner.ui.withoutRepeats(undone) {
+		summary, _, _ := strings.Cut(p.Message, "\n")
+		fmt.Fprintln(runner.ui.Wrapping(runner.ui.Err), "  "+cli.Clean(withNode(p.Node, strings.TrimSuffix(summary, ":"))))
+	}
+	return cli.ExitBad
+}
+
+// reportError prints what went wrong, or what is left undone, and returns the exit code.
 func (runner *taskRunner) reportError(ctx context.Context, err error) int {
+	if err == nil && len(runner.undone) > 0 {
+		return runner.reportUndone()
+	}
+
 	code := exitCode(ctx, err)
 	_, isPrinted := errors.AsType[badNews](err)
 	if err == nil || isPrinted {

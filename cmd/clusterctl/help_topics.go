@@ -129,7 +129,7 @@ type exitCodeMeaning struct {
 
 // exitCodes lists all exit codes. 2 is never used.
 var exitCodes = []exitCodeMeaning{
-	{cli.ExitOK, "the command succeeded, or the cluster is healthy"},
+	{cli.ExitOK, "the whole job is done, or the cluster is healthy"},
 	{
 		cli.ExitFailed,
 		"the command failed; nothing was changed, or all changes were rolled back (except config_version). " +
@@ -138,7 +138,8 @@ var exitCodes = []exitCodeMeaning{
 	},
 	{
 		cli.ExitBad,
-		"status, doctor, check, conf check, net check or qdevice status found problems. " +
+		"a part of the job is not done, such as a node that stop --all could not reach; the message names that part. " +
+			"For status, doctor, check, conf check, net check and qdevice status: problems were found. " +
 			"For conf diff and apply --check: differences were found. For ok-to-stop: the nodes cannot be stopped safely. " +
 			"For whatif: the cluster would not survive a failure. For drill: the result differed from the forecast",
 	},

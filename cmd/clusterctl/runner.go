@@ -35,6 +35,7 @@ type taskRunner struct {
 	conn     *cluster.Connector // that of the last callCluster, for the address book
 	deadline time.Time          // when --timeout expires; zero until it starts to count
 	hooks    hookFlags          // what op resume must be given again if the run pauses
+	undone   problem.Problems   // the parts of the job that the command has left undone
 }
 
 // clientCall is a call of a Client for the cluster of the seeds. Its form is that of a method
@@ -100,6 +101,7 @@ func (runner *taskRunner) client(conn *cluster.Connector, p *cli.Progress, ask a
 		Connector:     conn,
 		Report:        &reporter{p: p, showsSteps: runner.ui.verbose},
 		Reached:       runner.target.noteAddress,
+		LeftUndone:    runner.noteUndone,
 		Changing:      runner.runChange,
 		Approve: func(ctx context.Context, t *cluster.Task) (bool, error) {
 			return runner.approvePlan(ctx, t, p, ask)

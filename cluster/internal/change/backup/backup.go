@@ -86,11 +86,11 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 		case n.Conf == nil:
 		case !n.IsRead():
 			cause := view.NodeProblem(n.Name, n.Err)
-			ps.WarnWith(problem.CodeOffline, n.Name, cause.HowTo(), "this node's files are not included in the backup: %s", cause.Message)
+			ps.AddUndone(problem.CodeOffline, n.Name, cause.HowTo(), "this node's files are not included in the backup: %s", cause.Message)
 		case !n.Facts.Knows(node.PartConf):
 			view.CheckUsable(n, ps)
 		case !n.Facts.Conf.IsOfCluster():
-			ps.Warn(problem.CodeOffline, n.Name, "", "the node has no cluster configuration, so its files were not backed up")
+			ps.AddUndone(problem.CodeOffline, n.Name, howto.None, "the node has no cluster configuration, so its files were not backed up")
 		default:
 			view.CheckUsable(n, ps)
 			sources = append(sources, &source{Node: n})
@@ -109,10 +109,10 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 	switch v.QuorumState() {
 	case view.OneQuorum, view.SplitBrain: // Client.Backup has warned of a split brain
 	case view.UnknownQuorum:
-		ps.WarnWith(problem.CodeNoAnswer, "", howto.Step("To find out why, run", howto.Tool("status")),
+		ps.AddUndone(problem.CodeNoAnswer, "", howto.Step("To find out why, run", howto.Tool("status")),
 			"cannot determine whether the cluster is quorate, so the backup may not include the latest changes")
 	case view.NoQuorum:
-		ps.Warn(problem.CodeNotQuorate, "", "", "the cluster is not quorate, so the backup may not include the latest changes")
+		ps.AddUndone(problem.CodeNotQuorate, "", howto.None, "the cluster is not quorate, so the backup may not include the latest changes")
 	}
 	return sources
 }
@@ -134,7 +134,7 @@ func (s *source) readFiles(ctx context.Context, n node.Node, keyFile string) err
 		case name == "cib" && s.Facts.Units[pacemaker.Unit].Loaded:
 			s.cib, err = crm.ParseCIB([]byte(section.Unchecked()))
 		case strings.HasPrefix(name, "unusual:"):
-			s.notes.Warn(problem.CodeLeftToDo, s.Name, "Rename the file to include it in future backups.",
+			s.notes.AddUndone(problem.CodeLeftToDo, s.Name, howto.Step("Rename the file to include it in future backups"),
 				"%s was not backed up: the file name contains special characters", section.Unchecked())
 		case path.IsAbs(name):
 			s.files[backupfile.Node{Name: s.Name}.Dir()+path.Clean(name)[1:]], err = base64.StdEncoding.DecodeString(section.Unchecked())

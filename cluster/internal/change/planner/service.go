@@ -113,12 +113,10 @@ func namesOnlyStoppedNodes(s ServiceSpec, v *view.View) bool {
 }
 
 // checkTakesPart reports whether a chosen node takes part in the command, and adds a problem if not.
-// A request for all nodes skips an offline node with a warning. A node that was named must answer.
+// A request for all nodes skips an offline node, and leaves that part undone. A node that was named must answer.
 func (s ServiceSpec) checkTakesPart(ps *problem.Problems, n *view.Node) bool {
 	if s.All && n.Facts == nil {
-		p := view.NodeProblem(n.Name, n.Err)
-		p.Severity = problem.Warning
-		*ps = append(*ps, p)
+		*ps = append(*ps, view.NodeProblem(n.Name, n.Err).AsUndone())
 		return false
 	}
 	return view.CheckUsable(n, ps)
@@ -180,7 +178,11 @@ func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []stri
 
 	var stoppedNames []string
 	for _, n := range ChooseNodes(s, ps, v, "start") {
-		if !s.checkTakesPart(ps, n) {
+		if s.All && n.Facts == nil { // it may be running already: see NotStarted
+			ps.Report(true, view.NodeProblem(n.Name, n.Err))
+			continue
+		}
+		if !view.CheckUsable(n, ps) {
 			continue
 		}
 		if v.IsNewMachine(n) {

@@ -91,7 +91,7 @@ func checkUpdates(ps *problem.Problems, v *view.View, n *view.Node, s Survey) {
 		ps.Add(problem.CodePackages, n.Name, "Fix the package manager on the node first.", "%v", s.UpdatesErr)
 	}
 	if s.RefreshFault != "" {
-		ps.Warn(problem.CodePackages, n.Name, "Check the node's package sources.",
+		ps.AddUndone(problem.CodePackages, n.Name, howto.Step("Check the node's package sources"),
 			"some package lists could not be refreshed, so updates may be missing:\n%s", s.RefreshFault)
 	}
 	checkReleases(ps, n.Name, s)

@@ -98,7 +98,11 @@ func Upgrade(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.
 		case n.Facts != nil && len(survey.Updates) == 0:
 			f = Forecast{Node: n.Name, Skipped: true, Packages: []Package{}, Reboot: never, Moves: []string{}, Stops: []string{}}
 			if survey.NeedsReboot {
-				ps.WarnWith(problem.CodeLeftToDo, n.Name, howto.Step("Reboot the node", howto.Tool("reboot", n.Name)),
+				report := ps.AddUndone
+				if s.Reboot == never {
+					report = ps.WarnWith
+				}
+				report(problem.CodeLeftToDo, n.Name, howto.Step("Reboot the node", howto.Tool("reboot", n.Name)),
 					"no updates are available, but a reboot is required")
 			}
 		case f.Reboot == auto && (survey.NeedsReboot || hasKernel(survey.Updates)):

@@ -307,8 +307,11 @@ func WarnOfRecovery(ps *problem.Problems, fates []RecoveredGuest, noOutage bool)
 	stuck := lists.Filter(fates, func(g RecoveredGuest) bool { return g.Remedy != howto.None })
 	for _, alike := range lists.GroupBy(stuck, func(g RecoveredGuest) string { return g.From + g.Remedy.String() }) {
 		isRefused := noOutage && slices.ContainsFunc(alike, func(g RecoveredGuest) bool { return g.StaysDown })
-		ps.Report(!isRefused, problem.NewWith(problem.Error, problem.CodeGuests, alike[0].From, alike[0].Remedy,
-			"%s will stay down", problem.AndList(RecoveredIDs(alike))))
+		report := ps.AddUndone
+		if isRefused {
+			report = ps.AddWith
+		}
+		report(problem.CodeGuests, alike[0].From, alike[0].Remedy, "%s will stay down", problem.AndList(RecoveredIDs(alike)))
 	}
 
 	var risks []risk.Risk

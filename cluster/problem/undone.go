@@ -1,0 +1,23 @@
+package problem
+
+import (
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+)
+
+// AsUndone returns the problem as a warning that names a part of the job which the plan leaves undone.
+// The command does the rest, and exits with 3.
+func (p Problem) AsUndone() Problem {
+	p.Severity, p.IsUndone = Warning, true
+	return p
+}
+
+// AddUndone appends a warning that names a part of the job which is left undone. The remedy says how to finish it.
+func (ps *Problems) AddUndone(code Code, node string, remedy howto.Remedy, format string, args ...any) {
+	*ps = append(*ps, NewWith(Warning, code, node, remedy, format, args...).AsUndone())
+}
+
+// Undone returns the problems that name a part of the job which is left undone.
+func (ps Problems) Undone() Problems {
+	return lists.Filter(ps, func(p Problem) bool { return p.IsUndone })
+}

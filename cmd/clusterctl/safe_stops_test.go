@@ -1,0 +1,103 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/nodetest"
+	"clusterctl/ssh"
+)
+
+// expectUndone runs a command line with -o json, and checks that it prints its result and names what it has left undone.
+func (s *scriptedCluster) expectUndone(line string, code problem.Code, name string) {
+	s.t.Helper()
+	output := strings.TrimSpace(s.expect(cli.ExitBad, line+" -o json"))
+	result, lastLine := output[:strings.LastIndex(output, "\n")+1], output[strings.LastIndex(output, "\n")+1:]
+	if !strings.Contains(result, `"schema"`) {
+		s.t.Error("the result is not printed")
+	}
+
+	var doc struct {
+		Error struct {
+			Exit     int
+			Problems problem.Problems
+		}
+	}
+	if err := json.Unmarshal([]byte(lastLine), &doc); err != nil || doc.Error.Exit != cli.ExitBad || !doc.Error.Problems.HasCode(code, name) {
+		s.t.Errorf("the last line does not name %s on %q: %s (%v)", code, name, lastLine, err)
+	}
+}
+
+// staleListNode cannot refresh one of its two package lists.
+type staleListNode struct{ hostNode }
+
+func (n staleListNode) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
+	answer, err := n.hostNode.RunScript(ctx, c)
+	return append(answer, nodetest.Section("refresh:failed", 0, "Err:2 http://gone stable InRelease")...), err
+}
+
+func TestExitCode0MeansThatTheJobIsDone(t *testing.T) {
+	withDeafN3 := func(t *testing.T, size int) *scriptedCluster {
+		s := newScriptedCluster(t, size, "")
+		s.Machine("n3").Deaf = true
+		return s
+	}
+
+	t.Run("drain --offline", func(t *testing.T) {
+		s := withGuestOnN3(t, "memory: 512", "onboot: 1", "hostpci0: 01:00.0")
+		s.Machine("n3").Bury()
+		s.Settle()
+		s.expectUndone("drain n3 --offline --yes", problem.CodeGuests, "n3")
+	})
+	t.Run("stop --all", func(t *testing.T) {
+		s := withDeafN3(t, 3)
+		s.expect(cli.ExitOK, "stop --all --dry-run")
+		s.expectUndone("stop --all --yes", problem.CodeUnreachable, "n3")
+		if s.Machine("n1").Active("corosync") || s.Machine("n2").Active("corosync") {
+			t.Error("the nodes that answer were not stopped")
+		}
+		s.expect(cli.ExitBad, "stop --all --yes") // there is nothing to stop, but n3 still runs
+		s.Machine("n3").Deaf = false
+		s.expect(cli.ExitOK, "stop --all --yes")
+	})
+	t.Run("restart --all", func(t *testing.T) {
+		withDeafN3(t, 5).expectUndone("restart --all", problem.CodeUnreachable, "n3")
+	})
+	t.Run("disable --all", func(t *testing.T) {
+		withDeafN3(t, 3).expectUndone("disable --all", problem.CodeUnreachable, "n3")
+	})
+	t.Run("start --all, with nothing left to start", func(t *testing.T) {
+		withDeafN3(t, 3).expect(cli.ExitOK, "start --all")
+	})
+	t.Run("backup", func(t *testing.T) {
+		key, err := age.GenerateX25519Identity()
+		if err != nil {
+			t.Fatal(err)
+		}
+		line := "backup " + filepath.Join(t.TempDir(), "prod.age") + " --recipient " + key.Recipient().String()
+		s := newScriptedCluster(t, 3, "")
+		s.wrap = func(_ string, n node.Node) node.Node { return hostNode{Node: n} }
+		s.expect(cli.ExitOK, line)
+		s.Machine("n3").Deaf = true
+		s.expectUndone(line, problem.CodeOffline, "n3")
+
+		s.Machine("n3").Deaf = false
+		s.Machine("n2").Stop("corosync")
+		s.Machine("n3").Stop("corosync")
+		s.Settle()
+		s.expectUndone(line, problem.CodeNotQuorate, "")
+	})
+	t.Run("upgrade", func(t *testing.T) {
+		s := newScriptedCluster(t, 3, "")
+		s.wrap = func(_ string, n node.Node) node.Node { return staleListNode{hostNode{Node: n}} }
+		s.expectUndone("upgrade n3 --yes --reboot never --healthy-for 0s", problem.CodePackages, "n3")
+	})
+}
