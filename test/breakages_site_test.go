@@ -122,7 +122,7 @@ systemctl -q disable pacemaker && systemctl kill -s KILL pacemaker && systemctl 
 
 	create := append([]string{"create", "prod", "--link", c.Net(0).String(), "--token", "3000", "--yes"}, c.names()...)
 	if c.usesUDPU {
-		create = append(create, "--transport", "udpu")
+		create = append(create, "--transport", "udpu", "--crypto-cipher", "none")
 	}
 	c.must(cli.ExitOK, create...)
 	if c.hasDevice {

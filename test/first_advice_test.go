@@ -20,7 +20,7 @@ import (
 func TestNodeFirstAdviceWorks(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1})
-	s.must(cli.ExitOK, append(s.createOf("n1", "n2"), "--transport", "udpu")...)
+	s.must(cli.ExitOK, append(s.createOf("n1", "n2"), "--transport", "udpu", "--crypto-cipher", "none")...)
 	for _, name := range []string{"n1", "n2"} {
 		s.on(name, "printf '%0256d' 7 >/etc/corosync/authkey; chmod 400 /etc/corosync/authkey")
 	}

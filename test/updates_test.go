@@ -20,7 +20,8 @@ echo 'APT::Periodic::Unattended-Upgrade "1";' >/etc/apt/apt.conf.d/20auto-upgrad
 func TestNodeDoctorPreparesForUpdates(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1})
-	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--token", "1000", "--transport", "udpu", "--link", s.Net(0).String())
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--token", "1000", "--transport", "udpu", "--crypto-cipher", "none",
+		"--link", s.Net(0).String())
 	for _, name := range s.names() {
 		s.on(name, "rm -f /etc/corosync/authkey")
 	}

@@ -82,7 +82,8 @@ and --votes N.`,
 	f.SortFlags = false
 	f.SetNormalizeFunc(normalizePvecmFlag)
 	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
-	f.StringVar(&o.spec.Transport, "transport", "", "transport `protocol`: knet, udpu or udp (default: knet, or udpu with corosync 2)")
+	f.StringVar(&o.spec.Transport, "transport", "",
+		"transport `protocol`: knet, udpu or udp (default: knet, or udpu with corosync 2); with corosync 3, udpu and udp require --crypto-cipher none")
 	f.StringVar(&o.spec.LinkMode, "link-mode", "passive", "knet link `mode`: passive, active or rr")
 	f.StringVar(&o.spec.RRPMode, "rrp-mode", "",
 		"redundant ring `mode` for corosync 2: passive, active or none (default: passive with two links)")

@@ -225,7 +225,7 @@ func (x *exporter) usualTransport() string {
 
 func (x *exporter) hasUsualCrypto() bool {
 	if x.Target.Release != corosyncconf.V24 && x.config.Totem.Transport != "knet" {
-		return !x.config.Totem.Encrypted()
+		return false // apply creates such a cluster only if the file turns encryption off
 	}
 	cipher, hash := x.config.Totem.Crypto()
 	return cipher == usualCipher && hash == usualHash

@@ -77,6 +77,7 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 // result has no steps yet.
 func beginCreate(s CreateSpec, facts []*node.Facts) (founding, error) {
 	ps := s.Check()
+	s.checkCanEncrypt(&ps, facts)
 	s, nodes := CheckFounders(s, &ps, facts)
 	s.adaptToPVE(&ps, facts)
 	join := s.joining(facts)

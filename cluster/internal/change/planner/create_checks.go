@@ -85,6 +85,17 @@ func (s CreateSpec) checkChoices(ps *problem.Problems) {
 	oneOf("crypto-hash", s.CryptoHash, "none", "md5", "sha1", "sha256", "sha384", "sha512")
 }
 
+// checkCanEncrypt refuses to drop the encryption that the request asks for, by default or explicitly.
+func (s CreateSpec) checkCanEncrypt(ps *problem.Problems, facts []*node.Facts) {
+	if node.OldestRelease(facts) == corosyncconf.V24 || cmp.Or(s.Transport, "knet") == "knet" || s.CryptoCipher == "none" {
+		return
+	}
+	ps.AddWith(problem.CodeVersion, "", howto.Join(
+		howto.Step("Use the knet transport"),
+		howto.Or("To run without encryption, add --crypto-cipher none, or set totem.secauth to off in a cluster file")),
+		"corosync 3 can neither encrypt nor authenticate its traffic with transport %s", s.Transport)
+}
+
 // checkOptions checks the ranges of numbers, and options that exclude each other.
 func (s CreateSpec) checkOptions(ps *problem.Problems) {
 	if s.CryptoCipher != "none" && s.CryptoHash == "none" {

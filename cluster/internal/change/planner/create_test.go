@@ -40,7 +40,7 @@ func TestCreateWritesTransportAndCryptoOut(t *testing.T) {
 		{"knet", func(*cluster.CreateSpec) {}, map[string]string{"transport": "knet", "crypto_cipher": "aes256", "crypto_hash": "sha256", "link_mode": "passive"}, false},
 		{"knet without encryption", func(s *cluster.CreateSpec) { s.CryptoCipher, s.CryptoHash = "none", "none" },
 			map[string]string{"transport": "knet", "crypto_cipher": "none", "crypto_hash": "none"}, true},
-		{"udpu, which cannot encrypt", func(s *cluster.CreateSpec) { s.Transport, s.Links = "udpu", s.Links[:1] },
+		{"udpu, which cannot encrypt", func(s *cluster.CreateSpec) { s.Transport, s.CryptoCipher, s.Links = "udpu", "none", s.Links[:1] },
 			map[string]string{"transport": "udpu", "crypto_cipher": "none", "crypto_hash": "none"}, true},
 	}
 	for _, tt := range tests {
@@ -294,12 +294,16 @@ func TestCreateRefuses(t *testing.T) {
 				"Use --force to rename the existing authkey to .bak and continue."},
 		{"corosync 2.3", spec, edit(2, func(f *cluster.Facts) { f.Corosync = cluster.Version{Major: 2, Minor: 3, Patch: 6} }),
 			cluster.CodeVersion, "n2: corosync 2.3.6 is not supported; Install corosync 3 or 2.4."},
-		{"two links with udpu", func() cluster.CreateSpec { s := clustertest.Request("n1", "n2", "n3"); s.Transport = "udpu"; return s }(), clustertest.ThreeMachines(),
+		{"two links with udpu", func() cluster.CreateSpec {
+			s := clustertest.Request("n1", "n2", "n3")
+			s.Transport, s.CryptoCipher = "udpu", "none"
+			return s
+		}(), clustertest.ThreeMachines(),
 			cluster.CodeVersion, "cannot use link 1: corosync 3 supports only link 0 with transport udpu; " +
 				"Use --transport knet if you need multiple links."},
 		{"udpu where corosync was built without it", func() cluster.CreateSpec {
 			s := clustertest.Request("n1", "n2", "n3")
-			s.Transport, s.Links = "udpu", s.Links[:1]
+			s.Transport, s.CryptoCipher, s.Links = "udpu", "none", s.Links[:1]
 			return s
 		}(), edit(2, func(f *cluster.Facts) { f.Features = []string{"enforce_encryption", "without_udpu"} }),
 			cluster.CodeVersion, "n2: corosync was built without support for the udpu transport; Use the knet transport."},
