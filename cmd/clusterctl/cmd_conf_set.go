@@ -78,7 +78,7 @@ you are asked to confirm this.
 --force overrides these checks:
   - a key is unknown, or its value is invalid
   - the cluster's corosync version ignores a key
-  - the file already has syntax errors (only with --file)
+  - the file is empty, or already has syntax errors (only with --file)
   - the change introduces errors (only with --file)`,
 		Example: `  # set the token timeout to 5 seconds
   clusterctl conf set totem.token 5000
@@ -312,7 +312,7 @@ func (o *confEditOptions) saveConf(f *confFile, after *corosyncconf.File, r coro
 
 // applyToCopy returns a copy of the file with the changes.
 func (o *confEditOptions) applyToCopy(f *confFile, r corosyncconf.Release) (*corosyncconf.File, error) {
-	if err := f.checkIsConf(r); err != nil {
+	if err := f.checkIsConf(r, o.force); err != nil {
 		return nil, err
 	}
 	if i := slices.IndexFunc(f.errs, func(e *corosyncconf.Error) bool { return e.Code == corosyncconf.CodeSyntax }); i >= 0 && !o.force {
@@ -349,9 +349,9 @@ func (f *confFile) hasCorosyncSettings() bool {
 	return hasSection("totem") || hasSection("nodelist") || hasSection("quorum") || slices.ContainsFunc(corosyncconf.Keys(), hasKey)
 }
 
-// checkIsConf returns an error if the file has some text, but none of corosync's settings. --force does not override that:
-// it would add a section to a log, a key or the settings of another program.
-func (f *confFile) checkIsConf(r corosyncconf.Release) error {
+// checkIsConf returns an error if the file has none of corosync's settings. force overrides that only for an empty file:
+// otherwise it would add a section to a log, a key or the settings of another program.
+func (f *confFile) checkIsConf(r corosyncconf.Release, force bool) error {
 	if f.hasCorosyncSettings() {
 		return nil
 	}
@@ -360,7 +360,12 @@ func (f *confFile) checkIsConf(r corosyncconf.Release) error {
 	}
 	isEmpty := func(x corosyncconf.Finding) bool { return x.Code == corosyncconf.CodeEmpty }
 	if slices.ContainsFunc(f.Check(corosyncconf.Target{Release: r}), isEmpty) {
-		return nil
+		if force {
+			return nil
+		}
+		return confProblem(problem.CodeConfFile,
+			howto.Join(howto.Step("Check that you specified the correct file"), howto.Or("To begin a new configuration in this file, use --force")),
+			"%s is empty, or contains only comments", f.displayName())
 	}
 	return confProblem(problem.CodeConfFile, howto.Step("Check that you specified the correct file"),
 		"%s does not look like a corosync.conf: it has no totem section, nor any setting that corosync reads", f.displayName())
