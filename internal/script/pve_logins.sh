@@ -66,7 +66,7 @@ list_ssh_faults() {
 
 list_sshd_ports() {
   timeout "${tool_limit:-5}" sshd -T -C "user=root,host=$HOSTNAME,addr=127.0.0.1" |
-    sed -n 's/^listenaddress [^ ]*:\([0-9][0-9]*\).*/\1/p'
+    sed -n 's/^listenaddress [^ ]*:\([0-9][0-9]*\).*/\1/Ip' # OpenSSH 10.5 prints ListenAddress
 }
 
 look_at_sshd() {

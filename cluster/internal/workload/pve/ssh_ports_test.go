@@ -24,7 +24,7 @@ func newSSHMachine(t *testing.T, address, listening, dialled string) sshMachine 
 	t.Helper()
 	m := sshMachine{tools: t.TempDir()}
 	for tool, output := range map[string]string{
-		"sshd":   "port 22\nlistenaddress [::]:" + listening + "\nlistenaddress 0.0.0.0:" + listening,
+		"sshd":   "port 22\nListenAddress [::]:" + listening + "\nListenAddress 0.0.0.0:" + listening,
 		"ssh":    "user root\nport " + dialled + "\ngatewayports no",
 		"getent": "127.0.1.1 STREAM pve\n" + address + " STREAM",
 	} {
