@@ -310,3 +310,35 @@ exit 1
 		})
 	}
 }
+
+func TestPasswordsAreNotSharedWithOutsiders(t *testing.T) {
+	nodes, targets := hosts(t, 3, sshtest.Config{Password: "nodes"})
+	outsiders, others := hosts(t, 2, sshtest.Config{Password: "others"})
+	arbiter, jump := others[0], others[1]
+	arbiter.IsOutsider = true
+
+	u := &person{password: "nodes"}
+	opts := ssh.Options{KnownHosts: []string{filepath.Join(t.TempDir(), "known_hosts")}, AcceptNew: true, Ask: u.ask, Answers: &ssh.Answers{}}
+	connect := func(target ssh.Target) {
+		t.Helper()
+		if _, err := newDialer(t, opts).Dial(t.Context(), target); err != nil {
+			t.Fatal(err)
+		}
+	}
+	connect(targets[0])
+	u.password = "others"
+	connect(arbiter)
+	connect(targets[1])
+	opts.Jump = jump.Addresses[0]
+	connect(targets[2])
+
+	for i, s := range append(nodes, outsiders...) {
+		if s.Passwords() != 1 {
+			t.Errorf("host %d was sent %d passwords, want only its own", i, s.Passwords())
+		}
+	}
+	connect(arbiter)
+	if len(u.questions) != 3 {
+		t.Errorf("asked %q, want one question each for the nodes, the arbiter and the jump host", u.questions)
+	}
+}

@@ -30,6 +30,7 @@ const maxSessions = 8
 // Client is a connection to a target. It is safe for concurrent use.
 type Client struct {
 	name, address string // address is user@host:port
+	isOutsider    bool   // see Target
 	ssh           *gossh.Client
 	dialer        *Dialer
 	traffic       *traffic
@@ -244,7 +245,7 @@ func (c *Client) openOnce(ctx context.Context, withPassword bool, start func(con
 	}
 	p, err := awaitResult(limited, func() (*process, error) { return c.startProcess(command, leave) }, func(p *process) { p.close() })
 	if err == nil && withPassword {
-		if err = c.dialer.giveSudoPassword(limited, p, user, c.name); err != nil {
+		if err = c.dialer.giveSudoPassword(limited, p, user, c.name, c.address, c.isOutsider); err != nil {
 			p.close()
 		}
 	}

@@ -209,3 +209,14 @@ func FuzzConfig(f *testing.F) {
 		ssh.ParseConfig(text)
 	})
 }
+
+func TestTheVendorsConfigCountsUnlessTheAdminHasOne(t *testing.T) {
+	admin, vendor := t.TempDir(), t.TempDir()
+	for _, dir := range []string{vendor, admin} {
+		want := filepath.Join(dir, "ssh_config")
+		write(t, want, "")
+		if got := ssh.SystemConfigIn(admin, vendor); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

@@ -67,18 +67,19 @@ func (d *Dialer) dialAddress(ctx context.Context, t Target, dest string) (client
 	if err != nil {
 		return nil, &DialError{Target: name, Address: dest, Stage: StageJump, Err: err}
 	}
-	return d.dialRoute(ctx, name, route)
+	return d.dialRoute(ctx, t, route)
 }
 
 // dialRoute connects to the last endpoint of route through those before it.
-func (d *Dialer) dialRoute(ctx context.Context, name string, route []Endpoint) (client *Client, failure *DialError) {
+func (d *Dialer) dialRoute(ctx context.Context, t Target, route []Endpoint) (client *Client, failure *DialError) {
+	name := t.Name
 	e, hops := route[len(route)-1], route[:len(route)-1]
 	via, failure := d.dialHops(ctx, name, hops)
 	if failure != nil {
 		return nil, failure
 	}
 
-	login := d.newLogin(ctx, e)
+	login := d.newLogin(ctx, e, t.IsOutsider)
 	defer func() {
 		if client != nil {
 			login.endTries(true)
@@ -145,7 +146,7 @@ func (d *Dialer) dialHops(ctx context.Context, name string, hops []Endpoint) (*C
 		key += "\x00" + h.User + "@" + h.hostPort()
 	}
 	via, err := d.shareDial(ctx, key, d.dialTimeout(hop.Host), func(ctx context.Context) (*Client, error) {
-		client, err := d.dialRoute(ctx, hop.Host, hops)
+		client, err := d.dialRoute(ctx, Target{Name: hop.Host, IsOutsider: true}, hops)
 		if err != nil {
 			return nil, err
 		}

@@ -149,7 +149,7 @@ func (d *Dialer) dialThrough(ctx context.Context, t Target, way Detour, e Endpoi
 	if err != nil {
 		return nil, &DialError{Target: t.Name, Address: way.Jump, Stage: StageJump, Err: err}
 	}
-	return d.dialRoute(ctx, t.Name, route)
+	return d.dialRoute(ctx, t, route)
 }
 
 // keyAliases returns the names under which a host key is looked up: those of hosts that known_hosts has a key for, or else

@@ -183,18 +183,32 @@ func NewDialer(opts Options) (*Dialer, error) {
 	return d, nil
 }
 
+// SystemConfig returns the path of the ssh_config that applies to all users. The file may be missing.
+func SystemConfig() string { return systemConfigIn(systemDir(), "/usr/etc/ssh") }
+
+// systemConfigIn prefers the admin's file to the vendor's, as SUSE's ssh does.
+func systemConfigIn(adminDir, vendorDir string) string {
+	for _, dir := range []string{adminDir, vendorDir} {
+		file := filepath.Join(dir, "ssh_config")
+		if _, err := os.Stat(file); err == nil {
+			return file
+		}
+	}
+	return filepath.Join(adminDir, "ssh_config")
+}
+
 // readConfigs reads the ssh_config files: those of the Options, which must be there, or else ssh's own.
 func (d *Dialer) readConfigs() error {
 	dir := filepath.Join(d.opts.Home, ".ssh")
 	names := d.opts.ConfigFiles
 	if len(names) == 0 {
-		names = []string{filepath.Join(dir, "config"), filepath.Join(systemDir(), "ssh_config")}
+		names = []string{filepath.Join(dir, "config"), SystemConfig()}
 	}
 	reader := configReader{home: d.opts.Home}
 	for _, name := range names {
 		name = expandHome(name, d.opts.Home)
 		included := dir // where a relative name in an Include line is looked up
-		if filepath.Dir(name) == systemDir() {
+		if filepath.Dir(name) == systemDir() || name == SystemConfig() {
 			included = systemDir()
 		}
 		f, err := reader.readFile(name, included, 0)
@@ -248,6 +262,10 @@ type Target struct {
 	Name      string   // what messages call it
 	Addresses []string // [user@]host[:port], in order of preference; none is the same as Name
 
+	// IsOutsider keeps passwords apart: the machine is not offered those that other machines have accepted, and they are not
+	// offered its own. Jump hosts are always treated this way.
+	IsOutsider bool
+
 	// MovedTo, if it is valid, is the new address of the machine. Addresses then only say how to log in, and which host
 	// key it must have.
 	MovedTo netip.Addr
@@ -277,7 +295,13 @@ func (d *Dialer) Dial(ctx context.Context, t Target) (*Client, error) {
 		t.Addresses = []string{t.Name}
 	}
 	key := strings.Join(slices.Concat([]string{"target", t.Name, t.MovedTo.String(), fmt.Sprint(t.OnlyDetours)}, t.Addresses), "\x00")
-	client, err := d.shareDial(ctx, key, d.dialTimeout(t.Addresses...), func(ctx context.Context) (*Client, error) { return d.raceAddresses(ctx, t) })
+	client, err := d.shareDial(ctx, key, d.dialTimeout(t.Addresses...), func(ctx context.Context) (*Client, error) {
+		client, err := d.raceAddresses(ctx, t)
+		if err == nil {
+			client.isOutsider = t.IsOutsider
+		}
+		return client, err
+	})
 	if _, ok := errors.AsType[*DialError](err); err != nil && !ok {
 		return nil, fmt.Errorf("%s: cannot connect: %w", t.Name, cmp.Or(contextError(ctx), err))
 	}

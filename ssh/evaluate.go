@@ -91,7 +91,7 @@ func (d *Dialer) printedSettings(s *settings) (string, error) {
 func (d *Dialer) readsStandardFiles() bool {
 	u, err := user.Current()
 	return err == nil && u.HomeDir == d.opts.Home &&
-		slices.Equal(d.files, []string{filepath.Join(u.HomeDir, ".ssh", "config"), filepath.Join(systemDir(), "ssh_config")})
+		slices.Equal(d.files, []string{filepath.Join(u.HomeDir, ".ssh", "config"), SystemConfig()})
 }
 
 // oneConfigFile returns a file for -F, of which ssh(1) takes only one. It is there until Close.

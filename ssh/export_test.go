@@ -113,3 +113,5 @@ func VerifyHostKey(e Endpoint, key gossh.PublicKey, files ...string) error {
 func VerifyHostIP(d *Dialer, e Endpoint, address net.Addr, key gossh.PublicKey) error {
 	return d.verifyHostIP(e, address, key)
 }
+
+var SystemConfigIn = systemConfigIn

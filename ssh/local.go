@@ -63,7 +63,7 @@ func (l *local) openProcess(ctx context.Context, start func(context.Context, *pr
 		limited, cancel := l.dialer.withTimeout(ctx, 10*time.Second)
 		defer cancel()
 		if p, err = l.startProcess(bootstrapWithPassword()); err == nil {
-			if err = l.dialer.giveSudoPassword(limited, p, l.dialer.localUser, l.name); err != nil {
+			if err = l.dialer.giveSudoPassword(limited, p, l.dialer.localUser, l.name, l.name, false); err != nil {
 				p.close()
 			} else {
 				err = start(limited, p)

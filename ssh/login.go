@@ -40,12 +40,13 @@ type login struct {
 	passwordTries
 }
 
-func (d *Dialer) newLogin(ctx context.Context, e Endpoint) *login {
+func (d *Dialer) newLogin(ctx context.Context, e Endpoint, isOutsider bool) *login {
 	return &login{e: e, ctx: ctx, passwordTries: passwordTries{
-		passwords: d.answered.passwordsFor("login", e.User),
-		address:   e.hostPort(),
-		prompt:    fmt.Sprintf("%s@%s's password: ", e.User, e.Host),
-		d:         d,
+		passwords:  d.answered.passwordsFor("login", e.User),
+		address:    e.Destination(),
+		isOutsider: isOutsider,
+		prompt:     fmt.Sprintf("%s@%s's password: ", e.User, e.Host),
+		d:          d,
 	}}
 }
 

@@ -16,12 +16,12 @@ var (
 )
 
 // passwords are those of one user. Most hosts have the same one. So a new one is tried on one host at a time, and the
-// others wait for what that says.
+// others wait for what that says. Outsiders (see Target.IsOutsider) take no part in this exchange.
 type passwords struct {
 	turn chan struct{} // holds an element while a password is asked for and tried
 
 	mu      sync.Mutex
-	latest  string            // the last one that a host has accepted
+	latest  string            // the last one accepted by a host that is no outsider
 	byHost  map[string]string // those accepted, by the host's address
 	refused error             // why nobody is asked again
 }
@@ -31,19 +31,22 @@ func newPasswords() *passwords {
 }
 
 // knownFor returns the password that a host has accepted, or else the last one that another has.
-func (p *passwords) knownFor(address string) string {
+func (p *passwords) knownFor(address string, isOutsider bool) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if password := p.byHost[address]; password != "" {
+	if password := p.byHost[address]; password != "" || isOutsider {
 		return password
 	}
 	return p.latest
 }
 
-func (p *passwords) noteAccepted(address, password string) {
+func (p *passwords) noteAccepted(address, password string, isOutsider bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.latest, p.byHost[address] = password, password
+	p.byHost[address] = password
+	if !isOutsider {
+		p.latest = password
+	}
 }
 
 // stopAsking makes all later questions for a password fail with the error why.
@@ -62,10 +65,11 @@ func (p *passwords) whyNot() error {
 // passwordTries are the tries to find the password that one host accepts.
 type passwordTries struct {
 	*passwords
-	login   *passwords // those for another purpose, which are tried before the user is asked; may be nil
-	address string
-	prompt  string
-	d       *Dialer
+	login      *passwords // those for another purpose, which are tried before the user is asked; may be nil
+	address    string     // user@host:port
+	isOutsider bool
+	prompt     string
+	d          *Dialer
 
 	given   string   // the last one, which the host has not refused
 	wrong   []string // those that it has refused
@@ -88,7 +92,7 @@ func (t *passwordTries) findPassword(ctx context.Context) (string, error) {
 			if p == nil {
 				continue
 			}
-			if known := p.knownFor(t.address); known != "" && !slices.Contains(t.wrong, known) {
+			if known := p.knownFor(t.address, t.isOutsider); known != "" && !slices.Contains(t.wrong, known) {
 				return known, nil
 			}
 		}
@@ -134,7 +138,7 @@ func (t *passwordTries) noteRefused() {
 // endTries lets the next host ask. isAccepted says whether the host has accepted the last password.
 func (t *passwordTries) endTries(isAccepted bool) {
 	if isAccepted && t.given != "" {
-		t.noteAccepted(t.address, t.given)
+		t.noteAccepted(t.address, t.given, t.isOutsider)
 	}
 	if !isAccepted && t.asked == maxPasswords {
 		t.stopAsking(errWrongPassword) // or the user would be asked for each host

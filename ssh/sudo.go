@@ -27,14 +27,15 @@ func bootstrapWithPassword() string {
 }
 
 // giveSudoPassword answers the questions of a sudo that bootstrapWithPassword has started, until bash runs. The password
-// only ever passes through sudo's standard input.
-func (d *Dialer) giveSudoPassword(ctx context.Context, p *process, user, host string) error {
+// only ever passes through sudo's standard input. address is the one of the login, and host is the name for messages.
+func (d *Dialer) giveSudoPassword(ctx context.Context, p *process, user, host, address string, isOutsider bool) error {
 	tries := &passwordTries{
-		passwords: d.answered.passwordsFor("sudo", user),
-		login:     d.answered.passwordsFor("login", user),
-		address:   host,
-		prompt:    fmt.Sprintf("[sudo] password for %s on %s: ", user, host),
-		d:         d,
+		passwords:  d.answered.passwordsFor("sudo", user),
+		login:      d.answered.passwordsFor("login", user),
+		address:    address,
+		isOutsider: isOutsider,
+		prompt:     fmt.Sprintf("[sudo] password for %s on %s: ", user, host),
+		d:          d,
 	}
 	isAccepted := false
 	defer func() { tries.endTries(isAccepted) }()

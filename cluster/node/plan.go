@@ -97,6 +97,14 @@ type PlanNode struct {
 	// IsChanged requests a fresh connection, which proves that the new network works. It goes to
 	// MovesTo if that is set, with the login and the host key of Addresses.
 	IsChanged bool `json:"-"`
+	// IsArbiter marks the host of a quorum device, which gets none of the nodes' passwords.
+	IsArbiter bool `json:"-"`
+}
+
+// AsArbiter returns how to reach the machine as the host of a quorum device.
+func (n PlanNode) AsArbiter() PlanNode {
+	n.IsArbiter = true
+	return n
 }
 
 // AfterChange returns how to reach the node once the plan has changed its network.

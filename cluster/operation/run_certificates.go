@@ -38,7 +38,7 @@ func (r *run) getCertificates(ctx context.Context) error {
 // certificate.
 func (r *run) signedRequests(ctx context.Context, nodes []string, clusterName string) (string, error) {
 	name := r.Entry.Plan.Arbiter.Name
-	host, err := r.executor.Connect(ctx, r.Entry.Plan.Arbiter)
+	host, err := r.executor.Connect(ctx, r.Entry.Plan.Arbiter.AsArbiter())
 	if err != nil {
 		return "", err
 	}

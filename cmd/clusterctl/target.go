@@ -79,7 +79,7 @@ func (target *clusterTarget) ownSSHConfigs() (files []string) {
 	if target.sshConfig != "" {
 		return []string{target.sshConfig}
 	}
-	for _, file := range []string{filepath.Join(homeDir(), ".ssh", "config"), "/etc/ssh/ssh_config"} {
+	for _, file := range []string{filepath.Join(homeDir(), ".ssh", "config"), ssh.SystemConfig()} {
 		if _, err := os.Stat(file); err == nil {
 			files = append(files, file)
 		}

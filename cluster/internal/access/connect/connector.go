@@ -140,7 +140,7 @@ func (c *Connector) connectLocally(ctx context.Context, n node.PlanNode) (node.N
 
 // connectRemotely connects to a node over SSH.
 func (c *Connector) connectRemotely(ctx context.Context, n node.PlanNode) (node.Node, error) {
-	target := ssh.Target{Name: n.Name, Addresses: c.namedFirst(n)}
+	target := ssh.Target{Name: n.Name, Addresses: c.namedFirst(n), IsOutsider: n.IsArbiter}
 	if n.IsChanged {
 		target.MovedTo, target.Unshared = n.MovesTo, true
 	}

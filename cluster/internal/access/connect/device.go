@@ -13,7 +13,7 @@ import (
 
 // OpenArbiter connects to the host of a quorum device and asks it. The caller closes the node.
 func (c *Connector) OpenArbiter(ctx context.Context, host node.PlanNode) (node.Node, *node.Arbiter, error) {
-	n, err := c.Node(ctx, host)
+	n, err := c.Node(ctx, host.AsArbiter())
 	if err != nil {
 		return nil, nil, err
 	}

@@ -33,6 +33,7 @@ type bareMachine struct {
 	extras    []string     // packages of the members that it can join without
 	ports     []node.Ports // what others must reach there
 
+	isArbiter    bool
 	hasPacemaker bool             // it is going to run Pacemaker
 	notes        problem.Problems // warnings of what it does not get
 }
@@ -57,7 +58,7 @@ func ForDevice(v *view.View, nodes map[string]node.Node, arbiter *node.Facts, ho
 		}
 	}
 	ports := arbiterPorts(members, arbiter)
-	ms.all = append(ms.all, &bareMachine{node: host, facts: arbiter, packages: []string{"corosync-qnetd"}, ports: ports})
+	ms.all = append(ms.all, &bareMachine{node: host, facts: arbiter, packages: []string{"corosync-qnetd"}, ports: ports, isArbiter: true})
 	return ms
 }
 

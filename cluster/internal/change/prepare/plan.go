@@ -58,7 +58,9 @@ func (ms Machines) plan() (*Preparation, error) {
 		if name := m.facts.Node; slices.Contains(p.plan.ChangedNodes(), name) {
 			view.CheckIdle(&p.notes, m.facts, name)
 			p.nodes[name] = m.node
-			p.plan.Nodes = append(p.plan.Nodes, node.PlanNode{Name: name, Addresses: []string{cmp.Or(m.node.Address(), name)}})
+			p.plan.Nodes = append(p.plan.Nodes, node.PlanNode{
+				Name: name, Addresses: []string{cmp.Or(m.node.Address(), name)}, IsArbiter: m.isArbiter,
+			})
 			p.plan.RelyOn(m.facts)
 		}
 	}
