@@ -178,7 +178,7 @@ func TestAPinIsWithdrawnOnlyAfterItsResource(t *testing.T) {
 	const resources, resource = "ha/resources.cfg", "vm: 100\n\tstate started\n"
 	for file, pin := range map[string]string{
 		"ha/rules.cfg":  "node-affinity: pin-100\n\tnodes n3\n\tresources vm:100\n\tstrict 1\n",
-		"ha/groups.cfg": "group: pin-100\n\tnodes n3\n\trestricted 1\n",
+		"ha/groups.cfg": "group: pin-100\n\tnodes n1,n3\n\trestricted 1\n",
 	} {
 		items := withItems(
 			op.TransferItem{Kind: op.NewEntry, File: file, ID: "pin-100", Text: pin},

@@ -126,7 +126,7 @@ is_pin() { # FILE
 is_needed_pin() {
   local guest=${2#pin-}
   is_pin "$1" || return
-  has_entry ha/resources.cfg "${guest%%-*}" || ! has_list "$1" "$2" nodes "$name"
+  has_entry ha/resources.cfg "${guest%%-*}" || ! has_list "$1" "$2" nodes "$(base64 -d <<<"$3" | awk '$1 == "nodes" { print $2 }')"
 }
 
 withdraw_pin() { # FILE ID TEXT
@@ -136,7 +136,7 @@ withdraw_pin() { # FILE ID TEXT
 without_entry() { # FILE ID TEXT
   if ! has_entry "$1" "$2" || ! is_imported_entry "$@" || is_needed_job "$@" || is_needed_pin "$@"; then
     cat
-  elif is_for_one_node "$3"; then
+  elif is_for_one_node "$3" && ! is_pin "$1"; then
     keep_withdrawn_copy "$1" && without_node "$@"
   else
     keep_withdrawn_copy "$1" && edit_node_list "$2" drop
@@ -152,7 +152,7 @@ is_left_to_admin() {
 warn_if_missing_pin() { # FILE ID TEXT
   local guest=${2#pin-}
   if is_pin "$1" && ! has_entry "$1" "$2"; then
-    warn "guest ${guest%%-*} was under HA already, so it was not restricted to $name, which has its disks or devices"
+    warn "guest ${guest%%-*} was under HA already, so it was not restricted to the nodes that have its disks or devices"
   fi
 }
 

@@ -26,6 +26,8 @@ type Databases struct {
 
 	data   map[string]guestData     // by node: the machines that have guests, and the source of the cluster's database
 	places map[string]storagePlaces // by joining machine
+
+	releases releases
 }
 
 // ReadForJoin reads the databases of machines that join the members. If members is nil, the first machine's
@@ -39,6 +41,7 @@ func ReadForJoin(ctx context.Context, members *view.View, machines []*node.Facts
 		source, joining = members.WithoutMachines(machines...).PVEMember(), machines
 	}
 	d := readOwnDatabases(ctx, joining, nodes)
+	d.releases = readReleases(ctx, members, machines, nodes)
 	hasSettings := func(f *node.Facts) bool {
 		own, isRead := d.own[f.Node]
 		hasOtherStorage := source != nil && source.PVE != nil && own[storageFile] != source.PVE.Files[storageFile]

@@ -184,9 +184,9 @@ func (t *transfer) announceIDChange(g guestFile, newID string) {
 
 	if len(t.data.volumesOf(g.number, true)) > 0 {
 		warn(howto.Step("Remove the protection when you no longer need them. On storage that both sides use, some may be the other guest's"),
-			"the existing backups of %s will keep the old ID and will be marked as protected, so that no job prunes them as another guest's; "+
-				"whoever may restore that guest from the same storage can restore them too",
+			"the existing backups of %s will keep the old ID and will be marked as protected, so that no job prunes them as another guest's",
 			g.id)
+		t.checkBackupReaders(g, newID)
 	}
 	if t.memberData.mayHaveBackups(newID, "") {
 		warn(howto.Step("Check the cluster's storage", howto.On(t.member, "pvesm status")),
@@ -284,4 +284,20 @@ func ChangeGuestIDs(j *view.Joining) []node.Step {
 		}
 	}
 	return steps
+}
+
+// checkBackupReaders looks for users who may restore the cluster's guest with the old ID, but not the guest that gives it up.
+// Proxmox VE grants access to a backup by the ID in its name (Storage.pm, check_volume_access).
+func (t *transfer) checkBackupReaders(g guestFile, newID string) {
+	rights := t.cluster.access()
+	readers := lists.Filter(rights.subjects(), func(subject string) bool {
+		hasRights := func(id string) bool {
+			return len(lists.Without(rights.effectiveRoles(subject, "/vms/"+id), []string{noAccess})) > 0
+		}
+		return hasRights(g.number) && !hasRights(newID)
+	})
+	if len(readers) > 0 {
+		t.addHarm(problem.CodeGuestRights, []string{g.id}, howto.Step("First move those backups to a storage that these users cannot read"),
+			"%s may be able to restore the existing backups of %s, which keep the ID of another guest", problem.AndList(readers), g.id)
+	}
 }

@@ -32,6 +32,7 @@ type merger struct {
 	machines   map[string]Database // by joining node
 	places     map[string]storagePlaces
 	memberData guestData
+	releases   releases
 	ids        *idPool
 
 	origins []origin // the machines that bring guests
@@ -77,7 +78,7 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 
 	m := &merger{
 		member: j.Facts[0].Node, allHomes: homesAfter(j),
-		machines: d.own, places: d.places, memberData: d.data[d.source], ids: d.newIDPool(request),
+		machines: d.own, places: d.places, memberData: d.data[d.source], releases: d.releases, ids: d.newIDPool(request),
 	}
 	joining := j.Facts[1:]
 	if j.Members != nil {
@@ -113,6 +114,7 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 	for _, t := range transfers {
 		j.Arrivals = append(j.Arrivals, t.planArrival(j.Members)...)
 	}
+	d.releases.checkMix(ps, joining, cluster[storageFile])
 	if ps.Err() == nil {
 		m.ids.checkAllApplied(ps)
 		m.warnOfHarm(ps, d.cluster, cluster)
@@ -179,7 +181,7 @@ func (t *transfer) plan() []view.Transfer {
 	}
 	slices.SortFunc(t.guests, func(a, b guestFile) int { return compareGuestIDs(a.id, b.id) })
 
-	t.compareReleases()
+	t.dropIgnoredMaxfiles()
 	t.noteClusterBefore()
 	t.changeTakenIDs()
 	t.checkBorrowedDisks()
@@ -232,12 +234,16 @@ func (t *transfer) finish(isOnlyStorage bool) []view.Transfer {
 	}}
 }
 
-func (t *transfer) describe() string {
-	var ids, parts []string
+func (t *transfer) guestIDs() (ids []string) {
 	for _, g := range t.guests {
 		ids = append(ids, g.id)
 	}
+	return ids
+}
 
+func (t *transfer) describe() string {
+	var parts []string
+	ids := t.guestIDs()
 	along := text.OrNothing(", along with ", problem.AndList(t.added))
 	if len(ids) == 0 {
 		ids, along = t.added, ""
@@ -250,13 +256,8 @@ func (t *transfer) describe() string {
 
 var maxfilesLine = regexp.MustCompile(`(?m)^[ \t]+maxfiles[ \t].*\n?`)
 
-// compareReleases warns of different major releases, and takes maxfiles out of the forecasts where it has no effect.
-func (t *transfer) compareReleases() {
-	own, theirs := t.data.release, t.memberData.release
-	if own != theirs && own > 0 && theirs > 0 {
-		t.ps.Warn(problem.CodeVersion, t.machine.Node, "Upgrade the older side first.",
-			"the node runs Proxmox VE %d and the cluster runs %d; each drops the storage and job options that it does not know", own, theirs)
-	}
+// dropIgnoredMaxfiles takes maxfiles out of the forecasts where it has no effect.
+func (t *transfer) dropIgnoredMaxfiles() {
 	for _, file := range []string{jobsFile, storageFile} {
 		if t.data.ignoresMaxfiles() && t.own.has(file) {
 			t.own[file] = maxfilesLine.ReplaceAllString(t.own[file], "")
@@ -277,7 +278,8 @@ func (t *transfer) checkBorrowedDisks() {
 			t.refuse(remedy, "%s uses volume %s, which would be deleted along with %s", user, volume, owner)
 			return
 		}
-		t.warn(remedy, "%s uses volume %s, which could be deleted along with %s once both are on the same node", user, volume, owner)
+		t.addHarm(problem.CodeGuests, []string{volume}, remedy,
+			"%s uses volume %s, which could be deleted along with %s once both are on the same node", user, volume, owner)
 	}
 	theirs, own := t.cluster.guests(), t.own.guests()
 	isOldCopy := func(g guestFile) bool { return g.home == t.home && own[g.number].home == t.home }
@@ -404,6 +406,10 @@ func (t *transfer) refuse(remedy howto.Remedy, format string, args ...any) {
 
 func (t *transfer) warn(remedy howto.Remedy, format string, args ...any) {
 	t.ps.WarnWith(problem.CodeGuests, t.machine.Node, remedy, format, args...)
+}
+
+func (t *transfer) addHarm(code problem.Code, subjects []string, remedy howto.Remedy, format string, args ...any) {
+	t.ps.AddHarm(code, subjects, t.machine.Node, remedy, format, args...)
 }
 
 func (g guestFile) tool() string {

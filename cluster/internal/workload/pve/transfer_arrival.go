@@ -2,6 +2,7 @@ package pve
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -54,14 +55,14 @@ func (db Database) sharesWith(v Volume, home string) bool {
 	return v.IsShared || exists && storage.isShared() && storage.isForNode(home)
 }
 
-// usesHARules reports whether the machine and the member that was read follow HA rules. Proxmox VE 9 also follows the groups
-// of earlier releases, until it has converted them.
+// usesHARules reports whether the nodes follow HA rules. Any of them may become HA's master. Proxmox VE 9 also follows the
+// groups of earlier releases, until it has converted them.
 func (t *transfer) usesHARules() bool {
-	return min(t.data.release, t.memberData.release) >= 9 && len(t.cluster.entries(haGroupsFile)) == 0
+	return t.releases.oldest() >= 9 && len(t.cluster.entries(haGroupsFile)) == 0
 }
 
-// pin returns the items that give HA a resource which may run only on the machine. The restriction comes first.
-func (t *transfer) pin(resource entry) op.Transfer {
+// pin returns the items that give HA a resource which may run only on some nodes. The restriction comes first.
+func (t *transfer) pin(resource entry, homes []string) op.Transfer {
 	name := "pin-" + resource.id
 	isTaken := func(e entry) bool { return e.id == name }
 	for slices.ContainsFunc(slices.Concat(t.cluster.entries(haRulesFile), t.cluster.entries(haGroupsFile)), isTaken) {
@@ -69,7 +70,7 @@ func (t *transfer) pin(resource entry) op.Transfer {
 	}
 
 	newEntry := func(kind string) entry {
-		return entry{kind, name, []string{kind + ": " + name + "\n"}}.withValue("nodes", t.home)
+		return entry{kind, name, []string{kind + ": " + name + "\n"}}.withValue("nodes", strings.Join(homes, ","))
 	}
 	if t.usesHARules() {
 		rule := newEntry("node-affinity").withValue("resources", resource.kind+":"+resource.id).withValue("strict", "1")
@@ -83,32 +84,29 @@ func (t *transfer) pin(resource entry) op.Transfer {
 // A later machine may be added to a storage, so this needs the transfers of all machines.
 func (t *transfer) planArrival(members *view.View) []view.Transfer {
 	var items op.Transfer
-	var parts, pinned []string
+	var parts []string
+	pinned := map[string][]string{} // by their nodes
 	for _, resource := range t.resources {
 		g := t.own.guests()[resource.id]
 		homes := t.homesFor(g)
-		others := lists.Without(t.allHomes, homes)
-		switch {
-		case len(others) == 0 || !slices.Contains(t.haGuests(), g.id):
+		if len(homes) == len(t.allHomes) || !slices.Contains(t.haGuests(), g.id) {
 			items = append(items, newEntryItem(haResourcesFile, resource))
-		case len(homes) == 1:
-			items, pinned = append(items, t.pin(resource)...), append(pinned, g.id)
-		default: // a pin would prevent a recovery that can work
-			t.warn(howto.Step("After the join, restrict the guest to "+problem.AndList(homes)+" with an HA rule or group"),
-				"if the node fails, HA may move %s to a node that cannot reach its disks (%s)", g.id, problem.AndList(others))
-			items = append(items, newEntryItem(haResourcesFile, resource))
+			continue
 		}
+		items = append(items, t.pin(resource, homes)...)
+		pinned[problem.AndList(homes)] = append(pinned[problem.AndList(homes)], g.id)
 	}
 	if guests := t.haGuests(); len(guests) > 0 {
 		parts = append(parts, "put "+problem.AndList(guests)+" under HA again")
 	} else if len(items) > 0 {
 		parts = append(parts, "copy the ignored HA resources of "+t.machine.Node+" to the cluster")
 	}
-	if len(pinned) > 0 {
-		parts = append(parts, fmt.Sprintf("restrict %s to %s, because other nodes lack the disks or devices", problem.AndList(pinned), t.home))
-		if t.usesHARules() && len(t.allHomes) > 2 { // the releases of only two nodes were compared
+	for _, homes := range slices.Sorted(maps.Keys(pinned)) {
+		guests := problem.AndList(pinned[homes])
+		parts = append(parts, fmt.Sprintf("restrict %s to %s, because other nodes lack the disks or devices", guests, homes))
+		if t.usesHARules() && len(t.releases) < len(t.allHomes) { // a node has not answered
 			t.warn(howto.If("If any node still runs Proxmox VE 8, upgrade it before the join"),
-				"an HA rule will restrict %s to %s, but it has no effect while the HA master runs Proxmox VE 8", problem.AndList(pinned), t.home)
+				"an HA rule will restrict %s to %s, but it has no effect while the HA master runs Proxmox VE 8", guests, homes)
 		}
 	}
 

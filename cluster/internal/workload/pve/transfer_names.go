@@ -125,6 +125,9 @@ func (t *transfer) renameStorage(own, theirs entry) entry {
 	for i, file := range credentialFiles(own) {
 		if content, exists := t.own[file]; exists {
 			delete(t.own, file)
+			if file == cephConfOf(own.id) {
+				content = strings.ReplaceAll(content, cephKeyringOf(own.id), cephKeyringOf(theirs.id))
+			}
 			t.own[newFiles[i]] = content
 		}
 	}
@@ -169,7 +172,8 @@ func (t *transfer) checkSecondName(own entry) {
 			}
 			t.refuse(remedy, "the node's storage %s is the same as the cluster's storage %s, but cannot take that name: %s", own.id, theirs.id, obstacle)
 		case own.withValue("server", "").isSamePlace(theirs.withValue("server", "")):
-			t.warn(howto.If("If both are the same server, first give the node's storage the cluster's server"),
+			t.addHarm(problem.CodeGuests, []string{own.id},
+				howto.If("If both are the same server, first give the node's storage the cluster's server"),
 				"storage %s differs from the cluster's storage %s only in its server; two names for one storage can cause the loss of disks",
 				own.id, theirs.id)
 		}

@@ -227,7 +227,7 @@ func (t *transfer) storageDifferences(own, theirs entry) []string {
 	both := maps.Clone(a)
 	maps.Copy(both, b)
 	differences := slices.DeleteFunc(slices.Sorted(maps.Keys(both)), func(key string) bool { return a[key] == b[key] })
-	if slices.ContainsFunc(credentialFiles(own), func(file string) bool { return t.own[file] != t.cluster[file] }) {
+	if slices.ContainsFunc(credentialFiles(own), func(file string) bool { return t.isCredentialDifferent(own.id, file) }) {
 		differences = append(differences, "credentials")
 	}
 	return differences
@@ -236,20 +236,36 @@ func (t *transfer) storageDifferences(own, theirs entry) []string {
 // credentialFiles returns where the plugins of pve-storage may keep the secrets of a storage.
 func credentialFiles(e entry) []string {
 	var files []string
-	for _, pattern := range []string{
-		"storage/%s.pw", "storage/%s.enc", "storage/%s.master.pem", "ceph/%s.keyring", "ceph/%s.secret", "ceph/%s.conf",
-	} {
+	for _, pattern := range []string{"storage/%s.pw", "storage/%s.enc", "storage/%s.master.pem", "ceph/%s.secret"} {
 		files = append(files, "priv/"+fmt.Sprintf(pattern, e.id))
 	}
+	files = append(files, cephKeyringOf(e.id), cephConfOf(e.id))
 	if portal := e.text("portal"); e.kind == "zfs" && !strings.ContainsAny(portal, " \t/") {
 		files = append(files, "priv/zfs/"+portal+"_id_rsa", "priv/zfs/"+portal+"_id_rsa.pub")
 	}
 	return files
 }
 
+func cephKeyringOf(storage string) string { return "priv/ceph/" + storage + ".keyring" }
+
+// cephConfOf returns the file in which QEMU finds the path of an external RBD storage's keyring (CephConfig.pm,
+// ceph_create_configuration).
+func cephConfOf(storage string) string { return "priv/ceph/" + storage + ".conf" }
+
+// isCredentialDifferent reports whether the two sides have different secrets in a file of a storage.
+func (t *transfer) isCredentialDifferent(storage, file string) bool {
+	if file != cephConfOf(storage) {
+		return t.own[file] != t.cluster[file]
+	}
+	// Release 9 writes this much when it first needs the file, so the side that lacks it is no different.
+	generated := "[global] keyring = /etc/pve/" + cephKeyringOf(storage)
+	words := func(db Database) string { return cmp.Or(strings.Join(strings.Fields(db[file]), " "), generated) }
+	return words(t.own) != words(t.cluster)
+}
+
 func (t *transfer) addCredentials(own entry) {
 	for _, file := range credentialFiles(own) {
-		if t.cluster.has(file) && t.cluster[file] != t.own[file] {
+		if t.cluster.has(file) && t.isCredentialDifferent(own.id, file) {
 			t.refuse(t.howToSetAside(file), "the cluster has different credentials for storage %s in %s", own.id, file)
 		}
 		t.copyFile(op.Credential, file, own.id)
@@ -287,6 +303,10 @@ func (t *transfer) howToRenameStorage(own entry, name string) howto.Remedy {
 		if t.own.has(file) && !strings.HasPrefix(file, "priv/zfs/") {
 			copies += fmt.Sprintf("cp /etc/pve/%s /etc/pve/%s/%s && ", file, path.Dir(file), name+strings.TrimPrefix(path.Base(file), own.id))
 		}
+	}
+	if t.own.has(cephConfOf(own.id)) {
+		copies += fmt.Sprintf("sed -i 's|%s|%s|' /etc/pve/%s && ",
+			strings.ReplaceAll(cephKeyringOf(own.id), ".", `\.`), cephKeyringOf(name), cephConfOf(name))
 	}
 	inStorage := fmt.Sprintf(`sed -i -E 's/^%s: %s$/%[1]s: %[3]s/; s/^(\s+base\s+)%[2]s:/\1%[3]s:/'`, own.kind, pattern, name)
 	rename := fmt.Sprintf("%s%s /etc/pve/storage.cfg && %s %s", copies, inStorage, inGuests, files)

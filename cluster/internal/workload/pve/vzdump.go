@@ -20,9 +20,7 @@ type vzdumpDefaults struct {
 
 // parseVzdumpDefaults reads the answer of look_at_vzdump in script/vzdump.sh.
 func parseVzdumpDefaults(sections map[string]node.Section) (d vzdumpDefaults, err error) {
-	// Unchecked: without the release, every option counts that some release knows.
-	major, _, _ := strings.Cut(sections["release"].Unchecked(), ".")
-	d.release = parseCount(major)
+	d.release = parseRelease(sections)
 
 	r := script.NewReader(sections)
 	defaults := map[string]string{}

@@ -135,22 +135,25 @@ func TestAGuestThatHACannotRecoverElsewhereIsRestrictedToItsNode(t *testing.T) {
 	}
 }
 
-func TestAnUncertainRestrictionIsAWarning(t *testing.T) {
+func TestAGuestIsRestrictedToTheNodesThatReachItsDisks(t *testing.T) {
 	const storage = installedLocal + installedLVM
 	for _, tt := range []struct {
-		name, guest string
-		isPinned    bool
+		name, thirdRelease, file string
+		isUncertain              bool
 	}{
-		{"one of two other nodes has the disk", "scsi0: nas:100/a.raw\n", false},
-		{"a third node may ignore rules", "scsi0: local-lvm:vm-100-disk-0\n", true},
+		{"all nodes follow rules", "9.1", "ha/rules.cfg", false},
+		{"a third node ignores rules", "8.4", "ha/groups.cfg", false},
+		{"a third node may ignore rules", "", "ha/rules.cfg", true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			ps, j := checkedJoining(t, view.Joining{KeepsGuests: true},
 				installed("n1", pve.Database{"storage.cfg": storage + strings.Replace(nasStorage, "\n", "\n\tnodes n1\n", 1), "?release": "9.1"}),
-				installed("n2", pve.Database{"storage.cfg": storage + nasStorage, "?release": "9.1", vmFile: tt.guest, "ha/resources.cfg": ownResource}),
-				installed("n3", pve.Database{"storage.cfg": storage, "?release": "8.4"}))
+				installed("n2", pve.Database{
+					"storage.cfg": storage + nasStorage, "?release": "9.1", vmFile: "scsi0: nas:100/a.raw\n", "ha/resources.cfg": ownResource,
+				}),
+				installed("n3", pve.Database{"storage.cfg": storage, "?release": tt.thirdRelease}))
 			files := written(t, j.Arrivals[0])
-			if _, isPinned := files["ha/rules.cfg"]; isPinned != tt.isPinned || ps.Err() != nil || !ps.HasCode(problem.CodeGuests, "n2") {
+			if !strings.Contains(files[tt.file], "\tnodes n1,n2\n") || ps.Err() != nil || ps.HasCode(problem.CodeGuests, "n2") != tt.isUncertain {
 				t.Error(ps, files)
 			}
 		})

@@ -96,7 +96,7 @@ func TestNoJobPrunesTheBackupsOfAGuestThatMigrates(t *testing.T) {
 func TestAnOldJobOfAnotherNodeIsWarnedOf(t *testing.T) {
 	cluster := installed("n1", pve.Database{"vzdump.cron": "0 2 * * 6 root vzdump --all 1 --node n1\n"})
 	ps, _ := checkJoin(t, cluster, installed("n2", pve.Database{vmFile: "memory: 48\n"}))
-	if ps.Err() != nil || !ps.HasCode(problem.CodeGuests, "n2") {
+	if ps.Err() != nil || !ps.HasCode(problem.CodeGuestBackups, "n2") {
 		t.Errorf("the problems are %v", ps)
 	}
 }

@@ -26,3 +26,22 @@ func TestTheAdvisedRenameKeepsAVolumeGroupOnItsLUN(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestTheAdvisedRenameKeepsTheKeyringOfAnRBDStorage(t *testing.T) {
+	own := installed("n2", withRBD("ceph", "mine", "own key"))
+	own[vmFile] = "scsi0: ceph:vm-100-disk-0\n"
+	ps, _ := checkJoin(t, installed("n1", withRBD("ceph", "theirs", "other key")), own)
+
+	root, files := t.TempDir(), fstest.MapFS{}
+	for _, name := range []string{vmFile, "storage.cfg", "priv/ceph/ceph.conf", "priv/ceph/ceph.keyring"} {
+		files[name] = &fstest.MapFile{Data: []byte(own[name])}
+	}
+	if err := os.CopyFS(root, files); err != nil {
+		t.Fatal(err)
+	}
+	rename := ps.Errors()[0].HowTo().Commands()[0].Script()
+	got := nodetest.RunScript(t, strings.ReplaceAll(rename+" && cat /etc/pve/priv/ceph/ceph-n2.{keyring,conf}", "/etc/pve", root), nil)
+	if want := "own key" + withRBD("ceph-n2", "", "")["priv/ceph/ceph-n2.conf"]; string(got) != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
