@@ -25,7 +25,8 @@ type Client struct {
 	Connector *Connector // reaches the nodes
 
 	// Approve is called with the finished plan. If it returns false or an error, the
-	// task ends without a change. If Approve is nil, every plan is carried out.
+	// task ends without a change. If Approve is nil, every plan is approved. A plan with harms is refused
+	// nevertheless, unless Accept covers them or Approve has called Plan.Accept.
 	Approve func(ctx context.Context, t *Task) (bool, error)
 	// Execute, if set, carries out new plans in place of an Executor. Most programs
 	// need only Changing.
@@ -53,7 +54,7 @@ type Client struct {
 	PrepareFirst bool
 	// SkipReachTest skips the test whether the nodes reach each other on every link.
 	SkipReachTest bool
-	// Accept covers the refusals and risks whose remedies offer --accept. A word is a problem code, or CODE:SUBJECT.
+	// Accept has the harms and risks that the admin accepts. A word is a problem code, or CODE:SUBJECT.
 	Accept []string
 	// SkipFenceTest keeps the fence devices from logging in during WhatIf, Drill, MakeReport and the calls of doctor.
 	SkipFenceTest bool

@@ -100,12 +100,21 @@ func (r *applyRun) try(ctx context.Context, t *Task) error {
 		return err
 	}
 
+	var plans []*node.Plan
+	for _, p := range a.Plans {
+		p.Plan.Accept(r.client.Accept...)
+		plans = append(plans, p.Plan)
+	}
+
+	t.attempt.IsPlanned = true
 	if r.spec.Review != nil {
-		t.attempt.IsPlanned = true
 		isApproved, err := r.spec.Review(ctx, a)
 		if err != nil || !isApproved {
 			return err
 		}
+	}
+	if err := r.client.checkConsent(plans...); err != nil { // before the first plan has changed anything
+		return err
 	}
 	return r.runPlans(ctx, t, a.Plans, forecast.File)
 }
@@ -183,9 +192,7 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 	}
 
 	checked := *c
-	if len(p.Plan.Stops) == 0 {
-		checked.Accept = nil // the words are meant for other plans, so this one must not report them as unused
-	}
+	checked.Accept = slices.Concat(c.Accept, p.Plan.Accepted)
 	checked.Approve = func(ctx context.Context, t *Task) (bool, error) {
 		deviation := p.forecast.Outline.Deviation(desired.OutlineOf(t.Plan, t.View.inner()))
 		if deviation != "" {

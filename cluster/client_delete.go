@@ -30,7 +30,7 @@ type Removal struct {
 // unless s.KeepKey is set. It is no error if only the change of the key fails: the nodes stay
 // out, and the result has Warnings.
 func (c *Client) Delete(ctx context.Context, seeds []node.PlanNode, s DeleteSpec) (*Removal, error) {
-	return c.remove(ctx, seeds, removeRun{names: s.Nodes, makePlan: func(v *view.View) (_ *node.Plan, err error) {
+	return c.remove(ctx, seeds, removeRun{names: s.Nodes, areOff: s.Offline, makePlan: func(v *view.View) (_ *node.Plan, err error) {
 		if s.KeepKey {
 			s.NewKey = nil
 			return planner.Delete(s, v)
@@ -90,6 +90,7 @@ func (c *Client) remove(ctx context.Context, seeds []node.PlanNode, request remo
 type removeRun struct {
 	taskRun
 	names     []string
+	areOff    bool // the admin has declared the nodes dead
 	separates bool // the one node keeps its guests
 	makePlan  viewPlanner
 }
@@ -119,6 +120,9 @@ func (r *removeRun) plan(ctx context.Context) (err error) {
 	v := r.task.View.inner()
 	if r.task.Plan, err = r.makePlan(v); err != nil {
 		return err
+	}
+	if r.areOff {
+		r.task.Plan.Accepted = append(r.task.Plan.Accepted, declaredOff(r.task.View.Named(r.names))...)
 	}
 	if r.separates {
 		companion.WarnOfSeparation(ctx, &r.task.Plan.Notes, v, r.nodes, r.names[0])

@@ -13,7 +13,13 @@ import (
 
 // Expected tells the partition of the seeds how many votes to expect.
 func (c *Client) Expected(ctx context.Context, seeds []node.PlanNode, votes int) (*Task, error) {
-	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.Expected(votes, v) })
+	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) {
+		p, err := planner.Expected(votes, v)
+		if err == nil { // the command exists to go on without the nodes that do not answer
+			p.Accepted = declaredOff(view.NamesOf(v.NodesIn(view.Unreachable)))
+		}
+		return p, err
+	})
 }
 
 // Start starts corosync on nodes, and waits until they are members. With s.All it is an error if a node is left out or

@@ -79,6 +79,6 @@ func (c *Client) Renumber(ctx context.Context, seeds []node.PlanNode, s Renumber
 		if err != nil {
 			return nil, err
 		}
-		return network.PlanRenumbering(s, v.inner(), facts, defaultConfirm, c.Accept...)
+		return network.PlanRenumbering(s, v.inner(), facts, defaultConfirm)
 	})
 }

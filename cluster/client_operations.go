@@ -121,9 +121,11 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 		return err
 	}
 
-	finish := c.executor().Resume
+	x := c.executor()
+	x.Recheck = (&verdict.Rechecker{Accept: slices.Concat(c.Accept, t.Plan.Accepted), Warn: c.warn}).Recheck
+	finish := x.Resume
 	if t.Undoes {
-		finish = c.executor().Undo
+		finish = x.Undo
 	}
 	err = c.runChange(func() error { return finish(ctx, o, o.Readable(nodes)) })
 	t.Done = err == nil

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 
 	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/assess/verdict"
@@ -10,7 +9,6 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/risk"
 )
 
@@ -43,21 +41,8 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 		return err
 	}
 
-	accepted := risk.NewAccepted(c.Accept...)
-	accepted.MarkUsed(t.Plan.Accepted)
-	if err := t.forecastArrival(ctx, nodes, accepted); err != nil {
-		return err
-	}
-
-	err := verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, accepted, c.reporter().Warn)
-	refusals, isRefused := errors.AsType[problem.Problems](err)
-	if isRefused && len(accepted.Unused()) > 0 {
-		return append(refusals, accepted.Unused()...)
-	}
-
-	t.Plan.Notes = append(t.Plan.Notes, accepted.Unused()...)
-	t.Plan.Accepted = accepted.Used()
-	return err
+	t.forecastArrival(ctx, nodes)
+	return verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, risk.NewAccepted(c.Accept...), c.reporter().Warn)
 }
 
 // checkSecondQuorum refuses a plan that would hang or could cause a split brain, or adds warnings to it. v is nil for a new cluster.
@@ -83,18 +68,12 @@ func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error 
 
 // forecastArrival adds to the plan the resources that will move to the nodes it starts.
 // For a plan that stops nodes first, the verdict does that.
-func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node, accepted *risk.Accepted) error {
+func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node) {
 	if t.View == nil || len(t.Plan.Stops) > 0 {
-		return nil
+		return
 	}
 	arrival := pacemaker.ForecastArrival(ctx, t.View.inner(), t.Plan, t.Facts, nodes)
 	t.Plan.Resources = append(t.Plan.Resources, arrival.Moves...)
 	t.Plan.MovesNothing = arrival.IsKnown && len(arrival.Moves) == 0
-
-	problems := arrival.CheckNewNodes(ctx, t.View.inner(), nodes, accepted)
-	if err := problems.Err(); err != nil {
-		return err
-	}
-	t.Plan.Notes = append(t.Plan.Notes, problems...)
-	return nil
+	t.Plan.Notes = append(t.Plan.Notes, arrival.CheckNewNodes(ctx, t.View.inner(), nodes)...)
 }

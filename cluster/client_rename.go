@@ -21,7 +21,7 @@ func (c *Client) Rename(ctx context.Context, seeds []node.PlanNode, s RenameSpec
 		if err != nil {
 			return nil, err
 		}
-		return planner.Rename(s, v.inner(), survey, c.Accept...)
+		return planner.Rename(s, v.inner(), survey)
 	})
 }
 

@@ -155,26 +155,30 @@ const forecastLifetime = 5 * time.Second
 // they had not answered yet.
 var errLatePlan = deadlineError{errors.New("planning did not finish in time")}
 
-// approve passes the task to Client.Approve, unless the deadline has passed.
+// approve passes the task to Client.Approve, unless the deadline has passed. Every plan comes this way, and is refused
+// if it has a harm that neither Client.Accept nor Approve has accepted.
 func (c *Client) approve(ctx context.Context, t *Task) (isApproved bool, err error) {
 	if isPastDeadline(ctx) {
 		return false, errLatePlan
 	}
 
 	t.attempt.IsPlanned = true
-	if c.Approve == nil {
-		return true, nil
-	}
+	t.Plan.Accept(c.Accept...)
 
 	began := time.Now()
-	t.place.Briefly(func() { isApproved, err = c.Approve(ctx, t) })
-	if t.Plan != nil && time.Since(began) > forecastLifetime {
-		t.Plan.MovesNothing = false
-		if isApproved && err == nil {
-			err = c.checkStillAbsent(ctx, t)
+	if c.Approve != nil {
+		t.place.Briefly(func() { isApproved, err = c.Approve(ctx, t) })
+		if !isApproved || err != nil {
+			return false, err
 		}
 	}
-	return isApproved && err == nil, err
+
+	err = c.checkConsent(t.Plan)
+	if err == nil && time.Since(began) > forecastLifetime {
+		t.Plan.MovesNothing = false
+		err = c.checkStillAbsent(ctx, t)
+	}
+	return err == nil, err
 }
 
 // checkStillAbsent refuses a plan that has warned of unread nodes, if one of them has started while the admin was thinking.
@@ -226,7 +230,7 @@ func (c *Client) executor() *operation.Executor {
 	x.Complete = c.Complete
 	x.Hook = c.Hook
 	x.Overwrite = c.Overwrite
-	x.Recheck = (&verdict.Rechecker{Accept: c.Accept, Warn: c.warn}).Recheck
+	x.Recheck = (&verdict.Rechecker{Warn: c.warn}).Recheck
 	return x
 }
 

@@ -13,7 +13,6 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
-	"clusterctl/internal/risk"
 )
 
 // PrepareSpec is everything that prepare was asked for.
@@ -191,12 +190,17 @@ func (r *taskRun) prepareAndExecute(ctx context.Context) error {
 
 func (r *taskRun) replanAndExecute(ctx context.Context, command string) error {
 	t := r.task
+	accepted := slices.Concat(r.client.Accept, t.Plan.Accepted)
 	if err := r.replan(ctx); err != nil {
 		t.attempt.IsPlanned = t.View == nil // without a cluster, no other run can have caused the error
 		return err
 	}
 
 	t.Plan.Command = command
+	t.Plan.Accept(accepted...)
+	if err := r.client.checkConsent(t.Plan); err != nil {
+		return err
+	}
 	return r.client.executeTask(ctx, t, r.nodes)
 }
 
@@ -224,7 +228,7 @@ func (r *taskRun) replanNewNodes(ctx context.Context, hosts []string, makePlan n
 
 	err = c.testReach(ctx, t, r.nodes)
 	if err == nil { // only now do the machines have their packages
-		err = t.forecastArrival(ctx, r.nodes, risk.NewAccepted(c.Accept...))
+		t.forecastArrival(ctx, r.nodes)
 	}
 	for _, note := range t.Plan.Notes[notesShown:] {
 		c.warn(note)

@@ -59,7 +59,7 @@ type Plan struct {
 	// which the plan starts Pacemaker. Otherwise the Executor waits for such moves. A Client sets it.
 	MovesNothing bool `json:"moves_nothing,omitempty"`
 
-	// Accepted lists the values of --accept that cover a risk of this plan.
+	// Accepted has the words for the harms to which the admin has consented.
 	Accepted []string `json:"accepted,omitempty"`
 
 	// Seen holds the state of each node that the plan was made from. Once the

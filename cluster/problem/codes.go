@@ -123,6 +123,7 @@ const (
 	CodeAddressInUse   Code = "address-in-use"
 	CodeSearchFailed   Code = "search-failed"
 	CodeLockout        Code = "firewall-lockout"
+	CodeNeedsAccept    Code = "needs-accept"
 	CodeNotNeeded      Code = "accept-unused"
 	CodeNameTaken      Code = "name-taken"
 	CodeJournal        Code = "journal"
@@ -251,6 +252,7 @@ func CodeTable() []CodeInfo {
 		{CodeAddressInUse, Refused, "a node's old address is still needed by a resource, a mount, the boot process or the SSH login"},
 		{CodeSearchFailed, Refused, "the search for references to an old name or address failed or timed out on a node"},
 		{CodeLockout, Refused, "with the new addresses, the Proxmox VE firewall would lock out this machine or other nodes"},
+		{CodeNeedsAccept, Refused, "the plan foresees harm that has not been accepted with --accept"},
 		{CodeNotNeeded, Refused, "an --accept value does not match any finding (warning only)"},
 		{CodeNameTaken, Refused, "this user account already has a different cluster saved under the same name"},
 		{CodeDifferent, Refused, "the cluster already exists, but its configuration differs from the requested one"},

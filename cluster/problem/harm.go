@@ -1,6 +1,7 @@
 package problem
 
 import (
+	"slices"
 	"strings"
 
 	"clusterctl/internal/howto"
@@ -45,4 +46,14 @@ func (p Problem) AsHarm(subjects ...string) Problem {
 // AddHarm appends a warning that needs consent for each subject. The remedy says how to avoid the harm.
 func (ps *Problems) AddHarm(code Code, subjects []string, node string, remedy howto.Remedy, format string, args ...any) {
 	*ps = append(*ps, NewWith(Warning, code, node, remedy, format, args...).AsHarm(subjects...))
+}
+
+// AcceptWords returns the words for --accept that cover all harms among the problems.
+func (ps Problems) AcceptWords() []string {
+	var words []string
+	for _, p := range ps {
+		words = append(words, p.Harm.Words()...)
+	}
+	slices.Sort(words)
+	return slices.Compact(words)
 }

@@ -106,7 +106,7 @@ For compatibility, add behaves like join if you pass a pvecm option
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
 	f.BoolVar(&o.spec.Wait, "wait", false, waitJoinUsage)
 	o.pvecm.addFlags(f)
-	return sh.runner.withAcceptFlag(c)
+	return c
 }
 
 func (o *addOptions) runAdd(c *cobra.Command, args []string) error {
@@ -262,7 +262,7 @@ As in pvecm add, --ringN_addr ADDR is an alias for --linkN ADDR.`,
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
 	f.BoolVar(&o.spec.Wait, "wait", false, waitJoinUsage)
-	return sh.runner.withAcceptFlag(c)
+	return c
 }
 
 func (o *addOptions) runJoin(c *cobra.Command, args []string) error {

@@ -16,7 +16,6 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/lists"
 )
 
 type applyOptions struct {
@@ -57,8 +56,8 @@ all plans are shown before the first one runs. If a plan fails, only that plan
 is rolled back. Run apply again to continue from that point.
 
 Confirmation (--yes in scripts) is required only to stop the whole cluster or to
-remove an unreachable node. On a terminal, you are also asked about other risks,
-such as a resource that no other node can run.
+remove an unreachable node. A script must also name such a node, with
+--accept offline:NODE.
 
 Unless you specify --host or --cluster, apply connects to the nodes that are
 listed in the file.`,
@@ -78,7 +77,7 @@ listed in the file.`,
 	f.SortFlags = false
 	f.BoolVar(&o.spec.CheckOnly, "check", false, "compare without making changes; exit with 3 if the cluster differs from the file")
 	f.BoolVar(&o.spec.Prune, "prune", false, "remove nodes and links that are not in the file")
-	addRestartFlags(sh.runner, c, &o.restartFlags)
+	addRestartFlags(c, &o.restartFlags)
 	addPrepareFlag(f, &o.prepare)
 	return c
 }
@@ -147,23 +146,23 @@ func (o *applyOptions) applyOver(ctx context.Context, conn *cluster.Connector, s
 			o.target.host = o.target.hostFor(name)
 		}
 	}
-	client.Approve = func(_ context.Context, t *cluster.Task) (bool, error) {
+	client.Approve = func(ctx context.Context, t *cluster.Task) (bool, error) {
 		t.Plan.Command = o.inv.commandLine()
-		warn(t.Plan.Notes)
-		return true, nil
+		warn(o.prompt.notesToShow(t.Plan))
+		return true, o.prompt.confirm(ctx, func() error { return nil }, t.Plan) // a harm may have appeared since the review
 	}
 	o.spec.Review = func(ctx context.Context, all *cluster.Application) (bool, error) {
 		if !o.runner.dryRun && !o.ui.quiet && !o.ui.json() {
 			o.printApplication(o.ui.Err, all)
 		}
 		if !o.runner.dryRun {
-			warn(warningsOf(all))
+			warn(o.warningsOf(all))
 		}
-		return !o.runner.dryRun, o.askToApply(ctx, conn, all)
+		return !o.runner.dryRun, o.prompt.confirm(ctx, func() error { return o.askToApply(ctx, conn, all) }, plansOf(all)...)
 	}
 	result, err := client.Apply(ctx, seeds, o.spec)
 	if err == nil && !o.ui.json() {
-		warn(warningsOf(result))
+		warn(o.warningsOf(result))
 	}
 	p.Close()
 	o.rememberApplied(conn, result)
@@ -177,9 +176,6 @@ func (o *applyOptions) applyOver(ctx context.Context, conn *cluster.Connector, s
 func (o *applyOptions) askToApply(ctx context.Context, conn *cluster.Connector, all *cluster.Application) error {
 	var questions, asking []string
 	for _, p := range all.Plans {
-		if q := ownSettingsQuestion(p.Plan); q != "" && o.prompt.canAsk("apply") == nil { // scripts are not asked
-			questions = append(questions, q)
-		}
 		switch {
 		case p.Command == "create":
 			if err := o.conns.checkNewName(ctx, conn, p.Plan.Cluster, p.Task); err != nil {
@@ -192,10 +188,6 @@ func (o *applyOptions) askToApply(ctx context.Context, conn *cluster.Connector, 
 			questions = append(questions,
 				fmt.Sprintf("Temporarily stop corosync on all nodes of %s in order to %s?", theCluster(p.Plan.Cluster), p.What))
 			asking = append(asking, "stopping the whole cluster to "+p.What)
-		case strandedQuestion(p.Plan) != "" && o.prompt.canAsk("apply") == nil: // scripts are not asked
-			questions = append(questions, strandedQuestion(p.Plan))
-		case risksSplitBrain(p.Plan) && o.prompt.canAsk("apply") == nil:
-			questions = lists.AppendNew(questions, splitBrainQuestion)
 		}
 	}
 	if len(questions) == 0 {
@@ -227,12 +219,15 @@ func (o *applyOptions) rememberApplied(conn *cluster.Connector, all *cluster.App
 	}
 }
 
-func warningsOf(all *cluster.Application) problem.Problems {
-	warnings := append(problem.Problems{}, all.Warnings...)
+func (o *applyOptions) warningsOf(all *cluster.Application) problem.Problems {
+	return append(append(problem.Problems{}, all.Warnings...), o.prompt.notesToShow(plansOf(all)...)...)
+}
+
+func plansOf(all *cluster.Application) (plans []*node.Plan) {
 	for _, p := range all.Plans {
-		warnings = append(warnings, p.Plan.Notes...)
+		plans = append(plans, p.Plan)
 	}
-	return warnings
+	return plans
 }
 
 // printApplication prints all plans, and one diff.
@@ -297,21 +292,21 @@ type appliedPlanJSON struct {
 func (o *applyOptions) applyJSON(all *cluster.Application) applyDocument {
 	doc := applyDocument{
 		Cluster: o.spec.File.Cluster(), Diff: all.Diff, Differences: append([]cluster.Difference{}, all.Differences...),
-		Plans: []appliedPlanJSON{}, Warnings: warningsOf(all).WithCommands(o.ui.complete),
+		Plans: []appliedPlanJSON{}, Warnings: o.warningsOf(all).WithCommands(o.ui.complete),
 	}
 	for _, p := range all.Plans {
 		doc.Changed = doc.Changed || hasChanged(p.Task)
 		doc.Plans = append(doc.Plans, appliedPlanJSON{p.What, p.Command, hasChanged(p.Task), *o.ui.planJSON(p.Plan)})
 	}
 	if o.runner.dryRun && !o.spec.CheckOnly {
-		doc.Plan = o.ui.planJSON(joinedPlan(all))
+		doc.Plan = o.ui.planJSON(o.joinedPlan(all))
 	}
 	return doc
 }
 
 // joinedPlan returns all plans as one, for printing. The ids of the steps begin with the number of their plan.
-func joinedPlan(all *cluster.Application) *node.Plan {
-	joined := &node.Plan{Diff: all.Diff, Notes: warningsOf(all)}
+func (o *applyOptions) joinedPlan(all *cluster.Application) *node.Plan {
+	joined := &node.Plan{Diff: all.Diff, Notes: o.warningsOf(all)}
 	for i, p := range all.Plans {
 		for _, s := range p.Plan.Steps {
 			s.ID = fmt.Sprintf("%d.%s", i+1, s.ID)

@@ -71,5 +71,5 @@ func TestWhatApplyPrints(t *testing.T) {
 	expect(false, check, cli.ExitOK, "nothing to change: cluster prod already matches the file\n")
 	w.Machine("n3").Crash()
 	w.Settle()
-	expect(false, prune, cli.ExitUsage, "before removing n3 without stopping it", "Use --yes to confirm.")
+	expect(false, prune, cli.ExitFailed, "--accept offline:n3")
 }

@@ -48,7 +48,7 @@ cause warnings require --yes.`,
 	}
 	fileFlag(c, &o.file)
 	releaseFlag(c, &o.release)
-	addRestartFlags(sh.runner, c, &o.restartFlags)
+	addRestartFlags(c, &o.restartFlags)
 	c.Flags().BoolVar(&o.force, "force", false, "save the file even if the changes introduce errors (requires --file)")
 	return c
 }

@@ -112,7 +112,7 @@ This command asks for confirmation. Use --yes in scripts.`,
 		Args: args(cobra.ExactArgs(1)),
 		RunE: o.run,
 	}
-	addRestartFlags(sh.runner, c, &o.restartFlags)
+	addRestartFlags(c, &o.restartFlags)
 	return c
 }
 

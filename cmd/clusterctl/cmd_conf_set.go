@@ -52,7 +52,7 @@ type confSetting struct {
 func (o *confEditOptions) addFlags(sh *shared, c *cobra.Command) {
 	fileFlag(c, &o.file)
 	releaseFlag(c, &o.release)
-	addRestartFlags(sh.runner, c, &o.restartFlags)
+	addRestartFlags(c, &o.restartFlags)
 	c.Flags().BoolVar(&o.force, "force", false,
 		"allow unknown or ignored keys and invalid values; with --file, also allow errors in the file")
 }

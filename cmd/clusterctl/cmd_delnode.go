@@ -82,7 +82,7 @@ confirmation when running on a terminal.
 	f.SortFlags = false
 	f.BoolVar(&o.spec.Offline, "offline", false, "remove nodes that are permanently down, without stopping them")
 	addRemovalFlags(c, &o.spec.Force, &o.spec.Purge, &o.spec.KeepKey)
-	addNoOutageFlag(sh.runner, c, &o.spec.NoOutage)
+	addNoOutageFlag(c, &o.spec.NoOutage)
 	return c
 }
 
@@ -170,7 +170,7 @@ func withStrandedGuests(question string, p *node.Plan) string {
 	if !slices.ContainsFunc(p.Notes, func(note problem.Problem) bool { return note.Code == problem.CodeGuests }) {
 		return question
 	}
-	return "The guests listed above will be stranded. " + cmp.Or(question, strandedQuestion(p), "Continue?")
+	return "The guests listed above will be stranded. " + cmp.Or(question, "Continue?")
 }
 
 // removeNodes makes a call by which nodes leave, forgets how they are reached, and prints the warnings.
@@ -225,7 +225,7 @@ This command asks for confirmation. Use --yes in scripts.
 		RunE:              o.run,
 	}
 	addRemovalFlags(c, &o.spec.Force, &o.spec.Purge, &o.spec.KeepKey)
-	addNoOutageFlag(sh.runner, c, &o.spec.NoOutage)
+	addNoOutageFlag(c, &o.spec.NoOutage)
 	return c
 }
 

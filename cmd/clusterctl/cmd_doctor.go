@@ -76,7 +76,7 @@ incidents.`,
 		RunE: o.run,
 	}
 	c.Flags().BoolVar(&o.fix, "fix", false, "apply the safe fixes, asking for confirmation before each one")
-	return sh.runner.withAcceptFlag(sh.runner.withFenceTestFlag(c))
+	return sh.runner.withFenceTestFlag(c)
 }
 
 func (o *doctorOptions) run(c *cobra.Command, _ []string) error {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -63,7 +62,7 @@ they lose all changes made since the last replication.
 		ValidArgsFunction: sh.target.completeNodes(-1),
 		RunE:              o.runDrain,
 	}
-	addOutageFlags(sh.runner, c, &o.spec.NoOutage, &o.spec.Force)
+	addOutageFlags(c, &o.spec.NoOutage, &o.spec.Force)
 	addImpliedMigrateFlag(c)
 	addLocalDisksFlag(c, &o.spec.WithLocalDisks)
 	addParallelFlag(c, &o.spec.Parallel)
@@ -90,20 +89,7 @@ func (o *drainOptions) changeDrain(c *cobra.Command, verb string, call changeCal
 	if err := checkMigrationFlags(c, true, o.spec.Parallel); err != nil {
 		return err
 	}
-	t, err := callCluster(c.Context(), o.runner, withRequest(call, o.spec), func(ctx context.Context, t *cluster.Task) error {
-		hasOutages := t.Plan.Outages != nil && len(t.Plan.Outages.Names) > 0
-		if !hasOutages && guestWarning(t.Plan) == "" || o.runner.dryRun {
-			return o.prompt.askAboutStranded(ctx, t)
-		}
-		if err := o.prompt.canAsk("a drain that stops resources or guests"); err != nil {
-			return err
-		}
-		if !hasOutages {
-			return o.prompt.askToContinue(ctx, guestWarning(t.Plan)+"Drain "+cli.Clean(nodesText(o.spec.Nodes))+"?")
-		}
-		return o.prompt.askToContinue(ctx,
-			fmt.Sprintf("Some resources or guests cannot be moved. Drain %s anyway?", cli.Clean(nodesText(o.spec.Nodes))))
-	})
+	t, err := callCluster(c.Context(), o.runner, withRequest(call, o.spec), nil)
 	if err != nil || o.runner.dryRun {
 		return err
 	}
@@ -190,7 +176,7 @@ This command asks for confirmation. Use --yes in scripts.
 		RunE:              o.run,
 	}
 	c.Flags().BoolVar(&o.spec.PowerOff, "poweroff", false, "power off the nodes after parking them")
-	addOutageFlags(sh.runner, c, &o.spec.NoOutage, &o.spec.Force)
+	addOutageFlags(c, &o.spec.NoOutage, &o.spec.Force)
 	addImpliedMigrateFlag(c)
 	addLocalDisksFlag(c, &o.spec.WithLocalDisks)
 	addParallelFlag(c, &o.spec.Parallel)

@@ -55,12 +55,12 @@ func (o *linkOptions) addFlags(sh *shared, c *cobra.Command) {
 	f.StringArrayVar(&o.addresses, "address", nil, "address of a single node, as `NODE=ADDR` (can be repeated)")
 	f.IntVar(&o.priority, "priority", 0, "link `PRIORITY`, from 0 to 255; passive mode uses the link with the highest priority")
 	f.IntVar(&o.port, "port", 0, "UDP `PORT` for the link")
-	o.addRestartFlags(sh, c)
+	o.addRestartFlags(c)
 	completeFlag(c, "address", sh.target.completeAddresses)
 }
 
-func (o *linkOptions) addRestartFlags(sh *shared, c *cobra.Command) {
-	addRestartFlags(sh.runner, c, &o.restartFlags)
+func (o *linkOptions) addRestartFlags(c *cobra.Command) {
+	addRestartFlags(c, &o.restartFlags)
 	c.Flag("restart").Usage = "allow stopping and restarting the whole cluster (required with corosync 2, udpu and udp)"
 }
 
@@ -190,7 +190,7 @@ add).`,
 		Args: args(cobra.ExactArgs(1)),
 		RunE: o.runRemove,
 	}
-	o.addRestartFlags(sh, c)
+	o.addRestartFlags(c)
 	return c
 }
 

@@ -242,7 +242,7 @@ func (runner *taskRunner) netChange(ctx context.Context, s cluster.NetworkChange
 // changeNetworks makes a call that changes the nodes' networks. name is the interface, if it is
 // about one, and done what to print at the end.
 func (runner *taskRunner) changeNetworks(ctx context.Context, name, done string, call clientCall[*cluster.Task]) error {
-	t, err := callCluster(ctx, runner, call, runner.prompt.askAboutStranded)
+	t, err := callCluster(ctx, runner, call, nil)
 	if hasChanged(t) {
 		runner.ui.printProblems(runner.conns.addressBook(nil).NoteMoves(ctx, t.Plan))
 	}

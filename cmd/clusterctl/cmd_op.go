@@ -199,14 +199,13 @@ func opResumeCmd(sh *shared) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "resume [ID]",
 		Short: "Complete an unfinished operation",
-		Long: `Complete an unfinished operation by running its remaining steps. On a terminal,
-the steps are shown first and you are asked for confirmation. ID can be omitted
-if there is only one unfinished operation.`,
+		Long: `Complete an unfinished operation by running its remaining steps. ID can be
+omitted if there is only one unfinished operation.`,
 		Example: "  # preview the remaining steps\n  clusterctl op resume --dry-run\n  # complete the operation\n  clusterctl op resume",
 		Args:    args(cobra.MaximumNArgs(1)),
 		RunE:    o.run,
 	}
-	return sh.runner.withAcceptFlag(o.hooks.addTo(o.withForceFlag(c)))
+	return o.hooks.addTo(o.withForceFlag(c))
 }
 
 // run resumes or undoes the operation that the arguments name.
@@ -281,20 +280,14 @@ differences and makes no changes. Use --force to overwrite such edits.`
 	return c
 }
 
-// askToEnd asks whether to resume or undo an operation. Scripts may resume without --yes, so
-// this question is only asked on a terminal. It comes with the phases, since the plan was read
-// from the nodes.
+// askToEnd has a rollback confirmed. A resume needs no confirmation, because the admin has confirmed its plan before.
 func (o *opEndOptions) askToEnd(ctx context.Context, t *cluster.Task) error {
-	if t.Undoes {
-		if err := o.prompt.canAsk("op undo"); err != nil {
-			return err
-		}
-		return o.prompt.askToContinue(ctx, endQuestion(t))
-	}
-	if o.prompt.yes || o.runner.dryRun || !o.prompt.canInteract() {
+	if !t.Undoes {
 		return nil
 	}
-	o.ui.printPhases(o.ui.Err, t.Plan)
+	if err := o.prompt.canAsk("op undo"); err != nil {
+		return err
+	}
 	return o.prompt.askToContinue(ctx, endQuestion(t))
 }
 

@@ -137,7 +137,7 @@ result, use --host-gone to remove the device anyway.
 
 WARNING: use --host-gone only if the arbiter has failed permanently. If other
 nodes can still reach it, the cluster can split into two quorate partitions
-(split brain). On a terminal, you are asked for confirmation.`,
+(split brain).`,
 		Example: `  # remove the quorum device
   clusterctl qdevice remove
   # remove the device after losing both the arbiter and quorum
@@ -151,8 +151,7 @@ nodes can still reach it, the cluster can split into two quorate partitions
 }
 
 func (o *qdeviceRemoveOptions) run(c *cobra.Command, _ []string) error {
-	question := func(t *cluster.Task) string { return hostGoneQuestion(o.prompt, o.hostGone, t) }
-	t, err := callCluster(c.Context(), o.runner, withRequest((*cluster.Client).RemoveDevice, o.hostGone), o.prompt.asking(question))
+	t, err := callCluster(c.Context(), o.runner, withRequest((*cluster.Client).RemoveDevice, o.hostGone), nil)
 	if err != nil || o.runner.dryRun {
 		return err
 	}
@@ -164,18 +163,6 @@ func (o *qdeviceRemoveOptions) run(c *cobra.Command, _ []string) error {
 		text = "removed the quorum device from %s\n"
 	}
 	return o.ui.printf(text, theCluster(t.Plan.Cluster))
-}
-
-// hostGoneQuestion returns what is asked before a removal with --host-gone. Without a terminal
-// nothing is asked, because scripts run the command without --yes.
-func hostGoneQuestion(prompt *prompter, hostGone bool, t *cluster.Task) string {
-	device := t.View.Conf.Config().Quorum.Device
-	if !hostGone || device == nil || !prompt.canInteract() {
-		return ""
-	}
-	return fmt.Sprintf("If any other node can still reach %s, this will cause a split brain. "+
-		"Has the arbiter failed permanently, and should %s continue without it?",
-		cmp.Or(device.Host, "the arbiter"), theCluster(t.Plan.Cluster))
 }
 
 type qdeviceStatusOptions struct {

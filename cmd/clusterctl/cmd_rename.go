@@ -56,7 +56,7 @@ This command asks for confirmation. Use --yes in scripts.`,
 		ValidArgsFunction: sh.target.completeNodes(1),
 		RunE:              o.run,
 	}
-	addNoOutageFlag(sh.runner, c, &o.spec.NoOutage)
+	addNoOutageFlag(c, &o.spec.NoOutage)
 	return c
 }
 

@@ -52,7 +52,7 @@ This command asks for confirmation. Use --yes in scripts.`,
 		RunE:              o.run,
 	}
 	c.Flags().StringVar(&o.gateway, "gateway", "", "default gateway `ADDRESS` in the new network")
-	return sh.runner.withAcceptFlag(c)
+	return c
 }
 
 func (o *renumberOptions) run(c *cobra.Command, moves []string) (err error) {

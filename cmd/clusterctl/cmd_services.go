@@ -119,7 +119,7 @@ which can leave a migrating VM paused.`,
 		RunE:              o.runStop,
 	}
 	c.Flags().BoolVar(&o.powerOff, "poweroff", false, "move resources and HA guests away, then power off the nodes (asks for confirmation)")
-	addOutageFlags(sh.runner, c, &o.spec.NoOutage, &o.spec.Force)
+	addOutageFlags(c, &o.spec.NoOutage, &o.spec.Force)
 	c.Flag("force").Usage += "; without --poweroff, " + forceSkipsTasks
 	addMigrateFlags(c, &o.spec.Migrate, &o.spec.WithLocalDisks)
 	addParallelFlag(c, &o.spec.Parallel)
@@ -237,7 +237,7 @@ migrating VM paused.`,
 	c.Flags().BoolVar(&o.spec.All, "all", false, "restart all nodes on which corosync is running")
 	c.Flags().BoolVar(&o.spec.KeepResources, "keep-resources", false, "keep Pacemaker resources running on their current nodes")
 	addPromoteTimeoutFlag(c, &o.spec.PromoteTimeout)
-	addOutageFlags(sh.runner, c, &o.spec.NoOutage, &o.spec.Force)
+	addOutageFlags(c, &o.spec.NoOutage, &o.spec.Force)
 	c.Flag("force").Usage += "; " + forceSkipsTasks
 	return c
 }

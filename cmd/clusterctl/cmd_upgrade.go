@@ -44,7 +44,7 @@ func (o *rollingOptions) addTo(sh *shared, c *cobra.Command) *cobra.Command {
 	c.Flags().DurationVar(&o.spec.BootTimeout, "boot-timeout", 30*time.Minute,
 		"maximum `DURATION` to wait for a node to reboot, and then for its Ceph daemons to start")
 	addPromoteTimeoutFlag(c, &o.spec.PromoteTimeout)
-	addOutageFlags(sh.runner, c, &o.spec.NoOutage, &o.spec.Force)
+	addOutageFlags(c, &o.spec.NoOutage, &o.spec.Force)
 	addMigrateFlags(c, &o.spec.Migrate, &o.spec.WithLocalDisks)
 	addParallelFlag(c, &o.spec.Parallel)
 	addGuestMoveFlags(sh.target, c, &o.spec.GuestOptions)

@@ -64,7 +64,7 @@ Exits with 0 if the cluster would survive every failure that is not covered by
 		ValidArgsFunction: sh.target.completeFailure,
 		RunE:              o.run,
 	}
-	return sh.runner.withAcceptFlag(sh.runner.withFenceTestFlag(c))
+	return sh.runner.withFenceTestFlag(c)
 }
 
 func (o *whatifOptions) run(c *cobra.Command, words []string) error {
@@ -162,7 +162,7 @@ Exits with 0 if the outcome matched the forecast, and 3 otherwise.`,
 	}
 	c.Flags().DurationVar(&o.spec.For, "for", time.Minute, "`DURATION` of the failure")
 	c.Flags().StringVar(&o.file, "report", "", "write an HTML report of the result to `FILE`")
-	return sh.runner.withAcceptFlag(sh.runner.withFenceTestFlag(c))
+	return sh.runner.withFenceTestFlag(c)
 }
 
 func (o *drillOptions) run(c *cobra.Command, words []string) error {
@@ -270,7 +270,7 @@ exits with 3.`,
 	}
 	addMigrateFlags(c, &o.spec.Migrate, &o.spec.WithLocalDisks)
 	addPlacementFlags(sh.target, c, &o.spec.GuestOptions)
-	return sh.runner.withAcceptFlag(c)
+	return c
 }
 
 func (o *okToStopOptions) run(c *cobra.Command, names []string) error {

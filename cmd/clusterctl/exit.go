@@ -189,7 +189,9 @@ func (runner *taskRunner) describeUnfinished(open *operation.UnfinishedOpError) 
 func printErrorJSON(ui *console, err error, code int, outcome string, next howto.Remedy, problems problem.Problems) {
 	list := make([]cli.Problem, 0, len(problems))
 	for _, p := range problems {
-		list = append(list, cli.Problem{Code: string(p.Code), Node: p.Node, Message: ui.inv.withName(p.Message), Remedy: p.Remedy, Steps: p.HowTo()})
+		list = append(list, cli.Problem{
+			Code: string(p.Code), Node: p.Node, Message: ui.inv.withName(p.Message), Remedy: p.Remedy, Steps: p.HowTo(), Accept: string(p.Harm),
+		})
 	}
 
 	message := outcome

@@ -44,6 +44,8 @@ func globalFlagApplies(c *cobra.Command, name string) bool {
 		return !slices.Contains(readOnlyCommands, path)
 	case "yes":
 		return slices.Contains(askingCommands, path)
+	case "accept":
+		return path == "whatif" || path == "ok-to-stop" || !slices.Contains(readOnlyCommands, path) && !slices.Contains(withoutCluster, path)
 	case "login", "sudo":
 		return !printsOnlyText && path != "version" && path != "key generate"
 	case "identity", "accept-new-host-keys":
@@ -178,7 +180,7 @@ func flagGroupsOf(c *cobra.Command) []flagGroup {
 		}
 	}
 
-	safety := flagGroup{"Safety flags", []string{"no-outage", "accept", "skip-check", "force"}}
+	safety := flagGroup{"Safety flags", []string{"no-outage", "skip-check", "force"}}
 	guests := flagGroup{
 		"Proxmox VE guest flags",
 		[]string{"migrate", "to", "with-local-disks", "stopped", "parallel", "shutdown", "guest-timeout", "offline", "from-replica"},

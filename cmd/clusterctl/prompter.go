@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"slices"
 	"strings"
 
 	"clusterctl/cluster"
@@ -23,7 +22,8 @@ type prompter struct {
 	ui  *console
 
 	yes, dryRun bool // with either, nothing needs confirmation
-	hasAsked    bool // the admin has confirmed the plan that is being approved
+
+	harms []string // the words for the harms that the next question names
 }
 
 // canInteract reports whether questions can be asked.
@@ -49,6 +49,11 @@ func (prompt *prompter) askToContinue(ctx context.Context, question string) erro
 		return err
 	}
 
+	if len(prompt.harms) > 0 {
+		question = "Answering yes accepts the risks listed above (" + cli.Clean(firstOf(prompt.harms, 4)) + "). " + question
+	}
+	prompt.harms = nil
+
 	ok, err := prompt.ui.Confirm(ctx, question)
 	if err != nil {
 		return err
@@ -56,30 +61,68 @@ func (prompt *prompter) askToContinue(ctx context.Context, question string) erro
 	if !ok {
 		return errDeclined
 	}
-	prompt.hasAsked = true
 	return nil
 }
 
-// confirmPlan asks the command's own question; ask may be nil. If a plan warns of a second quorum and nobody has confirmed it,
-// it asks about that, but only on a terminal.
-func (prompt *prompter) confirmPlan(ctx context.Context, t *cluster.Task, ask askFunc) error {
-	prompt.hasAsked = false
-	if ask != nil {
-		if err := ask(ctx, t); err != nil {
-			return err
+// asksAboutHarms reports whether the admin can accept harms by answering a question. --yes accepts none.
+func (prompt *prompter) asksAboutHarms() bool {
+	return prompt.canInteract() && !prompt.yes && !prompt.dryRun
+}
+
+// confirm calls ask, which may ask the command's own question. One question also covers the harms of the plans.
+// If nobody can be asked about those, it leaves them for the Client to refuse.
+func (prompt *prompter) confirm(ctx context.Context, ask func() error, plans ...*node.Plan) error {
+	harms := harmsOf(plans...)
+	if len(harms) == 0 || prompt.dryRun {
+		return ask()
+	}
+	if !prompt.asksAboutHarms() {
+		return nil
+	}
+
+	prompt.harms = harms.AcceptWords()
+	err := ask()
+	if err == nil && len(prompt.harms) > 0 {
+		err = prompt.askToContinue(ctx, "Continue?")
+	}
+	prompt.harms = nil
+	if err != nil {
+		return err
+	}
+
+	for _, p := range plans {
+		p.AcceptAll()
+	}
+	return nil
+}
+
+func harmsOf(plans ...*node.Plan) (harms problem.Problems) {
+	for _, p := range plans {
+		harms = append(harms, p.Harms()...)
+	}
+	return harms
+}
+
+// notesToShow returns the warnings of some plans. The harms come last, right before the question. A refusal lists them
+// itself, and a dry run ends with the words that accept them.
+func (prompt *prompter) notesToShow(plans ...*node.Plan) (notes problem.Problems) {
+	harms := harmsOf(plans...)
+	for _, p := range plans {
+		for _, note := range lists.Without(p.Notes, harms) {
+			if note.Harm != "" {
+				note.Message += " (accepted)"
+			}
+			notes = append(notes, note)
 		}
 	}
 
-	if !risksSplitBrain(t.Plan) || prompt.hasAsked || prompt.canAsk("") != nil {
-		return nil
+	switch {
+	case len(harms) > 0 && prompt.dryRun:
+		return append(append(notes, harms...), cluster.MissingConsent(harms))
+	case prompt.asksAboutHarms():
+		return append(notes, harms...)
 	}
-	return prompt.askToContinue(ctx, splitBrainQuestion)
-}
-
-const splitBrainQuestion = "This could cause a split brain. Continue?"
-
-func risksSplitBrain(p *node.Plan) bool {
-	return len(p.Steps) > 0 && p.Notes.HasCode(problem.CodeSecondQuorum, "")
+	return notes
 }
 
 var errDeclined = errors.New("canceled at the confirmation prompt")
@@ -91,35 +134,8 @@ func (prompt *prompter) asking(question func(*cluster.Task) string) askFunc {
 		if q != "" && len(t.Plan.Steps) > 0 {
 			return prompt.askToContinue(ctx, q)
 		}
-		return prompt.askAboutStranded(ctx, t)
+		return nil
 	}
-}
-
-// askAboutStranded asks on a terminal if a plan leaves resources without a node. Scripts are not asked.
-func (prompt *prompter) askAboutStranded(ctx context.Context, t *cluster.Task) error {
-	q := strandedQuestion(t.Plan)
-	if q != "" && prompt.canAsk("") == nil {
-		return prompt.askToContinue(ctx, q)
-	}
-	return nil
-}
-
-// strandedQuestion returns what is asked if a plan leaves resources without a node, or "".
-func strandedQuestion(p *node.Plan) string {
-	var ids []string
-	for _, m := range p.Resources {
-		if m.Stranded && !slices.Contains(ids, m.Resource) {
-			ids = append(ids, m.Resource)
-		}
-	}
-	if len(ids) == 0 && p.Outages != nil {
-		ids = lists.SortedSet(p.Outages.Failing)
-	}
-
-	if len(ids) == 0 {
-		return ""
-	}
-	return "No other node can run " + cli.Clean(firstOf(ids, 4)) + ". Continue?"
 }
 
 // userAsker returns what asks the user for all that ssh(1) would ask for, such as passwords. It
@@ -188,11 +204,9 @@ func (prompt *prompter) joinQuestion(keepsGuests bool, guestIDs *[]string) askFu
 
 	return func(ctx context.Context, t *cluster.Task) error {
 		if question := guestIDQuestion(t.Plan, isOffer); question != "" {
-			if err := prompt.askToContinue(ctx, question); err != nil {
-				return err
-			}
+			return prompt.askToContinue(ctx, question)
 		}
-		return prompt.askAboutOwnSettings(ctx, t)
+		return nil
 	}
 }
 
@@ -208,26 +222,4 @@ func guestIDQuestion(p *node.Plan, isOffer bool) string {
 		return question + "?"
 	}
 	return ""
-}
-
-// askAboutOwnSettings asks on a terminal if machines lose settings in /etc/pve. Scripts get only the warning.
-func (prompt *prompter) askAboutOwnSettings(ctx context.Context, t *cluster.Task) error {
-	if q := ownSettingsQuestion(t.Plan); q != "" && prompt.canAsk("") == nil {
-		return prompt.askToContinue(ctx, q)
-	}
-	return nil
-}
-
-// ownSettingsQuestion returns what is asked if a plan warns of such a loss, or "".
-func ownSettingsQuestion(p *node.Plan) string {
-	var names []string
-	for _, note := range p.Notes {
-		if note.Code == problem.CodeOwnSettings {
-			names = append(names, note.Node)
-		}
-	}
-	if len(names) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("Replace /etc/pve on %s and discard the settings listed above?", cli.Clean(problem.NamesOrCount(names)))
 }

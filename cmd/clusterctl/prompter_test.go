@@ -5,43 +5,50 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
-func TestAWarningOfASecondQuorumAsksOnceOnATerminal(t *testing.T) {
+func TestOneQuestionAcceptsTheHarmsOfAPlan(t *testing.T) {
 	for _, tt := range []struct {
-		name                   string
-		code                   problem.Code
-		isTerminal, hasOwnText bool
-		yes                    bool
-		answer                 string
-		questions              int
+		name                                string
+		isHarm, isTerminal, hasOwnText, yes bool
+		answer                              string
+		questions                           int
 	}{
-		{name: "a no ends the command", code: problem.CodeSecondQuorum, isTerminal: true, answer: "n", questions: 1},
-		{name: "a yes continues", code: problem.CodeSecondQuorum, isTerminal: true, answer: "y", questions: 1},
-		{name: "the command's own question is enough", code: problem.CodeSecondQuorum, isTerminal: true, hasOwnText: true, answer: "y", questions: 1},
-		{name: "--yes answers it", code: problem.CodeSecondQuorum, isTerminal: true, yes: true},
-		{name: "a script is not asked", code: problem.CodeSecondQuorum},
-		{name: "other warnings do not ask", code: problem.CodeQuorum, isTerminal: true},
+		{name: "a no ends the command", isHarm: true, isTerminal: true, answer: "n", questions: 1},
+		{name: "a yes accepts", isHarm: true, isTerminal: true, answer: "y", questions: 1},
+		{name: "the command's own question names the harm", isHarm: true, isTerminal: true, hasOwnText: true, answer: "y", questions: 1},
+		{name: "--yes accepts nothing", isHarm: true, isTerminal: true, yes: true},
+		{name: "a script accepts nothing", isHarm: true},
+		{name: "a warning does not ask", isTerminal: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var screen strings.Builder
 			streams := &cli.Streams{In: strings.NewReader(tt.answer + "\n"), Err: &screen, InTTY: tt.isTerminal, ErrTTY: tt.isTerminal}
-			prompt := &prompter{ui: &console{Streams: streams}, yes: tt.yes, hasAsked: true} // an earlier question does not count
-			task := &cluster.Task{Plan: &node.Plan{Steps: []node.Step{{ID: "start"}}}}
-			task.Plan.Notes.Warn(tt.code, "", "", "a risk")
-
-			var ask askFunc
-			if tt.hasOwnText {
-				ask = prompt.asking(func(*cluster.Task) string { return "Go on?" })
+			prompt := &prompter{ui: &console{Streams: streams}, yes: tt.yes}
+			plan := &node.Plan{}
+			plan.Notes.Warn(problem.CodeFence, "", "", "a risk")
+			if tt.isHarm {
+				plan.Notes[0] = plan.Notes[0].AsHarm("n2")
 			}
-			err := prompt.confirmPlan(t.Context(), task, ask)
+
+			err := prompt.confirm(t.Context(), func() error {
+				if tt.hasOwnText {
+					return prompt.askToContinue(t.Context(), "Go on?")
+				}
+				return nil
+			}, plan)
 
 			if got := strings.Count(screen.String(), "[y/N]"); got != tt.questions || errors.Is(err, errDeclined) != (tt.answer == "n") {
 				t.Errorf("%d questions, and the error %v", got, err)
+			}
+			if got := strings.Count(screen.String(), "fence:n2"); got != tt.questions {
+				t.Errorf("the harm is named %d times", got)
+			}
+			if isLeft := len(plan.Harms()) > 0; isLeft != (tt.isHarm && tt.answer != "y") {
+				t.Errorf("harms without consent: %v", plan.Harms())
 			}
 		})
 	}

@@ -183,7 +183,9 @@ func (sh *shared) addGlobalFlags(root *cobra.Command) {
 	f.StringVarP(&sh.target.cluster, "cluster", "c", "", "`name` of a cluster saved in ~/.config/clusterctl")
 	f.StringVarP(&sh.ui.output, "output", "o", "table", "output `format`: table or json; status also supports prometheus")
 	f.BoolVar(&sh.runner.dryRun, "dry-run", false, "show what would be done without changing anything")
-	f.BoolVarP(&sh.prompt.yes, "yes", "y", false, "answer yes to confirmation prompts")
+	f.BoolVarP(&sh.prompt.yes, "yes", "y", false, "confirm the command without asking; this accepts no risk")
+	f.StringArrayVar(&sh.runner.accept, "accept", nil,
+		"accept a reported `risk`, given as CODE or CODE:SUBJECT (can be repeated; also read from $CLUSTERCTL_ACCEPT)")
 	f.DurationVar(&sh.runner.timeout, "timeout", 0, "maximum `duration` of the whole command, such as 5m (default: no limit)")
 	f.DurationVar(&sh.conns.timeout, "connect-timeout", 10*time.Second, "maximum `duration` to wait for a connection to a node")
 	f.DurationVar(&sh.target.toolTimeout, "tool-timeout", node.DefaultToolTimeout,
@@ -212,6 +214,8 @@ func (sh *shared) beforeCommand(c *cobra.Command, list []string) error {
 	}
 
 	sh.prompt.dryRun, sh.conns.dryRun = sh.runner.dryRun, sh.runner.dryRun
+	accepted, _ := sh.env.LookupEnv("CLUSTERCTL_ACCEPT")
+	sh.runner.accept = append(sh.runner.accept, accepted)
 	sh.conns.hasTimeout = c.Flags().Changed("connect-timeout")
 	sh.target.hasSudoFlag = c.Flags().Changed("sudo")
 	c.SetContext(node.WithToolTimeout(c.Context(), sh.target.toolTimeout))

@@ -114,8 +114,10 @@ func (runner *taskRunner) approvePlan(ctx context.Context, t *cluster.Task, p *c
 	t.Plan.Command = runner.inv.commandLine()
 
 	// The warnings come before the question, since the answer depends on them.
-	if !runner.dryRun {
-		for _, w := range runner.ui.withoutRepeats(t.Plan.Notes.WithCommands(runner.ui.complete)) {
+	notes := runner.prompt.notesToShow(t.Plan)
+	isRefused := len(t.Plan.Harms()) > 0 && !runner.prompt.asksAboutHarms()
+	if !runner.dryRun && !isRefused {
+		for _, w := range runner.ui.withoutRepeats(notes.WithCommands(runner.ui.complete)) {
 			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.HowTo())
 		}
 		for _, line := range workLines(t.Plan) {
@@ -123,12 +125,19 @@ func (runner *taskRunner) approvePlan(ctx context.Context, t *cluster.Task, p *c
 		}
 	}
 
-	if err := runner.prompt.confirmPlan(ctx, t, ask); err != nil {
+	askOwnQuestion := func() error {
+		if ask == nil {
+			return nil
+		}
+		return ask(ctx, t)
+	}
+	if err := runner.prompt.confirm(ctx, askOwnQuestion, t.Plan); err != nil {
 		return false, err
 	}
 
 	if runner.dryRun {
 		p.Close()
+		t.Plan.Notes = notes
 		return false, runner.ui.printTask(t)
 	}
 	return true, nil

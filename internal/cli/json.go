@@ -14,8 +14,9 @@ type Problem struct {
 	Code    string       `json:"code"`
 	Node    string       `json:"node"` // empty when it is no one node's
 	Message string       `json:"message"`
-	Remedy  string       `json:"remedy"` // what to do; empty when there is nothing
-	Steps   howto.Remedy `json:"steps"`  // Remedy as data
+	Remedy  string       `json:"remedy"`           // what to do; empty when there is nothing
+	Steps   howto.Remedy `json:"steps"`            // Remedy as data
+	Accept  string       `json:"accept,omitempty"` // the argument of --accept, if the problem is a harm
 }
 
 // JSON writes v as one indented document.

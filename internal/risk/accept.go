@@ -11,12 +11,7 @@ import (
 	"clusterctl/ssh"
 )
 
-// AcceptFlag returns --accept with an AcceptWord, ready to paste into a shell.
-func AcceptFlag(code problem.Code, subject string) string {
-	return "--accept " + ssh.Quote(problem.AcceptWord(code, subject))
-}
-
-// mostSubjects is how many subjects of one code OfferAccept lists. For more, it offers the code.
+// mostSubjects is how many subjects of one code AcceptFlag lists. For more, it offers the code.
 const mostSubjects = 5
 
 // OfferAccept returns a remedy that ends with the --accept for some words, ready to paste into a shell.
@@ -24,6 +19,11 @@ func OfferAccept(remedy howto.Remedy, words ...string) howto.Remedy {
 	if len(words) == 0 {
 		return remedy
 	}
+	return howto.Join(remedy, howto.Or(fmt.Sprintf("To accept this risk, add %s to the command", AcceptFlag(words))))
+}
+
+// AcceptFlag returns the --accept for some words, ready to paste into a shell.
+func AcceptFlag(words []string) string {
 	subjects := map[string]int{}
 	for _, word := range words {
 		code, _, _ := strings.Cut(word, ":")
@@ -38,8 +38,7 @@ func OfferAccept(remedy howto.Remedy, words ...string) howto.Remedy {
 			offered = append(offered, word)
 		}
 	}
-	return howto.Join(remedy,
-		howto.Or(fmt.Sprintf("To accept this risk, add --accept %s to the command", ssh.Quote(strings.Join(offered, ",")))))
+	return "--accept " + ssh.Quote(strings.Join(offered, ","))
 }
 
 // Accepted has the words of one command, and remembers which of them have covered something. A nil Accepted covers nothing.
@@ -62,23 +61,28 @@ func NewAccepted(texts ...string) *Accepted {
 
 // Covers reports whether the admin has accepted a subject, or its whole code.
 func (l *Accepted) Covers(code problem.Code, subject string) bool {
-	isCovered := false
-	for _, word := range []string{problem.AcceptWord(code, ""), problem.AcceptWord(code, subject)} {
-		if l != nil && slices.Contains(l.words, word) {
-			l.used[word], isCovered = true, true
-		}
-	}
-	return isCovered
+	return l.CoversHarm(problem.Harm(problem.AcceptWord(code, subject)))
 }
 
-// Refuse is ps.Add for a refusal that --accept overrides. Its remedy ends with the flag. If it is covered, it is a warning.
-func (l *Accepted) Refuse(ps *problem.Problems, code problem.Code, subject, node string, remedy howto.Remedy, format string, args ...any) {
-	if l.Covers(code, subject) {
-		ps.Warn(code, node, "", format+" (accepted)", args...)
-		return
+// CoversHarm reports whether h is a harm, and the admin has accepted all its subjects.
+func (l *Accepted) CoversHarm(h problem.Harm) bool { return h != "" && len(l.Missing(h)) == 0 }
+
+// Missing returns the words of a harm that the admin has not accepted.
+func (l *Accepted) Missing(h problem.Harm) []string {
+	var missing []string
+	for _, word := range h.Words() {
+		code, _, _ := strings.Cut(word, ":")
+		isCovered := false
+		for _, covering := range []string{code, word} {
+			if l != nil && slices.Contains(l.words, covering) {
+				l.used[covering], isCovered = true, true
+			}
+		}
+		if !isCovered {
+			missing = append(missing, word)
+		}
 	}
-	offer := fmt.Sprintf("To continue anyway, add %s to the command.", AcceptFlag(code, subject))
-	ps.AddWith(code, node, howto.Join(remedy, howto.Say(offer).AsAlternative("")), format, args...)
+	return missing
 }
 
 // Used returns the words that have covered something so far.
@@ -87,13 +91,6 @@ func (l *Accepted) Used() []string {
 		return nil
 	}
 	return slices.Sorted(maps.Keys(l.used))
-}
-
-// MarkUsed notes that words have covered something in another Accepted.
-func (l *Accepted) MarkUsed(words []string) {
-	for _, word := range words {
-		l.used[word] = true
-	}
 }
 
 // Unused returns a warning for each word that has covered nothing so far.

@@ -1,16 +1,14 @@
 package risk_test
 
 import (
-	"strings"
 	"testing"
 
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
 func TestAWordCoversItsCodeOrOneSubject(t *testing.T) {
-	for words, want := range map[string]struct{ refusals, unused int }{
+	for words, want := range map[string]struct{ missing, unused int }{
 		"":                                      {2, 0},
 		"name-in-use":                           {0, 0},
 		"name-in-use:vm:100":                    {1, 0},
@@ -18,21 +16,16 @@ func TestAWordCoversItsCodeOrOneSubject(t *testing.T) {
 		"name-in-use,name-in-use:vm:100":        {0, 0},
 		"name-in-use:vm,name-in-use:,typo,typo": {2, 3},
 	} {
-		var ps problem.Problems
 		l := risk.NewAccepted(words)
-		for _, subject := range []string{"vm:100", "a,b"} {
-			l.Refuse(&ps, problem.CodeNameInUse, subject, "", howto.Say("edit it"), "%s has the name", subject)
-		}
-		if len(ps) != 2 || len(ps.Errors()) != want.refusals || len(l.Unused()) != want.unused {
-			t.Errorf("%q: got %v, and %v", words, ps, l.Unused())
+		harm := problem.Problem{Code: problem.CodeNameInUse}.AsHarm("vm:100", "a,b").Harm
+		if missing := l.Missing(harm); len(missing) != want.missing || len(l.Unused()) != want.unused {
+			t.Errorf("%q: got %v, and %v", words, missing, l.Unused())
 		}
 	}
 }
 
-func TestARefusalShowsItsWordReadyToPaste(t *testing.T) {
-	var ps problem.Problems
-	risk.NewAccepted().Refuse(&ps, problem.CodeNameInUse, "/etc/a $b", "", howto.Say("edit it"), "it has the name")
-	if !strings.HasSuffix(ps[0].Remedy, " --accept 'name-in-use:/etc/a $b' to the command.") {
-		t.Error(ps)
+func TestTheFlagIsReadyToPaste(t *testing.T) {
+	if got := risk.AcceptFlag([]string{"name-in-use:/etc/a $b"}); got != "--accept 'name-in-use:/etc/a $b'" {
+		t.Error(got)
 	}
 }

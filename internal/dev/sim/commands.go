@@ -19,7 +19,10 @@ func (a *Admin) Run(ctx context.Context, command Command) error { return command
 
 func (a *Admin) newClient() *cluster.Client {
 	c := &cluster.Client{Connector: &cluster.Connector{Connect: a.Connect}, SkipReachTest: true}
-	c.Approve = func(context.Context, *cluster.Task) (bool, error) { return true, nil }
+	c.Approve = func(_ context.Context, t *cluster.Task) (bool, error) {
+		t.Plan.AcceptAll()
+		return true, nil
+	}
 	c.Execute = func(ctx context.Context, p *cluster.Plan, nodes map[string]cluster.Node) error {
 		p.Command = "clusterctl " + p.Steps[0].ID // the same for the same command
 		return a.newExecutor(c.Connector).Run(ctx, p, nodes)

@@ -219,8 +219,8 @@ func (c *planCheck) warnOfUnreadNodes() {
 
 	unread := c.model.Unheard()
 	names := problem.NamesOrCount(unread)
-	c.found.Warn(problem.CodeSecondQuorum, "",
-		"Make sure that "+names+" "+text.SingularOrPlural(len(unread), "is", "are")+" powered off, or that corosync is stopped there.",
+	c.found.AddHarm(problem.CodeSecondQuorum, unread, "",
+		howto.Step("Make sure that "+names+" "+text.SingularOrPlural(len(unread), "is", "are")+" powered off, or that corosync is stopped there"),
 		"cannot rule out a split brain: corosync may be running in a separate partition on %s", names)
 }
 

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -23,7 +24,7 @@ func (c *planCheck) warnOfResets() {
 	}
 
 	if reset := c.watchedBy(view.HasArmedWatchdog, starved); len(reset) > 0 {
-		c.found.Warn(problem.CodeFence, "", "To avoid this, stop pve-ha-lrm and pve-ha-crm there first.",
+		c.found.AddHarm(problem.CodeFence, reset, "", howto.Step("To avoid this, stop pve-ha-lrm and pve-ha-crm there first"),
 			"the HA watchdog resets %s if this command leaves it without quorum", problem.OrList(reset))
 	}
 
@@ -31,7 +32,7 @@ func (c *planCheck) warnOfResets() {
 		starved = lists.AppendNew(starved, witnesses.Of(quorumcheck.IsLeftAlone).Forward().Nodes()...)
 	}
 	if reset := c.watchedBy(hasArmedSBD, starved); len(reset) > 0 {
-		c.found.Warn(problem.CodeFence, "", "To avoid this, stop Pacemaker there first.",
+		c.found.AddHarm(problem.CodeFence, reset, "", howto.Step("To avoid this, stop Pacemaker there first"),
 			"diskless sbd resets %s if this command leaves it without quorum or without the other node", problem.OrList(reset))
 	}
 }

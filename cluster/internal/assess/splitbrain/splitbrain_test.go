@@ -470,7 +470,7 @@ func TestAnUnreadNodeIsWarnedOfOnlyIfItCanHaveQuorumUnforced(t *testing.T) {
 				tt.prepare(t, s)
 
 				task, err := tt.command(s.client, t.Context(), seed("n1"), tt.spec)
-				if err != nil || task.Plan.Notes.HasCode(problem.CodeSecondQuorum, "") != tt.isWarned {
+				if task.Done == tt.isWarned || problem.ProblemsOf(err).HasCode(problem.CodeSecondQuorum, "") != tt.isWarned {
 					t.Errorf("%v, %v", err, task.Plan.Notes)
 				}
 			})

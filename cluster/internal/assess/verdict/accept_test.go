@@ -30,19 +30,21 @@ func TestAnAcceptedOutageIsNoReasonToStay(t *testing.T) {
 		if err != nil || !task.Done || !slices.Equal(task.Plan.Accepted, []string{"resource:db"}) {
 			t.Fatalf("restart --no-outage: %+v, %v", task, err)
 		}
-		mentions(t, "its warnings", task.Plan.Notes, "(accepted)", "--accept quorum does not match any reported risk")
+		if !slices.Equal(task.Plan.Notes.AcceptWords(), task.Plan.Accepted) {
+			t.Errorf("the outage was not announced: %v", task.Plan.Notes)
+		}
 	})
 }
 
-func TestAFailCountHasTheWordOfWhatIfAndItsReleasedOne(t *testing.T) {
+func TestAFailCountHasTheWordOfWhatIf(t *testing.T) {
 	v := (*view.View)(newSite(t, 3).View(t))
 	stop := risk.Stop{Purpose: risk.StayOff, Nodes: []string{"n1"}}
 	evidence := verdict.Evidence{Resources: pacemaker.Forecast{Stranded: []pacemaker.Stranded{{Move: crm.Move{Resource: "db"}, IsFault: true}}}}
 	mentions(t, "ok-to-stop", verdict.Of(v, stop, evidence).Reasons(), "--accept cannot-fail-over:db")
 
-	for _, word := range []string{"cannot-fail-over:db", "resource:db"} {
+	for word, isCovered := range map[string]bool{"cannot-fail-over:db": true, "resource:db": false} {
 		evidence.Accepted = risk.NewAccepted(word)
-		if reasons := verdict.Of(v, stop, evidence).Reasons(); len(reasons) > 0 {
+		if reasons := verdict.Of(v, stop, evidence).Reasons(); (len(reasons) == 0) != isCovered {
 			t.Errorf("--accept %s: %v", word, reasons)
 		}
 	}

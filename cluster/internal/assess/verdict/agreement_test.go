@@ -127,6 +127,8 @@ func withoutWhatATurnAvoids(reasons problem.Problems, command string, isPair boo
 	})
 }
 
+func isAboutAResource(word string) bool { return strings.HasPrefix(word, "resource:") }
+
 func TestEveryCommandObeysOKToStop(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range *clusters {
@@ -151,7 +153,8 @@ func TestEveryCommandObeysOKToStop(t *testing.T) {
 				binding = withoutWhatATurnAvoids(reasons, command, isPair)
 			}
 			p, err := s.plan(t, command, name, asUsual)
-			if err == nil && len(harmIn(binding)) > 0 {
+			needsConsent := len(harmIn(binding)) > 0 || slices.ContainsFunc(binding.AcceptWords(), isAboutAResource)
+			if err == nil && len(p.Harms()) == 0 && needsConsent {
 				t.Errorf("seed %d: %s %s goes ahead against: %v", seed, command, name, reasons)
 			}
 			if err == nil && p.WasQuorate() && command == "delnode" && p.Quorum.Lowest.Votes < p.Quorum.Lowest.Quorum && len(running) > 2 {
@@ -164,7 +167,7 @@ func TestEveryCommandObeysOKToStop(t *testing.T) {
 			}
 		}
 		for _, command := range []string{"restart --all", "conf set --restart"} {
-			if _, err := s.plan(t, command, name, asUsual); err == nil && len(harmIn(withoutWhatATurnAvoids(reasons, command, isPair))) > 0 {
+			if s.refusal(t, command, name, asUsual) == nil && len(harmIn(withoutWhatATurnAvoids(reasons, command, isPair))) > 0 {
 				t.Errorf("seed %d: %s goes ahead against: %v", seed, command, reasons)
 			}
 		}

@@ -31,8 +31,7 @@ func (j *judge) judgeBootUnits(n *view.Node) {
 
 	machine := Machines{n.Name: j.evidence.Machines[n.Name]}
 	for _, r := range machine.BootRisks(j.v) {
-		p := problem.NewWith(problem.Error, r.Code, n.Name, r.Remedy, "%s", r.Message)
-		j.Outages = append(j.Outages, Outage{Problem: p, risk: &r})
+		j.addRisk(n.Name, r)
 	}
 }
 
@@ -113,7 +112,7 @@ func (j *judge) judgeBootAddresses(n *view.Node) {
 	rings := bootnet.RingAddresses(n)
 
 	if mayReboot(j.stop) {
-		j.check(func(ps *problem.Problems) { config.Refuse(ps, j.evidence.Accepted, n, rings...) })
+		j.check(func(ps *problem.Problems) { config.Refuse(ps, n, rings...) })
 	} else {
 		config.Warn(&j.Warnings, n, rings...)
 	}

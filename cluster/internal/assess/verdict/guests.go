@@ -60,7 +60,7 @@ func (j *judge) judgeGuests() {
 func (j *judge) judgeMigrations(site *pve.Site, forecast pve.Forecast) {
 	for _, p := range forecast.Uncertainties {
 		if p.Severity == problem.Error {
-			j.Outages = append(j.Outages, Outage{Problem: p, Names: []string{risk.LackOfMemory}})
+			j.addHarm([]string{risk.LackOfMemory}, acceptedAs(problem.CodeMemory, p.Node, p))
 		} else {
 			j.Warnings = append(j.Warnings, p)
 		}

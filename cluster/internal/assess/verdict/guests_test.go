@@ -180,8 +180,7 @@ func TestADrainNeedsNoSpareVoteButASuccessor(t *testing.T) {
 		t.Fatalf("got %+v, %v", p, err)
 	}
 	s.resources[0].scores = map[string]string{"n2": "-1000"}
-	_, err = s.plan(t, "drain", "n1", asUsual)
-	mentions(t, "drain", err, "db cannot be promoted on any other node", "use --force")
+	mentions(t, "drain", s.refusal(t, "drain", "n1", asUsual), "db cannot be promoted on any other node", "--accept no-successor:db")
 }
 
 // BenchmarkThousandGuests plans upgrade --migrate, and reads the status, of 16 simulated nodes.

@@ -24,7 +24,7 @@ func (j *judge) judgeHA(site *pve.Site, forecast pve.Forecast) pve.Forecast {
 		reason := "if the machine goes down, HA will keep these guests frozen instead of starting them on another node"
 		return j.judgeStayingHAGuests(site, forecast, reason)
 	case isShutdown || j.stop.Drains():
-		ps, risks := site.CheckMoves(j.stop, forecast.Guests, j.evidence.Accepted)
+		ps, risks := site.CheckMoves(j.stop, forecast.Guests)
 		j.addProblems(ps)
 		j.addRisks(risks)
 	}

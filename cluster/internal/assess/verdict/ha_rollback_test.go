@@ -69,7 +69,7 @@ func (d *failingDrain) run(t *testing.T, beforeFailure func()) error {
 		}
 		return nil
 	}
-	_, err := d.client(nil).Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2"}})
+	_, err := d.accepting("unread-setting:cpu").Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2"}})
 	mentions(t, "drain", err, "HA has not moved all guests")
 	return err
 }

@@ -44,8 +44,7 @@ func TestStopWithoutOutageIsRefusedForHAGuests(t *testing.T) {
 func TestHAMustNotChooseANodeWithoutTheReplica(t *testing.T) {
 	s := newReplicatedSite(t)
 	for _, command := range []string{"reboot", "stop --poweroff", "drain", "park"} {
-		_, err := s.plan(t, command, "n2", asUsual)
-		mentions(t, command, err, "HA may move vm:100 to n1, where the guest has no replica", "--accept no-replica:vm:100")
+		mentions(t, command, s.refusal(t, command, "n2", asUsual), "HA may move vm:100 to n1, where the guest has no replica", "--accept no-replica:vm:100")
 	}
 	s.share("ha/groups.cfg", "group: pair\n\tnodes n2,n3\n\trestricted 1\n")
 	s.share("ha/resources.cfg", "vm: 100\n\tgroup pair\n")
@@ -65,7 +64,7 @@ func newReplicatedSite(t *testing.T) *site {
 
 func TestHAMustNotChooseANodeWithoutTheReplicaThatIsDrainedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, err := newReplicatedSite(t).client(nil).Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2", "n1"}})
+		_, err := newReplicatedSite(t).accepting("not-known").Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2", "n1"}})
 		mentions(t, "drain", err, "HA may move vm:100 to n1, where the guest has no replica")
 	})
 }
@@ -83,7 +82,7 @@ func TestADrainLooksAtReplicasAgainAfterItsWait(t *testing.T) {
 			}
 			return nil
 		}
-		_, err := s.client(nil).Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2"}})
+		_, err := s.accepting("not-known").Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2"}})
 		mentions(t, "drain", err, "HA may move vm:100 to n1, where the guest has no replica")
 	})
 }

@@ -16,9 +16,8 @@ func TestParkAndSeparateTakeForce(t *testing.T) {
 	db.isPromotable = true
 	s := newSite(t, 3).withPacemaker(t, db)
 	for _, command := range []string{"park", "separate"} {
-		_, err := s.plan(t, command, "n1", asUsual)
-		mentions(t, command, err, "db cannot be promoted on any other node", "--force")
-		if _, err := s.plan(t, command, "n1", forced); err != nil {
+		mentions(t, command, s.refusal(t, command, "n1", asUsual), "db cannot be promoted on any other node", "--accept no-successor:db")
+		if err := s.refusal(t, command, "n1", forced); err != nil {
 			t.Errorf("%s --force: %v", command, err)
 		}
 	}
@@ -70,7 +69,7 @@ func TestApplyPassesItsOptionsToEachPlan(t *testing.T) {
 	for lines, want := range map[string]string{
 		setting: "no other node can run db", "nodes: {n2: , n3: }": "no other node can run db", link: "the whole cluster would stop",
 	} {
-		if _, err := s.planApply(t, lines, cluster.ApplySpec{}); err != nil {
+		if _, err := s.planApply(t, lines, cluster.ApplySpec{}, "resource:db"); err != nil {
 			t.Errorf("%s: %v", lines, err)
 		}
 		_, err := s.planApply(t, lines, cluster.ApplySpec{NoOutage: true})

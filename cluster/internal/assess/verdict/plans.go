@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/poll"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
@@ -83,7 +84,10 @@ func announce(p *node.Plan, forecast pacemaker.Forecast, outages []Outage) {
 	p.Resources = slices.Concat(p.Resources, forecast.Down, forecast.Back)
 	for _, o := range outages {
 		p.Outages.Names = append(p.Outages.Names, o.Names...)
-		p.Outages.Failing = append(p.Outages.Failing, o.failing()...)
+		p.Outages.Failing = append(p.Outages.Failing, o.failing...)
+		if o.isAccepted {
+			p.Accepted = lists.AppendNew(p.Accepted, o.Harm.Words()...)
+		}
 	}
 }
 
@@ -131,7 +135,7 @@ func AskToStop(
 	}
 	for _, outage := range d.Outages {
 		if outage.isAccepted {
-			answer.Warnings.Report(true, outage.Problem)
+			answer.Warnings.Warn(outage.Code, outage.Node, "", "%s (accepted)", outage.Message)
 		}
 	}
 	return answer, nil

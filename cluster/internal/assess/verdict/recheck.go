@@ -29,8 +29,8 @@ func Recheck(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]no
 
 // Rechecker does the work of Recheck for a command that has --accept and can show warnings.
 type Rechecker struct {
-	Accept []string              // this command's --accept words, in addition to those of the plan
-	Warn   func(problem.Problem) // called once for each risk that has appeared since the plan was made
+	Accept []string              // the --accept words of op resume, in addition to those of the plan
+	Warn   func(problem.Problem) // called once for each service that somebody has stopped since the plan was made
 
 	warned problem.Problems
 }
@@ -123,7 +123,7 @@ func (r *Rechecker) recheckStop(
 		d = d.forNodesThatStayDown(s)
 	}
 
-	refusedOutages := r.checkOutages(p, s, d.Outages)
+	refusedOutages := checkOutages(p, s, d.Outages)
 	ps = slices.Concat(d.Refusals, refusedOutages)
 
 	// Outages do not count here, because they may be those of resources that depend on the promoted role.
@@ -165,29 +165,24 @@ func (d Verdict) forNodesThatStayDown(s risk.Stop) Verdict {
 		if p.Code == problem.CodeCeph {
 			return s.Purpose == risk.PowerOff
 		}
-		return p.Code == problem.CodeNoSuccessor || p.Code == problem.CodeNoReplica
+		return p.Code == problem.CodeNoSuccessor
 	})
-	return Verdict{Refusals: refusals, Awaited: d.Awaited}
+	outages := lists.Filter(d.Outages, func(o Outage) bool { return o.Code == problem.CodeNoSuccessor || o.Code == problem.CodeNoReplica })
+	return Verdict{Refusals: refusals, Outages: outages, Awaited: d.Awaited}
 }
 
-// checkOutages returns the outages that the admin has not agreed to. It warns about new risks among the others.
-func (r *Rechecker) checkOutages(p *node.Plan, s risk.Stop, outages []Outage) problem.Problems {
+// checkOutages returns the outages that the admin has not agreed to. It adds those that op resume has accepted to the
+// plan, so that the executor does not take them for failures.
+func checkOutages(p *node.Plan, s risk.Stop, outages []Outage) problem.Problems {
 	var refused problem.Problems
 	for _, o := range outages {
-		isRisk := o.risk != nil
-		if isRisk && o.isAccepted {
-			continue
-		}
-
-		isForbidden := s.NoOutage && !o.isAccepted
-		if isForbidden || !isAnnounced(p.Outages, o) {
+		switch {
+		case o.isAccepted && p.Outages != nil:
+			announce(p, pacemaker.Forecast{}, []Outage{o})
+		case o.isAccepted:
+		case s.NoOutage || !isAnnounced(p.Outages, o):
 			o.Message += " (not announced in the plan)"
-			if isRisk {
-				o.SetHowTo(risk.OfferAccept(o.HowTo(), o.acceptWords()...))
-			}
-			refused = append(refused, o.Problem)
-		} else if isRisk {
-			r.warnOnce(p, o.Problem)
+			refused = append(refused, asRefusal(o.Problem))
 		}
 	}
 	return refused
@@ -212,13 +207,15 @@ func isAnnounced(announced *risk.Outages, o Outage) bool {
 	}
 
 	// The admin has agreed to go ahead without knowing what happens to any resource.
-	if o.Code == problem.CodeResource && slices.Contains(announced.Names, risk.UnknownResources) {
+	isAboutResources := o.Code == problem.CodeResource || o.Code == problem.CodeNoSuccessor
+	if isAboutResources && slices.Contains(announced.Names, risk.UnknownResources) {
 		return true
 	}
 
-	newlyDown := lists.Without(o.Names, announced.Names)
-	newlyFailing := lists.Without(o.failing(), announced.Failing)
-	return len(newlyDown) == 0 && len(newlyFailing) == 0
+	if len(o.Names) == 0 {
+		return len(o.failing) > 0 && len(lists.Without(o.failing, announced.Failing)) == 0
+	}
+	return len(lists.Without(o.Names, announced.Names)) == 0
 }
 
 // rereadCluster returns the cluster as the connected nodes report it now. A node that is not connected has no facts.

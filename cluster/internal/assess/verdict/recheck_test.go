@@ -2,6 +2,7 @@ package verdict_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 )
 
 // atStep makes something happen when a node carries out a step.
@@ -35,8 +37,32 @@ func TestARollingRunEndsBeforeAnOutageThatItsPlanDidNotAnnounce(t *testing.T) {
 func TestARollingRunGoesThroughAnOutageThatItsPlanHasAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 3).withPacemaker(t, onlyOnN1())
-		if task, err := s.client(nil).Restart(t.Context(), seeds, cluster.ServiceSpec{All: true}); err != nil || !task.Done {
+		if task, err := s.accepting("resource:db").Restart(t.Context(), seeds, cluster.ServiceSpec{All: true}); err != nil || !task.Done {
 			t.Error(err)
+		}
+	})
+}
+
+func TestAHarmThatAppearsAfterTheConsentPausesTheRunUntilItIsAccepted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 3).withPacemaker(t, resource{id: "db", bans: map[string]string{"n1": "db-not-n1"}})
+		s.atStep("n1", "pace-1", func() { s.standby = []string{"n3"} })
+		stopsN2 := false
+		s.atStep("n2", "unpace-2", func() { stopsN2 = true })
+		expectPause := func(what string, err error) {
+			open, isOpen := errors.AsType[*operation.UnfinishedOpError](err)
+			if !isOpen || !open.IsPaused || stopsN2 || !slices.Equal(problem.ProblemsOf(err).AcceptWords(), []string{"resource:db"}) {
+				t.Fatalf("%s: %v", what, err)
+			}
+		}
+
+		_, err := s.accepting("resource").Reboot(t.Context(), seeds, cluster.RollingSpec{Nodes: []string{"n1", "n2"}})
+		expectPause("reboot", err)
+		_, err = s.client(nil).Resume(t.Context(), seeds, "")
+		expectPause("op resume", err)
+
+		if task, err := s.accepting("resource:db").Resume(t.Context(), seeds, ""); err != nil || !task.Done || !stopsN2 {
+			t.Errorf("op resume --accept: %v", err)
 		}
 	})
 }
@@ -64,7 +90,7 @@ func TestARollingRunStaysOpenIfSomethingDoesNotRunAtItsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 3).withPacemaker(t, onlyOnN1())
 		s.atStep("n1", "pace-1", func() { s.standby = []string{"n1"} })
-		c := s.client(nil)
+		c := s.accepting("resource:db")
 		_, err := c.Restart(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n1"}})
 		if open, isOpen := errors.AsType[*operation.UnfinishedOpError](err); !isOpen || !open.IsPaused {
 			t.Fatal(err)

@@ -22,76 +22,41 @@ func (j *judge) judgeRisks() {
 
 func (j *judge) addRisks(risks []risk.Risk) {
 	for _, r := range risks {
-		p := problem.NewWith(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), "", r.Remedy, "%s", r.Message)
-		j.Outages = append(j.Outages, Outage{Problem: p, risk: &r})
+		j.addRisk("", r)
 	}
 }
 
-// subjects returns what --accept has to cover for an outage. There are none if it cannot be accepted.
-func (o Outage) subjects() []string {
-	if o.risk != nil {
-		if o.risk.Code == "" {
-			return nil
-		}
-		return []string{o.risk.Subject}
+func (j *judge) addRisk(name string, r risk.Risk) {
+	p := problem.NewWith(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), name, r.Remedy, "%s", r.Message)
+	j.addHarm(nil, p.AsHarm(r.Subject))
+	if !r.IsUnknown {
+		j.Outages[len(j.Outages)-1].failing = r.Resources
 	}
-
-	switch o.Names[0] {
-	case risk.UnknownResources, risk.WholeCluster, risk.OldPacemaker, risk.UnjoinedPacemaker, risk.LackOfMemory:
-		return nil
-	}
-	return o.Names
 }
 
-// acceptCode returns the code that whatif and doctor offer for the same cause.
-func (o Outage) acceptCode() problem.Code {
-	if o.isFault {
-		return risk.Risk{Code: o.Code, IsFault: true}.AcceptCode()
-	}
-	return o.Code
+// acceptedAs returns a problem as a harm that is accepted under another code than its own.
+func acceptedAs(code problem.Code, subject string, p problem.Problem) problem.Problem {
+	p.Harm = problem.Harm(problem.AcceptWord(code, subject))
+	return p
 }
 
-func (o Outage) acceptWords() []string {
-	var words []string
-	for _, subject := range o.subjects() {
-		words = append(words, problem.AcceptWord(o.acceptCode(), subject))
-	}
-	return words
+// asRefusal returns a problem as an error. If it is a harm, its remedy ends with the words that accept it.
+func asRefusal(p problem.Problem) problem.Problem {
+	p.Severity = problem.Error
+	return p.With(risk.OfferAccept(p.HowTo(), p.Harm.Words()...))
 }
 
-// failing returns the resources that are expected to fail where they move.
-func (o Outage) failing() []string {
-	if o.risk == nil || o.risk.IsUnknown {
-		return nil
-	}
-	return o.risk.Resources
-}
-
-// applyAccepted marks the outages that --accept covers. It never covers a refusal.
+// applyAccepted marks the outages that the admin has accepted. --force accepts the lack of a successor, and with it the
+// outage of the resources that need the promoted role.
 func (j *judge) applyAccepted() {
+	isForced := j.stop.Force && !j.evidence.IsDuringRun &&
+		slices.ContainsFunc(j.Outages, func(o Outage) bool { return o.Code == problem.CodeNoSuccessor })
+
 	for i := range j.Outages {
 		o := &j.Outages[i]
-		if o.isCoveredBy(j.evidence.Accepted) {
-			o.isAccepted = true
-			o.Message += " (accepted)"
-			o.SetRemedy("")
-		}
+		isLostRole := o.Code == problem.CodeNoSuccessor || o.Code == problem.CodeResource && len(o.Names) > 0
+		o.isAccepted = j.evidence.Accepted.CoversHarm(o.Harm) || isForced && isLostRole && !j.stop.NoOutage
 	}
-}
-
-// isCoveredBy reports whether the outage can be accepted, and --accept covers all its subjects.
-func (o Outage) isCoveredBy(accepted *risk.Accepted) bool {
-	subjects := o.subjects()
-
-	// Covers marks a word as used, so the loop must not end early.
-	covered := 0
-	for _, subject := range subjects {
-		// Earlier releases offered the word for o.Code, so that still works.
-		if accepted.Covers(o.acceptCode(), subject) || accepted.Covers(o.Code, subject) {
-			covered++
-		}
-	}
-	return covered > 0 && covered == len(subjects)
 }
 
 // warnOfLostReserve warns if nodes give up the votes that let the cluster survive the failure of another node.

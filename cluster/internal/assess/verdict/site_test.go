@@ -265,6 +265,23 @@ func (s *site) plan(t *testing.T, command, name string, o risk.Options) (*node.P
 	return task.Plan, err
 }
 
+// refusal returns what keeps a script from running a command: an error, or the harms and the words that accept them.
+func (s *site) refusal(t *testing.T, command, name string, o risk.Options) error {
+	t.Helper()
+	p, err := s.plan(t, command, name, o)
+	if err != nil || len(p.Harms()) == 0 {
+		return err
+	}
+	return append(p.Harms(), cluster.MissingConsent(p.Harms()))
+}
+
+// accepting returns a Client that carries plans out, with these words for --accept.
+func (s *site) accepting(words ...string) *cluster.Client {
+	c := s.client(nil)
+	c.Accept = words
+	return c
+}
+
 func mentions(t *testing.T, what string, got any, texts ...string) {
 	t.Helper()
 	for _, text := range texts {

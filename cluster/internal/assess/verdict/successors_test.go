@@ -126,8 +126,7 @@ func TestAScoreCountsOnlyWhenTheMonitorHasConfirmedIt(t *testing.T) {
 				}
 			}
 			mentions(t, "ok-to-stop", s.okToStop(t, "n1"), "db has only just started on n2")
-			_, err := s.plan(t, command, "n1", asUsual)
-			mentions(t, command, err, "the resource cannot be promoted on n2 (score -1000) and n3 (score -INFINITY)")
+			mentions(t, command, s.refusal(t, command, "n1", asUsual), "the resource cannot be promoted on n2 (score -1000) and n3 (score -INFINITY)")
 		})
 	}
 }
@@ -135,8 +134,7 @@ func TestAScoreCountsOnlyWhenTheMonitorHasConfirmedIt(t *testing.T) {
 func TestAPrimaryWhoseStandbyIsNotRunningHasNoSuccessor(t *testing.T) {
 	s := newSite(t, 2).withPacemaker(t, database("db"))
 	s.standby = []string{"n2"}
-	_, err := s.plan(t, "reboot", "n1", asUsual)
-	mentions(t, "reboot", err, "db cannot be promoted on any other node", "n2 is in standby", "--force")
+	mentions(t, "reboot", s.refusal(t, "reboot", "n1", asUsual), "db cannot be promoted on any other node", "n2 is in standby", "--accept no-successor:db")
 }
 
 func TestNothingHidesAMissingSuccessor(t *testing.T) {
@@ -154,8 +152,7 @@ func TestNothingHidesAMissingSuccessor(t *testing.T) {
 		db.scores["n2"], db.scores["n3"] = "-1000", "-1000"
 		s := newSite(t, 3).withPacemaker(t, db)
 		arrange(s)
-		_, err := s.plan(t, "stop", "n1", asUsual)
-		mentions(t, name, err, "db cannot be promoted on any other node")
+		mentions(t, name, s.refusal(t, "stop", "n1", asUsual), "db cannot be promoted on any other node")
 	}
 }
 

@@ -28,8 +28,8 @@ type Verdict struct {
 	// Refusals block every plan: a loss of quorum, a reset, a loss of data, or a node that could not be drained
 	// or could not rejoin.
 	Refusals problem.Problems
-	// Outages are left to the admin: a plan announces them, and --no-outage forbids them.
-	// An unknown outcome counts as an outage.
+	// Outages are left to the admin. A plan announces them, and those that are harms need consent.
+	// An unknown outcome counts as an outage. --no-outage refuses them all.
 	Outages []Outage
 	// Delays are moves that are under way. A plan waits for them.
 	Delays problem.Problems
@@ -43,10 +43,9 @@ type Verdict struct {
 // Outage is something that is down, or may be down, while the nodes are stopped.
 type Outage struct {
 	problem.Problem
-	Names []string // the resources or guests, or one of the names below
+	Names []string // the resources or guests that stop, or one of the other names of package risk
 
-	risk       *risk.Risk // set for what the scheduler takes for granted; Names is empty then
-	isFault    bool       // a failure keeps the resource off another node
+	failing    []string // the resources that are expected to fail where they move; Names is empty then
 	isAccepted bool
 }
 
@@ -112,8 +111,7 @@ func (d Verdict) Reasons() problem.Problems {
 	reasons := slices.Clone(d.Refusals)
 	for _, o := range d.Outages {
 		if !o.isAccepted {
-			o.SetHowTo(risk.OfferAccept(o.HowTo(), o.acceptWords()...))
-			reasons = append(reasons, o.Problem)
+			reasons = append(reasons, asRefusal(o.Problem))
 		}
 	}
 	return append(reasons, d.Delays...)
@@ -150,20 +148,33 @@ func (j *judge) check(run func(*problem.Problems)) {
 	j.addProblems(found)
 }
 
-// addProblems records errors as refusals, and everything else as warnings.
+// addProblems records errors as refusals, harms as outages, and everything else as warnings.
 func (j *judge) addProblems(ps problem.Problems) {
 	for _, p := range ps {
-		if p.Severity == problem.Error {
+		switch {
+		case p.Severity == problem.Error:
 			j.Refusals = append(j.Refusals, p)
-		} else {
+		case p.Harm != "":
+			j.addHarm(nil, p)
+		default:
 			j.Warnings = append(j.Warnings, p)
 		}
 	}
 }
 
+// addOutage records that the named resources or guests stay down, which needs the admin's consent.
 func (j *judge) addOutage(names []string, code problem.Code, name string, remedy howto.Remedy, format string, args ...any) {
-	p := problem.NewWith(problem.Error, code, name, remedy, format, args...)
+	j.addHarm(names, problem.NewWith(problem.Error, code, name, remedy, format, args...).AsHarm(names...))
+}
+
+func (j *judge) addHarm(names []string, p problem.Problem) {
+	p.Severity = problem.Error
 	j.Outages = append(j.Outages, Outage{Problem: p, Names: names})
+}
+
+// addHarmlessOutage records an outage that the admin has asked for, or that takes no service down. Only --no-outage refuses it.
+func (j *judge) addHarmlessOutage(names []string, code problem.Code, name string, remedy howto.Remedy, format string, args ...any) {
+	j.Outages = append(j.Outages, Outage{Problem: problem.NewWith(problem.Error, code, name, remedy, format, args...), Names: names})
 }
 
 // judgeQuorum refuses a stop that costs the remaining nodes their quorum.
@@ -183,10 +194,10 @@ func (j *judge) judgeQuorum() {
 
 	switch {
 	case j.stop.NoOutage && j.stop.IsWholeCluster:
-		j.addOutage([]string{risk.WholeCluster}, problem.CodeResource, "", howto.Step("Omit --no-outage"),
+		j.addHarmlessOutage([]string{risk.WholeCluster}, problem.CodeResource, "", howto.Step("Omit --no-outage"),
 			"the whole cluster would stop")
 	case j.stop.NoOutage && !j.v.IsQuorate():
-		j.addOutage([]string{risk.WholeCluster}, problem.CodeNotQuorate, "",
+		j.addHarmlessOutage([]string{risk.WholeCluster}, problem.CodeNotQuorate, "",
 			howto.Step("Check the cluster status for details", howto.Tool("status")), "%s", j.v.DescribeLackOfQuorum())
 	case loss == "" || len(running) == 0:
 		// The stop does not cost quorum.
@@ -360,7 +371,7 @@ func (j *judge) judgeRejoining(n *view.Node) {
 	if j.stop.ComesBack() {
 		j.Refusals.AddWith(problem.CodeVersion, n.Name, remedy, message, own, theirs)
 	} else {
-		j.addOutage([]string{risk.OldPacemaker}, problem.CodeVersion, n.Name, remedy, message, own, theirs)
+		j.addHarmlessOutage([]string{risk.OldPacemaker}, problem.CodeVersion, n.Name, remedy, message, own, theirs)
 	}
 }
 
@@ -406,15 +417,15 @@ func (j *judge) judgeResources() {
 	j.Refusals = append(j.Refusals, forecast.Hangs...)
 
 	if forecast.Err != nil {
-		j.addOutage([]string{risk.UnknownResources}, problem.CodeResource, "",
-			howto.Step("Make sure that crm_simulate --live-check works on the DC"),
+		p := problem.NewWith(problem.Error, problem.CodeResource, "", howToRepairForecast,
 			"cannot predict where resources will move: %v", forecast.Err)
+		j.addHarm([]string{risk.UnknownResources}, acceptedAs(problem.CodeNotKnown, "resources", p))
 	}
 
 	for _, n := range j.nodes {
 		isUnjoined := n.Facts.Pacemaker != nil && !pacemaker.HasJoined(n)
 		if isUnjoined && !j.stop.IsWholeCluster {
-			j.addOutage([]string{risk.UnjoinedPacemaker}, problem.CodePacemaker, n.Name,
+			j.addHarmlessOutage([]string{risk.UnjoinedPacemaker}, problem.CodePacemaker, n.Name,
 				howto.Step("Wait for Pacemaker to join", howto.Tool("start", "--wait", n.Name)),
 				"Pacemaker has not joined the cluster, so the effect on this node's resources cannot be predicted")
 		}
@@ -424,7 +435,7 @@ func (j *judge) judgeResources() {
 		for _, n := range j.nodes {
 			pacemaker.WarnOfRivalFencing(&j.Warnings, j.v, n)
 			if ids := pacemaker.ServicesOn(n); len(ids) > 0 {
-				j.addOutage(ids, problem.CodeResource, n.Name, howto.None,
+				j.addHarmlessOutage(ids, problem.CodeResource, n.Name, howto.None,
 					"%s will stop on this node; the other side of the split brain is left as it is", problem.AndList(ids))
 			}
 		}
@@ -434,110 +445,19 @@ func (j *judge) judgeResources() {
 	for _, r := range forecast.Stranded {
 		names := []string{r.Resource}
 		switch {
-		case r.LacksSuccessor && !j.isForced(r.Resource):
-			// This is a refusal, which judgeSuccessors adds.
 		case r.LacksSuccessor:
-			j.addOutage(names, problem.CodeResource, "", r.Remedy,
-				"%s cannot be promoted on any other node: %s", r.Resource, r.Reason)
+			// judgeSuccessors deals with it.
 		case r.IsLocked:
 			j.addOutage(names, problem.CodeResource, "", r.Remedy, "%s will not be moved: %s", r.Resource, r.Reason)
 		default:
-			j.addOutage(names, problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
-			j.Outages[len(j.Outages)-1].isFault = r.IsFault
+			p := problem.NewWith(problem.Error, problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
+			code := risk.Risk{Code: problem.CodeResource, IsFault: r.IsFault}.AcceptCode() // as whatif offers it
+			j.addHarm(names, acceptedAs(code, r.Resource, p))
 		}
 	}
 }
 
-// judgeSuccessors refuses to take a promoted resource down without a successor. During a rolling run it also refuses
-// to take any other instance down until the instances that were already restarted can be promoted again.
-func (j *judge) judgeSuccessors() {
-	if j.stop.IsWholeCluster || j.stop.KeepsResources {
-		return
-	}
-
-	j.refuseUnknownSuccessors()
-	j.refuseMissingSuccessors()
-
-	if j.evidence.IsDuringRun {
-		j.refuseLaggingSuccessors()
-	} else {
-		j.delayForUnconfirmedSuccessors()
-	}
-}
-
-// refuseUnknownSuccessors refuses to stop a promoted resource if the scheduler's forecast has failed.
-func (j *judge) refuseUnknownSuccessors() {
-	err := j.evidence.Resources.Err
-	if err == nil || j.stop.Force {
-		return
-	}
-
-	for _, n := range j.nodes {
-		if promoted := pacemaker.PromotedOn(j.v, n); len(promoted) > 0 {
-			j.Refusals.AddWith(problem.CodeNoSuccessor, n.Name, j.howToForce(),
-				"cannot determine whether %s can be promoted on another node: %v", problem.AndList(promoted), err)
-		}
-	}
-}
-
-// refuseMissingSuccessors refuses to stop a promoted resource that the scheduler would not promote elsewhere.
-func (j *judge) refuseMissingSuccessors() {
-	for _, r := range j.evidence.Resources.Stranded {
-		if !r.LacksSuccessor || j.isForced(r.Resource) {
-			continue
-		}
-
-		remedy := howto.Join(r.Remedy, j.howToForce())
-		j.Refusals.AddWith(problem.CodeNoSuccessor, "", remedy,
-			"%s cannot be promoted on any other node, so its latest data may be lost: %s", r.Resource, r.Reason)
-		if len(r.Lagging) > 0 {
-			j.Awaited = append(j.Awaited, r.Lagging[0])
-		}
-	}
-}
-
-// refuseLaggingSuccessors adds at most one refusal for each resource that has an instance that cannot be promoted yet.
-func (j *judge) refuseLaggingSuccessors() {
-	lagging := pacemaker.FindLagging(j.v, j.evidence.Before, j.stop.Nodes)
-
-	for _, c := range slices.Concat(j.evidence.Resources.Unconfirmed, lagging) {
-		isAwaited := slices.ContainsFunc(j.Awaited, func(other crm.Candidate) bool { return other.Resource == c.Resource })
-		if isAwaited || j.isForced(c.Resource) {
-			continue
-		}
-
-		j.Refusals.AddWith(problem.CodeNoSuccessor, "", pacemaker.HowToCatchUp,
-			"%s is not ready to be promoted on %s", c.Resource, c)
-		j.Awaited = append(j.Awaited, c)
-	}
-}
-
-// delayForUnconfirmedSuccessors adds a delay for each successor whose promotion score cannot be trusted yet.
-func (j *judge) delayForUnconfirmedSuccessors() {
-	for _, c := range j.evidence.Resources.Unconfirmed {
-		j.Delays.Add(problem.CodeNoSuccessor, "", "Try again in "+c.UnconfirmedFor.String()+".",
-			"%s has only just started on %s, so its promotion score may be out of date", c.Resource, c.Node)
-	}
-}
-
-// isForced reports whether --force allows a resource to go down without a successor.
-// During a run, --force covers only the resources that the plan has announced.
-func (j *judge) isForced(id string) bool {
-	outage := Outage{Problem: problem.Problem{Code: problem.CodeResource}, Names: []string{id}}
-	return j.stop.Force && isAnnounced(j.evidence.Announced, outage)
-}
-
-// howToForce returns the remedy for an admin who accepts the lack of a successor.
-// It never suggests the --force of delnode or conf set, because that overrides other checks too.
-func (j *judge) howToForce() howto.Remedy {
-	if j.stop.Purpose == risk.Drain || j.stop.Purpose == risk.Park {
-		return howto.If("To accept this risk, use --force")
-	}
-
-	forcedStop := howto.Tool(append([]string{"stop", "--force"}, j.stop.Nodes...)...)
-	return howto.Join(howto.If("To accept this risk, first force a stop", forcedStop),
-		howto.Step("The restart, reboot and upgrade commands also accept --force directly"))
-}
+var howToRepairForecast = howto.Step("Make sure that crm_simulate --live-check works on the DC")
 
 // judgeMoves finds resources and guests that are moving right now.
 func (j *judge) judgeMoves() {

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/clustertest/dryrun"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/risk"
 )
@@ -113,9 +114,8 @@ func TestAPromotedResourceStopsWithoutASuccessorOnlyByForce(t *testing.T) {
 	db.isPromotable = true
 	s := newSite(t, 3).withPacemaker(t, db)
 	for _, command := range stoppingCommands {
-		_, err := s.plan(t, command, "n1", asUsual)
-		mentions(t, command, err, "db cannot be promoted on any other node", "--force")
-		if p, err := s.plan(t, command, "n1", forced); err != nil || !strings.Contains(p.Notes.Error(), "db cannot be promoted") {
+		mentions(t, command, s.refusal(t, command, "n1", asUsual), "db cannot be promoted on any other node", "--accept no-successor:db")
+		if p, err := s.plan(t, command, "n1", forced); err != nil || len(p.Harms()) > 0 || !p.Notes.HasCode(problem.CodeNoSuccessor, "") {
 			t.Errorf("%s --force: %v", command, err)
 		}
 	}
@@ -169,8 +169,7 @@ func TestAPacemakerThatWasUpdatedSinceItsStartIsRestarted(t *testing.T) {
 func TestAPromotedResourceStaysIfItsSuccessorIsUnknown(t *testing.T) {
 	s := newSite(t, 3).withPacemaker(t, resource{id: "db", isPromotable: true})
 	s.simulateErr = errors.New("timed out")
-	_, err := s.plan(t, "reboot", "n1", asUsual)
-	mentions(t, "reboot", err, "cannot determine whether db can be promoted on another node")
+	mentions(t, "reboot", s.refusal(t, "reboot", "n1", asUsual), "cannot determine whether db can be promoted on another node")
 }
 
 func TestARemovalWarnsOfAFenceRaceOnlyWithoutADelay(t *testing.T) {

@@ -140,10 +140,17 @@ func TestASecondApplyContinuesAfterTheFailedPlan(t *testing.T) {
 	}
 }
 
+func acceptAll(_ context.Context, a *cluster.Application) (bool, error) {
+	for _, p := range a.Plans {
+		p.Plan.AcceptAll()
+	}
+	return true, nil
+}
+
 func TestPruneSaysThatANodeIsNotStopped(t *testing.T) {
 	w := clustertest.Running(t, 3, 4, nil)
 	w.Lose("n3")
-	a, err := applyText(t, w, "cluster: prod\nnodes: {n1: , n2: , n4: }", cluster.ApplySpec{Prune: true})
+	a, err := applyText(t, w, "cluster: prod\nnodes: {n1: , n2: , n4: }", cluster.ApplySpec{Prune: true, Review: acceptAll})
 	if err != nil || len(a.Plans) != 2 || !a.Plans[0].Offline {
 		t.Fatalf("%v: %+v", err, a)
 	}

@@ -22,6 +22,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/risk"
 )
 
@@ -168,6 +169,10 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Plan
 			err = verdict.Enforce(ctx, f.view, p.Plan, f.nodes, risk.NewAccepted(f.Accept...), func(string) {})
 		}
 		if err == nil {
+			if s.Delete.Offline {
+				p.Plan.Notes.AddHarm(problem.CodeOffline, s.Delete.Nodes, "", howto.Step("Make sure that each of these nodes is powered off"),
+					"%s cannot be reached, and may still be running when removed", problem.NamesOrCount(s.Delete.Nodes))
+			}
 			p.Plan.Notes, p.Outline = withFlagsExplained(p.Plan.Notes, s), desired.OutlineOf(p.Plan, f.view)
 			return p, nil
 		}

@@ -11,17 +11,16 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/risk"
 	"clusterctl/internal/text"
 )
 
 // checkAddedByHand refuses a node that clusterctl cannot edit, until the admin has added the new addresses for good.
-func (n *renumberedNode) checkAddedByHand(ps *problem.Problems, accepted *risk.Accepted) {
+func (n *renumberedNode) checkAddedByHand(ps *problem.Problems) {
 	var missing []bootnet.Change
 	var texts []string
 	for _, m := range n.moves {
 		if n.hasAddress(m.new.Addr()) {
-			n.survey.Boot.Refuse(ps, accepted, n.view, m.new.Addr())
+			n.survey.Boot.Refuse(ps, n.view, m.new.Addr())
 			continue
 		}
 		missing = append(missing, bootnet.Change{Device: m.device, Add: m.new})

@@ -12,7 +12,6 @@ import (
 	"clusterctl/interfaces"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/risk"
 )
 
 // addressMove is one address of a node, and the one that replaces it.
@@ -204,7 +203,7 @@ func (n *Host) hasAddress(a netip.Addr) bool {
 }
 
 // prepare makes the node's files, and adds to ps what is wrong with its moves.
-func (n *renumberedNode) prepare(ps *problem.Problems, accepted *risk.Accepted) {
+func (n *renumberedNode) prepare(ps *problem.Problems) {
 	n.byHand = n.makeFiles()
 	for _, m := range n.moves {
 		n.gained = append(n.gained, deviceAddress{m.new, m.device})
@@ -213,7 +212,7 @@ func (n *renumberedNode) prepare(ps *problem.Problems, accepted *risk.Accepted) 
 		}
 	}
 	if n.byHand != nil {
-		n.checkAddedByHand(ps, accepted)
+		n.checkAddedByHand(ps)
 		return
 	}
 	for _, m := range n.moves {

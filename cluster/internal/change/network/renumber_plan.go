@@ -31,15 +31,13 @@ type renumbering struct {
 	confirm time.Duration
 	plan    *node.Plan
 	ps      problem.Problems
-
-	accepted *risk.Accepted
 }
 
 // PlanRenumbering plans to give nodes new addresses. Everything moves while they have both, so nothing is interrupted.
 // confirm is how long a node waits for clusterctl before it rolls a change of its addresses back.
-func PlanRenumbering(s Renumbering, v *view.View, facts RenumberFacts, confirm time.Duration, accepted ...string) (*node.Plan, error) {
+func PlanRenumbering(s Renumbering, v *view.View, facts RenumberFacts, confirm time.Duration) (*node.Plan, error) {
 	v = v.WithNodeIDs()
-	r := &renumbering{RenumberFacts: facts, v: v, confirm: confirm, moves: map[netip.Addr]netip.Addr{}, accepted: risk.NewAccepted(accepted...)}
+	r := &renumbering{RenumberFacts: facts, v: v, confirm: confirm, moves: map[netip.Addr]netip.Addr{}}
 	r.rules, r.ps = s.parse()
 	if planner.CheckReadyForChange(v, &r.ps, false); r.ps.Err() != nil {
 		return nil, r.ps
@@ -58,12 +56,11 @@ func PlanRenumbering(s Renumbering, v *view.View, facts RenumberFacts, confirm t
 	r.checkLockManager(len(linkSteps) > 0 && !p.StopsAll())
 	moving := slices.Concat(r.planAdding(), linkSteps, r.planNames(), r.planMigration(withBoth))
 	p.Steps = r.withProof(moving, r.planRemoving())
-	r.Found.CheckComplete(&r.ps, r.accepted)
+	r.Found.CheckComplete(&r.ps)
 	r.checkUses()
 	r.checkResources()
 	r.checkFiles()
 	r.checkFirewall()
-	p.Accepted = r.accepted.Used()
 	for _, rule := range r.rules {
 		p.Retires = append(p.Retires, rule.String())
 	}
@@ -87,7 +84,7 @@ func (r *renumbering) findMoves(gateway netip.Addr) {
 		for _, m := range n.moves {
 			r.moves[m.old.Addr()] = m.new.Addr()
 		}
-		n.prepare(&r.ps, r.accepted)
+		n.prepare(&r.ps)
 		if n.movesTo.IsValid() {
 			moving = append(moving, n.Node)
 		}
@@ -217,7 +214,7 @@ func (r *renumbering) planNames() []node.Step {
 		func(_ string, text []byte) []byte { return hosts.ReplaceAddresses(text, r.moves) })
 	for _, s := range edit {
 		for _, name := range s.Do.Nodes {
-			boot := machine.Boot{Node: r.v.Node(name), Answer: r.Uses[name].boot, Problems: &r.ps, Accepted: r.accepted}
+			boot := machine.Boot{Node: r.v.Node(name), Answer: r.Uses[name].boot, Problems: &r.ps}
 			boot.CheckKeeps("the new addresses", func(string) bool { return false })
 		}
 	}

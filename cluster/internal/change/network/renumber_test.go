@@ -34,7 +34,6 @@ const (
 type renumberCase struct {
 	moves   string // separated by spaces
 	gateway string
-	accept  []string
 	files   []string                       // paths on n2, each followed by its text
 	cib     string                         // the resources
 	failing string                         // the section of script/address_uses.sh that times out
@@ -72,13 +71,17 @@ func (c renumberCase) plan(t *testing.T) (*node.Plan, error) {
 	}
 	s := network.Renumbering{Moves: strings.Fields(c.moves)}
 	s.Gateway, _ = netip.ParseAddr(c.gateway)
-	p, err := network.PlanRenumbering(s, v, facts, 30*time.Second, c.accept...)
-	if err == nil {
-		if err := p.Check(); err != nil {
-			t.Fatal(err)
-		}
+	p, err := network.PlanRenumbering(s, v, facts, 30*time.Second)
+	if err != nil {
+		return nil, err
 	}
-	return p, err
+	if err := p.Check(); err != nil {
+		t.Fatal(err)
+	}
+	if harms := p.Harms(); len(harms) > 0 { // a script is refused for these
+		return p, harms
+	}
+	return p, nil
 }
 
 func (c renumberCase) mustPlan(t *testing.T) *node.Plan {

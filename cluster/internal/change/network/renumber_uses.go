@@ -16,14 +16,14 @@ import (
 
 // refuse refuses an address that something depends on, unless the admin has accepted that subject.
 func (r *renumbering) refuse(subject, name string, remedy howto.Remedy, format string, args ...any) {
-	r.accepted.Refuse(&r.ps, problem.CodeAddressInUse, subject, name, remedy, format, args...)
+	r.ps.AddHarm(problem.CodeAddressInUse, []string{subject}, name, remedy, format, args...)
 }
 
 // checkUses refuses to take the old addresses from what uses them now.
 func (r *renumbering) checkUses() {
 	for _, name := range slices.Sorted(maps.Keys(r.Uses)) {
 		if err := r.Uses[name].err; err != nil {
-			search.RefuseFailure(&r.ps, r.accepted, name, err)
+			search.RefuseFailure(&r.ps, name, err)
 		}
 		r.checkStorage(name)
 		r.checkRoutes(name)

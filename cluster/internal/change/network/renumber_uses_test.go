@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -135,16 +134,13 @@ func TestWhatWouldBreakIsRefusedUntilAccepted(t *testing.T) {
 		"would lock out":              withFirewall("[RULES]\n|IN ACCEPT\nIN ACCEPT -i other\nIN ACCEPT -p udp"),
 	} {
 		c = c.withSurroundings()
-		_, err := c.plan(t)
+		p, err := c.plan(t)
 		text := textOf(problem.ProblemsOf(err))
 		if !strings.Contains(text, want) || strings.Contains(text, "hunter2") {
 			t.Errorf("want %q, and no password: %s", want, text)
 		}
-		for _, m := range regexp.MustCompile(`--accept '?([^\s')]+)`).FindAllStringSubmatch(text, -1) {
-			c.accept = append(c.accept, m[1])
-		}
-		if _, err := c.plan(t); err != nil {
-			t.Errorf("%s, with --accept %v: %v", want, c.accept, err)
+		if p == nil {
+			t.Errorf("%s cannot be accepted: %v", want, err)
 		}
 	}
 }

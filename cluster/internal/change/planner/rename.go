@@ -32,7 +32,6 @@ type renaming struct {
 	n        *view.Node
 	survey   NameSurvey
 	from, to string
-	accepted *risk.Accepted
 	noOutage bool
 
 	lostHostnames []string      // the names that are no longer the host name afterwards, or no longer in an /etc/hosts
@@ -48,7 +47,7 @@ type renaming struct {
 // Rename plans that a node gets another name: as its host name, in /etc/hosts, and in corosync, Pacemaker
 // and Proxmox VE. It leaves out what has the name already, so it also finishes a rename. A plan without
 // steps means that nothing is left. accepted has the words of --accept.
-func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (*node.Plan, error) {
+func Rename(s RenameSpec, v *view.View, survey NameSurvey) (*node.Plan, error) {
 	v = v.WithNodeIDs()
 	n, from, err := s.subject(v)
 	if err != nil {
@@ -61,7 +60,6 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (
 		survey:   survey,
 		from:     from,
 		to:       s.Name,
-		accepted: risk.NewAccepted(accepted...),
 		noOutage: s.NoOutage,
 	}
 	r.check()
@@ -85,13 +83,13 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (
 
 	steps := r.planNameChange()
 	if len(addName)+len(steps)+len(dropName) > 0 {
-		survey.Found.CheckComplete(&r.problems, r.accepted)
+		survey.Found.CheckComplete(&r.problems)
 		r.checkBoot()
 	}
 
 	r.checkFiles()
 	if refusals := r.problems.Errors(); len(refusals) > 0 {
-		return nil, append(refusals, r.accepted.Unused()...)
+		return nil, refusals
 	}
 
 	steps, dropName = r.withProofOfResources(append(addName, steps...), dropName)
@@ -114,7 +112,6 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (
 	}
 
 	p.Notes = slices.Concat(p.Notes, r.problems)
-	p.Accepted = r.accepted.Used()
 	return p, p.Check() // the old name comes from the nodes
 }
 

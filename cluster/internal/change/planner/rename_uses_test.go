@@ -13,7 +13,6 @@ import (
 	"clusterctl/cluster/internal/model/search"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 )
 
@@ -80,27 +79,24 @@ func TestRenameRefusesWhatWouldBreakUnlessItIsAccepted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			v, spec := (*view.View)(clustertest.Running(t, 3, 3, nil).ExaminedView(t)), planner.RenameSpec{Node: "n2", Name: "db2"}
 			c.survey.Hosts = machine.HostsFiles{"n1": []byte("10.0.0.2 n2.example.com n2\n")}
-			_, err := planner.Rename(spec, v, c.survey)
-			message := problem.ProblemsOf(err).Error()
-			if (err == nil) != (c.want == "") || !strings.Contains(message, c.want) {
-				t.Fatalf("want %q, got %v", c.want, err)
+			p, err := planner.Rename(spec, v, c.survey)
+			if err != nil {
+				t.Fatal(err)
 			}
-			_, word, _ := strings.Cut(message, "--accept ")
-			word, _, _ = strings.Cut(word, " to the command.")
-			if p, err := planner.Rename(spec, v, c.survey, word); err != nil || p.Notes.HasCode(problem.CodeNotNeeded, "") {
-				t.Errorf("with --accept %s: %v", word, err)
+			if harms := p.Harms(); (len(harms) == 0) != (c.want == "") || !strings.Contains(harms.Error(), c.want) {
+				t.Errorf("want %q, got %v", c.want, harms)
 			}
 		})
 	}
 }
 
-func TestRenameListsOtherFilesAndLeavesNeedlessWordsUnused(t *testing.T) {
+func TestRenameListsOtherFiles(t *testing.T) {
 	v := (*view.View)(clustertest.Running(t, 3, 3, nil).ExaminedView(t))
-	p, err := planner.Rename(planner.RenameSpec{Node: "n2", Name: "db2"}, v, inFile("n2", "/etc/mailname", "n2"), "name-in-use")
+	p, err := planner.Rename(planner.RenameSpec{Node: "n2", Name: "db2"}, v, inFile("n2", "/etc/mailname", "n2"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(p.Notes.Error(), "/etc/mailname") || len(p.Accepted) > 0 || !slices.Equal(p.Retires, []string{"n2"}) {
+	if !strings.Contains(p.Notes.Error(), "/etc/mailname") || len(p.Harms()) > 0 || !slices.Equal(p.Retires, []string{"n2"}) {
 		t.Errorf("it retires %v, with these notes: %v", p.Retires, p.Notes)
 	}
 }
@@ -130,10 +126,13 @@ func TestRenameRefusesParametersWithTheOldName(t *testing.T) {
 			cib, _ := crm.ParseConfiguration(xml)
 			found := search.Result{CIB: cib, Settings: []search.Setting{{Setting: cib.Settings[0], Matches: search.Query{"n2"}.Find(c.value)}}}
 			survey := planner.NameSurvey{Shared: map[string]node.Section{"cib": {Out: xml}}, Found: found}
-			_, err := planner.Rename(planner.RenameSpec{Node: "n2", Name: "db2"}, v, survey)
-			message := problem.ProblemsOf(err).Error()
-			if (err == nil) != (c.want == "") || !strings.Contains(message, c.want) || strings.Contains(message, "secret") {
-				t.Errorf("want %q, got %v", c.want, err)
+			p, err := planner.Rename(planner.RenameSpec{Node: "n2", Name: "db2"}, v, survey)
+			if err != nil {
+				t.Fatal(err)
+			}
+			message := p.Harms().Error()
+			if (message == "") != (c.want == "") || !strings.Contains(message, c.want) || strings.Contains(message, "secret") {
+				t.Errorf("want %q, got %s", c.want, message)
 			}
 		})
 	}

@@ -246,11 +246,9 @@ func (a asker) askForNames() {
 		"ocf pgsqlms pgdata /data", "ocf Dummy host n2", "ocf Dummy remote-addr n2", "ocf LVM-activate vgname data", "ocf pgsql node_list n2",
 		"ocf galera wsrep_cluster_address gcomm://n1,n2.example.com", "stonith fence_sbd plug n2", "stonith fence_sbd pcmk_host_list n2",
 	} {
-		for _, accepted := range [][]string{nil, {"name-in-use", "name-at-boot"}} {
-			a.judge(fmt.Sprint("rename beside ", resource, accepted), func() (*node.Plan, error) {
-				return planner.Rename(specs[0], a.View, a.surveyWith(strings.Fields(resource)), accepted...)
-			})
-		}
+		a.judge("rename beside "+resource, func() (*node.Plan, error) {
+			return planner.Rename(specs[0], a.View, a.surveyWith(strings.Fields(resource)))
+		})
 	}
 }
 

@@ -83,7 +83,11 @@ func judgeAnswer(answers *tally.Tally, s clustertest.Situation, command string, 
 	}
 
 	for _, found := range problems {
-		answers.Add(command, string(found.Severity)+" "+string(found.Code))
+		kind := string(found.Severity)
+		if found.Harm != "" {
+			kind = "harm"
+		}
+		answers.Add(command, kind+" "+string(found.Code))
 		answers.Add("message", found.Message)
 		answers.AddFields("remedy", found.HowTo().Lines())
 		answers.AddFields("about", found.Node)

@@ -192,7 +192,7 @@ func TestOnlyACertainLossIsRefused(t *testing.T) {
 					t.Errorf("want %s and %q, got %s: %s", c.verdict, c.text, verdict, text)
 				}
 				var ps problem.Problems
-				if config.Refuse(&ps, nil, here, a); (ps.Err() != nil) != (c.verdict == lost) {
+				if config.Refuse(&ps, here, a); (len(ps.AcceptWords()) > 0) != (c.verdict == lost) {
 					t.Errorf("the reboot: %v", ps)
 				}
 			})

@@ -11,7 +11,6 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/risk"
 )
 
 // Loss says that a node will not have an address after its next boot, or that this is not known.
@@ -82,11 +81,11 @@ func (c Config) Warn(ps *problem.Problems, n *view.Node, addresses ...netip.Addr
 	}
 }
 
-// Refuse adds the certain Losses to ps as refusals that --accept overrides, and the others as warnings.
-func (c Config) Refuse(ps *problem.Problems, accepted *risk.Accepted, n *view.Node, addresses ...netip.Addr) {
+// Refuse adds the certain Losses to ps as harms, and the others as warnings.
+func (c Config) Refuse(ps *problem.Problems, n *view.Node, addresses ...netip.Addr) {
 	for _, l := range c.Losses(n, addresses...) {
 		if l.IsCertain {
-			accepted.Refuse(ps, problem.CodeAddressAtBoot, n.Name, n.Name, l.remedy(), "%s", l.Message)
+			ps.AddHarm(problem.CodeAddressAtBoot, []string{n.Name}, n.Name, l.remedy(), "%s", l.Message)
 		} else {
 			ps.WarnWith(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
 		}

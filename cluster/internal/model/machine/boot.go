@@ -16,7 +16,6 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/risk"
 	"clusterctl/ssh"
 )
 
@@ -26,7 +25,6 @@ type Boot struct {
 	Answer   map[string]node.Section // that of look_at_boot in script/boot_look.sh
 	Hostname string                  // the new host name; "": only /etc/hosts changes
 	Problems *problem.Problems
-	Accepted *risk.Accepted
 }
 
 // CheckKeeps refuses a change that the boot would undo, and returns the lines that it has refused. news names what
@@ -45,7 +43,7 @@ func (b Boot) lines(section string) (lines []search.Line, wasRead bool) {
 	const nothingFound = 1
 	text, err := answer.Text(nothingFound)
 	if err != nil {
-		search.RefuseFailure(b.Problems, b.Accepted, b.Node.Name, fmt.Errorf("failed to read the boot configuration: %w", err))
+		search.RefuseFailure(b.Problems, b.Node.Name, fmt.Errorf("failed to read the boot configuration: %w", err))
 		return nil, false
 	}
 	for line := range strings.SplitSeq(text, "\n") {
@@ -113,7 +111,7 @@ func (b Boot) checkCloudInit(news string) {
 		advice, commands = "Update the instance's user data and reboot, or disable cloud-init", []string{disable}
 	}
 	if len(effects) > 0 {
-		b.Accepted.Refuse(b.Problems, problem.CodeNameAtBoot, "cloud-init", b.Node.Name,
+		b.Problems.AddHarm(problem.CodeNameAtBoot, []string{"cloud-init"}, b.Node.Name,
 			howto.Step(advice, view.CommandOnNode(b.Node, strings.Join(commands, " && "))),
 			"at the next boot, cloud-init may %s", problem.AndList(effects))
 	}
@@ -159,7 +157,7 @@ func (b Boot) checkScripts(news string, hasNews func(string) bool) (refused []se
 		}
 		reported = append(reported, l.Path)
 		refused = append(refused, l)
-		b.Accepted.Refuse(b.Problems, problem.CodeNameAtBoot, l.Path, b.Node.Name, howto.Say(remedy), message, l.Path)
+		b.Problems.AddHarm(problem.CodeNameAtBoot, []string{l.Path}, b.Node.Name, howto.Say(remedy), message, l.Path)
 	}
 	return refused
 }

@@ -8,7 +8,6 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/risk"
 )
 
 // File has the lines of one path, from all nodes. It is never empty.
@@ -84,15 +83,15 @@ func wordsOf(matches []Match) []string {
 }
 
 // CheckComplete refuses to rely on a search that has failed on a node.
-func (r Result) CheckComplete(ps *problem.Problems, accepted *risk.Accepted) {
+func (r Result) CheckComplete(ps *problem.Problems) {
 	for _, name := range slices.Sorted(maps.Keys(r.Failures)) {
-		RefuseFailure(ps, accepted, name, r.Failures[name])
+		RefuseFailure(ps, name, r.Failures[name])
 	}
 }
 
 // RefuseFailure refuses a change because a tool that looks for its consequences has failed on a node.
-func RefuseFailure(ps *problem.Problems, accepted *risk.Accepted, name string, err error) {
-	accepted.Refuse(ps, problem.CodeSearchFailed, name, name, howto.Step("Fix the error, or increase --tool-timeout if the node is slow"),
+func RefuseFailure(ps *problem.Problems, name string, err error) {
+	ps.AddHarm(problem.CodeSearchFailed, []string{name}, name, howto.Step("Fix the error, or increase --tool-timeout if the node is slow"),
 		"cannot check whether the change would break anything on the node: %v", err)
 }
 

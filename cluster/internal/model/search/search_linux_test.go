@@ -99,8 +99,8 @@ func TestAFailedSearchHasNotFoundNothing(t *testing.T) {
 	} {
 		var ps problem.Problems
 		r := searchFiles(t, search.Query{"n9"}, map[string]string{"/etc/a": ""}, commands)
-		r.CheckComplete(&ps, nil)
-		if (ps.Err() == nil) != (want == "") || !strings.Contains(ps.Error(), want) || len(r.Leftovers()) != len(ps) {
+		r.CheckComplete(&ps)
+		if (len(ps.AcceptWords()) == 0) != (want == "") || !strings.Contains(ps.Error(), want) || len(r.Leftovers()) != len(ps) {
 			t.Errorf("want %q, got %v", want, ps)
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"clusterctl/internal/crm"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
-	"clusterctl/internal/risk"
 	"clusterctl/ssh"
 )
 
@@ -71,7 +70,7 @@ func ForecastArrival(ctx context.Context, v *view.View, p *node.Plan, machines [
 
 // CheckNewNodes returns why a resource cannot start on the new machine to which it moves, or may not.
 // It reads the nodes only if something moves.
-func (a Arrival) CheckNewNodes(ctx context.Context, v *view.View, nodes map[string]node.Node, accepted *risk.Accepted) problem.Problems {
+func (a Arrival) CheckNewNodes(ctx context.Context, v *view.View, nodes map[string]node.Node) problem.Problems {
 	if len(a.newNodes) == 0 || len(a.Moves) == 0 {
 		return nil
 	}
@@ -81,7 +80,7 @@ func (a Arrival) CheckNewNodes(ctx context.Context, v *view.View, nodes map[stri
 	}
 
 	x.include(a.newNodes, a.known, nodes)
-	return x.checkNewNodes(ctx, a.newNodes, a.change, accepted)
+	return x.checkNewNodes(ctx, a.newNodes, a.change)
 }
 
 // arrivingNodes returns the nodes on which a plan starts Pacemaker. It returns nil if the id of one is not known.
@@ -151,8 +150,9 @@ func (x *examiner) include(arriving []*view.Node, known *crm.State, nodes map[st
 	}
 }
 
-// checkNewNodes refuses a move that would stop a resource and then fail to start it. Other risks of the new nodes are warnings.
-func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, change failover.Change, accepted *risk.Accepted) (ps problem.Problems) {
+// checkNewNodes reports as a harm each move that would stop a resource and then fail to start it.
+// Other risks of the new nodes are warnings.
+func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, change failover.Change) (ps problem.Problems) {
 	site := x.readSite(ctx)
 	risks, _ := site.Risks(change)
 	for _, risk := range risks {
@@ -161,14 +161,12 @@ func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, cha
 		}
 		i := slices.IndexFunc(change.Planned, func(m crm.Move) bool { return m.Resource == risk.Subject && len(m.From) > 0 })
 		if i < 0 || !site.Blocks(change.Planned[i:i+1]) || !risk.IsFault || site.LacksAgent(risk.Subject, risk.Node) {
-			if !accepted.Covers(risk.AcceptCode(), risk.Subject) {
-				ps.WarnWith(risk.Code, "", risk.Remedy, "%s", risk.Message)
-			}
+			ps.WarnWith(risk.Code, "", risk.Remedy, "%s", risk.Message)
 			continue
 		}
 		ban := view.CommandOnNode(x.on, ssh.Quote(change.Before.BanCommand(risk.Subject, risk.Node)...))
 		remedy := howto.Join(risk.Remedy, howto.Or("Alternatively, ban "+risk.Subject+" from "+risk.Node, ban))
-		accepted.Refuse(&ps, risk.AcceptCode(), risk.Subject, "", remedy,
+		ps.AddHarm(risk.AcceptCode(), []string{risk.Subject}, "", remedy,
 			"Pacemaker would move %s to %s, but %s", risk.Subject, risk.Node, risk.Message)
 	}
 	return ps

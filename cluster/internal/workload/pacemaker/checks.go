@@ -174,19 +174,20 @@ func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 		}
 	}
 	if len(up) > 0 {
-		ps.WarnWith(problem.CodeFence, "", v.HowToBringBack(up...),
+		ps.AddHarm(problem.CodeFence, up, "", v.HowToBringBack(up...),
 			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum, unless Pacemaker there has joined by then "+
 				"(startup-fencing); resources may still be running there",
 			problem.AndList(up))
 	}
 	if len(stopped) > 0 {
-		ps.WarnWith(problem.CodeFence, "", howto.If("To avoid this, start all nodes together", howto.Tool("start", "--all")),
+		ps.AddHarm(problem.CodeFence, stopped, "", howto.If("To avoid this, start all nodes together", howto.Tool("start", "--all")),
 			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum, because it cannot tell what is running on "+
 				"a node that has not joined (startup-fencing)",
 			problem.AndList(stopped))
 	}
 	if len(silent) > 0 {
-		ps.Warn(problem.CodeFence, "", "Before you continue, make sure that you have powered off "+problem.AndList(silent)+".",
+		ps.AddHarm(problem.CodeFence, silent, "",
+			howto.Step("Before you continue, make sure that you have powered off "+problem.AndList(silent)),
 			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum (startup-fencing); "+
 				"a node that is unreachable over the network may still be running",
 			problem.AndList(silent))

@@ -14,7 +14,7 @@ import (
 
 // CheckMoves judges the guests that move away from some nodes by HA's settings and by their replication. It returns refusals
 // and warnings, and what is not known.
-func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest, accepted *risk.Accepted) (ps problem.Problems, risks []risk.Risk) {
+func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest) (ps problem.Problems, risks []risk.Risk) {
 	var managed []string
 	var harms []harm
 	online, cluster := s.onlineWithout(stop.Nodes), s.estateOn(s.v.PVEMember())
@@ -26,8 +26,8 @@ func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest, accepted *risk.Ac
 		if g.IsHA {
 			managed = append(managed, g.ID)
 			targets, _ = s.ChoicesOfHA(g.ID, online)
-			s.checkReplicasOfHA(&ps, g, append(s.stopoversOfHA(g.ID, g.From, stop.Nodes), targets...), accepted)
-			s.checkTargetsOfHA(&ps, g, targets, stop.To, accepted)
+			s.checkReplicasOfHA(&ps, g, append(s.stopoversOfHA(g.ID, g.From, stop.Nodes), targets...))
+			s.checkTargetsOfHA(&ps, g, targets, stop.To)
 		}
 		harms = append(harms, cluster.findHarmOfMove(guestAt(g.ID, g.From), targets)...)
 		if g.IsHA && s.mayBeCrowdedOut(g.ID, stop.Nodes, online) {
@@ -45,13 +45,13 @@ func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest, accepted *risk.Ac
 }
 
 // checkReplicasOfHA refuses to let HA choose a node without the replica. HA ignores replicas, and forces the migration.
-func (s *Site) checkReplicasOfHA(ps *problem.Problems, g risk.Guest, choices []string, accepted *risk.Accepted) {
+func (s *Site) checkReplicasOfHA(ps *problem.Problems, g risk.Guest, choices []string) {
 	without := lists.Filter(choices, func(name string) bool { return s.whatEndsReplication(g.ID, name) != "" })
 	if len(without) == 0 {
 		return
 	}
 	holders := problem.AndList(append([]string{g.From}, s.ReplicasOf(g.ID)...))
-	accepted.Refuse(ps, problem.CodeNoReplica, g.ID, g.From,
+	ps.AddHarm(problem.CodeNoReplica, []string{g.ID}, g.From,
 		howto.Step(fmt.Sprintf("Replicate the guest to every possible target, or restrict it to %s with a strict HA rule or group", holders)),
 		"HA may move %s to %s, where the guest has no replica; this can break replication", g.ID, problem.OrList(without))
 }

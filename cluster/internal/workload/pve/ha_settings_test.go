@@ -98,7 +98,7 @@ func TestGuestsThatRunApartCompeteForTheLastNode(t *testing.T) {
 	}
 	stop := migrateN1
 	stop.Nodes = []string{"n1", "n2"}
-	if _, risks := s.CheckMoves(stop, s.Place(stop, nil).Guests, nil); len(risks) != 2 {
+	if _, risks := s.CheckMoves(stop, s.Place(stop, nil).Guests); len(risks) != 2 {
 		t.Errorf("in a drain: %+v", risks)
 	}
 }

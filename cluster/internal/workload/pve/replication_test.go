@@ -83,7 +83,7 @@ func TestAJobThatFailsShowsInAFailureAndInADrain(t *testing.T) {
 		if got := fmt.Sprint(e.Moves, e.Unknown, e.Harms); got != "[vm:100: n1 -> n3 (replica 6 min old)] [] "+want {
 			t.Errorf("got %s, want %s", got, want)
 		}
-		if warnings, _ := s.CheckMoves(migrateN1, s.Place(migrateN1, nil).Guests, nil); len(warnings) != len(e.Harms) {
+		if warnings, _ := s.CheckMoves(migrateN1, s.Place(migrateN1, nil).Guests); len(warnings) != len(e.Harms) {
 			t.Errorf("with %s, a drain says %v", want, warnings)
 		}
 	}

@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"slices"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/risk"
+)
+
+// This file has the rule of consent: a plan that foresees harm runs only if the admin has accepted that harm by name.
+
+// checkConsent refuses plans with harms that have not been accepted. The refusal has the words that accept them.
+func (c *Client) checkConsent(plans ...*node.Plan) error {
+	accepted := risk.NewAccepted(c.Accept...)
+	var harms problem.Problems
+	for _, p := range plans {
+		for _, note := range p.Notes {
+			accepted.CoversHarm(note.Harm) // notes which words are in use
+		}
+		harms = append(harms, p.Harms()...)
+	}
+	if len(harms) == 0 {
+		return nil
+	}
+
+	refusal := append(harms, MissingConsent(harms))
+	for i := range refusal {
+		refusal[i].Severity = problem.Error
+	}
+	return slices.Concat(refusal, accepted.Unused())
+}
+
+// MissingConsent returns the warning that says how to accept some harms.
+func MissingConsent(harms problem.Problems) problem.Problem {
+	words := harms.AcceptWords()
+	remedy := howto.Step("To continue anyway, add " + risk.AcceptFlag(words) + " to the command")
+	return problem.NewWith(problem.Warning, problem.CodeNeedsAccept, "", remedy, "this change has risks that have not been accepted")
+}
+
+// declaredOff returns the words for the harms that arise only if nodes are still running. An admin who has
+// declared the nodes dead, as with --offline, has accepted those.
+func declaredOff(names []string) []string {
+	var words []string
+	for _, name := range names {
+		words = append(words, problem.AcceptWord(problem.CodeSecondQuorum, name), problem.AcceptWord(problem.CodeFence, name))
+	}
+	return words
+}
