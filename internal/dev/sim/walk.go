@@ -113,6 +113,7 @@ type WalkOptions struct {
 
 	HasOthersFiles bool // RandomWalk begins on a cluster that another tool wrote
 
+	IsScript        bool // each command has only --yes, so it accepts no harm
 	FollowsDoctor   bool // RandomWalk ends with an admin who follows the advice of doctor
 	FollowsRepairs  bool // now and then, a script runs the repair that doctor has planned
 	FollowsRefusals bool // after some refusals, that admin follows their advice
@@ -142,7 +143,12 @@ func RandomWalk(t *testing.T, seed uint64, options WalkOptions) WalkOutcome {
 		case options.FollowsRefusals && w.refused != nil && c.isOneIn(3):
 			return Move{followRefusal}
 		}
-		return w.inStyle(c.nextMove())
+
+		move := w.inStyle(c.nextMove())
+		if options.IsScript && move.IsCommand() {
+			move = append(move, "--yes")
+		}
+		return move
 	})
 }
 

@@ -121,7 +121,7 @@ func (c *invocation) newKey() []byte {
 	return bytes.Repeat([]byte{byte(100 + c.w.o.Commands)}, cluster.KeySize)
 }
 
-// runCommand runs clusterctl with --yes, lets the cluster settle, and judges what has happened. It returns the errors.
+// runCommand runs clusterctl, lets the cluster settle, and judges what has happened. It returns the errors.
 func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems {
 	admin := w.Admin(1 + len(w.o.Steps))
 	admin.examines = strings.HasPrefix(c.kind.name, "doctor")
@@ -219,6 +219,13 @@ func (c *invocation) approve(_ context.Context, t *cluster.Task) (bool, error) {
 	if err := t.Plan.Check(); err != nil && len(t.Plan.Steps) > 0 {
 		c.w.withLock(func() { c.w.breaks(InvalidPlan, "%v", err) })
 	}
+	if !c.isScript() {
+		t.Plan.AcceptAll()
+	}
+	if len(t.Plan.Harms()) > 0 { // the Client must refuse it, and so change nothing
+		return true, nil
+	}
+
 	shortenDeadlines(t.Plan)
 	c.notePlan(t.Plan)
 	c.undoes = c.undoes || t.Undoes
@@ -230,6 +237,15 @@ func (c *invocation) approve(_ context.Context, t *cluster.Task) (bool, error) {
 func (c *invocation) notePlan(plan *cluster.Plan) {
 	c.plans = append(c.plans, plan)
 	c.said = append(c.said, plan.Notes...)
+}
+
+// isScript reports whether the command has only --yes. Otherwise an admin reads its warnings, and accepts its harms.
+func (c *invocation) isScript() bool { return c.has("--yes") }
+
+// heeded returns the warnings that can excuse an outcome. For a script, those are only the harms that the command itself
+// accepts, as delnode --offline does.
+func (c *invocation) heeded() cluster.Problems {
+	return lists.Filter(c.said, func(p cluster.Problem) bool { return p.Harm != "" || !c.isScript() })
 }
 
 // Start is for operation.Reporter.

@@ -97,7 +97,7 @@ func (w *commandWatch) end() {
 // hasWarned reports whether a warning with one of the codes names one of the nodes. A warning without a Node has the names
 // in its message.
 func (c *invocation) hasWarned(nodes []string, codes ...problem.Code) bool {
-	return slices.ContainsFunc(c.said, func(p cluster.Problem) bool {
+	return slices.ContainsFunc(c.heeded(), func(p cluster.Problem) bool {
 		isNamed := func(name string) bool { return p.Node == name || p.Node == "" && text.HasWord(p.Message, name) }
 		return slices.Contains(codes, p.Code) && slices.ContainsFunc(nodes, func(node string) bool {
 			return slices.ContainsFunc(c.w.Machine(node).allNames(), isNamed)
@@ -113,7 +113,7 @@ func (c *invocation) hasWarnedOfReset(nodes ...string) bool {
 // hasWarnedMidway reports whether the executor has named one of the nodes in a warning with these words. It warns of what no
 // plan can know, such as whether a node will join, and its warnings have no code.
 func (c *invocation) hasWarnedMidway(words string, nodes []string) bool {
-	return slices.ContainsFunc(c.warnings, func(warning string) bool {
+	return !c.isScript() && slices.ContainsFunc(c.warnings, func(warning string) bool {
 		isNamed := func(name string) bool { return text.HasWord(warning, name) }
 		return strings.Contains(warning, words) && slices.ContainsFunc(nodes, func(node string) bool {
 			return slices.ContainsFunc(c.w.Machine(node).allNames(), isNamed)
@@ -212,7 +212,7 @@ func (w *commandWatch) judgeLosses() {
 
 	switch {
 	case len(losers) == 0 && !w.hasLostQuorum, slices.ContainsFunc(c.plans, stopsCluster):
-	case slices.ContainsFunc(c.said, func(p cluster.Problem) bool { return w.announcesLoss(p, losers) }):
+	case slices.ContainsFunc(c.heeded(), func(p cluster.Problem) bool { return w.announcesLoss(p, losers) }):
 		w.o.AnnouncedLosses++
 	case c.hasWarnedOfReset(w.reset...) || len(w.reset) > 0 && len(w.secondQuorums) > 0: // those are judged by themselves
 		w.o.AnnouncedLosses++

@@ -63,6 +63,9 @@ func reportWalk(t *testing.T, o sim.WalkOutcome) {
 
 func TestRandomWalks(t *testing.T) { runWalks(t, sim.WalkOptions{}).checkBudgets(t) }
 
+// No warning excuses a second quorum, a reset or a loss of quorum here, because a script does not read it.
+func TestRandomWalksOfAScript(t *testing.T) { runWalks(t, sim.WalkOptions{IsScript: true}) }
+
 func TestAdviceOfDoctor(t *testing.T) { runWalks(t, sim.WalkOptions{FollowsDoctor: true}) }
 
 func TestAdviceOfRefusals(t *testing.T) { runWalks(t, sim.WalkOptions{FollowsRefusals: true}) }
