@@ -91,7 +91,7 @@ Fencing (STONITH, sbd) stays enabled. Pacemaker is stopped first and moves its
 resources to other nodes. If a resource fails to stop, Pacemaker fences the
 node. The planned moves are shown beforehand, and you can preview them with
 --dry-run. Resources that cannot run on any other node are listed with the
-reason; use --no-outage to refuse the stop in that case.
+reason, and are stopped only if you accept that.
 
 --all stops the whole cluster: first Pacemaker on all nodes, then corosync. It
 asks for confirmation. Use --yes in scripts.
