@@ -104,7 +104,7 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 
 // addInvited is Add for a machine that joins with an invitation.
 func (c *Client) addInvited(ctx context.Context, seeds []node.PlanNode, guest NodeSpec, id string) (*Task, error) {
-	ctx, request := c.beginAdd(ctx, seeds, AddSpec{Nodes: []NodeSpec{guest}}, false)
+	ctx, request := c.beginAdd(ctx, seeds, AddSpec{Nodes: []NodeSpec{guest}, Wait: true}, false)
 	defer request.end()
 
 	return c.queued(ctx, request.queue, func(t *Task, nodes map[string]node.Node) error {

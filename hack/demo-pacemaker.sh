@@ -15,9 +15,9 @@ for node in n1 n2 n3; do
   on "$node" 'install -D /dev/stdin /usr/lib/ocf/resource.d/lab/Note' <test/testdata/pacemaker/Note
   on "$node" 'install -o hacluster -m 600 /dev/stdin /var/lib/pacemaker/cib/cib.xml' <test/testdata/pacemaker/cib.xml
 done
-show 0 start --all --wait
+show 0 start --all
 
 heading "Stop n3: Pacemaker's scheduler predicts where the resources will move, and fencing stays enabled"
 show 0 stop n3
 show 3 status
-show 0 start n3 --wait
+show 0 start n3

@@ -63,8 +63,8 @@ func TestNodeAServiceFailsOnANewNode(t *testing.T) {
 	t.Parallel()
 	s := arrivalSite(t)
 
-	t.Log("nothing moves, so add does not wait")
-	s.says(s.must(cli.ExitOK, "add", "n3"), "started on n3 and will be online in a few seconds")
+	t.Log("nothing moves, so add --wait=false does not wait")
+	s.says(s.must(cli.ExitOK, "add", "n3", "--wait=false"), "started on n3 and will be online in a few seconds")
 	s.must(cli.ExitOK, "start", "n3", "--wait")
 	s.must(cli.ExitOK, "delnode", "n3", "--keep-key")
 
@@ -114,7 +114,7 @@ func TestNodeANodeLeavesRightAfterItHasJoined(t *testing.T) {
 	const startedAt = "systemctl show -p ActiveEnterTimestampMonotonic greeter"
 	before := s.on("n1", startedAt)
 
-	for _, add := range [][]string{{"add", "n3", "--wait"}, {"add", "n3"}} {
+	for _, add := range [][]string{{"add", "n3"}, {"add", "n3", "--wait=false"}} {
 		since := strings.TrimSpace(s.on("n3", "date '+%F %T.%6N'"))
 		s.must(cli.ExitOK, add...)
 		s.must(cli.ExitOK, "delnode", "n3", "--keep-key")

@@ -40,7 +40,7 @@ func newAddOptions(sh *shared) *addOptions {
 const (
 	forceJoinUsage = "replace the files left over from a previous cluster (corosync.conf, authkey and /etc/pve) and keep copies; " +
 		"nodes that are still active in a cluster cannot be added"
-	waitJoinUsage = "also wait for Pacemaker to come online, if the cluster uses it"
+	waitJoinUsage = "wait for Pacemaker to come online, if the cluster uses it; --wait=false returns earlier"
 
 	acceptArrivalHelp = `A node is refused if a Pacemaker resource would move to it but cannot start on
 it. To add the node anyway, use --accept with the code shown in the error.`
@@ -104,7 +104,7 @@ For compatibility, add behaves like join if you pass a pvecm option
 	addGuestFlags(c, &o.spec.KeepGuests, &o.spec.GuestIDs)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
-	f.BoolVar(&o.spec.Wait, "wait", false, waitJoinUsage)
+	f.BoolVar(&o.spec.Wait, "wait", true, waitJoinUsage)
 	o.pvecm.addFlags(f)
 	return c
 }
@@ -209,8 +209,7 @@ func printAdded(ui *console, name string, nodes []cluster.NodeSpec, plan *node.P
 	}
 
 	if joining := cluster.StillJoining(plan); len(joining) > 0 {
-		return ui.printText(fmt.Sprintf("Pacemaker was started on %s and will be online in a few seconds "+
-			"(check with crm_mon, or use --wait next time)\n",
+		return ui.printText(fmt.Sprintf("Pacemaker was started on %s and will be online in a few seconds (check with crm_mon)\n",
 			strings.Join(joining, ", ")))
 	}
 	return nil
@@ -261,7 +260,7 @@ As in pvecm add, --ringN_addr ADDR is an alias for --linkN ADDR.`,
 	addGuestFlags(c, &o.spec.KeepGuests, &o.spec.GuestIDs)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
-	f.BoolVar(&o.spec.Wait, "wait", false, waitJoinUsage)
+	f.BoolVar(&o.spec.Wait, "wait", true, waitJoinUsage)
 	return c
 }
 

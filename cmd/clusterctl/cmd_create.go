@@ -98,7 +98,8 @@ and --votes N.`,
 	f.BoolVar(&o.spec.NoStart, "no-start", false, "do not start corosync")
 	f.BoolVar(&o.spec.NoEnable, "no-enable", false, "do not start corosync at boot")
 	f.BoolVar(&o.spec.Pacemaker, "pacemaker", false, "also start and enable Pacemaker, and wait for it to come online")
-	f.BoolVar(&o.spec.Wait, "wait", false, "like --pacemaker, but skip nodes that do not have Pacemaker installed")
+	f.BoolVar(&o.spec.Wait, "wait", false,
+		"like --pacemaker, but skip nodes that do not have Pacemaker installed; with --wait=false, --pacemaker does not wait")
 	f.BoolVar(&o.spec.Force, "force", false,
 		"replace an existing corosync.conf and authkey (they are renamed to .bak), unless the node is an active cluster member")
 	f.BoolVar(&o.spec.IfMissing, "if-missing", false, "succeed without changes if the cluster already exists as requested")
@@ -129,6 +130,7 @@ func (o *createOptions) run(c *cobra.Command, args []string) error {
 	if err := o.checkNameGiven(c.Context(), args[0], args[1:]); err != nil {
 		return err
 	}
+	o.spec.NoWait = c.Flags().Changed("wait") && !o.spec.Wait
 	o.spec.IsLinkModeSet = c.Flags().Changed("link-mode")
 	return o.createCluster(c.Context())
 }

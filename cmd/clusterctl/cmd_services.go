@@ -61,7 +61,7 @@ vote back.`,
 		RunE:              o.runStart,
 	}
 	c.Flags().BoolVar(&o.spec.All, "all", false, "start all nodes in the cluster, except parked ones")
-	c.Flags().BoolVar(&o.spec.Wait, "wait", false, "wait until Pacemaker has joined the cluster and is idle")
+	c.Flags().BoolVar(&o.spec.Wait, "wait", true, "wait until Pacemaker has joined the cluster and is idle; --wait=false returns earlier")
 	c.Flags().BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test for a parked node")
 	return c
 }
@@ -312,10 +312,11 @@ func (o *serviceOptions) changeServices(c *cobra.Command, call changeCall[cluste
 			nodes = append(nodes, f.Node)
 		}
 	}
+	isChanged := t.Done && len(nodes) > 0
 	if o.ui.json() {
-		return o.ui.printJSON(nodesChangeDocument{Cluster: t.Plan.Cluster, Nodes: nodes, Changed: t.Done})
+		return o.ui.printJSON(nodesChangeDocument{Cluster: t.Plan.Cluster, Nodes: nodes, Changed: isChanged})
 	}
-	if !t.Done || len(nodes) == 0 {
+	if !isChanged {
 		return o.ui.printf("nothing to %s\n", verb)
 	}
 	past := map[string]string{"start": "started", "stop": "stopped", "restart": "restarted", "enable": "enabled", "disable": "disabled"}[verb]
@@ -326,5 +327,6 @@ func (o *serviceOptions) changeServices(c *cobra.Command, call changeCall[cluste
 // changes no node's services.
 func isClusterWide(s node.Step) bool {
 	isWait := s.Do.HasOp(op.KindAwaitTasks) || s.Do.HasOp(op.KindReleaseOSDs)
-	return isWait || s.Do.One && (s.Do.HasOp(op.KindAwaitIdle) || s.Do.HasOp(op.KindSetMaintenance))
+	awaitsOnlyPacemaker := s.Do.HasOp(op.KindAwaitIdle) && (s.Do.One || len(s.Do.Ops) == 1)
+	return isWait || awaitsOnlyPacemaker || s.Do.One && s.Do.HasOp(op.KindSetMaintenance)
 }

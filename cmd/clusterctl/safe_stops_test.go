@@ -101,3 +101,28 @@ func TestExitCode0MeansThatTheJobIsDone(t *testing.T) {
 		s.expectUndone("upgrade n3 --yes --reboot never --healthy-for 0s", problem.CodePackages, "n3")
 	})
 }
+
+// withPacemaker returns a cluster of three nodes, on which Pacemaker runs.
+func withPacemaker(t *testing.T) *scriptedCluster {
+	s := newScriptedCluster(t, 3, "")
+	for _, m := range s.Machines() {
+		if err := m.Pace(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s
+}
+
+func TestStartWaitsForPacemaker(t *testing.T) {
+	s := withPacemaker(t)
+	if result := s.expect(cli.ExitOK, "start --all -o json"); !strings.Contains(result, `"changed": false`) {
+		t.Error("a start that has only waited reports a change")
+	}
+
+	s.Machine("n3").Stop("pacemaker")
+	for flag, waits := range map[string]bool{"": true, "--wait=false": false} {
+		if plan := s.expect(cli.ExitOK, "start n3 --dry-run -o json "+flag); strings.Contains(plan, `"joined"`) != waits {
+			t.Errorf("start %s: the plan waits: %t", flag, !waits)
+		}
+	}
+}

@@ -179,7 +179,7 @@ func (c *Comparison) ownAddress(n view.Node, host string) string {
 // links that the cluster has now. On a link that has yet to move, they join beside the members.
 func (c *Comparison) AddSpec(nodes []Node, facts []*node.Facts) (planner.AddSpec, error) {
 	var ps problem.Problems
-	s := planner.AddSpec{Nodes: Specs(nodes), Wait: len(c.Steps) > 1} // the next plan may need Pacemaker there
+	s := planner.AddSpec{Nodes: Specs(nodes), Wait: true}
 	all, beside := slices.Concat(facts, c.view.ReachedFacts()), machine.MemberNetworks(c.view)
 	for i, n := range nodes {
 		bare, addresses := machine.NodeSpec{Name: n.Name, AddressOption: s.Nodes[i].AddressOption}, map[int]string{}

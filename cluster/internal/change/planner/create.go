@@ -48,6 +48,7 @@ type CreateSpec struct {
 
 	Wait      bool // return when pacemaker has joined and is idle
 	Pacemaker bool // all nodes run pacemaker: it is required, started, enabled like corosync, and waited for
+	NoWait    bool // with Pacemaker: return as soon as it has been started
 
 	KeepGuests bool     // all machines bring their guests of Proxmox VE, and not only the first
 	GuestIDs   []string // with KeepGuests, new ids for guests whose ids are taken: each is "OLD=NEW" or "auto"
@@ -132,7 +133,8 @@ func newFounding(
 	s CreateSpec, p *node.Plan, conf *corosyncconf.File, nodes []corosyncconf.Node, facts []*node.Facts,
 ) founding {
 	f := founding{spec: s, plan: p, conf: conf, join: view.NewJoining(nil, facts)}
-	f.join.Wait = s.Wait
+	f.join.StartsCompanions = s.Wait
+	f.join.Wait = s.Wait && !s.NoWait
 	f.join.Enable = !s.NoEnable
 
 	for i, n := range nodes {

@@ -16,7 +16,9 @@ type Joining struct {
 	Added   []node.Member // the new nodes on which corosync runs by now
 	Force   bool          // what the new nodes have of an old cluster may be set aside
 	Wait    bool          // companions are waited for until they have joined, too
-	Enable  bool          // in a new cluster, the companions that are waited for also start at boot
+
+	StartsCompanions bool // in a new cluster, companions start on every node that has them
+	Enable           bool // and they also start at boot
 
 	IsUnparking bool // the nodes were parked: their /etc/pve and their CIB are the cluster's, and stay
 

@@ -66,9 +66,9 @@ func DropReceivedCIB(j *view.Joining, nodes []string) []node.Op {
 	return ops
 }
 
-// isForAllNewNodes reports whether pacemaker starts on every new node that has it: the members run it, or a new cluster waits for it.
+// isForAllNewNodes reports whether pacemaker starts on every new node that has it: the members run it, or a new cluster asks for it.
 func isForAllNewNodes(j *view.Joining) bool {
-	return j.Members == nil && j.Wait || j.Members != nil && len(runningMembers(j.Members, nil)) > 0
+	return j.Members == nil && j.StartsCompanions || j.Members != nil && len(runningMembers(j.Members, nil)) > 0
 }
 
 // NewNodesToStart returns the new nodes on which pacemaker starts. In a new cluster it also starts again where it ran before.
@@ -94,7 +94,7 @@ func StartOnNewNodes(ps *problem.Problems, j *view.Joining) []node.Step {
 	start := view.StartStep("pacemaker", "pacemaker", nodes)
 	start.What = "start Pacemaker on " + problem.AndList(nodes)
 	start.Undo = []node.Act{node.ActOn(nodes, op.StopUnit("pacemaker"))}
-	if !isNew || j.Wait && j.Enable || slices.Contains(j.OffAtBoot, "pacemaker") { // the packages of RHEL and SUSE leave it disabled
+	if !isNew || j.StartsCompanions && j.Enable || slices.Contains(j.OffAtBoot, "pacemaker") { // the packages of RHEL and SUSE leave it disabled
 		start.Do.Ops = slices.Insert(start.Do.Ops, 0, j.BootOp("pacemaker"))
 		start.Undo[0].Ops = append(start.Undo[0].Ops, op.ResetBoot("pacemaker"))
 	}
