@@ -20,25 +20,28 @@ import (
 // PowerOff moves the work away from nodes, stops them, and switches them off when the call
 // returns. Start ends the standby again.
 //
-// With s.All it stops the whole cluster. If that is refused or fails, the reasons become warnings, and the nodes
-// stop their workloads and switch off by themselves. With s.Within they are off after that time, which does not
-// count the time that Approve takes. Nothing cancels that after Approve, not even the end of ctx. If another call has
-// begun such a power-off, this one only adds its own time limit to it.
+// With s.All it stops the whole cluster. Ceph gets the flag noout until its OSDs are back. The nodes of its monitors
+// go down after the others, and s.Last after all. A node that is not reached is left undone.
 //
-// Ceph gets the flag noout until its OSDs are back. The nodes of its monitors go down after the others, and s.Last after all.
-//
-// A member that is not reached is not switched off, which is an error. Without s.Within, a refusal is then final.
+// With s.Within the machines are off after that time, which does not count the time that Approve takes. If the plan is
+// refused or fails, the reasons become warnings, and the nodes stop their workloads and switch off by themselves. Nothing
+// cancels that after Approve, not even the end of ctx. If another call has begun such a power-off, this one only adds
+// its own time limit to it.
 func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
 	var ps problem.Problems
 	switch {
 	case s.Within < 0:
-		ps.Add(problem.CodeBadOption, "", "Specify a duration such as 5m, or 0 for no limit.", "invalid value %s for --within", s.Within)
+		ps.Add(problem.CodeBadOption, "", "Specify a duration such as 5m.", "invalid value %s for --within", s.Within)
 	case s.All && s.NoOutage:
 		ps.Add(problem.CodeBadOption, "", "Use only one of these options.", "--all and --no-outage are mutually exclusive")
 	case s.All && s.Migrate:
 		ps.Add(problem.CodeBadOption, "", "Use only one of these options.", "--all and --migrate are mutually exclusive")
+	case s.All && s.Within > 0:
+		return c.powerOffInTime(ctx, seeds, s)
 	case s.All:
-		return c.powerOffAll(ctx, seeds, s)
+		return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+			return planPowerOffAll(ctx, v.inner(), nodes, s)
+		})
 	case s.Within > 0:
 		ps.Add(problem.CodeBadOption, "", "", "--within requires --all")
 	case s.Last != "":
@@ -62,22 +65,23 @@ func planPowerOff(ctx context.Context, v *view.View, nodes map[string]node.Node,
 	return upgrade.PowerOff(s, v, chosen, surveys)
 }
 
-var errOutOfTime = errors.New("the orderly shutdown did not finish in time to meet the --within deadline")
-
-// powerOffAll does not queue behind other runs, because the power may be about to fail. It waits for them only if it
-// would otherwise be refused.
-func (c *Client) powerOffAll(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
-	place := c.newPlace(c.Connector.inner().ReadCluster)
-	for {
-		t, err := c.tryPowerOffAll(ctx, seeds, s)
-		isRefused := err != nil && t.Plan == nil
-		if !isRefused || !place.PrepareRetry(ctx, t.attempt, err) {
-			return t, err
-		}
+// planPowerOffAll plans a power-off of the whole cluster that has no deadline.
+func planPowerOffAll(ctx context.Context, v *view.View, nodes map[string]node.Node, s ServiceSpec) (*node.Plan, error) {
+	chosen, err := chooseForPowerOff(s, v)
+	if err != nil {
+		return nil, err
 	}
+	surveys, err := upgrade.Read(ctx, chosen, nodes, "stop")
+	if err != nil {
+		return nil, err
+	}
+	return upgrade.PowerOff(s, v, chosen, surveys)
 }
 
-func (c *Client) tryPowerOffAll(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+var errOutOfTime = errors.New("the orderly shutdown did not finish in time to meet the --within deadline")
+
+// powerOffInTime does not queue behind other runs, and is never refused, because the power may be about to fail.
+func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
 	t := &Task{}
 	start := time.Now()
 	nodes, err := c.readClusterWithin(ctx, t, seeds, upgrade.ConnectLimit(s.Within))
@@ -98,18 +102,12 @@ func (c *Client) tryPowerOffAll(ctx context.Context, seeds []node.PlanNode, s Se
 	}
 
 	order := upgrade.NewOrder(s, t.View.inner(), chosen, surveys)
-	unreached := upgrade.MembersLeftOn(t.View.inner(), chosen)
-	leftOn := unreached.Err()
 	if refusal != nil {
-		if leftOn != nil && s.Within == 0 {
-			return t, refusal
-		}
 		t.Plan = upgrade.LastResort(t.View.inner(), chosen, order, refusal)
 	}
-	t.Plan.Notes = append(t.Plan.Notes, order.Notes...)
 	t.Plan.Notes = append(t.Plan.Notes, upgrade.DeadlineNotes(start, s.Within)...)
-	for _, p := range unreached { // the admin must know before the question
-		t.Plan.Notes.Report(true, p)
+	for i := range t.Plan.Notes { // the deadline is the consent: a power failure would do more harm
+		t.Plan.Notes[i].Harm = ""
 	}
 
 	asked := time.Now()
@@ -139,13 +137,10 @@ func (c *Client) tryPowerOffAll(ctx context.Context, seeds []node.PlanNode, s Se
 		err = c.tryPlannedPowerOff(ctx, t, nodes, off)
 	}
 
-	if err == nil && leftOn != nil {
-		t.Done = false
-		t.Committed = true
-		return t, leftOn
+	if t.Done = err == nil; t.Done {
+		c.reportUndone(t.Plan.Notes)
 	}
-	t.Done = err == nil
-	return t, node.JoinErrors(err, leftOn)
+	return t, err
 }
 
 // chooseForPowerOff returns the nodes to switch off. It fails if it is unclear which are meant, or if none answers.
@@ -169,11 +164,8 @@ func chooseForPowerOff(s ServiceSpec, v *view.View) ([]*view.Node, error) {
 func (c *Client) planInTime(
 	ctx context.Context, t *Task, nodes map[string]node.Node, s ServiceSpec, chosen []*view.Node,
 ) (upgrade.Surveys, error) {
-	if s.Within > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, s.Within/4)
-		defer cancel()
-	}
+	ctx, cancel := context.WithTimeout(ctx, s.Within/4)
+	defer cancel()
 
 	surveys, err := upgrade.Read(ctx, chosen, nodes, "stop")
 	if err == nil {
@@ -191,22 +183,16 @@ func (c *Client) planInTime(
 // tryPlannedPowerOff carries out the plan of a task, and hands over to the nodes if that fails.
 func (c *Client) tryPlannedPowerOff(ctx context.Context, t *Task, nodes map[string]node.Node, off *powerOffTimers) error {
 	handOver := sync.OnceValue(func() error { return off.handOver(ctx) })
-	planCtx := ctx
-	stopWatching := func() bool { return true }
-	if off.within > 0 {
-		t.Plan.Pauses = true // a rollback would start again what is about to be switched off
+	t.Plan.Pauses = true // a rollback would start again what is about to be switched off
 
-		var cancel context.CancelFunc
-		planCtx, cancel = context.WithDeadlineCause(ctx, off.deadline().TakeOver.Add(-time.Second), errOutOfTime) // timers round down
-		defer cancel()
-		stopWatching = context.AfterFunc(planCtx, func() { _ = handOver() }) // the executor may take a while to return
-	}
+	planCtx, cancel := context.WithDeadlineCause(ctx, off.deadline().TakeOver.Add(-time.Second), errOutOfTime) // timers round down
+	defer cancel()
+	stopWatching := context.AfterFunc(planCtx, func() { _ = handOver() }) // the executor may take a while to return
 
 	err := c.executeTask(planCtx, t, nodes)
 	stopWatching()
-	isCancelled := off.within == 0 && ctx.Err() != nil // with a deadline, nothing cancels the power-off
-	if err == nil || isCancelled {
-		return err
+	if err == nil {
+		return nil
 	}
 
 	if planCtx.Err() != nil {
@@ -238,12 +224,9 @@ func (p *powerOffTimers) deadline() upgrade.Deadline {
 	return d
 }
 
-// armOrJoin starts the timers of a power-off that has a time limit. It reports whether another call leads the power-off. Of
+// armOrJoin starts the timers. It reports whether another call leads the power-off. Of
 // several calls at once, that is the one which was first on the first node.
 func (p *powerOffTimers) armOrJoin(ctx context.Context) (hasJoined bool) {
-	if p.within == 0 {
-		return false
-	}
 	p.warnOf(p.arm(ctx, p.deadline(), p.names))
 	for _, name := range p.names {
 		if answer, isArmed := p.armed.Load(name); isArmed {

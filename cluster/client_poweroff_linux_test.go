@@ -98,9 +98,6 @@ func (n timerNode) StartProgram(ctx context.Context, _ string, args ...string) (
 	if args[1] == "0" {
 		timer = "now"
 	}
-	if args[3] != "never" {
-		timer += ", forced"
-	}
 	n.rig.timers[n.Name()] = append(n.rig.timers[n.Name()], timer)
 	n.rig.order = args[5:]
 	n.rig.mu.Unlock()
@@ -135,15 +132,14 @@ func TestTheNodesTakeOverAPowerOffThatCannotBeFinished(t *testing.T) {
 		err       error
 	}{
 		{name: "the answer is no", within: time.Hour},
-		{name: "the plan works", within: time.Hour, plan: succeeds, want: []string{"later, forced"}},
-		{name: "the plan fails", within: time.Hour, plan: fails, want: []string{"later, forced", "now, forced"}},
-		{name: "the plan hangs", within: time.Hour, plan: hangs, want: []string{"later, forced", "now, forced"}},
-		{name: "the plan is refused", within: time.Hour, plan: succeeds, isRefused: true, want: []string{"later, forced", "now, forced"}},
-		{name: "there is no time for the plan", within: 10 * time.Second, plan: hangs, want: []string{"now, forced", "now, forced"}},
-		{name: "Ctrl-C", within: time.Hour, plan: isInterrupted, want: []string{"later, forced", "now, forced"}},
+		{name: "the plan works", within: time.Hour, plan: succeeds, want: []string{"later"}},
+		{name: "the plan fails", within: time.Hour, plan: fails, want: []string{"later", "now"}},
+		{name: "the plan hangs", within: time.Hour, plan: hangs, want: []string{"later", "now"}},
+		{name: "the plan is refused", within: time.Hour, plan: succeeds, isRefused: true, want: []string{"later", "now"}},
+		{name: "there is no time for the plan", within: 10 * time.Second, plan: hangs, want: []string{"now", "now"}},
+		{name: "Ctrl-C", within: time.Hour, plan: isInterrupted, want: []string{"later", "now"}},
 		{name: "no limit", plan: succeeds},
-		{name: "no limit, and the plan fails", plan: fails, want: []string{"now"}},
-		{name: "no limit, and the plan is refused", plan: succeeds, isRefused: true, want: []string{"now"}},
+		{name: "no limit, and the plan fails", plan: fails, err: io.ErrUnexpectedEOF},
 		{name: "no limit, and Ctrl-C", plan: isInterrupted, err: context.Canceled},
 	} {
 		runInBubble(t, tt.name, func(t *testing.T, r *powerOffRig) {
@@ -169,7 +165,7 @@ func runInBubble(t *testing.T, name string, test func(*testing.T, *powerOffRig))
 }
 
 func TestTheNodesTakeOverAPowerOffTogether(t *testing.T) {
-	early, common := []string{"later, forced", "now, forced"}, []string{"later, forced"}
+	early, common := []string{"later", "now"}, []string{"later"}
 	for _, tt := range []struct {
 		name    string
 		happen  func(*powerOffRig)
@@ -195,8 +191,18 @@ func TestTheNodesTakeOverAPowerOffTogether(t *testing.T) {
 	}
 }
 
-func TestAPowerOffFailsForAMachineThatStaysOn(t *testing.T) {
-	now, later := []string{"later, forced", "now, forced"}, []string{"later, forced"}
+func TestWithoutADeadlineARefusalIsFinal(t *testing.T) {
+	runInBubble(t, "no root", func(t *testing.T, r *powerOffRig) {
+		r.refusePlan()
+		if task, err := r.powerOff(t.Context(), 0); err == nil || task.Done {
+			t.Errorf("done: %v; error: %v", task.Done, err)
+		}
+		r.checkTimers(t, nil, "n1", "n2", "n3", "n4")
+	})
+}
+
+func TestAPowerOffNamesAMachineThatMayStayOn(t *testing.T) {
+	now, later := []string{"later", "now"}, []string{"later"}
 	isDeaf := func(r *powerOffRig) { r.world.Machine("n4").Deaf = true }
 	for _, tt := range []struct {
 		name      string
@@ -206,22 +212,24 @@ func TestAPowerOffFailsForAMachineThatStaysOn(t *testing.T) {
 		want      []string
 		fails     bool
 	}{
-		{"it is off already", time.Hour, func(r *powerOffRig) { r.world.Lose("n4") }, true, now, false},
-		{"a member is not reached", time.Hour, isDeaf, false, later, true},
-		{"a member is not reached, and the plan is refused", time.Hour, isDeaf, true, now, true},
-		{"no limit, and the refusal stays", 0, isDeaf, true, nil, true},
-		{"connecting to a member hangs", time.Hour, func(r *powerOffRig) { r.hanging = "n4" }, false, later, true},
+		{"it is no member", time.Hour, func(r *powerOffRig) { r.world.Lose("n4") }, true, now, false},
+		{"a member is not reached", time.Hour, isDeaf, false, later, false},
+		{"a member is not reached, and the plan is refused", time.Hour, isDeaf, true, now, false},
+		{"no limit, and a member is not reached", 0, isDeaf, false, nil, false},
+		{"connecting to a member hangs", time.Hour, func(r *powerOffRig) { r.hanging = "n4" }, false, later, false},
 		{"its timer does not start", time.Hour, func(r *powerOffRig) { r.noTimer = "n4" }, true, now, true},
 	} {
 		runInBubble(t, tt.name, func(t *testing.T, r *powerOffRig) {
 			if tt.spoil(r); tt.isRefused {
 				r.refusePlan()
 			}
+			var named problem.Problems
+			r.LeftUndone = func(undone problem.Problems) { named = undone }
 			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 			defer cancel()
 			_, err := r.powerOff(ctx, tt.within)
-			if (err != nil) != tt.fails || tt.fails && tt.within > 0 && problem.ProblemsOf(err)[0].Node != "n4" {
-				t.Errorf("got %v", err)
+			if named = append(named, problem.ProblemsOf(err)...); (err != nil) != tt.fails || len(named) == 0 || named[0].Node != "n4" {
+				t.Errorf("error: %v; named: %v", err, named)
 			}
 			r.checkTimers(t, tt.want, "n1", "n2", "n3")
 		})
@@ -241,7 +249,7 @@ func TestASecondCallJoinsThePowerOffThatIsUnderWay(t *testing.T) {
 			if task, err := r.powerOff(t.Context(), time.Hour); err != nil || !task.Done {
 				t.Errorf("done: %v; error: %v", task.Done, err)
 			}
-			r.checkTimers(t, []string{"later, forced"}, "n1", "n2", "n3", "n4")
+			r.checkTimers(t, []string{"later"}, "n1", "n2", "n3", "n4")
 		})
 	}
 }

@@ -56,7 +56,7 @@ func TestNodePVEForecastEqualsTheMigration(t *testing.T) {
 qemu-img create -q -f qcow2 /var/lib/vz/images/100/vm-100-disk-1.qcow2 1M; cp `+file+` /root/100.conf`)
 	s.run(cli.ExitOK, "drain", "n3") // so n2 is the only target
 	s.mentions(s.run(cli.ExitOK, "status"), "member, drained")
-	s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n1"), "vm:100", "--migrate")
+	s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n1", "--migrate=false"), "vm:100", "--migrate")
 	s.run(cli.ExitOK, "ok-to-stop", "--migrate", "n1")
 
 	refuses := func(s pveSite, o obstacle, command string, flags ...string) {
@@ -120,7 +120,7 @@ echo hookscript: shared:snippets/hook >>`+file)
 		s.on("n1", "systemd-run -q qm migrate 100 n3 --online --with-local-disks")
 		s.await("the task", func() bool { return strings.Contains(s.ctl("ok-to-stop", "n3").out, task) })
 
-		reboot := s.awaitMessage(task, "--yes", "reboot", "n3")
+		reboot := s.awaitMessage(task, "--yes", "reboot", "n3", "--migrate=false")
 		s.on("n3", "rm /run/hold")
 		reboot.wantEnd(s.t, cli.ExitPartial, "vm:100")
 		s.run(cli.ExitOK, "--yes", "op", "undo")

@@ -101,10 +101,10 @@ func TestNodePVEUpgradeKeepsGuestsRunning(t *testing.T) {
 	})
 
 	s.part("upgrade --migrate", func(s guestSite) {
-		r := s.run(cli.ExitOK, "--yes", "upgrade", "--migrate", "--parallel", "2", "--healthy-for", "1s")
+		r := s.run(cli.ExitOK, "--yes", "upgrade", "--parallel", "2", "--healthy-for", "1s")
 		s.mentions(r, "vm:100 will be live-migrated to a node chosen by HA and back", "vm:103 will be live-migrated to n1 and back",
 			"requires two restarts")
-		manual.Check(s.t, "docs/guests.md", "clusterctl upgrade --migrate --parallel 2", r.err+r.out)
+		manual.Check(s.t, "docs/guests.md", "clusterctl upgrade --parallel 2", r.err+r.out)
 		s.allAtHome()
 		s.awaitStarts("n3", 3)
 		s.onEach("test ! -e /run/reboot-required && dpkg-query -Wf '${Version}' demo | grep -qx 2")
@@ -118,8 +118,8 @@ func TestNodePVEUpgradeKeepsGuestsRunning(t *testing.T) {
 			"HA cannot move vm:100 off this node: HA rule pin does not allow any other node")
 		s.mentions(s.run(cli.ExitFailed, "--yes", "reboot", "n1"), "HA rule pin")
 	})
-	s.part("without --migrate, guests run again after the reboot", func(s guestSite) {
-		s.mentions(s.run(cli.ExitOK, "--yes", "reboot", "n3", "--healthy-for", "1s"), "vm:104, vm:105 and ct:200", "--migrate")
+	s.part("with --migrate=false, guests run again after the reboot", func(s guestSite) {
+		s.mentions(s.run(cli.ExitOK, "--yes", "reboot", "n3", "--migrate=false", "--healthy-for", "1s"), "vm:104, vm:105 and ct:200", "--migrate")
 		s.awaitStarts("n3", 4)
 		for _, id := range []int{104, 105} {
 			s.vms[id] = s.awaitCounting("n3", id)

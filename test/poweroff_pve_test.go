@@ -23,7 +23,7 @@ func TestNodePVEAResumedPowerOffShutsGuestsDown(t *testing.T) {
 	}
 	awaitHA()
 
-	s.killAt("n1", "do ha-guests", "--yes", "stop", "--all", "--poweroff", "--within", "0")
+	s.killAt("n1", "do ha-guests", "--yes", "stop", "--all", "--poweroff")
 	s.each(func(n *lab.Node) error { return n.Kill(t.Context()) }) // the UPS has run empty
 	var boots sync.WaitGroup
 	for _, name := range []string{"n1", "n2", "n3"} {

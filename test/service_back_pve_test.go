@@ -27,7 +27,7 @@ func TestNodePVEAGuestThatDoesNotStartComesBack(t *testing.T) {
 	s.step("under HA", func(s pveSite) {
 		s.on("n1", "ha-manager add ct:200 --max_restart 0 --max_relocate 0")
 		s.await("HA knows that it runs", func() bool { return strings.Contains(s.on("n1", "ha-manager status"), "ct:200 (n1, started)") })
-		r := s.run(cli.ExitPartial, "--yes", "reboot", "n1")
+		r := s.run(cli.ExitPartial, "--yes", "reboot", "n1", "--migrate=false")
 		s.awaitStarts("n1", 3)
 		s.mentions(r, "HA failed to start ct:200", "ct:200 recovered on n1")
 	})

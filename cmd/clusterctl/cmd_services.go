@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -96,12 +95,15 @@ reason, and are stopped only if you accept that.
 --all stops the whole cluster: first Pacemaker on all nodes, then corosync. It
 asks for confirmation. Use --yes in scripts.
 
---all --poweroff is intended for UPS shutdown scripts. Every reachable node is
-powered off by the --within deadline, forcibly if necessary, regardless of any
-other activity in the cluster. Once confirmed, this cannot be canceled with
-Ctrl-C, unless --within is 0. Several calls at once become one shutdown. Ceph
-gets the noout flag until its OSDs are back, and the nodes with its monitors go
-down after the others. The --last node goes down after all of them.
+--all --poweroff also shuts down all guests, and powers off the machines. If a
+guest takes longer than --guest-timeout, the operation pauses. Ceph gets the
+noout flag until its OSDs are back, and the nodes with its monitors go down
+after the others. The --last node goes down after all of them.
+
+--within is intended for UPS shutdown scripts. Every reachable node is powered
+off by this deadline, forcibly if necessary, regardless of any other activity in
+the cluster. Such a shutdown is never refused, and once confirmed, it cannot be
+canceled with Ctrl-C. Several calls at once become one shutdown.
 
 ` + forceSuccessorHelp + `
 
@@ -118,14 +120,14 @@ which can leave a migrating VM paused.`,
 		ValidArgsFunction: sh.target.completeNodes(-1),
 		RunE:              o.runStop,
 	}
-	c.Flags().BoolVar(&o.powerOff, "poweroff", false, "move resources and HA guests away, then power off the nodes (asks for confirmation)")
+	c.Flags().BoolVar(&o.powerOff, "poweroff", false, "move resources and guests away, then power off the nodes (asks for confirmation)")
 	addOutageFlags(c, &o.spec.NoOutage, &o.spec.Force)
 	c.Flag("force").Usage += "; without --poweroff, " + forceSkipsTasks
 	addMigrateFlags(c, &o.spec.Migrate, &o.spec.WithLocalDisks)
 	addParallelFlag(c, &o.spec.Parallel)
 	addGuestMoveFlags(sh.target, c, &o.spec.GuestOptions)
-	c.Flags().DurationVar(&o.spec.Within, "within", 5*time.Minute,
-		"with --all --poweroff, power off all nodes within this `DURATION`; 0 means no limit")
+	c.Flags().DurationVar(&o.spec.Within, "within", 0,
+		"with --all --poweroff, power off all nodes within this `DURATION`, and kill whatever still runs (default: no deadline)")
 	c.Flags().StringVar(&o.spec.Last, "last", "",
 		"with --all --poweroff, power off this `NODE` last, because it switches the UPS off (default: this machine)")
 	completeFlag(c, "last", sh.target.completeNodes(-1))
@@ -141,15 +143,20 @@ func (o *serviceOptions) runStop(c *cobra.Command, args []string) error {
 				return usage(c, errors.New("--"+name+" requires --all and --poweroff"))
 			}
 		}
-		o.spec.Within = 0
+	}
+	if !c.Flags().Changed("migrate") {
+		o.spec.Migrate = o.powerOff && !o.spec.All
 	}
 	if o.spec.Migrate && !o.powerOff {
 		return usageText("--migrate requires --poweroff; guests keep running when only corosync is stopped")
 	}
-	for _, name := range []string{"guest-timeout", "to", "shutdown"} {
+	for _, name := range []string{"to", "shutdown", "with-local-disks", "parallel"} {
 		if c.Flags().Changed(name) && (!o.powerOff || o.spec.All) {
 			return usageText("--%s requires --poweroff and cannot be used with --all", name)
 		}
+	}
+	if c.Flags().Changed("guest-timeout") && (!o.powerOff || o.spec.Within > 0) {
+		return usageText("--guest-timeout requires --poweroff and cannot be used with --within")
 	}
 	if err := checkMigrationFlags(c, o.spec.Migrate, o.spec.Parallel); err != nil {
 		return err

@@ -65,8 +65,8 @@ Nodes with no updates are skipped, and locally modified configuration files are
 kept. Upgrades to a new release of the distribution, Proxmox VE or Ceph are
 refused. --dry-run refreshes the package lists, but makes no other changes.
 
-On Proxmox VE, guests that are not managed by HA are shut down for a reboot. Use
---migrate to move them to other nodes instead.
+On Proxmox VE, the guests migrate to other nodes and back. With --migrate=false,
+those that HA does not manage are shut down for the reboot instead.
 
 If a step fails, the operation pauses and exits with 5. Use clusterctl op resume
 to continue, or clusterctl op undo to cancel it.
@@ -78,8 +78,8 @@ This command asks for confirmation. Use --yes in scripts.
   clusterctl upgrade --dry-run
   # upgrade all nodes
   clusterctl upgrade
-  # on Proxmox VE, migrate guests instead of shutting them down
-  clusterctl upgrade --migrate
+  # on Proxmox VE, shut down guest 100 instead of migrating it
+  clusterctl upgrade --shutdown 100
   # continue only if your own check passes for $CLUSTERCTL_NODE
   clusterctl upgrade --yes --after-each ./check-database`,
 		SuggestFor:        []string{"update", "patch"},
@@ -94,6 +94,9 @@ This command asks for confirmation. Use --yes in scripts.
 func (o *rollingOptions) runUpgrade(c *cobra.Command, args []string) error {
 	if r := o.spec.Reboot; r != "auto" && r != "always" && r != "never" {
 		return usageText("invalid --reboot value %q: expected auto, always or never", r)
+	}
+	if o.spec.Reboot == "never" && !c.Flags().Changed("migrate") {
+		o.spec.Migrate = false // no guest would be shut down, and a container restarts when it moves
 	}
 	o.spec.Nodes, o.spec.All = args, o.spec.All || len(args) == 0
 	return o.takeTurns(c, "upgrade", (*cluster.Client).Upgrade)
@@ -196,8 +199,8 @@ func rebootCmd(sh *shared) *cobra.Command {
 Proxmox VE maintenance mode) and then rebooted. clusterctl waits for the cluster
 to become healthy again before moving on to the next node.
 
-On Proxmox VE, guests that are not managed by HA are shut down for a reboot. Use
---migrate to move them to other nodes instead.
+On Proxmox VE, the guests migrate to other nodes and back. With --migrate=false,
+those that HA does not manage are shut down for the reboot instead.
 
 If a step fails, the operation pauses and exits with 5. Use clusterctl op resume
 to continue, or clusterctl op undo to cancel it.

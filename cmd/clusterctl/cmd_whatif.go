@@ -255,6 +255,10 @@ stopped if the remaining nodes keep quorum, no node would be fenced, every
 resource and guest can run elsewhere, and Ceph does not object. If any of this
 cannot be determined, the answer is no.
 
+On Proxmox VE, a yes assumes that the guests are migrated first, as drain,
+reboot and stop --poweroff do. To ask about a shutdown by other means, use
+--migrate=false.
+
 This command makes no changes and does not lock the cluster, so do not run it in
 parallel for different nodes: each answer assumes that the others stay up.
 

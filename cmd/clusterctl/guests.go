@@ -14,7 +14,8 @@ import (
 
 // addMigrateFlags adds --migrate and --with-local-disks.
 func addMigrateFlags(c *cobra.Command, migrate, withLocalDisks *bool) {
-	c.Flags().BoolVar(migrate, "migrate", false, "migrate non-HA Proxmox VE guests to other nodes, and back afterwards")
+	c.Flags().BoolVar(migrate, "migrate", true,
+		"migrate non-HA Proxmox VE guests to other nodes, and back afterwards; with --migrate=false they are shut down")
 	addLocalDisksFlag(c, withLocalDisks)
 }
 
@@ -105,22 +106,16 @@ func guestLines(p *node.Plan) []string {
 
 // guestWarning begins a question with the guests that are shut down, if there are any.
 func guestWarning(p *node.Plan) string {
-	count, migratesAll := 0, true
+	count := 0
 	for _, stop := range p.Stops {
 		for _, g := range noticingGuests(stop) {
 			if g.Effect == risk.ShutDown {
 				count++
 			}
 		}
-		if !stop.Migrate {
-			migratesAll = false
-		}
 	}
 	if count == 0 {
 		return ""
 	}
-	if migratesAll {
-		return fmt.Sprintf("This will shut down %s. ", problem.CountOf(count, "guest"))
-	}
-	return fmt.Sprintf("This will shut down %s (use --migrate to move guests to other nodes instead). ", problem.CountOf(count, "guest"))
+	return fmt.Sprintf("This will shut down %s. ", problem.CountOf(count, "guest"))
 }

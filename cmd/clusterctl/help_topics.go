@@ -89,7 +89,7 @@ const tasksTopic = `Common tasks. Add -H NODE to select the cluster, or --dry-ru
   finish an interrupted change     clusterctl op resume
   review recent cluster events     clusterctl events --since 7d
   update and reboot all nodes      clusterctl upgrade
-  update, and migrate the guests   clusterctl upgrade --migrate
+  update, and migrate the guests   clusterctl upgrade
   evacuate a node (until undrain)  clusterctl drain n2
   stop a node (until start)        clusterctl stop n3
   test the network                 clusterctl check --quick
@@ -273,7 +273,7 @@ node joins, its /etc/pve is replaced with the cluster's. If it has guests, use
   replace a node (same host name)  clusterctl add n3
   power off the whole cluster      clusterctl stop --all --poweroff
   evacuate a node (until undrain)  clusterctl drain n2
-  update, and migrate the guests   clusterctl upgrade --migrate
+  update, and migrate the guests   clusterctl upgrade
   remove a node and its leftovers  clusterctl delnode --purge n3
   make a node standalone           clusterctl separate n3
   show the migration network       clusterctl pve migration show

@@ -126,3 +126,74 @@ func TestStartWaitsForPacemaker(t *testing.T) {
 		}
 	}
 }
+
+func TestAGuestThatCanMoveIsNotShutDown(t *testing.T) {
+	const migrates, shutsDown = `"id": "migrate-3"`, `"id": "shutdown-3"`
+	for line, want := range map[string]string{
+		"reboot n3":                           migrates,
+		"upgrade n3":                          migrates,
+		"stop n3 --poweroff":                  migrates,
+		"upgrade n3 --reboot never --migrate": migrates,
+		"reboot n3 --migrate=false":           shutsDown,
+		"stop n3 --poweroff --migrate=false":  shutsDown,
+		"upgrade n3 --reboot never":           "",
+		"stop n3":                             "",
+	} {
+		t.Run(line, func(t *testing.T) {
+			plan := withGuestOnN3(t, "memory: 512").expect(cli.ExitOK, line+" --dry-run -o json")
+			for _, step := range []string{migrates, shutsDown} {
+				if strings.Contains(plan, step) != (step == want) {
+					t.Errorf("the plan has %s: %t", step, step != want)
+				}
+			}
+			if strings.Contains(plan, `"accept"`) {
+				t.Error("the plan needs consent")
+			}
+		})
+	}
+
+	s := withGuestOnN3(t, "memory: 512")
+	s.expect(cli.ExitOK, "ok-to-stop n3")
+	s.expect(cli.ExitBad, "ok-to-stop n3 --migrate=false")
+}
+
+func TestMigrationByDefaultDoesNotDisturbOtherClusters(t *testing.T) {
+	s := newScriptedCluster(t, 3, "")
+	s.wrap = func(_ string, n node.Node) node.Node { return hostNode{Node: n} }
+	for _, line := range []string{"reboot n3", "upgrade n3", "stop n3 --poweroff", "ok-to-stop n3"} {
+		if s.expect(cli.ExitOK, line+" --dry-run") != s.expect(cli.ExitOK, line+" --dry-run --migrate=false") {
+			t.Errorf("%s depends on --migrate", line)
+		}
+	}
+}
+
+func TestAPowerOffHasNoDeadlineUnlessOneIsGiven(t *testing.T) {
+	const line, deadline = "stop --all --poweroff --dry-run -o json", `"code": "timeout"`
+	s := withGuestOnN3(t, "memory: 512")
+	if strings.Contains(s.expect(cli.ExitOK, line), deadline) || !strings.Contains(s.expect(cli.ExitOK, line+" --within 5m"), deadline) {
+		t.Error("the deadline does not depend on --within")
+	}
+
+	t.Log("without quorum, the guest can only be forced off")
+	s.Machine("n1").Stop("corosync")
+	s.Machine("n2").Stop("corosync")
+	s.Settle()
+	s.expect(cli.ExitFailed, line)
+	s.expect(cli.ExitOK, line+" --within 5m")
+}
+
+func TestAPowerOffWithADeadlineNeedsNoConsent(t *testing.T) {
+	s := withGuestOnN3(t, "memory: 512")
+	for _, m := range s.Machines() {
+		m.Guard()
+	}
+	s.Machine("n3").Deaf = true // its watchdog resets it when the others are off
+
+	const line = "stop --all --poweroff --dry-run -o json"
+	if !strings.Contains(s.expect(cli.ExitOK, line), `"accept"`) {
+		t.Error("a planned shutdown needs no consent to the reset")
+	}
+	if strings.Contains(s.expect(cli.ExitOK, line+" --within 5m"), `"accept"`) {
+		t.Error("a shutdown with a deadline needs consent")
+	}
+}

@@ -47,7 +47,7 @@ var guestKinds = table{
 	},
 	KindStopGuests: {
 		file: "guest_jobs.sh", flags: StaysOpen, checkName: checkGuestWords, pendingLimit: migrationLimit,
-		limit: moveLimit, remedy: howto.Step("Give the guest more time to shut down, or stop it manually"),
+		limit: moveLimit, remedy: slowGuestRemedy,
 	},
 	KindNoteGuests:     {file: "guest_ops.sh", checkName: checkGuestWords, isRetired: true, flags: BeginsDrain},
 	KindAdoptGuests:    {file: "guest_ops.sh", checkName: checkGuestWords, flags: BeginsDrain},
@@ -55,6 +55,8 @@ var guestKinds = table{
 	KindRunGuests:      {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: howto.Say(guestRemedy)},
 	KindRunNotedGuests: {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: howto.Say(guestRemedy)},
 }
+
+var slowGuestRemedy = howto.Step("Give the guest more time to shut down, or stop it manually")
 
 const guestRemedy = "Start the guest with qm start or pct start to see the error."
 

@@ -18,7 +18,7 @@ var haKinds = table{
 	KindAwaitHASettled:        {file: "ha.sh", limit: moveLimit, flags: MayBeSkipped},
 	KindBeginHAServiceStop:    {file: "ha.sh", isRetired: true, flags: StopsManager},
 	KindCheckNoHAGuests:       {file: "ha.sh", limit: moveLimit, flags: NeedsMembership},
-	KindStopFrozenGuests:      {file: "ha.sh", limit: moveLimit, isIrreversible: true},
+	KindStopFrozenGuests:      {file: "ha.sh", limit: moveLimit, isIrreversible: true, flags: StaysOpen, remedy: slowGuestRemedy},
 }
 
 // StopHAService stops a service of HA, after it has frozen its guests.

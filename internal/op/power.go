@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // The kinds of Op for rebooting and powering off.
@@ -19,7 +20,7 @@ var powerKinds = table{
 	KindReboot:        {file: "power.sh", flags: Reboots, effect: RestartsCorosync},
 	KindCheckStaysUp:  {file: "power.sh"},
 	KindPowerOff:      {file: "power.sh", isIrreversible: true, flags: StaysOpen, effect: EndsCorosync, checkName: checkOrder},
-	KindStopAllGuests: {file: "all_guests.sh", limit: moveLimit, isIrreversible: true},
+	KindStopAllGuests: {file: "all_guests.sh", limit: moveLimit, isIrreversible: true, flags: StaysOpen, remedy: slowGuestRemedy},
 }
 
 // Reboot reboots the node once for each operation. The node has so many seconds to come back.
@@ -102,3 +103,10 @@ func checkOrder(name string) error {
 
 // StopAllGuests shuts down the guests of Proxmox VE that HA does not manage.
 func StopAllGuests() Op { return Op{Kind: KindStopAllGuests} }
+
+// WithoutForce makes StopAllGuests or StopFrozenGuests fail for a guest that takes longer than timeout. Otherwise,
+// or if timeout is 0, they force such a guest off.
+func WithoutForce(stop Op, timeout time.Duration) Op {
+	stop.N = uint32((timeout + time.Second - 1) / time.Second)
+	return stop
+}

@@ -226,6 +226,7 @@ op_disarmed() { # the marker disappears a moment after the last client
 
 # HA_SHUTDOWN is a Perl program that shuts one guest down with the calls that pve-ha-lrm makes when its node goes down.
 # qm and pct would only queue a request for HA, which then keeps the guest off after the boot.
+# HA forces a VM off after a minute. With GUEST_TIMEOUT, the guest has so many seconds, and is not forced.
 # shellcheck disable=SC2016,SC2089 # Perl, not shell
 HA_SHUTDOWN='
   use PVE::HA::Env::PVE2;
@@ -236,7 +237,13 @@ HA_SHUTDOWN='
   my $ha = PVE::HA::Env->new("PVE::HA::Env::PVE2", PVE::INotify::nodename());
   my ($type, $id) = split /:/, $ARGV[0];
   my $plugin = PVE::HA::Resources->lookup($type);
-  $plugin->shutdown($ha, $id) if $plugin->check_running($ha, $id);
+  exit unless $plugin->check_running($ha, $id);
+  if (my $timeout = $ENV{GUEST_TIMEOUT}) {
+    my $api = $type eq "vm" ? "PVE::API2::Qemu" : "PVE::API2::LXC::Status";
+    PVE::HA::Tools::upid_wait($api->vm_shutdown({ node => $ha->nodename(), vmid => $id, timeout => $timeout, forceStop => 0 }), $ha);
+  } else {
+    $plugin->shutdown($ha, $id);
+  }
   die "$ARGV[0] is still running\n" if $plugin->check_running($ha, $id);
 '
 
@@ -250,7 +257,7 @@ op_stopha() { # shuts down eight guests at a time, as pve-guests.service does at
     sleep 0.5
   done
   # The exit status 255 of Perl's die would make xargs skip the other guests.
-  if ! output=$(list_ha_guests '[a-z_]+' | xargs -r -n 1 -P 8 sh -c 'perl -e "$@" || exit 1' sh "$HA_SHUTDOWN" 2>&1); then
+  if ! output=$(list_ha_guests '[a-z_]+' | GUEST_TIMEOUT=${n:-0} xargs -r -n 1 -P 8 sh -c 'perl -e "$@" || exit 1' sh "$HA_SHUTDOWN" 2>&1); then
     fail "some HA guests failed to shut down: $output"
   fi
 }

@@ -1,9 +1,9 @@
-# What a node does by itself for stop --all --poweroff. It needs neither clusterctl nor the node's lock, and uses the
-# functions of the Ops. All times are seconds from the call of arm_poweroff.
+# What a node does by itself for stop --all --poweroff --within. It needs neither clusterctl nor the node's lock, and uses
+# the functions of the Ops. All times are seconds from the call of arm_poweroff.
 # Needs: all_guests.sh ceph_noout.sh ceph_ops.sh ha.sh poweroff_order.sh program.sh pve.sh units.sh
 
-# arm_poweroff TAKE-OVER SHUT-DOWN FORCE TURN MACHINE...: starts a unit that runs await_poweroff. FORCE is "never" without a
-# time limit. TURN is the time between two ranks once they are late. Each call has its own unit, so the earliest time counts.
+# arm_poweroff TAKE-OVER SHUT-DOWN FORCE TURN MACHINE...: starts a unit that runs await_poweroff.
+# TURN is the time between two ranks once they are late. Each call has its own unit, so the earliest time counts.
 # It prints "armed" for the first call since the boot, and "joined" for the others.
 arm_poweroff() {
   local script
@@ -26,16 +26,12 @@ await_poweroff() { # TAKE-OVER SHUT-DOWN FORCE TURN: the main process of the uni
   for_earlier_machines find_probe &
   stop_releasing_osds &
   # sbd resets a node that loses quorum while it has resources, so the others stay with it to the end.
-  if [ "$force" != never ] && is_unit_up sbd; then
+  if is_unit_up sbd; then
     shut_down=$force
   fi
   { sleep "$take_over" && shut_down_in_order "$shut_down" "$force" "$turn"; } &
-  if [ "$force" = never ]; then
-    wait
-  else
-    sleep "$force"
-    force_poweroff "$turn"
-  fi
+  sleep "$force"
+  force_poweroff "$turn"
 }
 
 # shut_down_in_order SHUT-DOWN FORCE TURN: has the order of the plan. The workloads of all nodes have until SHUT-DOWN to stop.
@@ -55,9 +51,7 @@ shut_down_in_order() {
   fi
   end_rolling_operations # another clusterctl may have begun a power-off meanwhile
 
-  if [ "$force" = never ]; then
-    shut_down_in_turn $((SECONDS + POWEROFF_WAIT))
-  elif is_last_machine; then
+  if is_last_machine; then
     shut_down_in_turn $((force + POWEROFF_WAIT)) # if another machine hangs, force_poweroff ends this one after it
   else
     shut_down_in_turn $((shut_down + 2 * turn))

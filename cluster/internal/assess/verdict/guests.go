@@ -110,7 +110,7 @@ func (j *judge) howToMigrate(name string) howto.Remedy {
 	case j.evidence.IsDuringRun:
 		return howto.Step("Migrate the guests, or shut them down")
 	case j.stop.Drains() || j.stop.Purpose == risk.Shutdown:
-		return howto.If("To keep the guests running, use --migrate")
+		return howto.If("To keep the guests running, omit --migrate=false")
 	}
 	return howToDrain(name)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -23,7 +24,7 @@ import (
 type Deadline struct {
 	TakeOver time.Time // each node stops its workloads, and shuts down when all nodes have done that
 	ShutDown time.Time // each node shuts down, whatever still runs
-	Force    time.Time // each node kills what is left, and switches off; zero: never
+	Force    time.Time // each node kills what is left, and switches off
 
 	Turn  time.Duration // how long a machine waits for each rank before its own, once the shutdown is late
 	Order op.Order
@@ -33,37 +34,25 @@ const (
 	forceTime    = 10 * time.Second // what force_poweroff takes
 	turnTime     = 5 * time.Second  // from the moment at which a machine forces its power-off until it is off
 	shutdownTime = 30 * time.Second // less than the minute after which Proxmox VE resets a node without quorum
-	stopTime     = 30 * time.Minute // the limit of Pacemaker's unit
 	minStopTime  = 5 * time.Second  // no workload stops in less
 	armLimit     = 20 * time.Second
 )
 
-// NewDeadline divides the time of a power-off that begins at start. Without a limit, the nodes take over at once.
+// NewDeadline divides the time of a power-off that begins at start.
 func NewDeadline(start time.Time, within time.Duration) Deadline {
-	if within == 0 {
-		return Deadline{TakeOver: start, ShutDown: start.Add(stopTime)}
-	}
 	turn := min(turnTime, within/12).Truncate(time.Second)
 	force := max(0, within-forceTime-time.Duration(op.RankLast)*turn)
 	shutDown := force - min(shutdownTime, force/3)
 	return Deadline{TakeOver: start.Add(shutDown * 2 / 3), ShutDown: start.Add(shutDown), Force: start.Add(force), Turn: turn}
 }
 
-// ConnectLimit returns how long a power-off waits for a node to answer; 0: there is no limit. It is never so short
-// that a healthy node would be left on.
-func ConnectLimit(within time.Duration) time.Duration {
-	if within == 0 {
-		return 0
-	}
-	return max(within/8, 10*time.Second)
-}
+// ConnectLimit returns how long a power-off waits for a node to answer. It is never so short that a healthy node
+// would be left on.
+func ConnectLimit(within time.Duration) time.Duration { return max(within/8, 10*time.Second) }
 
 // DeadlineNotes returns what the plan of a power-off that began at start says about its time limit.
 func DeadlineNotes(start time.Time, within time.Duration) problem.Problems {
-	if within == 0 {
-		return nil
-	}
-	const remedy = "If the workloads need more time, increase --within, or use --within 0 for no limit."
+	const remedy = "If the workloads need more time, increase or omit --within."
 	var ps problem.Problems
 	d := NewDeadline(start, within)
 	ps.Warn(problem.CodeTimeout, "", remedy, "anything that is still running after %s will be killed", d.Force.Sub(start))
@@ -73,8 +62,8 @@ func DeadlineNotes(start time.Time, within time.Duration) problem.Problems {
 	return ps
 }
 
-// MembersLeftOn returns an error for each node that was not reached, and that the others count as a member.
-func MembersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
+// membersLeftOn warns of each node that was not reached, and that the others count as a member.
+func membersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
 	var ps problem.Problems
 	message := "the node is a cluster member but is unreachable, so it will stay on while the other nodes power off"
 	if pve.ReadHA(v).MayHaveGuests() {
@@ -83,7 +72,7 @@ func MembersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
 	}
 	for _, n := range chosen {
 		if !n.IsRead() && v.StateOf(n).IsInPartition() {
-			ps.Add(problem.CodeAbsent, n.Name, "Power off the node from its console.", "%s", message)
+			ps.AddUndone(problem.CodeAbsent, n.Name, howto.Step("Power off the node from its console"), "%s", message)
 		}
 	}
 	return ps
@@ -98,11 +87,8 @@ func (d Deadline) Arm(ctx context.Context, n node.Node) (hasJoined bool, err err
 	}
 	ctx, cancel := context.WithTimeout(ctx, armLimit)
 	defer cancel()
-	force := "never"
-	if !d.Force.IsZero() {
-		force = secondsUntil(d.Force)
-	}
-	args := []string{"arm_poweroff", secondsUntil(d.TakeOver), secondsUntil(d.ShutDown), force, strconv.Itoa(int(d.Turn / time.Second))}
+	turn := strconv.Itoa(int(d.Turn / time.Second))
+	args := []string{"arm_poweroff", secondsUntil(d.TakeOver), secondsUntil(d.ShutDown), secondsUntil(d.Force), turn}
 	p, err := host.StartProgram(ctx, script.Change("poweroff.sh"), append(args, d.Order.Words()...)...)
 	if err != nil {
 		return false, fmt.Errorf("failed to start the power-off timer: %w", err)
@@ -128,11 +114,11 @@ func LastResort(v *view.View, chosen []*view.Node, order Order, refusal error) *
 	for _, n := range chosen {
 		if n.Facts != nil {
 			names = append(names, n.Name)
-		} else if p := view.NodeProblem(n.Name, n.Err); !plan.Notes.HasCode(p.Code, n.Name) {
-			p.Severity = problem.Warning
-			plan.Notes = append(plan.Notes, p)
+		} else {
+			plan.Notes = append(plan.Notes, view.NodeProblem(n.Name, n.Err).AsUndone())
 		}
 	}
+	plan.Notes = slices.Concat(plan.Notes, order.Notes, membersLeftOn(v, chosen))
 	plan.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	plan.Quorum.Lowest.Votes, plan.Quorum.After.Votes = 0, 0
 	plan.Steps = []node.Step{{

@@ -1,7 +1,9 @@
 package upgrade
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"clusterctl/cluster/internal/change/outofservice"
 	"clusterctl/cluster/internal/change/planner"
@@ -14,6 +16,7 @@ import (
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
+	"clusterctl/internal/text"
 )
 
 // PowerOff plans to switch the chosen nodes off. Their work moves away first. With s.All there is
@@ -38,19 +41,24 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 	off := outofservice.MachineStep(v, request, "power off %s", op.PowerOff())
 	plan.Steps = append(down.Down(), lastChecks...)
 	if s.All && v.IsPVE() {
+		guests := guestShutdown{v: v, nodes: names, surveys: surveys}
 		var migrations []node.Step
-		if s.Within == 0 && pve.HasGuests(v) {
-			migrations = outofservice.MigrationSteps(v, names)
-			plan.Notes.Warn(problem.CodeGuests, "", "Shut down slow guests manually first.",
-				"Proxmox VE always force-stops guests after a timeout (60s for HA guests; 180s or the down= setting for other guests)")
+		if s.Within == 0 {
+			if err := guests.forbidForce(cmp.Or(s.GuestTimeout, risk.DefaultGuestTimeout)); err != nil {
+				return nil, err
+			}
+			if pve.HasGuests(v) {
+				migrations = outofservice.MigrationSteps(v, names)
+			}
 		}
-		plan.Steps = slices.Concat(migrations, shutDownGuests(v, names, surveys), down.StopHA, shutDownHAGuests(&plan.Notes, v, names),
+		plan.Steps = slices.Concat(migrations, guests.outsideHA(), down.StopHA, guests.ofHA(&plan.Notes),
 			down.StopHAAgain, down.StopPacemaker, down.StopCorosync)
 	}
 	if s.All {
 		order := NewOrder(s, v, chosen, surveys)
 		off.What, off.Do.Ops[len(off.Do.Ops)-1] = "power off "+order.describe(), op.PowerOffInOrder(order.Machines())
 		plan.Steps = append(plan.Steps, ceph.HoldSteps(surveys.cephHosts())...)
+		plan.Notes = slices.Concat(plan.Notes, order.Notes, membersLeftOn(v, chosen))
 	}
 	plan.Steps = append(plan.Steps, view.ThenCommit("the machines are being powered off", off)...)
 	return plan, nil
@@ -71,29 +79,63 @@ func warnOfGuestsWithoutQuorum(ps *problem.Problems, v *view.View, names []strin
 	}
 }
 
-// shutDownGuests returns the step that shuts the guests outside HA down while quorum holds. A failure
-// must not keep the machines on while a UPS runs empty: their own shutdown tries again.
+// guestShutdown makes the steps that shut down the guests of a whole cluster. Unless forbidForce was called, slow guests
+// are forced off, and a failure is only a warning: it must not keep the machines on while a UPS runs empty.
+type guestShutdown struct {
+	v       *view.View
+	nodes   []string
+	surveys Surveys
+	timeout time.Duration // after which a guest that still runs pauses the operation
+}
+
+// forbidForce makes a slow guest pause the operation. It refuses guests on a node without quorum, which can only be forced off.
+func (g *guestShutdown) forbidForce(timeout time.Duration) error {
+	hasQuorum := func(name string) bool {
+		own := g.v.Node(name).Facts.PVE
+		return own != nil && own.Writable
+	}
+
+	var ps problem.Problems
+	for _, name := range g.nodes {
+		if running := g.surveys[name].Guests; len(running) > 0 && !hasQuorum(name) {
+			ps.AddWith(problem.CodeNotQuorate, name,
+				howto.Join(howto.Step("To find out how to restore quorum, run", howto.Tool("doctor")),
+					howto.OrIf("If the guests may be forced off, set a deadline", howto.Tool("stop", "--all", "--poweroff", "--within", "5m"))),
+				"cannot shut down %s cleanly, because the node has no quorum", text.ShortList(running))
+		}
+	}
+
+	g.nodes, g.timeout = lists.Filter(g.nodes, hasQuorum), timeout
+	return ps.Err()
+}
+
+func (g *guestShutdown) act(ops ...node.Op) node.Act {
+	return node.Act{Nodes: g.nodes, Ops: ops, Soft: g.timeout == 0}
+}
+
+// outsideHA returns the step that shuts the guests outside HA down while quorum holds.
 //
 // All nodes take part, because one that has just booted may be about to start guests.
-func shutDownGuests(v *view.View, names []string, surveys Surveys) []node.Step {
-	if !pve.HasGuests(v) && !slices.ContainsFunc(names, func(name string) bool { return len(surveys[name].Guests) > 0 }) {
+func (g *guestShutdown) outsideHA() []node.Step {
+	hasGuests := pve.HasGuests(g.v) || slices.ContainsFunc(g.nodes, func(name string) bool { return len(g.surveys[name].Guests) > 0 })
+	if !hasGuests || len(g.nodes) == 0 {
 		return nil
 	}
 	return []node.Step{{
-		ID: "guests", What: "shut down the non-HA guests on " + problem.AndList(names), Class: node.ClassStop,
-		Do:     node.Act{Nodes: names, Ops: []node.Op{op.StopAllGuests()}, Soft: true},
+		ID: "guests", What: "shut down the non-HA guests on " + problem.AndList(g.nodes), Class: node.ClassStop,
+		Do:     g.act(op.WithoutForce(op.StopAllGuests(), g.timeout)),
 		Stands: "guests that were shut down stay off",
 	}}
 }
 
-// shutDownHAGuests returns the step that shuts the HA guests down in a full stop. It comes
+// ofHA returns the step that shuts the HA guests down. It comes
 // when HA has frozen them and has stopped everywhere, and before quorum is lost. So none of them
 // moves, whatever the shutdown_policy is. HA still wants them started, and starts them after the boot.
 //
 // All nodes take part, because a guest may move until HA has stopped.
-func shutDownHAGuests(ps *problem.Problems, v *view.View, names []string) []node.Step {
-	ha := pve.ReadHA(v)
-	if !ha.MayHaveGuests() {
+func (g *guestShutdown) ofHA(ps *problem.Problems) []node.Step {
+	ha := pve.ReadHA(g.v)
+	if !ha.MayHaveGuests() || len(g.nodes) == 0 {
 		return nil
 	}
 	if ha.Disarm != "" {
@@ -104,7 +146,7 @@ func shutDownHAGuests(ps *problem.Problems, v *view.View, names []string) []node
 	return []node.Step{{
 		ID: "ha-guests", What: "shut down the HA guests (HA will start them again after boot)", Class: node.ClassStop,
 		// HA runs again on a node that has rebooted.
-		Do:     node.Act{Nodes: names, Ops: []node.Op{op.CheckWatchdogReleased(), op.StopFrozenGuests()}, Soft: true},
+		Do:     g.act(op.CheckWatchdogReleased(), op.WithoutForce(op.StopFrozenGuests(), g.timeout)),
 		Stands: "HA is stopped, and its guests stay off until HA is started again",
 	}}
 }

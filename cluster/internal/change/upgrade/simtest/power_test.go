@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/change/planner"
@@ -184,5 +185,35 @@ func checkResumeIsRefused(t *testing.T, w *clustertest.World, p *node.Plan) {
 	}
 	if remedy := w.OnlyOperation(t).Remedy; strings.Contains(remedy, "resume") {
 		t.Errorf("op list advises %q", remedy)
+	}
+}
+
+func TestOnlyADeadlineForcesGuestsOff(t *testing.T) {
+	w := clustertest.WithHAGuests(t)
+	v := viewOf(w.ViewWithoutQuorum())
+	all := []*view.Node{v.Node("n1"), v.Node("n2"), v.Node("n3")}
+	surveys := upgrade.Surveys{"n2": {Machine: verdict.Machine{Guests: []string{"vm:999"}}}}
+	for within, timeout := range map[time.Duration]time.Duration{0: 10 * time.Minute, time.Minute: 0} {
+		p, err := upgrade.PowerOff(planner.ServiceSpec{All: true, Within: within}, v, all, surveys)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, stop := range []node.Op{op.StopAllGuests(), op.StopFrozenGuests()} {
+			i := slices.IndexFunc(p.Steps, func(s node.Step) bool { return slices.Contains(s.Do.Ops, op.WithoutForce(stop, timeout)) })
+			if i < 0 || p.Steps[i].Do.Soft != (within > 0) {
+				t.Errorf("within %s: %s is missing, or its failure has the wrong effect", within, stop.Kind)
+			}
+		}
+	}
+}
+
+func TestASlowGuestFailsAShutdownWithoutForce(t *testing.T) {
+	stubs := map[string]string{"systemctl": "", "vzdump": "", "pvesh": `case "$*" in *"--force-stop 0 --timeout 600") ;; *) exit 1 ;; esac`}
+	for left, status := range map[string]string{"": "0", "vm:100": "1"} {
+		code := `list_guests_outside_ha() { echo ` + left + `; }; n=600 op_stopall 2>&1; echo "status $?"`
+		got := string(nodetest.RunScript(t, script.Change("all_guests.sh"), stubs, "eval", code))
+		if !strings.Contains(got, left) || !strings.HasSuffix(got, "status "+status+"\n") {
+			t.Errorf("with %q left: got %q", left, got)
+		}
 	}
 }
