@@ -42,17 +42,24 @@ systemctl restart nut-driver-enumerator; systemctl reset-failed; systemctl resta
 timeout 90 sh -c 'until upsc ups ups.status 2>/dev/null; do sleep 0.2; done'`
 
 // startUPSMonitor takes the role of upsmon. It polls more often than by default, and waits less before its command.
+// Its unit is confined: as with SELinux or on SUSE, it reaches neither root's keys, nor corosync.conf, nor systemd.
 const startUPSMonitor = `set -e; cd /etc/nut
 grep -qx MODE=netserver nut.conf || echo MODE=netclient >nut.conf
 cat >upsmon.conf <<END
 MONITOR ups@` + upsNode + ` 1 %[1]s secret %[1]s
 POWERDOWNFLAG /etc/killpower
-SHUTDOWNCMD "` + upsHook + `"
+$(sed -n 's/^# *SHUTDOWNCMD/SHUTDOWNCMD/p' ` + upsHook + `)
 POLLFREQ 1
 POLLFREQALERT 1
 FINALDELAY 1
 END
-systemctl reset-failed; systemctl -q enable nut-monitor nut.target; systemctl restart nut-monitor`
+install -D -m 644 /dev/stdin /etc/systemd/system/nut-monitor.service.d/confine.conf <<END
+[Service]
+ProtectHome=true
+ProtectSystem=true
+InaccessiblePaths=/etc/corosync /run/systemd/private /run/dbus
+END
+systemctl daemon-reload; systemctl reset-failed; systemctl -q enable nut-monitor nut.target; systemctl restart nut-monitor`
 
 // newSiteForUPS starts a Pacemaker cluster with the resources of testdata/pacemaker, which also starts at boot.
 func newSiteForUPS(t *testing.T, o lab.Options) *site {
@@ -74,6 +81,11 @@ func (s *site) connectUPS() {
 
 func (s *site) monitorUPS(name, role string) {
 	s.t.Helper()
+	try(s, s.Node(name).WriteFile(upsHook, []byte(readFile(s.t, examples+"nut/ups-shutdown.sh")), 0o755))
+	for _, unit := range []string{"ups-shutdown.path", "ups-shutdown.service"} {
+		try(s, s.Node(name).WriteFile("/etc/systemd/system/"+unit, []byte(readFile(s.t, examples+"nut/"+unit)), 0o644))
+	}
+	s.on(name, "systemctl -q enable --now ups-shutdown.path")
 	s.on(name, fmt.Sprintf(startUPSMonitor, role))
 }
 

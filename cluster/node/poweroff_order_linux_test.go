@@ -130,3 +130,11 @@ func TestCephFSIsUnmountedOnlyWhereItIsMounted(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowUPSDriverHasAMinuteToSwitchTheUPSOff(t *testing.T) {
+	const code = `mkdir system-shutdown; touch system-shutdown/nut; chmod +x system-shutdown/nut
+sleep() { :; }; timeout() { echo "$3"; }; run_shutdown_hooks`
+	if got := runPowerOff(t, t.TempDir(), code); got != "60\n" {
+		t.Errorf("the hook has %q seconds", got)
+	}
+}

@@ -1,8 +1,9 @@
 #!/bin/bash
 # Shuts the whole cluster down when NUT reports a low battery. See docs/shutdown.md.
 #
-# Install this file as /usr/local/sbin/ups-shutdown on each machine that runs upsmon, and put this line into upsmon.conf:
-#   SHUTDOWNCMD "/usr/local/sbin/ups-shutdown"
+# On each machine that runs upsmon, install this file as /usr/local/sbin/ups-shutdown, copy ups-shutdown.path and
+# ups-shutdown.service to /etc/systemd/system, run systemctl enable --now ups-shutdown.path, and put this line into upsmon.conf:
+#   SHUTDOWNCMD "touch /run/nut/ups-shutdown /run/ups-shutdown"
 # To check it without shutting anything down, run: ups-shutdown --dry-run
 
 ups_node=n1 # the node that the UPS is connected to, where upsmon is the primary
@@ -12,7 +13,12 @@ PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 command=(clusterctl stop --all --poweroff --yes --within "${seconds}s" --last "$ups_node")
 
 if [ "$1" = --dry-run ]; then
-  exec "${command[@]}" --dry-run
+  if ! systemctl -q is-enabled ups-shutdown.path || ! systemctl -q is-active ups-shutdown.path; then
+    echo "ups-shutdown.path is not enabled and active, so a low battery would shut nothing down" >&2
+    exit 1
+  fi
+  # Like the real shutdown, this runs as a service, without the SSH agent and the environment of your login.
+  exec systemd-run --quiet --collect --pipe --wait -p User=root "${command[@]}" --dry-run
 elif [ $# -gt 0 ]; then
   echo "usage: $0 [--dry-run]" >&2
   exit 64

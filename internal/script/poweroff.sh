@@ -2,6 +2,8 @@
 # the functions of the Ops. All times are seconds from the call of arm_poweroff.
 # Needs: all_guests.sh ceph_noout.sh ceph_ops.sh ha.sh poweroff_order.sh program.sh pve.sh units.sh
 
+POWEROFF_HOOK_SECONDS=60 # NUT's hook starts the driver anew, which can be slow, as with SNMP
+
 # arm_poweroff TAKE-OVER SHUT-DOWN FORCE TURN MACHINE...: starts a unit that runs await_poweroff.
 # TURN is the time between two ranks once they are late. Each call has its own unit, so the earliest time counts.
 # It prints "armed" for the first call since the boot, and "joined" for the others.
@@ -135,14 +137,16 @@ has_cluster_workloads() { # on any member
   fi
 }
 
-# force_poweroff TURN: takes at most about ten seconds, and a turn for each rank. All nodes begin it at the same time. Their
-# Pacemakers are frozen first, so that none of them fences a node that is a moment ahead.
+# force_poweroff TURN: takes at most about ten seconds, and a turn for each rank. The last machine also waits for its
+# shutdown hooks. All nodes begin it at the same time. Their Pacemakers are frozen first, so that none of them fences a
+# node that is a moment ahead.
 force_poweroff() {
   local rank
   echo "time limit reached; forcing power-off"
   trap '' TERM HUP # the first --force sends these to all processes
   if ! mkdir "$POWEROFF_STATE/forced" && [ -d "$POWEROFF_STATE/forced" ]; then
     sleep $((10 + 2 * $1)) # the unit of another call is at work
+    ! is_last_machine || sleep "$POWEROFF_HOOK_SECONDS"
   fi 2>/dev/null
   # On SIGTERM sbd disarms its watchdog, which would reset the node once Pacemaker is frozen.
   timeout -s KILL 1 systemctl kill --kill-who=main --signal=TERM sbd 2>/dev/null
@@ -168,7 +172,7 @@ run_shutdown_hooks() {
   [ -d "$directory" ] || directory=/lib/systemd/system-shutdown
   sleep 2 # the other processes exit, and with them the driver that holds the UPS
   for hook in "$directory"/*; do
-    [ ! -x "$hook" ] || timeout -s KILL 5 "$hook" poweroff &
+    [ ! -x "$hook" ] || timeout -s KILL "$POWEROFF_HOOK_SECONDS" "$hook" poweroff &
     hooks+=($!)
   done
   sleep 2 # for the sync, as on the other machines
