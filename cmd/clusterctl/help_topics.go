@@ -274,6 +274,7 @@ node joins, its /etc/pve is replaced with the cluster's. If it has guests, use
   power off the whole cluster      clusterctl stop --all --poweroff
   evacuate a node (until undrain)  clusterctl drain n2
   update, and migrate the guests   clusterctl upgrade
+  update, and shut guests down     clusterctl upgrade --migrate=false
   remove a node and its leftovers  clusterctl delnode --purge n3
   make a node standalone           clusterctl separate n3
   show the migration network       clusterctl pve migration show

@@ -190,6 +190,7 @@ func checkResumeIsRefused(t *testing.T, w *clustertest.World, p *node.Plan) {
 
 func TestOnlyADeadlineForcesGuestsOff(t *testing.T) {
 	w := clustertest.WithHAGuests(t)
+	w.Machine("n1").SetShared("ha/manager_status", `{"service_status":{"vm:100":{"node":"n2","state":"started"}}}`)
 	v := viewOf(w.ViewWithoutQuorum())
 	all := []*view.Node{v.Node("n1"), v.Node("n2"), v.Node("n3")}
 	surveys := upgrade.Surveys{"n2": {Machine: verdict.Machine{Guests: []string{"vm:999"}}}}
