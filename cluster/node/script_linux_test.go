@@ -275,7 +275,7 @@ echo $?`, nil, c.late)
 // started once more.
 func TestPmxcfsMayHang(t *testing.T) {
 	const hangs = `
-stop_unit() { :; }
+stop_plain_unit() { :; }
 systemctl() { :; }
 sleep() { SECONDS=$((SECONDS + 1)); }
 kill() { case "$1 $obeys" in -0*) [ -z "$dead" ] ;; -KILL*|*yes) dead=$1 ;; esac; }
@@ -332,7 +332,7 @@ func TestPmxcfsStartedByHandEnds(t *testing.T) {
 		process{"78", "pmxcfs", "/usr/bin/pmxcfs (deleted)", "/proc/self/ns/pid"},
 		process{"90", "pmxcfs", "/usr/bin/bash", "/proc/self/ns/pid"})
 	out := nodetest.RunScript(t, strings.ReplaceAll(node.ChangeScript, "/proc/[0-9]*", proc+"/[0-9]*")+`
-stop_unit() { :; }
+stop_plain_unit() { :; }
 kill() { [ "$1" != -0 ] || return; echo "$@"; }
 stop_pmxcfs
 echo $?`, nil)

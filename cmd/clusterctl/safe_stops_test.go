@@ -181,3 +181,19 @@ func TestAPowerOffHasNoDeadlineUnlessOneIsGiven(t *testing.T) {
 	s.expect(cli.ExitFailed, line)
 	s.expect(cli.ExitOK, line+" --within 5m")
 }
+
+func TestAPowerOffWithADeadlineNeedsNoConsent(t *testing.T) {
+	s := withGuestOnN3(t, "memory: 512")
+	for _, m := range s.Machines() {
+		m.Guard()
+	}
+	s.Machine("n3").Deaf = true // its watchdog resets it when the others are off
+
+	const line = "stop --all --poweroff --dry-run -o json"
+	if !strings.Contains(s.expect(cli.ExitOK, line), `"accept"`) {
+		t.Error("a planned shutdown needs no consent to the reset")
+	}
+	if strings.Contains(s.expect(cli.ExitOK, line+" --within 5m"), `"accept"`) {
+		t.Error("a shutdown with a deadline needs consent")
+	}
+}

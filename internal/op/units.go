@@ -15,14 +15,14 @@ const (
 )
 
 var unitKinds = table{
-	KindStartUnit:        {file: "units.sh", flags: StartsUnit},
-	KindStopUnit:         {file: "units.sh", flags: StopsUnit}, // pacemaker takes longer: see TimeLimit
-	KindEnableUnit:       {file: "units.sh"},
-	KindDisableUnit:      {file: "units.sh"},
-	KindResetUnit:        {file: "units.sh", flags: StartsUnit | OnlyIfItRan | ResetsUnit},
-	KindResetBoot:        {file: "units.sh"},
-	KindStartUnitIfItRan: {file: "units.sh", flags: StartsUnit | OnlyIfItRan},
-	KindRestartUnit:      {file: "units.sh", limit: moveLimit, flags: RestartsUnit},
+	KindStartUnit:        {file: "unit_ops.sh", flags: StartsUnit},
+	KindStopUnit:         {file: "unit_ops.sh", flags: StopsUnit}, // pacemaker takes longer: see TimeLimit
+	KindEnableUnit:       {file: "unit_ops.sh"},
+	KindDisableUnit:      {file: "unit_ops.sh"},
+	KindResetUnit:        {file: "unit_ops.sh", flags: StartsUnit | OnlyIfItRan | ResetsUnit},
+	KindResetBoot:        {file: "unit_ops.sh"},
+	KindStartUnitIfItRan: {file: "unit_ops.sh", flags: StartsUnit | OnlyIfItRan},
+	KindRestartUnit:      {file: "unit_ops.sh", limit: moveLimit, flags: RestartsUnit},
 }
 
 // StartUnit starts the unit.
@@ -31,7 +31,7 @@ func StartUnit(unit string) Op { return Op{Kind: KindStartUnit, Unit: unit} }
 // IsSkippedStart reports whether the Op is a start of older journals that does nothing. They start the unit in a later step.
 func IsSkippedStart(o Op) bool { return o.Kind == KindStartUnit && o.Name == "member" }
 
-// StopUnit stops the unit.
+// StopUnit stops the unit. It does not wait for a stop of Pacemaker or corosync that has stalled: see script/stalls.sh.
 func StopUnit(unit string) Op { return Op{Kind: KindStopUnit, Unit: unit} }
 
 // StopAndDisable stops the unit, and disables its start at boot.
@@ -44,6 +44,10 @@ func StopAndDisableWith(unit string, others []string) Op {
 
 // KillCorosync ends corosync, and Pacemaker with it, without waiting for messages. Older releases stop it cleanly instead.
 func KillCorosync() Op { return Op{Kind: KindStopUnit, Unit: "corosync", Name: "kill"} }
+
+// StopIdlePacemaker is StopUnit for a Pacemaker that has neither quorum nor resources. If its stop stalls, and that is still
+// so, it is killed. Older releases wait for it instead.
+func StopIdlePacemaker() Op { return Op{Kind: KindStopUnit, Unit: "pacemaker", Name: "idle"} }
 
 // UnitsDisabledBy returns the units whose start at boot a stop disables.
 func UnitsDisabledBy(o Op) []string {

@@ -1,5 +1,5 @@
 # The Op that shuts down all guests of a node that Proxmox VE's HA does not manage.
-# Needs: guest_ops.sh
+# Needs: guests.sh ha.sh
 
 # op_stopall: does what pve-guests.service does at a shutdown. That unit refuses to be stopped by hand.
 # With $n, it forces no guest off, and fails for those that take longer than so many seconds.
@@ -18,6 +18,7 @@ op_stopall() {
 
   # The call accepts two hours at most, and succeeds even if guests are left.
   run_quietly pvesh --nooutput create /nodes/localhost/stopall --force-stop 0 --timeout $((n < 7200 ? n : 7200)) || return 1
-  slow=$(list_guests_outside_ha) || return 1
-  [ -z "$slow" ] || fail "these guests did not shut down in time, and were not forced off: $(on_one_line "$slow")"
+  read_ha || fail 'cannot read /etc/pve/ha (see systemctl status pve-cluster)' || return
+  slow=$(list_running_guests | grep -vxFf <(list_ha_guests '[a-z_]+') | xargs)
+  [ -z "$slow" ] || fail "these guests did not shut down in time, and were not forced off: $slow"
 }

@@ -212,7 +212,7 @@ copy_pmxcfs_database() { # FROM TO: with the latest writes, which are in config.
 
 start_pmxcfs() { # its unit wants that of corosync, which must not start here
   timeout 30 systemctl start --job-mode=ignore-dependencies pve-cluster 2>/dev/null && return
-  stop_unit pve-cluster # pmxcfs may hang when it starts, so it gets a second try
+  stop_plain_unit pve-cluster # pmxcfs may hang when it starts, so it gets a second try
   start_unit pve-cluster --job-mode=ignore-dependencies
 }
 
@@ -259,7 +259,7 @@ reload_pve_api() { # pveproxy chooses its certificate when it starts
 # after ten seconds, as its unit would do.
 stop_pmxcfs() {
   local kill_time=$((SECONDS + 10)) deadline=$((SECONDS + 20)) process pid pids=()
-  stop_unit pve-cluster || return
+  stop_plain_unit pve-cluster || return
   for process in /proc/[0-9]*; do
     if is_own_pmxcfs "$process"; then
       pids+=("${process##*/}")

@@ -1,6 +1,6 @@
 # What a node does by itself for stop --all --poweroff --within. It needs neither clusterctl nor the node's lock, and uses
 # the functions of the Ops. All times are seconds from the call of arm_poweroff.
-# Needs: all_guests.sh ceph_noout.sh ceph_ops.sh ha.sh poweroff_order.sh program.sh pve.sh units.sh
+# Needs: all_guests.sh ceph_noout.sh ceph_ops.sh ha.sh poweroff_order.sh program.sh pve.sh unit_ops.sh
 
 POWEROFF_HOOK_SECONDS=60 # NUT's hook starts the driver anew, which can be slow, as with SNMP
 

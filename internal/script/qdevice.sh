@@ -42,7 +42,7 @@ install_certificate_database() { # DATABASE: it becomes $path, and the old one $
 }
 
 op_unregister() { # stops corosync-qdevice for good; corosync goes on showing its device until it is told to forget it
-  stop_unit "$unit"
+  stop_plain_unit "$unit"
   systemctl reset-failed "$unit" 2>/dev/null
   if systemctl -q is-active corosync; then
     corosync-quorumtool -f >/dev/null 2>&1

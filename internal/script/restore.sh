@@ -1,5 +1,5 @@
 # The Ops of restore.
-# Needs: pmxcfs_service.sh pve.sh units.sh
+# Needs: pmxcfs_service.sh pve.sh unit_ops.sh
 
 op_loadcib() {
   local output

@@ -98,8 +98,8 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 	}
 
 	for _, name := range j.stop.Nodes {
-		if ids := outsideHA[name]; len(ids) > 0 {
-			j.addOutage(ids, problem.CodeGuests, name, j.howToMigrate(name),
+		if ids := outsideHA[name]; len(ids) > 0 { // either the machine stays up, or --migrate=false is the consent
+			j.addHarmlessOutage(ids, problem.CodeGuests, name, j.howToMigrate(name),
 				"non-HA guests are not migrated, and will be shut down if the machine goes down: %s", problem.AndList(ids))
 		}
 	}

@@ -139,19 +139,58 @@ func (b builder) stopPacemaker() []node.Step {
 	if b.ID == "" {
 		id = "pacemaker"
 	}
+
+	// Nodes whose stop may hang go first. If it does, the work still runs, and no rollback waits for them before it starts the others.
+	idle := lists.Filter(nodes, b.isIdleApart)
+	doubtful := lists.Filter(lists.Without(nodes, idle), b.mayHang)
+	rest := lists.Without(nodes, slices.Concat(idle, doubtful))
+	steps := slices.Concat(
+		b.stopPacemakerOn(idle, id+"-apart", op.StopIdlePacemaker()),
+		b.stopPacemakerOn(doubtful, id+"-unjoined", op.StopUnit(pacemaker.Unit)),
+		b.stopPacemakerOn(rest, id, op.StopUnit(pacemaker.Unit)))
+
+	last := &steps[len(steps)-1]
+	last.ID = id
+	if b.pauses() {
+		return steps // the drain has waited for the resources
+	}
+	moved := pacemaker.IdleSteps(b.v, b.stepID("moved"), "wait for Pacemaker to become idle on the other nodes", nodes)
+	return slices.Concat(steps[:len(steps)-1], view.InPhase(last.What, append([]node.Step{*last}, moved...)...))
+}
+
+func (b builder) stopPacemakerOn(nodes []string, id string, stopOp node.Op) []node.Step {
+	if len(nodes) == 0 {
+		return nil
+	}
 	stop := node.Step{
 		ID: id, What: "stop Pacemaker on " + problem.AndList(nodes), Class: node.ClassStop, Asks: b.question(),
-		Do:   node.ActOn(nodes, op.StopUnit(pacemaker.Unit)),
+		Do:   node.ActOn(nodes, stopOp),
 		Undo: b.ownUndo(pacemaker.ReviveActs(b.v, lists.Without(nodes, b.outdated()), b.ID != "")...),
 	}
 	if b.holdsPacemakerAtBoot() {
 		stop.Do.Ops = append(stop.Do.Ops, op.DisableUnit(pacemaker.Unit))
 	}
 	if b.pauses() {
-		return []node.Step{b.guarded(stop)} // the drain has waited for the resources
+		stop = b.guarded(stop)
 	}
-	idle := pacemaker.IdleSteps(b.v, b.stepID("moved"), "wait for Pacemaker to become idle on the other nodes", nodes)
-	return view.InPhase(stop.What, append([]node.Step{stop}, idle...)...)
+	return []node.Step{stop}
+}
+
+// isCutOff reports whether a node runs outside the main partition, and without quorum.
+func (b builder) isCutOff(name string) bool {
+	n := b.v.Node(name)
+	own := b.v.PartitionOf(n)
+	return b.v.StateOf(n) == view.Apart && own != nil && !own.IsQuorate()
+}
+
+// isIdleApart reports whether Pacemaker may be killed on a node. The other members would fence a node that they can see.
+func (b builder) isIdleApart(name string) bool {
+	return b.isCutOff(name) && pacemaker.CanBeKilled(b.v, b.v.Node(name))
+}
+
+// mayHang includes the nodes that are cut off, because only doctor reads the logs that show an unstable membership.
+func (b builder) mayHang(name string) bool {
+	return b.isCutOff(name) || pacemaker.StopMayHang(b.v.Node(name))
 }
 
 // holdsPacemakerAtBoot reports whether Pacemaker is disabled until the node has joined the others again. If the node booted

@@ -41,7 +41,7 @@ func (d *diagnosis) findHalfRestarted() {
 
 // howToEndRestarts finishes the edit where that stops no work, and takes it back otherwise.
 func (d *diagnosis) howToEndRestarts(u view.Unloaded) howto.Remedy {
-	hasWork := func(name string) bool { return mayRunResources(d.v.Node(name)) }
+	hasWork := func(name string) bool { return pacemaker.MayRunResources(d.v.Node(name)) }
 	_, stopErr := planner.Stop(planner.ServiceSpec{Nodes: u.Nodes}, d.v)
 	change, decision := u.Changes[0], u.AsProblem(d.v, "").HowTo()
 	isOneSetting := len(u.Changes) == 1 && change.Kind == corosyncconf.Changed && change.Effect == corosyncconf.FullRestart
@@ -53,7 +53,7 @@ func (d *diagnosis) howToEndRestarts(u view.Unloaded) howto.Remedy {
 	case d.v.IsPVE():
 		return howto.Step("Restart corosync on all nodes together. The guests keep running",
 			howto.Tool("stop", "--all"), howto.Tool("start", "--all"))
-	case isOneSetting && len(d.parts) == 1 && slices.ContainsFunc(d.parts[0].Seen, mayRunResources):
+	case isOneSetting && len(d.parts) == 1 && slices.ContainsFunc(d.parts[0].Seen, pacemaker.MayRunResources):
 		return howto.Join(
 			howto.Step("Take the edit back. The resources keep running",
 				howto.Tool("conf", "set", change.Path, change.Old, "--restart", "--keep-resources")),
@@ -128,7 +128,7 @@ func (d *diagnosis) addSplittingEdit(u view.Unloaded, others []string) {
 // fixByKill replaces a clean stop, for which a Pacemaker that cannot join would wait in vain.
 func (d *diagnosis) fixByKill(c *RootCause, names []string) {
 	c.Remedy = howto.Step("Restore the cluster's corosync.conf on " + problem.AndList(names) + ", and reset the node. " + whyReset)
-	isSafe := !slices.ContainsFunc(names, func(name string) bool { return !canBeKilled(d.v, d.v.Node(name)) })
+	isSafe := !slices.ContainsFunc(names, func(name string) bool { return !pacemaker.CanBeKilled(d.v, d.v.Node(name)) })
 	if isSafe && view.AfterStop(d.v, planKill(names, d.v)).IsQuorate() {
 		c.Remedy = howto.Step("Kill the cluster services on " + problem.AndList(names) + ", restore the cluster's file, and start them again")
 		c.fixedByCommand(d.v, fix{verb: fixKill, nodes: names})

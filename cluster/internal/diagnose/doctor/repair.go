@@ -165,7 +165,7 @@ func (r *repairing) killHalfAdded() bool {
 	if len(running) == 0 {
 		return true
 	}
-	if slices.ContainsFunc(running, func(n *view.Node) bool { return n.Facts.Runtime.Quorum.Quorate || !canBeKilled(r.v, n) }) {
+	if slices.ContainsFunc(running, func(n *view.Node) bool { return n.Facts.Runtime.Quorum.Quorate || !pacemaker.CanBeKilled(r.v, n) }) {
 		return false
 	}
 
@@ -184,17 +184,19 @@ func (r *repairing) addKill(sentence string, names []string) {
 // stopStrays stops the nodes that run apart, with a file, a key or an address that only a restart changes.
 func (r *repairing) stopStrays(ctx context.Context) bool {
 	strays := lists.Filter(r.v.NodesIn(view.Member, view.Apart), r.isStray)
-	if slices.ContainsFunc(strays, mayRunResources) {
+	if slices.ContainsFunc(strays, pacemaker.MayRunResources) {
 		return false
 	}
 
-	needsKill := func(n *view.Node) bool { return pacemaker.Runs(n.Facts) && stopMayHang(n) && canBeKilled(r.v, n) }
+	needsKill := func(n *view.Node) bool {
+		return pacemaker.Runs(n.Facts) && pacemaker.StopMayHang(n) && pacemaker.CanBeKilled(r.v, n)
+	}
 	stuck := view.NamesOf(lists.Filter(strays, needsKill))
 	others := slices.DeleteFunc(strays, needsKill)
 
 	if len(stuck) > 0 {
 		sentence := "Kill the idle cluster services on " + problem.NamesOrCount(stuck) + ", whose clean stop could hang"
-		if !slices.ContainsFunc(others, stopMayHang) { // the same command takes the later steps, so they are not listed
+		if !slices.ContainsFunc(others, pacemaker.StopMayHang) { // the same command takes the later steps, so they are not listed
 			sentence += ", and repair the cluster" + text.OrNothing(". This will give ", r.describeSync())
 		}
 		r.addKill(sentence, stuck)
@@ -212,15 +214,10 @@ func (r *repairing) addStop(ctx context.Context, strays []*view.Node) bool {
 	if !r.addFix(ctx, "Stop "+problem.NamesOrCount(names)+why+ifStopHangs(strays), fix{verb: fixStop, nodes: names}) {
 		return false
 	}
-	if slices.ContainsFunc(strays, stopMayHang) {
+	if slices.ContainsFunc(strays, pacemaker.StopMayHang) {
 		r.steps[len(r.steps)-1].fix = fix{}
 	}
 	return true
-}
-
-// mayRunResources is true even without quorum, if no-quorum-policy is ignore or freeze.
-func mayRunResources(n *view.Node) bool {
-	return pacemaker.Runs(n.Facts) && (n.Facts.Pacemaker == nil || len(pacemaker.ServicesOn(n)) > 0)
 }
 
 func (r *repairing) isStray(n *view.Node) bool {

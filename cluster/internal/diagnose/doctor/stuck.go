@@ -95,7 +95,7 @@ func (d *diagnosis) findStuckNodes() {
 
 		c := d.add(rankHung, problem.CodeHung, n, howto.Step("Reset the node. "+whyReset),
 			"corosync is stuck in a membership that the other nodes have left").explaining(notThere...)
-		if canBeKilled(d.v, n) && !pacemaker.Runs(n.Facts) { // its CIB is stuck too, and may lack a resource
+		if pacemaker.CanBeKilled(d.v, n) && !pacemaker.Runs(n.Facts) { // its CIB is stuck too, and may lack a resource
 			c.Remedy = howto.Step("Kill corosync on the node, and start it again")
 			c.fixedByCommand(d.v, fix{verb: fixKill, nodes: []string{n.Name}})
 		}
@@ -115,31 +115,9 @@ func isSettled(f *node.Facts) bool {
 	return len(f.Signs.Log) > 0 // other lines have pushed it out
 }
 
-// keepsReforming reports whether a node has just formed the same membership again. It does so for as long as it hears a
-// node that it cannot join.
-func keepsReforming(f *node.Facts) bool {
-	if f.Signs == nil {
-		return false
-	}
-	for _, line := range slices.Backward(f.Signs.Log) {
-		if _, changes, isFormed := strings.Cut(line.Text, "was formed. Members"); isFormed {
-			return strings.TrimSpace(changes) == "" && f.Clock.Sub(line.At) <= view.JoinTime+f.Runtime.MoreTime()
-		}
-	}
-	return false
-}
-
-// stopMayHang reports whether a clean stop would have to wait for Pacemaker's election, which begins again with each membership.
-func stopMayHang(n *view.Node) bool {
-	if pacemaker.IsStopping(n.Facts) {
-		return keepsReforming(n.Facts)
-	}
-	return pacemaker.Runs(n.Facts) && (!pacemaker.HasJoined(n) || keepsReforming(n.Facts))
-}
-
 // ifStopHangs continues the sentence of a step that stops nodes. It returns "" if their stop will not hang.
 func ifStopHangs(nodes []*view.Node) string {
-	unsettled := view.NamesOf(lists.Filter(nodes, stopMayHang))
+	unsettled := view.NamesOf(lists.Filter(nodes, pacemaker.StopMayHang))
 	if len(unsettled) == 0 {
 		return ""
 	}
@@ -147,16 +125,7 @@ func ifStopHangs(nodes []*view.Node) string {
 		" until it has finished, but leave SSH and storage connected"
 }
 
-// canBeKilled reports whether the sudden end of corosync on a node takes no work down, and lets no watchdog expire.
-// The node checks corosync's own watchdog before the kill.
-func canBeKilled(v *view.View, n *view.Node) bool {
-	f := n.Facts
-	hasWatchdog := f.Units["sbd"].Running() || f.PVE != nil && f.PVE.Watchdog
-	isIdle := !mayRunResources(n) && !pacemaker.MayHaveUnlistedServices(v, n)
-	return len(f.Unread()) == 0 && !hasWatchdog && !f.DLM && !f.Units["dlm"].Running() && isIdle
-}
-
-// planKill plans the end of corosync on nodes for which canBeKilled is true.
+// planKill plans the end of corosync on nodes for which pacemaker.CanBeKilled is true.
 func planKill(names []string, v *view.View) *node.Plan {
 	p := v.NewPlan()
 	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())

@@ -1,0 +1,57 @@
+//go:build linux && node
+
+package test
+
+import (
+	"testing"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// stopLimit ends a stop that waits for a stuck node. It leaves room for a slow machine: the old limit was 31 minutes.
+const stopLimit = "--timeout=150s"
+
+// dropN4 takes n4 out of a node's corosync.conf, as if the node had missed its addition.
+const dropN4 = `awk '/^ *node {/ { entry = ""; in_node = 1 }
+  in_node { entry = entry $0 "\n"; if (/}/) { in_node = 0; if (entry !~ /name: n4/) printf "%s", entry }; next }
+  { print }' /etc/corosync/corosync.conf >/root/old.conf && cp /root/old.conf /etc/corosync/corosync.conf`
+
+// n3 hears the others but cannot join them, so its Pacemaker never finishes an election.
+//
+//suite:containers 80s
+func TestNodeAStopDoesNotWaitForANodeThatMissedAnAddition(t *testing.T) {
+	t.Parallel()
+	s := fencedSite(t, lab.Options{Nodes: 4, Links: 1})
+	s.on("n3", "systemctl stop pacemaker corosync && "+dropN4+" && systemctl start --no-block pacemaker")
+	s.await("n3 is stuck in an election", func() bool {
+		return s.on("n3", "crmadmin --status n3 2>&1 | grep S_ELECTION; true") != ""
+	})
+
+	s.shows(cli.ExitOK, "-H", "n1", "stop", "--all", "--yes", "--accept", "fence", stopLimit)
+	for _, name := range s.names() {
+		s.hasOutput(name, "systemctl is-active corosync pacemaker; true", "inactive inactive")
+	}
+	s.checkUnharmed()
+}
+
+//suite:containers 130s
+func TestNodeAStopWaitsOnlyWhileItMakesProgress(t *testing.T) {
+	t.Parallel()
+	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})
+	s.on("n1", "crm_attribute --type op_defaults --name timeout --update 10min && pcs resource delete db && crm_resource --wait")
+
+	t.Log("a resource takes longer to stop than a stall may last")
+	s.on("n3", "touch /run/hang-app; systemd-run -q sh -c 'sleep 50; rm /run/hang-app'")
+	s.shows(cli.ExitOK, "stop", "n3")
+	s.shows(cli.ExitOK, "start", "n3")
+
+	t.Log("a resource fails to stop, and blocks the shutdown of its node")
+	s.on("n1", `pcs resource create stubborn ocf:lab:Note op stop on-fail=block timeout=20s --force 2>&1 &&
+pcs constraint location stubborn prefers n2 && crm_resource --wait`)
+	s.on("n2", "test -e /run/note-stubborn && touch /run/fail-stop-stubborn")
+	s.mentions(s.shows(cli.ExitPartial, "stop", "--all", "--yes", stopLimit), "n2: ", "cannot finish stopping")
+	s.await("the service runs again", func() bool { return s.on("n3", "ls /run/note-app 2>/dev/null; true") != "" })
+	s.checkUnharmed()
+	s.on("n2", "systemctl kill -s KILL pacemaker")
+}
