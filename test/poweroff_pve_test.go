@@ -60,3 +60,21 @@ systemctl daemon-reload`)
 		}
 	}
 }
+
+// A paused VM stands for one that does not shut down in time.
+//
+//suite:pve 170s
+func TestNodePVEASlowGuestPausesAPowerOff(t *testing.T) {
+	s := newGuestSite(t, map[int]string{100: "n1", 101: "n2"})
+	s.on("n1", "ha-manager add vm:100")
+	s.awaitHA("vm:100", "n1", "started")
+	s.on("n1", "qm suspend 100")
+	s.on("n2", "qm suspend 101")
+
+	s.mentions(s.run(cli.ExitPartial, "--yes", "stop", "--all", "--poweroff", "--guest-timeout", "30s"), "vm:101")
+	s.hasOutput("n2", "qm status 101 && qm resume 101", "status: paused")
+	s.mentions(s.run(cli.ExitPartial, "--yes", "op", "resume"), "vm:100")
+	s.hasOutput("n1", "qm status 100 && qm resume 100", "status: paused")
+	s.run(cli.ExitOK, "--yes", "op", "resume")
+	s.await("all nodes are off", func() bool { return s.Node("n1").PID()+s.Node("n2").PID()+s.Node("n3").PID() == 0 })
+}

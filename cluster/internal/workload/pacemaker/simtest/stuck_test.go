@@ -31,8 +31,8 @@ func TestPacemakerStopsFirstWhereThatMayHang(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := clustertest.WithPacemaker(t, 3, 3)
 			if tt.isCutOff {
+				w.Trouble = nil // n3 loses quorum on purpose
 				w.Machine("n3").Side(1)
-				w.Settle()
 			}
 			v := w.ViewWithoutQuorum()
 			for _, n := range v.Nodes {
