@@ -155,12 +155,12 @@ func TestRestoreAdaptsCorosyncConf(t *testing.T) {
 		},
 		"two of three": {
 			quorum: "expected_votes: 3\n", nodes: []string{"n1,link1=10.0.2.1", "n3,link1=10.0.2.3"},
-			has: []string{"ring1_addr: 10.0.2.3", "two_node: 1"}, lacks: []string{"n2", "expected_votes"},
+			has: []string{"ring1_addr: 10.0.2.3"}, lacks: []string{"n2", "expected_votes", "two_node"},
 			says: "n2: the node will not be restored, because it was not specified",
 		},
 		"the arbiter answers": {quorum: device("q1"), nodes: []string{"n1", "n2"}, has: []string{"host: q1"}, lacks: []string{"two_node"}},
 		"the arbiter is gone": {
-			quorum: device("q2"), nodes: []string{"n1", "n2"}, has: []string{"two_node: 1"}, lacks: []string{"device"},
+			quorum: device("q2"), nodes: []string{"n1", "n2"}, lacks: []string{"device", "two_node"},
 			says: "the quorum device will not be restored",
 		},
 		"a parked node": {

@@ -36,6 +36,7 @@ func TestNodeGrowToFiveAndShrinkToOne(t *testing.T) {
 	)
 	t.Run("expected", func(t *testing.T) {
 		s := &site{s.Lab, t, s.home}
+		s.must(cli.ExitOK, "-H", "n1", "conf", "set", "quorum.two_node", "1")
 		s.must(cli.ExitUsage, "-H", "n1", "expected", "3")           // nobody to ask
 		s.must(cli.ExitFailed, "-H", "n1", "expected", "1", "--yes") // fewer than there are
 		s.must(cli.ExitOK, "-H", "n1", "expected", "4", "--yes")     // two_node still needs only one vote

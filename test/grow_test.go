@@ -105,7 +105,7 @@ func (w *watcher) whole(t *testing.T, votes int) {
 }
 
 // together checks that exactly these nodes are one cluster, by status and by
-// each node's own tools: one file, one version, all connected, two_node right.
+// each node's own tools: one file, one version, all connected, two_node only on a pair.
 func (s *site) together(t *testing.T, names ...string) {
 	t.Helper()
 	s = &site{s.Lab, t, s.home}
@@ -131,8 +131,8 @@ func (s *site) together(t *testing.T, names ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if two := f.Config().Quorum.TwoNode; two != (len(names) == 2) {
-		t.Errorf("two_node is %v with %d nodes", two, len(names))
+	if two := f.Config().Quorum.TwoNode; two && len(names) != 2 {
+		t.Errorf("two_node is set with %d nodes", len(names))
 	}
 }
 

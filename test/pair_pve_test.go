@@ -212,7 +212,7 @@ func TestNodePVEPairLosesANode(t *testing.T) {
 	})
 	s.step("the node with the spare vote dies for good", func(s pveSite) {
 		r := s.rebootWith("n2", func() { kill(s, "n1"); s.on("n2", "rm /root/hold") })
-		const giveQuorum = "systemctl start corosync && pvecm expected 1"
+		const giveQuorum = "systemctl start corosync && corosync-quorumtool -e 1"
 		s.mentions(r, "this node holds the majority of votes but is unreachable", giveQuorum)
 		s.mentions(s.ctl("-H", "n2", "--yes", "op", "resume"), giveQuorum)
 		s.on("n2", giveQuorum)

@@ -245,7 +245,8 @@ func TestNodeQuorumDevice(t *testing.T) {
 
 	power(false, "n2")(s)
 	s.seesMembers("n1", 1)
-	s.must(cli.ExitOK, "qdevice", "remove")
+	s.must(cli.ExitFailed, "qdevice", "remove")
+	s.must(cli.ExitOK, "qdevice", "remove", "--accept", "second-quorum:n2")
 	s.withoutDevice("n1")
 	watchers[0].unbroken(t)
 }

@@ -37,8 +37,8 @@ func TestNodeAddAndRemoveBesideADeadNode(t *testing.T) {
 	s.change(two, "delnode", "n4", "--connect-timeout", "2s")
 	s.countsVotes(2, 3, two...)
 
-	s.change([]string{"n1"}, "delnode", "n2", "--connect-timeout", "2s") // two_node comes with the reload that takes its vote
-	s.countsVotes(1, 2, "n1")
+	s.must(cli.ExitFailed, "delnode", "n2", "--connect-timeout", "2s") // without fencing, n1 gets no two_node to do without n3
+	s.countsVotes(2, 3, two...)
 }
 
 // A node that is still in the CIB would be fenced when Pacemaker starts.

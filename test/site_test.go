@@ -142,8 +142,22 @@ func (s *site) create() []string { return s.createOf(s.names()...) }
 
 // createOf is create for some of the nodes. The token timeout is the shortest that
 // doctor finds nothing wrong with: links come up, and lost nodes are missed, in a
-// third of the time.
+// third of the time. Two nodes get two_node, as most existing pairs have it, except on Proxmox VE.
 func (s *site) createOf(nodes ...string) []string {
+	args := s.createByDefault(nodes...)
+	if len(nodes) == 2 && !s.isPVE() {
+		args = append(args, "--two-node", "yes")
+	}
+	return args
+}
+
+func (s *site) isPVE() bool {
+	_, err := s.Nodes()[0].ReadFile("/usr/bin/pvecm")
+	return err == nil
+}
+
+// createByDefault is createOf, but leaves the choice of two_node to clusterctl.
+func (s *site) createByDefault(nodes ...string) []string {
 	args := append(append([]string{"create", "prod"}, nodes...), "--token", "1000")
 	for link := range s.Links() {
 		args = append(args, "--link", s.Net(link).String())

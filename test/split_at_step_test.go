@@ -28,8 +28,6 @@ type splitCase struct {
 
 	// The split gives both sides quorum even without the command.
 	isSplitBrainAnyway bool
-	// The command sets two_node, as its warning says. So it can end with two quorums, but must then report them.
-	setsTwoNode bool
 }
 
 const withoutTwoNode = "conf unset quorum.two_node"
@@ -41,7 +39,10 @@ var (
 	addToPlainPair = splitCase{
 		name: "add to a pair", nodes: 3, members: 2, setUp: []string{withoutTwoNode}, command: "add $3", cutOff: "$2",
 	}
+	delnodeFromThree = splitCase{name: "delnode from three", nodes: 3, members: 3, command: "delnode $3", cutOff: "$1"}
+
 	splitCases = []splitCase{
+		delnodeFromThree,
 		delnodeFromPlainPair,
 		addToPlainPair,
 		{name: "delnode with two_node", nodes: 2, members: 2, command: "delnode $2", cutOff: "$2", isSplitBrainAnyway: true},
@@ -49,13 +50,13 @@ var (
 		{name: "votes", nodes: 3, members: 3, command: "conf set nodelist.node[$1].quorum_votes 3", cutOff: "$1"},
 		{
 			name: "qdevice remove", nodes: 2, members: 2, setUp: []string{"qdevice add q1"}, command: "qdevice remove", cutOff: "$2",
-			hasArbiter: true, setsTwoNode: true,
+			hasArbiter: true,
 		},
 	}
 )
 
 // The network splits at each step of the commands that change votes, while SSH still reaches all nodes. No run has a
-// second quorum that the split alone would not have caused, unless the admin has asked for two_node.
+// second quorum that the split alone would not have caused.
 //
 //suite:containers 900s
 func TestNodeSplitAtEachStep(t *testing.T) {
@@ -94,6 +95,15 @@ func TestNodeSplitDuringDelnodeFromAPair(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 1})
 	delnodeFromPlainPair.splitAt(s, "reload-1", true)
+}
+
+// The reload that takes the vote of n3 reaches only n1. If it also enabled two_node, n1 would have quorum, and so would n2 and n3.
+//
+//suite:containers 90s
+func TestNodeTheReloadOfADelnodeReachesOneNode(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 3, Links: 1})
+	delnodeFromThree.splitAt(s, "reload-1", false)
 }
 
 func (c splitCase) splitAtEachStep(s *site) {
@@ -184,13 +194,12 @@ func (c splitCase) splitAt(s *site, step string, isNoticed bool) {
 	quorate := s.awaitSplit(side)
 	meanwhile := watch.secondQuorums()
 	s.t.Logf("exit code %d; quorum on %v; second quorums meanwhile: %v", run.cmd.ProcessState.ExitCode(), quorate, meanwhile)
-	if len(meanwhile) > 0 && !c.isSplitBrainAnyway && !c.setsTwoNode {
+	if len(meanwhile) > 0 && !c.isSplitBrainAnyway {
 		s.t.Errorf("both sides had quorum for a while\nclusterctl said:\n%s", &run.errs)
 	}
 
 	others := lists.Without(quorate, side)
-	isAsRequested := c.setsTwoNode && strings.Contains(run.errs.String(), "each have quorum")
-	if hasTwoQuorums := len(others) > 0 && len(others) < len(quorate); hasTwoQuorums && !c.isSplitBrainAnyway && !isAsRequested {
+	if hasTwoQuorums := len(others) > 0 && len(others) < len(quorate); hasTwoQuorums && !c.isSplitBrainAnyway {
 		s.t.Errorf("both sides have quorum: %v\nclusterctl said:\n%s", s.readEach("corosync-quorumtool -s; true"), &run.errs)
 	}
 }

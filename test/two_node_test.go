@@ -37,7 +37,7 @@ func TestNodeTwoNodesBesideDisklessSBD(t *testing.T) {
 	hasTieBreaker := func() bool { return slices.Contains(s.membersOf("n1").Flags, "AutoTieBreaker") }
 	s.must(cli.ExitOK, s.create()...)
 	s.onEach(enableSBD + "; echo SBD_DEVICE=/dev/sdb >>/etc/default/sbd")
-	says(cli.ExitOK, "two_node: 1", "delnode", "n3", "--dry-run")
+	says(cli.ExitOK, "whenever either node is offline", "delnode", "n3", "--dry-run")
 	s.onEach(enableSBD)
 	says(cli.ExitFailed, "qdevice add HOST --force", "delnode", "n3")
 	s.must(cli.ExitOK, "qdevice", "add", "q1", "--force")
@@ -52,7 +52,7 @@ func TestNodeTwoNodesBesideDisklessSBD(t *testing.T) {
 	if len(u.Asked) != 1 || !strings.Contains(s.conf("n1"), "device") {
 		t.Fatalf("--host-gone did not wait for a yes:\n%s", screen)
 	}
-	removal := s.must(cli.ExitOK, "qdevice", "remove", "--host-gone")
+	removal := s.must(cli.ExitOK, "qdevice", "remove", "--host-gone", "--accept", "second-quorum:n2")
 	if !strings.Contains(removal.err, "conf unset quorum.two_node") || strings.Contains(removal.err, "delnode --offline") {
 		t.Errorf("want advice for the return of n2, which is only stopped: %v", removal)
 	}

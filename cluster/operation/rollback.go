@@ -356,7 +356,7 @@ func (rb *rollback) awaitEffect(ctx context.Context, act node.Act) error {
 		}
 
 		want := rb.remainingWant(*act.Want, seen)
-		err := rb.run.await(ctx, want)
+		err := rb.run.await(ctx, want, rb.run.watchedDuring(act)...)
 		if err != nil && want.Quorate && rb.run.IsReopened() && rb.lacksOnlyQuorum(ctx, want) {
 			// Quorum may return only with a later act. Each act has its own guards, and the verification reports a lasting loss.
 			rb.noQuorum = true

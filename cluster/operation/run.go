@@ -178,7 +178,7 @@ func (r *run) awaitWant(ctx context.Context, step node.Step) error {
 		return r.awaitMost(ctx, *want)
 	}
 
-	answers, err := r.awaitMembers(ctx, *want)
+	answers, err := r.awaitMembers(ctx, *want, r.watchedDuring(step.Do))
 	if err != nil {
 		return err
 	}

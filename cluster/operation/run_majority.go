@@ -70,7 +70,7 @@ func (s shift) howToContinue(verb string) howto.Remedy {
 	return howto.Join(
 		howto.Step(fmt.Sprintf("Bring %s back online, then run", s.holder), howto.Tool("op", verb)),
 		howto.OrIf(fmt.Sprintf("If %s has failed permanently, make sure that it stays powered off, then run this on %s", s.holder, s.other),
-			howto.On(s.other, fmt.Sprintf("systemctl start corosync && pvecm expected %d", s.Votes))),
+			howto.On(s.other, fmt.Sprintf("systemctl start corosync && corosync-quorumtool -e %d", s.Votes))),
 		howto.Step("After that, roll back the operation", howto.Tool("op", "undo")))
 }
 
@@ -101,7 +101,7 @@ func (r *run) explainLostMajority(ctx context.Context, failed int, cause error) 
 		lost = lost.With(howto.Join(
 			howto.Step(fmt.Sprintf("Bring %s back online, then run", s.other), howto.Tool("op", "resume")),
 			howto.Or(fmt.Sprintf("Alternatively, make sure that %s is powered off and stays off. Only then, run this on %s", s.other, s.holder),
-				howto.On(s.holder, fmt.Sprintf("pvecm expected %d", s.Votes)))))
+				howto.On(s.holder, fmt.Sprintf("corosync-quorumtool -e %d", s.Votes)))))
 	case seen.IsRunning(s.holder) || seen.HasQuorum(s.other):
 		return cause
 	case seen.IsStopped(s.holder):

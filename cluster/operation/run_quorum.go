@@ -244,19 +244,44 @@ func (f forecast) lossRefusal(name string, left quorum.Tally) error {
 
 // withSplitBrain puts a split brain before the cause of a failure.
 func (r *run) withSplitBrain(ctx context.Context, cause error) error {
+	if problem.ProblemsOf(cause).HasCode(problem.CodeSplitBrain, "") {
+		return cause
+	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
+	if err := r.checkOneQuorum(ctx, r.Names()); err != nil {
+		return node.JoinErrors(err, cause)
+	}
+	return cause
+}
 
-	seen := r.AskNodes(ctx, lists.Filter(r.Names(), func(name string) bool { return r.Connection(name) != nil }))
+// checkOneQuorum returns an error if the nodes have quorum in several partitions.
+func (r *run) checkOneQuorum(ctx context.Context, names []string) error {
+	seen := r.AskNodes(ctx, lists.Filter(names, func(name string) bool { return r.Connection(name) != nil }))
 	var sides []string
 	for _, names := range forecastOf(r.Entry.Plan, node.Act{}, seen, nil).QuoratePartitions() {
 		sides = append(sides, text.PlusList(names))
 	}
 	if len(sides) < 2 {
-		return cause
+		return nil
 	}
 
-	found := problem.NewWith(problem.Error, problem.CodeSplitBrain, "", howto.Step("To see how to end it, run", howto.Tool("status")),
-		"split brain: %s each have quorum", problem.AndList(sides))
-	return node.JoinErrors(problem.Problems{found}, cause)
+	return problem.Problems{problem.NewWith(problem.Error, problem.CodeSplitBrain, "",
+		howto.Step("To see how to end it, run", howto.Tool("status")), "split brain: %s each have quorum", problem.AndList(sides))}
+}
+
+// watchedDuring returns the members among which a split brain ends the wait for an act. A node that the act starts may have
+// quorum alone until it has joined. And a plan that was made during a split brain waits for the sides to merge.
+func (r *run) watchedDuring(act node.Act) []string {
+	seen := r.Entry.Plan.Seen
+	names := node.MemberNames(act.Want.Members)
+	quorate := lists.Filter(names, func(name string) bool { return seen[name].Quorate && seen[name].Conf == seen[names[0]].Conf })
+	if slices.ContainsFunc(quorate, func(name string) bool { return !slices.Equal(seen[name].Members, seen[quorate[0]].Members) }) {
+		return nil
+	}
+	if op.HasEffect(act.Ops, op.BeginsCorosync, op.RestartsCorosync) || op.Means(op.Reboots, act.Ops...) {
+		return lists.Without(quorate, act.Nodes)
+	}
+	return quorate
 }

@@ -37,19 +37,19 @@ const (
 
 // await waits until every member of w that takes part sees the state that w
 // describes. If the deadline passes, the error says what is missing on which
-// member.
-func (r *run) await(ctx context.Context, w node.Want) error {
-	_, err := r.awaitMembers(ctx, w)
+// member. A split brain among the watched nodes ends the wait.
+func (r *run) await(ctx context.Context, w node.Want, watched ...string) error {
+	_, err := r.awaitMembers(ctx, w, watched)
 	return err
 }
 
 // awaitMembers is like await, and also returns what each member then reported about
 // quorum, by name. The deadline of w is enough for corosync's usual timeouts.
 // Members that run with longer timeouts get more time: see Runtime.MoreTime.
-func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.Runtime, error) {
+func (r *run) awaitMembers(ctx context.Context, w node.Want, watched []string) (map[string]*node.Runtime, error) {
 	names := r.Names()
 	a := &awaiting{run: r, Want: w, began: time.Now(), answers: map[string]*node.Runtime{}, unseen: map[string]condition{}}
-	a.stoppedAt = map[string]time.Time{}
+	a.stoppedAt, a.watched = map[string]time.Time{}, watched
 	left := lists.Filter(w.Members, func(m node.Member) bool {
 		return slices.Contains(names, m.Name) // the others were already offline before the operation
 	})
@@ -97,6 +97,12 @@ func (a *awaiting) pollUntilReady(ctx context.Context, left []node.Member, limit
 		left = slices.DeleteFunc(left, a.seesAll)
 		if len(left) == 0 {
 			return nil, nil
+		}
+
+		if isSlow := interval > pollAll; isSlow && len(a.watched) > 1 {
+			if err := a.checkOneQuorum(ctx, a.watched); err != nil {
+				return left, err
+			}
 		}
 
 		// Poll one of them.
@@ -152,6 +158,7 @@ type awaiting struct {
 	*run
 	node.Want
 	began     time.Time
+	watched   []string      // the members among which a split brain ends the wait
 	pollPause time.Duration // before the next poll of a single member
 
 	mu      sync.Mutex

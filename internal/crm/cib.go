@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // CIB is Pacemaker's configuration as XML. Its edits leave all other bytes as they are.
@@ -75,6 +76,14 @@ func (c *CIB) Version() []int {
 	admin, _ := strconv.Atoi(c.elements[0].attribute("admin_epoch")) // 0 by default
 	epoch, _ := strconv.Atoi(c.elements[0].attribute("epoch"))
 	return []int{admin, epoch}
+}
+
+// EnablesFencing reports whether fencing is enabled, as it is by default.
+func (c *CIB) EnablesFencing() bool {
+	return !slices.ContainsFunc(c.elements, func(e cibElement) bool {
+		isSwitch := e.path == propertyPath && slices.Contains([]string{"stonith-enabled", "fencing-enabled"}, e.attribute("name"))
+		return isSwitch && !slices.Contains([]string{"true", "on", "yes", "y", "1"}, strings.ToLower(e.attribute("value")))
+	})
 }
 
 // splice replaces the bytes from start to end by text.

@@ -98,7 +98,11 @@ func Running(t *testing.T, m, n int, edit func(*corosyncconf.File) error) *World
 	for i := 1; i <= m; i++ {
 		facts = append(facts, Machine(i))
 	}
-	conf := NewConf(t, PlanOf(t, Request(names[:m]...), facts))
+	request := Request(names[:m]...)
+	if m == 2 {
+		request.TwoNode = "yes"
+	}
+	conf := NewConf(t, PlanOf(t, request, facts))
 	if edit != nil {
 		if err := edit(conf); err != nil {
 			t.Fatal(err)
@@ -206,7 +210,7 @@ func (w *World) SettledOn(t *testing.T, names ...string) {
 	if diff := cmp.Diff(names, listed); diff != "" {
 		t.Errorf("nodelist (-want +got):\n%s", diff)
 	}
-	if conf.Quorum.TwoNode != (len(names) == 2) {
+	if conf.Quorum.TwoNode && len(names) != 2 {
 		t.Errorf("two_node is %v with %d nodes", conf.Quorum.TwoNode, len(names))
 	}
 	if !strings.Contains(first.File(cluster.ConfPath), "# The nodes of rack 7.\nnodelist {") {

@@ -47,27 +47,45 @@ func IsFragile(members []node.ID, before, during, after []votequorum.State) bool
 	})
 }
 
-// HasDisjointQuorums reports whether some members have quorum by themselves only before a change, and the others only after it.
-// If the network splits between them just as the change is sent, it reaches one side, and both can have quorum.
-func HasDisjointQuorums(members []node.ID, before, after []votequorum.State) bool {
-	prevails := func(states []votequorum.State, side []node.ID) bool {
-		split := votequorum.Then(states, func(s votequorum.State) []votequorum.State { return s.Join(side...) })
-		return slices.ContainsFunc(split, func(s votequorum.State) bool { return s.HasQuorum(side) })
-	}
-	changesHands := func(from, to []node.ID) bool {
-		return prevails(before, from) && prevails(after, to) && !prevails(before, to) && !prevails(after, from)
-	}
+// HasDisjointQuorums reports whether a reload gives a second quorum if the network splits just as it is sent, so that it reaches
+// only one side. The members have their new files in the installed states. A split that gives two quorums by itself does not count.
+func HasDisjointQuorums(members []node.ID, installed []votequorum.State) bool {
+	reloaded := installed[0].Reload(members[0], false)
+	sides := typicalSides(typicalMembers(slices.Concat(installed, reloaded), members), members)
+	sides = append(sides, likelyWinners(members, installed[0], reloaded[0])...)
 
-	// The likeliest side is the smallest new majority of those who gain most.
-	gain := func(id node.ID) int { return after[0].VotesOf(id) - before[0].VotesOf(id) }
-	winners := slices.SortedStableFunc(slices.Values(members), func(a, b node.ID) int { return cmp.Compare(gain(b), gain(a)) })
-	winners = winners[:sort.Search(len(winners), func(count int) bool { return prevails(after, winners[:count]) })]
-
-	typical := typicalMembers(slices.Concat(before, after), members)
-	return slices.ContainsFunc(append(typicalSides(typical, members), winners), func(side []node.ID) bool {
+	isHarmful := func(side []node.ID) bool {
+		split := votequorum.Then(installed, func(s votequorum.State) []votequorum.State { return s.Join(side...) })
+		partlyReloaded := votequorum.Then(split, func(s votequorum.State) []votequorum.State { return s.Reload(side[0], false) })
+		return slices.ContainsFunc(partlyReloaded, votequorum.State.HasTwoQuorums) && !slices.ContainsFunc(split, votequorum.State.HasTwoQuorums)
+	}
+	return slices.ContainsFunc(sides, func(side []node.ID) bool {
 		rest := lists.Without(members, side)
-		return changesHands(side, rest) || changesHands(rest, side)
+		return len(side) > 0 && len(rest) > 0 && (isHarmful(side) || isHarmful(rest))
 	})
+}
+
+// likelyWinners returns the smallest sides that have quorum after a change, and consist of the members who gain most by it.
+// They leave the most votes to the other side. The arbiter may vote for either side, and a tie breaker may be on either.
+func likelyWinners(members []node.ID, before, after votequorum.State) [][]node.ID {
+	gain := func(id node.ID) int { return after.VotesOf(id) - before.VotesOf(id) }
+	backward := slices.Clone(members)
+	slices.Reverse(backward)
+
+	var sides [][]node.ID
+	for _, order := range [][]node.ID{members, backward} {
+		order = slices.SortedStableFunc(slices.Values(order), func(a, b node.ID) int { return cmp.Compare(gain(b), gain(a)) })
+		lacksQuorum := func(count int) func(votequorum.State) bool {
+			return func(s votequorum.State) bool { return !s.HasQuorum(order[:count]) }
+		}
+		mayWin := sort.Search(len(order), func(count int) bool {
+			split := after.Join(order[:count]...)
+			return len(lists.Filter(split, lacksQuorum(count))) < len(split)
+		})
+		mustWin := sort.Search(len(order), func(count int) bool { return !slices.ContainsFunc(after.Join(order[:count]...), lacksQuorum(count)) })
+		sides = append(sides, order[:mayWin], order[:mustWin])
+	}
+	return sides
 }
 
 // typicalSides returns the groups of members that are split off in a trial.

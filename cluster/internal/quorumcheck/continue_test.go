@@ -57,13 +57,18 @@ func TestALargeChangeOfVotesHasDisjointQuorums(t *testing.T) {
 		{"1 1 1 1 1 1 1 1 1", "1 1 1 1 1 1 1 1 3", true},
 		{"1 1 1 1 1 1 1 1 3", "1 1 1 1 1 1 1 1 1", true},
 		{"1 1 with " + twoNode, "1 0 with " + twoNode, false}, // a split gives both quorum without the change
-		{"2 1", "1 1 with " + twoNode, false},                 // or after it
+		{"1 1", "1 1 with " + twoNode, false},
+		{"1 1 1", "1 1 0", false},
+		{"1 1 1", "1 1 0 with " + twoNode, true},
+		{"1 1 1 0 0", "1 1 1 1 1", true},
+		{"1 1 1 1 0 0", "1 1 1 1 1 1", false},
+		{"1 1 1 1 1 1 1 1 1", "1 1 1 1 1 1 1 0 0", true},
 	} {
 		names := span(1, len(parse(t, confText(c.from)).Config().Nodes))
 		cluster := observe(t, c.from, names)
-		change := acts{put(names, c.to), reload("n1")}
-		before, after := []votequorum.State{cluster.State}, cluster.After(planFor(change), change...)
-		if got := quorumcheck.HasDisjointQuorums(cluster.IDsOf(strings.Fields(names)), before, after); got != c.want {
+		change := acts{put(names, c.to)}
+		installed := cluster.After(planFor(change), change...)
+		if got := quorumcheck.HasDisjointQuorums(cluster.IDsOf(strings.Fields(names)), installed); got != c.want {
 			t.Errorf("from %q to %q: got %t, want %t", c.from, c.to, got, c.want)
 		}
 	}

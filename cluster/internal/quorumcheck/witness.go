@@ -2,7 +2,7 @@
 // by which act, and under which assumptions. Planners ask it for a safe order, package splitbrain puts its witnesses into
 // words, and the executor asks it again before each act. It is pure.
 //
-// It does not cover the seconds before corosync notices a split, nor what fencing makes of a witness.
+// Only HasDisjointQuorums covers the seconds before corosync notices a split. Nothing here covers what fencing makes of a witness.
 package quorumcheck
 
 import (

@@ -11,7 +11,7 @@ import (
 	"clusterctl/internal/op"
 )
 
-// pairScenarios have two nodes of Proxmox VE without a quorum device.
+// pairScenarios have two nodes with neither two_node nor a quorum device.
 func pairScenarios() []Scenario {
 	pair := func(name string, command Command, guests *haSetup) Scenario {
 		return Scenario{Name: "pve-pair-" + name, Machines: 2, Members: 2, PVE: true, Plan: command, guests: guests, isPair: true}
@@ -29,6 +29,8 @@ func pairScenarios() []Scenario {
 		pair("guests-upgrade", upgradeNodes("always", "n2"), &haSetup{guestsOn: "n1 n2"}),
 		unequal("restart", Restart()),
 		unequal("reboot", rebootAll()),
+		{Name: "pair-restart", Machines: 2, Members: 2, Plan: Restart(), isPair: true},
+		{Name: "pair-conf-set-rolling", Machines: 2, Members: 2, Plan: ConfSet("totem", "link_mode", "active"), isPair: true},
 	}
 }
 

@@ -254,8 +254,11 @@ func foundingConf(ms []*Machine, sc Scenario) (string, error) {
 	if sc.OneLink {
 		spec.Links = spec.Links[:1]
 	}
-	if len(sc.Quorum) > 0 {
+	switch {
+	case len(sc.Quorum) > 0:
 		spec.TwoNode = "no"
+	case len(ms) == 2 && !sc.PVE && !sc.isPair:
+		spec.TwoNode = "yes"
 	}
 	p, err := cluster.PlanCreate(spec, facts, clusterKey)
 	if err != nil {

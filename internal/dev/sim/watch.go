@@ -214,6 +214,10 @@ func (w *World) updateEntitled() {
 		// ffsplit also counts nodes that have not joined yet, and one of two nodes has to give up its majority for its restart.
 		if w.watch.losses > 1 || steps[0].Quorum.Device != nil || w.watch.isPair {
 			steps = append(slices.Clone(steps), w.watch.between...)
+		} else {
+			// Three voters cannot become one, or two with two_node, without a step in which both of two are needed. Any step
+			// that let either continue alone would give a second quorum if its reload reached only that node.
+			steps = slices.Concat(steps, lists.Filter(w.watch.between, func(c *config) bool { return c.needsBothOfTwo() && w.passesThroughPair() }))
 		}
 		for _, c := range steps {
 			if !w.givesQuorum(c, side) {
@@ -225,6 +229,19 @@ func (w *World) updateEntitled() {
 			}
 		}
 	}
+}
+
+// passesThroughPair reports whether the operation begins or ends with more than two voters, and has at most two at its other end.
+func (w *World) passesThroughPair() bool {
+	isSmall := func(c *config) bool { return c.voters() <= 2 }
+	small := len(lists.Filter(w.watch.ends, isSmall))
+	return small > 0 && small < len(w.watch.ends)
+}
+
+func (c *config) needsBothOfTwo() bool { return c.voters() == 2 && !c.Quorum.TwoNode }
+
+func (c *config) voters() int {
+	return len(lists.Filter(c.Nodes, func(n corosyncconf.Node) bool { return n.Votes > 0 }))
 }
 
 // givesQuorum reports whether the machines of one side that had no fault would be quorate

@@ -72,7 +72,7 @@ func TestDelnodeSaysWhenNoFailureIsSurvivedAnyMore(t *testing.T) {
 		nodes  int
 		dead   string
 		isSaid bool
-	}{{2, "", true}, {3, "", false}, {4, "", false}, {5, "n5", true}, {6, "n6", false}} {
+	}{{2, "", true}, {3, "", true}, {4, "", false}, {5, "n5", true}, {6, "n6", false}} {
 		s := newSite(t, tt.nodes)
 		if tt.dead != "" {
 			s.Lose(tt.dead)

@@ -120,7 +120,7 @@ func withoutWhatDelnodeAvoids(reasons problem.Problems) problem.Problems {
 	})
 }
 
-// A restart of corosync leaves the guests running, and a turn on two nodes of Proxmox VE shifts the majority first.
+// A restart of corosync leaves the guests running, and a turn on a pair shifts the majority first.
 func withoutWhatATurnAvoids(reasons problem.Problems, command string, isPair bool) problem.Problems {
 	return lists.Filter(reasons, func(p problem.Problem) bool {
 		return (p.Code != problem.CodeQuorum || !isPair) && (p.Code != problem.CodeGuests || command != "restart")
@@ -143,13 +143,14 @@ func TestEveryCommandObeysOKToStop(t *testing.T) {
 		seen[map[bool]string{true: "yes", false: "no"}[len(reasons) == 0]]++
 
 		isPVE := s.Facts()[0].PVE != nil
-		isPair := isPVE && len(s.Machines()) == 2 && len(running) == 2
+		rules := s.Facts()[0].Conf.File.Config().Quorum
+		isPair := len(s.Machines()) == 2 && len(running) == 2 && !rules.TwoNode && !rules.WaitForAll && !rules.AutoTieBreaker
 		for _, command := range stoppingCommands {
 			binding := reasons
 			if command == "delnode" {
 				binding = withoutWhatDelnodeAvoids(reasons)
 			}
-			if isPVE && (command == "restart" || command == "reboot") {
+			if (isPVE || isPair) && (command == "restart" || command == "reboot") {
 				binding = withoutWhatATurnAvoids(reasons, command, isPair)
 			}
 			p, err := s.plan(t, command, name, asUsual)

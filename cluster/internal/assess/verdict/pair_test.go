@@ -22,7 +22,7 @@ func TestOKToStopPointsToTheRebootOfOneOfTwoNodes(t *testing.T) {
 }
 
 func TestNobodyIsToldToBringBackNodesThatRun(t *testing.T) {
-	_, err := newSite(t, 2, "quorum.two_node=").plan(t, "restart", "n2", asUsual)
+	_, err := newSite(t, 2, "quorum.two_node=", "quorum.wait_for_all=1").plan(t, "restart", "n2", asUsual)
 	mentions(t, "restart", err, "would lose quorum", "qdevice add")
 	if err != nil && strings.Contains(err.Error(), "offline") {
 		t.Error(err)

@@ -184,9 +184,8 @@ func (a *adding) listNewNodes() error {
 
 // listInBatches plans that nodes which are not in the nodelist join, as many at a time as quorum allows.
 func (a *adding) listInBatches(toList []corosyncconf.Node) error {
-	equalVotes := view.NeedsEqualVotes(a.v.Conf.Config())
-
 	for rest := toList; len(rest) > 0; {
+		equalVotes := view.NeedsEqualVotes(a.v.Conf.Config()) || a.startsWithVote(rest[0])
 		size := a.nextBatchSize(rest, equalVotes)
 		if err := a.planBatch(rest[:size], equalVotes); err != nil {
 			return err
@@ -199,7 +198,7 @@ func (a *adding) listInBatches(toList []corosyncconf.Node) error {
 // nextBatchSize returns how many of the nodes join together.
 func (a *adding) nextBatchSize(nodes []corosyncconf.Node, equalVotes bool) int {
 	switch {
-	case a.v.HasDevice():
+	case a.v.HasDevice(), breaksTiesOfMany(a.roll.conf.Config()):
 		return 1
 	case equalVotes:
 		return max(1, largestBatch(len(nodes), func(count int) bool {
@@ -226,9 +225,9 @@ func (a *adding) planBatch(nodes []corosyncconf.Node, equalVotes bool) error {
 	}
 
 	for rest := nodes; hasVotes(rest); {
-		count := max(1, largestBatch(len(rest), func(count int) bool {
+		count := max(1, largestBatch(min(len(rest), maxVoteBatch), func(count int) bool {
 			voting, err := a.withVotes(rest[:count])
-			return err == nil && a.roll.keepsQuorumAtOnce(voting)
+			return err == nil && a.roll.keepsQuorumAtOnce(voting) && !a.roll.movesMajority(voting)
 		}))
 		if err := a.planVotes(rest[:count]); err != nil {
 			return err

@@ -458,7 +458,10 @@ func TestDeleteBesideDeadNodesNeedsQuorumAfterwards(t *testing.T) {
 	t.Run("one of two is enough with two_node", func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
 		w.Lose("n3")
-		p, err := dryrun.Delete(n2, w.View(t))
+		if _, err := dryrun.Delete(n2, w.View(t)); !cluster.ProblemsOf(err).HasCode(cluster.CodeQuorum, "") {
+			t.Errorf("without fencing: got %v", err)
+		}
+		p, err := dryrun.Delete(n2, fencedHosts.on(w.View(t), "n2"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -33,6 +33,15 @@ func (a *adding) howToAfford(n corosyncconf.Node) howto.Remedy {
 	return howto.Join(remedy, a.roll.howToRemoveDeadFirst())
 }
 
+// startsWithVote reports whether a node gets its vote before it starts, because of auto_tie_breaker. If it were running, it
+// could win a tie by the new votes against a side that has the majority of the old ones.
+func (a *adding) startsWithVote(n corosyncconf.Node) bool {
+	conf := a.roll.conf.Config()
+	tally := a.roll.plannedTally()
+	keepsMajority := 2*tally.Votes > tally.Expected+n.Votes
+	return breaksTiesOfMany(conf) && !canTie(conf) && n.Votes == 1 && keepsMajority
+}
+
 // planVotes plans the reload that gives new members their votes. A node with many votes may get them in several.
 func (a *adding) planVotes(nodes []corosyncconf.Node) error {
 	if !hasVotes(nodes) {
@@ -104,16 +113,23 @@ func (a *adding) settleVotes(f *corosyncconf.File, nodes []corosyncconf.Node, be
 		f.Root().Section("quorum").Section("device").Unset("votes")
 	}
 
-	wasPairOrSingle := before.Quorum.TwoNode || view.CountVoters(before) == 1
-	hasTieBreaker := before.Quorum.AutoTieBreaker || before.Quorum.Device != nil
-	needsTwoNode := view.CountVoters(f.Config()) == 2 && wasPairOrSingle && !hasTieBreaker
-	if endsWithoutIt := len(a.roll.joining) == 1 && !before.Quorum.TwoNode && a.v.IsPVE(); endsWithoutIt {
-		needsTwoNode = false // a split would give both nodes quorum; chooseOrder gives the vote at runtime instead
-	}
+	needsTwoNode := a.needsTwoNode(before, f.Config())
 	if needsTwoNode != before.Quorum.TwoNode {
 		return f.SetTwoNode(needsTwoNode)
 	}
 	return nil
+}
+
+// needsTwoNode reports whether the configuration in which new nodes have their votes has two_node. Without it, chooseOrder
+// gives a second voter its vote at runtime.
+func (a *adding) needsTwoNode(before, after corosyncconf.Config) bool {
+	if view.CountVoters(after) != 2 || !lacksTieBreaker(after) {
+		return false
+	}
+
+	hadTwoNode := a.v.Conf.Config().Quorum.TwoNode   // a reinstalled node may have left the nodelist since
+	isListedWithVote := view.NeedsEqualVotes(before) // the first node then needs it until the second has started
+	return before.Quorum.TwoNode || view.CountVoters(before) == 1 && (hadTwoNode || isListedWithVote || a.roll.setupAfter(after).allowsTwoNode())
 }
 
 // setVotes gives a listed node its votes. One vote is the default and is not

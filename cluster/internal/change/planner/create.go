@@ -100,7 +100,7 @@ func beginCreate(s CreateSpec, facts []*node.Facts) (founding, error) {
 	}
 
 	pve.CheckFirstToken(&ps, conf, facts)
-	checkFoundingVotes(&ps, facts, conf.Config())
+	s.checkFoundingVotes(&ps, facts, conf.Config())
 	if err := ps.Err(); err != nil {
 		return founding{}, err
 	}

@@ -38,8 +38,8 @@ func (s CreateSpec) writeConf(nodes []corosyncconf.Node, facts []*node.Facts) (*
 
 	q := f.Root().AddSection("quorum")
 	w.set(q, "provider", "corosync_votequorum")
-	switch setup := setupOf(facts); {
-	case s.TwoNode == "yes", s.TwoNode == "auto" && len(nodes) == 2 && !setup.avoidsTwoNode():
+	switch setup := s.founderSetup(facts); {
+	case s.TwoNode == "yes", s.TwoNode == "auto" && len(nodes) == 2 && setup.allowsTwoNode():
 		w.set(q, "two_node", "1")
 	case setup.wantsTieBreaker(f.Config()):
 		w.set(q, "auto_tie_breaker", "1")

@@ -142,12 +142,19 @@ func TestMulticastIsWarnedOf(t *testing.T) {
 	}
 }
 
-func TestCreateSetsTwoNodeForTwoNodesOnly(t *testing.T) {
+func TestCreateSetsTwoNodeForTwoNodesWithPacemakerOnly(t *testing.T) {
 	for n := 1; n <= 4; n++ {
 		var names []string
 		var facts []*cluster.Facts
 		for i := 1; i <= n; i++ {
 			names, facts = append(names, fmt.Sprintf("n%d", i)), append(facts, clustertest.Machine(i))
+		}
+		if clustertest.NewConf(t, clustertest.PlanOf(t, clustertest.Request(names...), facts)).Config().Quorum.TwoNode {
+			t.Errorf("%d nodes without Pacemaker get two_node", n)
+		}
+
+		for _, f := range facts {
+			f.Units["pacemaker"] = stoppedUnit
 		}
 		conf := clustertest.NewConf(t, clustertest.PlanOf(t, clustertest.Request(names...), facts)).Config()
 		if conf.Quorum.TwoNode != (n == 2) {
@@ -163,6 +170,9 @@ func TestCreateSetsTwoNodeForTwoNodesOnly(t *testing.T) {
 
 func TestCreateWritesAFileWithoutFindings(t *testing.T) {
 	facts := append(clustertest.ThreeMachines(), clustertest.Machine(4))
+	for _, f := range facts {
+		f.Units["pacemaker"] = stoppedUnit // a pair without fencing survives no failure, which is a finding
+	}
 	names := []string{"n1", "n2", "n3", "n4"}
 	for n := range len(names) {
 		conf := clustertest.NewConf(t, clustertest.PlanOf(t, clustertest.Request(names[:n+1]...), facts[:n+1]))

@@ -250,7 +250,7 @@ func (d *deleting) nextBatchSize(nodes []*view.Node) (int, error) {
 	if size > 1 && view.CountVoters(d.finalConf()) <= 2 {
 		size--
 	}
-	if d.v.HasDevice() {
+	if d.v.HasDevice() || breaksTiesOfMany(d.roll.conf.Config()) {
 		size = 1
 	}
 	if !view.NeedsEqualVotes(d.v.Conf.Config()) {
@@ -442,7 +442,7 @@ func (r *rollout) unlist(f *corosyncconf.File, nodes []*view.Node) error {
 	var err error
 	now := f.Config()
 	switch n := view.CountVoters(now); {
-	case n == 2 && len(voting) > 0:
+	case n == 2 && view.CountVoters(r.view.Conf.Config()) > 2:
 		err = r.setTwoNodeIfWanted(f)
 	case n != 2 && now.Quorum.TwoNode:
 		err = f.SetTwoNode(false)

@@ -23,14 +23,27 @@ func (d *deleting) isVotingPair() bool {
 
 // takeVotes plans that the leaving nodes lose their votes, as many at a time as a reload can take.
 func (d *deleting) takeVotes(nodes []*view.Node) error {
+	if d.stopsWithVotes(nodes) {
+		return nil
+	}
 	for rest := lists.Filter(nodes, func(n *view.Node) bool { return n.Conf.Votes > 0 }); len(rest) > 0; {
-		count := max(1, largestBatch(len(rest), func(count int) bool { return d.canSpareVotes(rest[:count]) }))
+		count := max(1, largestBatch(min(len(rest), maxVoteBatch), func(count int) bool {
+			voteless, err := d.withoutVotes(rest[:count])
+			return err == nil && d.canSpareVotes(rest[:count]) && !d.roll.movesMajority(voteless)
+		}))
 		if err := d.planVoteRemoval(rest[:count]); err != nil {
 			return err
 		}
 		rest = rest[count:]
 	}
 	return nil
+}
+
+// stopsWithVotes reports whether nodes keep their votes until they have stopped, because of auto_tie_breaker. While they
+// run, they could win a tie by the old votes against a side that has the majority of the new ones.
+func (d *deleting) stopsWithVotes(nodes []*view.Node) bool {
+	conf := d.roll.conf.Config()
+	return breaksTiesOfMany(conf) && canTie(conf) && d.canSpareVotes(nodes)
 }
 
 // canSpareVotes reports whether the other members have a majority by the present expected votes. A reload could take more
@@ -83,7 +96,13 @@ func (d *deleting) withoutVotes(nodes []*view.Node) (*corosyncconf.File, error) 
 		if d.needsTwoNode(nodes) {
 			return f.SetTwoNode(true)
 		}
-		return d.roll.setTwoNodeIfWanted(f)
+
+		// Otherwise two_node comes with a later reload. If this one reached only one of the two voters, that node would have
+		// quorum alone, and so would the other one with the old votes of the leaving nodes.
+		if isOneVoterAway := !d.roll.tallyWith(f.Config(), d.roll.members).Quorate; isOneVoterAway {
+			return d.roll.setTwoNodeIfWanted(f)
+		}
+		return nil
 	})
 }
 

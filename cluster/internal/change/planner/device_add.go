@@ -183,8 +183,12 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	name := r.conf.Config().Totem.ClusterName
 	p.Arbiter = s.Host
 	p.Steps = append(p.Steps, companion.CertifyStep(r.nodes, name))
+
+	// Without an offline node, the members have quorum until the device votes. It is then better that it starts with all its
+	// votes: if a later reload reached only a minority, that could get them while the majority has quorum without them.
+	startsWithoutVotes := s.Algorithm == "lms" && len(r.members) < len(r.conf.Config().Nodes)
 	first := s.writeDevice
-	if s.Algorithm == "lms" {
+	if startsWithoutVotes {
 		first = func(f *corosyncconf.File) error {
 			if err := s.writeDevice(f); err != nil {
 				return err
@@ -204,15 +208,20 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	c.undoLast = []node.Act{node.ActOn(members, companion.UnregisterDevice(), op.ResetBoot(companion.QdeviceUnit))}
 	r.planChange(c)
 	start := append([]node.Op{op.StartUnit(companion.QdeviceUnit)}, enableDevice(r.view, &p.Notes, members)...)
+	var undoStart []node.Act
+	if s.Algorithm == "lms" && !startsWithoutVotes { // see stopDeviceFirst; the rollback skips this if quorum needs the device
+		undoStart = []node.Act{{Nodes: members, Soft: true, Ops: []node.Op{op.StopUnit(companion.QdeviceUnit)}}}
+	}
 	p.Steps = append(p.Steps, node.Step{
 		ID:    "device",
 		What:  fmt.Sprintf("start corosync-qdevice on %s and wait for the quorum device to vote", problem.AndList(members)),
 		Class: node.ClassStart,
 		Do:    node.Act{Nodes: members, Ops: start, Want: r.wantDevice(r.members)},
+		Undo:  undoStart,
 		Phase: "start corosync-qdevice on " + problem.AndList(members),
 	})
 	r.device = true
-	if s.Algorithm != "lms" {
+	if !startsWithoutVotes {
 		return nil
 	}
 

@@ -20,7 +20,7 @@ import (
 // quorum: no other node can have the vote of the device. The error, if any, is Problems.
 //
 // The device leaves corosync.conf before its daemons are stopped. The other way round, the
-// last node that is left would lose quorum in between.
+// last node that is left would lose quorum in between. See stopDeviceFirst for the exception.
 func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 	v = v.WithNodeIDs()
 	var ps problem.Problems
@@ -70,6 +70,8 @@ func (r *rollout) planNoDevice() error {
 		return err
 	}
 
+	r.stopDeviceFirst(without)
+
 	const removed = "the quorum device is removed"
 	r.commitPoint = removed // a single node could not return to the device: it would expect its vote before it has it
 	if _, err := r.approachVotes(without); err != nil {
@@ -107,19 +109,36 @@ func (r *rollout) planNoDevice() error {
 	}
 
 	r.addCommitPoint(removed)
-	stop := off
-	if r.conf.Config().Quorum.TwoNode && len(r.members) == 2 { // a split now gives both nodes quorum, which the command must report
-		stop.Want = r.wantMembers()
-	}
 	r.addSteps(node.Step{
 		ID: "undevice", What: "stop corosync-qdevice and rename its keys and certificates to .bak", Class: node.ClassSwitch,
-		Do: stop, Undo: []node.Act{off}, // what is begun is finished, since the device is gone
+		Do: off, Undo: []node.Act{off}, // what is begun is finished, since the device is gone
 	})
-	return nil
+
+	// This needs a reload of its own. A node that the first one has not reached could have the vote of the arbiter.
+	if conf := r.conf.Config(); conf.Quorum.TwoNode || !r.setupAfter(conf).wantsTwoNode(conf) {
+		return nil
+	}
+	return r.planEdit("enable two_node", func(f *corosyncconf.File) error { return f.SetTwoNode(true) })
 }
 
-// dropDevice removes the device from a corosync.conf. Two nodes get two_node in its place.
-// Where that does harm, they get it only if one of them is alone and needs it for quorum.
+// stopDeviceFirst stops corosync-qdevice before the device leaves corosync.conf, if a split during that reload could give a
+// minority quorum by the votes of the device, as with lms. The members must have enough votes of their own.
+func (r *rollout) stopDeviceFirst(without *corosyncconf.File) {
+	conf := r.conf.Config()
+	if 2*votesOfMembers(conf, r.members) <= conf.ExpectedVotes() || !r.movesMajority(without) {
+		return
+	}
+
+	members := node.MemberNames(r.members)
+	r.addSteps(node.Step{
+		ID: "silence", What: "stop corosync-qdevice on " + problem.AndList(members), Class: node.ClassSwitch,
+		Do:   node.ActOn(members, op.StopUnit(companion.QdeviceUnit)),
+		Undo: []node.Act{node.ActOn(members, op.ResetUnit(companion.QdeviceUnit))},
+	})
+}
+
+// dropDevice removes the device from a corosync.conf. Two nodes get two_node in its place
+// only if one of them is alone and needs it for quorum.
 func (r *rollout) dropDevice(f *corosyncconf.File) error {
 	for _, q := range f.Root().Sections("quorum") {
 		for _, device := range q.Sections("device") {
@@ -131,7 +150,7 @@ func (r *rollout) dropDevice(f *corosyncconf.File) error {
 	if survivor != nil && lacksTieBreaker(conf) && !view.TallyWith(conf, r.members).Quorate {
 		return f.SetTwoNode(true)
 	}
-	return r.setTwoNodeIfWanted(f)
+	return nil
 }
 
 // planExpected plans that the members expect this number of votes until the next reload. A rollback returns to

@@ -49,6 +49,6 @@ func TestTheDeathOfTheNodeWithTheSpareVoteSaysHowToContinue(t *testing.T) {
 			}
 			return nil
 		}
-		wantTexts(t, w.CarryOut(t, p), "Bring n1 back online", "run this on n2", "pvecm expected 1", "op undo")
+		wantTexts(t, w.CarryOut(t, p), "Bring n1 back online", "run this on n2", "corosync-quorumtool -e 1", "op undo")
 	})
 }

@@ -128,6 +128,7 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 
 	err = errors.Join(err, unsetPath(f, "quorum.expected_votes")) // corosync counts the votes of the nodelist
 	setup := NodeSetup{pve: v.IsPVE(), disklessSBD: r.Handover.HasDisklessSBD()}
+	setup.fencingOn = r.Backup.CIB != nil && r.Backup.CIB.EnablesFencing()
 	conf = f.Config()
 	switch {
 	case setup.wantsTwoNode(conf) || conf.Quorum.TwoNode && view.CountVoters(conf) != 2:

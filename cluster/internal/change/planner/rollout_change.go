@@ -91,6 +91,7 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 	if err := r.checkOrder(what, chosen); err != nil {
 		return c, err
 	}
+	r.checkSplitReload(c.conf)
 	view.NoteLowest(r.plan, r.tallyWith(c.conf.Config(), r.members))
 
 	// During the rollback, nodes that were added may be leaving already.

@@ -2,17 +2,23 @@ package planner
 
 import (
 	"fmt"
-	"maps"
+	"slices"
 	"sort"
 	"strconv"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // This file divides a change of votes that is too large for one reload.
+
+// maxVoteBatch is how many nodes at most gain or lose their votes in one reload. With three, the old and the new majority
+// need not have a node in common.
+const maxVoteBatch = 2
 
 // largestBatch returns the highest count from 1 to limit that is safe, or 0. All counts below a safe one must be safe too.
 func largestBatch(limit int, isSafe func(count int) bool) int {
@@ -38,15 +44,34 @@ func (r *rollout) approachVotes(conf *corosyncconf.File, extend ...func(confChan
 }
 
 // movesMajority reports whether a split during the reload of conf could leave the old majority on one side, and the new one on
-// the other. Smaller steps avoid that. Nodes that join or leave together are exempt, because each would need a reload of its own.
+// the other. Smaller steps avoid that. A pair that gets two_node is exempt: it ends with that risk in any order.
 func (r *rollout) movesMajority(conf *corosyncconf.File) bool {
-	isBatch := len(r.joining) > 1 || len(r.leaving) > 1
-	if !r.quorate || len(r.members) < 2 || isBatch || maps.Equal(votesByID(r.conf.Config()), votesByID(conf.Config())) {
+	from, to := r.conf.Config(), conf.Config()
+	isPairGettingTwoNode := to.Quorum.TwoNode && view.CountVoters(to) == 2 && view.CountVoters(from) <= 2 && from.Quorum.Device == nil
+	if !r.quorate || len(r.members) < 2 || isPairGettingTwoNode || hasSameVotes(from, to, r.members) {
 		return false
 	}
 
-	reload := r.tryReload(r.forecast(), conf, nil)
-	return quorumcheck.HasDisjointQuorums(r.model.IDsOf(node.MemberNames(r.members)), reload.before, reload.after)
+	scratch, states := &node.Plan{}, r.forecast()
+	installed, _ := r.model.Continue(scratch, states, node.ActOn(r.nodes, scratch.ConfFile(conf).Put()))
+	return quorumcheck.HasDisjointQuorums(r.model.IDsOf(node.MemberNames(r.members)), installed)
+}
+
+// hasSameVotes reports whether members count the same votes with two configurations, and need as many for quorum.
+func hasSameVotes(a, b corosyncconf.Config, members []node.Member) bool {
+	votesInA, votesInB := votesByID(a), votesByID(b)
+	differs := func(m node.Member) bool { return votesInA[m.ID] != votesInB[m.ID] }
+	return !slices.ContainsFunc(members, differs) && a.ExpectedVotes() == b.ExpectedVotes() &&
+		a.DeviceVotes() == b.DeviceVotes() && a.Quorum.TwoNode == b.Quorum.TwoNode
+}
+
+// checkSplitReload marks the harm of a reload that no smaller steps have made safe from a split.
+func (r *rollout) checkSplitReload(conf *corosyncconf.File) {
+	if r.movesMajority(conf) && !r.plan.Notes.HasCode(problem.CodeSecondQuorum, "") {
+		r.plan.Notes.AddHarm(problem.CodeSecondQuorum, nil, "",
+			howto.Step("Make sure that the cluster network is stable", howto.Tool("check")),
+			"if the network splits during the reload, one side can have quorum by the old votes and the other by the new ones (split brain)")
+	}
 }
 
 // planVoteStep plans the longest safe step of the first voter that can make one.
@@ -76,15 +101,18 @@ type voteMove struct {
 	distance int // negative if the votes fall
 }
 
-// voteMoves lists the moves towards another configuration. Only the last change takes a voter's last vote, because that may
-// need two_node.
+// voteMoves lists the moves towards another configuration. Only the last change takes the vote of one of two voters, because
+// that may need two_node.
 func voteMoves(from, to corosyncconf.Config) []voteMove {
 	var moves []voteMove
-	goals := votesByID(to)
+	goals, fewest := votesByID(to), 1
+	if view.CountVoters(from) > 2 {
+		fewest = 0
+	}
 	for i, n := range from.Nodes {
 		goal, isListed := goals[n.ID]
 		if isListed && (n.Votes > 0 || goal > 0 && !to.Quorum.TwoNode) {
-			moves = append(moves, voteMove{&from.Nodes[i], n.Votes, max(goal, 1) - n.Votes})
+			moves = append(moves, voteMove{&from.Nodes[i], n.Votes, max(goal, fewest) - n.Votes})
 		}
 	}
 	if votes := from.DeviceVotes(); votes > 0 && to.Quorum.Device == nil {

@@ -19,10 +19,11 @@ import (
 //
 //	on the nodes             two_node                     otherwise
 //	Pacemaker with fencing   is set, with a warning
-//	no fencing, or unknown   is set, with a warning
-//	Proxmox VE               only on request; a warning   a warning: both nodes are needed
-//	sbd without a disk       is refused                   create sets auto_tie_breaker, delnode refuses, others warn
+//	no fencing, or unknown   only on request; a warning   a warning: both nodes are needed
+//	Proxmox VE               only on request; a warning   the same
+//	sbd without a disk       is refused                   create sets auto_tie_breaker, others warn
 //
+// It is a harm to shrink to a pair in which HA or sbd would reset the survivor of a failure.
 // A reload cannot switch auto_tie_breaker on: corosync reads it only when it starts.
 
 // NodeSetup is what runs on the voting nodes, as far as it matters when they lose each other.
@@ -30,7 +31,7 @@ type NodeSetup struct {
 	pve         bool // Proxmox VE's HA assumes that a node without quorum is fenced
 	pveHA       bool // that HA is in use, so the watchdog resets a node without quorum
 	disklessSBD bool // the watchdog resets a node without quorum, and with two_node one that is left alone
-	fencingOn   bool // Pacemaker reports that fencing is enabled
+	fencingOn   bool // Pacemaker reports that fencing is enabled, even if maintenance mode suspends it
 	FencingOff  bool // Pacemaker reports that it is disabled
 }
 
@@ -42,7 +43,7 @@ func setupOf(facts []*node.Facts) NodeSetup {
 		s.pve = s.pve || f.PVE != nil
 		s.pveHA = s.pveHA || pve.UsesHA(f)
 		s.disklessSBD = s.disklessSBD || pacemaker.HasDisklessSBD(f)
-		s.fencingOn = s.fencingOn || f.Fencing == node.FencingOn
+		s.fencingOn = s.fencingOn || f.Fencing == node.FencingOn || f.Pacemaker != nil && f.Pacemaker.Fencing
 		s.FencingOff = s.FencingOff || f.Fencing == node.FencingOff && isManaging
 	}
 	return s
@@ -65,12 +66,24 @@ func VoterSetup(v *view.View, conf corosyncconf.Config, joining ...*node.Facts) 
 	return s
 }
 
-// avoidsTwoNode reports whether two_node does harm on these nodes.
-func (s NodeSetup) avoidsTwoNode() bool { return s.pve || s.disklessSBD }
+// founderSetup returns the setup of a new cluster. Pacemaker begins with a new CIB, in which fencing is enabled.
+func (s CreateSpec) founderSetup(facts []*node.Facts) NodeSetup {
+	lacksPacemaker := func(f *node.Facts) bool {
+		unit := f.Units[pacemaker.Unit]
+		isRequested := unit.Loaded && (s.Pacemaker || s.Wait)
+		return !isRequested && !unit.Enabled && !unit.Running()
+	}
+	setup := setupOf(facts)
+	setup.fencingOn = !slices.ContainsFunc(facts, lacksPacemaker)
+	return setup
+}
+
+// allowsTwoNode reports whether two_node is safe on these nodes: after a split, fencing leaves only one of them running.
+func (s NodeSetup) allowsTwoNode() bool { return s.fencingOn && !s.pve && !s.disklessSBD }
 
 // wantsTwoNode reports whether a command that changes the voters to those of conf sets two_node.
 func (s NodeSetup) wantsTwoNode(conf corosyncconf.Config) bool {
-	return lacksTieBreaker(conf) && view.CountVoters(conf) == 2 && !s.avoidsTwoNode()
+	return lacksTieBreaker(conf) && view.CountVoters(conf) == 2 && s.allowsTwoNode()
 }
 
 // wantsTieBreaker reports whether a new cluster gets auto_tie_breaker, as pcs sets it.
@@ -81,6 +94,11 @@ func (s NodeSetup) wantsTieBreaker(conf corosyncconf.Config) bool {
 // lacksTieBreaker reports whether nothing decides between two equal halves.
 func lacksTieBreaker(conf corosyncconf.Config) bool {
 	return !conf.Quorum.AutoTieBreaker && conf.Quorum.Device == nil
+}
+
+// breaksTiesOfMany reports whether more than two voters have auto_tie_breaker.
+func breaksTiesOfMany(conf corosyncconf.Config) bool {
+	return conf.Quorum.AutoTieBreaker && view.CountVoters(conf) > 2
 }
 
 // canTie reports whether the votes can split into equal halves.
@@ -103,8 +121,8 @@ const (
 	NoVoteRisk       VoteRisk = iota
 	RiskSplitBrain            // two_node without fencing
 	RiskGuestsTwice           // two_node on Proxmox VE
-	RiskBothNeeded            // two nodes of Proxmox VE without two_node
-	RiskHAReset               // the same with HA in use
+	RiskBothNeeded            // two nodes without two_node
+	RiskHAReset               // the same with Proxmox VE HA in use
 	RiskTwoNodeReset          // two_node beside sbd without a disk
 	RiskLastReset             // two nodes beside such an sbd, without two_node
 	RiskWinnerNeeded          // the same with auto_tie_breaker
@@ -130,10 +148,10 @@ func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
 		return RiskGuestsTwice
 	case s.pveHA && canTie(conf):
 		return RiskHAReset
-	case s.pve && canTie(conf):
-		return RiskBothNeeded
 	case q.TwoNode && !s.fencingOn:
 		return RiskSplitBrain
+	case !q.TwoNode && canTie(conf):
+		return RiskBothNeeded
 	}
 	return NoVoteRisk
 }
@@ -157,7 +175,6 @@ func (r VoteRisk) Warning() problem.Problem {
 		message = "with only two nodes, the cluster loses quorum whenever either node is offline"
 		remedy = howto.Join(howto.Step("Add a third node"), howToAddDeviceInstead())
 	case RiskHAReset:
-		code = problem.CodeQuorum
 		message = "with only two nodes, the cluster loses quorum whenever either node is offline, and an active HA then resets the surviving node"
 		remedy = howto.Join(howto.Step("Add a third node"), howToAddDeviceInstead())
 	case RiskTwoNodeReset:
@@ -175,11 +192,15 @@ func (r VoteRisk) Warning() problem.Problem {
 }
 
 // checkFoundingVotes warns of what one failure does to a new cluster, or refuses it.
-func checkFoundingVotes(ps *problem.Problems, facts []*node.Facts, conf corosyncconf.Config) {
+func (s CreateSpec) checkFoundingVotes(ps *problem.Problems, facts []*node.Facts, conf corosyncconf.Config) {
 	setup := setupOf(facts)
 	setup.fencingOn = false // Pacemaker begins with an empty configuration, without fence devices
 	switch risk := setup.RiskOf(conf); risk {
 	case NoVoteRisk:
+	case RiskBothNeeded:
+		if s.TwoNode != "no" || setup.pve { // apply asks for this if a quorum device follows
+			*ps = append(*ps, risk.Warning())
+		}
 	case RiskTwoNodeReset:
 		ps.Add(problem.CodeTwoNode, "", "Omit --two-node yes so that the cluster uses auto_tie_breaker instead.",
 			"%s", risk.Warning().Message)
@@ -233,8 +254,7 @@ func (c newVotes) check(ps *problem.Problems) {
 	addsSecondVoter := votersBefore == 1 && votersAfter > 1 && len(c.joining) > 0
 	if setup.disklessSBD && addsSecondVoter {
 		ps.Warn(problem.CodeTwoNode, "", "",
-			"two_node will be enabled while the second node is being added; "+
-				"if that node fails or the operation is rolled back, diskless sbd may reset the first node")
+			"if the second node fails while it is being added, or the operation is rolled back, diskless sbd may reset the first node")
 	}
 	if len(before.Nodes) != len(c.after.Nodes) && refusesOddVotes(c.after) {
 		ps.AddWith(problem.CodeQuorum, "",
@@ -260,27 +280,32 @@ func (c newVotes) check(ps *problem.Problems) {
 		return
 	}
 
-	isRemoval := len(c.after.Nodes) < len(before.Nodes)
-	*ps = append(*ps, c.problemOf(risk, setup, isRemoval))
+	*ps = append(*ps, c.problemOf(risk, setup, before))
 }
 
-// problemOf returns the warning of a new risk, or the error if the risk is not acceptable.
-func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, isRemoval bool) problem.Problem {
+// problemOf returns the warning or the harm of a new risk, or the error if the risk is not acceptable.
+func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, before corosyncconf.Config) problem.Problem {
 	p := risk.Warning()
+	isRemoval := len(c.after.Nodes) < len(before.Nodes)
+	losesDevice := before.Quorum.Device != nil && c.after.Quorum.Device == nil
+	shrinks := losesDevice || view.CountVoters(c.after) < view.CountVoters(before)
 	survivor, missing := LoneSurvivor(c.view, c.after)
 	disableTwoNode := howto.Step("First disable two_node", pacemaker.UnsetTwoNode)
 	beforeRemoval := howto.Join(
 		howto.Step("Before you continue, add another node or a quorum device", howto.Tool("qdevice", "add", "HOST", "--force")),
 		pacemaker.SetTieBreaker,
 	)
-	if !c.parks {
-		beforeRemoval = howto.Join(beforeRemoval, howto.Step("Use delnode --force to continue without any of these safeguards"))
-	}
 
 	switch {
-	case risk == RiskLastReset && isRemoval && !c.force:
+	case risk == RiskLastReset && c.parks:
 		p.Severity = problem.Error
 		p.SetHowTo(beforeRemoval)
+	case risk == RiskLastReset && isRemoval && c.force: // --force is consent to this
+	case risk == RiskLastReset && isRemoval:
+		p.SetHowTo(beforeRemoval)
+		p = p.AsHarm()
+	case shrinks && slices.Contains([]VoteRisk{RiskHAReset, RiskLastReset, RiskWinnerNeeded}, risk):
+		p = p.AsHarm()
 	case risk == RiskTwoNodeReset && survivor == nil && isRemoval:
 		p.Severity = problem.Error
 		p.SetHowTo(howto.Join(disableTwoNode, beforeRemoval))
@@ -299,8 +324,12 @@ func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, isRemoval bool) prob
 			howto.Step("First stop the cluster services on "+survivor.Name, howto.On(survivor.Name, "systemctl stop pacemaker corosync")),
 			howto.Step("Then start them again, and retry the original command", howto.Tool("start", survivor.Name)),
 		))
-	case survivor != nil && setup.avoidsTwoNode() && c.after.Quorum.TwoNode:
+	case survivor != nil && !setup.allowsTwoNode() && c.after.Quorum.TwoNode:
 		p.SetHowTo(WhileAlone(c.view, survivor, missing))
+		if losesDevice { // nobody has asked for two_node, and it outlasts the absence of the other node
+			p.Code = problem.CodeSecondQuorum
+			p = p.AsHarm(missing.Label())
+		}
 	}
 	return p
 }
@@ -360,7 +389,7 @@ func (r *rollout) setupAfter(conf corosyncconf.Config) NodeSetup {
 	return VoterSetup(r.view, conf, r.joining...)
 }
 
-// setTwoNodeIfWanted sets two_node in a file that is left with two voters, unless it does harm.
+// setTwoNodeIfWanted sets two_node in a file that is left with two voters, if they have fencing.
 func (r *rollout) setTwoNodeIfWanted(f *corosyncconf.File) error {
 	conf := f.Config()
 	if conf.Quorum.TwoNode || !r.setupAfter(conf).wantsTwoNode(conf) {
@@ -370,9 +399,9 @@ func (r *rollout) setTwoNodeIfWanted(f *corosyncconf.File) error {
 }
 
 // dropsTwoNode reports whether conf has a two_node that has to go again after a change of the nodes:
-// it was off before, and does harm. It kept the cluster quorate while one vote became two, or two became one.
+// it was off before, and is not safe. It kept the cluster quorate while one vote became two, or two became one.
 func (r *rollout) dropsTwoNode(conf corosyncconf.Config) bool {
-	return conf.Quorum.TwoNode && !r.view.Conf.Config().Quorum.TwoNode && r.setupAfter(conf).avoidsTwoNode()
+	return conf.Quorum.TwoNode && !r.view.Conf.Config().Quorum.TwoNode && !r.setupAfter(conf).allowsTwoNode()
 }
 
 // thenEndSpareVote appends the removal of a leftover spare vote to the steps of a start, if both nodes are members by then.

@@ -185,44 +185,50 @@ func outcomeOf(t *testing.T, p *cluster.Plan, err error) string {
 	case q.AutoTieBreaker:
 		has = "auto_tie_breaker"
 	}
-	return strings.Join(append([]string{has}, risksIn(p.Notes)...), ", ")
+	words := append([]string{has}, risksIn(p.Notes)...)
+	for _, note := range p.Notes {
+		if slices.Contains([]cluster.Code{"two-node", "second-quorum"}, note.Code) && note.Harm != "" && len(risksIn(cluster.Problems{note})) > 0 {
+			words = append(words, "needs "+string(note.Harm))
+		}
+	}
+	return strings.Join(words, ", ")
 }
 
 func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
 	const warned, race, silent = "two_node, split brain", "two_node, race", "two_node"
+	const both, reset = "none, both needed", "none, reset, needs two-node"
+	const alone, aloneOnPVE = warned + ", needs second-quorum:n2", "two_node, guests twice, needs second-quorum:n2"
 	n3 := []string{"n3"}
 	tests := []struct {
 		command                         string
 		plan                            planOn
 		unfenced, fenced, diskless, pve string
 	}{
-		{"create", creating("auto", "n1", "n2"), warned, warned, "auto_tie_breaker, winner needed", "none, both needed"},
+		{"create", creating("auto", "n1", "n2"), both, warned, "auto_tie_breaker, winner needed", both},
 		{"create --two-node yes", creating("yes", "n1", "n2"), warned, warned, "refused: reset", "two_node, guests twice"},
-		{"create --two-node no", creating("no", "n1", "n2"), "none", "none", "auto_tie_breaker, winner needed", "none, both needed"},
+		{"create --two-node no", creating("no", "n1", "n2"), "none", "none", "auto_tie_breaker, winner needed", both},
 		{"create of three", creating("auto", "n1", "n2", "n3"), "none", "none", "none", "none"},
 		{"create of four", creating("auto", "n1", "n2", "n3", "n4"), "none", "none", "auto_tie_breaker", "none"},
-		{"add, join", addingTo(1), warned, race, "none, meanwhile, reset", "none, both needed"},
+		{"add, join", addingTo(1), both, race, "none, meanwhile, reset", both},
 		{"add of a third", addingTo(2), "none", "none", "none", "none"},
 		{"add of a fourth", addingTo(3), "none", "none", "none, halves", "none"},
-		{"delnode", deletingFrom(3, cluster.DeleteSpec{Nodes: n3}), warned, race, "refused: reset", "none, both needed"},
-		{"delnode of two", deletingFrom(4, cluster.DeleteSpec{Nodes: []string{"n3", "n4"}}),
-			warned, race, "refused: reset", "none, both needed"},
-		{"delnode --offline", deletingFrom(3, cluster.DeleteSpec{Nodes: n3, Offline: true}),
-			warned, race, "refused: reset", "none, both needed"},
-		{"delnode --force", deletingFrom(3, cluster.DeleteSpec{Nodes: n3, Force: true}), warned, race, "none, reset", "none, both needed"},
+		{"delnode", deletingFrom(3, cluster.DeleteSpec{Nodes: n3}), both, race, reset, both},
+		{"delnode of two", deletingFrom(4, cluster.DeleteSpec{Nodes: []string{"n3", "n4"}}), both, race, reset, both},
+		{"delnode --offline", deletingFrom(3, cluster.DeleteSpec{Nodes: n3, Offline: true}), both, race, reset, both},
+		{"delnode --force", deletingFrom(3, cluster.DeleteSpec{Nodes: n3, Force: true}), both, race, "none, reset", both},
 		{"delnode of a fifth", deletingFrom(5, cluster.DeleteSpec{Nodes: []string{"n5"}}), "none", "none", "none, halves", "none"},
 		{"separate", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			return dryrun.Separate("n3", k.on(k.world(t, 3, 3).View(t), "n3"))
-		}, warned, race, "refused: reset", "none, both needed"},
-		{"qdevice remove", removingDevice(false), warned, race, "none, reset", "none, both needed"},
-		{"qdevice remove, one node dead", removingDevice(false, "n2"), warned, race, "refused: reset now", "two_node, guests twice"},
-		{"qdevice remove --host-gone", removingDevice(true, "n2"), warned, race, "refused: reset now", "two_node, guests twice"},
+		}, both, race, reset, both},
+		{"qdevice remove", removingDevice(false), both, race, reset, both},
+		{"qdevice remove, one node dead", removingDevice(false, "n2"), alone, race, "refused: reset now", aloneOnPVE},
+		{"qdevice remove --host-gone", removingDevice(true, "n2"), alone, race, "refused: reset now", aloneOnPVE},
 		{"conf set two_node", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			return dryrun.ChangeConf(twoNodeTo(true), k.on(pair(t, k, false).View(t)))
 		}, warned, race, "refused: reset", "two_node, guests twice"},
 		{"conf unset two_node", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			return dryrun.ChangeConf(twoNodeTo(false), k.on(pair(t, k, true).View(t)))
-		}, "none", "none", "none, reset", "none, both needed"},
+		}, both, both, "none, reset", both},
 		{"conf edit, conf restore", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			v := k.on(pair(t, k, false).View(t))
 			return dryrun.ChangeConf(cluster.ConfSpec{What: "edit", Text: fileWithTwoNode(t, v).Bytes()}, v)
@@ -235,7 +241,7 @@ func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
 		{"conf set of no votes", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			s := cluster.ConfSpec{What: "set votes", Edit: func(f *corosyncconf.File) error { return f.SetNodeVotes(3, 0) }}
 			return dryrun.ChangeConf(s, k.on(k.world(t, 3, 3).View(t)))
-		}, "none", "none", "none, reset", "none, both needed"},
+		}, both, both, reset, both},
 		{"conf set of something else", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			s := cluster.ConfSpec{What: "set token", Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set("token", "5000") }}
 			return dryrun.ChangeConf(s, k.on(pair(t, k, true).View(t)))
@@ -250,6 +256,9 @@ func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
 			{fencedHosts, tt.fenced}, {diskHosts, tt.fenced},
 			{disklessHosts, tt.diskless}, {stoppedSBDHosts, tt.diskless}, {pveHosts, tt.pve},
 		} {
+			if tt.command == "create" && on.kind.name == unfencedHosts.name { // fencing is enabled in a new CIB
+				on.want = tt.fenced
+			}
 			t.Run(tt.command+"/"+on.kind.name, func(t *testing.T) {
 				p, err := tt.plan(t, on.kind)
 				if got := outcomeOf(t, p, err); got != on.want {
@@ -260,12 +269,12 @@ func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
 	}
 }
 
-func TestTwoNodesWithHAWarnOfTheWatchdog(t *testing.T) {
+func TestShrinkingToAPairWithHANeedsConsent(t *testing.T) {
 	for name, plan := range map[string]planOn{
 		"add": addingTo(1), "delnode": deletingFrom(3, cluster.DeleteSpec{Nodes: []string{"n3"}}), "qdevice remove": removingDevice(false),
 	} {
 		p, err := plan(t, haHosts)
-		if got := outcomeOf(t, p, err); !strings.Contains(got, "reset") {
+		if got := outcomeOf(t, p, err); !strings.Contains(got, "reset") || strings.Contains(got, "needs two-node") == (name == "add") {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}
@@ -273,7 +282,7 @@ func TestTwoNodesWithHAWarnOfTheWatchdog(t *testing.T) {
 
 // An operation can be interrupted after any step, so no file on the way has two_node either.
 func TestTwoNodeIsNotSetOnTheWayWhereItDoesHarm(t *testing.T) {
-	for _, k := range []hostKind{disklessHosts, pveHosts} {
+	for _, k := range []hostKind{plainHosts, unfencedHosts, disklessHosts, pveHosts} {
 		for _, plan := range []planOn{deletingFrom(3, cluster.DeleteSpec{Nodes: []string{"n3"}, Force: true}), removingDevice(false)} {
 			p, err := plan(t, k)
 			if err != nil {
@@ -304,7 +313,7 @@ func TestTheWaysToTwoNodesBesideDisklessSBD(t *testing.T) {
 	t.Run("auto_tie_breaker", func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, tieBreaker)
 		p, err := dryrun.Delete(n3, disklessHosts.on(w.View(t), "n3"))
-		if got := outcomeOf(t, p, err); got != "auto_tie_breaker, winner needed" {
+		if got := outcomeOf(t, p, err); got != "auto_tie_breaker, winner needed, needs two-node" {
 			t.Errorf("got %q", got)
 		}
 	})
@@ -318,7 +327,7 @@ func TestTheWaysToTwoNodesBesideDisklessSBD(t *testing.T) {
 			}
 		}
 		p, err := dryrun.RemoveDevice(false, disklessHosts.on(w.View(t)))
-		if got := outcomeOf(t, p, err); got != "two_node, reset" || !strings.Contains(p.Notes.Error(), "delnode --offline n2") {
+		if got := outcomeOf(t, p, err); got != "two_node, reset, needs second-quorum:n2" || !strings.Contains(p.Notes.Error(), "delnode --offline n2") {
 			t.Errorf("got %q: %v", got, p.Notes)
 		}
 	})
@@ -489,7 +498,7 @@ func TestDelnodeDoesNotRelyOnATieBreakerThatWasOnlyReloaded(t *testing.T) {
 	}
 	w.Machine("n1").Reload()
 	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3", "n4"}}, disklessHosts.on(w.View(t), "n3", "n4"))
-	if got := outcomeOf(t, p, err); got != "refused: reset" {
+	if got := outcomeOf(t, p, err); got != "auto_tie_breaker, reset, needs two-node" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -523,7 +532,7 @@ func TestASurvivorWithMostVotesGetsNoTwoNode(t *testing.T) {
 	}
 	w.Lose("n2")
 	p, err := dryrun.RemoveDevice(false, disklessHosts.on(w.View(t)))
-	if got := outcomeOf(t, p, err); got != "none, reset" {
+	if got := outcomeOf(t, p, err); got != "none, reset, needs two-node" {
 		t.Errorf("got %q", got)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"clusterctl/internal/howto"
 )
 
-// Pair is a cluster of Proxmox VE with two nodes, in which nothing but their own votes decides on quorum. Both are members.
+// Pair is a cluster of two nodes, in which nothing but their own votes decides on quorum. Both are members.
 // Either can go down while the other one has the majority: see outofservice/majority.go.
 type Pair [2]*Node
 
@@ -29,7 +29,7 @@ func (v *View) Pair() (Pair, bool) {
 
 func (v *View) isConfiguredAsPair() bool {
 	conf := v.EffectiveConfig()
-	return v.IsPVE() && len(conf.Nodes) == 2 && CountVoters(conf) == 2 && !v.HasDevice() && !hasVotingRules(v.Conf)
+	return len(conf.Nodes) == 2 && CountVoters(conf) == 2 && !v.HasDevice() && !hasVotingRules(v.Conf)
 }
 
 // SpareVoteHolder returns the node that has a spare vote, or nil. The other node need not be a member.

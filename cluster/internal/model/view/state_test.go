@@ -96,7 +96,9 @@ func TestOnlyAnUnreachableNodeIsTakenForDead(t *testing.T) {
 		"conf set":   {"nocluster", changing(t)["conf set"]},
 		"conf sync":  {"nocluster", changing(t)["conf sync"]},
 		"key rotate": {"delnode --offline n3", changing(t)["key rotate"]},
-		"delnode":    {"nocluster", changing(t)["delnode"]},
+		"delnode": {"nocluster", func(v *cluster.View) (*cluster.Plan, error) { // n1 has no quorum without both of the others
+			return planner.Delete(planner.DeleteSpec{Nodes: []string{"n2"}, Force: true}, (*view.View)(v))
+		}},
 		"park": {"Power on", func(v *cluster.View) (*cluster.Plan, error) {
 			return planner.Park(planner.ParkSpec{Nodes: []string{"n3"}}, (*view.View)(v), nil)
 		}},

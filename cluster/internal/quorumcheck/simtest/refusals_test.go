@@ -25,7 +25,7 @@ func TestSweepRefusesNothingThatHasASafeOrder(t *testing.T) {
 		c.Run(t, func(o sim.WalkOutcome) bool {
 			for _, refusal := range o.Refusals {
 				refused++
-				s, hasQuorumToKeep := newSearch(t, refusal, strings.Contains(c.State.Cluster, "pve"))
+				s, hasQuorumToKeep := newSearch(t, refusal)
 				if !hasQuorumToKeep {
 					continue
 				}
@@ -65,7 +65,7 @@ func TestTheSearchKnowsSafeOrders(t *testing.T) {
 		refusal := sim.RunWalk(t, walk, sim.WalkOptions{}).Refusals[0]
 		refusal.Command = strings.Fields("-H n1 " + c.command)
 
-		s, _ := newSearch(t, refusal, false)
+		s, _ := newSearch(t, refusal)
 		if order := s.findOrder(); (order != nil) != c.hasOrder {
 			t.Errorf("%s on %s nodes: found %q, want an order: %v", c.command, c.cluster, order, c.hasOrder)
 		}
@@ -73,7 +73,7 @@ func TestTheSearchKnowsSafeOrders(t *testing.T) {
 }
 
 // newSearch returns the search for what a refused command asks for. It reports false unless one partition has quorum on all members.
-func newSearch(t *testing.T, refusal sim.Refusal, isPVE bool) (search, bool) {
+func newSearch(t *testing.T, refusal sim.Refusal) (search, bool) {
 	t.Helper()
 	conf := parse(t, refusal.Nodes["n1"].Conf)
 	var nodes []quorumcheck.Node
@@ -92,12 +92,12 @@ func newSearch(t *testing.T, refusal sim.Refusal, isPVE bool) (search, bool) {
 	}
 
 	s := search{t: t, start: state, members: partitions[0], from: rulesOf(conf.Config()), to: rulesOf(conf.Config())}
-	s.setGoal(refusal.Command, isPVE)
+	s.setGoal(refusal.Command)
 	return s, true
 }
 
 // setGoal reads one of the sweep's commands.
-func (s *search) setGoal(command sim.Move, isPVE bool) {
+func (s *search) setGoal(command sim.Move) {
 	verb, args := command[2], command[3:]
 	named := []node.ID{idOf(args[0])}
 	if args[0] == "--all" {
@@ -131,7 +131,7 @@ func (s *search) setGoal(command sim.Move, isPVE bool) {
 	}
 
 	if s.to != s.from {
-		s.to.twoNode = len(s.to.listed()) == 2 && s.to.algorithm == "" && !isPVE
+		s.to.twoNode = len(s.to.listed()) == 2 && s.to.algorithm == "" && s.from.twoNode // no cluster of the sweep has fencing
 	}
 }
 
