@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,14 +20,20 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// moments chooses at random. The choices are the same each time, except with CLUSTERCTL_ROUNDS.
+// moments chooses at random. The choices are the same each time, except with CLUSTERCTL_ROUNDS. CLUSTERCTL_SEED repeats them.
 func moments(t *testing.T) *rand.Rand {
 	t.Helper()
 	seed := uint64(1)
 	if rounds(t, 0) > 0 {
 		seed = rand.Uint64()
-		t.Logf("seed %d", seed)
 	}
+	if text := os.Getenv("CLUSTERCTL_SEED"); text != "" {
+		var err error
+		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Logf("seed %d", seed)
 	return rand.New(rand.NewPCG(seed, 0))
 }
 
