@@ -108,8 +108,8 @@ func TestNodePVEGuestsOfADeadNodeAreRecovered(t *testing.T) {
 	s.await("n3 has started its guests", func() bool { return s.on("n3", "systemctl is-active pve-guests; true") == "active\n" })
 	s.hasGuests(all, homes, 100, 101, 102, 103)
 	s.on("n3", "mkdir -p /dev/zvol && ln -sfn /tank /dev/zvol/tank")
-	s.on("n2", "pvesr run && pvesr status") // a round of the scheduler, which reverses the job
-	s.on("n3", "grep -q newer /tank/vm-102-disk-0")
+	s.on("n2", "pvesr run && pvesr status") // a round of the scheduler
+	s.on("n3", "grep -q newer /tank/vm-102-disk-0 && ! grep 102-0 /etc/pve/replication.cfg")
 
 	s.on("n2", "qm start 104")
 	s.run(cli.ExitOK, "undrain", "n3")
@@ -121,6 +121,50 @@ func TestNodePVEGuestsOfADeadNodeAreRecovered(t *testing.T) {
 	s.on("n3", "grep -q newer /tank/before-recovery-*-vm-102-disk-0 && ! grep -q newer /tank/vm-102-disk-0")
 	s.on("n3", "! grep -E 'disable( 1)?$' /etc/pve/replication.cfg && test -z \"$(ls /etc/pve/priv/clusterctl)\"")
 	s.remembersNoGuests()
+}
+
+// VMs 100 and 101 leave a detached disk and their cloud-init drive on n3, and only 100 is started. The replicated VM 102 returns
+// by undrain, and 103 is migrated by hand before that.
+//
+//suite:pve 300s
+func TestNodePVERecoveredGuestsKeepWhatTheyLeftBehind(t *testing.T) {
+	s := newGuestSite(t, nil).pveSite
+	s.prepareForReplication()
+	const cloudInit = "--ide2 local:cloudinit"
+	s.on("n3", strings.Join([]string{
+		"set -e",
+		s.prepareVM("n3", 100, sharedStorage, "--onboot 1", cloudInit),
+		s.prepareVM("n3", 101, sharedStorage, cloudInit),
+		"for id in 100 101; do pvesm alloc local $id vm-$id-disk-1.raw 1M; qm rescan --vmid $id; done",
+		s.prepareVM("n3", 102, sharedStorage, "--onboot 1 --virtio1 tank:0.001"),
+		s.prepareVM("n3", 103, sharedStorage, "--virtio1 tank:0.001"),
+		"pvesr create-local-job 102-0 n2 --rate 9 --comment 'a: 100%'", "pvesr create-local-job 103-0 n2",
+		"for id in 102 103; do pvesr run --id $id-0; echo newer | dd of=/tank/vm-$id-disk-0 conv=notrunc; done",
+	}, "\n"))
+	const listVolumes = "cd /etc/pve/local/qemu-server && grep -E '^(ide2|unused)' 100.conf 101.conf | cut -d , -f 1 | sort"
+	volumes := s.on("n3", listVolumes)
+	s.powerFail("n3")
+	s.awaitN3Offline()
+
+	s.mentions(s.run(cli.ExitOK, "--yes", "drain", "n3", "--offline", "--from-replica", "--to", "n2"), "vm-100-cloudinit")
+	s.on("n2", "! grep local: /etc/pve/replication.cfg && ! ls /tank/*@*")
+
+	try(s.site, s.Node("n3").HealAll(t.Context()))
+	try(s.site, s.Node("n3").Boot(t.Context()))
+	s.await("n3 has started its guests", func() bool { return s.on("n3", "systemctl is-active pve-guests; true") == "active\n" })
+	s.on("n3", "mkdir -p /dev/zvol && ln -sfn /tank /dev/zvol/tank")
+	s.on("n2", "qm migrate 103 n3")
+	s.on("n3", "grep -q newer /tank/vm-103-disk-0")
+
+	s.run(cli.ExitOK, "undrain", "n3")
+	s.hasGuests(s.names(), map[int]string{100: "n3", 101: "n3", 102: "n3", 103: "n3"}, 100, 102)
+	if got := s.on("n3", listVolumes); got != volumes || !strings.Contains(got, "unused0") {
+		t.Errorf("the volumes are\n%swant\n%s", got, volumes)
+	}
+	s.on("n3", "grep -q newer /tank/before-recovery-*-vm-102-disk-0 && grep -q newer /tank/before-recovery-*-vm-103-disk-0")
+	s.on("n3", "pvesr run --id 102-0 && pvesr run --id 103-0")
+	s.mentions(result{out: s.on("n3", "pvesr read 102-0")}, `"a: 100%"`, `"rate"`, `"n2"`)
+	s.on("n3", "test -z \"$(ls /etc/pve/priv/clusterctl)\"")
 }
 
 // holdMove makes the move of a VM's file wait until /run/struck exists, and then fail.

@@ -140,7 +140,7 @@ func recoverFromRealReplica(s pveSite) {
 	try(s.site, s.Node("n1").Boot(s.t.Context()))
 	s.on("n1", "modprobe zfs && { zpool list rpool || zpool import -f -d /srv/disk rpool; }") // a tree may import it at boot
 	hasContainer("n1", "0")
-	s.on("n2", "pvesr run") // a round of the scheduler, which reverses the job
+	s.on("n2", "pvesr run") // a round of the scheduler
 	s.on("n1", "test -s "+root+"/newer")
 
 	onN2("undrain", "n1")

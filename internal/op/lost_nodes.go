@@ -16,6 +16,7 @@ const (
 	KindCheckNodeDown   Kind = "nodedown"
 	KindRecoverGuest    Kind = "recoverguest"
 	KindRevertRecovery  Kind = "revertrecovery"
+	KindDetachGuest     Kind = "detachguest"
 	KindAwaitHARecovery Kind = "awaitrecovery"
 	KindClaimRecovered  Kind = "claimrecovered"
 	KindForgetRecovered Kind = "forgetrecovered"
@@ -28,6 +29,7 @@ var lostNodeKinds = table{
 	KindCheckNodeDown:  {file: "lost_ops.sh", checkName: matching(lostNodeWords, "node and addresses")},
 	KindRecoverGuest:   {file: "lost_ops.sh", flags: ReliesOnLastStep, checkName: matching(recoveryWords, "guest recovery"), limit: moveLimit},
 	KindRevertRecovery: {file: "lost_ops.sh", checkName: matching(recoveryWords, "guest recovery"), limit: moveLimit},
+	KindDetachGuest:    {file: "lost_ops.sh", checkName: matching(recoveryWords, "guest recovery"), limit: moveLimit},
 	KindAwaitHARecovery: {
 		file: "lost_ops.sh", checkName: checkGuestWords, pendingLimit: haRecoveryLimit,
 		remedy: howto.Step("Check the state of the guests", howto.Shell("ha-manager status")),
@@ -38,6 +40,7 @@ var lostNodeKinds = table{
 
 var (
 	lostNodeWords = regexp.MustCompile(`^\w[\w.-]*( [\w:][\w.:%-]*| ssh=[\w:\[][\w.:%@\[\]-]*)*$`)
+	plainVolume   = regexp.MustCompile(`^\w[\w.-]*:[\w./-]+$`)
 	recoveryWords = regexp.MustCompile(`^(vm|ct):\d+ \w[\w.-]* (due|any) (\d+-\d+|-)( \w[\w.:/-]*)*$`)
 )
 
@@ -101,6 +104,16 @@ func RecoverGuest(r GuestRecovery) Op { return r.asOp(KindRecoverGuest) }
 // RevertRecovery undoes RecoverGuest, unless the guest has been started since.
 func RevertRecovery(r GuestRecovery) Op { return r.asOp(KindRevertRecovery) }
 
+// DetachGuest removes what still ties a recovered guest to its lost node: a replication job to that node, which may be "", and
+// the lines of the volumes that it has left there. ClaimRecovered and ForgetRecovered restore them.
+func DetachGuest(r GuestRecovery, job string, volumes []string) Op {
+	r.Job, r.Datasets = job, volumes
+	return r.asOp(KindDetachGuest)
+}
+
+// IsPlainVolume reports whether DetachGuest accepts the name of a volume.
+func IsPlainVolume(name string) bool { return plainVolume.MatchString(name) }
+
 func (r GuestRecovery) asOp(kind Kind) Op {
 	state := "any"
 	if r.Starts {
@@ -121,8 +134,9 @@ func RecoveryOf(o Op) GuestRecovery {
 func AwaitHARecovery(guests []string) Op { return Op{Kind: KindAwaitHARecovery, Name: join(guests)} }
 
 // ClaimRecovered makes a node that has returned want its recovered guests back. It first renames the node's own disks of those
-// that were recovered from a replica, because a migration would overwrite them.
+// that were recovered from a replica, because a migration would overwrite them. It then recreates their replication jobs.
 func ClaimRecovered(guests []string) Op { return Op{Kind: KindClaimRecovered, Name: join(guests)} }
 
-// ForgetRecovered enables the replication jobs that RecoverGuest has disabled, and removes the records of the recovery.
+// ForgetRecovered enables the replication jobs that RecoverGuest has disabled, gives the guests their volumes back, and
+// removes the records of the recovery.
 func ForgetRecovered(guests []string) Op { return Op{Kind: KindForgetRecovered, Name: join(guests)} }

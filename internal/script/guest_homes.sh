@@ -6,7 +6,7 @@ op_forgethomes() {
   ids=$(tr ' ' '\n' <<<"$name" | grep -xE '[0-9]+' | paste -s -d '|')
   [ -e "$RECEIPTS" ] || return 0
   op_writable || return 1
-  timeout -s KILL 60 find "$RECEIPTS" -regextype posix-extended -regex ".*/recovered-($ids)-[^/]*" -delete || return 1 # see lost_ops.sh
+  timeout -s KILL 60 find "$RECEIPTS" -regextype posix-extended -regex ".*/(recovered|job|volumes)-($ids)-[^/]*" -delete || return 1 # see lost_ops.sh
   files=$(timeout -s KILL 60 grep -rlE "[ ,]($ids)(,[0-9]+)*\$" "$RECEIPTS")
   [ "$?" -le 1 ] || fail "cannot read $RECEIPTS (see systemctl status pve-cluster)" || return
   for guest in $(list_guests_in - <<<"${files//"$RECEIPTS/"/}"); do

@@ -82,19 +82,8 @@ is_reserved() { # ID: someone may have unlocked the reservation. Once it has a s
   [ "$(grep -svxE '(lock: create)?' "$(print_config_path "$1")")" = "$(print_reservation_note)" ]
 }
 
-# with_config_lock ID COMMAND...: runs a command under the lock that Proxmox VE's tools take to create, change or start a guest.
-with_config_lock() {
-  local lock=/var/lock/qemu-server/lock-$1.conf
-  [ "$type" = vm ] || lock=/run/lock/lxc/pve-config-$1.lock
-  (umask 022 && mkdir -p "${lock%/*}") || return
-  {
-    flock -w 60 7 || fail "timed out after 60s waiting for the lock of guest $1" || return
-    "${@:2}"
-  } 7>>"$lock"
-}
-
 release_id() { # ID
-  ! is_reserved "$1" || with_config_lock "$1" remove_reservation "$1"
+  ! is_reserved "$1" || with_config_lock "$type:$1" remove_reservation "$1"
 }
 
 remove_reservation() { # ID
@@ -134,7 +123,7 @@ move_guest() { # FROM TO
     [ -e "$progress.renaming" ] || check_volumes || return
     reserve_target && shut_down_if_running "$current" || return
     reserve_target || return # the shutdown may have taken minutes, and root can override a reservation
-    with_config_lock "$current" lock_config "$current" && flush_database || return
+    with_config_lock "$type:$current" lock_config "$current" && flush_database || return
     list_renamed_volumes | run_quietly rename_volumes || return 1
     update_linked_clones || return 1
     move_guest_files || return 1
@@ -164,7 +153,7 @@ list_attached_volumes() { # those that the guest needs in order to start. A name
 }
 
 reserve_target() {
-  [ "$current" = "$to" ] || with_config_lock "$to" write_reservation
+  [ "$current" = "$to" ] || with_config_lock "$type:$to" write_reservation
 }
 
 write_reservation() {
@@ -259,7 +248,7 @@ print_as_base() { # VOLUME: a template may be a linked clone itself, and its clo
 update_linked_clone() { # FILE OLD-BASE NEW-BASE
   local type=vm
   [[ $1 != */lxc/* ]] || type=ct
-  with_config_lock "$(basename "$1" .conf)" replace_base_volume "$@"
+  with_config_lock "$type:$(basename "$1" .conf)" replace_base_volume "$@"
 }
 
 replace_base_volume() { # FILE OLD-BASE NEW-BASE: the clone may have been destroyed before we got its lock
@@ -284,7 +273,7 @@ replace_reservation() { # pmxcfs lets a rename overwrite a guest of the same nod
 
 move_guest_files() { # the last write unlocks the guest
   local text rules=/etc/pve/firewall
-  [ "$current" = "$to" ] || with_config_lock "$to" replace_reservation || return
+  [ "$current" = "$to" ] || with_config_lock "$type:$to" replace_reservation || return
   [ "$to" = "$new" ] || forget_progress moved || return # once the guest is unlocked, only this tells it from a new guest
   if [[ -e $rules/$from.fw && ! -e $rules/$to.fw ]] && ! is_id_taken "$from"; then
     mv "$rules/$from.fw" "$rules/$to.fw" || return

@@ -6,7 +6,7 @@
 #
 # JOBS are the replication jobs that were disabled, with commas, or a dash. The datasets are the lost node's own copies of the
 # replicated disks. They are listed until they have been set aside.
-# Needs: guest_receipts.sh guest_state.sh guests.sh ha.sh json.sh lost_probe.sh pve.sh
+# Needs: guest_receipts.sh guest_state.sh guests.sh ha.sh json.sh lost_jobs.sh lost_probe.sh lost_volumes.sh pve.sh pve_files.sh
 
 write_record() { # PATH WORDS: an empty record would protect nothing, so it is replaced in one step
   local new=$RECEIPTS/new-${1##*/}
@@ -150,6 +150,27 @@ is_unused_since_recovery() { # GUEST: follows read_guest. A replica that has run
   [[ -z $(find_change "$1") && $(print_guest_state "$1") == stopped && $(list_tasks_since "$1" "$receipt_since") != *start* ]]
 }
 
+# op_detachguest: follows the commit point, because the job cannot continue without its snapshots. A failure must not affect
+# the other guests.
+op_detachguest() {
+  local guest lost state job volumes
+  read -r guest lost state job volumes <<<"$name"
+  [ -e "$ENTRY/receipt-$guest" ] || return 0
+  [ -n "${own_id-}" ] || { op_writable && read_nodes; } || return 1
+  read_guest "$guest" || return 1
+  [ "$guest_node" = "$ha_node" ] || return 0
+
+  if [ "$job" != - ] && ! save_and_delete_job "$job" "$n"; then
+    warn "cannot remove replication job $job; until undrain, a migration of $guest to $lost may overwrite the newer data there"
+  fi
+  if [ -n "$volumes" ] && ! with_config_lock "$guest" leave_volumes "$guest" "$n" "$volumes"; then
+    warn "$guest cannot migrate until you remove these volumes from its configuration: $volumes"
+  fi
+  if [[ $state == any && $volumes == *-cloudinit* ]] && ! qm cloudinit update "${guest#*:}" >&2 </dev/null; then
+    warn "$guest cannot migrate until its first start has created its cloud-init drive"
+  fi
+}
+
 op_awaitrecovery() {
   while_connected wait_while describe_ha_recovery
 }
@@ -189,14 +210,20 @@ op_claimrecovered() {
     record=$(print_record_path "$own_id" "$guest")
     [ -e "$record" ] || continue
     read -r since jobs datasets <"$record" && read_guest "$guest" || return 1
-    if [ "$guest_node" != "$ha_node" ]; then # otherwise the disks are in use again
-      for dataset in $datasets; do
-        set_dataset_aside "$guest" "$dataset" "$since" || return 1
-      done
-    fi
-    write_record "$record" "$since $jobs" || return 1
+    for dataset in $datasets; do
+      is_in_use_here "$guest" "$dataset" || set_dataset_aside "$guest" "$dataset" "$since" || return 1
+    done
+    write_record "$record" "$since $jobs" && restore_jobs "$guest" || return 1
+    [ "$guest_node" = "$ha_node" ] || free_old_cloudinit "$guest" || return 1
   done
   add_lines "$DISPLACED" "receipts"$'\n'"${name// /$'\n'}" || return 1
+}
+
+# is_in_use_here GUEST DATASET: follows read_guest. A guest that was migrated back without its job has disks with new names.
+is_in_use_here() {
+  [ "$guest_node" = "$ha_node" ] || return
+  timeout -s KILL 10 grep -qE "[:/]${2##*/}(,|\$)" "/etc/pve/$(print_own_config_path "$1")"
+  [ "$?" != 1 ]
 }
 
 # set_dataset_aside GUEST DATASET TIME: Proxmox VE ignores the new name, so the next replication sends the whole disk.
@@ -221,7 +248,9 @@ op_forgetrecovered() {
   for guest in $name; do
     record=$(print_record_path "$own_id" "$guest")
     [ -e "$record" ] || continue
-    read -r _ jobs _ <"$record" && release_jobs "$guest" "$jobs" && rm -f "$record" || return 1
+    read -r _ jobs _ <"$record" && release_jobs "$guest" "$jobs" || return 1
+    [ ! -e "$RECEIPTS/volumes-$own_id-$guest" ] || with_config_lock "$guest" restore_volumes "$guest" || return 1
+    rm -f "$record" || return 1
   done
 }
 
@@ -241,5 +270,5 @@ release_jobs() {
   read -r since jobs datasets <"$other" || return
   jobs=$(tr , '\n' <<<"$jobs,$2" | grep -vx -e - | sort -u | paste -s -d ,)
   write_record "$other" "$since $jobs $datasets" || return
-  warn "replication job $2 will stay disabled until you undrain the other node from which $1 was recovered"
+  warn "replication job $2 will not run until you undrain the other node from which $1 was recovered"
 }

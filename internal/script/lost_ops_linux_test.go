@@ -26,10 +26,6 @@ send_op() { (on "$1" && name=$3 phase=do n=1 "op_$2"); }
 `
 
 func TestTheRecoveryOfAGuest(t *testing.T) {
-	standIns, err := os.ReadFile("testdata/guests.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
 	const (
 		words   = " 'vm:100 n1 due 100-0 tank/vm-100-disk-0'; "
 		take    = "send_op n2 recoverguest" + words
@@ -67,7 +63,8 @@ func TestTheRecoveryOfAGuest(t *testing.T) {
 			take + claim + "echo tank/vm-100-disk-0 >>datasets; " + claim + "tr -d 0-9 <datasets",
 			"tank\ntank/before-recovery--vm--disk-\ntank/vm--disk-"},
 		"a disk that is in use again is not renamed": {
-			take + "on n2; qm migrate 100 n1; " + claim + "cat datasets", "tank\ntank/vm-100-disk-0"},
+			take + "on n2; qm migrate 100 n1; echo 'scsi0: tank:vm-100-disk-0,size=1G' >>/etc/pve/nodes/n1/qemu-server/100.conf; " +
+				claim + "cat datasets", "tank\ntank/vm-100-disk-0"},
 		"no migration overwrites the newer disk": {
 			quietly + take + start + "send n2 migrate 'vm:100=n1 away'; send n2 migrate 'vm:100=n1 back'; " + located, "running on n2"},
 		"the disk of a template is not renamed": {
@@ -88,14 +85,129 @@ func TestTheRecoveryOfAGuest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := t.TempDir()
-			code := script.Change("lost_ops.sh", "guest_ops.sh", "guest_jobs.sh", "guest_homes.sh") + string(standIns) + lostStandIns + c.events + "\ntrue"
-			inDir := strings.NewReplacer("/etc/pve", dir+"/etc/pve", "/var/l", dir+"/var/l", "/run/", dir+"/run/")
-			cmd := exec.CommandContext(t.Context(), "bash", "-c", inDir.Replace(code), "bash", "true")
-			cmd.Dir, cmd.Env = dir, append(os.Environ(), "LC_ALL=C") // as on a node
-			if out, err := cmd.CombinedOutput(); err != nil || string(out) != c.want+"\n" {
-				t.Errorf("got %q, %v; want %q", out, err, c.want)
-			}
+			checkLostEvents(t, c.events, c.want)
+		})
+	}
+}
+
+func checkLostEvents(t *testing.T, events, want string) {
+	t.Helper()
+	standIns, err := os.ReadFile("testdata/guests.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	code := script.Change("lost_ops.sh", "guest_ops.sh", "guest_jobs.sh", "guest_homes.sh") + string(standIns) + lostStandIns + events + "\ntrue"
+	inDir := strings.NewReplacer("/etc/pve", dir+"/etc/pve", "/var/l", dir+"/var/l", "/run/", dir+"/run/")
+	cmd := exec.CommandContext(t.Context(), "bash", "-c", inDir.Replace(code), "bash", "true")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "LC_ALL=C") // as on a node
+	if out, err := cmd.CombinedOutput(); err != nil || string(out) != want+"\n" {
+		t.Errorf("got %q, %v; want %q", out, err, want)
+	}
+}
+
+// jobStandIns keep the jobs in replication.cfg. n2 has a snapshot of job 100-0, and others that must stay.
+const jobStandIns = `
+exec 2>/dev/null
+jobs_file=/etc/pve/replication.cfg
+printf '\tschedule */5\n\tcomment a%%3A $(b) \\n\n' >>$jobs_file
+printf 'tank/%s\n' vm-100-disk-0@{__replicate_100-0_7__,mine} before-recovery-1-vm-100-disk-0@__replicate_100-0_5__ >snapshots
+timeout() { if [ "$4" != zfs ]; then command timeout "$@"; elif [ "${!#}" = snapshot ]; then cat snapshots; else cat datasets; fi; }
+zfs() { if [ "$1" = destroy ]; then sed -i "\|^$2\$|d" snapshots; else sed -i "s|^$2\$|$3|" datasets; fi; }
+pvesr() {
+	case "$1 $3" in
+	'delete --force') sed -i "/^local: $2/,/^\$/d" $jobs_file ;;
+	create-local-job*) [ ! -e broken ] && printf 'local: %s\n\ttarget %s\n' "$2" "$3" >>$jobs_file && echo "$*" >created ;;
+	*) echo "$1" >job ;;
+	esac
+}
+`
+
+func TestTheJobOfARecoveredGuestWaitsForUndrain(t *testing.T) {
+	const (
+		detach  = "send_op n2 detachguest 'vm:100 n1 due 100-0'; "
+		take    = "send_op n2 recoverguest 'vm:100 n1 due 100-0 tank/vm-100-disk-0'; " + detach
+		claim   = "send_op n1 claimrecovered vm:100; "
+		back    = "send n2 migrate 'vm:100=n1 back'; send n1 reviveguests any; send_op n1 forgetrecovered vm:100; "
+		options = ` --disable 1 --schedule=*/5 --comment=a: $(b) \n`
+		byHand  = "on n2; qm migrate 100 n1; "
+	)
+	for name, c := range map[string]struct{ events, want string }{
+		"no job and no snapshot of it remain": {
+			take + detach + "cat $jobs_file snapshots", "tank/vm-100-disk-0@mine\ntank/before-recovery-1-vm-100-disk-0@__replicate_100-0_5__"},
+		"another job may need the snapshot": {
+			`printf '\nlocal: 100-1\n\ttarget n3\n' >>$jobs_file; ` + take + "grep local $jobs_file; grep -c . snapshots", "local: 100-1\n3"},
+		"undrain recreates it once": {
+			take + claim + claim + back + "print_result; cat created job; grep -c local $jobs_file",
+			"running on n1\ncreate-local-job 100-0 n1" + options + "\nenable\n1"},
+		"not before the disks are safe": {take + ": >datasets; " + claim + "echo $?; cat $jobs_file", "1"},
+		"a failure can be retried": {
+			take + "touch broken; " + claim + "echo $?; rm broken; " + claim + "grep target $jobs_file", "1\n\ttarget n1"},
+		"the admin has recreated it": {take + `printf 'local: 100-3\n\ttarget n1\n' >$jobs_file; ` + claim + "echo $?; cat created", "0"},
+		"the guest was migrated back by hand": {
+			take + byHand + claim + "cat created; tr -d 0-9 <datasets", "create-local-job 100-0 n2" + options + "\ntank\ntank/before-recovery--vm--disk-"},
+		"its other end has failed too": {
+			take + byHand + "echo '5 - tank/vm-100-disk-0' >$RECEIPTS/recovered-2-vm:100; " + claim + "send_op n1 forgetrecovered vm:100 ; " +
+				"echo $?; cat $jobs_file; send_op n2 claimrecovered vm:100; send_op n2 forgetrecovered vm:100; cat created job",
+			"0\ncreate-local-job 100-0 n2" + options + "\nenable"},
+		"another guest has the ID": {
+			take + "echo 'smbios1: uuid=new' >/etc/pve/nodes/n2/qemu-server/100.conf; " + claim + "echo $?; cat $jobs_file $RECEIPTS/job-*", "0"},
+		"the node has been removed": {take + "send n2 forgethomes 1; print_result", "stopped on n2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			checkLostEvents(t, jobStandIns+c.events, c.want)
+		})
+	}
+}
+
+// volumeStandIns give VM 100 volumes on n1 that it starts without.
+const volumeStandIns = `
+exec 2>/dev/null
+cat >>/etc/pve/nodes/n1/qemu-server/100.conf <<'END'
+ide2: local:vm-100-cloudinit,media=cdrom
+scsi0: nas:vm-100-disk-0
+unused0: local:vm-100-disk-0
+unused1: nas:vm-100-disk-1
+
+[old]
+scsi0: file=local:vm-100-disk-0,size=1G
+snaptime: 5
+vmstate: local:vm-100-state-old
+END
+cp /etc/pve/nodes/n1/qemu-server/100.conf before
+printf 'local:vm-100-%s\n' cloudinit disk-0 state-old >volumes
+timeout() { if [ "$4" = pvesm ]; then cat volumes; else command timeout "$@"; fi; }
+pvesm() { sed -i "/^$2\$/d" volumes; }
+config() { echo /etc/pve/nodes/*/qemu-server/100.conf; }
+by_section() { awk '/^\[/ { section = $1 } { print section, $0 }' "$1" | sort; }
+`
+
+func TestTheVolumesOfARecoveredGuestWaitForUndrain(t *testing.T) {
+	const (
+		detach = "send_op n2 detachguest \"vm:100 n1 due - $(xargs <volumes)\"; "
+		take   = ": >/etc/pve/replication.cfg; send_op n2 recoverguest 'vm:100 n1 due -'; " + detach
+		claim  = "send_op n1 claimrecovered vm:100; "
+		forget = "send_op n1 forgetrecovered vm:100; "
+		back   = claim + "send n2 migrate 'vm:100=n1 back'; send n1 reviveguests any; " + forget
+	)
+	for name, c := range map[string]struct{ events, want string }{
+		"only the cloud-init drive stays": {take + "grep local: $(config)", "ide2: local:vm-100-cloudinit,media=cdrom"},
+		"all return, and each step can be repeated": {
+			take + detach + claim + back + forget + "diff <(by_section before) <(by_section $(config)); print_result; cat volumes",
+			"running on n1\nlocal:vm-100-disk-0\nlocal:vm-100-state-old"},
+		"the key is taken": {take + "sed -i '1a unused0: nas:new' $(config); " + back + "grep unused $(config) | sort",
+			"unused0: nas:new\nunused1: nas:vm-100-disk-1\nunused2: local:vm-100-disk-0"},
+		"the admin has attached it":     {take + "sed -i '1a scsi1: local:vm-100-disk-0,size=1G' $(config); " + back + "grep -c unused $(config)", "1"},
+		"another snapshot has the name": {take + "sed -i 's/snaptime: 5/snaptime: 6/' $(config); " + back + "grep -c vmstate $(config)", "0"},
+		"the node was reinstalled":      {take + ": >volumes; " + back + "echo $?; grep -c local: $(config)", "0\n1"},
+		"the storage does not answer":   {take + "rm volumes; " + claim + "echo $?", "1"},
+		"the guest has not returned":    {take + claim + forget + "echo $?; grep -c local: $(config)", "0\n1"},
+		"the drive is in use again":     {take + "on n2; qm migrate 100 n1; " + claim + "grep cloudinit volumes", "local:vm-100-cloudinit"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			checkLostEvents(t, volumeStandIns+c.events, c.want)
 		})
 	}
 }

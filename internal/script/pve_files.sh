@@ -14,3 +14,14 @@ write_pve_file() {
   rm -f "$draft"
   return 1
 }
+
+# with_config_lock GUEST COMMAND...: runs a command under the lock that Proxmox VE's tools take to create, change or start a guest.
+with_config_lock() {
+  local lock=/var/lock/qemu-server/lock-${1#*:}.conf
+  [[ $1 == vm:* ]] || lock=/run/lock/lxc/pve-config-${1#*:}.lock
+  (umask 022 && mkdir -p "${lock%/*}") || return
+  {
+    flock -w 60 7 || fail "timed out after 60s waiting for the lock of guest ${1#*:}" || return
+    "${@:2}"
+  } 7>>"$lock"
+}

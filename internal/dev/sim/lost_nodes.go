@@ -123,6 +123,12 @@ func (sh *shell) opRevertRecovery(o cluster.Op) error {
 	return err
 }
 
+// opDetachGuest only needs /etc/pve, because simulated guests have no volumes and no replication jobs.
+func (sh *shell) opDetachGuest(o cluster.Op) error {
+	_, err := sh.takeGuest(o, op.RecoveryOf(o).Guest, sh.m)
+	return err
+}
+
 func (sh *shell) opAwaitHARecovery(o cluster.Op) error {
 	h := sh.w.ha
 	isAwaited := func(g *haGuest) bool { return slices.Contains(op.GuestsOf(o), g.id) && g.runsOn == nil }

@@ -235,6 +235,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindCheckNodeDown:   (*shell).opCheckNodeDown,
 	op.KindRecoverGuest:    (*shell).opRecoverGuest,
 	op.KindRevertRecovery:  (*shell).opRevertRecovery,
+	op.KindDetachGuest:     (*shell).opDetachGuest,
 	op.KindAwaitHARecovery: (*shell).opAwaitHARecovery,
 	op.KindClaimRecovered:  (*shell).opClaimRecovered,
 	op.KindForgetRecovered: (*shell).opForgetRecovered,

@@ -145,8 +145,9 @@ func loginsOf(v *view.View, lost pve.LostNode) []string {
 //
 //  1. Check again that the nodes are down.
 //  2. Move the configurations. The undo moves them back.
-//  3. Start the guests. From here on nothing is undone, because they write to their disks.
-//  4. Wait for HA to recover its own guests.
+//  3. Remove their replication jobs to the nodes, and the volumes that they leave there. From here on nothing is undone.
+//  4. Start the guests.
+//  5. Wait for HA to recover its own guests.
 func DrainOffline(s ServiceSpec, v *view.View, lost *pve.LostNodes) (*node.Plan, error) {
 	var ps problem.Problems
 	fates := lost.PlaceGuests(pve.RecoveryOptions{To: s.To, FromReplica: s.FromReplica})
@@ -167,7 +168,8 @@ func DrainOffline(s ServiceSpec, v *view.View, lost *pve.LostNodes) (*node.Plan,
 			warnOfLostNode(&ps, v, n, guestsFrom(moved, n.Name))
 		}
 		warnOfReturnWithQuorum(&ps, v)
-		p.Steps = slices.Concat([]node.Step{planDownCheck(v, lost, moved), planGuestMoves(v, moved)}, planGuestStarts(moved), planRelease(v, moved))
+		p.Steps = slices.Concat([]node.Step{planDownCheck(v, lost, moved), planGuestMoves(v, moved)},
+			planDetachment(v, moved), planGuestStarts(moved), planRelease(v, moved))
 	}
 	p.Steps = append(p.Steps, planWaitForHA(v, fates)...)
 	p.Notes = ps
@@ -187,6 +189,10 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost pve.LostNode, moved
 			"the members cannot check that the node is down, because its addresses are unknown")
 	}
 
+	for _, g := range moved {
+		warnOfLeftVolumes(ps, v, g)
+	}
+
 	replicated := pve.RecoveredIDs(lists.Filter(moved, func(g pve.RecoveredGuest) bool { return g.Way == risk.FromReplica }))
 	if len(replicated) == 0 {
 		return
@@ -194,13 +200,25 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost pve.LostNode, moved
 	remedy := howto.Step("The newer data remains on the disks of the removed node")
 	if v.Node(lost.Name) != nil {
 		remedy = howto.Join(
-			howto.Step("Replication to "+lost.Name+" will be disabled, so that the newer data on its disks is not overwritten when it returns"),
-			howto.Step("Until you run undrain, a manual or HA migration to "+lost.Name+" will overwrite that data"),
+			howto.Step("Replication to "+lost.Name+" will be removed, so that nothing overwrites the newer data on its disks"),
 			howto.If("When the node is back, save those disks under new names, move the guests back and resume replication",
 				howto.Tool("undrain", lost.Name)))
 	}
 	ps.WarnWith(problem.CodeNoReplica, lost.Name, remedy,
 		"%s will lose all changes made since the last replication", problem.AndList(replicated))
+}
+
+func warnOfLeftVolumes(ps *problem.Problems, v *view.View, g pve.RecoveredGuest) {
+	if len(g.LeftVolumes) == 0 {
+		return
+	}
+	remedy := howto.None
+	if homeID(v, g) != 0 {
+		remedy = howto.If("When the node is back, return the guest to its volumes", howto.Tool("undrain", g.From))
+	}
+	ps.WarnWith(problem.CodeGuests, g.From, remedy,
+		"%s and its snapshots will lack these volumes of the node, except that a cloud-init drive is created anew: %s",
+		g.ID, problem.AndList(g.LeftVolumes))
 }
 
 // warnOfReturnWithQuorum warns if the absent nodes need nobody else to start guests, as after clusterctl expected.
@@ -209,10 +227,10 @@ func warnOfReturnWithQuorum(ps *problem.Problems, v *view.View) {
 	switch {
 	case len(absent) == 0 || !v.QuorumModel().HasQuorumAfterColdStart(absent, false):
 	case len(absent) == 1:
-		ps.Warn(problem.CodeGuests, absent[0], "Keep the node powered off until you are sure that it can reach the other nodes.",
+		ps.AddHarm(problem.CodeGuests, absent, absent[0], howto.Step("Keep the node powered off until you are sure that it can reach the other nodes"),
 			"the node has quorum on its own when it boots, and would start the same guests if it cannot reach the other nodes")
 	default:
-		ps.Warn(problem.CodeGuests, "", "Keep all of these nodes powered off. Later, boot one at a time, and wait for it to join.",
+		ps.AddHarm(problem.CodeGuests, absent, "", howto.Step("Keep all of these nodes powered off. Later, boot one at a time, and wait for it to join"),
 			"%s have enough votes for a quorum of their own, and would start the same guests if they cannot reach the other nodes",
 			problem.AndList(absent))
 	}
@@ -236,7 +254,7 @@ func planGuestMoves(v *view.View, moved []pve.RecoveredGuest) node.Step {
 	// Without quorum the guests cannot be moved back, and an open operation would block the commands that restore it.
 	revert := node.Act{Nodes: targets, Soft: true}
 	for _, g := range moved {
-		r := op.GuestRecovery{Guest: g.ID, From: g.From, HomeID: homeID(v, g), Starts: g.Starts, Job: g.Job, Datasets: g.Datasets}
+		r := recoveryOf(v, g)
 		move.Ops = append(move.Ops, op.RecoverGuest(r).On(g.To))
 		revert.Ops = append(revert.Ops, op.RevertRecovery(r).On(g.To))
 	}
@@ -244,6 +262,26 @@ func planGuestMoves(v *view.View, moved []pve.RecoveredGuest) node.Step {
 		ID: "recover", What: "move the guests to " + problem.AndList(targets), Class: node.ClassPrepare,
 		Do: move, Undo: []node.Act{revert}, Stands: "the guests have been moved to " + problem.AndList(targets),
 	}
+}
+
+func recoveryOf(v *view.View, g pve.RecoveredGuest) op.GuestRecovery {
+	return op.GuestRecovery{Guest: g.ID, From: g.From, HomeID: homeID(v, g), Starts: g.Starts, Job: g.Job, Datasets: g.Datasets}
+}
+
+func planDetachment(v *view.View, moved []pve.RecoveredGuest) []node.Step {
+	tied := lists.Filter(moved, func(g pve.RecoveredGuest) bool { return g.RemovedJob != "" || len(g.LeftVolumes) > 0 })
+	if len(tied) == 0 {
+		return nil
+	}
+
+	detach := node.Act{Nodes: slices.Sorted(maps.Keys(idsByTarget(tied))), Soft: true} // a failure must not keep the guests down
+	for _, g := range tied {
+		detach.Ops = append(detach.Ops, op.DetachGuest(recoveryOf(v, g), g.RemovedJob, g.LeftVolumes).On(g.To))
+	}
+	return []node.Step{{
+		ID: "detach", Class: node.ClassPrepare, Do: detach,
+		What: "set aside the replication jobs and volumes that tie " + text.ShortList(pve.RecoveredIDs(tied)) + " to a failed node",
+	}}
 }
 
 // homeID returns the id of a guest's lost node, or 0 if that has been removed.

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 )
 
@@ -32,6 +33,9 @@ type RecoveredGuest struct {
 
 	Job      string   // the active job that has made its replica; "": none
 	Datasets []string // those of its replica
+
+	RemovedJob  string   // the job, active or not, by which a migration would overwrite the lost node's disks; "": none
+	LeftVolumes []string // the local volumes that it starts without
 }
 
 // lostPlacement is the state of PlaceGuests.
@@ -149,7 +153,22 @@ func (p lostPlacement) placeLostGuest(g RunningGuest) RecoveredGuest {
 	if fate.ReplicaSeconds > 0 {
 		p.useReplica(&fate, g)
 	}
+	fate.LeftVolumes = p.findLeftVolumes(g, fate.To)
 	return fate
+}
+
+// findLeftVolumes returns the volumes that a guest's target lacks: detached disks, those of snapshots, and cloud-init's drive.
+// No migration would work without them (QemuMigrate.pm, scan_local_volumes).
+func (p lostPlacement) findLeftVolumes(g RunningGuest, target string) (names []string) {
+	needed := p.neededLocalVolumes(g.GuestConfig)
+	for _, v := range p.LocalVolumes(g.GuestConfig) {
+		isNeeded := slices.ContainsFunc(needed, func(other Volume) bool { return other.Name == v.Name })
+		_, hasReplica := p.members[target].replicaAges[p.datasetOf(v)]
+		if !isNeeded && !v.IsCD && !hasReplica && op.IsPlainVolume(v.Name) {
+			names = lists.AppendNew(names, v.Name)
+		}
+	}
+	return names
 }
 
 // chooseLostTarget sets To and Starts. A guest for which no node has room still moves, so that the admin can make room.
@@ -181,8 +200,12 @@ func (p lostPlacement) useReplica(fate *RecoveredGuest, g RunningGuest) {
 			fate.Datasets = lists.AppendNew(fate.Datasets, p.datasetOf(v))
 		}
 	}
-	if job := p.findJobToLostNode(g, fate.To); job.isActive() {
+	job := p.findJobToLostNode(g, fate.To)
+	if job.isActive() {
 		fate.Job = job.id
+	}
+	if !g.IsTemplate && !job.isBeingRemoved { // the disks of a template never change
+		fate.RemovedJob = job.id
 	}
 }
 
@@ -240,12 +263,13 @@ func (p lostPlacement) findTargets(g RunningGuest) (ages map[string]int64, reaso
 func (p lostPlacement) replicaAge(g RunningGuest, name string) (seconds int64, reason string) {
 	there := p.members[name]
 	job, hasJob := p.findJobBetween(g, name)
+	isFormerHome := slices.Contains(RecoveredFrom(p.v, name), g.ID) // its job was removed, but it still has its own disks
 	for _, v := range p.neededLocalVolumes(g.GuestConfig) {
 		age, exists := there.replicaAges[p.datasetOf(v)]
 		switch {
-		case !p.isReplicable(v) || len(p.ReplicasOf(g.ID)) == 0:
+		case !p.isReplicable(v) || len(p.ReplicasOf(g.ID)) == 0 && !isFormerHome:
 			return 0, fmt.Sprintf("disk %s exists only on %s", v.Name, g.node)
-		case !hasJob || job.isBeingRemoved:
+		case !hasJob && !isFormerHome || job.isBeingRemoved:
 			return 0, fmt.Sprintf("local disk %s is not replicated to %s", v.Name, name)
 		case there.replicasErr != nil:
 			return 0, fmt.Sprintf("cannot list the replicas on %s: %v", name, there.replicasErr)
@@ -296,9 +320,16 @@ func HowToRecoverGuests(name string) howto.Remedy {
 
 // howToRecoverWithoutHA is HowToRecoverGuests for a guest that HA manages, but does not recover. The master has a round every ten seconds.
 func howToRecoverWithoutHA(p *node.PVE, id, name string) howto.Remedy {
+	_, number, _ := strings.Cut(id, ":")
+	isPeer := slices.ContainsFunc(p.Peers, func(peer node.PVEPeer) bool { return peer.Name == name })
+	undrain := howto.None
+	if isPeer && len(parseReplication(p).jobs[number]) > 0 { // until then, HA would find no replica to recover the guest from
+		undrain = howto.If("When "+name+" is back, move the guest back and resume its replication", howto.Tool("undrain", name))
+	}
 	return howto.Join(
 		howto.Step("On any member, make HA release the guest", howto.OnAny("ha-manager set "+id+" --state ignored && sleep 25")),
 		HowToRecoverGuests(name),
+		undrain,
 		howto.If("Then return the guest to HA", howto.OnAny("ha-manager set "+id+" --state "+requestedState(p, id))))
 }
 

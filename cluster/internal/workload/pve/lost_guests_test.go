@@ -121,7 +121,7 @@ func TestOnlyAnActiveJobIsDisabledForARecovery(t *testing.T) {
 	for more, want := range map[string]string{"": "1-0", "\n\tdisable 1": ""} {
 		g := lostN3(t, texts{"replication.cfg": "local: 1-0\n\ttarget n2" + more}, nil, texts{"snapshots": "tank/vm-1-disk-0@__replicate_1-0_9__"},
 			"vm:1\nscsi0: tank:vm-1-disk-0").PlaceGuests(RecoveryOptions{FromReplica: true})[0]
-		if g.Job != want || !slices.Equal(g.Datasets, []string{"tank/vm-1-disk-0"}) {
+		if g.Job != want || g.RemovedJob != "1-0" || !slices.Equal(g.Datasets, []string{"tank/vm-1-disk-0"}) {
 			t.Errorf("%q: got %+v", more, g)
 		}
 	}
@@ -152,5 +152,24 @@ func TestARecoveredGuestDoesNotMigrateToItsOldNode(t *testing.T) {
 		if g := s.Forecast(migrateN1, false).Guests[0]; (g.To == "n3") != (recovered == nil) {
 			t.Errorf("recovered %v: got %+v", recovered, g)
 		}
+	}
+}
+
+func TestTheVolumesThatAGuestLeavesOnALostNode(t *testing.T) {
+	const guest = "vm:1\nscsi0: tank:vm-1-disk-0\nunused0: local:1/b.raw\nunused1: nas:1/c.raw\nunused2: tank:vm-1-disk-1\n" +
+		"ide2: local:1/vm-1-cloudinit.qcow2,media=cdrom\n[old]\nscsi0: tank:vm-1-disk-0\nscsi1: local:1/b.raw\nvmstate: local:1/state.raw\n" +
+		"ide0: local:iso/a.iso,media=cdrom"
+	replicas := texts{"snapshots": "tank/vm-1-disk-0@__replicate_1-0_9__\ntank/vm-1-disk-1@__replicate_1-0_9__"}
+	g := lostN3(t, texts{"replication.cfg": "local: 1-0\n\ttarget n2"}, nil, replicas, guest).PlaceGuests(RecoveryOptions{FromReplica: true})[0]
+	if want := []string{"local:1/b.raw", "local:1/vm-1-cloudinit.qcow2", "local:1/state.raw"}; !slices.Equal(g.LeftVolumes, want) {
+		t.Errorf("got %+v", g)
+	}
+}
+
+func TestAGuestWithoutItsJobCanBeRecoveredOnItsFormerNode(t *testing.T) {
+	lost := lostN3(t, nil, nil, texts{"snapshots": "tank/vm-1-disk-0@__replicate_1-0_9__"}, "vm:1\nscsi0: tank:vm-1-disk-0")
+	lost.site.v.Node("n2").Facts.PVE.Recovered = []string{"vm:1"}
+	if g := lost.PlaceGuests(RecoveryOptions{FromReplica: true})[0]; g.To != "n2" {
+		t.Errorf("got %+v", g)
 	}
 }

@@ -192,7 +192,7 @@ func (s *Site) whatReplicationForbids(g RunningGuest, name string, isHA bool) st
 }
 
 // whatAwaitsUndrain returns why a guest must not migrate to the node from which it was recovered, or "".
-// The migration would run the disabled job, and overwrite the newer data on that node.
+// Only undrain saves the newer data on that node, and gives the guest its job and its volumes back.
 func (s *Site) whatAwaitsUndrain(id, name string) string {
 	if !slices.Contains(RecoveredFrom(s.v, name), id) {
 		return ""
