@@ -141,6 +141,7 @@ func (s pveSite) joinPair(seed uint64, isTakenApart bool) (hasJoined bool) {
 	s.t.Helper()
 	s.installPair(randompve.Draw(seed))
 	create := []string{"--yes", "create", "prod", "n1", "n2", "--link", s.Net(1).String(), "--keep-guests", "--guest-id", "auto"}
+	create = append(create, "--accept", "guests,guest-backups,guest-rights,own-settings") // keepsTheRules checks that each harm was announced
 	r := s.ctl(append(create, "--dry-run", "-o", "json")...)
 	if r.code != cli.ExitOK {
 		s.t.Logf("refused: %v", r)

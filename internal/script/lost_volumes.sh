@@ -71,7 +71,7 @@ free_old_cloudinit() {
     [[ $section == cloudinit && $identity == "$guest_identity" ]] || continue
     has_local_volume "$1" "$volume"
     case $? in
-    0) pvesm free "$volume" >&2 </dev/null || return ;;
+    0) run_quietly pvesm free "$volume" </dev/null || return ;;
     2) fail "cannot look for the old cloud-init drive $volume (see pvesm status)" || return ;;
     esac
   done <"$list"

@@ -214,11 +214,10 @@ func warnOfLeftVolumes(ps *problem.Problems, v *view.View, g pve.RecoveredGuest)
 	}
 	remedy := howto.None
 	if homeID(v, g) != 0 {
-		remedy = howto.If("When the node is back, return the guest to its volumes", howto.Tool("undrain", g.From))
+		remedy = howto.If("When the node is back, move the guest back and restore them", howto.Tool("undrain", g.From))
 	}
 	ps.WarnWith(problem.CodeGuests, g.From, remedy,
-		"%s and its snapshots will lack these volumes of the node, except that a cloud-init drive is created anew: %s",
-		g.ID, problem.AndList(g.LeftVolumes))
+		"%s does not need these volumes to start, and will leave them on the node: %s", g.ID, problem.AndList(g.LeftVolumes))
 }
 
 // warnOfReturnWithQuorum warns if the absent nodes need nobody else to start guests, as after clusterctl expected.
