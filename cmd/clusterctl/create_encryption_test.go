@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -27,5 +29,20 @@ func TestCreateDoesNotDropEncryptionSilently(t *testing.T) {
 				t.Errorf("corosync.conf does not turn encryption off:\n%s", conf)
 			}
 		})
+	}
+}
+
+func TestApplyDoesNotDropEncryptionSilently(t *testing.T) {
+	const udpu = "cluster: prod\nnodes: {n1: , n2: , n3: }\nlinks: {0: {network: 10.0.0.0/24}}\nconf:\n  totem.transport: udpu\n"
+	s := &scriptedCluster{World: sim.New("n1", "n2", "n3"), t: t}
+	file := filepath.Join(t.TempDir(), "prod.yaml")
+	for _, tt := range []struct {
+		text string
+		want int
+	}{{udpu, cli.ExitFailed}, {udpu + "  totem.secauth: off\n", cli.ExitOK}} {
+		if err := os.WriteFile(file, []byte(tt.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s.expect(tt.want, "apply --yes "+file)
 	}
 }
