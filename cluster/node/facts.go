@@ -73,6 +73,8 @@ type Facts struct {
 
 	SBDSettings       SBDSettings // sbd's defaults if there are none
 	NoWatchdogFencing bool        // sbd runs, and pacemaker has no stonith-watchdog-timeout
+	// HasStoredFencingOff is set if Pacemaker is stopped, and fencing is disabled in the CIB that it would start with.
+	HasStoredFencingOff bool
 
 	HoldsNoout bool     // a power-off has set Ceph's noout flag, and a unit on this node waits to clear it
 	DownOSDs   []string // the OSDs that this unit waits for, such as osd.3

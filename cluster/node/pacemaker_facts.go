@@ -40,6 +40,7 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 	f.PacemakerLog = sec["pacemakerlog"].Unchecked()
 	_, supported, _ := strings.Cut(sec["pacemakerfeatures"].Unchecked(), "Supporting v")
 	f.PacemakerFeatureSet, _, _ = strings.Cut(supported, ":")
+	f.HasStoredFencingOff = isSwitchedOff(sec["storedfencing"].Unchecked()) // without an answer, fencing may be on
 	answer, runs := sec["pacemaker"]
 	if !runs {
 		return
@@ -66,6 +67,18 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 	if r.Has("sbdfencing") {
 		f.parseWatchdogProperty(watchdog)
 	}
+}
+
+// isSwitchedOff reports whether there are nvpairs, one on each line, and all of them have the value false.
+func isSwitchedOff(nvpairs string) bool {
+	for nvpair := range strings.Lines(nvpairs) {
+		_, value, _ := strings.Cut(nvpair, ` value="`)
+		value, _, _ = strings.Cut(value, `"`)
+		if !slices.Contains([]string{"false", "off", "no", "n", "0"}, strings.ToLower(value)) {
+			return false
+		}
+	}
+	return nvpairs != ""
 }
 
 // parseWatchdogProperty reads the nvpairs that cibadmin has found. Pacemaker 3.0.2 has a new name for the property, and

@@ -89,6 +89,9 @@ glob_matches() {
 
 put_companion_files() {
   put_status cib glob_matches /var/lib/pacemaker/cib/*
+  if [ -r /var/lib/pacemaker/cib/cib.xml ] && ! active pacemaker; then
+    put storedfencing 0 "$(grep -Eo '<nvpair [^>]*name="(stonith|fencing)-enabled"[^>]*>' /var/lib/pacemaker/cib/cib.xml)"
+  fi
   if [ -e /etc/default/sbd ]; then
     file sbd /etc/default/sbd
   elif [ -e /etc/sysconfig/sbd ]; then

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // resourcesOn returns the ids of the resources on a node for which is returns true. Fence devices
@@ -156,7 +157,18 @@ func WarnOfGainedQuorum(ps *problem.Problems, v *view.View, members []node.Membe
 	}
 }
 
+// isFencingDisabled reports whether all nodes that have a CIB show that fencing is disabled in it.
+func isFencingDisabled(v *view.View) bool {
+	configured := lists.Filter(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB || Runs(f) })
+	mayFence := func(f *node.Facts) bool { return !f.HasStoredFencingOff && (f.Pacemaker == nil || f.Pacemaker.Fencing) }
+	return len(configured) > 0 && !slices.ContainsFunc(configured, mayFence)
+}
+
 func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
+	if isFencingDisabled(v) {
+		return
+	}
+
 	var stopped, up, silent []string
 	for _, name := range missing {
 		state := view.Unreachable
