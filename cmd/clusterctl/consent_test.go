@@ -75,6 +75,35 @@ func TestAScriptCannotCauseASplitBrain(t *testing.T) {
 	}
 }
 
+// storedCIBNode has a CIB on disk, in which fencing is enabled or not.
+type storedCIBNode struct {
+	node.Node
+	isFencingOff bool
+}
+
+func (n storedCIBNode) Facts(ctx context.Context, names []string) (*node.Facts, error) {
+	f, err := n.Node.Facts(ctx, names)
+	if err == nil {
+		f.CIB, f.HasStoredFencingOff = true, n.isFencingOff
+	}
+	return f, err
+}
+
+func TestStartupFencingNeedsConsentOnlyIfFencingMayBeEnabled(t *testing.T) {
+	s := withResourcePinnedToN3(t)
+	for _, m := range s.Machines() {
+		m.Stop("pacemaker")
+		m.Stop("corosync")
+	}
+	s.Settle()
+
+	s.wrap = func(_ string, n node.Node) node.Node { return storedCIBNode{n, false} }
+	s.expectHarm("start n1 n2", "fence:n3")
+
+	s.wrap = func(_ string, n node.Node) node.Node { return storedCIBNode{n, true} }
+	s.expect(cli.ExitOK, "start n1 n2 --wait=false")
+}
+
 func TestStopAllDoesNotGetAProxmoxNodeReset(t *testing.T) {
 	s := newScriptedCluster(t, 3, "", (*sim.Machine).Virtualize)
 	for _, m := range s.Machines() {

@@ -109,7 +109,7 @@ func TestCommandsThatStopNodesShareTheirFlags(t *testing.T) {
 	s.role = crm.Promoted
 	for _, command := range []string{"park n3 --dry-run", "separate n3 --dry-run"} {
 		s.expect(cli.ExitOK, command, "--accept no-successor:db")
-		s.expect(cli.ExitOK, command+" --force", "--accept not-known:resources to")
+		s.expect(cli.ExitOK, command+" --force", "can be promoted on another node: no forecast (accepted)")
 	}
 }
 

@@ -67,9 +67,10 @@ func LoneStartWarning(starts []LoneStart, remedy howto.Remedy) problem.Problem {
 	for _, s := range starts {
 		names = append(names, s.Node)
 	}
+	names = lists.SortedSet(names)
 	return problem.NewWith(problem.Warning, problem.CodeSecondQuorum, "", remedy,
 		"when corosync starts on %s, it has quorum before it has joined another node, "+
-			"which causes a split brain if the cluster network is down", problem.AndList(lists.SortedSet(names)))
+			"which causes a split brain if the cluster network is down", problem.AndList(names)).AsHarm(names...)
 }
 
 // LoneStart is a node that has quorum as soon as it starts, and a node of the partition that has it too.

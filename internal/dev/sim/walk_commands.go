@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
 )
@@ -243,9 +244,11 @@ func (c *invocation) notePlan(plan *cluster.Plan) {
 func (c *invocation) isScript() bool { return c.has("--yes") }
 
 // heeded returns the warnings that can excuse an outcome. For a script, those are only the harms that the command itself
-// accepts, as delnode --offline does.
+// accepts, as delnode --offline does, and the loss of quorum that delnode --force allows.
 func (c *invocation) heeded() cluster.Problems {
-	return lists.Filter(c.said, func(p cluster.Problem) bool { return p.Harm != "" || !c.isScript() })
+	return lists.Filter(c.said, func(p cluster.Problem) bool {
+		return !c.isScript() || p.Harm != "" || p.Code == problem.CodeQuorum && c.has("--force")
+	})
 }
 
 // Start is for operation.Reporter.

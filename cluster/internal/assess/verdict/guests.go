@@ -68,7 +68,7 @@ func (j *judge) judgeMigrations(site *pve.Site, forecast pve.Forecast) {
 
 	risks, warnings := site.MigrationRisks(forecast.Guests, j.stop.Nodes)
 	j.addRisks(append(forecast.Risks, risks...))
-	j.Warnings = append(j.Warnings, warnings...)
+	j.addProblems(warnings)
 }
 
 // judgeUnmovedGuests refuses guests that can neither move nor shut down, and adds outages for those that shut down.

@@ -120,7 +120,8 @@ func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts [
 			ps.Warn(problem.CodeQuorum, n.Name, "To avoid this, revert the edit first.",
 				"corosync.conf was edited and has a higher config_version; if the node starts with it, corosync may exit on %s", members[0].Name)
 			if pacemaker.Runs(members[0].Facts) {
-				ps.Warn(problem.CodeFence, members[0].Name, "", "if corosync exits while Pacemaker is running, the node may be fenced or reset")
+				ps.AddHarm(problem.CodeFence, []string{members[0].Name}, members[0].Name, howto.None,
+					"if corosync exits while Pacemaker is running, the node may be fenced or reset")
 			}
 		}
 	}
@@ -171,13 +172,14 @@ func reloadedBy(nodes []*view.Node, acts []node.Act) []*view.Node {
 func warnOfUnreadVotes(ps *problem.Problems, v *view.View, p *node.Plan, acts []node.Act, what string) {
 	stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), p, acts)
 	if unreadable := stoppedBy(v.NodesIn(view.Unreadable), p, acts); len(unreadable) > 0 {
-		ps.Warn(problem.CodeQuorum, "", "", "%s stop corosync on %s, where it may have quorum",
+		ps.AddHarm(problem.CodeQuorum, view.NamesOf(unreadable), "", howto.None, "%s stop corosync on %s, where it may have quorum",
 			what, problem.NamesOrCount(view.NamesOf(unreadable)))
 	} else if unread := unreadBeside(v, stopping); len(unread) > 0 {
-		ps.Warn(problem.CodeQuorum, "", "", "%s stop corosync on %s, and %s may depend on that for quorum",
+		ps.AddHarm(problem.CodeQuorum, view.NamesOf(unread), "", howto.None, "%s stop corosync on %s, and %s may depend on that for quorum",
 			what, problem.NamesOrCount(view.NamesOf(stopping)), problem.NamesOrCount(view.NamesOf(unread)))
 	} else if reloaded := reloadedBy(v.NodesIn(view.Unreadable), acts); len(reloaded) > 0 {
-		ps.Warn(problem.CodeQuorum, "", "", "%s reload corosync on %s, where the votes cannot be read, so quorum may be lost",
+		ps.AddHarm(problem.CodeQuorum, view.NamesOf(reloaded), "", howto.None,
+			"%s reload corosync on %s, where the votes cannot be read, so quorum may be lost",
 			what, problem.NamesOrCount(view.NamesOf(reloaded)))
 	}
 }

@@ -213,7 +213,7 @@ func (j *judge) judgeQuorum() {
 	}
 }
 
-// judgeUnplaced warns of stopping a node that may hold the only quorum. It does not refuse, because a stop is also the
+// judgeUnplaced finds a stop of a node that may hold the only quorum. It does not refuse, because a stop is also the
 // remedy for a corosync that hangs.
 func (j *judge) judgeUnplaced() {
 	if j.stop.IsWholeCluster || j.v.QuorumState() != view.UnknownQuorum {
@@ -222,8 +222,8 @@ func (j *judge) judgeUnplaced() {
 
 	for _, n := range j.v.NodesIn(view.Unreadable) {
 		if slices.Contains(j.stop.Nodes, n.Name) {
-			j.Warnings.Warn(problem.CodeQuorum, n.Name, "",
-				"the node may be in a partition that has quorum and would lose it: %s", view.WhyUnplaced(n))
+			j.addHarm(nil, problem.New(problem.Warning, problem.CodeQuorum, n.Name, "",
+				"the node may be in a partition that has quorum and would lose it: %s", view.WhyUnplaced(n)).AsHarm(n.Name))
 		}
 	}
 }

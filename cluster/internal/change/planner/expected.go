@@ -236,14 +236,16 @@ func warnOfOutsiders(ps *problem.Problems, v *view.View, part *view.Partition) {
 		case view.Unreachable:
 			unreachable = append(unreachable, n.Name)
 		case view.Unreadable:
-			ps.Warn(problem.CodeSecondQuorum, "", fmt.Sprintf("Make sure that corosync is stopped on %s, or you risk a split brain.", n.Name),
+			ps.AddHarm(problem.CodeSecondQuorum, []string{n.Name}, "",
+				howto.Step(fmt.Sprintf("Make sure that corosync is stopped on %s, or you risk a split brain", n.Name)),
 				"%s is up and may be in another partition: %s", n.Name, view.WhyUnplaced(n))
 		}
 	}
 
 	if len(unreachable) > 0 {
 		names := problem.NamesOrCount(unreachable)
-		ps.Warn(problem.CodeSecondQuorum, "", "To avoid a split brain, make sure that no separate cluster is running on "+names+".",
+		ps.AddHarm(problem.CodeSecondQuorum, unreachable, "",
+			howto.Step("To avoid a split brain, make sure that no separate cluster is running on "+names),
 			"quorum will no longer require the votes of %s, which cannot be reached", names)
 	}
 	if len(running) > 0 {

@@ -77,7 +77,7 @@ func CheckQuorumLoss(ps *problem.Problems, n *view.Node) {
 // CheckStop accepts an orderly stop of Pacemaker, unless resources cannot stop.
 func CheckStop(ps *problem.Problems, n *view.Node) {
 	if n.Facts.Fencing == node.FencingUnknown && view.IsActive(n) {
-		ps.Warn(problem.CodePacemaker, n.Name, howToAsk,
+		ps.AddHarm(problem.CodePacemaker, []string{n.Name}, n.Name, howto.Say(howToAsk),
 			"cannot get Pacemaker status, so the effect on the node's resources is unknown")
 	}
 	if blocked := resourcesOn(n, func(r crm.Resource) bool { return r.Blocked && r.Failed }); len(blocked) > 0 {

@@ -50,7 +50,7 @@ func warnOfLateStarters(ps *problem.Problems, v *view.View, witnesses quorumchec
 	}
 
 	for _, name := range UnseenNodes(v, late) {
-		ps.WarnWith(problem.CodeFenced, name, howto.Step("To avoid this, start this node first", howto.Tool("start", name)),
+		ps.AddHarm(problem.CodeFenced, []string{name}, name, howto.Step("To avoid this, start this node first", howto.Tool("start", name)),
 			"the node is unclean, so Pacemaker may fence it if the other nodes bring quorum before it has joined")
 	}
 }

@@ -102,7 +102,7 @@ func CheckJoinFencing(ps *problem.Problems, v *view.View, entry corosyncconf.Nod
 	f.refuse(ps, entry.Label(), "make sure that the machine that used to be "+f.target+" is powered off or has been reinstalled")
 }
 
-// CheckStartFencing refuses a node that Pacemaker would fence while it starts. It only warns if the fencing has failed or
+// CheckStartFencing refuses a node that Pacemaker would fence while it starts. It is only a harm if the fencing has failed or
 // awaits quorum. The start may then be the only way to recover the node's resources, and is safer than a confirmation.
 func CheckStartFencing(ps *problem.Problems, v *view.View, n *view.Node) {
 	if Runs(n.Facts) {
@@ -112,10 +112,10 @@ func CheckStartFencing(ps *problem.Problems, v *view.View, n *view.Node) {
 	precaution := "reboot " + f.target + " if it has not booted since it failed, so that none of its resources is still running"
 	switch f.stage {
 	case fencingAwaitsQuorum:
-		ps.WarnWith(problem.CodeFenced, n.Name, f.howToConfirm("To avoid this, "+precaution),
+		ps.AddHarm(problem.CodeFenced, []string{n.Name}, n.Name, f.howToConfirm("To avoid this, "+precaution),
 			"the node is unclean, so Pacemaker may fence it as soon as the cluster has quorum")
 	case fencingFailed:
-		ps.WarnWith(problem.CodeFenced, n.Name, f.howToConfirm("To avoid this, "+precaution),
+		ps.AddHarm(problem.CodeFenced, []string{n.Name}, n.Name, f.howToConfirm("To avoid this, "+precaution),
 			"the node is unclean and fencing has failed; Pacemaker may try again until the node has joined")
 	case fencingNotDue, fencingDue, fencingPending:
 		f.refuse(ps, n.Name, precaution)

@@ -52,7 +52,7 @@ func (s *Site) MigrationRisks(fates []risk.Guest, stopping []string) (risks []ri
 		}
 	}
 	if len(changingVendor) > 0 {
-		warnings.Warn(problem.CodeGuests, "", "Test the migration with a non-critical guest first.",
+		warnings.AddHarm(problem.CodeGuests, []string{"cpu-vendor"}, "", howto.Step("Test the migration with a non-critical guest first"),
 			"%s may be migrated to a CPU from a different vendor, which Proxmox VE does not guarantee to work", text.ShortList(changingVendor))
 	}
 	return risks, warnings
