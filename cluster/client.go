@@ -85,6 +85,9 @@ type Task struct {
 
 	place   *queue.Place // nil if the task does not wait for others
 	attempt queue.Attempt
+
+	precedesReturn bool // it is a late rollback, after which the locked-out node is brought back
+	hasLockedOut   bool // the plan was rolled back, and the cluster got a new key afterwards
 }
 
 // rootCauses drops the refusals that may only be a consequence of unreadable state.

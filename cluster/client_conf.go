@@ -41,6 +41,10 @@ func (c *Client) ReplaceConf(ctx context.Context, seeds []node.PlanNode, base []
 
 // SyncConf gives every node that answers the cluster's corosync.conf and key.
 func (c *Client) SyncConf(ctx context.Context, seeds []node.PlanNode, s SyncSpec) (*Task, error) {
+	return c.withLateRollback(ctx, seeds, func() (*Task, error) { return c.syncConf(ctx, seeds, s) })
+}
+
+func (c *Client) syncConf(ctx context.Context, seeds []node.PlanNode, s SyncSpec) (*Task, error) {
 	return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 		key, err := planner.SyncKey(ctx, s, v.inner(), nodes)
 		if err != nil {

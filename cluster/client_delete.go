@@ -28,7 +28,7 @@ type Removal struct {
 
 // Delete removes nodes from a running cluster. The remaining nodes then get a new authkey,
 // unless s.KeepKey is set. It is no error if only the change of the key fails: the nodes stay
-// out, and the result has Warnings.
+// out, the result has Warnings, and LeftUndone is called.
 func (c *Client) Delete(ctx context.Context, seeds []node.PlanNode, s DeleteSpec) (*Removal, error) {
 	return c.remove(ctx, seeds, removeRun{names: s.Nodes, areOff: s.Offline, makePlan: func(v *view.View) (_ *node.Plan, err error) {
 		if s.KeepKey {
@@ -74,13 +74,14 @@ func (c *Client) remove(ctx context.Context, seeds []node.PlanNode, request remo
 		return r.run(ctx)
 	})
 
-	removal := &Removal{Task: t, KeyChanged: t.Done && t.Plan.Rekeys()}
+	removal := &Removal{Task: t, KeyChanged: t.Done && t.Plan.Rekeys() || t.hasLockedOut}
 	if t.Plan != nil {
 		removal.Nodes = t.View.Named(request.names)
 	}
 
-	removal.Warnings = failedKeyChange(ctx, t.Plan, err)
+	removal.Warnings = failedKeyChange(ctx, t, err)
 	if removal.Warnings != nil {
+		c.reportUndone(removal.Warnings)
 		return removal, nil
 	}
 	return removal, err
@@ -134,10 +135,10 @@ func (r *removeRun) plan(ctx context.Context) (err error) {
 
 // failedKeyChange returns err as warnings if the nodes have left, and only the later steps that change the key were
 // rolled back. It returns nil for any other failure, and for an interrupt.
-func failedKeyChange(ctx context.Context, p *node.Plan, err error) problem.Problems {
+func failedKeyChange(ctx context.Context, t *Task, err error) problem.Problems {
 	undone, isUndone := errors.AsType[*operation.UndoneError](err)
 	haveNodesLeft := isUndone && undone.Stood != ""
-	if !haveNodesLeft || !p.Rekeys() {
+	if !haveNodesLeft || !t.Plan.Rekeys() || t.hasLockedOut {
 		return nil
 	}
 
@@ -147,7 +148,7 @@ func failedKeyChange(ctx context.Context, p *node.Plan, err error) problem.Probl
 	}
 
 	ps := asWarnings(undone.Cause)
-	ps.WarnWith(problem.CodeKeyOwed, "", howto.Step("Fix the error, then rotate the key", howto.Tool("key", "rotate")),
+	ps.AddUndone(problem.CodeKeyOwed, "", howto.Step("Fix the error, then rotate the key", howto.Tool("key", "rotate")),
 		"a step failed and was rolled back, so the authkey was not rotated even though %s", undone.Stood)
 	return ps
 }

@@ -25,12 +25,16 @@ func (c *Client) Expected(ctx context.Context, seeds []node.PlanNode, votes int)
 // Start starts corosync on nodes, and waits until they are members. With s.All it is an error if a node is left out or
 // the cluster has no quorum; what has started keeps running. A parked node returns only if it is named.
 func (c *Client) Start(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+	return c.withLateRollback(ctx, seeds, func() (*Task, error) { return c.startNodes(ctx, seeds, s) })
+}
+
+func (c *Client) startNodes(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
 	return c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) (err error) {
 		if parked := parkedToStart(t.View.inner(), s); len(parked) > 0 {
 			return c.unpark(ctx, t, s, parked, nodes)
 		}
 
-		if t.Plan, err = planner.Start(s, t.View.inner()); err != nil {
+		if t.Plan, err = planner.StartConnected(ctx, s, t.View.inner(), nodes); err != nil {
 			return err
 		}
 

@@ -130,6 +130,10 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 	err = c.runChange(func() error { return finish(ctx, o, o.Readable(nodes)) })
 	t.Done = err == nil
 
+	if hasRolledBack := t.Undoes && t.Done || isRolledBack(err); hasRolledBack && !t.precedesReturn {
+		c.lockOutAfterRollback(ctx, o.Plan(), nodes)
+	}
+
 	hasResumedSteps := t.Done && !t.Undoes && len(t.Plan.Steps) > 0
 	if hasResumedSteps {
 		c.listLeftovers(ctx, o.Plan(), nodes)

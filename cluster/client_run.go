@@ -205,6 +205,8 @@ func (c *Client) executeTask(ctx context.Context, t *Task, nodes map[string]node
 	t.Committed = operation.Stood(err) != ""
 	if t.Done {
 		c.listLeftovers(ctx, t.Plan, nodes)
+	} else if mayLeaveNodesBehind(t, err) {
+		t.hasLockedOut = c.lockOutAfterRollback(ctx, t.Plan, nodes)
 	}
 	return err
 }

@@ -87,13 +87,14 @@ func TestAnotherNodeNameDoesNotHideTheWrongMachine(t *testing.T) {
 }
 
 func TestTheNodelistStaysWhileANodeWithoutVersionIsOffline(t *testing.T) {
-	w, c := inStyle(t, styles.NoVersion, styles.Knet, styles.KeyFile)
+	w, c := inStyle(t, styles.NoVersion, styles.Knet, styles.InlineKey) // the node cannot be locked out
 	w.Machine("n3").Crash()
 	w.Settle()
 
 	if ps := addNode(t, c, "n4,votes=0"); !ps.Errors().HasCode(problem.CodeOwed, "n3") {
 		t.Errorf("add: %v", ps)
 	}
+	c.Accept = []string{"owed:n3"}
 	task, err := c.ChangeConf(t.Context(), fromN1, clustertest.SetPath(t, "totem.token", "7000"))
 	if err != nil || !task.Plan.Notes.HasCode(problem.CodeOwed, "n3") {
 		t.Errorf("conf set: %v", err)

@@ -122,6 +122,12 @@ func (s *site) checkNeverTwice() {
 // asPredicted runs a command, and checks that the recording resources did what its plan said.
 func (s *site) asPredicted(args ...string) result {
 	s.t.Helper()
+	return s.endsAsPredicted(cli.ExitOK, args...)
+}
+
+// endsAsPredicted is asPredicted for a command that ends with an exit code.
+func (s *site) endsAsPredicted(code int, args ...string) result {
+	s.t.Helper()
 	var document struct {
 		Plan struct{ Resources []crm.Move }
 	}
@@ -129,7 +135,7 @@ func (s *site) asPredicted(args ...string) result {
 		s.t.Fatal(err)
 	}
 	before := len(s.resourceLog())
-	r := s.must(cli.ExitOK, args...)
+	r := s.must(code, args...)
 	s.t.Logf("%v:\n%s%s", args, r.err, r.out)
 	log := s.resourceLog()[before:]
 	for _, id := range []string{"app", "db"} {

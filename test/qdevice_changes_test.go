@@ -81,7 +81,9 @@ func TestNodeQuorumDeviceLeavesTheLastNodeQuorate(t *testing.T) {
 	s.on("n2", "echo DefaultStartLimitIntervalSec=0 >>/etc/systemd/system.conf")
 	s.lose("n3", "n1", "n2")
 	s.lose("n2", "n1")
-	s.change([]string{"n1"}, "delnode", "--offline", "n3")
+	s.keepQuorum(func() { // the arbiter could vote for n2, so it is not locked out, and the key stays
+		s.must(cli.ExitBad, "--yes", "-H", "n1", "delnode", "--offline", "n3", "--accept", "owed:n2")
+	}, "n1")
 	// n2 has its old file, so corosync ends there when it meets n1. corosync-qdevice starts it again and again.
 	s.keepQuorum(func() {
 		power(true, "n2")(s)

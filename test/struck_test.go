@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"clusterctl/cluster"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/lists"
@@ -190,6 +191,9 @@ func TestNodeMemberLostMidwayIsEndedFromElsewhere(t *testing.T) {
 				// What failed is being undone already, and cannot be resumed.
 				if end := elsewhere.ctl("-H", random1(random, []string{"n1", "n2"}), "op", "undo", "--yes"); !ended(end) {
 					t.Errorf("op undo: %v", end)
+				}
+				if s.on("n3", "sha256sum "+cluster.KeyPath) != s.on("n1", "sha256sum "+cluster.KeyPath) { // it missed the rollback
+					elsewhere.must(cli.ExitOK, "-H", "n1", "start", "n3")
 				}
 				s.await("n3 is a member", func() bool {
 					out, _ := s.Node("n3").Run(t.Context(), "corosync-quorumtool -s")

@@ -83,11 +83,13 @@ func (s *foreignSite) changesWhileANodeIsOff() {
 	}
 	run(cli.ExitOK, "conf", "set", "totem.token", "3500")
 	run(cli.ExitOK, "link", "add", "1", "--network", s.Net(1).String(), "--address", third.Name+"="+s.Node(third.Name).Addr(1).String())
-	run(cli.ExitFailed, "conf", "set", "nodelist.node[1].quorum_votes", "2")
 
 	try(s.site, s.Node(third.Name).Boot(s.t.Context()))
-	s.awaitOnline(s.hosts[:3]...) // with its old file, as the warning has said
+	s.await("Pacemaker runs on the node that is locked out", func() bool {
+		return s.on(third.Name, "systemctl is-active pacemaker; true") == "active\n"
+	})
 	run(cli.ExitOK, "conf", "sync")
+	s.awaitOnline(s.hosts[:3]...)
 	s.findsNoError()
 	s.checkUnharmed()
 }

@@ -42,7 +42,11 @@ func (s *foreignSite) takeOver(turn int) {
 	}
 	s.awaitOnline(s.hosts...)
 
-	s.change("delnode", s.style.NodeName(s.hosts[1]))
+	code := cli.ExitOK
+	if s.style.Has(styles.InlineKey) { // it cannot be rotated
+		code = cli.ExitBad
+	}
+	s.endsAsPredicted(code, s.args("delnode", s.style.NodeName(s.hosts[1]), "--yes")...)
 	staying := slices.Delete(slices.Clone(s.hosts), 1, 2)
 	s.awaitOnline(staying...)
 

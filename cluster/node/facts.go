@@ -52,6 +52,7 @@ type Facts struct {
 	IDs      UsedIDs                 // the used node ids and versions that the node remembers
 	Fencing  Fencing                 // whether pacemaker may fence a node
 	Owed     KeyOwed                 // the nodes that left the cluster and still have its key, as this node remembers them
+	KeySince KeyVersion              // the last change of the key that locked nodes out
 
 	Maintenance bool // pacemaker runs, in maintenance mode
 	CIB         bool // pacemaker has a configuration there
@@ -272,6 +273,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	if hash, names, ok := strings.Cut(text("keyowed"), "\n"); ok {
 		f.Owed = KeyOwed{hash, strings.Fields(names)}
 	}
+	f.KeySince = ParseKeyVersion(sec["keyversion"].Unchecked())
 	f.parsePacemaker(sec)
 	f.CIB, f.DLM = sec["cib"].status == 0, sec["dlm"].status == 0
 	_, f.IsDrained = sec["drained"]

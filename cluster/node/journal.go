@@ -232,6 +232,22 @@ func parseUsedIDs(text string) UsedIDs {
 	return UsedIDs{lines[0], uint32(highest), version}
 }
 
+// KeyVersion says that the cluster has used the key with this hash since a config_version. A node with an
+// older corosync.conf is locked out. As soon as the cluster has another key, it means nothing.
+type KeyVersion struct {
+	Hash    string
+	Version uint64
+}
+
+// ParseKeyVersion reads the file that op.NoteKeyVersion writes. A damaged file gives the zero value.
+func ParseKeyVersion(text string) KeyVersion {
+	var k KeyVersion
+	if _, err := fmt.Sscan(text, &k.Hash, &k.Version); err != nil {
+		return KeyVersion{}
+	}
+	return k
+}
+
 // OwedPath is where a node remembers which nodes left with the key that the
 // cluster still has. The first line is the key's hash, the second has their
 // names.

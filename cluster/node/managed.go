@@ -19,7 +19,7 @@ import (
 // script/managed.sh, which refuses all others.
 func managedPaths() []string {
 	paths := []string{
-		ConfPath, KeyPath, CertificatePath, OwedPath, op.DisplacedPath, CIBPath,
+		ConfPath, KeyPath, CertificatePath, OwedPath, op.KeyVersionPath, op.DisplacedPath, CIBPath,
 		EventTrackingPath, strings.ReplaceAll(RingIDPath, "%v", "*"),
 		PVEDatacenterPath, InterfacesPath, IPv6Path, hosts.Path, "/etc/hostname",
 		"/etc/pacemaker/authkey", "/etc/default/sbd", "/etc/sysconfig/sbd", "/etc/corosync/uidgid.d/*",

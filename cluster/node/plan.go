@@ -36,6 +36,9 @@ type Plan struct {
 	// Pauses is set if a failure leaves the operation open for Resume, in place of a rollback.
 	Pauses bool `json:"pauses,omitempty"`
 
+	// KeepsKey is set if the admin has forbidden a new authkey, which then holds after a rollback too.
+	KeepsKey bool `json:"keeps_key,omitempty"`
+
 	// Retires lists the host names, addresses and networks that the plan stops using. Afterwards a
 	// Client searches the nodes for remaining references to them.
 	Retires []string `json:"retires,omitempty"`

@@ -318,7 +318,7 @@ func CodeTable() []CodeInfo {
 		{CodeNotFormed, Refused, "timed out waiting for the nodes to form a single cluster"},
 		{CodeOutcome, Unreachable, "the connection was lost during a step, so the step may or may not have completed"},
 		{CodeDevice, Refused, "the quorum device has a problem, or conflicts with the requested change"},
-		{CodeOwed, Refused, "an offline node will miss the change, and must be updated before it is started"},
+		{CodeOwed, Refused, "an offline node misses a change, and has to be updated before it can rejoin"},
 		{CodeOffline, Refused, "an offline node is skipped, or is removed even though it cannot be stopped or locked out of the cluster"},
 		{CodeOnline, Refused, "--offline was specified for a node that is reachable"},
 		{CodeParked, Refused, "a node is parked"},

@@ -157,9 +157,9 @@ func confSyncCmd(sh *shared) *cobra.Command {
 		Use:   "sync",
 		Short: "Copy the cluster's corosync.conf and authkey to all nodes",
 		Long: `Copy the corosync.conf that the cluster is running, and its authkey, to all
-reachable nodes. Use this command before starting a node that was offline during
-a change, or after the file was edited on only one node. Replaced files are kept
-as .bak.
+reachable nodes. Use this command for a node that was offline during a change,
+or after the file was edited on only one node. Replaced files are kept as .bak.
+A locked-out node on which corosync is running is restarted, so that it rejoins.
 
 If no node is quorate, or only one node has the correct file, use --from to copy
 the file from that node to all others.
@@ -167,8 +167,8 @@ the file from that node to all others.
 config_version is incremented if the members have to reload the file. In a
 stopped cluster, it is incremented if necessary to prevent reachable nodes from
 starting with different files under the same version number.`,
-		Example: `  # update n3, which was offline during a change, and then start it
-  clusterctl conf sync && clusterctl start n3
+		Example: `  # update the nodes that were offline during a change
+  clusterctl conf sync
   # copy the file from n1 to all other nodes
   clusterctl conf sync --from n1`,
 		Args: args(cobra.NoArgs),

@@ -50,8 +50,8 @@ refused if two nodes with diskless sbd would remain, because the watchdog would
 reset the survivor when either node fails.
 
 The authkey is then rotated on the remaining nodes, so that the old key can no
-longer be used. If that is not possible, the nodes are removed anyway and a
-warning explains why. To rotate the key later, run:
+longer be used. If that is not possible, the nodes are removed anyway and the
+exit code is 3. To rotate the key later, run:
   clusterctl key rotate
 
 WARNING: use --offline only for nodes that are permanently down. A removed node

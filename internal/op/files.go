@@ -15,6 +15,7 @@ const (
 	KindMoveAside        Kind = "aside"
 	KindRestoreFile      Kind = "restore"
 	KindNoteOldKey       Kind = "owe"
+	KindNoteKeyVersion   Kind = "keyversion"
 	KindNoteUsedIDs      Kind = "ids"
 )
 
@@ -30,6 +31,7 @@ var fileKinds = table{
 	KindMoveAside:        {file: "file_ops.sh", effect: RemovesConf},
 	KindRestoreFile:      {file: "file_ops.sh", flags: RestoresFile, effect: ReplacesConf},
 	KindNoteOldKey:       {file: "file_ops.sh"},
+	KindNoteKeyVersion:   {file: "file_ops.sh"},
 	KindNoteUsedIDs:      {file: "file_ops.sh"},
 }
 
@@ -39,6 +41,7 @@ const (
 	KeyPath        = "/etc/corosync/authkey"
 	JournalDir     = "/var/lib/clusterctl"
 	PendingKeyPath = JournalDir + "/keyowed"
+	KeyVersionPath = JournalDir + "/keyversion"
 )
 
 // Absent stands for the hash of a file that does not exist.
@@ -133,6 +136,11 @@ func NoteOldKey(hash string, nodes []string) Op {
 
 // KeyHoldersOf returns the nodes of NoteOldKey.
 func KeyHoldersOf(o Op) []string { return strings.Fields(o.Name) }
+
+// NoteKeyVersion remembers the config_version with which the cluster began to use the key with this hash.
+func NoteKeyVersion(hash string, version uint64) Op {
+	return Op{Kind: KindNoteKeyVersion, Path: KeyVersionPath, Blob: hash, Version: version}
+}
 
 // NoteUsedIDs remembers the highest node id and config_version that a cluster has used.
 func NoteUsedIDs(cluster string, highestID uint32, version uint64) Op {

@@ -189,6 +189,7 @@ fi
 resolve_with_ring_names "${@:2}"
 file ids /var/lib/clusterctl/ids
 file keyowed /var/lib/clusterctl/keyowed
+[ ! -e /var/lib/clusterctl/keyversion ] || file keyversion /var/lib/clusterctl/keyversion
 [ ! -e /var/lib/clusterctl/drained ] || put drained 0 "$(</var/lib/clusterctl/drained)"
 [ ! -e /var/lib/clusterctl/drained-by-hand ] || put drained-by-hand 0 ''
 [ ! -e /var/lib/clusterctl/displaced ] || file displaced /var/lib/clusterctl/displaced

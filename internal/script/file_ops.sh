@@ -133,6 +133,10 @@ op_owe() { # the file has two lines: the digest of a key, and the nodes that hav
   write_lines "$path" "$blob" "${nodes# }"
 }
 
+op_keyversion() { # the file has two lines: the digest of a key, and the first config_version that ran with it
+  write_lines "$path" "$blob" "$version"
+}
+
 op_ids() { # remembers the highest node id and config_version of cluster $name, which are not used again
   local cluster old_id old_version new_id new_version
   {

@@ -42,7 +42,7 @@ list_obstacles() {
 put_obstacles() {
   local corosync=(/etc/corosync/{,{corosync.conf,authkey}{,.new,.bak,.tmp,.new.tmp,.bak.tmp}})
   local network=(/etc/network/{,interfaces{,.new,.bak}} /etc/{hosts,hostname}{,.bak})
-  local journal=(/var/lib/clusterctl/{,op/,done/,ids,keyowed})
+  local journal=(/var/lib/clusterctl/{,op/,done/,ids,keyowed,keyversion})
   [ -d /var/lib/clusterctl ] || journal=(/var/lib/)
   put obstacles 0 "$(list_obstacles "${corosync[@]}" "${network[@]}" "${journal[@]}")"
 }

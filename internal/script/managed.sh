@@ -13,7 +13,7 @@ check_managed_path() {
   /etc/corosync/uidgid.d/?* | /etc/pacemaker/authkey | /etc/default/sbd | /etc/sysconfig/sbd) return 0 ;;
   /etc/corosync/corosync.conf | /etc/corosync/authkey | /etc/corosync/qdevice/net/nssdb) return 0 ;;
   /var/lib/corosync/ev_tracking | /var/lib/corosync/ringid_*) return 0 ;;
-  /var/lib/clusterctl/keyowed | /var/lib/clusterctl/displaced | /var/lib/pacemaker/cib) return 0 ;;
+  /var/lib/clusterctl/keyowed | /var/lib/clusterctl/keyversion | /var/lib/clusterctl/displaced | /var/lib/pacemaker/cib) return 0 ;;
   /etc/network/interfaces | /etc/sysctl.d/disable-ipv6.conf | /etc/hosts) return 0 ;;
   /etc/pve/corosync.conf | /etc/pve/datacenter.cfg | /etc/pve/storage.cfg) return 0 ;;
   /etc/pve/replication.cfg | /etc/pve/jobs.cfg) return 0 ;;

@@ -107,7 +107,8 @@ func (p *player) oneKey(conf *config) {
 			keys[m.File(cluster.KeyPath)] = true
 		}
 	}
-	switch old, is := keys[string(clusterKey)], keys[string(newKey)]; {
+	is := keys[string(newKey)] || slices.ContainsFunc(p.lockOutKeys, func(key string) bool { return keys[key] })
+	switch old := keys[string(clusterKey)]; {
 	case len(keys) > 1 || conf.text != "" && old == is:
 		p.Trouble("the nodes have different keys, or none that was given")
 	case p.rekeys && p.done && len(p.after) == 1 && old:

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 )
 
 // Machine is a machine that can be a node: its disk, its services, and who is
@@ -405,6 +407,7 @@ func (m *Machine) Facts() *cluster.Facts {
 	if hash, names, ok := strings.Cut(m.File(cluster.OwedPath), "\n"); ok {
 		f.Owed = cluster.KeyOwed{Hash: hash, Nodes: strings.Fields(names)}
 	}
+	f.KeySince = node.ParseKeyVersion(m.File(op.KeyVersionPath))
 	f.Ended = map[string]cluster.Phase{}
 	for _, name := range sortedKeys(m.disk.files) {
 		e := m.disk.files[name].entry

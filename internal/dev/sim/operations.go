@@ -115,16 +115,17 @@ func (sh *shell) checkConfig(name string) error {
 
 // operations has the function op_... of internal/script for each kind of operation.
 var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
-	op.KindPutFile:      (*shell).opPutFile,
-	op.KindStageFile:    (*shell).opStageFile,
-	op.KindWriteFile:    (*shell).opWriteFile,
-	op.KindNoteOldKey:   (*shell).opNoteOldKey,
-	op.KindTestConf:     (*shell).opTestConf,
-	op.KindUnstageFile:  (*shell).opUnstageFile,
-	op.KindMoveAside:    (*shell).opMoveAside,
-	op.KindSwapFile:     (*shell).opSwapFile,
-	op.KindRollBackFile: (*shell).opTakeBackFile,
-	op.KindRestoreFile:  (*shell).opRestoreFile,
+	op.KindPutFile:        (*shell).opPutFile,
+	op.KindStageFile:      (*shell).opStageFile,
+	op.KindWriteFile:      (*shell).opWriteFile,
+	op.KindNoteKeyVersion: (*shell).opNoteKeyVersion,
+	op.KindNoteOldKey:     (*shell).opNoteOldKey,
+	op.KindTestConf:       (*shell).opTestConf,
+	op.KindUnstageFile:    (*shell).opUnstageFile,
+	op.KindMoveAside:      (*shell).opMoveAside,
+	op.KindSwapFile:       (*shell).opSwapFile,
+	op.KindRollBackFile:   (*shell).opTakeBackFile,
+	op.KindRestoreFile:    (*shell).opRestoreFile,
 
 	op.KindBlockTraffic:   (*shell).opBlockTraffic,
 	op.KindUnblockTraffic: (*shell).opUnblockTraffic,
@@ -299,6 +300,10 @@ func (sh *shell) opStageFile(o cluster.Op) error {
 		return nil
 	}
 	return runAll(func() error { return sh.opWriteFile(o) }, func() error { return sh.checkConfig(o.Path + ".new") })
+}
+
+func (sh *shell) opNoteKeyVersion(o cluster.Op) error {
+	return sh.replaceFile(o.Path, fmt.Sprintf("%s\n%d\n", o.Blob, o.Version))
 }
 
 func (sh *shell) opNoteOldKey(o cluster.Op) error {

@@ -45,8 +45,9 @@ func findCorosyncFaults(v *view.View, s *Status, conf corosyncconf.Config, names
 
 	var later problem.Problems
 	diagnoseDevice(&later, v)
-	diagnoseOperations(&later, v)
-	return withHalfAdded(slices.Concat(finding.OfAll(v.MergeNotRoot(ps)), findDownLinks(v, s), finding.OfAll(later)), v)
+	diagnoseOperations(&later, v.AfterMissedRollbacks())
+	all := slices.Concat(finding.OfAll(v.MergeNotRoot(ps)), findDownLinks(v, s), finding.OfAll(later))
+	return withHalfAdded(withLockedOut(all, v), v)
 }
 
 // runDoctor returns the remedy for a problem whose cause status does not look for.
@@ -262,7 +263,12 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 		return
 	}
 	for _, n := range s.Nodes {
-		if last := v.LastVersion(n.ID); n.ID != 0 && !n.Member && !n.Reachable && last > 0 && last < s.Cluster.ConfigVersion {
+		switch last := v.LastVersion(n.ID); {
+		case n.ID == 0 || n.Member || n.Reachable || last == 0 || last >= s.Cluster.ConfigVersion:
+		case v.LocksOut(last):
+			ps.WarnWith(problem.CodeOwed, n.Name, view.HowToLetInLater(n.Name),
+				"the node missed a configuration change and is locked out, so it can boot without disturbing the cluster")
+		default:
 			ps.WarnWith(problem.CodeOwed, n.Name, view.SyncFirst(n.Name),
 				"the node last ran with corosync.conf version %d, but the cluster is now at version %d%s",
 				last, s.Cluster.ConfigVersion, text.OrNothing("; ", v.OldFileDanger()))

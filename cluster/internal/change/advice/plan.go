@@ -73,6 +73,10 @@ func (r request) answer(ctx context.Context) Answer {
 		return Answer{Obstacles: r.clusterObstacles()}
 	}
 
+	if r.name == "start" || r.name == "conf sync" {
+		r.v = r.v.AfterMissedRollbacks()
+	}
+
 	p, err := r.plan(ctx)
 	if p == nil && err == nil {
 		return Answer{}
@@ -157,7 +161,7 @@ func (r request) planForNodes(ctx context.Context) (*node.Plan, error) {
 	service := planner.ServiceSpec{Nodes: r.args, All: r.hasFlag("--all"), Force: r.hasFlag("--force")}
 	switch r.name {
 	case "start":
-		return planner.Start(service, r.v)
+		return planner.StartConnected(ctx, service, r.v, r.nodes)
 	case "stop":
 		return planner.Stop(service, r.v)
 	case "restart":

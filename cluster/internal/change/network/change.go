@@ -260,8 +260,6 @@ type task struct {
 // chooseNetworks returns the nodes whose networks a command may change, as yet without a change.
 func chooseNetworks(v *view.View, ps *problem.Problems, t task, networks []Host) []*nodeChange {
 	planner.CheckReadyIgnoringAddresses(v, ps, false)
-	// corosync.conf stays as it is
-	*ps = slices.DeleteFunc(*ps, func(p problem.Problem) bool { return p.Code == problem.CodeOwed && p.Severity == problem.Warning })
 	spec := planner.ServiceSpec{Nodes: t.nodes, All: len(t.nodes) == 0}
 	var chosen []*nodeChange
 	for _, n := range planner.ChooseNodes(spec, ps, v, t.command) {

@@ -84,6 +84,7 @@ func AddWith(
 			a.startReturningNodes,
 			a.listNewNodes,
 			a.roll.dropTwoNode(),
+			a.roll.lockOutAbsent,
 			a.startCompanions,
 		)
 	})

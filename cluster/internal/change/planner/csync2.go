@@ -123,9 +123,9 @@ func (d *deleting) leaveCsync2() error {
 		d.plan.Notes.Report(true, p)
 	}
 
-	if d.key.changesNow {
-		d.key.changesNow = false
-		d.plan.Notes.WarnWith(problem.CodeKeyOwed, "",
+	if d.key.changes {
+		d.key.changes = false
+		d.plan.Notes.AddUndone(problem.CodeKeyOwed, "",
 			howto.Step("Fix the csync2 host list, then rotate the authkey", howto.Tool("key", "rotate")),
 			"the authkey will not be rotated, because csync2 could copy the new key to a removed node")
 	}

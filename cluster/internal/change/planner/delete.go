@@ -191,6 +191,7 @@ func newDeleting(s DeleteSpec, v *view.View, p *node.Plan, leaving []*view.Node,
 	// A leaving node that does not run corosync needs no new file.
 	d.roll.leaveOut(func(name string) bool { return view.IsAmong(d.down, name) })
 	d.roll.force = s.Force
+	p.KeepsKey = s.KeepKey
 	d.roll.leaving = view.NamesOf(leaving)
 	if s.NewKey != nil {
 		d.key = checkRekey(v, &p.Notes, d.leaving())
@@ -297,10 +298,10 @@ func (d *deleting) cleanUp() error {
 
 // changeKey gives the remaining nodes a new authkey, which the removed nodes do not know.
 func (d *deleting) changeKey() error {
-	if !d.key.changesNow {
-		return nil
+	if d.key.changes {
+		d.roll.newKey = d.spec.NewKey
 	}
-	return d.roll.planRekey(d.spec.NewKey)
+	return d.roll.lockOutAbsent()
 }
 
 // commitText describes the commit point that is reached once the nodes have left.

@@ -14,7 +14,6 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
-	"clusterctl/internal/text"
 )
 
 // rejoinTime is how long a member may take to return that was lost when the key
@@ -69,14 +68,8 @@ func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
 
 // checkRotation checks that the cluster can change its key, and that every node can be reached.
 func checkRotation(v *view.View) problem.Problems {
-	var all, ps problem.Problems
-	CheckReadyForChange(v, &all, false)
-	for _, p := range all {
-		if p.Code != problem.CodeOwed { // unreachable nodes are reported below, as errors
-			ps = append(ps, p)
-		}
-	}
-
+	var ps problem.Problems
+	CheckReadyForChange(v, &ps, false)
 	for _, n := range v.CheckRekeyable(&ps, nil) {
 		p := view.NodeProblem(n.Name, n.Err)
 		switch v.StateOf(n) {
@@ -102,6 +95,11 @@ const missCount = "1"
 // the key.
 func (r *rollout) planRekey(key []byte) error {
 	old := r.keyHash()
+	restoreKey := op.RestoreFile(node.KeyPath)
+	if copied, isCopied := r.plan.Blobs[old]; isCopied { // some nodes got it from this plan
+		restoreKey = r.plan.KeyFile(copied).Put()
+	}
+
 	file := r.plan.KeyFile(key)
 	before := r.conf
 	hasPeers := len(r.members) > 1
@@ -128,7 +126,7 @@ func (r *rollout) planRekey(key []byte) error {
 	swap := r.swapStep(c)
 	swap.What = "install the new authkey and corosync.conf"
 	swap.Do.Ops = append(swap.Do.Ops, file.Swap(old), node.PlannedFile{Path: node.ConfPath}.Test())
-	swap.Undo = r.undoSwap(c, op.RestoreFile(node.KeyPath))
+	swap.Undo = r.undoSwap(c, restoreKey)
 	reload := r.reloadSteps(c, "reload corosync to switch all members to the new authkey")
 	if !hasPeers {
 		r.addSteps(swap)
@@ -160,6 +158,11 @@ func (r *rollout) planRekey(key []byte) error {
 // hash of the present key.
 func (r *rollout) stageKeyStep(c confChange, key node.PlannedFile, old string) node.Step {
 	c.stageUndo = []node.Op{key.Unstage()}
+	if r.locksOut {
+		c.stageOps = []node.Op{op.NoteKeyVersion(key.Hash, c.conf.ConfigVersion())}
+		c.stageUndo = append(c.stageUndo, op.RestoreFile(op.KeyVersionPath))
+	}
+
 	var first []node.Op
 	if len(r.members) > 0 {
 		first = []node.Op{op.CheckKeyReload()}
@@ -187,38 +190,33 @@ func (r *rollout) asReread(reload node.Act, key string, round op.Round) node.Act
 
 // keyHash returns the hash of the key that all nodes have.
 func (r *rollout) keyHash() string {
-	return r.view.Nodes[r.view.FindNode(r.nodes[0])].Facts.Key.Hash
+	holder := append(node.MemberNames(r.members), r.nodes...)[0] // a stopped node may get the key only from this plan
+	return r.view.Nodes[r.view.FindNode(holder)].Facts.Key.Hash
 }
 
 // keyAfterRemoval is what a removal of nodes does about the key that they know.
 type keyAfterRemoval struct {
 	isPending   bool // the cluster records that it needs a new key
 	isRekeyable bool // its corosync can change the key while it runs
-	changesNow  bool // and all remaining nodes can be reached
+	changes     bool // and no host list of csync2 would give the new key away
 }
 
-// checkRekey decides whether the key changes after nodes have left. If it cannot, that is only a
-// warning: the nodes leave anyway.
+// checkRekey decides whether the key changes after nodes have left. If it cannot, that is left
+// undone: the nodes leave anyway.
 func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) keyAfterRemoval {
 	holders := problem.AndList(view.NamesOf(leaving))
 	var ps problem.Problems
-	away := view.NamesOf(v.CheckRekeyable(&ps, leaving))
+	v.CheckRekeyable(&ps, leaving)
 	for _, p := range ps {
 		if p.Code != problem.CodeKeyUnused {
-			notes.WarnWith(problem.CodeKeyOwed, p.Node, p.HowTo(), "the authkey known to %s will not be rotated: %s", holders, p.Message)
+			notes.AddUndone(problem.CodeKeyOwed, p.Node, p.HowTo(), "the authkey known to %s will not be rotated: %s", holders, p.Message)
 		}
 	}
 
 	if len(ps) > 0 {
 		return keyAfterRemoval{isPending: !ps.HasCode(problem.CodeKeyUnused, "")}
 	}
-	if len(away) > 0 {
-		notes.WarnWith(problem.CodeKeyOwed, "",
-			howto.Step("Rotate the authkey once all nodes are reachable", howto.Tool("key", "rotate")),
-			"the authkey known to %s will not be rotated, because %s %s unreachable",
-			holders, problem.AndList(away), text.SingularOrPlural(len(away), "is", "are"))
-	}
-	return keyAfterRemoval{isPending: true, isRekeyable: true, changesNow: len(away) == 0}
+	return keyAfterRemoval{isPending: true, isRekeyable: true, changes: true}
 }
 
 // SharedKey reads the cluster's authkey from a member. It returns nil if the

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/clustertest/dryrun"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/crm"
 	"clusterctl/quorum"
 )
 
@@ -339,7 +340,10 @@ func TestDelnodeSaysWhyTheKeyStays(t *testing.T) {
 		want string // "": nothing is said
 		owes bool
 	}{
-		{"a node is away", func(w *clustertest.World, _ *cluster.View) { w.Die("n4") },
+		{"a node is away that could act by itself", func(w *clustertest.World, v *cluster.View) {
+			w.Die("n4")
+			v.Nodes[0].Facts.Pacemaker = &crm.State{ActsWithoutQuorum: true}
+		},
 			"the authkey known to n3 will not be rotated, because n4 is unreachable; " +
 				"Rotate the authkey once all nodes are reachable: clusterctl key rotate", true},
 		{"corosync cannot", func(_ *clustertest.World, v *cluster.View) {

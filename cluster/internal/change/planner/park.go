@@ -80,6 +80,7 @@ func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
 			d.removeRunningNodes,
 			d.roll.unpinVotes,
 			d.roll.dropTwoNode(),
+			d.roll.lockOutAbsent,
 			d.parking.finish,
 		)
 	})

@@ -50,6 +50,11 @@ type rollout struct {
 	joining []*node.Facts // the machines that become nodes
 	leaving []string      // the nodes that are removed or parked
 
+	// See lockOutAbsent.
+	newKey       []byte // the key that the plan changes to even if no node is absent; nil: it has no other reason
+	isKeyDecided bool
+	locksOut     bool
+
 	// See forecast.
 	model  *quorumcheck.Cluster
 	states []votequorum.State
@@ -110,14 +115,22 @@ func (r *rollout) addCommitPoint(reached string) {
 // planTwice calls plan twice, so plan must do the same each time. The first
 // call shows how many rollouts there are. With that number, the second call
 // gives each the right version for its rollback. planTwice also fills in what
-// all such plans have in common.
+// all such plans have in common, and locks out the nodes that miss the change.
 func planTwice(plan func(rollouts int) (*rollout, error)) (*node.Plan, error) {
-	trial, err := plan(0)
+	planAll := func(rollouts int) (*rollout, error) {
+		r, err := plan(rollouts)
+		if err != nil {
+			return nil, err
+		}
+		return r, r.lockOutAbsent()
+	}
+
+	trial, err := planAll(0)
 	if err != nil {
 		return nil, err
 	}
 
-	r, err := plan(trial.count)
+	r, err := planAll(trial.count)
 	if err != nil {
 		return nil, err
 	}

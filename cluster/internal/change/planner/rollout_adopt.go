@@ -79,7 +79,7 @@ func (r *rollout) checkUnversionedNodes(ps *problem.Problems) {
 	away := lists.Filter(r.view.NodesIn(view.Unreadable, view.Unreachable), func(n *view.Node) bool {
 		return !n.IsRead() && view.HasNodeID(after.Nodes, n.Conf.ID) && r.view.LacksVersion(n)
 	})
-	if len(away) == 0 {
+	if len(away) == 0 || r.locksOut {
 		return
 	}
 

@@ -34,6 +34,10 @@ func Sync(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 		return nil, ps
 	}
 
+	if p, err := syncWithRestart(s, v, key); p != nil || err != nil {
+		return p, err
+	}
+
 	sy := newSyncing(v)
 	source := sy.chooseSource(&ps, s.From)
 	if source == nil {
@@ -55,12 +59,12 @@ func Sync(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 	p := v.NewPlan()
 	p.Notes = ps
 	p.Quorum = v.UnchangedQuorum(sy.withIDs(source).Config())
-	sy.planKey(p, key)
 	if sy.reload {
+		sy.planKey(p, key)
 		err = sy.planReload(p, source)
 		v.WarnMixedVersions(p)
 	} else {
-		sy.planFiles(p, source)
+		sy.planFiles(p, source, key)
 	}
 
 	WarnOfManagedConf(p, source)
@@ -251,9 +255,6 @@ func (sy *syncing) chooseNodes(ps *problem.Problems, source *corosyncconf.File, 
 // reason to ps if not. isListed says whether the chosen configuration lists the node.
 func (sy *syncing) checkGetsFiles(ps *problem.Problems, n *view.Node, isListed bool) bool {
 	if n.Facts == nil {
-		if isListed {
-			sy.view.WarnOffline(ps, n)
-		}
 		return false
 	}
 	if !isListed {
@@ -410,7 +411,15 @@ func (sy *syncing) planKey(p *node.Plan, key []byte) {
 // planFiles plans that nodes get the files that the members run already. A node
 // that boots meanwhile becomes a member with them, and keeps them if this is
 // undone.
-func (sy *syncing) planFiles(p *node.Plan, source *corosyncconf.File) {
+func (sy *syncing) planFiles(p *node.Plan, source *corosyncconf.File, key []byte) {
+	sy.planConfCopy(p, source)
+	sy.planKey(p, key) // second, so that a node which boots in between is still locked out
+	pve.SyncConf(sy.view, p, source)
+	sy.warnOfAbsent(p, source)
+}
+
+// planConfCopy plans that the nodes with another corosync.conf get source.
+func (sy *syncing) planConfCopy(p *node.Plan, source *corosyncconf.File) {
 	for _, n := range sy.view.Nodes {
 		if slices.Contains(sy.confs, n.Name) {
 			p.Diff += corosyncconf.UnifiedDiff(n.Name+":"+node.ConfPath, node.ConfPath, n.Facts.Conf.Bytes, source.Bytes())
@@ -427,7 +436,6 @@ func (sy *syncing) planFiles(p *node.Plan, source *corosyncconf.File) {
 			Undo:  []node.Act{node.ActOn(sy.confs, op.RestoreUnlessUsed(node.ConfPath, "corosync"))},
 		})
 	}
-	pve.SyncConf(sy.view, p, source)
 }
 
 // planReload plans that every node gets the file under a new version, and that
@@ -494,7 +502,7 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 	if len(sy.edits) > 0 {
 		p.Changes = sy.edits[0].Changes
 	}
-	return nil
+	return r.lockOutAfterSync(sy.nodes, is, again.ConfigVersion())
 }
 
 // withColdSync adds a last resort to the refusal of a reload for lack of votes. The missing nodes may be unable to join

@@ -85,6 +85,7 @@ func diagnose(v *view.View, asked followUp) []RootCause {
 		(*diagnosis).findFullDisks,
 		(*diagnosis).findMissingDirectories,
 		(*diagnosis).addWrongNames,
+		(*diagnosis).findNodesWithOldKey,
 		(*diagnosis).findKeyFaults,
 		(*diagnosis).findBadFiles,
 		(*diagnosis).findMissingPlugins,

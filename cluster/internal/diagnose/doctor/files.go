@@ -172,7 +172,7 @@ func unsetCommand(file *corosyncconf.File, f corosyncconf.Finding) howto.Command
 // findOutdatedApart finds nodes that have missed a change, and run on their own.
 func (d *diagnosis) findOutdatedApart() {
 	remedy := d.v.HowToRejoin()
-	for _, n := range view.OutdatedApart(d.parts) {
+	for _, n := range slices.DeleteFunc(view.OutdatedApart(d.parts), d.isLockedOut) {
 		d.add(rankVersion, problem.CodeBehind, n, remedy,
 			"the node missed a configuration change and is running config_version %d in a separate partition", n.Facts.SeenState().Version).
 			explaining(notThere...).explaining(problem.CodeConfigDrift, problem.CodeVersionDrift, problem.CodeKeyDrift, problem.CodeDeviceSilent)
@@ -192,7 +192,7 @@ func (d *diagnosis) findOtherVersions() {
 		if verdict == view.FilePending {
 			pending = append(pending, n.Name)
 		}
-		if verdict != view.FileDiffers || d.hasCause(rankFile, n) {
+		if verdict != view.FileDiffers || d.hasCause(rankFile, n) || d.isLockedOut(n) {
 			return
 		}
 		has := n.Facts.Conf.File.ConfigVersion()

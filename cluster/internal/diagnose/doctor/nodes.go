@@ -39,7 +39,7 @@ func (d *diagnosis) findHeldNodes() {
 
 // findOpenOperations finds operations that are running, and those that were interrupted.
 func (d *diagnosis) findOpenOperations() {
-	for _, o := range d.v.Operations() {
+	for _, o := range d.v.AfterMissedRollbacks().Operations() { // findNodesWithOldKey reports the others
 		user, host, started := o.By()
 		what := fmt.Sprintf("%s, started by %s@%s at %s", o.Command, user, host, started.UTC().Format(time.RFC3339))
 		switch o.State {
@@ -175,7 +175,7 @@ func (d *diagnosis) findKeyFaults() {
 		if f.PVE == nil { // pvecm itself leaves the key readable
 			d.findReadableKey(n, s)
 		}
-		if slices.Contains(outdated, n) { // the remedy of findOutdatedApart brings the key too
+		if slices.Contains(outdated, n) || d.isLockedOut(n) { // the remedy for that brings the key too
 			return
 		}
 		bad := func(code problem.Code, remedy, format string, args ...any) {

@@ -140,7 +140,7 @@ func (r *repairing) plan(ctx context.Context) bool {
 	if r.needsDecision() || !slices.ContainsFunc(r.causes, r.covers) {
 		return false
 	}
-	isPlanned := r.killHalfAdded() && r.stopStrays(ctx) && r.mendMachines() && r.syncFiles(ctx) && r.startNodes(ctx)
+	isPlanned := r.killHalfAdded() && r.letIn(ctx) && r.stopStrays(ctx) && r.mendMachines() && r.syncFiles(ctx) && r.startNodes(ctx)
 	r.addRemedies(ofMember)
 	return isPlanned && len(r.steps) > 0
 }

@@ -125,6 +125,8 @@ func forecastFiles(f *node.Facts, o node.Op, conf node.ConfFile) {
 		f.Certified = !isAside
 	case o.Kind == op.KindNoteOldKey:
 		f.Owed = node.KeyOwed{Hash: o.Blob, Nodes: op.KeyHoldersOf(o)}
+	case o.Kind == op.KindNoteKeyVersion:
+		f.KeySince = node.KeyVersion{Hash: o.Blob, Version: o.Version}
 	case o.Kind == op.KindNoteUsedIDs:
 		if f.IDs.Cluster != op.ClusterOf(o) {
 			f.IDs = node.UsedIDs{Cluster: op.ClusterOf(o)}

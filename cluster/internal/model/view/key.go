@@ -66,6 +66,9 @@ func (v *View) CheckSameKey(ps *problem.Problems, conf *corosyncconf.File) {
 // HowToSyncKey returns the remedy for keys that differ. Without --from, conf sync copies only a key that a quorate
 // partition uses.
 func (v *View) HowToSyncKey() howto.Remedy {
+	if lockedOut := NamesOf(v.LockedOut()); len(lockedOut) > 0 && len(v.AsIfLetIn().NamesByKey()) == 1 {
+		return HowToLetIn(lockedOut...)
+	}
 	if v.IsQuorate() && v.NeedsKeyFile(v.Conf) {
 		return v.HowToSync("authkey")
 	}

@@ -13,7 +13,7 @@ import (
 	"clusterctl/internal/text"
 )
 
-// SyncFirst says how a node that missed a change can return without harm. The
+// SyncFirst says how a node that missed a change, and is not locked out, can return without harm. The
 // systemd unit of corosync does not start if the kernel was given nocluster. So
 // the node can get the new files before its corosync joins the others.
 func SyncFirst(node string) howto.Remedy {
@@ -21,27 +21,6 @@ func SyncFirst(node string) howto.Remedy {
 		howto.Step("Boot "+node+" with the kernel parameter nocluster, which prevents corosync from starting"),
 		howto.Step("Then copy the current configuration to the node", howto.Tool("conf", "sync")),
 		howto.Step("Finally, reboot "+node+" without that parameter"))
-}
-
-// WarnOffline warns that a node which was not read does not get a change.
-func (v *View) WarnOffline(ps *problem.Problems, n *Node) {
-	danger := text.OrNothing("; ", v.OldFileDanger())
-	switch v.StateOf(n) {
-	case Member, Apart, Unreadable:
-		cause := NodeProblem(n.Name, n.Err)
-		update := howto.Step("Update the node's configuration before corosync is started on it again", howto.Tool("conf", "sync"))
-		ps.WarnWith(problem.CodeOwed, n.Name, howto.Join(cause.HowTo(), update),
-			"the node will be skipped and will keep its old corosync.conf: %s%s", cause.Message, danger)
-	case Stopped, Unreachable:
-		if v.LacksVersion(n) {
-			ps.WarnWith(problem.CodeOwed, n.Name, howto.If("When the node is back, update its configuration", howto.Tool("conf", "sync")),
-				"the node is offline and will not receive the new corosync.conf; its file has no config_version, "+
-					"so corosync will start with the old settings and rejoin if they allow it")
-			return
-		}
-		ps.WarnWith(problem.CodeOwed, n.Name, SyncFirst(n.Name),
-			"the node is offline and will not receive the new corosync.conf; with the old file, corosync will exit or fail to rejoin%s", danger)
-	}
 }
 
 // HowToReach returns the remedy for a node that was not read. That is ifOffline, unless the node is evidently up.

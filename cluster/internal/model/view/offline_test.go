@@ -9,33 +9,41 @@ import (
 	"clusterctl/internal/howto"
 )
 
-// A node that misses a change can harm all the others when it boots. Both commands that
-// may leave it out say so, and how it comes back.
+// A node that misses a change can harm all the others when it boots. If it cannot be
+// locked out, the plan says so, and how the node comes back.
 func TestWhatAnOfflineNodeCanDoIsSaidBeforeAChange(t *testing.T) {
 	for name, c := range map[string]struct {
 		in   func(*testing.T) *clustertest.World
 		harm string
 	}{
 		"Proxmox VE": {func(t *testing.T) *clustertest.World { return clustertest.WithPVE(t, 3, 3) }, "/etc/pve can hang on all nodes"},
-		"others":     {func(t *testing.T) *clustertest.World { return clustertest.Running(t, 3, 3, nil) }, "corosync will exit"},
+		"others":     {func(t *testing.T) *clustertest.World { return clustertest.Running(t, 3, 3, nil) }, "dlm can hang on all nodes"},
 	} {
-		for _, command := range []string{"conf set", "conf sync"} {
-			t.Run(name+", "+command, func(t *testing.T) {
-				w := c.in(t)
-				w.Trouble = nil
-				w.Die("n3")
-				p, err := changing(t)[command](w.View(t))
-				if err != nil {
-					t.Fatal(err)
-				}
-				const wayBack = "kernel parameter nocluster, which prevents corosync from starting. " +
-					"Then copy the current configuration to the node: clusterctl conf sync; Finally, reboot n3"
-				if text := p.Notes.Error(); strings.Count(text, c.harm) != 1 || !strings.Contains(text, wayBack) {
-					t.Errorf("it warns: %s", text)
-				}
-			})
+		t.Run(name, func(t *testing.T) {
+			w := c.in(t)
+			w.Trouble = nil
+			w.Die("n3")
+			p, err := changing(t)["conf set"](withOldCorosync(w.View(t)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			const wayBack = "kernel parameter nocluster, which prevents corosync from starting. " +
+				"Then copy the current configuration to the node: clusterctl conf sync; Finally, reboot n3"
+			if text := p.Harms().Error(); strings.Count(text, c.harm) != 1 || !strings.Contains(text, wayBack) {
+				t.Errorf("it warns: %s", text)
+			}
+		})
+	}
+}
+
+// withOldCorosync gives the members a corosync that cannot change its key, so that no node can be locked out.
+func withOldCorosync(v *cluster.View) *cluster.View {
+	for _, n := range v.Nodes {
+		if n.Facts != nil {
+			n.Facts.Corosync = cluster.Version{Major: 3, Minor: 0, Patch: 4}
 		}
 	}
+	return v
 }
 
 func TestANodeThatRunsApartWithAnOldFileIsToldHowToReturn(t *testing.T) {

@@ -182,6 +182,10 @@ func (v *View) HowToRejoin() howto.Remedy {
 		return howto.None
 	}
 
+	if lockedOut := NamesOf(v.LockedOut()); len(lists.Without(names, lockedOut)) == 0 && v.SyncSource() == nil {
+		return HowToLetIn(lockedOut...)
+	}
+
 	sync := howto.Tool("conf", "sync")
 	hasOtherFile := func(n *Node) bool { return FileID(n.Facts) != FileID(parts[0].Seen[0].Facts) }
 	if !slices.ContainsFunc(OutdatedApart(parts), hasOtherFile) { // they have only missed the reload

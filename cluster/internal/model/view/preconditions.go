@@ -144,7 +144,7 @@ func CheckOnePartition(v *View, ps *problem.Problems, parts []*Partition) bool {
 }
 
 // CheckAway checks that the cluster can get a new configuration while the node cannot be
-// reached.
+// reached. The rollout decides what becomes of a node that is not running.
 func (v *View) CheckAway(ps *problem.Problems, n *Node) {
 	switch isRunning := v.StateOf(n).IsInPartition(); {
 	case isRunning && n.IsLoggedIn():
@@ -153,8 +153,6 @@ func (v *View) CheckAway(ps *problem.Problems, n *Node) {
 		p := NodeProblem(n.Name, n.Err)
 		p.Message = "this active member cannot be reached to update corosync.conf, so it would reload the old file: " + p.Message
 		*ps = append(*ps, p)
-	default:
-		v.WarnOffline(ps, n)
 	}
 }
 

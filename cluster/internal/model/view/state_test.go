@@ -93,8 +93,6 @@ func TestOnlyAnUnreachableNodeIsTakenForDead(t *testing.T) {
 	}{
 		"stop":       {"back online", func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Stop(n2, v) }},
 		"restart":    {"back online", func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Restart(n2, v) }},
-		"conf set":   {"nocluster", changing(t)["conf set"]},
-		"conf sync":  {"nocluster", changing(t)["conf sync"]},
 		"key rotate": {"delnode --offline n3", changing(t)["key rotate"]},
 		"delnode": {"nocluster", func(v *cluster.View) (*cluster.Plan, error) { // n1 has no quorum without both of the others
 			return planner.Delete(planner.DeleteSpec{Nodes: []string{"n2"}, Force: true}, (*view.View)(v))
@@ -267,13 +265,12 @@ func TestWhatIfDoesNotStartANodeThatRunsApart(t *testing.T) {
 	}
 }
 
-func TestAChangeWithoutConfigVersionNamesWhatKeepsANodeAway(t *testing.T) {
-	v := (*view.View)(absences["login refused"].viewOf(t, 3))
-	if err := v.Conf.Root().Section("totem").Set("config_version", "0"); err != nil {
-		t.Fatal(err)
-	}
-	var ps problem.Problems
-	if v.CheckAway(&ps, v.Node("n3")); !ps.HasCode(problem.CodeOwed, "n3") || !advises(ps, causeRemedy) || advises(ps, "back online") {
-		t.Error(ps)
+func TestAChangeNamesWhatKeepsANodeAway(t *testing.T) {
+	absence := absences["login refused"]
+	for _, v := range []*cluster.View{absence.viewOf(t, 3), withOldCorosync(absence.viewOf(t, 3))} {
+		ps := said(changing(t)["conf set"](v))
+		if !ps.HasCode(problem.CodeOwed, "n3") || !advises(ps, causeRemedy) || advises(ps, "back online") {
+			t.Error(ps)
+		}
 	}
 }
