@@ -60,7 +60,7 @@ func (c *Client) SeparateWith(ctx context.Context, seeds []node.PlanNode, s Sepa
 		return planner.Separate(s, key, v)
 	}})
 	if r.Done || r.Committed {
-		r.LeftSteps = planner.LeftToDoBy(r.Nodes[0], r.View.inner(), s.Purge && r.Done, c.complete)
+		r.LeftSteps = planner.LeftToDoBy(r.Nodes[0], r.View.inner(), c.complete)
 		r.LeftToDo = textsOf(r.LeftSteps)
 	}
 	return r, err

@@ -231,6 +231,7 @@ func (c *Client) executor() *operation.Executor {
 	x := NewExecutor(c.Connector, c.Report)
 	x.Complete = c.Complete
 	x.Hook = c.Hook
+	x.LeftUndone = c.LeftUndone
 	x.Overwrite = c.Overwrite
 	x.Recheck = (&verdict.Rechecker{Warn: c.warn}).Recheck
 	return x

@@ -439,7 +439,7 @@ func LeftToDo(node string, v *View) []string { return textsOf(planner.LeftToDo(n
 
 // Deprecated: use Client.Separate.
 func LeftToDoBy(node string, v *View, complete CompleteCommand) []string {
-	return textsOf(planner.LeftToDoBy(node, v.inner(), false, complete))
+	return textsOf(planner.LeftToDoBy(node, v.inner(), complete))
 }
 
 // Deprecated: use Client.Start.

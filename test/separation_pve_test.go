@@ -133,7 +133,7 @@ func TestNodePVEEachSideKeepsItsOwnGuests(t *testing.T) {
 	var vm string
 
 	s.step("a plain join does not drop a new disk", func(s pveSite) {
-		s.must(cli.ExitOK, "delnode", "n2", "--yes")
+		s.must(cli.ExitOK, "delnode", "n2", "--yes", "--accept", "guests:vm:102")
 		s.on("n2", "qm set 102 --virtio1 local:0.001")
 		vm = s.on("n2", showVM)
 		p := s.refusesWith(cluster.CodeGuests, "add", "n2")
@@ -173,7 +173,7 @@ done`)
 		s.hasNoCauses()
 		s.on("n1", "grep -q 'vmid 101$' /etc/pve/jobs.cfg && grep -q 101 /etc/pve/ha/resources.cfg && ! grep 102 /etc/pve/replication.cfg")
 		s.onEach("grep -q 'remove_job local' /etc/pve/replication.cfg && pvesr run && ! grep . /etc/pve/replication.cfg")
-		s.must(cli.ExitOK, "delnode", "--purge", "n2", "--yes")
+		s.on("n1", "! grep root@n2 /etc/pve/priv/authorized_keys")
 	})
 	s.step("the node returns with its guest", func(s pveSite) {
 		s.refusesWith(cluster.CodeGuests, "add", "n2")

@@ -52,6 +52,7 @@ type PVE struct {
 
 	Addresses map[string]string // the management address of each peer, at which Proxmox VE logs in to it
 	CA        string            // the hash of the certificate authority, which each cluster has for itself; "" if there is none
+	FormerCA  string            // the CA of the cluster that the node has left, if clusterctl has replaced it
 
 	Datacenter []byte // the content of PVEDatacenterPath; nil if there is none
 
@@ -63,6 +64,20 @@ type PVE struct {
 	HasKeyCopy bool // root's authorized_keys2 has the copy of the keys that is meant for the time without pmxcfs
 
 	RefusesRoot bool // sshd does not let root log in with a key; only read on a machine that is in no cluster
+}
+
+// HasHadCA reports whether the node has this certificate authority, or had it until it left its cluster.
+func (p *PVE) HasHadCA(ca string) bool { return ca != "" && (p.CA == ca || p.FormerCA == ca) }
+
+// ParseDigests returns the hashes in the output of sha256sum, by file name.
+func ParseDigests(text string) map[string]string {
+	digests := map[string]string{}
+	for line := range strings.Lines(text) {
+		if hash, file, isDigest := strings.Cut(strings.TrimSpace(line), "  "); isDigest {
+			digests[file] = hash
+		}
+	}
+	return digests
 }
 
 // PVEPeer is a node of the cluster as pmxcfs knows it.
@@ -139,6 +154,7 @@ func parsePVE(sec map[string]Section) *PVE {
 	if ca := sec["pveca"].uncheckedBytes(); len(ca) > 0 {
 		p.CA = Hash(ca)
 	}
+	p.FormerCA = ParseDigests(sec["pveformer"].Unchecked())["pve-root-ca.pem"]
 	if key := strings.Fields(sec["pvekey"].Unchecked()); len(key) > 1 {
 		p.Key = key[1]
 	}

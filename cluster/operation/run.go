@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/workload/watch"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/op"
 )
 
@@ -41,6 +42,8 @@ type Executor struct {
 	// LookAround reads the whole cluster again, and returns the facts of the nodes that answer. The Executor
 	// calls it if an act could cause a split brain with nodes that take no part in the plan. It may be nil.
 	LookAround func(ctx context.Context, p *node.Plan) []*node.Facts
+	// LeftUndone is called if the operation goes on although a step has failed that is a part of its job. It may be nil.
+	LeftUndone func(problem.Problems)
 	// Overwrite lets Resume and Undo overwrite other people's changes that cannot be merged. The
 	// nodes keep copies.
 	Overwrite bool
@@ -148,7 +151,7 @@ func (r *run) runStep(ctx context.Context, i int) error {
 	err := r.sendStep(ctx, step)
 	err = endWatch(err)
 	if step.Do.Soft {
-		err = r.WarnInstead(ctx, err)
+		err = r.goOnDespite(ctx, step, err)
 	}
 	if err != nil {
 		return err
@@ -164,6 +167,22 @@ func (r *run) runStep(ctx context.Context, i int) error {
 		return err
 	}
 	return r.awaitWant(ctx, step)
+}
+
+// goOnDespite turns the failure of a soft step into a warning. If a node keeps its access, the job is incomplete.
+func (r *run) goOnDespite(ctx context.Context, step node.Step, failure error) error {
+	if err := r.WarnInstead(ctx, failure); err != nil || failure == nil || !op.Means(op.RevokesAccess, step.Do.Ops...) {
+		return err
+	}
+
+	var undone problem.Problems
+	undone.AddUndone(problem.CodeLeftover, "", howto.Step("Finish the step by hand", howto.Tool("help", string(problem.CodeLeftover))),
+		"this step has failed: %s", step.What)
+	r.WarnOf("warning: ", undone)
+	if r.executor.LeftUndone != nil {
+		r.executor.LeftUndone(undone)
+	}
+	return nil
 }
 
 // awaitWant waits until the members see the state that the step is meant to produce.

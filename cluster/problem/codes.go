@@ -284,7 +284,7 @@ func CodeTable() []CodeInfo {
 		{CodeLogin, Refused, "SSH access to a Proxmox VE node is failing or would be lost, or an invitation cannot be used"},
 		{CodeLeftover, Refused, "/etc/pve or the CIB still contains data from a removed node"},
 		{CodeMigration, Refused, "the migration settings in the Proxmox VE datacenter.cfg are invalid, obsolete or would not work"},
-		{CodeSharedStore, Refused, "a separated node would still share storage with the cluster"},
+		{CodeSharedStore, Refused, "a node that has left must not share storage with the cluster"},
 		{CodeUnusable, Finding, "a member is missing files, storage, a valid certificate or a service that Proxmox VE requires"},
 		{CodeHalfDone, Finding, "a manual join, removal or separation of a node was not completed"},
 		{CodeHAOff, Finding, "Proxmox VE HA is stopped or disabled on a node where it is expected to run"},

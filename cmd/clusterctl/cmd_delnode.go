@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/text"
 )
@@ -57,14 +55,18 @@ exit code is 3. To rotate the key later, run:
 WARNING: use --offline only for nodes that are permanently down. A removed node
 that comes back with its old configuration can form a second cluster.
 
-On Proxmox VE, the command lists the data that the nodes leave in /etc/pve.
-This includes /etc/pve/nodes/NODE, SSH keys, replication jobs to the node, and
+A removed node loses Pacemaker's authkey and pcsd's tokens. On Proxmox VE, its
+root key is revoked. If it is reachable, its shared storage is disabled, the
+other nodes' guests and jobs are moved out of its /etc/pve, and it gets a CA of
+its own in place of the cluster's secrets.
+
+On Proxmox VE, the command also lists the data that the nodes leave in /etc/pve.
+This includes /etc/pve/nodes/NODE, host keys, replication jobs to the node, and
 the node's entries in HA and storage node lists. Use --purge to back up and
 delete this data, even for a node that was removed earlier.
 
-Guest configurations are never deleted; a command to move each one is printed
-instead. If guests would be stranded on a removed node, you are asked for
-confirmation when running on a terminal.
+Guest configurations are never deleted. A reachable node that still has guests
+is removed only if you accept that, as in --accept guests:vm:100.
 
 ` + forceRemovalHelp,
 		Example: `  # remove two running nodes
@@ -95,10 +97,7 @@ func (o *delnodeOptions) run(c *cobra.Command, args []string) error {
 	}
 
 	r, err := removeNodes(c.Context(), o.runner, (*cluster.Client).Delete, o.spec, func(t *cluster.Task) string {
-		if o.prompt.canAsk("") != nil { // a script gets only the warnings
-			return delnodeQuestion(o.spec, t)
-		}
-		return withStrandedGuests(delnodeQuestion(o.spec, t), t.Plan)
+		return delnodeQuestion(o.spec, t)
 	})
 	if err != nil || o.runner.dryRun {
 		return err
@@ -165,14 +164,6 @@ func runsPacemaker(v *cluster.View) bool {
 	return false
 }
 
-// withStrandedGuests adds to a question, which may be empty, that the plan leaves guests on the nodes.
-func withStrandedGuests(question string, p *node.Plan) string {
-	if !slices.ContainsFunc(p.Notes, func(note problem.Problem) bool { return note.Code == problem.CodeGuests }) {
-		return question
-	}
-	return "The guests listed above will be stranded. " + cmp.Or(question, "Continue?")
-}
-
 // removeNodes makes a call by which nodes leave, forgets how they are reached, and prints the warnings.
 func removeNodes[S any](
 	ctx context.Context, runner *taskRunner, call requestCall[S, *cluster.Removal], request S, question func(*cluster.Task) string,
@@ -210,8 +201,9 @@ never been in a cluster.
 On Proxmox VE, the node and the cluster each keep only their own guests and
 jobs, and move the other side's to /var/lib/clusterctl/separated.
 
-Any remaining manual steps are listed at the end. Most importantly, the node and
-the cluster must not both keep using the same shared storage.
+Any remaining manual steps are listed at the end. The node and the cluster must
+not both keep using the same shared storage, so on Proxmox VE it is disabled on
+the node.
 
 This command asks for confirmation. Use --yes in scripts.
 
@@ -290,7 +282,8 @@ Pacemaker and all its resources are stopped on every node, followed by corosync.
 Each node is then cleaned up as with clusterctl separate: the cluster services
 are disabled at boot, and corosync.conf, the keys and the Pacemaker
 configuration are renamed to .bak. If a step fails, the cluster is started
-again. Any remaining manual steps are listed at the end.
+again. Finally, Pacemaker's authkey and pcsd's tokens are deleted. Any remaining
+manual steps are listed at the end.
 
 This command asks for confirmation. Use --yes in scripts.
 
@@ -299,7 +292,8 @@ not stopped, and they keep their cluster configuration.
 
 On Proxmox VE, HA is disabled and guests keep running. Each node keeps only its
 own guests and jobs, and moves the others' to /var/lib/clusterctl/separated.
-Shared storage is no longer protected by cluster locks.`,
+Shared storage is disabled on every node. The nodes lose their SSH access to each
+other and the cluster's API tokens, and each gets a CA of its own.`,
 		Example: `  # preview the steps without making changes
   clusterctl destroy prod --dry-run
   # destroy the cluster that n1 belongs to, even though a node is down

@@ -19,6 +19,8 @@ const (
 	KindRestoreStandby Kind = "standby"
 	KindRenumberCIB    Kind = "cibids"
 	KindForgetOnDisk   Kind = "cibforget"
+
+	KindDeletePacemakerSecrets Kind = "pcmksecrets"
 )
 
 var pacemakerKinds = table{
@@ -29,7 +31,12 @@ var pacemakerKinds = table{
 	KindRestoreStandby: {file: "pacemaker.sh", flags: NeedsPacemaker},
 	KindRenumberCIB:    {file: "pacemaker.sh", checkName: checkIDPairs},
 	KindForgetOnDisk:   {file: "pacemaker.sh", isIrreversible: true, committed: "the nodes are no longer in the cluster"},
+
+	KindDeletePacemakerSecrets: {file: "secrets.sh", flags: RevokesAccess},
 }
+
+// DeletePacemakerSecrets deletes pcsd's tokens for other nodes, and the authkey of Pacemaker that MoveAside has renamed.
+func DeletePacemakerSecrets() Op { return Op{Kind: KindDeletePacemakerSecrets} }
 
 // ForgetNode makes pacemaker forget a node.
 func ForgetNode(name string, id uint32) Op { return Op{Kind: KindForgetNode, Name: name, N: id} }

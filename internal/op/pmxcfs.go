@@ -17,6 +17,9 @@ const (
 	KindPurgeNodeDirectory Kind = "purge"
 	KindSetAsideNodes      Kind = "disown"
 	KindSetPVEAddress      Kind = "readdress"
+
+	KindDisableSharedStorage Kind = "unshare"
+	KindReplacePVESecrets    Kind = "pvesecrets"
 )
 
 var pmxcfsKinds = table{
@@ -28,6 +31,9 @@ var pmxcfsKinds = table{
 	KindPurgeNodeDirectory: {file: "pmxcfs.sh", checkName: checkNodeDirectory},
 	KindSetAsideNodes:      {file: "separation.sh", limit: pveLimit, checkName: checkNodeDirectories},
 	KindSetPVEAddress:      {file: "pve_address.sh", limit: pveLimit, checkName: checkAddress, flags: NeedsQuorum | StopsPmxcfs},
+
+	KindDisableSharedStorage: {file: "separation.sh", limit: pveLimit},
+	KindReplacePVESecrets:    {file: "secrets.sh", limit: pveLimit, flags: StopsPmxcfs | RevokesAccess},
 }
 
 // PublishConf puts the node's own corosync.conf, which has this hash, into /etc/pve. It refuses if the file there is not old.
@@ -85,6 +91,29 @@ func SetAsideNodes(names []string) Op { return Op{Kind: KindSetAsideNodes, Name:
 
 // NodesSetAsideBy returns the names of SetAsideNodes.
 func NodesSetAsideBy(o Op) []string { return strings.Fields(o.Name) }
+
+// DisableSharedStorage disables each storage of a standalone node that other machines may use too. Storage of the given types
+// is shared unless its entry says otherwise. The old storage.cfg is kept in SeparatedDir.
+func DisableSharedStorage(types []string) Op {
+	return Op{Kind: KindDisableSharedStorage, Name: join(types)}
+}
+
+// SharedTypesOf returns the types of DisableSharedStorage.
+func SharedTypesOf(o Op) []string { return strings.Fields(o.Name) }
+
+// DepartureFile is the file below /etc/pve in which ReplacePVESecrets records the node's CA certificate and
+// settings as they were when it left its cluster, in the format of sha256sum.
+const DepartureFile = "former-cluster.sha256"
+
+// ReplacePVESecrets gives a standalone node a CA and a ticket key of its own. It deletes those of the cluster, the API tokens and the
+// other nodes' keys, also in clusterctl's copies. If the cluster lives on, the credentials of storage that the node does not need go too.
+func ReplacePVESecrets(clusterLivesOn bool) Op {
+	o := Op{Kind: KindReplacePVESecrets}
+	if clusterLivesOn {
+		o.N = 1
+	}
+	return o
+}
 
 // SetPVEAddress gives pmxcfs and the node's certificate a management address. The node's name must resolve to it.
 func SetPVEAddress(address netip.Addr) Op {

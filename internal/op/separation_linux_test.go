@@ -1,6 +1,7 @@
 package op_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -52,12 +53,17 @@ var separatedFiles = map[string]beforeAndAfter{
 	},
 }
 
-// setAside runs the Op twice. It returns the output, and a function that reads a file afterwards.
 func setAside(t *testing.T, name string, files map[string]beforeAndAfter) (output string, read func(path string) string) {
+	t.Helper()
+	return runTwice(t, op.SetAsideNodes(strings.Fields(name)), files)
+}
+
+// runTwice runs an Op twice, on n3 unless it sets n3 aside. It returns the output, and a function that reads a file afterwards.
+func runTwice(t *testing.T, o op.Op, files map[string]beforeAndAfter) (output string, read func(path string) string) {
 	t.Helper()
 	root := t.TempDir()
 	for file, text := range files {
-		path := root + "/etc/pve/" + file
+		path := filepath.Join(root, "etc/pve", file)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -65,12 +71,21 @@ func setAside(t *testing.T, name string, files map[string]beforeAndAfter) (outpu
 			t.Fatal(err)
 		}
 	}
-	code := strings.TrimSuffix(op.ScriptFor([]op.Op{op.SetAsideNodes(nil)}), "\"$@\"\n") + `
+	code := strings.TrimSuffix(op.ScriptFor([]op.Op{o}), "\"$@\"\n") + `
 is_pve_writable() { :; }
-ENTRY=$JOURNAL/op/7 name=$1
-{ mkdir -p "$ENTRY" && op_disown && op_disown; } 2>&1
+uname() { echo "$host_name"; }
+systemctl() { :; }
+update_pve_certificates() { :; }
+lend_login_keys() { :; }
+take_login_keys_back() { :; }
+stop_pmxcfs() { :; }
+start_pmxcfs() { :; }
+ENTRY=$JOURNAL/op/7 kind=$1 name=$2 n=$3 host_name=n3
+[ "$kind" != disown ] || host_name=other
+{ mkdir -p "$ENTRY" && "op_$kind" && "op_$kind"; } 2>&1
 echo $?`
-	out := nodetest.RunScript(t, strings.NewReplacer("/etc/pve", root+"/etc/pve", "/var/lib", root+"/var/lib").Replace(code), nil, name)
+	code = strings.NewReplacer("/etc/pve", root+"/etc/pve", "/etc/ceph", root+"/etc/ceph", "/var/lib", root+"/var/lib").Replace(code)
+	out := nodetest.RunScript(t, code, nil, string(o.Kind), o.Name, fmt.Sprint(o.N))
 	return string(out), func(path string) string {
 		text, _ := os.ReadFile(root + path) // a missing file counts as empty
 		return string(text)

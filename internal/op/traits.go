@@ -39,6 +39,7 @@ const (
 	SpansTurns       // its effect lasts for a whole rolling run, and not for the turn of one node
 	ReliesOnLastStep // it stands for a check that the step before has made, so a resume repeats that step
 	MayBeSkipped     // an operation can be complete without it
+	RevokesAccess    // it takes access or secrets from a node that has left, so its failure leaves the job incomplete
 
 	RunsPackageManager // it must not be interrupted, and its output contains the remedy
 	PreparesMachine    // it is sent only to the machines that need it
@@ -127,6 +128,8 @@ func (o Op) flags() Flag {
 		flags |= InstallsConf
 	case o.Path == ConfPath && flags&RestoresFile != 0:
 		flags |= RestoresConf
+	case o.Kind == KindShareFile && o.Path == "/etc/pve/priv/authorized_keys":
+		flags |= RevokesAccess
 	case o.Kind == KindWithdrawGuests && o.N == 1: // see Required
 		flags |= MustSucceed
 	case o.Kind == KindImportGuests && o.N == 1: // see HandToHA

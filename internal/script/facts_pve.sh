@@ -37,6 +37,7 @@ put_pve_files() {
   done
   put pverecovered 0 "$(printf '%s\n' /etc/pve/priv/clusterctl/recovered-*)"
   file pveca /etc/pve/pve-root-ca.pem
+  [ ! -e /etc/pve/former-cluster.sha256 ] || file pveformer /etc/pve/former-cluster.sha256
   if [ -e /etc/pve/nodes ]; then
     cd /etc/pve/nodes || return
     put pvehomes 0 "$(printf '%s\n' */ */{qemu-server,lxc}/*)"

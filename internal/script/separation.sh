@@ -1,4 +1,4 @@
-# The Op that takes the other side of a separation out of /etc/pve.
+# The Ops that take the other side of a separation out of /etc/pve.
 # Needs: guest_state.sh pmxcfs.sh pve.sh
 
 # op_disown: guests may have moved since the plan was made, so it goes by the directories of the nodes in $name.
@@ -23,6 +23,35 @@ op_disown() {
   for home in $name; do
     retry_in_pve '' move_to_archive "nodes/$home" || return
   done
+}
+
+# op_unshare: disables the storage that other machines may use too. $name has the types that are shared without saying so.
+op_unshare() {
+  local archive=$JOURNAL/separated/${ENTRY##*/} guests='' lock
+  op_writable || return
+  [ ! -e /etc/pve/corosync.conf ] || fail "cannot disable the shared storage: the node is in a cluster again" || return
+  [ -s /etc/pve/storage.cfg ] || return 0
+  lock=$(print_lock_of storage.cfg)
+  retry_in_pve "$lock" with_pve_lock "$lock" edit_with_copy storage.cfg filter_shared_storage
+}
+
+# filter_shared_storage FILE: the rule is that of sharedStorage in pve/separation.go.
+# shellcheck disable=SC2016 # Perl, not shell
+filter_shared_storage() {
+  local host
+  host=$(uname -n) || return
+  HOST=${host%%.*} TYPES=$name name='' run_filter '
+    my %is_shareable = map { $_ => 1 } split " ", $ENV{TYPES};
+    for (split /^(?=[^\s#])/m) {
+      my ($type) = /\A([^\s:#]+):/;
+      my $is_shared = /^\h+shared(?:\h+(\S+))?\h*$/m ? ($1 // 1) eq "1" : $is_shareable{$type};
+      my $is_own = /^\h+nodes\h+\Q$ENV{HOST}\E\h*$/m;
+      if ($is_shared && !$is_own && !/^\h+disable(\h+1)?\h*$/m) {
+        s/^\h+disable\h.*\n?//gm;
+        s/\A.*\K\n?/\n\tdisable\n/;
+      }
+      print;
+    }' "$1"
 }
 
 check_other_side() { # a node may have joined again while the operation was interrupted
@@ -92,13 +121,17 @@ try_to_disown() { # FILE LOCK
   with_pve_lock "$2" disown_in_file "$1"
 }
 
-disown_in_file() { # FILE: the caller holds the lock
-  local file=/etc/pve/$1 edited=$ENTRY/disowned
+disown_in_file() { # FILE
   case $1 in
-  user.cfg) filter_access "$file" ;;
-  vzdump.cron) filter_cron_jobs "$file" ;;
-  *) filter_sections "$file" ;;
-  esac >"$edited" || return
+  user.cfg) edit_with_copy "$1" filter_access ;;
+  vzdump.cron) edit_with_copy "$1" filter_cron_jobs ;;
+  *) edit_with_copy "$1" filter_sections ;;
+  esac
+}
+
+edit_with_copy() { # FILE FILTER: the caller holds the lock
+  local file=/etc/pve/$1 edited=$ENTRY/disowned
+  "$2" "$file" >"$edited" || return
   if ! cmp -s "$edited" "$file"; then
     copy_to_archive "$1" || return
     cat "$edited" >"$file.clusterctl" || return

@@ -17,7 +17,7 @@ var notWritten = strings.Fields(`
 	/etc/systemd/journald.conf /etc/systemd/network /etc/systemd/system/sbd.service.d /etc/zypp
 	/etc/default/pacemaker /etc/sysconfig/pacemaker /var/lib/pacemaker/lrm/secrets
 	/etc/pve/.members /etc/pve/local /etc/cloud
-	/etc/pve/ceph.conf /etc/pve/pve-root-ca.pem /etc/cron.d/vzdump /etc/vzdump.conf /root/.bashrc /root/.ssh/config /root/cib
+	/etc/pve/ceph.conf /etc/cron.d/vzdump /etc/vzdump.conf /root/.bashrc /root/.ssh/config /root/.ssh/id_rsa /root/cib
 	/etc/alternatives /etc/exports /etc/group /etc/host /etc/init.d /etc/iscsi /etc/pki /etc/resolv.conf /etc/ssh /etc/ssl
 	/run/libvirt /var/cache /var/lib/containers /var/run
 	/run/corosync.pid /run/pve-cluster.pid /run/qemu-server /run/reboot-required /run/watchdog-mux.active

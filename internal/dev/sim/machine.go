@@ -371,6 +371,7 @@ func (m *Machine) Facts() *cluster.Facts {
 			f.PVE.Addresses = map[string]string{m.name: m.addressIn(oldNetwork).String()}
 		}
 		f.PVE.Peers, f.PVE.CA = m.pvePeers(), m.pve.files["pve-root-ca.pem"]
+		f.PVE.FormerCA = m.pve.files[op.DepartureFile]
 		f.PVE.LRM, f.PVE.LRMMode, f.PVE.Watchdog = "wait_for_agent_lock", "active", m.Armed()
 		if m.Armed() && m.Active("pve-ha-lrm") {
 			f.PVE.LRM = "active"

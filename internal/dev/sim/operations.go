@@ -184,6 +184,10 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindCheckNoHAGuests:       (*shell).opCheckNoHAGuests,
 	op.KindBeginHAServiceStop:    (*shell).opBeginHAServiceStop,
 
+	op.KindDisableSharedStorage:   (*shell).opDisableSharedStorage,
+	op.KindReplacePVESecrets:      (*shell).opReplacePVESecrets,
+	op.KindDeletePacemakerSecrets: (*shell).opDeletePacemakerSecrets,
+
 	op.KindCheckHostname:        (*shell).opCheckHostname,
 	op.KindSetHostname:          (*shell).opSetHostname,
 	op.KindEditCIB:              (*shell).opEditCIB,

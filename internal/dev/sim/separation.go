@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,6 +40,60 @@ func (sh *shell) opSetAsideNodes(o cluster.Op) error {
 		}
 	}
 	return nil
+}
+
+// opDisableSharedStorage knows only entries that are separated by empty lines.
+func (sh *shell) opDisableSharedStorage(o cluster.Op) error {
+	if err := sh.awaitStandalone(o); err != nil {
+		return err
+	}
+	entries := strings.SplitAfter(sh.m.Shared("storage.cfg"), "\n\n")
+	for i, entry := range entries {
+		kind, _, _ := strings.Cut(entry, ":")
+		isShared := slices.Contains(op.SharedTypesOf(o), kind) || strings.Contains(entry, "\tshared")
+		if isShared && !strings.Contains(entry, "\tnodes "+sh.m.name+"\n") && !strings.Contains(entry, "\tdisable") {
+			entries[i] = strings.Replace(entry, "\n", "\n\tdisable\n", 1)
+		}
+	}
+	sh.m.SetShared("storage.cfg", strings.Join(entries, ""))
+	return nil
+}
+
+// opReplacePVESecrets models only the secrets that have fixed names. The record of the departure has just the old CA.
+func (sh *shell) opReplacePVESecrets(o cluster.Op) error {
+	if err := sh.awaitStandalone(o); err != nil {
+		return err
+	}
+	m, ownCA := sh.m, "made by "+sh.m.name+" in "+sh.entry.id
+	if ca := m.Shared("pve-root-ca.pem"); ca != "" && ca != ownCA {
+		m.SetShared(op.DepartureFile, ca)
+		m.SetShared("pve-root-ca.pem", ownCA)
+	}
+	for _, file := range []string{"priv/pve-root-ca.key", "priv/authkey.key", "priv/token.cfg", "pve-www.key"} {
+		m.SetShared(file, "")
+	}
+	return sh.takeQuickStep()
+}
+
+func (sh *shell) awaitStandalone(o cluster.Op) error {
+	if err := sh.opAwaitWritable(o); err != nil {
+		return err
+	}
+	if sh.m.Published() != "" {
+		return errInClusterAgain
+	}
+	return nil
+}
+
+var errInClusterAgain = errors.New("the node is in a cluster again")
+
+func (sh *shell) opDeletePacemakerSecrets(cluster.Op) error {
+	if sh.m.File(cluster.ConfPath) != "" {
+		return errInClusterAgain
+	}
+	sh.m.disk.dropFile("/etc/pacemaker/authkey.bak")
+	sh.m.disk.dropFile("/var/lib/pcsd/known-hosts")
+	return sh.takeQuickStep()
 }
 
 const haResourcesFile = "ha/resources.cfg"

@@ -96,7 +96,8 @@ func planRemovalAsAsked(s DeleteSpec, v *view.View, separates bool) (*node.Plan,
 		sides = pve.SidesOfSeparation(v, leaving[0])
 		remains = warnOfSeparation(&notes, s, v, leaving[0], sides)
 	} else {
-		remains = warnOfRemoval(&notes, s, v, leaving)
+		sides = pve.SidesOfRemoval(v, leaving)
+		remains = warnOfRemoval(&notes, s, v, leaving, sides)
 	}
 
 	p, err := planTwice(func(rollouts int) (*rollout, error) {
@@ -270,7 +271,7 @@ func (d *deleting) nextBatchSize(nodes []*view.Node) (int, error) {
 	}
 }
 
-// cleanUp makes Pacemaker forget the nodes, drops their receipts, and purges them from /etc/pve.
+// cleanUp makes Pacemaker forget the nodes, takes away their access and secrets, drops their receipts, and purges them from /etc/pve.
 // A commit point precedes these steps and a change of the key, because a node that was brought back
 // after them would lack its attributes in Pacemaker.
 func (d *deleting) cleanUp() error {
@@ -280,10 +281,13 @@ func (d *deleting) cleanUp() error {
 	}
 
 	steps := pacemaker.ForgetRemoved(d.v, gone)
-	if len(d.roll.members) > 0 && d.roll.plannedTally().Quorate {
+	isQuorate := len(d.roll.members) > 0 && d.roll.plannedTally().Quorate
+	steps = append(steps, pve.PlanRevocation(d.v, d.plan, view.NamesOf(d.leaving()), isQuorate, d.spec.Force)...)
+	if isQuorate {
 		steps = append(steps, pve.ForgetReceipts(d.v, d.leaving(), d.roll.members[0].Name)...)
 	}
-	steps = slices.Concat(steps, d.sides.ClusterSteps(), d.sides.EndReplicationSteps(d.plan))
+	steps = slices.Concat(steps, d.sides.ClusterSteps(), d.sides.EndReplicationSteps(d.plan),
+		d.sides.SecretsSteps(), pacemaker.SecretsSteps(d.leaving()))
 	if d.spec.Purge {
 		steps = append(steps, d.remains.PlanPurgeStep(d.plan)...)
 	}
@@ -558,7 +562,11 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 		step.Undo = append(step.Undo, node.ActOn([]string{n.Name}, undo...))
 	}
 	d.roll.addSteps(step)
-	d.roll.addSteps(d.sides.StandaloneSteps()...)
+	id := standaloneStepID
+	if !d.separates { // several batches may leave
+		id = d.roll.stepID(id)
+	}
+	d.roll.addSteps(d.sides.StandaloneSteps(id, names)...)
 }
 
 // restoreConfOp returns the Op that gives a locked-out node a corosync.conf again. A node that ran

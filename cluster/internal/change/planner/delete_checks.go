@@ -41,7 +41,7 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 		leaving = append(leaving, n)
 	}
 	for _, n := range leaving {
-		checkOfflineFlag(v, ps, n, leaving, s.Offline)
+		checkOfflineFlag(v, ps, n, leaving, s)
 	}
 
 	if s.Offline && !s.Force {
@@ -88,9 +88,9 @@ func howToRemoveCleanly(leaving []*view.Node) howto.Remedy {
 }
 
 // checkOfflineFlag checks that --offline is given if, and only if, the leaving node is dead.
-func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving []*view.Node, offline bool) {
+func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving []*view.Node, s DeleteSpec) {
 	if n.IsRead() {
-		if offline {
+		if s.Offline {
 			ps.AddWith(problem.CodeOnline, n.Name, howToRemoveCleanly(leaving),
 				"the node is reachable, so it can be stopped and removed cleanly")
 		}
@@ -100,22 +100,35 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving 
 	p := view.NodeProblem(n.Name, n.Err)
 	switch v.StateOf(n) {
 	case view.Member, view.Apart:
-		if offline {
+		if s.Offline {
 			refuseUnreachableMember(ps, n.Name, "Otherwise, stop corosync on the node or disconnect it from the network first.")
 			return
 		}
 		p.Message += " (the other nodes still see it as a member)"
 	case view.Unreadable:
-		if offline {
-			ps.Warn(problem.CodeOnline, n.Name, "Power off the node.", "the node is up, and corosync may still be running on it")
+		if s.Offline {
+			warnOfRunningMachine(v, ps, n, s.Force)
 			return
 		}
 		p.SetHowTo(howto.Join(p.HowTo(), howto.OrIf("If you cannot fix this, power off the node and then remove it")))
 	case view.Stopped, view.Unreachable:
-		if offline {
+		if s.Offline {
 			return
 		}
 		p.SetHowTo(howToBringBack(v, n.Name))
+	}
+	*ps = append(*ps, p)
+}
+
+// warnOfRunningMachine warns that a node which is said to be dead is up. That is a harm if it may be running resources or
+// guests, which would then run twice. A machine with another host key has been reinstalled.
+func warnOfRunningMachine(v *view.View, ps *problem.Problems, n *view.Node, force bool) {
+	p := problem.NewWith(problem.Warning, problem.CodeOnline, n.Name, howto.Step("Power off the node"),
+		"the node is up, and corosync may still be running on it")
+	hasWorkload := v.IsPVE() || slices.ContainsFunc(v.ReachedFacts(), pacemaker.Runs)
+	isReinstalled := view.NodeProblem(n.Name, n.Err).Code == problem.CodeHostKey
+	if hasWorkload && !isReinstalled && !force {
+		p = p.AsHarm(n.Name)
 	}
 	*ps = append(*ps, p)
 }
@@ -237,7 +250,8 @@ func checkRemoval(s DeleteSpec, v *view.View) ([]*view.Node, problem.Problems, e
 }
 
 // warnOfRemoval warns of what a removal leaves behind. It returns the nodes' data in /etc/pve, or nil.
-func warnOfRemoval(ps *problem.Problems, s DeleteSpec, v *view.View, leaving []*view.Node) *pve.Leftovers {
+func warnOfRemoval(ps *problem.Problems, s DeleteSpec, v *view.View, leaving []*view.Node, sides pve.Sides) *pve.Leftovers {
+	sides.WarnOfDuplicates(ps)
 	warnNotStopped(v, ps, leaving)
 
 	remains := pve.FindLeftovers(v, view.NamesOf(leaving))
@@ -250,7 +264,6 @@ func warnOfRemoval(ps *problem.Problems, s DeleteSpec, v *view.View, leaving []*
 
 // warnOfSeparation is warnOfRemoval for a node that takes its guests along.
 func warnOfSeparation(ps *problem.Problems, s DeleteSpec, v *view.View, n *view.Node, sides pve.Sides) *pve.Leftovers {
-	pve.WarnOfSharedStorage(ps, n)
 	sides.WarnOfDuplicates(ps)
 	warnNotStopped(v, ps, []*view.Node{n})
 

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/change/outofservice"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -26,12 +27,15 @@ type DestroySpec struct {
 // destroyStepID names the step of Destroy that takes the nodes apart.
 const destroyStepID = "destroy"
 
+// standaloneStepID names the step in which nodes of Proxmox VE give up what belongs to the others.
+const standaloneStepID = "own-guests"
+
 // Destroy plans that a cluster is taken apart. Every node ends as after Separate. The error, if
 // any, is Problems.
 //
 // The cluster need not run, have quorum or have equal files. Each step is done on all nodes before
 // the next begins: what needs quorum to stop still has it, and no file is touched while corosync
-// runs anywhere. There is no commit point, so a failure brings the whole cluster back.
+// runs anywhere. A failure brings the whole cluster back, until the nodes begin to delete its secrets.
 func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	if !checkClusterName(v, &ps, s.Name) {
@@ -83,7 +87,16 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 
 	sides := pve.SidesOfDestroy(v, names)
 	sides.WarnOfDuplicates(&p.Notes)
-	p.Steps = slices.Concat(p.Steps, sides.StandaloneSteps(), sides.EndReplicationSteps(p))
+	p.Steps = append(p.Steps, sides.StandaloneSteps(standaloneStepID, names)...)
+
+	cleaned := make([]*view.Node, len(names))
+	for i, name := range names {
+		cleaned[i] = v.Node(name)
+	}
+	cleanUp := slices.Concat(sides.EndReplicationSteps(p), sides.RevocationSteps(p), sides.SecretsSteps(), pacemaker.SecretsSteps(cleaned))
+	if len(cleanUp) > 0 {
+		p.Steps = append(view.ThenCommit("the cluster has been taken apart", p.Steps...), cleanUp...)
+	}
 	return p, nil
 }
 
@@ -132,7 +145,7 @@ func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroyS
 		return
 	case view.Unreadable:
 		if s.Offline {
-			ps.Warn(problem.CodeOnline, n.Name, "Power off the node.", "the node is up, and corosync may still be running on it")
+			warnOfRunningMachine(v, ps, n, false)
 		}
 		p.SetHowTo(howto.Join(p.HowTo(), howto.OrIf("If you cannot fix this, power off the node and try again")))
 	case view.Stopped, view.Unreachable:

@@ -67,7 +67,7 @@ func TestDestroyStopsPacemakerEverywhereFirst(t *testing.T) {
 		t.Errorf("steps: %+v", r.Plan.Steps)
 	}
 	for _, name := range r.Nodes {
-		wantAside(t, w, name, cluster.CIBPath, "/etc/pacemaker/authkey", "/var/lib/corosync/ringid_"+name[1:])
+		wantAside(t, w, name, cluster.CIBPath, "/var/lib/corosync/ringid_"+name[1:])
 	}
 }
 
@@ -151,15 +151,15 @@ func TestDestroyOnProxmoxVE(t *testing.T) {
 	w := clustertest.WithHAGuests(t)
 	w.Machine("n1").SetShared("storage.cfg", "dir: local\n\tpath /var/lib/vz\n\nnfs: isos\n\tserver 10.9.9.9\n")
 	r := mustDestroy(t, w, "n1", destroyProd, "n1", "n2", "n3")
-	if !r.Plan.Notes.HasCode(cluster.CodeSharedStore, "") {
-		t.Errorf("no warning of shared storage: %v", r.Plan.Notes)
-	}
 	for _, m := range w.Machines() {
+		if !strings.Contains(m.Shared("storage.cfg"), "nfs: isos\n\tdisable") {
+			t.Errorf("%s: the shared storage is enabled", m.Name())
+		}
 		if m.Published() != "" || !m.Active("pve-cluster") || m.Armed() || m.Active("pve-ha-crm") || m.Enabled("pve-ha-lrm") {
 			t.Errorf("%s: pmxcfs is not on its own, or HA is not off", m.Name())
 		}
 	}
-	if !slices.Equal(r.LeftSteps[0].Lines(), []string{"pvesm set isos --disable 1"}) {
+	if !slices.Equal(r.LeftSteps[0].Lines(), []string{"pvesm set isos --disable 0"}) {
 		t.Errorf("left to do: %q", r.LeftToDo)
 	}
 }

@@ -50,15 +50,15 @@ func statePaths(n *view.Node) []string {
 // LeftToDo lists what only the admin can do after a node was separated. It is
 // about the things that the node and the cluster still share.
 func LeftToDo(node string, v *view.View) []howto.Remedy {
-	return LeftToDoBy(node, v, false, func(c problem.Command) problem.Command { return c })
+	return LeftToDoBy(node, v, func(c problem.Command) problem.Command { return c })
 }
 
-// LeftToDoBy is LeftToDo with completed commands. isPurged says that the node is gone from the cluster's /etc/pve.
-func LeftToDoBy(name string, v *view.View, isPurged bool, complete problem.CompleteCommand) []howto.Remedy {
+// LeftToDoBy is LeftToDo with completed commands.
+func LeftToDoBy(name string, v *view.View, complete problem.CompleteCommand) []howto.Remedy {
 	n := &v.Nodes[v.FindNode(name)]
 	left := leftAfterSeparation(n)
 	if v.IsPVE() {
-		left = pve.LeftAfterSeparation(n, v, isPurged)
+		left = pve.LeftAfterSeparation(n, v)
 	}
 	for i := range left {
 		left[i] = left[i].Completed(complete)

@@ -57,9 +57,9 @@ func (j *Joining) Dissolves(f *node.Facts) bool {
 	return isAlone && (j.KeepsGuests || len(f.PVE.Guests) > 0 && !j.Force && !j.wasMember(f))
 }
 
-// wasMember reports whether a machine has the cluster's certificate authority, so that the cluster may still have its guests.
+// wasMember reports whether a machine has had the cluster's certificate authority, so that the cluster may still have its guests.
 func (j *Joining) wasMember(f *node.Facts) bool {
-	return j.Members != nil && j.Members.PVEMember() != nil && j.Members.PVEMember().PVE.CA == f.PVE.CA && f.PVE.CA != ""
+	return j.Members != nil && j.Members.PVEMember() != nil && f.PVE.HasHadCA(j.Members.PVEMember().PVE.CA)
 }
 
 // ReplacesDatabaseOf reports whether a machine gets another /etc/pve. The first node of a new cluster keeps its own.

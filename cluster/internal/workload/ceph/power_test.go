@@ -74,3 +74,14 @@ func TestARemovalNamesTheDaemonsOfTheNode(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRemovalOfAMonitorNamesCephConfOnProxmoxVE(t *testing.T) {
+	for _, pve := range []*node.PVE{nil, {}} {
+		var ps problem.Problems
+		nodes := map[string]node.Node{"n1": machineWith{machine{t: t, ceph: `echo '{"mon":{"n3":["n3"]}}'`}, "osd.1"}}
+		ceph.WarnOfRemoval(t.Context(), &ps, viewWith(&node.Facts{PVE: pve}, nil, nil), nodes, []string{"n3"})
+		if len(ps) != 1 || (strings.Contains(ps[0].Remedy, "mon_host") && strings.Contains(ps[0].Remedy, "[mon.n3]")) != (pve != nil) {
+			t.Errorf("Proxmox VE: %v: got %v", pve != nil, ps)
+		}
+	}
+}

@@ -24,7 +24,7 @@ func WarnOfRemoval(ctx context.Context, ps *problem.Problems, v *view.View, node
 		answers := readForRemoval(ctx, reached, nodes)
 		for _, name := range reached {
 			if h := ParseHost(answers[name]); h.HasDaemons() {
-				ps.WarnWith(problem.CodeCeph, name, howToRetire(h, true), "these Ceph daemons will keep running on the node: %s",
+				ps.WarnWith(problem.CodeCeph, name, howToRetire(v, h, true), "these Ceph daemons will keep running on the node: %s",
 					problem.AndList(h.Daemons))
 			}
 		}
@@ -36,7 +36,7 @@ func WarnOfRemoval(ctx context.Context, ps *problem.Problems, v *view.View, node
 	hosts, fault := findHosts(v.Names(), readForRemoval(ctx, v.Names(), nodes, "all"))
 	for _, name := range offline {
 		if h := hosts.find(name); h.HasDaemons() {
-			ps.WarnWith(problem.CodeCeph, name, howToRetire(h, false), "Ceph still expects these daemons on the node: %s",
+			ps.WarnWith(problem.CodeCeph, name, howToRetire(v, h, false), "Ceph still expects these daemons on the node: %s",
 				problem.AndList(h.Daemons))
 		} else if fault != "" {
 			ps.WarnWith(problem.CodeCeph, name, howto.If("When Ceph responds, list the daemons of each host", howto.Manual("ceph node ls")),
@@ -102,7 +102,7 @@ func (hs Hosts) find(name string) Host {
 }
 
 // howToRetire returns Ceph's commands for the daemons of a machine that is gone, or is about to go.
-func howToRetire(h Host, isRunning bool) howto.Remedy {
+func howToRetire(v *view.View, h Host, isRunning bool) howto.Remedy {
 	steps := []howto.Remedy{howto.Step("If the machine is not coming back, remove its daemons with these commands on a Ceph admin node")}
 	osds := ofKinds(h.Daemons, "osd")
 	if ids := strings.ReplaceAll(strings.Join(osds, " "), "osd.", ""); ids != "" {
@@ -112,6 +112,9 @@ func howToRetire(h Host, isRunning bool) howto.Remedy {
 	}
 	for _, monitor := range ofKinds(h.Daemons, "mon") { // before it stops, which could cost the monitors their quorum
 		steps = append(steps, howto.Step("Remove the monitor", howto.Manual("ceph mon remove "+strings.TrimPrefix(monitor, "mon."))))
+		if v.IsPVE() { // pveceph mon create refuses a name or an address that is still listed there
+			steps = append(steps, howto.Step("In /etc/pve/ceph.conf, remove the monitor's address from mon_host, and delete the section ["+monitor+"]"))
+		}
 	}
 	if isRunning {
 		steps = append(steps, howto.Step("Stop Ceph on the node itself", howto.Shell("systemctl disable --now ceph.target")))

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 	"clusterctl/internal/text"
 )
 
@@ -51,7 +52,7 @@ func (db Database) missingFrom(cluster Database, hostname string) Settings {
 		theirs[s.key()] = s.content
 	}
 	// A former member has old copies of the other nodes' guests.
-	wasMember := db[caFile] != "" && db[caFile] == cluster[caFile]
+	wasMember := db.comesFrom(cluster)
 
 	var missing Settings
 	for _, s := range db.settings(hostname) {
@@ -71,7 +72,7 @@ func (db Database) missingFrom(cluster Database, hostname string) Settings {
 		return len(order)
 	}
 	slices.SortStableFunc(missing, func(a, b Setting) int { return cmp.Or(rank(a)-rank(b), strings.Compare(a.Kind, b.Kind)) })
-	return missing
+	return db.withoutEditsOfDeparture(missing, cluster)
 }
 
 // unlessDefaults returns nil if the installer has made all of the settings.
@@ -118,14 +119,15 @@ func (s Setting) key() string { return s.Kind + " " + s.Name }
 const caFile = "pve-root-ca.pem"
 
 // generatedFile matches what Proxmox VE creates on its own, and creates again in the cluster: keys, certificates, locks and
-// status. warnOfLostKeys deals with authorized_keys.
+// status, and clusterctl's own records. warnOfLostKeys deals with authorized_keys.
 var generatedFile = regexp.MustCompile(`^(` + strings.Join([]string{
 	`__version__`,
 	`corosync\.conf(\.new|\.bak)?`,
 	`authkey\.pub(\.old)?`,
 	`pve-www\.key`,
 	`pve-root-ca\.pem`,
-	`priv/(authkey\.key|pve-root-ca\.(key|srl)|(authorized_keys|known_hosts)(\.bak)?|lock/.*)`,
+	regexp.QuoteMeta(op.DepartureFile),
+	`priv/(authkey\.key|pve-root-ca\.(key|srl)|(authorized_keys|known_hosts)(\.bak)?|(lock|clusterctl)/.*)`,
 	`nodes/[^/]+/(pve-ssl\.(key|pem)|ssh_known_hosts|lrm_status)`,
 	`ha/(manager_status|crm_commands)`,
 	`.*\.tmp\.\d+`,

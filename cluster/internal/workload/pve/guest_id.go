@@ -130,7 +130,7 @@ func (t *transfer) changeTakenIDs() {
 	}
 }
 
-func (t *transfer) wasMember() bool { return t.own[caFile] != "" && t.own[caFile] == t.cluster[caFile] }
+func (t *transfer) wasMember() bool { return t.own.comesFrom(t.cluster) }
 
 // hasOldCopy reports whether the machine has left without a separation, so that its database is an old copy of the cluster's.
 func (t *transfer) hasOldCopy() bool { return t.wasMember() && t.cluster.has("nodes/"+t.home+"/") }

@@ -380,12 +380,12 @@ func JoinCommand(v *view.View, machine string, keepsGuests bool) howto.Command {
 // IsFormerMember reports whether a machine with an /etc/pve of its own still has the cluster's files or its certificate authority.
 func IsFormerMember(v *view.View, f *node.Facts) bool {
 	source := clusterCopy(v)
-	return view.IsDetached(f) && (v.HasOwnFile(f) || source != nil && f.PVE.CA != "" && f.PVE.CA == source.Facts.PVE.CA)
+	return view.IsDetached(f) && (v.HasOwnFile(f) || source != nil && f.PVE.HasHadCA(source.Facts.PVE.CA))
 }
 
 // guestsAtStake returns the numbers of a joining node's guests, without those that the cluster still has for that node.
 func guestsAtStake(f, source *node.Facts) []string {
-	if source == nil || source.PVE == nil || f.PVE.CA == "" || source.PVE.CA != f.PVE.CA {
+	if source == nil || source.PVE == nil || !f.PVE.HasHadCA(source.PVE.CA) {
 		return f.PVE.Guests
 	}
 	var kept []string

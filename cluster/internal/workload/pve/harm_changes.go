@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
@@ -188,18 +189,42 @@ func (s Sides) WarnOfHarm(ctx context.Context, ps *problem.Problems, nodes map[s
 	if len(s.sides) == 0 {
 		return
 	}
-	if site := readSiteForHarm(ctx, ps, s.v, nodes); site != nil {
+	site := readSiteForHarm(ctx, ps, s.v, nodes)
+	if site != nil {
 		reportHarm(ps, s.findHarm(site))
+	}
+	for _, own := range s.sides {
+		if ids, storage := own.unreadGuests(site), s.lostStorage(own); len(ids) > 0 && len(storage) > 0 {
+			ps.AddHarm(problem.CodeGuests, ids, own.on.Name, howto.Step("Check that these guests have no volumes on that storage"),
+				"cannot determine whether %s can start without the shared storage %s, which will be disabled",
+				problem.AndList(ids), problem.AndList(storage))
+		}
 	}
 }
 
-// findHarm forecasts each side as op_disown in script/separation.sh leaves it, as far as that concerns the rules. It assumes
-// that a standalone node then gives up its shared storage, as the admin is told to do.
+// unreadGuests returns the side's guests whose configuration is not known. site may be nil.
+func (own side) unreadGuests(site *Site) (ids []string) {
+	for _, file := range own.guestsIn(own.homes...) {
+		ids = append(ids, guestIDOf(file))
+	}
+	if site == nil || site.Inventory[own.on.Name] == nil {
+		return ids
+	}
+
+	h := site.Inventory[own.on.Name]
+	return lists.Filter(ids, func(id string) bool {
+		return !slices.ContainsFunc(h.Guests, func(g RunningGuest) bool { return g.ID == id && g.IsKnown }) &&
+			!slices.ContainsFunc(h.Stopped, func(c GuestConfig) bool { return c.ID == id })
+	})
+}
+
+// findHarm forecasts each side as script/separation.sh leaves it, as far as that concerns the rules.
 func (s Sides) findHarm(site *Site) (found []harm) {
 	for _, own := range s.sides {
 		before := site.estateOn(own.on.Facts)
-		shared := sharedStorage(own.on)
-		alone := estate{db: before.db.withDisabledStorage(shared), retentions: before.retentions}
+		lost := s.lostStorage(own)
+		shared := lists.Without(sharedStorage(own.on), lost)
+		alone := estate{db: before.db.withDisabledStorage(lost), retentions: before.retentions}
 		was := before.db.access()
 
 		for _, name := range slices.Sorted(maps.Keys(site.Inventory)) {

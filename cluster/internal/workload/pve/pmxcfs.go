@@ -251,7 +251,7 @@ func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts)
 
 // guestsMovedFrom returns the guests that a former member still lists, but that the cluster has on other nodes.
 func guestsMovedFrom(f, source *node.Facts) (ids []string) {
-	if source == nil || source.PVE == nil || f.PVE.CA == "" || source.PVE.CA != f.PVE.CA {
+	if source == nil || source.PVE == nil || !f.PVE.HasHadCA(source.PVE.CA) {
 		return nil
 	}
 	for name := range source.PVE.Homes {

@@ -25,14 +25,15 @@ const PurgedDir = node.JournalDir + "/purged"
 
 // Leftovers is what /etc/pve has of nodes that leave, or have left.
 type Leftovers struct {
-	pve   *node.PVE // what a node that stays has in /etc/pve
-	on    string    // the name of that node
-	ha    HAState
-	names []string
-	up    []string          // the nodes that have answered
-	files map[string]string // the new contents of pve.Files
-	keys  map[string]string // the public key of root on each node, as far as it is known
-	found []leaving
+	pve    *node.PVE // what a node that stays has in /etc/pve
+	on     string    // the name of that node
+	ha     HAState
+	names  []string
+	up     []string          // the nodes that have answered
+	listed []string          // the nodes that have not left yet
+	files  map[string]string // the new contents of pve.Files
+	keys   rootKeys
+	found  []leaving
 }
 
 // leaving is one thing in /etc/pve that is about such a node.
@@ -49,7 +50,7 @@ func FindLeftovers(v *view.View, names []string) *Leftovers {
 	if !v.IsPVE() {
 		return nil
 	}
-	l := &Leftovers{names: names, keys: map[string]string{}}
+	l := &Leftovers{names: names, keys: rootKeysOf(v)}
 	for _, name := range v.WritableMembers() {
 		if p := v.Node(name).Facts.PVE; l.pve == nil && !slices.Contains(names, name) && p.Homes != nil {
 			l.pve, l.on, l.files, l.ha = p, name, maps.Clone(p.Files), haOf(p)
@@ -62,9 +63,12 @@ func FindLeftovers(v *view.View, names []string) *Leftovers {
 		}
 		return l
 	}
-	for _, f := range v.ReachedFacts() {
-		if f.PVE != nil {
-			l.keys[f.Node], l.up = f.PVE.Key, append(l.up, f.Node)
+	for _, n := range v.Nodes {
+		if n.Conf != nil {
+			l.listed = append(l.listed, n.Name)
+		}
+		if n.Facts != nil && n.Facts.PVE != nil {
+			l.up = append(l.up, n.Name)
 		}
 	}
 	for _, name := range names {
@@ -82,7 +86,9 @@ func (l *Leftovers) findOfNode(name string) {
 			l.knownHosts(file, name)
 		case managerStatusFile, crmCommandsFile: // only HA writes them
 		case node.PVEAuthorizedKeys:
-			l.authorizedKeys(file, name)
+			if !slices.Contains(l.listed, name) { // otherwise PlanRevocation removes the key
+				l.removeLines(file, name, "root's key in authorized_keys", func(line string) bool { return l.keys.isRevoked(line, name, l.names) })
+			}
 		default:
 			first := len(l.found)
 			l.removeFromEntries(file, name)
@@ -190,7 +196,9 @@ func (l *Leftovers) checkHome(name string) {
 				"%s is not a guest configuration file and will remain in %s", file, dir)
 			continue
 		}
-		l.noteGuest(name, file)
+		if !l.isStranded(name, file) { // WarnOfStranded names those
+			l.noteGuest(name, file)
+		}
 	}
 	purge := howto.Tool("delnode", "--purge", name)
 	if len(guestFiles(l.pve, name)) > 0 {
@@ -369,40 +377,6 @@ func (l *Leftovers) knownHosts(file, node string) {
 		k := read(line)
 		return k.host == strings.ToLower(node) || addr(k.host) && own[k.key] && !others[k.key]
 	})
-}
-
-// authorizedKeys removes the key of a node's root. That is the key that the
-// node has, or the one with its name as the comment. A key that another node
-// has too stays.
-func (l *Leftovers) authorizedKeys(file, node string) {
-	options := 0
-	for line := range strings.Lines(l.files[file]) {
-		f := strings.Fields(line)
-		if len(f) > 2 && !isKeyType(f[0]) && !strings.HasPrefix(f[0], "#") && (slices.Contains(f, l.keys[node]) || f[len(f)-1] == "root@"+node) {
-			options++
-		}
-	}
-	if options > 0 {
-		l.noteRemaining(node,
-			howto.Step(fmt.Sprintf("Review the entries with options in /etc/pve/%s, and remove any that are no longer needed", file)),
-			"/etc/pve/%s may still authorize this node's key (%s with key options)", file, problem.CountOf(options, "line"))
-	}
-	l.removeLines(file, node, "root's key in authorized_keys", func(line string) bool {
-		f := strings.Fields(line)
-		if len(f) < 2 || !isKeyType(f[0]) {
-			return false // the line has options
-		}
-		for name, key := range l.keys {
-			if key == f[1] && !slices.Contains(l.names, name) {
-				return false
-			}
-		}
-		return f[1] == l.keys[node] || len(f) == 3 && f[2] == "root@"+node
-	})
-}
-
-func isKeyType(word string) bool {
-	return strings.HasPrefix(word, "ssh-") || strings.HasPrefix(word, "ecdsa-")
 }
 
 // removeLines removes the lines of a file for which out is true.

@@ -15,12 +15,15 @@ import (
 	"clusterctl/ssh"
 )
 
-// After separate or destroy, each side has a copy of the whole /etc/pve, and sets aside what is the other's.
+// After delnode, separate or destroy, each side has a copy of the whole /etc/pve, and sets aside what is the other's.
 
 // Sides are the parts into which a cluster falls. The zero value, for a cluster without Proxmox VE, plans nothing.
 type Sides struct {
 	v     *view.View
 	sides []side
+
+	isDestroyed bool // no cluster remains
+	isRemoval   bool // the cluster keeps what it has of the nodes
 }
 
 // side is a standalone node, or the cluster that remains.
@@ -32,7 +35,7 @@ type side struct {
 
 // SidesOfDestroy returns a side for each of the nodes.
 func SidesOfDestroy(v *view.View, names []string) Sides {
-	s := Sides{v: v}
+	s := Sides{v: v, isDestroyed: true}
 	for _, name := range names {
 		s.sides = append(s.sides, standaloneSide(v.Node(name))...)
 	}
@@ -41,11 +44,49 @@ func SidesOfDestroy(v *view.View, names []string) Sides {
 
 // SidesOfSeparation returns the node and the rest of its cluster.
 func SidesOfSeparation(v *view.View, n *view.Node) Sides {
-	s := Sides{v: v, sides: standaloneSide(n)}
-	if members := lists.Without(v.WritableMembers(), []string{n.Name}); len(s.sides) > 0 && len(members) > 0 {
-		s.sides = append(s.sides, side{on: v.Node(members[0]), homes: s.otherHomes(s.sides[0]), isCluster: true})
+	return Sides{v: v, sides: standaloneSide(n)}.withCluster([]string{n.Name})
+}
+
+// SidesOfRemoval returns each of the nodes that has a copy of the cluster's /etc/pve, and the rest of the cluster.
+func SidesOfRemoval(v *view.View, leaving []*view.Node) Sides {
+	s := Sides{v: v, isRemoval: true}
+	for _, n := range leaving {
+		s.sides = append(s.sides, lists.Filter(standaloneSide(n), s.hasClusterCopy)...)
 	}
+	return s.withCluster(view.NamesOf(leaving))
+}
+
+// withCluster adds the side of the nodes that stay.
+func (s Sides) withCluster(leaving []string) Sides {
+	members := lists.Without(s.v.WritableMembers(), leaving)
+	if len(s.sides) == 0 || len(members) == 0 {
+		return s
+	}
+
+	var theirs side
+	for _, own := range s.sides {
+		theirs.homes = append(theirs.homes, own.homes...)
+	}
+	s.sides = append(s.sides, side{on: s.v.Node(members[0]), homes: s.otherHomes(theirs), isCluster: true})
 	return s
+}
+
+// hasClusterCopy reports whether a standalone side takes along an /etc/pve that it has shared with other nodes. A node whose
+// join has failed still has its own storage and secrets.
+func (s Sides) hasClusterCopy(own side) bool {
+	if own.isCluster || len(s.otherHomes(own)) == 0 {
+		return false
+	}
+	p, member := own.on.Facts.PVE, s.v.PVEMember()
+	return !p.Mounted || p.Conf.Exists || member != nil && p.CA == member.PVE.CA
+}
+
+// lostStorage returns the shared storage that a side has to give up.
+func (s Sides) lostStorage(own side) []string {
+	if !s.hasClusterCopy(own) {
+		return nil
+	}
+	return sharedStorage(own.on)
 }
 
 // standaloneSide returns the side of one node, or none without Proxmox VE. Its two names differ after half a rename.
@@ -97,8 +138,11 @@ func (s Sides) setAsideAct(isCluster bool) node.Act {
 	var act node.Act
 	for _, own := range s.sides {
 		homes := lists.Without(s.otherHomes(own), s.orphanedHomes(own))
-		if own.isCluster == isCluster && (len(homes) > 0 || own.hasResourcesToIgnore()) {
+		if own.isCluster == isCluster && (len(homes) > 0 || own.hasResourcesToIgnore() || s.hasClusterCopy(own)) {
 			act.Nodes = append(act.Nodes, own.on.Name)
+			if s.hasClusterCopy(own) { // first, while the storage still lists the other nodes
+				act.Ops = append(act.Ops, op.DisableSharedStorage(shareable).On(own.on.Name))
+			}
 			act.Ops = append(act.Ops, op.SetAsideNodes(homes).On(own.on.Name))
 		}
 	}
@@ -115,29 +159,40 @@ func (own side) hasResourcesToIgnore() bool {
 	return !own.isCluster && slices.ContainsFunc(parseEntries(own.on.Facts.PVE.Files[haResourcesFile]), isManaged)
 }
 
-// StandaloneSteps follow the step with LockOutOps. They need no undo, because that of LockOutOps restores the whole database.
-func (s Sides) StandaloneSteps() []node.Step {
+// StandaloneSteps follow the step with LockOutOps on the same nodes. They need no undo, because that of LockOutOps restores
+// the whole database.
+func (s Sides) StandaloneSteps(id string, nodes []string) []node.Step {
 	act := s.setAsideAct(false)
+	act.Nodes = lists.Filter(act.Nodes, func(name string) bool { return slices.Contains(nodes, name) })
+	act.Ops = lists.Filter(act.Ops, func(o node.Op) bool { return slices.Contains(nodes, o.Node) })
 	if len(act.Ops) == 0 {
 		return nil
 	}
 
-	var parts []string
-	if slices.ContainsFunc(act.Ops, func(o node.Op) bool { return len(op.NodesSetAsideBy(o)) > 0 }) {
+	var parts, storage []string
+	for _, own := range s.sides {
+		if slices.Contains(nodes, own.on.Name) {
+			storage = lists.AppendNew(storage, s.lostStorage(own)...)
+		}
+	}
+	if len(storage) > 0 {
+		parts = append(parts, "disable the shared storage "+problem.AndList(storage))
+	}
+	if slices.ContainsFunc(s.sides, func(own side) bool { return len(s.otherHomes(own)) > 0 }) {
 		parts = append(parts, "move the other nodes' guests, jobs and settings from /etc/pve to "+op.SeparatedDir)
 	}
 	if slices.ContainsFunc(s.sides, side.hasResourcesToIgnore) {
 		parts = append(parts, "set the HA resources to ignored")
 	}
 	what := fmt.Sprintf("on %s, %s", problem.NamesOrCount(act.Nodes), strings.Join(parts, ", and "))
-	return []node.Step{{ID: "own-guests", What: what, Class: node.ClassSwitch, Do: act}}
+	return []node.Step{{ID: id, What: what, Class: node.ClassSwitch, Do: act}}
 }
 
 // ClusterSteps must follow the commit point of the removal. If a rollback brought the node back without the member
 // that has the copies, the node's guests would lose their configurations.
 func (s Sides) ClusterSteps() []node.Step {
 	act := s.setAsideAct(true)
-	if len(act.Ops) == 0 || !s.v.IsQuorate() {
+	if len(act.Ops) == 0 || s.isRemoval || !s.v.IsQuorate() {
 		return nil
 	}
 	act.Soft = true
@@ -153,7 +208,8 @@ func (s Sides) WarnOfDuplicates(ps *problem.Problems) {
 	owners := s.owners()
 	for _, file := range slices.Sorted(maps.Keys(owners)) {
 		if len(owners[file]) > 1 {
-			ps.Warn(problem.CodeGuests, "", "If it is the same guest, run it on one side only, and move the other side's file out of /etc/pve.",
+			ps.AddHarm(problem.CodeGuests, []string{guestIDOf(file)}, "",
+				howto.Step("If it is the same guest, run it on one side only, and move the other side's file out of /etc/pve"),
 				"%s will remain on more than one side, because the copies of /etc/pve on %s disagree about its node",
 				guestIDOf(file), problem.AndList(owners[file]))
 		}
@@ -172,7 +228,7 @@ func (s Sides) leftToDo() []howto.Remedy {
 		} else if !own.isCluster && len(requestedOn(p, name)) > 0 {
 			left = append(left, howToResumeHA(p, name))
 		}
-		if guests := own.guestsIn(own.homes...); !own.isCluster && len(guests) > 0 && len(sharedStorage(own.on)) > 0 {
+		if guests := own.guestsIn(own.homes...); len(guests) > 0 && len(s.lostStorage(own)) > 0 {
 			left = append(left, howto.Step(fmt.Sprintf("The IDs of the guests on %s are now free on the other nodes. "+
 				"Before you reuse one, move or protect its disks and backups on %s", name, problem.AndList(sharedStorage(own.on)))))
 		}
@@ -205,15 +261,6 @@ func (own side) replicatedElsewhere() (replicas []string) {
 	return replicas
 }
 
-// WarnOfSharedStorage warns of the storage that a node would share with the cluster once it is on its own.
-func WarnOfSharedStorage(ps *problem.Problems, n *view.Node) {
-	if shared := sharedStorage(n); len(shared) > 0 {
-		ps.Warn(problem.CodeSharedStore, n.Name, "First set up separate storage for the node, and move its guests' disks to that storage.",
-			"the node and the cluster would both use %s; guests with the same ID would destroy each other's disks and prune each other's backups",
-			problem.AndList(shared))
-	}
-}
-
 // shareable are the types of storage that several machines can use, even if
 // their entry does not say so.
 var shareable = []string{"nfs", "cifs", "glusterfs", "cephfs", "rbd", "iscsi", "iscsidirect", "zfs", "drbd", "pbs", "esxi"}
@@ -238,30 +285,35 @@ func sharedStorage(n *view.Node) []string {
 	return shared
 }
 
-// howToEndSharing returns the step that disables shared storage, or none. where says on which machines its commands run.
-func howToEndSharing(ids []string, sentence string, where func(string) howto.Command) []howto.Remedy {
+// howToEnableStorage returns the step that enables storage again, or none. where says on which machines its commands run.
+func howToEnableStorage(ids []string, condition string, where func(string) howto.Command) []howto.Remedy {
 	var commands []howto.Command
 	for _, id := range ids {
-		commands = append(commands, where(ssh.Quote("pvesm", "set", id, "--disable", "1")))
+		commands = append(commands, where(ssh.Quote("pvesm", "set", id, "--disable", "0")))
 	}
 	if len(commands) == 0 {
 		return nil
 	}
-	return []howto.Remedy{howto.Step(sentence, commands...)}
+	return []howto.Remedy{howto.If(condition, commands...)}
 }
 
-// LeftAfterSeparation lists what only the admin can decide. That includes the SSH keys, with which the admin may log in.
-func LeftAfterSeparation(n *view.Node, v *view.View, isPurged bool) []howto.Remedy {
-	onNode := func(line string) howto.Command { return howto.On(n.Name, line) }
-	storage := howToEndSharing(sharedStorage(n),
-		"The node and the cluster must not both use the same shared storage. Give the node's guests their own storage. "+
-			"On "+n.Name+", disable the shared storage", onNode)
+// LeftAfterSeparation lists what only the admin can decide. That includes the cluster's SSH keys, with which the admin may log in.
+func LeftAfterSeparation(n *view.Node, v *view.View) []howto.Remedy {
+	s := SidesOfSeparation(v, n)
+	storage := howToEnableStorage(s.allLostStorage(),
+		"The shared storage is disabled on "+n.Name+". If the cluster no longer uses it, enable it there again",
+		func(line string) howto.Command { return howto.On(n.Name, line) })
 
 	keys := howto.If(fmt.Sprintf("To revoke the cluster's SSH access to %s, remove its keys from /etc/pve/%s on %[1]s", n.Name, node.PVEAuthorizedKeys))
-	if !isPurged {
-		keys = howto.Join(keys, howto.If("To revoke the node's SSH access to the cluster, run", howto.Tool("delnode", "--purge", n.Name)))
+	return slices.Concat(storage, s.leftToDo(), []howto.Remedy{keys})
+}
+
+// allLostStorage returns the storage that any of the sides has to give up.
+func (s Sides) allLostStorage() (ids []string) {
+	for _, own := range s.sides {
+		ids = append(ids, s.lostStorage(own)...)
 	}
-	return slices.Concat(storage, SidesOfSeparation(v, n).leftToDo(), []howto.Remedy{keys})
+	return lists.SortedSet(ids)
 }
 
 // LockOutOps returns the operations that take a node out of Proxmox VE's cluster, and their undo. They follow the

@@ -61,7 +61,7 @@ func isFormerPeer(f *node.Facts, name string) bool {
 // isCopyFrom reports whether a guest's file in the directory name is left from a time when f shared /etc/pve with source.
 // Names and numbers alone do not show that: many machines were installed as pve, and have a guest 100.
 func isCopyFrom(source, f *node.Facts, name, file string) bool {
-	if source == nil || source.PVE == nil || source.PVE.CA != f.PVE.CA {
+	if source == nil || source.PVE == nil || source.PVE.CA != f.PVE.CA && !f.PVE.HasHadCA(source.PVE.CA) {
 		return false
 	}
 	for _, files := range source.PVE.Homes {
@@ -102,25 +102,43 @@ func FindStrayGuests(v *view.View) problem.Problems {
 	return ps
 }
 
-// WarnOfStranded names the guests that no member could reach once the nodes have left. It is silent about a node that
-// cannot be drained any more: WarnOfRemains says how its guests are recovered.
+// isStranded reports whether a guest stays on a node that answers, and so could be moved before the node leaves.
+func (l *Leftovers) isStranded(name, file string) bool {
+	i := l.ha.findGuest(guestIDOf(file))
+	return slices.Contains(l.listed, name) && slices.Contains(l.up, name) && (i < 0 || !l.ha.Guests[i].isActive())
+}
+
+// WarnOfStranded marks the guests that no member could reach once the nodes have left as a harm. It is silent about a dead
+// node, whose guests are down already: WarnOfRemains says how they are recovered.
 func (l *Leftovers) WarnOfStranded(ps *problem.Problems, v *view.View) {
-	for _, name := range l.names {
-		if l.pve == nil || !slices.Contains(v.WritableMembers(), name) {
-			continue
-		}
+	for _, name := range lists.Filter(l.names, func(name string) bool { return slices.Contains(l.up, name) }) {
 		var ids []string
 		for _, file := range guestFiles(l.pve, name) {
-			id := guestIDOf(file)
-			if i := l.ha.findGuest(id); i < 0 || !l.ha.Guests[i].isActive() {
-				ids = append(ids, id)
+			if l.isStranded(name, file) {
+				ids = append(ids, guestIDOf(file))
 			}
 		}
 		if len(ids) > 0 {
 			slices.SortFunc(ids, compareGuestIDs)
-			ps.WarnWith(problem.CodeGuests, name,
-				howto.If("To keep the guests in the cluster, drain the node first", howto.Tool("drain", name, "--stopped")),
+			ps.AddHarm(problem.CodeGuests, ids, name, l.howToVacate(v, name, ids),
 				"the cluster will no longer be able to start, stop or migrate the guests left on this node: %s", problem.AndList(ids))
 		}
 	}
+}
+
+// howToVacate says how all guests get off a node that is about to leave.
+func (l *Leftovers) howToVacate(v *view.View, name string, ids []string) howto.Remedy {
+	var commands []howto.Command
+	if !view.IsActive(v.Node(name)) {
+		commands = append(commands, howto.Tool("start", name))
+	}
+	for _, id := range ids {
+		if l.ha.findGuest(id) >= 0 { // drain leaves the stopped guests of HA alone
+			commands = append(commands, view.CommandOnNode(v.Node(l.on), ssh.Quote("ha-manager", "migrate", id, l.on)))
+		}
+	}
+	commands = append(commands, howto.Tool("drain", name, "--stopped", "--with-local-disks"))
+	return howto.Join(
+		howto.Step("Move the guests to other nodes first", commands...),
+		howto.OrIf("If they should stay on this machine, make it a standalone host instead", howto.Tool("separate", name)))
 }

@@ -254,6 +254,9 @@ func cephConfOf(storage string) string { return "priv/ceph/" + storage + ".conf"
 
 // isCredentialDifferent reports whether the two sides have different secrets in a file of a storage.
 func (t *transfer) isCredentialDifferent(storage, file string) bool {
+	if !t.own.has(file) && t.own.hasLeft(t.cluster) { // it was deleted when the machine left
+		return false
+	}
 	if file != cephConfOf(storage) {
 		return t.own[file] != t.cluster[file]
 	}

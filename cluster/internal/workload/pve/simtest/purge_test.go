@@ -22,7 +22,7 @@ var shared = []struct{ name, with, without string }{
 	{"ha/resources.cfg", "vm: 100\n\tgroup all\n\tcomment on n3\n", "vm: 100\n\tgroup all\n\tcomment on n3\n"},
 	{"jobs.cfg", "vzdump: nightly\n\tnode n3\n", "vzdump: nightly\n\tnode n3\n"},
 	{"priv/known_hosts", "n1 ssh-rsa K1\nn3 ssh-rsa K3\n10.0.0.3 ssh-rsa K3\n10.0.0.1 ssh-rsa K1\n# n3 ssh-rsa K3\n|1|a=|b= ssh-rsa K3", "n1 ssh-rsa K1\n10.0.0.1 ssh-rsa K1\n# n3 ssh-rsa K3\n|1|a=|b= ssh-rsa K3"},
-	{"priv/authorized_keys", "ssh-rsa A1 root@n1\nssh-rsa A3 root@n3\nssh-rsa A4 me@n3\nfrom=\"n1\" ssh-rsa A5 root@n3\n", "ssh-rsa A1 root@n1\nssh-rsa A4 me@n3\nfrom=\"n1\" ssh-rsa A5 root@n3\n"},
+	{"priv/authorized_keys", "ssh-rsa A1 root@n1\nssh-rsa A3 root@n3\nssh-rsa A4 me@n3\nfrom=\"n1\" ssh-rsa A5 root@n3\n", "ssh-rsa A1 root@n1\nssh-rsa A4 me@n3\n"},
 	{"nodes/n3/pve-ssl.pem", "a certificate", ""},
 	{"nodes/n1/pve-ssl.pem", "another", "another"},
 	{"nodes/n1/qemu-server/101.conf", "cores: 1", "cores: 1"},
@@ -57,8 +57,6 @@ func TestPurgeRemovesWhatNamesTheNode(t *testing.T) {
 	}
 	want := []string{
 		"job nightly is restricted to this node; Under Datacenter > Backup, assign the job to another node or remove it.",
-		"/etc/pve/priv/authorized_keys may still authorize this node's key (1 line with key options); " +
-			"Review the entries with options in /etc/pve/priv/authorized_keys, and remove any that are no longer needed.",
 		"/etc/pve/priv/known_hosts contains the node's host key under a hashed name (1 line); " +
 			"On n1, remove the node's host key entries: ssh-keygen -f /etc/pve/priv/known_hosts -R n3; " +
 			"Repeat the command for each of the node's addresses, passing the address to -R.",
@@ -96,7 +94,7 @@ func TestANodeThatIsPurgedIsOut(t *testing.T) {
 				t.Fatal(err)
 			}
 			at := slices.IndexFunc(p.Steps, func(s cluster.Step) bool { return s.ID == "purge" })
-			if at < 1 || p.Steps[at-1].Stands != "n3 is no longer in the cluster" {
+			if _, committed := p.FirstToUndo(at); at < 1 || committed != "n3 is no longer in the cluster" {
 				t.Errorf("it stands before none of %+v", p.Steps[max(at, 0):])
 			}
 		})
@@ -138,10 +136,6 @@ func TestWhatANodeLeavesIsTold(t *testing.T) {
 		"HA rule near still lists this node; On n1, remove the node from the HA rule: ha-manager rules set node-affinity near " +
 			"--nodes n2",
 		"job nightly is restricted to this node; Under Datacenter > Backup, assign the job to another node or remove it.",
-		"/etc/pve/priv/authorized_keys may still authorize this node's key (1 line with key options); " +
-			"Review the entries with options in /etc/pve/priv/authorized_keys, and remove any that are no longer needed.",
-		"/etc/pve/priv/authorized_keys still contains 1 line for this node; " +
-			"Remove the line for n3 from /etc/pve/priv/authorized_keys.",
 		"/etc/pve/priv/known_hosts contains the node's host key under a hashed name (1 line); " +
 			"On n1, remove the node's host key entries: ssh-keygen -f /etc/pve/priv/known_hosts -R n3; " +
 			"Repeat the command for each of the node's addresses, passing the address to -R.",
@@ -156,7 +150,7 @@ func TestWhatANodeLeavesIsTold(t *testing.T) {
 	}
 	w.MustRun(t, p, nil)
 	for _, f := range shared {
-		if got := w.Machine("n1").Shared(f.name); got != f.with {
+		if got := w.Machine("n1").Shared(f.name); got != f.with && f.name != "priv/authorized_keys" { // the key is always revoked
 			t.Errorf("%s: %q", f.name, got)
 		}
 	}
@@ -173,18 +167,8 @@ func TestPurgeLeavesGuestsAlone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{
-		"the configuration of guest 100 will remain in /etc/pve/nodes/n3; the guest is managed by HA as vm:100; " +
-			"Make sure that the guest is no longer running on n3, and that its disks are accessible from n1. Only then, " +
-			"recover the guest by running this command on n1: mv /etc/pve/nodes/n3/qemu-server/100.conf " +
-			"/etc/pve/nodes/n1/qemu-server/",
-		"the configuration of guest 200 will remain in /etc/pve/nodes/n3; " +
-			"Make sure that the guest is no longer running on n3, and that its disks are accessible from n1. Only then, " +
-			"recover the guest by running this command on n1: mv /etc/pve/nodes/n3/lxc/200.conf /etc/pve/nodes/n1/lxc/",
-	} {
-		if all := leftovers(p.Notes); !slices.Contains(all, text) {
-			t.Errorf("no\n%s\namong\n%s", text, strings.Join(all, "\n"))
-		}
+	if !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return p.Harm == "guests:vm:100,guests:ct:200" }) {
+		t.Errorf("the guests are no harm: %v", p.Notes)
 	}
 	w.MustRun(t, p, nil)
 	for _, name := range []string{vm, ct, "nodes/n3/pve-ssl.pem"} {
@@ -276,7 +260,7 @@ func TestPurgeOfANodeThatLeftSaysWhatIsFinal(t *testing.T) {
 		what = append(what, s.What)
 	}
 	want := []string{
-		"purge n3 from /etc/pve: the node entry in HA group all, the node entry in HA rule near, root's key in authorized_keys " +
+		"purge n3 from /etc/pve: the node entry in HA group all, the node entry in HA rule near " +
 			"and replication job 100-0 (each file is backed up as .bak)",
 		"remove /etc/pve/nodes/n3 (cannot be undone; a copy is saved on n1 in /var/lib/clusterctl/purged)",
 	}
@@ -342,6 +326,9 @@ func TestPurgeLeavesKeysThatOthersHave(t *testing.T) {
 	v.Nodes[1].Facts.PVE.Key = "A3"
 	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, v)
 	w.MustRun(t, p, err)
+	if !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return p.Harm == "login:n3" }) {
+		t.Errorf("the shared key is no harm: %v", p.Notes)
+	}
 	if got := w.Machine("n1").Shared("priv/known_hosts"); got != "n1 ssh-rsa K3\n10.0.0.1 ssh-rsa K3\n" {
 		t.Errorf("known_hosts: %q", got)
 	}
