@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/risk"
 )
@@ -60,10 +61,19 @@ func (t *Task) checkSecondQuorum(ctx context.Context, v *view.View, nodes map[st
 }
 
 // Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, or
-// corosync or pmxcfs would be stopped and could not start again. It changes nothing. A Client calls it
-// before Approve.
+// corosync or pmxcfs would be stopped and could not start again. It also refuses a plan that lets a Proxmox VE node
+// rejoin with a database that has diverged from the cluster's. It changes nothing. A Client calls it before Approve.
 func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error {
-	return machine.Preflight(ctx, t.Plan, t.View.inner(), t.Facts, nodes)
+	if err := machine.Preflight(ctx, t.Plan, t.View.inner(), t.Facts, nodes); err != nil {
+		return err
+	}
+
+	found := pve.CheckRejoin(ctx, t.View.inner(), t.Plan, view.StepActs(t.Plan), nodes)
+	if err := found.Err(); err != nil {
+		return err
+	}
+	t.Plan.Notes = append(t.Plan.Notes, found...)
+	return nil
 }
 
 // forecastArrival adds to the plan the resources that will move to the nodes it starts.

@@ -75,6 +75,7 @@ const (
 	CodeMigration      Code = "migration"
 	CodeSharedStore    Code = "shared-storage"
 	CodeUnusable       Code = "unusable"
+	CodeDiverged       Code = "diverged"
 	CodeHalfDone       Code = "half-done"
 	CodeHAOff          Code = "ha-off"
 	CodeHADisarmed     Code = "ha-disarmed"
@@ -286,6 +287,7 @@ func CodeTable() []CodeInfo {
 		{CodeMigration, Refused, "the migration settings in the Proxmox VE datacenter.cfg are invalid, obsolete or would not work"},
 		{CodeSharedStore, Refused, "a node that has left must not share storage with the cluster"},
 		{CodeUnusable, Finding, "a member is missing files, storage, a valid certificate or a service that Proxmox VE requires"},
+		{CodeDiverged, Refused, "a node's /etc/pve was modified outside the cluster, so one copy would overwrite the other"},
 		{CodeHalfDone, Finding, "a manual join, removal or separation of a node was not completed"},
 		{CodeHAOff, Finding, "Proxmox VE HA is stopped or disabled on a node where it is expected to run"},
 		{CodeHADisarmed, Finding, "Proxmox VE HA is disarmed, so it will not fence nodes or recover guests"},

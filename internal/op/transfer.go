@@ -144,6 +144,17 @@ func Dissolve(resources string) Op { return Op{Kind: KindDissolve, Base: resourc
 // Refound undoes Dissolve, and waits until /etc/pve is writable. corosync must be running as before, and HA must be stopped.
 func Refound() Op { return Op{Kind: KindRefound} }
 
+const onStoppedNode = "stopped"
+
+// Detach is Dissolve for a node of a larger cluster. It refuses while corosync runs.
+func Detach(resources string) Op { return Op{Kind: KindDissolve, Base: resources, Name: onStoppedNode} }
+
+// Reattach undoes Detach. It refuses while corosync runs, because pmxcfs would join the other nodes.
+func Reattach() Op { return Op{Kind: KindRefound, Name: onStoppedNode} }
+
+// NeedsStoppedCorosync reports whether Detach or Reattach has made the Op.
+func NeedsStoppedCorosync(o Op) bool { return o.Name == onStoppedNode }
+
 // The kinds of Op that give a guest of a standalone machine another id.
 const (
 	KindChangeGuestID  Kind = "changeguestid"

@@ -20,8 +20,9 @@ put_files() {
   fi
 }
 
-# print_pve: prints the name and the content of each entry of /etc/pve in hex. One query of the database of pmxcfs sees
-# one moment, which a walk through /etc/pve would not. Type 4 is a directory, and inode 0 is the root (database.c).
+# print_pve: prints the name and the content of each entry of /etc/pve in hex, and its last write. One query of the
+# database of pmxcfs sees one moment, which a walk through /etc/pve would not. Type 4 is a directory. Inode 0 is the
+# root, which has the last write of the whole database (database.c).
 print_pve() {
   query_pmxcfs_database 600 "
     WITH RECURSIVE entries(inode, type, path) AS (
@@ -29,6 +30,6 @@ print_pve() {
       UNION ALL
       SELECT tree.inode, tree.type, path || name || CASE tree.type WHEN 4 THEN '/' ELSE '' END
       FROM entries JOIN tree ON tree.parent = entries.inode WHERE entries.type = 4 AND tree.inode != 0)
-    SELECT hex(path), hex(data) FROM entries JOIN tree USING (inode) WHERE inode != 0"
+    SELECT hex(path), hex(data), version, mtime, writer FROM entries JOIN tree USING (inode)"
   exit # the answer has no sections, so end.sh must not run
 }

@@ -7,6 +7,7 @@ DISSOLVED_FILES=(corosync.conf ha/resources.cfg ha/manager_status ha/crm_command
 
 op_dissolve() {
   local copy=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/}.dissolved
+  check_corosync_stopped || return
   [ -e "$copy" ] || copy_dissolved_files || return
   edit_own_database remove_dissolved_files
 }
@@ -14,14 +15,21 @@ op_dissolve() {
 op_refound() {
   local copy=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/}.dissolved
   [ -e "$copy" ] || return 0
+  check_corosync_stopped || return
   edit_own_database return_dissolved_files || return
-  op_writable
+  [ "$name" = stopped ] || op_writable
+}
+
+check_corosync_stopped() { # the name "stopped" is for a node of a larger cluster, whose database must not meet the others
+  if [ "$name" = stopped ] && is_unit_up corosync; then
+    fail "corosync has been started on the node; stop it and try again"
+  fi
 }
 
 copy_dissolved_files() {
   local file
   is_pve_mounted || fail "pmxcfs is not running" || return
-  if [ -e /etc/pve/corosync.conf ] && [ "$(grep -cE '^\s*nodeid\s*:' /etc/pve/corosync.conf)" -gt 1 ]; then
+  if [[ $name != stopped && -e /etc/pve/corosync.conf ]] && [ "$(grep -cE '^\s*nodeid\s*:' /etc/pve/corosync.conf)" -gt 1 ]; then
     fail_as_changed "another node has joined this node's cluster after the plan was made"
     return
   fi

@@ -1,5 +1,5 @@
 # Starts and stops systemd units. unit_ops.sh has the Ops, and the stop of Pacemaker and corosync.
-# Needs: dependents.sh requirements.sh
+# Needs: dependents.sh pmxcfs_database.sh requirements.sh
 
 UPDATE_UNIT=clusterctl-upgrade # in which packages are updated
 
@@ -27,6 +27,9 @@ start_unit() { # UNIT OPTION...
   local unit=$1
   shift
   [ "$unit" != pacemaker ] || rm -f /run/clusterctl-no-resources # of hold_units, if the upgrade was ended without this node
+  if [ "$unit" = corosync ] && ! save_pmxcfs_database; then
+    [ "${phase-}" != 'do' ] || return 1 # a rollback has to try in any case
+  fi
   systemctl reset-failed "$unit" 2>/dev/null
   if requires_corosync "$unit"; then
     start_beside_corosync "$unit.service" 0 2>/dev/null
@@ -38,6 +41,23 @@ start_unit() { # UNIT OPTION...
   fi
   start_dependents "$unit"
   return 0 # even if corosync-qdevice has not started
+}
+
+# save_pmxcfs_database: once corosync runs, the database of another node may replace this one. The last ten copies are kept.
+save_pmxcfs_database() {
+  local copies=/var/lib/pve-cluster/backup/clusterctl-before-start error
+  local copy=$copies/${ENTRY##*/}
+  if [[ ! -s /var/lib/pve-cluster/config.db || -e $copy ]] || is_unit_up corosync; then
+    return 0
+  fi
+  rm -rf "$copies"/*.tmp
+  if ! error=$({ install -d -m 0700 "${copies%/*}" "$copies" "$copy.tmp" && snapshot_pmxcfs_database "$copy.tmp"; } 2>&1); then
+    rm -rf "$copy.tmp"
+    fail "cannot copy the pmxcfs database to $copies: ${error##*$'\n'}"
+    return
+  fi
+  sync "$copy.tmp"/* "$copy.tmp" && mv "$copy.tmp" "$copy" && sync "$copies" || return
+  printf '%s\0' "$copies"/* | head -z -n -10 | xargs -0 rm -rf # the ids of operations begin with their time
 }
 
 fail_start() { # UNIT

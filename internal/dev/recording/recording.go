@@ -208,7 +208,9 @@ func (r *Recording) replacePVESecrets() error {
 
 		var rows strings.Builder
 		for row := range strings.Lines(call.Output) {
-			hexName, content, _ := strings.Cut(strings.TrimSpace(row), "|")
+			hexName, rest, _ := strings.Cut(strings.TrimSpace(row), "|")
+			content, _, _ := strings.Cut(rest, "|")
+			lastWrite := rest[len(content):]
 			name, err := hex.DecodeString(hexName)
 			if err != nil {
 				return fmt.Errorf("%s: invalid row in the pmxcfs database", call.Node)
@@ -217,7 +219,7 @@ func (r *Recording) replacePVESecrets() error {
 				secrets = lists.AppendNew(secrets, content)
 				content = hex.EncodeToString(fmt.Appendf(nil, "stand-in %d\n", slices.Index(secrets, content)))
 			}
-			rows.WriteString(hexName + "|" + content + "\n")
+			rows.WriteString(hexName + "|" + content + lastWrite + "\n")
 		}
 		r.Calls[i].Output = rows.String()
 	}

@@ -124,10 +124,13 @@ func (sh *shell) opKeepOwnGuests(cluster.Op) error { return sh.takeQuickStep() }
 // dissolvedFiles are what Dissolve has moved out of /etc/pve.
 type dissolvedFiles struct{ conf, resources string }
 
-func (sh *shell) opDissolve(cluster.Op) error {
+func (sh *shell) opDissolve(o cluster.Op) error {
 	p := sh.m.pve
+	if op.NeedsStoppedCorosync(o) && sh.m.Active("corosync") {
+		return errCorosyncStarted
+	}
 	if _, hasBegun := p.dissolved[sh.entry.id]; !hasBegun {
-		if len(sh.m.pvePeers()) > 1 {
+		if len(sh.m.pvePeers()) > 1 && !op.NeedsStoppedCorosync(o) {
 			return errors.New("another node has joined this node's cluster after the plan was made")
 		}
 		p.dissolved[sh.entry.id] = dissolvedFiles{conf: p.db, resources: sh.m.Shared(haResourcesFile)}
@@ -140,11 +143,16 @@ func (sh *shell) opRefound(o cluster.Op) error {
 	if !hasBegun {
 		return nil
 	}
-	if err := sh.editOwnDatabase(files); err != nil {
+	if op.NeedsStoppedCorosync(o) && sh.m.Active("corosync") {
+		return errCorosyncStarted
+	}
+	if err := sh.editOwnDatabase(files); err != nil || op.NeedsStoppedCorosync(o) {
 		return err
 	}
 	return sh.opAwaitWritable(o)
 }
+
+var errCorosyncStarted = errors.New("corosync has been started on the node; stop it and try again")
 
 // editOwnDatabase is edit_own_database. It always restarts pmxcfs.
 func (sh *shell) editOwnDatabase(files dissolvedFiles) error {

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/assess/splitbrain"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -15,8 +16,8 @@ import (
 	"clusterctl/internal/op"
 )
 
-// CheckOpenOperation refuses to resume or undo an operation if that could cause a split brain. It adds warnings of the other
-// risks to left, the plan with the remaining steps. The cluster may have changed a lot since the operation began.
+// CheckOpenOperation refuses to resume or undo an operation if that could cause a split brain, or lose a pmxcfs database.
+// It adds warnings of the other risks to left, the plan with the remaining steps. The cluster may have changed a lot since the operation began.
 func CheckOpenOperation(
 	ctx context.Context, v *view.View, o *operation.Operation, undoes bool, left *node.Plan, nodes map[string]node.Node,
 ) error {
@@ -45,10 +46,11 @@ func CheckOpenOperation(
 	acts := undoActs
 	var found problem.Problems
 	if undoes {
-		found = splitbrain.CheckPlan(ctx, v, asSteps(rollback, nodes), nodes)
+		found = slices.Concat(splitbrain.CheckPlan(ctx, v, asSteps(rollback, nodes), nodes), pve.CheckRejoin(ctx, v, left, undoActs, nodes))
 	} else {
 		acts = append(view.StepActs(left), undoActs...)
-		found = slices.Concat(splitbrain.CheckReturnedNodes(v, left, o.ID), splitbrain.CheckPlan(ctx, v, withBegunSteps(left, o), nodes))
+		found = slices.Concat(splitbrain.CheckReturnedNodes(v, left, o.ID), splitbrain.CheckPlan(ctx, v, withBegunSteps(left, o), nodes),
+			pve.CheckRejoin(ctx, v, left, view.StepActs(left), nodes))
 	}
 	if err := found.Err(); err != nil {
 		return err

@@ -21,7 +21,7 @@ import (
 func checkAdd(
 	s AddSpec, v *view.View, facts []*node.Facts, handover pacemaker.Handover,
 ) (adding, problem.Problems, error) {
-	returning, rejoining, voting := findReturningNodes(v, facts)
+	returning, rejoining, voting := findReturningNodes(v, facts, s.KeepGuests)
 
 	var ps problem.Problems
 	for i, f := range facts {
@@ -99,7 +99,9 @@ func checkOtherMachines(
 // findReturningNodes finds the machines that take over an entry of the nodelist. entries has that entry
 // for each machine, or nil for a new node. rejoining names those that rejoin (see View.CanRejoin),
 // and voting the rejoining ones that already run as members.
-func findReturningNodes(v *view.View, facts []*node.Facts) (entries []*corosyncconf.Node, rejoining, voting []string) {
+func findReturningNodes(
+	v *view.View, facts []*node.Facts, keepsGuests bool,
+) (entries []*corosyncconf.Node, rejoining, voting []string) {
 	entries = make([]*corosyncconf.Node, len(facts))
 	for i, f := range facts {
 		entry := v.ListedEntry(f)
@@ -110,7 +112,7 @@ func findReturningNodes(v *view.View, facts []*node.Facts) (entries []*corosyncc
 		switch {
 		case v.CanReturn(*entry, f):
 			entries[i] = entry
-		case v.CanRejoin(*entry, f):
+		case v.CanRejoin(*entry, f, keepsGuests):
 			entries[i] = entry
 			rejoining = append(rejoining, f.Node)
 			if v.RunsAsMember(entry.ID, f) {

@@ -48,13 +48,22 @@ type Transfer struct {
 
 // Dissolves reports whether a machine leaves a Proxmox VE cluster of which it is the only node, in order to bring its guests.
 // Without KeepsGuests, a machine that has guests is refused for their sake, and its cluster is no further obstacle.
+// It is also true if the machine Detaches.
 func (j *Joining) Dissolves(f *node.Facts) bool {
+	if j.Detaches(f) {
+		return true
+	}
 	if !j.ReplacesDatabaseOf(f) || !f.PVE.Conf.Exists || slices.Contains(j.Rejoining, f.Node) {
 		return false
 	}
 	isAlone := f.PVE.Writable && len(f.PVE.Peers) == 1 && f.Conf.IsOfCluster() && f.PVE.Conf.Hash == f.Conf.Hash &&
 		len(f.Conf.ParsedConfig().Nodes) == 1 && len(ParkedIn(f.Conf.File)) == 0 && f.Conf.ParsedConfig().Quorum.Device == nil
 	return isAlone && (j.KeepsGuests || len(f.PVE.Guests) > 0 && !j.Force && !j.wasMember(f))
+}
+
+// Detaches reports whether a stopped node of the cluster becomes standalone first, so that its database never meets the cluster's.
+func (j *Joining) Detaches(f *node.Facts) bool {
+	return slices.Contains(j.Rejoining, f.Node) && HasStoppedReplica(f)
 }
 
 // wasMember reports whether a machine has had the cluster's certificate authority, so that the cluster may still have its guests.

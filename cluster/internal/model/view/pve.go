@@ -102,9 +102,16 @@ func IsDetached(f *node.Facts) bool {
 	return f != nil && f.PVE != nil && f.Knows(node.PartPmxcfs) && f.PVE.Writable && len(f.PVE.Peers) == 0
 }
 
+// HasStoppedReplica reports whether pmxcfs runs as part of a cluster on a machine whose corosync is stopped.
+func HasStoppedReplica(f *node.Facts) bool {
+	return f.PVE != nil && f.Knows(node.PartPmxcfs) && f.PVE.Mounted && f.PVE.Conf.Exists && !f.PVE.Writable && !f.MayRunCorosync()
+}
+
 // CanRejoin reports whether a machine is the listed node n, and needs the cluster's /etc/pve to be a full member.
-func (v *View) CanRejoin(n corosyncconf.Node, f *node.Facts) bool {
-	return IsDetached(f) && (v.RunsAsMember(n.ID, f) || v.HasOwnFile(f) && !v.WithoutMachines(f).CountsMember(n.ID))
+// If it is to keep its guests, it may also be a stopped node, whose database is then detached first.
+func (v *View) CanRejoin(n corosyncconf.Node, f *node.Facts, keepsGuests bool) bool {
+	isApart := IsDetached(f) || keepsGuests && HasStoppedReplica(f)
+	return isApart && (v.RunsAsMember(n.ID, f) || v.HasOwnFile(f) && !v.WithoutMachines(f).CountsMember(n.ID))
 }
 
 // RunsAsMember reports whether a machine is the node with this id, and other nodes count it as a member.

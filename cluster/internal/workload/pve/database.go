@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -20,29 +21,45 @@ type Database map[string]string
 
 // ReadDatabase reads a node's config.db, whether or not pmxcfs runs. Its errors quote nothing of the content.
 func ReadDatabase(ctx context.Context, n node.Node) (Database, error) {
-	out, err := remote.Run(ctx, n, ssh.Command{Script: script.Named("backup"), Args: []string{"print_pve"}})
-	if err != nil {
-		return nil, err
-	}
-	return parseDatabase(string(out))
+	r, err := readReplica(ctx, n)
+	return r.files, err
 }
 
-// parseDatabase reads the answer of print_pve.
-func parseDatabase(answer string) (Database, error) {
-	if answer == "" {
-		return nil, errors.New("the pmxcfs database is empty")
+func readReplica(ctx context.Context, n node.Node) (replica, error) {
+	out, err := remote.Run(ctx, n, ssh.Command{Script: script.Named("backup"), Args: []string{"print_pve"}})
+	if err != nil {
+		return replica{}, err
 	}
-	db := Database{}
+	return parseReplica(string(out))
+}
+
+// parseReplica reads the answer of print_pve. Recordings of earlier releases have no writes.
+func parseReplica(answer string) (replica, error) {
+	errInvalid := errors.New("invalid output from sqlite3")
+	r := replica{files: Database{}, writes: map[string]write{}}
 	for line := range strings.Lines(answer) {
-		hexName, hexContent, isRow := strings.Cut(strings.TrimSpace(line), "|")
+		hexName, rest, isRow := strings.Cut(strings.TrimSpace(line), "|")
+		hexContent, stamp, hasStamp := strings.Cut(rest, "|")
 		name, nameErr := hex.DecodeString(hexName)
 		content, contentErr := hex.DecodeString(hexContent)
 		if !isRow || nameErr != nil || contentErr != nil {
-			return nil, errors.New("invalid output from sqlite3")
+			return replica{}, errInvalid
 		}
-		db[string(name)] = string(content)
+
+		var w write
+		if _, err := fmt.Sscanf(stamp, "%d|%d|%d", &w.version, &w.time, &w.writer); hasStamp && err != nil {
+			return replica{}, errInvalid
+		}
+		if len(name) == 0 { // the root
+			r.last = w
+		} else {
+			r.files[string(name)], r.writes[string(name)] = string(content), w
+		}
 	}
-	return db, nil
+	if len(r.files) == 0 {
+		return replica{}, errors.New("the pmxcfs database is empty")
+	}
+	return r, nil
 }
 
 // files returns the sorted paths of all files.
@@ -118,6 +135,7 @@ func (db Database) guestConfig(g guestFile) *GuestConfig {
 }
 
 const (
+	confFile        = "corosync.conf"
 	replicationFile = "replication.cfg"
 	storageFile     = "storage.cfg"
 	jobsFile        = "jobs.cfg"

@@ -32,21 +32,24 @@ func DissolveSteps(j *view.Joining) []node.Step {
 
 	steps := StopHA(j.All, nodesToStopHAOn(j), nil)
 	for _, f := range machines {
-		what := "take the guests of " + f.Node + " out of HA"
-		if j.Dissolves(f) {
-			what = fmt.Sprintf("dissolve cluster %s on %s", f.Conf.ClusterName(), f.Node)
-		}
 		resources := node.Absent
 		if text, exists := f.PVE.Files[haResourcesFile]; exists {
 			resources = node.Hash([]byte(text))
+		}
+
+		what, do, undo := "take the guests of "+f.Node+" out of HA", op.Dissolve(resources), op.Refound()
+		if j.Detaches(f) {
+			what, do, undo = "make /etc/pve on "+f.Node+" standalone", op.Detach(resources), op.Reattach()
+		} else if j.Dissolves(f) {
+			what = fmt.Sprintf("dissolve cluster %s on %s", f.Conf.ClusterName(), f.Node)
 		}
 
 		on := []string{f.Node}
 		stopHA := StopFirstOps(j, on) // it runs again after a reboot, and after the rollback of later steps
 		steps = append(steps, node.Step{
 			ID: "dissolve-" + f.Node, What: what + " (the guests keep running)", Class: node.ClassStop,
-			Do:   node.ActOn(on, append(stopHAInUseOps(j, on), op.Dissolve(resources))...),
-			Undo: append([]node.Act{node.ActOn(on, append(stopHA, op.Refound())...)}, RestartActs(j, on)...),
+			Do:   node.ActOn(on, append(stopHAInUseOps(j, on), do)...),
+			Undo: append([]node.Act{node.ActOn(on, append(stopHA, undo)...)}, RestartActs(j, on)...),
 		})
 	}
 	return steps

@@ -43,7 +43,7 @@ func TestAPlainJoinDoesNotChangeTheGuestsOfAFormerMember(t *testing.T) {
 			if tt.outdated != "" && !strings.Contains(ps[0].HowTo().Lines()[0], "/etc/pve/"+tt.outdated+" /root/") {
 				t.Errorf("commands: %q", ps[0].HowTo().Lines())
 			}
-			if changed := compareDatabase(own, cluster, "n2", nil).changed; slices.Contains(changed.Guests, "vm:100") != tt.isRefused {
+			if changed := compareDatabase(replica{files: own}, replica{files: cluster}, "n2", nil).changed; slices.Contains(changed.Guests, "vm:100") != tt.isRefused {
 				t.Errorf("doctor finds %+v", changed)
 			}
 		})

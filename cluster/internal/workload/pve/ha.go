@@ -74,7 +74,9 @@ func startsAtBoot(v *view.View, unit string) bool {
 func nodesWithHA(j *view.Joining) []string {
 	var names []string
 	for _, f := range j.Facts {
-		if p := f.PVE; p != nil && p.Writable && (p.Watchdog || len(requestedOn(p, f.Node)) > 0) {
+		p := f.PVE
+		wouldTakeOver := j.Detaches(f) && len(sectionsOf(p.Files[haResourcesFile])) > 0 // on its own, pmxcfs has quorum
+		if wouldTakeOver || p != nil && p.Writable && (p.Watchdog || len(requestedOn(p, f.Node)) > 0) {
 			names = append(names, f.Node)
 		}
 	}

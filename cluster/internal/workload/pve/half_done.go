@@ -71,6 +71,28 @@ type comparison struct {
 	runsOwn   bool     // one of them runs, so it is no stale copy of a guest that has been removed
 	ca        string   // as node.PVE has it
 	err       error
+
+	leads          bool // pmxcfs would keep its database, and replace the cluster's
+	differs        bool // in more than generated files
+	hasOtherConf   bool
+	ownChanges     ownChanges // what only the node has written
+	clusterChanges ownChanges // what the cluster may have written without the node
+}
+
+// overwritesCluster reports whether the cluster would lose its corosync.conf or changes of its own if the node rejoined.
+func (c comparison) overwritesCluster() bool {
+	return c.leads && (c.hasOtherConf || len(c.clusterChanges.names()) > 0)
+}
+
+// guestsAtRisk returns the guests whose configuration the node would lose if it rejoined.
+func (c comparison) guestsAtRisk() []string {
+	switch {
+	case c.leads:
+		return nil
+	case c.runsOwn:
+		return lists.AppendNew(slices.Clone(c.ownGuests), c.ownChanges.guests...)
+	}
+	return c.ownChanges.guests
 }
 
 // clusterCopy returns a node whose /etc/pve is the cluster's, preferably one with quorum. It is nil if there is none.
@@ -81,10 +103,11 @@ func clusterCopy(v *view.View) *view.Node {
 		if n.Conf == nil || n.Facts == nil || n.Facts.PVE == nil || !n.Facts.PVE.Conf.Exists || view.IsDetached(n.Facts) {
 			continue
 		}
-		if n.Facts.PVE.Writable {
+		switch {
+		case n.Facts.PVE.Writable && v.StateOf(n) == view.Member: // a node apart may have made itself a cluster of one
 			return n
-		}
-		if found == nil || view.IsActive(n) && !view.IsActive(found) {
+		case found != nil && found.Facts.PVE.Writable:
+		case found == nil || n.Facts.PVE.Writable || view.IsActive(n) && !view.IsActive(found):
 			found = n
 		}
 	}
@@ -102,32 +125,17 @@ func mayHaveDiverged(n *view.Node) bool {
 
 // CompareDatabases compares the databases that may have diverged with the cluster's. In a healthy cluster it asks nobody.
 func CompareDatabases(ctx context.Context, v *view.View, nodes map[string]node.Node) Comparisons {
-	all, source := Comparisons{}, clusterCopy(v)
-	var cluster Database
-	var clusterErr error
+	source := clusterCopy(v)
+	var others []*view.Node
 	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		if source == nil || n == source || !mayHaveDiverged(n) {
-			continue
-		}
-		if len(all) == 0 {
-			cluster, clusterErr = ReadDatabase(ctx, nodes[source.Name])
-		}
-		own, err := ReadDatabase(ctx, nodes[n.Name])
-		var running []string
-		if err == nil {
-			running, err = readRunningGuests(ctx, nodes[n.Name])
-		}
-		switch {
-		case err != nil:
-			all[n.Name] = comparison{err: err}
-		case clusterErr != nil:
-			all[n.Name] = comparison{err: node.WrapError(source.Name, clusterErr)}
-		default:
-			all[n.Name] = compareDatabase(own, cluster, n.Facts.Hostname, running)
+		if n := &v.Nodes[i]; n != source && mayHaveDiverged(n) {
+			others = append(others, n)
 		}
 	}
-	return all
+	if source == nil || len(others) == 0 {
+		return Comparisons{}
+	}
+	return compareWith(ctx, source, others, nodes)
 }
 
 func readRunningGuests(ctx context.Context, n node.Node) ([]string, error) {
@@ -139,9 +147,20 @@ func readRunningGuests(ctx context.Context, n node.Node) ([]string, error) {
 	return strings.Fields(text), err
 }
 
-func compareDatabase(own, cluster Database, hostname string, running []string) comparison {
-	c := comparison{settings: own.MissingFrom(cluster, hostname), hasConf: own.has("corosync.conf"), ca: node.Hash([]byte(own[caFile]))}
-	c.changed = findDivergence(own, cluster, hostname)
+func compareDatabase(ownReplica, clusterReplica replica, hostname string, running []string) comparison {
+	own, cluster := ownReplica.files, clusterReplica.files
+	c := comparison{
+		settings: own.MissingFrom(cluster, hostname),
+		changed:  findDivergence(own, cluster, hostname),
+		hasConf:  own.has(confFile),
+		ca:       node.Hash([]byte(own[caFile])),
+
+		leads:          compareReplicas(ownReplica, clusterReplica) > 0,
+		differs:        own.differsFrom(cluster),
+		hasOtherConf:   own[confFile] != cluster[confFile],
+		ownChanges:     ownReplica.changesMissingFrom(clusterReplica),
+		clusterChanges: clusterReplica.changesSinceParting(ownReplica),
+	}
 	theirs := cluster.guests()
 	for _, g := range own.guests() {
 		other, isTaken := theirs[g.number]
@@ -217,10 +236,15 @@ func (j halfDoneJudge) judge() HalfDone {
 		return HalfDone{}
 	case view.IsDetached(f):
 		return j.judgeDetached()
-	case j.database != nil && (!j.database.hasConf || j.database.runsOwn && j.cluster.Writable): // without quorum, the source may be stale
+	case j.database != nil && (!j.database.hasConf || j.cannotRejoin()):
 		return j.judgeDiverged()
 	}
 	return HalfDone{}
+}
+
+// cannotRejoin is false without quorum, because the database that counts as the cluster's may be the stale one then.
+func (j halfDoneJudge) cannotRejoin() bool {
+	return j.cluster.Writable && (j.database.runsOwn || j.database.overwritesCluster() || len(j.database.guestsAtRisk()) > 0)
 }
 
 func (j halfDoneJudge) judgeUnlisted() HalfDone {
@@ -380,7 +404,8 @@ func JoinCommand(v *view.View, machine string, keepsGuests bool) howto.Command {
 // IsFormerMember reports whether a machine with an /etc/pve of its own still has the cluster's files or its certificate authority.
 func IsFormerMember(v *view.View, f *node.Facts) bool {
 	source := clusterCopy(v)
-	return view.IsDetached(f) && (v.HasOwnFile(f) || source != nil && f.PVE.HasHadCA(source.Facts.PVE.CA))
+	isApart := view.IsDetached(f) || view.HasStoppedReplica(f)
+	return isApart && (v.HasOwnFile(f) || source != nil && f.PVE.HasHadCA(source.Facts.PVE.CA))
 }
 
 // guestsAtStake returns the numbers of a joining node's guests, without those that the cluster still has for that node.

@@ -97,7 +97,7 @@ func TestAStoppedDatabaseWithOwnGuestsIsNotStartedInTheCluster(t *testing.T) {
 		v := siteOf(t, nil, nil, nil).v
 		v.Nodes[0].Facts.PVE.Conf.Exists = true
 		v.Nodes[1].Facts.PVE = &node.PVE{}
-		found := FindHalfDone(v, nil, Comparisons{"n2": compareDatabase(c.own, cluster, "n2", []string{"ct:201", "vm:200"})})
+		found := FindHalfDone(v, nil, Comparisons{"n2": compareDatabase(replica{files: c.own}, replica{files: cluster}, "n2", []string{"ct:201", "vm:200"})})
 		if (len(found) == 0) != (c.first == "-") || len(found) > 0 && !strings.Contains(found[0].FirstScript, c.first) {
 			t.Errorf("%s: %+v", c.name, found)
 		}

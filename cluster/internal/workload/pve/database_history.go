@@ -1,0 +1,117 @@
+package pve
+
+import (
+	"cmp"
+	"slices"
+
+	"clusterctl/cluster/node"
+)
+
+// When pmxcfs daemons meet, the database with the most writes replaces the others, whichever side has had quorum. Nothing is
+// merged (pve-cluster 9, dcdb.c, dcdb_select_leader). That is right for a node that was only absent, whose database is an
+// earlier state of the others. This file tells such a database from one that was written to in the meantime.
+
+// write identifies one change of a database. Every node that has received the change stores the same values with the entry.
+type write struct {
+	version uint64  // the number of writes to the database up to this one
+	time    int64   // in seconds since 1970
+	writer  node.ID // 0 in local mode
+}
+
+// replica is one node's database, with the last write of each entry.
+type replica struct {
+	files  Database
+	writes map[string]write // by path
+	last   write
+	nodeID node.ID
+}
+
+// compareReplicas orders databases as pmxcfs does. The greatest one replaces the others.
+func compareReplicas(a, b replica) int {
+	return cmp.Or(cmp.Compare(a.last.version, b.last.version), cmp.Compare(a.last.time, b.last.time))
+}
+
+// writesByVersion does not go by paths, because the entries of a renamed directory keep their versions.
+func (r replica) writesByVersion() map[uint64]write {
+	byVersion := map[uint64]write{}
+	for _, w := range r.writes {
+		byVersion[w.version] = w
+	}
+	return byVersion
+}
+
+// hasLeft reports whether r is provably no earlier state of other. An earlier state has every entry of other that is not
+// newer than itself. A node that runs apart soon fails this test, because pve-ha-lrm rewrites its status every few seconds.
+func (r replica) hasLeft(other replica) bool {
+	own := r.writesByVersion()
+	for _, w := range other.writes {
+		if w.version <= r.last.version && own[w.version] != w {
+			return true
+		}
+	}
+	return r.last.version > other.last.version
+}
+
+// lastCommonVersion returns the highest version that is known to be from the time when both nodes had one database.
+func (r replica) lastCommonVersion(other replica) uint64 {
+	if r.files[caFile] != other.files[caFile] {
+		return 0
+	}
+
+	var common uint64
+	own := r.writesByVersion()
+	for _, w := range other.writes {
+		if own[w.version] == w || w.writer == r.nodeID {
+			common = max(common, w.version)
+		}
+	}
+	for _, w := range r.writes {
+		if w.writer == other.nodeID {
+			common = max(common, w.version)
+		}
+	}
+	return common
+}
+
+// ownChanges is what was written to one database while it was apart from another.
+type ownChanges struct {
+	guests []string // such as vm:100
+	files  []string // the paths of the other files
+}
+
+func (c ownChanges) names() []string { return slices.Concat(c.guests, c.files) }
+
+// changesMissingFrom returns what is certain to be lost if other replaces r.
+func (r replica) changesMissingFrom(other replica) ownChanges {
+	if !r.hasLeft(other) {
+		return ownChanges{}
+	}
+	return r.changesSinceParting(other)
+}
+
+// changesSinceParting returns what may be lost if other replaces r. A guest that other has on another node is not lost.
+func (r replica) changesSinceParting(other replica) ownChanges {
+	var c ownChanges
+	common, theirs := r.lastCommonVersion(other), other.files.guests()
+	for _, file := range r.files.files() {
+		g, isGuest := parseGuestPath(file)
+		counterpart := cmp.Or(theirs[g.number].path, file)
+		isKept := other.files.has(counterpart) && other.files[counterpart] == r.files[file]
+		switch {
+		case r.writes[file].version <= common, isKept, generatedFile.MatchString(file):
+		case isGuest:
+			c.guests = append(c.guests, g.id)
+		default:
+			c.files = append(c.files, file)
+		}
+	}
+	slices.SortFunc(c.guests, compareGuestIDs)
+	return c
+}
+
+// differsFrom reports whether two databases differ in more than the files that Proxmox VE maintains by itself.
+func (db Database) differsFrom(other Database) bool {
+	return slices.ContainsFunc(slices.Concat(db.files(), other.files()), func(file string) bool {
+		return db[file] != other[file] && !generatedFile.MatchString(file)
+	})
+}
