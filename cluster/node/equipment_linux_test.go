@@ -213,6 +213,43 @@ func TestPortsAreOpenedInTheZoneOfTheNetwork(t *testing.T) {
 	}
 }
 
+func TestANewRuleComesBeforeTheAdminsDenyRule(t *testing.T) {
+	zones := func(rule string) string {
+		return "public (default, active)\n  services: high-availability\n  rich rules: \n\t" + rule + "\n"
+	}
+	denying := zones(`rule family="ipv4" source address="10.0.0.2" drop`)
+	const richRule = `rule priority="-32768" family="ipv4" source address="10.0.0.0/24" port port="5404-5412" protocol="udp" accept`
+	const ufwRule = "allow from 10.0.0.0/24 to any port 5404:5412 proto udp"
+	for name, c := range map[string]struct {
+		programs map[string]string
+		do, undo string
+	}{
+		"firewalld": {
+			firewalldWith(denying, denying+"\t"+richRule+"\n"),
+			"firewall-cmd --zone=public --add-rich-rule=" + richRule, "firewall-cmd --zone=public --remove-rich-rule=" + richRule,
+		},
+		"ufw": {
+			map[string]string{"ufw": `case $1 in status) echo "Status: active" ;; *) echo "ufw deny from 10.0.0.2" ;; esac`},
+			"ufw prepend " + ufwRule + " comment corosync", "ufw delete " + ufwRule,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := equipment(t, bare{release: "ID=debian\nVERSION_ID=12\n", programs: c.programs})
+			change := e.OpenPorts(node.Ports{Network: netip.MustParsePrefix("10.0.0.0/24"), Protocol: "udp", From: 5404, To: 5412})
+			if change == nil {
+				t.Fatal("the ports count as open")
+			}
+			var got []string
+			for _, command := range programsOf(t, append(change.Do, change.Undo...)) {
+				got = append(got, strings.Join(command, " "))
+			}
+			if diff := cmp.Diff([]string{c.do, c.undo}, got); diff != "" {
+				t.Errorf("(-want +got):\n%s", diff)
+			}
+		})
+	}
+}
+
 // dropsInput are rules that let only SSH in, as an admin may write them.
 const dropsInput = `table inet filter {
 	chain input {

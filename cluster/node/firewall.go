@@ -34,12 +34,10 @@ func (f Filter) OpeningFor(from, to int, device string) Opening {
 		return openFirewalld(from, to, f.zoneOf(device), peers)
 	case f.hasChainNamed("ufw-"), f.hasChainNamed("ufw6-"):
 		return f.openUfw(portRange(from, ":", to), device, peers)
-	case f.hasChainNamed("PVEFW-"): // pve-firewall writes its chains anew every few seconds, with host.fw before cluster.fw
-		rule := fmt.Sprintf("%s ACCEPT%s -p udp -dport %s",
-			f.byDirection("IN", "OUT"), text.OrNothing(f.byDirection(" -source ", " -dest "), list), portRange(from, ":", to))
-		return openingWith(howto.Join(
-			howto.Step(fmt.Sprintf("Add the line %q as the first rule under [RULES] in /etc/pve/local/host.fw on the node", rule)),
-			howto.If("If /etc/pve is read-only there, turn the firewall off with `pve-firewall stop` first, and start it again after the edit")))
+	case f.hasChainNamed("PVEFW-"):
+		return f.openProxmox(portRange(from, ":", to), list, "pve-firewall stop")
+	case f.Table == proxmoxTable:
+		return f.openProxmox(portRange(from, ":", to), list, "systemctl stop proxmox-firewall")
 	case f.Family == "":
 		return openingWith(howto.Join(
 			howto.If("To make the new firewall rule persistent on Debian, run this on the node",
@@ -62,6 +60,18 @@ func (f Filter) OpeningFor(from, to int, device string) Opening {
 	table, chain := f.Family+" "+f.Table, cmp.Or(f.base, f.Chain)
 	persist := fmt.Sprintf("If table %s is loaded at boot, also add %q at the top of chain %s in the file that defines it", table, rule, chain)
 	return openingWith(howto.If(persist), fmt.Sprintf("nft insert rule %s %s %s", table, chain, rule))
+}
+
+// proxmoxTable has the host's rules if Proxmox VE's firewall uses nftables.
+const proxmoxTable = "proxmox-firewall"
+
+// openProxmox is for both firewalls of Proxmox VE. They write their rules anew every few seconds, with host.fw before cluster.fw.
+func (f Filter) openProxmox(ports, peers, stopCommand string) Opening {
+	rule := fmt.Sprintf("%s ACCEPT%s -p udp -dport %s",
+		f.byDirection("IN", "OUT"), text.OrNothing(f.byDirection(" -source ", " -dest "), peers), ports)
+	return openingWith(howto.Join(
+		howto.Step(fmt.Sprintf("Add the line %q as the first rule under [RULES] in /etc/pve/local/host.fw on the node", rule)),
+		howto.If("If /etc/pve is read-only there, turn the firewall off with `"+stopCommand+"` first, and start it again after the edit")))
 }
 
 func openingWith(byHand howto.Remedy, commands ...string) Opening {

@@ -88,6 +88,10 @@ func TestPortsAreOpenedForGood(t *testing.T) {
 		{"nftables", "table inet fw {\n\tchain c {\n\t\ttype filter hook input priority filter; policy drop;\n\t}\n}\n", 5500, 5500, "",
 			open + "nft insert rule inet fw c udp dport 5500 accept\n" +
 				`If table inet fw is loaded at boot, also add "udp dport 5500 accept" at the top of chain c in the file that defines it.`},
+		{"Proxmox VE's firewall for nftables", "table inet proxmox-firewall {\nchain output {\ntype filter hook output priority 0;\ndrop\n}\n}",
+			5405, 5412, "",
+			`Add the line "OUT ACCEPT -p udp -dport 5405:5412" as the first rule under [RULES] in /etc/pve/local/host.fw on the node.` +
+				"\nIf /etc/pve is read-only there, turn the firewall off with `systemctl stop proxmox-firewall` first, and start it again after the edit."},
 		{"Proxmox VE's firewall", "-P INPUT ACCEPT\n-N PVEFW-INPUT\n-A INPUT -j PVEFW-INPUT\n-A PVEFW-INPUT -j DROP\n", 5405, 5412, "",
 			`Add the line "IN ACCEPT -p udp -dport 5405:5412" as the first rule under [RULES] in /etc/pve/local/host.fw on the node.` +
 				"\nIf /etc/pve is read-only there, turn the firewall off with `pve-firewall stop` first, and start it again after the edit."},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -100,12 +101,15 @@ func (e *Equipment) BlockedBy(p Ports) *Filter {
 		return nil
 	}
 	for _, f := range e.blockingFilters(p) {
-		if !e.filterRuns || f.Family == "" { // nftables.service does not load the rules of iptables
+		if !e.filterRuns || !f.isOfNftService() {
 			return &f
 		}
 	}
 	return nil
 }
+
+// isOfNftService is false for the rules that nftables.service does not load.
+func (f Filter) isOfNftService() bool { return f.Family != "" && f.Table != proxmoxTable }
 
 // firewalld is the state of that firewall.
 type firewalld struct {
@@ -168,23 +172,46 @@ func (z zone) letsThrough(p Ports, rule string) bool {
 
 func (f *firewalld) openPorts(p Ports, device string) Change {
 	name := f.zoneFor(p.Network, device)
-	family, _ := p.addressFamily()
-	rule := fmt.Sprintf(`rule family="%s" source address="%s" port port="%s" protocol="%s" accept`,
-		family, p.Network, portRange(p.From, "-", p.To), p.Protocol)
 	c := Change{What: fmt.Sprintf("open %s in firewalld, zone %s", p, name)}
-	if !f.active[name].letsThrough(p, rule) {
-		c.addRule(op.InFirewalld, p, name)
+	if place := f.active[name].placeFor(p, name); place != nil {
+		c.addRule(op.InFirewalld, p, place...)
 	}
-	if !f.lasting[name].letsThrough(p, rule) {
-		c.addRule(op.InFirewalldPermanent, p, name)
+	if place := f.lasting[name].placeFor(p, name); place != nil {
+		c.addRule(op.InFirewalldPermanent, p, place...)
 	}
 	return c
 }
 
+// denyingRichRule matches a rich rule that firewalld applies before services, and before accepting rules without a priority.
+var denyingRichRule = regexp.MustCompile(`(?m) (drop|reject)( |$)`)
+
+// placeFor returns where the zone with this name needs a rule for the ports, or nil if they are open.
+func (z zone) placeFor(p Ports, name string) []string {
+	family, _ := p.addressFamily()
+	rule := fmt.Sprintf(`family="%s" source address="%s" port port="%s" protocol="%s" accept`,
+		family, p.Network, portRange(p.From, "-", p.To), p.Protocol)
+	switch {
+	case strings.Contains(z["rich rules"], `rule priority="-32768" `+rule):
+		return nil
+	case denyingRichRule.MatchString(z["rich rules"]):
+		return []string{name, op.BeforeOtherRules}
+	case z.letsThrough(p, "rule "+rule):
+		return nil
+	}
+	return []string{name}
+}
+
+// denyingUFWRule matches a rule that may drop packets. ufw applies the first rule that matches.
+var denyingUFWRule = regexp.MustCompile(`(?m)^ufw (deny|reject|limit) `)
+
 func (e *Equipment) openUFW(p Ports) Change {
 	rule := fmt.Sprintf("allow from %s to any port %s proto %s", p.source(), portRange(p.From, ":", p.To), p.Protocol)
 	c := Change{What: fmt.Sprintf("open %s in ufw", p)}
-	if !strings.Contains(e.ufwRules, rule) {
+	switch {
+	case strings.Contains(e.ufwRules, rule): // ufw would skip it, even at another position
+	case denyingUFWRule.MatchString(e.ufwRules):
+		c.addRule(op.InUFW, p, op.BeforeOtherRules)
+	default:
 		c.addRule(op.InUFW, p)
 	}
 	return c
@@ -201,7 +228,7 @@ func (e *Equipment) openFilter(p Ports) Change {
 	for _, f := range e.blockingFilters(p) {
 		chain := []string{f.Family, f.Table, cmp.Or(f.base, f.Chain)}
 		insert := strings.Join(append([]string{"insert rule"}, append(slices.Clone(chain), rule)...), " ")
-		if f.Family == "" || slices.Contains(done, insert) { // BlockedBy reports the rules of iptables
+		if !f.isOfNftService() || slices.Contains(done, insert) { // BlockedBy reports the others
 			continue
 		}
 		done = append(done, insert)

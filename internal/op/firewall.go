@@ -25,12 +25,15 @@ type Firewall string
 
 // The firewalls, each with the Place that its rules have.
 const (
-	InFirewalld          Firewall = "firewalld"           // ZONE
-	InFirewalldPermanent Firewall = "firewalld-permanent" // ZONE
-	InUFW                Firewall = "ufw"
-	InNft                Firewall = "nft"      // FAMILY TABLE CHAIN
-	InNftFile            Firewall = "nft-file" // FAMILY TABLE CHAIN FILE
+	InFirewalld          Firewall = "firewalld"           // ZONE [BeforeOtherRules]
+	InFirewalldPermanent Firewall = "firewalld-permanent" // ZONE [BeforeOtherRules]
+	InUFW                Firewall = "ufw"                 // [BeforeOtherRules]
+	InNft                Firewall = "nft"                 // FAMILY TABLE CHAIN
+	InNftFile            Firewall = "nft-file"            // FAMILY TABLE CHAIN FILE
 )
+
+// BeforeOtherRules ends the Place of a rule that must come before the admin's own. Old releases of ufw and firewalld cannot do that.
+const BeforeOtherRules = "first"
 
 // The files that nftables.service loads.
 const (
@@ -102,9 +105,9 @@ func isRulePlace(firewall Firewall, place []string) bool {
 	}
 	switch firewall {
 	case InFirewalld, InFirewalldPermanent:
-		return len(place) == 1 && areNames(place)
+		return (len(place) == 1 || len(place) == 2 && place[1] == BeforeOtherRules) && areNames(place)
 	case InUFW:
-		return len(place) == 0
+		return len(place) == 0 || slices.Equal(place, []string{BeforeOtherRules})
 	case InNft:
 		return len(place) == 3 && areNames(place)
 	case InNftFile:

@@ -106,21 +106,22 @@ refresh() {
   packages "$@" || :
 }
 
-# port_rule FIREWALL SOURCE PROTOCOL PORTS: prints the rule that lets the packets through, as that firewall lists it.
+# port_rule FIREWALL SOURCE PROTOCOL PORTS [ZONE [first]]: prints the rule that lets the packets through, as that firewall lists it.
 port_rule() {
-  local firewall=$1 source=$2 protocol=$3 ports=$4 family=ipv4 nft_family=ip
+  local firewall=$1 source=$2 protocol=$3 ports=$4 family=ipv4 nft_family=ip priority=''
+  [ "${6-}" != first ] || priority='priority="-32768" '
   if [[ $source == *:* ]]; then
     family=ipv6
     nft_family=ip6
   fi
   case $firewall in
-  firewalld*) echo "rule family=\"$family\" source address=\"$source\" port port=\"$ports\" protocol=\"$protocol\" accept" ;;
+  firewalld*) echo "rule ${priority}family=\"$family\" source address=\"$source\" port port=\"$ports\" protocol=\"$protocol\" accept" ;;
   ufw) echo "allow from $source to any port ${ports/-/:} proto $protocol" ;;
   nft*) echo "$nft_family saddr $source $protocol dport $ports accept comment \"corosync\"" ;;
   esac
 }
 
-# open_ports FIREWALL SOURCE PROTOCOL PORTS [ZONE | FAMILY TABLE CHAIN [FILE]]
+# open_ports FIREWALL SOURCE PROTOCOL PORTS [[ZONE] [first] | FAMILY TABLE CHAIN [FILE]]
 open_ports() {
   local firewall=$1 rule
   local -a words
@@ -131,6 +132,7 @@ open_ports() {
   firewalld-permanent) firewall-cmd --permanent --zone="$1" --add-rich-rule="$rule" ;;
   ufw)
     read -r -a words <<<"$rule"
+    [ "${1-}" != first ] || words=(prepend "${words[@]}")
     ufw "${words[@]}" comment corosync
     ;;
   nft)
