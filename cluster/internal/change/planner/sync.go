@@ -420,12 +420,7 @@ func (sy *syncing) planFiles(p *node.Plan, source *corosyncconf.File, key []byte
 
 // planConfCopy plans that the nodes with another corosync.conf get source.
 func (sy *syncing) planConfCopy(p *node.Plan, source *corosyncconf.File) {
-	for _, n := range sy.view.Nodes {
-		if slices.Contains(sy.confs, n.Name) {
-			p.Diff += corosyncconf.UnifiedDiff(n.Name+":"+node.ConfPath, node.ConfPath, n.Facts.Conf.Bytes, source.Bytes())
-		}
-	}
-
+	p.Diff += sy.diffOverwritten(sy.confs, source)
 	if len(sy.confs) > 0 {
 		file := p.ConfFile(source)
 		p.Steps = append(p.Steps, node.Step{
@@ -436,6 +431,15 @@ func (sy *syncing) planConfCopy(p *node.Plan, source *corosyncconf.File) {
 			Undo:  []node.Act{node.ActOn(sy.confs, op.RestoreUnlessUsed(node.ConfPath, "corosync"))},
 		})
 	}
+}
+
+// diffOverwritten returns what changes in the files of some nodes.
+func (sy *syncing) diffOverwritten(names []string, with *corosyncconf.File) string {
+	var diff string
+	for _, name := range names {
+		diff += corosyncconf.UnifiedDiff(name+":"+node.ConfPath, node.ConfPath, sy.view.Node(name).Facts.Conf.Bytes, with.Bytes())
+	}
+	return diff
 }
 
 // planReload plans that every node gets the file under a new version, and that
@@ -467,7 +471,9 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 	chosen := r.chooseOrder(is)
 	do := r.reloadAct(r.members, "", r.wantAfter(is), chosen.forward...)
 	do.Carry = carryingLinks(r.members, r.linksBefore, r.linksAfter)
-	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), is.Bytes())
+	hasOwnFile := func(name string) bool { return !v.HasClusterFile(v.Node(name).Facts) }
+	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), is.Bytes()) +
+		sy.diffOverwritten(lists.Filter(sy.confs, hasOwnFile), is)
 	after := r.tallyWith(is.Config(), r.members)
 	p.Quorum.After = view.QuorumPoint(after)
 	view.NoteLowest(r.plan, after)
