@@ -94,8 +94,9 @@ type FixHooks struct {
 const maxExaminations = 5
 
 // Fix fixes one cause after the other, and passes each plan to Approve. After each it examines the
-// nodes again, since one fix often removes other causes. It skips a cause whose plan is refused or
-// not approved. It returns the causes that are left. After an error, what was fixed stays fixed.
+// nodes again, since one fix often removes other causes. It skips a cause whose plan is refused, has a
+// harm that was not accepted, or is not approved. It returns the causes that are left. After an error, what was
+// fixed stays fixed.
 func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks) ([]Cause, error) {
 	q := queueSpec{seeds: seeds, place: c.newPlace(c.Connector.inner().ReadCluster), mode: waitOnly}
 	tried := map[string]bool{}
@@ -246,15 +247,12 @@ func (e *examination) fix(ctx context.Context, t *Task, cause *Cause) (canContin
 		if isPartlyRestored {
 			return true, left.Undo // the next examination finds what can still be fixed
 		}
-		return false, err
+		return hasCode(err, problem.CodeNeedsAccept), err
 	}
 
 	t.Plan, err = doctor.PlanFix(ctx, cause, e.view.inner(), e.nodes)
 	if err == nil {
-		err = t.Preflight(ctx, e.nodes)
-	}
-	if err == nil {
-		err = t.checkSecondQuorum(ctx, e.view.inner(), e.nodes)
+		err = e.client.checkPlan(ctx, t, e.nodes)
 	}
 	if err != nil {
 		return true, err
@@ -262,7 +260,7 @@ func (e *examination) fix(ctx context.Context, t *Task, cause *Cause) (canContin
 
 	isApproved, err := e.client.approve(ctx, t)
 	if err != nil || !isApproved {
-		return false, err
+		return hasCode(err, problem.CodeNeedsAccept), err
 	}
 	return false, e.client.executeTask(ctx, t, e.nodes)
 }

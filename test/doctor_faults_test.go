@@ -75,15 +75,15 @@ func plantedFaults() []plantedFault {
 		{name: "disk full", plant: func(s *site) { try(s, s.Node("n5").FillDisk()) }, code: "disk-full", node: "n5",
 			mend: func(s *site) { try(s, s.Node("n5").FreeDisk()) }},
 
-		{name: "file differs", plant: sh("n5", "sed -i '/^totem {/a max_messages: 16' "+conf), code: "config-drift", node: "n5"},
+		{name: "file differs", plant: sh("n5", "sed -i '/^totem {/a max_messages: 16' "+conf), code: "config-drift", node: "n5", by: true},
 		{name: "file differs on a node that was stopped", plant: on5("sed -i '/^totem {/a max_messages: 16' " + conf), code: "config-drift", node: "n5"},
-		{name: "file ahead", plant: sh("n5", bump+bump), code: "node-ahead", node: "n5"},
+		{name: "file ahead", plant: sh("n5", bump+bump), code: "node-ahead", node: "n5", by: true},
 		{name: "file behind, version gate", plant: func(s *site) {
 			s.on("n5", stop+"cp "+conf+" /root/old")
 			s.must(cli.ExitOK, "conf", "set", "totem.token_retransmits_before_loss_const", "8")
 			s.on("n5", "cp /root/old "+conf+"; systemctl start corosync")
 		}, until: "n5 off", code: "node-behind", node: "n5"},
-		{name: "change not reloaded", plant: onAll(bump), code: "config-pending"},
+		{name: "change not reloaded", plant: onAll(bump), code: "config-pending", by: true},
 		{name: "no file", plant: on5("rm " + conf), code: "config-invalid", node: "n5"},
 		{name: "file of another cluster", plant: on5("sed -i 's/cluster_name: .*/cluster_name: other/' " + conf), code: "not-this-cluster", node: "n5"},
 		{name: "parse error on a node that is down", plant: on5("echo 'token 5000' >>" + conf), code: "syntax", node: "n5"},
@@ -100,7 +100,8 @@ func plantedFaults() []plantedFault {
 		{name: "key differs on a node that runs with it", plant: on5("head -c 256 /dev/urandom >/etc/corosync/authkey; systemctl start corosync"), until: "n5 away", code: "key-drift", node: "n5"},
 		{name: "key gone", plant: on5("rm /etc/corosync/authkey"), code: "key-missing", node: "n5"},
 		{name: "key short", plant: on5("head -c 20 /dev/urandom >/root/k; cat /root/k >/etc/corosync/authkey"), code: "key-missing", node: "n5"},
-		{name: "key readable", plant: sh("n5", "chmod 644 /etc/corosync/authkey"), code: "key-readable", node: "n5"},
+		{name: "key readable", plant: sh("n5", "chmod 644 /etc/corosync/authkey"), code: "key-readable", node: "n5",
+			mend: func(s *site) { s.must(cli.ExitBad, "doctor", "--fix", "--yes"); s.must(cli.ExitOK, "key", "rotate") }},
 		{name: "key owed", plant: sh("n1", "k=$(sha256sum </etc/corosync/authkey); printf '%s\\nn6\\n' ${k%% *} >/var/lib/clusterctl/keyowed"), code: "key-owed",
 			mend: sh("n1", "rm /var/lib/clusterctl/keyowed")},
 

@@ -347,7 +347,7 @@ func CodeTable() []CodeInfo {
 		{CodeConfigPending, Finding, "corosync has not loaded the current corosync.conf or authkey on a node"},
 		{CodeVersionDrift, Finding, "the members are running with different config_version values"},
 		{CodeKeyDrift, Finding, "the authkey differs between nodes"},
-		{CodeKeyOwed, Finding, "the authkey has not been rotated since a node was removed"},
+		{CodeKeyOwed, Finding, "the authkey has not been rotated since a node was removed, or since the key was exposed"},
 		{CodeUnknownMember, Finding, "a cluster member is not listed in corosync.conf"},
 		{CodeLinkDown, Finding, "a link between two members is down"},
 		{CodeExpected, Finding, "the expected votes in use do not match corosync.conf"},

@@ -62,8 +62,13 @@ confirm each one (use --yes in scripts). If a fix fails, earlier fixes are kept.
   - correct the nodes' ring addresses in /etc/hosts
   - restore the last working corosync.conf on all nodes, if the current file
     prevents all of them from starting
-  - resume or roll back an unfinished operation
-  - correct the authkey's permissions and the expected votes
+  - finish or roll back an interrupted operation
+  - correct the expected votes
+  - correct the authkey's permissions, and record that it must be rotated
+
+--fix leaves two decisions to you: whether to resume or undo an operation that
+has paused, and whether to keep an edit of corosync.conf that is not in use yet.
+A fix that could do harm is skipped unless you accept that harm.
 
 Exits with 0 if no cause was found, 3 if one was, and 4 if no node is reachable.
 Findings marked "check" or "limit" do not affect the exit code, and neither do
@@ -88,7 +93,7 @@ func (o *doctorOptions) run(c *cobra.Command, _ []string) error {
 		call = o.fixCall()
 	}
 
-	d, err := callCluster(c.Context(), o.runner, call, nil)
+	d, err := callCluster(c.Context(), o.runner, call, o.askToFix)
 	switch {
 	case errors.Is(err, errPlanPrinted):
 		return nil
@@ -216,13 +221,16 @@ func (o *doctorOptions) fixCall() clientCall[*cluster.Diagnosis] {
 	return func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (last *cluster.Diagnosis, err error) {
 		approve := c.Approve
 		c.Approve = func(ctx context.Context, t *cluster.Task) (bool, error) {
-			if err := o.askToFix(ctx, t); errors.Is(err, errDeclined) {
+			if t.Operation == nil && !o.runner.dryRun { // a dry run prints the whole plan
+				o.ui.printPhases(o.ui.Err, t.Plan)
+				fmt.Fprint(o.ui.Err, t.Plan.Diff)
+			}
+
+			isApproved, err := approve(ctx, t)
+			if errors.Is(err, errDeclined) {
 				o.ui.printProblems(problem.Problems{{Severity: problem.Warning, Message: err.Error()}})
 				return false, nil
-			} else if err != nil {
-				return false, err
 			}
-			isApproved, err := approve(ctx, t)
 			if err == nil && o.runner.dryRun {
 				err = errPlanPrinted
 			}
@@ -237,16 +245,10 @@ func (o *doctorOptions) fixCall() clientCall[*cluster.Diagnosis] {
 	}
 }
 
-// askToFix shows how a cause would be fixed, and asks whether to do that.
+// askToFix asks whether to carry out the plan that has just been shown.
 func (o *doctorOptions) askToFix(ctx context.Context, t *cluster.Task) error {
 	if t.Operation != nil {
 		return o.prompt.askToContinue(ctx, endQuestion(t))
-	}
-	if !o.runner.dryRun { // otherwise the whole plan is printed next
-		o.ui.printPhases(o.ui.Err, t.Plan)
-		fmt.Fprint(o.ui.Err, t.Plan.Diff)
-		o.ui.printProblems(t.Plan.Notes) // shown first, since the answer depends on them
-		t.Plan.Notes = nil
 	}
 	return o.prompt.askToContinue(ctx, "Apply this fix?")
 }

@@ -18,7 +18,7 @@ import (
 func fixing(t *testing.T, answers string, plant func(*sim.World)) (w *sim.World, code int, said string) {
 	t.Helper()
 	w = sim.New("n1", "n2", "n3", "n4")
-	text := "totem {\n version: 2\n cluster_name: prod\n config_version: 1\n transport: knet\n crypto_cipher: aes256\n crypto_hash: sha256\n}\nnodelist {\n"
+	text := "totem {\n version: 2\n cluster_name: prod\n config_version: 2\n transport: knet\n crypto_cipher: aes256\n crypto_hash: sha256\n}\nnodelist {\n"
 	for i := range 4 {
 		text += fmt.Sprintf(" node {\n  name: n%d\n  nodeid: %d\n  ring0_addr: 10.0.0.%d\n }\n", i+1, i+1, i+1)
 	}
@@ -40,7 +40,7 @@ func fixing(t *testing.T, answers string, plant func(*sim.World)) (w *sim.World,
 	sh.ui.In, sh.ui.InTTY, sh.ui.ErrTTY = iotest.OneByteReader(strings.NewReader(answers)), true, true
 	admin := w.Admin(1)
 	p := sh.ui.progress()
-	client := sh.runner.client(&cluster.Connector{Connect: admin.Connect}, p, nil)
+	client := sh.runner.client(&cluster.Connector{Connect: admin.Connect}, p, doctorOf(sh).askToFix)
 	left, err := doctorOf(sh).fixCall()(client, t.Context(), []cluster.PlanNode{{Name: "n1"}})
 	p.Close()
 	if err == nil {
@@ -58,7 +58,10 @@ func fixing(t *testing.T, answers string, plant func(*sim.World)) (w *sim.World,
 
 // What the admin does not want mended is left, and the rest is asked for too.
 func TestDoctorFixGoesOnAfterANo(t *testing.T) {
-	w, code, said := fixing(t, "n\ny\n", func(*sim.World) {})
+	w, code, said := fixing(t, "n\ny\n", func(w *sim.World) { // an older file is no edit, so --fix offers to replace it
+		n2 := w.Machine("n2")
+		n2.SetFile(cluster.ConfPath, strings.Replace(n2.File(cluster.ConfPath), "config_version: 2", "config_version: 1", 1))
+	})
 	if !strings.Contains(w.Machine("n2").File(cluster.ConfPath), sim.OwnSetting) {
 		t.Error("the file was changed against the admin's will")
 	}

@@ -353,6 +353,10 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 		ps.WarnWith(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
 			"the authkey has not been rotated since %s left the cluster", problem.AndList(gone))
 	}
+	if exposed := view.NodesWithExposedKey(v); len(exposed) > 0 {
+		ps.WarnWith(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
+			"the authkey has not been rotated since it was readable by users other than root on %s", problem.AndList(exposed))
+	}
 	if risk, isAtRisk := v.ReloadRisk(); isAtRisk {
 		*ps = append(*ps, risk)
 	} else if parts := view.Partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {

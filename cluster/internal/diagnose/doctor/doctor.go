@@ -138,7 +138,11 @@ func diagnose(v *view.View, asked followUp) []RootCause {
 	d.addLostGuests()
 	slices.SortStableFunc(d.causes, func(a, b *RootCause) int { return cmp.Compare(a.rank, b.rank) })
 	out := make([]RootCause, len(d.causes))
+	isEditOpen := hasUndecidedEdit(v)
 	for i, c := range d.causes {
+		if c.fix.verb == fixSync && isEditOpen { // the command stays, for the admin to run
+			c.fix = fix{}
+		}
 		if v.QuorumState() == view.SplitBrain { // only the admin can choose a side
 			c.postponeFix()
 		}

@@ -184,6 +184,10 @@ func (d *diagnosis) findOtherVersions() {
 	files := d.v.NewFileJudge()
 	var pending []string
 	runs := d.status.Cluster.ConfigVersion
+	current := max(runs, d.v.Conf.ConfigVersion())
+	if member := d.v.PVEMember(); member != nil && member.PVE.Writable && member.PVE.Conf.Hash == files.Hash {
+		current = d.v.Conf.ConfigVersion() // /etc/pve decides, whatever a node has loaded
+	}
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
 		if slices.Contains(d.overwritten, n.Name) {
 			return
@@ -212,13 +216,16 @@ func (d *diagnosis) findOtherVersions() {
 				"corosync exited at startup because its config_version (%d) was outdated%s",
 				has, text.OrNothing("; ", d.v.OldFileDanger())).
 				addEvidence(ended...).explaining(notThere...).explaining(problem.CodeConfigDrift))
-		case has > max(runs, d.v.Conf.ConfigVersion()):
+		case has > current:
 			keep := howto.If("If all nodes should use the changed file of "+n.Name+", copy it to them",
 				howto.Tool("conf", "sync", "--from", n.Name))
 			sync(d.add(rankVersion, problem.CodeAhead, n, otherwise(keep, "Revert the change on this node."),
 				"the node has config_version %d, but the cluster has %d; after a full restart, corosync would exit on the other nodes",
-				has, max(runs, d.v.Conf.ConfigVersion())).
+				has, current).
 				explaining(problem.CodeConfigDrift, problem.CodeConfigPending))
+			if view.IsActive(n) && view.IsRunningOwnFile(n.Facts) {
+				d.causes[len(d.causes)-1].explaining(problem.CodeVersionDrift)
+			}
 		case !view.IsActive(n):
 			danger := ""
 			if runs > has {
@@ -237,6 +244,33 @@ func (d *diagnosis) findOtherVersions() {
 	if len(pending) > 0 && !d.isHalfRestarted { // then no reload helps
 		d.addPendingReload(pending, d.v.Node(pending[0]).Facts.SeenState().Version)
 	}
+}
+
+// hasUndecidedEdit reports whether somebody has edited corosync.conf, and no member of the quorate partition runs the result.
+// conf sync would either discard the edit or load it, and only the admin knows which is right.
+func hasUndecidedEdit(v *view.View) bool {
+	if halfAdded, _ := v.HalfAdded(); !v.IsQuorate() || len(halfAdded) > 0 { // whoever has prepared a new node has decided
+		return false
+	}
+
+	members := view.Partitions(v)[0].Seen
+	var running uint64
+	for _, n := range members {
+		running = max(running, n.Facts.SeenState().Version)
+	}
+	isUnloadedEverywhere := func(u view.Unloaded) bool { return len(u.Nodes) == len(members) }
+	if running < v.Conf.ConfigVersion() || slices.ContainsFunc(view.FindUnloaded(v, members, v.Conf), isUnloadedEverywhere) {
+		return true
+	}
+
+	files := v.NewFileJudge()
+	return slices.ContainsFunc(v.NodesIn(view.Member, view.Apart, view.Stopped), func(n *view.Node) bool {
+		if !n.IsRead() || files.Verdict(n.Facts) != view.FileDiffers || view.FirstRefusal(n.Facts.Conf.File, n.Facts) != nil {
+			return false
+		}
+		version := n.Facts.Conf.File.ConfigVersion()
+		return version > running || version == running && slices.Contains(members, n)
+	})
 }
 
 // addPendingReload adds the cause that members have the cluster's file and do not run it.

@@ -157,7 +157,7 @@ func (f fix) plan(ctx context.Context, v *view.View, nodes map[string]node.Node)
 	return nil, errors.New("this step has no plan")
 }
 
-// planKeyMode plans to make the key readable for root only.
+// planKeyMode plans to make the key readable for root only. The nodes first record that it has been exposed.
 func planKeyMode(names []string, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	p := v.NewPlan()
@@ -177,6 +177,9 @@ func planKeyMode(names []string, v *view.View) (*node.Plan, error) {
 	for i, hash := range hashes {
 		nodes := with[hash]
 		p.Steps = append(p.Steps, node.Step{
+			ID: fmt.Sprintf("exposed-%d", i+1), What: "record that the authkey has been exposed", Class: node.ClassPrepare,
+			Do: node.ActOn(nodes, op.NoteOldKey(hash, view.UsersOf(nodes))),
+		}, node.Step{
 			ID: fmt.Sprintf("keymode-%d", i+1), What: "make the authkey readable only by root on " + problem.AndList(nodes),
 			Class: node.ClassPrepare,
 			Do:    node.ActOn(nodes, op.ProtectKey(hash)),

@@ -70,7 +70,7 @@ func (d *diagnosis) findOpenOperations() {
 			if len(away) > 0 && o.Check() == nil {
 				c.Remedy = howto.Join(howto.Step("Restore access to "+problem.NamesOrCount(away)+" first, then run doctor again"),
 					howto.OrIf("If that is impossible, "+verb+" the operation on the other nodes", f.command(d.v, howto.NoCommand)))
-			} else if len(away) == 0 {
+			} else if len(away) == 0 && !isPaused(o) {
 				c.fixedByCommand(d.v, f)
 				c.leadToCommand("To " + verb + " the operation, run the following command.")
 				c.Remedy = c.Remedy.PreferringLast() // a script takes the way that --fix takes
@@ -82,6 +82,11 @@ func (d *diagnosis) findOpenOperations() {
 			}
 		}
 	}
+}
+
+// isPaused reports whether an operation waits for the admin, who may have a reason to keep a node out of service.
+func isPaused(o *operation.Operation) bool {
+	return o.State == operation.StateInterrupted && o.Plan().Pauses
 }
 
 func (d *diagnosis) isRollbackOpen() bool {
@@ -236,8 +241,7 @@ func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
 // findReadableKey finds that others than root can read the key.
 func (d *diagnosis) findReadableKey(n *view.Node, s *node.Signs) {
 	if mode, err := strconv.ParseUint(s.KeyMode, 8, 32); err == nil && (mode&0o077 != 0 || s.KeyOwner != "root") {
-		remedy := howto.Join(howto.If("If the key may have been exposed, replace it", howto.Tool("key", "rotate")),
-			howto.Step("In any case, make the file readable by root only"))
+		remedy := howto.Step("Make the file readable by root only. The key then counts as exposed until it is rotated")
 		d.add(rankRisk, problem.CodeKeyMode, n, remedy, "%s is readable by users other than root", node.KeyPath).
 			addEvidence(fmt.Sprintf("mode %s, owner %s", s.KeyMode, s.KeyOwner)).asWarning().
 			fixedByCommand(d.v, fix{verb: fixKeyMode, nodes: []string{n.Name}})

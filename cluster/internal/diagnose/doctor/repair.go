@@ -295,7 +295,14 @@ func (r *repairing) syncFiles(ctx context.Context) bool {
 	if i := slices.IndexFunc(r.causes, func(c RootCause) bool { return c.fix.verb == fixSync }); i >= 0 && r.causes[i].fix.from == "" {
 		sync.from = "" // the quorate partition decides
 	}
-	return r.addFix(ctx, "Give "+description, sync)
+	isEditOpen := hasUndecidedEdit(r.v)
+	if !r.addFix(ctx, "Give "+description, sync) {
+		return false
+	}
+	if isEditOpen {
+		r.steps[len(r.steps)-1].fix = fix{}
+	}
+	return true
 }
 
 // startNodes starts corosync, and what runs beside it, wherever any of that is stopped.

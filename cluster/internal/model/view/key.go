@@ -102,6 +102,33 @@ func (v *View) SyncFromMost() howto.Remedy {
 
 // NodesWithOldKey returns the nodes that left with the key that the cluster still has.
 func NodesWithOldKey(v *View) []string {
+	return slices.DeleteFunc(keyHolders(v), func(holder string) bool { return strings.HasPrefix(holder, usersPrefix) })
+}
+
+// usersPrefix marks a holder of the key that is not a removed node, but the other users of a node. The nodes store it.
+const usersPrefix = "users@"
+
+// UsersOf returns the holders of a key that was readable on some nodes, for op.NoteOldKey.
+func UsersOf(nodes []string) []string {
+	holders := make([]string, len(nodes))
+	for i, name := range nodes {
+		holders[i] = usersPrefix + name
+	}
+	return holders
+}
+
+// NodesWithExposedKey returns the nodes on which other users than root could read the key that the cluster still has.
+func NodesWithExposedKey(v *View) []string {
+	var nodes []string
+	for _, holder := range keyHolders(v) {
+		if name, isExposed := strings.CutPrefix(holder, usersPrefix); isExposed {
+			nodes = append(nodes, name)
+		}
+	}
+	return nodes
+}
+
+func keyHolders(v *View) []string {
 	var gone []string
 	other := MarkOfOtherKey(v.Conf)
 	for _, f := range v.ReachedFacts() {

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/clustertest/dryrun"
 	"clusterctl/cluster/internal/diagnose/doctor"
 	"clusterctl/cluster/internal/model/view"
 )
@@ -26,10 +27,7 @@ func TestFixMendsWhatIsSafe(t *testing.T) {
 	}{
 		{"a stopped node", func(w *clustertest.World) { stop(w, "n3") }},
 		{"all stopped", func(w *clustertest.World) { stop(w, all...) }},
-		{"a file that differs", func(w *clustertest.World) { w.Machine("n2").RunOwnSetting() }},
 		{"a file that is gone", func(w *clustertest.World) { stop(w, "n3"); w.Machine("n3").SetFile(cluster.ConfPath, "") }},
-		{"a file that is ahead", func(w *clustertest.World) { clustertest.Replacing(w, "config_version: 1", "config_version: 7", "n3") }},
-		{"a file that is not reloaded", func(w *clustertest.World) { clustertest.Replacing(w, "config_version: 1", "config_version: 2", all...) }},
 		{"a broken file", func(w *clustertest.World) {
 			stop(w, "n3")
 			clustertest.Replacing(w, "totem {", "totem {\n\ttoken 5000", "n3")
@@ -91,9 +89,9 @@ func TestFixRollsOutNoLoneNewerFile(t *testing.T) {
 			if len(causes) != 1 || causes[0].Code != cluster.CodeAhead || causes[0].Node != "n2" {
 				t.Errorf("got\n%s", clustertest.Describe(causes))
 			}
-			if left := w.FixAll(t); len(left) > 0 {
-				t.Errorf("left:\n%s", clustertest.Describe(left))
-			}
+			clustertest.WantNothingFixed(t, causes)
+			p, err := dryrun.SyncConf(cluster.SyncSpec{}, w.View(t), clustertest.Key) // the command of the cause
+			w.MustRun(t, p, err)
 			for _, m := range w.Machines() {
 				if text := m.File(cluster.ConfPath); !strings.Contains(text, "config_version: 1\n") || text != m.Running() {
 					t.Errorf("%s runs\n%s", m.Name(), m.Running())
@@ -263,6 +261,9 @@ func TestFixMendsTheModeOfDifferentKeys(t *testing.T) {
 	}
 	if after := [2]string{w.Machine("n1").File(cluster.KeyPath), w.Machine("n2").File(cluster.KeyPath)}; after != before {
 		t.Error("a key was changed")
+	}
+	if ps := cluster.NewStatus(w.View(t)).Problems; !ps.HasCode(cluster.CodeKeyOwed, "") {
+		t.Errorf("the exposure was forgotten: %v", ps)
 	}
 }
 
