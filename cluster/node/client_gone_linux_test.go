@@ -27,7 +27,7 @@ was_active() { true; }
 read_ha() { ha_node=n2 ha_commands='migrate vm:102 n3'; }
 DIR=$1 ENTRY=$1 name='' phase=undo
 eval "$2"`
-	code := strings.TrimSuffix(script.Change("upgrade.sh", "power.sh"), script.Named("call.sh")) + imitations
+	code := strings.TrimSuffix(script.Change("upgrade.sh", "power.sh", "unit_ops.sh"), script.Named("call.sh")) + imitations
 	for _, op := range []string{
 		"op_settle", "op_updated", "op_online", "set_maintenance disable online", "unit=pve-ha-lrm op_quiet", "unit=pve-ha-lrm op_rouse",
 		"unit=pacemaker op_stop",

@@ -31,7 +31,7 @@ var (
 	FactsScript   = script.Named("facts_pacemaker.sh") + script.Named("facts_pve.sh") + script.Named("facts.sh")
 	DoctorScript  = script.Named("doctor.sh")
 	RuntimeScript = script.Named("runtime.sh")
-	ChangeScript  = script.Functions("qdevice.sh", "pacemaker.sh", "ha.sh", "pmxcfs_service.sh", "file_ops.sh", "corosync.sh", "reach.sh")
+	ChangeScript  = script.Functions("unit_ops.sh", "qdevice.sh", "pacemaker.sh", "ha.sh", "pmxcfs_service.sh", "file_ops.sh", "corosync.sh", "reach.sh")
 )
 
 // EquipmentScript reads what a machine has before it becomes a node, and PrepareScript
