@@ -97,7 +97,7 @@ systemctl daemon-reload`)
 printf 'Package: fence-agents\nStatus: install ok installed\nArchitecture: all\nVersion: 1\n\n' >>/var/lib/dpkg/status`)
 	says(cli.ExitOK, []string{"add", "n4", "--prepare", "--dry-run"}, "install fence-agents")
 	s.on("n1", "cp /run/status /var/lib/dpkg/status")
-	says(cli.ExitOK, []string{"add", "n4", "--prepare"})
+	says(cli.ExitOK, []string{"add", "n4", "--prepare", "--wait=false"}) // the first election takes 20 s
 	prints("nft list ruleset | grep -cE 'tcp dport (2224|3121|21064) accept'", "3\n")
 	prints("systemctl is-active pacemaker; systemctl is-enabled pacemaker", "active\ndisabled\n")
 }

@@ -122,7 +122,7 @@ func BeforeRollingRestart(v *view.View) []node.Step {
 	return []node.Step{step}
 }
 
-// AwaitStarted returns the step of start --wait, if pacemaker runs on any of the nodes after the start.
+// AwaitStarted returns the last step of a start, if pacemaker runs on any of the nodes after the start.
 func AwaitStarted(v *view.View, nodes []string) []node.Step {
 	starting := NodesToStart(v, nodes)
 	nodes = lists.Filter(nodes, func(name string) bool {
@@ -131,5 +131,27 @@ func AwaitStarted(v *view.View, nodes []string) []node.Step {
 	if len(nodes) == 0 {
 		return nil
 	}
-	return []node.Step{JoinStep(v, "joined", nodes)}
+
+	wait := newWait(v, nodes)
+	wait.Known = lists.AppendNew(wait.Known, startupFencings(v, nodes)...)
+	step := JoinStep(v, "joined", nodes)
+	step.Do.Ops = []node.Op{op.AwaitIdle(wait)}
+	return []node.Step{step}
+}
+
+// startupFencings returns the incident keys for one fencing of each node that stays away. The plan has announced
+// these: see WarnOfStartupFencing.
+func startupFencings(v *view.View, starting []string) (keys []string) {
+	var after crm.State
+	if n := Contact(v); n != nil {
+		after.FenceEvents = slices.Clone(n.Facts.Pacemaker.FenceEvents)
+	}
+	for _, name := range lists.Without(v.Names(), slices.Concat(starting, view.NamesOf(v.NodesIn(view.Member)))) {
+		after.FenceEvents = append(after.FenceEvents, crm.FenceEvent{Target: name, Status: "success"})
+	}
+
+	for _, i := range after.Incidents() {
+		keys = append(keys, i.Key)
+	}
+	return keys
 }

@@ -208,3 +208,21 @@ func TestWhatIsWrongWithPacemaker(t *testing.T) {
 		}
 	}
 }
+
+func TestAStartDoesNotFailForTheFencingThatItHasAnnounced(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 3, 3)
+	w.Lose("n3")
+	v := w.ViewWithoutQuorum()
+	steps := pacemaker.AwaitStarted((*view.View)(v), []string{"n1", "n2"})
+	wait, err := op.WaitOf(steps[0].Do.Ops[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for target, want := range map[string]int{"n3": 0, "n2": 1} {
+		fenced := &crm.State{FenceEvents: []crm.FenceEvent{{Target: target, Action: "reboot", Status: "success"}}}
+		if got := wait.NewIncidents(fenced); len(got) != want {
+			t.Errorf("the fencing of %s gives the incidents %v", target, got)
+		}
+	}
+}
