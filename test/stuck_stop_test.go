@@ -28,7 +28,7 @@ func TestNodeAStopDoesNotWaitForANodeThatMissedAnAddition(t *testing.T) {
 		return s.on("n3", "crmadmin --status n3 2>&1 | grep S_ELECTION; true") != ""
 	})
 
-	s.shows(cli.ExitOK, "-H", "n1", "stop", "--all", "--yes", "--accept", "fence", stopLimit)
+	s.shows(cli.ExitOK, "-H", "n1", "stop", "--all", "--yes", stopLimit)
 	for _, name := range s.names() {
 		s.hasOutput(name, "systemctl is-active corosync pacemaker; true", "inactive inactive")
 	}

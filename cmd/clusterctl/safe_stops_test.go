@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/dev/sim"
 	"clusterctl/ssh"
 )
 
@@ -76,6 +78,14 @@ func TestExitCode0MeansThatTheJobIsDone(t *testing.T) {
 	})
 	t.Run("start --all, with nothing left to start", func(t *testing.T) {
 		withDeafN3(t, 3).expect(cli.ExitOK, "start --all")
+	})
+	t.Run("apply", func(t *testing.T) {
+		cannotReloadKey := func(m *sim.Machine) { m.Install(node.Version{Major: 3, Minor: 0, Patch: 4}) }
+		file := filepath.Join(t.TempDir(), "prod.yaml")
+		if err := os.WriteFile(file, []byte("cluster: prod\nnodes: {n1: , n2: , n3: }"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		newScriptedCluster(t, 4, "", cannotReloadKey).expectUndone("apply --prune "+file, problem.CodeKeyOwed, "")
 	})
 	t.Run("backup", func(t *testing.T) {
 		key, err := age.GenerateX25519Identity()
