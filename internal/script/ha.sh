@@ -244,11 +244,14 @@ HA_SHUTDOWN='
   } else {
     $plugin->shutdown($ha, $id);
   }
-  die "$ARGV[0] is still running\n" if $plugin->check_running($ha, $id);
+  exit 1 if $plugin->check_running($ha, $id);
 '
 
 op_stopha() { # shuts down eight guests at a time, as pve-guests.service does at most
   local output deadline=$((SECONDS + 15))
+  # The exit status 255 of Perl's die would make xargs skip the other guests.
+  # shellcheck disable=SC2016 # for the shell that xargs starts
+  local shut_down='perl -e "$@" || { echo "$2 is still running"; exit 1; }'
   until read_ha && [ -n "$ha_status" ]; do
     if [ "$SECONDS" -ge "$deadline" ]; then
       fail "cannot read /etc/pve/ha/manager_status, so no HA guests were shut down"
@@ -256,8 +259,7 @@ op_stopha() { # shuts down eight guests at a time, as pve-guests.service does at
     fi
     sleep 0.5
   done
-  # The exit status 255 of Perl's die would make xargs skip the other guests.
-  if ! output=$(list_ha_guests '[a-z_]+' | GUEST_TIMEOUT=${n:-0} xargs -r -n 1 -P 8 sh -c 'perl -e "$@" || exit 1' sh "$HA_SHUTDOWN" 2>&1); then
+  if ! output=$(list_ha_guests '[a-z_]+' | GUEST_TIMEOUT=${n:-0} xargs -r -n 1 -P 8 sh -c "$shut_down" sh "$HA_SHUTDOWN" 2>&1); then
     fail "some HA guests failed to shut down: $output"
   fi
 }

@@ -78,7 +78,7 @@ func TestAGuestThatDoesNotShutDownLeavesNoOtherRunning(t *testing.T) {
 	const code = `read_ha() { ha_status={}; }; list_ha_guests() { echo vm:1{00..19}; }; op_stopha 2>&1; echo "status $?"`
 	stubs := map[string]string{"perl": `echo "asked $3"; [ "$3" != vm:100 ] || exit 255`}
 	got := string(nodetest.RunScript(t, script.Change("upgrade.sh", "power.sh"), stubs, "eval", code))
-	if strings.Count(got, "asked vm:") != 20 || !strings.HasSuffix(got, "status 1\n") {
+	if strings.Count(got, "asked vm:") != 20 || !strings.Contains(got, "vm:100 is still running") || !strings.HasSuffix(got, "status 1\n") {
 		t.Errorf("got %q", got)
 	}
 }
