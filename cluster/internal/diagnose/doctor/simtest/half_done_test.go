@@ -179,3 +179,37 @@ func TestARemovedNodeThatBootsAgainMustNotStartItsStaleGuests(t *testing.T) {
 		t.Error(c.Remedy)
 	}
 }
+
+func TestAStoppedNodeRejoinsWithoutItsDatabase(t *testing.T) {
+	for _, fails := range []bool{false, true} {
+		w := clustertest.WithPVE(t, 3, 3)
+		w.Trouble = nil
+		n2 := w.Machine("n2")
+		n2.Stop("corosync")
+		w.Settle()
+		for range 9 {
+			n2.SetShared("storage.cfg", "its own")
+		}
+		n2.Fail = func(_ cluster.Note, o cluster.Op) error {
+			if fails && o.Kind == op.KindSwitchPmxcfs && op.PmxcfsModeOf(o) == op.JoinWithoutDatabase {
+				return errors.New("pmxcfs has not joined")
+			}
+			return nil
+		}
+
+		spec := cluster.AddSpec{KeepGuests: true}
+		spec.Nodes, _ = cluster.ParseNodes([]string{"n2"})
+		p, err := dryrun.Add(spec, w.View(t), []*cluster.Facts{n2.Facts()}, clustertest.Key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := w.CarryOut(t, p); (err != nil) != fails || len(n2.Open()) > 0 {
+			t.Fatalf("fails: %t, open: %v, error: %v", fails, n2.Open(), err)
+		}
+
+		keepsOwn := n2.Shared("storage.cfg") != ""
+		if w.Machine("n1").Shared("storage.cfg") != "" || keepsOwn != fails || n2.Active("corosync") == fails || n2.Published() == "" {
+			t.Errorf("fails: %t; n1 has %q, n2 has %q", fails, w.Machine("n1").Shared("storage.cfg"), n2.Shared("storage.cfg"))
+		}
+	}
+}
