@@ -292,8 +292,8 @@ not stopped, and they keep their cluster configuration.
 
 On Proxmox VE, HA is disabled and guests keep running. Each node keeps only its
 own guests and jobs, and moves the others' to /var/lib/clusterctl/separated.
-Shared storage is disabled on every node. The nodes lose their SSH access to each
-other and the cluster's API tokens, and each gets a CA of its own.`,
+Shared storage is disabled on every node. The nodes lose their SSH access to
+each other and the cluster's API tokens, and each gets a CA of its own.`,
 		Example: `  # preview the steps without making changes
   clusterctl destroy prod --dry-run
   # destroy the cluster that n1 belongs to, even though a node is down

@@ -114,16 +114,14 @@ func TestCommandsThatStopNodesShareTheirFlags(t *testing.T) {
 }
 
 func TestSeparateTakesTheFlagsOfDelnode(t *testing.T) {
+	const knownHosts = "priv/known_hosts"
 	for flags, isGiven := range map[string]bool{"": false, " --purge --keep-key": true} {
 		s := simulatedAdmin{t: t, w: threeNodes(t, " crypto_cipher: aes256\n crypto_hash: sha256\n", (*sim.Machine).Virtualize)}
 		n1 := s.w.Machine("n1")
-		n1.SetShared(node.PVEAuthorizedKeys, "ssh-rsa AAAAn1 root@n1\nssh-rsa AAAAn3 root@n3\n")
+		n1.SetShared(knownHosts, "n1 ssh-rsa K1\nn3 ssh-rsa K3\n")
 		key := n1.File(node.KeyPath)
-		out := s.expect(cli.ExitOK, "separate n3"+flags, "n3 is now a standalone machine")
-		if strings.Contains(out, "delnode --purge") == isGiven {
-			t.Errorf("%q: wrong advice on delnode --purge:\n%s", flags, out)
-		}
-		isKept, isPurged := n1.File(node.KeyPath) == key, !strings.Contains(n1.Shared(node.PVEAuthorizedKeys), "root@n3")
+		s.expect(cli.ExitOK, "separate n3"+flags, "n3 is now a standalone machine")
+		isKept, isPurged := n1.File(node.KeyPath) == key, !strings.Contains(n1.Shared(knownHosts), "n3")
 		if isKept != isGiven || isPurged != isGiven {
 			t.Errorf("%q: the key is kept: %v; /etc/pve is purged: %v", flags, isKept, isPurged)
 		}

@@ -255,13 +255,13 @@ func checkFailedHandover(t *testing.T, wasEnabled bool) {
 	}
 }
 
-func TestANodeThatLeavesSetsPacemakersKeyAside(t *testing.T) {
+func TestANodeThatLeavesLosesPacemakersKey(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 4, 4)
 	n4 := w.Machine("n4")
 	n4.SetFile(pacemakerKey, secret)
 	p, err := dryrun.Separate("n4", w.View(t))
 	w.MustRun(t, p, err)
-	if n4.File(pacemakerKey) != "" || n4.File(pacemakerKey+".bak") != secret {
-		t.Error("the key is not set aside")
+	if n4.File(pacemakerKey) != "" || n4.File(pacemakerKey+".bak") != "" {
+		t.Error("the node still has the key")
 	}
 }
