@@ -103,7 +103,7 @@ delete_secrets_in() { # DIRECTORY: /etc/pve, or a copy of its files
 # delete_secrets_in_copies: a copy with another CA is the node's own from before it joined, and stays as it is.
 delete_secrets_in_copies() {
   local copy
-  for copy in /var/lib/pve-cluster/backup/clusterctl-*; do
+  for copy in /var/lib/pve-cluster/backup/clusterctl-{*,before-start/*}; do
     if [ -f "$copy/config.db" ]; then
       delete_secrets_in_database "$copy/config.db" || return
     elif cmp -s "$copy/pve-root-ca.pem" "$cluster_ca"; then
