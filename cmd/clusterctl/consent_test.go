@@ -56,7 +56,7 @@ func TestAScriptCannotCauseASplitBrain(t *testing.T) {
 		s.expect(cli.ExitFailed, "qdevice remove --yes")
 		s.checkOneQuorumAtMost("n1", "n2")
 	})
-	for _, line := range []string{"start n1"} {
+	for _, line := range []string{"start n1", "doctor --fix"} {
 		t.Run(line, func(t *testing.T) {
 			s := newScriptedCluster(t, 2, " two_node: 1\n wait_for_all: 0\n")
 			s.Machine("n1").Stop("corosync")

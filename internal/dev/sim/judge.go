@@ -224,6 +224,7 @@ func (p *player) startStopped(ctx context.Context, from string) error {
 		}
 	}
 	c.Approve = func(_ context.Context, t *cluster.Task) (bool, error) {
+		t.Plan.AcceptAll()
 		shortenDeadlines(t.Plan)
 		return true, nil
 	}
