@@ -99,7 +99,7 @@ func TestNodePVEOnlyADatabaseWithOwnGuestsIsKeptOut(t *testing.T) {
 		s.on("n2", "cd /etc/pve/local/qemu-server; mv "+guests+"300.conf .; rm "+guests+"301.conf; echo 'memory: 80' >302.conf")
 		s.must(cli.ExitOK, "-H", "n2", "start", "n1")
 		s.on("n1", "test ! -e "+guests+"301.conf && test -e /etc/pve/nodes/n2/qemu-server/302.conf")
-		s.on("n1", `newest=$(ls -d /var/lib/pve-cluster/backup/clusterctl-before-start/* | tail -n 1)
+		s.on("n1", `newest=$(ls -d /var/lib/pve-cluster/backup/clusterctl-before-start-* | tail -n 1)
 sqlite3 "$newest/config.db" 'SELECT name FROM tree' | grep -x 301.conf`)
 	})
 	s.step("cold-start", func(s pveSite) {

@@ -44,20 +44,22 @@ start_unit() { # UNIT OPTION...
 }
 
 # save_pmxcfs_database: once corosync runs, the database of another node may replace this one. The last ten copies are kept.
+# They lie beside the other copies, in which a node that leaves deletes the cluster's secrets.
 save_pmxcfs_database() {
-  local copies=/var/lib/pve-cluster/backup/clusterctl-before-start error
-  local copy=$copies/${ENTRY##*/}
+  local directory=/var/lib/pve-cluster/backup error
+  local prefix=$directory/clusterctl-before-start-
+  local copy=$prefix${ENTRY##*/}
   if [[ ! -s /var/lib/pve-cluster/config.db || -e $copy ]] || is_unit_up corosync; then
     return 0
   fi
-  rm -rf "$copies"/*.tmp
-  if ! error=$({ install -d -m 0700 "${copies%/*}" "$copies" "$copy.tmp" && snapshot_pmxcfs_database "$copy.tmp"; } 2>&1); then
+  rm -rf "$prefix"*.tmp
+  if ! error=$({ install -d -m 0700 "$directory" "$copy.tmp" && snapshot_pmxcfs_database "$copy.tmp"; } 2>&1); then
     rm -rf "$copy.tmp"
-    fail "cannot copy the pmxcfs database to $copies: ${error##*$'\n'}"
+    fail "cannot copy the pmxcfs database to $directory: ${error##*$'\n'}"
     return
   fi
-  sync "$copy.tmp"/* "$copy.tmp" && mv "$copy.tmp" "$copy" && sync "$copies" || return
-  printf '%s\0' "$copies"/* | head -z -n -10 | xargs -0 rm -rf # the ids of operations begin with their time
+  sync "$copy.tmp"/* "$copy.tmp" && mv "$copy.tmp" "$copy" && sync "$directory" || return
+  printf '%s\0' "$prefix"* | head -z -n -10 | xargs -0 rm -rf # the ids of operations begin with their time
 }
 
 fail_start() { # UNIT
