@@ -29,7 +29,7 @@ func TestOnlyAFailedChangeOfTheKeyIsAWarning(t *testing.T) {
 			w := clustertest.WithPVE(t, 3, 3)
 			spec := cluster.DeleteSpec{Nodes: []string{"n3"}}
 			if tt.isPurge {
-				w.Machine("n1").SetShared("priv/authorized_keys", "ssh-rsa A3 root@n3\n")
+				w.Machine("n1").SetShared("nodes/n3/config", "#notes\n")
 				spec, _ = w.Leaves(t)
 			}
 

@@ -46,7 +46,7 @@ func TestAScriptCannotCauseASplitBrain(t *testing.T) {
 		s.addDevice()
 		s.Machine("n1").Stop("corosync-qdevice") // n2 keeps the arbiter's vote
 		s.isolate("n2")
-		s.expectHarm("qdevice remove --host-gone", "second-quorum:n2")
+		s.expectHarm("qdevice remove --host-gone", "owed:n2", "second-quorum:n2")
 		s.checkOneQuorumAtMost("n1", "n2")
 	})
 	t.Run("qdevice remove", func(t *testing.T) {

@@ -319,7 +319,10 @@ func (a *applier) repair() {
 		_, err := c.Start(ctx, seedsOf(a.anchor), cluster.ServiceSpec{All: true})
 		a.t.Logf("%s: start --all: %v", a.Now(), err)
 	}
-	if isSyncAdvised {
+	isLockedOut := func(m *sim.Machine) bool {
+		return m.Running() != "" && m.File(cluster.KeyPath) != a.Machine(a.anchor).File(cluster.KeyPath)
+	}
+	if isSyncAdvised || slices.ContainsFunc(a.Machines(), isLockedOut) {
 		c, ctx := a.newClient()
 		_, err := c.SyncConf(ctx, seedsOf(a.anchor), cluster.SyncSpec{})
 		a.t.Logf("%s: conf sync: %v", a.Now(), err)
