@@ -19,6 +19,6 @@ op_stopall() {
   # The call accepts two hours at most, and succeeds even if guests are left.
   run_quietly pvesh --nooutput create /nodes/localhost/stopall --force-stop 0 --timeout $((n < 7200 ? n : 7200)) || return 1
   read_ha || fail 'cannot read /etc/pve/ha (see systemctl status pve-cluster)' || return
-  slow=$(list_running_guests | grep -vxFf <(list_ha_guests '[a-z_]+') | xargs)
+  slow=$(list_running_guests | grep -vxFf <(list_ha_guests '[a-z_]+' | tr ' ' '\n') | xargs)
   [ -z "$slow" ] || fail "these guests did not shut down in time, and were not forced off: $slow"
 }

@@ -211,7 +211,7 @@ func TestOnlyADeadlineForcesGuestsOff(t *testing.T) {
 func TestASlowGuestFailsAShutdownWithoutForce(t *testing.T) {
 	stubs := map[string]string{"systemctl": "", "vzdump": "", "pvesh": `case "$*" in *"--force-stop 0 --timeout 600") ;; *) exit 1 ;; esac`}
 	for left, status := range map[string]string{"": "0", "vm:100": "1"} {
-		code := `read_ha() { :; }; list_ha_guests() { echo vm:1; }; list_running_guests() { printf '%s\n' vm:1 ` + left + `; }
+		code := `read_ha() { :; }; list_ha_guests() { echo vm:1 vm:2; }; list_running_guests() { printf '%s\n' vm:1 vm:2 ` + left + `; }
 n=600 op_stopall 2>&1; echo "status $?"`
 		got := string(nodetest.RunScript(t, script.Change("all_guests.sh"), stubs, "eval", code))
 		if !strings.Contains(got, left) || !strings.HasSuffix(got, "status "+status+"\n") {
