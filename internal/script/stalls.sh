@@ -115,7 +115,9 @@ can_kill_pacemaker() {
   local id active="contains(@id, '_last_0') and @operation != 'stop' and @rc-code != '7'"
   id=$(timeout 2 corosync-cmapctl -g runtime.votequorum.this_node_id) || return
   [[ $(timeout 2 corosync-quorumtool -s) =~ Quorate:\ +No ]] || return
-  ! is_corosync_needed && ! timeout 2 cibadmin -Q --xpath "//node_state[@id='${id##* }']//lrm_rsc_op[$active]" >/dev/null
+  ! is_corosync_needed || return
+  timeout 2 cibadmin -Q --xpath "//node_state[@id='${id##* }']//lrm_rsc_op[$active]" >/dev/null
+  [[ $? =~ ^(105|6)$ ]] # "no such object", since and before Pacemaker 2; a failure proves nothing
 } 2>/dev/null </dev/null
 
 is_watchdog_armed() {
