@@ -56,7 +56,7 @@ func TestNodePVEForecastEqualsTheMigration(t *testing.T) {
 qemu-img create -q -f qcow2 /var/lib/vz/images/100/vm-100-disk-1.qcow2 1M; cp `+file+` /root/100.conf`)
 	s.run(cli.ExitOK, "drain", "n3") // so n2 is the only target
 	s.mentions(s.run(cli.ExitOK, "status"), "member, drained")
-	s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n1", "--migrate=false"), "vm:100", "--migrate")
+	s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n1"), "vm:100", "drain n1")
 	s.run(cli.ExitOK, "ok-to-stop", "--migrate", "n1")
 
 	refuses := func(s pveSite, o obstacle, command string, flags ...string) {

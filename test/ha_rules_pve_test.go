@@ -42,7 +42,7 @@ func TestNodePVEHARules(t *testing.T) {
 		s.awaitHA("vm:100", "n1", "started")
 		s.awaitHA("vm:101", "n1", "started")
 		s.awaitHA("vm:102", "n1", "stopped")
-		s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n1", "--migrate=false"), "shutdown_policy=conditional", "vm:100 and vm:101", "drain n1")
+		s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n1"), "shutdown_policy=conditional", "vm:100 and vm:101", "drain n1")
 		s.on("n1", "systemd-run -q --on-active=1 --timer-property=AccuracySec=1 systemctl reboot")
 		s.awaitHA("vm:100", "n1", "freeze")
 		s.awaitHA("vm:100", "n1", "started")
@@ -54,7 +54,7 @@ func TestNodePVEHARules(t *testing.T) {
 		s.awaitHA("vm:101", "n1", "started")
 		s.awaitHA("vm:102", "n1", "stopped")
 		s.on("n1", "echo 'ha: shutdown_policy=migrate' >>/etc/pve/datacenter.cfg")
-		s.run(cli.ExitOK, "ok-to-stop", "n1", "--migrate=false")
+		s.run(cli.ExitOK, "ok-to-stop", "n1")
 		s.on("n1", ": >/etc/pve/datacenter.cfg")
 	})
 	s.part("a guest inherits the rule of a stopped one, and guests outside HA count as load", func(s guestSite) {

@@ -41,7 +41,7 @@ func TestNodePVEUnreadSettings(t *testing.T) {
 	})
 	s.part("ordinary guests get a yes", func(s guestSite) {
 		s.startContainer("n1")
-		s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n1", "--migrate=false"), "vm:100 and ct:200")
+		s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n1"), "vm:100 and ct:200")
 		s.run(cli.ExitOK, "ok-to-stop", "--migrate", "n1")
 		s.on("n1", "pct stop 200")
 	})

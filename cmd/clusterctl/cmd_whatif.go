@@ -255,10 +255,6 @@ stopped if the remaining nodes keep quorum, no node would be fenced, every
 resource and guest can run elsewhere, and Ceph does not object. If any of this
 cannot be determined, the answer is no.
 
-On Proxmox VE, a yes assumes that the guests are migrated first, as drain,
-reboot and stop --poweroff do. To ask about a shutdown by other means, use
---migrate=false.
-
 This command makes no changes and does not lock the cluster, so do not run it in
 parallel for different nodes: each answer assumes that the others stay up.
 
@@ -272,7 +268,8 @@ exits with 3.`,
 		ValidArgsFunction: sh.target.completeNodes(-1),
 		RunE:              o.run,
 	}
-	addMigrateFlags(c, &o.spec.Migrate, &o.spec.WithLocalDisks)
+	c.Flags().BoolVar(&o.spec.Migrate, "migrate", false, "assume that Proxmox VE guests are migrated first, as drain and reboot do")
+	addLocalDisksFlag(c, &o.spec.WithLocalDisks)
 	addPlacementFlags(sh.target, c, &o.spec.GuestOptions)
 	return c
 }

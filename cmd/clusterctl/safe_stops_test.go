@@ -163,8 +163,8 @@ func TestAGuestThatCanMoveIsNotShutDown(t *testing.T) {
 	}
 
 	s := withGuestOnN3(t, "memory: 512")
-	s.expect(cli.ExitOK, "ok-to-stop n3")
-	s.expect(cli.ExitBad, "ok-to-stop n3 --migrate=false")
+	s.expect(cli.ExitOK, "ok-to-stop n3 --migrate")
+	s.expect(cli.ExitBad, "ok-to-stop n3") // it migrates nothing, and the caller may just shut the machine down
 }
 
 func TestMigrationByDefaultDoesNotDisturbOtherClusters(t *testing.T) {

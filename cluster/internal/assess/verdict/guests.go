@@ -109,7 +109,7 @@ func (j *judge) howToMigrate(name string) howto.Remedy {
 	switch {
 	case j.evidence.IsDuringRun:
 		return howto.Step("Migrate the guests, or shut them down")
-	case j.stop.Drains() || j.stop.Purpose == risk.Shutdown:
+	case j.stop.Drains():
 		return howto.If("To keep the guests running, omit --migrate=false")
 	}
 	return howToDrain(name)
