@@ -10,6 +10,8 @@ import (
 	"clusterctl/cluster/internal/change/invite"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/risk"
 )
 
 // Invitation lets one new machine join a cluster, by a line that is pasted there.
@@ -33,6 +35,7 @@ func (c *Client) invite(
 	inv.ID = strings.ToLower(rand.Text()[:10])
 	inv.Cluster = t.View.Conf.Config().Totem.ClusterName
 	inv.Host = logins.Host()
+	inv.Accept = strings.Trim(strings.Join(c.Accept, ","), ",")
 	if err != nil || dryRun {
 		return "", err
 	}
@@ -85,7 +88,7 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 	host := *c
 	host.Connector = &Connector{Dialer: c.Connector.Dialer, Hostname: c.Connector.Hostname}
 	host.Connector.Connect = guest.Connect(c.Connector.Node, host.Connector.inner().Answers())
-	host.PrepareFirst = inv.Prepare
+	host.PrepareFirst, host.Accept = inv.Prepare, []string{inv.Accept}
 	// The wait for other runs ends with the connection. A plan that has begun must still be rolled back.
 	host.Execute = func(_ context.Context, p *node.Plan, nodes map[string]node.Node) error {
 		if err := node.JoinErrors(invite.CheckStillOpen(inv), invite.CheckGuest(inv, p)); err != nil {
@@ -96,10 +99,24 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 
 	t, err := host.addInvited(guest.Connected, seeds, guest.Spec, inv.ID)
 	guest.Close()
+	if hasCode(err, problem.CodeNeedsAccept) {
+		err = withNewInvitation(problem.ProblemsOf(err))
+	}
 	if err != nil || !t.Done {
 		return t, node.JoinErrors(err, release())
 	}
 	return t, c.endInvitation(ctx, inv, t.View)
+}
+
+// withNewInvitation corrects the remedy of a refusal for want of consent, because the pasted line takes no --accept.
+func withNewInvitation(refusal problem.Problems) problem.Problems {
+	remedy := howto.Step("To continue anyway, create a new invitation with " + risk.AcceptFlag(refusal.AcceptWords()))
+	for i, p := range refusal {
+		if p.Code == problem.CodeNeedsAccept {
+			refusal[i].SetHowTo(remedy)
+		}
+	}
+	return refusal
 }
 
 // addInvited is Add for a machine that joins with an invitation.

@@ -41,6 +41,9 @@ type Invitation struct {
 	Host    string    `json:"host"` // the member that the new machine connects to
 	Expires time.Time `json:"expires"`
 	Prepare bool      `json:"prepare"` // install corosync there first: see Client.PrepareFirst
+
+	// Accept has the --accept words of the admin who has made the invitation. The new machine cannot give any.
+	Accept string `json:"accept,omitempty"`
 }
 
 const invitationsDir = node.JournalDir + "/invite"
