@@ -218,6 +218,10 @@ func (c *Client) awaitRecovery(ctx context.Context, w *drill.Watch) (remaining p
 	starter := *c
 	starter.Report = nil
 	starter.Approve = func(_ context.Context, t *Task) (bool, error) {
+		// The admin has agreed to the fencing of these nodes, and they return as they would if corosync started at boot.
+		for _, name := range stopped {
+			t.Plan.Accept(problem.AcceptWord(problem.CodeFenced, name), problem.AcceptWord(problem.CodeSecondQuorum, name))
+		}
 		t.Plan.Command = problem.Command{Args: append([]string{"start", "--wait"}, stopped...)}.String()
 		return true, nil
 	}
