@@ -94,8 +94,8 @@ func TestOnlyAnUnreachableNodeIsTakenForDead(t *testing.T) {
 		"stop":       {"back online", func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Stop(n2, v) }},
 		"restart":    {"back online", func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Restart(n2, v) }},
 		"key rotate": {"delnode --offline n3", changing(t)["key rotate"]},
-		"delnode": {"start n3", func(v *cluster.View) (*cluster.Plan, error) { // n1 has no quorum without both of the others
-			return planner.Delete(planner.DeleteSpec{Nodes: []string{"n2"}, Force: true}, (*view.View)(v))
+		"delnode": {"nocluster", func(v *cluster.View) (*cluster.Plan, error) { // n1 has no quorum without both of the others
+			return planner.Delete(planner.DeleteSpec{Nodes: []string{"n2"}, Force: true, KeepKey: true}, (*view.View)(v))
 		}},
 		"park": {"Power on", func(v *cluster.View) (*cluster.Plan, error) {
 			return planner.Park(planner.ParkSpec{Nodes: []string{"n3"}}, (*view.View)(v), nil)
