@@ -43,7 +43,13 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	}
 
 	t.forecastArrival(ctx, nodes)
-	return verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, risk.NewAccepted(c.Accept...), c.reporter().Warn)
+	if err := verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, risk.NewAccepted(c.Accept...), c.reporter().Warn); err != nil {
+		return err
+	}
+	if t.risksDatabase { // last, because the checks go by the planner's first step
+		pve.PlanDatabaseCopies(t.View.inner(), t.Plan)
+	}
+	return nil
 }
 
 // checkSecondQuorum refuses a plan that would hang or could cause a split brain, or adds warnings to it. v is nil for a new cluster.
@@ -73,6 +79,7 @@ func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error 
 		return err
 	}
 	t.Plan.Notes = append(t.Plan.Notes, found...)
+	t.risksDatabase = len(found) > 0
 	return nil
 }
 

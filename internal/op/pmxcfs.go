@@ -20,6 +20,7 @@ const (
 
 	KindDisableSharedStorage Kind = "unshare"
 	KindReplacePVESecrets    Kind = "pvesecrets"
+	KindSavePmxcfsDatabase   Kind = "savedb"
 )
 
 var pmxcfsKinds = table{
@@ -34,6 +35,7 @@ var pmxcfsKinds = table{
 
 	KindDisableSharedStorage: {file: "separation.sh", limit: pveLimit},
 	KindReplacePVESecrets:    {file: "secrets.sh", limit: pveLimit, flags: StopsPmxcfs | RevokesAccess},
+	KindSavePmxcfsDatabase:   {file: "pmxcfs_service.sh", limit: pveLimit},
 }
 
 // PublishConf puts the node's own corosync.conf, which has this hash, into /etc/pve. It refuses if the file there is not old.
@@ -76,6 +78,9 @@ func JoinPmxcfs(mode PmxcfsMode, conf string) Op {
 // PmxcfsModeOf returns the mode of SwitchPmxcfs or JoinPmxcfs.
 func PmxcfsModeOf(o Op) PmxcfsMode { return PmxcfsMode(o.Name) }
 
+// SavePmxcfsDatabase makes the copy of the node's database that a start of corosync makes, even if corosync is running.
+func SavePmxcfsDatabase() Op { return Op{Kind: KindSavePmxcfsDatabase} }
+
 // AwaitWritable waits until /etc/pve can be written.
 func AwaitWritable() Op { return Op{Kind: KindAwaitWritable} }
 
@@ -107,13 +112,17 @@ const DepartureFile = "former-cluster.sha256"
 
 // ReplacePVESecrets gives a standalone node a CA and a ticket key of its own. It deletes those of the cluster, the API tokens and the
 // other nodes' keys, also in clusterctl's copies. If the cluster lives on, the credentials of storage that the node does not need go too.
-func ReplacePVESecrets(clusterLivesOn bool) Op {
-	o := Op{Kind: KindReplacePVESecrets}
+// ca is the hash of the cluster's CA certificate. A node with another CA keeps everything, and fails if ca is "".
+func ReplacePVESecrets(ca string, clusterLivesOn bool) Op {
+	o := Op{Kind: KindReplacePVESecrets, Name: ca}
 	if clusterLivesOn {
 		o.N = 1
 	}
 	return o
 }
+
+// ClusterCAOf returns the ca of ReplacePVESecrets.
+func ClusterCAOf(o Op) string { return o.Name }
 
 // SetPVEAddress gives pmxcfs and the node's certificate a management address. The node's name must resolve to it.
 func SetPVEAddress(address netip.Addr) Op {

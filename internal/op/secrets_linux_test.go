@@ -1,6 +1,8 @@
 package op_test
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -25,26 +27,33 @@ func TestOnlySharedStorageIsDisabled(t *testing.T) {
 
 const (
 	clusterCopy = "../../var/lib/pve-cluster/backup/clusterctl-5.files/"
+	startCopy   = "../../var/lib/pve-cluster/backup/clusterctl-before-start-6/"
 	ownCopy     = "../../var/lib/pve-cluster/backup/clusterctl-4.files/"
 )
+
+var clusterCA = fmt.Sprintf("%x", sha256.Sum256([]byte("of the cluster")))
 
 // secretFiles says for each file on n3, by its path from /etc/pve, whether it is deleted.
 var secretFiles = map[string]string{
 	"priv/pve-root-ca.key":      "always",
 	"priv/authkey.key":          "always",
 	"authkey.pub.old":           "always",
+	"priv/wg-keys.cfg":          "never",
 	"priv/token.cfg":            "always",
 	"nodes/n1/pveproxy-ssl.key": "always",
 	"nodes/n3/pveproxy-ssl.key": "never",
 	"priv/shadow.cfg":           "never",
 
 	"priv/storage/nas.pw":            "with a cluster",
-	"priv/storage/pbs.1.enc":         "with a cluster",
+	"priv/storage/pbs.1.pw":          "with a cluster",
+	"priv/storage/pbs.1.enc":         "never",
+	"priv/storage/pbs.1.master.pem":  "never",
 	"priv/ceph.client.admin.keyring": "with a cluster",
 	"priv/storage/own.pw":            "never",
 	"priv/ceph/used.keyring":         "never",
 
 	clusterCopy + "priv/token.cfg": "always",
+	startCopy + "priv/token.cfg":   "always",
 	ownCopy + "priv/token.cfg":     "never",
 
 	"../../var/lib/clusterctl/separated/7/nodes/n2/pve-ssl.key": "always",
@@ -56,6 +65,7 @@ func TestANodeLosesOnlyTheSecretsOfItsCluster(t *testing.T) {
 		"local/qemu-server/100.conf":    {before: "scsi0: used:vm-100-disk-0\n"},
 		"pve-root-ca.pem":               {before: "of the cluster"},
 		clusterCopy + "pve-root-ca.pem": {before: "of the cluster"},
+		startCopy + "pve-root-ca.pem":   {before: "of the cluster"},
 		ownCopy + "pve-root-ca.pem":     {before: "of n3"},
 	}
 	for file := range secretFiles {
@@ -63,7 +73,7 @@ func TestANodeLosesOnlyTheSecretsOfItsCluster(t *testing.T) {
 	}
 
 	for _, clusterLivesOn := range []bool{true, false} {
-		output, read := runTwice(t, op.ReplacePVESecrets(clusterLivesOn), files)
+		output, read := runTwice(t, op.ReplacePVESecrets(clusterCA, clusterLivesOn), files)
 		if output != "0\n" || !strings.Contains(read("/etc/pve/"+op.DepartureFile), "  pve-root-ca.pem\n") {
 			t.Errorf("the old CA is not recorded: %s", output)
 		}
@@ -75,9 +85,36 @@ func TestANodeLosesOnlyTheSecretsOfItsCluster(t *testing.T) {
 	}
 }
 
+func TestNothingIsDeletedFromADatabaseThatMayBeTheNodesOwn(t *testing.T) {
+	files := map[string]beforeAndAfter{"pve-root-ca.pem": {before: "of n3"}}
+	for file := range secretFiles {
+		files[file] = beforeAndAfter{before: "secret"}
+	}
+
+	for _, ca := range []string{clusterCA, ""} {
+		output, read := runTwice(t, op.ReplacePVESecrets(ca, true), files)
+		if hasSucceeded := strings.HasSuffix(output, "\n0\n"); hasSucceeded != (ca != "") {
+			t.Errorf("with the CA %q: %s", ca, output)
+		}
+		for file, text := range files {
+			if read("/etc/pve/"+file) != text.before {
+				t.Errorf("with the CA %q, %s was deleted", ca, file)
+			}
+		}
+	}
+}
+
+func TestTheDatabaseOfARunningNodeIsCopied(t *testing.T) {
+	files := map[string]beforeAndAfter{"../../var/lib/pve-cluster/config.db": {before: "rows"}}
+	output, read := runTwice(t, op.SavePmxcfsDatabase(), files)
+	if output != "0\n" || read("/var/lib/pve-cluster/backup/clusterctl-before-start-7/config.db") != "rows" {
+		t.Errorf("there is no copy: %s", output)
+	}
+}
+
 func TestAMemberKeepsItsSecrets(t *testing.T) {
 	files := map[string]beforeAndAfter{"corosync.conf": {before: "totem {}"}, "priv/token.cfg": {before: "secret"}}
-	if output, read := runTwice(t, op.ReplacePVESecrets(true), files); output == "0\n" || read("/etc/pve/priv/token.cfg") == "" {
+	if output, read := runTwice(t, op.ReplacePVESecrets(clusterCA, true), files); output == "0\n" || read("/etc/pve/priv/token.cfg") == "" {
 		t.Error(output)
 	}
 }

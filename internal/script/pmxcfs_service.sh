@@ -26,6 +26,10 @@ op_pmxcfs() {
   fi
 }
 
+op_savedb() {
+  save_pmxcfs_database
+}
+
 op_unmount() { # without the job mode, a start of corosync would wait until pmxcfs has exited
   lend_login_keys
   systemctl stop --no-block --job-mode=ignore-dependencies pve-cluster

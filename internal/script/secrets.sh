@@ -11,12 +11,18 @@ op_pcmksecrets() {
   done
 }
 
-# op_pvesecrets: $n is 1 if the cluster lives on, and so keeps the credentials of its storage.
+# op_pvesecrets: $name is the digest of the cluster's CA certificate, if one is known.
+# $n is 1 if the cluster lives on, and so keeps the credentials of its storage.
 op_pvesecrets() {
   local cluster_ca=$ENTRY/cluster-ca.pem secrets=() # patterns below /etc/pve, for both bash and SQLite
   systemctl -q is-active pve-cluster || start_pmxcfs || return
   op_writable || return
   [ ! -e /etc/pve/corosync.conf ] || fail "cannot delete the old secrets: the node is in a cluster again" || return
+  if [ ! -e "$cluster_ca" ] && ! has_digest /etc/pve/pve-root-ca.pem "${name:-absent}"; then
+    [ -n "$name" ] || fail "cannot tell whether the secrets in /etc/pve are the cluster's; see 'clusterctl help leftover'" || return
+    warn "kept the secrets in /etc/pve, because its CA is not the cluster's; see 'clusterctl help leftover'"
+    return 0
+  fi
   [ -e "$cluster_ca" ] || record_departure || return
 
   secrets=(priv/pve-root-ca.{key,srl} priv/authkey.key priv/token.cfg pve-www.key 'nodes/*/pve-ssl.key')
@@ -57,10 +63,11 @@ add_keys_of_other_nodes() { # the node keeps the certificate that its admin has 
   done
 }
 
+# add_storage_credentials: encryption keys stay. They give no access, and backups are lost with the last copy of their key.
 add_storage_credentials() {
   local needed file id
   needed=$(list_needed_storage) || return
-  for file in /etc/pve/priv/{storage/*.{pw,enc},ceph/*.{keyring,secret}}; do
+  for file in /etc/pve/priv/{storage/*.pw,ceph/*.{keyring,secret}}; do
     id=${file##*/}
     id=${id%.*}
     if [[ $id =~ ^[[:alnum:]_.-]+$ && $needed$'\n' != *": $id"$'\n'* ]]; then
@@ -103,7 +110,7 @@ delete_secrets_in() { # DIRECTORY: /etc/pve, or a copy of its files
 # delete_secrets_in_copies: a copy with another CA is the node's own from before it joined, and stays as it is.
 delete_secrets_in_copies() {
   local copy
-  for copy in /var/lib/pve-cluster/backup/clusterctl-{*,before-start/*}; do
+  for copy in /var/lib/pve-cluster/backup/clusterctl-*; do
     if [ -f "$copy/config.db" ]; then
       delete_secrets_in_database "$copy/config.db" || return
     elif cmp -s "$copy/pve-root-ca.pem" "$cluster_ca"; then

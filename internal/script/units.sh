@@ -27,7 +27,7 @@ start_unit() { # UNIT OPTION...
   local unit=$1
   shift
   [ "$unit" != pacemaker ] || rm -f /run/clusterctl-no-resources # of hold_units, if the upgrade was ended without this node
-  if [ "$unit" = corosync ] && ! save_pmxcfs_database; then
+  if [ "$unit" = corosync ] && ! is_unit_up corosync && ! save_pmxcfs_database; then
     [ "${phase-}" != 'do' ] || return 1 # a rollback has to try in any case
   fi
   systemctl reset-failed "$unit" 2>/dev/null
@@ -49,7 +49,7 @@ save_pmxcfs_database() {
   local directory=/var/lib/pve-cluster/backup error
   local prefix=$directory/clusterctl-before-start-
   local copy=$prefix${ENTRY##*/}
-  if [[ ! -s /var/lib/pve-cluster/config.db || -e $copy ]] || is_unit_up corosync; then
+  if [[ ! -s /var/lib/pve-cluster/config.db || -e $copy ]]; then
     return 0
   fi
   rm -rf "$prefix"*.tmp

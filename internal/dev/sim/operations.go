@@ -186,6 +186,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 
 	op.KindDisableSharedStorage:   (*shell).opDisableSharedStorage,
 	op.KindReplacePVESecrets:      (*shell).opReplacePVESecrets,
+	op.KindSavePmxcfsDatabase:     (*shell).opSavePmxcfsDatabase,
 	op.KindDeletePacemakerSecrets: (*shell).opDeletePacemakerSecrets,
 
 	op.KindCheckHostname:        (*shell).opCheckHostname,

@@ -66,6 +66,12 @@ func (sh *shell) opReplacePVESecrets(o cluster.Op) error {
 	}
 	m, ownCA := sh.m, "made by "+sh.m.name+" in "+sh.entry.id
 	if ca := m.Shared("pve-root-ca.pem"); ca != "" && ca != ownCA {
+		if op.ClusterCAOf(o) == "" {
+			return errors.New("cannot tell whether the secrets in /etc/pve are the cluster's")
+		}
+		if ca != op.ClusterCAOf(o) {
+			return nil // with a warning
+		}
 		m.SetShared(op.DepartureFile, ca)
 		m.SetShared("pve-root-ca.pem", ownCA)
 	}
@@ -74,6 +80,9 @@ func (sh *shell) opReplacePVESecrets(o cluster.Op) error {
 	}
 	return sh.takeQuickStep()
 }
+
+// opSavePmxcfsDatabase does not model the copy, which only the admin reads.
+func (sh *shell) opSavePmxcfsDatabase(cluster.Op) error { return sh.takeQuickStep() }
 
 func (sh *shell) awaitStandalone(o cluster.Op) error {
 	if err := sh.opAwaitWritable(o); err != nil {

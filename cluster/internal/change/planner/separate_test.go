@@ -132,6 +132,18 @@ func TestSeparateListsWhatIsLeftToDo(t *testing.T) {
 	}
 }
 
+func TestSeparateNamesTheCredentialsThatStorageNeedsAgain(t *testing.T) {
+	w := clustertest.WithPVE(t, 3, 3)
+	w.Machine("n1").SetShared("storage.cfg", "pbs: backup\n\tserver b\n\nrbd: pool\n\tpool p\n\ncephfs: fs\n\tpath /fs\n\n"+
+		"zfs: san\n\tportal 10.9.9.9\n\nnfs: isos\n\tserver i\n")
+	left := cluster.LeftToDo("n3", w.View(t))[0]
+	for _, file := range []string{"storage/backup.pw", "ceph/pool.keyring", "ceph/fs.secret", "zfs/10.9.9.9_id_rsa"} {
+		if !strings.Contains(left, "/etc/pve/priv/"+file) {
+			t.Errorf("no %s in:\n%s", file, left)
+		}
+	}
+}
+
 // On Proxmox VE the node gives up the storage that both sides would use.
 func TestSeparateOnProxmoxVE(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)

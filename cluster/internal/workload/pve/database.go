@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -32,6 +33,12 @@ func readReplica(ctx context.Context, n node.Node) (replica, error) {
 	}
 	return parseReplica(string(out))
 }
+
+// unusableDatabase matches what sqlite3, cp and parseReplica say of a database that is damaged, missing or empty.
+var unusableDatabase = regexp.MustCompile(`malformed|not a database|no such table|config\.db': No such file|database is empty`)
+
+// isUnusable reports whether readReplica has failed because pmxcfs would find nothing to load either.
+func isUnusable(err error) bool { return err != nil && unusableDatabase.MatchString(err.Error()) }
 
 // parseReplica reads the answer of print_pve. Recordings of earlier releases have no writes.
 func parseReplica(answer string) (replica, error) {

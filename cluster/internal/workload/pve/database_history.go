@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 )
 
 // When pmxcfs daemons meet, the database with the most writes replaces the others, whichever side has had quorum. Nothing is
@@ -24,6 +26,20 @@ type replica struct {
 	writes map[string]write // by path
 	last   write
 	nodeID node.ID
+
+	isRenumbered bool // its corosync.conf does not give the node that id, so a writer may be mistaken for another node
+}
+
+// setNode records the node of the database. Without a corosync.conf, pmxcfs writes in local mode, and so under no id.
+func (r *replica) setNode(listed corosyncconf.Node) {
+	r.nodeID = listed.ID
+	if !r.files.has(confFile) {
+		return
+	}
+
+	isItself := func(n corosyncconf.Node) bool { return n.ID == listed.ID && n.Name == listed.Name }
+	conf, err := corosyncconf.Parse(node.PVEConfPath, []byte(r.files[confFile]))
+	r.isRenumbered = err != nil || !slices.ContainsFunc(conf.Config().Nodes, isItself)
 }
 
 // compareReplicas orders databases as pmxcfs does. The greatest one replaces the others.
@@ -59,14 +75,14 @@ func (r replica) lastCommonVersion(other replica) uint64 {
 	}
 
 	var common uint64
-	own := r.writesByVersion()
+	own, areWritersKnown := r.writesByVersion(), !r.isRenumbered && !other.isRenumbered
 	for _, w := range other.writes {
-		if own[w.version] == w || w.writer == r.nodeID {
+		if own[w.version] == w || areWritersKnown && w.writer == r.nodeID {
 			common = max(common, w.version)
 		}
 	}
 	for _, w := range r.writes {
-		if w.writer == other.nodeID {
+		if areWritersKnown && w.writer == other.nodeID {
 			common = max(common, w.version)
 		}
 	}
@@ -89,14 +105,13 @@ func (r replica) changesMissingFrom(other replica) ownChanges {
 	return r.changesSinceParting(other)
 }
 
-// changesSinceParting returns what may be lost if other replaces r. A guest that other has on another node is not lost.
+// changesSinceParting returns what may be lost if other replaces r. That includes the move of a guest.
 func (r replica) changesSinceParting(other replica) ownChanges {
 	var c ownChanges
-	common, theirs := r.lastCommonVersion(other), other.files.guests()
+	common := r.lastCommonVersion(other)
 	for _, file := range r.files.files() {
 		g, isGuest := parseGuestPath(file)
-		counterpart := cmp.Or(theirs[g.number].path, file)
-		isKept := other.files.has(counterpart) && other.files[counterpart] == r.files[file]
+		isKept := other.files.has(file) && other.files[file] == r.files[file]
 		switch {
 		case r.writes[file].version <= common, isKept, generatedFile.MatchString(file):
 		case isGuest:
@@ -107,6 +122,15 @@ func (r replica) changesSinceParting(other replica) ownChanges {
 	}
 	slices.SortFunc(c.guests, compareGuestIDs)
 	return c
+}
+
+// possibleDeletions returns the files of other that r may have deleted or moved since they parted. A deletion leaves no entry,
+// so these may also be files that other has created.
+func (r replica) possibleDeletions(other replica) []string {
+	if !r.hasLeft(other) || r.lastCommonVersion(other) == 0 {
+		return nil
+	}
+	return lists.Filter(other.files.files(), func(file string) bool { return !r.files.has(file) && !generatedFile.MatchString(file) })
 }
 
 // differsFrom reports whether two databases differ in more than the files that Proxmox VE maintains by itself.

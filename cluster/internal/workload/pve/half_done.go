@@ -72,6 +72,8 @@ type comparison struct {
 	ca        string   // as node.PVE has it
 	err       error
 
+	isUnusable bool // err says that the node's own database is damaged or missing
+
 	leads          bool // pmxcfs would keep its database, and replace the cluster's
 	differs        bool // in more than generated files
 	hasOtherConf   bool

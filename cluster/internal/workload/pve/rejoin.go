@@ -45,6 +45,19 @@ func CheckRejoin(ctx context.Context, v *view.View, p *node.Plan, acts []node.Ac
 	return checkAgainstLeader(ctx, append(running, rejoining...), nodes)
 }
 
+// PlanDatabaseCopies makes a plan begin with a copy of each node's database. It is for a plan in which CheckRejoin has found a
+// harm, because the database that is replaced may be that of a node whose corosync is already running.
+func PlanDatabaseCopies(v *view.View, p *node.Plan) {
+	names := lists.Filter(p.NodeNames(), func(name string) bool {
+		n := v.Node(name)
+		return n != nil && n.IsRead() && n.Facts.PVE != nil
+	})
+	p.Steps = slices.Insert(p.Steps, 0, node.Step{
+		ID: "copy-databases", Class: node.ClassPrepare, What: "copy the pmxcfs database on " + problem.NamesOrCount(names),
+		Do: node.ActOn(names, op.SavePmxcfsDatabase()),
+	})
+}
+
 // quorateCopy returns a member of the quorate partition that has the cluster's database, or nil.
 func quorateCopy(v *view.View) *view.Node {
 	if n := clusterCopy(v); n != nil && n.Facts.PVE.Writable && v.StateOf(n) == view.Member {
@@ -92,7 +105,7 @@ func checkAgainstCluster(
 		remedy := howToRejoinSafely(v, n, c)
 		switch {
 		case c.err != nil:
-			addUncompared(&ps, n, c.err)
+			addUncompared(&ps, n, c.err, c.isUnusable)
 		case !c.hasConf: // pmxcfs stays on its own
 		case c.overwritesCluster():
 			ps.AddWith(problem.CodeDiverged, n.Name, remedy,
@@ -122,8 +135,8 @@ func checkAgainstLeader(ctx context.Context, meeting []*view.Node, nodes map[str
 	var ps problem.Problems
 	replicas, errs := readReplicas(ctx, meeting, nodes)
 	for _, n := range meeting {
-		if errs[n.Name] != nil {
-			addUncompared(&ps, n, errs[n.Name])
+		if err := errs[n.Name]; err != nil {
+			addUncompared(&ps, n, err, isUnusable(err))
 		}
 	}
 	meeting = lists.Filter(meeting, func(n *view.Node) bool { return replicas[n.Name].files.has(confFile) })
@@ -132,7 +145,9 @@ func checkAgainstLeader(ctx context.Context, meeting []*view.Node, nodes map[str
 	}
 
 	leader := slices.MaxFunc(meeting, func(a, b *view.Node) int { return compareReplicas(replicas[a.Name], replicas[b.Name]) })
+	var restored []string
 	for _, n := range meeting {
+		restored = append(restored, replicas[n.Name].possibleDeletions(replicas[leader.Name])...)
 		lost := replicas[n.Name].changesMissingFrom(replicas[leader.Name])
 		if len(lost.guests) > 0 {
 			ps.AddWith(problem.CodeDiverged, n.Name, howToChooseSide(),
@@ -142,12 +157,18 @@ func checkAgainstLeader(ctx context.Context, meeting []*view.Node, nodes map[str
 			addLostFiles(&ps, n, "that of "+leader.Name, lost.files)
 		}
 	}
+	if len(restored) > 0 && ps.Err() == nil {
+		ps.AddHarm(problem.CodeDiverged, []string{leader.Name}, leader.Name, howToChooseSide(),
+			"the node's /etc/pve will replace copies that were modified separately, and may bring back files that were deleted there: %s",
+			text.PrintableLine(problem.AndList(lists.SortedSet(restored))))
+	}
 	return ps
 }
 
-// addUncompared ignores a node on which pmxcfs is not running, because it cannot start with an unreadable database either.
-func addUncompared(ps *problem.Problems, n *view.Node, err error) {
-	if n.Facts.PVE.Mounted && !errors.Is(err, remote.ErrNoShell) {
+// addUncompared ignores a stopped pmxcfs whose own database is unusable, because that cannot reach the other nodes.
+func addUncompared(ps *problem.Problems, n *view.Node, err error, isOwnUnusable bool) {
+	isHarmless := isOwnUnusable && !n.Facts.PVE.Mounted
+	if !isHarmless && !errors.Is(err, remote.ErrNoShell) {
 		ps.AddHarm(problem.CodeDiverged, []string{n.Name}, n.Name, howto.Step("Check that sqlite3 is installed and that /run has free space"),
 			"cannot tell whether the node's /etc/pve would replace the cluster's, or has guests that it would lose: %v", err)
 	}
@@ -207,7 +228,7 @@ func readReplicas(ctx context.Context, of []*view.Node, nodes map[string]node.No
 			continue
 		}
 		if n.Conf != nil {
-			a.replica.nodeID = n.Conf.ID
+			a.replica.setNode(*n.Conf)
 		}
 		replicas[n.Name] = a.replica
 	}
@@ -225,7 +246,7 @@ func compareWith(ctx context.Context, source *view.Node, others []*view.Node, no
 			running, err = readRunningGuests(ctx, nodes[n.Name])
 		}
 		if err != nil {
-			all[n.Name] = comparison{err: err}
+			all[n.Name] = comparison{err: err, isUnusable: isUnusable(errs[n.Name])}
 		} else {
 			all[n.Name] = compareDatabase(replicas[n.Name], replicas[source.Name], n.Facts.Hostname, running)
 		}

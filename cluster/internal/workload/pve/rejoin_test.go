@@ -19,6 +19,24 @@ import (
 type writtenReplica struct {
 	node.Node
 	replica
+	err error // of reading it
+}
+
+const threeNodes = "nodelist {\n node {\n  name: n1\n  nodeid: 1\n }\n node {\n  name: n2\n  nodeid: 2\n }\n" +
+	" node {\n  name: n3\n  nodeid: 3\n }\n}\n"
+
+func clusterOfN1(id node.ID) string {
+	return fmt.Sprintf("nodelist {\n node {\n  name: n1\n  nodeid: %d\n }\n}\n", id)
+}
+
+// partedReplicas returns two copies of a database that has a guest.
+func partedReplicas(guest string) (n1, others *writtenReplica) {
+	others = &writtenReplica{replica: replica{files: Database{}, writes: map[string]write{}}}
+	others.put(1, caFile, "ca")
+	others.put(1, confFile, threeNodes)
+	others.put(1, guest, "old")
+	others.beat(2, 1, 2, 3)
+	return &writtenReplica{replica: replica{files: maps.Clone(others.files), writes: maps.Clone(others.writes), last: others.last}}, others
 }
 
 func (r *writtenReplica) put(writer node.ID, file, content string) {
@@ -41,8 +59,8 @@ func (r *writtenReplica) beat(times int, writers ...node.ID) {
 }
 
 func (r *writtenReplica) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
-	if r.files == nil {
-		return nil, errors.New("sqlite3: not found")
+	if r.err != nil {
+		return nil, r.err
 	}
 	if c.Args[0] != "print_pve" {
 		return []byte("guests 0 0\n\nend 0 0\n\n"), nil
@@ -53,6 +71,8 @@ func (r *writtenReplica) RunScript(_ context.Context, c ssh.Command) ([]byte, er
 	}
 	return rows, nil
 }
+
+var errNoSQLite = errors.New("sqlite3: not found")
 
 func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 	const oldGuest, ownGuest, newGuest = "nodes/n1/lxc/100.conf", "nodes/n1/lxc/101.conf", "nodes/n2/lxc/202.conf"
@@ -82,6 +102,32 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 			n1.beat(600, 1)
 			others.put(2, newGuest, "new")
 		}, refused, fine},
+		{"the node has more writes, and the others have moved a guest", func(n1, others *writtenReplica) {
+			n1.beat(600, 1)
+			others.remove(oldGuest)
+			others.put(2, "nodes/n2/lxc/100.conf", "old")
+			others.beat(9, 2, 3)
+		}, refused, refused},
+		{"the node has more writes, and the others have destroyed a guest", func(n1, others *writtenReplica) {
+			n1.beat(600, 1)
+			others.remove(oldGuest)
+			others.beat(9, 2, 3)
+		}, "diverged:n1", "diverged:n1"},
+		{"the node was absent, and the others have moved a guest", func(_, others *writtenReplica) {
+			others.remove(oldGuest)
+			others.put(2, "nodes/n2/lxc/100.conf", "old")
+			others.beat(9, 2, 3)
+		}, fine, fine},
+		{"the others were absent, and the node has created a guest", func(n1, _ *writtenReplica) {
+			n1.put(1, ownGuest, "own")
+			n1.beat(9, 1)
+		}, "diverged:n1", fine},
+		{"the node has created a guest under the id of another node", func(n1, others *writtenReplica) {
+			n1.put(0, confFile, clusterOfN1(2))
+			n1.put(2, ownGuest, "own")
+			n1.put(2, "nodes/n1/lrm_status", "alone")
+			others.beat(600, 2, 3)
+		}, refused, refused},
 		{"the node has a guest, and fewer writes", func(n1, others *writtenReplica) {
 			n1.put(1, ownGuest, "own")
 			n1.beat(1, 1)
@@ -92,7 +138,7 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 			n1.put(0, oldGuest, "with another disk")
 			others.beat(600, 2, 3)
 		}, refused, refused},
-		{"the node has its own corosync.conf, and more writes", func(n1, _ *writtenReplica) { n1.put(0, confFile, "alone") }, refused, fine},
+		{"the node has its own corosync.conf, and more writes", func(n1, _ *writtenReplica) { n1.put(0, confFile, clusterOfN1(1)) }, refused, fine},
 		{"the node was the last one up", func(n1, _ *writtenReplica) { n1.put(1, ownGuest, "own") }, "diverged:n1", fine},
 		{"the node has changed a setting", func(n1, others *writtenReplica) {
 			n1.put(1, usersFile, "user:alice@pve")
@@ -101,17 +147,12 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 		}, "own-settings:n1", "own-settings:n1"},
 		{"the node's database was deleted", func(n1, _ *writtenReplica) {
 			n1.replica = replica{files: Database{}, writes: map[string]write{}}
-			n1.put(0, confFile, "three nodes")
+			n1.put(0, confFile, threeNodes)
 		}, fine, fine},
-		{"the node's database cannot be read", func(n1, _ *writtenReplica) { n1.files = nil }, "diverged:n1", "diverged:n1"},
+		{"the node's database cannot be read", func(n1, _ *writtenReplica) { n1.err = errNoSQLite }, "diverged:n1", "diverged:n1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			others := &writtenReplica{replica: replica{files: Database{}, writes: map[string]write{}}}
-			others.put(1, caFile, "ca")
-			others.put(1, confFile, "three nodes")
-			others.put(1, oldGuest, "old")
-			others.beat(2, 1, 2, 3)
-			n1 := &writtenReplica{replica: replica{files: maps.Clone(others.files), writes: maps.Clone(others.writes), last: others.last}}
+			n1, others := partedReplicas(oldGuest)
 			tt.apart(n1, others)
 
 			v, both := stoppedPair()
@@ -133,6 +174,35 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 				t.Errorf("in a cold start: want %q, got %v", tt.cold, got)
 			}
 		})
+	}
+}
+
+func TestOnlyADatabaseThatPmxcfsCannotLoadNeedsNoComparison(t *testing.T) {
+	errDamaged := errors.New("Error: stepping, database disk image is malformed (11)")
+	errMissing := errors.New("cp: cannot stat '/var/lib/pve-cluster/config.db': No such file or directory")
+	for _, tt := range []struct {
+		name        string
+		own, source error
+		isHarm      bool
+	}{
+		{"both can be read", nil, nil, false},
+		{"the node's is damaged", errDamaged, nil, false},
+		{"the node has none", errMissing, nil, false},
+		{"the node lacks sqlite3", errNoSQLite, nil, true},
+		{"the member's is damaged", nil, errDamaged, true},
+	} {
+		n1, others := partedReplicas("nodes/n1/lxc/100.conf")
+		n1.err, others.err = tt.own, tt.source
+		v, both := stoppedPair()
+		both[0].Facts.PVE.Mounted = false
+		nodes := map[string]node.Node{"n1": n1, "n2": others}
+		for _, ps := range []problem.Problems{
+			checkAgainstCluster(t.Context(), v, both[1], both[:1], nodes), checkAgainstLeader(t.Context(), both, nodes),
+		} {
+			if (len(ps) > 0) != tt.isHarm || tt.isHarm && ps[0].Harm == "" {
+				t.Errorf("%s: got %v", tt.name, ps)
+			}
+		}
 	}
 }
 

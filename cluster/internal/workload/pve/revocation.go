@@ -190,10 +190,15 @@ func (s Sides) SecretsSteps() []node.Step {
 	if len(names) == 0 {
 		return nil
 	}
+
+	ca := "" // the facts of a node do not show whose database it has if its pmxcfs is stopped, so the Op checks that
+	if source := clusterCopy(s.v); source != nil {
+		ca = source.Facts.PVE.CA
+	}
 	return []node.Step{{
 		ID: "secrets", Class: node.ClassPrepare,
 		What: "delete the cluster's keys and API tokens on " + problem.NamesOrCount(names) + ", and create a new CA there (cannot be undone)",
-		Do:   node.Act{Nodes: names, Ops: []node.Op{op.ReplacePVESecrets(!s.isDestroyed)}, Soft: true},
+		Do:   node.Act{Nodes: names, Ops: []node.Op{op.ReplacePVESecrets(ca, !s.isDestroyed)}, Soft: true},
 	}}
 }
 

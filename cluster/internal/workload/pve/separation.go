@@ -12,6 +12,7 @@ import (
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/internal/text"
 	"clusterctl/ssh"
 )
 
@@ -300,12 +301,43 @@ func howToEnableStorage(ids []string, condition string, where func(string) howto
 // LeftAfterSeparation lists what only the admin can decide. That includes the cluster's SSH keys, with which the admin may log in.
 func LeftAfterSeparation(n *view.Node, v *view.View) []howto.Remedy {
 	s := SidesOfSeparation(v, n)
-	storage := howToEnableStorage(s.allLostStorage(),
-		"The shared storage is disabled on "+n.Name+". If the cluster no longer uses it, enable it there again",
-		func(line string) howto.Command { return howto.On(n.Name, line) })
+	condition := "The shared storage is disabled on " + n.Name + ". If the cluster no longer uses it, enable it there again"
+	if files := s.lostCredentials(); len(files) > 0 {
+		condition = fmt.Sprintf("The shared storage is disabled on %s, and needs its credentials back. Before you remove it from the cluster, "+
+			"copy %s from a member to %[1]s. Once the cluster no longer uses the storage, enable it on %[1]s", n.Name, problem.AndList(files))
+	}
+	storage := howToEnableStorage(s.allLostStorage(), condition, func(line string) howto.Command { return howto.On(n.Name, line) })
 
 	keys := howto.If(fmt.Sprintf("To revoke the cluster's SSH access to %s, remove its keys from /etc/pve/%s on %[1]s", n.Name, node.PVEAuthorizedKeys))
 	return slices.Concat(storage, s.leftToDo(), []howto.Remedy{keys})
+}
+
+// lostCredentials returns the files with which the sides log in to the storage that they give up. secrets.sh deletes them.
+func (s Sides) lostCredentials() (files []string) {
+	for _, own := range s.sides {
+		lost := s.lostStorage(own)
+		for _, e := range parseEntries(own.on.Facts.PVE.Files[storageFile]) {
+			if file := loginFileOf(e); file != "" && slices.Contains(lost, e.id) {
+				files = lists.AppendNew(files, text.PrintableLine("/etc/pve/"+file))
+			}
+		}
+	}
+	return files
+}
+
+// loginFileOf returns the file below /etc/pve with the password or key of a storage, or "" if its type has none.
+func loginFileOf(e entry) string {
+	switch e.kind {
+	case "pbs", "cifs", "esxi":
+		return "priv/storage/" + e.id + ".pw"
+	case "rbd":
+		return cephKeyringOf(e.id)
+	case "cephfs":
+		return "priv/ceph/" + e.id + ".secret"
+	case "zfs":
+		return "priv/zfs/" + e.text("portal") + "_id_rsa"
+	}
+	return ""
 }
 
 // allLostStorage returns the storage that any of the sides has to give up.
