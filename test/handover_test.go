@@ -88,7 +88,7 @@ systemctl daemon-reload`)
 	says(cli.ExitOK, []string{"conf", "set", "totem.token", "30000", "--dry-run"}, "more than twice the sbd watchdog timeout")
 
 	s.must(cli.ExitOK, "delnode", "n4", "--keep-key")
-	prints("ls /etc/pacemaker | grep authkey; systemctl is-enabled sbd", "authkey.bak\ndisabled\n")
+	prints("ls /etc/pacemaker | grep authkey; systemctl is-enabled sbd", "disabled\n")
 
 	s.on("n1", "systemctl start pacemaker")
 	try(s, s.Node("n4").WriteFile("/etc/nftables.conf", []byte(sshOnly), 0o755))

@@ -38,8 +38,8 @@ func twoSites(t *testing.T) (admin *site, east []string) {
 		t.Fatal(err)
 	}
 	links := []string{"--link", west.Net(0).String(), "--link", west.Net(1).String(), "--token", "1000"}
-	west.must(cli.ExitOK, append([]string{"create", "west", "n1", "n2"}, links...)...)
-	admin.must(cli.ExitOK, append([]string{"create", "east", "n1", "n2"}, links...)...)
+	west.must(cli.ExitOK, append([]string{"create", "west", "n1", "n2", "--two-node", "yes"}, links...)...)
+	admin.must(cli.ExitOK, append([]string{"create", "east", "n1", "n2", "--two-node", "yes"}, links...)...)
 	return admin, east
 }
 

@@ -54,13 +54,15 @@ func TestNodePacemaker(t *testing.T) {
 	run("stop and start", func(s *site) {
 		plan := s.must(cli.ExitOK, "stop", "n3", "--dry-run").out
 		manual.Check(s.t, "docs/pacemaker.md", "clusterctl stop n3 --dry-run", plan)
-		s.mentions(s.asPredicted("stop", "n3"), "app: n3 -> n", "db: stops (no other node can run it)")
+		s.mentions(s.must(cli.ExitFailed, "stop", "n3", "--yes"), "--accept resource:db")
+		s.on("n3", "test -e /run/note-db")
+		s.mentions(s.asPredicted("stop", "n3", "--accept", "resource:db"), "app: n3 -> n", "db: stops (no other node can run it)")
 		s.on("n3", "touch /run/slow-db")
 		s.mentions(s.must(cli.ExitOK, "start", "n3", "--wait"), "db (starting on n3)")
 		s.on("n3", "rm /run/slow-db /run/note-db && touch /run/note-db") // fails unless db has started
 	})
 	run("drain and undrain", func(s *site) {
-		s.must(cli.ExitOK, "drain", "n3", "--yes")
+		s.must(cli.ExitOK, "drain", "n3", "--accept", "resource:db")
 		s.on("n3", "test ! -e /run/note-app && test ! -e /run/note-db")
 		s.must(cli.ExitOK, "undrain", "n3")
 		s.on("n3", "crm_resource --wait && test -e /run/note-db")
@@ -68,7 +70,7 @@ func TestNodePacemaker(t *testing.T) {
 	run("restart", func(s *site) {
 		dc := s.status().Pacemaker.DC
 		s.on("n2", dependentUnits)
-		r := s.asPredicted("restart", "--all")
+		r := s.asPredicted("restart", "--all", "--accept", "resource:db")
 		s.mentions(r, "warning: n2: broken.service was running before but did not start again")
 		s.checkDependents("n2", "direct indirect paced eager")
 		if !strings.Contains(r.err, "node 3 of 3: restart corosync and Pacemaker on "+dc) {
@@ -105,7 +107,7 @@ echo PCMK_node_start_state=standby >>/etc/default/pacemaker`)
 		s.must(cli.ExitOK, "doctor")
 	})
 	run("delnode, and pcs still works", func(s *site) {
-		s.asPredicted("delnode", "n3")
+		s.asPredicted("delnode", "n3", "--accept", "resource:db")
 		s.must(cli.ExitOK, "status")
 		if got := s.on("n1", "pcs status nodes"); !strings.Contains(got, "Online: n1 n2\n") || strings.Contains(got, "n3") {
 			s.t.Errorf("pcs status nodes:\n%s", got)

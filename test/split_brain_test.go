@@ -345,19 +345,21 @@ func TestNodeTwoNodeSplit(t *testing.T) {
 	})
 
 	s.watchedPart("without wait_for_all, a node starts only if it can join", func(s *site, w *quorumWatch) {
-		w.allowing(func() { s.shows(cli.ExitOK, "conf", "set", "quorum.wait_for_all", "0", "--restart", "--yes") })
+		w.allowing(func() {
+			s.shows(cli.ExitOK, "conf", "set", "quorum.wait_for_all", "0", "--restart", "--yes", "--accept", "second-quorum")
+		})
 		s.must(cli.ExitOK, "stop", "n2")
 		s.cutOff("n2")
-		s.shows(cli.ExitFailed, "start", "n2", "--yes")
+		s.shows(cli.ExitFailed, "start", "n2", "--accept", "second-quorum")
 		s.refusesWith(problem.CodeSecondQuorum, "start", "n2")
 		s.hasQuorumOn("n1")
 		w.check()
 
-		// No order of steps keeps n2 from having quorum until it has joined, which is why start warns.
+		// No order of steps keeps n2 from having quorum until it has joined, which is why start needs consent.
 		s.cutOff()
 		s.plansWarning(problem.CodeSecondQuorum, "", "start", "n2")
 		start := s.watchQuorum()
-		w.allowing(func() { s.shows(cli.ExitOK, "start", "n2", "--yes") })
+		w.allowing(func() { s.shows(cli.ExitOK, "start", "n2", "--accept", "second-quorum:n2") })
 		s.healthy()
 		brief := start.secondQuorums()
 		s.t.Log(brief)

@@ -38,9 +38,9 @@ op_unshare() {
 # filter_shared_storage FILE: the rule is that of sharedStorage in pve/separation.go.
 # shellcheck disable=SC2016 # Perl, not shell
 filter_shared_storage() {
-  local host
+  local host types=$name
   host=$(uname -n) || return
-  HOST=${host%%.*} TYPES=$name name='' run_filter '
+  HOST=${host%%.*} TYPES=$types name='' run_filter '
     my %is_shareable = map { $_ => 1 } split " ", $ENV{TYPES};
     for (split /^(?=[^\s#])/m) {
       my ($type) = /\A([^\s:#]+):/;
