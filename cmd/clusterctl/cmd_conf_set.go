@@ -49,7 +49,7 @@ type confSetting struct {
 	pathErr error // why what was typed is no path
 }
 
-func (o *confEditOptions) addFlags(sh *shared, c *cobra.Command) {
+func (o *confEditOptions) addFlags(c *cobra.Command) {
 	fileFlag(c, &o.file)
 	releaseFlag(c, &o.release)
 	addRestartFlags(c, &o.restartFlags)
@@ -91,7 +91,7 @@ you are asked to confirm this.
 		ValidArgsFunction: completeSet(sh.target, &o.file, &o.release),
 		RunE:              o.runSet,
 	}
-	o.addFlags(sh, c)
+	o.addFlags(c)
 	return c
 }
 
@@ -160,7 +160,7 @@ way as with conf set.`,
 		ValidArgsFunction: completePath(sh.target, &o.file, &o.release, -1),
 		RunE:              o.runUnset,
 	}
-	o.addFlags(sh, c)
+	o.addFlags(c)
 	return c
 }
 

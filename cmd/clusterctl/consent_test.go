@@ -47,14 +47,14 @@ func TestAScriptCannotCauseASplitBrain(t *testing.T) {
 		s.Machine("n1").Stop("corosync-qdevice") // n2 keeps the arbiter's vote
 		s.isolate("n2")
 		s.expectHarm("qdevice remove --host-gone", "owed:n2", "second-quorum:n2")
-		s.checkOneQuorumAtMost("n1", "n2")
+		s.checkOneQuorumAtMost()
 	})
 	t.Run("qdevice remove", func(t *testing.T) {
 		s := newScriptedCluster(t, 2, "", (*sim.Machine).Virtualize)
 		s.addDevice()
 		s.isolate("n2")
 		s.expect(cli.ExitFailed, "qdevice remove --yes")
-		s.checkOneQuorumAtMost("n1", "n2")
+		s.checkOneQuorumAtMost()
 	})
 	for _, line := range []string{"start n1", "doctor --fix"} {
 		t.Run(line, func(t *testing.T) {
@@ -64,7 +64,7 @@ func TestAScriptCannotCauseASplitBrain(t *testing.T) {
 			if code, output := s.run(line + " --yes"); code == cli.ExitOK || !strings.Contains(output, "--accept second-quorum:n2") {
 				t.Errorf("exit code %d, or the words for --accept are missing", code)
 			}
-			s.checkOneQuorumAtMost("n1", "n2")
+			s.checkOneQuorumAtMost()
 
 			s.Machine("n2").Bury()
 			s.run(line + " --yes --accept second-quorum:n2")
@@ -124,6 +124,8 @@ type pinnedNode struct {
 	node.Node
 	w *sim.World
 }
+
+var _ node.PacemakerReader = pinnedNode{}
 
 func (n pinnedNode) state(isUp func(string) bool) *crm.State {
 	state := &crm.State{DC: "n1", Fencing: true, Version: "2.1.5", Resources: []crm.Resource{{ID: "db", Role: "Stopped", Managed: true}}}

@@ -56,7 +56,7 @@ type simulatedAdmin struct {
 	role string // for unforeseeableNode; "": the machines answer themselves
 }
 
-func (s simulatedAdmin) expect(code int, line, want string) string {
+func (s simulatedAdmin) expect(code int, line, want string) {
 	s.t.Helper()
 	out, admin := tempFile(s.t), s.w.Admin(1)
 	variables := map[string]string{"XDG_CONFIG_HOME": s.t.TempDir(), "EDITOR": "sed -i s/passive/active/"}
@@ -75,7 +75,6 @@ func (s simulatedAdmin) expect(code int, line, want string) string {
 	if got != code || !strings.Contains(text, want) {
 		s.t.Errorf("%s: exit code %d, want %d and %q in:\n%s", line, got, code, want, text)
 	}
-	return text
 }
 
 func TestCommandsThatStopNodesShareTheirFlags(t *testing.T) {

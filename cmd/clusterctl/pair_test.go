@@ -30,7 +30,7 @@ func TestAPairWithoutFencingNeverGetsTwoQuorums(t *testing.T) {
 			}
 			s.expect(cli.ExitOK, line)
 			s.isolate("n2")
-			s.checkOneQuorumAtMost("n1", "n2")
+			s.checkOneQuorumAtMost()
 		})
 	}
 }

@@ -91,12 +91,12 @@ func (s *scriptedCluster) isolate(name string) {
 	s.Settle()
 }
 
-func (s *scriptedCluster) checkOneQuorumAtMost(a, b string) {
+func (s *scriptedCluster) checkOneQuorumAtMost() {
 	s.t.Helper()
 	s.Settle()
 	isQuorate := func(name string) bool { rt := s.Machine(name).Runtime(); return rt != nil && rt.Quorum.Quorate }
-	if isQuorate(a) && isQuorate(b) {
-		s.t.Errorf("%s and %s are apart, and both have quorum", a, b)
+	if isQuorate("n1") && isQuorate("n2") {
+		s.t.Error("n1 and n2 are apart, and both have quorum")
 	}
 }
 

@@ -213,9 +213,8 @@ func (c *RootCause) explaining(codes ...problem.Code) *RootCause {
 }
 
 // fixedBy sets what --fix does about the cause, and the command for it.
-func (c *RootCause) fixedBy(f fix, command howto.Command) *RootCause {
+func (c *RootCause) fixedBy(f fix, command howto.Command) {
 	c.fix, c.command = f, command
-	return c
 }
 
 func (c *RootCause) asWarning() *RootCause {
