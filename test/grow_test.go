@@ -105,7 +105,7 @@ func (w *watcher) whole(t *testing.T, votes int) {
 }
 
 // together checks that exactly these nodes are one cluster, by status and by
-// each node's own tools: one file, one version, all connected, two_node only on a pair.
+// each node's own tools: one file, one version, all connected. These nodes have no fencing, so not even a pair gets two_node.
 func (s *site) together(t *testing.T, names ...string) {
 	t.Helper()
 	s = &site{s.Lab, t, s.home}
@@ -131,7 +131,7 @@ func (s *site) together(t *testing.T, names ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if two := f.Config().Quorum.TwoNode; two && len(names) != 2 {
+	if f.Config().Quorum.TwoNode {
 		t.Errorf("two_node is set with %d nodes", len(names))
 	}
 }

@@ -48,6 +48,20 @@ func TestOrdinaryWorkOnAPairKeepsQuorumAndNeedsNoFlag(t *testing.T) {
 	}
 }
 
+func TestAPairKeepsItsTwoNodeSetting(t *testing.T) {
+	for _, quorum := range []string{"", " two_node: 1\n"} {
+		s := newScriptedCluster(t, 2, quorum)
+		s.expect(cli.ExitOK, "park n2 --yes")
+		s.expect(cli.ExitOK, "start n2")
+		if conf := s.Machine("n1").File(cluster.ConfPath); strings.Count(conf, "two_node") != strings.Count(quorum, "two_node") {
+			t.Errorf("with %q, park and start leave:\n%s", quorum, conf)
+		}
+		if file := s.expect(cli.ExitOK, "export"); strings.Contains(file, "quorum.two_node: 1") != (quorum != "") {
+			t.Errorf("with %q, the export is:\n%s", quorum, file)
+		}
+	}
+}
+
 // splittingNode splits the network just before it reloads corosync.
 type splittingNode struct {
 	node.Node

@@ -108,6 +108,7 @@ func Running(t *testing.T, m, n int, edit func(*corosyncconf.File) error) *World
 			t.Fatal(err)
 		}
 	}
+	w.hadTwoNode = conf.Config().Quorum.TwoNode
 	text := strings.Replace(string(conf.Bytes()), "nodelist {", "# The nodes of rack 7.\nnodelist {", 1)
 	if err := w.Form(text, string(Key), names[:m]...); err != nil {
 		t.Fatal(err)
@@ -210,7 +211,7 @@ func (w *World) SettledOn(t *testing.T, names ...string) {
 	if diff := cmp.Diff(names, listed); diff != "" {
 		t.Errorf("nodelist (-want +got):\n%s", diff)
 	}
-	if conf.Quorum.TwoNode && len(names) != 2 {
+	if conf.Quorum.TwoNode != (len(names) == 2 && w.hadTwoNode) { // without fencing, a pair keeps it, but never gets it
 		t.Errorf("two_node is %v with %d nodes", conf.Quorum.TwoNode, len(names))
 	}
 	if !strings.Contains(first.File(cluster.ConfPath), "# The nodes of rack 7.\nnodelist {") {

@@ -26,11 +26,13 @@ func InBubble(t *testing.T, name string, test func(*testing.T)) {
 type World struct {
 	*sim.World
 	Admin *sim.Admin
+
+	hadTwoNode bool // Running has formed it with two_node
 }
 
 func NewWorld(names ...string) *World {
 	w := sim.New(names...)
-	return &World{w, w.Admin(1)}
+	return &World{World: w, Admin: w.Admin(1)}
 }
 
 func (w *World) Nodes() map[string]cluster.Node { return w.Admin.Nodes() }

@@ -230,7 +230,8 @@ func TestAnExportedPairGrowsByOneLine(t *testing.T) {
 	w := clustertest.Running(t, 2, 3, func(f *corosyncconf.File) error { return f.Root().Section("quorum").Set("expected_votes", "2") })
 	file, _ := w.View(t).Export(nil)
 	text, _ := file.YAML()
-	if a, err := applyText(t, w, string(text)+"  n3:\n", cluster.ApplySpec{Prune: true}); err != nil || len(a.Plans) != 1 {
+	grown := strings.Replace(string(text), "\nconf:\n", "\n  n3:\nconf:\n", 1)
+	if a, err := applyText(t, w, grown, cluster.ApplySpec{Prune: true}); err != nil || len(a.Plans) != 1 {
 		t.Fatalf("%v: %+v", err, a)
 	}
 	w.SettledOn(t, "n1", "n2", "n3")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/secret"
@@ -53,11 +54,17 @@ func (f *File) mustWait(s Setting, config corosyncconf.Config) bool {
 	return s.isOfDevice() && f.Device != nil && config.Quorum.Device == nil
 }
 
+// lacksPair reports whether the setting enables two_node for a cluster that has no two voters. As in add, delnode and park, it
+// is off for as long as that lasts.
+func (s Setting) lacksPair(config corosyncconf.Config) bool {
+	return s.Path.String() == "quorum.two_node" && s.Value == "1" && len(config.Nodes) > 0 && view.CountVoters(config) != 2
+}
+
 // compareSettings returns one step for all settings that differ.
 func (c *Comparison) compareSettings() []Step {
 	var due []Setting
 	for _, s := range c.file.Conf {
-		if !s.differsFrom(c.view.Conf) {
+		if !s.differsFrom(c.view.Conf) || s.lacksPair(c.config) {
 			continue
 		}
 		c.Differences = append(c.Differences, s.differenceFrom(c.view.Conf))

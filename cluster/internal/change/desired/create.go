@@ -34,7 +34,7 @@ func (f *File) CreateSpec(facts []*node.Facts) planner.CreateSpec {
 	}
 	return planner.WithEdit(s, func(conf *corosyncconf.File) error {
 		config := conf.ConfigIn(target.Release)
-		return writeSettings(conf, lists.Filter(f.Conf, func(s Setting) bool { return !f.mustWait(s, config) }), target)
+		return writeSettings(conf, lists.Filter(f.Conf, func(s Setting) bool { return !f.mustWait(s, config) && !s.lacksPair(config) }), target)
 	})
 }
 

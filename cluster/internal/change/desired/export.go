@@ -170,8 +170,8 @@ func (x *exporter) isDefault(s Setting) bool {
 		return len(x.config.Nodes) > 0
 	case "quorum.provider":
 		return s.Value == "corosync_votequorum"
-	case "quorum.two_node":
-		return x.config.Quorum.TwoNode == x.usuallyHasTwoNode()
+	case "quorum.two_node": // a new pair gets it only with fencing
+		return !x.config.Quorum.TwoNode && !x.mayGetTwoNode()
 	case "quorum.expected_votes":
 		byNodelist := x.config
 		byNodelist.Quorum.ExpectedVotes = 0
@@ -195,7 +195,7 @@ func (x *exporter) exportMissingKeys() {
 		"totem.transport":     x.config.Totem.Transport == x.usualTransport(),
 		"totem.crypto_cipher": x.hasUsualCrypto(),
 		"totem.crypto_hash":   x.hasUsualCrypto(),
-		"quorum.two_node":     !x.usuallyHasTwoNode(),
+		"quorum.two_node":     !x.mayGetTwoNode(),
 	}
 	for _, text := range slices.Sorted(maps.Keys(isUsual)) {
 		path, _ := corosyncconf.ParsePath(text) // these are valid
@@ -231,7 +231,7 @@ func (x *exporter) hasUsualCrypto() bool {
 	return cipher == usualCipher && hash == usualHash
 }
 
-func (x *exporter) usuallyHasTwoNode() bool {
+func (x *exporter) mayGetTwoNode() bool {
 	q := x.config.Quorum
 	return view.CountVoters(x.config) == 2 && q.Device == nil && !q.AutoTieBreaker && !x.Target.PVE
 }

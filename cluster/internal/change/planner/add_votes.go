@@ -127,7 +127,7 @@ func (a *adding) needsTwoNode(before, after corosyncconf.Config) bool {
 		return false
 	}
 
-	hadTwoNode := a.v.Conf.Config().Quorum.TwoNode   // a reinstalled node may have left the nodelist since
+	hadTwoNode := a.roll.hadTwoNode(after)           // a reinstalled or parked node may have left the nodelist since
 	isListedWithVote := view.NeedsEqualVotes(before) // the first node then needs it until the second has started
 	return before.Quorum.TwoNode || view.CountVoters(before) == 1 && (hadTwoNode || isListedWithVote || a.roll.setupAfter(after).allowsTwoNode())
 }

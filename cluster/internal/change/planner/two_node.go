@@ -401,7 +401,14 @@ func (r *rollout) setTwoNodeIfWanted(f *corosyncconf.File) error {
 // dropsTwoNode reports whether conf has a two_node that has to go again after a change of the nodes:
 // it was off before, and is not safe. It kept the cluster quorate while one vote became two, or two became one.
 func (r *rollout) dropsTwoNode(conf corosyncconf.Config) bool {
-	return conf.Quorum.TwoNode && !r.view.Conf.Config().Quorum.TwoNode && !r.setupAfter(conf).allowsTwoNode()
+	return conf.Quorum.TwoNode && !r.hadTwoNode(conf) && !r.setupAfter(conf).allowsTwoNode()
+}
+
+// hadTwoNode reports whether the cluster had two_node before the plan, or until a voter of conf was parked. The latter does not
+// count beside diskless sbd, which refuses the setting.
+func (r *rollout) hadTwoNode(conf corosyncconf.Config) bool {
+	returnsToPair := func(e view.ParkedEntry) bool { return e.HadTwoNode && view.HasNodeID(conf.Nodes, e.ID) }
+	return r.view.Conf.Config().Quorum.TwoNode || slices.ContainsFunc(view.ParkedIn(r.view.Conf), returnsToPair) && !r.setupAfter(conf).disklessSBD
 }
 
 // thenEndSpareVote appends the removal of a leftover spare vote to the steps of a start, if both nodes are members by then.

@@ -20,10 +20,14 @@ const ParkedSection = op.ParkedSection
 // cibTypeKey is set in the entry of a parked node whose type in Pacemaker's CIB was changed.
 const cibTypeKey = "clusterctl_cib_type"
 
+// twoNodeKey is set in the entry of a node that was parked from a pair with two_node.
+const twoNodeKey = "clusterctl_two_node"
+
 // ParkedEntry is the record of a parked node.
 type ParkedEntry struct {
 	corosyncconf.Node      // with the votes that it gets back; Index is -1
 	IsRemoteInCIB     bool // Pacemaker has it as a remote node until it returns
+	HadTwoNode        bool // it was one of a pair with two_node
 
 	section *corosyncconf.Section
 }
@@ -70,6 +74,8 @@ func readParkedEntry(s *corosyncconf.Section) ParkedEntry {
 	}
 	cibType, _ := s.Get(cibTypeKey)
 	e.IsRemoteInCIB = cibType == "remote"
+	twoNode, _ := s.Get(twoNodeKey)
+	e.HadTwoNode = twoNode == "1"
 	return e
 }
 
@@ -86,6 +92,9 @@ func RecordParked(conf, from *corosyncconf.File, n corosyncconf.Node, isRemoteIn
 		corosyncconf.Option{Key: "nodeid", Value: fmt.Sprint(n.ID)}, corosyncconf.Option{Key: "quorum_votes", Value: fmt.Sprint(n.Votes)})
 	if isRemoteInCIB {
 		options = append(options, corosyncconf.Option{Key: cibTypeKey, Value: "remote"})
+	}
+	if was := from.Config(); was.Quorum.TwoNode && CountVoters(was) == 2 && n.Votes > 0 {
+		options = append(options, corosyncconf.Option{Key: twoNodeKey, Value: "1"})
 	}
 	return setOptions(parked.AddSection("node"), options)
 }
@@ -107,7 +116,7 @@ func DropParked(conf *corosyncconf.File, name string) (wasThere bool) {
 
 // AddToNodelist lists a node. If it was parked, its record goes, and the keys in it that clusterctl does not set come back.
 func AddToNodelist(conf *corosyncconf.File, n corosyncconf.Node) error {
-	own := []string{"name", "nodeid", "quorum_votes", cibTypeKey}
+	own := []string{"name", "nodeid", "quorum_votes", cibTypeKey, twoNodeKey}
 	for link := range MaxLink + 1 {
 		own = append(own, ringKey(link))
 	}
