@@ -61,7 +61,9 @@ func TestNodeQuorumDeviceSurvivesLosses(t *testing.T) {
 	s.change(two, "add", "n3", "n4")
 	s.voting("n1", "n2", "n3", "n4")
 	s.lose("n4", "n1", "n2", "n3")
-	s.change(two, "delnode", "n3")
+	s.keepQuorum(func() { // with its old nodelist, n4 would keep the arbiter from deciding, so it is not locked out, and the key stays
+		s.must(cli.ExitBad, "-H", "n1", "delnode", "n3", "--accept", "owed:n4")
+	}, two...)
 	if left := s.on("n3", "ls /etc/corosync/qdevice/net; systemctl is-active corosync-qdevice corosync; true"); left != "nssdb.bak\ninactive\ninactive\n" {
 		t.Errorf("n3 has left with %s", left)
 	}
@@ -248,7 +250,7 @@ func TestNodeQuorumDevice(t *testing.T) {
 	power(false, "n2")(s)
 	s.seesMembers("n1", 1)
 	s.must(cli.ExitFailed, "qdevice", "remove")
-	s.must(cli.ExitOK, "qdevice", "remove", "--accept", "second-quorum:n2")
+	s.must(cli.ExitOK, "qdevice", "remove", "--accept", "owed:n2,second-quorum:n2")
 	s.withoutDevice("n1")
 	watchers[0].unbroken(t)
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"os"
+	"os/signal"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	"clusterctl/internal/crm"
 	"clusterctl/internal/dev/sim"
 	"clusterctl/internal/op"
+	"clusterctl/quorum"
 )
 
 // problemsOf runs a command with JSON output, and returns the problems that it lists under a key.
@@ -112,7 +115,7 @@ func TestOtherNodesStartBesideOneThatIsLockedOut(t *testing.T) {
 }
 
 func TestOneOfTwoNodesReturnsAlthoughTheOtherWaitsForIt(t *testing.T) {
-	s := newScriptedCluster(t, 2, " two_node: 1\n")
+	s := newScriptedCluster(t, 2, " auto_tie_breaker: 1\n wait_for_all: 1\n")
 	s.powerOff("n2")
 	s.expect(0, "conf set totem.token 5000")
 	s.powerOff("n1")
@@ -168,7 +171,7 @@ func TestANodeThatMissesARollbackIsLockedOut(t *testing.T) {
 func TestANodeThatLosesPowerDuringAChangeIsLockedOut(t *testing.T) {
 	for _, back := range []string{"start n3", "conf sync", "doctor --fix --yes"} {
 		t.Run(back, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { // the rollback waits for n3
+			withFakeClock(t, func(t *testing.T) { // the rollback waits for n3
 				s := newScriptedCluster(t, 4, "")
 				s.Machine("n4").Fail = func(_ cluster.Note, o cluster.Op) error {
 					if op.Means(op.StopsCorosync, o) {
@@ -213,7 +216,8 @@ func TestANodeThatCouldActAloneIsNotLockedOut(t *testing.T) {
 		locksOut bool
 	}{
 		"one of three":             {size: 3, offline: []string{"n3"}, locksOut: true},
-		"two_node":                 {size: 2, quorum: " two_node: 1\n", offline: []string{"n2"}, locksOut: true},
+		"two_node":                 {size: 2, quorum: " two_node: 1\n", offline: []string{"n2"}},
+		"auto_tie_breaker":         {size: 2, quorum: " auto_tie_breaker: 1\n", offline: []string{"n2"}, locksOut: true},
 		"wait_for_all: 0":          {size: 2, quorum: " two_node: 1\n wait_for_all: 0\n", offline: []string{"n2"}},
 		"ffsplit, one of two":      {size: 2, prepare: withDevice("ffsplit", "n1", "n2"), offline: []string{"n2"}},
 		"lms, one of two":          {size: 2, prepare: withDevice("lms", "n1", "n2"), offline: []string{"n2"}},
@@ -252,6 +256,118 @@ func TestANodeThatCouldActAloneIsNotLockedOut(t *testing.T) {
 			}
 		})
 	}
+}
+
+// needsConsentFor checks that a command has the harm owed for a node, and keeps the key once that is accepted.
+func (s *scriptedCluster) needsConsentFor(name, line string) {
+	s.t.Helper()
+	if words := problem.Problems(s.problemsOf(line+" --dry-run", "warnings")).AcceptWords(); !slices.Contains(words, "owed:"+name) {
+		s.t.Errorf("%s needs consent to %v", line, words)
+	}
+	s.run(line + " --accept owed,second-quorum")
+	if !s.hasKeyOf(name, "n1") {
+		s.t.Errorf("%s has locked out %s", line, name)
+	}
+}
+
+func TestANodeThatIsCutOffWithQuorumKeepsTheKey(t *testing.T) {
+	s := newScriptedCluster(t, 2, " two_node: 1\n")
+	s.isolate("n2")
+	s.failOnce("n1", op.KindReloadConf)
+	s.expect(1, "conf set totem.token 4000 --accept owed,second-quorum")
+	if !s.hasKeyOf("n2", "n1") {
+		t.Error("the rollback has locked out n2")
+	}
+
+	s = newScriptedCluster(t, 2, " two_node: 1\n")
+	s.isolate("n2")
+	s.needsConsentFor("n2", "conf set totem.token 5000")
+}
+
+func TestAStoppedOrDeadNodeOfAPairNeedsNoConsent(t *testing.T) {
+	s := newScriptedCluster(t, 2, " two_node: 1\n")
+	s.expect(0, "stop n2")
+	s.expect(0, "conf set totem.token 5000")
+	s.powerOff("n2")
+	s.expect(0, "delnode n2 --offline --yes")
+	if s.hasKeyOf("n2", "n1") {
+		t.Error("the removed node has the key")
+	}
+}
+
+func TestANodeWithAnotherNodelistIsNotLockedOutBesideFFSplit(t *testing.T) {
+	s := newScriptedCluster(t, 5, "")
+	if err := s.Device("ffsplit", "n1", "n2", "n3", "n4", "n5"); err != nil {
+		t.Fatal(err)
+	}
+	s.powerOff("n5")
+	s.needsConsentFor("n5", "delnode n4")
+}
+
+// rememberingNode reports, as corosync does, that n4 ran config_version 1 when it left.
+type rememberingNode struct{ node.Node }
+
+func (n rememberingNode) Facts(ctx context.Context, names []string) (*node.Facts, error) {
+	f, err := n.Node.Facts(ctx, names)
+	if err == nil && f.Runtime != nil {
+		f.Runtime.Cmap["runtime.members.4.config_version"] = quorum.Value{Type: "u64", Text: "1"}
+	}
+	return f, err
+}
+
+func TestANodeThatHasMissedAnEarlierChangeIsNotJudgedByThePresentFile(t *testing.T) {
+	withoutN4 := func() *scriptedCluster {
+		s := newScriptedCluster(t, 4, "")
+		s.powerOff("n4")
+		s.wrap = func(_ string, n node.Node) node.Node { return rememberingNode{n} }
+		return s
+	}
+
+	s := withoutN4()
+	s.expect(0, "delnode n3 --keep-key --accept owed:n4")
+	s.needsConsentFor("n4", "conf set totem.token 5000")
+
+	s = withoutN4()
+	s.expect(0, "delnode n3") // it locks n4 out
+	s.expect(0, "conf set totem.token 5000")
+
+	s = newScriptedCluster(t, 2, "")
+	s.addDevice()
+	s.powerOff("n2")
+	s.expect(0, "qdevice remove --accept owed:n2,second-quorum:n2")
+	s.needsConsentFor("n2", "conf set totem.token 5000")
+}
+
+func TestANodeThatMissesARollbackIsJudgedByTheFilesOfTheFailedPlan(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) { // the rollback waits for n3
+		s := newScriptedCluster(t, 5, "")
+		if err := s.Device("ffsplit", "n1", "n2", "n3", "n4", "n5"); err != nil {
+			t.Fatal(err)
+		}
+		n3, hasFailed := s.Machine("n3"), false
+		for _, m := range s.Machines() {
+			m.Fail = func(_ cluster.Note, o cluster.Op) error {
+				if hasFailed || o.Kind != op.KindReloadConf || strings.Contains(n3.File(cluster.ConfPath), "name: n5") {
+					return nil
+				}
+				hasFailed = true
+				n3.Crash()
+				return errors.New("it broke")
+			}
+		}
+		_, output := s.run("delnode n5 --timeout 10m")
+		if !hasFailed || !s.hasKeyOf("n3", "n1") || !strings.Contains(output, "missed the rollback") {
+			t.Error("the key has changed, or the report does not name n3")
+		}
+	})
+}
+
+// withFakeClock is synctest.Test for commands. The runtime's goroutine for signals has to start outside the bubble.
+func withFakeClock(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	_, stop := signal.NotifyContext(t.Context(), os.Interrupt)
+	stop()
+	synctest.Test(t, test)
 }
 
 // withPolicy makes the members report a Pacemaker with this no-quorum-policy.

@@ -1,7 +1,9 @@
 package planner
 
 import (
+	"cmp"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -12,6 +14,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
 	"clusterctl/internal/text"
 )
 
@@ -39,7 +42,7 @@ func (r *rollout) lockOutAbsent() error {
 		return r.planRekey(r.newKey)
 	}
 
-	if obstacle := r.findLockOutObstacle(); obstacle != "" {
+	if obstacle := r.findLockOutObstacle(runningVersion(r.plan), r.view.Conf); obstacle != "" {
 		r.noteUnprotected(absent, obstacle)
 		return nil
 	}
@@ -78,7 +81,8 @@ func (r *rollout) unreadNodes() []*view.Node {
 }
 
 // findLockOutObstacle says why the absent nodes cannot be locked out, or must not be. It returns "" if they can.
-func (r *rollout) findLockOutObstacle() string {
+// A node that was a member at the config_version since has one of the files in held.
+func (r *rollout) findLockOutObstacle(since uint64, held ...*corosyncconf.File) string {
 	if r.plan.KeepsKey {
 		return "--keep-key was given"
 	}
@@ -107,7 +111,46 @@ func (r *rollout) findLockOutObstacle() string {
 	case len(r.chooseOrder(r.conf).losses) > 0:
 		return "the reload for a new authkey would cause a loss of quorum"
 	}
-	return findOwnCluster(r.view, view.NamesOf(r.unreadNodes()))
+
+	for _, conf := range held {
+		if obstacle := cmp.Or(r.findOwnQuorum(conf), r.findFrozenArbiter(conf)); obstacle != "" {
+			return obstacle
+		}
+	}
+	return cmp.Or(r.findUnknownFile(since), findActingPacemaker(r.view, view.NamesOf(r.unreadNodes())))
+}
+
+// runningVersion returns the highest config_version that corosync ran when a plan was made.
+func runningVersion(p *node.Plan) uint64 {
+	version := uint64(0)
+	for _, was := range p.Seen {
+		version = max(version, was.Version)
+	}
+	return version
+}
+
+// findUnknownFile names an absent node that left before a config_version and has kept a valid key, or returns "". Nothing is
+// known of what its file would let it do.
+func (r *rollout) findUnknownFile(since uint64) string {
+	for _, n := range r.absentNodes() {
+		if last := r.view.LastVersion(n.Conf.ID); last > 0 && last < since && !r.view.LocksOut(last) {
+			return n.Name + " has missed an earlier change, and might get quorum with its older corosync.conf"
+		}
+	}
+	return ""
+}
+
+// findFrozenArbiter says how absent nodes with the file conf would stop the arbiter from voting, or returns "". They need no
+// authkey to reach it, and with ffsplit it decides nothing while its clients list different node ids.
+func (r *rollout) findFrozenArbiter(conf *corosyncconf.File) string {
+	old, planned := conf.Config(), r.conf.Config()
+	usesFFSplit := func(c corosyncconf.Config) bool {
+		return c.Quorum.Device != nil && c.Quorum.Device.Algorithm == "ffsplit"
+	}
+	if !usesFFSplit(old) || !usesFFSplit(planned) || slices.Equal(lists.SortedSet(idsOf(old.Nodes)), lists.SortedSet(idsOf(planned.Nodes))) {
+		return ""
+	}
+	return "the old nodelist on " + problem.NamesOrCount(view.NamesOf(r.absentNodes())) + " would keep the quorum device from deciding"
 }
 
 // mayLeakKey reports whether csync2 is in use, and nodes have left with the key. The absent nodes may still list those as hosts.
@@ -124,21 +167,29 @@ func (r *rollout) mayLeakKey() bool {
 	return haveNodesLeft && slices.ContainsFunc(r.view.ReachedFacts(), usesCsync2)
 }
 
-// findOwnCluster says how nodes that boot with the present files could act as a cluster of their own, or returns "". With the
-// cluster's key, they would at least exit when they meet the others. With another key, the split brain would last.
-func findOwnCluster(v *view.View, names []string) string {
-	model := v.QuorumModel()
+// findOwnQuorum says how the unread nodes could have quorum with the file conf, or returns "". With the cluster's key, they
+// would at least exit when they meet the others. With another key, the split brain would last.
+func (r *rollout) findOwnQuorum(conf *corosyncconf.File) string {
+	model, names := r.view.QuorumModel(), view.NamesOf(r.unreadNodes())
+	mayRun := view.NamesOf(r.absentNodes()) // the admin has declared the others dead, so they can only boot
 	who, own := problem.NamesOrCount(names), text.SingularOrPlural(len(names), "its own", "their own")
 	switch unknown := model.Unmodelled(); {
-	case model.MayGainQuorumAlone(names, false):
+	case model.MayGainQuorumAlone(conf, names, false):
 		return fmt.Sprintf("%s would have quorum on %s", who, own)
-	case model.MayGainQuorumAlone(names, true):
+	case model.MayKeepQuorumAlone(conf, mayRun, false):
+		return fmt.Sprintf("%s may still be running with quorum in a separate partition", problem.NamesOrCount(mayRun))
+	case model.MayGainQuorumAlone(conf, names, true), model.MayKeepQuorumAlone(conf, mayRun, true):
 		return fmt.Sprintf("%s could get quorum from the quorum device", who)
 	case len(unknown) > 0:
 		return fmt.Sprintf("%s might get quorum on %s with %s", who, own, problem.AndList(unknown))
 	}
+	return ""
+}
 
-	// A Pacemaker that ignores quorum starts every resource, and fences the members, which it has never seen.
+// findActingPacemaker says how Pacemaker on nodes could act without quorum, or returns "". It would start every resource, and
+// fence the members, which it has never seen.
+func findActingPacemaker(v *view.View, names []string) string {
+	who := problem.NamesOrCount(names)
 	mayStartPacemaker := func(f *node.Facts) bool { return pacemaker.Runs(f) || f.CIB && f.Units[pacemaker.Unit].Enabled }
 	switch contact := pacemaker.Contact(v); {
 	case contact != nil && contact.Facts.Pacemaker.ActsWithoutQuorum:
@@ -239,6 +290,10 @@ func LockOutAfter(failed *node.Plan, v *view.View) (*node.Plan, error) {
 	v = v.WithNodeIDs()
 	var ps problem.Problems
 	CheckReadyForChange(v, &ps, false)
+	held, err := filesInstalledBy(failed)
+	if err != nil {
+		ps.Add(problem.CodeOwed, "", "", "%v", err)
+	}
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
@@ -246,9 +301,32 @@ func LockOutAfter(failed *node.Plan, v *view.View) (*node.Plan, error) {
 	return planTwice(func(rollouts int) (*rollout, error) {
 		r := newRollout(v, v.NewPlan(), rollouts)
 		r.plan.Command, r.plan.KeepsKey = failed.Command+" (lock-out after its rollback)", failed.KeepsKey
-		if obstacle := r.findLockOutObstacle(); obstacle != "" {
+		if obstacle := r.findLockOutObstacle(runningVersion(failed), append(held, v.Conf)...); obstacle != "" {
 			return nil, problem.Problems{problem.New(problem.Error, problem.CodeOwed, "", "", "%s", obstacle)}
 		}
 		return r, r.planLockOut()
 	})
+}
+
+// filesInstalledBy returns every corosync.conf that a plan or its rollback installs. A node that has dropped out may have any of them.
+func filesInstalledBy(p *node.Plan) ([]*corosyncconf.File, error) {
+	var hashes []string
+	for _, act := range slices.Concat(view.StepActs(p), view.UndoActs(p)) {
+		for _, o := range act.Ops {
+			if op.Means(op.InstallsConf, o) {
+				hashes = append(hashes, o.Blob)
+			}
+		}
+	}
+
+	var files []*corosyncconf.File
+	for _, hash := range lists.SortedSet(hashes) {
+		text, isKnown := p.Blobs[hash]
+		f, err := corosyncconf.Parse(node.ConfPath, text)
+		if !isKnown || err != nil {
+			return nil, errors.New("a corosync.conf of the failed operation cannot be read")
+		}
+		files = append(files, f)
+	}
+	return files, nil
 }

@@ -46,6 +46,8 @@ func TestSweepOfSplitReloads(t *testing.T) {
 						t.Errorf("%s: %s", command.line, found)
 					case found == "" && isForeseen:
 						t.Errorf("%s: a needless warning: %v", command.line, p.Notes)
+					case slices.Contains(p.Notes.AcceptWords(), string(problem.CodeSecondQuorum)):
+						t.Errorf("%s: the consent would cover every node: %v", command.line, p.Notes)
 					}
 				}
 				if planned == 0 {
