@@ -25,6 +25,7 @@ func TestNodeBackupAndRestore(t *testing.T) {
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--token", "1000", "--link", s.Net(0).String())
 	s.must(cli.ExitOK, "qdevice", "add", "q1")
 	before, oldConf, oldKey := s.state(), s.on("n1", "cat /etc/corosync/corosync.conf"), s.on("n1", "cat /etc/corosync/authkey")
+	s.backUp()
 	s.on("n2", "mkdir -p /etc/booth && touch '/etc/booth/a b' '/etc/booth/c d'")
 	file := s.backUp("/etc/booth/a b was not backed up", "/etc/booth/c d was not backed up")
 	if now := s.state(); now["n1"] != before["n1"] || now["n2"] != before["n2"] {

@@ -172,18 +172,32 @@ func reloadedBy(nodes []*view.Node, acts []node.Act) []*view.Node {
 
 // warnOfUnreadVotes warns if ending an open operation may take quorum from nodes whose votes the checker does not know.
 func warnOfUnreadVotes(ps *problem.Problems, v *view.View, p *node.Plan, acts []node.Act, what string) {
+	warn := func(losers []*view.Node, format string, args ...any) {
+		warning := problem.New(problem.Warning, problem.CodeQuorum, "", "", format, args...)
+		if serving := lists.Filter(losers, func(n *view.Node) bool { return mayBeServing(v, p, n) }); len(serving) > 0 {
+			warning = warning.AsHarm(view.NamesOf(serving)...)
+		}
+		*ps = append(*ps, warning)
+	}
+
 	stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), p, acts)
 	if unreadable := stoppedBy(v.NodesIn(view.Unreadable), p, acts); len(unreadable) > 0 {
-		ps.AddHarm(problem.CodeQuorum, view.NamesOf(unreadable), "", howto.None, "%s stop corosync on %s, where it may have quorum",
-			what, problem.NamesOrCount(view.NamesOf(unreadable)))
+		warn(unreadable, "%s stop corosync on %s, where it may have quorum", what, problem.NamesOrCount(view.NamesOf(unreadable)))
 	} else if unread := unreadBeside(v, stopping); len(unread) > 0 {
-		ps.AddHarm(problem.CodeQuorum, view.NamesOf(unread), "", howto.None, "%s stop corosync on %s, and %s may depend on that for quorum",
+		warn(unread, "%s stop corosync on %s, and %s may depend on that for quorum",
 			what, problem.NamesOrCount(view.NamesOf(stopping)), problem.NamesOrCount(view.NamesOf(unread)))
 	} else if reloaded := reloadedBy(v.NodesIn(view.Unreadable), acts); len(reloaded) > 0 {
-		ps.AddHarm(problem.CodeQuorum, view.NamesOf(reloaded), "", howto.None,
-			"%s reload corosync on %s, where the votes cannot be read, so quorum may be lost",
+		warn(reloaded, "%s reload corosync on %s, where the votes cannot be read, so quorum may be lost",
 			what, problem.NamesOrCount(view.NamesOf(reloaded)))
 	}
+}
+
+// mayBeServing is false for a node that the operation is adding, and if the corosync that does not answer is still starting.
+func mayBeServing(v *view.View, p *node.Plan, n *view.Node) bool {
+	was := p.Seen[n.Name].Baseline
+	isNew := was != nil && !was.IsInCluster
+	isStarting := v.StateOf(n) == view.Unreadable && !v.HasUnreadableNode()
+	return !isNew && !isStarting
 }
 
 // unreadBeside returns the nodes that do not answer, and that share a partition without quorum with some of these. They have

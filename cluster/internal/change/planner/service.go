@@ -376,9 +376,12 @@ func warnOfUnreadQuorum(ps *problem.Problems, v *view.View, stopping []string) {
 		return isAffected && !isCountedAsGone && !slices.Contains(p.Seen, n)
 	}
 	if unsure := lists.Filter(v.NodesIn(view.Member, view.Apart, view.Unreadable), mayLoseQuorum); len(unsure) > 0 {
-		ps.AddHarm(problem.CodeQuorum, view.NamesOf(unsure), "", howto.None,
-			"cannot tell whether this stop takes quorum away from %s, whose state cannot be read",
-			problem.NamesOrCount(view.NamesOf(unsure)))
+		warning := problem.New(problem.Warning, problem.CodeQuorum, "", "",
+			"cannot tell whether this stop takes quorum away from %s, whose state cannot be read", problem.NamesOrCount(view.NamesOf(unsure)))
+		if staying := lists.Without(view.NamesOf(unsure), stopping); len(staying) > 0 {
+			warning = warning.AsHarm(staying...)
+		}
+		*ps = append(*ps, warning)
 	}
 }
 
