@@ -50,15 +50,15 @@ func (s *scriptedCluster) powerOn(name string) {
 	s.Settle()
 }
 
-func (s *scriptedCluster) hasKeyOf(name, other string) bool {
-	return s.Machine(name).File(cluster.KeyPath) == s.Machine(other).File(cluster.KeyPath)
+func (s *scriptedCluster) hasKeyOfN1(name string) bool {
+	return s.Machine(name).File(cluster.KeyPath) == s.Machine("n1").File(cluster.KeyPath)
 }
 
 // checkLockedOut boots a node, and checks that it runs alone, and that status and doctor say why.
 func (s *scriptedCluster) checkLockedOut(name string) {
 	s.t.Helper()
 	s.powerOn(name)
-	if rt := s.Machine(name).Runtime(); s.hasKeyOf(name, "n1") || rt == nil || rt.Quorum.Nodes != 1 || rt.Quorum.Quorate {
+	if rt := s.Machine(name).Runtime(); s.hasKeyOfN1(name) || rt == nil || rt.Quorum.Nodes != 1 || rt.Quorum.Quorate {
 		s.t.Fatalf("%s is not locked out: %+v", name, rt)
 	}
 
@@ -195,7 +195,7 @@ func TestARollbackNamesTheNodeThatItCannotLockOut(t *testing.T) {
 	s.powerOff("n2")
 	s.failOnce("n1", op.KindReloadConf)
 	output := s.expect(1, "conf set totem.token 5000 --accept owed:n2,second-quorum")
-	if !s.hasKeyOf("n2", "n1") || !strings.Contains(output, "missed the rollback") {
+	if !s.hasKeyOfN1("n2") || !strings.Contains(output, "missed the rollback") {
 		t.Error("the key has changed, or the report does not name n2")
 	}
 }
@@ -251,7 +251,7 @@ func TestANodeThatCouldActAloneIsNotLockedOut(t *testing.T) {
 				s.expect(1, "conf set totem.token 5000 --yes --accept second-quorum")
 			}
 			s.expect(0, "conf set totem.token 5000 --accept owed,second-quorum")
-			if s.hasKeyOf(test.offline[0], "n1") == test.locksOut {
+			if s.hasKeyOfN1(test.offline[0]) == test.locksOut {
 				t.Errorf("the key has changed: %v", !test.locksOut)
 			}
 		})
@@ -265,7 +265,7 @@ func (s *scriptedCluster) needsConsentFor(name, line string) {
 		s.t.Errorf("%s needs consent to %v", line, words)
 	}
 	s.run(line + " --accept owed,second-quorum")
-	if !s.hasKeyOf(name, "n1") {
+	if !s.hasKeyOfN1(name) {
 		s.t.Errorf("%s has locked out %s", line, name)
 	}
 }
@@ -275,7 +275,7 @@ func TestANodeThatIsCutOffWithQuorumKeepsTheKey(t *testing.T) {
 	s.isolate("n2")
 	s.failOnce("n1", op.KindReloadConf)
 	s.expect(1, "conf set totem.token 4000 --accept owed,second-quorum")
-	if !s.hasKeyOf("n2", "n1") {
+	if !s.hasKeyOfN1("n2") {
 		t.Error("the rollback has locked out n2")
 	}
 
@@ -290,7 +290,7 @@ func TestAStoppedOrDeadNodeOfAPairNeedsNoConsent(t *testing.T) {
 	s.expect(0, "conf set totem.token 5000")
 	s.powerOff("n2")
 	s.expect(0, "delnode n2 --offline --yes")
-	if s.hasKeyOf("n2", "n1") {
+	if s.hasKeyOfN1("n2") {
 		t.Error("the removed node has the key")
 	}
 }
@@ -356,7 +356,7 @@ func TestANodeThatMissesARollbackIsJudgedByTheFilesOfTheFailedPlan(t *testing.T)
 			}
 		}
 		_, output := s.run("delnode n5 --timeout 10m")
-		if !hasFailed || !s.hasKeyOf("n3", "n1") || !strings.Contains(output, "missed the rollback") {
+		if !hasFailed || !s.hasKeyOfN1("n3") || !strings.Contains(output, "missed the rollback") {
 			t.Error("the key has changed, or the report does not name n3")
 		}
 	})

@@ -44,10 +44,10 @@ func (r *writtenReplica) put(writer node.ID, file, content string) {
 	r.files[file], r.writes[file] = content, r.last
 }
 
-func (r *writtenReplica) remove(file string) {
+func (r *writtenReplica) removeOldGuest() {
 	r.last.version++
-	delete(r.files, file)
-	delete(r.writes, file)
+	delete(r.files, oldGuest)
+	delete(r.writes, oldGuest)
 }
 
 func (r *writtenReplica) beat(times int, writers ...node.ID) {
@@ -84,12 +84,12 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 	}{
 		{"nothing has happened", func(_, _ *writtenReplica) {}, fine, fine},
 		{"the cluster has created and deleted guests", func(_, others *writtenReplica) {
-			others.remove(oldGuest)
+			others.removeOldGuest()
 			others.put(2, newGuest, "new")
 		}, fine, fine},
 		{"the node's last status has not reached the cluster", func(n1, others *writtenReplica) {
 			n1.beat(1, 1)
-			others.remove(oldGuest)
+			others.removeOldGuest()
 			others.beat(9, 2, 3)
 		}, fine, fine},
 		{"the node is ahead only by its status", func(n1, _ *writtenReplica) { n1.beat(3, 1) }, fine, fine},
@@ -104,17 +104,17 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 		}, refused, fine},
 		{"the node has more writes, and the others have moved a guest", func(n1, others *writtenReplica) {
 			n1.beat(600, 1)
-			others.remove(oldGuest)
+			others.removeOldGuest()
 			others.put(2, "nodes/n2/lxc/100.conf", "old")
 			others.beat(9, 2, 3)
 		}, refused, refused},
 		{"the node has more writes, and the others have destroyed a guest", func(n1, others *writtenReplica) {
 			n1.beat(600, 1)
-			others.remove(oldGuest)
+			others.removeOldGuest()
 			others.beat(9, 2, 3)
 		}, "diverged:n1", "diverged:n1"},
 		{"the node was absent, and the others have moved a guest", func(_, others *writtenReplica) {
-			others.remove(oldGuest)
+			others.removeOldGuest()
 			others.put(2, "nodes/n2/lxc/100.conf", "old")
 			others.beat(9, 2, 3)
 		}, fine, fine},

@@ -67,7 +67,7 @@ is-active) [[ " $STOPPING " == *" $2 "* && ! -e ended ]] && echo deactivating ;;
 kill) touch ended killed ;;
 esac`,
 	"crmadmin":            `echo >>asked; [ "$(wc -l <asked)" -lt 40 ] || touch ended; echo "$DC_STATE"`,
-	"cibadmin":            `[ -n "$HAS_RESOURCE" ]`,
+	"cibadmin":            `exit "${CIB_STATUS:-105}"`,
 	"corosync-cmapctl":    `echo "$2 (u32) = 3000"`,
 	"corosync-quorumtool": `echo "Quorate:   ${QUORATE:-No}"`,
 }
@@ -81,7 +81,8 @@ func TestAStopIsAwaitedOnlyWhileItMakesProgress(t *testing.T) {
 		{"the shutdown is blocked", "DC_STATE=S_IDLE stop_unit pacemaker", fails},
 		{"the node is idle", "stop_unit pacemaker idle", isKilled},
 		{"the node has got quorum since", "QUORATE=Yes stop_unit pacemaker idle", fails},
-		{"the node has got a resource since", "HAS_RESOURCE=yes stop_unit pacemaker idle", fails},
+		{"the node has got a resource since", "CIB_STATUS=0 stop_unit pacemaker idle", fails},
+		{"the CIB does not answer", "CIB_STATUS=124 stop_unit pacemaker idle", fails},
 		{"the node has a watchdog", "WATCHDOG=true stop_unit pacemaker idle", fails},
 		{"a rollback finds the stop stalled", "start_when_stopped pacemaker", fails},
 		{"corosync would wait for Pacemaker", "STOPPING='pacemaker corosync' stop_unit corosync", fails},
