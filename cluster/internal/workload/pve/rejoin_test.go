@@ -44,6 +44,8 @@ func (r *writtenReplica) put(writer node.ID, file, content string) {
 	r.files[file], r.writes[file] = content, r.last
 }
 
+const oldGuest = "nodes/n1/lxc/100.conf"
+
 func (r *writtenReplica) removeOldGuest() {
 	r.last.version++
 	delete(r.files, oldGuest)
@@ -75,7 +77,7 @@ func (r *writtenReplica) RunScript(_ context.Context, c ssh.Command) ([]byte, er
 var errNoSQLite = errors.New("sqlite3: not found")
 
 func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
-	const oldGuest, ownGuest, newGuest = "nodes/n1/lxc/100.conf", "nodes/n1/lxc/101.conf", "nodes/n2/lxc/202.conf"
+	const ownGuest, newGuest = "nodes/n1/lxc/101.conf", "nodes/n2/lxc/202.conf"
 	const fine, refused = "", "refused"
 	for _, tt := range []struct {
 		name          string
