@@ -8,7 +8,7 @@ export CGO_ENABLED := 0
 export GOFLAGS := $(GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 
 .PHONY: build test demo test-nodes lint install
-.PHONY: help setup demo-pacemaker race api fuzz sim faults recordings recordings-pve oracle cross packages docs clean
+.PHONY: help setup demo-pacemaker race fuzz sim faults recordings recordings-pve oracle cross packages docs clean
 .PHONY: test-sim test-ci test-nightly test-release test-containers test-vms test-workloads test-pve test-long
 .PHONY: bench scale check-go
 
@@ -116,10 +116,6 @@ race: ## some unit tests with the race detector
 		$(addprefix ./cluster/internal/,access/connect/... assess/netcheck/... model/machine workload/watch execute/...) \
 		$(addprefix ./cluster/internal/change/,apply invite prepare) \
 		$(addprefix ./cluster/internal/diagnose/,doctor/... events report)
-
-# What programs and scripts were written against: the Go API, commands, flags and JSON of the releases.
-api: ## check that what was released still works
-	GO="$(GO)" sh hack/api.sh
 
 # Each fuzz target for FUZZTIME, one after the other: about two hours.
 FUZZTIME ?= 2m

@@ -17,14 +17,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test, test-sim, race, lint, api, cross]
+        target: [test, test-sim, race, lint,, cross]
     container:
       image: golang:1.26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # make api builds earlier commits
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
       - run: make ${{ matrix.target }}

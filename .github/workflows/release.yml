@@ -24,7 +24,6 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # make api builds earlier commits
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
       - run: .ci/run

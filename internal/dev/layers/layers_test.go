@@ -20,7 +20,7 @@ import (
 // layers lists every package from the top down. A package imports only from its own layer and from those below it.
 // A name that ends with /... includes the folders below it, and the longest name that matches counts.
 var layers = [][]string{
-	{"test", "hack/...", "cmd/clusterlab", "internal/dev/...", "cluster/internal/dev/...", "cluster/internal/clustertest/...", "ssh/sshtest"},
+	{"test", "cmd/clusterlab", "internal/dev/...", "cluster/internal/dev/...", "cluster/internal/clustertest/...", "ssh/sshtest"},
 	{"cmd/clusterctl"},
 	{"internal/cli"},
 	{"cluster"},

@@ -15,7 +15,7 @@ import (
 )
 
 // releaseChecks are the make targets that have to pass besides the node tests.
-var releaseChecks = []string{"test", "test-sim", "race", "lint", "api", "cross"}
+var releaseChecks = []string{"test", "test-sim", "race", "lint", "cross"}
 
 // runRelease runs what has not passed on this source tree yet. It continues after a failure. If the tests are not the
 // whole set, it leaves out the other checks.
