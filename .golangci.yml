@@ -26,11 +26,11 @@ linters:
       alias:
         - pkg: golang.org/x/crypto/ssh
           alias: gossh
-    # Which packages may use a library. The order of our own packages is in internal/dev/layers.
+    # Which packages may use a library. The order of our own packages is in test/layers.
     depguard:
       rules:
         pure:
-          files: ["**/corosyncconf/*.go", "**/interfaces/*.go", "**/quorum/*.go", "**/internal/{howto,linediff,lists,secret,text}/*.go", "!$test"]
+          files: ["**/corosyncconf/*.go", "**/ifupdown/*.go", "**/quorum/*.go", "**/internal/{howto,linediff,lists,secret,text}/*.go", "!$test"]
           list-mode: strict
           allow: [$gostd, clusterctl/internal/howto, clusterctl/internal/linediff, clusterctl/internal/lists, clusterctl/internal/secret, clusterctl/internal/text]
         cli:
@@ -41,7 +41,7 @@ linters:
             - {pkg: clusterctl/quorum, desc: internal/cli knows no domain type}
             - {pkg: clusterctl/ssh, desc: internal/cli knows no domain type}
         gossh:
-          files: ["!**/ssh/*.go", "!**/ssh/sshtest/*.go", "!**/backupfile/*.go", "!$test"] # age takes its keys
+          files: ["!**/ssh/*.go", "!**/test/sshtest/*.go", "!**/backupfile/*.go", "!$test"] # age takes its keys
           deny:
             - {pkg: golang.org/x/crypto/ssh, desc: only package ssh speaks SSH}
         cobra:
@@ -69,10 +69,10 @@ linters:
   exclusions:
     rules:
       - {linters: [revive], path: "cluster/released\\.go"} # the packages below have the comments
-      - {linters: [staticcheck], path: "_test\\.go|/clustertest/|internal/dev/", text: 'SA1019: cluster\.'} # they test the released names
-      - {linters: [revive], path: "cluster/internal/clustertest/", text: "^exported"} # helpers of tests
+      - {linters: [staticcheck], path: "_test\\.go|/clustertest/|test/", text: 'SA1019: cluster\.'} # they test the released names
+      - {linters: [revive], path: "test/clustertest/", text: "^exported"} # helpers of tests
       - {linters: [errcheck], source: "fmt.Fprint"}  # a reader that went away is found out by the next result
       - {linters: [errcheck], source: "Close\\(\\)"}   # what is written is synced or checked before
-      - {linters: [errcheck, errorlint], path: "_test\\.go|ssh/sshtest/|/clustertest/"} # a message may well tell of no error
+      - {linters: [errcheck, errorlint], path: "_test\\.go|test/sshtest/|/clustertest/"} # a message may well tell of no error
 formatters:
   enable: [gofmt]

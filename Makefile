@@ -14,7 +14,7 @@ export GOFLAGS := $(GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 
 build: check-go ## build bin/clusterctl and bin/clusterlab
 	$(BUILD) -o bin/clusterctl ./cmd/clusterctl
-	$(BUILD) -o bin/clusterlab ./cmd/clusterlab
+	$(BUILD) -o bin/clusterlab ./test/clusterlab
 	@rm -f bin/clusterctl-linux-*.gz
 
 check-go:
@@ -48,7 +48,7 @@ demo-pacemaker: setup build ## stop and start a node with Pacemaker and fencing 
 
 # Node tests belong to suites, which are named by what they need: docs/dev/testing.md.
 # SUITE_FLAGS='-v -run Park' runs some tests of a suite, and SUITE_FLAGS=-list lists them.
-SUITE = $(GO) run ./internal/dev/suite/run $(SUITE_FLAGS)
+SUITE = $(GO) run ./test/suite/run $(SUITE_FLAGS)
 
 # Compiling takes half of the time, and is a third faster without inlining (-l). Inlining pays only where the tests spend
 # their time. A second thread (-c) pays only for the runtime, since all other packages wait for it.
@@ -60,7 +60,7 @@ TEST_GCFLAGS ?= '-gcflags=all=-dwarf=false -c=1' $(NOT_INLINED:%='-gcflags=%=-dw
 test: GOFLAGS += $(TEST_GCFLAGS)
 # The compiler and most tests make much garbage and keep little, hence GOGC. lint runs go vet.
 # Packages that mostly wait or take long begin first, and more packages run at once than there are processors.
-SLOW_TESTS = ./ssh ./internal/probe ./internal/pvekeys ./internal/script ./cluster/node ./internal/dev/sim ./cmd/clusterctl ./internal/op
+SLOW_TESTS = ./ssh ./cluster/node/probe ./cluster/access/pvekeys ./cluster/node/script ./cluster/node ./test/sim ./cmd/clusterctl ./cluster/node/op
 test: check-go ## run the tests that need no lab and no root
 	sh hack/setup.sh unit
 	GOGC=400 $(GO) test -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(SLOW_TESTS) ./...
@@ -104,18 +104,18 @@ test-release: setup ## all checks and node tests; it takes hours, and continues 
 	$(SUITE) release
 
 test-sim: ## the fixed sample of the simulator's schedules that CI runs
-	$(GO) test -vet=off ./internal/dev/sim -timeout 30m -run 'TestRandomSchedules|TestRandomWalks|TestAdviceOf|AfterASplit|TestSweep|BrokenStates|TestEverySingleFault|TestReleasedJournals' \
+	$(GO) test -vet=off ./test/sim -timeout 30m -run 'TestRandomSchedules|TestRandomWalks|TestAdviceOf|AfterASplit|TestSweep|BrokenStates|TestEverySingleFault|TestReleasedJournals' \
 		-args -seeds 1000 -walks 500 -every-split 3 -every 397 -journals 1 -every-case 601 -every-broken 7 $(SIM_FLAGS)
-	$(GO) test -vet=off ./cluster/internal/assess/verdict -run TestEveryCommandObeysOKToStop -args -clusters 300
-	$(GO) test -vet=off ./cluster/internal/quorumcheck/simtest -args -every-case 7
+	$(GO) test -vet=off ./cluster/assess/verdict -run TestEveryCommandObeysOKToStop -args -clusters 300
+	$(GO) test -vet=off ./cluster/votes/quorumcheck/simtest -args -every-case 7
 
 # Data races in what works on many nodes at once; a few minutes. The tests of ssh mostly wait, so they begin first.
 race: ## some unit tests with the race detector
 	sh hack/setup.sh race
-	CGO_ENABLED=1 $(GO) test -vet=off -race ./ssh ./cluster ./cluster/node ./cluster/operation ./cluster/operation/simtest \
-		$(addprefix ./cluster/internal/,access/connect/... assess/netcheck/... model/machine workload/watch execute/...) \
-		$(addprefix ./cluster/internal/change/,apply invite prepare) \
-		$(addprefix ./cluster/internal/diagnose/,doctor/... events report)
+	CGO_ENABLED=1 $(GO) test -vet=off -race ./ssh ./cluster ./cluster/node ./cluster/operation/... \
+		$(addprefix ./cluster/,access/connect/... assess/netcheck/... model/machine) \
+		$(addprefix ./cluster/change/,apply invite prepare) \
+		$(addprefix ./cluster/diagnose/,doctor/... events report)
 
 # Each fuzz target for FUZZTIME, one after the other: about two hours.
 FUZZTIME ?= 2m
@@ -129,13 +129,13 @@ WALKS ?= 20000
 PAIRS ?= 2000
 CLUSTERS ?= 5000
 sim: ## many schedules of faults in the simulator
-	$(GO) test ./internal/dev/sim -run 'TestRandomSchedules|TestEverySingleFault' -v -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
-	$(GO) test ./internal/dev/sim -run 'TestRandomWalks|TestAdviceOf|AfterASplit' -v -count=1 -timeout 0 -args -walks $(WALKS) -every-split 1
-	$(GO) test ./internal/dev/sim -run 'Sweep|BrokenStates' -v -count=1 -timeout 0 -args -every-case 1 -every-broken 1
-	$(GO) test ./cluster/internal/quorumcheck/simtest -v -count=1 -timeout 0 -args -every-case 1
-	$(GO) test ./internal/dev/sim -run 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -count=1 -timeout 0 -args -pairs $(PAIRS)
-	$(GO) test ./cluster/internal/assess/verdict -run TestEveryCommandObeysOKToStop -count=1 -timeout 0 -args -clusters $(CLUSTERS)
-	$(GO) test ./internal/dev/sim -run TestWhatIfEqualsTheOutcome -v -count=1 -timeout 0 -args -forecasts $(CLUSTERS)
+	$(GO) test ./test/sim -run 'TestRandomSchedules|TestEverySingleFault' -v -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
+	$(GO) test ./test/sim -run 'TestRandomWalks|TestAdviceOf|AfterASplit' -v -count=1 -timeout 0 -args -walks $(WALKS) -every-split 1
+	$(GO) test ./test/sim -run 'Sweep|BrokenStates' -v -count=1 -timeout 0 -args -every-case 1 -every-broken 1
+	$(GO) test ./cluster/votes/quorumcheck/simtest -v -count=1 -timeout 0 -args -every-case 1
+	$(GO) test ./test/sim -run 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -count=1 -timeout 0 -args -pairs $(PAIRS)
+	$(GO) test ./cluster/assess/verdict -run TestEveryCommandObeysOKToStop -count=1 -timeout 0 -args -clusters $(CLUSTERS)
+	$(GO) test ./test/sim -run TestWhatIfEqualsTheOutcome -v -count=1 -timeout 0 -args -forecasts $(CLUSTERS)
 
 # How many of some sixty faults, planted on real nodes, doctor names first; test-long plants
 # six of them. Then BREAKAGES random breakages from SEED on, which a script repairs as doctor says.
@@ -166,20 +166,20 @@ bench: build ## run the benchmark BENCH (requires root); without BENCH, list the
 # What clusterctl itself costs with 2 to 384 nodes, which here are SSH servers that
 # answer at once; a quarter of an hour. No root, no lab.
 scale: build ## time and memory with 2 to 384 imitated nodes
-	$(GO) run ./internal/dev/scale -json dist/scale.json
+	$(GO) run ./test/scale -json dist/scale.json
 
 # corosyncconf held to corosync -t of each Debian: N new configurations, or those
 # of a SEED once more.
 N ?= 20000
 oracle: setup ## compare the parser with corosync -t
-	$(GO) run ./internal/dev/oracle --n $(N) $(if $(SEED),--seed $(SEED))
+	$(GO) run ./test/oracle --n $(N) $(if $(SEED),--seed $(SEED))
 
 # MUTATE_FLAGS=-h lists the other options.
 .PHONY: mutate
 mutate: N = 200
 mutate: ## plant N small defects, chosen by SEED, and see which the tests catch
 	sh hack/setup.sh unit
-	$(GO) run ./internal/dev/mutate -n $(N) $(if $(SEED),-seed $(SEED)) $(MUTATE_FLAGS)
+	$(GO) run ./test/mutate -n $(N) $(if $(SEED),-seed $(SEED)) $(MUTATE_FLAGS)
 
 # Every platform that clusterctl runs on.
 PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64 windows-amd64
@@ -206,7 +206,7 @@ packages: build cross ## .deb, .rpm and archives in dist/packages
 
 # The generated pages; a test fails when they are out of date.
 docs: ## regenerate the reference pages
-	$(GO) test ./cmd/clusterctl ./cluster/internal/change/desired ./cluster/internal/diagnose/report -run TestGeneratedDocs -update
+	$(GO) test ./cmd/clusterctl ./cluster/change/desired ./cluster/diagnose/report -run TestGeneratedDocs -update
 
 clean: ## remove bin and dist
 	rm -rf bin dist

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/access/connect"
-	"clusterctl/cluster/internal/access/contacts"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/access/contacts"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/access/connect"
-	"clusterctl/cluster/internal/change/invite"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/change/prepare"
-	"clusterctl/cluster/internal/model/machine"
-	"clusterctl/cluster/internal/workload/pacemaker"
-	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/invite"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/prepare"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pacemaker"
+	"clusterctl/cluster/workload/pve"
 )
 
 // Add adds nodes to the cluster that the seeds belong to. The nodes of the request

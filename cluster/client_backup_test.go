@@ -11,13 +11,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/format/backupfile"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/backupfile"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/dev/sim"
 	"clusterctl/ssh"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/nodetest"
+	"clusterctl/test/sim"
 )
 
 // scriptedNode is a simulated machine with answers for the scripts that read it, by their entry points.

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"context"
 
-	"clusterctl/cluster/internal/access/local"
-	"clusterctl/cluster/internal/assess/splitbrain"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/access/local"
+	"clusterctl/cluster/assess/splitbrain"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve"
 )
 
 // ChangeConf changes the corosync.conf of a running cluster, on every node or on none.

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/risk"
 )
 
 // This file has the rule of consent: a plan that foresees harm runs only if the admin has accepted that harm by name.

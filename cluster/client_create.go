@@ -5,12 +5,12 @@ import (
 	"context"
 	"slices"
 
-	"clusterctl/cluster/internal/access/connect"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/change/prepare"
-	"clusterctl/cluster/internal/model/machine"
-	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/prepare"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/workload/pve"
 )
 
 // Create creates a cluster. The nodes of the request get the names that the machines

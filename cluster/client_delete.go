@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 
-	"clusterctl/cluster/internal/access/local"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/access/local"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/companion"
 	"clusterctl/internal/howto"
 )
 

@@ -5,11 +5,11 @@ import (
 	"context"
 	"os"
 
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/model/machine"
-	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve"
 )
 
 // DestroySpec is what destroy was asked for.

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/access/connect"
-	"clusterctl/cluster/internal/assess/status"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 )
 
 // listImpact ends a change to a broken cluster with what is still down, so that success is not mistaken for health.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/test/clustertest"
 )
 
 func TestAChangeEndsWithWhatIsStillDown(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 
-	"clusterctl/cluster/internal/model/search"
+	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/model/search"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/crm"
 )
 
 // listLeftovers searches the nodes for what a finished plan has retired, and warns of each place that still has it.

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/op"
 	"clusterctl/internal/text"
 )
 

@@ -3,11 +3,11 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve"
 	"clusterctl/internal/howto"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"

@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"clusterctl/cluster/internal/change/network"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 )
 

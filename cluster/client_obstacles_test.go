@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/clustertest/dryrun"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
 )
 
 func TestAMemberInTheRequestHidesNoObstacleOfAnotherMachine(t *testing.T) {

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster/internal/access/connect"
-	"clusterctl/cluster/internal/assess/verdict"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/verdict"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/op"
 	"clusterctl/internal/poll"
 )
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve"
 )
 
 // ParkSpec is what park was asked for.

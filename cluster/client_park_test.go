@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/test/clustertest"
 )
 
 // parkedCluster has some nodes, of which the named ones are parked.

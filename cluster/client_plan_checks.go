@@ -3,14 +3,14 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/assess/splitbrain"
-	"clusterctl/cluster/internal/assess/verdict"
-	"clusterctl/cluster/internal/model/machine"
-	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/internal/workload/pacemaker"
-	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/assess/splitbrain"
+	"clusterctl/cluster/assess/verdict"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/risk"
+	"clusterctl/cluster/node/risk"
+	"clusterctl/cluster/workload/pacemaker"
+	"clusterctl/cluster/workload/pve"
 )
 
 // This file has the checks between planning and approval. They change nothing on the nodes.

@@ -8,13 +8,13 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/change/upgrade"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/upgrade"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 )
 
 // PowerOff moves the work away from nodes, stops them, and switches them off when the call

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
+	"clusterctl/test/clustertest"
 )
 
 // powerOffRig is a simulated cluster that records the timers that its nodes are given. It runs none of them.

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
 	"clusterctl/ssh"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/nodetest"
 )
 
 // hold takes the lock of a machine for another run, which ends after a while.

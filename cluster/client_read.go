@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/access/connect"
-	"clusterctl/cluster/internal/assess/splitbrain"
-	"clusterctl/cluster/internal/assess/status"
-	"clusterctl/cluster/internal/change/advice"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/splitbrain"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/advice"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )

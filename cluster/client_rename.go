@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
+	"clusterctl/test/clustertest"
 )
 
 var otherSoftware = regexp.MustCompile(`(?i)pacemaker|\bpcs\b|\bsbd\b|proxmox|pmxcfs|/etc/pve|\bceph|qdevice`)

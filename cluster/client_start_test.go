@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/clustertest/dryrun"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/op"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
 )
 
 func TestStartOfAllFailsForANodeThatItLeavesOut(t *testing.T) {

@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/dev/sim"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/sim"
 )
 
 func clientOf(w *clustertest.World) *cluster.Client {

@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/dev/sim"
-	"clusterctl/internal/dev/styles"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/sim"
+	"clusterctl/test/styles"
 )
 
 // inStyle returns four machines, of which three are a cluster that another tool wrote.

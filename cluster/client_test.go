@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/clustertest/dryrun"
 	"clusterctl/cluster/node"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
 )
 
 var fromN1 = []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}

@@ -3,14 +3,14 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/assess/splitbrain"
-	"clusterctl/cluster/internal/assess/verdict"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/change/upgrade"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/assess/splitbrain"
+	"clusterctl/cluster/assess/verdict"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/upgrade"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/risk"
 )
 
 // RollingSpec is what Upgrade or Reboot was asked for.

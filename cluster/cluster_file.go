@@ -3,8 +3,8 @@ package cluster
 import (
 	"slices"
 
-	"clusterctl/cluster/internal/change/desired"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/change/desired"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 )

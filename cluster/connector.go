@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"clusterctl/cluster/internal/access/connect"
-	"clusterctl/cluster/internal/assess/status"
-	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"

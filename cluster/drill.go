@@ -8,15 +8,15 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/assess/whatif"
-	"clusterctl/cluster/internal/diagnose/drill"
-	"clusterctl/cluster/internal/diagnose/report"
-	"clusterctl/cluster/internal/remote"
+	"clusterctl/cluster/assess/whatif"
+	"clusterctl/cluster/diagnose/drill"
+	"clusterctl/cluster/diagnose/report"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 	"clusterctl/internal/poll"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"clusterctl/cluster/internal/diagnose/events"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/diagnose/events"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/poll"
 )

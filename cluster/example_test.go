@@ -7,8 +7,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/sim"
 	"clusterctl/ssh"
+	"clusterctl/test/sim"
 )
 
 // threeMachines returns a Client for simulated machines. A program that manages

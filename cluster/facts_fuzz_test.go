@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/nodetest"
 )
 
 // Whatever a node sends is read, or is an error, and can be planned with.

@@ -6,12 +6,12 @@ import (
 	"io"
 	"strings"
 
-	"clusterctl/cluster/internal/access/queue"
-	"clusterctl/cluster/internal/change/invite"
+	"clusterctl/cluster/access/queue"
+	"clusterctl/cluster/change/invite"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/risk"
 )
 
 // Invitation lets one new machine join a cluster, by a line that is pasted there.

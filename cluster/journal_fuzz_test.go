@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
+	"clusterctl/test/clustertest"
 )
 
 // What a node says of an operation never brings down who reads it, and leads to nothing that clusterctl does not do.

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/test/clustertest"
 )
 
 // What fails after nodes have left is blamed on the key only where the key was changed.

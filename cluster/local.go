@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/access/local"
+	"clusterctl/cluster/access/local"
 	"clusterctl/corosyncconf"
 )
 

@@ -8,10 +8,10 @@ import (
 	"maps"
 	"time"
 
-	"clusterctl/cluster/internal/access/connect"
-	"clusterctl/cluster/internal/assess/status"
-	"clusterctl/cluster/internal/diagnose/metrics"
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/diagnose/metrics"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )

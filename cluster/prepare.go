@@ -6,13 +6,13 @@ import (
 	"errors"
 	"slices"
 
-	"clusterctl/cluster/internal/access/connect"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/change/prepare"
-	"clusterctl/cluster/internal/model/machine"
-	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/prepare"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/workload/pacemaker"
 )
 
 // PrepareSpec is everything that prepare was asked for.

@@ -14,10 +14,10 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/nodetest"
 )
 
 // bareWorld is a world of Debian machines without corosync. ufw is active on them.

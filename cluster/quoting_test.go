@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/test/clustertest"
 )
 
 // hostile is a name that a shell would take for several words and another command.

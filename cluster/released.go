@@ -3,17 +3,17 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/assess/netcheck"
-	"clusterctl/cluster/internal/assess/status"
-	"clusterctl/cluster/internal/change/network"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/diagnose/doctor"
-	"clusterctl/cluster/internal/model/machine"
-	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/workload/pve"
 )
 
 // This file is frozen. It keeps the names that earlier releases exported, for programs that were

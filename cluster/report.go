@@ -6,12 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster/internal/access/connect"
-	"clusterctl/cluster/internal/assess/status"
-	"clusterctl/cluster/internal/assess/whatif"
-	"clusterctl/cluster/internal/diagnose/doctor"
-	"clusterctl/cluster/internal/diagnose/events"
-	"clusterctl/cluster/internal/diagnose/report"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/assess/whatif"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/diagnose/events"
+	"clusterctl/cluster/diagnose/report"
 	"clusterctl/cluster/node"
 )
 

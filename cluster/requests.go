@@ -1,9 +1,9 @@
 package cluster
 
 import (
-	"clusterctl/cluster/internal/assess/netcheck"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )

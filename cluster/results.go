@@ -3,13 +3,13 @@ package cluster
 import (
 	"net/netip"
 
-	"clusterctl/cluster/internal/assess/status"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/internal/workload/pacemaker"
-	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pacemaker"
+	"clusterctl/cluster/workload/pve"
 	"clusterctl/corosyncconf"
 )
 

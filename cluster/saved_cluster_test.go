@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
+	"clusterctl/test/clustertest"
 )
 
 // savedStatus reads the status through a saved cluster with these nodes. It also returns the nodes that are saved afterwards.

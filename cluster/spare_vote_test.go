@@ -9,11 +9,11 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/clustertest/dryrun"
+	"clusterctl/cluster/node/op"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/dev/sim"
-	"clusterctl/internal/op"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
+	"clusterctl/test/sim"
 )
 
 // withLeftoverVote returns two nodes of Proxmox VE and a third machine. n2 has died during its restart, and n1 keeps the spare vote.

@@ -1,20 +1,20 @@
 package cluster
 
 import (
-	"clusterctl/cluster/internal/access/contacts"
-	"clusterctl/cluster/internal/assess/netcheck"
-	"clusterctl/cluster/internal/assess/status"
-	"clusterctl/cluster/internal/change/network"
-	"clusterctl/cluster/internal/change/planner"
-	"clusterctl/cluster/internal/diagnose/doctor"
-	"clusterctl/cluster/internal/model/machine"
-	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/internal/workload/pve"
-	"clusterctl/internal/risk"
+	"clusterctl/cluster/access/contacts"
+	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node/risk"
+	"clusterctl/cluster/workload/pve"
 )
 
 // The requests and results of a Client. Each is defined in the package of its subject, which
-// also documents its fields: go doc clusterctl/cluster/internal/change/planner DeleteSpec
+// also documents its fields: go doc clusterctl/cluster/change/planner DeleteSpec
 
 // View is a cluster as it was found: its configuration and its nodes.
 type View view.View

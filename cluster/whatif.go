@@ -3,9 +3,9 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/assess/whatif"
+	"clusterctl/cluster/assess/whatif"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/risk"
+	"clusterctl/cluster/node/risk"
 )
 
 // FailureSpec is the request of WhatIf.

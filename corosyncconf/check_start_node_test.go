@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // TestNodeCorosyncRefusesToStart holds the table to the corosync of each Debian:

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/quorum"
+	"clusterctl/test/lab"
 )
 
 //suite:containers 35s

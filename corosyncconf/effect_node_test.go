@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/quorum"
+	"clusterctl/test/lab"
 )
 
 // real is a cluster of real nodes whose corosync.conf the test writes.

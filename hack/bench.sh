@@ -25,17 +25,17 @@ go_with_lab() {
 }
 
 case ${1-} in
-peers) go_with_lab run ./internal/dev/bench --peers ${ROWS:+--rows "$ROWS"} --json dist/bench-peers.json ;;
-queue) go_with_lab run ./internal/dev/bench -n 1 --queue ;;
-upgrade) go_with_lab run ./internal/dev/bench --upgrade ;;
-postgres) go_with_lab run ./internal/dev/bench -n 1 --postgres "${NODES:-2}" ;;
+peers) go_with_lab run ./test/bench --peers ${ROWS:+--rows "$ROWS"} --json dist/bench-peers.json ;;
+queue) go_with_lab run ./test/bench -n 1 --queue ;;
+upgrade) go_with_lab run ./test/bench --upgrade ;;
+postgres) go_with_lab run ./test/bench -n 1 --postgres "${NODES:-2}" ;;
 pve)
   go_with_lab test -tags node -count=1 -timeout 80m -v -run '^TestBenchPVE' ./test
-  "${GO:-go}" test -run '^$' -bench ThousandGuests ./cluster/internal/assess/verdict
+  "${GO:-go}" test -run '^$' -bench ThousandGuests ./cluster/assess/verdict
   ;;
-growth) go_with_lab run ./internal/dev/bench --growth ;;
+growth) go_with_lab run ./test/bench --growth ;;
 dead-node) go_with_lab test -tags node -count=1 -v -run '^TestBenchStatusWithADeadNode$' ./test ;;
-parser) go_with_lab test -tags node -run '^$' -bench . ./internal/dev/oracle ;;
+parser) go_with_lab test -tags node -run '^$' -bench . ./test/oracle ;;
 '') usage ;;
 *)
   echo "bench: unknown benchmark $1" >&2

@@ -1,10 +1,10 @@
 #!/bin/sh
 # Runs ShellCheck and shfmt on all shell scripts. Those for nodes are checked as they are sent: joined as
-# internal/script/joined.txt says. They stay in dist/scripts, where the line numbers of findings can be looked up.
+# cluster/node/script/joined.txt says. They stay in dist/scripts, where the line numbers of findings can be looked up.
 # `shfmt -i 2 -w FILE` corrects the format.
 set -eu
 cd "$(dirname "$0")/.."
-sources=internal/script
+sources=cluster/node/script
 joined=dist/scripts
 
 rm -rf "$joined"

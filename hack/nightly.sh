@@ -18,7 +18,7 @@ part() {
 simulate() {
   tests=$1
   shift
-  "$go" test -vet=off ./internal/dev/sim -count=1 -timeout 0 -run "$tests" -args "$@"
+  "$go" test -vet=off ./test/sim -count=1 -timeout 0 -run "$tests" -args "$@"
 }
 
 seeds=10000
@@ -29,11 +29,11 @@ part random-schedules simulate TestRandomSchedules -first $((night * seeds + 1))
 part single-faults simulate TestEverySingleFault -first $((night % 31 + 31)) -every 31
 part forecasts simulate 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -first $((night * seeds + 1)) -pairs 200
 part whatif simulate TestWhatIfEqualsTheOutcome -forecasts 5000
-part verdicts "$go" test -vet=off ./cluster/internal/assess/verdict -count=1 -timeout 0 -run TestEveryCommandObeysOKToStop -args -clusters 5000
+part verdicts "$go" test -vet=off ./cluster/assess/verdict -count=1 -timeout 0 -run TestEveryCommandObeysOKToStop -args -clusters 5000
 # Some defects are harmless, so a small sample fails only if the tests have become much weaker.
 part mutation make mutate SEED="$night" N=20 MUTATE_FLAGS='-budget 1m -min 40'
 part fuzzing make fuzz FUZZTIME=10s
-part nodes "$go" run ./internal/dev/suite/run -night "$night" nightly
+part nodes "$go" run ./test/suite/run -night "$night" nightly
 part breakages "$go" test -vet=off -tags node ./test -count=1 -parallel 2 -timeout 1h -run TestNodeDoctorRepairsDrawnBreakages \
   -args -breakages 4 -first-breakage $((night * 10))
 

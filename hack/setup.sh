@@ -3,7 +3,7 @@
 # Without root or without apt, it names the missing programs and their packages.
 #
 #   unit    the unit tests
-#   lab     the lab of real nodes (internal/dev/lab); this is the default
+#   lab     the lab of real nodes (test/lab); this is the default
 #   long    the container tests beyond the short set
 #   kernel  virtual machines
 #   race    Go's race detector

@@ -16,7 +16,7 @@ import (
 	gossh "golang.org/x/crypto/ssh"
 
 	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 // person answers the questions of a Dialer, and notes them.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 func TestTheLogHasTheAttemptsThatTheErrorOmits(t *testing.T) {

@@ -23,7 +23,7 @@ import (
 	"golang.org/x/crypto/ssh/agent"
 
 	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 // startAgent serves an agent with new keys of these names, and returns its socket and the keys.

@@ -13,7 +13,7 @@ import (
 	gossh "golang.org/x/crypto/ssh"
 
 	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 func TestDetours(t *testing.T) {

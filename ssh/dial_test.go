@@ -21,9 +21,9 @@ import (
 
 	gossh "golang.org/x/crypto/ssh"
 
-	"clusterctl/internal/dev/nodetest"
 	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/nodetest"
+	"clusterctl/test/sshtest"
 )
 
 // newKeyFile writes a new private key, encrypted unless passphrase is empty, and returns its name and public half.

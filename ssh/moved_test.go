@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 func TestAHostKeyIsKnownAtTheNewAddress(t *testing.T) {

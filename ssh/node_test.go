@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/internal/dev/lab"
 	"clusterctl/ssh"
+	"clusterctl/test/lab"
 )
 
 // beside makes this test binary carry out one of the parts below, which the

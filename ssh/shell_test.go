@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 // bothHosts runs test on the local machine and on one reached by SSH.

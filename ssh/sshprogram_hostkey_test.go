@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 // ssh ends with the same line for a key that is unknown, changed or revoked.

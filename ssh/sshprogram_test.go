@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 // Whatever `ssh n1` can do works by --ssh too: here it is the plain one.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 // Up to 0.2.10, sudo-rs begins its errors with its own name.

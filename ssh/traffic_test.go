@@ -8,9 +8,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/ssh"
-	"clusterctl/ssh/sshtest"
 	gossh "golang.org/x/crypto/ssh"
+
+	"clusterctl/ssh"
+	"clusterctl/test/sshtest"
 )
 
 // What -v says of a run, and what its budgets are held to, is what the server has seen.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
 )
 
 // This file draws a cluster and a breakage from a seed, builds the cluster, and is its client.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // What -v says that a run has asked of a node is what docs/dev/performance.md allows,

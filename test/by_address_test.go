@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // withoutNames removes all host names from the lab, and returns an admin who has nothing but an SSH key.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // cephConf lets Ceph rebalance when an OSD is down: a pool has two copies, and there are three hosts.

@@ -16,8 +16,8 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/manual"
+	"clusterctl/test/lab"
+	"clusterctl/test/manual"
 )
 
 // More of what is done to a cluster while it runs.

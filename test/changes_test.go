@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // What is done to a cluster while it runs, one after the other on the same nodes.

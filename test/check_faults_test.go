@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // Linux repeats a request for a hardware address only after a second. One lost answer must not

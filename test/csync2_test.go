@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // csync2, as crmsh sets it up, gives a removed node neither the new key nor a way to delete the members' files.

@@ -13,7 +13,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // waysToTheCluster are the flags for the saved cluster, whose nodes are dialled at once, and for one member that names the others.

@@ -11,8 +11,8 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/termtest"
 	"clusterctl/internal/lists"
+	"clusterctl/test/termtest"
 )
 
 // printedLine returns the first command in an output that matches a regular expression.

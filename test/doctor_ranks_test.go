@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/manual"
+	"clusterctl/test/lab"
+	"clusterctl/test/manual"
 )
 
 // doctorSaysHealthy checks that doctor says so in its first line, prints at most eight lines, and names each limit once.

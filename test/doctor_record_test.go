@@ -10,14 +10,14 @@ import (
 	"strings"
 	"sync"
 
-	"clusterctl/internal/dev/recording"
+	"clusterctl/test/recording"
 )
 
 var recordTo = flag.String("record", "", "the directory in which scenes, and the drawn cases that go right, are saved for make test")
 
 var recorder = sync.OnceValues(func() (string, error) {
 	program := filepath.Join(filepath.Dir(tool), "record")
-	return program, exec.Command("go", "build", "-buildvcs=false", "-o", program, "clusterctl/internal/dev/recording/record").Run()
+	return program, exec.Command("go", "build", "-buildvcs=false", "-o", program, "clusterctl/test/recording/record").Run()
 })
 
 // record saves what the nodes answer now, with doctor's repair, if the case goes on to succeed.

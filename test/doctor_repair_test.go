@@ -15,7 +15,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // isFixed requires that doctor names a cause first and on one screen, and that --fix then serves the client.

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/cluster/node/risk"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/recording"
-	"clusterctl/internal/risk"
+	"clusterctl/test/lab"
+	"clusterctl/test/recording"
 )
 
 // hasGuests checks which node has the file of each VM, and that only these VMs have a process, each on that node alone.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // Pacemaker's unit stays active when corosync is killed, but it cannot end the standby.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // sbdCIB has a resource that prefers n3. The two words in capitals stand for what fences.

@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // filtered plants a fault, and calls provoke until events says something. That must be one incident, with these nodes.

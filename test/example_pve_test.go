@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/manual"
+	"clusterctl/test/manual"
 )
 
 //suite:pve 40s

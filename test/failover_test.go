@@ -11,8 +11,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
 )
 
 // primitiveXML takes an agent such as systemd:web, and parameters of the form NAME=VALUE.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // failoverCase is a cluster whose service runs on the node $ACTIVE, at the address $VIP of the resource vip. The node $STANDBY

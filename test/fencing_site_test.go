@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/lab"
+	"clusterctl/test/nodetest"
 )
 
 var bmcLab = lab.Options{Nodes: 3, Links: 2, BMCs: true, Packages: []string{"pacemaker", "pacemaker-cli-utils"}}

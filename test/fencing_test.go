@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // staysDownUntil makes n3 fail. Its fencing must fail too, and the shop must stay down until the remedy.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/ssh"
+	"clusterctl/test/lab"
 )
 
 // Files that differ are made equal by the first advice, and a key that is not in use is no obstacle.

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
 )
 
 // direction says whether the admin wants a node in the cluster or out of it.

@@ -11,7 +11,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // brokenState is a cluster of three nodes with more than one fault.

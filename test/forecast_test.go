@@ -8,7 +8,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // prepareProxies gives each server its own port. Only nginx has the floating address.

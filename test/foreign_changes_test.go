@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // setTokenByHand edits corosync.conf on nodes, and raises its version as an admin would.

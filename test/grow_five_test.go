@@ -12,7 +12,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // A cluster grows to five nodes and shrinks to one, after an add that fails twice. No member is without quorum.

@@ -14,7 +14,7 @@ import (
 
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // watcher has a node's corosync report each change of quorum and votes, and looks at

@@ -11,9 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/manual"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
+	"clusterctl/test/manual"
 )
 
 // diskLayout is the guest storage of an installation. Under emulation, each command of Proxmox VE takes 20 s, so most

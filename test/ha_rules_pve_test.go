@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"clusterctl/cluster/format/pveha"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/pveha"
 )
 
 // awaitHA waits until HA, as n2 sees it, has a guest in a state on a node. A started one has to run.
@@ -31,7 +31,7 @@ func TestNodePVEHARules(t *testing.T) {
 	s.on("n1", "qm create 102 && ha-manager add vm:100 && ha-manager add vm:101 && ha-manager add vm:102 --state stopped")
 
 	s.part("the recorded schema is that of the programs", func(s guestSite) {
-		const dir = "../cluster/internal/workload/pve/testdata/ha/"
+		const dir = "../cluster/workload/pve/testdata/ha/"
 		recorded, err := os.ReadFile(dir + "schema.txt")
 		try(s.site, errors.Join(err, s.Node("n1").CopyIn(dir+"schema.pl", "/root/schema.pl")))
 		if diff := cmp.Diff(string(recorded), s.on("n1", "perl /root/schema.pl")); diff != "" {

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/cluster/node/script"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/script"
 	"clusterctl/ssh"
+	"clusterctl/test/lab"
 )
 
 // manualStep is one step of a procedure in Proxmox VE's manual.

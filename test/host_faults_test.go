@@ -10,8 +10,8 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/howto"
+	"clusterctl/test/lab"
 )
 
 // awaitCause waits until the first cause that doctor names has the code, and checks its message.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/manual"
+	"clusterctl/test/lab"
+	"clusterctl/test/manual"
 )
 
 // builtClone returns a clone in which make packages has run, also for linux-386. That takes minutes, so

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // invitationTraces prints all that an invitation leaves on a member.

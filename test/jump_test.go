@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // knowOnlyAddresses makes the admin one who knows the nodes by their management addresses and by no name. What

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 var largeNodes = flag.Int("large-nodes", 16, "the size of the cluster in TestNodeLifeOfALargeCluster, from 16 to 64")

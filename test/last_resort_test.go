@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // A node dies for good during a rolling change. The undo cannot restart another node without its

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // What the live links do not bear is refused, or taken back.

@@ -11,7 +11,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // pauseClient sends a message to a closed process group every 20 ms, and prints the longest wait for one in milliseconds.

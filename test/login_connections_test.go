@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"clusterctl/internal/dev/termtest"
+	"clusterctl/test/termtest"
 )
 
 // Where ssh has a connection to each node open, clusterctl uses it and asks nothing.

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/termtest"
+	"clusterctl/test/lab"
+	"clusterctl/test/termtest"
 )
 
 // loginSite is a lab whose nodes take no keys, with a user who knows the passwords.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node/script"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/script"
 )
 
 // unusableMember is a fault on n3 that corosync does not notice.

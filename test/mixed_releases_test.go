@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // n1 and n2 have Debian 13 and Pacemaker 3. n3 and n4 still have Debian 12 and Pacemaker 2.1.

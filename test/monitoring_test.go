@@ -18,7 +18,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 const prometheusExamples = "../examples/prometheus/"

@@ -5,7 +5,7 @@ package test
 import (
 	"testing"
 
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 //suite:containers 50s

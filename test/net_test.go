@@ -11,7 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // newNetSite is a cluster whose nodes have ifupdown2, and a file that describes their

@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/suite"
+	"clusterctl/test/lab"
+	"clusterctl/test/suite"
 )
 
 const examples = "../examples/"

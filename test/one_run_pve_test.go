@@ -14,8 +14,8 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/recording"
+	"clusterctl/test/lab"
+	"clusterctl/test/recording"
 )
 
 // idsIn returns a field of each object in a list of Proxmox VE's API.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/termtest"
+	"clusterctl/test/termtest"
 )
 
 // stateOf returns where a VM is and whether it runs there, such as "n1 running", or "gone".

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // Without wait_for_all, one of two nodes has quorum as soon as it starts. Its Pacemaker would fence the other node.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // pacemakerDependencies adds units that stand for sbd (watchdog), for dlm (locks), for storage with an escaped name,

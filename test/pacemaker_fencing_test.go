@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/termtest"
+	"clusterctl/test/lab"
+	"clusterctl/test/termtest"
 )
 
 // A container must not run sbd. This unit starts and stops with corosync as sbd does.

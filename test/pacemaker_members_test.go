@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // joined checks that pacemaker on exactly these nodes is one cluster, in the

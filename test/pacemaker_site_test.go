@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/cluster/format/crm"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
 )
 
 // pcsPackages are what a node of fencedSite has.

@@ -9,8 +9,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/manual"
+	"clusterctl/test/lab"
+	"clusterctl/test/manual"
 )
 
 // dependentUnits makes units that systemd stops with corosync or Pacemaker, and starts all but idle. eager would start

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // unreliableFencing makes the fence agent wait while /run/hang-fence exists, and fail while /run/fail-fence does.

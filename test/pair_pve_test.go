@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // writer writes to /etc/pve again and again, in every boot. It notes each result after the votes that its node has.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // A node is parked and switched off. The token, a link and the key change. It boots and disturbs nobody, and then returns.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/postgres"
+	"clusterctl/test/postgres"
 )
 
 func postgresSite(t *testing.T, members int) (*site, *postgres.Cluster) {

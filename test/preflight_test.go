@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // refusesUnchanged runs a command that must fail with all texts, and must leave the nodes as they were.

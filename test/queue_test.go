@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // Three machines come by add, one of them twice, two by join, and three by invitations.

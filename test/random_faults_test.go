@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // randomChange is a command on plain corosync nodes, none of which has fencing.

@@ -12,9 +12,9 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/randompve"
 	"clusterctl/ssh"
+	"clusterctl/test/lab"
+	"clusterctl/test/randompve"
 )
 
 var (

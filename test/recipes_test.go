@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/manual"
+	"clusterctl/test/lab"
+	"clusterctl/test/manual"
 )
 
 const maintenancePage = "docs/maintenance.md"

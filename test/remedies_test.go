@@ -17,9 +17,9 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
 )
 
 // situation is a cluster that is not well, and what an admin comes to who runs
@@ -176,7 +176,7 @@ func (s *site) wellAgain() {
 
 // Whoever runs the commands that clusterctl prints ends with a healthy cluster,
 // or with a sentence that names what only a person can do. Situations that need no
-// real nodes are in cluster/internal/diagnose/doctor/simtest/fix_test.go. Two clusters in one lab take turns.
+// real nodes are in cluster/diagnose/doctor/simtest/fix_test.go. Two clusters in one lab take turns.
 // They keep two processors busy, so no other test runs beside this one.
 //
 //suite:containers 35s short

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
 )
 
 // resourceSite starts three nodes with fencing and these resources. The script prepare runs on each node before Pacemaker does.

@@ -9,7 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // newBridgedSite is a cluster whose vmbr0 has the management address, the only link and the guests, as after an installation.

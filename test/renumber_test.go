@@ -13,7 +13,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // The lab's management network, and another one on the same cable. The admin's machine is the gateway of both.

@@ -11,7 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // newFloatingSite has two nodes with fencing. n1 has the floating address .50 in the first network. Each node tells its

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // prepareForReplication adds the storage tank, over a stand-in for zfs whose volumes are files. Jobs run only when the test

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // likeProxmoxFirewall has the default rules of Proxmox VE's firewall that matter for a link: no

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // The main commands work with sudo-rs and uutils in place of sudo and GNU coreutils, as on Ubuntu.

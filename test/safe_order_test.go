@@ -8,7 +8,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // countsVotes checks the votes that corosync reports on each of the nodes.

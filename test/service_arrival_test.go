@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // arrivalSite has fencing on n1 and n2, and n3 to spare. app and then greeter run on n1, but prefer n3.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // greeterUnit answers on port 7000 with the name of its node. It fails to start while /run/fail-greeter exists.

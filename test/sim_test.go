@@ -12,9 +12,9 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/sim"
 	"clusterctl/quorum"
+	"clusterctl/test/lab"
+	"clusterctl/test/sim"
 )
 
 // The simulator and real nodes, after the same: each node's version, members and

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // treeVariable names the directory with the tree of Proxmox VE.

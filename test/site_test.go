@@ -25,9 +25,9 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/suite"
 	"clusterctl/quorum"
+	"clusterctl/test/lab"
+	"clusterctl/test/suite"
 )
 
 // site is a lab of real nodes and an admin beside them.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // vmSite is a site of virtual machines. They are emulated, so all time limits are longer.

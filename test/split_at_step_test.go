@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
 )
 
 // splitCase is a command during which the network splits. In its commands, $1 to $3 stand for the nodes.

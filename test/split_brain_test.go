@@ -13,9 +13,9 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
 )
 
 // corosyncPackets is the match of nft for the packets of corosync's first two links.

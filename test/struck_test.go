@@ -17,8 +17,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
 )
 
 // moments chooses at random. The choices are the same each time, except with CLUSTERCTL_ROUNDS. CLUSTERCTL_SEED repeats them.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // stopLimit ends a stop that waits for a stuck node. It leaves room for a slow machine: the old limit was 31 minutes.

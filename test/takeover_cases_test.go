@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/styles"
+	"clusterctl/test/lab"
+	"clusterctl/test/styles"
 )
 
 // Set-ups from public reports. The styles name only the traits that matter.

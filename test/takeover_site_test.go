@@ -11,11 +11,11 @@ import (
 	"sync"
 	"testing"
 
+	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/styles"
+	"clusterctl/test/lab"
+	"clusterctl/test/styles"
 )
 
 // foreignSite is a cluster that clusterctl has never seen, with Pacemaker and fencing. It has three members and a spare machine.

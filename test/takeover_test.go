@@ -10,8 +10,8 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/styles"
+	"clusterctl/test/lab"
+	"clusterctl/test/styles"
 )
 
 //suite:containers 150s ci

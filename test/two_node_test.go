@@ -10,8 +10,8 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/termtest"
+	"clusterctl/test/lab"
+	"clusterctl/test/termtest"
 )
 
 // A container has no watchdog. So a unit that does nothing stands for an sbd that is enabled.

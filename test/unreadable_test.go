@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // mainCommands are for a cluster of n1, n2 and n3, with n4 to spare.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // onDemoUpdate restarts corosync, like the packages of a cluster. It fails while /etc/demo.broken exists.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
 )
 
 var nutPackages = []string{"nut-client", "nut-server"}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // upsmon runs the script of the examples on every node. The calls become one shutdown, which ends with the UPS's machine.

@@ -16,7 +16,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // writerProgram is a service that writes to Ceph, and notes each write that was confirmed. It records its start and its

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // With two_node, wait_for_all would keep quorum away after the restart of the only node that runs.

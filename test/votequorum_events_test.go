@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/votequorum"
 	"clusterctl/quorum"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/votequorum"
 )
 
 // shortWindow is a window of last_man_standing that a trace waits for. The other one outlasts every trace.

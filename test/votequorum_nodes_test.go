@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/internal/dev/lab"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/votequorum"
 	"clusterctl/quorum"
+	"clusterctl/test/lab"
 )
 
 // traceNodes are the machines on which traces are played, one after another.

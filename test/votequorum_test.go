@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/internal/dev/lab"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/votequorum"
+	"clusterctl/test/lab"
 )
 
 var (

@@ -11,10 +11,10 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/sim"
 	"clusterctl/internal/lists"
 	"clusterctl/quorum"
+	"clusterctl/test/lab"
+	"clusterctl/test/sim"
 )
 
 // The first ten random walks run in the simulator and on real nodes. After each move, both have the same errors,

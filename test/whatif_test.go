@@ -19,8 +19,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/manual"
+	"clusterctl/test/lab"
+	"clusterctl/test/manual"
 )
 
 // trialCluster is a cluster on which failures are tried.

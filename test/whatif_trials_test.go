@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node/script"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/manual"
-	"clusterctl/internal/script"
+	"clusterctl/test/lab"
+	"clusterctl/test/manual"
 )
 
 // clusterFailures is a cluster and what happens to it. A failure that is hard to recover from comes last.

@@ -10,9 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/dev/manual"
 	"clusterctl/internal/lists"
+	"clusterctl/test/lab"
+	"clusterctl/test/manual"
 )
 
 // writtenByServices is what systemd, corosync, Pacemaker and its resources write of their own accord.

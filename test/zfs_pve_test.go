@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/lab"
+	"clusterctl/test/lab"
 )
 
 // makeTemplates gives a machine the VM template 9000, the container template 9001 and the linked clone 100. Under emulation,

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/internal/nic"
+	"clusterctl/cluster/format/nic"
 )
 
 // IsRingAddress reports whether a ring address stands for the node's address a.

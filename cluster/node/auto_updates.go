@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/script"
 )
 
 // parseAutoUpdater reads the sections of script/auto_updates.sh. It returns the program that

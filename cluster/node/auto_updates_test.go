@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/script"
 )
 
 func TestAutomaticUpdatesOfCorosyncAreFound(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/format/cmap"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/cmap"
 	"clusterctl/quorum"
 )
 

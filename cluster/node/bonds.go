@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/format/ifupdown"
+	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
-	"clusterctl/interfaces"
-	"clusterctl/internal/script"
 )
 
 // BondsScript reads the bonds of a node for FindBondFaults. It follows SectionsScript.
@@ -47,11 +47,11 @@ func FindBondFaults(sec map[string]Section) []BondFault {
 // configuredBondPorts returns the ports of each bond that the interfaces file brings up.
 func configuredBondPorts(sec map[string]Section) map[string][]string {
 	// Unchecked: a node without ifupdown or its file has no configured ports.
-	program := interfaces.Ifupdown
+	program := ifupdown.Ifupdown
 	if sec["ifreload"].Unchecked() != "" {
-		program = interfaces.Ifupdown2
+		program = ifupdown.Ifupdown2
 	}
-	all := interfaces.Parse(sec["interfacesfile"].uncheckedBytes()).Read(program).Interfaces()
+	all := ifupdown.Parse(sec["interfacesfile"].uncheckedBytes()).Read(program).Interfaces()
 	isUsed := map[string]bool{}
 	for _, i := range all {
 		for _, lower := range append(i.NamedPorts(), i.Parent) {
@@ -61,7 +61,7 @@ func configuredBondPorts(sec map[string]Section) map[string][]string {
 	}
 	ports := map[string][]string{}
 	for _, i := range all {
-		if i.Kind == interfaces.Bond && (i.Auto || isUsed[i.Name]) {
+		if i.Kind == ifupdown.Bond && (i.Auto || isUsed[i.Name]) {
 			ports[i.Name] = slices.Compact(slices.Sorted(slices.Values(i.NamedPorts())))
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/script"
 	"clusterctl/ssh"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 func TestACipherIsValidIfTheNodesCorosyncListsIt(t *testing.T) {

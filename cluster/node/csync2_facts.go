@@ -3,7 +3,7 @@ package node
 import (
 	"strings"
 
-	"clusterctl/internal/csync2"
+	"clusterctl/cluster/format/csync2"
 )
 
 // parseCsync2 reads the answer of script/csync2.sh.

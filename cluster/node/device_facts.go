@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/internal/op"
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/script"
 	"clusterctl/quorum"
 	"clusterctl/ssh"
 )

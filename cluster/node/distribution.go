@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
 )
 
 // Distribution is what clusterctl knows of a Linux distribution. The packages of corosync,

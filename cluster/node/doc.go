@@ -7,9 +7,9 @@
 //   - A Want is the state of the cluster that an Act waits for.
 //   - An Entry is one operation in the journal of a node.
 //   - A Node is a connected machine. NewShellNode returns the one that clusterctl uses. It
-//     runs the scripts of internal/script, and parses their answers.
+//     runs the scripts of cluster/node/script, and parses their answers.
 //
-// The scripts that read facts are facts.sh, relied.sh and runtime.sh. Package internal/op has the
+// The scripts that read facts are facts.sh, relied.sh and runtime.sh. Package cluster/node/op has the
 // kinds of Op, and names the script of each.
 // keeper.sh runs on the node while its network changes, even if clusterctl is gone. It brings the
 // old network back if clusterctl does not confirm the new one in time.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/script"
 )
 
 // Signs are the symptoms of trouble on a node. doctor reads them in the same round trip as the Facts.

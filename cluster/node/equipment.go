@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/node/script"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
 	"clusterctl/ssh"
+	"clusterctl/test/nodetest"
 )
 
 var update = flag.Bool("update", false, "write the golden files")

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 // Otherwise a firewall that hangs would count as none, and an unknown clock as synchronized.

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/format/csync2"
+	"clusterctl/cluster/format/knet"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/csync2"
-	"clusterctl/internal/knet"
 )
 
 // Facts is what clusterctl has read from one node, in one round trip. Parts of it may be unknown: ask Knows or Unread

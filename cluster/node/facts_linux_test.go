@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 // Before pvecm updatecerts has run there is no /etc/pve/nodes, and so no guest: that

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 // The second look does not read the file, only its hash: a file that is not there is

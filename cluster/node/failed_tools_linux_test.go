@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/script"
+	"clusterctl/test/nodetest"
 )
 
 func TestAGuestThatCannotBeReadMayBeLocked(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"clusterctl/cluster/node/script"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"clusterctl/internal/packetfilter"
+	"clusterctl/cluster/format/packetfilter"
 )
 
 // Filter is a rule of a packet filter that drops or rejects packets. It may also be a chain

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 // nft does not list the rules of the legacy iptables. They count too, each for its IP version, and

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/format/packetfilter"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/packetfilter"
 	"clusterctl/internal/text"
 )
 

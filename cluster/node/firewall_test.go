@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 )
 

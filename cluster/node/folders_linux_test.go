@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 // corosync from 3.1.10 on makes its directories at its first start, and its test of a

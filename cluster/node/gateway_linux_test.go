@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
+	"clusterctl/test/nodetest"
 )
 
 // A default route in another table does not hide that the planned one is missing.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 // States of HA, as decode_ha_status prints them.
@@ -16,7 +16,7 @@ const (
 	haDisarmed  = "disarm disarmed ignore\n" + haStarted
 )
 
-// alreadyDecoded lets these tests run on a machine without Perl. The decoders have their test in internal/script.
+// alreadyDecoded lets these tests run on a machine without Perl. The decoders have their test in cluster/node/script.
 const alreadyDecoded = "\njson_rows() { cat; }\n"
 
 func TestOpsFollowTheFilesOfHA(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"clusterctl/internal/hosts"
+	"clusterctl/cluster/format/hosts"
 )
 
 // HostOf returns the host in [user@]host[:port].

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
 )
 
 // Entry is what the journal of one node says about an operation.

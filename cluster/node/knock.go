@@ -10,10 +10,10 @@ import (
 	"strings"
 	"sync"
 
+	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/script"
 	"clusterctl/quorum"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 func TestRootCanLogInWhilePmxcfsIsOff(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/internal/csync2"
-	"clusterctl/internal/hosts"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/format/csync2"
+	"clusterctl/cluster/format/hosts"
+	"clusterctl/cluster/node/op"
 )
 
 // managedPaths returns what the Path of an operation may name, as patterns for path.Match.

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/manual"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
+	"clusterctl/test/manual"
+	"clusterctl/test/nodetest"
 )
 
 // firstRefusal is what script/change.sh says against an operation before anything is done.

@@ -1,7 +1,7 @@
 package node
 
 import (
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/script"
 	"clusterctl/quorum"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 

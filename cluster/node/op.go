@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/script"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
-	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
 

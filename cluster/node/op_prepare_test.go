@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
 )
 
 func planWith(ops ...node.Op) *node.Plan {

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/format/packetfilter"
+	"clusterctl/cluster/node/op"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
-	"clusterctl/internal/packetfilter"
 )
 
 // Ports are ports that the machines of a network must reach.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/internal/crm"
-	"clusterctl/internal/op"
-	"clusterctl/internal/script"
+	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/script"
 	"clusterctl/ssh"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 func TestWhetherPacemakerFences(t *testing.T) {

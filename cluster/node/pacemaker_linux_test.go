@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/script"
+	"clusterctl/test/nodetest"
 )
 
 // cibTools keep one property in a file, as its id and its value.

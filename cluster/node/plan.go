@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/op"
-	"clusterctl/internal/risk"
 )
 
 // The files of corosync, and where clusterctl keeps its journal.

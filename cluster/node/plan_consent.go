@@ -1,9 +1,9 @@
 package node
 
 import (
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/risk"
 )
 
 // Accept records the admin's consent to those harms of the plan that the words of --accept cover.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/node/op"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/op"
 )
 
 // ReloadTwice repeats every reload of the plan, forward and back. Each node

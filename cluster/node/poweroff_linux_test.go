@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/script"
+	"clusterctl/test/nodetest"
 )
 
 // runPowerOff runs shell code with the functions of poweroff.sh. dir takes the place of the directories that these use.

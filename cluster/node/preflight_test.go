@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/op"
 	"clusterctl/ssh"
+	"clusterctl/test/nodetest"
 )
 
 func factsOf(t *testing.T, sections ...string) *node.Facts {

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 // pmxcfs is a folder in place of /etc/pve, with files in it.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 // runInPVE runs commands after the functions of the Ops, with an empty folder in place of /etc/pve.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 func TestAnAddressBehindAFirewallAnswersByARP(t *testing.T) {

@@ -4,11 +4,11 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/internal/crm"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/node/op"
 )
 
-// This file is frozen. It keeps the names that earlier releases exported for Ops. New code uses internal/op.
+// This file is frozen. It keeps the names that earlier releases exported for Ops. New code uses cluster/node/op.
 
 // The kinds of Op that earlier releases exported.
 //

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/internal/crm"
+	"clusterctl/cluster/format/crm"
 )
 
 // SBDSettings is what sbd takes from /etc/default/sbd or /etc/sysconfig/sbd.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 func TestWhetherSBDHasADisk(t *testing.T) {

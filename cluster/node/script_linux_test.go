@@ -12,7 +12,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 // A dead DNS server costs the time of one name, however many there are, and

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/script"
 	"clusterctl/internal/text"
 	"clusterctl/ssh"
 )

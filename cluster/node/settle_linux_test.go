@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
+	"clusterctl/test/nodetest"
 )
 
 // settleSteps sends op_settle until it is no longer pending, as the executor does, and prints each answer. HA

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/internal/op"
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/script"
 	"clusterctl/internal/text"
 	"clusterctl/ssh"
 )

@@ -10,11 +10,11 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/op"
-	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/dev/nodetest"
 	"clusterctl/ssh"
+	"clusterctl/test/nodetest"
 )
 
 // Otherwise the rules that were not read would count as no firewall.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
+	"clusterctl/test/nodetest"
 )
 
 // unitTools stand for a node on which the units in $RUNNING run, and corosync is enabled. They record each change in $ASKED.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/script"
+	"clusterctl/test/nodetest"
 )
 
 // readFakeNode runs the real script on a node whose files are in a temporary directory, and whose tools print captured

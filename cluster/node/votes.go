@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"clusterctl/internal/script"
+	"clusterctl/cluster/node/script"
 	"clusterctl/quorum"
 	"clusterctl/ssh"
 )

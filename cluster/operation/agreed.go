@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/op"
 )
 
 // nodeEntry is what the journal of one node says about an operation.

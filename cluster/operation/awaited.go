@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/cluster/internal/execute/session"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
 

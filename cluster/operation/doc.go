@@ -32,6 +32,6 @@
 //	operation.go agreed.go      what the journals say about an operation
 //
 // The executor knows corosync, but no workload. It leaves resources, guests and storage to the internal package
-// workload/watch. The packages in cluster/internal/execute have its connections (session), the comparison after a
+// watch. Its other subpackages have its connections (session), the comparison after a
 // rollback (verify), and the merge of other people's edits (foreign).
 package operation

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
 	"clusterctl/quorum"
 )
 

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster/internal/workload/watch"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/watch"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 )
 
 // State is the state of an operation, over all nodes.

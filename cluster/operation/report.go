@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/cluster/internal/execute/session"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/op"
 )
 
 // A WaitReporter is a Reporter that also receives what a step waits for, if that takes

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"sync"
 
-	"clusterctl/cluster/internal/execute/session"
-	"clusterctl/cluster/internal/workload/watch"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
+	"clusterctl/cluster/operation/watch"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 )
 
 // This file finishes or rolls back an interrupted operation, from its journals.

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/execute/session"
-	"clusterctl/cluster/internal/execute/verify"
-	"clusterctl/cluster/internal/quorumcheck"
-	"clusterctl/cluster/internal/workload/watch"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
+	"clusterctl/cluster/operation/verify"
+	"clusterctl/cluster/operation/watch"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/quorumcheck"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 	"clusterctl/internal/poll"
 )
 

@@ -3,8 +3,8 @@ package operation
 import (
 	"slices"
 
-	"clusterctl/cluster/internal/execute/session"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation/session"
 )
 
 // Rollback is what a rollback decides from. Answers are what the nodes report; nil: they

@@ -6,14 +6,14 @@ import (
 	"maps"
 	"slices"
 
-	"clusterctl/cluster/internal/execute/session"
-	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/quorumcheck"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 	"clusterctl/internal/poll"
 )
 

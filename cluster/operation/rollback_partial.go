@@ -3,10 +3,10 @@ package operation
 import (
 	"slices"
 
-	"clusterctl/cluster/internal/execute/session"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 )
 
 // This file skips the parts of an act that are already done, or were never needed.

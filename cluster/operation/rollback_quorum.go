@@ -6,14 +6,14 @@ import (
 	"errors"
 	"slices"
 
-	"clusterctl/cluster/internal/execute/session"
-	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/quorumcheck"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
-	"clusterctl/internal/votequorum"
 	"clusterctl/quorum"
 )
 

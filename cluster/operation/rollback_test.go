@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
-	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
 

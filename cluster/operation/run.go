@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/execute/session"
-	"clusterctl/cluster/internal/workload/watch"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
+	"clusterctl/cluster/operation/watch"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/op"
 )
 
 // This file is the main path of an operation, from top to bottom: Run, the loop over the steps, and

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/execute/session"
-	"clusterctl/cluster/internal/workload/watch"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
+	"clusterctl/cluster/operation/watch"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/op"
 )
 
 // This file leads from a step or an undo act to the shell on a node:
@@ -148,7 +148,7 @@ func isPermanent(err error) bool { return err != nil && !node.MayWorkLater(err) 
 // This is where the executor leaves Go. n.Do runs the Ops in order in the node's shell, with a journal note before and
 // after. Each Op is a small shell function that does what its constructor says: op.StartUnit runs systemctl start.
 // The first one that fails ends the call, and its output is the error; for a unit, that is the end of its log.
-// The Ops that write and restore files are in internal/script/file_ops.sh.
+// The Ops that write and restore files are in cluster/node/script/file_ops.sh.
 func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node.Op, limit time.Duration) error {
 	ops, err := r.work.BeforeOps(ctx, n, note.Phase, ops, limit)
 	if err != nil {

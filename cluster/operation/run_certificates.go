@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/op"
 )
 
 // getCertificates obtains the quorum device's certificates, if the plan installs any. The nodes generate

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/op"
 )
 
 // UnfinishedOpError reports that an operation stopped midway and could not be

@@ -6,12 +6,12 @@ import (
 	"maps"
 	"slices"
 
-	"clusterctl/cluster/internal/execute/foreign"
-	"clusterctl/cluster/internal/execute/session"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/foreign"
+	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 )
 
 // keepForeignChanges adapts the rest of the plan to what other people have changed on these nodes. It

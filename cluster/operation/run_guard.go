@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/execute/session"
-	"clusterctl/cluster/internal/quorumcheck"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/quorumcheck"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 )
 
 // guardAct refuses an act of a step that would cause a split brain, or cost quorum or the last link right now. Members may

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/op"
 )
 
 // begin writes the journal on every node. If that fails on a node, nothing was

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/cluster/internal/execute/session"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
 

@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/op"
 )
 
 // n1 had two votes and n2 one. The plan has given both two, and n2 a third. If n1 got its majority back while n2 still has

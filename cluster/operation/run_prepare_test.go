@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/op"
 )
 
 func TestAPackageThatMayFailIsLeftToDo(t *testing.T) {

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/execute/session"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 	"clusterctl/internal/poll"
 )
 

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/cluster/internal/execute/session"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 )
 
 // An operation that has reported success is never rolled back. Two rules ensure that together. Success is reported only

@@ -9,14 +9,14 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster/internal/remote"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/remote"
+	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 	"clusterctl/internal/poll"
-	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
 

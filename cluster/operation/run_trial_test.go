@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 

@@ -11,13 +11,13 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/cluster/internal/execute/session"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 	"clusterctl/internal/poll"
 	"clusterctl/internal/text"
 )

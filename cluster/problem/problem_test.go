@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
-	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 )
 

@@ -14,7 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/sim"
+	"clusterctl/test/sim"
 )
 
 // siteWithoutDNS has the simulated machines n1 to n5. Machine i has 10.0.0.i and fd00::i on eth0, 10.0.1.i on eth1

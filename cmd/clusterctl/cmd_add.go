@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/guestid"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/guestid"
 )
 
 // addOptions are the options of add and join.

@@ -8,7 +8,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/sim"
+	"clusterctl/test/sim"
 )
 
 // applyIn runs apply in a simulated world, without a terminal. output has both stdout and stderr.

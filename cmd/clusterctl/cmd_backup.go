@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/backupfile"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/backupfile"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/editfile"
 	"clusterctl/internal/howto"

@@ -13,10 +13,10 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/probe"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/probe"
 )
 
 type checkOptions struct {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/crm"
 )
 
 func TestAForcedDelnodeAsksAboutResourcesOnlyWithPacemaker(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/sim"
+	"clusterctl/test/sim"
 )
 
 // fixing runs doctor --fix on a simulated cluster of four, of which n3 is

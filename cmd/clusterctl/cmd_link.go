@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/nic"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/nic"
 )
 
 // linkOptions are the options of link add, link set and link remove.

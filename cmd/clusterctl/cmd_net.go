@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/interfaces"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
 )
@@ -81,7 +81,7 @@ func (o *netCheckOptions) run(c *cobra.Command, _ []string) error {
 }
 
 // asConfFinding returns a finding as those of corosync.conf are printed.
-func asConfFinding(f interfaces.Finding) corosyncconf.Finding {
+func asConfFinding(f ifupdown.Finding) corosyncconf.Finding {
 	var programs []string
 	for _, p := range f.RefusedBy {
 		programs = append(programs, string(p))
@@ -97,7 +97,7 @@ func (o *netCheckOptions) netCheckFile(ctx context.Context) error {
 	}
 	found, err := unlessInterrupted(ctx, func() ([]cluster.NetworkFinding, error) {
 		var all []cluster.NetworkFinding
-		for _, f := range interfaces.Parse(data).Check(interfaces.Target{}) {
+		for _, f := range ifupdown.Parse(data).Check(ifupdown.Target{}) {
 			all = append(all, cluster.NetworkFinding{Finding: f})
 		}
 		return all, nil
@@ -224,7 +224,7 @@ type nodeNetworkJSON struct {
 // listInterfaces returns the interfaces of a node, without those of guests.
 func listInterfaces(n *cluster.NodeNetwork) []interfaceInfo {
 	all := []interfaceInfo{}
-	var configured []interfaces.Interface
+	var configured []ifupdown.Interface
 	if n.File != nil && len(n.Programs) > 0 {
 		configured = n.File.Read(n.Programs[0]).Interfaces()
 	}
@@ -234,7 +234,7 @@ func listInterfaces(n *cluster.NodeNetwork) []interfaceInfo {
 		}
 		i := interfaceInfo{Name: d.Name, Kind: d.Kind, State: "up", Addresses: []string{}, Gateways: []string{}, Ports: []string{}, MTU: d.MTU}
 		if i.Kind == "" {
-			i.Kind = string(interfaces.NIC)
+			i.Kind = string(ifupdown.NIC)
 		}
 		switch {
 		case !d.Up:
@@ -253,7 +253,7 @@ func listInterfaces(n *cluster.NodeNetwork) []interfaceInfo {
 				i.Ports = append(i.Ports, p.Name)
 			}
 		}
-		i.Configured = slices.ContainsFunc(configured, func(c interfaces.Interface) bool { return n.FindDevice(c.Name) == n.FindDevice(d.Name) })
+		i.Configured = slices.ContainsFunc(configured, func(c ifupdown.Interface) bool { return n.FindDevice(c.Name) == n.FindDevice(d.Name) })
 		all = append(all, i)
 	}
 	return all

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/ifupdown"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/interfaces"
-	"clusterctl/internal/op"
 )
 
 const howNetworksChange = `Each node activates the new configuration provisionally, and rolls back
@@ -302,7 +302,7 @@ func (o *netApplyOptions) run(c *cobra.Command, list []string) error {
 		if err != nil {
 			return err
 		}
-		o.spec.File = interfaces.Parse(data)
+		o.spec.File = ifupdown.Parse(data)
 	}
 	if err := o.spec.Check(); err != nil {
 		return err

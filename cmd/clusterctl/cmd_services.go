@@ -14,8 +14,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/op"
 	"clusterctl/internal/text"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
 )
 
 func TestARenamedClusterIsReportedByItsNewName(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/pvekeys"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/pvekeys"
 	"clusterctl/ssh"
 )
 

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/dev/sim"
 	"clusterctl/ssh"
+	"clusterctl/test/sim"
 )
 
 // expectHarm checks that a script is refused for want of exactly these words, even with --yes, and that both the refusal and

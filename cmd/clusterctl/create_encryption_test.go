@@ -8,7 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/sim"
+	"clusterctl/test/sim"
 )
 
 func TestCreateDoesNotDropEncryptionSilently(t *testing.T) {

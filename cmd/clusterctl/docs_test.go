@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/corosyncconf"
-	"clusterctl/interfaces"
 )
 
 var update = flag.Bool("update", false, "write the generated pages anew")
@@ -84,7 +84,7 @@ that reject the line.
 | code | severity | meaning |
 |---|---|---|
 `)
-	for _, i := range interfaces.CodeTable() {
+	for _, i := range ifupdown.CodeTable() {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", i.Code, i.Severity, i.Meaning)
 	}
 	return b.String()
@@ -294,10 +294,10 @@ func TestEveryCodeIsExplainedOnce(t *testing.T) {
 	explained(t, filepath.Join("..", "..", "corosyncconf", "*.go"), meanings)
 
 	meanings = map[string][]string{}
-	for _, i := range interfaces.CodeTable() {
+	for _, i := range ifupdown.CodeTable() {
 		meanings[string(i.Code)] = append(meanings[string(i.Code)], i.Meaning)
 	}
-	explained(t, filepath.Join("..", "..", "interfaces", "*.go"), meanings)
+	explained(t, filepath.Join("..", "..", "cluster", "format", "ifupdown", "*.go"), meanings)
 }
 
 // explained checks that each code that the files name has one meaning.

@@ -5,10 +5,10 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/risk"
 )
 
 // The documents that -o json prints. Fields are only ever added: testdata/released-json.txt has those

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/internal/dev/jsonfields"
+	"clusterctl/test/jsonfields"
 )
 
 // documents has what each command prints with -o json. The packages report and desired test those of "report -" and export.

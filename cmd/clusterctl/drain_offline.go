@@ -9,10 +9,10 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/risk"
 	"clusterctl/internal/text"
 )
 

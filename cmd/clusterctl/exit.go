@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"strings"
 
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/risk"
 )
 
 // badNews is the error for a result that was printed, but is not good. The exit code is 3, or 4

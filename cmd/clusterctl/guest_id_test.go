@@ -8,8 +8,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/op"
 )
 
 func TestNewGuestIDsAreOfferedOnlyToAPerson(t *testing.T) {

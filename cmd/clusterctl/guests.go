@@ -6,10 +6,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/risk"
 )
 
 // addMigrateFlags adds --migrate and --with-local-disks.

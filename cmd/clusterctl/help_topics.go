@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/interfaces"
 	"clusterctl/internal/cli"
 )
 
@@ -379,7 +379,7 @@ func codeGroups() []codeGroup {
 	for _, info := range corosyncconf.CodeTable() {
 		conf = append(conf, helpRow{string(info.Code), info.Meaning})
 	}
-	for _, info := range interfaces.CodeTable() {
+	for _, info := range ifupdown.CodeTable() {
 		network = append(network, helpRow{string(info.Code), info.Meaning})
 	}
 	return []codeGroup{

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 // hostile is what a node may send to harm the admin's terminal, or to look like clusterctl.
@@ -25,7 +25,7 @@ var harmfulLine = regexp.MustCompile(`[^\P{C}\n]|^error: fake`)
 // mockNode answers the scripts that read a node with sections of a real answer, and others of its own.
 type mockNode map[string]string
 
-// answer is what a node prints: see internal/script/sections.sh.
+// answer is what a node prints: see cluster/node/script/sections.sh.
 func (m mockNode) answer() string {
 	var b strings.Builder
 	for name, text := range m {

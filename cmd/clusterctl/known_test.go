@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 // A name that this account knows stands for the cluster whose nodes are still in it.

@@ -20,9 +20,9 @@ import (
 	gossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/dev/termtest"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/nodetest"
+	"clusterctl/test/sshtest"
+	"clusterctl/test/termtest"
 )
 
 const rightPassword = "s3cret $x'"

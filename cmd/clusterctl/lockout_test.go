@@ -12,12 +12,12 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/dev/sim"
-	"clusterctl/internal/op"
 	"clusterctl/quorum"
+	"clusterctl/test/sim"
 )
 
 // problemsOf runs a command with JSON output, and returns the problems that it lists under a key.

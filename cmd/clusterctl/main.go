@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/pvekeys"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/pvekeys"
 )
 
 func main() { os.Exit(mainExit(os.Args[0], node.ConfPath)) }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/dev/suite"
+	"clusterctl/test/suite"
 )
 
 // A command counts as changing something unless it is in readOnlyCommands. That a test really runs the commands of its

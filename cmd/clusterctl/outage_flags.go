@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
-	"clusterctl/internal/risk"
+	"clusterctl/cluster/node/risk"
 )
 
 // addNoOutageFlag adds --no-outage to a command that takes nodes out of service.

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/dev/sim"
 	"clusterctl/ssh"
+	"clusterctl/test/nodetest"
+	"clusterctl/test/sim"
 )
 
 // unforeseeableNode has a Pacemaker whose scheduler gives no forecast, so that each stop may be an outage.

@@ -8,9 +8,9 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/sim"
-	"clusterctl/internal/op"
+	"clusterctl/test/sim"
 )
 
 func TestAPairWithoutFencingNeverGetsTwoQuorums(t *testing.T) {

@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/crm"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/risk"
 )
 
 // printPlan prints what would be done, for --dry-run.

@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/guestid"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/guestid"
 	"clusterctl/internal/lists"
-	"clusterctl/internal/op"
 )
 
 // prompter asks the admin for confirmations and passwords.

@@ -15,9 +15,9 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/sim"
 	"clusterctl/internal/howto"
 	"clusterctl/ssh"
+	"clusterctl/test/sim"
 )
 
 // A command that is proposed is about the cluster that was looked at, and

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/manual"
+	"clusterctl/test/manual"
 )
 
 func TestTheReadmeShowsWhatTheSamplesPrint(t *testing.T) {

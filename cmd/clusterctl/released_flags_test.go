@@ -27,7 +27,7 @@ func TestReleasedCommandsAndFlagsStillExist(t *testing.T) {
 			t.Errorf("%s is gone", path)
 			continue
 		}
-		if command == root {
+		if global == nil {
 			global = strings.Fields(own)
 		}
 		command.InitDefaultHelpFlag()

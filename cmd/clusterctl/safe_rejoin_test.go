@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/script"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/sim"
-	"clusterctl/internal/op"
-	"clusterctl/internal/script"
 	"clusterctl/ssh"
+	"clusterctl/test/sim"
 )
 
 // nodeWithoutSQLite counts the copies of its database, which it cannot read.

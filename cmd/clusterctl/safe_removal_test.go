@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/sim"
-	"clusterctl/internal/op"
+	"clusterctl/test/sim"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/dev/sim"
 	"clusterctl/ssh"
+	"clusterctl/test/nodetest"
+	"clusterctl/test/sim"
 )
 
 // expectUndone runs a command line with -o json, and checks that it prints its result and names what it has left undone.

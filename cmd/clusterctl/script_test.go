@@ -18,7 +18,7 @@ func TestScript(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	samples, err := filepath.Abs("../../internal/backupfile/testdata")
+	samples, err := filepath.Abs("../../cluster/format/backupfile/testdata")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,9 +8,9 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/dev/sim"
 	"clusterctl/ssh"
+	"clusterctl/test/nodetest"
+	"clusterctl/test/sim"
 )
 
 // scriptedCluster is a simulated cluster, and a script that runs clusterctl on it without a terminal.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 // ownProcess is a clusterctl of its own, with an empty home; before is what a shell does first.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/crm"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/crm"
 	"clusterctl/internal/lists"
 )
 

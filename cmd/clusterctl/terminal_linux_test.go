@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/dev/termtest"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
+	"clusterctl/test/termtest"
 )
 
 // A first login asks what ssh(1) asks, on the terminal, also where input and output are redirected.

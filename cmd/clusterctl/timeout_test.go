@@ -15,7 +15,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/ssh/sshtest"
+	"clusterctl/test/sshtest"
 )
 
 // timedOut returns the parts of a run whose --timeout has expired, and the context that it has ended.

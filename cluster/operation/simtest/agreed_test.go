@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
+	"clusterctl/test/clustertest"
 )
 
 // journalled is a node with an open operation, as its journal has it.

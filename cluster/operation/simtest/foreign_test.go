@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
+	"clusterctl/test/clustertest"
 )
 
 // endWith resumes or undoes the only open operation.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/op"
-	"clusterctl/internal/risk"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/risk"
+	"clusterctl/test/clustertest"
 )
 
 // guestNode records the guests that migrate back. No guest starts on it.

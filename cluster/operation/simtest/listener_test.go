@@ -9,7 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/dev/tally"
+	"clusterctl/test/tally"
 )
 
 // A listener counts all that an Executor tells the admin in one case.

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/op"
+	"clusterctl/test/clustertest"
 )
 
 // pacedCluster returns a cluster with Pacemaker. One of two nodes has quorum by itself, also right after its start.

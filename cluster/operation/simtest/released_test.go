@@ -9,10 +9,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
-	"clusterctl/internal/op"
+	"clusterctl/test/clustertest"
 )
 
 // Each folder in ../testdata/journal has the op.json files that the commit of that name wrote, on lab nodes or in the simulator.

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/clustertest/dryrun"
+	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
 )
 
 // withDatabase returns a state in which db and web run on n3, after a change.

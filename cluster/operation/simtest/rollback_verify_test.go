@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/clustertest/dryrun"
 	"clusterctl/cluster/problem"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
 )
 
 func planLongerToken(t *testing.T, w *clustertest.World) *cluster.Plan {

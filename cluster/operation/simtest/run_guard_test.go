@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/op"
-	"clusterctl/internal/risk"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/risk"
+	"clusterctl/test/clustertest"
 )
 
 var all3 = []string{"n1", "n2", "n3"}

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/test/clustertest"
 )
 
 // createIn is a world with the plan of a create in it: n1 runs its

@@ -12,15 +12,15 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/format/pveha"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/dev/tally"
-	"clusterctl/internal/op"
-	"clusterctl/internal/pveha"
-	"clusterctl/internal/risk"
 	"clusterctl/quorum"
+	"clusterctl/test/tally"
 )
 
 // A scene is what the cluster manager reports for a while. Before any scene, the service runs on n1.

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/clustertest/dryrun"
+	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/op"
+	"clusterctl/cluster/node/op"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
 )
 
 // arrivalStory is a Pacemaker whose resources run on n3 until n1 comes into service.

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/format/pveha"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/op"
-	"clusterctl/internal/pveha"
+	"clusterctl/test/clustertest"
 )
 
 func hasCode(err error, code problem.Code) bool {

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/clustertest/dryrun"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
 )
 
 // changeWithMissedEnd changes a setting on three nodes, of which some do not record the end.

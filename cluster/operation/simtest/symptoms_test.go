@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/dev/sim"
-	"clusterctl/internal/dev/tally"
 	"clusterctl/quorum"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/sim"
+	"clusterctl/test/tally"
 )
 
 // A symptom is something that n2 shows from some step on, whatever clusterctl does about it.

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/clustertest/dryrun"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
 )
 
 func TestResumeWithANodeAwayKeepsTheJournals(t *testing.T) {

@@ -1,0 +1,213 @@
+// Package splitbrain keeps quorum in one partition. It reports a split brain that exists (report.go), works out whether
+// starting nodes could cause one (votes.go), and checks every plan for that before the admin sees it (plans.go).
+package splitbrain
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pacemaker"
+	"clusterctl/cluster/workload/pve"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
+)
+
+// Find returns one error if several partitions have quorum, and otherwise nothing. v may be nil.
+func Find(v *view.View) problem.Problems {
+	if v == nil || v.Conf == nil || v.QuorumState() != view.SplitBrain {
+		return nil
+	}
+
+	var names []string
+	remedy := []howto.Remedy{howto.Step("Stop all but one of these partitions now, because each may be writing to the same data")}
+	sides := view.QuoratePartitions(view.Partitions(v))
+	for _, p := range sides {
+		names = append(names, text.PlusList(v.NamesIn(p)))
+	}
+	for _, p := range slices.Backward(sides) { // the smallest comes first
+		remedy = append(remedy, howToStopSide(v, p))
+	}
+	remedy = append(remedy,
+		howto.If("If a partition cannot be stopped this way, power off its nodes"),
+		howto.Step("Then repair the network, and check the data before you start those nodes again"))
+
+	var ps problem.Problems
+	ps.AddWith(problem.CodeSplitBrain, "", howto.Join(remedy...), "split brain: %s each have quorum", problem.AndList(names))
+	return ps
+}
+
+// howToStopSide says what runs in a partition, and how to stop it.
+func howToStopSide(v *view.View, p *view.Partition) howto.Remedy {
+	side := &view.View{Conf: v.Conf}
+	for _, n := range p.Seen {
+		side.Nodes = append(side.Nodes, *n)
+	}
+	names := v.NamesIn(p)
+	where := text.PlusList(names)
+	q := p.QuorumStatus()
+	if least, configured := view.ExpectedRange(v.EffectiveConfig(), q); q.Expected < least {
+		where += fmt.Sprintf(" (expected votes lowered from %d to %d)", configured, q.Expected)
+	}
+
+	stop := append([]string{"stop"}, names...)
+	commands := []howto.Command{howto.Tool(stop...)}
+	var work string
+	unread := unreadMembers(v, p)
+	guests, resources := guestsOn(side, unread), resourcesOn(side)
+	withoutPmxcfs := view.NamesOf(lists.Filter(p.Seen, hasUnknownGuests))
+	mayRunGuests := len(guests) > 0 || len(withoutPmxcfs) > 0
+	switch {
+	case len(guests) > 0:
+		work = "may be running the guests " + listWork(guests)
+	case mayRunGuests:
+		work = "may be running guests"
+	case slices.ContainsFunc(p.Seen, func(n *view.Node) bool { return len(pacemaker.PromotedOn(side, n)) > 0 }):
+		work = "is running " + listWork(resources)
+		commands = []howto.Command{howto.Tool(append(stop, "--force")...)} // no node on this side can take over
+	case len(resources) > 0:
+		work = "is running " + listWork(resources)
+	case slices.ContainsFunc(p.Seen, hasUnknownResources):
+		work = "may be running resources, but Pacemaker did not respond"
+	case len(unread) > 0 && v.IsPVE():
+		work = "may be running guests"
+	case len(unread) > 0:
+		work = "may be running services"
+	case v.IsPVE():
+		work = "has no guests"
+	case slices.ContainsFunc(v.ReachedFacts(), pacemaker.Runs):
+		work = "is running no resources"
+	default:
+		work = "is running only corosync"
+	}
+
+	switch {
+	case mayRunGuests: // they would keep running without corosync
+		commands = onEachNode(p, "systemctl poweroff")
+	case !canStop(v):
+		commands = onEachNode(p, "systemctl stop corosync")
+	}
+	if targets := pacemaker.FencingTargets(v, cmp.Or(pacemaker.Contact(side), p.Seen[0])); len(targets) > 0 {
+		work += ", and cannot shut down cleanly while it is trying to fence " + problem.AndList(targets)
+		commands = onEachNode(p, pacemaker.PowerOffNow)
+	}
+
+	sentences := []string{fmt.Sprintf("Partition %s %s", where, work)}
+	if len(withoutPmxcfs) > 0 {
+		sentences = append(sentences, "The guests in /etc/pve could not be read on "+listWork(withoutPmxcfs))
+	}
+	if len(unread) > 0 { // the commands leave them out
+		sentences = append(sentences, "What runs on "+listWork(unread)+" is unknown",
+			"To stop the partition, power off "+listWork(unread)+", and run")
+	} else {
+		sentences = append(sentences, "To stop it, run")
+	}
+	return howto.OrIf(strings.Join(sentences, ". "), commands...) // only a person can choose
+}
+
+// unreadMembers names the members of a partition that have not reported it themselves. One that is not in the nodelist has
+// only its id.
+func unreadMembers(v *view.View, p *view.Partition) []string {
+	unread := lists.Without(v.NamesIn(p), view.NamesOf(p.Seen))
+	for _, id := range p.IDs {
+		isListed := func(n view.Node) bool { return n.Conf != nil && n.Conf.ID == id }
+		hasReported := func(n *view.Node) bool { return n.Facts.Runtime.Quorum.NodeID == id }
+		if !slices.ContainsFunc(v.Nodes, isListed) && !slices.ContainsFunc(p.Seen, hasReported) {
+			unread = append(unread, fmt.Sprintf("node id %d", id))
+		}
+	}
+	return unread
+}
+
+// canStop reports whether the command stop can end a split brain. It knows only the nodes of the nodelist, counts no vote of a
+// member that it cannot read, and does not run beside an open operation.
+func canStop(v *view.View) bool {
+	isUnlisted := func(n view.Node) bool { return n.Conf == nil && (n.Asked || view.IsActive(&n)) }
+	isUnread := func(n *view.Node) bool { return !n.IsRead() }
+	for _, p := range view.Partitions(v) {
+		if len(v.NamesIn(p)) < len(p.IDs) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(v.Nodes, isUnlisted) && !slices.ContainsFunc(v.NodesIn(view.Member, view.Apart), isUnread) &&
+		len(v.Operations()) == 0
+}
+
+// listWork lists resources, guests or nodes. Of very many it shows only the first.
+func listWork(ids []string) string {
+	if most := 10; len(ids) > most {
+		ids = append(ids[:most-1:most-1], fmt.Sprintf("%d more", len(ids)-most+1))
+	}
+	return problem.AndList(ids)
+}
+
+func onEachNode(p *view.Partition, script string) []howto.Command {
+	var commands []howto.Command
+	for _, n := range p.Seen {
+		commands = append(commands, view.CommandOnNode(n, script))
+	}
+	return commands
+}
+
+func hasUnknownGuests(n *view.Node) bool { return n.Facts.PVE != nil && !n.Facts.PVE.Mounted }
+
+func hasUnknownResources(n *view.Node) bool {
+	return pacemaker.Runs(n.Facts) && n.Facts.Pacemaker == nil
+}
+
+// resourcesOn returns the resources that Pacemaker runs on one side. Its state still lists those of the other side until it
+// has fenced their nodes.
+func resourcesOn(side *view.View) []string {
+	on := pacemaker.Contact(side)
+	if on == nil {
+		return nil
+	}
+
+	state := on.Facts.Pacemaker
+	return state.IDsWhere(func(r crm.Resource) bool {
+		return !r.IsFenceDevice() && slices.ContainsFunc(state.Nodes, func(n crm.Node) bool { return n.Online && r.RunsOn(n.Name) })
+	})
+}
+
+// guestsOn returns the numbers of the guests that one side has by its own /etc/pve, including those of its unread members.
+func guestsOn(side *view.View, unread []string) []string {
+	var ids []string
+	names := slices.Clone(unread)
+	for _, n := range side.Nodes {
+		names = append(names, n.Name)
+		if n.Facts.PVE == nil {
+			continue
+		}
+		ids = append(ids, n.Facts.PVE.Guests...)
+		for _, name := range unread {
+			ids = append(ids, guestNumbers(n.Facts.PVE.Homes[name])...)
+		}
+	}
+
+	ha := pve.ReadHA(side)
+	for _, name := range names {
+		for _, g := range ha.GuestsOn(name) {
+			_, number, _ := strings.Cut(g.ID, ":")
+			ids = append(ids, number)
+		}
+	}
+	return lists.SortedSet(ids)
+}
+
+// guestNumbers returns the numbers of the guests that have their configurations among the files of a node's directory.
+func guestNumbers(files []string) []string {
+	var numbers []string
+	for _, file := range files {
+		dir, base := path.Split(file)
+		if number, isConf := strings.CutSuffix(base, ".conf"); isConf && (dir == "qemu-server/" || dir == "lxc/") {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
+}

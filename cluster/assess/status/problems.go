@@ -1,0 +1,432 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"clusterctl/cluster/assess/finding"
+	"clusterctl/cluster/assess/splitbrain"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/text"
+)
+
+// findCorosyncFaults leaves out the faults that another one explains: if a node is down, its links are down too.
+func findCorosyncFaults(v *view.View, s *Status, conf corosyncconf.Config, names map[node.ID]string, parts []*view.Partition) []finding.Finding {
+	ps := splitbrain.Find(v)
+	diagnoseQuorum(&ps, v, s, parts)
+	if len(parts) > 1 {
+		diagnoseSplit(&ps, v, s, parts)
+	}
+	if !v.CheckNodelist(&ps) {
+		return finding.OfAll(append(ps, v.WhyUnknown()...))
+	}
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; view.IsActive(n) && n.Facts.Runtime.Err != nil && view.LacksProvider(n) {
+			continue // corosync-quorumtool has nothing to print
+		}
+		diagnoseNode(&ps, v, &v.Nodes[i], s.Nodes[i])
+		if v.Nodes[i].Facts == nil {
+			v.HintAtPmxcfs(&ps[len(ps)-1])
+		}
+	}
+	diagnoseMembers(&ps, v, s, names, parts)
+	diagnoseConfig(&ps, v, s, conf)
+
+	var later problem.Problems
+	diagnoseDevice(&later, v)
+	diagnoseOperations(&later, v.AfterMissedRollbacks())
+	all := slices.Concat(finding.OfAll(v.MergeNotRoot(ps)), findDownLinks(v, s), finding.OfAll(later))
+	return withHalfAdded(withLockedOut(all, v), v)
+}
+
+// runDoctor returns the remedy for a problem whose cause status does not look for.
+func runDoctor() howto.Remedy { return howto.Step("To find the cause, run", howto.Tool("doctor")) }
+
+// diagnoseQuorum finds that corosync runs nowhere, or that quorum is lost.
+func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
+	runs := slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return view.IsActive(&n) })
+	switch {
+	case len(parts) == 0 && v.HasUnreadableNode(): // diagnoseNode names the nodes that did not answer
+	case len(parts) == 0 && !v.CheckProvider(ps): // CheckProvider has added the problem
+	case len(parts) == 0 && runs:
+		ps.AddWith(problem.CodeNotQuorate, "", runDoctor(), "corosync is running, but no node reports a membership")
+	case len(parts) == 0 && !v.HaveOneFile():
+		ps.AddWith(problem.CodeNotQuorate, "", v.WhoseFile(),
+			"corosync is not running on any reachable node, and corosync.conf differs between the nodes")
+	case len(parts) == 0:
+		ps.AddWith(problem.CodeNotQuorate, "", v.HowToStartAll(), "corosync is not running on any reachable node")
+	case s.Quorum.Unknown:
+		ps.Add(problem.CodeNotQuorate, "", "Fix the errors on the other nodes first.",
+			"the partition with %s has no quorum, and the other nodes could not be queried", problem.AndList(s.Partitions[0]))
+	case !parts[0].IsQuorate():
+		q := s.Quorum
+		message := fmt.Sprintf("no quorum: %d of %d votes present, %d required", q.TotalVotes, q.ExpectedVotes, q.Quorum)
+		if q.TotalVotes >= q.Quorum && slices.Contains(q.Flags, "WaitForAll") {
+			message = fmt.Sprintf("no quorum: %d of %d votes present, but wait_for_all requires all nodes", q.TotalVotes, q.ExpectedVotes)
+		}
+		ps.AddWith(problem.CodeNotQuorate, "", notQuorateRemedy(v), "%s%s%s",
+			message, text.OrNothing("; missing: ", view.AbsentFrom(parts[0], v)), text.OrNothing("; ", v.ReadOnly()))
+	}
+}
+
+// diagnoseDevice finds nodes on which the quorum device does not vote.
+func diagnoseDevice(ps *problem.Problems, v *view.View) {
+	var silent []string
+	for _, n := range v.Nodes {
+		if v.HasDevice() && view.IsActive(&n) && n.Conf != nil && n.Facts.Runtime.Err == nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
+			silent = append(silent, n.Name)
+		}
+	}
+	if len(silent) > 0 {
+		ps.WarnWith(problem.CodeDeviceSilent, "", howto.Step("To find the cause, run", howto.Tool("qdevice", "status")),
+			"the quorum device is not voting on %s", problem.AndList(silent))
+	}
+}
+
+// diagnoseSplit reports a split: the nodes that answer have more than one membership.
+func diagnoseSplit(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
+	var texts []string
+	for _, p := range s.Partitions {
+		texts = append(texts, text.PlusList(p))
+	}
+	remedy := cmp.Or(v.HowToRejoin(), v.HowToStopAhead(), howto.Join(howto.Step("Check the network between the partitions"), runDoctor()))
+	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {
+		var commands []howto.Command
+		for _, n := range gone {
+			commands = append(commands, view.CommandOnNode(n, "systemctl disable --now corosync"))
+		}
+		names := problem.AndList(view.NamesOf(gone))
+		remedy = howto.Step("Stop and disable corosync on the nodes that are not in the cluster's nodelist ("+names+")", commands...)
+	}
+	if s.Quorum.QuoratePartitions > 1 {
+		remedy = howto.Join(howto.Step("End the split brain first"), remedy)
+	}
+	ps.AddWith(problem.CodePartition, "", remedy, "the cluster is split: %s", strings.Join(texts, " | "))
+}
+
+// diagnoseOperations finds operations that are running, and those that were interrupted.
+func diagnoseOperations(ps *problem.Problems, v *view.View) {
+	for _, op := range v.Operations() {
+		user, host, started := op.By()
+		by := fmt.Sprintf("started by %s@%s at %s: %s", user, host, started.Format("2006-01-02T15:04:05Z"), op.Command)
+		if op.State == operation.StateRunning {
+			ps.WarnWith(problem.CodeRunning, "", op.HowTo(), "operation %s is in progress (%s)", op.ID, by)
+		} else if op.State == operation.StateDone {
+			ps.WarnWith(problem.CodeUnfinished, "", op.HowTo(),
+				"operation %s completed, but is still marked as open on some nodes (%s)", op.ID, by)
+		} else if op.State != operation.StateBegun && op.Step == "" {
+			ps.AddWith(problem.CodeUnfinished, "", op.HowTo(), "operation %s was interrupted (%s)", op.ID, by)
+		} else if op.State != operation.StateBegun {
+			ps.AddWith(problem.CodeUnfinished, "", op.HowTo(), "operation %s %s at step %s (%s)", op.ID, view.HowItStopped(op.Plan()), op.Step, by)
+		}
+	}
+}
+
+// unlistedPartitions returns the nodes that are a partition of their own and are not in the
+// configuration of the first partition.
+func unlistedPartitions(parts []*view.Partition) []*view.Node {
+	var nodes []*view.Node
+	for _, p := range parts[1:] {
+		if len(p.IDs) == 1 && len(p.Seen) == 1 && p.Seen[0].Conf == nil {
+			nodes = append(nodes, p.Seen[0])
+		}
+	}
+	return nodes
+}
+
+func notQuorateRemedy(v *view.View) howto.Remedy {
+	down := view.NamesOf(slices.DeleteFunc(v.NodesIn(view.Stopped), v.IsNewMachine))
+	if len(down) > 0 {
+		return howto.Step("Start corosync on "+problem.AndList(down), howto.Tool(append([]string{"start"}, down...)...))
+	}
+	if len(v.NodesIn(view.Apart, view.Unreadable)) > 0 {
+		return v.HowToBringBack(view.NamesOf(v.NodesIn(view.Apart, view.Unreadable, view.Unreachable))...)
+	}
+	const bringBack = "Bring the missing nodes back online."
+	if v.HasDevice() {
+		return howto.Join(howto.Say(bringBack), howto.OrIf("If the quorum device host has failed permanently, remove the device",
+			howto.Tool("qdevice", "remove", "--host-gone")))
+	}
+	return howto.Join(howto.Say(bringBack),
+		howto.OrIf("If that is not possible, find out how to continue without them", howto.Tool("doctor")))
+}
+
+// withMembership adds what the other nodes say about a node that could not be queried to its message.
+func withMembership(message string, isMember bool) string {
+	if isMember {
+		return fmt.Sprintf("%s (the other nodes still see it as a member)", message)
+	}
+	return fmt.Sprintf("%s (the reachable nodes do not see it as a member)", message)
+}
+
+func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
+	unread := n.Facts.Unread()
+	*ps = append(*ps, unread...)
+
+	switch f := n.Facts; {
+	case f == nil:
+		*ps = append(*ps, unreachedProblem(v, n))
+	case f.UID != 0, n.Conf == nil && len(unread) > 0: // too little is known to say more
+	case f.IsUnmanaged:
+		*ps = append(*ps, view.Unmanaged(n))
+	case n.Conf == nil:
+		*ps = append(*ps, v.NotListed(n))
+	case s.Reinstalled:
+		*ps = append(*ps, v.NewMachine(n))
+	case f.Corosync.Major == 0 && f.Knows(node.PartVersion):
+		ps.AddWith(problem.CodeNotInstalled, n.Name,
+			howto.Step("Install corosync on the node", howto.Shell(machine.InstallHint(f.OS, "corosync"))),
+			"corosync is not installed")
+	case f.NoAnswer() != nil:
+		p := *f.NoAnswer()
+		if s.Member {
+			p.Message = withMembership(p.Message, true)
+		} else if len(view.Partitions(v)) > 0 {
+			p.Message = withMembership(p.Message, false)
+			p.SetHowTo(howto.Step("To find out why the node left the cluster, run", howto.Tool("doctor")))
+		}
+		*ps = append(*ps, p)
+	case s.Corosync == "inactive" && view.IsDetached(f):
+		ps.AddWith(problem.CodePmxcfs, n.Name, runDoctor(), "corosync is not running, and pmxcfs is running in local mode")
+	case s.Corosync == "failed":
+		ps.AddWith(problem.CodeCorosync, n.Name,
+			howto.Join(startAgain(v, n), howto.If("If corosync fails again, diagnose the failure", howto.Tool("doctor"))),
+			"the corosync service has failed")
+	case s.Corosync == "inactive":
+		ps.AddWith(problem.CodeInactive, n.Name, startAgain(v, n), "corosync is not running")
+	case f.Runtime == nil:
+		ps.AddWith(problem.CodeCorosync, n.Name,
+			howto.Step("Wait a few seconds. If corosync is still starting, diagnose the problem", howto.Tool("doctor")),
+			"corosync is starting")
+	}
+}
+
+// unreachedProblem returns the one problem of a node without facts, with what the other nodes say about it.
+func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
+	p := view.NodeProblem(n.Name, n.Err)
+	if n.Conf == nil || len(view.Partitions(v)) == 0 {
+		return p
+	}
+
+	switch v.StateOf(n) {
+	case view.Member, view.Apart:
+		p.Message = withMembership(p.Message, true)
+	case view.Stopped, view.Unreadable:
+		p.Message = withMembership(p.Message, false)
+	case view.Unreachable:
+		if p.Code != problem.CodeUnreachable {
+			p.Message = withMembership(p.Message, false)
+			break
+		}
+		p.Message = "offline and unreachable: " + p.Message
+		remove := "If the node has failed permanently, remove it"
+		if !v.IsQuorate() {
+			remove = "If the node has failed permanently, make sure that the cluster has quorum, and then remove the node"
+		}
+		if v.IsQuorate() && pve.HasUnmanagedGuestsOn(v, n.Name) {
+			p.SetHowTo(howto.Join(p.HowTo(), pve.HowToRecoverGuests(n.Name)))
+		}
+		p.SetHowTo(howto.Join(p.HowTo(), howto.OrIf(remove, howto.Tool("delnode", "--offline", n.Name))))
+	}
+	return p
+}
+
+// startAgain returns the remedy that starts a node. If the node's file is not the
+// cluster's, it first fetches that.
+func startAgain(v *view.View, n *view.Node) howto.Remedy {
+	start := howto.Tool("start", n.Name)
+	if !v.IsQuorate() || v.HasClusterFile(n.Facts) {
+		return howto.Step("Start corosync", start)
+	}
+	update := v.SyncCommand()
+	if n.Facts.MayRunCorosync() {
+		return howto.Step("Stop corosync, update its configuration, and start it again", howto.Tool("stop", n.Name), update, start)
+	}
+	return howto.Step("Update the node's configuration, then start corosync", update, start)
+}
+
+// diagnoseMembers finds offline nodes that have missed a change, and members that
+// corosync.conf does not list.
+func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[node.ID]string, parts []*view.Partition) {
+	if len(parts) == 0 {
+		return
+	}
+	for _, n := range s.Nodes {
+		switch last := v.LastVersion(n.ID); {
+		case n.ID == 0 || n.Member || n.Reachable || last == 0 || last >= s.Cluster.ConfigVersion:
+		case v.LocksOut(last):
+			ps.WarnWith(problem.CodeOwed, n.Name, view.HowToLetInLater(n.Name),
+				"the node missed a configuration change and is locked out, so it can boot without disturbing the cluster")
+		default:
+			ps.WarnWith(problem.CodeOwed, n.Name, view.SyncFirst(n.Name),
+				"the node last ran with corosync.conf version %d, but the cluster is now at version %d%s",
+				last, s.Cluster.ConfigVersion, text.OrNothing("; ", v.OldFileDanger()))
+		}
+	}
+	for _, p := range parts {
+		for _, id := range p.IDs {
+			if names[id] == "" {
+				ps.Add(problem.CodeUnknownMember, "", "Stop corosync on that node, or add the node to corosync.conf.",
+					"node id %d is a cluster member but is not listed in corosync.conf", id)
+			}
+		}
+	}
+	highest := parts[0].HighestExpected()
+	if q := s.Quorum; q.Quorate && q.ExpectedVotes < highest && !differByDeviceOnly(v, parts[0]) {
+		ps.WarnWith(problem.CodeExpected, "", runDoctor(),
+			"the nodes disagree on the number of expected votes (%d and %d)", q.ExpectedVotes, highest)
+	}
+}
+
+// NamesWithOddKey returns the nodes whose authkey is not that of the majority. Nodes that have missed
+// a change, or that have no usable key, do not count for a majority.
+func NamesWithOddKey(v *view.View) []string {
+	keys := v.NamesByKey()
+	if len(keys) < 2 {
+		return nil
+	}
+	outdated := view.NamesOf(view.OutdatedApart(view.Partitions(v)))
+	counts, total := map[string]int{}, 0
+	for hash, names := range keys {
+		for _, name := range names {
+			if !slices.Contains(outdated, name) && hasUsableKey(v.Node(name).Facts) {
+				counts[hash]++
+				total++
+			}
+		}
+	}
+	var odd []string
+	for _, hash := range slices.Sorted(maps.Keys(keys)) {
+		if 2*counts[hash] <= total {
+			odd = append(odd, keys[hash]...)
+		}
+	}
+	return odd
+}
+
+// hasUsableKey is false for a key that is missing, or is known to be too short.
+func hasUsableKey(f *node.Facts) bool {
+	isTooShort := f.Signs != nil && f.Signs.KeyMode != "" && f.Signs.KeySize < node.MinKeySize
+	return f.Key.Exists && !isTooShort
+}
+
+// diagnoseConfig finds files that differ between nodes, and files that differ from the
+// running configuration.
+func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosyncconf.Config) {
+	files := v.NewFileJudge()
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Facts == nil || n.Conf == nil || s.Nodes[i].Reinstalled {
+			continue
+		}
+		if n.Facts.Holder == nil || files.Verdict(n.Facts) != view.FileDiffers { // the operation that holds the node may be changing the file
+			files.CheckLoaded(ps, n)
+		}
+		if !n.Facts.Knows(node.PartPmxcfs) {
+			continue
+		}
+		pve.HAResets(ps, n.Facts, n.Name)
+		if n.Facts.PVE != nil && view.IsActive(n) {
+			diagnosePmxcfs(ps, v, n)
+		}
+	}
+	view.DiagnoseUnloaded(ps, v)
+	diagnoseVersions(ps, v, s)
+	if v.NeedsKeyFile(v.Conf) && !v.IsPVE() {
+		remedy := sync.OnceValue(v.HowToSyncKey)
+		for _, name := range NamesWithOddKey(v) {
+			ps.AddWith(problem.CodeKeyDrift, name, remedy(), "the authkey does not match the key on the other nodes")
+		}
+	}
+	if gone := view.NodesWithOldKey(v); len(gone) > 0 {
+		ps.WarnWith(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
+			"the authkey has not been rotated since %s left the cluster", problem.AndList(gone))
+	}
+	if exposed := view.NodesWithExposedKey(v); len(exposed) > 0 {
+		ps.WarnWith(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
+			"the authkey has not been rotated since it was readable by users other than root on %s", problem.AndList(exposed))
+	}
+	if risk, isAtRisk := v.ReloadRisk(); isAtRisk {
+		*ps = append(*ps, risk)
+	} else if parts := view.Partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {
+		q := parts[0].QuorumStatus()
+		if least, most := view.ExpectedRange(conf, q); q.Expected < least || q.Expected > most {
+			ps.Warn(problem.CodeExpected, "", "The next reload will restore the value from corosync.conf.",
+				"corosync currently expects %s, but corosync.conf specifies %d", problem.CountOf(q.Expected, "vote"), conf.ExpectedVotes())
+		}
+	}
+	isBusy := func(f *node.Facts) bool { return len(f.Ops) > 0 }
+	if pair, isPair := v.Pair(); isPair && !slices.ContainsFunc(v.ReachedFacts(), isBusy) {
+		pair.FindSpareVotes(ps, problem.Warning)
+	}
+}
+
+// diagnosePmxcfs finds what is wrong with Proxmox VE on a node where corosync runs.
+func diagnosePmxcfs(ps *problem.Problems, v *view.View, n *view.Node) {
+	p := n.Facts.PVE
+	switch {
+	case !pve.CheckConf(v, ps, n):
+	case pve.IsHAOff(v, n.Facts) && n.Facts.Holder == nil:
+		remedy := howto.Step("Start the HA services", howto.Tool("start", n.Name))
+		if !n.Facts.Units[pve.LrmUnit].Enabled || !n.Facts.Units[pve.CrmUnit].Enabled {
+			remedy = howto.Step("Enable and start the HA services", view.CommandOnNode(n, "systemctl enable --now pve-ha-crm pve-ha-lrm"))
+		}
+		ps.WarnWith(problem.CodeHAOff, n.Name, remedy, "the HA services are not running, so HA is not monitoring the guests on this node")
+	case !p.Writable && n.Facts.Runtime.Err == nil && n.Facts.Runtime.Quorum.Quorate:
+		remedy := howto.Step("Wait a few seconds. If the problem persists, restart pmxcfs",
+			view.CommandOnNode(n, "systemctl restart pve-cluster"))
+		ps.AddWith(problem.CodePmxcfs, n.Name, remedy, "/etc/pve is read-only even though corosync has quorum")
+	}
+}
+
+// diagnoseVersions finds nodes that run different versions of corosync.conf or of corosync.
+func diagnoseVersions(ps *problem.Problems, v *view.View, s *Status) {
+	running, corosyncs := map[uint64][]string{}, map[string][]string{}
+	for i, n := range v.Nodes {
+		if n.Facts == nil || n.Conf == nil || s.Nodes[i].Reinstalled {
+			continue
+		}
+		if seen := n.Facts.SeenState(); seen.Active {
+			running[seen.Version] = append(running[seen.Version], n.Name)
+		}
+		if version := s.Nodes[i].Version; version != "" {
+			corosyncs[version] = append(corosyncs[version], n.Name)
+		}
+	}
+	if len(running) > 1 {
+		ps.AddWith(problem.CodeVersionDrift, "", howto.Step("Apply the same configuration on all nodes", v.SyncCommand()),
+			"the nodes are running different configuration versions: %s", nodesByVersion(running))
+	}
+	if len(corosyncs) > 1 {
+		ps.Warn(problem.CodeVersionMix, "", "Install the same version of corosync on all nodes.",
+			"corosync versions differ: %s", nodesByVersion(corosyncs))
+	}
+}
+
+// nodesByVersion lists versions and the nodes that have them: "4 on n1 and n2, 5 on n3".
+func nodesByVersion[V cmp.Ordered](nodes map[V][]string) string {
+	var texts []string
+	for _, version := range slices.Sorted(maps.Keys(nodes)) {
+		texts = append(texts, fmt.Sprintf("%v on %s", version, problem.AndList(nodes[version])))
+	}
+	return strings.Join(texts, ", ")
+}
+
+// differByDeviceOnly reports whether the members' expected votes differ as they normally do with a quorum device. A node that
+// starts while another one is down does not count the device's votes on top of the absent node's. Quorum follows the highest value.
+func differByDeviceOnly(v *view.View, part *view.Partition) bool {
+	q := part.QuorumStatus()
+	least, most := view.ExpectedRange(v.EffectiveConfig(), q)
+	return v.HasDevice() && q.Expected >= least && q.Highest <= most
+}

@@ -1,0 +1,51 @@
+package network_test
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node/op"
+	"clusterctl/corosyncconf"
+	"clusterctl/test/clustertest"
+)
+
+func TestPacemakerStopsWhereTheOnlyLinkIsChanged(t *testing.T) {
+	under := cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}
+	beside := cluster.NetworkChange{Name: "eno2", Network: netip.MustParsePrefix("10.0.7.0/24")}
+	tests := []struct {
+		name   string
+		links  func(*corosyncconf.File) error
+		change cluster.NetworkChange
+		want   string
+	}{
+		{"the only link", clustertest.OneLink, under, "stop[n1] try[n1] start[n1] stop[n2] try[n2] start[n2] stop[n3] try[n3] start[n3]"},
+		{"one of two links", nil, under, "try[n1] try[n2] try[n3]"},
+		{"no link", clustertest.OneLink, beside, "try[n1 n2 n3]"},
+	}
+	for _, tt := range tests {
+		v := clustertest.Running(t, 3, 3, tt.links).View(t)
+		for _, n := range v.Nodes {
+			n.Facts.Units["pacemaker"], n.Facts.Fencing = cluster.Unit{Loaded: true, Active: "active"}, cluster.FencingOn
+		}
+		tt.change.Action, tt.change.Confirm = cluster.AddInterface, 30*time.Second
+		p, err := network.PlanChange(tt.change, (*view.View)(v), networksOf(plainNetwork))
+		if err != nil {
+			t.Fatalf("%s: %v", tt.name, err)
+		}
+		var got []string
+		for _, s := range p.Steps {
+			if o := s.Do.Ops[0]; o.Unit == "pacemaker" || o.Kind == op.KindTryNetwork {
+				got = append(got, fmt.Sprint(o.Kind, s.Do.Nodes))
+			}
+		}
+		if strings.Join(got, " ") != tt.want {
+			t.Errorf("%s: got %v, want %s", tt.name, got, tt.want)
+		}
+	}
+}

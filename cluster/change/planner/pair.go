@@ -1,0 +1,88 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// Majority says how a rolling run keeps quorum on two nodes.
+type Majority struct {
+	Shifts        bool        // in each turn, the node that stays up gets a spare vote
+	Before, After []node.Step // make unequal votes equal before the first turn, and restore them after the last
+}
+
+// PlanMajority plans that the nodes of a view.Pair can take turns. For any other cluster it returns the zero value.
+//
+// A spare vote is not enough if one node has more votes in corosync.conf: it would boot with quorum,
+// before it meets the other one. So both get that number first. To lower its votes instead could cost
+// quorum for a moment during the reload.
+func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*view.Node) Majority {
+	pair, isPair := v.Pair()
+	if !isPair || !pair.NeedsAny(stopping) {
+		return Majority{}
+	}
+
+	pair.FindSpareVotes(ps, problem.Error)
+	isArmed := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog })
+	if isArmed {
+		ps.Warn(problem.CodeQuorum, "", "Do not change corosync.conf while this operation is running.",
+			"a corosync reload would remove the temporary spare vote; if a node then loses quorum for a minute, HA will reset it")
+	}
+
+	m := Majority{Shifts: true}
+	light := pair[0]
+	if light.Conf.Votes == pair.EqualVotes() {
+		light = pair[1]
+	}
+	if light.Conf.Votes == pair.EqualVotes() || ps.Err() != nil {
+		return m
+	}
+
+	v = v.WithNodeIDs()
+	expectCommonFile(v, p)
+	CheckReadyForChange(v, ps, false)
+	if ps.Err() != nil {
+		return m
+	}
+	if err := m.planEqualVotes(v, p, light, pair.EqualVotes()); err != nil {
+		*ps = append(*ps, problem.ProblemsOf(err)...)
+	}
+
+	format := "until this operation finishes, the node can lose quorum if %s fails"
+	if isArmed {
+		format = "until this operation finishes, the node can lose quorum and be reset by HA if %s fails"
+	}
+
+	ps.Warn(problem.CodeQuorum, pair.Other(light.Name).Name, "", format, light.Name)
+	return m
+}
+
+// planEqualVotes plans the two rollouts that raise the votes of a node, and lower them again. It leaves
+// the steps of p alone.
+func (m *Majority) planEqualVotes(v *view.View, p *node.Plan, light *view.Node, votes int) error {
+	steps := p.Steps
+	defer func() { p.Steps = steps }()
+
+	r := newRollout(v, p, 2)
+	p.Steps = nil
+	what := fmt.Sprintf("raise the vote count of %s to %d to match the other node", light.Name, votes)
+	err := r.planEdit(what, func(f *corosyncconf.File) error {
+		if err := f.SetNodeVotes(light.Conf.ID, votes); err != nil {
+			return err
+		}
+		return addExpectedVotes(f, votes-light.Conf.Votes)
+	})
+	if err != nil {
+		return err
+	}
+
+	m.Before = slices.Clone(p.Steps)
+	err = r.planReplacement(fmt.Sprintf("reset the vote count of %s to %d", light.Name, light.Conf.Votes), v.Conf.Clone())
+	m.After = p.Steps[len(m.Before):]
+	return err
+}

@@ -1,0 +1,436 @@
+package planner
+
+import (
+	"slices"
+	"time"
+
+	"clusterctl/cluster/assess/splitbrain"
+	"clusterctl/cluster/assess/verdict"
+	"clusterctl/cluster/change/outofservice"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
+	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/ceph"
+	"clusterctl/cluster/workload/pacemaker"
+	"clusterctl/cluster/workload/pve"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
+)
+
+// ServiceSpec is what start, stop, restart, enable or disable was asked for.
+type ServiceSpec struct {
+	Nodes []string // names or node ids
+	All   bool     // every node of the cluster
+	Each  bool     // a node that does not start does not stop the others from starting; All implies it
+
+	Wait          bool // for Start: return when pacemaker has joined and is idle
+	KeepResources bool // for Restart: pacemaker's resources keep running where they are
+	NoOutage      bool // for Stop, Restart and PowerOff: refuse what OKToStop would not allow
+	Force         bool // for the same: go ahead although a promoted resource has no successor
+
+	Within time.Duration // for PowerOff with All: the machines are off after this time; 0: no limit
+	Last   string        // for the same: the node that goes down after all others; "": this machine, if it is a node
+
+	PromoteTimeout time.Duration // for Restart: how long to wait for a promoted resource's successor; 0 means 30 minutes
+
+	Migrate        bool // for PowerOff and OKToStopWith: Proxmox VE's guests outside HA move away
+	WithLocalDisks bool // with Migrate, and for Drain: also those whose disks have to be copied
+	Parallel       int  // the number of migrations at a time; 0 means what datacenter.cfg allows
+	risk.GuestOptions
+
+	Offline     bool // for Drain: the nodes of Proxmox VE are powered off, and their guests are recovered on the others
+	FromReplica bool // with Offline: also the guests that have only a replica, and lose their latest writes
+}
+
+// stopOf returns the stop of nodes that a request asks for.
+func (s ServiceSpec) stopOf(purpose risk.Purpose, nodes []string) risk.Stop {
+	options := risk.Options{
+		NoOutage: s.NoOutage, Force: s.Force, PromoteTimeout: s.PromoteTimeout,
+		Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel, GuestOptions: s.GuestOptions,
+	}
+	return risk.Stop{Purpose: purpose, Nodes: nodes, Options: options}
+}
+
+// ChooseNodes returns the nodes that a request is about, in the order of the
+// nodelist. If the request names none, this machine is meant, provided that it
+// is a node of the cluster. verb is the command, for the remedy.
+func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string) []*view.Node {
+	var chosen []*view.Node
+	if !v.CheckAsked(ps) {
+		return nil
+	}
+
+	needsVotes := verb == "restart" || verb == "stop" && !s.All || verb == "start" && !namesOnlyStoppedNodes(s, v)
+	if needsVotes && !view.CheckAnswered(ps, v) {
+		return nil
+	}
+	if s.All && len(s.Nodes) > 0 {
+		ps.Add(problem.CodeBadOption, "", "Specify either --all or a list of nodes.",
+			"--all cannot be combined with node names (%s)", problem.AndList(s.Nodes))
+		return nil
+	}
+
+	wanted := map[int]bool{}
+	for _, name := range s.Nodes {
+		i := v.FindNode(name)
+		if i < 0 {
+			v.RefuseUnknownNode(ps, name)
+			continue
+		}
+		wanted[i] = true
+	}
+
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		isMeant := s.All || wanted[i] || len(s.Nodes) == 0 && n.Local
+		if n.Conf != nil && isMeant {
+			chosen = append(chosen, n)
+		}
+	}
+
+	if len(chosen) == 0 && len(*ps) == 0 {
+		ps.AddWith(problem.CodeBadOption, "",
+			howto.Join(
+				howto.Step("Specify one or more nodes", howto.Tool(verb, "NODE...")),
+				howto.Or("Alternatively, select all nodes", howto.Tool(verb, "--all")),
+			),
+			"no node specified, and this machine is not part of the cluster")
+	}
+	return chosen
+}
+
+// namesOnlyStoppedNodes reports whether a request names nodes, and corosync is known to be stopped on each of them.
+func namesOnlyStoppedNodes(s ServiceSpec, v *view.View) bool {
+	for _, name := range v.Named(s.Nodes) {
+		n := v.Node(name)
+		if n == nil || n.Facts == nil || n.Facts.Runtime != nil {
+			return false
+		}
+	}
+	return len(s.Nodes) > 0
+}
+
+// checkTakesPart reports whether a chosen node takes part in the command, and adds a problem if not.
+// A request for all nodes skips an offline node, and leaves that part undone. A node that was named must answer.
+func (s ServiceSpec) checkTakesPart(ps *problem.Problems, n *view.Node) bool {
+	if s.All && n.Facts == nil {
+		*ps = append(*ps, view.NodeProblem(n.Name, n.Err).AsUndone())
+		return false
+	}
+	return view.CheckUsable(n, ps)
+}
+
+// Start plans the start of nodes. A plan without steps means that all of them are running already.
+func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
+	var ps problem.Problems
+	conf := v.EffectiveConfig()
+	nodes, stopped := checkStart(&ps, s, v)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+
+	before := v.VotingNow(conf)
+	after, onStarted := v.QuorumModel().TallyAfterStart(v.MainIDs(), node.MemberNames(stopped))
+
+	p := v.NewPlan()
+	p.Notes = ps
+	p.Quorum = node.QuorumRange{Before: before, Lowest: before, After: view.QuorumPoint(after)}
+
+	members := membersAfterStart(v, stopped)
+	running := v.RunningMembers(nil)
+	warnOfApart(&p.Notes, v, nodes)
+	if s.All && s.startsInTurn(v, stopped) {
+		p.Notes.WarnWith(problem.CodeExpected, "",
+			howto.If("If that happens, start the remaining nodes by name", howto.Tool("start", "NODE...")),
+			"%s could form their own quorum, so they will start one at a time; if one does not join, those after it stay stopped",
+			problem.NamesOrCount(node.MemberNames(stopped)))
+	}
+	switch {
+	case len(stopped) > 0 && !onStarted.Quorate:
+		p.Notes.WarnWith(problem.CodeQuorum, "", howToGainQuorum(v, stopped[0].Name, after.Votes),
+			"the cluster will not be quorate (%d of %d votes, %d required)%s",
+			onStarted.Votes, onStarted.Expected, onStarted.Quorum, text.OrNothing("; missing nodes: ", problem.AndList(v.NodesWithout(members))))
+	case len(stopped) == 0 && len(running) > 0 && !v.IsQuorate():
+		p.Notes.WarnWith(problem.CodeNotQuorate, "", howToGainQuorum(v, running[0].Name, before.Votes),
+			"corosync is running, but the cluster is not quorate (%d of %d votes present)%s",
+			before.Votes, before.Expected, text.OrNothing("; missing nodes: ", problem.AndList(v.NodesWithout(running))))
+	}
+
+	if after.Quorate && v.IsQuorate() { // splitbrain.CheckPlan warns if the start gives quorum
+		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(running, members...)))
+	}
+
+	p.Steps = startSteps(s, v, nodes, stopped, onStarted.Quorate)
+	p.Steps = thenEndSpareVote(v, p.Steps, stopped)
+	if wait := ceph.AwaitRelease(v, nodes); s.All && len(wait) > 0 {
+		p.Steps = append(view.ThenCommit(StartCommitPoint, p.Steps...), wait...)
+	}
+	return p, nil
+}
+
+// checkStart returns the nodes that a start is about, and those of them on which corosync does not run yet.
+func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []string, stopped []node.Member) {
+	files := v.NewFileJudge()
+	v.CheckSameKey(ps, v.Conf)
+	v.CheckNothingPending(ps)
+
+	var stoppedNames []string
+	for _, n := range ChooseNodes(s, ps, v, "start") {
+		if s.All && n.Facts == nil { // it may be running already: see NotStarted
+			ps.Report(true, view.NodeProblem(n.Name, n.Err))
+			continue
+		}
+		if !view.CheckUsable(n, ps) {
+			continue
+		}
+		if v.IsNewMachine(n) {
+			ps.Report(s.All, v.NewMachine(n))
+			continue
+		}
+
+		files.Check(ps, n)
+		checkReturnOfGuests(ps, v, n)
+		pacemaker.CheckStartFencing(ps, v, n)
+		if !pacemaker.Runs(n.Facts) {
+			pacemaker.CheckFeatureSet(ps, v, n.Facts)
+		}
+		if s.Wait {
+			pacemaker.CheckCanJoin(ps, n)
+		}
+
+		nodes = append(nodes, n.Name)
+		if !view.IsActive(n) {
+			stoppedNames = append(stoppedNames, n.Name)
+			stopped = append(stopped, node.Member{Name: n.Name, ID: n.Conf.ID})
+		}
+	}
+
+	view.CheckStartBeside(ps, v, stoppedNames)
+	return nodes, stopped
+}
+
+// startsInTurn reports whether the stopped nodes start one at a time. Where a failure must not keep the other nodes down, they
+// do so only if they could have their own quorum.
+func (s ServiceSpec) startsInTurn(v *view.View, stopped []node.Member) bool {
+	if s.All || s.Each {
+		return splitbrain.CouldFormOwnQuorum(v, stopped)
+	}
+	return splitbrain.MustStartInTurn(v, stopped)
+}
+
+// membersAfterStart returns the nodes that must see each other after a start: those that start, and
+// those of the main partition. It returns nil if no node starts.
+func membersAfterStart(v *view.View, starting []node.Member) []node.Member {
+	if len(starting) == 0 {
+		return nil
+	}
+
+	// Without quorum, no partition is more likely than another to be the one that the nodes reach.
+	parts := view.Partitions(v)
+	if len(parts) == 0 || len(parts) > 1 && !v.IsQuorate() && !splitbrain.MustStartInTurn(v, starting) {
+		return starting
+	}
+
+	members := slices.Clone(starting)
+	for _, n := range parts[0].Seen {
+		if n.Conf != nil && v.HasClusterFile(n.Facts) {
+			members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
+		}
+	}
+	return members
+}
+
+// warnOfApart warns of the nodes of a start that are running already, but outside the quorate partition.
+func warnOfApart(ps *problem.Problems, v *view.View, nodes []string) {
+	for _, n := range v.NodesIn(view.Apart) {
+		if v.IsQuorate() && slices.Contains(nodes, n.Name) {
+			ps.WarnWith(problem.CodePartition, n.Name, howto.Step("To find the cause, run", howto.Tool("doctor")),
+				"corosync is already running, but the node is cut off from the quorate partition")
+		}
+	}
+}
+
+// startSteps returns the steps that start corosync and its companions on nodes, and end their drain.
+func startSteps(s ServiceSpec, v *view.View, nodes []string, stopped []node.Member, quorate bool) []node.Step {
+	conf := v.EffectiveConfig()
+	quorumWait := awaitQuorum(s, v)
+	joined := &node.Want{
+		Members:  membersAfterStart(v, stopped),
+		Quorate:  quorate || len(quorumWait) > 0,
+		Links:    view.MonitoredLinks(conf),
+		Soft:     true,
+		Deadline: view.FormTime(len(conf.Nodes)),
+	}
+
+	request := outofservice.Request{Stop: s.stopOf(risk.Start, nodes), Back: joined}
+	request.StartsInTurn = s.startsInTurn(v, stopped)
+	if s.All || s.Each {
+		request.CommitPoint = StartCommitPoint
+	} else if unseen := pacemaker.UnseenNodes(v, node.MemberNames(stopped)); len(unseen) == 1 && len(stopped) > 1 {
+		// The other nodes could bring quorum before this one has joined, and Pacemaker would fence it.
+		request.Nodes, request.StartsInTurn = append(unseen, lists.Without(nodes, unseen)...), true
+	}
+
+	up := outofservice.For(v, request)
+	steps := slices.Concat(quorumWait, outofservice.ReleaseLeftSteps(v, nodes), up.StartCorosync, up.StartServices, up.StartHA)
+
+	wait := pacemaker.AwaitStarted(v, nodes)
+	if s.Wait && len(wait) > 0 {
+		steps = append(view.ThenCommit("the nodes are running", steps...), wait...)
+	}
+	if len(up.Undrain) > 0 {
+		steps = append(view.ThenCommit("the started services keep running", steps...), up.Undrain...)
+	}
+	return steps
+}
+
+// StartCommitPoint is the commit point after each start of a whole cluster, as after a power cut. A node that does not
+// start must not keep the others down, so nothing is undone.
+const StartCommitPoint = "any services that started successfully keep running"
+
+// Stop plans the stop of nodes. A plan without steps means that none of them runs.
+func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
+	p, request, err := BeginStop(s, v, risk.StayOff)
+	if err != nil {
+		return nil, err
+	}
+
+	var stuck problem.Problems
+	for _, name := range request.Nodes {
+		pacemaker.CheckCanJoin(&stuck, v.Node(name))
+	}
+	if err := stuck.Err(); err != nil {
+		return nil, err
+	}
+
+	if len(request.Nodes) > 0 {
+		pve.WarnOfHAStop(&p.Notes, v, request.Nodes)
+		verdict.WarnOfUnlistedMembers(&p.Notes, v, request.Nodes)
+		p.Steps = outofservice.For(v, request).Down()
+	}
+	areAllUnreadable := len(lists.Without(request.Nodes, view.NamesOf(v.NodesIn(view.Unreadable)))) == 0
+	mayEndSplitBrain := v.QuorumState() == view.SplitBrain || v.IsQuorate() && areAllUnreadable
+	if mayEndSplitBrain { // a rollback would bring it back
+		for i := range p.Steps {
+			p.Steps[i].Undo, p.Steps[i].Stands = nil, "services that have stopped are not started again"
+		}
+	}
+	return p, nil
+}
+
+// BeginStop asks the verdict about the nodes of a request. It returns a plan without steps, and the request for the
+// steps that stop those of the nodes on which corosync runs.
+func BeginStop(s ServiceSpec, v *view.View, purpose risk.Purpose) (*node.Plan, outofservice.Request, error) {
+	var ps problem.Problems
+	var reached, running []string
+	var ids []node.ID
+	for _, n := range ChooseNodes(s, &ps, v, "stop") {
+		if !s.checkTakesPart(&ps, n) {
+			continue
+		}
+		reached = append(reached, n.Name)
+		if n.Facts.MayRunCorosync() {
+			running = append(running, n.Name)
+			ids = append(ids, n.Conf.ID)
+		}
+	}
+
+	stop := s.stopOf(purpose, reached)
+	stop.IsWholeCluster = s.All
+	after := verdict.Check(&ps, v, stop)
+	if err := ps.Err(); err != nil {
+		return nil, outofservice.Request{}, err
+	}
+
+	conf := v.EffectiveConfig()
+	p := v.NewPlan()
+	p.Notes = ps
+	if !s.All {
+		warnOfUnreadQuorum(&p.Notes, v, running)
+	}
+	p.Stops = []risk.Stop{stop}
+	p.Quorum.Before = v.VotingNow(conf)
+	p.Quorum.Lowest = view.QuorumPoint(after)
+	p.Quorum.After = view.QuorumPoint(after)
+	stop.Nodes = running
+	gone := &node.Want{
+		Members:  v.RunningBeside(v.RemainingPartition(running), slices.Concat(running, view.NamesOf(v.NodesIn(view.Unreadable)))),
+		Gone:     ids,
+		Quorate:  after.Quorate,
+		Deadline: view.FormTime(len(conf.Nodes)),
+	}
+	return p, outofservice.Request{Stop: stop, Gone: gone}, nil
+}
+
+// warnOfUnreadQuorum warns if a stop affects nodes that do not report their quorum. They may count the votes differently.
+func warnOfUnreadQuorum(ps *problem.Problems, v *view.View, stopping []string) {
+	mayLoseQuorum := func(n *view.Node) bool {
+		p := v.PartitionOf(n)
+		if p == nil {
+			return slices.Contains(stopping, n.Name)
+		}
+		isAffected := slices.ContainsFunc(v.NamesIn(p), func(name string) bool { return slices.Contains(stopping, name) })
+		isCountedAsGone := p.IsQuorate() && (!n.IsRead() || slices.Contains(stopping, n.Name))
+		return isAffected && !isCountedAsGone && !slices.Contains(p.Seen, n)
+	}
+	if unsure := lists.Filter(v.NodesIn(view.Member, view.Apart, view.Unreadable), mayLoseQuorum); len(unsure) > 0 {
+		warning := problem.New(problem.Warning, problem.CodeQuorum, "", "",
+			"cannot tell whether this stop takes quorum away from %s, whose state cannot be read", problem.NamesOrCount(view.NamesOf(unsure)))
+		if staying := lists.Without(view.NamesOf(unsure), stopping); len(staying) > 0 {
+			warning = warning.AsHarm(staying...)
+		}
+		*ps = append(*ps, warning)
+	}
+}
+
+// NotStarted returns an error for each node that a start of all nodes leaves out. The plan cannot fail for these nodes,
+// because it does not reach them, and may have no step at all. A node that the others count as a member needs no start.
+func NotStarted(v *view.View) problem.Problems {
+	var running []string
+	var left []*view.Node
+	for i := range v.Nodes {
+		switch n := &v.Nodes[i]; {
+		case n.Conf == nil:
+		case v.IsNewMachine(n), !n.IsRead() && !v.StateOf(n).IsInPartition():
+			left = append(left, n)
+		default:
+			running = append(running, n.Name)
+		}
+	}
+
+	kept := "corosync is not running on any reachable node"
+	if len(running) > 0 {
+		kept = "corosync remains running on " + problem.NamesOrCount(running)
+	}
+
+	var ps problem.Problems
+	for _, n := range left {
+		if !n.IsRead() {
+			startLater := howto.If("Once the node is reachable, start it", howto.Tool("start", "--all"))
+			ps.AddWith(problem.CodeAbsent, n.Name, howto.Join(v.HowToReach(n, howto.Step("Bring the node back online")), startLater),
+				"not started because the node is unreachable; %s", kept)
+		} else {
+			ps.AddWith(problem.CodeReinstalled, n.Name, v.NewMachine(n).HowTo(),
+				"not started because the node has no cluster configuration; %s", kept)
+		}
+	}
+	return ps
+}
+
+// awaitQuorum returns the step with which a start of all nodes waits for quorum if corosync runs
+// everywhere already, but has none. That is so right after the nodes have booted, and in a split.
+func awaitQuorum(s ServiceSpec, v *view.View) []node.Step {
+	members := v.RunningMembers(nil)
+	if !s.All || v.IsQuorate() || len(v.NodesWithout(members)) > 0 {
+		return nil
+	}
+	return []node.Step{{
+		ID: "quorum", What: "wait for the cluster to become quorate", Class: node.ClassStart,
+		Do: node.Act{
+			Nodes: node.MemberNames(members),
+			Want:  &node.Want{Members: members, Quorate: true, Deadline: view.FormTime(len(members))},
+		},
+	}}
+}

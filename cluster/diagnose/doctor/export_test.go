@@ -1,0 +1,22 @@
+package doctor
+
+import (
+	"clusterctl/cluster/assess/finding"
+	"clusterctl/cluster/assess/whatif"
+	"clusterctl/cluster/problem"
+)
+
+// CauseOn returns a cause that some nodes have.
+func CauseOn(code problem.Code, nodes ...string) RootCause {
+	return RootCause{Finding: finding.Finding{Code: code, Nodes: nodes}}
+}
+
+// OutlookOf sorts the weaknesses of a cluster with so many links.
+func OutlookOf(links int, all ...whatif.Weakness) Outlook {
+	var o Outlook
+	for link := range links {
+		o.Outcomes = append(o.Outcomes, whatif.Outcome{Failure: whatif.Failure{Kind: whatif.Link, Link: &link}})
+	}
+	o.addWeaknesses(all, nil)
+	return o
+}

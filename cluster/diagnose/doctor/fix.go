@@ -1,0 +1,399 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/change/outofservice"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/prepare"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/risk"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pacemaker"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
+	"clusterctl/quorum"
+)
+
+// fix is what doctor --fix does about a cause. The zero fix does nothing.
+type fix struct {
+	verb  fixVerb
+	nodes []string // the nodes to fix
+	from  string   // the node whose files are right; "": use the files that the quorate partition runs
+	votes int
+	op    *operation.Operation
+}
+
+type fixVerb int
+
+const (
+	fixNothing  fixVerb = iota
+	fixStart            // start nodes
+	fixRestart          // restart nodes
+	fixSync             // conf sync
+	fixEnable           // start corosync at boot
+	fixKeyMode          // make the key readable for root only
+	fixMend             // put the last corosync.conf that corosync accepts on all nodes
+	fixExpect           // set the expected votes to those of the file
+	fixAdd              // add a reinstalled machine again
+	fixUndo             // op undo
+	fixResume           // op resume
+	fixStop             // stop nodes that have no quorum
+	fixHosts            // correct the ring addresses in /etc/hosts
+	fixFirewall         // open corosync's ports
+	fixKill             // end a corosync that cannot stop cleanly
+)
+
+// combinedWith returns a fix for the nodes of both. Both must be of one kind, or one must
+// be the zero fix.
+func (f fix) combinedWith(o fix) fix {
+	if f.verb == fixNothing {
+		return o
+	}
+	for _, n := range o.nodes {
+		if o.verb == f.verb && !slices.Contains(f.nodes, n) {
+			f.nodes = append(f.nodes, n)
+		}
+	}
+	return f
+}
+
+// isOnlyInDoctor reports whether no other command does the same as the fix.
+func (f fix) isOnlyInDoctor() bool {
+	return slices.Contains([]fixVerb{fixMend, fixKeyMode, fixHosts, fixKill}, f.verb)
+}
+
+// command is the command line that does the same as the fix. It is other if there is none.
+func (f fix) command(v *view.View, other howto.Command) howto.Command {
+	if f.isOnlyInDoctor() {
+		return howto.Tool("doctor", "--fix")
+	}
+
+	switch f.verb {
+	case fixStart:
+		if !slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return n.Conf != nil && !slices.Contains(f.nodes, n.Name) }) {
+			return howto.Tool("start", "--all")
+		}
+		return howto.Tool(append([]string{"start"}, f.nodes...)...)
+	case fixRestart:
+		return howto.Tool(append([]string{"restart"}, f.nodes...)...)
+	case fixSync:
+		if f.from != "" {
+			return howto.Tool("conf", "sync", "--from", f.from)
+		}
+		return howto.Tool("conf", "sync")
+	case fixAdd:
+		return howto.Tool(append([]string{"add"}, f.nodes...)...)
+	case fixEnable:
+		return howto.Tool(append([]string{"enable"}, f.nodes...)...)
+	case fixStop:
+		return howto.Tool(append([]string{"stop"}, f.nodes...)...)
+	case fixExpect:
+		return howto.Tool("expected", fmt.Sprint(f.votes))
+	case fixUndo:
+		return howto.Tool("op", "undo", f.op.ID)
+	case fixResume:
+		return howto.Tool("op", "resume", f.op.ID)
+	}
+	return other
+}
+
+// fixedByCommand is fixedBy with the command line of the fix itself.
+func (c *RootCause) fixedByCommand(v *view.View, f fix) { c.fixedBy(f, f.command(v, howto.NoCommand)) }
+
+// FixKey identifies the fix of a cause across examinations. Several steps for one cause can have the command doctor --fix.
+func FixKey(c Cause) string {
+	return fmt.Sprintf("%s %d %v %s", c.Code, c.root.fix.verb, c.root.fix.nodes, c.Command)
+}
+
+// PlanFix plans the fix of a cause that Diagnose found in v. nodes are the connected nodes
+// of v.
+func PlanFix(ctx context.Context, c *Cause, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+	if !c.Fixable() {
+		return nil, fmt.Errorf("%s cannot be fixed automatically", c.Code)
+	}
+	return c.root.fix.plan(ctx, v, nodes)
+}
+
+func (f fix) plan(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+	switch f.verb {
+	case fixStart:
+		return planner.StartConnected(ctx, planner.ServiceSpec{Nodes: f.nodes, Each: !v.IsQuorate()}, v, nodes)
+	case fixRestart:
+		return planner.Restart(planner.ServiceSpec{Nodes: f.nodes}, v)
+	case fixSync:
+		s := planner.SyncSpec{From: f.from}
+		key, err := planner.SyncKey(ctx, s, v, nodes)
+		if err != nil {
+			return nil, err
+		}
+		return planner.Sync(s, v, key)
+	case fixAdd:
+		return planner.PlanReturn(ctx, f.nodes, v, nodes)
+	case fixEnable:
+		return planner.Enable(planner.ServiceSpec{Nodes: f.nodes}, v, true)
+	case fixExpect:
+		return planner.Expected(f.votes, v)
+	case fixKeyMode:
+		return planKeyMode(f.nodes, v)
+	case fixMend:
+		return PlanMend(v)
+	case fixStop:
+		return planner.Stop(planner.ServiceSpec{Nodes: f.nodes}, v)
+	case fixKill:
+		return planKill(f.nodes, v), nil
+	case fixHosts:
+		return planHosts(ctx, v, nodes)
+	case fixFirewall:
+		return prepare.PlanOpenPorts(ctx, v, nodes, f.nodes)
+	}
+	return nil, errors.New("this step has no plan")
+}
+
+// planKeyMode plans to make the key readable for root only. The nodes first record that it has been exposed.
+func planKeyMode(names []string, v *view.View) (*node.Plan, error) {
+	var ps problem.Problems
+	p := v.NewPlan()
+	with := map[string][]string{} // nodes by the hash of their key
+	var hashes []string
+	for _, name := range names {
+		n := v.Node(name)
+		if !view.CheckUsable(n, &ps) {
+			continue
+		}
+		hash := n.Facts.Key.Hash
+		if with[hash] == nil {
+			hashes = append(hashes, hash)
+		}
+		with[hash] = append(with[hash], name)
+	}
+	for i, hash := range hashes {
+		nodes := with[hash]
+		p.Steps = append(p.Steps, node.Step{
+			ID: fmt.Sprintf("exposed-%d", i+1), What: "record that the authkey has been exposed", Class: node.ClassPrepare,
+			Do: node.ActOn(nodes, op.NoteOldKey(hash, view.UsersOf(nodes))),
+		}, node.Step{
+			ID: fmt.Sprintf("keymode-%d", i+1), What: "make the authkey readable only by root on " + problem.AndList(nodes),
+			Class: node.ClassPrepare,
+			Do:    node.ActOn(nodes, op.ProtectKey(hash)),
+			Undo:  []node.Act{node.ActOn(nodes, op.RestoreFile(node.KeyPath))},
+		})
+	}
+	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
+	return p, ps.Err()
+}
+
+// PlanMend plans the repair of a cluster in which corosync runs nowhere because it refuses
+// the corosync.conf of every node. All nodes get the file that lastGood returns, and all
+// are started. Nodes that start keep running even if others fail. The error, if any, is
+// Problems.
+func PlanMend(v *view.View) (*node.Plan, error) {
+	var ps problem.Problems
+	if len(view.Partitions(v)) > 0 {
+		ps.AddWith(problem.CodeLiveMember, "",
+			howto.Step("Copy the corosync.conf that is in use to the other nodes", howto.Tool("conf", "sync")),
+			"corosync is running on at least one node, so a working corosync.conf already exists")
+		return nil, ps
+	}
+	good := lastGood(v)
+	if good == nil {
+		remedy := howto.Join(
+			howto.Step("On one node, list the errors in the file and correct them manually",
+				howto.Tool("conf", "check", "--here")),
+			howToSpreadRepairedFile())
+		ps.AddWith(problem.CodeConfigInvalid, "", remedy, "no node has a valid earlier version of %s", node.ConfPath)
+		return nil, ps
+	}
+	p := v.NewPlan()
+	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), good.Bytes())
+	var names, away []string
+	var members []node.Member
+	mended := &view.View{Conf: good}
+	for _, c := range good.Config().Nodes {
+		i := v.FindNode(c.Label())
+		if i < 0 || v.Nodes[i].Facts == nil {
+			ps.WarnWith(problem.CodeOwed, c.Label(),
+				howto.If("Once the node is reachable, update its file before you start corosync on it",
+					howto.Tool("conf", "sync")),
+				"the node is unreachable and will not receive the restored corosync.conf")
+			away = append(away, c.Label())
+			continue
+		}
+		n := &v.Nodes[i]
+		view.CheckUsable(n, &ps)
+		mended.Nodes = append(mended.Nodes, view.Node{Name: n.Name, Conf: &c, Facts: n.Facts})
+		names, members = append(names, n.Name), append(members, node.Member{Name: n.Name, ID: c.ID})
+	}
+	mayRun(&ps, good.Config(), away)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	p.Notes = ps
+	planner.WarnOfManagedConf(p, v.Conf)
+	conf := good.Config()
+	t := view.TallyWith(conf, members)
+	p.Quorum = node.QuorumRange{
+		Before: node.QuorumPoint{Expected: t.Expected, Quorum: t.Quorum},
+		Lowest: node.QuorumPoint{Expected: t.Expected, Quorum: t.Quorum}, After: view.QuorumPoint(t),
+	}
+	file := p.ConfFile(good)
+	p.Steps = append(p.Steps, node.Step{
+		ID:     "conf",
+		What:   fmt.Sprintf("restore the last working corosync.conf as version %d on %s", good.ConfigVersion(), problem.AndList(names)),
+		Class:  node.ClassSwitch,
+		Do:     node.ActOn(names, view.NoteUsedIDs(good, 0, 0), file.Test(), file.Put()),
+		Undo:   []node.Act{node.ActOn(names, op.RestoreFile(node.ConfPath))},
+		Stands: "the nodes keep the restored corosync.conf",
+	})
+	back := &node.Want{Members: members, Quorate: t.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(names))}
+	start := outofservice.Request{Stop: risk.Stop{Purpose: risk.Start, Nodes: names}, Back: back, CommitPoint: planner.StartCommitPoint}
+	p.Steps = append(p.Steps, outofservice.For(mended, start).Up()...)
+	if t.Quorate {
+		pacemaker.WarnOfStartupFencing(&p.Notes, mended, names, away)
+	}
+	return p, nil
+}
+
+// howToSpreadRepairedFile is the end of a remedy that has the admin repair corosync.conf on one node.
+func howToSpreadRepairedFile() howto.Remedy {
+	return howto.Step("Then copy the file from that node to the others, and start the cluster",
+		howto.Tool("conf", "sync", "--from", "NODE"), howto.Tool("start", "--all"))
+}
+
+// mayRun refuses to start nodes with a new file if the offline nodes have enough votes to
+// be running without them. Then the new file would have a higher version than the running
+// one.
+func mayRun(ps *problem.Problems, conf corosyncconf.Config, away []string) {
+	have, all := 0, conf.DeviceVotes()
+	for _, n := range conf.Nodes {
+		if all += n.Votes; !slices.Contains(away, n.Label()) {
+			have += n.Votes
+		}
+	}
+	if len(away) > 0 && have < quorum.Needed(all, 0, 0, false) {
+		remedy := howto.Join(
+			howto.Step(fmt.Sprintf("Bring %s back online, or make sure that corosync is not running on any offline node", problem.OrList(away))),
+			howto.If("If that is impossible, correct corosync.conf manually on one node"),
+			howToSpreadRepairedFile())
+		ps.AddWith(problem.CodeAhead, "", remedy,
+			"corosync may still be running on %s, where corosync.conf cannot be restored (only %d of %d votes are reachable)",
+			problem.AndList(away), have, all)
+	}
+}
+
+// lastGood returns the corosync.conf to continue with if corosync refuses every node's
+// file. It is a node's present file without the few lines that corosync refuses, or the
+// newest earlier file that a node keeps, whichever is newer. corosync accepts it on every
+// node that was reached. Its version is above any that was seen. It is nil if there is no
+// such file.
+func lastGood(v *view.View) *corosyncconf.File {
+	highest, name := v.HighestVersion(), v.Conf.Config().Totem.ClusterName
+	newer := func(best *corosyncconf.File, text []byte) *corosyncconf.File {
+		c := node.ParseConf(node.Section{Out: text})
+		highest = max(highest, c.File.ConfigVersion())
+		if c.Err == nil && !c.IsDefault() && c.File.Config().Totem.ClusterName == name &&
+			isTakenEverywhere(v, c.File) && (best == nil || c.File.ConfigVersion() > best.ConfigVersion()) {
+			return c.File
+		}
+		return best
+	}
+	var kept, best *corosyncconf.File
+	for _, f := range v.ReachedFacts() {
+		if f.Signs != nil {
+			for _, text := range f.Signs.Kept {
+				kept = newer(kept, text)
+			}
+		}
+	}
+	for _, f := range v.ReachedFacts() {
+		if f.Conf.Exists {
+			best = newer(best, f.Conf.Bytes)
+			best = newer(best, withoutRefused(v, f.Conf.Bytes, kept))
+		}
+	}
+	if kept != nil && (best == nil || kept.ConfigVersion() > best.ConfigVersion()) {
+		best = kept
+	}
+	if best == nil {
+		return nil
+	}
+	best = best.Clone()
+	if err := best.SetConfigVersion(highest + 1); err != nil {
+		return nil
+	}
+	return best
+}
+
+// isTakenEverywhere reports whether corosync accepts the file on every node that was reached,
+// and works well with it.
+func isTakenEverywhere(v *view.View, file *corosyncconf.File) bool {
+	return len(file.Config().Nodes) > 0 && !slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool {
+		return slices.ContainsFunc(f.CheckFile(file), func(found corosyncconf.Finding) bool { return found.Severity == corosyncconf.Bad })
+	})
+}
+
+// weighty has the options without which corosync starts, but behaves differently: its
+// traffic is not encrypted, or it does not find nodes that have the option. The value is
+// the section.
+var weighty = map[string]string{
+	"crypto_cipher": "totem", "crypto_hash": "totem", "secauth": "totem", "transport": "totem", "link_mode": "totem", "two_node": "quorum",
+}
+
+// withoutRefused returns text with up to three lines corrected that corosync refuses on
+// some node. A line becomes a comment. But a weighty option gets its value from kept, the
+// newest earlier file that corosync accepts. Without kept, such a line is not changed. If
+// encryption or transport would differ from kept, text is returned unchanged.
+func withoutRefused(v *view.View, text []byte, kept *corosyncconf.File) []byte {
+	lines := strings.SplitAfter(string(text), "\n")
+	for range 3 {
+		file, _ := corosyncconf.Parse(node.ConfPath, []byte(strings.Join(lines, "")))
+		at := 0
+		for _, f := range v.ReachedFacts() {
+			if found := view.FirstRefusal(file, f); found != nil && at == 0 {
+				at = found.Line
+			}
+		}
+		if at == 0 || at > len(lines) || strings.ContainsAny(lines[at-1], "{}") {
+			break
+		}
+		line := strings.TrimLeft(lines[at-1], " \t")
+		indent := strings.TrimSuffix(lines[at-1], line)
+		key, _, _ := strings.Cut(strings.Join(strings.Fields(line), ":"), ":") // also if the colon is missing
+		section, weighs := weighty[key]
+		if weighs && kept == nil {
+			break
+		}
+		lines[at-1] = indent + "# " + line
+		if weighs {
+			if value := valueOf(kept, section, key); value != "" {
+				lines[at-1] = indent + key + ": " + value + line[len(strings.TrimRight(line, "\r\n")):]
+			}
+		}
+	}
+	mended := []byte(strings.Join(lines, ""))
+	if kept != nil {
+		file, _ := corosyncconf.Parse(node.ConfPath, mended)
+		is, was := file.Config().Totem, kept.Config().Totem
+		if is.Encrypted() != was.Encrypted() || is.Transport != was.Transport {
+			return text
+		}
+	}
+	return mended
+}
+
+// valueOf is the value of a key in the file; "" if the file does not set it.
+func valueOf(file *corosyncconf.File, section, key string) string {
+	for _, s := range file.Settings() {
+		if s.Path.Section().String() == section && s.Path.Name() == key {
+			return s.Value
+		}
+	}
+	return ""
+}

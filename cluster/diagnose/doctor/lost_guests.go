@@ -1,0 +1,36 @@
+package doctor
+
+import (
+	"context"
+
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve"
+	"clusterctl/internal/lists"
+)
+
+// readLostGuests returns where the guests of Proxmox VE's offline nodes could run.
+func readLostGuests(ctx context.Context, v *view.View, nodes map[string]node.Node) []pve.RecoveredGuest {
+	names := lists.Filter(view.NamesOf(v.NodesIn(view.Unreachable)), func(name string) bool { return pve.HasGuestsOn(v, name) })
+	if len(names) == 0 || !v.IsQuorate() {
+		return nil
+	}
+
+	lost, err := pve.ReadLostNodes(ctx, v, nodes, names)
+	if err != nil { // it is only evidence, and drain --offline reports the error
+		return nil
+	}
+	return lost.PlaceGuests(pve.RecoveryOptions{FromReplica: true})
+}
+
+// addLostGuests adds the guests of an offline node to the cause that reports the node.
+func (d *diagnosis) addLostGuests() {
+	for _, c := range d.causes {
+		for _, g := range d.asked.lostGuests {
+			if c.Code == problem.CodeUnreachable && c.Node == g.From && !g.IsTemplate {
+				c.addEvidence(g.DescribeProspect())
+			}
+		}
+	}
+}

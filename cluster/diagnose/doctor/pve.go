@@ -1,0 +1,187 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve"
+	"clusterctl/internal/howto"
+)
+
+// findPmxcfsFaults finds faults of Proxmox VE's cluster file system on a node. A read-only
+// /etc/pve without quorum is normal, and no cause of its own.
+func (d *diagnosis) findPmxcfsFaults() {
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		p, local := n.Facts.PVE, n.Facts.Conf
+		if p == nil {
+			return
+		}
+		runs := view.IsActive(n) && n.Facts.Runtime.Err == nil
+		tells := func(c *RootCause, texts ...string) *RootCause {
+			return c.explaining(problem.CodePmxcfs, problem.CodeConfigDrift).addEvidence(lastLogLines(&node.Signs{Log: s.PVELog}, texts...)...)
+		}
+		switch {
+		case !p.Mounted:
+			c := tells(d.add(rankHung, problem.CodePmxcfs, n, howto.None,
+				"pmxcfs is not running or not responding: /etc/pve is unavailable, so guests cannot be started or modified"))
+			for _, line := range s.PVELog[max(0, len(s.PVELog)-3):] {
+				c.addEvidence(line.String())
+			}
+			c.command = view.CommandOnNode(n, "systemctl restart pve-cluster")
+			if !view.IsActive(n) { // the unit of pve-cluster wants corosync's unit, and would start it
+				c.command = view.CommandOnNode(n, "systemctl restart --job-mode=ignore-dependencies pve-cluster")
+			}
+			var localChanges, separation howto.Remedy
+			if risk := d.asked.databases.WhatARestartRisks(n.Name); risk != "" {
+				c.addEvidence(risk)
+				localChanges = howto.Join(
+					howto.If("If files were changed with pmxcfs -l, do not restart pmxcfs: one copy of /etc/pve would overwrite the other"),
+					howto.If("In that case, stop HA on the node, run pmxcfs -l, and then run doctor again"))
+			}
+			if n.Facts.Units["pve-cluster"].Active == "inactive" && len(d.v.Names()) > 1 {
+				separation = howto.If("If you stopped pmxcfs to separate the node from the cluster, finish the separation",
+					howto.Tool("separate", n.Name))
+			}
+			c.Remedy = otherwise(howto.Join(localChanges, separation),
+				"Restart pmxcfs, and check journalctl -u pve-cluster if it fails again.")
+			d.explainFailedPmxcfs(c, n, localChanges)
+		case !runs:
+		case n.Facts.HasLonePmxcfs(): // no other node has shown the cluster's /etc/pve, or this would be half done
+			tells(d.add(rankHung, problem.CodePmxcfs, n, d.howToShareAgain(n),
+				"pmxcfs is running in local mode, although corosync is part of the cluster"), "local mode")
+		case !p.Conf.Exists:
+			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, howto.None,
+				"%s is missing, so pmxcfs will leave the cluster the next time it starts", node.PVEConfPath)))
+		case p.Conf.Hash == local.Hash || p.Conf.Hash == node.Hash(d.v.Conf.Bytes()):
+			if !p.Writable && n.Facts.Runtime.Quorum.Quorate {
+				tells(d.add(rankHung, problem.CodePmxcfs, n, howto.If("If /etc/pve is still read-only after a few seconds, restart pmxcfs"),
+					"/etc/pve is read-only, although the node has quorum"),
+					"cpg_", "sync", "leader").command = view.CommandOnNode(n, "systemctl restart pve-cluster")
+			}
+		case d.hasOtherFileInPVE([]string{n.Name}): // findOtherVersions reports the local file
+		case local.File != nil && p.Version < local.File.ConfigVersion():
+			c := tells(d.add(rankVersion, problem.CodeConfigDrift, n, howto.None,
+				"the local corosync.conf (version %d) is newer than the copy in /etc/pve (version %d), "+
+					"so changes made in Proxmox VE will not reach this node",
+				local.File.ConfigVersion(), p.Version), "local corosync.conf is newer")
+			doAllAgree := len(d.v.ReachedFacts()) == len(d.v.Names()) && d.v.HaveOneFile()
+			if d.fixByPublishing(c); !d.v.IsQuorate() && doAllAgree { // pmxcfs leaves the newer files alone, so the nodes can start
+				c.rank, c.Remedy = rankNode, howto.If("Once the cluster has quorum, update /etc/pve", howto.Tool("conf", "sync"))
+			}
+		default:
+			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, howto.None,
+				"%s (version %d) differs from the cluster's configuration (version %d), and may overwrite it when pmxcfs starts",
+				node.PVEConfPath, p.Version, d.v.Conf.ConfigVersion()), "unable to parse cluster config_version"))
+		}
+	})
+}
+
+// howToShareAgain is the remedy for a pmxcfs on its own whose database could not be compared with the cluster's.
+func (d *diagnosis) howToShareAgain(n *view.Node) howto.Remedy {
+	isUnseen := func(other view.Node) bool { return other.Conf != nil && !view.IsDetached(other.Facts) }
+	if slices.ContainsFunc(d.v.Nodes, isUnseen) {
+		return howto.Join(howto.Step("Do not restart pmxcfs yet: one copy of /etc/pve would overwrite the other"),
+			howto.Step("Get pmxcfs working on another node, then run doctor again"))
+	}
+	script := node.RejoinPmxcfs
+	if !n.Facts.PVE.Conf.Exists {
+		script = "cp " + node.ConfPath + " " + node.PVEConfPath + "; " + script
+	}
+	return howto.Join(howto.Step("Decide which node's copy of /etc/pve the cluster should keep"),
+		howto.Step("On that node only, restart pmxcfs in cluster mode", howto.Shell(script)),
+		howto.Step("Then run doctor again"))
+}
+
+// fixByPublishing makes --fix put the configuration that the cluster runs into /etc/pve.
+// Without quorum, the remedy says how to get there.
+func (d *diagnosis) fixByPublishing(c *RootCause) {
+	if d.v.IsQuorate() {
+		c.Remedy = howto.Step("Copy the running configuration to /etc/pve")
+		d.fixBySync(c, nil)
+		return
+	}
+	c.Remedy = howto.Join(
+		howto.Step("/etc/pve cannot be updated without quorum"),
+		howto.Step("First copy corosync.conf to all nodes from a node that has the correct file",
+			howto.Tool("conf", "sync", "--from", "NODE")),
+		howto.Step("Then start the nodes, wait for quorum, and update /etc/pve", howto.Tool("conf", "sync")))
+}
+
+// findHAPauses finds nodes in maintenance mode, and frozen guests.
+func (d *diagnosis) findHAPauses() {
+	for _, p := range pve.FindHAPauses(d.v) {
+		d.add(rankRisk, p.Code, d.v.Node(p.Node), p.HowTo(), "%s", p.Message).asWarning()
+	}
+}
+
+// findFormerNames finds names in /etc/pve that no node has.
+func (d *diagnosis) findFormerNames() {
+	if d.hasCode(problem.CodeRunning) || d.hasCode(problem.CodeUnfinished) { // the operation may be a rename
+		return
+	}
+	for _, p := range pve.FindFormerNames(d.v) {
+		d.add(rankRisk, p.Code, nil, p.HowTo(), "%s", p.Message).asWarning()
+	}
+}
+
+// findStrayGuests finds guests that are configured on a node which the cluster does not have.
+func (d *diagnosis) findStrayGuests() {
+	for _, p := range pve.FindStrayGuests(d.v) {
+		d.add(rankRisk, p.Code, nil, p.HowTo(), "%s", p.Message).asWarning()
+	}
+}
+
+// findLeftKeyCopies finds the copy of root's keys that an interrupted operation has left behind.
+func (d *diagnosis) findLeftKeyCopies() {
+	if d.hasCode(problem.CodeRunning) || d.hasCode(problem.CodeUnfinished) { // the operation removes it when it ends
+		return
+	}
+	d.eachExamined(func(n *view.Node, _ *node.Signs) {
+		if p := n.Facts.PVE; p == nil || !p.HasKeyCopy {
+			return
+		}
+		c := d.add(rankRisk, problem.CodePmxcfs, n, howto.Step("Remove the copied keys"),
+			"an interrupted operation left a copy of root's SSH keys in authorized_keys2, so keys revoked in /etc/pve will still work")
+		c.command = view.CommandOnNode(n, "sed -i /clusterctl-while-pmxcfs-is-off/d /root/.ssh/authorized_keys2")
+		c.asWarning()
+	})
+}
+
+// findUnusableMembers finds members that are fine for corosync, but that Proxmox VE cannot use.
+func (d *diagnosis) findUnusableMembers() {
+	if d.hasCode(problem.CodeRunning) || d.hasCode(problem.CodeUnfinished) { // the operation may be a join or a rename
+		return
+	}
+	for _, f := range d.asked.members.FindFaults(d.v) {
+		n := d.v.ListedNode(f.Node)
+		if n == nil || slices.Contains(d.halfDone, n.Name) && f.Code != problem.CodeGuests {
+			continue
+		}
+		c := d.add(rankNode, f.Code, n, f.Remedy, "%s", f.Message).addEvidence(f.Evidence...)
+		c.addGuestsDown(f)
+		if f.IsWarning {
+			c.asWarning().rank = rankRisk
+		}
+		if n.Local {
+			c.CutsOff = f.Unreachable
+		}
+		switch {
+		case f.Script == "":
+		case n.Facts == nil: // clusterctl cannot log in either
+			c.explaining(problem.CodeHostKey).Remedy = onConsole(n, "fix the problem", howto.On(n.Name, f.Script))
+		default:
+			c.command = view.CommandOnNode(n, f.Script)
+			if !f.IsWarning {
+				c.knownRole = ofMember
+			}
+		}
+	}
+}
+
+// onConsole returns the step for a command on a node to which no login works. goal follows "to".
+func onConsole(n *view.Node, goal string, command howto.Command) howto.Remedy {
+	return howto.Step(fmt.Sprintf("On %s, run this command to %s", n.Name, goal), command)
+}

@@ -1,0 +1,82 @@
+package machine
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
+)
+
+// Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, a knet plugin is missing, or
+// corosync or pmxcfs would be stopped and could not start again. It changes nothing. newcomers are the machines
+// that become nodes. v is nil for a new cluster. Warnings become notes of the plan.
+func Preflight(ctx context.Context, p *node.Plan, v *view.View, newcomers []*node.Facts, nodes map[string]node.Node) error {
+	machines := reachedMachines(p, v, newcomers)
+	found := make([]problem.Problems, len(machines))
+	var wg sync.WaitGroup
+	for i, n := range machines {
+		onNode := func(script string) howto.Command { return view.CommandOnNode(&n, script) }
+		found[i] = p.CheckWritableWith(n.Facts, onNode)
+		wg.Go(func() {
+			found[i] = append(found[i], checkPmxcfsRestart(ctx, p, nodes[n.Name], n.Facts)...)
+			if i >= len(newcomers) { // a machine that joins is no member yet, so a stop of its corosync costs nothing
+				found[i] = append(found[i], p.CheckRestartWith(ctx, nodes[n.Name], n.Facts, onNode)...)
+			}
+		})
+	}
+	wg.Wait()
+	found = append(found, CheckPlugins(p, v, newcomers))
+	if v != nil && len(newcomers) > 0 {
+		found = append(found, checkCsync2(p, v, machines[:len(newcomers)]))
+	}
+	if ps := slices.Concat(found...); len(ps) > 0 {
+		return ps
+	}
+	warnOfUnsavedAddresses(ctx, p, machines, nodes)
+	return nil
+}
+
+// reachedMachines returns the newcomers, followed by the other nodes that were reached.
+func reachedMachines(p *node.Plan, v *view.View, newcomers []*node.Facts) []view.Node {
+	var machines []view.Node
+	for _, f := range newcomers {
+		machines = append(machines, view.Node{Name: f.Node, Facts: f})
+		if i := slices.IndexFunc(p.Nodes, func(n node.PlanNode) bool { return n.Name == f.Node }); i >= 0 {
+			machines[len(machines)-1].Reach = p.Nodes[i]
+		}
+	}
+	if v != nil {
+		for _, n := range v.Nodes {
+			if n.Facts != nil && !slices.ContainsFunc(newcomers, func(f *node.Facts) bool { return f.Node == n.Name }) {
+				machines = append(machines, n)
+			}
+		}
+	}
+	return machines
+}
+
+// PlannedConf returns the last corosync.conf that a plan writes, or nil.
+func PlannedConf(p *node.Plan) *corosyncconf.File {
+	var text []byte
+	for _, s := range p.Steps {
+		for _, o := range s.Do.Ops {
+			if (o.Path == node.ConfPath || o.Path == node.PVEConfPath) && p.Blobs[o.Blob] != nil {
+				text = p.Blobs[o.Blob]
+			}
+		}
+	}
+	if text == nil {
+		return nil
+	}
+
+	f, err := corosyncconf.Parse(node.ConfPath, text)
+	if err != nil {
+		return nil
+	}
+	return f
+}

@@ -1,0 +1,72 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/votequorum"
+	"clusterctl/internal/howto"
+)
+
+// ReloadRisk returns a warning if quorum depends on votes or expected votes that were set at runtime. A reload replaces
+// both with the values in corosync.conf.
+func (v *View) ReloadRisk() (problem.Problem, bool) {
+	conf, parts := v.EffectiveConfig(), Partitions(v)
+	if len(parts) == 0 || !parts[0].IsQuorate() || conf.ExpectedVotes() == 0 {
+		return problem.Problem{}, false
+	}
+	now := parts[0].QuorumStatus()
+	absent := v.namesOutside(parts[0].IDs)
+	if len(absent) == 0 || v.survivesReload(parts[0]) {
+		return problem.Problem{}, false
+	}
+
+	var remove howto.Remedy
+	if unreachable := NamesOf(v.NodesIn(Unreachable)); len(unreachable) > 0 {
+		remove = howto.Step("Remove any node that has failed permanently",
+			howto.Tool(append([]string{"delnode", "--offline"}, unreachable...)...))
+	}
+	advise := func(restore howto.Remedy) howto.Remedy {
+		return howto.Join(
+			howto.Step("Do not reload or restart corosync, and do not edit corosync.conf, until enough nodes are back for quorum"),
+			restore, remove)
+	}
+	loss := "a reload would cause a loss of quorum"
+	if slices.ContainsFunc(v.ReachedFacts(), HasArmedWatchdog) {
+		loss += " and a reset by HA"
+	}
+
+	if holder := v.SpareVoteHolder(); holder != nil && slices.Contains(parts[0].IDs, holder.Conf.ID) {
+		restore := howto.If(fmt.Sprintf("When %s is back online, start it, which also removes the spare vote", absent[0]),
+			howto.Tool("start", absent[0]))
+		return problem.NewWith(problem.Warning, problem.CodeExpected, holder.Name, advise(restore),
+			"the node is quorate without %s only because of a temporary spare vote; %s", absent[0], loss), true
+	}
+	configured := conf.ExpectedVotes()
+	restore := howto.If("When the nodes are back, reset the expected votes", howto.Tool("expected", fmt.Sprint(configured)))
+	return problem.NewWith(problem.Warning, problem.CodeExpected, "", advise(restore),
+		"corosync currently expects %s, but corosync.conf specifies %d; %s", problem.CountOf(now.Expected, "vote"), configured, loss), true
+}
+
+// HasArmedWatchdog reports whether Proxmox VE's HA resets a node that stays without quorum.
+func HasArmedWatchdog(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
+
+// survivesReload reports whether a partition has quorum once its members have loaded their files again.
+func (v *View) survivesReload(p *Partition) bool {
+	hasQuorum := func(s votequorum.State) bool { return s.HasQuorum(p.IDs) }
+	now := v.QuorumModel().State
+	return !hasQuorum(now) || slices.ContainsFunc(now.Reload(p.QuorumStatus().NodeID, false), hasQuorum)
+}
+
+// namesOutside returns the listed nodes that have none of these ids.
+func (v *View) namesOutside(ids []node.ID) []string {
+	var names []string
+	for _, n := range v.Nodes {
+		if n.Conf != nil && !slices.Contains(ids, n.Conf.ID) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,135 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+)
+
+// Reporter is operation.Reporter.
+type Reporter interface {
+	Start(what string) (end func(error))
+	Warn(text string)
+}
+
+// The methods that a Reporter may have in addition.
+type (
+	// WaitReporter is operation.WaitReporter.
+	WaitReporter interface{ Wait(what string) }
+	// StepReporter is operation.StepReporter.
+	StepReporter interface {
+		StartStep(step node.Step, isLastOfPhase bool) (end func(error))
+	}
+	logReporter interface{ ShowsLogs() bool }
+)
+
+// Report reports that what begins. The function that it returns reports the end.
+func (s *Session) Report(what string) func(error) {
+	if s.options.Report == nil {
+		return func(error) {}
+	}
+	return s.options.Report.Start(what)
+}
+
+// ReportStep reports that a step begins. The function that it returns reports the end.
+func (s *Session) ReportStep(step node.Step, isLastOfPhase bool) func(error) {
+	if report, ok := s.options.Report.(StepReporter); ok {
+		return report.StartStep(step, isLastOfPhase)
+	}
+	return s.Report(step.What)
+}
+
+// ShowsLogs reports whether errors should include the logs of the nodes.
+func (s *Session) ShowsLogs() bool {
+	report, canAsk := s.options.Report.(logReporter)
+	return !canAsk || report.ShowsLogs()
+}
+
+// Warn reports a warning, and completes the commands in its text. complete may be nil.
+func Warn(report Reporter, complete problem.CompleteCommand, text string) {
+	if complete == nil {
+		report.Warn(problem.PlainText(text))
+	} else {
+		report.Warn(problem.CompleteCommands(text, complete))
+	}
+}
+
+// Warn reports a warning. The text may contain commands.
+func (s *Session) Warn(text string) {
+	if s.options.Report != nil {
+		Warn(s.options.Report, s.options.Complete, text)
+	}
+}
+
+// WarnVerbatim reports a warning whose text comes from a node.
+func (s *Session) WarnVerbatim(text string) {
+	if s.options.Report != nil {
+		s.options.Report.Warn(text)
+	}
+}
+
+// WarnWithRemedy reports a warning, and what to do about it. The remedy may contain commands.
+func (s *Session) WarnWithRemedy(text string, remedy howto.Remedy) {
+	if s.options.Report != nil {
+		howto.Warn(s.options.Report, text, remedy.Completed(s.options.Complete))
+	}
+}
+
+// WarnOf reports each problem in err as a warning that begins with head.
+func (s *Session) WarnOf(head string, err error) {
+	for _, p := range problem.ProblemsOf(err) {
+		s.WarnWithRemedy(head+problem.Problem{Node: p.Node, Message: p.Message}.String(), p.HowTo())
+	}
+}
+
+// WarnInstead reports err as a warning and returns nil. If ctx has ended, it
+// returns err.
+func (s *Session) WarnInstead(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	s.WarnOf("warning: ", err)
+	return nil
+}
+
+// longWait is how long a step may take before it is explained.
+const longWait = 2 * time.Second
+
+// ExplainWait reports what is waited for, unless the wait ends soon. limit is how long it
+// may take. The caller calls stop when it ends.
+func (s *Session) ExplainWait(limit time.Duration, what func() string) (stop func()) {
+	report, ok := s.options.Report.(WaitReporter)
+	if !ok {
+		return func() {}
+	}
+	timer := time.AfterFunc(longWait, func() {
+		if text := what(); text != "" {
+			report.Wait(fmt.Sprintf("%s (timeout %s)", text, op.ShortDuration(limit)))
+		}
+	})
+	return func() { timer.Stop() }
+}
+
+// ExplainChanges returns a function that reports what a long wait is waiting for, whenever that
+// changes. Its argument follows the word "waiting".
+func (s *Session) ExplainChanges() func(awaited string) {
+	began := time.Now()
+	s.awaited.Store("")
+
+	return func(awaited string) {
+		report, ok := s.options.Report.(WaitReporter)
+		if !ok || time.Since(began) <= longWait {
+			return
+		}
+
+		previous := s.awaited.Swap(awaited)
+		if previous != awaited {
+			report.Wait("waiting " + awaited)
+		}
+	}
+}

@@ -1,0 +1,24 @@
+package pacemaker
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster/format/backupfile"
+	"clusterctl/cluster/problem"
+)
+
+func TestARestoreNamesTheSettingsThatItLeavesOut(t *testing.T) {
+	for text, isNamed := range map[string]bool{
+		"# PCMK_debug=no\nPCMK_node_start_state=standby\n":                          true,
+		"# PCMK_debug=no\nPCMK_logfile=\"\"\nVALGRIND_OPTS=\"--leak-check=full\"\n": false,
+	} {
+		a := &backupfile.Archive{Files: map[string][]byte{"nodes/n2/etc/default/pacemaker": []byte(text)}}
+		a.Nodes = []backupfile.Node{{Name: "n1"}, {Name: "n2"}}
+		var ps problem.Problems
+		if noteAfterRestore(&ps, a, nil); strings.Contains(fmt.Sprint(ps), "/etc/default/pacemaker is in the backup") != isNamed {
+			t.Errorf("%q: %v", text, ps)
+		}
+	}
+}

@@ -1,0 +1,325 @@
+package simtest
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
+)
+
+func TestPacemakerRunsOnNewNodesAndHasTheClustersConfiguration(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 3, 5)
+	cib := w.Machine("n1").File(cluster.CIBPath)
+	brought := w.Machine("n4").File(cluster.CIBPath)
+	p, err := w.PlanAdd(t, "n4", "n5")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := w.CarryOut(t, p); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range clustertest.NodeNames(1, 5) {
+		b := w.Machine(name)
+		if !b.Active("pacemaker") || !b.Enabled("pacemaker") || b.File(cluster.CIBPath) != cib {
+			t.Errorf("%s: active %t, enabled %t, with %q", name, b.Active("pacemaker"), b.Enabled("pacemaker"), b.File(cluster.CIBPath))
+		}
+	}
+	if aside := w.Machine("n4").File(cluster.CIBPath + ".bak"); aside != brought {
+		t.Errorf("n4 had %q, and kept %q", brought, aside)
+	}
+	w.KnownEverywhere(t, []uint32{1, 2, 3, 4, 5}, clustertest.NodeNames(1, 5)...)
+}
+
+func TestACreatedClusterBeginsWithoutAPacemakerConfiguration(t *testing.T) {
+	w := clustertest.NewWorld("n1", "n2")
+	w.Trouble = func(trouble string) { t.Error(trouble) }
+	for _, b := range w.Machines() {
+		b.SetFile(cluster.ConfPath, clustertest.DebianDefault)
+		if err := b.Pace(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p := clustertest.PlanOf(t, clustertest.Request("n1", "n2"), w.Facts())
+	for _, name := range clustertest.NodeNames(1, 2) {
+		p.Nodes = append(p.Nodes, cluster.PlanNode{Name: name, Addresses: []string{name}})
+	}
+	if err := w.CarryOut(t, p); err != nil {
+		t.Fatal(err)
+	}
+	w.KnownEverywhere(t, []uint32{1, 2}, "n1", "n2")
+}
+
+func TestPacemakerForgetsWhoLeaves(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 5, 5)
+	w.Machine("n5").Crash()
+	w.Machine("n5").Deaf = true
+	for _, spec := range []cluster.DeleteSpec{{Nodes: []string{"n5"}, Offline: true}, {Nodes: []string{"n3", "n4"}}} {
+		p, err := dryrun.Delete(spec, w.View(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := w.CarryOut(t, p); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.KnownEverywhere(t, []uint32{1, 2}, "n1", "n2")
+	for _, name := range clustertest.NodeNames(3, 4) {
+		if b := w.Machine(name); b.Active("pacemaker") || b.Enabled("pacemaker") {
+			t.Errorf("%s: pacemaker is active %t, enabled %t", name, b.Active("pacemaker"), b.Enabled("pacemaker"))
+		}
+	}
+}
+
+// A node that has left is out, whatever pacemaker elsewhere makes of it.
+func TestANodeLeavesAlsoWherePacemakerDoesNotForgetIt(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 4, 4)
+	w.Machine("n2").Fail = func(_ cluster.Note, op cluster.Op) error {
+		if op.Kind == cluster.OpForget {
+			return errors.New("pacemaker does not answer")
+		}
+		return nil
+	}
+	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var told clustertest.Warnings
+	x := w.Executor()
+	x.Report = &told
+	if err := x.Run(t.Context(), p, w.Nodes()); err != nil {
+		t.Fatal(err)
+	}
+	w.SettledOn(t, "n1", "n2", "n3")
+	if len(told) != 1 || !strings.Contains(told[0], "n2") || !strings.Contains(told[0], "pacemaker does not answer") {
+		t.Errorf("warned of %q", told)
+	}
+	if open := w.Open(); len(open) > 0 {
+		t.Errorf("still open on %v", open)
+	}
+}
+
+// Whatever operation fails on whatever node, pacemaker is everywhere as it was,
+// knows whom it knew, and has the configuration that it had.
+func TestAFailedChangeLeavesPacemakerAsItWas(t *testing.T) {
+	changes := map[string]func(t *testing.T) (*clustertest.World, *cluster.Plan, error){
+		"add 3 to 5": func(t *testing.T) (*clustertest.World, *cluster.Plan, error) {
+			w := clustertest.WithPacemaker(t, 3, 5)
+			p, err := w.PlanAdd(t, "n4", "n5")
+			return w, p, err
+		},
+		"delnode 5 to 3": func(t *testing.T) (*clustertest.World, *cluster.Plan, error) {
+			w := clustertest.WithPacemaker(t, 5, 5)
+			p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4", "n5"}}, w.View(t))
+			return w, p, err
+		},
+	}
+	state := func(w *clustertest.World) string {
+		var all []string
+		for _, b := range w.Machines() {
+			all = append(all, fmt.Sprintln(b.Name(), b.Active("pacemaker"), b.Enabled("pacemaker"), b.Peers(), b.File(cluster.CIBPath), b.File(cluster.CIBPath+".bak")))
+		}
+		return strings.Join(all, "")
+	}
+	for name, change := range changes {
+		_, plan, err := change(t)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, step := range plan.Steps {
+			for i, op := range step.Do.Ops {
+				if step.Do.Soft {
+					continue
+				}
+				victim := step.Do.Nodes[len(step.Do.Nodes)-1]
+				if step.Do.One {
+					victim = step.Do.Nodes[0]
+				}
+				t.Run(fmt.Sprintf("%s: %s of %s on %s", name, op.Kind, step.ID, victim), func(t *testing.T) {
+					w, p, err := change(t)
+					if err != nil {
+						t.Fatal(err)
+					}
+					before := state(w)
+					w.Machine(victim).Fail = func(n cluster.Note, o cluster.Op) error {
+						if n == (cluster.Note{Phase: cluster.Doing, Step: step.ID}) && o == step.Do.Ops[i] {
+							return errors.New("it broke")
+						}
+						return nil
+					}
+					if err := w.CarryOut(t, p); err == nil {
+						t.Fatal("it did not fail")
+					}
+					if diff := cmp.Diff(before, state(w)); diff != "" {
+						t.Errorf("not as before (-before +after):\n%s", diff)
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestPacemakerThatDoesNotStartInTheClusterIsLeftAsItWas(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 3, 4)
+	n4 := w.Machine("n4")
+	n4.Fail = func(_ cluster.Note, op cluster.Op) error {
+		if (op.Kind == cluster.OpStart || op.Kind == cluster.OpReset) && op.Unit == "pacemaker" && n4.File(cluster.ConfPath) != clustertest.DebianDefault {
+			return errors.New("systemctl start pacemaker failed")
+		}
+		return nil
+	}
+	before := w.State()["n4"]
+	p, err := w.PlanAdd(t, "n4")
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = w.CarryOut(t, p)
+	if _, ok := errors.AsType[*cluster.UndoneError](err); !ok {
+		t.Errorf("error is %T: %v", err, err)
+	}
+	if diff := cmp.Diff(before, w.State()["n4"]); diff != "" {
+		t.Errorf("n4 is not as before (-before +after):\n%s", diff)
+	}
+}
+
+// With the cluster's resources and fence devices, a machine that runs alone would start the ones and use the others.
+func TestAMachineThatHasNotBeenAddedKeepsNoConfigurationOfPacemaker(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 3, 4)
+	n4 := w.Machine("n4")
+	n4.Stop("pacemaker")
+	n4.SetFile(cluster.CIBPath, "")
+	n4.Fail = func(_ cluster.Note, op cluster.Op) error {
+		if op.Kind == cluster.OpOnline {
+			return errors.New("it broke")
+		}
+		return nil
+	}
+	r := clustertest.Request("n4")
+	p, err := dryrun.Add(cluster.AddSpec{Nodes: r.Nodes, Links: r.Links, Wait: true}, w.View(t), w.Facts()[3:], clustertest.Key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := w.CarryOut(t, p); !errors.As(err, new(*cluster.UndoneError)) {
+		t.Fatalf("%T: %v", err, err)
+	}
+	if cib := n4.File(cluster.CIBPath); cib != "" {
+		t.Errorf("n4 has %q", cib)
+	}
+}
+
+// What would fence a node stands against all that stops corosync on it.
+func TestANodeThatWouldBeFencedIsNotStopped(t *testing.T) {
+	const (
+		onlyWithoutQuorum = ""
+		usesDLM           = "n3: the distributed lock manager (dlm) is in use; " +
+			"Stop everything on the node that uses dlm, such as shared file systems and clustered LVM. " +
+			"Then stop dlm on the node (if Pacemaker manages dlm, stop Pacemaker instead): systemctl stop dlm"
+		runsHA = "n3: pve-ha-lrm is running, so the HA watchdog would reset the node; " +
+			"Move all HA resources off the node (see ha-manager status). " +
+			"Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards."
+	)
+	running := cluster.Unit{Loaded: true, Active: "active", Enabled: true}
+	tests := []struct {
+		name string
+		edit func(*cluster.Facts)
+		want string
+	}{
+		{"pacemaker with fencing", func(f *cluster.Facts) { f.Fencing = cluster.FencingOn }, onlyWithoutQuorum},
+		{"sbd", func(f *cluster.Facts) { f.Units["sbd"] = running }, onlyWithoutQuorum},
+		{"dlm", func(f *cluster.Facts) { f.Units["dlm"] = running }, usesDLM},
+		{"lockspaces", func(f *cluster.Facts) { f.DLM = true }, usesDLM},
+		{"Proxmox HA", func(f *cluster.Facts) { f.Units["pve-ha-lrm"] = running }, runsHA},
+	}
+	service := cluster.ServiceSpec{Nodes: []string{"n3"}}
+	plans := map[string]func(*cluster.View) (*cluster.Plan, error){
+		"delnode": func(v *cluster.View) (*cluster.Plan, error) {
+			return dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}}, v)
+		},
+		"delnode --force of the others": func(v *cluster.View) (*cluster.Plan, error) {
+			return dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n1", "n2"}, Force: true}, v)
+		},
+		"stop": func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Stop(service, v) },
+		"stop --all": func(v *cluster.View) (*cluster.Plan, error) {
+			return dryrun.Stop(cluster.ServiceSpec{All: true}, v)
+		},
+		"restart": func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Restart(service, v) },
+	}
+	for _, tt := range tests {
+		for verb, plan := range plans {
+			t.Run(verb+", "+tt.name, func(t *testing.T) {
+				w := clustertest.WithPacemaker(t, 3, 3)
+				if strings.Contains(verb, "--force") { // then n3 is left without quorum
+					w = clustertest.WithPacemaker(t, 5, 5)
+					w.Machine("n4").Crash()
+					w.Machine("n5").Crash()
+				}
+				v := w.View(t)
+				tt.edit(v.Nodes[2].Facts)
+				_, err := plan(v)
+				if tt.want == onlyWithoutQuorum {
+					isRefused := slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == cluster.CodeFence })
+					if losesQuorum := strings.Contains(verb, "--force"); isRefused != losesQuorum || !losesQuorum && err != nil {
+						t.Errorf("got %v", err)
+					}
+					return
+				}
+				if ps := cluster.ProblemsOf(err); !slices.ContainsFunc(ps, func(p cluster.Problem) bool { return p.Code == cluster.CodeFence && p.String() == tt.want }) {
+					t.Errorf("no problem\n%s\namong\n%v", tt.want, err)
+				}
+			})
+		}
+	}
+}
+
+// Where the members run sbd, pacemaker shuts down on a node that does not.
+func TestAddNeedsSbdWhereTheMembersRunIt(t *testing.T) {
+	tests := []struct {
+		name string
+		sbd  cluster.Unit
+		says string
+	}{
+		{"not installed", cluster.Unit{}, "n4: sbd is not installed, but the cluster uses it"},
+		{"not enabled", cluster.Unit{Loaded: true}, "n4: sbd is not enabled, but the cluster uses it"},
+		{"as on the members", cluster.Unit{Loaded: true, Enabled: true}, ""},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			w := clustertest.Running(t, 3, 4, nil)
+			w.Machine("n1").Sbd()
+			f := w.Machine("n4").Facts()
+			f.Units["sbd"] = tt.sbd
+			specs, _ := cluster.ParseNodes([]string{"n4,link0=10.0.0.4,link1=10.0.1.4"})
+			_, err := dryrun.Add(cluster.AddSpec{Nodes: specs}, w.View(t), []*cluster.Facts{f}, clustertest.Key)
+			if (err == nil) != (tt.says == "") || err != nil && !strings.Contains(err.Error(), tt.says) {
+				t.Errorf("want %q, got %v", tt.says, err)
+			}
+		})
+	}
+}
+
+// A journal keeps what its own node has of what is going to be changed, and no
+// more: the configuration of pacemaker can be large.
+func TestNodesSaveOnlyWhatIsChangedOnThem(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 3, 4)
+	p, err := w.PlanAdd(t, "n4")
+	if err != nil {
+		t.Fatal(err)
+	}
+	saved := map[string]bool{}
+	for _, name := range clustertest.NodeNames(1, 4) {
+		paths, _ := (*cluster.Plan).TouchedBy(p, name)
+		saved[name] = slices.Contains(paths, cluster.CIBPath)
+		if !slices.Contains(paths, cluster.ConfPath) {
+			t.Errorf("%s does not save %s", name, cluster.ConfPath)
+		}
+	}
+	if diff := cmp.Diff(map[string]bool{"n1": false, "n2": false, "n3": false, "n4": true}, saved); diff != "" {
+		t.Errorf("who saves %s (-want +got):\n%s", cluster.CIBPath, diff)
+	}
+}

@@ -1,0 +1,39 @@
+package pve
+
+import (
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+)
+
+// CheckDestroy refuses to take a cluster apart if HA cannot stop for good, and warns of what
+// becomes of its guests.
+func CheckDestroy(v *view.View, ps *problem.Problems) {
+	if !v.IsPVE() {
+		return
+	}
+	ha := ReadHA(v)
+	var guests []string
+	for _, n := range v.Nodes {
+		if n.Conf == nil || n.Facts == nil || n.Facts.PVE == nil {
+			continue
+		}
+		guests = append(guests, requestedOn(n.Facts.PVE, n.Name)...)
+		if ha.ignoresGuestsOf(n.Name) && n.Facts.Units[LrmUnit].Running() {
+			ps.AddWith(problem.CodeHADisarmed, n.Name, howto.Step("Arm HA first", view.CommandOnNode(&n, "ha-manager crm-command arm-ha")),
+				"pve-ha-lrm cannot be stopped because HA is disarmed and has not frozen the guests on this node")
+		}
+	}
+	if len(guests) > 0 {
+		ps.Warn(problem.CodeUnmanaged, "", "Set onboot for the guests that should start when their node boots.",
+			"HA will be disabled; these guests will stay on their nodes without HA protection: %s", problem.AndList(guests))
+	}
+}
+
+// LeftAfterDestroy is LeftAfterSeparation for all nodes at once.
+func LeftAfterDestroy(v *view.View, names []string) []howto.Remedy {
+	s := SidesOfDestroy(v, names)
+	storage := howToEnableStorage(s.allLostStorage(),
+		"The shared storage is disabled on all nodes. To keep using it, enable each storage on one node only", howto.Manual)
+	return append(storage, s.leftToDo()...)
+}

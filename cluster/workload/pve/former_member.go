@@ -1,0 +1,111 @@
+package pve
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+	"clusterctl/ssh"
+)
+
+// A former member may join without --keep-guests if the cluster still has its guests. It then gets the cluster's copies
+// of their configurations, so those must still be right.
+
+// Divergence describes the guests that both a former member and the cluster have for that node, but not alike.
+type Divergence struct {
+	Guests []string // such as vm:100
+
+	configs  []string // the paths of their configurations
+	outdated []string // the paths of the cluster's files that differ from the node's
+}
+
+// findDivergence compares the configuration, the firewall rules and the storage of the guests that both sides have.
+func findDivergence(own, cluster Database, hostname string) Divergence {
+	var d Divergence
+	for _, file := range own.files() {
+		g, isGuest := parseGuestPath(file)
+		if !isGuest || !node.IsHostname(hostname, g.home) || !cluster.has(file) {
+			continue
+		}
+		differing := lists.Filter([]string{file, g.firewall()}, func(name string) bool { return own[name] != cluster[name] })
+		if len(differing) == 0 && hasSameStorage(own, cluster, g) {
+			continue
+		}
+		d.Guests, d.configs = append(d.Guests, g.id), append(d.configs, "/etc/pve/"+file)
+		for _, name := range lists.Filter(differing, cluster.has) {
+			d.outdated = append(d.outdated, "/etc/pve/"+name)
+		}
+	}
+	return d
+}
+
+// hasSameStorage reports whether a guest would find its volumes with the cluster's storage.cfg.
+func hasSameStorage(own, cluster Database, g guestFile) bool {
+	for _, e := range own.entries(storageFile) {
+		isUsed := strings.Contains(own[g.path], " "+e.id+":") || strings.Contains(own[g.path], "="+e.id+":")
+		if !isUsed || !e.isForNode(g.home) {
+			continue
+		}
+		theirs, exists := cluster.findEntry(storageFile, e.id)
+		if !exists || !theirs.isForNode(g.home) || !maps.Equal(storageLocation(e), storageLocation(theirs)) {
+			return false
+		}
+	}
+	return true
+}
+
+// HowToDropOutdated returns the step after which --keep-guests accepts the node's files, if one is needed.
+func (d Divergence) HowToDropOutdated(v *view.View) howto.Remedy {
+	member := clusterCopy(v)
+	if len(d.outdated) == 0 || member == nil {
+		return howto.None
+	}
+	return howto.If("To rejoin with the node's configuration of "+problem.AndList(d.Guests)+", first move the cluster's copy out of /etc/pve",
+		view.CommandOnNode(member, moveToRoot(d.outdated)))
+}
+
+func moveToRoot(paths []string) string {
+	return ssh.Quote(slices.Concat([]string{"mv", "--backup=numbered"}, paths, []string{"/root/"})...)
+}
+
+// CheckFormerMembers refuses a join without --keep-guests that would change the guests of a former member.
+func (d Databases) CheckFormerMembers(ps *problem.Problems, j *view.Joining) {
+	if j.KeepsGuests {
+		return
+	}
+	for _, f := range j.Facts {
+		if f.PVE == nil || len(guestsAtStake(f, j.Members.PVEMember())) == len(f.PVE.Guests) { // checkNoGuests refuses those
+			continue
+		}
+		if err := d.unread[f.Node]; err != nil {
+			ps.Add(problem.CodeGuests, f.Node, "Check that sqlite3 is installed and that /run has free space.",
+				"cannot compare the node's guests with the cluster's copies: %v", err)
+		} else if changed := findDivergence(d.own[f.Node], d.cluster, f.Hostname); len(changed.Guests) > 0 {
+			ps.AddWith(problem.CodeGuests, f.Node, changed.howToRejoin(j.Members, f),
+				"joining would replace the configuration, firewall rules or storage of %s with the cluster's differing copy",
+				problem.AndList(changed.Guests))
+		}
+	}
+}
+
+func (d Divergence) howToRejoin(v *view.View, f *node.Facts) howto.Remedy {
+	detach := howto.None
+	if f.PVE.Conf.Exists {
+		command := HowToLeaveByHand(v)
+		if view.IsDetached(f) {
+			command = removeOwnConf
+		}
+		detach = howto.Step("On the node, make /etc/pve standalone", howto.Shell(command))
+	}
+	return howto.Join(
+		detach,
+		d.HowToDropOutdated(v),
+		howto.Step("Run the command again with --keep-guests"),
+		howto.OrIf("If the cluster's copy is the right one, move the node's out of /etc/pve on the node, and try again",
+			howto.Shell(moveToRoot(d.configs))))
+}

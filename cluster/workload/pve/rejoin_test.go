@@ -1,0 +1,246 @@
+package pve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"testing"
+
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/ssh"
+)
+
+// writtenReplica is a database that a test writes to as pmxcfs would. It answers the scripts that read it.
+type writtenReplica struct {
+	node.Node
+	replica
+	err error // of reading it
+}
+
+const threeNodes = "nodelist {\n node {\n  name: n1\n  nodeid: 1\n }\n node {\n  name: n2\n  nodeid: 2\n }\n" +
+	" node {\n  name: n3\n  nodeid: 3\n }\n}\n"
+
+func clusterOfN1(id node.ID) string {
+	return fmt.Sprintf("nodelist {\n node {\n  name: n1\n  nodeid: %d\n }\n}\n", id)
+}
+
+// partedReplicas returns two copies of a database that has a guest.
+func partedReplicas(guest string) (n1, others *writtenReplica) {
+	others = &writtenReplica{replica: replica{files: Database{}, writes: map[string]write{}}}
+	others.put(1, caFile, "ca")
+	others.put(1, confFile, threeNodes)
+	others.put(1, guest, "old")
+	others.beat(2, 1, 2, 3)
+	return &writtenReplica{replica: replica{files: maps.Clone(others.files), writes: maps.Clone(others.writes), last: others.last}}, others
+}
+
+func (r *writtenReplica) put(writer node.ID, file, content string) {
+	r.last = write{version: r.last.version + 1, time: r.last.time + 1, writer: writer}
+	r.files[file], r.writes[file] = content, r.last
+}
+
+const oldGuest = "nodes/n1/lxc/100.conf"
+
+func (r *writtenReplica) removeOldGuest() {
+	r.last.version++
+	delete(r.files, oldGuest)
+	delete(r.writes, oldGuest)
+}
+
+func (r *writtenReplica) beat(times int, writers ...node.ID) {
+	for range times {
+		for _, id := range writers {
+			r.put(id, fmt.Sprintf("nodes/n%d/lrm_status", id), fmt.Sprint(r.last.version))
+		}
+	}
+}
+
+func (r *writtenReplica) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
+	if r.err != nil {
+		return nil, r.err
+	}
+	if c.Args[0] != "print_pve" {
+		return []byte("guests 0 0\n\nend 0 0\n\n"), nil
+	}
+	rows := fmt.Appendf(nil, "||%d|%d|%d\n", r.last.version, r.last.time, r.last.writer)
+	for file, w := range r.writes {
+		rows = fmt.Appendf(rows, "%x|%x|%d|%d|%d\n", file, r.files[file], w.version, w.time, w.writer)
+	}
+	return rows, nil
+}
+
+var errNoSQLite = errors.New("sqlite3: not found")
+
+func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
+	const ownGuest, newGuest = "nodes/n1/lxc/101.conf", "nodes/n2/lxc/202.conf"
+	const fine, refused = "", "refused"
+	for _, tt := range []struct {
+		name          string
+		apart         func(n1, others *writtenReplica)
+		quorate, cold string // the outcome beside a quorate cluster, and in a cold start: fine, refused, or the harm
+	}{
+		{"nothing has happened", func(_, _ *writtenReplica) {}, fine, fine},
+		{"the cluster has created and deleted guests", func(_, others *writtenReplica) {
+			others.removeOldGuest()
+			others.put(2, newGuest, "new")
+		}, fine, fine},
+		{"the node's last status has not reached the cluster", func(n1, others *writtenReplica) {
+			n1.beat(1, 1)
+			others.removeOldGuest()
+			others.beat(9, 2, 3)
+		}, fine, fine},
+		{"the node is ahead only by its status", func(n1, _ *writtenReplica) { n1.beat(3, 1) }, fine, fine},
+		{"the node has more writes", func(n1, others *writtenReplica) {
+			n1.beat(600, 1)
+			others.put(2, newGuest, "new")
+			others.beat(1, 2)
+		}, refused, refused},
+		{"the node has more writes, and may have deleted a guest", func(n1, others *writtenReplica) {
+			n1.beat(600, 1)
+			others.put(2, newGuest, "new")
+		}, refused, fine},
+		{"the node has more writes, and the others have moved a guest", func(n1, others *writtenReplica) {
+			n1.beat(600, 1)
+			others.removeOldGuest()
+			others.put(2, "nodes/n2/lxc/100.conf", "old")
+			others.beat(9, 2, 3)
+		}, refused, refused},
+		{"the node has more writes, and the others have destroyed a guest", func(n1, others *writtenReplica) {
+			n1.beat(600, 1)
+			others.removeOldGuest()
+			others.beat(9, 2, 3)
+		}, "diverged:n1", "diverged:n1"},
+		{"the node was absent, and the others have moved a guest", func(_, others *writtenReplica) {
+			others.removeOldGuest()
+			others.put(2, "nodes/n2/lxc/100.conf", "old")
+			others.beat(9, 2, 3)
+		}, fine, fine},
+		{"the others were absent, and the node has created a guest", func(n1, _ *writtenReplica) {
+			n1.put(1, ownGuest, "own")
+			n1.beat(9, 1)
+		}, "diverged:n1", fine},
+		{"the node has created a guest under the id of another node", func(n1, others *writtenReplica) {
+			n1.put(0, confFile, clusterOfN1(2))
+			n1.put(2, ownGuest, "own")
+			n1.put(2, "nodes/n1/lrm_status", "alone")
+			others.beat(600, 2, 3)
+		}, refused, refused},
+		{"the node has a guest, and fewer writes", func(n1, others *writtenReplica) {
+			n1.put(1, ownGuest, "own")
+			n1.beat(1, 1)
+			others.beat(600, 2, 3)
+		}, refused, refused},
+		{"the node has changed a guest", func(n1, others *writtenReplica) {
+			n1.beat(1, 1)
+			n1.put(0, oldGuest, "with another disk")
+			others.beat(600, 2, 3)
+		}, refused, refused},
+		{"the node has its own corosync.conf, and more writes", func(n1, _ *writtenReplica) { n1.put(0, confFile, clusterOfN1(1)) }, refused, fine},
+		{"the node was the last one up", func(n1, _ *writtenReplica) { n1.put(1, ownGuest, "own") }, "diverged:n1", fine},
+		{"the node has changed a setting", func(n1, others *writtenReplica) {
+			n1.put(1, usersFile, "user:alice@pve")
+			n1.beat(1, 1)
+			others.beat(600, 2, 3)
+		}, "own-settings:n1", "own-settings:n1"},
+		{"the node's database was deleted", func(n1, _ *writtenReplica) {
+			n1.replica = replica{files: Database{}, writes: map[string]write{}}
+			n1.put(0, confFile, threeNodes)
+		}, fine, fine},
+		{"the node's database cannot be read", func(n1, _ *writtenReplica) { n1.err = errNoSQLite }, "diverged:n1", "diverged:n1"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			n1, others := partedReplicas(oldGuest)
+			tt.apart(n1, others)
+
+			v, both := stoppedPair()
+			nodes := map[string]node.Node{"n1": n1, "n2": others}
+			outcome := func(ps problem.Problems) string {
+				if ps.Err() != nil {
+					return refused
+				}
+				if len(ps) > 0 {
+					return string(ps[0].Harm)
+				}
+				return fine
+			}
+			if got := checkAgainstCluster(t.Context(), v, both[1], both[:1], nodes); outcome(got) != tt.quorate {
+				t.Errorf("with quorum: want %q, got %v", tt.quorate, got)
+			}
+			start := []node.Act{node.ActOn([]string{"n1", "n2"}, op.StartUnit("corosync"))}
+			if got := CheckRejoin(t.Context(), v, &node.Plan{}, start, nodes); outcome(got) != tt.cold {
+				t.Errorf("in a cold start: want %q, got %v", tt.cold, got)
+			}
+		})
+	}
+}
+
+func TestOnlyADatabaseThatPmxcfsCannotLoadNeedsNoComparison(t *testing.T) {
+	errDamaged := errors.New("Error: stepping, database disk image is malformed (11)")
+	errMissing := errors.New("cp: cannot stat '/var/lib/pve-cluster/config.db': No such file or directory")
+	for _, tt := range []struct {
+		name        string
+		own, source error
+		isHarm      bool
+	}{
+		{"both can be read", nil, nil, false},
+		{"the node's is damaged", errDamaged, nil, false},
+		{"the node has none", errMissing, nil, false},
+		{"the node lacks sqlite3", errNoSQLite, nil, true},
+		{"the member's is damaged", nil, errDamaged, true},
+	} {
+		n1, others := partedReplicas("nodes/n1/lxc/100.conf")
+		n1.err, others.err = tt.own, tt.source
+		v, both := stoppedPair()
+		both[0].Facts.PVE.Mounted = false
+		nodes := map[string]node.Node{"n1": n1, "n2": others}
+		for _, ps := range []problem.Problems{
+			checkAgainstCluster(t.Context(), v, both[1], both[:1], nodes), checkAgainstLeader(t.Context(), both, nodes),
+		} {
+			if (len(ps) > 0) != tt.isHarm || tt.isHarm && ps[0].Harm == "" {
+				t.Errorf("%s: got %v", tt.name, ps)
+			}
+		}
+	}
+}
+
+func stoppedPair() (v *view.View, nodes []*view.Node) {
+	v = &view.View{Nodes: make([]view.Node, 2)}
+	v.Conf, _ = corosyncconf.Parse(node.ConfPath, []byte("totem {\n version: 2\n}\n"))
+	for i, name := range []string{"n1", "n2"} {
+		pve := &node.PVE{Mounted: true, Conf: node.FileState{Exists: true}}
+		v.Nodes[i] = view.Node{
+			Name: name, Conf: &corosyncconf.Node{Name: name, ID: node.ID(i + 1)}, Facts: &node.Facts{Node: name, Hostname: name, PVE: pve},
+		}
+		nodes = append(nodes, &v.Nodes[i])
+	}
+	return v, nodes
+}
+
+func TestWhichPlansLetAStoppedNodeRejoin(t *testing.T) {
+	v, nodes := stoppedPair()
+	p := &node.Plan{}
+	start := op.StartUnit("corosync")
+	for _, tt := range []struct {
+		name, on string
+		ops      []node.Op
+		want     bool
+	}{
+		{"a start", "n1", []node.Op{start}, true},
+		{"a restart", "n1", []node.Op{op.RestartUnit("corosync")}, true},
+		{"the cluster's corosync.conf", "n1", []node.Op{p.ConfFile(v.Conf).Put()}, true},
+		{"the cluster's key", "n1", []node.Op{p.KeyFile([]byte("key")).Put()}, true},
+		{"the start of another node", "n2", []node.Op{start}, false},
+		{"a stop", "n1", []node.Op{op.StopUnit("corosync")}, false},
+		{"the rollback of a start", "n1", []node.Op{op.ResetUnit("corosync")}, false},
+		{"a join without the database", "n1", []node.Op{start, op.SwitchPmxcfs(op.JoinWithoutDatabase)}, false},
+	} {
+		if got := letsRejoin(v, p, []node.Act{node.ActOn([]string{tt.on}, tt.ops...)}, nodes[0]); got != tt.want {
+			t.Errorf("%s: got %t", tt.name, got)
+		}
+	}
+}

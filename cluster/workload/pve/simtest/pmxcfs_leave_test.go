@@ -1,0 +1,54 @@
+package simtest
+
+import (
+	"errors"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
+)
+
+func TestHAHasStoppedAndPmxcfsStillRunsWhenCorosyncStopsOnALeavingNode(t *testing.T) {
+	w := clustertest.WithPVE(t, 3, 3)
+	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}}, w.View(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	n3 := w.Machine("n3")
+	n3.Fail = func(note cluster.Note, op cluster.Op) error {
+		if note.Phase != cluster.Doing || op.Kind != cluster.OpStop || op.Unit != "corosync" {
+			return nil
+		}
+		for unit, runs := range map[string]bool{"pve-ha-lrm": false, "pve-ha-crm": false, "pve-cluster": true} {
+			if n3.Active(unit) != runs {
+				t.Errorf("%s runs when corosync stops: %t", unit, !runs)
+			}
+		}
+		return errors.New("corosync does not stop")
+	}
+	err = w.CarryOut(t, p)
+	if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone {
+		t.Fatal(err)
+	}
+	w.Published(t, "n1", "n2", "n3")
+}
+
+func TestPmxcfsOfANewNodeRunsUntilCorosyncHasStarted(t *testing.T) {
+	w := clustertest.WithPVE(t, 2, 3)
+	p, err := w.PlanAdd(t, "n3")
+	if err != nil {
+		t.Fatal(err)
+	}
+	n3 := w.Machine("n3")
+	n3.Fail = func(note cluster.Note, op cluster.Op) error {
+		if note.Phase == cluster.Doing && op.Kind == cluster.OpStart && n3.Active("pve-cluster") {
+			return errors.New("corosync does not start")
+		}
+		return nil
+	}
+	err = w.CarryOut(t, p)
+	if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone || !n3.Active("pve-cluster") {
+		t.Errorf("pmxcfs runs: %v, after %v", n3.Active("pve-cluster"), err)
+	}
+}

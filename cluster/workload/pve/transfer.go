@@ -1,0 +1,532 @@
+package pve
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/format/guestid"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/remote"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
+)
+
+// With --keep-guests, a member writes a machine's guests into the cluster's /etc/pve before the machine joins. The machine
+// then finds them there as soon as its pmxcfs has synchronized. Their processes are not involved.
+
+// merger is what the transfers of one join share.
+type merger struct {
+	member   string   // where remedies change the cluster's /etc/pve
+	allHomes []string // the nodes after the join
+	oldHomes []string // those whose /etc/pve the cluster keeps
+
+	machines   map[string]Database // by joining node
+	places     map[string]storagePlaces
+	memberData guestData
+	releases   releases
+	ids        *idPool
+
+	origins []origin // the machines that bring guests
+}
+
+// transfer works out what one machine brings into the cluster.
+type transfer struct {
+	*merger
+	ps      *problem.Problems
+	machine *node.Facts
+	home    string // its directory in /etc/pve/nodes
+	data    guestData
+
+	source  Database // the machine's, when it is about to be replaced
+	own     Database // the same, with the new guest ids also in jobs and permissions
+	cluster Database // with what this machine and earlier ones bring
+	guests  []guestFile
+
+	idChanges []op.IDChange
+	items     op.Transfer
+	resources []entry  // what HA gets once the machine has joined
+	storages  []string // those that were looked at
+	added     []string // what the cluster gets besides the guests
+	changed   []string // what is done to the cluster's own entries
+	subjects  []string // the users and tokens that come along
+	adapted   []string // the keys of the settings that come along in another form
+}
+
+// CheckJoin warns of what the machines lose, and fills in j.Transfers and j.Arrivals. If they keep their guests, it refuses
+// conflicts.
+func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
+	request, err := guestid.Parse(j.GuestIDs)
+	switch {
+	case len(j.Facts) == 0:
+		return
+	case err != nil:
+		ps.Add(problem.CodeBadOption, "", "", "%v", err)
+		return
+	case j.KeepsGuests && !j.All.IsPVE():
+		ps.Add(problem.CodeLayout, "", "Omit --keep-guests.", "--keep-guests is only supported on Proxmox VE")
+		return
+	}
+
+	m := &merger{
+		member: j.Facts[0].Node, allHomes: homesAfter(j),
+		machines: d.own, places: d.places, memberData: d.data[d.source], releases: d.releases, ids: d.newIDPool(request),
+	}
+	joining := j.Facts[1:]
+	if j.Members != nil {
+		joining, m.member = j.Facts, cmp.Or(append(j.Members.WritableMembers(), "a member")...)
+	}
+
+	m.oldHomes = m.allHomes
+	for _, f := range joining {
+		m.oldHomes = lists.Without(m.oldHomes, []string{homeOf(f.Hostname)})
+	}
+
+	cluster := maps.Clone(d.cluster)
+	var transfers []*transfer
+	for _, f := range joining {
+		t := &transfer{
+			merger: m, ps: ps, machine: f, home: homeOf(f.Hostname), data: d.data[f.Node],
+			source: maps.Clone(d.own[f.Node]), own: maps.Clone(d.own[f.Node]), cluster: cluster,
+		}
+		switch {
+		case j.KeepsGuests && f.PVE != nil && len(f.PVE.Guests) > 0:
+			if d.canTransfer(ps, j, f) {
+				j.Transfers = append(j.Transfers, t.plan()...)
+			}
+		case !d.isRead(f):
+			d.WarnOfLosses(ps, []*node.Facts{f})
+		case j.KeepsGuests && (!f.PVE.Conf.Exists || j.Dissolves(f)):
+			j.Transfers = append(j.Transfers, t.plan()...)
+		default:
+			j.Transfers = append(j.Transfers, t.planStorage()...)
+		}
+		transfers = append(transfers, t)
+	}
+	for _, t := range transfers {
+		j.Arrivals = append(j.Arrivals, t.planArrival(j.Members)...)
+	}
+	d.releases.checkMix(ps, joining, cluster[storageFile])
+	if ps.Err() == nil {
+		m.ids.checkAllApplied(ps)
+		m.warnOfHarm(ps, d.cluster, cluster)
+	}
+}
+
+// homeOf returns the name by which Proxmox VE knows a machine.
+func homeOf(hostname string) string {
+	home, _, _ := strings.Cut(hostname, ".")
+	return home
+}
+
+func homesAfter(j *view.Joining) []string {
+	var homes []string
+	for _, f := range j.Facts {
+		homes = append(homes, homeOf(f.Hostname))
+	}
+	if j.Members != nil {
+		for _, name := range namesWithParked(j.Members) {
+			homes = append(homes, homeOf(name))
+		}
+	}
+	return lists.SortedSet(homes)
+}
+
+// FindConflicts fills in j.GuestConflicts, so that a refusal which advises --keep-guests also lists what that would run into.
+func (d Databases) FindConflicts(j *view.Joining) {
+	if j.KeepsGuests || !j.All.IsPVE() || len(d.own)+len(d.unread) == 0 {
+		return
+	}
+	trial := *j
+	trial.KeepsGuests = true
+	var ps problem.Problems
+	d.CheckJoin(&ps, &trial)
+	j.GuestConflicts = ps.Errors()
+}
+
+func (d Databases) isRead(f *node.Facts) bool {
+	return d.unread[f.Node] == nil && d.own[f.Node] != nil && d.cluster != nil
+}
+
+// canTransfer reports whether a machine's guests can be compared with the cluster's. It also refuses a machine that is not standalone.
+func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Facts) bool {
+	isRead := d.isRead(f)
+	switch {
+	case f.PVE.Conf.Exists && !j.Dissolves(f):
+		ps.AddWith(problem.CodeGuests, f.Node,
+			howto.If("If the node has no peers or was removed from its cluster, first make it standalone by running this on the node",
+				howto.Shell(HowToLeaveByHand(j.All))),
+			"--keep-guests requires a standalone node, but %s exists", node.PVEConfPath)
+	case !isRead:
+		ps.Add(problem.CodeGuests, f.Node, "Check that sqlite3 is installed and that /run has free space.",
+			"cannot compare the node's guests with the cluster's: %v", cmp.Or(d.unread[f.Node], remote.ErrNoShell))
+	}
+	return isRead
+}
+
+// plan returns the transfer of --keep-guests, unless the machine has nothing to bring.
+func (t *transfer) plan() []view.Transfer {
+	for _, g := range t.own.guests() {
+		if g.home == t.home {
+			t.guests = append(t.guests, g)
+		}
+	}
+	slices.SortFunc(t.guests, func(a, b guestFile) int { return compareGuestIDs(a.id, b.id) })
+
+	t.dropIgnoredMaxfiles()
+	t.noteClusterBefore()
+	t.changeTakenIDs()
+	t.checkBorrowedDisks()
+	t.adoptStorageNames()
+	t.addNodeFiles()
+	for _, g := range t.guests {
+		t.checkGuest(g)
+		t.addGuest(g)
+		t.addHAResource(g)
+		t.addStorageOf(g)
+		t.checkReferences(g)
+	}
+	t.checkFirewall()
+	t.addBackupJobs()
+	if !t.hasOldCopy() { // it would bring back what the cluster has removed since
+		t.addSpareStorage(t.own.entries(storageFile))
+		t.addAccess()
+	}
+	t.restrictLocalStorage()
+	for _, file := range []string{storageFile, jobsFile, cronFile, clusterFirewall, t.hostFirewall()} {
+		t.relyOn(file)
+	}
+	t.noteOrigin()
+	return t.finish(false)
+}
+
+// planStorage returns the transfer of a join without --keep-guests, unless the machine has the same local storage as the cluster.
+func (t *transfer) planStorage() []view.Transfer {
+	if !t.machine.PVE.Conf.Exists && !t.hasOldCopy() { // otherwise the entries may be those of other machines
+		t.addSpareStorage(t.own.localStorageOf(t.home))
+	}
+	t.restrictLocalStorage()
+	return t.finish(true)
+}
+
+// finish warns of what stays behind, and returns the transfer if it has anything to do.
+func (t *transfer) finish(isOnlyStorage bool) []view.Transfer {
+	isCovered := func(s Setting) bool {
+		isSecret := s.File == passwordsFile || s.File == tokensFile // its users and tokens are listed
+		return slices.Contains(t.adapted, s.key()) || s.Kind == kindStorage && t.keepsStorage(s.Name) || isSecret && !isOnlyStorage
+	}
+	warnOfLost(t.ps, t.machine, slices.DeleteFunc(t.own.missingFrom(t.cluster, t.machine.Hostname), isCovered).unlessDefaults())
+
+	what := t.describe()
+	if what == "" {
+		return nil
+	}
+	return []view.Transfer{{
+		Node: t.machine.Node, Home: t.home, What: what, Content: t.items.Encode(), IsOnlyStorage: isOnlyStorage, IDChanges: t.idChanges,
+	}}
+}
+
+func (t *transfer) guestIDs() (ids []string) {
+	for _, g := range t.guests {
+		ids = append(ids, g.id)
+	}
+	return ids
+}
+
+func (t *transfer) describe() string {
+	var parts []string
+	ids := t.guestIDs()
+	along := text.OrNothing(", along with ", problem.AndList(t.added))
+	if len(ids) == 0 {
+		ids, along = t.added, ""
+	}
+	if len(ids) > 0 {
+		parts = append(parts, fmt.Sprintf("copy %s from %s to the cluster%s", problem.AndList(ids), t.machine.Node, along))
+	}
+	return strings.Join(append(parts, t.changed...), "; ")
+}
+
+var maxfilesLine = regexp.MustCompile(`(?m)^[ \t]+maxfiles[ \t].*\n?`)
+
+// dropIgnoredMaxfiles takes maxfiles out of the forecasts where it has no effect.
+func (t *transfer) dropIgnoredMaxfiles() {
+	for _, file := range []string{jobsFile, storageFile} {
+		if t.data.ignoresMaxfiles() && t.own.has(file) {
+			t.own[file] = maxfilesLine.ReplaceAllString(t.own[file], "")
+		}
+		if t.data.ignoresMaxfiles() && t.memberData.ignoresMaxfiles() && t.cluster.has(file) {
+			t.cluster[file] = maxfilesLine.ReplaceAllString(t.cluster[file], "")
+		}
+	}
+}
+
+// checkBorrowedDisks looks for disks that are named after a guest of the other side. Destroying that guest with its
+// unreferenced disks goes by the name (QemuServer.pm, destroy_vm). It reaches a local disk only on the same node.
+func (t *transfer) checkBorrowedDisks() {
+	report := func(db Database, user, volume, owner string, isOnSameNode bool) {
+		remedy := howto.Step("Move the disk to another storage, which gives it the ID of the guest that uses it")
+		id, _, _ := strings.Cut(volume, ":")
+		if storage, _ := db.findEntry(storageFile, id); isOnSameNode || storage.isShared() {
+			t.refuse(remedy, "%s uses volume %s, which would be deleted along with %s", user, volume, owner)
+			return
+		}
+		t.addHarm(problem.CodeGuests, []string{volume}, remedy,
+			"%s uses volume %s, which could be deleted along with %s once both are on the same node", user, volume, owner)
+	}
+	theirs, own := t.cluster.guests(), t.own.guests()
+	isOldCopy := func(g guestFile) bool { return g.home == t.home && own[g.number].home == t.home }
+	for _, g := range t.guests {
+		for _, volume := range t.own.borrowedDisks(g) {
+			number := guestid.Owner(volume)
+			isGivenUp := slices.ContainsFunc(t.idChanges, func(c op.IDChange) bool { return c.Old == number }) // checkNoOtherUse refuses that
+			if owner, exists := theirs[number]; exists && !isOldCopy(owner) && !isGivenUp {
+				report(t.own, t.asNow(g).id, volume, "the cluster's "+owner.id, owner.home == t.home)
+			}
+		}
+	}
+	for _, number := range slices.Sorted(maps.Keys(theirs)) {
+		user := theirs[number]
+		for _, volume := range t.cluster.borrowedDisks(user) {
+			owner := own[guestid.Owner(volume)]
+			if _, isKnown := theirs[owner.number]; owner.home == t.home && !isKnown {
+				report(t.cluster, "the cluster's "+user.id, volume, "the node's "+t.asNow(owner).id, user.home == t.home)
+			}
+		}
+	}
+}
+
+// borrowedDisks returns the volumes of a guest that are named after another guest.
+func (db Database) borrowedDisks(g guestFile) (names []string) {
+	for _, v := range db.guestConfig(g).Volumes {
+		if owner := guestid.Owner(v.Name); v.Storage != "" && owner != "" && owner != g.number {
+			names = append(names, v.Name)
+		}
+	}
+	return lists.SortedSet(names)
+}
+
+// noteClusterBefore records what a rollback must remove of the machine, and what it must leave.
+func (t *transfer) noteClusterBefore() {
+	dir := "nodes/" + t.home
+	if !t.cluster.has(dir + "/") {
+		t.addItem(op.NewDirectory, dir, t.home, "")
+	}
+	if key := t.machine.PVE.Key; key != "" && !strings.Contains(t.cluster[node.PVEAuthorizedKeys], key) {
+		t.addItem(op.NewLoginKey, node.PVEAuthorizedKeys, key, "")
+	}
+	for _, file := range t.cluster.files() {
+		if g, isGuest := parseGuestPath(file); isGuest && g.home == t.home {
+			t.addItem(op.ResidentGuest, file, g.number, "")
+		}
+	}
+}
+
+func (t *transfer) addItem(kind op.TransferKind, file, id, text string) {
+	t.items = append(t.items, op.TransferItem{Kind: kind, File: file, ID: id, Text: text})
+}
+
+// relyOn makes the join fail if the machine's file changes before its database is replaced.
+func (t *transfer) relyOn(file string) {
+	hash := node.Absent
+	if t.source.has(file) {
+		hash = node.Hash([]byte(t.source[file]))
+	}
+	t.addItem(op.SourceFile, file, hash, "")
+}
+
+// copyFile gives the cluster a file of the machine, unless it has one of that name.
+func (t *transfer) copyFile(kind op.TransferKind, file, owner string) {
+	t.relyOn(file)
+	if t.own.has(file) && !t.cluster.has(file) {
+		t.addItem(kind, file, owner, t.own[file])
+		t.cluster[file] = t.own[file]
+	}
+}
+
+// addEntry appends a section to a file of the cluster.
+func (t *transfer) addEntry(file, kind string, e entry) {
+	item := newEntryItem(file, e)
+	t.items = append(t.items, item)
+	t.cluster[file] += "\n\n" + item.Text
+	t.added = append(t.added, kind+" "+e.id)
+}
+
+func newEntryItem(file string, e entry) op.TransferItem {
+	return op.TransferItem{Kind: op.NewEntry, File: file, ID: e.id, Text: strings.TrimRight(strings.Join(e.lines, ""), " \t\n") + "\n"}
+}
+
+// changeList gives a section of the cluster another list, such as of nodes or guests. An empty list removes the key.
+// A key has one item however often it changes, so that the Op can be repeated.
+func (t *transfer) changeList(file string, e entry, key string, words []string) {
+	e, _ = t.cluster.findEntry(file, e.id)
+	before, after := cmp.Or(strings.Join(splitNodeList(e.text(key)), ","), "-"), strings.Join(words, ",")
+	t.cluster.setEntry(file, e.withValue(key, after))
+
+	isEarlier := func(item op.TransferItem) bool {
+		return item.Kind == op.ChangedList && item.File == file && item.ID == e.id && strings.HasPrefix(item.Text, key+" ")
+	}
+	if i := slices.IndexFunc(t.items, isEarlier); i >= 0 {
+		before = strings.Fields(t.items[i].Text)[1]
+		t.items = slices.Delete(slices.Clone(t.items), i, i+1)
+	}
+	t.addItem(op.ChangedList, file, e.id, key+" "+before+" "+cmp.Or(after, "-"))
+}
+
+// withID returns the entry under another name.
+func (e entry) withID(id string) entry {
+	return entry{e.kind, id, slices.Concat([]string{e.kind + ": " + id + "\n"}, e.lines[1:])}
+}
+
+// withValue returns the entry with a key set, or without the key if the value is "".
+func (e entry) withValue(key, value string) entry {
+	lines := lists.Filter(e.lines, func(line string) bool {
+		match := entryKey.FindStringSubmatch(line)
+		return strings.TrimSpace(line) != "" && (match == nil || match[1] != key)
+	})
+	for i, line := range lines {
+		lines[i] = strings.TrimSuffix(line, "\n") + "\n"
+	}
+	if value != "" {
+		lines = append(lines, "\t"+key+" "+value+"\n")
+	}
+	return entry{e.kind, e.id, lines}
+}
+
+func (t *transfer) refuse(remedy howto.Remedy, format string, args ...any) {
+	t.ps.AddWith(problem.CodeGuests, t.machine.Node, remedy, format, args...)
+}
+
+func (t *transfer) warn(remedy howto.Remedy, format string, args ...any) {
+	t.ps.WarnWith(problem.CodeGuests, t.machine.Node, remedy, format, args...)
+}
+
+func (t *transfer) addHarm(code problem.Code, subjects []string, remedy howto.Remedy, format string, args ...any) {
+	t.ps.AddHarm(code, subjects, t.machine.Node, remedy, format, args...)
+}
+
+func (g guestFile) tool() string {
+	if strings.HasPrefix(g.id, "ct:") {
+		return "pct"
+	}
+	return "qm"
+}
+
+func (g guestFile) firewall() string { return "firewall/" + g.number + ".fw" }
+
+// spiceDisplay matches the configuration of a VM that has a SPICE console.
+var spiceDisplay = regexp.MustCompile(`(?m)^vga:.*\b(qxl|virtio)`)
+
+// checkGuest looks for what a guest cannot keep doing during a join.
+func (t *transfer) checkGuest(planned guestFile) {
+	g := t.asNow(planned)
+	if t.isRunning(planned) && spiceDisplay.MatchString(t.own[planned.path]) { // QEMU reads its certificate only when it starts
+		t.warn(howto.None, "the SPICE console of %s will not work until the guest is restarted or migrated after the join", g.id)
+	}
+	if lock := t.own.guestConfig(planned).Lock; lock != "" && lock != "suspended" {
+		t.refuse(howto.Join(
+			howto.Step("Wait for the guest's task to finish"),
+			howto.If("If no task is running, unlock the guest on the node", howto.Shell(g.tool()+" unlock "+g.number))),
+			"%s is locked (%s)", g.id, lock)
+	}
+}
+
+// addGuest adds the configuration of a guest, which includes its snapshots, and its firewall file.
+func (t *transfer) addGuest(g guestFile) {
+	other, isTaken := t.cluster.guests()[g.number]
+	switch {
+	case !isTaken:
+		t.checkLeftovers(g)
+	case other.path != g.path || t.cluster[other.path] != t.own[g.path]:
+		t.refuse(t.howToSetAside(other.path),
+			"the cluster has a different configuration for guest %s, left over from a previous node named %s", g.number, t.home)
+	}
+	if file := g.firewall(); t.cluster.has(file) && t.cluster[file] != t.own[file] {
+		t.refuse(t.howToSetAside(file), "the cluster has different firewall rules for guest ID %s", g.number)
+	}
+
+	t.addItem(op.OwnGuest, g.path, g.number, "")
+	t.copyFile(op.GuestConfig, g.path, g.number)
+	t.copyFile(op.GuestFirewall, g.firewall(), g.number)
+}
+
+func (t *transfer) howToSetAside(file string) howto.Remedy {
+	return howto.If("If the cluster's file is obsolete, move it out of /etc/pve on "+t.member,
+		howto.On(t.member, fmt.Sprintf("mv --backup=numbered /etc/pve/%s /root/%s", file, path.Base(file))))
+}
+
+// checkLeftovers refuses a guest that would inherit what the cluster has kept of a removed guest with its id.
+func (t *transfer) checkLeftovers(g guestFile) {
+	refuse := func(what, file string) {
+		t.refuse(howto.Step(fmt.Sprintf("On %s, remove the stale entry from /etc/pve/%s", t.member, file)),
+			"guest %s would inherit %s left over from a deleted guest with the same ID", g.id, what)
+	}
+	if _, exists := t.cluster.findEntry(haResourcesFile, g.number); exists {
+		refuse("an HA resource", haResourcesFile)
+	}
+	for _, rule := range t.cluster.entries(haRulesFile) {
+		if slices.Contains(splitNodeList(rule.text("resources")), g.id) {
+			t.refuse(howto.Step(fmt.Sprintf("On %s, remove %s from HA rule %s, or delete the rule if it has no other guest", t.member, g.id, rule.id)),
+				"guest %s would inherit an HA rule left over from a deleted guest with the same ID", g.id)
+		}
+	}
+	if slices.ContainsFunc(t.cluster.entries(replicationFile), func(e entry) bool { return strings.HasPrefix(e.id, g.number+"-") }) {
+		refuse("a replication job", replicationFile)
+	}
+	if slices.Contains(t.cluster.access().guestIDs(), g.number) {
+		refuse("permissions or a pool", usersFile)
+	}
+}
+
+// ImportGuests returns the steps that write the guests of joining machines into the /etc/pve of a running cluster. They come
+// first, so that a rollback removes the guests only after the machines have left.
+func ImportGuests(j *view.Joining) []node.Step {
+	if j.Members == nil {
+		return nil
+	}
+	return importSteps(j, j.Members.WritableMembers())
+}
+
+func importSteps(j *view.Joining, members []string) []node.Step {
+	var steps []node.Step
+	for _, t := range j.Transfers {
+		hash := node.Hash(t.Content)
+		steps = append(steps, node.Step{
+			ID: "guests-" + t.Node, What: t.What, Class: node.ClassPrepare,
+			Do:   node.Act{Nodes: members, One: true, Ops: []node.Op{op.ImportGuests(t.Home, hash)}},
+			Undo: withdrawActs(j, members, op.WithdrawGuests(t.Home, hash)),
+		})
+	}
+	return steps
+}
+
+// withdrawActs need quorum, because nothing would remove the guests and users later. The first node of a new cluster is
+// the exception: it gets its whole database back.
+func withdrawActs(j *view.Joining, members []string, withdraw node.Op) []node.Act {
+	if j.Members == nil {
+		return []node.Act{{Nodes: members, One: true, Ops: []node.Op{withdraw}}}
+	}
+	return []node.Act{
+		{Nodes: members, Ops: []node.Op{op.StartUnitIfItRan("corosync")}, Soft: true},
+		// A late rollback leaves an act for one node to the others, and a single member has no others.
+		{Nodes: members, One: len(members) > 1, Ops: []node.Op{op.Required(withdraw)}},
+	}
+}
+
+// transferOps returns an Op for each of the nodes that brings guests.
+func transferOps(j *view.Joining, nodes []string, makeOp func(home, hash string) node.Op) []node.Op {
+	var ops []node.Op
+	for _, t := range j.Transfers {
+		if slices.Contains(nodes, t.Node) && !t.IsOnlyStorage {
+			ops = append(ops, makeOp(t.Home, node.Hash(t.Content)).On(t.Node))
+		}
+	}
+	return ops
+}

@@ -1,0 +1,248 @@
+package pve
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+)
+
+const (
+	passwordsFile    = "priv/shadow.cfg"
+	tokensFile       = "priv/token.cfg"
+	secondFactorFile = "priv/tfa.cfg"
+	realmsFile       = "domains.cfg"
+)
+
+// accessTransfer works out the users, tokens, groups, pools and roles that a machine brings. A name that the cluster has
+// or mentions stays behind, because it may stand for someone else there.
+//
+// No permission is copied. One on / or on a pool would reach the cluster's guests or nodes, so each subject gets the roles
+// that it has now on each of the machine's guests and storages. rolesToGrant has the exception.
+type accessTransfer struct {
+	*transfer
+	mine, theirs access
+	lines        access // what the cluster gets; Proxmox VE ignores a line that comes before one it refers to
+
+	users, tokens, groups []string
+	roleNames             map[string]string // the roles that have another name in the cluster
+	narrowed              []string          // the subjects that get less on a storage than they had
+	notNarrowed           []string          // those that keep control of all its volumes
+}
+
+func (t *transfer) addAccess() {
+	a := &accessTransfer{transfer: t, mine: t.own.access(), theirs: t.cluster.access(), roleNames: map[string]string{}}
+	a.addUsers()
+	a.addTokens()
+	a.addGroups()
+	a.addPools()
+	a.addRoles()
+	targets := a.targets()
+	for _, target := range targets {
+		a.addPermissions(target)
+	}
+
+	t.addLines(usersFile, a.lines.String())
+	t.addLines(passwordsFile, secretsOf(t.own[passwordsFile], a.passwordNames()...))
+	t.addLines(tokensFile, secretsOf(t.own[tokensFile], a.tokens...))
+	t.subjects = slices.Concat(a.users, a.tokens)
+	if len(t.subjects) > 0 {
+		t.added = append(t.added, "its users")
+		remedy := howto.None
+		if slices.ContainsFunc(a.users, func(user string) bool { return strings.HasSuffix(user, "@pam") }) {
+			remedy = howto.Step("A pam user stands for the Linux account of that name on every node, so check who owns those accounts")
+		}
+		t.warn(remedy, "these users and API tokens will be able to log in to the cluster: %s; their permissions will be limited to %s",
+			problem.AndList(t.subjects), cmp.Or(problem.AndList(targets), "nothing"))
+	}
+	if len(a.narrowed) > 0 {
+		t.warn(howto.If("If they should manage the disks of all nodes on that storage, grant their roles again after the join"),
+			"%s will lose the roles that control all volumes of a storage, and keep access only to those of their own guests",
+			problem.AndList(a.narrowed))
+	}
+	if len(a.notNarrowed) > 0 {
+		t.addHarm(problem.CodeGuestRights, a.notNarrowed,
+			howto.If("If they need only the disks of their own guests, remove Datastore.Allocate and Permissions.Modify from those roles"),
+			"%s will keep custom roles that control all volumes of a storage, including those of guests that use it later",
+			problem.AndList(a.notNarrowed))
+	}
+}
+
+func (t *transfer) addLines(file, lines string) {
+	if lines != "" {
+		t.relyOn(file)
+		t.addItem(op.NewLines, file, "-", lines)
+		t.cluster[file] += "\n" + lines
+	}
+}
+
+// secretsOf returns the lines with the passwords or secrets of some users or tokens.
+func secretsOf(text string, names ...string) (lines string) {
+	for line := range strings.Lines(text) {
+		if i := strings.IndexAny(line, ": "); i > 0 && slices.Contains(names, line[:i]) {
+			lines += strings.TrimSpace(line) + "\n"
+		}
+	}
+	return lines
+}
+
+// passwordNames returns the users as shadow.cfg names them. It only has those of the realm pve.
+func (a *accessTransfer) passwordNames() (names []string) {
+	for _, user := range a.users {
+		names = append(names, strings.TrimSuffix(user, "@pve"))
+	}
+	return names
+}
+
+// addUsers adds the users who would log in to the cluster in the same way. Second factors do not come along.
+func (a *accessTransfer) addUsers() {
+	for _, l := range a.mine.ofKind("user") {
+		user := l.name()
+		hasSecondFactor := l[userSecondFactor] != "" || strings.Contains(a.own[secondFactorFile], `"`+user+`"`)
+		isTaken := user == rootUser || a.theirs.mentions(user) || secretsOf(a.cluster[passwordsFile], strings.TrimSuffix(user, "@pve")) != ""
+		realm := user[strings.LastIndex(user, "@")+1:]
+		if !hasSecondFactor && !isTaken && maps.Equal(a.own.realmOptions(realm), a.cluster.realmOptions(realm)) {
+			a.users = append(a.users, user)
+			a.lines = append(a.lines, l)
+		}
+	}
+}
+
+// realmOptions returns what decides who can log in to a realm. pam and pve exist without an entry.
+func (db Database) realmOptions(realm string) map[string]string {
+	e, _ := db.findEntry(realmsFile, realm)
+	options := e.options()
+	for _, key := range []string{"type", "comment", "default"} {
+		delete(options, key)
+	}
+	return options
+}
+
+func (a *accessTransfer) addTokens() {
+	for _, l := range a.mine.ofKind("token") {
+		user, _, _ := strings.Cut(l.name(), "!")
+		isTaken := a.theirs.mentions(l.name()) || secretsOf(a.cluster[tokensFile], l.name()) != ""
+		if isTaken || user != rootUser && !slices.Contains(a.users, user) {
+			continue
+		}
+
+		if user == rootUser && !isTrue(l[tokenIsSeparated]) { // it would be root of the whole cluster
+			l = l.with(tokenIsSeparated, "1")
+			a.mine = append(a.mine, accessLine{"acl", "1", "/", l.name(), "Administrator"})
+		}
+		a.tokens = append(a.tokens, l.name())
+		a.adapted = append(a.adapted, Setting{Kind: kindToken, Name: l.name()}.key())
+		a.lines = append(a.lines, l)
+	}
+}
+
+func (a *accessTransfer) addGroups() {
+	for _, l := range a.mine.ofKind("group") {
+		if !a.theirs.has("group", l.name()) && !a.theirs.mentions("@"+l.name()) {
+			a.groups = append(a.groups, "@"+l.name())
+			members := lists.Filter(l.list(groupUsers), func(user string) bool { return slices.Contains(a.users, user) })
+			a.lines = append(a.lines, l.with(groupUsers, members...))
+			a.added = append(a.added, "group "+l.name())
+		}
+	}
+}
+
+func (a *accessTransfer) addPools() {
+	targets := a.targets()
+	ownOf := func(kind string, ids []string) []string {
+		return lists.Filter(ids, func(id string) bool { return slices.Contains(targets, kind+id) })
+	}
+
+	for _, l := range a.mine.ofKind("pool") {
+		parent := path.Dir(l.name())
+		isTaken := a.theirs.has("pool", l.name()) || a.theirs.mentions("/pool/"+l.name())
+		if isTaken || parent != "." && !a.lines.has("pool", parent) {
+			continue
+		}
+
+		l = l.with(poolGuests, ownOf("/vms/", l.list(poolGuests))...)
+		a.lines = append(a.lines, l.with(poolStorage, ownOf("/storage/", l.list(poolStorage))...))
+		a.added = append(a.added, "pool "+l.name())
+	}
+}
+
+// addRoles adds the admin's own roles. One that has other privileges in the cluster gets a free name.
+func (a *accessTransfer) addRoles() {
+	for _, l := range a.mine.ofKind("role") {
+		name, privileges := l.name(), l.list(rolePrivileges)
+		if a.theirs.has("role", name) && slices.Equal(a.theirs.listOf("role", name, rolePrivileges), privileges) {
+			continue
+		}
+
+		for a.theirs.mentions(name) || a.lines.has("role", name) {
+			name += "-" + a.home
+		}
+		a.roleNames[l.name()] = name
+		a.lines = append(a.lines, accessLine{"role", name, l[rolePrivileges]})
+		a.added = append(a.added, "role "+name)
+	}
+}
+
+// targets returns the paths of the guests and the storage that are new to the cluster, and that only this machine has.
+func (a *accessTransfer) targets() (paths []string) {
+	for _, item := range a.items {
+		switch {
+		case item.Kind == op.GuestConfig:
+			paths = append(paths, "/vms/"+item.ID)
+		case item.Kind == op.NewEntry && item.File == storageFile && !a.isStorageOfOthers(item.ID):
+			paths = append(paths, "/storage/"+item.ID)
+		}
+	}
+	return lists.SortedSet(paths)
+}
+
+// storageUserRole is built in. It has Datastore.AllocateSpace and Datastore.Audit, which reach only the volumes of the user's guests.
+const storageUserRole = "PVEDatastoreUser"
+
+// rolesToGrant returns a subject's roles on a target, and narrows those that control all volumes of a storage. The path of a storage
+// has no node in it, so such a role would reach the disks of a machine that joins later, and of every guest that moves there.
+// A role stays as it is if storageUserRole would add a privilege to it.
+func (a *accessTransfer) rolesToGrant(subject, target string) (roles []string) {
+	for _, role := range a.mine.rolesOn(subject, target) {
+		privileges := a.mine.listOf("role", role, rolePrivileges)
+		canUseStorage := len(lists.Without([]string{"Datastore.AllocateSpace", "Datastore.Audit"}, privileges)) == 0
+		switch {
+		case path.Dir(target) != "/storage" || !a.mine.controlsVolumes(role):
+			roles = append(roles, role)
+		case canUseStorage || slices.Contains(storageAdminRoles, role):
+			roles, a.narrowed = append(roles, storageUserRole), lists.AppendNew(a.narrowed, subject)
+		default:
+			roles, a.notNarrowed = append(roles, role), lists.AppendNew(a.notNarrowed, subject)
+		}
+	}
+	return roles
+}
+
+// addPermissions gives the groups their roles on a target, and then each user or token for whom that is not the right result.
+// The lines have the form in which Proxmox VE rewrites them, so that a rollback finds them.
+func (a *accessTransfer) addPermissions(target string) {
+	granted := a.lines.ofKind("group")
+	for _, subject := range slices.Concat(a.groups, a.users, a.tokens) {
+		var roles []string
+		for _, role := range a.rolesToGrant(subject, target) {
+			roles = append(roles, cmp.Or(a.roleNames[role], role))
+		}
+
+		acl := accessLine{"acl", "1", target, subject, ""}.with(aclRoles, roles...)
+		i := slices.IndexFunc(granted, func(l accessLine) bool { return l.kind() == "acl" && l[aclRoles] == acl[aclRoles] })
+		switch {
+		case slices.Equal(granted.rolesOn(subject, target), acl.list(aclRoles)):
+		case i < 0:
+			granted = append(granted, acl)
+		default:
+			granted[i] = granted[i].with(aclSubjects, append(granted[i].list(aclSubjects), subject)...)
+		}
+	}
+	a.lines = append(a.lines, granted.ofKind("acl")...)
+}

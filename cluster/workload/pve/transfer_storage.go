@@ -1,0 +1,323 @@
+package pve
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+)
+
+// addStorageOf adds the storage that a guest or one of its snapshots uses.
+func (t *transfer) addStorageOf(g guestFile) {
+	c := t.own.guestConfig(g)
+	for _, v := range slices.Concat(c.Volumes, c.snippets) {
+		t.addStorage(v.Storage, v.content)
+	}
+	for line := range strings.Lines(t.own[g.path]) {
+		key, value := splitGuestLine(line)
+		switch id, _, _ := strings.Cut(value, ":"); key {
+		case "hookscript":
+			t.addStorage(id, "snippets")
+		case "vmstatestorage":
+			t.addStorage(id, "images")
+		}
+	}
+}
+
+// storageID matches the names that Proxmox VE accepts.
+var storageID = regexp.MustCompile(`^[A-Za-z][\w.-]*$`)
+
+// addStorage makes sure that the machine can still use a storage for a content type in the cluster.
+func (t *transfer) addStorage(id, content string) {
+	own, exists := t.own.findEntry(storageFile, id)
+	if !exists || !storageID.MatchString(id) || !own.isForNode(t.home) {
+		return // the machine cannot use it now either
+	}
+	if !slices.Contains(t.storages, id) {
+		t.storages = append(t.storages, id)
+		t.mergeStorage(own)
+		base, _, _ := strings.Cut(own.text("base"), ":") // LVM on an iSCSI LUN
+		t.addStorage(base, "")
+	}
+
+	theirs, exists := t.cluster.findEntry(storageFile, id)
+	allowed := splitNodeList(theirs.text("content"))
+	if !exists || len(allowed) == 0 || len(t.storageDifferences(own, theirs)) > 0 {
+		return
+	}
+	if slices.Contains(splitNodeList(own.text("content")), content) && !slices.Contains(allowed, content) {
+		t.changeList(storageFile, theirs, "content", append(lists.Without(allowed, []string{"none"}), content))
+		t.changed = append(t.changed, fmt.Sprintf("allow content type %s on storage %s", content, id))
+	}
+}
+
+// keepsStorage reports whether the cluster's entry of a storage differs from the machine's only by allowing more content.
+func (t *transfer) keepsStorage(id string) bool {
+	own, _ := t.own.findEntry(storageFile, id)
+	theirs, exists := t.cluster.findEntry(storageFile, id)
+	dropped := lists.Without(splitNodeList(own.text("content")), splitNodeList(theirs.text("content")))
+	return exists && theirs.isForNode(t.home) && len(dropped) == 0 &&
+		storageContent(own.withValue("content", "")) == storageContent(theirs.withValue("content", ""))
+}
+
+// mergeStorage adds a storage for this machine alone, or lets the machine use the cluster's if that is the same.
+func (t *transfer) mergeStorage(own entry) {
+	if (own.kind == "rbd" || own.kind == "cephfs") && own.text("monhost") == "" && t.own["ceph.conf"] != t.cluster["ceph.conf"] {
+		t.refuse(howto.Step("Move the disks to another storage first"),
+			"storage %s belongs to the node's own Ceph cluster, and that Ceph configuration would be lost", own.id)
+		return
+	}
+	theirs, exists := t.cluster.findEntry(storageFile, own.id)
+	if !exists {
+		t.checkSecondName(own)
+		t.addCredentials(own)
+		t.addEntry(storageFile, kindStorage, own.withValue("nodes", t.home))
+		return
+	}
+
+	if differences := t.storageDifferences(own, theirs); len(differences) > 0 {
+		t.refuse(t.howToTellApart(own, theirs),
+			"the cluster already has a different storage named %s (differences: %s)", own.id, strings.Join(differences, ", "))
+		return
+	}
+	if isTrue(theirs.text("disable")) && !isTrue(own.text("disable")) {
+		t.refuse(howto.Step("On "+t.member+", enable the storage", howto.On(t.member, fmt.Sprintf("pvesm set %s --disable 0", own.id))),
+			"the node's guests require storage %s, which is disabled in the cluster", own.id)
+	}
+	if !theirs.isForNode(t.home) {
+		t.addItem(op.ExtendedEntry, storageFile, own.id, "")
+		t.cluster.setEntry(storageFile, theirs.withValue("nodes", theirs.text("nodes")+","+t.home))
+		t.added = append(t.added, kindStorage+" "+own.id)
+	}
+}
+
+// addSpareStorage adds storage that no guest or job needs. It stays behind if it may be in conflict with the cluster's.
+func (t *transfer) addSpareStorage(storages []entry) {
+	for _, own := range storages {
+		trial := *t
+		trial.ps, trial.cluster = &problem.Problems{}, maps.Clone(t.cluster)
+		if trial.addStorage(own.id, ""); len(*trial.ps) == 0 {
+			t.addStorage(own.id, "")
+		}
+	}
+}
+
+// restrictLocalStorage takes the machine off the cluster's local storage that it does not have.
+func (t *transfer) restrictLocalStorage() {
+	places := t.places[t.machine.Node]
+	for _, id := range places.missing {
+		e, _ := t.cluster.findEntry(storageFile, id)
+		nodes := splitNodeList(e.text("nodes"))
+		if len(nodes) == 0 {
+			nodes = t.allHomes
+		}
+
+		if nodes = lists.Without(nodes, []string{t.home}); len(nodes) > 0 {
+			t.changeList(storageFile, e, "nodes", nodes)
+			t.changed = append(t.changed, fmt.Sprintf("restrict storage %s to %s", id, problem.AndList(nodes)))
+		}
+	}
+
+	if len(places.unknown) > 0 {
+		t.ps.WarnWith(problem.CodeNotKnown, t.machine.Node, howto.If("After the join, check the node's storage", howto.Tool("doctor")),
+			"cannot determine whether the node has the cluster's local storage %s", problem.AndList(places.unknown))
+	}
+}
+
+// isStorageOfOthers reports whether other nodes may have volumes on a storage that the machine brings. Servers have many
+// names, so any shared storage of the same type may be the same.
+func (t *transfer) isStorageOfOthers(id string) bool {
+	own, _ := t.own.findEntry(storageFile, id)
+	others := lists.Filter(t.cluster.entries(storageFile), func(e entry) bool { return e.text("nodes") != t.home })
+	for name, db := range t.machines {
+		if name != t.machine.Node {
+			others = append(others, db.entries(storageFile)...)
+		}
+	}
+	return slices.ContainsFunc(others, func(e entry) bool { return e.id == id || own.isShared() && e.isShared() && e.kind == own.kind })
+}
+
+// isSamePlace reports whether two entries have the same volumes, wherever they are mounted and whoever logs in.
+func (e entry) isSamePlace(other entry) bool {
+	if e.kind != other.kind {
+		return false
+	}
+	a, b := storageLocation(e), storageLocation(other)
+	ignored := []string{"shared", "mountpoint", "username", "domain", "port", "encryption-key", "master-pubkey"}
+	if directory := e.diskDirectory(); directory != "" && directory == other.diskDirectory() {
+		ignored = append(ignored, "content-dirs", "snapshot-as-volume-chain") // each would list the other's disks
+	}
+	if slices.Contains(shareable, e.kind) {
+		ignored = append(ignored, "path")
+	}
+	for _, key := range ignored {
+		delete(a, key)
+		delete(b, key)
+	}
+	return maps.Equal(a, b)
+}
+
+// diskDirectory returns the subdirectory in which a storage keeps the disks of guests, or "" if it takes none.
+func (e entry) diskDirectory() string {
+	content := splitNodeList(cmp.Or(e.text("content"), "images"))
+	if !slices.Contains(content, "images") && !slices.Contains(content, "rootdir") {
+		return ""
+	}
+	for _, override := range splitNodeList(e.text("content-dirs")) {
+		if directory, isForDisks := strings.CutPrefix(override, "images="); isForDisks {
+			return path.Clean(directory)
+		}
+	}
+	return "images"
+}
+
+// differsInChains reports whether only one of two entries keeps snapshots as volume chains. Proxmox VE cannot change that
+// option, because it would no longer find the existing snapshots.
+func (e entry) differsInChains(other entry) bool {
+	return storageOptions(e)["snapshot-as-volume-chain"] != storageOptions(other)["snapshot-as-volume-chain"]
+}
+
+// howToAlign returns the remedy for two entries of one storage that have different options.
+func howToAlign(own, theirs entry) howto.Remedy {
+	if own.differsInChains(theirs) {
+		return howto.Step("Both are the same storage with different kinds of snapshots, so move the node's disks off it, and remove it from the node")
+	}
+	return howto.Step("Both are the same storage, so give it the cluster's options and credentials in the node's /etc/pve")
+}
+
+// storageTuning lists the options that have no bearing on where a storage finds its volumes. Any other option has.
+var storageTuning = []string{
+	"content", "disable", "prune-backups", "maxfiles", "max-protected-backups", "bwlimit", "preallocation", "format", "sparse",
+	"blocksize", "mkdir", "create-base-path", "create-subdirs", "is_mountpoint", "options", "smbversion", "fingerprint", "krbd",
+	"nocow", "saferemove", "saferemove_throughput", "saferemove-stepsize",
+}
+
+// storageLocation returns the options that say which storage an entry means.
+func storageLocation(e entry) map[string]string {
+	options := storageOptions(e)
+	maps.DeleteFunc(options, func(key, _ string) bool { return slices.Contains(storageTuning, key) })
+	if slices.Contains(shareable, e.kind) {
+		delete(options, "shared")
+	}
+	for _, key := range []string{"path", "export", "subdir"} {
+		if options[key] != "" {
+			options[key] = path.Clean(options[key])
+		}
+	}
+	if options["mountpoint"] == "/"+options["pool"] {
+		delete(options, "mountpoint")
+	}
+	return options
+}
+
+// storageDifferences names what shows that two entries of one name are different storage.
+func (t *transfer) storageDifferences(own, theirs entry) []string {
+	if own.kind != theirs.kind {
+		return []string{"type"}
+	}
+	a, b := storageLocation(own), storageLocation(theirs)
+	both := maps.Clone(a)
+	maps.Copy(both, b)
+	differences := slices.DeleteFunc(slices.Sorted(maps.Keys(both)), func(key string) bool { return a[key] == b[key] })
+	if slices.ContainsFunc(credentialFiles(own), func(file string) bool { return t.isCredentialDifferent(own.id, file) }) {
+		differences = append(differences, "credentials")
+	}
+	return differences
+}
+
+// credentialFiles returns where the plugins of pve-storage may keep the secrets of a storage.
+func credentialFiles(e entry) []string {
+	var files []string
+	for _, pattern := range []string{"storage/%s.pw", "storage/%s.enc", "storage/%s.master.pem", "ceph/%s.secret"} {
+		files = append(files, "priv/"+fmt.Sprintf(pattern, e.id))
+	}
+	files = append(files, cephKeyringOf(e.id), cephConfOf(e.id))
+	if portal := e.text("portal"); e.kind == "zfs" && !strings.ContainsAny(portal, " \t/") {
+		files = append(files, "priv/zfs/"+portal+"_id_rsa", "priv/zfs/"+portal+"_id_rsa.pub")
+	}
+	return files
+}
+
+func cephKeyringOf(storage string) string { return "priv/ceph/" + storage + ".keyring" }
+
+// cephConfOf returns the file in which QEMU finds the path of an external RBD storage's keyring (CephConfig.pm,
+// ceph_create_configuration).
+func cephConfOf(storage string) string { return "priv/ceph/" + storage + ".conf" }
+
+// isCredentialDifferent reports whether the two sides have different secrets in a file of a storage.
+func (t *transfer) isCredentialDifferent(storage, file string) bool {
+	if !t.own.has(file) && t.own.hasLeft(t.cluster) { // it was deleted when the machine left
+		return false
+	}
+	if file != cephConfOf(storage) {
+		return t.own[file] != t.cluster[file]
+	}
+	// Release 9 writes this much when it first needs the file, so the side that lacks it is no different.
+	generated := "[global] keyring = /etc/pve/" + cephKeyringOf(storage)
+	words := func(db Database) string { return cmp.Or(strings.Join(strings.Fields(db[file]), " "), generated) }
+	return words(t.own) != words(t.cluster)
+}
+
+func (t *transfer) addCredentials(own entry) {
+	for _, file := range credentialFiles(own) {
+		if t.cluster.has(file) && t.isCredentialDifferent(own.id, file) {
+			t.refuse(t.howToSetAside(file), "the cluster has different credentials for storage %s in %s", own.id, file)
+		}
+		t.copyFile(op.Credential, file, own.id)
+	}
+}
+
+// howToTellApart returns the remedy for two entries of one name. A new name is wrong if they are one storage after all.
+func (t *transfer) howToTellApart(own, theirs entry) howto.Remedy {
+	rename := t.howToRenameStorage(own, own.id+"-"+t.home)
+	switch {
+	case own.differsInChains(theirs) && !own.isShared() && !theirs.isShared(): // each has its own disks
+	case own.isSamePlace(theirs) && own.kind != "pbs":
+		return howToAlign(own, theirs)
+	case own.text("server") != theirs.text("server") && own.withValue("server", theirs.text("server")).isSamePlace(theirs):
+		return howto.Join(
+			howto.If("If both are the same server, change it to "+theirs.text("server")+" in the node's /etc/pve/storage.cfg"),
+			rename.AsAlternative("Otherwise, "))
+	}
+	return rename
+}
+
+// howToRenameStorage says how a storage of the machine gets another name. Its volumes stay where they are.
+func (t *transfer) howToRenameStorage(own entry, name string) howto.Remedy {
+	if own.id == localStorage {
+		return howto.Step("Use pvesm set local to configure the same options on the node and in the cluster; this storage cannot be renamed")
+	}
+	pattern := regexp.QuoteMeta(own.id)
+	inGuests := fmt.Sprintf(`sed -i -E 's/([ =])%s:/\1%s:/g; s/(storage:?[ =])%[1]s(,|$)/\1%[2]s\2/'`, pattern, name)
+	files := "$(find /etc/pve/nodes/" + t.home + "/ -name '[0-9]*.conf')"
+	if t.own[jobsFile] != "" {
+		files += " /etc/pve/" + jobsFile
+	}
+	copies := "" // credentials go by the name, and pvesm remove deletes them
+	for _, file := range credentialFiles(own) {
+		if t.own.has(file) && !strings.HasPrefix(file, "priv/zfs/") {
+			copies += fmt.Sprintf("cp /etc/pve/%s /etc/pve/%s/%s && ", file, path.Dir(file), name+strings.TrimPrefix(path.Base(file), own.id))
+		}
+	}
+	if t.own.has(cephConfOf(own.id)) {
+		copies += fmt.Sprintf("sed -i 's|%s|%s|' /etc/pve/%s && ",
+			strings.ReplaceAll(cephKeyringOf(own.id), ".", `\.`), cephKeyringOf(name), cephConfOf(name))
+	}
+	inStorage := fmt.Sprintf(`sed -i -E 's/^%s: %s$/%[1]s: %[3]s/; s/^(\s+base\s+)%[2]s:/\1%[3]s:/'`, own.kind, pattern, name)
+	rename := fmt.Sprintf("%s%s /etc/pve/storage.cfg && %s %s", copies, inStorage, inGuests, files)
+	if slices.Contains(shareable, own.kind) && own.text("path") != "" {
+		return howto.Join(
+			howto.Step("Shut down the guests that use the storage"),
+			howto.Step("On the node, rename the storage", howto.Shell(rename)),
+			howto.Step(fmt.Sprintf("Then set its path to /mnt/pve/%s in storage.cfg, and unmount %s", name, own.text("path"))))
+	}
+	return howto.Step("On the node, rename the storage (guests can keep running)", howto.Shell(rename))
+}

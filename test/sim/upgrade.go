@@ -1,0 +1,82 @@
+package sim
+
+import (
+	"context"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/node/op"
+	"clusterctl/ssh"
+)
+
+// upgradeNodes updates some machines, or all if none is named. reboot is always or never.
+func upgradeNodes(reboot string, names ...string) Command {
+	upgrade := withScripts(throughClient((*cluster.Client).Upgrade, cluster.RollingSpec{
+		Nodes: names, All: len(names) == 0, Reboot: reboot, HealthyFor: time.Second, BootTimeout: time.Minute, Migrate: true,
+	}))
+	if reboot == "always" {
+		upgrade = expecting(upgrade, wereRebooted(names))
+	}
+
+	return expecting(upgrade, wereUpdated(names), areRunning(names))
+}
+
+// withScripts lets a command run the scripts that only read.
+func withScripts(command Command) Command {
+	return func(ctx context.Context, c *cluster.Client) error {
+		allowScripts(c.Connector)
+		return command(ctx, c)
+	}
+}
+
+func allowScripts(c *cluster.Connector) { answerScripts(c, answerUpgradeScripts) }
+
+// answerUpgradeScripts answers the scripts that only read: there is one update, and corosync could start again.
+func answerUpgradeScripts(_ context.Context, to *conn, c ssh.Command) ([]byte, error) {
+	sections := map[string]string{
+		"manager": "apt-get", "refresh": "Hit:1 file:/demo stable InRelease", "updates": "Inst demo [1] (2 demo)",
+		"unit": "LoadState=loaded", "end": "",
+	}
+	if m := to.m; m.w.pacemaker == nil {
+		m.w.mu.Lock()
+		m.w.ha.describeGuests(m, sections)
+		m.w.ha.describeLostNodes(m, c.Args, sections)
+		m.describeCeph(c.Args, sections)
+		m.w.mu.Unlock()
+	}
+	return formatSections(sections), nil
+}
+
+// opInstallUpdates takes a while. The package would restart corosync.
+func (sh *shell) opInstallUpdates(o cluster.Op) error {
+	if op.UpdateOf(o).HoldsServices && sh.m.corosync != nil {
+		sh.w.reportTrouble("packages are installed on %s while corosync runs", sh.m.name)
+	}
+	if op.UpdateOf(o).HoldsServices && sh.m.inventoryFor == sh.entry.id {
+		sh.m.isBlocked = true
+	}
+	if sh.m.hasBadUpdate {
+		sh.m.hasBadUpdate = false
+		sh.m.Side(sh.m.number)
+	}
+	if err := sh.takeStep(time.Second, 3*time.Second); err != nil {
+		return err
+	}
+
+	sh.m.updates++
+	return nil
+}
+
+func (sh *shell) opNoteResourceUnits(cluster.Op) error {
+	sh.m.inventoryFor = sh.entry.id
+	return sh.takeQuickStep()
+}
+
+// opStopStrayResources finds no resource, and ends the block of their units.
+func (sh *shell) opStopStrayResources(cluster.Op) error {
+	if err := sh.takeQuickStep(); err != nil {
+		return err
+	}
+	sh.m.isBlocked = false
+	return nil
+}
