@@ -68,8 +68,6 @@ linters:
         - name: indent-error-flow
   exclusions:
     rules:
-      - {linters: [revive], path: "cluster/released\\.go"} # the packages below have the comments
-      - {linters: [staticcheck], path: "_test\\.go|/clustertest/|test/", text: 'SA1019: cluster\.'} # they test the released names
       - {linters: [revive], path: "test/clustertest/", text: "^exported"} # helpers of tests
       - {linters: [errcheck], source: "fmt.Fprint"}  # a reader that went away is found out by the next result
       - {linters: [errcheck], source: "Close\\(\\)"}   # what is written is synced or checked before

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/access/contacts"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -19,10 +20,10 @@ import (
 // AddressBook keeps Contacts right when a cluster is created or changed. Its methods return
 // warnings and no errors, since the change of the cluster is done by then.
 type AddressBook struct {
-	Contacts  Contacts
-	Connector *Connector // the one that has carried out the task
+	Contacts  contacts.Folder
+	Connector *connect.Connector // the one that has carried out the task
 	// Open returns a Connector that reads the given ssh_config before all others.
-	Open func(ctx context.Context, sshConfig string) (*Connector, error)
+	Open func(ctx context.Context, sshConfig string) (*connect.Connector, error)
 }
 
 // Conflict returns why the name of a cluster that t is about to create stands for another cluster
@@ -47,12 +48,12 @@ func (b AddressBook) NoteCreated(name string, nodes []node.PlanNode) problem.Pro
 
 // NoteMembers writes down how the nodes of a cluster are reached after some came or left. v is the
 // cluster before that. If its name stands for another cluster in Contacts, that one keeps it.
-func (b AddressBook) NoteMembers(ctx context.Context, v *View, came []node.PlanNode, left []string) problem.Problems {
+func (b AddressBook) NoteMembers(ctx context.Context, v *view.View, came []node.PlanNode, left []string) problem.Problems {
 	nodes := membersAfter(v, came, left)
 	name := v.Conf.Config().Totem.ClusterName
 	if name == "" { // the cluster keeps the name that this account uses
 		name = b.Connector.Cluster
-	} else if why := b.otherCluster(ctx, name, nodes, v.inner().ReachedFacts()); why != "" {
+	} else if why := b.otherCluster(ctx, name, nodes, v.ReachedFacts()); why != "" {
 		return notRemembered(fmt.Errorf("the connection settings were not saved, because another cluster is already saved as %s (%s)",
 			name, why))
 	}
@@ -66,7 +67,7 @@ func (b AddressBook) NoteMembers(ctx context.Context, v *View, came []node.PlanN
 // Follow keeps the saved cluster of the Connector up to date whenever the Connector reads the cluster. Nodes that other
 // tools or admins have added are saved, and those that they have removed are forgotten.
 func (b AddressBook) Follow() {
-	connect.OnMemberChanges(b.Connector.inner(), func(changes connect.MemberChanges) {
+	connect.OnMemberChanges(b.Connector, func(changes connect.MemberChanges) {
 		names, ends := b.endpoints(changes.Came)
 		// No command depends on this: with an outdated file, it finds the same members.
 		_ = contacts.Update(b.Contacts, b.Connector.Cluster, names, ends, changes.Left)
@@ -75,7 +76,7 @@ func (b AddressBook) Follow() {
 
 // keepJumpHosts rewrites the endpoints whose jump host has left the cluster, and warns of them.
 // That node loses its Host block, so ProxyJump must name it by its address.
-func (b AddressBook) keepJumpHosts(v *View, name string, left, names []string, ends []ssh.Endpoint) problem.Problems {
+func (b AddressBook) keepJumpHosts(v *view.View, name string, left, names []string, ends []ssh.Endpoint) problem.Problems {
 	var ps problem.Problems
 	for _, gone := range v.Nodes {
 		if !slices.Contains(left, gone.Name) || len(gone.Reach.Addresses) == 0 {
@@ -114,7 +115,7 @@ func (b AddressBook) NoteMoves(ctx context.Context, p *node.Plan) problem.Proble
 	}
 
 	var ps problem.Problems
-	rememberKeys := func(c *Connector, n node.PlanNode, e ssh.Endpoint) ssh.Endpoint {
+	rememberKeys := func(c *connect.Connector, n node.PlanNode, e ssh.Endpoint) ssh.Endpoint {
 		e, err := c.Dialer.RememberMove(e, n.MovesTo)
 		if err != nil {
 			ps.Warn(problem.CodeHostKey, n.Name, "Accept the node's host key when you connect to its new address.", "%v", err)
@@ -147,7 +148,7 @@ func (b AddressBook) NoteMoves(ctx context.Context, p *node.Plan) problem.Proble
 
 // read returns the nodes in the file of a cluster, and a Connector for them. A file that is missing,
 // or that ssh cannot read, has no nodes.
-func (b AddressBook) read(ctx context.Context, cluster string) ([]string, *Connector) {
+func (b AddressBook) read(ctx context.Context, cluster string) ([]string, *connect.Connector) {
 	names, err := b.Contacts.Names(cluster)
 	if err != nil || len(names) == 0 {
 		return nil, nil
@@ -185,7 +186,7 @@ func (b AddressBook) readKnown(ctx context.Context, name string, nodes []node.Pl
 
 	mayBeOtherCluster := isNew || !known.Shared
 	if len(known.Nodes) > 0 && mayBeOtherCluster {
-		known = old.Known(ctx, known)
+		known = readKnown(ctx, old, known)
 	}
 	return known
 }
@@ -199,7 +200,7 @@ func (b AddressBook) endpoints(nodes []node.PlanNode) (names []string, ends []ss
 }
 
 // membersAfter returns the listed and the parked nodes of v without those that left, and the nodes that came.
-func membersAfter(v *View, came []node.PlanNode, left []string) []node.PlanNode {
+func membersAfter(v *view.View, came []node.PlanNode, left []string) []node.PlanNode {
 	var nodes []node.PlanNode
 	add := func(n node.PlanNode) {
 		isKnown := slices.ContainsFunc(nodes, func(k node.PlanNode) bool { return k.Name == n.Name })
@@ -243,15 +244,15 @@ func notRemembered(err error) problem.Problems {
 // compared with another cluster, which is about to take the name or has it already.
 type Known = contacts.Known
 
-// Known reads the facts of the nodes in k, and returns k with them.
-func (c *Connector) Known(ctx context.Context, k Known) Known {
+// readKnown reads the facts of the nodes in k, and returns k with them.
+func readKnown(ctx context.Context, c *connect.Connector, k Known) Known {
 	targets := make([]node.PlanNode, len(k.Nodes))
 	for i, name := range k.Nodes {
 		targets[i] = node.PlanNode{Name: name, Addresses: []string{name}}
 	}
 	nodes, _ := c.All(ctx, targets) // those that do not answer are missing in Facts
-	defer CloseAll(nodes)
-	facts, _ := AllFacts(ctx, nodes, slices.Sorted(maps.Keys(nodes)), nil)
+	defer connect.CloseAll(nodes)
+	facts, _ := connect.AllFacts(ctx, nodes, slices.Sorted(maps.Keys(nodes)), nil)
 	k.Facts = slices.DeleteFunc(facts, func(f *node.Facts) bool { return f == nil })
 	return k
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/netcheck"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/machine"
@@ -16,10 +17,10 @@ import (
 
 // Check tests whether nodes and their network are fit for a cluster. If s names no nodes, it tests
 // the cluster of the seeds. p is copied to the nodes to measure there.
-func (c *Client) Check(ctx context.Context, seeds []node.PlanNode, s CheckSpec, p *Program) (*Fitness, error) {
+func (c *Client) Check(ctx context.Context, seeds []node.PlanNode, s netcheck.Spec, p *netcheck.Program) (*netcheck.Result, error) {
 	end := c.start("connect to the nodes")
 	check, nodes, err := c.beginCheck(ctx, seeds, s)
-	defer CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	end(err)
 	if err != nil {
 		return nil, err
@@ -38,25 +39,25 @@ func (c *Client) Check(ctx context.Context, seeds []node.PlanNode, s CheckSpec, 
 }
 
 // beginCheck connects to the nodes that are to be checked. The caller closes them.
-func (c *Client) beginCheck(ctx context.Context, seeds []node.PlanNode, s CheckSpec) (*Check, map[string]node.Node, error) {
+func (c *Client) beginCheck(ctx context.Context, seeds []node.PlanNode, s netcheck.Spec) (*netcheck.Check, map[string]node.Node, error) {
 	if len(s.Nodes) > 0 {
 		check, nodes, err := CheckNodes(ctx, c.Connector, s)
 		c.noteNewNames(nodes)
 		return check, nodes, err
 	}
 
-	v, nodes, err := c.Connector.Look(ctx, seeds)
+	v, nodes, err := c.Connector.ReadCluster(ctx, seeds)
 	if err != nil {
 		return nil, nil, err
 	}
-	v.inner().EachReached(c.noteReached)
-	return netcheck.OfCluster(s, v.inner()), nodes, nil
+	v.EachReached(c.noteReached)
+	return netcheck.OfCluster(s, v), nodes, nil
 }
 
 // CheckNodes begins a check of nodes that are to form a cluster. It fails if none of them
 // answers. The caller closes the nodes.
-func CheckNodes(ctx context.Context, conn *Connector, s CheckSpec) (*Check, map[string]node.Node, error) {
-	conn.inner().NameLocalMachine(s.Nodes)
+func CheckNodes(ctx context.Context, conn *connect.Connector, s netcheck.Spec) (*netcheck.Check, map[string]node.Node, error) {
+	conn.NameLocalMachine(s.Nodes)
 	answers, nodes, err := readCandidates(ctx, conn, s)
 
 	answered := s
@@ -87,8 +88,8 @@ type candidateAnswer struct {
 }
 
 // readCandidates reads all machines of a check at once. The answers are in the order of s.Nodes.
-func readCandidates(ctx context.Context, conn *Connector, s CheckSpec) ([]candidateAnswer, map[string]node.Node, error) {
-	hosts := CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names()
+func readCandidates(ctx context.Context, conn *connect.Connector, s netcheck.Spec) ([]candidateAnswer, map[string]node.Node, error) {
+	hosts := planner.CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names()
 	targets := machine.Targets(s.Nodes)
 	index := map[string]int{}
 	for i, t := range targets {
@@ -110,7 +111,7 @@ func readCandidates(ctx context.Context, conn *Connector, s CheckSpec) ([]candid
 		nodes[t.Name] = n
 		mu.Unlock()
 
-		facts, err := AllFacts(ctx, map[string]node.Node{t.Name: n}, []string{t.Name}, hosts)
+		facts, err := connect.AllFacts(ctx, map[string]node.Node{t.Name: n}, []string{t.Name}, hosts)
 		if err != nil {
 			answer.problems = problem.ProblemsOf(err)
 			return err

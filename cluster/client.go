@@ -22,7 +22,7 @@ import (
 // A task that changes a cluster makes a plan and passes it to Approve. Before that,
 // nothing is changed.
 type Client struct {
-	Connector *Connector // reaches the nodes
+	Connector *connect.Connector // reaches the nodes
 
 	// Approve is called with the finished plan. If it returns false or an error, the
 	// task ends without a change. If Approve is nil, every plan is approved. A plan with harms is refused
@@ -68,7 +68,7 @@ type Client struct {
 // Task is the result of a call that changes a cluster. After an error, it has what was known until then.
 type Task struct {
 	Plan  *node.Plan    // nil if the nodes are in the cluster already, or if no operation is open
-	View  *View         // the cluster before the change; nil if it is a new one, and for Resume and Undo
+	View  *view.View    // the cluster before the change; nil if it is a new one, and for Resume and Undo
 	Facts []*node.Facts // of the machines that become nodes
 	Done  bool          // the plan was carried out, and had at least one step
 
@@ -119,7 +119,7 @@ func (t *Task) rootCauses(err error) error {
 // unaffectedMachines returns the new machines whose checks need nothing that is unreadable. A machine is checked against
 // the cluster, and against the name resolution and the /etc/pve of the other new machines.
 func (t *Task) unaffectedMachines() []string {
-	if t.View != nil && len(t.View.inner().WhyUnknown()) > 0 {
+	if t.View != nil && len(t.View.WhyUnknown()) > 0 {
 		return nil
 	}
 
@@ -146,7 +146,7 @@ func (c *Client) readClusterWithin(
 	ctx context.Context, t *Task, seeds []node.PlanNode, limit time.Duration,
 ) (map[string]node.Node, error) {
 	return c.readInto(t, func() (*view.View, map[string]node.Node, error) {
-		return c.Connector.inner().ReadClusterWithin(ctx, seeds, limit)
+		return c.Connector.ReadClusterWithin(ctx, seeds, limit)
 	})
 }
 
@@ -155,7 +155,7 @@ func (c *Client) readInto(t *Task, read func() (*view.View, map[string]node.Node
 	end := c.start("connect to the cluster")
 	v, nodes, err := read()
 	if err == nil {
-		t.View = (*View)(v)
+		t.View = v
 		v.EachReached(c.noteReached)
 	}
 	end(err)
@@ -163,14 +163,14 @@ func (c *Client) readInto(t *Task, read func() (*view.View, map[string]node.Node
 }
 
 // readMachines connects to machines that are about to become nodes: see connect.Connector.ReadMachines.
-func (c *Client) readMachines(ctx context.Context, specs []NodeSpec, hosts []string) (connect.Machines, error) {
-	return c.Connector.inner().ReadMachines(ctx, specs, hosts, c.noteReached)
+func (c *Client) readMachines(ctx context.Context, specs []machine.NodeSpec, hosts []string) (connect.Machines, error) {
+	return c.Connector.ReadMachines(ctx, specs, hosts, c.noteReached)
 }
 
 // connectToMachines is readMachines as a reported step, and stores the facts in the task.
 // The caller closes the nodes, also after an error.
 func (c *Client) connectToMachines(
-	ctx context.Context, t *Task, specs []NodeSpec, hosts []string,
+	ctx context.Context, t *Task, specs []machine.NodeSpec, hosts []string,
 ) (map[string]node.Node, error) {
 	end := c.start("connect to " + problem.NamesOrCount(machine.NodeNames(specs)))
 	m, err := c.readMachines(ctx, specs, hosts)

@@ -21,7 +21,7 @@ import (
 // Add adds nodes to the cluster that the seeds belong to. The nodes of the request
 // get the names that the machines have for themselves. With ifMissing, nodes that are
 // in the cluster already are left as they are.
-func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMissing bool) (*Task, error) {
+func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s planner.AddSpec, ifMissing bool) (*Task, error) {
 	ctx, request := c.beginAdd(ctx, seeds, s, ifMissing)
 	defer request.end()
 
@@ -34,13 +34,13 @@ func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 // addRun is one attempt to add nodes.
 type addRun struct {
 	taskRun
-	spec       AddSpec
+	spec       planner.AddSpec
 	ifMissing  bool
 	invitation string // the id of the invitation with which the machine joins, or ""
 
-	missing  []NodeSpec       // with ifMissing: copies of the requested nodes that are not members yet
-	pending  pendingMachines  // nil until connecting has begun
-	machines connect.Machines // the new machines; their connections move to nodes once they are named
+	missing  []machine.NodeSpec // with ifMissing: copies of the requested nodes that are not members yet
+	pending  pendingMachines    // nil until connecting has begun
+	machines connect.Machines   // the new machines; their connections move to nodes once they are named
 
 	// What the planner needs besides the facts.
 	key       []byte
@@ -54,7 +54,7 @@ type addRun struct {
 func (r *addRun) run(ctx context.Context) error {
 	requested := r.spec.Nodes
 	defer func() {
-		CloseAll(r.machines.Nodes)
+		connect.CloseAll(r.machines.Nodes)
 		copyNames(requested, r.missing)
 	}()
 
@@ -102,7 +102,7 @@ func (r *addRun) connect(ctx context.Context) error {
 	}
 
 	end := r.client.start("connect to " + strings.Join(machine.NodeNames(r.spec.Nodes), ", "))
-	v := r.task.View.inner()
+	v := r.task.View
 	key, keyErr := planner.SharedKey(ctx, v, r.nodes)
 
 	var err error
@@ -142,7 +142,7 @@ func (r *addRun) useOwnNames(context.Context) error {
 
 // readWorkloads reads what Pacemaker and Proxmox VE need for the new nodes.
 func (r *addRun) readWorkloads(ctx context.Context) (err error) {
-	v := r.task.View.inner()
+	v := r.task.View
 	r.handover, err = pacemaker.ReadHandover(ctx, v, r.task.Facts, r.nodes)
 	if err != nil {
 		return err
@@ -157,7 +157,7 @@ func (r *addRun) plan(ctx context.Context) error {
 	hosts := r.spec.Names()
 	machines := prepare.ForCorosync(r.task.Facts, r.nodes)
 	if r.client.PrepareFirst {
-		if err := machines.FollowMembers(ctx, r.task.View.inner(), r.nodes); err != nil {
+		if err := machines.FollowMembers(ctx, r.task.View, r.nodes); err != nil {
 			return err
 		}
 	}
@@ -166,14 +166,14 @@ func (r *addRun) plan(ctx context.Context) error {
 
 // checkSSHPorts warns if the nodes of Proxmox VE will not reach each other's sshd.
 func (r *addRun) checkSSHPorts(ctx context.Context) error {
-	pve.WarnOfSSHPorts(ctx, &r.task.Plan.Notes, r.task.View.inner(), r.task.Facts, r.nodes)
+	pve.WarnOfSSHPorts(ctx, &r.task.Plan.Notes, r.task.View, r.task.Facts, r.nodes)
 	return nil
 }
 
 // makePlan calls the planner, and records in the plan where the new machines were reached.
 func (r *addRun) makePlan(newMachines []*node.Facts) (*node.Plan, error) {
 	spec := planner.AddWithDatabases(planner.AddSpec(r.spec), r.databases)
-	plan, err := planner.AddWith(spec, r.task.View.inner(), newMachines, r.key, r.handover)
+	plan, err := planner.AddWith(spec, r.task.View, newMachines, r.key, r.handover)
 	if len(r.keyRefusal) > 0 {
 		return nil, withKeyRefusal(problem.ProblemsOf(err), r.keyRefusal)
 	}
@@ -207,7 +207,7 @@ func (r *addRun) extendInvitations(ctx context.Context) error {
 
 	added := machine.NodeNames(r.spec.Nodes)
 	expectsOthers := r.client.LockTimeout > 0
-	err := invite.Extend(ctx, r.task.View.inner(), added, r.nodes, r.invitation, expectsOthers)
+	err := invite.Extend(ctx, r.task.View, added, r.nodes, r.invitation, expectsOthers)
 	for _, p := range asWarnings(err) {
 		r.client.warn(p)
 	}
@@ -217,10 +217,10 @@ func (r *addRun) extendInvitations(ctx context.Context) error {
 // addRequest is what all attempts of one add share.
 type addRequest struct {
 	client    *Client
-	spec      AddSpec
+	spec      planner.AddSpec
 	ifMissing bool
-	typed     []NodeSpec // spec.Nodes before any attempt has renamed them
-	queue     queueSpec  // runs of add that start together plan one after the other
+	typed     []machine.NodeSpec // spec.Nodes before any attempt has renamed them
+	queue     queueSpec          // runs of add that start together plan one after the other
 
 	early      pendingMachines // nil unless connecting has begun before the first attempt
 	hasAttempt bool            // an attempt has taken over the early connections
@@ -229,13 +229,13 @@ type addRequest struct {
 
 // beginAdd returns the request, and the context for its attempts. The caller must end the request.
 func (c *Client) beginAdd(
-	ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMissing bool,
+	ctx context.Context, seeds []node.PlanNode, s planner.AddSpec, ifMissing bool,
 ) (context.Context, *addRequest) {
 	ctx, cancel := context.WithCancel(ctx)
 	request := &addRequest{client: c, spec: s, ifMissing: ifMissing, cancel: cancel}
 
-	c.Connector.inner().NameLocalMachine(s.Nodes)
-	c.Connector.inner().ExpectJoining(seeds, s.Nodes)
+	c.Connector.NameLocalMachine(s.Nodes)
+	c.Connector.ExpectJoining(seeds, s.Nodes)
 
 	// To save time, connect to the new machines while the cluster is being read. With ifMissing or a queue, only
 	// the cluster can say which machines to connect to, and when.
@@ -269,7 +269,7 @@ func (a *addRequest) end() {
 	a.cancel()
 	if a.early != nil && !a.hasAttempt {
 		m, _ := a.early()
-		CloseAll(m.Nodes)
+		connect.CloseAll(m.Nodes)
 	}
 }
 
@@ -277,7 +277,7 @@ func (a *addRequest) end() {
 type pendingMachines func() (connect.Machines, error)
 
 // readInBackground starts readMachines for the nodes that are to be added.
-func (c *Client) readInBackground(ctx context.Context, s AddSpec) pendingMachines {
+func (c *Client) readInBackground(ctx context.Context, s planner.AddSpec) pendingMachines {
 	var m connect.Machines
 	var err error
 	done := make(chan struct{})

@@ -6,9 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/access/queue"
 	"clusterctl/cluster/change/apply"
 	"clusterctl/cluster/change/desired"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -155,11 +157,11 @@ func (r *applyRun) awaitOthers(ctx context.Context, place *queue.Place) error {
 // readClusterOrMachines reads the cluster of the targets, or each machine if there is none yet.
 // Another run may be creating it.
 func (c *Client) readClusterOrMachines(ctx context.Context, targets []node.PlanNode) (*view.View, map[string]node.Node, error) {
-	v, nodes, err := c.Connector.inner().ReadCluster(ctx, targets)
+	v, nodes, err := c.Connector.ReadCluster(ctx, targets)
 	if !hasCode(err, problem.CodeNoCluster) {
 		return v, nodes, err
 	}
-	CloseAll(nodes)
+	connect.CloseAll(nodes)
 	return c.readEachMachine(ctx, targets)
 }
 
@@ -168,7 +170,7 @@ func (c *Client) forecastApply(ctx context.Context, seeds []node.PlanNode, s App
 		File: s.File.inner, Accept: c.Accept,
 		Options:   desired.Options{Prune: s.Prune, Restart: s.Restart, KeepResources: s.KeepResources, NoOutage: s.NoOutage},
 		CheckOnly: s.CheckOnly, PrepareFirst: c.PrepareFirst,
-		Connector: c.Connector.inner(), Reading: c.startReading, Reached: c.noteReached,
+		Connector: c.Connector, Reading: c.startReading, Reached: c.noteReached,
 	})
 }
 
@@ -176,7 +178,7 @@ func newApplication(r *apply.Result) *Application {
 	a := &Application{Differences: r.Differences, Diff: r.Diff, Warnings: r.Warnings}
 	for _, p := range r.Plans {
 		a.Plans = append(a.Plans, &AppliedPlan{
-			Task: &Task{Plan: p.Plan, View: (*View)(p.View), Facts: p.Facts},
+			Task: &Task{Plan: p.Plan, View: p.View, Facts: p.Facts},
 			What: p.Step.What, Command: string(p.Step.Kind), Leaving: p.Step.Delete.Nodes, Offline: p.Step.Delete.Offline,
 			forecast: p,
 		})
@@ -194,7 +196,7 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 	checked := *c
 	checked.Accept = slices.Concat(c.Accept, p.Plan.Accepted)
 	checked.Approve = func(ctx context.Context, t *Task) (bool, error) {
-		deviation := p.forecast.Outline.Deviation(desired.OutlineOf(t.Plan, t.View.inner()))
+		deviation := p.forecast.Outline.Deviation(desired.OutlineOf(t.Plan, t.View))
 		if deviation != "" {
 			var ps problem.Problems
 			ps.Add(problem.CodeChanged, "", "Run apply again to review the updated plans.",
@@ -203,7 +205,7 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 			return false, ps
 		}
 
-		bothHaveDevice := file.Device != nil && t.View.inner().HasDevice()
+		bothHaveDevice := file.Device != nil && t.View.HasDevice()
 		if bothHaveDevice && t.Plan.Arbiter.Name == file.Device.Spec().Address {
 			t.Plan.Arbiter = file.Device.Spec().Host // the file says how to log in there
 		}
@@ -223,7 +225,7 @@ func (c *Client) callFor(ctx context.Context, p *apply.Plan) (*Task, error) {
 	case desired.Create:
 		return c.Create(ctx, p.Create)
 	case desired.AddNodes:
-		return c.Add(ctx, p.Seeds, AddSpec(p.Add), false)
+		return c.Add(ctx, p.Seeds, planner.AddSpec(p.Add), false)
 	case desired.RemoveNodes:
 		r, err := c.Delete(ctx, p.Seeds, s.Delete)
 		for _, w := range r.Warnings {

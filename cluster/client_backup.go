@@ -29,11 +29,11 @@ func (c *Client) Backup(ctx context.Context, seeds []node.PlanNode) (archive []b
 	if err != nil {
 		return nil, nil, err
 	}
-	defer CloseAll(nodes)
-	c.warnOfSplitBrain(t.View.inner())
+	defer connect.CloseAll(nodes)
+	c.warnOfSplitBrain(t.View)
 
 	end := c.start("read the cluster's files")
-	archive, warnings, err = backup.Take(ctx, t.View.inner(), nodes)
+	archive, warnings, err = backup.Take(ctx, t.View, nodes)
 	end(err)
 	c.reportUndone(warnings)
 	return archive, warnings, err
@@ -41,9 +41,9 @@ func (c *Client) Backup(ctx context.Context, seeds []node.PlanNode) (archive []b
 
 // RestoreSpec is everything that restore was asked for.
 type RestoreSpec struct {
-	Archive []byte     // as Backup returns it
-	Nodes   []NodeSpec // those of the old cluster that get a machine; none: all
-	NewKey  []byte     // the new authkey; empty: a random one
+	Archive []byte             // as Backup returns it
+	Nodes   []machine.NodeSpec // those of the old cluster that get a machine; none: all
+	NewKey  []byte             // the new authkey; empty: a random one
 }
 
 // Restore builds the cluster of a backup on fresh machines. It refuses while a node of the old cluster answers. Resources and
@@ -87,16 +87,16 @@ func (c *Client) restore(
 	ctx context.Context, t *Task, r *planner.Restoring, saved []backupfile.Node, targets []node.PlanNode,
 ) error {
 	names := machine.NodeNames(r.Nodes)
-	hosts := CreateSpec{Nodes: r.Nodes}.Names()
+	hosts := planner.CreateSpec{Nodes: r.Nodes}.Names()
 
 	end := c.start("connect to " + problem.NamesOrCount(names))
-	nodes, err := c.Connector.inner().All(ctx, targets)
-	defer CloseAll(nodes)
+	nodes, err := c.Connector.All(ctx, targets)
+	defer connect.CloseAll(nodes)
 	for name, n := range nodes {
 		c.noteReached(name, n.Address())
 	}
 	if err == nil {
-		t.Facts, err = AllFacts(ctx, nodes, names, hosts)
+		t.Facts, err = connect.AllFacts(ctx, nodes, names, hosts)
 	}
 	end(err)
 	if err != nil {
@@ -107,7 +107,7 @@ func (c *Client) restore(
 		return err
 	}
 	if host, hasDevice := r.ArbiterHost(); hasDevice {
-		r.Arbiter, err = c.Connector.inner().ReadArbiter(ctx, host)
+		r.Arbiter, err = c.Connector.ReadArbiter(ctx, host)
 		isArbiterGone := err != nil && ctx.Err() == nil && isUnreachable(err)
 		if err != nil && !isArbiterGone {
 			return err

@@ -11,7 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/format/backupfile"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
@@ -34,14 +36,14 @@ func (n scriptedNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error
 }
 
 func scriptedClient(w *clustertest.World, answers func(name string) map[string]string) *cluster.Client {
-	connect := func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+	dial := func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 		n, err := w.Admin.Connect(ctx, target)
 		if err != nil || answers == nil {
 			return n, err
 		}
 		return scriptedNode{n, answers(target.Name)}, nil
 	}
-	return &cluster.Client{Connector: &cluster.Connector{Connect: connect}, SkipReachTest: true}
+	return &cluster.Client{Connector: &connect.Connector{Connect: dial}, SkipReachTest: true}
 }
 
 func TestBackupHasTheNewestCIBAndWarnsOfADeadNode(t *testing.T) {
@@ -96,7 +98,7 @@ func (n unqueriedNode) Facts(ctx context.Context, names []string) (*node.Facts, 
 func TestBackupDoesNotTakeUnknownQuorumForLost(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	timedOut := clustertest.TimedOutRuntime(t)
-	c := &cluster.Client{Connector: &cluster.Connector{Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+	c := &cluster.Client{Connector: &connect.Connector{Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 		n, err := w.Admin.Connect(ctx, target)
 		return unqueriedNode{scriptedNode{Node: n}, timedOut}, err
 	}}}
@@ -137,7 +139,7 @@ func backupOf(t *testing.T, quorum string, files map[string]string, usesSBD bool
 const parkedN4 = "}\nclusterctl_parked {\nnode {\nname: n4\nnodeid: 4\nring0_addr: 10.0.0.14\n}\n"
 
 func restore(t *testing.T, c *cluster.Client, archive []byte, nodes ...string) (*cluster.Task, error) {
-	specs, _ := cluster.ParseNodes(nodes)
+	specs, _ := machine.ParseNodes(nodes)
 	return c.Restore(t.Context(), cluster.RestoreSpec{Archive: archive, Nodes: specs})
 }
 

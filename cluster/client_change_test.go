@@ -5,6 +5,10 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 )
 
@@ -16,8 +20,8 @@ func (k *keptWarnings) Warn(text string)       { k.texts = append(k.texts, text)
 
 func changeToken(t *testing.T, w *clustertest.World, c *cluster.Client) *cluster.Task {
 	t.Helper()
-	c.Connector = &cluster.Connector{Connect: w.Admin.Connect}
-	seeds := []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
+	c.Connector = &connect.Connector{Connect: w.Admin.Connect}
+	seeds := []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
 	task, err := c.ChangeConf(t.Context(), seeds, clustertest.SetPath(t, "totem.token", "5000"))
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +31,7 @@ func changeToken(t *testing.T, w *clustertest.World, c *cluster.Client) *cluster
 
 func TestTheViewOfATaskIsTheClusterBeforeTheChange(t *testing.T) {
 	task := changeToken(t, clustertest.Running(t, 3, 3, nil), &cluster.Client{})
-	if status := cluster.NewStatus(task.View); status.Cluster.ConfigVersion != 1 || len(status.Problems) > 0 {
+	if status := status.New(task.View); status.Cluster.ConfigVersion != 1 || len(status.Problems) > 0 {
 		t.Errorf("version %d, problems: %v", status.Cluster.ConfigVersion, status.Problems)
 	}
 }
@@ -36,7 +40,7 @@ func TestAClientCompletesTheCommandsOfItsExecutor(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n2").MissEnd = true
 	report := &keptWarnings{}
-	complete := func(cluster.Command) cluster.Command { return cluster.Command{Script: "COMPLETED"} }
+	complete := func(problem.Command) problem.Command { return problem.Command{Script: "COMPLETED"} }
 	changeToken(t, w, &cluster.Client{Report: report, Complete: complete})
 	if text := strings.Join(report.texts, "\n"); !strings.Contains(text, "later: COMPLETED") {
 		t.Errorf("warnings: %q", text)

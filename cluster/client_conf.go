@@ -14,11 +14,11 @@ import (
 )
 
 // ChangeConf changes the corosync.conf of a running cluster, on every node or on none.
-func (c *Client) ChangeConf(ctx context.Context, seeds []node.PlanNode, s ConfSpec) (*Task, error) {
+func (c *Client) ChangeConf(ctx context.Context, seeds []node.PlanNode, s planner.ConfSpec) (*Task, error) {
 	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planConfWithKey(s, v) })
 }
 
-func planConfWithKey(s ConfSpec, v *view.View) (_ *node.Plan, err error) {
+func planConfWithKey(s planner.ConfSpec, v *view.View) (_ *node.Plan, err error) {
 	if s.FirstKey, err = local.KeyOrNew(s.FirstKey); err != nil {
 		return nil, err
 	}
@@ -27,7 +27,7 @@ func planConfWithKey(s ConfSpec, v *view.View) (_ *node.Plan, err error) {
 
 // ReplaceConf is ChangeConf for a text that was made from the file base. It is refused if the
 // cluster has another file by now.
-func (c *Client) ReplaceConf(ctx context.Context, seeds []node.PlanNode, base []byte, s ConfSpec) (*Task, error) {
+func (c *Client) ReplaceConf(ctx context.Context, seeds []node.PlanNode, base []byte, s planner.ConfSpec) (*Task, error) {
 	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) {
 		if !bytes.Equal(v.Conf.Bytes(), base) {
 			var ps problem.Problems
@@ -40,30 +40,30 @@ func (c *Client) ReplaceConf(ctx context.Context, seeds []node.PlanNode, base []
 }
 
 // SyncConf gives every node that answers the cluster's corosync.conf and key.
-func (c *Client) SyncConf(ctx context.Context, seeds []node.PlanNode, s SyncSpec) (*Task, error) {
+func (c *Client) SyncConf(ctx context.Context, seeds []node.PlanNode, s planner.SyncSpec) (*Task, error) {
 	return c.withLateRollback(ctx, seeds, func() (*Task, error) { return c.syncConf(ctx, seeds, s) })
 }
 
-func (c *Client) syncConf(ctx context.Context, seeds []node.PlanNode, s SyncSpec) (*Task, error) {
-	return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-		key, err := planner.SyncKey(ctx, s, v.inner(), nodes)
+func (c *Client) syncConf(ctx context.Context, seeds []node.PlanNode, s planner.SyncSpec) (*Task, error) {
+	return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+		key, err := planner.SyncKey(ctx, s, v, nodes)
 		if err != nil {
 			return nil, err
 		}
-		return planner.Sync(s, v.inner(), key)
+		return planner.Sync(s, v, key)
 	})
 }
 
 // RestoreConf returns a running cluster to a corosync.conf that History lists, named by its
 // Label. restart allows changes that need a restart of corosync.
 func (c *Client) RestoreConf(ctx context.Context, seeds []node.PlanNode, label string, restart bool) (*Task, error) {
-	return c.RestoreConfWith(ctx, seeds, label, ConfSpec{Restart: restart})
+	return c.RestoreConfWith(ctx, seeds, label, planner.ConfSpec{Restart: restart})
 }
 
 // RestoreConfWith is RestoreConf with the options of s. Its What, Edit and Text are ignored.
-func (c *Client) RestoreConfWith(ctx context.Context, seeds []node.PlanNode, label string, s ConfSpec) (*Task, error) {
-	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-		all, err := planner.History(ctx, v.inner(), nodes)
+func (c *Client) RestoreConfWith(ctx context.Context, seeds []node.PlanNode, label string, s planner.ConfSpec) (*Task, error) {
+	return c.Change(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+		all, err := planner.History(ctx, v, nodes)
 		if err != nil {
 			return nil, err
 		}
@@ -71,7 +71,7 @@ func (c *Client) RestoreConfWith(ctx context.Context, seeds []node.PlanNode, lab
 		if err != nil {
 			return nil, err
 		}
-		return planner.Restore(earlier, s, v.inner())
+		return planner.Restore(earlier, s, v)
 	})
 }
 
@@ -85,39 +85,39 @@ func (c *Client) RotateKey(ctx context.Context, seeds []node.PlanNode, key []byt
 }
 
 // AddLink adds a link to a running cluster.
-func (c *Client) AddLink(ctx context.Context, seeds []node.PlanNode, s LinkChange) (*Task, error) {
+func (c *Client) AddLink(ctx context.Context, seeds []node.PlanNode, s planner.LinkChange) (*Task, error) {
 	return c.changeLink(ctx, seeds, s, planner.AddLink)
 }
 
 // RemoveLink removes a link. Another link must connect all members.
-func (c *Client) RemoveLink(ctx context.Context, seeds []node.PlanNode, s LinkChange) (*Task, error) {
+func (c *Client) RemoveLink(ctx context.Context, seeds []node.PlanNode, s planner.LinkChange) (*Task, error) {
 	return c.changeLink(ctx, seeds, s, planner.RemoveLink)
 }
 
 // SetLink gives a link other addresses, another port or another priority.
-func (c *Client) SetLink(ctx context.Context, seeds []node.PlanNode, s LinkChange) (*Task, error) {
+func (c *Client) SetLink(ctx context.Context, seeds []node.PlanNode, s planner.LinkChange) (*Task, error) {
 	return c.changeLink(ctx, seeds, s, planner.SetLink)
 }
 
 // changeLink carries out the plan for a link. Nodes that do not answer may have their new address already.
 func (c *Client) changeLink(
-	ctx context.Context, seeds []node.PlanNode, s LinkChange, makePlan func(LinkChange, *view.View) (*node.Plan, error),
+	ctx context.Context, seeds []node.PlanNode, s planner.LinkChange, makePlan func(planner.LinkChange, *view.View) (*node.Plan, error),
 ) (*Task, error) {
-	return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+	return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
 		if len(s.Addrs) > 0 {
-			c.Connector.fresh().LookAtNewAddresses(ctx, s, v, nodes) // a jump host would lead to the old addresses
+			c.Connector.Fresh().ReadNewAddresses(ctx, s.Addrs, v, nodes) // a jump host would lead to the old addresses
 		}
-		p, err := makePlan(s, v.inner())
+		p, err := makePlan(s, v)
 		if err == nil {
-			splitbrain.WarnOfRepair(v.inner(), p, nil)
+			splitbrain.WarnOfRepair(v, p, nil)
 		}
 		return p, err
 	})
 }
 
 // SetMigration changes how Proxmox VE migrates guests, and returns the new settings.
-func (c *Client) SetMigration(ctx context.Context, seeds []node.PlanNode, s MigrationSpec) (*Task, Migration, error) {
-	var after Migration
+func (c *Client) SetMigration(ctx context.Context, seeds []node.PlanNode, s pve.MigrationSpec) (*Task, pve.Migration, error) {
+	var after pve.Migration
 	t, err := c.changeBy(ctx, seeds, func(v *view.View) (p *node.Plan, err error) {
 		p, after, err = pve.PlanMigration(s, v)
 		return p, err

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/access/local"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/change/prepare"
 	"clusterctl/cluster/model/machine"
@@ -16,13 +17,13 @@ import (
 // Create creates a cluster. The nodes of the request get the names that the machines
 // have for themselves. An empty LinkMode, TwoNode, CryptoCipher or CryptoHash means
 // passive, auto, aes256 or sha256.
-func (c *Client) Create(ctx context.Context, s CreateSpec) (*Task, error) {
+func (c *Client) Create(ctx context.Context, s planner.CreateSpec) (*Task, error) {
 	s.LinkMode = cmp.Or(s.LinkMode, "passive")
 	s.TwoNode = cmp.Or(s.TwoNode, "auto")
 	s.CryptoCipher = cmp.Or(s.CryptoCipher, "aes256")
 	s.CryptoHash = cmp.Or(s.CryptoHash, "sha256")
 
-	c.Connector.inner().NameLocalMachine(s.Nodes)
+	c.Connector.NameLocalMachine(s.Nodes)
 	typed := slices.Clone(s.Nodes)
 	q := queueSpec{seeds: machine.Targets(typed), place: c.newPlace(c.readEachMachine), mode: waitOnly}
 	return c.queued(ctx, q, func(t *Task, _ map[string]node.Node) error {
@@ -35,13 +36,13 @@ func (c *Client) Create(ctx context.Context, s CreateSpec) (*Task, error) {
 // createRun is one attempt to create a cluster.
 type createRun struct {
 	taskRun
-	spec    CreateSpec
+	spec    planner.CreateSpec
 	targets []node.PlanNode // how the machines are reached, by the names that were typed
 	key     []byte
 }
 
 func (r *createRun) run(ctx context.Context) error {
-	defer func() { CloseAll(r.nodes) }()
+	defer func() { connect.CloseAll(r.nodes) }()
 
 	return runPhases(ctx,
 		r.connect,
@@ -85,7 +86,7 @@ func (r *createRun) skipIfPresent(context.Context) error {
 }
 
 func (r *createRun) makeKey(context.Context) (err error) {
-	r.key, err = NewKey(node.KeySize)
+	r.key, err = local.NewKey(node.KeySize)
 	return err
 }
 

@@ -29,7 +29,7 @@ type Removal struct {
 // Delete removes nodes from a running cluster. The remaining nodes then get a new authkey,
 // unless s.KeepKey is set. It is no error if only the change of the key fails: the nodes stay
 // out, the result has Warnings, and LeftUndone is called.
-func (c *Client) Delete(ctx context.Context, seeds []node.PlanNode, s DeleteSpec) (*Removal, error) {
+func (c *Client) Delete(ctx context.Context, seeds []node.PlanNode, s planner.DeleteSpec) (*Removal, error) {
 	return c.remove(ctx, seeds, removeRun{names: s.Nodes, areOff: s.Offline, makePlan: func(v *view.View) (_ *node.Plan, err error) {
 		if s.KeepKey {
 			s.NewKey = nil
@@ -53,14 +53,14 @@ type SeparateSpec = planner.SeparateSpec
 // SeparateWith is Separate with options.
 func (c *Client) SeparateWith(ctx context.Context, seeds []node.PlanNode, s SeparateSpec) (*Removal, error) {
 	r, err := c.remove(ctx, seeds, removeRun{names: []string{s.Node}, separates: true, makePlan: func(v *view.View) (*node.Plan, error) {
-		key, err := NewKey(node.KeySize)
+		key, err := local.NewKey(node.KeySize)
 		if err != nil {
 			return nil, err
 		}
 		return planner.Separate(s, key, v)
 	}})
 	if r.Done || r.Committed {
-		r.LeftSteps = planner.LeftToDoBy(r.Nodes[0], r.View.inner(), c.complete)
+		r.LeftSteps = planner.LeftToDoBy(r.Nodes[0], r.View, c.complete)
 		r.LeftToDo = textsOf(r.LeftSteps)
 	}
 	return r, err
@@ -108,7 +108,7 @@ func (r *removeRun) run(ctx context.Context) error {
 
 // includeParked connects to those of the leaving nodes that are parked, and adds them to the view without votes.
 func (r *removeRun) includeParked(ctx context.Context) error {
-	v := r.task.View.inner()
+	v := r.task.View
 	parked := v.ParkedNodes(r.names)
 	r.client.readParked(ctx, v, parked, r.nodes)
 	for _, n := range parked {
@@ -118,7 +118,7 @@ func (r *removeRun) includeParked(ctx context.Context) error {
 }
 
 func (r *removeRun) plan(ctx context.Context) (err error) {
-	v := r.task.View.inner()
+	v := r.task.View
 	if r.task.Plan, err = r.makePlan(v); err != nil {
 		return err
 	}

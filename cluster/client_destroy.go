@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
@@ -18,17 +19,17 @@ type DestroySpec = planner.DestroySpec
 // Destroy takes a cluster apart. It stops all nodes, and leaves each as Separate does. The Nodes
 // of the result are those that it has cleaned up.
 func (c *Client) Destroy(ctx context.Context, seeds []node.PlanNode, s DestroySpec) (*Removal, error) {
-	t, err := c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-		p, err := planner.Destroy(s, v.inner())
+	t, err := c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+		p, err := planner.Destroy(s, v)
 		if err == nil {
-			pve.SidesOfDestroy(v.inner(), p.NodeNames()).WarnOfHarm(ctx, &p.Notes, nodes)
+			pve.SidesOfDestroy(v, p.NodeNames()).WarnOfHarm(ctx, &p.Notes, nodes)
 		}
 		return p, err
 	})
 	r := &Removal{Task: t}
 	if t.Done {
 		r.Nodes = t.Plan.NodeNames()
-		r.LeftSteps = planner.LeftAfterDestroy(t.Plan, t.View.inner(), c.complete)
+		r.LeftSteps = planner.LeftAfterDestroy(t.Plan, t.View, c.complete)
 		r.LeftToDo = textsOf(r.LeftSteps)
 	}
 	return r, err

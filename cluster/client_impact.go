@@ -70,13 +70,13 @@ func (c *Client) readImpact(ctx context.Context, p *node.Plan, old *view.View) [
 		}
 	}
 
-	conn := c.Connector.inner().Fresh()
+	conn := c.Connector.Fresh()
 	connect.OnMemberChanges(conn, nil) // the command itself updates a saved cluster
 	v, nodes, err := conn.ReadClusterWithin(connect.WithBriefWait(ctx), seeds, lookTime)
 	if err != nil {
 		return nil
 	}
-	defer CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 
 	if len(view.Partitions(v)) == 0 {
 		return nil

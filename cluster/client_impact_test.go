@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/test/clustertest"
 )
 
@@ -20,7 +21,7 @@ func TestAChangeEndsWithWhatIsStillDown(t *testing.T) {
 			w.Lose("n2", "n3")
 
 			var warnings clustertest.Warnings
-			c := &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}, Report: &warnings}
+			c := &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}, Report: &warnings}
 			if _, err := c.Expected(t.Context(), fromN1, 1); err != nil {
 				t.Fatal(err)
 			}

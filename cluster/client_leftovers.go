@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/search"
 	"clusterctl/cluster/node"
@@ -20,7 +21,7 @@ func (c *Client) listLeftovers(ctx context.Context, p *node.Plan, nodes map[stri
 
 	end := c.start("search for remaining references to " + problem.AndList(p.Retires))
 	reached, dialed, failures := c.reachAllAfterChange(ctx, p, nodes)
-	defer CloseAll(dialed)
+	defer connect.CloseAll(dialed)
 
 	from, to, isRename := p.RenamedNode()
 	if n := reached[from]; isRename && n != nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -35,7 +36,7 @@ func mayLeaveNodesBehind(t *Task, err error) bool {
 	if _, isComplete := errors.AsType[*operation.UndoneError](err); !isComplete {
 		return isRolledBack(err)
 	}
-	return t.View != nil && slices.ContainsFunc(t.View.inner().Nodes, func(n view.Node) bool { return n.Conf != nil && !n.IsRead() })
+	return t.View != nil && slices.ContainsFunc(t.View.Nodes, func(n view.Node) bool { return n.Conf != nil && !n.IsRead() })
 }
 
 // lockOutAfterRollback locks out the nodes that have missed the rollback of a plan, and reports whether it has changed the key.
@@ -48,8 +49,8 @@ func (c *Client) lockOutAfterRollback(ctx context.Context, failed *node.Plan, lo
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lockOutTime)
 	defer cancel()
-	v, nodes, err := c.Connector.inner().ReadClusterWithin(ctx, failed.Nodes, lookTime)
-	defer CloseAll(nodes)
+	v, nodes, err := c.Connector.ReadClusterWithin(ctx, failed.Nodes, lookTime)
+	defer connect.CloseAll(nodes)
 	if err != nil { // the rollback has reported these nodes
 		return false
 	}
@@ -104,7 +105,7 @@ func (c *Client) withLateRollback(ctx context.Context, seeds []node.PlanNode, ru
 		return t, err
 	}
 
-	v, id := t.View.inner(), ""
+	v, id := t.View, ""
 	for _, n := range v.LockedOut() {
 		if problem.ProblemsOf(err).HasCode(problem.CodeUnfinished, n.Name) {
 			id = cmp.Or(id, v.MissedRollback(n))

@@ -24,17 +24,17 @@ func (c *Client) Expected(ctx context.Context, seeds []node.PlanNode, votes int)
 
 // Start starts corosync on nodes, and waits until they are members. With s.All it is an error if a node is left out or
 // the cluster has no quorum; what has started keeps running. A parked node returns only if it is named.
-func (c *Client) Start(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+func (c *Client) Start(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	return c.withLateRollback(ctx, seeds, func() (*Task, error) { return c.startNodes(ctx, seeds, s) })
 }
 
-func (c *Client) startNodes(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+func (c *Client) startNodes(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	return c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) (err error) {
-		if parked := parkedToStart(t.View.inner(), s); len(parked) > 0 {
+		if parked := parkedToStart(t.View, s); len(parked) > 0 {
 			return c.unpark(ctx, t, s, parked, nodes)
 		}
 
-		if t.Plan, err = planner.StartConnected(ctx, s, t.View.inner(), nodes); err != nil {
+		if t.Plan, err = planner.StartConnected(ctx, s, t.View, nodes); err != nil {
 			return err
 		}
 
@@ -49,7 +49,7 @@ func (c *Client) startNodes(ctx context.Context, seeds []node.PlanNode, s Servic
 
 // checkAllStarted fails if the plan had to leave nodes out. The nodes that have started keep running.
 func (r *taskRun) checkAllStarted(context.Context) error {
-	err := planner.NotStarted(r.task.View.inner()).Err()
+	err := planner.NotStarted(r.task.View).Err()
 	if err != nil {
 		r.task.Committed = r.task.Done
 		r.task.Done = false
@@ -58,22 +58,22 @@ func (r *taskRun) checkAllStarted(context.Context) error {
 }
 
 // Stop stops corosync on nodes. Unless s.All is set, the others must keep quorum.
-func (c *Client) Stop(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+func (c *Client) Stop(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	return c.changeDespiteSplitBrain(ctx, seeds, byView(func(v *view.View) (*node.Plan, error) { return planner.Stop(s, v) }))
 }
 
 // Restart restarts corosync on one node after the other.
-func (c *Client) Restart(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+func (c *Client) Restart(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.Restart(s, v) })
 }
 
 // Enable makes corosync start at boot.
-func (c *Client) Enable(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+func (c *Client) Enable(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	return c.changeDespiteSplitBrain(ctx, seeds, byView(func(v *view.View) (*node.Plan, error) { return planner.Enable(s, v, true) }))
 }
 
 // Disable keeps corosync from starting at boot.
-func (c *Client) Disable(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+func (c *Client) Disable(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	return c.changeDespiteSplitBrain(ctx, seeds, byView(func(v *view.View) (*node.Plan, error) { return planner.Enable(s, v, false) }))
 }
 
@@ -87,20 +87,20 @@ func (c *Client) RemoveDevice(ctx context.Context, seeds []node.PlanNode, hostGo
 //
 // With s.Offline, it recovers the guests of failed Proxmox VE nodes instead. It refuses if such a node responds, but only the caller
 // can make sure that the node is powered off.
-func (c *Client) Drain(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+func (c *Client) Drain(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	if s.Offline {
 		return c.drainOffline(ctx, seeds, s)
 	}
-	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-		guests, err := pve.ReadInventory(ctx, v.inner(), nodes)
+	return c.Change(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+		guests, err := pve.ReadInventory(ctx, v, nodes)
 		if err != nil {
 			return nil, err
 		}
-		return planner.Drain(s, v.inner(), guests)
+		return planner.Drain(s, v, guests)
 	})
 }
 
-func (c *Client) drainOffline(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+func (c *Client) drainOffline(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	dial := func(ctx context.Context, target node.PlanNode) error {
 		n, err := c.Connector.Node(ctx, target)
 		if err == nil {
@@ -110,11 +110,11 @@ func (c *Client) drainOffline(ctx context.Context, seeds []node.PlanNode, s Serv
 	}
 
 	return c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) error {
-		lost, err := planner.ReadLostNodes(ctx, s, t.View.inner(), nodes, dial)
+		lost, err := planner.ReadLostNodes(ctx, s, t.View, nodes, dial)
 		if err != nil {
 			return err
 		}
-		if t.Plan, err = planner.DrainOffline(s, t.View.inner(), lost); err != nil {
+		if t.Plan, err = planner.DrainOffline(s, t.View, lost); err != nil {
 			return err
 		}
 
@@ -128,7 +128,7 @@ func (c *Client) drainOffline(ctx context.Context, seeds []node.PlanNode, s Serv
 
 // confirmRecoveries replaces the forecast in the plan with what has become of the guests.
 func (c *Client) confirmRecoveries(ctx context.Context, t *Task, nodes map[string]node.Node) {
-	member := t.View.inner().PVEMember().Node
+	member := t.View.PVEMember().Node
 	f, err := nodes[member].Facts(ctx, nil)
 	if err != nil || f.PVE == nil || f.PVE.Homes == nil {
 		c.warn(problem.NewWith(problem.Warning, problem.CodeNotKnown, member, howto.Step("Check the cluster", howto.Tool("doctor")),
@@ -146,6 +146,6 @@ func (c *Client) confirmRecoveries(ctx context.Context, t *Task, nodes map[strin
 }
 
 // Undrain ends the standby or the maintenance mode of nodes, whoever has begun it, and brings their guests back.
-func (c *Client) Undrain(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+func (c *Client) Undrain(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.Undrain(s, v) })
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -11,7 +12,7 @@ import (
 )
 
 // readUnnamed returns the nodes that are only known by their address, and their facts.
-func (c *Client) readUnnamed(ctx context.Context, specs []NodeSpec) ([]NodeSpec, []*node.Facts, error) {
+func (c *Client) readUnnamed(ctx context.Context, specs []machine.NodeSpec) ([]machine.NodeSpec, []*node.Facts, error) {
 	unnamed := lists.Filter(specs, machine.IsUnnamed)
 	if len(unnamed) == 0 {
 		return nil, nil, nil
@@ -19,14 +20,14 @@ func (c *Client) readUnnamed(ctx context.Context, specs []NodeSpec) ([]NodeSpec,
 
 	end := c.start("identify " + problem.NamesOrCount(machine.NodeNames(unnamed)))
 	m, err := c.readMachines(ctx, unnamed, nil)
-	CloseAll(m.Nodes)
+	connect.CloseAll(m.Nodes)
 	end(err)
 	return unnamed, m.Facts, err
 }
 
 // nameMachines asks the machines that were given by their address for their names.
-func (c *Client) nameMachines(ctx context.Context, specs []NodeSpec) error {
-	c.Connector.inner().NameLocalMachine(specs)
+func (c *Client) nameMachines(ctx context.Context, specs []machine.NodeSpec) error {
+	c.Connector.NameLocalMachine(specs)
 	unnamed, facts, err := c.readUnnamed(ctx, specs)
 	if err != nil {
 		return err
@@ -39,15 +40,15 @@ func (c *Client) nameMachines(ctx context.Context, specs []NodeSpec) error {
 
 // nameMembers names the machines that were given by their address and are in the cluster of t already. A machine that
 // merely has a member's host name stays unnamed.
-func (c *Client) nameMembers(ctx context.Context, t *Task, specs []NodeSpec) (err error) {
-	var unnamed []NodeSpec
+func (c *Client) nameMembers(ctx context.Context, t *Task, specs []machine.NodeSpec) (err error) {
+	var unnamed []machine.NodeSpec
 	var facts []*node.Facts
 	t.place.Briefly(func() { unnamed, facts, err = c.readUnnamed(ctx, specs) })
 	if err != nil {
 		return err
 	}
 
-	v := t.View.inner()
+	v := t.View
 	for i, f := range facts {
 		for _, n := range v.Nodes {
 			isSameMachine := n.Conf != nil && v.HasLinkAddress(f, *n.Conf) && v.HasOwnFile(f)
@@ -61,7 +62,7 @@ func (c *Client) nameMembers(ctx context.Context, t *Task, specs []NodeSpec) (er
 }
 
 // copyNames gives the unnamed nodes in specs the names that their copies have got.
-func copyNames(specs, copies []NodeSpec) {
+func copyNames(specs, copies []machine.NodeSpec) {
 	for _, named := range copies {
 		for i, n := range specs {
 			if machine.IsUnnamed(n) && n.Address == named.Address {
@@ -79,8 +80,8 @@ func (c *Client) noteNewNames(nodes map[string]node.Node) {
 }
 
 // useOwnNames gives the requested nodes, and their connections, the names that the machines have for themselves.
-func (c *Client) useOwnNames(t *Task, specs []NodeSpec, nodes map[string]node.Node) error {
-	if ps := OwnNames(specs, t.Facts, nodes, t.View); len(ps) > 0 {
+func (c *Client) useOwnNames(t *Task, specs []machine.NodeSpec, nodes map[string]node.Node) error {
+	if ps := machine.OwnNames(specs, t.Facts, nodes, t.View); len(ps) > 0 {
 		return ps
 	}
 	c.noteNewNames(nodes)

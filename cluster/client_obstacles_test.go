@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
@@ -26,7 +27,7 @@ func TestAStoppedClusterHidesNoObstacleOfTheMachine(t *testing.T) {
 	w := clustertest.Running(t, 2, 3, nil)
 	w.StopAll()
 	w.Machine("n3").SetFile(node.KeyPath, "old")
-	_, err := clientOf(w).Add(t.Context(), fromN1, cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}}}, false)
+	_, err := clientOf(w).Add(t.Context(), fromN1, planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3"}}}, false)
 	if ps := problem.ProblemsOf(err); !ps.HasCode(problem.CodeNotQuorate, "") || !ps.HasCode(problem.CodeKeyExists, "n3") {
 		t.Errorf("got %v", err)
 	}
@@ -57,7 +58,7 @@ func TestALoginWithoutRootHidesNoObstacleOfAnotherMachine(t *testing.T) {
 	}
 
 	_, createErr := c.Create(t.Context(), createSpec("n3", "n4"))
-	_, addErr := c.Add(t.Context(), fromN1, cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}, {Name: "n4"}}}, false)
+	_, addErr := c.Add(t.Context(), fromN1, planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3"}, {Name: "n4"}}}, false)
 	for command, err := range map[string]error{"create": createErr, "add": addErr} {
 		ps := problem.ProblemsOf(err).Errors()
 		if len(ps) != 2 || !ps.HasCode(problem.CodeKeyExists, "n3") || !ps.HasCode(problem.CodeNotRoot, "n4") {
@@ -77,7 +78,7 @@ func TestForceIsNotAdvisedForARunningCluster(t *testing.T) {
 func TestDeadAndLiveNodesAreRemovedSeparately(t *testing.T) {
 	w := clustertest.Running(t, 5, 5, nil)
 	w.Lose("n5")
-	_, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4", "n5"}, Offline: true}, w.View(t))
+	_, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4", "n5"}, Offline: true}, w.View(t))
 	ps := problem.ProblemsOf(err).Errors()
 	want := []string{"clusterctl delnode --offline n5", "clusterctl delnode n4"}
 	if len(ps) != 1 || ps[0].Code != problem.CodeOnline || ps[0].Node != "n4" || !slices.Equal(ps[0].HowTo().Lines(), want) {
@@ -90,7 +91,7 @@ func TestDeleteAdvisesNoFlagThatFailsForAHiddenReason(t *testing.T) {
 		w := clustertest.Running(t, 5, 5, nil)
 		w.Lose("n4")
 		w.Lose("n5")
-		_, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, w.View(t))
+		_, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, w.View(t))
 		if ps := problem.ProblemsOf(err); !ps.HasCode(problem.CodeOnline, "n2") || !ps.HasCode(problem.CodeQuorum, "") {
 			t.Errorf("got %v", err)
 		}
@@ -98,7 +99,7 @@ func TestDeleteAdvisesNoFlagThatFailsForAHiddenReason(t *testing.T) {
 	t.Run("--force", func(t *testing.T) {
 		w := clustertest.WithHAGuests(t)
 		w.Lose("n3")
-		s := cluster.DeleteSpec{Nodes: []string{"n2"}}
+		s := planner.DeleteSpec{Nodes: []string{"n2"}}
 		_, atFirst := dryrun.Delete(s, w.View(t))
 		s.Force = true
 		_, forced := dryrun.Delete(s, w.View(t))

@@ -22,7 +22,7 @@ import (
 // Operations lists the open operations that the seeds and the nodes of their clusters know of.
 func (c *Client) Operations(ctx context.Context, seeds []node.PlanNode) ([]*operation.Operation, error) {
 	found, err := c.findOperations(ctx, seeds, 0)
-	CloseAll(found.Nodes)
+	connect.CloseAll(found.Nodes)
 	return found.Operations, err
 }
 
@@ -57,7 +57,7 @@ func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode,
 	if err != nil {
 		return err
 	}
-	defer CloseAll(found.Nodes)
+	defer connect.CloseAll(found.Nodes)
 	if isPastDeadline(ctx) { // a node that has not answered yet may have an open operation
 		return errLatePlan
 	}
@@ -147,10 +147,10 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode, patience time.Duration) (connect.FoundOperations, error) {
 	end := c.start("check for open operations")
 	deadline := time.Now().Add(patience)
-	found, err := c.Connector.inner().FindOperations(ctx, seeds)
+	found, err := c.Connector.FindOperations(ctx, seeds)
 	for err == nil && isAwaitingJoin(found) && time.Now().Before(deadline) && poll.Sleep(ctx, time.Second) {
-		CloseAll(found.Nodes)
-		found, err = c.Connector.inner().FindOperations(ctx, seeds)
+		connect.CloseAll(found.Nodes)
+		found, err = c.Connector.FindOperations(ctx, seeds)
 	}
 	end(err)
 

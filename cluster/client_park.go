@@ -17,17 +17,17 @@ type ParkSpec = planner.ParkSpec
 // Park takes nodes out of service for long: they are drained, lose their votes, and corosync does not start there any more.
 // No other call connects to them, except Delete and Separate, and Start, which brings them back.
 func (c *Client) Park(ctx context.Context, seeds []node.PlanNode, s ParkSpec) (*Task, error) {
-	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-		guests, err := pve.ReadInventory(ctx, v.inner(), nodes)
+	return c.Change(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+		guests, err := pve.ReadInventory(ctx, v, nodes)
 		if err != nil {
 			return nil, err
 		}
-		return planner.Park(s, v.inner(), guests)
+		return planner.Park(s, v, guests)
 	})
 }
 
 // parkedToStart returns the parked nodes that a start is about. Without names, that is this machine.
-func parkedToStart(v *view.View, s ServiceSpec) []*view.Node {
+func parkedToStart(v *view.View, s planner.ServiceSpec) []*view.Node {
 	if s.All {
 		return nil
 	}
@@ -41,14 +41,14 @@ func parkedToStart(v *view.View, s ServiceSpec) []*view.Node {
 }
 
 // unpark is Start for parked nodes.
-func (c *Client) unpark(ctx context.Context, t *Task, s ServiceSpec, parked []*view.Node, nodes map[string]node.Node) error {
-	c.readParked(ctx, t.View.inner(), parked, nodes)
-	key, err := planner.UnparkKey(ctx, t.View.inner(), nodes)
+func (c *Client) unpark(ctx context.Context, t *Task, s planner.ServiceSpec, parked []*view.Node, nodes map[string]node.Node) error {
+	c.readParked(ctx, t.View, parked, nodes)
+	key, err := planner.UnparkKey(ctx, t.View, nodes)
 	if err != nil {
 		return err
 	}
 
-	if t.Plan, err = planner.Unpark(s, t.View.inner(), parked, key); err != nil {
+	if t.Plan, err = planner.Unpark(s, t.View, parked, key); err != nil {
 		return err
 	}
 	for _, n := range parked {
@@ -64,7 +64,7 @@ func (c *Client) unpark(ctx context.Context, t *Task, s ServiceSpec, parked []*v
 func (c *Client) readParked(ctx context.Context, v *view.View, parked []*view.Node, nodes map[string]node.Node) {
 	if len(parked) > 0 {
 		end := c.start("connect to " + problem.AndList(view.NamesOf(parked)))
-		c.Connector.inner().ReadParked(ctx, v, parked, nodes)
+		c.Connector.ReadParked(ctx, v, parked, nodes)
 		end(nil) // the planner says what it means if one does not answer
 	}
 }

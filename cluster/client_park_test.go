@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -27,7 +29,7 @@ type parkedCluster struct {
 func newParkedCluster(t *testing.T, size int, edit func(*corosyncconf.File) error, parked ...string) parkedCluster {
 	t.Helper()
 	w := clustertest.Running(t, size, size+1, edit)
-	p := parkedCluster{w, &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}, SkipReachTest: true}, t}
+	p := parkedCluster{w, &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}, SkipReachTest: true}, t}
 	p.must(p.c.Park(t.Context(), fromN1, cluster.ParkSpec{Nodes: parked}))
 	return p
 }
@@ -40,7 +42,7 @@ func (p parkedCluster) must(_ any, err error) {
 }
 
 func (p parkedCluster) start(names ...string) (*cluster.Task, error) {
-	return p.c.Start(p.t.Context(), fromN1, cluster.ServiceSpec{Nodes: names})
+	return p.c.Start(p.t.Context(), fromN1, planner.ServiceSpec{Nodes: names})
 }
 
 func (p parkedCluster) conf() string { return p.Machine("n1").File(node.ConfPath) }
@@ -50,10 +52,10 @@ func TestParkedNodesReturnAfterChanges(t *testing.T) {
 	p.SettledOn(t, "n1", "n2", "n3")
 	ctx := t.Context()
 	p.must(p.c.ChangeConf(ctx, fromN1, clustertest.SetPath(t, "totem.token", "5000")))
-	p.must(p.c.AddLink(ctx, fromN1, cluster.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.0.2.0/24")}))
-	p.must(p.c.RemoveLink(ctx, fromN1, cluster.LinkChange{Number: 1}))
+	p.must(p.c.AddLink(ctx, fromN1, planner.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.0.2.0/24")}))
+	p.must(p.c.RemoveLink(ctx, fromN1, planner.LinkChange{Number: 1}))
 	p.must(p.c.RotateKey(ctx, fromN1, clustertest.NewKey))
-	p.must(p.c.Start(ctx, fromN1, cluster.ServiceSpec{All: true}))
+	p.must(p.c.Start(ctx, fromN1, planner.ServiceSpec{All: true}))
 	p.SettledOn(t, "n1", "n2", "n3")
 
 	p.must(p.start("n5", "4"))
@@ -71,13 +73,13 @@ func TestAParkedNodeNeedsANameIfItsFirstLinkIsGone(t *testing.T) {
 	p := newParkedCluster(t, 4, nil, "n4")
 	editRecord := func(edit func(record *corosyncconf.Section) error) {
 		editFile := func(f *corosyncconf.File) error { return edit(f.Root().Section("clusterctl_parked").Section("node")) }
-		p.must(p.c.ChangeConf(t.Context(), fromN1, cluster.ConfSpec{What: "edit", Edit: editFile}))
+		p.must(p.c.ChangeConf(t.Context(), fromN1, planner.ConfSpec{What: "edit", Edit: editFile}))
 	}
 	editRecord(func(record *corosyncconf.Section) error {
 		record.Unset("name")
 		return record.Set("ring0_addr", "n4")
 	})
-	p.must(p.c.RemoveLink(t.Context(), fromN1, cluster.LinkChange{Number: 0}))
+	p.must(p.c.RemoveLink(t.Context(), fromN1, planner.LinkChange{Number: 0}))
 
 	before := p.conf()
 	if _, err := p.start("4"); !problem.ProblemsOf(err).HasCode(problem.CodeParked, "n4") || p.conf() != before {
@@ -119,7 +121,7 @@ func (p parkedCluster) export() string {
 	p.t.Helper()
 	v, err := p.c.Look(p.t.Context(), fromN1)
 	p.must(nil, err)
-	file, _ := v.Export(p.c.Connector)
+	file, _ := cluster.Export(v, p.c.Connector)
 	text, err := file.YAML()
 	p.must(nil, err)
 	return string(text)
@@ -151,7 +153,7 @@ func TestApplyDoesNotCountAParkedNode(t *testing.T) {
 
 func TestAnExportFitsAfterALinkWasAddedWithoutAParkedNode(t *testing.T) {
 	p := newParkedCluster(t, 4, nil, "n4")
-	p.must(p.c.AddLink(t.Context(), fromN1, cluster.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.0.2.0/24")}))
+	p.must(p.c.AddLink(t.Context(), fromN1, planner.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.0.2.0/24")}))
 	p.hasNoDrift(p.export())
 	p.hasNoDrift("cluster: prod\nnodes: {n1: , n2: , n3: }\n")
 }
@@ -159,8 +161,8 @@ func TestAnExportFitsAfterALinkWasAddedWithoutAParkedNode(t *testing.T) {
 func TestAParkedNodeThatWasReinstalledIsRemovedAndAdded(t *testing.T) {
 	p := newParkedCluster(t, 4, nil, "n4")
 	p.Reinstall(t, "n4", true)
-	p.must(p.c.Delete(t.Context(), fromN1, cluster.DeleteSpec{Nodes: []string{"n4"}}))
-	p.must(p.c.Add(t.Context(), fromN1, cluster.AddSpec{Nodes: clustertest.Request("n4").Nodes}, false))
+	p.must(p.c.Delete(t.Context(), fromN1, planner.DeleteSpec{Nodes: []string{"n4"}}))
+	p.must(p.c.Add(t.Context(), fromN1, planner.AddSpec{Nodes: clustertest.Request("n4").Nodes}, false))
 	p.SettledOn(t, "n1", "n2", "n3", "n4")
 }
 
@@ -169,7 +171,7 @@ func TestAParkedNodeCanBeRemoved(t *testing.T) {
 		t.Run(fmt.Sprint("dead=", isDead), func(t *testing.T) {
 			p := newParkedCluster(t, 2, nil, "n2")
 			p.Machine("n2").Deaf = isDead
-			p.must(p.c.Delete(t.Context(), fromN1, cluster.DeleteSpec{Nodes: []string{"n2"}, Offline: isDead}))
+			p.must(p.c.Delete(t.Context(), fromN1, planner.DeleteSpec{Nodes: []string{"n2"}, Offline: isDead}))
 			p.SettledOn(t, "n1")
 			if strings.Contains(p.conf(), "n2") || p.Machine("n2").Facts().IsParked != isDead {
 				t.Errorf("%s\n%v", p.conf(), p.Machine("n2").Files())
@@ -181,7 +183,7 @@ func TestAParkedNodeCanBeRemoved(t *testing.T) {
 func TestANewNodeDoesNotGetTheIDOfAParkedOne(t *testing.T) {
 	p := newParkedCluster(t, 4, nil, "n4")
 	request := clustertest.Request("n5")
-	add := cluster.AddSpec{Nodes: request.Nodes, Links: request.Links}
+	add := planner.AddSpec{Nodes: request.Nodes, Links: request.Links}
 	add.Nodes[0].ID = 4
 	if _, err := p.c.Add(t.Context(), fromN1, add, false); !strings.Contains(fmt.Sprint(err), "n4") {
 		t.Errorf("with its id: %v", err)
@@ -211,7 +213,7 @@ func TestRefusalsAroundAParkedNodeChangeNothing(t *testing.T) {
 			edit := func(f *corosyncconf.File) error {
 				return f.Root().Section("clusterctl_parked").Section("node").Set(key, value)
 			}
-			p.must(p.c.ChangeConf(p.t.Context(), fromN1, cluster.ConfSpec{What: "edit", Edit: edit}))
+			p.must(p.c.ChangeConf(p.t.Context(), fromN1, planner.ConfSpec{What: "edit", Edit: edit}))
 		}
 	}
 	for name, tt := range map[string]struct {
@@ -228,12 +230,12 @@ func TestRefusalsAroundAParkedNodeChangeNothing(t *testing.T) {
 		"start it under a taken id": {editRecord("nodeid", "2"), start("n4"), problem.CodeDuplicate},
 		"start it with a stopped node": {
 			func(p parkedCluster) {
-				p.must(p.c.Stop(p.t.Context(), fromN1, cluster.ServiceSpec{Nodes: []string{"n3"}}))
+				p.must(p.c.Stop(p.t.Context(), fromN1, planner.ServiceSpec{Nodes: []string{"n3"}}))
 			},
 			start("n3", "n4"), problem.CodeBadOption,
 		},
 		"restart it": {nil, func(p parkedCluster) (any, error) {
-			return p.c.Restart(p.t.Context(), fromN1, cluster.ServiceSpec{Nodes: []string{"n4"}})
+			return p.c.Restart(p.t.Context(), fromN1, planner.ServiceSpec{Nodes: []string{"n4"}})
 		}, problem.CodeParked},
 		"rename the cluster": {nil, func(p parkedCluster) (any, error) {
 			s := clustertest.SetPath(p.t, "totem.cluster_name", "web")
@@ -243,7 +245,7 @@ func TestRefusalsAroundAParkedNodeChangeNothing(t *testing.T) {
 		"give its name to another node": {nil, rename("n1", "n4"), problem.CodeParked},
 		"take it for a former name":     {nil, rename("n4", "n1"), problem.CodeParked},
 		"add it": {nil, func(p parkedCluster) (any, error) {
-			return p.c.Add(p.t.Context(), fromN1, cluster.AddSpec{Nodes: clustertest.Request("n4").Nodes}, false)
+			return p.c.Add(p.t.Context(), fromN1, planner.AddSpec{Nodes: clustertest.Request("n4").Nodes}, false)
 		}, problem.CodeParked},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -22,7 +22,7 @@ func (c *Client) testReach(ctx context.Context, t *Task, nodes map[string]node.N
 	}
 
 	end := c.start("test connectivity between the nodes")
-	ps := t.Plan.Knock(ctx, t.View.inner(), t.Facts, nodes)
+	ps := t.Plan.Knock(ctx, t.View, t.Facts, nodes)
 	err := ps.Err()
 	end(err)
 	if err != nil {
@@ -38,16 +38,16 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
-	if err := t.checkSecondQuorum(ctx, t.View.inner(), nodes); err != nil {
+	if err := t.checkSecondQuorum(ctx, t.View, nodes); err != nil {
 		return err
 	}
 
 	t.forecastArrival(ctx, nodes)
-	if err := verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, risk.NewAccepted(c.Accept...), c.reporter().Warn); err != nil {
+	if err := verdict.Enforce(ctx, t.View, t.Plan, nodes, risk.NewAccepted(c.Accept...), c.reporter().Warn); err != nil {
 		return err
 	}
 	if t.risksDatabase { // last, because the checks go by the planner's first step
-		pve.PlanDatabaseCopies(t.View.inner(), t.Plan)
+		pve.PlanDatabaseCopies(t.View, t.Plan)
 	}
 	return nil
 }
@@ -70,11 +70,11 @@ func (t *Task) checkSecondQuorum(ctx context.Context, v *view.View, nodes map[st
 // corosync or pmxcfs would be stopped and could not start again. It also refuses a plan that lets a Proxmox VE node
 // rejoin with a database that has diverged from the cluster's. It changes nothing. A Client calls it before Approve.
 func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error {
-	if err := machine.Preflight(ctx, t.Plan, t.View.inner(), t.Facts, nodes); err != nil {
+	if err := machine.Preflight(ctx, t.Plan, t.View, t.Facts, nodes); err != nil {
 		return err
 	}
 
-	found := pve.CheckRejoin(ctx, t.View.inner(), t.Plan, view.StepActs(t.Plan), nodes)
+	found := pve.CheckRejoin(ctx, t.View, t.Plan, view.StepActs(t.Plan), nodes)
 	if err := found.Err(); err != nil {
 		return err
 	}
@@ -89,8 +89,8 @@ func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node) 
 	if t.View == nil || len(t.Plan.Stops) > 0 {
 		return
 	}
-	arrival := pacemaker.ForecastArrival(ctx, t.View.inner(), t.Plan, t.Facts, nodes)
+	arrival := pacemaker.ForecastArrival(ctx, t.View, t.Plan, t.Facts, nodes)
 	t.Plan.Resources = append(t.Plan.Resources, arrival.Moves...)
 	t.Plan.MovesNothing = arrival.IsKnown && len(arrival.Moves) == 0
-	t.Plan.Notes = append(t.Plan.Notes, arrival.CheckNewNodes(ctx, t.View.inner(), nodes)...)
+	t.Plan.Notes = append(t.Plan.Notes, arrival.CheckNewNodes(ctx, t.View, nodes)...)
 }

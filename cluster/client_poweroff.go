@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/model/view"
@@ -27,7 +28,7 @@ import (
 // refused or fails, the reasons become warnings, and the nodes stop their workloads and switch off by themselves. Nothing
 // cancels that after Approve, not even the end of ctx. If another call has begun such a power-off, this one only adds
 // its own time limit to it.
-func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	var ps problem.Problems
 	switch {
 	case s.Within < 0:
@@ -39,22 +40,22 @@ func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s ServiceS
 	case s.All && s.Within > 0:
 		return c.powerOffInTime(ctx, seeds, s)
 	case s.All:
-		return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-			return planPowerOffAll(ctx, v.inner(), nodes, s)
+		return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+			return planPowerOffAll(ctx, v, nodes, s)
 		})
 	case s.Within > 0:
 		ps.Add(problem.CodeBadOption, "", "", "--within requires --all")
 	case s.Last != "":
 		ps.Add(problem.CodeBadOption, "", "", "--last requires --all")
 	default:
-		return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-			return planPowerOff(ctx, v.inner(), nodes, s)
+		return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+			return planPowerOff(ctx, v, nodes, s)
 		})
 	}
 	return &Task{}, ps
 }
 
-func planPowerOff(ctx context.Context, v *view.View, nodes map[string]node.Node, s ServiceSpec) (*node.Plan, error) {
+func planPowerOff(ctx context.Context, v *view.View, nodes map[string]node.Node, s planner.ServiceSpec) (*node.Plan, error) {
 	chosen, surveys, err := surveyForStop(ctx, v, nodes, s, "stop")
 	if err == nil {
 		err = surveys.AskGuests(ctx, v, nodes)
@@ -66,7 +67,7 @@ func planPowerOff(ctx context.Context, v *view.View, nodes map[string]node.Node,
 }
 
 // planPowerOffAll plans a power-off of the whole cluster that has no deadline.
-func planPowerOffAll(ctx context.Context, v *view.View, nodes map[string]node.Node, s ServiceSpec) (*node.Plan, error) {
+func planPowerOffAll(ctx context.Context, v *view.View, nodes map[string]node.Node, s planner.ServiceSpec) (*node.Plan, error) {
 	chosen, err := chooseForPowerOff(s, v)
 	if err != nil {
 		return nil, err
@@ -81,17 +82,17 @@ func planPowerOffAll(ctx context.Context, v *view.View, nodes map[string]node.No
 var errOutOfTime = errors.New("the orderly shutdown did not finish in time to meet the --within deadline")
 
 // powerOffInTime does not queue behind other runs, and is never refused, because the power may be about to fail.
-func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
+func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	t := &Task{}
 	start := time.Now()
 	nodes, err := c.readClusterWithin(ctx, t, seeds, upgrade.ConnectLimit(s.Within))
 	if err != nil {
 		return t, err
 	}
-	defer CloseAll(nodes)
-	c.warnOfSplitBrain(t.View.inner())
+	defer connect.CloseAll(nodes)
+	c.warnOfSplitBrain(t.View)
 
-	chosen, err := chooseForPowerOff(s, t.View.inner())
+	chosen, err := chooseForPowerOff(s, t.View)
 	if err != nil {
 		return t, err
 	}
@@ -101,9 +102,9 @@ func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s Se
 		return t, ctx.Err()
 	}
 
-	order := upgrade.NewOrder(s, t.View.inner(), chosen, surveys)
+	order := upgrade.NewOrder(s, t.View, chosen, surveys)
 	if refusal != nil {
-		t.Plan = upgrade.LastResort(t.View.inner(), chosen, order, refusal)
+		t.Plan = upgrade.LastResort(t.View, chosen, order, refusal)
 	}
 	t.Plan.Notes = append(t.Plan.Notes, upgrade.DeadlineNotes(start, s.Within)...)
 	for i := range t.Plan.Notes { // the deadline is the consent: a power failure would do more harm
@@ -144,7 +145,7 @@ func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s Se
 }
 
 // chooseForPowerOff returns the nodes to switch off. It fails if it is unclear which are meant, or if none answers.
-func chooseForPowerOff(s ServiceSpec, v *view.View) ([]*view.Node, error) {
+func chooseForPowerOff(s planner.ServiceSpec, v *view.View) ([]*view.Node, error) {
 	var ps problem.Problems
 	chosen := planner.ChooseNodes(s, &ps, v, "stop")
 	upgrade.CheckLast(&ps, s, v)
@@ -162,14 +163,14 @@ func chooseForPowerOff(s ServiceSpec, v *view.View) ([]*view.Node, error) {
 // planInTime makes and checks the plan of a task. No timer runs yet, so a node that hangs must not hold that up.
 // It returns the surveys of the nodes that have answered, also if the plan is refused.
 func (c *Client) planInTime(
-	ctx context.Context, t *Task, nodes map[string]node.Node, s ServiceSpec, chosen []*view.Node,
+	ctx context.Context, t *Task, nodes map[string]node.Node, s planner.ServiceSpec, chosen []*view.Node,
 ) (upgrade.Surveys, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Within/4)
 	defer cancel()
 
 	surveys, err := upgrade.Read(ctx, chosen, nodes, "stop")
 	if err == nil {
-		t.Plan, err = upgrade.PowerOff(s, t.View.inner(), chosen, surveys)
+		t.Plan, err = upgrade.PowerOff(s, t.View, chosen, surveys)
 	}
 	if err == nil {
 		err = c.checkPlan(ctx, t, nodes)
@@ -274,7 +275,7 @@ func (p *powerOffTimers) handOver(ctx context.Context) error {
 	connectCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reconnectLimit)
 	defer cancel()
 	reached, err := p.client.Connector.All(connectCtx, p.targets)
-	defer CloseAll(reached)
+	defer connect.CloseAll(reached)
 	maps.Copy(p.nodes, reached) // for the others, the old connection may still work
 
 	isArmedButLost := func(name string) bool { return reached[name] == nil && p.isArmed(name) }

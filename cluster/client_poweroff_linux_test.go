@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
@@ -58,7 +59,7 @@ func (r *powerOffRig) Warn(text string) {
 }
 
 func (r *powerOffRig) powerOff(ctx context.Context, within time.Duration) (*cluster.Task, error) {
-	return r.PowerOff(ctx, fromN1, cluster.ServiceSpec{All: true, Within: within})
+	return r.PowerOff(ctx, fromN1, planner.ServiceSpec{All: true, Within: within})
 }
 
 func (r *powerOffRig) checkTimers(t *testing.T, want []string, names ...string) {
@@ -271,7 +272,7 @@ func TestTheTimersKnowWhichMachineGoesDownLast(t *testing.T) {
 			if tt.spoil != nil {
 				tt.spoil(r)
 			}
-			task, err := r.PowerOff(t.Context(), fromN1, cluster.ServiceSpec{All: true, Within: time.Hour, Last: tt.last})
+			task, err := r.PowerOff(t.Context(), fromN1, planner.ServiceSpec{All: true, Within: time.Hour, Last: tt.last})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/access/queue"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/change/advice"
@@ -43,7 +44,7 @@ type queueSpec struct {
 // until Client.LockTimeout has passed.
 func (c *Client) queued(ctx context.Context, q queueSpec, try attempt) (*Task, error) {
 	if q.place == nil {
-		q.place = c.newPlace(c.Connector.inner().ReadCluster)
+		q.place = c.newPlace(c.Connector.ReadCluster)
 	}
 
 	committed := "" // what earlier attempts have changed for good
@@ -87,14 +88,14 @@ func (c *Client) waitAndTry(ctx context.Context, q queueSpec, t *Task, try attem
 		nodes, err := c.readInto(t, func() (*view.View, map[string]node.Node, error) {
 			return q.place.AwaitTurn(ctx, q.seeds)
 		})
-		defer CloseAll(nodes)
+		defer connect.CloseAll(nodes)
 		if err != nil {
 			return err
 		}
 
 		if q.worksInSplitBrain {
-			c.warnOfSplitBrain(t.View.inner())
-		} else if err := splitbrain.Find(t.View.inner()).Err(); err != nil {
+			c.warnOfSplitBrain(t.View)
+		} else if err := splitbrain.Find(t.View).Err(); err != nil {
 			return err
 		}
 
@@ -102,7 +103,7 @@ func (c *Client) waitAndTry(ctx context.Context, q queueSpec, t *Task, try attem
 		if err == nil || t.attempt.IsPlanned {
 			return err
 		}
-		return advice.NewChecker(t.View.inner(), nodes).WithUsableAdvice(ctx, err)
+		return advice.NewChecker(t.View, nodes).WithUsableAdvice(ctx, err)
 	}
 }
 
@@ -132,14 +133,14 @@ func (c *Client) newPlace(read queue.Reader) *queue.Place {
 	return &queue.Place{
 		Deadline: time.Now().Add(c.LockTimeout),
 		Read:     read,
-		Close:    CloseAll,
+		Close:    connect.CloseAll,
 		Notify:   c.reporter().Warn,
 	}
 }
 
 // newLeadingPlace returns a place that makes other runs wait while this one plans: see queue.Place.Leads.
 func (c *Client) newLeadingPlace(command problem.Command) *queue.Place {
-	place := c.newPlace(c.Connector.inner().ReadCluster)
+	place := c.newPlace(c.Connector.ReadCluster)
 	self := c.executor()
 	place.Leads = true
 	place.Who = node.Holder{Command: command.String(), User: self.User, Host: self.Host}
@@ -157,7 +158,7 @@ func (c *Client) readEachMachine(ctx context.Context, targets []node.PlanNode) (
 	for _, target := range targets {
 		names = append(names, target.Name)
 	}
-	facts, err := AllFacts(ctx, nodes, names, nil)
+	facts, err := connect.AllFacts(ctx, nodes, names, nil)
 	if err != nil {
 		return nil, nodes, err
 	}

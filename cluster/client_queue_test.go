@@ -10,9 +10,12 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/nodetest"
@@ -44,9 +47,9 @@ func holdOnApproval(t *testing.T, w *clustertest.World, c *cluster.Client, name 
 	}
 }
 
-func addSpec(names ...string) cluster.AddSpec {
+func addSpec(names ...string) planner.AddSpec {
 	s := createSpec(names...)
-	return cluster.AddSpec{Nodes: s.Nodes, Links: s.Links}
+	return planner.AddSpec{Nodes: s.Nodes, Links: s.Links}
 }
 
 // bareCluster returns a cluster of n1 and n2, and the bare machines n3 and n4.
@@ -88,8 +91,8 @@ func TestAnAddThatWasOvertakenWhileItInstalledTriesAgain(t *testing.T) {
 		holdOnApproval(t, w.World, c, "n1")
 		c.LockTimeout = 5 * time.Second
 		_, err := c.Add(t.Context(), fromN1, addSpec("n3"), true)
-		if !cluster.ProblemsOf(err).HasCode(cluster.CodeHeld, "n1") || cluster.Stood(err) != "corosync remains installed" {
-			t.Errorf("got %v, with %q", err, cluster.Stood(err))
+		if !problem.ProblemsOf(err).HasCode(problem.CodeHeld, "n1") || operation.Stood(err) != "corosync remains installed" {
+			t.Errorf("got %v, with %q", err, operation.Stood(err))
 		}
 	})
 }
@@ -100,7 +103,7 @@ func TestARunDoesNotTakeItsOwnPreparationForAnotherRun(t *testing.T) {
 		c.LockTimeout = time.Minute
 		w.fail = func(machine, command string) error {
 			if command == aptInstall && machine == "n2" { // the second plan refuses this
-				w.Machine(machine).SetFile(cluster.ConfPath, "totem {\n\tversion: 2\n\tcluster_name: old\n}\n"+
+				w.Machine(machine).SetFile(node.ConfPath, "totem {\n\tversion: 2\n\tcluster_name: old\n}\n"+
 					"nodelist {\n\tnode {\n\t\tring0_addr: 10.0.0.2\n\t\tnodeid: 1\n\t}\n}\n")
 			}
 			return nil
@@ -130,8 +133,8 @@ func (n *shellNode) Close() error {
 	return n.bareNode.Close()
 }
 
-func (w *bareWorld) withShells(run func(*shellNode, ssh.Command) ([]byte, error)) *cluster.Connector {
-	return &cluster.Connector{Connect: func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
+func (w *bareWorld) withShells(run func(*shellNode, ssh.Command) ([]byte, error)) *connect.Connector {
+	return &connect.Connector{Connect: func(ctx context.Context, p node.PlanNode) (node.Node, error) {
 		n, err := w.Admin.Connect(ctx, p)
 		return &shellNode{bareNode: &bareNode{n, w}, run: run}, err
 	}}
@@ -143,13 +146,13 @@ func TestARefusalOfAFinishedPlanCountsOnlyIfNobodyHasChangedTheCluster(t *testin
 		other, attempts := *c, 0
 		c.LockTimeout = time.Minute
 		c.Connector = w.withShells(func(*shellNode, ssh.Command) ([]byte, error) { return nil, errors.New("half done") })
-		_, err := c.Change(t.Context(), fromN1, func(ctx context.Context, v *cluster.View, _ map[string]node.Node) (*node.Plan, error) {
+		_, err := c.Change(t.Context(), fromN1, func(ctx context.Context, v *view.View, _ map[string]node.Node) (*node.Plan, error) {
 			if attempts++; attempts == 1 && isDisturbed {
 				if _, err := other.Add(ctx, fromN1, addSpec("n3"), false); err != nil {
 					t.Fatal(err)
 				}
 			}
-			return planner.Restart(cluster.ServiceSpec{Nodes: []string{"n2"}}, (*view.View)(v))
+			return planner.Restart(planner.ServiceSpec{Nodes: []string{"n2"}}, v)
 		})
 		if attempts != wantAttempts || err == nil || !strings.Contains(err.Error(), "check whether corosync can start: half done") {
 			t.Errorf("disturbed %v: %d attempts: %v", isDisturbed, attempts, err)
@@ -200,7 +203,7 @@ func TestTheHeadOfTheQueueLetsOthersPass(t *testing.T) {
 	clustertest.InBubble(t, "while a login is asked about", func(t *testing.T) {
 		_, c, left := leadingClient(t)
 		connect := c.Connector.Connect
-		c.Connector.Connect = func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
+		c.Connector.Connect = func(ctx context.Context, p node.PlanNode) (node.Node, error) {
 			if p.Name == "n3" {
 				awaitLeaving(t, left)
 			}
@@ -227,10 +230,10 @@ func TestANoIsFinalAlthoughTheClusterHasChanged(t *testing.T) {
 	c.LockTimeout = time.Minute
 	c.Approve = func(ctx context.Context, _ *cluster.Task) (bool, error) {
 		questions++
-		_, err := other.Delete(ctx, fromN1, cluster.DeleteSpec{Nodes: []string{"n4"}, KeepKey: true})
+		_, err := other.Delete(ctx, fromN1, planner.DeleteSpec{Nodes: []string{"n4"}, KeepKey: true})
 		return false, errors.Join(no, err)
 	}
-	if _, err := c.Stop(t.Context(), fromN1, cluster.ServiceSpec{Nodes: []string{"n3"}}); questions != 1 || !errors.Is(err, no) {
+	if _, err := c.Stop(t.Context(), fromN1, planner.ServiceSpec{Nodes: []string{"n3"}}); questions != 1 || !errors.Is(err, no) {
 		t.Errorf("%d questions: %v", questions, err)
 	}
 }
@@ -248,7 +251,7 @@ func TestTasksOnBareMachinesWait(t *testing.T) {
 			var said clustertest.Warnings
 			c.Report = &said
 			hold(t, w.World, "n2", 10*time.Second)
-			if _, err := call(t.Context(), c); !cluster.ProblemsOf(err).HasCode(cluster.CodeHeld, "n2") {
+			if _, err := call(t.Context(), c); !problem.ProblemsOf(err).HasCode(problem.CodeHeld, "n2") {
 				t.Fatalf("without a timeout: %v", err)
 			}
 			holdOnApproval(t, w.World, c, "n1")
@@ -282,11 +285,11 @@ func TestRestoreWaits(t *testing.T) {
 
 func TestAddDeviceWithPreparationTriesAgain(t *testing.T) {
 	w, c := bareCluster(t)
-	other, logins, connect := *c, 0, c.Connector.Connect
+	other, logins, dial := *c, 0, c.Connector.Connect
 	c.LockTimeout = time.Minute
-	c.Connector = &cluster.Connector{Connect: func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
+	c.Connector = &connect.Connector{Connect: func(ctx context.Context, p node.PlanNode) (node.Node, error) {
 		if p.Name != "q1" {
-			return connect(ctx, p)
+			return dial(ctx, p)
 		}
 		if logins++; logins == 1 {
 			if _, err := other.Add(ctx, fromN1, addSpec("n3"), false); err != nil {
@@ -295,7 +298,7 @@ func TestAddDeviceWithPreparationTriesAgain(t *testing.T) {
 		}
 		return nil, errors.ErrUnsupported
 	}}
-	_, err := c.AddDevice(t.Context(), fromN1, cluster.DeviceSpec{Host: node.PlanNode{Name: "q1", Addresses: []string{"q1"}}})
+	_, err := c.AddDevice(t.Context(), fromN1, planner.DeviceSpec{Host: node.PlanNode{Name: "q1", Addresses: []string{"q1"}}})
 	if logins != 2 || err == nil || !w.Machine("n3").Active("corosync") {
 		t.Errorf("%d attempts: %v", logins, err)
 	}
@@ -369,8 +372,8 @@ func TestApplyPlansAnewWhenItsTurnComes(t *testing.T) {
 			}
 			a, err := c.Apply(t.Context(), fromN1, cluster.ApplySpec{File: file})
 			if isOver := lasts > c.LockTimeout; len(a.Plans) != 2 || !a.Plans[0].Done || a.Plans[1].Done == isOver || (err != nil) != isOver ||
-				strings.Contains(cluster.Stood(err), "completed so far: "+a.Plans[0].What) != isOver {
-				t.Errorf("%d plans: %v, with %q", len(a.Plans), err, cluster.Stood(err))
+				strings.Contains(operation.Stood(err), "completed so far: "+a.Plans[0].What) != isOver {
+				t.Errorf("%d plans: %v, with %q", len(a.Plans), err, operation.Stood(err))
 			}
 		})
 	}

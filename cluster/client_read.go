@@ -19,12 +19,11 @@ import (
 // askNodes is the step of most calls that only read.
 const askNodes = "query the nodes"
 
-// Look reads the cluster that the seeds belong to. The methods of the View compare and check the
-// nodes' corosync.conf, and say how guests are migrated. What could not be read is reported as a warning.
-func (c *Client) Look(ctx context.Context, seeds []node.PlanNode) (found *View, err error) {
-	err = c.read(ctx, seeds, askNodes, func(v *View, _ map[string]node.Node) error {
+// Look reads the cluster that the seeds belong to. What could not be read is reported as a warning.
+func (c *Client) Look(ctx context.Context, seeds []node.PlanNode) (found *view.View, err error) {
+	err = c.read(ctx, seeds, askNodes, func(v *view.View, _ map[string]node.Node) error {
 		found = v
-		c.warnOfSplitBrain(v.inner())
+		c.warnOfSplitBrain(v)
 		c.warnOfUnknown(v)
 		return nil
 	})
@@ -33,10 +32,10 @@ func (c *Client) Look(ctx context.Context, seeds []node.PlanNode) (found *View, 
 
 // Status reads the status of the cluster that the seeds belong to. Once a quorate partition has answered, it waits only
 // briefly for a connection to a node outside it, unless the Dialer has a ConnectTimeout.
-func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (s *Status, err error) {
-	err = c.read(connect.WithBriefWait(ctx), seeds, askNodes, func(v *View, _ map[string]node.Node) error {
-		s = status.New(v.inner())
-		advice.NewChecker(v.inner(), nil).PointToDoctor(ctx, s.Problems)
+func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (s *status.Status, err error) {
+	err = c.read(connect.WithBriefWait(ctx), seeds, askNodes, func(v *view.View, _ map[string]node.Node) error {
+		s = status.New(v)
+		advice.NewChecker(v, nil).PointToDoctor(ctx, s.Problems)
 		s.Problems = c.withCommands(s.Problems)
 		return nil
 	})
@@ -51,27 +50,27 @@ func (c *Client) warnOfSplitBrain(v *view.View) {
 }
 
 // warnOfUnknown says why a report may be incomplete.
-func (c *Client) warnOfUnknown(v *View) {
-	for _, p := range v.inner().WhyUnknown() {
+func (c *Client) warnOfUnknown(v *view.View) {
+	for _, p := range v.WhyUnknown() {
 		c.warn(p)
 	}
 }
 
 // History lists the versions of corosync.conf that the nodes have kept, the newest first. If only
 // some nodes fail, that is reported as a warning.
-func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []ConfVersion, err error) {
-	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
-		c.warnOfSplitBrain(v.inner())
-		unread := v.inner().WhyUnread(node.PartJournal)
+func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []planner.ConfVersion, err error) {
+	err = c.read(ctx, seeds, askNodes, func(v *view.View, nodes map[string]node.Node) (err error) {
+		c.warnOfSplitBrain(v)
+		unread := v.WhyUnread(node.PartJournal)
 		isJournalRead := func(f *node.Facts) bool { return f.Knows(node.PartJournal) }
-		if !slices.ContainsFunc(v.inner().ReachedFacts(), isJournalRead) {
+		if !slices.ContainsFunc(v.ReachedFacts(), isJournalRead) {
 			return asError(unread)
 		}
 		for _, p := range unread {
 			c.warn(p)
 		}
 
-		all, err = planner.History(ctx, v.inner(), nodes)
+		all, err = planner.History(ctx, v, nodes)
 		if err == nil || len(all) == 0 {
 			return err
 		}
@@ -82,11 +81,11 @@ func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []Conf
 }
 
 // Links lists the links of the cluster as its nodes see them. Missing measurements are reported as a warning.
-func (c *Client) Links(ctx context.Context, seeds []node.PlanNode) (links []LinkInfo, err error) {
-	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
-		c.warnOfSplitBrain(v.inner())
+func (c *Client) Links(ctx context.Context, seeds []node.PlanNode) (links []status.LinkInfo, err error) {
+	err = c.read(ctx, seeds, askNodes, func(v *view.View, nodes map[string]node.Node) (err error) {
+		c.warnOfSplitBrain(v)
 		c.warnOfUnknown(v)
-		if links, err = status.Links(ctx, v.inner(), nodes); err != nil {
+		if links, err = status.Links(ctx, v, nodes); err != nil {
 			c.reporter().Warn("warning: cannot read link latency and MTU: " + err.Error())
 		}
 		return nil
@@ -96,9 +95,9 @@ func (c *Client) Links(ctx context.Context, seeds []node.PlanNode) (links []Link
 
 // DeviceStatus asks the nodes and the arbiter about the quorum device. The arbiter is not dialled
 // through a member.
-func (c *Client) DeviceStatus(ctx context.Context, seeds []node.PlanNode) (s *DeviceStatus, err error) {
-	err = c.read(ctx, seeds, "query the nodes and the arbiter", func(v *View, nodes map[string]node.Node) error {
-		s = c.Connector.fresh().DeviceStatus(ctx, v, nodes)
+func (c *Client) DeviceStatus(ctx context.Context, seeds []node.PlanNode) (s *status.Device, err error) {
+	err = c.read(ctx, seeds, "query the nodes and the arbiter", func(v *view.View, nodes map[string]node.Node) error {
+		s = readDevice(ctx, c.Connector.Fresh(), v, nodes)
 		s.Problems = c.withCommands(s.Problems)
 		return nil
 	})
@@ -106,12 +105,12 @@ func (c *Client) DeviceStatus(ctx context.Context, seeds []node.PlanNode) (s *De
 }
 
 // read connects to the cluster and calls ask, as one step that is reported as what.
-func (c *Client) read(ctx context.Context, seeds []node.PlanNode, what string, ask func(*View, map[string]node.Node) error) error {
+func (c *Client) read(ctx context.Context, seeds []node.PlanNode, what string, ask func(*view.View, map[string]node.Node) error) error {
 	end := c.startReading(what)
-	v, nodes, err := c.Connector.Look(ctx, seeds)
+	v, nodes, err := c.Connector.ReadCluster(ctx, seeds)
 	if err == nil {
-		defer CloseAll(nodes)
-		v.inner().EachReached(c.noteReached)
+		defer connect.CloseAll(nodes)
+		v.EachReached(c.noteReached)
 		err = ask(v, nodes)
 	}
 	end(err)
@@ -141,14 +140,14 @@ func (c *Client) withCommands(ps problem.Problems) problem.Problems {
 type Watcher struct {
 	client Client
 	seeds  []node.PlanNode
-	last   *Status
+	last   *status.Status
 }
 
 // Watch returns a Watcher for the cluster of the seeds. wait is how long a connected node may take
 // to answer; 0 means 5 seconds. The connections are closed when ctx ends.
 func (c *Client) Watch(ctx context.Context, seeds []node.PlanNode, wait time.Duration) *Watcher {
-	conn := c.Connector.fresh()
-	pool := NewPool(ctx, conn, cmp.Or(wait, 5*time.Second))
+	conn := c.Connector.Fresh()
+	pool := connect.NewPool(ctx, conn, cmp.Or(wait, 5*time.Second))
 	context.AfterFunc(ctx, pool.Close)
 	conn.Connect = pool.Connect
 	return &Watcher{client: Client{Connector: conn, Complete: c.Complete}, seeds: seeds}
@@ -156,7 +155,7 @@ func (c *Client) Watch(ctx context.Context, seeds []node.PlanNode, wait time.Dur
 
 // Next reads the status. changes says what has changed since the last status that it returned,
 // the most important first.
-func (w *Watcher) Next(ctx context.Context) (s *Status, changes []string, err error) {
+func (w *Watcher) Next(ctx context.Context) (s *status.Status, changes []string, err error) {
 	if s, err = w.client.Status(ctx, w.seeds); err != nil {
 		return nil, nil, err
 	}

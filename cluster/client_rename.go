@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
@@ -16,12 +17,12 @@ type RenameSpec = planner.RenameSpec
 // Rename gives a node another name: as its host name, in /etc/hosts on all nodes, and in corosync, Pacemaker and
 // Proxmox VE. It also finishes a rename that was begun by hand.
 func (c *Client) Rename(ctx context.Context, seeds []node.PlanNode, s RenameSpec) (*Task, error) {
-	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-		survey, err := planner.SurveyNames(ctx, s, v.inner(), nodes)
+	return c.Change(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+		survey, err := planner.SurveyNames(ctx, s, v, nodes)
 		if err != nil {
 			return nil, err
 		}
-		return planner.Rename(s, v.inner(), survey)
+		return planner.Rename(s, v, survey)
 	})
 }
 

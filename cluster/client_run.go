@@ -7,6 +7,7 @@ import (
 	"os/user"
 	"time"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/prepare"
@@ -52,13 +53,13 @@ type taskRun struct {
 // nodes are connected while makePlan runs. A cluster with a split brain is refused.
 func (c *Client) Change(
 	ctx context.Context, seeds []node.PlanNode,
-	makePlan func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error),
+	makePlan func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error),
 ) (*Task, error) {
 	return c.change(ctx, queueSpec{seeds: seeds}, makePlan)
 }
 
 // nodesPlanner makes a plan while the nodes are connected.
-type nodesPlanner func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error)
+type nodesPlanner func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error)
 
 func (c *Client) change(ctx context.Context, q queueSpec, makePlan nodesPlanner) (*Task, error) {
 	return c.queued(ctx, q, func(t *Task, nodes map[string]node.Node) (err error) {
@@ -75,8 +76,8 @@ func (c *Client) changeDespiteSplitBrain(ctx context.Context, seeds []node.PlanN
 }
 
 func byView(makePlan viewPlanner) nodesPlanner {
-	return func(_ context.Context, v *View, _ map[string]node.Node) (*node.Plan, error) {
-		return makePlan(v.inner())
+	return func(_ context.Context, v *view.View, _ map[string]node.Node) (*node.Plan, error) {
+		return makePlan(v)
 	}
 }
 
@@ -143,7 +144,7 @@ func (r *taskRun) execute(ctx context.Context) (err error) {
 	} else {
 		err = r.client.executeTask(ctx, r.task, r.nodes)
 	}
-	r.client.listImpact(ctx, r.task, r.task.View.inner())
+	r.client.listImpact(ctx, r.task, r.task.View)
 	return err
 }
 
@@ -187,7 +188,7 @@ func (c *Client) checkStillAbsent(ctx context.Context, t *Task) error {
 		return nil
 	}
 
-	unread := t.View.inner().QuorumModel().Unread()
+	unread := t.View.QuorumModel().Unread()
 	if len(unread) == 0 {
 		return nil
 	}
@@ -241,11 +242,11 @@ func (c *Client) executor() *operation.Executor {
 const lookTime = 5 * time.Second
 
 // NewExecutor returns an Executor for the person and the machine that run this program.
-func NewExecutor(c *Connector, report operation.Reporter) *operation.Executor {
+func NewExecutor(c *connect.Connector, report operation.Reporter) *operation.Executor {
 	x := &operation.Executor{Connect: c.Node, Report: report, User: "unknown", Recheck: verdict.Recheck}
 	x.LookAround = func(ctx context.Context, p *node.Plan) []*node.Facts {
-		v, nodes, _ := c.inner().ReadClusterWithin(ctx, p.Nodes, lookTime) // without a view, the nodes stay unread
-		CloseAll(nodes)
+		v, nodes, _ := c.ReadClusterWithin(ctx, p.Nodes, lookTime) // without a view, the nodes stay unread
+		connect.CloseAll(nodes)
 		return v.ReachedFacts()
 	}
 	x.Host, _ = os.Hostname()

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/test/clustertest"
@@ -43,11 +45,11 @@ func TestPlansNameOnlySoftwareThatTheClusterHas(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	must(c.Add(ctx, fromN1, cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n5"}}}, false))
-	must(c.Delete(ctx, fromN1, cluster.DeleteSpec{Nodes: n4}))
-	must(c.Stop(ctx, fromN1, cluster.ServiceSpec{Nodes: n4}))
-	must(c.Stop(ctx, fromN1, cluster.ServiceSpec{All: true}))
-	must(c.Restart(ctx, fromN1, cluster.ServiceSpec{All: true}))
+	must(c.Add(ctx, fromN1, planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n5"}}}, false))
+	must(c.Delete(ctx, fromN1, planner.DeleteSpec{Nodes: n4}))
+	must(c.Stop(ctx, fromN1, planner.ServiceSpec{Nodes: n4}))
+	must(c.Stop(ctx, fromN1, planner.ServiceSpec{All: true}))
+	must(c.Restart(ctx, fromN1, planner.ServiceSpec{All: true}))
 	must(c.ChangeConf(ctx, fromN1, clustertest.StopsAll))
 	must(c.ChangeConf(ctx, fromN1, clustertest.RestartsEach))
 	must(c.RotateKey(ctx, fromN1, nil))

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
@@ -36,7 +38,7 @@ func TestStartOfAllFailsForANodeThatItLeavesOut(t *testing.T) {
 			if tt.isStopped {
 				w.StopAll()
 			}
-			task, err := c.Start(t.Context(), fromN1, cluster.ServiceSpec{All: true})
+			task, err := c.Start(t.Context(), fromN1, planner.ServiceSpec{All: true})
 			ps := problem.ProblemsOf(err)
 			if len(ps) != 1 || !ps.HasCode(tt.want, "n4") || !strings.Contains(ps[0].Message, "remains running on n1, n2, n3") {
 				t.Fatalf("got %v", err)
@@ -54,11 +56,11 @@ func TestStartOfAllFailsForANodeThatItLeavesOut(t *testing.T) {
 func TestStartDoesNotFailForANodeThatItWasNotToStart(t *testing.T) {
 	w, c := runningCluster(t)
 	w.Lose("n4")
-	if _, err := c.Start(t.Context(), fromN1, cluster.ServiceSpec{Nodes: []string{"n1"}}); err != nil {
+	if _, err := c.Start(t.Context(), fromN1, planner.ServiceSpec{Nodes: []string{"n1"}}); err != nil {
 		t.Errorf("start n1: %v", err)
 	}
 	c.Approve = func(context.Context, *cluster.Task) (bool, error) { return false, nil }
-	if _, err := c.Start(t.Context(), fromN1, cluster.ServiceSpec{All: true}); err != nil {
+	if _, err := c.Start(t.Context(), fromN1, planner.ServiceSpec{All: true}); err != nil {
 		t.Errorf("a dry run: %v", err)
 	}
 }
@@ -96,7 +98,7 @@ func TestStartOfAllWaitsForQuorumWhereAllRunWithoutIt(t *testing.T) {
 			}
 			return true, nil
 		}
-		if _, err := c.Start(t.Context(), fromN1, cluster.ServiceSpec{All: true}); (err == nil) != comesBack || len(w.Open()) > 0 {
+		if _, err := c.Start(t.Context(), fromN1, planner.ServiceSpec{All: true}); (err == nil) != comesBack || len(w.Open()) > 0 {
 			t.Errorf("quorum comes back: %v; got %v, open on %v", comesBack, err, w.Open())
 		}
 	}
@@ -117,7 +119,7 @@ func withStoppedPacemaker(t *testing.T, nodes int) (*clustertest.World, *cluster
 		m.Stop("pacemaker")
 	}
 	w.Settle()
-	return w, &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}}
+	return w, &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}}
 }
 
 func TestStartOfAllKeepsWhatRunsAndFailsForANodeWithoutPacemaker(t *testing.T) {
@@ -138,7 +140,7 @@ func TestStartOfAllKeepsWhatRunsAndFailsForANodeWithoutPacemaker(t *testing.T) {
 				w, c := withStoppedPacemaker(t, 3)
 				spoil(w)
 				w.Settle()
-				task, err := c.Start(t.Context(), fromN1, cluster.ServiceSpec{All: true})
+				task, err := c.Start(t.Context(), fromN1, planner.ServiceSpec{All: true})
 				if !slices.Equal(node.NamedNodes(err), []string{"n3"}) || !task.Committed || len(w.Open()) > 0 {
 					t.Errorf("committed %v, open on %v, error %v", task.Committed, w.Open(), err)
 				}
@@ -159,7 +161,7 @@ func TestStartOfAllEndsADrainOnceThereIsQuorum(t *testing.T) {
 	}
 	v := w.ViewWithoutQuorum()
 	v.Nodes[1].Facts.IsDrained = true
-	plan, err := dryrun.Start(cluster.ServiceSpec{All: true}, v)
+	plan, err := dryrun.Start(planner.ServiceSpec{All: true}, v)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +175,7 @@ func TestStartOfASurvivorWarnsThatTheOtherNodeMayRun(t *testing.T) {
 	w.StopAll()
 	w.Lose("n2")
 	c.Approve = func(context.Context, *cluster.Task) (bool, error) { return false, nil }
-	task, err := c.Start(t.Context(), fromN1, cluster.ServiceSpec{Nodes: []string{"n1"}})
+	task, err := c.Start(t.Context(), fromN1, planner.ServiceSpec{Nodes: []string{"n1"}})
 	if err != nil {
 		t.Fatal(err)
 	}

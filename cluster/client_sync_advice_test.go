@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -16,7 +17,7 @@ import (
 )
 
 func clientOf(w *clustertest.World) *cluster.Client {
-	return &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}}
+	return &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}}
 }
 
 // followAdvice runs the commands of the first problem with the code.
@@ -30,15 +31,15 @@ func followAdvice(t *testing.T, c *cluster.Client, ps problem.Problems, code pro
 		var err error
 		switch args := strings.Fields(command)[1:]; {
 		case args[0] == "stop":
-			_, err = c.Stop(t.Context(), fromN1, cluster.ServiceSpec{Nodes: args[1:]})
+			_, err = c.Stop(t.Context(), fromN1, planner.ServiceSpec{Nodes: args[1:]})
 		case slices.Equal(args, []string{"start", "--all"}):
-			_, err = c.Start(t.Context(), fromN1, cluster.ServiceSpec{All: true})
+			_, err = c.Start(t.Context(), fromN1, planner.ServiceSpec{All: true})
 		case args[0] == "start":
-			_, err = c.Start(t.Context(), fromN1, cluster.ServiceSpec{Nodes: args[1:]})
+			_, err = c.Start(t.Context(), fromN1, planner.ServiceSpec{Nodes: args[1:]})
 		case slices.Equal(args, []string{"conf", "sync"}):
-			_, err = c.SyncConf(t.Context(), fromN1, cluster.SyncSpec{})
+			_, err = c.SyncConf(t.Context(), fromN1, planner.SyncSpec{})
 		case len(args) == 4 && args[2] == "--from":
-			_, err = c.SyncConf(t.Context(), fromN1, cluster.SyncSpec{From: args[3]})
+			_, err = c.SyncConf(t.Context(), fromN1, planner.SyncSpec{From: args[3]})
 		default:
 			t.Fatalf("unexpected command: %s", command)
 		}
@@ -113,7 +114,7 @@ func TestARefusedSyncNamesASource(t *testing.T) {
 	w.Trouble = nil
 	w.Machine("n1").RunOwnSetting()
 	c := clientOf(w)
-	_, err := c.SyncConf(t.Context(), fromN1, cluster.SyncSpec{})
+	_, err := c.SyncConf(t.Context(), fromN1, planner.SyncSpec{})
 	followAdvice(t, c, problem.ProblemsOf(err), problem.CodeConfigDrift)
 	if strings.Contains(w.Machine("n1").File(node.ConfPath), sim.OwnSetting) {
 		t.Error("the file of the minority was kept")
@@ -133,7 +134,7 @@ func TestUnusedKeysDoNotPreventEncryption(t *testing.T) {
 	p, err := w.PlanAdd(t, "n3")
 	w.MustRun(t, p, err)
 
-	encrypt := cluster.ConfSpec{What: "encrypt", Edit: crypto("aes256", "sha256"), Restart: true}
+	encrypt := planner.ConfSpec{What: "encrypt", Edit: crypto("aes256", "sha256"), Restart: true}
 	_, err = planner.Conf(encrypt, (*view.View)(w.View(t)))
 	if ps := problem.ProblemsOf(err); len(ps) != 1 || !slices.Equal(ps[0].HowTo().Lines(), []string{"clusterctl conf sync --from n1"}) {
 		t.Errorf("without a new key: %v", err)

@@ -6,6 +6,10 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
@@ -20,16 +24,16 @@ func inStyle(t *testing.T, traits ...styles.Trait) (*sim.World, *cluster.Client)
 	if err := w.FormInStyle(traits, 3); err != nil {
 		t.Fatal(err)
 	}
-	return w, &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin(1).Connect}, SkipReachTest: true}
+	return w, &cluster.Client{Connector: &connect.Connector{Connect: w.Admin(1).Connect}, SkipReachTest: true}
 }
 
 func addNode(t *testing.T, c *cluster.Client, arg string) problem.Problems {
 	t.Helper()
-	nodes, ps := cluster.ParseNodes([]string{arg})
+	nodes, ps := machine.ParseNodes([]string{arg})
 	if len(ps) > 0 {
 		return ps
 	}
-	_, err := c.Add(t.Context(), fromN1, cluster.AddSpec{Nodes: nodes}, false)
+	_, err := c.Add(t.Context(), fromN1, planner.AddSpec{Nodes: nodes}, false)
 	return problem.ProblemsOf(err)
 }
 
@@ -48,7 +52,7 @@ func TestEveryStyleIsHealthyAndMovesToKnet(t *testing.T) {
 		}
 
 		isHealthy()
-		if _, err := c.ChangeConf(t.Context(), fromN1, cluster.ConfSpec{Edit: toKnet, Restart: true}); err != nil {
+		if _, err := c.ChangeConf(t.Context(), fromN1, planner.ConfSpec{Edit: toKnet, Restart: true}); err != nil {
 			t.Fatalf("%s: %v", style, err)
 		}
 		isHealthy()
@@ -104,13 +108,13 @@ func TestTheNodelistStaysWhileANodeWithoutVersionIsOffline(t *testing.T) {
 func TestAnInlineKeyMovesToTheAuthkeyUnchanged(t *testing.T) {
 	w, c := inStyle(t, styles.Knet, styles.InlineKey)
 	key := w.Machine("n1").RunningKey()
-	w.Machine("n2").SetFile(cluster.KeyPath, strings.Repeat("unused", 30))
+	w.Machine("n2").SetFile(node.KeyPath, strings.Repeat("unused", 30))
 
 	unset := func(f *corosyncconf.File) error {
 		f.Root().Section("totem").Unset("key")
 		return nil
 	}
-	if _, err := c.ChangeConf(t.Context(), fromN1, cluster.ConfSpec{Edit: unset}); err != nil {
+	if _, err := c.ChangeConf(t.Context(), fromN1, planner.ConfSpec{Edit: unset}); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range w.Machines()[:3] {

@@ -10,7 +10,12 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -20,14 +25,14 @@ var fromN1 = []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
 // runningCluster returns a simulated cluster of four nodes, and a Client for it.
 func runningCluster(t *testing.T) (*clustertest.World, *cluster.Client) {
 	w := clustertest.Running(t, 4, 4, nil)
-	return w, &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}}
+	return w, &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}}
 }
 
 func TestDeleteChangesTheKeyUnlessAskedNotTo(t *testing.T) {
 	for _, keep := range []bool{false, true} {
 		w, c := runningCluster(t)
 		before := w.Machine("n1").File(node.KeyPath)
-		r, err := c.Delete(t.Context(), fromN1, cluster.DeleteSpec{Nodes: []string{"4"}, KeepKey: keep})
+		r, err := c.Delete(t.Context(), fromN1, planner.DeleteSpec{Nodes: []string{"4"}, KeepKey: keep})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,7 +52,7 @@ func TestChangingWrapsAPlan(t *testing.T) {
 		runs = append(runs, w.Machine("n4").Active("corosync"))
 		return err
 	}
-	_, err := c.Stop(t.Context(), fromN1, cluster.ServiceSpec{Nodes: []string{"n4"}})
+	_, err := c.Stop(t.Context(), fromN1, planner.ServiceSpec{Nodes: []string{"n4"}})
 	if err != nil || !slices.Equal(runs, []bool{true, false}) {
 		t.Errorf("corosync runs before and after: %v; %v", runs, err)
 	}
@@ -104,7 +109,7 @@ func TestNodesWithTheSameOtherFileAreOneDifference(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := v.CompareConfs(); diff.Equal || len(diff.Files) != 1 || len(diff.Files[0].Nodes) != 2 {
+	if diff := status.CompareConfs(v); diff.Equal || len(diff.Files) != 1 || len(diff.Files[0].Nodes) != 2 {
 		t.Errorf("got %+v", diff)
 	}
 }
@@ -116,11 +121,11 @@ func TestAChangeThatWasOvertakenPlansAndAsksAgain(t *testing.T) {
 		c.LockTimeout = timeout
 		c.Approve = func(ctx context.Context, _ *cluster.Task) (_ bool, err error) {
 			if questions++; questions == 1 {
-				_, err = other.Delete(ctx, fromN1, cluster.DeleteSpec{Nodes: []string{"n4"}, KeepKey: true})
+				_, err = other.Delete(ctx, fromN1, planner.DeleteSpec{Nodes: []string{"n4"}, KeepKey: true})
 			}
 			return true, err
 		}
-		_, err := c.Stop(t.Context(), fromN1, cluster.ServiceSpec{Nodes: []string{"n3"}})
+		_, err := c.Stop(t.Context(), fromN1, planner.ServiceSpec{Nodes: []string{"n3"}})
 		if questions != wantQuestions || w.Machine("n3").Active("corosync") != (timeout == 0) {
 			t.Errorf("timeout %v: %d questions; %v", timeout, questions, err)
 		}
@@ -131,9 +136,9 @@ func TestARefusalCountsOnlyIfNobodyHasChangedTheClusterMeanwhile(t *testing.T) {
 	_, c := runningCluster(t)
 	other, attempts := *c, 0
 	c.LockTimeout = time.Minute
-	_, err := c.Change(t.Context(), fromN1, func(ctx context.Context, _ *cluster.View, _ map[string]node.Node) (_ *node.Plan, err error) {
+	_, err := c.Change(t.Context(), fromN1, func(ctx context.Context, _ *view.View, _ map[string]node.Node) (_ *node.Plan, err error) {
 		if attempts++; attempts == 1 {
-			_, err = other.Delete(ctx, fromN1, cluster.DeleteSpec{Nodes: []string{"n4"}, KeepKey: true})
+			_, err = other.Delete(ctx, fromN1, planner.DeleteSpec{Nodes: []string{"n4"}, KeepKey: true})
 		}
 		return nil, errors.Join(err, errors.ErrUnsupported)
 	})
@@ -169,8 +174,8 @@ func TestNodesThatMissTheDeadlineAreNotTakenForDead(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 
-		_, err := c.Delete(ctx, fromN1, cluster.DeleteSpec{Nodes: []string{"n3"}})
-		if !errors.Is(err, context.DeadlineExceeded) || cluster.ProblemsOf(err).Error() != "n3: the node did not respond in time" {
+		_, err := c.Delete(ctx, fromN1, planner.DeleteSpec{Nodes: []string{"n3"}})
+		if !errors.Is(err, context.DeadlineExceeded) || problem.ProblemsOf(err).Error() != "n3: the node did not respond in time" {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -193,7 +198,7 @@ func TestAPlanIsNotOfferedAfterTheDeadline(t *testing.T) {
 				ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, cause)
 				defer cancel()
 
-				_, err := c.Enable(ctx, fromN1, cluster.ServiceSpec{All: true})
+				_, err := c.Enable(ctx, fromN1, planner.ServiceSpec{All: true})
 				if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "n3: the node did not respond in time") {
 					t.Errorf("got %v", err)
 				}
@@ -248,7 +253,7 @@ func TestResumeCanBeInterruptedWhileANodeJoins(t *testing.T) {
 		defer cancel()
 		time.AfterFunc(2500*time.Millisecond, cancel)
 
-		c := &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}}
+		c := &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}}
 		if _, err := c.Resume(ctx, fromN1, ""); !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v", err)
 		}
@@ -262,13 +267,13 @@ func TestResumeGivesAStartedNodeTimeToJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := interruptedAsN2Starts(t)
 		joinsAt := time.Now().Add(3 * time.Second)
-		connect := func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+		dial := func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 			if target.Name == "n1" && time.Now().After(joinsAt) {
 				w.Machine("n2").Side(0)
 			}
 			return w.Admin.Connect(ctx, target)
 		}
-		c := &cluster.Client{Connector: &cluster.Connector{Connect: connect}}
+		c := &cluster.Client{Connector: &connect.Connector{Connect: dial}}
 		if _, err := c.Resume(t.Context(), fromN1, ""); err != nil {
 			t.Fatal(err)
 		}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/planner"
@@ -42,17 +43,17 @@ func (c *Client) takeTurns(
 	ctx context.Context, seeds []node.PlanNode, s RollingSpec, verb string, plan turnPlanner,
 ) (*Task, error) {
 	return c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) (err error) {
-		chosen, err := upgrade.Choose(s, t.View.inner(), verb)
+		chosen, err := upgrade.Choose(s, t.View, verb)
 		if err != nil {
 			return err
 		}
 
-		surveys, err := c.surveyForTurns(ctx, t.View.inner(), nodes, chosen, verb)
+		surveys, err := c.surveyForTurns(ctx, t.View, nodes, chosen, verb)
 		if err != nil {
 			return err
 		}
 
-		if t.Plan, t.Forecasts, err = plan(s, t.View.inner(), chosen, surveys); err != nil {
+		if t.Plan, t.Forecasts, err = plan(s, t.View, chosen, surveys); err != nil {
 			return err
 		}
 		return c.checkAndExecute(ctx, t, nodes)
@@ -84,7 +85,7 @@ func (c *Client) surveyForTurns(
 
 // surveyForStop reads the nodes of a request that go down at the same time.
 func surveyForStop(
-	ctx context.Context, v *view.View, nodes map[string]node.Node, s ServiceSpec, verb string,
+	ctx context.Context, v *view.View, nodes map[string]node.Node, s planner.ServiceSpec, verb string,
 ) ([]*view.Node, upgrade.Surveys, error) {
 	var ps problem.Problems
 	chosen := planner.ChooseNodes(s, &ps, v, verb)
@@ -98,11 +99,11 @@ func surveyForStop(
 // OKToStop returns the reasons why the cluster, or what it runs, cannot do without these nodes
 // now. Without reasons they may stop. It changes nothing, and reserves nothing.
 func (c *Client) OKToStop(ctx context.Context, seeds []node.PlanNode, names []string) (problem.Problems, error) {
-	return c.OKToStopWith(ctx, seeds, ServiceSpec{Nodes: names})
+	return c.OKToStopWith(ctx, seeds, planner.ServiceSpec{Nodes: names})
 }
 
 // OKToStopWith is OKToStop for the Nodes of a request. With Migrate, guests that could migrate are no reason.
-func (c *Client) OKToStopWith(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (problem.Problems, error) {
+func (c *Client) OKToStopWith(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (problem.Problems, error) {
 	answer, err := c.AskToStop(ctx, seeds, s)
 	if err != nil {
 		return nil, err
@@ -114,20 +115,20 @@ func (c *Client) OKToStopWith(ctx context.Context, seeds []node.PlanNode, s Serv
 type StopAnswer = verdict.Answer
 
 // AskToStop is OKToStopWith, and also says what a yes rests on.
-func (c *Client) AskToStop(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*StopAnswer, error) {
+func (c *Client) AskToStop(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*StopAnswer, error) {
 	t := &Task{}
 	nodes, err := c.readCluster(ctx, t, seeds)
 	if err != nil {
 		return nil, err
 	}
-	defer CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 
 	var ps problem.Problems
-	chosen := planner.ChooseNodes(ServiceSpec{Nodes: s.Nodes}, &ps, t.View.inner(), "ok-to-stop")
+	chosen := planner.ChooseNodes(planner.ServiceSpec{Nodes: s.Nodes}, &ps, t.View, "ok-to-stop")
 	if ps.Err() != nil {
-		return nil, append(splitbrain.Find(t.View.inner()), ps...)
+		return nil, append(splitbrain.Find(t.View), ps...)
 	}
 
 	options := risk.Options{Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, GuestOptions: s.GuestOptions}
-	return verdict.AskToStop(ctx, t.View.inner(), chosen, options, nodes, risk.NewAccepted(c.Accept...))
+	return verdict.AskToStop(ctx, t.View, chosen, options, nodes, risk.NewAccepted(c.Accept...))
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"slices"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
@@ -43,7 +44,7 @@ func ExportConf(conf *corosyncconf.File, r corosyncconf.Release) (*File, problem
 
 // Export is ExportConf for a cluster. A node gets the key ssh if plain would not find it by its
 // name or its ring addresses. plain is a Connector that knows nothing of Contacts; it may be nil.
-func (v *View) Export(plain *Connector) (*File, problem.Problems) {
+func Export(v *view.View, plain *connect.Connector) (*File, problem.Problems) {
 	s := desired.Source{Conf: v.Conf, Target: v.Target(), SSH: map[int]string{}, Hostnames: map[int]string{}}
 	for _, n := range v.Nodes {
 		if n.Conf == nil || n.Facts == nil {
@@ -63,5 +64,5 @@ func (v *View) Export(plain *Connector) (*File, problem.Problems) {
 	}
 
 	f, warnings := desired.Export(s)
-	return &File{f}, append(desired.Uncertainties(v.inner()), warnings...)
+	return &File{f}, append(desired.Uncertainties(v), warnings...)
 }

@@ -6,10 +6,12 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/assess/whatif"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/diagnose/events"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -17,22 +19,13 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// Diagnose finds out why a cluster is unhealthy, the most likely cause first. It asks the arbiter if
-// the quorum device does not vote, and reads the routes and ARP entries of nodes that have lost a peer.
-// v must have been read Closely, and nodes are its connected nodes. No fence device logs in.
-func (c *Connector) Diagnose(ctx context.Context, v *View, nodes map[string]node.Node) []Cause {
-	causes := doctor.Investigate(ctx, v.inner(), nodes, c.inner().ReadArbiter)
-	outlook := doctor.ForecastFailures(ctx, v.inner(), nodes, causes, whatif.Options{SkipsFenceTest: true})
-	return doctor.ForOutput(outlook.WithFaults(causes), nil)
-}
-
 // Diagnose examines the cluster and returns what is wrong with it, the most likely cause first.
-func (c *Client) Diagnose(ctx context.Context, seeds []node.PlanNode) ([]Cause, error) {
+func (c *Client) Diagnose(ctx context.Context, seeds []node.PlanNode) ([]doctor.Cause, error) {
 	e, err := c.examine(ctx, seeds)
 	if err != nil {
 		return nil, err
 	}
-	defer CloseAll(e.nodes)
+	defer connect.CloseAll(e.nodes)
 	e.forecastFailures(ctx)
 	return doctor.ForOutput(e.causes, c.complete), context.Cause(ctx)
 }
@@ -42,8 +35,8 @@ type Diagnosis struct {
 	Impact []Impact     // what is down for a client
 	Repair howto.Remedy // one sequence of steps for the causes that are errors
 
-	Causes    []Cause    // the most likely first
-	Incidents []Incident // of the last 24 hours, if they are still going on, or are over and can come back
+	Causes    []doctor.Cause // the most likely first
+	Incidents []Incident     // of the last 24 hours, if they are still going on, or are over and can come back
 
 	// Notes are the failures that the cluster does not survive, for a reason that may be on purpose or is not known.
 	// Those that need checking come first.
@@ -67,7 +60,7 @@ func (c *Client) DiagnoseWithPast(ctx context.Context, seeds []node.PlanNode) (*
 	if err != nil {
 		return nil, err
 	}
-	defer CloseAll(e.nodes)
+	defer connect.CloseAll(e.nodes)
 
 	d := e.conclude(ctx)
 	if ctx.Err() != nil {
@@ -76,7 +69,7 @@ func (c *Client) DiagnoseWithPast(ctx context.Context, seeds []node.PlanNode) (*
 
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
-	if h, err := events.Read(ctx, e.view.inner(), e.nodes, events.Spec{}); err == nil {
+	if h, err := events.Read(ctx, e.view, e.nodes, events.Spec{}); err == nil {
 		h.CompleteCommands(c.complete)
 		d.Incidents = lists.Filter(h.Incidents, func(i Incident) bool { return i.CanRecur() || events.IsLastingFault(i) })
 	}
@@ -85,7 +78,7 @@ func (c *Client) DiagnoseWithPast(ctx context.Context, seeds []node.PlanNode) (*
 
 // FixHooks notify the caller of Fix of its progress. Each may be nil.
 type FixHooks struct {
-	Begin  func(Cause)            // Fix turns to this cause
+	Begin  func(doctor.Cause)     // Fix turns to this cause
 	Failed func(problem.Problems) // the warnings say why that cause stays; Fix continues with the next one
 	End    func(*Diagnosis)       // the last diagnosis, without incidents
 }
@@ -97,8 +90,8 @@ const maxExaminations = 5
 // nodes again, since one fix often removes other causes. It skips a cause whose plan is refused, has a
 // harm that was not accepted, or is not approved. It returns the causes that are left. After an error, what was
 // fixed stays fixed.
-func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks) ([]Cause, error) {
-	q := queueSpec{seeds: seeds, place: c.newPlace(c.Connector.inner().ReadCluster), mode: waitOnly}
+func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks) ([]doctor.Cause, error) {
+	q := queueSpec{seeds: seeds, place: c.newPlace(c.Connector.ReadCluster), mode: waitOnly}
 	tried := map[string]bool{}
 	examinations := 1
 	for {
@@ -139,9 +132,9 @@ func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks)
 
 // fixRound is the outcome of fixNext. It is empty if the cluster could not be examined.
 type fixRound struct {
-	cause       *Cause     // the cause that was tried
-	canContinue bool       // after an error: other causes may still be fixed
-	final       *Diagnosis // set if no cause is left to try
+	cause       *doctor.Cause // the cause that was tried
+	canContinue bool          // after an error: other causes may still be fixed
+	final       *Diagnosis    // set if no cause is left to try
 }
 
 // fixNext examines the cluster, and fixes the first cause that was not tried yet.
@@ -152,10 +145,10 @@ func (c *Client) fixNext(
 	if err != nil {
 		return fixRound{}, err
 	}
-	defer CloseAll(e.nodes)
+	defer connect.CloseAll(e.nodes)
 
-	fixes := doctor.ForOutput(e.repair.Fixes(e.view.inner(), e.causes), nil)
-	i := slices.IndexFunc(fixes, func(cause Cause) bool { return cause.Fixable() && !tried[doctor.FixKey(cause)] })
+	fixes := doctor.ForOutput(e.repair.Fixes(e.view, e.causes), nil)
+	i := slices.IndexFunc(fixes, func(cause doctor.Cause) bool { return cause.Fixable() && !tried[doctor.FixKey(cause)] })
 	if i < 0 {
 		return fixRound{final: e.conclude(ctx)}, nil
 	}
@@ -174,7 +167,7 @@ func (c *Client) fixNext(
 // examination is the result of reading a cluster in full detail.
 type examination struct {
 	client Client // with the Connector that has read the cluster
-	view   *View
+	view   *view.View
 	nodes  map[string]node.Node
 	causes []doctor.RootCause
 	repair doctor.Repair
@@ -182,21 +175,21 @@ type examination struct {
 
 // examine reads the cluster in full detail, and finds the causes of its problems. The caller closes the nodes.
 func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examination, err error) {
-	conn := c.Connector.fresh()
+	conn := c.Connector.Fresh()
 	conn.Closely = true
 	e := &examination{client: *c}
 	e.client.Connector = conn
 
 	end := c.startReading("examine the nodes")
-	e.view, e.nodes, err = conn.Look(ctx, seeds)
+	e.view, e.nodes, err = conn.ReadCluster(ctx, seeds)
 	end(err)
 	if err != nil {
 		return nil, err
 	}
 
-	e.view.inner().EachReached(c.noteReached)
-	e.causes = doctor.Investigate(ctx, e.view.inner(), e.nodes, conn.inner().ReadArbiter)
-	e.repair = doctor.PlanRepair(ctx, e.view.inner(), e.nodes, e.causes)
+	e.view.EachReached(c.noteReached)
+	e.causes = doctor.Investigate(ctx, e.view, e.nodes, conn.ReadArbiter)
+	e.repair = doctor.PlanRepair(ctx, e.view, e.nodes, e.causes)
 	return e, nil
 }
 
@@ -206,7 +199,7 @@ func (e *examination) forecastFailures(ctx context.Context) doctor.Outlook {
 	e.causes = doctor.WithoutAccepted(e.causes, options.Accepted)
 
 	end := e.client.startReading("forecast failures")
-	outlook := doctor.ForecastFailures(ctx, e.view.inner(), e.nodes, e.causes, options)
+	outlook := doctor.ForecastFailures(ctx, e.view, e.nodes, e.causes, options)
 	end(context.Cause(ctx))
 
 	if outlook.Outcomes != nil {
@@ -226,7 +219,7 @@ func (e *examination) conclude(ctx context.Context) *Diagnosis {
 		repair = e.causes[i].Steps() // the forecast has found it
 	}
 	return &Diagnosis{
-		Impact: doctor.FindImpact(e.view.inner(), e.causes),
+		Impact: doctor.FindImpact(e.view, e.causes),
 		Repair: repair.Completed(e.client.complete),
 		Causes: doctor.ForOutput(e.causes, e.client.complete),
 		Notes:  slices.Concat(uncertain, limits),
@@ -237,11 +230,11 @@ func (e *examination) conclude(ctx context.Context) *Diagnosis {
 
 // fix fixes one cause if that is approved. After an error, canContinue says whether other causes
 // may still be fixed.
-func (e *examination) fix(ctx context.Context, t *Task, cause *Cause) (canContinue bool, err error) {
+func (e *examination) fix(ctx context.Context, t *Task, cause *doctor.Cause) (canContinue bool, err error) {
 	t.View = e.view
 	t.Operation, t.Undoes = cause.Operation()
 	if t.Operation != nil {
-		err = e.client.endOperation(ctx, t, e.view.inner(), e.nodes)
+		err = e.client.endOperation(ctx, t, e.view, e.nodes)
 		left, isUnfinished := errors.AsType[*operation.UnfinishedOpError](err)
 		isPartlyRestored := isUnfinished && t.Undoes && left.NotRestored
 		if isPartlyRestored {
@@ -250,7 +243,7 @@ func (e *examination) fix(ctx context.Context, t *Task, cause *Cause) (canContin
 		return hasCode(err, problem.CodeNeedsAccept), err
 	}
 
-	t.Plan, err = doctor.PlanFix(ctx, cause, e.view.inner(), e.nodes)
+	t.Plan, err = doctor.PlanFix(ctx, cause, e.view, e.nodes)
 	if err == nil {
 		err = e.client.checkPlan(ctx, t, e.nodes)
 	}

@@ -8,9 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/whatif"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/diagnose/drill"
 	"clusterctl/cluster/diagnose/report"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/remote"
@@ -79,13 +82,13 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 		}
 
 		// The cluster may have changed while the question was open.
-		return true, c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) error {
-			return w.CheckAgain(ctx, v.inner(), nodes)
+		return true, c.read(ctx, seeds, askNodes, func(v *view.View, nodes map[string]node.Node) error {
+			return w.CheckAgain(ctx, v, nodes)
 		})
 	}
 
-	t, err := timed.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-		d, err := drill.New(ctx, v.inner(), nodes, c.forecastOptions(), f, lasts)
+	t, err := timed.Change(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+		d, err := drill.New(ctx, v, nodes, c.forecastOptions(), f, lasts)
 		if err != nil {
 			return nil, err
 		}
@@ -135,10 +138,10 @@ func (s *stepTimer) Start(what string) func(error) {
 // pollCluster reads the cluster repeatedly and passes it to see, until that returns true or ctx ends.
 // It does not ask the nodes in skipped.
 func (c *Client) pollCluster(
-	ctx context.Context, seeds []node.PlanNode, skipped []string, see func(*View, map[string]node.Node) bool,
+	ctx context.Context, seeds []node.PlanNode, skipped []string, see func(*view.View, map[string]node.Node) bool,
 ) {
-	conn := c.Connector.fresh()
-	pool := NewPool(ctx, conn, 10*time.Second)
+	conn := c.Connector.Fresh()
+	pool := connect.NewPool(ctx, conn, 10*time.Second)
 	defer pool.Close()
 	conn.Connect = func(ctx context.Context, n node.PlanNode) (node.Node, error) {
 		if slices.Contains(skipped, n.Name) {
@@ -148,12 +151,12 @@ func (c *Client) pollCluster(
 	}
 
 	for ctx.Err() == nil {
-		v, nodes, err := conn.Look(ctx, seeds)
+		v, nodes, err := conn.ReadCluster(ctx, seeds)
 		isOver := false
 		if err == nil && ctx.Err() == nil {
 			isOver = see(v, nodes)
 		}
-		CloseAll(nodes)
+		connect.CloseAll(nodes)
 		if isOver {
 			return
 		}
@@ -175,11 +178,11 @@ func (c *Client) watchFault(ctx context.Context, w *drill.Watch, started time.Ti
 	defer cancel()
 
 	seeds := lists.Filter(w.Plan.Nodes, func(n node.PlanNode) bool { return !slices.Contains(w.Fenced, n.Name) })
-	c.pollCluster(during, seeds, w.Fenced, func(v *View, _ map[string]node.Node) bool {
+	c.pollCluster(during, seeds, w.Fenced, func(v *view.View, _ map[string]node.Node) bool {
 		elapsed := time.Since(started)
-		isOver := elapsed > faultEnd && !w.AwaitsMoves(v.inner())
+		isOver := elapsed > faultEnd && !w.AwaitsMoves(v)
 		if elapsed > 0 && !isOver {
-			w.Add(v.inner(), elapsed)
+			w.Add(v, elapsed)
 		}
 		return isOver
 	})
@@ -194,11 +197,11 @@ func (c *Client) endDrill(ctx context.Context, d *drill.Drill, cause error) erro
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
 
-	conn := c.Connector.fresh()
+	conn := c.Connector.Fresh()
 	nodes, err := remote.Collect(d.Plan.Steps[0].Do.Nodes, func(name string) (node.Node, error) {
 		return conn.Node(ctx, d.Plan.Nodes[slices.Index(d.Plan.NodeNames(), name)])
 	})
-	defer CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 
 	if len(nodes) > 0 {
 		err = errors.Join(err, c.runPlan(ctx, d.PlanEnd(nodes), nodes))
@@ -238,13 +241,13 @@ func (c *Client) awaitRecovery(ctx context.Context, w *drill.Watch) (remaining p
 	end := c.start(what)
 	var nextStart time.Time
 	var startErr error
-	c.pollCluster(ctx, w.Plan.Nodes, nil, func(v *View, nodes map[string]node.Node) bool {
-		remaining, stopped = w.Lacks(v.inner())
+	c.pollCluster(ctx, w.Plan.Nodes, nil, func(v *view.View, nodes map[string]node.Node) bool {
+		remaining, stopped = w.Lacks(v)
 		if len(stopped) > 0 || len(remaining) == 0 {
 			w.AddResets(ctx, nodes)
 		}
 		if len(stopped) > 0 && time.Now().After(nextStart) { // it may fail while the node is still booting
-			_, startErr = starter.Start(ctx, w.Plan.Nodes, ServiceSpec{Nodes: stopped, Each: true, Wait: true})
+			_, startErr = starter.Start(ctx, w.Plan.Nodes, planner.ServiceSpec{Nodes: stopped, Each: true, Wait: true})
 			nextStart = time.Now().Add(20 * time.Second)
 		}
 		return len(remaining) == 0

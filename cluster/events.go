@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/diagnose/events"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -28,10 +29,10 @@ type Gap = events.Gap
 // Events reports what has happened in the cluster of the seeds. It fails if no node's log can be read.
 func (c *Client) Events(ctx context.Context, seeds []node.PlanNode, s EventsSpec) (*EventHistory, error) {
 	end := c.startReading("read the logs")
-	v, nodes, err := c.Connector.inner().Fresh().ReadClusterEvenIfBroken(ctx, seeds)
+	v, nodes, err := c.Connector.Fresh().ReadClusterEvenIfBroken(ctx, seeds)
 	var h *EventHistory
 	if err == nil {
-		defer CloseAll(nodes)
+		defer connect.CloseAll(nodes)
 		v.EachReached(c.noteReached)
 		c.warnOfSplitBrain(v)
 		h, err = events.Read(ctx, v, nodes, s)
@@ -68,7 +69,7 @@ func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s Even
 	conn := c.Watch(ctx, seeds, 0).client.Connector
 	follower := events.NewFollower(s)
 	for isFirst := true; ; isFirst = false {
-		v, nodes, err := conn.inner().ReadClusterEvenIfBroken(ctx, seeds)
+		v, nodes, err := conn.ReadClusterEvenIfBroken(ctx, seeds)
 		if err == nil && isFirst {
 			c.warnOfSplitBrain(v)
 		}
@@ -92,7 +93,7 @@ func (c *Client) reportNext(
 	ctx context.Context, f *events.Follower, v *view.View, nodes map[string]node.Node, notify func(*EventHistory) error,
 ) error {
 	h, err := f.Next(ctx, v, nodes)
-	CloseAll(nodes)
+	connect.CloseAll(nodes)
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,13 @@ import (
 	"io"
 	"strings"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/access/queue"
+	"clusterctl/cluster/assess/netcheck"
 	"clusterctl/cluster/change/invite"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
@@ -20,7 +25,7 @@ type Invitation = invite.Invitation
 // Invite makes an invitation to the cluster of the seeds, and returns the line that joins
 // the new machine. All members must answer. p is the clusterctl that the host runs then.
 // With dryRun it only checks whether the members could do it.
-func (c *Client) Invite(ctx context.Context, seeds []node.PlanNode, inv *Invitation, p *Program, dryRun bool) (line string, err error) {
+func (c *Client) Invite(ctx context.Context, seeds []node.PlanNode, inv *Invitation, p *netcheck.Program, dryRun bool) (line string, err error) {
 	_, err = c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) (err error) {
 		line, err = c.invite(ctx, t, nodes, inv, p, dryRun)
 		return err
@@ -29,9 +34,9 @@ func (c *Client) Invite(ctx context.Context, seeds []node.PlanNode, inv *Invitat
 }
 
 func (c *Client) invite(
-	ctx context.Context, t *Task, nodes map[string]node.Node, inv *Invitation, p *Program, dryRun bool,
+	ctx context.Context, t *Task, nodes map[string]node.Node, inv *Invitation, p *netcheck.Program, dryRun bool,
 ) (string, error) {
-	logins, err := invite.ReadLogins(ctx, t.View.inner(), nodes)
+	logins, err := invite.ReadLogins(ctx, t.View, nodes)
 	inv.ID = strings.ToLower(rand.Text()[:10])
 	inv.Cluster = t.View.Conf.Config().Totem.ClusterName
 	inv.Host = logins.Host()
@@ -39,7 +44,7 @@ func (c *Client) invite(
 	if err != nil || dryRun {
 		return "", err
 	}
-	end := c.start("prepare " + problem.AndList(t.View.inner().Names()))
+	end := c.start("prepare " + problem.AndList(t.View.Names()))
 	line, err := invite.Begin(ctx, inv, logins, nodes, p)
 	end(err)
 	if err != nil {
@@ -56,8 +61,8 @@ func (c *Client) Invitations(ctx context.Context, seeds []node.PlanNode, forNode
 	if err != nil {
 		return nil, err
 	}
-	defer CloseAll(nodes)
-	c.warnOfSplitBrain(t.View.inner())
+	defer connect.CloseAll(nodes)
+	c.warnOfSplitBrain(t.View)
 	for _, n := range t.View.Nodes {
 		if n.Facts == nil {
 			c.reporter().Warn("warning: " + n.Name + " is unreachable, so its invitations will remain open until they expire")
@@ -86,8 +91,8 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 	}
 
 	host := *c
-	host.Connector = &Connector{Dialer: c.Connector.Dialer, Hostname: c.Connector.Hostname}
-	host.Connector.Connect = guest.Connect(c.Connector.Node, host.Connector.inner().Answers())
+	host.Connector = &connect.Connector{Dialer: c.Connector.Dialer, Hostname: c.Connector.Hostname}
+	host.Connector.Connect = guest.Connect(c.Connector.Node, host.Connector.Answers())
 	host.PrepareFirst, host.Accept = inv.Prepare, []string{inv.Accept}
 	// The wait for other runs ends with the connection. A plan that has begun must still be rolled back.
 	host.Execute = func(_ context.Context, p *node.Plan, nodes map[string]node.Node) error {
@@ -120,8 +125,8 @@ func withNewInvitation(refusal problem.Problems) problem.Problems {
 }
 
 // addInvited is Add for a machine that joins with an invitation.
-func (c *Client) addInvited(ctx context.Context, seeds []node.PlanNode, guest NodeSpec, id string) (*Task, error) {
-	ctx, request := c.beginAdd(ctx, seeds, AddSpec{Nodes: []NodeSpec{guest}, Wait: true}, false)
+func (c *Client) addInvited(ctx context.Context, seeds []node.PlanNode, guest machine.NodeSpec, id string) (*Task, error) {
+	ctx, request := c.beginAdd(ctx, seeds, planner.AddSpec{Nodes: []machine.NodeSpec{guest}, Wait: true}, false)
 	defer request.end()
 
 	return c.queued(ctx, request.queue, func(t *Task, nodes map[string]node.Node) error {
@@ -140,8 +145,8 @@ func (c *Client) addInvited(ctx context.Context, seeds []node.PlanNode, guest No
 
 // endInvitation removes an invitation from the members, over new connections. A member that
 // does not answer removes it when it expires.
-func (c *Client) endInvitation(ctx context.Context, inv *Invitation, v *View) error {
-	nodes, _ := c.Connector.All(ctx, seedsOf(v.inner()))
-	defer CloseAll(nodes)
+func (c *Client) endInvitation(ctx context.Context, inv *Invitation, v *view.View) error {
+	nodes, _ := c.Connector.All(ctx, seedsOf(v))
+	defer connect.CloseAll(nodes)
 	return invite.End(ctx, inv, nodes)
 }

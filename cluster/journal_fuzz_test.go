@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
 	"clusterctl/test/clustertest"
 )
 
@@ -24,7 +24,7 @@ func FuzzJournal(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, o := range cluster.Operations([]*cluster.Facts{facts}) {
+		for _, o := range operation.Operations([]*node.Facts{facts}) {
 			for _, undo := range []bool{false, true} {
 				for _, s := range o.Left(undo).Steps {
 					for _, op := range s.Do.Ops {

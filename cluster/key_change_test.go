@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -27,7 +27,7 @@ func TestOnlyAFailedChangeOfTheKeyIsAWarning(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := clustertest.WithPVE(t, 3, 3)
-			spec := cluster.DeleteSpec{Nodes: []string{"n3"}}
+			spec := planner.DeleteSpec{Nodes: []string{"n3"}}
 			if tt.isPurge {
 				w.Machine("n1").SetShared("nodes/n3/config", "#notes\n")
 				spec, _ = w.Leaves(t)

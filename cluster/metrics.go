@@ -18,13 +18,13 @@ import (
 
 // WriteMetrics is Status, and also writes the status to w in Prometheus's text format. If the cluster
 // cannot be read, it writes metrics that say so, and returns the error. If ctx is cancelled, it writes nothing.
-func (c *Client) WriteMetrics(ctx context.Context, seeds []node.PlanNode, w io.Writer) (*Status, error) {
+func (c *Client) WriteMetrics(ctx context.Context, seeds []node.PlanNode, w io.Writer) (*status.Status, error) {
 	r := metrics.Reading{At: time.Now()}
-	err := c.read(connect.WithBriefWait(ctx), seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
-		r.Status = status.New(v.inner())
-		r.Operations = v.inner().Operations()
+	err := c.read(connect.WithBriefWait(ctx), seeds, askNodes, func(v *view.View, nodes map[string]node.Node) (err error) {
+		r.Status = status.New(v)
+		r.Operations = v.Operations()
 		r.Status.Problems = c.withCommands(r.Status.Problems)
-		if r.Links, err = measureLinks(ctx, v.inner(), nodes); err != nil {
+		if r.Links, err = measureLinks(ctx, v, nodes); err != nil {
 			c.reporter().Warn("warning: " + err.Error())
 		}
 		return nil
@@ -49,9 +49,9 @@ func (c *Client) WriteMetrics(ctx context.Context, seeds []node.PlanNode, w io.W
 const maxMeasuredNodes = 64
 
 // measureLinks returns the links between all pairs of nodes. The error says what is missing.
-func measureLinks(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]LinkInfo, error) {
+func measureLinks(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]status.LinkInfo, error) {
 	if len(v.Nodes) > maxMeasuredNodes {
-		return []LinkInfo{}, fmt.Errorf("link statistics are omitted because the cluster has more than %d nodes", maxMeasuredNodes)
+		return []status.LinkInfo{}, fmt.Errorf("link statistics are omitted because the cluster has more than %d nodes", maxMeasuredNodes)
 	}
 
 	answering := maps.Clone(nodes)

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/change/prepare"
 	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/workload/pacemaker"
@@ -17,14 +18,14 @@ import (
 
 // PrepareSpec is everything that prepare was asked for.
 type PrepareSpec struct {
-	Nodes []NodeSpec
-	Links []LinkSpec // the networks in which a firewall has to let corosync's packets through
+	Nodes []machine.NodeSpec
+	Links []machine.LinkSpec // the networks in which a firewall has to let corosync's packets through
 }
 
 // Prepare makes machines fit to be nodes: corosync is installed, and its ports are open in
 // the firewall that is active. What is there already is left as it is.
 func (c *Client) Prepare(ctx context.Context, s PrepareSpec) (*Task, error) {
-	c.Connector.inner().NameLocalMachine(s.Nodes)
+	c.Connector.NameLocalMachine(s.Nodes)
 	typed := slices.Clone(s.Nodes)
 	q := queueSpec{seeds: machine.Targets(typed), place: c.newPlace(c.readEachMachine), mode: waitOnly}
 	return c.queued(ctx, q, func(t *Task, _ map[string]node.Node) error {
@@ -34,9 +35,9 @@ func (c *Client) Prepare(ctx context.Context, s PrepareSpec) (*Task, error) {
 }
 
 func (c *Client) prepareAlone(ctx context.Context, t *Task, s PrepareSpec) error {
-	hosts := CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names()
+	hosts := planner.CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names()
 	nodes, err := c.connectToMachines(ctx, t, s.Nodes, hosts)
-	defer CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	if err != nil {
 		return err
 	}
@@ -69,10 +70,10 @@ func (c *Client) prepareAlone(ctx context.Context, t *Task, s PrepareSpec) error
 
 // AddDevice gives the cluster of the seeds a quorum device. With PrepareFirst, its programs
 // are installed on the nodes and on the arbiter, and the arbiter's port is opened.
-func (c *Client) AddDevice(ctx context.Context, seeds []node.PlanNode, s DeviceSpec) (*Task, error) {
+func (c *Client) AddDevice(ctx context.Context, seeds []node.PlanNode, s planner.DeviceSpec) (*Task, error) {
 	if !c.PrepareFirst {
-		return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-			return c.Connector.PlanDevice(ctx, s, v, nodes)
+		return c.Change(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+			return c.planDevice(ctx, s, v, nodes)
 		})
 	}
 	return c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) error {
@@ -80,14 +81,14 @@ func (c *Client) AddDevice(ctx context.Context, seeds []node.PlanNode, s DeviceS
 	})
 }
 
-func (c *Client) prepareAndAddDevice(ctx context.Context, t *Task, s DeviceSpec, nodes map[string]node.Node) error {
-	host, arbiter, err := c.Connector.inner().OpenArbiter(ctx, s.Host)
+func (c *Client) prepareAndAddDevice(ctx context.Context, t *Task, s planner.DeviceSpec, nodes map[string]node.Node) error {
+	host, arbiter, err := c.Connector.OpenArbiter(ctx, s.Host)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = host.Close() }()
 
-	v := t.View.inner()
+	v := t.View
 	machines := prepare.ForDevice(v, nodes, arbiter.Facts, host)
 	if err := c.readEquipment(ctx, machines); err != nil {
 		return err
@@ -104,7 +105,7 @@ func (c *Client) prepareAndAddDevice(ctx context.Context, t *Task, s DeviceSpec,
 
 	r := &taskRun{client: c, task: t, nodes: nodes}
 	r.usePreparation(p, func(ctx context.Context) (err error) {
-		t.Plan, err = c.Connector.PlanDevice(ctx, s, t.View, nodes)
+		t.Plan, err = c.planDevice(ctx, s, t.View, nodes)
 		return err
 	})
 	return runPhases(ctx, r.check, r.approve, r.execute)
@@ -154,9 +155,9 @@ func (r *taskRun) checkForecast(ctx context.Context) error {
 		return err
 	}
 
-	pacemaker.DropSettledWarnings(ctx, t.View.inner(), t.Plan, r.nodes)
+	pacemaker.DropSettledWarnings(ctx, t.View, t.Plan, r.nodes)
 	if t.View != nil { // replan checks whether the resources can start there
-		t.Plan.Resources = pacemaker.ForecastArrival(ctx, t.View.inner(), t.Plan, t.Facts, r.nodes).Moves
+		t.Plan.Resources = pacemaker.ForecastArrival(ctx, t.View, t.Plan, t.Facts, r.nodes).Moves
 	}
 
 	t.Plan = r.preparation.ShowIn(t.Plan)
@@ -211,7 +212,7 @@ func (r *taskRun) replanNewNodes(ctx context.Context, hosts []string, makePlan n
 	for i, f := range t.Facts {
 		names[i] = f.Node
 	}
-	if t.Facts, err = AllFacts(ctx, r.nodes, names, hosts); err != nil {
+	if t.Facts, err = connect.AllFacts(ctx, r.nodes, names, hosts); err != nil {
 		return err
 	}
 	for _, f := range t.Facts {
@@ -222,7 +223,7 @@ func (r *taskRun) replanNewNodes(ctx context.Context, hosts []string, makePlan n
 		return err
 	}
 	notesShown := len(t.Plan.Notes)
-	if err := machine.CheckPlugins(t.Plan, t.View.inner(), t.Facts).Err(); err != nil {
+	if err := machine.CheckPlugins(t.Plan, t.View, t.Facts).Err(); err != nil {
 		return err
 	}
 

@@ -14,8 +14,13 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/nodetest"
 )
@@ -31,13 +36,13 @@ type bareWorld struct {
 
 // bareNode is a connected machine of a bareWorld.
 type bareNode struct {
-	cluster.Node
+	node.Node
 	w *bareWorld
 }
 
 func newBareWorld(names ...string) (*bareWorld, *cluster.Client) {
 	w := &bareWorld{World: clustertest.NewWorld(names...), done: map[string][]string{}}
-	return w, &cluster.Client{PrepareFirst: true, Connector: &cluster.Connector{Connect: func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
+	return w, &cluster.Client{PrepareFirst: true, Connector: &connect.Connector{Connect: func(ctx context.Context, p node.PlanNode) (node.Node, error) {
 		n, err := w.Admin.Connect(ctx, p)
 		return &bareNode{n, w}, err
 	}}}
@@ -108,10 +113,10 @@ const (
 	ufwClose    = "close ufw 10.0.0.0/24 udp 5404-5412"
 )
 
-func createSpec(nodes ...string) cluster.CreateSpec {
-	s := cluster.CreateSpec{Name: "prod"}
-	s.Nodes, _ = cluster.ParseNodes(nodes)
-	s.Links, _ = cluster.ParseLinks([]string{"10.0.0.0/24"})
+func createSpec(nodes ...string) planner.CreateSpec {
+	s := planner.CreateSpec{Name: "prod"}
+	s.Nodes, _ = machine.ParseNodes(nodes)
+	s.Links, _ = machine.ParseLinks([]string{"10.0.0.0/24"})
 	return s
 }
 
@@ -121,8 +126,8 @@ func TestMachinesArePreparedBeforeTheyBecomeNodes(t *testing.T) {
 	if err != nil || !task.Done {
 		t.Fatal(err)
 	}
-	third, _ := cluster.ParseNodes([]string{"n3"})
-	if _, err := client.Add(t.Context(), []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}, cluster.AddSpec{Nodes: third, Links: createSpec().Links}, false); err != nil {
+	third, _ := machine.ParseNodes([]string{"n3"})
+	if _, err := client.Add(t.Context(), []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}, planner.AddSpec{Nodes: third, Links: createSpec().Links}, false); err != nil {
 		t.Fatal(err)
 	}
 	all := []string{aptDownload, aptInstall, ufwOpen}
@@ -175,26 +180,26 @@ func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
 	for name, c := range map[string]struct {
 		fails     string // the command, on n2
 		starts    bool   // corosync starts
-		code      cluster.Code
+		code      problem.Code
 		remedy    string
 		stood     string
 		onOthers  []string
 		onTheNode []string
 	}{
 		"a download": {
-			fails: aptDownload, starts: true, code: cluster.CodePackages,
+			fails: aptDownload, starts: true, code: problem.CodePackages,
 			remedy:   "Check that the node's package repositories are configured correctly and reachable.",
 			onOthers: []string{aptDownload},
 		},
 		"an installation": {
-			fails: aptInstall, starts: true, code: cluster.CodePackages, stood: "corosync remains installed",
+			fails: aptInstall, starts: true, code: problem.CodePackages, stood: "corosync remains installed",
 			onOthers: []string{aptDownload, aptInstall}, onTheNode: []string{aptDownload},
 		},
 		"a port": {
-			fails: ufwOpen, starts: true, code: cluster.CodeStep, stood: "corosync remains installed",
+			fails: ufwOpen, starts: true, code: problem.CodeStep, stood: "corosync remains installed",
 			onOthers: prepared, onTheNode: []string{aptDownload, aptInstall, ufwClose},
 		},
-		"the cluster": {code: cluster.CodeStep, stood: "corosync remains installed", onOthers: prepared, onTheNode: prepared},
+		"the cluster": {code: problem.CodeStep, stood: "corosync remains installed", onOthers: prepared, onTheNode: prepared},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, client := newBareWorld("n1", "n2", "n3")
@@ -205,19 +210,19 @@ func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
 				return nil
 			}
 			if !c.starts {
-				w.Machine("n2").Fail = func(n cluster.Note, o cluster.Op) error {
-					if n.Phase == cluster.Doing && o.Kind == cluster.OpSwap {
+				w.Machine("n2").Fail = func(n node.Note, o node.Op) error {
+					if n.Phase == node.Doing && o.Kind == op.KindSwapFile {
 						return errors.New("it broke")
 					}
 					return nil
 				}
 			}
 			_, err := client.Create(t.Context(), createSpec("n1", "n2", "n3"))
-			ps := cluster.ProblemsOf(err)
+			ps := problem.ProblemsOf(err)
 			if len(ps) != 1 || ps[0].Node != "n2" || ps[0].Code != c.code || c.remedy != "" && ps[0].Remedy != c.remedy {
 				t.Errorf("problems: %+v", ps)
 			}
-			if stood := cluster.Stood(err); stood != c.stood {
+			if stood := operation.Stood(err); stood != c.stood {
 				t.Errorf("it says %q, not %q", stood, c.stood)
 			}
 			want := map[string][]string{"n1": c.onOthers, "n2": c.onTheNode, "n3": c.onOthers}
@@ -259,11 +264,11 @@ func TestWhatHasToBeEnabledFirstIsNamed(t *testing.T) {
 // The package of corosync starts it at once. So nothing is installed on a machine that has the file of an earlier cluster.
 func TestNoEarlierClusterStartsByAnInstallation(t *testing.T) {
 	w, client := newBareWorld("n1", "n2")
-	w.Machine("n2").SetFile(cluster.ConfPath, "totem {\n\tversion: 2\n\tcluster_name: old\n}\nnodelist {\n\tnode {\n\t\tring0_addr: 10.0.0.2\n\t\tnodeid: 1\n\t}\n}\n")
+	w.Machine("n2").SetFile(node.ConfPath, "totem {\n\tversion: 2\n\tcluster_name: old\n}\nnodelist {\n\tnode {\n\t\tring0_addr: 10.0.0.2\n\t\tnodeid: 1\n\t}\n}\n")
 	spec := createSpec("n1", "n2")
 	spec.Force = true
 	_, err := client.Create(t.Context(), spec)
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeOtherCluster || ps[0].Node != "n2" || len(w.done) > 0 {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeOtherCluster || ps[0].Node != "n2" || len(w.done) > 0 {
 		t.Errorf("problems %+v, done %v", ps, w.done)
 	}
 }
@@ -280,11 +285,12 @@ func TestAnInterruptedPreparationIsResumedOrUndone(t *testing.T) {
 					t.Fatal("it was not interrupted")
 				}
 				w.NewAdmin()
-				ops, nodes, _, err := client.Connector.FindOperations(t.Context(), []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}})
+				found, err := client.Connector.FindOperations(t.Context(), []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}})
+				ops, nodes := found.Operations, found.Nodes
 				if err != nil || len(ops) != 1 || ops[0].Stood() != "corosync remains installed" {
 					t.Fatalf("operations %+v, %v", ops, err)
 				}
-				defer cluster.CloseAll(nodes)
+				defer connect.CloseAll(nodes)
 				x := cluster.NewExecutor(client.Connector, nil)
 				end := x.Resume
 				if verb == "undo" {
@@ -353,13 +359,13 @@ func TestAnInterruptWaitsForThePackageManager(t *testing.T) {
 		w, client := newBareWorld("n1")
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
-		client.Connector.Connect = func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
+		client.Connector.Connect = func(ctx context.Context, p node.PlanNode) (node.Node, error) {
 			n, err := w.Admin.Connect(ctx, p)
 			return &slowMirrorNode{bareNode: &bareNode{n, w}, interrupt: interrupt}, err
 		}
 		s := createSpec("n1")
 		_, err := client.Prepare(ctx, cluster.PrepareSpec{Nodes: s.Nodes, Links: s.Links})
-		if _, isUnfinished := errors.AsType[*cluster.UnfinishedOpError](err); isUnfinished || !errors.Is(err, context.Canceled) {
+		if _, isUnfinished := errors.AsType[*operation.UnfinishedOpError](err); isUnfinished || !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v, want only the interrupt", err)
 		}
 		if open := w.Open(); len(open) > 0 {
@@ -379,7 +385,7 @@ func TestADryRunOfPrepareRefusesAMachineWithAnOpenOperation(t *testing.T) {
 		}
 		w.NewAdmin()
 		client.Approve = func(context.Context, *cluster.Task) (bool, error) { return false, nil }
-		if _, err := client.Prepare(t.Context(), spec); !cluster.ProblemsOf(err).HasCode(cluster.CodeUnfinished, "n2") {
+		if _, err := client.Prepare(t.Context(), spec); !problem.ProblemsOf(err).HasCode(problem.CodeUnfinished, "n2") {
 			t.Errorf("got %v, want the open operation named", err)
 		}
 	})

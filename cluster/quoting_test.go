@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/test/clustertest"
 )
 
@@ -32,16 +34,16 @@ eval "$1"`
 // A node may have any name in a file that somebody wrote. What is printed for an
 // admin to paste runs no other command.
 func TestCommandsQuoteTheNamesOfNodes(t *testing.T) {
-	faults := map[string]func(*clustertest.World, *cluster.View){
-		"stopped": func(_ *clustertest.World, v *cluster.View) {
+	faults := map[string]func(*clustertest.World, *view.View){
+		"stopped": func(_ *clustertest.World, v *view.View) {
 			f := v.Nodes[2].Facts
-			f.Units["corosync"], f.Runtime = cluster.Unit{Loaded: true, Active: "inactive", Enabled: true}, nil
+			f.Units["corosync"], f.Runtime = node.Unit{Loaded: true, Active: "inactive", Enabled: true}, nil
 		},
-		"renamed": func(_ *clustertest.World, v *cluster.View) { v.Nodes[2].Facts.Hostname = "db2" },
-		"not enabled": func(_ *clustertest.World, v *cluster.View) {
-			v.Nodes[2].Facts.Units["corosync"] = cluster.Unit{Loaded: true, Active: "active"}
+		"renamed": func(_ *clustertest.World, v *view.View) { v.Nodes[2].Facts.Hostname = "db2" },
+		"not enabled": func(_ *clustertest.World, v *view.View) {
+			v.Nodes[2].Facts.Units["corosync"] = node.Unit{Loaded: true, Active: "active"}
 		},
-		"another file": func(_ *clustertest.World, v *cluster.View) { v.Nodes[2].Facts.Conf.Hash = "other" },
+		"another file": func(_ *clustertest.World, v *view.View) { v.Nodes[2].Facts.Conf.Hash = "other" },
 	}
 	for name, plant := range faults {
 		t.Run(name, func(t *testing.T) {
@@ -51,10 +53,10 @@ func TestCommandsQuoteTheNamesOfNodes(t *testing.T) {
 			v.Nodes[2].Facts.Hostname = hostile
 			plant(w, v)
 			var lines []string
-			for _, c := range cluster.Diagnose(v) {
+			for _, c := range clustertest.Diagnose(v) {
 				lines = append(lines, c.Command)
 			}
-			for _, p := range cluster.NewStatus(v).Problems {
+			for _, p := range status.New(v).Problems {
 				lines = append(lines, p.HowTo().Lines()...)
 			}
 			named := false

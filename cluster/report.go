@@ -36,8 +36,8 @@ func (c *Client) MakeReport(ctx context.Context, seeds []node.PlanNode, s Report
 	if err != nil {
 		return nil, err
 	}
-	defer CloseAll(e.nodes)
-	c.warnOfSplitBrain(e.view.inner())
+	defer connect.CloseAll(e.nodes)
+	c.warnOfSplitBrain(e.view)
 
 	outlook := e.forecastFailures(ctx)
 	end := c.startReading("read the logs")
@@ -82,7 +82,7 @@ func (c *Client) renderReport(f report.Findings, anonymize bool) (*ReportPage, e
 
 // findings reads the rest of what a report shows.
 func (e *examination) findings(ctx context.Context, s ReportSpec, outlook doctor.Outlook) report.Findings {
-	v := e.view.inner()
+	v := e.view
 	f := report.Findings{At: time.Now(), Version: s.Version, View: v, Status: status.New(v), Logins: e.logins()}
 	f.Causes = doctor.ForOutput(e.causes, report.PlainCommand)
 	f.NeedsChecking = len(outlook.Uncertainties) > 0

@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/access/contacts"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
@@ -17,7 +20,7 @@ import (
 func savedStatus(t *testing.T, w *clustertest.World, names ...string) (problem.Problems, []string) {
 	t.Helper()
 	w.Settle()
-	contacts, text := cluster.Contacts{Dir: t.TempDir()}, ""
+	contacts, text := contacts.Folder{Dir: t.TempDir()}, ""
 	var seeds []node.PlanNode
 	for _, name := range names {
 		text += "Host " + name + "\n    User root\n"
@@ -31,7 +34,7 @@ func savedStatus(t *testing.T, w *clustertest.World, names ...string) (problem.P
 		t.Fatal(err)
 	}
 
-	conn := &cluster.Connector{Connect: w.Admin.Connect, Dialer: dialer, Cluster: "prod"}
+	conn := &connect.Connector{Connect: w.Admin.Connect, Dialer: dialer, Cluster: "prod"}
 	cluster.AddressBook{Contacts: contacts, Connector: conn}.Follow()
 	s, err := (&cluster.Client{Connector: conn}).Status(t.Context(), seeds)
 	if err != nil {
@@ -71,7 +74,7 @@ func TestASavedClusterFollowsOtherTools(t *testing.T) {
 			happen: func(t *testing.T, w *clustertest.World) { start(t, w, clustertest.DebianDefault) }},
 		"a node has moved to another cluster": {members: 2, before: three, after: two,
 			happen: func(t *testing.T, w *clustertest.World) {
-				conf := clustertest.NewConf(t, clustertest.PlanOf(t, clustertest.Request("n3"), []*cluster.Facts{clustertest.Machine(3)}))
+				conf := clustertest.NewConf(t, clustertest.PlanOf(t, clustertest.Request("n3"), []*node.Facts{clustertest.Machine(3)}))
 				start(t, w, strings.Replace(string(conf.Bytes()), "prod", "test", 1))
 			}},
 		"a node was added":    {members: 3, before: two, after: three},
@@ -109,7 +112,7 @@ func TestASavedClusterKeepsARemovedNodeThatHasQuorum(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = nil
 	w.Lose("n3")
-	if _, err := clientOf(w).Delete(t.Context(), fromN1, cluster.DeleteSpec{Nodes: []string{"n3"}, Offline: true}); err != nil {
+	if _, err := clientOf(w).Delete(t.Context(), fromN1, planner.DeleteSpec{Nodes: []string{"n3"}, Offline: true}); err != nil {
 		t.Fatal(err)
 	}
 	n3 := w.Machine("n3")

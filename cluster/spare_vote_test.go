@@ -9,7 +9,11 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -21,11 +25,11 @@ func withLeftoverVote(t *testing.T) *clustertest.World {
 	t.Helper()
 	w := clustertest.WithPVE(t, 2, 3)
 	w.Trouble = nil
-	p, err := dryrun.Restart(cluster.ServiceSpec{Nodes: []string{"n2"}}, w.View(t))
+	p, err := dryrun.Restart(planner.ServiceSpec{Nodes: []string{"n2"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n2").Fail = func(_ cluster.Note, o cluster.Op) error {
+	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
 		if o.Kind == op.KindStopUnit && o.Unit == "corosync" {
 			w.Die("n2")
 		}
@@ -60,13 +64,13 @@ func TestStatusAndDoctorWarnAgainstAReloadThatEndsQuorum(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := test.world(t)
 				var remedies []string
-				for _, p := range cluster.NewStatus(w.View(t)).Problems {
-					if p.Code == cluster.CodeExpected && p.Node == test.node {
+				for _, p := range status.New(w.View(t)).Problems {
+					if p.Code == problem.CodeExpected && p.Node == test.node {
 						remedies = append(remedies, p.Remedy)
 					}
 				}
-				for _, c := range cluster.Diagnose(w.ExaminedView(t)) {
-					if c.Code == cluster.CodeExpected && !c.Fixable() {
+				for _, c := range clustertest.Diagnose(w.ExaminedView(t)) {
+					if c.Code == problem.CodeExpected && !c.Fixable() {
 						remedies = append(remedies, c.Remedy)
 					}
 				}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"clusterctl/cluster/assess/whatif"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 )
@@ -48,9 +49,9 @@ func (c *Client) WhatIf(ctx context.Context, seeds []node.PlanNode, s FailureSpe
 	if err != nil {
 		return nil, err
 	}
-	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) error {
+	err = c.read(ctx, seeds, askNodes, func(v *view.View, nodes map[string]node.Node) error {
 		options := c.forecastOptions()
-		outcomes, err := whatif.Ask(ctx, v.inner(), nodes, options, failures...)
+		outcomes, err := whatif.Ask(ctx, v, nodes, options, failures...)
 		if err == nil {
 			c.warnOfUnused(options.Accepted)
 			f = c.completeForecast(outcomes...)

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/lab"
 )
@@ -108,7 +109,7 @@ func (s *site) destroy() {
 for unit in corosync corosync-qdevice; do systemctl is-active $unit; systemctl is-enabled $unit; done | grep -x -e active -e failed -e enabled
 ls /etc/corosync/*.bak`
 	for _, n := range []string{"n1", "n2", "n4"} {
-		if got := strings.Fields(s.on(n, remains)); !cmp.Equal(got, []string{cluster.KeyPath + ".bak", cluster.ConfPath + ".bak"}) {
+		if got := strings.Fields(s.on(n, remains)); !cmp.Equal(got, []string{node.KeyPath + ".bak", node.ConfPath + ".bak"}) {
 			s.t.Errorf("after destroy, %s has: %v", n, got)
 		}
 	}
@@ -179,7 +180,7 @@ func TestNodeApply(t *testing.T) {
 
 	s.destroy()
 	for _, n := range []string{"n1", "n2"} {
-		s.on(n, "cat >"+cluster.ConfPath+" <<'END'\n"+handWrittenConf+"END\nsystemctl start corosync")
+		s.on(n, "cat >"+node.ConfPath+" <<'END'\n"+handWrittenConf+"END\nsystemctl start corosync")
 	}
 	s.seesMembers("n1", 2)
 	s.exportChangesNothing()

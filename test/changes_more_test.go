@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
 	"clusterctl/test/lab"
@@ -114,7 +114,7 @@ func (s *site) looksAndEdits() {
 			t.Errorf("totem.token of %s: %+v", k.Node, k)
 		}
 	}
-	if err := s.Node("n2").WriteFile(cluster.ConfPath, []byte(was), 0o644); err != nil {
+	if err := s.Node("n2").WriteFile(node.ConfPath, []byte(was), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	expect(s.ctl("-H", "n1", "conf", "diff"), cli.ExitOK, "")

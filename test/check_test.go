@@ -8,15 +8,16 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
 // check runs check with -o json and expects an exit code.
-func (s *site) check(code int, args ...string) *cluster.Fitness {
+func (s *site) check(code int, args ...string) *netcheck.Result {
 	s.t.Helper()
 	r := s.must(code, append([]string{"check", "-o", "json"}, args...)...)
-	var f cluster.Fitness
+	var f netcheck.Result
 	if err := json.Unmarshal([]byte(r.out), &f); err != nil {
 		s.t.Fatalf("read %q: %v", r.out, err)
 	}
@@ -27,10 +28,10 @@ func (s *site) check(code int, args ...string) *cluster.Fitness {
 }
 
 // found are the findings, as severity code node. On a busy machine, packets take longer than is good.
-func found(f *cluster.Fitness) []string {
+func found(f *netcheck.Result) []string {
 	all := []string{}
 	for _, p := range f.Findings {
-		if p.Code == cluster.CodeLatency && p.Severity == cluster.Warning {
+		if p.Code == problem.CodeLatency && p.Severity == problem.Warning {
 			continue
 		}
 		all = append(all, fmt.Sprintf("%s %s %s", p.Severity, p.Code, p.Node))
@@ -39,7 +40,7 @@ func found(f *cluster.Fitness) []string {
 	return all
 }
 
-func (s *site) finds(f *cluster.Fitness, want ...string) {
+func (s *site) finds(f *netcheck.Result, want ...string) {
 	s.t.Helper()
 	slices.Sort(want)
 	if got := found(f); !slices.Equal(got, want) {
@@ -48,7 +49,7 @@ func (s *site) finds(f *cluster.Fitness, want ...string) {
 }
 
 // path is the one path of that kind.
-func (s *site) path(f *cluster.Fitness, link int, from, to string) cluster.Path {
+func (s *site) path(f *netcheck.Result, link int, from, to string) netcheck.Path {
 	s.t.Helper()
 	for _, p := range f.Paths {
 		if p.Link == link && p.From == from && p.To == to {
@@ -56,5 +57,5 @@ func (s *site) path(f *cluster.Fitness, link int, from, to string) cluster.Path 
 		}
 	}
 	s.t.Fatalf("no path from %s to %s on link %d in %+v", from, to, link, f.Paths)
-	return cluster.Path{}
+	return netcheck.Path{}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/internal/cli"
 )
 
@@ -75,7 +75,7 @@ func TestNodePVEClusterOfClusterctl(t *testing.T) {
 // seesFromNode checks that status, as root on a node and without options, finds a healthy cluster of so many nodes.
 func (s pveSite) seesFromNode(name string, nodes int) {
 	s.t.Helper()
-	var st cluster.Status
+	var st status.Status
 	try(s.site, json.Unmarshal([]byte(s.on(name, "clusterctl status -o json")), &st))
 	if len(st.Problems) > 0 || len(st.Partitions) != 1 || len(st.Partitions[0]) != nodes {
 		s.t.Errorf("on %s: partitions %v, problems %v", name, st.Partitions, st.Problems)

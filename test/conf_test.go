@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 )
 
 // confVersion is a version in the JSON of conf history.
@@ -20,13 +20,13 @@ type confVersion struct {
 }
 
 // edit changes a node's corosync.conf by hand.
-func (s *site) edit(node string, token int, version uint64) {
+func (s *site) edit(name string, token int, version uint64) {
 	s.t.Helper()
-	s.on(node, fmt.Sprintf(`sed -i -e '/token:/d' -e 's/config_version:.*/config_version: %d\n    token: %d/' %s`, version, token, cluster.ConfPath))
+	s.on(name, fmt.Sprintf(`sed -i -e '/token:/d' -e 's/config_version:.*/config_version: %d\n    token: %d/' %s`, version, token, node.ConfPath))
 }
 
 // conf is a node's corosync.conf.
-func (s *site) conf(node string) string { return s.on(node, "cat "+cluster.ConfPath) }
+func (s *site) conf(name string) string { return s.on(name, "cat "+node.ConfPath) }
 
 // syncsFiles checks that conf sync gives all nodes one file, that of the cluster or of a node that is named.
 func (s *site) syncsFiles() {
@@ -39,7 +39,7 @@ func (s *site) syncsFiles() {
 	edited := s.conf("n2")
 	s.must(3, "-H", "n1", "status")
 	s.must(0, "-H", "n1", "conf", "sync")
-	if s.conf("n2") != s.conf("n1") || s.on("n2", "cat "+cluster.ConfPath+".bak") != edited {
+	if s.conf("n2") != s.conf("n1") || s.on("n2", "cat "+node.ConfPath+".bak") != edited {
 		t.Error("n2's file was not taken back and kept")
 	}
 	s.awaitWhole(s.Links())

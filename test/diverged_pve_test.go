@@ -8,7 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
@@ -59,7 +60,7 @@ func TestNodePVEDivergedDatabase(t *testing.T) {
 			s.refusesAsDiverged("conf", "sync")
 			s.on("n1", "! systemctl -q is-active corosync && cmp /root/alone.conf /etc/corosync/corosync.conf")
 			if busy == "n1" { // with the cluster's file, only the database stands in the way
-				try(s.site, s.Node("n1").WriteFile(cluster.ConfPath, []byte(s.on("n2", "cat "+cluster.ConfPath)), 0o644))
+				try(s.site, s.Node("n1").WriteFile(node.ConfPath, []byte(s.on("n2", "cat "+node.ConfPath)), 0o644))
 				s.refusesAsDiverged("start", "n1")
 				s.refusesAsDiverged("start", "--all", "--accept", string(problem.CodeDiverged))
 			}
@@ -68,7 +69,7 @@ func TestNodePVEDivergedDatabase(t *testing.T) {
 			s.isPVECluster("n1", "n2", "n3")
 			s.keptRunning("n2", vm)
 			s.onEach("grep memory " + ownFile)
-			if causes := s.causesOn("n2"); slices.ContainsFunc(causes, func(c cluster.Cause) bool { return c.Severity == problem.Error }) {
+			if causes := s.causesOn("n2"); slices.ContainsFunc(causes, func(c doctor.Cause) bool { return c.Severity == problem.Error }) {
 				s.t.Errorf("doctor finds %v", causes)
 			}
 		})
@@ -137,18 +138,18 @@ func TestNodePVEALocalEditIsOneFinding(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
 	const edit = "max_messages: 16"
-	s.on("n2", "sed -i 's/config_version: .*/config_version: 50\\n  "+edit+"/' "+cluster.ConfPath)
+	s.on("n2", "sed -i 's/config_version: .*/config_version: 50\\n  "+edit+"/' "+node.ConfPath)
 
 	for _, load := range []string{"true", "corosync-cfgtool -R"} {
 		s.on("n2", load)
-		causes := slices.DeleteFunc(s.causesOn("n1"), func(c cluster.Cause) bool { return c.Severity != problem.Error })
+		causes := slices.DeleteFunc(s.causesOn("n1"), func(c doctor.Cause) bool { return c.Severity != problem.Error })
 		if len(causes) != 1 || causes[0].Code != problem.CodeAhead || causes[0].Node != "n2" {
 			t.Errorf("after %q, doctor finds %d errors", load, len(causes))
 		}
 		s.must(cli.ExitBad, "doctor", "--fix", "--yes")
-		s.on("n2", "grep '"+edit+"' "+cluster.ConfPath)
+		s.on("n2", "grep '"+edit+"' "+node.ConfPath)
 		s.mentions(s.must(cli.ExitOK, "conf", "sync", "--from", "n1", "--dry-run"), "- "+edit)
 	}
 	s.must(cli.ExitOK, "conf", "sync", "--from", "n1")
-	s.onEach("! grep '" + edit + "' " + cluster.ConfPath)
+	s.onEach("! grep '" + edit + "' " + node.ConfPath)
 }

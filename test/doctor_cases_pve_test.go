@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lists"
@@ -91,7 +91,7 @@ func (s pveSite) namesTheSSHPort() {
 		s.t.Fatal("the first cause has no command that sets the port")
 	}
 	s.runAdvice(advice{"n1", causes[0].Command})
-	if slices.ContainsFunc(s.causesOn("n1"), func(c cluster.Cause) bool { return c.Code == problem.CodeUnreachable || c.Node == "n1" }) {
+	if slices.ContainsFunc(s.causesOn("n1"), func(c doctor.Cause) bool { return c.Code == problem.CodeUnreachable || c.Node == "n1" }) {
 		s.t.Error("n1 still cannot log in to the others")
 	}
 }
@@ -108,8 +108,8 @@ printf 'local: 100-0\n\ttarget n2\n\tsource n3\n' >/etc/pve/replication.cfg`)
 	s.isPVECluster("n1", "n2")
 
 	const purge = "clusterctl delnode --purge n3"
-	leftovers := func() []cluster.Cause {
-		return lists.Filter(s.causesOn("n1"), func(c cluster.Cause) bool { return c.Code == problem.CodeLeftover })
+	leftovers := func() []doctor.Cause {
+		return lists.Filter(s.causesOn("n1"), func(c doctor.Cause) bool { return c.Code == problem.CodeLeftover })
 	}
 	if found := leftovers(); len(found) != 1 || !strings.Contains(found[0].Remedy, purge) {
 		s.t.Fatal("doctor does not offer a purge")

@@ -13,7 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/test/lab"
 	"clusterctl/test/manual"
@@ -188,8 +189,8 @@ func (s *site) form() {
 }
 
 // well tells whether nothing is wrong but what a busy machine does to corosync.
-func well(causes []cluster.Cause) bool {
-	return !slices.ContainsFunc(causes, func(c cluster.Cause) bool { return c.Code != cluster.CodeUnscheduled })
+func well(causes []doctor.Cause) bool {
+	return !slices.ContainsFunc(causes, func(c doctor.Cause) bool { return c.Code != problem.CodeUnscheduled })
 }
 
 // Doctor names what was broken before anything else, in at least nine of ten
@@ -253,7 +254,7 @@ func (f plantedFault) score(s *site) bool {
 	f.plant(s)
 	s.until(f.until)
 	causes := s.causes(f.args...)
-	var first cluster.Cause
+	var first doctor.Cause
 	if len(causes) > 0 {
 		first = causes[0]
 	}
@@ -280,7 +281,7 @@ func (f plantedFault) score(s *site) bool {
 	} else if r := s.ctl("doctor", "--fix", "--yes", "--connect-timeout", "2s"); r.code != cli.ExitOK && r.code != cli.ExitBad {
 		s.t.Errorf("doctor --fix: %v", r)
 	}
-	if f.code != string(cluster.CodeUnknownMember) { // n5 is out then, as the last fault leaves it
+	if f.code != string(problem.CodeUnknownMember) { // n5 is out then, as the last fault leaves it
 		s.await("health", func() bool { return s.ctl("status", "--connect-timeout", "2s").code == cli.ExitOK })
 	}
 	firewall()(s)

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/internal/cli"
 	"clusterctl/quorum"
 )
@@ -99,10 +99,10 @@ func (s *site) membersOf(node string) quorum.Status {
 }
 
 // causes asks doctor.
-func (s *site) causes(args ...string) []cluster.Cause {
+func (s *site) causes(args ...string) []doctor.Cause {
 	s.t.Helper()
 	r := s.ctl(append([]string{"doctor", "-o", "json", "--connect-timeout", "2s"}, args...)...)
-	var doc struct{ Causes []cluster.Cause }
+	var doc struct{ Causes []doctor.Cause }
 	if err := json.Unmarshal([]byte(r.out), &doc); err != nil {
 		s.t.Errorf("doctor: %v", r)
 	}

@@ -9,7 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/test/lab"
@@ -97,7 +98,7 @@ func (s pveSite) followDoctor(at, subject string, way direction) (hasActed bool)
 			return hasActed
 		}
 		c := causes[0]
-		if c.Code == cluster.CodeLeftover && strings.Contains(c.Remedy, "If the guest will stay on the removed node") {
+		if c.Code == problem.CodeLeftover && strings.Contains(c.Remedy, "If the guest will stay on the removed node") {
 			// The removal is complete, so there is no direction to choose. The guest still runs on that node.
 			s.followAll(choose(adviceIn(c.Remedy, at, subject), outward), outward)
 			continue
@@ -145,7 +146,7 @@ func (s pveSite) followAll(todo []advice, way direction) {
 }
 
 // runAdvice runs a command as an admin who answers yes, and returns the errors that clusterctl has printed.
-func (s pveSite) runAdvice(a advice) cluster.Problems {
+func (s pveSite) runAdvice(a advice) problem.Problems {
 	s.t.Helper()
 	const answerYes = `clusterctl() { command clusterctl "$@" --yes --accept-new-host-keys -o json; }
 ssh() { command ssh -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=/dev/null "$@"; }
@@ -154,21 +155,21 @@ ssh() { command ssh -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=/d
 	s.t.Logf("%s$ %s\n%.1500s", a.node, a.line, out)
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	var doc struct {
-		Error struct{ Problems cluster.Problems }
+		Error struct{ Problems problem.Problems }
 	}
 	_ = json.Unmarshal([]byte(lines[len(lines)-1]), &doc) // other output is no refusal
 	return doc.Error.Problems.Errors()
 }
 
 // causesOn runs doctor as root on a node. A machine that is in no cluster has no causes.
-func (s pveSite) causesOn(name string) []cluster.Cause {
+func (s pveSite) causesOn(name string) []doctor.Cause {
 	s.t.Helper()
 	out := s.on(name, "clusterctl doctor -o json --connect-timeout 3s 2>&1 || true")
-	var doc struct{ Causes []cluster.Cause }
+	var doc struct{ Causes []doctor.Cause }
 	if err := json.Unmarshal([]byte(out), &doc); err != nil || strings.Contains(out, `"error":{`) && !strings.Contains(out, "no-cluster") {
 		s.t.Fatalf("doctor on %s: %s", name, out)
 	}
-	causes := slices.DeleteFunc(doc.Causes, func(c cluster.Cause) bool { return c.Code == cluster.CodeUnscheduled })
+	causes := slices.DeleteFunc(doc.Causes, func(c doctor.Cause) bool { return c.Code == problem.CodeUnscheduled })
 	for _, c := range causes {
 		s.t.Logf("doctor on %s: %s %s: %s [%s]\n| %s\n-> %s\n$ %s",
 			name, c.Severity, c.Node, c.Message, c.Code, strings.Join(c.Evidence, "\n| "), c.Remedy, c.Command)

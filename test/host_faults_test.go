@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
@@ -15,9 +15,9 @@ import (
 )
 
 // awaitCause waits until the first cause that doctor names has the code, and checks its message.
-func (s *site) awaitCause(code cluster.Code, says string) cluster.Cause {
+func (s *site) awaitCause(code problem.Code, says string) doctor.Cause {
 	s.t.Helper()
-	var causes []cluster.Cause
+	var causes []doctor.Cause
 	s.await("doctor names "+string(code), func() bool {
 		causes = s.causes()
 		return len(causes) > 0 && causes[0].Code == code
@@ -25,7 +25,7 @@ func (s *site) awaitCause(code cluster.Code, says string) cluster.Cause {
 	if !strings.Contains(causes[0].Message, says) {
 		s.t.Errorf("want %q in %+v", says, causes[0])
 	}
-	if slices.ContainsFunc(causes[1:], func(c cluster.Cause) bool { return c.Severity == cluster.Error }) {
+	if slices.ContainsFunc(causes[1:], func(c doctor.Cause) bool { return c.Severity == problem.Error }) {
 		s.t.Errorf("a symptom is listed beside its cause: %+v", causes)
 	}
 	s.t.Logf("%s: %s -> %s $ %s", causes[0].Node, causes[0].Message, causes[0].Remedy, causes[0].Command)
@@ -58,7 +58,7 @@ func TestNodeFaultsOfHosts(t *testing.T) {
 			"/run":     "/run is full",
 		} {
 			s.on("n3", strings.ReplaceAll(fill, "DIR", dir))
-			s.awaitCause(cluster.CodeDiskFull, says)
+			s.awaitCause(problem.CodeDiskFull, says)
 			s.on("n3", "rm "+dir+"/filler")
 		}
 		s.mountReadOnly("n3", "/var/lib/corosync")

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/test/lab"
 )
 
@@ -68,7 +68,7 @@ func TestNodeLinksWithNamesThatMove(t *testing.T) {
 	for _, n := range s.names() {
 		for _, m := range s.Nodes() {
 			a := m.Addr(0).String()
-			s.on(n, fmt.Sprintf("echo %s ring-%s >>/etc/hosts; sed -i 's/ring0_addr: %s$/ring0_addr: ring-%s/' %s", a, m.Name(), a, m.Name(), cluster.ConfPath))
+			s.on(n, fmt.Sprintf("echo %s ring-%s >>/etc/hosts; sed -i 's/ring0_addr: %s$/ring0_addr: ring-%s/' %s", a, m.Name(), a, m.Name(), node.ConfPath))
 		}
 	}
 	s.must(0, "-H", "n1", "start", "--all")
@@ -104,7 +104,7 @@ func TestNodeLinks(t *testing.T) {
 	s := newSite(t, lab.Options{Nodes: size, Links: 3})
 	net := func(i int) string { return s.Net(i).String() }
 	s.must(0, append(append([]string{"create", "prod"}, s.names()...), "--link", net(0), "--token", "1000")...)
-	s.on("n2", "sed -i '/ name: n/d; s/^nodelist {/# The rack by the window.\\n&/' "+cluster.ConfPath)
+	s.on("n2", "sed -i '/ name: n/d; s/^nodelist {/# The rack by the window.\\n&/' "+node.ConfPath)
 	s.must(0, "-H", "n1", "conf", "sync", "--from", "n2")
 	watchers := s.watch(s.names()...)
 

@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 )
 
 // links are what link list says.
-func (s *site) links() []cluster.LinkInfo {
+func (s *site) links() []status.LinkInfo {
 	s.t.Helper()
-	var doc struct{ Links []cluster.LinkInfo }
+	var doc struct{ Links []status.LinkInfo }
 	if err := json.Unmarshal([]byte(s.must(0, "-H", "n1", "link", "list", "-o", "json").out), &doc); err != nil {
 		s.t.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func (s *site) links() []cluster.LinkInfo {
 func (s *site) linked(networks map[int]int) {
 	s.t.Helper()
 	s.healthyOn(len(networks))
-	var links []cluster.LinkInfo
+	var links []status.LinkInfo
 	s.await("link list shows all peers connected, with MTU and latency", func() bool {
 		links = s.links()
 		return isEveryPeerMeasured(links)
@@ -46,7 +46,7 @@ func (s *site) linked(networks map[int]int) {
 	}
 }
 
-func isEveryPeerMeasured(links []cluster.LinkInfo) bool {
+func isEveryPeerMeasured(links []status.LinkInfo) bool {
 	for _, l := range links {
 		for _, n := range l.Nodes {
 			for _, p := range n.Peers {

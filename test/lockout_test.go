@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/test/lab"
@@ -86,7 +86,7 @@ func (s *site) bootsUnnoticed(name, member string) {
 
 // checkIsBack checks that a node has the files of a member, and that status finds nothing wrong.
 func (s *site) checkIsBack(name, member string) {
-	digests := "sha256sum " + cluster.ConfPath + " " + cluster.KeyPath
+	digests := "sha256sum " + node.ConfPath + " " + node.KeyPath
 	if s.on(name, digests) != s.on(member, digests) {
 		s.t.Errorf("%s does not have the files of %s", name, member)
 	}

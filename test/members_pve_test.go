@@ -9,8 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/node/script"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
@@ -131,7 +132,7 @@ func TestNodePVEMisleadingFaults(t *testing.T) {
 		add := fmt.Sprintf("pvecm add %s --use_ssh --link0 %s", s.letLogIn("n2"), s.Node("n2").Addr(1))
 		s.on("n2", "systemd-run -q --unit join "+add)
 		s.await("n2 runs corosync", func() bool { return s.on("n2", "systemctl is-active corosync || true") == "active\n" })
-		if causes := s.causesOn("n1"); len(causes) == 0 || causes[0].Code != cluster.CodeFirewall || causes[0].Node != "n1" {
+		if causes := s.causesOn("n1"); len(causes) == 0 || causes[0].Code != problem.CodeFirewall || causes[0].Node != "n1" {
 			s.t.Errorf("got %+v", causes)
 		}
 		s.await("n1's pmxcfs is up to date", func() bool { return s.on("n1", pmxcfsIsUpToDate+"; echo $?") == "0\n" })
@@ -148,7 +149,7 @@ func TestNodePVEMisleadingFaults(t *testing.T) {
 			return strings.Contains(s.on("n1", "corosync-quorumtool -s || true"), "Total votes:      1")
 		})
 		c := s.onlyCause(s.causesOn("n1"), "", old+" -> "+moved)
-		if c.Code != cluster.CodeConfigPending {
+		if c.Code != problem.CodeConfigPending {
 			s.t.Errorf("the cause has the code %s", c.Code)
 		}
 		s.followAll(adviceIn(c.Remedy, "n1", ""), inward)
@@ -178,13 +179,13 @@ func (s pveSite) part(name string, run func(pveSite)) {
 	s.t.Run(name, func(t *testing.T) { run(pveSite{&site{s.Lab, t, s.home}}) })
 }
 
-func (s pveSite) onlyCause(causes []cluster.Cause, name, says string) cluster.Cause {
+func (s pveSite) onlyCause(causes []doctor.Cause, name, says string) doctor.Cause {
 	s.t.Helper()
 	if len(causes) != 1 || causes[0].Node != name || !strings.Contains(causes[0].Message, says) {
 		s.t.Errorf("want only %s: %q, got %+v", name, says, causes)
 	}
 	if len(causes) == 0 {
-		return cluster.Cause{}
+		return doctor.Cause{}
 	}
 	return causes[0]
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 	"clusterctl/internal/cli"
 )
 
@@ -132,7 +132,7 @@ func TestNodeNetworks(t *testing.T) {
 	s.must(cli.ExitOK, "net", "add", "link2", s.Net(2).String(), "--stage")
 	s.must(cli.ExitOK, "net", "add", "vmbr0", "--take", "link0", "--stage")
 	s.must(cli.ExitOK, "net", "apply")
-	s.onEach("test ! -e " + cluster.PendingPath)
+	s.onEach("test ! -e " + network.PendingPath)
 	for _, n := range s.names() {
 		s.has(n, "link2", 2)
 		s.has(n, "vmbr0", 0)
@@ -143,7 +143,7 @@ func TestNodeNetworks(t *testing.T) {
 	s.must(cli.ExitOK, "net", "set", "link2", "10.99.78.0/24")
 	s.onEach("ip -o -4 addr show dev link2 | grep -F 10.99.78.")
 	s.must(cli.ExitOK, "net", "remove", "link2")
-	s.onEach("! ip addr | grep -F 10.99.78. && ! grep -F 10.99.78. " + cluster.InterfacesPath)
+	s.onEach("! ip addr | grep -F 10.99.78. && ! grep -F 10.99.78. " + network.InterfacesPath)
 	for _, w := range watchers {
 		w.unbroken(t)
 	}

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 	"clusterctl/internal/cli"
 )
 
@@ -105,19 +105,19 @@ func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 		}},
 		{"the GUI saves, and the keeper is killed while it returns", func(s *site) {
 			run := s.whileWaiting()
-			s.on("n1", "rm /run/held; touch /run/hold; echo '# theirs' >"+cluster.PendingPath)
+			s.on("n1", "rm /run/held; touch /run/hold; echo '# theirs' >"+network.PendingPath)
 			run.signal(syscall.SIGCONT)
 			s.awaitOn("test -e /run/held")
 			s.on("n1", killKeeper+"; rm /run/hold")
-			run.failsWith(cluster.PendingPath + " was modified outside this operation")
-			s.on("n1", "grep theirs "+cluster.PendingPath+" && rm "+cluster.PendingPath)
+			run.failsWith(network.PendingPath + " was modified outside this operation")
+			s.on("n1", "grep theirs "+network.PendingPath+" && rm "+network.PendingPath)
 		}},
 		{"the file is edited by hand", func(s *site) {
 			run := s.whileWaiting()
-			s.on("n1", "echo '# theirs' >>"+cluster.InterfacesPath)
+			s.on("n1", "echo '# theirs' >>"+network.InterfacesPath)
 			run.signal(syscall.SIGCONT)
-			run.failsWith(cluster.InterfacesPath + " was modified outside this operation")
-			s.on("n1", "grep theirs "+cluster.InterfacesPath+" && sed -i /theirs/d "+cluster.InterfacesPath)
+			run.failsWith(network.InterfacesPath + " was modified outside this operation")
+			s.on("n1", "grep theirs "+network.InterfacesPath+" && sed -i /theirs/d "+network.InterfacesPath)
 		}},
 		{"another reload runs", func(s *site) {
 			s.on("n1", "rm -f /run/held; touch /run/hold; systemd-run --unit other ifreload -a")
@@ -145,9 +145,9 @@ func TestNodeNetworkDoesNotWork(t *testing.T) {
 			s.failsAndReturns("gateway 10.99.11.254 does not answer", "net", "set", "link1", "--gateway", "10.99.11.254")
 		}},
 		{"a port is not there", func(s *site) {
-			s.on("n1", "echo 'iface eth9 inet manual' >>"+cluster.InterfacesPath)
+			s.on("n1", "echo 'iface eth9 inet manual' >>"+network.InterfacesPath)
 			s.failsAndReturns(hasReverted, "net", "add", "vmbr2", "--port", "eth9", "--node", "n1")
-			s.on("n1", "sed -i /eth9/d "+cluster.InterfacesPath)
+			s.on("n1", "sed -i /eth9/d "+network.InterfacesPath)
 		}},
 		{"ifupdown2 cannot set an MTU in the lab, and reports success", func(s *site) {
 			s.failsAndReturns("the MTU of link1 was not set to 1600", "net", "set", "link1", "--mtu", "1600")

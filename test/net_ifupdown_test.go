@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 	"clusterctl/internal/cli"
 )
 
@@ -46,7 +46,7 @@ func TestNodeNetworksOfIfupdown(t *testing.T) {
 	// The node returns by itself if a command fails, or a port is missing.
 	s.must(cli.ExitFailed, "net", "add", "vmbr2", "10.10.20.1/24", "--run", "post-up exit 1")
 	s.hasSetUp("vmbr2", "")
-	s.onEach("printf '\\niface eth9 inet manual\\n' >>" + cluster.InterfacesPath)
+	s.onEach("printf '\\niface eth9 inet manual\\n' >>" + network.InterfacesPath)
 	r := s.must(cli.ExitFailed, "net", "add", "vmbr2", "--port", "eth9")
 	if !strings.Contains(r.err, "eth9 was not added as a port of vmbr2") {
 		t.Errorf("it is not said that the port is missing: %s", r.err)

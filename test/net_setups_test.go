@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 	"clusterctl/internal/cli"
 )
 
@@ -48,13 +48,13 @@ func TestNodeNetworkForceAndMAC(t *testing.T) {
 	s.saysWith(cli.ExitOK, "net set link1 --mtu 1400 --node n1 --node n3", "net", "set", "link1", "--mtu", "1400", "--node",
 		"n2", "--dry-run")
 
-	s.on("n2", "printf '\\niface link2 inet6 static\\n\\taddress fd00::2/64\\n' >>"+cluster.InterfacesPath+" && ifreload -a")
+	s.on("n2", "printf '\\niface link2 inet6 static\\n\\taddress fd00::2/64\\n' >>"+network.InterfacesPath+" && ifreload -a")
 	s.failsAndReturns("has MAC address", "net", "add", "vmbr2", "--take", "link2", "--node", "n2",
 		"--run", "post-up ip link set vmbr2 address 02:00:00:00:00:02")
 	s.keepsMAC("vmbr2", "link2", "ifdown vmbr2 && ifup --perfmode vmbr2 && ip addr show vmbr2 | grep fd00::2")
 
 	// Debian's installer writes allow-hotplug, and a reload leaves such a NIC out.
-	s.on("n3", "sed -i 's/auto link1/allow-hotplug link1/' "+cluster.InterfacesPath+" && ifup link1")
+	s.on("n3", "sed -i 's/auto link1/allow-hotplug link1/' "+network.InterfacesPath+" && ifup link1")
 	s.failsAndReturns(hasReverted, "net", "add", "vmbr3", "--take", "link1", "--node", "n3", "--run", "post-up false")
 	s.must(cli.ExitOK, "net", "add", "vmbr3", "--take", "link1", "--node", "n3")
 	s.awaitWhole(2)
@@ -65,13 +65,13 @@ func TestNodeNetworkForceAndMAC(t *testing.T) {
 //suite:containers 30s
 func TestNodeNetworkWithAlternativeNames(t *testing.T) {
 	t.Parallel()
-	s := newNetSiteWith(t, "for i in 0 1 2; do ip link property add dev link$i altname enp0s$i; done; sed -i 's/ link/ enp0s/' "+cluster.InterfacesPath+
+	s := newNetSiteWith(t, "for i in 0 1 2; do ip link property add dev link$i altname enp0s$i; done; sed -i 's/ link/ enp0s/' "+network.InterfacesPath+
 		"; for i in mgmt0 link0 link1; do ip addr flush dev $i; done; ifup -a", "ifupdown", "bridge-utils")
 	s.saysWith(cli.ExitOK, "no problems found", "net", "check")
 	s.failsAndReturns("is in use by corosync link 0", "net", "set", "enp0s0", "10.99.78.0/24")
-	s.onEach("printf '\\niface enp0s2 inet manual\\n' >>" + cluster.InterfacesPath)
+	s.onEach("printf '\\niface enp0s2 inet manual\\n' >>" + network.InterfacesPath)
 	s.must(cli.ExitOK, "net", "add", "link2", s.Net(2).String(), "--mtu", "1400")
-	s.onEach("grep 'auto enp0s2' " + cluster.InterfacesPath + " && ! grep link2 " + cluster.InterfacesPath)
+	s.onEach("grep 'auto enp0s2' " + network.InterfacesPath + " && ! grep link2 " + network.InterfacesPath)
 	s.keepsMAC("vmbr1", "link2", "ifdown vmbr1 && ifup vmbr1")
 	s.saysWith(cli.ExitOK, "no problems found", "net", "check")
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 	"clusterctl/internal/cli"
 	"clusterctl/test/lab"
 )
@@ -30,7 +30,7 @@ func newNetSiteWith(t *testing.T, read string, packages ...string) *site {
 		for name, link := range map[string]int{"mgmt0": lab.Mgmt, "link0": 0, "link1": 1} {
 			file += fmt.Sprintf("\nauto %s\niface %s inet static\n\taddress %s/24\n", name, name, n.Addr(link))
 		}
-		if err := n.WriteFile(cluster.InterfacesPath, []byte(file), 0o644); err != nil {
+		if err := n.WriteFile(network.InterfacesPath, []byte(file), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		s.on(n.Name(), "ip addr flush dev link2 && "+read)
@@ -46,7 +46,7 @@ func (s *site) has(node, device string, link int) {
 	if now := s.on(node, "ip -o -4 addr show dev "+device); !strings.Contains(now, address) {
 		s.t.Errorf("%s: %s does not have %s: %s", node, device, address, now)
 	}
-	_, stanza, _ := strings.Cut(s.on(node, "cat "+cluster.InterfacesPath), "iface "+device+" ")
+	_, stanza, _ := strings.Cut(s.on(node, "cat "+network.InterfacesPath), "iface "+device+" ")
 	if stanza, _, _ = strings.Cut(stanza, "\n\n"); !strings.Contains(stanza, address) {
 		s.t.Errorf("%s: the file does not give %s to %s", node, address, device)
 	}
@@ -56,7 +56,7 @@ func (s *site) has(node, device string, link int) {
 func (s *site) networks() map[string]string {
 	s.t.Helper()
 	return s.readEach(`ip -o addr show scope global | awk '{print $2, $4}' | sort; ip route | sort; ls /sys/class/net
-ls -d /sys/class/net/*/brif/*; cat /proc/sys/net/ipv4/ip_forward ` + cluster.InterfacesPath)
+ls -d /sys/class/net/*/brif/*; cat /proc/sys/net/ipv4/ip_forward ` + network.InterfacesPath)
 }
 
 // hasNetworks checks that the nodes have the networks that they had.

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/test/lab"
@@ -226,7 +227,7 @@ func TestNodePVEAReinstalledNodeHasLostItsDisksAndItsKey(t *testing.T) {
 		t.Errorf("the change does not name the guest that is still down:\n%v", r)
 	}
 
-	causes := slices.DeleteFunc(s.causesOn("n2"), func(c cluster.Cause) bool { return c.Code != problem.CodeGuests })
+	causes := slices.DeleteFunc(s.causesOn("n2"), func(c doctor.Cause) bool { return c.Code != problem.CodeGuests })
 	if len(causes) != 1 || causes[0].Node != "n1" || !strings.Contains(causes[0].Message, "vm:100") {
 		t.Errorf("got %+v", causes)
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/internal/cli"
 	"clusterctl/test/lab"
 	"clusterctl/test/manual"
@@ -89,7 +89,7 @@ func TestNodePacemaker(t *testing.T) {
 for n in n1 n2 n3; do crm_attribute -N $n -n standby -v on; done; crm_resource --wait
 echo PCMK_node_start_state=standby >>/etc/default/pacemaker`)
 		s.mentions(s.must(cli.ExitBad, "status"), "no node can run app and db: all nodes are in standby")
-		var found struct{ Causes []cluster.Cause }
+		var found struct{ Causes []doctor.Cause }
 		try(s, json.Unmarshal([]byte(s.must(cli.ExitBad, "doctor", "-o", "json").out), &found))
 		if len(found.Causes) != 1 || !strings.Contains(found.Causes[0].Message, "PCMK_node_start_state=standby puts n1 in standby") {
 			s.t.Fatalf("got %+v", found.Causes)

@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/internal/cli"
 )
 
@@ -17,12 +18,12 @@ func (s *site) voting(nodes ...string) {
 	s.t.Helper()
 	s.awaitDeviceVotes(nodes...)
 	r := s.must(cli.ExitOK, "-H", nodes[0], "qdevice", "status", "-o", "json")
-	var st cluster.DeviceStatus
+	var st status.Device
 	if err := json.Unmarshal([]byte(r.out), &st); err != nil {
 		s.t.Fatal(err)
 	}
 	s.sameQuorum(nodes...)
-	if st.State != cluster.DeviceVotes || len(st.Problems) > 0 || !st.Arbiter.Reachable {
+	if st.State != status.DeviceVotes || len(st.Problems) > 0 || !st.Arbiter.Reachable {
 		s.t.Errorf("qdevice status: %s", r.out)
 	}
 }
@@ -81,7 +82,7 @@ func (s *site) sameQuorum(nodes ...string) {
 func (s *site) reachesArbiter(open bool, nodes ...string) {
 	s.t.Helper()
 	r := s.ctl("check", "--quick", "-o", "json")
-	var f cluster.Fitness
+	var f netcheck.Result
 	if err := json.Unmarshal([]byte(r.out), &f); err != nil || len(f.Arbiter) != len(nodes) {
 		s.t.Fatalf("%v: %v", err, r)
 	}

@@ -15,7 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -81,7 +82,7 @@ func situations(n1, n2, n3 string) []situation {
 		{name: "a machine has a new machine id", plant: sh(n2, "systemd-id128 new >/etc/machine-id"), ask: "doctor"},
 		{name: "a machine was renamed back and forth", first: true, plant: sh(n2, "hostname db2"), ask: "doctor"},
 		{name: "a node was renamed for good", plant: sh(n2, "hostnamectl set-hostname db2"), ask: "doctor", choose: "rename", spoils: true, end: func(s *site) {
-			if st := s.status(); !slices.ContainsFunc(st.Nodes, func(n cluster.StatusNode) bool { return n.Name == "db2" }) {
+			if st := s.status(); !slices.ContainsFunc(st.Nodes, func(n status.Node) bool { return n.Name == "db2" }) {
 				s.t.Errorf("no node is named db2: %+v", st.Nodes)
 			}
 		}},
@@ -285,7 +286,7 @@ func (s *site) look(ask string) answer {
 	var a answer
 	if ask == "doctor" {
 		for _, c := range s.causes() {
-			if c.Code != cluster.CodeUnscheduled {
+			if c.Code != problem.CodeUnscheduled {
 				a.read(c.Node, c.Message, c.Remedy, c.Command)
 			}
 		}
@@ -295,7 +296,7 @@ func (s *site) look(ask string) answer {
 	if r.code == cli.ExitOK {
 		return a
 	}
-	var st cluster.Status
+	var st status.Status
 	if err := json.Unmarshal([]byte(r.out), &st); err != nil {
 		return failure(r.err)
 	}
@@ -309,7 +310,7 @@ func (s *site) look(ask string) answer {
 func failure(stderr string) answer {
 	lines := strings.Split(strings.TrimSpace(stderr), "\n")
 	var doc struct {
-		Error struct{ Problems cluster.Problems }
+		Error struct{ Problems problem.Problems }
 	}
 	a := answer{}
 	if json.Unmarshal([]byte(lines[len(lines)-1]), &doc) != nil {

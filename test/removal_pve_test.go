@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
@@ -31,7 +31,7 @@ mkdir -p /etc/pve/priv/storage && echo storage-password >/etc/pve/priv/storage/s
 	}
 
 	s.step("a guest on a local disk needs consent, and the advice moves it", func(s pveSite) {
-		p := s.refusesWith(cluster.CodeGuests, "-H", "n1", "delnode", "n3", "--yes")
+		p := s.refusesWith(problem.CodeGuests, "-H", "n1", "delnode", "n3", "--yes")
 		s.t.Log(p)
 		s.site.run(p.HowTo().Lines()[0])
 		s.keptRunning(strings.TrimSpace(s.on("n1", "ls /etc/pve/nodes/n[12]/qemu-server/100.conf | cut -d / -f 5")), vm)

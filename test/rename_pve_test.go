@@ -10,7 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
@@ -94,7 +95,7 @@ cat /etc/hosts /etc/pve/{storage,user,mapping/usb}.cfg; grep -o 'root@.*' /etc/p
 	s.step("only the host name has changed", func(s pveSite) {
 		s.on("n3", "sed -i 's/n3/pve3/' /etc/hosts /etc/hostname && hostname pve3 && systemctl restart pve-cluster pve-ha-lrm pve-ha-crm")
 		s.await("/etc/pve can be written", func() bool { return s.on("n3", "stat -c %a /etc/pve/local") == "755\n" })
-		if c := s.onlyCause(s.causesOn("n1"), "n3", "pve3"); c.Code != cluster.CodeHostname {
+		if c := s.onlyCause(s.causesOn("n1"), "n3", "pve3"); c.Code != problem.CodeHostname {
 			s.t.Errorf("the cause has the code %s", c.Code)
 		}
 		s.mentions(s.shows(cli.ExitBad, "doctor"), "rename n3 pve3")
@@ -105,10 +106,10 @@ cat /etc/hosts /etc/pve/{storage,user,mapping/usb}.cfg; grep -o 'root@.*' /etc/p
 		s.on("n1", `cd /etc/pve && sed 's/name: n3/name: pve3/; s/config_version: .*/config_version: 20/' corosync.conf >corosync.conf.new &&
 mv corosync.conf.new corosync.conf`)
 		s.onEach("timeout 30 sh -c 'until grep -q pve3 /etc/pve/.members; do sleep 0.2; done'")
-		var found struct{ Causes []cluster.Cause }
+		var found struct{ Causes []doctor.Cause }
 		try(s.site, json.Unmarshal([]byte(s.ctl("doctor", "-o", "json").out), &found))
-		errs := slices.DeleteFunc(found.Causes, func(c cluster.Cause) bool { return c.Severity != cluster.Error })
-		if len(errs) != 1 || errs[0].Code != cluster.CodeHostname {
+		errs := slices.DeleteFunc(found.Causes, func(c doctor.Cause) bool { return c.Severity != problem.Error })
+		if len(errs) != 1 || errs[0].Code != problem.CodeHostname {
 			s.t.Errorf("got %+v", errs)
 		}
 		s.mentions(s.shows(cli.ExitBad, "doctor", "-v"), "mapping/usb.cfg, storage.cfg and nodes/n3", "Finish renaming the node", "rename n3 pve3")

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 	"clusterctl/internal/cli"
 	"clusterctl/test/lab"
 )
@@ -31,7 +31,7 @@ func newOneNICSite(t *testing.T, o lab.Options) *site {
 	s.beside("ip addr add " + secondNetwork + "1/24 dev mgmt0")
 	create := []string{"create", "prod", "--link", firstNetwork + "0/24", "--token", "1000"}
 	for _, n := range s.Nodes() {
-		try(s, n.WriteFile(cluster.InterfacesPath, []byte(oneNICFile(n.Addr(lab.Mgmt).String(), firstNetwork+"1")), 0o644))
+		try(s, n.WriteFile(network.InterfacesPath, []byte(oneNICFile(n.Addr(lab.Mgmt).String(), firstNetwork+"1")), 0o644))
 		create = append(create, fmt.Sprintf("%s,ssh=%s", n.Name(), n.Addr(lab.Mgmt)))
 	}
 	s.onEach("ip addr flush dev link0 && ip link set link0 down && ip route add default via " + firstNetwork + "1")

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
@@ -29,7 +28,7 @@ func TestNodePVENewMachine(t *testing.T) {
 			sql + `"INSERT INTO tree VALUES (9999, 9998, 1, 0, 0, 8, 'lost', NULL)"`: sql + "'DELETE FROM tree WHERE inode = 9999'",
 		} {
 			s.on("n2", plant)
-			s.t.Log(s.refusesWith(cluster.CodePmxcfs, "add", "root@n2"))
+			s.t.Log(s.refusesWith(problem.CodePmxcfs, "add", "root@n2"))
 			s.on("n2", repair)
 		}
 		if s.on("n2", "pidof pmxcfs") != pid {
@@ -136,7 +135,7 @@ func TestNodePVEEachSideKeepsItsOwnGuests(t *testing.T) {
 		s.must(cli.ExitOK, "delnode", "n2", "--yes", "--accept", "guests:vm:102")
 		s.on("n2", "qm set 102 --virtio1 local:0.001")
 		vm = s.on("n2", showVM)
-		p := s.refusesWith(cluster.CodeGuests, "add", "n2")
+		p := s.refusesWith(problem.CodeGuests, "add", "n2")
 		s.t.Log(p)
 		s.site.run(p.HowTo().Lines()[0])
 		s.must(cli.ExitOK, "add", "n2", "--keep-guests", "--yes")
@@ -176,7 +175,7 @@ done`)
 		s.on("n1", "! grep root@n2 /etc/pve/priv/authorized_keys")
 	})
 	s.step("the node returns with its guest", func(s pveSite) {
-		s.refusesWith(cluster.CodeGuests, "add", "n2")
+		s.refusesWith(problem.CodeGuests, "add", "n2")
 		s.run(cli.ExitOK, "add", "n2", "--keep-guests", "--yes")
 	})
 	s.step("destroy", func(s pveSite) {

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/quorum"
 	"clusterctl/test/lab"
@@ -26,25 +27,25 @@ func TestNodeSimulatorObservesTheSame(t *testing.T) {
 	s := newSite(t, lab.Options{Nodes: 5, Links: 2})
 	w := sim.New(s.names()...)
 	links := []string{"--link", s.Net(0).String(), "--link", s.Net(1).String()}
-	conf := func(node string) string { return s.on(node, "cat "+cluster.ConfPath) }
+	conf := func(name string) string { return s.on(name, "cat "+node.ConfPath) }
 	// raised is a file under a version so much higher.
 	raised := func(text string, by int) string {
 		v := versionOf(t, text)
 		return strings.Replace(text, fmt.Sprintf("config_version: %d", v), fmt.Sprintf("config_version: %d", int(v)+by), 1)
 	}
-	give := func(node, text string) {
-		if err := s.Node(node).WriteFile(cluster.ConfPath, []byte(text), 0o644); err != nil {
+	give := func(name, text string) {
+		if err := s.Node(name).WriteFile(node.ConfPath, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	restart := func(node string, by int) { // with another file, and back
-		s.on(node, "systemctl stop corosync")
-		give(node, raised(conf(node), by))
-		s.on(node, "systemctl start corosync || true")
-		m := w.Machine(node)
+	restart := func(name string, by int) { // with another file, and back
+		s.on(name, "systemctl stop corosync")
+		give(name, raised(conf(name), by))
+		s.on(name, "systemctl start corosync || true")
+		m := w.Machine(name)
 		m.Stop("corosync")
 		w.Settle()
-		m.SetFile(cluster.ConfPath, raised(m.File(cluster.ConfPath), by))
+		m.SetFile(node.ConfPath, raised(m.File(node.ConfPath), by))
 		_ = m.Start("corosync")
 	}
 	try := func(err error) {
@@ -55,7 +56,7 @@ func TestNodeSimulatorObservesTheSame(t *testing.T) {
 	}
 	for _, m := range w.Machines() { // what the distribution made of them
 		if s.on(m.Name(), "systemctl is-active corosync; true") == "active\n" {
-			m.SetFile(cluster.ConfPath, conf(m.Name()))
+			m.SetFile(node.ConfPath, conf(m.Name()))
 			try(m.Start("corosync"))
 		}
 	}
@@ -83,7 +84,7 @@ func TestNodeSimulatorObservesTheSame(t *testing.T) {
 			w.Machine("n3").Deaf = false
 			for _, n := range []string{"n1", "n2", "n3"} {
 				give(n, raised(conf(n), 1))
-				w.Machine(n).SetFile(cluster.ConfPath, raised(w.Machine(n).File(cluster.ConfPath), 1))
+				w.Machine(n).SetFile(node.ConfPath, raised(w.Machine(n).File(node.ConfPath), 1))
 			}
 		}},
 		{name: "delnode while all files are ahead", args: []string{"delnode", "--keep-key", "n3"}, does: sim.Remove("n3")},
@@ -132,7 +133,7 @@ func TestNodeSimulatorObservesTheSame(t *testing.T) {
 		} else {
 			r := s.ctl(append([]string{"-H", "n1", "-o", "json", "--connect-timeout", "3s"}, step.args...)...)
 			err := w.Admin(1).Run(t.Context(), step.does)
-			if seen, predicted := refusals(t, r), codes(cluster.ProblemsOf(err)); !slices.Equal(seen, predicted) {
+			if seen, predicted := refusals(t, r), codes(problem.ProblemsOf(err)); !slices.Equal(seen, predicted) {
 				t.Errorf("%s: real nodes say %q, simulated ones %q\n%v", step.name, seen, predicted, r)
 			}
 		}
@@ -151,7 +152,7 @@ func TestNodeSimulatorObservesTheSame(t *testing.T) {
 }
 
 // codes are the codes of errors, each once, sorted.
-func codes(ps cluster.Problems) []string {
+func codes(ps problem.Problems) []string {
 	var all []string
 	for _, p := range ps.Errors() {
 		all = append(all, string(p.Code))
@@ -168,7 +169,7 @@ func refusals(t *testing.T, r result) []string {
 	}
 	lines := strings.Split(strings.TrimSpace(r.err), "\n")
 	var failure struct {
-		Error struct{ Problems cluster.Problems }
+		Error struct{ Problems problem.Problems }
 	}
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &failure); err != nil {
 		t.Fatalf("%v\n%v", err, r)
@@ -177,7 +178,7 @@ func refusals(t *testing.T, r result) []string {
 }
 
 // view is what a node says of itself, for comparison.
-func view(rt *cluster.Runtime) string {
+func view(rt *node.Runtime) string {
 	if rt == nil {
 		return "runs no corosync"
 	}
@@ -198,18 +199,18 @@ func simulated(m *sim.Machine) string {
 	return view(m.Runtime())
 }
 
-func observed(s *site, node string) string {
-	if s.Node(node).State() != lab.Running {
+func observed(s *site, name string) string {
+	if s.Node(name).State() != lab.Running {
 		return "is off"
 	}
-	out := s.on(node, "systemctl -q is-active corosync && corosync-quorumtool -s; true")
+	out := s.on(name, "systemctl -q is-active corosync && corosync-quorumtool -s; true")
 	q, err := quorum.ParseStatus([]byte(out))
 	if err != nil {
 		return view(nil)
 	}
-	cmap, err := quorum.ParseCmap([]byte(s.on(node, "corosync-cmapctl totem.config_version || true")))
+	cmap, err := quorum.ParseCmap([]byte(s.on(name, "corosync-cmapctl totem.config_version || true")))
 	if err != nil {
 		return err.Error()
 	}
-	return view(&cluster.Runtime{Quorum: q, Cmap: cmap})
+	return view(&node.Runtime{Quorum: q, Cmap: cmap})
 }

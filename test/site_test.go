@@ -23,7 +23,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/quorum"
 	"clusterctl/test/lab"
@@ -238,10 +239,10 @@ func (s *site) await(what string, holds func() bool) {
 	}
 }
 
-func (s *site) status(args ...string) cluster.Status {
+func (s *site) status(args ...string) status.Status {
 	s.t.Helper()
 	r := s.ctl(append([]string{"status", "-o", "json"}, args...)...)
-	var st cluster.Status
+	var st status.Status
 	if err := json.Unmarshal([]byte(r.out), &st); err != nil {
 		s.t.Fatalf("status: %v\n%v", err, r)
 	}
@@ -254,14 +255,14 @@ func (s *site) healthy() { s.t.Helper(); s.healthyOn(s.Links()) }
 
 // goodStatus returns what status says when it finds no problem. It waits for links: where the
 // token timeout is 1 s, a busy machine loses them for a moment.
-func (s *site) goodStatus(flags ...string) cluster.Status {
+func (s *site) goodStatus(flags ...string) status.Status {
 	s.t.Helper()
 	var r result
 	s.await("all links connect", func() bool {
 		r = s.ctl(append(flags, "status", "-o", "json")...)
 		return r.code == cli.ExitOK || !strings.Contains(r.out, `"link-down"`)
 	})
-	var st cluster.Status
+	var st status.Status
 	if err := json.Unmarshal([]byte(r.out), &st); err != nil || r.code != cli.ExitOK {
 		s.t.Fatalf("status (%v): %v", err, r)
 	}
@@ -366,14 +367,14 @@ func (s *site) awaitWhole(links int) {
 }
 
 // agrees checks what status says of a node against the node's own tools.
-func (s *site) agrees(n cluster.StatusNode, st cluster.Status, own ownView) {
+func (s *site) agrees(n status.Node, st status.Status, own ownView) {
 	s.t.Helper()
 	q := own.quorum
 	if q.Quorate != st.Quorum.Quorate || q.Total != st.Quorum.TotalVotes || q.Expected != st.Quorum.ExpectedVotes || q.Quorum != st.Quorum.Quorum || q.NodeID != n.ID {
 		s.t.Errorf("%s: corosync-quorumtool says %+v, status %+v", n.Name, q, st.Quorum)
 	}
 	for _, l := range own.links.Links {
-		isShown := func(sl cluster.StatusLink) bool {
+		isShown := func(sl status.Link) bool {
 			_, err := netip.ParseAddr(sl.Address) // status shows a name where the file has one
 			return sl.Number == l.Number && (sl.Address == l.Addr || err != nil)
 		}
@@ -428,11 +429,11 @@ func TestNodeCreateAndStatus(t *testing.T) {
 	run("a dead node is named and the rest still told", func(s *site) {
 		try(s, s.Node("n3").Kill(s.t.Context()))
 		r := s.must(cli.ExitBad, "status", "-o", "json", "--connect-timeout", "2s")
-		var st cluster.Status
+		var st status.Status
 		if err := json.Unmarshal([]byte(r.out), &st); err != nil {
 			s.t.Fatal(err)
 		}
-		if !slices.ContainsFunc(st.Problems, func(p cluster.Problem) bool { return p.Code == cluster.CodeUnreachable && p.Node == "n3" }) {
+		if !slices.ContainsFunc(st.Problems, func(p problem.Problem) bool { return p.Code == problem.CodeUnreachable && p.Node == "n3" }) {
 			s.t.Errorf("problems: %v", st.Problems)
 		}
 		if st.Nodes[2].Reachable || !st.Nodes[0].Reachable || !st.Nodes[1].Reachable {

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
@@ -105,12 +104,12 @@ func (s *site) isWhole() bool {
 }
 
 // firstError runs a command that must be refused, and returns its first problem.
-func (s *site) firstError(args ...string) cluster.Problem {
+func (s *site) firstError(args ...string) problem.Problem {
 	s.t.Helper()
 	r := s.must(cli.ExitFailed, append(args, "--yes", "-o", "json")...)
 	lines := strings.Split(strings.TrimSpace(r.err), "\n")
 	var document struct {
-		Error struct{ Problems cluster.Problems }
+		Error struct{ Problems problem.Problems }
 	}
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &document); err != nil || len(document.Error.Problems) == 0 {
 		s.t.Fatalf("%v: %v: %v", args, err, r)
@@ -119,7 +118,7 @@ func (s *site) firstError(args ...string) cluster.Problem {
 }
 
 // refusesWith checks that a command is refused with a code, and that it restarts no corosync and changes no votes.
-func (s *site) refusesWith(code cluster.Code, args ...string) cluster.Problem {
+func (s *site) refusesWith(code problem.Code, args ...string) problem.Problem {
 	s.t.Helper()
 	const state = "systemctl show -p MainPID corosync; cat /etc/corosync/corosync.conf; corosync-quorumtool -s | grep -i votes; true"
 	before := s.readEach(state)
@@ -135,10 +134,10 @@ func (s *site) refusesWith(code cluster.Code, args ...string) cluster.Problem {
 	return p
 }
 
-func (s *site) plannedWarnings(args ...string) cluster.Problems {
+func (s *site) plannedWarnings(args ...string) problem.Problems {
 	s.t.Helper()
 	var document struct {
-		Plan struct{ Warnings cluster.Problems }
+		Plan struct{ Warnings problem.Problems }
 	}
 	r := s.must(cli.ExitOK, append(args, "--dry-run", "-o", "json")...)
 	try(s, json.Unmarshal([]byte(r.out), &document))
@@ -146,7 +145,7 @@ func (s *site) plannedWarnings(args ...string) cluster.Problems {
 }
 
 // plansWarning checks that the plan of a command has a warning.
-func (s *site) plansWarning(code cluster.Code, node string, args ...string) {
+func (s *site) plansWarning(code problem.Code, node string, args ...string) {
 	s.t.Helper()
 	if warnings := s.plannedWarnings(args...); !warnings.HasCode(code, node) {
 		s.t.Errorf("%v: want the warning %s: %v", args, code, warnings)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lists"
 	"clusterctl/test/lab"
@@ -192,7 +192,7 @@ func TestNodeMemberLostMidwayIsEndedFromElsewhere(t *testing.T) {
 				if end := elsewhere.ctl("-H", random1(random, []string{"n1", "n2"}), "op", "undo", "--yes"); !ended(end) {
 					t.Errorf("op undo: %v", end)
 				}
-				if s.on("n3", "sha256sum "+cluster.KeyPath) != s.on("n1", "sha256sum "+cluster.KeyPath) { // it missed the rollback
+				if s.on("n3", "sha256sum "+node.KeyPath) != s.on("n1", "sha256sum "+node.KeyPath) { // it missed the rollback
 					elsewhere.must(cli.ExitOK, "-H", "n1", "start", "n3")
 				}
 				s.await("n3 is a member", func() bool {

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/test/lab"
@@ -32,7 +33,7 @@ func TestNodeTwoNodesBesideDisklessSBD(t *testing.T) {
 		}
 	}
 	doctorObjects := func() bool {
-		return slices.ContainsFunc(s.causes(), func(c cluster.Cause) bool { return c.Code == problem.CodeTwoNode })
+		return slices.ContainsFunc(s.causes(), func(c doctor.Cause) bool { return c.Code == problem.CodeTwoNode })
 	}
 	hasTieBreaker := func() bool { return slices.Contains(s.membersOf("n1").Flags, "AutoTieBreaker") }
 	s.must(cli.ExitOK, s.create()...)
@@ -63,7 +64,7 @@ func TestNodeTwoNodesBesideDisklessSBD(t *testing.T) {
 	}
 
 	for _, n := range []string{"n1", "n2"} {
-		s.on(n, "sed -i 's/two_node: 1/auto_tie_breaker: 1/' "+cluster.ConfPath)
+		s.on(n, "sed -i 's/two_node: 1/auto_tie_breaker: 1/' "+node.ConfPath)
 	}
 	s.on("n1", "corosync-cfgtool -R")
 	s.await("two_node is off", func() bool { return !slices.Contains(s.membersOf("n1").Flags, "2Node") })
@@ -71,7 +72,7 @@ func TestNodeTwoNodesBesideDisklessSBD(t *testing.T) {
 		t.Errorf("after a reload: flags %v, doctor %v", s.membersOf("n1").Flags, s.causes())
 	}
 	for _, n := range []string{"n1", "n2"} {
-		s.on(n, "sed -i 's/auto_tie_breaker: 1/two_node: 1/' "+cluster.ConfPath)
+		s.on(n, "sed -i 's/auto_tie_breaker: 1/two_node: 1/' "+node.ConfPath)
 	}
 	s.on("n1", "corosync-cfgtool -R")
 	s.await("two_node is on", func() bool { return slices.Contains(s.membersOf("n1").Flags, "2Node") })

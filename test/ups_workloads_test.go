@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/test/lab"
 )
@@ -209,7 +209,7 @@ func (s cephUPSSite) checkOSDIsMissed() {
 	s.t.Helper()
 	s.checkBackInService()
 	s.awaitWrites()
-	namesOSD := func(p cluster.Problem) bool { return p.Code == "ceph-noout" && strings.Contains(p.Message, "osd.3") }
+	namesOSD := func(p problem.Problem) bool { return p.Code == "ceph-noout" && strings.Contains(p.Message, "osd.3") }
 	s.await("status reports the flag", func() bool { return slices.ContainsFunc(s.status().Problems, namesOSD) })
 	s.expect(cli.ExitBad, "status")
 	s.expect(cli.ExitBad, "doctor", "osd.3")

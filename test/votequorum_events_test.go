@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/lists"
 	"clusterctl/quorum"
@@ -143,7 +143,7 @@ func (tr *trace) install() *traceEvent {
 
 func (tr *trace) installOn(ids []votequorum.ID, f *traceFile) *traceEvent {
 	for _, id := range ids {
-		try(tr.s, tr.node(id).WriteFile(cluster.ConfPath, []byte(f.text), 0o644))
+		try(tr.s, tr.node(id).WriteFile(node.ConfPath, []byte(f.text), 0o644))
 		tr.installed[id] = f
 	}
 	return &traceEvent{"install", fmt.Sprint(f, " on ", ids), func(s votequorum.State) []votequorum.State {

@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lists"
 	"clusterctl/quorum"
@@ -53,7 +54,7 @@ type labWalker struct {
 // newLabWalker sets up a healthy cluster, and one more machine without corosync.conf.
 func newLabWalker(t *testing.T, members int) *labWalker {
 	s := newSite(t, lab.Options{Nodes: members + 1, Links: 2})
-	s.on(s.names()[members], "systemctl -q disable --now corosync && rm "+cluster.ConfPath)
+	s.on(s.names()[members], "systemctl -q disable --now corosync && rm "+node.ConfPath)
 	s.must(cli.ExitOK, append(s.createOf(s.names()[:members]...), "--token", "1500")...)
 	return &labWalker{site: s, watch: s.watchQuorum(), sideOf: map[string]int{}, blocksSSH: map[string]bool{}}
 }
@@ -73,7 +74,7 @@ func (w *labWalker) makeMove(move sim.Move, want sim.WalkStep) {
 	w.t.Logf("%s: %s %q", move, time.Since(began).Round(time.Second), codes(want.Problems))
 }
 
-func (w *labWalker) runCommand(move sim.Move, want cluster.Problems) {
+func (w *labWalker) runCommand(move sim.Move, want problem.Problems) {
 	// As in the simulator, there is no saved cluster.
 	r := w.elsewhere().ctl(slices.Concat(move, []string{"--yes", "-o", "json", "--connect-timeout", "3s"})...)
 	var got []string
@@ -119,7 +120,7 @@ func (w *labWalker) applyEvent(name string, args []string) {
 	case "systemctl-start":
 		w.on(args[0], "systemctl start corosync; true")
 	case "edit":
-		try(w.site, w.Node(args[0]).WriteFile(cluster.ConfPath, []byte(sim.Edited(w.conf(args[0]))), 0o644))
+		try(w.site, w.Node(args[0]).WriteFile(node.ConfPath, []byte(sim.Edited(w.conf(args[0]))), 0o644))
 	case "cfgtool-R":
 		w.on(args[0], "corosync-cfgtool -R; true")
 	default:
@@ -144,7 +145,7 @@ func (w *labWalker) setFirewalls() {
 }
 
 // awaitNodes waits until all nodes are in their simulated states at the same time.
-func (w *labWalker) awaitNodes(move sim.Move, want map[string]*cluster.Runtime) {
+func (w *labWalker) awaitNodes(move sim.Move, want map[string]*node.Runtime) {
 	for deadline := time.Now().Add(40 * time.Second); ; time.Sleep(300 * time.Millisecond) {
 		differences := w.differences(want)
 		if len(differences) == 0 {
@@ -156,7 +157,7 @@ func (w *labWalker) awaitNodes(move sim.Move, want map[string]*cluster.Runtime) 
 	}
 }
 
-func (w *labWalker) differences(want map[string]*cluster.Runtime) []string {
+func (w *labWalker) differences(want map[string]*node.Runtime) []string {
 	var differences []string
 	for _, node := range w.names() {
 		rt, isOn := want[node]

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"clusterctl/quorum"
 )
@@ -39,16 +38,11 @@ func (r *recent[V]) keptOrMade(is func(V) bool, make func() V) V {
 // Without the cache, status of 384 nodes takes five times the memory. Nobody may change the
 // values that it returns.
 type AnswerCache struct {
-	nodes atomic.Int64 // number of connections so far
-
 	begun sync.Once
 	asked chan struct{} // has an element for each long answer that is under way
 	confs recent[ConfFile]
 	cmaps recent[*commonCmap]
 }
-
-// CountNode counts a connection, and returns how many there were so far.
-func (a *AnswerCache) CountNode() int { return int(a.nodes.Add(1)) }
 
 // MaxAnswers is how many long answers may be requested at a time. With hundreds of
 // nodes, each takes some hundred kilobytes and a fraction of a second.

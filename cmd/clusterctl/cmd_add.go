@@ -9,10 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/guestid"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pacemaker"
 )
 
 // addOptions are the options of add and join.
@@ -24,7 +27,7 @@ type addOptions struct {
 	conns  *connections
 	runner *taskRunner
 
-	spec      cluster.AddSpec
+	spec      planner.AddSpec
 	links     []string
 	ifMissing bool
 	prepare   bool
@@ -151,7 +154,7 @@ func checkGuestIDs(keepsGuests bool, values []string) (ps problem.Problems) {
 
 // finishSpec adds the flags to the spec. ps has the problems that were found before.
 func (o *addOptions) finishSpec(ps problem.Problems) error {
-	links, linkProblems := cluster.ParseLinks(o.links)
+	links, linkProblems := machine.ParseLinks(o.links)
 	o.spec.Links = links
 
 	ps = append(ps, checkAddresses(o.spec.Nodes)...)
@@ -165,7 +168,7 @@ func (o *addOptions) finishSpec(ps problem.Problems) error {
 
 // addNodes adds nodes to the cluster of the seeds. Client.Add does all the work, including the rollback after a
 // failure. Like the error of every command, its error ends up in reportError (exit.go).
-func (o *addOptions) addNodes(ctx context.Context, conn *cluster.Connector, seeds []node.PlanNode) error {
+func (o *addOptions) addNodes(ctx context.Context, conn *connect.Connector, seeds []node.PlanNode) error {
 	ctx, cancel := o.runner.commandContext(ctx)
 	defer cancel()
 
@@ -190,8 +193,8 @@ func (o *addOptions) addNodes(ctx context.Context, conn *cluster.Connector, seed
 }
 
 // printAdded prints that the cluster has the nodes. plan is nil if it had them before.
-func printAdded(ui *console, name string, nodes []cluster.NodeSpec, plan *node.Plan) error {
-	names := cluster.NodeNames(nodes)
+func printAdded(ui *console, name string, nodes []machine.NodeSpec, plan *node.Plan) error {
+	names := machine.NodeNames(nodes)
 	if ui.json() {
 		return ui.printJSON(nodesChangeDocument{Cluster: name, Nodes: names, Changed: plan != nil})
 	}
@@ -208,7 +211,7 @@ func printAdded(ui *console, name string, nodes []cluster.NodeSpec, plan *node.P
 		return err
 	}
 
-	if joining := cluster.StillJoining(plan); len(joining) > 0 {
+	if joining := pacemaker.StillJoining(plan); len(joining) > 0 {
 		return ui.printText(fmt.Sprintf("Pacemaker was started on %s and will be online in a few seconds (check with crm_mon)\n",
 			strings.Join(joining, ", ")))
 	}
@@ -288,7 +291,7 @@ func (o *addOptions) joinCluster(c *cobra.Command, host string) error {
 
 	var ps problem.Problems
 	arg := o.pvecm.nodeArgument(&ps, name)
-	nodes, nodeProblems := cluster.ParseNodes([]string{arg})
+	nodes, nodeProblems := machine.ParseNodes([]string{arg})
 	ps = append(ps, nodeProblems...)
 	o.spec.Nodes = nodes
 	for i := range o.spec.Nodes {

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -104,7 +106,7 @@ func (o *applyOptions) run(c *cobra.Command, list []string) error {
 
 // applySeeds is seeds for a cluster file. Without flags, there are none: the file's nodes are used,
 // and reached as this account knows them.
-func (o *applyOptions) applySeeds(ctx context.Context, f *cluster.File) (*cluster.Connector, []node.PlanNode, error) {
+func (o *applyOptions) applySeeds(ctx context.Context, f *cluster.File) (*connect.Connector, []node.PlanNode, error) {
 	known, _ := o.target.contacts().Clusters() // without the list, the nodes are dialled by their names
 	isKnown := slices.Contains(known, f.Cluster())
 	if !o.target.isNamed() && !f.HasNodes() && isKnown {
@@ -124,7 +126,7 @@ func (o *applyOptions) applySeeds(ctx context.Context, f *cluster.File) (*cluste
 }
 
 // applyOver shows the plans, asks, carries them out, and prints the result.
-func (o *applyOptions) applyOver(ctx context.Context, conn *cluster.Connector, seeds []node.PlanNode) error {
+func (o *applyOptions) applyOver(ctx context.Context, conn *connect.Connector, seeds []node.PlanNode) error {
 	p := o.ui.progress()
 	var shown problem.Problems
 	warn := func(ps problem.Problems) {
@@ -173,7 +175,7 @@ func (o *applyOptions) applyOver(ctx context.Context, conn *cluster.Connector, s
 }
 
 // askToApply asks once, if one of the plans would ask.
-func (o *applyOptions) askToApply(ctx context.Context, conn *cluster.Connector, all *cluster.Application) error {
+func (o *applyOptions) askToApply(ctx context.Context, conn *connect.Connector, all *cluster.Application) error {
 	var questions, asking []string
 	for _, p := range all.Plans {
 		switch {
@@ -182,7 +184,7 @@ func (o *applyOptions) askToApply(ctx context.Context, conn *cluster.Connector, 
 				return err
 			}
 		case p.Offline:
-			questions = append(questions, delnodeQuestion(cluster.DeleteSpec{Nodes: p.Leaving, Offline: true}, p.Task))
+			questions = append(questions, delnodeQuestion(planner.DeleteSpec{Nodes: p.Leaving, Offline: true}, p.Task))
 			asking = append(asking, "removing "+problem.AndList(p.Leaving)+" without stopping "+pronounFor(len(p.Leaving)))
 		case p.Plan.StopsAll():
 			questions = append(questions,
@@ -205,7 +207,7 @@ func (o *applyOptions) askToApply(ctx context.Context, conn *cluster.Connector, 
 }
 
 // rememberApplied writes down how the nodes are reached, if some came or left.
-func (o *applyOptions) rememberApplied(conn *cluster.Connector, all *cluster.Application) {
+func (o *applyOptions) rememberApplied(conn *connect.Connector, all *cluster.Application) {
 	for _, p := range all.Plans {
 		switch {
 		case !hasChanged(p.Task):
@@ -374,7 +376,7 @@ func (o *exportOptions) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return o.printClusterFile(v.Export(plain))
+	return o.printClusterFile(cluster.Export(v, plain))
 }
 
 func (o *exportOptions) exportConf(ctx context.Context) error {

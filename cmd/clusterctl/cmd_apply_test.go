@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/sim"
 )
@@ -25,7 +27,7 @@ func applyIn(t *testing.T, w *sim.World, dryRun bool, text string, s cluster.App
 		t.Fatal(err)
 	}
 	o := &applyOptions{inv: sh.inv, ui: sh.ui, prompt: sh.prompt, target: sh.target, conns: sh.conns, runner: sh.runner, spec: s}
-	err = o.applyOver(t.Context(), &cluster.Connector{Connect: w.Admin(1).Connect}, []cluster.PlanNode{{Name: "n1"}})
+	err = o.applyOver(t.Context(), &connect.Connector{Connect: w.Admin(1).Connect}, []node.PlanNode{{Name: "n1"}})
 	code = sh.runner.reportError(t.Context(), err)
 	data, err := os.ReadFile(out.Name())
 	if err != nil {
@@ -45,7 +47,7 @@ func threeNodes(t *testing.T, totem string, install func(*sim.Machine)) *sim.Wor
 	for _, id := range []string{"1", "2", "3"} {
 		conf += strings.ReplaceAll(" node {\n  name: nX\n  nodeid: X\n  ring0_addr: 10.0.0.X\n }\n", "X", id)
 	}
-	if err := w.Form(conf+"}\n", strings.Repeat("k", cluster.MinKeySize), "n1", "n2", "n3"); err != nil {
+	if err := w.Form(conf+"}\n", strings.Repeat("k", node.MinKeySize), "n1", "n2", "n3"); err != nil {
 		t.Fatal(err)
 	}
 	return w

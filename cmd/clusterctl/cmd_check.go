@@ -11,7 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/probe"
 	"clusterctl/cluster/problem"
@@ -24,7 +26,7 @@ type checkOptions struct {
 	target *clusterTarget
 	conns  *connections
 	runner *taskRunner
-	spec   cluster.CheckSpec
+	spec   netcheck.Spec
 	links  []string
 }
 
@@ -71,7 +73,7 @@ func (o *checkOptions) run(c *cobra.Command, args []string) error {
 	var ps, lps problem.Problems
 	o.spec.Nodes, ps = parseNodes(args)
 	ps = append(ps, checkAddresses(o.spec.Nodes)...)
-	o.spec.Links, lps = cluster.ParseLinks(o.links)
+	o.spec.Links, lps = machine.ParseLinks(o.links)
 	if ps = append(append(ps, lps...), o.spec.Check()...); len(ps) > 0 {
 		return ps
 	}
@@ -82,7 +84,7 @@ func (o *checkOptions) run(c *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	var conn *cluster.Connector
+	var conn *connect.Connector
 	var seeds []node.PlanNode
 	if len(o.spec.Nodes) == 0 {
 		conn, seeds, err = o.conns.seeds(ctx)
@@ -93,7 +95,7 @@ func (o *checkOptions) run(c *cobra.Command, args []string) error {
 		return err
 	}
 	p := o.ui.progress()
-	fitness, err := o.runner.client(conn, p, nil).Check(ctx, seeds, o.spec, cluster.NewProgram(exe, runtime.GOOS, runtime.GOARCH))
+	fitness, err := o.runner.client(conn, p, nil).Check(ctx, seeds, o.spec, netcheck.NewProgram(exe, runtime.GOOS, runtime.GOARCH))
 	p.Close()
 	if err != nil {
 		return err
@@ -119,13 +121,13 @@ func probeCmd(sh *shared) *cobra.Command {
 }
 
 // printFitness prints tables that fit 80 columns, and what was found.
-func printFitness(ui *console, f *cluster.Fitness) error {
+func printFitness(ui *console, f *netcheck.Result) error {
 	if len(f.Impact) > 0 {
 		printImpact(ui, f.Impact)
 		fmt.Fprintln(ui.Out)
 	}
 
-	links := map[int][]cluster.Path{}
+	links := map[int][]netcheck.Path{}
 	var numbers []int
 	for _, p := range f.Paths {
 		if links[p.Link] == nil {
@@ -180,8 +182,8 @@ func printFitness(ui *console, f *cluster.Fitness) error {
 
 // linkSummary returns the row of a link in the table of links. It has the worst values of all
 // paths.
-func linkSummary(link int, paths []cluster.Path) []cli.Cell {
-	most := func(of func(cluster.Path) *float64) string {
+func linkSummary(link int, paths []netcheck.Path) []cli.Cell {
+	most := func(of func(netcheck.Path) *float64) string {
 		var worst *float64
 		for _, p := range paths {
 			if v := of(p); v != nil && (worst == nil || *v > *worst) {
@@ -213,15 +215,15 @@ func linkSummary(link int, paths []cluster.Path) []cli.Cell {
 	}
 	return []cli.Cell{
 		cli.Text(strconv.Itoa(link)), cli.Text(strconv.Itoa(len(paths))), cli.Text(strings.Join(ports, " ")),
-		cli.Text(most(func(p cluster.Path) *float64 { return p.RTTAvg })), cli.Text(most(func(p cluster.Path) *float64 { return p.RTTP99 })),
-		cli.Text(most(func(p cluster.Path) *float64 { return p.RTTMax })), cli.Text(most(func(p cluster.Path) *float64 { return p.Jitter })),
+		cli.Text(most(func(p netcheck.Path) *float64 { return p.RTTAvg })), cli.Text(most(func(p netcheck.Path) *float64 { return p.RTTP99 })),
+		cli.Text(most(func(p netcheck.Path) *float64 { return p.RTTMax })), cli.Text(most(func(p netcheck.Path) *float64 { return p.Jitter })),
 		cli.Text(fmt.Sprintf("%.2f%%", loss)), cli.Text(size), cli.Text(multicast),
 	}
 }
 
 // printPaths prints a table with a row for each node that sends and a column for each node that
 // receives. Columns that do not fit on a line are printed in another table.
-func printPaths(ui *console, paths []cluster.Path) error {
+func printPaths(ui *console, paths []netcheck.Path) error {
 	const width = 80
 	var names []string
 	cells := map[[2]string]cli.Cell{}
@@ -271,10 +273,10 @@ func printPaths(ui *console, paths []cluster.Path) error {
 }
 
 // printPathSummary prints one line for the paths that lose nothing, and a table of the others.
-func printPathSummary(ui *console, paths []cluster.Path, names []string, cells map[[2]string]cli.Cell) error {
-	good := lists.Filter(paths, func(p cluster.Path) bool { return pathCell(p).Style == cli.OK })
+func printPathSummary(ui *console, paths []netcheck.Path, names []string, cells map[[2]string]cli.Cell) error {
+	good := lists.Filter(paths, func(p netcheck.Path) bool { return pathCell(p).Style == cli.OK })
 	if len(good) > 0 {
-		slices.SortStableFunc(good, func(p, q cluster.Path) int { return cmp.Compare(*p.RTTAvg, *q.RTTAvg) })
+		slices.SortStableFunc(good, func(p, q netcheck.Path) int { return cmp.Compare(*p.RTTAvg, *q.RTTAvg) })
 		slowest := good[len(good)-1]
 		fmt.Fprintf(ui.messages(), "%s without packet loss: median %.2f ms, slowest %.2f ms (%s)\n",
 			problem.CountOf(len(good), "path"), *good[len(good)/2].RTTAvg, *slowest.RTTAvg, cli.Clean(slowest.From+" to "+slowest.To))
@@ -295,7 +297,7 @@ func printPathSummary(ui *console, paths []cluster.Path, names []string, cells m
 }
 
 // arbiterCell shows a round trip time between a node and the host of the quorum device.
-func arbiterCell(p cluster.ArbiterPath, rtt *float64) cli.Cell {
+func arbiterCell(p netcheck.ArbiterPath, rtt *float64) cli.Cell {
 	switch {
 	case !p.PortOpen:
 		return cli.Styled(cli.Bad, "closed")
@@ -306,7 +308,7 @@ func arbiterCell(p cluster.ArbiterPath, rtt *float64) cli.Cell {
 }
 
 // pathCell shows a path in a few characters.
-func pathCell(p cluster.Path) cli.Cell {
+func pathCell(p netcheck.Path) cli.Cell {
 	switch {
 	case !p.PortOpen:
 		return cli.Styled(cli.Bad, "blocked")

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/local"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
@@ -79,10 +79,10 @@ func (o *confCheckOptions) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	t := corosyncconf.Target{Release: r, PVE: cluster.InPVE(o.file)}
+	t := corosyncconf.Target{Release: r, PVE: local.InPVE(o.file)}
 	if o.here {
-		t.Here = cluster.Here(c.Context(), f.Hosts()...)
-		t.PVE = t.PVE || cluster.IsPVE()
+		t.Here = local.Here(c.Context(), f.Hosts()...)
+		t.PVE = t.PVE || local.IsPVE()
 		if !c.Flags().Changed("for") {
 			t.Release = releaseHere(o.ui, t.Here)
 		}

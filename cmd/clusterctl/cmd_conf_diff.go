@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/corosyncconf"
 )
 
@@ -148,7 +149,7 @@ func changesJSON(changes []corosyncconf.Change) []changeJSON {
 type confSyncOptions struct {
 	ui     *console
 	runner *taskRunner
-	spec   cluster.SyncSpec
+	spec   planner.SyncSpec
 }
 
 func confSyncCmd(sh *shared) *cobra.Command {

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/local"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -182,7 +184,7 @@ func (o *confEditOptions) confEditFile(ctx context.Context) error {
 		after, _ = corosyncconf.Parse(f.displayName(), text) // the findings include its errors
 		reviewFor := func(r corosyncconf.Release) (v review) {
 			v.problems, v.warnings = newFindings(f.displayName(), true, f.File, after,
-				corosyncconf.Target{Release: r, PVE: cluster.InPVE(f.path)}, o.force)
+				corosyncconf.Target{Release: r, PVE: local.InPVE(f.path)}, o.force)
 			return v
 		}
 		r = editForLikelyRelease(o.release, f, func(r corosyncconf.Release) fileEdit {
@@ -215,13 +217,13 @@ func (o *confEditOptions) confEditCluster(ctx context.Context) error {
 	}
 	name, r := filepath.Base(node.ConfPath), seen.Release()
 	base := seen.Conf.Bytes()
-	spec := func(text []byte) cluster.ConfSpec {
+	spec := func(text []byte) planner.ConfSpec {
 		s := o.confSpec()
 		s.What, s.Text, s.Restart = "apply the changes to corosync.conf", text, o.restart || o.prompt.canInteract() && !o.prompt.yes
 		return s
 	}
 	// What keeps any change from being made is reported before anybody edits.
-	if _, err := cluster.PlanConf(spec(base), seen); err != nil {
+	if _, err := planner.Conf(spec(base), seen); err != nil {
 		return err
 	}
 	hideKey, restoreKey := inlineKeyReplacers(seen.Conf)
@@ -240,7 +242,7 @@ func (o *confEditOptions) confEditCluster(ctx context.Context) error {
 		v.show = func() error {
 			return o.ui.printDiff(o.ui.Err, corosyncconf.UnifiedDiff(node.ConfPath, name, base, text), changes)
 		}
-		if _, err := cluster.PlanConf(spec(text), seen); err != nil {
+		if _, err := planner.Conf(spec(text), seen); err != nil {
 			v.problems = problem.ProblemsOf(err)
 			return v
 		}

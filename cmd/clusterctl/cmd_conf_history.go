@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 )
@@ -72,7 +73,7 @@ type versionJSON struct {
 	Nodes     []string `json:"nodes"`
 }
 
-func historyJSON(all []cluster.ConfVersion) []versionJSON {
+func historyJSON(all []planner.ConfVersion) []versionJSON {
 	out := []versionJSON{}
 	for _, c := range all {
 		written := ""

@@ -12,7 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/local"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -428,7 +429,7 @@ func (o *confEditOptions) tryFor(r corosyncconf.Release, f *confFile) fileEdit {
 	if err != nil {
 		return fileEdit{release: r, after: after, err: err}
 	}
-	target := corosyncconf.Target{Release: r, PVE: cluster.InPVE(f.path)}
+	target := corosyncconf.Target{Release: r, PVE: local.InPVE(f.path)}
 	problems, warnings := newFindings(f.displayName(), false, f.File, after, target, o.force)
 	if problems != nil {
 		problems.Add(problem.CodeConfErrors, "", "Correct the change, or use --force to write the file anyway.",
@@ -526,7 +527,7 @@ func (o *confEditOptions) editJSON(f *confFile, after *corosyncconf.File, r coro
 	}
 	if o.runner.dryRun {
 		plan := &node.Plan{Diff: diff}
-		before, then := cluster.WholeQuorum(f.ConfigIn(r)), cluster.WholeQuorum(after.ConfigIn(r))
+		before, then := view.WholeQuorum(f.ConfigIn(r)), view.WholeQuorum(after.ConfigIn(r))
 		plan.Quorum = node.QuorumRange{Before: before, Lowest: before, After: then}
 		if then.Votes-then.Quorum < before.Votes-before.Quorum {
 			plan.Quorum.Lowest = then

@@ -12,6 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -25,10 +28,10 @@ type createOptions struct {
 	conns  *connections
 	runner *taskRunner
 
-	spec  cluster.CreateSpec
+	spec  planner.CreateSpec
 	links []string
 	// pvecm's form, for one node
-	link, ring, bindnet [cluster.MaxLink + 1]string
+	link, ring, bindnet [view.MaxLink + 1]string
 	nodeid, votes       string
 
 	tokenCoefficient   int
@@ -138,7 +141,7 @@ func (o *createOptions) run(c *cobra.Command, args []string) error {
 // addPvecmFlags adds the options of pvecm create.
 func (o *createOptions) addPvecmFlags(c *cobra.Command) {
 	f := c.Flags()
-	for n := range cluster.MaxLink + 1 {
+	for n := range view.MaxLink + 1 {
 		num := strconv.Itoa(n)
 		f.StringVar(&o.link[n], "link"+num, "", "link address, as in pvecm: ADDR[,priority=P]")
 		f.StringVar(&o.ring[n], "ring"+num+"_addr", "", "ring address, as in pvecm")
@@ -158,7 +161,7 @@ func (o *createOptions) readSpec(args []string) error {
 	s := &o.spec
 	s.Name = args[0]
 	s.Nodes, ps = parseNodes(args[1:])
-	links, linkProblems := cluster.ParseLinks(o.links)
+	links, linkProblems := machine.ParseLinks(o.links)
 	s.Links = links
 	ps = append(ps, linkProblems...)
 
@@ -167,7 +170,7 @@ func (o *createOptions) readSpec(args []string) error {
 		if err != nil {
 			return fmt.Errorf("cannot determine the local hostname: %w", err)
 		}
-		s.Nodes = []cluster.NodeSpec{{Name: host, Links: map[int]string{}}}
+		s.Nodes = []machine.NodeSpec{{Name: host, Links: map[int]string{}}}
 		s.MayHaveGrown = true
 	}
 
@@ -219,14 +222,14 @@ func (o *createOptions) readPvecmOptions() problem.Problems {
 	}
 
 	if o.nodeid != "" {
-		id, err := cluster.ParseID(o.nodeid)
+		id, err := machine.ParseID(o.nodeid)
 		if err != nil {
 			bad(problem.CodeBadID, "Use a node id between 1 and 65535.", "--nodeid: %v", err)
 		}
 		only.ID = id
 	}
 	if o.votes != "" {
-		v, err := cluster.ParseVotes(o.votes)
+		v, err := machine.ParseVotes(o.votes)
 		if err != nil {
 			bad(problem.CodeBadVotes, "Give the node at least 1 vote.", "--votes: %v", err)
 		} else {
@@ -270,7 +273,7 @@ func (o *createOptions) createCluster(ctx context.Context) error {
 		return o.target.withHostnameRemedies(err, conn, spec.Nodes, nil)
 	}
 
-	names := cluster.NodeNames(spec.Nodes)
+	names := machine.NodeNames(spec.Nodes)
 	if t.Plan == nil { // the cluster existed already
 		return printCreated(o.ui, spec.Name, names, false, nil)
 	}

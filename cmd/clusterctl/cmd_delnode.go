@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/text"
 )
@@ -29,7 +31,7 @@ type delnodeOptions struct {
 	ui     *console
 	prompt *prompter
 	runner *taskRunner
-	spec   cluster.DeleteSpec
+	spec   planner.DeleteSpec
 }
 
 func delnodeCmd(sh *shared) *cobra.Command {
@@ -132,7 +134,7 @@ func addRemovalFlags(c *cobra.Command, force, purge, keepKey *bool) {
 }
 
 // delnodeQuestion returns what is asked before nodes are removed, or "".
-func delnodeQuestion(s cluster.DeleteSpec, t *cluster.Task) string {
+func delnodeQuestion(s planner.DeleteSpec, t *cluster.Task) string {
 	if !s.Force && !s.Offline {
 		return ""
 	}
@@ -148,14 +150,14 @@ func delnodeQuestion(s cluster.DeleteSpec, t *cluster.Task) string {
 }
 
 // forcedRisks says in a question what a removal with --force accepts.
-func forcedRisks(v *cluster.View) string {
+func forcedRisks(v *view.View) string {
 	if runsPacemaker(v) {
 		return "even if the remaining nodes lose quorum or an unmanaged resource runs twice"
 	}
 	return "even if this leaves the remaining nodes without quorum"
 }
 
-func runsPacemaker(v *cluster.View) bool {
+func runsPacemaker(v *view.View) bool {
 	for _, n := range v.Nodes {
 		if n.Facts != nil && n.Facts.Pacemaker != nil {
 			return true

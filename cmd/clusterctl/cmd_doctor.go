@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
@@ -160,7 +161,7 @@ func (o *doctorOptions) printDiagnosisText(d *cluster.Diagnosis) error {
 }
 
 // rankFindings returns the causes and the doubts. A doubt about a failover follows the errors, and precedes mere warnings.
-func rankFindings(ui *console, d *cluster.Diagnosis) []cluster.Cause {
+func rankFindings(ui *console, d *cluster.Diagnosis) []doctor.Cause {
 	causes := foldCauses(ui, d.Causes)
 	label, position := problem.Severity("note"), len(causes) // without a forecast, a doubt only says that there is none
 	if d.Basis != "" {
@@ -170,9 +171,9 @@ func rankFindings(ui *console, d *cluster.Diagnosis) []cluster.Cause {
 		}
 	}
 
-	var doubts []cluster.Cause
+	var doubts []doctor.Cause
 	for _, p := range doubtsOf(d) {
-		doubts = append(doubts, cluster.Cause{Code: p.Code, Severity: label, Message: p.Message, Remedy: p.Remedy, Steps: p.HowTo()})
+		doubts = append(doubts, doctor.Cause{Code: p.Code, Severity: label, Message: p.Message, Remedy: p.Remedy, Steps: p.HowTo()})
 	}
 	return slices.Concat(causes[:position], doubts, causes[position:])
 }
@@ -193,7 +194,7 @@ func printLimits(ui *console, limits problem.Problems) {
 const maxEvidence = 7
 
 // printCause prints one cause.
-func printCause(ui *console, w io.Writer, c cluster.Cause) {
+func printCause(ui *console, w io.Writer, c doctor.Cause) {
 	style := cli.Bad
 	if c.Severity != problem.Error {
 		style = cli.Warn
@@ -237,7 +238,7 @@ func (o *doctorOptions) fixCall() clientCall[*cluster.Diagnosis] {
 			return isApproved, err
 		}
 		_, err = c.Fix(ctx, seeds, cluster.FixHooks{
-			Begin:  func(cause cluster.Cause) { printCause(o.ui, o.ui.Err, cause) },
+			Begin:  func(cause doctor.Cause) { printCause(o.ui, o.ui.Err, cause) },
 			Failed: o.ui.printProblems,
 			End:    func(d *cluster.Diagnosis) { last = d },
 		})
@@ -289,10 +290,10 @@ func headlineOf(d *cluster.Diagnosis) headline {
 	return headline{healthy, cli.OK, "the cluster is healthy"}
 }
 
-func isFault(c cluster.Cause) bool { return c.Severity == problem.Error && !isGap(c) }
+func isFault(c doctor.Cause) bool { return c.Severity == problem.Error && !isGap(c) }
 
 // isGap reports whether a cause only says that something could not be read. The cluster may be fine.
-func isGap(c cluster.Cause) bool {
+func isGap(c doctor.Cause) bool {
 	return c.Code == problem.CodeNotRoot || c.Code == problem.CodeNoAnswer
 }
 

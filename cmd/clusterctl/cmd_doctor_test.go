@@ -8,7 +8,8 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/sim"
 )
@@ -23,7 +24,7 @@ func fixing(t *testing.T, answers string, plant func(*sim.World)) (w *sim.World,
 		text += fmt.Sprintf(" node {\n  name: n%d\n  nodeid: %d\n  ring0_addr: 10.0.0.%d\n }\n", i+1, i+1, i+1)
 	}
 	text += "}\nquorum {\n provider: corosync_votequorum\n}\n"
-	if err := w.Form(text, strings.Repeat("k", cluster.MinKeySize), "n1", "n2", "n3", "n4"); err != nil {
+	if err := w.Form(text, strings.Repeat("k", node.MinKeySize), "n1", "n2", "n3", "n4"); err != nil {
 		t.Fatal(err)
 	}
 	w.Machine("n2").RunOwnSetting()
@@ -40,8 +41,8 @@ func fixing(t *testing.T, answers string, plant func(*sim.World)) (w *sim.World,
 	sh.ui.In, sh.ui.InTTY, sh.ui.ErrTTY = iotest.OneByteReader(strings.NewReader(answers)), true, true
 	admin := w.Admin(1)
 	p := sh.ui.progress()
-	client := sh.runner.client(&cluster.Connector{Connect: admin.Connect}, p, doctorOf(sh).askToFix)
-	left, err := doctorOf(sh).fixCall()(client, t.Context(), []cluster.PlanNode{{Name: "n1"}})
+	client := sh.runner.client(&connect.Connector{Connect: admin.Connect}, p, doctorOf(sh).askToFix)
+	left, err := doctorOf(sh).fixCall()(client, t.Context(), []node.PlanNode{{Name: "n1"}})
 	p.Close()
 	if err == nil {
 		err = doctorOf(sh).printDiagnosis(left)
@@ -60,9 +61,9 @@ func fixing(t *testing.T, answers string, plant func(*sim.World)) (w *sim.World,
 func TestDoctorFixGoesOnAfterANo(t *testing.T) {
 	w, code, said := fixing(t, "n\ny\n", func(w *sim.World) { // an older file is no edit, so --fix offers to replace it
 		n2 := w.Machine("n2")
-		n2.SetFile(cluster.ConfPath, strings.Replace(n2.File(cluster.ConfPath), "config_version: 2", "config_version: 1", 1))
+		n2.SetFile(node.ConfPath, strings.Replace(n2.File(node.ConfPath), "config_version: 2", "config_version: 1", 1))
 	})
-	if !strings.Contains(w.Machine("n2").File(cluster.ConfPath), sim.OwnSetting) {
+	if !strings.Contains(w.Machine("n2").File(node.ConfPath), sim.OwnSetting) {
 		t.Error("the file was changed against the admin's will")
 	}
 	if !w.Machine("n3").Active("corosync") {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/text"
 )
@@ -21,7 +22,7 @@ type drainOptions struct {
 	ui     *console
 	prompt *prompter
 	runner *taskRunner
-	spec   cluster.ServiceSpec
+	spec   planner.ServiceSpec
 }
 
 func newDrainOptions(sh *shared) *drainOptions {
@@ -85,7 +86,7 @@ func (o *drainOptions) runDrain(c *cobra.Command, names []string) error {
 }
 
 // changeDrain runs drain or undrain, and prints the nodes.
-func (o *drainOptions) changeDrain(c *cobra.Command, verb string, call changeCall[cluster.ServiceSpec]) error {
+func (o *drainOptions) changeDrain(c *cobra.Command, verb string, call changeCall[planner.ServiceSpec]) error {
 	if err := checkMigrationFlags(c, true, o.spec.Parallel); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/netcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 )
@@ -104,7 +105,7 @@ func (o *inviteOptions) inviteMachine(ctx context.Context, i cluster.Invitation)
 	}
 	line, err := callCluster(ctx, o.runner, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (line string, err error) {
 		err = o.runner.runChange(func() error {
-			line, err = c.Invite(ctx, seeds, &i, cluster.NewProgram(exe, runtime.GOOS, runtime.GOARCH), o.runner.dryRun)
+			line, err = c.Invite(ctx, seeds, &i, netcheck.NewProgram(exe, runtime.GOOS, runtime.GOARCH), o.runner.dryRun)
 			return err
 		})
 		return line, err

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/local"
 	"clusterctl/cluster/node"
 )
 
@@ -58,17 +59,17 @@ machine; use key rotate for that.`,
 }
 
 func (o *keyGenerateOptions) run(*cobra.Command, []string) error {
-	key, err := cluster.NewKey(o.size)
+	key, err := local.NewKey(o.size)
 	if err != nil {
 		return err
 	}
-	if err := cluster.CheckKeyFile(o.file, o.force); err != nil {
+	if err := local.CheckKeyFile(o.file, o.force); err != nil {
 		return err
 	}
 	if o.runner.dryRun {
 		return o.ui.printWritePlan(fmt.Sprintf("write a %d-byte key to %s", o.size, o.file))
 	}
-	if err := cluster.WriteKey(o.file, key); err != nil {
+	if err := local.WriteKey(o.file, key); err != nil {
 		return err
 	}
 	if o.ui.json() {
@@ -108,7 +109,7 @@ without the new key cannot rejoin.`,
 }
 
 func (o *keyRotateOptions) run(c *cobra.Command, _ []string) error {
-	key, err := cluster.NewKey(o.size)
+	key, err := local.NewKey(o.size)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/nic"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
@@ -65,8 +68,8 @@ func (o *linkOptions) addRestartFlags(c *cobra.Command) {
 }
 
 // toLinkChange returns the change that the flags and the arguments N [CIDR] ask for.
-func (o *linkOptions) toLinkChange(c *cobra.Command, list []string) (cluster.LinkChange, error) {
-	l := cluster.LinkChange{Addrs: map[string]string{}, Restart: o.restart, KeepResources: o.keepResources, NoOutage: o.noOutage}
+func (o *linkOptions) toLinkChange(c *cobra.Command, list []string) (planner.LinkChange, error) {
+	l := planner.LinkChange{Addrs: map[string]string{}, Restart: o.restart, KeepResources: o.keepResources, NoOutage: o.noOutage}
 	var err error
 	isOnlyInterface := c.Name() == "add" && len(list) == 1 && nic.IsName(list[0])
 	if _, err := netip.ParsePrefix(list[0]); err == nil || isOnlyInterface {
@@ -131,8 +134,8 @@ func parseNetwork(text string) (netip.Prefix, error) {
 
 func linkNumber(text string) (int, error) {
 	n, err := strconv.Atoi(text)
-	if err != nil || n < 0 || n > cluster.MaxLink {
-		return 0, usageText("invalid link number %q: must be between 0 and %d", text, cluster.MaxLink)
+	if err != nil || n < 0 || n > view.MaxLink {
+		return 0, usageText("invalid link number %q: must be between 0 and %d", text, view.MaxLink)
 	}
 	return n, nil
 }
@@ -247,7 +250,7 @@ func (o *linkOptions) runSet(c *cobra.Command, list []string) error {
 
 // linkChange makes a call that changes a link. summaryFormat takes the number of the link and the cluster.
 func (o *linkOptions) linkChange(
-	ctx context.Context, call changeCall[cluster.LinkChange], l cluster.LinkChange, summaryFormat string,
+	ctx context.Context, call changeCall[planner.LinkChange], l planner.LinkChange, summaryFormat string,
 ) error {
 	summary := func(p *node.Plan) string { return fmt.Sprintf(summaryFormat, l.Number, theCluster(p.Cluster)) }
 
@@ -290,7 +293,7 @@ func (o *linkListOptions) run(c *cobra.Command, _ []string) error {
 
 // printLinks prints a table for each link. If a link is down, or there are more than two, it
 // also prints a table that shows which node reaches which.
-func printLinks(s *cli.Streams, links []cluster.LinkInfo) error {
+func printLinks(s *cli.Streams, links []status.LinkInfo) error {
 	down := false
 	for i, l := range links {
 		if i > 0 {
@@ -311,7 +314,7 @@ func printLinks(s *cli.Streams, links []cluster.LinkInfo) error {
 				states[name] = p.State
 				down = down || p.State == "disconnected"
 			}
-			reached, not := peerCells(cluster.StatusLink{Peers: cluster.PeersOf(states)})
+			reached, not := peerCells(status.Link{Peers: status.PeersOf(states)})
 			latency, mtu := worstMeasurements(n)
 			table.Row(cli.Text(n.Name), cli.Text(n.Address), reached, not, cli.Text(latency), cli.Text(mtu))
 		}
@@ -329,7 +332,7 @@ func printLinks(s *cli.Streams, links []cluster.LinkInfo) error {
 
 // worstMeasurements returns the longest latency and the smallest MTU between a node and the
 // others.
-func worstMeasurements(n cluster.LinkNode) (latency, mtu string) {
+func worstMeasurements(n status.LinkNode) (latency, mtu string) {
 	longest, smallest := 0.0, 0
 	for _, p := range n.Peers {
 		longest = max(longest, p.Latency)
@@ -349,7 +352,7 @@ func worstMeasurements(n cluster.LinkNode) (latency, mtu string) {
 
 // printLinkMatrix prints a table with a row and a column for each node. If that is too wide, it
 // prints a row for each pair of nodes between which a link is down.
-func printLinkMatrix(s *cli.Streams, links []cluster.LinkInfo) error {
+func printLinkMatrix(s *cli.Streams, links []status.LinkInfo) error {
 	reach := map[[2]string][]string{} // from, to: the links that are connected, "-" for one that is not
 	var names, numbers []string
 	for _, l := range links {

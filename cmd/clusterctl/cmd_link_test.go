@@ -6,21 +6,21 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/internal/cli"
 )
 
 // mesh are links between nodes of a name that is counted; some do not connect.
-func mesh(links, nodes int, name string, down func(link, from, to int) bool) []cluster.LinkInfo {
-	var all []cluster.LinkInfo
+func mesh(links, nodes int, name string, down func(link, from, to int) bool) []status.LinkInfo {
+	var all []status.LinkInfo
 	for l := range links {
-		info := cluster.LinkInfo{Number: l, Mode: "passive", Priority: 1, Port: 5405 + l}
+		info := status.LinkInfo{Number: l, Mode: "passive", Priority: 1, Port: 5405 + l}
 		for from := range nodes {
-			n := cluster.LinkNode{Name: fmt.Sprintf(name, from+1), Address: fmt.Sprintf("192.168.%d.%d", 100+l, 100+from), Peers: map[string]cluster.LinkPeer{}}
+			n := status.LinkNode{Name: fmt.Sprintf(name, from+1), Address: fmt.Sprintf("192.168.%d.%d", 100+l, 100+from), Peers: map[string]status.LinkPeer{}}
 			for to := range nodes {
-				p := cluster.LinkPeer{State: "connected", MTU: 1397, Latency: 0.21}
+				p := status.LinkPeer{State: "connected", MTU: 1397, Latency: 0.21}
 				if down(l, from+1, to+1) {
-					p = cluster.LinkPeer{State: "disconnected"}
+					p = status.LinkPeer{State: "disconnected"}
 				}
 				if from != to {
 					n.Peers[fmt.Sprintf(name, to+1)] = p
@@ -36,7 +36,7 @@ func mesh(links, nodes int, name string, down func(link, from, to int) bool) []c
 func TestLinkListShowsWhoReachesWhomWithin80Columns(t *testing.T) {
 	none := func(int, int, int) bool { return false }
 	tests := map[string]struct {
-		links       []cluster.LinkInfo
+		links       []status.LinkInfo
 		says, quiet string
 	}{
 		"two links that are up":    {mesh(2, 3, "n%d", none), "Link 1: port 5406, priority 1, passive", "FROM"},

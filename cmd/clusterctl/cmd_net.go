@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -44,7 +45,7 @@ func netCheckCmd(sh *shared) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check",
 		Short: "Check the network configuration for errors",
-		Long: `Check ` + cluster.InterfacesPath + ` on all nodes for invalid lines, and for settings
+		Long: `Check ` + network.InterfacesPath + ` on all nodes for invalid lines, and for settings
 that would break an interface or interfere with other interfaces. The check also
 reports addresses that are used by more than one node, mismatched MTUs within a
 network, and corosync links that run over a bond or share an interface with
@@ -76,8 +77,8 @@ func (o *netCheckOptions) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return printNetFindings(o.ui, cluster.InterfacesPath,
-		fmt.Sprintf("%s on %s", cluster.InterfacesPath, problem.CountOf(len(s.Nodes), "node")), s.Findings())
+	return printNetFindings(o.ui, network.InterfacesPath,
+		fmt.Sprintf("%s on %s", network.InterfacesPath, problem.CountOf(len(s.Nodes), "node")), s.Findings())
 }
 
 // asConfFinding returns a finding as those of corosync.conf are printed.
@@ -95,10 +96,10 @@ func (o *netCheckOptions) netCheckFile(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	found, err := unlessInterrupted(ctx, func() ([]cluster.NetworkFinding, error) {
-		var all []cluster.NetworkFinding
+	found, err := unlessInterrupted(ctx, func() ([]network.Finding, error) {
+		var all []network.Finding
 		for _, f := range ifupdown.Parse(data).Check(ifupdown.Target{}) {
-			all = append(all, cluster.NetworkFinding{Finding: f})
+			all = append(all, network.Finding{Finding: f})
 		}
 		return all, nil
 	})
@@ -109,7 +110,7 @@ func (o *netCheckOptions) netCheckFile(ctx context.Context) error {
 }
 
 // printNetFindings prints what is wrong with the file path, or with those of the nodes.
-func printNetFindings(ui *console, path, title string, found []cluster.NetworkFinding) error {
+func printNetFindings(ui *console, path, title string, found []network.Finding) error {
 	findings := make([]corosyncconf.Finding, len(found))
 	remedyOf := func(i int) howto.Remedy { return ui.withFlags(found[i].HowTo()) }
 	for i, f := range found {
@@ -157,7 +158,7 @@ func netListCmd(sh *shared) *cobra.Command {
 and MTU. Guest interfaces are omitted.
 
 The CONFIGURED column shows whether the interface is defined in
-` + cluster.InterfacesPath + `.`,
+` + network.InterfacesPath + `.`,
 		Example: `  # list the interfaces of all nodes
   clusterctl net list`,
 		Args: args(cobra.NoArgs),
@@ -222,7 +223,7 @@ type nodeNetworkJSON struct {
 }
 
 // listInterfaces returns the interfaces of a node, without those of guests.
-func listInterfaces(n *cluster.NodeNetwork) []interfaceInfo {
+func listInterfaces(n *network.Host) []interfaceInfo {
 	all := []interfaceInfo{}
 	var configured []ifupdown.Interface
 	if n.File != nil && len(n.Programs) > 0 {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
@@ -25,7 +26,7 @@ time. If the change fails on any node, it is rolled back on all nodes.`
 type netSetOptions struct {
 	runner *taskRunner
 
-	spec      cluster.NetworkChange
+	spec      network.Change
 	addresses []string
 	gateway   string
 }
@@ -36,11 +37,11 @@ func newNetSetOptions(sh *shared) *netSetOptions {
 
 func netAddCmd(sh *shared) *cobra.Command {
 	o := newNetSetOptions(sh)
-	o.spec.Action = cluster.AddInterface
+	o.spec.Action = network.AddInterface
 	c := &cobra.Command{
 		Use:   "add NAME [CIDR]",
 		Short: "Add a bridge, bond, VLAN or NIC on the nodes",
-		Long: `Add an interface to ` + cluster.InterfacesPath + ` on all nodes and bring it up. The
+		Long: `Add an interface to ` + network.InterfacesPath + ` on all nodes and bring it up. The
 name determines the type: vmbr0 is a bridge, bond0 is a bond, eno1.5 is a VLAN,
 and anything else is a NIC.
 
@@ -92,11 +93,11 @@ func (o *netSetOptions) run(c *cobra.Command, list []string) error {
 
 func netSetCmd(sh *shared) *cobra.Command {
 	o := newNetSetOptions(sh)
-	o.spec.Action = cluster.SetInterface
+	o.spec.Action = network.SetInterface
 	c := &cobra.Command{
 		Use:   "set NAME [CIDR]",
 		Short: "Change the address or options of an interface",
-		Long: `Change an interface in ` + cluster.InterfacesPath + ` on all nodes. Settings that you
+		Long: `Change an interface in ` + network.InterfacesPath + ` on all nodes. Settings that you
 do not specify are left unchanged.
 
 ` + cidrHelp + `
@@ -148,17 +149,17 @@ func (o *netSetOptions) optionFlags(c *cobra.Command) {
 
 type netRemoveOptions struct {
 	runner  *taskRunner
-	spec    cluster.NetworkChange
+	spec    network.Change
 	address string
 }
 
 func netRemoveCmd(sh *shared) *cobra.Command {
 	o := &netRemoveOptions{runner: sh.runner}
-	o.spec.Action = cluster.RemoveInterface
+	o.spec.Action = network.RemoveInterface
 	c := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "Remove an interface from the nodes",
-		Long: `Remove an interface from ` + cluster.InterfacesPath + ` on all nodes and bring it down.
+		Long: `Remove an interface from ` + network.InterfacesPath + ` on all nodes and bring it down.
 An interface cannot be removed while it is used by corosync, guests, storage,
 migration, another interface, the default route, or clusterctl's own connection.
 
@@ -191,7 +192,7 @@ func (o *netRemoveOptions) run(c *cobra.Command, list []string) error {
 	return o.runner.netChange(c.Context(), o.spec)
 }
 
-func netChangeFlags(c *cobra.Command, s *cluster.NetworkChange) {
+func netChangeFlags(c *cobra.Command, s *network.Change) {
 	trialFlags(c, &s.Nodes, &s.Confirm)
 	c.Flags().BoolVar(&s.Stage, "stage", false,
 		"stage the change for clusterctl net apply; Proxmox VE shows it as pending and applies it at the next boot")
@@ -223,14 +224,14 @@ func parseNodeAddresses(texts []string) (map[string]netip.Prefix, error) {
 	return all, nil
 }
 
-func (runner *taskRunner) netChange(ctx context.Context, s cluster.NetworkChange) error {
+func (runner *taskRunner) netChange(ctx context.Context, s network.Change) error {
 	if err := s.Check(); err != nil {
 		return err
 	}
-	done := map[cluster.NetworkAction]string{
-		cluster.AddInterface: "added ", cluster.SetInterface: "updated ", cluster.RemoveInterface: "removed ",
+	done := map[network.Action]string{
+		network.AddInterface: "added ", network.SetInterface: "updated ", network.RemoveInterface: "removed ",
 	}[s.Action] + s.Name
-	if s.Action == cluster.RemoveInterface && s.Network.IsValid() {
+	if s.Action == network.RemoveInterface && s.Network.IsValid() {
 		done = "removed the address from " + s.Name
 	}
 	if s.Stage {
@@ -266,7 +267,7 @@ func (runner *taskRunner) changeNetworks(ctx context.Context, name, done string,
 type netApplyOptions struct {
 	ui     *console
 	runner *taskRunner
-	spec   cluster.NetworkFile
+	spec   network.File
 }
 
 func netApplyCmd(sh *shared) *cobra.Command {
@@ -274,10 +275,10 @@ func netApplyCmd(sh *shared) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "apply [FILE]",
 		Short: "Apply staged network changes or an interfaces file",
-		Long: `Apply the changes that are staged in ` + cluster.PendingPath + ` on each node.
+		Long: `Apply the changes that are staged in ` + network.PendingPath + ` on each node.
 Changes are staged by --stage and by the Proxmox VE web interface.
 
-If FILE is given, install it as ` + cluster.InterfacesPath + ` on a single node
+If FILE is given, install it as ` + network.InterfacesPath + ` on a single node
 instead.
 
 ` + howNetworksChange,
@@ -313,7 +314,7 @@ func (o *netApplyOptions) run(c *cobra.Command, list []string) error {
 
 type netIPv6Options struct {
 	runner *taskRunner
-	spec   cluster.IPv6Change
+	spec   network.IPv6Change
 }
 
 func netIPv6Cmd(sh *shared) *cobra.Command {
@@ -322,10 +323,10 @@ func netIPv6Cmd(sh *shared) *cobra.Command {
 		Use:   "ipv6 on|off",
 		Short: "Enable or disable IPv6 on the nodes",
 		Long: `Enable or disable IPv6 on all nodes, both immediately and at boot. The setting
-is stored in ` + cluster.IPv6Path + `.
+is stored in ` + network.IPv6Path + `.
 
 IPv6 cannot be disabled while corosync or an open connection is using it, or
-while ` + cluster.InterfacesPath + ` contains an IPv6 address. --force overrides only
+while ` + network.InterfacesPath + ` contains an IPv6 address. --force overrides only
 the last of these checks.
 
 Each node rolls back automatically unless clusterctl reconnects to it within the

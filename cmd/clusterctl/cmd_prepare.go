@@ -5,6 +5,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/problem"
 )
 
@@ -55,7 +56,7 @@ func (o *prepareOptions) run(c *cobra.Command, args []string) error {
 	s := cluster.PrepareSpec{}
 	var ps, lps problem.Problems
 	s.Nodes, ps = parseNodes(args)
-	s.Links, lps = cluster.ParseLinks(o.links)
+	s.Links, lps = machine.ParseLinks(o.links)
 	if ps = append(append(ps, lps...), checkAddresses(s.Nodes)...); len(ps) > 0 {
 		return ps
 	}
@@ -72,7 +73,7 @@ func (o *prepareOptions) run(c *cobra.Command, args []string) error {
 	if err != nil || o.runner.dryRun {
 		return err
 	}
-	names := cluster.NodeNames(s.Nodes)
+	names := machine.NodeNames(s.Nodes)
 	if o.ui.json() {
 		return o.ui.printJSON(prepareDocument{Nodes: names, Changed: t.Done, Warnings: t.Plan.Notes.WithCommands(o.ui.complete)})
 	}

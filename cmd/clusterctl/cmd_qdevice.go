@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
@@ -34,7 +36,7 @@ The arbiter runs corosync-qnetd and can serve multiple clusters.`,
 type qdeviceAddOptions struct {
 	ui      *console
 	runner  *taskRunner
-	spec    cluster.DeviceSpec
+	spec    planner.DeviceSpec
 	prepare bool
 }
 
@@ -197,13 +199,13 @@ func (o *qdeviceStatusOptions) run(c *cobra.Command, _ []string) error {
 	} else {
 		err = printDevice(o.ui, s)
 	}
-	return badNewsIf(s.State != cluster.DeviceVotes, err)
+	return badNewsIf(s.State != status.DeviceVotes, err)
 }
 
 // printDevice prints the state of a quorum device.
-func printDevice(ui *console, s *cluster.DeviceStatus) error {
+func printDevice(ui *console, s *status.Device) error {
 	w := ui.Out
-	if s.State == cluster.DeviceNone {
+	if s.State == status.DeviceNone {
 		_, err := fmt.Fprintln(w, "the cluster has no quorum device")
 		return err
 	}
@@ -223,7 +225,7 @@ func printDevice(ui *console, s *cluster.DeviceStatus) error {
 		arbiter += ", serving " + problem.CountOf(s.Arbiter.Clusters, "cluster")
 	}
 	printField(w, "Arbiter", arbiter)
-	if s.State != cluster.DeviceUnknown {
+	if s.State != status.DeviceUnknown {
 		printField(w, "May fail", fmt.Sprintf("%s (%s while the arbiter is down)",
 			problem.CountOf(s.Survives, "node"), problem.CountOf(s.SurvivesWithoutHost, "node")))
 	}
@@ -246,13 +248,13 @@ func printDevice(ui *console, s *cluster.DeviceStatus) error {
 }
 
 // deviceVerdict says where a quorum device votes.
-func deviceVerdict(s cluster.DeviceState) string {
+func deviceVerdict(s status.DeviceState) string {
 	switch s {
-	case cluster.DeviceVotes:
+	case status.DeviceVotes:
 		return "votes on every member"
-	case cluster.DevicePartial:
+	case status.DevicePartial:
 		return "votes on some members only"
-	case cluster.DeviceUnknown:
+	case status.DeviceUnknown:
 		return "state unknown"
 	}
 	return "does not vote"

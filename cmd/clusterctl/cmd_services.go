@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/internal/cli"
@@ -26,7 +27,7 @@ type serviceOptions struct {
 	prompt *prompter
 	runner *taskRunner
 
-	spec                cluster.ServiceSpec
+	spec                planner.ServiceSpec
 	skipCheck, powerOff bool
 }
 
@@ -69,7 +70,7 @@ vote back.`,
 
 func (o *serviceOptions) runStart(c *cobra.Command, args []string) error {
 	o.spec.Nodes = args
-	start := func(client *cluster.Client, ctx context.Context, seeds []node.PlanNode, spec cluster.ServiceSpec) (*cluster.Task, error) {
+	start := func(client *cluster.Client, ctx context.Context, seeds []node.PlanNode, spec planner.ServiceSpec) (*cluster.Task, error) {
 		client.SkipReachTest = o.skipCheck
 		return client.Start(ctx, seeds, spec)
 	}
@@ -297,7 +298,7 @@ func (o *serviceOptions) runEnableOrDisable(c *cobra.Command, args []string) err
 const forceSkipsTasks = "also skip waiting for Proxmox VE tasks (this can leave a migrating VM paused)"
 
 // changeServices changes the services of nodes, and prints which nodes that were.
-func (o *serviceOptions) changeServices(c *cobra.Command, call changeCall[cluster.ServiceSpec]) error {
+func (o *serviceOptions) changeServices(c *cobra.Command, call changeCall[planner.ServiceSpec]) error {
 	verb := c.Name()
 	t, err := callCluster(c.Context(), o.runner, withRequest(call, o.spec), o.prompt.asking(func(t *cluster.Task) string {
 		if verb == "stop" && o.spec.All {

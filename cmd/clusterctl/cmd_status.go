@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
@@ -84,7 +85,7 @@ func (o *statusOptions) run(c *cobra.Command, _ []string) error {
 	return badNewsIf(len(s.Problems) > 0, err)
 }
 
-func printStatus(ui *console, s *cluster.Status) error {
+func printStatus(ui *console, s *status.Status) error {
 	w := ui.Out
 	if s.Quorum.QuoratePartitions > 1 { // the first problem has the details
 		fmt.Fprintf(w, "%s\n\n", ui.Style(cli.Bad, cli.Clean(s.Problems[0].Message)))
@@ -124,7 +125,7 @@ func printStatus(ui *console, s *cluster.Status) error {
 	return nil
 }
 
-func printClusterInformation(w io.Writer, s *cluster.Status) {
+func printClusterInformation(w io.Writer, s *status.Status) {
 	printHeading(w, "Cluster information")
 	printField(w, "Name", cmp.Or(s.Cluster.Name, "(unnamed)"))
 	printField(w, "Config version", configVersion(s))
@@ -132,7 +133,7 @@ func printClusterInformation(w io.Writer, s *cluster.Status) {
 	printField(w, "Encryption", encryptionText(s.Cluster))
 }
 
-func printQuorumInformation(ui *console, w io.Writer, s *cluster.Status) {
+func printQuorumInformation(ui *console, w io.Writer, s *status.Status) {
 	q := s.Quorum
 	printHeading(w, "Quorum information")
 	printField(w, "Quorate", quorumVerdict(ui, q))
@@ -146,7 +147,7 @@ func printQuorumInformation(ui *console, w io.Writer, s *cluster.Status) {
 	}
 }
 
-func totalVotes(s *cluster.Status) string {
+func totalVotes(s *status.Status) string {
 	if s.Quorum.Unknown && len(s.Partitions) == 0 {
 		return "?"
 	}
@@ -155,7 +156,7 @@ func totalVotes(s *cluster.Status) string {
 
 // configVersion returns the version that runs. If corosync runs nowhere, it returns the
 // highest version in a file.
-func configVersion(s *cluster.Status) string {
+func configVersion(s *status.Status) string {
 	if s.Cluster.ConfigVersion > 0 || len(s.Partitions) > 0 {
 		return strconv.FormatUint(s.Cluster.ConfigVersion, 10)
 	}
@@ -172,7 +173,7 @@ func configVersion(s *cluster.Status) string {
 
 // quorumVerdict says whether the cluster is quorate, and how many more failures it
 // survives.
-func quorumVerdict(ui *console, q cluster.StatusQuorum) string {
+func quorumVerdict(ui *console, q status.Quorum) string {
 	switch {
 	case q.Unknown:
 		return ui.Style(cli.Warn, "unknown")
@@ -191,7 +192,7 @@ func quorumVerdict(ui *console, q cluster.StatusQuorum) string {
 	return ui.Style(cli.OK, "Yes") + fmt.Sprintf(" (can tolerate %d more node failures)", q.Survives)
 }
 
-func encryptionText(c cluster.StatusCluster) string {
+func encryptionText(c status.Cluster) string {
 	if c.CryptoCipher == "none" && c.CryptoHash == "none" {
 		return "none"
 	}
@@ -199,7 +200,7 @@ func encryptionText(c cluster.StatusCluster) string {
 }
 
 // printMembers prints a line for each node: its name, and whether it is a member.
-func printMembers(ui *console, s *cluster.Status) error {
+func printMembers(ui *console, s *status.Status) error {
 	t := cli.NewTable("ID", "VOTES", "NODE", "STATE", "COROSYNC", "CONFIG")
 	for _, n := range s.Nodes {
 		name := n.Name
@@ -213,7 +214,7 @@ func printMembers(ui *console, s *cluster.Status) error {
 }
 
 // membershipCell says in a word whether the node is a member.
-func membershipCell(n cluster.StatusNode) cli.Cell {
+func membershipCell(n status.Node) cli.Cell {
 	switch {
 	case n.ID == 0:
 		return cli.Styled(cli.Warn, "not listed")
@@ -237,7 +238,7 @@ func membershipCell(n cluster.StatusNode) cli.Cell {
 	return cli.Styled(cli.Bad, "absent")
 }
 
-func daemonCell(n cluster.StatusNode) cli.Cell {
+func daemonCell(n status.Node) cli.Cell {
 	switch {
 	case n.Parked:
 		return cli.Text("-")
@@ -251,7 +252,7 @@ func daemonCell(n cluster.StatusNode) cli.Cell {
 	return cli.Styled(cli.Bad, n.Corosync)
 }
 
-func configCell(n cluster.StatusNode) cli.Cell {
+func configCell(n status.Node) cli.Cell {
 	switch {
 	case n.Parked:
 		return cli.Text("-")
@@ -271,7 +272,7 @@ func configCell(n cluster.StatusNode) cli.Cell {
 
 // printLinkTable prints the address of each node on each link, and which nodes it reaches
 // there.
-func printLinkTable(ui *console, s *cluster.Status) error {
+func printLinkTable(ui *console, s *status.Status) error {
 	numbers := map[int]bool{}
 	for _, n := range s.Nodes {
 		for _, l := range n.Links {
@@ -301,8 +302,8 @@ func printLinkTable(ui *console, s *cluster.Status) error {
 }
 
 // printPmxcfs prints a line for each node of Proxmox VE.
-func printPmxcfs(ui *console, s *cluster.Status) error {
-	hosts := lists.Filter(s.Nodes, func(n cluster.StatusNode) bool { return n.Pmxcfs != nil })
+func printPmxcfs(ui *console, s *status.Status) error {
+	hosts := lists.Filter(s.Nodes, func(n status.Node) bool { return n.Pmxcfs != nil })
 	if len(hosts) == 0 {
 		return nil
 	}
@@ -323,7 +324,7 @@ func printPmxcfs(ui *console, s *cluster.Status) error {
 }
 
 // pmxcfsPeerCells lists the nodes that pmxcfs on n sees as online, and as offline.
-func pmxcfsPeerCells(ui *console, n cluster.StatusNode) (online, offline cli.Cell) {
+func pmxcfsPeerCells(ui *console, n status.Node) (online, offline cli.Cell) {
 	peers := n.Pmxcfs.Peers
 	var on, off []string
 	for _, peer := range peers {
@@ -355,7 +356,7 @@ func yesOrBadCell(ok bool) cli.Cell {
 
 // peerCells lists the nodes that a link reaches, and those that it does not. They are "?"
 // if corosync on the node does not say.
-func peerCells(l cluster.StatusLink) (up, down cli.Cell) {
+func peerCells(l status.Link) (up, down cli.Cell) {
 	reached := l.Peers.In("connected")
 	missed := l.Peers.In("disconnected")
 	all := l.Peers.Len()
@@ -398,7 +399,7 @@ func (o *statusOptions) showMetrics(ctx context.Context) error {
 
 	o.ui.quiet = true // as with JSON, a program reads the output
 	var text bytes.Buffer
-	s, err := callCluster(ctx, o.runner, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Status, error) {
+	s, err := callCluster(ctx, o.runner, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*status.Status, error) {
 		return c.WriteMetrics(ctx, seeds, &text)
 	}, nil)
 
@@ -461,7 +462,7 @@ func (o *nodesOptions) run(c *cobra.Command, _ []string) error {
 	return nil
 }
 
-func printNodes(ui *console, s *cluster.Status) error {
+func printNodes(ui *console, s *status.Status) error {
 	if ui.json() {
 		return ui.printJSON(nodesDocument{Nodes: s.Nodes})
 	}

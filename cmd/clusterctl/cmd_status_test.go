@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
 )
@@ -14,8 +14,8 @@ import (
 // can be copied.
 func TestProblemsFitTheTerminal(t *testing.T) {
 	const command = "clusterctl -H admin@node1.cluster.example.org -J gate.example.org --sudo op undo 20261130-120000-abcdef"
-	p := cluster.Problem{
-		Severity: cluster.Warning, Node: "n1", Message: strings.Repeat("some words that say what is wrong ", 5),
+	p := problem.Problem{
+		Severity: problem.Warning, Node: "n1", Message: strings.Repeat("some words that say what is wrong ", 5),
 	}.With(howto.Step(strings.Repeat("Some words that say what to do. ", 5)+"Then run", howto.Shell(command)))
 	for _, width := range []int{80, 0} {
 		var out bytes.Buffer

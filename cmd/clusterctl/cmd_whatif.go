@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/editfile"
@@ -242,7 +243,7 @@ type okToStopDocument struct {
 type okToStopOptions struct {
 	ui     *console
 	runner *taskRunner
-	spec   cluster.ServiceSpec
+	spec   planner.ServiceSpec
 }
 
 func okToStopCmd(sh *shared) *cobra.Command {

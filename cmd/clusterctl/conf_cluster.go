@@ -10,6 +10,9 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -28,7 +31,7 @@ type nodeFileJSON struct {
 	Running   uint64 `json:"config_version_running"` // 0: corosync does not run there, or without one
 }
 
-func newNodeFileJSON(c cluster.NodeConf) nodeFileJSON {
+func newNodeFileJSON(c status.NodeConf) nodeFileJSON {
 	f := nodeFileJSON{Node: c.Node, Reachable: c.Reached, Same: c.Same, SHA256: c.Hash, Error: whyUnknown(c)}
 	if c.File != nil {
 		f.Version = c.File.ConfigVersion()
@@ -39,7 +42,7 @@ func newNodeFileJSON(c cluster.NodeConf) nodeFileJSON {
 	return f
 }
 
-func nodeFilesJSON(confs []cluster.NodeConf) []nodeFileJSON {
+func nodeFilesJSON(confs []status.NodeConf) []nodeFileJSON {
 	out := make([]nodeFileJSON, 0, len(confs))
 	for _, c := range confs {
 		out = append(out, newNodeFileJSON(c))
@@ -48,10 +51,10 @@ func nodeFilesJSON(confs []cluster.NodeConf) []nodeFileJSON {
 }
 
 // whyUnknown says what keeps a node's file from being known, or used.
-func whyUnknown(c cluster.NodeConf) string {
+func whyUnknown(c status.NodeConf) string {
 	switch {
 	case !c.Reached:
-		return cluster.NodeProblem(c.Node, c.Err).Message
+		return view.NodeProblem(c.Node, c.Err).Message
 	case c.File == nil:
 		return node.ConfPath + " does not exist"
 	case c.Err != nil:
@@ -62,13 +65,13 @@ func whyUnknown(c cluster.NodeConf) string {
 
 // warnOfNodes warns of nodes whose file is not known, and of nodes whose file differs from
 // the cluster's.
-func warnOfNodes(ui *console, confs []cluster.NodeConf) {
+func warnOfNodes(ui *console, confs []status.NodeConf) {
 	var ps problem.Problems
 	var others []string
 	for _, c := range confs {
 		switch {
 		case !c.Reached:
-			p := cluster.NodeProblem(c.Node, c.Err)
+			p := view.NodeProblem(c.Node, c.Err)
 			p.Severity = problem.Warning
 			ps = append(ps, p)
 		case c.File == nil:
@@ -97,7 +100,7 @@ func (o *confShowOptions) confShowCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	conf, confs := v.Conf.ConfigIn(r), v.Confs()
+	conf, confs := v.Conf.ConfigIn(r), status.Confs(v)
 	if o.ui.json() {
 		return o.ui.printJSON(confShowDocument{newConfJSON(node.ConfPath, conf, r), nodeFilesJSON(confs)})
 	}
@@ -135,7 +138,7 @@ func (o *confShowOptions) confShowCluster(ctx context.Context) error {
 
 // releaseOf returns the release that --for names. Without --for it is the oldest one that the
 // nodes have.
-func releaseOf(v *cluster.View, text string) (corosyncconf.Release, error) {
+func releaseOf(v *view.View, text string) (corosyncconf.Release, error) {
 	if text == "" {
 		return v.Release(), nil
 	}
@@ -167,11 +170,11 @@ func (o *confGetOptions) confGetCluster(ctx context.Context, path *corosyncconf.
 		return err
 	}
 	const name = "the cluster's corosync.conf"
-	values, err := v.ConfValues(path)
+	values, err := status.Values(v, path)
 	if err != nil {
 		return confProblem(problem.CodeConfEdit, howto.None, "%s: %v", name, err)
 	}
-	var confs []cluster.NodeConf
+	var confs []status.NodeConf
 	var files []keyOnNode
 	var effective []string
 	for _, n := range values.Nodes {
@@ -213,16 +216,16 @@ func (o *confDiffOptions) confDiffCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	diff := v.CompareConfs()
+	diff := status.CompareConfs(v)
 	if o.ui.json() {
-		err = o.ui.printJSON(newConfDiffDocument(v.Confs(), diff))
+		err = o.ui.printJSON(newConfDiffDocument(status.Confs(v), diff))
 	} else {
-		err = printFileDiffs(o.ui, v.Confs(), diff)
+		err = printFileDiffs(o.ui, status.Confs(v), diff)
 	}
 	return badNewsIf(!diff.Equal, err)
 }
 
-func newConfDiffDocument(confs []cluster.NodeConf, diff *cluster.ConfDiff) confDiffDocument {
+func newConfDiffDocument(confs []status.NodeConf, diff *status.ConfDiff) confDiffDocument {
 	doc := confDiffDocument{Equal: diff.Equal}
 	var all []corosyncconf.Change
 	byNode := map[string][]corosyncconf.Change{}
@@ -240,7 +243,7 @@ func newConfDiffDocument(confs []cluster.NodeConf, diff *cluster.ConfDiff) confD
 	return doc
 }
 
-func printFileDiffs(ui *console, confs []cluster.NodeConf, diff *cluster.ConfDiff) error {
+func printFileDiffs(ui *console, confs []status.NodeConf, diff *status.ConfDiff) error {
 	for _, c := range confs {
 		if why := whyUnknown(c); why != "" && (!c.Reached || c.File == nil) {
 			ui.printProblems(problem.Problems{{Severity: problem.Warning, Node: c.Node, Message: why}})
@@ -282,13 +285,13 @@ func (o *confCheckOptions) confCheckCluster(ctx context.Context) error {
 		}
 		given = &r
 	}
-	check, confs := v.CheckConfs(given), v.Confs()
+	check, confs := status.CheckConfs(v, given), status.Confs(v)
 	found := check.Findings
 	findings := make([]corosyncconf.Finding, len(found))
 	for i, f := range found {
 		findings[i] = f.Finding
 	}
-	missing := slices.ContainsFunc(confs, func(c cluster.NodeConf) bool { return c.Reached && c.File == nil })
+	missing := slices.ContainsFunc(confs, func(c status.NodeConf) bool { return c.Reached && c.File == nil })
 	if o.ui.json() {
 		out := findingsJSON(node.ConfPath, findings)
 		for i := range out {
@@ -316,7 +319,7 @@ func errOnlyFile(flag string) error {
 }
 
 // changeConf carries out a change of corosync.conf on the running cluster.
-func (o *confEditOptions) changeConf(ctx context.Context, s cluster.ConfSpec) error {
+func (o *confEditOptions) changeConf(ctx context.Context, s planner.ConfSpec) error {
 	return o.runner.runConfChange(ctx, withRequest((*cluster.Client).ChangeConf, s), describeNewConf, func(t *cluster.Task) string {
 		if t.Plan.StopsAll() {
 			return fmt.Sprintf("Stop corosync on all nodes of cluster %s, %s, and then start corosync again?", t.Plan.Cluster, s.What)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/access/pvekeys"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -30,7 +30,7 @@ type connections struct {
 // seeds returns the nodes from which the cluster is found, and a connector for them. The flags
 // --host and --cluster name them. Without these flags it is CLUSTERCTL_HOST, or this machine if
 // it is a node, or the only known cluster.
-func (conns *connections) seeds(ctx context.Context) (*cluster.Connector, []node.PlanNode, error) {
+func (conns *connections) seeds(ctx context.Context) (*connect.Connector, []node.PlanNode, error) {
 	if !conns.target.isNamed() {
 		conns.target.host, _ = conns.env.LookupEnv("CLUSTERCTL_HOST")
 	}
@@ -55,7 +55,7 @@ func (conns *connections) seeds(ctx context.Context) (*cluster.Connector, []node
 
 // connector returns what connects to nodes, as the flags say. The ssh_config files in extra are
 // read before the admin's own.
-func (conns *connections) connector(ctx context.Context, extra ...string) (*cluster.Connector, error) {
+func (conns *connections) connector(ctx context.Context, extra ...string) (*connect.Connector, error) {
 	var hostKeys func(string) []string
 	if conns.env.PVEDir != "" {
 		hostKeys = pvekeys.Lookup(ctx, conns.env.PVEDir, func() (ssh.Host, error) { return ssh.Local("this machine", conns.target.ssh.Sudo), nil })
@@ -65,12 +65,12 @@ func (conns *connections) connector(ctx context.Context, extra ...string) (*clus
 		return nil, err
 	}
 	hostname, _ := os.Hostname() // without a name, no node counts as this machine
-	return &cluster.Connector{Dialer: d, Hostname: hostname, Sudo: conns.target.ssh.Sudo, Connect: conns.env.Connect}, nil
+	return &connect.Connector{Dialer: d, Hostname: hostname, Sudo: conns.target.ssh.Sudo, Connect: conns.env.Connect}, nil
 }
 
 // connectorThrough returns a connector that reaches host directly, and all other nodes through
 // host.
-func (conns *connections) connectorThrough(ctx context.Context, host string) (*cluster.Connector, error) {
+func (conns *connections) connectorThrough(ctx context.Context, host string) (*connect.Connector, error) {
 	c, err := conns.connector(ctx)
 	if err != nil {
 		return nil, err

@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/format/ifupdown"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 )
 
@@ -46,16 +46,16 @@ reports problems that would cause a change to be refused, but exits with 3 for t
 may add codes, but never remove or rename existing ones.
 `)
 	for _, group := range []struct {
-		class cluster.Class
+		class problem.Class
 		title string
 	}{
-		{cluster.Usage, "The request is invalid: exit code 64"},
-		{cluster.Unreachable, "A node is unreachable: exit code 4"},
-		{cluster.Refused, "The request cannot be carried out: exit code 1"},
-		{cluster.Finding, "Problems found by status and check: exit code 3"},
+		{problem.Usage, "The request is invalid: exit code 64"},
+		{problem.Unreachable, "A node is unreachable: exit code 4"},
+		{problem.Refused, "The request cannot be carried out: exit code 1"},
+		{problem.Finding, "Problems found by status and check: exit code 3"},
 	} {
 		fmt.Fprintf(&b, "\n### %s\n", group.title)
-		for _, i := range cluster.CodeTable() {
+		for _, i := range problem.CodeTable() {
 			if i.Class == group.class {
 				fmt.Fprintf(&b, "\n#### `%s`\n\nMeaning: %s.\n\n%s\n", i.Code, i.Meaning, adviceFor(string(i.Code)))
 			}
@@ -282,7 +282,7 @@ func TestEveryKeyIsInThePage(t *testing.T) {
 
 func TestEveryCodeIsExplainedOnce(t *testing.T) {
 	meanings := map[string][]string{}
-	for _, i := range cluster.CodeTable() {
+	for _, i := range problem.CodeTable() {
 		meanings[string(i.Code)] = append(meanings[string(i.Code)], i.Meaning)
 	}
 	explained(t, filepath.Join("..", "..", "cluster", "problem", "codes.go"), meanings)

@@ -8,14 +8,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
 func TestDoctorRanksWhatItPrints(t *testing.T) {
-	fault := cluster.Cause{Severity: problem.Error, Code: problem.CodeCannotFence, Message: "a fault"}
-	notRoot := cluster.Cause{Severity: problem.Error, Code: problem.CodeNotRoot, Message: "not root"}
-	warning := cluster.Cause{Severity: problem.Warning, Code: problem.CodeAutoUpdates, Message: "updates"}
+	fault := doctor.Cause{Severity: problem.Error, Code: problem.CodeCannotFence, Message: "a fault"}
+	notRoot := doctor.Cause{Severity: problem.Error, Code: problem.CodeNotRoot, Message: "not root"}
+	warning := doctor.Cause{Severity: problem.Warning, Code: problem.CodeAutoUpdates, Message: "updates"}
 	doubt := problem.New(problem.Warning, problem.CodeCannotFailOver, "", "plug it in", "no carrier")
 	limit := problem.New(problem.Warning, problem.CodePowerLoss, "", "buy a PDU", "only BMCs")
 	const (
@@ -23,7 +24,7 @@ func TestDoctorRanksWhatItPrints(t *testing.T) {
 		doubtLines = "\ncheck    no carrier [cannot-fail-over]\n         -> plug it in\n"
 		limitLines = "limit    only BMCs [power-loss]\n         -> See clusterctl whatif for details and remedies.\n"
 	)
-	forecast := func(notes problem.Problems, causes ...cluster.Cause) cluster.Diagnosis {
+	forecast := func(notes problem.Problems, causes ...doctor.Cause) cluster.Diagnosis {
 		return cluster.Diagnosis{Causes: causes, Notes: append(notes, limit), Limits: problem.Problems{limit}, Basis: "checked: votes"}
 	}
 
@@ -45,11 +46,11 @@ func TestDoctorRanksWhatItPrints(t *testing.T) {
 				"\nwarning  updates [automatic-updates]\n\n" + limitLines,
 		},
 		{
-			"a warning breaks nothing", cluster.Diagnosis{Causes: []cluster.Cause{warning}}, needsChecking, cli.ExitBad,
+			"a warning breaks nothing", cluster.Diagnosis{Causes: []doctor.Cause{warning}}, needsChecking, cli.ExitBad,
 			"the cluster needs attention: there are warnings\n\nwarning  updates [automatic-updates]\n",
 		},
 		{
-			"what cannot be read is not broken", cluster.Diagnosis{Causes: []cluster.Cause{notRoot}}, needsChecking, cli.ExitBad,
+			"what cannot be read is not broken", cluster.Diagnosis{Causes: []doctor.Cause{notRoot}}, needsChecking, cli.ExitBad,
 			"the cluster needs attention: some checks could not be completed\n\nerror    not root [not-root]\n",
 		},
 	} {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
@@ -33,7 +34,7 @@ func printImpact(ui *console, impact []cluster.Impact) {
 	}
 }
 
-func isRepaired(c cluster.Cause) bool { return c.IsRepaired }
+func isRepaired(c doctor.Cause) bool { return c.IsRepaired }
 
 // withoutDetails leaves out the incidents that are over. If the cluster is broken, it also leaves out what follows from its causes,
 // and counts the warnings in place of showing them.
@@ -41,8 +42,8 @@ func withoutDetails(full *cluster.Diagnosis) (brief *cluster.Diagnosis, warnings
 	d := *full
 	d.Incidents = slices.DeleteFunc(slices.Clone(d.Incidents), isOver)
 	if slices.ContainsFunc(d.Causes, isFault) && (d.Basis == "" || slices.ContainsFunc(d.Causes, isRepaired)) {
-		roots := lists.Filter(d.Causes, func(c cluster.Cause) bool { return !c.IsConsequence })
-		d.Causes = lists.Filter(roots, func(c cluster.Cause) bool { return c.Severity == problem.Error })
+		roots := lists.Filter(d.Causes, func(c doctor.Cause) bool { return !c.IsConsequence })
+		d.Causes = lists.Filter(roots, func(c doctor.Cause) bool { return c.Severity == problem.Error })
 		warnings = len(roots) - len(d.Causes)
 		d.Notes, d.Limits, d.Incidents = nil, nil, nil
 	}

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/operation"
@@ -107,15 +109,15 @@ type invitationsDocument struct {
 
 // nodesDocument is the result of nodes.
 type nodesDocument struct {
-	Nodes  []cluster.StatusNode `json:"nodes"`
-	Schema schemaVersion        `json:"schema"`
+	Nodes  []status.Node `json:"nodes"`
+	Schema schemaVersion `json:"schema"`
 }
 
 // doctorDocument is the result of doctor.
 type doctorDocument struct {
 	Health    health             `json:"health"`
 	Impact    []cluster.Impact   `json:"impact"`
-	Causes    []cluster.Cause    `json:"causes"`
+	Causes    []doctor.Cause     `json:"causes"`
 	Repair    howto.Remedy       `json:"repair"`
 	Notes     []noteJSON         `json:"notes,omitempty"`
 	Basis     string             `json:"basis,omitempty"`
@@ -201,8 +203,8 @@ type historyDocument struct {
 
 // linksDocument is the result of link list.
 type linksDocument struct {
-	Links  []cluster.LinkInfo `json:"links"`
-	Schema schemaVersion      `json:"schema"`
+	Links  []status.LinkInfo `json:"links"`
+	Schema schemaVersion     `json:"schema"`
 }
 
 // keyFileDocument is the result of key generate.

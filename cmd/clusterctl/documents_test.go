@@ -3,7 +3,8 @@ package main
 import (
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/test/jsonfields"
 )
 
@@ -13,7 +14,7 @@ var documents = map[string]any{
 	"add":                nodesChangeDocument{},
 	"apply":              applyDocument{},
 	"backup":             backupDocument{},
-	"check":              cluster.Fitness{},
+	"check":              netcheck.Result{},
 	"conf check":         confCheckDocument{},
 	"conf check --file":  findingsDocument{},
 	"conf diff":          confDiffDocument{},
@@ -71,7 +72,7 @@ var documents = map[string]any{
 	"qdevice add":        deviceAddDocument{},
 	"qdevice remove":     changeDocument{},
 	"renumber":           changeDocument{},
-	"qdevice status":     cluster.DeviceStatus{},
+	"qdevice status":     status.Device{},
 	"rename":             renameDocument{},
 	"report":             reportDocument{},
 	"reboot":             rollingDocument{},
@@ -80,7 +81,7 @@ var documents = map[string]any{
 	"restore --list":     backupListDocument{},
 	"separate":           separateDocument{},
 	"start":              nodesChangeDocument{},
-	"status":             cluster.Status{},
+	"status":             status.Status{},
 	"stop":               nodesChangeDocument{},
 	"undrain":            nodesChangeDocument{},
 	"upgrade":            rollingDocument{},

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
@@ -65,7 +66,7 @@ func (o *drainOptions) printRecovery(t *cluster.Task, names []string) error {
 
 	returning := lists.Filter(names, func(name string) bool {
 		hasMoved := slices.ContainsFunc(t.Plan.Recoveries, func(g risk.Recovery) bool { return g.From == name && g.IsMoved() })
-		return hasMoved && slices.ContainsFunc(t.View.Nodes, func(n cluster.ViewNode) bool { return n.Name == name })
+		return hasMoved && slices.ContainsFunc(t.View.Nodes, func(n view.Node) bool { return n.Name == name })
 	})
 	if err := o.ui.println(strings.Join(lines, "\n")); err != nil || len(returning) == 0 {
 		return err

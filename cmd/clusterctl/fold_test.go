@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -27,9 +30,9 @@ func TestWhatIsTheSameOn32NodesIsSaidOnce(t *testing.T) {
 	}{
 		"members": {func(sh *shared) {
 			var id uint32
-			printMembers(sh.ui, &cluster.Status{Nodes: of32(func(name string, differs bool) cluster.StatusNode {
+			printMembers(sh.ui, &status.Status{Nodes: of32(func(name string, differs bool) status.Node {
 				id++
-				return cluster.StatusNode{ID: id, Name: name, Votes: 1, Member: !differs}
+				return status.Node{ID: id, Name: name, Votes: 1, Member: !differs}
 			})})
 		}, "CONFIG 1-6,8-32 1 n[1-6,8-32] member, no SSH ? ? 7 1 n7 unreachable ? ?"},
 		"problems": {func(sh *shared) {
@@ -39,8 +42,8 @@ func TestWhatIsTheSameOn32NodesIsSaidOnce(t *testing.T) {
 			}))
 		}, "- error n[1-6,8-32]: down -> Start it: start n1 Repeat this for each of the other nodes. error n7: down -> Boot it."},
 		"causes": {func(sh *shared) {
-			printCause(sh.ui, sh.ui.Out, foldCauses(sh.ui, of32(func(name string, differs bool) cluster.Cause {
-				return cluster.Cause{Code: "disk", Node: name, Message: "full", Evidence: map[bool][]string{true: {"df on n7"}}[differs]}
+			printCause(sh.ui, sh.ui.Out, foldCauses(sh.ui, of32(func(name string, differs bool) doctor.Cause {
+				return doctor.Cause{Code: "disk", Node: name, Message: "full", Evidence: map[bool][]string{true: {"df on n7"}}[differs]}
 			}))[0])
 		}, "n[1-32]: full [disk] | df on n7"},
 		"errors in a warning": {func(sh *shared) {
@@ -49,7 +52,7 @@ func TestWhatIsTheSameOn32NodesIsSaidOnce(t *testing.T) {
 			}), "\n")))
 		}, "n1: late n2: late same error on 29 more nodes (use -v to list them) n7: down"},
 		"findings": {func(sh *shared) {
-			printFitness(sh.ui, &cluster.Fitness{Findings: of32(func(name string, differs bool) problem.Problem {
+			printFitness(sh.ui, &netcheck.Result{Findings: of32(func(name string, differs bool) problem.Problem {
 				severity := map[bool]problem.Severity{true: problem.Error, false: problem.Warning}[differs]
 				return problem.Problem{Severity: severity, Node: name, Message: name[1:] + " ms"}
 			})})
@@ -69,10 +72,10 @@ func TestWhatIsTheSameOn32NodesIsSaidOnce(t *testing.T) {
 			printLinks(sh.ui.Streams, mesh(2, 32, "n%d", func(link, from, to int) bool { return link == 1 && (from == 7 || to == 7) }))
 		}, "LINKS n[1-6,8-32] n7 0 - n7 n[1-6,8-32] 0 -"},
 		"measured paths": {func(sh *shared) {
-			var paths []cluster.Path
+			var paths []netcheck.Path
 			for i := range 32 * 32 {
 				if from, to := i/32+1, i%32+1; from != to && i != 1 {
-					paths = append(paths, cluster.Path{From: fmt.Sprint("n", from), To: fmt.Sprint("n", to), PortOpen: to != 7, RTTAvg: new(float64(to))})
+					paths = append(paths, netcheck.Path{From: fmt.Sprint("n", from), To: fmt.Sprint("n", to), PortOpen: to != 7, RTTAvg: new(float64(to))})
 				}
 			}
 			printPaths(sh.ui, paths)
@@ -119,7 +122,7 @@ func TestAFindingOnAFewNodesIsPrintedOnceWithEachNodesCommand(t *testing.T) {
 			func(sh *shared, nodes []string) {
 				var d cluster.Diagnosis
 				for _, name := range nodes {
-					d.Causes = append(d.Causes, cluster.Cause{
+					d.Causes = append(d.Causes, doctor.Cause{
 						Severity: problem.Error, Code: "stopped", Node: name, Message: "corosync is not running",
 						Steps: howto.Step("Start corosync"), Command: "clusterctl start " + name,
 					})

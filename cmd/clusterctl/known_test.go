@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/test/sshtest"
 )
 
@@ -34,14 +35,14 @@ func TestAKnownNameStandsForItsCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	known := cluster.PlanNode{Name: "n1", Addresses: []string{"root@" + server.Addr()}}
-	if warnings := sh.conns.addressBook(conn).NoteCreated("prod", []cluster.PlanNode{known}); len(warnings) > 0 {
+	known := node.PlanNode{Name: "n1", Addresses: []string{"root@" + server.Addr()}}
+	if warnings := sh.conns.addressBook(conn).NoteCreated("prod", []node.PlanNode{known}); len(warnings) > 0 {
 		t.Fatal(warnings)
 	}
-	other := cluster.PlanNode{Name: "n1", Addresses: []string{"root@127.0.0.1:1"}} // which nobody connects to
+	other := node.PlanNode{Name: "n1", Addresses: []string{"root@127.0.0.1:1"}} // which nobody connects to
 	for _, tt := range []struct {
 		name, cluster string
-		node          cluster.PlanNode
+		node          node.PlanNode
 		machine, want string
 	}{
 		{"another machine", "prod", other, "id2", "n1 still belongs to that cluster"},
@@ -50,8 +51,8 @@ func TestAKnownNameStandsForItsCluster(t *testing.T) {
 		{"a name that is new", "web", other, "id2", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			facts := []*cluster.Facts{{Node: "n1", Hostname: "n1", Machine: tt.machine}}
-			task := &cluster.Task{Plan: &cluster.Plan{Nodes: []cluster.PlanNode{tt.node}}, Facts: facts}
+			facts := []*node.Facts{{Node: "n1", Hostname: "n1", Machine: tt.machine}}
+			task := &cluster.Task{Plan: &node.Plan{Nodes: []node.PlanNode{tt.node}}, Facts: facts}
 			if got := sh.conns.addressBook(conn).Conflict(t.Context(), tt.cluster, task); got != tt.want {
 				t.Errorf("%q, want %q", got, tt.want)
 			}
@@ -62,7 +63,7 @@ func TestAKnownNameStandsForItsCluster(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		name, step string
-		node       cluster.PlanNode
+		node       node.PlanNode
 		wantKept   bool
 	}{
 		{"another operation keeps the file", "stop", known, true},
@@ -70,7 +71,7 @@ func TestAKnownNameStandsForItsCluster(t *testing.T) {
 		{"destroy sets the file aside", "destroy", known, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			plan := &cluster.Plan{Cluster: "prod", Nodes: []cluster.PlanNode{tt.node}, Steps: []cluster.Step{{ID: tt.step}}}
+			plan := &node.Plan{Cluster: "prod", Nodes: []node.PlanNode{tt.node}, Steps: []node.Step{{ID: tt.step}}}
 			warnings := sh.conns.addressBook(conn).NoteDestroyed(t.Context(), plan)
 			_, err := os.Stat(sh.target.contacts().Path("prod"))
 			_, bakErr := os.Stat(sh.target.contacts().Path("prod") + ".bak")

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -51,7 +50,7 @@ func (s *scriptedCluster) powerOn(name string) {
 }
 
 func (s *scriptedCluster) hasKeyOfN1(name string) bool {
-	return s.Machine(name).File(cluster.KeyPath) == s.Machine("n1").File(cluster.KeyPath)
+	return s.Machine(name).File(node.KeyPath) == s.Machine("n1").File(node.KeyPath)
 }
 
 // checkLockedOut boots a node, and checks that it runs alone, and that status and doctor say why.
@@ -127,12 +126,12 @@ func TestOneOfTwoNodesReturnsAlthoughTheOtherWaitsForIt(t *testing.T) {
 }
 
 func TestDelnodeNamesAKeyThatItCannotRotate(t *testing.T) {
-	old := func(m *sim.Machine) { m.Install(cluster.Version{Major: 3, Minor: 0, Patch: 4}) }
+	old := func(m *sim.Machine) { m.Install(node.Version{Major: 3, Minor: 0, Patch: 4}) }
 	newScriptedCluster(t, 4, "", old).expect(3, "delnode n4")
 	newScriptedCluster(t, 4, "", old).expect(0, "delnode n4 --keep-key")
 
 	s := newScriptedCluster(t, 4, "")
-	s.Machine("n2").Fail = func(_ cluster.Note, o cluster.Op) error {
+	s.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
 		if o.Kind == op.KindCheckKeyReload {
 			return errors.New("it broke")
 		}
@@ -144,7 +143,7 @@ func TestDelnodeNamesAKeyThatItCannotRotate(t *testing.T) {
 // failOnce makes the first Op of a kind fail on a node.
 func (s *scriptedCluster) failOnce(name string, kind op.Kind) {
 	m := s.Machine(name)
-	m.Fail = func(_ cluster.Note, o cluster.Op) error {
+	m.Fail = func(_ node.Note, o node.Op) error {
 		if o.Kind != kind {
 			return nil
 		}
@@ -173,7 +172,7 @@ func TestANodeThatLosesPowerDuringAChangeIsLockedOut(t *testing.T) {
 		t.Run(back, func(t *testing.T) {
 			withFakeClock(t, func(t *testing.T) { // the rollback waits for n3
 				s := newScriptedCluster(t, 4, "")
-				s.Machine("n4").Fail = func(_ cluster.Note, o cluster.Op) error {
+				s.Machine("n4").Fail = func(_ node.Note, o node.Op) error {
 					if op.Means(op.StopsCorosync, o) {
 						s.Machine("n3").Crash()
 					}
@@ -346,8 +345,8 @@ func TestANodeThatMissesARollbackIsJudgedByTheFilesOfTheFailedPlan(t *testing.T)
 		}
 		n3, hasFailed := s.Machine("n3"), false
 		for _, m := range s.Machines() {
-			m.Fail = func(_ cluster.Note, o cluster.Op) error {
-				if hasFailed || o.Kind != op.KindReloadConf || strings.Contains(n3.File(cluster.ConfPath), "name: n5") {
+			m.Fail = func(_ node.Note, o node.Op) error {
+				if hasFailed || o.Kind != op.KindReloadConf || strings.Contains(n3.File(node.ConfPath), "name: n5") {
 					return nil
 				}
 				hasFailed = true

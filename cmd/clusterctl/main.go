@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/local"
 	"clusterctl/cluster/access/pvekeys"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
@@ -59,7 +59,7 @@ func mainExit(path, ownConf string) int {
 		os.Exit(cli.ExitInterrupted)
 	}()
 	pveDir := ""
-	if cluster.IsPVE() {
+	if local.IsPVE() {
 		pveDir = pvekeys.Dir
 	}
 	return Run(ctx, Env{

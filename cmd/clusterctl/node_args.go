@@ -9,7 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -30,7 +32,7 @@ const linkFlagUsage = "network for a link, as `[N=]CIDR` or an interface name; r
 
 // parseNodes reads NODE arguments as cluster.ParseNodes does. It also recognizes names that are
 // separated by commas, and says how to write them.
-func parseNodes(list []string) ([]cluster.NodeSpec, problem.Problems) {
+func parseNodes(list []string) ([]machine.NodeSpec, problem.Problems) {
 	for _, arg := range list {
 		names := strings.Split(arg, ",")
 		if len(names) > 1 && !slices.ContainsFunc(names, func(name string) bool { return !isSimilarName(name, names[:1]) }) {
@@ -39,7 +41,7 @@ func parseNodes(list []string) ([]cluster.NodeSpec, problem.Problems) {
 				Remedy:  fmt.Sprintf("Specify the nodes as %s.", strings.Join(names, " "))}}
 		}
 	}
-	return cluster.ParseNodes(list)
+	return machine.ParseNodes(list)
 }
 
 // likeAddress matches what was meant as an IP address. No name has only digits and dots, or a
@@ -48,10 +50,10 @@ var likeAddress = regexp.MustCompile(`^[0-9.]+$|:`)
 
 // checkAddresses refuses addresses and ports that cannot exist. Otherwise they would only show
 // when clusterctl connects to a node.
-func checkAddresses(nodes []cluster.NodeSpec) problem.Problems {
+func checkAddresses(nodes []machine.NodeSpec) problem.Problems {
 	var ps problem.Problems
 	for _, n := range nodes {
-		for link := range cluster.MaxLink + 1 {
+		for link := range view.MaxLink + 1 {
 			addr := n.Links[link]
 			if _, err := netip.ParseAddr(addr); err != nil && likeAddress.MatchString(addr) {
 				ps = append(ps, problem.Problem{Severity: problem.Error, Code: problem.CodeBadLink, Node: n.Name,
@@ -97,7 +99,7 @@ func isSimilarName(name string, nodes []string) bool {
 }
 
 // withHostnameRemedies is setHostnameRemedies for the problems in err.
-func (target *clusterTarget) withHostnameRemedies(err error, conn *cluster.Connector, nodes []cluster.NodeSpec, v *cluster.View) error {
+func (target *clusterTarget) withHostnameRemedies(err error, conn *connect.Connector, nodes []machine.NodeSpec, v *view.View) error {
 	if ps, ok := errors.AsType[problem.Problems](err); ok {
 		target.setHostnameRemedies(ps, conn, nodes, v)
 	}
@@ -106,16 +108,16 @@ func (target *clusterTarget) withHostnameRemedies(err error, conn *cluster.Conne
 
 // setHostnameRemedies offers a command for the machines whose host names differ from the typed names: the same command
 // line, with those machines given as user@host. v is nil for a new cluster.
-func (target *clusterTarget) setHostnameRemedies(ps problem.Problems, conn *cluster.Connector, nodes []cluster.NodeSpec, v *cluster.View) {
+func (target *clusterTarget) setHostnameRemedies(ps problem.Problems, conn *connect.Connector, nodes []machine.NodeSpec, v *view.View) {
 	args := slices.Clone(target.inv.args)
 	var corrected []int
 	for i, p := range ps {
-		at := slices.IndexFunc(nodes, func(n cluster.NodeSpec) bool { return n.Name == p.Node && n.Address == "" })
+		at := slices.IndexFunc(nodes, func(n machine.NodeSpec) bool { return n.Name == p.Node && n.Address == "" })
 		if p.Code != problem.CodeHostname || at < 0 || len(p.HowTo().Commands()) > 0 {
 			continue
 		}
 
-		if v != nil && slices.ContainsFunc(v.Nodes, func(n cluster.ViewNode) bool { return n.Name == p.Node }) {
+		if v != nil && slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return n.Name == p.Node }) {
 			ps[i].SetHowTo(howto.If("If this is the reinstalled node, log in to it, correct its /etc/hosts and set its hostname",
 				howto.Shell("hostnamectl set-hostname "+ssh.Quote(p.Node))))
 		} else if replaceNodeName(args, p.Node, target.loginOf(conn, nodes[at])) {
@@ -130,7 +132,7 @@ func (target *clusterTarget) setHostnameRemedies(ps problem.Problems, conn *clus
 }
 
 // loginOf returns the user@host[:port] that leads to the machine which has answered for a node.
-func (target *clusterTarget) loginOf(conn *cluster.Connector, n cluster.NodeSpec) string {
+func (target *clusterTarget) loginOf(conn *connect.Connector, n machine.NodeSpec) string {
 	dest := n.Name
 	if n.SSH != "" {
 		dest = strings.TrimPrefix(n.SSH, "ssh://")

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node/risk"
 )
 
@@ -57,8 +57,8 @@ func addRestartFlags(c *cobra.Command, o *restartFlags) {
 }
 
 // confSpec returns a request with these options.
-func (o restartFlags) confSpec() cluster.ConfSpec {
-	return cluster.ConfSpec{Restart: o.restart, KeepResources: o.keepResources, NoOutage: o.noOutage}
+func (o restartFlags) confSpec() planner.ConfSpec {
+	return planner.ConfSpec{Restart: o.restart, KeepResources: o.keepResources, NoOutage: o.noOutage}
 }
 
 // withFenceTestFlag adds --no-fence-test to a command that forecasts failures.

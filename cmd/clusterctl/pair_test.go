@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/internal/cli"
@@ -41,7 +40,7 @@ func TestOrdinaryWorkOnAPairKeepsQuorumAndNeedsNoFlag(t *testing.T) {
 			s := newScriptedCluster(t, 2, "")
 			s.Trouble = func(trouble string) { t.Error(trouble) }
 			s.expect(cli.ExitOK, line)
-			if strings.Contains(s.Machine("n1").File(cluster.ConfPath), "two_node") {
+			if strings.Contains(s.Machine("n1").File(node.ConfPath), "two_node") {
 				t.Error("two_node is left in corosync.conf")
 			}
 		})
@@ -53,7 +52,7 @@ func TestAPairKeepsItsTwoNodeSetting(t *testing.T) {
 		s := newScriptedCluster(t, 2, quorum)
 		s.expect(cli.ExitOK, "park n2 --yes")
 		s.expect(cli.ExitOK, "start n2")
-		if conf := s.Machine("n1").File(cluster.ConfPath); strings.Count(conf, "two_node") != strings.Count(quorum, "two_node") {
+		if conf := s.Machine("n1").File(node.ConfPath); strings.Count(conf, "two_node") != strings.Count(quorum, "two_node") {
 			t.Errorf("with %q, park and start leave:\n%s", quorum, conf)
 		}
 		if file := s.expect(cli.ExitOK, "export"); strings.Contains(file, "quorum.two_node: 1") != (quorum != "") {

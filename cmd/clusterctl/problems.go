@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
@@ -163,14 +164,14 @@ func (ui *console) foldProblems(ps problem.Problems) problem.Problems {
 
 // foldCauses merges the causes that differ only in their nodes. The result is for printing: its Command has a line for
 // each node.
-func foldCauses(ui *console, causes []cluster.Cause) []cluster.Cause {
-	return foldByNode(ui, causes, func(c *cluster.Cause) *string { return &c.Node }, func(c cluster.Cause) string {
+func foldCauses(ui *console, causes []doctor.Cause) []doctor.Cause {
+	return foldByNode(ui, causes, func(c *doctor.Cause) *string { return &c.Node }, func(c doctor.Cause) string {
 		cause := causeOf(problem.Problem{Severity: c.Severity, Node: c.Node, Message: c.Message}.With(c.Steps))
 		if c.Code == problem.CodeHalfDone || c.Code == problem.CodeHung { // their remedies are for one node at a time
 			return fmt.Sprintf("%q %q %#v", c.Node, c.Code, cause)
 		}
 		return fmt.Sprintf("%q %#v", c.Code, cause)
-	}, func(first *cluster.Cause, alike []cluster.Cause) {
+	}, func(first *doctor.Cause, alike []doctor.Cause) {
 		var remedies []howto.Remedy
 		var commands []string
 		first.Evidence = nil

@@ -12,6 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
@@ -59,16 +62,16 @@ func TestCommandsForANodeReachItTheSameWay(t *testing.T) {
 	sudo := &clusterTarget{ssh: ssh.Options{Sudo: true}}
 	tests := []struct {
 		target  *clusterTarget
-		command cluster.Command
+		command problem.Command
 		want    string
 	}{
-		{&clusterTarget{}, cluster.Command{Script: "true", Login: "root@n1"}, "ssh root@n1 true"},
-		{all, cluster.Command{Script: "true", Login: "admin@n1"}, "ssh -i key -F 'my config' -J gate admin@n1 sudo true"},
-		{all, cluster.Command{Script: "true", Login: "root@n1", Port: "2222"}, "ssh -i key -F 'my config' -J gate -p 2222 root@n1 true"},
-		{sudo, cluster.Command{Script: "rm a; mv b c", Login: "admin@n1"}, "ssh admin@n1 " + ssh.Quote("sudo sh -c 'rm a; mv b c'")},
-		{&clusterTarget{}, cluster.Command{Script: "rm a; mv b c", Login: "root@n1"}, "ssh root@n1 'rm a; mv b c'"},
-		{&clusterTarget{}, cluster.Command{Script: "rm a; mv b c"}, "rm a; mv b c"},
-		{&clusterTarget{knownHosts: "hosts", ssh: ssh.Options{Jump: "me@gate"}}, cluster.Command{Script: "true", Login: "root@n1"}, "ssh -J me@gate -o UserKnownHostsFile=hosts root@n1 true"},
+		{&clusterTarget{}, problem.Command{Script: "true", Login: "root@n1"}, "ssh root@n1 true"},
+		{all, problem.Command{Script: "true", Login: "admin@n1"}, "ssh -i key -F 'my config' -J gate admin@n1 sudo true"},
+		{all, problem.Command{Script: "true", Login: "root@n1", Port: "2222"}, "ssh -i key -F 'my config' -J gate -p 2222 root@n1 true"},
+		{sudo, problem.Command{Script: "rm a; mv b c", Login: "admin@n1"}, "ssh admin@n1 " + ssh.Quote("sudo sh -c 'rm a; mv b c'")},
+		{&clusterTarget{}, problem.Command{Script: "rm a; mv b c", Login: "root@n1"}, "ssh root@n1 'rm a; mv b c'"},
+		{&clusterTarget{}, problem.Command{Script: "rm a; mv b c"}, "rm a; mv b c"},
+		{&clusterTarget{knownHosts: "hosts", ssh: ssh.Options{Jump: "me@gate"}}, problem.Command{Script: "true", Login: "root@n1"}, "ssh -J me@gate -o UserKnownHostsFile=hosts root@n1 true"},
 	}
 	for _, tt := range tests {
 		if got := tt.target.completeCommand(tt.command).String(); got != tt.want {
@@ -110,14 +113,14 @@ func TestEveryCommandThatIsProposedIsAboutTheSameCluster(t *testing.T) {
 }
 
 // stoppedCluster returns a client and the seeds for a cluster of one node, on which corosync does not run.
-func stoppedCluster(t *testing.T, sh *shared) (*cluster.Client, []cluster.PlanNode) {
+func stoppedCluster(t *testing.T, sh *shared) (*cluster.Client, []node.PlanNode) {
 	t.Helper()
 	w := sim.New("n1")
 	text := "totem {\n version: 2\n cluster_name: prod\n}\nnodelist {\n node {\n  ring0_addr: 10.0.0.1\n  name: n1\n  nodeid: 1\n }\n}\n"
-	w.Machine("n1").SetFile(cluster.ConfPath, text)
+	w.Machine("n1").SetFile(node.ConfPath, text)
 	progress := (&cli.Streams{}).NewProgress(true)
 	t.Cleanup(progress.Close)
-	return sh.runner.client(&cluster.Connector{Connect: w.Admin(1).Connect}, progress, nil), []cluster.PlanNode{{Name: "n1"}}
+	return sh.runner.client(&connect.Connector{Connect: w.Admin(1).Connect}, progress, nil), []node.PlanNode{{Name: "n1"}}
 }
 
 func TestStatusRepeatsWhichCluster(t *testing.T) {
@@ -160,7 +163,7 @@ func TestDoctorRepeatsWhichCluster(t *testing.T) {
 		}
 		want := "\n         $ clusterctl -H prod1 start --all\n"
 		if output == "json" {
-			var doc struct{ Causes []cluster.Cause }
+			var doc struct{ Causes []doctor.Cause }
 			if err := json.Unmarshal(got, &doc); err != nil || len(doc.Causes) == 0 {
 				t.Fatalf("%v: %s", err, got)
 			}
@@ -199,7 +202,7 @@ func TestCreateProposesHowToReachTheNewCluster(t *testing.T) {
 	out := tempFile(t)
 	sh := testShared(Env{Out: out})
 	sh.target.ssh = ssh.Options{Jump: "gate", Sudo: true}
-	if err := printCreated(sh.ui, "my prod", []string{"n1"}, true, &cluster.Plan{}); err != nil {
+	if err := printCreated(sh.ui, "my prod", []string{"n1"}, true, &node.Plan{}); err != nil {
 		t.Fatal(err)
 	}
 	want := "  -> To start the cluster, run:\n       clusterctl -c 'my prod' -J gate --sudo start --all\n"

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
@@ -150,7 +150,7 @@ func pvecmAddress(ps *problem.Problems, link int, options ...string) (address st
 
 // pvecmNodeOptions are the options of pvecm add that describe the joining machine.
 type pvecmNodeOptions struct {
-	link, ring    [cluster.MaxLink + 1]string
+	link, ring    [view.MaxLink + 1]string
 	nodeid, votes string
 }
 

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -32,7 +34,7 @@ type taskRunner struct {
 	accept               []string // the words of --accept
 	skipsFenceTest       bool
 
-	conn     *cluster.Connector // that of the last callCluster, for the address book
+	conn     *connect.Connector // that of the last callCluster, for the address book
 	deadline time.Time          // when --timeout expires; zero until it starts to count
 	hooks    hookFlags          // what op resume must be given again if the run pauses
 	undone   problem.Problems   // the parts of the job that the command has left undone
@@ -83,7 +85,7 @@ func briefly[R any](call clientCall[R]) clientCall[R] {
 }
 
 // readCluster reads the cluster that the flags name.
-func (runner *taskRunner) readCluster(ctx context.Context) (*cluster.View, error) {
+func (runner *taskRunner) readCluster(ctx context.Context) (*view.View, error) {
 	return callCluster(ctx, runner, briefly((*cluster.Client).Look), nil)
 }
 
@@ -92,7 +94,7 @@ func hasChanged(t *cluster.Task) bool { return t != nil && (t.Done || t.Committe
 
 // client returns a Client that follows the global flags. ask is called when a plan is finished and its
 // warnings are printed. With --dry-run, the plan is printed instead of being carried out.
-func (runner *taskRunner) client(conn *cluster.Connector, p *cli.Progress, ask askFunc) *cluster.Client {
+func (runner *taskRunner) client(conn *connect.Connector, p *cli.Progress, ask askFunc) *cluster.Client {
 	return &cluster.Client{
 		Accept:        runner.accept,
 		SkipFenceTest: runner.skipsFenceTest,

@@ -10,6 +10,9 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/access/contacts"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -17,7 +20,7 @@ import (
 )
 
 // savedSeeds returns the nodes of a saved cluster, and a connector with the saved settings.
-func (conns *connections) savedSeeds(ctx context.Context, name string) (*cluster.Connector, []node.PlanNode, error) {
+func (conns *connections) savedSeeds(ctx context.Context, name string) (*connect.Connector, []node.PlanNode, error) {
 	var ps problem.Problems
 	contacts := conns.target.contacts()
 	names, err := contacts.Names(name)
@@ -61,7 +64,7 @@ func (target *clusterTarget) useSavedSudo(name string) {
 
 // localSeeds returns this machine as the only seed. If its cluster is saved, the sudo setting applies, and the saved
 // addresses serve as a fallback. A node does not depend on that file, so a damaged one is ignored.
-func (conns *connections) localSeeds(ctx context.Context) (*cluster.Connector, []node.PlanNode, error) {
+func (conns *connections) localSeeds(ctx context.Context) (*connect.Connector, []node.PlanNode, error) {
 	name, members := conns.target.ownSavedCluster()
 	if name != "" {
 		conns.target.useSavedSudo(name)
@@ -99,7 +102,7 @@ func (target *clusterTarget) ownSavedCluster() (name string, members []string) {
 }
 
 // savedAddresses returns the saved SSH destinations that need no jump host, and that conn does not dial anyway.
-func (conns *connections) savedAddresses(ctx context.Context, conn *cluster.Connector, name string, members []string) map[string]string {
+func (conns *connections) savedAddresses(ctx context.Context, conn *connect.Connector, name string, members []string) map[string]string {
 	saved, err := conns.connector(ctx, conns.target.contacts().Path(name))
 	if err != nil {
 		return nil
@@ -117,7 +120,7 @@ func (conns *connections) savedAddresses(ctx context.Context, conn *cluster.Conn
 }
 
 // unknownCluster returns the error for a cluster if no file lists its nodes.
-func unknownCluster(contacts cluster.Contacts, name string) error {
+func unknownCluster(contacts contacts.Folder, name string) error {
 	remedy := howto.Step("Use -H to specify any node in the cluster")
 	if known, _ := contacts.Clusters(); len(known) > 0 {
 		remedy = howto.Join(howto.Step(fmt.Sprintf("Select one of the saved clusters: %s", strings.Join(known, ", "))),
@@ -129,15 +132,15 @@ func unknownCluster(contacts cluster.Contacts, name string) error {
 
 // addressBook returns what keeps the files of known clusters right. conn has carried out the task.
 // It may be nil if no nodes came or left.
-func (conns *connections) addressBook(conn *cluster.Connector) cluster.AddressBook {
-	open := func(ctx context.Context, sshConfig string) (*cluster.Connector, error) {
+func (conns *connections) addressBook(conn *connect.Connector) cluster.AddressBook {
+	open := func(ctx context.Context, sshConfig string) (*connect.Connector, error) {
 		return conns.connector(ctx, sshConfig)
 	}
 	return cluster.AddressBook{Contacts: conns.target.contacts(), Connector: conn, Open: open}
 }
 
 // rememberMembers writes down how the nodes of a cluster are reached after some came or left.
-func (conns *connections) rememberMembers(conn *cluster.Connector, v *cluster.View, came []node.PlanNode, left []string) {
+func (conns *connections) rememberMembers(conn *connect.Connector, v *view.View, came []node.PlanNode, left []string) {
 	// The change is done, so this is not worth a longer wait.
 	ctx, cancel := context.WithTimeout(context.Background(), 2*conns.timeout)
 	defer cancel()
@@ -146,7 +149,7 @@ func (conns *connections) rememberMembers(conn *cluster.Connector, v *cluster.Vi
 
 // checkNewName refuses to create a cluster if this account knows another one by the same name.
 // On a terminal it asks instead.
-func (conns *connections) checkNewName(ctx context.Context, conn *cluster.Connector, name string, t *cluster.Task) error {
+func (conns *connections) checkNewName(ctx context.Context, conn *connect.Connector, name string, t *cluster.Task) error {
 	why := conns.addressBook(conn).Conflict(ctx, name, t)
 	if why == "" {
 		return nil
@@ -169,7 +172,7 @@ func (conns *connections) checkNewName(ctx context.Context, conn *cluster.Connec
 }
 
 // checkKnownNodesGone refuses to restore a cluster while one of its saved nodes answers. It may have joined after the backup.
-func (conns *connections) checkKnownNodesGone(ctx context.Context, conn *cluster.Connector, name string, t *cluster.Task) error {
+func (conns *connections) checkKnownNodesGone(ctx context.Context, conn *connect.Connector, name string, t *cluster.Task) error {
 	var ps problem.Problems
 	for _, survivor := range conns.addressBook(conn).Survivors(ctx, name, t) {
 		remedy := howto.Join(howto.Step("Power off the node"),
@@ -181,7 +184,7 @@ func (conns *connections) checkKnownNodesGone(ctx context.Context, conn *cluster
 }
 
 // forgetDestroyed forgets how the nodes are reached, if the finished plan has destroyed their cluster.
-func (conns *connections) forgetDestroyed(conn *cluster.Connector, p *node.Plan) {
+func (conns *connections) forgetDestroyed(conn *connect.Connector, p *node.Plan) {
 	// The change is done, so this is not worth a longer wait.
 	ctx, cancel := context.WithTimeout(context.Background(), 2*conns.timeout)
 	defer cancel()

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/ssh"
 	"clusterctl/test/nodetest"
@@ -36,7 +35,7 @@ func newScriptedCluster(t *testing.T, size int, quorum string, install ...func(*
 			f(m)
 		}
 	}
-	if err := w.Form(conf+"}\n", strings.Repeat("k", cluster.KeySize), names...); err != nil {
+	if err := w.Form(conf+"}\n", strings.Repeat("k", node.KeySize), names...); err != nil {
 		t.Fatal(err)
 	}
 	return &scriptedCluster{World: w, t: t}

@@ -7,15 +7,16 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 )
 
 // What pmxcfs knows on each node is there, in words and in JSON.
 func TestStatusShowsPmxcfs(t *testing.T) {
-	s := &cluster.Status{Nodes: []cluster.StatusNode{
-		{Name: "n1", Pmxcfs: &cluster.StatusPmxcfs{Mounted: true, Quorate: true, ConfigVersion: 7, Peers: []cluster.PVEPeer{{Name: "n1", Online: true}, {Name: "n2", Online: true}, {Name: "n3"}}}},
-		{Name: "n2", Pmxcfs: &cluster.StatusPmxcfs{Peers: []cluster.PVEPeer{}}},
+	s := &status.Status{Nodes: []status.Node{
+		{Name: "n1", Pmxcfs: &status.Pmxcfs{Mounted: true, Quorate: true, ConfigVersion: 7, Peers: []node.PVEPeer{{Name: "n1", Online: true}, {Name: "n2", Online: true}, {Name: "n3"}}}},
+		{Name: "n2", Pmxcfs: &status.Pmxcfs{Peers: []node.PVEPeer{}}},
 		{Name: "n3"},
 	}}
 	file, err := os.Create(filepath.Join(t.TempDir(), "out"))

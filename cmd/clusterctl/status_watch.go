@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
@@ -34,7 +35,7 @@ type event struct {
 type statusWatch struct {
 	ui      *console
 	watcher *cluster.Watcher
-	status  *cluster.Status
+	status  *status.Status
 	err     error // of the last refresh; if it failed, status is older
 	past    []event
 }
@@ -197,9 +198,9 @@ func (w *statusWatch) fitScreen(out io.Writer, now time.Time, rows int) {
 func lineCount(text *bytes.Buffer) int { return bytes.Count(text.Bytes(), []byte("\n")) }
 
 // chooseNodes returns count nodes, in order. Nodes with problems are chosen first.
-func (w *statusWatch) chooseNodes(count int) []cluster.StatusNode {
+func (w *statusWatch) chooseNodes(count int) []status.Node {
 	roomForHealthy := count - len(w.nodesWithProblems(w.status.Nodes))
-	var chosen []cluster.StatusNode
+	var chosen []status.Node
 	for _, n := range w.status.Nodes {
 		if len(chosen) == count {
 			break
@@ -216,11 +217,11 @@ func (w *statusWatch) chooseNodes(count int) []cluster.StatusNode {
 }
 
 // nodesWithProblems returns those of the nodes that have a problem.
-func (w *statusWatch) nodesWithProblems(nodes []cluster.StatusNode) []cluster.StatusNode {
+func (w *statusWatch) nodesWithProblems(nodes []status.Node) []status.Node {
 	return lists.Filter(nodes, w.hasProblem)
 }
 
-func (w *statusWatch) hasProblem(n cluster.StatusNode) bool {
+func (w *statusWatch) hasProblem(n status.Node) bool {
 	isActiveMember := n.Member && n.Reachable
 	if !isActiveMember && !n.Parked {
 		return true
@@ -229,7 +230,7 @@ func (w *statusWatch) hasProblem(n cluster.StatusNode) bool {
 }
 
 // writeScreen writes the screen, with some of the nodes and the last of the changes.
-func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []cluster.StatusNode, events int) {
+func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []status.Node, events int) {
 	w.writeSummary(out, now)
 	w.writeNodes(out, nodes)
 	w.writeChanges(out, events)
@@ -248,7 +249,7 @@ func (w *statusWatch) writeSummary(out io.Writer, now time.Time) {
 }
 
 // writeNodes writes the table of the chosen nodes and the partitions, and says so if they are out of date.
-func (w *statusWatch) writeNodes(out io.Writer, nodes []cluster.StatusNode) {
+func (w *statusWatch) writeNodes(out io.Writer, nodes []status.Node) {
 	s := w.status
 	st := w.ui.To(out)
 	t := cli.NewTable("ID", "VOTES", "NODE", "STATE", "COROSYNC", "CONFIG", "LINKS")
@@ -309,7 +310,7 @@ func (w *statusWatch) writeProblems(out io.Writer) {
 
 // linksCell shows "ok" if a node reaches all others, and otherwise which ones it does not reach
 // on each link.
-func linksCell(n cluster.StatusNode) cli.Cell {
+func linksCell(n status.Node) cli.Cell {
 	var down []string
 	known := false
 	for _, l := range n.Links {

@@ -10,24 +10,25 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
 func watched() *statusWatch {
-	peers := func(a, b string) cluster.Peers { return cluster.PeersOf(map[string]string{"n2": a, "n3": b}) }
+	peers := func(a, b string) status.Peers { return status.PeersOf(map[string]string{"n2": a, "n3": b}) }
 	return &statusWatch{
 		ui: &console{Streams: &cli.Streams{Width: 80}, inv: &invocation{}, complete: testShared(Env{}).ui.complete},
-		status: &cluster.Status{
-			Cluster: cluster.StatusCluster{Name: "prod", Transport: "knet", Links: 2, ConfigVersion: 4, CryptoCipher: "aes256", CryptoHash: "sha256"},
-			Quorum:  cluster.StatusQuorum{Quorate: true, ExpectedVotes: 3, TotalVotes: 2, Quorum: 2, Flags: []string{"Quorate"}},
-			Nodes: []cluster.StatusNode{
+		status: &status.Status{
+			Cluster: status.Cluster{Name: "prod", Transport: "knet", Links: 2, ConfigVersion: 4, CryptoCipher: "aes256", CryptoHash: "sha256"},
+			Quorum:  status.Quorum{Quorate: true, ExpectedVotes: 3, TotalVotes: 2, Quorum: 2, Flags: []string{"Quorate"}},
+			Nodes: []status.Node{
 				{Name: "n1", ID: 1, Votes: 1, Member: true, Reachable: true, Corosync: "active", Version: "3.1.7", ConfigSHA256: "x", ConfigVersionFile: 4, ConfigVersionRunning: 4,
-					Links: []cluster.StatusLink{{Number: 0, Peers: peers("connected", "disconnected")}, {Number: 1, Peers: peers("connected", "disconnected")}}},
+					Links: []status.Link{{Number: 0, Peers: peers("connected", "disconnected")}, {Number: 1, Peers: peers("connected", "disconnected")}}},
 				{Name: "n3", ID: 3, Votes: 1},
 			},
 			Partitions: [][]string{{"n1", "n2"}, {"n3"}},
-			Problems:   cluster.Problems{{Severity: cluster.Error, Code: cluster.CodePartition, Message: "the cluster is split: n1+n2 | n3"}},
+			Problems:   problem.Problems{{Severity: problem.Error, Code: problem.CodePartition, Message: "the cluster is split: n1+n2 | n3"}},
 		},
 		past: []event{{time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), "n3 is no member any more"}, {time.Date(2026, 1, 2, 3, 4, 7, 0, time.UTC), "n3 does not answer"}},
 	}
@@ -73,11 +74,11 @@ func TestWatchFrameFitsTheScreen(t *testing.T) {
 		w := watched()
 		w.status.Nodes, w.status.Problems, w.past = nil, nil, nil
 		for i := range 32 {
-			n := cluster.StatusNode{Name: fmt.Sprintf("n%d", i+1), ID: uint32(i + 1), Votes: 1, Member: true, Reachable: true, Corosync: "active", Version: "3.1.7", ConfigSHA256: "x"}
+			n := status.Node{Name: fmt.Sprintf("n%d", i+1), ID: uint32(i + 1), Votes: 1, Member: true, Reachable: true, Corosync: "active", Version: "3.1.7", ConfigSHA256: "x"}
 			if i >= 32-bad {
 				n.Member, n.Corosync = false, "inactive"
 				w.past = append(w.past, event{time.Now(), n.Name + " is no member any more"})
-				w.status.Problems = append(w.status.Problems, cluster.Problem{Severity: cluster.Error, Node: n.Name, Message: "corosync is not running"})
+				w.status.Problems = append(w.status.Problems, problem.Problem{Severity: problem.Error, Node: n.Name, Message: "corosync is not running"})
 			}
 			w.status.Nodes = append(w.status.Nodes, n)
 		}

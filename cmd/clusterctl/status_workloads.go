@@ -6,14 +6,14 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lists"
 )
 
 // printPacemaker prints Pacemaker's state in a few lines, however many resources it has.
-func printPacemaker(ui *console, status *cluster.Status) {
+func printPacemaker(ui *console, status *status.Status) {
 	s := status.Pacemaker
 	if s == nil {
 		return
@@ -70,13 +70,13 @@ func printPacemaker(ui *console, status *cluster.Status) {
 }
 
 // pacemakerNodesByState groups the names of Pacemaker's nodes by the state that status shows.
-func pacemakerNodesByState(status *cluster.Status) map[string][]string {
-	s := status.Pacemaker
+func pacemakerNodesByState(st *status.Status) map[string][]string {
+	s := st.Pacemaker
 	byState := map[string][]string{}
 	for _, n := range s.Nodes {
 		state := pacemakerNodeState(n)
-		isParked := func(own cluster.StatusNode) bool { return own.Parked && idText(own.ID) == n.ID }
-		if state == "Offline" && slices.ContainsFunc(status.Nodes, isParked) {
+		isParked := func(own status.Node) bool { return own.Parked && idText(own.ID) == n.ID }
+		if state == "Offline" && slices.ContainsFunc(st.Nodes, isParked) {
 			state = "Parked"
 		}
 		byState[state] = append(byState[state], n.Name)
@@ -131,7 +131,7 @@ func firstOf(items []string, most int) string {
 }
 
 // printHA prints the state of Proxmox VE's HA: a line for each node, with the guests that are not simply started or stopped.
-func printHA(ui *console, s *cluster.Status) error {
+func printHA(ui *console, s *status.Status) error {
 	ha := s.HA
 	if ha == nil {
 		return nil

@@ -11,7 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/contacts"
+	"clusterctl/cluster/access/local"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -38,7 +39,7 @@ func (target *clusterTarget) isNamed() bool { return target.host != "" || target
 
 // isNode reports whether this machine is a node of a cluster.
 func (target *clusterTarget) isNode() bool {
-	return target.env.OwnConf != "" && cluster.IsMember(target.env.OwnConf)
+	return target.env.OwnConf != "" && local.IsMember(target.env.OwnConf)
 }
 
 // hasCluster reports whether there is a cluster that add could mean: a named one, a saved one, or that of this machine.
@@ -53,13 +54,13 @@ func (target *clusterTarget) hasCluster() bool {
 
 // contacts returns the place where this account keeps how the nodes of known clusters are
 // reached.
-func (target *clusterTarget) contacts() cluster.Contacts {
+func (target *clusterTarget) contacts() contacts.Folder {
 	dir, _ := target.env.LookupEnv("XDG_CONFIG_HOME")
 	if dir == "" {
 		home := homeDir()
 		dir = filepath.Join(home, ".config")
 	}
-	return cluster.Contacts{Dir: filepath.Join(dir, "clusterctl")}
+	return contacts.Folder{Dir: filepath.Join(dir, "clusterctl")}
 }
 
 // homeDir returns the user's home directory. It also works if HOME is not set, as under

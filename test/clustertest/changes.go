@@ -12,8 +12,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 	"clusterctl/test/clustertest/dryrun"
@@ -22,7 +28,7 @@ import (
 )
 
 // Disconnected is a view in which no node hears another on the link.
-func (w *World) Disconnected(t *testing.T, link int) *cluster.View {
+func (w *World) Disconnected(t *testing.T, link int) *view.View {
 	v := w.View(t)
 	for i := range v.Nodes {
 		for j, l := range v.Nodes[i].Facts.Runtime.Links.Links {
@@ -37,27 +43,27 @@ func (w *World) Disconnected(t *testing.T, link int) *cluster.View {
 }
 
 // Change edits a node's corosync.conf by hand.
-func (w *World) Change(t *testing.T, node string, edit func(*corosyncconf.File) error) {
+func (w *World) Change(t *testing.T, name string, edit func(*corosyncconf.File) error) {
 	t.Helper()
-	m := w.Machine(node)
-	f, err := corosyncconf.Parse("", []byte(m.File(cluster.ConfPath)))
+	m := w.Machine(name)
+	f, err := corosyncconf.Parse("", []byte(m.File(node.ConfPath)))
 	if err == nil {
 		err = edit(f)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.SetFile(cluster.ConfPath, string(f.Bytes()))
+	m.SetFile(node.ConfPath, string(f.Bytes()))
 }
 
 // SetPath is a change of one value.
-func SetPath(t *testing.T, path, value string) cluster.ConfSpec {
+func SetPath(t *testing.T, path, value string) planner.ConfSpec {
 	t.Helper()
 	p, err := corosyncconf.ParsePath(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return cluster.ConfSpec{What: "set " + path + " to " + value, Edit: func(f *corosyncconf.File) error {
+	return planner.ConfSpec{What: "set " + path + " to " + value, Edit: func(f *corosyncconf.File) error {
 		if value == "" {
 			_, err := f.Unset(p)
 			return err
@@ -68,21 +74,21 @@ func SetPath(t *testing.T, path, value string) cluster.ConfSpec {
 
 // PlanDevice plans a quorum device as the host and the nodes say that it is possible. edit
 // may change what is asked for and what they say.
-func (w *World) PlanDevice(t *testing.T, edit func(*cluster.DeviceSpec, *cluster.Arbiter, map[string]*cluster.DeviceMember)) (*cluster.Plan, error) {
+func (w *World) PlanDevice(t *testing.T, edit func(*planner.DeviceSpec, *node.Arbiter, map[string]*node.DeviceMember)) (*node.Plan, error) {
 	t.Helper()
-	spec := cluster.DeviceSpec{
-		Host:    cluster.PlanNode{Name: sim.ArbiterName, Addresses: []string{sim.ArbiterName}},
+	spec := planner.DeviceSpec{
+		Host:    node.PlanNode{Name: sim.ArbiterName, Addresses: []string{sim.ArbiterName}},
 		Address: sim.ArbiterName, Algorithm: "ffsplit", TLS: "required",
 	}
-	arbiter := &cluster.Arbiter{Facts: &cluster.Facts{Machine: "another"}, Installed: true, Active: true, TLS: "Supported", Authority: "its own"}
-	seen := map[string]*cluster.DeviceMember{}
+	arbiter := &node.Arbiter{Facts: &node.Facts{Machine: "another"}, Installed: true, Active: true, TLS: "Supported", Authority: "its own"}
+	seen := map[string]*node.DeviceMember{}
 	for _, m := range w.Machines() {
-		seen[m.Name()] = &cluster.DeviceMember{Reached: true}
+		seen[m.Name()] = &node.DeviceMember{Reached: true}
 	}
 	if edit != nil {
 		edit(&spec, arbiter, seen)
 	}
-	return cluster.PlanDevice(spec, w.View(t), arbiter, seen)
+	return planner.AddDevice(spec, w.View(t), arbiter, seen)
 }
 
 // Running is a world in which the first m of n machines are a cluster, made by
@@ -94,7 +100,7 @@ func Running(t *testing.T, m, n int, edit func(*corosyncconf.File) error) *World
 		names = append(names, fmt.Sprintf("n%d", i))
 	}
 	w := NewWorld(names...)
-	var facts []*cluster.Facts
+	var facts []*node.Facts
 	for i := 1; i <= m; i++ {
 		facts = append(facts, Machine(i))
 	}
@@ -118,9 +124,9 @@ func Running(t *testing.T, m, n int, edit func(*corosyncconf.File) error) *World
 }
 
 // View is what Look would find in the world; the deaf are not reached.
-func (w *World) View(t *testing.T) *cluster.View {
+func (w *World) View(t *testing.T) *view.View {
 	t.Helper()
-	v := &cluster.View{}
+	v := &view.View{}
 	var config corosyncconf.Config
 	for _, f := range w.Facts() {
 		if f.Conf.Exists && f.Conf.File.Config().Totem.ClusterName == "prod" && f.Runtime != nil && f.Runtime.Quorum.Quorate {
@@ -132,8 +138,8 @@ func (w *World) View(t *testing.T) *cluster.View {
 		t.Fatal("no quorate machine")
 	}
 	for i := range config.Nodes {
-		n := cluster.ViewNode{Name: config.Nodes[i].Label(), Conf: &config.Nodes[i], Err: errors.New("no route")}
-		n.Reach = cluster.PlanNode{Name: n.Name, Addresses: []string{n.Name}}
+		n := view.Node{Name: config.Nodes[i].Label(), Conf: &config.Nodes[i], Err: errors.New("no route")}
+		n.Reach = node.PlanNode{Name: n.Name, Addresses: []string{n.Name}}
 		for _, f := range w.Facts() {
 			if f.Node == n.Name {
 				n.Facts, n.Err = f, nil
@@ -145,38 +151,38 @@ func (w *World) View(t *testing.T) *cluster.View {
 }
 
 // CarryOut runs a plan in the world.
-func (w *World) CarryOut(t *testing.T, p *cluster.Plan) error {
+func (w *World) CarryOut(t *testing.T, p *node.Plan) error {
 	t.Helper()
 	if err := plantest.CheckPhases(p); err != nil {
 		t.Error(err)
 	}
 	for _, s := range p.Steps { // nothing in memory takes as long as a membership
-		for _, act := range append([]cluster.Act{s.Do}, s.Undo...) {
+		for _, act := range append([]node.Act{s.Do}, s.Undo...) {
 			if act.Want != nil {
 				act.Want.Deadline = 3 * time.Second
 			}
 		}
 	}
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	return w.Executor().Run(t.Context(), p, nodes)
 }
 
-func (w *World) PlanAdd(t *testing.T, names ...string) (*cluster.Plan, error) {
+func (w *World) PlanAdd(t *testing.T, names ...string) (*node.Plan, error) {
 	t.Helper()
-	return w.PlanSpec(t, cluster.AddSpec{}, names...)
+	return w.PlanSpec(t, planner.AddSpec{}, names...)
 }
 
-func (w *World) PlanSpec(t *testing.T, s cluster.AddSpec, names ...string) (*cluster.Plan, error) {
+func (w *World) PlanSpec(t *testing.T, s planner.AddSpec, names ...string) (*node.Plan, error) {
 	t.Helper()
 	v := w.View(t)
-	s.Nodes, _ = cluster.ParseNodes(names)
-	var facts []*cluster.Facts
+	s.Nodes, _ = machine.ParseNodes(names)
+	var facts []*node.Facts
 	for _, n := range s.Nodes {
-		i := slices.IndexFunc(w.Facts(), func(f *cluster.Facts) bool { return f.Node == n.Name })
+		i := slices.IndexFunc(w.Facts(), func(f *node.Facts) bool { return f.Node == n.Name })
 		facts = append(facts, w.Facts()[i])
 	}
-	s.Links, _ = cluster.ParseLinks([]string{"10.0.0.0/24", "10.0.1.0/24"})
+	s.Links, _ = machine.ParseLinks([]string{"10.0.0.0/24", "10.0.1.0/24"})
 	given := Key
 	if !v.Conf.Config().Totem.Encrypted() {
 		given = nil
@@ -191,14 +197,14 @@ func (w *World) SettledOn(t *testing.T, names ...string) {
 	first := w.Machine(names[0])
 	for _, name := range names {
 		b := w.Machine(name)
-		if b.File(cluster.ConfPath) != first.File(cluster.ConfPath) || b.Running() != b.File(cluster.ConfPath) {
+		if b.File(node.ConfPath) != first.File(node.ConfPath) || b.Running() != b.File(node.ConfPath) {
 			t.Errorf("%s has or runs another file than %s", name, names[0])
 		}
 		if r := b.Runtime(); r == nil || !r.Quorum.Quorate || len(r.Quorum.Members) != len(names) {
 			t.Errorf("%s: %+v", name, r)
 		}
 	}
-	conf := Parsed(first.File(cluster.ConfPath))
+	conf := Parsed(first.File(node.ConfPath))
 	var listed []string
 	for _, n := range conf.Nodes {
 		listed = append(listed, n.Name)
@@ -214,7 +220,7 @@ func (w *World) SettledOn(t *testing.T, names ...string) {
 	if conf.Quorum.TwoNode != (len(names) == 2 && w.hadTwoNode) { // without fencing, a pair keeps it, but never gets it
 		t.Errorf("two_node is %v with %d nodes", conf.Quorum.TwoNode, len(names))
 	}
-	if !strings.Contains(first.File(cluster.ConfPath), "# The nodes of rack 7.\nnodelist {") {
+	if !strings.Contains(first.File(node.ConfPath), "# The nodes of rack 7.\nnodelist {") {
 		t.Error("the admin's comment is gone or has moved")
 	}
 }
@@ -234,7 +240,7 @@ func (w *World) SameButVersion(t *testing.T, before, content map[string]string) 
 	first := ""
 	for _, b := range w.Machines() {
 		name := b.Name()
-		now := b.File(cluster.ConfPath)
+		now := b.File(node.ConfPath)
 		if b.Active("corosync") {
 			if b.Running() != now {
 				t.Errorf("%s does not run the file it has", name)
@@ -255,8 +261,8 @@ func (w *World) SameButVersion(t *testing.T, before, content map[string]string) 
 				t.Fatal(err)
 			}
 		}
-		b.SetFile(cluster.ConfPath, string(f.Bytes()))
-		b.SetFile(cluster.ConfPath+".bak", "") // the file from before, once one was replaced
+		b.SetFile(node.ConfPath, string(f.Bytes()))
+		b.SetFile(node.ConfPath+".bak", "") // the file from before, once one was replaced
 	}
 	if diff := cmp.Diff(before, w.State()); diff != "" {
 		t.Errorf("not as before (-before +after):\n%s", diff)
@@ -267,14 +273,14 @@ func (w *World) SameButVersion(t *testing.T, before, content map[string]string) 
 }
 
 // NewKey is what keys are changed to.
-var NewKey = bytes.Repeat([]byte{8}, cluster.KeySize)
+var NewKey = bytes.Repeat([]byte{8}, node.KeySize)
 
 // HaveKey checks that these machines have a key and, where they run, use it.
 func (w *World) HaveKey(t *testing.T, want []byte, names ...string) {
 	t.Helper()
 	for _, name := range names {
 		m := w.Machine(name)
-		if m.File(cluster.KeyPath) != string(want) || m.Active("corosync") && m.RunningKey() != string(want) {
+		if m.File(node.KeyPath) != string(want) || m.Active("corosync") && m.RunningKey() != string(want) {
 			t.Errorf("%s has another key, or uses another", name)
 		}
 	}
@@ -296,8 +302,8 @@ func (w *World) Restart() {
 // HasPendingKey tells whether status says that n3 still has the key.
 func (w *World) HasPendingKey(t *testing.T) bool {
 	t.Helper()
-	return slices.ContainsFunc(cluster.NewStatus(w.View(t)).Problems, func(p cluster.Problem) bool {
-		return p.Code == cluster.CodeKeyOwed && strings.Contains(p.Message, "n3")
+	return slices.ContainsFunc(status.New(w.View(t)).Problems, func(p problem.Problem) bool {
+		return p.Code == problem.CodeKeyOwed && strings.Contains(p.Message, "n3")
 	})
 }
 
@@ -313,7 +319,7 @@ func (w *World) Addresses(link int) []string {
 }
 
 // RunToAgreement runs a plan that is to succeed, and checks that all agree.
-func (w *World) RunToAgreement(t *testing.T, p *cluster.Plan, err error) {
+func (w *World) RunToAgreement(t *testing.T, p *node.Plan, err error) {
 	t.Helper()
 	if err == nil {
 		err = w.CarryOut(t, p)
@@ -340,7 +346,7 @@ func (w *World) OnLink1(m *sim.Machine) bool {
 }
 
 // CountStops is how often corosync is stopped on a node.
-func CountStops(p *cluster.Plan) int {
+func CountStops(p *node.Plan) int {
 	n := 0
 	for _, s := range p.Steps {
 		for _, o := range s.Do.Ops {
@@ -355,11 +361,11 @@ func CountStops(p *cluster.Plan) int {
 func Ptr[T any](v T) *T { return &v }
 
 // Leaves has n3 leave, and plans to purge what is left of it then.
-func (w *World) Leaves(t *testing.T) (cluster.DeleteSpec, *cluster.Plan) {
+func (w *World) Leaves(t *testing.T) (planner.DeleteSpec, *node.Plan) {
 	t.Helper()
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}}, w.View(t))
 	w.MustRun(t, p, err)
-	spec := cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}
+	spec := planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}
 	if p, err = dryrun.Delete(spec, w.View(t)); err != nil {
 		t.Fatal(err)
 	}
@@ -379,7 +385,7 @@ func (w *World) Reinstall(t *testing.T, name string, runs bool) {
 		m.SetFile(path, "")
 	}
 	if runs {
-		m.SetFile(cluster.ConfPath, DebianDefault)
+		m.SetFile(node.ConfPath, DebianDefault)
 		if err := m.Start("corosync"); err != nil {
 			t.Fatal(err)
 		}
@@ -388,7 +394,7 @@ func (w *World) Reinstall(t *testing.T, name string, runs bool) {
 }
 
 // AddAgain plans and carries out an add of nodes, without any other word of them.
-func (w *World) AddAgain(t *testing.T, names ...string) *cluster.Plan {
+func (w *World) AddAgain(t *testing.T, names ...string) *node.Plan {
 	t.Helper()
 	p, err := w.PlanAgain(t, names...)
 	if err != nil {
@@ -400,23 +406,23 @@ func (w *World) AddAgain(t *testing.T, names ...string) *cluster.Plan {
 	return p
 }
 
-func (w *World) PlanAgain(t *testing.T, names ...string) (*cluster.Plan, error) {
+func (w *World) PlanAgain(t *testing.T, names ...string) (*node.Plan, error) {
 	t.Helper()
-	specs, ps := cluster.ParseNodes(names)
+	specs, ps := machine.ParseNodes(names)
 	if len(ps) > 0 {
 		t.Fatal(ps)
 	}
-	var facts []*cluster.Facts
+	var facts []*node.Facts
 	for _, n := range specs {
 		facts = append(facts, w.Machine(n.Name).Facts())
 	}
-	return dryrun.Add(cluster.AddSpec{Nodes: specs}, w.View(t), facts, Key)
+	return dryrun.Add(planner.AddSpec{Nodes: specs}, w.View(t), facts, Key)
 }
 
 // IDOf is the node id that a machine has in the file of another one.
 func (w *World) IDOf(t *testing.T, name, by string) uint32 {
 	t.Helper()
-	for _, n := range Parsed(w.Machine(by).File(cluster.ConfPath)).Nodes {
+	for _, n := range Parsed(w.Machine(by).File(node.ConfPath)).Nodes {
 		if n.Name == name {
 			return n.ID
 		}

@@ -5,7 +5,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -21,32 +23,32 @@ func WithHAGuests(t *testing.T) *World {
 
 // StopsAll and RestartsEach are changes of corosync.conf that take a restart.
 var (
-	StopsAll = cluster.ConfSpec{
+	StopsAll = planner.ConfSpec{
 		What: "set totem.netmtu", Restart: true, Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set("netmtu", "1400") },
 	}
-	RestartsEach = cluster.ConfSpec{
+	RestartsEach = planner.ConfSpec{
 		What: "set quorum.wait_for_all", Restart: true, Edit: func(f *corosyncconf.File) error {
 			return f.Root().Section("quorum").Set("wait_for_all", "1")
 		},
 	}
 )
 
-var HAPlans = map[string]func(*cluster.View) (*cluster.Plan, error){
-	"stop": func(v *cluster.View) (*cluster.Plan, error) {
-		return dryrun.Stop(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
+var HAPlans = map[string]func(*view.View) (*node.Plan, error){
+	"stop": func(v *view.View) (*node.Plan, error) {
+		return dryrun.Stop(planner.ServiceSpec{Nodes: []string{"n3"}}, v)
 	},
-	"stop --all": func(v *cluster.View) (*cluster.Plan, error) {
-		return dryrun.Stop(cluster.ServiceSpec{All: true}, v)
+	"stop --all": func(v *view.View) (*node.Plan, error) {
+		return dryrun.Stop(planner.ServiceSpec{All: true}, v)
 	},
-	"restart --all": func(v *cluster.View) (*cluster.Plan, error) {
-		return dryrun.Restart(cluster.ServiceSpec{All: true}, v)
+	"restart --all": func(v *view.View) (*node.Plan, error) {
+		return dryrun.Restart(planner.ServiceSpec{All: true}, v)
 	},
-	"a change that stops all":        func(v *cluster.View) (*cluster.Plan, error) { return dryrun.ChangeConf(StopsAll, v) },
-	"a change that restarts in turn": func(v *cluster.View) (*cluster.Plan, error) { return dryrun.ChangeConf(RestartsEach, v) },
-	"delnode": func(v *cluster.View) (*cluster.Plan, error) {
-		return dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}}, v)
+	"a change that stops all":        func(v *view.View) (*node.Plan, error) { return dryrun.ChangeConf(StopsAll, v) },
+	"a change that restarts in turn": func(v *view.View) (*node.Plan, error) { return dryrun.ChangeConf(RestartsEach, v) },
+	"delnode": func(v *view.View) (*node.Plan, error) {
+		return dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}}, v)
 	},
-	"separate": func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Separate("n3", v) },
+	"separate": func(v *view.View) (*node.Plan, error) { return dryrun.Separate("n3", v) },
 }
 
 // WithPacemaker is a world of n machines, all with pacemaker, the first m of which are
@@ -56,7 +58,7 @@ func WithPacemaker(t *testing.T, m, n int) *World {
 	w := Running(t, m, n, nil)
 	for i, b := range w.Machines() {
 		if i >= m {
-			b.SetFile(cluster.ConfPath, DebianDefault)
+			b.SetFile(node.ConfPath, DebianDefault)
 			b.Enable("corosync")
 		}
 		if err := b.Pace(); err != nil {
@@ -84,10 +86,10 @@ func WithPVE(t testing.TB, m, n int) *World {
 	for _, machine := range w.Machines() {
 		machine.Virtualize()
 	}
-	var facts []*cluster.Facts
+	var facts []*node.Facts
 	for i := range m {
 		facts = append(facts, Machine(i+1))
-		facts[i].PVE = &cluster.PVE{Mounted: true, Writable: true}
+		facts[i].PVE = &node.PVE{Mounted: true, Writable: true}
 	}
 	if err := w.Form(string(NewConf(t, PlanOf(t, Request(names[:m]...), facts)).Bytes()), string(Key), names[:m]...); err != nil {
 		t.Fatal(err)
@@ -97,7 +99,7 @@ func WithPVE(t testing.TB, m, n int) *World {
 }
 
 // MustRun carries a plan out.
-func (w *World) MustRun(t *testing.T, p *cluster.Plan, err error) {
+func (w *World) MustRun(t *testing.T, p *node.Plan, err error) {
 	t.Helper()
 	if err == nil {
 		err = w.CarryOut(t, p)
@@ -112,7 +114,7 @@ func (w *World) MustRun(t *testing.T, p *cluster.Plan, err error) {
 func (w *World) Published(t *testing.T, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		if m := w.Machine(name); m.Published() != m.Running() || m.File(cluster.ConfPath) != m.Running() {
+		if m := w.Machine(name); m.Published() != m.Running() || m.File(node.ConfPath) != m.Running() {
 			t.Errorf("%s runs\n%sand its /etc/pve has\n%s", name, m.Running(), m.Published())
 		}
 		f, _ := corosyncconf.Parse(name, []byte(w.Machine(name).Published()))

@@ -7,22 +7,26 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 )
 
 // FixAll does what doctor --fix does until nothing is left that it can mend.
-func (w *World) FixAll(t *testing.T) []cluster.Cause {
+func (w *World) FixAll(t *testing.T) []doctor.Cause {
 	t.Helper()
 	for range 6 {
 		v := w.ExaminedView(t)
-		causes := cluster.Diagnose(v)
-		i := slices.IndexFunc(causes, func(c cluster.Cause) bool { return c.Fixable() })
+		causes := Diagnose(v)
+		i := slices.IndexFunc(causes, func(c doctor.Cause) bool { return c.Fixable() })
 		if i < 0 {
 			return causes
 		}
 		nodes := w.Nodes()
-		p, err := cluster.PlanFix(t.Context(), &causes[i], v, nodes)
-		cluster.CloseAll(nodes)
+		p, err := doctor.PlanFix(t.Context(), &causes[i], v, nodes)
+		connect.CloseAll(nodes)
 		if err != nil {
 			t.Fatalf("%s: %v", causes[i].Code, err)
 		}
@@ -47,7 +51,7 @@ var FiveNames = []string{"n1", "n2", "n3", "n4", "n5"}
 func (w *World) Versions() map[string]string {
 	out := map[string]string{}
 	for _, m := range w.Machines() {
-		_, rest, _ := strings.Cut(m.File(cluster.ConfPath), "config_version: ")
+		_, rest, _ := strings.Cut(m.File(node.ConfPath), "config_version: ")
 		out[m.Name()], _, _ = strings.Cut(rest, "\n")
 	}
 	return out
@@ -57,14 +61,14 @@ func (w *World) Versions() map[string]string {
 func (w *World) FirstFix(t *testing.T) error {
 	t.Helper()
 	v := w.ExaminedView(t)
-	causes := cluster.Diagnose(v)
-	i := slices.IndexFunc(causes, func(c cluster.Cause) bool { return c.Fixable() })
+	causes := Diagnose(v)
+	i := slices.IndexFunc(causes, func(c doctor.Cause) bool { return c.Fixable() })
 	if i < 0 {
 		t.Fatalf("nothing to mend:\n%s", Describe(causes))
 	}
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
-	p, err := cluster.PlanFix(t.Context(), &causes[i], v, nodes)
+	defer connect.CloseAll(nodes)
+	p, err := doctor.PlanFix(t.Context(), &causes[i], v, nodes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +76,7 @@ func (w *World) FirstFix(t *testing.T) error {
 }
 
 // WantCause checks the first cause. Its message, evidence and remedy must contain all texts.
-func WantCause(t *testing.T, causes []cluster.Cause, code cluster.Code, command string, texts ...string) {
+func WantCause(t *testing.T, causes []doctor.Cause, code problem.Code, command string, texts ...string) {
 	t.Helper()
 	if len(causes) == 0 {
 		t.Fatal("nothing is wrong")
@@ -84,38 +88,38 @@ func WantCause(t *testing.T, causes []cluster.Cause, code cluster.Code, command 
 	}
 }
 
-func WantNothingFixed(t *testing.T, causes []cluster.Cause) {
+func WantNothingFixed(t *testing.T, causes []doctor.Cause) {
 	t.Helper()
-	if slices.ContainsFunc(causes, func(c cluster.Cause) bool { return c.Fixable() }) {
+	if slices.ContainsFunc(causes, func(c doctor.Cause) bool { return c.Fixable() }) {
 		t.Errorf("--fix would act:\n%s", Describe(causes))
 	}
 }
 
 // ExaminedView is the view of a world whose nodes were examined: the largest
 // partition speaks for the cluster.
-func (w *World) ExaminedView(t *testing.T) *cluster.View {
+func (w *World) ExaminedView(t *testing.T) *view.View {
 	t.Helper()
-	var seeds []cluster.PlanNode
+	var seeds []node.PlanNode
 	for _, m := range w.Machines() {
-		seeds = append(seeds, cluster.PlanNode{Name: m.Name()})
+		seeds = append(seeds, node.PlanNode{Name: m.Name()})
 	}
-	c := &cluster.Connector{Closely: true, Connect: w.Admin.Connect}
-	v, nodes, err := c.Look(t.Context(), seeds)
+	c := &connect.Connector{Closely: true, Connect: w.Admin.Connect}
+	v, nodes, err := c.ReadCluster(t.Context(), seeds)
 	if err != nil {
 		t.Fatal(err)
 	}
-	cluster.CloseAll(nodes)
+	connect.CloseAll(nodes)
 	for i := range v.Nodes {
 		f := v.Nodes[i].Facts
 		if f == nil {
 			continue
 		}
-		f.Signs = &cluster.Signs{Result: "success", KeyMode: "400", KeyOwner: "root", KeySize: 256}
+		f.Signs = &node.Signs{Result: "success", KeyMode: "400", KeyOwner: "root", KeySize: 256}
 		if !f.Key.Exists {
 			f.Signs.KeyMode, f.Signs.KeySize = "", 0
 		}
 		for n, a := range f.Addrs[1:3] {
-			f.Signs.Interfaces = append(f.Signs.Interfaces, cluster.Interface{
+			f.Signs.Interfaces = append(f.Signs.Interfaces, node.Interface{
 				Name: fmt.Sprintf("eth%d", n), Up: true, Carrier: true, MTU: 1500, Addrs: []netip.Prefix{a},
 			})
 		}
@@ -126,11 +130,11 @@ func (w *World) ExaminedView(t *testing.T) *cluster.View {
 // Replacing changes the text of a machine's corosync.conf.
 func Replacing(w *World, old, new string, nodes ...string) {
 	for _, n := range nodes {
-		w.Machine(n).SetFile(cluster.ConfPath, strings.Replace(w.Machine(n).File(cluster.ConfPath), old, new, 1))
+		w.Machine(n).SetFile(node.ConfPath, strings.Replace(w.Machine(n).File(node.ConfPath), old, new, 1))
 	}
 }
 
-func Describe(causes []cluster.Cause) string {
+func Describe(causes []doctor.Cause) string {
 	var b strings.Builder
 	for _, c := range causes {
 		fmt.Fprintf(&b, "%s %s %s: %s\n  %s\n  -> %s\n  $ %s\n",
@@ -138,3 +142,6 @@ func Describe(causes []cluster.Cause) string {
 	}
 	return b.String()
 }
+
+// Diagnose returns the causes that doctor finds without asking the nodes further questions.
+func Diagnose(v *view.View) []doctor.Cause { return doctor.ForOutput(doctor.Diagnose(v), nil) }

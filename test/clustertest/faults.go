@@ -8,9 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/nodetest"
 )
@@ -28,10 +29,10 @@ const Harmless = `{"kind":"swap","path":"/etc/corosync/corosync.conf"}`
 
 // CutAtStep makes a node unreachable when a step is to be done there.
 func CutAtStep(w *World, victim, step string) {
-	w.Machine(victim).Fail = func(n cluster.Note, _ cluster.Op) error {
-		if n == (cluster.Note{Phase: cluster.Doing, Step: step}) {
+	w.Machine(victim).Fail = func(n node.Note, _ node.Op) error {
+		if n == (node.Note{Phase: node.Doing, Step: step}) {
 			w.Machine(victim).Deaf = true
-			return cluster.ErrOutcomeUnknown
+			return node.ErrOutcomeUnknown
 		}
 		return nil
 	}
@@ -39,9 +40,9 @@ func CutAtStep(w *World, victim, step string) {
 
 // KillAtStep carries out a plan until an action of a step is done on a node and
 // then stops dead, as kill -9 does: nothing is taken back, all locks are free.
-func KillAtStep(t *testing.T, w *World, p *cluster.Plan, victim, step string) {
+func KillAtStep(t *testing.T, w *World, p *node.Plan, victim, step string) {
 	t.Helper()
-	w.DieAt(victim, cluster.Note{Phase: cluster.Doing, Step: step})
+	w.DieAt(victim, node.Note{Phase: node.Doing, Step: step})
 	nodes := w.Nodes()
 	_ = w.Executor().Run(t.Context(), p, nodes)
 	w.NewAdmin()
@@ -49,22 +50,22 @@ func KillAtStep(t *testing.T, w *World, p *cluster.Plan, victim, step string) {
 
 // StepsLeftAfter returns the ids of the steps that a resume carries out, if the plan was interrupted right after a step.
 // It gives facts the journals for that.
-func StepsLeftAfter(t *testing.T, p *cluster.Plan, last string, facts []*cluster.Facts) (ids []string) {
+func StepsLeftAfter(t *testing.T, p *node.Plan, last string, facts []*node.Facts) (ids []string) {
 	t.Helper()
-	end := slices.IndexFunc(p.Steps, func(s cluster.Step) bool { return s.ID == last })
+	end := slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.ID == last })
 	if end < 0 {
 		t.Fatalf("the plan has no step %s", last)
 	}
-	entry := cluster.Entry{Schema: op.JournalSchema, ID: OpID, Plan: p}
+	entry := node.Entry{Schema: op.JournalSchema, ID: OpID, Plan: p}
 	for _, step := range p.Steps[:end+1] {
-		entry.Log = append(entry.Log, cluster.Note{Phase: cluster.Did, Step: step.ID})
+		entry.Log = append(entry.Log, node.Note{Phase: node.Did, Step: step.ID})
 	}
 	for _, f := range facts {
 		if slices.Contains(p.NodeNames(), f.Node) {
-			f.Ops = []cluster.Entry{entry}
+			f.Ops = []node.Entry{entry}
 		}
 	}
-	o := cluster.Operations(facts)[0]
+	o := operation.Operations(facts)[0]
 	if err := o.Check(); err != nil {
 		t.Fatal(err)
 	}
@@ -76,10 +77,10 @@ func StepsLeftAfter(t *testing.T, p *cluster.Plan, last string, facts []*cluster
 
 // DieAt has the admin die when a step is done on a machine. What other machines
 // are told to do at that moment is not done.
-func (w *World) DieAt(victim string, note cluster.Note) {
+func (w *World) DieAt(victim string, note node.Note) {
 	dead := false
 	for _, b := range w.Machines() {
-		b.Fail = func(n cluster.Note, _ cluster.Op) error {
+		b.Fail = func(n node.Note, _ node.Op) error {
 			if b.Name() == victim && n == note {
 				dead = true
 				w.Admin.Die()
@@ -103,12 +104,12 @@ func (w *World) NewAdmin() {
 // NotRestored returns what err says is not as before, and fails the test if it says something else.
 func NotRestored(t *testing.T, err error) string {
 	t.Helper()
-	left, ok := errors.AsType[*cluster.UnfinishedOpError](err)
+	left, ok := errors.AsType[*operation.UnfinishedOpError](err)
 	if !ok || !left.NotRestored {
 		t.Fatalf("want a rollback that has not restored the cluster, got %T: %v", err, err)
 	}
-	ps := cluster.ProblemsOf(left.Undo)
-	if slices.ContainsFunc(ps, func(p cluster.Problem) bool { return p.Code != problem.CodeNotRestored || p.Remedy == "" }) {
+	ps := problem.ProblemsOf(left.Undo)
+	if slices.ContainsFunc(ps, func(p problem.Problem) bool { return p.Code != problem.CodeNotRestored || p.Remedy == "" }) {
 		t.Errorf("each difference needs its code and a remedy: %+v", ps)
 	}
 	return ps.Error()
@@ -117,8 +118,8 @@ func NotRestored(t *testing.T, err error) string {
 // FailWith makes the first operation of a plan fail on n1, after something else has happened.
 func (w *World) FailWith(happen func()) {
 	w.Trouble = nil
-	w.Machine("n1").Fail = func(n cluster.Note, _ cluster.Op) error {
-		if n.Phase != cluster.Doing {
+	w.Machine("n1").Fail = func(n node.Note, _ node.Op) error {
+		if n.Phase != node.Doing {
 			return nil
 		}
 		happen()
@@ -127,9 +128,9 @@ func (w *World) FailWith(happen func()) {
 }
 
 // open reads the only operation that is open in the world.
-func (w *World) OnlyOperation(t *testing.T) *cluster.Operation {
+func (w *World) OnlyOperation(t *testing.T) *operation.Operation {
 	t.Helper()
-	ops := cluster.Operations(w.Facts())
+	ops := operation.Operations(w.Facts())
 	if len(ops) != 1 {
 		t.Fatalf("%d operations are open", len(ops))
 	}
@@ -140,7 +141,7 @@ func (w *World) OnlyOperation(t *testing.T) *cluster.Operation {
 func (w *World) Undo(t *testing.T) error {
 	t.Helper()
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	return w.Executor().Undo(t.Context(), w.OnlyOperation(t), nodes)
 }
 

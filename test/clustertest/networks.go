@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/network"
 	"clusterctl/test/nodetest"
 )
@@ -29,7 +28,7 @@ const TwoCards = "auto eno1\niface eno1 inet static\n\taddress 10.0.0.1/24\n\nau
 
 // FirstNetwork returns the network of n1, whose second card corosync does not use. more are other
 // parts of the node's answer.
-func FirstNetwork(t *testing.T, more ...string) []cluster.NodeNetwork {
+func FirstNetwork(t *testing.T, more ...string) []network.Host {
 	t.Helper()
 	n, err := network.Parse(NetworkAnswer(append([]string{"version", "ifupdown2:3.0.0", "main", TwoCards,
 		"kernel", "[" + Device("eno1", "", "", "10.0.0.1") + "," + Device("eno2", "", "", "10.0.7.1") + "]"}, more...)...))
@@ -37,5 +36,5 @@ func FirstNetwork(t *testing.T, more ...string) []cluster.NodeNetwork {
 		t.Fatal(err)
 	}
 	n.Node = "n1"
-	return []cluster.NodeNetwork{n}
+	return []network.Host{n}
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/format/csync2"
 	"clusterctl/cluster/model/view"
@@ -91,12 +91,12 @@ func newSituation(t *testing.T, kind clusterKind, f fault) Situation {
 	if f.hits == spareMachine {
 		seeds = append(seeds, node.PlanNode{Name: spares[0].Name(), Addresses: []string{spares[0].Name()}})
 	}
-	v, nodes, err := (&cluster.Connector{Connect: w.Admin.Connect}).Look(t.Context(), seeds)
+	v, nodes, err := (&connect.Connector{Connect: w.Admin.Connect}).ReadCluster(t.Context(), seeds)
 	if err != nil {
 		t.Fatalf("%s: %v", s.Name, err)
 	}
-	cluster.CloseAll(nodes)
-	s.View = (*view.View)(v)
+	connect.CloseAll(nodes)
+	s.View = v
 	showPacemaker(s.View)
 	showUsedAddresses(w, s.View)
 	if f.show != nil {
@@ -205,7 +205,7 @@ func clusterKinds(t *testing.T) []clusterKind {
 		return w
 	}
 	corosync2 := func() *World {
-		w := NewWorld(FiveNames...).Install(cluster.Version{Major: 2, Minor: 4, Patch: 6})
+		w := NewWorld(FiveNames...).Install(node.Version{Major: 2, Minor: 4, Patch: 6})
 		spec := Request("n1", "n2", "n3")
 		spec.Transport, spec.Links = "", spec.Links[:1]
 		must(w.Form(string(NewConf(t, PlanOf(t, spec, Corosync2())).Bytes()), string(Key), "n1", "n2", "n3"))

@@ -11,7 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 	"clusterctl/test/sim"
@@ -35,7 +38,7 @@ func NewWorld(names ...string) *World {
 	return &World{World: w, Admin: w.Admin(1)}
 }
 
-func (w *World) Nodes() map[string]cluster.Node { return w.Admin.Nodes() }
+func (w *World) Nodes() map[string]node.Node { return w.Admin.Nodes() }
 
 // State is what an admin would compare: files and services of every machine.
 func (w *World) State() map[string]string {
@@ -62,9 +65,9 @@ func (w *World) Open() []string {
 }
 
 // Facts are those of all machines that answer, sorted by name.
-func (w *World) Facts() []*cluster.Facts {
+func (w *World) Facts() []*node.Facts {
 	w.Settle()
-	var all []*cluster.Facts
+	var all []*node.Facts
 	for _, m := range w.Machines() {
 		if !m.Deaf {
 			all = append(all, m.Facts())
@@ -74,10 +77,10 @@ func (w *World) Facts() []*cluster.Facts {
 }
 
 // Executor carries plans out in the world.
-func (w *World) Executor() *cluster.Executor {
-	return &cluster.Executor{
+func (w *World) Executor() *operation.Executor {
+	return &operation.Executor{
 		User: "root", Host: "admin", Grace: time.Nanosecond,
-		Connect: func(ctx context.Context, n cluster.PlanNode) (cluster.Node, error) { return w.Admin.Connect(ctx, n) },
+		Connect: func(ctx context.Context, n node.PlanNode) (node.Node, error) { return w.Admin.Connect(ctx, n) },
 	}
 }
 
@@ -87,27 +90,27 @@ func Parsed(text string) corosyncconf.Config {
 }
 
 // ReadFrom finds the cluster of n1.
-func ReadFrom(t *testing.T, connect func(context.Context, cluster.PlanNode) (cluster.Node, error)) *cluster.View {
+func ReadFrom(t *testing.T, dial func(context.Context, node.PlanNode) (node.Node, error)) *view.View {
 	t.Helper()
-	c := &cluster.Connector{Connect: connect}
-	v, nodes, err := c.Look(t.Context(), []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}})
+	c := &connect.Connector{Connect: dial}
+	v, nodes, err := c.ReadCluster(t.Context(), []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	cluster.CloseAll(nodes)
+	connect.CloseAll(nodes)
 	return v
 }
 
 // ViewWithoutQuorum is what Look finds also where no node has quorum: the nodes of the first
 // machine's file.
-func (w *World) ViewWithoutQuorum() *cluster.View {
+func (w *World) ViewWithoutQuorum() *view.View {
 	w.Settle()
 	first := w.Machines()[0].Facts()
 	conf := first.Conf.File.Config()
-	v := &cluster.View{Conf: first.Conf.File}
+	v := &view.View{Conf: first.Conf.File}
 	for i := range conf.Nodes {
-		n := cluster.ViewNode{Name: conf.Nodes[i].Label(), Conf: &conf.Nodes[i], Err: errors.New("no route")}
-		n.Reach = cluster.PlanNode{Name: n.Name, Addresses: []string{n.Name}}
+		n := view.Node{Name: conf.Nodes[i].Label(), Conf: &conf.Nodes[i], Err: errors.New("no route")}
+		n.Reach = node.PlanNode{Name: n.Name, Addresses: []string{n.Name}}
 		if m := w.Machine(n.Name); !m.Deaf {
 			n.Facts, n.Err = m.Facts(), nil
 		}
@@ -135,7 +138,7 @@ func (w *World) WatchOnly(names ...string) {
 }
 
 // Install puts a version of corosync on all machines.
-func (w *World) Install(v cluster.Version) *World {
+func (w *World) Install(v node.Version) *World {
 	for _, m := range w.Machines() {
 		m.Install(v)
 	}
@@ -156,7 +159,7 @@ func (w *World) Lose(names ...string) {
 
 // ByName is a cluster whose nodes have names for ring addresses. The name of n2 stands
 // for now, while corosync uses 10.0.0.2.
-func ByName(t *testing.T, now string) *cluster.View {
+func ByName(t *testing.T, now string) *view.View {
 	w := Running(t, 3, 3, func(f *corosyncconf.File) error {
 		for _, n := range f.Root().Section("nodelist").Sections("node") {
 			name, _ := n.Get("name")
@@ -180,10 +183,10 @@ func ByName(t *testing.T, now string) *cluster.View {
 
 // Reloaded are the addresses on link 0 in each configuration that a plan has the members
 // reload.
-func Reloaded(p *cluster.Plan) []string {
+func Reloaded(p *node.Plan) []string {
 	var all []string
 	for _, s := range p.Steps {
-		if s.Class != cluster.ClassReload {
+		if s.Class != node.ClassReload {
 			continue
 		}
 		var addrs []string
@@ -198,7 +201,7 @@ func Reloaded(p *cluster.Plan) []string {
 // WriteConf writes a corosync.conf by hand.
 func (w *World) WriteConf(text string, names ...string) {
 	for _, n := range names {
-		w.Machine(n).SetFile(cluster.ConfPath, text)
+		w.Machine(n).SetFile(node.ConfPath, text)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/internal/howto"
@@ -100,8 +100,8 @@ func listFields(t *testing.T, typ reflect.Type, path, suffix string, fields map[
 // own JSON. It returns nil for all other types. The key of a map is "*".
 func sampleOf(typ reflect.Type) any {
 	switch typ {
-	case reflect.TypeFor[cluster.Peers]():
-		return cluster.PeersOf(map[string]string{"*": "connected"})
+	case reflect.TypeFor[status.Peers]():
+		return status.PeersOf(map[string]string{"*": "connected"})
 	case reflect.TypeFor[operation.Operation]():
 		entry := node.Entry{ID: "id", Plan: &node.Plan{}}
 		o := operation.Operations([]*node.Facts{{Node: "n1", Ops: []node.Entry{entry}}})[0]

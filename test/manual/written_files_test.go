@@ -48,7 +48,7 @@ func pathsInCode(t *testing.T) map[string]string {
 		switch {
 		case err != nil:
 			return err
-		case entry.Name() == "testdata" || entry.Name() == "clustertest":
+		case entry.Name() == "testdata":
 			return fs.SkipDir
 		case strings.HasSuffix(file, ".sh") || strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go"):
 			for _, path := range pathsIn(read(t, file)) {

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/local"
 	"clusterctl/corosyncconf"
 )
 
@@ -107,7 +107,7 @@ func (o *oracle) isOld() bool { return o.Version[0] < 3 }
 // newOracle returns the corosync of the sandbox, once it is certain that the
 // sandbox is what sandboxMachine says.
 func newOracle(ctx context.Context) (*oracle, error) {
-	m := cluster.Here(ctx)
+	m := local.Here(ctx)
 	if m.Version == [3]int{} {
 		return nil, errors.New("corosync -v does not say which version it is")
 	}

@@ -16,9 +16,11 @@ import (
 	"sync"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/script"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
@@ -101,16 +103,16 @@ func (r *Recording) Record(ctx context.Context) context.Context {
 // not recorded fails, and a node without answers is unreachable.
 func (r *Recording) Replay(ctx context.Context) (*cluster.Client, context.Context) {
 	answers := &node.AnswerCache{}
-	connect := func(_ context.Context, n node.PlanNode) (node.Node, error) {
+	dial := func(_ context.Context, n node.PlanNode) (node.Node, error) {
 		if slices.Contains(r.LockedOut, n.Name) {
-			return nil, &cluster.NodeError{Node: n.Name, Code: cluster.CodeAuth, Err: errors.New("the node refuses the login")}
+			return nil, &problem.NodeError{Node: n.Name, Code: problem.CodeAuth, Err: errors.New("the node refuses the login")}
 		}
 		if !slices.ContainsFunc(r.Calls, func(c Call) bool { return c.Node == n.Name }) {
-			return nil, &cluster.NodeError{Node: n.Name, Code: cluster.CodeUnreachable, Err: errors.New("the node was not recorded")}
+			return nil, &problem.NodeError{Node: n.Name, Code: problem.CodeUnreachable, Err: errors.New("the node was not recorded")}
 		}
 		return node.NewShellNode(n.Name, n.Name, nil, nil, answers), nil
 	}
-	return &cluster.Client{Connector: &cluster.Connector{Connect: connect}}, script.WithInterceptor(ctx, r.answer)
+	return &cluster.Client{Connector: &connect.Connector{Connect: dial}}, script.WithInterceptor(ctx, r.answer)
 }
 
 // answer prefers the call that begins with most of the same arguments. Those of a later release may differ.

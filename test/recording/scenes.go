@@ -5,6 +5,10 @@ import (
 	"fmt"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
@@ -35,17 +39,17 @@ func (s Scene) Play(ctx context.Context, c *cluster.Client) (map[string]Outcome,
 
 	switch s {
 	case EqualJobs:
-		spec := cluster.CreateSpec{Name: "prod", Nodes: []cluster.NodeSpec{{Name: "n1"}, {Name: "n2"}}, Links: ringLink(), KeepGuests: true}
+		spec := planner.CreateSpec{Name: "prod", Nodes: []machine.NodeSpec{{Name: "n1"}, {Name: "n2"}}, Links: ringLink(), KeepGuests: true}
 		return map[string]Outcome{"create": ofTask(c.Create(ctx, spec))}, nil
 	case OneNodeCluster:
-		spec := cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n2"}}, KeepGuests: true, GuestIDs: []string{"auto"}}
+		spec := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n2"}}, KeepGuests: true, GuestIDs: []string{"auto"}}
 		return map[string]Outcome{"add": ofTask(c.Add(ctx, seeds, spec, false))}, nil
 	case RunningGuests:
 		return map[string]Outcome{
 			"status":   ofStatus(c.Status(ctx, seeds)),
 			"doctor":   ofCauses(c.Diagnose(ctx, seeds)),
-			"drain":    ofTask(c.Drain(ctx, seeds, cluster.ServiceSpec{Nodes: n2})),
-			"delnode":  ofRemoval(c.Delete(ctx, seeds, cluster.DeleteSpec{Nodes: n2})),
+			"drain":    ofTask(c.Drain(ctx, seeds, planner.ServiceSpec{Nodes: n2})),
+			"delnode":  ofRemoval(c.Delete(ctx, seeds, planner.DeleteSpec{Nodes: n2})),
 			"separate": ofRemoval(c.Separate(ctx, seeds, "n2")),
 			"destroy":  ofRemoval(c.Destroy(ctx, seeds, cluster.DestroySpec{Name: "prod"})),
 		}, nil
@@ -53,15 +57,15 @@ func (s Scene) Play(ctx context.Context, c *cluster.Client) (map[string]Outcome,
 		return map[string]Outcome{
 			"status":  ofStatus(c.Status(ctx, seeds)),
 			"doctor":  ofCauses(c.Diagnose(ctx, seeds)),
-			"drain":   ofTask(c.Drain(ctx, seeds, cluster.ServiceSpec{Nodes: n2, Offline: true})),
-			"delnode": ofRemoval(c.Delete(ctx, seeds, cluster.DeleteSpec{Nodes: []string{"n2", "n3"}, Offline: true})),
+			"drain":   ofTask(c.Drain(ctx, seeds, planner.ServiceSpec{Nodes: n2, Offline: true})),
+			"delnode": ofRemoval(c.Delete(ctx, seeds, planner.DeleteSpec{Nodes: []string{"n2", "n3"}, Offline: true})),
 		}, nil
 	}
 	return nil, fmt.Errorf("unknown scene %q", s)
 }
 
 // ringLink is link 0 on the lab's second network, whose addresses differ from lab to lab.
-func ringLink() []cluster.LinkSpec { return []cluster.LinkSpec{{Interface: "link1"}} }
+func ringLink() []machine.LinkSpec { return []machine.LinkSpec{{Interface: "link1"}} }
 
 func ofTask(t *cluster.Task, err error) Outcome {
 	if err != nil {
@@ -72,14 +76,14 @@ func ofTask(t *cluster.Task, err error) Outcome {
 
 func ofRemoval(r *cluster.Removal, err error) Outcome { return ofTask(r.Task, err) }
 
-func ofStatus(s *cluster.Status, err error) Outcome {
+func ofStatus(s *status.Status, err error) Outcome {
 	if err != nil {
 		return Outcome{Err: err}
 	}
 	return Outcome{Findings: s.Problems}
 }
 
-func ofCauses(causes []cluster.Cause, err error) Outcome {
+func ofCauses(causes []doctor.Cause, err error) Outcome {
 	o := Outcome{Err: err}
 	for _, c := range causes {
 		o.Findings = append(o.Findings, problem.Problem{Severity: c.Severity, Code: c.Code, Node: c.Node, Message: c.Message})

@@ -15,6 +15,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/corosyncconf"
@@ -108,7 +111,7 @@ func newApplier(t *testing.T, seed uint64, all *occurrences) *applier {
 func (a *applier) newClient() (*cluster.Client, context.Context) {
 	a.admins++
 	admin := a.Admin(a.admins)
-	return &cluster.Client{Connector: &cluster.Connector{Connect: admin.Connect}}, admin.Interruptible(a.t.Context())
+	return &cluster.Client{Connector: &connect.Connector{Connect: admin.Connect}}, admin.Interruptible(a.t.Context())
 }
 
 // beforePlan is called with all forecasts, and with the real plan that is about to run in place of number i.
@@ -177,12 +180,12 @@ func summaryOf(t *cluster.Task) []string {
 func (a *applier) mustApply(wanted wantedCluster) {
 	a.t.Helper()
 	anchor := a.Machine(a.anchor)
-	before := anchor.File(cluster.ConfPath)
+	before := anchor.File(node.ConfPath)
 	result, err := a.apply(wanted.String(), a.checkForecast)
 	if err != nil {
 		a.t.Fatalf("apply: %v", err)
 	}
-	actual := corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", []byte(before), []byte(anchor.File(cluster.ConfPath)))
+	actual := corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", []byte(before), []byte(anchor.File(node.ConfPath)))
 	if diff := cmp.Diff(result.Diff, actual); diff != "" && before != "" {
 		a.t.Errorf("the diff (-forecast +real):\n%s", diff)
 	}
@@ -206,10 +209,10 @@ func (a *applier) mustBeDone(wanted wantedCluster) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	if s := cluster.NewStatus(v); !s.Quorum.Quorate || s.Quorum.Nodes != len(wanted.votes) {
+	if s := status.New(v); !s.Quorum.Quorate || s.Quorum.Nodes != len(wanted.votes) {
 		a.t.Errorf("status: %+v, %v", s.Quorum, s.Problems)
 	}
-	file, _ := v.Export(nil)
+	file, _ := cluster.Export(v, nil)
 	exported, err := file.YAML()
 	if err != nil {
 		a.t.Fatal(err)
@@ -255,7 +258,7 @@ func (a *applier) mustRecreateFromExport() {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	file, _ := v.Export(nil)
+	file, _ := cluster.Export(v, nil)
 	exported, err := file.YAML()
 	if err != nil {
 		a.t.Fatal(err)
@@ -313,18 +316,18 @@ func (a *applier) repair() {
 		isSyncAdvised = strings.Contains(fmt.Sprint(err), "conf sync")
 		isForceAdvised = isForceAdvised || strings.Contains(fmt.Sprint(err), "--force") // after an edit that cannot be kept
 	}
-	isStopped := func(m *sim.Machine) bool { return m.File(cluster.ConfPath) != "" && m.Running() == "" }
+	isStopped := func(m *sim.Machine) bool { return m.File(node.ConfPath) != "" && m.Running() == "" }
 	if slices.ContainsFunc(a.Machines(), isStopped) {
 		c, ctx := a.newClient()
-		_, err := c.Start(ctx, seedsOf(a.anchor), cluster.ServiceSpec{All: true})
+		_, err := c.Start(ctx, seedsOf(a.anchor), planner.ServiceSpec{All: true})
 		a.t.Logf("%s: start --all: %v", a.Now(), err)
 	}
 	isLockedOut := func(m *sim.Machine) bool {
-		return m.Running() != "" && m.File(cluster.KeyPath) != a.Machine(a.anchor).File(cluster.KeyPath)
+		return m.Running() != "" && m.File(node.KeyPath) != a.Machine(a.anchor).File(node.KeyPath)
 	}
 	if isSyncAdvised || slices.ContainsFunc(a.Machines(), isLockedOut) {
 		c, ctx := a.newClient()
-		_, err := c.SyncConf(ctx, seedsOf(a.anchor), cluster.SyncSpec{})
+		_, err := c.SyncConf(ctx, seedsOf(a.anchor), planner.SyncSpec{})
 		a.t.Logf("%s: conf sync: %v", a.Now(), err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
@@ -38,7 +38,7 @@ func (c *config) deviceVotes() int {
 // machine has no certificate.
 func (m *Machine) startDevice() error {
 	u := m.units[qdevice]
-	if m.corosync.conf.Quorum.Device == nil || m.File(cluster.CertificatePath) == "" {
+	if m.corosync.conf.Quorum.Device == nil || m.File(node.CertificatePath) == "" {
 		u.active = "failed"
 		return errors.New("corosync-qdevice: Can't read quorum.device.model cmap key, or no certificate")
 	}
@@ -152,7 +152,7 @@ func (c *corosync) deviceColumn(member *corosync) string {
 // arbiter is a connection to the host of the quorum device. Of a Node it has only what is
 // asked of that host.
 type arbiter struct {
-	cluster.Node
+	node.Node
 	w *World
 }
 
@@ -174,11 +174,11 @@ func (*arbiter) Sign(_ context.Context, name string, requests []string) ([]strin
 	return signed, nil
 }
 
-func (*arbiter) LookAtMember(context.Context, string, int) (*cluster.DeviceMember, error) {
+func (*arbiter) LookAtMember(context.Context, string, int) (*node.DeviceMember, error) {
 	return nil, errors.New("it is no node")
 }
 
-func (a *arbiter) LookAtArbiter(context.Context) (*cluster.Arbiter, error) {
+func (a *arbiter) LookAtArbiter(context.Context) (*node.Arbiter, error) {
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()
 
@@ -188,13 +188,13 @@ func (a *arbiter) LookAtArbiter(context.Context) (*cluster.Arbiter, error) {
 			clients[m.corosync.id] = node.ArbiterClient{Address: m.addrs[1].Addr().String()}
 		}
 	}
-	return &cluster.Arbiter{Facts: &cluster.Facts{Node: ArbiterName, Hostname: ArbiterName, Machine: "machine-" + ArbiterName},
+	return &node.Arbiter{Facts: &node.Facts{Node: ArbiterName, Hostname: ArbiterName, Machine: "machine-" + ArbiterName},
 		Installed: true, Active: true, Version: "3.0.3", TLS: "Supported", Authority: "the authority of q1",
 		Clusters: map[string]map[node.ID]node.ArbiterClient{"prod": clients}}, nil
 }
 
 // requestPath is where a node keeps a new key until its certificate is there.
-const requestPath = cluster.JournalDir + "/request"
+const requestPath = node.JournalDir + "/request"
 
 func (c *conn) Request(ctx context.Context, name string, _ []byte) (string, error) {
 	out, err := c.callMachine(ctx, "request", 0, func(sh *shell) (any, error) {
@@ -211,22 +211,22 @@ func (c *conn) Sign(context.Context, string, []string) ([]string, error) {
 	return nil, errors.New("it is a node")
 }
 
-func (c *conn) LookAtArbiter(context.Context) (*cluster.Arbiter, error) {
+func (c *conn) LookAtArbiter(context.Context) (*node.Arbiter, error) {
 	return nil, errors.New("it is a node")
 }
 
-func (c *conn) LookAtMember(ctx context.Context, _ string, _ int) (*cluster.DeviceMember, error) {
+func (c *conn) LookAtMember(ctx context.Context, _ string, _ int) (*node.DeviceMember, error) {
 	out, err := c.callMachine(ctx, "device", 0, func(sh *shell) (any, error) {
 		return sh.m.deviceMember(), sh.takeQuickStep()
 	})
-	m, _ := out.(*cluster.DeviceMember)
+	m, _ := out.(*node.DeviceMember)
 	return m, err
 }
 
 // deviceMember returns what the machine says of the quorum device.
-func (m *Machine) deviceMember() *cluster.DeviceMember {
-	d := &cluster.DeviceMember{Reached: !m.w.ArbiterDead}
-	if m.File(cluster.CertificatePath) != "" {
+func (m *Machine) deviceMember() *node.DeviceMember {
+	d := &node.DeviceMember{Reached: !m.w.ArbiterDead}
+	if m.File(node.CertificatePath) != "" {
 		d.Certificate, d.Valid, d.Authority = "prod", true, "the authority of q1"
 	}
 	if m.Active(qdevice) {
@@ -236,7 +236,7 @@ func (m *Machine) deviceMember() *cluster.DeviceMember {
 }
 
 // opInstallCertificate is `op_certify`: here the database is a file, with the request and its certificate.
-func (sh *shell) opInstallCertificate(o cluster.Op) error {
+func (sh *shell) opInstallCertificate(o node.Op) error {
 	lines, err := sh.readBlob(o.Blob)
 	if err != nil {
 		return err
@@ -244,7 +244,7 @@ func (sh *shell) opInstallCertificate(o cluster.Op) error {
 	signed := func(name string) bool {
 		text, there := sh.m.disk.readFile(name)
 		request, _, _ := strings.Cut(text, "\n")
-		return there && strings.Contains(lines, cluster.Hash([]byte(request)))
+		return there && strings.Contains(lines, node.Hash([]byte(request)))
 	}
 	if !signed(o.Path) {
 		if !signed(requestPath) {
@@ -265,13 +265,13 @@ func (sh *shell) opInstallCertificate(o cluster.Op) error {
 }
 
 // deviceSpec is the request for a quorum device at the arbiter.
-func deviceSpec(algorithm string) cluster.DeviceSpec {
-	return cluster.DeviceSpec{Host: cluster.PlanNode{Name: ArbiterName, Addresses: []string{ArbiterName}}, Address: ArbiterName, Algorithm: algorithm, TLS: "required"}
+func deviceSpec(algorithm string) planner.DeviceSpec {
+	return planner.DeviceSpec{Host: node.PlanNode{Name: ArbiterName, Addresses: []string{ArbiterName}}, Address: ArbiterName, Algorithm: algorithm, TLS: "required"}
 }
 
 // Device gives a running cluster of machines a quorum device, by hand.
 func (w *World) Device(algorithm string, machines ...string) error {
-	f, err := corosyncconf.Parse("", []byte(w.machines[machines[0]].File(cluster.ConfPath)))
+	f, err := corosyncconf.Parse("", []byte(w.machines[machines[0]].File(node.ConfPath)))
 	if err != nil {
 		return err
 	}
@@ -281,7 +281,7 @@ func (w *World) Device(algorithm string, machines ...string) error {
 	}
 	for _, name := range machines {
 		m := w.machines[name]
-		m.SetFile(cluster.ConfPath, string(text))
+		m.SetFile(node.ConfPath, string(text))
 		if m.pve != nil {
 			m.pve.db, m.pve.writes = string(text), 6
 		}
@@ -301,7 +301,7 @@ func (w *World) Device(algorithm string, machines ...string) error {
 // StartDevice starts the quorum device that the machines have in their corosync.conf.
 func (w *World) StartDevice(machines ...string) error {
 	for _, name := range machines {
-		w.machines[name].SetFile(cluster.CertificatePath, "made by hand")
+		w.machines[name].SetFile(node.CertificatePath, "made by hand")
 		w.machines[name].Enable(qdevice)
 		if err := w.machines[name].Start(qdevice); err != nil {
 			return err

@@ -120,8 +120,8 @@ func (w *World) downOSDs(daemons []string) (down []string) {
 }
 
 // withCeph returns an operation that does nothing on a machine without an OSD. Plain tests imitate Ceph by themselves.
-func withCeph(run func(*shell, cluster.Op) error) func(*shell, cluster.Op) error {
-	return func(sh *shell, o cluster.Op) error {
+func withCeph(run func(*shell, node.Op) error) func(*shell, node.Op) error {
+	return func(sh *shell, o node.Op) error {
 		if sh.m.osd == nil {
 			return sh.opNothing(o)
 		}
@@ -146,19 +146,19 @@ func (sh *shell) awaitCeph(holds func() bool) error {
 	return nil
 }
 
-func (sh *shell) opAwaitCephOKToStop(o cluster.Op) error {
+func (sh *shell) opAwaitCephOKToStop(o node.Op) error {
 	return sh.awaitCeph(func() bool { return sh.w.canCephSpare(op.DaemonsOf(o)...) })
 }
 
-func (sh *shell) opAwaitCephDaemons(o cluster.Op) error {
+func (sh *shell) opAwaitCephDaemons(o node.Op) error {
 	return sh.awaitCeph(func() bool { return len(sh.w.downOSDs(op.DaemonsOf(o))) == 0 })
 }
 
-func (sh *shell) opAwaitCephClean(o cluster.Op) error {
+func (sh *shell) opAwaitCephClean(o node.Op) error {
 	return sh.awaitCeph(func() bool { return sh.w.degradedGroups() <= o.N })
 }
 
-func (sh *shell) opSkipCephCheck(cluster.Op) error {
+func (sh *shell) opSkipCephCheck(node.Op) error {
 	sh.isCephAsked = true
 	return nil
 }
@@ -174,9 +174,9 @@ func (sh *shell) checkCephSparesNode() error {
 	return errors.New("stopping this node now may not be safe for Ceph")
 }
 
-func (sh *shell) nooutRecord() string { return cluster.JournalDir + "/noout-" + sh.entry.id }
+func (sh *shell) nooutRecord() string { return node.JournalDir + "/noout-" + sh.entry.id }
 
-func (sh *shell) opSetNoout(o cluster.Op) error {
+func (sh *shell) opSetNoout(o node.Op) error {
 	if sh.m.File(sh.nooutRecord()) == "" {
 		var osds []string
 		for _, m := range sh.w.all {
@@ -191,14 +191,14 @@ func (sh *shell) opSetNoout(o cluster.Op) error {
 	return sh.switchNoout(true)
 }
 
-func (sh *shell) opClearNoout(cluster.Op) error {
+func (sh *shell) opClearNoout(node.Op) error {
 	if sh.m.File(sh.nooutRecord()) == "" {
 		return nil
 	}
 	if err := sh.switchNoout(false); err != nil {
 		return fmt.Errorf("failed to clear the noout flag: %w", err)
 	}
-	return runAll(func() error { return sh.removeFile(sh.nooutRecord()) }, func() error { return sh.syncDir(cluster.JournalDir) })
+	return runAll(func() error { return sh.removeFile(sh.nooutRecord()) }, func() error { return sh.syncDir(node.JournalDir) })
 }
 
 func (sh *shell) switchNoout(isOn bool) error {
@@ -213,7 +213,7 @@ func (sh *shell) switchNoout(isOn bool) error {
 	return nil
 }
 
-func (sh *shell) opHoldOSDs(cluster.Op) error {
+func (sh *shell) opHoldOSDs(node.Op) error {
 	sh.m.osd.runsNooutUnit = false
 	if err := sh.askCeph(); err != nil {
 		return err
@@ -222,10 +222,10 @@ func (sh *shell) opHoldOSDs(cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opReleaseOSDs(cluster.Op) error {
+func (sh *shell) opReleaseOSDs(node.Op) error {
 	sh.m.osd.runsNooutUnit = sh.m.osd.hasNooutUnit
 	sh.w.releaseOSDs()
-	if sh.phase == cluster.Doing && !sh.waitUntil(10*time.Second, func() bool { return !sh.m.osd.hasNooutUnit }) {
+	if sh.phase == node.Doing && !sh.waitUntil(10*time.Second, func() bool { return !sh.m.osd.hasNooutUnit }) {
 		return node.ErrPending
 	}
 	return nil
@@ -265,7 +265,7 @@ func (m *Machine) judgeCephStop(asked time.Duration) {
 
 // wasToldToClearNoout reports whether a rollback has failed, and named the command that clears the flag of an OSD.
 func (p *player) wasToldToClearNoout(m *Machine) bool {
-	return slices.ContainsFunc(p.reported, func(said cluster.Problem) bool {
+	return slices.ContainsFunc(p.reported, func(said problem.Problem) bool {
 		return said.Code == problem.CodeNotRestored && proposes(said.Remedy, "ceph osd unset-group noout "+m.osd.name)
 	})
 }

@@ -7,7 +7,12 @@ import (
 	"net/netip"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/workload/pve"
 	"clusterctl/corosyncconf"
 )
 
@@ -18,19 +23,19 @@ type Command func(ctx context.Context, c *cluster.Client) error
 func (a *Admin) Run(ctx context.Context, command Command) error { return command(ctx, a.newClient()) }
 
 func (a *Admin) newClient() *cluster.Client {
-	c := &cluster.Client{Connector: &cluster.Connector{Connect: a.Connect}, SkipReachTest: true}
+	c := &cluster.Client{Connector: &connect.Connector{Connect: a.Connect}, SkipReachTest: true}
 	c.Approve = func(_ context.Context, t *cluster.Task) (bool, error) {
 		t.Plan.AcceptAll()
 		return true, nil
 	}
-	c.Execute = func(ctx context.Context, p *cluster.Plan, nodes map[string]cluster.Node) error {
+	c.Execute = func(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
 		p.Command = "clusterctl " + p.Steps[0].ID // the same for the same command
 		return a.newExecutor(c.Connector).Run(ctx, p, nodes)
 	}
 	return c
 }
 
-func (a *Admin) newExecutor(c *cluster.Connector) *cluster.Executor {
+func (a *Admin) newExecutor(c *connect.Connector) *operation.Executor {
 	x := cluster.NewExecutor(c, a.report)
 	x.User, x.Host = "root", a.name
 	return x
@@ -48,9 +53,9 @@ func throughClient[Spec, Result any](call clientCall[Spec, Result], spec Spec) C
 }
 
 // Change is a command that is planned from a View alone.
-func Change(plan func(*cluster.View) (*cluster.Plan, error)) Command {
+func Change(plan func(*view.View) (*node.Plan, error)) Command {
 	return throughClient((*cluster.Client).Change,
-		func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
+		func(_ context.Context, v *view.View, _ map[string]node.Node) (*node.Plan, error) {
 			return plan(v)
 		})
 }
@@ -60,15 +65,15 @@ func Create(names ...string) Command {
 	create := func(ctx context.Context, c *cluster.Client) error {
 		spec := requestFor(names...)
 		nodes, err := c.Connector.All(ctx, nodeTargets(names...))
-		defer cluster.CloseAll(nodes)
+		defer connect.CloseAll(nodes)
 		if err != nil {
 			return err
 		}
 		t := &cluster.Task{}
-		if t.Facts, err = cluster.AllFacts(ctx, nodes, names, spec.Names()); err != nil {
+		if t.Facts, err = connect.AllFacts(ctx, nodes, names, spec.Names()); err != nil {
 			return err
 		}
-		if t.Plan, err = cluster.PlanCreate(spec, t.Facts, clusterKey); err != nil {
+		if t.Plan, err = planner.Create(spec, t.Facts, clusterKey); err != nil {
 			return err
 		}
 		t.Plan.Nodes = nodeTargets(names...)
@@ -85,7 +90,7 @@ func Create(names ...string) Command {
 func Add(names ...string) Command {
 	add := func(ctx context.Context, c *cluster.Client) error {
 		request := requestFor(names...)
-		_, err := c.Add(ctx, nodeTargets("n1"), cluster.AddSpec{Nodes: request.Nodes, Links: request.Links}, false)
+		_, err := c.Add(ctx, nodeTargets("n1"), planner.AddSpec{Nodes: request.Nodes, Links: request.Links}, false)
 		return err
 	}
 
@@ -94,12 +99,12 @@ func Add(names ...string) Command {
 
 // Remove removes machines from the cluster, which keeps its key.
 func Remove(names ...string) Command {
-	return removal(cluster.DeleteSpec{Nodes: names, KeepKey: true})
+	return removal(planner.DeleteSpec{Nodes: names, KeepKey: true})
 }
 
 // RemoveAndRotate removes machines from the cluster, which changes its key.
 func RemoveAndRotate(names ...string) Command {
-	return expecting(removal(cluster.DeleteSpec{Nodes: names, NewKey: newKey}), hasNewKey())
+	return expecting(removal(planner.DeleteSpec{Nodes: names, NewKey: newKey}), hasNewKey())
 }
 
 // Separate makes a member a standalone machine. The cluster gets a random key.
@@ -107,10 +112,10 @@ func Separate(name string) Command { return throughClient((*cluster.Client).Sepa
 
 // RemoveDead removes machines that do not answer from the cluster, which keeps its key.
 func RemoveDead(names ...string) Command {
-	return removal(cluster.DeleteSpec{Nodes: names, Offline: true, KeepKey: true})
+	return removal(planner.DeleteSpec{Nodes: names, Offline: true, KeepKey: true})
 }
 
-func removal(spec cluster.DeleteSpec) Command {
+func removal(spec planner.DeleteSpec) Command {
 	return expecting(throughClient((*cluster.Client).Delete, spec), areListed(false, spec.Nodes), haveLeft(spec.Nodes))
 }
 
@@ -129,45 +134,42 @@ func Stop(names ...string) Command { return stopWith(serviceOn(names)) }
 // Restart restarts corosync on machines, or on all if none is named.
 func Restart(names ...string) Command { return restartWith(serviceOn(names)) }
 
-func startWith(spec cluster.ServiceSpec) Command {
+func startWith(spec planner.ServiceSpec) Command {
 	return expecting(throughClient((*cluster.Client).Start, spec), areRunning(spec.Nodes))
 }
 
-func stopWith(spec cluster.ServiceSpec) Command {
+func stopWith(spec planner.ServiceSpec) Command {
 	return expecting(throughClient((*cluster.Client).Stop, spec), areStopped(spec.Nodes))
 }
 
-func restartWith(spec cluster.ServiceSpec) Command {
+func restartWith(spec planner.ServiceSpec) Command {
 	return expecting(throughClient((*cluster.Client).Restart, spec), wereRestarted(spec.Nodes), areRunning(spec.Nodes))
 }
 
-func serviceOn(names []string) cluster.ServiceSpec {
-	return cluster.ServiceSpec{Nodes: names, All: len(names) == 0}
+func serviceOn(names []string) planner.ServiceSpec {
+	return planner.ServiceSpec{Nodes: names, All: len(names) == 0}
 }
 
 // network is one that no link is in.
-var network = netip.MustParsePrefix("10.0.2.0/24")
+var spareNetwork = netip.MustParsePrefix("10.0.2.0/24")
 
 // The commands that add link 2, remove link 1, change the key, and remove the quorum device.
 var (
-	LinkAdd      = expecting(throughClient((*cluster.Client).AddLink, cluster.LinkChange{Number: 2, Network: network}), hasLink(2, "10.0.2."))
-	LinkRemove   = expecting(throughClient((*cluster.Client).RemoveLink, cluster.LinkChange{Number: 1}), hasLink(1, ""))
+	LinkAdd      = expecting(throughClient((*cluster.Client).AddLink, planner.LinkChange{Number: 2, Network: spareNetwork}), hasLink(2, "10.0.2."))
+	LinkRemove   = expecting(throughClient((*cluster.Client).RemoveLink, planner.LinkChange{Number: 1}), hasLink(1, ""))
 	Rotate       = expecting(throughClient((*cluster.Client).RotateKey, newKey), hasNewKey())
 	RemoveDevice = expecting(throughClient((*cluster.Client).RemoveDevice, false), hasDevice(false))
 )
 
 // moveLink moves a link into another network.
 func moveLink(number int) Command {
-	return expecting(throughClient((*cluster.Client).SetLink, cluster.LinkChange{Number: number, Network: network}), hasLink(number, "10.0.2."))
+	return expecting(throughClient((*cluster.Client).SetLink, planner.LinkChange{Number: number, Network: spareNetwork}), hasLink(number, "10.0.2."))
 }
 
 // AddDevice gives the cluster a quorum device.
 func AddDevice(algorithm string) Command {
 	add := func(ctx context.Context, c *cluster.Client) error {
-		plan := func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error) {
-			return c.Connector.PlanDevice(ctx, deviceSpec(algorithm), v, nodes)
-		}
-		_, err := c.Change(ctx, nodeTargets("n1"), plan)
+		_, err := c.AddDevice(ctx, nodeTargets("n1"), deviceSpec(algorithm))
 		return err
 	}
 
@@ -179,13 +181,13 @@ func ConfSet(section, key, value string) Command {
 	return expecting(throughClient((*cluster.Client).ChangeConf, settingSpec(section, key, value)), hasSetting(section+"."+key, value))
 }
 
-func settingSpec(section, key, value string) cluster.ConfSpec {
+func settingSpec(section, key, value string) planner.ConfSpec {
 	set := func(f *corosyncconf.File) error { return f.Root().Section(section).Set(key, value) }
-	return cluster.ConfSpec{What: "set " + section + "." + key + " " + value, Restart: true, Edit: set}
+	return planner.ConfSpec{What: "set " + section + "." + key + " " + value, Restart: true, Edit: set}
 }
 
 // setDeviceTimeout changes a setting for which corosync-qdevice has to restart.
-var setDeviceTimeout = throughClient((*cluster.Client).ChangeConf, cluster.ConfSpec{
+var setDeviceTimeout = throughClient((*cluster.Client).ChangeConf, planner.ConfSpec{
 	What: "set quorum.device.timeout 12000", Restart: true,
 	Edit: func(f *corosyncconf.File) error {
 		return f.Root().Section("quorum").Section("device").Set("timeout", "12000")
@@ -204,18 +206,18 @@ func editRing1(prefix string) Command {
 		}
 		return nil
 	}
-	return expecting(throughClient((*cluster.Client).ChangeConf, cluster.ConfSpec{What: "edit", Restart: true, Edit: edit}), hasLink(1, prefix))
+	return expecting(throughClient((*cluster.Client).ChangeConf, planner.ConfSpec{What: "edit", Restart: true, Edit: edit}), hasLink(1, prefix))
 }
 
 // Sync gives all machines of the cluster the same file.
 func Sync(from string) Command {
-	return expecting(throughClient((*cluster.Client).SyncConf, cluster.SyncSpec{From: from}), areInSync(cmp.Or(from, "n1")))
+	return expecting(throughClient((*cluster.Client).SyncConf, planner.SyncSpec{From: from}), areInSync(cmp.Or(from, "n1")))
 }
 
 // Migrate makes guests migrate over a network.
 func Migrate(network string) Command {
 	return func(ctx context.Context, c *cluster.Client) error {
-		_, _, err := c.SetMigration(ctx, nodeTargets("n1"), cluster.MigrationSpec{Network: network})
+		_, _, err := c.SetMigration(ctx, nodeTargets("n1"), pve.MigrationSpec{Network: network})
 		return err
 	}
 }

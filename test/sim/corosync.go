@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 )
@@ -68,7 +68,7 @@ type voter struct {
 // config is a corosync.conf, parsed once.
 type config struct {
 	text   string
-	asRead cluster.ConfFile // what clusterctl makes of it
+	asRead node.ConfFile // what clusterctl makes of it
 	err    error
 	corosyncconf.Config
 	links []int
@@ -88,7 +88,7 @@ func (c *config) configVersion() uint64 { return c.Totem.ConfigVersion }
 
 // keyFor returns the key that corosync on the machine would load with a configuration.
 func (m *Machine) keyFor(c *config) string {
-	return cmp.Or(c.cmap["totem.key"].Text, m.File(cluster.KeyPath))
+	return cmp.Or(c.cmap["totem.key"].Text, m.File(node.KeyPath))
 }
 
 // configFault returns the reason why corosync would not start on the machine with a
@@ -114,9 +114,9 @@ func (m *Machine) startCorosync() error {
 	if m.isHeld("corosync") || m.noClusterWith != "" {
 		return errHeld
 	}
-	text, ok := m.disk.readFile(cluster.ConfPath)
+	text, ok := m.disk.readFile(node.ConfPath)
 	if !ok {
-		return fmt.Errorf("Can't read file %s: No such file or directory", cluster.ConfPath) //nolint:staticcheck // corosync's words
+		return fmt.Errorf("Can't read file %s: No such file or directory", node.ConfPath) //nolint:staticcheck // corosync's words
 	}
 	conf := m.w.parseConfig(text)
 	key := m.keyFor(conf)
@@ -367,7 +367,7 @@ func (c *corosync) readQuorumConfig(runtime bool) {
 // sets the state of wait_for_all again, and two_node changes it only at a start.
 func (c *corosync) isOldRelease() bool {
 	v := c.m.version
-	return v.Compare(cluster.Version{Major: 2, Minor: 4, Patch: 6}) < 0 || v.Major == 3 && v.Compare(cluster.Version{Major: 3, Minor: 0, Patch: 4}) < 0
+	return v.Compare(node.Version{Major: 2, Minor: 4, Patch: 6}) < 0 || v.Major == 3 && v.Compare(node.Version{Major: 3, Minor: 0, Patch: 4}) < 0
 }
 
 // nodeInfo returns what the node tells the others about itself.
@@ -586,7 +586,7 @@ func (c *corosync) rereadConfig(until *time.Duration) {
 		if !c.isAlive() {
 			return
 		}
-		text, _ := c.m.disk.readFile(cluster.ConfPath)
+		text, _ := c.m.disk.readFile(node.ConfPath)
 		conf := w.parseConfig(text)
 		key := c.m.keyFor(conf)
 		c.failed, c.stuck = "", false
@@ -706,15 +706,15 @@ func fillCmap(m quorum.Cmap, s *corosyncconf.Section, path string) {
 }
 
 // readRuntime returns what corosync's tools report.
-func (c *corosync) readRuntime() *cluster.Runtime {
+func (c *corosync) readRuntime() *node.Runtime {
 	number := func(kind string, n uint64) quorum.Value {
 		return quorum.Value{Type: kind, Text: strconv.FormatUint(n, 10)}
 	}
-	r := &cluster.Runtime{Cmap: maps.Clone(c.conf.cmap)}
+	r := &node.Runtime{Cmap: maps.Clone(c.conf.cmap)}
 	memberKey := func(id uint32, name string) string { return "runtime.members." + strconv.Itoa(int(id)) + "." + name }
 	r.Cmap["totem.config_version"] = number("u64", c.conf.configVersion())
 	r.Cmap["config.totemconfig_reload_in_progress"] = number("u8", 0)
-	atomic := c.m.version.Compare(cluster.Version{Major: 3, Minor: 1}) >= 0 // then it says how a reload went
+	atomic := c.m.version.Compare(node.Version{Major: 3, Minor: 1}) >= 0 // then it says how a reload went
 	if atomic {
 		r.Cmap["config.reload_status"] = number("i32", 1)
 	}

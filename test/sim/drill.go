@@ -3,12 +3,12 @@ package sim
 import (
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
 // opBlockTraffic is op_block for a drill that blocks whole links of a machine. It knows neither splits nor the arbiter.
-func (sh *shell) opBlockTraffic(o cluster.Op) error {
+func (sh *shell) opBlockTraffic(o node.Op) error {
 	if err := sh.takeQuickStep(); err != nil || sh.m.blocked != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (sh *shell) opBlockTraffic(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opUnblockTraffic(cluster.Op) error {
+func (sh *shell) opUnblockTraffic(node.Op) error {
 	sh.m.unblock()
 	return sh.takeQuickStep()
 }

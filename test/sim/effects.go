@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
 
@@ -27,8 +28,8 @@ func (m *Machine) history() history { return history{m.boots, m.starts, m.update
 type request struct {
 	effects []effect
 	before  map[*Machine]history
-	plan    *cluster.Plan // nil until it is approved
-	isDone  bool          // clusterctl has reported its success
+	plan    *node.Plan // nil until it is approved
+	isDone  bool       // clusterctl has reported its success
 }
 
 type requestKey struct{}
@@ -80,7 +81,7 @@ func (p *player) isMeant(e effect, m *Machine) bool {
 		return slices.Contains(e.nodes, m.name)
 	}
 
-	_, isListed := p.parseConfig(m.File(cluster.ConfPath)).nodeNamed(m.name)
+	_, isListed := p.parseConfig(m.File(node.ConfPath)).nodeNamed(m.name)
 	return isListed
 }
 
@@ -88,7 +89,7 @@ func (p *player) isMeant(e effect, m *Machine) bool {
 func (p *player) wasOutOfReach(a *Admin, r *request, m *Machine) bool {
 	_, tookPart := a.saw[m.name]
 	if r.plan != nil {
-		isSkipped := func(note cluster.Problem) bool {
+		isSkipped := func(note problem.Problem) bool {
 			return note.Node == m.name && note.Code == problem.CodeNoRunning && strings.HasPrefix(note.Message, "skipping")
 		}
 		tookPart = slices.Contains(r.plan.NodeNames(), m.name) && !slices.ContainsFunc(r.plan.Notes, isSkipped)
@@ -103,7 +104,7 @@ func (p *player) judgeSuccessStands(planner, id string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	isRolledBack := func(e *entry) bool { return e.id == id && slices.ContainsFunc(e.readNotes(), cluster.Note.IsUndoing) }
+	isRolledBack := func(e *entry) bool { return e.id == id && slices.ContainsFunc(e.readNotes(), node.Note.IsUndoing) }
 	if r := p.requests[planner]; r != nil && r.isDone && p.hasJournalEntry(isRolledBack) {
 		p.Trouble("it has reported success, but is rolled back")
 	}
@@ -127,7 +128,7 @@ func (p *player) judgeStillInEffect() {
 		}
 
 		for _, n := range p.parseConfig(planned).Nodes {
-			if slices.Contains(r.plan.NodeNames(), n.Name) && withoutVersion(p.Machine(n.Name).File(cluster.ConfPath)) == before {
+			if slices.Contains(r.plan.NodeNames(), n.Name) && withoutVersion(p.Machine(n.Name).File(node.ConfPath)) == before {
 				p.Trouble("it has reported success, but " + n.Name + " has the corosync.conf from before")
 			}
 		}
@@ -137,7 +138,7 @@ func (p *player) judgeStillInEffect() {
 // configured is true of a machine whose corosync.conf passes a test, both on disk and in a corosync that runs.
 func configured(what string, test func(*config) bool) effect {
 	return effect{missing: "corosync.conf does not have " + what, holds: func(m *Machine, _ history) bool {
-		return test(m.w.parseConfig(m.File(cluster.ConfPath))) && (m.corosync == nil || test(m.corosync.conf))
+		return test(m.w.parseConfig(m.File(node.ConfPath))) && (m.corosync == nil || test(m.corosync.conf))
 	}}
 }
 
@@ -180,20 +181,20 @@ func areListed(wanted bool, names []string) effect {
 
 func hasNewKey() effect {
 	return effect{missing: "the key is not the new one", holds: func(m *Machine, _ history) bool {
-		return m.File(cluster.KeyPath) == string(newKey) && (m.corosync == nil || m.corosync.key == string(newKey))
+		return m.File(node.KeyPath) == string(newKey) && (m.corosync == nil || m.corosync.key == string(newKey))
 	}}
 }
 
 func haveLeft(names []string) effect {
 	return effect{nodes: names, missing: "the cluster's configuration is still there", holds: func(m *Machine, _ history) bool {
-		return m.corosync == nil && m.File(cluster.ConfPath) == ""
+		return m.corosync == nil && m.File(node.ConfPath) == ""
 	}}
 }
 
 // areInSync is true of a machine that has the corosync.conf of another one.
 func areInSync(with string) effect {
 	return effect{missing: "corosync.conf is not that of " + with, holds: func(m *Machine, _ history) bool {
-		return m.File(cluster.ConfPath) == m.w.Machine(with).File(cluster.ConfPath)
+		return m.File(node.ConfPath) == m.w.Machine(with).File(node.ConfPath)
 	}}
 }
 
@@ -255,6 +256,6 @@ func areParked(names []string) effect {
 
 func isNamed(machine, name string) effect {
 	return effect{nodes: []string{machine}, missing: "the name is not " + name, holds: func(m *Machine, _ history) bool {
-		return m.nameIn(m.File(cluster.ConfPath)) == name && m.uname() == name && m.resolves(name)
+		return m.nameIn(m.File(node.ConfPath)) == name && m.uname() == name && m.resolves(name)
 	}}
 }

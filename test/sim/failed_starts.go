@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 )
@@ -42,7 +42,7 @@ func (p *pacemakerCluster) failStart(c *controller, i int) {
 	}
 }
 
-func (sh *shell) opConfineFailure(o cluster.Op) error {
+func (sh *shell) opConfineFailure(o node.Op) error {
 	if err := sh.changeCIB(func(*cibConfig) {}); err != nil {
 		return err
 	}
@@ -70,12 +70,12 @@ func (p *player) judgeServiceBack(err error) {
 	case app.broken == 0 || app.runsOn != 0:
 	case hasHadOnly(NoStart):
 		p.Trouble("app is left down, beside the node that has run it")
-	case hasHadOnly(NoStart, Fail, Cut, Full) && (err == nil || !saysAppIsDown(cluster.ProblemsOf(err)[0])):
+	case hasHadOnly(NoStart, Fail, Cut, Full) && (err == nil || !saysAppIsDown(problem.ProblemsOf(err)[0])):
 		p.Trouble("app is down, and the message does not begin with that")
 	}
 }
 
 // saysAppIsDown reports whether a problem says that the resource app is down in the whole cluster.
-func saysAppIsDown(said cluster.Problem) bool {
+func saysAppIsDown(said problem.Problem) bool {
 	return said.Code == problem.CodeResource && said.Node == "" && strings.HasPrefix(said.Message, "app is down")
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
@@ -16,7 +16,7 @@ import (
 // isKnown is `is_known`.
 func (sh *shell) isKnown(name string) bool {
 	text, exists := sh.m.disk.readFile(name)
-	if !exists || !strings.HasPrefix(name, "/etc/") || strings.HasPrefix(name, cluster.CertificatePath) || sh.w.Broken[NoKeep] {
+	if !exists || !strings.HasPrefix(name, "/etc/") || strings.HasPrefix(name, node.CertificatePath) || sh.w.Broken[NoKeep] {
 		return true
 	}
 	e, hash := sh.entry, sh.w.hashOf(text)
@@ -34,7 +34,7 @@ func (m *Machine) anyFile(path string) *inode {
 	switch {
 	case !isShared:
 		return m.disk.files[path]
-	case path == cluster.PVEConfPath && m.Published() != "":
+	case path == node.PVEConfPath && m.Published() != "":
 		return &inode{data: m.Published()}
 	case m.pve != nil && m.Active("pve-cluster") && m.Shared(name) != "":
 		return &inode{data: m.Shared(name)}
@@ -53,9 +53,9 @@ func (c *conn) ReadFiles(ctx context.Context, operation string, paths []string) 
 		for _, path := range paths {
 			content := func(i *inode) op.FileContent {
 				if i == nil {
-					return op.FileContent{Hash: cluster.Absent}
+					return op.FileContent{Hash: node.Absent}
 				}
-				if path == cluster.KeyPath {
+				if path == node.KeyPath {
 					return op.FileContent{Hash: c.w.hashOf(i.data)}
 				}
 				return op.FileContent{Hash: c.w.hashOf(i.data), Text: []byte(i.data)}
@@ -77,7 +77,7 @@ func (c *conn) Amend(ctx context.Context, operation string, blobs map[string][]b
 		}
 		e := sh.m.findEntry(operation)
 		if e == nil {
-			return nil, cluster.ErrOver
+			return nil, node.ErrOver
 		}
 		if sh.m.disk.full {
 			return nil, errFull

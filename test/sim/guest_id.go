@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/format/guestid"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
@@ -31,11 +31,11 @@ func (m *Machine) vmFile(number string) string {
 	return "nodes/" + m.name + "/qemu-server/" + number + ".conf"
 }
 
-func (sh *shell) opChangeGuestID(o cluster.Op) error {
+func (sh *shell) opChangeGuestID(o node.Op) error {
 	c := op.IDChangeOf(o)
 	key := sh.entry.id + " " + c.Old
 	if sh.m.guests.progress[key] == nil {
-		if cluster.Hash([]byte(sh.m.Shared(sh.m.vmFile(c.Old)))) != c.Config {
+		if node.Hash([]byte(sh.m.Shared(sh.m.vmFile(c.Old)))) != c.Config {
 			return fmt.Errorf("guest %s was changed after the plan was made", c.Old)
 		}
 		sh.m.guests.progress[key] = &idProgress{current: c.Old}
@@ -43,7 +43,7 @@ func (sh *shell) opChangeGuestID(o cluster.Op) error {
 	return sh.moveGuest(sh.m.guests.progress[key], c.Old, c.New)
 }
 
-func (sh *shell) opRestoreGuestID(o cluster.Op) error {
+func (sh *shell) opRestoreGuestID(o node.Op) error {
 	c := op.IDChangeOf(o)
 	if progress := sh.m.guests.progress[sh.entry.id+" "+c.Old]; progress != nil {
 		return sh.moveGuest(progress, c.New, c.Old)

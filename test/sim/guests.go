@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/internal/lists"
@@ -125,7 +126,7 @@ func (h *haManager) isBackingUp(m *Machine) bool {
 	return h != nil && m == h.backupOn && m.boots == 0 && h.w.now < h.backupEnd
 }
 
-func (sh *shell) opAwaitTasks(o cluster.Op) error {
+func (sh *shell) opAwaitTasks(o node.Op) error {
 	awaitsBackup := slices.Contains(op.AwaitedNodesOf(o), sh.m.name) && !op.AwaitsOnlyMigrations(o)
 	if awaitsBackup && !sh.waitUntil(time.Minute, func() bool { return !sh.w.ha.isBackingUp(sh.m) }) {
 		return node.ErrPending
@@ -133,7 +134,7 @@ func (sh *shell) opAwaitTasks(o cluster.Op) error {
 	return sh.takeQuickStep()
 }
 
-func (sh *shell) guestRecord() string { return cluster.JournalDir + "/guests-" + sh.entry.id }
+func (sh *shell) guestRecord() string { return node.JournalDir + "/guests-" + sh.entry.id }
 
 // rememberGuests lists guests before they get receipts.
 func (sh *shell) rememberGuests(ids []string) error {
@@ -157,7 +158,7 @@ func withoutWords(lines, words string) string {
 	return left
 }
 
-func (sh *shell) opCheckNoOtherGuests(o cluster.Op) error {
+func (sh *shell) opCheckNoOtherGuests(o node.Op) error {
 	if err := sh.checkOnlyGuests(op.GuestsOf(o)); err != nil {
 		return err
 	}
@@ -173,7 +174,7 @@ func (sh *shell) checkOnlyGuests(allowed []string) error {
 	return nil
 }
 
-func (sh *shell) opStopGuests(o cluster.Op) error {
+func (sh *shell) opStopGuests(o node.Op) error {
 	if err := runAll(func() error { return sh.rememberGuests(op.GuestsOf(o)) }, sh.awaitGuestShutdown); err != nil {
 		return err
 	}
@@ -197,7 +198,7 @@ func (h *haManager) claimGuest(g *plainGuest) *receipt {
 	return h.receipts[g.id]
 }
 
-func (sh *shell) opMigrateGuests(o cluster.Op) error {
+func (sh *shell) opMigrateGuests(o node.Op) error {
 	h, m := sh.w.ha, sh.m
 	isIdle := func() bool { u := h.units[m]; return u == nil || u.boot != m.boots || len(u.moves) == 0 }
 	if !isIdle() {
@@ -265,7 +266,7 @@ func (h *haManager) migrateNext(m *Machine, u *migrationUnit) {
 	})
 }
 
-func (sh *shell) opRunGuests(o cluster.Op) error {
+func (sh *shell) opRunGuests(o node.Op) error {
 	if len(op.GuestsOf(o)) == 0 {
 		return sh.takeQuickStep()
 	}
@@ -280,7 +281,7 @@ func (sh *shell) opRunGuests(o cluster.Op) error {
 	return sh.takeQuickStep()
 }
 
-func (sh *shell) opRunNotedGuests(o cluster.Op) error {
+func (sh *shell) opRunNotedGuests(o node.Op) error {
 	h, guests := sh.w.ha, sh.m.File(sh.guestRecord())
 	if op.RunsDisplacedGuests(o) {
 		guests = sh.m.File(displacedPath)
@@ -303,16 +304,16 @@ func (sh *shell) opRunNotedGuests(o cluster.Op) error {
 	)
 }
 
-func (sh *shell) opMarkDrained(o cluster.Op) error {
+func (sh *shell) opMarkDrained(o node.Op) error {
 	if op.SwitchesOn(o) {
 		return sh.replaceFile(byHandPath, sh.entry.id)
 	}
-	return runAll(func() error { return sh.removeFile(byHandPath) }, func() error { return sh.syncDir(cluster.JournalDir) })
+	return runAll(func() error { return sh.removeFile(byHandPath) }, func() error { return sh.syncDir(node.JournalDir) })
 }
 
 // Drain is `clusterctl drain`.
 func Drain(names ...string) Command {
-	return expecting(withScripts(throughClient((*cluster.Client).Drain, cluster.ServiceSpec{Nodes: names})), areDrained(names))
+	return expecting(withScripts(throughClient((*cluster.Client).Drain, planner.ServiceSpec{Nodes: names})), areDrained(names))
 }
 
 // undrainAtTheEnd runs undrain for the machines that status calls drained: after drain, or after a fault.
@@ -331,7 +332,7 @@ func (p *player) undrainAtTheEnd(ctx context.Context) {
 	if len(names) == 0 {
 		return
 	}
-	undrain := throughClient((*cluster.Client).Undrain, cluster.ServiceSpec{Nodes: names})
+	undrain := throughClient((*cluster.Client).Undrain, planner.ServiceSpec{Nodes: names})
 	if err := p.Admin(51).Run(ctx, undrain); err != nil {
 		p.Trouble("undrain: " + err.Error())
 	}

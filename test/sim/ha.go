@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/lists"
 )
 
@@ -300,7 +300,7 @@ func (h *haManager) notePowerOff(m *Machine) {
 }
 
 // addToFacts adds the files of HA to what is read of a machine. h may be nil.
-func (h *haManager) addToFacts(m *Machine, p *cluster.PVE) {
+func (h *haManager) addToFacts(m *Machine, p *node.PVE) {
 	if h == nil || !h.isInCluster(m) || !p.Mounted {
 		return
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
@@ -22,7 +22,7 @@ func (sh *shell) waitUntil(limit time.Duration, holds func() bool) bool {
 	return true
 }
 
-func (sh *shell) opAwaitHASettled(cluster.Op) error {
+func (sh *shell) opAwaitHASettled(node.Op) error {
 	h, m := sh.w.ha, sh.m
 	if h == nil {
 		return nil
@@ -44,7 +44,7 @@ func (sh *shell) opAwaitHASettled(cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opCheckNoHAGuests(o cluster.Op) error {
+func (sh *shell) opCheckNoHAGuests(o node.Op) error {
 	h := sh.w.ha
 	if h == nil || !sh.m.Active("pve-cluster") || !sh.m.pve.joined {
 		return nil
@@ -65,7 +65,7 @@ func (sh *shell) opCheckNoHAGuests(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opBeginHAServiceStop(o cluster.Op) error {
+func (sh *shell) opBeginHAServiceStop(o node.Op) error {
 	h, m := sh.w.ha, sh.m
 	switch {
 	case h == nil:
@@ -87,7 +87,7 @@ func (sh *shell) opBeginHAServiceStop(o cluster.Op) error {
 }
 
 // opStopHAService is `op_quiet`.
-func (sh *shell) opStopHAService(o cluster.Op) error {
+func (sh *shell) opStopHAService(o node.Op) error {
 	h, m := sh.w.ha, sh.m
 	switch {
 	case h == nil:
@@ -109,8 +109,8 @@ func (sh *shell) opStopHAService(o cluster.Op) error {
 func (sh *shell) hasLRMStoppedIfAsked() bool { return sh.m.units[lrmUnit].active != "deactivating" }
 
 // withWorkload returns an operation that has one form beside HA guests, and another beside Pacemaker.
-func withWorkload(besideHA, besidePacemaker func(*shell, cluster.Op) error) func(*shell, cluster.Op) error {
-	return func(sh *shell, o cluster.Op) error {
+func withWorkload(besideHA, besidePacemaker func(*shell, node.Op) error) func(*shell, node.Op) error {
+	return func(sh *shell, o node.Op) error {
 		if sh.w.ha != nil {
 			return besideHA(sh, o)
 		}
@@ -118,7 +118,7 @@ func withWorkload(besideHA, besidePacemaker func(*shell, cluster.Op) error) func
 	}
 }
 
-func (sh *shell) beginMaintenance(cluster.Op) error {
+func (sh *shell) beginMaintenance(node.Op) error {
 	h := sh.w.ha
 	if h.nodes[sh.m].inMaintenance || slices.Contains(h.commands, "enable-node-maintenance "+sh.m.name) {
 		return sh.awaitMaintenance(true)
@@ -129,7 +129,7 @@ func (sh *shell) beginMaintenance(cluster.Op) error {
 	return sh.setMaintenance("enable")
 }
 
-func (sh *shell) endMaintenance(o cluster.Op) error {
+func (sh *shell) endMaintenance(o node.Op) error {
 	if !sh.mayUndrain(o) {
 		return sh.takeQuickStep()
 	}

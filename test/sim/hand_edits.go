@@ -7,8 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/format/hosts"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 )
@@ -118,7 +119,7 @@ func (w *World) editIfDue() {
 	if e.due = nil; !m.up || len(m.Open()) == 0 {
 		return
 	}
-	for _, path := range []string{hosts.Path, cluster.InterfacesPath} {
+	for _, path := range []string{hosts.Path, network.InterfacesPath} {
 		if text := m.File(path); text != "" && (path == hosts.Path || style.conflicts) {
 			m.SetFile(path, style.editText(path, text))
 			e.files = append(e.files, editedFile{m, path})
@@ -138,7 +139,7 @@ func (w *World) isReadyForEdit(on *Machine) bool {
 	}
 	return !slices.ContainsFunc(c.members, func(o *corosync) bool {
 		isPublished := o.m.pve == nil || o.m.Published() == c.conf.text && o.m.canWritePVE()
-		return o.conf.text != c.conf.text || o.m.File(cluster.ConfPath) != c.conf.text || o.key != o.m.File(cluster.KeyPath) || !isPublished
+		return o.conf.text != c.conf.text || o.m.File(node.ConfPath) != c.conf.text || o.key != o.m.File(node.KeyPath) || !isPublished
 	})
 }
 
@@ -156,11 +157,11 @@ func (w *World) editConf(on *Machine, style editStyle) {
 	}
 	delete(w.watch.versions, versionKey(c.conf.Totem.ClusterName, e.version)) // see isUnawareOfEdit
 	for _, member := range c.members {
-		if backup := cluster.ConfPath + ".bak"; member.m.File(backup) == "" {
+		if backup := node.ConfPath + ".bak"; member.m.File(backup) == "" {
 			member.m.SetFile(backup, c.conf.text)
 		}
-		member.m.SetFile(cluster.ConfPath, string(f.Bytes()))
-		e.files = append(e.files, editedFile{member.m, cluster.ConfPath})
+		member.m.SetFile(node.ConfPath, string(f.Bytes()))
+		e.files = append(e.files, editedFile{member.m, node.ConfPath})
 	}
 	if on.pve != nil {
 		on.publishConf(string(f.Bytes()))
@@ -172,13 +173,13 @@ func (w *World) editConf(on *Machine, style editStyle) {
 // taken meanwhile. Neither can know of the other. That file must never run, and never reach a member.
 func (w *World) isUnawareOfEdit(m *Machine, c *config) bool {
 	e := w.watch.edits
-	return c.configVersion() == e.version && !hasEdit(c.text) && !slices.Contains(e.files, editedFile{m, cluster.ConfPath})
+	return c.configVersion() == e.version && !hasEdit(c.text) && !slices.Contains(e.files, editedFile{m, node.ConfPath})
 }
 
 // judgeVersionAfterEdit reports a file with a lower version than the admin has given that member.
 func (w *World) judgeVersionAfterEdit(m *Machine, c *config) {
 	_, isMember := c.nodeNamed(m.name)
-	if e := w.watch.edits; isMember && c.configVersion() < e.version && slices.Contains(e.files, editedFile{m, cluster.ConfPath}) {
+	if e := w.watch.edits; isMember && c.configVersion() < e.version && slices.Contains(e.files, editedFile{m, node.ConfPath}) {
 		w.reportTrouble("config_version goes down on %s, from %d to %d", m.name, e.version, c.configVersion())
 	}
 }
@@ -186,7 +187,7 @@ func (w *World) judgeVersionAfterEdit(m *Machine, c *config) {
 // wasShownConflict reports whether a refusal has shown the edit of a file, or with "" of any file, and has given
 // this advice.
 func (p *player) wasShownConflict(path, advice string) bool {
-	return slices.ContainsFunc(p.reported, func(said cluster.Problem) bool {
+	return slices.ContainsFunc(p.reported, func(said problem.Problem) bool {
 		return strings.Contains(said.Remedy, advice) && strings.Contains(said.Message, path) && (hasEdit(said.Message+"\n") || strings.Contains(said.Message+"\n", editedComment))
 	})
 }
@@ -200,7 +201,7 @@ func (p *player) judgeEdits(ctx context.Context) {
 		hasCopy := slices.ContainsFunc(sortedKeys(m.disk.files), func(name string) bool {
 			return strings.Contains(name, "/overwritten/") && strings.HasSuffix(name, edited.path) && hasEdit(m.File(name))
 		})
-		if edited.path == cluster.ConfPath {
+		if edited.path == node.ConfPath {
 			if _, isMember := p.parseConfig(text).nodeNamed(m.name); !isMember { // the edit belongs to the cluster that it has left
 				text = p.all[0].File(edited.path)
 			}
@@ -211,7 +212,7 @@ func (p *player) judgeEdits(ctx context.Context) {
 		if !hasEdit(text) && (!hasCopy || !p.wasShownConflict(edited.path, "--force")) {
 			p.Trouble("the edit of " + edited.path + " is lost on " + m.name)
 		}
-		if edited.path != cluster.ConfPath {
+		if edited.path != node.ConfPath {
 			m.SetFile(edited.path, withoutEdits(text))
 		} else if c := m.corosync; c != nil && c.conf.text != text && p.parseConfig(text).configVersion() == p.watch.edits.version {
 			c.requestReload(p.now) // a split has kept the admin's own reload from it
@@ -246,6 +247,6 @@ const OwnSetting = "max_messages"
 // RunOwnSetting makes corosync run a file that no other machine has, although its config_version stays the same.
 func (m *Machine) RunOwnSetting() {
 	edited := fmt.Sprintf("totem {\n\t%s: %d", OwnSetting, 20+m.number)
-	m.SetFile(cluster.ConfPath, strings.Replace(m.File(cluster.ConfPath), "totem {", edited, 1))
-	m.corosync.conf = m.w.parseConfig(m.File(cluster.ConfPath))
+	m.SetFile(node.ConfPath, strings.Replace(m.File(node.ConfPath), "totem {", edited, 1))
+	m.corosync.conf = m.w.parseConfig(m.File(node.ConfPath))
 }

@@ -9,6 +9,10 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
 )
@@ -38,7 +42,7 @@ func (p *player) judgeCluster(ctx context.Context) {
 	p.judgeParked(ctx)
 	p.mu.Lock()
 	for _, m := range p.all {
-		if m.pve != nil && m.corosync == nil && m.File(cluster.ConfPath) == "" && m.Published() != "" {
+		if m.pve != nil && m.corosync == nil && m.File(node.ConfPath) == "" && m.Published() != "" {
 			p.Trouble(fmt.Sprintf("%s is in no cluster, and has its corosync.conf in /etc/pve", m.name))
 		}
 		if m.up && m.isBlocked {
@@ -74,7 +78,7 @@ func (p *player) judgeCluster(ctx context.Context) {
 	defer p.mu.Unlock()
 	p.judgeNoneHeld()
 	for _, m := range p.all {
-		if c := m.corosync; c != nil && c.key != m.File(cluster.KeyPath) {
+		if c := m.corosync; c != nil && c.key != m.File(node.KeyPath) {
 			p.Trouble(m.name + " runs with another key than it has")
 		}
 	}
@@ -84,7 +88,7 @@ func (p *player) judgeCluster(ctx context.Context) {
 // machine that has it.
 func (p *player) oneFile() (conf string, of *Machine) {
 	for _, m := range p.all {
-		text := m.File(cluster.ConfPath)
+		text := m.File(node.ConfPath)
 		if text == "" || slices.Contains(p.sc.Dead, m.name) || p.mayBeBehind(m) {
 			continue
 		}
@@ -104,7 +108,7 @@ func (p *player) oneKey(conf *config) {
 	keys := map[string]bool{}
 	for _, m := range p.all {
 		if _, listed := conf.nodeNamed(m.name); listed && !slices.Contains(p.sc.Dead, m.name) && !p.mayBeBehind(m) {
-			keys[m.File(cluster.KeyPath)] = true
+			keys[m.File(node.KeyPath)] = true
 		}
 	}
 	is := keys[string(newKey)] || slices.ContainsFunc(p.lockOutKeys, func(key string) bool { return keys[key] })
@@ -145,7 +149,7 @@ func (p *player) mayBeBehind(m *Machine) bool {
 		return false
 	}
 	runsAnotherFile := func(o *Machine) bool {
-		return o.corosync != nil && o.File(cluster.ConfPath) != m.File(cluster.ConfPath)
+		return o.corosync != nil && o.File(node.ConfPath) != m.File(node.ConfPath)
 	}
 	return p.isDestroyed() || m.corosync == nil && slices.ContainsFunc(p.all, runsAnotherFile)
 }
@@ -153,7 +157,7 @@ func (p *player) mayBeBehind(m *Machine) bool {
 // isDestroyed reports whether corosync.conf is gone from every member that took part in all commands.
 func (p *player) isDestroyed() bool {
 	reached := lists.Filter(p.all[:p.sc.Members], func(m *Machine) bool { return !p.missed[m] })
-	hasConf := func(m *Machine) bool { return m.File(cluster.ConfPath) != "" }
+	hasConf := func(m *Machine) bool { return m.File(node.ConfPath) != "" }
 	return len(reached) > 0 && !slices.ContainsFunc(reached, hasConf)
 }
 
@@ -164,7 +168,7 @@ func (p *player) asBefore() {
 		if p.mayBeBehind(m) {
 			continue
 		}
-		if _, has := m.disk.readFile(cluster.KeyPath); has != member {
+		if _, has := m.disk.readFile(node.KeyPath); has != member {
 			p.Trouble(fmt.Sprintf("%s has a key: %v, but it was not so before", m.name, has))
 		}
 		if !member && (m.corosync != nil || m.units["corosync"].enabled) {
@@ -184,13 +188,13 @@ func (p *player) asPlanned(after *config) {
 		if slices.Contains(p.sc.Dead, m.name) || p.mayBeBehind(m) {
 			continue
 		}
-		key, _ := m.disk.readFile(cluster.KeyPath)
+		key, _ := m.disk.readFile(node.KeyPath)
 		switch u := m.units["corosync"]; {
 		case listed && !u.enabled:
 			p.Trouble(fmt.Sprintf("%s is listed, but corosync is not enabled", m.name))
-		case !listed && i < p.sc.Members && (key != "" || u.enabled || m.corosync != nil || m.File(cluster.ConfPath) != ""):
+		case !listed && i < p.sc.Members && (key != "" || u.enabled || m.corosync != nil || m.File(node.ConfPath) != ""):
 			p.Trouble(fmt.Sprintf("%s was taken out, but could come back", m.name))
-		case !listed && i < p.sc.Members && m.File(cluster.KeyPath+".bak") != string(clusterKey):
+		case !listed && i < p.sc.Members && m.File(node.KeyPath+".bak") != string(clusterKey):
 			p.Trouble(fmt.Sprintf("the key of %s is not kept aside", m.name))
 		}
 		p.checkBackup(m)
@@ -200,10 +204,10 @@ func (p *player) asPlanned(after *config) {
 // checkBackup checks that a member whose file has changed has the old one beside it.
 func (p *player) checkBackup(m *Machine) {
 	i := slices.Index(p.all, m)
-	if i >= p.sc.Members || p.synced || p.caughtUp && p.missed[m] || m.name == cmp.Or(p.sc.Ahead, p.sc.Down) || slices.Contains(p.sc.Dead, m.name) || m.File(cluster.ConfPath) == p.before || m.pve != nil && m.pve.copied {
+	if i >= p.sc.Members || p.synced || p.caughtUp && p.missed[m] || m.name == cmp.Or(p.sc.Ahead, p.sc.Down) || slices.Contains(p.sc.Dead, m.name) || m.File(node.ConfPath) == p.before || m.pve != nil && m.pve.copied {
 		return
 	}
-	if bak := m.File(cluster.ConfPath + ".bak"); withoutVersion(bak) != withoutVersion(p.before) && m.File(cluster.ConfPath) != "" {
+	if bak := m.File(node.ConfPath + ".bak"); withoutVersion(bak) != withoutVersion(p.before) && m.File(node.ConfPath) != "" {
 		p.Trouble(fmt.Sprintf("the file of %s from before is not in corosync.conf.bak: that is version %d", m.name, p.parseConfig(bak).configVersion()))
 	}
 }
@@ -216,7 +220,7 @@ func (p *player) startStopped(ctx context.Context, from string) error {
 	if err != nil {
 		return err
 	}
-	var spec cluster.ServiceSpec
+	var spec planner.ServiceSpec
 	behind := lists.Filter(p.all, p.mayBeBehind)
 	for _, n := range view.Nodes {
 		if n.Conf != nil && !slices.Contains(p.sc.Dead, n.Name) && !slices.Contains(behind, p.Machine(n.Name)) {
@@ -230,7 +234,7 @@ func (p *player) startStopped(ctx context.Context, from string) error {
 	}
 	t, err := c.Start(ctx, nodeTargets(from), spec)
 	if err == nil && p.sc.PVE { // what could not be put into /etc/pve while the cluster was not quorate
-		_, err = c.SyncConf(ctx, nodeTargets("n1"), cluster.SyncSpec{})
+		_, err = c.SyncConf(ctx, nodeTargets("n1"), planner.SyncSpec{})
 	}
 	if err == nil && (t.Done || p.sc.PVE) {
 		view, err = c.Look(ctx, nodeTargets(from))
@@ -243,20 +247,20 @@ func (p *player) startStopped(ctx context.Context, from string) error {
 
 // unexpectedProblems returns the problems that status reports and that have no known
 // reason. behind lists machines that still need a change.
-func (p *player) unexpectedProblems(view *cluster.View, behind []*Machine) error {
+func (p *player) unexpectedProblems(view *view.View, behind []*Machine) error {
 	var problems []error
-	for _, pr := range cluster.NewStatus(view).Problems {
-		if pr.Code == cluster.CodeKeyOwed && !p.done { // a new key is yet to come
+	for _, pr := range status.New(view).Problems {
+		if pr.Code == problem.CodeKeyOwed && !p.done { // a new key is yet to come
 			continue
 		}
-		if pr.Code == cluster.CodeDeviceSilent && p.ArbiterDead || pr.Code == problem.CodeHADisarmed && p.ha.disarm != "" {
+		if pr.Code == problem.CodeDeviceSilent && p.ArbiterDead || pr.Code == problem.CodeHADisarmed && p.ha.disarm != "" {
 			continue
 		}
-		if pr.Code == cluster.CodeNotQuorate && len(p.sc.Dead) > 0 && view.Conf.Config().Quorum.TwoNode { // one of two nodes that has restarted waits for the other
+		if pr.Code == problem.CodeNotQuorate && len(p.sc.Dead) > 0 && view.Conf.Config().Quorum.TwoNode { // one of two nodes that has restarted waits for the other
 			continue
 		}
 		m := p.Machine(pr.Node)
-		if behind := slices.Contains(behind, m); behind && (pr.Code == cluster.CodeInactive || p.mayBeBehind(m)) { // and is not started by this
+		if behind := slices.Contains(behind, m); behind && (pr.Code == problem.CodeInactive || p.mayBeBehind(m)) { // and is not started by this
 			continue
 		}
 		if !slices.Contains(p.sc.Dead, pr.Node) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 )
 
 // syncLeftOut brings machines up to date that were offline during a command, if start --all
@@ -23,12 +23,12 @@ func (p *player) syncLeftOut(ctx context.Context) {
 func (p *player) commandsForLeftOut() []Command {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	i := slices.IndexFunc(p.all, func(m *Machine) bool { return !p.missed[m] && m.File(cluster.ConfPath) != "" })
+	i := slices.IndexFunc(p.all, func(m *Machine) bool { return !p.missed[m] && m.File(node.ConfPath) != "" })
 	if i < 0 {
 		return nil
 	}
 	source := p.all[i]
-	files := func(m *Machine) string { return m.File(cluster.ConfPath) + m.File(cluster.KeyPath) }
+	files := func(m *Machine) string { return m.File(node.ConfPath) + m.File(node.KeyPath) }
 	isQuorate := func(m *Machine) bool { return m.corosync != nil && m.corosync.shown }
 	var running []string
 	isBehind := false

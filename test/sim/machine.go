@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
@@ -19,7 +18,7 @@ import (
 type Machine struct {
 	// Fail is asked before each operation of a step, and with zero values before
 	// a journal is begun; its error is that operation's.
-	Fail func(note cluster.Note, op cluster.Op) error
+	Fail func(note node.Note, op node.Op) error
 	// Deaf: no admin reaches it. The cluster does.
 	Deaf bool
 	// MissEnd: it is cut off when it is to be told that an operation is over.
@@ -37,9 +36,9 @@ type Machine struct {
 	name     string
 	hostname string // if not its name
 	number   int
-	id       uint32          // if not that of its configuration
-	lastID   uint32          // with which corosync last started
-	version  cluster.Version // of corosync
+	id       uint32       // if not that of its configuration
+	lastID   uint32       // with which corosync last started
+	version  node.Version // of corosync
 	up       bool
 	buried   bool   // it stays down
 	blocked  *[]int // the networks that a drill cuts; nil: there is none
@@ -105,7 +104,7 @@ type unit struct {
 
 func newMachine(w *World, name string, number int) *Machine {
 	addr := func(text string) netip.Prefix { return netip.MustParsePrefix(fmt.Sprintf(text, number)) }
-	return &Machine{w: w, name: name, number: number, version: cluster.Version{Major: 3, Minor: 1, Patch: 7}, up: true, disk: newDisk(),
+	return &Machine{w: w, name: name, number: number, version: node.Version{Major: 3, Minor: 1, Patch: 7}, up: true, disk: newDisk(),
 		addrs: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8"),
 			addr("10.0.0.%d/24"), addr("10.0.1.%d/24"), addr("10.0.2.%d/24"), addr("fd00::%d/64")},
 		units: map[string]*unit{"corosync": {active: "inactive", loaded: true}, "pacemaker": {active: "inactive"},
@@ -116,7 +115,7 @@ func newMachine(w *World, name string, number int) *Machine {
 func (m *Machine) Name() string { return m.name }
 
 // Install puts another version of corosync than 3.1.7 on the machine.
-func (m *Machine) Install(v cluster.Version) { m.version = v }
+func (m *Machine) Install(v node.Version) { m.version = v }
 
 // File returns the content of a file, or "" if there is none.
 func (m *Machine) File(name string) string {
@@ -131,7 +130,7 @@ func (m *Machine) SetFile(name, text string) {
 		return
 	}
 	mode := uint32(0o644)
-	if name == cluster.KeyPath {
+	if name == node.KeyPath {
 		mode = 0o400
 	}
 	m.disk.putSaved(name, text, mode)
@@ -141,7 +140,7 @@ func (m *Machine) SetFile(name, text string) {
 func (m *Machine) Files() map[string]string {
 	all := map[string]string{}
 	for name, i := range m.disk.files {
-		if i.entry == nil && !strings.HasPrefix(name, cluster.JournalDir) {
+		if i.entry == nil && !strings.HasPrefix(name, node.JournalDir) {
 			all[name] = i.data
 		}
 	}
@@ -223,7 +222,7 @@ func (m *Machine) Running() string {
 }
 
 // Runtime returns what corosync reports, or nil if it does not run.
-func (m *Machine) Runtime() *cluster.Runtime {
+func (m *Machine) Runtime() *node.Runtime {
 	if m.corosync == nil {
 		return nil
 	}
@@ -231,9 +230,9 @@ func (m *Machine) Runtime() *cluster.Runtime {
 }
 
 // askCorosync returns what corosync's tools report, or nil if it does not run.
-func (m *Machine) askCorosync() *cluster.Runtime {
+func (m *Machine) askCorosync() *node.Runtime {
 	if m.corosync != nil && m.hasBrokenTools {
-		return &cluster.Runtime{Err: errors.New("corosync-quorumtool: command not found")}
+		return &node.Runtime{Err: errors.New("corosync-quorumtool: command not found")}
 	}
 	return m.Runtime()
 }
@@ -291,7 +290,7 @@ func (m *Machine) Boot() {
 		switch u.active = "inactive"; {
 		case m.noClusterWith != "":
 		case name == "pve-cluster":
-			if m.corosync == nil && m.File(cluster.ConfPath) != "" { // its unit wants that of corosync, enabled or not
+			if m.corosync == nil && m.File(node.ConfPath) != "" { // its unit wants that of corosync, enabled or not
 				_ = m.startCorosync() // its state tells
 			}
 			m.startPmxcfs()
@@ -344,13 +343,13 @@ func (m *Machine) Plug(in bool, nets ...int) {
 }
 
 // Facts returns what the scripts that read a node would find.
-func (m *Machine) Facts() *cluster.Facts {
-	f := &cluster.Facts{
+func (m *Machine) Facts() *node.Facts {
+	f := &node.Facts{
 		Node: m.name, Hostname: m.uname(), Machine: "machine-" + m.name, OS: "Debian GNU/Linux 12 (bookworm)", Systemd: true,
 		Clock: time.Unix(1e9, 0).Add(m.w.now), Corosync: m.version,
-		Conf:     cluster.ConfFile{FileState: cluster.FileState{Hash: cluster.Absent}},
-		Key:      cluster.FileState{Hash: cluster.Absent},
-		Units:    map[string]cluster.Unit{},
+		Conf:     node.ConfFile{FileState: node.FileState{Hash: node.Absent}},
+		Key:      node.FileState{Hash: node.Absent},
+		Units:    map[string]node.Unit{},
 		Addrs:    slices.Concat(m.addrs, m.fileAddresses()),
 		Resolved: map[string][]netip.Addr{m.name: {netip.MustParseAddr("127.0.1.1")}},
 		FreeKB:   map[string]int64{"/etc": 1 << 20, "/var/lib": 1 << 20},
@@ -360,7 +359,7 @@ func (m *Machine) Facts() *cluster.Facts {
 		f.Resolved[name] = []netip.Addr{address}
 	}
 	if m.pve != nil {
-		f.PVE = &cluster.PVE{Mounted: m.Active("pve-cluster"), Writable: m.canWritePVE(), Conf: cluster.FileState{Hash: cluster.Absent}}
+		f.PVE = &node.PVE{Mounted: m.Active("pve-cluster"), Writable: m.canWritePVE(), Conf: node.FileState{Hash: node.Absent}}
 		f.PVE.Files, f.PVE.Homes = m.pve.sharedFiles()
 		if m.guests != nil {
 			for _, file := range f.PVE.Homes[m.name] {
@@ -378,7 +377,7 @@ func (m *Machine) Facts() *cluster.Facts {
 		}
 		m.w.ha.addToFacts(m, f.PVE)
 		if text := m.Published(); text != "" {
-			f.PVE.Conf, f.PVE.Version = cluster.FileState{Exists: true, Hash: m.w.hashOf(text)}, m.w.parseConfig(text).configVersion()
+			f.PVE.Conf, f.PVE.Version = node.FileState{Exists: true, Hash: m.w.hashOf(text)}, m.w.parseConfig(text).configVersion()
 		}
 		if text := m.Shared("datacenter.cfg"); text != "" {
 			f.PVE.Datacenter = []byte(text)
@@ -387,29 +386,29 @@ func (m *Machine) Facts() *cluster.Facts {
 	if m.disk.full {
 		f.FreeKB["/etc"], f.FreeKB["/var/lib"] = 0, 0
 	}
-	if text, ok := m.disk.readFile(cluster.ConfPath); ok {
+	if text, ok := m.disk.readFile(node.ConfPath); ok {
 		f.Conf = m.w.parseConfig(text).asRead
 		f.Conf.Bytes = []byte(text)
 	}
-	if text, ok := m.disk.readFile(cluster.KeyPath); ok {
-		f.Key = cluster.FileState{Exists: true, Hash: m.w.hashOf(text)}
+	if text, ok := m.disk.readFile(node.KeyPath); ok {
+		f.Key = node.FileState{Exists: true, Hash: m.w.hashOf(text)}
 	}
 	for name, u := range m.units {
-		f.Units[name] = cluster.Unit{Loaded: u.loaded, Active: u.active, Enabled: u.enabled}
+		f.Units[name] = node.Unit{Loaded: u.loaded, Active: u.active, Enabled: u.enabled}
 	}
-	_, f.CIB = m.disk.readFile(cluster.CIBPath)
-	_, f.Certified = m.disk.readFile(cluster.CertificatePath)
+	_, f.CIB = m.disk.readFile(node.CIBPath)
+	_, f.Certified = m.disk.readFile(node.CertificatePath)
 	f.DrainedBy, f.IsDrained = m.disk.readFile(drainedPath)
 	_, f.IsDrainedByHand = m.disk.readFile(byHandPath)
 	f.IsParked = len(m.heldUnits()) > 0
 	m.w.pacemaker.addToFacts(m, f)
 	f.Runtime = m.askCorosync()
 	f.IDs = m.usedIDs()
-	if hash, names, ok := strings.Cut(m.File(cluster.OwedPath), "\n"); ok {
-		f.Owed = cluster.KeyOwed{Hash: hash, Nodes: strings.Fields(names)}
+	if hash, names, ok := strings.Cut(m.File(node.OwedPath), "\n"); ok {
+		f.Owed = node.KeyOwed{Hash: hash, Nodes: strings.Fields(names)}
 	}
 	f.KeySince = node.ParseKeyVersion(m.File(op.KeyVersionPath))
-	f.Ended = map[string]cluster.Phase{}
+	f.Ended = map[string]node.Phase{}
 	for _, name := range sortedKeys(m.disk.files) {
 		e := m.disk.files[name].entry
 		switch {
@@ -422,7 +421,7 @@ func (m *Machine) Facts() *cluster.Facts {
 			f.Ops = append(f.Ops, *e.readEntry(m.w))
 		}
 	}
-	slices.SortFunc(f.Ops, func(a, b cluster.Entry) int { return strings.Compare(a.ID, b.ID) })
+	slices.SortFunc(f.Ops, func(a, b node.Entry) int { return strings.Compare(a.ID, b.ID) })
 	if m.holder != nil {
 		h := m.holder.who
 		f.Holder = &h

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 )
@@ -37,41 +37,41 @@ func (n *namesake) Name() string    { return n.m.name }
 func (n *namesake) Address() string { return "root@" + n.m.name }
 func (n *namesake) Close() error    { return nil }
 
-func (n *namesake) Facts(context.Context, []string) (*cluster.Facts, error) {
+func (n *namesake) Facts(context.Context, []string) (*node.Facts, error) {
 	network := 9
 	if n.alike {
 		network = 0
 	}
 	text := []byte(namesakeConf(network))
-	file, err := corosyncconf.Parse(cluster.ConfPath, text)
+	file, err := corosyncconf.Parse(node.ConfPath, text)
 	if err != nil {
 		return nil, err
 	}
-	f := &cluster.Facts{
+	f := &node.Facts{
 		Node: n.m.name, Hostname: n.m.name, Machine: "namesake-" + n.m.name, OS: "Debian GNU/Linux 12 (bookworm)", Systemd: true,
 		Clock: time.Unix(1e9, 0).Add(n.w.Now()), Corosync: n.m.version,
-		Conf:  cluster.ConfFile{FileState: cluster.FileState{Exists: true, Hash: cluster.Hash(text)}, Bytes: text, File: file},
-		Key:   cluster.FileState{Exists: true, Hash: cluster.Hash([]byte("the other cluster's key"))},
-		Units: map[string]cluster.Unit{"corosync": {Loaded: true, Active: "active", Enabled: true}},
+		Conf:  node.ConfFile{FileState: node.FileState{Exists: true, Hash: node.Hash(text)}, Bytes: text, File: file},
+		Key:   node.FileState{Exists: true, Hash: node.Hash([]byte("the other cluster's key"))},
+		Units: map[string]node.Unit{"corosync": {Loaded: true, Active: "active", Enabled: true}},
 		Addrs: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8"), netip.MustParsePrefix(fmt.Sprintf("10.0.%d.%d/24", network, n.m.number))},
 	}
 	f.Runtime, err = n.Runtime(context.Background())
 	return f, err
 }
 
-func (n *namesake) Runtime(context.Context) (*cluster.Runtime, error) {
-	s := quorum.Status{Nodes: 5, NodeID: cluster.ID(n.m.number), RingID: "1.99", Quorate: true, Expected: 5, Highest: 5, Total: 5, Quorum: 3}
+func (n *namesake) Runtime(context.Context) (*node.Runtime, error) {
+	s := quorum.Status{Nodes: 5, NodeID: node.ID(n.m.number), RingID: "1.99", Quorate: true, Expected: 5, Highest: 5, Total: 5, Quorum: 3}
 	for i := range 5 {
-		s.Members = append(s.Members, quorum.Member{NodeID: cluster.ID(i + 1), Votes: 1})
+		s.Members = append(s.Members, quorum.Member{NodeID: node.ID(i + 1), Votes: 1})
 	}
-	return &cluster.Runtime{Quorum: s, Cmap: quorum.Cmap{"totem.config_version": {Type: "u64", Text: "40"}}}, nil
+	return &node.Runtime{Quorum: s, Cmap: quorum.Cmap{"totem.config_version": {Type: "u64", Text: "40"}}}, nil
 }
 
-func (n *namesake) Examine(ctx context.Context) (*cluster.Facts, error)   { return n.Facts(ctx, nil) }
-func (n *namesake) Relied(ctx context.Context) (*cluster.Facts, error)    { return n.Facts(ctx, nil) }
-func (n *namesake) LinkStats(context.Context) ([]cluster.LinkStat, error) { return nil, nil }
-func (n *namesake) Past(context.Context) ([]cluster.Past, error)          { return nil, nil }
-func (n *namesake) Journal(context.Context, string) (*cluster.Entry, error) {
+func (n *namesake) Examine(ctx context.Context) (*node.Facts, error)   { return n.Facts(ctx, nil) }
+func (n *namesake) Relied(ctx context.Context) (*node.Facts, error)    { return n.Facts(ctx, nil) }
+func (n *namesake) LinkStats(context.Context) ([]node.LinkStat, error) { return nil, nil }
+func (n *namesake) Past(context.Context) ([]node.Past, error)          { return nil, nil }
+func (n *namesake) Journal(context.Context, string) (*node.Entry, error) {
 	return nil, nil
 }
 func (n *namesake) Blobs(context.Context, string) (map[string][]byte, error) { return nil, nil }
@@ -88,18 +88,18 @@ func (n *namesake) reportTouch(what string) error {
 func (n *namesake) Key(context.Context) ([]byte, error) {
 	return nil, n.reportTouch("a read of the key")
 }
-func (n *namesake) Lock(context.Context, cluster.Holder) error { return n.reportTouch("a lock") }
-func (n *namesake) End(context.Context, string, cluster.Phase) error {
+func (n *namesake) Lock(context.Context, node.Holder) error { return n.reportTouch("a lock") }
+func (n *namesake) End(context.Context, string, node.Phase) error {
 	return n.reportTouch("the end of a journal")
 }
 func (n *namesake) Retire(context.Context, string) error {
 	return n.reportTouch("the end of a journal")
 }
-func (n *namesake) Begin(context.Context, cluster.Entry, map[string][]byte, []string, []string, map[string]cluster.Phase) error {
+func (n *namesake) Begin(context.Context, node.Entry, map[string][]byte, []string, []string, map[string]node.Phase) error {
 	return n.reportTouch("a journal")
 }
 
-func (n *namesake) Do(_ context.Context, _ string, note cluster.Note, _ []cluster.Op, _ time.Duration) error {
+func (n *namesake) Do(_ context.Context, _ string, note node.Note, _ []node.Op, _ time.Duration) error {
 	return n.reportTouch(note.String())
 }
 
@@ -114,7 +114,7 @@ func (m *Machine) leadAstray(lasts time.Duration, alike bool) {
 // isAstray reports whether a node's first address leads to the machine of the other
 // cluster now. Its name does so for a while, and its addresses too if both sites have the
 // same networks.
-func (m *Machine) isAstray(n cluster.PlanNode) bool {
+func (m *Machine) isAstray(n node.PlanNode) bool {
 	if m.w.now >= m.astrayUntil {
 		return false
 	}

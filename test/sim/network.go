@@ -9,8 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/format/ifupdown"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
@@ -23,14 +25,14 @@ type trial struct{ text string }
 
 // isSevered reports whether the machine's own network keeps all admins out.
 func (m *Machine) isSevered() bool {
-	text := m.File(cluster.InterfacesPath)
+	text := m.File(network.InterfacesPath)
 	if m.trial != nil {
 		text = m.trial.text
 	}
 	return strings.HasSuffix(text, severingLine)
 }
 
-func (sh *shell) opTryNetwork(o cluster.Op) error {
+func (sh *shell) opTryNetwork(o node.Op) error {
 	if sh.fileHash(o.Path) == o.Blob || sh.m.trial != nil {
 		return nil
 	}
@@ -65,21 +67,21 @@ func (sh *shell) opTryNetwork(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opAwaitNetwork(o cluster.Op) error {
+func (sh *shell) opAwaitNetwork(o node.Op) error {
 	if sh.m.trial == nil && sh.fileHash(o.Path) != o.Blob {
 		return errors.New("the node reverted to its old network configuration")
 	}
 	return nil
 }
 
-func (sh *shell) opCheckPendingFile(o cluster.Op) error {
+func (sh *shell) opCheckPendingFile(o node.Op) error {
 	if sh.fileHash(o.Path+".new") == o.Blob {
 		return nil
 	}
 	return sh.checkUnchanged(o.Path+".new", o.Base)
 }
 
-func (sh *shell) opKeepNetwork(o cluster.Op) error {
+func (sh *shell) opKeepNetwork(o node.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return sh.dropPending(o)
 	}
@@ -91,14 +93,14 @@ func (sh *shell) opKeepNetwork(o cluster.Op) error {
 	return err
 }
 
-func (sh *shell) dropPending(o cluster.Op) error {
+func (sh *shell) dropPending(o node.Op) error {
 	if sh.fileHash(o.Path+".new") != o.Blob {
 		return nil
 	}
 	return runAll(func() error { return sh.removeFile(o.Path + ".new") }, func() error { return sh.syncDir(path.Dir(o.Path)) })
 }
 
-func (sh *shell) opRevertNetwork(o cluster.Op) error {
+func (sh *shell) opRevertNetwork(o node.Op) error {
 	if err := sh.takeStep(300*time.Millisecond, 2*time.Second); err != nil {
 		return err
 	}
@@ -143,36 +145,36 @@ func (sh *shell) interruptLink() error {
 }
 
 // networkOf returns the network of a machine before any change.
-func networkOf(number int) cluster.NodeNetwork {
+func networkOf(number int) network.Host {
 	address := netip.MustParsePrefix(fmt.Sprintf("10.0.0.%d/24", number))
 	text := fmt.Sprintf("auto eno1\niface eno1 inet static\n\taddress %s\n", address)
-	return cluster.NodeNetwork{
+	return network.Host{
 		Node: fmt.Sprintf("n%d", number), Programs: []ifupdown.Program{ifupdown.Ifupdown2},
-		File: ifupdown.Parse([]byte(text)), Devices: []cluster.Device{{Name: "eno1", Up: true, Addresses: []netip.Prefix{address}}},
+		File: ifupdown.Parse([]byte(text)), Devices: []network.Device{{Name: "eno1", Up: true, Addresses: []netip.Prefix{address}}},
 	}
 }
 
 // networkPlanner plans a change of the nodes' networks.
-type networkPlanner func(*cluster.View, []cluster.NodeNetwork) (*cluster.Plan, error)
+type networkPlanner func(*view.View, []network.Host) (*node.Plan, error)
 
-func addBridge(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
-	return cluster.PlanNetwork(cluster.NetworkChange{Action: cluster.AddInterface, Name: "vmbr0", Take: "eno1", Confirm: 30 * time.Second}, v, all)
+func addBridge(v *view.View, all []network.Host) (*node.Plan, error) {
+	return network.PlanChange(network.Change{Action: network.AddInterface, Name: "vmbr0", Take: "eno1", Confirm: 30 * time.Second}, v, all)
 }
 
-func setMTU(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
-	return cluster.PlanNetwork(cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno1", MTU: 9000, Confirm: 30 * time.Second}, v, all)
+func setMTU(v *view.View, all []network.Host) (*node.Plan, error) {
+	return network.PlanChange(network.Change{Action: network.SetInterface, Name: "eno1", MTU: 9000, Confirm: 30 * time.Second}, v, all)
 }
 
-func stageMTU(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
-	return cluster.PlanNetwork(cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno1", MTU: 9000, Confirm: 30 * time.Second, Stage: true}, v, all)
+func stageMTU(v *view.View, all []network.Host) (*node.Plan, error) {
+	return network.PlanChange(network.Change{Action: network.SetInterface, Name: "eno1", MTU: 9000, Confirm: 30 * time.Second, Stage: true}, v, all)
 }
 
 // applyPending uses the files that wait on the nodes.
-func applyPending(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
+func applyPending(v *view.View, all []network.Host) (*node.Plan, error) {
 	for i := range all {
 		all[i].Pending = ifupdown.Parse([]byte(pendingNetwork(i + 1)))
 	}
-	return cluster.PlanNetworkFile(cluster.NetworkFile{Confirm: 30 * time.Second}, v, all)
+	return network.PlanFile(network.File{Confirm: 30 * time.Second}, v, all)
 }
 
 // pendingNetwork is what waits on a machine to be applied.
@@ -183,8 +185,8 @@ func pendingNetwork(number int) string {
 // ChangeNetworks changes the networks of all nodes. The new network of the machine severed,
 // if any, keeps all admins out.
 func ChangeNetworks(change networkPlanner, severed string) Command {
-	return Change(func(v *cluster.View) (*cluster.Plan, error) {
-		var networks []cluster.NodeNetwork
+	return Change(func(v *view.View) (*node.Plan, error) {
+		var networks []network.Host
 		for i := range v.Nodes {
 			networks = append(networks, networkOf(i+1))
 		}
@@ -193,7 +195,7 @@ func ChangeNetworks(change networkPlanner, severed string) Command {
 			return p, err
 		}
 		for _, s := range p.Steps {
-			for _, act := range append([]cluster.Act{s.Do}, s.Undo...) {
+			for _, act := range append([]node.Act{s.Do}, s.Undo...) {
 				for i, o := range act.Ops {
 					if o.Node == severed {
 						act.Ops[i].Blob = p.AddBlob([]byte(strings.TrimSuffix(string(p.Blobs[o.Blob]), severingLine) + severingLine))
@@ -212,12 +214,12 @@ func (p *player) judgeNetworks() {
 		return
 	}
 	var changed []string
-	pending := cluster.PendingPath
+	pending := network.PendingPath
 	for i, m := range p.all {
 		if m.isSevered() || m.trial != nil {
 			p.Trouble(m.name + " is cut off by its own network")
 		}
-		isChanged := m.File(cluster.InterfacesPath) != string(networkOf(i+1).File.Bytes())
+		isChanged := m.File(network.InterfacesPath) != string(networkOf(i+1).File.Bytes())
 		switch {
 		case p.sc.Stages: // the change is only written down
 			isChanged = m.File(pending) != ""

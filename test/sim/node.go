@@ -12,7 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/quorum"
 )
 
@@ -34,8 +36,8 @@ type Admin struct {
 	conns  []*conn
 	saw    map[string]truth // each machine as it was when the admin last read its facts, unless a step has run since
 
-	report   cluster.Reporter // receives the progress of operations; may be nil
-	examines bool             // the facts have the signs that doctor reads
+	report   operation.Reporter // receives the progress of operations; may be nil
+	examines bool               // the facts have the signs that doctor reads
 }
 
 // Admin returns an admin. The number tells admins apart.
@@ -44,8 +46,8 @@ func (w *World) Admin(number int) *Admin {
 }
 
 // Nodes returns connections to all machines, as if all of them had answered.
-func (a *Admin) Nodes() map[string]cluster.Node {
-	nodes := map[string]cluster.Node{}
+func (a *Admin) Nodes() map[string]node.Node {
+	nodes := map[string]node.Node{}
 	for _, m := range a.w.all {
 		nodes[m.name] = a.openConn(m)
 	}
@@ -72,16 +74,16 @@ func (a *Admin) canReach(m *Machine) bool {
 }
 
 // Connect connects to a machine by the name of a PlanNode.
-func (a *Admin) Connect(ctx context.Context, n cluster.PlanNode) (cluster.Node, error) {
+func (a *Admin) Connect(ctx context.Context, n node.PlanNode) (node.Node, error) {
 	if n.Name == ArbiterName && !a.w.ArbiterDead {
 		return &arbiter{w: a.w}, nil
 	}
 	m := a.w.Machine(n.Name)
-	away := &cluster.NodeError{Node: n.Name, Code: cluster.CodeUnreachable, Err: errors.New("no route"), Remedy: "Check that the node is reachable over SSH."}
+	away := &problem.NodeError{Node: n.Name, Code: problem.CodeUnreachable, Err: errors.New("no route"), Remedy: "Check that the node is reachable over SSH."}
 	if m == nil {
 		return nil, away
 	}
-	reply := make(chan cluster.Node, 1)
+	reply := make(chan node.Node, 1)
 	a.w.postEvent(a.clientNumber(m), func() {
 		switch address := m.dialledAddress(n); {
 		case a.dead:
@@ -103,17 +105,17 @@ func (a *Admin) Connect(ctx context.Context, n cluster.PlanNode) (cluster.Node, 
 		}
 		if m.refusesLogin {
 			_ = c.Close()
-			return nil, &cluster.NodeError{Node: n.Name, Code: cluster.CodeAuth, Err: errors.New("permission denied"), Remedy: "Check the SSH key."}
+			return nil, &problem.NodeError{Node: n.Name, Code: problem.CodeAuth, Err: errors.New("permission denied"), Remedy: "Check the SSH key."}
 		}
 		return c, nil
 	case <-ctx.Done():
-		return nil, &cluster.NodeError{Node: n.Name, Code: cluster.CodeUnreachable, Err: ctx.Err()}
+		return nil, &problem.NodeError{Node: n.Name, Code: problem.CodeUnreachable, Err: ctx.Err()}
 	}
 }
 
 func (a *Admin) clientNumber(m *Machine) int { return 1000*a.number + m.number }
 
-func (a *Admin) openIf(m *Machine, name string, address netip.Addr) cluster.Node {
+func (a *Admin) openIf(m *Machine, name string, address netip.Addr) node.Node {
 	if a.dead || !a.canReach(m) {
 		return nil
 	}
@@ -140,7 +142,7 @@ func (a *Admin) openConn(m *Machine) *conn {
 type session struct {
 	m      *Machine
 	conn   *conn
-	who    cluster.Holder
+	who    node.Holder
 	script *shell
 	ended  bool
 	gone   bool
@@ -243,7 +245,7 @@ func (c *conn) callMachine(ctx context.Context, what string, limit time.Duration
 func (k *call) beginCall() {
 	w := k.c.w
 	if k.c.broken || k.c.a.dead {
-		k.endCall(nil, cluster.ErrGone)
+		k.endCall(nil, node.ErrGone)
 		return
 	}
 	k.N = w.calls[k.Node]
@@ -334,9 +336,9 @@ func (c *conn) breakConn() {
 	calls := c.calls
 	c.calls = nil
 	for i, k := range calls {
-		err := cluster.ErrGone
+		err := node.ErrGone
 		if i == 0 && k.sent {
-			err = cluster.ErrOutcomeUnknown
+			err = node.ErrOutcomeUnknown
 		}
 		k.reply <- answer{nil, err}
 	}
@@ -375,7 +377,7 @@ func (c *conn) Close() error {
 			calls := c.calls
 			c.calls = nil
 			for _, k := range calls {
-				k.reply <- answer{nil, cluster.ErrGone}
+				k.reply <- answer{nil, node.ErrGone}
 			}
 			c.hangUp()
 		}
@@ -383,7 +385,7 @@ func (c *conn) Close() error {
 	return nil
 }
 
-func (c *conn) Facts(ctx context.Context, _ []string) (*cluster.Facts, error) {
+func (c *conn) Facts(ctx context.Context, _ []string) (*node.Facts, error) {
 	out, err := c.callMachine(ctx, "facts", 0, func(sh *shell) (any, error) {
 		if err := sh.takeStep(10*time.Millisecond, 40*time.Millisecond); err != nil {
 			return nil, err
@@ -396,18 +398,18 @@ func (c *conn) Facts(ctx context.Context, _ []string) (*cluster.Facts, error) {
 		}
 		return f, nil
 	})
-	f, _ := out.(*cluster.Facts)
+	f, _ := out.(*node.Facts)
 	return f, err
 }
 
-func (c *conn) Runtime(ctx context.Context) (*cluster.Runtime, error) {
+func (c *conn) Runtime(ctx context.Context) (*node.Runtime, error) {
 	out, err := c.callMachine(ctx, "runtime", 0, func(sh *shell) (any, error) {
 		if err := sh.takeStep(5*time.Millisecond, 20*time.Millisecond); err != nil {
 			return nil, err
 		}
 		return sh.m.askCorosync(), nil
 	})
-	r, _ := out.(*cluster.Runtime)
+	r, _ := out.(*node.Runtime)
 	return r, err
 }
 
@@ -419,7 +421,7 @@ func (c *conn) Votes(ctx context.Context) (quorum.Status, error) {
 	return rt.Quorum, err
 }
 
-func (c *conn) Lock(ctx context.Context, h cluster.Holder) error {
+func (c *conn) Lock(ctx context.Context, h node.Holder) error {
 	_, err := c.callMachine(ctx, "lock", 0, func(sh *shell) (any, error) {
 		if err := sh.takeQuickStep(); err != nil {
 			return nil, err
@@ -429,7 +431,7 @@ func (c *conn) Lock(ctx context.Context, h cluster.Holder) error {
 			sh.waitFor(time.Second) // flock -w 1
 		}
 		if m.holder != nil && m.holder != s && !sh.w.Broken[NoLock] {
-			return nil, &cluster.HeldError{Holder: m.holder.who}
+			return nil, &node.HeldError{Holder: m.holder.who}
 		}
 		s.who, m.holder = h, s
 		return nil, nil
@@ -437,7 +439,7 @@ func (c *conn) Lock(ctx context.Context, h cluster.Holder) error {
 	return err
 }
 
-func (c *conn) Begin(ctx context.Context, e cluster.Entry, blobs map[string][]byte, paths, units []string, ended map[string]cluster.Phase) error {
+func (c *conn) Begin(ctx context.Context, e node.Entry, blobs map[string][]byte, paths, units []string, ended map[string]node.Phase) error {
 	_, err := c.callMachine(ctx, "begin", 0, func(sh *shell) (any, error) {
 		if err := sh.checkLock(); err != nil {
 			return nil, err
@@ -447,7 +449,7 @@ func (c *conn) Begin(ctx context.Context, e cluster.Entry, blobs map[string][]by
 	return err
 }
 
-func (c *conn) Journal(ctx context.Context, op string) (*cluster.Entry, error) {
+func (c *conn) Journal(ctx context.Context, op string) (*node.Entry, error) {
 	out, err := c.callMachine(ctx, "journal", 0, func(sh *shell) (any, error) {
 		if err := sh.takeQuickStep(); err != nil {
 			return nil, err
@@ -459,11 +461,11 @@ func (c *conn) Journal(ctx context.Context, op string) (*cluster.Entry, error) {
 		}
 		return nil, nil
 	})
-	e, _ := out.(*cluster.Entry)
+	e, _ := out.(*node.Entry)
 	return e, err
 }
 
-func (c *conn) Do(ctx context.Context, op string, note cluster.Note, ops []cluster.Op, timeout time.Duration) error {
+func (c *conn) Do(ctx context.Context, op string, note node.Note, ops []node.Op, timeout time.Duration) error {
 	_, err := c.callMachine(ctx, note.String(), timeout, func(sh *shell) (any, error) {
 		if err := sh.checkLock(); err != nil {
 			return nil, err
@@ -484,9 +486,9 @@ func (sh *shell) checkLock() error {
 	return errors.New("acts without the lock")
 }
 
-func (c *conn) End(ctx context.Context, op string, phase cluster.Phase) error {
+func (c *conn) End(ctx context.Context, op string, phase node.Phase) error {
 	if c.m.MissEnd {
-		return cluster.ErrGone
+		return node.ErrGone
 	}
 	_, err := c.callMachine(ctx, "end "+string(phase), 0, func(sh *shell) (any, error) {
 		if e := sh.m.findEntry(op); e != nil {
@@ -504,32 +506,32 @@ func (c *conn) Retire(ctx context.Context, op string) error {
 
 // Examine returns the same as Facts, because the simulated machines show no other signs of
 // trouble.
-func (c *conn) Examine(ctx context.Context) (*cluster.Facts, error) { return c.Facts(ctx, nil) }
-func (c *conn) Relied(ctx context.Context) (*cluster.Facts, error)  { return c.Facts(ctx, nil) }
+func (c *conn) Examine(ctx context.Context) (*node.Facts, error) { return c.Facts(ctx, nil) }
+func (c *conn) Relied(ctx context.Context) (*node.Facts, error)  { return c.Facts(ctx, nil) }
 
 // LinkStats measures nothing: the simulated links have no latency or MTU.
-func (c *conn) LinkStats(context.Context) ([]cluster.LinkStat, error) { return nil, nil }
+func (c *conn) LinkStats(context.Context) ([]node.LinkStat, error) { return nil, nil }
 
-func (c *conn) Past(ctx context.Context) ([]cluster.Past, error) {
+func (c *conn) Past(ctx context.Context) ([]node.Past, error) {
 	out, err := c.callMachine(ctx, "past", 0, func(sh *shell) (any, error) {
 		if err := sh.takeQuickStep(); err != nil {
 			return nil, err
 		}
-		var all []cluster.Past
+		var all []node.Past
 		for _, name := range sortedKeys(sh.m.disk.files) {
 			e := sh.m.disk.files[name].entry
 			if e == nil || !strings.HasPrefix(name, doneDir) {
 				continue
 			}
-			p := cluster.Past{Entry: *e.readEntry(sh.w)}
-			if was := e.before[cluster.ConfPath]; was != nil {
+			p := node.Past{Entry: *e.readEntry(sh.w)}
+			if was := e.before[node.ConfPath]; was != nil {
 				p.Conf = []byte(was.data)
 			}
 			all = append(all, p)
 		}
 		return all, nil
 	})
-	past, _ := out.([]cluster.Past)
+	past, _ := out.([]node.Past)
 	return past, err
 }
 
@@ -552,7 +554,7 @@ func (c *conn) Key(ctx context.Context) ([]byte, error) {
 		if err := sh.takeQuickStep(); err != nil {
 			return nil, err
 		}
-		return []byte(sh.m.File(cluster.KeyPath)), nil
+		return []byte(sh.m.File(node.KeyPath)), nil
 	})
 	b, _ := out.([]byte)
 	return b, err
@@ -564,12 +566,12 @@ func (c *conn) Tail(ctx context.Context, _ string, _ int) (string, error) {
 }
 
 // rememberEntry keeps an entry as its JSON has it, once for all machines.
-func (w *World) rememberEntry(e cluster.Entry) {
+func (w *World) rememberEntry(e node.Entry) {
 	if w.entries[e.ID] != nil {
 		return
 	}
 	text, err := json.Marshal(e)
-	read := &cluster.Entry{}
+	read := &node.Entry{}
 	if err == nil {
 		err = read.UnmarshalJSON(text)
 	}

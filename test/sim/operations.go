@@ -9,15 +9,15 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
 func (sh *shell) fileHash(name string) string {
 	if text, ok := sh.m.disk.readFile(name); ok {
-		return cluster.Hash([]byte(text))
+		return node.Hash([]byte(text))
 	}
-	return cluster.Absent
+	return node.Absent
 }
 
 func (sh *shell) checkUnchanged(name, base string) error {
@@ -86,7 +86,7 @@ func (sh *shell) keepFile(name string) error {
 
 // protectIfKey is `protect_if_key`. It returns the new mode of a file.
 func protectIfKey(name string, mode uint32) uint32 {
-	if name == cluster.KeyPath {
+	if name == node.KeyPath {
 		return mode &^ 0o077
 	}
 	return mode
@@ -114,7 +114,7 @@ func (sh *shell) checkConfig(name string) error {
 }
 
 // operations has the function op_... of cluster/node/script for each kind of operation.
-var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
+var operations = map[node.OpKind]func(*shell, node.Op) error{
 	op.KindPutFile:        (*shell).opPutFile,
 	op.KindStageFile:      (*shell).opStageFile,
 	op.KindWriteFile:      (*shell).opWriteFile,
@@ -132,8 +132,8 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 
 	op.KindStartUnit:        (*shell).opStartUnit,
 	op.KindStopUnit:         (*shell).opStopUnit,
-	op.KindEnableUnit:       func(sh *shell, o cluster.Op) error { return sh.enableUnit(o.Unit, true) },
-	op.KindDisableUnit:      func(sh *shell, o cluster.Op) error { return sh.enableUnit(o.Unit, false) },
+	op.KindEnableUnit:       func(sh *shell, o node.Op) error { return sh.enableUnit(o.Unit, true) },
+	op.KindDisableUnit:      func(sh *shell, o node.Op) error { return sh.enableUnit(o.Unit, false) },
 	op.KindResetBoot:        (*shell).opResetBoot,
 	op.KindResetUnit:        (*shell).opResetUnit,
 	op.KindRestartUnit:      (*shell).opRestartUnit,
@@ -141,7 +141,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindStopHAService:    (*shell).opStopHAService,
 	op.KindStartHAService:   (*shell).opStartHAService,
 
-	op.KindReloadConf:       func(sh *shell, _ cluster.Op) error { return sh.reloadCorosync() },
+	op.KindReloadConf:       func(sh *shell, _ node.Op) error { return sh.reloadCorosync() },
 	op.KindRereadKey:        (*shell).opRereadKey,
 	op.KindGiveVotes:        (*shell).opGiveVotes,
 	op.KindExpectVotes:      (*shell).opExpectVotes,
@@ -151,7 +151,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindRetransmitAtOnce: (*shell).opNothing, // changes only how soon a lost message is sent again
 
 	op.KindInstallCertificate: (*shell).opInstallCertificate,
-	op.KindUnregisterDevice:   func(sh *shell, o cluster.Op) error { return sh.stopUnit(o.Unit) },
+	op.KindUnregisterDevice:   func(sh *shell, o node.Op) error { return sh.stopUnit(o.Unit) },
 
 	op.KindTryNetwork:         (*shell).opTryNetwork,
 	op.KindTryNetworkDetached: (*shell).opTryNetwork,
@@ -274,7 +274,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindStopStrayResources: (*shell).opStopStrayResources,
 }
 
-func (sh *shell) runOp(o cluster.Op) error {
+func (sh *shell) runOp(o node.Op) error {
 	run := operations[o.Kind]
 	if run == nil {
 		return fmt.Errorf("op_%s: command not found", o.Kind)
@@ -283,9 +283,9 @@ func (sh *shell) runOp(o cluster.Op) error {
 }
 
 // opNothing succeeds unless a fault strikes. Each row that has it says why its Op can do no harm.
-func (sh *shell) opNothing(cluster.Op) error { return sh.takeQuickStep() }
+func (sh *shell) opNothing(node.Op) error { return sh.takeQuickStep() }
 
-func (sh *shell) opPutFile(o cluster.Op) error {
+func (sh *shell) opPutFile(o node.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return runAll(func() error { return sh.changeMode(o.Path, parseMode(o.Mode)) }, func() error { return sh.syncDir(path.Dir(o.Path)) })
 	}
@@ -293,25 +293,25 @@ func (sh *shell) opPutFile(o cluster.Op) error {
 		func() error { return sh.installFile(o.Blob, o.Path, o.Mode) })
 }
 
-func (sh *shell) opWriteFile(o cluster.Op) error {
+func (sh *shell) opWriteFile(o node.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return nil
 	}
 	return runAll(func() error { return sh.checkUnchanged(o.Path, o.Base) }, func() error { return sh.installFile(o.Blob, o.Path+".new", o.Mode) })
 }
 
-func (sh *shell) opStageFile(o cluster.Op) error {
+func (sh *shell) opStageFile(o node.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return nil
 	}
 	return runAll(func() error { return sh.opWriteFile(o) }, func() error { return sh.checkConfig(o.Path + ".new") })
 }
 
-func (sh *shell) opNoteKeyVersion(o cluster.Op) error {
+func (sh *shell) opNoteKeyVersion(o node.Op) error {
 	return sh.replaceFile(o.Path, fmt.Sprintf("%s\n%d\n", o.Blob, o.Version))
 }
 
-func (sh *shell) opNoteOldKey(o cluster.Op) error {
+func (sh *shell) opNoteOldKey(o node.Op) error {
 	var nodes []string
 	if hash, names, _ := strings.Cut(sh.m.File(o.Path), "\n"); hash == o.Blob {
 		nodes = strings.Fields(names)
@@ -324,7 +324,7 @@ func (sh *shell) opNoteOldKey(o cluster.Op) error {
 	return sh.replaceFile(o.Path, o.Blob+"\n"+strings.Join(nodes, " ")+"\n")
 }
 
-func (sh *shell) opTestConf(o cluster.Op) error {
+func (sh *shell) opTestConf(o node.Op) error {
 	if o.Blob == "" {
 		return sh.checkConfig(o.Path)
 	}
@@ -332,7 +332,7 @@ func (sh *shell) opTestConf(o cluster.Op) error {
 		func() error { return sh.removeFile(o.Path + ".new") })
 }
 
-func (sh *shell) opMoveAside(o cluster.Op) error {
+func (sh *shell) opMoveAside(o node.Op) error {
 	file := sh.m.disk.files[o.Path]
 	if file == nil {
 		return nil
@@ -344,7 +344,7 @@ func (sh *shell) opMoveAside(o cluster.Op) error {
 	return runAll(func() error { return sh.renameFile(o.Path, o.Path+".bak") }, func() error { return sh.syncDir(path.Dir(o.Path)) })
 }
 
-func (sh *shell) opSwapFile(o cluster.Op) error {
+func (sh *shell) opSwapFile(o node.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return sh.syncDir(path.Dir(o.Path))
 	}
@@ -358,27 +358,27 @@ func (sh *shell) opSwapFile(o cluster.Op) error {
 		func() error { return sh.syncDir(path.Dir(o.Path)) })
 }
 
-func (sh *shell) opUnstageFile(o cluster.Op) error {
+func (sh *shell) opUnstageFile(o node.Op) error {
 	if !sh.isKnown(o.Path + ".new") {
 		return nil
 	}
 	return sh.removeFile(o.Path + ".new")
 }
 
-func (sh *shell) opTakeBackFile(o cluster.Op) error {
+func (sh *shell) opTakeBackFile(o node.Op) error {
 	if err := sh.checkUnchanged(o.Path, ""); err != nil {
 		return err
 	}
 	if err := sh.opUnstageFile(o); err != nil || sh.fileHash(o.Path) != o.Base {
 		return err
 	}
-	if was := sh.entry.before[o.Path]; o.Blob == "" || was != nil && cluster.Hash([]byte(was.data)) == o.Blob {
+	if was := sh.entry.before[o.Path]; o.Blob == "" || was != nil && node.Hash([]byte(was.data)) == o.Blob {
 		return sh.restoreFile(o.Path)
 	}
 	return sh.installFile(o.Blob, o.Path, "0644")
 }
 
-func (sh *shell) opRestoreFile(o cluster.Op) error {
+func (sh *shell) opRestoreFile(o node.Op) error {
 	if o.Unit != "" && sh.entry.units[o.Unit].active != "active" && sh.m.Active(o.Unit) {
 		return nil
 	}
@@ -388,14 +388,14 @@ func (sh *shell) opRestoreFile(o cluster.Op) error {
 	return sh.restoreFile(o.Path)
 }
 
-func (sh *shell) opStartUnit(o cluster.Op) error {
+func (sh *shell) opStartUnit(o node.Op) error {
 	if op.IsSkippedStart(o) {
 		return nil
 	}
 	return sh.startUnit(o.Unit)
 }
 
-func (sh *shell) opStopUnit(o cluster.Op) error {
+func (sh *shell) opStopUnit(o node.Op) error {
 	for _, unit := range op.UnitsDisabledBy(o) {
 		if err := sh.enableUnit(unit, false); err != nil {
 			return err
@@ -404,7 +404,7 @@ func (sh *shell) opStopUnit(o cluster.Op) error {
 	return sh.stopUnit(o.Unit)
 }
 
-func (sh *shell) opResetBoot(o cluster.Op) error {
+func (sh *shell) opResetBoot(o node.Op) error {
 	was, ok := sh.entry.units[o.Unit]
 	if !ok {
 		return nil
@@ -412,7 +412,7 @@ func (sh *shell) opResetBoot(o cluster.Op) error {
 	return sh.enableUnit(o.Unit, was.enabled)
 }
 
-func (sh *shell) opResetUnit(o cluster.Op) error {
+func (sh *shell) opResetUnit(o node.Op) error {
 	if err := sh.opResetBoot(o); err != nil {
 		return err
 	}
@@ -425,9 +425,9 @@ func (sh *shell) opResetUnit(o cluster.Op) error {
 	return sh.ensureRunning(o.Unit)
 }
 
-func (sh *shell) opRestartUnit(o cluster.Op) error {
+func (sh *shell) opRestartUnit(o node.Op) error {
 	step := op.RequiredStepOf(o)
-	if step != "" && !slices.Contains(sh.entry.readNotes(), cluster.Note{Phase: cluster.Doing, Step: step}) {
+	if step != "" && !slices.Contains(sh.entry.readNotes(), node.Note{Phase: node.Doing, Step: step}) {
 		return nil
 	}
 	if sh.m.Active(pacemakerUnit) {
@@ -438,7 +438,7 @@ func (sh *shell) opRestartUnit(o cluster.Op) error {
 	return runAll(func() error { return sh.stopUnit(o.Unit) }, func() error { return sh.startUnit(o.Unit) })
 }
 
-func (sh *shell) opStartUnitIfItRan(o cluster.Op) error {
+func (sh *shell) opStartUnitIfItRan(o node.Op) error {
 	if sh.entry.units[o.Unit].active != "active" {
 		return nil
 	}
@@ -459,7 +459,7 @@ func (m *Machine) lacksCorosync(unit string) bool {
 }
 
 // stopHAUnit stops a unit of HA, which lets its watchdog go only with quorum.
-func (sh *shell) stopHAUnit(o cluster.Op) error {
+func (sh *shell) stopHAUnit(o node.Op) error {
 	m := sh.m
 	for waited := time.Duration(0); o.Unit == "pve-ha-lrm" && m.Armed() && !m.canWritePVE(); waited += time.Second {
 		if waited == time.Minute { // the watchdog does not wait for five
@@ -472,7 +472,7 @@ func (sh *shell) stopHAUnit(o cluster.Op) error {
 	return sh.stopUnit(o.Unit)
 }
 
-func (sh *shell) opGiveVotes(o cluster.Op) error {
+func (sh *shell) opGiveVotes(o node.Op) error {
 	member, votes := op.VotesOf(o)
 	if err := sh.takeStep(time.Millisecond, 10*time.Millisecond); err != nil {
 		return err
@@ -483,7 +483,7 @@ func (sh *shell) opGiveVotes(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opExpectVotes(o cluster.Op) error {
+func (sh *shell) opExpectVotes(o node.Op) error {
 	if err := sh.takeStep(time.Millisecond, 10*time.Millisecond); err != nil {
 		return err
 	}
@@ -501,7 +501,7 @@ func (sh *shell) opExpectVotes(o cluster.Op) error {
 }
 
 // opReachAddresses finds a machine by its number, which is in all of its addresses.
-func (sh *shell) opReachAddresses(o cluster.Op) error {
+func (sh *shell) opReachAddresses(o node.Op) error {
 	for _, addr := range op.AddressesOf(o) {
 		for _, m := range sh.w.all {
 			if strings.HasSuffix(addr, fmt.Sprintf(".%d", m.number)) && (!sh.w.areLinked(sh.m, m) || isCut(addr, false, sh.m, m)) {
@@ -655,14 +655,14 @@ func (sh *shell) reloadCorosync() error {
 
 // opRereadKey makes corosync run its file. The machine with the node id asks for a reload. If
 // that does not reach this machine, it asks for one itself. Then it waits for the token.
-func (sh *shell) opRereadKey(o cluster.Op) error {
+func (sh *shell) opRereadKey(o node.Op) error {
 	c := sh.m.corosync
 	if c == nil {
 		return nil
 	}
 	mustReload := op.RoundOf(o) == op.SwitchKey && c.id == o.N
 	for late, end := sh.w.now+2*time.Second, sh.w.now+time.Minute; ; mustReload = false {
-		text, _ := sh.m.disk.readFile(cluster.ConfPath)
+		text, _ := sh.m.disk.readFile(node.ConfPath)
 		if !c.isAlive() {
 			return nil
 		}
@@ -694,10 +694,10 @@ func (sh *shell) opRereadKey(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opNoteUsedIDs(o cluster.Op) error {
+func (sh *shell) opNoteUsedIDs(o node.Op) error {
 	used := sh.m.usedIDs()
 	if used.Cluster != op.ClusterOf(o) {
-		used = cluster.UsedIDs{Cluster: op.ClusterOf(o)}
+		used = node.UsedIDs{Cluster: op.ClusterOf(o)}
 	}
 	highest, version := max(o.N, used.Highest), max(o.Version, used.Version)
 	if highest == used.Highest && version == used.Version {
@@ -706,12 +706,12 @@ func (sh *shell) opNoteUsedIDs(o cluster.Op) error {
 	return sh.replaceFile(idsPath, fmt.Sprintf("%s\n%d\n%d\n", op.ClusterOf(o), highest, version))
 }
 
-func (m *Machine) usedIDs() cluster.UsedIDs {
-	var used cluster.UsedIDs
+func (m *Machine) usedIDs() node.UsedIDs {
+	var used node.UsedIDs
 	text, _ := m.disk.readFile(idsPath)
 	name, numbers, _ := strings.Cut(text, "\n") // the first line is empty for a cluster without a name
 	if n, _ := fmt.Sscanf(numbers, "%d\n%d\n", &used.Highest, &used.Version); n < 2 {
-		return cluster.UsedIDs{}
+		return node.UsedIDs{}
 	}
 	used.Cluster = name
 	return used

@@ -13,6 +13,10 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/sim"
 	"clusterctl/test/styles"
@@ -52,16 +56,16 @@ func addAndRemove(t *testing.T, w *sim.World) {
 		}
 	}
 
-	client := &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin(1).Connect}, SkipReachTest: true}
-	seeds := []cluster.PlanNode{{Name: "n1"}}
-	spec := cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: machines[len(machines)-1].Name()}}}
+	client := &cluster.Client{Connector: &connect.Connector{Connect: w.Admin(1).Connect}, SkipReachTest: true}
+	seeds := []node.PlanNode{{Name: "n1"}}
+	spec := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: machines[len(machines)-1].Name()}}}
 	if _, err := client.Add(t.Context(), seeds, spec, false); err != nil {
 		t.Fatal(err)
 	}
 	hasMembers(len(machines))
 
 	second := fmt.Sprint(machines[1].Runtime().Quorum.NodeID)
-	if _, err := client.Delete(t.Context(), seeds, cluster.DeleteSpec{Nodes: []string{second}}); err != nil {
+	if _, err := client.Delete(t.Context(), seeds, planner.DeleteSpec{Nodes: []string{second}}); err != nil {
 		t.Fatal(err)
 	}
 	hasMembers(len(machines) - 1)
@@ -93,12 +97,12 @@ func worldOfFile(t *testing.T, path string) *sim.World {
 	for i, m := range w.Machines() {
 		callAsListed(m, i+1, entries[i])
 		if needsCorosync2 {
-			m.Install(cluster.Version{Major: 2, Minor: 4, Patch: 5})
+			m.Install(node.Version{Major: 2, Minor: 4, Patch: 5})
 		}
 	}
 
 	members := names[:len(conf.Nodes)]
-	err = w.Form(string(text), strings.Repeat("k", cluster.KeySize), members...)
+	err = w.Form(string(text), strings.Repeat("k", node.KeySize), members...)
 	if err == nil && conf.Quorum.Device != nil {
 		err = w.StartDevice(members...)
 	}

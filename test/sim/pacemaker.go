@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
@@ -33,27 +33,27 @@ func (m *Machine) Peers() []uint32 { return slices.Sorted(maps.Keys(m.peers)) }
 func (m *Machine) beginPacemaker() {
 	m.peers = map[uint32]bool{}
 	if p := m.w.pacemaker; p != nil {
-		if m.File(cluster.CIBPath) == "" {
+		if m.File(node.CIBPath) == "" {
 			delete(p.configs, m)
-			m.SetFile(cluster.CIBPath, "resources")
+			m.SetFile(node.CIBPath, "resources")
 		}
 		p.startController(m)
 		return
 	}
-	own, brought := m.disk.readFile(cluster.CIBPath)
+	own, brought := m.disk.readFile(node.CIBPath)
 	cib := "the configuration of pacemaker on " + m.name
 	for _, o := range m.w.all {
 		if o == m || !o.Active("pacemaker") || !slices.Contains(m.corosync.members, o.corosync) {
 			continue
 		}
-		if cib = o.File(cluster.CIBPath); brought && own != cib {
+		if cib = o.File(node.CIBPath); brought && own != cib {
 			m.w.reportTrouble("pacemaker on %s replaces the configuration of the others by its own", m.name)
 		}
 		maps.Copy(m.peers, o.peers)
 	}
 	m.learnNodes()
 	if !brought {
-		m.disk.putSaved(cluster.CIBPath, cib, 0o640)
+		m.disk.putSaved(node.CIBPath, cib, 0o640)
 	}
 }
 
@@ -66,7 +66,7 @@ func (m *Machine) learnNodes() {
 }
 
 // opForgetNode is crm_node -R.
-func (sh *shell) opForgetNode(o cluster.Op) error {
+func (sh *shell) opForgetNode(o node.Op) error {
 	if err := sh.takeQuickStep(); err != nil {
 		return err
 	}

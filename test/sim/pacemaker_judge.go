@@ -9,7 +9,10 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 )
@@ -27,7 +30,7 @@ type resourceWatch struct {
 }
 
 // notePlan notes what a plan tells the admin.
-func (p *pacemakerCluster) notePlan(plan *cluster.Plan) {
+func (p *pacemakerCluster) notePlan(plan *node.Plan) {
 	if p == nil {
 		return
 	}
@@ -154,7 +157,7 @@ func (p *player) startPacemakerByHand() {
 
 // forgetByHand follows the remedy of status for a node that pacemaker has not forgotten because of a fault.
 func (p *player) forgetByHand(ctx context.Context) {
-	client := cluster.Client{Connector: &cluster.Connector{Connect: p.Admin(48).Connect}}
+	client := cluster.Client{Connector: &connect.Connector{Connect: p.Admin(48).Connect}}
 	status, err := client.Status(ctx, nodeTargets("n1"))
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -201,12 +204,12 @@ func (p *player) judgeResources(ctx context.Context) {
 	}
 	p.endStartStateByHand()
 	time.Sleep(time.Minute)
-	spec := cluster.ServiceSpec{Wait: true}
+	spec := planner.ServiceSpec{Wait: true}
 	p.mu.Lock()
 	p.pacemaker.judgeLeftStopped(p.wasToldToStart)
 	for _, m := range p.all {
-		if m.File(cluster.ConfPath) != "" && !p.mayBeBehind(m) {
-			spec.Nodes = append(spec.Nodes, m.nameIn(m.File(cluster.ConfPath)))
+		if m.File(node.ConfPath) != "" && !p.mayBeBehind(m) {
+			spec.Nodes = append(spec.Nodes, m.nameIn(m.File(node.ConfPath)))
 		}
 	}
 	p.mu.Unlock()
@@ -227,7 +230,7 @@ func (p *player) judgeResources(ctx context.Context) {
 // wasToldToStart reports whether a rollback has named the command that starts a node.
 func (p *player) wasToldToStart(m *Machine) bool {
 	command := regexp.MustCompile(`clusterctl start( \w+)* ` + m.name + `\b`)
-	return slices.ContainsFunc(p.reported, func(said cluster.Problem) bool {
+	return slices.ContainsFunc(p.reported, func(said problem.Problem) bool {
 		return said.Code == problem.CodeNotRestored && command.MatchString(said.Remedy)
 	})
 }
@@ -272,7 +275,7 @@ func (p *pacemakerCluster) isMeantToBeOut(m *Machine) bool {
 func (p *pacemakerCluster) judgeNode(m *Machine) {
 	before, config := p.watch.before, p.configs[m]
 	for _, known := range p.w.machinesIn(config.nodes) {
-		if _, isListed := p.w.parseConfig(m.File(cluster.ConfPath)).nodeNamed(known.name); !isListed {
+		if _, isListed := p.w.parseConfig(m.File(node.ConfPath)).nodeNamed(known.name); !isListed {
 			p.w.reportTrouble("pacemaker still knows %s, and fences it after its next start", known.name)
 		}
 	}
@@ -296,7 +299,7 @@ func (p *player) undrainAsTold(ctx context.Context) {
 		if said.Code != problem.CodeNotRestored || !proposes(said.Remedy, "clusterctl undrain "+said.Node) {
 			continue
 		}
-		if err := p.Admin(52).Run(ctx, throughClient((*cluster.Client).Undrain, cluster.ServiceSpec{Nodes: []string{said.Node}})); err != nil {
+		if err := p.Admin(52).Run(ctx, throughClient((*cluster.Client).Undrain, planner.ServiceSpec{Nodes: []string{said.Node}})); err != nil {
 			p.Trouble("undrain: " + err.Error())
 		}
 	}

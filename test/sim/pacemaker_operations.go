@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -16,13 +15,13 @@ import (
 
 // What script/pacemaker.sh, facts_pacemaker.sh and upgrade.sh do with a pacemakerCluster.
 
-const drainedPath = cluster.JournalDir + "/drained"
+const drainedPath = node.JournalDir + "/drained"
 
 var errNoController = errors.New("could not connect to the CIB: Transport endpoint is not connected")
 
 // withPacemaker returns an operation that does nothing in a world without a pacemakerCluster.
-func withPacemaker(run func(*shell, cluster.Op) error) func(*shell, cluster.Op) error {
-	return func(sh *shell, o cluster.Op) error {
+func withPacemaker(run func(*shell, node.Op) error) func(*shell, node.Op) error {
+	return func(sh *shell, o node.Op) error {
 		if err := sh.takeQuickStep(); err != nil || sh.w.pacemaker == nil {
 			return err
 		}
@@ -71,7 +70,7 @@ func (sh *shell) changeCIB(change func(*cibConfig)) error {
 	return nil
 }
 
-func (sh *shell) opAwaitPacemaker(cluster.Op) error {
+func (sh *shell) opAwaitPacemaker(node.Op) error {
 	hasJoined := func() bool {
 		c := sh.w.pacemaker.controllers[sh.m]
 		return c != nil && c.hasJoined()
@@ -82,11 +81,11 @@ func (sh *shell) opAwaitPacemaker(cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opSetMaintenance(o cluster.Op) error {
+func (sh *shell) opSetMaintenance(o node.Op) error {
 	return sh.changeCIB(func(config *cibConfig) { config.maintenance = op.SwitchesOn(o) })
 }
 
-func (sh *shell) opRestoreStandby(o cluster.Op) error {
+func (sh *shell) opRestoreStandby(o node.Op) error {
 	if p := sh.w.pacemaker; !p.setup.startsInStandby || p.controllers[sh.m] == nil {
 		return nil
 	}
@@ -97,7 +96,7 @@ func (sh *shell) opRestoreStandby(o cluster.Op) error {
 	})
 }
 
-func (sh *shell) opForgetOnDisk(o cluster.Op) error {
+func (sh *shell) opForgetOnDisk(o node.Op) error {
 	if sh.m.Active(pacemakerUnit) {
 		return sh.opForgetNode(o)
 	}
@@ -126,7 +125,7 @@ func (sh *shell) forgetInCIB(gone *Machine) error {
 	return nil
 }
 
-func (sh *shell) opDrain(o cluster.Op) error {
+func (sh *shell) opDrain(o node.Op) error {
 	if err := sh.opAwaitPacemaker(o); err != nil || sh.w.pacemaker.configs[sh.m].standby.has(sh.m) {
 		return err
 	}
@@ -136,13 +135,13 @@ func (sh *shell) opDrain(o cluster.Op) error {
 	return sh.changeCIB(func(config *cibConfig) { config.standby |= setOf(sh.m) })
 }
 
-func (sh *shell) opUndrain(o cluster.Op) error {
+func (sh *shell) opUndrain(o node.Op) error {
 	isUp := sh.w.pacemaker.controllers[sh.m] != nil || sh.w.pacemaker.orphaned.has(sh.m) // systemd shows both as active
 	if !sh.mayUndrain(o) || !isUp {
 		return nil
 	}
 	if err := sh.opAwaitPacemaker(o); err != nil {
-		if sh.phase == cluster.Undoing && sh.m.corosync == nil {
+		if sh.phase == node.Undoing && sh.m.corosync == nil {
 			return nil
 		}
 		return err
@@ -154,16 +153,16 @@ func (sh *shell) opUndrain(o cluster.Op) error {
 }
 
 // mayUndrain reports whether this operation has drained the machine, or any other if that is enough.
-func (sh *shell) mayUndrain(o cluster.Op) bool {
+func (sh *shell) mayUndrain(o node.Op) bool {
 	by := sh.m.File(drainedPath)
 	return by == sh.entry.id || by != "" && op.DrainerOf(o) == op.ByAnyOperation || op.DrainerOf(o) == op.ByAnybody
 }
 
 func (sh *shell) removeDrainMark() error {
-	return runAll(func() error { return sh.removeFile(drainedPath) }, func() error { return sh.syncDir(cluster.JournalDir) })
+	return runAll(func() error { return sh.removeFile(drainedPath) }, func() error { return sh.syncDir(node.JournalDir) })
 }
 
-func (sh *shell) opCheckNoResources(cluster.Op) error {
+func (sh *shell) opCheckNoResources(node.Op) error {
 	c := sh.w.pacemaker.controllers[sh.m]
 	if c == nil {
 		return errNoController
@@ -175,7 +174,7 @@ func (sh *shell) opCheckNoResources(cluster.Op) error {
 }
 
 // addToFacts adds what crm_mon prints to what is read of a machine.
-func (p *pacemakerCluster) addToFacts(m *Machine, f *cluster.Facts) {
+func (p *pacemakerCluster) addToFacts(m *Machine, f *node.Facts) {
 	if p == nil {
 		return
 	}
@@ -190,7 +189,7 @@ func (p *pacemakerCluster) addToFacts(m *Machine, f *cluster.Facts) {
 
 // nodeID returns the node id in a machine's corosync.conf. Without one, it is the last id, or the number of the machine.
 func (w *World) nodeID(m *Machine) int {
-	if text := m.File(cluster.ConfPath); text != "" {
+	if text := m.File(node.ConfPath); text != "" {
 		if n, isListed := w.parseConfig(text).nodeNamed(m.name); isListed {
 			return int(n.ID)
 		}
@@ -289,7 +288,7 @@ func (c pacemakerConn) LookAtPacemaker(ctx context.Context, dc string) (node.Pac
 		if err := sh.takeStep(20*time.Millisecond, 80*time.Millisecond); err != nil {
 			return nil, err
 		}
-		p, look := c.w.pacemaker, node.PacemakerLook{Unit: cluster.Unit{Active: c.m.units[pacemakerUnit].active}}
+		p, look := c.w.pacemaker, node.PacemakerLook{Unit: node.Unit{Active: c.m.units[pacemakerUnit].active}}
 		if local := p.controllers[c.m]; local != nil {
 			look.IsIdle, look.State = p.isIdle(local, dc), p.describeCIB(p.configs[c.m], &local.status)
 		}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/internal/lists"
 )
@@ -22,7 +24,7 @@ type pacemakerSetup struct {
 
 // pacemakerScenarios are those in which Pacemaker has resources.
 func pacemakerScenarios() []Scenario {
-	type spec = cluster.ServiceSpec
+	type spec = planner.ServiceSpec
 	n3, all := spec{Nodes: []string{"n3"}, Wait: true}, spec{All: true, Wait: true}
 	restart := restartWith(all)
 	keep := restartWith(spec{All: true, KeepResources: true})
@@ -70,8 +72,8 @@ func twoNodeScenarios(group string, quorum ...string) []Scenario {
 	severs.Severed, severs.Refused = "n2", true
 	return []Scenario{
 		standstill, severs,
-		with("stop", stopWith(cluster.ServiceSpec{Nodes: []string{"n2"}, Wait: true})),
-		with("restart", restartWith(cluster.ServiceSpec{All: true, Wait: true})),
+		with("stop", stopWith(planner.ServiceSpec{Nodes: []string{"n2"}, Wait: true})),
+		with("restart", restartWith(planner.ServiceSpec{All: true, Wait: true})),
 		with("conf-set-rolling", ConfSet("totem", "link_mode", "active")),
 		with("upgrade", upgradeNodes("always", "n2")),
 	}
@@ -112,7 +114,7 @@ func (w *World) startPacemaker(setup *pacemakerSetup, members []*Machine) {
 	}
 	for _, m := range members {
 		p.configs[m] = config
-		m.SetFile(cluster.CIBPath, "resources")
+		m.SetFile(node.CIBPath, "resources")
 		m.Enable(pacemakerUnit)
 		m.units["sbd"].loaded, m.units["sbd"].enabled = setup.sbd, setup.sbd
 		if !running.has(m) {
@@ -129,11 +131,11 @@ func (w *World) startPacemaker(setup *pacemakerSetup, members []*Machine) {
 }
 
 // spoilForPacemaker leaves out of an act what a defective clusterctl would leave out.
-func (w *World) spoilForPacemaker(act *cluster.Act) {
+func (w *World) spoilForPacemaker(act *node.Act) {
 	if w.pacemaker == nil {
 		return
 	}
-	act.Ops = lists.Filter(act.Ops, func(o cluster.Op) bool {
+	act.Ops = lists.Filter(act.Ops, func(o node.Op) bool {
 		return (!w.Broken[NoStopOrder] || o != op.StopUnit(pacemakerUnit)) &&
 			(!w.Broken[NoMaintenance] || o.Kind != op.KindSetMaintenance) && (!w.Broken[NoUndrain] || o.Kind != op.KindUndrain)
 	})

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/corosyncconf"
 )
@@ -61,7 +61,7 @@ func (m *Machine) canStandAlone() bool {
 	if c := m.corosync; c != nil && c.us.votes >= c.quorum && 2*c.us.votes > c.us.expected {
 		return true
 	}
-	conf := m.w.parseConfig(m.File(cluster.ConfPath))
+	conf := m.w.parseConfig(m.File(node.ConfPath))
 	own, _ := conf.nodeNamed(m.name)
 	return 2*own.Votes > conf.ExpectedVotes()
 }
@@ -94,7 +94,7 @@ func (m *Machine) readPair(holder uint32) (holderVotes, otherVotes int) {
 	return holderVotes, otherVotes
 }
 
-func (sh *shell) opAddSpareVote(o cluster.Op) error {
+func (sh *shell) opAddSpareVote(o node.Op) error {
 	vote := op.SpareVoteOf(o)
 	if err := sh.takeQuickStep(); err != nil {
 		return err
@@ -109,7 +109,7 @@ func (sh *shell) opAddSpareVote(o cluster.Op) error {
 	return sh.setVotes(vote.Holder, vote.Votes+1)
 }
 
-func (sh *shell) opDropSpareVote(o cluster.Op) error {
+func (sh *shell) opDropSpareVote(o node.Op) error {
 	vote, m := op.SpareVoteOf(o), sh.m
 	if err := sh.takeQuickStep(); err != nil {
 		return err
@@ -150,7 +150,7 @@ func (sh *shell) setVotes(id uint32, votes int) error {
 	return nil
 }
 
-func (sh *shell) opCheckStaysUp(cluster.Op) error {
+func (sh *shell) opCheckStaysUp(node.Op) error {
 	if sh.m.isGoingDown || sh.m.afterUnlock != nil {
 		return errors.New("the node is about to reboot")
 	}

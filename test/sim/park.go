@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
@@ -65,7 +67,7 @@ func (m *Machine) heldUnits() []string {
 	return slices.DeleteFunc(sortedKeys(m.units), func(unit string) bool { return !m.isHeld(unit) })
 }
 
-func (sh *shell) opHoldUnits(o cluster.Op) error {
+func (sh *shell) opHoldUnits(o node.Op) error {
 	for _, unit := range op.HeldUnitsOf(o) {
 		if err := sh.replaceFile(holdPath(unit), "[Unit]"); err != nil {
 			return err
@@ -74,7 +76,7 @@ func (sh *shell) opHoldUnits(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opReleaseUnits(o cluster.Op) error {
+func (sh *shell) opReleaseUnits(o node.Op) error {
 	for _, unit := range sh.m.heldUnits() {
 		if only := op.HeldUnitsOf(o); len(only) > 0 && !slices.Contains(only, unit) {
 			continue
@@ -90,7 +92,7 @@ func (sh *shell) opReleaseUnits(o cluster.Op) error {
 }
 
 // opSetNodeType makes a node a remote one, which Pacemaker neither fences nor uses, or a member again once it has been seen.
-func (sh *shell) opSetNodeType(o cluster.Op) error {
+func (sh *shell) opSetNodeType(o node.Op) error {
 	i := slices.IndexFunc(sh.w.all, func(m *Machine) bool { return cmp.Or(m.lastID, uint32(m.number)) == o.N })
 	if i < 0 {
 		return fmt.Errorf("no node has the id %d", o.N)
@@ -122,8 +124,8 @@ func parkedRecord(m *Machine, isRemoteInCIB bool) string {
 // parkLast makes the last machine one that was parked before the cluster got conf.
 func (p *player) parkLast(conf string) {
 	m := p.all[len(p.all)-1]
-	m.SetFile(cluster.ConfPath, conf)
-	m.SetFile(cluster.KeyPath, string(clusterKey))
+	m.SetFile(node.ConfPath, conf)
+	m.SetFile(node.KeyPath, string(clusterKey))
 	m.Enable("corosync")
 	units := []string{"corosync", qdevice}
 	if m.pve != nil {
@@ -135,7 +137,7 @@ func (p *player) parkLast(conf string) {
 	}
 	if p.sc.resources != nil {
 		m.Enable(pacemakerUnit)
-		m.SetFile(cluster.CIBPath, "resources")
+		m.SetFile(node.CIBPath, "resources")
 		units = append(units, pacemakerUnit)
 	}
 	for _, unit := range units {
@@ -158,7 +160,7 @@ func (p *player) makeLastRemote() {
 // judgeParked checks the machines that are parked in the end, and brings them back. The other judges then see a whole cluster.
 func (p *player) judgeParked(ctx context.Context) {
 	p.mu.Lock()
-	conf := p.all[0].File(cluster.ConfPath)
+	conf := p.all[0].File(node.ConfPath)
 	_, record, _ := strings.Cut(conf, "clusterctl_parked")
 	var members, parked []string
 	for _, m := range p.all {
@@ -179,7 +181,7 @@ func (p *player) judgeParked(ctx context.Context) {
 	}
 	for i, names := range [][]string{members, parked} {
 		time.Sleep(time.Minute)
-		if err := p.Admin(40+i).Run(ctx, throughClient((*cluster.Client).Start, cluster.ServiceSpec{Nodes: names, Wait: true})); err != nil {
+		if err := p.Admin(40+i).Run(ctx, throughClient((*cluster.Client).Start, planner.ServiceSpec{Nodes: names, Wait: true})); err != nil {
 			p.reportTrouble("start %v: %v", names, err)
 		}
 		if i == 0 && p.sc.PVE { // what could not be put into /etc/pve while the cluster was not quorate
@@ -188,7 +190,7 @@ func (p *player) judgeParked(ctx context.Context) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.after, p.synced = append(p.after, p.all[0].File(cluster.ConfPath)), true
+	p.after, p.synced = append(p.after, p.all[0].File(node.ConfPath)), true
 	p.shared = append(p.shared, "")
 }
 

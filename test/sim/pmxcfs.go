@@ -8,8 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/workload/pve"
 )
 
 // pmxcfs is Proxmox VE's cluster file system on a machine, as far as it concerns
@@ -62,7 +63,7 @@ func (m *Machine) disarmWatchdog() {
 }
 
 // opStartHAService starts a unit of HA again if it ran before.
-func (sh *shell) opStartHAService(o cluster.Op) error {
+func (sh *shell) opStartHAService(o node.Op) error {
 	name := o.Unit
 	if sh.entry.units[name].active != "active" || sh.m.Active(name) {
 		return nil
@@ -90,14 +91,14 @@ func (m *Machine) Published() string {
 func (m *Machine) Part() { m.pve.joined = false }
 
 // pvePeers returns the nodes as pmxcfs knows them, or nil if it runs alone.
-func (m *Machine) pvePeers() []cluster.PVEPeer {
+func (m *Machine) pvePeers() []node.PVEPeer {
 	if !m.Active("pve-cluster") || !m.pve.joined {
 		return nil
 	}
-	var all []cluster.PVEPeer
+	var all []node.PVEPeer
 	for _, n := range m.w.parseConfig(m.pve.db).Nodes {
 		online := slices.ContainsFunc(m.machinesWithSamePVE(), func(o *Machine) bool { return o.name == n.Label() })
-		all = append(all, cluster.PVEPeer{Name: n.Label(), Online: online})
+		all = append(all, node.PVEPeer{Name: n.Label(), Online: online})
 	}
 	return all
 }
@@ -130,7 +131,7 @@ func (m *Machine) Shared(name string) string { return m.pve.files[name] }
 // Purged returns what the machine keeps of a file that was removed from /etc/pve/nodes.
 func (m *Machine) Purged(name string) string {
 	for file, i := range m.disk.files {
-		if strings.HasPrefix(file, cluster.PurgedDir) && strings.HasSuffix(file, "/"+name) {
+		if strings.HasPrefix(file, pve.PurgedDir) && strings.HasSuffix(file, "/"+name) {
 			return i.data
 		}
 	}
@@ -138,7 +139,7 @@ func (m *Machine) Purged(name string) string {
 }
 
 // opPurgeNodeDirectory removes what /etc/pve has of a node, except guests.
-func (sh *shell) opPurgeNodeDirectory(o cluster.Op) error {
+func (sh *shell) opPurgeNodeDirectory(o node.Op) error {
 	name := op.NodeNameOf(o)
 	dir := "nodes/" + name + "/"
 	if err := sh.takeStep(time.Millisecond, 50*time.Millisecond); err != nil {
@@ -151,7 +152,7 @@ func (sh *shell) opPurgeNodeDirectory(o cluster.Op) error {
 	}
 	for _, file := range sortedKeys(sh.m.pve.files) {
 		if text, ok := strings.CutPrefix(file, dir); ok {
-			sh.m.disk.putSaved(cluster.PurgedDir+"/"+sh.entry.id+"/"+name+"/"+text, sh.m.pve.files[file], 0o600)
+			sh.m.disk.putSaved(pve.PurgedDir+"/"+sh.entry.id+"/"+name+"/"+text, sh.m.pve.files[file], 0o600)
 			sh.m.SetShared(file, "")
 		}
 	}
@@ -184,7 +185,7 @@ func (m *Machine) startPmxcfs() {
 	p.nodeName = m.hostname
 	m.pveAddress = m.resolveOwnName()
 	m.units["pve-cluster"].active = "active"
-	if local := m.File(cluster.ConfPath); p.writes == 0 && local != "" {
+	if local := m.File(node.ConfPath); p.writes == 0 && local != "" {
 		p.db, p.writes = local, 1
 	}
 	if p.joined = p.db != ""; p.joined {
@@ -240,12 +241,12 @@ func (m *Machine) machinesWithSamePVE() []*Machine {
 // copyOut is dcdb_sync_corosync_conf. The machine gets the file of the database, unless
 // that is older. If reload is set, corosync is reloaded a second later.
 func (m *Machine) copyOut(reload bool) {
-	local, is := m.disk.readFile(cluster.ConfPath)
+	local, is := m.disk.readFile(node.ConfPath)
 	version := m.w.parseConfig(m.pve.db).configVersion()
 	if local == m.pve.db || version == 0 || is && version < m.w.parseConfig(local).configVersion() {
 		return
 	}
-	m.disk.putSaved(cluster.ConfPath, m.pve.db, 0o644)
+	m.disk.putSaved(node.ConfPath, m.pve.db, 0o644)
 	m.pve.copied = true
 	m.w.noteWrite(m, "pmxcfs")
 	if reload && is {
@@ -277,18 +278,18 @@ func (w *World) replicateDatabase(group []*corosync) {
 	}
 }
 
-func (sh *shell) opPublishConf(o cluster.Op) error {
+func (sh *shell) opPublishConf(o node.Op) error {
 	m := sh.m
-	if sh.fileHash(cluster.ConfPath) != o.Blob {
+	if sh.fileHash(node.ConfPath) != o.Blob {
 		if o.Base != "" {
 			return errors.New("cannot copy corosync.conf to /etc/pve: this node does not have the expected version")
 		}
 		return nil
 	}
-	return sh.intoPVE(cluster.PVEConfPath, o, m.Published, m.publishConf)
+	return sh.intoPVE(node.PVEConfPath, o, m.Published, m.publishConf)
 }
 
-func (sh *shell) opShareFile(o cluster.Op) error {
+func (sh *shell) opShareFile(o node.Op) error {
 	name := strings.TrimPrefix(o.Path, "/etc/pve/")
 	return sh.intoPVE(o.Path, o, func() string { return sh.m.Shared(name) }, func(text string) {
 		if was := sh.m.Shared(name); was != "" {
@@ -298,14 +299,14 @@ func (sh *shell) opShareFile(o cluster.Op) error {
 	})
 }
 
-func (sh *shell) intoPVE(path string, o cluster.Op, get func() string, set func(string)) error {
+func (sh *shell) intoPVE(path string, o node.Op, get func() string, set func(string)) error {
 	for range 60 {
 		if err := sh.takeStep(time.Millisecond, 50*time.Millisecond); err != nil {
 			return err
 		}
-		is := cluster.Absent
+		is := node.Absent
 		if text := get(); text != "" {
-			is = cluster.Hash([]byte(text))
+			is = node.Hash([]byte(text))
 		}
 		switch {
 		case !sh.m.Active("pve-cluster"):
@@ -314,7 +315,7 @@ func (sh *shell) intoPVE(path string, o cluster.Op, get func() string, set func(
 		case !sh.m.canWritePVE():
 		case o.Base != "" && is != o.Base:
 			return fmt.Errorf("%s was modified outside this operation", path)
-		case o.Blob == cluster.Absent:
+		case o.Blob == node.Absent:
 			set("")
 			return nil
 		default:
@@ -329,7 +330,7 @@ func (sh *shell) intoPVE(path string, o cluster.Op, get func() string, set func(
 	return fmt.Errorf("cannot write %s: pmxcfs has no quorum or is not running", path)
 }
 
-func (sh *shell) opAwaitWritable(cluster.Op) error {
+func (sh *shell) opAwaitWritable(node.Op) error {
 	for range 30 {
 		if sh.m.canWritePVE() {
 			return nil
@@ -341,14 +342,14 @@ func (sh *shell) opAwaitWritable(cluster.Op) error {
 	return errors.New("timed out after 30s waiting for /etc/pve to become writable")
 }
 
-func (sh *shell) opCheckWatchdogReleased(cluster.Op) error {
+func (sh *shell) opCheckWatchdogReleased(node.Op) error {
 	if sh.m.Armed() {
 		return errors.New("the watchdog is still armed and would reset the node")
 	}
 	return sh.takeQuickStep()
 }
 
-func (sh *shell) opSwitchPmxcfs(o cluster.Op) error {
+func (sh *shell) opSwitchPmxcfs(o node.Op) error {
 	m := sh.m
 	stop := func() error {
 		if err := sh.takeStep(50*time.Millisecond, 400*time.Millisecond); err != nil {
@@ -372,7 +373,7 @@ func (sh *shell) opSwitchPmxcfs(o cluster.Op) error {
 	}
 	mode := op.PmxcfsModeOf(o)
 	was, begun := m.pve.saved[sh.entry.id]
-	hasJoined := func() bool { return m.canWritePVE() && cluster.Hash([]byte(m.Published())) == o.Blob }
+	hasJoined := func() bool { return m.canWritePVE() && node.Hash([]byte(m.Published())) == o.Blob }
 	switch {
 	case mode == op.PmxcfsAsBefore && !begun, mode == op.PmxcfsRunning && m.Active("pve-cluster"),
 		mode == op.JoinWithoutDatabase && begun && hasJoined():

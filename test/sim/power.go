@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
@@ -22,13 +23,13 @@ const offTime = lockTime + 20*time.Second
 
 // powerOff switches some machines off, or all if none is named.
 func powerOff(names ...string) Command {
-	spec := cluster.ServiceSpec{Nodes: names, All: len(names) == 0, Migrate: len(names) > 0}
+	spec := planner.ServiceSpec{Nodes: names, All: len(names) == 0, Migrate: len(names) > 0}
 	return expecting(withScripts(throughClient((*cluster.Client).PowerOff, spec)), areGoingDown(names))
 }
 
 // powerOffAll switches all machines off, and one of them last.
 func powerOffAll(last string) Command {
-	spec := cluster.ServiceSpec{All: true, Last: last}
+	spec := planner.ServiceSpec{All: true, Last: last}
 	return expecting(withScripts(throughClient((*cluster.Client).PowerOff, spec)), areGoingDown(nil))
 }
 
@@ -53,7 +54,7 @@ func powerScenarios() []Scenario {
 
 // bootRecord returns the file in which an operation notes a boot, and the text for the present one.
 func (sh *shell) bootRecord() (file, boot string) {
-	return cluster.JournalDir + "/boot-" + sh.entry.id, fmt.Sprint("boot ", sh.m.boots)
+	return node.JournalDir + "/boot-" + sh.entry.id, fmt.Sprint("boot ", sh.m.boots)
 }
 
 func (sh *shell) hasBootedSinceNote() bool {
@@ -61,7 +62,7 @@ func (sh *shell) hasBootedSinceNote() bool {
 	return sh.m.File(file) != "" && sh.m.File(file) != boot
 }
 
-func (sh *shell) opReboot(cluster.Op) error {
+func (sh *shell) opReboot(node.Op) error {
 	m := sh.m
 	if sh.hasBootedSinceNote() {
 		return sh.takeQuickStep()
@@ -81,7 +82,7 @@ func (sh *shell) opReboot(cluster.Op) error {
 	return cmp.Or(sh.goDownAfterUnlock(nil, 3*time.Second, 10*time.Second), node.ErrPending)
 }
 
-func (sh *shell) opPowerOff(o cluster.Op) error {
+func (sh *shell) opPowerOff(o node.Op) error {
 	if sh.hasBootedSinceNote() {
 		return sh.takeQuickStep()
 	}
@@ -224,7 +225,7 @@ func (sh *shell) awaitGuestShutdown() error {
 	return errors.New("cluster not ready - no quorum?")
 }
 
-func (sh *shell) opStopAllGuests(cluster.Op) error {
+func (sh *shell) opStopAllGuests(node.Op) error {
 	if err := sh.awaitGuestShutdown(); err != nil {
 		return err
 	}
@@ -234,7 +235,7 @@ func (sh *shell) opStopAllGuests(cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opStopFrozenGuests(cluster.Op) error {
+func (sh *shell) opStopFrozenGuests(node.Op) error {
 	if err := sh.awaitGuestShutdown(); err != nil || sh.w.ha == nil {
 		return err
 	}
@@ -271,7 +272,7 @@ func (h *haManager) mayCutOffGuests(m *Machine) bool {
 // noteLeftOut notes a member that a plan was made without. A full power-off goes on without it, and so takes its quorum.
 // The plan must warn of the reset. h may be nil.
 func (h *haManager) noteLeftOut(m *Machine, plan *node.Plan) {
-	warnsOfReset := func(p cluster.Problem) bool {
+	warnsOfReset := func(p problem.Problem) bool {
 		return p.Node == m.name && p.Code == problem.CodeAbsent && strings.Contains(p.Message, "watchdog")
 	}
 	if h == nil || !h.isFullPowerOff {

@@ -83,7 +83,7 @@ func (p *player) judgeRefusal(waited time.Duration, err error) {
 		codes = codes[:1]
 	}
 
-	for _, said := range cluster.ProblemsOf(err) {
+	for _, said := range problem.ProblemsOf(err) {
 		if slices.Contains(codes, said.Code) && !p.hasHadFault(nil, Interrupt) {
 			p.Trouble(fmt.Sprintf("it gives up before its lock timeout: %s", said.Message))
 		}

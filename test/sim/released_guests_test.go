@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 )
 
 // The sample of --keep-guests has the hashes of these files, so they must stay as they are.
@@ -25,7 +27,7 @@ func sampledGuestJoin(name, haResources string) Scenario {
 	add := func(ctx context.Context, c *cluster.Client) error {
 		answerScripts(c.Connector, answerJoinScripts)
 		connect := c.Connector.Connect
-		c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
+		c.Connector.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 			n, err := connect(ctx, target)
 			if shell, ok := n.(scriptConn); ok && target.Name == "n3" {
 				return sampledGuestHost{shell}, err
@@ -34,7 +36,7 @@ func sampledGuestJoin(name, haResources string) Scenario {
 		}
 
 		request := requestFor("n3")
-		_, err := c.Add(ctx, nodeTargets("n1"), cluster.AddSpec{Nodes: request.Nodes, Links: request.Links, KeepGuests: true}, false)
+		_, err := c.Add(ctx, nodeTargets("n1"), planner.AddSpec{Nodes: request.Nodes, Links: request.Links, KeepGuests: true}, false)
 		return err
 	}
 	return Scenario{Name: name, Machines: 3, Members: 2, PVE: true, Plan: expecting(preparing(addGuest, add), areListed(true, []string{"n3"}))}
@@ -43,7 +45,7 @@ func sampledGuestJoin(name, haResources string) Scenario {
 // sampledGuestHost is a connection to n3 that lists its guest.
 type sampledGuestHost struct{ scriptConn }
 
-func (h sampledGuestHost) Facts(ctx context.Context, addresses []string) (*cluster.Facts, error) {
+func (h sampledGuestHost) Facts(ctx context.Context, addresses []string) (*node.Facts, error) {
 	f, err := h.scriptConn.Facts(ctx, addresses)
 	if err == nil && f.PVE != nil {
 		f.PVE.Guests = []string{"100"}

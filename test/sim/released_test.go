@@ -136,7 +136,7 @@ func findSampledScenario(name string) (Scenario, bool) {
 	case "pacemaker-stopped-delnode":
 		leaveCIB := func(w *World) {
 			for _, m := range w.all {
-				m.SetFile(cluster.CIBPath, "resources")
+				m.SetFile(node.CIBPath, "resources")
 			}
 		}
 		return Scenario{Name: name, Machines: 3, Members: 3, Plan: preparing(leaveCIB, Remove("n3"))}, true
@@ -149,7 +149,7 @@ func preparing(prepare func(*World), command Command) Command {
 	var prepared *World
 	return func(ctx context.Context, c *cluster.Client) error {
 		connect := c.Connector.Connect
-		c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
+		c.Connector.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 			n, err := connect(ctx, target)
 			if simulated, ok := n.(interface{ world() *World }); ok && simulated.world() != prepared {
 				prepared = simulated.world()

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/format/ifupdown"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/ssh"
 )
@@ -53,7 +55,7 @@ func answerRenumberScripts(ctx context.Context, to *conn, c ssh.Command) ([]byte
 		list, err := json.Marshal(addresses)
 		var answer strings.Builder
 		for _, section := range [][2]string{
-			{"version", "ifupdown2:3.0.0"}, {"main", sh.m.File(cluster.InterfacesPath)},
+			{"version", "ifupdown2:3.0.0"}, {"main", sh.m.File(network.InterfacesPath)},
 			{"login", "10.0.0.99 1 " + to.address.String() + " 22"},
 			{"kernel", `[{"ifname":"eno1","addr_info":` + string(list) + `}]`}, {"cib", "<configuration/>"},
 			{"lines"}, {"monitors"}, {"listeners"}, {"groups"}, {"connections"}, {"mounts"}, {"routes"}, {"cluster.fw"}, {"host.fw"},
@@ -94,7 +96,7 @@ func (m *Machine) fileAddresses() []netip.Prefix {
 	if !m.followsFile {
 		return nil
 	}
-	text := m.File(cluster.InterfacesPath)
+	text := m.File(network.InterfacesPath)
 	if m.trial != nil {
 		text = m.trial.text
 	}
@@ -111,7 +113,7 @@ func (m *Machine) lacksAddress(a netip.Addr) bool {
 }
 
 // dialledAddress returns the address at which an admin looks for a node. One who has no plan knows both.
-func (m *Machine) dialledAddress(n cluster.PlanNode) netip.Addr {
+func (m *Machine) dialledAddress(n node.PlanNode) netip.Addr {
 	switch {
 	case !m.followsFile:
 		return netip.Addr{}
@@ -137,7 +139,7 @@ func (m *Machine) judgeAddresses() {
 }
 
 // returnAddresses is op_return for a trial that has changed only addresses.
-func (sh *shell) returnAddresses(o cluster.Op) (err error) {
+func (sh *shell) returnAddresses(o node.Op) (err error) {
 	sh.m.trial = nil
 	if sh.fileHash(o.Path) == o.Blob {
 		if _, missing := sh.readBlob(o.Base); missing == nil {
@@ -161,7 +163,7 @@ func (m *Machine) resolveOwnName() netip.Addr {
 	return netip.Addr{}
 }
 
-func (sh *shell) opSetPVEAddress(o cluster.Op) error {
+func (sh *shell) opSetPVEAddress(o node.Op) error {
 	m := sh.m
 	if m.pveAddress != op.PVEAddressOf(o) || !m.Active("pve-cluster") {
 		if m.Armed() {
@@ -200,7 +202,7 @@ func (p *player) judgeRenumbering() {
 	}
 	for _, m := range p.all {
 		own := m.addressIn(network)
-		listed, _ := p.parseConfig(m.File(cluster.ConfPath)).nodeNamed(m.name)
+		listed, _ := p.parseConfig(m.File(node.ConfPath)).nodeNamed(m.name)
 		m.judgeAddresses()
 		switch addresses := m.fileAddresses(); {
 		case len(addresses) != 1 || addresses[0].Addr() != own:

@@ -11,6 +11,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/format/backupfile"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
@@ -52,7 +54,7 @@ func (b backupSetup) restore(ctx context.Context, c *cluster.Client) error {
 		n := backupfile.Node{Name: name, Hostname: name, ID: uint32(i + 1), Links: map[int]netip.Prefix{0: old}}
 		m.Nodes = append(m.Nodes, n)
 		conf += fmt.Sprintf("node {\nname: %s\nnodeid: %d\nquorum_votes: 1\nring0_addr: %s\n}\n", name, n.ID, old.Addr())
-		spec.Nodes = append(spec.Nodes, cluster.NodeSpec{Name: name, Links: map[int]string{0: fmt.Sprint("10.0.0.", i+1)}})
+		spec.Nodes = append(spec.Nodes, machine.NodeSpec{Name: name, Links: map[int]string{0: fmt.Sprint("10.0.0.", i+1)}})
 		if b.pacemaker {
 			files[backupfile.CIBName], files[n.Dir()+"etc/pacemaker/authkey"] = []byte(savedCIB), []byte(savedKey)
 		}
@@ -82,7 +84,7 @@ func (w *World) installFor(b *backupSetup) {
 	for _, m := range w.all {
 		if b.pacemaker {
 			m.units[pacemakerUnit].loaded = true
-			m.SetFile(cluster.CIBPath, asInstalled)
+			m.SetFile(node.CIBPath, asInstalled)
 		}
 		if b.isPVE {
 			m.SetShared("storage.cfg", asInstalled)
@@ -97,8 +99,8 @@ func (p *player) judgeRestore() {
 		return
 	}
 	for _, m := range p.all {
-		isRestored := m.File(cluster.ConfPath) != ""
-		switch cib := m.File(cluster.CIBPath); {
+		isRestored := m.File(node.ConfPath) != ""
+		switch cib := m.File(node.CIBPath); {
 		case p.done && !isRestored:
 			p.reportTrouble("%s is not restored", m.name)
 		case b.pacemaker && isRestored && (!strings.Contains(cib, `name="maintenance-mode" value="true"`) || !m.Enabled(pacemakerUnit)),
@@ -115,7 +117,7 @@ func (p *player) judgeRestore() {
 }
 
 // opLoadCIB is `op_loadcib`. The directory is a file here.
-func (sh *shell) opLoadCIB(o cluster.Op) error {
+func (sh *shell) opLoadCIB(o node.Op) error {
 	return runAll(
 		func() error { return sh.opStopUnit(op.StopUnit(pacemakerUnit)) },
 		func() error { return sh.installFile(o.Blob, o.Path+".tmp", "0600") },
@@ -126,7 +128,7 @@ func (sh *shell) opLoadCIB(o cluster.Op) error {
 }
 
 // opLoadPVE is `op_loadpve`. A fault may strike after each file.
-func (sh *shell) opLoadPVE(o cluster.Op) error {
+func (sh *shell) opLoadPVE(o node.Op) error {
 	blob, err := sh.readBlob(o.Blob)
 	if err == nil {
 		err = sh.opSwitchPmxcfs(op.SwitchPmxcfs(op.PmxcfsStopped))

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
 )
@@ -16,7 +17,7 @@ import (
 const settleTime = 30 * time.Second
 
 // resume checks the report of an op resume. Its admin began to look for the operation at the time began.
-func (p *player) resume(a *Admin, o *cluster.Operation, began time.Duration, run func() error) error {
+func (p *player) resume(a *Admin, o *operation.Operation, began time.Duration, run func() error) error {
 	_, planner, _ := o.By()
 	expected := p.expectedRefusals()
 
@@ -121,11 +122,11 @@ func (p *player) hasCrashedInMaintenance() bool {
 }
 
 func (p *player) hasRollbackInJournal() bool {
-	return p.hasJournalEntry(func(e *entry) bool { return slices.ContainsFunc(e.readNotes(), cluster.Note.IsUndoing) })
+	return p.hasJournalEntry(func(e *entry) bool { return slices.ContainsFunc(e.readNotes(), node.Note.IsUndoing) })
 }
 
 func (p *player) hasCanceledDrain() bool {
-	isGiveBack := func(n cluster.Note) bool { return strings.HasSuffix(n.Step, "/back") }
+	isGiveBack := func(n node.Note) bool { return strings.HasSuffix(n.Step, "/back") }
 	return p.hasJournalEntry(func(e *entry) bool { return !e.pauses && slices.ContainsFunc(e.readNotes(), isGiveBack) })
 }
 
@@ -166,7 +167,7 @@ func (p *player) expectedRefusals() []refusal {
 	return slices.DeleteFunc(refusals(), func(r refusal) bool { return !r.isDue(p) })
 }
 
-func (r refusal) matches(said cluster.Problem) bool {
+func (r refusal) matches(said problem.Problem) bool {
 	return (r.codes == nil || slices.Contains(r.codes, said.Code)) && strings.Contains(said.Message, r.text)
 }
 
@@ -175,13 +176,13 @@ func (p *player) judgeFailedResume(began time.Duration, expected []refusal, err 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	said := cluster.ProblemsOf(err)
+	said := problem.ProblemsOf(err)
 	isExpected := slices.ContainsFunc(expected, func(r refusal) bool { return slices.ContainsFunc(said, r.matches) })
 	if !isExpected && !p.hasHadFaultSince(began) {
 		p.Trouble(fmt.Sprintf("op resume fails although the faults are over: %v (%s)", onOneLine(err), said[0].Code))
 	}
 
-	if slices.ContainsFunc(said, func(one cluster.Problem) bool { return strings.Contains(one.Remedy, "stonith_admin --cleanup") }) {
+	if slices.ContainsFunc(said, func(one problem.Problem) bool { return strings.Contains(one.Remedy, "stonith_admin --cleanup") }) {
 		p.pacemaker.clearFencingHistory()
 	}
 }

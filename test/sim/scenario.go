@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/corosyncconf"
 )
@@ -217,25 +219,25 @@ func nodeNames(n int) []string {
 	return list
 }
 
-func nodeTargets(names ...string) []cluster.PlanNode {
-	list := make([]cluster.PlanNode, len(names))
+func nodeTargets(names ...string) []node.PlanNode {
+	list := make([]node.PlanNode, len(names))
 	for i, n := range names {
-		list[i] = cluster.PlanNode{Name: n, Addresses: []string{n}}
+		list[i] = node.PlanNode{Name: n, Addresses: []string{n}}
 	}
 	return list
 }
 
 // The key that clusters have, and the one they change to.
 var (
-	clusterKey = bytes.Repeat([]byte{7}, cluster.KeySize)
-	newKey     = bytes.Repeat([]byte{8}, cluster.KeySize)
+	clusterKey = bytes.Repeat([]byte{7}, node.KeySize)
+	newKey     = bytes.Repeat([]byte{8}, node.KeySize)
 )
 
 // requestFor returns the request that creates a cluster of these machines.
-func requestFor(names ...string) cluster.CreateSpec {
-	s := cluster.CreateSpec{Name: "prod", Transport: "knet", LinkMode: "passive", CryptoCipher: "aes256", CryptoHash: "sha256", TwoNode: "auto"}
-	s.Nodes, _ = cluster.ParseNodes(names)
-	s.Links, _ = cluster.ParseLinks([]string{"10.0.0.0/24", "10.0.1.0/24"})
+func requestFor(names ...string) planner.CreateSpec {
+	s := planner.CreateSpec{Name: "prod", Transport: "knet", LinkMode: "passive", CryptoCipher: "aes256", CryptoHash: "sha256", TwoNode: "auto"}
+	s.Nodes, _ = machine.ParseNodes(names)
+	s.Links, _ = machine.ParseLinks([]string{"10.0.0.0/24", "10.0.1.0/24"})
 	return s
 }
 
@@ -246,7 +248,7 @@ func foundingConf(ms []*Machine, sc Scenario) (string, error) {
 	}
 
 	var list []string
-	var facts []*cluster.Facts
+	var facts []*node.Facts
 	for _, m := range ms {
 		list, facts = append(list, m.name), append(facts, m.Facts())
 	}
@@ -260,7 +262,7 @@ func foundingConf(ms []*Machine, sc Scenario) (string, error) {
 	case len(ms) == 2 && !sc.PVE && !sc.isPair:
 		spec.TwoNode = "yes"
 	}
-	p, err := cluster.PlanCreate(spec, facts, clusterKey)
+	p, err := planner.Create(spec, facts, clusterKey)
 	if err != nil {
 		return "", err
 	}
@@ -270,11 +272,11 @@ func foundingConf(ms []*Machine, sc Scenario) (string, error) {
 
 // finalConf returns the corosync.conf that a plan leads to, or nil if the plan does not
 // change it.
-func finalConf(p *cluster.Plan) []byte {
+func finalConf(p *node.Plan) []byte {
 	var last []byte
 	for _, s := range p.Steps {
 		for _, o := range s.Do.Ops {
-			if (o.Kind == op.KindSwapFile || o.Kind == op.KindPutFile) && o.Path == cluster.ConfPath {
+			if (o.Kind == op.KindSwapFile || o.Kind == op.KindPutFile) && o.Path == node.ConfPath {
 				last = p.Blobs[o.Blob]
 			}
 		}
@@ -284,10 +286,10 @@ func finalConf(p *cluster.Plan) []byte {
 
 // finalDatacenter returns the datacenter.cfg that a plan leads to, or "" if the plan does
 // not change it.
-func finalDatacenter(p *cluster.Plan) string {
+func finalDatacenter(p *node.Plan) string {
 	for _, s := range p.Steps {
 		for _, o := range s.Do.Ops {
-			if o.Kind == op.KindShareFile && o.Path == cluster.PVEDatacenterPath {
+			if o.Kind == op.KindShareFile && o.Path == node.PVEDatacenterPath {
 				return string(p.Blobs[o.Blob])
 			}
 		}

@@ -13,8 +13,11 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
 )
@@ -179,7 +182,7 @@ type player struct {
 	asWalk *invocation // see beginQuorumWatch
 
 	transcript transcript
-	reported   cluster.Problems // what the commands and the rollbacks have said
+	reported   problem.Problems // what the commands and the rollbacks have said
 	caughtUp   bool             // the machines that missed a command have got its files since
 }
 
@@ -217,7 +220,7 @@ func (p *player) logCall(k *call, err error) {
 		running = fmt.Sprintf("%d, %d members, quorate %v", c.conf.configVersion(), len(c.members), c.shown)
 	}
 	p.o.Log = append(p.o.Log, fmt.Sprintf("%8.3fs     %s %s.%d %s: %v (file %d, runs %s)", p.now.Seconds(), k.c.a.name, k.Node, k.N, k.What, onOneLine(err),
-		p.parseConfig(k.c.m.File(cluster.ConfPath)).configVersion(), running))
+		p.parseConfig(k.c.m.File(node.ConfPath)).configVersion(), running))
 }
 
 // onOneLine returns an error on one line.
@@ -227,13 +230,13 @@ func onOneLine(err error) error {
 	}
 	kind := ""
 	switch {
-	case isError[*cluster.UndoneError](err):
+	case isError[*operation.UndoneError](err):
 		kind = "undone: "
-	case isError[*cluster.UnfinishedOpError](err):
+	case isError[*operation.UnfinishedOpError](err):
 		kind = "unfinished: "
 	}
 	var texts []string
-	for _, pr := range cluster.ProblemsOf(err) {
+	for _, pr := range problem.ProblemsOf(err) {
 		pr.Remedy = ""
 		text, _, _ := strings.Cut(pr.String(), "\n")
 		texts = append(texts, text)
@@ -259,7 +262,7 @@ func (p *player) noteReported(err error) {
 	p.transcript.addResult(err)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.reported = append(p.reported, cluster.ProblemsOf(err)...)
+	p.reported = append(p.reported, problem.ProblemsOf(err)...)
 }
 
 func (p *player) reportTrouble(format string, args ...any) {
@@ -293,7 +296,7 @@ func (p *player) playSchedule(ctx context.Context) {
 	p.noteReported(err)
 	p.judgeServiceBack(err)
 	p.done = err == nil
-	p.undone = isError[*cluster.UndoneError](err) && cluster.Stood(err) == ""
+	p.undone = isError[*operation.UndoneError](err) && operation.Stood(err) == ""
 	close(rivals)
 	p.mu.Lock()
 	p.rival = nil
@@ -368,19 +371,19 @@ func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main
 		return true, nil
 	}
 	run := c.Execute
-	c.Execute = func(ctx context.Context, plan *cluster.Plan, nodes map[string]cluster.Node) error {
+	c.Execute = func(ctx context.Context, plan *node.Plan, nodes map[string]node.Node) error {
 		if p.Broken[NoSteps] {
 			return nil
 		}
-		if runErr = p.spoilReport(run(ctx, plan, nodes)); isError[*cluster.UndoneError](runErr) {
-			p.judgeUndone(a, a.name, cluster.Stood(runErr))
+		if runErr = p.spoilReport(run(ctx, plan, nodes)); isError[*operation.UndoneError](runErr) {
+			p.judgeUndone(a, a.name, operation.Stood(runErr))
 		}
 		return runErr
 	}
 
 	began := time.Now()
 	err := command(p.beginRequest(ctx, a), c)
-	if hasBegun := isError[*cluster.UndoneError](runErr) || isError[*cluster.UnfinishedOpError](runErr); !hasBegun {
+	if hasBegun := isError[*operation.UndoneError](runErr) || isError[*operation.UnfinishedOpError](runErr); !hasBegun {
 		p.judgeRefusal(time.Since(began), err)
 		if c.LockTimeout > 0 { // runErr may be that of an earlier attempt
 			runErr = nil
@@ -400,7 +403,7 @@ func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main
 
 // spoilReport returns what a defective clusterctl would report in place of err.
 func (p *player) spoilReport(err error) error {
-	if p.Broken[NoFailure] && isError[*cluster.UndoneError](err) {
+	if p.Broken[NoFailure] && isError[*operation.UndoneError](err) {
 		return nil
 	}
 
@@ -408,7 +411,7 @@ func (p *player) spoilReport(err error) error {
 }
 
 // preparePlan tells the judges of a plan that is about to run.
-func (p *player) preparePlan(a *Admin, plan *cluster.Plan, main bool) {
+func (p *player) preparePlan(a *Admin, plan *node.Plan, main bool) {
 	p.notePlanned(a, plan)
 	shortenDeadlines(plan)
 	p.spoilPlan(plan)
@@ -446,9 +449,9 @@ func (p *player) preparePlan(a *Admin, plan *cluster.Plan, main bool) {
 
 // shortenDeadlines shortens the generous deadlines of a plan, because nothing here takes
 // long.
-func shortenDeadlines(p *cluster.Plan) {
+func shortenDeadlines(p *node.Plan) {
 	for _, s := range p.Steps {
-		for _, act := range append([]cluster.Act{s.Do}, s.Undo...) {
+		for _, act := range append([]node.Act{s.Do}, s.Undo...) {
 			if act.Want != nil {
 				act.Want.Deadline = 8 * time.Second
 			}
@@ -463,7 +466,7 @@ var leftOutBy = map[op.Kind]Defect{
 }
 
 // spoilPlan leaves out of a plan what a defective clusterctl would leave out.
-func (p *player) spoilPlan(plan *cluster.Plan) {
+func (p *player) spoilPlan(plan *node.Plan) {
 	if p.Broken[NoLook] {
 		plan.Seen = nil
 	}
@@ -479,9 +482,9 @@ func (p *player) spoilPlan(plan *cluster.Plan) {
 		if p.Broken[NoUndo] {
 			s.Undo = nil
 		}
-		for _, act := range append([]*cluster.Act{&s.Do}, actPointers(s.Undo)...) {
+		for _, act := range append([]*node.Act{&s.Do}, actPointers(s.Undo)...) {
 			p.spoilForPacemaker(act)
-			act.Ops = lists.Filter(act.Ops, func(o cluster.Op) bool { return !p.Broken[leftOutBy[o.Kind]] })
+			act.Ops = lists.Filter(act.Ops, func(o node.Op) bool { return !p.Broken[leftOutBy[o.Kind]] })
 			if p.Broken[NoVerify] {
 				act.Want = nil
 			}
@@ -489,14 +492,14 @@ func (p *player) spoilPlan(plan *cluster.Plan) {
 				act.Conf = ""
 			}
 			if p.Broken[NoRevive] && act != &s.Do {
-				act.Ops = slices.DeleteFunc(act.Ops, func(o cluster.Op) bool { return o.Kind == op.KindStartUnitIfItRan || o.Kind == op.KindStartUnit })
+				act.Ops = slices.DeleteFunc(act.Ops, func(o node.Op) bool { return o.Kind == op.KindStartUnitIfItRan || o.Kind == op.KindStartUnit })
 			}
 		}
 	}
 }
 
-func actPointers(list []cluster.Act) []*cluster.Act {
-	all := make([]*cluster.Act, len(list))
+func actPointers(list []node.Act) []*node.Act {
+	all := make([]*node.Act, len(list))
 	for i := range list {
 		all[i] = &list[i]
 	}
@@ -510,7 +513,7 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	began := p.Now()
 	ctx, a.cancel = context.WithCancelCause(ctx)
 	defer a.cancel(nil)
-	conn := &cluster.Connector{Connect: a.Connect}
+	conn := &connect.Connector{Connect: a.Connect}
 	if p.sc.cephKeys != "" { // a resumed run asks Ceph again
 		allowScripts(conn)
 	}
@@ -519,12 +522,13 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	if round%2 == 0 {
 		from = "n1" // one that has left may know of none
 	}
-	ops, nodes, _, err := conn.FindOperations(ctx, nodeTargets(from))
+	found, err := conn.FindOperations(ctx, nodeTargets(from))
+	ops, nodes := found.Operations, found.Nodes
 	if err != nil {
 		p.logEvent("op list from %s: %v", from, err)
 		return false
 	}
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	if len(ops) == 0 {
 		p.logEvent("op list from %s: none", from)
 		return p.openOperations() == ""
@@ -532,9 +536,9 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	o := ops[0]
 	verb := p.s.Verb
 	switch {
-	case o.State == cluster.StateDone:
+	case o.State == operation.StateDone:
 		verb = "resume"
-	case o.State == cluster.StateUndoing || o.State == cluster.StateBegun || round >= 4:
+	case o.State == operation.StateUndoing || o.State == operation.StateBegun || round >= 4:
 		verb = "undo"
 	}
 	p.transcript.addOperation(o)
@@ -547,8 +551,8 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	} else {
 		err = p.resume(a, o, began, func() error { return x.Resume(ctx, o, nodes) })
 	}
-	if verb == "undo" && err == nil || isError[*cluster.UndoneError](err) {
-		p.judgeUndone(a, planner, cmp.Or(cluster.Stood(err), o.Stood()))
+	if verb == "undo" && err == nil || isError[*operation.UndoneError](err) {
+		p.judgeUndone(a, planner, cmp.Or(operation.Stood(err), o.Stood()))
 	}
 	p.judgeSuccessStands(planner, o.ID)
 	p.noteReported(err)

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/node"
 	"clusterctl/ssh"
 )
 
@@ -31,7 +32,7 @@ func (s scriptShell) RunScript(ctx context.Context, command ssh.Command) ([]byte
 }
 
 // SendKnocks answers as knock.sh does. A packet that does not arrive fails at the lookup of the hardware address.
-func (s scriptShell) SendKnocks(ctx context.Context, knocks []cluster.Knock) (map[string]string, error) {
+func (s scriptShell) SendKnocks(ctx context.Context, knocks []node.Knock) (map[string]string, error) {
 	out, err := s.to.callMachine(ctx, "knock", 0, func(sh *shell) (any, error) {
 		answers := map[string]string{}
 		for _, k := range knocks {
@@ -66,9 +67,9 @@ type pacemakerScriptConn struct {
 }
 
 // answerScripts gives all connections of a Connector a runner, in place of any that they had.
-func answerScripts(c *cluster.Connector, run scriptRunner) {
+func answerScripts(c *connect.Connector, run scriptRunner) {
 	connect := c.Connect
-	c.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
+	c.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 		n, err := connect(ctx, target)
 
 		switch c := n.(type) {

@@ -7,12 +7,13 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
 // opSetAsideNodes moves the directories of nodes out of /etc/pve, one file at a time. On a standalone machine, it first
 // makes HA ignore the guests. The edits of other files are not modelled: the tests of package op run the real script for those.
-func (sh *shell) opSetAsideNodes(o cluster.Op) error {
+func (sh *shell) opSetAsideNodes(o node.Op) error {
 	if err := sh.opAwaitWritable(o); err != nil {
 		return err
 	}
@@ -25,7 +26,7 @@ func (sh *shell) opSetAsideNodes(o cluster.Op) error {
 		if err := sh.opAwaitWritable(o); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(sh.m.pvePeers(), func(p cluster.PVEPeer) bool { return p.Name == name }) {
+		if slices.ContainsFunc(sh.m.pvePeers(), func(p node.PVEPeer) bool { return p.Name == name }) {
 			return fmt.Errorf("cannot set aside the guests of %s, because that node uses this /etc/pve", name)
 		}
 		for _, file := range sortedKeys(sh.m.pve.files) {
@@ -43,7 +44,7 @@ func (sh *shell) opSetAsideNodes(o cluster.Op) error {
 }
 
 // opDisableSharedStorage knows only entries that are separated by empty lines.
-func (sh *shell) opDisableSharedStorage(o cluster.Op) error {
+func (sh *shell) opDisableSharedStorage(o node.Op) error {
 	if err := sh.awaitStandalone(o); err != nil {
 		return err
 	}
@@ -60,7 +61,7 @@ func (sh *shell) opDisableSharedStorage(o cluster.Op) error {
 }
 
 // opReplacePVESecrets models only the secrets that have fixed names. The record of the departure has just the old CA.
-func (sh *shell) opReplacePVESecrets(o cluster.Op) error {
+func (sh *shell) opReplacePVESecrets(o node.Op) error {
 	if err := sh.awaitStandalone(o); err != nil {
 		return err
 	}
@@ -82,9 +83,9 @@ func (sh *shell) opReplacePVESecrets(o cluster.Op) error {
 }
 
 // opSavePmxcfsDatabase does not model the copy, which only the admin reads.
-func (sh *shell) opSavePmxcfsDatabase(cluster.Op) error { return sh.takeQuickStep() }
+func (sh *shell) opSavePmxcfsDatabase(node.Op) error { return sh.takeQuickStep() }
 
-func (sh *shell) awaitStandalone(o cluster.Op) error {
+func (sh *shell) awaitStandalone(o node.Op) error {
 	if err := sh.opAwaitWritable(o); err != nil {
 		return err
 	}
@@ -96,8 +97,8 @@ func (sh *shell) awaitStandalone(o cluster.Op) error {
 
 var errInClusterAgain = errors.New("the node is in a cluster again")
 
-func (sh *shell) opDeletePacemakerSecrets(cluster.Op) error {
-	if sh.m.File(cluster.ConfPath) != "" {
+func (sh *shell) opDeletePacemakerSecrets(node.Op) error {
+	if sh.m.File(node.ConfPath) != "" {
 		return errInClusterAgain
 	}
 	sh.m.disk.dropFile("/etc/pacemaker/authkey.bak")

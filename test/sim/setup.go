@@ -3,7 +3,8 @@ package sim
 import (
 	"cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 )
 
@@ -21,12 +22,12 @@ func (p *player) setUp() error {
 	w.useMachines(sc.used)
 	if sc.Network {
 		for i, m := range w.all {
-			m.SetFile(cluster.InterfacesPath, string(networkOf(i+1).File.Bytes()))
+			m.SetFile(network.InterfacesPath, string(networkOf(i+1).File.Bytes()))
 			if sc.renumbers {
 				m.prepareRenumbering()
 			}
 			if sc.Waiting {
-				m.SetFile(cluster.PendingPath, pendingNetwork(i+1))
+				m.SetFile(network.PendingPath, pendingNetwork(i+1))
 			}
 		}
 	}
@@ -71,7 +72,7 @@ func (p *player) formCluster() error {
 	}
 	if err == nil && p.sc.Device != "" {
 		err = p.Device(p.sc.Device, members...)
-		conf = p.all[0].File(cluster.ConfPath)
+		conf = p.all[0].File(node.ConfPath)
 	}
 	p.ArbiterDead = p.sc.Lone
 	if err == nil {
@@ -126,14 +127,14 @@ func (p *player) arrangeMachines(conf string) (string, error) {
 	}
 	newer := string(f.Bytes())
 	if p.sc.Ahead != "" {
-		p.Machine(name).SetFile(cluster.ConfPath, newer)
+		p.Machine(name).SetFile(node.ConfPath, newer)
 		return conf, nil
 	}
 	p.Machine(name).Stop("corosync")
 	p.Settle()
 	for _, m := range p.all[:p.sc.Members] {
 		if m.name != name {
-			m.SetFile(cluster.ConfPath, newer)
+			m.SetFile(node.ConfPath, newer)
 			if m.pve != nil {
 				m.pve.db, m.pve.writes = newer, 6
 			}

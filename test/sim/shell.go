@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 )
 
 const (
-	opDir   = cluster.JournalDir + "/op"
-	doneDir = cluster.JournalDir + "/done"
-	idsPath = cluster.JournalDir + "/ids"
+	opDir   = node.JournalDir + "/op"
+	doneDir = node.JournalDir + "/done"
+	idsPath = node.JournalDir + "/ids"
 )
 
 // errKilled unwinds a script whose machine or time is up.
@@ -34,7 +34,7 @@ type shell struct {
 	out      any
 	err      error
 	entry    *entry
-	phase    cluster.Phase
+	phase    node.Phase
 	nodes    []string // that do the same step, going forward
 
 	isCephAsked         bool // another node has asked Ceph about this one
@@ -217,27 +217,27 @@ func (e *entry) losePower(choose interface{ IntN(int) int }) {
 }
 
 // readNotes reads the log. A line without its end does not count.
-func (e *entry) readNotes() []cluster.Note {
-	var notes []cluster.Note
+func (e *entry) readNotes() []node.Note {
+	var notes []node.Note
 	for line := range strings.Lines(e.log.data) {
 		if !strings.HasSuffix(line, "\n") {
 			break
 		}
 		if f := strings.Fields(line); len(f) == 1 {
-			notes = append(notes, cluster.Note{Phase: cluster.Phase(f[0])})
+			notes = append(notes, node.Note{Phase: node.Phase(f[0])})
 		} else if len(f) == 2 {
-			notes = append(notes, cluster.Note{Phase: cluster.Phase(f[0]), Step: f[1]})
+			notes = append(notes, node.Note{Phase: node.Phase(f[0]), Step: f[1]})
 		}
 	}
 	return notes
 }
 
-func (e *entry) isOver() bool { return (cluster.Entry{Log: e.readNotes()}).Ended() != "" }
+func (e *entry) isOver() bool { return (node.Entry{Log: e.readNotes()}).Ended() != "" }
 
 // readEntry returns the entry as it is read from the journal, without blobs.
-func (e *entry) readEntry(w *World) *cluster.Entry {
+func (e *entry) readEntry(w *World) *node.Entry {
 	if e.torn {
-		return &cluster.Entry{ID: e.id, Log: e.readNotes()}
+		return &node.Entry{ID: e.id, Log: e.readNotes()}
 	}
 	entry := *w.entries[e.id]
 	plan := *entry.Plan
@@ -294,7 +294,7 @@ func (sh *shell) retireOthers(id string) (there bool, err error) {
 			return true, nil
 		}
 		if len(e.log.data) > 0 && !e.isOver() {
-			return false, &cluster.UnfinishedError{ID: e.id}
+			return false, &node.UnfinishedError{ID: e.id}
 		}
 		if err := sh.retireEntry(e.id); err != nil {
 			return false, err
@@ -304,7 +304,7 @@ func (sh *shell) retireOthers(id string) (there bool, err error) {
 }
 
 // beginEntry is `begin`.
-func (sh *shell) beginEntry(x cluster.Entry, blobs map[string][]byte, paths, units []string, ended map[string]cluster.Phase) error {
+func (sh *shell) beginEntry(x node.Entry, blobs map[string][]byte, paths, units []string, ended map[string]node.Phase) error {
 	d := sh.m.disk
 	for _, id := range sortedKeys(ended) {
 		if e := sh.m.findEntry(id); e != nil && len(e.log.data) > 0 && !e.isOver() {
@@ -317,7 +317,7 @@ func (sh *shell) beginEntry(x cluster.Entry, blobs map[string][]byte, paths, uni
 		return err
 	}
 	if sh.m.Fail != nil {
-		if err := sh.m.Fail(cluster.Note{}, cluster.Op{}); err != nil {
+		if err := sh.m.Fail(node.Note{}, node.Op{}); err != nil {
 			return err
 		}
 	}
@@ -374,25 +374,25 @@ func (sh *shell) retireEntry(id string) error {
 }
 
 // runStep is `step`.
-func (sh *shell) runStep(id string, note cluster.Note, ops []cluster.Op) error {
+func (sh *shell) runStep(id string, note node.Note, ops []node.Op) error {
 	e := sh.m.findEntry(id)
 	if e == nil || e.torn {
 		if i := sh.m.disk.files[doneDir+"/"+id]; i != nil && len(i.entry.log.data) > 0 {
-			return cluster.ErrOver
+			return node.ErrOver
 		}
-		if e == nil && note.Phase == cluster.Undoing {
+		if e == nil && note.Phase == node.Undoing {
 			return nil
 		}
 		return fmt.Errorf("operation %s was not found in the journal", id)
 	}
 	for _, n := range e.readNotes() {
-		if note.Phase == cluster.Doing && (n.IsUndoing() || n.Phase == cluster.Done) { // not a torn line
-			return cluster.ErrOver
+		if note.Phase == node.Doing && (n.IsUndoing() || n.Phase == node.Done) { // not a torn line
+			return node.ErrOver
 		}
 	}
 	sh.entry, sh.phase = e, note.Phase
 	for _, s := range sh.w.entries[id].Plan.Steps {
-		if note == (cluster.Note{Phase: cluster.Doing, Step: s.ID}) {
+		if note == (node.Note{Phase: node.Doing, Step: s.ID}) {
 			sh.nodes = s.Do.Nodes
 		}
 	}
@@ -409,9 +409,9 @@ func (sh *shell) runStep(id string, note cluster.Note, ops []cluster.Op) error {
 			return err
 		}
 	}
-	after := cluster.Did
-	if note.Phase == cluster.Undoing {
-		after = cluster.Undid
+	after := node.Did
+	if note.Phase == node.Undoing {
+		after = node.Undid
 	}
-	return sh.writeNote(e, cluster.Note{Phase: after, Step: note.Step}.String())
+	return sh.writeNote(e, node.Note{Phase: after, Step: note.Step}.String())
 }

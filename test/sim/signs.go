@@ -4,21 +4,21 @@ import (
 	"fmt"
 	"net/netip"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 )
 
 // Signs returns what doctor reads on the machine in addition to its Facts. The key, the interfaces and the disks are sound.
-func (m *Machine) Signs() *cluster.Signs {
-	s := &cluster.Signs{Result: "success"}
-	if m.File(cluster.KeyPath) != "" {
-		s.KeyMode, s.KeyOwner, s.KeySize = "400", "root", cluster.KeySize
+func (m *Machine) Signs() *node.Signs {
+	s := &node.Signs{Result: "success"}
+	if m.File(node.KeyPath) != "" {
+		s.KeyMode, s.KeyOwner, s.KeySize = "400", "root", node.KeySize
 	}
 	for n, a := range m.addrs[1:] {
-		s.Interfaces = append(s.Interfaces, cluster.Interface{
+		s.Interfaces = append(s.Interfaces, node.Interface{
 			Name: fmt.Sprintf("eth%d", n), Up: true, Carrier: true, MTU: 1500, Addrs: []netip.Prefix{a},
 		})
 	}
-	if m.w.parseConfig(m.File(cluster.ConfPath)).Quorum.Device != nil {
+	if m.w.parseConfig(m.File(node.ConfPath)).Quorum.Device != nil {
 		s.Device = m.deviceMember()
 	}
 	return s

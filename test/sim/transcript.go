@@ -8,8 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 )
 
 // A transcript receives what clusterctl tells the admins of a schedule.
@@ -62,18 +63,18 @@ func (t *transcript) Wait(what string) { t.add("wait: %s", what) }
 func (t *transcript) Warn(text string) { t.add("warning: %s", text) }
 
 func (t *transcript) addResult(err error) {
-	t.add("result: %T %s", err, cluster.Stood(err))
-	if left, ok := errors.AsType[*cluster.UnfinishedOpError](err); ok {
+	t.add("result: %T %s", err, operation.Stood(err))
+	if left, ok := errors.AsType[*operation.UnfinishedOpError](err); ok {
 		t.add("result: paused %t, not restored %t", left.IsPaused, left.NotRestored)
 		t.add("host: %s", left.Node)
 	}
-	for _, p := range cluster.ProblemsOf(err) {
+	for _, p := range problem.ProblemsOf(err) {
 		t.add("%s: %s %s", p.Severity, p.Code, p)
 	}
 }
 
 // addOperation adds what op show would print.
-func (t *transcript) addOperation(o *cluster.Operation) {
+func (t *transcript) addOperation(o *operation.Operation) {
 	t.add("operation: %s; %s %s", o.State, o.Remedy, o.Command)
 	if o.Check() == nil {
 		t.add("operation: at %s, with %d steps to resume or %d to undo", o.Step, len(o.Left(false).Steps), len(o.Left(true).Steps))

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/internal/lists"
 )
@@ -17,7 +17,7 @@ import (
 func (m *Machine) Database() map[string]string { return maps.Clone(m.pve.files) }
 
 // eachTransferItem calls do for the items of an Op, while /etc/pve can be written.
-func (sh *shell) eachTransferItem(o cluster.Op, do func(op.TransferItem) error) error {
+func (sh *shell) eachTransferItem(o node.Op, do func(op.TransferItem) error) error {
 	blob, err := sh.readBlob(o.Blob)
 	if err != nil {
 		return err
@@ -39,7 +39,7 @@ func (sh *shell) eachTransferItem(o cluster.Op, do func(op.TransferItem) error) 
 	return nil
 }
 
-func (sh *shell) opImportGuests(o cluster.Op) error {
+func (sh *shell) opImportGuests(o node.Op) error {
 	return sh.eachTransferItem(o, func(item op.TransferItem) error {
 		switch text := sh.m.Shared(item.File); item.Kind {
 		case op.GuestConfig, op.GuestFirewall, op.Credential, op.NodeFile:
@@ -63,7 +63,7 @@ func (sh *shell) opImportGuests(o cluster.Op) error {
 	})
 }
 
-func (sh *shell) opWithdrawGuests(o cluster.Op) error {
+func (sh *shell) opWithdrawGuests(o node.Op) error {
 	return sh.eachTransferItem(o, func(item op.TransferItem) error {
 		switch item.Kind {
 		case op.GuestConfig, op.GuestFirewall, op.Credential, op.NodeFile:
@@ -103,14 +103,14 @@ func (m *Machine) editList(item op.TransferItem, key string, edit func([]string)
 	m.SetShared(item.File, before+rest)
 }
 
-func (sh *shell) opCheckTransfer(o cluster.Op) error {
+func (sh *shell) opCheckTransfer(o node.Op) error {
 	if _, isReplaced := sh.m.pve.saved[sh.entry.id]; isReplaced {
 		return nil
 	}
 	return sh.eachTransferItem(o, func(item op.TransferItem) error {
-		hash := cluster.Absent
+		hash := node.Absent
 		if text := sh.m.Shared(item.File); text != "" {
-			hash = cluster.Hash([]byte(text))
+			hash = node.Hash([]byte(text))
 		}
 		if item.Kind == op.SourceFile && hash != item.ID {
 			return fmt.Errorf("/etc/pve/%s was changed after the plan was made", item.File)
@@ -119,12 +119,12 @@ func (sh *shell) opCheckTransfer(o cluster.Op) error {
 	})
 }
 
-func (sh *shell) opKeepOwnGuests(cluster.Op) error { return sh.takeQuickStep() }
+func (sh *shell) opKeepOwnGuests(node.Op) error { return sh.takeQuickStep() }
 
 // dissolvedFiles are what Dissolve has moved out of /etc/pve.
 type dissolvedFiles struct{ conf, resources string }
 
-func (sh *shell) opDissolve(o cluster.Op) error {
+func (sh *shell) opDissolve(o node.Op) error {
 	p := sh.m.pve
 	if op.NeedsStoppedCorosync(o) && sh.m.Active("corosync") {
 		return errCorosyncStarted
@@ -138,7 +138,7 @@ func (sh *shell) opDissolve(o cluster.Op) error {
 	return sh.editOwnDatabase(dissolvedFiles{})
 }
 
-func (sh *shell) opRefound(o cluster.Op) error {
+func (sh *shell) opRefound(o node.Op) error {
 	files, hasBegun := sh.m.pve.dissolved[sh.entry.id]
 	if !hasBegun {
 		return nil

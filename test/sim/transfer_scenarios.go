@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/guestid"
 	"clusterctl/ssh"
 )
@@ -30,26 +31,26 @@ func (s *usedSetup) runningAmong(vms []string) []string {
 
 func transferScenarios() []Scenario {
 	return []Scenario{
-		{Name: "pve-add-other-storage", Machines: 3, Members: 2, PVE: true, used: &usedSetup{}, Plan: addUsed("n3", cluster.AddSpec{})},
+		{Name: "pve-add-other-storage", Machines: 3, Members: 2, PVE: true, used: &usedSetup{}, Plan: addUsed("n3", planner.AddSpec{})},
 		{
 			Name: "pve-add-keep-guests", Machines: 3, Members: 2, PVE: true,
 			used: &usedSetup{vms: []string{"200"}, vmsAfter: []string{"200"}},
-			Plan: addUsed("n3", cluster.AddSpec{KeepGuests: true}),
+			Plan: addUsed("n3", planner.AddSpec{KeepGuests: true}),
 		},
 		{
 			Name: "pve-add-guest-id", Machines: 2, Members: 1, PVE: true,
 			used: &usedSetup{vms: []string{"100", "200"}, vmsAfter: []string{"101", "200"}},
-			Plan: addUsed("n2", cluster.AddSpec{KeepGuests: true, GuestIDs: []string{guestid.Auto}}),
+			Plan: addUsed("n2", planner.AddSpec{KeepGuests: true, GuestIDs: []string{guestid.Auto}}),
 		},
 		{
 			Name: "pve-add-linked-clone", Machines: 2, Members: 1, PVE: true,
 			used: &usedSetup{vms: []string{"100", "200"}, vmsAfter: []string{"101", "200"}, hasTemplate: true},
-			Plan: addUsed("n2", cluster.AddSpec{KeepGuests: true, GuestIDs: []string{guestid.Auto}}),
+			Plan: addUsed("n2", planner.AddSpec{KeepGuests: true, GuestIDs: []string{guestid.Auto}}),
 		},
 	}
 }
 
-func addUsed(name string, spec cluster.AddSpec) Command {
+func addUsed(name string, spec planner.AddSpec) Command {
 	request := requestFor(name)
 	spec.Nodes, spec.Links = request.Nodes, request.Links
 	add := func(ctx context.Context, c *cluster.Client) error {

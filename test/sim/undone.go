@@ -7,7 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/test/plantest"
 )
@@ -25,14 +26,14 @@ func (m *Machine) readTruth() truth {
 	if !m.up {
 		return t
 	}
-	for _, path := range []string{cluster.ConfPath, cluster.KeyPath, cluster.InterfacesPath} {
+	for _, path := range []string{node.ConfPath, node.KeyPath, network.InterfacesPath} {
 		text := withoutEdits(m.File(path))
-		if path == cluster.ConfPath {
+		if path == node.ConfPath {
 			text = withoutVersion(text)
 		}
 		t.files = append(t.files, path+" is "+m.w.hashOf(text)[:8])
 	}
-	if text := m.Published(); text != "" && text == m.File(cluster.ConfPath) && m.corosync != nil {
+	if text := m.Published(); text != "" && text == m.File(node.ConfPath) && m.corosync != nil {
 		t.files = append(t.files, "/etc/pve has its corosync.conf")
 	}
 	for name, u := range m.units {
@@ -84,7 +85,7 @@ func (t truth) sentences(hasCommitPoint bool, stays func(name string) bool) []st
 }
 
 // notePlanned remembers how the machines of a plan were when the admin made it.
-func (p *player) notePlanned(a *Admin, plan *cluster.Plan) {
+func (p *player) notePlanned(a *Admin, plan *node.Plan) {
 	if err := plantest.CheckPhases(plan); err != nil {
 		p.reportTrouble("%v", err)
 	}
@@ -126,7 +127,7 @@ func (p *player) judgeUndone(a *Admin, planner, stood string) {
 		}
 		holds := slices.Concat(m.readTruth().sentences(false, stays), a.saw[m.name].sentences(false, stays))
 		for _, sentence := range was.sentences(stood != "", counts) {
-			mayBeOfRival := len(p.after) > 1 && strings.HasPrefix(sentence, cluster.InterfacesPath) // judgeNetworks checks that file
+			mayBeOfRival := len(p.after) > 1 && strings.HasPrefix(sentence, network.InterfacesPath) // judgeNetworks checks that file
 			if !slices.Contains(holds, sentence) && !mayBeOfRival {
 				p.Trouble(fmt.Sprintf("it says undone, but on %s this no longer holds: %s", m.name, sentence))
 				break

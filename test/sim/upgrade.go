@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/ssh"
 )
@@ -29,7 +31,7 @@ func withScripts(command Command) Command {
 	}
 }
 
-func allowScripts(c *cluster.Connector) { answerScripts(c, answerUpgradeScripts) }
+func allowScripts(c *connect.Connector) { answerScripts(c, answerUpgradeScripts) }
 
 // answerUpgradeScripts answers the scripts that only read: there is one update, and corosync could start again.
 func answerUpgradeScripts(_ context.Context, to *conn, c ssh.Command) ([]byte, error) {
@@ -48,7 +50,7 @@ func answerUpgradeScripts(_ context.Context, to *conn, c ssh.Command) ([]byte, e
 }
 
 // opInstallUpdates takes a while. The package would restart corosync.
-func (sh *shell) opInstallUpdates(o cluster.Op) error {
+func (sh *shell) opInstallUpdates(o node.Op) error {
 	if op.UpdateOf(o).HoldsServices && sh.m.corosync != nil {
 		sh.w.reportTrouble("packages are installed on %s while corosync runs", sh.m.name)
 	}
@@ -67,13 +69,13 @@ func (sh *shell) opInstallUpdates(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opNoteResourceUnits(cluster.Op) error {
+func (sh *shell) opNoteResourceUnits(node.Op) error {
 	sh.m.inventoryFor = sh.entry.id
 	return sh.takeQuickStep()
 }
 
 // opStopStrayResources finds no resource, and ends the block of their units.
-func (sh *shell) opStopStrayResources(cluster.Op) error {
+func (sh *shell) opStopStrayResources(node.Op) error {
 	if err := sh.takeQuickStep(); err != nil {
 		return err
 	}

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 )
 
 // A Walk is a cluster and a sequence of things that happen to it: commands, lasting faults, repairs and work by hand.
@@ -94,8 +95,8 @@ type WalkOutcome struct {
 
 // WalkStep is the result of one move, once the cluster has settled.
 type WalkStep struct {
-	Problems cluster.Problems            // the errors of a command
-	Nodes    map[string]*cluster.Runtime // of the machines that are on; nil if corosync is stopped
+	Problems problem.Problems         // the errors of a command
+	Nodes    map[string]*node.Runtime // of the machines that are on; nil if corosync is stopped
 }
 
 // Trouble is a rule that clusterctl has broken.
@@ -282,7 +283,7 @@ func (w *walker) makeMove(ctx context.Context, move Move) {
 	}
 
 	w.withLock(func() {
-		step.Nodes = map[string]*cluster.Runtime{}
+		step.Nodes = map[string]*node.Runtime{}
 		for _, m := range w.all {
 			if m.up {
 				step.Nodes[m.name] = m.Runtime()

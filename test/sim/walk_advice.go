@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -35,7 +36,7 @@ type advice struct {
 
 func (a advice) String() string { return fmt.Sprintf("%s: %s %s", a.code, a.node, a.message) }
 
-func adviceOfProblems(ps cluster.Problems) []advice {
+func adviceOfProblems(ps problem.Problems) []advice {
 	var all []advice
 	for _, p := range ps {
 		all = append(all, advice{p.Code, p.Node, p.Message, p.HowTo()})
@@ -131,7 +132,7 @@ func (f *follower) examiner() *cluster.Client {
 func (f *follower) askDoctor(ctx context.Context) []advice {
 	causes, err := f.examiner().Diagnose(ctx, nodeTargets(f.host))
 
-	found := adviceOfProblems(cluster.ProblemsOf(err))
+	found := adviceOfProblems(problem.ProblemsOf(err))
 	for _, c := range causes {
 		found = append(found, advice{c.Code, c.Node, c.Message, c.Steps})
 	}
@@ -141,7 +142,7 @@ func (f *follower) askDoctor(ctx context.Context) []advice {
 
 // followRefusal follows the advice with which a command was refused, and then repeats the command. It may stay refused if
 // the advice is to ask for something else, or if a healthy cluster refuses it too.
-func (f *follower) followRefusal(ctx context.Context, request Move, refusal cluster.Problems) {
+func (f *follower) followRefusal(ctx context.Context, request Move, refusal problem.Problems) {
 	f.host, f.strikes = request[1], nil
 	for range maxRounds {
 		found := adviceOfProblems(refusal)
@@ -268,7 +269,7 @@ func (f *follower) run(ctx context.Context, command howto.Command) bool {
 	}
 	f.seen[key] = true
 
-	var errs cluster.Problems
+	var errs problem.Problems
 	if args := command.ToolArgs(); args == nil {
 		f.runScript(command)
 	} else {
@@ -307,7 +308,7 @@ func (f *follower) run(ctx context.Context, command howto.Command) bool {
 func (f *follower) describeState(state map[string]string) string {
 	state = maps.Clone(state)
 	maps.DeleteFunc(state, func(key, _ string) bool {
-		return strings.Contains(key, cluster.JournalDir) || strings.HasSuffix(key, "has started corosync")
+		return strings.Contains(key, node.JournalDir) || strings.HasSuffix(key, "has started corosync")
 	})
 	f.withLock(func() {
 		state["faults"] = fmt.Sprint(f.describeNodes(), f.ArbiterDead, slices.ContainsFunc(f.all, isCutOff))
@@ -315,7 +316,7 @@ func (f *follower) describeState(state map[string]string) string {
 	return fmt.Sprint(state)
 }
 
-func (f *follower) runTool(ctx context.Context, args []string) cluster.Problems {
+func (f *follower) runTool(ctx context.Context, args []string) problem.Problems {
 	move := Move(args)
 	if !move.IsCommand() {
 		move = append(Move{"-H", f.host}, args...)
@@ -332,7 +333,7 @@ func (f *follower) runTool(ctx context.Context, args []string) cluster.Problems 
 
 	errs := f.runCommand(ctx, c)
 	f.withLock(func() { f.logLine("    now %s", f.describeNodes()) })
-	isFoundByPackets := func(p cluster.Problem) bool {
+	isFoundByPackets := func(p problem.Problem) bool {
 		return p.Code == problem.CodePort || p.Code == problem.CodeSecondQuorum && p.Node != ""
 	}
 	switch {
@@ -348,7 +349,7 @@ func (f *follower) runTool(ctx context.Context, args []string) cluster.Problems 
 }
 
 // wasRefused reports whether a command has ended with errors before it had a plan.
-func (c *invocation) wasRefused(errs cluster.Problems) bool {
+func (c *invocation) wasRefused(errs problem.Problems) bool {
 	return len(errs) > 0 && len(c.plans) == 0 && !c.kind.isQuery
 }
 
@@ -361,7 +362,7 @@ func (f *follower) fail(rule Rule, format string, args ...any) {
 func (w *walker) findFault() (host, fault string) {
 	var conf *config
 	for _, m := range w.all {
-		own := w.parseConfig(m.File(cluster.ConfPath))
+		own := w.parseConfig(m.File(node.ConfPath))
 		_, isListed := own.nodeNamed(m.name)
 		if quorate := w.quoratePartitions(); isListed && len(quorate) == 1 { // it decides who is in the cluster
 			_, isListed = quorate[0][0].conf.nodeNamed(m.name)
@@ -391,7 +392,7 @@ func (w *walker) faultOf(m *Machine, conf *config) string {
 		return "cannot be read"
 	case hasBlockingOperation(m):
 		return "has an open operation"
-	case !w.parseConfig(m.File(cluster.ConfPath)).hasSettingsOf(conf):
+	case !w.parseConfig(m.File(node.ConfPath)).hasSettingsOf(conf):
 		return "has another file"
 	case c == nil:
 		return "is stopped"
@@ -413,7 +414,7 @@ func (w *walker) faultOf(m *Machine, conf *config) string {
 
 // hasBlockingOperation leaves out operations that were interrupted before their first step. They keep no command from running.
 func hasBlockingOperation(m *Machine) bool {
-	return slices.ContainsFunc(m.Facts().Ops, cluster.Entry.Touched)
+	return slices.ContainsFunc(m.Facts().Ops, node.Entry.Touched)
 }
 
 // judgePlaces checks that each command for a node says which node that is.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -26,7 +26,7 @@ type chore struct {
 }
 
 func bootWithoutCluster(_ *walker, m *Machine) {
-	m.noClusterWith = m.File(cluster.ConfPath)
+	m.noClusterWith = m.File(node.ConfPath)
 	m.Boot()
 }
 
@@ -61,7 +61,7 @@ func chores() []chore {
 
 // endNoCluster reboots the machines that were booted with nocluster, once they have another corosync.conf.
 func (f *follower) endNoCluster() {
-	f.rebootWhere(func(m *Machine) bool { return m.noClusterWith != m.File(cluster.ConfPath) })
+	f.rebootWhere(func(m *Machine) bool { return m.noClusterWith != m.File(node.ConfPath) })
 }
 
 // rebootWithCluster takes the place of a start on machines that were booted with nocluster.
@@ -127,7 +127,7 @@ func (f *follower) doChore(a advice, sentence string) bool {
 }
 
 // doChoresOf makes the first repair that the errors of a failed command ask for, and reports whether there was one.
-func (f *follower) doChoresOf(errs cluster.Problems) bool {
+func (f *follower) doChoresOf(errs problem.Problems) bool {
 	return slices.ContainsFunc(adviceOfProblems(errs), func(a advice) bool {
 		return a.remedy != howto.None && f.doChore(a, strings.Join(a.remedy.Sentences(), " "))
 	})

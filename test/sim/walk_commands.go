@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
@@ -80,8 +82,8 @@ type invocation struct {
 
 	w        *walker
 	client   *cluster.Client
-	plans    []*cluster.Plan  // those that were shown to the admin
-	said     cluster.Problems // their warnings
+	plans    []*node.Plan     // those that were shown to the admin
+	said     problem.Problems // their warnings
 	warnings []string         // those that were reported outside a plan, in order
 
 	watch     *commandWatch
@@ -114,16 +116,16 @@ func parseCommand(m Move) *invocation {
 	return c
 }
 
-func (c *invocation) has(flag string) bool      { return slices.Contains(c.flags, flag) }
-func (c *invocation) seeds() []cluster.PlanNode { return nodeTargets(c.host) }
+func (c *invocation) has(flag string) bool   { return slices.Contains(c.flags, flag) }
+func (c *invocation) seeds() []node.PlanNode { return nodeTargets(c.host) }
 
 // newKey returns a key that no earlier move has used.
 func (c *invocation) newKey() []byte {
-	return bytes.Repeat([]byte{byte(100 + c.w.o.Commands)}, cluster.KeySize)
+	return bytes.Repeat([]byte{byte(100 + c.w.o.Commands)}, node.KeySize)
 }
 
 // runCommand runs clusterctl, lets the cluster settle, and judges what has happened. It returns the errors.
-func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems {
+func (w *walker) runCommand(ctx context.Context, c *invocation) problem.Problems {
 	admin := w.Admin(1 + len(w.o.Steps))
 	admin.examines = strings.HasPrefix(c.kind.name, "doctor")
 	c.w, c.client = w, admin.newClient()
@@ -168,7 +170,7 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 		if isHeard := !c.kind.isQuery && !admin.dead && ctx.Err() == nil; isHeard {
 			c.judgeWords(err, hadSplitBrain)
 		}
-		w.judgePlaces(adviceOfProblems(slices.Concat(c.said, cluster.ProblemsOf(err))))
+		w.judgePlaces(adviceOfProblems(slices.Concat(c.said, problem.ProblemsOf(err))))
 		if err != nil && len(c.plans) == 0 && !c.wasStruckAtCall() {
 			c.watch.judgeUnchanged()
 		}
@@ -184,7 +186,7 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) cluster.Problems
 	if admin.dead {
 		time.Sleep(silence) // the nodes release its locks
 	}
-	errs := cluster.ProblemsOf(err).Errors()
+	errs := problem.ProblemsOf(err).Errors()
 	w.withLock(func() {
 		w.afterEvent = nil
 		if control := w.options.control; control != nil {
@@ -235,7 +237,7 @@ func (c *invocation) approve(_ context.Context, t *cluster.Task) (bool, error) {
 	return true, nil
 }
 
-func (c *invocation) notePlan(plan *cluster.Plan) {
+func (c *invocation) notePlan(plan *node.Plan) {
 	c.plans = append(c.plans, plan)
 	c.said = append(c.said, plan.Notes...)
 }
@@ -245,8 +247,8 @@ func (c *invocation) isScript() bool { return c.has("--yes") }
 
 // heeded returns the warnings that can excuse an outcome. For a script, those are only the harms that the command itself
 // accepts, as delnode --offline does, and the loss of quorum that delnode --force allows.
-func (c *invocation) heeded() cluster.Problems {
-	return lists.Filter(c.said, func(p cluster.Problem) bool {
+func (c *invocation) heeded() problem.Problems {
+	return lists.Filter(c.said, func(p problem.Problem) bool {
 		return !c.isScript() || p.Harm != "" || p.Code == problem.CodeQuorum && c.has("--force")
 	})
 }
@@ -261,7 +263,7 @@ func (w *walker) logResult(c *invocation, err error) {
 	for _, p := range c.said {
 		w.logLine("    warning: %s: %s %s", p.Code, p.Node, p.Message)
 	}
-	for _, p := range cluster.ProblemsOf(err) {
+	for _, p := range problem.ProblemsOf(err) {
 		message, _, _ := strings.Cut(p.Message, "\n")
 		w.logLine("    %s: %s: %s %s", p.Severity, p.Code, p.Node, message)
 	}
@@ -269,9 +271,9 @@ func (w *walker) logResult(c *invocation, err error) {
 
 func hasOpenOperation(m *Machine) bool { return m.up && len(m.Open()) > 0 }
 
-func service(call clientCall[cluster.ServiceSpec, *cluster.Task]) func(context.Context, *invocation) error {
+func service(call clientCall[planner.ServiceSpec, *cluster.Task]) func(context.Context, *invocation) error {
 	return func(ctx context.Context, c *invocation) error {
-		_, err := call(c.client, ctx, c.seeds(), cluster.ServiceSpec{
+		_, err := call(c.client, ctx, c.seeds(), planner.ServiceSpec{
 			Nodes: c.args, All: c.has("--all"), Force: c.has("--force"), Wait: c.has("--wait"),
 		})
 		return err
@@ -295,12 +297,12 @@ func runExpected(ctx context.Context, c *invocation) error {
 }
 
 func runAdd(ctx context.Context, c *invocation) error {
-	_, err := c.client.Add(ctx, c.seeds(), cluster.AddSpec{Nodes: requestFor(c.args...).Nodes, Force: c.has("--force")}, false)
+	_, err := c.client.Add(ctx, c.seeds(), planner.AddSpec{Nodes: requestFor(c.args...).Nodes, Force: c.has("--force")}, false)
 	return err
 }
 
 func runDelnode(ctx context.Context, c *invocation) error {
-	spec := cluster.DeleteSpec{Nodes: c.args, Offline: c.has("--offline"), Force: c.has("--force"), NewKey: c.newKey()}
+	spec := planner.DeleteSpec{Nodes: c.args, Offline: c.has("--offline"), Force: c.has("--force"), NewKey: c.newKey()}
 	_, err := c.client.Delete(ctx, c.seeds(), spec)
 	return err
 }
@@ -323,7 +325,7 @@ func runConfSet(ctx context.Context, c *invocation) error {
 		}
 		return nil
 	}
-	spec := cluster.ConfSpec{What: "set " + c.args[0], Edit: set, Restart: c.has("--restart"), FirstKey: c.newKey()}
+	spec := planner.ConfSpec{What: "set " + c.args[0], Edit: set, Restart: c.has("--restart"), FirstKey: c.newKey()}
 	_, err := c.client.ChangeConf(ctx, c.seeds(), spec)
 	return err
 }
@@ -337,12 +339,12 @@ func runConfUnset(ctx context.Context, c *invocation) error {
 		_, err := f.Unset(path)
 		return err
 	}
-	_, err = c.client.ChangeConf(ctx, c.seeds(), cluster.ConfSpec{What: "unset " + c.args[0], Edit: unset, Restart: c.has("--restart")})
+	_, err = c.client.ChangeConf(ctx, c.seeds(), planner.ConfSpec{What: "unset " + c.args[0], Edit: unset, Restart: c.has("--restart")})
 	return err
 }
 
 func runConfSync(ctx context.Context, c *invocation) error {
-	_, err := c.client.SyncConf(ctx, c.seeds(), cluster.SyncSpec{From: strings.Join(c.args, "")})
+	_, err := c.client.SyncConf(ctx, c.seeds(), planner.SyncSpec{From: strings.Join(c.args, "")})
 	return err
 }
 
@@ -352,17 +354,17 @@ func runKeyRotate(ctx context.Context, c *invocation) error {
 }
 
 func runLinkRemove(ctx context.Context, c *invocation) error {
-	_, err := c.client.RemoveLink(ctx, c.seeds(), cluster.LinkChange{Number: number(c.args[0])})
+	_, err := c.client.RemoveLink(ctx, c.seeds(), planner.LinkChange{Number: number(c.args[0])})
 	return err
 }
 
 func runLinkAdd(ctx context.Context, c *invocation) error {
-	_, err := c.client.AddLink(ctx, c.seeds(), cluster.LinkChange{Number: number(c.args[0]), Network: network})
+	_, err := c.client.AddLink(ctx, c.seeds(), planner.LinkChange{Number: number(c.args[0]), Network: spareNetwork})
 	return err
 }
 
 func runLinkSet(ctx context.Context, c *invocation) error {
-	_, err := c.client.SetLink(ctx, c.seeds(), cluster.LinkChange{Number: number(c.args[0]), Network: network})
+	_, err := c.client.SetLink(ctx, c.seeds(), planner.LinkChange{Number: number(c.args[0]), Network: spareNetwork})
 	return err
 }
 
@@ -376,7 +378,7 @@ func runConfRestore(ctx context.Context, c *invocation) error {
 func (c *invocation) wouldCreateSecondCluster() (would bool) {
 	c.w.withLock(func() {
 		named := c.w.machineNames(append([]string{c.host}, c.args...))
-		nodes := lists.Filter(c.w.all, func(m *Machine) bool { return m.File(cluster.ConfPath) != "" })
+		nodes := lists.Filter(c.w.all, func(m *Machine) bool { return m.File(node.ConfPath) != "" })
 		would = len(nodes) > 0 && !slices.ContainsFunc(nodes, func(m *Machine) bool { return slices.Contains(named, m.name) })
 	})
 	return would

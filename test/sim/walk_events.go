@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 )
 
@@ -73,7 +73,7 @@ func onMachine(do func(*Machine)) func(*walker, []string) {
 func runsCorosync(m *Machine) bool { return m.corosync != nil }
 func hasQuorum(m *Machine) bool    { return m.corosync != nil && m.corosync.shown }
 func isOff(m *Machine) bool        { return !m.up }
-func hasConf(m *Machine) bool      { return m.up && m.File(cluster.ConfPath) != "" }
+func hasConf(m *Machine) bool      { return m.up && m.File(node.ConfPath) != "" }
 func canStart(m *Machine) bool     { return hasConf(m) && m.corosync == nil }
 
 func isCutOff(m *Machine) bool {
@@ -165,7 +165,7 @@ func reloadByHand(m *Machine) {
 
 func editByHand(m *Machine) {
 	if hasConf(m) {
-		m.SetFile(cluster.ConfPath, Edited(m.File(cluster.ConfPath)))
+		m.SetFile(node.ConfPath, Edited(m.File(node.ConfPath)))
 	}
 }
 

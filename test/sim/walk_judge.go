@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
@@ -97,7 +97,7 @@ func (w *commandWatch) end() {
 // hasWarned reports whether a warning with one of the codes names one of the nodes. A warning without a Node has the names
 // in its message.
 func (c *invocation) hasWarned(nodes []string, codes ...problem.Code) bool {
-	return slices.ContainsFunc(c.heeded(), func(p cluster.Problem) bool {
+	return slices.ContainsFunc(c.heeded(), func(p problem.Problem) bool {
 		isNamed := func(name string) bool { return p.Node == name || p.Node == "" && text.HasWord(p.Message, name) }
 		return slices.Contains(codes, p.Code) && slices.ContainsFunc(nodes, func(node string) bool {
 			return slices.ContainsFunc(c.w.Machine(node).allNames(), isNamed)
@@ -190,7 +190,7 @@ func (w *commandWatch) judgeReset(name string) {
 
 // unaskedLosers returns the nodes that have lost quorum, except for those that were to leave the cluster.
 func (w *commandWatch) unaskedLosers() []string {
-	isInCluster := func(name string) bool { return w.Machine(name).File(cluster.ConfPath) != "" }
+	isInCluster := func(name string) bool { return w.Machine(name).File(node.ConfPath) != "" }
 	losers := lists.Filter(w.losers, isInCluster) // the rollback of an add takes the new node out again
 	for _, p := range w.command.plans {
 		for _, stop := range p.Stops {
@@ -212,7 +212,7 @@ func (w *commandWatch) judgeLosses() {
 
 	switch {
 	case len(losers) == 0 && !w.hasLostQuorum, slices.ContainsFunc(c.plans, stopsCluster):
-	case slices.ContainsFunc(c.heeded(), func(p cluster.Problem) bool { return w.announcesLoss(p, losers) }):
+	case slices.ContainsFunc(c.heeded(), func(p problem.Problem) bool { return w.announcesLoss(p, losers) }):
 		w.o.AnnouncedLosses++
 	case c.hasWarnedOfReset(w.reset...) || len(w.reset) > 0 && len(w.secondQuorums) > 0: // those are judged by themselves
 		w.o.AnnouncedLosses++
@@ -234,7 +234,7 @@ func (w *commandWatch) judgeLosses() {
 // announcesLoss reports whether a warning has said that this command could take quorum away. One about a later failure of a
 // node has not, and one about the rollback counts only if the command has failed or is a rollback. One about a single node
 // counts only if that node has lost quorum, or all have.
-func (w *commandWatch) announcesLoss(p cluster.Problem, losers []string) bool {
+func (w *commandWatch) announcesLoss(p problem.Problem, losers []string) bool {
 	isAboutFailure := strings.Contains(p.Message, "whenever") || strings.HasSuffix(p.Message, " fails")
 	isAboutRollback := strings.Contains(p.Message, "rollback") || strings.Contains(p.Message, "rolling back")
 	isAboutOthers := p.Node != "" && !w.hasLostQuorum && !slices.Contains(losers, nameOf(w.Machine(p.Node)))
@@ -242,7 +242,7 @@ func (w *commandWatch) announcesLoss(p cluster.Problem, losers []string) bool {
 }
 
 // stopsCluster reports whether a plan stops the whole cluster, for which clusterctl asks.
-func stopsCluster(p *cluster.Plan) bool {
+func stopsCluster(p *node.Plan) bool {
 	return p.StopsAll() || slices.ContainsFunc(p.Stops, func(s risk.Stop) bool { return s.IsWholeCluster })
 }
 

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
 )
@@ -62,7 +65,7 @@ func (c *invocation) whileSteady(query func() error, judge func()) error {
 
 // isKnownTo reports whether a command can learn of a machine: it is the host, or the host's file lists it.
 func (c *invocation) isKnownTo(m *Machine) bool {
-	_, isListed := c.w.parseConfig(c.w.Machine(c.host).File(cluster.ConfPath)).nodeNamed(m.name)
+	_, isListed := c.w.parseConfig(c.w.Machine(c.host).File(node.ConfPath)).nodeNamed(m.name)
 	return m.name == c.host || isListed
 }
 
@@ -87,8 +90,8 @@ func (c *invocation) judgeSplitBrain(first problem.Code) {
 // whether the command leaves one unreported.
 func (c *invocation) judgeWords(err error, hadSplitBrain bool) {
 	reportsOne := func(warning string) bool { return strings.Contains(warning, "split brain") } // a Reporter gets no codes
-	isSplitBrain := func(p cluster.Problem) bool { return p.Code == problem.CodeSplitBrain }
-	errs := cluster.ProblemsOf(err)
+	isSplitBrain := func(p problem.Problem) bool { return p.Code == problem.CodeSplitBrain }
+	errs := problem.ProblemsOf(err)
 	isFirst := len(c.warnings) > 0 && reportsOne(c.warnings[0]) || firstCode(errs) == problem.CodeSplitBrain
 	if hadSplitBrain && !isFirst && !c.wasStruckAtCall() {
 		c.w.breaks(MissedSplitBrain, "%s begins with %q and %v", c.kind.name, c.warnings, onOneLine(err))
@@ -104,7 +107,7 @@ func (c *invocation) canRead() bool {
 	return hasConf(host) && host.acceptsLogin()
 }
 
-func firstCode(ps cluster.Problems) problem.Code {
+func firstCode(ps problem.Problems) problem.Code {
 	if len(ps) == 0 {
 		return ""
 	}
@@ -112,7 +115,7 @@ func firstCode(ps cluster.Problems) problem.Code {
 }
 
 func judgeStatus(ctx context.Context, c *invocation) error {
-	var s *cluster.Status
+	var s *status.Status
 	var metrics strings.Builder
 	query := func() (err error) {
 		s, err = c.client.WriteMetrics(ctx, c.seeds(), &metrics)
@@ -131,7 +134,7 @@ func judgeStatus(ctx context.Context, c *invocation) error {
 
 // noteAdvice notes a command that status offers for a split brain. It must work unless something else is wrong with
 // the nodes, in which case the advice is to power them off.
-func (c *invocation) noteAdvice(s *cluster.Status) {
+func (c *invocation) noteAdvice(s *status.Status) {
 	w := c.w
 	isObstacle := func(m *Machine) bool { return m.isHidden() || hasOpenOperation(m) || wasJustReset(m) }
 	if firstCode(s.Problems) != problem.CodeSplitBrain || slices.ContainsFunc(w.all, isObstacle) || w.isNextCommandDisturbed() {
@@ -145,7 +148,7 @@ func (c *invocation) noteAdvice(s *cluster.Status) {
 }
 
 // judgeQuorum checks the partitions and the quorum that status reports.
-func (c *invocation) judgeQuorum(s *cluster.Status) {
+func (c *invocation) judgeQuorum(s *status.Status) {
 	w, q := c.w, s.Quorum
 	for _, names := range s.Partitions {
 		isListed := func(name string) bool { return w.Machine(name) != nil } // status has only the id of an unlisted member
@@ -159,7 +162,7 @@ func (c *invocation) judgeQuorum(s *cluster.Status) {
 
 	quorate := w.quoratePartitions()
 	isNamed := func(member *corosync) bool {
-		return !c.isKnownTo(member.m) || slices.ContainsFunc(s.Problems, func(p cluster.Problem) bool { return w.Machine(p.Node) == member.m })
+		return !c.isKnownTo(member.m) || slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return w.Machine(p.Node) == member.m })
 	}
 	switch {
 	case !q.Known, q.Quorate == (len(quorate) > 0):
@@ -171,7 +174,7 @@ func (c *invocation) judgeQuorum(s *cluster.Status) {
 }
 
 // judgeNode checks what status and nodes report of one node.
-func (c *invocation) judgeNode(s *cluster.Status, n cluster.StatusNode) {
+func (c *invocation) judgeNode(s *status.Status, n status.Node) {
 	m := c.w.Machine(n.Name)
 	if n.Parked || m == nil {
 		return
@@ -189,7 +192,7 @@ func (c *invocation) judgeNode(s *cluster.Status, n cluster.StatusNode) {
 }
 
 // judgeMetrics checks the series about quorum. Without a series, nothing is claimed.
-func (c *invocation) judgeMetrics(s *cluster.Status, text string) {
+func (c *invocation) judgeMetrics(s *status.Status, text string) {
 	value := func(name string) (float64, bool) {
 		var v float64
 		_, series, _ := strings.Cut(text, "\nclusterctl_"+name+"{")
@@ -209,7 +212,7 @@ func (c *invocation) judgeMetrics(s *cluster.Status, text string) {
 }
 
 func judgeDoctor(ctx context.Context, c *invocation) error {
-	var causes []cluster.Cause
+	var causes []doctor.Cause
 	query := func() (err error) {
 		causes, err = c.client.Diagnose(ctx, c.seeds())
 		return err
@@ -219,7 +222,7 @@ func judgeDoctor(ctx context.Context, c *invocation) error {
 			c.judgeSplitBrain(causes[0].Code)
 		}
 
-		saysNoQuorum := slices.ContainsFunc(causes, func(cause cluster.Cause) bool { return cause.Code == problem.CodeNotQuorate })
+		saysNoQuorum := slices.ContainsFunc(causes, func(cause doctor.Cause) bool { return cause.Code == problem.CodeNotQuorate })
 		switch visible := c.visibleQuorums(); {
 		case len(causes) == 0 && len(visible) != 1:
 			c.w.breaks(FalseReport, "doctor finds nothing, and the quorate partitions are %v", visible)
@@ -230,7 +233,7 @@ func judgeDoctor(ctx context.Context, c *invocation) error {
 }
 
 func judgeOKToStop(ctx context.Context, c *invocation) error {
-	var reasons cluster.Problems
+	var reasons problem.Problems
 	var refusal error
 	query := func() error {
 		reasons, refusal = c.client.OKToStop(ctx, c.seeds(), c.args)
@@ -240,7 +243,7 @@ func judgeOKToStop(ctx context.Context, c *invocation) error {
 		if !c.canRead() {
 			return
 		}
-		reasons = append(reasons, cluster.ProblemsOf(refusal)...)
+		reasons = append(reasons, problem.ProblemsOf(refusal)...)
 		c.judgeSplitBrain(firstCode(reasons))
 		if len(reasons) > 0 {
 			return
@@ -270,7 +273,7 @@ func judgeWhatIf(ctx context.Context, c *invocation) error {
 		if !c.canRead() {
 			return
 		}
-		c.judgeSplitBrain(firstCode(cluster.ProblemsOf(refusal)))
+		c.judgeSplitBrain(firstCode(problem.ProblemsOf(refusal)))
 		if refusal == nil && len(f.Outcomes[0].Unknown) == 0 {
 			c.w.forecast = &forecast{move: append(Move{"crash"}, c.args...), command: c.kind.name, quorate: c.w.machineNames(f.Outcomes[0].Quorate)}
 		}

@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
 )
@@ -121,7 +121,7 @@ func (w *commandWatch) canBeFound(p partition) bool {
 			return true
 		}
 
-		for _, text := range []string{w.before[m.name+" "+cluster.ConfPath], m.File(cluster.ConfPath)} {
+		for _, text := range []string{w.before[m.name+" "+node.ConfPath], m.File(node.ConfPath)} {
 			for _, other := range w.all {
 				if _, isListed := w.parseConfig(text).nodeNamed(other.name); isListed {
 					found = lists.AppendNew(found, other.name)
@@ -135,7 +135,7 @@ func (w *commandWatch) canBeFound(p partition) bool {
 // wasUnlisted reports whether no member of other had a node of p in its corosync.conf, even before the command.
 func (w *commandWatch) wasUnlisted(p, other partition) bool {
 	return !slices.ContainsFunc(other, func(c *corosync) bool {
-		file := w.parseConfig(w.before[c.m.name+" "+cluster.ConfPath])
+		file := w.parseConfig(w.before[c.m.name+" "+node.ConfPath])
 		if file.err != nil || len(file.Nodes) == 0 {
 			return true
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/internal/howto"
 )
 
@@ -22,7 +23,7 @@ func (f *follower) followRepair(ctx context.Context) {
 		return
 	}
 	d := f.diagnose(ctx)
-	if !slices.ContainsFunc(d.Causes, func(c cluster.Cause) bool { return c.IsRepaired }) {
+	if !slices.ContainsFunc(d.Causes, func(c doctor.Cause) bool { return c.IsRepaired }) {
 		return
 	}
 
@@ -36,7 +37,7 @@ func (f *follower) followRepair(ctx context.Context) {
 
 	f.o.Repairs++
 	for _, left := range f.diagnose(ctx).Causes {
-		isSame := func(c cluster.Cause) bool {
+		isSame := func(c doctor.Cause) bool {
 			return c.IsRepaired && c.Code == left.Code && c.Message == left.Message && c.Node == left.Node
 		}
 		if slices.ContainsFunc(d.Causes, isSame) && !f.isRestless() && !slices.ContainsFunc(f.all, isCutOff) && !f.ArbiterDead {

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"slices"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
 )
@@ -26,7 +26,7 @@ type WarningCount struct {
 // Refusal is a command that was refused because of quorum or a second quorum.
 type Refusal struct {
 	Command  Move
-	Problems cluster.Problems
+	Problems problem.Problems
 
 	Nodes         map[string]NodeState // all machines, by name
 	IsArbiterDead bool
@@ -38,10 +38,10 @@ type NodeState struct {
 	IsUnread bool // it is up, but clusterctl cannot find out what corosync does there
 	Side     int  // machines of one side reach each other on the cluster networks
 
-	Conf        string           // its corosync.conf; "": it has none
-	RunningConf string           // the one that corosync has loaded
-	Runtime     *cluster.Runtime // nil: corosync is not running
-	RunsDevice  bool             // corosync-qdevice is running
+	Conf        string        // its corosync.conf; "": it has none
+	RunningConf string        // the one that corosync has loaded
+	Runtime     *node.Runtime // nil: corosync is not running
+	RunsDevice  bool          // corosync-qdevice is running
 }
 
 // namesAndNumbers matches a list of nodes, addresses or numbers, all of which have a digit.
@@ -71,8 +71,8 @@ func (w *commandWatch) countWarnings() {
 }
 
 // countRefusal counts a command that was refused for no other reason than quorum or a second quorum.
-func (c *invocation) countRefusal(errs cluster.Problems) {
-	hasOtherReason := slices.ContainsFunc(errs, func(p cluster.Problem) bool {
+func (c *invocation) countRefusal(errs problem.Problems) {
+	hasOtherReason := slices.ContainsFunc(errs, func(p problem.Problem) bool {
 		return !slices.Contains([]problem.Code{problem.CodeQuorum, problem.CodeNotQuorate, problem.CodeSecondQuorum}, p.Code)
 	})
 	if !c.wasRefused(errs) || hasOtherReason {
@@ -82,7 +82,7 @@ func (c *invocation) countRefusal(errs cluster.Problems) {
 	refusal := Refusal{Command: c.move, Problems: errs, Nodes: map[string]NodeState{}, IsArbiterDead: c.w.ArbiterDead}
 	for _, m := range c.w.all {
 		refusal.Nodes[m.name] = NodeState{
-			m.up, m.up && m.isHidden(), m.side, m.File(cluster.ConfPath), m.Running(), m.Runtime(), m.Active("corosync-qdevice"),
+			m.up, m.up && m.isHidden(), m.side, m.File(node.ConfPath), m.Running(), m.Runtime(), m.Active("corosync-qdevice"),
 		}
 	}
 	c.w.o.Refusals = append(c.w.o.Refusals, refusal)

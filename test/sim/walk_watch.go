@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/lists"
 )
 
@@ -46,10 +46,10 @@ func (w *World) quoratePartitions() []partition {
 
 // isBroken reports whether anything is wrong with a machine that is in the cluster, or with the arbiter.
 func (w *walker) isBroken() bool {
-	nodes := lists.Filter(w.all, func(m *Machine) bool { return m.File(cluster.ConfPath) != "" })
+	nodes := lists.Filter(w.all, func(m *Machine) bool { return m.File(node.ConfPath) != "" })
 	return w.ArbiterDead || slices.ContainsFunc(nodes, func(m *Machine) bool {
 		c := m.corosync
-		isWhole := c != nil && c.shown && len(c.members) == len(c.conf.Nodes) && c.conf.text == m.File(cluster.ConfPath)
+		isWhole := c != nil && c.shown && len(c.members) == len(c.conf.Nodes) && c.conf.text == m.File(node.ConfPath)
 		return !isWhole || m.isHidden() || isCutOff(m) || hasOpenOperation(m)
 	})
 }

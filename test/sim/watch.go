@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
 )
@@ -364,7 +364,7 @@ func (w *World) noteExit(c *corosync, highest uint64) {
 func (w *World) noteStart(m *Machine) {
 	w.noteAct()
 	m.hasFailedSinceStart = false
-	text := m.File(cluster.ConfPath)
+	text := m.File(node.ConfPath)
 	own := w.parseConfig(text)
 	differs := ""
 	for _, o := range w.all {
@@ -372,7 +372,7 @@ func (w *World) noteStart(m *Machine) {
 		if o == m || c == nil || !c.shown || c.presentVotes() < c.quorum || c.conf.Totem.ClusterName != own.Totem.ClusterName {
 			continue
 		}
-		if c.conf.text == text || o.File(cluster.ConfPath) == text {
+		if c.conf.text == text || o.File(node.ConfPath) == text {
 			return
 		}
 		differs = o.name
@@ -391,13 +391,13 @@ func (w *World) noteWrite(m *Machine, name string) {
 			w.reportTrouble("%s on %s can be read by others: mode %o", path.Base(file), m.name, i.mode)
 		}
 	}
-	if text, ok := m.disk.readFile(cluster.ConfPath); ok {
+	if text, ok := m.disk.readFile(node.ConfPath); ok {
 		c := w.parseConfig(text)
 		switch {
 		case text == "" || c.err != nil:
-			w.reportTrouble("%s of %s is half-written after %s", cluster.ConfPath, m.name, name)
+			w.reportTrouble("%s of %s is half-written after %s", node.ConfPath, m.name, name)
 		case m.picky && m.configFault(c) != "":
-			w.reportTrouble("corosync on %s would not take the %s it has: %s", m.name, cluster.ConfPath, m.configFault(c))
+			w.reportTrouble("corosync on %s would not take the %s it has: %s", m.name, node.ConfPath, m.configFault(c))
 		case w.isUnawareOfEdit(m, c):
 		default:
 			w.checkVersion(m, c)

@@ -14,6 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/lists"
 )
 
@@ -154,9 +156,9 @@ func TestWhatIfEqualsTheOutcome(t *testing.T) {
 			w := startCluster(t, sc, seed)
 			defer w.Close()
 			words, strike := randomFailure(rng, w, sc)
-			client := cluster.Client{Connector: &cluster.Connector{Connect: w.Admin(1).Connect}}
+			client := cluster.Client{Connector: &connect.Connector{Connect: w.Admin(1).Connect}}
 			answerScripts(client.Connector, answerForecastScripts)
-			f, err := client.WhatIf(t.Context(), []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}, cluster.FailureSpec{Failure: words})
+			f, err := client.WhatIf(t.Context(), []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}, cluster.FailureSpec{Failure: words})
 			if err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}

@@ -14,7 +14,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/quorum"
 )
@@ -52,7 +51,7 @@ type World struct {
 	calls            map[string]int
 	configs          map[string]*config
 	hashes           map[string]string
-	entries          map[string]*cluster.Entry
+	entries          map[string]*node.Entry
 	rival            func()
 	logCallResult    func(*call, error)
 	beforeCall       func(*call)  // may be nil
@@ -123,7 +122,7 @@ func Defects() []Defect {
 func New(names ...string) *World {
 	w := &World{
 		rng: rand.New(rand.NewPCG(1, 2)), machines: map[string]*Machine{}, calls: map[string]int{}, Broken: map[Defect]bool{},
-		configs: map[string]*config{}, entries: map[string]*cluster.Entry{}, wake: make(chan struct{}, 1), ended: make(chan struct{}),
+		configs: map[string]*config{}, entries: map[string]*node.Entry{}, wake: make(chan struct{}, 1), ended: make(chan struct{}),
 		hashes: map[string]string{}, aliases: map[string]*Machine{}, hosts: map[string]netip.Addr{},
 	}
 	for i, name := range names {
@@ -366,7 +365,7 @@ func (w *World) parseConfig(text string) *config {
 func (w *World) hashOf(text string) string {
 	hash, isKnown := w.hashes[text]
 	if !isKnown {
-		hash = cluster.Hash([]byte(text))
+		hash = node.Hash([]byte(text))
 		w.hashes[text] = hash
 	}
 	return hash
@@ -384,8 +383,8 @@ func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys
 func (w *World) Form(conf, key string, names ...string) error {
 	for _, name := range names {
 		m := w.machines[name]
-		m.SetFile(cluster.ConfPath, conf)
-		m.SetFile(cluster.KeyPath, key)
+		m.SetFile(node.ConfPath, conf)
+		m.SetFile(node.KeyPath, key)
 		m.Enable("corosync")
 		if err := m.Start("corosync"); err != nil {
 			return err

@@ -40,12 +40,6 @@ type Connector struct {
 	// returns no nodes.
 	Brief bool
 
-	// Many, if it is set, is called once the Connector has connected to hundreds of
-	// nodes.
-	//
-	// Deprecated: clusterctl does not set it any more.
-	Many func()
-
 	// Through, if it is set, dials all nodes except the one at the address Direct.
 	// join uses it to reach the members through the member that it logs in to.
 	Through *ssh.Dialer
@@ -135,7 +129,7 @@ func (c *Connector) connectLocally(ctx context.Context, n node.PlanNode) (node.N
 	if err != nil {
 		return nil, &problem.NodeError{Node: n.Name, Code: problem.CodeUnreachable, Err: err}
 	}
-	return c.countNode(node.NewShellNode(n.Name, "", host, shell, &c.answers)), nil
+	return node.NewShellNode(n.Name, "", host, shell, &c.answers), nil
 }
 
 // connectRemotely connects to a node over SSH.
@@ -155,15 +149,7 @@ func (c *Connector) connectRemotely(ctx context.Context, n node.PlanNode) (node.
 	if err != nil {
 		return nil, dialErr(n.Name, err)
 	}
-	return c.countNode(node.NewShellNode(n.Name, client.Address(), client, shell, &c.answers)), nil
-}
-
-func (c *Connector) countNode(n node.Node) node.Node {
-	const hundreds = 200
-	if c.answers.CountNode() == hundreds && c.Many != nil && !c.Brief {
-		c.Many()
-	}
-	return n
+	return node.NewShellNode(n.Name, client.Address(), client, shell, &c.answers), nil
 }
 
 func (c *Connector) isLocal(n node.PlanNode) bool {

@@ -8,14 +8,16 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/access/contacts"
+	"clusterctl/cluster/node"
 	"clusterctl/ssh"
 )
 
 // corosync takes any text as a cluster's name, and none; a file takes not all.
 func TestContactsAreNotWrittenUnderANameThatIsNoFileName(t *testing.T) {
 	top := t.TempDir()
-	c := cluster.Contacts{Dir: filepath.Join(top, "clusterctl")}
+	c := contacts.Folder{Dir: filepath.Join(top, "clusterctl")}
 	for _, name := range []string{"", "..", "../prod", "a/b", ".ssh", "two words"} {
 		if err := c.Write(name, []string{"n1"}, []ssh.Endpoint{{HostName: "10.0.0.1", Port: 22}}); err == nil {
 			t.Errorf("%q was written", name)
@@ -28,7 +30,7 @@ func TestContactsAreNotWrittenUnderANameThatIsNoFileName(t *testing.T) {
 
 // A cluster is known by its new name when it was renamed, and only by that one.
 func TestContactsFollowARename(t *testing.T) {
-	c := cluster.Contacts{Dir: t.TempDir()}
+	c := contacts.Folder{Dir: t.TempDir()}
 	if err := c.Write("prod", []string{"n1"}, []ssh.Endpoint{{HostName: "10.0.0.1", Port: 22}}); err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +55,7 @@ func TestContactsFollowARename(t *testing.T) {
 
 // An apostrophe in a home directory is a quote to ssh.
 func TestContactsOfAHomeWithAnApostropheCanBeRead(t *testing.T) {
-	c := cluster.Contacts{Dir: t.TempDir()}
+	c := contacts.Folder{Dir: t.TempDir()}
 	want := ssh.Endpoint{Host: "n1", HostName: "10.0.0.1", Port: 22, User: "neil", IdentityFiles: []string{"/home/o'neil/.ssh/id"}, UserKnownHostsFiles: []string{"/home/o'neil/.ssh/known_hosts"}}
 	if err := c.Write("prod", []string{"n1"}, []ssh.Endpoint{want}); err != nil {
 		t.Fatal(err)
@@ -71,7 +73,7 @@ func TestContactsOfAHomeWithAnApostropheCanBeRead(t *testing.T) {
 func TestContactsOfTheReleasesAreReadInFull(t *testing.T) {
 	for folder, usesSudo := range map[string]bool{"contacts": false, "80d20be8": true} {
 		t.Run(folder, func(t *testing.T) {
-			c := cluster.Contacts{Dir: "testdata/" + folder}
+			c := contacts.Folder{Dir: "testdata/" + folder}
 			if got := c.UsesSudo("prod"); got != usesSudo {
 				t.Errorf("sudo is %v", got)
 			}
@@ -80,7 +82,7 @@ func TestContactsOfTheReleasesAreReadInFull(t *testing.T) {
 	}
 }
 
-func checkReleasedNodes(t *testing.T, c cluster.Contacts) {
+func checkReleasedNodes(t *testing.T, c contacts.Folder) {
 	t.Helper()
 	names, err := c.Names("prod")
 	if err != nil || !slices.Equal(names, []string{"n1", "n2.example"}) {
@@ -101,7 +103,7 @@ func checkReleasedNodes(t *testing.T, c cluster.Contacts) {
 }
 
 func TestANodeNameThatIsAPatternIsNotRemembered(t *testing.T) {
-	c := cluster.Contacts{Dir: t.TempDir()}
+	c := contacts.Folder{Dir: t.TempDir()}
 	if err := c.Write("prod", []string{"n*"}, []ssh.Endpoint{{HostName: "10.0.0.1", Port: 22}}); err == nil {
 		t.Error("it was written")
 	}
@@ -116,7 +118,7 @@ func FuzzContacts(f *testing.F) {
 	f.Add("host \"a b\" 'c' d*\nHost=x\n")
 	f.Add("Host \"open\nHost \\\"")
 	f.Fuzz(func(t *testing.T, text string) {
-		c := cluster.Contacts{Dir: t.TempDir()}
+		c := contacts.Folder{Dir: t.TempDir()}
 		if err := os.WriteFile(c.Path("prod"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -146,9 +148,9 @@ func TestANodeIsReachedAgainWithItsHostBlock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &cluster.Connector{Dialer: d}
+	c := &connect.Connector{Dialer: d}
 	for reached, jump := range map[string]string{"root@10.0.0.1:22": "gate", "root@10.0.1.1:22": ""} {
-		if e := c.Endpoint(cluster.PlanNode{Name: "n1", Addresses: []string{reached, "n1"}}); e.Destination() != reached || e.ProxyJump != jump {
+		if e := c.Endpoint(node.PlanNode{Name: "n1", Addresses: []string{reached, "n1"}}); e.Destination() != reached || e.ProxyJump != jump {
 			t.Errorf("reached at %s: it is dialled at %s through %q", reached, e.Destination(), e.ProxyJump)
 		}
 	}

@@ -4,13 +4,14 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 )
 
 // memberOf is a node of the cluster with that name; "" is none.
-func memberOf(t *testing.T, node, id, name string) *cluster.Facts {
+func memberOf(t *testing.T, nodeName, id, name string) *node.Facts {
 	t.Helper()
-	f := &cluster.Facts{Node: node, Machine: id}
+	f := &node.Facts{Node: nodeName, Machine: id}
 	if name == "" {
 		return f
 	}
@@ -19,13 +20,13 @@ func memberOf(t *testing.T, node, id, name string) *cluster.Facts {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.Conf = cluster.ConfFile{FileState: cluster.FileState{Exists: true}, Bytes: text, File: file}
+	f.Conf = node.ConfFile{FileState: node.FileState{Exists: true}, Bytes: text, File: file}
 	return f
 }
 
 // A name goes over to another cluster only when the one that had it is gone.
 func TestANameStandsForAnotherCluster(t *testing.T) {
-	here := []*cluster.Facts{memberOf(t, "n1", "id1", ""), memberOf(t, "n2", "id2", "")}
+	here := []*node.Facts{memberOf(t, "n1", "id1", ""), memberOf(t, "n2", "id2", "")}
 	const stillIn = "o1 still belongs to that cluster"
 	old := []string{"o1", "o2"}
 	in, out, elsewhere := memberOf(t, "o1", "id8", "prod"), memberOf(t, "o1", "id8", ""), memberOf(t, "o2", "id9", "web")
@@ -35,13 +36,13 @@ func TestANameStandsForAnotherCluster(t *testing.T) {
 		isNew, other string
 	}{
 		{"the same hosts", cluster.Known{Shared: true}, "", ""},
-		{"its nodes are still in it", cluster.Known{Nodes: old, Facts: []*cluster.Facts{in, elsewhere}}, stillIn, stillIn},
-		{"its nodes are in none, or another", cluster.Known{Nodes: old, Facts: []*cluster.Facts{out, elsewhere}}, "", ""},
+		{"its nodes are still in it", cluster.Known{Nodes: old, Facts: []*node.Facts{in, elsewhere}}, stillIn, stillIn},
+		{"its nodes are in none, or another", cluster.Known{Nodes: old, Facts: []*node.Facts{out, elsewhere}}, "", ""},
 		{"nobody answers", cluster.Known{Nodes: old}, "o1 and o2 are unreachable", "o1 and o2 are unreachable"},
-		{"one does not answer", cluster.Known{Nodes: old, Facts: []*cluster.Facts{out}}, "o2 is unreachable", "o2 is unreachable"},
-		{"the same machine under another address", cluster.Known{Nodes: old, Facts: []*cluster.Facts{memberOf(t, "o1", "id1", "prod")}}, "", ""},
+		{"one does not answer", cluster.Known{Nodes: old, Facts: []*node.Facts{out}}, "o2 is unreachable", "o2 is unreachable"},
+		{"the same machine under another address", cluster.Known{Nodes: old, Facts: []*node.Facts{memberOf(t, "o1", "id1", "prod")}}, "", ""},
 		{"a node that left does not answer", cluster.Known{Nodes: old, Shared: true}, "", ""},
-		{"some of its nodes, while others are still in it", cluster.Known{Nodes: old, Shared: true, Facts: []*cluster.Facts{in}}, stillIn, ""},
+		{"some of its nodes, while others are still in it", cluster.Known{Nodes: old, Shared: true, Facts: []*node.Facts{in}}, stillIn, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.known.Name = "prod"

@@ -8,13 +8,16 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 	"clusterctl/test/clustertest"
 )
 
 // These tests change the cluster while a command runs.
 
 func clientOf(w *clustertest.World) *cluster.Client {
-	return &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}, SkipReachTest: true}
+	return &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}, SkipReachTest: true}
 }
 
 // wantOneQuorum fails if two nodes have quorum without being members of each other.
@@ -37,19 +40,19 @@ func TestARollbackGivesNoSecondPartitionQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := clustertest.WithPVE(t, 2, 2)
 		w.Trouble = nil
-		w.Machine("n1").Fail = func(n cluster.Note, _ cluster.Op) error {
-			if n == (cluster.Note{Phase: cluster.Undoing, Step: "swap-2/0"}) { // the rollback reads the nodes again after this act
+		w.Machine("n1").Fail = func(n node.Note, _ node.Op) error {
+			if n == (node.Note{Phase: node.Undoing, Step: "swap-2/0"}) { // the rollback reads the nodes again after this act
 				w.Machine("n2").Side(1)
 			}
 			return nil
 		}
-		w.Machine("n2").Fail = func(n cluster.Note, _ cluster.Op) error {
-			if n.Phase == cluster.Doing && strings.HasPrefix(n.Step, "stop") {
+		w.Machine("n2").Fail = func(n node.Note, _ node.Op) error {
+			if n.Phase == node.Doing && strings.HasPrefix(n.Step, "stop") {
 				return errors.New("it broke")
 			}
 			return nil
 		}
-		_, err := clientOf(w).Delete(t.Context(), seed("n1"), cluster.DeleteSpec{Nodes: []string{"n2"}, NewKey: clustertest.Key})
+		_, err := clientOf(w).Delete(t.Context(), seed("n1"), planner.DeleteSpec{Nodes: []string{"n2"}, NewKey: clustertest.Key})
 		wantOneQuorum(t, w, err)
 	})
 }
@@ -60,13 +63,13 @@ func TestARollbackEndsTheSplitBrainThatItsCommandHasAllowed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := clustertest.WithPVE(t, 2, 2)
 			w.Trouble = nil
-			w.Machine("n2").Fail = func(n cluster.Note, _ cluster.Op) error {
-				if n == (cluster.Note{Phase: cluster.Doing, Step: step}) {
+			w.Machine("n2").Fail = func(n node.Note, _ node.Op) error {
+				if n == (node.Note{Phase: node.Doing, Step: step}) {
 					w.Machine("n2").Side(1)
 				}
 				return nil
 			}
-			_, err := clientOf(w).Delete(t.Context(), seed("n1"), cluster.DeleteSpec{Nodes: []string{"n2"}, NewKey: clustertest.Key})
+			_, err := clientOf(w).Delete(t.Context(), seed("n1"), planner.DeleteSpec{Nodes: []string{"n2"}, NewKey: clustertest.Key})
 			wantOneQuorum(t, w, err)
 		})
 	}
@@ -80,7 +83,7 @@ func TestResumeLooksAgainAfterTheQuestion(t *testing.T) {
 		w.Machine("n2").Stop("corosync")
 		w.Machine("n3").Side(1)
 		w.Settle()
-		w.DieAt("n3", cluster.Note{Phase: cluster.Doing, Step: "expect"})
+		w.DieAt("n3", node.Note{Phase: node.Doing, Step: "expect"})
 		_, _ = clientOf(w).Expected(t.Context(), seed("n3"), 1)
 		w.NewAdmin()
 

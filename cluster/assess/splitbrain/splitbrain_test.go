@@ -11,7 +11,9 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/splitbrain"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -32,7 +34,7 @@ func onCluster(t *testing.T, nodes int, test func(*testing.T, *site)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{World: clustertest.Running(t, nodes, nodes+1, nil)}
 		s.Trouble = nil
-		s.client = &cluster.Client{Connector: &cluster.Connector{Connect: s.Admin.Connect}, Report: &s.warnings}
+		s.client = &cluster.Client{Connector: &connect.Connector{Connect: s.Admin.Connect}, Report: &s.warnings}
 		test(t, s)
 	})
 }
@@ -41,7 +43,7 @@ func seed(name string) []node.PlanNode {
 	return []node.PlanNode{{Name: name, Addresses: []string{name}}}
 }
 
-func named(names ...string) cluster.ServiceSpec { return cluster.ServiceSpec{Nodes: names} }
+func named(names ...string) planner.ServiceSpec { return planner.ServiceSpec{Nodes: names} }
 
 func (s *site) cutOff(names ...string) {
 	for _, name := range names {
@@ -92,7 +94,7 @@ func (s *site) view(t *testing.T) *view.View {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return (*view.View)(v)
+	return v
 }
 
 // wantFirst checks the code of the first problem, and returns the commands of its remedy.
@@ -116,7 +118,7 @@ func TestExpectedIsRefusedBesideAQuoratePartition(t *testing.T) {
 		if !slices.Equal(commands[1:], want) {
 			t.Fatalf("the way to continue on n3 is %q, want %q", commands[1:], want)
 		}
-		_, stopErr := s.client.Stop(t.Context(), seed("n3"), cluster.ServiceSpec{All: true})
+		_, stopErr := s.client.Stop(t.Context(), seed("n3"), planner.ServiceSpec{All: true})
 		_, disableErr := s.client.Disable(t.Context(), seed("n3"), named("n1", "n2"))
 		_, startErr := s.client.Start(t.Context(), seed("n3"), named("n3"))
 		_, expectedErr := s.client.Expected(t.Context(), seed("n3"), 1)
@@ -172,7 +174,7 @@ func TestNodesStartInTurnBesideAForcedQuorum(t *testing.T) {
 func TestAColdStartStartsAllNodesAtOnce(t *testing.T) {
 	onCluster(t, 3, func(t *testing.T, s *site) {
 		s.stopByHand("n1", "n2", "n3")
-		task, err := s.client.Start(t.Context(), seed("n1"), cluster.ServiceSpec{All: true})
+		task, err := s.client.Start(t.Context(), seed("n1"), planner.ServiceSpec{All: true})
 		if err != nil || len(task.Plan.Steps[0].Do.Nodes) != 3 || len(task.Plan.Notes) > 0 {
 			t.Errorf("%v, %+v", err, task.Plan)
 		}
@@ -249,13 +251,13 @@ func TestNoCommandSaysYesInASplitBrain(t *testing.T) {
 		},
 		"expected": func(ctx context.Context, c *cluster.Client) error { return onlyError(c.Expected(ctx, n1, 2)) },
 		"start --all": func(ctx context.Context, c *cluster.Client) error {
-			return onlyError(c.Start(ctx, n1, cluster.ServiceSpec{All: true}))
+			return onlyError(c.Start(ctx, n1, planner.ServiceSpec{All: true}))
 		},
 		"restart":             func(ctx context.Context, c *cluster.Client) error { return onlyError(c.Restart(ctx, n1, named("n3"))) },
 		"drain":               func(ctx context.Context, c *cluster.Client) error { return onlyError(c.Drain(ctx, n1, named("n2"))) },
 		"create --if-missing": func(ctx context.Context, c *cluster.Client) error { return onlyError(c.Create(ctx, create)) },
 		"add --if-missing": func(ctx context.Context, c *cluster.Client) error {
-			return onlyError(c.Add(ctx, n1, cluster.AddSpec{Nodes: clustertest.Request("n2").Nodes}, true))
+			return onlyError(c.Add(ctx, n1, planner.AddSpec{Nodes: clustertest.Request("n2").Nodes}, true))
 		},
 		"apply --check": func(ctx context.Context, c *cluster.Client) error {
 			return onlyError(c.Apply(ctx, n1, cluster.ApplySpec{File: file, CheckOnly: true}))
@@ -389,7 +391,7 @@ func TestTheReportCallsNoUnreadNodeIdle(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := &site{World: tt.world(t)}
 				s.Trouble = nil
-				s.client = &cluster.Client{Connector: &cluster.Connector{Connect: s.Admin.Connect}, SkipReachTest: true}
+				s.client = &cluster.Client{Connector: &connect.Connector{Connect: s.Admin.Connect}, SkipReachTest: true}
 				s.cutOff("n3")
 				s.force(t, "n3")
 				v := s.view(t)
@@ -434,7 +436,7 @@ func TestDelnodeDoesNotTakeANodeThatRefusesTheLoginForDead(t *testing.T) {
 			return s.Admin.Connect(ctx, n)
 		}
 
-		spec := cluster.DeleteSpec{Nodes: []string{"n3"}}
+		spec := planner.DeleteSpec{Nodes: []string{"n3"}}
 		if commands := wantFirst(t, onlyError(s.client.Delete(t.Context(), seed("n1"), spec)), problem.CodeAuth); len(commands) > 0 {
 			t.Errorf("the remedy has %q", commands)
 		}
@@ -450,12 +452,12 @@ func TestAnUnreadNodeIsWarnedOfOnlyIfItCanHaveQuorumUnforced(t *testing.T) {
 		name     string
 		nodes    int
 		prepare  func(*testing.T, *site)
-		command  func(*cluster.Client, context.Context, []node.PlanNode, cluster.ServiceSpec) (*cluster.Task, error)
-		spec     cluster.ServiceSpec
+		command  func(*cluster.Client, context.Context, []node.PlanNode, planner.ServiceSpec) (*cluster.Task, error)
+		spec     planner.ServiceSpec
 		isWarned bool
 	}{
 		{"a start beside one dead node of five", 5, func(*testing.T, *site) {}, (*cluster.Client).Start, named("n2"), false},
-		{"a stop of all beside it", 5, func(*testing.T, *site) {}, (*cluster.Client).Stop, cluster.ServiceSpec{All: true}, false},
+		{"a stop of all beside it", 5, func(*testing.T, *site) {}, (*cluster.Client).Stop, planner.ServiceSpec{All: true}, false},
 		{"a start that gives quorum", 3, func(*testing.T, *site) {}, (*cluster.Client).Start, named("n2"), false},
 		{"a start beside a forced quorum", 3, func(t *testing.T, s *site) {
 			if _, err := s.client.Expected(t.Context(), seed("n1"), 1); err != nil {

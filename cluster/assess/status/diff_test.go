@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/test/clustertest"
 )
 
@@ -32,9 +32,9 @@ func TestChangesSaysWhatIsDifferent(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := clustertest.Running(t, 3, 3, nil)
 			w.Trouble = nil
-			before := cluster.NewStatus(w.ExaminedView(t))
+			before := status.New(w.ExaminedView(t))
 			tt.change(w)
-			got := cluster.Changes(before, cluster.NewStatus(w.ExaminedView(t)))
+			got := status.Changes(before, status.New(w.ExaminedView(t)))
 			var rest []string
 			for _, c := range got {
 				if len(c) < 5 || c[:5] != "link " {
@@ -49,8 +49,8 @@ func TestChangesSaysWhatIsDifferent(t *testing.T) {
 }
 
 func TestChangesOfALink(t *testing.T) {
-	link := func(state string) *cluster.Status {
-		return &cluster.Status{Nodes: []cluster.StatusNode{{Name: "n1", Links: []cluster.StatusLink{{Number: 1, Peers: cluster.PeersOf(map[string]string{"n2": "connected", "n3": state})}}}}}
+	link := func(state string) *status.Status {
+		return &status.Status{Nodes: []status.Node{{Name: "n1", Links: []status.Link{{Number: 1, Peers: status.PeersOf(map[string]string{"n2": "connected", "n3": state})}}}}}
 	}
 	for _, tt := range []struct{ was, is, want string }{
 		{"connected", "disconnected", "link 1: n1 disconnected from n3"},
@@ -58,7 +58,7 @@ func TestChangesOfALink(t *testing.T) {
 		{"unknown", "connected", ""},
 		{"connected", "unknown", ""},
 	} {
-		got := cluster.Changes(link(tt.was), link(tt.is))
+		got := status.Changes(link(tt.was), link(tt.is))
 		if len(got) > 1 || len(got) == 1 && got[0] != tt.want || len(got) == 0 && tt.want != "" {
 			t.Errorf("%s to %s: %q", tt.was, tt.is, got)
 		}
@@ -66,7 +66,7 @@ func TestChangesOfALink(t *testing.T) {
 }
 
 func TestThereIsNoChangeAtFirst(t *testing.T) {
-	if got := cluster.Changes(nil, cluster.NewStatus(clustertest.Running(t, 3, 3, nil).ExaminedView(t))); got != nil {
+	if got := status.Changes(nil, status.New(clustertest.Running(t, 3, 3, nil).ExaminedView(t))); got != nil {
 		t.Errorf("got %q", got)
 	}
 }

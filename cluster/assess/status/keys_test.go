@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 )
 
@@ -20,12 +22,12 @@ func TestStatusNamesEachNodeWithoutTheMajoritysKey(t *testing.T) {
 		t.Run(keys, func(t *testing.T) {
 			w := clustertest.Running(t, len(keys), len(keys), nil)
 			for i, m := range w.Machines() {
-				m.SetFile(cluster.KeyPath, strings.Repeat(keys[i:i+1], cluster.KeySize))
+				m.SetFile(node.KeyPath, strings.Repeat(keys[i:i+1], node.KeySize))
 			}
 
 			var named []string
-			for _, p := range cluster.NewStatus(w.View(t)).Problems.Errors() {
-				if p.Code == cluster.CodeKeyDrift {
+			for _, p := range status.New(w.View(t)).Problems.Errors() {
+				if p.Code == problem.CodeKeyDrift {
 					named = append(named, p.Node)
 				}
 			}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -39,7 +38,7 @@ func TestReportsInEverySituation(t *testing.T) {
 
 		addConfReports(t, answers, s.View)
 		addDeviceReports(answers, s.View)
-		for _, cause := range cluster.Diagnose((*cluster.View)(s.View)) {
+		for _, cause := range clustertest.Diagnose(s.View) {
 			answers.Add("doctor", string(cause.Code)+" "+cause.Command)
 			answers.Add("doctor", cause.Remedy)
 		}

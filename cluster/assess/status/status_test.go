@@ -10,10 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 	"clusterctl/test/clustertest"
@@ -21,7 +23,7 @@ import (
 )
 
 // saying gives a machine what corosync's tools said, from files in testdata.
-func saying(t *testing.T, status, links string) func(*cluster.Facts) {
+func saying(t *testing.T, status, links string) func(*node.Facts) {
 	t.Helper()
 	read := func(name string) []byte {
 		out, err := os.ReadFile(filepath.Join("..", "..", "..", "testdata", name))
@@ -38,23 +40,23 @@ func saying(t *testing.T, status, links string) func(*cluster.Facts) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return func(f *cluster.Facts) {
-		f.Runtime = &cluster.Runtime{Quorum: q, Links: l, Cmap: quorum.Cmap{"totem.config_version": {Type: "u64", Text: "1"}}}
-		f.Units["corosync"] = cluster.Unit{Loaded: true, Active: "active"}
+	return func(f *node.Facts) {
+		f.Runtime = &node.Runtime{Quorum: q, Links: l, Cmap: quorum.Cmap{"totem.config_version": {Type: "u64", Text: "1"}}}
+		f.Units["corosync"] = node.Unit{Loaded: true, Active: "active"}
 	}
 }
 
 // viewOf is the view of a cluster of machines that all have one file.
-func viewOf(t *testing.T, text string, facts ...*cluster.Facts) *cluster.View {
+func viewOf(t *testing.T, text string, facts ...*node.Facts) *view.View {
 	t.Helper()
-	f, err := corosyncconf.Parse(cluster.ConfPath, []byte(text))
+	f, err := corosyncconf.Parse(node.ConfPath, []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := &cluster.View{Conf: f}
+	v := &view.View{Conf: f}
 	for i, n := range f.Config().Nodes {
 		clustertest.Carrying(text)(facts[i])
-		v.Nodes = append(v.Nodes, cluster.ViewNode{Name: facts[i].Node, Conf: &n, Facts: facts[i]})
+		v.Nodes = append(v.Nodes, view.Node{Name: facts[i].Node, Conf: &n, Facts: facts[i]})
 	}
 	return v
 }
@@ -80,7 +82,7 @@ func TestStatusOfCorosync2(t *testing.T) {
 			for _, f := range facts {
 				saying(t, "2.4.6/udpu-3-nodes.txt", tt.links)(f)
 			}
-			s := cluster.NewStatus(viewOf(t, rings, facts...))
+			s := status.New(viewOf(t, rings, facts...))
 			if s.Cluster.Transport != "udp" || s.Cluster.CryptoCipher+"/"+s.Cluster.CryptoHash != "aes256/sha1" {
 				t.Errorf("cluster: %+v", s.Cluster)
 			}
@@ -102,15 +104,15 @@ func TestStatusOfCorosync2(t *testing.T) {
 
 // Votes enough, and yet no quorum.
 func TestStatusTellsThatAllAreWaitedFor(t *testing.T) {
-	for status, want := range map[string]string{
+	for state, want := range map[string]string{
 		"3.1.7/two-node-waiting.txt":      "no quorum: 1 of 2 votes present, but wait_for_all requires all nodes; missing: n2, n3",
 		"3.0.3/wait-for-all-reloaded.txt": "no quorum: 2 of 3 votes present, but wait_for_all requires all nodes; missing: n3",
 		"2.4.6/rrp-alone.txt":             "no quorum: 1 of 3 votes present, 2 required; missing: n2, n3",
 	} {
 		facts := clustertest.ThreeMachines()
-		saying(t, status, "3.1.7/two-node-waiting.txt")(facts[0])
-		if s := cluster.NewStatus(viewOf(t, rings, facts...)); s.Problems[0].Message != want {
-			t.Errorf("%s: got %q, want %q", status, s.Problems[0].Message, want)
+		saying(t, state, "3.1.7/two-node-waiting.txt")(facts[0])
+		if s := status.New(viewOf(t, rings, facts...)); s.Problems[0].Message != want {
+			t.Errorf("%s: got %q, want %q", state, s.Problems[0].Message, want)
 		}
 	}
 }
@@ -121,7 +123,7 @@ func TestStatusTellsOfNoVotesTooFewWhereThereAreEnough(t *testing.T) {
 	saying(t, "3.0.3/wait-for-all-reloaded.txt", "3.1.7/two-node-waiting.txt")(facts[0])
 	facts[0].Runtime.Quorum.Flags = nil
 	const want = "no quorum: 2 of 3 votes present, 2 required; missing: n3"
-	if s := cluster.NewStatus(viewOf(t, rings, facts...)); s.Problems[0].Message != want {
+	if s := status.New(viewOf(t, rings, facts...)); s.Problems[0].Message != want {
 		t.Errorf("got %q, want %q", s.Problems[0].Message, want)
 	}
 }
@@ -132,10 +134,10 @@ func TestWithoutQuorumARemovalIsNotTheFirstStep(t *testing.T) {
 	v := viewOf(t, rings, facts...)
 	for i := 1; i < len(v.Nodes); i++ {
 		v.Nodes[i].Facts = nil
-		v.Nodes[i].Err = &cluster.NodeError{Node: v.Nodes[i].Name, Code: cluster.CodeUnreachable, Err: syscall.ECONNREFUSED}
+		v.Nodes[i].Err = &problem.NodeError{Node: v.Nodes[i].Name, Code: problem.CodeUnreachable, Err: syscall.ECONNREFUSED}
 	}
 
-	ps := cluster.NewStatus(v).Problems
+	ps := status.New(v).Problems
 	if len(ps) != 3 || !strings.Contains(ps[0].Remedy, "clusterctl doctor") || !strings.Contains(ps[1].Remedy, "that the cluster has quorum") {
 		t.Errorf("got %v", ps)
 	}
@@ -150,14 +152,14 @@ func TestAFileWithoutANodelistIsToldAndNotChanged(t *testing.T) {
 	n1 := clustertest.Corosync2()[0]
 	clustertest.Carrying(multicast)(n1)
 	saying(t, "2.4.6/udpu-3-nodes.txt", "2.4.6/udpu-3-nodes.txt")(n1)
-	v.Nodes = []cluster.ViewNode{{Name: "n1", Facts: n1, Asked: true}}
+	v.Nodes = []view.Node{{Name: "n1", Facts: n1, Asked: true}}
 	const want = "cannot determine the cluster's nodes: corosync.conf has no nodelist"
-	if s := cluster.NewStatus(v); len(s.Problems) != 1 || s.Problems[0].Message != want {
+	if s := status.New(v); len(s.Problems) != 1 || s.Problems[0].Message != want {
 		t.Errorf("status: %v", s.Problems)
 	}
 	_, expected := dryrun.Expected(4, v)
-	_, del := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"2"}}, v)
-	_, add := dryrun.Add(cluster.AddSpec{}, v, nil, nil)
+	_, del := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"2"}}, v)
+	_, add := dryrun.Add(planner.AddSpec{}, v, nil, nil)
 	for what, err := range map[string]error{"expected": expected, "delnode": del, "add": add} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: want %q, got %v", what, want, err)
@@ -170,7 +172,7 @@ func TestNodesWithoutANodeidAreNotChanged(t *testing.T) {
 	text := strings.NewReplacer("\t\tnodeid: 1\n", "", "\t\tnodeid: 2\n", "", "\t\tnodeid: 3\n", "").Replace(rings)
 	facts := clustertest.Corosync2()
 	v := viewOf(t, text, facts...)
-	_, err := planner.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}}, (*view.View)(v)) // a Client would report only that corosync is stopped
+	_, err := planner.Delete(planner.DeleteSpec{Nodes: []string{"n3"}}, v) // a Client would report only that corosync is stopped
 	if err == nil || !strings.Contains(err.Error(), "n1: the node has no nodeid in corosync.conf") {
 		t.Errorf("delnode: %v", err)
 	}
@@ -183,8 +185,8 @@ func TestStatusOfANodeThatWasRemoved(t *testing.T) {
 	w.Machine("n3").Side(1)
 	v := w.View(t)
 	v.Nodes[2].Conf = nil
-	ps := cluster.NewStatus(v).Problems
-	i := slices.IndexFunc(ps, func(p cluster.Problem) bool { return p.Code == cluster.CodePartition })
+	ps := status.New(v).Problems
+	i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodePartition })
 	if i < 0 || !strings.HasPrefix(ps[i].Remedy, "Stop and disable corosync on the nodes that are not in the cluster's nodelist (n3)") {
 		t.Errorf("got %v", ps)
 	}
@@ -198,15 +200,15 @@ func TestAMachineThatWasInstalledAnewIsNoPartition(t *testing.T) {
 		w.Trouble = nil
 		w.Reinstall(t, "n3", runs)
 		v := w.ExaminedView(t)
-		s := cluster.NewStatus(v)
+		s := status.New(v)
 		if len(s.Partitions) != 1 || !slices.Equal(s.Partitions[0], []string{"n1", "n2"}) || !s.Nodes[2].Reinstalled {
 			t.Errorf("corosync runs: %v: partitions %v, n3 %+v", runs, s.Partitions, s.Nodes[2])
 		}
-		if len(s.Problems) != 1 || s.Problems[0].Code != cluster.CodeReinstalled ||
+		if len(s.Problems) != 1 || s.Problems[0].Code != problem.CodeReinstalled ||
 			!strings.HasSuffix(s.Problems[0].Remedy, ":\n  clusterctl add n3") {
 			t.Errorf("corosync runs: %v: status says %v", runs, s.Problems)
 		}
-		if causes := cluster.Diagnose(v); len(causes) != 1 || causes[0].Command != "clusterctl add n3" {
+		if causes := clustertest.Diagnose(v); len(causes) != 1 || causes[0].Command != "clusterctl add n3" {
 			t.Errorf("corosync runs: %v: doctor says\n%s", runs, clustertest.Describe(causes))
 		}
 	}
@@ -222,8 +224,8 @@ func TestStatusWarnsOfANodeThatWouldBootWithAnOldFile(t *testing.T) {
 		n.Facts.Runtime.Cmap["totem.config_version"] = quorum.Value{Type: "u64", Text: "2"}
 		n.Facts.Runtime.Cmap["runtime.members.3.config_version"] = quorum.Value{Type: "u64", Text: "1"}
 	}
-	ps := cluster.NewStatus(v).Problems
-	i := slices.IndexFunc(ps, func(p cluster.Problem) bool { return p.Code == cluster.CodeOwed && p.Node == "n3" })
+	ps := status.New(v).Problems
+	i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeOwed && p.Node == "n3" })
 	if i < 0 || !strings.Contains(ps[i].Message, "endangers the whole cluster") ||
 		!strings.Contains(ps[i].Remedy, "kernel parameter nocluster") {
 		t.Errorf("got %v", ps)
@@ -251,14 +253,14 @@ func TestANodeThatSendsNonsenseIsNamed(t *testing.T) {
 				t.Fatal(err)
 			}
 			v.Nodes[2].Facts = f
-			s := cluster.NewStatus(v)
+			s := status.New(v)
 			if len(s.Partitions) != 1 || s.Partitions[0][0] != "n1" || !s.Quorum.Quorate {
 				t.Errorf("partitions: %v, quorum: %+v", s.Partitions, s.Quorum)
 			}
-			if !slices.ContainsFunc(s.Problems, func(p cluster.Problem) bool { return p.Node == "n3" }) {
+			if !slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return p.Node == "n3" }) {
 				t.Errorf("n3 is not named: %v", s.Problems)
 			}
-			if causes := cluster.Diagnose(v); !slices.ContainsFunc(causes, func(c cluster.Cause) bool { return c.Node == "n3" }) {
+			if causes := clustertest.Diagnose(v); !slices.ContainsFunc(causes, func(c doctor.Cause) bool { return c.Node == "n3" }) {
 				t.Errorf("doctor does not name n3:\n%s", clustertest.Describe(causes))
 			}
 		})

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/verdict"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node/risk"
@@ -26,7 +26,7 @@ func TestAnAcceptedOutageIsNoReasonToStay(t *testing.T) {
 		reasons, _ := c.OKToStop(t.Context(), seeds, []string{"n1", "n2"})
 		mentions(t, "ok-to-stop n1 n2", reasons, "would lose quorum")
 
-		task, err := c.Restart(t.Context(), seeds, cluster.ServiceSpec{All: true, NoOutage: true})
+		task, err := c.Restart(t.Context(), seeds, planner.ServiceSpec{All: true, NoOutage: true})
 		if err != nil || !task.Done || !slices.Equal(task.Plan.Accepted, []string{"resource:db"}) {
 			t.Fatalf("restart --no-outage: %+v, %v", task, err)
 		}

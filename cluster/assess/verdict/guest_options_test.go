@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
 )
 
 func TestADrainFollowsTheOptionsForGuests(t *testing.T) {
-	type options = cluster.GuestOptions
+	type options = risk.GuestOptions
 	const template = "qemu-server/101.conf:template: 1\n"
 	for name, c := range map[string]struct {
 		options
@@ -38,7 +39,7 @@ func TestADrainFollowsTheOptionsForGuests(t *testing.T) {
 	} {
 		s := newGuestSite(t, "vm:100", "tags: web;db\n"+c.files, c.isHA)
 		client := s.client(func(context.Context, *cluster.Task) (bool, error) { return false, nil })
-		task, err := client.Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2"}, NoOutage: true, GuestOptions: c.options})
+		task, err := client.Drain(t.Context(), seeds, planner.ServiceSpec{Nodes: []string{"n2"}, NoOutage: true, GuestOptions: c.options})
 		if err != nil {
 			mentions(t, name, err, c.want)
 			continue

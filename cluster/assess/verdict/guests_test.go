@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
@@ -118,7 +119,7 @@ func TestAVMDoesNotReturnToAProcessorThatHasLostAFlag(t *testing.T) {
 				moves = append(moves, op.MigrationOf(o).Moves...)
 				return errors.New("these nodes cannot migrate")
 			}
-			_, err := s.client(nil).Undrain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n1"}})
+			_, err := s.client(nil).Undrain(t.Context(), seeds, planner.ServiceSpec{Nodes: []string{"n1"}})
 			if mentions(t, flags, err, "cannot migrate"); len(moves) != wantMoves {
 				t.Errorf("with %s: moves %v, %v", flags, moves, err)
 			}
@@ -132,7 +133,7 @@ func TestMaintenanceModeLastsIfAVMCouldCrashAfterItsReturn(t *testing.T) {
 		s.sections["n1"], s.sections["n2"]["cpu"] = map[string]string{"cpu": "flags: sse"}, "flags: sse rtm"
 		s.share("ha/manager_status", `{"node_status":{"n1":"maintenance","n2":"online","n3":"online"},"node_request":{"n1":{"maintenance":1}},`+
 			`"service_status":{"vm:100":{"node":"n2","state":"started","maintenance_node":"n1"}}}`)
-		_, err := s.client(nil).Undrain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n1"}})
+		_, err := s.client(nil).Undrain(t.Context(), seeds, planner.ServiceSpec{Nodes: []string{"n1"}})
 		mentions(t, "undrain", err, "HA may migrate vm:100 to this node", "does not support rtm")
 	})
 }

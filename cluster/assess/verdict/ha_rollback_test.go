@@ -8,9 +8,11 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 )
 
 // These are HA's entries for a guest of n2.
@@ -69,7 +71,7 @@ func (d *failingDrain) run(t *testing.T, beforeFailure func()) error {
 		}
 		return nil
 	}
-	_, err := d.accepting("unread-setting:cpu").Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2"}})
+	_, err := d.accepting("unread-setting:cpu").Drain(t.Context(), seeds, planner.ServiceSpec{Nodes: []string{"n2"}})
 	mentions(t, "drain", err, "HA has not moved all guests")
 	return err
 }
@@ -94,14 +96,14 @@ func TestARollbackEndsMaintenanceModeOnlyIfHAMayMoveItsGuestsBack(t *testing.T) 
 			synctest.Test(t, func(t *testing.T) {
 				d := newFailingDrain(t, c.guest)
 				err := d.run(t, func() { c.meanwhile(d) })
-				_, isUndone := errors.AsType[*cluster.UndoneError](err)
+				_, isUndone := errors.AsType[*operation.UndoneError](err)
 				if wantsEnd := c.staysFor == ""; d.isInMaintenance.Load() == wantsEnd || isUndone != wantsEnd {
 					t.Fatalf("in maintenance mode: %t, rolled back: %t: %v", d.isInMaintenance.Load(), isUndone, err)
 				}
 				if c.staysFor == "" {
 					return
 				}
-				mentions(t, "drain", cluster.ProblemsOf(err), "n2: the node is still in HA maintenance mode", c.staysFor, "undrain n2")
+				mentions(t, "drain", problem.ProblemsOf(err), "n2: the node is still in HA maintenance mode", c.staysFor, "undrain n2")
 			})
 		})
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
@@ -64,7 +64,7 @@ func newReplicatedSite(t *testing.T) *site {
 
 func TestHAMustNotChooseANodeWithoutTheReplicaThatIsDrainedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, err := newReplicatedSite(t).accepting("not-known").Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2", "n1"}})
+		_, err := newReplicatedSite(t).accepting("not-known").Drain(t.Context(), seeds, planner.ServiceSpec{Nodes: []string{"n2", "n1"}})
 		mentions(t, "drain", err, "HA may move vm:100 to n1, where the guest has no replica")
 	})
 }
@@ -82,7 +82,7 @@ func TestADrainLooksAtReplicasAgainAfterItsWait(t *testing.T) {
 			}
 			return nil
 		}
-		_, err := s.accepting("not-known").Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2"}})
+		_, err := s.accepting("not-known").Drain(t.Context(), seeds, planner.ServiceSpec{Nodes: []string{"n2"}})
 		mentions(t, "drain", err, "HA may move vm:100 to n1, where the guest has no replica")
 	})
 }

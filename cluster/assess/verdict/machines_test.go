@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/test/clustertest"
@@ -41,7 +42,7 @@ func TestElsewhereCephDoesNotNeedTheCluster(t *testing.T) {
 func TestAPowerOffOfAllNodesDoesNotAskCeph(t *testing.T) {
 	s := newSite(t, 3)
 	s.cephRefusal = map[string]string{"n3": "unsafe"}
-	task, err := s.client(decline).PowerOff(t.Context(), seeds, cluster.ServiceSpec{All: true})
+	task, err := s.client(decline).PowerOff(t.Context(), seeds, planner.ServiceSpec{All: true})
 	if err != nil || len(task.Plan.Stops) == 0 || s.cephCalls.Load() > 0 {
 		t.Errorf("%d calls of ceph: %v", s.cephCalls.Load(), err)
 	}

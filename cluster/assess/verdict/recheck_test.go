@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/assess/verdict"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -29,7 +30,7 @@ func TestARollingRunEndsBeforeAnOutageThatItsPlanDidNotAnnounce(t *testing.T) {
 		s := newSite(t, 3).withPacemaker(t, resource{id: "db", bans: map[string]string{"n1": "db-not-n1"}})
 		s.atStep("n1", "pace-1", func() { s.standby = []string{"n3"} })
 		s.atStep("n2", "unpace-2", func() { t.Error("pacemaker stops on n2") })
-		_, err := s.client(nil).Restart(t.Context(), seeds, cluster.ServiceSpec{All: true})
+		_, err := s.client(nil).Restart(t.Context(), seeds, planner.ServiceSpec{All: true})
 		mentions(t, "restart --all", err, "no other node can run db", "n3 is in standby", "not announced in the plan")
 	})
 }
@@ -37,7 +38,7 @@ func TestARollingRunEndsBeforeAnOutageThatItsPlanDidNotAnnounce(t *testing.T) {
 func TestARollingRunGoesThroughAnOutageThatItsPlanHasAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 3).withPacemaker(t, onlyOnN1())
-		if task, err := s.accepting("resource:db").Restart(t.Context(), seeds, cluster.ServiceSpec{All: true}); err != nil || !task.Done {
+		if task, err := s.accepting("resource:db").Restart(t.Context(), seeds, planner.ServiceSpec{All: true}); err != nil || !task.Done {
 			t.Error(err)
 		}
 	})
@@ -91,7 +92,7 @@ func TestARollingRunStaysOpenIfSomethingDoesNotRunAtItsEnd(t *testing.T) {
 		s := newSite(t, 3).withPacemaker(t, onlyOnN1())
 		s.atStep("n1", "pace-1", func() { s.standby = []string{"n1"} })
 		c := s.accepting("resource:db")
-		_, err := c.Restart(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n1"}})
+		_, err := c.Restart(t.Context(), seeds, planner.ServiceSpec{Nodes: []string{"n1"}})
 		if open, isOpen := errors.AsType[*operation.UnfinishedOpError](err); !isOpen || !open.IsPaused {
 			t.Fatal(err)
 		}

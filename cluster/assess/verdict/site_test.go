@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
@@ -202,14 +204,14 @@ func (n siteNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
 
 // client returns a Client that carries plans out. approve may be nil.
 func (s *site) client(approve func(context.Context, *cluster.Task) (bool, error)) *cluster.Client {
-	connect := func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+	dial := func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 		n, err := s.Admin.Connect(ctx, target)
 		if err != nil {
 			return nil, err
 		}
 		return siteNode{n, s}, nil
 	}
-	return &cluster.Client{Connector: &cluster.Connector{Connect: connect}, Approve: approve}
+	return &cluster.Client{Connector: &connect.Connector{Connect: dial}, Approve: approve}
 }
 
 var seeds = []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
@@ -228,7 +230,7 @@ func (s *site) okToStop(t *testing.T, names ...string) problem.Problems {
 func (s *site) plan(t *testing.T, command, name string, o risk.Options) (*node.Plan, error) {
 	t.Helper()
 	c, ctx := s.client(func(context.Context, *cluster.Task) (bool, error) { return false, nil }), t.Context()
-	spec := cluster.ServiceSpec{Nodes: []string{name}, NoOutage: o.NoOutage, Force: o.Force, Migrate: o.Migrate}
+	spec := planner.ServiceSpec{Nodes: []string{name}, NoOutage: o.NoOutage, Force: o.Force, Migrate: o.Migrate}
 	var task *cluster.Task
 	var err error
 	switch command {
@@ -257,7 +259,7 @@ func (s *site) plan(t *testing.T, command, name string, o risk.Options) (*node.P
 		task = removal.Task
 	case "delnode":
 		var removal *cluster.Removal
-		removal, err = c.Delete(ctx, seeds, cluster.DeleteSpec{Nodes: spec.Nodes, KeepKey: true, NoOutage: o.NoOutage, Force: o.Force})
+		removal, err = c.Delete(ctx, seeds, planner.DeleteSpec{Nodes: spec.Nodes, KeepKey: true, NoOutage: o.NoOutage, Force: o.Force})
 		task = removal.Task
 	default:
 		t.Fatalf("no command %q", command)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -159,15 +160,15 @@ func TestNothingHidesAMissingSuccessor(t *testing.T) {
 func TestAStopAsksForASuccessorAgainWhenItBegins(t *testing.T) {
 	commands := map[string]func(context.Context, *cluster.Client) error{
 		"stop": func(ctx context.Context, c *cluster.Client) error {
-			_, err := c.Stop(ctx, seeds, cluster.ServiceSpec{Nodes: []string{"n1"}})
+			_, err := c.Stop(ctx, seeds, planner.ServiceSpec{Nodes: []string{"n1"}})
 			return err
 		},
 		"stop --poweroff": func(ctx context.Context, c *cluster.Client) error {
-			_, err := c.PowerOff(ctx, seeds, cluster.ServiceSpec{Nodes: []string{"n1"}})
+			_, err := c.PowerOff(ctx, seeds, planner.ServiceSpec{Nodes: []string{"n1"}})
 			return err
 		},
 		"delnode": func(ctx context.Context, c *cluster.Client) error {
-			_, err := c.Delete(ctx, seeds, cluster.DeleteSpec{Nodes: []string{"n1"}, KeepKey: true})
+			_, err := c.Delete(ctx, seeds, planner.DeleteSpec{Nodes: []string{"n1"}, KeepKey: true})
 			return err
 		},
 	}

@@ -6,9 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/verdict"
-	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
@@ -52,7 +51,7 @@ func TestAStopOfAllSaysForWhomQuorumWillWait(t *testing.T) {
 	for setting, waits := range map[string]bool{"quorum.wait_for_all=1": true, "quorum.wait_for_all=0": false} {
 		s := newSite(t, 3, setting)
 		s.Lose("n3")
-		p, err := dryrun.Stop(cluster.ServiceSpec{All: true}, s.View(t))
+		p, err := dryrun.Stop(planner.ServiceSpec{All: true}, s.View(t))
 		if err != nil || strings.Contains(p.Notes.Error(), "will not regain quorum without n3") != waits {
 			t.Errorf("%s: %v, %v", setting, p, err)
 		}
@@ -140,7 +139,7 @@ func TestTheLastOldPacemakerIsNotRestarted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if reasons := verdict.Of((*view.View)(v), update, verdict.Evidence{}).Reasons(); len(reasons) > 0 {
+	if reasons := verdict.Of(v, update, verdict.Evidence{}).Reasons(); len(reasons) > 0 {
 		t.Errorf("with an update of pacemaker: %v", reasons)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
@@ -54,7 +55,7 @@ func TestDoctorNotesAPinnedResourceUntilItIsAccepted(t *testing.T) {
 		c := s.client()
 		c.Accept = append(accepted, "power-loss")
 		d, err := c.DiagnoseWithPast(t.Context(), seeds)
-		if err != nil || slices.ContainsFunc(d.Causes, func(c cluster.Cause) bool { return c.Severity == problem.Error }) {
+		if err != nil || slices.ContainsFunc(d.Causes, func(c doctor.Cause) bool { return c.Severity == problem.Error }) {
 			t.Fatal(d, err)
 		}
 		return d

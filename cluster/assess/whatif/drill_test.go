@@ -16,9 +16,9 @@ import (
 )
 
 // planDrill returns the plan of a drill, which it declines.
-func (s *site) planDrill(t *testing.T, words string, lasts time.Duration) (*cluster.Plan, error) {
+func (s *site) planDrill(t *testing.T, words string, lasts time.Duration) (*node.Plan, error) {
 	t.Helper()
-	var plan *cluster.Plan
+	var plan *node.Plan
 	c := s.client()
 	c.Approve = func(_ context.Context, task *cluster.Task) (bool, error) {
 		plan = task.Plan

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/script"
@@ -155,7 +156,7 @@ func (n siteNode) fenceAnswers(questions []string) map[string]string {
 }
 
 func (s *site) client() *cluster.Client {
-	return &cluster.Client{Connector: &cluster.Connector{Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+	return &cluster.Client{Connector: &connect.Connector{Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 		n, err := s.Admin.Connect(ctx, target)
 		if err != nil {
 			return nil, err

@@ -6,7 +6,10 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/advice"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -26,7 +29,7 @@ func onBlockedSync(t *testing.T, test func(*testing.T, *clustertest.World, *clus
 		clustertest.Replacing(w, "config_version: 1", "config_version: 2", "n1", "n2", "n3")
 		w.Machine("n2").Deaf = true
 		w.Settle()
-		test(t, w, &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}})
+		test(t, w, &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}})
 	})
 }
 
@@ -57,7 +60,7 @@ func TestDoctorOffersACommandOnlyIfItWouldBeAccepted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if slices.ContainsFunc(causes, func(c cluster.Cause) bool { return offersSync(c.Steps) }) == isBlocked {
+			if slices.ContainsFunc(causes, func(c doctor.Cause) bool { return offersSync(c.Steps) }) == isBlocked {
 				t.Errorf("blocked: %v, and doctor says:\n%+v", isBlocked, causes)
 			}
 		}
@@ -67,7 +70,7 @@ func TestDoctorOffersACommandOnlyIfItWouldBeAccepted(t *testing.T) {
 // The code of a refusal decides the exit code, so an obstacle of its advice must not add one.
 func TestARefusalKeepsItsCodeButNotAdviceThatWouldBeRefused(t *testing.T) {
 	onBlockedSync(t, func(t *testing.T, _ *clustertest.World, client *cluster.Client) {
-		_, err := client.Start(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n3"}})
+		_, err := client.Start(t.Context(), seeds, planner.ServiceSpec{Nodes: []string{"n3"}})
 		ps := problem.ProblemsOf(err).Errors()
 		if len(ps) != 1 || ps[0].Code != problem.CodeConfigPending || offersSync(ps[0].HowTo()) {
 			t.Errorf("got %v", err)

@@ -10,8 +10,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/ssh"
@@ -20,10 +23,10 @@ import (
 )
 
 func clientIn(w *clustertest.World) *cluster.Client {
-	return &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}}
+	return &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}}
 }
 
-var seedN1 = []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
+var seedN1 = []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
 
 func applyText(t *testing.T, w *clustertest.World, text string, s cluster.ApplySpec) (_ *cluster.Application, err error) {
 	t.Helper()
@@ -100,7 +103,7 @@ conf: {totem.join: 60, totem.merge: 300, totem.send_join: 10, totem.window_size:
 
 func TestApplyStopsIfAPlanIsNotTheOneShown(t *testing.T) {
 	changeToken := func(w *clustertest.World) {
-		_, err := clientIn(w).Change(t.Context(), seedN1, func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
+		_, err := clientIn(w).Change(t.Context(), seedN1, func(_ context.Context, v *view.View, _ map[string]node.Node) (*node.Plan, error) {
 			return dryrun.ChangeConf(clustertest.SetPath(t, "totem.token", "5000"), v)
 		})
 		if err != nil {
@@ -114,7 +117,7 @@ func TestApplyStopsIfAPlanIsNotTheOneShown(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
 		review := func(context.Context, *cluster.Application) (bool, error) { meanwhile(w); return true, nil }
 		_, err := applyText(t, w, "cluster: prod\nconf: {totem.join: 60}", cluster.ApplySpec{Review: review})
-		if !strings.Contains(fmt.Sprint(err), want) || strings.Contains(w.Machine("n1").File(cluster.ConfPath), "join") {
+		if !strings.Contains(fmt.Sprint(err), want) || strings.Contains(w.Machine("n1").File(node.ConfPath), "join") {
 			t.Errorf("want %q, got %v", want, err)
 		}
 	}
@@ -123,14 +126,14 @@ func TestApplyStopsIfAPlanIsNotTheOneShown(t *testing.T) {
 func TestASecondApplyContinuesAfterTheFailedPlan(t *testing.T) {
 	const file = "cluster: prod\nnodes: {n4: }\nconf: {totem.join: 60}"
 	w := clustertest.Running(t, 3, 4, nil)
-	w.Machine("n2").Fail = func(n cluster.Note, o cluster.Op) error {
-		if n.Phase == cluster.Doing && o.Kind == op.KindSwapFile && strings.Contains(w.Machine("n2").File(cluster.ConfPath+".new"), "join") {
+	w.Machine("n2").Fail = func(n node.Note, o node.Op) error {
+		if n.Phase == node.Doing && o.Kind == op.KindSwapFile && strings.Contains(w.Machine("n2").File(node.ConfPath+".new"), "join") {
 			return errors.New("it broke")
 		}
 		return nil
 	}
 	_, err := applyText(t, w, file, cluster.ApplySpec{})
-	if stood := cluster.Stood(err); !strings.Contains(stood, "plan 2 of 2 (change totem.join)") || !strings.Contains(stood, "so far: add n4") {
+	if stood := operation.Stood(err); !strings.Contains(stood, "plan 2 of 2 (change totem.join)") || !strings.Contains(stood, "so far: add n4") {
 		t.Fatalf("%v, after %q", err, stood)
 	}
 	w.SettledOn(t, "n1", "n2", "n3", "n4")
@@ -228,7 +231,7 @@ func TestCheckRefusesAMistakeInTheFile(t *testing.T) {
 // An exported file and one more line: what add changes by itself must not be changed back.
 func TestAnExportedPairGrowsByOneLine(t *testing.T) {
 	w := clustertest.Running(t, 2, 3, func(f *corosyncconf.File) error { return f.Root().Section("quorum").Set("expected_votes", "2") })
-	file, _ := w.View(t).Export(nil)
+	file, _ := cluster.Export(w.View(t), nil)
 	text, _ := file.YAML()
 	grown := strings.Replace(string(text), "\nconf:\n", "\n  n3:\nconf:\n", 1)
 	if a, err := applyText(t, w, grown, cluster.ApplySpec{Prune: true}); err != nil || len(a.Plans) != 1 {
@@ -251,11 +254,11 @@ conf:
   totem.crypto_cipher: null
   totem.crypto_hash: null
 `
-	w := clustertest.NewWorld("n1", "n2").Install(cluster.Version{Major: 2, Minor: 4, Patch: 6})
+	w := clustertest.NewWorld("n1", "n2").Install(node.Version{Major: 2, Minor: 4, Patch: 6})
 	if _, err := applyText(t, w, want, cluster.ApplySpec{}); err != nil {
 		t.Fatal(err)
 	}
-	file, _ := w.View(t).Export(nil)
+	file, _ := cluster.Export(w.View(t), nil)
 	text, _ := file.YAML()
 	if diff := cmp.Diff(want, string(text)); diff != "" || !w.Machine("n1").Facts().Key.Exists {
 		t.Errorf("the key is missing, or (-want +got):\n%s", diff)

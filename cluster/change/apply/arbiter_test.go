@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/node"
 	"clusterctl/test/clustertest"
 )
@@ -40,7 +41,7 @@ func TestADeviceKeepsItsAddressIfTheFileNamesItsHost(t *testing.T) {
 		{"10.0.0.9", "{host: q1, address: 10.0.1.9}", "add the quorum device at 10.0.1.9"},
 		{"10.0.0.10", "{host: q1}", "add the quorum device at q1"},
 	} {
-		connect := func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+		dial := func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 			n, err := w.Admin.Connect(ctx, target)
 			if err == nil && target.Name == "q1" {
 				n = arbiterAt{n, node.DeviceMachineOf(n), tt.hostHas}
@@ -51,7 +52,7 @@ func TestADeviceKeepsItsAddressIfTheFileNamesItsHost(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		client := &cluster.Client{Connector: &cluster.Connector{Connect: connect}}
+		client := &cluster.Client{Connector: &connect.Connector{Connect: dial}}
 		a, err := client.Apply(t.Context(), seedN1, cluster.ApplySpec{File: file, Review: onlyShow})
 		var plans []string
 		for _, p := range a.Plans {
@@ -69,7 +70,7 @@ func TestApplyShowsNoPasswordButWritesIt(t *testing.T) {
 	for _, password := range []string{"s3cret", "s3cret2"} {
 		command := "/usr/bin/sqlplus -L mon/" + password + "@orcl"
 		a, err := applyText(t, w, "cluster: prod\nqdevice: {host: q1}\nconf: {"+path+": "+command+"}", cluster.ApplySpec{})
-		if err != nil || !strings.Contains(w.Machine("n1").File(cluster.ConfPath), command+"\n") {
+		if err != nil || !strings.Contains(w.Machine("n1").File(node.ConfPath), command+"\n") {
 			t.Fatalf("%s is not in corosync.conf: %v", command, err)
 		}
 		shown := fmt.Sprint(a.Diff, a.Differences, a.Warnings)

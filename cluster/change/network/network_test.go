@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/network"
 	"clusterctl/test/clustertest"
 )
@@ -43,7 +42,7 @@ func TestNetworksAreCheckedTogether(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			var all []cluster.NodeNetwork
+			var all []network.Host
 			for i, answer := range tt.nodes {
 				n, err := network.Parse(answer)
 				if err != nil {
@@ -53,7 +52,7 @@ func TestNetworksAreCheckedTogether(t *testing.T) {
 				all = append(all, n)
 			}
 			var got []string
-			for _, f := range cluster.CheckNetworks(clustertest.Running(t, 2, 2, nil).View(t), all) {
+			for _, f := range network.Check(clustertest.Running(t, 2, 2, nil).View(t), all) {
 				got = append(got, f.Node+" "+string(f.Code))
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {

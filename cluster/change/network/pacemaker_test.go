@@ -7,21 +7,20 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/network"
-	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 )
 
 func TestPacemakerStopsWhereTheOnlyLinkIsChanged(t *testing.T) {
-	under := cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}
-	beside := cluster.NetworkChange{Name: "eno2", Network: netip.MustParsePrefix("10.0.7.0/24")}
+	under := network.Change{Name: "vmbr0", Take: "eno1"}
+	beside := network.Change{Name: "eno2", Network: netip.MustParsePrefix("10.0.7.0/24")}
 	tests := []struct {
 		name   string
 		links  func(*corosyncconf.File) error
-		change cluster.NetworkChange
+		change network.Change
 		want   string
 	}{
 		{"the only link", clustertest.OneLink, under, "stop[n1] try[n1] start[n1] stop[n2] try[n2] start[n2] stop[n3] try[n3] start[n3]"},
@@ -31,10 +30,10 @@ func TestPacemakerStopsWhereTheOnlyLinkIsChanged(t *testing.T) {
 	for _, tt := range tests {
 		v := clustertest.Running(t, 3, 3, tt.links).View(t)
 		for _, n := range v.Nodes {
-			n.Facts.Units["pacemaker"], n.Facts.Fencing = cluster.Unit{Loaded: true, Active: "active"}, cluster.FencingOn
+			n.Facts.Units["pacemaker"], n.Facts.Fencing = node.Unit{Loaded: true, Active: "active"}, node.FencingOn
 		}
-		tt.change.Action, tt.change.Confirm = cluster.AddInterface, 30*time.Second
-		p, err := network.PlanChange(tt.change, (*view.View)(v), networksOf(plainNetwork))
+		tt.change.Action, tt.change.Confirm = network.AddInterface, 30*time.Second
+		p, err := network.PlanChange(tt.change, v, networksOf(plainNetwork))
 		if err != nil {
 			t.Fatalf("%s: %v", tt.name, err)
 		}

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node/op"
 	"clusterctl/test/clustertest"
 )
 
@@ -37,20 +37,20 @@ func prefixes(texts ...string) (all []netip.Prefix) {
 // trial checks.
 type networkCase struct {
 	before string
-	change cluster.NetworkChange
-	adapt  func(*cluster.NodeNetwork)
+	change network.Change
+	adapt  func(*network.Host)
 	want   []string // parts of the outcome; with a leading !, parts that it must not have
 }
 
-func (tt networkCase) outcome(t *testing.T, v *cluster.View) string {
+func (tt networkCase) outcome(t *testing.T, v *view.View) string {
 	t.Helper()
 	all := networksOf(tt.before)
 	if tt.adapt != nil {
 		tt.adapt(&all[1])
 	}
 	s := tt.change
-	s.Action, s.Nodes, s.Confirm = cmp.Or(s.Action, cluster.AddInterface), []string{"n2"}, 30*time.Second
-	p, err := network.PlanChange(s, (*view.View)(v), all)
+	s.Action, s.Nodes, s.Confirm = cmp.Or(s.Action, network.AddInterface), []string{"n2"}, 30*time.Second
+	p, err := network.PlanChange(s, v, all)
 	if err != nil {
 		return "refused: " + err.Error()
 	}
@@ -59,9 +59,9 @@ func (tt networkCase) outcome(t *testing.T, v *cluster.View) string {
 	}
 	text := "accepted: " + p.Notes.Error() + "\n"
 	for _, step := range p.Steps {
-		for _, op := range step.Do.Ops {
-			if op.Kind == cluster.OpConfirm {
-				text += string(p.Blobs[op.Blob]) + "trial: " + op.Name + "\n"
+		for _, o := range step.Do.Ops {
+			if o.Kind == op.KindKeepNetwork {
+				text += string(p.Blobs[o.Blob]) + "trial: " + o.Name + "\n"
 			}
 		}
 	}
@@ -86,37 +86,37 @@ func runNetworkCases(t *testing.T, tests map[string]networkCase) {
 func TestForceOverridesOnlyFindings(t *testing.T) {
 	same := netip.MustParsePrefix("10.0.7.102/24")
 	overlapping := plainNetwork + secondCard + "\nauto eno3\niface eno3 inet static\n\taddress 10.0.7.1@/24\n"
-	set, remove := cluster.SetInterface, cluster.RemoveInterface
+	set, remove := network.SetInterface, network.RemoveInterface
 	runNetworkCases(t, map[string]networkCase{
-		"the refusal names the flag": {plainNetwork + secondCard, cluster.NetworkChange{Name: "eno3", Network: same}, nil,
+		"the refusal names the flag": {plainNetwork + secondCard, network.Change{Name: "eno3", Network: same}, nil,
 			[]string{"refused", "overlaps", "use --force"}},
 		"the error becomes a warning": {plainNetwork + secondCard,
-			cluster.NetworkChange{Name: "eno3", Network: same, Force: true}, nil,
+			network.Change{Name: "eno3", Network: same, Force: true}, nil,
 			[]string{"accepted", "overlaps", "trial: eno3=10.0.7.102/24", "!--force"}},
 		"an old error with another address": {strings.Replace(overlapping, "\tgateway 10.0.0.254\n", "",
 			1) + "\nauto vmbr1\niface vmbr1 inet static\n\taddress 10.0.8.@/24\n\tgateway 10.0.9.1\n\tbridge-ports none\n",
-			cluster.NetworkChange{Action: set, Name: "vmbr1", Network: netip.MustParsePrefix("10.0.6.0/24")}, nil,
+			network.Change{Action: set, Name: "vmbr1", Network: netip.MustParsePrefix("10.0.6.0/24")}, nil,
 			[]string{"accepted", "!gateway 10.0.9.1 is"}},
-		"an old error that moves to a bridge": {overlapping, cluster.NetworkChange{Name: "vmbr1", Take: "eno2"}, nil,
+		"an old error that moves to a bridge": {overlapping, network.Change{Name: "vmbr1", Take: "eno2"}, nil,
 			[]string{"accepted", "!overlaps"}},
 		"the same error with another interface": {overlapping,
-			cluster.NetworkChange{Action: set, Name: "eno3", Network: netip.MustParsePrefix("10.0.0.102/24")}, nil,
+			network.Change{Action: set, Name: "eno3", Network: netip.MustParsePrefix("10.0.0.102/24")}, nil,
 			[]string{"refused", "/24 on eno1"}},
 		"an old error with another number": {plainNetwork + bridgeOn("eno3") + "\tmtu 9000\n\niface eno3 inet manual\n",
-			cluster.NetworkChange{Action: set, Name: "eno3", MTU: 4000}, nil, []string{"accepted", "!underlying interface"}},
-		"corosync's address": {plainNetwork, cluster.NetworkChange{Action: remove, Name: "eno1", Force: true}, nil,
+			network.Change{Action: set, Name: "eno3", MTU: 4000}, nil, []string{"accepted", "!underlying interface"}},
+		"corosync's address": {plainNetwork, network.Change{Action: remove, Name: "eno1", Force: true}, nil,
 			[]string{"refused", "in use by corosync link 0", "!--force"}},
 		"corosync's NIC becomes a port": {plainNetwork,
-			cluster.NetworkChange{Name: "vmbr0", Ports: []string{"eno1"}, Force: true}, nil,
+			network.Change{Name: "vmbr0", Ports: []string{"eno1"}, Force: true}, nil,
 			[]string{"refused", "corosync link 0 uses eno1"}},
 		"the flag is not offered where it would not help": {plainNetwork,
-			cluster.NetworkChange{Name: "vmbr0", Ports: []string{"eno1"}}, nil,
+			network.Change{Name: "vmbr0", Ports: []string{"eno1"}}, nil,
 			[]string{"refused", "!--force"}},
 		"corosync's port goes into a second bridge": {bridgedNetwork,
-			cluster.NetworkChange{Name: "vmbr1", Ports: []string{"eno1"}, Force: true}, nil,
+			network.Change{Name: "vmbr1", Ports: []string{"eno1"}, Force: true}, nil,
 			[]string{"refused", "corosync link 0 uses eno1"}},
-		"an error that was staged with force": {plainNetwork, cluster.NetworkChange{Name: "vmbr1", Stage: true},
-			func(n *cluster.NodeNetwork) {
+		"an error that was staged with force": {plainNetwork, network.Change{Name: "vmbr1", Stage: true},
+			func(n *network.Host) {
 				n.Pending = ifupdown.Parse([]byte(strings.ReplaceAll(overlapping, "@", "2")))
 			}, []string{"accepted"}},
 	})
@@ -126,10 +126,10 @@ func TestForceAppliesToWholeFilesAndToIPv6(t *testing.T) {
 	v := clustertest.Running(t, 3, 3, nil).View(t)
 	file := ifupdown.Parse([]byte(strings.Replace(clustertest.TwoCards, "10.0.7.1/24", "10.0.0.101/24", 1)))
 	for _, force := range []bool{false, true} {
-		_, applyErr := network.PlanFile(cluster.NetworkFile{Nodes: []string{"n1"}, File: file, Confirm: time.Minute,
-			Force: force}, (*view.View)(v), clustertest.FirstNetwork(t))
-		_, ipv6Err := network.PlanIPv6(cluster.IPv6Change{Off: true, Nodes: []string{"n1"}, Confirm: time.Minute, Force: force},
-			(*view.View)(v),
+		_, applyErr := network.PlanFile(network.File{Nodes: []string{"n1"}, File: file, Confirm: time.Minute,
+			Force: force}, v, clustertest.FirstNetwork(t))
+		_, ipv6Err := network.PlanIPv6(network.IPv6Change{Off: true, Nodes: []string{"n1"}, Confirm: time.Minute, Force: force},
+			v,
 			clustertest.FirstNetwork(t, "ipv6off", "0\n", "interfaces", "iface eno1 inet6 dhcp\n"))
 		for _, err := range []error{applyErr, ipv6Err} {
 			if force != (err == nil) || err != nil && !strings.Contains(err.Error(), "--force") {
@@ -140,15 +140,15 @@ func TestForceAppliesToWholeFilesAndToIPv6(t *testing.T) {
 }
 
 func TestWhatIsBelowARemovedInterfaceIsSettled(t *testing.T) {
-	remove := func(name string, ports ...string) cluster.NetworkChange {
-		return cluster.NetworkChange{Action: cluster.RemoveInterface, Name: name, Ports: ports}
+	remove := func(name string, ports ...string) network.Change {
+		return network.Change{Action: network.RemoveInterface, Name: name, Ports: ports}
 	}
 	onVLAN := plainNetwork + "\niface eno2.7 inet manual\n" + bridgeOn("eno2.7")
 	onBond := plainNetwork + freeBond + bridgeOn("bond0")
 	runNetworkCases(t, map[string]networkCase{
 		"a VLAN port goes with its bridge": {onVLAN, remove("vmbr7"), nil, []string{"accepted", "!eno2.7"}},
 		"and when it is replaced": {onVLAN,
-			cluster.NetworkChange{Action: cluster.SetInterface, Name: "vmbr7", Ports: []string{"eno3"}}, nil,
+			network.Change{Action: network.SetInterface, Name: "vmbr7", Ports: []string{"eno3"}}, nil,
 			[]string{"accepted", "!eno2.7"}},
 		"a VLAN with settings stays": {strings.Replace(onVLAN, "manual\n", "manual\n\tpost-up true\n", 1), remove("vmbr7"), nil,
 			[]string{"accepted", "auto eno2.7"}},
@@ -157,7 +157,7 @@ func TestWhatIsBelowARemovedInterfaceIsSettled(t *testing.T) {
 			remove("vmbr7"), nil,
 			[]string{"accepted", "auto bond0\n", "!bond0.7"}},
 		"corosync is the reason": {strings.ReplaceAll(bridgedNetwork, "eno1", "eno1.5"), remove("vmbr0"),
-			func(n *cluster.NodeNetwork) { n.Devices[0].Name = "eno1.5" },
+			func(n *network.Host) { n.Devices[0].Name = "eno1.5" },
 			[]string{"in use by corosync link 0", "!will not come up"}},
 		"a bond under a bridge": {onBond, remove("bond0"), nil,
 			[]string{"used by vmbr7", "clusterctl net remove bond0 --port eno2 --node n2"}},
@@ -170,48 +170,48 @@ func TestWhatIsBelowARemovedInterfaceIsSettled(t *testing.T) {
 }
 
 func TestTheSwitchSeesTheSameMAC(t *testing.T) {
-	macs := func(n *cluster.NodeNetwork) {
+	macs := func(n *network.Host) {
 		for i := range n.Devices {
 			n.Devices[i].MAC = "52:54:00:00:00:0" + string(rune('1'+i))
 		}
 	}
-	on := func(programs ...ifupdown.Program) func(*cluster.NodeNetwork) {
-		return func(n *cluster.NodeNetwork) { macs(n); n.Programs, n.Hooks = programs, []string{"bridge"} }
+	on := func(programs ...ifupdown.Program) func(*network.Host) {
+		return func(n *network.Host) { macs(n); n.Programs, n.Hooks = programs, []string{"bridge"} }
 	}
 	has := func(name, last string) []string {
 		return []string{"\thwaddress 52:54:00:00:00:" + last + "\n", "mac:" + name + "=52:54:00:00:00:" + last}
 	}
-	take := cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}
+	take := network.Change{Name: "vmbr0", Take: "eno1"}
 	runNetworkCases(t, map[string]networkCase{
 		"a bridge":      {plainNetwork, take, macs, append(has("vmbr0", "01"), "!post-up")},
 		"on Proxmox VE": {plainNetwork, take, on(ifupdown.Ifupdown2, ifupdown.ProxmoxVE), has("vmbr0", "01")},
-		"with ifupdown": {plainNetwork + secondCard, cluster.NetworkChange{Name: "vmbr1", Take: "eno2"},
+		"with ifupdown": {plainNetwork + secondCard, network.Change{Name: "vmbr1", Take: "eno2"},
 			on(ifupdown.Ifupdown), has("vmbr1", "02")},
 		"a bond whose first port is another": {plainNetwork,
-			cluster.NetworkChange{Name: "bond0", Take: "eno1", Ports: []string{"eno2", "eno1"}}, macs,
+			network.Change{Name: "bond0", Take: "eno1", Ports: []string{"eno2", "eno1"}}, macs,
 			append(has("bond0", "01"), "/bonding/slaves); do ip link set $port up; done\n")},
 		"a bond under the bridge": {bridgedNetwork,
-			cluster.NetworkChange{Name: "bond0", Under: "vmbr0", Ports: []string{"eno2", "eno1"}}, macs,
+			network.Change{Name: "bond0", Under: "vmbr0", Ports: []string{"eno2", "eno1"}}, macs,
 			has("bond0", "01")},
 		"a NIC in place of the bond": {plainNetwork + freeBond + bridgeOn("bond0"),
-			cluster.NetworkChange{Action: cluster.RemoveInterface, Name: "bond0", Ports: []string{"eno3"}},
-			func(n *cluster.NodeNetwork) {
-				n.Devices = append(n.Devices, cluster.Device{Name: "vmbr7", Kind: "bridge"})
+			network.Change{Action: network.RemoveInterface, Name: "bond0", Ports: []string{"eno3"}},
+			func(n *network.Host) {
+				n.Devices = append(n.Devices, network.Device{Name: "vmbr7", Kind: "bridge"})
 				macs(n)
 			}, has("vmbr7", "04")},
-		"a bridge on a VLAN": {bridgedNetwork, cluster.NetworkChange{Name: "vmbr0v5", Take: "vmbr0", Ports: []string{"eno1.5"}},
+		"a bridge on a VLAN": {bridgedNetwork, network.Change{Name: "vmbr0v5", Take: "vmbr0", Ports: []string{"eno1.5"}},
 			macs,
 			append(has("vmbr0v5", "04"), "vlan:eno1.5=5")},
 		"a bridge on another cable": {plainNetwork,
-			cluster.NetworkChange{Name: "vmbr0", Take: "eno1", Ports: []string{"eno2"}}, macs, has("vmbr0", "02")},
-		"a VLAN has that of its parent": {bridgedNetwork, cluster.NetworkChange{Name: "vmbr0.5", Take: "vmbr0"}, macs,
+			network.Change{Name: "vmbr0", Take: "eno1", Ports: []string{"eno2"}}, macs, has("vmbr0", "02")},
+		"a VLAN has that of its parent": {bridgedNetwork, network.Change{Name: "vmbr0.5", Take: "vmbr0"}, macs,
 			[]string{"!hwaddress", "vlan:vmbr0.5=5"}},
 	})
 }
 
 func TestAnMTUForOneNodeIsComparedWithTheOthers(t *testing.T) {
-	set := func(name string, mtu int) cluster.NetworkChange {
-		return cluster.NetworkChange{Action: cluster.SetInterface, Name: name, MTU: mtu}
+	set := func(name string, mtu int) network.Change {
+		return network.Change{Action: network.SetInterface, Name: name, MTU: mtu}
 	}
 	runNetworkCases(t, map[string]networkCase{
 		"a bridge": {bridgedNetwork, set("vmbr0", 9000), nil,
@@ -228,40 +228,40 @@ func TestAnMTUForOneNodeIsComparedWithTheOthers(t *testing.T) {
 }
 
 func TestTheFileMayUseAlternativeNames(t *testing.T) {
-	altNames := func(n *cluster.NodeNetwork) { n.Devices[0].AltNames = []string{"enp0s1"} }
+	altNames := func(n *network.Host) { n.Devices[0].AltNames = []string{"enp0s1"} }
 	plain := strings.ReplaceAll(plainNetwork, "eno1", "enp0s1")
 	runNetworkCases(t, map[string]networkCase{
-		"corosync's address is protected": {plain, cluster.NetworkChange{Action: cluster.RemoveInterface, Name: "enp0s1"},
+		"corosync's address is protected": {plain, network.Change{Action: network.RemoveInterface, Name: "enp0s1"},
 			altNames, []string{"in use by corosync link 0"}},
-		"the trial gets the first name": {plain, cluster.NetworkChange{Action: cluster.SetInterface, Name: "enp0s1", MTU: 9000},
+		"the trial gets the first name": {plain, network.Change{Action: network.SetInterface, Name: "enp0s1", MTU: 9000},
 			altNames,
 			[]string{"trial: eno1=10.0.0.2/24 eno1#9000"}},
-		"the command uses the first name": {plain, cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, altNames,
+		"the command uses the first name": {plain, network.Change{Name: "vmbr0", Take: "eno1"}, altNames,
 			[]string{"bridge-ports enp0s1", "eno1@vmbr0", "eno1~10.0.0.2/24", "!iface eno1"}},
-		"the command uses another name": {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Take: "enp0s1"}, altNames,
+		"the command uses another name": {plainNetwork, network.Change{Name: "vmbr0", Take: "enp0s1"}, altNames,
 			[]string{"accepted", "!enp0s1"}},
 		"ifupdown's hooks need the first name": {plainNetwork + strings.ReplaceAll(secondCard, "eno2", "enp0s2"),
-			cluster.NetworkChange{Name: "vmbr1", Take: "enp0s2"},
-			func(n *cluster.NodeNetwork) {
+			network.Change{Name: "vmbr1", Take: "enp0s2"},
+			func(n *network.Host) {
 				n.Programs, n.Hooks, n.Devices[1].AltNames = []ifupdown.Program{ifupdown.Ifupdown}, []string{"bridge"},
 					[]string{"enp0s2"}
 				n.Devices[1].Addresses = prefixes("10.0.7.2/24")
 			}, []string{"accepted", "bridge-ports eno2"}},
 		"NAT needs the first name": {plain,
-			cluster.NetworkChange{Name: "vmbr1", NAT: "enp0s1", Network: netip.MustParsePrefix("10.10.10.1/24")}, altNames,
+			network.Change{Name: "vmbr1", NAT: "enp0s1", Network: netip.MustParsePrefix("10.10.10.1/24")}, altNames,
 			[]string{"-o eno1 -j"}},
-		"and so does proxy ARP": {plain, cluster.NetworkChange{Name: "vmbr1", Routed: "enp0s1"}, altNames,
+		"and so does proxy ARP": {plain, network.Change{Name: "vmbr1", Routed: "enp0s1"}, altNames,
 			[]string{"conf/eno1/proxy_arp", "!iface eno1"}},
 	})
 }
 
 func TestMetricsCountForEachFamily(t *testing.T) {
-	gateway := func(address string) cluster.NetworkChange {
-		return cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno1", Gateway: netip.MustParseAddr(address)}
+	gateway := func(address string) network.Change {
+		return network.Change{Action: network.SetInterface, Name: "eno1", Gateway: netip.MustParseAddr(address)}
 	}
 	backup := plainNetwork + secondCard + "\tgateway 10.0.7.254\n\tmetric 200\n"
 	const ipv6 = "\niface eno2 inet6 static\n\taddress fd07::@/64\n\tgateway fd07::ff\n"
-	take := cluster.NetworkChange{Name: "vmbr1", Take: "eno2"}
+	take := network.Change{Name: "vmbr1", Take: "eno2"}
 	runNetworkCases(t, map[string]networkCase{
 		"a backup gateway stays": {backup, gateway("10.0.0.253"), nil, []string{"gateway 10.0.0.253", "gateway 10.0.7.254"}},
 		"0 is the usual metric": {strings.Replace(backup, "metric 200", "metric 0", 1), gateway("10.0.0.253"), nil,
@@ -274,25 +274,25 @@ func TestMetricsCountForEachFamily(t *testing.T) {
 }
 
 func TestChangesLeaveTheRestOfASetupAlone(t *testing.T) {
-	set, remove := cluster.SetInterface, cluster.RemoveInterface
+	set, remove := network.SetInterface, network.RemoveInterface
 	inVRF := plainNetwork + secondCard + "\tgateway 10.0.7.254\n\tvrf red\n"
-	gateway := cluster.NetworkChange{Action: set, Name: "eno2", Gateway: netip.MustParseAddr("10.0.7.253"), Force: true}
+	gateway := network.Change{Action: set, Name: "eno2", Gateway: netip.MustParseAddr("10.0.7.253"), Force: true}
 	runNetworkCases(t, map[string]networkCase{
 		"the gateway of another VRF": {inVRF, gateway, nil, []string{"gateway 10.0.0.254", "gateway 10.0.7.253"}},
 		"one with another metric": {strings.Replace(inVRF, "vrf red", "metric 200", 1), gateway, nil,
 			[]string{"gateway 10.0.0.254", "gateway 10.0.7.253"}},
-		"a VRF's gateway is no spare": {inVRF, cluster.NetworkChange{Action: remove, Name: "eno2"}, nil,
+		"a VRF's gateway is no spare": {inVRF, network.Change{Action: remove, Name: "eno2"}, nil,
 			[]string{"remove the default gateway from eno2"}},
-		"an address leaves its VRF": {inVRF, cluster.NetworkChange{Name: "vmbr1", Take: "eno2"}, nil,
+		"an address leaves its VRF": {inVRF, network.Change{Name: "vmbr1", Take: "eno2"}, nil,
 			[]string{"eno2: the interface belongs to VRF red"}},
 		"a bond of Open vSwitch": {plainNetwork + "\nauto bond0\niface bond0 inet manual\n\tovs_type OVSBond\n\tovs_bonds eno2 eno3\n",
-			cluster.NetworkChange{Action: set, Name: "bond0", Mode: "802.3ad", Force: true}, nil,
+			network.Change{Action: set, Name: "bond0", Mode: "802.3ad", Force: true}, nil,
 			[]string{"bond0 uses Open vSwitch"}},
 		"a NIC of Debian's installer becomes a port": {strings.Replace(plainNetwork, "auto", "allow-hotplug", 1),
-			cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, nil,
+			network.Change{Name: "vmbr0", Take: "eno1"}, nil,
 			[]string{"accepted", "auto vmbr0", "!allow-hotplug"}},
-		"ifupdown would drop an alias": {plainNetwork + secondCard + "\nauto eno2:0\niface eno2:0 inet static\n\taddress 10.0.8.@/24\n", cluster.NetworkChange{Action: remove, Name: "eno2"},
-			func(n *cluster.NodeNetwork) {
+		"ifupdown would drop an alias": {plainNetwork + secondCard + "\nauto eno2:0\niface eno2:0 inet static\n\taddress 10.0.8.@/24\n", network.Change{Action: remove, Name: "eno2"},
+			func(n *network.Host) {
 				n.Programs, n.Devices[1].Addresses = []ifupdown.Program{ifupdown.Ifupdown},
 					prefixes("10.0.7.2/24", "10.0.8.2/24")
 			}, []string{"cannot change eno2"}},
@@ -304,7 +304,7 @@ func TestAStanzaWithBothFamiliesKeepsTheOther(t *testing.T) {
 	v := clustertest.Running(t, 3, 3, nil).View(t)
 	for _, head := range []string{"iface eno2", "iface eno2 inet static"} {
 		got := networkCase{before: plainNetwork + "\nauto eno2\n" + head + "\n\taddress 10.0.7.@/24\n\taddress fd07::@/64\n",
-			change: cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno2",
+			change: network.Change{Action: network.SetInterface, Name: "eno2",
 				Network: netip.MustParsePrefix("10.0.8.0/24")}}.outcome(t, v)
 		if strings.HasPrefix(got, "accepted") && !strings.Contains(got, "address fd07::2/64") {
 			t.Errorf("%s: the IPv6 address is lost:\n%s", head, got)
@@ -318,41 +318,41 @@ func TestWorkingSetupsAgreeWithTheirFiles(t *testing.T) {
 	tests := map[string]struct {
 		program ifupdown.Program
 		file    string
-		devices []cluster.Device
+		devices []network.Device
 		want    []string
 	}{
 		"an alternative name": {ifupdown.Ifupdown2, bridgeOn("enp0s1"),
-			[]cluster.Device{{Name: "vmbr7", Kind: "bridge"}, {Name: "eno1", Master: "vmbr7", AltNames: []string{"enp0s1"}}},
+			[]network.Device{{Name: "vmbr7", Kind: "bridge"}, {Name: "eno1", Master: "vmbr7", AltNames: []string{"enp0s1"}}},
 			nil},
 		"a pattern for ports": {ifupdown.Ifupdown2, bridgeOn("regex eno.*"),
-			[]cluster.Device{{Name: "vmbr7", Kind: "bridge"}, {Name: "eno1", Master: "vmbr7"}}, nil},
+			[]network.Device{{Name: "vmbr7", Kind: "bridge"}, {Name: "eno1", Master: "vmbr7"}}, nil},
 		"an alias": {ifupdown.Ifupdown,
 			bridgeOn("none") + "\nauto vmbr7:0\niface vmbr7:0 inet static\n\taddress 10.9.0.1/24\n",
-			[]cluster.Device{{Name: "vmbr7", Kind: "bridge", Addresses: own}}, nil},
+			[]network.Device{{Name: "vmbr7", Kind: "bridge", Addresses: own}}, nil},
 		"0.0.0.0 and a link-local address": {ifupdown.Ifupdown2,
 			"auto eno1\niface eno1 inet static\n\taddress 0.0.0.0\niface eno1 inet6 static\n\taddress fe80::1/64\n",
-			[]cluster.Device{{Name: "eno1"}}, nil},
+			[]network.Device{{Name: "eno1"}}, nil},
 		"the same gateway for guests in a VRF": {ifupdown.Ifupdown2, "",
-			[]cluster.Device{{Name: "red", Kind: "vrf", Addresses: prefixes("127.0.0.1/8")},
+			[]network.Device{{Name: "red", Kind: "vrf", Addresses: prefixes("127.0.0.1/8")},
 				{Name: "vnet1", Kind: "bridge", Master: "red", Addresses: own}, {Name: "vxlan1", Kind: "vxlan", Master: "vnet1"}},
 			nil},
 		"a hotplug NIC with another address": {ifupdown.Ifupdown,
 			"allow-hotplug vmbr7\niface vmbr7 inet static\n\taddress 10.9.0.2/24\n",
-			[]cluster.Device{{Name: "vmbr7", Kind: "bridge", Addresses: own}}, []string{"not-active", "not-active"}},
+			[]network.Device{{Name: "vmbr7", Kind: "bridge", Addresses: own}}, []string{"not-active", "not-active"}},
 		"a port that is not in its bond": {ifupdown.Ifupdown2, "auto bond0" + freeBond,
-			[]cluster.Device{{Name: "bond0", Kind: "bond"}, {Name: "eno2", Master: "bond0"}, {Name: "eno3"}},
+			[]network.Device{{Name: "bond0", Kind: "bond"}, {Name: "eno2", Master: "bond0"}, {Name: "eno3"}},
 			[]string{"bond-degraded", "bond-degraded"}},
 	}
 	v := clustertest.Running(t, 2, 2, nil).View(t)
 	for name, tt := range tests {
-		var all []cluster.NodeNetwork
+		var all []network.Host
 		for _, nodeName := range []string{"n1", "n2"} {
-			all = append(all, cluster.NodeNetwork{Node: nodeName, Programs: []ifupdown.Program{tt.program},
+			all = append(all, network.Host{Node: nodeName, Programs: []ifupdown.Program{tt.program},
 				File: ifupdown.Parse([]byte(tt.file)), Devices: tt.devices})
 		}
 		ofFile := all[0].File.Check(ifupdown.Target{Programs: all[0].Programs})
 		var got []string
-		for _, f := range cluster.CheckNetworks(v, all) {
+		for _, f := range network.Check(v, all) {
 			if !slices.ContainsFunc(ofFile, func(known ifupdown.Finding) bool { return known.Message == f.Message }) {
 				got = append(got, string(f.Code))
 			}
@@ -371,7 +371,7 @@ func TestCheckKnowsWhereAnAddressIsAtBoot(t *testing.T) {
 		all := clustertest.FirstNetwork(t, "interfaces", file, "addrs",
 			"2: eno1    inet 10.0.0.1/32 scope global eno1\n5: vmbr0    inet 10.0.0.1/32 scope global vmbr0\n",
 			"links", `2: eno1: <UP> mtu 1500\    link/ether 52:54:00:00:00:01 brd ff:ff:ff:ff:ff:ff\    altname enp0s1\    altname ens1`+"\n")
-		if found := cluster.CheckNetworks(clustertest.Running(t, 2, 2, nil).View(t), all); isWarned != (len(found) > 0) {
+		if found := network.Check(clustertest.Running(t, 2, 2, nil).View(t), all); isWarned != (len(found) > 0) {
 			t.Errorf("%s: findings %v", file, found)
 		}
 	}
@@ -382,7 +382,7 @@ func TestAnAlternativeNameMayBeLong(t *testing.T) {
 	all := networksOf(plainNetwork + "\nauto enp175s0f0np0v12\niface enp175s0f0np0v12 inet manual\n")
 	all[0].Devices[1].AltNames = []string{"enp175s0f0np0v12"}
 	var faulty []string
-	for _, f := range cluster.CheckNetworks(v, all) {
+	for _, f := range network.Check(v, all) {
 		if f.Code == ifupdown.CodeName {
 			faulty = append(faulty, f.Node)
 		}
@@ -397,7 +397,7 @@ func TestARollbackNeedNotRestoreFloatingAddresses(t *testing.T) {
 	v.Nodes[0].Facts.Addrs = prefixes("10.0.0.1/24", "10.0.7.1/24", "192.0.2.1/24", "10.0.0.100/24")
 	all := networksOf(secondCard)
 	all[0].Login = netip.MustParseAddr("192.0.2.1")
-	p, err := network.PlanChange(cluster.NetworkChange{Action: cluster.AddInterface, Name: "vmbr1", Confirm: time.Minute}, (*view.View)(v), all)
+	p, err := network.PlanChange(network.Change{Action: network.AddInterface, Name: "vmbr1", Confirm: time.Minute}, v, all)
 	if err != nil {
 		t.Fatal(err)
 	}

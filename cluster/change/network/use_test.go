@@ -7,16 +7,18 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
 
-func onFirstNode(action cluster.NetworkAction, name string) cluster.NetworkChange {
-	return cluster.NetworkChange{Action: action, Name: name, Nodes: []string{"n1"}, Confirm: 30 * time.Second}
+func onFirstNode(action network.Action, name string) network.Change {
+	return network.Change{Action: action, Name: name, Nodes: []string{"n1"}, Confirm: 30 * time.Second}
 }
 
 func TestAnInterfaceInUseIsNotRemoved(t *testing.T) {
@@ -31,7 +33,7 @@ func TestAnInterfaceInUseIsNotRemoved(t *testing.T) {
 		"clusterctl uses to connect":    {"eno2", []string{"login", "10.0.7.9 40000 10.0.7.1 22"}},
 		"configured in a sourced file":  {"eno2", []string{"interfaces", clustertest.TwoCards + "iface eno2 inet6 manual\n"}},
 	} {
-		_, err := network.PlanChange(onFirstNode(cluster.RemoveInterface, tt.name), (*view.View)(clustertest.ByName(t, "10.0.0.2")), clustertest.FirstNetwork(t, tt.more...))
+		_, err := network.PlanChange(onFirstNode(network.RemoveInterface, tt.name), (*view.View)(clustertest.ByName(t, "10.0.0.2")), clustertest.FirstNetwork(t, tt.more...))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want one with %q", err, want)
 		}
@@ -39,13 +41,13 @@ func TestAnInterfaceInUseIsNotRemoved(t *testing.T) {
 }
 
 func TestThePlanFollowsANodeToItsNewAddress(t *testing.T) {
-	s := onFirstNode(cluster.SetInterface, "eno2")
+	s := onFirstNode(network.SetInterface, "eno2")
 	s.Network = netip.MustParsePrefix("10.0.8.0/24")
 	p, err := network.PlanChange(s, (*view.View)(clustertest.ByName(t, "10.0.0.2")), clustertest.FirstNetwork(t, "login", "10.0.7.9 40000 10.0.7.1 22"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p.Nodes[0].MovesTo.String() != "10.0.8.1" || !p.Steps[0].Do.HasOp(cluster.OpLaunch) || p.Check() != nil {
+	if p.Nodes[0].MovesTo.String() != "10.0.8.1" || !p.Steps[0].Do.HasOp(op.KindTryNetworkDetached) || p.Check() != nil {
 		t.Errorf("nodes %v, steps %+v, %v", p.Nodes, p.Steps, p.Check())
 	}
 }
@@ -54,19 +56,19 @@ func TestThePlanFollowsANodeToItsNewAddress(t *testing.T) {
 func TestHAStopsBeforeTheOnlyLinkIsInterrupted(t *testing.T) {
 	for members, want := range map[int][]string{3: {"n1"}, 2: {"n1", "n2"}} {
 		w := clustertest.WithHAGuests(t)
-		p, err := dryrun.ChangeConf(cluster.ConfSpec{What: "one link", Edit: clustertest.OneLink}, w.View(t))
+		p, err := dryrun.ChangeConf(planner.ConfSpec{What: "one link", Edit: clustertest.OneLink}, w.View(t))
 		w.MustRun(t, p, err)
 		if members == 2 {
 			p, err = clustertest.HAPlans["stop"](w.View(t))
 			w.MustRun(t, p, err)
 		}
-		s := onFirstNode(cluster.SetInterface, "eno1")
+		s := onFirstNode(network.SetInterface, "eno1")
 		s.MTU, s.Force = 9000, true // --force changes nothing about that
 		if p, err = network.PlanChange(s, (*view.View)(w.View(t)), clustertest.FirstNetwork(t)); err != nil {
 			t.Fatal(err)
 		}
 		first, last := p.Steps[0].Do, p.Steps[len(p.Steps)-1].Do
-		if !first.HasOp(cluster.OpQuiet) || !last.HasOp(cluster.OpRouse) || !slices.Equal(first.Nodes, want) {
+		if !first.HasOp(op.KindStopHAService) || !last.HasOp(op.KindStartHAService) || !slices.Equal(first.Nodes, want) {
 			t.Errorf("%d members: the plan begins with %+v, and ends with %+v", members, first, last)
 		}
 	}
@@ -80,9 +82,9 @@ func TestOnlyKnetMayBeInterrupted(t *testing.T) {
 		return f.Root().Section("totem").Set("transport", "udpu")
 	}).View(t)
 	for name, isRefused := range map[string]bool{"eno1": true, "eno2": false} {
-		s := onFirstNode(cluster.SetInterface, name)
+		s := onFirstNode(network.SetInterface, name)
 		s.MTU, s.Force = 9000, true // --force changes nothing about that
-		if _, err := network.PlanChange(s, (*view.View)(v), clustertest.FirstNetwork(t)); isRefused != (err != nil) ||
+		if _, err := network.PlanChange(s, v, clustertest.FirstNetwork(t)); isRefused != (err != nil) ||
 			isRefused && !strings.Contains(err.Error(), "udpu transport") {
 			t.Errorf("%s: error %v", name, err)
 		}
@@ -108,7 +110,7 @@ func TestIPv6IsTurnedOffOnlyIfNothingUsesIt(t *testing.T) {
 		"an address": {true, []string{"ipv6off", "0\n", "interfaces", "iface eno1 inet6 static\n\taddress fd00::1/64\n"}, "", "eno1 has an IPv6 address"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, err := network.PlanIPv6(cluster.IPv6Change{Off: tt.off, Nodes: []string{"n1"}, Confirm: time.Minute}, (*view.View)(v), clustertest.FirstNetwork(t, tt.node...))
+			p, err := network.PlanIPv6(network.IPv6Change{Off: tt.off, Nodes: []string{"n1"}, Confirm: time.Minute}, v, clustertest.FirstNetwork(t, tt.node...))
 			if err != nil {
 				if tt.err == "" || !strings.Contains(err.Error(), tt.err) {
 					t.Errorf("error %v, want %q", err, tt.err)
@@ -129,7 +131,7 @@ func TestIPv6IsTurnedOffOnlyIfNothingUsesIt(t *testing.T) {
 func TestApplyWarnsThatProxmoxActivatesARolledBackFile(t *testing.T) {
 	networks := clustertest.FirstNetwork(t, "pending", clustertest.TwoCards+"\tmtu 1400\n")
 	for isPVE, w := range map[bool]*clustertest.World{true: clustertest.WithPVE(t, 3, 3), false: clustertest.Running(t, 3, 3, nil)} {
-		p, err := network.PlanFile(cluster.NetworkFile{Nodes: []string{"n1"}, Confirm: 30 * time.Second}, (*view.View)(w.View(t)), networks)
+		p, err := network.PlanFile(network.File{Nodes: []string{"n1"}, Confirm: 30 * time.Second}, (*view.View)(w.View(t)), networks)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -141,10 +143,10 @@ func TestApplyWarnsThatProxmoxActivatesARolledBackFile(t *testing.T) {
 
 func TestAResumeStopsHAAgainUnlessTheTrialIsStillRunning(t *testing.T) {
 	w := clustertest.WithHAGuests(t)
-	p, err := dryrun.ChangeConf(cluster.ConfSpec{What: "one link", Edit: clustertest.OneLink}, w.View(t))
+	p, err := dryrun.ChangeConf(planner.ConfSpec{What: "one link", Edit: clustertest.OneLink}, w.View(t))
 	w.MustRun(t, p, err)
 	w.Machine("n1").Guard()
-	s := onFirstNode(cluster.SetInterface, "eno1")
+	s := onFirstNode(network.SetInterface, "eno1")
 	s.MTU = 9000
 	if p, err = network.PlanChange(s, (*view.View)(w.View(t)), clustertest.FirstNetwork(t)); err != nil {
 		t.Fatal(err)
@@ -155,7 +157,7 @@ func TestAResumeStopsHAAgainUnlessTheTrialIsStillRunning(t *testing.T) {
 			t.Errorf("after %s: %q", step, got)
 		}
 		facts[0].Ops[0].Trial = "testing the new network configuration"
-		if got := cluster.Operations(facts)[0].Left(false).Steps[0]; got.ID != "try-1" {
+		if got := operation.Operations(facts)[0].Left(false).Steps[0]; got.ID != "try-1" {
 			t.Errorf("after %s, the trial has to wait for %s", step, got.ID)
 		}
 	}

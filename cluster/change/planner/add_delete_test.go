@@ -7,9 +7,14 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -43,7 +48,7 @@ func TestShrinkingNeverCostsQuorum(t *testing.T) {
 		for n := 1; n < m; n++ {
 			t.Run(fmt.Sprintf("%d to %d", m, n), func(t *testing.T) {
 				w := clustertest.Running(t, m, m, nil)
-				p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: clustertest.NodeNames(n+1, m)}, w.View(t))
+				p, err := dryrun.Delete(planner.DeleteSpec{Nodes: clustertest.NodeNames(n+1, m)}, w.View(t))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -53,10 +58,10 @@ func TestShrinkingNeverCostsQuorum(t *testing.T) {
 				w.SettledOn(t, clustertest.NodeNames(1, n)...)
 				for _, name := range clustertest.NodeNames(n+1, m) {
 					b := w.Machine(name)
-					if b.File(cluster.ConfPath) != "" || b.File(cluster.KeyPath) != "" || b.Active("corosync") || b.Enabled("corosync") {
+					if b.File(node.ConfPath) != "" || b.File(node.KeyPath) != "" || b.Active("corosync") || b.Enabled("corosync") {
 						t.Errorf("%s could come back: %v %v", name, b.Files(), b.Active("corosync"))
 					}
-					if b.File(cluster.KeyPath+".bak") != string(clustertest.Key) {
+					if b.File(node.KeyPath+".bak") != string(clustertest.Key) {
 						t.Errorf("%s: the key was not kept aside", name)
 					}
 				}
@@ -74,10 +79,10 @@ func TestDeadNodesAreTakenOffWithoutThem(t *testing.T) {
 			w.Machine(name).Stop("corosync")
 		}
 		w.Trouble = func(trouble string) { t.Errorf("quorum: %s", trouble) }
-		if _, err := dryrun.Delete(cluster.DeleteSpec{Nodes: dead}, w.View(t)); !cluster.ProblemsOf(err).Has(cluster.Refused) {
+		if _, err := dryrun.Delete(planner.DeleteSpec{Nodes: dead}, w.View(t)); !problem.ProblemsOf(err).Has(problem.Refused) {
 			t.Errorf("without --offline: %v", err)
 		}
-		p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: dead, Offline: true}, w.View(t))
+		p, err := dryrun.Delete(planner.DeleteSpec{Nodes: dead, Offline: true}, w.View(t))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,11 +101,11 @@ func TestNodesThatAreDownLeaveFirst(t *testing.T) {
 			w := clustertest.Running(t, 3, 3, nil)
 			w.Trouble = nil
 			w.Machine("n2").Stop("corosync")
-			w.Machine("n2").SetFile(cluster.ConfPath, "totem {\n")
-			w.Machine("n2").SetFile(cluster.KeyPath, "another one")
+			w.Machine("n2").SetFile(node.ConfPath, "totem {\n")
+			w.Machine("n2").SetFile(node.KeyPath, "another one")
 			w.Trouble = func(trouble string) { t.Errorf("quorum: %s", trouble) }
 			// With another file and another key, a Client would take n2 for a machine of another cluster.
-			p, err := planner.Delete(cluster.DeleteSpec{Nodes: order}, (*view.View)(w.View(t)))
+			p, err := planner.Delete(planner.DeleteSpec{Nodes: order}, (*view.View)(w.View(t)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -109,7 +114,7 @@ func TestNodesThatAreDownLeaveFirst(t *testing.T) {
 			}
 			w.SettledOn(t, "n1")
 			for _, name := range order {
-				if b := w.Machine(name); b.File(cluster.ConfPath) != "" || b.File(cluster.KeyPath) != "" || b.Enabled("corosync") {
+				if b := w.Machine(name); b.File(node.ConfPath) != "" || b.File(node.KeyPath) != "" || b.Enabled("corosync") {
 					t.Errorf("%s could come back: %v", name, b.Files())
 				}
 			}
@@ -121,8 +126,8 @@ func TestNodesThatAreDownLeaveFirst(t *testing.T) {
 func TestForceIsNotHeldBackMidway(t *testing.T) {
 	w := clustertest.Running(t, 2, 2, clustertest.Setting("quorum.two_node=", "quorum.auto_tie_breaker=1"))
 	w.Trouble = nil
-	s := cluster.DeleteSpec{Nodes: []string{"n2"}}
-	if _, err := dryrun.Delete(s, w.View(t)); !cluster.ProblemsOf(err).Has(cluster.Refused) {
+	s := planner.DeleteSpec{Nodes: []string{"n2"}}
+	if _, err := dryrun.Delete(s, w.View(t)); !problem.ProblemsOf(err).Has(problem.Refused) {
 		t.Errorf("without --force: %v", err)
 	}
 	s.Force = true
@@ -133,38 +138,38 @@ func TestForceIsNotHeldBackMidway(t *testing.T) {
 	if err := w.CarryOut(t, p); err != nil {
 		t.Fatal(err)
 	}
-	if listed := clustertest.Parsed(w.Machine("n1").File(cluster.ConfPath)).Nodes; len(listed) != 1 || !w.Machine("n1").Runtime().Quorum.Quorate {
+	if listed := clustertest.Parsed(w.Machine("n1").File(node.ConfPath)).Nodes; len(listed) != 1 || !w.Machine("n1").Runtime().Quorum.Quorate {
 		t.Errorf("%+v, %+v", listed, w.Machine("n1").Runtime().Quorum)
 	}
 }
 
 // What --if-missing takes for a node that is there as asked.
 func TestPresentIsAMemberWithItsVote(t *testing.T) {
-	spec := func(text string) cluster.AddSpec {
-		nodes, ps := cluster.ParseNodes([]string{text})
+	spec := func(text string) planner.AddSpec {
+		nodes, ps := machine.ParseNodes([]string{text})
 		if len(ps) > 0 {
 			t.Fatal(ps)
 		}
-		return cluster.AddSpec{Nodes: nodes}
+		return planner.AddSpec{Nodes: nodes}
 	}
 	tests := []struct {
 		name string
 		node string
 		edit func(*clustertest.World)
-		code cluster.Code // "" is as asked
+		code problem.Code // "" is as asked
 	}{
 		{"a member", "n3", nil, ""},
 		{"a member by its full name", "n3.example.com", nil, ""},
 		{"with the id that it has", "n3,id=3,votes=1", nil, ""},
-		{"with another id", "n3,id=7", nil, cluster.CodeDifferent},
-		{"with more votes", "n3,votes=2", nil, cluster.CodeDifferent},
+		{"with another id", "n3,id=7", nil, problem.CodeDifferent},
+		{"with more votes", "n3,votes=2", nil, problem.CodeDifferent},
 		{"reinstalled, and alone with the default configuration", "n3", func(w *clustertest.World) {
 			w.Machine("n3").Stop("corosync")
-			w.Machine("n3").SetFile(cluster.ConfPath, strings.ReplaceAll(w.Machine("n3").File(cluster.ConfPath), "prod", "debian"))
-		}, cluster.CodeDifferent},
-		{"stopped", "n3", func(w *clustertest.World) { w.Machine("n3").Stop("corosync") }, cluster.CodeDifferent},
-		{"apart", "n3", func(w *clustertest.World) { w.Machine("n3").Side(3) }, cluster.CodeDifferent},
-		{"not reached", "n3", func(w *clustertest.World) { w.Machine("n3").Deaf = true }, cluster.CodeFailed},
+			w.Machine("n3").SetFile(node.ConfPath, strings.ReplaceAll(w.Machine("n3").File(node.ConfPath), "prod", "debian"))
+		}, problem.CodeDifferent},
+		{"stopped", "n3", func(w *clustertest.World) { w.Machine("n3").Stop("corosync") }, problem.CodeDifferent},
+		{"apart", "n3", func(w *clustertest.World) { w.Machine("n3").Side(3) }, problem.CodeDifferent},
+		{"not reached", "n3", func(w *clustertest.World) { w.Machine("n3").Deaf = true }, problem.CodeFailed},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -183,9 +188,9 @@ func TestPresentIsAMemberWithItsVote(t *testing.T) {
 	t.Run("corosync does not answer on any node", func(t *testing.T) {
 		v := clustertest.Running(t, 3, 3, nil).View(t)
 		for i := range v.Nodes {
-			v.Nodes[i].Facts.Runtime = &cluster.Runtime{Err: errors.New("it hangs")}
+			v.Nodes[i].Facts.Runtime = &node.Runtime{Err: errors.New("it hangs")}
 		}
-		if _, ps := spec("n3").Present(v); len(ps) != 1 || ps[0].Code != cluster.CodeDifferent {
+		if _, ps := spec("n3").Present(v); len(ps) != 1 || ps[0].Code != problem.CodeDifferent {
 			t.Errorf("%v", ps)
 		}
 	})
@@ -195,7 +200,7 @@ func TestPresentIsAMemberWithItsVote(t *testing.T) {
 		w.Machine("n4").Stop("corosync")
 		w.Machine("n5").Stop("corosync")
 		w.Settle()
-		s := cluster.AddSpec{Nodes: append(spec("n4,votes=2").Nodes, spec("n5").Nodes...)}
+		s := planner.AddSpec{Nodes: append(spec("n4,votes=2").Nodes, spec("n5").Nodes...)}
 		if _, ps := s.Present(w.View(t)); len(ps) != 3 {
 			t.Errorf("%v", ps)
 		}
@@ -203,14 +208,14 @@ func TestPresentIsAMemberWithItsVote(t *testing.T) {
 	t.Run("listed without its vote by an add that was interrupted", func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, func(f *corosyncconf.File) error { return f.SetNodeVotes(3, 0) })
 		v := w.View(t)
-		if _, ps := spec("n3").Present(v); len(ps) != 1 || ps[0].Code != cluster.CodeDifferent {
+		if _, ps := spec("n3").Present(v); len(ps) != 1 || ps[0].Code != problem.CodeDifferent {
 			t.Errorf("%v", ps)
 		}
 		if _, ps := spec("n3,votes=0").Present(v); len(ps) != 0 {
 			t.Errorf("%v", ps)
 		}
-		v.Nodes[2].Facts.Ops = []cluster.Entry{{ID: "20260101T000000-abcd", Log: []cluster.Note{{Phase: cluster.Doing, Step: "stage-1"}}}}
-		if _, ps := spec("n3").Present(v); len(ps) != 1 || ps[0].Code != cluster.CodeUnfinished {
+		v.Nodes[2].Facts.Ops = []node.Entry{{ID: "20260101T000000-abcd", Log: []node.Note{{Phase: node.Doing, Step: "stage-1"}}}}
+		if _, ps := spec("n3").Present(v); len(ps) != 1 || ps[0].Code != problem.CodeUnfinished {
 			t.Errorf("%v", ps)
 		}
 	})
@@ -220,22 +225,22 @@ func TestDeleteRefuses(t *testing.T) {
 	tests := []struct {
 		name string
 		edit func(*clustertest.World)
-		spec cluster.DeleteSpec
-		code cluster.Code
+		spec planner.DeleteSpec
+		code problem.Code
 		want string
 	}{
-		{"a node that is not in the cluster", nil, cluster.DeleteSpec{Nodes: []string{"n9"}}, cluster.CodeNoSuchNode,
+		{"a node that is not in the cluster", nil, planner.DeleteSpec{Nodes: []string{"n9"}}, problem.CodeNoSuchNode,
 			"n9: no such node; Check the node name. The cluster consists of n1, n2 and n3."},
-		{"the last node", nil, cluster.DeleteSpec{Nodes: []string{"n1", "n2", "n3"}}, cluster.CodeLast,
+		{"the last node", nil, planner.DeleteSpec{Nodes: []string{"n1", "n2", "n3"}}, problem.CodeLast,
 			"cannot remove the last node of a cluster; To destroy the whole cluster, run: clusterctl destroy prod"},
-		{"when no node that stays can be reached", func(w *clustertest.World) { w.Machine("n2").Deaf, w.Machine("n3").Deaf = true, true }, cluster.DeleteSpec{Nodes: []string{"n1"}, Force: true}, cluster.CodeLast,
+		{"when no node that stays can be reached", func(w *clustertest.World) { w.Machine("n2").Deaf, w.Machine("n3").Deaf = true, true }, planner.DeleteSpec{Nodes: []string{"n1"}, Force: true}, problem.CodeLast,
 			"none of the remaining nodes is reachable; Restore access to at least one of the remaining nodes first."},
-		{"a node that is apart", func(w *clustertest.World) { w.Trouble = nil; w.Machine("n3").Side(3) }, cluster.DeleteSpec{Nodes: []string{"n3"}}, cluster.CodePartition,
+		{"a node that is apart", func(w *clustertest.World) { w.Trouble = nil; w.Machine("n3").Side(3) }, planner.DeleteSpec{Nodes: []string{"n3"}}, problem.CodePartition,
 			"the cluster is split into 2 partitions; Restore the network connection between the partitions. " +
 				"Alternatively, stop corosync on the nodes that are leaving: clusterctl stop n3"},
-		{"--offline for a node that answers", nil, cluster.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, cluster.CodeOnline,
+		{"--offline for a node that answers", nil, planner.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, problem.CodeOnline,
 			"n2: the node is reachable, so it can be stopped and removed cleanly; Omit --offline."},
-		{"one node twice", nil, cluster.DeleteSpec{Nodes: []string{"n2", "2"}}, cluster.CodeDuplicate,
+		{"one node twice", nil, planner.DeleteSpec{Nodes: []string{"n2", "2"}}, problem.CodeDuplicate,
 			"2: node specified more than once; Specify each node only once."},
 	}
 	for _, tt := range tests {
@@ -245,7 +250,7 @@ func TestDeleteRefuses(t *testing.T) {
 				tt.edit(w)
 			}
 			_, err := dryrun.Delete(tt.spec, w.View(t))
-			for _, p := range cluster.ProblemsOf(err) {
+			for _, p := range problem.ProblemsOf(err) {
 				if p.Code == tt.code && p.String() == tt.want {
 					return
 				}
@@ -261,28 +266,28 @@ func TestAClusterThatIsNotSettledIsNotChanged(t *testing.T) {
 	tests := []struct {
 		name string
 		edit func(*clustertest.World)
-		code cluster.Code
+		code problem.Code
 	}{
-		{"a member cannot be reached", func(w *clustertest.World) { w.Machine("n3").Deaf = true }, cluster.CodeFailed},
+		{"a member cannot be reached", func(w *clustertest.World) { w.Machine("n3").Deaf = true }, problem.CodeFailed},
 		{"a file differs", func(w *clustertest.World) {
 			w.Change(t, "n3", clustertest.SetPath(t, "totem.token", "7000").Edit)
-		}, cluster.CodeConfigDrift},
+		}, problem.CodeConfigDrift},
 		{"a file is ahead of what runs", func(w *clustertest.World) {
 			for _, b := range w.Machines() {
 				if b.Active("corosync") {
-					b.SetFile(cluster.ConfPath, strings.Replace(b.File(cluster.ConfPath), "config_version: 1", "config_version: 2", 1))
+					b.SetFile(node.ConfPath, strings.Replace(b.File(node.ConfPath), "config_version: 1", "config_version: 2", 1))
 				}
 			}
-		}, cluster.CodeConfigPending},
+		}, problem.CodeConfigPending},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			w := clustertest.Running(t, 3, 4, nil)
 			tt.edit(w)
 			_, addErr := w.PlanAdd(t, "n4")
-			_, delErr := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n2"}}, w.View(t))
+			_, delErr := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n2"}}, w.View(t))
 			for what, err := range map[string]error{"add": addErr, "delnode": delErr} {
-				if !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == tt.code }) {
+				if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == tt.code }) {
 					t.Errorf("%s: no problem %s among:\n%v", what, tt.code, err)
 				}
 			}
@@ -297,12 +302,12 @@ func TestAFailedChangeIsTakenBackWithoutCostingQuorum(t *testing.T) {
 	changes := []struct {
 		name              string
 		members, machines int
-		plan              func(*clustertest.World) (*cluster.Plan, error)
+		plan              func(*clustertest.World) (*node.Plan, error)
 	}{
-		{"add 1 to 2", 1, 2, func(w *clustertest.World) (*cluster.Plan, error) { return w.PlanAdd(t, "n2") }},
-		{"add 2 to 5", 2, 5, func(w *clustertest.World) (*cluster.Plan, error) { return w.PlanAdd(t, "n3", "n4", "n5") }},
-		{"delnode 5 to 2", 5, 5, func(w *clustertest.World) (*cluster.Plan, error) {
-			return dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3", "n4", "n5"}}, w.View(t))
+		{"add 1 to 2", 1, 2, func(w *clustertest.World) (*node.Plan, error) { return w.PlanAdd(t, "n2") }},
+		{"add 2 to 5", 2, 5, func(w *clustertest.World) (*node.Plan, error) { return w.PlanAdd(t, "n3", "n4", "n5") }},
+		{"delnode 5 to 2", 5, 5, func(w *clustertest.World) (*node.Plan, error) {
+			return dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3", "n4", "n5"}}, w.View(t))
 		}},
 	}
 	for _, c := range changes {
@@ -319,11 +324,11 @@ func TestAFailedChangeIsTakenBackWithoutCostingQuorum(t *testing.T) {
 						content := map[string]string{}
 						for _, b := range w.Machines() {
 							name := b.Name()
-							content[name] = b.File(cluster.ConfPath)
+							content[name] = b.File(node.ConfPath)
 						}
 						failed := false
-						w.Machine(victim).Fail = func(n cluster.Note, o cluster.Op) error {
-							if n == (cluster.Note{Phase: cluster.Doing, Step: step.ID}) && o == step.Do.Ops[i] {
+						w.Machine(victim).Fail = func(n node.Note, o node.Op) error {
+							if n == (node.Note{Phase: node.Doing, Step: step.ID}) && o == step.Do.Ops[i] {
 								failed = true
 								return errors.New("it broke")
 							}
@@ -340,7 +345,7 @@ func TestAFailedChangeIsTakenBackWithoutCostingQuorum(t *testing.T) {
 							w.SettledOn(t, "n1", "n2")
 							return
 						}
-						if _, ok := errors.AsType[*cluster.UndoneError](err); !ok {
+						if _, ok := errors.AsType[*operation.UndoneError](err); !ok {
 							t.Fatalf("error is %T: %v", err, err)
 						}
 						w.SameButVersion(t, before, content)
@@ -355,7 +360,7 @@ func TestAFailedChangeIsTakenBackWithoutCostingQuorum(t *testing.T) {
 // and when it is back, undo brings it there too.
 func TestAMemberLostMidwayIsBroughtBackByUndo(t *testing.T) {
 	w := clustertest.Running(t, 3, 5, nil)
-	_, plan := w, func() *cluster.Plan { p, _ := w.PlanAdd(t, "n4", "n5"); return p }()
+	_, plan := w, func() *node.Plan { p, _ := w.PlanAdd(t, "n4", "n5"); return p }()
 	for _, step := range plan.Steps {
 		for _, victim := range step.Do.Nodes {
 			clustertest.InBubble(t, fmt.Sprintf("%s lost in %s", victim, step.ID), func(t *testing.T) {
@@ -364,7 +369,7 @@ func TestAMemberLostMidwayIsBroughtBackByUndo(t *testing.T) {
 				content := map[string]string{}
 				for _, b := range w.Machines() {
 					name := b.Name()
-					content[name] = b.File(cluster.ConfPath)
+					content[name] = b.File(node.ConfPath)
 				}
 				p, err := w.PlanAdd(t, "n4", "n5")
 				if err != nil {
@@ -380,16 +385,16 @@ func TestAMemberLostMidwayIsBroughtBackByUndo(t *testing.T) {
 				if err == nil && step.Do.One {
 					return // another node did it
 				}
-				if _, ok := errors.AsType[*cluster.UnfinishedOpError](err); !ok {
+				if _, ok := errors.AsType[*operation.UnfinishedOpError](err); !ok {
 					t.Fatalf("error is %T: %v", err, err)
 				}
 				w.Machine(victim).Deaf, w.Machine(victim).Fail = false, nil
-				ops := cluster.Operations(w.Facts())
+				ops := operation.Operations(w.Facts())
 				if len(ops) != 1 {
 					t.Fatalf("%d operations are open", len(ops))
 				}
 				nodes := w.Nodes()
-				defer cluster.CloseAll(nodes)
+				defer connect.CloseAll(nodes)
 				if err := w.Executor().Undo(t.Context(), ops[0], nodes); err != nil {
 					t.Fatal(err)
 				}
@@ -409,8 +414,8 @@ func TestVotesComeWhenNewNodesAreSeen(t *testing.T) {
 	}
 	seen := false
 	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			if !seen && op.Kind == cluster.OpSwap && clustertest.Parsed(string(p.Blobs[op.Blob])).ExpectedVotes() > 3 {
+		for _, o := range s.Do.Ops {
+			if !seen && o.Kind == op.KindSwapFile && clustertest.Parsed(string(p.Blobs[o.Blob])).ExpectedVotes() > 3 {
 				t.Errorf("%s: votes are given before the new nodes are seen", s.ID)
 			}
 		}
@@ -425,13 +430,13 @@ func TestALeavingNodeLosesItsVoteBeforeItStops(t *testing.T) {
 	p := planDelete(t, clustertest.Running(t, 4, 4, nil).View(t))
 	written, loaded := 4, 4
 	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			switch op.Kind {
-			case cluster.OpSwap:
-				written = clustertest.Parsed(string(p.Blobs[op.Blob])).ExpectedVotes()
-			case cluster.OpReload:
+		for _, o := range s.Do.Ops {
+			switch o.Kind {
+			case op.KindSwapFile:
+				written = clustertest.Parsed(string(p.Blobs[o.Blob])).ExpectedVotes()
+			case op.KindReloadConf:
 				loaded = written
-			case cluster.OpStop:
+			case op.KindStopUnit:
 				if loaded != 3 {
 					t.Errorf("%s: the cluster expects %d votes when n3 stops", s.ID, loaded)
 				}
@@ -446,7 +451,7 @@ func TestALeavingNodeLosesItsVoteBeforeItStops(t *testing.T) {
 func TestALocalNamesakeOfAMemberIsMissing(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	for address, isMissing := range map[string]bool{"10.0.0.3": false, "10.0.0.4": true} {
-		s := cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3", Address: address}}}
+		s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3", Address: address}}}
 		if missing, ps := s.Present(w.View(t)); len(missing) > 0 != isMissing || len(ps) > 0 {
 			t.Errorf("%s: missing %v, problems %v", address, missing, ps)
 		}
@@ -454,11 +459,11 @@ func TestALocalNamesakeOfAMemberIsMissing(t *testing.T) {
 }
 
 func TestDeleteBesideDeadNodesNeedsQuorumAfterwards(t *testing.T) {
-	n2 := cluster.DeleteSpec{Nodes: []string{"n2"}}
+	n2 := planner.DeleteSpec{Nodes: []string{"n2"}}
 	t.Run("one of two is enough with two_node", func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
 		w.Lose("n3")
-		if _, err := dryrun.Delete(n2, w.View(t)); !cluster.ProblemsOf(err).HasCode(cluster.CodeQuorum, "") {
+		if _, err := dryrun.Delete(n2, w.View(t)); !problem.ProblemsOf(err).HasCode(problem.CodeQuorum, "") {
 			t.Errorf("without fencing: got %v", err)
 		}
 		p, err := dryrun.Delete(n2, fencedHosts.on(w.View(t), "n2"))
@@ -474,8 +479,8 @@ func TestDeleteBesideDeadNodesNeedsQuorumAfterwards(t *testing.T) {
 		w.Lose("n4")
 		w.Lose("n5")
 		_, err := dryrun.Delete(n2, w.View(t))
-		ps := cluster.ProblemsOf(err).Errors()
-		if len(ps) != 1 || ps[0].Code != cluster.CodeQuorum || !slices.Contains(ps[0].HowTo().Lines(), "clusterctl delnode --offline n4 n5") {
+		ps := problem.ProblemsOf(err).Errors()
+		if len(ps) != 1 || ps[0].Code != problem.CodeQuorum || !slices.Contains(ps[0].HowTo().Lines(), "clusterctl delnode --offline n4 n5") {
 			t.Errorf("got %v", err)
 		}
 	})

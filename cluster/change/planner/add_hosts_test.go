@@ -8,18 +8,20 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
 
 // hostWith is machine i with these addresses, in which # stands for i.
-func hostWith(i int, addrs string) *cluster.Facts {
-	return clustertest.Machine(i, func(f *cluster.Facts) {
+func hostWith(i int, addrs string) *node.Facts {
+	return clustertest.Machine(i, func(f *node.Facts) {
 		f.Addrs = nil
 		for text := range strings.FieldsSeq(strings.ReplaceAll("127.0.0.1/8 172.17.0.1/16 192.0.2.#/24 "+addrs, "#", strconv.Itoa(i))) {
 			f.Addrs = append(f.Addrs, netip.MustParsePrefix(text))
@@ -54,11 +56,11 @@ func TestAddTakesTheAddressInTheMembersNetwork(t *testing.T) {
 		{name: "none in routed subnets", members: 3, rings: "10.0.#.1", addrs: "10.0.#.1/24 10.9.0.#/24", own: "10.9.0.4/24", want: "no address in the cluster network"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			v, text := &cluster.View{}, "totem {\nversion: 2\ncluster_name: prod\n}\nnodelist {\n"
+			v, text := &view.View{}, "totem {\nversion: 2\ncluster_name: prod\n}\nnodelist {\n"
 			for i := 1; i <= tt.members; i++ {
 				f := hostWith(i, tt.addrs)
 				f.Resolved[fmt.Sprint("ring-", i)] = []netip.Addr{f.Addrs[3].Addr()}
-				v.Nodes = append(v.Nodes, cluster.ViewNode{Name: f.Node, Facts: f})
+				v.Nodes = append(v.Nodes, view.Node{Name: f.Node, Facts: f})
 				text += fmt.Sprintf("node {\nname: n%d\nnodeid: %d\n", i, i)
 				for link, ring := range strings.Fields(strings.ReplaceAll(tt.rings, "#", strconv.Itoa(i))) {
 					text += fmt.Sprintf("ring%d_addr: %s\n", link, ring)
@@ -71,9 +73,9 @@ func TestAddTakesTheAddressInTheMembersNetwork(t *testing.T) {
 			if tt.named != "" {
 				f.Resolved["n4"][0] = netip.MustParseAddr(tt.named)
 			}
-			var ps cluster.Problems
+			var ps problem.Problems
 			spec := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: f.Node}}}
-			addrs := planner.PlaceAdded(spec, &ps, (*view.View)(v), []*cluster.Facts{f}, make([]*corosyncconf.Node, 1))[0].Addrs
+			addrs := planner.PlaceAdded(spec, &ps, v, []*node.Facts{f}, make([]*corosyncconf.Node, 1))[0].Addrs
 			if got := strings.TrimSpace(addrs[0] + " " + addrs[1]); got != tt.want && (got != "" || !strings.Contains(fmt.Sprint(ps.Err()), tt.want)) {
 				t.Errorf("got %q and %v, want %q", got, ps.Err(), tt.want)
 			}
@@ -82,13 +84,13 @@ func TestAddTakesTheAddressInTheMembersNetwork(t *testing.T) {
 }
 
 // planN4 plans that n4 joins, after edit has changed what was read from each machine.
-func planN4(t *testing.T, w *clustertest.World, edit func(*cluster.Facts)) *cluster.Plan {
+func planN4(t *testing.T, w *clustertest.World, edit func(*node.Facts)) *node.Plan {
 	t.Helper()
 	v, f := w.View(t), w.Machine("n4").Facts()
 	for _, facts := range append(v.ReachedFacts(), f) {
 		edit(facts)
 	}
-	p, err := dryrun.Add(cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n4"}}}, v, []*cluster.Facts{f}, clustertest.Key)
+	p, err := dryrun.Add(planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n4"}}}, v, []*node.Facts{f}, clustertest.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +100,7 @@ func planN4(t *testing.T, w *clustertest.World, edit func(*cluster.Facts)) *clus
 func TestClonesWithOneMachineIDJoin(t *testing.T) {
 	for _, clones := range [][]string{{"n1", "n2", "n3", "n4"}, {"n2", "n4"}} {
 		w := clustertest.Running(t, 3, 4, nil)
-		p := planN4(t, w, func(f *cluster.Facts) {
+		p := planN4(t, w, func(f *node.Facts) {
 			if slices.Contains(clones, f.Node) {
 				f.Machine = "image"
 			}
@@ -108,14 +110,14 @@ func TestClonesWithOneMachineIDJoin(t *testing.T) {
 		}
 		w.SettledOn(t, "n1", "n2", "n3", "n4")
 	}
-	clone := func(f *cluster.Facts) { f.Machine = "image" }
-	clustertest.PlanOf(t, clustertest.Request("n1", "n2"), []*cluster.Facts{clustertest.Machine(1, clone), clustertest.Machine(2, clone)})
+	clone := func(f *node.Facts) { f.Machine = "image" }
+	clustertest.PlanOf(t, clustertest.Request("n1", "n2"), []*node.Facts{clustertest.Machine(1, clone), clustertest.Machine(2, clone)})
 }
 
 func TestACloneAtAnotherSiteIsNotTheNodeOfAnOperation(t *testing.T) {
 	own, clone := clustertest.Machine(1), clustertest.Machine(1)
 	clone.Addrs = clustertest.Machine(9).Addrs
-	e := cluster.Entry{ID: "1", Plan: &cluster.Plan{Nodes: []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}}}
+	e := node.Entry{ID: "1", Plan: &node.Plan{Nodes: []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}}}
 	e.Plan.RelyOn(own)
 	if !e.IsMachineOf("n1", own) || e.IsMachineOf("n1", clone) {
 		t.Errorf("the node: %v, its clone: %v", e.IsMachineOf("n1", own), e.IsMachineOf("n1", clone))
@@ -128,7 +130,7 @@ func TestANewNodeStartsAtBootLikeTheMembers(t *testing.T) {
 		want bool
 	}{{nil, true}, {[]string{"n1"}, true}, {[]string{"n1", "n2", "n3"}, false}} {
 		w := clustertest.Running(t, 3, 4, nil)
-		p := planN4(t, w, func(f *cluster.Facts) {
+		p := planN4(t, w, func(f *node.Facts) {
 			u := f.Units["corosync"]
 			u.Enabled = !slices.Contains(tt.off, f.Node)
 			f.Units["corosync"] = u
@@ -143,17 +145,17 @@ func TestANewNodeStartsAtBootLikeTheMembers(t *testing.T) {
 }
 
 func TestAnotherMTUIsWarnedOf(t *testing.T) {
-	smallOnN4 := func(f *cluster.Facts) {
+	smallOnN4 := func(f *node.Facts) {
 		f.MTUs = map[netip.Addr]int{f.Addrs[1].Addr(): 9000, f.Addrs[2].Addr(): 1500}
 		if f.Node == "n4" {
 			f.MTUs[f.Addrs[1].Addr()] = 1500
 		}
 	}
-	for command, p := range map[string]*cluster.Plan{
+	for command, p := range map[string]*node.Plan{
 		"add":    planN4(t, clustertest.Running(t, 3, 4, nil), smallOnN4),
-		"create": clustertest.PlanOf(t, clustertest.Request("n1", "n4"), []*cluster.Facts{clustertest.Machine(1, smallOnN4), clustertest.Machine(4, smallOnN4)}),
+		"create": clustertest.PlanOf(t, clustertest.Request("n1", "n4"), []*node.Facts{clustertest.Machine(1, smallOnN4), clustertest.Machine(4, smallOnN4)}),
 	} {
-		notes := slices.DeleteFunc(p.Notes, func(p cluster.Problem) bool { return p.Code != cluster.CodeMTU })
+		notes := slices.DeleteFunc(p.Notes, func(p problem.Problem) bool { return p.Code != problem.CodeMTU })
 		if len(notes) != 1 || notes[0].Node != "n4" ||
 			!strings.Contains(notes[0].Message, "link 0: MTU mismatch (1500 on this node, 9000 on n1") {
 			t.Errorf("%s: %v", command, notes)
@@ -164,9 +166,9 @@ func TestAnotherMTUIsWarnedOf(t *testing.T) {
 // crmsh enables only pacemaker, which starts corosync.
 func TestTheQuorumDeviceStartsAtBootWhereCorosyncDoes(t *testing.T) {
 	for _, viaPacemaker := range []bool{true, false} {
-		setBoot := func(f *cluster.Facts) {
+		setBoot := func(f *node.Facts) {
 			for unit, isEnabled := range map[string]bool{"corosync": false, "corosync-qdevice": false, "pacemaker": viaPacemaker} {
-				f.Units[unit] = cluster.Unit{Loaded: true, Active: f.Units[unit].Active, Enabled: isEnabled}
+				f.Units[unit] = node.Unit{Loaded: true, Active: f.Units[unit].Active, Enabled: isEnabled}
 			}
 		}
 		w := clustertest.Running(t, 3, 4, nil)
@@ -174,19 +176,19 @@ func TestTheQuorumDeviceStartsAtBootWhereCorosyncDoes(t *testing.T) {
 		for _, f := range v.ReachedFacts() {
 			setBoot(f)
 		}
-		spec := cluster.DeviceSpec{Address: "q1", Algorithm: "lms", TLS: "on"}
-		device, err := planner.AddDevice(spec, (*view.View)(v), &cluster.Arbiter{Facts: &cluster.Facts{}, Installed: true}, nil)
+		spec := planner.DeviceSpec{Address: "q1", Algorithm: "lms", TLS: "on"}
+		device, err := planner.AddDevice(spec, v, &node.Arbiter{Facts: &node.Facts{}, Installed: true}, nil)
 		if err == nil {
 			err = w.Device("lms", "n1", "n2", "n3")
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		for command, p := range map[string]*cluster.Plan{"qdevice add": device, "add": planN4(t, w, setBoot)} {
-			enables := slices.ContainsFunc(p.Steps, func(s cluster.Step) bool {
-				return slices.Contains(s.Do.Ops, cluster.Op{Kind: cluster.OpEnable, Unit: "corosync-qdevice"})
+		for command, p := range map[string]*node.Plan{"qdevice add": device, "add": planN4(t, w, setBoot)} {
+			enables := slices.ContainsFunc(p.Steps, func(s node.Step) bool {
+				return slices.Contains(s.Do.Ops, node.Op{Kind: op.KindEnableUnit, Unit: "corosync-qdevice"})
 			})
-			warns := slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return strings.Contains(p.Message, "not enabled at boot") })
+			warns := slices.ContainsFunc(p.Notes, func(p problem.Problem) bool { return strings.Contains(p.Message, "not enabled at boot") })
 			if enables != viaPacemaker || warns == viaPacemaker {
 				t.Errorf("%s, pacemaker enabled: %v: enables: %v, warns: %v", command, viaPacemaker, enables, warns)
 			}

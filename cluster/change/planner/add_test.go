@@ -5,7 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -14,11 +17,11 @@ import (
 func TestAddTakesIDsThatWereNeverUsed(t *testing.T) {
 	w := clustertest.Running(t, 3, 4, nil)
 	v := w.View(t)
-	v.Nodes[1].Facts.IDs = cluster.UsedIDs{Cluster: "prod", Highest: 9}
-	v.Nodes[2].Facts.IDs = cluster.UsedIDs{Cluster: "another", Highest: 99}
-	s := cluster.AddSpec{}
-	s.Nodes, _ = cluster.ParseNodes([]string{"n4,link0=10.0.0.4,link1=10.0.1.4"})
-	p, err := dryrun.Add(s, v, []*cluster.Facts{clustertest.Machine(4)}, clustertest.Key)
+	v.Nodes[1].Facts.IDs = node.UsedIDs{Cluster: "prod", Highest: 9}
+	v.Nodes[2].Facts.IDs = node.UsedIDs{Cluster: "another", Highest: 99}
+	s := planner.AddSpec{}
+	s.Nodes, _ = machine.ParseNodes([]string{"n4,link0=10.0.0.4,link1=10.0.1.4"})
+	p, err := dryrun.Add(s, v, []*node.Facts{clustertest.Machine(4)}, clustertest.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,13 +43,13 @@ func TestAddSetsAsideWhatIsOfAnotherCluster(t *testing.T) {
 			})
 			n4 := w.Machine("n4")
 			n4.Stop("corosync")
-			n4.SetFile(cluster.ConfPath, strings.ReplaceAll(w.Machine("n1").File(cluster.ConfPath), "prod", "other"))
-			n4.SetFile(cluster.KeyPath, "another")
+			n4.SetFile(node.ConfPath, strings.ReplaceAll(w.Machine("n1").File(node.ConfPath), "prod", "other"))
+			n4.SetFile(node.KeyPath, "another")
 			_, err := w.PlanAdd(t, "n4")
-			if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeOtherCluster || !strings.Contains(ps[0].Remedy, "--force") {
+			if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeOtherCluster || !strings.Contains(ps[0].Remedy, "--force") {
 				t.Errorf("%v", err)
 			}
-			p, err := w.PlanSpec(t, cluster.AddSpec{Force: true}, "n4")
+			p, err := w.PlanSpec(t, planner.AddSpec{Force: true}, "n4")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -54,8 +57,8 @@ func TestAddSetsAsideWhatIsOfAnotherCluster(t *testing.T) {
 				t.Fatal(err)
 			}
 			w.SettledOn(t, clustertest.NodeNames(1, 4)...)
-			if n4.File(cluster.KeyPath+".bak") != "another" || n4.File(cluster.KeyPath) != w.Machine("n1").File(cluster.KeyPath) && cipher != "none" {
-				t.Errorf("keys: %q, before: %q", n4.File(cluster.KeyPath), n4.File(cluster.KeyPath+".bak"))
+			if n4.File(node.KeyPath+".bak") != "another" || n4.File(node.KeyPath) != w.Machine("n1").File(node.KeyPath) && cipher != "none" {
+				t.Errorf("keys: %q, before: %q", n4.File(node.KeyPath), n4.File(node.KeyPath+".bak"))
 			}
 		})
 	}
@@ -63,9 +66,9 @@ func TestAddSetsAsideWhatIsOfAnotherCluster(t *testing.T) {
 
 func TestAddFindsLinksInTheMembersNetworks(t *testing.T) {
 	w := clustertest.Running(t, 3, 4, nil)
-	s := cluster.AddSpec{}
-	s.Nodes, _ = cluster.ParseNodes([]string{"n4"})
-	p, err := dryrun.Add(s, w.View(t), []*cluster.Facts{clustertest.Machine(4)}, clustertest.Key)
+	s := planner.AddSpec{}
+	s.Nodes, _ = machine.ParseNodes([]string{"n4"})
+	p, err := dryrun.Add(s, w.View(t), []*node.Facts{clustertest.Machine(4)}, clustertest.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +107,7 @@ func TestOnlyTheFirstConfigurationOfAnAddHasMorePings(t *testing.T) {
 		}
 		var quickLinks []int
 		for _, s := range p.Steps {
-			if s.Class == cluster.ClassReload {
+			if s.Class == node.ClassReload {
 				quickLinks = append(quickLinks, strings.Count(string(p.Blobs[s.Do.Conf]), "knet_ping_interval: 200"))
 			}
 		}
@@ -123,7 +126,7 @@ func TestOnlyTheFirstConfigurationOfAnAddHasAShortHold(t *testing.T) {
 		}
 		var holds []string
 		for _, s := range p.Steps {
-			if s.Class == cluster.ClassReload {
+			if s.Class == node.ClassReload {
 				_, rest, _ := strings.Cut(string(p.Blobs[s.Do.Conf]), " hold: ")
 				hold, _, _ := strings.Cut(rest, "\n")
 				holds = append(holds, hold)

@@ -7,15 +7,18 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
 
 // ring1 gives each node another address on link 1, or one at last.
-func ring1(addrs string) cluster.ConfSpec {
-	return cluster.ConfSpec{What: "edit ring1_addr", Edit: func(f *corosyncconf.File) error {
+func ring1(addrs string) planner.ConfSpec {
+	return planner.ConfSpec{What: "edit ring1_addr", Edit: func(f *corosyncconf.File) error {
 		for i, n := range f.Root().Section("nodelist").Sections("node") {
 			if err := n.Set("ring1_addr", fmt.Sprintf(addrs, i+1)); err != nil {
 				return err
@@ -25,7 +28,7 @@ func ring1(addrs string) cluster.ConfSpec {
 	}}
 }
 
-var dropRing1 = cluster.ConfSpec{What: "drop link 1", Edit: clustertest.OneLink}
+var dropRing1 = planner.ConfSpec{What: "drop link 1", Edit: clustertest.OneLink}
 
 // An edit takes a link away as link remove does: while another one carries the
 // cluster, and is verified to; and it can be gone back on.
@@ -52,18 +55,18 @@ func TestConfTakesALinkAwayAndBringsItBack(t *testing.T) {
 
 func TestConfDoesNotTakeTheOnlyConnectedLinkAway(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
-	for _, s := range []cluster.ConfSpec{dropRing1, ring1("10.0.2.%d")} {
+	for _, s := range []planner.ConfSpec{dropRing1, ring1("10.0.2.%d")} {
 		_, err := dryrun.ChangeConf(s, w.Disconnected(t, 0))
-		if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeLinkDown {
+		if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeLinkDown {
 			t.Errorf("%s: %v", s.What, err)
 		}
 	}
 	w.Change(t, "n2", func(f *corosyncconf.File) error { return errors.Join(clustertest.OneLink(f), f.SetConfigVersion(2)) })
 	v := w.Disconnected(t, 0)
-	if _, err := dryrun.SyncConf(cluster.SyncSpec{From: "n2"}, v, nil); len(cluster.ProblemsOf(err)) != 1 || cluster.ProblemsOf(err)[0].Code != cluster.CodeLinkDown {
+	if _, err := dryrun.SyncConf(planner.SyncSpec{From: "n2"}, v, nil); len(problem.ProblemsOf(err)) != 1 || problem.ProblemsOf(err)[0].Code != problem.CodeLinkDown {
 		t.Errorf("conf sync: %v", err)
 	}
-	p, err := dryrun.SyncConf(cluster.SyncSpec{From: "n2"}, w.View(t), nil)
+	p, err := dryrun.SyncConf(planner.SyncSpec{From: "n2"}, w.View(t), nil)
 	w.RunToAgreement(t, p, err)
 	if len(w.Addresses(1)) > 0 {
 		t.Errorf("link 1 is there: %v", w.Addresses(1))
@@ -90,9 +93,9 @@ func TestConfReplacesALink(t *testing.T) {
 }
 
 func TestConfRefusesAddressesThatNodesDoNotHave(t *testing.T) {
-	for _, s := range []cluster.ConfSpec{ring1("192.0.2.%d"), {What: "move", Restart: true, Edit: ring1("192.0.2.%d").Edit}} {
+	for _, s := range []planner.ConfSpec{ring1("192.0.2.%d"), {What: "move", Restart: true, Edit: ring1("192.0.2.%d").Edit}} {
 		_, err := dryrun.ChangeConf(s, clustertest.Running(t, 3, 3, clustertest.OneLink).View(t))
-		if ps := cluster.ProblemsOf(err); len(ps) != 3 || ps[0].Code != cluster.CodeAddress {
+		if ps := problem.ProblemsOf(err); len(ps) != 3 || ps[0].Code != problem.CodeAddress {
 			t.Errorf("%v", err)
 		}
 	}
@@ -111,7 +114,7 @@ func TestConfRefusesWhatAnotherReleaseHas(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	s := clustertest.SetPath(t, "totem.rrp_mode", "passive")
 	_, err := dryrun.ChangeConf(s, w.View(t))
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || !strings.Contains(ps[0].Remedy, "totem.link_mode") {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || !strings.Contains(ps[0].Remedy, "totem.link_mode") {
 		t.Errorf("%v", err)
 	}
 	s.Force = true
@@ -119,7 +122,7 @@ func TestConfRefusesWhatAnotherReleaseHas(t *testing.T) {
 		t.Error(err)
 	}
 	p, err := dryrun.ChangeConf(restarting(t, "totem.rrp_mode", "active"), ringed(t, twoRings).View(t))
-	if err != nil || !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return strings.Contains(p.Message, "rrp_mode active") }) {
+	if err != nil || !slices.ContainsFunc(p.Notes, func(p problem.Problem) bool { return strings.Contains(p.Message, "rrp_mode active") }) {
 		t.Errorf("active, with corosync 2.4: %v", err)
 	}
 }
@@ -129,12 +132,12 @@ func TestARenameRemembersUsedIDs(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = nil
 	for _, m := range w.Machines() {
-		m.SetFile(cluster.JournalDir+"/ids", "prod\n7\n1\n")
+		m.SetFile(node.JournalDir+"/ids", "prod\n7\n1\n")
 	}
 	rename := restarting(t, "totem.cluster_name", "renamed")
 	fail := func(m string) {
-		w.Machine(m).Fail = func(note cluster.Note, op cluster.Op) error {
-			if note.Phase == cluster.Doing && op.Kind == cluster.OpStart {
+		w.Machine(m).Fail = func(note node.Note, o node.Op) error {
+			if note.Phase == node.Doing && o.Kind == op.KindStartUnit {
 				return errors.New("it refuses to start")
 			}
 			return nil
@@ -173,8 +176,8 @@ func TestConfIsTakenBackWherePacemakerStaysDown(t *testing.T) {
 			t.Fatal(err)
 		}
 		was := w.Machine("n3").Running()
-		w.Machine("n2").Fail = func(_ cluster.Note, op cluster.Op) error {
-			if op.Unit == "pacemaker" && op.Kind != cluster.OpStop {
+		w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+			if o.Unit == "pacemaker" && o.Kind != op.KindStopUnit {
 				return errors.New("pacemaker is broken")
 			}
 			return nil
@@ -198,12 +201,12 @@ func TestConfIsTakenBackWherePacemakerStaysDown(t *testing.T) {
 func TestARestartThatFailsIsOver(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = nil
-	p, err := dryrun.Restart(cluster.ServiceSpec{Nodes: []string{"n2"}}, w.View(t))
+	p, err := dryrun.Restart(planner.ServiceSpec{Nodes: []string{"n2"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n2").Fail = func(_ cluster.Note, op cluster.Op) error {
-		if op.Kind == cluster.OpStart || op.Kind == cluster.OpRevive {
+	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+		if o.Kind == op.KindStartUnit || o.Kind == op.KindStartUnitIfItRan {
 			return errors.New("broken")
 		}
 		return nil

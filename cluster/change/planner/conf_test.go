@@ -11,8 +11,13 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -21,7 +26,7 @@ import (
 func TestConfTakesEffectOnEveryNode(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	version := clustertest.Parsed(w.Machine("n1").Running()).Totem.ConfigVersion
-	for i, s := range []cluster.ConfSpec{clustertest.SetPath(t, "totem.token", "5000"), clustertest.SetPath(t, "logging.logger_subsys[QUORUM].debug", "on"), clustertest.SetPath(t, "totem.token", "")} {
+	for i, s := range []planner.ConfSpec{clustertest.SetPath(t, "totem.token", "5000"), clustertest.SetPath(t, "logging.logger_subsys[QUORUM].debug", "on"), clustertest.SetPath(t, "totem.token", "")} {
 		p, err := dryrun.ChangeConf(s, w.View(t))
 		if err != nil {
 			t.Fatalf("%s: %v", s.What, err)
@@ -41,23 +46,23 @@ func TestConfTakesEffectOnEveryNode(t *testing.T) {
 
 func TestConfRefuses(t *testing.T) {
 	tests := map[string]struct {
-		change cluster.ConfSpec
-		want   cluster.Code
+		change planner.ConfSpec
+		want   problem.Code
 	}{
-		"what takes a restart":          {clustertest.SetPath(t, "totem.link_mode", "active"), cluster.CodeNeedsRestart},
-		"what takes a stop of all":      {clustertest.SetPath(t, "totem.transport", "udpu"), cluster.CodeNeedsRestart},
-		"what can never be quorate":     {clustertest.SetPath(t, "quorum.expected_votes", "9"), cluster.CodeConfigInvalid},
-		"what corosync does not take":   {clustertest.SetPath(t, "totem.join", "20"), cluster.CodeConfigInvalid},
-		"what cannot be read back":      {clustertest.SetPath(t, "totem.cluster_name", "a{b"), cluster.CodeBadOption},
-		"a node taken off the list":     {clustertest.SetPath(t, "nodelist.node[n3]", ""), cluster.CodeDifferent},
-		"a node that the list does not": {clustertest.SetPath(t, "nodelist.node[n9].quorum_votes", "2"), cluster.CodeBadOption},
+		"what takes a restart":          {clustertest.SetPath(t, "totem.link_mode", "active"), problem.CodeNeedsRestart},
+		"what takes a stop of all":      {clustertest.SetPath(t, "totem.transport", "udpu"), problem.CodeNeedsRestart},
+		"what can never be quorate":     {clustertest.SetPath(t, "quorum.expected_votes", "9"), problem.CodeConfigInvalid},
+		"what corosync does not take":   {clustertest.SetPath(t, "totem.join", "20"), problem.CodeConfigInvalid},
+		"what cannot be read back":      {clustertest.SetPath(t, "totem.cluster_name", "a{b"), problem.CodeBadOption},
+		"a node taken off the list":     {clustertest.SetPath(t, "nodelist.node[n3]", ""), problem.CodeDifferent},
+		"a node that the list does not": {clustertest.SetPath(t, "nodelist.node[n9].quorum_votes", "2"), problem.CodeBadOption},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			w := clustertest.Running(t, 3, 3, nil)
 			_, err := dryrun.ChangeConf(tt.change, w.View(t))
 			found := false
-			for _, p := range cluster.ProblemsOf(err) {
+			for _, p := range problem.ProblemsOf(err) {
 				found = found || p.Code == tt.want
 			}
 			if !found {
@@ -70,7 +75,7 @@ func TestConfRefuses(t *testing.T) {
 func TestConfKeepsQuorum(t *testing.T) {
 	w := withN3Stopped(t)
 	_, err := dryrun.ChangeConf(clustertest.SetPath(t, "nodelist.node[n3].quorum_votes", "3"), w.View(t))
-	if ps := cluster.ProblemsOf(err); len(ps) == 0 || ps[0].Code != cluster.CodeQuorum {
+	if ps := problem.ProblemsOf(err); len(ps) == 0 || ps[0].Code != problem.CodeQuorum {
 		t.Errorf("votes for a node that is away: %v", err)
 	}
 }
@@ -98,10 +103,10 @@ func TestConfReloadsTwiceForTheToken(t *testing.T) {
 }
 
 // asked is how often an act asks for a reload.
-func asked(a cluster.Act) int {
+func asked(a node.Act) int {
 	n := 0
-	for _, op := range a.Ops {
-		if op.Kind == cluster.OpReload {
+	for _, o := range a.Ops {
+		if o.Kind == op.KindReloadConf {
 			n++
 		}
 	}
@@ -117,13 +122,13 @@ func TestConfOfWhichOneNodeFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := w.Machine("n1").Running()
-	w.Machine("n2").Fail = func(_ cluster.Note, o cluster.Op) error {
-		if o.Kind == cluster.OpSwap {
+	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+		if o.Kind == op.KindSwapFile {
 			return errors.New("the disk is broken")
 		}
 		return nil
 	}
-	var undone *cluster.UndoneError
+	var undone *operation.UndoneError
 	if err := w.CarryOut(t, p); !errors.As(err, &undone) {
 		t.Fatalf("got %v", err)
 	}
@@ -131,7 +136,7 @@ func TestConfOfWhichOneNodeFails(t *testing.T) {
 	for _, n := range []string{"n1", "n2", "n3"} {
 		m := w.Machine(n)
 		version := clustertest.Parsed(m.Running()).Totem.ConfigVersion
-		if content := strings.Replace(m.Running(), fmt.Sprintf("config_version: %d", version), "config_version: 1", 1); content != before || m.File(cluster.ConfPath+".new") != "" {
+		if content := strings.Replace(m.Running(), fmt.Sprintf("config_version: %d", version), "config_version: 1", 1); content != before || m.File(node.ConfPath+".new") != "" {
 			t.Errorf("%s: %v", n, m.Files())
 		}
 	}
@@ -152,7 +157,7 @@ func TestConfIsVerifiedByWhatRuns(t *testing.T) {
 			}
 		}
 		before := w.Machine("n1").Running()
-		var undone *cluster.UndoneError
+		var undone *operation.UndoneError
 		if err := w.CarryOut(t, p); !errors.As(err, &undone) || !strings.Contains(err.Error(), "totem.token") {
 			t.Fatalf("got %v", err)
 		}
@@ -163,19 +168,19 @@ func TestConfIsVerifiedByWhatRuns(t *testing.T) {
 }
 
 // planRestore plans to restore a version from the journals of the machines. Package dryrun cannot read those.
-func planRestore(t *testing.T, w *clustertest.World, version uint64) (*cluster.Plan, error) {
+func planRestore(t *testing.T, w *clustertest.World, version uint64) (*node.Plan, error) {
 	c := &cluster.Client{
-		Connector: &cluster.Connector{Connect: w.Admin.Connect},
+		Connector: &connect.Connector{Connect: w.Admin.Connect},
 		Approve:   func(context.Context, *cluster.Task) (bool, error) { return false, nil },
 	}
-	task, err := c.RestoreConf(t.Context(), []cluster.PlanNode{{Name: "n1"}}, strconv.FormatUint(version, 10), false)
+	task, err := c.RestoreConf(t.Context(), []node.PlanNode{{Name: "n1"}}, strconv.FormatUint(version, 10), false)
 	return task.Plan, err
 }
 
 func TestRestoreGoesBackUnderAHigherVersion(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	before := w.Machine("n1").Running()
-	for _, s := range []cluster.ConfSpec{clustertest.SetPath(t, "totem.token", "5000"), clustertest.SetPath(t, "totem.join", "70")} {
+	for _, s := range []planner.ConfSpec{clustertest.SetPath(t, "totem.token", "5000"), clustertest.SetPath(t, "totem.join", "70")} {
 		p, err := dryrun.ChangeConf(s, w.View(t))
 		if err != nil {
 			t.Fatal(err)
@@ -210,13 +215,13 @@ func TestRestoreDoesNotAddOrRemoveNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = planRestore(t, w, 1)
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeDifferent || !strings.Contains(ps[0].Message, "n4") {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeDifferent || !strings.Contains(ps[0].Message, "n4") {
 		t.Errorf("got %v", err)
 	}
 }
 
 // restarting is a change that may restart corosync.
-func restarting(t *testing.T, path, value string) cluster.ConfSpec {
+func restarting(t *testing.T, path, value string) planner.ConfSpec {
 	s := clustertest.SetPath(t, path, value)
 	s.Restart = true
 	return s
@@ -247,17 +252,17 @@ func TestConfInTurnIsTakenBack(t *testing.T) {
 	}
 	var starts []string
 	for _, m := range w.Machines() {
-		m.Fail = func(note cluster.Note, op cluster.Op) error {
+		m.Fail = func(note node.Note, o node.Op) error {
 			switch {
-			case (op.Kind == cluster.OpStart || op.Kind == cluster.OpRevive || op.Kind == cluster.OpAgain) && m.Name() == "n2" && clustertest.Parsed(m.File(cluster.ConfPath)).Totem.LinkMode == "active":
+			case (o.Kind == op.KindStartUnit || o.Kind == op.KindStartUnitIfItRan || o.Kind == op.KindRestartUnit) && m.Name() == "n2" && clustertest.Parsed(m.File(node.ConfPath)).Totem.LinkMode == "active":
 				return errors.New("it refuses to start with this file")
-			case note.Phase == cluster.Undoing && op.Kind == cluster.OpAgain:
+			case note.Phase == node.Undoing && o.Kind == op.KindRestartUnit:
 				starts = append(starts, m.Name())
 			}
 			return nil
 		}
 	}
-	var undone *cluster.UndoneError
+	var undone *operation.UndoneError
 	if err := w.CarryOut(t, p); !errors.As(err, &undone) {
 		t.Fatal(err)
 	}
@@ -282,19 +287,19 @@ func TestConfStopsAllWhereNothingLessDoes(t *testing.T) {
 		t.Error("it is not said that all nodes are stopped")
 	}
 	for _, m := range w.Machines() {
-		m.Fail = func(note cluster.Note, op cluster.Op) error {
+		m.Fail = func(note node.Note, o node.Op) error {
 			for _, other := range w.Machines() {
-				if op.Kind == cluster.OpSwap && other.Active("corosync") {
+				if o.Kind == op.KindSwapFile && other.Active("corosync") {
 					t.Errorf("%s still runs when %s gets the new file", other.Name(), m.Name())
 				}
 			}
-			if note.Phase == cluster.Doing && op.Kind == cluster.OpStart && m.Name() == "n3" {
+			if note.Phase == node.Doing && o.Kind == op.KindStartUnit && m.Name() == "n3" {
 				return errors.New("it refuses to start")
 			}
 			return nil
 		}
 	}
-	var undone *cluster.UndoneError
+	var undone *operation.UndoneError
 	if err := w.CarryOut(t, p); !errors.As(err, &undone) {
 		t.Fatal(err)
 	}
@@ -317,7 +322,7 @@ func TestConfStopsAllWhereNothingLessDoes(t *testing.T) {
 // Where all nodes are stopped anyway, links move in the same go.
 func TestConfThatStopsAllMovesLinksToo(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
-	move := cluster.ConfSpec{What: "rename and move", Restart: true, Edit: func(f *corosyncconf.File) error {
+	move := planner.ConfSpec{What: "rename and move", Restart: true, Edit: func(f *corosyncconf.File) error {
 		return errors.Join(f.Root().Section("totem").Set("cluster_name", "renamed"), f.Root().Section("nodelist").Section("node").Set("ring1_addr", "10.0.2.1"))
 	}}
 	p, err := dryrun.ChangeConf(move, w.View(t))
@@ -325,7 +330,7 @@ func TestConfThatStopsAllMovesLinksToo(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	move.Restart = false
-	if _, err := dryrun.ChangeConf(move, w.View(t)); len(cluster.ProblemsOf(err).Errors()) != 1 {
+	if _, err := dryrun.ChangeConf(move, w.View(t)); len(problem.ProblemsOf(err).Errors()) != 1 {
 		t.Errorf("without restarts: %v", err)
 	}
 }
@@ -333,7 +338,7 @@ func TestConfThatStopsAllMovesLinksToo(t *testing.T) {
 func TestConfStopsAllOnlyWithEveryNode(t *testing.T) {
 	w := withN3Stopped(t)
 	_, err := dryrun.ChangeConf(restarting(t, "totem.cluster_name", "renamed"), w.View(t))
-	if ps := cluster.ProblemsOf(err); len(ps) == 0 || ps[0].Code != cluster.CodeNoRunning || ps[0].Node != "n3" {
+	if ps := problem.ProblemsOf(err); len(ps) == 0 || ps[0].Code != problem.CodeNoRunning || ps[0].Node != "n3" {
 		t.Errorf("got %v", err)
 	}
 }
@@ -347,12 +352,12 @@ func TestConfDoesNotEncryptWithKeysThatDiffer(t *testing.T) {
 		totem.Unset("crypto_hash")
 		return nil
 	})
-	w.Machine("n2").SetFile(cluster.KeyPath, strings.Repeat("x", 256))
-	s := cluster.ConfSpec{What: "encrypt", Edit: func(f *corosyncconf.File) error {
+	w.Machine("n2").SetFile(node.KeyPath, strings.Repeat("x", 256))
+	s := planner.ConfSpec{What: "encrypt", Edit: func(f *corosyncconf.File) error {
 		return errors.Join(f.Root().Section("totem").Set("crypto_cipher", "aes256"), f.Root().Section("totem").Set("crypto_hash", "sha256"))
 	}}
 	_, err := planner.Conf(s, (*view.View)(w.View(t))) // a Client would make a new key
-	if ps := cluster.ProblemsOf(err); len(ps) == 0 || ps[0].Code != cluster.CodeKeyDrift {
+	if ps := problem.ProblemsOf(err); len(ps) == 0 || ps[0].Code != problem.CodeKeyDrift {
 		t.Errorf("got %v", err)
 	}
 }
@@ -366,8 +371,8 @@ func TestConfInTurnIsNotTakenBackAtTheCostOfQuorum(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Machine("n2").Fail = func(note cluster.Note, op cluster.Op) error {
-			if note.Phase == cluster.Doing && op.Kind == cluster.OpStart {
+		w.Machine("n2").Fail = func(note node.Note, o node.Op) error {
+			if note.Phase == node.Doing && o.Kind == op.KindStartUnit {
 				trouble := w.Trouble
 				w.Trouble = nil // n1 is alone until n2 is back
 				w.Machine("n3").Deaf = true
@@ -380,18 +385,18 @@ func TestConfInTurnIsNotTakenBackAtTheCostOfQuorum(t *testing.T) {
 		for _, name := range []string{"n1", "n2"} {
 			m := w.Machine(name)
 			fail := m.Fail
-			m.Fail = func(note cluster.Note, op cluster.Op) error {
-				if op.Kind == cluster.OpAgain {
+			m.Fail = func(note node.Note, o node.Op) error {
+				if o.Kind == op.KindRestartUnit {
 					t.Errorf("%s is restarted once more, though n3 is gone", name)
 				}
 				if fail != nil {
-					return fail(note, op)
+					return fail(note, o)
 				}
 				return nil
 			}
 		}
 		w.Trouble = nil
-		var open *cluster.UnfinishedOpError
+		var open *operation.UnfinishedOpError
 		if err := w.CarryOut(t, p); !errors.As(err, &open) {
 			t.Fatalf("got %v", err)
 		}
@@ -408,25 +413,25 @@ func TestConfInTurnIsTakenBackOnceWhereANodeMissedTheEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	n1, n2 := w.Machine("n1"), w.Machine("n2")
-	n2.Fail = func(note cluster.Note, op cluster.Op) error {
-		if note.Phase == cluster.Doing && op.Kind == cluster.OpStart {
+	n2.Fail = func(note node.Note, o node.Op) error {
+		if note.Phase == node.Doing && o.Kind == op.KindStartUnit {
 			return errors.New("it refuses to start")
 		}
 		return nil
 	}
 	restarts := 0
-	n1.Fail = func(note cluster.Note, op cluster.Op) error {
+	n1.Fail = func(note node.Note, o node.Op) error {
 		switch {
-		case op.Kind == cluster.OpAgain:
+		case o.Kind == op.KindRestartUnit:
 			restarts++
-		case note == (cluster.Note{Phase: cluster.Undoing, Step: "stage-1/0"}) && restarts == 1 && n2.Active("corosync"):
+		case note == (node.Note{Phase: node.Undoing, Step: "stage-1/0"}) && restarts == 1 && n2.Active("corosync"):
 			n1.Deaf = true
 			n1.Side(1)
 			n2.Kill()
 		}
 		return nil
 	}
-	var open *cluster.UnfinishedOpError
+	var open *operation.UnfinishedOpError
 	if err := w.CarryOut(t, p); !errors.As(err, &open) {
 		t.Fatalf("got %v", err)
 	}

@@ -7,7 +7,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -22,15 +24,15 @@ func waitForAll(f *corosyncconf.File) error {
 func TestAReloadThatWaitsForAllIsRefusedWhileAVoteIsAway(t *testing.T) {
 	tests := []struct {
 		name    string
-		version cluster.Version
+		version node.Version
 		edit    func(*corosyncconf.File) error
 		refused bool
 	}{
-		{"3.0.3", cluster.Version{Major: 3, Minor: 0, Patch: 3}, waitForAll, true},
-		{"2.4.5", cluster.Version{Major: 2, Minor: 4, Patch: 5}, waitForAll, true},
-		{"3.0.3 without wait_for_all", cluster.Version{Major: 3, Minor: 0, Patch: 3}, nil, false},
-		{"3.0.4", cluster.Version{Major: 3, Minor: 0, Patch: 4}, waitForAll, false},
-		{"2.4.6", cluster.Version{Major: 2, Minor: 4, Patch: 6}, waitForAll, false},
+		{"3.0.3", node.Version{Major: 3, Minor: 0, Patch: 3}, waitForAll, true},
+		{"2.4.5", node.Version{Major: 2, Minor: 4, Patch: 5}, waitForAll, true},
+		{"3.0.3 without wait_for_all", node.Version{Major: 3, Minor: 0, Patch: 3}, nil, false},
+		{"3.0.4", node.Version{Major: 3, Minor: 0, Patch: 4}, waitForAll, false},
+		{"2.4.6", node.Version{Major: 2, Minor: 4, Patch: 6}, waitForAll, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -52,7 +54,7 @@ func TestAReloadThatWaitsForAllIsRefusedWhileAVoteIsAway(t *testing.T) {
 				t.Errorf("want %q, got %v", want, err)
 			}
 			// Without the one that is away there is nothing to wait for.
-			if p, err = dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4"}, Offline: true}, w.View(t)); err == nil {
+			if p, err = dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4"}, Offline: true}, w.View(t)); err == nil {
 				err = w.CarryOut(t, p)
 			}
 			if err != nil {
@@ -66,7 +68,7 @@ func TestAReloadThatWaitsForAllIsRefusedWhileAVoteIsAway(t *testing.T) {
 // wait_for_all, which two_node brings, stays in force on nodes that were started
 // with it, whatever the file says later.
 func TestAReloadWaitsForAllAsItWasAtTheStart(t *testing.T) {
-	w := clustertest.Running(t, 2, 4, nil).Install(cluster.Version{Major: 3, Minor: 0, Patch: 3})
+	w := clustertest.Running(t, 2, 4, nil).Install(node.Version{Major: 3, Minor: 0, Patch: 3})
 	p, err := w.PlanAdd(t, "n3")
 	if err == nil {
 		err = w.CarryOut(t, p)
@@ -78,7 +80,7 @@ func TestAReloadWaitsForAllAsItWasAtTheStart(t *testing.T) {
 		t.Fatal("wait_for_all is in the file")
 	}
 	w.Lose("n2")
-	if _, err := w.PlanAdd(t, "n4"); !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == cluster.CodeQuorum }) {
+	if _, err := w.PlanAdd(t, "n4"); !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeQuorum }) {
 		t.Errorf("want it refused for quorum, got %v", err)
 	}
 }
@@ -86,7 +88,7 @@ func TestAReloadWaitsForAllAsItWasAtTheStart(t *testing.T) {
 // A member that dies after the plan was made keeps a reload that waits for all
 // from being asked for.
 func TestAReloadThatWaitsForAllIsNotAskedForWhenAVoteGoesAway(t *testing.T) {
-	for version, costs := range map[cluster.Version]bool{{Major: 3, Minor: 0, Patch: 3}: true, {Major: 3, Minor: 0, Patch: 4}: false} {
+	for version, costs := range map[node.Version]bool{{Major: 3, Minor: 0, Patch: 3}: true, {Major: 3, Minor: 0, Patch: 4}: false} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			w := clustertest.Running(t, 3, 4, waitForAll).Install(version)
 			w.Trouble = nil
@@ -94,8 +96,8 @@ func TestAReloadThatWaitsForAllIsNotAskedForWhenAVoteGoesAway(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			w.Machine("n1").Fail = func(note cluster.Note, op cluster.Op) error {
-				if note.Step == "swap-1" && note.Phase == cluster.Doing && w.Machine("n3").Active("corosync") {
+			w.Machine("n1").Fail = func(note node.Note, op node.Op) error {
+				if note.Step == "swap-1" && note.Phase == node.Doing && w.Machine("n3").Active("corosync") {
 					w.Machine("n3").Stop("corosync")
 				}
 				return nil
@@ -113,14 +115,14 @@ func TestAReloadThatWaitsForAllIsNotAskedForWhenAVoteGoesAway(t *testing.T) {
 // read its file is told by the version that it runs.
 func TestAReloadThatDidNotHappenIsSeenBefore31(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := clustertest.Running(t, 3, 4, nil).Install(cluster.Version{Major: 3, Minor: 0, Patch: 4})
+		w := clustertest.Running(t, 3, 4, nil).Install(node.Version{Major: 3, Minor: 0, Patch: 4})
 		w.Trouble = nil
 		p, err := w.PlanAdd(t, "n4")
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Machine("n1").Fail = func(note cluster.Note, _ cluster.Op) error {
-			if note.Step == "reload-1" && note.Phase == cluster.Doing {
+		w.Machine("n1").Fail = func(note node.Note, _ node.Op) error {
+			if note.Step == "reload-1" && note.Phase == node.Doing {
 				w.WriteConf("totem {\n", "n2")
 			}
 			return nil
@@ -136,12 +138,12 @@ func TestAReloadThatDidNotHappenIsSeenBefore31(t *testing.T) {
 func udpu(f *corosyncconf.File) error { return f.Root().Section("totem").Set("transport", "udpu") }
 
 func TestCorosync2TakesANewKeyOnlyWhenItStarts(t *testing.T) {
-	w := clustertest.Running(t, 3, 3, udpu).Install(cluster.Version{Major: 2, Minor: 4, Patch: 6})
+	w := clustertest.Running(t, 3, 3, udpu).Install(node.Version{Major: 2, Minor: 4, Patch: 6})
 	_, err := dryrun.RotateKey(clustertest.Key, w.View(t))
 	if want := "corosync 2.4.6 cannot load a new key without a restart"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("key rotate: want %q, got %v", want, err)
 	}
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, NewKey: clustertest.Key}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, NewKey: clustertest.Key}, w.View(t))
 	if err == nil {
 		err = w.CarryOut(t, p)
 	}

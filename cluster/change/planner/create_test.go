@@ -10,8 +10,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 	"clusterctl/test/clustertest"
@@ -33,14 +35,14 @@ func TestCreatePicksEachNodesAddressInEachNetwork(t *testing.T) {
 func TestCreateWritesTransportAndCryptoOut(t *testing.T) {
 	tests := []struct {
 		name  string
-		edit  func(*cluster.CreateSpec)
+		edit  func(*planner.CreateSpec)
 		want  map[string]string
 		plain bool
 	}{
-		{"knet", func(*cluster.CreateSpec) {}, map[string]string{"transport": "knet", "crypto_cipher": "aes256", "crypto_hash": "sha256", "link_mode": "passive"}, false},
-		{"knet without encryption", func(s *cluster.CreateSpec) { s.CryptoCipher, s.CryptoHash = "none", "none" },
+		{"knet", func(*planner.CreateSpec) {}, map[string]string{"transport": "knet", "crypto_cipher": "aes256", "crypto_hash": "sha256", "link_mode": "passive"}, false},
+		{"knet without encryption", func(s *planner.CreateSpec) { s.CryptoCipher, s.CryptoHash = "none", "none" },
 			map[string]string{"transport": "knet", "crypto_cipher": "none", "crypto_hash": "none"}, true},
-		{"udpu, which cannot encrypt", func(s *cluster.CreateSpec) { s.Transport, s.CryptoCipher, s.Links = "udpu", "none", s.Links[:1] },
+		{"udpu, which cannot encrypt", func(s *planner.CreateSpec) { s.Transport, s.CryptoCipher, s.Links = "udpu", "none", s.Links[:1] },
 			map[string]string{"transport": "udpu", "crypto_cipher": "none", "crypto_hash": "none"}, true},
 	}
 	for _, tt := range tests {
@@ -57,7 +59,7 @@ func TestCreateWritesTransportAndCryptoOut(t *testing.T) {
 			installs := false
 			for _, step := range p.Steps {
 				for _, op := range step.Do.Ops {
-					installs = installs || op.Path == cluster.KeyPath
+					installs = installs || op.Path == node.KeyPath
 				}
 			}
 			if installs == tt.plain {
@@ -68,17 +70,17 @@ func TestCreateWritesTransportAndCryptoOut(t *testing.T) {
 }
 
 func TestCreateWritesWhatCorosync2Takes(t *testing.T) {
-	one := func(s *cluster.CreateSpec) { s.Links = s.Links[:1] }
+	one := func(s *planner.CreateSpec) { s.Links = s.Links[:1] }
 	tests := []struct {
 		name  string
-		edit  func(*cluster.CreateSpec)
+		edit  func(*planner.CreateSpec)
 		want  map[string]string
 		links int
 	}{
 		{"one ring", one, map[string]string{"transport": "udpu", "rrp_mode": "none", "crypto_cipher": "aes256", "crypto_hash": "sha256", "link_mode": ""}, 1},
-		{"two rings", func(*cluster.CreateSpec) {}, map[string]string{"transport": "udpu", "rrp_mode": "passive"}, 2},
-		{"multicast", func(s *cluster.CreateSpec) { s.Transport = "udp" }, map[string]string{"transport": "udp", "rrp_mode": "passive"}, 2},
-		{"active rings", func(s *cluster.CreateSpec) { s.RRPMode = "active" }, map[string]string{"rrp_mode": "active"}, 2},
+		{"two rings", func(*planner.CreateSpec) {}, map[string]string{"transport": "udpu", "rrp_mode": "passive"}, 2},
+		{"multicast", func(s *planner.CreateSpec) { s.Transport = "udp" }, map[string]string{"transport": "udp", "rrp_mode": "passive"}, 2},
+		{"active rings", func(s *planner.CreateSpec) { s.RRPMode = "active" }, map[string]string{"rrp_mode": "active"}, 2},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -101,18 +103,18 @@ func TestCreateWritesWhatCorosync2Takes(t *testing.T) {
 func TestCreateRefusesWhatCorosync2DoesNotHave(t *testing.T) {
 	tests := []struct {
 		name string
-		edit func(*cluster.CreateSpec)
+		edit func(*planner.CreateSpec)
 		want string
 	}{
-		{"knet", func(s *cluster.CreateSpec) { s.Transport = "knet" },
+		{"knet", func(s *planner.CreateSpec) { s.Transport = "knet" },
 			"--transport knet is not supported by corosync 2; Omit --transport to use the default, or choose udpu or udp."},
-		{"link_mode", func(s *cluster.CreateSpec) { s.LinkMode = "active" },
+		{"link_mode", func(s *planner.CreateSpec) { s.LinkMode = "active" },
 			"--link-mode and link priorities require corosync 3; Use --rrp-mode instead."},
-		{"a priority", func(s *cluster.CreateSpec) { s.Priorities = map[int]int{1: 5} },
+		{"a priority", func(s *planner.CreateSpec) { s.Priorities = map[int]int{1: 5} },
 			"--link-mode and link priorities require corosync 3; Use --rrp-mode instead."},
-		{"a third ring", func(s *cluster.CreateSpec) { s.Nodes[0].Links[2] = "fd00::1" },
+		{"a third ring", func(s *planner.CreateSpec) { s.Nodes[0].Links[2] = "fd00::1" },
 			"cannot use link 2: corosync 2 supports only rings 0 and 1; Use link 0 or 1."},
-		{"two rings without a mode", func(s *cluster.CreateSpec) { s.RRPMode = "none" },
+		{"two rings without a mode", func(s *planner.CreateSpec) { s.RRPMode = "none" },
 			"--rrp-mode none cannot be used with two rings, which require passive or active mode; Use --rrp-mode passive instead."},
 	}
 	for _, tt := range tests {
@@ -145,7 +147,7 @@ func TestMulticastIsWarnedOf(t *testing.T) {
 func TestCreateSetsTwoNodeForTwoNodesWithPacemakerOnly(t *testing.T) {
 	for n := 1; n <= 4; n++ {
 		var names []string
-		var facts []*cluster.Facts
+		var facts []*node.Facts
 		for i := 1; i <= n; i++ {
 			names, facts = append(names, fmt.Sprintf("n%d", i)), append(facts, clustertest.Machine(i))
 		}
@@ -194,7 +196,7 @@ func TestCreateFindsTheAddressOfANameFromOtherNodes(t *testing.T) {
 	s := clustertest.Request("n1", "n2")
 	s.Links = nil
 	// Each resolves its own name to loopback, as Debian has it.
-	facts := []*cluster.Facts{
+	facts := []*node.Facts{
 		clustertest.Machine(1, clustertest.Resolving("n2", "10.0.1.2")),
 		clustertest.Machine(2, clustertest.Resolving("n1", "10.0.1.1")),
 	}
@@ -205,11 +207,11 @@ func TestCreateFindsTheAddressOfANameFromOtherNodes(t *testing.T) {
 }
 
 func TestCreateSetsADistributionsDefaultAside(t *testing.T) {
-	running := func(f *cluster.Facts) {
+	running := func(f *node.Facts) {
 		clustertest.Carrying(clustertest.DebianDefault)(f)
-		f.Units["corosync"] = cluster.Unit{Loaded: true, Active: "active", Enabled: true}
+		f.Units["corosync"] = node.Unit{Loaded: true, Active: "active", Enabled: true}
 	}
-	p := clustertest.PlanOf(t, clustertest.Request("n1", "n2", "n3"), []*cluster.Facts{clustertest.Machine(1, running), clustertest.Machine(2), clustertest.Machine(3)})
+	p := clustertest.PlanOf(t, clustertest.Request("n1", "n2", "n3"), []*node.Facts{clustertest.Machine(1, running), clustertest.Machine(2), clustertest.Machine(3)})
 	if p.Steps[0].ID != "quiet" || !cmp.Equal(p.Steps[0].Do.Nodes, []string{"n1"}) {
 		t.Errorf("first step is %+v, want corosync stopped on n1", p.Steps[0])
 	}
@@ -232,12 +234,12 @@ func TestCreateNeverPutsTheKeyIntoThePlan(t *testing.T) {
 // Every refusal that the contract promises for create, with its message; since
 // there is no Plan, no node is touched.
 func TestCreateRefuses(t *testing.T) {
-	edit := func(i int, f func(*cluster.Facts)) []*cluster.Facts {
+	edit := func(i int, f func(*node.Facts)) []*node.Facts {
 		all := clustertest.ThreeMachines()
 		f(all[i-1])
 		return all
 	}
-	noLinks := func(nodes ...string) cluster.CreateSpec {
+	noLinks := func(nodes ...string) planner.CreateSpec {
 		s := clustertest.Request(nodes...)
 		s.Links = nil
 		return s
@@ -245,124 +247,124 @@ func TestCreateRefuses(t *testing.T) {
 	spec := clustertest.Request("n1", "n2", "n3")
 	tests := []struct {
 		name  string
-		spec  cluster.CreateSpec
-		facts []*cluster.Facts
-		code  cluster.Code
+		spec  planner.CreateSpec
+		facts []*node.Facts
+		code  problem.Code
 		want  string
 	}{
 		{"an address the node does not have", noLinks("n1,link0=10.0.0.1", "n2,link0=10.0.0.99", "n3,link0=10.0.0.3"), clustertest.ThreeMachines(),
-			cluster.CodeAddress, "n2: link 0: the node does not have the address 10.0.0.99; " +
+			problem.CodeAddress, "n2: link 0: the node does not have the address 10.0.0.99; " +
 				"Use an address that is configured on the node. " +
 				"The following addresses are available on the node: 10.0.0.2, 10.0.1.2, fd00::2."},
-		{"a network in which a node has no address", func() cluster.CreateSpec {
+		{"a network in which a node has no address", func() planner.CreateSpec {
 			s := clustertest.Request("n1", "n2", "n3")
-			s.Links, _ = cluster.ParseLinks([]string{"10.7.0.0/24"})
+			s.Links, _ = machine.ParseLinks([]string{"10.7.0.0/24"})
 			return s
-		}(), clustertest.ThreeMachines(), cluster.CodeAddress,
+		}(), clustertest.ThreeMachines(), problem.CodeAddress,
 			"n1: the node has no address in 10.7.0.0/24 for link 0; Correct the network, or specify the address using link0=ADDR. " +
 				"The following addresses are available on the node: 10.0.0.1, 10.0.1.1, fd00::1."},
-		{"a network in which a node has several addresses", spec, edit(2, func(f *cluster.Facts) {
+		{"a network in which a node has several addresses", spec, edit(2, func(f *node.Facts) {
 			f.Addrs = append(f.Addrs, netip.MustParsePrefix("10.0.0.22/24"))
-		}), cluster.CodeAddress, "n2: the node has multiple addresses in 10.0.0.0/24 for link 0: 10.0.0.2, 10.0.0.22; " +
+		}), problem.CodeAddress, "n2: the node has multiple addresses in 10.0.0.0/24 for link 0: 10.0.0.2, 10.0.0.22; " +
 			"Select one of the addresses using link0=ADDR."},
-		{"a name that does not resolve", noLinks("n1", "n2", "n3"), []*cluster.Facts{
+		{"a name that does not resolve", noLinks("n1", "n2", "n3"), []*node.Facts{
 			clustertest.Machine(1, clustertest.Resolving("n1", "10.0.0.1")), clustertest.Machine(2, clustertest.Resolving("n2", "10.0.0.2")), clustertest.Machine(3, clustertest.Resolving("n3")),
-		}, cluster.CodeResolve, "n3: could not resolve hostname n3; " +
+		}, problem.CodeResolve, "n3: could not resolve hostname n3; " +
 			"Map n3 to the node's address in /etc/hosts, or specify the address using link0=ADDR or --link CIDR. " +
 			"The following addresses are available on the node: 10.0.0.3, 10.0.1.3, fd00::3."},
-		{"a name that resolves to loopback", noLinks("n1", "n2", "n3"), []*cluster.Facts{
+		{"a name that resolves to loopback", noLinks("n1", "n2", "n3"), []*node.Facts{
 			clustertest.Machine(1, clustertest.Resolving("n1", "10.0.0.1")), clustertest.Machine(2, clustertest.Resolving("n2", "10.0.0.2")), clustertest.Machine(3),
-		}, cluster.CodeLoopback, "n3: n3 only resolves to a loopback address (127.0.1.1 on n3); " +
+		}, problem.CodeLoopback, "n3: n3 only resolves to a loopback address (127.0.1.1 on n3); " +
 			"Map n3 to the node's address in /etc/hosts, or specify the address using link0=ADDR or --link CIDR. " +
 			"The following addresses are available on the node: 10.0.0.3, 10.0.1.3, fd00::3."},
 		{"a loopback address", noLinks("n1,link0=127.0.0.1", "n2,link0=10.0.0.2", "n3,link0=10.0.0.3"), clustertest.ThreeMachines(),
-			cluster.CodeLoopback, "n1: link 0: 127.0.0.1 is a loopback address; Use an address that the other nodes can reach."},
+			problem.CodeLoopback, "n1: link 0: 127.0.0.1 is a loopback address; Use an address that the other nodes can reach."},
 		{"links that are not the same on all nodes", noLinks("n1,link0=10.0.0.1,link1=10.0.1.1", "n2,link0=10.0.0.2", "n3,link0=10.0.0.3,link1=10.0.1.3"), clustertest.ThreeMachines(),
-			cluster.CodeUnevenLinks, "link 1 is specified for n1 and n3 but not for n2; Specify an address on each link for every node."},
+			problem.CodeUnevenLinks, "link 1 is specified for n1 and n3 but not for n2; Specify an address on each link for every node."},
 		{"families mixed on a link", noLinks("n1,link0=10.0.0.1", "n2,link0=fd00::2", "n3,link0=10.0.0.3"), clustertest.ThreeMachines(),
-			cluster.CodeMixedFamily, "link 0 uses IPv4 on n1 and n3 but IPv6 on n2; Use the same address family for all nodes on a link."},
-		{"one address on two nodes", spec, edit(2, func(f *cluster.Facts) {
+			problem.CodeMixedFamily, "link 0 uses IPv4 on n1 and n3 but IPv6 on n2; Use the same address family for all nodes on a link."},
+		{"one address on two nodes", spec, edit(2, func(f *node.Facts) {
 			f.Addrs = []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24"), netip.MustParsePrefix("10.0.1.2/24")}
-		}), cluster.CodeAddress, "n2: address 10.0.0.1 would be used for both link 0 of n1 and link 0 of n2; " +
+		}), problem.CodeAddress, "n2: address 10.0.0.1 would be used for both link 0 of n1 and link 0 of n2; " +
 			"Use a unique address for each node and link."},
 		{"a cluster that exists already", spec, edit(1, clustertest.Carrying(strings.ReplaceAll(clustertest.OtherConf, "other", "prod"))),
-			cluster.CodeExists, "n1: cluster prod already exists (configured in /etc/corosync/corosync.conf); Choose a different name. " +
+			problem.CodeExists, "n1: cluster prod already exists (configured in /etc/corosync/corosync.conf); Choose a different name. " +
 				"Use --if-missing to accept an existing cluster that matches the request. " +
 				"Use --force to replace a stopped cluster (its files are renamed to .bak)."},
 		{"a node that is in another cluster", spec, edit(1, clustertest.Carrying(clustertest.OtherConf)),
-			cluster.CodeOtherCluster, "n1: /etc/corosync/corosync.conf belongs to another cluster (other); " +
+			problem.CodeOtherCluster, "n1: /etc/corosync/corosync.conf belongs to another cluster (other); " +
 				"Remove the node from that cluster first. Alternatively, use --force to replace its files (they are renamed to .bak)."},
-		{"a node that runs in another cluster, also with --force", func() cluster.CreateSpec { s := clustertest.Request("n1", "n2", "n3"); s.Force = true; return s }(),
-			edit(1, func(f *cluster.Facts) {
+		{"a node that runs in another cluster, also with --force", func() planner.CreateSpec { s := clustertest.Request("n1", "n2", "n3"); s.Force = true; return s }(),
+			edit(1, func(f *node.Facts) {
 				clustertest.Carrying(clustertest.OtherConf)(f)
-				f.Runtime = &cluster.Runtime{Quorum: quorum.Status{Members: []quorum.Member{{NodeID: 1}, {NodeID: 9}}}}
+				f.Runtime = &node.Runtime{Quorum: quorum.Status{Members: []quorum.Member{{NodeID: 1}, {NodeID: 9}}}}
 			}),
-			cluster.CodeLiveMember, "n1: already running as a member of cluster other with 1 other node; " +
+			problem.CodeLiveMember, "n1: already running as a member of cluster other with 1 other node; " +
 				"Remove the node from that cluster first."},
-		{"a key of another cluster", spec, edit(3, func(f *cluster.Facts) { f.Key = cluster.FileState{Exists: true, Hash: "x"} }),
-			cluster.CodeKeyExists, "n3: an authkey already exists at /etc/corosync/authkey; " +
+		{"a key of another cluster", spec, edit(3, func(f *node.Facts) { f.Key = node.FileState{Exists: true, Hash: "x"} }),
+			problem.CodeKeyExists, "n3: an authkey already exists at /etc/corosync/authkey; " +
 				"Use --force to rename the existing authkey to .bak and continue."},
-		{"corosync 2.3", spec, edit(2, func(f *cluster.Facts) { f.Corosync = cluster.Version{Major: 2, Minor: 3, Patch: 6} }),
-			cluster.CodeVersion, "n2: corosync 2.3.6 is not supported; Install corosync 3 or 2.4."},
-		{"two links with udpu", func() cluster.CreateSpec {
+		{"corosync 2.3", spec, edit(2, func(f *node.Facts) { f.Corosync = node.Version{Major: 2, Minor: 3, Patch: 6} }),
+			problem.CodeVersion, "n2: corosync 2.3.6 is not supported; Install corosync 3 or 2.4."},
+		{"two links with udpu", func() planner.CreateSpec {
 			s := clustertest.Request("n1", "n2", "n3")
 			s.Transport, s.CryptoCipher = "udpu", "none"
 			return s
 		}(), clustertest.ThreeMachines(),
-			cluster.CodeVersion, "cannot use link 1: corosync 3 supports only link 0 with transport udpu; " +
+			problem.CodeVersion, "cannot use link 1: corosync 3 supports only link 0 with transport udpu; " +
 				"Use --transport knet if you need multiple links."},
-		{"udpu where corosync was built without it", func() cluster.CreateSpec {
+		{"udpu where corosync was built without it", func() planner.CreateSpec {
 			s := clustertest.Request("n1", "n2", "n3")
 			s.Transport, s.CryptoCipher, s.Links = "udpu", "none", s.Links[:1]
 			return s
-		}(), edit(2, func(f *cluster.Facts) { f.Features = []string{"enforce_encryption", "without_udpu"} }),
-			cluster.CodeVersion, "n2: corosync was built without support for the udpu transport; Use the knet transport."},
-		{"no encryption where corosync was built to refuse that", func() cluster.CreateSpec {
+		}(), edit(2, func(f *node.Facts) { f.Features = []string{"enforce_encryption", "without_udpu"} }),
+			problem.CodeVersion, "n2: corosync was built without support for the udpu transport; Use the knet transport."},
+		{"no encryption where corosync was built to refuse that", func() planner.CreateSpec {
 			s := clustertest.Request("n1", "n2", "n3")
 			s.CryptoCipher, s.CryptoHash = "none", "none"
 			return s
-		}(), edit(2, func(f *cluster.Facts) { f.Features = []string{"enforce_encryption", "without_udpu"} }),
-			cluster.CodeVersion, "n2: this build of corosync requires encryption; Keep encryption enabled."},
-		{"rrp_mode with corosync 3", func() cluster.CreateSpec { s := clustertest.Request("n1", "n2", "n3"); s.RRPMode = "passive"; return s }(), clustertest.ThreeMachines(),
-			cluster.CodeVersion, "--rrp-mode is only supported by corosync 2; " +
+		}(), edit(2, func(f *node.Facts) { f.Features = []string{"enforce_encryption", "without_udpu"} }),
+			problem.CodeVersion, "n2: this build of corosync requires encryption; Keep encryption enabled."},
+		{"rrp_mode with corosync 3", func() planner.CreateSpec { s := clustertest.Request("n1", "n2", "n3"); s.RRPMode = "passive"; return s }(), clustertest.ThreeMachines(),
+			problem.CodeVersion, "--rrp-mode is only supported by corosync 2; " +
 				"With corosync 3, use --link-mode to control how multiple links are used."},
-		{"major versions mixed", spec, edit(2, func(f *cluster.Facts) { f.Corosync = cluster.Version{Major: 2, Minor: 4, Patch: 6} }),
-			cluster.CodeVersionMix, "incompatible corosync versions: 2.4.6 on n2 and 3.1.7 on n1 and n3; " +
+		{"major versions mixed", spec, edit(2, func(f *node.Facts) { f.Corosync = node.Version{Major: 2, Minor: 4, Patch: 6} }),
+			problem.CodeVersionMix, "incompatible corosync versions: 2.4.6 on n2 and 3.1.7 on n1 and n3; " +
 				"Install the same major version of corosync on all nodes."},
-		{"corosync missing", spec, edit(2, func(f *cluster.Facts) { f.Corosync = cluster.Version{} }),
-			cluster.CodeNotInstalled, "n2: corosync is not installed; Install corosync on the node: apt-get install corosync; " +
+		{"corosync missing", spec, edit(2, func(f *node.Facts) { f.Corosync = node.Version{} }),
+			problem.CodeNotInstalled, "n2: corosync is not installed; Install corosync on the node: apt-get install corosync; " +
 				"Alternatively, use --prepare with create, add or join to install it automatically."},
-		{"clocks apart", spec, edit(2, func(f *cluster.Facts) { f.Skew = time.Minute }),
-			cluster.CodeClock, "n2: the system clock is 1m0s ahead of the clock on n1; Enable NTP on both nodes: timedatectl set-ntp true"},
-		{"another machine than named", spec, edit(2, func(f *cluster.Facts) { f.Hostname = "web7" }),
-			cluster.CodeHostname, "n2: the node name does not match the machine's host name web7; " +
+		{"clocks apart", spec, edit(2, func(f *node.Facts) { f.Skew = time.Minute }),
+			problem.CodeClock, "n2: the system clock is 1m0s ahead of the clock on n1; Enable NTP on both nodes: timedatectl set-ntp true"},
+		{"another machine than named", spec, edit(2, func(f *node.Facts) { f.Hostname = "web7" }),
+			problem.CodeHostname, "n2: the node name does not match the machine's host name web7; " +
 				"Use the node name web7, or check that n2 points to the right machine."},
-		{"two names of one machine", spec, edit(2, func(f *cluster.Facts) { *f = *clustertest.Machine(1); f.Node = "n2" }),
-			cluster.CodeSameMachine, "n2: this is the same machine as n1; " +
+		{"two names of one machine", spec, edit(2, func(f *node.Facts) { *f = *clustertest.Machine(1); f.Node = "n2" }),
+			problem.CodeSameMachine, "n2: this is the same machine as n1; " +
 				"Specify each machine only once, or check that n2 points to the right machine."},
-		{"a login that is not root", spec, edit(2, func(f *cluster.Facts) { f.UID = 1000 }),
-			cluster.CodeNotRoot, "n2: root privileges are required; Use --sudo, or log in as root with -l root."},
-		{"no systemd", spec, edit(2, func(f *cluster.Facts) { f.Systemd = false }),
-			cluster.CodeNoSystemd, "n2: the machine is not running systemd; Use a machine that was booted with systemd."},
-		{"a full disk", spec, edit(2, func(f *cluster.Facts) { f.FreeKB["/etc"] = 12 }),
-			cluster.CodeDiskFull, "n2: not enough disk space in /etc (12 KiB free); Make at least 4 MiB available in /etc."},
-		{"Proxmox VE beside others", spec, edit(2, func(f *cluster.Facts) { f.PVE = &cluster.PVE{Mounted: true} }),
-			cluster.CodeLayout, "cannot mix node types in one cluster: Proxmox VE is installed on n2 but not on n1 and n3; " +
+		{"a login that is not root", spec, edit(2, func(f *node.Facts) { f.UID = 1000 }),
+			problem.CodeNotRoot, "n2: root privileges are required; Use --sudo, or log in as root with -l root."},
+		{"no systemd", spec, edit(2, func(f *node.Facts) { f.Systemd = false }),
+			problem.CodeNoSystemd, "n2: the machine is not running systemd; Use a machine that was booted with systemd."},
+		{"a full disk", spec, edit(2, func(f *node.Facts) { f.FreeKB["/etc"] = 12 }),
+			problem.CodeDiskFull, "n2: not enough disk space in /etc (12 KiB free); Make at least 4 MiB available in /etc."},
+		{"Proxmox VE beside others", spec, edit(2, func(f *node.Facts) { f.PVE = &node.PVE{Mounted: true} }),
+			problem.CodeLayout, "cannot mix node types in one cluster: Proxmox VE is installed on n2 but not on n1 and n3; " +
 				"Use Proxmox VE on all nodes or on none of them."},
-		{"pmxcfs that does not run", spec, edit(2, func(f *cluster.Facts) { f.PVE = &cluster.PVE{} }),
-			cluster.CodePmxcfs, "n2: pmxcfs is not running or not responding; Restart pmxcfs on the node: systemctl restart pve-cluster"},
-		{"guests on a node that joins", spec, edit(2, func(f *cluster.Facts) { f.PVE = &cluster.PVE{Mounted: true, Guests: []string{"100", "101"}} }),
-			cluster.CodeGuests, "n2: the configuration of 2 guests (100 and 101) would be lost, " +
+		{"pmxcfs that does not run", spec, edit(2, func(f *node.Facts) { f.PVE = &node.PVE{} }),
+			problem.CodePmxcfs, "n2: pmxcfs is not running or not responding; Restart pmxcfs on the node: systemctl restart pve-cluster"},
+		{"guests on a node that joins", spec, edit(2, func(f *node.Facts) { f.PVE = &node.PVE{Mounted: true, Guests: []string{"100", "101"}} }),
+			problem.CodeGuests, "n2: the configuration of 2 guests (100 and 101) would be lost, " +
 				"because joining replaces the node's /etc/pve with the cluster's; " +
 				"To keep the guests, use --keep-guests with create, add or join. " +
 				"Alternatively, move the guests with backup and restore, or make this node the first node of the cluster."},
-		{"another operation under way", spec, edit(2, func(f *cluster.Facts) {
-			f.Holder = &cluster.Holder{Command: "clusterctl create x", User: "eve", Host: "admin2", Since: "2026-01-02T03:04:05Z"}
-		}), cluster.CodeHeld, "n2: locked by eve@admin2 since 2026-01-02T03:04:05Z: clusterctl create x; " +
+		{"another operation under way", spec, edit(2, func(f *node.Facts) {
+			f.Holder = &node.Holder{Command: "clusterctl create x", User: "eve", Host: "admin2", Since: "2026-01-02T03:04:05Z"}
+		}), problem.CodeHeld, "n2: locked by eve@admin2 since 2026-01-02T03:04:05Z: clusterctl create x; " +
 			"Wait for the other operation to finish, then try again."},
-		{"an operation that was interrupted", spec, edit(2, func(f *cluster.Facts) {
-			f.Ops = []cluster.Entry{{ID: "x1", Plan: &cluster.Plan{}, Log: []cluster.Note{{Phase: cluster.Doing, Step: "key"}}}}
-		}), cluster.CodeUnfinished, "n2: operation x1 was interrupted and must be resumed or undone; " +
+		{"an operation that was interrupted", spec, edit(2, func(f *node.Facts) {
+			f.Ops = []node.Entry{{ID: "x1", Plan: &node.Plan{}, Log: []node.Note{{Phase: node.Doing, Step: "key"}}}}
+		}), problem.CodeUnfinished, "n2: operation x1 was interrupted and must be resumed or undone; " +
 			"Resume the operation: clusterctl -H n2 op resume x1; Alternatively, roll it back: clusterctl -H n2 op undo x1"},
 	}
 	for _, tt := range tests {
@@ -371,7 +373,7 @@ func TestCreateRefuses(t *testing.T) {
 			if p != nil {
 				t.Error("there is a plan")
 			}
-			for _, problem := range cluster.ProblemsOf(err) {
+			for _, problem := range problem.ProblemsOf(err) {
 				if problem.Code == tt.code && problem.String() == tt.want {
 					return
 				}
@@ -384,11 +386,11 @@ func TestCreateRefuses(t *testing.T) {
 func TestCreateTellsAllProblemsAtOnce(t *testing.T) {
 	facts := clustertest.ThreeMachines()
 	facts[0].UID = 1000
-	facts[1].Corosync = cluster.Version{}
+	facts[1].Corosync = node.Version{}
 	facts[2].Skew = time.Hour
 	_, err := planner.Create(clustertest.Request("n1", "n2", "n3"), facts, clustertest.Key)
 	nodes := map[string]bool{}
-	for _, p := range cluster.ProblemsOf(err) {
+	for _, p := range problem.ProblemsOf(err) {
 		nodes[p.Node] = true
 	}
 	if !nodes["n1"] || !nodes["n2"] || !nodes["n3"] {
@@ -401,7 +403,7 @@ func TestForceSetsFilesOfADeadClusterAside(t *testing.T) {
 	s.Force = true
 	facts := clustertest.ThreeMachines()
 	clustertest.Carrying(clustertest.OtherConf)(facts[0])
-	facts[0].Key = cluster.FileState{Exists: true, Hash: "x"}
+	facts[0].Key = node.FileState{Exists: true, Hash: "x"}
 	p := clustertest.PlanOf(t, s, facts)
 	var aside int
 	for _, n := range p.Notes {
@@ -417,16 +419,16 @@ func TestForceSetsFilesOfADeadClusterAside(t *testing.T) {
 func TestIfMissingKnowsAClusterThatIsAsAsked(t *testing.T) {
 	s := clustertest.Request("n1", "n2", "n3")
 	conf := string(clustertest.NewConf(t, clustertest.PlanOf(t, s, clustertest.ThreeMachines())).Bytes())
-	up := func() []*cluster.Facts {
+	up := func() []*node.Facts {
 		facts := clustertest.ThreeMachines()
 		for _, f := range facts {
 			clustertest.Carrying(conf)(f)
-			f.Runtime = &cluster.Runtime{Quorum: quorum.Status{Quorate: true}}
+			f.Runtime = &node.Runtime{Quorum: quorum.Status{Quorate: true}}
 		}
 		return facts
 	}
-	activeLinks := func(isModeSet bool) func(*cluster.CreateSpec, []*cluster.Facts) {
-		return func(s *cluster.CreateSpec, facts []*cluster.Facts) {
+	activeLinks := func(isModeSet bool) func(*planner.CreateSpec, []*node.Facts) {
+		return func(s *planner.CreateSpec, facts []*node.Facts) {
 			s.IsLinkModeSet = isModeSet
 			for _, f := range facts {
 				clustertest.Carrying(strings.Replace(conf, "link_mode: passive", "link_mode: active", 1))(f)
@@ -435,32 +437,32 @@ func TestIfMissingKnowsAClusterThatIsAsAsked(t *testing.T) {
 	}
 	tests := []struct {
 		name  string
-		edit  func(*cluster.CreateSpec, []*cluster.Facts)
+		edit  func(*planner.CreateSpec, []*node.Facts)
 		there bool
 		want  string // a part of what is different
 	}{
-		{"as asked", func(*cluster.CreateSpec, []*cluster.Facts) {}, true, ""},
-		{"not there at all", func(_ *cluster.CreateSpec, f []*cluster.Facts) { copy(f, clustertest.ThreeMachines()) }, false, ""},
-		{"one node not in it", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[1] = clustertest.Machine(2) }, false,
+		{"as asked", func(*planner.CreateSpec, []*node.Facts) {}, true, ""},
+		{"not there at all", func(_ *planner.CreateSpec, f []*node.Facts) { copy(f, clustertest.ThreeMachines()) }, false, ""},
+		{"one node not in it", func(_ *planner.CreateSpec, f []*node.Facts) { f[1] = clustertest.Machine(2) }, false,
 			"n2: cluster prod already exists, but does not include this node; Add the node to the cluster: clusterctl -H n1 add n2"},
-		{"the first node was reinstalled", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[0] = clustertest.Machine(1) }, false,
+		{"the first node was reinstalled", func(_ *planner.CreateSpec, f []*node.Facts) { f[0] = clustertest.Machine(1) }, false,
 			"n1: cluster prod already exists, but does not include this node; Add the node to the cluster: clusterctl -H n2 add n1"},
-		{"another id", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Nodes[0].ID = 7 }, false,
+		{"another id", func(s *planner.CreateSpec, _ []*node.Facts) { s.Nodes[0].ID = 7 }, false,
 			"n1: the node already has id 1, but 7 was requested"},
-		{"other links", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Links = s.Links[:1] }, false,
+		{"other links", func(s *planner.CreateSpec, _ []*node.Facts) { s.Links = s.Links[:1] }, false,
 			"n1: the node is configured with link0="},
-		{"another transport", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Transport = "udpu"; s.Links = s.Links[:1] }, false,
+		{"another transport", func(s *planner.CreateSpec, _ []*node.Facts) { s.Transport = "udpu"; s.Links = s.Links[:1] }, false,
 			"uses transport knet, but udpu was requested"},
-		{"another link mode", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.LinkMode = "active" }, false,
+		{"another link mode", func(s *planner.CreateSpec, _ []*node.Facts) { s.LinkMode = "active" }, false,
 			"uses link mode passive, but active was requested"},
 		{"the default link mode, by name", activeLinks(true), false, "uses link mode active, but passive was requested"},
 		{"any link mode", activeLinks(false), true, ""},
-		{"two_node", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.TwoNode = "yes" }, false, "does not match --two-node yes"},
-		{"another priority", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Priorities = map[int]int{1: 9} }, false,
+		{"two_node", func(s *planner.CreateSpec, _ []*node.Facts) { s.TwoNode = "yes" }, false, "does not match --two-node yes"},
+		{"another priority", func(s *planner.CreateSpec, _ []*node.Facts) { s.Priorities = map[int]int{1: 9} }, false,
 			"link 1 has priority 1 in the existing cluster, but 9 was requested"},
-		{"one node more than asked", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Nodes = s.Nodes[:2] }, false,
+		{"one node more than asked", func(s *planner.CreateSpec, _ []*node.Facts) { s.Nodes = s.Nodes[:2] }, false,
 			"n3: the node is in the existing cluster, but was not listed"},
-		{"not running", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[2].Runtime = nil }, false,
+		{"not running", func(_ *planner.CreateSpec, f []*node.Facts) { f[2].Runtime = nil }, false,
 			"n3: corosync is not running or has no quorum"},
 	}
 	for _, tt := range tests {

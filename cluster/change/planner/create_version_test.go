@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/test/clustertest"
 )
 
@@ -14,7 +14,7 @@ import (
 func TestCreateTakesAVersionAboveAllOldFiles(t *testing.T) {
 	for _, versions := range [][]uint64{{1, 0, 0}, {0, 7, 0}, {0, 0, 7}, {3, 9, 5}, {4, 4, 4}} {
 		t.Run(fmt.Sprint(versions), func(t *testing.T) {
-			var facts []*cluster.Facts
+			var facts []*node.Facts
 			for i, version := range versions {
 				f := clustertest.Machine(i + 1)
 				if version > 0 {

@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/csync2"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -18,7 +20,7 @@ func csync2Group(hosts string) string {
 	return "group ha {\nhost " + hosts + ";\ninclude /etc/corosync;\n}\n"
 }
 
-func withCsync2(v *cluster.View, files csync2.Files) *cluster.View {
+func withCsync2(v *view.View, files csync2.Files) *view.View {
 	for _, n := range v.Nodes {
 		n.Facts.Csync2 = files
 	}
@@ -35,7 +37,7 @@ func TestTheKeyChangesOnlyWhenCsync2HasDroppedTheNode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := clustertest.Running(t, 4, 4, nil)
-			p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4"}, NewKey: key}, withCsync2(w.View(t), files))
+			p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4"}, NewKey: key}, withCsync2(w.View(t), files))
 			w.MustRun(t, p, err)
 			if p.Rekeys() || !p.Notes.HasCode(problem.CodeKeyOwed, "") {
 				t.Fatalf("delnode must keep the key and say so: %v", p.Notes)
@@ -83,7 +85,7 @@ func TestAJoiningMachineMustNotPassTheKeyOn(t *testing.T) {
 }
 
 func TestDelnodeWarnsAboutOtherCsync2Hosts(t *testing.T) {
-	spec := cluster.DeleteSpec{Nodes: []string{"n4"}, NewKey: bytes.Repeat([]byte("k"), 256)}
+	spec := planner.DeleteSpec{Nodes: []string{"n4"}, NewKey: bytes.Repeat([]byte("k"), 256)}
 	for hosts, wantWarning := range map[string]bool{"n1 n2 n3 n4 removed": true, "n1 n2 n3 n4": false, "n1 n2 n3": false} {
 		w := clustertest.Running(t, 4, 4, nil)
 		p, err := dryrun.Delete(spec, withCsync2(w.View(t), csync2.Files{csync2Path: {Text: csync2Group(hosts)}}))
@@ -97,7 +99,7 @@ func TestDelnodeWarnsAboutOtherCsync2Hosts(t *testing.T) {
 }
 
 func TestADeadNodeMayBeInCsync2UnderAnotherName(t *testing.T) {
-	spec := cluster.DeleteSpec{Nodes: []string{"n4"}, Offline: true, NewKey: bytes.Repeat([]byte("k"), 256)}
+	spec := planner.DeleteSpec{Nodes: []string{"n4"}, Offline: true, NewKey: bytes.Repeat([]byte("k"), 256)}
 	for hosts, wantNewKey := range map[string]bool{"n1 n2 n3 db4": false, "n1 n2 n3 n4 backup": true, "n1 n2 n3": true} {
 		w := clustertest.Running(t, 4, 4, nil)
 		w.Die("n4")

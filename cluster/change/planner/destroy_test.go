@@ -9,6 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/test/clustertest"
 )
 
@@ -19,10 +22,10 @@ func destroyFrom(t *testing.T, w *clustertest.World, seed string, s cluster.Dest
 	t.Helper()
 	w.Trouble = nil // quorum ends
 	c := cluster.Client{
-		Connector: &cluster.Connector{Connect: w.Admin.Connect},
+		Connector: &connect.Connector{Connect: w.Admin.Connect},
 		Approve:   func(context.Context, *cluster.Task) (bool, error) { return isApproved, nil },
 	}
-	return c.Destroy(t.Context(), []cluster.PlanNode{{Name: seed, Addresses: []string{seed}}}, s)
+	return c.Destroy(t.Context(), []node.PlanNode{{Name: seed, Addresses: []string{seed}}}, s)
 }
 
 func mustDestroy(t *testing.T, w *clustertest.World, seed string, s cluster.DestroySpec, want ...string) *cluster.Removal {
@@ -32,7 +35,7 @@ func mustDestroy(t *testing.T, w *clustertest.World, seed string, s cluster.Dest
 		t.Fatalf("destroyed on %v, want %v: %v", r.Nodes, want, err)
 	}
 	for _, name := range want {
-		wantAside(t, w, name, cluster.ConfPath, cluster.KeyPath)
+		wantAside(t, w, name, node.ConfPath, node.KeyPath)
 		for _, unit := range []string{"corosync", "pacemaker"} {
 			if m := w.Machine(name); m.Active(unit) || m.Enabled(unit) {
 				t.Errorf("%s runs on %s, or would at boot", unit, name)
@@ -59,15 +62,15 @@ func TestDestroyStopsPacemakerEverywhereFirst(t *testing.T) {
 	}
 	r := mustDestroy(t, w, "n1", destroyProd, "n1", "n2", "n3")
 	firstStop := func(unit string) int {
-		return slices.IndexFunc(r.Plan.Steps, func(s cluster.Step) bool {
-			return slices.ContainsFunc(s.Do.Ops, func(o cluster.Op) bool { return o.Kind == cluster.OpStop && o.Unit == unit })
+		return slices.IndexFunc(r.Plan.Steps, func(s node.Step) bool {
+			return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindStopUnit && o.Unit == unit })
 		})
 	}
 	if i := firstStop("pacemaker"); i >= firstStop("corosync") || len(r.Plan.Steps[i].Do.Nodes) != 3 {
 		t.Errorf("steps: %+v", r.Plan.Steps)
 	}
 	for _, name := range r.Nodes {
-		wantAside(t, w, name, cluster.CIBPath, "/var/lib/corosync/ringid_"+name[1:])
+		wantAside(t, w, name, node.CIBPath, "/var/lib/corosync/ringid_"+name[1:])
 	}
 }
 
@@ -108,9 +111,9 @@ func TestDestroyCleansUpADeadNodeLater(t *testing.T) {
 		t.Errorf("left to do: %q", r.LeftToDo)
 	}
 	w.Machine("n3").Deaf = false
-	w.Machine("n1").SetFile(cluster.KeyPath, "a key for another use")
+	w.Machine("n1").SetFile(node.KeyPath, "a key for another use")
 	mustDestroy(t, w, "n3", offline, "n3")
-	if w.Machine("n1").File(cluster.KeyPath) == "" {
+	if w.Machine("n1").File(node.KeyPath) == "" {
 		t.Error("n1 was changed, although it had left")
 	}
 }
@@ -171,7 +174,7 @@ func TestDestroyTakesTheGuestsOfASingleNodeFromHA(t *testing.T) {
 		w.Machine("n1").SetShared("nodes/n1/qemu-server/100.conf", "memory: 32\n")
 		w.Machine("n1").SetShared("ha/resources.cfg", "vm: 100\n\tstate "+state+"\n")
 		r := mustDestroy(t, w, "n1", destroyProd, "n1")
-		if got := slices.ContainsFunc(r.Plan.Steps, func(s cluster.Step) bool { return s.ID == "own-guests" }); got != want {
+		if got := slices.ContainsFunc(r.Plan.Steps, func(s node.Step) bool { return s.ID == "own-guests" }); got != want {
 			t.Errorf("%s: the step is planned: %v, want %v", state, got, want)
 		}
 	}

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -12,16 +13,16 @@ import (
 // No node can reach a corosync-qnetd that does not run yet. That is tested after its start.
 func TestAnArbiterThatDoesNotRunYet(t *testing.T) {
 	for name, tt := range map[string]struct {
-		arbiter cluster.Arbiter
+		arbiter node.Arbiter
 		refusal string
 	}{
 		"as its RPM installs it": {},
-		"stopped":                {arbiter: cluster.Arbiter{Authority: "its own"}},
-		"without systemd":        {cluster.Arbiter{NoUnit: true}, "cannot be started through systemd"},
+		"stopped":                {arbiter: node.Arbiter{Authority: "its own"}},
+		"without systemd":        {node.Arbiter{NoUnit: true}, "cannot be started through systemd"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := clustertest.Running(t, 2, 2, nil)
-			p, err := w.PlanDevice(t, func(_ *cluster.DeviceSpec, q *cluster.Arbiter, seen map[string]*cluster.DeviceMember) {
+			p, err := w.PlanDevice(t, func(_ *planner.DeviceSpec, q *node.Arbiter, seen map[string]*node.DeviceMember) {
 				q.Active, q.TLS, q.Authority, q.NoUnit = false, "", tt.arbiter.Authority, tt.arbiter.NoUnit
 				seen["n1"].Reached, seen["n2"].Reached = false, false
 			})
@@ -37,7 +38,7 @@ func TestAnArbiterThatDoesNotRunYet(t *testing.T) {
 // The unit of corosync-qdevice requires corosync, and would start it at boot.
 func TestAQuorumDeviceStartsAtBootOnlyWithCorosync(t *testing.T) {
 	w := clustertest.Running(t, 2, 2, nil)
-	p, err := dryrun.Disable(cluster.ServiceSpec{Nodes: []string{"n2"}}, w.View(t))
+	p, err := dryrun.Disable(planner.ServiceSpec{Nodes: []string{"n2"}}, w.View(t))
 	w.MustRun(t, p, err)
 	p, err = w.PlanDevice(t, nil)
 	w.MustRun(t, p, err)

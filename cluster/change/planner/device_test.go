@@ -6,14 +6,17 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
 
 func TestWhatPreventsAQuorumDevice(t *testing.T) {
-	type edit = func(*cluster.DeviceSpec, *cluster.Arbiter, map[string]*cluster.DeviceMember)
+	type edit = func(*planner.DeviceSpec, *node.Arbiter, map[string]*node.DeviceMember)
 	tests := []struct {
 		name  string
 		nodes int
@@ -25,19 +28,19 @@ func TestWhatPreventsAQuorumDevice(t *testing.T) {
 		{"an odd number of nodes", 3, nil, nil, "ffsplit does not improve fault tolerance with 3 nodes"},
 		{"a node with two votes", 2, func(f *corosyncconf.File) error { return f.SetNodeVotes(2, 2) }, nil,
 			"n2: the node has 2 votes, but a quorum device requires exactly one vote per node"},
-		{"a node as its host", 2, nil, func(_ *cluster.DeviceSpec, q *cluster.Arbiter, _ map[string]*cluster.DeviceMember) {
+		{"a node as its host", 2, nil, func(_ *planner.DeviceSpec, q *node.Arbiter, _ map[string]*node.DeviceMember) {
 			q.Facts = clustertest.NewWorld("n1", "n2").Machine("n2").Facts()
 		}, "q1: this machine is cluster node n2"},
-		{"a host without corosync-qnetd", 2, nil, func(_ *cluster.DeviceSpec, q *cluster.Arbiter, _ map[string]*cluster.DeviceMember) {
+		{"a host without corosync-qnetd", 2, nil, func(_ *planner.DeviceSpec, q *node.Arbiter, _ map[string]*node.DeviceMember) {
 			q.Installed = false
 		}, "q1: corosync-qnetd is not installed"},
-		{"a host without TLS", 2, nil, func(_ *cluster.DeviceSpec, q *cluster.Arbiter, _ map[string]*cluster.DeviceMember) {
+		{"a host without TLS", 2, nil, func(_ *planner.DeviceSpec, q *node.Arbiter, _ map[string]*node.DeviceMember) {
 			q.TLS = "Unsupported"
 		}, "q1: corosync-qnetd is running with TLS disabled"},
-		{"another cluster of this name", 2, nil, func(_ *cluster.DeviceSpec, q *cluster.Arbiter, _ map[string]*cluster.DeviceMember) {
-			q.Clusters = map[string]map[cluster.ID]cluster.ArbiterClient{"prod": {1: {Address: "10.0.0.99"}}}
+		{"another cluster of this name", 2, nil, func(_ *planner.DeviceSpec, q *node.Arbiter, _ map[string]*node.DeviceMember) {
+			q.Clusters = map[string]map[node.ID]node.ArbiterClient{"prod": {1: {Address: "10.0.0.99"}}}
 		}, "q1: the arbiter already serves another cluster named prod (nodes: 10.0.0.99)"},
-		{"a node that does not reach it", 2, nil, func(_ *cluster.DeviceSpec, _ *cluster.Arbiter, seen map[string]*cluster.DeviceMember) {
+		{"a node that does not reach it", 2, nil, func(_ *planner.DeviceSpec, _ *node.Arbiter, seen map[string]*node.DeviceMember) {
 			seen["n2"].Reached = false
 		}, "n2: cannot connect to corosync-qnetd at q1 port 5403"},
 	}
@@ -45,7 +48,7 @@ func TestWhatPreventsAQuorumDevice(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := clustertest.Running(t, tt.nodes, tt.nodes, tt.conf)
 			_, err := w.PlanDevice(t, tt.edit)
-			if !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return strings.Contains(p.String(), tt.want) }) {
+			if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return strings.Contains(p.String(), tt.want) }) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}
 		})
@@ -67,7 +70,7 @@ func TestAQuorumDeviceComesOnlyWithEnoughVotes(t *testing.T) {
 	w.Lose("n2")
 	p, err := dryrun.RemoveDevice(false, w.View(t))
 	w.MustRun(t, p, err)
-	if n1 := w.Machine("n1"); !n1.Runtime().Quorum.Quorate || strings.Contains(n1.File(cluster.ConfPath), "device") || n1.Active("corosync-qdevice") || n1.Enabled("corosync-qdevice") || n1.File(cluster.CertificatePath) != "" {
+	if n1 := w.Machine("n1"); !n1.Runtime().Quorum.Quorate || strings.Contains(n1.File(node.ConfPath), "device") || n1.Active("corosync-qdevice") || n1.Enabled("corosync-qdevice") || n1.File(node.CertificatePath) != "" {
 		t.Errorf("n1 is not without the device: %+v", n1.Files())
 	}
 }
@@ -84,7 +87,7 @@ func TestAClusterWithAQuorumDeviceCanChange(t *testing.T) {
 		w.Settle()
 		for _, m := range w.Machines() {
 			member := slices.Contains(names, m.Name())
-			if m.Active("corosync-qdevice") != member || m.Enabled("corosync-qdevice") != member || (m.File(cluster.CertificatePath) != "") != member {
+			if m.Active("corosync-qdevice") != member || m.Enabled("corosync-qdevice") != member || (m.File(node.CertificatePath) != "") != member {
 				t.Errorf("%s: member %v, but its daemon runs: %v, and it has the files %v", m.Name(), member, m.Active("corosync-qdevice"), m.Files())
 			}
 			if member && m.Runtime().Quorum.Total != len(names)+1 {
@@ -96,13 +99,13 @@ func TestAClusterWithAQuorumDeviceCanChange(t *testing.T) {
 	p, err := w.PlanAdd(t, "n3")
 	w.MustRun(t, p, err)
 	voting("n1", "n2", "n3")
-	p, err = dryrun.Restart(cluster.ServiceSpec{All: true}, w.View(t))
+	p, err = dryrun.Restart(planner.ServiceSpec{All: true}, w.View(t))
 	w.MustRun(t, p, err)
 	voting("n1", "n2", "n3")
-	p, err = dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, NewKey: clustertest.Key}, w.View(t))
+	p, err = dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, NewKey: clustertest.Key}, w.View(t))
 	w.MustRun(t, p, err)
 	voting("n1", "n2")
-	if _, err = dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n2"}}, w.View(t)); err == nil ||
+	if _, err = dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n2"}}, w.View(t)); err == nil ||
 		!strings.Contains(err.Error(), "only one node would remain, and it would depend on the quorum device") {
 		t.Errorf("got %v", err)
 	}
@@ -126,9 +129,9 @@ func TestAnUndoneAddKeepsTheVotesThatAreNeeded(t *testing.T) {
 		var undo []string
 		for _, step := range slices.Backward(p.Steps) {
 			for _, act := range step.Undo {
-				for _, op := range act.Ops {
-					if op.Kind == cluster.OpReload || op.Kind == cluster.OpStop && op.Unit == "corosync" {
-						undo = append(undo, fmt.Sprint(op.Kind, " ", act.Nodes))
+				for _, o := range act.Ops {
+					if o.Kind == op.KindReloadConf || o.Kind == op.KindStopUnit && o.Unit == "corosync" {
+						undo = append(undo, fmt.Sprint(o.Kind, " ", act.Nodes))
 					}
 				}
 			}
@@ -146,8 +149,8 @@ func TestSettingsOfAQuorumDevice(t *testing.T) {
 	if err := w.Device("ffsplit", "n1", "n2"); err != nil {
 		t.Fatal(err)
 	}
-	set := func(section func(*corosyncconf.Section) *corosyncconf.Section, key, value string) (*cluster.Plan, error) {
-		return dryrun.ChangeConf(cluster.ConfSpec{What: "edit", Edit: func(f *corosyncconf.File) error {
+	set := func(section func(*corosyncconf.Section) *corosyncconf.Section, key, value string) (*node.Plan, error) {
+		return dryrun.ChangeConf(planner.ConfSpec{What: "edit", Edit: func(f *corosyncconf.File) error {
 			return section(f.Root().Section("quorum").Section("device")).Set(key, value)
 		}}, w.View(t))
 	}
@@ -179,14 +182,14 @@ func TestARenamedClusterGetsOtherCertificates(t *testing.T) {
 	if err := w.Device("ffsplit", "n1", "n2"); err != nil {
 		t.Fatal(err)
 	}
-	p, err := dryrun.ChangeConf(cluster.ConfSpec{What: "rename", Restart: true, Edit: func(f *corosyncconf.File) error {
+	p, err := dryrun.ChangeConf(planner.ConfSpec{What: "rename", Restart: true, Edit: func(f *corosyncconf.File) error {
 		return f.Root().Section("totem").Set("cluster_name", "test")
 	}}, w.View(t))
 	w.MustRun(t, p, err)
 	w.Settle()
 	for _, m := range w.Machines() {
-		if !strings.Contains(m.File(cluster.CertificatePath), "request of test by "+m.Name()) || m.Runtime().Quorum.Total != 3 {
-			t.Errorf("%s has the certificate %q, and %d votes", m.Name(), m.File(cluster.CertificatePath), m.Runtime().Quorum.Total)
+		if !strings.Contains(m.File(node.CertificatePath), "request of test by "+m.Name()) || m.Runtime().Quorum.Total != 3 {
+			t.Errorf("%s has the certificate %q, and %d votes", m.Name(), m.File(node.CertificatePath), m.Runtime().Quorum.Total)
 		}
 	}
 }
@@ -195,13 +198,13 @@ func TestARenamedClusterGetsOtherCertificates(t *testing.T) {
 // a device that has just been added. So they have to restart without wait_for_all first.
 func TestAQuorumDeviceOfOlderCorosync(t *testing.T) {
 	for _, tt := range []struct {
-		version cluster.Version
+		version node.Version
 		waits   bool
 	}{
-		{cluster.Version{Major: 2, Minor: 4, Patch: 5}, true},
-		{cluster.Version{Major: 2, Minor: 4, Patch: 6}, false},
-		{cluster.Version{Major: 3, Minor: 0, Patch: 3}, true},
-		{cluster.Version{Major: 3, Minor: 0, Patch: 4}, false},
+		{node.Version{Major: 2, Minor: 4, Patch: 5}, true},
+		{node.Version{Major: 2, Minor: 4, Patch: 6}, false},
+		{node.Version{Major: 3, Minor: 0, Patch: 3}, true},
+		{node.Version{Major: 3, Minor: 0, Patch: 4}, false},
 	} {
 		t.Run(tt.version.String(), func(t *testing.T) {
 			w := clustertest.Running(t, 2, 2, nil).Install(tt.version)
@@ -210,7 +213,7 @@ func TestAQuorumDeviceOfOlderCorosync(t *testing.T) {
 				if err == nil || !strings.Contains(err.Error(), "conf set quorum.wait_for_all 0 --restart") {
 					t.Fatalf("got %v", err)
 				}
-				p, err = dryrun.ChangeConf(cluster.ConfSpec{What: "set", Restart: true, Edit: func(f *corosyncconf.File) error {
+				p, err = dryrun.ChangeConf(planner.ConfSpec{What: "set", Restart: true, Edit: func(f *corosyncconf.File) error {
 					return f.Root().Section("quorum").Set("wait_for_all", "0")
 				}}, w.View(t))
 				w.MustRun(t, p, err)

@@ -12,8 +12,16 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/access/local"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 	"clusterctl/test/clustertest"
@@ -22,14 +30,14 @@ import (
 
 // victims are the nodes on which a step is tried to fail: where one node acts
 // for all, the first, and it fails on the others too.
-func victims(s cluster.Step) []string {
+func victims(s node.Step) []string {
 	if s.Do.One {
 		return s.Do.Nodes[:1]
 	}
 	return s.Do.Nodes
 }
 
-func planRotate(t *testing.T, w *clustertest.World) *cluster.Plan {
+func planRotate(t *testing.T, w *clustertest.World) *node.Plan {
 	t.Helper()
 	p, err := dryrun.RotateKey(clustertest.NewKey, w.View(t))
 	if err != nil {
@@ -46,7 +54,7 @@ func TestRotateGivesEveryNodeTheNewKey(t *testing.T) {
 		}
 		w.SettledOn(t, clustertest.NodeNames(1, n)...)
 		w.HaveKey(t, clustertest.NewKey, clustertest.NodeNames(1, n)...)
-		if v, text := clustertest.Parsed(w.Machine("n1").Running()).Totem.ConfigVersion, w.Machine("n1").File(cluster.ConfPath); v != uint64(min(n, 2)+1) || strings.Contains(text, "miss_count_const") {
+		if v, text := clustertest.Parsed(w.Machine("n1").Running()).Totem.ConfigVersion, w.Machine("n1").File(node.ConfPath); v != uint64(min(n, 2)+1) || strings.Contains(text, "miss_count_const") {
 			t.Errorf("config_version is %d, and the file is\n%s", v, text)
 		}
 		if open := w.Open(); len(open) > 0 {
@@ -78,7 +86,7 @@ func TestRotateReachesNodesThatAreStopped(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.HaveKey(t, clustertest.NewKey, "n1", "n2", "n3")
-	p, err := dryrun.Start(cluster.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
+	p, err := dryrun.Start(planner.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,14 +108,14 @@ func TestARotationIsTakenBackFromAnywhere(t *testing.T) {
 						w := clustertest.Running(t, 3, 3, nil)
 						before, content := w.State(), map[string]string{}
 						for _, m := range w.Machines() {
-							content[m.Name()] = m.File(cluster.ConfPath)
+							content[m.Name()] = m.File(node.ConfPath)
 						}
-						at := func(n cluster.Note, o cluster.Op) bool {
-							return n == (cluster.Note{Phase: cluster.Doing, Step: step.ID}) && o == step.Do.Ops[i]
+						at := func(n node.Note, o node.Op) bool {
+							return n == (node.Note{Phase: node.Doing, Step: step.ID}) && o == step.Do.Ops[i]
 						}
 						dead := false
 						for _, m := range w.Machines() {
-							m.Fail = func(n cluster.Note, o cluster.Op) error {
+							m.Fail = func(n node.Note, o node.Op) error {
 								if (m.Name() == victim || step.Do.One) && at(n, o) {
 									if how == "killed" {
 										dead = true
@@ -122,7 +130,7 @@ func TestARotationIsTakenBackFromAnywhere(t *testing.T) {
 							}
 						}
 						err := w.CarryOut(t, planRotate(t, w))
-						if _, undone := errors.AsType[*cluster.UndoneError](err); !undone && how == "fails" {
+						if _, undone := errors.AsType[*operation.UndoneError](err); !undone && how == "fails" {
 							t.Fatalf("error is %T: %v", err, err)
 						}
 						if how == "killed" {
@@ -148,9 +156,9 @@ func TestAMemberThatStartsInTheMiddleOfARotationComesBack(t *testing.T) {
 	// Where it is started, and what then becomes of the rotation.
 	for _, tt := range []struct {
 		step string
-		op   cluster.OpKind
+		op   node.OpKind
 		goes string
-	}{{"reload-1", cluster.OpReread, "on"}, {"reload-1", cluster.OpReread, "back"}, {"swap-1", cluster.OpTest, "back"}} {
+	}{{"reload-1", op.KindRereadKey, "on"}, {"reload-1", op.KindRereadKey, "back"}, {"swap-1", op.KindTestConf, "back"}} {
 		t.Run(tt.step+", it goes "+tt.goes, func(t *testing.T) {
 			w := clustertest.Running(t, 3, 3, nil)
 			w.Trouble = func(trouble string) {
@@ -160,8 +168,8 @@ func TestAMemberThatStartsInTheMiddleOfARotationComesBack(t *testing.T) {
 			}
 			n3 := w.Machine("n3")
 			for _, m := range w.Machines() {
-				m.Fail = func(n cluster.Note, o cluster.Op) error {
-					if n != (cluster.Note{Phase: cluster.Doing, Step: tt.step}) || o.Kind != tt.op || m != n3 {
+				m.Fail = func(n node.Note, o node.Op) error {
+					if n != (node.Note{Phase: node.Doing, Step: tt.step}) || o.Kind != tt.op || m != n3 {
 						return nil
 					}
 					n3.Stop("corosync")
@@ -187,8 +195,8 @@ func TestAMemberThatStartsInTheMiddleOfARotationComesBack(t *testing.T) {
 func TestARotationIsNotBegunWhenAMemberHasGoneMeanwhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
-		w.Machine("n1").Fail = func(_ cluster.Note, o cluster.Op) error {
-			if o.Kind == cluster.OpRekey {
+		w.Machine("n1").Fail = func(_ node.Note, o node.Op) error {
+			if o.Kind == op.KindCheckKeyReload {
 				w.Machine("n3").Stop("corosync")
 			}
 			return nil
@@ -202,39 +210,39 @@ func TestARotationIsNotBegunWhenAMemberHasGoneMeanwhile(t *testing.T) {
 }
 
 func TestRotateRefuses(t *testing.T) {
-	everywhere := func(old, text string) func(*clustertest.World, *cluster.View) {
-		return func(w *clustertest.World, _ *cluster.View) {
+	everywhere := func(old, text string) func(*clustertest.World, *view.View) {
+		return func(w *clustertest.World, _ *view.View) {
 			for _, m := range w.Machines() {
-				m.SetFile(cluster.ConfPath, strings.Replace(m.File(cluster.ConfPath), old, text, 1))
+				m.SetFile(node.ConfPath, strings.Replace(m.File(node.ConfPath), old, text, 1))
 			}
 			w.Restart()
 		}
 	}
 	tests := []struct {
 		name string
-		edit func(*clustertest.World, *cluster.View)
-		code cluster.Code
+		edit func(*clustertest.World, *view.View)
+		code problem.Code
 		want string
 	}{
-		{"a node that is away", func(w *clustertest.World, _ *cluster.View) { w.Die("n3") }, cluster.CodeFailed,
+		{"a node that is away", func(w *clustertest.World, _ *view.View) { w.Die("n3") }, problem.CodeFailed,
 			"n3: the node is unreachable and would be locked out by a new authkey: no route; Bring n3 back online first. " +
 				"If n3 has failed permanently, remove it: clusterctl delnode --offline n3"},
-		{"no encryption", everywhere("crypto_cipher: aes256\n    crypto_hash: sha256", "crypto_cipher: none\n    crypto_hash: none"), cluster.CodeKeyUnused,
+		{"no encryption", everywhere("crypto_cipher: aes256\n    crypto_hash: sha256", "crypto_cipher: none\n    crypto_hash: none"), problem.CodeKeyUnused,
 			"cluster traffic is not encrypted, so the authkey is not used; " +
 				"To enable encryption, use the knet transport and set totem.crypto_cipher and totem.crypto_hash."},
-		{"a key elsewhere", everywhere("totem {", "totem {\n    keyfile: /etc/secret"), cluster.CodeKeyElsewhere,
+		{"a key elsewhere", everywhere("totem {", "totem {\n    keyfile: /etc/secret"), problem.CodeKeyElsewhere,
 			"totem.keyfile is set to /etc/secret, but clusterctl can only rotate /etc/corosync/authkey; " +
 				"Replace the key manually on all nodes and reload corosync."},
-		{"a key in the configuration", everywhere("totem {", "totem {\n    key: 0123456789"), cluster.CodeKeyElsewhere,
+		{"a key in the configuration", everywhere("totem {", "totem {\n    key: 0123456789"), problem.CodeKeyElsewhere,
 			"the key is stored inline in corosync.conf (totem.key); " +
 				"Move the key to /etc/corosync/authkey, then rotate it: clusterctl conf unset totem.key; clusterctl key rotate"},
-		{"a corosync that cannot", func(_ *clustertest.World, v *cluster.View) {
-			v.Nodes[1].Facts.Corosync = cluster.Version{Major: 3, Minor: 0, Patch: 4}
-		}, cluster.CodeVersion,
+		{"a corosync that cannot", func(_ *clustertest.World, v *view.View) {
+			v.Nodes[1].Facts.Corosync = node.Version{Major: 3, Minor: 0, Patch: 4}
+		}, problem.CodeVersion,
 			"corosync 3.0.4 cannot load a new key without a restart; " +
 				"To replace the key, first stop the whole cluster: clusterctl stop --all; Generate a new key on n2: corosync-keygen; " +
 				"Then copy the key to all nodes and start the cluster: clusterctl conf sync --from n2; clusterctl start --all"},
-		{"keys that differ", func(w *clustertest.World, _ *cluster.View) { w.Machine("n2").SetFile(cluster.KeyPath, "x") }, cluster.CodeKeyDrift,
+		{"keys that differ", func(w *clustertest.World, _ *view.View) { w.Machine("n2").SetFile(node.KeyPath, "x") }, problem.CodeKeyDrift,
 			"the authkey differs between nodes: n1 and n3 | n2; " +
 				"Copy the files of n1 to all nodes, or name another node if it has the correct authkey: clusterctl conf sync --from n1"},
 	}
@@ -246,7 +254,7 @@ func TestRotateRefuses(t *testing.T) {
 			v := w.View(t)
 			tt.edit(w, v)
 			_, err := dryrun.RotateKey(clustertest.NewKey, v)
-			if !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == tt.code && p.String() == tt.want }) {
+			if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == tt.code && p.String() == tt.want }) {
 				t.Errorf("no problem %s:\n  %s\namong:\n%v", tt.code, tt.want, err)
 			}
 		})
@@ -254,9 +262,9 @@ func TestRotateRefuses(t *testing.T) {
 }
 
 // planDelete plans that n3 leaves and the rest changes its key.
-func planDelete(t *testing.T, v *cluster.View) *cluster.Plan {
+func planDelete(t *testing.T, v *view.View) *node.Plan {
 	t.Helper()
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, NewKey: clustertest.NewKey}, v)
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, NewKey: clustertest.NewKey}, v)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -284,7 +292,7 @@ func TestARemovedNodeNeverGetsTheNewKey(t *testing.T) {
 // the node is out all the same, and the cluster knows that it owes itself a key.
 func TestADelnodeStandsWhenItsRotationFails(t *testing.T) {
 	plan := planDelete(t, clustertest.Running(t, 3, 3, nil).View(t))
-	at := slices.IndexFunc(plan.Steps, func(s cluster.Step) bool { return s.Stands != "" })
+	at := slices.IndexFunc(plan.Steps, func(s node.Step) bool { return s.Stands != "" })
 	for _, step := range plan.Steps[at+1:] {
 		for _, victim := range victims(step) {
 			for _, end := range []string{"fails", "undo", "resume"} {
@@ -293,14 +301,14 @@ func TestADelnodeStandsWhenItsRotationFails(t *testing.T) {
 					p := planDelete(t, w.View(t))
 					if end == "fails" {
 						for _, m := range w.Machines() {
-							m.Fail = func(n cluster.Note, _ cluster.Op) error {
-								if (m.Name() == victim || step.Do.One) && n == (cluster.Note{Phase: cluster.Doing, Step: step.ID}) {
+							m.Fail = func(n node.Note, _ node.Op) error {
+								if (m.Name() == victim || step.Do.One) && n == (node.Note{Phase: node.Doing, Step: step.ID}) {
 									return errors.New("it broke")
 								}
 								return nil
 							}
 						}
-						if err := w.CarryOut(t, p); cluster.Stood(err) != "n3 is no longer in the cluster" {
+						if err := w.CarryOut(t, p); operation.Stood(err) != "n3 is no longer in the cluster" {
 							t.Fatalf("error is %T: %v", err, err)
 						}
 					} else {
@@ -308,7 +316,7 @@ func TestADelnodeStandsWhenItsRotationFails(t *testing.T) {
 						o := w.OnlyOperation(t)
 						o.Plan().Blobs = nil // as when it was read from a journal
 						nodes := w.Nodes()
-						defer cluster.CloseAll(nodes)
+						defer connect.CloseAll(nodes)
 						if err := map[string]func() error{
 							"undo":   func() error { return w.Executor().Undo(t.Context(), o, nodes) },
 							"resume": func() error { return w.Executor().Resume(t.Context(), o, nodes) },
@@ -324,7 +332,7 @@ func TestADelnodeStandsWhenItsRotationFails(t *testing.T) {
 					if owes := w.HasPendingKey(t); owes != (end != "resume") {
 						t.Errorf("a new key is owed: %v", owes)
 					}
-					if n3 := w.Machine("n3"); n3.File(cluster.KeyPath) != "" || n3.Active("corosync") {
+					if n3 := w.Machine("n3"); n3.File(node.KeyPath) != "" || n3.Active("corosync") {
 						t.Error("n3 came back")
 					}
 				})
@@ -336,25 +344,25 @@ func TestADelnodeStandsWhenItsRotationFails(t *testing.T) {
 func TestDelnodeSaysWhyTheKeyStays(t *testing.T) {
 	tests := []struct {
 		name string
-		edit func(*clustertest.World, *cluster.View)
+		edit func(*clustertest.World, *view.View)
 		want string // "": nothing is said
 		owes bool
 	}{
-		{"a node is away that could act by itself", func(w *clustertest.World, v *cluster.View) {
+		{"a node is away that could act by itself", func(w *clustertest.World, v *view.View) {
 			w.Die("n4")
 			v.Nodes[0].Facts.Pacemaker = &crm.State{ActsWithoutQuorum: true}
 		},
 			"the authkey known to n3 will not be rotated, because n4 is unreachable; " +
 				"Rotate the authkey once all nodes are reachable: clusterctl key rotate", true},
-		{"corosync cannot", func(_ *clustertest.World, v *cluster.View) {
-			v.Nodes[0].Facts.Corosync = cluster.Version{Major: 3, Minor: 0, Patch: 4}
+		{"corosync cannot", func(_ *clustertest.World, v *view.View) {
+			v.Nodes[0].Facts.Corosync = node.Version{Major: 3, Minor: 0, Patch: 4}
 		},
 			"the authkey known to n3 will not be rotated: corosync 3.0.4 cannot load a new key without a restart; " +
 				"To replace the key, first stop the whole cluster: clusterctl stop --all; Generate a new key on n1: corosync-keygen; " +
 				"Then copy the key to all nodes and start the cluster: clusterctl conf sync --from n1; clusterctl start --all", true},
-		{"no encryption", func(w *clustertest.World, _ *cluster.View) {
+		{"no encryption", func(w *clustertest.World, _ *view.View) {
 			for _, m := range w.Machines() {
-				m.SetFile(cluster.ConfPath, strings.Replace(m.Running(), "crypto_cipher: aes256\n    crypto_hash: sha256", "crypto_cipher: none\n    crypto_hash: none", 1))
+				m.SetFile(node.ConfPath, strings.Replace(m.Running(), "crypto_cipher: aes256\n    crypto_hash: sha256", "crypto_cipher: none\n    crypto_hash: none", 1))
 			}
 			w.Restart()
 		}, "", false},
@@ -368,7 +376,7 @@ func TestDelnodeSaysWhyTheKeyStays(t *testing.T) {
 			p := planDelete(t, v)
 			said := ""
 			for _, n := range p.Notes {
-				if n.Code == cluster.CodeKeyOwed {
+				if n.Code == problem.CodeKeyOwed {
 					said = n.String()
 				}
 			}
@@ -389,13 +397,13 @@ func TestDelnodeSaysWhyTheKeyStays(t *testing.T) {
 func TestAKeyFileIsReplacedOnlyWhenItWasSetAside(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "authkey")
 	for i, k := range [][]byte{clustertest.Key, clustertest.NewKey} {
-		if err := cluster.CheckKeyFile(path, false); (err == nil) != (i == 0) {
+		if err := local.CheckKeyFile(path, false); (err == nil) != (i == 0) {
 			t.Errorf("key %d: without force: %v", i, err)
 		}
-		if err := cluster.CheckKeyFile(path, true); err != nil {
+		if err := local.CheckKeyFile(path, true); err != nil {
 			t.Error(err)
 		}
-		if err := cluster.WriteKey(path, k); err != nil {
+		if err := local.WriteKey(path, k); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, k) {
@@ -412,7 +420,7 @@ func TestAKeyFileIsReplacedOnlyWhenItWasSetAside(t *testing.T) {
 
 func TestStatusRemembersAKeyThatDelnodeCannotChange(t *testing.T) {
 	for option, c := range map[string]struct{ old, next, remedy string }{
-		"keyfile": {"/etc/corosync/own.key", "/etc/corosync/next.key", "rm " + cluster.OwedPath},
+		"keyfile": {"/etc/corosync/own.key", "/etc/corosync/next.key", "rm " + node.OwedPath},
 		"key":     {strings.Repeat("a", 128), strings.Repeat("b", 128), "conf unset totem.key"},
 	} {
 		t.Run(option, func(t *testing.T) {
@@ -420,13 +428,13 @@ func TestStatusRemembersAKeyThatDelnodeCannotChange(t *testing.T) {
 			if err := w.CarryOut(t, planDelete(t, w.View(t))); err != nil {
 				t.Fatal(err)
 			}
-			if said := cluster.NewStatus(w.View(t)).Problems.Error(); !w.HasPendingKey(t) || !strings.Contains(said, c.remedy) {
+			if said := status.New(w.View(t)).Problems.Error(); !w.HasPendingKey(t) || !strings.Contains(said, c.remedy) {
 				t.Errorf("status says: %s", said)
 			}
 			w.Trouble = nil // an edit by hand keeps the version
 			for _, name := range []string{"n1", "n2", "n4"} {
 				m := w.Machine(name)
-				m.SetFile(cluster.ConfPath, strings.Replace(m.Running(), c.old, c.next, 1))
+				m.SetFile(node.ConfPath, strings.Replace(m.Running(), c.old, c.next, 1))
 			}
 			w.Machine("n1").Reload()
 			if w.HasPendingKey(t) {
@@ -438,7 +446,7 @@ func TestStatusRemembersAKeyThatDelnodeCannotChange(t *testing.T) {
 
 func TestNewKeysAreOfASizeThatCorosyncTakes(t *testing.T) {
 	for size, ok := range map[int]bool{127: false, 128: true, 256: true, 4096: true, 4097: false} {
-		k, err := cluster.NewKey(size)
+		k, err := local.NewKey(size)
 		if (err == nil) != ok || ok && len(k) != size {
 			t.Errorf("size %d: %d bytes, %v", size, len(k), err)
 		}
@@ -450,16 +458,16 @@ func TestAnUnusedAuthkeyIsIgnored(t *testing.T) {
 		return f.Root().Section("totem").Set("key", strings.Repeat("a", 128))
 	})
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 
 	v := w.View(t)
 	for _, n := range v.Nodes {
 		n.Facts.KeyUnloaded = true
 	}
-	if ps := cluster.NewStatus(v).Problems; strings.Contains(ps.Error(), "authkey") {
+	if ps := status.New(v).Problems; strings.Contains(ps.Error(), "authkey") {
 		t.Errorf("status reports it: %v", ps)
 	}
-	if key, err := cluster.SyncKey(t.Context(), cluster.SyncSpec{From: "n2"}, v, nodes); key != nil || err != nil {
+	if key, err := planner.SyncKey(t.Context(), planner.SyncSpec{From: "n2"}, v, nodes); key != nil || err != nil {
 		t.Errorf("conf sync --from would distribute %d bytes (%v)", len(key), err)
 	}
 }

@@ -4,8 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/knet"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
@@ -45,7 +46,7 @@ func TestMissingKnetPlugins(t *testing.T) {
 				n.Facts.KnetPlugins = tt.installed[i]
 			}
 
-			var plan *cluster.Plan
+			var plan *node.Plan
 			var err error
 			if path, value, isSetting := strings.Cut(tt.change, "="); isSetting {
 				plan, err = dryrun.ChangeConf(clustertest.SetPath(t, path, value), v)
@@ -53,7 +54,7 @@ func TestMissingKnetPlugins(t *testing.T) {
 				facts := w.Facts()[3:]
 				facts[0].KnetPlugins = tt.installed[3]
 				request := clustertest.Request("n4")
-				plan, err = dryrun.Add(cluster.AddSpec{Nodes: request.Nodes, Links: request.Links}, v, facts, clustertest.Key)
+				plan, err = dryrun.Add(planner.AddSpec{Nodes: request.Nodes, Links: request.Links}, v, facts, clustertest.Key)
 			}
 
 			var refused []string
@@ -81,7 +82,7 @@ func TestANodeThatCannotDecompressIsNotStarted(t *testing.T) {
 	}
 	v.Nodes[2].Facts.KnetPlugins = "libknet crypto_nss.so\n"
 
-	_, err := dryrun.Start(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
+	_, err := dryrun.Start(planner.ServiceSpec{Nodes: []string{"n3"}}, v)
 	if !problem.ProblemsOf(err).HasCode(problem.CodeKnetPlugin, "n3") {
 		t.Errorf("got %v", err)
 	}

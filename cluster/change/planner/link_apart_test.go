@@ -6,7 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -19,13 +24,13 @@ func TestALinkChangeBringsNodesBack(t *testing.T) {
 		name   string
 		size   int
 		apart  []string
-		change cluster.LinkChange
-		plan   func(cluster.LinkChange, *cluster.View) (*cluster.Plan, error)
+		change planner.LinkChange
+		plan   func(planner.LinkChange, *view.View) (*node.Plan, error)
 	}{
-		{"one node, by another network for all", 3, []string{"n2"}, cluster.LinkChange{Network: clustertest.Network1}, dryrun.SetLink},
-		{"two nodes at once", 5, []string{"n2", "n4"}, cluster.LinkChange{Network: clustertest.Network1}, dryrun.SetLink},
-		{"one node, by a second link", 3, []string{"n2"}, cluster.LinkChange{Number: 1, Network: clustertest.Network1}, dryrun.AddLink},
-		{"one of two", 2, []string{"n2"}, cluster.LinkChange{Number: 1, Network: clustertest.Network1}, dryrun.AddLink},
+		{"one node, by another network for all", 3, []string{"n2"}, planner.LinkChange{Network: clustertest.Network1}, dryrun.SetLink},
+		{"two nodes at once", 5, []string{"n2", "n4"}, planner.LinkChange{Network: clustertest.Network1}, dryrun.SetLink},
+		{"one node, by a second link", 3, []string{"n2"}, planner.LinkChange{Number: 1, Network: clustertest.Network1}, dryrun.AddLink},
+		{"one of two", 2, []string{"n2"}, planner.LinkChange{Number: 1, Network: clustertest.Network1}, dryrun.AddLink},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -73,7 +78,7 @@ func TestALinkMovesWithoutQuorum(t *testing.T) {
 			w := clustertest.Running(t, 3, 3, edit)
 			w.Trouble = nil // all lose quorum, before and by the change
 			tt.plant(w)
-			p, err := dryrun.SetLink(cluster.LinkChange{Network: clustertest.Network1}, w.ViewWithoutQuorum())
+			p, err := dryrun.SetLink(planner.LinkChange{Network: clustertest.Network1}, w.ViewWithoutQuorum())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -97,7 +102,7 @@ func TestAMoveWithoutQuorumStartsCompanions(t *testing.T) {
 		m.Stop("corosync")
 	}
 	w.Unplug("n1", "n2", "n3")
-	p, err := dryrun.SetLink(cluster.LinkChange{Network: clustertest.Network1}, w.ViewWithoutQuorum())
+	p, err := dryrun.SetLink(planner.LinkChange{Network: clustertest.Network1}, w.ViewWithoutQuorum())
 	if err == nil {
 		err = w.CarryOut(t, p)
 	}
@@ -116,17 +121,17 @@ func TestAMoveWithoutQuorumIsTakenBack(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, clustertest.OneLink)
 	w.Trouble = nil
 	w.Unplug("n1", "n2", "n3")
-	p, err := dryrun.SetLink(cluster.LinkChange{Network: clustertest.Network1}, w.ViewWithoutQuorum())
+	p, err := dryrun.SetLink(planner.LinkChange{Network: clustertest.Network1}, w.ViewWithoutQuorum())
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n2").Fail = func(note cluster.Note, op cluster.Op) error {
-		if note.Phase == cluster.Doing && op.Kind == cluster.OpStart {
+	w.Machine("n2").Fail = func(note node.Note, o node.Op) error {
+		if note.Phase == node.Doing && o.Kind == op.KindStartUnit {
 			return errors.New("it does not start")
 		}
 		return nil
 	}
-	var undone *cluster.UndoneError
+	var undone *operation.UndoneError
 	if err := w.CarryOut(t, p); !errors.As(err, &undone) {
 		t.Fatalf("got %v, want that all is taken back", err)
 	}
@@ -146,7 +151,7 @@ func TestTwoNodesSwapTheirAddresses(t *testing.T) {
 	n2, n3 := v.Nodes[1].Facts, v.Nodes[2].Facts
 	n2.Addrs, n3.Addrs = n3.Addrs, n2.Addrs
 	swapped := map[string]string{"n2": "10.0.0.3", "n3": "10.0.0.2"}
-	p, err := dryrun.SetLink(cluster.LinkChange{Addrs: swapped}, v)
+	p, err := dryrun.SetLink(planner.LinkChange{Addrs: swapped}, v)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,11 +159,11 @@ func TestTwoNodesSwapTheirAddresses(t *testing.T) {
 	if last != "10.0.0.1 10.0.0.3 10.0.0.2 10.0.0.4 10.0.0.5" {
 		t.Errorf("in the end link 0 has the addresses %s", last)
 	}
-	_, err = dryrun.SetLink(cluster.LinkChange{Addrs: map[string]string{"n2": "10.0.0.3"}}, v)
+	_, err = dryrun.SetLink(planner.LinkChange{Addrs: map[string]string{"n2": "10.0.0.3"}}, v)
 	if want := "n3: link 0: address 10.0.0.3 is no longer assigned to this node; " +
 		"Update the link to use the new addresses: " +
 		"clusterctl link set 0 --address n2=10.0.0.3 --address " +
-		"n3=10.0.0.2"; !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.String() == want }) {
+		"n3=10.0.0.2"; !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.String() == want }) {
 		t.Errorf("one of them alone: got %v, want %s", err, want)
 	}
 }
@@ -169,13 +174,13 @@ func TestALinkThatOneNodeLacksIsMadeEqual(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = nil // it tells of the files that differ
 	w.Change(t, "n2", clustertest.OneLink)
-	_, err := dryrun.RemoveLink(cluster.LinkChange{Number: 1}, w.View(t))
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeConfigDrift || !strings.Contains(ps[0].Remedy, "conf sync") {
+	_, err := dryrun.RemoveLink(planner.LinkChange{Number: 1}, w.View(t))
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeConfigDrift || !strings.Contains(ps[0].Remedy, "conf sync") {
 		t.Fatalf("got %v, want that the files differ", err)
 	}
-	p, err := dryrun.SyncConf(cluster.SyncSpec{From: "n1"}, w.View(t), nil)
+	p, err := dryrun.SyncConf(planner.SyncSpec{From: "n1"}, w.View(t), nil)
 	w.RunToAgreement(t, p, err)
-	p, err = dryrun.RemoveLink(cluster.LinkChange{Number: 1}, w.View(t))
+	p, err = dryrun.RemoveLink(planner.LinkChange{Number: 1}, w.View(t))
 	w.RunToAgreement(t, p, err)
 }
 
@@ -183,7 +188,7 @@ func TestALinkThatOneNodeLacksIsMadeEqual(t *testing.T) {
 // network, the warning says how they all move there.
 func TestANodeThatMovesToAnotherNetworkAlone(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, clustertest.OneLink)
-	p, err := dryrun.SetLink(cluster.LinkChange{Addrs: map[string]string{"n2": "10.0.1.2"}}, w.View(t))
+	p, err := dryrun.SetLink(planner.LinkChange{Addrs: map[string]string{"n2": "10.0.1.2"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -207,7 +212,7 @@ func TestResourcesAreNotKeptOnNodesThatAreCutOff(t *testing.T) {
 		if w.Unplug(apart...); len(apart) == 3 {
 			w.Machine("n3").Crash()
 		}
-		_, err := dryrun.SetLink(cluster.LinkChange{Network: clustertest.Network1, Restart: true, KeepResources: true}, w.ViewWithoutQuorum())
+		_, err := dryrun.SetLink(planner.LinkChange{Network: clustertest.Network1, Restart: true, KeepResources: true}, w.ViewWithoutQuorum())
 		if err == nil || !strings.Contains(err.Error(), "resources running while the cluster is partitioned") {
 			t.Errorf("without %v: got %v", apart, err)
 		}

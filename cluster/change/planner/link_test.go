@@ -10,16 +10,21 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
 
-func reloads(p *cluster.Plan) int {
+func reloads(p *node.Plan) int {
 	n := 0
 	for _, s := range p.Steps {
-		if s.Class == cluster.ClassReload {
+		if s.Class == node.ClassReload {
 			n++
 		}
 	}
@@ -29,16 +34,16 @@ func reloads(p *cluster.Plan) int {
 func TestLinksComeMoveAndGo(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	v6 := netip.MustParsePrefix("fd00::/64")
-	p, err := dryrun.AddLink(cluster.LinkChange{Number: 2, Network: v6, Priority: clustertest.Ptr(5), Port: clustertest.Ptr(5500)}, w.View(t))
+	p, err := dryrun.AddLink(planner.LinkChange{Number: 2, Network: v6, Priority: clustertest.Ptr(5), Port: clustertest.Ptr(5500)}, w.View(t))
 	w.RunToAgreement(t, p, err)
 	if got := w.Addresses(2); !slices.Equal(got, []string{"fd00::1", "fd00::2", "fd00::3"}) {
 		t.Errorf("link 2 has the addresses %q", got)
 	}
 
 	// To other addresses: with both links swapped for a moment there is always one.
-	p, err = dryrun.RemoveLink(cluster.LinkChange{Number: 1}, w.View(t))
+	p, err = dryrun.RemoveLink(planner.LinkChange{Number: 1}, w.View(t))
 	w.RunToAgreement(t, p, err)
-	p, err = dryrun.SetLink(cluster.LinkChange{Number: 0, Network: netip.MustParsePrefix("10.0.1.0/24")}, w.View(t))
+	p, err = dryrun.SetLink(planner.LinkChange{Number: 0, Network: netip.MustParsePrefix("10.0.1.0/24")}, w.View(t))
 	if err == nil && reloads(p) != 2 {
 		t.Errorf("a change of addresses takes %d reloads, want 2", reloads(p))
 	}
@@ -47,23 +52,23 @@ func TestLinksComeMoveAndGo(t *testing.T) {
 		t.Errorf("link 0 has the addresses %q", got)
 	}
 
-	p, err = dryrun.SetLink(cluster.LinkChange{Number: 2, Priority: clustertest.Ptr(9)}, w.View(t))
+	p, err = dryrun.SetLink(planner.LinkChange{Number: 2, Priority: clustertest.Ptr(9)}, w.View(t))
 	if err == nil && reloads(p) != 1 {
 		t.Errorf("a change of priority takes %d reloads, want 1", reloads(p))
 	}
 	w.RunToAgreement(t, p, err)
-	p, err = dryrun.SetLink(cluster.LinkChange{Number: 2, Port: clustertest.Ptr(5600)}, w.View(t))
+	p, err = dryrun.SetLink(planner.LinkChange{Number: 2, Port: clustertest.Ptr(5600)}, w.View(t))
 	w.RunToAgreement(t, p, err)
 	i := slices.IndexFunc(clustertest.Parsed(w.Machine("n2").Running()).Interfaces, func(i corosyncconf.Interface) bool { return i.Number == 2 })
 	if link := clustertest.Parsed(w.Machine("n2").Running()).Interfaces[i]; link.Port != 5600 || link.Priority != 9 {
 		t.Errorf("link 2: %+v", link)
 	}
-	p, err = dryrun.SetLink(cluster.LinkChange{Number: 2, Port: clustertest.Ptr(5600)}, w.View(t))
+	p, err = dryrun.SetLink(planner.LinkChange{Number: 2, Port: clustertest.Ptr(5600)}, w.View(t))
 	if err != nil || len(p.Steps) > 0 {
 		t.Errorf("nothing to change: %v, %v", err, p)
 	}
 
-	p, err = dryrun.RemoveLink(cluster.LinkChange{Number: 2}, w.View(t))
+	p, err = dryrun.RemoveLink(planner.LinkChange{Number: 2}, w.View(t))
 	w.RunToAgreement(t, p, err)
 	if text := w.Machine("n3").Running(); len(w.Addresses(2)) > 0 || strings.Contains(text, "5600") || !strings.Contains(text, "rack 7") {
 		t.Errorf("after link 2 is gone:\n%s", text)
@@ -82,9 +87,9 @@ func TestLinkNamesNodesFirst(t *testing.T) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		n.Conf, n.Name = &conf.Nodes[i], conf.Nodes[i].Label()
-		n.Facts.Conf.Hash = cluster.Hash(v.Conf.Bytes())
+		n.Facts.Conf.Hash = node.Hash(v.Conf.Bytes())
 	}
-	p, err := dryrun.AddLink(cluster.LinkChange{Number: 1, Network: netip.MustParsePrefix("10.0.1.0/24")}, v)
+	p, err := dryrun.AddLink(planner.LinkChange{Number: 1, Network: netip.MustParsePrefix("10.0.1.0/24")}, v)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,13 +112,13 @@ func TestTheOnlyLinkMoves(t *testing.T) {
 		w := clustertest.Running(t, size, 3, clustertest.OneLink)
 		before := w.Machine("n1").Running()
 		var seen [][2]int // how many addresses the links 0 and 1 have, as n1 runs
-		w.Machine("n1").Fail = func(_ cluster.Note, op cluster.Op) error {
-			if op.Kind == cluster.OpReload {
+		w.Machine("n1").Fail = func(_ node.Note, o node.Op) error {
+			if o.Kind == op.KindReloadConf {
 				seen = append(seen, [2]int{len(w.Addresses(0)), len(w.Addresses(1))})
 			}
 			return nil
 		}
-		p, err := dryrun.SetLink(cluster.LinkChange{Number: 0, Network: clustertest.Network1}, w.View(t))
+		p, err := dryrun.SetLink(planner.LinkChange{Number: 0, Network: clustertest.Network1}, w.View(t))
 		if err == nil {
 			err = w.CarryOut(t, p)
 		}
@@ -138,16 +143,16 @@ func TestTheOnlyLinkMoves(t *testing.T) {
 // these carries the cluster.
 func TestALinkThatMovesIsCarriedThereAndBack(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, clustertest.OneLink)
-	p, err := dryrun.SetLink(cluster.LinkChange{Number: 0, Network: clustertest.Network1}, w.View(t))
+	p, err := dryrun.SetLink(planner.LinkChange{Number: 0, Network: clustertest.Network1}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var there, back [][]int
 	for _, s := range p.Steps {
-		for _, a := range append([]cluster.Act{s.Do}, s.Undo...) {
+		for _, a := range append([]node.Act{s.Do}, s.Undo...) {
 			switch {
 			case asked(a) == 0:
-			case s.Class == cluster.ClassReload:
+			case s.Class == node.ClassReload:
 				there = append(there, a.Carry)
 			default:
 				back = append(back, a.Carry)
@@ -168,25 +173,25 @@ func TestALinkThatMovesIsCarriedThereAndBack(t *testing.T) {
 func TestUndoNamesAMemberOnALinkThatGoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, clustertest.OneLink)
-		p, err := dryrun.SetLink(cluster.LinkChange{Number: 0, Network: clustertest.Network1}, w.View(t))
+		p, err := dryrun.SetLink(planner.LinkChange{Number: 0, Network: clustertest.Network1}, w.View(t))
 		if err != nil {
 			t.Fatal(err)
 		}
 		watch := w.Trouble
-		w.Machine("n1").Fail = func(note cluster.Note, _ cluster.Op) error {
+		w.Machine("n1").Fail = func(note node.Note, _ node.Op) error {
 			switch note {
-			case cluster.Note{Phase: cluster.Doing, Step: "stage-3"}:
+			case node.Note{Phase: node.Doing, Step: "stage-3"}:
 				return errors.New("it broke")
-			case cluster.Note{Phase: cluster.Undoing, Step: "swap-2/0"}:
+			case node.Note{Phase: node.Undoing, Step: "swap-2/0"}:
 				w.Trouble = nil // n3 has no quorum now
 				w.Machine("n3").Deaf = true
 				w.Machine("n3").Side(1)
-			case cluster.Note{Phase: cluster.Undoing, Step: "swap-1/2"}:
+			case node.Note{Phase: node.Undoing, Step: "swap-1/2"}:
 				return errors.New("it broke again")
 			}
 			return nil
 		}
-		if _, open := errors.AsType[*cluster.UnfinishedOpError](w.CarryOut(t, p)); !open {
+		if _, open := errors.AsType[*operation.UnfinishedOpError](w.CarryOut(t, p)); !open {
 			t.Fatal("it is not open any more")
 		}
 		n3 := w.Machine("n3")
@@ -219,7 +224,7 @@ func TestUndoNamesAMemberOnALinkThatGoes(t *testing.T) {
 
 func TestTheOnlyLinkGetsAnotherPort(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, clustertest.OneLink)
-	p, err := dryrun.SetLink(cluster.LinkChange{Number: 0, Port: clustertest.Ptr(5406)}, w.View(t)) // which would be that of link 1
+	p, err := dryrun.SetLink(planner.LinkChange{Number: 0, Port: clustertest.Ptr(5406)}, w.View(t)) // which would be that of link 1
 	w.RunToAgreement(t, p, err)
 	if links := clustertest.Parsed(w.Machine("n1").Running()).Interfaces; len(links) != 1 || links[0].Port != 5406 {
 		t.Errorf("%+v", links)
@@ -232,7 +237,7 @@ func TestOtherTransportsMoveWhileAllAreStopped(t *testing.T) {
 	bound := func(f *corosyncconf.File) error {
 		return errors.Join(overUDPU(f), f.Root().Section("totem").AddSection("interface").Set("bindnetaddr", "10.0.0.0"))
 	}
-	change := cluster.LinkChange{Number: 0, Network: clustertest.Network1, Port: clustertest.Ptr(5500), Restart: true}
+	change := planner.LinkChange{Number: 0, Network: clustertest.Network1, Port: clustertest.Ptr(5500), Restart: true}
 	w := clustertest.Running(t, 3, 3, bound)
 	w.Trouble = nil // nobody is quorate meanwhile
 	before := w.State()
@@ -243,14 +248,14 @@ func TestOtherTransportsMoveWhileAllAreStopped(t *testing.T) {
 	if clustertest.CountStops(p) != 1 || !p.StopsAll() || reloads(p) != 0 {
 		t.Errorf("the plan stops all %d times and reloads %d times", clustertest.CountStops(p), reloads(p))
 	}
-	w.Machine("n2").Fail = func(_ cluster.Note, op cluster.Op) error {
-		if op.Kind == cluster.OpReach {
+	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+		if o.Kind == op.KindReachAddresses {
 			return errors.New("no answer from 10.0.1.3")
 		}
 		return nil
 	}
-	w.Machine("n3").Fail = func(_ cluster.Note, op cluster.Op) error {
-		if op.Kind == cluster.OpStop {
+	w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+		if o.Kind == op.KindStopUnit {
 			t.Error("stopped, although not all are reached")
 		}
 		return nil
@@ -278,7 +283,7 @@ func TestOtherTransportsMoveWhileAllAreStopped(t *testing.T) {
 // ringed is a cluster of three with corosync 2.4, with one ring or with two.
 func ringed(t *testing.T, edit func(*corosyncconf.File) error) *clustertest.World {
 	t.Helper()
-	w := clustertest.Running(t, 3, 3, func(f *corosyncconf.File) error { return errors.Join(udpu(f), edit(f)) }).Install(cluster.Version{Major: 2, Minor: 4, Patch: 6})
+	w := clustertest.Running(t, 3, 3, func(f *corosyncconf.File) error { return errors.Join(udpu(f), edit(f)) }).Install(node.Version{Major: 2, Minor: 4, Patch: 6})
 	w.Trouble = nil // to change its rings it is stopped
 	return w
 }
@@ -295,7 +300,7 @@ func TestRingsOfCorosync2ComeMoveAndGo(t *testing.T) {
 			t.Errorf("rrp_mode is %q, want %q", got, want)
 		}
 	}
-	p, err := dryrun.AddLink(cluster.LinkChange{Number: 1, Network: clustertest.Network1, Port: clustertest.Ptr(5407), Restart: true}, w.View(t))
+	p, err := dryrun.AddLink(planner.LinkChange{Number: 1, Network: clustertest.Network1, Port: clustertest.Ptr(5407), Restart: true}, w.View(t))
 	if err == nil && (clustertest.CountStops(p) != 1 || !p.StopsAll() || p.Steps[0].ID != "reach-1") {
 		t.Errorf("%+v", p.Steps)
 	}
@@ -312,15 +317,15 @@ func TestRingsOfCorosync2ComeMoveAndGo(t *testing.T) {
 	if i := rings(); len(i) != 1 || i[0].Number != 1 || i[0].Port != 5407 {
 		t.Errorf("%+v", i)
 	}
-	p, err = dryrun.SetLink(cluster.LinkChange{Number: 1, Port: clustertest.Ptr(5409), Restart: true}, w.View(t))
+	p, err = dryrun.SetLink(planner.LinkChange{Number: 1, Port: clustertest.Ptr(5409), Restart: true}, w.View(t))
 	w.RunToAgreement(t, p, err)
 	if i := rings(); len(i) != 1 || i[0].Number != 1 || i[0].Port != 5409 {
 		t.Errorf("%+v", i)
 	}
-	p, err = dryrun.RemoveLink(cluster.LinkChange{Number: 1, Restart: true}, w.View(t))
+	p, err = dryrun.RemoveLink(planner.LinkChange{Number: 1, Restart: true}, w.View(t))
 	w.RunToAgreement(t, p, err)
 	mode("none")
-	p, err = dryrun.SetLink(cluster.LinkChange{Number: 0, Network: clustertest.Network1, Restart: true}, w.View(t))
+	p, err = dryrun.SetLink(planner.LinkChange{Number: 0, Network: clustertest.Network1, Restart: true}, w.View(t))
 	w.RunToAgreement(t, p, err)
 	if text := w.Machine("n3").Running(); !slices.Equal(w.Addresses(0), []string{"10.0.1.1", "10.0.1.2", "10.0.1.3"}) || !strings.Contains(text, "rack 7") || strings.Contains(text, "5409") {
 		t.Errorf("at the end:\n%s", text)
@@ -328,14 +333,14 @@ func TestRingsOfCorosync2ComeMoveAndGo(t *testing.T) {
 }
 
 func TestLinkRefuses(t *testing.T) {
-	add := func(c cluster.LinkChange) func(*cluster.View) (*cluster.Plan, error) {
-		return func(v *cluster.View) (*cluster.Plan, error) { return dryrun.AddLink(c, v) }
+	add := func(c planner.LinkChange) func(*view.View) (*node.Plan, error) {
+		return func(v *view.View) (*node.Plan, error) { return dryrun.AddLink(c, v) }
 	}
-	set := func(c cluster.LinkChange) func(*cluster.View) (*cluster.Plan, error) {
-		return func(v *cluster.View) (*cluster.Plan, error) { return dryrun.SetLink(c, v) }
+	set := func(c planner.LinkChange) func(*view.View) (*node.Plan, error) {
+		return func(v *view.View) (*node.Plan, error) { return dryrun.SetLink(c, v) }
 	}
-	remove := func(c cluster.LinkChange) func(*cluster.View) (*cluster.Plan, error) {
-		return func(v *cluster.View) (*cluster.Plan, error) { return dryrun.RemoveLink(c, v) }
+	remove := func(c planner.LinkChange) func(*view.View) (*node.Plan, error) {
+		return func(v *view.View) (*node.Plan, error) { return dryrun.RemoveLink(c, v) }
 	}
 	cluster3 := func(edit func(*corosyncconf.File) error) func(*testing.T) *clustertest.World {
 		return func(t *testing.T) *clustertest.World { return clustertest.Running(t, 3, 3, edit) }
@@ -346,64 +351,64 @@ func TestLinkRefuses(t *testing.T) {
 	v6 := netip.MustParsePrefix("fd00::/64")
 	tests := map[string]struct {
 		world func(*testing.T) *clustertest.World
-		plan  func(*cluster.View) (*cluster.Plan, error)
-		code  cluster.Code
+		plan  func(*view.View) (*node.Plan, error)
+		code  problem.Code
 		says  string
 	}{
-		"removing the only link": {cluster3(clustertest.OneLink), remove(cluster.LinkChange{}), cluster.CodeLinkDown,
+		"removing the only link": {cluster3(clustertest.OneLink), remove(planner.LinkChange{}), problem.CodeLinkDown,
 			"cannot remove link 0: no other link currently connects all members; Add another link first"},
-		"removing the only link of the only node": {func(t *testing.T) *clustertest.World { return clustertest.Running(t, 1, 1, clustertest.OneLink) }, remove(cluster.LinkChange{}), cluster.CodeLinkDown,
+		"removing the only link of the only node": {func(t *testing.T) *clustertest.World { return clustertest.Running(t, 1, 1, clustertest.OneLink) }, remove(planner.LinkChange{}), problem.CodeLinkDown,
 			"cannot remove link 0"},
-		"a link that is not there": {cluster3(nil), remove(cluster.LinkChange{Number: 5}), cluster.CodeBadLink, "link 5 does not exist"},
-		"a link that is there": {cluster3(nil), add(cluster.LinkChange{Number: 1, Network: v6}), cluster.CodeBadLink,
+		"a link that is not there": {cluster3(nil), remove(planner.LinkChange{Number: 5}), problem.CodeBadLink, "link 5 does not exist"},
+		"a link that is there": {cluster3(nil), add(planner.LinkChange{Number: 1, Network: v6}), problem.CodeBadLink,
 			"link 1 already exists"},
-		"a link number over 7": {cluster3(nil), add(cluster.LinkChange{Number: 8, Network: v6}), cluster.CodeBadLink,
+		"a link number over 7": {cluster3(nil), add(planner.LinkChange{Number: 8, Network: v6}), problem.CodeBadLink,
 			"must be between 0 and 7"},
-		"a link on only some nodes": {cluster3(nil), add(cluster.LinkChange{Number: 2, Addrs: map[string]string{"n1": "fd00::1", "2": "fd00::2"}}), cluster.CodeUnevenLinks,
+		"a link on only some nodes": {cluster3(nil), add(planner.LinkChange{Number: 2, Addrs: map[string]string{"n1": "fd00::1", "2": "fd00::2"}}), problem.CodeUnevenLinks,
 			"n3: no address specified for link 2; Add --address n3=ADDR to the command, or specify a network for all nodes."},
-		"an address that the node does not have": {cluster3(nil), add(cluster.LinkChange{Number: 2, Network: v6, Addrs: map[string]string{"n1": "fd00::9"}}), cluster.CodeAddress,
+		"an address that the node does not have": {cluster3(nil), add(planner.LinkChange{Number: 2, Network: v6, Addrs: map[string]string{"n1": "fd00::9"}}), problem.CodeAddress,
 			"n1: link 2: the node does not have the address fd00::9"},
-		"a network in which a node has no address": {cluster3(nil), add(cluster.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.7.0.0/24")}), cluster.CodeAddress,
+		"a network in which a node has no address": {cluster3(nil), add(planner.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.7.0.0/24")}), problem.CodeAddress,
 			"n1: the node has no address in 10.7.0.0/24 for link 2"},
-		"a network in which a node has several addresses": {cluster3(nil), add(cluster.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.0.0.0/16")}), cluster.CodeAddress,
+		"a network in which a node has several addresses": {cluster3(nil), add(planner.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.0.0.0/16")}), problem.CodeAddress,
 			"n2: the node has multiple addresses in 10.0.0.0/16 for link 2: 10.0.0.2, 10.0.1.2, 10.0.2.2; " +
 				"Select one of the addresses using --address n2=ADDR."},
-		"a name in place of an address": {cluster3(nil), set(cluster.LinkChange{Number: 1, Addrs: map[string]string{"n1": "n1b"}}), cluster.CodeAddress,
+		"a name in place of an address": {cluster3(nil), set(planner.LinkChange{Number: 1, Addrs: map[string]string{"n1": "n1b"}}), problem.CodeAddress,
 			`n1: link 1: invalid IP address "n1b"; Specify an IP address, not a host name.`},
-		"an address that another link has": {cluster3(nil), add(cluster.LinkChange{Number: 2, Network: clustertest.Network1}), cluster.CodeAddress,
+		"an address that another link has": {cluster3(nil), add(planner.LinkChange{Number: 2, Network: clustertest.Network1}), problem.CodeAddress,
 			"would be used for both link 1 of n1 and link 2 of n1"},
-		"two families on one link": {cluster3(nil), set(cluster.LinkChange{Number: 1, Addrs: map[string]string{"n1": "fd00::1"}}), cluster.CodeMixedFamily,
+		"two families on one link": {cluster3(nil), set(planner.LinkChange{Number: 1, Addrs: map[string]string{"n1": "fd00::1"}}), problem.CodeMixedFamily,
 			"link 1 uses IPv4 on n2 and n3 but IPv6 on n1"},
-		"a node that is not in the cluster": {cluster3(nil), set(cluster.LinkChange{Number: 1, Addrs: map[string]string{"n9": "fd00::1"}}), cluster.CodeNoSuchNode,
+		"a node that is not in the cluster": {cluster3(nil), set(planner.LinkChange{Number: 1, Addrs: map[string]string{"n9": "fd00::1"}}), problem.CodeNoSuchNode,
 			"n9: no such node"},
-		"a priority over 255": {cluster3(nil), set(cluster.LinkChange{Number: 1, Priority: clustertest.Ptr(256)}), cluster.CodeBadOption, "priority 256"},
+		"a priority over 255": {cluster3(nil), set(planner.LinkChange{Number: 1, Priority: clustertest.Ptr(256)}), problem.CodeBadOption, "priority 256"},
 
-		"a second link on udpu": {cluster3(overUDPU), add(cluster.LinkChange{Number: 1, Network: clustertest.Network1}), cluster.CodeBadLink,
+		"a second link on udpu": {cluster3(overUDPU), add(planner.LinkChange{Number: 1, Network: clustertest.Network1}), problem.CodeBadLink,
 			"cannot use link 1: transport udpu supports only link 0 (multiple links require knet)"},
-		"a priority on udpu": {cluster3(overUDPU), set(cluster.LinkChange{Priority: clustertest.Ptr(2)}), cluster.CodeBadOption,
+		"a priority on udpu": {cluster3(overUDPU), set(planner.LinkChange{Priority: clustertest.Ptr(2)}), problem.CodeBadOption,
 			"link priorities require knet"},
-		"to move udpu": {cluster3(overUDPU), set(cluster.LinkChange{Network: clustertest.Network1}), cluster.CodeNeedsRestart,
+		"to move udpu": {cluster3(overUDPU), set(planner.LinkChange{Network: clustertest.Network1}), problem.CodeNeedsRestart,
 			"cannot change link 0 without stopping corosync on all nodes: only knet supports changing links at runtime; Use --restart"},
-		"ring 2 on corosync 2.4": {cluster2(twoRings), add(cluster.LinkChange{Number: 2, Network: v6, Restart: true}), cluster.CodeBadLink,
+		"ring 2 on corosync 2.4": {cluster2(twoRings), add(planner.LinkChange{Number: 2, Network: v6, Restart: true}), problem.CodeBadLink,
 			"cannot use link 2: corosync 2.4 supports only rings 0 and 1"},
-		"ring 1 without --restart": {cluster2(clustertest.OneLink), add(cluster.LinkChange{Number: 1, Network: clustertest.Network1}), cluster.CodeNeedsRestart,
+		"ring 1 without --restart": {cluster2(clustertest.OneLink), add(planner.LinkChange{Number: 1, Network: clustertest.Network1}), problem.CodeNeedsRestart,
 			"cannot add ring 1 without stopping corosync on all nodes: only knet supports changing links at runtime"},
-		"to do without ring 0": {cluster2(twoRings), remove(cluster.LinkChange{Restart: true}), cluster.CodeBadLink,
+		"to do without ring 0": {cluster2(twoRings), remove(planner.LinkChange{Restart: true}), problem.CodeBadLink,
 			"cannot remove ring 0: corosync 2.4 requires it"},
-		"the only ring": {cluster2(clustertest.OneLink), remove(cluster.LinkChange{Restart: true}), cluster.CodeLinkDown,
+		"the only ring": {cluster2(clustertest.OneLink), remove(planner.LinkChange{Restart: true}), problem.CodeLinkDown,
 			"no other link currently connects all members"},
 		"a ring while a node is off": {func(t *testing.T) *clustertest.World {
 			w := ringed(t, clustertest.OneLink)
 			w.Machine("n3").Stop("corosync")
 			return w
-		}, add(cluster.LinkChange{Number: 1, Network: clustertest.Network1, Restart: true}), cluster.CodeNoRunning,
+		}, add(planner.LinkChange{Number: 1, Network: clustertest.Network1, Restart: true}), problem.CodeNoRunning,
 			"n3: corosync is not running, but this change requires it to be running on all nodes"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			_, err := tt.plan(tt.world(t).View(t))
-			ps := cluster.ProblemsOf(err)
-			if i := slices.IndexFunc(ps, func(p cluster.Problem) bool { return p.Code == tt.code && strings.Contains(p.String(), tt.says) }); i < 0 || ps[i].Remedy == "" {
+			ps := problem.ProblemsOf(err)
+			if i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Code == tt.code && strings.Contains(p.String(), tt.says) }); i < 0 || ps[i].Remedy == "" {
 				t.Errorf("want %s %q and a remedy, got %v", tt.code, tt.says, err)
 			}
 		})
@@ -415,8 +420,8 @@ func TestLinkRefuses(t *testing.T) {
 func TestLinkIsNotRemovedUnnoticedWhileANodeIsAway(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, clustertest.OneLink)
 	w.Die("n3")
-	_, err := dryrun.RemoveLink(cluster.LinkChange{Number: 0}, w.View(t))
-	if !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == cluster.CodeLinkDown }) {
+	_, err := dryrun.RemoveLink(planner.LinkChange{Number: 0}, w.View(t))
+	if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeLinkDown }) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
@@ -12,12 +13,12 @@ import (
 )
 
 // planToken puts a comment into corosync.conf on three running nodes, and plans a change of the file.
-func planToken(t *testing.T, comment string) (*clustertest.World, *cluster.Plan) {
+func planToken(t *testing.T, comment string) (*clustertest.World, *node.Plan) {
 	t.Helper()
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = nil
 	clustertest.Replacing(w, "totem {", comment+"\ntotem {", "n1", "n2", "n3")
-	p, err := dryrun.ChangeConf(cluster.ConfSpec{What: "set", Edit: func(f *corosyncconf.File) error {
+	p, err := dryrun.ChangeConf(planner.ConfSpec{What: "set", Edit: func(f *corosyncconf.File) error {
 		return f.Root().Section("totem").Set("token", "5000")
 	}}, w.View(t))
 	if err != nil {
@@ -65,15 +66,15 @@ func TestDoctorLeavesAnOverwrittenFileToTheAdmin(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, p := planToken(t, tt.comment)
-			old := w.Machine("n1").File(cluster.ConfPath)
+			old := w.Machine("n1").File(node.ConfPath)
 			w.MustRun(t, p, nil)
 			if tt.stopped != "" {
 				w.Machine(tt.stopped).Stop("corosync")
 			}
 			for _, n := range tt.reverted {
-				w.Machine(n).SetFile(cluster.ConfPath, old)
+				w.Machine(n).SetFile(node.ConfPath, old)
 			}
-			causes := cluster.Diagnose(w.ExaminedView(t))
+			causes := clustertest.Diagnose(w.ExaminedView(t))
 			clustertest.WantCause(t, causes, problem.CodeManaged, "", tt.keep,
 				"discard the last change, copy the file to all nodes:\n  clusterctl conf sync --from n1")
 			clustertest.WantNothingFixed(t, causes)
@@ -82,9 +83,9 @@ func TestDoctorLeavesAnOverwrittenFileToTheAdmin(t *testing.T) {
 			if _, holder, ok := strings.Cut(tt.keep, "--from "); ok {
 				from = holder
 			}
-			p, err := dryrun.SyncConf(cluster.SyncSpec{From: from}, w.ExaminedView(t), nil)
+			p, err := dryrun.SyncConf(planner.SyncSpec{From: from}, w.ExaminedView(t), nil)
 			w.MustRun(t, p, err)
-			if causes := cluster.Diagnose(w.ExaminedView(t)); tt.stopped == "" && len(causes) > 0 {
+			if causes := clustertest.Diagnose(w.ExaminedView(t)); tt.stopped == "" && len(causes) > 0 {
 				t.Errorf("after conf sync --from %s:\n%s", from, clustertest.Describe(causes))
 			}
 		})

@@ -5,8 +5,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -14,7 +16,7 @@ import (
 func wantTexts(t *testing.T, err error, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		if err == nil || !strings.Contains(cluster.ProblemsOf(err).Error(), text) {
+		if err == nil || !strings.Contains(problem.ProblemsOf(err).Error(), text) {
 			t.Errorf("want %q in: %v", text, err)
 		}
 	}
@@ -25,7 +27,7 @@ func TestOnlyTheNodeWithMoreVotesNeedsAShift(t *testing.T) {
 	p, err := dryrun.ChangeConf(clustertest.SetPath(t, "nodelist.node[n1].quorum_votes", "2"), w.View(t))
 	w.MustRun(t, p, err)
 	for name, wantReloads := range map[string]int{"n1": 2, "n2": 0} {
-		p, err := dryrun.Restart(cluster.ServiceSpec{Nodes: []string{name}}, w.View(t))
+		p, err := dryrun.Restart(planner.ServiceSpec{Nodes: []string{name}}, w.View(t))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,11 +41,11 @@ func TestTheDeathOfTheNodeWithTheSpareVoteSaysHowToContinue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := clustertest.WithPVE(t, 2, 2)
 		w.Trouble = nil
-		p, err := dryrun.Restart(cluster.ServiceSpec{Nodes: []string{"n2"}}, w.View(t))
+		p, err := dryrun.Restart(planner.ServiceSpec{Nodes: []string{"n2"}}, w.View(t))
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Machine("n2").Fail = func(_ cluster.Note, o cluster.Op) error {
+		w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
 			if o.Kind == op.KindStopUnit && o.Unit == "corosync" {
 				w.Die("n1")
 			}

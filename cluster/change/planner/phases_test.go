@@ -5,11 +5,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/test/clustertest"
 )
 
-func phaseLines(p *cluster.Plan) []string {
+func phaseLines(p *node.Plan) []string {
 	var lines []string
 	for i, s := range p.Steps {
 		switch {

@@ -12,7 +12,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/plantest"
@@ -21,46 +23,48 @@ import (
 var updatePlans = flag.Bool("update", false, "write the golden files")
 
 // commonPlans are the plans of the commands that change a running cluster.
-func commonPlans() map[string]func(*testing.T, *clustertest.World) (*cluster.Plan, error) {
-	type planner = func(*testing.T, *clustertest.World) (*cluster.Plan, error)
-	onView := func(plan func(*cluster.View) (*cluster.Plan, error)) planner {
-		return func(t *testing.T, w *clustertest.World) (*cluster.Plan, error) { return plan(w.View(t)) }
+func commonPlans() map[string]func(*testing.T, *clustertest.World) (*node.Plan, error) {
+	type plan = func(*testing.T, *clustertest.World) (*node.Plan, error)
+	onView := func(plan func(*view.View) (*node.Plan, error)) plan {
+		return func(t *testing.T, w *clustertest.World) (*node.Plan, error) { return plan(w.View(t)) }
 	}
-	third := cluster.ServiceSpec{Nodes: []string{"n3"}}
-	plans := map[string]planner{
-		"add": func(t *testing.T, w *clustertest.World) (*cluster.Plan, error) { return w.PlanAdd(t, "n4") },
-		"conf set, reload": onView(func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanConf(cluster.ConfSpec{What: "set totem.token", Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set("token", "5000") }}, v)
+	third := planner.ServiceSpec{Nodes: []string{"n3"}}
+	plans := map[string]plan{
+		"add": func(t *testing.T, w *clustertest.World) (*node.Plan, error) { return w.PlanAdd(t, "n4") },
+		"conf set, reload": onView(func(v *view.View) (*node.Plan, error) {
+			return planner.Conf(planner.ConfSpec{What: "set totem.token", Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set("token", "5000") }}, v)
 		}),
-		"conf set, rolling restart": onView(func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanConf(clustertest.RestartsEach, v) }),
-		"conf set, full restart":    onView(func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanConf(clustertest.StopsAll, v) }),
-		"delnode": onView(func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}, NewKey: clustertest.Key}, v)
+		"conf set, rolling restart": onView(func(v *view.View) (*node.Plan, error) { return planner.Conf(clustertest.RestartsEach, v) }),
+		"conf set, full restart":    onView(func(v *view.View) (*node.Plan, error) { return planner.Conf(clustertest.StopsAll, v) }),
+		"delnode": onView(func(v *view.View) (*node.Plan, error) {
+			return planner.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, NewKey: clustertest.Key}, v)
 		}),
-		"separate":   onView(func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanSeparate("n3", clustertest.Key, v) }),
-		"key rotate": onView(func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanRotate(clustertest.Key, v) }),
-		"restart":    onView(func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanRestart(third, v) }),
-		"stop":       onView(func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanStop(third, v) }),
-		"disable":    onView(func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanEnable(third, v, false) }),
-		"link remove": onView(func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanLinkRemove(cluster.LinkChange{Number: 1}, v)
+		"separate": onView(func(v *view.View) (*node.Plan, error) {
+			return planner.Separate(planner.SeparateSpec{Node: "n3"}, clustertest.Key, v)
 		}),
-		"link add": onView(func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanLinkAdd(cluster.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.0.2.0/24")}, v)
+		"key rotate": onView(func(v *view.View) (*node.Plan, error) { return planner.RotateKey(clustertest.Key, v) }),
+		"restart":    onView(func(v *view.View) (*node.Plan, error) { return planner.Restart(third, v) }),
+		"stop":       onView(func(v *view.View) (*node.Plan, error) { return planner.Stop(third, v) }),
+		"disable":    onView(func(v *view.View) (*node.Plan, error) { return planner.Enable(third, v, false) }),
+		"link remove": onView(func(v *view.View) (*node.Plan, error) {
+			return planner.RemoveLink(planner.LinkChange{Number: 1}, v)
+		}),
+		"link add": onView(func(v *view.View) (*node.Plan, error) {
+			return planner.AddLink(planner.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.0.2.0/24")}, v)
 		}),
 	}
 	for name, from := range map[string]string{"conf sync": "", "conf sync --from": "n3"} {
-		plans[name] = func(t *testing.T, w *clustertest.World) (*cluster.Plan, error) {
+		plans[name] = func(t *testing.T, w *clustertest.World) (*node.Plan, error) {
 			n3 := w.Machine("n3")
-			n3.SetFile(cluster.ConfPath, edited(t, n3.File(cluster.ConfPath), 9))
-			return cluster.PlanSync(cluster.SyncSpec{From: from}, w.View(t), clustertest.Key)
+			n3.SetFile(node.ConfPath, edited(t, n3.File(node.ConfPath), 9))
+			return planner.Sync(planner.SyncSpec{From: from}, w.View(t), clustertest.Key)
 		}
 	}
-	for name, s := range map[string]cluster.ServiceSpec{"start": third, "start --all": {All: true}} {
-		plans[name] = func(t *testing.T, w *clustertest.World) (*cluster.Plan, error) {
-			stop, err := cluster.PlanStop(third, w.View(t))
+	for name, s := range map[string]planner.ServiceSpec{"start": third, "start --all": {All: true}} {
+		plans[name] = func(t *testing.T, w *clustertest.World) (*node.Plan, error) {
+			stop, err := planner.Stop(third, w.View(t))
 			w.MustRun(t, stop, err)
-			return cluster.PlanStart(s, w.View(t))
+			return planner.Start(s, w.View(t))
 		}
 	}
 	return plans
@@ -68,15 +72,15 @@ func commonPlans() map[string]func(*testing.T, *clustertest.World) (*cluster.Pla
 
 // describePlan lists what each step of a plan does on which nodes, and marks the commit
 // points. It leaves out the descriptions of steps, and times.
-func describePlan(p *cluster.Plan) string {
-	blobs := map[string]string{"": "", cluster.Absent: cluster.Absent, cluster.Hash(clustertest.Key): "KEY"}
+func describePlan(p *node.Plan) string {
+	blobs := map[string]string{"": "", node.Absent: node.Absent, node.Hash(clustertest.Key): "KEY"}
 	for hash, text := range p.Blobs {
 		if f, err := corosyncconf.Parse("", text); err == nil && blobs[hash] == "" {
 			blobs[hash] = fmt.Sprintf("v%d", f.ConfigVersion())
 		}
 	}
 	var out strings.Builder
-	act := func(when string, a cluster.Act) {
+	act := func(when string, a node.Act) {
 		var words []string
 		for _, o := range a.Ops {
 			op := []string{string(o.Kind), o.Path, blobs[o.Blob], o.Mode, o.Unit, o.Name}

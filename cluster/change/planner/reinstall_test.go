@@ -8,7 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -22,14 +27,14 @@ func TestReinstalledNodeComesBack(t *testing.T) {
 				w := clustertest.Running(t, n, n, nil)
 				last := fmt.Sprintf("n%d", n)
 				w.Reinstall(t, last, runs)
-				before := w.Machine("n1").File(cluster.ConfPath)
+				before := w.Machine("n1").File(node.ConfPath)
 				p := w.AddAgain(t, last)
 				w.SettledOn(t, clustertest.NodeNames(1, n)...)
-				if after := w.Machine("n1").File(cluster.ConfPath); after != before || p.Diff != "" {
+				if after := w.Machine("n1").File(node.ConfPath); after != before || p.Diff != "" {
 					t.Errorf("n1 has another file than before; the plan says:\n%s", p.Diff)
 				}
-				if !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool {
-					return p.Code == cluster.CodeReinstalled && strings.Contains(p.Message, fmt.Sprintf("its previous node id (%d) "+
+				if !slices.ContainsFunc(p.Notes, func(p problem.Problem) bool {
+					return p.Code == problem.CodeReinstalled && strings.Contains(p.Message, fmt.Sprintf("its previous node id (%d) "+
 						"and 1 vote", n))
 				}) {
 					t.Errorf("the plan does not say what it is: %v", p.Notes)
@@ -75,7 +80,7 @@ func TestReinstalledNodeComesBackUnderItsNewAddress(t *testing.T) {
 	w.Reinstall(t, "n2", true)
 	w.AddAgain(t, "n2")
 	w.SettledOn(t, "n1", "n2", "n3")
-	for _, n := range clustertest.Parsed(w.Machine("n1").File(cluster.ConfPath)).Nodes {
+	for _, n := range clustertest.Parsed(w.Machine("n1").File(node.ConfPath)).Nodes {
 		if n.Name == "n2" && (n.ID != 2 || n.Addrs[0] != "10.0.0.2" || n.Addrs[1] != "10.0.1.2") {
 			t.Errorf("n2 is listed as %+v", n)
 		}
@@ -109,8 +114,8 @@ func TestReinstalledNodesBringQuorumBack(t *testing.T) {
 	for i := range v.Nodes {
 		v.Nodes[i].Facts = w.Machine(v.Nodes[i].Name).Facts()
 	}
-	specs, _ := cluster.ParseNodes([]string{"n2", "n3"})
-	p, err := dryrun.Add(cluster.AddSpec{Nodes: specs}, v, []*cluster.Facts{w.Machine("n2").Facts(), w.Machine("n3").Facts()}, clustertest.Key)
+	specs, _ := machine.ParseNodes([]string{"n2", "n3"})
+	p, err := dryrun.Add(planner.AddSpec{Nodes: specs}, v, []*node.Facts{w.Machine("n2").Facts(), w.Machine("n3").Facts()}, clustertest.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +125,7 @@ func TestReinstalledNodesBringQuorumBack(t *testing.T) {
 	w.SettledOn(t, "n1", "n2", "n3")
 
 	v.Nodes[1].Facts = nil // n2 may be in a cluster with others, which has gone on
-	if _, err := dryrun.Add(cluster.AddSpec{Nodes: specs[1:]}, v, []*cluster.Facts{v.Nodes[2].Facts}, clustertest.Key); !cluster.ProblemsOf(err).Has(cluster.Finding) {
+	if _, err := dryrun.Add(planner.AddSpec{Nodes: specs[1:]}, v, []*node.Facts{v.Nodes[2].Facts}, clustertest.Key); !problem.ProblemsOf(err).Has(problem.Finding) {
 		t.Errorf("without quorum, while n2 is away: %v", err)
 	}
 }
@@ -137,7 +142,7 @@ func TestAddRefusesWhatIsNoReinstalledNode(t *testing.T) {
 			"n3: already part of cluster prod (node id 3), but corosync is not running"},
 		{"a node that lost its corosync.conf alone", "n3", func(w *clustertest.World) {
 			w.Machine("n3").Stop("corosync")
-			w.Machine("n3").SetFile(cluster.ConfPath, "")
+			w.Machine("n3").SetFile(node.ConfPath, "")
 		}, "n3: already part of cluster prod"},
 		{"another node id", "n3,id=7", func(w *clustertest.World) { w.Reinstall(t, "n3", true) },
 			"n3: the node already has id 3, but 7 was requested"},
@@ -145,7 +150,7 @@ func TestAddRefusesWhatIsNoReinstalledNode(t *testing.T) {
 			"n3: the node already has 1 vote, but the request specifies 2"},
 		{"the files of another cluster", "n3", func(w *clustertest.World) {
 			w.Reinstall(t, "n3", false)
-			w.Machine("n3").SetFile(cluster.ConfPath, strings.ReplaceAll(clustertest.OtherConf, "10.0.0.", "10.7.0."))
+			w.Machine("n3").SetFile(node.ConfPath, strings.ReplaceAll(clustertest.OtherConf, "10.0.0.", "10.7.0."))
 		}, "n3: /etc/corosync/corosync.conf belongs to another cluster (other)"},
 	}
 	for _, tt := range tests {
@@ -161,9 +166,9 @@ func TestAddRefusesWhatIsNoReinstalledNode(t *testing.T) {
 	}
 	t.Run("another machine of a member's name", func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
-		specs, _ := cluster.ParseNodes([]string{"n3"})
-		other := clustertest.Machine(9, func(f *cluster.Facts) { f.Node, f.Hostname = "n3", "n3" })
-		_, err := dryrun.Add(cluster.AddSpec{Nodes: specs}, w.View(t), []*cluster.Facts{other}, clustertest.Key)
+		specs, _ := machine.ParseNodes([]string{"n3"})
+		other := clustertest.Machine(9, func(f *node.Facts) { f.Node, f.Hostname = "n3", "n3" })
+		_, err := dryrun.Add(planner.AddSpec{Nodes: specs}, w.View(t), []*node.Facts{other}, clustertest.Key)
 		if want := "n3: another machine with this name is already a running member of cluster prod (node id 3)"; err == nil ||
 			!strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)
@@ -181,8 +186,8 @@ func TestMessagesNameOptionsOfTheirCommand(t *testing.T) {
 		"--linkN ADDR or --link CIDR": "using --link1 ADDR or --link 1=CIDR. The following addresses",
 		"--address n4=ADDR":           "using --address n4=ADDR. The following addresses",
 	} {
-		specs := []cluster.NodeSpec{{Name: "n4", AddressOption: option}}
-		if _, err := dryrun.Add(cluster.AddSpec{Nodes: specs}, w.View(t), []*cluster.Facts{f}, clustertest.Key); err == nil || !strings.Contains(err.Error(), want) {
+		specs := []machine.NodeSpec{{Name: "n4", AddressOption: option}}
+		if _, err := dryrun.Add(planner.AddSpec{Nodes: specs}, w.View(t), []*node.Facts{f}, clustertest.Key); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)
 		}
 	}
@@ -194,17 +199,17 @@ func TestReinstalledNodeIsMissing(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
 		w.Reinstall(t, "n3", false)
 		v := w.View(t)
-		v.Nodes[2].Facts, v.Nodes[2].Err = nil, &cluster.NodeError{Node: "n3", Code: cluster.CodeNotTheNode, Err: errors.New("no address leads to this node")}
-		specs, _ := cluster.ParseNodes([]string{"n3"})
-		if missing, ps := (cluster.AddSpec{Nodes: specs}).Present(v); len(missing) != 1 || len(ps) > 0 {
+		v.Nodes[2].Facts, v.Nodes[2].Err = nil, &problem.NodeError{Node: "n3", Code: problem.CodeNotTheNode, Err: errors.New("no address leads to this node")}
+		specs, _ := machine.ParseNodes([]string{"n3"})
+		if missing, ps := (planner.AddSpec{Nodes: specs}).Present(v); len(missing) != 1 || len(ps) > 0 {
 			t.Errorf("missing %v, problems %v", missing, ps)
 		}
 	})
 	for _, runs := range []bool{true, false} {
 		w := clustertest.Running(t, 3, 3, nil)
 		w.Reinstall(t, "n3", runs)
-		specs, _ := cluster.ParseNodes([]string{"n2", "n3"})
-		missing, ps := cluster.AddSpec{Nodes: specs}.Present(w.View(t))
+		specs, _ := machine.ParseNodes([]string{"n2", "n3"})
+		missing, ps := planner.AddSpec{Nodes: specs}.Present(w.View(t))
 		if len(ps) > 0 || len(missing) != 1 || missing[0].Name != "n3" {
 			t.Errorf("default corosync runs: %v: missing %v, problems %v", runs, missing, ps)
 		}
@@ -220,8 +225,8 @@ func TestReinstalledNodeThatDoesNotStartIsAsBefore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n3").Fail = func(_ cluster.Note, op cluster.Op) error {
-		if op.Kind == cluster.OpEnable {
+	w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+		if o.Kind == op.KindEnableUnit {
 			return fmt.Errorf("no")
 		}
 		return nil
@@ -243,14 +248,14 @@ func TestClusterWithoutNameRemembersNodeIDs(t *testing.T) {
 	w.Trouble = nil
 	clustertest.Replacing(w, "cluster_name: prod", "", "n1", "n2", "n3")
 	w.Restart()
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}}, w.ExaminedView(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}}, w.ExaminedView(t))
 	if err == nil {
 		err = w.CarryOut(t, p)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p, err = dryrun.Add(cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}}}, w.ExaminedView(t), []*cluster.Facts{w.Machine("n3").Facts()}, clustertest.Key); err == nil {
+	if p, err = dryrun.Add(planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3"}}}, w.ExaminedView(t), []*node.Facts{w.Machine("n3").Facts()}, clustertest.Key); err == nil {
 		err = w.CarryOut(t, p)
 	}
 	if err != nil {
@@ -266,20 +271,20 @@ func TestClusterWithoutNameRemembersNodeIDs(t *testing.T) {
 func TestStatusNamesTheRemovalOfADeadNode(t *testing.T) {
 	w := clustertest.Running(t, 2, 2, nil)
 	w.Die("n2")
-	ps := cluster.NewStatus(w.ExaminedView(t)).Problems
-	if !slices.ContainsFunc(ps, func(p cluster.Problem) bool {
+	ps := status.New(w.ExaminedView(t)).Problems
+	if !slices.ContainsFunc(ps, func(p problem.Problem) bool {
 		return p.Node == "n2" && strings.HasSuffix(p.Remedy, "delnode --offline n2")
 	}) {
 		t.Errorf("problems: %+v", ps)
 	}
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, w.ExaminedView(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, w.ExaminedView(t))
 	if err == nil {
 		err = w.CarryOut(t, p)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	if ps := cluster.NewStatus(w.View(t)).Problems; len(ps) > 0 {
+	if ps := status.New(w.View(t)).Problems; len(ps) > 0 {
 		t.Errorf("problems: %+v", ps)
 	}
 }

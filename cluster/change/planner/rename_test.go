@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
@@ -161,7 +160,7 @@ func TestAnEditOfANameWarnsWhereOthersKeepIt(t *testing.T) {
 		return f.Root().Section("nodelist").Sections("node")[1].Set("name", "db2")
 	}
 	for want, w := range map[bool]*clustertest.World{true: clustertest.WithPVE(t, 3, 3), false: clustertest.Running(t, 3, 3, nil)} {
-		p, err := planner.Conf(cluster.ConfSpec{Edit: edit, Restart: true}, (*view.View)(w.ExaminedView(t)))
+		p, err := planner.Conf(planner.ConfSpec{Edit: edit, Restart: true}, (*view.View)(w.ExaminedView(t)))
 		if err != nil || p.Notes.HasCode(problem.CodeHostname, "n2") != want {
 			t.Errorf("want a warning: %v; got %+v, %v", want, p, err)
 		}

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
@@ -19,25 +20,25 @@ type voteChange struct {
 	nodes, machines int
 	settings        []string
 	dead            []string
-	plan            func(*testing.T, *clustertest.World) (*cluster.Plan, error)
+	plan            func(*testing.T, *clustertest.World) (*node.Plan, error)
 	votes, expected int // afterwards
 }
 
 func voteChanges() []voteChange {
-	add := func(nodes ...string) func(*testing.T, *clustertest.World) (*cluster.Plan, error) {
-		return func(t *testing.T, w *clustertest.World) (*cluster.Plan, error) {
+	add := func(nodes ...string) func(*testing.T, *clustertest.World) (*node.Plan, error) {
+		return func(t *testing.T, w *clustertest.World) (*node.Plan, error) {
 			t.Helper()
 			return w.PlanAdd(t, nodes...)
 		}
 	}
-	remove := func(name string) func(*testing.T, *clustertest.World) (*cluster.Plan, error) {
-		return func(t *testing.T, w *clustertest.World) (*cluster.Plan, error) {
+	remove := func(name string) func(*testing.T, *clustertest.World) (*node.Plan, error) {
+		return func(t *testing.T, w *clustertest.World) (*node.Plan, error) {
 			t.Helper()
-			return dryrun.Delete(cluster.DeleteSpec{Nodes: []string{name}}, w.View(t))
+			return dryrun.Delete(planner.DeleteSpec{Nodes: []string{name}}, w.View(t))
 		}
 	}
-	setVotes := func(votes string) func(*testing.T, *clustertest.World) (*cluster.Plan, error) {
-		return func(t *testing.T, w *clustertest.World) (*cluster.Plan, error) {
+	setVotes := func(votes string) func(*testing.T, *clustertest.World) (*node.Plan, error) {
+		return func(t *testing.T, w *clustertest.World) (*node.Plan, error) {
 			t.Helper()
 			return dryrun.ChangeConf(clustertest.SetPath(t, "nodelist.node[n2].quorum_votes", votes), w.View(t))
 		}
@@ -57,7 +58,7 @@ func voteChanges() []voteChange {
 	}
 }
 
-func (c voteChange) begin(t *testing.T) (*clustertest.World, *cluster.Plan) {
+func (c voteChange) begin(t *testing.T) (*clustertest.World, *node.Plan) {
 	t.Helper()
 	w := clustertest.Running(t, c.nodes, c.machines, clustertest.Setting(c.settings...))
 	w.Lose(c.dead...)
@@ -95,10 +96,10 @@ func TestARollbackUndoesVotesThatWereSetAtRuntime(t *testing.T) {
 				isLast = true // a fatal error ends the loop
 				w, p := c.begin(t)
 				before := w.Machine("n1").Runtime().Quorum
-				reloads := slices.DeleteFunc(slices.Clone(p.Steps), func(s cluster.Step) bool { return !s.Do.HasOp(op.KindReloadConf) })
+				reloads := slices.DeleteFunc(slices.Clone(p.Steps), func(s node.Step) bool { return !s.Do.HasOp(op.KindReloadConf) })
 				for _, m := range w.Machines() {
-					m.Fail = func(note cluster.Note, o cluster.Op) error {
-						if note.Step == reloads[failing].ID && note.Phase == cluster.Doing && o.Kind == op.KindReloadConf {
+					m.Fail = func(note node.Note, o node.Op) error {
+						if note.Step == reloads[failing].ID && note.Phase == node.Doing && o.Kind == op.KindReloadConf {
 							return fmt.Errorf("reload %d fails", failing)
 						}
 						return nil
@@ -126,7 +127,7 @@ func TestNoVoteIsSetAtRuntimeIfASplitWouldGiveASecondQuorum(t *testing.T) {
 
 func wantRemovalFirst(t *testing.T, err error, dead string) {
 	t.Helper()
-	ps := cluster.ProblemsOf(err).Errors()
+	ps := problem.ProblemsOf(err).Errors()
 	if len(ps) != 1 || ps[0].Code != problem.CodeQuorum || !strings.Contains(ps[0].Remedy, "delnode --offline "+dead) {
 		t.Errorf("want a refusal that advises removing %s, got %v", dead, err)
 	}
@@ -145,7 +146,7 @@ func TestADeadNodeBesideAQuorumDeviceCanBeReplaced(t *testing.T) {
 				wantRemovalFirst(t, err, "n2")
 			}
 
-			p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, w.View(t))
+			p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, w.View(t))
 			w.MustRun(t, p, err)
 			wantVotes(t, w, 2, 2)
 			p, err = w.PlanAdd(t, "n3")

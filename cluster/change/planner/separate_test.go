@@ -6,6 +6,11 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -14,7 +19,7 @@ import (
 // key that it does not have.
 func TestSeparateLeavesTheNodeByItself(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
-	state := []string{"/var/lib/corosync/ringid_3", "/var/lib/corosync/ev_tracking", cluster.CIBPath}
+	state := []string{"/var/lib/corosync/ringid_3", "/var/lib/corosync/ev_tracking", node.CIBPath}
 	for _, path := range state {
 		w.Machine("n3").SetFile(path, "was in a cluster")
 	}
@@ -27,7 +32,7 @@ func TestSeparateLeavesTheNodeByItself(t *testing.T) {
 	}
 	w.SettledOn(t, "n1", "n2")
 	n3 := w.Machine("n3")
-	for _, path := range append(state, cluster.ConfPath, cluster.KeyPath) {
+	for _, path := range append(state, node.ConfPath, node.KeyPath) {
 		if n3.File(path) != "" || n3.File(path+".bak") == "" {
 			t.Errorf("%s is not set aside", path)
 		}
@@ -35,7 +40,7 @@ func TestSeparateLeavesTheNodeByItself(t *testing.T) {
 	if n3.Active("corosync") || n3.Enabled("corosync") {
 		t.Error("corosync runs on it, or would at boot")
 	}
-	if w.Machine("n1").File(cluster.KeyPath) == n3.File(cluster.KeyPath+".bak") {
+	if w.Machine("n1").File(node.KeyPath) == n3.File(node.KeyPath+".bak") {
 		t.Error("the rest still has the key that the node took along")
 	}
 }
@@ -45,7 +50,7 @@ func TestSeparateSetsAsideWhatCorosync2Remembers(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	v := w.View(t)
 	for i := range v.Nodes {
-		v.Nodes[i].Facts.Corosync = cluster.Version{Major: 2, Minor: 4, Patch: 6}
+		v.Nodes[i].Facts.Corosync = node.Version{Major: 2, Minor: 4, Patch: 6}
 	}
 	p, err := dryrun.Separate("n3", v)
 	if err != nil {
@@ -53,9 +58,9 @@ func TestSeparateSetsAsideWhatCorosync2Remembers(t *testing.T) {
 	}
 	var aside []string
 	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			if op.Kind == cluster.OpAside {
-				aside = append(aside, op.Path)
+		for _, o := range s.Do.Ops {
+			if o.Kind == op.KindMoveAside {
+				aside = append(aside, o.Path)
 			}
 		}
 	}
@@ -80,7 +85,7 @@ func TestSeparateIsTakenBackWhole(t *testing.T) {
 	}
 	after := w.Machine("n3").Files()
 	for path, text := range before {
-		if path != cluster.ConfPath && after[path] != text { // that one has a higher version
+		if path != node.ConfPath && after[path] != text { // that one has a higher version
 			t.Errorf("%s is %q, was %q", path, after[path], text)
 		}
 	}
@@ -95,27 +100,27 @@ func TestSeparateRefuses(t *testing.T) {
 	tests := []struct {
 		name string
 		node string
-		view func() *cluster.View
-		code cluster.Code
+		view func() *view.View
+		code problem.Code
 	}{
-		{"a node that there is not", "n9", func() *cluster.View { return v }, cluster.CodeNoSuchNode},
-		{"a node that does not answer", "n3", func() *cluster.View {
+		{"a node that there is not", "n9", func() *view.View { return v }, problem.CodeNoSuchNode},
+		{"a node that does not answer", "n3", func() *view.View {
 			w.Machine("n3").Deaf = true
 			defer func() { w.Machine("n3").Deaf = false }()
 			return w.View(t)
-		}, cluster.CodeFailed},
-		{"when too many others are away", "n3", func() *cluster.View {
+		}, problem.CodeFailed},
+		{"when too many others are away", "n3", func() *view.View {
 			w := clustertest.Running(t, 5, 5, nil)
 			w.Trouble = nil
 			w.Die("n4")
 			w.Die("n2")
 			return w.View(t)
-		}, cluster.CodeQuorum},
+		}, problem.CodeQuorum},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := dryrun.Separate(tt.node, tt.view())
-			if !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == tt.code }) {
+			if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == tt.code }) {
 				t.Errorf("no problem %s among: %v", tt.code, err)
 			}
 		})
@@ -124,7 +129,7 @@ func TestSeparateRefuses(t *testing.T) {
 
 func TestSeparateListsWhatIsLeftToDo(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
-	left := strings.Join(cluster.LeftToDo("n3", w.View(t)), "\n")
+	left := strings.Join(leftToDo(w.View(t)), "\n")
 	for _, want := range []string{"the same shared storage", "clusterctl create NAME n3", "clusterctl add n3"} {
 		if !strings.Contains(left, want) {
 			t.Errorf("no %q in:\n%s", want, left)
@@ -136,7 +141,7 @@ func TestSeparateNamesTheCredentialsThatStorageNeedsAgain(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("storage.cfg", "pbs: backup\n\tserver b\n\nrbd: pool\n\tpool p\n\ncephfs: fs\n\tpath /fs\n\n"+
 		"zfs: san\n\tportal 10.9.9.9\n\nnfs: isos\n\tserver i\n")
-	left := cluster.LeftToDo("n3", w.View(t))[0]
+	left := leftToDo(w.View(t))[0]
 	for _, file := range []string{"storage/backup.pw", "ceph/pool.keyring", "ceph/fs.secret", "zfs/10.9.9.9_id_rsa"} {
 		if !strings.Contains(left, "/etc/pve/priv/"+file) {
 			t.Errorf("no %s in:\n%s", file, left)
@@ -154,7 +159,7 @@ func TestSeparateOnProxmoxVE(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	left := cluster.LeftToDo("n3", v)
+	left := leftToDo(v)
 	if len(left) != 2 || !strings.HasSuffix(left[0], ":\n  pvesm set isos --disable 0\n  pvesm set san --disable 0") {
 		t.Errorf("left to do: %q", left)
 	}
@@ -193,7 +198,7 @@ func TestEachSideOfASeparationKeepsItsOwnGuests(t *testing.T) {
 	p, err := dryrun.Separate("n3", w.View(t))
 	w.MustRun(t, p, err)
 	checkGuests(t, w, map[string]string{"n1": "n1 n2", "n2": "n1 n2", "n3": "n3"})
-	if p.Notes.HasCode(cluster.CodeLeftover, "n3") {
+	if p.Notes.HasCode(problem.CodeLeftover, "n3") {
 		t.Errorf("notes: %v", p.Notes)
 	}
 }
@@ -203,4 +208,12 @@ func TestDestroyKeepsTheGuestsOfADeadNode(t *testing.T) {
 	w.Lose("n3")
 	mustDestroy(t, w, "n1", cluster.DestroySpec{Name: "prod", Offline: true}, "n1", "n2")
 	checkGuests(t, w, map[string]string{"n1": "n1 n3", "n2": "n2 n3"})
+}
+
+func leftToDo(v *view.View) []string {
+	var texts []string
+	for _, remedy := range planner.LeftToDo("n3", v) {
+		texts = append(texts, remedy.String())
+	}
+	return texts
 }

@@ -8,7 +8,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -25,7 +31,7 @@ func withN3Stopped(t *testing.T) *clustertest.World {
 
 func TestStartBringsANodeBackAsAMember(t *testing.T) {
 	w := withN3Stopped(t)
-	p, err := dryrun.Start(cluster.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
+	p, err := dryrun.Start(planner.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +39,7 @@ func TestStartBringsANodeBackAsAMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.SettledOn(t, "n1", "n2", "n3")
-	again, err := dryrun.Start(cluster.ServiceSpec{All: true}, w.View(t))
+	again, err := dryrun.Start(planner.ServiceSpec{All: true}, w.View(t))
 	if err != nil || len(again.Steps) > 0 {
 		t.Errorf("once more: %v, %v", again, err)
 	}
@@ -43,24 +49,24 @@ func TestStartRefusesANodeThatWouldDisturb(t *testing.T) {
 	tests := []struct {
 		name string
 		edit func(*clustertest.World)
-		code cluster.Code
+		code problem.Code
 	}{
 		{"its file is not the cluster's", func(w *clustertest.World) {
 			w.Change(t, "n3", clustertest.SetPath(t, "totem.token", "7000").Edit)
-		}, cluster.CodeConfigDrift},
-		{"its key is not the cluster's", func(w *clustertest.World) { w.Machine("n3").SetFile(cluster.KeyPath, "x") }, cluster.CodeKeyDrift},
+		}, problem.CodeConfigDrift},
+		{"its key is not the cluster's", func(w *clustertest.World) { w.Machine("n3").SetFile(node.KeyPath, "x") }, problem.CodeKeyDrift},
 		{"all files are ahead of what runs", func(w *clustertest.World) {
 			for _, b := range w.Machines() {
-				b.SetFile(cluster.ConfPath, strings.Replace(b.File(cluster.ConfPath), "config_version: 1", "config_version: 2", 1))
+				b.SetFile(node.ConfPath, strings.Replace(b.File(node.ConfPath), "config_version: 1", "config_version: 2", 1))
 			}
-		}, cluster.CodeConfigPending},
+		}, problem.CodeConfigPending},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			w := withN3Stopped(t)
 			tt.edit(w)
-			_, err := dryrun.Start(cluster.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
-			if !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == tt.code }) {
+			_, err := dryrun.Start(planner.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
+			if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == tt.code }) {
 				t.Errorf("no problem %s among:\n%v", tt.code, err)
 			}
 		})
@@ -70,8 +76,8 @@ func TestStartRefusesANodeThatWouldDisturb(t *testing.T) {
 func TestStopIncludesANodeOnWhichCorosyncIsAboutToRestart(t *testing.T) {
 	for state, wantStop := range map[string]bool{"active": true, "activating": true, "failed": false, "inactive": false} {
 		v := withN3Stopped(t).View(t)
-		v.Nodes[2].Facts.Units["corosync-qdevice"] = cluster.Unit{Loaded: true, Active: state}
-		p, err := dryrun.Stop(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
+		v.Nodes[2].Facts.Units["corosync-qdevice"] = node.Unit{Loaded: true, Active: state}
+		p, err := dryrun.Stop(planner.ServiceSpec{Nodes: []string{"n3"}}, v)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,12 +93,12 @@ func TestAnOutdatedNodeThatKeepsRestartingIsStoppedForGood(t *testing.T) {
 	w.Machine("n1").Reload()
 	w.Settle()
 	v := w.View(t)
-	v.Nodes[2].Facts.Units["corosync-qdevice"] = cluster.Unit{Loaded: true, Active: "activating"}
+	v.Nodes[2].Facts.Units["corosync-qdevice"] = node.Unit{Loaded: true, Active: "activating"}
 	commands := []string{"clusterctl stop n3", "clusterctl conf sync", "clusterctl start n3"}
-	if ps := cluster.NewStatus(v).Problems; len(ps) == 0 || !slices.Equal(ps[0].HowTo().Lines(), commands) {
+	if ps := status.New(v).Problems; len(ps) == 0 || !slices.Equal(ps[0].HowTo().Lines(), commands) {
 		t.Errorf("status: %v", ps)
 	}
-	p, err := dryrun.Stop(cluster.ServiceSpec{All: true}, v)
+	p, err := dryrun.Stop(planner.ServiceSpec{All: true}, v)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,13 +109,13 @@ func TestAnOutdatedNodeThatKeepsRestartingIsStoppedForGood(t *testing.T) {
 
 func TestStopKeepsQuorum(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
-	_, err := dryrun.Stop(cluster.ServiceSpec{Nodes: []string{"n2", "n3"}}, w.View(t))
+	_, err := dryrun.Stop(planner.ServiceSpec{Nodes: []string{"n2", "n3"}}, w.View(t))
 	want := "without n2 and n3, the cluster would lose quorum (1 of 3 votes left, 2 required); Stop fewer nodes at a time. " +
 		"Alternatively, stop the whole cluster: clusterctl stop --all"
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	p, err := dryrun.Stop(cluster.ServiceSpec{Nodes: []string{"3"}}, w.View(t))
+	p, err := dryrun.Stop(planner.ServiceSpec{Nodes: []string{"3"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,19 +129,19 @@ func TestStopKeepsQuorum(t *testing.T) {
 
 // With --all a node that is dead is left out; by name it is an error.
 func TestAllLeavesTheDeadOut(t *testing.T) {
-	plans := map[string]func(cluster.ServiceSpec, *cluster.View) (*cluster.Plan, error){"start": dryrun.Start, "stop": dryrun.Stop}
+	plans := map[string]func(planner.ServiceSpec, *view.View) (*node.Plan, error){"start": dryrun.Start, "stop": dryrun.Stop}
 	for verb, plan := range plans {
 		w := clustertest.Running(t, 3, 3, nil)
 		w.Die("n3")
-		p, err := plan(cluster.ServiceSpec{All: true}, w.View(t))
+		p, err := plan(planner.ServiceSpec{All: true}, w.View(t))
 		if err != nil {
 			t.Errorf("%s --all: %v", verb, err)
 			continue
 		}
-		if !slices.ContainsFunc(p.Notes, func(n cluster.Problem) bool { return n.Node == "n3" && n.Severity == cluster.Warning }) {
+		if !slices.ContainsFunc(p.Notes, func(n problem.Problem) bool { return n.Node == "n3" && n.Severity == problem.Warning }) {
 			t.Errorf("%s --all does not warn of n3: %v", verb, p.Notes)
 		}
-		if _, err := plan(cluster.ServiceSpec{Nodes: []string{"n3"}}, w.View(t)); err == nil {
+		if _, err := plan(planner.ServiceSpec{Nodes: []string{"n3"}}, w.View(t)); err == nil {
 			t.Errorf("%s n3 is planned, although it is dead", verb)
 		}
 	}
@@ -143,7 +149,7 @@ func TestAllLeavesTheDeadOut(t *testing.T) {
 
 // down is a cluster of which no node runs, as after a power cut; corosync does not
 // start on some.
-func down(t *testing.T, size int, broken ...string) (*clustertest.World, *cluster.View) {
+func down(t *testing.T, size int, broken ...string) (*clustertest.World, *view.View) {
 	t.Helper()
 	w := clustertest.Running(t, size, size, nil)
 	w.Trouble = nil
@@ -152,8 +158,8 @@ func down(t *testing.T, size int, broken ...string) (*clustertest.World, *cluste
 		m := w.Machine(v.Nodes[i].Name)
 		m.Stop("corosync")
 		if slices.Contains(broken, m.Name()) {
-			m.Fail = func(_ cluster.Note, op cluster.Op) error {
-				if op.Kind == cluster.OpStart {
+			m.Fail = func(_ node.Note, o node.Op) error {
+				if o.Kind == op.KindStartUnit {
 					return errors.New("no such device")
 				}
 				return nil
@@ -186,15 +192,15 @@ func TestAColdStartBringsUpWhatItCan(t *testing.T) {
 	for name, tt := range tests {
 		clustertest.InBubble(t, name, func(t *testing.T) {
 			w, v := down(t, tt.size, tt.broken...)
-			p, err := dryrun.Start(cluster.ServiceSpec{All: true}, v)
+			p, err := dryrun.Start(planner.ServiceSpec{All: true}, v)
 			if err != nil {
 				t.Fatal(err)
 			}
 			err = w.CarryOut(t, p)
 			text := ""
 			if err != nil {
-				text = cluster.ProblemsOf(err).Error()
-				if cluster.Stood(err) == "" {
+				text = problem.ProblemsOf(err).Error()
+				if operation.Stood(err) == "" {
 					t.Errorf("it does not say that what was started stands: %v", err)
 				}
 			}
@@ -218,7 +224,7 @@ func TestAColdStartSaysWhatIsMissingBeforehand(t *testing.T) {
 	for i := range v.Nodes[2:] {
 		v.Nodes[2+i].Facts, v.Nodes[2+i].Err = nil, errors.New("no route")
 	}
-	p, err := dryrun.Start(cluster.ServiceSpec{All: true}, v)
+	p, err := dryrun.Start(planner.ServiceSpec{All: true}, v)
 	const want = "the cluster will not be quorate (2 of 5 votes, 3 required); missing nodes: n3, n4 and n5; " +
 		"Start the other nodes as well. " +
 		"Alternatively, but only if you are certain that they are down, continue without them: clusterctl -H n1 expected 2"
@@ -259,12 +265,12 @@ func TestGrowingAndShrinkingUnderOtherRules(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			w := clustertest.Running(t, tt.from, max(tt.from, tt.to), tt.edit)
-			var p *cluster.Plan
+			var p *node.Plan
 			var err error
 			if tt.to > tt.from {
 				p, err = w.PlanAdd(t, clustertest.NodeNames(tt.from+1, tt.to)...)
 			} else {
-				p, err = dryrun.Delete(cluster.DeleteSpec{Nodes: clustertest.NodeNames(tt.to+1, tt.from)}, w.View(t))
+				p, err = dryrun.Delete(planner.DeleteSpec{Nodes: clustertest.NodeNames(tt.to+1, tt.from)}, w.View(t))
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -273,7 +279,7 @@ func TestGrowingAndShrinkingUnderOtherRules(t *testing.T) {
 				t.Fatal(err)
 			}
 			w.SettledOn(t, clustertest.NodeNames(1, tt.to)...)
-			conf := clustertest.Parsed(w.Machine("n1").File(cluster.ConfPath))
+			conf := clustertest.Parsed(w.Machine("n1").File(node.ConfPath))
 			if got := conf.ExpectedVotes(); got != tt.to {
 				t.Errorf("expected votes are %d, want %d", got, tt.to)
 			}
@@ -286,7 +292,7 @@ func TestARestartNamesTheStoppedNodesThatItLeavesOut(t *testing.T) {
 	w.Machine("n4").Stop("corosync")
 	w.Settle()
 
-	p, err := dryrun.Restart(cluster.ServiceSpec{Nodes: []string{"n3", "n4"}}, w.View(t))
+	p, err := dryrun.Restart(planner.ServiceSpec{Nodes: []string{"n3", "n4"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -301,10 +307,10 @@ func TestRemovingADeadNodeLowersExpectedVotes(t *testing.T) {
 	})
 	w.Lose("n4")
 
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4"}, Offline: true}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4"}, Offline: true}, w.View(t))
 	w.MustRun(t, p, err)
 
-	if got := clustertest.Parsed(w.Machine("n1").File(cluster.ConfPath)).Quorum.ExpectedVotes; got != 3 {
+	if got := clustertest.Parsed(w.Machine("n1").File(node.ConfPath)).Quorum.ExpectedVotes; got != 3 {
 		t.Errorf("expected_votes is %d, want 3", got)
 	}
 }
@@ -322,7 +328,7 @@ func TestStartSaysThatWhatRunsIsNotQuorate(t *testing.T) {
 		v.Nodes[i].Facts = nil
 	}
 	v.Nodes[0].Facts = w.Machine("n1").Facts()
-	p, err := dryrun.Start(cluster.ServiceSpec{All: true}, v)
+	p, err := dryrun.Start(planner.ServiceSpec{All: true}, v)
 	if err != nil || len(p.Steps) > 0 {
 		t.Fatalf("%v, %v", p, err)
 	}
@@ -354,10 +360,10 @@ func TestExpectedHoldsToCorosyncsLimits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(cluster.QuorumPoint{Votes: 3, Expected: 5, Quorum: 3}, p.Quorum.After); diff != "" {
+		if diff := cmp.Diff(node.QuorumPoint{Votes: 3, Expected: 5, Quorum: 3}, p.Quorum.After); diff != "" {
 			t.Errorf("after (-want +got):\n%s", diff)
 		}
-		if !slices.ContainsFunc(p.Notes, func(n cluster.Problem) bool {
+		if !slices.ContainsFunc(p.Notes, func(n problem.Problem) bool {
 			return strings.Contains(n.Message,
 				"temporary: the expected votes will revert")
 		}) {

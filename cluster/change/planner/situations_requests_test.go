@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/backupfile"
 	"clusterctl/cluster/format/crm"
@@ -38,7 +38,7 @@ func askEach[Spec any](a asker, command string, plan func(Spec, *view.View) (*no
 }
 
 func (a asker) nodeSpecs(texts ...string) []machine.NodeSpec {
-	specs, problems := cluster.ParseNodes(texts)
+	specs, problems := machine.ParseNodes(texts)
 	if len(problems) > 0 {
 		a.t.Fatal(problems)
 	}
@@ -158,7 +158,7 @@ func (a asker) askForSettings() {
 	sync := func(s planner.SyncSpec, v *view.View) (*node.Plan, error) {
 		nodes := map[string]node.Node{}
 		all := a.World.Nodes()
-		defer cluster.CloseAll(all)
+		defer connect.CloseAll(all)
 		for _, f := range v.ReachedFacts() {
 			nodes[f.Node] = all[a.World.Machine(f.Node).Name()]
 		}
@@ -292,7 +292,7 @@ func (a asker) surveyWith(resource []string) planner.NameSurvey {
 
 func (a asker) askForHistory(answers *tally.Tally) {
 	nodes := a.World.Nodes()
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	versions, _ := planner.History(a.t.Context(), a.View, nodes) // the error names the dead nodes
 	for i, version := range versions {
 		a.judge(fmt.Sprint("conf restore #", i), func() (*node.Plan, error) {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -106,7 +105,7 @@ type sweptCommand struct {
 	asksForTwoNode bool
 }
 
-func sweptCommands(v *view.View, spares []*cluster.Facts) []sweptCommand {
+func sweptCommands(v *view.View, spares []*node.Facts) []sweptCommand {
 	var all []sweptCommand
 	add := func(line string, plan func() (*node.Plan, error)) {
 		all = append(all, sweptCommand{line, plan, strings.Contains(line, "two_node=1")})

@@ -6,7 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -46,23 +51,23 @@ func TestSyncGivesEachNodeWhatTheClusterRuns(t *testing.T) {
 		"a stopped node that is ahead": {
 			before: func(t *testing.T, w *clustertest.World, base string) {
 				w.Machine("n3").Stop("corosync")
-				w.Machine("n3").SetFile(cluster.ConfPath, edited(t, base, 9))
+				w.Machine("n3").SetFile(node.ConfPath, edited(t, base, 9))
 			},
 		},
 		"a member whose file was edited": {
 			before: func(t *testing.T, w *clustertest.World, base string) {
-				w.Machine("n2").SetFile(cluster.ConfPath, edited(t, base, 2))
+				w.Machine("n2").SetFile(node.ConfPath, edited(t, base, 2))
 			},
 		},
 		"a member whose file is the one that is wanted": {
 			before: func(t *testing.T, w *clustertest.World, base string) {
-				w.Machine("n2").SetFile(cluster.ConfPath, edited(t, base, 2))
+				w.Machine("n2").SetFile(node.ConfPath, edited(t, base, 2))
 			},
 			from: "n2", reload: true, token: "5000",
 		},
 		"a file of the same version that is wanted": {
 			before: func(t *testing.T, w *clustertest.World, base string) {
-				w.Machine("n2").SetFile(cluster.ConfPath, edited(t, base, 0))
+				w.Machine("n2").SetFile(node.ConfPath, edited(t, base, 0))
 			},
 			from: "n2", reload: true, token: "5000",
 		},
@@ -70,7 +75,7 @@ func TestSyncGivesEachNodeWhatTheClusterRuns(t *testing.T) {
 			before: func(t *testing.T, w *clustertest.World, base string) {
 				w.WriteConf(edited(t, base, 2), "n1", "n2")
 				w.Machine("n1").Reload()
-				w.Machine("n3").SetFile(cluster.ConfPath, edited(t, base, 2))
+				w.Machine("n3").SetFile(node.ConfPath, edited(t, base, 2))
 			},
 			reload: true, token: "5000",
 		},
@@ -84,13 +89,13 @@ func TestSyncGivesEachNodeWhatTheClusterRuns(t *testing.T) {
 				}
 			}
 			tt.before(t, w, w.Machine("n1").Running())
-			p, err := dryrun.SyncConf(cluster.SyncSpec{From: tt.from}, w.View(t), clustertest.Key)
+			p, err := dryrun.SyncConf(planner.SyncSpec{From: tt.from}, w.View(t), clustertest.Key)
 			if err != nil {
 				t.Fatal(err)
 			}
 			reloads := 0
 			for _, s := range p.Steps {
-				if s.Class == cluster.ClassReload {
+				if s.Class == node.ClassReload {
 					reloads++
 				}
 			}
@@ -100,9 +105,9 @@ func TestSyncGivesEachNodeWhatTheClusterRuns(t *testing.T) {
 			if err := w.CarryOut(t, p); err != nil {
 				t.Fatal(err)
 			}
-			first := w.Machine("n1").File(cluster.ConfPath)
+			first := w.Machine("n1").File(node.ConfPath)
 			for _, m := range w.Machines() {
-				if m.File(cluster.ConfPath) != first {
+				if m.File(node.ConfPath) != first {
 					t.Errorf("%s has another file", m.Name())
 				}
 				if running, want := clustertest.Parsed(m.Running()).Totem.ConfigVersion, clustertest.Parsed(first).Totem.ConfigVersion; m.Active("corosync") && running != want {
@@ -112,7 +117,7 @@ func TestSyncGivesEachNodeWhatTheClusterRuns(t *testing.T) {
 			if got := strings.Contains(first, "token: 5000"); got != (tt.token != "") {
 				t.Errorf("the file is the wrong one:\n%s", first)
 			}
-			again, err := dryrun.SyncConf(cluster.SyncSpec{}, w.View(t), clustertest.Key)
+			again, err := dryrun.SyncConf(planner.SyncSpec{}, w.View(t), clustertest.Key)
 			if err != nil || len(again.Steps) != 0 {
 				t.Errorf("a second sync: %v, %d steps", err, len(again.Steps))
 			}
@@ -123,15 +128,15 @@ func TestSyncGivesEachNodeWhatTheClusterRuns(t *testing.T) {
 func TestSyncPutsTheKey(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n3").Stop("corosync")
-	w.Machine("n3").SetFile(cluster.KeyPath, "an old one")
-	p, err := dryrun.SyncConf(cluster.SyncSpec{}, w.View(t), clustertest.Key)
+	w.Machine("n3").SetFile(node.KeyPath, "an old one")
+	p, err := dryrun.SyncConf(planner.SyncSpec{}, w.View(t), clustertest.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := w.CarryOut(t, p); err != nil {
 		t.Fatal(err)
 	}
-	if w.Machine("n3").File(cluster.KeyPath) != string(clustertest.Key) {
+	if w.Machine("n3").File(node.KeyPath) != string(clustertest.Key) {
 		t.Error("n3 does not have the cluster's key")
 	}
 }
@@ -140,23 +145,23 @@ func TestSyncDoesNotGuess(t *testing.T) {
 	tests := map[string]struct {
 		before func(t *testing.T, w *clustertest.World, base string)
 		from   string
-		want   cluster.Code
+		want   problem.Code
 	}{
 		"every file was edited": {
 			before: func(t *testing.T, w *clustertest.World, base string) {
 				w.WriteConf(edited(t, base, 2), "n1", "n2", "n3")
 			},
-			want: cluster.CodeConfigPending,
+			want: problem.CodeConfigPending,
 		},
 		"two files under the version that runs": {
 			before: func(t *testing.T, w *clustertest.World, base string) {
-				w.Machine("n2").SetFile(cluster.ConfPath, edited(t, base, 0))
+				w.Machine("n2").SetFile(node.ConfPath, edited(t, base, 0))
 			},
-			want: cluster.CodeConfigDrift,
+			want: problem.CodeConfigDrift,
 		},
 		"no such node": {
 			before: func(*testing.T, *clustertest.World, string) {},
-			from:   "n9", want: cluster.CodeNoSuchNode,
+			from:   "n9", want: problem.CodeNoSuchNode,
 		},
 	}
 	for name, tt := range tests {
@@ -164,8 +169,8 @@ func TestSyncDoesNotGuess(t *testing.T) {
 			w := clustertest.Running(t, 3, 3, nil)
 			w.Trouble = nil
 			tt.before(t, w, w.Machine("n1").Running())
-			_, err := dryrun.SyncConf(cluster.SyncSpec{From: tt.from}, w.View(t), clustertest.Key)
-			var ps cluster.Problems
+			_, err := dryrun.SyncConf(planner.SyncSpec{From: tt.from}, w.View(t), clustertest.Key)
+			var ps problem.Problems
 			if !errors.As(err, &ps) || len(ps) != 1 || ps[0].Code != tt.want {
 				t.Errorf("got %v, want one problem %s", err, tt.want)
 			}
@@ -180,36 +185,36 @@ func TestSyncDoesNotChooseBetweenTwoSidesWithQuorum(t *testing.T) {
 	w.Settle()
 	w.WriteConf(edited(t, w.Machine("n2").Running(), 0), "n2")
 	w.Machine("n2").Reload()
-	_, err := dryrun.SyncConf(cluster.SyncSpec{}, w.ViewWithoutQuorum(), clustertest.Key)
+	_, err := dryrun.SyncConf(planner.SyncSpec{}, w.ViewWithoutQuorum(), clustertest.Key)
 	if err == nil || !strings.Contains(err.Error(), "n1 and n2 are both quorate, but have different corosync.conf files") {
 		t.Errorf("got %v", err)
 	}
 	w.Machine("n2").Side(0)
 	w.Settle()
-	p, err := dryrun.SyncConf(cluster.SyncSpec{From: "n2"}, w.ViewWithoutQuorum(), clustertest.Key)
-	if w.MustRun(t, p, err); !strings.Contains(w.Machine("n1").File(cluster.ConfPath), "token: 5000") {
+	p, err := dryrun.SyncConf(planner.SyncSpec{From: "n2"}, w.ViewWithoutQuorum(), clustertest.Key)
+	if w.MustRun(t, p, err); !strings.Contains(w.Machine("n1").File(node.ConfPath), "token: 5000") {
 		t.Error("after the remedy, n1 lacks the file of n2")
 	}
 }
 
 func TestSyncDoesNotReloadWhatAReloadDoesNotDo(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
-	w.Machine("n2").SetFile(cluster.ConfPath, strings.Replace(edited(t, w.Machine("n1").Running(), 2), "token: 5000", "link_mode: active", 1))
-	_, err := dryrun.SyncConf(cluster.SyncSpec{From: "n2"}, w.View(t), clustertest.Key)
-	if !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == cluster.CodeNeedsRestart }) {
+	w.Machine("n2").SetFile(node.ConfPath, strings.Replace(edited(t, w.Machine("n1").Running(), 2), "token: 5000", "link_mode: active", 1))
+	_, err := dryrun.SyncConf(planner.SyncSpec{From: "n2"}, w.View(t), clustertest.Key)
+	if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeNeedsRestart }) {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestSyncDoesNotGuessWhichKeyIsRight(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
-	w.Machine("n1").SetFile(cluster.KeyPath, strings.Repeat("x", 256))
+	w.Machine("n1").SetFile(node.KeyPath, strings.Repeat("x", 256))
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
-	if _, err := cluster.SyncKey(t.Context(), cluster.SyncSpec{}, w.View(t), nodes); len(cluster.ProblemsOf(err)) == 0 {
+	defer connect.CloseAll(nodes)
+	if _, err := planner.SyncKey(t.Context(), planner.SyncSpec{}, w.View(t), nodes); len(problem.ProblemsOf(err)) == 0 {
 		t.Error("the key of the first member is taken")
 	}
-	if k, err := cluster.SyncKey(t.Context(), cluster.SyncSpec{From: "n2"}, w.View(t), nodes); err != nil || string(k) != string(clustertest.Key) {
+	if k, err := planner.SyncKey(t.Context(), planner.SyncSpec{From: "n2"}, w.View(t), nodes); err != nil || string(k) != string(clustertest.Key) {
 		t.Errorf("the key of n2: %v", err)
 	}
 }
@@ -225,7 +230,7 @@ func TestSyncDoesNotMistakeAnUnreadKeyForADifferentOne(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := clustertest.Running(t, 3, 3, nil)
-			w.Machine("n2").SetFile(cluster.ConfPath, edited(t, w.Machine("n1").Running(), 2))
+			w.Machine("n2").SetFile(node.ConfPath, edited(t, w.Machine("n1").Running(), 2))
 			if tt.stopped != "" {
 				w.Machine(tt.stopped).Stop("corosync")
 				w.Settle()
@@ -234,15 +239,15 @@ func TestSyncDoesNotMistakeAnUnreadKeyForADifferentOne(t *testing.T) {
 			n := &v.Nodes[slices.Index([]string{"n1", "n2", "n3"}, tt.unread)]
 			n.Facts = clustertest.WithUnreadKey(t, n.Facts)
 			nodes := w.Nodes()
-			defer cluster.CloseAll(nodes)
+			defer connect.CloseAll(nodes)
 
-			spec := cluster.SyncSpec{From: tt.from}
-			key, err := cluster.SyncKey(t.Context(), spec, v, nodes)
+			spec := planner.SyncSpec{From: tt.from}
+			key, err := planner.SyncKey(t.Context(), spec, v, nodes)
 			if err == nil {
 				_, err = dryrun.SyncConf(spec, v, key)
 			}
 
-			ps := cluster.ProblemsOf(err).Errors()
+			ps := problem.ProblemsOf(err).Errors()
 			if len(ps) != 1 || ps[0].Node != tt.unread || !strings.Contains(ps[0].Message, "sha256sum failed") {
 				t.Errorf("got %v", err)
 			}
@@ -252,19 +257,19 @@ func TestSyncDoesNotMistakeAnUnreadKeyForADifferentOne(t *testing.T) {
 
 func TestASyncThatFailsLeavesOneVersionRunning(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
-	w.Machine("n2").SetFile(cluster.ConfPath, edited(t, w.Machine("n1").Running(), 2))
-	p, err := dryrun.SyncConf(cluster.SyncSpec{From: "n2"}, w.View(t), clustertest.Key)
+	w.Machine("n2").SetFile(node.ConfPath, edited(t, w.Machine("n1").Running(), 2))
+	p, err := dryrun.SyncConf(planner.SyncSpec{From: "n2"}, w.View(t), clustertest.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n3").Fail = func(note cluster.Note, op cluster.Op) error {
-		if note.Phase == cluster.Doing && op.Kind == cluster.OpPut {
+	w.Machine("n3").Fail = func(note node.Note, o node.Op) error {
+		if note.Phase == node.Doing && o.Kind == op.KindPutFile {
 			return errors.New("disk full")
 		}
 		return nil
 	}
 	was := w.State()
-	var undone *cluster.UndoneError
+	var undone *operation.UndoneError
 	if err := w.CarryOut(t, p); !errors.As(err, &undone) {
 		t.Fatalf("got %v", err)
 	}
@@ -290,7 +295,7 @@ func TestHistoryTellsWhoWroteWhat(t *testing.T) {
 	byHand := edited(t, added, clustertest.Parsed(added).Totem.ConfigVersion+1)
 	w.WriteConf(byHand, "n1", "n2", "n3", "n4")
 	w.Machine("n1").Reload()
-	p, err = dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
+	p, err = dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -299,8 +304,8 @@ func TestHistoryTellsWhoWroteWhat(t *testing.T) {
 		t.Fatal(err)
 	}
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
-	all, err := cluster.History(t.Context(), w.View(t), nodes)
+	defer connect.CloseAll(nodes)
+	all, err := planner.History(t.Context(), w.View(t), nodes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -310,7 +315,7 @@ func TestHistoryTellsWhoWroteWhat(t *testing.T) {
 		if c.Current != (string(c.Text) == w.Machine("n1").Running()) {
 			t.Errorf("version %d current: %t", c.Version, c.Current)
 		}
-		if found, err := cluster.FindVersion(all, c.Label(all)); err != nil || found.Hash != c.Hash {
+		if found, err := planner.FindVersion(all, c.Label(all)); err != nil || found.Hash != c.Hash {
 			t.Errorf("%s does not find version %d: %v", c.Label(all), c.Version, err)
 		}
 	}
@@ -321,7 +326,7 @@ func TestHistoryTellsWhoWroteWhat(t *testing.T) {
 			t.Errorf("the file of version %d: kept %t, written by %q, want %q", clustertest.Parsed(text).Totem.ConfigVersion, ok, got, want)
 		}
 	}
-	if _, err := cluster.FindVersion(all, "999"); err == nil {
+	if _, err := planner.FindVersion(all, "999"); err == nil {
 		t.Error("a version that never was is found")
 	}
 }
@@ -335,15 +340,15 @@ func TestSyncOfAStoppedClusterGivesAnEditedFileItsOwnVersion(t *testing.T) {
 			m.Stop("corosync")
 		}
 		w.Lose("n3")
-		w.Machine("n1").SetFile(cluster.ConfPath, edited(t, old, written))
-		p, err := dryrun.SyncConf(cluster.SyncSpec{From: "n1"}, w.ViewWithoutQuorum(), clustertest.Key)
+		w.Machine("n1").SetFile(node.ConfPath, edited(t, old, written))
+		p, err := dryrun.SyncConf(planner.SyncSpec{From: "n1"}, w.ViewWithoutQuorum(), clustertest.Key)
 		w.MustRun(t, p, err)
 		for _, name := range []string{"n1", "n2"} {
-			if got := w.Machine(name).File(cluster.ConfPath); got != edited(t, old, want) {
+			if got := w.Machine(name).File(node.ConfPath); got != edited(t, old, want) {
 				t.Errorf("%s lacks the edited file as version %d:\n%s", name, want, got)
 			}
 		}
-		if p, err = dryrun.SyncConf(cluster.SyncSpec{From: "n1"}, w.ViewWithoutQuorum(), clustertest.Key); err != nil || len(p.Steps) > 0 {
+		if p, err = dryrun.SyncConf(planner.SyncSpec{From: "n1"}, w.ViewWithoutQuorum(), clustertest.Key); err != nil || len(p.Steps) > 0 {
 			t.Errorf("a second sync: %v, %+v", err, p)
 		}
 	}
@@ -357,9 +362,9 @@ func TestSyncOfAStoppedClusterRepairsABrokenFileUnderItsVersion(t *testing.T) {
 	for _, m := range w.Machines() {
 		m.Stop("corosync")
 	}
-	w.Machine("n2").SetFile(cluster.ConfPath, strings.Replace(edited(t, good, 0), "token: 5000", "token: soon", 1))
-	p, err := dryrun.SyncConf(cluster.SyncSpec{From: "n1"}, w.ViewWithoutQuorum(), clustertest.Key)
-	if w.MustRun(t, p, err); w.Machine("n2").File(cluster.ConfPath) != good {
-		t.Errorf("n2 has:\n%s", w.Machine("n2").File(cluster.ConfPath))
+	w.Machine("n2").SetFile(node.ConfPath, strings.Replace(edited(t, good, 0), "token: 5000", "token: soon", 1))
+	p, err := dryrun.SyncConf(planner.SyncSpec{From: "n1"}, w.ViewWithoutQuorum(), clustertest.Key)
+	if w.MustRun(t, p, err); w.Machine("n2").File(node.ConfPath) != good {
+		t.Errorf("n2 has:\n%s", w.Machine("n2").File(node.ConfPath))
 	}
 }

@@ -6,7 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -16,31 +21,31 @@ import (
 type hostKind struct {
 	name  string
 	isPVE bool
-	edit  func(*cluster.Facts)
+	edit  func(*node.Facts)
 }
 
 var (
-	runningUnit = cluster.Unit{Loaded: true, Active: "active", Enabled: true}
-	stoppedUnit = cluster.Unit{Loaded: true, Active: "inactive", Enabled: true}
+	runningUnit = node.Unit{Loaded: true, Active: "active", Enabled: true}
+	stoppedUnit = node.Unit{Loaded: true, Active: "inactive", Enabled: true}
 
-	plainHosts    = hostKind{name: "plain corosync", edit: func(*cluster.Facts) {}}
+	plainHosts    = hostKind{name: "plain corosync", edit: func(*node.Facts) {}}
 	fencedHosts   = hostKind{name: "Pacemaker with fencing", edit: withFencing}
-	unfencedHosts = hostKind{name: "Pacemaker without fencing", edit: func(f *cluster.Facts) { f.Units["pacemaker"] = runningUnit }}
-	diskHosts     = hostKind{name: "sbd with a disk", edit: func(f *cluster.Facts) {
+	unfencedHosts = hostKind{name: "Pacemaker without fencing", edit: func(f *node.Facts) { f.Units["pacemaker"] = runningUnit }}
+	diskHosts     = hostKind{name: "sbd with a disk", edit: func(f *node.Facts) {
 		withFencing(f)
 		f.Units["sbd"], f.SBDDisk = runningUnit, true
 	}}
-	disklessHosts = hostKind{name: "sbd without a disk", edit: func(f *cluster.Facts) {
+	disklessHosts = hostKind{name: "sbd without a disk", edit: func(f *node.Facts) {
 		withFencing(f)
 		f.Units["sbd"] = runningUnit
 	}}
-	stoppedSBDHosts = hostKind{name: "stopped sbd without a disk", edit: func(f *cluster.Facts) { f.Units["sbd"] = stoppedUnit }}
-	unusedSBDHosts  = hostKind{name: "sbd only installed", edit: func(f *cluster.Facts) { f.Units["sbd"] = cluster.Unit{Loaded: true} }}
-	pveHosts        = hostKind{name: "Proxmox VE", isPVE: true, edit: func(*cluster.Facts) {}}
-	haHosts         = hostKind{name: "Proxmox VE with HA", isPVE: true, edit: func(f *cluster.Facts) { f.PVE.Watchdog = true }}
+	stoppedSBDHosts = hostKind{name: "stopped sbd without a disk", edit: func(f *node.Facts) { f.Units["sbd"] = stoppedUnit }}
+	unusedSBDHosts  = hostKind{name: "sbd only installed", edit: func(f *node.Facts) { f.Units["sbd"] = node.Unit{Loaded: true} }}
+	pveHosts        = hostKind{name: "Proxmox VE", isPVE: true, edit: func(*node.Facts) {}}
+	haHosts         = hostKind{name: "Proxmox VE with HA", isPVE: true, edit: func(f *node.Facts) { f.PVE.Watchdog = true }}
 )
 
-func withFencing(f *cluster.Facts) { f.Units["pacemaker"], f.Fencing = runningUnit, cluster.FencingOn }
+func withFencing(f *node.Facts) { f.Units["pacemaker"], f.Fencing = runningUnit, node.FencingOn }
 
 func (k hostKind) world(t *testing.T, members, machines int) *clustertest.World {
 	if k.isPVE {
@@ -50,7 +55,7 @@ func (k hostKind) world(t *testing.T, members, machines int) *clustertest.World 
 }
 
 // on makes the nodes hosts of that kind, except those on which the admin has stopped it all.
-func (k hostKind) on(v *cluster.View, stopped ...string) *cluster.View {
+func (k hostKind) on(v *view.View, stopped ...string) *view.View {
 	for _, n := range v.Nodes {
 		if n.Facts != nil && !slices.Contains(stopped, n.Name) {
 			k.edit(n.Facts)
@@ -60,11 +65,11 @@ func (k hostKind) on(v *cluster.View, stopped ...string) *cluster.View {
 }
 
 // fresh returns the facts of machines of that kind on which nothing has started yet.
-func (k hostKind) fresh(w *clustertest.World, from int) []*cluster.Facts {
+func (k hostKind) fresh(w *clustertest.World, from int) []*node.Facts {
 	facts := w.Facts()[from:]
 	for _, f := range facts {
 		k.edit(f)
-		f.Fencing = cluster.FencingOff
+		f.Fencing = node.FencingOff
 		for _, unit := range []string{"pacemaker", "sbd"} {
 			if f.Units[unit].Running() {
 				f.Units[unit] = stoppedUnit
@@ -74,10 +79,10 @@ func (k hostKind) fresh(w *clustertest.World, from int) []*cluster.Facts {
 	return facts
 }
 
-type planOn func(*testing.T, hostKind) (*cluster.Plan, error)
+type planOn func(*testing.T, hostKind) (*node.Plan, error)
 
 func creating(twoNode string, names ...string) planOn {
-	return func(_ *testing.T, k hostKind) (*cluster.Plan, error) {
+	return func(_ *testing.T, k hostKind) (*node.Plan, error) {
 		w, s := clustertest.NewWorld(names...), clustertest.Request(names...)
 		s.TwoNode = twoNode
 		for _, m := range w.Machines() {
@@ -90,15 +95,15 @@ func creating(twoNode string, names ...string) planOn {
 }
 
 func addingTo(members int) planOn {
-	return func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+	return func(t *testing.T, k hostKind) (*node.Plan, error) {
 		w := k.world(t, members, members+1)
 		r := clustertest.Request(clustertest.FiveNames[members])
-		return dryrun.Add(cluster.AddSpec{Nodes: r.Nodes, Links: r.Links}, k.on(w.View(t)), k.fresh(w, members), clustertest.Key)
+		return dryrun.Add(planner.AddSpec{Nodes: r.Nodes, Links: r.Links}, k.on(w.View(t)), k.fresh(w, members), clustertest.Key)
 	}
 }
 
-func deletingFrom(members int, s cluster.DeleteSpec) planOn {
-	return func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+func deletingFrom(members int, s planner.DeleteSpec) planOn {
+	return func(t *testing.T, k hostKind) (*node.Plan, error) {
 		w := k.world(t, members, members)
 		if s.Offline {
 			w.Lose(s.Nodes...)
@@ -117,13 +122,13 @@ func withDevice(t *testing.T, k hostKind, lost ...string) *clustertest.World {
 }
 
 func removingDevice(hostGone bool, lost ...string) planOn {
-	return func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+	return func(t *testing.T, k hostKind) (*node.Plan, error) {
 		return dryrun.RemoveDevice(hostGone, k.on(withDevice(t, k, lost...).View(t)))
 	}
 }
 
-func twoNodeTo(on bool) cluster.ConfSpec {
-	return cluster.ConfSpec{What: "change two_node", Edit: func(f *corosyncconf.File) error { return f.SetTwoNode(on) }}
+func twoNodeTo(on bool) planner.ConfSpec {
+	return planner.ConfSpec{What: "change two_node", Edit: func(f *corosyncconf.File) error { return f.SetTwoNode(on) }}
 }
 
 // pair is a cluster of two nodes, with or without two_node.
@@ -136,7 +141,7 @@ func pair(t *testing.T, k hostKind, twoNode bool) *clustertest.World {
 	return w
 }
 
-func fileWithTwoNode(t *testing.T, v *cluster.View) *corosyncconf.File {
+func fileWithTwoNode(t *testing.T, v *view.View) *corosyncconf.File {
 	f := v.Conf.Clone()
 	if err := f.SetTwoNode(true); err != nil {
 		t.Fatal(err)
@@ -151,7 +156,7 @@ var riskWords = [][2]string{
 }
 
 // risksIn names the risks that problems speak of.
-func risksIn(ps cluster.Problems) (risks []string) {
+func risksIn(ps problem.Problems) (risks []string) {
 	for _, p := range ps {
 		for _, words := range riskWords {
 			if strings.Contains(p.Message, words[0]) {
@@ -163,18 +168,18 @@ func risksIn(ps cluster.Problems) (risks []string) {
 }
 
 // outcomeOf says what the plan's last corosync.conf has, and what it warns of.
-func outcomeOf(t *testing.T, p *cluster.Plan, err error) string {
+func outcomeOf(t *testing.T, p *node.Plan, err error) string {
 	if err != nil {
-		if !cluster.ProblemsOf(err).HasCode("two-node", "") {
+		if !problem.ProblemsOf(err).HasCode("two-node", "") {
 			t.Fatal(err)
 		}
-		return "refused: " + strings.Join(risksIn(cluster.ProblemsOf(err)), ", ")
+		return "refused: " + strings.Join(risksIn(problem.ProblemsOf(err)), ", ")
 	}
 	var q corosyncconf.Quorum
 	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			if (op.Kind == cluster.OpSwap || op.Kind == cluster.OpPut) && op.Path == cluster.ConfPath {
-				q = clustertest.Parsed(string(p.Blobs[op.Blob])).Quorum
+		for _, o := range s.Do.Ops {
+			if (o.Kind == op.KindSwapFile || o.Kind == op.KindPutFile) && o.Path == node.ConfPath {
+				q = clustertest.Parsed(string(p.Blobs[o.Blob])).Quorum
 			}
 		}
 	}
@@ -187,7 +192,7 @@ func outcomeOf(t *testing.T, p *cluster.Plan, err error) string {
 	}
 	words := append([]string{has}, risksIn(p.Notes)...)
 	for _, note := range p.Notes {
-		if slices.Contains([]cluster.Code{"two-node", "second-quorum"}, note.Code) && note.Harm != "" && len(risksIn(cluster.Problems{note})) > 0 {
+		if slices.Contains([]problem.Code{"two-node", "second-quorum"}, note.Code) && note.Harm != "" && len(risksIn(problem.Problems{note})) > 0 {
 			words = append(words, "needs "+string(note.Harm))
 		}
 	}
@@ -212,38 +217,38 @@ func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
 		{"add, join", addingTo(1), both, race, "none, meanwhile, reset", both},
 		{"add of a third", addingTo(2), "none", "none", "none", "none"},
 		{"add of a fourth", addingTo(3), "none", "none", "none, halves", "none"},
-		{"delnode", deletingFrom(3, cluster.DeleteSpec{Nodes: n3}), both, race, reset, both},
-		{"delnode of two", deletingFrom(4, cluster.DeleteSpec{Nodes: []string{"n3", "n4"}}), both, race, reset, both},
-		{"delnode --offline", deletingFrom(3, cluster.DeleteSpec{Nodes: n3, Offline: true}), both, race, reset, both},
-		{"delnode --force", deletingFrom(3, cluster.DeleteSpec{Nodes: n3, Force: true}), both, race, "none, reset", both},
-		{"delnode of a fifth", deletingFrom(5, cluster.DeleteSpec{Nodes: []string{"n5"}}), "none", "none", "none, halves", "none"},
-		{"separate", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+		{"delnode", deletingFrom(3, planner.DeleteSpec{Nodes: n3}), both, race, reset, both},
+		{"delnode of two", deletingFrom(4, planner.DeleteSpec{Nodes: []string{"n3", "n4"}}), both, race, reset, both},
+		{"delnode --offline", deletingFrom(3, planner.DeleteSpec{Nodes: n3, Offline: true}), both, race, reset, both},
+		{"delnode --force", deletingFrom(3, planner.DeleteSpec{Nodes: n3, Force: true}), both, race, "none, reset", both},
+		{"delnode of a fifth", deletingFrom(5, planner.DeleteSpec{Nodes: []string{"n5"}}), "none", "none", "none, halves", "none"},
+		{"separate", func(t *testing.T, k hostKind) (*node.Plan, error) {
 			return dryrun.Separate("n3", k.on(k.world(t, 3, 3).View(t), "n3"))
 		}, both, race, reset, both},
 		{"qdevice remove", removingDevice(false), both, race, reset, both},
 		{"qdevice remove, one node dead", removingDevice(false, "n2"), alone, race, "refused: reset now", aloneOnPVE},
 		{"qdevice remove --host-gone", removingDevice(true, "n2"), alone, race, "refused: reset now", aloneOnPVE},
-		{"conf set two_node", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+		{"conf set two_node", func(t *testing.T, k hostKind) (*node.Plan, error) {
 			return dryrun.ChangeConf(twoNodeTo(true), k.on(pair(t, k, false).View(t)))
 		}, warned, race, "refused: reset", "two_node, guests twice"},
-		{"conf unset two_node", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+		{"conf unset two_node", func(t *testing.T, k hostKind) (*node.Plan, error) {
 			return dryrun.ChangeConf(twoNodeTo(false), k.on(pair(t, k, true).View(t)))
 		}, both, both, "none, reset", both},
-		{"conf edit, conf restore", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+		{"conf edit, conf restore", func(t *testing.T, k hostKind) (*node.Plan, error) {
 			v := k.on(pair(t, k, false).View(t))
-			return dryrun.ChangeConf(cluster.ConfSpec{What: "edit", Text: fileWithTwoNode(t, v).Bytes()}, v)
+			return dryrun.ChangeConf(planner.ConfSpec{What: "edit", Text: fileWithTwoNode(t, v).Bytes()}, v)
 		}, warned, race, "refused: reset", "two_node, guests twice"},
-		{"conf sync --from", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+		{"conf sync --from", func(t *testing.T, k hostKind) (*node.Plan, error) {
 			w := pair(t, k, false)
-			w.Machine("n1").SetFile(cluster.ConfPath, string(fileWithTwoNode(t, w.View(t)).Bytes()))
-			return dryrun.SyncConf(cluster.SyncSpec{From: "n1"}, k.on(w.View(t)), clustertest.Key)
+			w.Machine("n1").SetFile(node.ConfPath, string(fileWithTwoNode(t, w.View(t)).Bytes()))
+			return dryrun.SyncConf(planner.SyncSpec{From: "n1"}, k.on(w.View(t)), clustertest.Key)
 		}, warned, race, "refused: reset", "two_node, guests twice"},
-		{"conf set of no votes", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
-			s := cluster.ConfSpec{What: "set votes", Edit: func(f *corosyncconf.File) error { return f.SetNodeVotes(3, 0) }}
+		{"conf set of no votes", func(t *testing.T, k hostKind) (*node.Plan, error) {
+			s := planner.ConfSpec{What: "set votes", Edit: func(f *corosyncconf.File) error { return f.SetNodeVotes(3, 0) }}
 			return dryrun.ChangeConf(s, k.on(k.world(t, 3, 3).View(t)))
 		}, both, both, reset, both},
-		{"conf set of something else", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
-			s := cluster.ConfSpec{What: "set token", Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set("token", "5000") }}
+		{"conf set of something else", func(t *testing.T, k hostKind) (*node.Plan, error) {
+			s := planner.ConfSpec{What: "set token", Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set("token", "5000") }}
 			return dryrun.ChangeConf(s, k.on(pair(t, k, true).View(t)))
 		}, silent, silent, silent, silent},
 	}
@@ -271,7 +276,7 @@ func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
 
 func TestShrinkingToAPairWithHANeedsConsent(t *testing.T) {
 	for name, plan := range map[string]planOn{
-		"add": addingTo(1), "delnode": deletingFrom(3, cluster.DeleteSpec{Nodes: []string{"n3"}}), "qdevice remove": removingDevice(false),
+		"add": addingTo(1), "delnode": deletingFrom(3, planner.DeleteSpec{Nodes: []string{"n3"}}), "qdevice remove": removingDevice(false),
 	} {
 		p, err := plan(t, haHosts)
 		if got := outcomeOf(t, p, err); !strings.Contains(got, "reset") || strings.Contains(got, "needs two-node") == (name == "add") {
@@ -283,7 +288,7 @@ func TestShrinkingToAPairWithHANeedsConsent(t *testing.T) {
 // An operation can be interrupted after any step, so no file on the way has two_node either.
 func TestTwoNodeIsNotSetOnTheWayWhereItDoesHarm(t *testing.T) {
 	for _, k := range []hostKind{plainHosts, unfencedHosts, disklessHosts, pveHosts} {
-		for _, plan := range []planOn{deletingFrom(3, cluster.DeleteSpec{Nodes: []string{"n3"}, Force: true}), removingDevice(false)} {
+		for _, plan := range []planOn{deletingFrom(3, planner.DeleteSpec{Nodes: []string{"n3"}, Force: true}), removingDevice(false)} {
 			p, err := plan(t, k)
 			if err != nil {
 				t.Fatal(err)
@@ -299,7 +304,7 @@ func TestTwoNodeIsNotSetOnTheWayWhereItDoesHarm(t *testing.T) {
 
 // The remedies of the refusals beside sbd without a disk lead on.
 func TestTheWaysToTwoNodesBesideDisklessSBD(t *testing.T) {
-	n3 := cluster.DeleteSpec{Nodes: []string{"n3"}}
+	n3 := planner.DeleteSpec{Nodes: []string{"n3"}}
 	t.Run("a quorum device", func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
 		if err := w.Device("ffsplit", "n1", "n2", "n3"); err != nil {
@@ -353,7 +358,7 @@ func TestAStopThatResetsTheOtherNodeIsRefused(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			v := disklessHosts.on(clustertest.Running(t, 2, 2, tt.edit).View(t), tt.stop)
-			_, err := dryrun.Stop(cluster.ServiceSpec{Nodes: []string{tt.stop}}, v)
+			_, err := dryrun.Stop(planner.ServiceSpec{Nodes: []string{tt.stop}}, v)
 			if (err == nil) != (tt.resets == "") || err != nil && !strings.Contains(err.Error(), "diskless sbd to reset "+tt.resets) {
 				t.Errorf("got %v", err)
 			}
@@ -372,10 +377,10 @@ func TestATieBreakerCountsOnlyIfCorosyncWasStartedWithIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, m := range w.Machines() {
-		m.SetFile(cluster.ConfPath, string(f.Bytes()))
+		m.SetFile(node.ConfPath, string(f.Bytes()))
 	}
 	w.Machine("n1").Reload()
-	if _, err := dryrun.Stop(cluster.ServiceSpec{Nodes: []string{"n2"}}, w.View(t)); !cluster.ProblemsOf(err).HasCode(cluster.CodeQuorum, "") {
+	if _, err := dryrun.Stop(planner.ServiceSpec{Nodes: []string{"n2"}}, w.View(t)); !problem.ProblemsOf(err).HasCode(problem.CodeQuorum, "") {
 		t.Errorf("stop: %v", err)
 	}
 	if got := voteFindings(disklessHosts.on(w.ExaminedView(t))); got != "error: reset" {
@@ -383,11 +388,11 @@ func TestATieBreakerCountsOnlyIfCorosyncWasStartedWithIt(t *testing.T) {
 	}
 }
 
-func voteFindings(v *cluster.View) string {
+func voteFindings(v *view.View) string {
 	var found []string
-	for _, c := range cluster.Diagnose(v) {
+	for _, c := range clustertest.Diagnose(v) {
 		if c.Code == "two-node" {
-			found = append(found, string(c.Severity)+": "+strings.Join(risksIn(cluster.Problems{{Message: c.Message}}), ", "))
+			found = append(found, string(c.Severity)+": "+strings.Join(risksIn(problem.Problems{{Message: c.Message}}), ", "))
 		}
 	}
 	return strings.Join(found, "; ")
@@ -422,7 +427,7 @@ func TestDoctorFindsVotesThatOneFailureDefeats(t *testing.T) {
 				if got := voteFindings(v); got != in.want {
 					t.Errorf("%s: got %q, want %q", in.name, got, in.want)
 				}
-				if ps := cluster.NewStatus(v).Problems; ps.HasCode("two-node", "") {
+				if ps := status.New(v).Problems; ps.HasCode("two-node", "") {
 					t.Errorf("%s: status: %v", in.name, ps)
 				}
 			}
@@ -436,7 +441,7 @@ func lastManStanding(f *corosyncconf.File) error {
 
 func TestDelnodeLeavesNoVotesThatCorosyncCannotStartWith(t *testing.T) {
 	w := clustertest.Running(t, 4, 4, func(f *corosyncconf.File) error { return errors.Join(tieBreaker(f), lastManStanding(f)) })
-	_, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
+	_, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
 	if err == nil || !strings.Contains(err.Error(), "conf set quorum.wait_for_all 1") {
 		t.Errorf("got %v", err)
 	}
@@ -451,14 +456,14 @@ func TestDelnodeCountsTheVotesAgainWhenPacemakerHasStopped(t *testing.T) {
 		}
 	}
 	w.Trouble = nil
-	w.Machine("n4").Fail = func(note cluster.Note, op cluster.Op) error {
-		if note.Phase == cluster.Doing && op.Kind == cluster.OpStop && op.Unit == "pacemaker" {
+	w.Machine("n4").Fail = func(note node.Note, o node.Op) error {
+		if note.Phase == node.Doing && o.Kind == op.KindStopUnit && o.Unit == "pacemaker" {
 			w.Machine("n2").Kill()
 			w.Machine("n3").Kill()
 		}
 		return nil
 	}
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -480,7 +485,7 @@ func TestATwoNodeThatWasNeverLoadedCountsAsNew(t *testing.T) {
 				f.PVE.Conf = f.Conf.FileState
 			}
 		}
-		p, err := dryrun.SyncConf(cluster.SyncSpec{}, tt.kind.on(v), clustertest.Key)
+		p, err := dryrun.SyncConf(planner.SyncSpec{}, tt.kind.on(v), clustertest.Key)
 		if got := outcomeOf(t, p, err); got != tt.want {
 			t.Errorf("%s: conf sync: got %q, want %q", tt.kind.name, got, tt.want)
 		}
@@ -497,7 +502,7 @@ func TestDelnodeDoesNotRelyOnATieBreakerThatWasOnlyReloaded(t *testing.T) {
 		w.Change(t, m.Name(), func(f *corosyncconf.File) error { return errors.Join(tieBreaker(f), f.BumpVersion()) })
 	}
 	w.Machine("n1").Reload()
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3", "n4"}}, disklessHosts.on(w.View(t), "n3", "n4"))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3", "n4"}}, disklessHosts.on(w.View(t), "n3", "n4"))
 	if got := outcomeOf(t, p, err); got != "auto_tie_breaker, reset, needs two-node" {
 		t.Errorf("got %q", got)
 	}
@@ -505,8 +510,8 @@ func TestDelnodeDoesNotRelyOnATieBreakerThatWasOnlyReloaded(t *testing.T) {
 
 func TestALeftoverTwoNodeIsRefusedWithTheCommandThatRemovesIt(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, func(f *corosyncconf.File) error { return f.SetTwoNode(true) })
-	_, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}}, disklessHosts.on(w.View(t), "n3"))
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 ||
+	_, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}}, disklessHosts.on(w.View(t), "n3"))
+	if ps := problem.ProblemsOf(err); len(ps) != 1 ||
 		slices.Index(ps[0].HowTo().Lines(), "clusterctl conf unset quorum.two_node") != 0 {
 		t.Errorf("got %v", err)
 	}
@@ -520,7 +525,7 @@ func TestHostGoneAlwaysWarnsOfSplitBrain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return strings.Contains(p.Message, "split brain") }) {
+	if !slices.ContainsFunc(p.Notes, func(p problem.Problem) bool { return strings.Contains(p.Message, "split brain") }) {
 		t.Errorf("the plan warns of: %v", p.Notes)
 	}
 }

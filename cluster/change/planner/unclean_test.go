@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -24,7 +26,7 @@ func stateAfterLoss(nodes int) *crm.State {
 }
 
 // planReturnOfN2 plans a command in a cluster whose members report this state. With add, n2 was reinstalled.
-func planReturnOfN2(t *testing.T, verb string, state *crm.State, stopped ...string) (*cluster.Plan, error) {
+func planReturnOfN2(t *testing.T, verb string, state *crm.State, stopped ...string) (*node.Plan, error) {
 	t.Helper()
 	w := clustertest.WithPacemaker(t, len(state.Nodes), len(state.Nodes))
 	w.Trouble = nil
@@ -44,14 +46,14 @@ func planReturnOfN2(t *testing.T, verb string, state *crm.State, stopped ...stri
 	}
 
 	if verb == "start" {
-		return dryrun.Start(cluster.ServiceSpec{Nodes: []string{"n2"}}, v)
+		return dryrun.Start(planner.ServiceSpec{Nodes: []string{"n2"}}, v)
 	}
-	specs, _ := cluster.ParseNodes([]string{"n2"})
-	return dryrun.Add(cluster.AddSpec{Nodes: specs}, v, []*cluster.Facts{v.Nodes[1].Facts}, clustertest.Key)
+	specs, _ := machine.ParseNodes([]string{"n2"})
+	return dryrun.Add(planner.AddSpec{Nodes: specs}, v, []*node.Facts{v.Nodes[1].Facts}, clustertest.Key)
 }
 
-func fencingRemedyOf(ps cluster.Problems, name string) string {
-	if i := slices.IndexFunc(ps, func(p cluster.Problem) bool { return p.Code == problem.CodeFenced && p.Node == name }); i >= 0 {
+func fencingRemedyOf(ps problem.Problems, name string) string {
+	if i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeFenced && p.Node == name }); i >= 0 {
 		return ps[i].Advice()
 	}
 	return ""
@@ -87,7 +89,7 @@ func TestANodeDoesNotJoinWhileItsFencingIsDue(t *testing.T) {
 					state := stateAfterLoss(nodes)
 					tt.change(state)
 					p, err := planReturnOfN2(t, verb, state)
-					ps := cluster.ProblemsOf(err)
+					ps := problem.ProblemsOf(err)
 					if err == nil {
 						ps = p.Notes
 					}
@@ -106,7 +108,7 @@ func TestANodeDoesNotJoinWhileItsFencingIsDue(t *testing.T) {
 
 func TestAnUncleanNodeThatWouldRestoreQuorum(t *testing.T) {
 	_, err := planReturnOfN2(t, "add", stateAfterLoss(3), "n3")
-	if !strings.Contains(fencingRemedyOf(cluster.ProblemsOf(err), "n2"), "--confirm n2") {
+	if !strings.Contains(fencingRemedyOf(problem.ProblemsOf(err), "n2"), "--confirm n2") {
 		t.Errorf("add is not refused: %v", err)
 	}
 	if p, err := planReturnOfN2(t, "start", stateAfterLoss(3), "n3"); err != nil || fencingRemedyOf(p.Notes, "n2") == "" {
@@ -130,9 +132,9 @@ func TestANewNodeDoesNotTakeANameThatIsBeingFenced(t *testing.T) {
 	for _, n := range v.Nodes {
 		n.Facts.Pacemaker = state
 	}
-	specs, _ := cluster.ParseNodes([]string{"n4"})
-	_, err := dryrun.Add(cluster.AddSpec{Nodes: specs}, v, w.Facts()[3:], clustertest.Key)
-	if fencingRemedyOf(cluster.ProblemsOf(err), "n4") == "" {
+	specs, _ := machine.ParseNodes([]string{"n4"})
+	_, err := dryrun.Add(planner.AddSpec{Nodes: specs}, v, w.Facts()[3:], clustertest.Key)
+	if fencingRemedyOf(problem.ProblemsOf(err), "n4") == "" {
 		t.Errorf("got %v", err)
 	}
 }

@@ -5,18 +5,20 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 )
 
 // Nodes are listed under the names that the machines have, whatever was typed.
 func TestNodesGetTheirOwnNames(t *testing.T) {
-	called := func(i int, hostname string, typed string) *cluster.Facts {
-		return clustertest.Machine(i, func(f *cluster.Facts) { f.Node, f.Hostname = typed, hostname }, clustertest.Resolving(typed, fmt.Sprintf("10.0.0.%d", i)))
+	called := func(i int, hostname string, typed string) *node.Facts {
+		return clustertest.Machine(i, func(f *node.Facts) { f.Node, f.Hostname = typed, hostname }, clustertest.Resolving(typed, fmt.Sprintf("10.0.0.%d", i)))
 	}
-	specs, _ := cluster.ParseNodes([]string{"prd01", "prd02", "DB3.example.org"})
-	facts := []*cluster.Facts{called(1, "PRD01", "prd01"), called(2, "PRD02.Example.ORG", "prd02"), called(3, "db3.example.org", "DB3.example.org")}
-	if ps := cluster.OwnNames(specs, facts, nil, nil); len(ps) > 0 {
+	specs, _ := machine.ParseNodes([]string{"prd01", "prd02", "DB3.example.org"})
+	facts := []*node.Facts{called(1, "PRD01", "prd01"), called(2, "PRD02.Example.ORG", "prd02"), called(3, "db3.example.org", "DB3.example.org")}
+	if ps := machine.OwnNames(specs, facts, nil, nil); len(ps) > 0 {
 		t.Fatal(ps)
 	}
 	s := clustertest.Request()
@@ -31,17 +33,17 @@ func TestNodesGetTheirOwnNames(t *testing.T) {
 }
 
 func TestNodesOfProxmoxVEHaveNoDomain(t *testing.T) {
-	specs, _ := cluster.ParseNodes([]string{"pve1.example.org"})
-	facts := []*cluster.Facts{clustertest.Machine(1, func(f *cluster.Facts) { f.Hostname, f.PVE = "PVE1.example.org", &cluster.PVE{} })}
-	if ps := cluster.OwnNames(specs, facts, nil, nil); len(ps) > 0 || specs[0].Name != "PVE1" || facts[0].Node != "PVE1" {
+	specs, _ := machine.ParseNodes([]string{"pve1.example.org"})
+	facts := []*node.Facts{clustertest.Machine(1, func(f *node.Facts) { f.Hostname, f.PVE = "PVE1.example.org", &node.PVE{} })}
+	if ps := machine.OwnNames(specs, facts, nil, nil); len(ps) > 0 || specs[0].Name != "PVE1" || facts[0].Node != "PVE1" {
 		t.Errorf("%v, %v", specs, ps)
 	}
 }
 
 func TestOneNodeByTwoNamesIsGivenTwice(t *testing.T) {
-	specs, _ := cluster.ParseNodes([]string{"n1", "n1.example"})
-	facts := []*cluster.Facts{clustertest.Machine(1), clustertest.Machine(1)}
-	if ps := cluster.OwnNames(specs, facts, nil, nil); len(ps) != 1 || ps[0].Code != cluster.CodeDuplicate {
+	specs, _ := machine.ParseNodes([]string{"n1", "n1.example"})
+	facts := []*node.Facts{clustertest.Machine(1), clustertest.Machine(1)}
+	if ps := machine.OwnNames(specs, facts, nil, nil); len(ps) != 1 || ps[0].Code != problem.CodeDuplicate {
 		t.Errorf("got %v", ps)
 	}
 }

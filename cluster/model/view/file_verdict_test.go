@@ -4,7 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -14,15 +17,15 @@ func TestANodesFileIsJudgedOnce(t *testing.T) {
 	tests := []struct {
 		name string
 		edit func(file string) string
-		code cluster.Code
+		code problem.Code
 		says string
 	}{
-		{"missing", func(string) string { return "" }, cluster.CodeConfigInvalid, "/etc/corosync/corosync.conf does not exist"},
-		{"default", func(string) string { return clustertest.DebianDefault }, cluster.CodeEditedConfig, "the distribution's default file"},
+		{"missing", func(string) string { return "" }, problem.CodeConfigInvalid, "/etc/corosync/corosync.conf does not exist"},
+		{"default", func(string) string { return clustertest.DebianDefault }, problem.CodeEditedConfig, "the distribution's default file"},
 		{"another cluster's", func(file string) string { return strings.Replace(file, "cluster_name: prod", "cluster_name: lab", 1) },
-			cluster.CodeEditedConfig, "belongs to a different cluster (lab)"},
+			problem.CodeEditedConfig, "belongs to a different cluster (lab)"},
 		{"edited", func(file string) string { return strings.Replace(file, "totem {\n", "totem {\n\tjoin: 70\n", 1) },
-			cluster.CodeConfigDrift, "but not in config_version"},
+			problem.CodeConfigDrift, "but not in config_version"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -30,10 +33,10 @@ func TestANodesFileIsJudgedOnce(t *testing.T) {
 			w.Trouble = nil
 			m := w.Machine("n3")
 			m.Stop("corosync")
-			m.SetFile(cluster.ConfPath, tt.edit(m.File(cluster.ConfPath)))
+			m.SetFile(node.ConfPath, tt.edit(m.File(node.ConfPath)))
 			w.Settle()
 			v := w.View(t)
-			find := func(ps cluster.Problems) string {
+			find := func(ps problem.Problems) string {
 				for _, p := range ps {
 					if p.Node == "n3" && p.Code == tt.code {
 						return p.String()
@@ -41,9 +44,9 @@ func TestANodesFileIsJudgedOnce(t *testing.T) {
 				}
 				return ""
 			}
-			status := find(cluster.NewStatus(v).Problems)
-			_, err := dryrun.Start(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
-			if start := find(cluster.ProblemsOf(err)); start != status || !strings.Contains(status, tt.says) || !strings.HasSuffix(status, "clusterctl conf sync") {
+			status := find(status.New(v).Problems)
+			_, err := dryrun.Start(planner.ServiceSpec{Nodes: []string{"n3"}}, v)
+			if start := find(problem.ProblemsOf(err)); start != status || !strings.Contains(status, tt.says) || !strings.HasSuffix(status, "clusterctl conf sync") {
 				t.Errorf("status says %q, and start %q", status, start)
 			}
 		})
@@ -57,11 +60,11 @@ func TestStatusKnowsThatCorosyncEnforcesEncryption(t *testing.T) {
 		clustertest.Replacing(w, line, "", "n1", "n2", "n3")
 	}
 	v := w.View(t)
-	if s := cluster.NewStatus(v); s.Cluster.CryptoCipher != "none" {
+	if s := status.New(v); s.Cluster.CryptoCipher != "none" {
 		t.Errorf("without the feature: %+v", s.Cluster)
 	}
 	v.Nodes[0].Facts.Features = []string{"enforce_encryption"}
-	if s := cluster.NewStatus(v); s.Cluster.CryptoCipher != "aes256" || s.Cluster.CryptoHash != "sha256" {
+	if s := status.New(v); s.Cluster.CryptoCipher != "aes256" || s.Cluster.CryptoHash != "sha256" {
 		t.Errorf("with it: %+v", s.Cluster)
 	}
 }

@@ -4,7 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
 )
@@ -37,10 +40,10 @@ func TestWhatAnOfflineNodeCanDoIsSaidBeforeAChange(t *testing.T) {
 }
 
 // withOldCorosync gives the members a corosync that cannot change its key, so that no node can be locked out.
-func withOldCorosync(v *cluster.View) *cluster.View {
+func withOldCorosync(v *view.View) *view.View {
 	for _, n := range v.Nodes {
 		if n.Facts != nil {
-			n.Facts.Corosync = cluster.Version{Major: 3, Minor: 0, Patch: 4}
+			n.Facts.Corosync = node.Version{Major: 3, Minor: 0, Patch: 4}
 		}
 	}
 	return v
@@ -57,14 +60,14 @@ func TestANodeThatRunsApartWithAnOldFileIsToldHowToReturn(t *testing.T) {
 	const remedy = "Stop corosync on n3, update its configuration, and start it again:\n" +
 		"  clusterctl stop n3\n  clusterctl conf sync\n  clusterctl start n3\n" +
 		"If the cluster is still split, check the network between the partitions."
-	if ps := cluster.NewStatus(w.View(t)).Problems; len(ps) == 0 || !strings.HasSuffix(ps[0].Remedy, remedy) {
+	if ps := status.New(w.View(t)).Problems; len(ps) == 0 || !strings.HasSuffix(ps[0].Remedy, remedy) {
 		t.Errorf("status: %v", ps)
 	}
-	if causes := cluster.Diagnose(w.View(t)); len(causes) != 1 || !strings.HasSuffix(causes[0].Remedy, remedy) {
+	if causes := clustertest.Diagnose(w.View(t)); len(causes) != 1 || !strings.HasSuffix(causes[0].Remedy, remedy) {
 		t.Errorf("doctor: %+v", causes)
 	}
-	w.Machine("n3").SetFile(cluster.KeyPath, "the key from before the change")
-	if causes := cluster.Diagnose(w.ExaminedView(t)); len(causes) != 1 || !strings.HasSuffix(causes[0].Remedy, remedy) {
+	w.Machine("n3").SetFile(node.KeyPath, "the key from before the change")
+	if causes := clustertest.Diagnose(w.ExaminedView(t)); len(causes) != 1 || !strings.HasSuffix(causes[0].Remedy, remedy) {
 		t.Errorf("doctor, with an old key too:\n%s", clustertest.Describe(causes))
 	}
 	for _, command := range []string{"conf set", "conf sync"} {
@@ -86,10 +89,10 @@ func TestDoctorBlamesOnlyTheOldFileOfAnOutdatedHalf(t *testing.T) {
 	clustertest.Replacing(w, "config_version: ", "config_version: 1", "n1")
 	w.Machine("n1").Reload()
 	w.Settle()
-	w.Machine("n2").SetFile(cluster.KeyPath, "the key from before the change")
+	w.Machine("n2").SetFile(node.KeyPath, "the key from before the change")
 	v := w.ExaminedView(t)
-	v.Nodes[1].Facts.Signs.Device = &cluster.DeviceMember{Reached: true}
-	if causes := cluster.Diagnose(v); len(causes) != 1 || causes[0].Code != cluster.CodeBehind || causes[0].Node != "n2" {
+	v.Nodes[1].Facts.Signs.Device = &node.DeviceMember{Reached: true}
+	if causes := clustertest.Diagnose(v); len(causes) != 1 || causes[0].Code != problem.CodeBehind || causes[0].Node != "n2" {
 		t.Errorf("doctor:\n%s", clustertest.Describe(causes))
 	}
 }

@@ -5,32 +5,36 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
 
 // changing are the plans of commands that change a running cluster.
-func changing(t *testing.T) map[string]func(*cluster.View) (*cluster.Plan, error) {
+func changing(t *testing.T) map[string]func(*view.View) (*node.Plan, error) {
 	t.Helper()
-	one, all := cluster.ServiceSpec{Nodes: []string{"n2"}}, cluster.ServiceSpec{All: true}
-	return map[string]func(*cluster.View) (*cluster.Plan, error){
-		"stop":       func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Stop(one, v) },
-		"stop --all": func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Stop(all, v) },
-		"start":      func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Start(all, v) },
-		"restart":    func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Restart(all, v) },
-		"disable":    func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Disable(all, v) },
-		"expected":   func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Expected(4, v) },
-		"conf set": func(v *cluster.View) (*cluster.Plan, error) {
+	one, all := planner.ServiceSpec{Nodes: []string{"n2"}}, planner.ServiceSpec{All: true}
+	return map[string]func(*view.View) (*node.Plan, error){
+		"stop":       func(v *view.View) (*node.Plan, error) { return dryrun.Stop(one, v) },
+		"stop --all": func(v *view.View) (*node.Plan, error) { return dryrun.Stop(all, v) },
+		"start":      func(v *view.View) (*node.Plan, error) { return dryrun.Start(all, v) },
+		"restart":    func(v *view.View) (*node.Plan, error) { return dryrun.Restart(all, v) },
+		"disable":    func(v *view.View) (*node.Plan, error) { return dryrun.Disable(all, v) },
+		"expected":   func(v *view.View) (*node.Plan, error) { return dryrun.Expected(4, v) },
+		"conf set": func(v *view.View) (*node.Plan, error) {
 			return dryrun.ChangeConf(clustertest.SetPath(t, "totem.token", "4000"), v)
 		},
-		"conf sync": func(v *cluster.View) (*cluster.Plan, error) {
-			return dryrun.SyncConf(cluster.SyncSpec{}, v, clustertest.Key)
+		"conf sync": func(v *view.View) (*node.Plan, error) {
+			return dryrun.SyncConf(planner.SyncSpec{}, v, clustertest.Key)
 		},
-		"key rotate": func(v *cluster.View) (*cluster.Plan, error) { return dryrun.RotateKey(clustertest.Key, v) },
-		"delnode": func(v *cluster.View) (*cluster.Plan, error) {
-			return dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n2"}}, v)
+		"key rotate": func(v *view.View) (*node.Plan, error) { return dryrun.RotateKey(clustertest.Key, v) },
+		"delnode": func(v *view.View) (*node.Plan, error) {
+			return dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n2"}}, v)
 		},
 	}
 }
@@ -41,15 +45,15 @@ func TestARemovedNodeChangesNothingInTheClusterThatItLeft(t *testing.T) {
 	for name, plan := range changing(t) {
 		t.Run(name, func(t *testing.T) {
 			w := clustertest.Running(t, 3, 4, nil)
-			old := strings.Replace(w.Machine("n1").File(cluster.ConfPath), "name: n3\n", "name: n4\n", 1)
-			w.Machine("n4").SetFile(cluster.ConfPath, old)
+			old := strings.Replace(w.Machine("n1").File(node.ConfPath), "name: n3\n", "name: n4\n", 1)
+			w.Machine("n4").SetFile(node.ConfPath, old)
 			v := w.View(t)
-			v.Nodes = append(v.Nodes, cluster.ViewNode{Name: "root@n4", Asked: true, Facts: w.Machine("n4").Facts()})
+			v.Nodes = append(v.Nodes, view.Node{Name: "root@n4", Asked: true, Facts: w.Machine("n4").Facts()})
 			_, err := plan(v)
-			if ps := cluster.ProblemsOf(err); len(ps) != 1 {
+			if ps := problem.ProblemsOf(err); len(ps) != 1 {
 				t.Errorf("it says more than one thing: %v", err)
 			}
-			if ps := cluster.ProblemsOf(err); !ps.HasCode(cluster.CodeNoCluster, "root@n4") || !strings.Contains(ps[0].Remedy, "-H n1") {
+			if ps := problem.ProblemsOf(err); !ps.HasCode(problem.CodeNoCluster, "root@n4") || !strings.Contains(ps[0].Remedy, "-H n1") {
 				t.Errorf("not refused: %v", err)
 			}
 			v.Nodes[0].Asked = true // as with -c, whose list may name the removed node still
@@ -74,13 +78,13 @@ func TestReloadsWarnOfMixedVersions(t *testing.T) {
 			reloads, warned := 0, 0
 			for _, s := range p.Steps {
 				for _, o := range s.Do.Ops {
-					if o.Kind == cluster.OpReload || o.Kind == cluster.OpReread {
+					if o.Kind == op.KindReloadConf || o.Kind == op.KindRereadKey {
 						reloads = 1
 					}
 				}
 			}
 			for _, n := range p.Notes {
-				if n.Code == cluster.CodeVersionMix {
+				if n.Code == problem.CodeVersionMix {
 					warned++
 				}
 			}
@@ -98,11 +102,11 @@ func TestAClusterWithoutAQuorumProviderIsNotSaidToHang(t *testing.T) {
 		return nil
 	}).View(t)
 	for _, n := range v.Nodes {
-		n.Facts.Runtime = &cluster.Runtime{Err: errors.New("corosync-quorumtool -s prints nothing")}
+		n.Facts.Runtime = &node.Runtime{Err: errors.New("corosync-quorumtool -s prints nothing")}
 	}
 	_, err := dryrun.ChangeConf(clustertest.SetPath(t, "totem.token", "4000"), v)
 	const remedy = "clusterctl conf set quorum.provider corosync_votequorum --restart"
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || !strings.Contains(err.Error(), "without a quorum provider") || !strings.HasSuffix(ps[0].Remedy, remedy) {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || !strings.Contains(err.Error(), "without a quorum provider") || !strings.HasSuffix(ps[0].Remedy, remedy) {
 		t.Errorf("got %v", err)
 	}
 	provide := clustertest.SetPath(t, "quorum.provider", "corosync_votequorum")
@@ -120,7 +124,7 @@ func TestAListedNodeWithoutCorosyncIsNamed(t *testing.T) {
 		w.Trouble = nil
 		w.Machine("n3").Stop("corosync")
 		v := w.View(t)
-		v.Nodes[2].Facts.Corosync = cluster.Version{}
+		v.Nodes[2].Facts.Corosync = node.Version{}
 		_, err := changing(t)[name](v)
 		if err == nil || !strings.Contains(err.Error(), "n3: corosync is not installed") {
 			t.Errorf("%s: %v", name, err)

@@ -5,14 +5,18 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
 
 // remedyFor is what the admin is told to do about a node.
-func remedyFor(ps cluster.Problems, node string) string {
+func remedyFor(ps problem.Problems, node string) string {
 	for _, p := range ps {
 		if p.Node == node {
 			return p.Remedy
@@ -28,7 +32,7 @@ func TestAfterAPowerCutTheOthersStartWithoutANewMachine(t *testing.T) {
 		w.Machine(name).Stop("corosync")
 	}
 	w.Reinstall(t, "n3", false)
-	p, err := dryrun.Start(cluster.ServiceSpec{All: true}, clustertest.ReadFrom(t, w.Admin.Connect))
+	p, err := dryrun.Start(planner.ServiceSpec{All: true}, clustertest.ReadFrom(t, w.Admin.Connect))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,9 +43,9 @@ func TestAfterAPowerCutTheOthersStartWithoutANewMachine(t *testing.T) {
 	if err := w.Executor().Run(t.Context(), p, nodes); err != nil {
 		t.Fatal(err)
 	}
-	cluster.CloseAll(nodes)
+	connect.CloseAll(nodes)
 	w.AddAgain(t, "n3")
-	if s := cluster.NewStatus(clustertest.ReadFrom(t, w.Admin.Connect)); len(s.Problems) > 0 {
+	if s := status.New(clustertest.ReadFrom(t, w.Admin.Connect)); len(s.Problems) > 0 {
 		t.Errorf("in the end: %v", s.Problems)
 	}
 }
@@ -52,10 +56,10 @@ func TestALostKeyOfAClusterThatIsStoppedHasAWayOut(t *testing.T) {
 	for _, name := range []string{"n1", "n2", "n3"} {
 		w.Machine(name).Stop("corosync")
 	}
-	w.Machine("n3").SetFile(cluster.KeyPath, "")
-	_, err := dryrun.Start(cluster.ServiceSpec{All: true}, clustertest.ReadFrom(t, w.Admin.Connect))
+	w.Machine("n3").SetFile(node.KeyPath, "")
+	_, err := dryrun.Start(planner.ServiceSpec{All: true}, clustertest.ReadFrom(t, w.Admin.Connect))
 	want := []string{"clusterctl conf sync --from n1"}
-	if got := cluster.ProblemsOf(err); len(got) != 1 || !slices.Equal(got[0].HowTo().Lines(), want) {
+	if got := problem.ProblemsOf(err); len(got) != 1 || !slices.Equal(got[0].HowTo().Lines(), want) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -70,7 +74,7 @@ func TestConfSyncLeavesANewMachineAlone(t *testing.T) {
 		return nil
 	})
 	w.Reinstall(t, "n3", true)
-	p, err := dryrun.SyncConf(cluster.SyncSpec{}, clustertest.ReadFrom(t, w.Admin.Connect), nil)
+	p, err := dryrun.SyncConf(planner.SyncSpec{}, clustertest.ReadFrom(t, w.Admin.Connect), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

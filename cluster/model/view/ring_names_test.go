@@ -4,7 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -15,13 +17,13 @@ func TestANameThatHasMovedGivesWayToTheAddressInUse(t *testing.T) {
 	const names, used = "n1-ring n2-ring n3-ring", "n1-ring 10.0.0.2 n3-ring"
 	tests := []struct {
 		name, now string
-		plan      func(cluster.LinkChange, *cluster.View) (*cluster.Plan, error)
-		change    cluster.LinkChange
+		plan      func(planner.LinkChange, *view.View) (*node.Plan, error)
+		change    planner.LinkChange
 		want      []string
 	}{
-		{"no name has moved", "10.0.0.2", dryrun.AddLink, cluster.LinkChange{Number: 1, Network: clustertest.Network1}, []string{names}},
-		{"a link is added", "10.0.0.22", dryrun.AddLink, cluster.LinkChange{Number: 1, Network: clustertest.Network1}, []string{used, used}},
-		{"the address in use is asked for", "10.0.0.22", dryrun.SetLink, cluster.LinkChange{Addrs: map[string]string{"n2": "10.0.0.2"}}, []string{used}},
+		{"no name has moved", "10.0.0.2", dryrun.AddLink, planner.LinkChange{Number: 1, Network: clustertest.Network1}, []string{names}},
+		{"a link is added", "10.0.0.22", dryrun.AddLink, planner.LinkChange{Number: 1, Network: clustertest.Network1}, []string{used, used}},
+		{"the address in use is asked for", "10.0.0.22", dryrun.SetLink, planner.LinkChange{Addrs: map[string]string{"n2": "10.0.0.2"}}, []string{used}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -32,7 +34,7 @@ func TestANameThatHasMovedGivesWayToTheAddressInUse(t *testing.T) {
 			if got := clustertest.Reloaded(p); !slices.Equal(got, tt.want) {
 				t.Errorf("the reloads have %q, want %q", got, tt.want)
 			}
-			stands := slices.ContainsFunc(p.Steps, func(s cluster.Step) bool { return s.Stands != "" })
+			stands := slices.ContainsFunc(p.Steps, func(s node.Step) bool { return s.Stands != "" })
 			if stands != (tt.want[0] == used) {
 				t.Errorf("something stands: %v", stands)
 			}

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/assess/whatif"
 	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/change/upgrade"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -45,7 +45,7 @@ var absences = map[string]absence{
 }
 
 // viewOf returns a cluster of size nodes in which n3 is absent, and corosync is stopped on the nodes in stopped.
-func (a absence) viewOf(t *testing.T, size int, stopped ...string) *cluster.View {
+func (a absence) viewOf(t *testing.T, size int, stopped ...string) *view.View {
 	t.Helper()
 	w := clustertest.Running(t, size, size, nil)
 	w.Trouble = nil
@@ -62,18 +62,18 @@ func (a absence) viewOf(t *testing.T, size int, stopped ...string) *cluster.View
 	w.Settle()
 
 	v := w.ExaminedView(t)
-	n := (*view.View)(v).Node("n3")
+	n := v.Node("n3")
 	if a.err != nil {
 		n.Facts, n.Err = nil, a.err
 	}
-	if got := (*view.View)(v).StateOf(n); got != a.state {
+	if got := v.StateOf(n); got != a.state {
 		t.Fatalf("n3 is in state %d, want %d", got, a.state)
 	}
 	return v
 }
 
 // said returns the refusals or the warnings of a planner.
-func said(p *cluster.Plan, err error) problem.Problems {
+func said(p *node.Plan, err error) problem.Problems {
 	if err != nil {
 		return problem.ProblemsOf(err)
 	}
@@ -86,39 +86,39 @@ func advises(ps problem.Problems, words string) bool {
 }
 
 func TestOnlyAnUnreachableNodeIsTakenForDead(t *testing.T) {
-	n2 := cluster.ServiceSpec{Nodes: []string{"n2"}}
+	n2 := planner.ServiceSpec{Nodes: []string{"n2"}}
 	commands := map[string]struct {
 		ifDead string // part of the remedy for a dead node, and for no other
-		plan   func(*cluster.View) (*cluster.Plan, error)
+		plan   func(*view.View) (*node.Plan, error)
 	}{
-		"stop":       {"back online", func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Stop(n2, v) }},
-		"restart":    {"back online", func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Restart(n2, v) }},
+		"stop":       {"back online", func(v *view.View) (*node.Plan, error) { return dryrun.Stop(n2, v) }},
+		"restart":    {"back online", func(v *view.View) (*node.Plan, error) { return dryrun.Restart(n2, v) }},
 		"key rotate": {"delnode --offline n3", changing(t)["key rotate"]},
-		"delnode": {"nocluster", func(v *cluster.View) (*cluster.Plan, error) { // n1 has no quorum without both of the others
-			return planner.Delete(planner.DeleteSpec{Nodes: []string{"n2"}, Force: true, KeepKey: true}, (*view.View)(v))
+		"delnode": {"nocluster", func(v *view.View) (*node.Plan, error) { // n1 has no quorum without both of the others
+			return planner.Delete(planner.DeleteSpec{Nodes: []string{"n2"}, Force: true, KeepKey: true}, v)
 		}},
-		"park": {"Power on", func(v *cluster.View) (*cluster.Plan, error) {
-			return planner.Park(planner.ParkSpec{Nodes: []string{"n3"}}, (*view.View)(v), nil)
+		"park": {"Power on", func(v *view.View) (*node.Plan, error) {
+			return planner.Park(planner.ParkSpec{Nodes: []string{"n3"}}, v, nil)
 		}},
-		"unpark": {"Power on", func(v *cluster.View) (*cluster.Plan, error) {
-			n3 := (*view.View)(v).Node("n3")
+		"unpark": {"Power on", func(v *view.View) (*node.Plan, error) {
+			n3 := v.Node("n3")
 			if n3.IsRead() { // only the first check is of interest
-				return &cluster.Plan{}, nil
+				return &node.Plan{}, nil
 			}
-			return planner.Unpark(cluster.ServiceSpec{}, (*view.View)(v), []*view.Node{n3}, clustertest.Key)
+			return planner.Unpark(planner.ServiceSpec{}, v, []*view.Node{n3}, clustertest.Key)
 		}},
-		"net ipv6": {"back online", func(v *cluster.View) (*cluster.Plan, error) {
-			if (*view.View)(v).Node("n3").IsRead() { // it would need the node's network
-				return &cluster.Plan{}, nil
+		"net ipv6": {"back online", func(v *view.View) (*node.Plan, error) {
+			if v.Node("n3").IsRead() { // it would need the node's network
+				return &node.Plan{}, nil
 			}
-			return dryrun.SetIPv6(cluster.IPv6Change{Nodes: []string{"n3"}}, v)
+			return dryrun.SetIPv6(network.IPv6Change{Nodes: []string{"n3"}}, v)
 		}},
-		"net renumber": {"--offline", func(v *cluster.View) (*cluster.Plan, error) {
+		"net renumber": {"--offline", func(v *view.View) (*node.Plan, error) {
 			facts := network.RenumberFacts{Networks: []network.Host{{Node: "n3", Err: errors.New("not read")}}}
-			return network.PlanRenumbering(network.Renumbering{Moves: []string{"10.0.0.3=10.0.0.33"}}, (*view.View)(v), facts, time.Minute)
+			return network.PlanRenumbering(network.Renumbering{Moves: []string{"10.0.0.3=10.0.0.33"}}, v, facts, time.Minute)
 		}},
-		"destroy": {"--offline", func(v *cluster.View) (*cluster.Plan, error) {
-			return planner.Destroy(planner.DestroySpec{Name: "prod"}, (*view.View)(v))
+		"destroy": {"--offline", func(v *view.View) (*node.Plan, error) {
+			return planner.Destroy(planner.DestroySpec{Name: "prod"}, v)
 		}},
 	}
 	for name, a := range absences {
@@ -154,7 +154,7 @@ func TestStartAllDoesNotMissAMember(t *testing.T) {
 
 func TestAColdStartDoesNotWaitForAMemberThatKeepsRunning(t *testing.T) {
 	v := absences["unreachable member"].viewOf(t, 5, "n4", "n5")
-	if ps := said(dryrun.Stop(cluster.ServiceSpec{All: true}, v)); advises(ps, "clusterctl expected") {
+	if ps := said(dryrun.Stop(planner.ServiceSpec{All: true}, v)); advises(ps, "clusterctl expected") {
 		t.Error(ps)
 	}
 }
@@ -164,12 +164,12 @@ func TestQuorumIsNotForcedBesideANodeThatIsUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			v := a.viewOf(t, 6, "n4", "n5", "n6") // n3 could not have quorum by itself
 			var remedies problem.Problems
-			for _, c := range cluster.Diagnose(v) {
+			for _, c := range clustertest.Diagnose(v) {
 				remedies = append(remedies, problem.Problem{Remedy: c.Remedy})
 			}
 			isUp := a.state == view.Apart || a.state == view.Unreadable
 			if advises(remedies, "-H n1 expected") == isUp {
-				t.Errorf("doctor:\n%s", clustertest.Describe(cluster.Diagnose(v)))
+				t.Errorf("doctor:\n%s", clustertest.Describe(clustertest.Diagnose(v)))
 			}
 		})
 	}
@@ -249,8 +249,8 @@ func TestAReturnDoesNotForceQuorumBesideANodeThatIsUp(t *testing.T) {
 		fresh.Reinstall(t, "n6", false)
 		v.Nodes[5].Facts = fresh.Machine("n6").Facts()
 
-		specs, _ := cluster.ParseNodes([]string{"n6"})
-		ps := said(dryrun.Add(cluster.AddSpec{Nodes: specs}, v, []*cluster.Facts{v.Nodes[5].Facts}, clustertest.Key))
+		specs, _ := machine.ParseNodes([]string{"n6"})
+		ps := said(dryrun.Add(planner.AddSpec{Nodes: specs}, v, []*node.Facts{v.Nodes[5].Facts}, clustertest.Key))
 		if !ps.HasCode(problem.CodeNotQuorate, "") || advises(ps, "-H n1 expected") != (a.state == view.Unreachable) {
 			t.Errorf("%s: %v", name, ps)
 		}
@@ -267,7 +267,7 @@ func TestWhatIfDoesNotStartANodeThatRunsApart(t *testing.T) {
 
 func TestAChangeNamesWhatKeepsANodeAway(t *testing.T) {
 	absence := absences["login refused"]
-	for _, v := range []*cluster.View{absence.viewOf(t, 3), withOldCorosync(absence.viewOf(t, 3))} {
+	for _, v := range []*view.View{absence.viewOf(t, 3), withOldCorosync(absence.viewOf(t, 3))} {
 		ps := said(changing(t)["conf set"](v))
 		if !ps.HasCode(problem.CodeOwed, "n3") || !advises(ps, causeRemedy) || advises(ps, "back online") {
 			t.Error(ps)

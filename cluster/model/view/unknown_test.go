@@ -8,6 +8,11 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
@@ -15,7 +20,7 @@ import (
 )
 
 // timeOut makes corosync's tools time out on nodes.
-func timeOut(t *testing.T, v *cluster.View, nodes ...int) *cluster.View {
+func timeOut(t *testing.T, v *view.View, nodes ...int) *view.View {
 	t.Helper()
 	for _, i := range nodes {
 		v.Nodes[i].Facts.Runtime = clustertest.TimedOutRuntime(t)
@@ -27,22 +32,22 @@ func TestASlowNodeIsUnknownAndNotDead(t *testing.T) {
 	for name, slow := range map[string][]int{"one": {1}, "all": {0, 1, 2}} {
 		t.Run(name, func(t *testing.T) {
 			v := timeOut(t, clustertest.Running(t, 3, 3, nil).ExaminedView(t), slow...)
-			s := cluster.NewStatus(v)
+			s := status.New(v)
 			if isAll := len(slow) == 3; s.Quorum.Unknown != isAll || s.Quorum.Quorate == isAll || s.Nodes[1].Corosync != "unknown" {
 				t.Errorf("%+v, n2 is %s", s.Quorum, s.Nodes[1].Corosync)
 			}
-			_, conf := dryrun.ChangeConf(cluster.ConfSpec{Text: v.Conf.Bytes()}, v)
-			found := map[string]cluster.Problems{"status": s.Problems, "conf set": cluster.ProblemsOf(conf)}
-			for _, c := range cluster.Diagnose(v) {
-				found["doctor"] = append(found["doctor"], cluster.Problem{Code: c.Code, Node: c.Node, Message: c.Message, Remedy: c.Remedy})
+			_, conf := dryrun.ChangeConf(planner.ConfSpec{Text: v.Conf.Bytes()}, v)
+			found := map[string]problem.Problems{"status": s.Problems, "conf set": problem.ProblemsOf(conf)}
+			for _, c := range clustertest.Diagnose(v) {
+				found["doctor"] = append(found["doctor"], problem.Problem{Code: c.Code, Node: c.Node, Message: c.Message, Remedy: c.Remedy})
 			}
 			if len(slow) == 3 {
-				_, restart := dryrun.Restart(cluster.ServiceSpec{All: true}, v)
-				_, stop := dryrun.Stop(cluster.ServiceSpec{Nodes: []string{"n1"}}, v)
+				_, restart := dryrun.Restart(planner.ServiceSpec{All: true}, v)
+				_, stop := dryrun.Stop(planner.ServiceSpec{Nodes: []string{"n1"}}, v)
 				_, expected := dryrun.Expected(1, v)
-				_, sync := dryrun.SyncConf(cluster.SyncSpec{From: "n1"}, v, clustertest.Key)
-				found["restart"], found["stop"] = cluster.ProblemsOf(restart), cluster.ProblemsOf(stop)
-				found["expected"], found["conf sync"] = cluster.ProblemsOf(expected), cluster.ProblemsOf(sync)
+				_, sync := dryrun.SyncConf(planner.SyncSpec{From: "n1"}, v, clustertest.Key)
+				found["restart"], found["stop"] = problem.ProblemsOf(restart), problem.ProblemsOf(stop)
+				found["expected"], found["conf sync"] = problem.ProblemsOf(expected), problem.ProblemsOf(sync)
 			}
 			for command, ps := range found {
 				if len(ps) != len(slow) || strings.Contains(strings.ToLower(ps.Error()), "start") ||
@@ -61,7 +66,7 @@ func TestASilentNodeThatTheMembersHaveDroppedIsHung(t *testing.T) {
 	w.Settle()
 	v := timeOut(t, w.ExaminedView(t), 2)
 	v.Nodes[2].Facts.Units["corosync"] = v.Nodes[0].Facts.Units["corosync"]
-	if causes := cluster.Diagnose(v); len(causes) != 1 || causes[0].Code != cluster.CodeHung {
+	if causes := clustertest.Diagnose(v); len(causes) != 1 || causes[0].Code != problem.CodeHung {
 		t.Errorf("got\n%s", clustertest.Describe(causes))
 	}
 }
@@ -74,9 +79,9 @@ func TestAHungNodeWithABrokenFileIsRepairedBeforeItIsRestarted(t *testing.T) {
 	v := timeOut(t, w.ExaminedView(t), 2)
 	v.Nodes[2].Facts.Units["corosync"] = v.Nodes[0].Facts.Units["corosync"]
 
-	causes := cluster.Diagnose(v)
-	warnsOfRestart := func(c cluster.Cause) bool {
-		return c.Code == cluster.CodeHung && strings.HasPrefix(c.Remedy, "Fix the other problems on this node first")
+	causes := clustertest.Diagnose(v)
+	warnsOfRestart := func(c doctor.Cause) bool {
+		return c.Code == problem.CodeHung && strings.HasPrefix(c.Remedy, "Fix the other problems on this node first")
 	}
 	if !slices.ContainsFunc(causes, warnsOfRestart) {
 		t.Errorf("got\n%s", clustertest.Describe(causes))
@@ -84,7 +89,7 @@ func TestAHungNodeWithABrokenFileIsRepairedBeforeItIsRestarted(t *testing.T) {
 }
 
 // loneNode returns a cluster of three in which only n1 runs corosync.
-func loneNode(t *testing.T) *cluster.View {
+func loneNode(t *testing.T) *view.View {
 	t.Helper()
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = func(string) {} // quorum is lost on purpose
@@ -95,10 +100,10 @@ func loneNode(t *testing.T) *cluster.View {
 }
 
 func TestQuorumIsUnknownOnlyIfTheSilentNodesMayHaveIt(t *testing.T) {
-	if q := cluster.NewStatus(timeOut(t, loneNode(t), 2)).Quorum; !q.Known || q.Quorate {
+	if q := status.New(timeOut(t, loneNode(t), 2)).Quorum; !q.Known || q.Quorate {
 		t.Errorf("one silent node: %+v", q)
 	}
-	if q := cluster.NewStatus(timeOut(t, loneNode(t), 1, 2)).Quorum; q.Known {
+	if q := status.New(timeOut(t, loneNode(t), 1, 2)).Quorum; q.Known {
 		t.Errorf("two silent nodes: %+v", q)
 	}
 }
@@ -110,7 +115,7 @@ func TestNodesThatRefuseTheLoginAreNotTakenForDead(t *testing.T) {
 		n.Facts, n.Err = nil, &problem.NodeError{Node: n.Name, Code: problem.CodeAuth, Err: errors.New("login refused")}
 	}
 
-	causes := cluster.Diagnose(v)
+	causes := clustertest.Diagnose(v)
 	if text := clustertest.Describe(causes); !strings.Contains(text, "login refused") || strings.Contains(text, "expected 1") {
 		t.Errorf("doctor: %s", text)
 	}
@@ -124,7 +129,7 @@ func TestQuorumIsNotCalledLostIfTheMajorityRefusesTheLogin(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n1").Stop("corosync")
 	w.Settle()
-	c := &cluster.Client{Connector: &cluster.Connector{Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+	c := &cluster.Client{Connector: &connect.Connector{Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 		if target.Name != "n1" {
 			return nil, &problem.NodeError{Node: target.Name, Code: problem.CodeAuth, Err: errors.New("login refused")}
 		}
@@ -132,7 +137,7 @@ func TestQuorumIsNotCalledLostIfTheMajorityRefusesTheLogin(t *testing.T) {
 	}}}
 
 	_, err := c.WhatIf(t.Context(), []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}, cluster.FailureSpec{})
-	if !mentions(cluster.ProblemsOf(err), problem.CodeNotQuorate, "none of the reachable nodes has quorum", "doctor") {
+	if !mentions(problem.ProblemsOf(err), problem.CodeNotQuorate, "none of the reachable nodes has quorum", "doctor") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -142,18 +147,18 @@ func TestExpectedDoesNotTakeSilentNodesForDead(t *testing.T) {
 	v.Nodes[0].Facts.IsUnmanaged = true // that is no obstacle in an emergency
 	v.Nodes[0].Asked = true
 	plan, err := dryrun.Expected(1, v)
-	if !mentions(cluster.ProblemsOf(err).Errors(), problem.CodeSecondQuorum, "n2, n3") {
+	if !mentions(problem.ProblemsOf(err).Errors(), problem.CodeSecondQuorum, "n2, n3") {
 		t.Errorf("with -H n1: %v, %v", plan, err)
 	}
 
 	v.Nodes[1].Asked = true
-	if _, err := dryrun.Expected(1, v); !mentions(cluster.ProblemsOf(err), problem.CodePartition, "n2 is up", "-H") {
+	if _, err := dryrun.Expected(1, v); !mentions(problem.ProblemsOf(err), problem.CodePartition, "n2 is up", "-H") {
 		t.Errorf("without -H: %v", err)
 	}
 }
 
 func TestStoppedNodesCanStartBesideASilentOne(t *testing.T) {
-	if _, err := dryrun.Start(cluster.ServiceSpec{Nodes: []string{"n2", "n3"}}, timeOut(t, loneNode(t), 0)); err != nil {
+	if _, err := dryrun.Start(planner.ServiceSpec{Nodes: []string{"n2", "n3"}}, timeOut(t, loneNode(t), 0)); err != nil {
 		t.Error(err)
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -29,7 +31,7 @@ func editedByHand(t *testing.T, old, new string) *clustertest.World {
 
 // mentions reports whether one of the problems has the code, and all texts in its message or
 // remedy.
-func mentions(ps cluster.Problems, code cluster.Code, texts ...string) bool {
+func mentions(ps problem.Problems, code problem.Code, texts ...string) bool {
 	for _, p := range ps {
 		found := p.Code == code
 		for _, text := range texts {
@@ -56,28 +58,28 @@ func TestAnEditThatIsNotLoaded(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := editedByHand(t, c.old, c.new)
-			if ps := cluster.NewStatus(w.View(t)).Problems; len(ps) != 1 || !mentions(ps, cluster.CodeConfigPending, c.key, c.remedy) {
+			if ps := status.New(w.View(t)).Problems; len(ps) != 1 || !mentions(ps, problem.CodeConfigPending, c.key, c.remedy) {
 				t.Errorf("status: %v", ps)
 			}
-			_, err := dryrun.Restart(cluster.ServiceSpec{All: true}, w.View(t))
-			if mentions(cluster.ProblemsOf(err), cluster.CodeConfigPending, c.key, c.remedy) != c.cutsOff {
+			_, err := dryrun.Restart(planner.ServiceSpec{All: true}, w.View(t))
+			if mentions(problem.ProblemsOf(err), problem.CodeConfigPending, c.key, c.remedy) != c.cutsOff {
 				t.Errorf("restart: %v", err)
 			}
 			p, err := w.PlanAdd(t, "n4")
-			if c.remedy == full && !mentions(cluster.ProblemsOf(err), cluster.CodeConfigPending, c.key) ||
-				c.remedy != full && (err != nil || !mentions(p.Notes, cluster.CodeConfigPending, c.key)) {
+			if c.remedy == full && !mentions(problem.ProblemsOf(err), problem.CodeConfigPending, c.key) ||
+				c.remedy != full && (err != nil || !mentions(p.Notes, problem.CodeConfigPending, c.key)) {
 				t.Errorf("add: %v", err)
 			}
-			p, err = dryrun.SyncConf(cluster.SyncSpec{}, w.View(t), clustertest.Key)
+			p, err = dryrun.SyncConf(planner.SyncSpec{}, w.View(t), clustertest.Key)
 			if c.remedy != sync {
-				if !mentions(cluster.ProblemsOf(err), cluster.CodeNeedsRestart, c.key, c.remedy) {
+				if !mentions(problem.ProblemsOf(err), problem.CodeNeedsRestart, c.key, c.remedy) {
 					t.Errorf("conf sync: %v", err)
 				}
 				w.Restart()
 			} else {
 				w.MustRun(t, p, err)
 			}
-			if ps := cluster.NewStatus(w.View(t)).Problems; len(ps) > 0 {
+			if ps := status.New(w.View(t)).Problems; len(ps) > 0 {
 				t.Errorf("after the remedy: %v", ps)
 			}
 		})
@@ -87,15 +89,15 @@ func TestAnEditThatIsNotLoaded(t *testing.T) {
 func TestANodeIsNotStartedWithAnEditThatTheMembersLack(t *testing.T) {
 	w := editedByHand(t, "crypto_hash: sha256", "crypto_hash: sha512")
 	w.Machine("n3").Stop("corosync")
-	_, err := dryrun.Start(cluster.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
-	if !mentions(cluster.ProblemsOf(err), cluster.CodeConfigPending, "n1", "crypto_hash") {
+	_, err := dryrun.Start(planner.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
+	if !mentions(problem.ProblemsOf(err), problem.CodeConfigPending, "n1", "crypto_hash") {
 		t.Errorf("start: %v", err)
 	}
 }
 
 func TestSettingAValueThatOnlyTheFileHasLoadsIt(t *testing.T) {
 	w := editedByHand(t, "crypto_hash: sha256", "crypto_hash: sha512")
-	p, err := dryrun.ChangeConf(cluster.ConfSpec{What: "set it", Edit: func(f *corosyncconf.File) error {
+	p, err := dryrun.ChangeConf(planner.ConfSpec{What: "set it", Edit: func(f *corosyncconf.File) error {
 		return f.Root().Section("totem").Set("crypto_hash", "sha512")
 	}}, w.View(t))
 	w.MustRun(t, p, err)
@@ -110,8 +112,8 @@ func TestAKeyThatNoMemberHasReadBlocksARestart(t *testing.T) {
 		for _, n := range v.Nodes[:unread] {
 			n.Facts.KeyUnloaded = true
 		}
-		_, err := dryrun.Restart(cluster.ServiceSpec{All: true}, v)
-		if mentions(cluster.ProblemsOf(err), cluster.CodeConfigPending, "authkey", "conf sync") != isRefused {
+		_, err := dryrun.Restart(planner.ServiceSpec{All: true}, v)
+		if mentions(problem.ProblemsOf(err), problem.CodeConfigPending, "authkey", "conf sync") != isRefused {
 			t.Errorf("%d members have not read it: %v", unread, err)
 		}
 	}
@@ -122,8 +124,8 @@ func TestAKeyThatMayBeTheSameIsAWarning(t *testing.T) {
 	for _, n := range v.Nodes {
 		n.Facts.KeyUnloaded = true
 	}
-	ps := cluster.NewStatus(v).Problems
-	if ps.Err() != nil || !mentions(ps, cluster.CodeConfigPending, "touch -r /run/corosync.pid /etc/corosync/authkey") {
+	ps := status.New(v).Problems
+	if ps.Err() != nil || !mentions(ps, problem.CodeConfigPending, "touch -r /run/corosync.pid /etc/corosync/authkey") {
 		t.Error(ps)
 	}
 }
@@ -134,7 +136,7 @@ func TestAnUnreadKeyDoesNotBlockAReloadOfCorosync30(t *testing.T) {
 		n.Facts.KeyUnloaded, n.Facts.Corosync.Minor = true, 0
 	}
 	p, err := dryrun.ChangeConf(clustertest.SetPath(t, "totem.token", "5000"), v)
-	if err != nil || !mentions(p.Notes, cluster.CodeConfigPending, "touch -r") {
+	if err != nil || !mentions(p.Notes, problem.CodeConfigPending, "touch -r") {
 		t.Errorf("want a warning, got the error %v", err)
 	}
 }

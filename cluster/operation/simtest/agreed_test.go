@@ -8,21 +8,22 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
 	"clusterctl/test/clustertest"
 )
 
 // journalled is a node with an open operation, as its journal has it.
-func journalled(t *testing.T, node, entry string) *cluster.Facts {
+func journalled(t *testing.T, name, entry string) *node.Facts {
 	t.Helper()
-	var e cluster.Entry
+	var e node.Entry
 	if err := json.Unmarshal([]byte(entry), &e); err != nil {
-		e = cluster.Entry{ID: clustertest.OpID}
+		e = node.Entry{ID: clustertest.OpID}
 	}
-	e.Log = []cluster.Note{{Phase: cluster.Doing, Step: "swap"}}
-	return &cluster.Facts{Node: node, Ops: []cluster.Entry{e}}
+	e.Log = []node.Note{{Phase: node.Doing, Step: "swap"}}
+	return &node.Facts{Node: name, Ops: []node.Entry{e}}
 }
 
 // One node must not decide what is done on all of them, nor that nothing can be done.
@@ -55,17 +56,17 @@ func TestWhatIsDoneAgainIsWhatAllNodesSay(t *testing.T) {
 			"which is not part of the plan"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			var facts []*cluster.Facts
+			var facts []*node.Facts
 			for i, entry := range tt.entries {
 				facts = append(facts, journalled(t, "n"+string(rune('1'+i)), entry))
 			}
-			ops := cluster.Operations(facts)
+			ops := operation.Operations(facts)
 			if len(ops) != 1 {
 				t.Fatalf("%d operations", len(ops))
 			}
 			o, err := ops[0], ops[0].Check()
 			if tt.want == "" {
-				if err != nil || o.State != cluster.StateInterrupted || len(o.Plan().Steps) != 1 {
+				if err != nil || o.State != operation.StateInterrupted || len(o.Plan().Steps) != 1 {
 					t.Errorf("it is %s: %v", o.State, err)
 				}
 				return
@@ -73,7 +74,7 @@ func TestWhatIsDoneAgainIsWhatAllNodesSay(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("error %v, want one with %q", err, tt.want)
 			}
-			if o.State != cluster.StateRefused || len(o.Plan().Steps) > 0 || o.Remedy == "" {
+			if o.State != operation.StateRefused || len(o.Plan().Steps) > 0 || o.Remedy == "" {
 				t.Errorf("it is %s, has %d steps and the remedy %q", o.State, len(o.Plan().Steps), o.Remedy)
 			}
 		})
@@ -82,16 +83,16 @@ func TestWhatIsDoneAgainIsWhatAllNodesSay(t *testing.T) {
 
 // An id names a folder on every node.
 func TestAnIDThatIsAPathIsNotRead(t *testing.T) {
-	var e cluster.Entry
+	var e node.Entry
 	if err := json.Unmarshal([]byte(strings.Replace(clustertest.EntryOf(clustertest.Harmless), clustertest.OpID, "../../../etc", 1)), &e); err == nil {
 		t.Errorf("it was read: %+v", e)
 	}
 }
 
 // damagedEntry is a node whose entry is damaged.
-type damagedEntry struct{ cluster.Node }
+type damagedEntry struct{ node.Node }
 
-func (damagedEntry) Journal(context.Context, string) (*cluster.Entry, error) {
+func (damagedEntry) Journal(context.Context, string) (*node.Entry, error) {
 	return nil, errors.New("unexpected end of JSON input")
 }
 
@@ -107,16 +108,16 @@ func TestADamagedEntryOfOneNodeBlocksNoUndo(t *testing.T) {
 		for i, e := range f.Ops {
 			if f.Node == "n3" {
 				f.Ops = slices.Clone(f.Ops)
-				f.Ops[i] = cluster.Entry{ID: e.ID, Log: e.Log}
+				f.Ops[i] = node.Entry{ID: e.ID, Log: e.Log}
 			}
 		}
 	}
-	ops := cluster.Operations(facts)
+	ops := operation.Operations(facts)
 	if len(ops) != 1 {
 		t.Fatalf("%d operations are open", len(ops))
 	}
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	nodes["n3"] = damagedEntry{nodes["n3"]}
 	if err := w.Executor().Undo(t.Context(), ops[0], ops[0].Readable(nodes)); err != nil {
 		t.Fatal(err)
@@ -134,7 +135,7 @@ func TestResumeDoesNotGoBackToAStepWhoseFailureWasAWarning(t *testing.T) {
 		"next": {{Phase: node.Doing, Step: "soft"}, {Phase: node.Doing, Step: "next"}},
 	} {
 		entry := node.Entry{Schema: 1, ID: clustertest.OpID, Plan: plan, Log: log}
-		o := cluster.Operations([]*cluster.Facts{{Node: "n1", Ops: []node.Entry{entry}}})[0]
+		o := operation.Operations([]*node.Facts{{Node: "n1", Ops: []node.Entry{entry}}})[0]
 		if left := o.Left(false).Steps; len(left) == 0 || left[0].ID != want {
 			t.Errorf("after %v, %+v are left, want %s first: %v", log, left, want, o.Check())
 		}

@@ -9,15 +9,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/lists"
 	"clusterctl/quorum"
 )
 
 // withoutN3 is a node whose corosync never sees n3.
-type withoutN3 struct{ cluster.Node }
+type withoutN3 struct{ node.Node }
 
-func (n withoutN3) Runtime(ctx context.Context) (*cluster.Runtime, error) {
+func (n withoutN3) Runtime(ctx context.Context) (*node.Runtime, error) {
 	rt, err := n.Node.Runtime(ctx)
 	if err != nil || rt == nil {
 		return rt, err

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/test/clustertest"
@@ -14,7 +14,7 @@ import (
 func endWith(t *testing.T, w *clustertest.World, verb string, force bool) error {
 	t.Helper()
 	nodes, x := w.Nodes(), w.Executor()
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	if x.Overwrite = force; verb == "resume" {
 		return x.Resume(t.Context(), w.OnlyOperation(t), nodes)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
@@ -54,7 +54,7 @@ func TestARecoveryDoesNotReturnAGuestThatItsNodeCannotRun(t *testing.T) {
 
 	var returned []string
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	for name, n := range nodes {
 		nodes[name] = guestNode{n, &returned}
 	}

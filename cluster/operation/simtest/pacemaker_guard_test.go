@@ -6,9 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 )
@@ -124,7 +126,7 @@ func TestARollbackThatRestartsCorosyncStartsPacemakerOnlyIfTheNodeJoins(t *testi
 		step := node.Step{ID: "change", What: "change n2", Do: node.ActOn(n2, node.Op{Kind: op.KindRetransmitAtOnce})}
 		step.Undo = []node.Act{node.ActOn(n2, op.RestartAfter("change", "corosync"))}
 		err := w.CarryOut(t, planOf(w, step))
-		_, isUndone := errors.AsType[*cluster.UndoneError](err)
+		_, isUndone := errors.AsType[*operation.UndoneError](err)
 		if runs := w.Machine("n2").Active("pacemaker"); runs == isCutOff || isUndone == isCutOff {
 			t.Errorf("cut off: %t; pacemaker runs: %t; error: %v", isCutOff, runs, err)
 		}
@@ -145,19 +147,19 @@ func TestAReleasedRebootStartsNoPacemakerOnANodeThatIsCutOff(t *testing.T) {
 	p.Pauses = true
 	whenN2Does(w, op.KindStartUnit, func() error { cutOff(w, "n2"); return nil })
 
-	if err := w.CarryOut(t, p); err == nil || !strings.Contains(cluster.ProblemsOf(err)[0].Remedy, "clusterctl op resume") {
+	if err := w.CarryOut(t, p); err == nil || !strings.Contains(problem.ProblemsOf(err)[0].Remedy, "clusterctl op resume") {
 		t.Fatalf("the run does not pause: %v", err)
 	}
 	nodes := w.Nodes()
 	if err := w.Executor().Resume(t.Context(), w.OnlyOperation(t), nodes); err == nil {
 		t.Fatal("it is resumed")
 	}
-	cluster.CloseAll(nodes)
+	connect.CloseAll(nodes)
 	err = w.Undo(t)
 	if got := clustertest.NotRestored(t, err); !strings.Contains(got, "n2: pacemaker is no longer running") {
 		t.Errorf("the rollback reports: %s", got)
 	}
-	for _, p := range cluster.ProblemsOf(err) {
+	for _, p := range problem.ProblemsOf(err) {
 		if strings.Contains(p.Remedy, "systemctl start") {
 			t.Errorf("the remedy starts pacemaker without a check: %s", p.Remedy)
 		}
@@ -174,7 +176,7 @@ func TestAPausedRunIsNotToBeResumedWithoutASilentMember(t *testing.T) {
 	start := node.ActOn([]string{"n2"}, op.StartUnit("corosync"), op.StartUnit("pacemaker"))
 	p := planOf(w, node.Step{ID: "start", What: "start n2", Do: start})
 	p.Pauses = true
-	ps := cluster.ProblemsOf(w.CarryOut(t, p))
+	ps := problem.ProblemsOf(w.CarryOut(t, p))
 	if len(ps) == 0 {
 		t.Fatal("the run does not pause")
 	}

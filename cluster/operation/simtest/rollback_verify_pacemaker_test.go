@@ -10,10 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -41,12 +43,12 @@ func moveDatabase(s *crm.State) {
 
 // pacedNode has a pacemaker that reports what look returns.
 type pacedNode struct {
-	cluster.Node
+	node.Node
 	node.PacemakerReader
 	look func() node.PacemakerLook
 }
 
-func (n pacedNode) Facts(ctx context.Context, names []string) (*cluster.Facts, error) {
+func (n pacedNode) Facts(ctx context.Context, names []string) (*node.Facts, error) {
 	f, err := n.Node.Facts(ctx, names)
 	if err == nil {
 		f.Pacemaker = n.look().State
@@ -60,7 +62,7 @@ func (n pacedNode) LookAtPacemaker(context.Context, string) (node.PacemakerLook,
 }
 
 // rollBackBesidePacemaker plans while db and web run, and lets the plan fail.
-func rollBackBesidePacemaker(t *testing.T, edit func(*cluster.Plan), look func() node.PacemakerLook) error {
+func rollBackBesidePacemaker(t *testing.T, edit func(*node.Plan), look func() node.PacemakerLook) error {
 	t.Helper()
 	w := clustertest.WithPacemaker(t, 3, 3)
 	v := w.View(t)
@@ -74,7 +76,7 @@ func rollBackBesidePacemaker(t *testing.T, edit func(*cluster.Plan), look func()
 	edit(p)
 	w.FailWith(func() {})
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	for name, n := range nodes {
 		nodes[name] = pacedNode{Node: n, look: look}
 	}
@@ -85,19 +87,19 @@ func rollBackBesidePacemaker(t *testing.T, edit func(*cluster.Plan), look func()
 
 func TestARollbackLooksAtPacemaker(t *testing.T) {
 	type state = crm.State
-	asInJournal := func(p *cluster.Plan) {
-		var stored cluster.Plan
+	asInJournal := func(p *node.Plan) {
+		var stored node.Plan
 		if text, _ := json.Marshal(p); json.Unmarshal(text, &stored) != nil {
 			t.Error("the plan is no JSON")
 		}
 		p.Pacemaker = stored.Pacemaker
 	}
-	withMaintenance := func(p *cluster.Plan) {
+	withMaintenance := func(p *node.Plan) {
 		p.Steps = append(p.Steps, node.Step{ID: "maintain", Do: node.ActOn(all3, node.Op{Kind: op.KindSetMaintenance, Name: "on"})})
 	}
 	for _, c := range []struct {
 		name   string
-		edit   func(*cluster.Plan)
+		edit   func(*node.Plan)
 		happen func(*state)
 		want   string // "": everything is undone
 	}{
@@ -118,7 +120,7 @@ func TestARollbackLooksAtPacemaker(t *testing.T) {
 		{"maintenance mode is left", withMaintenance, func(s *state) { s.Maintenance = true }, "still in maintenance mode"},
 		{"maintenance mode has ended", withMaintenance, func(*state) {}, ""},
 		{"maintenance mode is not the plan's", asInJournal, func(s *state) { s.Maintenance = true }, ""},
-		{"an older journal", func(p *cluster.Plan) { p.Pacemaker = nil }, failDatabase, ""},
+		{"an older journal", func(p *node.Plan) { p.Pacemaker = nil }, failDatabase, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -126,7 +128,7 @@ func TestARollbackLooksAtPacemaker(t *testing.T) {
 					return node.PacemakerLook{State: withDatabase(c.happen), IsIdle: true}
 				})
 				if c.want == "" {
-					if !errors.As(err, new(*cluster.UndoneError)) {
+					if !errors.As(err, new(*operation.UndoneError)) {
 						t.Errorf("%T: %v", err, err)
 					}
 				} else if said := clustertest.NotRestored(t, err); !strings.Contains(said, c.want) {
@@ -141,13 +143,13 @@ func TestARollbackWaitsForARecoveryOnlyWhilePacemakerIsBusy(t *testing.T) {
 	for _, isIdle := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			recovered := time.Now().Add(20 * time.Second)
-			err := rollBackBesidePacemaker(t, func(*cluster.Plan) {}, func() node.PacemakerLook {
+			err := rollBackBesidePacemaker(t, func(*node.Plan) {}, func() node.PacemakerLook {
 				if time.Now().After(recovered) {
 					return node.PacemakerLook{State: withDatabase(moveDatabase), IsIdle: true}
 				}
 				return node.PacemakerLook{State: withDatabase(failDatabase), IsIdle: isIdle}
 			})
-			if errors.As(err, new(*cluster.UndoneError)) == isIdle {
+			if errors.As(err, new(*operation.UndoneError)) == isIdle {
 				t.Errorf("idle %v: %T: %v", isIdle, err, err)
 			}
 		})
@@ -163,17 +165,17 @@ func TestAFailureThatRepeatsStopsARestart(t *testing.T) {
 			for _, n := range v.Nodes {
 				n.Facts.Pacemaker = withDatabase(moveDatabase)
 			}
-			p, err := dryrun.Restart(cluster.ServiceSpec{All: true}, v)
+			p, err := dryrun.Restart(planner.ServiceSpec{All: true}, v)
 			if err != nil {
 				t.Fatal(err)
 			}
 			now := withDatabase(map[bool]func(*crm.State){false: moveDatabase, true: failDatabase}[isDown])
 			now.Failures[0].Call = "99"
 			nodes := w.Nodes()
-			defer cluster.CloseAll(nodes)
+			defer connect.CloseAll(nodes)
 			for name, n := range nodes {
 				nodes[name] = pacedNode{Node: n, look: func() node.PacemakerLook {
-					return node.PacemakerLook{Unit: cluster.Unit{Active: "active"}, State: now, IsIdle: true}
+					return node.PacemakerLook{Unit: node.Unit{Active: "active"}, State: now, IsIdle: true}
 				}}
 			}
 			if err = w.Executor().Run(t.Context(), p, nodes); (err != nil) != isDown {

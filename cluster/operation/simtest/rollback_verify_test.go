@@ -8,13 +8,17 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
 
-func planLongerToken(t *testing.T, w *clustertest.World) *cluster.Plan {
+func planLongerToken(t *testing.T, w *clustertest.World) *node.Plan {
 	t.Helper()
 	p, err := dryrun.ChangeConf(clustertest.SetPath(t, "totem.token", "5000"), w.View(t))
 	if err != nil {
@@ -36,9 +40,9 @@ func TestARollbackSaysWhatIsNotAsBefore(t *testing.T) {
 		{"quorum is lost", func(w *clustertest.World) { w.Machine("n3").Side(1) }, "n3: quorum was lost", true},
 		{"a link fails", func(w *clustertest.World) { w.Machine("n3").Plug(false, 1) },
 			"n1, n2: link 1 is no longer connected to n3", false},
-		{"the key changes", func(w *clustertest.World) { w.Machine("n3").SetFile(cluster.KeyPath, "other") },
+		{"the key changes", func(w *clustertest.World) { w.Machine("n3").SetFile(node.KeyPath, "other") },
 			"n3: the original key was not restored in /etc/corosync/authkey", true},
-		{"the file changes", func(w *clustertest.World) { m := w.Machine("n3"); m.SetFile(cluster.ConfPath, m.Running()+"# edit\n") },
+		{"the file changes", func(w *clustertest.World) { m := w.Machine("n3"); m.SetFile(node.ConfPath, m.Running()+"# edit\n") },
 			"n3: /etc/corosync/corosync.conf differs between nodes", true},
 		{"a unit is enabled", func(w *clustertest.World) { w.Machine("n3").Enable("corosync-qdevice") },
 			"n3: the operation left corosync-qdevice enabled at boot", false},
@@ -76,7 +80,7 @@ func TestOneCommandStartsCorosyncAndPacemakerAgain(t *testing.T) {
 	if !strings.Contains(said, "corosync and pacemaker are no longer running") || strings.Contains(said, "systemctl start") {
 		t.Error(said)
 	}
-	p, err := dryrun.Start(cluster.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
+	p, err := dryrun.Start(planner.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
 	w.Machine("n1").Fail = nil
 	if w.MustRun(t, p, err); !w.Machine("n3").Active("pacemaker") {
 		t.Error("start has left pacemaker off")
@@ -89,8 +93,8 @@ func TestARollbackSaysThatItHasLoadedAnEarlierEdit(t *testing.T) {
 	clustertest.Replacing(w, "totem {", "totem {\n\tmax_messages: 20", "n1", "n2", "n3")
 	p := planLongerToken(t, w)
 	for _, name := range p.NodeNames() {
-		w.Machine(name).Fail = func(n cluster.Note, o cluster.Op) error {
-			if n.Phase == cluster.Doing && o.Kind == cluster.OpReload {
+		w.Machine(name).Fail = func(n node.Note, o node.Op) error {
+			if n.Phase == node.Doing && o.Kind == op.KindReloadConf {
 				return errors.New("it broke")
 			}
 			return nil
@@ -101,7 +105,7 @@ func TestARollbackSaysThatItHasLoadedAnEarlierEdit(t *testing.T) {
 	}
 }
 
-func dropBaselines(p *cluster.Plan) {
+func dropBaselines(p *node.Plan) {
 	for name, was := range p.Seen {
 		was.Baseline = nil
 		p.Seen[name] = was
@@ -115,7 +119,7 @@ func TestWhatWasWrongBeforeIsNoDifference(t *testing.T) {
 	w.Machine("n3").Plug(false, 1)
 	p := planLongerToken(t, w)
 	w.FailWith(func() {})
-	if err := w.CarryOut(t, p); !errors.As(err, new(*cluster.UndoneError)) {
+	if err := w.CarryOut(t, p); !errors.As(err, new(*operation.UndoneError)) {
 		t.Errorf("%T: %v", err, err)
 	}
 }
@@ -125,8 +129,8 @@ func TestAnOperationOfAnOlderVersionIsUndone(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	p := planLongerToken(t, w)
 	dropBaselines(p)
-	w.Machine("n1").Fail = func(n cluster.Note, o cluster.Op) error {
-		if n.Phase == cluster.Undoing || o.Kind == cluster.OpReload {
+	w.Machine("n1").Fail = func(n node.Note, o node.Op) error {
+		if n.Phase == node.Undoing || o.Kind == op.KindReloadConf {
 			return errors.New("it broke")
 		}
 		return nil
@@ -157,19 +161,19 @@ func TestARollbackThatTimesOutStaysOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
 		p := planLongerToken(t, w)
-		w.Machine("n1").Fail = func(n cluster.Note, o cluster.Op) error {
-			if n.Phase == cluster.Doing && o.Kind == cluster.OpReload {
+		w.Machine("n1").Fail = func(n node.Note, o node.Op) error {
+			if n.Phase == node.Doing && o.Kind == op.KindReloadConf {
 				return errors.New("it broke")
 			}
 			return nil
 		}
 		nodes := w.Nodes()
-		defer cluster.CloseAll(nodes)
+		defer connect.CloseAll(nodes)
 		for name, n := range nodes {
 			nodes[name] = &stallingNode{Node: n}
 		}
 		err := w.Executor().Run(t.Context(), p, nodes)
-		if !errors.As(err, new(*cluster.UnfinishedOpError)) || !strings.Contains(err.Error(), "timed out") || len(w.Open()) == 0 {
+		if !errors.As(err, new(*operation.UnfinishedOpError)) || !strings.Contains(err.Error(), "timed out") || len(w.Open()) == 0 {
 			t.Errorf("open on %v: %v", w.Open(), err)
 		}
 	})
@@ -177,16 +181,16 @@ func TestARollbackThatTimesOutStaysOpen(t *testing.T) {
 
 // stallingNode does not say what corosync reports, once a rollback has put a file back.
 type stallingNode struct {
-	cluster.Node
+	node.Node
 	isStalled bool
 }
 
-func (n *stallingNode) Do(ctx context.Context, op string, note cluster.Note, ops []cluster.Op, limit time.Duration) error {
-	n.isStalled = n.isStalled || note.Phase == cluster.Undoing && ops[0].Kind == cluster.OpPut
-	return n.Node.Do(ctx, op, note, ops, limit)
+func (n *stallingNode) Do(ctx context.Context, o string, note node.Note, ops []node.Op, limit time.Duration) error {
+	n.isStalled = n.isStalled || note.Phase == node.Undoing && ops[0].Kind == op.KindPutFile
+	return n.Node.Do(ctx, o, note, ops, limit)
 }
 
-func (n *stallingNode) Runtime(ctx context.Context) (*cluster.Runtime, error) {
+func (n *stallingNode) Runtime(ctx context.Context) (*node.Runtime, error) {
 	if n.isStalled {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -195,23 +199,23 @@ func (n *stallingNode) Runtime(ctx context.Context) (*cluster.Runtime, error) {
 }
 
 // muteNode has a corosync whose tools time out.
-type muteNode struct{ cluster.Node }
+type muteNode struct{ node.Node }
 
-func (muteNode) Runtime(context.Context) (*cluster.Runtime, error) {
-	return &cluster.Runtime{Err: errors.New("corosync-quorumtool -s prints nothing")}, nil
+func (muteNode) Runtime(context.Context) (*node.Runtime, error) {
+	return &node.Runtime{Err: errors.New("corosync-quorumtool -s prints nothing")}, nil
 }
 
 func TestNoReloadWhileTheVotesOfAMemberAreUnknown(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	p := planLongerToken(t, w)
-	w.Machine("n1").Fail = func(n cluster.Note, o cluster.Op) error {
-		if n.Phase == cluster.Doing && o.Kind == cluster.OpReload {
+	w.Machine("n1").Fail = func(n node.Note, o node.Op) error {
+		if n.Phase == node.Doing && o.Kind == op.KindReloadConf {
 			t.Error("it has reloaded")
 		}
 		return nil
 	}
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	nodes["n3"] = muteNode{nodes["n3"]}
 	for _, s := range p.Steps {
 		for _, act := range s.Undo {
@@ -220,7 +224,7 @@ func TestNoReloadWhileTheVotesOfAMemberAreUnknown(t *testing.T) {
 			}
 		}
 	}
-	if err := w.Executor().Run(t.Context(), p, nodes); !cluster.ProblemsOf(err).HasCode(problem.CodeNoAnswer, "n3") {
+	if err := w.Executor().Run(t.Context(), p, nodes); !problem.ProblemsOf(err).HasCode(problem.CodeNoAnswer, "n3") {
 		t.Error(err)
 	}
 }
@@ -228,7 +232,7 @@ func TestNoReloadWhileTheVotesOfAMemberAreUnknown(t *testing.T) {
 func TestALinkToAMemberThatWasNotReachedIsCompared(t *testing.T) {
 	w := clustertest.Running(t, 5, 5, nil)
 	w.Machine("n5").Deaf = true
-	p, err := dryrun.Restart(cluster.ServiceSpec{Nodes: []string{"n1"}}, w.View(t))
+	p, err := dryrun.Restart(planner.ServiceSpec{Nodes: []string{"n1"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}

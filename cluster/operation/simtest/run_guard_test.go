@@ -10,10 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 )
 
@@ -71,7 +73,7 @@ func TestAGuardRefusesAnActThatIsUnsafeByNow(t *testing.T) {
 				plan.Blobs = map[string][]byte{"four votes for n1": confOf(4, 1, 1)}
 
 				nodes := w.Nodes()
-				defer cluster.CloseAll(nodes)
+				defer connect.CloseAll(nodes)
 				var steps []string
 				for name, n := range nodes {
 					nodes[name] = observedNode{n, func(note node.Note) {
@@ -118,7 +120,7 @@ func TestARollingRunAsksAgainBeforeEachNode(t *testing.T) {
 		return nil
 	}
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 
 	if err := x.Run(t.Context(), planOf(w, steps...), nodes); err != nil || !slices.Equal(asked, all3) {
 		t.Errorf("it asked about %v: %v", asked, err)
@@ -142,10 +144,10 @@ func TestAResumeThatFailsInARepeatedStepRollsBackTheLaterOnes(t *testing.T) {
 		whenN2Does(w, op.KindCheckWatchdogReleased, func() error { return errors.New("the watchdog is armed") })
 
 		nodes := w.Nodes()
-		defer cluster.CloseAll(nodes)
+		defer connect.CloseAll(nodes)
 		err := w.Executor().Resume(t.Context(), w.OnlyOperation(t), nodes)
 
-		if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone {
+		if _, isUndone := errors.AsType[*operation.UndoneError](err); !isUndone {
 			t.Errorf("got %v", err)
 		}
 		w.SettledOn(t, all3...)
@@ -161,11 +163,11 @@ func TestAnUndoNeedsTheOnlyJournalThatCanShowACommitPoint(t *testing.T) {
 
 		w.Machine("n3").Deaf = true
 		nodes := w.Nodes()
-		defer cluster.CloseAll(nodes)
+		defer connect.CloseAll(nodes)
 		delete(nodes, "n3")
 		err := w.Executor().Undo(t.Context(), w.OnlyOperation(t), nodes)
 
-		if err == nil || !strings.Contains(cluster.ProblemsOf(err).Error(), "passed a commit point (the change is final)") {
+		if err == nil || !strings.Contains(problem.ProblemsOf(err).Error(), "passed a commit point (the change is final)") {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -12,17 +12,20 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 )
 
 // createIn is a world with the plan of a create in it: n1 runs its
 // distribution's default cluster, n2 and n3 are bare.
-func createIn(t *testing.T) (*clustertest.World, *cluster.Plan, *cluster.Executor) {
+func createIn(t *testing.T) (*clustertest.World, *node.Plan, *operation.Executor) {
 	t.Helper()
 	w := clustertest.NewWorld("n1", "n2", "n3")
 	n1 := w.Machine("n1")
-	n1.SetFile(cluster.ConfPath, clustertest.DebianDefault)
+	n1.SetFile(node.ConfPath, clustertest.DebianDefault)
 	n1.Enable("corosync")
 	if err := n1.Start("corosync"); err != nil {
 		t.Fatal(err)
@@ -35,7 +38,7 @@ func createIn(t *testing.T) (*clustertest.World, *cluster.Plan, *cluster.Executo
 		}
 	}
 	for _, name := range []string{"n1", "n2", "n3"} {
-		p.Nodes = append(p.Nodes, cluster.PlanNode{Name: name, Addresses: []string{name}})
+		p.Nodes = append(p.Nodes, node.PlanNode{Name: name, Addresses: []string{name}})
 	}
 	return w, p, w.Executor()
 }
@@ -48,7 +51,7 @@ func TestRunDoesEveryStepAndClosesTheJournal(t *testing.T) {
 	want := string(clustertest.NewConf(t, p).Bytes())
 	for _, b := range w.Machines() {
 		name := b.Name()
-		if b.File(cluster.ConfPath) != want || b.File(cluster.KeyPath) != string(clustertest.Key) || !b.Active("corosync") || !b.Enabled("corosync") {
+		if b.File(node.ConfPath) != want || b.File(node.KeyPath) != string(clustertest.Key) || !b.Active("corosync") || !b.Enabled("corosync") {
 			t.Errorf("%s is not as planned: %v %v", name, slices.Collect(maps.Keys(b.Files())), b.Active("corosync"))
 		}
 	}
@@ -70,14 +73,14 @@ func TestAFailureAnywhereIsTakenBackEverywhere(t *testing.T) {
 				t.Run(fmt.Sprintf("%s of %s on %s", op.Kind, step.ID, victim), func(t *testing.T) {
 					w, p, x := createIn(t)
 					before := w.State()
-					w.Machine(victim).Fail = func(n cluster.Note, o cluster.Op) error {
-						if n == (cluster.Note{Phase: cluster.Doing, Step: step.ID}) && o == step.Do.Ops[i] {
+					w.Machine(victim).Fail = func(n node.Note, o node.Op) error {
+						if n == (node.Note{Phase: node.Doing, Step: step.ID}) && o == step.Do.Ops[i] {
 							return errors.New("it broke")
 						}
 						return nil
 					}
 					err := x.Run(t.Context(), p, w.Nodes())
-					if _, ok := errors.AsType[*cluster.UndoneError](err); !ok {
+					if _, ok := errors.AsType[*operation.UndoneError](err); !ok {
 						t.Fatalf("error is %T: %v", err, err)
 					}
 					if !strings.Contains(err.Error(), victim) || !strings.Contains(err.Error(), "it broke") {
@@ -111,8 +114,8 @@ func TestAMembershipThatDoesNotFormIsTakenBack(t *testing.T) {
 func TestAJournalThatCannotBeWrittenChangesNothing(t *testing.T) {
 	w, p, x := createIn(t)
 	before := w.State()
-	w.Machine("n2").Fail = func(n cluster.Note, _ cluster.Op) error {
-		if n == (cluster.Note{}) {
+	w.Machine("n2").Fail = func(n node.Note, _ node.Op) error {
+		if n == (node.Note{}) {
 			return errors.New("no space left")
 		}
 		return nil
@@ -132,15 +135,15 @@ func TestAJournalThatCannotBeWrittenChangesNothing(t *testing.T) {
 func TestAHeldNodeIsRefusedAndNothingChanges(t *testing.T) {
 	w, p, x := createIn(t)
 	before := w.State()
-	other, err := w.World.Admin(2).Connect(t.Context(), cluster.PlanNode{Name: "n2"})
+	other, err := w.World.Admin(2).Connect(t.Context(), node.PlanNode{Name: "n2"})
 	if err == nil {
-		err = other.Lock(t.Context(), cluster.Holder{})
+		err = other.Lock(t.Context(), node.Holder{})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	err = x.Run(t.Context(), p, w.Nodes())
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeHeld || ps[0].Node != "n2" {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeHeld || ps[0].Node != "n2" {
 		t.Errorf("error: %v", err)
 	}
 	if diff := cmp.Diff(before, w.State()); diff != "" {
@@ -155,15 +158,15 @@ func TestAnInterruptedRunIsTakenBack(t *testing.T) {
 			w, p, x := createIn(t)
 			before := w.State()
 			ctx, cancel := context.WithCancelCause(t.Context())
-			w.Machine(step.Do.Nodes[0]).Fail = func(n cluster.Note, _ cluster.Op) error {
-				if n.Step == step.ID && n.Phase == cluster.Doing {
+			w.Machine(step.Do.Nodes[0]).Fail = func(n node.Note, _ node.Op) error {
+				if n.Step == step.ID && n.Phase == node.Doing {
 					cancel(errors.New("ctrl-c"))
 				}
 				return nil
 			}
 			err := x.Run(ctx, p, w.Nodes())
 			last := step.ID == p.Steps[len(p.Steps)-1].ID
-			if _, undone := errors.AsType[*cluster.UndoneError](err); !undone && !last {
+			if _, undone := errors.AsType[*operation.UndoneError](err); !undone && !last {
 				t.Fatalf("error is %T: %v", err, err)
 			}
 			if err == nil {
@@ -189,21 +192,21 @@ func TestALostNodeLeavesTheOperationOpenToUndoOrResume(t *testing.T) {
 					clustertest.CutAtStep(w, victim, step.ID)
 					nodes := w.Nodes()
 					err := x.Run(t.Context(), p, nodes)
-					cluster.CloseAll(nodes)
-					open, ok := errors.AsType[*cluster.UnfinishedOpError](err)
+					connect.CloseAll(nodes)
+					open, ok := errors.AsType[*operation.UnfinishedOpError](err)
 					if !ok {
 						t.Fatalf("error is %T: %v", err, err)
 					}
 					w.Machine(victim).Deaf, w.Machine(victim).Fail = false, nil
-					ops := cluster.Operations(w.Facts())
+					ops := operation.Operations(w.Facts())
 					if len(ops) != 1 || ops[0].ID != open.ID {
 						t.Fatalf("open operations: %v", ops)
 					}
 					if verb == "resume" {
 						nodes := w.Nodes()
 						err := x.Resume(t.Context(), ops[0], nodes)
-						cluster.CloseAll(nodes)
-						if ops[0].State == cluster.StateInterrupted {
+						connect.CloseAll(nodes)
+						if ops[0].State == operation.StateInterrupted {
 							if err != nil || len(w.Open()) > 0 {
 								t.Errorf("resume: %v; still open on %v", err, w.Open())
 							}
@@ -235,8 +238,8 @@ func TestAKilledRunIsFinishedByResume(t *testing.T) {
 			t.Run(fmt.Sprintf("killed in %s on %s", step.ID, victim), func(t *testing.T) {
 				w, p, _ := createIn(t)
 				clustertest.KillAtStep(t, w, p, victim, step.ID)
-				ops := cluster.Operations(w.Facts())
-				if len(ops) != 1 || ops[0].State != cluster.StateInterrupted || ops[0].Step != step.ID {
+				ops := operation.Operations(w.Facts())
+				if len(ops) != 1 || ops[0].State != operation.StateInterrupted || ops[0].Step != step.ID {
 					t.Fatalf("operations: %+v", ops)
 				}
 				ops[0].Plan().Blobs = nil // as when it was read from a journal
@@ -245,7 +248,7 @@ func TestAKilledRunIsFinishedByResume(t *testing.T) {
 				}
 				for _, b := range w.Machines() {
 					name := b.Name()
-					if b.File(cluster.KeyPath) != string(clustertest.Key) || !b.Active("corosync") {
+					if b.File(node.KeyPath) != string(clustertest.Key) || !b.Active("corosync") {
 						t.Errorf("%s is not as planned", name)
 					}
 				}

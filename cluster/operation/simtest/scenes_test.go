@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/format/pveha"
 	"clusterctl/cluster/node"
@@ -246,7 +245,7 @@ func (s *stage) play(t *testing.T, steps []node.Step, ending string, objection e
 	}
 
 	facts := []*node.Facts{{Node: "n1", Ops: []node.Entry{s.journals["n1"]}}, {Node: "n2", Ops: []node.Entry{s.journals["n2"]}}}
-	s.end(t, &x, cluster.Operations(facts)[0], ending, s.nodes())
+	s.end(t, &x, operation.Operations(facts)[0], ending, s.nodes())
 }
 
 func stepOn(name string, do node.Op, undo ...node.Act) node.Step {

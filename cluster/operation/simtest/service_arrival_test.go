@@ -10,10 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -78,7 +79,7 @@ func runArrival(t *testing.T, o node.Op, movesNothing bool, story *arrivalStory)
 	p.MovesNothing = movesNothing
 
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
+	defer connect.CloseAll(nodes)
 	for name, n := range nodes {
 		nodes[name] = storyNode{pacedNode{Node: n, look: story.look}, story}
 	}
@@ -102,7 +103,7 @@ func TestAServiceThatFailsOnAnArrivingNodeIsBroughtBack(t *testing.T) {
 				story := &arrivalStory{onArrival: failFatallyOnN1}
 				_, err := runArrival(t, o, false, story)
 
-				if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone {
+				if _, isUndone := errors.AsType[*operation.UndoneError](err); !isUndone {
 					t.Fatalf("got %v", err)
 				}
 				for _, want := range []string{"the start operation for db failed on n1", "db recovered on n3"} {

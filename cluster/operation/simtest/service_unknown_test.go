@@ -9,11 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/format/pveha"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 )
@@ -126,7 +127,7 @@ func TestADrainBeginsOnlyWhenItsHAGuestsAreKnown(t *testing.T) {
 					node.Step{ID: "moved", What: "wait", Class: node.ClassPrepare, Do: node.ActOn([]string{"n1"}, op.AwaitHASettled())})
 				story := &haStory{silentUntil: time.Now().Add(tt.silence), hasNoStatus: tt.hasNoStatus}
 				nodes := w.Nodes()
-				defer cluster.CloseAll(nodes)
+				defer connect.CloseAll(nodes)
 				for name, n := range nodes {
 					nodes[name] = haStoryNode{n, story}
 				}
@@ -135,7 +136,7 @@ func TestADrainBeginsOnlyWhenItsHAGuestsAreKnown(t *testing.T) {
 				x.Grace = 30 * time.Second
 				err := x.Run(t.Context(), plan, nodes)
 
-				if undone, isUndone := errors.AsType[*cluster.UndoneError](err); isUndone {
+				if undone, isUndone := errors.AsType[*operation.UndoneError](err); isUndone {
 					err = undone.Cause
 				}
 				if story.isDrained != tt.isDrained || (err != nil) != tt.fails || tt.fails && !hasCode(err, problem.CodeHAGuest) {

@@ -6,7 +6,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -41,12 +44,12 @@ func TestSuccessIsReportedOnlyIfMostJournalsRecordIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w, err := changeWithMissedEnd(t, test.missing...)
-				if _, isOpen := errors.AsType[*cluster.UnfinishedOpError](err); (err == nil) != test.isSuccess || isOpen == test.isSuccess {
+				if _, isOpen := errors.AsType[*operation.UnfinishedOpError](err); (err == nil) != test.isSuccess || isOpen == test.isSuccess {
 					t.Fatalf("error: %v", err)
 				}
 
 				nodes := w.Nodes()
-				defer cluster.CloseAll(nodes)
+				defer connect.CloseAll(nodes)
 				if err := w.Executor().Resume(t.Context(), w.OnlyOperation(t), nodes); err != nil || len(w.Open()) > 0 {
 					t.Errorf("op resume: %v; still open on %v", err, w.Open())
 				}
@@ -63,16 +66,17 @@ func TestANodeThatMissedASuccessDoesNotRollItBackAlone(t *testing.T) {
 		}
 		w.Machine("n1").Deaf, w.Machine("n2").Deaf = true, true
 
-		connector := &cluster.Connector{Connect: w.Admin.Connect}
-		ops, nodes, _, err := connector.FindOperations(t.Context(), []cluster.PlanNode{{Name: "n3", Addresses: []string{"n3"}}})
+		connector := &connect.Connector{Connect: w.Admin.Connect}
+		found, err := connector.FindOperations(t.Context(), []node.PlanNode{{Name: "n3", Addresses: []string{"n3"}}})
+		ops, nodes := found.Operations, found.Nodes
 		if err != nil || len(ops) != 1 {
 			t.Fatal(ops, err)
 		}
-		defer cluster.CloseAll(nodes)
-		if err := w.Executor().Undo(t.Context(), ops[0], nodes); !cluster.ProblemsOf(err).HasCode(cluster.CodeUnreachable, "n1") {
+		defer connect.CloseAll(nodes)
+		if err := w.Executor().Undo(t.Context(), ops[0], nodes); !problem.ProblemsOf(err).HasCode(problem.CodeUnreachable, "n1") {
 			t.Errorf("op undo: %v", err)
 		}
-		if log := w.OnlyOperation(t).Logs()["n3"]; slices.ContainsFunc(log, cluster.Note.IsUndoing) {
+		if log := w.OnlyOperation(t).Logs()["n3"]; slices.ContainsFunc(log, node.Note.IsUndoing) {
 			t.Errorf("n3 has begun to roll back: %v", log)
 		}
 	})

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
 	"clusterctl/quorum"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/sim"
@@ -168,7 +170,7 @@ func (ill *illness) strike(t *testing.T, w *clustertest.World, command sim.Comma
 	w.Time(1)
 	defer w.Close()
 
-	connector := &cluster.Connector{Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+	connector := &connect.Connector{Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 		ill.add("call", "connect")
 		n, err := w.Admin.Connect(ctx, target)
 		if err != nil {
@@ -176,7 +178,7 @@ func (ill *illness) strike(t *testing.T, w *clustertest.World, command sim.Comma
 		}
 		return illNode{n, ill}, nil
 	}}
-	x := &cluster.Executor{Connect: connector.Connect, Report: ill, User: "root", Host: "admin", Grace: 5 * time.Second}
+	x := &operation.Executor{Connect: connector.Connect, Report: ill, User: "root", Host: "admin", Grace: 5 * time.Second}
 	hasRun := false
 	execute := func(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
 		hasRun = true
@@ -190,7 +192,7 @@ func (ill *illness) strike(t *testing.T, w *clustertest.World, command sim.Comma
 		}
 
 		err := ill.listen(func() error { return x.Run(ctx, p, nodes) })
-		if undone, ok := errors.AsType[*cluster.UndoneError](err); ok && ill.isDamage && undone.Stood == "" {
+		if undone, ok := errors.AsType[*operation.UndoneError](err); ok && ill.isDamage && undone.Stood == "" {
 			t.Errorf("%s at step %s: reported as rolled back", ill.listener.name, ill.step)
 		}
 		return err

@@ -7,19 +7,19 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/quorum"
 )
 
 // slowNode is a node whose corosync runs with a token timeout, and sees the others
 // only when it has been asked so often.
 type slowNode struct {
-	cluster.Node
+	node.Node
 	token string
 	blind int
 }
 
-func (n *slowNode) Runtime(ctx context.Context) (*cluster.Runtime, error) {
+func (n *slowNode) Runtime(ctx context.Context) (*node.Runtime, error) {
 	rt, err := n.Node.Runtime(ctx)
 	if err != nil || rt == nil {
 		return rt, err

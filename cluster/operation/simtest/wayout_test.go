@@ -7,7 +7,11 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -24,7 +28,7 @@ func TestResumeWithANodeAwayKeepsTheJournals(t *testing.T) {
 	if err := w.Executor().Resume(t.Context(), w.OnlyOperation(t), nodes); err == nil {
 		t.Fatal("resumed without n3")
 	}
-	cluster.CloseAll(nodes)
+	connect.CloseAll(nodes)
 	w.Machine("n3").Deaf = false
 	if err := w.Undo(t); err != nil {
 		t.Fatal(err)
@@ -43,9 +47,9 @@ func TestAnUndoNamesItsLastResortOnlyIfANodeIsGone(t *testing.T) {
 		clustertest.KillAtStep(t, w, p, "n2", "stop-2")
 		undo := func() string {
 			nodes := w.Nodes()
-			defer cluster.CloseAll(nodes)
+			defer connect.CloseAll(nodes)
 			delete(nodes, "n3")
-			return cluster.ProblemsOf(w.Executor().Undo(t.Context(), w.OnlyOperation(t), nodes)).Error()
+			return problem.ProblemsOf(w.Executor().Undo(t.Context(), w.OnlyOperation(t), nodes)).Error()
 		}
 		w.Machine("n3").Deaf = true
 		if said := undo(); !strings.Contains(said, "bring the node back online or shut it down") || strings.Contains(said, "last resort") {
@@ -63,10 +67,10 @@ func TestAnUndoNamesItsLastResortOnlyIfANodeIsGone(t *testing.T) {
 // A member that dies for good in the middle of a change does not block the
 // cluster: the others are at one and quorate, and it can be taken out.
 func TestAMemberThatDiesForGoodDoesNotBlockTheCluster(t *testing.T) {
-	changes := map[string]func(*testing.T, *clustertest.World) (*cluster.Plan, error){
-		"add": func(t *testing.T, w *clustertest.World) (*cluster.Plan, error) { return w.PlanAdd(t, "n6", "n7") },
-		"delnode": func(t *testing.T, w *clustertest.World) (*cluster.Plan, error) {
-			return dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4", "n5"}}, w.View(t))
+	changes := map[string]func(*testing.T, *clustertest.World) (*node.Plan, error){
+		"add": func(t *testing.T, w *clustertest.World) (*node.Plan, error) { return w.PlanAdd(t, "n6", "n7") },
+		"delnode": func(t *testing.T, w *clustertest.World) (*node.Plan, error) {
+			return dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4", "n5"}}, w.View(t))
 		},
 	}
 	for name, change := range changes {
@@ -84,12 +88,12 @@ func TestAMemberThatDiesForGoodDoesNotBlockTheCluster(t *testing.T) {
 				// n2 dies when the step is done on whoever comes first; when that is a
 				// reload, right before it is asked for, and not in the very instant.
 				when := step.ID
-				if step.Class == cluster.ClassReload {
+				if step.Class == node.ClassReload {
 					when = strings.Replace(step.ID, "reload", "swap", 1)
 				}
 				for _, b := range w.Machines() {
-					b.Fail = func(n cluster.Note, _ cluster.Op) error {
-						if n == (cluster.Note{Phase: cluster.Doing, Step: when}) && b.Name() != "n2" && !w.Machine("n2").Deaf {
+					b.Fail = func(n node.Note, _ node.Op) error {
+						if n == (node.Note{Phase: node.Doing, Step: when}) && b.Name() != "n2" && !w.Machine("n2").Deaf {
 							w.Die("n2")
 						}
 						return nil
@@ -110,11 +114,11 @@ func TestAMemberThatDiesForGoodDoesNotBlockTheCluster(t *testing.T) {
 					t.Fatalf("up: %v", up)
 				}
 				for _, n := range up[1:] {
-					if w.Machine(n).File(cluster.ConfPath) != w.Machine(up[0]).File(cluster.ConfPath) || w.Machine(n).Running() != w.Machine(n).File(cluster.ConfPath) {
+					if w.Machine(n).File(node.ConfPath) != w.Machine(up[0]).File(node.ConfPath) || w.Machine(n).Running() != w.Machine(n).File(node.ConfPath) {
 						t.Errorf("%s differs from %s (the change ended with: %v)", n, up[0], err)
 					}
 				}
-				out, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, v)
+				out, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n2"}, Offline: true}, v)
 				if err != nil {
 					t.Fatalf("n2 cannot be taken out: %v", err)
 				}
@@ -142,7 +146,7 @@ func TestAnInterruptedUndoIsFinishedByTheNext(t *testing.T) {
 					content := map[string]string{}
 					for _, b := range w.Machines() {
 						n := b.Name()
-						content[n] = b.File(cluster.ConfPath)
+						content[n] = b.File(node.ConfPath)
 					}
 					p, err := w.PlanAdd(t, "n4", "n5")
 					if err != nil {
@@ -150,7 +154,7 @@ func TestAnInterruptedUndoIsFinishedByTheNext(t *testing.T) {
 					}
 					last := p.Steps[len(p.Steps)-1]
 					clustertest.KillAtStep(t, w, p, last.Do.Nodes[0], last.ID)
-					w.DieAt(victim, cluster.Note{Phase: cluster.Undoing, Step: name})
+					w.DieAt(victim, node.Note{Phase: node.Undoing, Step: name})
 					_ = w.Undo(t)
 					w.NewAdmin()
 					if len(w.Open()) > 0 {
@@ -174,7 +178,7 @@ func TestANodeThatMissedTheEndHearsOfIt(t *testing.T) {
 	}
 	last := p.Steps[len(p.Steps)-1]
 	n1 := w.Machine("n1")
-	n1.Fail = func(n cluster.Note, o cluster.Op) error { return nil }
+	n1.Fail = func(n node.Note, o node.Op) error { return nil }
 	n1.MissEnd = true
 	if last.Do.Nodes[0] != "n1" {
 		t.Fatalf("last step: %+v", last)
@@ -183,12 +187,12 @@ func TestANodeThatMissedTheEndHearsOfIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	n1.MissEnd = false
-	if op := w.OnlyOperation(t); op.State != cluster.StateDone {
+	if op := w.OnlyOperation(t); op.State != operation.StateDone {
 		t.Errorf("state %s", op.State)
 	}
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
-	if err := w.Executor().Undo(t.Context(), w.OnlyOperation(t), nodes); !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == cluster.CodeFinished }) {
+	defer connect.CloseAll(nodes)
+	if err := w.Executor().Undo(t.Context(), w.OnlyOperation(t), nodes); !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeFinished }) {
 		t.Errorf("undo of what was done: %v", err)
 	}
 	if open := w.Open(); len(open) > 0 {
@@ -199,11 +203,11 @@ func TestANodeThatMissedTheEndHearsOfIt(t *testing.T) {
 
 func TestWhatChangedSinceThePlanIsRefused(t *testing.T) {
 	tests := map[string]func(*clustertest.World){
-		cluster.ConfPath + " changed": func(w *clustertest.World) {
-			w.Machine("n2").SetFile(cluster.ConfPath, w.Machine("n2").File(cluster.ConfPath)+"# x\n")
+		node.ConfPath + " changed": func(w *clustertest.World) {
+			w.Machine("n2").SetFile(node.ConfPath, w.Machine("n2").File(node.ConfPath)+"# x\n")
 		},
-		cluster.KeyPath + " changed": func(w *clustertest.World) { w.Machine("n2").SetFile(cluster.KeyPath, "x") },
-		"the membership changed":     func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
+		node.KeyPath + " changed": func(w *clustertest.World) { w.Machine("n2").SetFile(node.KeyPath, "x") },
+		"the membership changed":  func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
 	}
 	for want, change := range tests {
 		w := clustertest.Running(t, 3, 4, nil)
@@ -225,9 +229,9 @@ func TestWhatChangedSinceThePlanIsRefused(t *testing.T) {
 
 func TestKeysThatDifferStopAChangeBeforeItsReload(t *testing.T) {
 	w := clustertest.Running(t, 3, 4, nil)
-	w.Machine("n3").SetFile(cluster.KeyPath, "another")
+	w.Machine("n3").SetFile(node.KeyPath, "another")
 	_, err := w.PlanAdd(t, "n4")
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeKeyDrift {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeKeyDrift {
 		t.Errorf("error: %v", err)
 	}
 }

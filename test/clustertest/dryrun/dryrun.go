@@ -9,7 +9,12 @@ import (
 	"slices"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/workload/pve"
 )
 
 // method is a method of Client that changes a cluster.
@@ -18,7 +23,7 @@ type method[Spec, Result any] func(*cluster.Client, context.Context, []node.Plan
 // planOn calls a method, and declines the plan.
 func planOn[Spec, Result any](m machines, call method[Spec, Result], s Spec) (*node.Plan, error) {
 	var plan *node.Plan
-	c := &cluster.Client{Connector: &cluster.Connector{Connect: m.connect}, SkipReachTest: true}
+	c := &cluster.Client{Connector: &connect.Connector{Connect: m.connect}, SkipReachTest: true}
 	c.Approve = func(_ context.Context, t *cluster.Task) (bool, error) {
 		plan = t.Plan
 		return false, nil
@@ -28,38 +33,38 @@ func planOn[Spec, Result any](m machines, call method[Spec, Result], s Spec) (*n
 }
 
 // Create plans a cluster of the machines with these facts. Its key is random.
-func Create(s cluster.CreateSpec, facts []*node.Facts) (*node.Plan, error) {
+func Create(s planner.CreateSpec, facts []*node.Facts) (*node.Plan, error) {
 	s.Nodes = slices.Clone(s.Nodes) // the Client renames them
-	create := func(c *cluster.Client, ctx context.Context, _ []node.PlanNode, s cluster.CreateSpec) (*cluster.Task, error) {
+	create := func(c *cluster.Client, ctx context.Context, _ []node.PlanNode, s planner.CreateSpec) (*cluster.Task, error) {
 		return c.Create(ctx, s)
 	}
-	return planOn(machines{view: &cluster.View{}, newcomers: facts}, create, s)
+	return planOn(machines{view: &view.View{}, newcomers: facts}, create, s)
 }
 
 // Add plans to add the machines with these facts. key is the authkey of the members.
-func Add(s cluster.AddSpec, v *cluster.View, newcomers []*node.Facts, key []byte) (*node.Plan, error) {
+func Add(s planner.AddSpec, v *view.View, newcomers []*node.Facts, key []byte) (*node.Plan, error) {
 	s.Nodes = slices.Clone(s.Nodes) // the Client renames them
-	add := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode, s cluster.AddSpec) (*cluster.Task, error) {
+	add := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode, s planner.AddSpec) (*cluster.Task, error) {
 		return c.Add(ctx, seeds, s, false)
 	}
 	return planOn(machines{view: v, newcomers: newcomers, key: key}, add, s)
 }
 
 // Delete plans to remove nodes. The key changes only if s has a NewKey, so that the plan is the same each time.
-func Delete(s cluster.DeleteSpec, v *cluster.View) (*node.Plan, error) {
+func Delete(s planner.DeleteSpec, v *view.View) (*node.Plan, error) {
 	s.KeepKey = s.KeepKey || s.NewKey == nil
 	return planOn(machinesOf(v), (*cluster.Client).Delete, s)
 }
 
 // SyncConf plans conf sync. key is the authkey of the node that it copies from.
-func SyncConf(s cluster.SyncSpec, v *cluster.View, key []byte) (*node.Plan, error) {
+func SyncConf(s planner.SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 	return planOn(machines{view: v, key: key}, (*cluster.Client).SyncConf, s)
 }
 
 // SetMigration also returns the setting that the plan would write.
-func SetMigration(s cluster.MigrationSpec, v *cluster.View) (*node.Plan, cluster.Migration, error) {
-	var after cluster.Migration
-	set := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode, s cluster.MigrationSpec) (t *cluster.Task, err error) {
+func SetMigration(s pve.MigrationSpec, v *view.View) (*node.Plan, pve.Migration, error) {
+	var after pve.Migration
+	set := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode, s pve.MigrationSpec) (t *cluster.Task, err error) {
 		t, after, err = c.SetMigration(ctx, seeds, s)
 		return t, err
 	}
@@ -67,62 +72,62 @@ func SetMigration(s cluster.MigrationSpec, v *cluster.View) (*node.Plan, cluster
 	return plan, after, err
 }
 
-func Separate(name string, v *cluster.View) (*node.Plan, error) {
+func Separate(name string, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).Separate, name)
 }
 
-func SeparateWith(s cluster.SeparateSpec, v *cluster.View) (*node.Plan, error) {
+func SeparateWith(s cluster.SeparateSpec, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).SeparateWith, s)
 }
 
-func ChangeConf(s cluster.ConfSpec, v *cluster.View) (*node.Plan, error) {
+func ChangeConf(s planner.ConfSpec, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).ChangeConf, s)
 }
 
-func RotateKey(key []byte, v *cluster.View) (*node.Plan, error) {
+func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).RotateKey, key)
 }
 
-func AddLink(s cluster.LinkChange, v *cluster.View) (*node.Plan, error) {
+func AddLink(s planner.LinkChange, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).AddLink, s)
 }
 
-func SetLink(s cluster.LinkChange, v *cluster.View) (*node.Plan, error) {
+func SetLink(s planner.LinkChange, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).SetLink, s)
 }
 
-func RemoveLink(s cluster.LinkChange, v *cluster.View) (*node.Plan, error) {
+func RemoveLink(s planner.LinkChange, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).RemoveLink, s)
 }
 
-func Start(s cluster.ServiceSpec, v *cluster.View) (*node.Plan, error) {
+func Start(s planner.ServiceSpec, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).Start, s)
 }
 
-func Stop(s cluster.ServiceSpec, v *cluster.View) (*node.Plan, error) {
+func Stop(s planner.ServiceSpec, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).Stop, s)
 }
 
-func Restart(s cluster.ServiceSpec, v *cluster.View) (*node.Plan, error) {
+func Restart(s planner.ServiceSpec, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).Restart, s)
 }
 
-func Enable(s cluster.ServiceSpec, v *cluster.View) (*node.Plan, error) {
+func Enable(s planner.ServiceSpec, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).Enable, s)
 }
 
-func Disable(s cluster.ServiceSpec, v *cluster.View) (*node.Plan, error) {
+func Disable(s planner.ServiceSpec, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).Disable, s)
 }
 
-func SetIPv6(s cluster.IPv6Change, v *cluster.View) (*node.Plan, error) {
+func SetIPv6(s network.IPv6Change, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).SetIPv6, s)
 }
 
-func Expected(votes int, v *cluster.View) (*node.Plan, error) {
+func Expected(votes int, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).Expected, votes)
 }
 
-func RemoveDevice(hostGone bool, v *cluster.View) (*node.Plan, error) {
+func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 	return planOn(machinesOf(v), (*cluster.Client).RemoveDevice, hostGone)
 }

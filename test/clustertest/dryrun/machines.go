@@ -6,13 +6,13 @@ import (
 	"context"
 	"errors"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 )
 
 // machines are all that the Client can connect to.
 type machines struct {
-	view      *cluster.View
+	view      *view.View
 	newcomers []*node.Facts
 	key       []byte
 }
@@ -20,7 +20,7 @@ type machines struct {
 // Key is the authkey of the nodes, unless a test names another one.
 var Key = bytes.Repeat([]byte{7}, node.KeySize)
 
-func machinesOf(v *cluster.View) machines { return machines{view: v, key: Key} }
+func machinesOf(v *view.View) machines { return machines{view: v, key: Key} }
 
 // seeds returns the nodes from which the view was read. For a view that a test has put together, it returns all nodes.
 func (m machines) seeds() []node.PlanNode {

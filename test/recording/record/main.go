@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
 	"clusterctl/test/recording"
@@ -37,7 +38,7 @@ func run(ctx context.Context, scene recording.Scene, args []string) error {
 	defer dialer.Close()
 
 	r := &recording.Recording{Source: string(scene), Seeds: args[1:]}
-	client := &cluster.Client{Connector: &cluster.Connector{Dialer: dialer}, SkipFenceTest: true}
+	client := &cluster.Client{Connector: &connect.Connector{Dialer: dialer}, SkipFenceTest: true}
 	if scene == "" {
 		err = recordDoctor(ctx, r, client)
 	} else {

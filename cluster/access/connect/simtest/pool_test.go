@@ -8,7 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/node"
 	"clusterctl/ssh"
 )
 
@@ -20,7 +21,7 @@ type door struct {
 	err   error
 }
 
-func (d *door) connect(context.Context, cluster.PlanNode) (cluster.Node, error) {
+func (d *door) connect(context.Context, node.PlanNode) (node.Node, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.tried++
@@ -39,27 +40,27 @@ func (d *door) set(err error) {
 
 // checkIdle is a connected node that takes its time to answer.
 type checkIdle struct {
-	cluster.Node
+	node.Node
 	takes  time.Duration
 	closed bool
 }
 
 func (n *checkIdle) Close() error { n.closed = true; return nil }
 
-func (n *checkIdle) Facts(ctx context.Context, _ []string) (*cluster.Facts, error) {
+func (n *checkIdle) Facts(ctx context.Context, _ []string) (*node.Facts, error) {
 	select {
 	case <-time.After(n.takes):
-		return &cluster.Facts{}, nil
+		return &node.Facts{}, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 }
 
-var n1 = cluster.PlanNode{Name: "n1", Addresses: []string{"n1"}}
+var n1 = node.PlanNode{Name: "n1", Addresses: []string{"n1"}}
 
 func TestPoolKeepsANodeConnected(t *testing.T) {
 	d := &door{node: &checkIdle{}}
-	p := cluster.NewPool(t.Context(), &cluster.Connector{Connect: d.connect}, time.Second)
+	p := connect.NewPool(t.Context(), &connect.Connector{Connect: d.connect}, time.Second)
 	for range 3 {
 		n, err := p.Connect(t.Context(), n1)
 		if err != nil {
@@ -83,8 +84,8 @@ func TestPoolKeepsANodeConnected(t *testing.T) {
 // Of two connections to one node one is kept.
 func TestPoolKeepsOneConnection(t *testing.T) {
 	d := &door{node: &checkIdle{}}
-	p := cluster.NewPool(t.Context(), &cluster.Connector{Connect: d.connect}, time.Second)
-	var both []cluster.Node
+	p := connect.NewPool(t.Context(), &connect.Connector{Connect: d.connect}, time.Second)
+	var both []node.Node
 	for range 2 {
 		n, err := p.Connect(t.Context(), n1)
 		if err != nil {
@@ -106,7 +107,7 @@ func TestPoolKeepsOneConnection(t *testing.T) {
 func TestPoolGivesUpANodeThatIsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &door{node: &checkIdle{takes: time.Hour}}
-		p := cluster.NewPool(t.Context(), &cluster.Connector{Connect: d.connect}, 5*time.Second)
+		p := connect.NewPool(t.Context(), &connect.Connector{Connect: d.connect}, 5*time.Second)
 		n, err := p.Connect(t.Context(), n1)
 		if err != nil {
 			t.Fatal(err)
@@ -126,7 +127,7 @@ func TestPoolTriesInTheBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		away := errors.New("away")
 		d := &door{node: &checkIdle{}, err: away}
-		p := cluster.NewPool(t.Context(), &cluster.Connector{Connect: d.connect}, time.Second)
+		p := connect.NewPool(t.Context(), &connect.Connector{Connect: d.connect}, time.Second)
 		defer p.Close()
 		if _, err := p.Connect(t.Context(), n1); !errors.Is(err, away) {
 			t.Fatal(err)
@@ -166,7 +167,7 @@ func TestPoolDoesNotKnockForever(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := &door{node: &checkIdle{}, err: tt.err}
-				p := cluster.NewPool(t.Context(), &cluster.Connector{Connect: d.connect}, time.Second)
+				p := connect.NewPool(t.Context(), &connect.Connector{Connect: d.connect}, time.Second)
 				defer p.Close()
 				for began := time.Now(); time.Since(began) < time.Hour; time.Sleep(2 * time.Second) {
 					if _, err := p.Connect(t.Context(), n1); !errors.Is(err, tt.err) {

@@ -14,9 +14,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/probe"
 	"clusterctl/cluster/problem"
@@ -55,13 +56,13 @@ func looking(section, text string) func(map[string]string) {
 func value(v float64) *float64 { return &v }
 
 // clean are good paths between three nodes on two links.
-func clean() []cluster.Path {
-	var all []cluster.Path
+func clean() []netcheck.Path {
+	var all []netcheck.Path
 	for link := range 2 {
 		for _, from := range []string{"n1", "n2", "n3"} {
 			for _, to := range []string{"n1", "n2", "n3"} {
 				if from != to {
-					all = append(all, cluster.Path{Link: link, From: from, To: to, Port: 5405 + link, RTTAvg: value(.2), RTTP99: value(.4), RTTMax: value(9),
+					all = append(all, netcheck.Path{Link: link, From: from, To: to, Port: 5405 + link, RTTAvg: value(.2), RTTP99: value(.4), RTTMax: value(9),
 						Jitter: value(.1), MTU: 1500, PortOpen: true})
 				}
 			}
@@ -71,8 +72,8 @@ func clean() []cluster.Path {
 }
 
 // on changes paths, each named as from-to, of a link.
-func on(link int, change func(*cluster.Path), pairs ...string) func([]cluster.Path) {
-	return func(paths []cluster.Path) {
+func on(link int, change func(*netcheck.Path), pairs ...string) func([]netcheck.Path) {
+	return func(paths []netcheck.Path) {
 		for i := range paths {
 			if p := &paths[i]; p.Link == link && slices.Contains(pairs, p.From+"-"+p.To) {
 				change(p)
@@ -81,30 +82,30 @@ func on(link int, change func(*cluster.Path), pairs ...string) func([]cluster.Pa
 	}
 }
 
-func blocked(p *cluster.Path) {
-	*p = cluster.Path{Link: p.Link, From: p.From, To: p.To, Port: p.Port, Loss: 100}
+func blocked(p *netcheck.Path) {
+	*p = netcheck.Path{Link: p.Link, From: p.From, To: p.To, Port: p.Port, Loss: 100}
 }
 
 func TestWhatACheckFinds(t *testing.T) {
 	type edits = map[int][]func(map[string]string)
 	tests := []struct {
 		name  string
-		facts func(f []*cluster.Facts)
+		facts func(f []*node.Facts)
 		says  edits // by machine
-		paths func([]cluster.Path)
+		paths func([]netcheck.Path)
 		udp   bool
 		args  []string // nodes, with other arguments than their names
 		want  []string // severity code node: a part of the message
 	}{
 		{name: "nothing, where all is well"},
-		{name: "a lossy cable", paths: func(p []cluster.Path) {
+		{name: "a lossy cable", paths: func(p []netcheck.Path) {
 			for i, pair := range []string{"n1-n2", "n2-n1", "n2-n3", "n3-n2"} {
-				on(1, func(p *cluster.Path) { p.Loss = 4.5 + float64(i)/2 }, pair)(p)
+				on(1, func(p *netcheck.Path) { p.Loss = 4.5 + float64(i)/2 }, pair)(p)
 			}
 		}, want: []string{"error packet-loss n2: link 1: 4.5 to 6 % packet loss in both directions between n2 and nodes n1 and n3"}},
-		{name: "loss in one direction", paths: on(0, func(p *cluster.Path) { p.Loss = 3 }, "n3-n1"),
+		{name: "loss in one direction", paths: on(0, func(p *netcheck.Path) { p.Loss = 3 }, "n3-n1"),
 			want: []string{"error packet-loss n1: link 0: 3 % packet loss from n3 to n1"}},
-		{name: "a little loss", paths: on(0, func(p *cluster.Path) { p.Loss = .01 }, "n1-n3"),
+		{name: "a little loss", paths: on(0, func(p *netcheck.Path) { p.Loss = .01 }, "n1-n3"),
 			want: []string{"warning packet-loss n3: link 0: 0.01 % packet loss from n1 to n3"}},
 		{name: "a port that is blocked, and the rule", paths: on(0, blocked, "n1-n2", "n3-n2"),
 			says: edits{2: {looking("filter", "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy accept;\n\t\tudp dport 5400-5410 drop\n\t}\n}\n")}},
@@ -115,36 +116,36 @@ func TestWhatACheckFinds(t *testing.T) {
 				"# rules of iptables-legacy\n-A INPUT -p udp --dport 5405 -j REJECT\n")}},
 			want: []string{"error port-blocked n2: the node's firewall: -A INPUT -p udp --dport 5405 -j REJECT"}},
 		{name: "a rule that blocks nothing", says: edits{2: {looking("filter", "-A INPUT -p udp -m udp --dport 5405 -j DROP\n")}}},
-		{name: "an outgoing rule that probes to a spare port miss", paths: on(0, func(p *cluster.Path) { p.Port = 5412 }, "n3-n1", "n3-n2"),
+		{name: "an outgoing rule that probes to a spare port miss", paths: on(0, func(p *netcheck.Path) { p.Port = 5412 }, "n3-n1", "n3-n2"),
 			says: edits{3: {looking("filter", "-A OUTPUT -o eth0 -p udp --dport 5405 -j DROP\n")}},
 			want: []string{"error firewall n3: -A OUTPUT"}},
-		{name: "an outgoing rule for other networks", paths: on(0, func(p *cluster.Path) { p.Port = 5412 }, "n3-n1", "n3-n2"),
+		{name: "an outgoing rule for other networks", paths: on(0, func(p *netcheck.Path) { p.Port = 5412 }, "n3-n1", "n3-n2"),
 			says: edits{3: {looking("filter", "-A OUTPUT ! -d 10.0.0.0/16 -j DROP\n")}}},
-		{name: "a peer is missing from an allowlist", paths: on(0, func(p *cluster.Path) { p.Port = 5412 }, "n3-n1", "n3-n2"),
+		{name: "a peer is missing from an allowlist", paths: on(0, func(p *netcheck.Path) { p.Port = 5412 }, "n3-n1", "n3-n2"),
 			says: edits{3: {looking("filter", "-P INPUT DROP\n-A INPUT -s 10.0.0.2/32 -j ACCEPT\n")}},
 			want: []string{"error firewall n3: from n1"}},
 		{name: "rules in both directions", paths: on(0, blocked, "n1-n3", "n2-n3"),
 			says: edits{3: {looking("filter", "-A INPUT -p udp --dport 5405 -j DROP\n-A OUTPUT -p udp --dport 5405 -j DROP\n")}},
 			want: []string{"error port-blocked n3: -A INPUT", "error firewall n3: -A OUTPUT"}},
-		{name: "a far network", paths: on(1, func(p *cluster.Path) { p.RTTAvg = value(7.123) }, "n1-n2", "n2-n1"),
+		{name: "a far network", paths: on(1, func(p *netcheck.Path) { p.RTTAvg = value(7.123) }, "n1-n2", "n2-n1"),
 			want: []string{"error latency n2: link 1: round-trip time is 7.12 ms between n2 and n1 in both directions (the limit is 5 ms)"}},
-		{name: "a slow network", paths: on(1, func(p *cluster.Path) { p.RTTAvg = value(3) }, "n1-n2"),
+		{name: "a slow network", paths: on(1, func(p *netcheck.Path) { p.RTTAvg = value(3) }, "n1-n2"),
 			want: []string{"warning latency n2: link 1: round-trip time is 3 ms from n1 to n2"}},
-		{name: "a network that is slow at times", paths: on(1, func(p *cluster.Path) { p.RTTP99 = value(6) }, "n1-n2"),
+		{name: "a network that is slow at times", paths: on(1, func(p *netcheck.Path) { p.RTTP99 = value(6) }, "n1-n2"),
 			want: []string{"warning latency n2: 99th percentile of the round-trip time is 6 ms from n1 to n2"}},
-		{name: "a switch that takes smaller packets", paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n3", "n3-n1"),
+		{name: "a switch that takes smaller packets", paths: on(0, func(p *netcheck.Path) { p.MTU = 1400 }, "n1-n3", "n3-n1"),
 			want: []string{"warning mtu n3: link 0: packets larger than 1400 bytes are dropped between n3 and n1 in both directions"}},
-		{name: "the same with udp, which does not find out", udp: true, paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n3"),
+		{name: "the same with udp, which does not find out", udp: true, paths: on(0, func(p *netcheck.Path) { p.MTU = 1400 }, "n1-n3"),
 			want: []string{"error mtu n3: link 0: packets larger than 1400 bytes are dropped from n1 to n3"}},
-		{name: "another MTU on one interface", says: edits{2: {looking("devices", "eth0 1400 -\neth1 1500 -\n")}}, paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n2", "n2-n1"),
+		{name: "another MTU on one interface", says: edits{2: {looking("devices", "eth0 1400 -\neth1 1500 -\n")}}, paths: on(0, func(p *netcheck.Path) { p.MTU = 1400 }, "n1-n2", "n2-n1"),
 			want: []string{"warning mtu n2: link 0: the MTU is 1400 on this node, but 1500 on n1 and n3"}},
-		{name: "another MTU on one interface with udp", udp: true, says: edits{2: {looking("devices", "eth0 1400 -\neth1 1500 -\n")}}, paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n2", "n2-n1"),
+		{name: "another MTU on one interface with udp", udp: true, says: edits{2: {looking("devices", "eth0 1400 -\neth1 1500 -\n")}}, paths: on(0, func(p *netcheck.Path) { p.MTU = 1400 }, "n1-n2", "n2-n1"),
 			want: []string{"error mtu n2: link 0: the MTU is 1400 on this node, but 1500 on n1 and n3"}},
 		{name: "another MTU on one interface, and a switch that takes smaller packets", udp: true, says: edits{2: {looking("devices", "eth0 9000 -\neth1 1500 -\n")}},
-			paths: on(0, func(p *cluster.Path) { p.MTU = 1400 }, "n1-n3", "n3-n1"),
+			paths: on(0, func(p *netcheck.Path) { p.MTU = 1400 }, "n1-n3", "n3-n1"),
 			want: []string{"error mtu n2: link 0: the MTU is 9000 on this node, but 1500 on n1 and n3",
 				"error mtu n3: link 0: packets larger than 1400 bytes are dropped between n3 and n1 in both directions"}},
-		{name: "multicast that stops", udp: true, paths: on(0, func(p *cluster.Path) { netcheck.SetMulticastLoss(p, 60) }, "n1-n2", "n3-n2"),
+		{name: "multicast that stops", udp: true, paths: on(0, func(p *netcheck.Path) { netcheck.SetMulticastLoss(p, 60) }, "n1-n2", "n3-n2"),
 			want: []string{"error multicast n2: link 0: 60 % multicast packet loss from n1 and n3 to n2"}},
 		{name: "a name that is 127.0.1.1 on the node", says: edits{3: {looking("resolve:n3", "127.0.1.1 STREAM n3\n")}},
 			want: []string{"warning loopback n3: the node name resolves to the loopback address 127.0.1.1 locally"}},
@@ -153,12 +154,12 @@ func TestWhatACheckFinds(t *testing.T) {
 		{name: "a name that leads to another node", says: edits{1: {looking("resolve:n2", "10.0.0.3 STREAM n2\n")}, 2: {looking("resolve:n2", "10.0.0.3 STREAM n2\n")}, 3: {looking("resolve:n2", "10.0.0.3 STREAM n2\n")}},
 			want: []string{"warning address n2: the node name resolves to 10.0.0.3 on n1, " +
 				"but the node does not have this address, which is assigned to n3"}},
-		{name: "an address of another node", args: []string{"n1,link0=10.0.0.1", "n2,link0=10.0.0.3", "n3,link0=10.0.0.9"}, paths: func(p []cluster.Path) {},
+		{name: "an address of another node", args: []string{"n1,link0=10.0.0.1", "n2,link0=10.0.0.3", "n3,link0=10.0.0.9"}, paths: func(p []netcheck.Path) {},
 			want: []string{"error address n2: the node does not have the address 10.0.0.3, which is assigned to n3",
 				"error address n3: does not have the address 10.0.0.9"}},
-		{name: "an address that two nodes have", facts: func(f []*cluster.Facts) { f[2].Addrs = append(f[2].Addrs, netip.MustParsePrefix("10.0.0.1/32")) }, args: []string{"n1,link0=10.0.0.1", "n2,link0=10.0.0.2", "n3,link0=10.0.0.3"},
+		{name: "an address that two nodes have", facts: func(f []*node.Facts) { f[2].Addrs = append(f[2].Addrs, netip.MustParsePrefix("10.0.0.1/32")) }, args: []string{"n1,link0=10.0.0.1", "n2,link0=10.0.0.2", "n3,link0=10.0.0.3"},
 			want: []string{"error address n1: link 0: duplicate address: this node also has 10.0.0.1, which is assigned to n3"}},
-		{name: "a clock a minute ahead", facts: func(f []*cluster.Facts) { f[1].Skew = 60e9 },
+		{name: "a clock a minute ahead", facts: func(f []*node.Facts) { f[1].Skew = 60e9 },
 			want: []string{"error clock n2: the system clock is 1m0s ahead of the clock on n1"}},
 		{name: "libraries that differ", says: edits{3: {looking("packages", "libqb100 2.0.8-2 installed\nlibknet1t64 1.25-1 installed\n")}},
 			want: []string{"warning version-mix : libqb versions differ: 2.0.6-2 on n1 and n2 and 2.0.8-2 on n3"}},
@@ -178,7 +179,7 @@ func TestWhatACheckFinds(t *testing.T) {
 				"but /etc/network/interfaces will assign it to vmbr0 at the next boot"}},
 		{name: "an IPv6 address that changes every day", args: []string{"n1,link0=fd00::1", "n2,link0=fd00::2", "n3,link0=fd00::3"}, says: edits{1: {
 			looking("addrs", "2: eth0    inet6 fd00::1/64 scope global temporary dynamic \n3: eth1    inet 10.0.1.1/24 scope global eth1\n")}},
-			paths: func(p []cluster.Path) {},
+			paths: func(p []netcheck.Path) {},
 			want:  []string{"error address n1: link 0: fd00::1 is a temporary IPv6 address that changes every day"}},
 		{name: "two links on one cable", says: edits{1: {looking("devices", "eth0 1500 -\neth0.7 1500 - eth0\n"),
 			looking("addrs", "2: eth0    inet 10.0.0.1/24 scope global eth0\n3: eth0.7@eth0    inet 10.0.1.1/24 scope global eth0.7\n")}},
@@ -190,10 +191,10 @@ func TestWhatACheckFinds(t *testing.T) {
 			want: []string{"warning shared-interface n1: link 1: eth1 also carries migration traffic (network 10.0.1.0/24)"}},
 		{name: "little memory", says: edits{2: {looking("meminfo", "MemAvailable: 100000 kB\n")}},
 			want: []string{"warning memory n2: only 97 MiB of memory is available"}},
-		{name: "leftovers of another cluster", facts: func(f []*cluster.Facts) { clustertest.Carrying(clustertest.OtherConf)(f[0]) },
+		{name: "leftovers of another cluster", facts: func(f []*node.Facts) { clustertest.Carrying(clustertest.OtherConf)(f[0]) },
 			want: []string{"error other-cluster n1: belongs to another cluster (other)"}},
-		{name: "no leftovers in a distribution's default", facts: func(f []*cluster.Facts) { clustertest.Carrying(clustertest.DebianDefault)(f[0]) }},
-		{name: "a node that create refuses", facts: func(f []*cluster.Facts) { f[2].Systemd, f[1].FreeKB["/etc"] = false, 10 },
+		{name: "no leftovers in a distribution's default", facts: func(f []*node.Facts) { clustertest.Carrying(clustertest.DebianDefault)(f[0]) }},
+		{name: "a node that create refuses", facts: func(f []*node.Facts) { f[2].Systemd, f[1].FreeKB["/etc"] = false, 10 },
 			want: []string{"error disk-full n2: not enough disk space in /etc (10 KiB free)", "error no-systemd n3: not running systemd"}},
 	}
 	for _, tt := range tests {
@@ -202,16 +203,16 @@ func TestWhatACheckFinds(t *testing.T) {
 			if tt.facts != nil {
 				tt.facts(facts)
 			}
-			spec := cluster.CheckSpec{}
+			spec := netcheck.Spec{}
 			if tt.args == nil {
 				tt.args = []string{"n1", "n2", "n3"}
-				spec.Links, _ = cluster.ParseLinks([]string{"10.0.0.0/24", "10.0.1.0/24"})
+				spec.Links, _ = machine.ParseLinks([]string{"10.0.0.0/24", "10.0.1.0/24"})
 			}
 			if tt.udp {
 				spec.Transport = "udp"
 				spec.Links = spec.Links[:1]
 			}
-			spec.Nodes, _ = cluster.ParseNodes(tt.args)
+			spec.Nodes, _ = machine.ParseNodes(tt.args)
 			surveys := map[string]string{}
 			for i := 1; i <= 3; i++ {
 				surveys[fmt.Sprintf("n%d", i)] = looks(i, tt.says[i]...)
@@ -225,7 +226,7 @@ func TestWhatACheckFinds(t *testing.T) {
 			fit := true
 			for _, p := range f.Findings {
 				got = append(got, fmt.Sprintf("%s %s %s: %s", p.Severity, p.Code, p.Node, p.Message))
-				fit = fit && p.Severity == cluster.Warning
+				fit = fit && p.Severity == problem.Warning
 				if p.Remedy == "" {
 					t.Errorf("%s: no remedy", p)
 				}
@@ -248,10 +249,10 @@ func TestWhatACheckFinds(t *testing.T) {
 // How long the program takes to a node is no time of the measurement's.
 func TestASlowCopyTakesNothingFromTheMeasurement(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		spec := cluster.CheckSpec{Quick: true}
-		spec.Links, _ = cluster.ParseLinks([]string{"10.0.0.0/24", "10.0.1.0/24"})
-		spec.Nodes, _ = cluster.ParseNodes([]string{"n1", "n2", "n3"})
-		nodes := map[string]cluster.Node{}
+		spec := netcheck.Spec{Quick: true}
+		spec.Links, _ = machine.ParseLinks([]string{"10.0.0.0/24", "10.0.1.0/24"})
+		spec.Nodes, _ = machine.ParseNodes([]string{"n1", "n2", "n3"})
+		nodes := map[string]node.Node{}
 		for i := range 3 {
 			nodes[fmt.Sprintf("n%d", i+1)] = &measuredNode{Start: func() (io.Reader, io.WriteCloser) {
 				time.Sleep(time.Duration(i) * 2 * time.Minute)
@@ -263,7 +264,7 @@ func TestASlowCopyTakesNothingFromTheMeasurement(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, p := range c.Result().Findings {
-			if p.Code == cluster.CodeUnmeasured {
+			if p.Code == problem.CodeUnmeasured {
 				t.Error(p)
 			}
 		}
@@ -272,15 +273,15 @@ func TestASlowCopyTakesNothingFromTheMeasurement(t *testing.T) {
 
 // A node that has nobody to measure to is looked at all the same.
 func TestASingleNodeIsLookedAt(t *testing.T) {
-	spec := cluster.CheckSpec{Quick: true}
-	spec.Links, _ = cluster.ParseLinks([]string{"10.0.0.0/24"})
-	spec.Nodes, _ = cluster.ParseNodes([]string{"n1"})
+	spec := netcheck.Spec{Quick: true}
+	spec.Links, _ = machine.ParseLinks([]string{"10.0.0.0/24"})
+	spec.Nodes, _ = machine.ParseNodes([]string{"n1"})
 	c := measuredCheck(spec, clustertest.ThreeMachines()[:1], nil, nil)
 	n1 := &measuredNode{Says: looks(1, looking("meminfo", "MemAvailable: 100000 kB\n"))}
-	if err := c.Measure(t.Context(), map[string]cluster.Node{"n1": n1}, nil); err != nil {
+	if err := c.Measure(t.Context(), map[string]node.Node{"n1": n1}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if ps := c.Result().Findings; len(ps) != 1 || ps[0].Code != cluster.CodeMemory {
+	if ps := c.Result().Findings; len(ps) != 1 || ps[0].Code != problem.CodeMemory {
 		t.Errorf("found %v, want that memory is short", ps)
 	}
 }
@@ -296,10 +297,10 @@ func TestABrokenNodeIsNamedByACheck(t *testing.T) {
 		"no end":                   `"` + strings.Repeat("x", 9<<20) + `"`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			spec := cluster.CheckSpec{Quick: true}
-			spec.Links, _ = cluster.ParseLinks([]string{"10.0.0.0/24"})
-			spec.Nodes, _ = cluster.ParseNodes([]string{"n1", "n2", "n3"})
-			nodes := map[string]cluster.Node{}
+			spec := netcheck.Spec{Quick: true}
+			spec.Links, _ = machine.ParseLinks([]string{"10.0.0.0/24"})
+			spec.Nodes, _ = machine.ParseNodes([]string{"n1", "n2", "n3"})
+			nodes := map[string]node.Node{}
 			for i, report := range []string{
 				`{"Sent":[{"Link":0,"Node":1},{"Link":0,"Node":2,"Sent":9,"Echoed":9}],"Got":[{"Link":0,"Node":2,"Probes":9}]}`, broken,
 				`{"Sent":[{"Link":0,"Node":1},{"Link":0,"Node":0,"Sent":9,"Echoed":9}],"Got":[{"Link":0,"Node":0,"Probes":9}]}`,
@@ -316,7 +317,7 @@ func TestABrokenNodeIsNamedByACheck(t *testing.T) {
 					t.Errorf("%+v", p)
 				}
 			}
-			named := slices.ContainsFunc(f.Findings, func(p cluster.Problem) bool { return p.Code == cluster.CodeUnmeasured && p.Node == "n2" })
+			named := slices.ContainsFunc(f.Findings, func(p problem.Problem) bool { return p.Code == problem.CodeUnmeasured && p.Node == "n2" })
 			if len(f.Paths) != 2 || !named {
 				t.Errorf("%d paths, and found %v", len(f.Paths), f.Findings)
 			}
@@ -353,13 +354,13 @@ func scriptedAgent(takes time.Duration, bound, report string) (io.Reader, io.Wri
 // knockedNode is a Node that sends test packets. It notes them in sent, as
 // from-to:link:port. said has the answers by from-to:link; the others arrive.
 type knockedNode struct {
-	cluster.Node
+	node.Node
 	said map[string]string
 	mu   *sync.Mutex
 	sent *[]string
 }
 
-func (n knockedNode) SendKnocks(_ context.Context, ks []cluster.Knock) (map[string]string, error) {
+func (n knockedNode) SendKnocks(_ context.Context, ks []node.Knock) (map[string]string, error) {
 	answers := map[string]string{}
 	for _, k := range ks {
 		path := fmt.Sprintf("%s-%s:%d", k.From, k.To, k.Link)
@@ -372,8 +373,8 @@ func (n knockedNode) SendKnocks(_ context.Context, ks []cluster.Knock) (map[stri
 }
 
 // knockWith lets the nodes of a plan send their test packets.
-func knockWith(t *testing.T, p *cluster.Plan, facts []*cluster.Facts, said map[string]string) (sent []string, found cluster.Problems) {
-	nodes, mu := map[string]cluster.Node{}, &sync.Mutex{}
+func knockWith(t *testing.T, p *node.Plan, facts []*node.Facts, said map[string]string) (sent []string, found problem.Problems) {
+	nodes, mu := map[string]node.Node{}, &sync.Mutex{}
 	for _, f := range facts {
 		nodes[f.Node] = knockedNode{said: said, mu: mu, sent: &sent}
 	}
@@ -398,7 +399,7 @@ func TestAMemberIsKnockedAtBesideItsCorosync(t *testing.T) {
 	conf := clustertest.NewConf(t, p)
 	for _, f := range facts[:2] {
 		clustertest.Carrying(string(conf.Bytes()))(f)
-		f.Units["corosync"] = cluster.Unit{Loaded: true, Active: "active"}
+		f.Units["corosync"] = node.Unit{Loaded: true, Active: "active"}
 	}
 	sent, _ := knockWith(t, p, facts, nil)
 	for _, k := range sent {
@@ -456,7 +457,7 @@ func TestACheckMeasuresTheWayToTheArbiter(t *testing.T) {
 			if err := w.Device("ffsplit", "n1", "n2"); err != nil {
 				t.Fatal(err)
 			}
-			nodes := map[string]cluster.Node{}
+			nodes := map[string]node.Node{}
 			for i, connects := range []string{tt.n1, tt.n2} {
 				report := fmt.Sprintf(`{"Sent":[{"Link":0,"Node":%[1]d,"Sent":9,"Echoed":9,"MTU":1500},{"Link":1,"Node":%[1]d,"Sent":9,"Echoed":9,"MTU":1500}],
 					"Got":[{"Link":0,"Node":%[1]d,"Probes":9},{"Link":1,"Node":%[1]d,"Probes":9}],"Connects":{"Tried":10,%[2]s}}`, 1-i, connects)
@@ -464,7 +465,7 @@ func TestACheckMeasuresTheWayToTheArbiter(t *testing.T) {
 					return scriptedAgent(0, `[{"Link":0,"Port":5412},{"Link":1,"Port":5411}]`, strings.ReplaceAll(report, "\n", ""))
 				}}
 			}
-			c := cluster.CheckCluster(cluster.CheckSpec{Quick: true}, w.View(t))
+			c := netcheck.OfCluster(netcheck.Spec{Quick: true}, w.View(t))
 			if err := c.Measure(t.Context(), nodes, nil); err != nil {
 				t.Fatal(err)
 			}
@@ -486,19 +487,19 @@ func TestEachCheckReportsADegradedBond(t *testing.T) {
 	const bond, want = "Slave Interface: eno3\nMII Status: down\n\nSlave Interface: eno4\nMII Status: up\n",
 		"bond bond1 has no link on eno3"
 	w := clustertest.Running(t, 2, 2, nil)
-	found := cluster.CheckNetworks(w.View(t), clustertest.FirstNetwork(t, "bond:bond1", bond))
+	found := network.Check(w.View(t), clustertest.FirstNetwork(t, "bond:bond1", bond))
 	if len(found) != 1 || string(found[0].Code) != string(problem.CodeBondDegraded) || !strings.Contains(found[0].Message,
 		want) {
 		t.Errorf("net check: %v", found)
 	}
 	v := w.ExaminedView(t)
-	check := measuredCheck(cluster.CheckSpec{Nodes: []cluster.NodeSpec{{Name: "n1"}}}, []*cluster.Facts{v.Nodes[0].Facts},
+	check := measuredCheck(netcheck.Spec{Nodes: []machine.NodeSpec{{Name: "n1"}}}, []*node.Facts{v.Nodes[0].Facts},
 		map[string]string{"n1": string(clustertest.NetworkAnswer("bond:bond1", bond))}, nil)
 	if ps := check.Result().Findings; !ps.HasCode(problem.CodeBondDegraded, "n1") {
 		t.Errorf("check: %v", ps)
 	}
 	v.Nodes[0].Facts.Signs.BondFaults = node.FindBondFaults(map[string]node.Section{"bond:bond1": {Out: []byte(bond)}})
-	if causes := cluster.Diagnose(v); len(causes) != 1 || causes[0].Code != problem.CodeBondDegraded || causes[0].Node != "n1" {
+	if causes := clustertest.Diagnose(v); len(causes) != 1 || causes[0].Code != problem.CodeBondDegraded || causes[0].Node != "n1" {
 		t.Errorf("doctor:\n%s", clustertest.Describe(causes))
 	}
 }
@@ -524,7 +525,7 @@ func (n *measuredNode) StartAgent(context.Context, *netcheck.Program) (*netcheck
 }
 
 // measuredCheck is a check of machines that are to become a cluster, with what they would have said and measured.
-func measuredCheck(spec netcheck.Spec, facts []*cluster.Facts, surveys map[string]string, paths []netcheck.Path) *netcheck.Check {
+func measuredCheck(spec netcheck.Spec, facts []*node.Facts, surveys map[string]string, paths []netcheck.Path) *netcheck.Check {
 	c := netcheck.OfNodes(spec, facts, planner.Founding(spec, facts), nil)
 	for name, out := range surveys {
 		sec, err := node.ParseSections([]byte(nothingFound + out))

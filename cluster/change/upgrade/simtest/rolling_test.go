@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/model/view"
@@ -20,7 +19,7 @@ import (
 
 var oneUpdate = upgrade.Survey{Updates: []upgrade.Package{{Name: "vim", From: "1", To: "2"}}}
 
-func viewOf(v *cluster.View) *view.View { return &view.View{Conf: v.Conf, Nodes: v.Nodes} }
+func viewOf(v *view.View) *view.View { return &view.View{Conf: v.Conf, Nodes: v.Nodes} }
 
 func plan(t *testing.T, v *view.View, surveys upgrade.Surveys) (*node.Plan, error) {
 	t.Helper()

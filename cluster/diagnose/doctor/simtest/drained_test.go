@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
@@ -29,7 +28,7 @@ func TestDoctorNamesANodeThatWasLeftInStandby(t *testing.T) {
 				n.Facts.Pacemaker = state
 			}
 			v.Nodes[1].Facts.IsDrained, state.Nodes[1].Standby = row.isMarked, row.isStandby
-			causes := cluster.Diagnose(v)
+			causes := clustertest.Diagnose(v)
 			if row.isReported {
 				clustertest.WantCause(t, causes, problem.CodeDrained, "", "n2 is still in standby", "clusterctl start n2")
 			} else if got := clustertest.Describe(causes); strings.Contains(got, "standby") {
@@ -41,11 +40,11 @@ func TestDoctorNamesANodeThatWasLeftInStandby(t *testing.T) {
 
 func TestDoctorNamesALeftCopyOfRootsKeys(t *testing.T) {
 	v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
-	if got := clustertest.Describe(cluster.Diagnose(v)); strings.Contains(got, "authorized_keys2") {
+	if got := clustertest.Describe(clustertest.Diagnose(v)); strings.Contains(got, "authorized_keys2") {
 		t.Error(got)
 	}
 	v.Nodes[1].Facts.PVE.HasKeyCopy = true
-	if got := clustertest.Describe(cluster.Diagnose(v)); !strings.Contains(got, "a copy of root's SSH keys in authorized_keys2") {
+	if got := clustertest.Describe(clustertest.Diagnose(v)); !strings.Contains(got, "a copy of root's SSH keys in authorized_keys2") {
 		t.Error(got)
 	}
 }
@@ -56,7 +55,7 @@ func TestTheCopyOfRootsKeysHasOneMark(t *testing.T) {
 	mark, _, _ := strings.Cut(rest, " ")
 	v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
 	v.Nodes[1].Facts.PVE.HasKeyCopy = true
-	got := clustertest.Describe(cluster.Diagnose(v))
+	got := clustertest.Describe(clustertest.Diagnose(v))
 	if !strings.Contains(got, "/"+mark+"/d") || !strings.Contains(script.Named("facts_pve.sh"), "' "+mark+"$'") {
 		t.Errorf("facts_pve.sh or the remedy has another mark than %q: %s", mark, got)
 	}

@@ -5,7 +5,8 @@ import (
 	"regexp"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -21,13 +22,13 @@ func TestALocalEditOnProxmoxVEIsOneFinding(t *testing.T) {
 				w.Settle()
 			}
 
-			causes := cluster.Diagnose(w.ExaminedView(t))
-			if len(causes) != 1 || causes[0].Node != "n2" || causes[0].Code != cluster.CodeAhead {
+			causes := clustertest.Diagnose(w.ExaminedView(t))
+			if len(causes) != 1 || causes[0].Node != "n2" || causes[0].Code != problem.CodeAhead {
 				t.Error(clustertest.Describe(causes))
 			}
 			clustertest.WantNothingFixed(t, causes)
 
-			p, err := dryrun.SyncConf(cluster.SyncSpec{From: "n1"}, w.View(t), clustertest.Key)
+			p, err := dryrun.SyncConf(planner.SyncSpec{From: "n1"}, w.View(t), clustertest.Key)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
 )
@@ -38,14 +38,14 @@ func TestDoctorOpensEachChainThatKeepsANodeOut(t *testing.T) {
 		{"connected", "n3", incoming, nil, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			causes := cluster.Diagnose(fault{plant: tt.plant, facts: map[string]func(*cluster.Facts){
-				tt.node: func(f *cluster.Facts) { f.Signs.Filter = node.ParseFilter(tt.rules) },
+			causes := clustertest.Diagnose(fault{plant: tt.plant, facts: map[string]func(*node.Facts){
+				tt.node: func(f *node.Facts) { f.Signs.Filter = node.ParseFilter(tt.rules) },
 			}}.patient(t))
 
 			var chains []string
 			for _, c := range causes {
 				for _, command := range howto.Of(c.Steps.UsualWay()...).Commands() {
-					if _, rest, ok := strings.Cut(command.String(), tt.node+" iptables -I "); ok && c.Code == cluster.CodeFirewall {
+					if _, rest, ok := strings.Cut(command.String(), tt.node+" iptables -I "); ok && c.Code == problem.CodeFirewall {
 						chains = append(chains, strings.Fields(rest)[0])
 					}
 				}
@@ -70,16 +70,16 @@ func TestDoctorJudgesTheFirewallsOfAllNodesTogether(t *testing.T) {
 		{"the link does not use UDP", sctp, "-A INPUT -p udp --dport 5405 -j DROP", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			change := func(f *cluster.Facts) { f.Signs.Filter = node.ParseFilter(tt.rules) }
-			v := fault{plant: stopN3, facts: map[string]func(*cluster.Facts){"n1": change, "n2": change, "n3": change}}.patient(t)
-			var edited cluster.Facts
+			change := func(f *node.Facts) { f.Signs.Filter = node.ParseFilter(tt.rules) }
+			v := fault{plant: stopN3, facts: map[string]func(*node.Facts){"n1": change, "n2": change, "n3": change}}.patient(t)
+			var edited node.Facts
 			clustertest.Carrying(string(v.Conf.Bytes()) + "totem {\n" + tt.totem + "}\n")(&edited)
 			v.Conf = edited.Conf.File
 
 			var commands []string
-			for _, c := range cluster.Diagnose(v) {
+			for _, c := range clustertest.Diagnose(v) {
 				for _, command := range c.Steps.Commands() {
-					if c.Code == cluster.CodeFirewall {
+					if c.Code == problem.CodeFirewall {
 						commands = append(commands, command.String())
 					}
 				}
@@ -102,7 +102,7 @@ func TestDoctorSuggestsANetworkTestAfterAFailedJoin(t *testing.T) {
 		{[]string{alone}, howto.Tool("start", "n3")},
 		{[]string{starting}, howto.Tool("start", "n3")},
 	} {
-		causes := cluster.Diagnose(fault{plant: stopN3, facts: map[string]func(*cluster.Facts){"n3": logged(tt.log...)}}.patient(t))
+		causes := clustertest.Diagnose(fault{plant: stopN3, facts: map[string]func(*node.Facts){"n3": logged(tt.log...)}}.patient(t))
 		if causes[0].Steps.Commands()[0].String() != tt.first.String() {
 			t.Errorf("%q:\n%s", tt.log, clustertest.Describe(causes))
 		}

@@ -7,9 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -27,7 +33,7 @@ func TestFixMendsWhatIsSafe(t *testing.T) {
 	}{
 		{"a stopped node", func(w *clustertest.World) { stop(w, "n3") }},
 		{"all stopped", func(w *clustertest.World) { stop(w, all...) }},
-		{"a file that is gone", func(w *clustertest.World) { stop(w, "n3"); w.Machine("n3").SetFile(cluster.ConfPath, "") }},
+		{"a file that is gone", func(w *clustertest.World) { stop(w, "n3"); w.Machine("n3").SetFile(node.ConfPath, "") }},
 		{"a broken file", func(w *clustertest.World) {
 			stop(w, "n3")
 			clustertest.Replacing(w, "totem {", "totem {\n\ttoken 5000", "n3")
@@ -36,12 +42,12 @@ func TestFixMendsWhatIsSafe(t *testing.T) {
 			stop(w, all...)
 			clustertest.Replacing(w, "totem {", "totem {\n\ttoken 5000", all...)
 		}},
-		{"another key", func(w *clustertest.World) { stop(w, "n3"); w.Machine("n3").SetFile(cluster.KeyPath, "x") }},
-		{"no key", func(w *clustertest.World) { stop(w, "n3"); w.Machine("n3").SetFile(cluster.KeyPath, "") }},
+		{"another key", func(w *clustertest.World) { stop(w, "n3"); w.Machine("n3").SetFile(node.KeyPath, "x") }},
+		{"no key", func(w *clustertest.World) { stop(w, "n3"); w.Machine("n3").SetFile(node.KeyPath, "") }},
 		{"no file and no key", func(w *clustertest.World) {
 			stop(w, "n3")
-			w.Machine("n3").SetFile(cluster.ConfPath, "")
-			w.Machine("n3").SetFile(cluster.KeyPath, "")
+			w.Machine("n3").SetFile(node.ConfPath, "")
+			w.Machine("n3").SetFile(node.KeyPath, "")
 		}},
 		{"a file of an old backup", func(w *clustertest.World) {
 			stop(w, "n3")
@@ -85,15 +91,15 @@ func TestFixRollsOutNoLoneNewerFile(t *testing.T) {
 		"two of Proxmox VE": edited(clustertest.WithPVE(t, 2, 2)), "three of Proxmox VE": edited(clustertest.WithPVE(t, 3, 3)),
 	} {
 		t.Run(name, func(t *testing.T) {
-			causes := cluster.Diagnose(w.ExaminedView(t))
-			if len(causes) != 1 || causes[0].Code != cluster.CodeAhead || causes[0].Node != "n2" {
+			causes := clustertest.Diagnose(w.ExaminedView(t))
+			if len(causes) != 1 || causes[0].Code != problem.CodeAhead || causes[0].Node != "n2" {
 				t.Errorf("got\n%s", clustertest.Describe(causes))
 			}
 			clustertest.WantNothingFixed(t, causes)
-			p, err := dryrun.SyncConf(cluster.SyncSpec{}, w.View(t), clustertest.Key) // the command of the cause
+			p, err := dryrun.SyncConf(planner.SyncSpec{}, w.View(t), clustertest.Key) // the command of the cause
 			w.MustRun(t, p, err)
 			for _, m := range w.Machines() {
-				if text := m.File(cluster.ConfPath); !strings.Contains(text, "config_version: 1\n") || text != m.Running() {
+				if text := m.File(node.ConfPath); !strings.Contains(text, "config_version: 1\n") || text != m.Running() {
 					t.Errorf("%s runs\n%s", m.Name(), m.Running())
 				}
 			}
@@ -103,7 +109,7 @@ func TestFixRollsOutNoLoneNewerFile(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w.Machine("n1").Deaf = true
 			causes := w.FixAll(t)
-			if len(causes) == 0 || causes[0].Code != cluster.CodeConfigPending || causes[0].Node != "n2" {
+			if len(causes) == 0 || causes[0].Code != problem.CodeConfigPending || causes[0].Node != "n2" {
 				t.Errorf("got\n%s", clustertest.Describe(causes))
 			}
 			if text := w.Machine("n2").Running(); !strings.Contains(text, "config_version: 1\n") {
@@ -117,7 +123,7 @@ func TestFixRollsOutNoLoneNewerFile(t *testing.T) {
 func TestFixLeavesWhatIsInEtcPVE(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	clustertest.Replacing(w, "config_version: 1", "config_version: 99", "n1", "n2", "n3")
-	if causes := w.FixAll(t); len(causes) != 1 || causes[0].Code != cluster.CodeConfigPending {
+	if causes := w.FixAll(t); len(causes) != 1 || causes[0].Code != problem.CodeConfigPending {
 		t.Errorf("got\n%s", clustertest.Describe(causes))
 	}
 	if text := w.Machine("n2").Published(); !strings.Contains(text, "config_version: 1\n") {
@@ -141,7 +147,7 @@ func TestMendPutsOneFileOnAllNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.SettledOn(t, "n1", "n2", "n3")
-	text := w.Machine("n3").File(cluster.ConfPath)
+	text := w.Machine("n3").File(node.ConfPath)
 	if !strings.Contains(text, "config_version: 10") || !strings.Contains(text, "\t# token 5000") {
 		t.Errorf("got\n%s", text)
 	}
@@ -166,13 +172,13 @@ func TestMendRefuses(t *testing.T) {
 func TestMendGoesBackToAnEarlierFile(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = nil
-	good := w.Machine("n1").File(cluster.ConfPath)
+	good := w.Machine("n1").File(node.ConfPath)
 	w.StopAll()
 	clustertest.Replacing(w, "ring0_addr: 10.0.0.2", "ring0_addr: n2.lan", "n1", "n2", "n3")
 	clustertest.Replacing(w, "config_version: 1", "config_version: 4", "n1", "n2", "n3")
 	v := w.ExaminedView(t)
 	v.Nodes[1].Facts.Signs.Kept = [][]byte{[]byte("nothing"), []byte(good)}
-	p, err := doctor.PlanMend((*view.View)(v))
+	p, err := doctor.PlanMend(v)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -180,7 +186,7 @@ func TestMendGoesBackToAnEarlierFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.SettledOn(t, "n1", "n2", "n3")
-	if text := w.Machine("n3").File(cluster.ConfPath); text != strings.Replace(good, "config_version: 1", "config_version: 5", 1) {
+	if text := w.Machine("n3").File(node.ConfPath); text != strings.Replace(good, "config_version: 1", "config_version: 5", 1) {
 		t.Errorf("got\n%s", text)
 	}
 }
@@ -203,7 +209,7 @@ func TestDoctorDoesNotGoBackToAStaleFile(t *testing.T) {
 		clustertest.Replacing(w, "config_version: 1", "config_version: 7", clustertest.FiveNames[1:]...)
 		clustertest.Replacing(w, "totem {", "totem {\n\ttoken 5000", clustertest.FiveNames[1:]...)
 	})
-	for _, c := range cluster.Diagnose(w.ExaminedView(t)) {
+	for _, c := range clustertest.Diagnose(w.ExaminedView(t)) {
 		if strings.Contains(c.Command, "--from n1") || strings.Contains(c.Command, "start") {
 			t.Errorf("it proposes %s", c.Command)
 		}
@@ -228,7 +234,7 @@ func TestDoctorDoesNotTakeTheFileOfAnotherCluster(t *testing.T) {
 	})
 	w.FixAll(t)
 	for _, n := range clustertest.FiveNames[1:] {
-		if text := w.Machine(n).File(cluster.ConfPath); !strings.Contains(text, "cluster_name: prod") {
+		if text := w.Machine(n).File(node.ConfPath); !strings.Contains(text, "cluster_name: prod") {
 			t.Errorf("%s has\n%s", n, text)
 		}
 	}
@@ -239,30 +245,30 @@ func TestFixMendsTheModeOfDifferentKeys(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = nil
 	w.Machine("n2").Stop("corosync")
-	w.Machine("n2").SetFile(cluster.KeyPath, strings.Repeat("x", cluster.MinKeySize))
+	w.Machine("n2").SetFile(node.KeyPath, strings.Repeat("x", node.MinKeySize))
 	v := w.ExaminedView(t)
 	for i := range v.Nodes {
 		v.Nodes[i].Facts.Signs.KeyMode = "644"
 	}
-	causes := cluster.Diagnose(v)
-	i := slices.IndexFunc(causes, func(c cluster.Cause) bool { return c.Code == cluster.CodeKeyMode })
+	causes := clustertest.Diagnose(v)
+	i := slices.IndexFunc(causes, func(c doctor.Cause) bool { return c.Code == problem.CodeKeyMode })
 	if i < 0 {
 		t.Fatalf("got\n%s", clustertest.Describe(causes))
 	}
-	before := [2]string{w.Machine("n1").File(cluster.KeyPath), w.Machine("n2").File(cluster.KeyPath)}
+	before := [2]string{w.Machine("n1").File(node.KeyPath), w.Machine("n2").File(node.KeyPath)}
 	nodes := w.Nodes()
-	defer cluster.CloseAll(nodes)
-	p, err := doctor.PlanFix(t.Context(), &causes[i], (*view.View)(v), nodes)
+	defer connect.CloseAll(nodes)
+	p, err := doctor.PlanFix(t.Context(), &causes[i], v, nodes)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := w.CarryOut(t, p); err != nil {
 		t.Fatal(err)
 	}
-	if after := [2]string{w.Machine("n1").File(cluster.KeyPath), w.Machine("n2").File(cluster.KeyPath)}; after != before {
+	if after := [2]string{w.Machine("n1").File(node.KeyPath), w.Machine("n2").File(node.KeyPath)}; after != before {
 		t.Error("a key was changed")
 	}
-	if ps := cluster.NewStatus(w.View(t)).Problems; !ps.HasCode(cluster.CodeKeyOwed, "") {
+	if ps := status.New(w.View(t)).Problems; !ps.HasCode(problem.CodeKeyOwed, "") {
 		t.Errorf("the exposure was forgotten: %v", ps)
 	}
 }
@@ -284,20 +290,20 @@ func TestFixKeepsWhatCameUp(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			w := allOff(t, tt.plant)
-			w.Machine("n3").Fail = func(_ cluster.Note, op cluster.Op) error {
-				if op.Kind == cluster.OpStart {
+			w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+				if o.Kind == op.KindStartUnit {
 					return errors.New("no such device")
 				}
 				return nil
 			}
-			if err := w.FirstFix(t); cluster.Stood(err) == "" {
+			if err := w.FirstFix(t); operation.Stood(err) == "" {
 				t.Errorf("what stands is not told: %v", err)
 			}
 			for _, n := range clustertest.FiveNames {
 				if up := w.Machine(n).Active("corosync"); up == slices.Contains(tt.off, n) {
 					t.Errorf("%s: corosync runs: %v", n, up)
 				}
-				if strings.Contains(w.Machine(n).File(cluster.ConfPath), "\ttoken 5000") {
+				if strings.Contains(w.Machine(n).File(node.ConfPath), "\ttoken 5000") {
 					t.Errorf("%s has the broken file again", n)
 				}
 			}
@@ -308,7 +314,7 @@ func TestFixKeepsWhatCameUp(t *testing.T) {
 // Where the nodes that do not answer may be a cluster that runs, no node is
 // started on a file that is ahead of theirs.
 func TestMendWaitsForAMajority(t *testing.T) {
-	broken := func(deaf int) *cluster.View {
+	broken := func(deaf int) *view.View {
 		w := clustertest.Running(t, 5, 5, nil)
 		w.Trouble = nil
 		for i, n := range clustertest.FiveNames {
@@ -323,20 +329,20 @@ func TestMendWaitsForAMajority(t *testing.T) {
 	}
 	v := broken(3)
 	const reason = "corosync may still be running on n3, n4 and n5, where corosync.conf cannot be restored (only 2 of 5 votes are reachable)"
-	if _, err := doctor.PlanMend((*view.View)(v)); err == nil || !strings.Contains(err.Error(), reason) {
+	if _, err := doctor.PlanMend(v); err == nil || !strings.Contains(err.Error(), reason) {
 		t.Errorf("three of five may be running: %v", err)
 	}
-	c := cluster.Diagnose(v)[0]
+	c := clustertest.Diagnose(v)[0]
 	const remedy = "Bring n3, n4 or n5 back online, or make sure that corosync is not running on any offline node."
 	if c.Fixable() || c.Command != "" || !strings.Contains(c.Remedy, remedy) {
-		t.Errorf("doctor says:\n%s", clustertest.Describe([]cluster.Cause{c}))
+		t.Errorf("doctor says:\n%s", clustertest.Describe([]doctor.Cause{c}))
 	}
 	v = broken(2)
-	if _, err := doctor.PlanMend((*view.View)(v)); err != nil {
+	if _, err := doctor.PlanMend(v); err != nil {
 		t.Errorf("two of five cannot be quorate without the others: %v", err)
 	}
-	if c := cluster.Diagnose(v)[0]; !c.Fixable() {
-		t.Errorf("doctor says:\n%s", clustertest.Describe([]cluster.Cause{c}))
+	if c := clustertest.Diagnose(v)[0]; !c.Fixable() {
+		t.Errorf("doctor says:\n%s", clustertest.Describe([]doctor.Cause{c}))
 	}
 }
 
@@ -353,7 +359,7 @@ func TestMendKeepsWhatIsWeighty(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := clustertest.Running(t, 3, 3, nil)
 			w.Trouble = nil
-			good := w.Machine("n1").File(cluster.ConfPath)
+			good := w.Machine("n1").File(node.ConfPath)
 			for _, n := range []string{"n1", "n2", "n3"} {
 				w.Machine(n).Stop("corosync")
 				clustertest.Replacing(w, tt.good, tt.bad, n)
@@ -361,11 +367,11 @@ func TestMendKeepsWhatIsWeighty(t *testing.T) {
 				clustertest.Replacing(w, "logging {", "logging {\n\tdebug: on", n)
 			}
 			v := w.ExaminedView(t)
-			if _, err := doctor.PlanMend((*view.View)(v)); err == nil {
+			if _, err := doctor.PlanMend(v); err == nil {
 				t.Error("without an earlier file there is nothing to go by, and it has a plan")
 			}
 			v.Nodes[2].Facts.Signs.Kept = [][]byte{[]byte(good)}
-			p, err := doctor.PlanMend((*view.View)(v))
+			p, err := doctor.PlanMend(v)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -374,7 +380,7 @@ func TestMendKeepsWhatIsWeighty(t *testing.T) {
 			}
 			w.SettledOn(t, "n1", "n2", "n3")
 			want := strings.NewReplacer("config_version: 1", "config_version: 5", "logging {", "logging {\n\tdebug: on").Replace(good)
-			if text := w.Machine("n1").File(cluster.ConfPath); text != want {
+			if text := w.Machine("n1").File(node.ConfPath); text != want {
 				t.Errorf("got\n%s", text)
 			}
 		})
@@ -385,7 +391,7 @@ func TestMendKeepsWhatIsWeighty(t *testing.T) {
 func TestMendDoesNotTurnEncryptionOff(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = nil
-	good := w.Machine("n1").File(cluster.ConfPath)
+	good := w.Machine("n1").File(node.ConfPath)
 	for _, n := range []string{"n1", "n2", "n3"} {
 		w.Machine(n).Stop("corosync")
 		clustertest.Replacing(w, "crypto_cipher: aes256", "crypto_ciper aes256", n)
@@ -394,14 +400,14 @@ func TestMendDoesNotTurnEncryptionOff(t *testing.T) {
 	}
 	v := w.ExaminedView(t)
 	v.Nodes[0].Facts.Signs.Kept = [][]byte{[]byte(good)}
-	p, err := doctor.PlanMend((*view.View)(v))
+	p, err := doctor.PlanMend(v)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := w.CarryOut(t, p); err != nil {
 		t.Fatal(err)
 	}
-	if text := w.Machine("n1").File(cluster.ConfPath); !strings.Contains(text, "\n    crypto_cipher: aes256") {
+	if text := w.Machine("n1").File(node.ConfPath); !strings.Contains(text, "\n    crypto_cipher: aes256") {
 		t.Errorf("got\n%s", text)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -56,7 +57,7 @@ func halfAdded(t *testing.T) *clustertest.World {
 	w := clustertest.Running(t, 3, 4, nil)
 	w.Trouble = nil
 	clustertest.Replacing(w, "nodelist {", "nodelist {\nnode {\nname: n4\nnodeid: 4\nring0_addr: 10.0.0.4\nring1_addr: 10.0.1.4\n}", "n1")
-	for _, path := range []string{cluster.ConfPath, cluster.KeyPath} {
+	for _, path := range []string{node.ConfPath, node.KeyPath} {
 		w.Machine("n4").SetFile(path, w.Machine("n1").File(path))
 	}
 	return w
@@ -73,7 +74,7 @@ func TestOnlyAPreparedNodeIsHalfAdded(t *testing.T) {
 			clustertest.Replacing(w, "config_version: ", "config_version: 7", "n1", "n4")
 		}, true},
 		"another key": {func(w *clustertest.World) {
-			w.Machine("n4").SetFile(cluster.KeyPath, strings.Repeat("x", cluster.MinKeySize))
+			w.Machine("n4").SetFile(node.KeyPath, strings.Repeat("x", node.MinKeySize))
 		}, false},
 		"removed later": {func(w *clustertest.World) {
 			clustertest.Replacing(w, "config_version: ", "config_version: 7", "n2", "n3")
@@ -83,7 +84,7 @@ func TestOnlyAPreparedNodeIsHalfAdded(t *testing.T) {
 			w := halfAdded(t)
 			c.change(w)
 
-			client := &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}}
+			client := &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}}
 			seeds := []node.PlanNode{{Name: "n2", Addresses: []string{"n2"}}}
 			s, err := client.Status(t.Context(), seeds)
 			if err != nil || s.Problems.HasCode(problem.CodeHalfDone, "n4") != c.want {

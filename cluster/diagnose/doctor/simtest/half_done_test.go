@@ -7,7 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
@@ -44,7 +47,7 @@ func TestAHalfSeparatedNodeIsOfferedBothDirections(t *testing.T) {
 			w.Machine("n2").SetShared("nodes/n2/qemu-server/105.conf", "memory: 48")
 			v := w.ExaminedView(t)
 			v.Nodes[1].Facts.PVE.Homes["n2"] = []string{"qemu-server/100.conf", "qemu-server/105.conf"}
-			causes := cluster.Diagnose(v)
+			causes := clustertest.Diagnose(v)
 			clustertest.WantCause(t, causes, problem.CodeHalfDone, causes[0].Command, c.says, "prevent pmxcfs from rejoining",
 				"only in this node's /etc/pve: vm:105\n",
 				"To finish the separation, run:\n  clusterctl separate n2", "clusterctl add n2 --keep-guests")
@@ -68,19 +71,19 @@ func TestAHalfSeparatedNodeCanLeave(t *testing.T) {
 	}
 }
 
-func planRejoin(t *testing.T, w *clustertest.World, guests ...string) (*cluster.Plan, error) {
+func planRejoin(t *testing.T, w *clustertest.World, guests ...string) (*node.Plan, error) {
 	t.Helper()
 	f := w.Machine("n2").Facts()
 	f.PVE.Guests = guests
-	spec := cluster.AddSpec{}
-	spec.Nodes, _ = cluster.ParseNodes([]string{"n2"})
-	return dryrun.Add(spec, w.View(t), []*cluster.Facts{f}, clustertest.Key)
+	spec := planner.AddSpec{}
+	spec.Nodes, _ = machine.ParseNodes([]string{"n2"})
+	return dryrun.Add(spec, w.View(t), []*node.Facts{f}, clustertest.Key)
 }
 
 func TestAHalfSeparatedNodeCanRejoinWithTheGuestsThatTheClusterHas(t *testing.T) {
 	for _, stopsCorosync := range []bool{false, true} {
 		w := halfSeparated(t, 3, stopsCorosync)
-		if _, err := planRejoin(t, w, "100", "105"); !cluster.ProblemsOf(err).HasCode(problem.CodeGuests, "n2") {
+		if _, err := planRejoin(t, w, "100", "105"); !problem.ProblemsOf(err).HasCode(problem.CodeGuests, "n2") {
 			t.Errorf("with a guest of its own: %v", err)
 		}
 		p, err := planRejoin(t, w, "100")
@@ -88,7 +91,7 @@ func TestAHalfSeparatedNodeCanRejoinWithTheGuestsThatTheClusterHas(t *testing.T)
 		if stops := clustertest.CountStops(p); stops > 0 {
 			t.Errorf("corosync is stopped %d times", stops)
 		}
-		if causes := cluster.Diagnose(w.ExaminedView(t)); len(causes) > 0 {
+		if causes := clustertest.Diagnose(w.ExaminedView(t)); len(causes) > 0 {
 			t.Error(clustertest.Describe(causes))
 		}
 	}
@@ -104,7 +107,7 @@ func TestAFailedRejoinLeavesTheClustersDatabaseAlone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n2").Fail = func(_ cluster.Note, o cluster.Op) error {
+	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
 		if o.Kind == op.KindSwitchPmxcfs && op.PmxcfsModeOf(o) == op.JoinWithoutDatabase {
 			return errors.New("pmxcfs has not joined")
 		}
@@ -127,12 +130,12 @@ func TestAFirewallIsBlamedForAPeerThatCannotBeReached(t *testing.T) {
 		"iifname \"wan\" drop":         false,
 		"udp dport 111 drop # nothing": false,
 	} {
-		causes := cluster.Diagnose(fault{nodes: 2, plant: func(w *clustertest.World) { w.Die("n2") }, facts: map[string]func(*cluster.Facts){
-			"n1": func(f *cluster.Facts) {
-				f.Signs.Filter = []cluster.Filter{{Family: "inet", Table: "fw", Chain: "input", Hook: "input", Rule: rule}}
+		causes := clustertest.Diagnose(fault{nodes: 2, plant: func(w *clustertest.World) { w.Die("n2") }, facts: map[string]func(*node.Facts){
+			"n1": func(f *node.Facts) {
+				f.Signs.Filter = []node.Filter{{Family: "inet", Table: "fw", Chain: "input", Hook: "input", Rule: rule}}
 			},
 		}}.patient(t))
-		if (causes[0].Code == cluster.CodeFirewall) != isBlamed {
+		if (causes[0].Code == problem.CodeFirewall) != isBlamed {
 			t.Errorf("%s:\n%s", rule, clustertest.Describe(causes))
 		}
 	}
@@ -149,8 +152,8 @@ func TestAnEditWithoutAVersionIsTheOnlyCauseOfItsSplit(t *testing.T) {
 			if err := w.Machine("n3").Start("corosync"); err != nil {
 				t.Fatal(err)
 			}
-			causes := cluster.Diagnose(w.ExaminedView(t))
-			isOther := func(c cluster.Cause) bool { return c.Code != causes[0].Code }
+			causes := clustertest.Diagnose(w.ExaminedView(t))
+			isOther := func(c doctor.Cause) bool { return c.Code != causes[0].Code }
 			clustertest.WantCause(t, causes, causes[0].Code, "", "edited without increasing config_version", "sha512")
 			if slices.ContainsFunc(causes, isOther) || len(causes) > 1 {
 				t.Error(clustertest.Describe(causes))
@@ -169,7 +172,7 @@ func TestARemovedNodeThatBootsAgainMustNotStartItsStaleGuests(t *testing.T) {
 	}
 	v.Nodes[2].Facts.PVE.Homes = map[string][]string{"n3": {"qemu-server/102.conf"}}
 
-	c := cluster.Diagnose(v)[0]
+	c := clustertest.Diagnose(v)[0]
 	if c.Code != problem.CodeHalfDone || !strings.Contains(c.Message, "do not start guest 102") {
 		t.Fatalf("%s: %s", c.Code, c.Message)
 	}
@@ -190,16 +193,16 @@ func TestAStoppedNodeRejoinsWithoutItsDatabase(t *testing.T) {
 		for range 9 {
 			n2.SetShared("storage.cfg", "its own")
 		}
-		n2.Fail = func(_ cluster.Note, o cluster.Op) error {
+		n2.Fail = func(_ node.Note, o node.Op) error {
 			if fails && o.Kind == op.KindSwitchPmxcfs && op.PmxcfsModeOf(o) == op.JoinWithoutDatabase {
 				return errors.New("pmxcfs has not joined")
 			}
 			return nil
 		}
 
-		spec := cluster.AddSpec{KeepGuests: true}
-		spec.Nodes, _ = cluster.ParseNodes([]string{"n2"})
-		p, err := dryrun.Add(spec, w.View(t), []*cluster.Facts{n2.Facts()}, clustertest.Key)
+		spec := planner.AddSpec{KeepGuests: true}
+		spec.Nodes, _ = machine.ParseNodes([]string{"n2"})
+		p, err := dryrun.Add(spec, w.View(t), []*node.Facts{n2.Facts()}, clustertest.Key)
 		if err != nil {
 			t.Fatal(err)
 		}

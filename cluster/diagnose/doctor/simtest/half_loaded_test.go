@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/diagnose/doctor"
@@ -21,7 +20,7 @@ import (
 	"clusterctl/test/clustertest"
 )
 
-func noArbiter(context.Context, cluster.PlanNode) (*cluster.Arbiter, error) {
+func noArbiter(context.Context, node.PlanNode) (*node.Arbiter, error) {
 	return nil, errors.New("no route")
 }
 
@@ -108,7 +107,7 @@ func TestACertificateIsRenewedOnlyWhenNoNodeRunsWithItsName(t *testing.T) {
 	v := (*view.View)(w.ExaminedView(t))
 	for i, want := range []string{"valid", "invalid"} {
 		runsWithName(&v.Nodes[i], "shop")
-		got := status.DeviceOnNode(v, v.Node("n1"), &cluster.DeviceMember{Certificate: "prod", Valid: true}, nil)
+		got := status.DeviceOnNode(v, v.Node("n1"), &node.DeviceMember{Certificate: "prod", Valid: true}, nil)
 		if got.Certificate != want {
 			t.Errorf("after the restart of %s, the certificate is %s, want %s", v.Nodes[i].Name, got.Certificate, want)
 		}
@@ -146,7 +145,7 @@ func strayWithOtherKey(t *testing.T, id string) (*clustertest.World, *view.View)
 	stray := w.Machine(name)
 	stray.Stop("pacemaker")
 	stray.Stop("corosync")
-	stray.SetFile(cluster.KeyPath, strings.Repeat("k", 256))
+	stray.SetFile(node.KeyPath, strings.Repeat("k", 256))
 	if err := errors.Join(stray.Start("corosync"), stray.Start("pacemaker")); err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +153,7 @@ func strayWithOtherKey(t *testing.T, id string) (*clustertest.World, *view.View)
 	v := (*view.View)(w.ExaminedView(t))
 	f := v.Node(name).Facts
 	f.Pacemaker = &crm.State{DC: name, Nodes: []crm.Node{{Name: name, ID: id, Type: "member", Online: true}}}
-	f.Signs.Log = []cluster.LogLine{{At: f.Clock, Text: "[TOTEM ] A new membership (3.7f) was formed. Members"}}
+	f.Signs.Log = []node.LogLine{{At: f.Clock, Text: "[TOTEM ] A new membership (3.7f) was formed. Members"}}
 	return w, v
 }
 
@@ -175,25 +174,25 @@ func TestAStrayIsKilledOnlyIfItIsIdleAndItsStopCouldHang(t *testing.T) {
 	db := crm.Resource{ID: "db", Agent: "ocf:heartbeat:pgsql", Role: "Stopped"}
 	for _, tt := range []struct {
 		name   string
-		change func(stray, member *cluster.Facts)
+		change func(stray, member *node.Facts)
 		want   string
 	}{
-		{"it keeps forming memberships", func(_, _ *cluster.Facts) {}, killed},
-		{"it has no DC", func(f, _ *cluster.Facts) { f.Pacemaker.DC, f.Signs.Log = "", nil }, killed},
-		{"the cluster is in maintenance", func(f, _ *cluster.Facts) { f.Pacemaker.Maintenance = true }, killed},
-		{"a resource is unmanaged", func(f, _ *cluster.Facts) { f.Pacemaker.Resources = []crm.Resource{db} }, killed},
-		{"its membership has changed", func(f, _ *cluster.Facts) { f.Signs.Log[0].Text += " joined: 3" }, stopped},
-		{"its membership is old", func(f, _ *cluster.Facts) { f.Signs.Log[0].At = f.Clock.Add(-time.Hour) }, stopped},
-		{"it uses dlm", func(f, _ *cluster.Facts) { f.DLM = true }, getsKey},
-		{"it runs sbd", func(f, _ *cluster.Facts) { f.Units["sbd"] = f.Units["corosync"] }, leftToAPerson},
-		{"it runs sbd, and has no DC", func(f, _ *cluster.Facts) {
+		{"it keeps forming memberships", func(_, _ *node.Facts) {}, killed},
+		{"it has no DC", func(f, _ *node.Facts) { f.Pacemaker.DC, f.Signs.Log = "", nil }, killed},
+		{"the cluster is in maintenance", func(f, _ *node.Facts) { f.Pacemaker.Maintenance = true }, killed},
+		{"a resource is unmanaged", func(f, _ *node.Facts) { f.Pacemaker.Resources = []crm.Resource{db} }, killed},
+		{"its membership has changed", func(f, _ *node.Facts) { f.Signs.Log[0].Text += " joined: 3" }, stopped},
+		{"its membership is old", func(f, _ *node.Facts) { f.Signs.Log[0].At = f.Clock.Add(-time.Hour) }, stopped},
+		{"it uses dlm", func(f, _ *node.Facts) { f.DLM = true }, getsKey},
+		{"it runs sbd", func(f, _ *node.Facts) { f.Units["sbd"] = f.Units["corosync"] }, leftToAPerson},
+		{"it runs sbd, and has no DC", func(f, _ *node.Facts) {
 			f.Units["sbd"], f.Pacemaker.DC, f.Signs.Log = f.Units["corosync"], "", nil
 		}, leftToAPerson},
-		{"it needs no quorum", func(f, _ *cluster.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, leftToAPerson},
-		{"its Pacemaker is shutting down", func(f, _ *cluster.Facts) {
+		{"it needs no quorum", func(f, _ *node.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, leftToAPerson},
+		{"its Pacemaker is shutting down", func(f, _ *node.Facts) {
 			f.Pacemaker, f.Units["pacemaker"] = nil, node.Unit{Loaded: true, Active: "deactivating"}
 		}, leftToAPerson},
-		{"a member lists a resource on it", func(_, f *cluster.Facts) {
+		{"a member lists a resource on it", func(_, f *node.Facts) {
 			running := db
 			running.Role, running.Nodes, running.Managed = "Started", []string{"n3"}, true
 			f.Pacemaker = &crm.State{

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/model/view"
@@ -26,31 +25,31 @@ func TestDoctorNamesTheFileSystem(t *testing.T) {
 	for name, tt := range map[string]struct {
 		fs        node.FileSystem
 		noAnswer  bool
-		code      cluster.Code
+		code      problem.Code
 		says      string
 		isWarning bool
 	}{
 		"shared memory": {fs: node.FileSystem{Directory: "/dev/shm", Mount: "/dev/shm", FreeKB: 5000, FreeInodes: room},
 			noAnswer: true,
-			code:     cluster.CodeDiskFull,
+			code:     problem.CodeDiskFull,
 			says:     "/dev/shm is full, so no program can connect to corosync; the other nodes still count it as a member"},
 		"inodes": {fs: node.FileSystem{Directory: "/var/lib/corosync", Mount: "/var", FreeKB: room},
-			code: cluster.CodeDiskFull, says: "the file system /var is out of inodes"},
+			code: problem.CodeDiskFull, says: "the file system /var is out of inodes"},
 		"read-only": {fs: node.FileSystem{Directory: "/etc/corosync", Mount: "/", ReadOnly: true, FreeKB: room, FreeInodes: -1},
 			code: problem.CodeNotWritable, says: "ssh root@n3 mount -o remount,rw /"},
 		"the log": {fs: node.FileSystem{Directory: "/var/log/corosync", Mount: "/var/log", IsForLog: true, FreeInodes: -1},
-			code: cluster.CodeDiskFull, says: "/var/log is full: corosync cannot write its log file", isWarning: true},
+			code: problem.CodeDiskFull, says: "/var/log is full: corosync cannot write its log file", isWarning: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
 			f := v.Nodes[2].Facts
 			f.Signs.FileSystems = []node.FileSystem{{Directory: "/run", Mount: "/run", FreeKB: room, FreeInodes: -1}, tt.fs}
 			if tt.noAnswer {
-				f.Runtime = &cluster.Runtime{Err: errors.New("corosync-quorumtool -s prints nothing")}
+				f.Runtime = &node.Runtime{Err: errors.New("corosync-quorumtool -s prints nothing")}
 			}
-			causes := cluster.Diagnose(v)
+			causes := clustertest.Diagnose(v)
 			clustertest.WantCause(t, causes, tt.code, "", tt.says)
-			if len(causes) != 1 || causes[0].Node != "n3" || (causes[0].Severity == cluster.Warning) != tt.isWarning {
+			if len(causes) != 1 || causes[0].Node != "n3" || (causes[0].Severity == problem.Warning) != tt.isWarning {
 				t.Errorf("got\n%s", clustertest.Describe(causes))
 			}
 		})
@@ -69,10 +68,10 @@ func TestDoctorEnablesCorosyncOnlyAsOnMostNodes(t *testing.T) {
 	} {
 		v := clustertest.Running(t, tt.nodes, tt.nodes, nil).ExaminedView(t)
 		for _, n := range v.Nodes[tt.enabled:] {
-			n.Facts.Units["corosync"] = cluster.Unit{Loaded: true, Active: "active"}
+			n.Facts.Units["corosync"] = node.Unit{Loaded: true, Active: "active"}
 		}
-		causes := cluster.Diagnose(v)
-		clustertest.WantCause(t, causes, cluster.CodeDisabled, tt.command, tt.says)
+		causes := clustertest.Diagnose(v)
+		clustertest.WantCause(t, causes, problem.CodeDisabled, tt.command, tt.says)
 		if tt.command == "" {
 			clustertest.WantNothingFixed(t, causes)
 		}
@@ -108,7 +107,7 @@ func TestDoctorsMTUAgreesWithTheInterfacesFile(t *testing.T) {
 					s.InterfacesFile = fmt.Appendf(s.InterfacesFile, "\tmtu %d\n", tt.file[i])
 				}
 			}
-			clustertest.WantCause(t, cluster.Diagnose(v), cluster.CodeMTU, tt.command, tt.says)
+			clustertest.WantCause(t, clustertest.Diagnose(v), problem.CodeMTU, tt.command, tt.says)
 		})
 	}
 }
@@ -120,7 +119,7 @@ func TestDoctorDoesNotCallAChangeOfTheLastLinkSafe(t *testing.T) {
 	v := w.ExaminedView(t)
 	s := v.Nodes[2].Facts.Signs
 	s.Interfaces[0].MTU, s.HasIfupdown2, s.InterfacesFile = 1400, true, []byte("iface eth0 inet manual\n\tmtu 1400\n")
-	clustertest.WantCause(t, cluster.Diagnose(v), cluster.CodeMTU, "",
+	clustertest.WantCause(t, clustertest.Diagnose(v), problem.CodeMTU, "",
 		"may briefly disconnect the node, because no other link is up:\n  clusterctl net set eth0")
 }
 
@@ -129,7 +128,7 @@ func TestDoctorsMTUWithoutIfupdown2(t *testing.T) {
 	v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
 	s := v.Nodes[2].Facts.Signs
 	s.Interfaces[0].MTU, s.InterfacesFile = 1400, []byte("iface eth0 inet manual\n\tmtu 1400\n")
-	clustertest.WantCause(t, cluster.Diagnose(v), cluster.CodeMTU, "ssh root@n3 ip link set eth0 mtu 1500",
+	clustertest.WantCause(t, clustertest.Diagnose(v), problem.CodeMTU, "ssh root@n3 ip link set eth0 mtu 1500",
 		`set "mtu 1500" for eth0 in /etc/network/interfaces`)
 }
 
@@ -158,16 +157,16 @@ func TestDoctorReadsRoutesAndNeighbours(t *testing.T) {
 	)
 	for name, tt := range map[string]struct {
 		route, matches, neighbours string
-		code                       cluster.Code
+		code                       problem.Code
 		command, says              string
 	}{
 		"a static entry": {direct, connected, entry + "99 PERMANENT", problem.CodeNeighbour, forget,
 			"n3 (10.0.0.3) has the wrong MAC address 02:00:00:00:00:99 (expected 02:00:00:00:00:03)"},
 		"a duplicate address": {direct, connected, entry + "02 REACHABLE",
 			problem.CodeNeighbour, forget, "n2 is also using 10.0.0.3"},
-		"the right entry": {direct, connected, entry + "03 PERMANENT", cluster.CodePartition, "", ""},
+		"the right entry": {direct, connected, entry + "03 PERMANENT", problem.CodePartition, "", ""},
 		"proxy ARP": {direct, connected, entry + "99 STALE\n10.0.0.2 dev eth0 lladdr 02:00:00:00:00:99 STALE",
-			cluster.CodePartition, "", ""},
+			problem.CodePartition, "", ""},
 		"a blackhole": {"RTNETLINK answers: Invalid argument", connected + "blackhole 10.0.0.3", "",
 			problem.CodeRoute, "ssh root@n1 ip -4 route del blackhole 10.0.0.3", "no usable route to n3"},
 		"a host route": {astray, standard + connected + "10.0.0.3 via 10.0.1.254 dev eth1", "",
@@ -188,15 +187,15 @@ func TestDoctorReadsRoutesAndNeighbours(t *testing.T) {
 			for i, n := range v.Nodes {
 				n.Facts.Signs.Interfaces[0].MAC = fmt.Sprintf("02:00:00:00:00:%02d", i+1)
 			}
-			if tt.code != cluster.CodePartition {
+			if tt.code != problem.CodePartition {
 				v.Nodes[2].Facts.Signs.Interfaces[0].MTU = 1400 // a mere warning must not come first
 			}
 			answer := nodetest.Section("route:0", 0, tt.route) + nodetest.Section("matches:0", 0, tt.matches) +
 				nodetest.Section("neighbours", 0, tt.neighbours) + nodetest.Section("end", 0, "")
 			nodes := map[string]node.Node{"n1": pathsNode{answer: answer}}
-			causes := doctor.ForOutput(doctor.Investigate(t.Context(), (*view.View)(v), nodes, nil), nil)
+			causes := doctor.ForOutput(doctor.Investigate(t.Context(), v, nodes, nil), nil)
 			clustertest.WantCause(t, causes, tt.code, tt.command, tt.says)
-			if tt.code != cluster.CodePartition && strings.Contains(clustertest.Describe(causes), "No cause was found on the nodes") {
+			if tt.code != problem.CodePartition && strings.Contains(clustertest.Describe(causes), "No cause was found on the nodes") {
 				t.Errorf("got\n%s", clustertest.Describe(causes))
 			}
 		})
@@ -204,26 +203,26 @@ func TestDoctorReadsRoutesAndNeighbours(t *testing.T) {
 }
 
 // causesWithArbiter asks doctor, given what the arbiter says, or the reason why it says nothing.
-func causesWithArbiter(t *testing.T, v *cluster.View, arbiter *node.Arbiter, err error) []doctor.Cause {
+func causesWithArbiter(t *testing.T, v *view.View, arbiter *node.Arbiter, err error) []doctor.Cause {
 	readArbiter := func(context.Context, node.PlanNode) (*node.Arbiter, error) { return arbiter, err }
-	return doctor.ForOutput(doctor.Investigate(t.Context(), (*view.View)(v), nil, readArbiter), nil)
+	return doctor.ForOutput(doctor.Investigate(t.Context(), v, nil, readArbiter), nil)
 }
 
 func TestDoctorNamesWhatTheArbiterHasLost(t *testing.T) {
 	const repair = "clusterctl qdevice add q1 --if-missing --algorithm lms"
 	for name, tt := range map[string]struct {
-		arbiter       *cluster.Arbiter // nil: the login fails
-		code          cluster.Code
+		arbiter       *node.Arbiter // nil: the login fails
+		code          problem.Code
 		command, says string
 	}{
-		"a new authority": {&cluster.Arbiter{Installed: true, Active: true, Authority: "new"},
+		"a new authority": {&node.Arbiter{Installed: true, Active: true, Authority: "new"},
 			problem.CodeCertificate, repair, "q1 has a new certificate authority"},
-		"no database": {&cluster.Arbiter{Installed: true},
+		"no database": {&node.Arbiter{Installed: true},
 			problem.CodeCertificate, repair, "q1 no longer has the certificate authority"},
-		"no package": {&cluster.Arbiter{},
+		"no package": {&node.Arbiter{},
 			problem.CodeCertificate, repair + " --prepare", "q1 no longer has the certificate authority"},
-		"only stopped": {&cluster.Arbiter{Installed: true, Authority: "old"},
-			cluster.CodeDevice, repair, "corosync-qnetd is not running on q1"},
+		"only stopped": {&node.Arbiter{Installed: true, Authority: "old"},
+			problem.CodeDevice, repair, "corosync-qnetd is not running on q1"},
 		"a new host key": {nil, problem.CodeCertificate, "", "Then repair the quorum device setup:\n  " + repair},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -231,9 +230,9 @@ func TestDoctorNamesWhatTheArbiterHasLost(t *testing.T) {
 			if err := w.Device("lms", "n1", "n2"); err != nil {
 				t.Fatal(err)
 			}
-			v, seen := w.ExaminedView(t), map[string]*cluster.DeviceMember{}
+			v, seen := w.ExaminedView(t), map[string]*node.DeviceMember{}
 			for _, n := range v.Nodes {
-				n.Facts.Signs.Device = &cluster.DeviceMember{
+				n.Facts.Signs.Device = &node.DeviceMember{
 					Daemon: map[string]string{"State": "Connecting"}, Reached: tt.arbiter == nil || tt.arbiter.Active,
 					Certificate: "prod", Valid: true, Authority: "old",
 				}
@@ -246,17 +245,17 @@ func TestDoctorNamesWhatTheArbiterHasLost(t *testing.T) {
 				clustertest.WantCause(t, causesWithArbiter(t, v, nil, errors.New("its host key has changed")), tt.code, tt.command, tt.says)
 				return
 			}
-			tt.arbiter.Facts = &cluster.Facts{Machine: "another"}
+			tt.arbiter.Facts = &node.Facts{Machine: "another"}
 			clustertest.WantCause(t, causesWithArbiter(t, v, tt.arbiter, nil), tt.code, tt.command, tt.says)
 
 			tt.arbiter.Installed = true
-			spec := cluster.DeviceSpec{Host: cluster.PlanNode{Name: "q1"}, Address: "q1", Algorithm: "lms", TLS: "required", IfMissing: true}
-			p, err := planner.AddDevice(spec, (*view.View)(v), tt.arbiter, seen)
+			spec := planner.DeviceSpec{Host: node.PlanNode{Name: "q1"}, Address: "q1", Algorithm: "lms", TLS: "required", IfMissing: true}
+			p, err := planner.AddDevice(spec, v, tt.arbiter, seen)
 			if err != nil || len(p.Steps) != 2 || !slices.Equal(p.Steps[0].Do.Nodes, []string{"n1", "n2"}) {
 				t.Errorf("the command does not renew the certificates and restart the daemons: %v, %+v", err, p)
 			}
 			spec.TLS, spec.IsTLSSet = "off", true
-			if _, err := planner.AddDevice(spec, (*view.View)(v), tt.arbiter, seen); err == nil || !strings.Contains(err.Error(), "TLS mode") {
+			if _, err := planner.AddDevice(spec, v, tt.arbiter, seen); err == nil || !strings.Contains(err.Error(), "TLS mode") {
 				t.Errorf("with another TLS mode: %v", err)
 			}
 		})

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
@@ -31,7 +31,7 @@ func TestRecordedClustersGetTheirRepair(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			causes := slices.DeleteFunc(d.Causes, func(c cluster.Cause) bool { return c.Code == problem.CodeUnscheduled })
+			causes := slices.DeleteFunc(d.Causes, func(c doctor.Cause) bool { return c.Code == problem.CodeUnscheduled })
 			if len(causes) == 0 || !slices.Contains(r.Codes, string(causes[0].Code)) {
 				t.Errorf("%s: the first cause is not one of %s:\n%s", r.Source, r.Codes, clustertest.Describe(causes))
 			}

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 )
 
@@ -17,7 +17,7 @@ func TestANewNameInCorosyncConfDoesNotHideAStoppedGuest(t *testing.T) {
 	f := v.Nodes[2].Facts
 	f.Hostname, f.PVE.Nodename, f.PVE.SkippedAtBoot = "old3", "old3", []string{"vm:300"}
 
-	if all := clustertest.Describe(cluster.Diagnose(v)); !strings.Contains(all, "qm start 300") {
+	if all := clustertest.Describe(clustertest.Diagnose(v)); !strings.Contains(all, "qm start 300") {
 		t.Errorf("got\n%s", all)
 	}
 }
@@ -49,13 +49,13 @@ func TestDoctorFindsARenameThatWasBegunByHand(t *testing.T) {
 				f.PVE.SkippedAtBoot = []string{"vm:200"} // it runs on the real n2
 			}
 
-			causes := cluster.Diagnose(v)
+			causes := clustertest.Diagnose(v)
 			all := clustertest.Describe(causes)
-			if len(causes) == 0 || causes[0].Code != cluster.CodeHostname || causes[0].Node != "n3" || strings.Contains(all, "qm start") {
+			if len(causes) == 0 || causes[0].Code != problem.CodeHostname || causes[0].Node != "n3" || strings.Contains(all, "qm start") {
 				t.Fatalf("got\n%s", all)
 			}
 			c := causes[0]
-			if (c.Severity == cluster.Error) != tt.isError || !strings.Contains(c.Remedy, tt.rename) ||
+			if (c.Severity == problem.Error) != tt.isError || !strings.Contains(c.Remedy, tt.rename) ||
 				tt.rename == "" && strings.Contains(c.Remedy, "clusterctl rename") {
 				t.Errorf("got\n%s", all)
 			}

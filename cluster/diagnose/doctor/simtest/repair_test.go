@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/format/crm"
@@ -21,7 +20,7 @@ import (
 func TestTheRepairHasAllCommandsInOrder(t *testing.T) {
 	withOtherKey := func(w *clustertest.World) {
 		stopN3(w)
-		w.Machine("n3").SetFile(cluster.KeyPath, strings.Repeat("x", cluster.MinKeySize))
+		w.Machine("n3").SetFile(node.KeyPath, strings.Repeat("x", node.MinKeySize))
 		if err := w.Machine("n3").Start("corosync"); err != nil {
 			t.Fatal(err)
 		}
@@ -90,14 +89,14 @@ func TestOnlyAMessageThatStaysMissingIsAStall(t *testing.T) {
 		{"not for long", "17 17", 0, false},
 		{"it is over", "17 17 17 17 17 17 17", time.Minute, false},
 	} {
-		v := fault{facts: map[string]func(*cluster.Facts){"n1": func(f *cluster.Facts) {
+		v := fault{facts: map[string]func(*node.Facts){"n1": func(f *node.Facts) {
 			oldest := strings.Fields(c.oldest)
 			for i, message := range oldest {
 				at := f.Clock.Add(-c.ago - time.Duration(len(oldest)-i)*time.Second)
-				f.Signs.Log = append(f.Signs.Log, cluster.LogLine{At: at, Text: "[TOTEM ] Retransmit List: " + message + " ff"})
+				f.Signs.Log = append(f.Signs.Log, node.LogLine{At: at, Text: "[TOTEM ] Retransmit List: " + message + " ff"})
 			}
 		}}}.patient(t)
-		impact := doctor.FindImpact((*view.View)(v), doctor.Diagnose((*view.View)(v)))
+		impact := doctor.FindImpact(v, doctor.Diagnose(v))
 		if got := slices.Contains(impact, status.UndeliveredImpact()); got != c.want {
 			t.Errorf("%s: the impact is %v", c.name, impact)
 		}
@@ -185,7 +184,7 @@ func TestAnUnknownSettingOfQuorumQualifiesWhatStatusTolerates(t *testing.T) {
 func TestTheOnlyKeyOfAPairIsTheRightOne(t *testing.T) {
 	w := clustertest.Running(t, 2, 2, nil)
 	w.Machine("n2").Stop("corosync")
-	w.Machine("n2").SetFile(cluster.KeyPath, "")
+	w.Machine("n2").SetFile(node.KeyPath, "")
 	w.Settle()
 
 	v := (*view.View)(w.ExaminedView(t))

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
@@ -27,7 +26,7 @@ func TestDoctorNamesWhatTheNextCorosyncRefuses(t *testing.T) {
 				}
 				return nil
 			})
-			clustertest.WantCause(t, cluster.Diagnose(w.ExaminedView(t)), problem.CodeNextCorosync, "", "unencrypted", encrypt)
+			clustertest.WantCause(t, clustertest.Diagnose(w.ExaminedView(t)), problem.CodeNextCorosync, "", "unencrypted", encrypt)
 		})
 	}
 }
@@ -35,5 +34,5 @@ func TestDoctorNamesWhatTheNextCorosyncRefuses(t *testing.T) {
 func TestDoctorNamesAutomaticUpdates(t *testing.T) {
 	v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
 	v.Nodes[1].Facts.Signs.AutoUpdater = "unattended-upgrades"
-	clustertest.WantCause(t, cluster.Diagnose(v), problem.CodeAutoUpdates, "", "may restart corosync", `Package-Blacklist {"corosync"; "libknet";}`)
+	clustertest.WantCause(t, clustertest.Diagnose(v), problem.CodeAutoUpdates, "", "may restart corosync", `Package-Blacklist {"corosync"; "libknet";}`)
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -28,10 +27,10 @@ func TestANewPacemakerClusterStartsItAndWaits(t *testing.T) {
 }
 
 func TestANewPacemakerClusterIsRefused(t *testing.T) {
-	for want, edit := range map[string]func(*cluster.CreateSpec, *node.Facts){
-		"n2: Pacemaker is not installed":     func(_ *cluster.CreateSpec, f *node.Facts) { delete(f.Units, "pacemaker") },
-		"n2: the node is running Proxmox VE": func(_ *cluster.CreateSpec, f *node.Facts) { f.PVE = &node.PVE{} },
-		"--no-start cannot be used together": func(s *cluster.CreateSpec, _ *node.Facts) { s.NoStart = true },
+	for want, edit := range map[string]func(*planner.CreateSpec, *node.Facts){
+		"n2: Pacemaker is not installed":     func(_ *planner.CreateSpec, f *node.Facts) { delete(f.Units, "pacemaker") },
+		"n2: the node is running Proxmox VE": func(_ *planner.CreateSpec, f *node.Facts) { f.PVE = &node.PVE{} },
+		"--no-start cannot be used together": func(s *planner.CreateSpec, _ *node.Facts) { s.NoStart = true },
 	} {
 		s := clustertest.Request("n1", "n2")
 		s.Pacemaker = true

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
@@ -37,7 +37,7 @@ func (n stubbedNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error)
 // stubs say what the tools print.
 type stubs struct{ constraints, options string }
 
-func investigate(t *testing.T, s stubs, edit func(*cluster.Facts)) []doctor.Cause {
+func investigate(t *testing.T, s stubs, edit func(*node.Facts)) []doctor.Cause {
 	t.Helper()
 	options := filepath.Join(t.TempDir(), "pacemaker")
 	if err := os.WriteFile(options, []byte(s.options), 0o600); err != nil {
@@ -61,22 +61,22 @@ func summarize(causes []doctor.Cause) string {
 	return strings.Join(all, ", ")
 }
 
-func unchanged(*cluster.Facts) {}
+func unchanged(*node.Facts) {}
 
 func TestDoctorSaysOnceThatThereIsNoFenceDevice(t *testing.T) {
-	causes := investigate(t, stubs{}, func(f *cluster.Facts) { f.Pacemaker.Resources[1].Disabled = true })
+	causes := investigate(t, stubs{}, func(f *node.Facts) { f.Pacemaker.Resources[1].Disabled = true })
 	if summarize(causes) != "error cannot-fence" {
 		t.Errorf("got\n%s", clustertest.Describe(causes))
 	}
 }
 
 func TestDoctorFindsANodeThatIsDownAndHasNoFenceDevice(t *testing.T) {
-	causes := investigate(t, stubs{}, func(f *cluster.Facts) { f.Pacemaker.Nodes[2].Online = false })
+	causes := investigate(t, stubs{}, func(f *node.Facts) { f.Pacemaker.Nodes[2].Online = false })
 	clustertest.WantCause(t, causes, problem.CodeCannotFence, "", "n3 cannot be fenced: none of the surviving nodes has a fence device")
 }
 
-func standby(names ...string) func(*cluster.Facts) {
-	return func(f *cluster.Facts) {
+func standby(names ...string) func(*node.Facts) {
+	return func(f *node.Facts) {
 		f.Pacemaker.Resources[0].Nodes = nil
 		for i, n := range f.Pacemaker.Nodes {
 			f.Pacemaker.Nodes[i].Standby = slices.Contains(names, n.Name)
@@ -100,15 +100,15 @@ func TestDoctorFindsAClusterInWhichNothingCanRun(t *testing.T) {
 func TestStatusFindsResourcesThatWaitWhileAllNodesAreInStandby(t *testing.T) {
 	all := standby("n1", "n2", "n3")
 	for name, tt := range map[string]struct {
-		edit func(*cluster.Facts)
+		edit func(*node.Facts)
 		want string
 	}{
 		"all in standby":   {all, "no node can run app: all nodes are in standby"},
 		"one node is left": {standby("n1", "n2"), ""},
-		"it is disabled":   {func(f *cluster.Facts) { all(f); f.Pacemaker.Resources[0].Disabled = true }, ""},
+		"it is disabled":   {func(f *node.Facts) { all(f); f.Pacemaker.Resources[0].Disabled = true }, ""},
 	} {
 		got := ""
-		for _, p := range cluster.NewStatus(withResources(t, tt.edit)).Problems {
+		for _, p := range status.New(withResources(t, tt.edit)).Problems {
 			got += p.Message
 		}
 		if got != tt.want {
@@ -125,7 +125,7 @@ func TestDoctorFindsAResourceThatIsBannedFromTheLastNode(t *testing.T) {
 		{Resource: "app", Score: -1000000, IsPromotedOnly: true}: false,
 	} {
 		ban.ID, ban.Node = "not-on-n3", "n3"
-		causes := investigate(t, stubs{}, func(f *cluster.Facts) {
+		causes := investigate(t, stubs{}, func(f *node.Facts) {
 			standby("n1", "n2")(f)
 			f.Pacemaker.Bans = []crm.Ban{ban}
 		})
@@ -160,7 +160,7 @@ func TestDoctorFindsMixedFeatureSets(t *testing.T) {
 		{"3.17.4", "3.17.4", "3.16.1"}:  "3.16 on n3; 3.17 on n1, n2",
 		{"3.20.0", "3.20.0", "<3.15.1"}: "3.15 on n3; 3.20 on n1, n2",
 	} {
-		causes := investigate(t, stubs{}, func(f *cluster.Facts) {
+		causes := investigate(t, stubs{}, func(f *node.Facts) {
 			for i, set := range sets {
 				f.Pacemaker.Nodes[i].FeatureSet = set
 			}
@@ -186,7 +186,7 @@ func TestRemediesNameTheWatchdogPropertyThatCounts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		causes := investigate(t, stubs{}, func(f *cluster.Facts) {
+		causes := investigate(t, stubs{}, func(f *node.Facts) {
 			runSBD(f)
 			f.Pacemaker.Resources, f.NoWatchdogFencing = f.Pacemaker.Resources[:1], read.NoWatchdogFencing
 			f.Pacemaker.WatchdogProperty = read.Pacemaker.WatchdogProperty

@@ -3,8 +3,7 @@ package simtest
 import (
 	"testing"
 
-	"clusterctl/cluster"
-	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/test/clustertest"
@@ -22,15 +21,15 @@ func TestAJoiningPacemakerNeedsAKnownFeatureSet(t *testing.T) {
 		{"not installed", "3.20.0", "", false, ""},
 		{"members that are too old to tell theirs", "", "", true, ""},
 	} {
-		members := withResources(t, func(f *cluster.Facts) {
+		members := withResources(t, func(f *node.Facts) {
 			for i := range f.Pacemaker.Nodes {
 				f.Pacemaker.Nodes[i].FeatureSet = tt.members
 			}
 		})
 		joining := clustertest.Machine(4)
-		joining.Units["pacemaker"], joining.PacemakerFeatureSet = cluster.Unit{Loaded: tt.isInstalled}, tt.own
+		joining.Units["pacemaker"], joining.PacemakerFeatureSet = node.Unit{Loaded: tt.isInstalled}, tt.own
 		var problems problem.Problems
-		pacemaker.CheckFeatureSet(&problems, (*view.View)(members), joining)
+		pacemaker.CheckFeatureSet(&problems, members, joining)
 		got := ""
 		for _, p := range problems {
 			got += string(p.Severity) + " " + string(p.Code)

@@ -11,11 +11,12 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/ssh"
 	"clusterctl/test/clustertest"
@@ -73,7 +74,7 @@ func planHandover(t *testing.T, w *clustertest.World, members [3]host, n4 host, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	specs, _ := cluster.ParseNodes([]string{"n4,link0=10.0.0.4,link1=10.0.1.4"})
+	specs, _ := machine.ParseNodes([]string{"n4,link0=10.0.0.4,link1=10.0.1.4"})
 	return planner.AddWith(planner.AddSpec{Nodes: specs}, v, []*node.Facts{f}, clustertest.Key, handover)
 }
 
@@ -235,7 +236,7 @@ func checkFailedHandover(t *testing.T, wasEnabled bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n4.Fail = func(_ cluster.Note, o cluster.Op) error {
+	n4.Fail = func(_ node.Note, o node.Op) error {
 		isSetUp := n4.Enabled("sbd") && n4.File("/etc/default/sbd") == "A=b\n" && n4.File(pacemakerKey) == secret
 		switch {
 		case o == op.StartUnit("corosync") && isSetUp:
@@ -246,7 +247,7 @@ func checkFailedHandover(t *testing.T, wasEnabled bool) {
 		return nil
 	}
 	err = w.CarryOut(t, p)
-	if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone {
+	if _, isUndone := errors.AsType[*operation.UndoneError](err); !isUndone {
 		t.Fatalf("corosync was started without the handover, or the add was not undone: %v", err)
 	}
 	if n4.File(pacemakerKey) != "its own" || n4.File(pacemakerKey+".bak")+n4.File("/etc/default/sbd") != "" ||

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -20,7 +20,7 @@ import (
 )
 
 // runDLMClone has pacemaker run dlm on every node.
-func runDLMClone(f *cluster.Facts) {
+func runDLMClone(f *node.Facts) {
 	f.DLM = true
 	for _, name := range clustertest.NodeNames(1, 3) {
 		f.Pacemaker.Resources = append(f.Pacemaker.Resources,
@@ -60,7 +60,7 @@ func stopsUnit(a node.Act, unit string) bool {
 }
 
 // warnsOf reports whether a plan has a warning with the text.
-func warnsOf(t *testing.T, text string, p *cluster.Plan, err error) bool {
+func warnsOf(t *testing.T, text string, p *node.Plan, err error) bool {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -70,14 +70,14 @@ func warnsOf(t *testing.T, text string, p *cluster.Plan, err error) bool {
 
 func TestDLMKeepsItsAddresses(t *testing.T) {
 	const warning = "(dlm) on n1, n2, n3 will keep using the old links"
-	with, without := withResources(t, runDLMClone), withResources(t, func(*cluster.Facts) {})
-	if p, err := dryrun.RemoveLink(cluster.LinkChange{Number: 1}, with); !warnsOf(t, warning, p, err) {
+	with, without := withResources(t, runDLMClone), withResources(t, func(*node.Facts) {})
+	if p, err := dryrun.RemoveLink(planner.LinkChange{Number: 1}, with); !warnsOf(t, warning, p, err) {
 		t.Errorf("a link goes: %v", p.Notes)
 	}
-	if p, err := dryrun.RemoveLink(cluster.LinkChange{Number: 1}, without); warnsOf(t, "dlm", p, err) {
+	if p, err := dryrun.RemoveLink(planner.LinkChange{Number: 1}, without); warnsOf(t, "dlm", p, err) {
 		t.Errorf("without dlm: %v", p.Notes)
 	}
-	if p, err := dryrun.SetLink(cluster.LinkChange{Number: 1, Priority: new(5)}, with); warnsOf(t, "dlm", p, err) {
+	if p, err := dryrun.SetLink(planner.LinkChange{Number: 1, Priority: new(5)}, with); warnsOf(t, "dlm", p, err) {
 		t.Errorf("another priority: %v", p.Notes)
 	}
 	stopsAll := clustertest.StopsAll
@@ -90,11 +90,11 @@ func TestDLMKeepsItsAddresses(t *testing.T) {
 }
 
 func TestARestartNamesAnSBDThatItStarts(t *testing.T) {
-	for sbd, want := range map[cluster.Unit]bool{
+	for sbd, want := range map[node.Unit]bool{
 		{Loaded: true}: false, {Loaded: true, Enabled: true}: true, {Loaded: true, Enabled: true, Active: "active"}: false,
 	} {
-		v := withResources(t, func(f *cluster.Facts) { f.Units["sbd"] = sbd })
-		p, err := dryrun.Restart(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
+		v := withResources(t, func(f *node.Facts) { f.Units["sbd"] = sbd })
+		p, err := dryrun.Restart(planner.ServiceSpec{Nodes: []string{"n3"}}, v)
 		if warnsOf(t, "sbd is enabled but not running on n3;", p, err) != want {
 			t.Errorf("%+v: %v", sbd, p.Notes)
 		}
@@ -124,7 +124,7 @@ func TestAStartWarnsOfStartupFencing(t *testing.T) {
 			w.Machine(name).Stop("pacemaker")
 			w.Machine(name).Stop("corosync")
 		}
-		p, err := dryrun.Start(cluster.ServiceSpec{Nodes: tt.started}, w.ViewWithoutQuorum())
+		p, err := dryrun.Start(planner.ServiceSpec{Nodes: tt.started}, w.ViewWithoutQuorum())
 		if warnsOf(t, "Pacemaker will fence n3 as soon as it has quorum", p, err) != tt.want {
 			t.Errorf("%s: %v", tt.name, p.Notes)
 		}
@@ -151,7 +151,7 @@ func TestExpectedWarnsOfFencing(t *testing.T) {
 func TestANewClusterNameWarnsOfGFS2(t *testing.T) {
 	rename := clustertest.SetPath(t, "totem.cluster_name", "other")
 	rename.Restart = true
-	for want, v := range map[bool]*cluster.View{true: withResources(t, runDLMClone), false: withResources(t, func(*cluster.Facts) {})} {
+	for want, v := range map[bool]*view.View{true: withResources(t, runDLMClone), false: withResources(t, func(*node.Facts) {})} {
 		if p, err := dryrun.ChangeConf(rename, v); warnsOf(t, "store the cluster name on disk", p, err) != want {
 			t.Errorf("with dlm %v: %v", want, p.Notes)
 		}
@@ -162,7 +162,7 @@ func TestCreateStartsThePacemakerThatItWaitsFor(t *testing.T) {
 	for _, wait := range []bool{false, true} {
 		facts, s := clustertest.ThreeMachines(), clustertest.Request("n1", "n2", "n3")
 		for _, f := range facts {
-			f.Units["pacemaker"] = cluster.Unit{Loaded: true}
+			f.Units["pacemaker"] = node.Unit{Loaded: true}
 		}
 		s.Wait = wait
 		steps := clustertest.PlanOf(t, s, facts).Steps
@@ -175,7 +175,7 @@ func TestCreateStartsThePacemakerThatItWaitsFor(t *testing.T) {
 }
 
 func TestARollbackEndsMaintenanceModeWhenAllHaveJoined(t *testing.T) {
-	p, err := dryrun.Restart(cluster.ServiceSpec{All: true, KeepResources: true}, withResources(t, func(*cluster.Facts) {}))
+	p, err := dryrun.Restart(planner.ServiceSpec{All: true, KeepResources: true}, withResources(t, func(*node.Facts) {}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,11 +191,11 @@ func TestARollbackEndsMaintenanceModeWhenAllHaveJoined(t *testing.T) {
 
 func TestARollbackWaitsForThePacemakerThatItStarts(t *testing.T) {
 	plans := maps.Clone(clustertest.HAPlans)
-	plans["destroy"] = func(v *cluster.View) (*cluster.Plan, error) {
-		return planner.Destroy(planner.DestroySpec{Name: "prod"}, (*view.View)(v))
+	plans["destroy"] = func(v *view.View) (*node.Plan, error) {
+		return planner.Destroy(planner.DestroySpec{Name: "prod"}, v)
 	}
 	for name, plan := range plans {
-		p, err := plan(withResources(t, func(*cluster.Facts) {}))
+		p, err := plan(withResources(t, func(*node.Facts) {}))
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -217,7 +217,7 @@ func TestARollbackWaitsForThePacemakerThatItStarts(t *testing.T) {
 
 func TestNoPlanStartsPacemakerBeforeTheNodeIsAMember(t *testing.T) {
 	for name, plan := range clustertest.HAPlans {
-		p, err := plan(withResources(t, func(*cluster.Facts) {}))
+		p, err := plan(withResources(t, func(*node.Facts) {}))
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -243,7 +243,7 @@ func TestTheRemovalOfAnUncleanNodeNamesItsResources(t *testing.T) {
 			n.Facts.Pacemaker = threeWithApp()
 			n.Facts.Pacemaker.Nodes[2].Online, n.Facts.Pacemaker.Nodes[2].Unclean = false, isUnclean
 		}
-		p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Offline: true}, v)
+		p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Offline: true}, v)
 		if warnsOf(t, "will start app on other nodes", p, err) != isUnclean {
 			t.Errorf("unclean: %t; %v", isUnclean, p.Notes)
 		}
@@ -256,7 +256,7 @@ func TestPacemakerStartsOnANewNodeWhenThatHasItsVote(t *testing.T) {
 	for _, n := range v.Nodes {
 		n.Facts.Pacemaker = threeWithApp()
 	}
-	p, err := dryrun.Add(cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n4"}}}, v, w.Facts()[3:], []byte("key"))
+	p, err := dryrun.Add(planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n4"}}}, v, w.Facts()[3:], []byte("key"))
 	if err != nil {
 		t.Fatal(err)
 	}

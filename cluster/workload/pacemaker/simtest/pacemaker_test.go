@@ -9,15 +9,21 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
 
 func TestPacemakerRunsOnNewNodesAndHasTheClustersConfiguration(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 3, 5)
-	cib := w.Machine("n1").File(cluster.CIBPath)
-	brought := w.Machine("n4").File(cluster.CIBPath)
+	cib := w.Machine("n1").File(node.CIBPath)
+	brought := w.Machine("n4").File(node.CIBPath)
 	p, err := w.PlanAdd(t, "n4", "n5")
 	if err != nil {
 		t.Fatal(err)
@@ -27,11 +33,11 @@ func TestPacemakerRunsOnNewNodesAndHasTheClustersConfiguration(t *testing.T) {
 	}
 	for _, name := range clustertest.NodeNames(1, 5) {
 		b := w.Machine(name)
-		if !b.Active("pacemaker") || !b.Enabled("pacemaker") || b.File(cluster.CIBPath) != cib {
-			t.Errorf("%s: active %t, enabled %t, with %q", name, b.Active("pacemaker"), b.Enabled("pacemaker"), b.File(cluster.CIBPath))
+		if !b.Active("pacemaker") || !b.Enabled("pacemaker") || b.File(node.CIBPath) != cib {
+			t.Errorf("%s: active %t, enabled %t, with %q", name, b.Active("pacemaker"), b.Enabled("pacemaker"), b.File(node.CIBPath))
 		}
 	}
-	if aside := w.Machine("n4").File(cluster.CIBPath + ".bak"); aside != brought {
+	if aside := w.Machine("n4").File(node.CIBPath + ".bak"); aside != brought {
 		t.Errorf("n4 had %q, and kept %q", brought, aside)
 	}
 	w.KnownEverywhere(t, []uint32{1, 2, 3, 4, 5}, clustertest.NodeNames(1, 5)...)
@@ -41,14 +47,14 @@ func TestACreatedClusterBeginsWithoutAPacemakerConfiguration(t *testing.T) {
 	w := clustertest.NewWorld("n1", "n2")
 	w.Trouble = func(trouble string) { t.Error(trouble) }
 	for _, b := range w.Machines() {
-		b.SetFile(cluster.ConfPath, clustertest.DebianDefault)
+		b.SetFile(node.ConfPath, clustertest.DebianDefault)
 		if err := b.Pace(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	p := clustertest.PlanOf(t, clustertest.Request("n1", "n2"), w.Facts())
 	for _, name := range clustertest.NodeNames(1, 2) {
-		p.Nodes = append(p.Nodes, cluster.PlanNode{Name: name, Addresses: []string{name}})
+		p.Nodes = append(p.Nodes, node.PlanNode{Name: name, Addresses: []string{name}})
 	}
 	if err := w.CarryOut(t, p); err != nil {
 		t.Fatal(err)
@@ -60,7 +66,7 @@ func TestPacemakerForgetsWhoLeaves(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 5, 5)
 	w.Machine("n5").Crash()
 	w.Machine("n5").Deaf = true
-	for _, spec := range []cluster.DeleteSpec{{Nodes: []string{"n5"}, Offline: true}, {Nodes: []string{"n3", "n4"}}} {
+	for _, spec := range []planner.DeleteSpec{{Nodes: []string{"n5"}, Offline: true}, {Nodes: []string{"n3", "n4"}}} {
 		p, err := dryrun.Delete(spec, w.View(t))
 		if err != nil {
 			t.Fatal(err)
@@ -80,13 +86,13 @@ func TestPacemakerForgetsWhoLeaves(t *testing.T) {
 // A node that has left is out, whatever pacemaker elsewhere makes of it.
 func TestANodeLeavesAlsoWherePacemakerDoesNotForgetIt(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 4, 4)
-	w.Machine("n2").Fail = func(_ cluster.Note, op cluster.Op) error {
-		if op.Kind == cluster.OpForget {
+	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+		if o.Kind == op.KindForgetNode {
 			return errors.New("pacemaker does not answer")
 		}
 		return nil
 	}
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,22 +114,22 @@ func TestANodeLeavesAlsoWherePacemakerDoesNotForgetIt(t *testing.T) {
 // Whatever operation fails on whatever node, pacemaker is everywhere as it was,
 // knows whom it knew, and has the configuration that it had.
 func TestAFailedChangeLeavesPacemakerAsItWas(t *testing.T) {
-	changes := map[string]func(t *testing.T) (*clustertest.World, *cluster.Plan, error){
-		"add 3 to 5": func(t *testing.T) (*clustertest.World, *cluster.Plan, error) {
+	changes := map[string]func(t *testing.T) (*clustertest.World, *node.Plan, error){
+		"add 3 to 5": func(t *testing.T) (*clustertest.World, *node.Plan, error) {
 			w := clustertest.WithPacemaker(t, 3, 5)
 			p, err := w.PlanAdd(t, "n4", "n5")
 			return w, p, err
 		},
-		"delnode 5 to 3": func(t *testing.T) (*clustertest.World, *cluster.Plan, error) {
+		"delnode 5 to 3": func(t *testing.T) (*clustertest.World, *node.Plan, error) {
 			w := clustertest.WithPacemaker(t, 5, 5)
-			p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4", "n5"}}, w.View(t))
+			p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4", "n5"}}, w.View(t))
 			return w, p, err
 		},
 	}
 	state := func(w *clustertest.World) string {
 		var all []string
 		for _, b := range w.Machines() {
-			all = append(all, fmt.Sprintln(b.Name(), b.Active("pacemaker"), b.Enabled("pacemaker"), b.Peers(), b.File(cluster.CIBPath), b.File(cluster.CIBPath+".bak")))
+			all = append(all, fmt.Sprintln(b.Name(), b.Active("pacemaker"), b.Enabled("pacemaker"), b.Peers(), b.File(node.CIBPath), b.File(node.CIBPath+".bak")))
 		}
 		return strings.Join(all, "")
 	}
@@ -147,8 +153,8 @@ func TestAFailedChangeLeavesPacemakerAsItWas(t *testing.T) {
 						t.Fatal(err)
 					}
 					before := state(w)
-					w.Machine(victim).Fail = func(n cluster.Note, o cluster.Op) error {
-						if n == (cluster.Note{Phase: cluster.Doing, Step: step.ID}) && o == step.Do.Ops[i] {
+					w.Machine(victim).Fail = func(n node.Note, o node.Op) error {
+						if n == (node.Note{Phase: node.Doing, Step: step.ID}) && o == step.Do.Ops[i] {
 							return errors.New("it broke")
 						}
 						return nil
@@ -168,8 +174,8 @@ func TestAFailedChangeLeavesPacemakerAsItWas(t *testing.T) {
 func TestPacemakerThatDoesNotStartInTheClusterIsLeftAsItWas(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 3, 4)
 	n4 := w.Machine("n4")
-	n4.Fail = func(_ cluster.Note, op cluster.Op) error {
-		if (op.Kind == cluster.OpStart || op.Kind == cluster.OpReset) && op.Unit == "pacemaker" && n4.File(cluster.ConfPath) != clustertest.DebianDefault {
+	n4.Fail = func(_ node.Note, o node.Op) error {
+		if (o.Kind == op.KindStartUnit || o.Kind == op.KindResetUnit) && o.Unit == "pacemaker" && n4.File(node.ConfPath) != clustertest.DebianDefault {
 			return errors.New("systemctl start pacemaker failed")
 		}
 		return nil
@@ -180,7 +186,7 @@ func TestPacemakerThatDoesNotStartInTheClusterIsLeftAsItWas(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = w.CarryOut(t, p)
-	if _, ok := errors.AsType[*cluster.UndoneError](err); !ok {
+	if _, ok := errors.AsType[*operation.UndoneError](err); !ok {
 		t.Errorf("error is %T: %v", err, err)
 	}
 	if diff := cmp.Diff(before, w.State()["n4"]); diff != "" {
@@ -193,22 +199,22 @@ func TestAMachineThatHasNotBeenAddedKeepsNoConfigurationOfPacemaker(t *testing.T
 	w := clustertest.WithPacemaker(t, 3, 4)
 	n4 := w.Machine("n4")
 	n4.Stop("pacemaker")
-	n4.SetFile(cluster.CIBPath, "")
-	n4.Fail = func(_ cluster.Note, op cluster.Op) error {
-		if op.Kind == cluster.OpOnline {
+	n4.SetFile(node.CIBPath, "")
+	n4.Fail = func(_ node.Note, o node.Op) error {
+		if o.Kind == op.KindAwaitPacemaker {
 			return errors.New("it broke")
 		}
 		return nil
 	}
 	r := clustertest.Request("n4")
-	p, err := dryrun.Add(cluster.AddSpec{Nodes: r.Nodes, Links: r.Links, Wait: true}, w.View(t), w.Facts()[3:], clustertest.Key)
+	p, err := dryrun.Add(planner.AddSpec{Nodes: r.Nodes, Links: r.Links, Wait: true}, w.View(t), w.Facts()[3:], clustertest.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.CarryOut(t, p); !errors.As(err, new(*cluster.UndoneError)) {
+	if err := w.CarryOut(t, p); !errors.As(err, new(*operation.UndoneError)) {
 		t.Fatalf("%T: %v", err, err)
 	}
-	if cib := n4.File(cluster.CIBPath); cib != "" {
+	if cib := n4.File(node.CIBPath); cib != "" {
 		t.Errorf("n4 has %q", cib)
 	}
 }
@@ -224,31 +230,31 @@ func TestANodeThatWouldBeFencedIsNotStopped(t *testing.T) {
 			"Move all HA resources off the node (see ha-manager status). " +
 			"Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards."
 	)
-	running := cluster.Unit{Loaded: true, Active: "active", Enabled: true}
+	running := node.Unit{Loaded: true, Active: "active", Enabled: true}
 	tests := []struct {
 		name string
-		edit func(*cluster.Facts)
+		edit func(*node.Facts)
 		want string
 	}{
-		{"pacemaker with fencing", func(f *cluster.Facts) { f.Fencing = cluster.FencingOn }, onlyWithoutQuorum},
-		{"sbd", func(f *cluster.Facts) { f.Units["sbd"] = running }, onlyWithoutQuorum},
-		{"dlm", func(f *cluster.Facts) { f.Units["dlm"] = running }, usesDLM},
-		{"lockspaces", func(f *cluster.Facts) { f.DLM = true }, usesDLM},
-		{"Proxmox HA", func(f *cluster.Facts) { f.Units["pve-ha-lrm"] = running }, runsHA},
+		{"pacemaker with fencing", func(f *node.Facts) { f.Fencing = node.FencingOn }, onlyWithoutQuorum},
+		{"sbd", func(f *node.Facts) { f.Units["sbd"] = running }, onlyWithoutQuorum},
+		{"dlm", func(f *node.Facts) { f.Units["dlm"] = running }, usesDLM},
+		{"lockspaces", func(f *node.Facts) { f.DLM = true }, usesDLM},
+		{"Proxmox HA", func(f *node.Facts) { f.Units["pve-ha-lrm"] = running }, runsHA},
 	}
-	service := cluster.ServiceSpec{Nodes: []string{"n3"}}
-	plans := map[string]func(*cluster.View) (*cluster.Plan, error){
-		"delnode": func(v *cluster.View) (*cluster.Plan, error) {
-			return dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}}, v)
+	service := planner.ServiceSpec{Nodes: []string{"n3"}}
+	plans := map[string]func(*view.View) (*node.Plan, error){
+		"delnode": func(v *view.View) (*node.Plan, error) {
+			return dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}}, v)
 		},
-		"delnode --force of the others": func(v *cluster.View) (*cluster.Plan, error) {
-			return dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n1", "n2"}, Force: true}, v)
+		"delnode --force of the others": func(v *view.View) (*node.Plan, error) {
+			return dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n1", "n2"}, Force: true}, v)
 		},
-		"stop": func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Stop(service, v) },
-		"stop --all": func(v *cluster.View) (*cluster.Plan, error) {
-			return dryrun.Stop(cluster.ServiceSpec{All: true}, v)
+		"stop": func(v *view.View) (*node.Plan, error) { return dryrun.Stop(service, v) },
+		"stop --all": func(v *view.View) (*node.Plan, error) {
+			return dryrun.Stop(planner.ServiceSpec{All: true}, v)
 		},
-		"restart": func(v *cluster.View) (*cluster.Plan, error) { return dryrun.Restart(service, v) },
+		"restart": func(v *view.View) (*node.Plan, error) { return dryrun.Restart(service, v) },
 	}
 	for _, tt := range tests {
 		for verb, plan := range plans {
@@ -263,13 +269,13 @@ func TestANodeThatWouldBeFencedIsNotStopped(t *testing.T) {
 				tt.edit(v.Nodes[2].Facts)
 				_, err := plan(v)
 				if tt.want == onlyWithoutQuorum {
-					isRefused := slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == cluster.CodeFence })
+					isRefused := slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeFence })
 					if losesQuorum := strings.Contains(verb, "--force"); isRefused != losesQuorum || !losesQuorum && err != nil {
 						t.Errorf("got %v", err)
 					}
 					return
 				}
-				if ps := cluster.ProblemsOf(err); !slices.ContainsFunc(ps, func(p cluster.Problem) bool { return p.Code == cluster.CodeFence && p.String() == tt.want }) {
+				if ps := problem.ProblemsOf(err); !slices.ContainsFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeFence && p.String() == tt.want }) {
 					t.Errorf("no problem\n%s\namong\n%v", tt.want, err)
 				}
 			})
@@ -281,12 +287,12 @@ func TestANodeThatWouldBeFencedIsNotStopped(t *testing.T) {
 func TestAddNeedsSbdWhereTheMembersRunIt(t *testing.T) {
 	tests := []struct {
 		name string
-		sbd  cluster.Unit
+		sbd  node.Unit
 		says string
 	}{
-		{"not installed", cluster.Unit{}, "n4: sbd is not installed, but the cluster uses it"},
-		{"not enabled", cluster.Unit{Loaded: true}, "n4: sbd is not enabled, but the cluster uses it"},
-		{"as on the members", cluster.Unit{Loaded: true, Enabled: true}, ""},
+		{"not installed", node.Unit{}, "n4: sbd is not installed, but the cluster uses it"},
+		{"not enabled", node.Unit{Loaded: true}, "n4: sbd is not enabled, but the cluster uses it"},
+		{"as on the members", node.Unit{Loaded: true, Enabled: true}, ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -294,8 +300,8 @@ func TestAddNeedsSbdWhereTheMembersRunIt(t *testing.T) {
 			w.Machine("n1").Sbd()
 			f := w.Machine("n4").Facts()
 			f.Units["sbd"] = tt.sbd
-			specs, _ := cluster.ParseNodes([]string{"n4,link0=10.0.0.4,link1=10.0.1.4"})
-			_, err := dryrun.Add(cluster.AddSpec{Nodes: specs}, w.View(t), []*cluster.Facts{f}, clustertest.Key)
+			specs, _ := machine.ParseNodes([]string{"n4,link0=10.0.0.4,link1=10.0.1.4"})
+			_, err := dryrun.Add(planner.AddSpec{Nodes: specs}, w.View(t), []*node.Facts{f}, clustertest.Key)
 			if (err == nil) != (tt.says == "") || err != nil && !strings.Contains(err.Error(), tt.says) {
 				t.Errorf("want %q, got %v", tt.says, err)
 			}
@@ -313,13 +319,13 @@ func TestNodesSaveOnlyWhatIsChangedOnThem(t *testing.T) {
 	}
 	saved := map[string]bool{}
 	for _, name := range clustertest.NodeNames(1, 4) {
-		paths, _ := (*cluster.Plan).TouchedBy(p, name)
-		saved[name] = slices.Contains(paths, cluster.CIBPath)
-		if !slices.Contains(paths, cluster.ConfPath) {
-			t.Errorf("%s does not save %s", name, cluster.ConfPath)
+		paths, _ := (*node.Plan).TouchedBy(p, name)
+		saved[name] = slices.Contains(paths, node.CIBPath)
+		if !slices.Contains(paths, node.ConfPath) {
+			t.Errorf("%s does not save %s", name, node.ConfPath)
 		}
 	}
 	if diff := cmp.Diff(map[string]bool{"n1": false, "n2": false, "n3": false, "n4": true}, saved); diff != "" {
-		t.Errorf("who saves %s (-want +got):\n%s", cluster.CIBPath, diff)
+		t.Errorf("who saves %s (-want +got):\n%s", node.CIBPath, diff)
 	}
 }

@@ -6,8 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -17,7 +18,7 @@ import (
 	"clusterctl/test/clustertest/dryrun"
 )
 
-func viewWithSBD(t *testing.T, w *clustertest.World, settings string) *cluster.View {
+func viewWithSBD(t *testing.T, w *clustertest.World, settings string) *view.View {
 	t.Helper()
 	v := w.View(t)
 	for _, n := range v.Nodes {
@@ -32,7 +33,7 @@ func runningWithToken(t *testing.T, members, machines int, token string) *cluste
 	t.Helper()
 	w := clustertest.Running(t, members, machines, nil)
 	edit := func(f *corosyncconf.File) error { return f.Root().Section("totem").Set("token", token) }
-	p, err := dryrun.ChangeConf(cluster.ConfSpec{Edit: edit}, w.View(t))
+	p, err := dryrun.ChangeConf(planner.ConfSpec{Edit: edit}, w.View(t))
 	w.MustRun(t, p, err)
 	return w
 }
@@ -58,7 +59,7 @@ func TestConfSetWarnsOfATokenThatDoesNotFitSBD(t *testing.T) {
 		{"SBD_DEVICE=/dev/sdb\nSBD_DELAY_START=1", "token", "30000", ""},
 	} {
 		edit := func(f *corosyncconf.File) error { return f.Root().Section("totem").Set(tt.key, tt.value) }
-		p, err := dryrun.ChangeConf(cluster.ConfSpec{Edit: edit}, viewWithSBD(t, clustertest.Running(t, 3, 3, nil), tt.settings))
+		p, err := dryrun.ChangeConf(planner.ConfSpec{Edit: edit}, viewWithSBD(t, clustertest.Running(t, 3, 3, nil), tt.settings))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,8 +78,8 @@ func TestAddWarnsWhenTheTokenOutgrowsSBD(t *testing.T) {
 		members, w := tt.members, runningWithToken(t, tt.members, tt.members+1, tt.token)
 		f := w.Facts()[members]
 		f.Units["sbd"] = node.Unit{Loaded: true, Enabled: true}
-		specs, _ := cluster.ParseNodes([]string{f.Node})
-		p, err := dryrun.Add(cluster.AddSpec{Nodes: specs}, viewWithSBD(t, w, ""), []*node.Facts{f}, clustertest.Key)
+		specs, _ := machine.ParseNodes([]string{f.Node})
+		p, err := dryrun.Add(planner.AddSpec{Nodes: specs}, viewWithSBD(t, w, ""), []*node.Facts{f}, clustertest.Key)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/outofservice"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -22,7 +22,7 @@ import (
 
 // withResources is a cluster of three with fencing, whose DC is n1, and with app on n3. edit changes
 // the facts of each node.
-func withResources(t *testing.T, edit func(*cluster.Facts)) *cluster.View {
+func withResources(t *testing.T, edit func(*node.Facts)) *view.View {
 	v := clustertest.WithPacemaker(t, 3, 3).View(t)
 	for _, n := range v.Nodes {
 		n.Facts.Pacemaker, n.Facts.Fencing = threeWithApp(), node.FencingOn
@@ -42,18 +42,18 @@ func threeWithApp() *crm.State {
 	return s
 }
 
-func runSBD(f *cluster.Facts) {
-	f.Units["sbd"] = cluster.Unit{Loaded: true, Active: "active", Enabled: true}
+func runSBD(f *node.Facts) {
+	f.Units["sbd"] = node.Unit{Loaded: true, Active: "active", Enabled: true}
 }
 
-func runDLM(f *cluster.Facts) {
+func runDLM(f *node.Facts) {
 	if f.Node == "n3" {
 		f.DLM, f.Pacemaker.Resources[0].Agent = true, "ocf:pacemaker:controld"
 	}
 }
 
 func TestARollingRestartWaitsAndTakesTheDCLast(t *testing.T) {
-	p, err := dryrun.Restart(cluster.ServiceSpec{All: true}, withResources(t, runSBD))
+	p, err := dryrun.Restart(planner.ServiceSpec{All: true}, withResources(t, runSBD))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,37 +69,37 @@ func TestARollingRestartWaitsAndTakesTheDCLast(t *testing.T) {
 }
 
 func TestOnlyUnsafeStopsAreRefused(t *testing.T) {
-	unmanage := func(f *cluster.Facts) { f.Pacemaker.Resources[0].Managed = false }
-	block := func(f *cluster.Facts) { f.Pacemaker.Resources[0].Blocked, f.Pacemaker.Resources[0].Failed = true, true }
+	unmanage := func(f *node.Facts) { f.Pacemaker.Resources[0].Managed = false }
+	block := func(f *node.Facts) { f.Pacemaker.Resources[0].Blocked, f.Pacemaker.Resources[0].Failed = true, true }
 	tests := []struct {
 		name    string
-		edit    func(*cluster.Facts)
+		edit    func(*node.Facts)
 		refused string
 	}{
-		{"fencing", func(*cluster.Facts) {}, ""},
-		{"sbd", func(f *cluster.Facts) { runSBD(f); f.Pacemaker.Version = "2.1.5" }, ""},
-		{"an sbd that may be old", func(f *cluster.Facts) { runSBD(f); f.Pacemaker.Version = "2.0.5" }, "keep"},
-		{"such an sbd that the restart starts", func(f *cluster.Facts) {
-			f.Units["sbd"], f.Pacemaker.Version = cluster.Unit{Loaded: true, Enabled: true}, "2.0.5"
+		{"fencing", func(*node.Facts) {}, ""},
+		{"sbd", func(f *node.Facts) { runSBD(f); f.Pacemaker.Version = "2.1.5" }, ""},
+		{"an sbd that may be old", func(f *node.Facts) { runSBD(f); f.Pacemaker.Version = "2.0.5" }, "keep"},
+		{"such an sbd that the restart starts", func(f *node.Facts) {
+			f.Units["sbd"], f.Pacemaker.Version = node.Unit{Loaded: true, Enabled: true}, "2.0.5"
 		}, "keep"},
 		{"dlm under pacemaker", runDLM, "keep"},
 		{"unmanaged", unmanage, "delnode"},
-		{"unmanaged dlm", func(f *cluster.Facts) { runDLM(f); unmanage(f) }, "stop keep delnode"},
-		{"unmanaged beside sbd", func(f *cluster.Facts) { runSBD(f); unmanage(f) }, "stop keep delnode"},
-		{"stopped, with a resource left running", func(f *cluster.Facts) {
+		{"unmanaged dlm", func(f *node.Facts) { runDLM(f); unmanage(f) }, "stop keep delnode"},
+		{"unmanaged beside sbd", func(f *node.Facts) { runSBD(f); unmanage(f) }, "stop keep delnode"},
+		{"stopped, with a resource left running", func(f *node.Facts) {
 			if unmanage(f); f.Node == "n3" {
-				f.Pacemaker, f.Fencing, f.Units["pacemaker"] = nil, node.FencingOff, cluster.Unit{Loaded: true}
+				f.Pacemaker, f.Fencing, f.Units["pacemaker"] = nil, node.FencingOff, node.Unit{Loaded: true}
 			}
 		}, "delnode"},
-		{"no crm_mon", func(f *cluster.Facts) { f.Pacemaker, f.Fencing = nil, node.FencingUnknown }, "keep delnode"},
+		{"no crm_mon", func(f *node.Facts) { f.Pacemaker, f.Fencing = nil, node.FencingUnknown }, "keep delnode"},
 		{"blocked", block, "stop keep delnode"},
 	}
 	for _, tt := range tests {
-		v := withResources(t, func(f *cluster.Facts) { f.SBDDisk = true; tt.edit(f) })
+		v := withResources(t, func(f *node.Facts) { f.SBDDisk = true; tt.edit(f) })
 		n3 := []string{"n3"}
-		_, stop := dryrun.Stop(cluster.ServiceSpec{Nodes: n3}, v)
-		_, keep := dryrun.Restart(cluster.ServiceSpec{Nodes: n3, KeepResources: true}, v)
-		_, delnode := dryrun.Delete(cluster.DeleteSpec{Nodes: n3}, v)
+		_, stop := dryrun.Stop(planner.ServiceSpec{Nodes: n3}, v)
+		_, keep := dryrun.Restart(planner.ServiceSpec{Nodes: n3, KeepResources: true}, v)
+		_, delnode := dryrun.Delete(planner.DeleteSpec{Nodes: n3}, v)
 		for name, err := range map[string]error{"stop": stop, "keep": keep, "delnode": delnode} {
 			if (err != nil) != strings.Contains(tt.refused, name) {
 				t.Errorf("%s, %s: got %v", tt.name, name, err)
@@ -111,14 +111,14 @@ func TestOnlyUnsafeStopsAreRefused(t *testing.T) {
 func TestAStopOfAllLeavesOutNoMember(t *testing.T) {
 	v := withResources(t, runSBD)
 	v.Nodes[2].Facts, v.Nodes[2].Err = nil, node.ErrGone
-	_, err := dryrun.Stop(cluster.ServiceSpec{All: true}, v)
+	_, err := dryrun.Stop(planner.ServiceSpec{All: true}, v)
 	if err == nil || !strings.Contains(err.Error(), "but still a cluster member") {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestARollbackRestoresTheLastNodeFirst(t *testing.T) {
-	p, err := dryrun.ChangeConf(clustertest.RestartsEach, withResources(t, func(*cluster.Facts) {}))
+	p, err := dryrun.ChangeConf(clustertest.RestartsEach, withResources(t, func(*node.Facts) {}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,8 +137,8 @@ func TestARollbackRestoresTheLastNodeFirst(t *testing.T) {
 
 func TestMaintenanceModeThatWasOnStaysOn(t *testing.T) {
 	for _, wasOn := range []bool{false, true} {
-		v := withResources(t, func(f *cluster.Facts) { f.Pacemaker.Maintenance = wasOn })
-		p, err := dryrun.Restart(cluster.ServiceSpec{All: true, KeepResources: true}, v)
+		v := withResources(t, func(f *node.Facts) { f.Pacemaker.Maintenance = wasOn })
+		p, err := dryrun.Restart(planner.ServiceSpec{All: true, KeepResources: true}, v)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -149,7 +149,7 @@ func TestMaintenanceModeThatWasOnStaysOn(t *testing.T) {
 }
 
 func TestANodeThatMayBeCutOffRunsNoPacemakerMeanwhile(t *testing.T) {
-	v := (*view.View)(withResources(t, func(*cluster.Facts) {}))
+	v := (*view.View)(withResources(t, func(*node.Facts) {}))
 	cut := risk.Stop{Purpose: risk.Disconnect, Nodes: []string{"n3"}}
 	steps := outofservice.For(v, outofservice.Request{Stop: cut, ID: "1"})
 	before, after := steps.Down(), steps.Up()
@@ -166,34 +166,34 @@ func TestANodeThatMayBeCutOffRunsNoPacemakerMeanwhile(t *testing.T) {
 }
 
 func TestWhatIsWrongWithPacemaker(t *testing.T) {
-	noDevice := func(f *cluster.Facts) { f.Pacemaker.Resources = f.Pacemaker.Resources[:1] }
-	failure := func(f *cluster.Facts) { f.Pacemaker.Failures = []crm.Failure{{Resource: "app"}} }
-	knows := func(id, kind string) func(*cluster.Facts) {
-		return func(f *cluster.Facts) {
+	noDevice := func(f *node.Facts) { f.Pacemaker.Resources = f.Pacemaker.Resources[:1] }
+	failure := func(f *node.Facts) { f.Pacemaker.Failures = []crm.Failure{{Resource: "app"}} }
+	knows := func(id, kind string) func(*node.Facts) {
+		return func(f *node.Facts) {
 			f.Pacemaker.Nodes = append(f.Pacemaker.Nodes, crm.Node{Name: "n4", ID: id, Type: kind})
 		}
 	}
 	tests := []struct {
 		name string
-		edit func(*cluster.Facts)
+		edit func(*node.Facts)
 		want problem.Code
 	}{
-		{"healthy", func(*cluster.Facts) {}, ""},
-		{"fencing is off", func(f *cluster.Facts) { noDevice(f); f.Pacemaker.Fencing = false }, ""},
-		{"sbd without a device", func(f *cluster.Facts) { noDevice(f); runSBD(f) }, ""},
-		{"an sbd on which pacemaker does not rely", func(f *cluster.Facts) {
+		{"healthy", func(*node.Facts) {}, ""},
+		{"fencing is off", func(f *node.Facts) { noDevice(f); f.Pacemaker.Fencing = false }, ""},
+		{"sbd without a device", func(f *node.Facts) { noDevice(f); runSBD(f) }, ""},
+		{"an sbd on which pacemaker does not rely", func(f *node.Facts) {
 			noDevice(f)
 			runSBD(f)
 			f.NoWatchdogFencing = true
 		}, problem.CodeCannotFence},
-		{"nothing is configured yet", func(f *cluster.Facts) { f.Pacemaker.Resources = nil }, ""},
+		{"nothing is configured yet", func(f *node.Facts) { f.Pacemaker.Resources = nil }, ""},
 		{"recovered", failure, ""},
-		{"not recovered", func(f *cluster.Facts) { failure(f); f.Pacemaker.Resources[0].Nodes = nil }, problem.CodeResource},
+		{"not recovered", func(f *node.Facts) { failure(f); f.Pacemaker.Resources[0].Nodes = nil }, problem.CodeResource},
 		{"no device", noDevice, problem.CodeCannotFence},
-		{"only kdump", func(f *cluster.Facts) { f.Pacemaker.Resources[1].Agent = "stonith:fence_kdump" }, problem.CodeCannotFence},
-		{"not joined", func(f *cluster.Facts) { f.Pacemaker.Nodes[1].Online = false }, problem.CodePacemaker},
+		{"only kdump", func(f *node.Facts) { f.Pacemaker.Resources[1].Agent = "stonith:fence_kdump" }, problem.CodeCannotFence},
+		{"not joined", func(f *node.Facts) { f.Pacemaker.Nodes[1].Online = false }, problem.CodePacemaker},
 		{"a former node", knows("4", "member"), problem.CodePacemaker},
-		{"a former node without fencing", func(f *cluster.Facts) { knows("4", "member")(f); f.Pacemaker.Fencing = false }, ""},
+		{"a former node without fencing", func(f *node.Facts) { knows("4", "member")(f); f.Pacemaker.Fencing = false }, ""},
 		{"a remote node that is offline", knows("4", "remote"), ""},
 	}
 	for _, tt := range tests {
@@ -213,7 +213,7 @@ func TestAStartDoesNotFailForTheFencingThatItHasAnnounced(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 3, 3)
 	w.Lose("n3")
 	v := w.ViewWithoutQuorum()
-	steps := pacemaker.AwaitStarted((*view.View)(v), []string{"n1", "n2"})
+	steps := pacemaker.AwaitStarted(v, []string{"n1", "n2"})
 	wait, err := op.WaitOf(steps[0].Do.Ops[0])
 	if err != nil {
 		t.Fatal(err)

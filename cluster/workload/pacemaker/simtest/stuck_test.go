@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -20,13 +20,13 @@ func TestPacemakerStopsFirstWhereThatMayHang(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
 		isCutOff bool
-		edit     func(n3 *cluster.Facts)
+		edit     func(n3 *node.Facts)
 		want     []string
 	}{
-		{"all have joined", false, func(*cluster.Facts) {}, []string{"stop n1,n2,n3"}},
-		{"a member has not joined", false, func(f *cluster.Facts) { f.Pacemaker.DC, f.Pacemaker.Nodes = "", nil }, []string{"stop n3", "stop n1,n2"}},
-		{"a node is cut off", true, func(*cluster.Facts) {}, []string{"may kill n3", "stop n1,n2"}},
-		{"a node is cut off, and runs a resource", true, func(f *cluster.Facts) { f.Pacemaker = threeWithApp() }, []string{"stop n3", "stop n1,n2"}},
+		{"all have joined", false, func(*node.Facts) {}, []string{"stop n1,n2,n3"}},
+		{"a member has not joined", false, func(f *node.Facts) { f.Pacemaker.DC, f.Pacemaker.Nodes = "", nil }, []string{"stop n3", "stop n1,n2"}},
+		{"a node is cut off", true, func(*node.Facts) {}, []string{"may kill n3", "stop n1,n2"}},
+		{"a node is cut off, and runs a resource", true, func(f *node.Facts) { f.Pacemaker = threeWithApp() }, []string{"stop n3", "stop n1,n2"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := clustertest.WithPacemaker(t, 3, 3)
@@ -40,7 +40,7 @@ func TestPacemakerStopsFirstWhereThatMayHang(t *testing.T) {
 			}
 			tt.edit(v.Nodes[2].Facts)
 
-			p, err := dryrun.Stop(cluster.ServiceSpec{All: true}, v)
+			p, err := dryrun.Stop(planner.ServiceSpec{All: true}, v)
 			if err != nil {
 				t.Fatal(err)
 			}

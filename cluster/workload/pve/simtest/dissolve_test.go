@@ -8,10 +8,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
 	"clusterctl/test/clustertest"
@@ -25,10 +26,10 @@ func withOwnCluster(t *testing.T) *clustertest.World {
 	w := clustertest.WithPVE(t, 2, 3)
 	w.Trouble = nil // the judge knows of only one cluster
 	facts := clustertest.Machine(3)
-	facts.PVE = &cluster.PVE{Mounted: true, Writable: true}
+	facts.PVE = &node.PVE{Mounted: true, Writable: true}
 	request := clustertest.Request("n3")
 	request.Name = "own"
-	conf := clustertest.NewConf(t, clustertest.PlanOf(t, request, []*cluster.Facts{facts}))
+	conf := clustertest.NewConf(t, clustertest.PlanOf(t, request, []*node.Facts{facts}))
 	if err := w.Form(string(conf.Bytes()), strings.Repeat("k", len(clustertest.Key)), "n3"); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +45,7 @@ func planAddOfN3(t *testing.T, w *clustertest.World, keepsGuests bool) (*node.Pl
 	v, facts := (*view.View)(w.View(t)), w.Facts()[2:]
 	facts[0].PVE.Guests = []string{"100"}
 	nodes := map[string]node.Node{"n1": databaseNode{db: w.Machine("n1").Database()}, "n3": databaseNode{db: w.Machine("n3").Database()}}
-	s := planner.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}}, KeepGuests: keepsGuests}
+	s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3"}}, KeepGuests: keepsGuests}
 	return planner.Add(planner.AddWithDatabases(s, pve.ReadForJoin(t.Context(), v, facts, nodes)), v, facts, clustertest.Key)
 }
 
@@ -67,7 +68,7 @@ func TestAOneNodeClusterJoinsOrIsRestored(t *testing.T) {
 
 		step := p.Steps[failing]
 		for _, m := range w.Machines() {
-			m.Fail = func(note cluster.Note, _ cluster.Op) error {
+			m.Fail = func(note node.Note, _ node.Op) error {
 				if note.Phase == node.Doing && note.Step == step.ID {
 					return errors.New("planted")
 				}
@@ -77,13 +78,13 @@ func TestAOneNodeClusterJoinsOrIsRestored(t *testing.T) {
 		err = w.CarryOut(t, p)
 		if step.ID == "arrival-n3" { // HA may have armed the watchdogs, so the join stays
 			hasJoined := machine.Published() == member.Published() && member.Shared("nodes/n3/qemu-server/100.conf") != ""
-			_, isOpen := errors.AsType[*cluster.UnfinishedOpError](err)
+			_, isOpen := errors.AsType[*operation.UnfinishedOpError](err)
 			if !isOpen || !hasJoined || member.Shared("ha/resources.cfg") != "" {
 				t.Errorf("after %v, the cluster has %v", err, member.Database())
 			}
 			continue
 		}
-		if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone && !step.Do.Soft {
+		if _, isUndone := errors.AsType[*operation.UndoneError](err); !isUndone && !step.Do.Soft {
 			t.Fatalf("step %s was not rolled back: %v", step.ID, err)
 		} else if !isUndone {
 			continue

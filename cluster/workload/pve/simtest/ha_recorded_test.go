@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -36,7 +36,7 @@ const (
 )
 
 // viewWithHA returns a cluster with vm:101 on n1 and vm:102 on n2, and these files of HA.
-func viewWithHA(t *testing.T, status, commands string) *cluster.View {
+func viewWithHA(t *testing.T, status, commands string) *view.View {
 	t.Helper()
 	return worldWithHA(t, status, commands).View(t)
 }
@@ -54,9 +54,9 @@ func worldWithHA(t *testing.T, status, commands string) *clustertest.World {
 }
 
 // describePlan returns all that an admin reads of a plan, or of its refusal.
-func describePlan(p *cluster.Plan, err error) string {
+func describePlan(p *node.Plan, err error) string {
 	if err != nil {
-		return fmt.Sprint("refused: ", cluster.ProblemsOf(err))
+		return fmt.Sprint("refused: ", problem.ProblemsOf(err))
 	}
 	text := fmt.Sprint(p.Notes)
 	for _, s := range p.Steps {
@@ -66,24 +66,24 @@ func describePlan(p *cluster.Plan, err error) string {
 }
 
 func TestPlansFollowTheStateOfHA(t *testing.T) {
-	stop := func(name string) func(*cluster.View) (*cluster.Plan, error) {
-		return func(v *cluster.View) (*cluster.Plan, error) {
-			return dryrun.Stop(cluster.ServiceSpec{Nodes: []string{name}}, v)
+	stop := func(name string) func(*view.View) (*node.Plan, error) {
+		return func(v *view.View) (*node.Plan, error) {
+			return dryrun.Stop(planner.ServiceSpec{Nodes: []string{name}}, v)
 		}
 	}
-	remove := func(name string) func(*cluster.View) (*cluster.Plan, error) {
-		return func(v *cluster.View) (*cluster.Plan, error) {
+	remove := func(name string) func(*view.View) (*node.Plan, error) {
+		return func(v *view.View) (*node.Plan, error) {
 			// Only the state of HA is recorded. A Client would drop advice that does not fit the other facts.
-			return planner.Delete(cluster.DeleteSpec{Nodes: []string{name}}, (*view.View)(v))
+			return planner.Delete(planner.DeleteSpec{Nodes: []string{name}}, v)
 		}
 	}
-	disable := func(v *cluster.View) (*cluster.Plan, error) {
-		return dryrun.Disable(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
+	disable := func(v *view.View) (*node.Plan, error) {
+		return dryrun.Disable(planner.ServiceSpec{Nodes: []string{"n3"}}, v)
 	}
 	const queued, waits = "migrate vm:102 n3\n", "wait for HA to move vm:102 from n2 to n3"
 	for _, tt := range []struct {
 		name, status, commands string
-		plan                   func(*cluster.View) (*cluster.Plan, error)
+		plan                   func(*view.View) (*node.Plan, error)
 		want, never            string
 	}{
 		{"queued migration", recordedStarted, queued, stop("n2"), waits, "refused"},
@@ -112,12 +112,12 @@ func TestPlansFollowTheStateOfHA(t *testing.T) {
 
 func TestPausesOfHAAreReported(t *testing.T) {
 	diagnose := func(w *clustertest.World) (messages string) {
-		for _, c := range cluster.Diagnose(w.ExaminedView(t)) {
+		for _, c := range clustertest.Diagnose(w.ExaminedView(t)) {
 			messages += c.Node + ": " + c.Message + "\n"
 		}
 		return messages
 	}
-	s := cluster.NewStatus(viewWithHA(t, recordedDisarmed, ""))
+	s := status.New(viewWithHA(t, recordedDisarmed, ""))
 	if s.HA == nil || s.HA.Disarmed != "ignore" || !strings.Contains(fmt.Sprint(s.Problems), "arm-ha") {
 		t.Errorf("status has %+v and %v", s.HA, s.Problems)
 	}
@@ -141,7 +141,7 @@ func TestTheRemedyForAGuestOfADeadNodeDependsOnHA(t *testing.T) {
 		w.Trouble = nil
 		w.Machine(name).Crash()
 		w.Machine(name).Deaf = true
-		spec := cluster.DeleteSpec{Nodes: []string{name}, Offline: true, Purge: true}
+		spec := planner.DeleteSpec{Nodes: []string{name}, Offline: true, Purge: true}
 		if got := describePlan(dryrun.Delete(spec, w.View(t))); !strings.Contains(got, want) {
 			t.Errorf("%s: want %q in %s", name, want, got)
 		}
@@ -149,7 +149,7 @@ func TestTheRemedyForAGuestOfADeadNodeDependsOnHA(t *testing.T) {
 }
 
 func TestARefusedLoginNamesPmxcfsWhereThePlanStopsIt(t *testing.T) {
-	plan, err := returned(t).PlanSpec(t, cluster.AddSpec{Force: true}, "n3")
+	plan, err := returned(t).PlanSpec(t, planner.AddSpec{Force: true}, "n3")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -204,7 +204,7 @@ func TestTheWarningOfASecondCopyFollowsTheConfigurationOfAGuest(t *testing.T) {
 	w.Machine("n1").SetShared("nodes/n3/qemu-server/102.conf", "memory: 16")
 	w.Machine("n1").SetShared("ha/resources.cfg", "vm: 101\n\tstate stopped\n\nvm: 102\n")
 	for name, want := range map[string]bool{"n1": false, "n2": false, "n3": true} {
-		got := describePlan(dryrun.Stop(cluster.ServiceSpec{Nodes: []string{name}}, w.View(t)))
+		got := describePlan(dryrun.Stop(planner.ServiceSpec{Nodes: []string{name}}, w.View(t)))
 		if strings.Contains(got, "second copy") != want {
 			t.Errorf("stop %s: %s", name, got)
 		}
@@ -218,13 +218,13 @@ func TestTheRemedyForAFrozenGuestOfAFormerNodeKeepsItsState(t *testing.T) {
 		w.Machine("n1").SetShared("ha/resources.cfg", "vm: 101\n"+line)
 		w.Machine("n1").Crash()
 		w.Machine("n1").Deaf = true
-		p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n1"}, Offline: true}, w.View(t))
+		p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n1"}, Offline: true}, w.View(t))
 		want := "sleep 25 && ha-manager set vm:101 --state " + state
 		if got := describePlan(p, err); !strings.Contains(got, want) {
 			t.Errorf("delnode: want %q in %s", want, got)
 		}
 		w.MustRun(t, p, err)
-		got := clustertest.Describe(cluster.Diagnose(w.ExaminedView(t)))
+		got := clustertest.Describe(clustertest.Diagnose(w.ExaminedView(t)))
 		if !strings.Contains(got, "vm:101 is frozen on n1, which has left the cluster") || !strings.Contains(got, want) {
 			t.Errorf("doctor: want %q in %s", want, got)
 		}

@@ -6,7 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -64,8 +70,8 @@ func TestAFailedChangeLeavesHAAsItWas(t *testing.T) {
 				}
 				last := step.Do.Ops[len(step.Do.Ops)-1]
 				for _, m := range w.Machines() {
-					m.Fail = func(n cluster.Note, o cluster.Op) error {
-						if n == (cluster.Note{Phase: cluster.Doing, Step: step.ID}) && o == last {
+					m.Fail = func(n node.Note, o node.Op) error {
+						if n == (node.Note{Phase: node.Doing, Step: step.ID}) && o == last {
 							return errors.New("it broke")
 						}
 						return nil
@@ -93,8 +99,8 @@ func TestHAIsBroughtToRestOnANodeThatCameUpAgain(t *testing.T) {
 			w := clustertest.WithHAGuests(t)
 			p, err := clustertest.HAPlans[name](w.View(t))
 			m := w.Machine("n3")
-			m.Fail = func(n cluster.Note, o cluster.Op) error {
-				if strings.HasPrefix(n.Step, "aside") && o.Kind == cluster.OpDisable && o.Unit == "pacemaker" {
+			m.Fail = func(n node.Note, o node.Op) error {
+				if strings.HasPrefix(n.Step, "aside") && o.Kind == op.KindDisableUnit && o.Unit == "pacemaker" {
 					for _, unit := range []string{"corosync", "pve-ha-crm", "pve-ha-lrm"} {
 						if err := m.Start(unit); err != nil {
 							return err
@@ -120,10 +126,10 @@ func TestHAStartsAgainWithTheCluster(t *testing.T) {
 		}
 	}
 	v := w.View(t)
-	if ps := cluster.NewStatus(v).Problems; len(ps) != 3 || ps[0].Code != cluster.CodeHAOff {
+	if ps := status.New(v).Problems; len(ps) != 3 || ps[0].Code != problem.CodeHAOff {
 		t.Errorf("status: %v", ps)
 	}
-	p, err := dryrun.Start(cluster.ServiceSpec{All: true}, v)
+	p, err := dryrun.Start(planner.ServiceSpec{All: true}, v)
 	w.MustRun(t, p, err)
 	for _, m := range w.Machines() {
 		if !m.Active("pve-ha-lrm") || !m.Active("pve-ha-crm") {
@@ -155,11 +161,11 @@ func TestHAComesBackWithANodeThatLeft(t *testing.T) {
 		for _, name := range off.on {
 			f := v.Nodes[slices.Index(clustertest.FiveNames, name)].Facts
 			for _, unit := range units {
-				f.Units[unit] = cluster.Unit{Loaded: true, Active: "inactive"}
+				f.Units[unit] = node.Unit{Loaded: true, Active: "inactive"}
 			}
 		}
 		const remedy = "Enable and start the HA services:\n  ssh n3 systemctl enable --now pve-ha-crm pve-ha-lrm"
-		if ps := cluster.NewStatus(v).Problems; len(ps) != off.want || len(ps) > 0 && ps[0].Remedy != remedy {
+		if ps := status.New(v).Problems; len(ps) != off.want || len(ps) > 0 && ps[0].Remedy != remedy {
 			t.Errorf("off on %v: %v", off.on, ps)
 		}
 	}
@@ -169,12 +175,12 @@ func TestHAComesBackWithANodeThatLeft(t *testing.T) {
 // the node reset. When the join is taken back it comes to rest first, and then runs as
 // before.
 func TestAnAddThatIsTakenBackBringsHAToRest(t *testing.T) {
-	for name, world := range map[string]func(*testing.T) (*clustertest.World, cluster.AddSpec){
-		"a new node": func(t *testing.T) (*clustertest.World, cluster.AddSpec) {
-			return clustertest.WithPVE(t, 2, 3), cluster.AddSpec{}
+	for name, world := range map[string]func(*testing.T) (*clustertest.World, planner.AddSpec){
+		"a new node": func(t *testing.T) (*clustertest.World, planner.AddSpec) {
+			return clustertest.WithPVE(t, 2, 3), planner.AddSpec{}
 		},
-		"with a cluster's /etc/pve": func(t *testing.T) (*clustertest.World, cluster.AddSpec) {
-			return returned(t), cluster.AddSpec{Force: true}
+		"with a cluster's /etc/pve": func(t *testing.T) (*clustertest.World, planner.AddSpec) {
+			return returned(t), planner.AddSpec{Force: true}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -189,16 +195,16 @@ func TestAnAddThatIsTakenBackBringsHAToRest(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			n3.Fail = func(n cluster.Note, o cluster.Op) error {
+			n3.Fail = func(n node.Note, o node.Op) error {
 				switch {
-				case n.Phase == cluster.Doing && o.Kind == cluster.OpPmxcfs && o.Name == "fresh":
+				case n.Phase == node.Doing && o.Kind == op.KindSwitchPmxcfs && o.Name == "fresh":
 					n3.Guard()
-				case n.Phase == cluster.Doing && o.Kind == cluster.OpSwap && n3.Armed():
+				case n.Phase == node.Doing && o.Kind == op.KindSwapFile && n3.Armed():
 					return errors.New("it has joined, and now it cannot get its vote")
 				}
 				return nil
 			}
-			var undone *cluster.UndoneError
+			var undone *operation.UndoneError
 			if err := w.CarryOut(t, p); !errors.As(err, &undone) {
 				t.Fatal(err)
 			}
@@ -221,9 +227,9 @@ func TestAnAddThatIsTakenBackHasHAOffAgain(t *testing.T) {
 	if p, err = w.PlanAdd(t, "n3"); err != nil {
 		t.Fatal(err)
 	}
-	at := slices.IndexFunc(p.Steps, func(s cluster.Step) bool { return s.ID == "ha" })
-	p.Steps = append(p.Steps, cluster.Step{ID: "late", What: "what fails", Do: cluster.Act{Nodes: []string{"n1"}, Ops: []cluster.Op{{Kind: cluster.OpWritable}}}})
-	w.Machine("n1").Fail = func(n cluster.Note, _ cluster.Op) error {
+	at := slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.ID == "ha" })
+	p.Steps = append(p.Steps, node.Step{ID: "late", What: "what fails", Do: node.Act{Nodes: []string{"n1"}, Ops: []node.Op{{Kind: op.KindAwaitWritable}}}})
+	w.Machine("n1").Fail = func(n node.Note, _ node.Op) error {
 		if n.Step != "late" {
 			return nil
 		}
@@ -232,7 +238,7 @@ func TestAnAddThatIsTakenBackHasHAOffAgain(t *testing.T) {
 		}
 		return errors.New("it broke")
 	}
-	var undone *cluster.UndoneError
+	var undone *operation.UndoneError
 	if err := w.CarryOut(t, p); at < 0 || !errors.As(err, &undone) {
 		t.Fatal(at, err)
 	}
@@ -247,7 +253,7 @@ func TestAnAddThatIsTakenBackHasHAOffAgain(t *testing.T) {
 func TestANodeThatHasJustJoinedCanBeStopped(t *testing.T) {
 	v := clustertest.WithPVE(t, 3, 3).View(t)
 	v.Nodes[2].Facts.PVE.LRM = ""
-	if _, err := dryrun.Stop(cluster.ServiceSpec{Nodes: []string{"n3"}}, v); err != nil {
+	if _, err := dryrun.Stop(planner.ServiceSpec{Nodes: []string{"n3"}}, v); err != nil {
 		t.Error(err)
 	}
 }
@@ -257,12 +263,12 @@ func TestANodeThatLostQuorumJustAfterJoiningCanBeStopped(t *testing.T) {
 	v := clustertest.WithPVE(t, 3, 3).View(t)
 	p := v.Nodes[2].Facts.PVE
 	p.LRM, p.Writable = "", false
-	if _, err := dryrun.Stop(cluster.ServiceSpec{All: true}, v); err != nil {
+	if _, err := dryrun.Stop(planner.ServiceSpec{All: true}, v); err != nil {
 		t.Error(err)
 	}
 
 	isRefused := func() bool {
-		_, err := dryrun.Stop(cluster.ServiceSpec{All: true}, v)
+		_, err := dryrun.Stop(planner.ServiceSpec{All: true}, v)
 		return err != nil && strings.Contains(err.Error(), "its state is unknown")
 	}
 
@@ -281,23 +287,23 @@ func TestANodeThatLostQuorumJustAfterJoiningCanBeStopped(t *testing.T) {
 func TestHAThatCannotComeToRestStandsAgainstAStop(t *testing.T) {
 	tests := []struct {
 		name string
-		edit func(*cluster.View, *cluster.Facts)
+		edit func(*view.View, *node.Facts)
 		want string
 	}{
-		{"unknown", func(_ *cluster.View, f *cluster.Facts) { f.PVE.LRM = "" }, "its state is unknown"},
-		{"no lock", func(_ *cluster.View, f *cluster.Facts) { f.PVE.LRM = "lost_agent_lock" }, "about to reset the node"},
-		{"a guest that cannot leave", func(_ *cluster.View, f *cluster.Facts) {
+		{"unknown", func(_ *view.View, f *node.Facts) { f.PVE.LRM = "" }, "its state is unknown"},
+		{"no lock", func(_ *view.View, f *node.Facts) { f.PVE.LRM = "lost_agent_lock" }, "about to reset the node"},
+		{"a guest that cannot leave", func(_ *view.View, f *node.Facts) {
 			f.PVE.Files["ha/manager_status"] = `{"node_request":{"n3":{"maintenance":1}},"node_status":{"n3":"maintenance"},` +
 				`"service_status":{"vm:101":{"node":"n3","state":"started","maintenance_node":"n3"}}}`
 		}, "no target node for vm:101"},
-		{"being stopped", func(_ *cluster.View, f *cluster.Facts) { f.PVE.LRMMode = "restart" }, "is in transition"},
-		{"pmxcfs that cannot be written", func(_ *cluster.View, f *cluster.Facts) { f.PVE.Writable = false }, "pmxcfs has not yet detected"},
-		{"no master", func(v *cluster.View, _ *cluster.Facts) {
+		{"being stopped", func(_ *view.View, f *node.Facts) { f.PVE.LRMMode = "restart" }, "is in transition"},
+		{"pmxcfs that cannot be written", func(_ *view.View, f *node.Facts) { f.PVE.Writable = false }, "pmxcfs has not yet detected"},
+		{"no master", func(v *view.View, _ *node.Facts) {
 			for _, n := range v.Nodes {
 				delete(n.Facts.Units, "pve-ha-crm")
 			}
 		}, "unless the cluster has quorum"},
-		{"another watchdog", func(_ *cluster.View, f *cluster.Facts) {
+		{"another watchdog", func(_ *view.View, f *node.Facts) {
 			delete(f.Units, "pve-ha-crm")
 			delete(f.Units, "pve-ha-lrm")
 		}, "a process other than HA"},
@@ -309,8 +315,8 @@ func TestHAThatCannotComeToRestStandsAgainstAStop(t *testing.T) {
 				v := w.View(t)
 				tt.edit(v, v.Nodes[2].Facts)
 				_, err := plan(v)
-				if !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool {
-					return p.Code == cluster.CodeFence && strings.Contains(p.Message, tt.want)
+				if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool {
+					return p.Code == problem.CodeFence && strings.Contains(p.Message, tt.want)
 				}) {
 					t.Errorf("%s: got %v", verb, err)
 				}
@@ -325,23 +331,23 @@ func TestANodeWithGuestsOfHAStays(t *testing.T) {
 	const has = "HA guest ct:200 is still on this node"
 	tests := []struct {
 		name, resources string
-		edit            func(*cluster.View)
+		edit            func(*view.View)
 		want            string
 	}{
-		{"HA runs", "vm: 100\n\tstate started\n\nct: 200\n", func(*cluster.View) {}, has},
-		{"HA does not run", "ct: 200\n", func(v *cluster.View) {
-			v.Nodes[2].Facts.PVE.LRM, v.Nodes[2].Facts.Units["pve-ha-lrm"] = "wait_for_agent_lock", cluster.Unit{}
+		{"HA runs", "vm: 100\n\tstate started\n\nct: 200\n", func(*view.View) {}, has},
+		{"HA does not run", "ct: 200\n", func(v *view.View) {
+			v.Nodes[2].Facts.PVE.LRM, v.Nodes[2].Facts.Units["pve-ha-lrm"] = "wait_for_agent_lock", node.Unit{}
 		}, has},
-		{"HA leaves it alone", "ct: 200\n\tstate ignored\n\nct: 300\n\tstate disabled\n", func(*cluster.View) {}, ""},
-		{"pmxcfs does not run", "ct: 200\n", func(v *cluster.View) {
+		{"HA leaves it alone", "ct: 200\n\tstate ignored\n\nct: 300\n\tstate disabled\n", func(*view.View) {}, ""},
+		{"pmxcfs does not run", "ct: 200\n", func(v *view.View) {
 			v.Nodes[2].Facts.PVE.Writable, v.Nodes[2].Facts.PVE.Homes, v.Nodes[2].Facts.PVE.Files = false, nil, nil
 		}, has},
-		{"nobody can tell", "ct: 200\n", func(v *cluster.View) {
+		{"nobody can tell", "ct: 200\n", func(v *view.View) {
 			for _, n := range v.Nodes {
 				n.Facts.PVE.Homes, n.Facts.PVE.Files = nil, nil
 			}
 		}, "cannot read /etc/pve to check whether the node has HA guests"},
-		{"its own copy is behind", "ct: 999\n", func(v *cluster.View) {
+		{"its own copy is behind", "ct: 999\n", func(v *view.View) {
 			v.Nodes[2].Facts.PVE.Writable, v.Nodes[2].Facts.PVE.Files = false, map[string]string{"ha/resources.cfg": "ct: 200\n"}
 		}, ""},
 	}
@@ -356,8 +362,8 @@ func TestANodeWithGuestsOfHAStays(t *testing.T) {
 			tt.edit(v)
 			got := ""
 			_, err := clustertest.HAPlans["delnode"](v)
-			for _, p := range cluster.ProblemsOf(err) {
-				if p.Code == cluster.CodeFence {
+			for _, p := range problem.ProblemsOf(err) {
+				if p.Code == problem.CodeFence {
 					got = p.Message
 				}
 			}
@@ -377,10 +383,10 @@ func TestHAThatWaitsForPmxcfsIsToldSo(t *testing.T) {
 	for i := range v.Nodes {
 		v.Nodes[i].Facts.PVE.Writable = false
 	}
-	_, err := dryrun.Stop(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
-	ps := cluster.ProblemsOf(err)
-	if !slices.ContainsFunc(ps, func(p cluster.Problem) bool {
-		return p.Code == cluster.CodeFence && strings.HasPrefix(p.Remedy, "Wait a few seconds and try again")
+	_, err := dryrun.Stop(planner.ServiceSpec{Nodes: []string{"n3"}}, v)
+	ps := problem.ProblemsOf(err)
+	if !slices.ContainsFunc(ps, func(p problem.Problem) bool {
+		return p.Code == problem.CodeFence && strings.HasPrefix(p.Remedy, "Wait a few seconds and try again")
 	}) {
 		t.Errorf("got %v", err)
 	}
@@ -389,8 +395,8 @@ func TestHAThatWaitsForPmxcfsIsToldSo(t *testing.T) {
 // A node without quorum has a minute, when HA is active there.
 func TestAWatchdogThatIsAboutToResetANodeIsTold(t *testing.T) {
 	resets := func(w *clustertest.World) (nodes []string) {
-		for _, c := range cluster.Diagnose(w.ExaminedView(t)) {
-			if c.Code == cluster.CodeWatchdog {
+		for _, c := range clustertest.Diagnose(w.ExaminedView(t)) {
+			if c.Code == problem.CodeWatchdog {
 				nodes = append(nodes, c.Node)
 			}
 		}

@@ -9,7 +9,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -17,7 +21,7 @@ import (
 func TestMigrationIsSetOnEveryNode(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("datacenter.cfg", "keyboard: de\nhttp_proxy: http://u:secret@proxy\n")
-	spec := cluster.MigrationSpec{Network: "10.0.2.7/24"}
+	spec := pve.MigrationSpec{Network: "10.0.2.7/24"}
 	p, now, err := dryrun.SetMigration(spec, w.View(t))
 	if err != nil {
 		t.Fatal(err)
@@ -26,7 +30,7 @@ func TestMigrationIsSetOnEveryNode(t *testing.T) {
 		t.Errorf("%+v\n%s", now, p.Diff)
 	}
 	for _, name := range p.NodeNames() {
-		if paths, _ := (*cluster.Plan).TouchedBy(p, name); len(paths) > 0 {
+		if paths, _ := (*node.Plan).TouchedBy(p, name); len(paths) > 0 {
 			t.Errorf("%s keeps %q in its journal", name, paths)
 		}
 	}
@@ -45,7 +49,7 @@ func TestMigrationIsSetOnEveryNode(t *testing.T) {
 func TestMigrationTellsWhatItDrops(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("datacenter.cfg", "migration: secure,foo=1\n")
-	p, now, err := dryrun.SetMigration(cluster.MigrationSpec{Type: "insecure"}, w.View(t))
+	p, now, err := dryrun.SetMigration(pve.MigrationSpec{Type: "insecure"}, w.View(t))
 	if err != nil || now.Type != "insecure" || now.Err != nil {
 		t.Fatalf("%+v, %v", now, err)
 	}
@@ -57,29 +61,29 @@ func TestMigrationTellsWhatItDrops(t *testing.T) {
 }
 
 func TestMigrationIsRefused(t *testing.T) {
-	spec := cluster.MigrationSpec{Network: "10.0.2.0/24"}
+	spec := pve.MigrationSpec{Network: "10.0.2.0/24"}
 	tests := []struct {
 		name string
-		with func(*cluster.View)
+		with func(*view.View)
 		want []string
 	}{
-		{"where nodes have no address in the network, or several", func(v *cluster.View) {
+		{"where nodes have no address in the network, or several", func(v *view.View) {
 			v.Nodes[0].Facts.Addrs = []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}
 			v.Nodes[1].Facts.Addrs = append(v.Nodes[1].Facts.Addrs, netip.MustParsePrefix("10.0.2.99/24"))
 		}, []string{"address n1", "address n2"}},
-		{"without quorum", func(v *cluster.View) {
+		{"without quorum", func(v *view.View) {
 			for _, n := range v.Nodes {
 				n.Facts.PVE.Writable = false
 			}
 		}, []string{"pmxcfs "}},
-		{"on another cluster", func(v *cluster.View) {
+		{"on another cluster", func(v *view.View) {
 			for _, n := range v.Nodes {
 				n.Facts.PVE = nil
 			}
 		}, []string{"layout "}},
-		{"while an operation is open, or without root", func(v *cluster.View) {
+		{"while an operation is open, or without root", func(v *view.View) {
 			v.Nodes[1].Facts.UID = 1000
-			v.Nodes[2].Facts.Holder = &cluster.Holder{}
+			v.Nodes[2].Facts.Holder = &node.Holder{}
 		}, []string{"held n3", "not-root n2"}},
 	}
 	for _, tt := range tests {
@@ -88,7 +92,7 @@ func TestMigrationIsRefused(t *testing.T) {
 			tt.with(v)
 			_, _, err := dryrun.SetMigration(spec, v)
 			var got []string
-			for _, p := range cluster.ProblemsOf(err) {
+			for _, p := range problem.ProblemsOf(err) {
 				got = append(got, string(p.Code)+" "+p.Node)
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {
@@ -104,8 +108,8 @@ func TestMigrationNetworkThatIsThereIsChecked(t *testing.T) {
 	for _, text := range []string{"migration: network=10.9.0.0/16\n", "migration: secure,network=10.9.0.0/16\n"} {
 		w := clustertest.WithPVE(t, 3, 3)
 		w.Machine("n1").SetShared("datacenter.cfg", text)
-		_, _, err := dryrun.SetMigration(cluster.MigrationSpec{Type: "insecure"}, w.View(t))
-		if ps := cluster.ProblemsOf(err); len(ps) != 3 || ps[0].Code != cluster.CodeAddress || !strings.Contains(ps[0].Message, "10.9.0.0/16") {
+		_, _, err := dryrun.SetMigration(pve.MigrationSpec{Type: "insecure"}, w.View(t))
+		if ps := problem.ProblemsOf(err); len(ps) != 3 || ps[0].Code != problem.CodeAddress || !strings.Contains(ps[0].Message, "10.9.0.0/16") {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
@@ -119,7 +123,7 @@ func TestMigrationThatIsLeftOutIsMended(t *testing.T) {
 	} {
 		w := clustertest.WithPVE(t, 3, 3)
 		w.Machine("n1").SetShared("datacenter.cfg", text)
-		_, ps, err := w.View(t).Migration()
+		_, ps, err := pve.CurrentMigration(w.View(t))
 		if err != nil || len(ps) == 0 || !slices.Equal(ps[0].HowTo().Lines(), []string{want}) {
 			t.Errorf("%s: %v, %v", text, ps, err)
 		}
@@ -131,9 +135,9 @@ func TestMigrationIsSetWithoutANodeThatIsAway(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	v := w.View(t)
 	v.Nodes[2].Facts, v.Nodes[2].Err = nil, errors.New("no route to host")
-	for _, s := range []cluster.MigrationSpec{{Network: "10.0.2.0/24"}, {Type: "insecure"}} {
+	for _, s := range []pve.MigrationSpec{{Network: "10.0.2.0/24"}, {Type: "insecure"}} {
 		p, _, err := dryrun.SetMigration(s, v)
-		if err != nil || len(p.Steps) != 1 || !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return p.Node == "n3" }) {
+		if err != nil || len(p.Steps) != 1 || !slices.ContainsFunc(p.Notes, func(p problem.Problem) bool { return p.Node == "n3" }) {
 			t.Errorf("%v, %v", p, err)
 		}
 	}
@@ -141,12 +145,12 @@ func TestMigrationIsSetWithoutANodeThatIsAway(t *testing.T) {
 
 func TestMigrationIsNotSetWhenTheFileHasChanged(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
-	p, _, err := dryrun.SetMigration(cluster.MigrationSpec{Type: "insecure"}, w.View(t))
+	p, _, err := dryrun.SetMigration(pve.MigrationSpec{Type: "insecure"}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	w.Machine("n2").SetShared("datacenter.cfg", "keyboard: de\n")
-	var undone *cluster.UndoneError
+	var undone *operation.UndoneError
 	if err := w.CarryOut(t, p); !errors.As(err, &undone) {
 		t.Errorf("got %v", err)
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -27,7 +27,7 @@ func TestAJoinListsWhatKeepingTheGuestsWouldRunInto(t *testing.T) {
 		refusals := func(keepsGuests bool) problem.Problems {
 			var err error
 			if command == "add" {
-				s := planner.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n4"}}, KeepGuests: keepsGuests}
+				s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n4"}}, KeepGuests: keepsGuests}
 				_, err = planner.Add(planner.AddWithDatabases(s, pve.ReadForJoin(t.Context(), v, facts[1:], nodes)), v, facts[1:], clustertest.Key)
 			} else {
 				s := clustertest.Request("n3", "n4")

@@ -4,20 +4,23 @@ import (
 	"errors"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
 
 func TestHAHasStoppedAndPmxcfsStillRunsWhenCorosyncStopsOnALeavingNode(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	n3 := w.Machine("n3")
-	n3.Fail = func(note cluster.Note, op cluster.Op) error {
-		if note.Phase != cluster.Doing || op.Kind != cluster.OpStop || op.Unit != "corosync" {
+	n3.Fail = func(note node.Note, o node.Op) error {
+		if note.Phase != node.Doing || o.Kind != op.KindStopUnit || o.Unit != "corosync" {
 			return nil
 		}
 		for unit, runs := range map[string]bool{"pve-ha-lrm": false, "pve-ha-crm": false, "pve-cluster": true} {
@@ -28,7 +31,7 @@ func TestHAHasStoppedAndPmxcfsStillRunsWhenCorosyncStopsOnALeavingNode(t *testin
 		return errors.New("corosync does not stop")
 	}
 	err = w.CarryOut(t, p)
-	if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone {
+	if _, isUndone := errors.AsType[*operation.UndoneError](err); !isUndone {
 		t.Fatal(err)
 	}
 	w.Published(t, "n1", "n2", "n3")
@@ -41,14 +44,14 @@ func TestPmxcfsOfANewNodeRunsUntilCorosyncHasStarted(t *testing.T) {
 		t.Fatal(err)
 	}
 	n3 := w.Machine("n3")
-	n3.Fail = func(note cluster.Note, op cluster.Op) error {
-		if note.Phase == cluster.Doing && op.Kind == cluster.OpStart && n3.Active("pve-cluster") {
+	n3.Fail = func(note node.Note, o node.Op) error {
+		if note.Phase == node.Doing && o.Kind == op.KindStartUnit && n3.Active("pve-cluster") {
 			return errors.New("corosync does not start")
 		}
 		return nil
 	}
 	err = w.CarryOut(t, p)
-	if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone || !n3.Active("pve-cluster") {
+	if _, isUndone := errors.AsType[*operation.UndoneError](err); !isUndone || !n3.Active("pve-cluster") {
 		t.Errorf("pmxcfs runs: %v, after %v", n3.Active("pve-cluster"), err)
 	}
 }

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -28,7 +31,7 @@ func older(t *testing.T, file string) (*clustertest.World, string) {
 	if err := w.Form(text, string(clustertest.Key), "n1", "n2", "n3"); err != nil {
 		t.Fatal(err)
 	}
-	w.Install(cluster.Version{Major: 2, Minor: 4, Patch: 4})
+	w.Install(node.Version{Major: 2, Minor: 4, Patch: 4})
 	w.Trouble = func(trouble string) { t.Errorf("quorum: %s", trouble) }
 	return w, text
 }
@@ -41,16 +44,16 @@ func TestFilesOfOlderProxmoxVEAreChanged(t *testing.T) {
 			p, err := dryrun.ChangeConf(clustertest.SetPath(t, "totem.token", "5000"), w.View(t))
 			w.MustRun(t, p, err)
 			w.Published(t, "n1", "n2", "n3")
-			var spec cluster.AddSpec
-			spec.Nodes, _ = cluster.ParseNodes([]string{"n4"})
-			spec.Links, _ = cluster.ParseLinks([]string{"10.0.0.0/24", "10.0.1.0/24"}[:len(clustertest.Parsed(text).Nodes[0].Addrs)])
-			p, err = dryrun.Add(spec, w.View(t), []*cluster.Facts{w.Machine("n4").Facts()}, clustertest.Key)
+			var spec planner.AddSpec
+			spec.Nodes, _ = machine.ParseNodes([]string{"n4"})
+			spec.Links, _ = machine.ParseLinks([]string{"10.0.0.0/24", "10.0.1.0/24"}[:len(clustertest.Parsed(text).Nodes[0].Addrs)])
+			p, err = dryrun.Add(spec, w.View(t), []*node.Facts{w.Machine("n4").Facts()}, clustertest.Key)
 			w.MustRun(t, p, err)
 			w.Published(t, "n1", "n2", "n3", "n4")
 			if n := clustertest.Parsed(w.Machine("n4").Running()).Nodes; len(n) != 4 || n[3].Name != "n4" || len(n[3].Addrs) != len(n[0].Addrs) {
 				t.Errorf("nodes: %+v", n)
 			}
-			p, err = dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
+			p, err = dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
 			w.MustRun(t, p, err)
 			w.Published(t, "n1", "n2", "n3")
 			var lines []string // what was there, but for the version
@@ -71,8 +74,8 @@ func TestFilesOfOlderProxmoxVEAreChanged(t *testing.T) {
 func TestTheSecondRingOfOlderProxmoxVE(t *testing.T) {
 	w, _ := older(t, "2.4-pve5.conf")
 	w.Trouble = nil // all are stopped
-	add := cluster.LinkChange{Number: 1, Network: netip.MustParsePrefix("10.0.1.0/24")}
-	if _, err := dryrun.AddLink(add, w.View(t)); len(cluster.ProblemsOf(err)) == 0 || cluster.ProblemsOf(err)[0].Code != cluster.CodeNeedsRestart {
+	add := planner.LinkChange{Number: 1, Network: netip.MustParsePrefix("10.0.1.0/24")}
+	if _, err := dryrun.AddLink(add, w.View(t)); len(problem.ProblemsOf(err)) == 0 || problem.ProblemsOf(err)[0].Code != problem.CodeNeedsRestart {
 		t.Errorf("got %v", err)
 	}
 	add.Restart = true
@@ -83,7 +86,7 @@ func TestTheSecondRingOfOlderProxmoxVE(t *testing.T) {
 	if conf.Totem.RRPMode != "passive" || conf.Nodes[2].Addrs[1] != "10.0.1.3" {
 		t.Errorf("got %+v", conf)
 	}
-	p, err = dryrun.RemoveLink(cluster.LinkChange{Number: 1, Restart: true}, w.View(t))
+	p, err = dryrun.RemoveLink(planner.LinkChange{Number: 1, Restart: true}, w.View(t))
 	w.MustRun(t, p, err)
 	if conf := clustertest.Parsed(w.Machine("n3").Running()); len(conf.Nodes[0].Addrs) != 1 {
 		t.Errorf("got %+v", conf)

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/workload/pve"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -25,7 +26,7 @@ func TestCreateWarnsOfHAThatIsDisabled(t *testing.T) {
 	w.Machine("n1").Virtualize()
 	for _, isEnabled := range []bool{true, false} {
 		facts := w.Facts()
-		facts[0].Units[pve.LrmUnit] = cluster.Unit{Loaded: true, Active: "inactive", Enabled: isEnabled}
+		facts[0].Units[pve.LrmUnit] = node.Unit{Loaded: true, Active: "inactive", Enabled: isEnabled}
 		got := describePlan(dryrun.Create(clustertest.Request("n1"), facts))
 		if strings.Contains(got, "HA is disabled (usually because") == isEnabled {
 			t.Errorf("enabled %v: %s", isEnabled, got)
@@ -36,9 +37,9 @@ func TestCreateWarnsOfHAThatIsDisabled(t *testing.T) {
 func TestDoctorFindsGuestsOfAnHAThatIsDisabledEverywhere(t *testing.T) {
 	v := worldWithHA(t, "", "").ExaminedView(t)
 	for _, n := range v.Nodes {
-		n.Facts.Units[pve.LrmUnit] = cluster.Unit{Loaded: true, Active: "inactive"}
+		n.Facts.Units[pve.LrmUnit] = node.Unit{Loaded: true, Active: "inactive"}
 	}
-	if got := clustertest.Describe(cluster.Diagnose(v)); !strings.Contains(got, "HA is disabled and is not protecting vm:102") {
+	if got := clustertest.Describe(clustertest.Diagnose(v)); !strings.Contains(got, "HA is disabled and is not protecting vm:102") {
 		t.Error(got)
 	}
 }
@@ -47,7 +48,7 @@ func TestPurgeSaysThatHARemembersTheNode(t *testing.T) {
 	for status, want := range map[string]bool{recordedStarted: true, "": false} {
 		w := worldWithHA(t, status, "")
 		w.Machine("n1").SetShared("nodes/n3/lrm_status", "{}")
-		got := describePlan(dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t)))
+		got := describePlan(dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t)))
 		if strings.Contains(got, "HA will forget the node after an hour") != want {
 			t.Errorf("with %q: %s", status, got)
 		}
@@ -57,8 +58,8 @@ func TestPurgeSaysThatHARemembersTheNode(t *testing.T) {
 // pve-cluster.service starts corosync at boot.
 func TestDoctorAcceptsADisabledCorosyncOnPVE(t *testing.T) {
 	v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
-	v.Nodes[2].Facts.Units["corosync"] = cluster.Unit{Loaded: true, Active: "active"}
-	if causes := cluster.Diagnose(v); len(causes) > 0 {
+	v.Nodes[2].Facts.Units["corosync"] = node.Unit{Loaded: true, Active: "active"}
+	if causes := clustertest.Diagnose(v); len(causes) > 0 {
 		t.Error(clustertest.Describe(causes))
 	}
 }

@@ -7,9 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -19,12 +25,12 @@ import (
 func TestPVEHasWhatTheNodesRun(t *testing.T) {
 	w := clustertest.WithPVE(t, 2, 3)
 	for _, m := range w.Machines() {
-		m.Fail = func(_ cluster.Note, op cluster.Op) error {
-			if op.Kind != cluster.OpPublish {
+		m.Fail = func(_ node.Note, operation node.Op) error {
+			if operation.Kind != op.KindPublishConf {
 				return nil
 			}
 			for _, o := range w.Machines() {
-				if o.Running() != "" && cluster.Hash([]byte(o.File(cluster.ConfPath))) != op.Blob {
+				if o.Running() != "" && node.Hash([]byte(o.File(node.ConfPath))) != operation.Blob {
 					t.Errorf("%s does not have yet what is put into /etc/pve", o.Name())
 				}
 			}
@@ -37,19 +43,19 @@ func TestPVEHasWhatTheNodesRun(t *testing.T) {
 	p, err = dryrun.ChangeConf(clustertest.SetPath(t, "totem.token", "5000"), w.View(t))
 	w.MustRun(t, p, err)
 	w.Published(t, "n1", "n2", "n3")
-	p, err = dryrun.AddLink(cluster.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.0.2.0/24")}, w.View(t))
+	p, err = dryrun.AddLink(planner.LinkChange{Number: 2, Network: netip.MustParsePrefix("10.0.2.0/24")}, w.View(t))
 	w.MustRun(t, p, err)
 	priority := 5
-	p, err = dryrun.SetLink(cluster.LinkChange{Number: 2, Priority: &priority}, w.View(t))
+	p, err = dryrun.SetLink(planner.LinkChange{Number: 2, Priority: &priority}, w.View(t))
 	w.MustRun(t, p, err)
 	w.Published(t, "n1", "n2", "n3")
-	p, err = dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}}, w.View(t))
+	p, err = dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}}, w.View(t))
 	w.MustRun(t, p, err)
 	w.Published(t, "n1", "n2")
 	if m := w.Machine("n3"); m.Published() != "" || m.Active("corosync") {
 		t.Errorf("n3 has left, and has\n%s", m.Published())
 	}
-	p, err = dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n1"}}, w.View(t)) // the first to be asked, as long as it is there
+	p, err = dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n1"}}, w.View(t)) // the first to be asked, as long as it is there
 	w.MustRun(t, p, err)
 	w.Published(t, "n2")
 }
@@ -63,18 +69,18 @@ func TestPVEHasInterfaceSectionsForAllLinksOrNone(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name     string
-		plan     func(cluster.LinkChange, *cluster.View) (*cluster.Plan, error)
-		change   cluster.LinkChange
+		plan     func(planner.LinkChange, *view.View) (*node.Plan, error)
+		change   planner.LinkChange
 		sections int
 	}{
-		{"remove a link of a file without any", dryrun.RemoveLink, cluster.LinkChange{Number: 1}, 0},
-		{"add one to it", dryrun.AddLink, cluster.LinkChange{Number: 1, Network: net(1)}, 0},
-		{"set the priority of one", dryrun.SetLink, cluster.LinkChange{Number: 1, Priority: clustertest.Ptr(5)}, 2},
-		{"add a link", dryrun.AddLink, cluster.LinkChange{Number: 2, Network: net(2)}, 3},
-		{"set a port", dryrun.SetLink, cluster.LinkChange{Number: 0, Port: clustertest.Ptr(5500)}, 3},
-		{"remove a link", dryrun.RemoveLink, cluster.LinkChange{Number: 1}, 2},
-		{"remove another", dryrun.RemoveLink, cluster.LinkChange{Number: 0}, 1},
-		{"move the only one", dryrun.SetLink, cluster.LinkChange{Number: 2, Network: net(1)}, 1},
+		{"remove a link of a file without any", dryrun.RemoveLink, planner.LinkChange{Number: 1}, 0},
+		{"add one to it", dryrun.AddLink, planner.LinkChange{Number: 1, Network: net(1)}, 0},
+		{"set the priority of one", dryrun.SetLink, planner.LinkChange{Number: 1, Priority: clustertest.Ptr(5)}, 2},
+		{"add a link", dryrun.AddLink, planner.LinkChange{Number: 2, Network: net(2)}, 3},
+		{"set a port", dryrun.SetLink, planner.LinkChange{Number: 0, Port: clustertest.Ptr(5500)}, 3},
+		{"remove a link", dryrun.RemoveLink, planner.LinkChange{Number: 1}, 2},
+		{"remove another", dryrun.RemoveLink, planner.LinkChange{Number: 0}, 1},
+		{"move the only one", dryrun.SetLink, planner.LinkChange{Number: 2, Network: net(1)}, 1},
 	} {
 		p, err := c.plan(c.change, w.View(t))
 		if err != nil {
@@ -118,15 +124,15 @@ func TestPVEKeysThatAreLostByJoiningAreTold(t *testing.T) {
 			w.Machine("n3").SetShared("priv/authorized_keys", c.has)
 			v, f := w.View(t), w.Machine("n3").Facts()
 			f.PVE.Key = "AAAA3"
-			spec := cluster.AddSpec{}
-			spec.Nodes, _ = cluster.ParseNodes([]string{"n3"})
-			p, err := dryrun.Add(spec, v, []*cluster.Facts{f}, clustertest.Key)
+			spec := planner.AddSpec{}
+			spec.Nodes, _ = machine.ParseNodes([]string{"n3"})
+			p, err := dryrun.Add(spec, v, []*node.Facts{f}, clustertest.Key)
 			if err != nil {
 				t.Fatal(err)
 			}
 			var told []string
 			for _, n := range p.Notes {
-				if n.Code == cluster.CodeLogin && n.Node == "n3" && n.Severity == cluster.Warning {
+				if n.Code == problem.CodeLogin && n.Node == "n3" && n.Severity == problem.Warning {
 					told = append(told, n.Message)
 				}
 			}
@@ -143,18 +149,18 @@ func TestPVEIsAsItWasAfterAFailedJoin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n3").Fail = func(_ cluster.Note, op cluster.Op) error {
-		if op.Kind == cluster.OpPmxcfs && op.Name == "fresh" {
+	w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+		if o.Kind == op.KindSwitchPmxcfs && o.Name == "fresh" {
 			return errors.New("pmxcfs has not joined")
 		}
 		return nil
 	}
-	var undone *cluster.UndoneError
+	var undone *operation.UndoneError
 	if err := w.CarryOut(t, p); !errors.As(err, &undone) {
 		t.Fatal(err)
 	}
 	w.Published(t, "n1", "n2")
-	if m := w.Machine("n3"); m.Published() != "" || m.File(cluster.ConfPath) != "" || m.Active("corosync") || !m.Active("pve-cluster") {
+	if m := w.Machine("n3"); m.Published() != "" || m.File(node.ConfPath) != "" || m.Active("corosync") || !m.Active("pve-cluster") {
 		t.Errorf("n3: %v", m.Files())
 	}
 }
@@ -166,7 +172,7 @@ func returned(t *testing.T) *clustertest.World {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Trouble = nil
 	w.Machine("n3").Crash()
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Offline: true}, w.ExaminedView(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Offline: true}, w.ExaminedView(t))
 	w.MustRun(t, p, err)
 	w.Machine("n3").Boot()
 	w.Settle()
@@ -180,9 +186,9 @@ func returned(t *testing.T) *clustertest.World {
 func TestPVENodeThatIsDeadIsToldHowToLeave(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n3").Crash()
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Offline: true}, w.ExaminedView(t))
-	if err != nil || !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool {
-		return p.Code == cluster.CodeOffline && strings.Contains(p.Remedy, "pmxcfs -l; rm -r /etc/pve/corosync.conf")
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Offline: true}, w.ExaminedView(t))
+	if err != nil || !slices.ContainsFunc(p.Notes, func(p problem.Problem) bool {
+		return p.Code == problem.CodeOffline && strings.Contains(p.Remedy, "pmxcfs -l; rm -r /etc/pve/corosync.conf")
 	}) {
 		t.Errorf("%v; notes %v", err, p.Notes)
 	}
@@ -191,7 +197,7 @@ func TestPVENodeThatIsDeadIsToldHowToLeave(t *testing.T) {
 // What a node that has left has in /etc/pve does not keep it out for ever, and is
 // never seen by the cluster.
 func TestPVENodeThatLeftIsAddedAgain(t *testing.T) {
-	force := cluster.AddSpec{Force: true}
+	force := planner.AddSpec{Force: true}
 	for name, before := range map[string]func(*clustertest.World){
 		"it runs":         func(*clustertest.World) {},
 		"it does not run": func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
@@ -200,8 +206,8 @@ func TestPVENodeThatLeftIsAddedAgain(t *testing.T) {
 			w := returned(t)
 			before(w)
 			_, err := w.PlanAdd(t, "n3")
-			if !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool {
-				return p.Code == cluster.CodeOtherCluster && strings.Contains(p.Message, "/etc/pve") && strings.Contains(p.Remedy, "--force")
+			if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool {
+				return p.Code == problem.CodeOtherCluster && strings.Contains(p.Message, "/etc/pve") && strings.Contains(p.Remedy, "--force")
 			}) {
 				t.Errorf("without --force: %v", err)
 			}
@@ -220,18 +226,18 @@ func TestPVENodeThatLeftIsAddedAgain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Machine("n3").Fail = func(_ cluster.Note, op cluster.Op) error {
-			if op.Kind == cluster.OpSwap && w.Machine("n3").Published() != was && w.Machine("n3").Active("pve-cluster") {
+		w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+			if o.Kind == op.KindSwapFile && w.Machine("n3").Published() != was && w.Machine("n3").Active("pve-cluster") {
 				return errors.New("it has joined, and now it cannot get its vote")
 			}
 			return nil
 		}
-		var undone *cluster.UndoneError
+		var undone *operation.UndoneError
 		if err := w.CarryOut(t, p); !errors.As(err, &undone) {
 			t.Fatal(err)
 		}
 		w.Published(t, "n1", "n2")
-		if m := w.Machine("n3"); m.Published() != was || m.File(cluster.ConfPath) != was || m.Shared("old") != "x" || w.Machine("n1").Shared("old") != "" {
+		if m := w.Machine("n3"); m.Published() != was || m.File(node.ConfPath) != was || m.Shared("old") != "x" || w.Machine("n1").Shared("old") != "" {
 			t.Errorf("n3 has\n%s", m.Published())
 		}
 	})
@@ -239,10 +245,10 @@ func TestPVENodeThatLeftIsAddedAgain(t *testing.T) {
 		w := returned(t)
 		f := w.Machine("n3").Facts()
 		f.Runtime.Quorum.Quorate = true
-		force.Nodes, _ = cluster.ParseNodes([]string{"n3"})
+		force.Nodes, _ = machine.ParseNodes([]string{"n3"})
 		// A Client would report a split brain before it plans.
-		_, err := planner.Add(planner.AddSpec(force), (*view.View)(w.ExaminedView(t)), []*cluster.Facts{f}, clustertest.Key)
-		if !slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == cluster.CodeLiveMember && p.Node == "n3" }) {
+		_, err := planner.Add(force, (*view.View)(w.ExaminedView(t)), []*node.Facts{f}, clustertest.Key)
+		if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeLiveMember && p.Node == "n3" }) {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -251,27 +257,27 @@ func TestPVENodeThatLeftIsAddedAgain(t *testing.T) {
 // A node is back when its /etc/pve can be written, and only then it is the next one's
 // turn; one that takes too long is warned of.
 func TestPVENodesAreBackWhenTheyCanWrite(t *testing.T) {
-	restart := func(v *cluster.View) (*cluster.Plan, error) {
-		return dryrun.Restart(cluster.ServiceSpec{All: true}, v)
+	restart := func(v *view.View) (*node.Plan, error) {
+		return dryrun.Restart(planner.ServiceSpec{All: true}, v)
 	}
 	for name, c := range map[string]struct {
-		plan func(*cluster.View) (*cluster.Plan, error)
+		plan func(*view.View) (*node.Plan, error)
 		down bool // n3, before
 		late bool
 		want string
 	}{
 		"restart":     {plan: restart, want: "stop n1, writable n1, stop n2, writable n2, stop n3, writable n3"},
 		"one is late": {plan: restart, late: true, want: "stop n1, writable n1, stop n2, writable n2, stop n3, writable n3"},
-		"conf set": {plan: func(v *cluster.View) (*cluster.Plan, error) {
+		"conf set": {plan: func(v *view.View) (*node.Plan, error) {
 			s := clustertest.SetPath(t, "totem.link_mode", "active")
 			s.Restart = true
 			return dryrun.ChangeConf(s, v)
 		}, want: "stop n1, writable n1, stop n2, writable n2, stop n3, writable n3"},
-		"start": {plan: func(v *cluster.View) (*cluster.Plan, error) {
-			return dryrun.Start(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
+		"start": {plan: func(v *view.View) (*node.Plan, error) {
+			return dryrun.Start(planner.ServiceSpec{Nodes: []string{"n3"}}, v)
 		}, down: true, want: "writable n3"},
-		"start --all": {plan: func(v *cluster.View) (*cluster.Plan, error) {
-			return dryrun.Start(cluster.ServiceSpec{All: true}, v)
+		"start --all": {plan: func(v *view.View) (*node.Plan, error) {
+			return dryrun.Start(planner.ServiceSpec{All: true}, v)
 		}, down: true, want: "writable n3"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -281,11 +287,11 @@ func TestPVENodesAreBackWhenTheyCanWrite(t *testing.T) {
 			}
 			var seen []string
 			for _, m := range w.Machines() {
-				m.Fail = func(_ cluster.Note, op cluster.Op) error {
+				m.Fail = func(_ node.Note, o node.Op) error {
 					switch {
-					case op.Kind == cluster.OpStop && op.Unit == "corosync":
+					case o.Kind == op.KindStopUnit && o.Unit == "corosync":
 						seen = append(seen, "stop "+m.Name())
-					case op.Kind == cluster.OpWritable:
+					case o.Kind == op.KindAwaitWritable:
 						seen = append(seen, "writable "+m.Name())
 						if c.late {
 							return errors.New("/etc/pve cannot be written after half a minute")
@@ -311,10 +317,10 @@ func TestPVEThatDiffersIsBroughtInLine(t *testing.T) {
 	w.MustRun(t, p, err)
 	w.Machine("n1").Publish(old) // as what comes of a database that was put back
 	_, err = dryrun.ChangeConf(clustertest.SetPath(t, "totem.token", "6000"), w.View(t))
-	if ps := cluster.ProblemsOf(err); len(ps) != 3 || ps[0].Code != cluster.CodeConfigDrift {
+	if ps := problem.ProblemsOf(err); len(ps) != 3 || ps[0].Code != problem.CodeConfigDrift {
 		t.Errorf("got %v", err)
 	}
-	p, err = dryrun.SyncConf(cluster.SyncSpec{}, w.View(t), nil)
+	p, err = dryrun.SyncConf(planner.SyncSpec{}, w.View(t), nil)
 	w.MustRun(t, p, err)
 	w.Published(t, "n1", "n2", "n3")
 }
@@ -325,27 +331,27 @@ func TestPVEByItselfIsToldAndNotWrittenTo(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").Part()
 	const local, unconnected = "pmxcfs is in local mode", "pmxcfs is not connected to the cluster"
-	alone := func(ps cluster.Problems, message string) bool {
-		return len(ps) == 1 && ps[0].Code == cluster.CodePmxcfs && ps[0].Node == "n1" && strings.Contains(ps[0].Message, message) &&
+	alone := func(ps problem.Problems, message string) bool {
+		return len(ps) == 1 && ps[0].Code == problem.CodePmxcfs && ps[0].Node == "n1" && strings.Contains(ps[0].Message, message) &&
 			slices.Equal(ps[0].HowTo().Lines(), []string{"clusterctl doctor"})
 	}
 	_, err := dryrun.ChangeConf(clustertest.SetPath(t, "totem.token", "5000"), w.View(t))
-	if !alone(cluster.ProblemsOf(err), local) {
+	if !alone(problem.ProblemsOf(err), local) {
 		t.Errorf("conf set: %v", err)
 	}
-	if ps := cluster.NewStatus(w.View(t)).Problems; !alone(ps, local) {
+	if ps := status.New(w.View(t)).Problems; !alone(ps, local) {
 		t.Errorf("status: %v", ps)
 	}
 	old := w.Machine("n2").Published()
 	w.Machine("n2").Publish(old + "# by hand\n")
-	p, err := dryrun.SyncConf(cluster.SyncSpec{}, w.View(t), nil)
+	p, err := dryrun.SyncConf(planner.SyncSpec{}, w.View(t), nil)
 	w.MustRun(t, p, err)
 	for _, name := range []string{"n2", "n3"} {
 		if w.Machine(name).Published() != old {
 			t.Errorf("%s has\n%s", name, w.Machine(name).Published())
 		}
 	}
-	p, err = dryrun.SyncConf(cluster.SyncSpec{}, w.View(t), nil)
+	p, err = dryrun.SyncConf(planner.SyncSpec{}, w.View(t), nil)
 	if err != nil || len(p.Steps) > 0 || !alone(p.Notes, unconnected) {
 		t.Errorf("conf sync of what is by itself: %v, %v", p, err)
 	}
@@ -364,11 +370,11 @@ func TestSyncDoesNothingAboutPmxcfsThatDoesNotRun(t *testing.T) {
 				w.Machine("n2").Stop("corosync")
 				from = "n2"
 			}
-			p, err := dryrun.SyncConf(cluster.SyncSpec{From: from}, w.ExaminedView(t), nil)
+			p, err := dryrun.SyncConf(planner.SyncSpec{From: from}, w.ExaminedView(t), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if len(p.Steps) > 0 || slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return p.Code == cluster.CodePmxcfs }) {
+			if len(p.Steps) > 0 || slices.ContainsFunc(p.Notes, func(p problem.Problem) bool { return p.Code == problem.CodePmxcfs }) {
 				t.Errorf("%v, %v", p.Steps, p.Notes)
 			}
 		})
@@ -383,7 +389,7 @@ func TestPVEIsWarnedOfWhatItsToolsDoNotTake(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.value, func(t *testing.T) {
-			said := func(ps cluster.Problems) string {
+			said := func(ps problem.Problems) string {
 				for _, p := range ps {
 					if code, _, _ := strings.Cut(p.Message, ":"); strings.HasPrefix(code, "pve-") {
 						return code
@@ -391,13 +397,13 @@ func TestPVEIsWarnedOfWhatItsToolsDoNotTake(t *testing.T) {
 				}
 				return ""
 			}
-			spec := cluster.ConfSpec{What: "set", Restart: true, Edit: func(f *corosyncconf.File) error { return f.Root().Section(tt.section).Set(tt.key, tt.value) }}
+			spec := planner.ConfSpec{What: "set", Restart: true, Edit: func(f *corosyncconf.File) error { return f.Root().Section(tt.section).Set(tt.key, tt.value) }}
 			p, err := dryrun.ChangeConf(spec, clustertest.WithPVE(t, 3, 3).View(t))
 			warned := ""
 			if err == nil {
 				warned = said(p.Notes)
 			}
-			if refused := said(cluster.ProblemsOf(err)); refused != tt.refused || warned != tt.warned {
+			if refused := said(problem.ProblemsOf(err)); refused != tt.refused || warned != tt.warned {
 				t.Errorf("refused for %q, warned of %q: %v", refused, warned, err)
 			}
 		})
@@ -412,7 +418,7 @@ func TestPVECreatesWithoutTwoNode(t *testing.T) {
 	spec := clustertest.Request("n1", "n2")
 	spec.TwoNode = "auto"
 	p, err := dryrun.Create(spec, w.Facts())
-	if err != nil || !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return p.Code == cluster.CodeQuorum }) {
+	if err != nil || !slices.ContainsFunc(p.Notes, func(p problem.Problem) bool { return p.Code == problem.CodeQuorum }) {
 		t.Fatalf("%v; notes %v", err, p.Notes)
 	}
 	w.MustRun(t, p, nil)
@@ -433,12 +439,12 @@ func TestAColdStartTellsWhoIsMissing(t *testing.T) {
 	w.Machine("n3").Crash()
 	const want = "no quorum: 1 of 3 votes present, 2 required; missing: n2, n3; " +
 		"without quorum, /etc/pve is read-only and guests cannot be started"
-	if ps := cluster.NewStatus(w.ExaminedView(t)).Problems; ps[0].Message != want {
+	if ps := status.New(w.ExaminedView(t)).Problems; ps[0].Message != want {
 		t.Errorf("status: %v", ps)
 	}
-	causes := cluster.Diagnose(w.ExaminedView(t))
-	if !slices.ContainsFunc(causes, func(c cluster.Cause) bool {
-		return c.Code == cluster.CodeNotQuorate && strings.Contains(c.Message, "missing nodes: n2 and n3") &&
+	causes := clustertest.Diagnose(w.ExaminedView(t))
+	if !slices.ContainsFunc(causes, func(c doctor.Cause) bool {
+		return c.Code == problem.CodeNotQuorate && strings.Contains(c.Message, "missing nodes: n2 and n3") &&
 			strings.Contains(c.Message, "guests cannot be started")
 	}) {
 		t.Errorf("doctor:\n%s", clustertest.Describe(causes))
@@ -459,10 +465,10 @@ func TestPVEIsRepairedWithoutQuorum(t *testing.T) {
 				}
 			}
 			clustertest.Replacing(w, "totem {", "totem {\n\ttoken: 5000", "n1")
-			p, err := dryrun.SyncConf(cluster.SyncSpec{From: "n1"}, w.ExaminedView(t), nil)
+			p, err := dryrun.SyncConf(planner.SyncSpec{From: "n1"}, w.ExaminedView(t), nil)
 			w.MustRun(t, p, err)
 			n1, n2 := w.Machine("n1"), w.Machine("n2")
-			if a, b := n1.File(cluster.ConfPath), n2.File(cluster.ConfPath); a != b || !strings.Contains(a, "token: 5000") {
+			if a, b := n1.File(node.ConfPath), n2.File(node.ConfPath); a != b || !strings.Contains(a, "token: 5000") {
 				t.Fatalf("n1 has\n%sn2 has\n%s", a, b)
 			}
 			for _, m := range []string{"n1", "n2"} { // which has pmxcfs start first
@@ -470,7 +476,7 @@ func TestPVEIsRepairedWithoutQuorum(t *testing.T) {
 				w.Machine(m).Boot()
 			}
 			w.Settle()
-			p, err = dryrun.SyncConf(cluster.SyncSpec{}, w.ExaminedView(t), nil)
+			p, err = dryrun.SyncConf(planner.SyncSpec{}, w.ExaminedView(t), nil)
 			w.MustRun(t, p, err)
 			w.Published(t, "n1", "n2")
 			if !strings.Contains(n2.Running(), "token: 5000") {
@@ -483,21 +489,21 @@ func TestPVEIsRepairedWithoutQuorum(t *testing.T) {
 // Root's keys are in pmxcfs: without it there is no login, or none that answers.
 func TestPVELoginThatFailsMayBePmxcfs(t *testing.T) {
 	for name, tt := range map[string]struct {
-		code    cluster.Code
+		code    problem.Code
 		offline bool
 		want    bool
 	}{
-		"refused":                                {cluster.CodeAuth, false, true},
-		"refused, and others see it offline":     {cluster.CodeAuth, true, true},
-		"no answer, and others see it offline":   {cluster.CodeUnreachable, true, true},
-		"no answer, though others see it online": {cluster.CodeUnreachable, false, false},
+		"refused":                                {problem.CodeAuth, false, true},
+		"refused, and others see it offline":     {problem.CodeAuth, true, true},
+		"no answer, and others see it offline":   {problem.CodeUnreachable, true, true},
+		"no answer, though others see it online": {problem.CodeUnreachable, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := clustertest.WithPVE(t, 3, 3).View(t)
-			v.Nodes[2].Facts, v.Nodes[2].Err = nil, &cluster.NodeError{Node: "n3", Code: tt.code, Err: errors.New("no login"), Remedy: "ssh-copy-id"}
-			v.Nodes[0].Facts.PVE.Peers = []cluster.PVEPeer{{Name: "n1", Online: true}, {Name: "n3", Online: !tt.offline}}
-			ps := cluster.NewStatus(v).Problems
-			i := slices.IndexFunc(ps, func(p cluster.Problem) bool { return p.Node == "n3" })
+			v.Nodes[2].Facts, v.Nodes[2].Err = nil, &problem.NodeError{Node: "n3", Code: tt.code, Err: errors.New("no login"), Remedy: "ssh-copy-id"}
+			v.Nodes[0].Facts.PVE.Peers = []node.PVEPeer{{Name: "n1", Online: true}, {Name: "n3", Online: !tt.offline}}
+			ps := status.New(v).Problems
+			i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Node == "n3" })
 			if i < 0 || strings.Contains(ps[i].Remedy, "authorized_keys2") != tt.want {
 				t.Errorf("got %v", ps)
 			}

@@ -7,7 +7,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -37,10 +40,10 @@ func left(t *testing.T) *clustertest.World {
 	return w
 }
 
-func leftovers(ps cluster.Problems) []string {
+func leftovers(ps problem.Problems) []string {
 	var all []string
 	for _, p := range ps {
-		if p.Code == cluster.CodeLeftover {
+		if p.Code == problem.CodeLeftover {
 			all = append(all, p.Message+"; "+p.HowTo().OneLine())
 		}
 	}
@@ -51,7 +54,7 @@ func leftovers(ps cluster.Problems) []string {
 // it is, byte for byte.
 func TestPurgeRemovesWhatNamesTheNode(t *testing.T) {
 	w := left(t)
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,11 +92,11 @@ func TestANodeThatIsPurgedIsOut(t *testing.T) {
 	for name, rotated := range map[string][]byte{"keeping the key": nil, "with another key": clustertest.NewKey} {
 		t.Run(name, func(t *testing.T) {
 			w := left(t)
-			p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true, NewKey: rotated}, w.View(t))
+			p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true, NewKey: rotated}, w.View(t))
 			if err != nil {
 				t.Fatal(err)
 			}
-			at := slices.IndexFunc(p.Steps, func(s cluster.Step) bool { return s.ID == "purge" })
+			at := slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.ID == "purge" })
 			if _, committed := p.FirstToUndo(at); at < 1 || committed != "n3 is no longer in the cluster" {
 				t.Errorf("it stands before none of %+v", p.Steps[max(at, 0):])
 			}
@@ -106,7 +109,7 @@ func TestPurgeFindsANodeByWhatNamesIt(t *testing.T) {
 	const text = "zfspool: tank\n\tnodes n1,n9\n"
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("storage.cfg", text)
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n9"}, Purge: true}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n9"}, Purge: true}, w.View(t))
 	w.MustRun(t, p, err)
 	if got := w.Machine("n2").Shared("storage.cfg"); got != "zfspool: tank\n\tnodes n1\n" {
 		t.Errorf("%q", got)
@@ -115,7 +118,7 @@ func TestPurgeFindsANodeByWhatNamesIt(t *testing.T) {
 
 func TestTheAddressOfAMemberIsNoFormerNode(t *testing.T) {
 	w := left(t)
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"10.0.0.3"}}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"10.0.0.3"}}, w.View(t))
 	w.MustRun(t, p, err)
 	if running := w.Machine("n1").Running(); strings.Contains(running, "name: n3") {
 		t.Errorf("n3 is still a node:\n%s", running)
@@ -125,7 +128,7 @@ func TestTheAddressOfAMemberIsNoFormerNode(t *testing.T) {
 // Without --purge all of it is told, with what removes it, and stays.
 func TestWhatANodeLeavesIsTold(t *testing.T) {
 	w := left(t)
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,11 +166,11 @@ func TestPurgeLeavesGuestsAlone(t *testing.T) {
 	w.Machine("n1").SetShared(vm, "cores: 2")
 	w.Machine("n1").SetShared(ct, "cores: 4")
 	w.Machine("n1").SetShared("ha/resources.cfg", "vm: 100\n\tstate disabled\n") // else the node may not leave
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return p.Harm == "guests:vm:100,guests:ct:200" }) {
+	if !slices.ContainsFunc(p.Notes, func(p problem.Problem) bool { return p.Harm == "guests:vm:100,guests:ct:200" }) {
 		t.Errorf("the guests are no harm: %v", p.Notes)
 	}
 	w.MustRun(t, p, nil)
@@ -178,7 +181,7 @@ func TestPurgeLeavesGuestsAlone(t *testing.T) {
 	}
 	w.Machine("n1").SetShared(vm, "") // moved
 	w.Machine("n1").SetShared(ct, "")
-	p, err = dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
+	p, err = dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
 	w.MustRun(t, p, err)
 	if got := w.Machine("n2").Shared("nodes/n3/pve-ssl.pem"); got != "" {
 		t.Errorf("it is still there: %q", got)
@@ -190,7 +193,7 @@ func TestPurgeLeavesWhatIsBesideGuests(t *testing.T) {
 	w := left(t)
 	const odd = "nodes/n3/qemu-server/105.conf.tmp.77"
 	w.Machine("n1").SetShared(odd, "cores: 2")
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
 	w.MustRun(t, p, err)
 	told := strings.Join(leftovers(p.Notes), "\n")
 	if !strings.Contains(told, "qemu-server/105.conf.tmp.77 is not a guest configuration file and will remain in /etc/pve/nodes/n3") ||
@@ -200,7 +203,7 @@ func TestPurgeLeavesWhatIsBesideGuests(t *testing.T) {
 	if w.Machine("n1").Shared(odd) == "" || w.Machine("n1").Shared("nodes/n3/pve-ssl.pem") == "" {
 		t.Error("it is gone")
 	}
-	p, err = dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
+	p, err = dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
 	if err != nil || len(p.Steps) > 0 {
 		t.Errorf("nothing is left to remove: %v, %v", p, err)
 	}
@@ -211,7 +214,7 @@ func TestPurgeLetsProxmoxRemoveTheReplicationOfAGuestThatStays(t *testing.T) {
 	const job, other = "local: 101-0\n\ttarget n3\n", "\nlocal: 101-1\n\ttarget n2\n"
 	w := left(t)
 	w.Machine("n1").SetShared("replication.cfg", job+other)
-	spec := cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}
+	spec := planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}
 	p, err := dryrun.Delete(spec, w.View(t))
 	w.MustRun(t, p, err)
 	if got, want := w.Machine("n1").Shared("replication.cfg"), job+"\tremove_job local\n"+other; got != want {
@@ -227,8 +230,8 @@ func TestPurgeOfANodeThatLeftFails(t *testing.T) {
 	w := left(t)
 	spec, p := w.Leaves(t)
 	w.Machine("n1").SetShared("storage.cfg", "dir: other\n")
-	if err := w.CarryOut(t, p); err == nil || cluster.Stood(err) != "" {
-		t.Errorf("got %v, and %q stands", err, cluster.Stood(err))
+	if err := w.CarryOut(t, p); err == nil || operation.Stood(err) != "" {
+		t.Errorf("got %v, and %q stands", err, operation.Stood(err))
 	}
 	if got := w.Machine("n1").Shared("jobs.cfg") + w.Machine("n1").Shared("ha/groups.cfg"); !strings.Contains(got, "n3:1") {
 		t.Errorf("it is not taken back:\n%s", got)
@@ -238,8 +241,8 @@ func TestPurgeOfANodeThatLeftFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Machine("n1").SetShared("nodes/n3/lxc/200.conf", "cores: 4")
-	if err := w.CarryOut(t, p); err == nil || cluster.Stood(err) != "the files in /etc/pve no longer refer to n3" {
-		t.Errorf("got %v, and %q stands", err, cluster.Stood(err))
+	if err := w.CarryOut(t, p); err == nil || operation.Stood(err) != "the files in /etc/pve no longer refer to n3" {
+		t.Errorf("got %v, and %q stands", err, operation.Stood(err))
 	}
 	if got := w.Machine("n1").Shared("ha/groups.cfg"); strings.Contains(got, "n3:1") {
 		t.Errorf("it does not stand:\n%s", got)
@@ -269,7 +272,7 @@ func TestPurgeOfANodeThatLeftSaysWhatIsFinal(t *testing.T) {
 	}
 	w.MustRun(t, p, nil)
 	_, err := dryrun.Delete(spec, w.View(t))
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeNoSuchNode ||
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeNoSuchNode ||
 		ps[0].Remedy != "Check the node name. The cluster consists of n1, n2 and n4." {
 		t.Errorf("got %v", err)
 	}
@@ -280,10 +283,10 @@ func TestPurgeOfANodeThatLeftWithAPmxcfsDown(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("nodes/n9/pve-ssl.pem", "a certificate")
 	v := w.View(t)
-	v.Nodes[1].Facts.PVE = &cluster.PVE{}
-	_, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n9"}, Purge: true}, v)
-	ps := cluster.ProblemsOf(err)
-	if len(ps) == 0 || slices.ContainsFunc(ps, func(p cluster.Problem) bool { return p.Code != cluster.CodePmxcfs }) {
+	v.Nodes[1].Facts.PVE = &node.PVE{}
+	_, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n9"}, Purge: true}, v)
+	ps := problem.ProblemsOf(err)
+	if len(ps) == 0 || slices.ContainsFunc(ps, func(p problem.Problem) bool { return p.Code != problem.CodePmxcfs }) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -297,7 +300,7 @@ func TestPurgeRefusesWhatHasChanged(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := left(t)
-			p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
+			p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -324,9 +327,9 @@ func TestPurgeLeavesKeysThatOthersHave(t *testing.T) {
 	w.Machine("n1").SetShared("priv/authorized_keys", keys)
 	v := w.View(t)
 	v.Nodes[1].Facts.PVE.Key = "A3"
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, v)
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, v)
 	w.MustRun(t, p, err)
-	if !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return p.Harm == "login:n3" }) {
+	if !slices.ContainsFunc(p.Notes, func(p problem.Problem) bool { return p.Harm == "login:n3" }) {
 		t.Errorf("the shared key is no harm: %v", p.Notes)
 	}
 	if got := w.Machine("n1").Shared("priv/known_hosts"); got != "n1 ssh-rsa K3\n10.0.0.1 ssh-rsa K3\n" {
@@ -343,7 +346,7 @@ func TestPurgeRemovesTheNodesKeyWhateverItsComment(t *testing.T) {
 	w.Machine("n1").SetShared("priv/authorized_keys", others+"ssh-rsa A3\nssh-rsa A3 root on n3\n")
 	v := w.View(t)
 	v.Nodes[2].Facts.PVE.Key = "A3"
-	p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, v)
+	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, v)
 	w.MustRun(t, p, err)
 	if got := w.Machine("n1").Shared("priv/authorized_keys"); got != others {
 		t.Errorf("authorized_keys: %q", got)
@@ -352,14 +355,14 @@ func TestPurgeRemovesTheNodesKeyWhateverItsComment(t *testing.T) {
 
 func TestPurgeIsForProxmoxVE(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 3, 3)
-	_, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
-	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeBadOption {
+	_, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeBadOption {
 		t.Errorf("got %v", err)
 	}
 	w = clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("nodes/n9/pve-ssl.pem", "a certificate")
-	_, err = dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n9"}}, w.View(t))
-	if ps := cluster.ProblemsOf(err); len(ps) == 0 || ps[0].Code != cluster.CodeNoSuchNode || !strings.Contains(ps[0].Remedy, "clusterctl delnode --purge n9") {
+	_, err = dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n9"}}, w.View(t))
+	if ps := problem.ProblemsOf(err); len(ps) == 0 || ps[0].Code != problem.CodeNoSuchNode || !strings.Contains(ps[0].Remedy, "clusterctl delnode --purge n9") {
 		t.Errorf("got %v", err)
 	}
 }

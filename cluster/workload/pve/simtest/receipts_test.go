@@ -4,7 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
@@ -30,10 +31,10 @@ func TestDelnodeForgetsTheGuestsThatWereToReturn(t *testing.T) {
 				w.Machine("n3").SetFile(op.DisplacedPath, "vm:300\n")
 				v.Nodes[2].Facts.PVE.Displaced = []string{"vm:300"}
 			}
-			p, err := dryrun.Delete(cluster.DeleteSpec{Nodes: []string{"n3"}, Offline: c.isDead}, v)
+			p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Offline: c.isDead}, v)
 			w.MustRun(t, p, err)
 			got := ""
-			if i := slices.IndexFunc(p.Steps, func(s cluster.Step) bool { return s.Do.HasOp(op.KindForgetHomes) }); i >= 0 {
+			if i := slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindForgetHomes) }); i >= 0 {
 				got = p.Steps[i].Do.Ops[0].Name
 				if p.Steps[i-1].Stands == "" {
 					t.Error("a rollback could bring the node back without its receipts")

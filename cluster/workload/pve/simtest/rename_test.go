@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -49,15 +48,15 @@ func TestDoctorFindsFormerNames(t *testing.T) {
 	w.Machine("n1").SetShared("mapping/usb.cfg", "stick\n\tmap id=1:2,node=old\n")
 	w.Machine("n1").SetShared("ha/rules.cfg", "node-affinity: a\n\tnodes old:2\n")
 	w.Machine("n1").SetShared(node.PVEAuthorizedKeys, "ssh-rsa AAAAB root@old\n")
-	clustertest.WantCause(t, cluster.Diagnose(w.ExaminedView(t)), cluster.CodeLeftover, "",
+	clustertest.WantCause(t, clustertest.Diagnose(w.ExaminedView(t)), problem.CodeLeftover, "",
 		"old is not a cluster node, but /etc/pve still refers to it in ha/rules.cfg, mapping/usb.cfg and storage.cfg",
 		"rename old NAME\nIf the node has left the cluster, purge it:\n  clusterctl delnode --purge old")
 
 	w.Machine("n1").SetShared("nodes/old/lxc/300.conf", "memory: 512\n")
 	v := w.ExaminedView(t)
 	v.Nodes[1].Facts.PVE.Key = "AAAAB"
-	causes := cluster.Diagnose(v)
-	clustertest.WantCause(t, causes, cluster.CodeLeftover, "", "and nodes/old", "rename old n2")
+	causes := clustertest.Diagnose(v)
+	clustertest.WantCause(t, causes, problem.CodeLeftover, "", "and nodes/old", "rename old n2")
 	if len(causes) > 1 {
 		t.Errorf("the guest has a second remedy:\n%s", clustertest.Describe(causes))
 	}
@@ -66,7 +65,7 @@ func TestDoctorFindsFormerNames(t *testing.T) {
 func TestDoctorOffersNoPurgeForAMapping(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("mapping/usb.cfg", "stick\n\tmap id=1:2,node=old\n")
-	clustertest.WantCause(t, cluster.Diagnose(w.ExaminedView(t)), cluster.CodeLeftover, "", "in mapping/usb.cfg",
+	clustertest.WantCause(t, clustertest.Diagnose(w.ExaminedView(t)), problem.CodeLeftover, "", "in mapping/usb.cfg",
 		"If the node has left the cluster, remove its name from the listed files")
 }
 
@@ -115,7 +114,7 @@ func TestARenameWaitsForFrozenGuests(t *testing.T) {
 func TestDoctorOffersRenameForANewHostName(t *testing.T) {
 	v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
 	v.Nodes[1].Facts.Hostname = "db2.example.com"
-	if got := clustertest.Describe(cluster.Diagnose(v)); !strings.Contains(got, "rename n2 db2") || strings.Contains(got, "conf set") {
+	if got := clustertest.Describe(clustertest.Diagnose(v)); !strings.Contains(got, "rename n2 db2") || strings.Contains(got, "conf set") {
 		t.Error(got)
 	}
 }

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -51,7 +52,7 @@ func TestAddDoesNotAdviseToRestoreTheGuestsOfAFormerMember(t *testing.T) {
 		w.Machine("n3").SetShared("pve-root-ca.pem", tt.authority)
 		joining := w.Facts()[2:]
 		joining[0].PVE.Guests = []string{"100"}
-		s := cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}}}
+		s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3"}}}
 		if _, err := dryrun.Add(s, w.View(t), joining, clustertest.Key); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%v, want %q", err, tt.want)
 		}
@@ -62,11 +63,11 @@ func TestDoctorFindsGuestsOfNoNode(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("nodes/n2/qemu-server/100.conf", "memory: 512\n")
 	w.Machine("n1").SetShared("nodes/empty/lrm_status", "{}")
-	if causes := cluster.Diagnose(w.ExaminedView(t)); len(causes) > 0 {
+	if causes := clustertest.Diagnose(w.ExaminedView(t)); len(causes) > 0 {
 		t.Fatal(clustertest.Describe(causes))
 	}
 	w.Machine("n1").SetShared("nodes/pve/lxc/300.conf", "memory: 512\n")
-	causes := cluster.Diagnose(w.ExaminedView(t))
+	causes := clustertest.Diagnose(w.ExaminedView(t))
 	if len(causes) != 1 || !strings.Contains(causes[0].Message, "guest 300 is configured in /etc/pve/nodes/pve") ||
 		!strings.Contains(causes[0].Remedy, "mv /etc/pve/nodes/pve/lxc/300.conf /etc/pve/nodes/n1/lxc/") {
 		t.Errorf("%+v", causes)

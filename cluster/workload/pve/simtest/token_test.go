@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -16,8 +17,8 @@ import (
 )
 
 // setTotem is a change of keys and values in the section totem. An empty value removes the key.
-func setTotem(settings ...string) cluster.ConfSpec {
-	return cluster.ConfSpec{Edit: func(f *corosyncconf.File) error {
+func setTotem(settings ...string) planner.ConfSpec {
+	return planner.ConfSpec{Edit: func(f *corosyncconf.File) error {
 		totem := f.Root().Section("totem")
 		for pair := range slices.Chunk(settings, 2) {
 			if pair[1] == "" {
@@ -118,7 +119,7 @@ func TestSyncDoesNotLoadATokenThatOutlastsTheWatchdog(t *testing.T) {
 			f.Runtime.Cmap["runtime.config.totem.token"] = quorum.Value{Type: "u32", Text: "5125"}
 			f.Runtime.Cmap["runtime.config.totem.consensus"] = quorum.Value{Type: "u32", Text: "6150"}
 		}
-		p, err := dryrun.SyncConf(cluster.SyncSpec{From: "n1"}, v, clustertest.Key)
+		p, err := dryrun.SyncConf(planner.SyncSpec{From: "n1"}, v, clustertest.Key)
 		wantVerdict(t, fmt.Sprint(edited), tokenVerdict(t, p, err), "error")
 	}
 }
@@ -127,7 +128,7 @@ func TestCreateChecksTheTokenAgainstTheWatchdog(t *testing.T) {
 	for resources, want := range map[string]string{"": "warning", "vm: 101\n": "error"} {
 		facts := clustertest.ThreeMachines()
 		for _, f := range facts {
-			f.PVE = &cluster.PVE{Mounted: true, Writable: true}
+			f.PVE = &node.PVE{Mounted: true, Writable: true}
 		}
 		facts[0].PVE.Files = map[string]string{"ha/resources.cfg": resources}
 		s := clustertest.Request("n1", "n2", "n3")
@@ -151,14 +152,14 @@ func TestTheRemedyOfDoctorMakesTheTokenFitTheWatchdog(t *testing.T) {
 		},
 	} {
 		w := armedWith(t, tt.before...)
-		clustertest.WantCause(t, cluster.Diagnose(w.ExaminedView(t)), problem.CodeHATimeout, "",
+		clustertest.WantCause(t, clustertest.Diagnose(w.ExaminedView(t)), problem.CodeHATimeout, "",
 			"-> Shorten the timeouts:\n  "+tt.remedy+"\n  $")
 		for _, step := range tt.steps {
 			p, err := dryrun.ChangeConf(setTotem(step...), w.View(t))
 			w.MustRun(t, p, err)
 		}
-		isOfMember := func(c cluster.Cause) bool { return c.Node != "n4" }
-		if causes := cluster.Diagnose(w.ExaminedView(t)); slices.ContainsFunc(causes, isOfMember) {
+		isOfMember := func(c doctor.Cause) bool { return c.Node != "n4" }
+		if causes := clustertest.Diagnose(w.ExaminedView(t)); slices.ContainsFunc(causes, isOfMember) {
 			t.Errorf("%v: after the remedy:\n%s", tt.before, clustertest.Describe(causes))
 		}
 	}

@@ -8,11 +8,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
 	"clusterctl/test/clustertest"
@@ -415,42 +416,42 @@ func TestAFailedJoinLeavesTheGuestsOnTheMachineAlone(t *testing.T) {
 	const guest = "nodes/n3/qemu-server/100.conf"
 	for failing := 0; ; failing++ {
 		w := clustertest.WithPVE(t, 2, 3)
-		member, machine := w.Machine("n1"), w.Machine("n3")
+		member, host := w.Machine("n1"), w.Machine("n3")
 		member.SetShared("storage.cfg", installedLocal)
-		machine.SetShared("storage.cfg", tankStorage)
-		machine.SetShared(guest, "scsi0: tank:100/vm-100-disk-0.raw\n")
-		clusters, own := member.Database(), machine.Database()
+		host.SetShared("storage.cfg", tankStorage)
+		host.SetShared(guest, "scsi0: tank:100/vm-100-disk-0.raw\n")
+		clusters, own := member.Database(), host.Database()
 
 		v, facts := (*view.View)(w.View(t)), w.Facts()[2:]
 		facts[0].PVE.Guests = []string{"100"}
 		nodes := map[string]node.Node{"n1": databaseNode{db: clusters}, "n3": databaseNode{db: own}}
-		s := planner.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}}, KeepGuests: true}
+		s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3"}}, KeepGuests: true}
 		p, err := planner.Add(planner.AddWithDatabases(s, pve.ReadForJoin(t.Context(), v, facts, nodes)), v, facts, clustertest.Key)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if failing == len(p.Steps) {
 			w.MustRun(t, p, nil)
-			if machine.Shared(guest) != own[guest] || !strings.Contains(member.Shared("storage.cfg"), "tank") {
-				t.Errorf("after the join, n3 has %v", machine.Database())
+			if host.Shared(guest) != own[guest] || !strings.Contains(member.Shared("storage.cfg"), "tank") {
+				t.Errorf("after the join, n3 has %v", host.Database())
 			}
 			return
 		}
 
 		step := p.Steps[failing]
 		for _, m := range w.Machines() {
-			m.Fail = func(note cluster.Note, _ cluster.Op) error {
+			m.Fail = func(note node.Note, _ node.Op) error {
 				if note.Phase == node.Doing && note.Step == step.ID {
 					return errors.New("planted")
 				}
 				return nil
 			}
 		}
-		if _, isUndone := errors.AsType[*cluster.UndoneError](w.CarryOut(t, p)); !isUndone {
+		if _, isUndone := errors.AsType[*operation.UndoneError](w.CarryOut(t, p)); !isUndone {
 			t.Fatalf("step %s was not rolled back", step.ID)
 		}
-		if !maps.Equal(member.Database(), clusters) || !maps.Equal(machine.Database(), own) {
-			t.Errorf("after step %s, the cluster has %v, and n3 has %v", step.ID, member.Database(), machine.Database())
+		if !maps.Equal(member.Database(), clusters) || !maps.Equal(host.Database(), own) {
+			t.Errorf("after step %s, the cluster has %v, and n3 has %v", step.ID, member.Database(), host.Database())
 		}
 	}
 }
